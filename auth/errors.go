@@ -29,6 +29,8 @@ var (
 	ErrDenied = errors.New("insufficient credentials")
 	// ErrBusy says that too many passwords wait to be checked. Nothing was decided.
 	ErrBusy = errors.New("too many passwords wait to be checked")
+	// ErrUnverified says that a password has to be checked, and Credentials.NoWait forbids that.
+	ErrUnverified = errors.New("auth: the password has not been verified yet")
 )
 
 // The refusals that more than one file knows.

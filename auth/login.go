@@ -5,9 +5,11 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
+	"hash"
 	"hash/maphash"
 	"net/netip"
 	"runtime"
+	"sync"
 	"time"
 
 	"golang.org/x/crypto/bcrypt"
@@ -82,19 +84,23 @@ func (l *lanes) run(ctx context.Context, from string, work func() (good bool)) e
 }
 
 // keyed is what a verified password is remembered by. The key never leaves the process and dies with it.
-type keyed struct{ key [sha256.Size]byte }
+type keyed struct {
+	macs sync.Pool // of hash.Hash: making one costs more than using it
+}
 
 func newKeyed() *keyed {
-	k := new(keyed)
-	_, _ = rand.Read(k.key[:]) // never fails: it ends the process instead
-	return k
+	key := make([]byte, sha256.Size)
+	_, _ = rand.Read(key) // never fails: it ends the process instead
+	return &keyed{macs: sync.Pool{New: func() any { return hmac.New(sha256.New, key) }}}
 }
 
 // of returns the keyed hash of a password.
 func (k *keyed) of(password string) (sum [sha256.Size]byte) {
-	mac := hmac.New(sha256.New, k.key[:])
+	mac := k.macs.Get().(hash.Hash)
 	_, _ = mac.Write([]byte(password)) // never fails
 	mac.Sum(sum[:0])
+	mac.Reset()
+	k.macs.Put(mac)
 	return sum
 }
 
@@ -107,7 +113,8 @@ func (a *account) remembers(sum *[sha256.Size]byte) bool {
 	return verified != nil && hmac.Equal(verified[:], sum[:])
 }
 
-// login returns the user whose credentials these are. The error is ErrDenied, ErrBusy or that of ctx.
+// login returns the user whose credentials these are. The error is ErrDenied, ErrBusy,
+// ErrUnverified or that of ctx.
 func (s *Service) login(ctx context.Context, t *table, c Credentials) (*account, error) {
 	if c.Malformed {
 		return nil, ErrDenied
@@ -116,6 +123,9 @@ func (s *Service) login(ctx context.Context, t *table, c Credentials) (*account,
 	a, sum := t.users[c.User], s.keyed.of(password)
 	if a.remembers(&sum) {
 		return a, nil
+	}
+	if c.NoWait {
+		return nil, ErrUnverified
 	}
 	err := s.Verify(ctx, c, func() bool {
 		if a.remembers(&sum) { // by now

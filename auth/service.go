@@ -59,10 +59,12 @@ type Credentials struct {
 	User, Password       string
 	// From is the address of the client, without its port.
 	From string
+	// NoWait refuses a password that is not remembered with ErrUnverified, instead of checking it.
+	NoWait bool
 }
 
 // AllowKey says whether a request may do what it wants with a key, by the state of a View in which authentication is enabled:
-// docs/spec/cluster.md, section 9.2. The error is ErrDenied, ErrBusy or that of ctx.
+// docs/spec/cluster.md, section 9.2. The error is ErrDenied, ErrBusy, ErrUnverified or that of ctx.
 func (s *Service) AllowKey(ctx context.Context, v *store.View, c Credentials, w Want) error {
 	t := s.table(v)
 	if c.Anonymous {
@@ -85,7 +87,7 @@ func (s *Service) AllowKey(ctx context.Context, v *store.View, c Credentials, w 
 }
 
 // AllowRoot says whether a request comes from a user with the role root, by the state of a View in which authentication is
-// enabled. The error is ErrDenied, ErrBusy or that of ctx.
+// enabled. The error is ErrDenied, ErrBusy, ErrUnverified or that of ctx.
 func (s *Service) AllowRoot(ctx context.Context, v *store.View, c Credentials) error {
 	if c.Anonymous {
 		return ErrDenied

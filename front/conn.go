@@ -124,8 +124,8 @@ func (c *conn) serveRequest() nextStep {
 		c.dropUsed(x, used)
 		c.limitIdle()
 	}
-	isHeld := c.pending != nil && c.pending.held != nil
-	if next = c.leave(x, next); isHeld {
+	held := c.isHeld()
+	if next = c.leave(x, next); held {
 		c.server.options.Held()
 	}
 	return next
@@ -133,7 +133,7 @@ func (c *conn) serveRequest() nextStep {
 
 // leave parks the connection if its response is pending, and gives back the exchange unless that is held.
 func (c *conn) leave(x *exchange, next nextStep) nextStep {
-	if c.pending == nil || c.pending.held == nil {
+	if !c.isHeld() {
 		x.free()
 	}
 	if next == nextRequest && c.pending != nil {
@@ -173,7 +173,7 @@ func (c *conn) callHandler(x *exchange) (next nextStep) {
 		return nextRequest
 	case w.parked != nil:
 		return w.startParked()
-	case w.hurried:
+	case w.inPoller:
 		return unsent
 	}
 	return w.complete()

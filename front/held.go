@@ -2,21 +2,29 @@ package front
 
 import "net/http"
 
-// MayWait reports whether the handler has a goroutine of its own, and may wait for something. Otherwise it answers at once
-// or calls Hold.
-func (w *response) MayWait() bool { return !w.hurried }
+// MayWait reports whether the handler has a goroutine of its own, and may wait for something.
+// Otherwise the poller has called it: it answers at once, or calls Hold or Decline.
+func (w *response) MayWait() bool { return !w.inPoller }
 
-// Hold makes the whole response wait without a goroutine. The handler has written nothing, and returns after Hold; the
-// request stays as it is.
+// Decline is for a handler that may not wait and finds that it has to. It returns after Decline,
+// and is called again by a goroutine, with the same request and a new response.
+func (w *response) Decline() { w.declined = true }
+
+// Hold makes the whole response wait without a goroutine. The handler has written nothing, and
+// returns after Hold; the request stays as it is.
 //
-// write is called each time after the response was woken, by any goroutine, until it returns true: then it has written
-// the response. If the client goes away, it may not be called any more.
+// write is called each time after the response was woken, by any goroutine, until it returns true:
+// then it has written the response. If the client goes away, it may not be called any more.
 func (w *response) Hold(write func(http.ResponseWriter) (done bool)) {
 	w.parked = &parkedResponse{write: write, end: func() {}, held: w.exchange}
 }
 
-// serveArrived is called by the poller when the client of a connection without a response has sent something or gone away.
-// The poller itself calls the handler of a brief request. Everything else gets a goroutine.
+// isHeld reports whether the connection's response is held. The owner calls it.
+func (c *conn) isHeld() bool { return c.pending != nil && c.pending.held != nil }
+
+// serveArrived is called by the poller when the client of a connection without a response has sent
+// something or gone away. The poller itself calls the handler of a brief request. Everything else
+// gets a goroutine.
 func (c *conn) serveArrived() {
 	c.takeBuffer()
 	if next := c.readReady(); next != nextRequest {
@@ -25,13 +33,16 @@ func (c *conn) serveArrived() {
 	}
 	x := exchangePool.Get().(*exchange)
 	used, brief := c.parseBrief(x)
-	if !brief {
+	var next nextStep
+	if brief {
+		x.inPoller = true
+		next = c.callHandler(x)
+	}
+	if !brief || x.declined { // the request is still in the buffer
 		x.free()
 		c.server.wg.Go(c.serve)
 		return
 	}
-	x.hurried = true
-	next := c.callHandler(x)
 	c.dropUsed(x, used)
 	if next == unsent {
 		c.server.wg.Go(func() { c.goOn(c.leave(x, x.sendUnsent())) })
@@ -60,6 +71,6 @@ func (c *conn) parseBrief(x *exchange) (used int, ok bool) {
 
 // sendUnsent sends the response of a handler that the poller has called.
 func (w *response) sendUnsent() nextStep {
-	w.hurried = false
+	w.inPoller = false
 	return w.complete()
 }

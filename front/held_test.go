@@ -199,3 +199,32 @@ func TestAHeldPanic(t *testing.T) {
 	other.send(put("/panics") + strings.Repeat(get("/"), 3))
 	other.ends()
 }
+
+// TestDeclinedRequests: a request that the poller's handler declines is served whole and in order,
+// and the poller goes on while it waits.
+func TestDeclinedRequests(t *testing.T) {
+	var declined atomic.Int32
+	release := make(chan struct{})
+	echo := newNotifier(t)
+	g := newRigParkingAfter(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if ours := w.(*response); r.URL.Path == "/echo/waits" {
+			if !ours.MayWait() {
+				_, _ = io.Copy(w, r.Body) // none of it counts
+				declined.Add(1)
+				ours.Decline()
+				return
+			}
+			<-release
+		}
+		echo.ServeHTTP(w, r)
+	}), Options{Brief: func(*http.Request) bool { return true }}, time.Millisecond)
+	c := g.behindAWrite("/echo", "PUT /echo value")
+	c.send(put("/echo/waits") + put("/echo/next"))
+	g.eventually("it is declined", func() bool { return declined.Load() == 1 })
+	other := g.behindAWrite("/echo", "PUT /echo value")
+	other.send(put("/echo/other"))
+	other.hears("PUT /echo/other value")
+	close(release)
+	c.hears("PUT /echo/waits value")
+	c.hears("PUT /echo/next value")
+}

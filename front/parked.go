@@ -70,13 +70,13 @@ func (c *conn) writePending(by *worker) (next nextStep) {
 		w.conn, w.headWritten = c, true
 		w.status, w.chunked, w.isHead = c.pending.status, c.pending.chunked, c.pending.isHead
 	}
-	x.response.worker, x.response.hurried = by, false
+	x.response.worker, x.response.inPoller = by, false
 	defer func() {
 		if p := recover(); p != nil {
 			c.logPanic(p)
 			next = closeConn
 		}
-		if c.pending == nil || c.pending.held == nil {
+		if !c.isHeld() {
 			x.free()
 		}
 	}()

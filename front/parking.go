@@ -50,7 +50,7 @@ const (
 // wanted is what a parked connection reacts to.
 func (c *conn) wanted() uint32 {
 	switch {
-	case c.pending != nil && c.pending.held != nil:
+	case c.isHeld():
 		return 0 // its response comes soon, and tells whether the client is there
 	case c.readAhead != nil:
 		return isBroken

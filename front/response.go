@@ -36,7 +36,8 @@ type response struct {
 	chunked     bool
 	closeAfter  bool            // the connection closes after this response
 	parked      *parkedResponse // set by Park
-	hurried     bool            // the poller calls the handler: nothing is sent before that has returned
+	inPoller    bool            // the poller calls the handler: nothing is sent before that has returned
+	declined    bool            // set by Decline
 	hasDeadline bool            // the handler has set a write deadline
 	worker      *worker         // the worker that writes to a parked response; nil for any other goroutine
 }
@@ -62,7 +63,7 @@ func (w *response) Write(p []byte) (int, error) {
 	if !w.headWritten {
 		w.appendHead(p, false)
 	}
-	if len(p) >= minDirect && w.worker == nil && !w.isHead && !w.hurried {
+	if len(p) >= minDirect && w.worker == nil && !w.isHead && !w.inPoller {
 		w.sendDirect(p)
 	} else if w.appendBody(p); len(w.out) >= flushSize {
 		w.send()
@@ -205,9 +206,9 @@ func (w *response) commitHead() {
 // Flush implements http.Flusher.
 func (w *response) Flush() { _ = w.FlushError() }
 
-// send sends the bytes in out, unless the handler is hurried.
+// send sends the bytes in out, unless the poller has called the handler.
 func (w *response) send() {
-	if len(w.out) == 0 || w.hurried {
+	if len(w.out) == 0 || w.inPoller {
 		return
 	}
 	switch {

@@ -40,9 +40,10 @@ func clientOf(r *http.Request) string {
 // authorizeKey checks that a client may do what it asks for on the keys API. It returns the View by
 // which that was decided, and a read has to be answered from that View: in a newer one the client
 // may have lost its rights. The path counts as the client sent it.
-func (h *handler) authorizeKey(r *http.Request, c *store.Command, a *additions) (*store.View, error) {
+func (h *handler) authorizeKey(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions) (*store.View, error) {
 	return h.authorize(func(v *store.View) error {
 		who := credentialsOf(r)
+		who.NoWait = !mayWait(w)
 		if r.Method != http.MethodGet && r.Method != http.MethodHead && withinPath(c.Path, selfPrefix) {
 			return h.auth.AllowRoot(detachedContext(r), v, who) // what is mapped there can be read without a password
 		}

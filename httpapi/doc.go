@@ -10,7 +10,7 @@
 //	form.go      finds the parameters in it, in whatever form a client sends them
 //	request.go   makes a store.Command of method, key, query and form (params.go), or an error
 //	auth.go      asks package auth whether the client may do that
-//	write.go     a write: through the log, and back with its event
+//	write.go     a write: through the log, and back with its event; held.go does so without a goroutine
 //	read.go      a read: a key or a listing of a View, written in bounded memory (encode.go, encoder.go)
 //	watch.go     a watch: waits for events, without a goroutine if package front serves the request
 //	errors.go    makes an answer of an error; nothing else does

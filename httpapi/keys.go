@@ -2,8 +2,10 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 	"net/http"
 
+	"pando/auth"
 	"pando/store"
 )
 
@@ -29,8 +31,11 @@ func (h *handler) serveKey(w http.ResponseWriter, r *http.Request, key string) {
 		}
 	}
 	if err == nil {
-		h.observer.KeyV2(key)
 		err = h.execute(w, r, &c, a, &p)
+	}
+	if errors.Is(err, auth.ErrUnverified) {
+		w.(holdingWriter).Decline()
+		return
 	}
 	if err != nil {
 		p.status = h.fail(w, r, err)
@@ -58,11 +63,7 @@ func (h *handler) parseRequest(w http.ResponseWriter, r *http.Request, key strin
 // execute checks that the client may do what it asks for, does it and answers. If it returns an
 // error, nothing has been answered yet.
 func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, p *progress) error {
-	if err := h.server.WaitReady(detachedContext(r)); err != nil {
-		return err
-	}
-	h.server.View().CountAuthLookup()
-	v, err := h.authorizeKey(r, c, a)
+	v, err := h.admit(w, r, c, a)
 	if err != nil {
 		return err
 	}
@@ -71,7 +72,7 @@ func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Comma
 		if err := h.server.ReadBarrier(detachedContext(r)); err != nil {
 			return err
 		}
-		if v, err = h.authorizeKey(r, c, a); err != nil { // by what is known now
+		if v, err = h.authorizeKey(w, r, c, a); err != nil { // by what is known now
 			return err
 		}
 		p.executed = h.now().Sub(p.started)
@@ -82,6 +83,20 @@ func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Comma
 		return h.read(w, r, c, a, v, p)
 	}
 	return h.write(w, r, c, p)
+}
+
+// admit waits until keys are served, authorizes a request and counts it. After auth.ErrUnverified
+// nothing has been counted, because the request comes again.
+func (h *handler) admit(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions) (*store.View, error) {
+	if err := h.server.WaitReady(detachedContext(r)); err != nil {
+		return nil, err
+	}
+	v, err := h.authorizeKey(w, r, c, a)
+	if !errors.Is(err, auth.ErrUnverified) {
+		h.observer.KeyV2(clientKey(c.Path))
+		h.server.View().CountAuthLookup()
+	}
+	return v, err
 }
 
 // detachedContext is the context of a request that is carried out even if its client sends nothing

@@ -2,8 +2,6 @@ package httpapi
 
 import (
 	"net/http"
-	"strings"
-	"sync/atomic"
 
 	"pando/eventhistory"
 	"pando/store"
@@ -38,74 +36,6 @@ func (h *handler) answerWrite(w http.ResponseWriter, result *store.Result, p *pr
 	enc.end()
 	p.status = enc.status
 	return nil
-}
-
-// holdingWriter is an http.ResponseWriter whose whole response can wait without a goroutine, as those of package front.
-type holdingWriter interface {
-	http.ResponseWriter
-	// MayWait reports whether the handler may wait for something. If not, it holds the response, or answers at once.
-	MayWait() bool
-	// Waker returns a function that has a held response written. Any goroutine may call it.
-	Waker() (wake func())
-	// Hold is called before anything is written, and the handler returns after it. The request stays as it is. write is
-	// called after each wake, until it returns true: then it has written the response.
-	Hold(write func(http.ResponseWriter) (done bool))
-}
-
-// IsWrite reports whether a request changes keys and is in plain form: its handler has to wait for nothing but the log.
-func IsWrite(r *http.Request) bool {
-	switch r.Method {
-	case http.MethodPut, http.MethodPost, http.MethodDelete:
-		return strings.HasPrefix(r.URL.Path, keysRoute) && r.Header["Authorization"] == nil && r.Header["Content-Encoding"] == nil
-	}
-	return false
-}
-
-// heldWrite is a write whose response is held until the log has answered.
-type heldWrite struct {
-	*handler
-	request  *http.Request
-	progress progress
-	wake     func()
-	answered atomic.Bool // result and err are set
-	result   store.Result
-	err      error
-}
-
-// writeLater sends a command through the log, and holds the response until its event is there. Where many write at a
-// time, that takes much less than a goroutine that waits for each.
-func (h *handler) writeLater(w holdingWriter, r *http.Request, c *store.Command, p *progress) error {
-	held := &heldWrite{handler: h, request: r, progress: *p, wake: w.Waker()}
-	if err := h.server.DoThen(*c, held.take); err != nil {
-		return err
-	}
-	w.Hold(held.write)
-	return nil
-}
-
-// take has the response written.
-func (hw *heldWrite) take(result store.Result, t Timing, err error) {
-	hw.result, hw.err = result, err
-	hw.progress.timing = t
-	hw.answered.Store(true)
-	hw.wake()
-}
-
-// write writes the response, if its event is there.
-func (hw *heldWrite) write(w http.ResponseWriter) (done bool) {
-	if !hw.answered.Load() {
-		return false
-	}
-	p, err := &hw.progress, hw.err
-	p.executed = hw.now().Sub(p.started)
-	if err == nil {
-		err = hw.answerWrite(w, &hw.result, p)
-	}
-	if err != nil {
-		p.status = hw.fail(w, hw.request, err)
-	}
-	hw.observe(hw.request, p, false)
-	return true
 }
 
 // statusOf is 201 if the write created a node, else 200.

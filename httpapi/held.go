@@ -1,0 +1,104 @@
+package httpapi
+
+import (
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"pando/store"
+)
+
+// holdingWriter is an http.ResponseWriter whose whole response can wait without a goroutine, as
+// those of package front.
+type holdingWriter interface {
+	http.ResponseWriter
+	// MayWait reports whether the handler may wait for something. If not, it answers at once, or
+	// calls Hold or Decline.
+	MayWait() bool
+	// Decline has the handler called again with the same request, and then it may wait.
+	Decline()
+	// Waker returns a function that has a held response written. Any goroutine may call it.
+	Waker() (wake func())
+	// Hold is called before anything is written, and the handler returns after it. The request
+	// stays as it is. write is called after each wake, until it returns true: then it has written
+	// the response.
+	Hold(write func(http.ResponseWriter) (done bool))
+}
+
+// mayWait reports whether the handler of a response has a goroutine of its own.
+func mayWait(w http.ResponseWriter) bool {
+	held, ok := w.(holdingWriter)
+	return !ok || held.MayWait()
+}
+
+// IsWrite reports whether a request changes keys and is not compressed. Its handler needs no
+// goroutine: it holds the response, or declines the request if a password has to be checked.
+func IsWrite(r *http.Request) bool {
+	switch r.Method {
+	case http.MethodPut, http.MethodPost, http.MethodDelete:
+		return strings.HasPrefix(r.URL.Path, keysRoute) && r.Header["Content-Encoding"] == nil
+	}
+	return false
+}
+
+// heldWrite is a write whose response is held until the log has answered.
+type heldWrite struct {
+	*handler
+	request  *http.Request
+	progress progress
+	wake     func()
+	answered atomic.Bool // result and err are set
+	result   store.Result
+	err      error
+
+	// The methods setOutcome and respond as functions, made once for all uses of a heldWrite.
+	onOutcome func(store.Result, Timing, error)
+	onWake    func(http.ResponseWriter) bool
+}
+
+// heldWrites are those whose responses have been written.
+var heldWrites sync.Pool
+
+// writeLater sends a command through the log, and holds the response until its event is there.
+// Where many write at a time, that takes much less than a goroutine that waits for each.
+func (h *handler) writeLater(w holdingWriter, r *http.Request, c *store.Command, p *progress) error {
+	hw, reused := heldWrites.Get().(*heldWrite)
+	if !reused {
+		hw = new(heldWrite)
+		hw.onOutcome, hw.onWake = hw.setOutcome, hw.respond
+	}
+	hw.handler, hw.request, hw.progress, hw.wake = h, r, *p, w.Waker()
+	if err := h.server.DoThen(*c, hw.onOutcome); err != nil {
+		return err
+	}
+	w.Hold(hw.onWake)
+	return nil
+}
+
+// setOutcome keeps what the log has answered, and wakes the response.
+func (hw *heldWrite) setOutcome(result store.Result, t Timing, err error) {
+	hw.result, hw.progress.timing, hw.err = result, t, err
+	wake := hw.wake
+	hw.answered.Store(true) // from here on, respond may give hw to another request
+	wake()
+}
+
+// respond writes the response if the log has answered, and returns hw to the pool.
+func (hw *heldWrite) respond(w http.ResponseWriter) (done bool) {
+	if !hw.answered.Load() {
+		return false
+	}
+	p, err := &hw.progress, hw.err
+	p.executed = hw.now().Sub(p.started)
+	if err == nil {
+		err = hw.answerWrite(w, &hw.result, p)
+	}
+	if err != nil {
+		p.status = hw.fail(w, hw.request, err)
+	}
+	hw.observe(hw.request, p, false)
+	*hw = heldWrite{onOutcome: hw.onOutcome, onWake: hw.onWake}
+	heldWrites.Put(hw)
+	return true
+}

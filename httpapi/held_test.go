@@ -1,0 +1,161 @@
+package httpapi
+
+import (
+	"errors"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"pando/store"
+)
+
+// holder is a response that can be held, as those of package front.
+type holder struct {
+	*recorder
+	inPoller bool
+	declined bool
+	woken    chan struct{}
+	held     func(http.ResponseWriter) bool
+}
+
+func (w *holder) MayWait() bool                             { return !w.inPoller }
+func (w *holder) Decline()                                  { w.declined = true }
+func (w *holder) Waker() func()                             { return func() { w.woken <- struct{}{} } }
+func (w *holder) Hold(write func(http.ResponseWriter) bool) { w.held = write }
+
+// TestHeldWrites: a write among many, whose response is held, gets the answer that it gets alone.
+func TestHeldWrites(t *testing.T) {
+	requests := []struct{ method, target, form string }{
+		{"PUT", "/v2/keys/a", "value=1"},
+		{"PUT", "/v2/keys/a", "value=2&ttl=5"},
+		{"PUT", "/v2/keys/a?prevValue=2", "value=3"},
+		{"PUT", "/v2/keys/a?prevValue=2", "value=4"},
+		{"PUT", "/v2/keys/a/b", "value=1"},
+		{"PUT", "/v2/keys/d?dir=true", ""},
+		{"PUT", "/v2/keys/d?dir=true", ""},
+		{"PUT", "/v2/keys/e?prevExist=true", "value=1"},
+		{"PUT", "/v2/keys/e?ttl=x", "value=1"},
+		{"PUT", "/v2/keys/e", "{}"},
+		{"POST", "/v2/keys/d", "value=1"},
+		{"DELETE", "/v2/keys/d", ""},
+		{"DELETE", "/v2/keys/d?recursive=true", ""},
+		{"DELETE", "/v2/keys/nothing", ""},
+	}
+	alone, crowd := newRig(t, Options{}), newRig(t, Options{})
+	crowd.crowded = true
+	for i, r := range requests {
+		want, got := alone.do(r.method, r.target, r.form), crowd.doHeld(t, r.method, r.target, r.form, i%2 == 0)
+		if got.Code != want.Code || got.Body.String() != want.Body.String() || !maps.EqualFunc(got.Header(), want.Header(), equalValues) {
+			t.Errorf("%s %s: %d %v %s, alone %d %v %s", r.method, r.target, got.Code, got.Header(), got.Body, want.Code, want.Header(), want.Body)
+		}
+	}
+}
+
+func equalValues(a, b []string) bool { return strings.Join(a, "\n") == strings.Join(b, "\n") }
+
+// doHeld is do with a response that can be held.
+func (g *rig) doHeld(t *testing.T, method, target, form string, inPoller bool) *recorder {
+	t.Helper()
+	r := httptest.NewRequest(method, target, strings.NewReader(form))
+	if form != "" {
+		r.Header.Set("Content-Type", formType)
+	}
+	w := &holder{recorder: newRecorder(), inPoller: inPoller, woken: make(chan struct{}, 1)}
+	g.handler.ServeHTTP(w, r)
+	if w.held == nil {
+		return w.recorder // it was refused
+	}
+	select {
+	case <-w.woken:
+	case <-time.After(time.Minute):
+		t.Fatalf("%s %s: it is never woken", method, target)
+	}
+	if !w.held(w) {
+		t.Errorf("%s %s: it is woken, and has no answer", method, target)
+	}
+	return w.recorder
+}
+
+// undecided is a Server whose test gives the outcome of a write.
+type undecided struct {
+	*lone
+	then func(store.Result, Timing, error)
+}
+
+func (s *undecided) DoThen(_ store.Command, then func(store.Result, Timing, error)) error {
+	s.then = then
+	return nil
+}
+
+// putInPoller calls a handler that may not wait. login is "name:password", or "" for none.
+func putInPoller(h http.Handler, login, key string) *holder {
+	r := httptest.NewRequest("PUT", keysRoute+key+"?value=1", nil)
+	if name, password, given := strings.Cut(login, ":"); given {
+		r.SetBasicAuth(name, password)
+	}
+	w := &holder{recorder: newRecorder(), inPoller: true, woken: make(chan struct{}, 1)}
+	h.ServeHTTP(w, r)
+	return w
+}
+
+// TestHeldWriteIsWokenEarly: nothing is written before the log has answered, and nothing of the
+// write before.
+func TestHeldWriteIsWokenEarly(t *testing.T) {
+	s := &undecided{lone: newLone(t, store.Options{})}
+	h := New(s, Options{})
+	for _, cause := range []string{"too late", "too many"} {
+		w := putInPoller(h, "", "/a")
+		if w.held(w) || w.Body.Len() > 0 {
+			t.Fatal("it answers without an outcome")
+		}
+		s.then(store.Result{}, Timing{}, &Failure{Status: http.StatusServiceUnavailable, Cause: cause})
+		if !w.held(w) || w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), cause) {
+			t.Errorf("%d %s", w.Code, w.Body)
+		}
+	}
+	w := putInPoller(h, "", "/a")
+	s.then(store.Result{}, Timing{}, ErrStopped)
+	defer func() {
+		if p := recover(); p == nil || !errors.Is(p.(error), http.ErrAbortHandler) {
+			t.Errorf("a server that stops cuts the connection, and this panics with %v", p)
+		}
+	}()
+	w.held(w)
+}
+
+// TestThePollerChecksNoPassword: it serves users whose passwords are remembered, within their
+// rights, and declines all others without a trace.
+func TestThePollerChecksNoPassword(t *testing.T) {
+	g := newAuthRig(t)
+	declines := func(login string) {
+		t.Helper()
+		before := g.store.Stats()
+		w := putInPoller(g.handler, login, "/u")
+		if !w.declined || w.held != nil || w.Body.Len() > 0 || g.store.Stats() != before {
+			t.Errorf("%s: declined %v, %q, %+v", login, w.declined, w.Body, g.store.Stats())
+		}
+	}
+	declines("u:upw")
+	g.as("u:upw", "GET", "/v2/keys/u", "")
+	declines("u:wrong")
+	declines("nobody:upw")
+
+	w := putInPoller(g.handler, "u:upw", "/u")
+	if w.held == nil {
+		t.Fatalf("a remembered password: declined %v, %s", w.declined, w.Body)
+	}
+	if <-w.woken; !w.held(w) || w.Code != http.StatusCreated {
+		t.Errorf("a remembered password: %d %s", w.Code, w.Body)
+	}
+	for _, login := range []string{"u:upw", ""} {
+		if w := putInPoller(g.handler, login, "/secret"); w.Body.String() != unauthorized {
+			t.Errorf("%q without the right: %d %s", login, w.Code, w.Body)
+		}
+	}
+
+	g.as("root:rpw", "PUT", "/v2/auth/users/u", `{"user":"u","password":"another"}`)
+	declines("u:upw")
+}
