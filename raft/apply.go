@@ -38,7 +38,7 @@ type StateMachine interface {
 	// the end of each batch, with the index and term of its last entry, before any
 	// proposer of the batch is woken.
 	Publish(index, term uint64)
-	// Notify wakes watchers of what was published, after the proposers.
+	// Notify wakes watchers of what was published, after the proposers that wait.
 	Notify()
 	// Image is an immutable picture of the published state, to be written as a
 	// snapshot from another goroutine while applying goes on. It is a snapshot.Paired if it is half of the state.
@@ -230,28 +230,44 @@ func (a *applier) applyEntry(e *raftpb.Entry) error {
 		return fmt.Errorf("log entry %d cannot be applied: %w", e.GetIndex(), err)
 	}
 	if id != 0 {
-		a.results = append(a.results, applied{id: id, data: e.GetData(), result: result, begun: a.begun})
+		a.results = append(a.results, applied{id: id, data: e.GetData(), result: result})
 	}
 	return nil
 }
 
 // publish shows what was applied, in the order that readers rely on: first the history and the
-// View, then the waiting writers, then the watchers.
+// View, then the writers and the watchers.
 func (a *applier) publish(p *published, entries int) {
 	a.levels = a.n.sm.Levels()
 	a.level = levelOf(a.conf, a.levels, a.n.meta.NodeID)
 	p.level, p.levels = a.level, a.levels
 	a.n.level.Store(int32(a.level))
 	a.n.sm.Publish(p.index, p.term)
-	a.n.waiters.wake(a.results)
-	clear(a.results)
-	a.results = a.results[:0]
-	a.n.sm.Notify()
+	a.tell()
 	if entries > 0 { // else a snapshot was installed
 		now := time.Now()
 		a.n.cfg.Observer.Applied(entries, now.Sub(a.begun))
 		a.begun = now
 	}
+}
+
+// tell passes on what was published: first to the proposers that wait, then to the watchers, then
+// to the callbacks of ProposeThen. Watchers do not wait for the work that those start.
+func (a *applier) tell() {
+	a.n.waiters.claim(a.results)
+	now := time.Now()
+	end := func(callbacks bool) {
+		for _, r := range a.results {
+			if p := r.proposal; p != nil && (p.then != nil) == callbacks {
+				p.end(outcome{result: r.result, timing: p.timing(a.begun, now)})
+			}
+		}
+	}
+	end(false)
+	a.n.sm.Notify()
+	end(true)
+	clear(a.results)
+	a.results = a.results[:0]
 }
 
 // watched reports whether somebody may see what is published. Nobody does while the log is

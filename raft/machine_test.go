@@ -21,8 +21,9 @@ type list struct {
 	applying  []string // applied, perhaps not published
 	published []string
 	index     uint64
-	restored  int         // how many commands came from a snapshot
-	large     atomic.Bool // snapshots are largeImages
+	restored  int          // how many commands came from a snapshot
+	large     atomic.Bool  // snapshots are largeImages
+	notified  atomic.Int64 // how many commands were published at the last Notify
 	members   int
 	refuse    func(*raftpb.ConfChange) bool // optional: changes that are not valid
 	replayed  atomic.Uint64                 // index of the last entry that Replay got
@@ -79,7 +80,11 @@ func (l *list) Publish(index, _ uint64) {
 	l.published, l.index = slices.Clone(l.applying), index
 }
 
-func (l *list) Notify() {}
+func (l *list) Notify() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.notified.Store(int64(len(l.published)))
+}
 
 func (l *list) Image() snapshot.Payload {
 	if l.large.Load() {

@@ -83,6 +83,23 @@ func TestProposeThen(t *testing.T) {
 	}
 }
 
+// TestCallbacksFollowWatchers: the watchers have been told of a write when its callback is called.
+func TestCallbacksFollowWatchers(t *testing.T) {
+	r := launch(t, testConfig(t, fsys.OS, t.TempDir())).ready()
+	notified := make(chan int64, 1)
+	id := r.ids.Next()
+	err := r.node.ProposeThen(id, command(id, "a"), patience, func(any, Timing, error) {
+		notified <- r.sm.notified.Load()
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.node.Drive()
+	if n := <-notified; n != 1 {
+		t.Errorf("the watchers know of %d commands, not of 1", n)
+	}
+}
+
 // TestCrowded: it is crowded while proposals come several at a time.
 func TestCrowded(t *testing.T) {
 	disk := &stuck{}

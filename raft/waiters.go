@@ -55,24 +55,21 @@ func (w *waiters) remove(p *proposal) {
 
 // applied is the result of one entry, kept until its batch is published.
 type applied struct {
-	id     uint64
-	data   []byte
-	result any
-	begun  time.Time // of its batch
+	id       uint64
+	data     []byte
+	result   any
+	proposal *proposal // set by claim; nil if nobody waits here
 }
 
-// wake gives the proposers of a batch their results.
-func (w *waiters) wake(batch []applied) {
+// claim finds the proposals of a batch, and removes them. The caller has to end them.
+func (w *waiters) claim(batch []applied) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	now := time.Now()
-	for _, a := range batch {
-		p, ok := w.byID[a.id]
-		if !ok || !bytes.Equal(p.data, a.data) {
-			continue
+	for i, a := range batch {
+		if p, ok := w.byID[a.id]; ok && bytes.Equal(p.data, a.data) {
+			w.forget(p)
+			batch[i].proposal = p
 		}
-		w.forget(p)
-		p.end(outcome{result: a.result, timing: p.timing(a.begun, now)})
 	}
 }
 

@@ -17,15 +17,12 @@ func TestOnlyTheOwnBytesWakeAProposer(t *testing.T) {
 	if w.add(&proposal{id: 7, data: []byte("other"), done: make(chan outcome, 1)}) {
 		t.Error("a second proposal with the same ID is taken")
 	}
-	w.wake([]applied{{id: 7, data: []byte("theirs"), result: "wrong"}})
-	select {
-	case o := <-p.done:
-		t.Fatalf("woken by another member's entry with %v", o.result)
-	default:
-	}
-	w.wake([]applied{{id: 7, data: []byte("mine"), result: "right"}})
-	if o := <-p.done; o.result != "right" || o.err != nil {
-		t.Errorf("got %v, %v", o.result, o.err)
+	batch := []applied{{id: 7, data: []byte("theirs")}, {id: 7, data: p.data}, {id: 7, data: p.data}}
+	w.claim(batch)
+	for i, want := range []*proposal{nil, p, nil} {
+		if got := batch[i].proposal; got != want {
+			t.Errorf("entry %d, %s, belongs to %p, not to %p", i, batch[i].data, got, want)
+		}
 	}
 }
 

@@ -85,8 +85,7 @@ func (s *Store) AdoptV3() {
 	s.Publish(v.RaftIndex, v.RaftTerm)
 }
 
-// Notify tells the watchers of what was published since the last call. The apply goroutine calls it after the proposers
-// have been answered.
+// Notify tells the watchers of what was published since the last call. The apply goroutine calls it.
 func (s *Store) Notify() { s.hub.Notify() }
 
 // View returns the published state: one atomic load, from any goroutine.
