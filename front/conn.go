@@ -54,6 +54,8 @@ type conn struct {
 	listened  bool            // the poller reports what happens
 	heard     atomic.Uint32   // what it has reported
 	pending   *parkedResponse // nil if no response waits
+	waker     func()          // wake, once a handler has asked for it
+	nextWoken *conn           // in the queue of the workers, whose mutex guards it
 	readAhead []byte          // the beginning of the next request, read while parked; no more is read then
 	// idleSince is when the connection was parked without a response, in nanoseconds since 1970;
 	// else 0.
@@ -218,7 +220,7 @@ func (c *conn) closeIfIdle() {
 		if c.pending == nil {
 			c.close()
 		} else {
-			c.server.workers.enqueue(c)
+			c.enqueue()
 		}
 	}
 }

@@ -228,3 +228,45 @@ func TestDeclinedRequests(t *testing.T) {
 	c.hears("PUT /echo/waits value")
 	c.hears("PUT /echo/next value")
 }
+
+// TestHeldResponsesWaitForNobody: neither long held responses nor parked ones keep a short held
+// response from being written, even if there are more of them than workers.
+func TestHeldResponsesWaitForNobody(t *testing.T) {
+	for _, path := range []string{"/long", "/parked"} {
+		t.Run(path[1:], func(t *testing.T) {
+			var pausing atomic.Int64
+			release := make(chan struct{})
+			defer close(release)
+			pause := func() bool {
+				pausing.Add(1)
+				<-release
+				return true
+			}
+			g := newRig(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				ours := w.(*response)
+				switch r.URL.Path {
+				case "/long":
+					ours.Hold(func(w http.ResponseWriter) bool {
+						_, _ = w.Write(make([]byte, flushSize))
+						return pause()
+					})
+				case "/parked":
+					ours.Park(func(w http.ResponseWriter) bool {
+						return w.(*response).worker != nil && pause()
+					}, func() {})
+				default:
+					ours.Hold(func(http.ResponseWriter) bool { return true })
+				}
+				ours.Waker()()
+			}), Options{})
+			count := int64(runtime.GOMAXPROCS(0))
+			for range count + 1 {
+				g.dial().send(put(path))
+			}
+			g.eventually("they pause", func() bool { return pausing.Load() >= count })
+			c := g.dial()
+			c.send(put("/short"))
+			c.hears("")
+		})
+	}
+}

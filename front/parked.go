@@ -18,7 +18,12 @@ type parkedResponse struct {
 
 // Waker returns a function that makes a parked response call write again. It may be called from any
 // goroutine and at any time, and does not wait.
-func (w *response) Waker() func() { return w.conn.wake }
+func (w *response) Waker() func() {
+	if w.conn.waker == nil {
+		w.conn.waker = w.conn.wake
+	}
+	return w.conn.waker
+}
 
 // Park makes the response wait without a goroutine. The handler has set header and status, and
 // returns after Park; it must not use the request any more.
@@ -90,6 +95,6 @@ func (c *conn) parkWithResponse() {
 	}
 	c.releaseBuffer()
 	if !c.park() {
-		c.server.workers.enqueue(c) // it was woken meanwhile
+		c.enqueue() // it was woken meanwhile
 	}
 }

@@ -67,7 +67,7 @@ func (c *conn) onEvent(heard uint32) {
 	if c.heard.Load()&c.wanted() != 0 {
 		c.react(c.serveArrived)
 	} else if !c.park() {
-		c.server.workers.enqueue(c)
+		c.enqueue()
 	}
 }
 
@@ -80,7 +80,7 @@ func (c *conn) react(serve func()) {
 	if c.readAhead != nil || !c.readEarly() {
 		c.close()
 	} else if !c.park() {
-		c.server.workers.enqueue(c)
+		c.enqueue()
 	}
 }
 
@@ -121,7 +121,7 @@ func (c *conn) wake() {
 		switch c.state.Load() {
 		case parked:
 			if c.state.CompareAndSwap(parked, busy) {
-				c.server.workers.enqueue(c)
+				c.enqueue()
 				return
 			}
 		case busy:

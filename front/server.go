@@ -57,7 +57,8 @@ type Server struct {
 	options Options
 	netHTTP *netHTTPListener
 	poller  *poller // nil: there is no epoll, and net/http serves everything
-	workers workers
+	// The workers for responses after Park, and for those after Hold.
+	parkedWorkers, heldWorkers workers
 	// parkAfter is the constant of that name, except in tests.
 	parkAfter time.Duration
 
@@ -84,7 +85,8 @@ func New(h http.Handler, o Options) *Server {
 	if s.options.Held == nil {
 		s.options.Held = func() {}
 	}
-	s.workers.server = s
+	s.parkedWorkers = workers{server: s}
+	s.heldWorkers = workers{server: s, backlog: heldPerWorker}
 	var err error
 	if s.poller, err = newPoller(s.options.Held); err != nil {
 		o.Logger.Warn("epoll unavailable: net/http serves all requests, which takes more memory and time", zap.Error(err))

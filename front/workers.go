@@ -5,14 +5,21 @@ import (
 	"sync"
 )
 
+// heldPerWorker is how many held responses may wait for each worker before another one starts.
+// Starting a worker costs more than writing a response.
+const heldPerWorker = 32
+
 // workers write to parked connections that were woken. There are at most GOMAXPROCS of them, and
 // none while there is nothing to do: ten thousand watchers of one key do not need ten thousand
 // goroutines when it changes.
 type workers struct {
 	server  *Server
-	mu      sync.Mutex
-	queue   []*conn // those are busy, so each is in it once
-	running int     // workers that are not blocked
+	backlog int // how many connections may wait for each worker before another one starts
+
+	mu          sync.Mutex
+	first, last *conn // the queue, linked by conn.nextWoken; those are busy, so each is in it once
+	queued      int
+	running     int // workers that are not blocked
 }
 
 // worker is one of their goroutines.
@@ -23,18 +30,29 @@ type worker struct {
 	blocked bool
 }
 
-// enqueue queues a connection that was parked. The caller has made it busy.
-func (p *workers) enqueue(c *conn) {
+// enqueue gives a connection to the workers. The caller has made it busy. Held responses have
+// workers of their own, so that a write is not answered behind ten thousand watchers.
+func (c *conn) enqueue() {
+	p := &c.server.parkedWorkers
+	if c.isHeld() {
+		p = &c.server.heldWorkers
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.queue = append(p.queue, c)
+	if p.last == nil {
+		p.first = c
+	} else {
+		p.last.nextWoken = c
+	}
+	p.last = c
+	p.queued++
 	p.startWorker()
 }
 
-// startWorker starts a worker if there is something to do and a processor for it. The caller holds
+// startWorker starts a worker if there is enough to do and a processor for it. The caller holds
 // the mutex.
 func (p *workers) startWorker() {
-	if len(p.queue) > 0 && p.running < runtime.GOMAXPROCS(0) {
+	if p.queued > p.running*p.backlog && p.running < runtime.GOMAXPROCS(0) {
 		p.running++
 		p.server.wg.Go(p.run)
 	}
@@ -56,20 +74,25 @@ func (p *workers) run() {
 func (p *workers) next() *conn {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.queue) == 0 {
-		p.queue = nil
+	c := p.first
+	if c == nil {
 		p.running--
 		return nil
 	}
-	c := p.queue[0]
-	p.queue[0] = nil
-	p.queue = p.queue[1:]
+	p.first, c.nextWoken = c.nextWoken, nil
+	if p.queued--; p.queued == 0 {
+		p.last = nil
+	}
 	return c
 }
 
 // write writes to a client without waiting, as far as possible. If the client does not read, the
-// worker becomes its own and waits.
+// worker becomes its own and waits. So it does for a held response that is sent in pieces, because
+// that one's handler may pause between them.
 func (w *worker) write(c *conn, b []byte) error {
+	if !w.blocked && c.isHeld() {
+		w.leavePool() // a complete response is no longer held
+	}
 	if !w.blocked {
 		n, err := c.slot.tryWrite(b)
 		if err != nil || n == len(b) {
