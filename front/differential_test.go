@@ -39,6 +39,23 @@ var answers = map[string]http.HandlerFunc{
 		w.Header()["Date"] = []string{"a date of its own"}
 		_, _ = io.WriteString(w, "<html>")
 	},
+	"/lines": func(w http.ResponseWriter, r *http.Request) {
+		setLines(w)
+		fmt.Fprint(w, "<html>")
+	},
+	"/lines/after": func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Etag", "between")
+		w.Header().Set("X-Index", "replaced")
+		setLines(w)
+	},
+	"/lines/before": func(w http.ResponseWriter, r *http.Request) {
+		setLines(w)
+		http.Error(w, w.Header().Get("X-Index"), http.StatusNotFound)
+	},
+	"/lines/304": func(w http.ResponseWriter, r *http.Request) {
+		setLines(w)
+		w.WriteHeader(http.StatusNotModified)
+	},
 	"/no-date": func(w http.ResponseWriter, r *http.Request) { w.Header()["Date"] = nil },
 	"/no-type": func(w http.ResponseWriter, r *http.Request) {
 		w.Header()["Content-Type"] = nil
@@ -88,6 +105,16 @@ var answers = map[string]http.HandlerFunc{
 	"/deadline": func(w http.ResponseWriter, r *http.Request) {
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(-time.Second))
 	},
+}
+
+// setLines sets two fields, with SetFields if there is such a method.
+func setLines(w http.ResponseWriter) {
+	if ours, ok := w.(*response); ok {
+		ours.SetFields(append(ours.FieldBuffer(), "Content-Type: a/b\r\nX-Index: 7: 8\r\n"...))
+		return
+	}
+	w.Header().Set("Content-Type", "a/b")
+	w.Header().Set("X-Index", "7: 8")
 }
 
 func init() {

@@ -1,13 +1,41 @@
 package front
 
 import (
+	"bytes"
 	"net/http"
 	"net/textproto"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 )
+
+// FieldBuffer returns an empty buffer, to which the handler appends the lines for SetFields.
+func (w *response) FieldBuffer() []byte {
+	w.fieldsToHeader()
+	return w.fields
+}
+
+// SetFields sets header fields for a fraction of what Header costs. The lines are in FieldBuffer,
+// each as "Name: value\r\n", sorted by name. Content-Type is among them; Connection, Content-Length
+// and Date are not. They are sent unchecked, so they must not have text of a client. To set more
+// fields, the handler calls Header again.
+func (w *response) SetFields(lines []byte) {
+	if w.fields = lines; len(w.header) > 0 {
+		w.fieldsToHeader()
+	}
+}
+
+// fieldsToHeader moves the lines of SetFields into the header, for a response that has other fields
+// as well.
+func (w *response) fieldsToHeader() {
+	for line := range bytes.Lines(w.fields) {
+		name, value, _ := strings.Cut(string(bytes.TrimSuffix(line, lineEnd)), ": ")
+		w.header[name] = []string{value}
+	}
+	w.fields = w.fields[:0]
+}
 
 // appendStatusLine appends the first line of a response.
 func appendStatusLine(b []byte, status int) []byte {
@@ -24,15 +52,18 @@ func appendStatusLine(b []byte, status int) []byte {
 }
 
 // appendFields appends the header fields that a handler has set, sorted by name, as net/http does.
-func appendFields(b []byte, h http.Header) []byte {
+func (w *response) appendFields(b []byte) []byte {
+	if len(w.header) == 0 {
+		return append(b, w.fields...)
+	}
 	var short [16]string
 	sorted := short[:0]
-	for name := range h {
+	for name := range w.header {
 		sorted = append(sorted, name)
 	}
 	slices.Sort(sorted)
 	for _, name := range sorted {
-		for _, value := range h[name] {
+		for _, value := range w.header[name] {
 			b = appendField(b, name, value)
 		}
 	}

@@ -26,6 +26,7 @@ type response struct {
 	exchange *exchange // that it is a part of
 	conn     *conn
 	header   http.Header
+	fields   []byte // set by SetFields, in place of the header: one of the two is empty
 	status   int    // 0 until WriteHeader
 	out      []byte // bytes to send: the head once it is complete, and the body after it
 	held     []byte // the body so far, while it is held back
@@ -43,7 +44,10 @@ type response struct {
 }
 
 // Header implements http.ResponseWriter. It must not be changed after WriteHeader.
-func (w *response) Header() http.Header { return w.header }
+func (w *response) Header() http.Header {
+	w.fieldsToHeader()
+	return w.header
+}
 
 // WriteHeader implements http.ResponseWriter.
 func (w *response) WriteHeader(status int) {
@@ -129,10 +133,10 @@ func (w *response) appendHead(next []byte, complete bool) {
 		delete(w.header, "Content-Length")
 	}
 	if w.status == http.StatusNotModified {
-		delete(w.header, "Content-Type")
+		delete(w.Header(), "Content-Type")
 	}
 	w.out = appendStatusLine(w.out, w.status)
-	w.out = appendFields(w.out, w.header)
+	w.out = w.appendFields(w.out)
 	if _, dated := w.header["Date"]; !dated {
 		w.out = appendDate(w.out)
 	}
@@ -161,7 +165,7 @@ func (w *response) appendHead(next []byte, complete bool) {
 // needsType reports whether net/http would guess the Content-Type from the first bytes.
 func (w *response) needsType() bool {
 	_, typed := w.header["Content-Type"]
-	return !typed && hasBody(w.status) && w.header.Get("Content-Encoding") == ""
+	return !typed && len(w.fields) == 0 && hasBody(w.status) && w.header.Get("Content-Encoding") == ""
 }
 
 // hasBody reports whether a response of this status has a body (RFC 9110, section 6.4.1).
@@ -251,5 +255,5 @@ func (w *response) reset() {
 	if cap(out) > 2*flushSize {
 		out = nil
 	}
-	*w = response{header: w.header, out: out, held: held}
+	*w = response{header: w.header, fields: w.fields[:0], out: out, held: held}
 }

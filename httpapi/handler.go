@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"runtime/debug"
-	"sync/atomic"
 	"time"
 
 	"github.com/go-chi/chi/v5"
@@ -28,8 +27,6 @@ type handler struct {
 	bodies    budget
 	watchers  budget
 	backups   budget
-	// position caches the headers of the last View that was read from. Anyone may replace it.
-	position atomic.Pointer[position]
 
 	observer     Observer
 	keysAnswered func(method string, status int, took time.Duration)

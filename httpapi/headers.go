@@ -3,46 +3,43 @@ package httpapi
 import (
 	"net/http"
 	"strconv"
+
+	"pando/store"
 )
 
 // Values of headers are shared between answers: nobody changes a slice that is in a header.
 var typeJSON = []string{"application/json"}
 
-// position is a point in the log, as the values of three headers.
-type position struct {
-	index, raftIndex, raftTerm uint64
-	values                     [3]string
+// fieldsWriter is an http.ResponseWriter that takes header fields as the lines that are sent, as
+// those of package front. That saves a map, and sorting it.
+type fieldsWriter interface {
+	// FieldBuffer returns an empty buffer to append the lines to.
+	FieldBuffer() []byte
+	// SetFields sets the fields of lines that are sorted by name.
+	SetFields(lines []byte)
 }
 
-func newPosition(index, raftIndex, raftTerm uint64) *position {
-	var digits [60]byte
-	b := strconv.AppendUint(digits[:0], index, 10)
-	i := len(b)
-	b = strconv.AppendUint(b, raftIndex, 10)
-	j := len(b)
-	b = strconv.AppendUint(b, raftTerm, 10)
-	text := string(b)
-	return &position{index, raftIndex, raftTerm, [3]string{text[:i], text[i:j], text[j:]}}
-}
-
-// setHeaders sets the headers of a successful answer: docs/spec/keys.md, section 10.
-func (h *handler) setHeaders(w http.ResponseWriter, p *position) {
+// setHeaders sets the headers of a successful answer: docs/spec/keys.md, section 10. index is the
+// etcd index, and v gives the position in the log.
+func (h *handler) setHeaders(w http.ResponseWriter, index uint64, v *store.View) {
 	header := w.Header()
+	if fields, ok := w.(fieldsWriter); ok && len(header) == 0 {
+		b := append(fields.FieldBuffer(), "Content-Type: application/json"...)
+		b = append(append(b, "\r\nX-Etcd-Cluster-Id: "...), h.clusterID[0]...)
+		b = strconv.AppendUint(append(b, "\r\nX-Etcd-Index: "...), index, 10)
+		b = strconv.AppendUint(append(b, "\r\nX-Raft-Index: "...), v.RaftIndex, 10)
+		b = strconv.AppendUint(append(b, "\r\nX-Raft-Term: "...), v.RaftTerm, 10)
+		fields.SetFields(append(b, "\r\n"...))
+		return
+	}
+	values := []string{decimal(index), decimal(v.RaftIndex), decimal(v.RaftTerm)}
 	header["Content-Type"] = typeJSON
 	header["X-Etcd-Cluster-Id"] = h.clusterID
-	header["X-Etcd-Index"] = p.values[0:1:1]
-	header["X-Raft-Index"] = p.values[1:2:2]
-	header["X-Raft-Term"] = p.values[2:3:3]
+	header["X-Etcd-Index"] = values[0:1:1]
+	header["X-Raft-Index"] = values[1:2:2]
+	header["X-Raft-Term"] = values[2:3:3]
 }
 
-// positionOf is newPosition with a cache: there are many reads between two writes.
-func (h *handler) positionOf(index, raftIndex, raftTerm uint64) *position {
-	if p := h.position.Load(); p != nil && p.index == index && p.raftIndex == raftIndex && p.raftTerm == raftTerm {
-		return p
-	}
-	p := newPosition(index, raftIndex, raftTerm)
-	h.position.Store(p)
-	return p
-}
+func decimal(n uint64) string { return strconv.FormatUint(n, 10) }
 
 func hexID(id uint64) string { return strconv.FormatUint(id, 16) }

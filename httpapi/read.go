@@ -17,7 +17,7 @@ func (h *handler) read(w http.ResponseWriter, r *http.Request, c *store.Command,
 	if refused != nil {
 		return refused
 	}
-	h.setHeaders(w, h.positionOf(v.Index, v.RaftIndex, v.RaftTerm))
+	h.setHeaders(w, v.Index, v)
 	if known := r.Header["If-None-Match"]; known != nil && !n.Dir() && unchanged(w, known, n.Modified()) {
 		p.status = http.StatusNotModified
 		w.WriteHeader(p.status)

@@ -204,7 +204,7 @@ func (s *self) sorted(v *store.View) (names []string, nodes []*store.Node) {
 
 // listSelf answers for all NAMEs, as if they were children of one directory.
 func (h *handler) listSelf(w http.ResponseWriter, r *http.Request, v *store.View, who *self, recursive bool) {
-	h.setHeaders(w, h.positionOf(v.Index, v.RaftIndex, v.RaftTerm))
+	h.setHeaders(w, v.Index, v)
 	enc := newEncoder(w)
 	defer enc.free()
 	enc.head, enc.now = r.Method == http.MethodHead, h.now()
@@ -240,7 +240,7 @@ func (h *handler) tellSelf(w http.ResponseWriter, v *store.View, who *self, name
 			return store.NewError(store.CodeKeyNotFound, "/"+names[0], v.Index)
 		}
 	}
-	h.setHeaders(w, h.positionOf(v.Index, v.RaftIndex, v.RaftTerm))
+	h.setHeaders(w, v.Index, v)
 	w.Header()["Content-Type"] = typeText
 	enc := newEncoder(w)
 	defer enc.free()

@@ -56,8 +56,7 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 		response.budget.give(response.cost)
 		return err
 	}
-	v := h.server.View()
-	h.setHeaders(w, newPosition(response.watcher.StartIndex(), v.RaftIndex, v.RaftTerm))
+	h.setHeaders(w, response.watcher.StartIndex(), h.server.View())
 	response.marks.setHeaders(w)
 	w.WriteHeader(http.StatusOK)
 	if canPark {

@@ -27,8 +27,7 @@ func (h *handler) answerWrite(w http.ResponseWriter, result *store.Result, p *pr
 	if result.Err != nil {
 		return result.Err
 	}
-	v := h.server.View()
-	h.setHeaders(w, newPosition(result.Event.Index(), v.RaftIndex, v.RaftTerm))
+	h.setHeaders(w, result.Event.Index(), h.server.View())
 	enc := newEncoder(w)
 	defer enc.free()
 	enc.status = statusOf(result.Event)
