@@ -42,6 +42,15 @@ func (b *body) giveBack(n int64) {
 	}
 }
 
+// wholeBody is a body that had been read before the handler was called, as by package front.
+type wholeBody interface{ Whole() string }
+
+// awaitsBody reports whether the client of a request may still have to send its body.
+func awaitsBody(r *http.Request) bool {
+	_, whole := r.Body.(wholeBody)
+	return r.ContentLength != 0 && !whole
+}
+
 // read returns the whole body of a request. It takes memory for what has arrived, not for what was
 // announced. A body that breaks off is an error. A client that is too slow loses its connection:
 // read panics.
@@ -49,8 +58,8 @@ func (b *body) read(w http.ResponseWriter, r *http.Request, max int64) (string, 
 	if r.ContentLength == 0 {
 		return "", nil
 	}
-	if whole, ok := r.Body.(interface{ Whole() string }); ok && r.ContentLength <= max {
-		return whole.Whole(), nil // it came with the head: package front
+	if whole, ok := r.Body.(wholeBody); ok && r.ContentLength <= max {
+		return whole.Whole(), nil
 	}
 	chunk := chunks.Get().(*[chunkSize]byte)
 	defer chunks.Put(chunk)

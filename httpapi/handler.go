@@ -48,7 +48,7 @@ type handler struct {
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer h.logPanic(r)
 	delete(r.Header, "Cookie") // never read; with HTTP/2 they take much more than the client has sent
-	if r.ContentLength != 0 {
+	if awaitsBody(r) {
 		startReadDeadline(w)
 	}
 	h.cors.set(w.Header(), r)

@@ -49,7 +49,7 @@ func (h *handler) parseRequest(w http.ResponseWriter, r *http.Request, key strin
 	if err := h.readForm(w, r, f); err != nil {
 		return store.Command{}, err
 	}
-	if r.ContentLength != 0 {
+	if awaitsBody(r) {
 		now = h.now() // a TTL begins when the request has come
 		p.read = now.Sub(p.started)
 	}

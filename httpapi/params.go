@@ -80,11 +80,11 @@ func (p *params) add(pairs string) error {
 			return errSemicolon
 		}
 		name, value, _ := strings.Cut(pair, "=")
-		name, err := url.QueryUnescape(name)
+		name, err := unescape(name)
 		if err != nil {
 			return err
 		}
-		if value, err = url.QueryUnescape(value); err != nil {
+		if value, err = unescape(value); err != nil {
 			return err
 		}
 		if i, known := paramOf(name); known {
@@ -92,6 +92,14 @@ func (p *params) add(pairs string) error {
 		}
 	}
 	return nil
+}
+
+// unescape is url.QueryUnescape. That one looks at each byte even if nothing is escaped.
+func unescape(s string) (string, error) {
+	if strings.IndexByte(s, '%') < 0 && strings.IndexByte(s, '+') < 0 {
+		return s, nil
+	}
+	return url.QueryUnescape(s)
 }
 
 func (p *params) set(i param, value string) {

@@ -26,7 +26,9 @@ func (h *handler) read(w http.ResponseWriter, r *http.Request, c *store.Command,
 	enc := newEncoder(w)
 	defer enc.free()
 	enc.head = c.Method == http.MethodHead
-	enc.now = h.now()
+	if n.Dir() || n.Expiration() != 0 {
+		enc.now = h.now()
+	}
 	key := clientKey(c.Path)
 	if a != nil {
 		enc.exact = a.exact
