@@ -20,18 +20,19 @@ func (n *Node) ProposeTimed(ctx context.Context, id uint64, data []byte, patienc
 	return n.await(ctx, &proposal{id: id, data: data, done: make(chan outcome, 1), queued: time.Now()}, patience, t)
 }
 
-// ProposeThen is ProposeTimed for a caller that does not wait. then is called once, with the outcome, by a goroutine of the
-// engine: it neither waits nor calls the node. After an error nothing was proposed, and then is not called.
+// ProposeThen is ProposeTimed for a caller that does not wait; patience must not be 0. then is
+// called once with the outcome, by any goroutine that works for the node. It must not wait, nor call
+// methods of the node other than Status. After an error nothing was proposed, and then is not called.
 func (n *Node) ProposeThen(id uint64, data []byte, patience time.Duration, then func(result any, t Timing, err error)) error {
 	now := time.Now()
 	return n.add(&proposal{id: id, data: data, then: then, queued: now, deadline: now.Add(patience)})
 }
 
 // Drive has the node take up what ProposeThen has been given since the last call: one round for many costs less than one for
-// each.
+// each. It neither writes nor applies anything itself.
 func (n *Node) Drive() {
 	if !n.loop.runner.awaitsDisk.Load() && !n.queue.empty() {
-		n.loop.run()
+		n.loop.runAs(urgent)
 	}
 }
 
@@ -98,11 +99,10 @@ func (n *Node) add(p *proposal) error {
 	if !n.waiters.add(p) {
 		return fmt.Errorf("too much waits, or request id %x is in use: %w", p.id, ErrTooManyRequests)
 	}
-	if err := n.queue.put(p); err != nil {
-		n.waiters.remove(p)
+	if err := n.queue.put(p); err != nil && n.waiters.remove(p) {
 		return err
 	}
-	return nil
+	return nil // it is queued, or the node has stopped meanwhile and ends it
 }
 
 // endLate ends the proposals whose deadline has passed. Each tick calls it.

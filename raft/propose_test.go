@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime/debug"
+	"strings"
 	"testing"
 	"time"
 
@@ -97,6 +99,38 @@ func TestCallbacksFollowWatchers(t *testing.T) {
 	r.node.Drive()
 	if n := <-notified; n != 1 {
 		t.Errorf("the watchers know of %d commands, not of 1", n)
+	}
+}
+
+// TestDriveAppliesNothing: its caller serves all parked connections, and applying may wait for the
+// disk. Drive finds a light entry that has just become durable.
+func TestDriveAppliesNothing(t *testing.T) {
+	r := launch(t, testConfig(t, fsys.OS, t.TempDir())).ready()
+	stacks := make(chan string, 2)
+	propose := func() {
+		id := r.ids.Next()
+		err := r.node.ProposeThen(id, command(id, "ab"), patience, func(any, Timing, error) {
+			stacks <- string(debug.Stack())
+		})
+		if err != nil {
+			t.Error(err)
+		}
+	}
+	l := r.node.loop
+	for range 10 {
+		l.runner.mu.Lock()
+		propose()
+		l.rounds()
+		if w := l.nextWrite(true); w != nil {
+			r.node.disk.writeAndUnlock(*w)
+		}
+		propose()
+		l.runner.awaitsDisk.Store(false)
+		l.runner.mu.Unlock()
+		r.node.Drive()
+		if both := <-stacks + <-stacks; strings.Contains(both, ").Drive(") {
+			t.Fatal(both)
+		}
 	}
 }
 

@@ -44,6 +44,7 @@ const (
 	anybody  caller = iota // has other things to do
 	proposer               // waits for a write
 	diskSide               // the disk goroutine
+	urgent                 // serves timers or many clients, and must never wait for the disk
 )
 
 // run has the loop do what there is to do. Any goroutine may call it when it has left news, unless
@@ -51,7 +52,8 @@ const (
 func (l *loop) run() { l.runAs(anybody) }
 
 // runAs is run. The disk goroutine applies nothing while there is something to write. On a lone
-// node a proposer writes its entry itself, because nobody can commit it before it is written.
+// node a proposer writes its entry itself, because nobody can commit it before it is written. An
+// urgent caller applies nothing, because that writes the commit index to the log.
 func (l *loop) runAs(who caller) {
 	if !l.runner.shared {
 		l.n.nudge()
@@ -65,7 +67,7 @@ func (l *loop) runAs(who caller) {
 		}
 		l.runner.again.Store(false)
 		l.rounds()
-		apply := l.nextApply(who == diskSide && l.toDisk.busy || runs >= maxRuns)
+		apply := l.nextApply(who == urgent || who == diskSide && l.toDisk.busy || runs >= maxRuns)
 		write := l.nextWrite(who == proposer && runs == 1 && apply == nil)
 		l.runner.mu.Unlock()
 		switch {

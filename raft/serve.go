@@ -33,11 +33,11 @@ func (l *loop) serve() {
 	defer l.timers.tick.Stop()
 	defer l.timers.campaign.Stop()
 	defer l.timers.commits.Stop()
-	l.run()
+	l.runAs(urgent)
 	for {
 		select {
 		case <-l.n.wake:
-			l.run()
+			l.runAs(urgent)
 		case <-l.timers.tick.C:
 			l.handle(func() { l.passTicks(l.clock.ranOut(l.follows())) })
 		case id := <-l.n.lost:
@@ -72,7 +72,7 @@ func (l *loop) handle(event func()) {
 		l.round()
 	}
 	l.runner.mu.Unlock()
-	l.run()
+	l.runAs(urgent)
 }
 
 func (l *loop) passTicks(ticks int) {

@@ -44,13 +44,15 @@ func (w *waiters) forget(p *proposal) {
 	w.bytes -= len(p.data)
 }
 
-// remove forgets a proposal whose caller has left.
-func (w *waiters) remove(p *proposal) {
+// remove forgets a proposal whose caller has left. It returns false if that has an outcome already.
+func (w *waiters) remove(p *proposal) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.byID[p.id] == p {
+	waits := w.byID[p.id] == p
+	if waits {
 		w.forget(p)
 	}
+	return waits
 }
 
 // applied is the result of one entry, kept until its batch is published.
