@@ -19,6 +19,10 @@ func (w *response) Hold(write func(http.ResponseWriter) (done bool)) {
 	w.parked = &parkedResponse{write: write, end: func() {}, held: w.exchange}
 }
 
+// WillWait is called by the write function of a held response before it does something that may
+// take long. Other responses do not wait for this one then.
+func (w *response) WillWait() { w.worker.leavePool() }
+
 // isHeld reports whether the connection's response is held. The owner calls it.
 func (c *conn) isHeld() bool { return c.pending != nil && c.pending.held != nil }
 
@@ -45,7 +49,7 @@ func (c *conn) serveArrived() {
 	}
 	c.dropUsed(x, used)
 	if next == unsent {
-		c.server.wg.Go(func() { c.goOn(c.leave(x, x.sendUnsent())) })
+		c.server.wg.Go(func() { c.sendUnsent(x) })
 		return
 	}
 	c.goOn(c.leave(x, next))
@@ -69,8 +73,11 @@ func (c *conn) parseBrief(x *exchange) (used int, ok bool) {
 	return used, true
 }
 
-// sendUnsent sends the response of a handler that the poller has called.
-func (w *response) sendUnsent() nextStep {
-	w.inPoller = false
-	return w.complete()
+// sendUnsent sends the response of a handler that the poller has called, and serves the requests
+// that follow.
+func (c *conn) sendUnsent(x *exchange) {
+	x.inPoller = false
+	next := x.response.complete()
+	c.limitIdle()
+	c.goOn(c.leave(x, next))
 }

@@ -1,6 +1,7 @@
 package front
 
 import (
+	"context"
 	"io"
 	"net/http"
 	"runtime"
@@ -204,7 +205,7 @@ func TestAHeldPanic(t *testing.T) {
 // and the poller goes on while it waits.
 func TestDeclinedRequests(t *testing.T) {
 	var declined atomic.Int32
-	release := make(chan struct{})
+	waiting, release := context.WithCancel(t.Context())
 	echo := newNotifier(t)
 	g := newRigParkingAfter(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if ours := w.(*response); r.URL.Path == "/echo/waits" {
@@ -214,7 +215,7 @@ func TestDeclinedRequests(t *testing.T) {
 				ours.Decline()
 				return
 			}
-			<-release
+			<-waiting.Done()
 		}
 		echo.ServeHTTP(w, r)
 	}), Options{Brief: func(*http.Request) bool { return true }}, time.Millisecond)
@@ -224,7 +225,7 @@ func TestDeclinedRequests(t *testing.T) {
 	other := g.behindAWrite("/echo", "PUT /echo value")
 	other.send(put("/echo/other"))
 	other.hears("PUT /echo/other value")
-	close(release)
+	release()
 	c.hears("PUT /echo/waits value")
 	c.hears("PUT /echo/next value")
 }
@@ -232,7 +233,7 @@ func TestDeclinedRequests(t *testing.T) {
 // TestHeldResponsesWaitForNobody: neither long held responses nor parked ones keep a short held
 // response from being written, even if there are more of them than workers.
 func TestHeldResponsesWaitForNobody(t *testing.T) {
-	for _, path := range []string{"/long", "/parked"} {
+	for _, path := range []string{"/long", "/waiting", "/parked"} {
 		t.Run(path[1:], func(t *testing.T) {
 			var pausing atomic.Int64
 			release := make(chan struct{})
@@ -248,6 +249,11 @@ func TestHeldResponsesWaitForNobody(t *testing.T) {
 				case "/long":
 					ours.Hold(func(w http.ResponseWriter) bool {
 						_, _ = w.Write(make([]byte, flushSize))
+						return pause()
+					})
+				case "/waiting":
+					ours.Hold(func(http.ResponseWriter) bool {
+						ours.WillWait()
 						return pause()
 					})
 				case "/parked":
@@ -269,4 +275,54 @@ func TestHeldResponsesWaitForNobody(t *testing.T) {
 			c.hears("")
 		})
 	}
+}
+
+// TestAnAnswerAtOnceKeepsTheConnection: the read deadline of a parked connection has passed, and
+// must not close it after the poller's handler has answered, as it does for a refused write.
+func TestAnAnswerAtOnceKeepsTheConnection(t *testing.T) {
+	all := Options{Brief: func(*http.Request) bool { return true }}
+	g := newRigParkingAfter(t, newNotifier(t), all, time.Millisecond)
+	c := g.behindAWrite("/echo", "PUT /echo value")
+	for range 3 {
+		c.send(put("/echo"))
+		c.hears("PUT /echo value")
+		g.eventually("it is parked again", func() bool { return g.parked() == 1 })
+	}
+}
+
+// TestHeldIsCalled: Options.Held follows each Hold, in a goroutine and in the poller.
+func TestHeldIsCalled(t *testing.T) {
+	wakers := make(chan func(), 1)
+	g := newRig(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.(*response).Hold(func(http.ResponseWriter) bool { return true })
+		wakers <- w.(*response).Waker()
+	}), Options{Brief: func(*http.Request) bool { return true }, Held: func() {
+		select {
+		case wake := <-wakers:
+			wake()
+		default:
+		}
+	}})
+	c := g.behindAWrite("/", "")
+	c.send(put("/"))
+	c.hears("")
+}
+
+// TestALateReactionSparesAHeldResponse: a former owner may react to what it saw before the request
+// came. The response is still written, although the client sends nothing more and the server stops.
+func TestALateReactionSparesAHeldResponse(t *testing.T) {
+	g := newRig(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.(*response).Hold(func(http.ResponseWriter) bool { return true })
+	}), Options{})
+	c := g.dial()
+	c.send(put("/"))
+	_ = c.CloseWrite()
+	g.eventually("it is held", func() bool {
+		return g.parked() == 1 && g.only().heard.Load()&hasLeft != 0
+	})
+	held := g.only()
+	g.front.stopping.Store(true)
+	held.react(func() { t.Error("it reads the next request") })
+	held.wake()
+	c.hears("")
 }

@@ -94,7 +94,5 @@ func (c *conn) parkWithResponse() {
 		c.readAhead = slices.Clone(c.buf[:c.filled])
 	}
 	c.releaseBuffer()
-	if !c.park() {
-		c.enqueue() // it was woken meanwhile
-	}
+	c.parkOrEnqueue()
 }

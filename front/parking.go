@@ -2,6 +2,7 @@ package front
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"pando/socket"
@@ -19,25 +20,31 @@ func (c *conn) parkUntilRequest() {
 // meanwhile: then the caller still owns it.
 func (c *conn) park() bool {
 	c.server.poller.listen(c)
-	wanted, closing := c.wanted(), &c.server.forceClosing
-	if c.pending == nil {
-		closing = &c.server.stopping
-	}
+	wanted, closing := c.wanted(), c.closingFlag()
 	if !c.state.CompareAndSwap(busy, parked) {
 		c.state.Store(busy) // it was woken
 		return false
 	}
-	switch {
-	case closing.Load(): // Shutdown may have looked at the connection before it was parked
-		if c.state.CompareAndSwap(parked, busy) {
-			c.close()
-		}
-	case c.heard.Load()&wanted != 0: // and so may the poller
-		if c.state.CompareAndSwap(parked, busy) {
-			c.react(func() { c.server.wg.Go(c.serve) })
-		}
+	// Shutdown and the poller may have looked at the connection before it was parked.
+	if closing.Load() || c.heard.Load()&wanted != 0 {
+		c.react(func() { c.server.wg.Go(c.serve) })
 	}
 	return true
+}
+
+// parkOrEnqueue parks the connection, or gives it to the workers if it was woken meanwhile.
+func (c *conn) parkOrEnqueue() {
+	if !c.park() {
+		c.enqueue()
+	}
+}
+
+// closingFlag returns the flag of Shutdown at which the parked connection closes.
+func (c *conn) closingFlag() *atomic.Bool {
+	if c.pending == nil {
+		return &c.server.stopping
+	}
+	return &c.server.forceClosing
 }
 
 // What the poller hears of a connection, as bits.
@@ -58,29 +65,30 @@ func (c *conn) wanted() uint32 {
 	return hasSent | hasLeft | isBroken
 }
 
-// onEvent is called by the poller. If the connection is not parked, its owner finds out when it parks it.
+// onEvent is called by the poller.
 func (c *conn) onEvent(heard uint32) {
 	c.heard.Or(heard)
+	c.react(c.serveArrived)
+}
+
+// react takes a parked connection and does what is due; serve reads its next request. It decides
+// only as the owner: another request may have been served since the caller looked. If the
+// connection is not parked, its owner reacts when it parks it.
+func (c *conn) react(serve func()) {
 	if !c.state.CompareAndSwap(parked, busy) {
 		return
 	}
-	if c.heard.Load()&c.wanted() != 0 {
-		c.react(c.serveArrived)
-	} else if !c.park() {
-		c.enqueue()
-	}
-}
-
-// react does something about what was heard of a connection. The caller has made it busy, and serve reads its next request.
-func (c *conn) react(serve func()) {
-	if c.pending == nil {
-		serve()
-		return
-	}
-	if c.readAhead != nil || !c.readEarly() {
+	switch {
+	case c.closingFlag().Load():
 		c.close()
-	} else if !c.park() {
-		c.enqueue()
+	case c.heard.Load()&c.wanted() == 0:
+		c.parkOrEnqueue()
+	case c.pending == nil:
+		serve()
+	case c.readAhead == nil && c.readEarly():
+		c.parkOrEnqueue()
+	default:
+		c.close()
 	}
 }
 

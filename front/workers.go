@@ -25,7 +25,7 @@ type workers struct {
 // worker is one of their goroutines.
 type worker struct {
 	pool *workers
-	// blocked is set once the worker has to wait for a client. It does not count as running any
+	// blocked is set once the worker may have to wait. It does not count as running any
 	// more, and ends when it has served that client.
 	blocked bool
 }
@@ -90,7 +90,7 @@ func (p *workers) next() *conn {
 // worker becomes its own and waits. So it does for a held response that is sent in pieces, because
 // that one's handler may pause between them.
 func (w *worker) write(c *conn, b []byte) error {
-	if !w.blocked && c.isHeld() {
+	if c.isHeld() {
 		w.leavePool() // a complete response is no longer held
 	}
 	if !w.blocked {
@@ -105,8 +105,11 @@ func (w *worker) write(c *conn, b []byte) error {
 	return err
 }
 
-// leavePool makes room for another worker.
+// leavePool makes room for another worker, unless that has been done.
 func (w *worker) leavePool() {
+	if w.blocked {
+		return
+	}
 	w.blocked = true
 	w.pool.mu.Lock()
 	defer w.pool.mu.Unlock()

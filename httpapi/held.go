@@ -24,6 +24,8 @@ type holdingWriter interface {
 	// stays as it is. write is called after each wake, until it returns true: then it has written
 	// the response.
 	Hold(write func(http.ResponseWriter) (done bool))
+	// WillWait is called by write before it does something that may take long.
+	WillWait()
 }
 
 // mayWait reports whether the handler of a response has a goroutine of its own.
@@ -91,6 +93,9 @@ func (hw *heldWrite) respond(w http.ResponseWriter) (done bool) {
 	}
 	p, err := &hw.progress, hw.err
 	p.executed = hw.now().Sub(p.started)
+	if hw.slow.Is(p.executed) {
+		w.(holdingWriter).WillWait() // for the line in the log
+	}
 	if err == nil {
 		err = hw.answerWrite(w, &hw.result, p)
 	}

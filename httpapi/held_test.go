@@ -17,12 +17,14 @@ type holder struct {
 	*recorder
 	inPoller bool
 	declined bool
+	waits    bool
 	woken    chan struct{}
 	held     func(http.ResponseWriter) bool
 }
 
 func (w *holder) MayWait() bool                             { return !w.inPoller }
 func (w *holder) Decline()                                  { w.declined = true }
+func (w *holder) WillWait()                                 { w.waits = true }
 func (w *holder) Waker() func()                             { return func() { w.woken <- struct{}{} } }
 func (w *holder) Hold(write func(http.ResponseWriter) bool) { w.held = write }
 
@@ -66,7 +68,10 @@ func (g *rig) doHeld(t *testing.T, method, target, form string, inPoller bool) *
 	w := &holder{recorder: newRecorder(), inPoller: inPoller, woken: make(chan struct{}, 1)}
 	g.handler.ServeHTTP(w, r)
 	if w.held == nil {
-		return w.recorder // it was refused
+		if w.Code != http.StatusBadRequest {
+			t.Errorf("%s %s: status %d without being held", method, target, w.Code)
+		}
+		return w.recorder
 	}
 	select {
 	case <-w.woken:
@@ -124,6 +129,20 @@ func TestHeldWriteIsWokenEarly(t *testing.T) {
 		}
 	}()
 	w.held(w)
+}
+
+// TestASlowHeldWriteAnnouncesItsLogLine: a log that blocks must not hold up other responses.
+func TestASlowHeldWriteAnnouncesItsLogLine(t *testing.T) {
+	now := testTime
+	g := newRig(t, Options{Slow: time.Second, Now: func() time.Time { return now }})
+	for took, slow := range map[time.Duration]bool{time.Millisecond: false, time.Minute: true} {
+		w := putInPoller(g.handler, "", "/a")
+		<-w.woken
+		now = now.Add(took)
+		if !w.held(w) || w.waits != slow {
+			t.Errorf("after %v: %s, WillWait: %v", took, w.Body, w.waits)
+		}
+	}
 }
 
 // TestThePollerChecksNoPassword: it serves users whose passwords are remembered, within their
