@@ -114,10 +114,8 @@ export async function read(key) {
   return decode(node);
 }
 
-// readAll returns the answer about a directory and everything below, as `pando export` saves it.
-export async function readAll(dir) {
-  return request(keyURL(inside(dir), { recursive: true, sorted: true, encoding: 'base64' }));
-}
+// loadBulk loads the requests of export, copy and import.
+export const loadBulk = () => import('./bulk.js');
 
 // put sends a form. A value may be bytes, which URLSearchParams cannot encode.
 async function put(key, conditions, fields) {

@@ -9,7 +9,9 @@ export function Dialog({ title, close, submit, action, children }) {
   useEffect(() => box.current.showModal(), []);
   async function send(event) {
     event.preventDefault();
+    if (busy) return; // the button is not disabled, for it would lose the keyboard's focus
     setBusy(true);
+    setWrong('');
     try {
       await submit(Object.fromEntries(new FormData(event.target)));
     } catch (error) {
@@ -24,7 +26,7 @@ export function Dialog({ title, close, submit, action, children }) {
         ${children}
         ${wrong && html`<p class="bad" role="alert">${wrong}</p>`}
         <div class="buttons">
-          <button class="primary" disabled=${busy}>${action}</button>
+          <button class="primary" aria-disabled=${busy}>${action}</button>
           <button type="button" onClick=${() => box.current.close()}>Cancel</button>
         </div>
       </form>

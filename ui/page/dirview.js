@@ -1,42 +1,43 @@
 import { html, useEffect, useState } from 'preact';
-import { Dialog } from './dialogs.js';
 import { download } from './download.js';
 import { listen, removed } from './live.js';
 import { changeOf } from './past.js';
 import { duration } from './text.js';
-import { below, carryOut, parse, plan } from './transfer.js';
 
 const maxEvents = 100;
 
 // DirView shows what happens below a directory, and what can be done with all of it.
 export function DirView({ api, name, canWrite, denied, gone }) {
   const [note, setNote] = useState('');
-  const [asked, setAsked] = useState(''); // 'copy', 'import' or 'remove'
+  const [asked, setAsked] = useState(null); // {Form, kind}: the dialog that is open
   const failed = (error) => (error.denied ? denied(error) : setNote(error.message));
   async function drop() {
-    if (api.RemoveAll) return setAsked('remove');
+    if (api.RemoveAll) return setAsked({ Form: api.RemoveAll });
     if (!confirm(`Remove ${name} and everything in it?`)) return;
     await api.remove({ key: name, dir: true });
     gone(name);
   }
   async function exportAll() {
-    download(await (await api.readAll(name)).blob(), (api.names.base(name) || 'keys') + '.json');
+    setNote('Exporting…');
+    const file = await (await api.loadBulk()).exportOf(name).finally(() => setNote(''));
+    download(file.blob, (api.names.title(name).split('/').findLast(Boolean) ?? 'keys') + '.json');
+    setNote(file.note);
   }
-  function written(count) {
-    setAsked('');
-    setNote(`${count} keys were written.`);
+  function transfer(kind) {
+    setNote('');
+    import('./transfer.js').then(({ Transfer }) => setAsked({ Form: Transfer, kind }), failed);
   }
   return html`
     <div class="buttons">
-      ${canWrite && api.readAll && html`
-        ${name !== api.names.top && html`<button onClick=${() => setAsked('copy')}>Copy</button>`}
-        <button onClick=${() => setAsked('import')}>Import</button>`}
-      ${api.readAll && html`<button onClick=${() => exportAll().catch(failed)}>Export</button>`}
+      ${canWrite && html`
+        ${name !== api.names.top && html`<button onClick=${() => transfer('copy')}>Copy</button>`}
+        <button onClick=${() => transfer('import')}>Import</button>`}
+      <button onClick=${() => exportAll().catch(failed)}>Export</button>
       ${canWrite && name !== api.names.top && html`<button class="danger" onClick=${() => drop().catch(failed)}>Remove</button>`}
     </div>
     <p role="status">${note}</p>
-    ${asked === 'remove' && html`<${api.RemoveAll} name=${name} close=${() => setAsked('')} done=${() => gone(name)} />`}
-    ${['copy', 'import'].includes(asked) && html`<${Transfer} kind=${asked} name=${name} close=${() => setAsked('')} done=${written} />`}
+    ${asked && html`<${asked.Form} api=${api} kind=${asked.kind} name=${name} report=${setNote}
+      close=${() => setAsked(null)} done=${() => gone(name)} />`}
     <${Events} api=${api} name=${name} />`;
 }
 
@@ -82,38 +83,3 @@ function Event({ api, dir, event }) {
     <td class="value">${gone || node.dir ? '' : text === null ? 'not text' : text.slice(0, 200)}</td>
     <td class="time">${seen ? seen.toLocaleTimeString() : html`<span class="dim">earlier</span>`}</td></tr>`;
 }
-
-// Transfer copies a directory or imports a file: first it shows what would change, then it does that.
-function Transfer({ kind, name, close, done }) {
-  const [changes, setChanges] = useState(null);
-  const [count, setCount] = useState(0);
-  async function next(fields) {
-    if (changes) {
-      await carryOut(changes, setCount);
-      return done(changes.length);
-    }
-    if (kind === 'import') return setChanges(await plan(parse(await fields.file.text()), name));
-    const to = '/' + fields.to.split('/').filter(Boolean).join('/');
-    if ((to + '/').startsWith(name + '/')) throw new Error('A directory cannot be copied into itself.');
-    return setChanges(await plan(await below(name), to));
-  }
-  const title = kind === 'copy' ? `Copy ${name}` : `Import into ${name}`;
-  const start = !changes && (kind === 'copy'
-    ? html`<label>To <input name="to" value=${name + '-copy'} spellcheck="false" autofocus /></label>`
-    : html`<label>File <input name="file" type="file" accept=".json,application/json" required autofocus /></label>
-        <p class="dim">An export of a directory, or JSON of your own.</p>`);
-  return html`
-    <${Dialog} title=${title} action=${changes ? `Write ${changes.length} keys` : 'Show what would change'} close=${close} submit=${next}>
-      ${start}
-      ${changes && html`<${Preview} changes=${changes} />`}
-      ${count > 0 && html`<progress value=${count} max=${changes.length}></progress>`}
-    <//>`;
-}
-
-const maxLines = 1000;
-
-// Preview lists what would be written.
-const Preview = ({ changes }) => html`
-  <p>${changes.length ? 'New keys have +, keys that get another value have ~. Nothing is removed.' : 'Nothing would change.'}</p>
-  <pre tabindex="0">${changes.slice(0, maxLines).map(({ sign, key, dir }) => `${sign} ${key}${dir ? '/' : ''}\n`).join('')}
-    ${changes.length > maxLines && '…'}</pre>`;

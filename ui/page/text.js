@@ -7,6 +7,8 @@ export function size(n) {
   return `${(n / 1024 ** i).toFixed(1)} ${['', 'KiB', 'MiB', 'GiB'][i]}`;
 }
 
+export const keyCount = (n) => (n === 1 ? '1 key' : `${n} keys`);
+
 export function brief(seconds) {
   if (seconds < 1e-3) return `${Math.round(seconds * 1e6)} µs`;
   return seconds < 1 ? `${(seconds * 1e3).toFixed(1)} ms` : `${seconds.toFixed(1)} s`;

@@ -1,86 +1,112 @@
-// Keys that move together: exported to a file, imported from one, copied to another directory.
-import { codes, decode, makeDir, readAll, write } from './api.js';
-import { left } from './text.js';
+// The dialog that copies a directory or imports a file, for both APIs. It is loaded on first use.
+import { html, useLayoutEffect, useRef, useState } from 'preact';
+import { Dialog } from './dialogs.js';
+import { keyCount } from './text.js';
 
-const join = (dir, name) => (dir === '/' ? '' : dir) + (name.startsWith('/') ? name : '/' + name);
-
-// itemsOf lists what is below a node: {name, bytes, ttl}, or {name, dir, ttl} for an empty directory. name
-// begins with a slash, and is that below the node.
-function itemsOf(root) {
-  const items = [];
-  const top = root.key === '/' ? '' : root.key || '';
-  const visit = (node) => {
-    const name = (node.key || '').slice(top.length);
-    if (node.dir && node.nodes?.length) node.nodes.forEach(visit);
-    else if (name) items.push({ name, dir: node.dir, bytes: node.dir ? null : decode(node).bytes, ttl: left(node) });
-  };
-  visit(root);
-  return items;
-}
-
-// below reads everything below a directory; nothing is below one that does not exist.
-export async function below(dir) {
+function parse(text) {
   try {
-    return itemsOf((await (await readAll(dir)).json()).node);
+    return JSON.parse(text);
   } catch (error) {
-    if (error.code === codes.notFound) return [];
-    throw error;
+    throw new Error(`This is not JSON (${error.message}).`);
   }
-}
-
-// parse reads a file: what `pando export` or curl saved, a list of {key, value}, or names within names.
-export function parse(text) {
-  let tree;
-  try {
-    tree = JSON.parse(text.replace(/^\ufeff/, ''));
-  } catch (error) {
-    throw new Error(`This is not JSON (${error.message}). YAML and TOML are for the command pando import.`);
-  }
-  if (tree?.node && tree.action) return itemsOf(tree.node);
-  if (Array.isArray(tree)) {
-    return tree.map(({ key, ...rest }, i) => {
-      if (!key) throw new Error(`Entry ${i + 1} of the list has no key.`);
-      return { name: join('', key), dir: rest.dir, bytes: rest.dir ? null : decode(rest).bytes, ttl: rest.ttl || 0 };
-    });
-  }
-  if (!tree || typeof tree !== 'object') throw new Error('There should be names with values, or a list of keys with values.');
-  const items = [];
-  const visit = (name, value) => {
-    if (value && typeof value === 'object' && !Array.isArray(value)) {
-      const inner = Object.entries(value);
-      if (!inner.length && name) items.push({ name, dir: true, bytes: null, ttl: 0 });
-      for (const [key, child] of inner) visit(join(name, key), child);
-      return;
-    }
-    const plain = value === null ? '' : typeof value === 'string' ? value : JSON.stringify(value);
-    items.push({ name, bytes: new TextEncoder().encode(plain), ttl: 0 });
-  };
-  visit('', tree);
-  return items;
 }
 
 const same = (a, b) => a.length === b.length && a.every((byte, i) => byte === b[i]);
+const byKey = (all) => new Map(all.map((one) => [one.key, one]));
 
-// plan compares items with what is in a directory: what writing them there would create or change.
-export async function plan(items, to) {
-  const there = new Map((await below(to)).map((item) => [item.name, item]));
-  const changes = [];
-  for (const item of items) {
-    const old = there.get(item.name);
-    if (old && (item.dir || old.bytes && same(old.bytes, item.bytes))) continue;
-    changes.push({ ...item, key: join(to, item.name), sign: old ? '~' : '+' });
-  }
-  return changes;
+// changesOf returns the items that differ from the nodes on the server. Each has the prevIndex of
+// the node that it replaces, or 0. Of two items with the same key, the last one counts.
+function changesOf(items, nodes) {
+  const there = byKey(nodes);
+  return [...byKey(items).values()].flatMap((item) => {
+    const old = there.get(item.key);
+    if (old?.dir && !item.dir) throw new Error(`${item.key} is a directory, so it takes no value.`);
+    if (old && (item.dir || same(old.bytes, item.bytes))) return [];
+    return [{ ...item, prevIndex: old?.modifiedIndex ?? 0 }];
+  });
 }
 
-// carryOut writes a plan, and calls done(n) after each key. It ends at the first that fails.
-export async function carryOut(changes, done) {
-  for (const [i, { key, dir, bytes, ttl }] of changes.entries()) {
-    try {
-      await (dir ? makeDir(key, ttl) : write(key, bytes, {}, ttl));
-    } catch (error) {
-      if (!dir || error.code !== codes.exists) throw new Error(`${key}: ${error.message}. ${i} keys before it were written.`);
-    }
-    done(i + 1);
+// planOf works out what the form asks for: an import if it has a file, else a copy.
+async function planOf({ names, loadBulk }, dir, fields) {
+  const bulk = await loadBulk();
+  const to = fields.file ? dir : bulk.directory(fields.to);
+  if (!fields.file && names.isBelow(names.inside(to), dir)) {
+    throw new Error('A directory cannot be copied into itself.');
   }
+  const { items, note } = fields.file
+    ? bulk.fromFile(parse(await fields.file.text()), to)
+    : await bulk.fromDirectory(dir, to);
+  return { changes: changesOf(items, await bulk.existing(to, items)), note };
+}
+
+const wereWritten = (count) => `${keyCount(count)} ${count === 1 ? 'was' : 'were'} written.`;
+
+// Transfer first shows what would change, and then writes it. Closing the dialog stops the writes.
+// report gets a sentence about what was written.
+export function Transfer({ api, kind, name, close, report }) {
+  const [plan, setPlan] = useState(null);
+  const [progress, setProgress] = useState(0);
+  const closed = useRef(false);
+  useLayoutEffect(() => () => { closed.current = true; }, []);
+
+  async function write() {
+    let count = 0;
+    try {
+      for await (const { written, stale } of (await api.loadBulk()).writeAll(plan.changes)) {
+        if (stale) throw new Error(`${api.names.title(stale)} is not as the preview found it`);
+        count += written;
+        if (closed.current) return report(`Cancelled. ${wereWritten(count)}`);
+        setProgress(count);
+      }
+    } catch (error) {
+      setPlan(null); // another attempt needs another preview
+      setProgress(0);
+      throw new Error(`Stopped: ${error.message}. ${wereWritten(count)}`);
+    }
+    report(wereWritten(count));
+    close();
+  }
+
+  const title = api.names.title(name) || 'all keys';
+  const count = plan?.changes.length;
+  const action = !plan ? 'Show what would change' : count ? `Write ${keyCount(count)}` : 'Close';
+  const submit = plan ? write : async (fields) => setPlan(await planOf(api, name, fields));
+  return html`
+    <${Dialog} title=${`${kind === 'copy' ? 'Copy' : 'Import into'} ${title}`} action=${action}
+      close=${close} submit=${submit}>
+      <div hidden=${!!plan}><${kind === 'copy' ? Target : Source} title=${title} /></div>
+      ${plan && html`<${Preview} names=${api.names} ...${plan} />`}
+      ${progress > 0 && html`<progress value=${progress} max=${count}></progress>`}
+    <//>`;
+}
+
+const Target = ({ title }) => html`
+  <label>To <input name="to" defaultValue=${title.replace(/\/?$/, '-copy$&')} spellcheck="false"
+    required autofocus /></label>`;
+
+const Source = () => html`
+  <label>File <input name="file" type="file" accept=".json,application/json" required
+    autofocus /></label>
+  <p class="dim">An export of a directory, or JSON of your own.</p>`;
+
+const maxNew = 1000; // new keys that a preview lists
+
+// listOf names every key that would be overwritten, and then the first new ones.
+function listOf(names, changes) {
+  const added = changes.filter((change) => !change.prevIndex);
+  const lines = [...changes.filter((change) => change.prevIndex), ...added.slice(0, maxNew)].map(
+    ({ key, dir, prevIndex }) => `${prevIndex ? '~' : '+'} ${names.title(key)}${dir ? '/' : ''}`);
+  if (added.length > maxNew) lines.push(`+ ${added.length - maxNew} more`);
+  return lines.join('\n');
+}
+
+function Preview({ names, changes, note }) {
+  const [list] = useState(() => listOf(names, changes));
+  const box = useRef();
+  useLayoutEffect(() => box.current?.focus(), []); // the field that had the focus is hidden now
+  if (!list) return html`<p role="status">Nothing would change.</p>`;
+  return html`
+    <p role="status">New keys have +, keys that get another value have ~. Nothing is removed.</p>
+    <pre tabindex="0" ref=${box}>${list}</pre>
+    ${note && html`<p>${note}</p>`}`;
 }

@@ -1,17 +1,11 @@
 // Somebody looks for a key, changes it, meets somebody else who changes it too, and loses nothing.
 const assert = require('node:assert/strict');
-const fs = require('node:fs');
-const { journey, picture, put, get, watchers } = require('./page.js');
+const { downloaded, journey, picture, put, get, watchers } = require('./page.js');
 
 journey({}, async (page, url) => {
   const value = page.getByLabel('Value', { exact: true });
   const row = (name) => page.getByRole('treeitem', { name, exact: true });
   const status = (text) => page.getByRole('status').getByText(text).waitFor();
-  const download = async (button) => {
-    const file = page.waitForEvent('download');
-    await page.getByRole('button', { name: button }).click();
-    return fs.readFileSync(await (await file).path());
-  };
   const saved = async () => {
     await page.getByRole('button', { name: 'Save', exact: true }).click();
     await status('Saved.');
@@ -165,12 +159,12 @@ journey({}, async (page, url) => {
   await put(url, '/odd/long', { value: 'x'.repeat(2 << 20) });
   await page.goto(`${url}/ui/#/odd/long`);
   await page.getByText('more than 1 MB').waitFor();
-  assert.equal((await download('Download')).length, 2 << 20);
+  assert.equal((await downloaded(page, 'Download')).length, 2 << 20);
 
   // An export, which another directory takes.
   page.on('dialog', (dialog) => dialog.accept());
   await page.goto(`${url}/ui/#/config`);
-  const exported = await download('Export');
+  const exported = await downloaded(page, 'Export');
   await put(url, '/taken/limits', { value: 'old' });
   await page.goto(`${url}/ui/#/taken`);
   await page.getByRole('button', { name: 'Import' }).click();

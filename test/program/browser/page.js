@@ -49,6 +49,25 @@ async function picture(page, name) {
   if (pictures) await page.screenshot({ path: path.join(pictures, name + '.png'), animations: 'disabled', caret: 'initial' });
 }
 
+// downloaded clicks a button, and returns the bytes of the file that the page hands over.
+async function downloaded(page, button) {
+  const file = page.waitForEvent('download');
+  await page.getByRole('button', { name: button }).click();
+  return fs.readFileSync(await (await file).path());
+}
+
+// hold keeps the page's next request to a URL from the server. It runs start(), which causes that
+// request, and then meanwhile(), before it lets the request go on.
+async function hold(page, pattern, start, meanwhile) {
+  let arrived;
+  const held = new Promise((resolve) => { arrived = resolve; });
+  await page.route(pattern, arrived, { times: 1 });
+  await start();
+  const route = await held;
+  await meanwhile();
+  await route.continue();
+}
+
 // put writes a key as another client would.
 async function put(url, key, fields) {
   const response = await fetch(`${url}/v2/keys${key}`, { method: 'PUT', body: new URLSearchParams(fields) });
@@ -85,4 +104,6 @@ async function watchers(url, count) {
   assert.fail(`${text}, not ${count}`);
 }
 
-module.exports = { launch, journey, picture, pictures, put, get, ask3, put3, get3, watchers };
+module.exports = {
+  launch, journey, picture, pictures, downloaded, hold, put, get, ask3, put3, get3, watchers,
+};

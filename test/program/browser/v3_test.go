@@ -55,6 +55,14 @@ func TestV3(t *testing.T) {
 	walk(t, "v3.js", s.Endpoint)
 }
 
+// TestTransfer: the server takes smaller transactions than the page tries first.
+func TestTransfer(t *testing.T) {
+	t.Parallel()
+	s, _ := start(t, "--max-txn-ops=100", "--max-request-bytes=200000")
+	putMany3(t, s.Endpoint, 1200)
+	walk(t, "transfer.js", s.Endpoint)
+}
+
 // TestOnlyV3: the page asks nobody to choose an API who uses only one.
 func TestOnlyV3(t *testing.T) {
 	t.Parallel()
@@ -65,14 +73,20 @@ func TestOnlyV3(t *testing.T) {
 func TestLargeV3Directory(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{})
-	for first := 0; first < 30000; first += 100 {
+	putMany3(t, s.Endpoint, 30000)
+	walk(t, "large.js", s.Endpoint, "v3")
+}
+
+// putMany3 writes v3 keys from /large/key00000 on. n is a multiple of 100.
+func putMany3(t *testing.T, endpoint string, n int) {
+	t.Helper()
+	for first := 0; first < n; first += 100 {
 		var pairs []string
 		for i := first; i < first+100; i++ {
 			pairs = append(pairs, fmt.Sprintf("/large/key%05d", i), fmt.Sprintf("%05d", i))
 		}
-		put3(t, s.Endpoint, 0, pairs...)
+		put3(t, endpoint, 0, pairs...)
 	}
-	walk(t, "large.js", s.Endpoint, "v3")
 }
 
 func TestV3Rights(t *testing.T) {

@@ -89,7 +89,11 @@ export async function read(key) {
   return decode(nodeOf(kvs[0]));
 }
 
-function base64(value) {
+// loadBulk loads the requests of export, copy and import.
+export const loadBulk = () => import('./bulk.js');
+
+// base64 encodes a value, text or bytes.
+export function base64(value) {
   const bytes = typeof value === 'string' ? new TextEncoder().encode(value) : value;
   let all = '';
   for (let at = 0; at < bytes.length; at += 8192) all += String.fromCharCode(...bytes.subarray(at, at + 8192));

@@ -1,0 +1,73 @@
+// Reads and writes whole directories of the v2 API, for export, copy and import. v3/bulk.js has
+// functions of the same names. A note is a sentence for the user, or empty.
+import { codes, decode, keyURL, makeDir, request, write } from './api.js';
+import { flatten, isV3Export, itemsBelow, itemsIn } from './items.js';
+import { fromText, inside } from './names.js';
+
+// readAll asks for a directory and everything below it, with hidden keys if the user may list them.
+async function readAll(dir) {
+  const query = { recursive: true, sorted: true, encoding: 'base64' };
+  const ask = (hidden) => request(keyURL(inside(dir), { ...query, hidden }));
+  try {
+    return { response: await ask(true), note: '' };
+  } catch (error) {
+    if (!error.denied) throw error;
+    const note = 'Names that begin with _ are left out: only the role root may list them.';
+    return { response: await ask(false), note };
+  }
+}
+
+// exportOf returns the file that `pando export` writes.
+export async function exportOf(dir) {
+  const { response, note } = await readAll(dir);
+  return { blob: await response.blob(), note };
+}
+
+// directory is the directory that the user has entered.
+export const directory = fromText;
+
+// placed gives each item its key in a directory.
+const placed = (items, dir) => items.map((item) => {
+  const key = fromText(dir + item.name);
+  // The browser would resolve the dots, and write another key than the preview shows.
+  if (/\/\.\.?(\/|$)/.test(key)) throw new Error(`${key}: a name cannot be . or ..`);
+  return { ...item, key };
+});
+
+// fromDirectory returns the items of a copy, each with its new key.
+export async function fromDirectory(from, to) {
+  const { response, note } = await readAll(from);
+  return { items: placed(itemsBelow((await response.json()).node), to), note };
+}
+
+// fromFile returns the items of an import, each with its key.
+export function fromFile(json, to) {
+  if (isV3Export(json)) throw new Error('This file has v3 keys. Import it under “v3 keys”.');
+  return { items: placed(itemsIn(json), to), note: '' };
+}
+
+// existing returns the nodes that a write to a directory may replace.
+export async function existing(dir) {
+  try {
+    const { response } = await readAll(dir);
+    return flatten((await response.json()).node).map(decode);
+  } catch (error) {
+    if (error.code === codes.notFound) return [];
+    throw error;
+  }
+}
+
+// writeAll writes changes in their order, and yields {written: count} after each request. If a key
+// is no longer at its prevIndex (0: absent), it yields {stale: key} instead.
+export async function* writeAll(changes) {
+  for (const { key, dir, bytes, ttl, prevIndex } of changes) {
+    try {
+      const conditions = prevIndex ? { prevIndex } : { prevExist: false };
+      await (dir ? makeDir(key, ttl) : write(key, bytes, conditions, ttl));
+    } catch (error) {
+      if (![codes.exists, codes.compareFailed, codes.notFound].includes(error.code)) throw error;
+      if (!dir) return yield { stale: key };
+    }
+    yield { written: 1 };
+  }
+}

@@ -1,0 +1,130 @@
+// Reads and writes whole directories of the v3 API. ../bulk.js describes the exported functions.
+import { isV3Export, itemsIn } from '../items.js';
+import { keyCount } from '../text.js';
+import { ask, base64, nodeOf, range } from './api.js';
+import { bytesOf, dirOf, fromText, prefixOf } from './names.js';
+
+const pageSize = 250; // keys in one answer: with values of 1.5 MiB it still fits in a string
+const batchSize = 128; // keys in one transaction: the default of --max-txn-ops
+const batchBytes = 512 << 10; // a third of the default of --max-request-bytes
+
+// readAll returns all keys with a prefix, as they were at the revision of the first answer.
+async function readAll(prefix) {
+  const { header, kvs = [], count = 0 } = await range(prefix, { limit: pageSize });
+  while (kvs.length < count) {
+    const from = atob(kvs.at(-1).key) + '\0';
+    kvs.push(...(await range(prefix, { from, limit: pageSize, revision: header.revision })).kvs);
+  }
+  return { header, kvs };
+}
+
+// etcdctlJSON writes integers without the gateway's quotes. They stay text on the way, because
+// IDs have more digits than JavaScript keeps.
+const etcdctlJSON = (message) => (
+  JSON.stringify(message).replace(/"(?!key"|value")(\w+)":"(-?\d+)"/g, '"$1":$2'));
+
+// exportOf returns what `etcdctl get --prefix -w json` writes, with the prefix as one more field.
+export async function exportOf(dir) {
+  const { header, kvs } = await readAll(prefixOf(dir));
+  const blob = new Blob([
+    `{"header":${etcdctlJSON(header)},"prefix":"${btoa(prefixOf(dir))}","kvs":[`,
+    ...kvs.map((kv, i) => (i ? ',\n' : '\n') + etcdctlJSON(kv)),
+    `\n],"count":${kvs.length}}\n`,
+  ], { type: 'application/json' });
+  return { blob, note: `Exported ${keyCount(kvs.length)} at revision ${header.revision}.` };
+}
+
+export const directory = (text) => dirOf(fromText(text).replace(/\/?$/, '/'));
+
+function itemOf(kv) {
+  const node = nodeOf(kv);
+  return { ...node, bytes: bytesOf(atob(node.value64)) };
+}
+
+// moved replaces the prefix of each item's key, and says what becomes of leases.
+function moved(items, from, to) {
+  const expiring = items.filter((item) => item.lease || item.ttl).length;
+  const lost = expiring ? `The source has ${keyCount(expiring)} with a lease or a TTL. ` : '';
+  return {
+    items: items.map(({ key, bytes }) => ({ key: to + key.slice(from.length), bytes })),
+    note: lost + 'New keys get no lease and never expire. Existing keys keep their lease.',
+  };
+}
+
+export async function fromDirectory(from, to) {
+  const { kvs } = await readAll(prefixOf(from));
+  return moved(kvs.map(itemOf), prefixOf(from), prefixOf(to));
+}
+
+// commonDirectory is the prefix of the deepest directory that has all items.
+function commonDirectory(items) {
+  let prefix = items[0]?.key ?? '';
+  for (const { key } of items) while (!key.startsWith(prefix)) prefix = prefix.slice(0, -1);
+  return prefix.slice(0, prefix.lastIndexOf('/') + 1);
+}
+
+// fromFile keeps the names of exported keys if they are all in the directory. Otherwise that
+// directory takes the place of the exported one.
+export function fromFile(json, dir) {
+  const to = prefixOf(dir);
+  if (!isV3Export(json)) {
+    const items = itemsIn(json).filter((item) => !item.dir);
+    return moved(items.map((item) => ({ ...item, key: fromText(item.name) })), '/', to || '/');
+  }
+  const items = (json.kvs ?? []).map(checkedItem);
+  const common = commonDirectory(items);
+  if (common.startsWith(to)) return moved(items, to, to);
+  const exported = json.prefix === undefined ? common : atob(json.prefix);
+  return moved(items, common.startsWith(exported) ? exported : common, to);
+}
+
+function checkedItem(kv, i) {
+  try {
+    if (kv.key) return itemOf(kv);
+  } catch { /* reported below */ }
+  throw new Error(`Entry ${i + 1} of kvs needs a key and a value in base64.`);
+}
+
+// existing reads only the items' own directory: dir may be all keys.
+export async function existing(dir, items) {
+  return items.length ? (await readAll(commonDirectory(items))).kvs.map(itemOf) : [];
+}
+
+// writeAll writes a transaction at a time, and halves its size if the server has lower limits.
+export async function* writeAll(changes) {
+  for (let at = 0, most = batchSize; at < changes.length;) {
+    const batch = fitting(changes.slice(at, at + most));
+    try {
+      const stale = await commit(batch);
+      if (stale) return yield { stale };
+      at += batch.length;
+      yield { written: batch.length };
+    } catch (error) {
+      if (batch.length === 1 || !/too many operations|too large/.test(error.message)) throw error;
+      most = batch.length >> 1;
+    }
+  }
+}
+
+// fitting returns the first changes up to batchBytes, and at least one.
+function fitting(changes) {
+  let size = 0;
+  return changes.filter(({ key, bytes }, i) => {
+    size += key.length + bytes.length;
+    return i === 0 || size <= batchBytes;
+  });
+}
+
+// commit writes all changes, or writes none and returns a key that is not at its prevIndex.
+async function commit(changes) {
+  const { succeeded, responses } = await ask('kv/txn', {
+    compare: changes.map(({ key, prevIndex }) => (
+      { key: btoa(key), target: 'MOD', result: 'EQUAL', mod_revision: prevIndex })),
+    success: changes.map(({ key, bytes, prevIndex }) => (
+      { request_put: { key: btoa(key), value: base64(bytes), ignore_lease: prevIndex > 0 } })),
+    failure: changes.map(({ key }) => ({ request_range: { key: btoa(key), keys_only: true } })),
+  });
+  if (succeeded) return null;
+  const revisionOf = (i) => Number(responses[i].response_range.kvs?.[0].mod_revision ?? 0);
+  return changes.find(({ prevIndex }, i) => revisionOf(i) !== prevIndex).key;
+}
