@@ -28,9 +28,12 @@ export class ApiError extends Error {
 // the tab forgets them.
 let authorization = '';
 
+// signIn returns a function that goes back to the previous user.
 export async function signIn(name, password) {
+  const previous = authorization;
   const bytes = new TextEncoder().encode(`${name}:${password}`);
   authorization = name ? 'Basic ' + btoa(String.fromCharCode(...bytes)) : '';
+  return () => { authorization = previous; };
 }
 
 export function keyURL(key, query = {}) {

@@ -51,10 +51,12 @@ export function Keys({ api, at, cluster, looked, canWrite, v3, begun }) {
   useEffect(() => { document.title = title ? `${title} – Pando` : 'Pando'; }, [title]);
 
   async function enter(name, password, roots) {
+    let undo;
     try {
-      await api.signIn(name, password);
+      undo = await api.signIn(name, password);
       await begin(new api.Tree(roots, changed));
     } catch (error) {
+      undo?.();
       if (!error.denied) throw error;
       throw new Error(roots.length ? `Wrong name or password, or ${name} may not read ${roots.map(names.title).join(', ')}.`
         : `Wrong name or password, or ${name} may not read everything. Then say below which directories.`);

@@ -68,6 +68,16 @@ async function hold(page, pattern, start, meanwhile) {
   await route.continue();
 }
 
+// mistype tries to sign in as root with a wrong password, and gives up. Bob is signed in.
+async function mistype(page) {
+  await page.getByRole('button', { name: 'bob' }).click();
+  await page.getByLabel('Name', { exact: true }).fill('root');
+  await page.getByLabel('Password').fill('wrong');
+  await page.keyboard.press('Enter');
+  await page.getByText('Wrong name or password').waitFor();
+  await page.getByRole('button', { name: 'Cancel' }).click();
+}
+
 // put writes a key as another client would.
 async function put(url, key, fields) {
   const response = await fetch(`${url}/v2/keys${key}`, { method: 'PUT', body: new URLSearchParams(fields) });
@@ -105,5 +115,6 @@ async function watchers(url, count) {
 }
 
 module.exports = {
-  launch, journey, picture, pictures, downloaded, hold, put, get, ask3, put3, get3, watchers,
+  launch, journey, picture, pictures, downloaded, hold, mistype,
+  put, get, ask3, put3, get3, watchers,
 };

@@ -1,6 +1,6 @@
 // Bob may read below /app/ and write below /app/own/ only. He has a phone.
 const assert = require('node:assert/strict');
-const { journey } = require('./page.js');
+const { downloaded, journey, mistype } = require('./page.js');
 
 journey({ viewport: { width: 375, height: 667 }, isMobile: true, hasTouch: true }, async (page, url) => {
   const dialog = page.getByRole('dialog');
@@ -14,6 +14,7 @@ journey({ viewport: { width: 375, height: 667 }, isMobile: true, hasTouch: true 
   await dialog.getByRole('button', { name: 'Sign in' }).click();
   await dialog.waitFor({ state: 'detached' });
   await page.getByText('live', { exact: true }).waitFor();
+  await mistype(page); // which leaves him signed in
 
   await page.getByRole('treeitem', { name: 'x', exact: true }).tap();
   const value = page.getByLabel('Value', { exact: true });
@@ -31,4 +32,9 @@ journey({ viewport: { width: 375, height: 667 }, isMobile: true, hasTouch: true 
   await value.fill('bob was here');
   await page.getByRole('button', { name: 'Save' }).tap();
   await page.getByText('Saved.').waitFor();
+
+  // His export says what it lacks.
+  await page.getByRole('heading').getByRole('link', { name: 'app' }).tap();
+  assert.ok((await downloaded(page, 'Export')).includes('bob was here'));
+  await page.getByText('Names that begin with _ are left out').waitFor();
 });

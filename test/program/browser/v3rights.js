@@ -1,6 +1,6 @@
 // Bob may read v3 keys below /app/ and write below /app/own/ only.
 const assert = require('node:assert/strict');
-const { ask3, get3, journey } = require('./page.js');
+const { ask3, get3, journey, mistype } = require('./page.js');
 
 journey({}, async (page, url) => {
   const dialog = page.getByRole('dialog');
@@ -16,6 +16,7 @@ journey({}, async (page, url) => {
   await signIn('b');
   await dialog.waitFor({ state: 'detached' });
   await page.getByText('live', { exact: true }).waitFor();
+  await mistype(page); // which leaves him signed in
 
   // A key that he may only read.
   const value = page.getByLabel('Value', { exact: true });
@@ -41,6 +42,16 @@ journey({}, async (page, url) => {
   await save();
   await page.getByText('Saved.').waitFor();
   assert.equal((await get3(url, '/app/own/y', token)).text, 'bob was here');
+
+  // A copy goes only where he may write.
+  await page.goto(`${url}/ui/#v3=/shared/*`);
+  await page.getByRole('button', { name: 'Copy' }).click();
+  for (const [to, answer] of [['/app', 'permission denied'], ['/app/own', '1 key was written']]) {
+    await dialog.getByLabel('To', { exact: true }).fill(to);
+    await page.keyboard.press('Enter');
+    await dialog.getByRole('button', { name: 'Write 1 key' }).click();
+    await page.getByText(answer).waitFor();
+  }
 
   // Both directories are watched, and nothing is kept for the next who opens the page.
   await ask3(url, 'kv/put', { key: btoa('/shared/new') }, token);

@@ -30,7 +30,7 @@ const refusal = (status, { message = '', error = message }, code = 0) => (
 
 async function post(path, body, signal) {
   const headers = { 'Content-Type': 'application/json' };
-  if (token) headers.Authorization = token;
+  if (token && path !== 'auth/authenticate') headers.Authorization = token;
   const options = { method: 'POST', headers, body, signal, credentials: 'omit', cache: 'no-store' };
   const response = await fetch('/v3/' + path, options);
   if (response.ok) return response;
@@ -45,14 +45,16 @@ async function post(path, body, signal) {
 export const ask = async (path, body) => (await post(path, JSON.stringify(body))).json();
 
 const tokenUse = 2 * 60 * 1000; // ms; the server forgets a token that nobody uses for five minutes
-let using;
+
+// Even a refused request is a use.
+setInterval(() => {
+  if (token && !document.hidden) one('\0', { count_only: true }).catch(() => {});
+}, tokenUse);
 
 export async function signIn(name, password) {
-  clearInterval(using);
-  token = '';
-  if (!name) return;
-  ({ token } = await ask('auth/authenticate', { name, password }));
-  using = setInterval(() => document.hidden || one('\0', { count_only: true }).catch(() => {}), tokenUse); // refused or not, it is a use
+  const previous = token;
+  token = name ? (await ask('auth/authenticate', { name, password })).token : '';
+  return () => { token = previous; };
 }
 
 // range reads keys from one on, up to the end of a prefix. Its answer says how many there are, whatever limit is.
