@@ -75,7 +75,9 @@ function Plots({ looks }) {
 
 function Plot({ name, values, text }) {
   const top = Math.max(...values, 1e-9);
-  const points = values.map((v, i) => `${(i / Math.max(1, values.length - 1)) * 200},${40 - (v / top) * 36}`).join(' ');
+  const drawn = values.length === 1 ? [values[0], values[0]] : values; // one point makes no line
+  const step = 200 / (drawn.length - 1);
+  const points = drawn.map((v, i) => `${i * step},${40 - (v / top) * 36}`).join(' ');
   const last = values.length ? text(values.at(-1)) : '…';
   return html`
     <figure>
@@ -94,7 +96,8 @@ function Numbers({ metrics }) {
   const events = metric('pando_history_events');
   return html`
     <dl>
-      <dt>Keys and directories</dt><dd>${metric('pando_tree_keys')}, ${size(metric('pando_tree_bytes'))}</dd>
+      <dt>v2 keys and directories</dt>
+      <dd>${metric('pando_tree_keys')} (${size(metric('pando_tree_bytes'))})</dd>
       <dt>Waiting watches</dt><dd>${metric('pando_watchers')}</dd>
       <dt>History</dt><dd>${events} events, from the last ${duration(reach)}
         ${events > 900 && reach < shortHistory && html`<br />A watcher that is away for longer has to read everything again.${' '}

@@ -46,7 +46,9 @@ export function Detail({ name, known, ...rest }) {
       ${now.size !== undefined && html`<${KeyView} key=${name} name=${name} size=${now.size} ...${rest} />`}
       ${now.missing && html`<p role="status">There is no such key. It shows here as soon as there is one.</p>`}
       ${now.missing && rest.canWrite && html`
-        <div class="buttons"><button onClick=${() => rest.make(false, name)}>Create it</button></div>`}
+        <div class="buttons">
+          <button onClick=${() => rest.make(false, api.names.parent(name), name)}>Create it</button>
+        </div>`}
       ${now.wrong && !now.missing && html`<p class="bad" role="status">${now.wrong}</p>`}
     </section>`;
 }

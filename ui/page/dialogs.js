@@ -45,12 +45,13 @@ export function SignIn({ api, why, done, close }) {
     <//>`;
 }
 
-// NewKey makes a key, or a directory, below the one that is shown.
-export function NewKey({ api, dir, within, close, done }) {
+// NewKey makes a key, or a directory, below the one that is shown. missing is a key to propose.
+export function NewKey({ api, dir, within, missing, close, done }) {
   const start = api.names.title(api.names.inside(within));
+  const proposed = missing && api.names.title(missing);
   async function make({ name, value, ttl }) {
-    const key = api.names.fromText(name);
-    if (key === api.names.top || name === start) throw new Error('Give it a name.');
+    const key = name === proposed ? missing : api.names.fromText(name);
+    if (key === api.names.top || !key || name === start && !missing) throw new Error('Give it a name.');
     try {
       await (dir ? api.makeDir(key, ttl) : api.write(key, value.replace(/\r\n/g, '\n'), { prevExist: false }, ttl));
     } catch (error) {
@@ -60,7 +61,8 @@ export function NewKey({ api, dir, within, close, done }) {
   }
   return html`
     <${Dialog} title=${dir ? 'New directory' : 'New key'} action="Create" close=${close} submit=${make}>
-      <label>Name <input name="name" value=${start} spellcheck="false" autocomplete="off" autofocus /></label>
+      <label>Name <input name="name" defaultValue=${proposed ?? start} spellcheck="false"
+        autocomplete="off" autofocus /></label>
       ${!dir && html`<label>Value <textarea name="value" spellcheck="false"></textarea></label>`}
       <label>Expires after <input name="ttl" type="number" min="1" placeholder="never" /></label>
       <p class="dim">${api.newKeyHelp}</p>

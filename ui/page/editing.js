@@ -61,8 +61,9 @@ class Editing {
 
   // changed takes what somebody else has written. Services write the same again to stay registered.
   changed(node) {
-    if (node.text !== null && node.text === this.node.text) this.set({ node, gone: false });
-    else if (this.dirty) this.set({ theirs: node, gone: false });
+    if (node.text !== null && node.text === this.node.text) {
+      this.set({ node, theirs: null, gone: false, note: this.gone ? '' : this.note });
+    } else if (this.dirty) this.set({ theirs: node, gone: false, note: '' });
     else this.show(node, 'Somebody else has just changed it.');
   }
 
@@ -77,12 +78,15 @@ class Editing {
 
   async save(over = this.node) {
     const conditions = this.gone ? { prevExist: false } : { prevIndex: over.modifiedIndex };
-    const value = this.draft.replaceAll('\n', this.text.end);
+    const sent = this.draft;
+    const value = sent.replaceAll('\n', this.text.end);
     this.set({ saving: true, note: '' });
     try {
       const ttl = this.gone ? 0 : left(over);
       const node = await this.api.write(this.name, value, conditions, ttl);
+      const { draft } = this;
       this.show({ ...node, text: value, bytes: new TextEncoder().encode(value) }, 'Saved.');
+      if (draft !== sent) this.set({ draft, note: 'Saved, except what you have typed since.' });
     } catch (error) {
       await this.refused(error);
     }
@@ -95,7 +99,8 @@ class Editing {
     if (error.code === codes.compareFailed || error.code === codes.exists) {
       const node = await this.api.read(this.name);
       const same = node.text !== null && node.text === this.node.text;
-      this.set(same ? { node, gone: false, note: 'Not saved: try again.' } : { theirs: node, gone: false });
+      this.set(same ? { node, theirs: null, gone: false, note: 'Not saved: try again.' }
+        : { theirs: node, gone: false });
     } else if (error.code === codes.notFound) {
       this.set({ gone: true, note: 'Not saved: this key was removed. Saving again makes it anew.' });
     } else if (error.stranger) {

@@ -9,7 +9,7 @@ export function Keys({ api, at, cluster, looked, canWrite, v3, begun }) {
   const [, changed] = useReducer((n) => n + 1, 0);
   const [tree, setTree] = useState(() => new api.Tree(api.session.roots, changed));
   const [live, setLive] = useState('');
-  const [asking, setAsking] = useState(null); // {sign: why} or {dir, within}: the dialog that is open
+  const [asking, setAsking] = useState(null); // {sign: why} or NewKey's props: the open dialog
   const [note, setNote] = useState('');
   const { names, session: { user } } = api;
   const go = (key) => { location.hash = names.link(key); };
@@ -65,7 +65,7 @@ export function Keys({ api, at, cluster, looked, canWrite, v3, begun }) {
     setAsking(null);
   }
 
-  const make = (dir, within) => setAsking({ dir, within });
+  const make = (dir, within, missing) => setAsking({ dir, within, missing });
   const close = () => setAsking(null);
   const created = (key) => {
     close();
@@ -128,6 +128,6 @@ function nearest(tree, key) {
 const Start = ({ names, v3 }) => html`
   <section class="dim">
     <p>Choose a key in the tree, or enter its path above.</p>
-    <p><a href=${names.link(names.top)}>All changes</a> · <a href="#cluster">The cluster</a> ·${' '}
+    <p><a href=${names.link(names.top)}>All keys and changes</a> · <a href="#cluster">The cluster</a> ·${' '}
       ${v3 === 'unused' && html`<a href="#v3">Keys of the v3 API</a> · `}<a href="manual/">Manual</a></p>
   </section>`;

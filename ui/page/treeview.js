@@ -70,7 +70,8 @@ export function TreeView({ tree, selected, select, open }) {
   function jump(letter) {
     const named = (row) => row.node && names.base(row.node.key).toLowerCase().startsWith(letter);
     const next = rows.findIndex((row, i) => i > at && named(row));
-    moveTo(next >= 0 ? next : Math.max(at, rows.findIndex(named)));
+    const found = next >= 0 ? next : rows.findIndex(named);
+    if (found >= 0) moveTo(found);
   }
 
   return html`
@@ -81,7 +82,7 @@ export function TreeView({ tree, selected, select, open }) {
           <${Row} key=${idOf(row)} names=${names} row=${row} i=${first + n} active=${first + n === at} unsaved=${tree.unsaved.has(idOf(row))}
             selected=${row.node?.key === selected} act=${() => { setActive(idOf(row)); act(row); }} />`)}
       </div>
-      ${rows.length === 0 && html`<p class="empty">${tree.empty}</p>`}
+      ${tree.begun && rows.length === 0 && html`<p class="empty">${tree.empty}</p>`}
     </div>`;
 }
 

@@ -72,6 +72,12 @@ func TestEdit(t *testing.T) {
 	walk(t, "edit.js", s.Endpoint)
 }
 
+func TestCorners(t *testing.T) {
+	t.Parallel()
+	s, _ := start(t)
+	walk(t, "corners.js", s.Endpoint)
+}
+
 func TestLargeDirectory(t *testing.T) {
 	t.Parallel()
 	s, c := start(t)

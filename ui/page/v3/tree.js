@@ -77,7 +77,7 @@ export class Tree extends Loaded {
     if (old && modifiedIndex <= (old.revision ?? old.modifiedIndex)) return; // it was read after that
     const by = removed(event) ? -1 : createdIndex === modifiedIndex ? 1 : 0;
     const node = slash ? { key: name, dir: true, revision: modifiedIndex - 1, ...old } : { key, modifiedIndex };
-    if (slash) node.count = old ? old.count + by : by || undefined;
+    if (slash) node.count = old ? old.count && old.count + by : by || undefined;
     const gone = by < 0 && (!slash || !old || node.count <= 0);
     if (gone) this.dirs.delete(name);
     dir.nodes.splice(at, old ? 1 : 0, ...(gone ? [] : [node]));

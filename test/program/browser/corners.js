@@ -1,0 +1,105 @@
+// Short journeys through the page's less usual states. Each has keys of its own, and starts at an
+// empty tab.
+const assert = require('node:assert/strict');
+const { ask3, get, get3, hold, journey, put, put3 } = require('./page.js');
+
+const button = (page, name) => page.getByRole('button', { name, exact: true });
+const editor = (page) => page.getByLabel('Value', { exact: true });
+
+async function createMissingKey(page, url) {
+  for (const [hash, read] of [['#', get], ['#v3=', get3]]) {
+    await page.goto(`${url}/ui/${hash}/missing`);
+    await button(page, 'Create it').click();
+    await button(page, 'Create').click();
+    await button(page, 'Download').waitFor();
+    assert.ok(await read(url, '/missing'));
+  }
+}
+
+async function typeDuringSave(page, url) {
+  await put(url, '/typed', { value: '' });
+  await page.goto(`${url}/ui/#/typed`);
+  await editor(page).fill('one');
+  await hold(page, /typed\?prevIndex/,
+    () => editor(page).press('Control+s'), () => editor(page).fill('one two'));
+  await page.getByText(/^Saved/).waitFor();
+  assert.equal(await editor(page).inputValue(), 'one two');
+}
+
+async function conflictIsTakenBack(page, url) {
+  await put(url, '/shared', { value: 'first' });
+  await page.goto(`${url}/ui/#/shared`);
+  await editor(page).fill('mine');
+  await put(url, '/shared', { value: 'theirs' });
+  await button(page, 'Save mine').waitFor();
+  await put(url, '/shared', { value: 'first' });
+  await button(page, 'Save').click();
+  await page.getByText('Saved.').waitFor();
+}
+
+async function serviceRegistersAgain(page, url) {
+  await put(url, '/web', { value: 'up' });
+  await page.goto(`${url}/ui/#/web`);
+  await editor(page).waitFor();
+  await fetch(`${url}/v2/keys/web`, { method: 'DELETE' });
+  await page.getByText('This key was removed.').waitFor();
+  await put(url, '/web', { value: 'up' });
+  await page.getByText('This key was removed.').waitFor({ state: 'detached' });
+}
+
+async function letterWrapsAround(page, url) {
+  for (const key of ['/apple', '/zebra']) await put(url, key, { value: '' });
+  await page.goto(`${url}/ui/#/zebra`);
+  await page.locator('.active', { hasText: 'zebra' }).waitFor();
+  await page.getByRole('tree').press('a');
+  await page.locator('.active', { hasText: 'apple' }).waitFor();
+}
+
+async function loadingIsNotEmpty(page, url) {
+  await hold(page, '**/v2/keys/?limit*', () => page.goto(`${url}/ui/`), async () => {
+    await page.getByRole('tree').waitFor();
+    assert.equal(await page.getByText('There are no keys.').count(), 0);
+  });
+}
+
+// A listing ends after 20 requests, so the size of the 20th large directory is unknown.
+async function unknownCountStaysBlank(page, url) {
+  for (let dir = 10; dir < 31; dir++) {
+    const success = Array.from({ length: 101 }, (_, i) => (
+      { request_put: { key: btoa(`/wide/${dir}/${i}`) } }));
+    await ask3(url, 'kv/txn', { success });
+  }
+  await page.goto(`${url}/ui/#v3=/wide/*`);
+  await page.getByText('What happens here').waitFor();
+  await page.getByText('live', { exact: true }).waitFor();
+  await put3(url, '/wide/29/new', '');
+  await page.getByRole('treeitem', { name: 'wide/ 2122' }).waitFor();
+  assert.doesNotMatch(await page.getByRole('tree').textContent(), /NaN/);
+}
+
+async function phoneReachesImport(page, url) {
+  await page.setViewportSize({ width: 375, height: 667 });
+  await page.goto(`${url}/ui/`);
+  await page.getByRole('link', { name: /^All / }).click();
+  await button(page, 'Import').waitFor();
+}
+
+async function overviewAtFirstLook(page, url) {
+  await page.goto(`${url}/ui/#cluster`);
+  const line = page.getByRole('img', { name: /^Memory/ }).locator('polyline');
+  assert.ok(await line.evaluate((el) => el.getTotalLength()) > 0, 'the plot is empty');
+  await page.getByText(/^\d+ \([\d.]+ (bytes|KiB)\)$/).waitFor();
+}
+
+journey({}, async (page, url) => {
+  page.on('dialog', (question) => question.accept()); // about unsaved text
+  const failures = [];
+  for (const corner of [
+    createMissingKey, typeDuringSave, conflictIsTakenBack, serviceRegistersAgain, letterWrapsAround,
+    loadingIsNotEmpty, unknownCountStaysBlank, phoneReachesImport, overviewAtFirstLook,
+  ]) {
+    await page.goto('about:blank');
+    await corner(page, url).catch((error) => failures.push(`${corner.name}: ${error.message}`));
+  }
+  assert.equal(failures.length, 0, failures.join('\n'));
+});
