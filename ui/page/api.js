@@ -169,6 +169,8 @@ export async function* watch({ tree: { index, roots }, signal, begun }) {
   yield* lines(response);
 }
 
+export const removed = (event) => ['delete', 'expire', 'compareAndDelete'].includes(event.action);
+
 // lines yields the JSON lines of an answer as they come.
 export async function* lines(response) {
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();

@@ -1,6 +1,7 @@
 import { html, useEffect, useState } from 'preact';
+import { removed } from './api.js';
 import { download } from './download.js';
-import { listen, removed } from './live.js';
+import { listen } from './live.js';
 import { changeOf } from './past.js';
 import { duration } from './text.js';
 

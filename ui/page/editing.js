@@ -1,6 +1,5 @@
 // The state of a key that is shown, and perhaps edited, apart from how it looks.
-import { codes } from './api.js';
-import { removed } from './live.js';
+import { codes, removed } from './api.js';
 import { left } from './text.js';
 
 // An editor in a browser ends its lines with \n. toEditor says whether a value can come back as it was.

@@ -1,5 +1,4 @@
 import { html, useEffect, useLayoutEffect, useReducer, useState } from 'preact';
-import { follow } from './live.js';
 import { TreeView } from './treeview.js';
 import { View, show } from './view.js';
 
@@ -37,15 +36,10 @@ export function Keys({ api, at, cluster, looked, canWrite, v3, begun }) {
     first();
     return () => clearTimeout(timer);
   }, []);
+  useEffect(() => setNote(''), [at.key]);
   useEffect(() => {
-    if (!tree.dirs.size) return undefined;
-    reveal();
-    return follow({ api, tree, state: setLive, denied: failed });
-  }, [tree, tree.dirs.size > 0]);
-  useEffect(() => {
-    setNote('');
-    if (tree.dirs.size) reveal();
-  }, [at.key]);
+    if (tree.begun) reveal();
+  }, [tree, tree.begun, at.key]);
   const chosen = at.cluster || at.search || at.key;
   const title = at.cluster ? 'Cluster' : at.search || at.key && names.title(at.key);
   useEffect(() => { document.title = title ? `${title} – Pando` : 'Pando'; }, [title]);
@@ -73,6 +67,8 @@ export function Keys({ api, at, cluster, looked, canWrite, v3, begun }) {
   };
   const isDir = at.key && (tree.dirs.has(at.key) || tree.find(at.key)?.dir);
   return html`
+    ${tree.begun && html`
+      <${View} of="Follow" api=${api} tree=${tree} state=${setLive} denied=${failed} />`}
     <${View} of="Look" closely=${!!at.cluster} cluster=${cluster} looked=${looked} />
     <${View} of="Header" instead=${html`<header />`} api=${api} cluster=${cluster} live=${live} canWrite=${canWrite}
       signIn=${() => setAsking({ sign: '' })} />

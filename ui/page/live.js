@@ -1,5 +1,6 @@
 // One recursive watch for the whole page: a browser allows six connections to a host. It is closed
 // while the tab is hidden.
+import { useLayoutEffect } from 'preact';
 import { codes } from './api.js';
 
 const listeners = new Set();
@@ -11,11 +12,15 @@ export function listen(told) {
   return () => listeners.delete(told);
 }
 
-export const removed = (event) => ['delete', 'expire', 'compareAndDelete'].includes(event.action);
+// Follow keeps a tree up to date for as long as it is shown. There is nothing to draw.
+export function Follow(props) {
+  useLayoutEffect(() => follow(props), [props.tree]);
+  return null;
+}
 
 // follow passes on each change that api tells. tree.index says where the watch begins. After changes were missed, all that is
 // shown is read again. It returns a function that ends the watch.
-export function follow({ api, tree, state, denied }) {
+function follow({ api, tree, state, denied }) {
   let abort = new AbortController();
   let ended = false;
 

@@ -1,5 +1,5 @@
 import { html, useEffect, useState } from 'preact';
-import { removed } from './live.js';
+import { removed } from './api.js';
 
 const changes = { set: 'set', create: 'created', update: 'changed', compareAndSwap: 'changed', expire: 'expired' };
 

@@ -1,6 +1,5 @@
 // The tree as far as it has been opened. Directories come in parts, and follow the events.
-import { codes, list } from './api.js';
-import { removed } from './live.js';
+import { codes, list, removed } from './api.js';
 import * as names from './names.js';
 
 const { base, parent } = names;

@@ -1,6 +1,7 @@
 import { html, useEffect, useLayoutEffect, useRef, useState } from 'preact';
 
 const rowHeight = matchMedia('(pointer: coarse)').matches ? 40 : 28; // as in style.css
+const minHeight = 800; // px that are filled with rows, so most screens need no second render
 const beyond = 10; // rows that are drawn above and below what can be seen
 
 // idOf names a row for as long as it is shown, wherever it moves.
@@ -9,15 +10,19 @@ const idOf = (row) => (row.more ? 'more:' + row.more : row.node.key);
 // TreeView draws the rows that can be seen. Arrow keys move as in every tree, letters jump to a name.
 export function TreeView({ tree, selected, select, open }) {
   const box = useRef();
-  const [view, setView] = useState({ top: 0, height: 800 });
+  const [top, setTop] = useState(0);
+  const [height, setHeight] = useState(minHeight);
   const [active, setActive] = useState('');
   const { names } = tree;
   const rows = tree.rows();
   const at = Math.max(0, rows.findIndex((row) => idOf(row) === active));
   const chosen = selected ? rows.findIndex((row) => row.node?.key === selected) : -1;
-  const first = Math.max(0, Math.floor(view.top / rowHeight) - beyond);
-  const last = Math.min(rows.length, Math.ceil((view.top + view.height) / rowHeight) + beyond);
-  const measure = () => setView({ top: box.current.scrollTop, height: box.current.clientHeight });
+  const first = Math.max(0, Math.floor(top / rowHeight) - beyond);
+  const last = Math.min(rows.length, Math.ceil((top + height) / rowHeight) + beyond);
+  const measure = () => {
+    setTop(box.current.scrollTop);
+    setHeight(Math.max(minHeight, box.current.clientHeight));
+  };
 
   useLayoutEffect(() => {
     const observer = new ResizeObserver(measure);

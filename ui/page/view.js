@@ -1,13 +1,17 @@
 // What the page shows beside the tree is loaded when the first keys can be seen.
 import { html, useEffect, useState } from 'preact';
 
-// show has the page drawn: once, with its first keys. Where they take long, it is seen without them.
+const unhide = () => { document.body.hidden = false; };
+
+// show has the page drawn: once, with its first keys. If they take long, the page is seen without
+// them. The views wait longer, because loading them would delay the keys further.
 export let show;
 const shown = new Promise((resolve) => { show = resolve; })
-  .then(() => { document.body.hidden = false; })
+  .then(unhide)
   .then(() => new Promise((drawn) => { requestAnimationFrame(() => setTimeout(drawn)); }));
 document.body.hidden = true;
-setTimeout(show, 150);
+setTimeout(unhide, 300);
+setTimeout(show, 1000);
 
 let loaded = null; // views.js
 

@@ -4,4 +4,5 @@ export { ClusterView } from './clusterview.js';
 export { Detail } from './detail.js';
 export { NewKey, SignIn } from './dialogs.js';
 export { Header } from './header.js';
+export { Follow } from './live.js';
 export { Search } from './search.js';

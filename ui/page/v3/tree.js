@@ -1,4 +1,4 @@
-import { removed } from '../live.js';
+import { removed } from '../api.js';
 import { Tree as Loaded } from '../tree.js';
 import { list } from './api.js';
 import * as names from './names.js';
