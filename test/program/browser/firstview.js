@@ -9,7 +9,7 @@ function waitForKeys() {
   new MutationObserver((_, observer) => {
     if (!document.querySelector('[title="/large/key00000"]')) return;
     observer.disconnect();
-    requestAnimationFrame(() => setTimeout(() => { window.shownAt = performance.now(); }));
+    requestAnimationFrame(() => setTimeout(() => console.info(window.shownAt = performance.now())));
   }).observe(document, { childList: true, subtree: true });
 }
 
@@ -17,8 +17,8 @@ async function load(chrome, url) {
   const context = await chrome.newContext(); // with a cache of its own
   const page = await context.newPage();
   await page.addInitScript(waitForKeys);
-  await page.goto(url);
-  await page.waitForFunction(() => window.shownAt);
+  // Waiting inside the page would run Playwright's own scripts there, within the measured time.
+  await Promise.all([page.waitForEvent('console', (m) => m.type() === 'info'), page.goto(url)]);
   await page.getByText('What happens here').waitFor();
   const seen = await page.evaluate(() => {
     const files = performance.getEntries().filter((e) => e.name.includes('/ui/'));
