@@ -6,7 +6,12 @@ export function Dialog({ title, close, submit, action, children }) {
   const box = useRef();
   const [wrong, setWrong] = useState('');
   const [busy, setBusy] = useState(false);
-  useEffect(() => box.current.showModal(), []);
+  useEffect(() => {
+    const opener = document.activeElement;
+    box.current.showModal();
+    // The browser returns the focus when a dialog is closed, but not when it is removed.
+    return () => queueMicrotask(() => document.activeElement === document.body && opener.focus());
+  }, []);
   async function send(event) {
     event.preventDefault();
     if (busy) return; // the button is not disabled, for it would lose the keyboard's focus

@@ -24,6 +24,7 @@ function userOf(page, url) {
   async function write(count) {
     await click(`Write ${count} key`);
     await sees(new RegExp(`^${count} keys? (was|were) written`));
+    await page.locator('button:focus', { hasText: /Copy|Import/ }).waitFor();
   }
   async function tries(text, answer) {
     await upload(text);
