@@ -4,6 +4,7 @@ import { download } from './download.js';
 import { listen } from './live.js';
 import { changeOf } from './past.js';
 import { duration } from './text.js';
+import { drawDelay } from './tree.js';
 
 const maxEvents = 100;
 
@@ -56,7 +57,12 @@ function Events({ api, name }) {
       for (const event of more) if (event.seen || !all.has(idOf(event))) all.set(idOf(event), event);
       return [...all.values()].sort((a, b) => b.node.modifiedIndex - a.node.modifiedIndex).slice(0, maxEvents);
     });
-    const stop = listen((event) => api.names.isBelow(event.node.key, name) && add([{ ...event, seen: new Date() }]));
+    const waiting = [];
+    const stop = listen((event) => {
+      if (!api.names.isBelow(event.node.key, name)) return;
+      if (!waiting.length) setTimeout(() => add(waiting.splice(0).slice(-maxEvents)), drawDelay);
+      waiting.push({ ...event, seen: new Date() });
+    });
     api.history(name, true).then((all) => add(all.slice(-maxEvents)), (error) => setWrong(error.message));
     return () => {
       ended = true;

@@ -6,6 +6,10 @@ const { base, parent } = names;
 
 const partSize = 1000;
 
+// drawDelay is how many ms events are collected for one render. A render for each could not keep
+// up with a busy server.
+export const drawDelay = 100;
+
 const isHidden = (key) => base(key).startsWith('_');
 
 // Tree knows the directories that were loaded. It calls changed() after each change of rows(). roots
@@ -27,6 +31,14 @@ export class Tree {
   changed() {
     this.listed = null;
     if (this.begun) this.told();
+  }
+
+  // changedSoon is changed for events, which may come by the thousand.
+  changedSoon() {
+    this.timer ??= setTimeout(() => {
+      this.timer = null;
+      this.changed();
+    }, drawDelay);
   }
 
   // mark remembers whether a key has text that is not saved.
@@ -136,7 +148,7 @@ export class Tree {
     if (isHidden(key) && !this.hidden) return;
     if (removed(event)) this.drop(key);
     else this.put({ key, dir, modifiedIndex, expiration }, !event.prevNode);
-    this.changed();
+    this.changedSoon();
   }
 
   drop(key) {

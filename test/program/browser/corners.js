@@ -6,6 +6,11 @@ const { ask3, get, get3, hold, journey, put, put3 } = require('./page.js');
 const button = (page, name) => page.getByRole('button', { name, exact: true });
 const editor = (page) => page.getByLabel('Value', { exact: true });
 
+// fill writes 101 v3 keys in one transaction: one more than a listing asks for at first.
+const fill = (url, prefix) => ask3(url, 'kv/txn', {
+  success: Array.from({ length: 101 }, (_, i) => ({ request_put: { key: btoa(prefix + i) } })),
+});
+
 async function createMissingKey(page, url) {
   for (const [hash, read] of [['#', get], ['#v3=', get3]]) {
     await page.goto(`${url}/ui/${hash}/missing`);
@@ -64,17 +69,27 @@ async function loadingIsNotEmpty(page, url) {
 
 // A listing ends after 20 requests, so the size of the 20th large directory is unknown.
 async function unknownCountStaysBlank(page, url) {
-  for (let dir = 10; dir < 31; dir++) {
-    const success = Array.from({ length: 101 }, (_, i) => (
-      { request_put: { key: btoa(`/wide/${dir}/${i}`) } }));
-    await ask3(url, 'kv/txn', { success });
-  }
+  for (let dir = 10; dir < 31; dir++) await fill(url, `/wide/${dir}/`);
   await page.goto(`${url}/ui/#v3=/wide/*`);
   await page.getByText('What happens here').waitFor();
   await page.getByText('live', { exact: true }).waitFor();
   await put3(url, '/wide/29/new', '');
   await page.getByRole('treeitem', { name: 'wide/ 2122' }).waitFor();
   assert.doesNotMatch(await page.getByRole('tree').textContent(), /NaN/);
+}
+
+async function burstIsDrawnTogether(page, url) {
+  await page.goto(`${url}/ui/#v3=/burst/*`);
+  await page.getByText('Nothing yet.').waitFor();
+  await page.evaluate(() => {
+    window.renders = 0;
+    const all = { childList: true, characterData: true, subtree: true };
+    new MutationObserver(() => window.renders++).observe(document.querySelector('main'), all);
+  });
+  await fill(url, '/burst/');
+  await page.getByRole('treeitem', { name: 'burst/ 101' }).waitFor();
+  const renders = await page.evaluate(() => window.renders);
+  assert.ok(renders < 10, `${renders} renders for one transaction`);
 }
 
 async function phoneReachesImport(page, url) {
@@ -96,7 +111,8 @@ journey({}, async (page, url) => {
   const failures = [];
   for (const corner of [
     createMissingKey, typeDuringSave, conflictIsTakenBack, serviceRegistersAgain, letterWrapsAround,
-    loadingIsNotEmpty, unknownCountStaysBlank, phoneReachesImport, overviewAtFirstLook,
+    loadingIsNotEmpty, unknownCountStaysBlank, burstIsDrawnTogether, phoneReachesImport,
+    overviewAtFirstLook,
   ]) {
     await page.goto('about:blank');
     await corner(page, url).catch((error) => failures.push(`${corner.name}: ${error.message}`));

@@ -63,7 +63,7 @@ export class Tree extends Loaded {
       end = key.indexOf('/', end) + 1;
       if (!end) break;
     }
-    this.changed();
+    this.changedSoon();
   }
 
   // change applies an event to a directory above its key.
