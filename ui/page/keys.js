@@ -6,7 +6,8 @@ import { View, show } from './view.js';
 // begun(empty) when the first keys are there.
 export function Keys({ api, at, cluster, looked, canWrite, v3, begun }) {
   const [, changed] = useReducer((n) => n + 1, 0);
-  const [tree, setTree] = useState(() => new api.Tree(api.session.roots, changed));
+  // The first keys are on their way while the page is rendered.
+  const [tree, setTree] = useState(() => new api.Tree(api.session.roots, changed).ask(at.key));
   const [live, setLive] = useState('');
   const [asking, setAsking] = useState(null); // {sign: why} or NewKey's props: the open dialog
   const [note, setNote] = useState('');

@@ -48,10 +48,15 @@ export class Tree {
     this.changed();
   }
 
+  // ask requests all directories on the way to a key at once, and returns the tree. begin waits
+  // for the answers, and reports what has failed.
+  ask(key = this.names.top) {
+    if (!this.roots.length) for (const crumb of this.names.crumbs(key)) this.load(crumb.key).catch(() => {});
+    return this;
+  }
+
   // begin loads what is shown first, with the place that the address says, and has it drawn at once.
   async begin(key) {
-    // All that is on the way to that place is asked for at once. Where it fails, it is asked for again in turn.
-    if (key && !this.roots.length) for (const crumb of this.names.crumbs(key)) this.load(crumb.key).catch(() => {});
     await this.openTop();
     if (key && key !== this.names.top) await this.reveal(key).catch(() => {}); // who shows the key says what is wrong
     this.begun = true;
