@@ -163,13 +163,16 @@ func TestModes(t *testing.T) {
 
 // BenchmarkFirstView is the figure in docs/ui.md. Where others use the machine, the fastest says most.
 func BenchmarkFirstView(b *testing.B) {
-	for _, size := range []int{1, 30000} {
-		b.Run(fmt.Sprint("keys=", size), func(b *testing.B) {
+	for _, view := range []struct {
+		keys   int
+		window string
+	}{{1, "idle"}, {30000, "idle"}, {30000, "opening"}} {
+		b.Run(fmt.Sprintf("keys=%d/window=%s", view.keys, view.window), func(b *testing.B) {
 			s, c := start(b)
-			putMany(b, c, size)
+			putMany(b, c, view.keys)
 			for b.Loop() {
 				var seen struct{ Fastest, Median, Slowest, Bytes float64 }
-				if err := json.Unmarshal(walk(b, "firstview.js", s.Endpoint), &seen); err != nil {
+				if err := json.Unmarshal(walk(b, "firstview.js", s.Endpoint, view.window), &seen); err != nil {
 					b.Fatal(err)
 				}
 				b.ReportMetric(seen.Fastest, "ms-fastest")

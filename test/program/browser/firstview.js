@@ -1,40 +1,86 @@
-// How long it takes from the address of a directory to its keys on the screen, in a browser that has never seen the page: the fastest,
-// the median and the slowest of 10 times. The bytes are those of all that the page loads, also behind the keys.
+// How long it takes from the address of a directory to its keys on the screen, in a window that has
+// never seen the page. The bytes are those of all that the page loads, also behind the keys.
+//
+// The window is not one of Playwright's: those report each request and script to it, which takes
+// as long as a fifth of the first view.
+const { setTimeout: pause } = require('node:timers/promises');
 const { launch } = require('./page.js');
 
-const loads = 10;
+const loads = 21;
 
-// Runs in the page before all else. The keys are on the screen in the task after the frame that draws them.
-function waitForKeys() {
-  new MutationObserver((_, observer) => {
-    if (!document.querySelector('[title="/large/key00000"]')) return;
-    observer.disconnect();
-    requestAnimationFrame(() => setTimeout(() => console.info(window.shownAt = performance.now())));
-  }).observe(document, { childList: true, subtree: true });
-}
-
-async function load(chrome, url) {
-  const context = await chrome.newContext(); // with a cache of its own
-  const page = await context.newPage();
-  await page.addInitScript(waitForKeys);
-  // Waiting inside the page would run Playwright's own scripts there, within the measured time.
-  await Promise.all([page.waitForEvent('console', (m) => m.type() === 'info'), page.goto(url)]);
-  await page.getByText('What happens here').waitFor();
-  const seen = await page.evaluate(() => {
-    const files = performance.getEntries().filter((e) => e.name.includes('/ui/'));
-    return { ms: window.shownAt, bytes: files.reduce((sum, e) => sum + (e.encodedBodySize ?? 0), 0) };
+// observe runs in the page before all else, and makes the promise window.seen.
+function observe() {
+  const appears = (find) => new Promise((resolve) => {
+    new MutationObserver((_, observer) => {
+      if (!find()) return;
+      observer.disconnect();
+      resolve();
+    }).observe(document, { childList: true, subtree: true });
   });
-  await context.close();
-  return seen;
+  window.seen = (async () => {
+    await appears(() => document.querySelector('[title="/large/key00000"]'));
+    // The keys are on the screen in the task after the frame that draws them.
+    await new Promise((drawn) => { requestAnimationFrame(() => setTimeout(drawn)); });
+    const ms = performance.now();
+    await appears(() => document.body.textContent.includes('What happens here'));
+    const files = performance.getEntries().filter((e) => e.name.includes('/ui/'));
+    return { ms, bytes: files.reduce((sum, e) => sum + (e.encodedBodySize ?? 0), 0) };
+  })();
 }
 
+// openWindow returns a function that sends a DevTools command to a new window, one at a time.
+async function openWindow(browser, context) {
+  const blank = { ...context, url: 'about:blank', width: 1280, height: 860 };
+  const target = await browser.send('Target.createTarget', blank);
+  const session = await browser.send('Target.attachToTarget', target);
+  return (method, params) => new Promise((resolve, reject) => {
+    browser.on('Target.receivedMessageFromTarget', function receive({ message }) {
+      const { id, result, error } = JSON.parse(message);
+      if (!id) return;
+      browser.off('Target.receivedMessageFromTarget', receive);
+      if (error) reject(new Error(`${method}: ${error.message}`));
+      else resolve(result);
+    });
+    const message = JSON.stringify({ id: 1, method, params });
+    browser.send('Target.sendMessageToTarget', { ...session, message }).catch(reject);
+  });
+}
+
+// untilIdle waits until the browser uses less than a tenth of a processor. A new window keeps it
+// busy for about a second, which is over before a person has entered an address.
+async function untilIdle(browser) {
+  for (let before = 0; ; await pause(200)) {
+    const { processInfo } = await browser.send('SystemInfo.getProcessInfo');
+    const seconds = processInfo.reduce((sum, p) => sum + p.cpuTime, 0);
+    if (Math.abs(seconds - before) < 0.02) return;
+    before = seconds;
+  }
+}
+
+async function load(browser, url, idle) {
+  const context = await browser.send('Target.createBrowserContext'); // with a cache of its own
+  const send = await openWindow(browser, context);
+  await send('Page.enable');
+  await send('Page.addScriptToEvaluateOnNewDocument', { source: `(${observe})()` });
+  if (idle) await untilIdle(browser);
+  await send('Page.navigate', { url });
+  const seen = { expression: 'window.seen', awaitPromise: true, returnByValue: true };
+  const { result } = await send('Runtime.evaluate', seen);
+  await browser.send('Target.disposeBrowserContext', context);
+  return result.value;
+}
+
+// The arguments are the server's URL, and "idle" or "opening": the state of the window.
 (async () => {
+  const [url, state] = process.argv.slice(2);
   const chrome = await launch();
-  await load(chrome, process.argv[2] + '/ui/#/large'); // the browser's own start
+  const browser = await chrome.newBrowserCDPSession();
+  const once = () => load(browser, url + '/ui/#/large', state === 'idle');
+  await once(); // the browser's own start
   const all = [];
-  for (let i = 0; i < loads; i++) all.push(await load(chrome, process.argv[2] + '/ui/#/large'));
+  while (all.length < loads) all.push(await once());
   await chrome.close();
-  all.sort((a, b) => a.ms - b.ms);
-  const median = (all[loads / 2 - 1].ms + all[loads / 2].ms) / 2;
-  console.log(JSON.stringify({ fastest: all[0].ms, median, slowest: all.at(-1).ms, bytes: all[0].bytes }));
+  const ms = all.map((seen) => seen.ms).sort((a, b) => a - b);
+  const median = ms[(loads - 1) / 2];
+  console.log(JSON.stringify({ fastest: ms[0], median, slowest: ms.at(-1), bytes: all[0].bytes }));
 })();
