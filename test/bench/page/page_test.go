@@ -64,8 +64,8 @@ func TestReached(t *testing.T) {
 		pando, etcd, disk    [2]float64
 		want                 string
 	}{
-		{"three times less", "get", "cpu-us", [2]float64{10, 8}, [2]float64{30, 24}, none, "goal"},
-		{"less", "get", "cpu-us", [2]float64{10, 8}, [2]float64{20, 16}, none, "floor"},
+		{"four times less", "get", "cpu-us", [2]float64{10, 8}, [2]float64{40, 32}, none, "goal"},
+		{"three times less", "get", "cpu-us", [2]float64{10, 8}, [2]float64{30, 24}, none, "floor"},
 		{"hardly less", "get", "cpu-us", [2]float64{10, 8}, [2]float64{11, 9}, none, "**no**"},
 		{"nobody beside", "get", "cpu-us", [2]float64{10, 8}, none, none, "–"},
 		{"near the disk", "put-one", "p50-us", [2]float64{150, 250}, [2]float64{400, 400}, [2]float64{100, 150}, "goal"},
