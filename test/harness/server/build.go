@@ -62,12 +62,16 @@ func compile(name string, flags ...string) (string, error) {
 		return "", err
 	}
 	fresh := filepath.Join(dir, fmt.Sprintf("%s.%d", name, os.Getpid()))
+	path := filepath.Join(dir, name)
+	// go build keeps an output that is up to date, which saves linking, and replaces any other by a
+	// new file. Rename leaves both names if they are of one file.
+	_ = os.Link(path, fresh)
+	defer os.Remove(fresh)
 	cmd := exec.Command("go", append(append([]string{"build"}, flags...), "-o", fresh, ".")...)
 	cmd.Dir = root
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build: %w\n%s", err, out)
 	}
-	path := filepath.Join(dir, name)
 	return path, os.Rename(fresh, path)
 }
 
