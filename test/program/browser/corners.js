@@ -1,7 +1,7 @@
 // Short journeys through the page's less usual states. Each has keys of its own, and starts at an
 // empty tab.
 const assert = require('node:assert/strict');
-const { ask3, get, get3, hold, journey, put, put3 } = require('./page.js');
+const { ask3, get, get3, hold, journey, leave, put, put3 } = require('./page.js');
 
 const button = (page, name) => page.getByRole('button', { name, exact: true });
 const editor = (page) => page.getByLabel('Value', { exact: true });
@@ -114,7 +114,7 @@ journey({}, async (page, url) => {
     loadingIsNotEmpty, unknownCountStaysBlank, burstIsDrawnTogether, phoneReachesImport,
     overviewAtFirstLook,
   ]) {
-    await page.goto('about:blank');
+    await leave(page, url);
     await corner(page, url).catch((error) => failures.push(`${corner.name}: ${error.message}`));
   }
   assert.equal(failures.length, 0, failures.join('\n'));

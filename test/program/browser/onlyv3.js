@@ -1,6 +1,6 @@
 // Keys of the v3 API show without a flag or a click, and only where there are any.
 const assert = require('node:assert/strict');
-const { journey, put, put3 } = require('./page.js');
+const { journey, leave, put, put3 } = require('./page.js');
 
 journey({}, async (page, url) => {
   const tabs = page.getByRole('link', { name: /^v[23] keys$/ });
@@ -17,7 +17,7 @@ journey({}, async (page, url) => {
   await page.getByText('There are no keys.').waitFor();
 
   await put(url, '/old', { value: '1' });
-  await page.goto('about:blank');
+  await leave(page, url);
   await page.goto(url + '/ui/');
   await row('old').waitFor();
   assert.equal(await tabs.count(), 2);

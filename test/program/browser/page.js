@@ -42,6 +42,10 @@ async function journey(options, walk) {
   }
 }
 
+// leave closes the page, so that the next address loads it anew. It stays on the same origin:
+// Chromium may fetch the page's icon from the next document, and about:blank is not allowed to.
+const leave = (page, url) => page.goto(url + '/ui/manual/');
+
 const pictures = process.env.PANDO_TEST_PICTURES; // the directory for them, if somebody wants any (make pictures)
 
 // picture keeps what the page looks like now.
@@ -115,6 +119,6 @@ async function watchers(url, count) {
 }
 
 module.exports = {
-  launch, journey, picture, pictures, downloaded, hold, mistype,
+  launch, journey, leave, picture, pictures, downloaded, hold, mistype,
   put, get, ask3, put3, get3, watchers,
 };

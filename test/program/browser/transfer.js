@@ -1,13 +1,13 @@
 // Somebody copies, exports and imports directories of both APIs while other clients write.
 const assert = require('node:assert/strict');
-const { ask3, downloaded, get, get3, hold, journey, put, put3 } = require('./page.js');
+const { ask3, downloaded, get, get3, hold, journey, leave, put, put3 } = require('./page.js');
 
 function userOf(page, url) {
   const click = (name) => page.getByRole('button', { name }).click();
   const sees = (text) => page.getByText(text).waitFor();
   const preview = () => click('Show what would change');
   async function open(hash) {
-    await page.goto('about:blank');
+    await leave(page, url);
     await page.goto(`${url}/ui/#${hash}`);
   }
   async function copy(to) {
