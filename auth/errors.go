@@ -30,7 +30,7 @@ var (
 	// ErrBusy says that too many passwords wait to be checked. Nothing was decided.
 	ErrBusy = errors.New("too many passwords wait to be checked")
 	// ErrUnverified says that a password has to be checked, and Credentials.NoWait forbids that.
-	ErrUnverified = errors.New("auth: the password has not been verified yet")
+	ErrUnverified = errors.New("the password has not been verified yet")
 )
 
 // The refusals that more than one file knows.

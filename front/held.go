@@ -6,8 +6,8 @@ import "net/http"
 // Otherwise the poller has called it: it answers at once, or calls Hold or Decline.
 func (w *response) MayWait() bool { return !w.inPoller }
 
-// Decline is for a handler that may not wait and finds that it has to. It returns after Decline,
-// and is called again by a goroutine, with the same request and a new response.
+// Decline is for a handler that may not wait and finds that it has to. The handler returns,
+// and a goroutine calls it again with the same request and a new response.
 func (w *response) Decline() { w.declined = true }
 
 // Hold makes the whole response wait without a goroutine. The handler has written nothing, and

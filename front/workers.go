@@ -26,7 +26,7 @@ type workers struct {
 type worker struct {
 	pool *workers
 	// blocked is set once the worker may have to wait. It does not count as running any
-	// more, and ends when it has served that client.
+	// more, and ends when it has served its connection.
 	blocked bool
 }
 
@@ -87,11 +87,10 @@ func (p *workers) next() *conn {
 }
 
 // write writes to a client without waiting, as far as possible. If the client does not read, the
-// worker becomes its own and waits. So it does for a held response that is sent in pieces, because
-// that one's handler may pause between them.
+// worker leaves the pool and waits.
 func (w *worker) write(c *conn, b []byte) error {
-	if c.isHeld() {
-		w.leavePool() // a complete response is no longer held
+	if c.isHeld() { // b is not the last piece, and the handler may pause before the next
+		w.leavePool()
 	}
 	if !w.blocked {
 		n, err := c.slot.tryWrite(b)

@@ -54,7 +54,7 @@ func (h *handler) serveSnapshot(w http.ResponseWriter, r *http.Request) {
 			h.log.Warn("a snapshot was not let go of", zap.Error(err))
 		}
 	}()
-	header, index := w.Header(), strconv.FormatUint(b.Index(), 10)
+	header, index := w.Header(), decimal(b.Index())
 	header["Content-Type"] = []string{"application/octet-stream"}
 	header["Content-Length"] = []string{strconv.FormatInt(b.Size(), 10)}
 	header["Content-Disposition"] = []string{`attachment; filename="pando-` + index + `.snap"`}

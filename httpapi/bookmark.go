@@ -87,7 +87,7 @@ func (m *bookmarks) sendIfDue(w http.ResponseWriter, reached uint64) (done bool)
 	}
 	if !now.Before(due) {
 		done = !m.end.IsZero() && !now.Before(m.end)
-		line := `{"action":"bookmark","index":` + strconv.FormatUint(reached, 10) + "}\n"
+		line := `{"action":"bookmark","index":` + decimal(reached) + "}\n"
 		if m.write(w, "bookmark", reached, []byte(line)) != nil {
 			return true
 		}
@@ -228,7 +228,7 @@ func (m *bookmarks) tellCleared(w http.ResponseWriter) error {
 // caller sends that, and an empty one behind it.
 func (m *bookmarks) write(w http.ResponseWriter, name string, index uint64, line []byte) error {
 	if m.events {
-		head := "id: " + strconv.FormatUint(index, 10) + "\nevent: " + name + "\ndata: "
+		head := "id: " + decimal(index) + "\nevent: " + name + "\ndata: "
 		line = append([]byte(head), line...)
 		if len(line) > len(head) {
 			line = append(line, '\n')

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"strconv"
 
 	"go.uber.org/zap"
 
@@ -80,7 +79,7 @@ func (h *handler) writeError(w http.ResponseWriter, r *http.Request, e *store.Er
 	header := w.Header()
 	header["Content-Type"] = typeJSON
 	header["X-Etcd-Cluster-Id"] = h.clusterID
-	header["X-Etcd-Index"] = []string{strconv.FormatUint(e.Index, 10)}
+	header["X-Etcd-Index"] = []string{decimal(e.Index)}
 	enc := newEncoder(w)
 	defer enc.free()
 	enc.head = r.Method == http.MethodHead

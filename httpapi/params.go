@@ -94,7 +94,7 @@ func (p *params) add(pairs string) error {
 	return nil
 }
 
-// unescape is url.QueryUnescape. That one looks at each byte even if nothing is escaped.
+// unescape is url.QueryUnescape, but faster for text without escapes.
 func unescape(s string) (string, error) {
 	if strings.IndexByte(s, '%') < 0 && strings.IndexByte(s, '+') < 0 {
 		return s, nil

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"net/http"
-	"strconv"
 	"strings"
 
 	"pando/jsonstring"
@@ -49,7 +48,7 @@ func (h *handler) read(w http.ResponseWriter, r *http.Request, c *store.Command,
 // unchanged sets the tag of a key, which is its modified index, and reports whether the client has
 // named that tag. A directory has none, because its index does not change when a key in it does.
 func unchanged(w http.ResponseWriter, known []string, modified uint64) bool {
-	tag := `"` + strconv.FormatUint(modified, 10) + `"`
+	tag := `"` + decimal(modified) + `"`
 	w.Header()["Etag"] = []string{tag}
 	for _, list := range known {
 		for one := range strings.SplitSeq(list, ",") {

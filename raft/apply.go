@@ -243,7 +243,7 @@ func (a *applier) publish(p *published, entries int) {
 	p.level, p.levels = a.level, a.levels
 	a.n.level.Store(int32(a.level))
 	a.n.sm.Publish(p.index, p.term)
-	a.tell()
+	a.announce()
 	if entries > 0 { // else a snapshot was installed
 		now := time.Now()
 		a.n.cfg.Observer.Applied(entries, now.Sub(a.begun))
@@ -251,21 +251,21 @@ func (a *applier) publish(p *published, entries int) {
 	}
 }
 
-// tell passes on what was published: first to the proposers that wait, then to the watchers, then
-// to the callbacks of ProposeThen. Watchers do not wait for the work that those start.
-func (a *applier) tell() {
+// announce passes on what was published: first to the proposers that wait, then to the watchers,
+// then to the callbacks of ProposeThen. So no watcher waits for the work that a callback starts.
+func (a *applier) announce() {
 	a.n.waiters.claim(a.results)
 	now := time.Now()
-	end := func(callbacks bool) {
+	end := func(chosen func(*proposal) bool) {
 		for _, r := range a.results {
-			if p := r.proposal; p != nil && (p.then != nil) == callbacks {
+			if p := r.proposal; p != nil && chosen(p) {
 				p.end(outcome{result: r.result, timing: p.timing(a.begun, now)})
 			}
 		}
 	}
-	end(false)
+	end(func(p *proposal) bool { return p.then == nil })
 	a.n.sm.Notify()
-	end(true)
+	end(func(p *proposal) bool { return p.then != nil })
 	clear(a.results)
 	a.results = a.results[:0]
 }

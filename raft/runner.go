@@ -53,7 +53,7 @@ func (l *loop) run() { l.runAs(anybody) }
 
 // runAs is run. The disk goroutine applies nothing while there is something to write. On a lone
 // node a proposer writes its entry itself, because nobody can commit it before it is written. An
-// urgent caller applies nothing, because that writes the commit index to the log.
+// urgent caller applies nothing, because applying writes the commit index to the log.
 func (l *loop) runAs(who caller) {
 	if !l.runner.shared {
 		l.n.nudge()
