@@ -6,11 +6,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"hash"
-	"hash/maphash"
-	"net/netip"
-	"runtime"
 	"sync"
-	"time"
 
 	"golang.org/x/crypto/bcrypt"
 )
@@ -23,65 +19,7 @@ const (
 	// bcryptDecoy is the hash that the password of an unknown user is compared with, so that it takes as long. Nothing depends
 	// on what it is of.
 	bcryptDecoy = "$2a$10$N9qo8uLOickgx2ZMRZoMyeIjZAgcfl7p92ldGxad68LJZdL17lhWy"
-	// patience is how long a password waits for its check.
-	patience = 5 * time.Second
-	// restFactor is how many times as long as a wrong password took to check its place stays empty, and its answer waits: the
-	// scheduler knows no priorities, and somebody who guesses must not cost the others more than this leaves.
-	restFactor = 3
-	// laneCount is how many groups of addresses take turns.
-	laneCount = 64
 )
-
-// lanes bound bcrypt: so many at the same time, and of those that wait no more than that from one address, so that the
-// others need not wait behind all of them. The same holds for users that exist and for those that do not. Who waits
-// is bounded by the connections there may be.
-type lanes struct {
-	seed  maphash.Seed
-	slots chan struct{}
-	lane  [laneCount]chan struct{}
-}
-
-func newLanes() *lanes {
-	n := max(1, min(runtime.GOMAXPROCS(0), runtime.NumCPU())/2)
-	l := &lanes{seed: maphash.MakeSeed(), slots: make(chan struct{}, n)}
-	for i := range l.lane {
-		l.lane[i] = make(chan struct{}, n)
-	}
-	return l
-}
-
-// of is the number of the lane of an address. All of an IPv6 network are one: any machine in it may have any of them.
-func (l *lanes) of(from string) uint64 {
-	if a, err := netip.ParseAddr(from); err == nil && a.Unmap().Is6() {
-		if network, err := a.Prefix(64); err == nil {
-			from = network.String()
-		}
-	}
-	return maphash.String(l.seed, from) % laneCount
-}
-
-// run calls work, for a client at that address, when it is its turn, and rests if it was for nothing. The error is ErrBusy or
-// that of ctx.
-func (l *lanes) run(ctx context.Context, from string, work func() (good bool)) error {
-	timed, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	for _, turn := range []chan struct{}{l.lane[l.of(from)], l.slots} {
-		select {
-		case turn <- struct{}{}:
-			defer func() { <-turn }()
-		case <-timed.Done():
-			if ctx.Err() != nil {
-				return ctx.Err()
-			}
-			return ErrBusy
-		}
-	}
-	began := time.Now()
-	if !work() {
-		<-time.After(restFactor * time.Since(began)) // also if the client has left
-	}
-	return nil
-}
 
 // keyed is what a verified password is remembered by. The key never leaves the process and dies with it.
 type keyed struct {

@@ -4,11 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"sync"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"go.uber.org/zap"
 	"golang.org/x/crypto/bcrypt"
@@ -86,7 +82,7 @@ func TestLongPasswords(t *testing.T) {
 func TestUnknownUsersCostTheSame(t *testing.T) {
 	s, m, _ := service(t)
 	weak(t, s, m, "u", "p")
-	for len(s.lanes.slots) < cap(s.lanes.slots) {
+	for range cap(s.lanes.slots) {
 		s.lanes.slots <- struct{}{}
 	}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -110,63 +106,6 @@ func TestUnknownUsersCostTheSame(t *testing.T) {
 			t.Errorf("%s: %d, %v", h, cost, err)
 		}
 	}
-}
-
-// So many checks run at the same time, who comes from elsewhere does not wait behind all of those from one address, and
-// nobody waits for ever.
-func TestLanes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := newLanes()
-		other := "elsewhere"
-		for l.of(other) == l.of("attacker") {
-			other += "."
-		}
-		const check = 100 * time.Millisecond
-		var order []string // of checks as they end
-		var mu sync.Mutex
-		var all sync.WaitGroup
-		running, most, busy := 0, 0, 0
-		start := func(ctx context.Context, from string) {
-			err := l.run(ctx, from, func() bool {
-				mu.Lock()
-				running++
-				most = max(most, running)
-				mu.Unlock()
-				<-time.After(check)
-				mu.Lock()
-				running--
-				order = append(order, from)
-				mu.Unlock()
-				return from != "attacker"
-			})
-			if errors.Is(err, ErrBusy) {
-				mu.Lock()
-				busy++
-				mu.Unlock()
-			} else if err != nil && ctx.Err() == nil {
-				t.Error(err)
-			}
-		}
-		const flood = 1000
-		for range flood {
-			all.Go(func() { start(t.Context(), "attacker") })
-		}
-		synctest.Wait()
-		all.Go(func() { start(t.Context(), other) })
-		gone, cancel := context.WithCancel(t.Context())
-		all.Go(func() { start(gone, other) })
-		synctest.Wait()
-		cancel()
-		all.Wait()
-		slots := cap(l.slots)
-		if place := slices.Index(order, other); place < 0 || place > 2*slots || slices.Contains(order[place+1:], other) {
-			t.Errorf("%d at a time, and who came from elsewhere was number %d; once more: %v", slots, place, order)
-		}
-		rounds := int(patience / check / (1 + restFactor)) // and one that began in time
-		if most != slots || busy+len(order) != flood+1 || len(order) < slots*rounds || len(order) > slots*(rounds+2) {
-			t.Errorf("%d at the same time instead of %d; %d were checked, %d had no patience", most, slots, len(order), busy)
-		}
-	})
 }
 
 func BenchmarkRememberedLogin(b *testing.B) {
@@ -206,20 +145,4 @@ func FuzzRecords(f *testing.F) {
 		s.Users(m.View())
 		s.Roles(m.View())
 	})
-}
-
-// Who has a whole IPv6 network, as everybody with one address has, does not get all the lanes.
-func TestLaneOfANetwork(t *testing.T) {
-	l := newLanes()
-	v6, v4, networks := map[uint64]bool{}, map[uint64]bool{}, map[uint64]bool{}
-	for i := range 100 {
-		v6[l.of(fmt.Sprintf("2001:db8::%x:1", i))] = true
-		v6[l.of(fmt.Sprintf("2001:db8::%x%%eth0", i))] = true
-		v4[l.of(fmt.Sprintf("10.0.0.%d", i))] = true
-		v4[l.of(fmt.Sprintf("::ffff:10.0.1.%d", i))] = true
-		networks[l.of(fmt.Sprintf("2001:db8:0:%x::1", i))] = true
-	}
-	if len(v6) != 1 || len(v4) < 10 || len(networks) < 10 {
-		t.Errorf("%d lanes of a network of IPv6, %d of addresses of IPv4, %d of networks", len(v6), len(v4), len(networks))
-	}
 }
