@@ -286,6 +286,7 @@ func TestSignedTokens(t *testing.T) {
 // that are logged in do not notice.
 func TestWrongPasswordsAreBounded(t *testing.T) {
 	const flood = 60
+	t.Setenv("GOMAXPROCS", "2") // a server with more processors would check all of them in time
 	s := start(t, "")
 	protect(t, connect(t, s))
 	ann, raw := as(t, s, "ann"), newActors(t, s.Endpoint)
