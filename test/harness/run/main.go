@@ -172,9 +172,7 @@ func (s *summary) end(e event, p *pkg) {
 	s.skipped = append(s.skipped, p.reasons...)
 	switch {
 	case e.Action == "fail":
-		for _, o := range p.output {
-			fmt.Fprint(s.to, o.Output)
-		}
+		printFailures(s.to, p.output)
 	case p.ran > p.skipped:
 		fmt.Fprintf(s.to, "ok    %s  %.1fs, passed: %d", e.Package, e.Elapsed, p.ran-p.skipped)
 		if p.skipped > 0 {
@@ -183,5 +181,22 @@ func (s *summary) end(e event, p *pkg) {
 		fmt.Fprintln(s.to)
 	case len(p.reasons) > 0:
 		fmt.Fprintf(s.to, "SKIP  %s  %s\n", e.Package, p.reasons[0])
+	}
+}
+
+// reminderLines is how many of the first lines of a long failure are repeated at its end.
+const reminderLines = 8
+
+// printFailures prints what failed tests wrote. The logs of a test's servers come after the reason
+// for its failure, so the beginning of a long output is repeated beside the verdict.
+func printFailures(to io.Writer, output []event) {
+	written := map[string][]string{}
+	for _, o := range output {
+		lines := written[o.Test]
+		if strings.HasPrefix(o.Output, "--- FAIL") && len(lines) > 2*reminderLines {
+			fmt.Fprintf(to, "    %s began with:\n%s", o.Test, strings.Join(lines[:reminderLines], ""))
+		}
+		fmt.Fprint(to, o.Output)
+		written[o.Test] = append(lines, o.Output)
 	}
 }

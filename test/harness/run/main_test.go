@@ -44,3 +44,22 @@ FAIL	p/bad
 		t.Errorf("got %q, want %q", &out, want)
 	}
 }
+
+func TestReasonIsRepeatedAfterALongLog(t *testing.T) {
+	const reason, log, verdict = "wrong answer\n", "a line of the log\n", "--- FAIL: TestA (1.00s)\n"
+	for lines, reminder := range map[int]string{
+		3:   "",
+		100: "    TestA began with:\n" + reason + strings.Repeat(log, 7),
+	} {
+		written := reason + strings.Repeat(log, lines)
+		var output []event
+		for line := range strings.Lines(written + verdict) {
+			output = append(output, event{Test: "TestA", Output: line})
+		}
+		var got strings.Builder
+		printFailures(&got, output)
+		if want := written + reminder + verdict; got.String() != want {
+			t.Errorf("got\n%swant\n%s", &got, want)
+		}
+	}
+}
