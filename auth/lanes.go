@@ -42,7 +42,8 @@ func newLanes() *lanes {
 	return l
 }
 
-// of is the number of the lane of an address. All of an IPv6 network are one: any machine in it may have any of them.
+// of returns the number of the lane of an address. The addresses of an IPv6 network share a lane,
+// because one machine can use all of them.
 func (l *lanes) of(from string) uint64 {
 	if a, err := netip.ParseAddr(from); err == nil && a.Unmap().Is6() {
 		if network, err := a.Prefix(64); err == nil {
@@ -53,7 +54,8 @@ func (l *lanes) of(from string) uint64 {
 }
 
 // run calls work when it is the turn of the client at that address. If work returns false, its slot
-// rests; the caller does not wait for that. The error is ErrBusy or that of ctx.
+// rests. A timer frees the slot, so the caller does not wait for that. The error is ErrBusy or that
+// of ctx.
 func (l *lanes) run(ctx context.Context, from string, work func() (good bool)) error {
 	leave, err := l.enter(ctx, from)
 	if err != nil {
