@@ -1,4 +1,4 @@
-# `make` builds bin/pando. `make test` is all that has to pass before a change goes in: 20 to 35 minutes. `make help` lists the rest.
+# `make` builds bin/pando. `make test` is all that has to pass before a change goes in. `make help` lists the rest.
 
 SHELL := /bin/bash
 .DELETE_ON_ERROR:
