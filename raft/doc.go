@@ -61,7 +61,8 @@
 //	membership.go       changes of the members, for those who ask for them
 //	changes.go          how they queue, are proposed and answered
 //	confchange.go       how they are applied
-//	leadership.go       elections, which members answer, handing over, becoming ready
+//	leadership.go       who leads, which members answer, handing over, becoming ready
+//	failover.go         elections that begin when the connection to the leader breaks
 //	compat.go           living with etcd 2.3 members
 //	messages.go         messages from and to other members
 //	writesnapshot.go    snapshots written to disk

@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -11,17 +10,13 @@ import (
 	"go.uber.org/zap"
 )
 
-// leadership is what this member knows as a leader, or on its way to become one.
+// leadership is what this member knows as a leader.
 type leadership struct {
 	since      uint64 // the tick at which it began to lead
 	ownTerm    bool   // it leads and has applied an entry of its term
 	outOfTouch bool   // it leads, and for one election timeout has not heard a quorum
 	nextOffer  uint64 // the tick at which the leadership may be offered again
 	offers     uint64 // of the leadership because this member's disk is full
-
-	campaignIn func(time.Duration) bool // calls campaignEarly after that time; the last call counts
-	lost       uint64                   // the leader whose connection broke, which is why; 0 if nobody leads since
-	earlyTries int                      // early campaigns since that
 }
 
 // leaderChanged resets what depends on who leads.
@@ -104,47 +99,6 @@ func (l *loop) missLeader() {
 	if err := l.rn.ForgetLeader(); err != nil {
 		l.n.log.Debug("the leader is not forgotten", zap.Error(err))
 	}
-}
-
-// earlyCampaign is the longest time that a follower waits before it campaigns because the
-// connection to the leader broke. It waits for a random part of it.
-const earlyCampaign = 50 * time.Millisecond
-
-// earlyCampaigns is how often it campaigns for that reason (a count). When two members campaign at
-// the same time, neither wins, and an election timeout is a long time to wait.
-const earlyCampaigns = 4
-
-// connectionLost plans an early campaign if the connection was that to the leader.
-func (l *loop) connectionLost(id uint64) {
-	if id == l.leader && !l.leading && l.compat.preVote() && slices.Contains(l.conf.GetVoters(), l.n.meta.NodeID) {
-		l.leadership.lost, l.leadership.earlyTries = id, 0
-		l.leadership.campaignIn(l.upTo(cmp.Or(l.n.cfg.early, earlyCampaign)))
-	}
-}
-
-// campaignEarly campaigns without waiting for the election timeout, unless there is a new leader by
-// now. If the old leader is alive, the others hear it and refuse their pre-votes. If there is no
-// leader after the time that all answers take, it campaigns again.
-func (l *loop) campaignEarly() {
-	if l.leader != 0 && l.leader != l.leadership.lost || l.leading || !l.compat.preVote() || l.replaying() {
-		return
-	}
-	if err := l.rn.ForgetLeader(); err != nil {
-		l.n.log.Debug("the leader is not forgotten", zap.Error(err))
-		return
-	}
-	if err := l.rn.Campaign(); err != nil {
-		l.n.log.Debug("cannot campaign early", zap.Error(err))
-	}
-	l.leadership.lost = 0
-	if l.leadership.earlyTries++; l.leadership.earlyTries < earlyCampaigns {
-		l.leadership.campaignIn(l.n.cfg.Election/10 + l.upTo(l.n.cfg.Election/5))
-	}
-}
-
-// upTo is a random time below a limit.
-func (l *loop) upTo(limit time.Duration) time.Duration {
-	return time.Duration(l.n.cfg.env.random() % uint64(limit))
 }
 
 // HandOver gives the leadership to the voter with the longest log, if this member leads. It returns

@@ -27,7 +27,8 @@ type loop struct {
 	timers     timers     // of the loop's own goroutine
 	startup    startup    // until Ready
 	liveness   liveness   // which members answer
-	leadership leadership // of this member, or how it gets there
+	leadership leadership // of this member
+	failover   failover   // when the connection to the leader broke
 	membership membership // changes of the members
 	compat     compat     // living with etcd 2.3 members
 	forwarding forwarding // proposals to the leader, and from others

@@ -9,7 +9,7 @@ import (
 type timers struct {
 	tick     *time.Timer // what clock resets
 	commits  *time.Timer // what outbox.later resets
-	campaign *time.Timer // what leadership.campaignIn resets
+	campaign *time.Timer // what failover.campaignIn resets
 }
 
 // share makes the timers, and lets callers run the loop from now on.
@@ -18,7 +18,7 @@ func (l *loop) share() {
 	l.clock = newClock(l.n.cfg.Heartbeat, l.n.cfg.Election, l.n.cfg.env.now, l.timers.tick.Reset)
 	l.timers.campaign = time.NewTimer(time.Hour)
 	l.timers.campaign.Stop()
-	l.leadership.campaignIn = l.timers.campaign.Reset
+	l.failover.campaignIn = l.timers.campaign.Reset
 	l.timers.commits = time.NewTimer(time.Hour)
 	l.timers.commits.Stop()
 	l.outbox.later = l.timers.commits.Reset

@@ -114,7 +114,7 @@ func (m *simMember) start() {
 		return
 	}
 	m.node = n
-	n.loop.leadership.campaignIn = m.hurry
+	n.loop.failover.campaignIn = m.hurry
 	n.loop.outbox.later = m.later
 	m.clock = newClock(n.cfg.Heartbeat, n.cfg.Election, m.now, m.resetTimer)
 	m.resetTimer(n.cfg.Heartbeat)

@@ -1,0 +1,100 @@
+package raft
+
+import (
+	"testing"
+	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
+)
+
+// eachSeed runs a test on calm clusters whose members draw different times to wait.
+func eachSeed(t *testing.T, test func(s *simulation, lead, a, b *simMember)) {
+	t.Helper()
+	for seed := uint64(1); seed <= 10 && !t.Failed(); seed++ {
+		s, lead, a := calmCluster(t, nil)
+		for range seed {
+			s.rng.Uint64()
+		}
+		test(s, lead, a, s.members[a.id%3])
+		if t.Failed() || s.check.violation != "" {
+			t.Errorf("seed %d: %s\n%s", seed, s.check.violation, s.trace.tail(40))
+		}
+	}
+}
+
+// suspect has a member lose its connection to the leader and campaign without a wait.
+func (m *simMember) suspect(lead *simMember) {
+	m.ask(func() {
+		m.node.loop.connectionLost(lead.id)
+		m.hurry(0)
+	})
+}
+
+// electedSoon reports whether one of two members leads before an election timeout can have ended.
+func (s *simulation) electedSoon(a, b *simMember) bool {
+	cfg := a.node.cfg
+	return s.until(cfg.Election-2*cfg.Heartbeat, func() bool { return a.node.loop.leading || b.node.loop.leading })
+}
+
+// Two followers that notice the leader's end at the same moment split the votes. They try again,
+// each after a time of its own, and not only after another election timeout.
+func TestSplitVotesAreSettledSoon(t *testing.T) {
+	eachSeed(t, func(s *simulation, lead, a, b *simMember) {
+		term := lead.node.loop.term
+		s.isolate([]uint64{lead.id})
+		a.suspect(lead)
+		b.suspect(lead)
+		if !s.electedSoon(a, b) {
+			t.Error("nobody leads")
+		}
+		if terms := a.node.loop.term - term; terms < 2 {
+			t.Errorf("%d terms later: the votes were not split", terms)
+		}
+	})
+}
+
+// What a leader sent before its end may arrive when the election has begun. The election goes on,
+// also if the member that gets the message has too short a log to win.
+func TestLateMessageOfADeadLeader(t *testing.T) {
+	for name, behind := range map[string]bool{"equal logs": false, "shorter log": true} {
+		t.Run(name, func(t *testing.T) {
+			eachSeed(t, func(s *simulation, lead, a, b *simMember) {
+				s.net.cut[[2]uint64{lead.id, a.id}] = behind
+				written := false
+				s.write(lead, time.Second, func(ok bool) { written = ok })
+				if !s.until(time.Second, func() bool { return written }) {
+					t.Fatal("the write is not answered")
+				}
+				s.isolate([]uint64{lead.id})
+				a.suspect(lead)
+				b.suspect(lead)
+				if !s.until(time.Millisecond, func() bool { return a.node.loop.leader == 0 }) {
+					t.Fatal("the member does not campaign")
+				}
+				a.deliver(&raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), From: &lead.id, To: &a.id, Term: new(lead.node.loop.term)})
+				if !s.electedSoon(a, b) {
+					t.Error("nobody leads")
+				}
+			})
+		})
+	}
+}
+
+// A leader that goes on sending is given up only once, and later has a whole election timeout again.
+func TestLivingLeaderIsTrustedAgain(t *testing.T) {
+	eachSeed(t, func(s *simulation, lead, a, _ *simMember) {
+		follows := func() bool { return a.node.loop.leader == lead.id }
+		gaveUp := func() bool { return !follows() }
+		a.suspect(lead)
+		if !s.until(time.Millisecond, gaveUp) || !s.until(2*a.node.cfg.Heartbeat, follows) {
+			t.Error("the member does not campaign and come back")
+		}
+		if s.until(2*a.node.cfg.Election, gaveUp) {
+			t.Error("the member gives up a leader that it hears")
+		}
+		s.isolate([]uint64{lead.id})
+		if s.until(a.node.cfg.Election/2, gaveUp) {
+			t.Error("the member still suspects its leader")
+		}
+	})
+}
