@@ -28,6 +28,7 @@ const (
 type failover struct {
 	suspect    uint64 // that leader
 	term       uint64 // in which it led
+	failed     uint64 // the last term of which no leader is expected
 	until      uint64 // the tick at which the suspicion ends
 	campaigned bool   // since the connection broke
 
@@ -40,7 +41,8 @@ func (l *loop) connectionLost(id uint64) {
 		return
 	}
 	f := &l.failover
-	f.suspect, f.term, f.until, f.campaigned = id, l.term, l.liveness.ticks+l.liveness.timeout, false
+	f.suspect, f.term, f.failed = id, l.term, l.term
+	f.until, f.campaigned = l.liveness.ticks+l.liveness.timeout, false
 	f.campaignIn(l.upTo(earlyCampaign))
 }
 
@@ -49,17 +51,46 @@ func (l *loop) suspects() bool {
 	return l.liveness.ticks < l.failover.until && (l.leader == 0 || l.term == l.failover.term)
 }
 
-// hearSuspect puts off the next campaign if m comes from the suspected leader. The first campaign
-// is never put off, because a leader that ends under load always has messages on their way.
-func (l *loop) hearSuspect(m *raftpb.Message) {
-	if f := &l.failover; l.suspects() && f.campaigned && m.GetFrom() == f.suspect && m.GetTerm() == f.term {
+// followElection notes what a message says about the election and the suspected leader.
+func (l *loop) followElection(m *raftpb.Message) {
+	if !l.suspects() {
+		return
+	}
+	f := &l.failover
+	f.failed = max(f.failed, failedTerm(m))
+	// The first campaign is not put off: a leader that ends under load has messages on their way.
+	if f.campaigned && m.GetFrom() == f.suspect && m.GetTerm() == f.term {
 		f.campaignIn(suspectSilence*l.n.cfg.Heartbeat + l.upTo(earlyCampaign))
 	}
 }
 
-// campaignEarly campaigns, and plans the next campaign for when all answers should have come.
+// failedTerm returns the term in which the sender of m refused its vote or gave up waiting for a
+// leader; 0 if m says neither.
+func failedTerm(m *raftpb.Message) uint64 {
+	switch {
+	case m.GetType() == raftpb.MsgVoteResp && m.GetReject():
+		return m.GetTerm()
+	case m.GetType() == raftpb.MsgPreVote && m.GetTerm() > 0:
+		return m.GetTerm() - 1
+	}
+	return 0
+}
+
+// awaitsVotes reports whether this member has voted in an election that may still succeed. Votes
+// wait for disks, so they can take long, and another campaign would throw them away.
+func (l *loop) awaitsVotes() bool {
+	s := l.rn.BasicStatus()
+	return s.GetTerm() > l.failover.failed && s.GetVote() != 0
+}
+
+// campaignEarly campaigns, unless there is a new leader or one is being elected. It plans its
+// next call for a time that differs from member to member.
 func (l *loop) campaignEarly() {
 	if !l.suspects() || !l.compat.preVote() || l.replaying() {
+		return
+	}
+	l.failover.campaignIn(l.n.cfg.Election/10 + l.upTo(l.n.cfg.Election/5))
+	if l.awaitsVotes() {
 		return
 	}
 	if err := l.rn.ForgetLeader(); err != nil {
@@ -70,7 +101,6 @@ func (l *loop) campaignEarly() {
 		l.n.log.Debug("cannot campaign early", zap.Error(err))
 	}
 	l.failover.campaigned = true
-	l.failover.campaignIn(l.n.cfg.Election/10 + l.upTo(l.n.cfg.Election/5))
 }
 
 // upTo is a random time below a limit.

@@ -56,11 +56,15 @@ func TestSplitVotesAreSettledSoon(t *testing.T) {
 // What a leader sent before its end may arrive when the election has begun. The election goes on,
 // also if the member that gets the message has too short a log to win.
 func TestLateMessageOfADeadLeader(t *testing.T) {
-	for name, behind := range map[string]bool{"equal logs": false, "shorter log": true} {
+	for name, c := range map[string]struct{ shorterLog, afterPreVote bool }{
+		"equal logs":                      {},
+		"shorter log":                     {shorterLog: true},
+		"shorter log, after the pre-vote": {shorterLog: true, afterPreVote: true},
+	} {
 		t.Run(name, func(t *testing.T) {
 			eachSeed(t, func(s *simulation, lead, a, b *simMember) {
-				s.net.cut[[2]uint64{lead.id, a.id}] = behind
-				written := false
+				s.net.cut[[2]uint64{lead.id, a.id}] = c.shorterLog
+				written, term := false, lead.node.loop.term
 				s.write(lead, time.Second, func(ok bool) { written = ok })
 				if !s.until(time.Second, func() bool { return written }) {
 					t.Fatal("the write is not answered")
@@ -68,16 +72,34 @@ func TestLateMessageOfADeadLeader(t *testing.T) {
 				s.isolate([]uint64{lead.id})
 				a.suspect(lead)
 				b.suspect(lead)
-				if !s.until(time.Millisecond, func() bool { return a.node.loop.leader == 0 }) {
-					t.Fatal("the member does not campaign")
+				begun := func() bool { return a.node.loop.leader == 0 && (!c.afterPreVote || b.node.loop.term > term) }
+				if !s.until(earlyCampaign, begun) {
+					t.Fatal("the election does not begin")
 				}
-				a.deliver(&raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), From: &lead.id, To: &a.id, Term: new(lead.node.loop.term)})
+				a.deliver(&raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), From: &lead.id, To: &a.id, Term: &term})
 				if !s.electedSoon(a, b) {
 					t.Error("nobody leads")
 				}
 			})
 		})
 	}
+}
+
+// Votes that wait for slow disks are counted: nobody begins another election meanwhile.
+func TestSlowVotesAreAwaited(t *testing.T) {
+	eachSeed(t, func(s *simulation, lead, a, b *simMember) {
+		term := lead.node.loop.term
+		s.plan.diskTime = 350 * time.Millisecond
+		s.isolate([]uint64{lead.id})
+		a.suspect(lead)
+		s.after(10*time.Millisecond, func() { b.suspect(lead) })
+		if !s.electedSoon(a, b) {
+			t.Error("nobody leads")
+		}
+		if terms := a.node.loop.term - term; terms != 1 {
+			t.Errorf("%d elections, want 1", terms)
+		}
+	})
 }
 
 // A leader that goes on sending is given up only once, and later has a whole election timeout again.

@@ -78,7 +78,7 @@ func (l *loop) receive(m *raftpb.Message) {
 
 func (l *loop) step(m *raftpb.Message) {
 	l.liveness.heard[m.GetFrom()] = l.liveness.ticks
-	l.hearSuspect(m)
+	l.followElection(m)
 	if l.aheadOfLeader(m) {
 		l.outbox.add(&raftpb.Message{Type: raftpb.MsgAppResp.Enum(), From: &l.n.meta.NodeID, To: m.From, Term: new(l.term)})
 		return
