@@ -8,29 +8,33 @@ import (
 	"go.uber.org/zap"
 )
 
-// A follower whose connection to the leader breaks suspects that the leader's process has ended. It
-// campaigns without waiting for the election timeout. If the leader is alive, the others hear it and
-// refuse their pre-votes.
+// A follower whose connection to the leader breaks doubts that the leader's process lives. It
+// campaigns without waiting for the election timeout. A living leader stays if a majority still
+// follows it, because they refuse their pre-votes.
 //
 // One campaign may not be enough. Two members that campaign together split the votes. And messages
 // have connections of their own, so a dead leader's last one can arrive after the campaign began,
-// which makes the library follow that leader again. So the suspicion lasts for an election timeout.
+// which makes the library follow that leader again.
 
 const (
 	// earlyCampaign is the longest time that a follower waits before its first campaign. It waits
 	// for a random part of it.
 	earlyCampaign = 50 * time.Millisecond
-	// suspectSilence is how long a suspected leader may be silent, in heartbeat intervals.
-	suspectSilence = 2
+	// earlyCampaigns bounds the campaigns for one broken connection (a count). On a long link more
+	// of them only put off the ordinary election.
+	earlyCampaigns = 4
+	// lastWords is how many ticks after the break a message may still be that of a dead leader. A
+	// living leader sends its next message within that time.
+	lastWords = 2
 )
 
-// failover is what a follower knows of a leader whose connection broke.
+// failover is what a follower knows since the connection to its leader broke.
 type failover struct {
-	suspect    uint64 // that leader
-	term       uint64 // in which it led
-	failed     uint64 // the last term of which no leader is expected
-	until      uint64 // the tick at which the suspicion ends
-	campaigned bool   // since the connection broke
+	doubts    bool   // until that leader proves to be alive
+	term      uint64 // in which it led
+	since     uint64 // the tick of the break
+	failed    uint64 // the last term of which no leader is expected
+	campaigns int    // since the break
 
 	campaignIn func(time.Duration) bool // calls campaignEarly after that time; the last call counts
 }
@@ -40,27 +44,33 @@ func (l *loop) connectionLost(id uint64) {
 	if id != l.leader || l.leading || !l.compat.preVote() || !slices.Contains(l.conf.GetVoters(), l.n.meta.NodeID) {
 		return
 	}
+	l.failover = failover{doubts: true, term: l.term, since: l.liveness.ticks, failed: l.term, campaignIn: l.failover.campaignIn}
+	l.failover.campaignIn(l.upTo(earlyCampaign))
+}
+
+// failingOver reports whether the leader is in doubt and no new one is known. After an election
+// timeout the library's own elections take over.
+func (l *loop) failingOver() bool {
 	f := &l.failover
-	f.suspect, f.term, f.failed = id, l.term, l.term
-	f.until, f.campaigned = l.liveness.ticks+l.liveness.timeout, false
-	f.campaignIn(l.upTo(earlyCampaign))
+	return f.doubts && l.liveness.ticks-f.since < l.liveness.timeout && (l.leader == 0 || l.term == f.term)
 }
 
-// suspects reports whether the suspicion lasts and no new leader is known.
-func (l *loop) suspects() bool {
-	return l.liveness.ticks < l.failover.until && (l.leader == 0 || l.term == l.failover.term)
-}
-
-// followElection notes what a message says about the election and the suspected leader.
+// followElection notes what a message says about the election and the doubted leader.
 func (l *loop) followElection(m *raftpb.Message) {
-	if !l.suspects() {
+	if !l.failingOver() {
 		return
 	}
 	f := &l.failover
 	f.failed = max(f.failed, failedTerm(m))
-	// The first campaign is not put off: a leader that ends under load has messages on their way.
-	if f.campaigned && m.GetFrom() == f.suspect && m.GetTerm() == f.term {
-		f.campaignIn(suspectSilence*l.n.cfg.Heartbeat + l.upTo(earlyCampaign))
+	leads := m.GetType() == raftpb.MsgApp || m.GetType() == raftpb.MsgHeartbeat
+	if !leads || m.GetTerm() != f.term || l.term != f.term {
+		return
+	}
+	switch {
+	case l.liveness.ticks-f.since > lastWords:
+		f.doubts = false
+	case f.campaigns > 0: // the first one does not wait: under load a dead leader has left messages
+		f.campaignIn(lastWords*l.n.cfg.Heartbeat + l.upTo(earlyCampaign))
 	}
 }
 
@@ -86,7 +96,7 @@ func (l *loop) awaitsVotes() bool {
 // campaignEarly campaigns, unless there is a new leader or one is being elected. It plans its
 // next call for a time that differs from member to member.
 func (l *loop) campaignEarly() {
-	if !l.suspects() || !l.compat.preVote() || l.replaying() {
+	if !l.failingOver() || l.failover.campaigns == earlyCampaigns || !l.compat.preVote() || l.replaying() {
 		return
 	}
 	l.failover.campaignIn(l.n.cfg.Election/10 + l.upTo(l.n.cfg.Election/5))
@@ -100,7 +110,7 @@ func (l *loop) campaignEarly() {
 	if err := l.rn.Campaign(); err != nil {
 		l.n.log.Debug("cannot campaign early", zap.Error(err))
 	}
-	l.failover.campaigned = true
+	l.failover.campaigns++
 }
 
 // upTo is a random time below a limit.

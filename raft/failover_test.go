@@ -22,12 +22,16 @@ func eachSeed(t *testing.T, test func(s *simulation, lead, a, b *simMember)) {
 	}
 }
 
-// suspect has a member lose its connection to the leader and campaign without a wait.
-func (m *simMember) suspect(lead *simMember) {
+// doubt has a member lose its connection to the leader and campaign without a wait.
+func (m *simMember) doubt(lead *simMember) {
 	m.ask(func() {
 		m.node.loop.connectionLost(lead.id)
 		m.hurry(0)
 	})
+}
+
+func heartbeat(from, to *simMember) *raftpb.Message {
+	return &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), From: &from.id, To: &to.id, Term: new(from.node.loop.term)}
 }
 
 // electedSoon reports whether one of two members leads before an election timeout can have ended.
@@ -42,8 +46,8 @@ func TestSplitVotesAreSettledSoon(t *testing.T) {
 	eachSeed(t, func(s *simulation, lead, a, b *simMember) {
 		term := lead.node.loop.term
 		s.isolate([]uint64{lead.id})
-		a.suspect(lead)
-		b.suspect(lead)
+		a.doubt(lead)
+		b.doubt(lead)
 		if !s.electedSoon(a, b) {
 			t.Error("nobody leads")
 		}
@@ -70,13 +74,13 @@ func TestLateMessageOfADeadLeader(t *testing.T) {
 					t.Fatal("the write is not answered")
 				}
 				s.isolate([]uint64{lead.id})
-				a.suspect(lead)
-				b.suspect(lead)
+				a.doubt(lead)
+				b.doubt(lead)
 				begun := func() bool { return a.node.loop.leader == 0 && (!c.afterPreVote || b.node.loop.term > term) }
 				if !s.until(earlyCampaign, begun) {
 					t.Fatal("the election does not begin")
 				}
-				a.deliver(&raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), From: &lead.id, To: &a.id, Term: &term})
+				a.deliver(heartbeat(lead, a))
 				if !s.electedSoon(a, b) {
 					t.Error("nobody leads")
 				}
@@ -85,14 +89,25 @@ func TestLateMessageOfADeadLeader(t *testing.T) {
 	}
 }
 
+func TestFirstCampaignIsNotPutOff(t *testing.T) {
+	eachSeed(t, func(s *simulation, lead, a, _ *simMember) {
+		s.isolate([]uint64{lead.id})
+		a.node.loop.connectionLost(lead.id)
+		a.deliver(heartbeat(lead, a))
+		if !s.until(2*earlyCampaign, func() bool { return a.node.loop.leader == 0 }) {
+			t.Error("the member does not campaign")
+		}
+	})
+}
+
 // Votes that wait for slow disks are counted: nobody begins another election meanwhile.
 func TestSlowVotesAreAwaited(t *testing.T) {
 	eachSeed(t, func(s *simulation, lead, a, b *simMember) {
 		term := lead.node.loop.term
 		s.plan.diskTime = 350 * time.Millisecond
 		s.isolate([]uint64{lead.id})
-		a.suspect(lead)
-		s.after(10*time.Millisecond, func() { b.suspect(lead) })
+		a.doubt(lead)
+		s.after(10*time.Millisecond, func() { b.doubt(lead) })
 		if !s.electedSoon(a, b) {
 			t.Error("nobody leads")
 		}
@@ -102,21 +117,21 @@ func TestSlowVotesAreAwaited(t *testing.T) {
 	})
 }
 
-// A leader that goes on sending is given up only once, and later has a whole election timeout again.
+// A leader that goes on sending is given up only once, and soon has a whole election timeout again.
 func TestLivingLeaderIsTrustedAgain(t *testing.T) {
 	eachSeed(t, func(s *simulation, lead, a, _ *simMember) {
 		follows := func() bool { return a.node.loop.leader == lead.id }
 		gaveUp := func() bool { return !follows() }
-		a.suspect(lead)
+		a.doubt(lead)
 		if !s.until(time.Millisecond, gaveUp) || !s.until(2*a.node.cfg.Heartbeat, follows) {
 			t.Error("the member does not campaign and come back")
 		}
-		if s.until(2*a.node.cfg.Election, gaveUp) {
+		if s.until(2*lastWords*a.node.cfg.Heartbeat, gaveUp) {
 			t.Error("the member gives up a leader that it hears")
 		}
 		s.isolate([]uint64{lead.id})
 		if s.until(a.node.cfg.Election/2, gaveUp) {
-			t.Error("the member still suspects its leader")
+			t.Error("the member still doubts its leader")
 		}
 	})
 }

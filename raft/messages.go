@@ -52,8 +52,8 @@ func (n *Node) Process(ctx context.Context, m *raftpb.Message) error {
 }
 
 // ConnectionLost says that the connection to a member broke. If that member leads, an election
-// begins soon instead of after a timeout. If it is alive after all, it stays the leader, thanks to
-// the pre-vote.
+// begins soon instead of after a timeout. If it is alive after all, it stays the leader as long
+// as a majority follows it.
 func (n *Node) ConnectionLost(id uint64) {
 	select {
 	case n.lost <- id:
