@@ -111,8 +111,8 @@ func TestInstalledSnapshotIsDurable(t *testing.T) {
 		t.Errorf("files: %v", names)
 	}
 	again := launch(t, cfg)
-	again.has("4000")
-	if voters := again.node.loop.conf.GetVoters(); !slices.Equal(voters, []uint64{1, 2, 3}) {
+	again.has("4000", "d")
+	if voters := again.node.Voters(); !slices.Equal(voters, []uint64{1, 2, 3}) {
 		t.Errorf("voters %v", voters)
 	}
 	must(t, again.node.Process(ctx, appends(5, 4001, "e")))
