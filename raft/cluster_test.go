@@ -127,7 +127,7 @@ func TestWritesAroundElectionsAreCarriedOutOnce(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))
-	c := startCluster(t)
+	c := startTuned(t, hasty)
 	stop := make(chan struct{})
 	acks := &acked{lists: map[int][]string{}}
 	var wg sync.WaitGroup

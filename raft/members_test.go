@@ -72,7 +72,7 @@ func (c *cluster) gone(id uint64) {
 	r := c.rigs[id]
 	select {
 	case <-r.node.Done():
-	case <-time.After(2 * r.node.cfg.Election):
+	case <-time.After(20 * r.node.cfg.Heartbeat):
 		r.node.Expelled()
 		<-r.node.Done()
 	}
@@ -191,7 +191,7 @@ func TestLearnerIsRemoved(t *testing.T) {
 
 // A member without a vote notices that nobody leads any more, and who does then.
 func TestLearnerMissesItsLeader(t *testing.T) {
-	c := startCluster(t)
+	c := startTuned(t, hasty)
 	c.net.drop(func(m *raftpb.Message) bool { return m.GetFrom() == 4 && m.GetType() == raftpb.MsgAppResp }) // it is not promoted
 	must(t, c.change(AddLearner, 4))
 	c.join(4)
@@ -233,7 +233,11 @@ func TestUnsafeChangesAreRefused(t *testing.T) {
 		return errors.As(err, &unsafe) && unsafe.Voters == 4 && len(unsafe.Silent) == 2
 	}
 	// As long as the dead one counts as alive, 3 of 4 is a quorum: wait without asking.
-	<-time.After(5 * c.rigs[lead].node.cfg.Election) // by the ticks of a busy machine
+	c.until("the leader misses the dead one", func() (missed bool) {
+		l := c.rigs[lead].node.loop
+		l.handle(func() { missed = l.liveness.silent(dead) })
+		return missed
+	})
 	if !silent() {
 		t.Fatal("not refused as unsafe")
 	}
@@ -278,7 +282,7 @@ func TestRacingChanges(t *testing.T) {
 
 // A change that a leader could not finish is either carried out or handed over, once.
 func TestChangesAroundElections(t *testing.T) {
-	c := startCluster(t)
+	c := startTuned(t, hasty)
 	for id := uint64(10); id < 16; id++ {
 		lead := c.leader()
 		node := c.rigs[lead].node

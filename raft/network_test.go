@@ -132,11 +132,28 @@ func startTuned(t *testing.T, tune func(id uint64, cfg *Config)) *cluster {
 		c.dirs[id] = t.TempDir()
 		c.start(id)
 	}
+	c.rigs[three[len(t.Name())%3]].campaign() // not the same leader in all tests
 	for _, r := range c.rigs {
 		r.ready()
 	}
 	return c
 }
+
+// campaign saves a new cluster the wait for its first election timeout.
+func (r *rig) campaign() {
+	r.t.Helper()
+	for deadline := time.Now().Add(patience); r.node.Status().Applied < uint64(len(three)); <-time.After(time.Millisecond) {
+		if time.Now().After(deadline) {
+			r.t.Fatalf("the members are not known; status %+v", r.node.Status())
+		}
+	}
+	var err error
+	r.node.loop.handle(func() { err = r.node.loop.rn.Campaign() })
+	must(r.t, err)
+}
+
+// hasty is for tests that wait for many election timeouts. They must bear an election at any time.
+func hasty(_ uint64, cfg *Config) { cfg.Election = 10 * cfg.Heartbeat }
 
 func (c *cluster) start(id uint64) {
 	c.t.Helper()
@@ -148,6 +165,7 @@ func (c *cluster) startWith(id uint64, members []uint64) {
 	c.t.Helper()
 	cfg := testConfig(c.t, fsys.OS, c.dirs[id])
 	cfg.Transport, cfg.Snapshots = port{c.net, id}, port{c.net, id}
+	cfg.Election = time.Second // a busy machine is no reason for another leader
 	if c.tune != nil {
 		c.tune(id, &cfg)
 	}

@@ -177,7 +177,6 @@ func holdSnapshots(t *testing.T, tune func(*Config)) (*cluster, map[uint64]*held
 	senders := map[uint64]*held{}
 	c := startTuned(t, func(id uint64, cfg *Config) {
 		fewEntries(id, cfg)
-		cfg.Election = 500 * time.Millisecond // these tests are about one leader, and a busy machine is no reason for another
 		if tune != nil {
 			tune(cfg)
 		}
