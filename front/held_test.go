@@ -123,9 +123,7 @@ func TestWritesNeedNoGoroutines(t *testing.T) {
 		c.send(put("/held"))
 	}
 	g.eventually("all are held", func() bool { return len(held) == count && g.parked() == count })
-	if n := runtime.NumGoroutine(); n > g.goroutines+4 {
-		t.Errorf("%d goroutines, %d before", n, g.goroutines)
-	}
+	g.eventually("their goroutines have ended", func() bool { return runtime.NumGoroutine() <= g.goroutines+4 })
 	ready.Store(true)
 	for range count {
 		(<-held)()

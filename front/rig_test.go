@@ -76,12 +76,18 @@ func newRigParkingAfter(t testing.TB, h http.Handler, o Options, after time.Dura
 // stop shuts down, cuts what is under way after a while, and checks that nothing is left.
 func (g *rig) stop(after time.Duration) {
 	g.t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), after)
+	defer cancel()
+	g.stopBy(ctx)
+}
+
+// stopBy is stop that cuts what is left when ctx ends.
+func (g *rig) stopBy(ctx context.Context) {
+	g.t.Helper()
 	if g.stopped {
 		return
 	}
 	g.stopped = true
-	ctx, cancel := context.WithTimeout(context.Background(), after)
-	defer cancel()
 	g.front.Shutdown(ctx)
 	if g.others.Shutdown(ctx) != nil {
 		g.others.Close()

@@ -1,6 +1,7 @@
 package front
 
 import (
+	"context"
 	"io"
 	"net"
 	"net/http"
@@ -67,13 +68,15 @@ func TestShutdownWithParkedAnswers(t *testing.T) {
 	stream.head()
 	g.eventually("they are parked", func() bool { return g.parked() == 3 })
 	stopped := make(chan struct{})
-	go func() { defer close(stopped); g.stop(300 * time.Millisecond) }()
+	grace, endGrace := context.WithCancel(t.Context())
+	go func() { defer close(stopped); g.stopBy(grace) }()
 	g.eventually("it stops", g.front.stopping.Load)
 	g.notifier.notify("/wait/notified", "last")
 	if b, err := io.ReadAll(answer.Body); string(b) != "last\n" || err != nil {
 		t.Errorf("%q, %v", b, err)
 	}
 	notified.ends()
+	endGrace()
 	<-stopped
 	for _, c := range []*client{cut, stream} {
 		if b, err := io.ReadAll(c.r); len(b) > 0 || err != nil && !isReset(err) {
