@@ -3,6 +3,7 @@ package v3
 import (
 	"context"
 	"fmt"
+	"maps"
 	"strconv"
 	"strings"
 	"sync"
@@ -188,24 +189,30 @@ func TestLeasesOutliveTwoLeaders(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*cluster.Patience)
 	defer cancel()
 	client := connectTo(t, first.Endpoint)
-	var leases []clientv3.LeaseID
+	const ttl = 2 * time.Second
+	due := map[clientv3.LeaseID]time.Time{} // at the earliest
 	next := time.NewTicker(75 * time.Millisecond)
 	defer next.Stop()
 	for range 20 { // one after the other is due while the leader does not know yet that it is cut off
-		lease, err := client.Grant(ctx, 2)
+		asked := time.Now()
+		lease, err := client.Grant(ctx, int64(ttl.Seconds()))
 		if err != nil {
 			t.Fatal(err)
 		}
-		leases = append(leases, lease.ID)
+		due[lease.ID] = asked.Add(ttl)
 		<-next.C
 	}
 	c.Isolate(first)
+	maps.DeleteFunc(due, func(_ clientv3.LeaseID, at time.Time) bool { return time.Now().After(at) })
+	if len(due) == 0 {
+		t.Fatal("all leases were due before the leader was cut off")
+	}
 	others := connectTo(t, cluster.Endpoints(c.Without(first))...)
 	renewAll := func() {
 		t.Helper()
-		for i, id := range leases {
+		for id := range due {
 			if _, err := others.KeepAliveOnce(ctx, id); err != nil {
-				t.Fatalf("lease %d: %v", i, err)
+				t.Fatalf("lease %x: %v", id, err)
 			}
 		}
 	}

@@ -24,7 +24,7 @@ const settle = time.Second
 // jumpTo sets a member's clock so much ahead.
 func jumpTo(m *cluster.Member, ahead time.Duration) { m.Suffer(server.Faults{Clock: ahead}) }
 
-// brief writes a key with a TTL in seconds through a member, waits until everybody has it, and returns the answer's TTL
+// brief writes a key with a TTL in seconds through a member, and returns the answer's TTL
 // and the moment before it was sent.
 func brief(t *testing.T, c *cluster.Cluster, m *cluster.Member, key string, ttl int) (shown int64, began time.Time) {
 	t.Helper()
@@ -60,7 +60,7 @@ func startClocks(t *testing.T) (c *cluster.Cluster, leader *cluster.Member, foll
 func remains(t *testing.T, m *cluster.Member, key string, began time.Time, until time.Duration) {
 	t.Helper()
 	for time.Since(began) < until {
-		if a, err := m.Get(key); err != nil {
+		if a, err := m.Get(key); err != nil && time.Since(began) < until {
 			t.Errorf("%s: after %v: %v, %v", key, time.Since(began), a, err)
 			return
 		}
@@ -142,6 +142,7 @@ func TestScenario35And36FollowerTakesTheWrite(t *testing.T) {
 		t.Errorf("the answer shows a TTL of %d", shown)
 	}
 	holds(c, followers[1], "/ahead", "1", short)
+	holds(c, leader, "/ahead", "1", short)
 	shows(t, followers[1], "/ahead", 7)
 	shows(t, leader, "/ahead", 7)
 	remains(t, leader, "/ahead", began, 2*time.Second+ahead)

@@ -30,14 +30,14 @@ func TestScenario01KillTheLeader(t *testing.T) {
 }
 
 func TestScenario02TerminateTheLeader(t *testing.T) {
-	c := start(t, 3)
+	c := startUnhurried(t)
 	leader := c.AwaitLeader()
 	others := c.Without(leader)
 	p := probing(others)
 	p.more(c, 5)
 	began := time.Now()
 	leader.Terminate()
-	c.Await("another leader", elected, func() error {
+	c.Await("another leader", cluster.Patience, func() error {
 		if name := others[0].Leader(); name == leader.Name || name == "" {
 			return errStill
 		}
@@ -45,15 +45,15 @@ func TestScenario02TerminateTheLeader(t *testing.T) {
 	})
 	handed := time.Since(began)
 	t.Logf("another leader after %v", handed)
-	if limit := by(c, et/4, elected, et/4); handed > limit {
+	if limit := by(c, longElection/2, cluster.Patience, longElection/2); handed > limit {
 		t.Errorf("another leader after %v, not %v", handed, limit)
 	}
 	if err := leader.Wait(cluster.Patience); err != nil {
 		t.Logf("it ended with %v", err) // etcd ends by the signal that it caught
 	}
 	p.more(c, 5)
-	etcd := limits{gap: elected, slowest: rt + time.Second, failing: true}
-	p.end(t, by(c, limits{gap: et * 3 / 4, slowest: et / 2}, etcd, etcd)) // a fifth of it passes between two writes
+	etcd := limits{gap: cluster.Patience, slowest: cluster.Patience, failing: true}
+	p.end(t, by(c, limits{gap: longElection / 2, slowest: longElection / 2}, etcd, etcd))
 	leader.Start()
 	c.SameTree()
 }
@@ -124,15 +124,15 @@ func TestScenario04IsolateTheLeader(t *testing.T) {
 }
 
 func TestScenario05IsolateTheLeaderForAMoment(t *testing.T) {
-	c := start(t, 3)
+	c := startUnhurried(t)
 	leader := c.AwaitLeader()
 	p := probing(c.Members())
 	p.more(c, 5)
 	c.Isolate(leader)
-	lasting(et * 6 / 10)
+	lasting(longElection * 6 / 10)
 	c.Heal()
 	p.more(c, 10)
-	p.end(t, limits{gap: 2 * et, slowest: 2 * et})
+	p.end(t, limits{gap: longElection, slowest: longElection})
 	if next := c.AwaitLeader(); next != leader {
 		t.Errorf("%v leads instead of %v", next, leader)
 	}

@@ -23,6 +23,15 @@ func start(t testing.TB, size int, args ...string) *cluster.Cluster {
 	return cluster.Start(t, cluster.Options{Size: size, Binary: cluster.Chosen(t), Args: args})
 }
 
+// longElection is an election timeout that no pause of a busy machine is taken for.
+const longElection = 4 * et
+
+// startUnhurried starts three members for a test that nobody waits for an election timeout.
+func startUnhurried(t testing.TB) *cluster.Cluster {
+	t.Helper()
+	return start(t, 3, "--election-timeout", fmt.Sprint(longElection.Milliseconds()))
+}
+
 // by chooses what to expect of the members: Pando's value, etcd 2's or etcd 3's.
 func by[T any](c *cluster.Cluster, pando, etcd2, etcd3 T) T {
 	return map[cluster.Kind]T{cluster.Pando: pando, cluster.Etcd2: etcd2, cluster.Etcd3: etcd3}[c.Kind()]

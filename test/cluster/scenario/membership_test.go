@@ -89,12 +89,12 @@ func TestScenario19RemoveAFollower(t *testing.T) {
 }
 
 func TestScenario20TheLeaderRemovesItself(t *testing.T) {
-	c := start(t, 3)
+	c := startUnhurried(t)
 	leader := c.AwaitLeader()
 	others := c.Without(leader)
 	c.Remove(leader, leader)
 	began := time.Now()
-	c.Await("another leader", elected, func() error {
+	c.Await("another leader", cluster.Patience, func() error {
 		r, err := others[0].Request(short, "GET", "/v2/members/leader", "")
 		if err != nil && c.Kind() == cluster.Pando {
 			t.Errorf("without an answer: %v", err) // as etcd does while it knows a leader that is no member
@@ -106,7 +106,7 @@ func TestScenario20TheLeaderRemovesItself(t *testing.T) {
 	})
 	took := time.Since(began)
 	t.Logf("another leader after %v", took)
-	if c.Kind() == cluster.Pando && took > et/2 {
+	if c.Kind() == cluster.Pando && took > longElection/2 {
 		t.Errorf("another leader only after %v: it did not hand over", took)
 	}
 	if err := leader.Wait(2 * short); err != nil {
