@@ -52,12 +52,18 @@ type office struct {
 
 // campaign makes the key as soon as nobody has it.
 func (o *office) campaign(ctx context.Context) (*lease, error) {
+	writing, cancel := lingering(ctx)
+	defer cancel()
 	for {
 		began := time.Now()
-		r, err := o.client.Set(ctx, o.key, o.value, client.SetOptions{TTL: o.ttl, Exist: client.Absent})
+		r, err := o.client.Set(writing, o.key, o.value, client.SetOptions{TTL: o.ttl, Exist: client.Absent})
 		if err == nil {
 			o.created, o.index = r.Node.CreatedIndex, r.Node.ModifiedIndex
 			l := &lease{ttl: o.ttl, refresh: o.refresh, release: o.resign}
+			if ctx.Err() != nil {
+				_ = l.end()
+				return nil, context.Cause(ctx)
+			}
 			l.refreshed(began)
 			return l, nil
 		}
@@ -87,23 +93,31 @@ func (o *office) vacancy(ctx context.Context) error {
 }
 
 func (o *office) refresh(ctx context.Context) error {
-	r, err := o.client.Set(ctx, o.key, o.value, client.SetOptions{TTL: o.ttl, PrevIndex: o.index})
+	return o.ifOurs(ctx, func(index uint64) (*client.Response, error) {
+		return o.client.Set(ctx, o.key, o.value, client.SetOptions{TTL: o.ttl, PrevIndex: index})
+	})
+}
+
+func (o *office) resign(ctx context.Context) error {
+	return o.ifOurs(ctx, func(index uint64) (*client.Response, error) {
+		return o.client.Delete(ctx, o.key, client.DeleteOptions{PrevIndex: index})
+	})
+}
+
+// ifOurs calls write with the index of this process's last write, which the key must still have.
+func (o *office) ifOurs(ctx context.Context, write func(index uint64) (*client.Response, error)) error {
+	r, err := write(o.index)
 	if client.IsCode(err, client.CodeTestFailed) {
 		// The answer to an earlier refresh may have been lost: then the key is still ours.
 		now, readErr := o.client.Get(ctx, o.key, client.GetOptions{Quorum: true})
 		if readErr != nil || now.Node.CreatedIndex != o.created || now.Node.Value != o.value {
 			return err
 		}
-		r, err = o.client.Set(ctx, o.key, o.value, client.SetOptions{TTL: o.ttl, PrevIndex: now.Node.ModifiedIndex})
+		r, err = write(now.Node.ModifiedIndex)
 	}
 	if err == nil {
 		o.index = r.Node.ModifiedIndex
 	}
-	return err
-}
-
-func (o *office) resign(ctx context.Context) error {
-	_, err := o.client.Delete(ctx, o.key, client.DeleteOptions{PrevIndex: o.index})
 	return err
 }
 

@@ -29,6 +29,26 @@ type lease struct {
 // errLost is why a lease ends early.
 var errLost = errors.New("the lease is lost: the key is gone, or could not be refreshed in time")
 
+// lingering returns a context that ends a while after ctx, for the write that makes a lease's key.
+// Without its answer the key could not be released, and others would wait for its TTL.
+func lingering(ctx context.Context) (context.Context, context.CancelFunc) {
+	late, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() {
+		time.AfterFunc(defaultTimeout, func() { cancel(context.Cause(ctx)) })
+	})
+	return late, func() {
+		stop()
+		cancel(nil)
+	}
+}
+
+// end releases the key, also after a signal. If that fails, the key goes by itself.
+func (l *lease) end() error {
+	ctx, cancel := context.WithTimeout(context.Background(), l.ttl)
+	defer cancel()
+	return l.release(ctx)
+}
+
 // refreshed says that the key has its full TTL from then on.
 func (l *lease) refreshed(began time.Time) {
 	l.mu.Lock()
@@ -85,9 +105,7 @@ func (l *lease) hold(ctx context.Context, words, env []string) error {
 	}
 	stop(nil)
 	keeper.Wait()
-	last, cancel := context.WithTimeout(context.Background(), l.ttl)
-	defer cancel()
-	if released := l.release(last); err == nil && ctx.Err() == nil && !client.IsCode(released, client.CodeKeyNotFound) {
+	if released := l.end(); err == nil && ctx.Err() == nil && !client.IsCode(released, client.CodeKeyNotFound) {
 		err = released
 	}
 	return err

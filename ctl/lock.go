@@ -90,7 +90,9 @@ type place struct {
 func (p *place) wait(ctx context.Context) (*lease, error) {
 	began := time.Now()
 	name, _ := os.Hostname() // for people who look at the queue
-	r, err := p.client.CreateInOrder(ctx, p.dir, fmt.Sprintf("%s-%d", name, os.Getpid()), p.ttl)
+	writing, cancel := lingering(ctx)
+	defer cancel()
+	r, err := p.client.CreateInOrder(writing, p.dir, fmt.Sprintf("%s-%d", name, os.Getpid()), p.ttl)
 	if err != nil {
 		return nil, err
 	}
@@ -109,9 +111,7 @@ func (p *place) wait(ctx context.Context) (*lease, error) {
 	stop(nil)
 	<-kept
 	if err != nil {
-		last, cancel := context.WithTimeout(context.Background(), p.ttl)
-		defer cancel()
-		_ = p.leave(last) // it goes by itself otherwise
+		_ = l.end()
 		return nil, err
 	}
 	return l, nil

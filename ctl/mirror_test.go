@@ -9,13 +9,21 @@ import (
 	"os"
 	"os/exec"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"pando/client"
 	"pando/test/harness/server"
 )
+
+func clientOf(t *testing.T, s *server.Server) *client.Client {
+	t.Helper()
+	c, err := client.New(client.Config{Endpoints: []string{s.Endpoint}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
 
 // restartable is a server that comes back at the same addresses.
 func restartable(t *testing.T) (s *server.Server, again func() *server.Server) {
@@ -47,14 +55,8 @@ func TestMirror(t *testing.T) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	from, fromAgain := restartable(t)
 	to, toAgain := restartable(t)
-	source, err := client.New(client.Config{Endpoints: []string{from.Endpoint}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	destination, err := client.New(client.Config{Endpoints: []string{to.Endpoint}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	source := clientOf(t, from)
+	destination := clientOf(t, to)
 	write := func() {
 		key := fmt.Sprintf("/a/%d/%d", random.IntN(4), random.IntN(4))
 		var err error
@@ -115,38 +117,5 @@ func TestMirror(t *testing.T) {
 	}
 	if err := mirror.Wait(); err != nil {
 		t.Errorf("%v\n%s", err, &said)
-	}
-}
-
-// TestSignals: a command that is told to stop ends by that signal and leaves nothing behind.
-func TestSignals(t *testing.T) {
-	s := server.Start(t, server.Options{})
-	c, err := client.New(client.Config{Endpoints: []string{s.Endpoint}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
-		lock := exec.Command(server.Build(t), "--endpoints", s.Endpoint, "lock", "held", "--", "sleep", "60")
-		if err := lock.Start(); err != nil {
-			t.Fatal(err)
-		}
-		held := func() error {
-			r, err := c.Get(t.Context(), "/_locks/held", client.GetOptions{})
-			if err == nil && len(r.Node.Nodes) != 1 {
-				err = errors.New("nobody has the lock")
-			}
-			return err
-		}
-		server.Await(t, "the lock is held", 10*time.Second, held)
-		if err := lock.Process.Signal(sig); err != nil {
-			t.Fatal(err)
-		}
-		var exit *exec.ExitError
-		if err := lock.Wait(); !errors.As(err, &exit) || exit.Sys().(syscall.WaitStatus).Signal() != sig {
-			t.Errorf("%v: ended with %v", sig, err)
-		}
-		if held() == nil {
-			t.Errorf("%v: the lock is still held", sig)
-		}
 	}
 }

@@ -1,0 +1,107 @@
+package ctl_test
+
+import (
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os/exec"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"pando/client"
+	"pando/test/harness/server"
+)
+
+// TestSignals: a command that is told to stop ends by that signal and leaves nothing behind.
+func TestSignals(t *testing.T) {
+	s := server.Start(t, server.Options{})
+	c := clientOf(t, s)
+	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
+		lock := exec.Command(server.Build(t), "--endpoints", s.Endpoint, "lock", "held", "--", "sleep", "60")
+		if err := lock.Start(); err != nil {
+			t.Fatal(err)
+		}
+		held := func() error {
+			r, err := c.Get(t.Context(), "/_locks/held", client.GetOptions{})
+			if err == nil && len(r.Node.Nodes) != 1 {
+				err = errors.New("nobody has the lock")
+			}
+			return err
+		}
+		server.Await(t, "the lock is held", 10*time.Second, held)
+		endBy(t, lock, sig)
+		if held() == nil {
+			t.Errorf("%v: the lock is still held", sig)
+		}
+	}
+}
+
+// lateAnswer is a proxy that is slow to pass on the answer to the nth write. The channel is closed
+// when the server has carried that write out.
+func lateAnswer(t *testing.T, s *server.Server, nth int32) (endpoint string, written <-chan struct{}) {
+	t.Helper()
+	target, err := url.Parse(s.Endpoint)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var writes atomic.Int32
+	done := make(chan struct{})
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	proxy.ModifyResponse = func(r *http.Response) error {
+		if r.Request.Method != http.MethodGet && writes.Add(1) == nth {
+			close(done)
+			<-time.After(200 * time.Millisecond)
+		}
+		return nil
+	}
+	front := httptest.NewServer(proxy)
+	t.Cleanup(front.Close)
+	return front.URL, done
+}
+
+// A signal between a write and its answer leaves no key that others would have to wait for.
+func TestSignalBeforeTheAnswer(t *testing.T) {
+	for name, c := range map[string]struct {
+		command, dir string
+		write        int32
+	}{
+		"lock":    {"lock a -- sleep 60", "/_locks/a", 1},
+		"elect":   {"elect /office/a me -- sleep 60", "/office", 1},
+		"refresh": {"elect --ttl 6 /office/a me -- sleep 60", "/office", 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := server.Start(t, server.Options{})
+			endpoint, written := lateAnswer(t, s, c.write)
+			cmd := exec.CommandContext(t.Context(), server.Build(t), strings.Fields("--no-sync --endpoints "+endpoint+" "+c.command)...)
+			if err := cmd.Start(); err != nil {
+				t.Fatal(err)
+			}
+			select {
+			case <-written:
+			case <-time.After(30 * time.Second):
+				t.Error("nothing is written")
+			}
+			endBy(t, cmd, syscall.SIGTERM)
+			if left, err := below(t, clientOf(t, s), c.dir); err != nil || len(left) > 0 {
+				t.Errorf("left behind: %v, %v", left, err)
+			}
+		})
+	}
+}
+
+// endBy sends a signal to a command, which has to end by it.
+func endBy(t *testing.T, cmd *exec.Cmd, sig syscall.Signal) {
+	t.Helper()
+	if err := cmd.Process.Signal(sig); err != nil {
+		t.Fatal(err)
+	}
+	var exit *exec.ExitError
+	if err := cmd.Wait(); !errors.As(err, &exit) || exit.Sys().(syscall.WaitStatus).Signal() != sig {
+		t.Errorf("%v: ended with %v", sig, err)
+	}
+}
