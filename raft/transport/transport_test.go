@@ -56,9 +56,9 @@ func drain[T any](c chan T) {
 func TestAppendsKeepTheirOrder(t *testing.T) {
 	nodes := startNodes(t, 2)
 	a, b := nodes[0], nodes[1]
-	a.awaitActive(2)
-	a.delivers(b)
-	drain(b.h.inbox)
+	await(t, "both streams to the peer", func() bool { // before that, messages go in requests that overtake each other
+		return a.logs.FilterMessageSnippet("established").FilterFieldKey("stream-writer-type").Len() >= 2
+	})
 	const count = 1000
 	for i := range uint64(count) {
 		a.Send([]*raftpb.Message{{
@@ -67,11 +67,7 @@ func TestAppendsKeepTheirOrder(t *testing.T) {
 		}})
 	}
 	for i := range uint64(count) {
-		m := receive(t, "an append", b.h.inbox)
-		for m.GetType() == raftpb.MsgHeartbeat { // as in TestMessagesArriveWhole
-			m = receive(t, "an append", b.h.inbox)
-		}
-		if m.GetIndex() != i+1 {
+		if m := receive(t, "an append", b.h.inbox); m.GetIndex() != i+1 {
 			t.Fatalf("the append behind %d arrived in place of the one behind %d", m.GetIndex(), i+1)
 		}
 	}
