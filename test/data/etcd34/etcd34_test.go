@@ -198,12 +198,13 @@ func memberIDs(t *testing.T, endpoint string) (ids []string) {
 	return ids
 }
 
+// copied copies a data directory. It begins again if a running server renames a file meanwhile.
 func copied(t *testing.T, dir string) (to string) {
 	t.Helper()
-	to = filepath.Join(t.TempDir(), "data")
-	if err := os.CopyFS(to, os.DirFS(dir)); err != nil {
-		t.Fatal(err)
-	}
+	server.Await(t, "a whole copy", 30*time.Second, func() error {
+		to = filepath.Join(t.TempDir(), "data")
+		return os.CopyFS(to, os.DirFS(dir))
+	})
 	return to
 }
 
