@@ -12,9 +12,9 @@ import (
 // campaigns without waiting for the election timeout. A living leader stays if a majority still
 // follows it, because they refuse their pre-votes.
 //
-// One campaign may not be enough. Two members that campaign together split the votes. And messages
-// have connections of their own, so a dead leader's last one can arrive after the campaign began,
-// which makes the library follow that leader again.
+// One campaign may not be enough. Two members that campaign together split the votes. And a dead
+// leader's last message can reach the loop after the campaign began, which makes the library follow
+// that leader again.
 
 const (
 	// earlyCampaign is the longest time that a follower waits before its first campaign. It waits
@@ -69,7 +69,7 @@ func (l *loop) followElection(m *raftpb.Message) {
 	switch {
 	case l.liveness.ticks-f.since > lastWords:
 		f.doubts = false
-	case f.campaigns > 0: // the first one does not wait: under load a dead leader has left messages
+	case f.campaigns > 0: // the first campaign is never put off
 		f.campaignIn(lastWords*l.n.cfg.Heartbeat + l.upTo(earlyCampaign))
 	}
 }

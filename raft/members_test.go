@@ -235,7 +235,8 @@ func TestUnsafeChangesAreRefused(t *testing.T) {
 	// As long as the dead one counts as alive, 3 of 4 is a quorum: wait without asking.
 	c.until("the leader misses the dead one", func() (missed bool) {
 		l := c.rigs[lead].node.loop
-		l.handle(func() { missed = l.liveness.silent(dead) })
+		// A member that was never heard is silent at once, though its first answer may be on its way.
+		l.handle(func() { missed = l.liveness.silent(dead) && l.liveness.ticks-l.leadership.since > l.liveness.timeout })
 		return missed
 	})
 	if !silent() {

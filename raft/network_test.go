@@ -132,7 +132,7 @@ func startTuned(t *testing.T, tune func(id uint64, cfg *Config)) *cluster {
 		c.dirs[id] = t.TempDir()
 		c.start(id)
 	}
-	c.rigs[three[len(t.Name())%3]].campaign() // not the same leader in all tests
+	c.campaign(three[len(t.Name())%3]) // not the same leader in all tests
 	for _, r := range c.rigs {
 		r.ready()
 	}
@@ -140,16 +140,13 @@ func startTuned(t *testing.T, tune func(id uint64, cfg *Config)) *cluster {
 }
 
 // campaign saves a new cluster the wait for its first election timeout.
-func (r *rig) campaign() {
-	r.t.Helper()
-	for deadline := time.Now().Add(patience); r.node.Status().Applied < uint64(len(three)); <-time.After(time.Millisecond) {
-		if time.Now().After(deadline) {
-			r.t.Fatalf("the members are not known; status %+v", r.node.Status())
-		}
-	}
+func (c *cluster) campaign(id uint64) {
+	c.t.Helper()
+	node := c.rigs[id].node
+	c.until("the members are known", func() bool { return node.Status().Applied >= uint64(len(three)) })
 	var err error
-	r.node.loop.handle(func() { err = r.node.loop.rn.Campaign() })
-	must(r.t, err)
+	node.loop.handle(func() { err = node.loop.rn.Campaign() })
+	must(c.t, err)
 }
 
 // hasty is for tests that wait for many election timeouts. They must bear an election at any time.

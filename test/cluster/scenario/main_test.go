@@ -23,10 +23,10 @@ func start(t testing.TB, size int, args ...string) *cluster.Cluster {
 	return cluster.Start(t, cluster.Options{Size: size, Binary: cluster.Chosen(t), Args: args})
 }
 
-// longElection is an election timeout that no pause of a busy machine is taken for.
+// longElection is an election timeout much longer than the pauses of a busy machine.
 const longElection = 4 * et
 
-// startUnhurried starts three members for a test that nobody waits for an election timeout.
+// startUnhurried starts three members with that timeout.
 func startUnhurried(t testing.TB) *cluster.Cluster {
 	t.Helper()
 	return start(t, 3, "--election-timeout", fmt.Sprint(longElection.Milliseconds()))
