@@ -141,7 +141,7 @@ func (s *server) publish() {
 		Name       string   `json:"name,omitempty"`
 		ClientURLs []string `json:"clientURLs,omitempty"`
 		Pando      int      `json:"pando"` // the level
-	}{s.cfg.Name, s.cfg.AdvertiseClient, v3Level})
+	}{s.cfg.Name, s.cfg.AdvertiseClient, store.LevelChecked})
 	if err != nil {
 		s.fail(err)
 		return

@@ -43,7 +43,7 @@ func (m *machine) applyShared(index, term uint64, c store.Command) (uint64, any,
 }
 
 // isEtcd reports whether a member has said that it is no Pando which knows the v3 API.
-func isEtcd(m store.Member) bool { return m.Name != "" && m.Pando < v3Level }
+func isEtcd(m store.Member) bool { return m.Name != "" && m.Pando < store.LevelV3 }
 
 // endShares is called by the first entry that an etcd has written. From there on the log says of each side only what was done there.
 func (m *machine) endShares() {

@@ -30,9 +30,6 @@ type v3Gate struct {
 	opening sync.Mutex // held by who opens the API
 }
 
-// v3Level is the level that members publish which know the v3 API.
-const v3Level = 2
-
 // v3ClusterVersion is what /0/version says once the log holds v3 requests: etcd 3.4 and 3.5 go on from it.
 const v3ClusterVersion = "3.4.0"
 
@@ -145,7 +142,7 @@ func (s *server) awaitCapable(ctx context.Context) error {
 func notCapable(members []store.Member) (why string, starting bool) {
 	for _, m := range members {
 		switch {
-		case m.Pando >= v3Level || len(members) == 1:
+		case m.Pando >= store.LevelV3 || len(members) == 1:
 		case m.Name == "" && len(m.ClientURLs) == 0:
 			why, starting = "member "+raft.FormatID(m.ID)+" has never been started", true
 		default:

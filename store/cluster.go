@@ -53,6 +53,22 @@ type cluster struct {
 	members []Member
 	removed map[uint64]bool
 	version string
+
+	level         int    // see View.Level
+	lastPublished uint64 // the index at which a member last published its attributes
+	lastLevel     int    // that member's level
+}
+
+// cluster reads the records as they are applied, published or not.
+func (s *Store) cluster() *cluster {
+	records, reached := s.tree.Lookup(clusterPrefix)
+	if reached < len(clusterPrefix) {
+		records = nil
+	}
+	if published := s.View().cluster; published.records == records {
+		return published
+	}
+	return readCluster(records)
 }
 
 // readCluster reads the records; nil stands for none. Records that cannot be understood are passed over: whoever wrote
@@ -63,8 +79,13 @@ func readCluster(records *tree.Node) *cluster {
 		return c
 	}
 	for n := range childrenOf(records, membersName) {
-		if m, ok := readMember(n); ok {
-			c.members = append(c.members, m)
+		m, ok := readMember(n)
+		if !ok {
+			continue
+		}
+		c.members = append(c.members, m)
+		if published := n.Child(attributes); published != nil {
+			c.notePublished(m.Pando, published.Modified())
 		}
 	}
 	slices.SortFunc(c.members, func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })

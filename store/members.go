@@ -35,7 +35,8 @@ type MemberChange struct {
 // must not be given to ApplyMember, which would refuse it: the tree does not know who is a learner. Only the
 // apply goroutine calls it.
 func (s *Store) ApplyMember(c MemberChange) (valid bool) {
-	members, removed := s.members()
+	now := s.cluster()
+	members, removed := now.members, now.removed
 	known := slices.ContainsFunc(members, func(m Member) bool { return m.ID == c.ID })
 	if c.ID == 0 || removed[c.ID] {
 		return false
@@ -78,16 +79,6 @@ func (s *Store) Members() (records *Node, members func() []Member) {
 		records = nil
 	}
 	return records, func() []Member { return readCluster(records).members }
-}
-
-// members reads the records as they are now, published or not.
-func (s *Store) members() ([]Member, map[uint64]bool) {
-	records, reached := s.tree.Lookup(clusterPrefix)
-	if reached < len(clusterPrefix) {
-		records = nil
-	}
-	c := readCluster(records)
-	return c.members, c.removed
 }
 
 // peerURLs reads the context. It is not ok if it belongs to another member, or if another member has one of the URLs.
