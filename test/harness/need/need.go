@@ -75,6 +75,8 @@ func Etcd238(t testing.TB) string {
 const beforeV3 = "PANDO_TEST_BEFORE_V3"
 
 // PandoBeforeV3 returns the path of a Pando without the v3 API, or skips the test if none was named.
+//
+// Deprecated: server.ReleaseBeforeV3 also builds it from the history.
 func PandoBeforeV3(t testing.TB) string {
 	t.Helper()
 	path := os.Getenv(beforeV3)

@@ -1,0 +1,101 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"pando/test/harness/need"
+)
+
+// Release returns the path of the binary of Pando 1.0.0: the one that PANDO_TEST_RELEASE names, or
+// else one built from this repository's history. It skips the test, also on CI, if the history
+// lacks the commit, as a shallow clone or a source archive does.
+func Release(t testing.TB) string {
+	t.Helper()
+	return released(t, "9a633d600b65a801a85f07c75a06e415a945b123", "PANDO_TEST_RELEASE")
+}
+
+// ReleaseBeforeV3 is Release for the Pando without the v3 API, which PANDO_TEST_BEFORE_V3 names.
+func ReleaseBeforeV3(t testing.TB) string {
+	t.Helper()
+	return released(t, "1c6082699bfea22ac02088c1b62f6461eec16f0c", "PANDO_TEST_BEFORE_V3")
+}
+
+var errNoCommit = errors.New("the history lacks the commit")
+
+func released(t testing.TB, commit, variable string) string {
+	t.Helper()
+	return built(t, func() (string, error) {
+		if path := os.Getenv(variable); path != "" {
+			return filepath.Abs(path)
+		}
+		path, err := cachedCommit(commit)
+		if errors.Is(err, errNoCommit) {
+			t.Skipf("%sneeds git and commit %.7s (git fetch --unshallow, or %s=path of its binary)",
+				need.Mark, commit, variable)
+		}
+		return path, err
+	})
+}
+
+// cachedCommit returns the binary of a commit. All checkouts share it: the first process builds
+// it, and the others wait on a file lock.
+func cachedCommit(commit string) (string, error) {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return "", err
+	}
+	dir := filepath.Join(cache, "pando-test", commit)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return "", err
+	}
+	lock, err := os.Create(filepath.Join(dir, "lock"))
+	if err != nil {
+		return "", err
+	}
+	defer lock.Close()
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+		return "", err
+	}
+	path := filepath.Join(dir, "pando")
+	if _, err := os.Stat(path); err == nil {
+		return path, nil
+	}
+	return path, compileCommit(commit, path)
+}
+
+// compileCommit builds a commit beside path. The binary is synced before it gets that name.
+func compileCommit(commit, path string) error {
+	root, err := moduleRoot()
+	if err != nil {
+		return err
+	}
+	// git does not discover a repository of another user, but it reads one that is named.
+	repository := "--git-dir=" + filepath.Join(root, ".git")
+	if exec.Command("git", repository, "cat-file", "-e", commit).Run() != nil {
+		return errNoCommit
+	}
+	source := path + ".source"
+	if err := errors.Join(os.RemoveAll(source), os.Mkdir(source, 0o700)); err != nil {
+		return err
+	}
+	defer os.RemoveAll(source)
+	for _, args := range [][]string{
+		{"git", repository, "archive", "--output=source.tar", commit},
+		{"tar", "-xf", "source.tar"},
+		{"go", "build", "-buildvcs=false", "-o", "pando", "."},
+		{"sync", "pando"},
+	} {
+		cmd := exec.Command(args[0], args[1:]...)
+		cmd.Dir = source
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return fmt.Errorf("building commit %.7s: %s: %w\n%s", commit, cmd, err, out)
+		}
+	}
+	return os.Rename(filepath.Join(source, "pando"), path)
+}
