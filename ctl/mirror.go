@@ -27,7 +27,7 @@ func mirror(f *flags) action {
 		if len(words) != 2 {
 			return usage("Error:  a source and a destination are required, such as http://A:2379,http://B:2379/config http://C:2379/config")
 		}
-		m := mirroring{s: s, prune: *prune, ttls: map[string]expiry{}}
+		m := mirroring{s: s, once: *once, prune: *prune, ttls: map[string]expiry{}}
 		var err error
 		if m.from, err = s.side(ctx, words[0]); err != nil {
 			return fmt.Errorf("%s: %w", words[0], err)
@@ -82,6 +82,7 @@ func within(dir, other string) bool {
 type mirroring struct {
 	s        *session
 	from, to side
+	once     bool
 	prune    bool
 	// ttls are the keys at the source that go by themselves, with their TTL. A refresh there is no event, so
 	// they are looked at before they go at the destination.
@@ -104,6 +105,10 @@ func (m *mirroring) copy(ctx context.Context) (*client.Response, error) {
 	case err == nil:
 		items = itemsOf(r.Node)
 	case errors.As(err, &missing) && missing.Code == client.CodeKeyNotFound:
+		if m.once || m.prune { // a mistyped name must not pass for an empty directory
+			return nil, fmt.Errorf("the source is missing: %w", err)
+		}
+		fmt.Fprintf(m.s.err, "warning: the source %s is missing; waiting for it\n", m.from.dir)
 		r = &client.Response{Node: &client.Node{Key: m.from.dir, Dir: true}, Index: missing.Index}
 	default:
 		return nil, err
