@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -22,9 +21,6 @@ import (
 	"pando/store"
 )
 
-// backupName is what a backup is called in a directory: the time in UTC, then the etcd index.
-const backupName = "pando-20060102T150405Z"
-
 func backup(f *flags) action {
 	keep := f.Int("keep", 0, "In a directory: remove all but so many `backups`, once the new one is whole. 0: keep all.")
 	var old oldBackup
@@ -36,11 +32,7 @@ func backup(f *flags) action {
 		if len(words) != 1 || *keep < 0 {
 			return usage("Error:  where to is required: a file, a directory, or - for standard output")
 		}
-		c, err := s.connect(ctx)
-		if err != nil {
-			return err
-		}
-		snap, err := c.Snapshot(ctx)
+		snap, current, err := s.askForSnapshot(ctx)
 		if err != nil {
 			return err
 		}
@@ -51,18 +43,61 @@ func backup(f *flags) action {
 		to, dir := words[0], ""
 		if info, err := os.Stat(to); err == nil && info.IsDir() || strings.HasSuffix(to, "/") {
 			dir = to
-			to = filepath.Join(dir, fmt.Sprintf("%s-%d.snap", time.Now().UTC().Format(backupName), snap.Index))
+			to = filepath.Join(dir, backupName{time.Now(), snap.Index}.String())
 		}
 		report, err := s.backupToFile(snap, to)
 		if err != nil {
 			return &failure{status: statusUsage, text: errorText(err)}
 		}
 		fmt.Fprintf(s.out, "%s %s\n", to, report)
-		if dir != "" && *keep > 0 {
-			return removeOldBackups(dir, *keep)
+		if dir == "" || *keep == 0 {
+			return nil
 		}
-		return nil
+		if !current {
+			fmt.Fprintln(s.err, "warning: no older backup was removed")
+			return nil
+		}
+		return removeOldBackups(to, *keep)
 	}
+}
+
+// askForSnapshot returns a member's state. It is current if it has every write that was acknowledged
+// before the call. Another state is returned with a warning, because it may be all that is left.
+func (s *session) askForSnapshot(ctx context.Context) (_ *client.Snapshot, current bool, err error) {
+	// The advertised URLs are not used: a server may send backups only to its loopback address.
+	c, err := s.newClient()
+	if err != nil {
+		return nil, false, err
+	}
+	current = caughtUp(ctx, c)
+	checked := c.Endpoints()[0]
+	snap, err := c.Snapshot(ctx)
+	var refused *client.Error
+	if isUnavailable(err) && !errors.As(err, &refused) && !s.noSync {
+		err = &failure{status: statusUnreachable, text: errorText(err)} // as connect does
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	if sender := c.Endpoints()[0]; !current || sender != checked {
+		fmt.Fprintf(s.err, "warning: this backup may lack the latest writes: "+
+			"%s did not confirm that it is in touch with a majority\n", sender)
+		return snap, false, nil
+	}
+	return snap, true, nil
+}
+
+// caughtUp moves the client to a member that has applied all that is committed, if there is one.
+func caughtUp(ctx context.Context, c *client.Client) bool {
+	_, err := c.Get(ctx, "/_pando-backup", client.GetOptions{Quorum: true}) // any key will do
+	if err == nil || client.IsCode(err, client.CodeKeyNotFound) {
+		return true
+	}
+	if isUnavailable(err) {
+		return false
+	}
+	healthy, err := c.Healthy(ctx) // the v2 keys are turned off, or closed to this user
+	return err == nil && healthy
 }
 
 // backupToFile writes the snapshot beside its name, makes it durable, reads it back, and only then gives it the name: a full disk or
@@ -98,28 +133,6 @@ func (s *session) backupToPipe(snap *client.Snapshot) error {
 		return &failure{status: statusUsage, text: errorText(err)}
 	}
 	fmt.Fprintln(s.err, "-", found)
-	return nil
-}
-
-// removeOldBackups leaves the newest ones. Only files that a backup has named are looked at.
-func removeOldBackups(dir string, keep int) error {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return err
-	}
-	var names []string
-	for _, e := range entries {
-		stamp, _, _ := strings.Cut(strings.TrimPrefix(e.Name(), "pando-"), "-")
-		if _, err := time.Parse(backupName, "pando-"+stamp); err == nil && strings.HasSuffix(e.Name(), ".snap") {
-			names = append(names, e.Name())
-		}
-	}
-	slices.Sort(names) // by time
-	for _, name := range names[:max(0, len(names)-keep)] {
-		if err := os.Remove(filepath.Join(dir, name)); err != nil {
-			return err
-		}
-	}
 	return nil
 }
 
