@@ -104,12 +104,13 @@ func (p *peers) updateConnections() {
 }
 
 // kind is what a member is. Where all that vote are Pando, another one is new, and may
-// have been started as anything.
+// have been started as anything. No etcd takes part in a cluster with v3 keys either. A member that
+// was taken over may need a snapshot before it can publish its level.
 func (p *peers) kind(m store.Member) transport.Kind {
 	switch {
 	case m.Pando > 0:
 		return transport.Pando
-	case p.node.Level() > 0:
+	case p.node.Level() > 0, p.store.View().V3:
 		return transport.Newcomer
 	}
 	return transport.Etcd
