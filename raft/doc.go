@@ -53,6 +53,7 @@
 //	todisk.go           what the loop gives the disk, and what a slow or full one means
 //	log.go              the entries in memory
 //	apply.go            the state machine, and how batches are applied and published
+//	hooks.go            what a state machine may want to know and decide besides
 //	proposals.go        proposals, and those who make them
 //	queue.go            proposals that the loop has not taken yet
 //	waiters.go          proposals whose callers want to know what came of them

@@ -146,3 +146,13 @@ func (s *logStorage) boundBySize(applied uint64) uint64 {
 	}
 	return first - 1
 }
+
+// dropFirstEntry removes the entry with index 1, which has been applied. From then on a member with
+// an empty log gets a snapshot.
+func (s *logStorage) dropFirstEntry() error {
+	if first, err := s.FirstIndex(); err != nil || first > 1 {
+		return err
+	}
+	s.bytes -= s.size(1, 2)
+	return s.Compact(1)
+}

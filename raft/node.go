@@ -30,11 +30,12 @@ type Status struct {
 
 // Node is one running member. Its exported methods may be called from any goroutine.
 type Node struct {
-	cfg  Config
-	log  *zap.Logger
-	sm   StateMachine
-	meta wal.Metadata
-	ids  *IDs
+	cfg   Config
+	log   *zap.Logger
+	sm    StateMachine
+	hooks Hooks
+	meta  wal.Metadata
+	ids   *IDs
 
 	queue   queue
 	waiters *waiters
@@ -103,7 +104,7 @@ func newNode(cfg Config, sm StateMachine) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{
-		cfg: cfg, log: cfg.Logger, sm: sm, meta: st.Metadata,
+		cfg: cfg, log: cfg.Logger, sm: sm, hooks: hooksOf(sm), meta: st.Metadata,
 		ids:     NewIDs(st.Metadata.NodeID, cfg.env.now()),
 		waiters: newWaiters(),
 		wake:    make(chan struct{}, 1),

@@ -167,6 +167,9 @@ func (l *loop) pin() {
 // another snapshot.
 func (l *loop) compact() {
 	lost, err := l.storage.compact(l.applied)
+	if err == nil && l.applied > 0 && l.n.hooks.JoinBySnapshot() {
+		err = l.storage.dropFirstEntry()
+	}
 	if err != nil {
 		l.n.fail(err)
 	}

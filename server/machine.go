@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
@@ -26,8 +27,10 @@ type machine struct {
 	peers *peers
 	log   *zap.Logger
 
-	replaying bool // nobody waits for the result of the entry at hand
-	adopted   bool // see adoptV3
+	replaying bool        // nobody waits for the result of the entry at hand
+	adopted   bool        // see adoptV3
+	fromStart bool        // this member began with nothing, and has applied every entry since the first
+	gaveUp    atomic.Bool // an entry of etcd 3 was skipped
 
 	members *store.Node // the records that levels was read from
 	levels  raft.Levels
@@ -52,6 +55,9 @@ func (m *machine) Apply(index, term uint64, data []byte) (uint64, any, error) {
 		kind, ok := v3Kind(data)
 		if !ok {
 			return 0, nil, fmt.Errorf("it is neither a v2 request nor one of etcd 3: %w", err)
+		}
+		if err := m.requireDatabase(index, term); err != nil {
+			return 0, nil, err
 		}
 		if m.v3 != nil && m.v3.IsOpen() {
 			if kind == etcdPublishes {
@@ -92,6 +98,7 @@ func (m *machine) Replay(index, term uint64, data []byte) error {
 func (m *machine) Light(data []byte) bool { return store.Light(data) && !m.share.Any() }
 
 func (m *machine) skip(kind string) {
+	m.gaveUp.Store(true)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.skipped == nil {
@@ -154,6 +161,7 @@ func (m *machine) openV3(index, term uint64, c store.Command) (uint64, any, erro
 
 // restored implements raft.Config.Restored.
 func (m *machine) restored(snapshot, last uint64) error {
+	m.fromStart = last == 0
 	if err := m.adoptV3(snapshot); err != nil {
 		return err
 	}
@@ -170,7 +178,10 @@ func (m *machine) Image() snapshot.Payload {
 }
 
 // InstallDatabase implements raft.StateMachine.
-func (m *machine) InstallDatabase(file string) error { return m.v3.Install(file) }
+func (m *machine) InstallDatabase(file string) error {
+	m.fromStart = false
+	return m.v3.Install(file)
+}
 
 // withDatabase is a snapshot to which a database belongs. It is not written before the database has what it covers.
 type withDatabase struct {

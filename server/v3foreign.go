@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -41,3 +42,24 @@ func (s *server) etcd3Databases() []string {
 	}
 	return []string{filepath.Join(s.cfg.DataDir, "member.before-pando", "snap", "db")}
 }
+
+var errNoDatabase = errors.New("it needs the keys of the v3 API, and this member does not have them. " +
+	"Remove the member from the cluster, delete its data directory and add it again")
+
+// requireDatabase comes before an entry that needs the database.
+func (m *machine) requireDatabase(index, term uint64) error {
+	switch {
+	case m.v3 == nil || m.v3.IsOpen():
+		return nil
+	case m.fromStart: // etcd's log has no opening entry
+		m.store.AdoptV3()
+		m.adopted = true
+		return m.v3.Open(index-1, term)
+	case m.store.WrittenByEtcd():
+		return nil
+	}
+	return errNoDatabase
+}
+
+// JoinBySnapshot implements raft.Hooks.
+func (m *machine) JoinBySnapshot() bool { return m.store.View().V3 || m.gaveUp.Load() }

@@ -11,6 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
 
@@ -79,4 +80,66 @@ func TestMemberBehindAtTakeover(t *testing.T) {
 	putV3(t, leader, "a", 100)
 	exchange(t, c, "")
 	countV3(t, c, 100)
+}
+
+// TestMemberJoinsAfterTakeover: etcd has written no snapshot, and its log has no entry that opens the
+// v3 API. The last release sends a new member that log.
+func TestMemberJoinsAfterTakeover(t *testing.T) {
+	t.Parallel()
+	for name, leader := range map[string]func(testing.TB) string{"this version": server.Build, "release": server.Release} {
+		t.Run(name, func(t *testing.T) {
+			c := etcdCluster(t, 1)
+			first := c.Members()[0]
+			putV3(t, first, "etcd", 3)
+			exchange(t, c, leader(t))
+			added := c.Add(first)
+			added.Start()
+			putV3(t, first, "pando", 2)
+			countV3(t, c, 5)
+			added.Kill()
+			added.Start()
+			countV3(t, c, 5)
+		})
+	}
+}
+
+// TestMemberWithoutKeysStops: the last release left a member without its v3 keys. After an upgrade
+// it stops at the first entry that it would have to skip.
+func TestMemberWithoutKeysStops(t *testing.T) {
+	t.Parallel()
+	c := etcdCluster(t, 1)
+	first := c.Members()[0]
+	putV3(t, first, "etcd", 3)
+	exchange(t, c, server.Release(t))
+	added := c.Add(first)
+	added.Become(cluster.At(t, server.Release(t)))
+	added.Start()
+	added.AwaitLog("snapshot written")
+	added.Become(cluster.At(t, ""))
+	c.Await("the promotion", cluster.Patience, func() error { return votersOnly(t, first) })
+	first.MustPut("/after", "the promotion")
+	c.SameTree()
+	putV3(t, first, "pando", 1)
+	added.Kill()
+	for range 2 {
+		added.Launch()
+		added.AwaitLog("this member does not have them")
+		if added.Wait(cluster.Patience) == nil {
+			t.Fatal("the member ended with status 0")
+		}
+	}
+}
+
+// votersOnly returns an error while a member lists a learner.
+func votersOnly(t *testing.T, m *cluster.Member) error {
+	list, err := content.Connect(t, m.Endpoint).MemberList(t.Context())
+	if err != nil {
+		return err
+	}
+	for _, listed := range list.Members {
+		if listed.IsLearner {
+			return fmt.Errorf("%x is a learner", listed.ID)
+		}
+	}
+	return nil
 }
