@@ -118,7 +118,7 @@ func (m *machine) takeSkipped() map[string]int {
 
 // ApplyConfChange writes a membership change into the tree, if it is valid there.
 func (m *machine) ApplyConfChange(cc *raftpb.ConfChange) bool {
-	return m.store.ApplyMember(store.MemberChange{
+	return m.store.ApplyEtcd3Member(store.MemberChange{
 		Kind: store.MemberChangeKind(cc.GetType()), ID: cc.GetNodeId(), Context: cc.GetContext(),
 	})
 }

@@ -36,7 +36,8 @@ type Member struct {
 
 // memberRaftAttributes is the value of a member's raftAttributes.
 type memberRaftAttributes struct {
-	PeerURLs []string `json:"peerURLs"`
+	PeerURLs  []string `json:"peerURLs"`
+	IsLearner bool     `json:"isLearner,omitempty"` // etcd 3's mark; Pando's own learners have none
 }
 
 // memberAttributes is the value of a member's attributes; etcd passes over what it does not know.
@@ -53,6 +54,8 @@ type cluster struct {
 	members []Member
 	removed map[uint64]bool
 	version string
+	// learners has the peer URLs of the members that etcd 3 marked as learners.
+	learners map[uint64][]string
 
 	level         int    // see View.Level
 	lastPublished uint64 // the index at which a member last published its attributes
@@ -74,16 +77,19 @@ func (s *Store) cluster() *cluster {
 // readCluster reads the records; nil stands for none. Records that cannot be understood are passed over: whoever wrote
 // them, a View has to exist.
 func readCluster(records *tree.Node) *cluster {
-	c := &cluster{records: records, removed: map[uint64]bool{}}
+	c := &cluster{records: records, removed: map[uint64]bool{}, learners: map[uint64][]string{}}
 	if records == nil {
 		return c
 	}
 	for n := range childrenOf(records, membersName) {
-		m, ok := readMember(n)
+		m, isLearner, ok := readMember(n)
 		if !ok {
 			continue
 		}
 		c.members = append(c.members, m)
+		if isLearner {
+			c.learners[m.ID] = m.PeerURLs
+		}
 		if published := n.Child(attributes); published != nil {
 			c.notePublished(m.Pando, published.Modified())
 		}
@@ -101,26 +107,26 @@ func readCluster(records *tree.Node) *cluster {
 }
 
 // readMember reads the directory of a member. It is one if it has peer URLs.
-func readMember(n *tree.Node) (Member, bool) {
+func readMember(n *tree.Node) (m Member, isLearner, ok bool) {
 	id, ok := parseID(n.Name())
 	if !ok {
-		return Member{}, false
+		return Member{}, false, false
 	}
-	m := Member{ID: id}
+	m.ID = id
 	peer := n.Child(raftAttribute)
 	if peer == nil {
-		return Member{}, false
+		return Member{}, false, false
 	}
 	var ra memberRaftAttributes
 	if json.Unmarshal([]byte(peer.Value()), &ra) != nil {
-		return Member{}, false
+		return Member{}, false, false
 	}
 	m.PeerURLs = ra.PeerURLs
 	var a memberAttributes
 	if own := n.Child(attributes); own != nil && json.Unmarshal([]byte(own.Value()), &a) == nil {
 		m.Name, m.ClientURLs, m.Pando = a.Name, a.ClientURLs, a.Pando
 	}
-	return m, true
+	return m, ra.IsLearner, true
 }
 
 func childrenOf(n *tree.Node, name string) func(yield func(*tree.Node) bool) {

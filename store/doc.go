@@ -23,7 +23,8 @@
 //	replay.go    Replay is Apply for entries whose results nobody waits for
 //
 // members.go applies membership changes, which it writes into the tree as etcd does, and cluster.go reads
-// them back. errors.go has the v2 error codes, stats.go the counters.
+// them back. level.go says by which rules the members apply entries, and etcd3.go where etcd 3 differs.
+// errors.go has the v2 error codes, stats.go the counters.
 //
 // image*.go writes the state into a snapshot. restore*.go reads one, and install.go puts it in the place of
 // the state; scan.go reads one without keeping it.

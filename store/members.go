@@ -146,6 +146,6 @@ func (s *Store) knows(id string) bool {
 	if reached < len(membersPath)+1+len(id) {
 		return false
 	}
-	_, ok := readMember(dir)
+	_, _, ok := readMember(dir)
 	return ok
 }
