@@ -194,6 +194,9 @@ func (a *applier) applyAll(ms []*raftpb.Message) (published, error) {
 		a.publish(&p, unpublished)
 	}
 	a.at = wal.Position{Index: p.index, Term: p.term}
+	if a.n.hooks.SnapshotWanted() {
+		a.n.RequestSnapshot()
+	}
 	a.snapshotIfDue()
 	return p, nil
 }

@@ -23,8 +23,9 @@ func (a *applier) applyConfChange(e *raftpb.Entry) error {
 	}
 	a.conf = <-q.answer
 	a.selfAdded = a.selfAdded && cc.GetNodeId() != a.n.meta.NodeID
-	if learners > 0 && len(a.conf.GetLearners()) == 0 {
-		a.n.RequestSnapshot() // etcd 2.3 cannot read a log with learners in it
+	a.n.hooks.MembersAre(e.GetIndex(), e.GetTerm(), a.members())
+	if len(a.conf.GetLearners()) < learners {
+		a.n.RequestSnapshot() // etcd 2.3 cannot read a log with learners, nor etcd 3 our promotions
 	}
 	a.voterless = cc.GetType() == raftpb.ConfChangeRemoveNode && slices.Contains(a.conf.GetVoters(), cc.GetNodeId())
 	return nil

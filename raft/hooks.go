@@ -1,17 +1,26 @@
 package raft
 
+import "go.etcd.io/raft/v3/raftpb"
+
 // Hooks is implemented by a StateMachine that shares its data directory with other programs: etcd,
-// or earlier releases.
+// or earlier releases. Unless a method says otherwise, whoever applies calls it.
 type Hooks interface {
 	// JoinBySnapshot reports whether a new member must get a snapshot even if the whole log is
 	// there, because the log alone may not lead to this state. Any goroutine may call it.
 	JoinBySnapshot() bool
+	// SnapshotWanted is asked after each batch. If it says so, a snapshot will cover that batch.
+	SnapshotWanted() bool
+	// MembersAre says who votes as of an entry: at the start, after a snapshot was installed, and
+	// after each membership change.
+	MembersAre(index, term uint64, conf *raftpb.ConfState)
 }
 
 // noHooks stands in for a StateMachine that has none.
 type noHooks struct{}
 
-func (noHooks) JoinBySnapshot() bool { return false }
+func (noHooks) JoinBySnapshot() bool                         { return false }
+func (noHooks) SnapshotWanted() bool                         { return false }
+func (noHooks) MembersAre(uint64, uint64, *raftpb.ConfState) {}
 
 func hooksOf(sm StateMachine) Hooks {
 	if h, ok := sm.(Hooks); ok {

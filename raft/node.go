@@ -130,6 +130,7 @@ func newNode(cfg Config, sm StateMachine) (*Node, error) {
 	}
 	n.status.Store(&Status{MemberID: st.Metadata.NodeID, ClusterID: st.Metadata.ClusterID, Applied: st.Snapshot.Meta.Index, Term: st.State.Term})
 	n.conf.Store(st.Members)
+	n.hooks.MembersAre(st.Snapshot.Meta.Index, st.Snapshot.Meta.Term, st.Members)
 	level := levelOf(st.Members, sm.Levels(), st.Metadata.NodeID)
 	n.level.Store(int32(level))
 	rn, err := newRawNode(cfg, st.Metadata.NodeID, st.storage, st.Snapshot.Meta.Index, level)

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"sync"
@@ -19,10 +20,11 @@ type snapshotter struct {
 	dir  string
 	jobs chan snapshotJob // capacity 1: start never waits
 
-	busy    atomic.Bool  // a snapshot is being written
-	asked   atomic.Bool  // somebody wants one now
-	want    atomic.Int64 // log bytes that earn the next one
-	lastLog int64        // log bytes when the last one was begun; the applier's
+	busy    atomic.Bool   // a snapshot is being written
+	asked   atomic.Bool   // somebody wants one now
+	begun   atomic.Uint64 // the index of the last one that was begun
+	want    atomic.Int64  // log bytes that earn the next one
+	lastLog int64         // log bytes when the last one was begun; the applier's
 	newest  atomic.Pointer[snapshot.File]
 	tidyNow chan struct{} // capacity 1: a snapshot was added from elsewhere, or a sender has ended
 
@@ -47,6 +49,30 @@ type snapshotJob struct {
 // RequestSnapshot asks for a snapshot after the next applied entries, however small the log is. It
 // is for a log whose beginning other programs cannot read.
 func (n *Node) RequestSnapshot() { n.snaps.asked.Store(true) }
+
+// AwaitSnapshot returns when a durable snapshot covers an entry that has been applied here.
+func (n *Node) AwaitSnapshot(ctx context.Context, index uint64) error {
+	for {
+		changed := n.snaps.next()
+		if f := n.snaps.newest.Load(); f != nil && f.Meta.Index >= index {
+			return nil
+		}
+		if n.snaps.begun.Load() < index {
+			n.RequestSnapshot()
+			n.apply.nudge()
+		}
+		select {
+		case <-changed:
+			if err := n.snaps.failure(); err != nil {
+				return err
+			}
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-n.stop:
+			return ErrStopped
+		}
+	}
+}
 
 func newSnapshotter(n *Node, st *opened) *snapshotter {
 	s := &snapshotter{
@@ -85,6 +111,7 @@ func (s *snapshotter) due(entries uint64) bool {
 // start begins a snapshot of the published state. Only the applier calls it.
 func (s *snapshotter) start(index, term uint64, conf *raftpb.ConfState) {
 	s.busy.Store(true)
+	s.begun.Store(index)
 	s.asked.Store(false)
 	s.lastLog = s.n.disk.written.Load()
 	j := snapshotJob{meta: snapshotMeta(index, term, conf), image: s.n.sm.Image()}

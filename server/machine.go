@@ -32,6 +32,9 @@ type machine struct {
 	fromStart bool        // this member began with nothing, and has applied every entry since the first
 	gaveUp    atomic.Bool // an entry of etcd 3 was skipped
 
+	oldRulesUntil  uint64 // see Preview
+	snapshotWanted bool
+
 	members *store.Node // the records that levels was read from
 	levels  raft.Levels
 
@@ -44,7 +47,12 @@ type machine struct {
 // member that skips what others apply would differ from them for ever.
 func (m *machine) Apply(index, term uint64, data []byte) (uint64, any, error) {
 	c, err := store.Unmarshal(data)
+	if index >= m.oldRulesUntil {
+		m.oldRulesUntil = 0
+	}
 	switch {
+	case err == nil && m.store.Etcd35Refuses(&c):
+		return c.ID, m.updateDirectory(index, term, c), nil
 	case err == nil && c.OpensV3:
 		return m.openV3(index, term, c)
 	case err == nil && m.v3 != nil && (m.share.Any() || c.Method == store.MethodPando):
@@ -84,7 +92,7 @@ func stopped(err error) error {
 // Replay is Apply for an entry whose result nobody waits for.
 func (m *machine) Replay(index, term uint64, data []byte) error {
 	c, err := store.UnmarshalShared(data)
-	if err != nil || c.OpensV3 || m.share.Any() || c.Method == store.MethodPando {
+	if err != nil || index == m.oldRulesUntil || m.store.Etcd35Refuses(&c) || c.OpensV3 || m.share.Any() || c.Method == store.MethodPando {
 		m.replaying = true
 		_, _, err = m.Apply(index, term, data)
 		m.replaying = false
@@ -118,7 +126,11 @@ func (m *machine) takeSkipped() map[string]int {
 
 // ApplyConfChange writes a membership change into the tree, if it is valid there.
 func (m *machine) ApplyConfChange(cc *raftpb.ConfChange) bool {
-	return m.store.ApplyEtcd3Member(store.MemberChange{
+	apply := m.store.ApplyEtcd3Member
+	if m.oldRulesUntil > 0 {
+		apply = m.store.ApplyMember
+	}
+	return apply(store.MemberChange{
 		Kind: store.MemberChangeKind(cc.GetType()), ID: cc.GetNodeId(), Context: cc.GetContext(),
 	})
 }
@@ -201,3 +213,8 @@ func (w *withDatabase) WriteTo(to io.Writer) (int64, error) {
 
 // Prepare reads a snapshot, on any goroutine; install, called by the apply goroutine, replaces the state by it.
 func (m *machine) Prepare(r io.Reader) (install func(), err error) { return m.store.Prepare(r) }
+
+// MembersAre implements raft.Hooks.
+func (m *machine) MembersAre(_, _ uint64, conf *raftpb.ConfState) {
+	m.store.MarkVoters(conf.GetVoters())
+}

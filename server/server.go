@@ -271,7 +271,21 @@ func (s *server) Do(ctx context.Context, c store.Command) (store.Result, error) 
 	if err != nil {
 		return store.Result{}, s.failure(err, began)
 	}
+	if p, ok := r.(Provisional); ok {
+		return s.confirm(ctx, p)
+	}
 	return r.(store.Result), nil
+}
+
+// confirm returns a provisional result once a snapshot covers it.
+func (s *server) confirm(ctx context.Context, p Provisional) (store.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.requestTimeout())
+	defer cancel()
+	began := time.Now()
+	if err := s.node.AwaitSnapshot(ctx, p.Index); err != nil {
+		return store.Result{}, s.failure(err, began)
+	}
+	return p.Result, nil
 }
 
 // DoThen sends a command through the log and calls then with what came of it. After an error it does not.
@@ -282,6 +296,13 @@ func (s *server) DoThen(c store.Command, then func(store.Result, httpapi.Timing,
 		s.metrics.Proposed(time.Since(began), err)
 		if err != nil {
 			then(store.Result{}, httpapi.Timing{}, s.failure(err, began))
+			return
+		}
+		if p, ok := r.(Provisional); ok {
+			s.wg.Go(func() { // one for each waiting connection at most
+				result, err := s.confirm(noContext, p)
+				then(result, httpapi.Timing(t), err)
+			})
 			return
 		}
 		then(r.(store.Result), httpapi.Timing(t), nil)

@@ -47,6 +47,7 @@ func readEtcd3(cfg Config, l layout) (*etcd3, error) {
 		err = src.findDatabase(cfg, trial)
 	}
 	if err == nil {
+		preview(sm, trial.Entries)
 		err = tryApply(sm, behind.Entries, trial.State.Commit)
 	}
 	if err != nil {

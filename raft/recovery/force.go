@@ -109,7 +109,10 @@ func (m *roster) reduce(self uint64, context func(uint64) []byte) []*raftpb.Conf
 			changes = append(changes, &raftpb.ConfChange{Type: raftpb.ConfChangeRemoveNode.Enum(), NodeId: proto.Uint64(id)})
 		}
 	}
-	if !m.voters[self] {
+	switch {
+	case m.learners[self]: // the tree has it already; a change without a context is a promotion
+		changes = append(changes, &raftpb.ConfChange{Type: raftpb.ConfChangeAddNode.Enum(), NodeId: proto.Uint64(self)})
+	case !m.voters[self]:
 		changes = append(changes, &raftpb.ConfChange{Type: raftpb.ConfChangeAddNode.Enum(), NodeId: proto.Uint64(self), Context: context(self)})
 	}
 	return changes

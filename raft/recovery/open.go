@@ -22,6 +22,7 @@ func Open(cfg Config, sm StateMachine) (*Opened, error) {
 	if err != nil {
 		return nil, advise(cfg, err)
 	}
+	preview(sm, r.Entries)
 	return r, nil
 }
 

@@ -93,6 +93,18 @@ type StateMachine interface {
 	Prepare(r io.Reader) (install func(), err error)
 }
 
+// Previewer is a StateMachine that wants to see the log before any of it is applied.
+type Previewer interface {
+	// Preview gets the entries that follow the restored snapshot, and does not change them.
+	Preview(entries []*raftpb.Entry)
+}
+
+func preview(sm StateMachine, entries []*raftpb.Entry) {
+	if p, ok := sm.(Previewer); ok {
+		p.Preview(entries)
+	}
+}
+
 // Trial is a state machine on which is tried whether a log can be applied. Its methods are those of
 // raft.StateMachine.
 type Trial interface {
