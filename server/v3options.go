@@ -21,6 +21,6 @@ func (s *server) v3Options() v3.Options {
 		Verify: func(ctx context.Context, user, address string, check func() bool) error {
 			return s.auth.Verify(ctx, auth.Credentials{User: user, From: address}, check)
 		},
-		Logger: s.logs.Named(logV3),
+		Store: s.store, Logger: s.logs.Named(logV3),
 	}
 }

@@ -1,25 +1,22 @@
 package v3
 
 import (
-	"fmt"
-
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 	"go.etcd.io/etcd/server/v3/etcdserver/apply"
-	"google.golang.org/protobuf/proto"
 )
 
 // Apply carries out one entry of the log, unless the database has its effect already. It returns the ID that the proposer gave
 // the entry, and the result for the proposer: an *apply.Result, or nil. wanted says whether somebody may wait for that.
 func (d *Database) Apply(index, term uint64, data []byte, wanted bool) (id uint64, result any, err error) {
-	var r pb.InternalRaftRequest
-	if err := proto.Unmarshal(data, &r); err != nil {
-		return 0, nil, fmt.Errorf("it is no request of etcd's v3 API: %w", err)
+	r, err := Decode(data)
+	if err != nil {
+		return 0, nil, err
 	}
 	id = r.GetHeader().GetID()
 	switch shared := d.sharing.Any(); {
-	case passedOver(&r):
+	case passedOver(r):
 		return id, nil, nil
 	case index <= d.index.ConsistentIndex():
 		if shared {
@@ -27,7 +24,7 @@ func (d *Database) Apply(index, term uint64, data []byte, wanted bool) (id uint6
 		}
 		return id, nil, err
 	case shared:
-		if err := d.admitShared(&r); err != nil {
+		if err := d.admitShared(r); err != nil {
 			return id, &apply.Result{Err: err}, nil
 		}
 	}
@@ -37,9 +34,10 @@ func (d *Database) Apply(index, term uint64, data []byte, wanted bool) (id uint6
 		}
 	}
 	d.index.SetConsistentApplyingIndex(index, term)
+	d.auth.applying(index)
 	d.revoking = r.LeaseRevoke != nil
 	done := d.applier.Apply(&apply.InternalRaftRequestWrapper{
-		InternalRaftRequest: &r, SkipRangeExecution: !wanted && r.Txn != nil,
+		InternalRaftRequest: r, SkipRangeExecution: !wanted && r.Txn != nil,
 	}, membership.ApplyBoth)
 	d.advance() // what was refused has written nothing
 	return id, done, nil

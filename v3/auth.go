@@ -2,6 +2,7 @@ package v3
 
 import (
 	"context"
+	"crypto/rand"
 	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -62,7 +63,9 @@ func (a *authServer) AuthDisable(ctx context.Context, r *pb.AuthDisableRequest) 
 // UserAdd adds a user.
 func (a *authServer) UserAdd(ctx context.Context, r *pb.AuthUserAddRequest) (*pb.AuthUserAddResponse, error) {
 	err := checkName(r.Name)
-	if err == nil && !r.GetOptions().GetNoPassword() {
+	if r.GetOptions().GetNoPassword() {
+		r.Password, r.HashedPassword = rand.Text(), noHash // the log never has a client's password
+	} else if err == nil {
 		r.Password, r.HashedPassword, err = a.hashed(ctx, r.Password, r.HashedPassword)
 	}
 	if err != nil {
@@ -73,7 +76,9 @@ func (a *authServer) UserAdd(ctx context.Context, r *pb.AuthUserAddRequest) (*pb
 
 // UserChangePassword gives a user another password. The tokens that the old one has got end.
 func (a *authServer) UserChangePassword(ctx context.Context, r *pb.AuthUserChangePasswordRequest) (*pb.AuthUserChangePasswordResponse, error) {
-	if r.Password != "" || r.HashedPassword != "" { // without both nobody can log in any more
+	if r.Password == "" && r.HashedPassword == "" { // nobody can log in any more, also under etcd 3.4
+		r.Password, r.HashedPassword = rand.Text(), noHash
+	} else {
 		var err error
 		if r.Password, r.HashedPassword, err = a.hashed(ctx, r.Password, r.HashedPassword); err != nil {
 			return nil, asStatus(err)

@@ -41,7 +41,7 @@ type Database struct {
 	index   cindex.ConsistentIndexer        // of the last entry whose effect is in the database
 	lessor  lease.Lessor
 	kv      mvcc.WatchableKV
-	auth    auth.AuthStore
+	auth    *userStore
 	applier apply.UberApplier
 
 	sharing  *share.Sharing

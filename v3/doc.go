@@ -31,6 +31,9 @@
 //	leaderless.go calls that end when there is no leader
 //	auth.go       users and roles: changes and questions
 //	login.go      passwords and tokens
+//	userstore.go  logins and passwords as etcd 3.4, 3.5 and Pando 1.0 apply them
+//	userrecords.go  users in the database
+//	lenient.go    encoding and decoding entries, whose names need not be UTF-8
 //	caller.go     who asks, and what he may do
 //	nousers.go    users and roles before anything was written
 //	space.go      how large requests and the database may be

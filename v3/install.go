@@ -5,8 +5,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"go.etcd.io/etcd/server/v3/storage/schema"
-
 	"pando/fsys"
 	"pando/snapshot"
 )
@@ -58,7 +56,7 @@ func (d *Database) reopen() error {
 	}
 	b.SetTxPostLockInsideApplyHook(d.advance)
 	d.forgetCheckpoints()
-	d.auth.Recover(schema.NewAuthBackend(d.log, b))
+	d.auth.install(b)
 	d.closing.Go(func() { // when the last reader has ended
 		if err := before.Close(); err != nil {
 			d.log.Warn("the database before a snapshot cannot be closed")

@@ -2,16 +2,18 @@ package v3
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/auth"
-	"go.etcd.io/etcd/server/v3/storage/schema"
 	"go.uber.org/zap"
 	"golang.org/x/crypto/bcrypt"
 	"google.golang.org/grpc/codes"
@@ -27,6 +29,9 @@ const (
 	maxPassword = 72
 	// maxCost bounds that of a hash which a client sends, so that no check takes more than some seconds.
 	maxCost = 16
+	// noHash locks a user out. It is base64 for no bytes, and unlike "" it takes precedence over the
+	// password beside it.
+	noHash = "\n"
 )
 
 // passed is closed. A token that is not known is looked up again after a barrier (see caller), so none waits for its index.
@@ -49,13 +54,11 @@ func newTokens(log *zap.Logger, kind string, ttl time.Duration) (auth.TokenProvi
 	return auth.NewTokenProvider(log, kind, func(uint64) <-chan struct{} { return passed }, ttl)
 }
 
-// openAuth reads the users and roles from the database. It logs nothing, because what it takes for errors are requests that
-// clients got wrong.
-func (d *Database) openAuth() {
-	d.auth = auth.NewAuthStore(zap.NewNop(), schema.NewAuthBackend(d.log, d.backend()), d.tokens, d.options.BcryptCost)
-}
-
+// checkName judges the name of a new user or role.
 func checkName(name string) error {
+	if !utf8.ValidString(name) { // JSON, signed tokens and current clients cannot carry it
+		return status.Error(codes.InvalidArgument, "etcdserver: a new name has to be UTF-8")
+	}
 	if len(name) > maxName {
 		return status.Errorf(codes.InvalidArgument, "etcdserver: a name may have %d bytes at most", maxName)
 	}
@@ -80,6 +83,9 @@ func (a *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 		if err != nil {
 			return nil, asStatus(err)
 		}
+		if err := a.alignFirstRelease(ctx, token); err != nil {
+			return nil, asStatus(err)
+		}
 		answer, err := change[*pb.AuthenticateResponse](ctx, a, &pb.InternalRaftRequest{
 			Authenticate: &pb.InternalAuthenticateRequest{Name: r.Name, SimpleToken: token},
 		})
@@ -87,6 +93,20 @@ func (a *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 			return answer, err
 		} // else the password may have been changed since it was checked
 	}
+}
+
+// alignFirstRelease prepares a login with that secret for members that run Pando 1.0. They end the
+// token in the index of their database, which each one's snapshots and backups move. A login of nobody
+// fails, and sets that index to one that all members know.
+func (a *authServer) alignFirstRelease(ctx context.Context, secret string) error {
+	if secret == "" || !a.s.besideFirstRelease() { // signed tokens have no secret, and no index
+		return nil
+	}
+	_, err := a.s.write(ctx, &pb.InternalRaftRequest{Authenticate: &pb.InternalAuthenticateRequest{}})
+	if errors.Is(err, auth.ErrAuthFailed) {
+		return nil
+	}
+	return err
 }
 
 // checkPassword returns the revision of the users at which the password was right. An unknown user takes as long as a known one.
@@ -119,9 +139,10 @@ func busy(ctx context.Context) error {
 	return rpctypes.ErrGRPCRequestTooManyRequests
 }
 
-// hashed returns what the log may have of a new password: none, and its hash. A client may send the hash alone. The
+// hashed returns what the log has of a new password: a random one in its place, and its hash. etcd 3.4
+// reads no hash, and would otherwise set the empty password. A client may send the hash alone. The
 // caller has to be root, so that nobody else can keep the server busy with hashing.
-func (a *authServer) hashed(ctx context.Context, password, hash string) (none, hashed string, err error) {
+func (a *authServer) hashed(ctx context.Context, password, hash string) (random, hashed string, err error) {
 	if err := a.s.read(ctx, false); err != nil {
 		return "", "", err
 	}
@@ -133,17 +154,16 @@ func (a *authServer) hashed(ctx context.Context, password, hash string) (none, h
 		if cost, bad := bcrypt.Cost(data); err != nil || bad != nil || cost > maxCost {
 			return "", "", status.Errorf(codes.InvalidArgument, "etcdserver: the hashed password has to be one of bcrypt, with a cost of %d at most, in base64", maxCost)
 		}
-		return "", hash, nil
+		return rand.Text(), hash, nil
 	}
-	var made []byte
 	turn := a.s.options.Verify(ctx, "", from(ctx), func() bool {
-		made, err = bcrypt.GenerateFromPassword([]byte(password[:min(len(password), maxPassword)]), a.s.options.BcryptCost)
+		hashed, err = hashOf(password, a.s.options.BcryptCost)
 		return true
 	})
 	if err == nil && turn != nil {
 		err = busy(ctx)
 	}
-	return "", base64.StdEncoding.EncodeToString(made), err
+	return rand.Text(), hashed, err
 }
 
 // from is the address of a client, without its port. For one of the gateway, that is the last one which it was forwarded for.

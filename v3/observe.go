@@ -158,7 +158,9 @@ type counting struct {
 	observer Observer
 }
 
-func countingCodec(o Observer) encoding.CodecV2 { return counting{encoding.GetCodecV2("proto"), o} }
+func countingCodec(o Observer) encoding.CodecV2 {
+	return counting{lenientCodec{encoding.GetCodecV2("proto")}, o}
+}
 
 // Marshal implements encoding.CodecV2.
 func (c counting) Marshal(v any) (mem.BufferSlice, error) {

@@ -8,6 +8,8 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/keepalive"
+
+	"pando/store"
 )
 
 // Options configure a Database and its Server. 0 is a value only where it is explained.
@@ -34,6 +36,10 @@ type Options struct {
 	// Verify calls check, which says whether a password is right and is slow, when it is the turn of the client at that address.
 	// An error says that the password is wrong or that nothing was checked. Any goroutine may call it.
 	Verify func(ctx context.Context, user, address string, check func() bool) error
+
+	// Store is the v2 half of the state. Its members and its cluster version say how logins and
+	// passwords are applied. Without it they are applied as by etcd 3.5.
+	Store *store.Store
 
 	Observer Observer
 	Slow     time.Duration // after which a call is logged; 0: none is

@@ -20,7 +20,6 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/health/grpc_health_v1"
-	"google.golang.org/protobuf/proto"
 
 	"pando/slowlog"
 )
@@ -189,7 +188,7 @@ func (s *Server) entry(ctx context.Context, r *pb.InternalRaftRequest) ([]byte, 
 	if err := s.identify(ctx, r); err != nil {
 		return nil, err
 	}
-	data, err := proto.Marshal(r)
+	data, err := s.encode(r)
 	if err != nil {
 		return nil, err
 	}

@@ -134,6 +134,7 @@ func (d *Database) Mirror(index, term uint64, writes []share.Write, publish func
 		return err
 	}
 	d.index.SetConsistentApplyingIndex(index, term)
+	d.auth.applying(index)
 	tx := d.kv.Write(traceutil.TODO())
 	d.write(tx, writes)
 	publish()
@@ -182,6 +183,7 @@ func (d *Database) Share(index, term uint64, c store.Command) (store.Result, err
 		return store.Result{}, err
 	}
 	d.index.SetConsistentApplyingIndex(index, term)
+	d.auth.applying(index)
 	tx := d.kv.Write(traceutil.TODO())
 	d.backend().BatchTx().UnsafeCreateBucket(records{})         // also if it is refused: whoever replays that looks there
 	deleteRecords(d.backend().BatchTx(), index, math.MaxUint64) // of another log: etcd's restore of a snapshot begins a new one
