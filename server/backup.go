@@ -5,7 +5,6 @@ import (
 
 	"pando/httpapi"
 	"pando/snapshot"
-	"pando/store"
 )
 
 // outgoing is a state on its way to a client.
@@ -23,7 +22,7 @@ func (s *server) backup() (httpapi.Backup, error) {
 	b := &outgoing{}
 	v := s.View()
 	if v.V3 {
-		s.node.WhileStill(func() { v, b.Database = s.machine.both() })
+		s.node.WhileStill(func() { v, b.Database = s.machine.Both() })
 	}
 	b.index = v.Index
 	m := snapshot.Meta{Index: v.RaftIndex, Term: v.RaftTerm}
@@ -35,11 +34,4 @@ func (s *server) backup() (httpapi.Backup, error) {
 		return nil, errors.Join(err, b.Close())
 	}
 	return b, nil
-}
-
-// both returns the two halves of the state, as of one entry. Nothing may be applied meanwhile.
-func (m *machine) both() (*store.View, snapshot.Database) {
-	v := m.store.View()
-	m.v3.Cover(v.RaftIndex, v.RaftTerm)
-	return v, m.v3.Pages()
 }

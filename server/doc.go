@@ -3,7 +3,6 @@
 //
 //	start.go             starts a member or a proxy, as the data directory says
 //	server.go            a member: its start, its end, and what httpapi.Server asks for (Do, Watch, View)
-//	machine.go           the state machine that raft applies the log to: the store, and what it does not know
 //	members.go           changes of the membership, proposed by this member if it leads
 //	members_handover.go  the same changes, handed to the member that leads
 //	peers.go             connections to the other members, as the tree lists them

@@ -15,7 +15,6 @@ import (
 
 	"pando/etcdversion"
 	"pando/raft"
-	"pando/share"
 	"pando/store"
 )
 
@@ -70,12 +69,9 @@ func (s *server) admit() error {
 	}
 	s.reportStranger()
 	s.auth.WarnOfGuest()
-	skipped := s.machine.takeSkipped()
+	skipped := s.machine.Skipped()
 	if len(skipped) > 0 {
 		s.reportSkipped(skipped)
-	}
-	if s.machine.adopted { // what later versions go by is in our own snapshots alone
-		s.node.RequestSnapshot()
 	}
 	if v := s.View().ClusterVersion(); len(skipped) > 0 || s.alone() && v != "" && v != s.clusterVersion() {
 		// etcd 2.3 reads neither what was skipped nor that version. The snapshot that
@@ -84,13 +80,6 @@ func (s *server) admit() error {
 		s.node.RequestSnapshot()
 	}
 	return nil
-}
-
-// tryOut implements raft.Config.TakeOver: whether what etcd 3 left behind can be
-// read is found out before its directory is replaced.
-func (s *server) tryOut() raft.StateMachine {
-	st := store.New(store.Options{HistorySize: s.cfg.EventHistory, Now: hostTime})
-	return &machine{store: st, share: share.New(st), peers: newPeers(st, s.log), log: s.log}
 }
 
 // reportV3Keys says so when etcd 3 kept keys of its own API beside the v2 data.

@@ -17,10 +17,10 @@ import (
 	"pando/eventhistory"
 	"pando/front"
 	"pando/httpapi"
+	"pando/internal/machine"
 	"pando/metrics"
 	"pando/raft"
 	"pando/raft/transport"
-	"pando/share"
 	"pando/store"
 	"pando/v3"
 )
@@ -36,7 +36,7 @@ type server struct {
 	certs   certificates
 	store   *store.Store
 	auth    *auth.Service
-	machine *machine
+	machine *machine.Machine
 	node    *raft.Node
 	first   bool // the data directory was empty
 	peers   *peers
@@ -89,13 +89,13 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	s.life, s.cancel = context.WithCancel(noContext)
 	s.peers = newPeers(s.store, s.log)
 	s.peers.certs, s.peers.transportLog = certs.peers, s.logs.Named(logTransport)
-	sharing := share.New(s.store)
-	s.machine = &machine{
-		store: s.store, share: sharing, peers: s.peers, log: s.log, v3: v3.New(filepath.Join(cfg.SnapDir, "db"), sharing, s.v3Options()),
-	}
+	s.machine = machine.New(machine.Options{
+		Store: s.store, Database: filepath.Join(cfg.SnapDir, "db"), V3: s.v3Options(),
+		Logger: s.log, Published: s.peers.updateConnections,
+	})
 	if err := s.startNode(); err != nil {
 		bound.close()
-		return nil, errors.Join(err, s.machine.v3.Close())
+		return nil, errors.Join(err, s.machine.Database().Close())
 	}
 	o.opening()
 	clients.limit(connections)
@@ -157,8 +157,8 @@ func (s *server) startNode() error {
 	begin := &beginning{cfg: cfg, log: s.log, client: s.certs.peerClient(joinTimeout)}
 	node, err := raft.Start(raft.Config{
 		FS: hostFS(), DataDir: cfg.DataDir, WALDir: cfg.WALDir,
-		Bootstrap: begin.bootstrap, ForceNewCluster: forceNewCluster(cfg), TakeOver: s.tryOut,
-		Restored: s.machine.restored, DatabaseIndex: v3.IndexOf,
+		Bootstrap: begin.bootstrap, ForceNewCluster: forceNewCluster(cfg), TakeOver: machine.NewChecker,
+		Restored: s.machine.Restored, DatabaseIndex: v3.IndexOf,
 		Heartbeat: cfg.Heartbeat, Election: cfg.Election,
 		Transport: s.peers, Snapshots: s.peers,
 		Barrier:       barrier,
@@ -225,8 +225,8 @@ func (s *server) Close() error {
 	shutdown(ctx, s.metricsPort)
 	s.transport.Stop()
 	shutdown(ctx, s.membersPort)
-	s.machine.v3.Stop()
-	err := errors.Join(s.node.Close(), s.machine.v3.Close())
+	s.machine.Database().Stop()
+	err := errors.Join(s.node.Close(), s.machine.Database().Close())
 	s.front.Wait()
 	s.wg.Wait()
 	if err = s.why(err); err == nil {
@@ -271,14 +271,14 @@ func (s *server) Do(ctx context.Context, c store.Command) (store.Result, error) 
 	if err != nil {
 		return store.Result{}, s.failure(err, began)
 	}
-	if p, ok := r.(Provisional); ok {
+	if p, ok := r.(machine.Provisional); ok {
 		return s.confirm(ctx, p)
 	}
 	return r.(store.Result), nil
 }
 
 // confirm returns a provisional result once a snapshot covers it.
-func (s *server) confirm(ctx context.Context, p Provisional) (store.Result, error) {
+func (s *server) confirm(ctx context.Context, p machine.Provisional) (store.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.requestTimeout())
 	defer cancel()
 	began := time.Now()
@@ -298,7 +298,7 @@ func (s *server) DoThen(c store.Command, then func(store.Result, httpapi.Timing,
 			then(store.Result{}, httpapi.Timing{}, s.failure(err, began))
 			return
 		}
-		if p, ok := r.(Provisional); ok {
+		if p, ok := r.(machine.Provisional); ok {
 			s.wg.Go(func() { // one for each waiting connection at most
 				result, err := s.confirm(noContext, p)
 				then(result, httpapi.Timing(t), err)

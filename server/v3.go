@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"pando/httpapi"
+	"pando/internal/machine"
 	"pando/raft"
 	"pando/store"
 	"pando/v3"
@@ -38,7 +39,7 @@ func (s *server) serveV3(api http.Handler) http.Handler {
 	if !s.cfg.EnableV3 {
 		return api
 	}
-	s.v3.server = v3.NewServer(s, s.machine.v3, s.v3Options())
+	s.v3.server = v3.NewServer(s, s.machine.Database(), s.v3Options())
 	s.v3.conns = newRPCListener()
 	s.accept(s.v3.server.Serve, s.v3.conns)
 	gateway := httpapi.WithCORS(s.cfg.CORS, ownPages(s.cfg.CORS, s.v3.server.Gateway()))
@@ -75,7 +76,7 @@ func (s *server) whyClosed() (why string, starting bool) {
 	case s.cfg.V3ByDefault && v.AuthEnabled(): // an upgrade opens nothing to people without a password
 		return "the v2 API asks for passwords here, and the v3 API has no users yet. To open it, start the members with --enable-v3", false
 	}
-	return notCapable(v.Members())
+	return machine.NotCapable(v.Members())
 }
 
 // close ends the requests of clients.
@@ -90,7 +91,7 @@ func (s *server) OpenV3(ctx context.Context) error {
 	if err := s.AwaitV3(ctx); err != nil {
 		return err
 	}
-	if s.machine.v3.IsOpen() {
+	if s.machine.Database().IsOpen() {
 		return nil
 	}
 	if err := s.awaitCapable(ctx); err != nil {
@@ -98,7 +99,7 @@ func (s *server) OpenV3(ctx context.Context) error {
 	}
 	s.v3.opening.Lock()
 	defer s.v3.opening.Unlock()
-	if s.machine.v3.IsOpen() {
+	if s.machine.Database().IsOpen() {
 		return nil
 	}
 	result, err := s.Do(ctx, store.Command{Method: store.MethodPut, Path: "/0/version", Val: v3ClusterVersion, OpensV3: true})
@@ -138,23 +139,9 @@ func (s *server) awaitCapable(ctx context.Context) error {
 	}
 }
 
-// notCapable is whyClosed as far as the members decide about it.
-func notCapable(members []store.Member) (why string, starting bool) {
-	for _, m := range members {
-		switch {
-		case m.Pando >= store.LevelV3 || len(members) == 1:
-		case m.Name == "" && len(m.ClientURLs) == 0:
-			why, starting = "member "+raft.FormatID(m.ID)+" has never been started", true
-		default:
-			return "member " + m.Name + " runs etcd 2.3, or a pando that knows no v3 API: upgrade it first", false
-		}
-	}
-	return why, starting
-}
-
 // AwaitV3 waits until keys may be served.
 func (s *server) AwaitV3(ctx context.Context) error {
-	if err := s.WaitReady(ctx); err != nil || s.machine.v3.IsOpen() {
+	if err := s.WaitReady(ctx); err != nil || s.machine.Database().IsOpen() {
 		return v3Failure(err)
 	}
 	if file := s.foreignKeys(); file != "" {

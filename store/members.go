@@ -3,6 +3,7 @@ package store
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -80,6 +81,9 @@ func (s *Store) Members() (records *Node, members func() []Member) {
 	}
 	return records, func() []Member { return readCluster(records).members }
 }
+
+// RemovedMembers lists the IDs that cannot be used again, published or not. Only the apply goroutine calls it.
+func (s *Store) RemovedMembers() []uint64 { return slices.Sorted(maps.Keys(s.cluster().removed)) }
 
 // peerURLs reads the context. It is not ok if it belongs to another member, or if another member has one of the URLs.
 func (c *MemberChange) peerURLs(members []Member) (urls []string, ok bool) {

@@ -20,6 +20,7 @@
 //
 //	database.go   the file and what etcd keeps in it: opening, checking, closing
 //	apply.go      carrying out entries of the log
+//	members.go    the member list that etcd reads from the database
 //	server.go     the gRPC server, and what it needs of the member
 //	options.go    its options
 //	kv.go         ranges, writes, transactions, compaction

@@ -46,10 +46,12 @@ var mayImport = map[string][]string{
 	"client":         {"urls"},
 	"backup":         {"config", "fsys", "raft/recovery", "raft/wal", "snapshot", "store"},
 	"ctl":            {"client", "config", "backup", "snapshot", "store"},
-	"server":         {"share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui"},
+	"server":         {"internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui"},
 	"process":        {"config"},
 	"command":        {"config", "etcdversion", "raft", "server", "bench", "process", "ctl"},
 	"":               {"command"}, // main
+
+	"internal/machine": {"raft", "share", "snapshot", "store", "v3"},
 
 	"packaging/inventory": {},
 }

@@ -1,4 +1,4 @@
-package server
+package machine
 
 import (
 	"bytes"
@@ -11,7 +11,7 @@ import (
 // Preview implements recovery.Previewer. Releases up to 1.0 replayed etcd 3's entries by the rules
 // of etcd 2.3, and the writes that they acknowledged depend on the indexes that came of it. So
 // everything before the last start of such a release is replayed their way.
-func (m *machine) Preview(entries []*raftpb.Entry) {
+func (m *Machine) Preview(entries []*raftpb.Entry) {
 	for _, e := range entries {
 		data := e.GetData()
 		if !bytes.Contains(data[:min(len(data), pathWithin)], []byte(memberRecords)) {
@@ -35,7 +35,7 @@ type Provisional struct {
 }
 
 // updateDirectory applies a command that etcd 3.5 refuses.
-func (m *machine) updateDirectory(index, term uint64, c store.Command) any {
+func (m *Machine) updateDirectory(index, term uint64, c store.Command) any {
 	if m.oldRulesUntil == 0 && m.store.WrittenByEtcd() {
 		return store.Result{Err: store.NewError(store.CodeRaftInternal, "no member has started as Pando yet: try again", 0)}
 	}
@@ -44,7 +44,7 @@ func (m *machine) updateDirectory(index, term uint64, c store.Command) any {
 }
 
 // SnapshotWanted implements raft.Hooks.
-func (m *machine) SnapshotWanted() bool {
+func (m *Machine) SnapshotWanted() bool {
 	wanted := m.snapshotWanted
 	m.snapshotWanted = false
 	return wanted

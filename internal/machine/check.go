@@ -1,0 +1,26 @@
+package machine
+
+import (
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
+	"pando/raft"
+	"pando/store"
+)
+
+// NewChecker returns a trial for raft.Config.TakeOver. It finds out whether a Machine can read a
+// snapshot and each entry after it, before etcd's directory is replaced. It touches no file.
+func NewChecker() raft.StateMachine {
+	return checker{&Machine{store: store.New(store.Options{})}}
+}
+
+// checker decodes what a Machine would apply.
+type checker struct{ *Machine }
+
+// Apply decodes an entry.
+func (checker) Apply(_, _ uint64, data []byte) (uint64, any, error) {
+	e, err := Decode(data)
+	if e.Kind == V3 {
+		err = proto.Unmarshal(data, &pb.InternalRaftRequest{})
+	}
+	return 0, nil, err
+}

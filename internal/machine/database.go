@@ -1,0 +1,105 @@
+package machine
+
+import (
+	"errors"
+	"maps"
+	"sync"
+	"sync/atomic"
+
+	"pando/raft"
+	"pando/store"
+)
+
+// Restored implements raft.Config.Restored: it opens the database if one belongs to the snapshot.
+// etcd 3 does not say so in its snapshots; there a database belongs to it if it reaches as far.
+func (m *Machine) Restored(snapshot, last uint64) error {
+	m.lastAtStart, m.fromStart = last, last == 0
+	if !m.store.View().V3 {
+		found, err := m.v3.Found(snapshot)
+		if err != nil {
+			return err
+		}
+		if found {
+			m.adopt()
+		}
+	}
+	return m.v3.Begin(snapshot, last, m.store.View().V3)
+}
+
+// adopt makes a database part of the state although no entry has opened it.
+func (m *Machine) adopt() {
+	m.store.AdoptV3()
+	m.adopted = true
+}
+
+// openV3 applies the entry after which the log holds v3 requests.
+func (m *Machine) openV3(index, term uint64, c store.Command) (store.Result, error) {
+	_, members := m.store.Members()
+	if why, _ := NotCapable(members()); why != "" { // one joined after the entry was proposed
+		return store.Result{Err: store.NewError(store.CodeRaftInternal, "etcdserver: not capable: "+why, 0)}, nil
+	}
+	result := m.store.Apply(index, term, c)
+	if err := m.v3.Open(index, term); err != nil {
+		return result, err
+	}
+	m.saveMembers(index, term)
+	return result, nil
+}
+
+// NotCapable says why these members cannot serve the v3 API, "" if they can. starting means that
+// one has yet to say what it is.
+func NotCapable(members []store.Member) (why string, starting bool) {
+	for _, m := range members {
+		switch {
+		case m.Pando >= store.LevelV3 || len(members) == 1:
+		case m.Name == "" && len(m.ClientURLs) == 0:
+			why, starting = "member "+raft.FormatID(m.ID)+" has never been started", true
+		default:
+			return "member " + m.Name + " runs etcd 2.3, or a pando that knows no v3 API: upgrade it first", false
+		}
+	}
+	return why, starting
+}
+
+var errNoDatabase = errors.New("it needs the keys of the v3 API, and this member does not have them. " +
+	"Remove the member from the cluster, move its data directory away and add it again")
+
+// requireDatabase comes before an entry that needs the database. etcd's log has no opening entry, so
+// a member that is sent all of it creates the database here.
+func (m *Machine) requireDatabase(index, term uint64) error {
+	switch {
+	case m.v3.IsOpen():
+		return nil
+	case !m.fromStart:
+		return errNoDatabase
+	}
+	m.adopt()
+	return m.v3.Open(index-1, term)
+}
+
+// JoinBySnapshot implements raft.Hooks. The log does not say whether etcd's database was adopted or
+// given up.
+func (m *Machine) JoinBySnapshot() bool { return m.store.View().V3 || m.skipped.any.Load() }
+
+// Skipped counts, by name, the v3 requests of etcd that were not applied because the operator has
+// moved its database away. Any goroutine may call it.
+func (m *Machine) Skipped() map[string]int {
+	m.skipped.mu.Lock()
+	defer m.skipped.mu.Unlock()
+	return maps.Clone(m.skipped.counts)
+}
+
+type skipped struct {
+	any    atomic.Bool
+	mu     sync.Mutex
+	counts map[string]int
+}
+
+func (s *skipped) add(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.any.Swap(true) {
+		s.counts = map[string]int{}
+	}
+	s.counts[name]++
+}

@@ -1,0 +1,33 @@
+// Package machine is the one state machine of a member. It applies the log to both halves of the
+// state: the tree of the v2 API (package store) and the database of the v3 API (package v3). The
+// server, a takeover and the tools that read a data directory all decode and apply entries here.
+//
+// # What it promises
+//
+//   - The same log leads to the same state on every member, with or without snapshots and restarts.
+//   - An entry that it cannot carry out is an error, which stops the member. The one exception is
+//     reported by Skipped: etcd's v3 entries in a directory whose database was given up.
+//   - Entries of etcd and of earlier releases give the results that they gave there.
+//
+// # What it asks of its caller
+//
+// The caller is package raft, or acts like it: Prepare and install the newest snapshot, Preview the
+// log, call Restored, then apply entries in order and Publish after each batch. One goroutine at a
+// time does so. Stop and Close of the Database end a Machine.
+//
+// # Who publishes when
+//
+// A v2 write becomes visible with Publish, at the end of its batch. A v3 write becomes visible when
+// its transaction ends. A write in a shared directory is published in the tree before that.
+//
+// # Files
+//
+//	decode.go    what an entry is
+//	machine.go   Machine, and how it applies an entry
+//	database.go  when the v3 database belongs to the state
+//	shares.go    writes in directories that both APIs have
+//	members.go   membership changes, and what members publish
+//	etcd3.go     entries whose result depends on the program that wrote them
+//	image.go     snapshots and backups
+//	check.go     reading a log without applying it
+package machine

@@ -1,0 +1,51 @@
+package machine
+
+import (
+	"io"
+
+	"pando/snapshot"
+	"pando/store"
+)
+
+// Image is what a snapshot of the published state holds.
+func (m *Machine) Image() snapshot.Payload {
+	v := m.store.View()
+	if !v.V3 {
+		return m.store.Image()
+	}
+	return &withDatabase{Image: m.store.Image(), settle: m.v3.Cover(v.RaftIndex, v.RaftTerm), pages: m.v3.Pages}
+}
+
+// withDatabase is a snapshot to which a database belongs. It is not written before the database
+// durably has what it covers.
+type withDatabase struct {
+	*store.Image
+	settle func()
+	pages  func() snapshot.Database
+}
+
+// Database implements snapshot.Paired.
+func (w *withDatabase) Database() snapshot.Database { return w.pages() }
+
+// WriteTo implements snapshot.Payload.
+func (w *withDatabase) WriteTo(to io.Writer) (int64, error) {
+	w.settle()
+	return w.Image.WriteTo(to)
+}
+
+// Both returns the two halves of a state with View.V3, as of one entry. It is called between
+// batches. The caller closes the database.
+func (m *Machine) Both() (*store.View, snapshot.Database) {
+	v := m.store.View()
+	m.v3.Cover(v.RaftIndex, v.RaftTerm)
+	return v, m.v3.Pages()
+}
+
+// Prepare reads a snapshot, on any goroutine. Whoever applies calls install to replace the tree.
+func (m *Machine) Prepare(r io.Reader) (install func(), err error) { return m.store.Prepare(r) }
+
+// InstallDatabase implements raft.StateMachine.
+func (m *Machine) InstallDatabase(file string) error {
+	m.fromStart, m.oldRulesUntil = false, 0
+	return m.v3.Install(file)
+}

@@ -1,0 +1,146 @@
+package machine
+
+import (
+	"errors"
+
+	"go.etcd.io/raft/v3/raftpb"
+	"go.uber.org/zap"
+
+	"pando/raft"
+	"pando/share"
+	"pando/store"
+	"pando/v3"
+)
+
+// Options say what a Machine is made of.
+type Options struct {
+	Store    *store.Store // the v2 half, as store.New returned it
+	Database string       // the file of the v3 half, which need not exist
+	V3       v3.Options
+	Logger   *zap.Logger
+	// Published is called after each batch has become visible. It may be nil.
+	Published func()
+}
+
+// Machine implements raft.StateMachine and raft.Hooks, which say how its methods are called.
+type Machine struct {
+	store     *store.Store
+	v3        *v3.Database
+	share     *share.Sharing
+	log       *zap.Logger
+	published func()
+	skipped   skipped
+
+	// Owned by whoever applies.
+	lastAtStart    uint64            // the end of the log when the process began
+	fromStart      bool              // the member began empty and has applied every entry since the first
+	oldRulesUntil  uint64            // see Preview; 0 once that index is reached
+	snapshotWanted bool              // see SnapshotWanted
+	adopted        bool              // no snapshot says yet that the database belongs to the state
+	conf           *raftpb.ConfState // see MembersAre
+	members        *store.Node       // the records that levels was read from
+	levels         raft.Levels
+}
+
+var (
+	_ raft.StateMachine = (*Machine)(nil)
+	_ raft.Hooks        = (*Machine)(nil)
+)
+
+// New returns an empty Machine. It touches no file before Restored.
+func New(o Options) *Machine {
+	sharing := share.New(o.Store)
+	return &Machine{
+		store: o.Store, share: sharing, v3: v3.New(o.Database, sharing, o.V3),
+		log: o.Logger, published: o.Published,
+	}
+}
+
+// Database is the v3 half.
+func (m *Machine) Database() *v3.Database { return m.v3 }
+
+// Apply carries out an entry. The result of a v2 command is a store.Result or a Provisional; that of
+// a v3 request is what v3.Database.Apply returns.
+func (m *Machine) Apply(index, term uint64, data []byte) (id uint64, result any, err error) {
+	return m.apply(index, term, data, true)
+}
+
+// Replay is Apply for an entry whose result nobody waits for, and whose data never changes.
+func (m *Machine) Replay(index, term uint64, data []byte) error {
+	_, _, err := m.apply(index, term, data, false)
+	return err
+}
+
+// apply carries out an entry. wanted says whether somebody may wait for its result.
+func (m *Machine) apply(index, term uint64, data []byte, wanted bool) (id uint64, result any, err error) {
+	e, err := Decode(data)
+	if err != nil {
+		return 0, nil, err
+	}
+	if wanted || e.Kind != V2 || m.share.Any() { // only store.Replay can use the entry's own memory
+		e.detach()
+	}
+	if index >= m.oldRulesUntil {
+		m.oldRulesUntil = 0
+	}
+	id = e.Command.ID
+	switch e.Kind {
+	case V2:
+		result, err = m.applyV2(index, term, &e, wanted)
+	case Attributes:
+		result = m.applyAttributes(index, term, e.Command)
+	case OpenV3:
+		result, err = m.openV3(index, term, e.Command)
+	case Sharing:
+		result, err = m.applySharing(index, term, e.Command)
+	case V3:
+		id, result, err = m.applyV3(index, term, e.Name, data, wanted)
+	}
+	if errors.Is(err, v3.ErrStopped) {
+		err = raft.ErrStopped
+	}
+	return id, result, err
+}
+
+func (m *Machine) applyV2(index, term uint64, e *Entry, wanted bool) (result any, err error) {
+	switch {
+	case m.store.Etcd35Refuses(&e.Command):
+		e.detach()
+		return m.updateDirectory(index, term, e.Command), nil
+	case m.share.Any():
+		return m.applyShared(index, term, e.Command)
+	case wanted:
+		return m.store.Apply(index, term, e.Command), nil
+	}
+	m.store.Replay(index, term, e.Command)
+	return nil, nil
+}
+
+func (m *Machine) applyV3(index, term uint64, name string, data []byte, wanted bool) (uint64, any, error) {
+	err := m.requireDatabase(index, term)
+	if errors.Is(err, errNoDatabase) && m.store.WrittenByEtcd() {
+		m.skipped.add(name)
+		return 0, nil, nil
+	}
+	if err != nil {
+		return 0, nil, err
+	}
+	if name == etcdPublishes {
+		m.endShares()
+	}
+	return m.v3.Apply(index, term, data, wanted)
+}
+
+// Light reports whether data writes one key.
+func (m *Machine) Light(data []byte) bool { return store.Light(data) && !m.share.Any() }
+
+// Publish makes a batch visible.
+func (m *Machine) Publish(index, term uint64) {
+	m.store.Publish(index, term)
+	if m.published != nil {
+		m.published()
+	}
+}
+
+// Notify wakes watchers.
+func (m *Machine) Notify() { m.store.Notify() }

@@ -1,0 +1,61 @@
+package machine
+
+import (
+	"slices"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"pando/raft"
+	"pando/store"
+)
+
+// ApplyConfChange writes a membership change into the tree, if it is valid there.
+func (m *Machine) ApplyConfChange(cc *raftpb.ConfChange) bool {
+	c := store.MemberChange{Kind: store.MemberChangeKind(cc.GetType()), ID: cc.GetNodeId(), Context: cc.GetContext()}
+	if m.oldRulesUntil > 0 {
+		return m.store.ApplyMember(c)
+	}
+	return m.store.ApplyEtcd3Member(c)
+}
+
+// MembersAre implements raft.Hooks.
+func (m *Machine) MembersAre(index, term uint64, conf *raftpb.ConfState) {
+	m.conf = conf
+	m.store.MarkVoters(conf.GetVoters())
+	m.saveMembers(index, term)
+}
+
+// applyAttributes applies the entry by which a member says who it is. Each start writes one.
+func (m *Machine) applyAttributes(index, term uint64, c store.Command) store.Result {
+	result := m.store.Apply(index, term, c)
+	m.store.AlignIndex(index)
+	if _, members := m.store.Members(); slices.ContainsFunc(members(), isEtcd) {
+		m.endShares()
+	}
+	m.saveMembers(index, term)
+	if m.adopted && index > m.lastAtStart { // the next start need not guess, nor replay etcd's entries
+		m.adopted, m.snapshotWanted = false, true
+	}
+	return result
+}
+
+// saveMembers keeps the member list in the database equal to that in the tree.
+func (m *Machine) saveMembers(index, term uint64) {
+	if _, members := m.store.Members(); len(m.conf.GetVoters()) > 0 {
+		m.v3.SaveMembers(index, term, members(), m.store.RemovedMembers(), m.conf)
+	}
+}
+
+// Levels returns the levels that members have published (see raft.Levels).
+func (m *Machine) Levels() raft.Levels {
+	records, members := m.store.Members()
+	if m.levels == nil || records != m.members {
+		m.members, m.levels = records, raft.Levels{}
+		for _, member := range members() {
+			if member.Pando > 0 {
+				m.levels[member.ID] = member.Pando
+			}
+		}
+	}
+	return m.levels
+}

@@ -1,0 +1,42 @@
+package machine
+
+import (
+	"go.uber.org/zap"
+
+	"pando/share"
+	"pando/store"
+)
+
+// etcdPublishes is the entry by which etcd 3.6 says who it is, before it serves anybody.
+const etcdPublishes = "cluster_member_attr_set"
+
+// applySharing begins or ends the sharing of a directory.
+func (m *Machine) applySharing(index, term uint64, c store.Command) (store.Result, error) {
+	if !share.BeginsSharing(&c) {
+		return m.share.End(c), nil
+	}
+	if err := m.requireDatabase(index, term); err != nil {
+		return store.Result{}, err
+	}
+	return m.v3.Share(index, term, c)
+}
+
+// applyShared applies a v2 command while directories are shared.
+func (m *Machine) applyShared(index, term uint64, c store.Command) (store.Result, error) {
+	result, writes := m.share.Apply(index, term, c)
+	return result, m.v3.Mirror(index, term, writes, func() { m.store.Publish(index, term) })
+}
+
+// isEtcd reports whether a member has said that it is no Pando which knows the v3 API.
+func isEtcd(m store.Member) bool { return m.Name != "" && m.Pando < store.LevelV3 }
+
+// endShares is called by the first entry that an etcd has written. From there on the log says of each side only what was done there.
+func (m *Machine) endShares() {
+	v := m.store.View()
+	if len(v.Shares) == 0 {
+		return
+	}
+	m.log.Warn("etcd has written to this directory: nothing is shared by the two APIs any more, and their keys may differ", zap.Strings("shared before", v.Shares))
+	m.store.SetShares(nil)
+	m.store.Publish(v.RaftIndex, v.RaftTerm)
+}
