@@ -5,12 +5,13 @@
 //	server.go            a member: its start, its end, and what httpapi.Server asks for (Do, Watch, View)
 //	members.go           changes of the membership, proposed by this member if it leads
 //	members_handover.go  the same changes, handed to the member that leads
+//	members_refusal.go   why one is refused, and how each API says so
 //	peers.go             connections to the other members, as the tree lists them
 //	bootstrap.go join.go how a member without data begins, alone or by what others say
 //	housekeeping.go      what a member writes by itself, and the clock that keys expire by
 //	mixed.go             members that are etcd
 //	observe.go           metrics and statistics; overview.go has those of the page
-//	v3*.go               etcd's v3 API (package v3), and its entries in the log
+//	v3*.go               etcd's v3 API (package v3), and the adapter through which it uses the member
 //	proxymode.go         a proxy
 //	service.go listen.go what both have in common: ports, their limits, an end
 //	host.go              disk and clock of the machine

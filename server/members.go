@@ -30,24 +30,18 @@ type memberChange struct {
 
 // AddMember implements httpapi.Server.
 func (s *server) AddMember(ctx context.Context, peerURLs []string) (store.Member, error) {
-	if s.cfg.StrictReconfig && !s.startedAreQuorum(0, 1) {
-		return store.Member{}, errNotStrict
-	}
 	m := store.Member{ID: s.newMemberID(peerURLs, hostTime()), PeerURLs: peerURLs}
-	return m, s.changeMembership(ctx, memberChange{http.MethodPost, m.ID, peerURLs})
+	return m, v2MemberFailure(s.changeMembership(ctx, memberChange{http.MethodPost, m.ID, peerURLs}))
 }
 
 // UpdateMember implements httpapi.Server.
 func (s *server) UpdateMember(ctx context.Context, id uint64, peerURLs []string) error {
-	return s.changeMembership(ctx, memberChange{http.MethodPut, id, peerURLs})
+	return v2MemberFailure(s.changeMembership(ctx, memberChange{http.MethodPut, id, peerURLs}))
 }
 
 // RemoveMember implements httpapi.Server.
 func (s *server) RemoveMember(ctx context.Context, id uint64) error {
-	if s.cfg.StrictReconfig && !s.startedAreQuorum(id, 0) {
-		return errNotStrict
-	}
-	return s.changeMembership(ctx, memberChange{Method: http.MethodDelete, ID: id})
+	return v2MemberFailure(s.changeMembership(ctx, memberChange{Method: http.MethodDelete, ID: id}))
 }
 
 // newMemberID makes the ID as the reference does, of the URLs and the time in seconds.
@@ -65,6 +59,17 @@ func (s *server) newMemberID(peerURLs []string, now time.Time) uint64 {
 
 // errNotStrict refuses what --strict-reconfig-check refuses in the reference.
 var errNotStrict = errors.New("re-configuration failed due to not enough started members (--strict-reconfig-check)")
+
+// isStrict reports whether --strict-reconfig-check would let a change through.
+func (s *server) isStrict(c memberChange) bool {
+	switch c.Method {
+	case http.MethodPost:
+		return s.startedAreQuorum(0, 1)
+	case http.MethodDelete:
+		return s.startedAreQuorum(c.ID, 0)
+	}
+	return true
+}
 
 // startedAreQuorum applies the reference's strict check: enough members have ever been
 // started, without the one to be removed and with so many new ones. A lone member may
@@ -93,10 +98,12 @@ func (s *server) changeHere(ctx context.Context, c memberChange) error {
 		return nil
 	case errors.Is(err, raft.ErrChangeInvalid):
 		return s.whyInvalid(c)
-	case errors.Is(err, raft.ErrLastMember), errors.As(err, &unsafe):
-		return &httpapi.MemberError{Status: http.StatusConflict, Message: err.Error()}
+	case errors.Is(err, raft.ErrLastMember):
+		return errLastMember
+	case errors.As(err, &unsafe):
+		return &refusal{losesQuorum, err.Error()}
 	case errors.Is(err, raft.ErrTooManyRequests):
-		return &httpapi.MemberError{Status: http.StatusServiceUnavailable, Message: "too many membership changes are waiting"}
+		return errTooManyChanges
 	case errors.Is(err, raft.ErrStopped):
 		return httpapi.ErrStopped
 	case errors.Is(err, raft.ErrInDoubt):
@@ -117,11 +124,6 @@ func (s *server) propose(ctx context.Context, c memberChange) error {
 	return s.node.ChangeMembership(ctx, raft.AddLearner, c.ID, member)
 }
 
-const (
-	idExists      = "etcdserver: ID exists"
-	peerURLExists = "etcdserver: peerURL exists"
-)
-
 // whyInvalid finds out why a change was refused when it was applied. The View shows
 // the moment after it (docs/spec/cluster.md, section 2).
 func (s *server) whyInvalid(c memberChange) error {
@@ -130,13 +132,13 @@ func (s *server) whyInvalid(c memberChange) error {
 	known := slices.ContainsFunc(members, func(m store.Member) bool { return m.ID == c.ID })
 	switch {
 	case v.Removed(c.ID) && c.Method == http.MethodDelete:
-		return &httpapi.MemberError{Status: http.StatusGone, Message: "Member permanently removed: " + raft.FormatID(c.ID)}
+		return &refusal{removedMember, "Member permanently removed: " + raft.FormatID(c.ID)}
 	case v.Removed(c.ID):
 		return errors.New("the member was removed, and its ID cannot be used again")
 	case known && c.Method == http.MethodPost:
-		return &httpapi.MemberError{Status: http.StatusConflict, Message: idExists}
+		return errIDExists
 	case !known && c.Method != http.MethodPost:
-		return httpapi.NoSuchMember(raft.FormatID(c.ID))
+		return &refusal{unknownMember, httpapi.NoSuchMember(raft.FormatID(c.ID)).Message}
 	}
-	return &httpapi.MemberError{Status: http.StatusConflict, Message: peerURLExists}
+	return errPeerURLExists
 }

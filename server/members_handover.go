@@ -30,6 +30,9 @@ const askAgain = 20 * time.Millisecond
 // changeMembership proposes a change here or hands it to the leader. It tries again until
 // the outcome is known or the request timeout ends.
 func (s *server) changeMembership(ctx context.Context, c memberChange) error {
+	if s.cfg.StrictReconfig && !s.isStrict(c) {
+		return errNotStrict
+	}
 	ctx, cancel := context.WithTimeout(ctx, s.requestTimeout())
 	defer cancel()
 	doubtful := false // it may have been carried out already
@@ -57,12 +60,12 @@ func (s *server) changeMembership(ctx context.Context, c memberChange) error {
 // secondTime returns the outcome of a change that may have been tried before. If it was refused
 // only because the first attempt had succeeded, that is nil.
 func secondTime(err error, c memberChange, doubtful bool) error {
-	var refused *httpapi.MemberError
+	var refused *refusal
 	if !doubtful || !errors.As(err, &refused) {
 		return err
 	}
 	switch {
-	case c.Method == http.MethodPost && refused.Message == idExists, c.Method == http.MethodDelete && refused.Status == http.StatusGone:
+	case c.Method == http.MethodPost && refused.reason == idExists, c.Method == http.MethodDelete && refused.reason == removedMember:
 		return nil
 	}
 	return err
@@ -98,7 +101,7 @@ func (s *server) handToLeader(ctx context.Context, leader uint64, c memberChange
 	if err := json.Unmarshal(answer, &refused); err != nil || refused.Message == "" {
 		return errors.Join(errNoAnswer, errors.New(http.StatusText(status)))
 	}
-	return &httpapi.MemberError{Status: status, Message: refused.Message}
+	return decodeRefusal(status, refused.Message)
 }
 
 // showChange waits until this member has applied what the leader has, so that the
@@ -121,13 +124,13 @@ func (s *server) answerChange(ctx context.Context, body []byte) (status int, ans
 	ctx, cancel := context.WithTimeout(ctx, s.requestTimeout())
 	defer cancel()
 	err := s.changeHere(ctx, c)
-	var refused *httpapi.MemberError
+	var refused *refusal
 	var other *raft.NotLeaderError
 	switch {
 	case err == nil:
 		return http.StatusNoContent, nil
 	case errors.As(err, &refused):
-		return refused.Status, message(refused.Message)
+		return refused.reason.status(), message(refused.message)
 	case errors.As(err, &other):
 		return http.StatusMisdirectedRequest, message(other.Error())
 	}

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"slices"
 
@@ -11,13 +10,11 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"pando/httpapi"
-	"pando/raft"
 	"pando/urls"
 )
 
 // MembersV3 implements v3.Membership, as the other methods do.
-func (s *server) MembersV3() []*etcdserverpb.Member {
+func (s v3Adapter) MembersV3() []*etcdserverpb.Member {
 	learners := s.node.Learners()
 	var list []*etcdserverpb.Member
 	for _, m := range s.View().Members() {
@@ -29,31 +26,31 @@ func (s *server) MembersV3() []*etcdserverpb.Member {
 }
 
 // AddMemberV3 is POST /v2/members.
-func (s *server) AddMemberV3(ctx context.Context, peerURLs []string) (uint64, error) {
+func (s v3Adapter) AddMemberV3(ctx context.Context, peerURLs []string) (uint64, error) {
 	all, err := urls.Place{}.ParseList(peerURLs)
 	if err != nil {
 		return 0, badURLs(err)
 	}
-	m, err := s.AddMember(ctx, all)
-	return m.ID, v3MemberFailure(err)
+	id := s.newMemberID(all, hostTime())
+	return id, v3MemberFailure(s.changeMembership(ctx, memberChange{http.MethodPost, id, all}))
 }
 
 // UpdateMemberV3 is PUT /v2/members/ID.
-func (s *server) UpdateMemberV3(ctx context.Context, id uint64, peerURLs []string) error {
+func (s v3Adapter) UpdateMemberV3(ctx context.Context, id uint64, peerURLs []string) error {
 	all, err := urls.Place{}.ParseList(peerURLs)
 	if err != nil {
 		return badURLs(err)
 	}
-	return v3MemberFailure(s.UpdateMember(ctx, id, all))
+	return v3MemberFailure(s.changeMembership(ctx, memberChange{http.MethodPut, id, all}))
 }
 
 // RemoveMemberV3 is DELETE /v2/members/ID.
-func (s *server) RemoveMemberV3(ctx context.Context, id uint64) error {
-	return v3MemberFailure(s.RemoveMember(ctx, id))
+func (s v3Adapter) RemoveMemberV3(ctx context.Context, id uint64) error {
+	return v3MemberFailure(s.changeMembership(ctx, memberChange{Method: http.MethodDelete, ID: id}))
 }
 
 // MoveLeaderV3 hands the leadership over.
-func (s *server) MoveLeaderV3(ctx context.Context, to uint64) error {
+func (s v3Adapter) MoveLeaderV3(ctx context.Context, to uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, s.requestTimeout())
 	defer cancel()
 	if err := s.node.HandOverTo(ctx, to); err != nil {
@@ -67,26 +64,4 @@ func (s *server) MoveLeaderV3(ctx context.Context, to uint64) error {
 
 func badURLs(err error) error {
 	return status.Error(codes.InvalidArgument, status.Convert(rpctypes.ErrGRPCMemberBadURLs).Message()+": "+err.Error())
-}
-
-// v3MemberFailure is a refused change of the membership as clients of v3 know it.
-func v3MemberFailure(err error) error {
-	var refused *httpapi.MemberError
-	switch {
-	case errors.Is(err, errNotStrict):
-		return rpctypes.ErrGRPCMemberNotEnoughStarted
-	case !errors.As(err, &refused):
-		return v3Failure(err)
-	case refused.Status == http.StatusNotFound || refused.Status == http.StatusGone:
-		return rpctypes.ErrGRPCMemberNotFound
-	case refused.Message == raft.ErrLastMember.Error():
-		return rpctypes.ErrGRPCMemberNotEnoughStarted
-	case refused.Message == idExists:
-		return rpctypes.ErrGRPCMemberExist
-	case refused.Message == peerURLExists:
-		return rpctypes.ErrGRPCPeerURLExist
-	case refused.Status == http.StatusServiceUnavailable:
-		return status.Error(codes.Unavailable, "etcdserver: "+refused.Message)
-	}
-	return status.Error(codes.FailedPrecondition, "etcdserver: "+refused.Message)
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"pando/auth"
-	"pando/v3"
+	v3 "pando/v3"
 )
 
 // leaderless is how many election timeouts there may be no leader before clients that require one are told. An election takes less.

@@ -1,0 +1,102 @@
+package server
+
+import (
+	"errors"
+	"net/http"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"pando/httpapi"
+	"pando/raft"
+)
+
+// refusal is a membership change that was not carried out and never will be.
+type refusal struct {
+	reason  reason
+	message string // for people
+}
+
+func (r *refusal) Error() string { return r.message }
+
+// reason says why a membership change was refused.
+type reason int
+
+const (
+	losesQuorum    reason = iota // the members that answer would be no quorum afterwards
+	idExists                     // a member has the ID of the new one
+	peerURLExists                // another member has one of the peer URLs
+	lastMember                   // it would remove the only voter
+	unknownMember                // no member ever had the ID
+	removedMember                // the member was removed before
+	tooManyChanges               // the leader's queue is full
+)
+
+// The refusals whose message is always the same.
+var (
+	errIDExists       = &refusal{idExists, "etcdserver: ID exists"}
+	errPeerURLExists  = &refusal{peerURLExists, "etcdserver: peerURL exists"}
+	errLastMember     = &refusal{lastMember, raft.ErrLastMember.Error()}
+	errTooManyChanges = &refusal{tooManyChanges, "too many membership changes are waiting"}
+)
+
+// status is the HTTP status of a refusal, for clients of the v2 API and for other members.
+func (r reason) status() int {
+	switch r {
+	case unknownMember:
+		return http.StatusNotFound
+	case removedMember:
+		return http.StatusGone
+	case tooManyChanges:
+		return http.StatusServiceUnavailable
+	}
+	return http.StatusConflict
+}
+
+// decodeRefusal reads the answer of a leader. Every release sends a status and a message.
+func decodeRefusal(status int, message string) *refusal {
+	for _, r := range []*refusal{errIDExists, errPeerURLExists, errLastMember} {
+		if r.message == message {
+			return r
+		}
+	}
+	for _, r := range []reason{unknownMember, removedMember, tooManyChanges} {
+		if r.status() == status {
+			return &refusal{r, message}
+		}
+	}
+	return &refusal{losesQuorum, message}
+}
+
+// v2MemberFailure is the outcome of a membership change as the v2 API shows it.
+func v2MemberFailure(err error) error {
+	if r, refused := errors.AsType[*refusal](err); refused {
+		return &httpapi.MemberError{Status: r.reason.status(), Message: r.message}
+	}
+	return err
+}
+
+// v3MemberFailure is the outcome of a membership change as the v3 API shows it.
+func v3MemberFailure(err error) error {
+	if errors.Is(err, errNotStrict) {
+		return rpctypes.ErrGRPCMemberNotEnoughStarted
+	}
+	r, refused := errors.AsType[*refusal](err)
+	if !refused {
+		return v3Failure(err)
+	}
+	switch r.reason {
+	case unknownMember, removedMember:
+		return rpctypes.ErrGRPCMemberNotFound
+	case lastMember:
+		return rpctypes.ErrGRPCMemberNotEnoughStarted
+	case idExists:
+		return rpctypes.ErrGRPCMemberExist
+	case peerURLExists:
+		return rpctypes.ErrGRPCPeerURLExist
+	case tooManyChanges:
+		return status.Error(codes.Unavailable, "etcdserver: "+r.message)
+	}
+	return status.Error(codes.FailedPrecondition, "etcdserver: "+r.message)
+}
