@@ -7,6 +7,7 @@ import "strings"
 func (h *Hub) Notify() {
 	h.mu.Lock()
 	h.deliverPending()
+	h.releaseOverflow()
 	h.mu.Unlock()
 	for _, w := range h.woken {
 		w.signal()
@@ -108,7 +109,7 @@ func (h *Hub) search(w *Watcher) (e *Event, more bool, err error) {
 	if h.stopped {
 		h.end(w, ErrStopped)
 	}
-	if w.err == nil && !w.parked && w.from < h.window.oldest {
+	if w.err == nil && !w.parked && w.from < h.oldestKept() {
 		h.end(w, ErrCleared)
 	}
 	if w.err != nil || w.parked {
@@ -119,7 +120,7 @@ func (h *Hub) search(w *Watcher) (e *Event, more bool, err error) {
 			h.park(w)
 			return nil, false, nil
 		}
-		s := h.window.at(w.from)
+		s := h.kept(w.from)
 		w.from++
 		if s.matches(w) {
 			h.found(w, s.event)
@@ -158,12 +159,15 @@ func (s *slot) matches(w *Watcher) bool {
 func (h *Hub) park(w *Watcher) {
 	w.from = max(w.from, h.window.last+1)
 	w.parked = true
+	h.parked++
+	h.releaseOverflow()
 	w.each(func(p *place) { p.list().push(p) })
 }
 
 func (h *Hub) unpark(w *Watcher) {
 	if w.parked {
 		w.parked = false
+		h.parked--
 		w.each(func(p *place) { p.list().remove(p) })
 	}
 }
@@ -210,6 +214,7 @@ func (h *Hub) unregister(w *Watcher) {
 		p.point = nil
 	})
 	h.count--
+	h.releaseOverflow()
 }
 
 // end makes sure that the watcher gets no further event. The first reason stays.

@@ -6,20 +6,20 @@
 //   - that no watcher has a queue. One that waits is parked and has no position: it has seen whatever was published. It is
 //     handed the pointer to its event, so a one-shot watcher answers from it however late it gets to run. Only a stream
 //     that is behind reads from the window, and only such a stream can be cut, when the window has passed it;
+//   - that a stream which keeps reading gets all of a batch, also of one that is larger than the window;
 //   - that a write costs the same whoever waits elsewhere: parked watchers are found by path, in a tree of watched paths,
 //     and only those are looked at that the event is for. Closing a watcher takes constant time.
 //
 // It asks of its caller
 //   - that one goroutine at a time, the one that applies, calls Publish, Notify and Restore. Any goroutine may call the rest;
 //   - that indexes are consecutive: every index of the store has one event;
-//   - that a batch is much smaller than the window. A bigger one loses no event of a one-shot watcher, but cuts every
-//     stream that two of its events are for;
 //   - that paths are clean: absolute, no trailing slash, no empty element. "/" is the root.
 //
 // # The way of an event
 //
 //	hub.go       Watch registers a watcher; Publish adds the events of a batch to the window
 //	window.go    the ring of past events; event.go says what an event is
+//	overflow.go  the events that a large batch has pushed out of the window, while streams need them
 //	points.go    the tree of watched paths, which finds the watchers of an event
 //	deliver.go   Notify hands events to parked watchers; advance searches the window for those that are behind
 //	match.go     which events a watcher gets

@@ -8,16 +8,18 @@ import (
 
 // Hub is the window of past events and everybody who waits for the next one.
 type Hub struct {
-	mu     sync.Mutex
-	window window
+	mu       sync.Mutex
+	window   window
+	overflow overflow
 	// root is the tree of watched paths.
 	root point
 	// pending are the events that were published, but not yet delivered by Notify.
 	pending []slot
 	// woken are the watchers that were handed an event and are still to be woken. Only the goroutine that applies touches it.
-	woken []*Watcher
-	count int    // of watchers that are registered
-	asked uint64 // watches, accepted or not
+	woken  []*Watcher
+	count  int    // of watchers that are registered
+	parked int    // how many of them are parked; the others are behind
+	asked  uint64 // watches, accepted or not
 	// searchLimit is how many events of the window one search looks at. The hub is free for others between two searches.
 	searchLimit int
 	stopped     bool
@@ -61,6 +63,9 @@ func New(capacity int) *Hub {
 func (h *Hub) Publish(batch []Change, show func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if h.count > 0 && len(batch) > len(h.window.slots)/2 {
+		h.overflow.extend(h.window.last, len(batch))
+	}
 	for _, c := range batch {
 		h.append(c)
 	}
@@ -74,6 +79,7 @@ func (h *Hub) append(c Change) {
 	if c.Removed != nil && h.count > 0 {
 		s.removed = h.root.removedBelow(c.Event.Node.Key, c.Removed)
 	}
+	h.overflow.save(&h.window, c.Event.Index())
 	h.window.append(s)
 	if h.count > 0 && !c.Event.Refresh {
 		h.pending = append(h.pending, s)

@@ -11,6 +11,7 @@ func (h *Hub) Restore(events []*Event, currentIndex uint64, show func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.deliverPending()
+	h.overflow = overflow{}
 	old := h.window
 	events = consecutive(events, currentIndex)
 	h.window = newWindow(len(old.slots), currentIndex-uint64(len(events)))

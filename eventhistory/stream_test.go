@@ -62,19 +62,47 @@ func TestSlowStreamIsCutWhenOvertaken(t *testing.T) {
 	b.wants(idle, 7)
 }
 
+// batch publishes n events at once.
+func (b *bench) batch(n int) {
+	var batch []Change
+	for range n {
+		batch = append(batch, b.store.put("/k", false))
+	}
+	b.do(batch...)
+}
+
+// A stream gets all of a large batch and what follows meanwhile. New watches get the window only.
 func TestBatchLargerThanTheWindow(t *testing.T) {
 	b := newBench(t, 4)
 	once, stream := b.watch("/k", false, false, 0), b.watch("/", true, true, 0)
-	batch := []Change{b.store.put("/k", false)}
-	for range 10 {
-		batch = append(batch, b.store.put("/other", false))
+	b.batch(10)
+	b.set("/a", "/b", "/c", "/d", "/e")
+	if _, err := b.hub.Watch([]Target{{"/k", false}}, true, 11, nil); err == nil {
+		t.Error("a watch starts before the window")
 	}
-	b.do(batch...)
 	b.wants(once, 1)
-	if e, err := poll(stream); err != nil || e.Index() != 1 {
+	b.wants(stream, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15)
+	if n := len(b.hub.overflow.slots); n > 0 {
+		t.Errorf("%d events are kept for nobody", n)
+	}
+}
+
+// A stream that stops reading holds a bounded number of events, and not for ever.
+func TestOverflowIsBounded(t *testing.T) {
+	b := newBench(t, 4)
+	stuck := b.watch("/", true, true, 0)
+	for _, row := range []struct{ batch, kept int }{{10, 20}, {1, 0}} {
+		for range 15 {
+			b.batch(row.batch)
+		}
+		if n := len(b.hub.overflow.slots); n != row.kept {
+			t.Errorf("after batches of %d, %d events are kept, want %d", row.batch, n, row.kept)
+		}
+	}
+	if e, err := poll(stuck); err != nil || e.Index() != 1 {
 		t.Errorf("got %v, %v", e, err)
 	}
-	if e, err := poll(stream); !errors.Is(err, ErrCleared) {
+	if e, err := poll(stuck); !errors.Is(err, ErrCleared) {
 		t.Errorf("got %v, %v; want ErrCleared", e, err)
 	}
 }

@@ -1,0 +1,52 @@
+package eventhistory
+
+// overflow keeps events that have left the window, for the streams that were open when a large
+// batch came. A batch is published at once, so even the fastest stream would lose its beginning.
+// New watches never start in the overflow.
+//
+// It ends as soon as no watcher is behind, and at the latest when the batch and as many events
+// again have left the window. It never holds more than twice the largest batch.
+type overflow struct {
+	slots []slot // the events just before the window's oldest
+	limit int    // of len(slots); 0 while there is no overflow
+	until uint64 // the index of the last event that it may take
+}
+
+// extend prepares for a batch of size events that follows the index last.
+func (o *overflow) extend(last uint64, size int) {
+	o.limit = max(o.limit, 2*size)
+	o.until = max(o.until, last+2*uint64(size))
+}
+
+// save is called before the window takes the event of an index. It keeps the event that gives way.
+func (o *overflow) save(w *window, index uint64) {
+	switch {
+	case o.limit == 0:
+	case index != w.last+1 || w.oldest > o.until:
+		*o = overflow{}
+	case w.len() == len(w.slots):
+		if len(o.slots) == o.limit {
+			o.slots[0] = slot{}
+			o.slots = o.slots[1:]
+		}
+		o.slots = append(o.slots, *w.at(w.oldest))
+	}
+}
+
+// oldestKept is the first index that a watcher which is behind can still get.
+func (h *Hub) oldestKept() uint64 { return h.window.oldest - uint64(len(h.overflow.slots)) }
+
+// kept returns the event of an index from oldestKept on.
+func (h *Hub) kept(index uint64) *slot {
+	if index < h.window.oldest {
+		return &h.overflow.slots[index-h.oldestKept()]
+	}
+	return h.window.at(index)
+}
+
+// releaseOverflow ends the overflow if every watcher has seen it.
+func (h *Hub) releaseOverflow() {
+	if h.overflow.limit > 0 && h.parked == h.count && len(h.pending) == 0 {
+		h.overflow = overflow{}
+	}
+}
