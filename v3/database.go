@@ -30,6 +30,7 @@ import (
 // Database is the state machine. Begin, Open, Apply and Cover are called by whoever applies the log, one at a time.
 type Database struct {
 	path    string
+	mapSize uint64 // see fitMap
 	options Options
 	log     *zap.Logger
 	last    uint64 // the end of the log when this process began
@@ -55,7 +56,12 @@ type Database struct {
 // New returns a Database for the file at path, which need not exist. Of what etcd's packages log
 // only errors are shown: they warn of each request that a client got wrong.
 func New(path string, sharing *share.Sharing, o Options) *Database {
-	return &Database{path: path, sharing: sharing, options: o, log: o.Logger.WithOptions(zap.IncreaseLevel(zap.ErrorLevel)), opened: make(chan struct{}), stop: make(chan struct{})}
+	var mapSize uint64
+	mapSize, o.QuotaBytes = fitMap(o.QuotaBytes, o.Logger)
+	return &Database{
+		path: path, mapSize: mapSize, sharing: sharing, options: o, log: o.Logger.WithOptions(zap.IncreaseLevel(zap.ErrorLevel)),
+		opened: make(chan struct{}), stop: make(chan struct{}),
+	}
 }
 
 // Opened is closed when the log holds v3 requests and the database is there.
@@ -87,7 +93,7 @@ func (d *Database) withFile(use func(backend.Backend)) {
 	use(d.backend())
 }
 
-// Begin says where the log begins and ends. snapshot is the index of the v2 state that was restored, and belongs says whether
+// Begin says where the log begins and ends. index is that of the v2 snapshot that was restored, and belongs says whether
 // a database belongs to that.
 func (d *Database) Begin(index, last uint64, belongs bool) error {
 	d.last = last
@@ -178,7 +184,7 @@ func (d *Database) openFile() backend.Backend {
 	d.index = cindex.NewConsistentIndex(nil) // the one before goes on saving that of the file before
 	config := backend.DefaultBackendConfig(d.log)
 	config.Path, config.Hooks = d.path, saveIndex{d.index}
-	config.MmapSize = max(config.MmapSize, 3*uint64(d.options.QuotaBytes)) // beyond it, writes would wait for long reads
+	config.MmapSize = d.mapSize
 	b := backend.New(config)
 	schema.CreateMetaBucket(b.BatchTx())
 	d.index.SetBackend(b)

@@ -39,6 +39,7 @@
 //	nousers.go    users and roles before anything was written
 //	space.go      how large requests and the database may be
 //	disk.go       room on the disk, without which the process would end
+//	addressspace.go  a memory map that fits
 //	compact.go    forgetting old revisions
 //	alarm.go      alarms
 //	maintenance.go  status, hashes, snapshots and defragmentation

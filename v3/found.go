@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"syscall"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
@@ -25,7 +26,7 @@ func damaged(file string, why any) error {
 // notOpened is the error for a file that bbolt does not open.
 func notOpened(file string, err error) error {
 	var system *fs.PathError
-	if errors.As(err, &system) || errors.Is(err, bolterrors.ErrTimeout) { // another process has it
+	if errors.As(err, &system) || errors.Is(err, syscall.ENOMEM) || errors.Is(err, bolterrors.ErrTimeout) { // another process has it
 		return fmt.Errorf("the database of the v3 API, %s, cannot be opened: %w", file, err)
 	}
 	return damaged(file, err)

@@ -81,6 +81,7 @@ type Server struct {
 
 // NewServer begins to serve a Database.
 func NewServer(m Member, d *Database, o Options) *Server {
+	o.QuotaBytes = d.options.QuotaBytes // see fitMap
 	s := &Server{member: m, db: d, options: o, log: o.Logger, secret: rand.Text(), slow: slowlog.New(o.Slow, o.Logger)}
 	s.life, s.cancel = context.WithCancel(context.WithValue(context.Background(), ownKey{}, true))
 	s.rpc = grpc.NewServer(append(o.grpc(),
