@@ -3,6 +3,7 @@ package machine
 import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
+
 	"pando/raft"
 	"pando/store"
 )

@@ -9,7 +9,7 @@ import (
 	"pando/raft"
 	"pando/share"
 	"pando/store"
-	"pando/v3"
+	v3 "pando/v3"
 )
 
 // Options say what a Machine is made of.
@@ -50,6 +50,7 @@ var (
 // New returns an empty Machine. It touches no file before Restored.
 func New(o Options) *Machine {
 	sharing := share.New(o.Store)
+	o.V3.Store = o.Store
 	return &Machine{
 		store: o.Store, share: sharing, v3: v3.New(o.Database, sharing, o.V3),
 		log: o.Logger, published: o.Published,
