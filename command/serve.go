@@ -54,6 +54,7 @@ func runServer(cfg *config.Config, log *zap.Logger, setLevel func(name string) b
 		Logger: log, SetLogLevel: setLevel,
 		Opening: func() { signals = process.WatchSignals() },
 		Settled: func(urls []string, first bool) {
+			log.Info("ready to serve client requests") // etcd's words, which scripts wait for
 			if first {
 				log.Info(welcome(cfg, urls))
 			}
