@@ -14,7 +14,7 @@ const maxWaitingReads = 100_000
 // committed? Reads that come while a question is on its way join the next one.
 type readQueue struct {
 	mu      sync.Mutex
-	waiting []chan error // for the next question
+	waiting []read       // for the next question
 	asked   []askedReads // in the order of their questions
 	count   int          // of all reads
 	refuse  error
@@ -24,10 +24,18 @@ type readQueue struct {
 // askedReads are the reads of one question. The answer to a later question is good for them, too.
 type askedReads struct {
 	question uint64
-	reads    []chan error
+	reads    []read
 }
 
-func (q *readQueue) put(c chan error) error {
+// read is a caller that waits for the answer to a question.
+type read struct {
+	done  chan error // has room for the result
+	early bool       // it does not wait until the index is applied
+}
+
+func (q *readQueue) put(c chan error) error { return q.add(read{done: c}) }
+
+func (q *readQueue) add(r read) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	switch {
@@ -36,10 +44,10 @@ func (q *readQueue) put(c chan error) error {
 	case q.count >= maxWaitingReads:
 		return ErrTooManyRequests
 	case q.sole.Load():
-		c <- nil
+		r.done <- nil
 		return nil
 	}
-	q.waiting = append(q.waiting, c)
+	q.waiting = append(q.waiting, r)
 	q.count++
 	return nil
 }
@@ -56,10 +64,10 @@ func (q *readQueue) ask(question uint64) bool {
 }
 
 // answered removes and returns the reads that the answer to a question is good for.
-func (q *readQueue) answered(question uint64) []chan error {
+func (q *readQueue) answered(question uint64) []read {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	var out []chan error
+	var out []read
 	for len(q.asked) > 0 && q.asked[0].question <= question {
 		out = append(out, q.asked[0].reads...)
 		q.asked = q.asked[1:]
@@ -78,8 +86,8 @@ func (q *readQueue) fail(err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, a := range append(q.asked, askedReads{reads: q.waiting}) {
-		for _, c := range a.reads {
-			c <- err
+		for _, r := range a.reads {
+			r.done <- err
 		}
 	}
 	q.waiting, q.asked, q.count = nil, nil, 0
@@ -97,9 +105,16 @@ func (n *Node) Current() bool {
 
 // ReadIndex waits until everything that was committed when it was called has
 // been applied here. A read of the state machine after it is linearizable.
-func (n *Node) ReadIndex(ctx context.Context) error {
+func (n *Node) ReadIndex(ctx context.Context) error { return n.awaitRead(ctx, false) }
+
+// ConfirmLeader waits until a quorum has confirmed a leader after the call began. If Status names
+// this member as the leader of one term before and after, it is the one that was confirmed. Unlike
+// ReadIndex it does not wait for the state machine, except in a cluster with etcd 2.3 members.
+func (n *Node) ConfirmLeader(ctx context.Context) error { return n.awaitRead(ctx, true) }
+
+func (n *Node) awaitRead(ctx context.Context, early bool) error {
 	c := make(chan error, 1)
-	if err := n.reads.put(c); err != nil {
+	if err := n.reads.add(read{c, early}); err != nil {
 		return err
 	}
 	n.loop.run()
@@ -121,7 +136,7 @@ type reads struct {
 
 type answeredRead struct {
 	index uint64
-	reads []chan error
+	reads []read
 }
 
 // askReads sends the next question unless the last one may still be answered. After a tick it asks
@@ -175,15 +190,26 @@ func (l *loop) readAnswered(ctx []byte, index uint64) {
 		return
 	}
 	l.reads.asked = l.reads.asked && question < l.reads.question
-	l.reads.answered = append(l.reads.answered, answeredRead{index: index, reads: l.n.reads.answered(question)})
+	all := l.n.reads.answered(question)
+	later := all[:0]
+	for _, r := range all {
+		if r.early {
+			r.done <- nil
+		} else {
+			later = append(later, r)
+		}
+	}
+	if len(later) > 0 {
+		l.reads.answered = append(l.reads.answered, answeredRead{index: index, reads: later})
+	}
 	l.releaseReads()
 }
 
 // releaseReads answers the reads whose index has been published.
 func (l *loop) releaseReads() {
 	for len(l.reads.answered) > 0 && l.reads.answered[0].index <= l.applied {
-		for _, c := range l.reads.answered[0].reads {
-			c <- nil
+		for _, r := range l.reads.answered[0].reads {
+			r.done <- nil
 		}
 		l.reads.answered = l.reads.answered[1:]
 	}
@@ -192,8 +218,8 @@ func (l *loop) releaseReads() {
 // failReads answers the reads whose index will not be published any more.
 func (l *loop) failReads() {
 	for _, p := range l.reads.answered {
-		for _, c := range p.reads {
-			c <- ErrStopped
+		for _, r := range p.reads {
+			r.done <- ErrStopped
 		}
 	}
 	l.reads.answered = nil
@@ -231,8 +257,8 @@ func (l *loop) passBarrier() {
 	select {
 	case o := <-l.reads.barrier.p.done:
 		l.reads.barrier.p = nil
-		for _, c := range l.n.reads.answered(l.reads.barrier.question) {
-			c <- o.err
+		for _, r := range l.n.reads.answered(l.reads.barrier.question) {
+			r.done <- o.err
 		}
 		l.askReads()
 	default:
