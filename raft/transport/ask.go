@@ -49,24 +49,38 @@ func (t *Transport) Questions(answer Answer) http.Handler {
 // Ask sends a question to a peer, to its URLs one after the other, and returns its answer. After an error the peer may have
 // got it or not. It does not end by itself because the transport stops: the asker may be among those that the answer concerns.
 func (t *Transport) Ask(ctx context.Context, to uint64, path string, body []byte) (status int, answer []byte, err error) {
+	return t.askWith(ctx, t.client, to, path, body)
+}
+
+// AskOften is Ask on connections that are kept. One may have died unnoticed, so it is for questions
+// that the caller can safely repeat after an error.
+func (t *Transport) AskOften(ctx context.Context, to uint64, path string, body []byte) (status int, answer []byte, err error) {
+	status, answer, err = t.askWith(ctx, t.kept, to, path, body)
+	if err != nil || t.ctx.Err() != nil {
+		t.kept.CloseIdleConnections() // the others may be dead, too
+	}
+	return status, answer, err
+}
+
+func (t *Transport) askWith(ctx context.Context, client *http.Transport, to uint64, path string, body []byte) (status int, answer []byte, err error) {
 	urls := t.urlsOf(to)
 	if len(urls) == 0 {
 		return 0, nil, ErrNoPeer
 	}
 	for _, url := range urls {
-		if status, answer, err = t.ask(ctx, to, url+path, body); err == nil || ctx.Err() != nil {
+		if status, answer, err = t.ask(ctx, client, to, url+path, body); err == nil || ctx.Err() != nil {
 			break
 		}
 	}
 	return status, answer, err
 }
 
-func (t *Transport) ask(ctx context.Context, to uint64, url string, body []byte) (int, []byte, error) {
+func (t *Transport) ask(ctx context.Context, client *http.Transport, to uint64, url string, body []byte) (int, []byte, error) {
 	request, err := t.newRequest(ctx, http.MethodPost, url, bytes.NewReader(body), to)
 	if err != nil {
 		return 0, nil, err
 	}
-	resp, err := t.client.RoundTrip(request)
+	resp, err := client.RoundTrip(request)
 	if err != nil {
 		return 0, nil, err
 	}

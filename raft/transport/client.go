@@ -35,6 +35,19 @@ func newClient(certs *tlsconfig.Source, dialTimeout time.Duration) *http.Transpo
 	return c
 }
 
+// Up to maxKept idle connections to a peer are kept, each for keptFor.
+const (
+	maxKept = 8
+	keptFor = 30 * time.Second
+)
+
+// newKeepingClient is newClient with connections that are used again.
+func newKeepingClient(certs *tlsconfig.Source, dialTimeout time.Duration) *http.Transport {
+	c := newClient(certs, dialTimeout)
+	c.DisableKeepAlives, c.MaxIdleConnsPerHost, c.IdleConnTimeout = false, maxKept, keptFor
+	return c
+}
+
 // secure makes rafthttp's own HTTP clients use the certificates as they are at each connection, and connections of ours for
 // streams. It has to come between the Start of r and its first peer.
 //

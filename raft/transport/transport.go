@@ -25,6 +25,7 @@ type Transport struct {
 	raft   *rafthttp.Transport
 	routes http.Handler
 	client *http.Transport // for presence, clocks and snapshots
+	kept   *http.Transport // for AskOften
 
 	probers   []prober        // of rafthttp
 	pipelines *http.Transport // likewise: the client for messages that have no stream
@@ -59,6 +60,7 @@ func New(cfg Config) (*Transport, error) {
 	t := &Transport{
 		cfg: cfg, log: cfg.Logger,
 		client:    newClient(cfg.TLS, cfg.DialTimeout),
+		kept:      newKeepingClient(cfg.TLS, cfg.DialTimeout),
 		messages:  make(slots, maxMessages),
 		snapshots: make(slots, 1),
 		peers:     map[uint64]*peer{},
@@ -122,6 +124,7 @@ func (t *Transport) Stop() {
 		t.raft.Stop()
 		t.running.Wait()
 		t.client.CloseIdleConnections()
+		t.kept.CloseIdleConnections()
 	})
 }
 
