@@ -45,6 +45,8 @@ type Database struct {
 	auth    *userStore
 	applier apply.UberApplier
 
+	revision atomic.Int64 // the latest, for callers that must not wait; see keyFile
+
 	sharing  *share.Sharing
 	revoking bool // the entry at hand ends a lease
 
@@ -199,7 +201,9 @@ func (d *Database) open() error {
 	b := d.openFile()
 	b.SetTxPostLockInsideApplyHook(d.advance)
 	d.lessor = lease.NewLessor(d.log, b, membership.NewCluster(d.log), lease.LessorConfig{MinLeaseTTL: minTTL, CheckpointPersist: true})
-	d.kv = mvcc.New(d.log, b, d.lessor, mvcc.StoreConfig{})
+	if err := d.openKeys(b); err != nil {
+		return err
+	}
 	d.lessor.SetRangeDeleter(d.deleter)
 	d.forgetCheckpoints()
 	d.openAuth()
@@ -238,7 +242,7 @@ func (d *Database) prepareToApply() error {
 func (d *Database) deleter() lease.TxnDelete { return sharedKV{d.kv, d}.Write(traceutil.TODO()) }
 
 const (
-	minTTL    = 2 // seconds; etcd's, with an election timeout of a second
+	minTTL    = 2 // seconds, the same on all members; Options.MinTTL may ask for more
 	noQuota   = -1
 	slowApply = time.Second // to apply one entry: it is logged
 )

@@ -51,7 +51,7 @@ func (d *Database) reopen() error {
 	before := d.backend()
 	b := d.openFile()
 	d.lessor.Recover(b, d.deleter)
-	if err := d.kv.Restore(b); err != nil {
+	if err := d.openKeys(b); err != nil {
 		return err
 	}
 	b.SetTxPostLockInsideApplyHook(d.advance)

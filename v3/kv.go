@@ -13,7 +13,7 @@ import (
 
 // Range implements pb.KVServer, as the other methods do.
 func (s *Server) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
-	if err := checkRange(r); err != nil {
+	if err := malformed(r); err != nil {
 		return nil, err
 	}
 	if err := s.read(ctx, r.Serializable); err != nil {
@@ -35,7 +35,7 @@ func (s *Server) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRespon
 
 // Put writes one key.
 func (s *Server) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
-	if err := checkPut(r); err != nil {
+	if err := malformed(r); err != nil {
 		return nil, err
 	}
 	done, err := s.write(ctx, &pb.InternalRaftRequest{Put: r})
@@ -49,7 +49,7 @@ func (s *Server) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, er
 
 // DeleteRange removes keys.
 func (s *Server) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
-	if err := checkDelete(r); err != nil {
+	if err := malformed(r); err != nil {
 		return nil, err
 	}
 	done, err := s.write(ctx, &pb.InternalRaftRequest{DeleteRange: r})
@@ -105,6 +105,13 @@ func (s *Server) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.Comp
 		}
 		return &pb.CompactionResponse{Header: s.header(0)}, nil
 	}
+	r, err := s.safeForAll(ctx, r)
+	if err != nil {
+		return nil, asStatus(err)
+	}
+	if r == nil {
+		return &pb.CompactionResponse{Header: s.header(0)}, nil
+	}
 	done, err := s.write(ctx, &pb.InternalRaftRequest{Compaction: r})
 	if err != nil {
 		return nil, asStatus(err)
@@ -119,5 +126,29 @@ func (s *Server) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.Comp
 			return nil, errStopped
 		}
 	}
-	return &pb.CompactionResponse{Header: s.header(0)}, nil
+	answer := done.Resp.(*pb.CompactionResponse)
+	answer.Header = s.header(answer.Header.Revision)
+	return answer, nil
+}
+
+// safeForAll returns a compaction that every member survives, or nil if none is left to do. Pando
+// 1.0.0 does not protect recreated keys (see keyFile), so a compaction stops short of them for it.
+func (s *Server) safeForAll(ctx context.Context, r *pb.CompactionRequest) (*pb.CompactionRequest, error) {
+	if !s.besideFirstRelease() {
+		return r, nil
+	}
+	if err := s.member.BarrierV3(ctx); err != nil {
+		return nil, err
+	}
+	first := s.kv().FirstRev()
+	switch {
+	case r.Revision <= first:
+		return r, nil // every member refuses it
+	case r.Revision > s.kv().Rev():
+		return nil, mvcc.ErrFutureRev
+	}
+	if safe := s.db.lastWithoutRecreated(r.Revision); safe > first {
+		return &pb.CompactionRequest{Revision: safe, Physical: r.Physical}, nil
+	}
+	return nil, nil
 }

@@ -43,7 +43,7 @@ func (s *Server) encode(r *pb.InternalRaftRequest) ([]byte, error) {
 
 // unmarshal is proto.Unmarshal for strings of any bytes.
 func unmarshal(data []byte, m proto.Message) error {
-	if proto.Unmarshal(data, m) == nil {
+	if (proto.UnmarshalOptions{RecursionLimit: maxEntryDepth}).Unmarshal(data, m) == nil {
 		return nil
 	}
 	proto.Reset(m)
@@ -54,7 +54,7 @@ func unmarshal(data []byte, m proto.Message) error {
 const stringDepth = 1
 
 func mergeFields(data []byte, m protoreflect.Message, depth int) error {
-	rest := proto.UnmarshalOptions{Merge: true, RecursionLimit: protowire.DefaultRecursionLimit - depth}
+	rest := proto.UnmarshalOptions{Merge: true, RecursionLimit: maxEntryDepth - depth}
 	for len(data) > 0 {
 		number, wireType, size := protowire.ConsumeField(data)
 		if size < 0 {
@@ -154,7 +154,7 @@ func (c lenientCodec) Marshal(v any) (mem.BufferSlice, error) {
 
 // Unmarshal implements encoding.CodecV2.
 func (c lenientCodec) Unmarshal(data mem.BufferSlice, v any) error {
-	err := c.CodecV2.Unmarshal(data, v)
+	err := decodeRequest(data, v)
 	if err != nil {
 		if m, ok := isAboutUsers(v); ok {
 			return unmarshal(data.Materialize(), m)
