@@ -110,3 +110,23 @@ func TestCurrent(t *testing.T) {
 		}
 	}
 }
+
+// A confirmation of the leader does not wait for the state machine. A read of the same question does.
+func TestConfirmationBeforeApply(t *testing.T) {
+	_, lead, _ := calmCluster(t, nil)
+	l := lead.node.loop
+	confirmed, readable := make(chan error, 1), make(chan error, 1)
+	for _, r := range []read{{confirmed, true}, {readable, false}} {
+		if err := l.n.reads.add(r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	l.askReads()
+	if len(confirmed) > 0 {
+		t.Fatal("the leader is confirmed without a quorum")
+	}
+	l.readAnswered(binary.BigEndian.AppendUint64(nil, l.reads.question), l.applied+1)
+	if len(confirmed) != 1 || len(readable) != 0 {
+		t.Errorf("%d confirmations and %d reads are answered", len(confirmed), len(readable))
+	}
+}

@@ -109,7 +109,7 @@ func (s v3Adapter) LeaderV3() (leader uint64, changed <-chan struct{}) { return 
 func (s v3Adapter) AskV3(ctx context.Context, member uint64, question []byte) (status int, answer []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Election)
 	defer cancel()
-	return s.transport.Ask(ctx, member, v3Path, question)
+	return s.transport.AskOften(ctx, member, v3Path, question)
 }
 
 // NextID is an ID for the next entry.

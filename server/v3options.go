@@ -18,6 +18,8 @@ func (s *server) v3Options() v3.Options {
 		QuotaBytes: c.QuotaBytes, KeepTime: c.KeepTime, KeepRevisions: c.KeepRevisions,
 		ProgressInterval: c.ProgressInterval, MinPing: c.MinPing, PingInterval: c.PingInterval, PingTimeout: c.PingTimeout,
 		AuthToken: c.AuthToken, AnyToken: c.V3ByDefault, AuthTokenTTL: c.AuthTokenTTL, BcryptCost: c.BcryptCost,
+		MinTTL:        s.cfg.Election * 3 / 2, // a lease outlasts an election
+		ConfirmLeader: func(ctx context.Context) error { return s.node.ConfirmLeader(ctx) },
 		Verify: func(ctx context.Context, user, address string, check func() bool) error {
 			return s.auth.Verify(ctx, auth.Credentials{User: user, From: address}, check)
 		},

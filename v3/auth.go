@@ -39,7 +39,7 @@ func change[A answer](ctx context.Context, a *authServer, r *pb.InternalRaftRequ
 		return none, asStatus(err)
 	}
 	changed := done.Resp.(A)
-	h, ours := changed.GetHeader(), a.s.header(0)
+	h, ours := changed.GetHeader(), a.s.header(changed.GetHeader().GetRevision())
 	h.ClusterId, h.MemberId, h.RaftTerm, h.Revision = ours.ClusterId, ours.MemberId, ours.RaftTerm, ours.Revision
 	return changed, nil
 }

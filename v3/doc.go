@@ -26,9 +26,15 @@
 //	kv.go         ranges, writes, transactions, compaction
 //	empty.go      what reads see before anything was written
 //	check.go      which requests are refused before they are proposed
+//	twice.go      transactions that write a key twice
+//	decode.go     what keeps every entry readable
+//	keyfile.go    the file as mvcc sees it: compaction spares recreated keys
 //	watch.go      watches
 //	lease.go      leases
-//	primary.go    who renews and ends them
+//	primary.go    the leader counts their time and ends them
+//	keepalive.go  a client's stream of renewals
+//	renew.go      renewals in batches
+//	question.go   what members ask the leader about leases
 //	leaderless.go calls that end when there is no leader
 //	auth.go       users and roles: changes and questions
 //	login.go      passwords and tokens

@@ -3,7 +3,6 @@ package v3
 import (
 	"context"
 	"errors"
-	"io"
 	"math"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -21,12 +20,14 @@ func (l *leaseServer) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (
 	for r.ID == 0 {
 		r.ID = int64(l.s.member.NextID() & math.MaxInt64)
 	}
+	// The entry carries the minimum, so that members with other settings grant the same.
+	r.TTL = max(r.TTL, int64(math.Ceil(l.s.options.MinTTL.Seconds())))
 	done, err := l.s.write(ctx, &pb.InternalRaftRequest{LeaseGrant: r})
 	if err != nil {
 		return nil, asStatus(err)
 	}
 	answer := done.Resp.(*pb.LeaseGrantResponse)
-	answer.Header = l.s.header(0)
+	answer.Header = l.s.header(answer.Header.Revision)
 	return answer, nil
 }
 
@@ -35,10 +36,13 @@ func (l *leaseServer) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest)
 	if err := l.open(ctx); err != nil {
 		return nil, asStatus(err)
 	}
-	if _, err := l.s.write(ctx, &pb.InternalRaftRequest{LeaseRevoke: r}); err != nil {
+	done, err := l.s.write(ctx, &pb.InternalRaftRequest{LeaseRevoke: r})
+	if err != nil {
 		return nil, asStatus(err)
 	}
-	return &pb.LeaseRevokeResponse{Header: l.s.header(0)}, nil
+	answer := done.Resp.(*pb.LeaseRevokeResponse)
+	answer.Header = l.s.header(answer.Header.Revision)
+	return answer, nil
 }
 
 // open returns when leases can be asked about. Before the database is there, nobody has one.
@@ -52,37 +56,8 @@ func (l *leaseServer) open(ctx context.Context) error {
 	return nil
 }
 
-// LeaseKeepAlive renews leases for as long as the client asks. A TTL of 0 says that there is no such lease.
-func (l *leaseServer) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
-	for {
-		r, err := stream.Recv()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return asStatus(err)
-		}
-		answer := &pb.LeaseKeepAliveResponse{ID: r.ID, Header: l.s.header(0)} // a revision at which the lease was there
-		if err = l.open(stream.Context()); err == nil {
-			err = l.s.permitted(stream.Context(), l.keys(auth.AuthStore.IsPutPermitted, l.s.db.lessor.Lookup(lease.LeaseID(r.ID))), nothing)
-		}
-		if err == nil {
-			answer.TTL, err = l.s.remaining(stream.Context(), r.ID, true)
-		}
-		if errors.Is(err, lease.ErrLeaseNotFound) {
-			answer.TTL, err = 0, nil
-		}
-		if err != nil {
-			return asStatus(err)
-		}
-		if err := stream.Send(answer); err != nil {
-			return err
-		}
-	}
-}
-
-// keys is the rule for requests about leases: a user may do to a lease what he may do to each of its keys. A lease may be nil.
-func (l *leaseServer) keys(may func(auth.AuthStore, *auth.AuthInfo, []byte) error, leases ...*lease.Lease) rule {
+// mayReadKeys allows a user who may read each key of the leases. A lease may be nil.
+func mayReadKeys(leases ...*lease.Lease) rule {
 	return func(users auth.AuthStore, who *auth.AuthInfo) error {
 		if isRoot(users, who) == nil {
 			return nil
@@ -95,7 +70,7 @@ func (l *leaseServer) keys(may func(auth.AuthStore, *auth.AuthInfo, []byte) erro
 				continue
 			}
 			for _, key := range found.Keys() {
-				if err := may(users, who, []byte(key)); err != nil {
+				if err := users.IsRangePermitted(who, []byte(key), nil); err != nil {
 					return err
 				}
 			}
@@ -104,17 +79,13 @@ func (l *leaseServer) keys(may func(auth.AuthStore, *auth.AuthInfo, []byte) erro
 	}
 }
 
-func mayRead(users auth.AuthStore, who *auth.AuthInfo, key []byte) error {
-	return users.IsRangePermitted(who, key, nil)
-}
-
 // LeaseTimeToLive tells how long a lease has, and which keys. A TTL of -1 says that there is no such lease.
 func (l *leaseServer) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
-	answer := &pb.LeaseTimeToLiveResponse{Header: l.s.header(0), ID: r.ID, TTL: -1}
 	err := l.open(ctx)
+	answer := &pb.LeaseTimeToLiveResponse{Header: l.s.header(0), ID: r.ID, TTL: -1}
 	seconds := int64(0)
 	if err == nil {
-		seconds, err = l.s.remaining(ctx, r.ID, false)
+		seconds, err = l.s.remaining(ctx, r.ID)
 	}
 	if errors.Is(err, lease.ErrLeaseNotFound) {
 		return answer, nil
@@ -125,7 +96,7 @@ func (l *leaseServer) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLive
 	found := l.s.db.lessor.Lookup(lease.LeaseID(r.ID))
 	may := rule(isKnown)
 	if r.Keys {
-		may = l.keys(mayRead, found)
+		may = mayReadKeys(found)
 	}
 	if err := l.s.permitted(ctx, may, nothing); err != nil {
 		return nil, asStatus(err)
@@ -151,7 +122,7 @@ func (l *leaseServer) LeaseLeases(ctx context.Context, _ *pb.LeaseLeasesRequest)
 	}
 	if err == nil {
 		all := l.s.db.lessor.Leases()
-		if err := l.s.permitted(ctx, l.keys(mayRead, all...), nothing); err != nil {
+		if err := l.s.permitted(ctx, mayReadKeys(all...), nothing); err != nil {
 			return nil, asStatus(err)
 		}
 		for _, found := range all {

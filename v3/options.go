@@ -21,6 +21,11 @@ type Options struct {
 	TxnOps       int           // bounds the comparisons and the operations of a transaction, and of what is nested in it, together
 	QuotaBytes   int64         // bounds how much of the database is in use; 0: nothing does
 
+	// MinTTL is the shortest lease that this member grants. No lease is shorter than two seconds.
+	MinTTL time.Duration
+	// ConfirmLeader is Member.BarrierV3 without the wait for entries to be applied. nil: that is used.
+	ConfirmLeader func(context.Context) error
+
 	// KeepTime or KeepRevisions is how much history automatic compaction leaves. 0 and 0: everything.
 	KeepTime      time.Duration
 	KeepRevisions int64

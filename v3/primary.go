@@ -2,9 +2,7 @@ package v3
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"net/http"
 	"sync"
 	"time"
 
@@ -16,49 +14,58 @@ import (
 // The leader alone counts the time of leases. Renewals are not in the log: the other members ask it. A new leader lets every
 // lease begin anew, because nobody could renew one meanwhile.
 
-// remaining renews a lease if that is asked for, and returns how many seconds it has left, wherever it is counted. It tries again
-// while there is no leader.
-func (s *Server) remaining(ctx context.Context, id int64, renew bool) (seconds int64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, primaryTimeout)
+// remaining returns how many seconds a lease has left, wherever it is counted. It tries again while
+// there is no leader.
+func (s *Server) remaining(ctx context.Context, id int64) (seconds int64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, s.leaderPatience())
 	defer cancel()
 	for {
 		at := s.member.StatusV3()
 		if at.Leader == at.MemberID {
-			seconds, err = s.remainingHere(ctx, id, renew)
+			seconds, err = s.remainingHere(ctx, id)
 		} else {
-			seconds, err = s.askPrimary(ctx, at.Leader, leaseQuestion{id, renew})
+			seconds, err = s.askAboutOne(ctx, at.Leader, leaseQuestion{ID: id})
 		}
 		if !errors.Is(err, lease.ErrNotPrimary) {
 			return seconds, err
 		}
-		select {
-		case <-time.After(primaryPause):
-		case <-ctx.Done():
-			return 0, ctx.Err()
-		case <-s.life.Done():
-			return 0, errStopped
+		if err := s.pause(ctx); err != nil {
+			return 0, err
 		}
 	}
 }
 
+// pause waits before the next attempt.
+func (s *Server) pause(ctx context.Context) error {
+	select {
+	case <-time.After(primaryPause):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-s.life.Done():
+		return errStopped
+	}
+}
+
+// leaderPatience is how long a request about a lease waits for a leader's answer. It outlasts an election.
+func (s *Server) leaderPatience() time.Duration { return max(primaryTimeout, s.options.Leaderless) }
+
 const (
-	// primaryPause is how long to wait before the leader is looked for again, and primaryTimeout how long that goes on.
+	// primaryPause is how long to wait before the leader is looked for again, and primaryTimeout how long that goes on at least.
 	primaryPause   = 20 * time.Millisecond
 	primaryTimeout = 5 * time.Second
 )
 
 // remainingHere is remaining on the leader. lease.ErrNotPrimary says that this is not the leader, or not yet.
-func (s *Server) remainingHere(ctx context.Context, id int64, renew bool) (int64, error) {
+func (s *Server) remainingHere(ctx context.Context, id int64) (int64, error) {
 	if err := s.read(ctx, false); err != nil {
 		return 0, err
 	}
 	switch {
 	case !s.db.IsOpen():
 		return 0, lease.ErrLeaseNotFound
-	case !s.primary.Load():
+	case s.primary.Load() == 0:
 		return 0, lease.ErrNotPrimary
-	case renew:
-		return s.db.lessor.Renew(lease.LeaseID(id))
 	}
 	found := s.db.lessor.Lookup(lease.LeaseID(id))
 	if found == nil {
@@ -72,60 +79,6 @@ func (s *Server) remainingHere(ctx context.Context, id int64, renew bool) (int64
 		return 0, lease.ErrLeaseNotFound
 	}
 	return int64(left.Seconds()), nil
-}
-
-// leaseQuestion is what a member asks the leader about a lease, and leaseAnswer what it hears.
-type (
-	leaseQuestion struct {
-		ID    int64 `json:"id"`
-		Renew bool  `json:"renew"`
-	}
-	leaseAnswer struct {
-		Seconds int64 `json:"seconds"`
-	}
-)
-
-// askPrimary asks the leader, 0 if there is none. A question without an answer counts as one to a member that does not lead:
-// to ask again does no harm.
-func (s *Server) askPrimary(ctx context.Context, leader uint64, q leaseQuestion) (int64, error) {
-	if leader == 0 {
-		return 0, lease.ErrNotPrimary
-	}
-	body, err := json.Marshal(q)
-	if err != nil {
-		return 0, err
-	}
-	status, text, err := s.member.AskV3(ctx, leader, body)
-	var answer leaseAnswer
-	switch {
-	case ctx.Err() != nil:
-		return 0, ctx.Err()
-	case err == nil && status == http.StatusNotFound:
-		return 0, lease.ErrLeaseNotFound
-	case err != nil, status != http.StatusOK, json.Unmarshal(text, &answer) != nil:
-		return 0, lease.ErrNotPrimary
-	}
-	return answer.Seconds, nil
-}
-
-// Answer answers what another member asked by Member.AskV3.
-func (s *Server) Answer(ctx context.Context, question []byte) (status int, answer []byte) {
-	var q leaseQuestion
-	if err := json.Unmarshal(question, &q); err != nil {
-		return http.StatusBadRequest, nil
-	}
-	seconds, err := s.remainingHere(ctx, q.ID, q.Renew)
-	switch {
-	case errors.Is(err, lease.ErrLeaseNotFound):
-		return http.StatusNotFound, nil
-	case err != nil:
-		return http.StatusMisdirectedRequest, nil
-	}
-	text, err := json.Marshal(leaseAnswer{seconds})
-	if err != nil {
-		return http.StatusInternalServerError, nil
-	}
-	return http.StatusOK, text
 }
 
 // endLeases ends leases whenever this member leads, until Close.
@@ -153,10 +106,7 @@ func (s *Server) endLeases() {
 			s.countTime(s.member.StatusV3().Term, changed)
 			continue
 		}
-		select {
-		case <-time.After(primaryPause):
-		case <-s.life.Done():
-		}
+		_ = s.pause(s.life) // the loop ends with the server
 	}
 }
 
@@ -173,9 +123,9 @@ func (s *Server) countTime(term uint64, changed <-chan struct{}) {
 	})
 	lessor := s.db.lessor
 	lessor.Promote(s.options.Grace)
-	s.primary.Store(true)
+	s.primary.Store(term)
 	defer func() {
-		s.primary.Store(false)
+		s.primary.Store(0)
 		lessor.Demote() // ends renewals that wait for the end of a lease
 	}()
 	for s.member.StatusV3().Term == term {

@@ -57,7 +57,7 @@ type Status struct {
 	Term, Applied               uint64
 }
 
-// Server answers clients. It owns the goroutine that ends leases.
+// Server answers clients. It owns the goroutines that renew and end leases.
 type Server struct {
 	member  Member
 	db      *Database
@@ -67,7 +67,7 @@ type Server struct {
 	secret  string          // by which its inner client is known
 	life    context.Context // of what the member does by itself; ends when Close begins
 	cancel  context.CancelFunc
-	primary atomic.Bool                     // this member counts the time of leases
+	primary atomic.Uint64                   // the term in which this member counts the time of leases, or 0
 	led     atomic.Pointer[context.Context] // ends when there is no leader; see whileLed
 	inside  *grpc.ClientConn
 	client  *clientv3.Client // on that connection
@@ -76,6 +76,9 @@ type Server struct {
 	slow    *slowlog.Log
 	wg      sync.WaitGroup
 
+	renewals  chan *renewal // for renewLeases; never closed
+	questions chan struct{} // holds one for each askAboutOne under way
+
 	pb.UnimplementedKVServer
 }
 
@@ -83,6 +86,7 @@ type Server struct {
 func NewServer(m Member, d *Database, o Options) *Server {
 	o.QuotaBytes = d.options.QuotaBytes // see fitMap
 	s := &Server{member: m, db: d, options: o, log: o.Logger, secret: rand.Text(), slow: slowlog.New(o.Slow, o.Logger)}
+	s.renewals, s.questions = make(chan *renewal, maxRenewals), make(chan struct{}, maxQuestions)
 	s.life, s.cancel = context.WithCancel(context.WithValue(context.Background(), ownKey{}, true))
 	s.rpc = grpc.NewServer(append(o.grpc(),
 		grpc.ChainUnaryInterceptor(s.observeUnary, s.admitUnary), grpc.ChainStreamInterceptor(s.observeStream, s.admitStream))...)
@@ -103,6 +107,7 @@ func NewServer(m Member, d *Database, o Options) *Server {
 	s.wg.Go(s.followLeaders)
 	s.wg.Go(func() { _ = s.rpc.Serve(calls) }) // until the server stops
 	s.wg.Go(s.endLeases)
+	s.wg.Go(s.renewLeases)
 	s.wg.Go(s.compactAlone)
 	return s
 }

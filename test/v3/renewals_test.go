@@ -1,0 +1,147 @@
+package v3
+
+import (
+	"context"
+	"errors"
+	"io"
+	"sync"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"pando/test/harness/cluster"
+	"pando/test/harness/server"
+)
+
+func grantFor(t *testing.T, c *clientv3.Client, ttl int64) *clientv3.LeaseGrantResponse {
+	t.Helper()
+	granted, err := c.Grant(t.Context(), ttl)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return granted
+}
+
+// besideRelease starts three members, of which the first runs the last release.
+func besideRelease(t *testing.T) *cluster.Cluster {
+	t.Helper()
+	c := cluster.New(t, cluster.Options{Size: 3, Binary: cluster.Chosen(t)})
+	c.Members()[0].Become(cluster.At(t, server.Release(t)))
+	for _, m := range c.Members() {
+		m.Launch()
+	}
+	c.AwaitReady(c.Members()...)
+	return c
+}
+
+// handLeadTo makes a member the leader.
+func handLeadTo(t *testing.T, c *cluster.Cluster, m *cluster.Member) {
+	t.Helper()
+	c.Await("to move the leader", cluster.Patience, func() error {
+		client := connectTo(t, c.AwaitLeader().Endpoint)
+		status, err := client.Status(t.Context(), m.Endpoint)
+		if err == nil {
+			_, err = client.MoveLeader(t.Context(), status.Header.MemberId)
+		}
+		return err
+	})
+}
+
+// TestRenewalsInABurst: each member answers a burst whole and in order, whichever version leads.
+func TestRenewalsInABurst(t *testing.T) {
+	c := besideRelease(t)
+	client := connectTo(t, c.Members()[1].Endpoint)
+	leases := []*clientv3.LeaseGrantResponse{grantFor(t, client, 600), {ID: 1}, grantFor(t, client, 700)}
+	for _, leader := range c.Members()[:2] {
+		handLeadTo(t, c, leader)
+		for i, count := range []int{10, 600, 600} { // the release is slow at it
+			renewInABurst(t, connectTo(t, c.Members()[i].Endpoint), leases, count)
+		}
+	}
+}
+
+func renewInABurst(t *testing.T, c *clientv3.Client, leases []*clientv3.LeaseGrantResponse, count int) {
+	t.Helper()
+	stream, err := pb.NewLeaseClient(c.ActiveConnection()).LeaseKeepAlive(t.Context())
+	for i := 0; i < count && err == nil; i++ {
+		err = stream.Send(&pb.LeaseKeepAliveRequest{ID: int64(leases[i%len(leases)].ID)})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = stream.CloseSend() // Recv reports a failure
+	for i := range count {
+		want := leases[i%len(leases)]
+		if got, err := stream.Recv(); err != nil || got.ID != int64(want.ID) || got.TTL != want.TTL {
+			t.Fatalf("answer %d is %v, %v, want %v", i, got, err, want)
+		}
+	}
+	if _, err := stream.Recv(); !errors.Is(err, io.EOF) {
+		t.Errorf("the stream ends with %v", err)
+	}
+}
+
+// TestCutOffLeaderRenewsNothing: the others may elect a leader at which the lease runs out.
+func TestCutOffLeaderRenewsNothing(t *testing.T) {
+	c := three(t)
+	leader := c.AwaitLeader()
+	client := connectTo(t, leader.Endpoint)
+	id := grantFor(t, client, 600).ID
+	if _, err := client.KeepAliveOnce(t.Context(), id); err != nil {
+		t.Fatal(err)
+	}
+	c.Isolate(leader)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	if got, err := client.KeepAliveOnce(ctx, id); err == nil {
+		t.Errorf("renewed without a quorum: %v", got)
+	}
+	c.Heal()
+	if _, err := client.KeepAliveOnce(t.Context(), id); err != nil {
+		t.Error(err)
+	}
+}
+
+// TestLeaseOutlastsAnElection: the minimum is in the entry, so other settings do not change it later.
+func TestLeaseOutlastsAnElection(t *testing.T) {
+	s := start(t, "", "--election-timeout", "5000")
+	granted := grantFor(t, connect(t, s), 1)
+	s.Kill()
+	got, err := connect(t, start(t, s.Dir)).TimeToLive(t.Context(), granted.ID)
+	if err != nil || granted.TTL != 8 || got.GrantedTTL != 8 {
+		t.Errorf("granted for %d s, and after a restart %v, %v", granted.TTL, got, err)
+	}
+}
+
+// TestRevokeNamesItsRevision: the header has the revision that deleted the keys, also amid writes.
+func TestRevokeNamesItsRevision(t *testing.T) {
+	c := connect(t, start(t, ""))
+	ctx, cancel := context.WithCancel(t.Context())
+	var writers sync.WaitGroup
+	defer writers.Wait()
+	defer cancel()
+	for range 8 {
+		writers.Go(func() {
+			for ctx.Err() == nil {
+				_, _ = c.Put(ctx, "other", "")
+			}
+		})
+	}
+	deletions := c.Watch(ctx, "leased", clientv3.WithFilterPut(), clientCreated)
+	<-deletions
+	for range 30 {
+		id := grantFor(t, c, 600).ID
+		if _, err := c.Put(ctx, "leased", "", clientv3.WithLease(id)); err != nil {
+			t.Fatal(err)
+		}
+		revoked, err := c.Revoke(ctx, id)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if at := (<-deletions).Events[0].Kv.ModRevision; at != revoked.Header.Revision {
+			t.Fatalf("deleted at revision %d, but the answer says %d", at, revoked.Header.Revision)
+		}
+	}
+}

@@ -1,0 +1,144 @@
+package v3
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"go.etcd.io/etcd/server/v3/lease"
+)
+
+// leaseQuestion is what a member asks the leader: about one lease, or to renew a batch. Pando 1.0.0
+// knows no batches. It takes one for a question about lease 0, which it never finds.
+type leaseQuestion struct {
+	ID    int64   `json:"id"`
+	Renew bool    `json:"renew"`
+	Batch []int64 `json:"batch,omitempty"`
+}
+
+// leaseAnswer is the answer about one lease. The answer to a batch is a renewed.
+type leaseAnswer struct {
+	Seconds int64 `json:"seconds"`
+}
+
+// maxQuestions bounds the questions about single leases that a member has under way. Each takes one
+// of the few connections that the leader's peer port accepts.
+const maxQuestions = 8
+
+// askPrimary asks the leader, 0 if there is none. A question without an answer counts as one to a
+// member that does not lead: to ask again does no harm.
+func (s *Server) askPrimary(ctx context.Context, leader uint64, q leaseQuestion, answer any) error {
+	if leader == 0 {
+		return lease.ErrNotPrimary
+	}
+	body, err := json.Marshal(q)
+	if err != nil {
+		return err
+	}
+	status, text, err := s.member.AskV3(ctx, leader, body)
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case err == nil && status == http.StatusNotFound && len(text) == 0: // with a text it is the transport's
+		return lease.ErrLeaseNotFound
+	case err != nil, status != http.StatusOK, json.Unmarshal(text, answer) != nil:
+		return lease.ErrNotPrimary
+	}
+	return nil
+}
+
+// askAboutOne returns the seconds that one lease has left.
+func (s *Server) askAboutOne(ctx context.Context, leader uint64, q leaseQuestion) (int64, error) {
+	select {
+	case s.questions <- struct{}{}:
+		defer func() { <-s.questions }()
+	case <-ctx.Done():
+		return 0, ctx.Err()
+	}
+	var answer leaseAnswer
+	err := s.askPrimary(ctx, leader, q, &answer)
+	return answer.Seconds, err
+}
+
+// askToRenew has the leader renew a batch.
+func (s *Server) askToRenew(ctx context.Context, leader uint64, ids []int64) (renewed, error) {
+	var answer renewed
+	err := s.askPrimary(ctx, leader, leaseQuestion{Batch: ids}, &answer)
+	switch {
+	case errors.Is(err, lease.ErrLeaseNotFound):
+		return s.askToRenewEach(ctx, leader, ids), nil
+	case err == nil && len(answer.TTLs) != len(ids):
+		err = lease.ErrNotPrimary
+	}
+	return answer, err
+}
+
+// askToRenewEach is askToRenew for a leader that knows no batches.
+func (s *Server) askToRenewEach(ctx context.Context, leader uint64, ids []int64) renewed {
+	ttls := slices.Repeat([]int64{leaseUndecided}, len(ids))
+	var taken atomic.Int64
+	var askers sync.WaitGroup
+	for range min(len(ids), maxQuestions) {
+		askers.Go(func() {
+			for i := taken.Add(1) - 1; i < int64(len(ids)); i = taken.Add(1) - 1 {
+				switch ttl, err := s.askAboutOne(ctx, leader, leaseQuestion{ID: ids[i], Renew: true}); {
+				case err == nil:
+					ttls[i] = ttl
+				case errors.Is(err, lease.ErrLeaseNotFound):
+					ttls[i] = leaseGone
+				default:
+					return // another member may lead by now
+				}
+			}
+		})
+	}
+	askers.Wait()
+	return renewed{TTLs: ttls, Current: true}
+}
+
+// Answer answers what another member asked by Member.AskV3.
+func (s *Server) Answer(ctx context.Context, question []byte) (status int, answer []byte) {
+	var q leaseQuestion
+	if err := json.Unmarshal(question, &q); err != nil {
+		return http.StatusBadRequest, nil
+	}
+	result, err := s.answerHere(ctx, q)
+	switch {
+	case errors.Is(err, lease.ErrLeaseNotFound):
+		return http.StatusNotFound, nil
+	case err != nil:
+		return http.StatusMisdirectedRequest, nil
+	}
+	text, err := json.Marshal(result)
+	if err != nil {
+		return http.StatusInternalServerError, nil
+	}
+	return http.StatusOK, text
+}
+
+func (s *Server) answerHere(ctx context.Context, q leaseQuestion) (any, error) {
+	if err := s.member.AwaitV3(ctx); err != nil {
+		return nil, err
+	}
+	if len(q.Batch) > 0 {
+		return s.renewHere(ctx, q.Batch)
+	}
+	if !q.Renew {
+		seconds, err := s.remainingHere(ctx, q.ID)
+		return leaseAnswer{seconds}, err
+	}
+	one, err := s.renewHere(ctx, []int64{q.ID})
+	switch {
+	case err != nil:
+		return nil, err
+	case one.TTLs[0] == leaseGone:
+		return nil, lease.ErrLeaseNotFound
+	case one.TTLs[0] == leaseUndecided:
+		return nil, lease.ErrNotPrimary // the member asks again
+	}
+	return leaseAnswer{one.TTLs[0]}, nil
+}

@@ -1,0 +1,163 @@
+package v3
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"go.etcd.io/etcd/server/v3/lease"
+)
+
+const (
+	// maxRenewals bounds the renewals that a member works on, and those that queue for it.
+	maxRenewals = 8192
+	// renewalBatch bounds the leases in one question, which may have 64 KiB.
+	renewalBatch = 2048
+	// applyPatience is how long renewals wait for the leader to apply what is committed.
+	applyPatience = 100 * time.Millisecond
+)
+
+// renewal is one request of a client. Whoever sets ttl or err closes done.
+type renewal struct {
+	id       int64
+	revision int64 // from before the renewal, so that the end of the lease comes after it
+	deadline time.Time
+	ttl      int64
+	err      error
+	done     chan struct{}
+}
+
+// renewed is what the leader says about a batch of renewals.
+type renewed struct {
+	TTLs    []int64 `json:"ttls"`    // for each lease: seconds, leaseGone or leaseUndecided
+	Current bool    `json:"current"` // the leader had applied all that was committed
+}
+
+const (
+	leaseGone      = 0
+	leaseUndecided = -1 // its grant or its end may be on the way: ask again
+)
+
+// renewLeases serves Server.renewals until Close. All renewals that arrive during one question to
+// the leader share the next one.
+func (s *Server) renewLeases() {
+	var waiting []*renewal // the oldest first
+	for {
+		if len(waiting) == 0 {
+			select {
+			case r := <-s.renewals:
+				waiting = append(waiting, r)
+			case <-s.life.Done():
+				return
+			}
+		} else if s.pause(s.life) != nil {
+			return
+		}
+		for len(s.renewals) > 0 && len(waiting) < maxRenewals {
+			waiting = append(waiting, <-s.renewals)
+		}
+		var again []*renewal
+		for batch := range slices.Chunk(waiting, renewalBatch) {
+			again = append(again, s.renewBatch(batch)...)
+		}
+		waiting = again
+	}
+}
+
+// renewBatch makes one attempt, and returns the renewals that need another.
+func (s *Server) renewBatch(batch []*renewal) (again []*renewal) {
+	ctx, cancel := context.WithDeadline(s.life, batch[0].deadline)
+	defer cancel()
+	ids := make([]int64, len(batch))
+	for i, r := range batch {
+		ids[i] = r.id
+	}
+	answer, err := s.renewAtLeader(ctx, ids)
+	for i, r := range batch {
+		switch {
+		// A leader that lags may still have a lease whose end this member has acknowledged.
+		case err == nil && answer.TTLs[i] >= leaseGone && (answer.Current || s.findLease(r.id) != nil):
+			r.ttl = answer.TTLs[i]
+		case time.Now().After(r.deadline):
+			r.err = context.DeadlineExceeded
+		default:
+			again = append(again, r)
+			continue
+		}
+		close(r.done)
+	}
+	return again
+}
+
+func (s *Server) renewAtLeader(ctx context.Context, ids []int64) (renewed, error) {
+	at := s.member.StatusV3()
+	if at.Leader == at.MemberID {
+		return s.renewHere(ctx, ids)
+	}
+	return s.askToRenew(ctx, at.Leader, ids)
+}
+
+// renewHere renews leases at the leader. It does so at once, but answers only when a quorum has
+// confirmed that it still leads: a successor would know nothing of these renewals.
+func (s *Server) renewHere(ctx context.Context, ids []int64) (renewed, error) {
+	term := s.primary.Load()
+	if term == 0 {
+		return renewed{}, lease.ErrNotPrimary
+	}
+	ttls := make([]int64, len(ids))
+	for i, id := range ids {
+		ttls[i] = s.extend(id)
+	}
+	current, err := s.confirmLead(ctx, term)
+	if err != nil {
+		return renewed{}, err
+	}
+	for i, id := range ids {
+		switch missing := s.findLease(id) == nil; {
+		case missing && current:
+			ttls[i] = leaseGone
+		case missing || ttls[i] == leaseUndecided:
+			ttls[i] = s.extend(id)
+		}
+	}
+	return renewed{ttls, current}, nil
+}
+
+// extend gives a lease its full time again. It leaves out one that is due, because the lessor would
+// wait for its end and hold up the batch.
+func (s *Server) extend(id int64) (ttl int64) {
+	if found := s.findLease(id); found != nil && found.Remaining() > time.Millisecond {
+		if ttl, err := s.db.lessor.Renew(found.ID); err == nil {
+			return ttl
+		}
+	}
+	return leaseUndecided
+}
+
+// confirmLead has a quorum confirm that this member still leads in a term. current says that all
+// committed entries have been applied, too. A slow entry is not waited for: leases would run out.
+func (s *Server) confirmLead(ctx context.Context, term uint64) (current bool, err error) {
+	brief, cancel := context.WithTimeout(ctx, applyPatience)
+	defer cancel()
+	if current = s.member.BarrierV3(brief) == nil; !current {
+		confirm := s.options.ConfirmLeader
+		if confirm == nil {
+			confirm = s.member.BarrierV3
+		}
+		if err := confirm(ctx); err != nil {
+			return false, err
+		}
+	}
+	if at := s.member.StatusV3(); at.Leader != at.MemberID || at.Term != term {
+		return false, lease.ErrNotPrimary
+	}
+	return current, nil
+}
+
+// findLease returns nil if this member knows of no such lease.
+func (s *Server) findLease(id int64) *lease.Lease {
+	if !s.db.IsOpen() {
+		return nil
+	}
+	return s.db.lessor.Lookup(lease.LeaseID(id))
+}
