@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"strings"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
@@ -61,6 +62,7 @@ type server struct {
 	elected   chan struct{} // capacity 1: another leader, or none; wakes housekeeping
 	synced    time.Time     // when the clock was last proposed; housekeeping's own
 	mixed     mixedReport
+	shareWork sync.WaitGroup // goroutines that use the v3 database, and end with life
 }
 
 // start binds the ports, opens the data directory and begins to serve. Keys wait
@@ -111,6 +113,7 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	s.settled = func() { o.settled(clients, s.first) }
 	s.wg.Add(1)
 	go s.housekeeping()
+	s.shareWork.Go(s.reclaimRoom)
 	return s, nil
 }
 
@@ -140,7 +143,7 @@ func (s *server) serveAPI(api http.Handler) {
 func (s *server) isBrief(r *http.Request) bool {
 	select {
 	case <-s.open:
-		return s.Crowded() && httpapi.IsWrite(r)
+		return s.Crowded() && httpapi.IsWrite(r) && !s.touchesShare(r)
 	default:
 		return false
 	}
@@ -223,6 +226,7 @@ func (s *server) Close() error {
 	shutdown(ctx, s.clientPort)
 	shutdown(ctx, s.rpcPort)
 	shutdown(ctx, s.metricsPort)
+	s.shareWork.Wait()
 	s.transport.Stop()
 	shutdown(ctx, s.membersPort)
 	s.machine.Database().Stop()
@@ -263,6 +267,11 @@ func (s *server) requestTimeout() time.Duration {
 
 // Do proposes a write and waits until it has been applied here.
 func (s *server) Do(ctx context.Context, c store.Command) (store.Result, error) {
+	release, err := s.reserveShared(&c)
+	if err != nil {
+		return store.Result{}, err
+	}
+	defer release()
 	c.ID = s.node.NextID()
 	began := time.Now()
 	var t raft.Timing
@@ -290,9 +299,14 @@ func (s *server) confirm(ctx context.Context, p machine.Provisional) (store.Resu
 
 // DoThen sends a command through the log and calls then with what came of it. After an error it does not.
 func (s *server) DoThen(c store.Command, then func(store.Result, httpapi.Timing, error)) error {
+	release, err := s.reserveShared(&c)
+	if err != nil {
+		return err
+	}
 	c.ID = s.node.NextID()
 	began := time.Now()
-	err := s.node.ProposeThen(c.ID, c.Marshal(), s.requestTimeout(), func(r any, t raft.Timing, err error) {
+	err = s.node.ProposeThen(c.ID, c.Marshal(), s.requestTimeout(), func(r any, t raft.Timing, err error) {
+		release()
 		s.metrics.Proposed(time.Since(began), err)
 		if err != nil {
 			then(store.Result{}, httpapi.Timing{}, s.failure(err, began))
@@ -308,6 +322,7 @@ func (s *server) DoThen(c store.Command, then func(store.Result, httpapi.Timing,
 		then(r.(store.Result), httpapi.Timing(t), nil)
 	})
 	if err != nil {
+		release()
 		s.metrics.Proposed(time.Since(began), err)
 		return s.failure(err, began)
 	}

@@ -46,7 +46,7 @@ func (s *Sharing) Begin(index, term uint64, c store.Command, v3 Side) (result st
 		return store.Result{Err: store.NewError(code, cause, s.store.View().Index)}, nil, nil
 	}
 	dir, keys := c.Path, v3.Keys
-	for _, other := range s.store.View().Shares {
+	for _, other := range s.store.Shares() {
 		if other == dir || below(dir, other) || below(other, dir) {
 			return refuse(store.CodeKeyExists, other+" is shared already")
 		}
@@ -69,7 +69,7 @@ func (s *Sharing) Begin(index, term uint64, c store.Command, v3 Side) (result st
 		return refuse(store.CodeCompareFailed, "both APIs have keys there, which differ: "+differences(files, keys)+". Say whose stay by keep=v2 or keep=v3")
 	}
 	if keep == KeepV3 {
-		if why := anyUnspeakable(keys, dir); why != "" {
+		if why := anyInvalidInV2(keys, dir); why != "" {
 			return refuse(store.CodeNotFile, why+". Remove it, or keep the keys of v2")
 		}
 	}
@@ -82,7 +82,7 @@ func (s *Sharing) Begin(index, term uint64, c store.Command, v3 Side) (result st
 	} else {
 		writes = difference(keys, files)
 	}
-	do(store.Command{Method: store.MethodPando, Path: dir, Val: valueShare}) // publishes it all
+	do(store.Command{Method: store.MethodPando, Path: dir, Val: valueShare})
 	return store.Result{}, writes, record
 }
 
@@ -99,12 +99,10 @@ func (s *Sharing) replace(writes []Write, do func(store.Command)) {
 
 // End carries out a command of Ends.
 func (s *Sharing) End(c store.Command) store.Result {
-	v := s.store.View()
-	if !slices.Contains(v.Shares, c.Path) {
-		return store.Result{Err: store.NewError(store.CodeKeyNotFound, c.Path+" is not shared", v.Index)}
+	if !slices.Contains(s.store.Shares(), c.Path) {
+		return store.Result{Err: store.NewError(store.CodeKeyNotFound, c.Path+" is not shared", s.store.View().Index)}
 	}
-	s.store.SetShares(without(v.Shares, c.Path))
-	s.store.Publish(v.RaftIndex, v.RaftTerm)
+	s.store.SetShares(without(s.store.Shares(), c.Path))
 	return store.Result{}
 }
 
@@ -161,10 +159,10 @@ func differences(files, keys map[string]string) string {
 	return strings.Join(names, ", ")
 }
 
-// anyUnspeakable says of one of the keys why the v2 side cannot have it, "" if it can have all.
-func anyUnspeakable(keys map[string]string, dir string) string {
+// anyInvalidInV2 says of one of the keys why the v2 side cannot have it, "" if it can have all.
+func anyInvalidInV2(keys map[string]string, dir string) string {
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
-		if why := unspeakable(key, keys[key]); why != "" {
+		if why := invalidInV2(key, keys[key]); why != "" {
 			return why
 		}
 		for i := len(dir) + 1; i < len(key); i++ {

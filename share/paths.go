@@ -2,6 +2,7 @@ package share
 
 import (
 	"fmt"
+	"iter"
 	"path"
 	"slices"
 	"strings"
@@ -16,8 +17,14 @@ type Sharing struct{ store *store.Store }
 // New returns the Sharing of a store, which has the list.
 func New(s *store.Store) *Sharing { return &Sharing{s} }
 
-// Any reports whether anything is shared.
+// Any reports whether the published state shares anything. Any goroutine may call it.
 func (s *Sharing) Any() bool { return len(s.store.View().Shares) > 0 }
+
+// Active reports whether the applied state shares anything.
+func (s *Sharing) Active() bool { return len(s.store.Shares()) > 0 }
+
+// Publish shows the v2 side as of an entry that has changed both sides.
+func (s *Sharing) Publish(index, term uint64) { s.store.Publish(index, term) }
 
 // Write is a change of keys of the v3 API.
 type Write struct {
@@ -28,9 +35,23 @@ type Write struct {
 	Refresh bool
 }
 
+// NoEnd is the End of a range that has all keys from its first on.
+const NoEnd = "\x00"
+
+// meets reports whether the write is about a key in [from, end).
+func (w Write) meets(from, end string) bool {
+	if w.End == "" {
+		return from <= w.Key && w.Key < end
+	}
+	return w.Key < end && (w.End == NoEnd || max(from, w.Key) < w.End)
+}
+
 // of returns the shared directory that a key is in.
-func (s *Sharing) of(key string) (dir string, ok bool) {
-	for _, dir := range s.store.View().Shares {
+func (s *Sharing) of(key string) (dir string, ok bool) { return dirOf(s.store.Shares(), key) }
+
+// dirOf returns the one of the directories that a key is in.
+func dirOf(dirs []string, key string) (dir string, ok bool) {
+	for _, dir := range dirs {
 		if below(key, dir) {
 			return dir, true
 		}
@@ -42,11 +63,25 @@ func below(key, dir string) bool {
 	return len(key) > len(dir) && key[len(dir)] == '/' && key[:len(dir)] == dir
 }
 
+// overlap reports whether two paths are the same, or one lies below the other.
+func overlap(a, b string) bool { return a == b || below(a, b) || below(b, a) }
+
+// parents lists the directories between dir and a key below it.
+func parents(key, dir string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for i := len(dir) + 1; i < len(key); i++ {
+			if key[i] == '/' && !yield(key[:i]) {
+				return
+			}
+		}
+	}
+}
+
 // keysBelow is the range of all keys below a directory.
 func keysBelow(dir string) Write { return Write{Key: dir + "/", End: dir + "0", Delete: true} }
 
-// unspeakable says why v2 programs could not name a key or read its value, "" if they can.
-func unspeakable(key, value string) string {
+// invalidInV2 says why v2 programs could not name a key or read its value, "" if they can.
+func invalidInV2(key, value string) string {
 	switch {
 	case path.Clean(key) != key || !utf8.ValidString(key):
 		return fmt.Sprintf("%.100q is no path that v2 programs can name", key)

@@ -25,19 +25,25 @@ func (s *Sharing) appendWrites(writes []Write, e *eventhistory.Event) []Write {
 	wasFile, wasDir := e.PrevNode != nil && !e.PrevNode.Dir, e.PrevNode != nil && e.PrevNode.Dir
 	removed := e.Action == "delete" || e.Action == "compareAndDelete" || e.Action == "expire"
 	switch {
-	case removed && wasDir && shared:
-		return append(writes, keysBelow(key))
 	case removed && wasDir:
-		for _, dir := range s.store.View().Shares {
-			if dir == key || below(dir, key) || key == "" {
-				writes = append(writes, keysBelow(dir))
-			}
-		}
+		return append(writes, removeBelow(s.store.Shares(), key)...)
 	case !shared:
 	case removed, e.Node.Dir && wasFile:
 		return append(writes, Write{Key: key, Delete: true})
 	case !e.Node.Dir:
 		return append(writes, Write{Key: key, Value: *e.Node.Value, Refresh: e.Refresh})
+	}
+	return writes
+}
+
+// removeBelow returns the deletions of all shared keys below a v2 directory.
+func removeBelow(dirs []string, removed string) (writes []Write) {
+	for _, dir := range dirs {
+		if below(removed, dir) {
+			writes = append(writes, keysBelow(removed))
+		} else if overlap(removed, dir) {
+			writes = append(writes, keysBelow(dir))
+		}
 	}
 	return writes
 }

@@ -10,6 +10,9 @@ import (
 // SetShares says which directories the state shares from now on: see View.Shares.
 func (s *Store) SetShares(paths []string) { s.shares = paths }
 
+// Shares is View.Shares of what was applied.
+func (s *Store) Shares() []string { return s.shares }
+
 // Applied returns the root as it is now, which is not published yet, and how many changes wait to be.
 func (s *Store) Applied() (root *Node, changes int) { return s.tree.Root(), len(s.pending) }
 

@@ -5,42 +5,61 @@ import (
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 	"go.etcd.io/etcd/server/v3/etcdserver/apply"
+
+	"pando/share"
 )
 
-// Apply carries out one entry of the log, unless the database has its effect already. It returns the ID that the proposer gave
-// the entry, and the result for the proposer: an *apply.Result, or nil. wanted says whether somebody may wait for that.
+// Apply carries out one entry of the log, unless the database has its effect already. It returns
+// the ID that the proposer gave the entry, and the result for the proposer: an *apply.Result, or
+// nil. wanted says whether somebody may wait for that. The ranges of a transaction are read only if
+// this database's Server waits for them. After an error, nothing more may be applied.
 func (d *Database) Apply(index, term uint64, data []byte, wanted bool) (id uint64, result any, err error) {
 	r, err := Decode(data)
 	if err != nil {
 		return 0, nil, err
 	}
 	id = r.GetHeader().GetID()
-	switch shared := d.sharing.Any(); {
-	case passedOver(r):
+	var shares share.State
+	sharing := d.sharing.Active()
+	switch done := index <= d.index.ConsistentIndex(); {
+	case passedOver(r), done && !sharing:
 		return id, nil, nil
-	case index <= d.index.ConsistentIndex():
-		if shared {
-			err = d.again(index, term)
-		}
-		return id, nil, err
-	case shared:
-		if err := d.admitShared(r); err != nil {
+	case done:
+		return id, nil, d.replayRecord(index, term)
+	case sharing:
+		shares = d.sharing.Applied()
+		if err := d.admitShared(r, shares, lockingKV{d.kv}); err != nil {
 			return id, &apply.Result{Err: err}, nil
 		}
 	}
-	if r.Compaction == nil {
-		if err := d.awaitRoom(len(data)); err != nil {
-			return id, nil, err
-		}
+	need := d.costOf(r, shares)
+	if need.total() == 0 && r.Compaction == nil { // such as a user; a compaction never waits
+		need.other = int64(len(data))
 	}
-	d.index.SetConsistentApplyingIndex(index, term)
-	d.auth.applying(index)
-	d.revoking = r.LeaseRevoke != nil
-	done := d.applier.Apply(&apply.InternalRaftRequestWrapper{
-		InternalRaftRequest: r, SkipRangeExecution: !wanted && r.Txn != nil,
-	}, membership.ApplyBoth)
-	d.advance() // what was refused has written nothing
-	return id, done, nil
+	err = d.carryOut(index, term, need, func() bool {
+		result = d.execute(r, wanted)
+		if !sharing || d.entry.tx == nil {
+			return false
+		}
+		record := d.sharing.FromV3(index, term, finalWrites(d.entry.tx.Changes()), r.LeaseRevoke != nil)
+		d.keep(index, record)
+		return record != nil
+	})
+	return id, result, err
+}
+
+// execute has etcd's applier carry out a request.
+func (d *Database) execute(r *pb.InternalRaftRequest, wanted bool) *apply.Result {
+	request := &apply.InternalRaftRequestWrapper{InternalRaftRequest: r}
+	if r.Txn != nil {
+		_, asked := d.asked.Load(r.GetHeader().GetID())
+		request.SkipRangeExecution = !wanted || !asked
+	}
+	done := d.applier.Apply(request, membership.ApplyBoth)
+	if answer, ok := done.Resp.(*pb.TxnResponse); ok && d.entry.answer.exceeded {
+		return &apply.Result{Err: errAnswerLost(answer)}
+	}
+	return done
 }
 
 // passedOver reports whether a request means nothing here. The v2 tree has the members and the cluster's version, and how much time

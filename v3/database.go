@@ -47,8 +47,15 @@ type Database struct {
 
 	revision atomic.Int64 // the latest, for callers that must not wait; see keyFile
 
-	sharing  *share.Sharing
-	revoking bool // the entry at hand ends a lease
+	sharing   *share.Sharing
+	entry     entryKV      // kv, for carrying out entries
+	asked     sync.Map     // the IDs of the transactions whose answers this member waits for
+	showing   sync.RWMutex // held while v2 shows an entry that v3 does not show yet
+	abandoned *time.Timer  // see abandon
+
+	space       space
+	unsaved     unsaved
+	recordBytes atomic.Int64 // see records.go
 
 	closing sync.WaitGroup // files that were replaced, and are still read
 	disk    disk
@@ -230,8 +237,10 @@ func (d *Database) prepareToApply() error {
 	if err != nil {
 		return err
 	}
+	d.entry.WatchableKV = d.kv
+	d.trimRecords(0)
 	d.applier = apply.NewUberApplier(apply.ApplierOptions{
-		Logger: d.log, KV: sharedKV{d.kv, d}, AlarmStore: alarms, AuthStore: d.auth, Lessor: d.lessor, Cluster: membership.NewCluster(d.log),
+		Logger: d.log, KV: &d.entry, AlarmStore: alarms, AuthStore: d.auth, Lessor: d.lessor, Cluster: membership.NewCluster(d.log),
 		RaftStatus: nobody{}, ConsistentIndex: d.index, TxnModeWriteWithSharedBuffer: true, Backend: d.backend(),
 		QuotaBackendBytesCfg: noQuota, WarningApplyDuration: slowApply,
 	})
@@ -239,7 +248,7 @@ func (d *Database) prepareToApply() error {
 }
 
 // deleter is how leases delete their keys.
-func (d *Database) deleter() lease.TxnDelete { return sharedKV{d.kv, d}.Write(traceutil.TODO()) }
+func (d *Database) deleter() lease.TxnDelete { return d.entry.Write(traceutil.TODO()) }
 
 const (
 	minTTL    = 2 // seconds, the same on all members; Options.MinTTL may ask for more
@@ -275,6 +284,10 @@ func (d *Database) Cover(index, term uint64) (settle func()) {
 
 // Close writes what is not durable yet, and closes the file, if it is open. Nobody may use the Database any more.
 func (d *Database) Close() error {
+	if d.abandoned != nil {
+		d.abandoned.Stop()
+		return nil
+	}
 	d.closing.Wait()
 	file := d.backend()
 	if file == nil {

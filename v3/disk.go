@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.uber.org/zap"
 
 	"pando/fsys"
@@ -23,8 +24,8 @@ const (
 	// spare is how much room the file has beyond its last page; it gets spareStep more at a time.
 	spare     = 20 << 20
 	spareStep = 4 << 20
-	// fewSpare is how much is left when deletions are refused, too, and leastSpare when entries wait. That has to do for what was
-	// written since the last commit, a tenth of a second ago. A compaction goes on: it needs a few pages at a time.
+	// fewSpare is how much is left when deletions are refused, too, and leastSpare when entries wait. That is for the pages
+	// that a commit copies. A compaction goes on: it needs a few pages at a time.
 	fewSpare   = 12 << 20
 	leastSpare = 8 << 20
 )
@@ -35,15 +36,26 @@ var ErrStopped = errors.New("the database is closed")
 // Stop ends the wait for room on the disk. Whoever applies the log stops then, too.
 func (d *Database) Stop() { close(d.stop) }
 
-// awaitRoom returns when there is room for an entry of so many bytes.
-func (d *Database) awaitRoom(size int) error {
+// awaitRoom returns when the file has room for an entry.
+func (d *Database) awaitRoom(need cost) error {
+	if need.total() == 0 {
+		return nil
+	}
+	b := d.backend()
+	enough := func() bool {
+		all := need.plus(d.unsaved.get(b))
+		_, held := d.disk.room(d.path, b.Size(), pageFactor*all.total())
+		return fits(b, held, all)
+	}
+	if d.unsaved.get(b).total() < maxUnsaved && enough() {
+		return nil
+	}
 	for told := false; ; told = true {
-		b, entry := d.backend(), 2*int64(size)
-		if _, held := d.disk.room(d.path, b.Size(), entry, 0); held-b.SizeInUse() >= leastSpare+entry {
+		if d.unsaved.save(b); enough() {
 			return nil
 		}
 		if !told {
-			d.log.Error("the disk is full: this member stands still until there is room", zap.String("database", d.path))
+			d.log.Error("the disk is full: this member is paused until there is room", zap.String("database", d.path))
 		}
 		select {
 		case <-time.After(lookEvery):
@@ -53,6 +65,48 @@ func (d *Database) awaitRoom(size int) error {
 	}
 }
 
+// pageFactor allows for pages that are half empty.
+const pageFactor = 2
+
+// fits reports whether a file that holds so many bytes of the disk has room for a cost. Values and
+// records may need adjacent pages, which only the end of the file is sure to have.
+func fits(b backend.Backend, held int64, c cost) bool {
+	return held-b.SizeInUse() >= leastSpare+pageFactor*c.total() && held-b.Size() >= pageFactor*(c.values+c.records)
+}
+
+// maxUnsaved is how many bytes entries may write before the file is made to commit.
+const maxUnsaved = 64 << 20
+
+// unsaved is what entries have written since the file's last commit, and its size does not show
+// yet. A commit is noticed by a change of that size. Any goroutine may use it.
+type unsaved struct {
+	mu    sync.Mutex
+	cost  cost
+	inUse int64 // of the file, when cost was last zero
+}
+
+func (u *unsaved) get(b backend.Backend) cost { return u.add(b, cost{}) }
+
+// add counts an entry whose transaction is still open, and returns the sum.
+func (u *unsaved) add(b backend.Backend, c cost) cost {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if now := b.SizeInUse(); now != u.inUse {
+		u.cost, u.inUse = cost{}, now
+	}
+	u.cost = u.cost.plus(c)
+	return u.cost
+}
+
+// save commits the file, durably, and brings its size up to date.
+func (u *unsaved) save(b backend.Backend) {
+	b.ForceCommit()
+	u.mu.Lock()
+	u.cost = cost{}
+	u.mu.Unlock()
+	b.ForceCommit() // the pages that one commit frees count as free after the next
+}
+
 // lookEvery is how often the system is asked, unless the file has grown.
 const lookEvery = time.Second
 
@@ -60,14 +114,14 @@ const lookEvery = time.Second
 type disk struct {
 	mu     sync.Mutex
 	looked time.Time
-	free   int64 // bytes that others may take, less what was put since
+	free   int64 // bytes that others may take
 	held   int64 // bytes that the database's file has for itself, used or not
 	scarce bool  // it could not get as many as it should have
 }
 
-// room sees to it that the file at path has spare room, and room for an entry. It returns how much of the disk is free if some more
-// bytes are about to be written, and how much the file has for itself. size is up to where the file has pages; 0 if there is none.
-func (d *disk) room(path string, size, entry, more int64) (free, held int64) {
+// room sees to it that the file at path has spare room, and room for an entry. It returns how much of the disk is free,
+// and how much the file has for itself. size is up to where the file has pages; 0 if there is none.
+func (d *disk) room(path string, size, entry int64) (free, held int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if time.Since(d.looked) >= lookEvery || size > 0 && size+entry+spare > d.held && !d.scarce {
@@ -81,7 +135,6 @@ func (d *disk) room(path string, size, entry, more int64) (free, held int64) {
 			d.hold(path, size, entry+spare)
 		}
 	}
-	d.free -= more
 	return d.free, d.held
 }
 
@@ -97,7 +150,9 @@ func (d *disk) hold(path string, size, want int64) {
 	held, err := blocks(f)
 	if err == nil && held < size+want {
 		if err = syscall.Fallocate(int(f.Fd()), 0, 0, size+want+spareStep); err == nil || fsys.NoRoom(err) {
+			before := held
 			held, err = blocks(f)
+			d.free -= held - before
 		}
 	}
 	if err == nil {

@@ -21,6 +21,12 @@
 //	database.go   the file and what etcd keeps in it: opening, checking, closing
 //	apply.go      carrying out entries of the log
 //	members.go    the member list that etcd reads from the database
+//	commit.go     the transaction of an entry: when it shows, and what happens if it fails
+//	answer.go     the bound on the answer of a transaction
+//	admit.go      which requests a shared directory refuses
+//	shared.go     what v2 commands write into shared directories
+//	records.go    what is kept to replay the v2 side of shared writes
+//	cost.go       how much an entry writes
 //	server.go     the gRPC server, and what it needs of the member
 //	options.go    its options
 //	kv.go         ranges, writes, transactions, compaction

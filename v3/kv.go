@@ -88,7 +88,7 @@ func (s *Server) transact(ctx context.Context, r *pb.TxnRequest) (answer *pb.Txn
 	err = s.permitted(ctx, func(users auth.AuthStore, who *auth.AuthInfo) error {
 		return apply.CheckTxnAuth(users, who, nil, r)
 	}, func() error {
-		answer, _, err = txn.Txn(ctx, s.log, r, false, s.kv(), nil, false) // no leases: it writes nothing
+		answer, err = s.readTxn(ctx, r)
 		return err
 	})
 	return answer, err

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
@@ -71,7 +72,7 @@ type Server struct {
 	led     atomic.Pointer[context.Context] // ends when there is no leader; see whileLed
 	inside  *grpc.ClientConn
 	client  *clientv3.Client // on that connection
-	space   space
+	space   *space           // the database's
 	methods map[string]method
 	slow    *slowlog.Log
 	wg      sync.WaitGroup
@@ -85,7 +86,7 @@ type Server struct {
 // NewServer begins to serve a Database.
 func NewServer(m Member, d *Database, o Options) *Server {
 	o.QuotaBytes = d.options.QuotaBytes // see fitMap
-	s := &Server{member: m, db: d, options: o, log: o.Logger, secret: rand.Text(), slow: slowlog.New(o.Slow, o.Logger)}
+	s := &Server{member: m, db: d, space: &d.space, options: o, log: o.Logger, secret: rand.Text(), slow: slowlog.New(o.Slow, o.Logger)}
 	s.renewals, s.questions = make(chan *renewal, maxRenewals), make(chan struct{}, maxQuestions)
 	s.life, s.cancel = context.WithCancel(context.WithValue(context.Background(), ownKey{}, true))
 	s.rpc = grpc.NewServer(append(o.grpc(),
@@ -147,6 +148,7 @@ func (s *Server) header(revision int64) *pb.ResponseHeader {
 // read waits until a read shows what it has to.
 func (s *Server) read(ctx context.Context, serializable bool) error {
 	if err := s.member.AwaitV3(ctx); err != nil || serializable {
+		s.db.awaitShown()
 		return err
 	}
 	return s.member.BarrierV3(ctx)
@@ -154,8 +156,8 @@ func (s *Server) read(ctx context.Context, serializable bool) error {
 
 // write takes a request through the log.
 func (s *Server) write(ctx context.Context, r *pb.InternalRaftRequest) (*apply.Result, error) {
-	if err := s.reserveRoom(r); err != nil {
-		return nil, err
+	if !s.db.IsOpen() && s.db.reserve(cost{}) != "" { // the file itself needs room
+		return nil, rpctypes.ErrGRPCNoSpace
 	}
 	if err := s.member.OpenV3(ctx); err != nil {
 		return nil, err
@@ -164,7 +166,19 @@ func (s *Server) write(ctx context.Context, r *pb.InternalRaftRequest) (*apply.R
 	if err != nil {
 		return nil, err
 	}
+	if err := s.admitEarly(ctx, r); err != nil {
+		return nil, err
+	}
+	room, err := s.reserveRoom(r)
+	if err != nil {
+		return nil, err
+	}
+	if anyOp(r.Txn, isRange) {
+		s.db.asked.Store(r.Header.ID, nil)
+		defer s.db.asked.Delete(r.Header.ID)
+	}
 	done, took, err := s.member.ProposeV3(ctx, r.Header.ID, data)
+	s.space.release(room)
 	if t, ok := ctx.Value(timingKey{}).(*Timing); ok {
 		*t = took
 	}
@@ -177,9 +191,11 @@ func (s *Server) write(ctx context.Context, r *pb.InternalRaftRequest) (*apply.R
 
 // writeInTerm is write for what only the leader of that term may say.
 func (s *Server) writeInTerm(ctx context.Context, term uint64, r *pb.InternalRaftRequest) error {
-	if err := s.reserveRoom(r); err != nil {
+	room, err := s.reserveRoom(r)
+	if err != nil {
 		return err
 	}
+	defer s.space.release(room)
 	data, err := s.entry(ctx, r)
 	if err != nil {
 		return err

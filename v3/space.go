@@ -8,11 +8,13 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"go.etcd.io/etcd/server/v3/storage"
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.uber.org/zap"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"pando/share"
+	"pando/store"
 )
 
 // admit refuses a request that is too large. size is that of its log entry in bytes.
@@ -23,93 +25,149 @@ func (s *Server) admit(_ *pb.InternalRaftRequest, size int) error {
 	return nil
 }
 
-// charge estimates how many bytes a request adds to the database.
-var charge storage.BackendQuota
-
-// reserveRoom refuses a request for which there is no room. What makes room goes on for as long as possible. The error has etcd's
-// text and nothing more, because clients compare it, so the log says what to do.
-func (s *Server) reserveRoom(r *pb.InternalRaftRequest) error {
-	cost := 0
-	switch {
-	case r.Compaction != nil:
-		return nil
-	case r.Put != nil:
-		cost = charge.Cost(r.Put)
-	case r.Txn != nil:
-		cost = charge.Cost(r.Txn)
-	case r.LeaseGrant != nil:
-		cost = charge.Cost(r.LeaseGrant)
+// reserveRoom refuses a request for which there is no room. The error has etcd's text and nothing
+// more, because clients compare it, so the log says what to do. The caller passes the result to
+// space.release when the proposal has ended.
+func (s *Server) reserveRoom(r *pb.InternalRaftRequest) (cost, error) {
+	if r.Compaction != nil {
+		return cost{}, nil
 	}
-	why := s.shortage(int64(cost))
-	if cost > 0 || why != "" {
-		s.space.tell(s.log, why)
+	need := s.db.costOf(r, s.db.sharing.Published())
+	if s.db.reserve(need) != "" {
+		return cost{}, rpctypes.ErrGRPCNoSpace
 	}
-	if why != "" {
-		s.space.alarm.Store(int32(noSpaceRaised))
-		return rpctypes.ErrGRPCNoSpace
-	}
-	if cost > 0 {
-		s.space.alarm.Store(int32(noSpaceMeasured))
-	}
-	return nil
+	return need, nil
 }
 
-// shortage says why so many bytes cannot be put, and what to do; "" if they can. With 0 it is about requests that put nothing.
-func (s *Server) shortage(cost int64) string {
-	p := &s.space
+// Reserve refuses a v2 command for whose effect on shared directories there is no room. Otherwise
+// the room is kept until release, which the caller calls when the proposal has ended. Any goroutine
+// may call it.
+func (d *Database) Reserve(c *store.Command) (release func(), err error) {
+	var need cost
+	switch {
+	case !d.IsOpen():
+	case share.BeginsSharing(c):
+		need = d.costOfShare(c)
+	case d.sharing.Any():
+		need = d.costOfWrites(d.sharing.Published().Foresee(c)...)
+	}
+	if need.total() == 0 {
+		return func() {}, nil
+	}
+	return d.reserveShared(need)
+}
+
+func (d *Database) reserveShared(need cost) (release func(), err error) {
+	if d.reserve(need) != "" {
+		return nil, fmt.Errorf("%w: shared keys need %d bytes in the v3 database; the log says what to do",
+			rpctypes.ErrNoSpace, need.total())
+	}
+	return func() { d.space.release(need) }, nil
+}
+
+// reserve keeps room for an entry, or says why there is none. Entries that make room go on for as
+// long as possible.
+func (d *Database) reserve(need cost) (why string) {
+	p := &d.space
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	var used, size int64
-	if s.db.IsOpen() {
-		used, size = s.db.backend().SizeInUse(), s.db.backend().Size()
+	if why = d.shortage(need); why != "" {
+		p.tell(d.options.Logger, why)
+		p.alarm.Store(int32(noSpaceRaised))
+		return why
 	}
-	if quota := s.options.QuotaBytes; quota > 0 && used > 0 && cost > 0 {
-		s.db.withFile(func(b backend.Backend) { used = p.exceed(b, quota, cost) })
+	if need.values > 0 {
+		p.tell(d.options.Logger, "")
+		p.alarm.Store(int32(noSpaceMeasured))
+	}
+	p.reserved(need)
+	return ""
+}
+
+// shortage says why so many bytes cannot be put, and what to do; "" if they can.
+func (s *Server) shortage(bytes int64) string {
+	s.space.mu.Lock()
+	defer s.space.mu.Unlock()
+	return s.db.shortage(cost{values: bytes})
+}
+
+// shortage says why an entry has no room, and what to do; "" if it has. The caller holds space.mu.
+func (d *Database) shortage(need cost) string {
+	var size, used int64
+	b, quota := d.backend(), d.options.QuotaBytes
+	if d.IsOpen() && b != nil {
+		size = b.Size()
+	}
+	if quota > 0 && size > 0 && need.values > 0 {
+		d.withFile(func(b backend.Backend) { used = d.exceed(b, quota, need.values) })
 		if used > 0 {
-			return fmt.Sprintf("%d bytes are in use, and --quota-backend-bytes allows %d: delete keys and compact the history, or allow more", used, quota)
+			return fmt.Sprintf("%d bytes are in use, %d more are wanted, and --quota-backend-bytes allows %d: "+
+				"delete keys and compact the history, or allow more", used, need.values, quota)
 		}
 	}
-	free, held := s.db.disk.room(s.db.path, size, 0, 2*cost) // it is written to the log, too
-	if free >= diskReserve || cost == 0 && size > 0 && held-used >= fewSpare {
+	all := need.plus(d.space.reserved(cost{}))
+	free, held := d.disk.room(d.path, size, 0)
+	wanted := diskReserve + pageFactor*all.total()
+	if free >= wanted {
 		return ""
 	}
-	return fmt.Sprintf("the disk of %s has %d MiB free, and %d are needed: make room there", s.db.path, max(free, 0)>>20, diskReserve>>20)
+	if need.values == 0 && size > 0 && held-b.SizeInUse() >= fewSpare && fits(b, held, all.plus(d.unsaved.get(b))) {
+		return ""
+	}
+	return fmt.Sprintf("the disk of %s has %d MiB free, and %d are needed: make room there", d.path, max(free, 0)>>20, wanted>>20)
 }
 
 // space is what is known about the room for writes.
 type space struct {
-	mu     sync.Mutex
-	wanted int64     // by a request beyond the quota. Until it would fit, smaller ones are refused, too, and there is an alarm
-	forced time.Time // when the database was made to commit
-	told   time.Time // when the log was last told why writes are refused; zero if they are not
+	mu     sync.Mutex // may be held while the file commits
+	wanted int64      // by a request beyond the quota. Until it would fit, smaller ones are refused, too, and there is an alarm
+	forced time.Time  // when the database was made to commit
+	told   time.Time  // when the log was last told why writes are refused; zero if they are not
+
+	proposedMu sync.Mutex // the apply goroutine takes it, too
+	proposed   cost       // of this member's proposals that have not ended
 
 	alarm atomic.Int32 // a noSpace
 }
 
-// exceed returns how much is in use if so many bytes more would be beyond the quota, or 0.
-func (p *space) exceed(b backend.Backend, quota, cost int64) int64 {
-	enough := quota - max(cost, p.wanted)
-	if b.SizeInUse() > enough && time.Since(p.forced) >= lookEvery {
-		// What one commit frees is counted as free after the next one, which may be long in coming if nobody can put anything.
-		b.ForceCommit()
-		b.ForceCommit()
-		p.forced = time.Now()
+// reserved adds to what the proposals under way need, and returns the sum.
+func (p *space) reserved(more cost) cost {
+	p.proposedMu.Lock()
+	defer p.proposedMu.Unlock()
+	p.proposed = p.proposed.plus(more)
+	return p.proposed
+}
+
+func (p *space) release(c cost) { p.reserved(cost{-c.values, -c.records, -c.other}) }
+
+// exceed returns how much is in use if so many bytes more would be beyond the quota, or 0. Records
+// do not count: clients cannot delete them, and Reclaim bounds them.
+func (d *Database) exceed(b backend.Backend, quota, more int64) int64 {
+	p := &d.space
+	inUse := func() int64 {
+		proposed, unsaved := p.reserved(cost{}), d.unsaved.get(b)
+		savedRecords := max(0, d.recordBytes.Load()-unsaved.records)
+		return max(1, b.SizeInUse()-savedRecords) + unsaved.values + proposed.values
 	}
-	used := b.SizeInUse()
+	enough := quota - max(more, p.wanted)
+	used := inUse()
+	if used > enough && (p.wanted == 0 || time.Since(p.forced) >= lookEvery) {
+		d.unsaved.save(b) // no other commit may come while nobody can put anything
+		p.forced, used = time.Now(), inUse()
+	}
 	if used <= enough {
 		p.wanted = 0
 		return 0
 	}
-	p.wanted = max(p.wanted, min(cost, quota/8)) // one that is too large for the quota itself must not stop all others for ever
+	p.wanted = max(p.wanted, min(more, quota/8)) // one that is too large for the quota itself must not stop all others for ever
 	return used
 }
 
 const tellEvery = time.Minute
 
 // tell has the log say why writes are refused, at most once a minute, and when they are taken again.
+// The caller holds mu.
 func (p *space) tell(log *zap.Logger, why string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
 	switch {
 	case why == "" && p.told.IsZero() || time.Since(p.told) < tellEvery:
 	case why == "":
@@ -123,7 +181,7 @@ func (p *space) tell(log *zap.Logger, why string) {
 
 // roomForCopy refuses a defragmentation that would fill the disk: it writes what is in use into a new file.
 func (s *Server) roomForCopy() error {
-	free, _ := s.db.disk.room(s.db.path, s.db.backend().Size(), 0, 0)
+	free, _ := s.db.disk.room(s.db.path, s.db.backend().Size(), 0)
 	if need := s.db.backend().SizeInUse() + diskReserve; free < need {
 		return status.Errorf(codes.ResourceExhausted, "etcdserver: a defragmentation needs %d MiB on the disk of %s, where %d are free", need>>20, s.db.path, free>>20)
 	}

@@ -18,7 +18,13 @@
 // # Who publishes when
 //
 // A v2 write becomes visible with Publish, at the end of its batch. A v3 write becomes visible when
-// its transaction ends. A write in a shared directory is published in the tree before that.
+// its transaction ends.
+//
+// An entry that changes both halves is first applied to both, unseen: the tree is not published and
+// the transaction is still open. Then one function, commit in v3/commit.go, publishes the tree and
+// ends the transaction. v3's readers wait between the two steps, so nobody sees the entry in one
+// API and then misses it in the other. Sharing publishes nowhere else: it decides by the applied
+// state, and the end of a share or a replayed entry shows with its batch.
 //
 // # Files
 //

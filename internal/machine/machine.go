@@ -78,7 +78,7 @@ func (m *Machine) apply(index, term uint64, data []byte, wanted bool) (id uint64
 	if err != nil {
 		return 0, nil, err
 	}
-	if wanted || e.Kind != V2 || m.share.Any() { // only store.Replay can use the entry's own memory
+	if wanted || e.Kind != V2 || m.share.Active() { // only store.Replay can use the entry's own memory
 		e.detach()
 	}
 	if index >= m.oldRulesUntil {
@@ -108,7 +108,7 @@ func (m *Machine) applyV2(index, term uint64, e *Entry, wanted bool) (result any
 	case m.store.Etcd35Refuses(&e.Command):
 		e.detach()
 		return m.updateDirectory(index, term, e.Command), nil
-	case m.share.Any():
+	case m.share.Active():
 		return m.applyShared(index, term, e.Command)
 	case wanted:
 		return m.store.Apply(index, term, e.Command), nil

@@ -10,6 +10,9 @@ import (
 // etcdPublishes is the entry by which etcd 3.6 says who it is, before it serves anybody.
 const etcdPublishes = "cluster_member_attr_set"
 
+// Sharing tells what is shared.
+func (m *Machine) Sharing() *share.Sharing { return m.share }
+
 // applySharing begins or ends the sharing of a directory.
 func (m *Machine) applySharing(index, term uint64, c store.Command) (store.Result, error) {
 	if !share.BeginsSharing(&c) {
@@ -24,7 +27,7 @@ func (m *Machine) applySharing(index, term uint64, c store.Command) (store.Resul
 // applyShared applies a v2 command while directories are shared.
 func (m *Machine) applyShared(index, term uint64, c store.Command) (store.Result, error) {
 	result, writes := m.share.Apply(index, term, c)
-	return result, m.v3.Mirror(index, term, writes, func() { m.store.Publish(index, term) })
+	return result, m.v3.Mirror(index, term, writes, nil)
 }
 
 // isEtcd reports whether a member has said that it is no Pando which knows the v3 API.
@@ -32,11 +35,10 @@ func isEtcd(m store.Member) bool { return m.Name != "" && m.Pando < store.LevelV
 
 // endShares is called by the first entry that an etcd has written. From there on the log says of each side only what was done there.
 func (m *Machine) endShares() {
-	v := m.store.View()
-	if len(v.Shares) == 0 {
+	if !m.share.Active() {
 		return
 	}
-	m.log.Warn("etcd has written to this directory: nothing is shared by the two APIs any more, and their keys may differ", zap.Strings("shared before", v.Shares))
+	m.log.Warn("etcd has written to this directory: nothing is shared by the two APIs any more, and their keys may differ",
+		zap.Strings("shared before", m.store.Shares()))
 	m.store.SetShares(nil)
-	m.store.Publish(v.RaftIndex, v.RaftTerm)
 }

@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -15,6 +18,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/need"
+	"pando/test/harness/server"
 )
 
 // smallDisk is a directory with a file system of its own.
@@ -131,4 +135,53 @@ func TestFullDiskCostsOneMember(t *testing.T) {
 		t.Fatal(err)
 	}
 	sameKeys(t, c)
+}
+
+// TestSmallRequestsThatWriteMuch: the disk's room is compared with what a request would write.
+func TestSmallRequestsThatWriteMuch(t *testing.T) {
+	dir := smallDisk(t, "600m")
+	s := start(t, filepath.Join(dir, "data"), "--snapshot-count=100000")
+	c, ctx := connect(t, s), t.Context()
+	var again []clientv3.Op
+	for i := range 80 {
+		key := fmt.Sprint("/d/", i)
+		if _, err := c.Put(ctx, key, strings.Repeat("x", 1<<20)); err != nil {
+			t.Fatal(err)
+		}
+		again = append(again, clientv3.OpPut(key, "", clientv3.WithIgnoreValue()))
+	}
+	filler := fill(t, dir)
+	putUntil := func(want error) { // the server looks at the disk now and then
+		server.Until(t, fmt.Sprint("a put gives ", want), func() bool {
+			_, err := c.Put(ctx, "a", "1")
+			return errors.Is(err, want)
+		})
+	}
+	putUntil(rpctypes.ErrNoSpace)
+	info, err := os.Stat(filler)
+	if err == nil {
+		err = os.Truncate(filler, info.Size()-60<<20)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	putUntil(nil)
+	if _, err := c.Txn(ctx).Then(again...).Commit(); !errors.Is(err, rpctypes.ErrNoSpace) {
+		t.Errorf("all values again: %v", err)
+	}
+	if a := server.Do(t, s.Endpoint, http.MethodPut, "/v2/shares/d"); a.Status != http.StatusServiceUnavailable {
+		t.Errorf("sharing them: %v", a)
+	}
+	var all sync.WaitGroup
+	for _, put := range slices.Repeat(again, 3) {
+		all.Go(func() {
+			if _, err := c.Do(ctx, put); err != nil && !errors.Is(err, rpctypes.ErrNoSpace) {
+				t.Errorf("one value again: %v", err)
+			}
+		})
+	}
+	all.Wait()
+	if err := s.Stop(); err != nil {
+		t.Error(err)
+	}
 }

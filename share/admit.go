@@ -1,0 +1,88 @@
+package share
+
+import (
+	"fmt"
+	"slices"
+
+	"pando/store"
+)
+
+// Refusal is why a v3 request cannot be carried out: the v2 side could not hold its result.
+type Refusal struct {
+	Invalid bool // whatever the state is
+	Text    string
+}
+
+// Error is the text, for clients.
+func (r *Refusal) Error() string { return r.Text }
+
+// Admit is State.Admit of the applied state.
+func (s *Sharing) Admit(writes []Write) error { return s.Applied().Admit(writes) }
+
+// Admit returns a *Refusal for a v3 transaction that the v2 side cannot follow. writes are all that
+// the transaction will do.
+func (st State) Admit(writes []Write) error {
+	t := transaction{State: st, puts: map[string]bool{}}
+	for _, w := range writes {
+		if w.Delete {
+			t.deletions = append(t.deletions, w)
+		} else {
+			t.puts[w.Key] = true
+		}
+	}
+	for _, w := range writes {
+		dir, shared := dirOf(st.dirs, w.Key)
+		if w.Delete || !shared {
+			continue
+		}
+		const because = " is shared with the v2 API: "
+		if why := invalidInV2(w.Key, w.Value); why != "" {
+			return &Refusal{true, dir + because + why}
+		}
+		if why := t.conflict(w.Key, dir); why != "" {
+			return &Refusal{false, dir + because + why}
+		}
+	}
+	return nil
+}
+
+// transaction is the writes of a v3 transaction and the state that they meet.
+type transaction struct {
+	State
+	puts      map[string]bool
+	deletions []Write
+}
+
+// The reasons why a key cannot have a value. Each takes that key and the one in its way.
+const (
+	belowPut   = "%.100s cannot be below %.100s, which the same transaction writes"
+	belowValue = "%.100s cannot be below %.100s, which has a value"
+	aboveValue = "%.100s cannot have a value, because %.100s is below it"
+)
+
+// conflict says which value would be left above or below a key in dir; "" if none would.
+func (t *transaction) conflict(key, dir string) string {
+	for parent := range parents(key, dir) {
+		if t.puts[parent] {
+			return fmt.Sprintf(belowPut, key, parent)
+		}
+	}
+	n, reached := t.root.Lookup(inKeys(key))
+	there := key[:max(0, reached-len(store.KeysPrefix))]
+	if !n.Dir() && there != key && (!below(there, dir) || !t.removes(there)) {
+		return fmt.Sprintf(belowValue, key, there)
+	}
+	for file := range t.filesFrom(key, key+"/") {
+		if !t.removes(file) {
+			return fmt.Sprintf(aboveValue, key, file)
+		}
+	}
+	return ""
+}
+
+// removes reports whether the transaction deletes a key.
+func (t *transaction) removes(key string) bool {
+	return slices.ContainsFunc(t.deletions, func(w Write) bool {
+		return w.meets(key, key+"\x00") || t.lax && w.Key == key
+	})
+}

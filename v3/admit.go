@@ -1,0 +1,119 @@
+package v3
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/pkg/v3/traceutil"
+	"go.etcd.io/etcd/server/v3/auth"
+	"go.etcd.io/etcd/server/v3/etcdserver/apply"
+	"go.etcd.io/etcd/server/v3/etcdserver/txn"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"pando/share"
+)
+
+// admitShared refuses a request that the v2 side cannot follow, before any of it is done. It reads
+// no key for a caller without the rights, whom etcd's applier refuses: reading may take long, and a
+// refusal names keys.
+func (d *Database) admitShared(r *pb.InternalRaftRequest, shares share.State, kv mvcc.KV) error {
+	putsShared := func(op *pb.RequestOp) bool { return shares.Has(string(op.GetRequestPut().GetKey())) }
+	t := asTxn(r)
+	if !anyOp(t, putsShared) || !d.permits(r) {
+		return nil
+	}
+	err := shares.Admit(d.appendWrites(nil, kv, t))
+	var refused *share.Refusal
+	switch {
+	case !errors.As(err, &refused):
+		return err
+	case refused.Invalid:
+		return status.Error(codes.InvalidArgument, "etcdserver: "+refused.Text)
+	}
+	return status.Error(codes.FailedPrecondition, "etcdserver: "+refused.Text)
+}
+
+// admitEarly is admitShared before the proposal, for the transactions that Pando 1.0 judges
+// wrongly. While it is in the cluster, all members have to apply them as it does.
+func (s *Server) admitEarly(ctx context.Context, r *pb.InternalRaftRequest) error {
+	d := s.db
+	if !d.sharing.Lax() || !d.sharing.Any() || !anyOp(r.Txn, deletesEmptyRange) {
+		return nil
+	}
+	if err := s.member.BarrierV3(ctx); err != nil {
+		return err
+	}
+	return d.admitShared(r, d.sharing.Published(), d.kv)
+}
+
+func deletesEmptyRange(op *pb.RequestOp) bool {
+	r := op.GetRequestDeleteRange()
+	end := string(r.GetRangeEnd())
+	return end != "" && end != share.NoEnd && end <= string(r.Key)
+}
+
+// asTxn returns a put, a deletion or a transaction as a transaction, and nil for other requests.
+func asTxn(r *pb.InternalRaftRequest) *pb.TxnRequest {
+	var op pb.RequestOp
+	switch {
+	case r.Put != nil:
+		op.Request = &pb.RequestOp_RequestPut{RequestPut: r.Put}
+	case r.DeleteRange != nil:
+		op.Request = &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: r.DeleteRange}
+	default:
+		return r.Txn
+	}
+	return &pb.TxnRequest{Success: []*pb.RequestOp{&op}}
+}
+
+// anyOp reports whether an operation matches, in any branch and at any depth. t may be nil.
+func anyOp(t *pb.TxnRequest, matches func(*pb.RequestOp) bool) bool {
+	found := func(op *pb.RequestOp) bool { return matches(op) || anyOp(op.GetRequestTxn(), matches) }
+	return slices.ContainsFunc(t.GetSuccess(), found) || slices.ContainsFunc(t.GetFailure(), found)
+}
+
+// permits reports whether the caller has the rights for a request that asTxn knows.
+func (d *Database) permits(r *pb.InternalRaftRequest) bool {
+	who := &auth.AuthInfo{Username: r.GetHeader().GetUsername(), Revision: r.GetHeader().GetAuthRevision()}
+	return apply.CheckTxnAuth(d.auth, who, d.lessor, asTxn(r)) == nil
+}
+
+// appendWrites adds what a transaction will write. Nested comparisons, too, see the keys as they
+// were before it.
+func (d *Database) appendWrites(writes []share.Write, kv mvcc.KV, t *pb.TxnRequest) []share.Write {
+	for _, op := range d.chosenBranch(kv, t) {
+		if r := op.GetRequestPut(); r != nil {
+			writes = append(writes, share.Write{Key: string(r.Key), Value: string(r.Value)})
+		} else if r := op.GetRequestDeleteRange(); r != nil {
+			writes = append(writes, share.Write{Key: string(r.Key), End: string(r.RangeEnd), Delete: true})
+		} else if r := op.GetRequestTxn(); r != nil {
+			writes = d.appendWrites(writes, kv, r)
+		}
+	}
+	return writes
+}
+
+// chosenBranch has etcd evaluate the comparisons alone. Without operations that cannot fail.
+func (d *Database) chosenBranch(kv mvcc.KV, t *pb.TxnRequest) []*pb.RequestOp {
+	if len(t.Compare) == 0 {
+		return t.Success
+	}
+	answer, _, _ := txn.Txn(context.Background(), d.log, &pb.TxnRequest{Compare: t.Compare}, false, kv, nil, false)
+	if answer.Succeeded {
+		return t.Success
+	}
+	return t.Failure
+}
+
+// lockingKV reads under the lock of the write buffer instead of copying that buffer. It suits short
+// reads, and the apply goroutine, which has no writer to hold up.
+type lockingKV struct{ mvcc.KV }
+
+// Read implements mvcc.KV.
+func (k lockingKV) Read(_ mvcc.ReadTxMode, trace *traceutil.Trace) mvcc.TxnRead {
+	return k.KV.Read(mvcc.SharedBufReadTxMode, trace)
+}
