@@ -51,6 +51,7 @@ type Config struct {
 
 	Limits Limits
 	V3
+	Compare Compare
 
 	InitialCluster  []Member // by name; no name twice. For an empty data directory only, see CheckBootstrap
 	JoinExisting    bool     // --initial-cluster-state existing
@@ -217,6 +218,7 @@ func (f *flags) config() (*Config, error) {
 		return nil, err
 	}
 	var err error
+	c.Compare = f.compareConfig()
 	if c.V3, err = f.v3Config(); err != nil {
 		return nil, err
 	}

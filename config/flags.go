@@ -70,6 +70,7 @@ type flags struct {
 	cipherSuites                    suites
 	limits                          limitFlags
 	v3                              v3Flags
+	compare                         compareFlags
 }
 
 // group is a section of the help text.
@@ -93,6 +94,7 @@ func newFlags() *flags {
 	f.group("TLS", f.tlsFlags)
 	f.group("Limits", f.limitFlags)
 	f.group("etcd's v3 API", f.v3Flags)
+	f.group("Comparing the members' data", f.compareFlags)
 	f.group("Proxy", f.proxyFlags)
 	f.group("Unsafe", func(s *flag.FlagSet) {
 		s.BoolVar(&f.forceNewCluster, "force-new-cluster", false, "Drop all other members and go on alone with the data that is here.")

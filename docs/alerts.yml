@@ -24,6 +24,16 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} refuses writes because its log cannot grow. Make room; it goes on by itself."
+      - alert: PandoQuarantined
+        expr: pando_quarantined{job="pando"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} serves no keys because its data differs from the others'. Replace the member."
+      - alert: PandoMembersDiffer
+        expr: pando_members_differing{job="pando"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has found that the members' data differs. Its log says what to do: look for CORRUPT."
       - alert: PandoSlowDisk
         expr: histogram_quantile(0.99, sum by (le, instance) (rate(pando_wal_fsync_duration_seconds_bucket{job="pando"}[5m]))) > 0.1
         for: 10m

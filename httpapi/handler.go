@@ -27,6 +27,7 @@ type handler struct {
 	bodies    budget
 	watchers  budget
 	backups   budget
+	alarms    func() Alarms
 
 	observer     Observer
 	keysAnswered func(method string, status int, took time.Duration)

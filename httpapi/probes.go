@@ -28,7 +28,7 @@ func (h *handler) live() []probe {
 // ready are the checks of /readyz. Clients are kept away from a member that fails one.
 func (h *handler) ready() []probe {
 	return []probe{
-		{"data_corruption", passed}, // nothing that is damaged is served
+		{"data_corruption", func(context.Context) error { return h.alarms().Quarantine }},
 		{"serializable_read", func(ctx context.Context) error {
 			ctx, cancel := context.WithTimeout(ctx, probePatience)
 			defer cancel()

@@ -104,6 +104,8 @@ type Options struct {
 	V3 func() string
 	// OpenV3 makes the v3 API ready, so that directories can be shared with it; the error is a *Failure. nil: /v2/shares is not served.
 	OpenV3 func(ctx context.Context) error
+	// Alarms is asked by /health and /readyz; nil: there are none.
+	Alarms func() Alarms
 	// Pprof serves the profiles of the process below /debug/pprof.
 	Pprof bool
 	// Now is the clock that a TTL begins at and that remaining TTLs are shown by; nil is time.Now.
@@ -117,6 +119,9 @@ func New(s Server, o Options) http.Handler {
 	}
 	if o.Now == nil {
 		o.Now = time.Now
+	}
+	if o.Alarms == nil {
+		o.Alarms = func() Alarms { return Alarms{} }
 	}
 	if o.Observer == nil {
 		o.Observer = noObserver{}
@@ -148,6 +153,7 @@ func New(s Server, o Options) http.Handler {
 		remoteBackups: o.RemoteBackups,
 		self:          o.Self,
 
+		alarms:       o.Alarms,
 		engineStatus: o.EngineStatus,
 		setLogLevel:  o.SetLogLevel,
 		keysAnswered: o.Observer.Route("keys"),

@@ -34,18 +34,45 @@ func serveVersion(s Server, v3 func() string) http.HandlerFunc {
 	}
 }
 
+// Alarms is what is wrong with a member's data.
+type Alarms struct {
+	NoSpace       bool  // the v3 API has no room for keys
+	MembersDiffer bool  // some member's data differs from another's
+	Quarantine    error // why this member serves no keys; nil if it does
+}
+
 // serveHealth answers at once: docs/spec/cluster.md, section 6. A header says which members are not Pando, if
-// that has consequences.
+// that has consequences. As in etcd 3.5, exclude names an alarm that does not count, and with
+// serializable=true a member needs no leader.
 func (h *handler) serveHealth(w http.ResponseWriter, r *http.Request) {
 	if others := h.server.NotPando(); others != nil {
 		w.Header()["X-Pando-Mixed-With"] = []string{cmp.Or(strings.Join(others, ", "), "nobody any more")}
 	}
-	if !h.server.Healthy() {
+	query, alarms := r.URL.Query(), h.alarms()
+	if alarms.MembersDiffer {
+		w.Header()["X-Pando-Alarm"] = []string{"CORRUPT"}
+	}
+	if name := alarms.worst(query["exclude"]); name != "" {
+		http.Error(w, `{"health": "false", "reason": "ALARM `+name+`"}`, http.StatusServiceUnavailable)
+		return
+	}
+	if query.Get("serializable") != "true" && !h.server.Healthy() {
 		http.Error(w, `{"health": "false"}`, http.StatusServiceUnavailable)
 		return
 	}
 	w.Header()["Content-Type"] = typeText
 	_, _ = io.WriteString(w, `{"health": "true"}`)
+}
+
+// worst names the alarm that makes this member unhealthy, "" if there is none but those excluded.
+func (a Alarms) worst(excluded []string) string {
+	switch {
+	case a.Quarantine != nil && !slices.Contains(excluded, "CORRUPT"):
+		return "CORRUPT"
+	case a.NoSpace && !slices.Contains(excluded, "NOSPACE"):
+		return "NOSPACE"
+	}
+	return ""
 }
 
 // serveMachines lists the client URLs of all members: docs/spec/cluster.md, section 3.

@@ -27,6 +27,10 @@ type State struct {
 	HistoryEvents     int    // in the window of past events
 	KeyNodes, KeyData int64  // of the key space: files and directories; bytes of names and values
 	Peers             []Peer
+
+	Quarantined bool      // this member serves no keys, because its data differs
+	Differing   int       // members with the alarm CORRUPT
+	Agreed      time.Time // when this member last found its data equal to a majority's
 }
 
 // Peer is another member.
@@ -64,6 +68,9 @@ var (
 	term          = describe("pando_raft_term", "Term of the log.")
 	applied       = describe("pando_raft_applied_index", "Index of the last log entry that was applied.")
 	diskFull      = describe("pando_disk_full", "1 while writes are refused because the log cannot grow, else 0.")
+	quarantined   = describe("pando_quarantined", "1 while this member serves no keys because its data differs from the others', else 0.")
+	differing     = describe("pando_members_differing", "Members for which this one has raised the alarm CORRUPT.")
+	agreed        = describe("pando_members_agreed_timestamp_seconds", "When this member last found its data equal to a majority's; 0 if not since its start.")
 	historyEvents = describe("pando_history_events", "Events in the window that watchers may look back on.")
 	historyWindow = describe("pando_history_window_seconds", "How far back that window reaches at least; events from before the start do not count.")
 	treeKeys      = describe("pando_tree_keys", "Files and directories in the key space, hidden ones too.")
@@ -79,6 +86,7 @@ func (s *state) Describe(c chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		hasLeader, isLeader, pending, descriptors, reads, readsFailed, writes, writesFailed, expires, watchRequests, etcdWatchers,
 		watchers, term, applied, diskFull, historyEvents, historyWindow, treeKeys, treeBytes, peerActive, peerLatency, peerAppends, build,
+		quarantined, differing, agreed,
 	} {
 		c <- d
 	}
@@ -105,6 +113,9 @@ func (s *state) Collect(c chan<- prometheus.Metric) {
 	gauge(term, float64(now.Term))
 	gauge(applied, float64(now.Applied))
 	gauge(diskFull, number(now.DiskFull))
+	gauge(quarantined, number(now.Quarantined))
+	gauge(differing, float64(now.Differing))
+	gauge(agreed, float64(max(now.Agreed.UnixMilli(), 0))/1000)
 	gauge(historyEvents, float64(now.HistoryEvents))
 	gauge(historyWindow, s.history.window(time.Now()).Seconds())
 	gauge(treeKeys, float64(now.KeyNodes))

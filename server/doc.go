@@ -9,6 +9,7 @@
 //	peers.go             connections to the other members, as the tree lists them
 //	bootstrap.go join.go how a member without data begins, alone or by what others say
 //	housekeeping.go      what a member writes by itself, and the clock that keys expire by
+//	equal.go             comparing this member with the others, and its quarantine
 //	mixed.go             members that are etcd
 //	observe.go           metrics and statistics; overview.go has those of the page
 //	v3*.go               etcd's v3 API (package v3), and the adapter through which it uses the member

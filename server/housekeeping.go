@@ -42,6 +42,9 @@ func (s *server) housekeeping() {
 	// one has index 4 as in the reference. A member of a cluster cannot know how
 	// long they take.
 	if !s.alone() {
+		if s.equal.FirstCheck(); s.life.Err() != nil {
+			return
+		}
 		close(s.open)
 		s.publish()
 	} else {

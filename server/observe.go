@@ -44,7 +44,7 @@ func (s *server) api(setLogLevel func(name string) bool) http.Handler {
 		CORS: s.cfg.CORS, Auth: s.auth, Logger: s.logs.Named(logAPI), Slow: s.cfg.SlowRequest, Pprof: s.cfg.EnablePprof,
 		Now: hostTime, Limits: portLimits(s.cfg),
 		Observer: s.metrics, Metrics: s.metrics, Statistics: &statistics{s, time.Now()},
-		EngineStatus: s.engineStatus, SetLogLevel: setLogLevel,
+		EngineStatus: s.engineStatus, SetLogLevel: setLogLevel, Alarms: s.alarms,
 		Backup: s.backup, RemoteBackups: s.cfg.RemoteBackups, Self: self, Page: s.page(),
 	})
 }
@@ -102,6 +102,7 @@ func (s *server) state() metrics.State {
 		Operations: s.store.Counted(),
 		Watches:    hub.Asked(), Watchers: hub.Watchers(), HistoryEvents: hub.Len(),
 		KeyNodes: size.Nodes, KeyData: size.Bytes,
+		Quarantined: s.equal.Refusal() != nil, Differing: len(s.equal.Differing()), Agreed: s.equal.Agreed(),
 	}
 	for _, m := range v.Members() {
 		if m.ID != st.MemberID {

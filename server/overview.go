@@ -47,6 +47,8 @@ type memberOverview struct {
 	Connected  bool          `json:"connected"`
 	Learner    bool          `json:"learner"` // has no vote yet
 	Status     *memberStatus `json:"status"`  // null: it did not answer, or is an etcd
+	// Differs says how its data differs from the others', and what to do.
+	Differs string `json:"differs,omitempty"`
 }
 
 // overview answers how all members are, from any of them.
@@ -97,6 +99,9 @@ func (o *overview) look() clusterOverview {
 func (o *overview) lookAt(ctx context.Context, m store.Member, self bool) memberOverview {
 	seen := memberOverview{ID: raft.FormatID(m.ID), Name: m.Name, ClientURLs: m.ClientURLs, PeerURLs: m.PeerURLs}
 	seen.Learner = slices.Contains(o.node.Learners(), m.ID)
+	if found, ok := o.equal.Verdict().Findings[m.ID]; ok {
+		seen.Differs = found.Kind.Advice()
+	}
 	if self {
 		now := o.status()
 		seen.Connected, seen.Status = true, &now

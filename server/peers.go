@@ -30,6 +30,7 @@ type peers struct {
 	node         *raft.Node
 	certs        *tlsconfig.Source // for https peer URLs; set before start, as is the transport's logger
 	transportLog *zap.Logger
+	maySend      func(to uint64) error // a snapshot
 
 	transport atomic.Pointer[transport.Transport]
 
@@ -144,6 +145,9 @@ func (p *peers) SendSnapshot(ctx context.Context, to uint64, m *raftpb.Message, 
 	t := p.transport.Load()
 	if t == nil {
 		return errNotConnected
+	}
+	if err := p.maySend(to); err != nil {
+		return err
 	}
 	if p.store.View().V3 {
 		// An earlier version would read all of it before it finds that the database is more than it understands.

@@ -18,6 +18,7 @@ import (
 	"pando/eventhistory"
 	"pando/front"
 	"pando/httpapi"
+	"pando/internal/equal"
 	"pando/internal/machine"
 	"pando/metrics"
 	"pando/raft"
@@ -41,6 +42,7 @@ type server struct {
 	node    *raft.Node
 	first   bool // the data directory was empty
 	peers   *peers
+	equal   *equal.Checker
 	metrics *metrics.Metrics
 	syncs   syncTimes
 	// transport is the way to the other members; peers decides who they are.
@@ -90,12 +92,15 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	s.metrics = metrics.New(config.Version, s.store.Hub().Span, s.state)
 	s.life, s.cancel = context.WithCancel(noContext)
 	s.peers = newPeers(s.store, s.log)
+	s.equal = s.newChecker()
+	s.peers.maySend = s.equal.MaySendSnapshot
 	s.peers.certs, s.peers.transportLog = certs.peers, s.logs.Named(logTransport)
 	s.machine = machine.New(machine.Options{
 		Store: s.store, Database: filepath.Join(cfg.SnapDir, "db"), V3: s.v3Options(),
-		Logger: s.log, Published: s.peers.updateConnections,
+		Logger: s.log, Published: s.peers.updateConnections, Checkpoint: s.equal.Checkpoint,
 	})
 	if err := s.startNode(); err != nil {
+		s.equal.Close()
 		bound.close()
 		return nil, errors.Join(err, s.machine.Database().Close())
 	}
@@ -184,6 +189,10 @@ func (s *server) startNode() error {
 	if s.transport, err = s.peers.start(node, cfg.AdvertisePeer, cfg.Election, begin.joined); err != nil {
 		return errors.Join(err, node.Close())
 	}
+	if err := s.equal.Start(compared{s}); err != nil {
+		s.transport.Stop()
+		return errors.Join(err, node.Close())
+	}
 	return nil
 }
 
@@ -197,6 +206,7 @@ func (s *server) peerHandler() http.Handler {
 	mux.Handle(membersPath, s.transport.Questions(s.answerChange))
 	mux.Handle(statusPath, s.transport.Questions(s.answerStatus))
 	mux.Handle(v3Path, s.transport.Questions(s.answerV3))
+	mux.Handle(equal.Path, s.transport.Questions(s.equal.Answer))
 	mux.Handle("/version", s.versionForPeers(others))
 	mux.Handle("/raft/probing", others) // which tells the host's clock
 	mux.Handle("/", others)
@@ -217,6 +227,7 @@ const drain = 3 * time.Second
 // of the data directory.
 func (s *server) Close() error {
 	s.cancel()
+	s.equal.Close()
 	ctx, cancel := context.WithTimeout(noContext, drain)
 	defer cancel()
 	s.handOver(ctx)
@@ -373,8 +384,8 @@ func (s *server) failure(err error, began time.Time) error {
 	}
 }
 
-// WaitReady waits until keys may be served.
-func (s *server) WaitReady(ctx context.Context) error {
+// awaitOpen waits until the log has been replayed and the members have been compared.
+func (s *server) awaitOpen(ctx context.Context) error {
 	select {
 	case <-s.open:
 		return nil
@@ -410,11 +421,11 @@ func (s *server) MemberID() uint64 { return s.node.Status().MemberID }
 // Leader is the leader's ID, 0 if none is known.
 func (s *server) Leader() uint64 { return s.node.Status().Leader }
 
-// Healthy reports whether writes can be expected to succeed now: somebody leads
-// and the log can grow.
+// Healthy reports whether writes can be expected to succeed now: somebody leads,
+// the log can grow, and this member is not quarantined.
 func (s *server) Healthy() bool {
 	st := s.node.Status()
-	return st.Leader != 0 && !st.DiskFull && !st.OutOfTouch
+	return st.Leader != 0 && !st.DiskFull && !st.OutOfTouch && s.equal.Refusal() == nil
 }
 
 // barrier is what reads wait for in a cluster with etcd members: a SYNC at a time

@@ -77,7 +77,7 @@ func (s v3Adapter) awaitCapable(ctx context.Context) error {
 
 // AwaitV3 waits until keys may be served.
 func (s v3Adapter) AwaitV3(ctx context.Context) error {
-	if err := s.WaitReady(ctx); err != nil || s.machine.Database().IsOpen() {
+	if err := s.awaitOpen(ctx); err != nil || s.machine.Database().IsOpen() {
 		return v3Failure(err)
 	}
 	if file := s.foreignKeys(); file != "" {

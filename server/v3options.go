@@ -20,6 +20,7 @@ func (s *server) v3Options() v3.Options {
 		AuthToken: c.AuthToken, AnyToken: c.V3ByDefault, AuthTokenTTL: c.AuthTokenTTL, BcryptCost: c.BcryptCost,
 		MinTTL:        s.cfg.Election * 3 / 2, // a lease outlasts an election
 		ConfirmLeader: func(ctx context.Context) error { return s.node.ConfirmLeader(ctx) },
+		Comparison:    s.equal,
 		Verify: func(ctx context.Context, user, address string, check func() bool) error {
 			return s.auth.Verify(ctx, auth.Credentials{User: user, From: address}, check)
 		},

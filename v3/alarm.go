@@ -38,7 +38,24 @@ func (s *Server) alarms() ([]*pb.AlarmMember, error) {
 	if s.alarmed() {
 		all = append(all, &pb.AlarmMember{MemberID: s.member.StatusV3().MemberID, Alarm: pb.AlarmType_NOSPACE})
 	}
+	for _, id := range s.differing() {
+		all = append(all, &pb.AlarmMember{MemberID: id, Alarm: pb.AlarmType_CORRUPT})
+	}
 	return all, err
+}
+
+// differing lists the members whose data was found to differ.
+func (s *Server) differing() []uint64 {
+	if s.options.Comparison == nil {
+		return nil
+	}
+	return s.options.Comparison.Differing()
+}
+
+// NoSpaceAlarm reports whether the alarm NOSPACE is raised and room is still short. A member that
+// fails its health check gets no writes, so this must end without one.
+func (s *Server) NoSpaceAlarm() bool {
+	return s.db.IsOpen() && noSpace(s.space.alarm.Load()) != noSpaceDisarmed && s.OutOfSpace()
 }
 
 // OutOfSpace reports whether this member refuses new keys for want of room.
@@ -89,6 +106,10 @@ func (m *maintenanceServer) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.
 	for _, a := range all {
 		disarm := r.Action == pb.AlarmRequest_DEACTIVATE
 		if a.Alarm != r.Alarm && (disarm || r.Alarm != pb.AlarmType_NONE) || disarm && a.MemberID != r.MemberID {
+			continue
+		}
+		if disarm && a.Alarm == pb.AlarmType_CORRUPT && slices.Contains(m.s.differing(), a.MemberID) {
+			m.s.options.Comparison.Request() // only a comparison ends this alarm
 			continue
 		}
 		if disarm && outOfSpace(a) {

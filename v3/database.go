@@ -57,6 +57,8 @@ type Database struct {
 	unsaved     unsaved
 	recordBytes atomic.Int64 // see records.go
 
+	defragmenting atomic.Int32 // calls under way; see ErrDefragmenting
+
 	closing sync.WaitGroup // files that were replaced, and are still read
 	disk    disk
 	stop    chan struct{} // closed by Stop

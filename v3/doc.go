@@ -54,6 +54,8 @@
 //	addressspace.go  a memory map that fits
 //	compact.go    forgetting old revisions
 //	alarm.go      alarms
+//	digest.go     the hash by which members are compared
+//	quarantine.go what a member that differs still answers
 //	maintenance.go  status, hashes, snapshots and defragmentation
 //	cluster.go    the members, and who leads
 //	inside.go     the server's own client, for locks, elections and the gateway

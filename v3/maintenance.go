@@ -69,6 +69,8 @@ func (m *maintenanceServer) Defragment(context.Context, *pb.DefragmentRequest) (
 		if err := m.s.roomForCopy(); err != nil {
 			return nil, err
 		}
+		m.s.db.defragmenting.Add(1)
+		defer m.s.db.defragmenting.Add(-1)
 		var err error
 		m.s.db.withFile(func(b backend.Backend) { err = b.Defrag() })
 		if err != nil {

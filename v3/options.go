@@ -46,6 +46,8 @@ type Options struct {
 	// passwords are applied. Without it they are applied as by etcd 3.5.
 	Store *store.Store
 
+	Comparison Comparison // nil: members are not compared
+
 	Observer Observer
 	Slow     time.Duration // after which a call is logged; 0: none is
 	Logger   *zap.Logger

@@ -90,7 +90,8 @@ func NewServer(m Member, d *Database, o Options) *Server {
 	s.renewals, s.questions = make(chan *renewal, maxRenewals), make(chan struct{}, maxQuestions)
 	s.life, s.cancel = context.WithCancel(context.WithValue(context.Background(), ownKey{}, true))
 	s.rpc = grpc.NewServer(append(o.grpc(),
-		grpc.ChainUnaryInterceptor(s.observeUnary, s.admitUnary), grpc.ChainStreamInterceptor(s.observeStream, s.admitStream))...)
+		grpc.ChainUnaryInterceptor(s.observeUnary, s.quarantineUnary, s.admitUnary),
+		grpc.ChainStreamInterceptor(s.observeStream, s.quarantineStream, s.admitStream))...)
 	pb.RegisterKVServer(s.rpc, s)
 	pb.RegisterWatchServer(s.rpc, &watchServer{s: s})
 	pb.RegisterLeaseServer(s.rpc, &leaseServer{s: s})
@@ -206,6 +207,9 @@ func (s *Server) writeInTerm(ctx context.Context, term uint64, r *pb.InternalRaf
 
 // entry is a request as it stands in the log.
 func (s *Server) entry(ctx context.Context, r *pb.InternalRaftRequest) ([]byte, error) {
+	if err := quarantined(s.serving()); err != nil && r.Authenticate == nil {
+		return nil, err // a quarantined member neither ends leases nor compacts
+	}
 	r.Header = &pb.RequestHeader{ID: s.member.NextID()}
 	if err := s.identify(ctx, r); err != nil {
 		return nil, err

@@ -20,6 +20,9 @@ type Options struct {
 	Logger   *zap.Logger
 	// Published is called after each batch has become visible. It may be nil.
 	Published func()
+	// Checkpoint is called with both halves at each store.Checkpoint that is not replayed. It may
+	// be nil.
+	Checkpoint func(*store.View, *v3.Database)
 }
 
 // Machine implements raft.StateMachine and raft.Hooks, which say how its methods are called.
@@ -29,6 +32,7 @@ type Machine struct {
 	share     *share.Sharing
 	log       *zap.Logger
 	published func()
+	check     func(*store.View, *v3.Database)
 	skipped   skipped
 
 	// Owned by whoever applies.
@@ -53,7 +57,7 @@ func New(o Options) *Machine {
 	o.V3.Store = o.Store
 	return &Machine{
 		store: o.Store, share: sharing, v3: v3.New(o.Database, sharing, o.V3),
-		log: o.Logger, published: o.Published,
+		log: o.Logger, published: o.Published, check: o.Checkpoint,
 	}
 }
 
@@ -88,6 +92,9 @@ func (m *Machine) apply(index, term uint64, data []byte, wanted bool) (id uint64
 	switch e.Kind {
 	case V2:
 		result, err = m.applyV2(index, term, &e, wanted)
+		if wanted && e.Command.IsCheckpoint() && m.check != nil {
+			m.check(m.store.AppliedView(index, term), m.v3)
+		}
 	case Attributes:
 		result = m.applyAttributes(index, term, e.Command)
 	case OpenV3:

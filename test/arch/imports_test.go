@@ -46,12 +46,15 @@ var mayImport = map[string][]string{
 	"client":         {"urls"},
 	"backup":         {"config", "fsys", "raft/recovery", "raft/wal", "snapshot", "store"},
 	"ctl":            {"client", "config", "backup", "snapshot", "store"},
-	"server":         {"internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui"},
+	"server":         {"internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui"},
 	"process":        {"config"},
 	"command":        {"config", "etcdversion", "raft", "server", "bench", "process", "ctl"},
 	"":               {"command"}, // main
 
 	"internal/machine": {"raft", "share", "snapshot", "store", "v3"},
+
+	"internal/equal":         {"internal/equal/verdict", "store", "v3"},
+	"internal/equal/verdict": {"fsys"},
 
 	"packaging/inventory": {},
 }

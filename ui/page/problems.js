@@ -29,6 +29,11 @@ function running({ members }) {
 
 // troubles are what a member may have, the worst first.
 const troubles = [{
+  has: (m) => m.differs,
+  text: (m) => `The data of ${m.name} differs`,
+  help: (m) => `It ${m.differs}.`,
+  page: 'troubleshooting.md#members-differ',
+}, {
   has: (m) => m.name && !m.connected,
   text: (m) => `${m.name} cannot be reached`,
   help: (m, now) => `${running(now)} Is it running? Is the way to its peer URL open?`,

@@ -1,0 +1,58 @@
+package config
+
+import (
+	"flag"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Compare says when a member compares its data with the others'.
+type Compare struct {
+	AtStart bool
+	Every   time.Duration // 0: not periodically
+}
+
+// compareFlags are etcd's flags for corruption checks, as given.
+type compareFlags struct {
+	initial, compact              bool
+	every, oldEvery               goTime
+	compactEvery, oldCompactEvery goTime
+	gates                         string
+}
+
+func (f *flags) compareFlags(s *flag.FlagSet) {
+	c := &f.compare
+	c.every, c.oldEvery, c.compactEvery, c.oldCompactEvery = 300_000, 300_000, 60_000, 60_000
+	s.BoolVar(&c.initial, "experimental-initial-corrupt-check", true, "Compare this member's data with the others' before it serves keys.")
+	s.Var(&c.every, "corrupt-check-time", "`Time` between two comparisons of the members' data. 0: none.")
+	s.Var(&c.oldEvery, "experimental-corrupt-check-time", "The old name of --corrupt-check-time.")
+	s.BoolVar(&c.compact, "experimental-compact-hash-check-enabled", false, "Compare at least as often as --compact-hash-check-time says.")
+	s.Var(&c.compactEvery, "compact-hash-check-time", "`Time` between two comparisons, if that check is enabled.")
+	s.Var(&c.oldCompactEvery, "experimental-compact-hash-check-time", "The old name of --compact-hash-check-time.")
+	s.StringVar(&c.gates, "feature-gates", "", "`Switches` as etcd 3.6 names them: InitialCorruptCheck=false,CompactHashCheck=true. Others are ignored.")
+}
+
+// compareConfig reads the flags. The newer spelling of a setting wins.
+func (f *flags) compareConfig() Compare {
+	c := f.compare
+	gates := map[string]*bool{"InitialCorruptCheck": &c.initial, "CompactHashCheck": &c.compact}
+	for gate := range strings.FieldsFuncSeq(c.gates, func(r rune) bool { return r == ',' }) {
+		name, value, _ := strings.Cut(strings.ReplaceAll(gate, " ", ""), "=")
+		if on, err := strconv.ParseBool(value); err == nil && gates[name] != nil {
+			*gates[name] = on
+		} else {
+			f.warn(noMeaning, gate+" in "+f.from["feature-gates"])
+		}
+	}
+	if !f.given("corrupt-check-time") {
+		c.every = c.oldEvery
+	}
+	if !f.given("compact-hash-check-time") {
+		c.compactEvery = c.oldCompactEvery
+	}
+	if c.compact && c.compactEvery > 0 && (c.every == 0 || c.compactEvery < c.every) {
+		c.every = c.compactEvery
+	}
+	return Compare{AtStart: c.initial, Every: c.every.duration()}
+}

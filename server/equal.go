@@ -1,0 +1,91 @@
+package server
+
+import (
+	"context"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+
+	"pando/httpapi"
+	"pando/internal/equal"
+	"pando/store"
+)
+
+// newChecker returns what compares this member's data with the others'.
+func (s *server) newChecker() *equal.Checker {
+	return equal.New(equal.Options{
+		AtStart: s.cfg.Compare.AtStart, Every: s.cfg.Compare.Every, Election: s.cfg.Election,
+		DataDir: s.cfg.DataDir, Forget: s.cfg.ForceNewCluster, Logger: s.log,
+	})
+}
+
+// WaitReady waits until keys may be served. A quarantined member refuses.
+func (s *server) WaitReady(ctx context.Context) error {
+	if err := s.awaitOpen(ctx); err != nil {
+		return err
+	}
+	if err := s.equal.Refusal(); err != nil {
+		return &httpapi.Failure{Status: http.StatusServiceUnavailable, Cause: err.Error()}
+	}
+	return nil
+}
+
+// alarms is what /health and /readyz report.
+func (s *server) alarms() httpapi.Alarms {
+	return httpapi.Alarms{
+		NoSpace:       s.v3.server != nil && s.v3.server.NoSpaceAlarm(),
+		MembersDiffer: len(s.equal.Verdict().Findings) > 0,
+		Quarantine:    s.equal.Refusal(),
+	}
+}
+
+// compared is a server as package equal sees it (equal.Member).
+type compared struct{ *server }
+
+// Learners implements equal.Member.
+func (c compared) Learners() []uint64 { return c.node.Learners() }
+
+// Ask implements equal.Member.
+func (c compared) Ask(ctx context.Context, member uint64, question []byte) (int, []byte, error) {
+	return c.transport.Ask(ctx, member, equal.Path, question)
+}
+
+// Quarantine ends the v2 watches, and gives the leadership away whenever this member has it. The
+// member may still win an election: its log is sound, and may be the only one that is long enough.
+func (c compared) Quarantine(ctx context.Context) {
+	c.store.StopWatches()
+	defer c.store.Hub().Resume()
+	for ctx.Err() == nil {
+		var again <-chan time.Time
+		leader, changed := c.v3.leader.now()
+		if leader == c.MemberID() {
+			c.resign(ctx)
+			again = time.After(c.cfg.Heartbeat)
+		}
+		select {
+		case <-changed:
+		case <-again:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// resign offers the leadership to one of the connected voters that are not quarantined.
+func (c compared) resign(ctx context.Context) {
+	findings := c.equal.Verdict().Findings
+	sound := slices.DeleteFunc(c.View().Members(), func(m store.Member) bool {
+		return findings[m.ID].Kind.Quarantined() || slices.Contains(c.Learners(), m.ID) ||
+			c.transport.ActiveSince(m.ID).IsZero()
+	})
+	if len(sound) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.cfg.Election)
+	defer cancel()
+	if err := c.node.HandOverTo(ctx, sound[rand.N(len(sound))].ID); err != nil {
+		c.log.Debug("the leadership was not handed over, will retry", zap.Error(err))
+	}
+}

@@ -1,0 +1,123 @@
+//go:build long
+
+package equal
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"pando/test/harness/cluster"
+	"pando/test/harness/server"
+)
+
+func TestDamagedMemberNeverServes(t *testing.T) {
+	t.Parallel()
+	c, all := withKeys(t, cluster.Options{Size: 3, Insist: true})
+	m := all[2]
+	m.Stop()
+	alter(t, m, good, bad)
+	m.Launch()
+	neverServes(t, m)
+	m.AwaitLog("Remove it from the cluster")
+	answers(t, m, "/v2/keys/k", 503, "differs from the majority")
+	answers(t, m, "/v2/snapshot", 503, "differs from the majority")
+	answers(t, m, "/health?serializable=true", 503, "ALARM CORRUPT")
+	answers(t, m, "/readyz", 503, "[-]data_corruption")
+	answers(t, m, "/livez", 200, "ok")
+	answers(t, m, "/metrics", 200, "\npando_quarantined 1")
+	answers(t, all[0], "/metrics", 200, "\npando_members_differing 1")
+	answers(t, all[0], "/health", 200, `{"health": "true"}`)
+	must(t)(client(t, m).AlarmDisarm(patient(t), &clientv3.AlarmMember{}))
+	alarms(t, m, 1)
+	alarms(t, all[0], 1)
+	anyMember := client(t, all...)
+	for range 10 {
+		must(t)(anyMember.Get(patient(t), "k"))
+	}
+
+	m.Kill()
+	c.Isolate(m)
+	m.Launch()
+	neverServes(t, m)
+	c.Heal()
+
+	replace(c, m, all[0])
+	hasKey(t, all...)
+	alarms(t, all[0], 0)
+}
+
+func TestLeaderIsDamagedWhileItRuns(t *testing.T) {
+	t.Parallel()
+	c, _ := withKeys(t, cluster.Options{Size: 3, Args: []string{often}})
+	m := c.AwaitLeader()
+	other := c.Without(m)[0]
+	v2, err := (&http.Client{Timeout: server.Patience}).Get(m.Endpoint + "/v2/keys/k?wait=true&stream=true")
+	must(t)(v2, err)
+	defer v2.Body.Close()
+	v3, err := pb.NewWatchClient(client(t, m).ActiveConnection()).Watch(patient(t))
+	must(t)(v3, err)
+	create := &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: []byte("k")}}
+	must(t)(nil, v3.Send(&pb.WatchRequest{RequestUnion: create}))
+	must(t)(v3.Recv())
+
+	alter(t, m, good, bad)
+	if _, err := v3.Recv(); !strings.Contains(fmt.Sprint(err), "corrupt cluster") {
+		t.Fatalf("the v3 watch ended with %v", err)
+	}
+	if _, err := io.ReadAll(v2.Body); strings.Contains(fmt.Sprint(err), "Timeout") {
+		t.Fatal("the v2 watch has not ended")
+	}
+	c.AwaitLeader(c.Without(m)...)
+	other.MustPut("/later", "written meanwhile")
+
+	alter(t, m, bad, good)
+	answers(t, m, "/v2/keys/later?wait=true&waitIndex=1", 200, "written meanwhile")
+	hasKey(t, m)
+	alarms(t, other, 0)
+}
+
+func TestNoMajorityStopsNobody(t *testing.T) {
+	t.Parallel()
+	_, all := withKeys(t, cluster.Options{Size: 3, Args: []string{often}})
+	all[2].Stop()
+	m := all[1]
+	alter(t, m, good, bad)
+	for _, m := range all[:2] {
+		alarms(t, m, 2)
+		answers(t, m, "/v2/keys/k", 200, good)
+		answers(t, m, "/readyz", 200, "ok")
+	}
+	all[2].Start()
+	answers(t, m, "/health", 503, "CORRUPT")
+	alarms(t, all[0], 1)
+
+	// The operator can overrule the verdict in two ways.
+	m.Stop()
+	m.Start(unchecked, never)
+	answers(t, m, "/v2/keys/k", 200, good)
+	m.Stop()
+	m.Start("--force-new-cluster")
+	answers(t, m, "/v2/keys/k", 200, good)
+}
+
+func TestHealthDuringNoSpace(t *testing.T) {
+	t.Parallel()
+	_, all := withKeys(t, cluster.Options{Size: 1, Args: []string{"--quota-backend-bytes=1000000"}})
+	m, kv := all[0], client(t, all[0])
+	server.Until(t, "the quota is used up", func() bool {
+		_, err := kv.Put(patient(t), "large", strings.Repeat("x", 100_000))
+		return err != nil
+	})
+	answers(t, m, "/health", 503, "ALARM NOSPACE")
+	answers(t, m, "/health?exclude=NOSPACE", 200, `{"health": "true"}`)
+	deleted, err := kv.Delete(patient(t), "large")
+	must(t)(deleted, err)
+	must(t)(kv.Compact(patient(t), deleted.Header.Revision))
+	answers(t, m, "/health", 200, `{"health": "true"}`)
+}

@@ -1,0 +1,134 @@
+//go:build long
+
+package equal
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+
+	"pando/test/harness/cluster"
+	"pando/test/harness/need"
+	"pando/test/harness/server"
+)
+
+func etcd(t *testing.T) cluster.Binary {
+	if chosen := cluster.Chosen(t); chosen.Kind == cluster.Etcd3 {
+		return chosen
+	}
+	need.Test(t, need.Program("etcd"))
+	return cluster.At(t, "etcd")
+}
+
+// leftWithoutKeys has 1.0.0 take etcd over and add two members, which get no v3 keys.
+func leftWithoutKeys(t *testing.T) (c *cluster.Cluster, keeper *cluster.Member, joined []*cluster.Member) {
+	release := cluster.At(t, server.Release(t))
+	c, all := withKeys(t, cluster.Options{Size: 1, Binary: etcd(t), Insist: true})
+	keeper = all[0]
+	keeper.Stop()
+	keeper.Become(release)
+	keeper.Start()
+	for range 2 {
+		m := c.Add(keeper)
+		m.Become(release)
+		m.Start("--snapshot-count=2") // so that no later version can get the keys from the log
+		if r, err := client(t, m).Get(patient(t), "k"); err != nil || r.Count != 0 {
+			t.Fatalf("the release does not show its fault: %v, %v", r, err)
+		}
+	}
+	for i := range 10 {
+		keeper.MustPut("/n", fmt.Sprint(i))
+	}
+	return c, keeper, c.Without(keeper)
+}
+
+func upgrade(members ...*cluster.Member) {
+	for _, m := range members {
+		m.Stop()
+		m.Become(cluster.Binary{})
+		m.Launch(often)
+		m.AwaitLog("published")
+	}
+}
+
+func TestMajorityWithoutDatabase(t *testing.T) {
+	t.Parallel()
+	c, keeper, joined := leftWithoutKeys(t)
+	upgrade(joined[0], joined[1], keeper)
+	for _, m := range joined {
+		answers(t, m, "/v2/keys/k", 503, "lacks the v3 keys")
+	}
+	alarms(t, keeper, 2)
+	c.AwaitLeader(keeper)
+	hasKey(t, keeper)
+	for _, m := range joined {
+		replace(c, m, keeper)
+	}
+	hasKey(t, c.Members()...)
+	alarms(t, keeper, 0)
+	if strings.Contains(keeper.Log(), "CORRUPT: this member") {
+		t.Error("the member with the keys was blamed")
+	}
+}
+
+func TestMajorityWithLaterDatabase(t *testing.T) {
+	t.Parallel()
+	c, keeper, joined := leftWithoutKeys(t)
+	// All are at the same revision afterwards, with one key each.
+	const createIfMissing = `{"compare":[{"key":"aw==","target":"CREATE","create_revision":0}],
+		"success":[{"request_put":{"key":"aw==","value":"eA=="}}]}`
+	must(t)(joined[0].Request(cluster.Patience, "POST", "/v3/kv/txn", createIfMissing))
+	upgrade(joined[0], joined[1], keeper)
+	keeper.AwaitLog("this member may have the only copy")
+	for _, m := range c.Members() {
+		alarms(t, m, 3)
+		answers(t, m, "/v2/keys/k", 200, good)
+	}
+	hasKey(t, keeper)
+}
+
+func TestNoFalseAlarmAfterEtcd(t *testing.T) {
+	t.Parallel()
+	c, all := withKeys(t, cluster.Options{Size: 3, Binary: etcd(t)})
+	all[2].Stop()
+	all[2].Start("--snapshot-count=2")
+	c.AwaitLeader()
+	ctx, kv := patient(t), client(t, all[0])
+	all[0].MustPut("/bytes", "\xff\xfe")
+	must(t)(kv.UserAdd(ctx, "user", "password"))
+	must(t)(kv.RoleAdd(ctx, "role"))
+	must(t)(kv.Grant(ctx, 600))
+	churn := func() { // errors are those of elections
+		_, _ = all[0].Put("/churn", "x")
+		_, _ = kv.Put(ctx, "churn", "x")
+		if r, err := kv.Delete(ctx, "churn"); err == nil {
+			_, _ = kv.Compact(ctx, r.Header.Revision)
+		}
+	}
+	churn()
+	for _, m := range all {
+		m.Stop()
+		m.Become(cluster.Binary{})
+	}
+	for _, m := range all {
+		m.Launch(often)
+	}
+	agree(t, all...)
+
+	var load sync.WaitGroup
+	t.Cleanup(load.Wait)
+	load.Go(func() {
+		for ctx.Err() == nil {
+			churn()
+		}
+	})
+	must(t)(kv.Defragment(ctx, all[1].Endpoint))
+	all[2].Kill()
+	all[2].Start(often)
+	c.AwaitLeader()
+	late := c.Add(all[0])
+	late.Become(cluster.Binary{})
+	late.Start(often)
+	agree(t, c.Members()...)
+}
