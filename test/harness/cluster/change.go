@@ -94,3 +94,21 @@ func (c *Cluster) changePatience() time.Duration {
 	}
 	return 0
 }
+
+// Added prepares a Spare to be started, after the test has added it by a request of its own.
+func (c *Cluster) Added(m *Member) {
+	m.removed = false
+	m.initial, m.state = c.InitialCluster(), "existing"
+}
+
+// Removed records that the test has removed a member by a request of its own.
+func (c *Cluster) Removed(m *Member) { m.removed = true }
+
+// InitialCluster is the value of --initial-cluster that lists the members.
+func (c *Cluster) InitialCluster() string {
+	var all []string
+	for _, m := range c.Members() {
+		all = append(all, m.Name+"="+m.PeerURL)
+	}
+	return strings.Join(all, ",")
+}

@@ -59,12 +59,8 @@ func New(t testing.TB, o Options) *Cluster {
 	for range o.Size {
 		c.member()
 	}
-	var initial []string
 	for _, m := range c.all {
-		initial = append(initial, m.Name+"="+m.PeerURL)
-	}
-	for _, m := range c.all {
-		m.initial, m.state = strings.Join(initial, ","), "new"
+		m.initial, m.state = c.InitialCluster(), "new"
 	}
 	return c
 }

@@ -70,6 +70,9 @@ func (m *Member) Start(args ...string) {
 	m.cluster.AwaitReady(m)
 }
 
+// Running reports whether the member has a process that has not ended.
+func (m *Member) Running() bool { return m.process != nil && m.process.Running() }
+
 // Kill ends the process as kill -9 does.
 func (m *Member) Kill() { m.process.Kill() }
 

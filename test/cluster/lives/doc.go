@@ -1,0 +1,18 @@
+// Package lives tests whole lives of clusters, because data gets lost where features meet.
+//
+// A seed decides how a cluster begins (empty, as a real etcd 3, or as the last release) and which
+// steps it then takes. Clients write through both APIs during the steps. After each step every
+// member is read by itself, and compared with the model and with the other members. A lost write,
+// a difference, an alarm or an exit that no step asked for fails the test.
+//
+// A seed repeats the steps, but not their timing. test/README.md lists the variables.
+//
+//	lives_test.go    the tests, and the seeds of CI
+//	plan_test.go     the table of steps, and how a seed chooses among them
+//	life_test.go     a running life: its processes, and how it waits
+//	model_test.go    what the cluster has to hold
+//	writer_test.go   the clients that write during the steps
+//	check_test.go    the checks after each step
+//	client_test.go   single requests to one member
+//	steps_*_test.go  the steps: data, passwords, members, faults, programs
+package lives

@@ -1,0 +1,189 @@
+//go:build long
+
+package lives
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"pando/test/harness/cluster"
+	"pando/test/harness/need"
+	"pando/test/harness/server"
+)
+
+// snapshotCount is --snapshot-count, once a life takes snapshots.
+const snapshotCount = 20
+
+// life is a cluster with its clients and its model. The test's goroutine calls its methods.
+type life struct {
+	t      *testing.T
+	random *rand.Rand
+	model  model
+	stage  stage // as of the end of the current step
+	backup *backup
+
+	cluster *cluster.Cluster
+	members []*member // with the learner
+	learner *member
+	targets atomic.Pointer[[]*member] // where the writers send their requests
+
+	writers    []*writer
+	goroutines sync.WaitGroup
+	ctx        context.Context
+	abort      context.CancelCauseFunc // any goroutine may fail the life with it
+}
+
+type member struct {
+	*cluster.Member
+	*client
+	program program
+	up      bool              // its process has to be running
+	details map[string]string // what the last check read, to compare with other members
+}
+
+// live runs a plan.
+func live(t *testing.T, p plan) {
+	l := &life{t: t, model: newModel(), stage: p.begin}
+	l.ctx, l.abort = context.WithCancelCause(t.Context())
+	t.Cleanup(l.goroutines.Wait)
+	l.random = rand.New(rand.NewPCG(p.seed, 1))
+	for i, through := range [][]api{{v2}, {v3}, apis} {
+		random := rand.New(rand.NewPCG(l.random.Uint64(), 0))
+		l.writers = append(l.writers, &writer{life: l, path: directories[i], apis: through, random: random})
+	}
+	t.Log(p)
+	l.newCluster()
+	l.start(l.members...)
+	l.grantLease()
+	began := time.Now()
+	for _, s := range p.steps {
+		t.Logf("%5.1fs %s", time.Since(began).Seconds(), s.name)
+		l.stage = s.after(l.stage)
+		l.startWriters()
+		l.awaitWrites(2)
+		s.run(l)
+		l.startWriters()
+		l.awaitWrites(3)
+		l.stopWriters()
+		l.check()
+	}
+}
+
+// newCluster prepares the members of the current stage, with empty directories.
+func (l *life) newCluster() {
+	l.cluster = cluster.New(l.t, cluster.Options{Size: l.stage.voters})
+	l.members, l.learner = nil, nil
+	for _, m := range l.cluster.Members() {
+		l.members = append(l.members, l.newMember(m))
+	}
+	l.avoid(nil)
+}
+
+func (l *life) newMember(m *cluster.Member) *member {
+	p := l.stage.program
+	if p == mixed {
+		p = pick(l.random, []program{release, current})
+	}
+	return &member{Member: m, client: newClient(l.t, m.Endpoint, &l.model), program: p}
+}
+
+func (l *life) binary(p program) cluster.Binary {
+	switch p {
+	case etcd:
+		path := cmp.Or(os.Getenv("PANDO_LIVES_ETCD"), "etcd")
+		need.Test(l.t, need.Program(path))
+		return cluster.Binary{Path: path, Kind: cluster.Etcd3}
+	case release:
+		return cluster.Binary{Path: server.Release(l.t)}
+	}
+	return cluster.Binary{Path: server.Build(l.t)}
+}
+
+// launch starts processes and waits for nothing.
+func (l *life) launch(members ...*member) {
+	for _, m := range members {
+		args := []string{"--enable-v2", "--bcrypt-cost=4"}
+		if l.stage.snapshots {
+			args = append(args, fmt.Sprint("--snapshot-count=", snapshotCount))
+		}
+		switch m.program {
+		case etcd: // by default it refuses membership changes for 5 s after a start
+			args = append(args, "--strict-reconfig-check=false")
+		case current:
+			args = append(args, "--experimental-corrupt-check-time=1s")
+		}
+		m.Become(l.binary(m.program))
+		m.token.Store(nil)
+		m.Launch(args...)
+		m.up = true
+	}
+}
+
+// start launches members and waits until they serve.
+func (l *life) start(members ...*member) {
+	l.launch(members...)
+	for _, m := range members {
+		l.await(m.Name+" to serve", m.healthy)
+	}
+}
+
+func (l *life) kill(members ...*member) { l.end((*cluster.Member).Kill, members) }
+func (l *life) stop(members ...*member) { l.end((*cluster.Member).Stop, members) }
+
+func (l *life) end(how func(*cluster.Member), members []*member) {
+	for _, m := range members {
+		l.checkAlive()
+		if m.up {
+			m.up = false
+			how(m.Member)
+			l.checkLog(m)
+		}
+	}
+}
+
+func (l *life) voters() []*member { return without(l.members, l.learner) }
+
+// avoid directs requests to all voters but one, which may be nil.
+func (l *life) avoid(m *member) {
+	targets := without(l.voters(), m)
+	l.targets.Store(&targets)
+}
+
+// await repeats try until it succeeds. An exit or a writer's finding fails the test at once.
+func (l *life) await(what string, try func() error) {
+	l.t.Helper()
+	server.Eventually(l.t, what, func() error {
+		l.checkAlive()
+		return try()
+	})
+}
+
+// ask repeats a request, at one member after the other, until it succeeds.
+func (l *life) ask(what string, request func(*member) error) {
+	l.t.Helper()
+	targets := *l.targets.Load()
+	next := l.random.IntN(len(targets))
+	l.await(what, func() error {
+		next++
+		return request(targets[next%len(targets)])
+	})
+}
+
+// note adds a step's choices to the log.
+func (l *life) note(format string, args ...any) { l.t.Logf("         "+format, args...) }
+
+func (l *life) coin() bool { return l.random.IntN(2) == 0 }
+
+func pick[T any](r *rand.Rand, among []T) T { return among[r.IntN(len(among))] }
+
+func without(members []*member, out *member) []*member {
+	return slices.DeleteFunc(slices.Clone(members), func(m *member) bool { return m == out })
+}

@@ -1,0 +1,98 @@
+//go:build long
+
+package lives
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"regexp"
+	"strconv"
+	"testing"
+	"time"
+)
+
+// ciSeeds run unless a variable asks for others. TestSeedsCover says what they are chosen for.
+var ciSeeds = []uint64{174, 1283, 6341, 9874}
+
+// TestLives runs the seeds of CI, or PANDO_LIVES_SEED. With PANDO_LIVES_TIME it runs one seed after
+// the other, from that seed or a random one, until the time is up or a life fails.
+func TestLives(t *testing.T) {
+	seeds, next := ciSeeds, uint64(rand.Uint32())
+	if text := os.Getenv("PANDO_LIVES_SEED"); text != "" {
+		seed, err := strconv.ParseUint(text, 10, 64)
+		if err != nil {
+			t.Fatalf("PANDO_LIVES_SEED: %v", err)
+		}
+		seeds, next = []uint64{seed}, seed
+	}
+	text := os.Getenv("PANDO_LIVES_TIME")
+	if text == "" {
+		for _, seed := range seeds {
+			runSeed(t, seed)
+		}
+		return
+	}
+	duration, err := time.ParseDuration(text)
+	if err != nil {
+		t.Fatalf("PANDO_LIVES_TIME: %v", err)
+	}
+	for end := time.Now().Add(duration); time.Now().Before(end) && !t.Failed(); next++ {
+		runSeed(t, next)
+	}
+}
+
+func runSeed(t *testing.T, seed uint64) {
+	t.Run(fmt.Sprint(seed), func(t *testing.T) {
+		t.Logf("make test-lives PANDO_LIVES_SEED=%d", seed)
+		live(t, planOf(seed))
+	})
+}
+
+// TestSeedsCover fails when a change of the table of steps calls for other seeds in CI.
+func TestSeedsCover(t *testing.T) {
+	var stories string
+	for _, seed := range ciSeeds {
+		stories += planOf(seed).String() + "\n"
+	}
+	for _, pattern := range situations() {
+		if !regexp.MustCompile("(?m)" + pattern).MatchString(stories) {
+			t.Errorf("no life of CI matches %q:\n%s", pattern, stories)
+		}
+	}
+}
+
+// situations are patterns for plan.String: every beginning, every step, and the sequences in
+// which data has been lost.
+func situations() []string {
+	const harmless = `((write|compact|expire|replace the lease|lag|add a learner|promote); )*`
+	all := []string{
+		`^the last release`, `^this version`,
+		// The new member gets the log from its first entry on.
+		`^etcd, size \d, snapshots false: ` + harmless + `take over; add a`,
+		// Pando replays etcd's promotion.
+		`^etcd, size \d, snapshots false: ` + harmless + `promote; ` + harmless + `take over`,
+		// A member needs a snapshot before it has said that it is a Pando.
+		`^etcd, size \d, snapshots true: ` + harmless + `take over with one behind`,
+		`^etcd[^:]*: ` + harmless + `lag`,
+		// etcd cannot replay the writes to a share.
+`^this version[^:]*: ` + harmless + `switch the share; go back to etcd; .*take over`,
+	}
+	for _, s := range steps {
+		all = append(all, s.name+";")
+	}
+	return all
+}
+
+// TestUpgrade upgrades a cluster of the last release member by member, under load on both APIs, with
+// a share, leases and passwords. A backup of the release is restored at the end.
+func TestUpgrade(t *testing.T) {
+	live(t, plan{
+		begin: stage{program: release, voters: 3, snapshots: true},
+		steps: named(
+			"switch v3 passwords", "switch v2 passwords", "switch the share", "write", "back up",
+			"upgrade one", "expire", "upgrade one", "compact", "upgrade all",
+			"replace the lease", "kill all", "restore",
+		),
+	})
+}

@@ -1,0 +1,138 @@
+//go:build long
+
+package lives
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+)
+
+type program string
+
+const (
+	etcd    program = "etcd"
+	release program = "the last release"
+	current program = "this version"
+	mixed   program = "both versions" // of a cluster during its upgrade
+)
+
+// stage is the part of a life's state that decides which steps can come next.
+type stage struct {
+	program   program
+	voters    int
+	learner   bool // there is one, beside the voters
+	snapshots bool // members take one every snapshotCount entries; otherwise hardly ever
+	backup    bool // there is one
+}
+
+type step struct {
+	name     string
+	weight   int // how often it is chosen, relative to the other possible steps
+	run      func(*life)
+	possible func(stage) bool // nil: always
+	effect   func(*stage)     // nil: none
+}
+
+const (
+	stepsPerLife = 12
+	maxVoters    = 4
+)
+
+var steps = []step{
+	{"write", 1, (*life).write, nil, nil},
+	{"replace the lease", 2, (*life).replaceLease, nil, nil},
+	{"expire", 2, (*life).expire, nil, nil},
+	{"compact", 2, (*life).compact, nil, nil},
+	{"switch the share", 5, (*life).switchShare, stage.pando, nil},
+	{"switch v2 passwords", 1, (*life).switchPasswordsV2, nil, nil},
+	{"switch v3 passwords", 2, (*life).switchPasswordsV3, nil, nil},
+
+	{"add a member", 3, (*life).addMember, stage.canGrow, func(s *stage) { s.voters++ }},
+	{"add a learner", 3, (*life).addLearner, stage.canGrow, func(s *stage) { s.learner = true }},
+	{"promote", 12, (*life).promote,
+		func(s stage) bool { return s.learner },
+		func(s *stage) { s.voters, s.learner = s.voters+1, false }},
+	{"remove a member", 3, (*life).removeMember,
+		func(s stage) bool { return s.voters > 1 },
+		func(s *stage) { s.voters-- }},
+
+	{"kill one", 2, (*life).killOne, nil, nil},
+	{"kill all", 2, (*life).killAll, nil, nil},
+	{"lag", 3, (*life).lag, stage.canLoseOne, nil},
+	{"switch snapshots", 2, (*life).restartInTurn, nil, func(s *stage) { s.snapshots = !s.snapshots }},
+	{"catch up by snapshot", 4, (*life).catchUpBySnapshot,
+		func(s stage) bool { return s.canLoseOne() && s.snapshots }, nil},
+
+	{"back up", 3, (*life).backUp, stage.pando, func(s *stage) { s.backup = true }},
+	{"restore", 4, (*life).restore,
+		func(s stage) bool { return s.backup },
+		func(s *stage) { s.program, s.learner = current, false }},
+	{"take over", 8, (*life).takeOver, runs(etcd), becomes(current)},
+	{"take over with one behind", 6, (*life).takeOverWithOneBehind,
+		func(s stage) bool { return s.program == etcd && s.canLoseOne() }, becomes(current)},
+	{"go back to etcd", 4, (*life).backToEtcd, runs(current), becomes(etcd)},
+	{"upgrade one", 8, (*life).upgradeOne, runs(release), becomes(mixed)},
+	{"upgrade all", 8, (*life).upgradeAll, runs(release, mixed), becomes(current)},
+}
+
+func (s stage) pando() bool      { return s.program != etcd }
+func (s stage) canGrow() bool    { return s.voters < maxVoters && !s.learner }
+func (s stage) canLoseOne() bool { return s.voters >= 3 }
+
+func runs(programs ...program) func(stage) bool {
+	return func(s stage) bool { return slices.Contains(programs, s.program) }
+}
+
+func becomes(p program) func(*stage) { return func(s *stage) { s.program = p } }
+
+func (s step) after(before stage) stage {
+	if s.effect != nil {
+		s.effect(&before)
+	}
+	return before
+}
+
+// plan is the outline of a life. It follows from the seed alone, without a server.
+type plan struct {
+	seed  uint64
+	begin stage
+	steps []step
+}
+
+func planOf(seed uint64) plan {
+	r := rand.New(rand.NewPCG(seed, 0))
+	now := stage{
+		program:   pick(r, []program{etcd, release, current}),
+		voters:    pick(r, []int{1, 3, 3}),
+		snapshots: r.IntN(2) == 0,
+	}
+	p := plan{seed: seed, begin: now}
+	for range stepsPerLife {
+		var choices []step
+		for _, s := range steps {
+			if s.possible == nil || s.possible(now) {
+				choices = append(choices, slices.Repeat([]step{s}, s.weight)...)
+			}
+		}
+		next := pick(r, choices)
+		p.steps, now = append(p.steps, next), next.after(now)
+	}
+	return p
+}
+
+func (p plan) String() string {
+	story := fmt.Sprintf("%v, size %d, snapshots %t:", p.begin.program, p.begin.voters, p.begin.snapshots)
+	for _, s := range p.steps {
+		story += " " + s.name + ";"
+	}
+	return story
+}
+
+// named returns the steps of a plan that no seed makes.
+func named(names ...string) (found []step) {
+	for _, name := range names {
+		found = append(found, steps[slices.IndexFunc(steps, func(s step) bool { return s.name == name })])
+	}
+	return found
+}

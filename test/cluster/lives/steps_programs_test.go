@@ -1,0 +1,147 @@
+//go:build long
+
+package lives
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"slices"
+
+	"pando/test/harness/server"
+)
+
+// takeOver replaces all etcds by Pandos.
+func (l *life) takeOver() {
+	if l.coin() {
+		l.note("after kill -9")
+		l.kill(l.members...)
+	}
+	l.stopAll(current)
+	l.maybeInterruptStart(l.members)
+	l.start(l.members...)
+}
+
+func (l *life) takeOverWithOneBehind() {
+	l.leaveBehind()
+	l.takeOver()
+	l.avoid(nil)
+}
+
+// backToEtcd replaces all Pandos by etcds, which ends a share. As docs/migration.md demands, every
+// member has applied the last shared write by then. The other writers go on.
+func (l *life) backToEtcd() {
+	if d := l.model.dirs[dirBoth]; d.shared {
+		l.stopWriters()
+l.check()
+		l.startWriters(dirV2, dirV3)
+		d.shared = false
+	}
+	l.stopAll(etcd)
+	l.start(l.members...)
+}
+
+// stopAll stops the members and changes their program.
+func (l *life) stopAll(next program) {
+	l.stop(l.members...)
+	for _, m := range l.members {
+		m.program = next
+	}
+}
+
+// upgradeOne upgrades the first member that still runs the last release.
+func (l *life) upgradeOne() {
+	i := slices.IndexFunc(l.members, func(m *member) bool { return m.program == release })
+	if i < 0 {
+		return
+	}
+	m := l.members[i]
+	l.stop(m)
+	m.program = current
+	l.start(m)
+	l.awaitWrites(5)
+}
+
+func (l *life) upgradeAll() {
+	for range l.members {
+		l.upgradeOne()
+	}
+}
+
+// backup is a file that was saved under load, and what it may hold.
+type backup struct {
+	file   string
+	model  model                   // but for the directories
+	states map[string][]*directory // by path: all that the directory was during the backup
+}
+
+func (l *life) backUp() {
+	l.stopWriters()
+	b := &backup{model: l.model, states: map[string][]*directory{}}
+	for _, w := range l.writers {
+		w.trail = []*directory{l.model.dirs[w.path].clone()}
+	}
+	l.startWriters()
+	l.ask("a backup", func(m *member) error {
+		b.file = filepath.Join(l.t.TempDir(), "backup.snap")
+		args := []string{"backup", b.file, "--no-sync", "--endpoints", m.Endpoint}
+		if password := l.model.rootPassword(v2); password != "" {
+			args = append(args, "--username", "root:"+password)
+		}
+		return l.command(m.program, args...)
+	})
+	l.stopWriters()
+	for _, w := range l.writers {
+		b.states[w.path], w.trail = w.trail, nil
+	}
+	l.backup = b
+}
+
+// restore loses all members, and makes a new cluster of this version from the latest backup.
+func (l *life) restore() {
+	l.stopWriters()
+	l.kill(l.members...)
+	l.newCluster()
+	for _, m := range l.members {
+		err := l.command(current, "restore", l.backup.file, "--data-dir", m.Dir, "--name", m.Name,
+			"--initial-cluster", l.cluster.InitialCluster())
+		if err != nil {
+			l.t.Fatal(err)
+		}
+	}
+	l.model = l.backup.model
+	l.start(l.members...)
+	for path, states := range l.backup.states {
+		l.model.dirs[path] = l.restoredState(states, l.read(l.members[0], path)).clone()
+	}
+}
+
+// restoredState returns the state that both APIs show.
+func (l *life) restoredState(states []*directory, found map[api]listing) *directory {
+	var err error
+	for _, d := range states {
+		err = nil
+		for a, got := range found {
+			err = errors.Join(err, d.compare(a, got.keys))
+		}
+		if err == nil {
+			return d
+		}
+	}
+	l.t.Fatalf("the backup holds none of the %d states of its time; against the last: %v", len(states), err)
+	return nil
+}
+
+func (l *life) command(p program, args ...string) error {
+	path := l.binary(p).Path
+	ctx, cancel := context.WithTimeout(l.t.Context(), server.Patience)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, path, args...)
+	cmd.Env = []string{}
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w\n%s", cmd, err, out)
+	}
+	return nil
+}
