@@ -3,14 +3,15 @@ package kill
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 )
 
 // gate tells the clients whether the server is meant to run, and the test whether they have noticed. It starts open.
 type gate struct {
-	mu       sync.Mutex
-	closings int
-	opened   chan struct{} // closed while the gate is open
-	inside   sync.WaitGroup
+	mu      sync.Mutex
+	killing atomic.Bool   // from close until empty returns: only then may a request fail
+	opened  chan struct{} // closed while the gate is open
+	inside  sync.WaitGroup
 }
 
 func newGate() *gate {
@@ -55,23 +56,19 @@ func (g *gate) leave() { g.inside.Done() }
 func (g *gate) close() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.closings++
+	g.killing.Store(true)
 	g.opened = make(chan struct{})
 }
 
 // empty waits, after close, until everybody has left: what the clients know does not change until the gate opens.
-func (g *gate) empty() { g.inside.Wait() }
+func (g *gate) empty() {
+	g.inside.Wait()
+	g.killing.Store(false)
+}
 
 // open lets the clients in again.
 func (g *gate) open() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	close(g.opened)
-}
-
-// closed is how often the gate has been closed: a request during which that stays the same must succeed.
-func (g *gate) closed() int {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.closings
 }

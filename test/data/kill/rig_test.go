@@ -74,12 +74,11 @@ func (r *rig) awaitWrites(n int) {
 
 // ask sends a request. It returns nil if the server was killed meanwhile; any other failure is the test's.
 func (r *rig) ask(method, target string, form ...string) *keys.Answer {
-	closed := r.gate.closed()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	a, err := r.client.Do(ctx, method, target, keys.Form(form...))
 	if err != nil {
-		if closed == r.gate.closed() {
+		if !r.gate.killing.Load() {
 			r.t.Errorf("%s %s failed while the server ran: %v", method, target, err)
 		}
 		return nil
