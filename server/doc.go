@@ -14,6 +14,7 @@
 //	observe.go           metrics and statistics; overview.go has those of the page
 //	v3*.go               etcd's v3 API (package v3), and the adapter through which it uses the member
 //	shares.go            how a directory begins to be shared; shareroom.go has the room that shares take
+//	lastsnapshot.go      the snapshot at a stop, which etcd needs after shared writes
 //	proxymode.go         a proxy
 //	service.go listen.go what both have in common: ports, their limits, an end
 //	host.go              disk and clock of the machine

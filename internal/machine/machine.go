@@ -2,6 +2,7 @@ package machine
 
 import (
 	"errors"
+	"sync/atomic"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
@@ -34,6 +35,8 @@ type Machine struct {
 	published func()
 	check     func(*store.View, *v3.Database)
 	skipped   skipped
+
+	lastShared atomic.Uint64 // see LastShared
 
 	// Owned by whoever applies.
 	lastAtStart    uint64            // the end of the log when the process began
@@ -88,6 +91,9 @@ func (m *Machine) apply(index, term uint64, data []byte, wanted bool) (id uint64
 	if index >= m.oldRulesUntil {
 		m.oldRulesUntil = 0
 	}
+	if e.Kind == Sharing || m.share.Active() {
+		m.lastShared.Store(index)
+	}
 	id = e.Command.ID
 	switch e.Kind {
 	case V2:
@@ -138,6 +144,10 @@ func (m *Machine) applyV3(index, term uint64, name string, data []byte, wanted b
 	}
 	return m.v3.Apply(index, term, data, wanted)
 }
+
+// LastShared is the index of the last entry that was applied while a directory was shared; 0 if
+// there was none since the start. Any goroutine may call it.
+func (m *Machine) LastShared() uint64 { return m.lastShared.Load() }
 
 // Light reports whether data writes one key.
 func (m *Machine) Light(data []byte) bool { return store.Light(data) && !m.share.Any() }

@@ -76,7 +76,7 @@ func situations() []string {
 		`^etcd, size \d, snapshots true: ` + harmless + `take over with one behind`,
 		`^etcd[^:]*: ` + harmless + `lag`,
 		// etcd cannot replay the writes to a share.
-`^this version[^:]*: ` + harmless + `switch the share; go back to etcd; .*take over`,
+		`^this version[^:]*: ` + harmless + `switch the share; go back to etcd; .*take over`,
 	}
 	for _, s := range steps {
 		all = append(all, s.name+";")

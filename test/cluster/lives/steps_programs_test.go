@@ -35,7 +35,7 @@ func (l *life) takeOverWithOneBehind() {
 func (l *life) backToEtcd() {
 	if d := l.model.dirs[dirBoth]; d.shared {
 		l.stopWriters()
-l.check()
+		l.check()
 		l.startWriters(dirV2, dirV3)
 		d.shared = false
 	}
