@@ -28,7 +28,7 @@ export PANDO_KILLS ?= 8
 export INSTALL
 
 # Tests of whole processes: the race detector sees nothing of those, and would double the time.
-PROCESS  := kill fault service takeover etcd34 etcd238 cluster bootstrap proxy tls bench browser packages
+PROCESS  := kill fault service takeover etcd34 etcd238 cluster lives bootstrap proxy tls bench browser packages
 UNIT      = $(shell go list ./... | grep -v -E '^pando/test/(data|cluster|harness/cluster|program/(service|browser|packages)|security/tls|bench|clients|conformance)(/|$$)')
 GO_FILES  = $(shell find . -name '*.go' -not -path '*/node_modules/*')
 
@@ -74,6 +74,7 @@ test-fault: ## disks that fail, fill up and lie
 test-service: ## what systemd, a container's runtime and a shell see: readiness, health, signals, exit codes, draining
 test-takeover: ## data directories that real etcds wrote
 test-cluster: ## clusters of processes, on a network that is cut, with members that are killed, frozen and replaced; with PANDO_TEST_ETCD238 also mixed ones
+test-lives: ## whole lives of clusters against a model: a few seeds, PANDO_LIVES_SEED, or seeds for PANDO_LIVES_TIME
 test-etcd34: ## Pando beside Debian's etcd 3.4
 test-etcd238: ## one data directory from Pando to etcd 2.3.8 and back; PANDO_TEST_ETCD238 names its binary
 test-bootstrap: ## clusters that find themselves through a discovery service, Debian's too, and through DNS
@@ -84,9 +85,10 @@ test-browser: ## the page below /ui/ in a real browser
 test-packages: ## what make release makes
 # Their folders; see test/README.md.
 test-cluster: FOLDERS = ./test/cluster/scenario/... ./test/harness/cluster/...
+test-lives: LIMIT = $(if $(PANDO_LIVES_TIME),0)
 test-bench: FOLDERS = ./test/bench/...
 $(PROCESS:%=test-%): test-%:
-	@$(TEST) -timeout 15m $(or $(FOLDERS),$(patsubst %,./%/...,$(wildcard test/*/$*)))
+	@$(TEST) -timeout $(or $(LIMIT),15m) $(or $(FOLDERS),$(patsubst %,./%/...,$(wildcard test/*/$*)))
 .PHONY: test-faults
 test-faults: ## ten minutes (PANDO_TEST_CLUSTER_TIME) of kills, pauses, partitions, bad disks and wrong clocks under clients of v2, and ten under those of both APIs
 	PANDO_TEST_CLUSTER_TIME=$${PANDO_TEST_CLUSTER_TIME:-10m} \
