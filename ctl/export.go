@@ -123,6 +123,9 @@ func (s *session) exportYAML(root *client.Node) error {
 	if lost > 0 {
 		fmt.Fprintf(s.err, "warning: yaml has no place for TTLs: %d keys would be permanent after an import. --format flat keeps them.\n", lost)
 	}
+	if root.Key != "" { // the root has no name in an answer
+		fmt.Fprintf(s.out, yamlOrigin, root.Key)
+	}
 	to := yaml.NewEncoder(s.out)
 	defer to.Close()
 	return to.Encode(yamlOf(root))
@@ -132,17 +135,16 @@ func (s *session) exportYAML(root *client.Node) error {
 func yamlOf(n *client.Node) *yaml.Node {
 	if !n.Dir {
 		value := &yaml.Node{}
-		if utf8.ValidString(n.Value) {
-			value.SetString(n.Value) // in quotes where it would be read as something else
-		} else {
-			_ = value.Encode([]byte(n.Value)) // !!binary; bytes can always be encoded
-		}
+		value.SetString(n.Value) // quoted where it would be read as something else; !!binary if not UTF-8
 		return value
 	}
 	m := &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map"}
 	for _, child := range n.Nodes {
 		name := &yaml.Node{}
 		name.SetString(path.Base(child.Key))
+		if name.Value == "<<" { // without quotes it merges mappings
+			name.Style = yaml.DoubleQuotedStyle
+		}
 		m.Content = append(m.Content, name, yamlOf(child))
 	}
 	return m

@@ -5,12 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"path"
 	"slices"
 	"strings"
 
-	"github.com/BurntSushi/toml"
 	"go.yaml.in/yaml/v3"
 
 	"pando/client"
@@ -28,25 +28,50 @@ func parseItems(text []byte) (from string, items []item, err error) {
 	case first == '{' || first == '[' && json.Valid(text):
 		return parseJSON(text)
 	case looksLikeTOML(text):
-		var tree map[string]any
-		if err := toml.Unmarshal(text, &tree); err != nil {
+		tree, err := fromTOML(string(text))
+		if err != nil {
 			return "", nil, err
 		}
 		return nested(tree)
 	}
-	var document yaml.Node
-	err = yaml.Unmarshal(text, &document)
+	return parseYAML(text)
+}
+
+// yamlOrigin is the first line of an export in YAML, whose names are relative to that directory.
+const yamlOrigin = "# pando export of %q\n"
+
+func parseYAML(text []byte) (from string, items []item, err error) {
+	document, err := onlyDocument(text)
 	if err == nil {
 		err = document.Decode(new(any)) // finds anchors that contain themselves
 	}
 	if err != nil {
 		return "", nil, err
 	}
-	tree, err := fromYAML(&document)
+	tree, err := fromYAML(document)
 	if err != nil {
 		return "", nil, err
 	}
-	return nested(tree)
+	from, items, err = nested(tree)
+	_, _ = fmt.Fscanf(bytes.NewReader(text), yamlOrigin, &from) // other files are of the root
+	from = path.Join("/", from)
+	return from, move(items, "/", from), err
+}
+
+// onlyDocument reads a YAML file to its end. It refuses a further document unless that is empty.
+func onlyDocument(text []byte) (*yaml.Node, error) {
+	decoder := yaml.NewDecoder(bytes.NewReader(text))
+	var first, next yaml.Node
+	err := decoder.Decode(&first)
+	for err == nil {
+		if err = decoder.Decode(&next); err == nil && next.Content[0].ShortTag() != "!!null" {
+			err = fmt.Errorf("line %d: a second document begins; a file may have only one", next.Line)
+		}
+	}
+	if err != io.EOF {
+		return nil, err
+	}
+	return &first, nil
 }
 
 // looksLikeTOML: YAML has no lines of the form name = value, and no [section] before them.
@@ -88,6 +113,10 @@ func parseJSON(text []byte) (string, []item, error) {
 	var tree any
 	if err := numbers.Decode(&tree); err != nil {
 		return "", nil, err
+	}
+	if rest := bytes.TrimLeft(text[numbers.InputOffset():], " \t\r\n"); len(rest) > 0 {
+		line := 1 + bytes.Count(text[:len(text)-len(rest)], []byte("\n"))
+		return "", nil, fmt.Errorf("line %d: text follows the end of the JSON value; several keys go into one list", line)
 	}
 	return nested(tree)
 }
@@ -148,11 +177,27 @@ func flatten(key string, value any, to *[]item) error {
 	return nil
 }
 
+// literal is a number, a boolean or a date as a file spells it.
+type literal string
+
+// MarshalJSON is used within lists. A spelling that JSON does not have becomes a string.
+func (l literal) MarshalJSON() ([]byte, error) {
+	if lower := strings.ToLower(string(l)); lower == "true" || lower == "false" {
+		return []byte(lower), nil
+	}
+	if json.Valid([]byte(l)) {
+		return []byte(l), nil
+	}
+	return json.Marshal(string(l))
+}
+
 // scalar is a value as text: a string as it is, everything else as JSON has it, arrays too.
 func scalar(value any) (string, error) {
 	switch v := value.(type) {
 	case string:
 		return v, nil
+	case literal:
+		return string(v), nil
 	case []byte:
 		return string(v), nil
 	case nil:
@@ -170,19 +215,26 @@ func fromYAML(n *yaml.Node) (any, error) {
 	case yaml.AliasNode:
 		return fromYAML(n.Alias)
 	case yaml.ScalarNode:
-		if n.ShortTag() == "!!binary" {
-			var b []byte
-			err := n.Decode(&b)
-			return b, err
-		}
-		if n.ShortTag() == "!!null" {
+		switch n.ShortTag() {
+		case "!!binary":
+			var decoded string
+			err := n.Decode(&decoded)
+			return []byte(decoded), err
+		case "!!null":
 			return nil, nil
+		case "!!int", "!!float", "!!bool":
+			return literal(n.Value), nil
 		}
 		return n.Value, nil
 	case yaml.SequenceNode:
-		var list any
-		err := n.Decode(&list)
-		return list, err
+		list := make([]any, len(n.Content))
+		for i, element := range n.Content {
+			var err error
+			if list[i], err = fromYAML(element); err != nil {
+				return nil, err
+			}
+		}
+		return list, nil
 	}
 	return mappingFromYAML(n)
 }
