@@ -1,16 +1,14 @@
 package backup
 
 import (
-	"cmp"
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 
-	"go.etcd.io/raft/v3/raftpb"
-	"go.uber.org/zap"
-
-	"pando/fsys"
 	"pando/raft/recovery"
 	"pando/raft/wal"
 	"pando/store"
@@ -18,71 +16,58 @@ import (
 
 // Directory is the data directory of a member, of Pando's or etcd's. A server may be running on it.
 type Directory struct {
-	DataDir string
-	WALDir  string // "": within DataDir
+	DataDir  string
+	WALDir   string    // "": within DataDir
+	Warnings io.Writer // may be nil
 }
 
-func (d Directory) config(s *state) recovery.Config {
-	return recovery.Config{
-		FS: fsys.OS, DataDir: d.DataDir, WALDir: d.WALDir, Logger: zap.NewNop(),
-		TakeOver: func() recovery.Trial {
-			*s = state{store.New(store.Options{HistorySize: historySize, OnlyV2: true})}
-			return s
-		},
-	}
-}
-
-// Copy does what `etcdctl backup` does: the copy belongs to no cluster, and is started with --force-new-cluster.
+// Copy does what `etcdctl backup --with-v3` does: the copy has both APIs, belongs to no cluster, and is
+// started with --force-new-cluster.
 func (d Directory) Copy(to Directory) error {
 	if to.WALDir != "" {
-		return errors.New("the log of a copy is within it: leave --backup-wal-dir away, and move member/wal afterwards")
+		return errors.New("the log of a copy is within it: omit --backup-wal-dir, and move member/wal afterwards")
 	}
 	var id [16]byte
 	if _, err := rand.Read(id[:]); err != nil {
 		return err
 	}
 	md := wal.Metadata{NodeID: binary.LittleEndian.Uint64(id[:8]), ClusterID: binary.LittleEndian.Uint64(id[8:])}
-	return recovery.Copy(d.config(&state{}), to.DataDir, md)
+	r := replay{from: d, scratch: filepath.Join(recovery.Staging(to.DataDir), "scratch")}
+	err := r.end(recovery.Copy(r.config(), to.DataDir, md))
+	if r.machine != nil { // it had the file open, which some file systems do not let Copy remove
+		err = errors.Join(err, os.RemoveAll(recovery.Staging(to.DataDir)))
+	}
+	return err
 }
 
-// Load returns the state that the member has on disk, and the log index of it.
-func (d Directory) Load() (*store.Store, wal.Position, error) {
-	var s state
-	replay, err := recovery.Read(d.config(&s))
-	if err != nil {
-		return nil, wal.Position{}, err
-	}
-	v := s.store.View()
-	return s.store, wal.Position{Index: max(v.RaftIndex, replay.State.Commit), Term: cmp.Or(v.RaftTerm, replay.State.Term)}, nil
-}
-
-// state is a store that a log is applied to. What is etcd 3's is passed over.
-type state struct{ store *store.Store }
-
-// Apply implements recovery.Trial.
-func (s *state) Apply(index, term uint64, data []byte) (uint64, any, error) {
-	c, err := store.Unmarshal(data)
-	if errors.Is(err, store.ErrNotCommand) {
-		return 0, nil, nil
-	}
-	if err == nil && c.OpensV3 {
-		err = store.ErrHasV3
-	}
-	if err != nil {
-		return 0, nil, err
-	}
-	return c.ID, s.store.Apply(index, term, c), nil
-}
-
-// ApplyConfChange implements recovery.Trial.
-func (s *state) ApplyConfChange(cc *raftpb.ConfChange) bool {
-	return s.store.ApplyMember(store.MemberChange{
-		Kind: store.MemberChangeKind(cc.GetType()), ID: cc.GetNodeId(), Context: cc.GetContext(),
+// Load returns the v2 half of the state that the member has on disk, and the log index of it.
+func (d Directory) Load() (st *store.Store, at wal.Position, err error) {
+	err = withScratch(d.DataDir, func(dir string) error {
+		r := replay{from: d, scratch: dir}
+		if at, err = r.load(); err == nil {
+			st = r.store
+		}
+		return err
 	})
+	return st, at, err
 }
 
-// Publish implements recovery.Trial.
-func (s *state) Publish(index, term uint64) { s.store.Publish(index, term) }
-
-// Prepare implements recovery.Trial.
-func (s *state) Prepare(r io.Reader) (install func(), err error) { return s.store.Prepare(r) }
+// withScratch gives use a private temporary directory, which it may remove and make again.
+// Where the system has no place for one, as in the container image, it is made in fallback or in memory.
+func withScratch(fallback string, use func(dir string) error) (err error) {
+	var private string
+	for _, place := range []string{os.TempDir(), fallback, "/dev/shm"} {
+		if private, err = os.MkdirTemp(place, ".pando-"); err == nil {
+			break
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("no place for a working copy (set TMPDIR): %w", err)
+	}
+	defer os.RemoveAll(private)
+	dir := filepath.Join(private, "copy")
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return err
+	}
+	return use(dir)
+}

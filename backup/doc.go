@@ -4,4 +4,14 @@
 // A backup is a .snap file as `pando backup` fetches it from a server: a consistent state with all keys, their expirations,
 // users and roles. Restore makes one member of a new cluster out of it. All members are restored from the same file, with the
 // same list of members; they then begin in the same state, as if they had just installed that snapshot.
+//
+// # Files
+//
+//	restore.go       a backup becomes a member
+//	etcdsnapshot.go  files of `etcdctl snapshot save`
+//	inspect.go       what a backup or a directory holds
+//	directory.go     copying and loading a data directory
+//	replay.go        applying its log with the server's state machine
+//	log.go           the log as text; logv3.go has the v3 requests, logfilter.go finds a key's writes
+//	durably.go       files that are whole or absent
 package backup

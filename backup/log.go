@@ -6,12 +6,16 @@ import (
 	"io"
 	"strings"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"pando/fsys"
+	"pando/internal/machine"
 	"pando/raft/recovery"
 	"pando/raft/wal"
 	"pando/store"
+	"pando/v3"
 )
 
 // Dump says which entries of a log are shown.
@@ -29,9 +33,9 @@ type line struct {
 	Data  string `json:"data"`
 }
 
-// Dump prints the log as etcd-dump-logs does. Hashes of passwords are left out.
+// Dump prints the log as etcd-dump-logs does. Passwords, their hashes and tokens are left out.
 func (d Directory) Dump(w io.Writer, o Dump) error {
-	log, err := recovery.ReadLog(d.config(&state{}))
+	log, err := recovery.ReadLog(recovery.Config{FS: fsys.OS, DataDir: d.DataDir, WALDir: d.WALDir})
 	if err != nil {
 		return err
 	}
@@ -42,9 +46,10 @@ func (d Directory) Dump(w io.Writer, o Dump) error {
 	}
 	to := json.NewEncoder(w)
 	to.SetEscapeHTML(false)
+	filter := &keyFilter{key: o.Key, leases: map[int64]bool{}}
 	for _, e := range log.Entries {
-		l, key := describe(e)
-		if e.Index < o.Start || o.Key != "" && !within(key, o.Key) {
+		l, matches := describe(e, filter)
+		if e.Index < o.Start || o.Key != "" && !matches {
 			continue
 		}
 		if o.JSON {
@@ -59,13 +64,8 @@ func (d Directory) Dump(w io.Writer, o Dump) error {
 	return nil
 }
 
-func within(key, dir string) bool {
-	dir = "/" + strings.Trim(dir, "/")
-	return key == dir || strings.HasPrefix(key, strings.TrimSuffix(dir, "/")+"/")
-}
-
-// describe returns an entry as text and the key that it writes, "" if that is none of a client's.
-func describe(e wal.Entry) (l line, key string) {
+// describe returns an entry as text, and whether the filter finds it.
+func describe(e wal.Entry, filter *keyFilter) (l line, matches bool) {
 	l = line{Term: e.Term, Index: e.Index, Type: "norm"}
 	if raftpb.EntryType(e.Type) != raftpb.EntryNormal {
 		l.Type = "conf"
@@ -73,26 +73,37 @@ func describe(e wal.Entry) (l line, key string) {
 		if raftpb.EntryType(e.Type) == raftpb.EntryConfChange && proto.Unmarshal(e.Data, &cc) == nil {
 			l.Data = strings.TrimSpace(fmt.Sprintf("method=%s id=%x %s", cc.GetType(), cc.GetNodeId(), cc.GetContext()))
 		}
-		return l, ""
+		return l, false
 	}
-	c, err := store.Unmarshal(e.Data)
+	if len(e.Data) == 0 {
+		return l, false
+	}
+	entry, err := machine.Decode(e.Data)
+	var request *pb.InternalRaftRequest
+	if entry.Kind == machine.V3 {
+		request, err = v3.Decode(e.Data)
+	}
 	switch {
-	case len(e.Data) == 0:
-		return l, ""
 	case err != nil:
-		l.Data = fmt.Sprintf("%d bytes that are no request of the v2 API", len(e.Data))
-		return l, ""
+		l.Data = fmt.Sprintf("%d bytes that cannot be read: %v", len(e.Data), err)
+	case request != nil:
+		l.Data, matches = describeV3(entry.Name, request), filter.matchesV3(request)
+	default:
+		l.Data, matches = describeV2(&entry.Command), filter.matchesV2(&entry.Command)
 	}
-	l.Data = "method=" + c.Method
+	return l, matches
+}
+
+func describeV2(c *store.Command) string {
+	text := "method=" + c.Method
 	if c.Method == store.MethodSync {
-		return l, ""
+		return text
 	}
-	l.Data += fmt.Sprintf(" path=%q", c.Path)
+	text += fmt.Sprintf(" path=%q", c.Path)
 	if strings.HasPrefix(c.Path, "/2/users/") {
-		l.Data += " val=(not shown: it has the hash of a password)"
+		text += " val=(not shown: it has the hash of a password)"
 	} else if c.Val != "" {
-		l.Data += fmt.Sprintf(" val=%q", c.Val)
+		text += fmt.Sprintf(" val=%q", c.Val)
 	}
-	key, _ = strings.CutPrefix(c.Path, "/1")
-	return l, key
+	return text
 }

@@ -1,10 +1,8 @@
 package backup
 
 import (
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -14,6 +12,7 @@ import (
 	"pando/raft/wal"
 	"pando/snapshot"
 	"pando/store"
+	"pando/v3"
 )
 
 // Restore says what becomes of a backup.
@@ -28,7 +27,18 @@ type Restore struct {
 	Token string
 	// Bump is how far all indexes jump ahead. The history is empty then: a client that waits for an index
 	// which the restored cluster has yet to reach is told to read again.
+	// The revision of the v3 API jumps as far, and earlier ones count as compacted.
 	Bump uint64
+	// SkipHashCheck takes a bare database in place of a file of `etcdctl snapshot save`.
+	SkipHashCheck bool
+	Warnings      io.Writer // may be nil
+}
+
+// source is a verified backup, apart from its v2 half.
+type source struct {
+	meta snapshot.Meta
+	// database writes the v3 half to a file, durably except for its name. It is nil if there is none.
+	database func(file string) error
 }
 
 // historySize is that of the image; the server makes it what its flags say.
@@ -51,7 +61,15 @@ func (r *Restore) Run() error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", r.File, err)
 	}
-	m := found.Meta
+	if extract := found.database; extract != nil && r.Bump > 0 {
+		found.database = func(file string) error {
+			if err := extract(file); err != nil {
+				return err
+			}
+			return v3.BumpRevision(file, r.Bump)
+		}
+	}
+	m := found.meta
 	if len(r.Members) == 0 {
 		return r.wait(s, found)
 	}
@@ -77,11 +95,7 @@ func (r *Restore) Run() error {
 		return err
 	}
 	md.ClusterID = config.ClusterID(m.Voters)
-	var database func(string) error
-	if found.Database > 0 {
-		database = func(file string) error { return snapshot.ExtractDatabase(fsys.OS, r.File, file) }
-	}
-	return recovery.Create(recovery.Config{FS: fsys.OS, DataDir: r.DataDir, WALDir: r.WALDir}, md, m, r.image(s, m), database)
+	return recovery.Create(recovery.Config{FS: fsys.OS, DataDir: r.DataDir, WALDir: r.WALDir}, md, m, r.image(s, m), found.database)
 }
 
 // image is the state that the member begins with.
@@ -95,121 +109,79 @@ func (r *Restore) image(s *store.Store, m snapshot.Meta) *store.Image {
 }
 
 // wait puts the backup where the first start finds it.
-func (r *Restore) wait(s *store.Store, found snapshot.Found) error {
+func (r *Restore) wait(s *store.Store, found source) error {
 	if err := recovery.CheckAbsent(fsys.OS, r.DataDir); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(r.DataDir, 0o700); err != nil {
 		return err
 	}
-	stream, err := snapshot.NewStream(found.Meta, r.image(s, found.Meta))
+	stream, err := snapshot.NewStream(found.meta, r.image(s, found.meta))
 	if err != nil {
 		return err
 	}
-	return WriteDurably(filepath.Join(r.DataDir, pendingName), func(w io.Writer) error {
-		if _, err := stream.WriteTo(w); err != nil || found.Database == 0 {
+	write := func(database snapshot.Database) error {
+		return WriteDurably(filepath.Join(r.DataDir, pendingName), func(w io.Writer) error {
+			_, err := (&snapshot.Whole{Stream: stream, Database: database}).WriteTo(w)
+			return err
+		})
+	}
+	if found.database == nil {
+		return write(nil)
+	}
+	staging := recovery.Staging(r.DataDir)
+	if err := os.Mkdir(staging, 0o700); err != nil {
+		return err
+	}
+	defer os.RemoveAll(staging)
+	database := filepath.Join(staging, "db")
+	if err := found.database(database); err != nil {
+		return err
+	}
+	return withFile(database, func(file *os.File, size int64) error { return write(sizedFile{file, size}) })
+}
+
+type sizedFile struct {
+	*os.File
+	size int64
+}
+
+// Size implements snapshot.Database.
+func (f sizedFile) Size() int64 { return f.size }
+
+// read verifies the backup and loads its v2 half.
+func (r *Restore) read(s *store.Store) (src source, err error) {
+	if isEtcdSnapshot(r.File) {
+		return r.readEtcds(s)
+	}
+	err = withFile(r.File, func(file *os.File, size int64) error {
+		var install func()
+		found, err := snapshot.Verify(file, size, func(payload io.Reader) (err error) {
+			install, err = s.Prepare(payload)
+			return err
+		})
+		if err != nil {
 			return err
 		}
-		return r.copyDatabase(w)
-	})
-}
-
-// copyDatabase writes the database as it stands in the backup, behind everything else.
-func (r *Restore) copyDatabase(w io.Writer) error {
-	file, err := os.Open(r.File)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	if err := snapshot.SkipPayload(file); err != nil {
-		return err
-	}
-	_, err = io.Copy(w, file)
-	return err
-}
-
-// WriteDurably gives a file its name when all of it is on disk: there is never half a file of that name. A link stays, and
-// what it leads to is replaced. A device or a pipe is refused, because the new file would take its place.
-func WriteDurably(name string, write func(io.Writer) error) (err error) {
-	if name, err = replaceable(name); err != nil {
-		return err
-	}
-	file, err := os.CreateTemp(filepath.Dir(name), "."+filepath.Base(name)+"-*.part") // mode 0600
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if err != nil {
-			_ = os.Remove(file.Name())
+		install()
+		src.meta = found.Meta
+		if found.Database > 0 {
+			src.database = func(to string) error { return snapshot.ExtractDatabase(fsys.OS, r.File, to) }
 		}
-	}()
-	err = write(&synced{file: file})
-	if err == nil {
-		err = file.Sync()
-	}
-	if err = errors.Join(err, file.Close()); err != nil {
-		return err
-	}
-	if err = os.Rename(file.Name(), name); err != nil {
-		return err
-	}
-	dir, err := os.Open(filepath.Dir(name))
+		return nil
+	})
+	return src, err
+}
+
+func withFile(name string, read func(file *os.File, size int64) error) error {
+	file, err := os.Open(name)
 	if err != nil {
 		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
-}
-
-// synced is a file that is synced after every so many bytes. One large sync at the end would let the log of a server on the
-// same disk wait for it.
-type synced struct {
-	file  *os.File
-	dirty int // bytes since the last sync
-}
-
-const syncEvery = 1 << 20
-
-func (s *synced) Write(b []byte) (int, error) {
-	n, err := s.file.Write(b)
-	if s.dirty += n; err == nil && s.dirty >= syncEvery {
-		s.dirty = 0
-		err = s.file.Sync()
-	}
-	return n, err
-}
-
-func (s *synced) Read(b []byte) (int, error)               { return s.file.Read(b) }
-func (s *synced) Seek(to int64, whence int) (int64, error) { return s.file.Seek(to, whence) }
-
-// replaceable follows links to the file that may be replaced. One that does not exist may be made.
-func replaceable(name string) (string, error) {
-	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
-		return "", fmt.Errorf("%s is no ordinary file, and would be replaced by one: write to standard output instead, with - for the name", name)
-	}
-	if _, err := os.Lstat(name); errors.Is(err, fs.ErrNotExist) {
-		return name, nil
-	}
-	return filepath.EvalSymlinks(name)
-}
-
-// read verifies the backup and loads it.
-func (r *Restore) read(s *store.Store) (snapshot.Found, error) {
-	file, err := os.Open(r.File)
-	if err != nil {
-		return snapshot.Found{}, err
 	}
 	defer file.Close()
 	info, err := file.Stat()
 	if err != nil {
-		return snapshot.Found{}, err
-	}
-	var install func()
-	found, err := snapshot.Verify(file, info.Size(), func(payload io.Reader) (err error) {
-		install, err = s.Prepare(payload)
 		return err
-	})
-	if err == nil {
-		install()
 	}
-	return found, err
+	return read(file, info.Size())
 }

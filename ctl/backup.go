@@ -1,7 +1,6 @@
 package ctl
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,8 +16,6 @@ import (
 	backups "pando/backup"
 	"pando/client"
 	"pando/config"
-	"pando/snapshot"
-	"pando/store"
 )
 
 func backup(f *flags) action {
@@ -49,7 +46,7 @@ func backup(f *flags) action {
 		if err != nil {
 			return &failure{status: statusUsage, text: errorText(err)}
 		}
-		fmt.Fprintf(s.out, "%s %s\n", to, report)
+		fmt.Fprintf(s.out, "%s %s\n", to, backupLine(report))
 		if dir == "" || *keep == 0 {
 			return nil
 		}
@@ -102,7 +99,7 @@ func caughtUp(ctx context.Context, c *client.Client) bool {
 
 // backupToFile writes the snapshot beside its name, makes it durable, reads it back, and only then gives it the name: a full disk or
 // a broken connection leaves what was there before.
-func (s *session) backupToFile(snap *client.Snapshot, name string) (found *contents, err error) {
+func (s *session) backupToFile(snap *client.Snapshot, name string) (found *backups.Contents, err error) {
 	return found, backups.WriteDurably(name, func(w io.Writer) error {
 		n, err := io.Copy(w, s.watchBytes("receiving", snap, snap.Size))
 		if err != nil {
@@ -118,61 +115,31 @@ func (s *session) backupToFile(snap *client.Snapshot, name string) (found *conte
 		if _, err := file.Seek(0, io.SeekStart); err != nil {
 			return err
 		}
-		found, err = survey(s.watchBytes("verifying", file, n), n)
+		found, err = backups.Verify(s.watchBytes("verifying", file, n), n)
 		return err
 	})
 }
 
 // backupToPipe verifies while it writes: whoever reads on the other side has to look at the exit status.
 func (s *session) backupToPipe(snap *client.Snapshot) error {
-	found, err := survey(io.TeeReader(snap, s.out), snap.Size)
+	found, err := backups.Verify(io.TeeReader(snap, s.out), snap.Size)
 	if err == nil {
 		err = s.flush()
 	}
 	if err != nil {
 		return &failure{status: statusUsage, text: errorText(err)}
 	}
-	fmt.Fprintln(s.err, "-", found)
+	fmt.Fprintln(s.err, "-", backupLine(found))
 	return nil
 }
 
-// contents is what a snapshot has in it.
-type contents struct {
-	meta        snapshot.Meta
-	index       uint64
-	keys, bytes int64 // keys without directories; bytes of the file
-	v3          int64 // bytes of the database with the keys of the v3 API, 0 if there is none
-}
-
-// String is the line of `backup`.
-func (c *contents) String() string {
-	text := fmt.Sprintf("index=%d keys=%d bytes=%d", c.index, c.keys, c.bytes)
-	if c.v3 > 0 {
-		text += fmt.Sprintf(" v3-bytes=%d", c.v3)
+// backupLine is the line that `backup` prints.
+func backupLine(c *backups.Contents) string {
+	text := fmt.Sprintf("index=%d keys=%d bytes=%d", c.Index, c.Keys, c.Bytes)
+	if c.V3Bytes > 0 {
+		text += fmt.Sprintf(" v3-bytes=%d", c.V3Bytes)
 	}
 	return text
-}
-
-// survey reads a snapshot to its end and verifies it, in constant memory.
-func survey(r io.Reader, size int64) (*contents, error) {
-	return surveyEach(r, size, func(store.Entry) {})
-}
-
-func surveyEach(r io.Reader, size int64, visit func(store.Entry)) (*contents, error) {
-	found := &contents{bytes: size}
-	seen, err := snapshot.Verify(r, size, func(payload io.Reader) (err error) {
-		found.index, err = store.Scan(payload, func(e store.Entry) {
-			if strings.HasPrefix(e.Path, "/1/") {
-				if !e.Dir {
-					found.keys++
-				}
-				visit(e)
-			}
-		})
-		return err
-	})
-	found.meta, found.v3 = seen.Meta, seen.Database
-	return found, err
 }
 
 // watchBytes shows how far a reader is, on a terminal.
@@ -183,84 +150,6 @@ func (s *session) watchBytes(what string, r io.Reader, size int64) io.Reader {
 	bar := progressbar.NewOptions64(size, progressbar.OptionSetWriter(s.err), progressbar.OptionSetDescription(what),
 		progressbar.OptionShowBytes(true), progressbar.OptionThrottle(100*time.Millisecond), progressbar.OptionClearOnFinish())
 	return io.TeeReader(r, bar)
-}
-
-func inspect(f *flags) action {
-	depth := f.Int("depth", 1, "Add up by so many `levels` of directories.")
-	dir := directoryFlags(f)
-	return func(ctx context.Context, s *session, words []string) error {
-		if len(words) != 1 || *depth < 0 {
-			return usage("Error:  a file of `pando backup` or a data directory is required, and a --depth of 0 at least")
-		}
-		dir.DataDir = words[0]
-		sums := map[string]*size{}
-		found, err := s.look(words[0], dir, func(e store.Entry) {
-			if e.Dir {
-				return
-			}
-			prefix := prefixOf(strings.TrimPrefix(e.Path, "/1"), *depth)
-			if sums[prefix] == nil {
-				sums[prefix] = &size{key: prefix}
-			}
-			sums[prefix].keys++
-			sums[prefix].bytes += uint64(len(filepath.Base(e.Path)) + e.Bytes)
-		})
-		if err != nil {
-			return &failure{status: statusUsage, text: errorText(fmt.Errorf("%s: %w", words[0], err))}
-		}
-		fmt.Fprintf(s.out, "%s\nlog entry %d of term %d, members", found, found.meta.Index, found.meta.Term)
-		for _, id := range found.meta.Voters {
-			fmt.Fprintf(s.out, " %x", id)
-		}
-		fmt.Fprintln(s.out)
-		all := make([]size, 0, len(sums))
-		for _, one := range sums {
-			all = append(all, *one)
-		}
-		s.printSizes(all, 0)
-		return nil
-	}
-}
-
-// look reads a backup, or the state that a data directory has, whether a server uses it or not.
-func (s *session) look(name string, dir *backups.Directory, visit func(store.Entry)) (*contents, error) {
-	file, err := os.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	info, err := file.Stat()
-	if err != nil {
-		return nil, err
-	}
-	if !info.IsDir() {
-		return surveyEach(s.watchBytes("reading", file, info.Size()), info.Size(), visit)
-	}
-	st, at, err := dir.Load()
-	if err != nil {
-		return nil, err
-	}
-	m := snapshot.Meta{Index: at.Index, Term: at.Term}
-	for _, member := range st.View().Members() {
-		m.Voters = append(m.Voters, member.ID)
-	}
-	stream, err := snapshot.NewStream(m, st.Image())
-	if err != nil {
-		return nil, err
-	}
-	from, to := io.Pipe()
-	go func() { // ends with the reader
-		_, err := stream.WriteTo(to)
-		to.CloseWithError(err)
-	}()
-	defer from.Close()
-	return surveyEach(from, stream.Size(), visit)
-}
-
-// prefixOf is the directory so many levels down that a key is in.
-func prefixOf(key string, depth int) string {
-	elements := strings.Split(key, "/") // the first one is empty
-	return cmp.Or(strings.Join(elements[:min(depth+1, len(elements)-1)], "/"), "") + "/"
 }
 
 // directoryFlags are those of commands that read a data directory.
@@ -281,12 +170,13 @@ func (o *oldBackup) define(f *flags) {
 	f.StringVar(&o.from.WALDir, "wal-dir", "", "`Directory` of its log, if that is elsewhere.")
 	f.StringVar(&o.to.DataDir, "backup-dir", "", "`Directory` that the copy is made in; start a server there with --force-new-cluster.")
 	f.StringVar(&o.to.WALDir, "backup-wal-dir", "", "Not supported: the log of the copy is within it.")
-	f.BoolVar(&o.withV3, "with-v3", false, "Accepted; pando backup FILE saves the keys of both APIs from a running server.")
+	f.BoolVar(&o.withV3, "with-v3", false, "Accepted: the copy always has the keys of both APIs.")
 }
 
 func (o *oldBackup) asked() bool { return o.from.DataDir+o.to.DataDir != "" }
 
-func (o *oldBackup) run(*session) error {
+func (o *oldBackup) run(s *session) error {
+	o.from.Warnings = s.err
 	if o.from.DataDir == "" || o.to.DataDir == "" {
 		return usage("Error:  --data-dir and --backup-dir are required")
 	}
@@ -304,12 +194,13 @@ func restore(f *flags) action {
 	cluster := f.String("initial-cluster", "", "All `members` of the new cluster, as name=URL,name=URL.")
 	peers := f.String("initial-advertise-peer-urls", "", "`URLs` of this member; for a cluster of one they are enough.")
 	f.StringVar(&r.Token, "initial-cluster-token", "", "`Text` that makes the IDs of this cluster differ; the same for all members.")
-	f.Uint64Var(&r.Bump, "bump-index", 0, "Let all indexes jump ahead by `N`: clients that still know later ones read again.")
+	f.BoolVar(&r.SkipHashCheck, "skip-hash-check", false, "Take a database without a hash: member/snap/db of a stopped server.")
+	f.Uint64Var(&r.Bump, "bump-index", 0, "Let all indexes and the v3 revision jump ahead by `N`: clients that still know later ones read again.")
 	return func(ctx context.Context, s *session, words []string) error {
 		if len(words) != 1 || r.DataDir == "" {
 			return usage("Error:  a file of `pando backup` and --data-dir are required")
 		}
-		r.File = words[0]
+		r.File, r.Warnings = words[0], s.err
 		if r.Name == "" {
 			r.Name = "default"
 		}

@@ -12,6 +12,18 @@
 //	watch.go      watch and exec-watch
 //	members.go    members and the health of the cluster
 //	users.go      users, roles, authentication
+//	share.go      directories that both APIs have
+//	browse.go     tree, du, diff
+//	rename.go     cp, mv, prune
+//	edit.go       a value in an editor
+//	lock.go       lock; elect.go has elect, lease.go the key that both hold
+//	items.go      trees as lists, and their differences
+//	export.go     export
+//	import.go     import; parse.go and toml.go read its files
+//	mirror.go     mirror
+//	backup.go     backup, restore, dump-log; retention.go says which backups stay
+//	inspect.go    inspect
+//	completion.go completion for shells; names.go lists the commands for other packages
 //	help.go       what --help says, and what was probably meant
 //
 // A command is a function that declares its flags and returns what is to be done. It writes to the session,

@@ -1,11 +1,9 @@
 package machine
 
 import (
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"google.golang.org/protobuf/proto"
-
 	"pando/raft"
 	"pando/store"
+	"pando/v3"
 )
 
 // NewChecker returns a trial for raft.Config.TakeOver. It finds out whether a Machine can read a
@@ -21,7 +19,7 @@ type checker struct{ *Machine }
 func (checker) Apply(_, _ uint64, data []byte) (uint64, any, error) {
 	e, err := Decode(data)
 	if e.Kind == V3 {
-		err = proto.Unmarshal(data, &pb.InternalRaftRequest{})
+		_, err = v3.Decode(data)
 	}
 	return 0, nil, err
 }

@@ -35,5 +35,6 @@
 //	members.go   membership changes, and what members publish
 //	etcd3.go     entries whose result depends on the program that wrote them
 //	image.go     snapshots and backups
+//	renumbered.go  logs that `etcdctl backup` has rewritten
 //	check.go     reading a log without applying it
 package machine

@@ -3,52 +3,87 @@ package recovery
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
+	"strings"
 
 	"pando/fsys"
 	"pando/raft/wal"
 	"pando/snapshot"
 )
 
-// Copy writes what a member has, the newest snapshot and the log behind it, into a directory that does
-// not exist, as the member and the cluster that md names. A server may be running on the original: what
-// it has answered before is in the copy.
+// Staging is the place in a data directory where a member is prepared. CheckAbsent removes it.
+func Staging(dataDir string) string { return filepath.Join(dataDir, "member"+newSuffix) }
+
+// Copy writes what a member has into a directory that is missing or empty, as the member and the
+// cluster that md names: the newest snapshot, the log after it and, with cfg.DatabaseIndex, the
+// database. A server may be running on the original if cfg.Scratch is set or no database is copied:
+// what it has answered before is in the copy. The copy appears by one rename, and is durable then.
 func Copy(cfg Config, to string, md wal.Metadata) error {
 	if err := CheckAbsent(cfg.FS, to); err != nil {
 		return err
 	}
-	from := layoutOf(cfg)
-	src, err := readBeside(cfg, from)
+	defer cfg.FS.RemoveAll(Staging(to))
+	building := layoutIn(filepath.Join(Staging(to), "member"))
+	err := readBeside(cfg, func(src *etcd3) error {
+		src.replay.Metadata = md
+		if err := src.build(cfg, layoutOf(cfg), building); err != nil {
+			return err
+		}
+		return src.try() // last, because it changes the database in cfg.Scratch
+	})
 	if err != nil {
 		return err
 	}
-	defer src.log.Close() // it was only read
-	src.replay.Metadata = md
-	return src.build(cfg, from, layoutIn(filepath.Join(to, "member")))
+	return errors.Join(cfg.FS.Rename(building.member, filepath.Join(to, "member")), cfg.FS.SyncDir(to))
 }
 
 // Read brings the state machine that cfg.TakeOver returns to the state that a member has on disk, and changes
 // nothing there. A server may be running.
-func Read(cfg Config) (*wal.Replay, error) {
-	src, err := readBeside(cfg, layoutOf(cfg))
-	if err != nil {
-		return nil, err
-	}
-	return src.replay, src.log.Close()
+func Read(cfg Config) (replay *wal.Replay, err error) {
+	err = readBeside(cfg, func(src *etcd3) error {
+		err := src.try()
+		if err == nil {
+			replay = src.replay
+		}
+		return err
+	})
+	return replay, err
 }
 
 // attempts is how often a directory is read that a server may be changing: it may take a snapshot just then.
 const attempts = 5
 
-func readBeside(cfg Config, l layout) (src *etcd3, err error) {
+// readBeside reads a directory and calls use. It begins again after errors that a running server can cause.
+func readBeside(cfg Config, use func(*etcd3) error) (err error) {
 	cfg.Log.Shared = true
 	for range attempts {
-		src, err = readEtcd3(cfg, l)
-		if !errors.Is(err, ErrDataDir) && !errors.Is(err, wal.ErrDamaged) {
+		err = readOnce(cfg, layoutOf(cfg), use)
+		if !errors.Is(err, ErrDataDir) && !errors.Is(err, wal.ErrDamaged) && !errors.Is(err, fs.ErrNotExist) {
 			break
 		}
 	}
-	return src, err
+	if cfg.Scratch != "" && errors.Is(err, ErrDataDir) { // its advice is about the original database
+		text := strings.ReplaceAll(err.Error(), cfg.Scratch, layoutOf(cfg).snap)
+		return fmt.Errorf("%w%s", ErrDataDir, strings.TrimPrefix(text, ErrDataDir.Error()))
+	}
+	return err
+}
+
+// readOnce copies the database first. The log that is read later reaches at least as far, and the copy
+// has not forgotten anything that a replay from the newest snapshot needs.
+func readOnce(cfg Config, l layout, use func(*etcd3) error) error {
+	if cfg.Scratch != "" {
+		if err := copyDatabases(cfg, l); err != nil {
+			return err
+		}
+	}
+	src, err := readEtcd3(cfg, l)
+	if err != nil {
+		return err
+	}
+	defer src.log.Close() // it was only read
+	return use(src)
 }
 
 // ReadLog returns all entries that a member still has, and changes nothing. A server may be running.

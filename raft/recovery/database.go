@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 )
@@ -11,14 +12,14 @@ const databaseName = "db"
 // findDatabase finds the database that belongs to the snapshot that was restored, and the log behind that. etcd writes
 // both halves of its state at different times: the database is never behind the newest snapshot, and what it has was
 // committed, whatever the log says.
-func (s *etcd3) findDatabase(cfg Config, o *Opened) error {
+func (s *etcd3) findDatabase(cfg Config, o *Opened, sm StateMachine) error {
 	if cfg.DatabaseIndex == nil {
 		return nil
 	}
 	// One that came with a snapshot keeps a name of its own until it is installed.
 	names, at := []string{databaseName, fmt.Sprintf("%016x.snap.db", o.Snapshot.Meta.Index)}, uint64(0)
 	for _, name := range names {
-		file := filepath.Join(o.SnapshotDir, name)
+		file := filepath.Join(cmp.Or(cfg.Scratch, o.SnapshotDir), name)
 		there, err := present(cfg.FS, file)
 		if err == nil && there {
 			at, err = cfg.DatabaseIndex(file)
@@ -38,9 +39,15 @@ func (s *etcd3) findDatabase(cfg Config, o *Opened) error {
 	case s.database == "":
 		return nil
 	case at < o.Snapshot.Meta.Index:
+		if foreign, err := foreignLog(cfg, layoutOf(cfg)); !foreign {
+			return err // Pando's snapshots say whether a database belongs to them: the trial decides
+		}
 		return fmt.Errorf("%w: %s, with the keys of the v3 API, is older than the newest snapshot beside it (log index %d, not %d or later). "+
 			"Put the right file back; to go on with the keys of the v2 API alone, move it away", ErrDataDir, s.database, at, o.Snapshot.Meta.Index)
 	case at > last:
+		if gap, err := o.etcdctlGap(cfg, sm, s.replay); gap > 0 || err != nil {
+			return err
+		}
 		return fmt.Errorf("%w: %s, with the keys of the v3 API, is ahead of the log (index %d, and the log ends at %d), so log files are missing, "+
 			"with acknowledged writes in them. Put them back, or restore a backup", ErrDataDir, s.database, at, last)
 	}

@@ -22,10 +22,10 @@ type etcd3 struct {
 	replay    *wal.Replay    // what follows from
 	log       *wal.Found     // which replay is of
 	database  string         // the file with the keys of the v3 API; "" if there is none
+	try       func() error   // applies the log to the trial
 }
 
-// readEtcd3 reads the directory and tries whether its state can be served. The
-// log stays locked.
+// readEtcd3 reads the directory, and its snapshot into a trial. The log stays locked.
 func readEtcd3(cfg Config, l layout) (*etcd3, error) {
 	sm := cfg.TakeOver()
 	trial := &Opened{SnapshotDir: l.snap, Members: &raftpb.ConfState{}}
@@ -44,14 +44,19 @@ func readEtcd3(cfg Config, l layout) (*etcd3, error) {
 		err = trial.fill(&behind)
 	}
 	if err == nil {
-		err = src.findDatabase(cfg, trial)
-	}
-	if err == nil {
-		preview(sm, trial.Entries)
-		err = tryApply(sm, behind.Entries, trial.State.Commit)
+		err = src.findDatabase(cfg, trial, sm)
 	}
 	if err != nil {
 		return nil, errors.Join(err, src.log.Close())
+	}
+	src.try = func() error {
+		preview(sm, trial.Entries)
+		if cfg.Restored != nil {
+			if err := cfg.Restored(trial.Snapshot.Meta.Index, trial.last(&behind)); err != nil {
+				return fmt.Errorf("%w: %w", ErrDataDir, err)
+			}
+		}
+		return tryApply(sm, behind.Entries, trial.State.Commit)
 	}
 	return src, nil
 }

@@ -16,8 +16,8 @@ import (
 // was asked for: everything in the log is committed, also what no leader had told
 // this member to be, and all others are removed. All of it is one batch of the log,
 // which is there after a crash as a whole or not at all, and doing it again changes
-// nothing.
-func (o *Opened) force(cfg Config, last uint64) error {
+// nothing. gap is how many empty entries come first (see etcdctlGap).
+func (o *Opened) force(cfg Config, last, gap uint64) error {
 	if cfg.ForceNewCluster == nil {
 		return nil
 	}
@@ -40,12 +40,19 @@ func (o *Opened) force(cfg Config, last uint64) error {
 		// own at the same indexes.
 		state.Term, state.Vote = state.Term+1, o.Metadata.NodeID
 	}
+	for i := range gap {
+		ents = append(ents, wal.Entry{Term: state.Term, Index: last + 1 + i})
+	}
+	if gap > 0 {
+		cfg.Logger.Warn("this is a copy by `etcdctl backup --with-v3`: if the original had crashed, " +
+			"its last v3 writes are missing. `pando backup --data-dir` keeps them")
+	}
 	for i, cc := range changes {
 		data, err := proto.Marshal(cc)
 		if err != nil {
 			return err
 		}
-		ents = append(ents, wal.Entry{Type: uint8(raftpb.EntryConfChange), Term: state.Term, Index: last + 1 + uint64(i), Data: data})
+		ents = append(ents, wal.Entry{Type: uint8(raftpb.EntryConfChange), Term: state.Term, Index: last + gap + 1 + uint64(i), Data: data})
 	}
 	state.Commit = last + uint64(len(ents))
 	if err := o.WAL.Append(wal.Batch{State: &state, Entries: ents, Sync: true}); err != nil {

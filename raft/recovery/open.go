@@ -113,6 +113,10 @@ func restore(cfg Config, l layout, sm StateMachine) (*Opened, error) {
 	if err == nil {
 		err = o.fill(replay)
 	}
+	var gap uint64
+	if err == nil {
+		gap, err = o.etcdctlGap(cfg, sm, replay)
+	}
 	if err == nil {
 		err = updateNote(cfg, l, replay.Metadata)
 	}
@@ -136,7 +140,7 @@ func restore(cfg Config, l layout, sm StateMachine) (*Opened, error) {
 		cfg.Logger.Warn("cut a torn write from the end of the log; it was never acknowledged",
 			zap.String("file", r.File), zap.Int64("offset", r.Offset), zap.Int64("bytes", r.Bytes), zap.String("why", r.Why))
 	}
-	if err := o.force(cfg, o.last(replay)); err != nil {
+	if err := o.force(cfg, o.last(replay), gap); err != nil {
 		return nil, errors.Join(err, w.Close())
 	}
 	return o, nil

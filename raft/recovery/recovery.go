@@ -23,6 +23,9 @@
 //	datadir.go   where things are, and the layout of etcd 2.0
 //	restore.go   the newest snapshot and the log behind it, read at the same time if both are whole
 //	force.go     --force-new-cluster
+//	etcdctl.go   copies by etcdctl, whose database is ahead of their log
+//	copy.go      reading and copying a directory that a server may be using; livedatabase.go copies
+//	             its database, copyfile.go other files
 //	takeover.go  a directory of etcd 3.x is replaced by one of our own, and kept; etcd3.go reads it,
 //	             and database.go finds the keys of its v3 API
 package recovery
@@ -68,6 +71,13 @@ type Config struct {
 	// DatabaseIndex reads the log index in the database of etcd's v3 API, which then goes
 	// along when a directory is taken over. nil: it stays behind.
 	DatabaseIndex func(file string) (uint64, error)
+
+	// Scratch is optional, and only for Read and Copy: a directory that they empty, and fill with a
+	// copy of the database for the Trial to work on.
+	Scratch string
+	// Restored is optional. It is called before entries are applied to a Trial, with the index of
+	// the snapshot in it and that of the last entry.
+	Restored func(snapshot, last uint64) error
 
 	Log    wal.Options
 	Both   func(a, b func()) // carries out both, at the same time or not, and returns when they have ended

@@ -75,6 +75,9 @@ func takeOver(cfg Config, l layout) error {
 		return err
 	}
 	defer src.log.Close() // it was only read
+	if err := src.try(); err != nil {
+		return err
+	}
 	if src.from.Index == 0 && neverBegan(src.replay) {
 		return nil
 	}

@@ -1,0 +1,74 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// WriteDurably gives a file its name when all of it is on disk: there is never half a file of that name. A link stays, and
+// what it leads to is replaced. A device or a pipe is refused, because the new file would take its place.
+func WriteDurably(name string, write func(io.Writer) error) (err error) {
+	if name, err = replaceable(name); err != nil {
+		return err
+	}
+	file, err := os.CreateTemp(filepath.Dir(name), "."+filepath.Base(name)+"-*.part") // mode 0600
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if err != nil {
+			_ = os.Remove(file.Name())
+		}
+	}()
+	err = write(&synced{file: file})
+	if err == nil {
+		err = file.Sync()
+	}
+	if err = errors.Join(err, file.Close()); err != nil {
+		return err
+	}
+	if err = os.Rename(file.Name(), name); err != nil {
+		return err
+	}
+	dir, err := os.Open(filepath.Dir(name))
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
+}
+
+// synced is a file that is synced after every so many bytes. One large sync at the end would let the log of a server on the
+// same disk wait for it.
+type synced struct {
+	file  *os.File
+	dirty int // bytes since the last sync
+}
+
+const syncEvery = 1 << 20
+
+func (s *synced) Write(b []byte) (int, error) {
+	n, err := s.file.Write(b)
+	if s.dirty += n; err == nil && s.dirty >= syncEvery {
+		s.dirty = 0
+		err = s.file.Sync()
+	}
+	return n, err
+}
+
+func (s *synced) Read(b []byte) (int, error)               { return s.file.Read(b) }
+func (s *synced) Seek(to int64, whence int) (int64, error) { return s.file.Seek(to, whence) }
+
+// replaceable follows links to the file that may be replaced. One that does not exist may be made.
+func replaceable(name string) (string, error) {
+	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
+		return "", fmt.Errorf("%s is no ordinary file, and would be replaced by one: write to standard output instead, with - for the name", name)
+	}
+	if _, err := os.Lstat(name); errors.Is(err, fs.ErrNotExist) {
+		return name, nil
+	}
+	return filepath.EvalSymlinks(name)
+}

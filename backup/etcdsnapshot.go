@@ -1,0 +1,89 @@
+package backup
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"pando/snapshot"
+	"pando/store"
+	"pando/v3"
+)
+
+// A file of `etcdctl snapshot save` is a bbolt database and its SHA-256. It has no v2 half.
+const (
+	boltMagic       = 0xED0CDAED
+	boltMagicOffset = 16
+	sector          = 512 // divides the size of every database
+)
+
+// isEtcdSnapshot reports whether a file begins as a database.
+func isEtcdSnapshot(name string) bool {
+	file, err := os.Open(name)
+	if err != nil {
+		return false // the next reader reports it
+	}
+	defer file.Close()
+	var magic [4]byte
+	_, err = file.ReadAt(magic[:], boltMagicOffset)
+	return err == nil && binary.NativeEndian.Uint32(magic[:]) == boltMagic
+}
+
+// readEtcdSnapshot copies the database out of such a file and returns its size. A hash has to be right
+// if there is one.
+func readEtcdSnapshot(to io.Writer, r io.Reader, size int64, hashOptional bool) (int64, error) {
+	switch rest := size % sector; {
+	case rest == 0 && hashOptional:
+		return io.CopyN(to, r, size)
+	case rest != sha256.Size:
+		return 0, errors.New("not a whole snapshot: it has no hash at its end. " +
+			"If it is the file member/snap/db of a stopped server, restore it with --skip-hash-check")
+	}
+	sum, want := sha256.New(), make([]byte, sha256.Size)
+	n, err := io.CopyN(io.MultiWriter(to, sum), r, size-sha256.Size)
+	if err == nil {
+		_, err = io.ReadFull(r, want)
+	}
+	if err == nil && !bytes.Equal(sum.Sum(nil), want) {
+		err = errors.New("not a whole snapshot: its SHA-256 does not match")
+	}
+	return n, err
+}
+
+// oldestV3Version is the cluster version of a database that names none.
+const oldestV3Version = "3.4.0"
+
+// readEtcds verifies such a file, and makes s the empty v2 half that belongs to it.
+func (r *Restore) readEtcds(s *store.Store) (source, error) {
+	extract := func(to io.Writer) error {
+		return withFile(r.File, func(file *os.File, size int64) error {
+			_, err := readEtcdSnapshot(to, file, size, r.SkipHashCheck)
+			return err
+		})
+	}
+	if err := extract(io.Discard); err != nil {
+		return source{}, err
+	}
+	found, err := v3.Survey(r.File, nil)
+	if err != nil {
+		return source{}, err
+	}
+	m := snapshot.Meta{Index: max(found.Index, 1), Term: 1}
+	s.Apply(m.Index, m.Term, store.Command{
+		Method: store.MethodPut, Path: "/0/version", Val: cmp.Or(found.ClusterVersion, oldestV3Version), OpensV3: true,
+	})
+	if r.Warnings != nil {
+		fmt.Fprintf(r.Warnings, "warning: %s is a snapshot of the v3 API: it has no v2 keys, v2 users or shares\n", r.File)
+	}
+	return source{m, func(file string) error {
+		if err := WriteDurably(file, extract); err != nil {
+			return err
+		}
+		return v3.Detach(file, m.Index, m.Term)
+	}}, nil
+}

@@ -1,0 +1,75 @@
+package backup
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"go.uber.org/zap"
+
+	"pando/fsys"
+	"pando/internal/machine"
+	"pando/raft"
+	"pando/raft/recovery"
+	"pando/raft/wal"
+	"pando/store"
+	"pando/v3"
+)
+
+// replay runs the server's state machine over a directory's log, on a copy of its database.
+type replay struct {
+	from    Directory
+	scratch string // the directory of that copy; the caller removes it
+	store   *store.Store
+	machine *machine.Machine
+}
+
+func (r *replay) config() recovery.Config {
+	return recovery.Config{
+		FS: fsys.OS, DataDir: r.from.DataDir, WALDir: r.from.WALDir, Logger: zap.NewNop(),
+		Scratch: r.scratch, DatabaseIndex: v3.IndexOf, TakeOver: r.begin,
+		Restored: func(snapshot, last uint64) error { return r.machine.Restored(snapshot, last) },
+	}
+}
+
+func (r *replay) database() string { return filepath.Join(r.scratch, "db") }
+
+// begin returns an empty machine. It is called again if a running server has spoiled an attempt.
+func (r *replay) begin() recovery.Trial {
+	if r.machine != nil {
+		_ = r.machine.Database().Close() // its file is gone already
+	}
+	r.store = store.New(store.Options{HistorySize: historySize})
+	r.machine = machine.New(machine.Options{
+		Store: r.store, Database: r.database(), Logger: zap.NewNop(),
+		V3: v3.Options{Store: r.store, Logger: zap.NewNop()},
+	})
+	r.machine.Database().Stop() // so that it fails on a full disk, where a server would wait
+	return r.machine
+}
+
+// end closes the copy of the database, and returns err in a user's words.
+func (r *replay) end(err error) error {
+	if errors.Is(err, raft.ErrStopped) {
+		err = fmt.Errorf("%s has no room for a working copy of the v3 database", r.scratch)
+	}
+	if r.machine == nil {
+		return err
+	}
+	if len(r.machine.Skipped()) > 0 && r.from.Warnings != nil {
+		fmt.Fprintf(r.from.Warnings, "warning: the log has requests of the v3 API, "+
+			"but %s has no database for them: its v3 keys are left out\n", r.from.DataDir)
+	}
+	return errors.Join(err, r.machine.Database().Close())
+}
+
+// load applies all that is known to be committed, and returns where that ends.
+func (r *replay) load() (wal.Position, error) {
+	log, err := recovery.Read(r.config())
+	if err = r.end(err); err != nil {
+		return wal.Position{}, err
+	}
+	v := r.store.View()
+	return wal.Position{Index: max(v.RaftIndex, log.State.Commit), Term: cmp.Or(v.RaftTerm, log.State.Term)}, nil
+}

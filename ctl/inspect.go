@@ -1,0 +1,95 @@
+package ctl
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	backups "pando/backup"
+)
+
+func inspect(f *flags) action {
+	depth := f.Int("depth", 1, "Add up by so many `levels` of directories.")
+	dir := directoryFlags(f)
+	return func(ctx context.Context, s *session, words []string) error {
+		if len(words) != 1 || *depth < 0 {
+			return usage("Error:  a file of `pando backup` or a data directory is required, and a --depth of 0 at least")
+		}
+		dir.DataDir, dir.Warnings = words[0], s.err
+		v2, v3, v3Keys := sizesByPrefix{}, sizesByPrefix{}, 0
+		found, err := s.look(dir, backups.Visitor{
+			V2: func(key string, size int) { v2.add(prefixOf(key, *depth), len(path.Base(key))+size) },
+			V3: func(key string, size int) {
+				v3Keys++
+				v3.add(printablePrefix(prefixOf(key, *depth)), len(key)+size)
+			},
+		})
+		if err != nil {
+			return &failure{status: statusUsage, text: errorText(fmt.Errorf("%s: %w", words[0], err))}
+		}
+		fmt.Fprintln(s.out, backupLine(found))
+		if found.Meta.Index > 0 || found.V3 == nil {
+			fmt.Fprintf(s.out, "log entry %d of term %d, members", found.Meta.Index, found.Meta.Term)
+			for _, id := range found.Meta.Voters {
+				fmt.Fprintf(s.out, " %x", id)
+			}
+			fmt.Fprintln(s.out)
+		}
+		s.printSizes(slices.Collect(maps.Values(v2)), 0)
+		if d := found.V3; d != nil {
+			fmt.Fprintf(s.out, "v3: revision=%d keys=%d leases=%d users=%d roles=%d auth=%t\n",
+				d.Revision, v3Keys, d.Leases, d.Users, d.Roles, d.AuthEnabled)
+			s.printSizes(slices.Collect(maps.Values(v3)), 0)
+		}
+		return nil
+	}
+}
+
+// look reads what dir.DataDir names: a backup, or a data directory that a server may be using.
+func (s *session) look(dir *backups.Directory, v backups.Visitor) (*backups.Contents, error) {
+	file, err := os.Open(dir.DataDir)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	info, err := file.Stat()
+	if err != nil {
+		return nil, err
+	}
+	if info.IsDir() {
+		return dir.Inspect(v)
+	}
+	return backups.InspectFile(file.Name(), s.watchBytes("reading", file, info.Size()), info.Size(), v)
+}
+
+type sizesByPrefix map[string]size
+
+func (m sizesByPrefix) add(prefix string, bytes int) {
+	sum := m[prefix]
+	m[prefix] = size{key: prefix, keys: sum.keys + 1, bytes: sum.bytes + uint64(bytes)}
+}
+
+// prefixOf is the directory so many levels down that a key is in. A v3 key need not begin with a slash.
+func prefixOf(key string, depth int) string {
+	rest := strings.TrimPrefix(key, "/")
+	for ; depth > 0 && strings.Contains(rest, "/"); depth-- {
+		_, rest, _ = strings.Cut(rest, "/")
+	}
+	return strings.TrimSuffix(key, rest)
+}
+
+// printablePrefix keeps the bytes of a v3 key from reaching a terminal as they are.
+func printablePrefix(prefix string) string {
+	if prefix == "" {
+		return "(no directory)"
+	}
+	if quoted := strconv.Quote(prefix); quoted != `"`+prefix+`"` {
+		return quoted
+	}
+	return prefix
+}

@@ -1,0 +1,57 @@
+package recovery
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"pando/raft/wal"
+)
+
+// `etcdctl backup --with-v3` of etcd 3.4 drops the entries about members and renumbers the others,
+// but leaves the index in the database as it was. The database is then ahead of the log although
+// nothing is missing. Forcing a new cluster closes that gap with empty entries.
+
+// maxGap bounds the gap, in entries. Each stands for a member's start or a membership change.
+const maxGap = 1 << 20
+
+// RenumberChecker is a StateMachine that cannot replay every log whose entries were renumbered.
+type RenumberChecker interface {
+	// CheckRenumbered gets the entries that follow the restored snapshot, and changes nothing.
+	CheckRenumbered(entries []*raftpb.Entry) error
+}
+
+// isEtcdctlCopy reports whether the log is such a copy, and has not become a cluster yet. etcdctl
+// takes both IDs from one counter.
+func (o *Opened) isEtcdctlCopy(md wal.Metadata) bool {
+	aboutMembers := func(e *raftpb.Entry) bool { return e.GetType() != raftpb.EntryNormal }
+	return md.ClusterID == md.NodeID+1 && !slices.Contains(o.Members.GetVoters(), md.NodeID) &&
+		!slices.ContainsFunc(o.Entries, aboutMembers)
+}
+
+// etcdctlGap returns by how many entries the database of such a copy is ahead, and 0 for any other log.
+func (o *Opened) etcdctlGap(cfg Config, sm StateMachine, replay *wal.Replay) (uint64, error) {
+	if cfg.DatabaseIndex == nil || !o.isEtcdctlCopy(replay.Metadata) {
+		return 0, nil
+	}
+	file := filepath.Join(o.SnapshotDir, databaseName)
+	if there, err := present(cfg.FS, file); !there {
+		return 0, err
+	}
+	at, err := cfg.DatabaseIndex(file)
+	last := o.last(replay)
+	if err != nil || at <= last || at-last > maxGap {
+		return 0, err
+	}
+	if cfg.ForceNewCluster == nil {
+		return 0, fmt.Errorf("%w: it is a copy by `etcdctl backup --with-v3`: start it once with --force-new-cluster", ErrDataDir)
+	}
+	if checker, ok := sm.(RenumberChecker); ok {
+		if err := checker.CheckRenumbered(o.Entries); err != nil {
+			return 0, fmt.Errorf("%w: `etcdctl backup` has renumbered the log: %w", ErrDataDir, err)
+		}
+	}
+	return at - last, nil
+}
