@@ -32,3 +32,26 @@ func TestProbes(t *testing.T) {
 		t.Errorf("without a leader: %s", w.Body)
 	}
 }
+
+func TestHealthParameters(t *testing.T) {
+	for _, c := range []struct {
+		alarms     Alarms
+		leaderless bool
+		query      string
+		status     int
+	}{
+		{Alarms{}, true, "serializable=false", 503},
+		{Alarms{}, true, "serializable=true", 200},
+		{Alarms{NoSpace: true}, false, "serializable=true&exclude=CORRUPT", 503},
+		{Alarms{NoSpace: true}, false, "exclude=CORRUPT&exclude=NOSPACE", 200},
+		{Alarms{NoSpace: true}, true, "exclude=NOSPACE", 503},
+		{Alarms{MembersDiffer: true}, false, "", 200},
+	} {
+		r := newRig(t, Options{Alarms: func() Alarms { return c.alarms }})
+		r.sick = c.leaderless
+		w := r.do("GET", "/health?"+c.query, "")
+		if w.Code != c.status || (w.Header().Get("X-Pando-Alarm") != "") != c.alarms.MembersDiffer {
+			t.Errorf("%+v: %d %v %s", c, w.Code, w.Header(), w.Body)
+		}
+	}
+}

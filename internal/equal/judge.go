@@ -130,7 +130,13 @@ func (t *tally) classify(r report) (kind verdict.Kind, from []uint64) {
 func (t *tally) judge(before map[uint64]verdict.Finding) map[uint64]verdict.Finding {
 	findings := map[uint64]verdict.Finding{}
 	for id, r := range t.reports {
-		if kind, from := t.classify(r); len(from) > 0 {
+		kind, from := t.classify(r)
+		if kind == verdict.Disputed { // to differ from a quarantined member casts no doubt
+			from = slices.DeleteFunc(from, func(other uint64) bool {
+				return before[other].Kind.Quarantined() && t.stands(other, before[other], kind)
+			})
+		}
+		if len(from) > 0 {
 			findings[id] = verdict.Finding{Kind: kind, From: from, Parts: r.differences(t.reports[from[0]])}
 		}
 	}

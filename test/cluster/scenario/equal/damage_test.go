@@ -3,14 +3,20 @@
 package equal
 
 import (
+	"bytes"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/snap/snappb"
+	"google.golang.org/protobuf/proto"
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/server"
@@ -33,6 +39,7 @@ func TestDamagedMemberNeverServes(t *testing.T) {
 	answers(t, m, "/metrics", 200, "\npando_quarantined 1")
 	answers(t, all[0], "/metrics", 200, "\npando_members_differing 1")
 	answers(t, all[0], "/health", 200, `{"health": "true"}`)
+	answers(t, all[0], "/ui/cluster.json", 200, `"differs":"differs from the majority`)
 	must(t)(client(t, m).AlarmDisarm(patient(t), &clientv3.AlarmMember{}))
 	alarms(t, m, 1)
 	alarms(t, all[0], 1)
@@ -50,6 +57,36 @@ func TestDamagedMemberNeverServes(t *testing.T) {
 	replace(c, m, all[0])
 	hasKey(t, all...)
 	alarms(t, all[0], 0)
+}
+
+// TestV2Differs: a value went wrong in memory, and into a snapshot with a good checksum.
+func TestV2Differs(t *testing.T) {
+	t.Parallel()
+	_, all := withKeys(t, cluster.Options{Size: 3, Args: []string{"--snapshot-count=2"}})
+	m := all[2]
+	newest := func() (name string, data []byte) {
+		if names, _ := filepath.Glob(filepath.Join(m.Dir, "member", "snap", "*.snap")); len(names) > 0 {
+			name = names[len(names)-1]
+			data, _ = os.ReadFile(name)
+		}
+		return name, data
+	}
+	server.Until(t, "a snapshot has the key", func() bool {
+		m.MustPut("/other", "")
+		_, data := newest()
+		return bytes.Contains(data, []byte(good))
+	})
+	m.Stop()
+	name, data := newest()
+	var file snappb.Snapshot
+	must(t)(nil, proto.Unmarshal(bytes.ReplaceAll(data, []byte(good), []byte(bad)), &file))
+	file.Crc = new(crc32.Checksum(file.Data, crc32.MakeTable(crc32.Castagnoli)))
+	data, err := proto.Marshal(&file)
+	must(t)(data, err)
+	must(t)(nil, os.WriteFile(name, data, 0o600))
+	m.Launch()
+	neverServes(t, m)
+	m.AwaitLog(`"v2 keys"`)
 }
 
 func TestLeaderIsDamagedWhileItRuns(t *testing.T) {
