@@ -103,6 +103,11 @@ func (c *Client) document(ctx context.Context, method, path string, send, receiv
 		}
 		r.body, r.contentType = string(body), jsonType
 	}
+	return c.exchange(ctx, r, receive)
+}
+
+// exchange sends a request, and decodes the answer into receive unless that is nil.
+func (c *Client) exchange(ctx context.Context, r request, receive any) error {
 	resp, err := c.do(ctx, r)
 	if err != nil {
 		return err

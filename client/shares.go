@@ -20,13 +20,13 @@ func (c *Client) Shares(ctx context.Context) ([]string, error) {
 }
 
 // Share lets a directory belong to the v3 API as well. keep is "v2" or "v3", the API whose keys win where both have some; "" refuses
-// that, unless they are equal.
+// that, unless they are equal. A large directory takes seconds, so only ctx limits the wait.
 func (c *Client) Share(ctx context.Context, dir, keep string) error {
 	target := pathBelow(sharesPath, dir)
 	if keep != "" {
 		target += "?keep=" + url.QueryEscape(keep)
 	}
-	return c.document(ctx, http.MethodPut, target, nil, nil)
+	return c.exchange(ctx, request{method: http.MethodPut, path: target, watch: true}, nil)
 }
 
 // EndShare ends that. Both APIs keep a copy.

@@ -83,7 +83,7 @@ func treeCommands() []*command {
 			example: "pando elect /service/leader \"$HOSTNAME\" -- ./serve\npando elect --listen /service/leader"},
 		{name: "mirror", words: "SOURCE DESTINATION", about: "keep a directory of another cluster the same", define: mirror, long: true, endless: true,
 			example: "pando mirror --prune http://10.0.0.1:2379/config http://10.1.0.1:2379/config"},
-		{name: "share", words: "[DIR]", about: "let a directory belong to both APIs; without one, show who uses which", define: shareDir,
+		{name: "share", words: "[DIR]", about: "let a directory belong to both APIs; without one, show who uses which", define: shareDir, long: true,
 			example: "pando share /service\npando share --end /service"},
 		{name: "completion", words: "bash|zsh|fish", about: "print what a shell needs to complete commands and keys", define: completion,
 			example: "source <(pando completion bash)"},

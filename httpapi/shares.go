@@ -65,5 +65,5 @@ func (h *handler) serveShares(w http.ResponseWriter, r *http.Request) {
 }
 
 func (h *handler) listShares(w http.ResponseWriter, status int) {
-	writeJSON(w, status, shares{listed(h.server.View().Shares)})
+	writeJSON(w, status, shares{listed(h.server.View().CompleteShares())})
 }

@@ -23,6 +23,7 @@ import (
 	"pando/metrics"
 	"pando/raft"
 	"pando/raft/transport"
+	"pando/share"
 	"pando/store"
 	"pando/v3"
 )
@@ -119,6 +120,7 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	s.wg.Add(1)
 	go s.housekeeping()
 	s.shareWork.Go(s.reclaimRoom)
+	s.shareWork.Go(s.resumeShares)
 	return s, nil
 }
 
@@ -279,6 +281,18 @@ func (s *server) requestTimeout() time.Duration {
 
 // Do proposes a write and waits until it has been applied here.
 func (s *server) Do(ctx context.Context, c store.Command) (store.Result, error) {
+	if share.BeginsSharing(&c) {
+		return s.beginShare(ctx, c)
+	}
+	result, err := s.doOnce(ctx, c)
+	if result.Err == share.ErrBusy {
+		return s.doAfterShare(ctx, c)
+	}
+	return result, err
+}
+
+// doOnce is Do with exactly one entry.
+func (s *server) doOnce(ctx context.Context, c store.Command) (store.Result, error) {
 	release, err := s.reserveShared(&c)
 	if err != nil {
 		return store.Result{}, err
@@ -317,7 +331,8 @@ func (s *server) DoThen(c store.Command, then func(store.Result, httpapi.Timing,
 	}
 	c.ID = s.node.NextID()
 	began := time.Now()
-	err = s.node.ProposeThen(c.ID, c.Marshal(), s.requestTimeout(), func(r any, t raft.Timing, err error) {
+	data := c.Marshal()
+	err = s.node.ProposeThen(c.ID, data, s.requestTimeout(), func(r any, t raft.Timing, err error) {
 		release()
 		s.metrics.Proposed(time.Since(began), err)
 		if err != nil {
@@ -327,6 +342,14 @@ func (s *server) DoThen(c store.Command, then func(store.Result, httpapi.Timing,
 		if p, ok := r.(machine.Provisional); ok {
 			s.wg.Go(func() { // one for each waiting connection at most
 				result, err := s.confirm(noContext, p)
+				then(result, httpapi.Timing(t), err)
+			})
+			return
+		}
+		if r.(store.Result).Err == share.ErrBusy {
+			s.wg.Go(func() {
+				again, _ := store.Unmarshal(data) // keeping c would cost each write an allocation
+				result, err := s.doAfterShare(noContext, again)
 				then(result, httpapi.Timing(t), err)
 			})
 			return

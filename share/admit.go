@@ -2,6 +2,7 @@ package share
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 
 	"pando/store"
@@ -16,13 +17,16 @@ type Refusal struct {
 // Error is the text, for clients.
 func (r *Refusal) Error() string { return r.Text }
 
-// Admit is State.Admit of the applied state.
-func (s *Sharing) Admit(writes []Write) error { return s.Applied().Admit(writes) }
+// Admit is State.Admit of the applied state, for a caller that cannot list the v3 side.
+func (s *Sharing) Admit(writes []Write) error { return s.Applied().Admit(writes, nil) }
 
 // Admit returns a *Refusal for a v3 transaction that the v2 side cannot follow. writes are all that
-// the transaction will do.
-func (st State) Admit(writes []Write) error {
-	t := transaction{State: st, puts: map[string]bool{}}
+// the transaction will do. While a share is pending, the error may be ErrBusy.
+func (st State) Admit(writes []Write, keys Keys) error {
+	if blocksV3(st.pending, writes) || keys == nil && replacesV2(st.pending) {
+		return ErrBusy
+	}
+	t := transaction{State: st, keys: keys, puts: map[string]bool{}}
 	for _, w := range writes {
 		if w.Delete {
 			t.deletions = append(t.deletions, w)
@@ -49,6 +53,7 @@ func (st State) Admit(writes []Write) error {
 // transaction is the writes of a v3 transaction and the state that they meet.
 type transaction struct {
 	State
+	keys      Keys
 	puts      map[string]bool
 	deletions []Write
 }
@@ -67,12 +72,29 @@ func (t *transaction) conflict(key, dir string) string {
 			return fmt.Sprintf(belowPut, key, parent)
 		}
 	}
+	if replacesV2(t.pending) && t.pending.Dir == dir {
+		return t.conflictInV3(key, dir)
+	}
 	n, reached := t.root.Lookup(inKeys(key))
 	there := key[:max(0, reached-len(store.KeysPrefix))]
 	if !n.Dir() && there != key && (!below(there, dir) || !t.removes(there)) {
 		return fmt.Sprintf(belowValue, key, there)
 	}
-	for file := range t.filesFrom(key, key+"/") {
+	return t.conflictBelow(key, t.filesFrom(key, key+"/"))
+}
+
+// conflictInV3 is conflict for a directory whose v2 side does not have all keys yet.
+func (t *transaction) conflictInV3(key, dir string) string {
+	for parent := range parents(key, dir) {
+		if !isEmpty(t.keys(parent, parent+"\x00")) && !t.removes(parent) {
+			return fmt.Sprintf(belowValue, key, parent)
+		}
+	}
+	return t.conflictBelow(key, t.keys.below(key))
+}
+
+func (t *transaction) conflictBelow(key string, files iter.Seq2[string, string]) string {
+	for file := range files {
 		if !t.removes(file) {
 			return fmt.Sprintf(aboveValue, key, file)
 		}

@@ -25,9 +25,14 @@ func Ends(dir string) store.Command {
 	return store.Command{Method: store.MethodPando, Path: dir, Val: valueUnshare}
 }
 
-// BeginsSharing reports whether a command is one of Begins.
+// BeginsSharing reports whether a command is one of Begins or BeginsInSteps.
 func BeginsSharing(c *store.Command) bool {
-	return c.Method == store.MethodPando && c.Val == valueShare
+	return (c.Method == store.MethodPando || c.Method == store.MethodShareStep) && c.Val == valueShare
+}
+
+// EndsSharing reports whether a command is one of Ends.
+func EndsSharing(c *store.Command) bool {
+	return c.Method == store.MethodPando && c.Val == valueUnshare
 }
 
 // maxNamed is how many keys an error names.
@@ -42,92 +47,68 @@ type Side struct {
 // Begin carries out a command of Begins. writes are what the v3 side has to do, in
 // one transaction, and the record is for Again: it is empty if the command was refused.
 func (s *Sharing) Begin(index, term uint64, c store.Command, v3 Side) (result store.Result, writes []Write, record []byte) {
-	refuse := func(code int, cause string) (store.Result, []Write, []byte) {
-		return store.Result{Err: store.NewError(code, cause, s.store.View().Index)}, nil, nil
-	}
 	dir, keys := c.Path, v3.Keys
-	for _, other := range s.store.Shares() {
-		if other == dir || below(dir, other) || below(other, dir) {
-			return refuse(store.CodeKeyExists, other+" is shared already")
-		}
+	if err := s.obstacle(dir, v3.Auth); err != nil {
+		return store.Result{Err: err}, nil, nil
 	}
-	if v3.Auth != s.store.AuthEnabled() {
-		return refuse(store.CodeUnauthorized, "only one of the APIs asks for passwords, and through the other everybody could read and write "+dir+". Turn authentication on in both")
-	}
-	files, why := s.files(dir)
-	if why != "" {
-		return refuse(store.CodeNotDir, why)
-	}
-	keep := c.PrevValue
-	switch {
-	case keep != "":
-	case len(keys) == 0, maps.Equal(files, keys):
-		keep = KeepV2
-	case len(files) == 0:
-		keep = KeepV3
-	default:
-		return refuse(store.CodeCompareFailed, "both APIs have keys there, which differ: "+differences(files, keys)+". Say whose stay by keep=v2 or keep=v3")
-	}
-	if keep == KeepV3 {
+	r := &recorder{Sharing: s, index: index, term: term}
+	files := maps.Collect(s.Applied().filesFrom(dir, dir+"/"))
+	switch keep := c.PrevValue; {
+	case keep == KeepV3, keep == "" && len(files) == 0:
 		if why := anyInvalidInV2(keys, dir); why != "" {
-			return refuse(store.CodeNotFile, why+". Remove it, or keep the keys of v2")
+			return store.Result{Err: s.cannotHold(why)}, nil, nil
 		}
-	}
-	do := func(c store.Command) {
-		record = appendCommand(record, c)
-		s.carryOut(index, term, c)
-	}
-	if keep == KeepV3 {
-		s.replace(difference(files, keys), do)
-	} else {
+		r.follow(difference(files, keys), false)
+	case keep != "", len(keys) == 0:
 		writes = difference(keys, files)
-	}
-	do(store.Command{Method: store.MethodPando, Path: dir, Val: valueShare})
-	return store.Result{}, writes, record
-}
-
-// replace makes the v2 side what the v3 side is.
-func (s *Sharing) replace(writes []Write, do func(store.Command)) {
-	for _, w := range writes {
-		if w.Delete {
-			do(store.Command{Method: store.MethodDelete, Path: inKeys(w.Key)})
-		} else {
-			s.put(w, do)
+	default:
+		if err := s.requireEqual(difference(files, keys)); err != nil {
+			return store.Result{Err: err}, nil, nil
 		}
 	}
+	r.do(Begins(dir, ""))
+	return store.Result{}, writes, r.record
 }
 
-// End carries out a command of Ends.
+// obstacle says why a directory cannot be shared, whatever its keys are; nil if it can.
+func (s *Sharing) obstacle(dir string, v3Auth bool) *store.Error {
+	for _, other := range s.store.Shares() {
+		if overlap(dir, other) {
+			return s.refuse(store.CodeKeyExists, other+" is shared already")
+		}
+	}
+	if v3Auth != s.store.AuthEnabled() {
+		return s.refuse(store.CodeUnauthorized, "only one of the APIs asks for passwords, and through the other "+
+			"everybody could read and write "+dir+". Turn authentication on in both")
+	}
+	root, _ := s.store.Applied()
+	if n, reached := root.Lookup(inKeys(dir)); !n.Dir() {
+		return s.refuse(store.CodeNotDir, strings.TrimPrefix(inKeys(dir)[:reached], store.KeysPrefix)+" has a value")
+	}
+	return nil
+}
+
+// End carries out a command of Ends. A pending share ends where it is.
 func (s *Sharing) End(c store.Command) store.Result {
-	if !slices.Contains(s.store.Shares(), c.Path) {
-		return store.Result{Err: store.NewError(store.CodeKeyNotFound, c.Path+" is not shared", s.store.View().Index)}
+	if !s.isShared(c.Path) {
+		return store.Result{Err: s.notShared(c.Path)}
 	}
 	s.store.SetShares(without(s.store.Shares(), c.Path))
 	return store.Result{}
 }
 
-// files returns the values of all files below a directory of the v2 side. why says what is in the way of one.
-func (s *Sharing) files(dir string) (files map[string]string, why string) {
-	root, _ := s.store.Applied()
-	n, reached := root.Lookup(inKeys(dir))
-	files = map[string]string{}
-	switch {
-	case !n.Dir():
-		return nil, strings.TrimPrefix(inKeys(dir)[:reached], store.KeysPrefix) + " has a value"
-	case reached == len(inKeys(dir)):
-		collect(files, n, dir)
-	}
-	return files, ""
+func (s *Sharing) isShared(dir string) bool { return slices.Contains(s.store.Shares(), dir) }
+
+func (s *Sharing) refuse(code int, cause string) *store.Error {
+	return store.NewError(code, cause, s.store.View().Index)
 }
 
-func collect(files map[string]string, dir *store.Node, path string) {
-	for n := range dir.Children() {
-		if key := path + "/" + n.Name(); n.Dir() {
-			collect(files, n, key)
-		} else {
-			files[key] = n.Value()
-		}
-	}
+func (s *Sharing) notShared(dir string) *store.Error {
+	return s.refuse(store.CodeKeyNotFound, dir+" is not shared")
+}
+
+func (s *Sharing) cannotHold(why string) *store.Error {
+	return s.refuse(store.CodeNotFile, why+". Remove it, or keep the keys of v2")
 }
 
 // difference is what makes one side equal to the other, in the order of the keys. What is equal is left alone, with its TTL or lease: it
@@ -147,17 +128,23 @@ func difference(from, to map[string]string) []Write {
 	return writes
 }
 
-// differences names the keys of which the sides have different values, or only one side has one.
-func differences(files, keys map[string]string) string {
+// requireEqual refuses sides that have differences, and names the first keys.
+func (s *Sharing) requireEqual(differences []Write) *store.Error {
+	if len(differences) == 0 {
+		return nil
+	}
 	var names []string
-	for _, w := range difference(files, keys) {
-		if len(names) == maxNamed {
-			return strings.Join(append(names, "..."), ", ")
-		}
+	for _, w := range differences[:min(len(differences), maxNamed)] {
 		names = append(names, w.Key)
 	}
-	return strings.Join(names, ", ")
+	if len(differences) > maxNamed {
+		names = append(names, "...")
+	}
+	return s.refuse(store.CodeCompareFailed, "both APIs have keys there, which differ: "+strings.Join(names, ", ")+
+		". Say whose stay by keep=v2 or keep=v3")
 }
+
+const bothValues = "%.100s is below %.100s, which has a value, too"
 
 // anyInvalidInV2 says of one of the keys why the v2 side cannot have it, "" if it can have all.
 func anyInvalidInV2(keys map[string]string, dir string) string {
@@ -165,12 +152,9 @@ func anyInvalidInV2(keys map[string]string, dir string) string {
 		if why := invalidInV2(key, keys[key]); why != "" {
 			return why
 		}
-		for i := len(dir) + 1; i < len(key); i++ {
-			if key[i] != '/' {
-				continue
-			}
-			if _, file := keys[key[:i]]; file {
-				return fmt.Sprintf("%.100s is below %.100s, which has a value, too", key, key[:i])
+		for parent := range parents(key, dir) {
+			if _, file := keys[parent]; file {
+				return fmt.Sprintf(bothValues, key, parent)
 			}
 		}
 	}

@@ -34,27 +34,24 @@ func (st State) Survey(c *store.Command, keys Keys, write func(from string, w Wr
 		return
 	}
 	keep := st.winner(c, keys)
+	if keep == "" {
+		return
+	}
 	for p := range st.pairs(keys, c.Path, c.Path+"/") {
-		switch {
-		case keep == "":
-			return
-		case p.v2 == p.v3:
-		case keep == KeepV2:
-			write(keep, p.v2)
-		default:
-			write(keep, p.v3)
+		if p.v2 != p.v3 {
+			write(keep, p.side(keep))
 		}
 	}
 }
 
 // winner is the side that a command of Begins copies from; "" if the sides have to be equal.
 func (st State) winner(c *store.Command, keys Keys) string {
-	switch all := keysBelow(c.Path); {
+	switch {
 	case c.PrevValue != "":
 		return c.PrevValue
-	case isEmpty(keys(all.Key, all.End)):
+	case isEmpty(keys.below(c.Path)):
 		return KeepV2
-	case isEmpty(st.filesFrom(c.Path, all.Key)):
+	case isEmpty(st.filesFrom(c.Path, c.Path+"/")):
 		return KeepV3
 	}
 	return ""

@@ -12,10 +12,17 @@ import (
 )
 
 // Sharing is what is shared, and the v2 side of it.
-type Sharing struct{ store *store.Store }
+type Sharing struct {
+	store *store.Store
+	// refused is the pending share that a step refused last, for the proposers of further steps.
+	refused struct {
+		dir string
+		why *store.Error
+	}
+}
 
 // New returns the Sharing of a store, which has the list.
-func New(s *store.Store) *Sharing { return &Sharing{s} }
+func New(s *store.Store) *Sharing { return &Sharing{store: s} }
 
 // Any reports whether the published state shares anything. Any goroutine may call it.
 func (s *Sharing) Any() bool { return len(s.store.View().Shares) > 0 }
@@ -46,8 +53,8 @@ func (w Write) meets(from, end string) bool {
 	return w.Key < end && (w.End == NoEnd || max(from, w.Key) < w.End)
 }
 
-// of returns the shared directory that a key is in.
-func (s *Sharing) of(key string) (dir string, ok bool) { return dirOf(s.store.Shares(), key) }
+// has is State.Has of the applied state.
+func (s *Sharing) has(key string) bool { return State{dirs: s.store.Shares()}.Has(key) }
 
 // dirOf returns the one of the directories that a key is in.
 func dirOf(dirs []string, key string) (dir string, ok bool) {

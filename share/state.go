@@ -8,8 +8,9 @@ import (
 
 // State is the v2 side at one moment. It answers what a write would mean, and changes nothing.
 type State struct {
-	root *store.Node
-	dirs []string
+	root    *store.Node
+	dirs    []string
+	pending *store.PendingShare
 	// lax makes an empty range count as a deletion of its first key, as it does in Pando 1.0.
 	lax bool
 }
@@ -17,13 +18,13 @@ type State struct {
 // Applied is the state that the next entry meets. Only the apply goroutine calls it.
 func (s *Sharing) Applied() State {
 	root, _ := s.store.Applied()
-	return State{root: root, dirs: s.store.Shares(), lax: s.store.Level() < store.LevelChecked}
+	return State{root: root, dirs: s.store.Shares(), pending: s.store.Pending(), lax: s.store.Level() < store.LevelChecked}
 }
 
 // Published is the state that readers see. Any goroutine may call it.
 func (s *Sharing) Published() State {
 	v := s.store.View()
-	return State{root: v.Root(), dirs: v.Shares}
+	return State{root: v.Root(), dirs: v.Shares, pending: v.Pending}
 }
 
 // Lax reports whether entries are admitted by the rules of Pando 1.0, which let too much through.

@@ -10,6 +10,11 @@ import (
 // Keys lists the keys of the v3 side in [from, end) with their values, in byte order.
 type Keys func(from, end string) iter.Seq2[string, string]
 
+func (k Keys) below(dir string) iter.Seq2[string, string] {
+	all := keysBelow(dir)
+	return k(all.Key, all.End)
+}
+
 // filesFrom lists the files below a v2 directory with their values, in the byte order of their
 // whole paths. It starts at the path from, which begins with dir and a slash.
 func (st State) filesFrom(dir, from string) iter.Seq2[string, string] {
@@ -80,6 +85,13 @@ func inKeyOrder(dir *store.Node, from string) iter.Seq[*store.Node] {
 type pair struct{ v2, v3 Write }
 
 func (p pair) key() string { return p.v2.Key }
+
+func (p pair) side(keep string) Write {
+	if keep == KeepV3 {
+		return p.v3
+	}
+	return p.v2
+}
 
 func (p pair) size() int { return len(p.key()) + len(p.v2.Value) + len(p.v3.Value) }
 

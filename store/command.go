@@ -50,10 +50,13 @@ const (
 	MethodSync = "SYNC"
 	// MethodPando is kept for commands that etcd does not know.
 	MethodPando = "PANDO"
+	// MethodShareStep begins a share in steps. Pando 1.0 stops at an unknown method, whereas it would
+	// take an unknown command of MethodPando for the end of a share.
+	MethodShareStep = "SHARE"
 )
 
 // methods lists them, so that decoding does not copy the name.
-var methods = [...]string{MethodPut, MethodPost, MethodDelete, MethodSync, MethodQGet, MethodGet, MethodPando}
+var methods = [...]string{MethodPut, MethodPost, MethodDelete, MethodSync, MethodQGet, MethodGet, MethodPando, MethodShareStep}
 
 var yes, no = true, false
 

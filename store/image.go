@@ -22,7 +22,7 @@ import (
 // it adds what the bytes really are, in base64, as a field that etcd passes over: PandoName and PandoValue in a node,
 // pandoKey and pandoValue in the node of an event.
 //
-// PandoShares at the end lists View.Shares, if there are any.
+// PandoShares at the end lists View.Shares, if there are any. PandoPendingShare is View.Pending.
 //
 // An Image holds on to the state and not to the store. Any goroutine may use it, as often and as long as it likes.
 type Image struct {
@@ -33,6 +33,7 @@ type Image struct {
 	stats    Stats
 	version  uint64
 	shares   []string
+	pending  *PendingShare
 }
 
 const (
@@ -40,7 +41,13 @@ const (
 	storeVersion = 2
 	// storeVersionV3 is that of a state with View.V3. Pandos that know no v3 refuse it; etcd passes over it.
 	storeVersionV3 = 3
+	// storeVersionPending is the variant of it with View.Pending. Pando 1.0 refuses it.
+	storeVersionPending = 31
 )
+
+func knownVersion(v uint64) bool {
+	return v == storeVersion || v == storeVersionV3 || v == storeVersionPending
+}
 
 // Image returns the published state. Any goroutine may call it. The counters are those of this moment: only the apply
 // goroutine, between two batches, gets the ones that belong to the state.
@@ -51,6 +58,9 @@ func (s *Store) ImageOf(v *View) *Image {
 	i := &Image{root: v.Root(), index: v.Index, capacity: s.hub.Capacity(), shares: v.Shares, stats: s.stats.load(), version: storeVersion}
 	if v.V3 {
 		i.version = storeVersionV3
+	}
+	if v.Pending != nil {
+		i.version, i.pending = storeVersionPending, v.Pending
 	}
 	for _, e := range s.hub.Events() {
 		if e.Index() <= v.Index { // more may have been published since
@@ -88,6 +98,7 @@ func (i *Image) WriteTo(to io.Writer) (int64, error) {
 		w.raw(`,"PandoShares":`)
 		w.raw(string(shares))
 	}
+	w.pendingShare(i.pending)
 	w.raw(`}`)
 	w.flush()
 	return w.written, w.err

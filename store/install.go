@@ -21,6 +21,8 @@ type restored struct {
 	v3 bool
 	// shares are View.Shares.
 	shares []string
+	// pendingShare is View.Pending.
+	pendingShare *PendingShare
 
 	tree *tree.Tree // from root
 	due  *ttl.Index // every node that has a TTL
@@ -39,7 +41,7 @@ func (r *restored) prepare() {
 // between batches.
 func (s *Store) install(r restored) {
 	s.tree, s.due = r.tree, r.due
-	s.index, s.v3, s.shares = r.index, r.v3, r.shares
+	s.index, s.v3, s.shares, s.pendingShare = r.index, r.v3, r.shares, r.pendingShare
 	s.pending, s.records = nil, nil
 	s.stats.restore(r.stats)
 	old := s.View()

@@ -53,17 +53,16 @@ func decodeImage(r io.Reader) (restored, error) {
 		case "CurrentVersion":
 			version = d.uint()
 		case "PandoShares":
-			for d.open('['); d.element(); {
-				d.text()
-				state.shares = append(state.shares, string(d.token))
-			}
+			state.shares = d.stringList()
+		case "PandoPendingShare":
+			state.pendingShare = d.pendingShare()
 		default:
 			d.skip()
 		}
 	}
 	d.end()
 	d.checkImage(&state, version)
-	state.expiring, state.v3 = d.expiring, version == storeVersionV3
+	state.expiring, state.v3 = d.expiring, version >= storeVersionV3
 	return state, d.err
 }
 
@@ -71,7 +70,7 @@ func decodeImage(r io.Reader) (restored, error) {
 func (d *decoder) checkImage(state *restored, version uint64) {
 	switch {
 	case d.err != nil:
-	case version != storeVersion && version != storeVersionV3:
+	case !knownVersion(version):
 		d.fail("CurrentVersion is %d, want %d", version, storeVersion)
 	case state.root == nil || !state.root.Dir():
 		d.fail("Root is no directory")

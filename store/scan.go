@@ -30,7 +30,7 @@ func Scan(r io.Reader, visit func(Entry)) (index uint64, err error) {
 		}
 	}
 	d.end()
-	if d.err == nil && version != storeVersion && version != storeVersionV3 {
+	if d.err == nil && !knownVersion(version) {
 		d.fail("CurrentVersion is %d, want %d", version, storeVersion)
 	}
 	if d.err != nil {

@@ -1,6 +1,8 @@
 package store
 
 import (
+	"slices"
+
 	"pando/eventhistory"
 	"pando/tree"
 )
@@ -8,7 +10,12 @@ import (
 // What package share needs to keep a directory equal to keys elsewhere. Only the apply goroutine calls it.
 
 // SetShares says which directories the state shares from now on: see View.Shares.
-func (s *Store) SetShares(paths []string) { s.shares = paths }
+func (s *Store) SetShares(paths []string) {
+	s.shares = paths
+	if s.pendingShare != nil && !slices.Contains(paths, s.pendingShare.Dir) {
+		s.pendingShare = nil
+	}
+}
 
 // Shares is View.Shares of what was applied.
 func (s *Store) Shares() []string { return s.shares }

@@ -41,6 +41,8 @@ type Store struct {
 	v3      bool      // a command with OpensV3 was applied
 	shares  []string  // View.Shares
 	onlyV2  bool      // see Options
+	// pendingShare is View.Pending.
+	pendingShare *PendingShare
 	// replaying: nobody will ever see the result of the command at hand.
 	replaying bool
 

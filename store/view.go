@@ -20,6 +20,8 @@ type View struct {
 	// Shares are the directories of clients that belong to the v3 API as well, such as "/service": see package share. They are sorted,
 	// and not to be changed.
 	Shares []string
+	// Pending is the one of them whose two sides are not known to be equal yet, or nil.
+	Pending *PendingShare
 
 	root           *Node
 	stats          *counters
@@ -34,6 +36,7 @@ type View struct {
 // newView makes the View of everything applied. What depends on parts of the tree that did not change is taken over.
 func (s *Store) newView(raftIndex, raftTerm uint64) *View {
 	v := &View{Index: s.index, RaftIndex: raftIndex, RaftTerm: raftTerm, V3: s.v3, Shares: s.shares, root: s.tree.Root(), stats: &s.stats}
+	v.Pending = s.pendingShare
 	_, v.nextExpiration, v.expires = s.due.Next()
 	records := v.root.Child(clusterPrefix[1:])
 	if old := s.View(); old != nil && old.cluster.records == records {

@@ -17,18 +17,22 @@ import (
 	"pando/share"
 )
 
+var errShareBusy = status.Error(codes.Unavailable, share.ErrBusy.Cause)
+
 // admitShared refuses a request that the v2 side cannot follow, before any of it is done. It reads
 // no key for a caller without the rights, whom etcd's applier refuses: reading may take long, and a
 // refusal names keys.
 func (d *Database) admitShared(r *pb.InternalRaftRequest, shares share.State, kv mvcc.KV) error {
 	putsShared := func(op *pb.RequestOp) bool { return shares.Has(string(op.GetRequestPut().GetKey())) }
 	t := asTxn(r)
-	if !anyOp(t, putsShared) || !d.permits(r) {
+	if t == nil || !shares.Pending() && !anyOp(t, putsShared) || !d.permits(r) {
 		return nil
 	}
-	err := shares.Admit(d.appendWrites(nil, kv, t))
+	err := shares.Admit(d.appendWrites(nil, kv, t), d.keys)
 	var refused *share.Refusal
 	switch {
+	case errors.Is(err, share.ErrBusy):
+		return errShareBusy
 	case !errors.As(err, &refused):
 		return err
 	case refused.Invalid:

@@ -184,7 +184,7 @@ func (s *Server) write(ctx context.Context, r *pb.InternalRaftRequest) (*apply.R
 		*t = took
 	}
 	result, err := resultOf(done, err)
-	if s.disarmed(err) {
+	if s.disarmed(err) || errors.Is(err, errShareBusy) && s.db.AwaitShare(ctx) {
 		return s.write(ctx, r)
 	}
 	return result, err

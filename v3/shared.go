@@ -1,9 +1,11 @@
 package v3
 
 import (
+	"context"
 	"errors"
 	"iter"
 	"maps"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/pkg/v3/traceutil"
@@ -60,7 +62,7 @@ func (d *Database) write(writes []share.Write) {
 	}
 }
 
-// Share carries out a command by which a directory begins to be shared.
+// Share carries out a command by which a directory begins to be shared, or a step of that.
 func (d *Database) Share(index, term uint64, c store.Command) (store.Result, error) {
 	if !d.IsOpen() {
 		return store.Result{}, errors.New("it shares a directory with the v3 API, which was never opened")
@@ -68,8 +70,7 @@ func (d *Database) Share(index, term uint64, c store.Command) (store.Result, err
 	if index <= d.index.ConsistentIndex() {
 		return store.Result{}, d.replayRecord(index, term)
 	}
-	side := share.Side{Keys: maps.Collect(d.keys(c.Path+"/", c.Path+"0")), Auth: d.auth.IsAuthEnabled()}
-	result, writes, record := d.sharing.Begin(index, term, c, side)
+	result, writes, record := d.begin(index, term, c)
 	need := d.costOfWrites(writes...).plus(cost{records: int64(len(record))})
 	return result, d.carryOut(index, term, need, func() bool {
 		d.write(writes)
@@ -77,6 +78,40 @@ func (d *Database) Share(index, term uint64, c store.Command) (store.Result, err
 		d.keep(index, record)
 		return true
 	})
+}
+
+func (d *Database) begin(index, term uint64, c store.Command) (store.Result, []share.Write, []byte) {
+	if c.Method == store.MethodShareStep {
+		return d.sharing.Step(index, term, c, d.keys, d.auth.IsAuthEnabled())
+	}
+	keys := maps.Collect(d.keys(c.Path+"/", c.Path+"0"))
+	return d.sharing.Begin(index, term, c, share.Side{Keys: keys, Auth: d.auth.IsAuthEnabled()})
+}
+
+// Large reports whether a directory should be shared in steps. Any goroutine may call it.
+func (d *Database) Large(dir string) bool {
+	return d.IsOpen() && d.sharing.Published().Large(dir, d.keys)
+}
+
+// A write that got share.ErrBusy waits for busyPatience at most, and checks after each busyPause.
+const (
+	busyPatience = 10 * time.Second
+	busyPause    = 20 * time.Millisecond
+)
+
+// AwaitShare waits a while for the end of the pending share, and reports whether it came. Any
+// goroutine may call it.
+func (d *Database) AwaitShare(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, busyPatience)
+	defer cancel()
+	for d.sharing.Published().Pending() {
+		select {
+		case <-time.After(busyPause):
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return true
 }
 
 // maxPage is how many keys are read at a time at most. Each may have a large value.

@@ -39,6 +39,9 @@ func (s *Server) reserveRoom(r *pb.InternalRaftRequest) (cost, error) {
 	return need, nil
 }
 
+// stepRoom is about the most that one step of a pending share writes.
+const stepRoom = 2 << 20
+
 // Reserve refuses a v2 command for whose effect on shared directories there is no room. Otherwise
 // the room is kept until release, which the caller calls when the proposal has ended. Any goroutine
 // may call it.
@@ -48,16 +51,14 @@ func (d *Database) Reserve(c *store.Command) (release func(), err error) {
 	case !d.IsOpen():
 	case share.BeginsSharing(c):
 		need = d.costOfShare(c)
+	case c.Method == store.MethodShareStep: // the quota has allowed all steps together
+		need.records = stepRoom
 	case d.sharing.Any():
 		need = d.costOfWrites(d.sharing.Published().Foresee(c)...)
 	}
 	if need.total() == 0 {
 		return func() {}, nil
 	}
-	return d.reserveShared(need)
-}
-
-func (d *Database) reserveShared(need cost) (release func(), err error) {
 	if d.reserve(need) != "" {
 		return nil, fmt.Errorf("%w: shared keys need %d bytes in the v3 database; the log says what to do",
 			rpctypes.ErrNoSpace, need.total())

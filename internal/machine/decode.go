@@ -52,8 +52,8 @@ func Decode(data []byte) (e Entry, err error) {
 		return Entry{}, fmt.Errorf("%w: %w", errLaterVersion, err)
 	case c.OpensV3:
 		e.Kind = OpenV3
-	case c.Method == store.MethodPando:
-		if !share.BeginsSharing(c) && c.Val != share.Ends(c.Path).Val {
+	case c.Method == store.MethodPando, c.Method == store.MethodShareStep:
+		if !share.Known(c) {
 			return Entry{}, fmt.Errorf("%w: unknown command %.40q", errLaterVersion, c.Val)
 		}
 		e.Kind = Sharing

@@ -66,7 +66,7 @@ func (l *testLog) random(random *rand.Rand) {
 	now := int64(2e18) + int64(len(*l))
 	put := &pb.PutRequest{Key: []byte(key()), Value: []byte(value), Lease: lease}
 	remove := &pb.DeleteRangeRequest{Key: []byte(key()), RangeEnd: []byte(pick("", key()))}
-	switch random.IntN(14) {
+	switch random.IntN(19) {
 	case 0, 1, 2:
 		l.v2(store.Command{Method: store.MethodPut, Path: "/1" + key(), Val: value, Expiration: random.Int64N(2) * (now + 10)})
 	case 3:
@@ -95,6 +95,12 @@ func (l *testLog) random(random *rand.Rand) {
 		l.v2(share.Begins(pick("/s", "/t"), pick("", share.KeepV2, share.KeepV3)))
 	case 13:
 		l.v2(share.Ends("/t"))
+	case 14, 15:
+		l.v2(share.BeginsInSteps("/t", pick("", share.KeepV2, share.KeepV3)))
+	default:
+		step := share.Steps("/t")
+		step.PrevIndex = 1 // keys
+		l.v2(step)
 	}
 }
 
@@ -116,7 +122,7 @@ func compare(t *testing.T, a, b *replica) {
 			delete(keys, string(kv.Key))
 		}
 	}
-	unshared := func(key, _ string) bool { return !slices.Contains(a.store.View().Shares, key[:len("/s")]) }
+	unshared := func(key, _ string) bool { return !slices.Contains(a.store.View().CompleteShares(), key[:len("/s")]) }
 	maps.DeleteFunc(keys, unshared)
 	maps.DeleteFunc(files, unshared)
 	if !maps.Equal(keys, files) {
@@ -128,7 +134,7 @@ func compare(t *testing.T, a, b *replica) {
 func (r *replica) tree() (description string, files map[string]string) {
 	v := r.store.View()
 	var text strings.Builder
-	fmt.Fprintln(&text, v.Index, v.Shares)
+	fmt.Fprintln(&text, v.Index, v.Shares, v.Pending)
 	files = map[string]string{}
 	var walk func(dir *store.Node, path string)
 	walk = func(dir *store.Node, path string) {

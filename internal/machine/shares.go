@@ -15,7 +15,7 @@ func (m *Machine) Sharing() *share.Sharing { return m.share }
 
 // applySharing begins or ends the sharing of a directory.
 func (m *Machine) applySharing(index, term uint64, c store.Command) (store.Result, error) {
-	if !share.BeginsSharing(&c) {
+	if share.EndsSharing(&c) {
 		return m.share.End(c), nil
 	}
 	if err := m.requireDatabase(index, term); err != nil {
