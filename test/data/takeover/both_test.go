@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -215,4 +216,21 @@ func TestBothAPIs(t *testing.T) {
 			t.Errorf("a put behind revision %d: %v, %v", before.Revision, r, err)
 		}
 	})
+}
+
+// TestDirectoryTTLAfter35: etcd 3.5 would refuse the entry, so a snapshot covers it before the answer.
+func TestDirectoryTTLAfter35(t *testing.T) {
+	b := &both{dir: fixtures.Unpack(t, fixtures.Etcd35Both)}
+	b.start(t)
+	server.Do(t, b.Endpoint, http.MethodPut, "/v2/keys/timed", "dir", "true")
+	a := server.Do(t, b.Endpoint, http.MethodPut, "/v2/keys/timed", "dir", "true", "prevExist", "true", "ttl", "600")
+	b.Kill()
+	snapshots, err := filepath.Glob(filepath.Join(b.Dir, "member", "snap", "*.snap"))
+	if !a.OK() || err != nil {
+		t.Fatal(a, err)
+	}
+	newest, err := os.ReadFile(slices.Max(snapshots))
+	if want := fmt.Appendf(nil, `"CurrentIndex":%d,`, a.Node.ModifiedIndex); err != nil || !bytes.Contains(newest, want) {
+		t.Errorf("the newest snapshot lacks %s: %v", want, err)
+	}
 }
