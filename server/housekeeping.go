@@ -132,8 +132,9 @@ func (s *server) publish() {
 	attributes, err := json.Marshal(struct {
 		Name       string   `json:"name,omitempty"`
 		ClientURLs []string `json:"clientURLs,omitempty"`
-		Pando      int      `json:"pando"` // the level
-	}{s.cfg.Name, s.cfg.AdvertiseClient, store.LevelChecked})
+		Pando      int      `json:"pando"`                // the level
+		AlignIndex bool     `json:"alignIndex,omitempty"` // see store.Store.AlignIndex
+	}{s.cfg.Name, s.cfg.AdvertiseClient, store.LevelChecked, store.WithoutV2(s.machine.Database().EtcdVersion())})
 	if err != nil {
 		s.fail(err)
 		return

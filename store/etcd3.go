@@ -2,6 +2,8 @@ package store
 
 import (
 	"encoding/json"
+	"fmt"
+	"slices"
 	"strings"
 
 	"pando/tree"
@@ -22,7 +24,7 @@ func (s *Store) ApplyEtcd3Member(c MemberChange) (valid bool) {
 		marks.IsLearner = isLearner && !strings.HasPrefix(now.version, "3.4.") // 3.4 loses the mark
 	case marks.IsPromote:
 		return isLearner && s.setPeerURLs(c.ID, urls, true)
-	case marks.IsLearner && len(now.learners) > 0 && !now.withoutV2(): // 3.6 can allow more
+	case marks.IsLearner && len(now.learners) > 0 && !WithoutV2(now.version): // 3.6 can allow more
 		return false
 	}
 	valid = s.ApplyMember(c)
@@ -67,27 +69,33 @@ func (s *Store) Etcd35Refuses(c *Command) bool {
 	return missing == nil && n.Dir() && !readOnly(path) && strings.HasPrefix(s.ClusterVersion(), "3.5.")
 }
 
-// withoutV2 reports whether the cluster's version is 3.6 or later, which has no v2 API.
-func (c *cluster) withoutV2() bool { return c.version >= "3.6." }
+// WithoutV2 reports whether a cluster version is etcd 3.6 or later, which has no v2 API.
+func WithoutV2(version string) bool {
+	var major, minor int
+	_, _ = fmt.Sscanf(version, "%d.%d", &major, &minor) // no version counts as an early one
+	return major > 3 || major == 3 && minor >= 6
+}
 
-// AlignIndex gives all members of a cluster that came from etcd 3.6 or later the same index. Those
-// versions build a new tree for each snapshot, so each member has counted differently. It does
-// nothing once there are v2 keys, or while a member runs a release that would not do the same. The
-// apply goroutine calls it when a member has published its level, with the index of that entry.
-func (s *Store) AlignIndex(raftIndex uint64) {
-	now := s.cluster()
-	if keys, _ := s.tree.Lookup(keysPrefix); !now.withoutV2() || now.lastLevel < LevelChecked || keys.Len() > 0 {
-		return
-	}
-	for _, m := range now.members {
-		if m.Pando > LevelEtcd && m.Pando < LevelChecked {
-			return
-		}
-	}
+// AlignIndex gives all members the same index, if one asks for that in the attributes that it has
+// just published with c. etcd 3.6 and later build a new tree for each snapshot, so each member has
+// counted differently. Nothing happens once there are v2 keys, or while a member runs a release that
+// would not do the same. Only the apply goroutine calls it.
+func (s *Store) AlignIndex(raftIndex uint64, c *Command) (done bool) {
+	var asked struct{ AlignIndex bool }
+	_ = json.Unmarshal([]byte(c.Val), &asked) // other text asks for nothing
+	keys, _ := s.tree.Lookup(keysPrefix)
+	earlier := func(m Member) bool { return m.Pando > LevelEtcd && m.Pando < LevelChecked }
 	// An entry of etcd takes two indexes at most. The margin covers the records of a new tree.
-	if aligned := 2*raftIndex + 100; aligned > s.index {
-		s.install(restored{tree: s.tree, due: s.due, index: aligned, v3: s.v3, shares: s.shares, stats: s.stats.load()})
+	aligned := 2*raftIndex + 100
+	if !asked.AlignIndex || keys.Len() > 0 || aligned <= s.index || slices.ContainsFunc(s.cluster().members, earlier) {
+		return false
 	}
+	old := s.View()
+	s.Publish(old.RaftIndex, old.RaftTerm)
+	s.index = aligned
+	v := s.newView(old.RaftIndex, old.RaftTerm)
+	s.hub.Restore(nil, aligned, func() { s.view.Store(v) })
+	return true
 }
 
 // PublishedLevel returns the level that a member publishes with a command. ok is false for any other

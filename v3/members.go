@@ -58,3 +58,20 @@ func replaceBucket(tx backend.BatchTx, bucket backend.Bucket, content map[string
 		tx.UnsafePut(bucket, []byte(key), value)
 	}
 }
+
+// EtcdVersion is the cluster version that etcd last stored in the database, "" if it never ran on it.
+// Any goroutine may call it.
+func (d *Database) EtcdVersion() (version string) {
+	if !d.IsOpen() {
+		return ""
+	}
+	d.withFile(func(b backend.Backend) {
+		tx := b.ReadTx()
+		tx.RLock()
+		defer tx.RUnlock()
+		if _, values := tx.UnsafeRange(schema.Cluster, schema.ClusterClusterVersionKeyName, nil, 0); len(values) > 0 {
+			version = string(values[0])
+		}
+	})
+	return version
+}

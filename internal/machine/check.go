@@ -3,7 +3,7 @@ package machine
 import (
 	"pando/raft"
 	"pando/store"
-	"pando/v3"
+	v3 "pando/v3"
 )
 
 // NewChecker returns a trial for raft.Config.TakeOver. It finds out whether a Machine can read a

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"maps"
 	"sync"
-	"sync/atomic"
 
 	"pando/raft"
 	"pando/store"
@@ -79,7 +78,7 @@ func (m *Machine) requireDatabase(index, term uint64) error {
 
 // JoinBySnapshot implements raft.Hooks. The log does not say whether etcd's database was adopted or
 // given up.
-func (m *Machine) JoinBySnapshot() bool { return m.store.View().V3 || m.skipped.any.Load() }
+func (m *Machine) JoinBySnapshot() bool { return m.store.View().V3 || m.joinBySnapshot.Load() }
 
 // Skipped counts, by name, the v3 requests of etcd that were not applied because the operator has
 // moved its database away. Any goroutine may call it.
@@ -90,7 +89,6 @@ func (m *Machine) Skipped() map[string]int {
 }
 
 type skipped struct {
-	any    atomic.Bool
 	mu     sync.Mutex
 	counts map[string]int
 }
@@ -98,7 +96,7 @@ type skipped struct {
 func (s *skipped) add(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.any.Swap(true) {
+	if s.counts == nil {
 		s.counts = map[string]int{}
 	}
 	s.counts[name]++

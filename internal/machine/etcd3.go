@@ -2,10 +2,15 @@ package machine
 
 import (
 	"bytes"
+	"encoding/json"
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
+
+	"pando/raft"
 	"pando/store"
+	v3 "pando/v3"
 )
 
 // Preview implements recovery.Previewer. Releases up to 1.0 replayed etcd 3's entries by the rules
@@ -27,6 +32,30 @@ func (m *Machine) Preview(entries []*raftpb.Entry) {
 // pathWithin is how many bytes of an encoded command hold the beginning of its path.
 const pathWithin = 32
 
+// oldRules reports whether etcd 3's entries are applied as releases up to 1.0 did. Only such a
+// release sends them to a member that begins empty: this version sends a snapshot.
+func (m *Machine) oldRules() bool { return m.oldRulesUntil > 0 || m.fromStart }
+
+// etcdSetsVersion is the entry by which etcd 3.6 sets the cluster's version.
+const etcdSetsVersion = "cluster_version_set"
+
+// applyClusterRequest writes the version or the attributes that etcd 3.6 has set into the tree. A
+// member whose snapshot covers the entry has them there, too.
+func (m *Machine) applyClusterRequest(index, term uint64, data []byte) error {
+	r, err := v3.Decode(data)
+	if err != nil || m.oldRules() {
+		return err
+	}
+	c := store.Command{Method: store.MethodPut, Path: "/0/version", Val: r.GetClusterVersionSet().GetVer()}
+	if member := r.GetClusterMemberAttrSet(); member != nil {
+		said := member.GetMemberAttributes()
+		value, _ := json.Marshal(membership.Attributes{Name: said.GetName(), ClientURLs: said.GetClientUrls()}) // strings
+		c.Path, c.Val = memberRecords+raft.FormatID(member.GetMember_ID())+"/attributes", string(value)
+	}
+	m.store.Apply(index, term, c)
+	return nil
+}
+
 // Provisional is the result of a write that etcd would not replay. It must not be acknowledged
 // before a snapshot covers the entry, or going back to etcd would lose it and the writes after it.
 type Provisional struct {
@@ -36,7 +65,8 @@ type Provisional struct {
 
 // updateDirectory applies a command that etcd 3.5 refuses.
 func (m *Machine) updateDirectory(index, term uint64, c store.Command) any {
-	if m.oldRulesUntil == 0 && m.store.WrittenByEtcd() {
+	if !m.oldRules() && m.store.WrittenByEtcd() {
+		m.joinBySnapshot.Store(true)
 		return store.Result{Err: store.NewError(store.CodeRaftInternal, "no member has started as Pando yet: try again", 0)}
 	}
 	m.snapshotWanted = true

@@ -3,6 +3,8 @@ package machine
 import (
 	"testing"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/membershippb"
 	"go.etcd.io/raft/v3/raftpb"
 
 	"pando/store"
@@ -70,12 +72,26 @@ func TestIndexesOfEtcd36AreAligned(t *testing.T) {
 	log := newLog(store.LevelEtcd, "3.6.0")
 	a, b := boot(t, log, disk{}), boot(t, log, disk{})
 	b.store.Apply(0, 0, store.Command{Method: store.MethodPut, Path: "/0/version"})
-	log.start(store.LevelChecked)
+	log.v2(store.Command{Method: store.MethodPut, Path: "/0/members/1/attributes", Val: `{"pando":3,"alignIndex":true}`})
 	log.v2(makeDirectory)
 	a.mustCatchUp()
 	b.mustCatchUp()
 	treeA, _ := a.tree()
 	if treeB, _ := b.tree(); treeA != treeB {
 		t.Errorf("the members differ:\n%s\n%s", treeA, treeB)
+	}
+}
+
+// TestClusterRequestsOfEtcd36: its version and attributes reach the tree.
+func TestClusterRequestsOfEtcd36(t *testing.T) {
+	log := newLog(store.LevelChecked, "3.4.0")
+	log.v3(&pb.InternalRaftRequest{ClusterVersionSet: &membershippb.ClusterVersionSetRequest{Ver: "3.6.0"}})
+	log.v3(&pb.InternalRaftRequest{ClusterMemberAttrSet: &membershippb.ClusterMemberAttrSetRequest{
+		Member_ID: 1, MemberAttributes: &membershippb.Attributes{Name: "etcd"},
+	}})
+	r := boot(t, log, disk{})
+	r.mustCatchUp()
+	if v := r.store.View(); v.ClusterVersion() != "3.6.0" || v.Members()[0].Name != "etcd" || v.Level() != store.LevelEtcd {
+		t.Errorf("version %s, members %v", v.ClusterVersion(), v.Members())
 	}
 }

@@ -38,6 +38,8 @@ type Machine struct {
 
 	lastShared atomic.Uint64 // see LastShared
 
+	joinBySnapshot atomic.Bool // a new member would not replay the log as this one did
+
 	// Owned by whoever applies.
 	lastAtStart    uint64            // the end of the log when the process began
 	fromStart      bool              // the member began empty and has applied every entry since the first
@@ -134,6 +136,7 @@ func (m *Machine) applyV3(index, term uint64, name string, data []byte, wanted b
 	err := m.requireDatabase(index, term)
 	if errors.Is(err, errNoDatabase) && m.store.WrittenByEtcd() {
 		m.skipped.add(name)
+		m.joinBySnapshot.Store(true)
 		return 0, nil, nil
 	}
 	if err != nil {
@@ -141,6 +144,11 @@ func (m *Machine) applyV3(index, term uint64, name string, data []byte, wanted b
 	}
 	if name == etcdPublishes {
 		m.endShares()
+	}
+	if name == etcdPublishes || name == etcdSetsVersion {
+		if err := m.applyClusterRequest(index, term, data); err != nil {
+			return 0, nil, err
+		}
 	}
 	return m.v3.Apply(index, term, data, wanted)
 }

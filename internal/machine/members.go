@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"bytes"
 	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -12,8 +13,11 @@ import (
 // ApplyConfChange writes a membership change into the tree, if it is valid there.
 func (m *Machine) ApplyConfChange(cc *raftpb.ConfChange) bool {
 	c := store.MemberChange{Kind: store.MemberChangeKind(cc.GetType()), ID: cc.GetNodeId(), Context: cc.GetContext()}
-	if m.oldRulesUntil > 0 {
+	if m.oldRules() {
 		return m.store.ApplyMember(c)
+	}
+	if bytes.Contains(c.Context, []byte(`"isLearner":true`)) {
+		m.joinBySnapshot.Store(true)
 	}
 	return m.store.ApplyEtcd3Member(c)
 }
@@ -28,7 +32,9 @@ func (m *Machine) MembersAre(index, term uint64, conf *raftpb.ConfState) {
 // applyAttributes applies the entry by which a member says who it is. Each start writes one.
 func (m *Machine) applyAttributes(index, term uint64, c store.Command) store.Result {
 	result := m.store.Apply(index, term, c)
-	m.store.AlignIndex(index)
+	if m.store.AlignIndex(index, &c) {
+		m.snapshotWanted = true // no other program would replay that
+	}
 	if _, members := m.store.Members(); slices.ContainsFunc(members(), isEtcd) {
 		m.endShares()
 	}
