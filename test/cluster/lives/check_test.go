@@ -3,6 +3,7 @@
 package lives
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -109,6 +110,29 @@ func (l *life) checkLog(m *member) {
 			l.t.Fatalf("%s logged: %s", m.Name, line)
 		}
 	}
+}
+
+// awaitOwnComparison waits until each member has once more found its hashes equal to a majority's.
+// Without that, the absence of alarms would prove nothing.
+func (l *life) awaitOwnComparison() {
+	if l.stage.program != current || l.stage.voters == 1 {
+		return
+	}
+	agreed := regexp.MustCompile(`\npando_members_agreed_timestamp_seconds .*`)
+	first := map[*member]string{}
+	l.await("the members' own comparison", func() (pending error) {
+		for _, m := range l.voters() {
+			r, err := m.requestWith("", http.MethodGet, "/metrics", "")
+			if err != nil {
+				return err
+			}
+			line := string(agreed.Find(r.Body))
+			if first[m] = cmp.Or(first[m], line); line == first[m] {
+				pending = fmt.Errorf("%s stays at %q", m.Name, line)
+			}
+		}
+		return pending
+	})
 }
 
 func (m *member) healthy() error {

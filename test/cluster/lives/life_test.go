@@ -75,6 +75,7 @@ func live(t *testing.T, p plan) {
 		l.stopWriters()
 		l.check()
 	}
+	l.awaitOwnComparison()
 }
 
 // newCluster prepares the members of the current stage, with empty directories.
@@ -118,7 +119,7 @@ func (l *life) launch(members ...*member) {
 		case etcd: // by default it refuses membership changes for 5 s after a start
 			args = append(args, "--strict-reconfig-check=false")
 		case current:
-			args = append(args, "--experimental-corrupt-check-time=1s")
+			args = append(args, "--corrupt-check-time=500ms")
 		}
 		m.Become(l.binary(m.program))
 		m.token.Store(nil)

@@ -13,7 +13,7 @@ import (
 )
 
 // ciSeeds run unless a variable asks for others. TestSeedsCover says what they are chosen for.
-var ciSeeds = []uint64{174, 1283, 6341, 9874}
+var ciSeeds = []uint64{992, 3101, 3469, 17163}
 
 // TestLives runs the seeds of CI, or PANDO_LIVES_SEED. With PANDO_LIVES_TIME it runs one seed after
 // the other, from that seed or a random one, until the time is up or a life fails.

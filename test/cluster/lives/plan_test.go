@@ -20,6 +20,7 @@ const (
 // stage is the part of a life's state that decides which steps can come next.
 type stage struct {
 	program   program
+	wasEtcd   bool // etcd has written some of the data
 	voters    int
 	learner   bool // there is one, beside the voters
 	snapshots bool // members take one every snapshotCount entries; otherwise hardly ever
@@ -43,6 +44,7 @@ var steps = []step{
 	{"write", 1, (*life).write, nil, nil},
 	{"replace the lease", 2, (*life).replaceLease, nil, nil},
 	{"expire", 2, (*life).expire, nil, nil},
+	{"renew a directory", 1, (*life).renewDirectory, stage.pando, nil},
 	{"compact", 2, (*life).compact, nil, nil},
 	{"switch the share", 5, (*life).switchShare, stage.pando, nil},
 	{"switch v2 passwords", 1, (*life).switchPasswordsV2, nil, nil},
@@ -74,6 +76,8 @@ var steps = []step{
 	{"go back to etcd", 4, (*life).backToEtcd, runs(current), becomes(etcd)},
 	{"upgrade one", 8, (*life).upgradeOne, runs(release), becomes(mixed)},
 	{"upgrade all", 8, (*life).upgradeAll, runs(release, mixed), becomes(current)},
+	{"downgrade one", 2, (*life).downgradeOne, // the last release loses data after a takeover
+		func(s stage) bool { return s.program == current && !s.wasEtcd }, becomes(mixed)},
 }
 
 func (s stage) pando() bool      { return s.program != etcd }
@@ -87,6 +91,7 @@ func runs(programs ...program) func(stage) bool {
 func becomes(p program) func(*stage) { return func(s *stage) { s.program = p } }
 
 func (s step) after(before stage) stage {
+	before.wasEtcd = before.wasEtcd || before.program == etcd
 	if s.effect != nil {
 		s.effect(&before)
 	}

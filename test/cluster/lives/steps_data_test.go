@@ -13,6 +13,14 @@ import (
 
 func (l *life) write() { l.awaitWrites(snapshotCount) }
 
+// renewDirectory gives an existing directory a TTL, which etcd 3.5 can neither do nor replay.
+func (l *life) renewDirectory() {
+	l.ask("a directory's TTL", func(m *member) error {
+		_, err := m.node(http.MethodPut, dirV2, "dir", "true", "prevExist", "true", "ttl", fmt.Sprint(longTTL))
+		return err
+	})
+}
+
 func (l *life) grantLease() {
 	l.model.lease++
 	l.ask("a lease", func(m *member) error {
@@ -91,7 +99,7 @@ func (l *life) switchShare() {
 	l.startWriters(dirV2, dirV3)
 	d, keep := l.model.dirs[dirBoth], pick(l.random, apis)
 	if d.shared {
-		l.note("end it")
+		l.note("the share ends")
 		l.ask("to end the share", func(m *member) error {
 			_, err := m.request(http.MethodDelete, "/v2/shares"+dirBoth, "")
 			return ignore(err, errNotFound)
@@ -105,7 +113,7 @@ func (l *life) switchShare() {
 		case refused(err) && l.model.protected[v2] != l.model.protected[v3]:
 			l.note("refused: only one API has passwords")
 		case ignore(err, errPrecondition) == nil:
-			l.note("begin it with the keys of %v", keep)
+			l.note("the share begins with the keys of %v", keep)
 			d.share(keep)
 		default:
 			return err

@@ -64,7 +64,11 @@ func (l *life) leaveBehind() *member {
 // drops the log before their last snapshot from memory.
 func (l *life) catchUpBySnapshot() {
 	m := l.leaveBehind()
-	pick(l.random, []func(){l.replaceLease, l.compact})()
+	changes := []func(){l.replaceLease, l.compact}
+	if l.stage.program == current {
+		changes = append(changes, l.switchShare, l.switchPasswordsV2, l.switchPasswordsV3)
+	}
+	pick(l.random, changes)()
 	l.startWriters()
 	l.write()
 	l.crash(without(l.members, m)...)

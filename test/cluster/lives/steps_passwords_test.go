@@ -17,7 +17,7 @@ func (l *life) switchPasswordsV3() { l.switchPasswords(v3) }
 func (l *life) switchPasswords(a api) {
 	l.stopWriters()
 	on := !l.model.protected[a]
-	l.note("on: %t", on)
+	l.note("%v asks for passwords: %t", a, on)
 	if on {
 		password := fmt.Sprintf("%v-secret-%d", a, l.random.Uint32())
 		l.ask("to set root's password", func(m *member) error { return m.setRoot(a, password) })

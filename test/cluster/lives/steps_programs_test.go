@@ -54,12 +54,17 @@ func (l *life) stopAll(next program) {
 // upgradeOne upgrades the first member that still runs the last release.
 func (l *life) upgradeOne() {
 	i := slices.IndexFunc(l.members, func(m *member) bool { return m.program == release })
-	if i < 0 {
-		return
+	if i >= 0 {
+		l.restartAs(current, l.members[i])
 	}
-	m := l.members[i]
+}
+
+func (l *life) downgradeOne() { l.restartAs(release, pick(l.random, l.members)) }
+
+func (l *life) restartAs(p program, m *member) {
+	l.note("%s becomes %v", m.Name, p)
 	l.stop(m)
-	m.program = current
+	m.program = p
 	l.start(m)
 	l.awaitWrites(5)
 }
