@@ -15,6 +15,7 @@
 //
 //	table.go    the records of a View, parsed once for each change of /2
 //	login.go    a name and a password against a record, in bounded memory
+//	memory.go   verified passwords, and who is answered from them while somebody guesses
 //	lanes.go    whose password is checked next, and how much work that may take
 //	match.go    the patterns of a role against a key
 //	service.go  the questions: may this request do that?

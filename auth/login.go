@@ -6,9 +6,12 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"hash"
+	"slices"
 	"sync"
 
 	"golang.org/x/crypto/bcrypt"
+
+	"pando/store"
 )
 
 const (
@@ -42,44 +45,39 @@ func (k *keyed) of(password string) (sum [sha256.Size]byte) {
 	return sum
 }
 
-// remembers reports whether the password with that keyed hash was verified. It may be called on nil.
-func (a *account) remembers(sum *[sha256.Size]byte) bool {
-	if a == nil {
-		return false
-	}
-	verified := a.verified.Load()
-	return verified != nil && hmac.Equal(verified[:], sum[:])
-}
-
 // login returns the user whose credentials these are. The error is ErrDenied, ErrBusy,
 // ErrUnverified or that of ctx.
 func (s *Service) login(ctx context.Context, t *table, c Credentials) (*account, error) {
-	if c.Malformed {
+	if c.Anonymous {
+		if a := t.users[c.Certified]; a != nil {
+			return a, nil
+		}
 		return nil, ErrDenied
 	}
-	password := c.Password[:min(len(c.Password), maxPassword)]
-	a, sum := t.users[c.User], s.keyed.of(password)
-	if a.remembers(&sum) {
-		return a, nil
+	a, memory := t.users[c.User], &s.nobody
+	if a != nil {
+		memory = a.Memory
 	}
-	if c.NoWait {
-		return nil, ErrUnverified
-	}
-	err := s.Verify(ctx, c, func() bool {
-		if a.remembers(&sum) { // by now
-			return true
-		}
-		stored := s.decoy
-		if a != nil {
-			stored = a.Password
-		}
-		return bcrypt.CompareHashAndPassword([]byte(stored), []byte(password)) == nil && a != nil
-	})
-	if err != nil {
+	if err := s.Check(ctx, c, memory, func(password string) bool { return s.hasPassword(a, password) }); err != nil {
 		return nil, err
 	}
-	a.verified.Store(&sum)
 	return a, nil
+}
+
+// hasPassword checks a password with bcrypt. It takes as long for an unknown user, which is nil.
+func (s *Service) hasPassword(a *account, password string) bool {
+	stored := s.decoy
+	if a != nil {
+		stored = a.Password
+	}
+	return bcrypt.CompareHashAndPassword([]byte(stored), []byte(password)) == nil && a != nil
+}
+
+// IsRootPassword reports whether a user has the role root and that password. It runs bcrypt, so it
+// belongs inside Check or Verify.
+func (s *Service) IsRootPassword(v *store.View, name, password string) bool {
+	a := s.table(v).users[name]
+	return s.hasPassword(a, password) && slices.Contains(a.Roles, RootName)
 }
 
 // Verify calls check, which says whether a password is right and takes as long as bcrypt does, when it is the turn of who sent

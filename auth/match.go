@@ -13,6 +13,8 @@ type Want struct {
 	Write bool
 	// Recursive is set if the request asks for the whole subtree, whatever its method.
 	Recursive bool
+	// NoGuest is set if the role guest does not count for the key.
+	NoGuest bool
 }
 
 // allows reports whether the role allows what is asked for.

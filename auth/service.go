@@ -2,6 +2,7 @@ package auth
 
 import (
 	"context"
+	"hash/maphash"
 	"slices"
 	"strings"
 	"sync"
@@ -29,6 +30,8 @@ type Service struct {
 	log    *zap.Logger
 	lanes  *lanes
 	keyed  *keyed
+	proven proven
+	nobody Memory // of unknown users; it stays empty
 	cost   int    // of bcrypt; the tests' is lower
 	decoy  string // a hash of that cost
 	// current is the table that was read last.
@@ -42,6 +45,7 @@ type Service struct {
 func NewService(m Member, log *zap.Logger) *Service {
 	s := &Service{member: m, log: log, lanes: newLanes(), keyed: newKeyed(), cost: bcryptCost, decoy: bcryptDecoy,
 		wrong: rate.Sometimes{First: 3, Interval: 10 * time.Second}}
+	s.proven.seed = maphash.MakeSeed()
 	s.current.Store(&table{})
 	return s
 }
@@ -61,18 +65,21 @@ type Credentials struct {
 	From string
 	// NoWait refuses a password that is not remembered with ErrUnverified, instead of checking it.
 	NoWait bool
+	// Connection is the address of the client with its port, if that is known.
+	Connection string
+	// Certified is the common name of a verified certificate. It names the user of an Anonymous request.
+	Certified string
 }
 
 // AllowKey says whether a request may do what it wants with a key, by the state of a View in which authentication is enabled:
 // docs/spec/cluster.md, section 9.2. The error is ErrDenied, ErrBusy, ErrUnverified or that of ctx.
 func (s *Service) AllowKey(ctx context.Context, v *store.View, c Credentials, w Want) error {
 	t := s.table(v)
-	if c.Anonymous {
-		w.Recursive = false // for a guest the reference does not look at it, and clients rely on that
-		if guest := t.role(GuestName); guest != nil && guest.allows(w) {
+	if c.Anonymous && !w.NoGuest {
+		// For a guest the reference ignores Recursive, and clients rely on that.
+		if guest := t.role(GuestName); guest != nil && guest.allows(Want{Key: w.Key, Write: w.Write}) {
 			return nil
 		}
-		return ErrDenied
 	}
 	a, err := s.login(ctx, t, c)
 	if err != nil {
@@ -89,9 +96,6 @@ func (s *Service) AllowKey(ctx context.Context, v *store.View, c Credentials, w 
 // AllowRoot says whether a request comes from a user with the role root, by the state of a View in which authentication is
 // enabled. The error is ErrDenied, ErrBusy, ErrUnverified or that of ctx.
 func (s *Service) AllowRoot(ctx context.Context, v *store.View, c Credentials) error {
-	if c.Anonymous {
-		return ErrDenied
-	}
 	a, err := s.login(ctx, s.table(v), c)
 	if err == nil && !slices.Contains(a.Roles, RootName) {
 		err = ErrDenied

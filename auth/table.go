@@ -1,9 +1,7 @@
 package auth
 
 import (
-	"crypto/sha256"
 	"encoding/json"
-	"sync/atomic"
 
 	"go.uber.org/zap"
 
@@ -33,8 +31,8 @@ type table struct {
 type account struct {
 	User
 	node *store.Node
-	// verified is the keyed hash of the password that was found right, nil until one was. Any goroutine.
-	verified atomic.Pointer[[sha256.Size]byte]
+	// Memory outlives the account for as long as the password stays.
+	*Memory
 }
 
 // entry is a stored role.
@@ -72,14 +70,14 @@ func (s *Service) readUsers(t, old *table) {
 			t.users[n.Name()] = was
 			continue
 		}
-		a := &account{node: n}
+		a := &account{node: n, Memory: new(Memory)}
 		if err := json.Unmarshal([]byte(n.Value()), &a.User); err != nil {
 			s.unreadable("user", n.Name(), err)
 			continue
 		}
 		a.User = a.User.withRoot()
 		if was != nil && was.Password == a.Password {
-			a.verified.Store(was.verified.Load())
+			a.Memory = was.Memory
 		}
 		t.users[n.Name()] = a
 	}

@@ -159,7 +159,6 @@ func TestThePollerChecksNoPassword(t *testing.T) {
 	}
 	declines("u:upw")
 	g.as("u:upw", "GET", "/v2/keys/u", "")
-	declines("u:wrong")
 	declines("nobody:upw")
 
 	w := putInPoller(g.handler, "u:upw", "/u")
@@ -177,4 +176,6 @@ func TestThePollerChecksNoPassword(t *testing.T) {
 
 	g.as("root:rpw", "PUT", "/v2/auth/users/u", `{"user":"u","password":"another"}`)
 	declines("u:upw")
+	declines("u:wrong")
+	declines("u:upw") // or the right guess would stand out
 }
