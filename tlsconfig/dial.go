@@ -55,6 +55,9 @@ func (s *Source) DialTLS(connect Dial) Dial {
 			s.logFailure("cannot connect to a member: the TLS handshake failed", address, address, err)
 			return nil, err
 		}
+		if s.revoked != nil {
+			s.connections.add(plain, &admission{chains: conn.ConnectionState().VerifiedChains})
+		}
 		return &dialled{Conn: conn, s: s, address: address}, nil
 	}
 }
@@ -73,6 +76,12 @@ func (d *dialled) Read(p []byte) (int, error) {
 		d.s.logFailure("a member refuses the TLS connection", d.address, d.address, err)
 	}
 	return n, err
+}
+
+// Close implements net.Conn.
+func (d *dialled) Close() error {
+	d.s.connections.remove(d.NetConn())
+	return d.Conn.Close()
 }
 
 // Transport returns an HTTP client's transport for requests to members, http or https. The caller may set its other fields

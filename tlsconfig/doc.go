@@ -11,13 +11,14 @@
 //	dial.go     connections to other members
 //	madeup.go   certificates that are made up, for --auto-tls
 //	narrow.go   revocation lists, and names that a certificate must have
+//	open.go     closes open connections whose certificate is revoked
 //	chain.go    why package x509 refuses a certificate
 //	advice.go   what to do about a handshake that failed
 //	log.go      the log line that says so, now and then
 //	system.go   the system's authorities
 //
 // It promises
-//   - the rules of etcd 2.3: a bundle alone demands nothing of clients, ClientCertAuth without a bundle trusts the system's
+//   - the rules of etcd 2.3: a bundle alone demands nothing of clients unless Demand says so, ClientCertAuth without a bundle trusts the system's
 //     authorities;
 //   - that files which cannot be used never replace ones that can: a certificate and its key are taken together or not at
 //     all, so that a handshake between the writing of the one and the other succeeds with the old pair;
@@ -25,7 +26,7 @@
 //     handshake: no goroutine, no timer;
 //   - that what others do takes a bounded number of log lines, of bounded length.
 //
-// It does not end connections: one that was made with a certificate lives on when that is replaced, or revoked.
+// A connection lives on when a certificate or an authority is replaced. Revocation ends it, if the caller runs Enforce.
 //
 // etcd's own client/pkg/transport.TLSInfo is not used: since 3.0 a bundle alone demands certificates of clients, it reads its
 // bundle once, and the pair on each handshake, torn ones too.

@@ -40,9 +40,21 @@ func (s *Source) logFailure(what, who, address string, err error) {
 }
 
 // ConnState is for the http.Server of the port: it logs, now and then, why somebody who connected was turned away. Members are
-// told apart by their hosts. Clients are not: there may be any number.
+// told apart by their hosts. Clients are not: there may be any number. It also tells Enforce which connections are open.
 func (s *Source) ConnState(c net.Conn, state http.ConnState) {
 	conn, ok := c.(*tls.Conn)
+	if ok && s.rechecks() {
+		switch state {
+		case http.StateNew:
+			s.connections.add(conn.NetConn(), nil)
+		case http.StateHijacked: // a member's stream: net/http does not report its end
+			if _, tells := conn.NetConn().(closedTeller); !tells {
+				s.connections.remove(conn.NetConn())
+			}
+		case http.StateClosed:
+			s.connections.remove(conn.NetConn())
+		}
+	}
 	if !ok || state != http.StateClosed || conn.ConnectionState().HandshakeComplete {
 		return
 	}

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"crypto/tls"
 	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/asn1"
 	"errors"
 	"fmt"
 	"slices"
@@ -32,7 +34,7 @@ func parseRevoked(f file, text []byte) (*revoked, []*x509.RevocationList, error)
 	}
 	all, lists := revoked{}, []*x509.RevocationList(nil)
 	for _, b := range blocks {
-		list, err := x509.ParseRevocationList(b.Bytes)
+		list, err := parseList(b.Bytes)
 		if err != nil {
 			return nil, nil, f.wrong("%w", err)
 		}
@@ -42,6 +44,43 @@ func parseRevoked(f file, text []byte) (*revoked, []*x509.RevocationList, error)
 		lists = append(lists, list)
 	}
 	return &all, lists, nil
+}
+
+// listV1 is a revocation list of version 1, which has no field for its version (RFC 5280, section 5.1).
+type listV1 struct {
+	Signed struct {
+		Algorithm  pkix.AlgorithmIdentifier
+		Issuer     asn1.RawValue
+		ThisUpdate time.Time
+		NextUpdate time.Time                 `asn1:"optional"`
+		Revoked    []pkix.RevokedCertificate `asn1:"optional"`
+	}
+	Algorithm pkix.AlgorithmIdentifier
+	Signature asn1.BitString
+}
+
+// parseList reads a revocation list in DER. Package x509 refuses version 1, which `openssl ca -gencrl`
+// writes unless it is given a crlnumber.
+func parseList(der []byte) (*x509.RevocationList, error) {
+	list, refused := x509.ParseRevocationList(der)
+	if refused == nil {
+		return list, nil
+	}
+	var old listV1
+	var issuer pkix.RDNSequence
+	if _, err := asn1.Unmarshal(der, &old); err != nil {
+		return nil, refused
+	}
+	if _, err := asn1.Unmarshal(old.Signed.Issuer.FullBytes, &issuer); err != nil {
+		return nil, err
+	}
+	list = &x509.RevocationList{RawIssuer: old.Signed.Issuer.FullBytes, NextUpdate: old.Signed.NextUpdate}
+	list.Issuer.FillFromRDNSequence(&issuer)
+	for _, c := range old.Signed.Revoked {
+		entry := x509.RevocationListEntry{SerialNumber: c.SerialNumber}
+		list.RevokedCertificateEntries = append(list.RevokedCertificateEntries, entry)
+	}
+	return list, nil
 }
 
 func (s *Source) watchRevoked() *watched[revoked] {

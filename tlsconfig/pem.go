@@ -108,7 +108,7 @@ func fromDER(text []byte) []*pem.Block {
 	if _, err := x509.ParseECPrivateKey(text); err == nil {
 		return []*pem.Block{{Type: "EC PRIVATE KEY", Bytes: text}}
 	}
-	if _, err := x509.ParseRevocationList(text); err == nil {
+	if _, err := parseList(text); err == nil {
 		return []*pem.Block{{Type: listBlock, Bytes: text}}
 	}
 	return nil

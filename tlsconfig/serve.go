@@ -1,6 +1,7 @@
 package tlsconfig
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"slices"
@@ -14,32 +15,37 @@ func (s *Source) Server(protocols ...string) *tls.Config {
 	outer := s.base()
 	outer.SessionTicketsDisabled = s.o.ClientCertAuth
 	outer.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		pair, pool := s.certificate(), s.authorities()
+		demanded, pair, pool := s.demands(hello.Context()), s.certificate(), s.authorities()
 		c := s.serving.Load()
-		if c == nil || c.pair != pair || c.pool != pool {
-			c = s.newServing(pair, pool, protocols)
+		if c == nil || c.pair != pair || c.pool != pool || c.demanded != demanded {
+			c = s.newServing(pair, pool, demanded, protocols)
 			s.serving.Store(c)
 		}
 		if slices.Contains(hello.SupportedProtos, "h2") && !speaksHTTP2(hello, pair) {
-			return c.plain, nil
+			return s.noting(c.plain, hello.Conn), nil
 		}
-		return c.all, nil
+		return s.noting(c.all, hello.Conn), nil
 	}
 	return outer
 }
 
-func (s *Source) newServing(pair *tls.Certificate, pool *x509.CertPool, protocols []string) *serving {
+// demands reports whether a client has to show a certificate now.
+func (s *Source) demands(ctx context.Context) bool {
+	return s.o.ClientCertAuth || s.o.Demand != nil && s.o.Demand(ctx)
+}
+
+func (s *Source) newServing(pair *tls.Certificate, pool *x509.CertPool, demanded bool, protocols []string) *serving {
 	c := s.base()
 	c.Certificates = []tls.Certificate{*pair}
 	c.NextProtos = protocols
-	c.SessionTicketsDisabled = s.o.ClientCertAuth
-	if s.o.ClientCertAuth {
+	c.SessionTicketsDisabled = demanded
+	if demanded {
 		c.ClientAuth, c.ClientCAs = tls.RequireAndVerifyClientCert, pool
 		s.narrow(c)
 	}
 	plain := c.Clone()
 	plain.NextProtos = slices.DeleteFunc(slices.Clone(protocols), func(p string) bool { return p == "h2" })
-	return &serving{pair: pair, pool: pool, all: c, plain: plain}
+	return &serving{pair: pair, pool: pool, demanded: demanded, all: c, plain: plain}
 }
 
 // http2Suites are those of TLS 1.2 that HTTP/2 does not forbid (RFC 9113, appendix A), as far as Go has them. Go prefers them to

@@ -1,6 +1,7 @@
 package tlsconfig
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -21,6 +22,8 @@ type Options struct {
 	CertFile, KeyFile     string // both or neither; without them there is no TLS on the port
 	TrustedCAFile, CAFile string // bundles, the second by its deprecated flag; without any: the system's authorities
 	ClientCertAuth        bool   // who connects has to show a certificate
+	// Demand is asked at each handshake whether a certificate is demanded although ClientCertAuth is not set; nil: never.
+	Demand func(context.Context) bool
 
 	MadeUp *MadeUp // where the port's certificate is made up, instead of CertFile and KeyFile; nil: it is not
 	// Both or neither: the certificate for connections that are made, if it is not the port's.
@@ -55,12 +58,15 @@ type Source struct {
 	// serving caches what was made from the latest pair and pool. Anyone may replace it.
 	serving atomic.Pointer[serving]
 	failed  seldom
+
+	connections connections
 }
 
 // serving are the configurations of a port, with all protocols and with HTTP/1.1 alone, and what they were made from.
 type serving struct {
 	pair       *tls.Certificate
 	pool       *x509.CertPool
+	demanded   bool
 	all, plain *tls.Config
 }
 

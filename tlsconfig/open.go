@@ -1,0 +1,118 @@
+package tlsconfig
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"net"
+	"sync"
+	"time"
+)
+
+// connections are the open connections of a port on which a certificate can stop being enough.
+type connections struct {
+	mu   sync.Mutex
+	open map[net.Conn]*admission // by the connection below TLS; nil during the handshake
+}
+
+// closedTeller is a connection that can be followed after it was hijacked.
+type closedTeller interface{ Closed() bool }
+
+// admission is what a handshake has verified.
+type admission struct {
+	chains  [][]*x509.Certificate
+	checked *revoked // the last list that they were compared with
+}
+
+func (c *connections) add(conn net.Conn, a *admission) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.open == nil {
+		c.open = map[net.Conn]*admission{}
+	}
+	c.open[conn] = a
+}
+
+// admit notes the handshake of a connection that was added.
+func (c *connections) admit(conn net.Conn, chains [][]*x509.Certificate) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if _, added := c.open[conn]; added {
+		c.open[conn] = &admission{chains: chains}
+	}
+}
+
+func (c *connections) remove(conn net.Conn) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.open, conn)
+}
+
+// rechecks reports whether an open connection may have to be closed later.
+func (s *Source) rechecks() bool { return s.revoked != nil || s.o.Demand != nil }
+
+// noting returns a configuration that notes what the handshake of one connection verifies.
+func (s *Source) noting(shared *tls.Config, conn net.Conn) *tls.Config {
+	if !s.rechecks() {
+		return shared
+	}
+	c := shared.Clone()
+	c.VerifyConnection = func(state tls.ConnectionState) error {
+		if shared.VerifyConnection != nil {
+			if err := shared.VerifyConnection(state); err != nil {
+				return err
+			}
+		}
+		s.connections.admit(conn, state.VerifiedChains)
+		return nil
+	}
+	return c
+}
+
+// Enforce closes connections whose certificate has been revoked, and those without one once
+// certificates are demanded. It knows the connections of ConnState and of DialTLS. It returns when
+// ctx ends, and at once if neither can happen.
+func (s *Source) Enforce(ctx context.Context) {
+	if !s.rechecks() {
+		return
+	}
+	tick := time.NewTicker(glance)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		for conn, why := range s.takeRefused(s.demands(ctx)) {
+			s.logFailure("a connection of the "+s.o.Port+" port was closed", "", conn.RemoteAddr().String(), why)
+			_ = conn.Close() // its owner closes it again
+		}
+	}
+}
+
+// takeRefused removes and returns the connections that a handshake would refuse now.
+func (s *Source) takeRefused(demanded bool) map[net.Conn]error {
+	var list *revoked
+	if s.revoked != nil {
+		list = s.revoked.get()
+	}
+	s.connections.mu.Lock()
+	defer s.connections.mu.Unlock()
+	refused := map[net.Conn]error{}
+	for conn, a := range s.connections.open {
+		if c, ok := conn.(closedTeller); ok && c.Closed() {
+			delete(s.connections.open, conn)
+			continue
+		}
+		if a == nil || len(a.chains) == 0 && !demanded || len(a.chains) > 0 && a.checked == list {
+			continue
+		}
+		a.checked = list
+		if err := s.checkPeer(tls.ConnectionState{VerifiedChains: a.chains}); err != nil {
+			refused[conn] = err
+			delete(s.connections.open, conn)
+		}
+	}
+	return refused
+}
