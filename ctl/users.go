@@ -231,7 +231,27 @@ func canonical(key string) string {
 }
 
 func authEnable(*flags) action {
-	return switchAuth((*client.Client).EnableAuth, "Authentication Enabled")
+	return func(ctx context.Context, s *session, words []string) error {
+		return switchAuth(s.enableAuth, "Authentication Enabled")(ctx, s, words)
+	}
+}
+
+// enableAuth switches v2's passwords on, and says what clients without one may still do. The role
+// guest is read first, because afterwards that takes a password.
+func (s *session) enableAuth(c *client.Client, ctx context.Context) error {
+	open := client.Grants{Read: []string{"/*"}, Write: []string{"/*"}} // of the guest that the server makes
+	if s.etcdctl {
+		return c.EnableAuth(ctx) // scripts compare its output
+	}
+	if guest, err := c.Role(ctx, "guest"); err == nil {
+		open = guest.Permissions.KV
+	}
+	err := c.EnableAuth(ctx)
+	if err == nil && len(open.Read)+len(open.Write) > 0 {
+		fmt.Fprintf(s.err, "Clients without a password have the role guest, and may still read %q and write %q.\n"+
+			"To keep them out: pando --username root role remove guest\n", open.Read, open.Write)
+	}
+	return err
 }
 
 func authDisable(*flags) action {
