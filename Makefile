@@ -28,8 +28,8 @@ export PANDO_KILLS ?= 8
 export INSTALL
 
 # Tests of whole processes: the race detector sees nothing of those, and would double the time.
-PROCESS  := kill fault service takeover etcd34 etcd238 cluster lives bootstrap proxy tls bench browser packages
-UNIT      = $(shell go list ./... | grep -v -E '^pando/test/(data|cluster|harness/cluster|program/(service|browser|packages)|security/tls|bench|clients|conformance)(/|$$)')
+PROCESS  := kill fault service takeover etcd34 etcd238 cluster lives bootstrap proxy tls access bench browser packages
+UNIT      = $(shell go list ./... | grep -v -E '^pando/test/(data|cluster|harness/cluster|program/(service|browser|packages)|security/(tls|access)|bench|clients|conformance)(/|$$)')
 GO_FILES  = $(shell find . -name '*.go' -not -path '*/node_modules/*')
 
 # `go test` that says SKIP for what did not run. The tag adds the suites that take long.
@@ -81,6 +81,7 @@ test-bootstrap: ## clusters that find themselves through a discovery service, De
 test-proxy: ## proxy mode in front of members that are killed and replaced
 test-bench: ## the comparison behind docs/performance.md, in little
 test-tls: ## TLS on both ports: who is let in, certificates that are exchanged, files that are wrong, curl and etcdctl
+test-access: ## who may do what: passwords in either API, shares, certificates, takeovers
 test-browser: ## the page below /ui/ in a real browser
 test-packages: ## what make release makes
 # Their folders; see test/README.md.

@@ -25,10 +25,10 @@ func welcome(cfg *config.Config, urls []string) string {
 	switch {
 	case err != nil:
 		return "ready"
-	case at.Scheme == "unix":
+	case at.Scheme == "unix" && !cfg.APIs.V2Off:
 		return "ready: clients connect to " + at.String() + "; try: curl --unix-socket " + quote(at.Host+at.Path) +
 			" http://localhost/v2/keys/greeting -XPUT -d value=hello"
-	case at.Scheme == "unixs":
+	case at.Scheme == "unixs", cfg.APIs.V2Off:
 		return "ready: clients connect to " + at.String()
 	}
 	if ip := net.ParseIP(at.Hostname()); ip.IsUnspecified() {

@@ -50,6 +50,7 @@ type Config struct {
 	PeerTLS   TLS // for the connections to other members too
 
 	Limits Limits
+	APIs   APIs
 	V3
 	Compare Compare
 
@@ -189,6 +190,7 @@ func (f *flags) config() (*Config, error) {
 			URL: f.discovery, Proxy: f.discoveryProxy, FallBackToProxy: f.discoveryFallback.value == "proxy",
 			SRV: f.discoverySRV, SRVName: f.discoverySRVName,
 		},
+		APIs:        f.apis(),
 		CORS:        f.cors,
 		Hosts:       f.hosts,
 		EnablePprof: f.enablePprof, RemoteBackups: f.remoteBackups, Self: f.self,

@@ -24,7 +24,7 @@ func TestEnvironment(t *testing.T) {
 		{"unknown", []string{"ETCD_NAMES=e"}, nil, "default", "unrecognized environment variable ETCD_NAMES; did you mean ETCD_NAME?"},
 		{"unknown of ours", []string{"PANDO_X=1=2"}, nil, "default", "unrecognized environment variable PANDO_X\n"},
 		{"a URL's password", []string{"ETCD_DISCOVERY=http://u:secret@h/t"}, nil, "default", "used environment variable ETCD_DISCOVERY=http://u:xxxxx@h/t"},
-		{"ignored flag", []string{"ETCD_ENABLE_V2=true"}, nil, "default", "ETCD_ENABLE_V2 has no meaning"},
+		{"ignored flag", []string{"ETCD_PRE_VOTE=true"}, nil, "default", "ETCD_PRE_VOTE has no meaning"},
 		{"image's version", []string{"ETCD_VERSION=v2.3.8"}, nil, "default", "ETCD_VERSION has no meaning"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

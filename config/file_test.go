@@ -32,7 +32,7 @@ advertise-client-urls: [ "http://b:1", "http://a:1" ]
 cors:
 discovery: ""
 strict-reconfig-check: true
-enable-v2: true
+pre-vote: true
 logger: zap
 log-outputs:
   - stdout
@@ -54,7 +54,7 @@ peer-transport-security:
 		!c.StrictReconfig || len(c.CORS) != 0 || len(c.ListenClient) != 2 || !slices.Equal(c.AdvertiseClient, []string{"http://a:1", "http://b:1"}) {
 		t.Errorf("read as %+v", c)
 	}
-	for _, note := range []string{"enable-v2 (" + name + ":12) has no meaning for pando", "logger (" + name + ":13) has no meaning"} {
+	for _, note := range []string{"pre-vote (" + name + ":12) has no meaning for pando", "logger (" + name + ":13) has no meaning"} {
 		if !strings.Contains(warnings(c), note) {
 			t.Errorf("%q is missing in %q", note, warnings(c))
 		}

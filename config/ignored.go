@@ -16,7 +16,7 @@ var goneFlags = []string{
 // and configuration files have them. Others that begin with one of foreignPrefixes are taken for the same.
 var (
 	foreignSwitches = []string{
-		"enable-grpc-gateway", "enable-v2", "initial-election-tick-advance", "next-cluster-version-compatible", "pre-vote",
+		"initial-election-tick-advance", "next-cluster-version-compatible", "pre-vote",
 		"unsafe-no-fsync",
 		"experimental-enable-distributed-tracing",
 		"experimental-enable-lease-checkpoint", "experimental-enable-lease-checkpoint-persist",
@@ -34,7 +34,7 @@ var (
 		"experimental-downgrade-check-time", "experimental-enable-v2v3", "experimental-gRPC-addr",
 		"experimental-snapshot-catch-up-entries", "experimental-snapshot-catchup-entries",
 		"experimental-warning-apply-duration", "client-cert-file", "client-key-file", "logger",
-		"raft-read-timeout", "raft-write-timeout", "self-signed-cert-validity", "v2-deprecation",
+		"raft-read-timeout", "raft-write-timeout", "self-signed-cert-validity",
 		"bootstrap-defrag-threshold-megabytes", "compaction-batch-limit", "compaction-sleep-interval",
 		"distributed-tracing-address", "distributed-tracing-instance-id", "distributed-tracing-sampling-rate",
 		"distributed-tracing-service-name", "downgrade-check-time", "max-learners", "snapshot-catchup-entries",

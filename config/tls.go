@@ -150,6 +150,11 @@ func (f *flags) checkListeners(t *TLS, prefix, port string, listen []Listen) err
 	return nil
 }
 
+// CAAlone reports whether the port has a certificate and a CA, and no flag that demands certificates.
+func (t *TLS) CAAlone() bool {
+	return t.TrustedCAFile != "" && !t.ClientCertAuth && (t.CertFile != "" || t.MadeUp > 0)
+}
+
 func (t *TLS) narrowed() bool {
 	return t.CRLFile != "" || len(t.AllowedCNs)+len(t.AllowedHostnames) > 0
 }

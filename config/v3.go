@@ -60,6 +60,7 @@ const (
 func (f *flags) v3Flags(s *flag.FlagSet) {
 	v := &f.v3
 	s.BoolVar(&v.enable, "enable-v3", true, "Serve etcd's v3 API, too. Its first write closes the way back to etcd 2.3.")
+	apiFlags(s)
 	s.UintVar(&v.requestBytes, "max-request-bytes", defaultRequest, "`Bytes` of one request; more are refused. At most 10 MiB.")
 	s.UintVar(&v.txnOps, "max-txn-ops", defaultTxnOps, "`Operations` of one transaction; more are refused.")
 	s.Int64Var(&v.quota, "quota-backend-bytes", 0, "`Bytes` of the database that may be in use; beyond that nothing can be put. 0: 2 GiB; negative: no limit.")

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"net/http"
 	"strings"
 
@@ -21,17 +20,22 @@ const (
 const notCapable = "Not capable of accessing auth feature during rolling upgrades."
 
 var (
-	listMethods   = []string{"GET"}
-	recordMethods = []string{"GET,PUT,DELETE"}
+	onlyGet       = only(http.MethodGet)
+	recordMethods = only(http.MethodGet, http.MethodPut, http.MethodDelete)
 )
 
-// capable serves what is below /v2/auth: docs/spec/cluster.md, section 9.1.
-func (h *handler) capable(serve func(w http.ResponseWriter, r *http.Request) error) http.HandlerFunc {
+// capable is the first precheck below /v2/auth: docs/spec/cluster.md, section 9.1.
+func (h *handler) capable(w http.ResponseWriter, _ *http.Request) bool {
+	ok := h.server.View().ClusterVersion() != ""
+	if !ok {
+		writeMessage(w, http.StatusInternalServerError, notCapable)
+	}
+	return ok
+}
+
+// orMessage answers with the error that serve returns, if any.
+func (h *handler) orMessage(serve func(w http.ResponseWriter, r *http.Request) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if h.server.View().ClusterVersion() == "" {
-			writeMessage(w, http.StatusInternalServerError, notCapable)
-			return
-		}
 		if err := serve(w, r); err != nil {
 			h.failMessage(w, r, err)
 		}
@@ -40,15 +44,7 @@ func (h *handler) capable(serve func(w http.ResponseWriter, r *http.Request) err
 
 // serveEnable says whether requests need credentials, which anybody may ask, and changes it.
 func (h *handler) serveEnable(w http.ResponseWriter, r *http.Request) error {
-	if !isRecordMethod(r.Method) {
-		notAllowed(w, recordMethods)
-		return nil
-	}
-	err := h.server.WaitReady(detachedContext(r))
-	if err == nil && r.Method != http.MethodGet {
-		err = h.authorizeRoot(r)
-	}
-	if err != nil {
+	if err := h.server.WaitReady(detachedContext(r)); err != nil {
 		return err
 	}
 	h.setAuthHeaders(w)
@@ -68,10 +64,9 @@ func (h *handler) serveEnable(w http.ResponseWriter, r *http.Request) error {
 
 // serveUsers serves the list of users and each of them.
 func (h *handler) serveUsers(w http.ResponseWriter, r *http.Request) error {
-	name, err := h.enterRecords(w, r, usersRoute)
+	h.setAuthHeaders(w)
+	name := recordName(r, usersRoute)
 	switch {
-	case err != nil:
-		return orAnswered(err)
 	case name == "":
 		h.listUsers(w)
 		return nil
@@ -85,10 +80,9 @@ func (h *handler) serveUsers(w http.ResponseWriter, r *http.Request) error {
 
 // serveRoles serves the list of roles and each of them.
 func (h *handler) serveRoles(w http.ResponseWriter, r *http.Request) error {
-	name, err := h.enterRecords(w, r, rolesRoute)
+	h.setAuthHeaders(w)
+	name := recordName(r, rolesRoute)
 	switch {
-	case err != nil:
-		return orAnswered(err)
 	case name == "":
 		writeJSON(w, http.StatusOK, struct {
 			Roles []auth.Role `json:"roles"`
@@ -106,39 +100,23 @@ func (h *handler) serveRoles(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// enterRecords checks path, method and credentials of a request for the list below route, whose name is "", or for one of
-// its elements. The path is clean and decoded.
-func (h *handler) enterRecords(w http.ResponseWriter, r *http.Request, route string) (name string, err error) {
-	name = strings.Trim(strings.TrimPrefix(r.URL.Path, route), "/")
-	switch {
-	case strings.Contains(name, "/"):
-		return "", &auth.Error{Status: http.StatusBadRequest, Message: "Invalid path"}
-	case name == "" && r.Method != http.MethodGet:
-		notAllowed(w, listMethods)
-		return "", errAnswered
-	case !isRecordMethod(r.Method):
-		notAllowed(w, recordMethods)
-		return "", errAnswered
-	}
-	if err := h.authorizeRoot(r); err != nil {
-		return "", err
-	}
-	h.setAuthHeaders(w)
-	return name, nil
+// recordName is the user or role that a clean path below route names, "" for the list of them.
+func recordName(r *http.Request, route string) string {
+	return strings.Trim(strings.TrimPrefix(r.URL.Path, route), "/")
 }
 
-// errAnswered says that a request needs nothing any more.
-var errAnswered = errors.New("answered")
-
-func orAnswered(err error) error {
-	if err == errAnswered {
-		return nil
+// records is the precheck of path and method below route.
+func records(route string) precheck {
+	return func(w http.ResponseWriter, r *http.Request) bool {
+		switch name := recordName(r, route); {
+		case strings.Contains(name, "/"):
+			writeMessage(w, http.StatusBadRequest, "Invalid path")
+			return false
+		case name == "":
+			return onlyGet(w, r)
+		}
+		return recordMethods(w, r)
 	}
-	return err
-}
-
-func isRecordMethod(method string) bool {
-	return method == http.MethodGet || method == http.MethodPut || method == http.MethodDelete
 }
 
 func (h *handler) setAuthHeaders(w http.ResponseWriter) {

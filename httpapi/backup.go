@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"pando/internal/access"
 )
 
 const (
@@ -30,11 +32,7 @@ type Backup interface {
 // serveSnapshot sends all keys, hidden ones too, with users, roles and the hashes of their passwords: to the role root alone
 // or, where authentication is off, to this machine alone, unless RemoteBackups opens it.
 func (h *handler) serveSnapshot(w http.ResponseWriter, r *http.Request) {
-	if err := h.authorizeRoot(r); err != nil {
-		h.failMessage(w, r, err)
-		return
-	}
-	if !h.server.View().AuthEnabled() && !h.remoteBackups && !fromThisMachine(r) {
+	if !h.guard.Now().Any() && !h.remoteBackups && !fromThisMachine(r) {
 		writeMessage(w, http.StatusForbidden, "while authentication is off, a snapshot is only sent to the machine of the server; "+
 			"--remote-backups opens it to everybody who can reach this port")
 		return
@@ -54,6 +52,11 @@ func (h *handler) serveSnapshot(w http.ResponseWriter, r *http.Request) {
 			h.log.Warn("a snapshot was not let go of", zap.Error(err))
 		}
 	}()
+	// Passwords may have been switched on since the request was admitted.
+	if err := h.authorizeRoute(w, r, access.RouteOf(snapshotRoute)); err != nil {
+		h.failMessage(w, r, err)
+		return
+	}
 	header, index := w.Header(), decimal(b.Index())
 	header["Content-Type"] = []string{"application/octet-stream"}
 	header["Content-Length"] = []string{strconv.FormatInt(b.Size(), 10)}
@@ -74,7 +77,7 @@ func (h *handler) serveSnapshot(w http.ResponseWriter, r *http.Request) {
 func fromThisMachine(r *http.Request) bool {
 	from := clientOf(r)
 	ip := net.ParseIP(from)
-	return (ip != nil && ip.IsLoopback() || from == unixClient) && r.Header["X-Forwarded-For"] == nil && r.Header["Forwarded"] == nil
+	return (ip != nil && ip.IsLoopback() || from == unixClient) && !isForwarded(r)
 }
 
 // paced gives the client paceTimeout for each piece.

@@ -8,9 +8,9 @@ import (
 	"net/http/pprof"
 	"os"
 	"runtime"
+	"strings"
 	"syscall"
 
-	"github.com/go-chi/chi/v5"
 	"go.uber.org/zap"
 )
 
@@ -72,17 +72,26 @@ func (h *handler) engine(r *http.Request) (json.RawMessage, error) {
 
 const pprofPath = "/debug/pprof"
 
-// routeProfiles serves the profiles of the whole process. Nothing else may reach the handlers: one of them holds a processor
+// serveProfile serves the profiles of the whole process. Nothing else may reach the handlers: one of them holds a processor
 // for as long as it is told to.
-func routeProfiles(mux *chi.Mux) {
-	get := func(f http.HandlerFunc) http.HandlerFunc { return allow(f, http.MethodGet, http.MethodPost) }
-	mux.HandleFunc(pprofPath, get(pprof.Index))
-	mux.HandleFunc(pprofPath+"/", get(pprof.Index))
-	mux.HandleFunc(pprofPath+"/cmdline", get(pprof.Cmdline))
-	mux.HandleFunc(pprofPath+"/profile", get(pprof.Profile))
-	mux.HandleFunc(pprofPath+"/symbol", get(pprof.Symbol))
-	mux.HandleFunc(pprofPath+"/trace", get(pprof.Trace))
-	for _, name := range []string{"allocs", "block", "goroutine", "heap", "mutex", "threadcreate"} {
-		mux.HandleFunc(pprofPath+"/"+name, get(pprof.Handler(name).ServeHTTP))
+func serveProfile(w http.ResponseWriter, r *http.Request) {
+	var serve http.HandlerFunc
+	switch name := strings.TrimPrefix(r.URL.Path, pprofPath); name {
+	case "", "/":
+		serve = pprof.Index
+	case "/cmdline":
+		serve = pprof.Cmdline
+	case "/profile":
+		serve = pprof.Profile
+	case "/symbol":
+		serve = pprof.Symbol
+	case "/trace":
+		serve = pprof.Trace
+	case "/allocs", "/block", "/goroutine", "/heap", "/mutex", "/threadcreate":
+		serve = pprof.Handler(name[1:]).ServeHTTP
+	default:
+		http.NotFound(w, r)
+		return
 	}
+	allow(serve, http.MethodGet, http.MethodPost)(w, r)
 }

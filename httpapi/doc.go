@@ -9,7 +9,7 @@
 //	body.go      reads the body in bounded memory
 //	form.go      finds the parameters in it, in whatever form a client sends them
 //	request.go   makes a store.Command of method, key, query and form (params.go), or an error
-//	auth.go      asks package auth whether the client may do that
+//	auth.go      asks package access whether the client may do that, on all routes
 //	write.go     a write: through the log, and back with its event; held.go does so without a goroutine
 //	read.go      a read: a key or a listing of a View, written in bounded memory (encode.go, encoder.go)
 //	watch.go     a watch: waits for events, without a goroutine if package front serves the request

@@ -21,6 +21,9 @@ func (h *handler) fail(w http.ResponseWriter, r *http.Request, err error) int {
 	var cleared *eventhistory.ClearedError
 	status := http.StatusInternalServerError
 	switch {
+	case errors.Is(err, errNotServed):
+		http.Error(w, err.Error(), http.StatusNotFound)
+		return http.StatusNotFound
 	case errors.Is(err, auth.ErrDenied):
 		v2, status = store.NewError(store.CodeUnauthorized, causeCredentials, 0), http.StatusUnauthorized
 	case errors.Is(err, auth.ErrBusy):
@@ -55,6 +58,8 @@ func (h *handler) failMessage(w http.ResponseWriter, r *http.Request, err error)
 	var record *auth.Error
 	var failure *Failure
 	switch {
+	case errors.Is(err, errNotServed):
+		http.Error(w, err.Error(), http.StatusNotFound)
 	case errors.As(err, &change):
 		writeMessage(w, change.Status, change.Message)
 	case errors.As(err, &record):

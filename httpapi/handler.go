@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/auth"
+	"pando/internal/access"
 	"pando/slowlog"
 )
 
@@ -18,6 +19,7 @@ import (
 type handler struct {
 	server    Server
 	auth      *auth.Service
+	guard     *access.Guard
 	now       func() time.Time
 	log       *zap.Logger
 	cors      cors
@@ -81,24 +83,28 @@ func (h *handler) logPanic(r *http.Request) {
 	}
 }
 
+// routes registers every route behind the check of its class, which package access declares.
 func (h *handler) routes(o Options) http.Handler {
 	mux := chi.NewMux()
-	handle := func(path, route string, f http.HandlerFunc) { mux.HandleFunc(path, h.observed(route, f)) }
+	unobserved := func(path string, f http.HandlerFunc) { mux.HandleFunc(path, h.guarded(access.RouteOf(path), f, nil)) }
+	handle := func(path, route string, f http.HandlerFunc, checks ...precheck) {
+		mux.HandleFunc(path, h.observed(route, h.guarded(access.RouteOf(path), f, checks)))
+	}
 	keys := func(w http.ResponseWriter, r *http.Request) {
 		if key, ok := keyFromPath(r.URL.Path); ok {
 			h.serveKey(w, r, key)
 		}
 	}
-	mux.HandleFunc("/v2/keys", keys)
-	mux.HandleFunc("/v2/keys/*", keys)
-	handle("/v2/members", "members", h.serveMembers)
-	handle("/v2/members/*", "members", h.serveMembers)
+	unobserved("/v2/keys", keys)
+	unobserved("/v2/keys/*", keys)
+	handle("/v2/members", "members", h.serveMembers, membersMethods, h.countChange)
+	handle("/v2/members/*", "members", h.serveMembers, membersMethods, h.countChange)
 	handle("/v2/machines", "machines", allow(h.serveMachines, http.MethodGet, http.MethodHead))
-	handle(enableRoute, "auth", h.capable(h.serveEnable))
-	handle(usersRoute, "auth", h.capable(h.serveUsers))
-	handle(usersRoute+"/*", "auth", h.capable(h.serveUsers))
-	handle(rolesRoute, "auth", h.capable(h.serveRoles))
-	handle(rolesRoute+"/*", "auth", h.capable(h.serveRoles))
+	handle(enableRoute, "auth", h.orMessage(h.serveEnable), h.capable, recordMethods)
+	handle(usersRoute, "auth", h.orMessage(h.serveUsers), h.capable, records(usersRoute))
+	handle(usersRoute+"/*", "auth", h.orMessage(h.serveUsers), h.capable, records(usersRoute))
+	handle(rolesRoute, "auth", h.orMessage(h.serveRoles), h.capable, records(rolesRoute))
+	handle(rolesRoute+"/*", "auth", h.orMessage(h.serveRoles), h.capable, records(rolesRoute))
 	handle("/health", "health", allow(h.serveHealth, http.MethodGet))
 	for root, checks := range map[string][]probe{"/livez": h.live(), "/readyz": h.ready()} {
 		handle(root, "health", allow(serveProbes(root, checks), http.MethodGet))
@@ -115,16 +121,12 @@ func (h *handler) routes(o Options) http.Handler {
 		handle("/v2/stats/store", "stats", allow(h.serveStoreStats, http.MethodGet))
 	}
 	if o.Directories != nil {
-		handle("/v2/stats/directories", "stats", allow(func(w http.ResponseWriter, r *http.Request) {
-			if err := h.authorizeRoot(r); err != nil {
-				h.failMessage(w, r, err)
-				return
-			}
+		handle("/v2/stats/directories", "stats", func(w http.ResponseWriter, _ *http.Request) {
 			writeJSON(w, http.StatusOK, map[string]any{"directories": o.Directories()})
-		}, http.MethodGet))
+		}, onlyGet)
 	}
 	if h.backup != nil {
-		handle(snapshotRoute, "snapshot", allow(h.serveSnapshot, http.MethodGet, http.MethodHead))
+		handle(snapshotRoute, "snapshot", h.serveSnapshot, only(http.MethodGet, http.MethodHead))
 	}
 	if h.self != nil {
 		handle(selfRoute, "self", h.serveSelf)
@@ -132,7 +134,7 @@ func (h *handler) routes(o Options) http.Handler {
 	}
 	if o.Page != nil {
 		handle("/ui/*", "ui", allow(o.Page.ServeHTTP, http.MethodGet, http.MethodHead))
-		mux.HandleFunc("/ui", http.RedirectHandler("/ui/", http.StatusMovedPermanently).ServeHTTP)
+		unobserved("/ui", http.RedirectHandler("/ui/", http.StatusMovedPermanently).ServeHTTP)
 	}
 	if h.metrics != nil {
 		handle("/metrics", "metrics", h.metrics.ServeHTTP)
@@ -140,9 +142,10 @@ func (h *handler) routes(o Options) http.Handler {
 	if h.setLogLevel != nil {
 		handle("/config/local/log", "log", allow(h.serveLogLevel, http.MethodPut))
 	}
-	mux.HandleFunc("/debug/vars", allow(h.serveVars, http.MethodGet))
+	unobserved("/debug/vars", allow(h.serveVars, http.MethodGet))
 	if o.Pprof {
-		routeProfiles(mux)
+		unobserved(pprofPath, serveProfile)
+		unobserved(pprofPath+"/*", serveProfile)
 	}
 	mux.NotFound(http.NotFound)
 	return mux

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"pando/auth"
+	"pando/internal/access"
 	"pando/store"
 )
 
@@ -13,6 +14,10 @@ var keysMethods = []string{"HEAD,GET,PUT,POST,DELETE"}
 
 // serveKey answers a request for a key, "" for the root: docs/spec/keys.md, section 5.
 func (h *handler) serveKey(w http.ResponseWriter, r *http.Request, key string) {
+	if !h.guard.Serves(h.server.View(), access.WithV2) {
+		h.fail(w, r, errNotServed)
+		return
+	}
 	switch r.Method {
 	case http.MethodHead, http.MethodGet, http.MethodPut, http.MethodPost, http.MethodDelete:
 	default:
@@ -63,7 +68,7 @@ func (h *handler) parseRequest(w http.ResponseWriter, r *http.Request, key strin
 // execute checks that the client may do what it asks for, does it and answers. If it returns an
 // error, nothing has been answered yet.
 func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, p *progress) error {
-	v, err := h.admit(w, r, c, a)
+	v, err := h.admit(w, r, c, a, p)
 	if err != nil {
 		return err
 	}
@@ -72,13 +77,13 @@ func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Comma
 		if err := h.server.ReadBarrier(detachedContext(r)); err != nil {
 			return err
 		}
-		if v, err = h.authorizeKey(w, r, c, a); err != nil { // by what is known now
+		if v, err = h.authorizeKey(w, r, c, a, p); err != nil { // by what is known now
 			return err
 		}
 		p.executed = h.now().Sub(p.started)
 		return h.read(w, r, c, a, v, p)
 	case c.Wait:
-		return h.watch(w, r, c, a)
+		return h.watch(w, r, c, a, p.loggedIn)
 	case c.Method == http.MethodGet, c.Method == http.MethodHead:
 		return h.read(w, r, c, a, v, p)
 	}
@@ -87,11 +92,11 @@ func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Comma
 
 // admit waits until keys are served, authorizes a request and counts it. After auth.ErrUnverified
 // nothing has been counted, because the request comes again.
-func (h *handler) admit(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions) (*store.View, error) {
-	if err := h.server.WaitReady(detachedContext(r)); err != nil {
+func (h *handler) admit(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, p *progress) (*store.View, error) {
+	if err := h.awaitState(w, r); err != nil {
 		return nil, err
 	}
-	v, err := h.authorizeKey(w, r, c, a)
+	v, err := h.authorizeKey(w, r, c, a, p)
 	if !errors.Is(err, auth.ErrUnverified) {
 		h.observer.KeyV2(clientKey(c.Path))
 		h.server.View().CountAuthLookup()

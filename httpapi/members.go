@@ -18,7 +18,7 @@ import (
 const membersRoute = "/v2/members"
 
 // The list of allowed methods of /v2/members is the reference's, with GET first and PUT last.
-var membersMethods = []string{"GET,POST,DELETE,PUT"}
+var membersMethods = only(http.MethodGet, http.MethodPost, http.MethodDelete, http.MethodPut)
 
 // clientMember is a member as the client port shows it: docs/spec/cluster.md, section 2.
 type clientMember struct {
@@ -54,23 +54,17 @@ func NoSuchMember(id string) *MemberError {
 	return &MemberError{http.StatusNotFound, "No such member: " + id}
 }
 
+// countChange counts the lookup that etcd makes before a change of members. It refuses nothing.
+func (h *handler) countChange(_ http.ResponseWriter, r *http.Request) bool {
+	if r.Method == http.MethodPost || !isRead(r) && strings.TrimSuffix(r.URL.Path, "/") != membersRoute {
+		h.server.View().CountAuthLookup()
+	}
+	return true
+}
+
 // serveMembers tells who the members are, at any time and anybody, and changes them.
 func (h *handler) serveMembers(w http.ResponseWriter, r *http.Request) {
 	rest := strings.TrimPrefix(strings.TrimPrefix(r.URL.Path, membersRoute), "/")
-	switch r.Method {
-	case http.MethodGet:
-	case http.MethodPost, http.MethodPut, http.MethodDelete:
-		if r.Method == http.MethodPost || rest != "" {
-			h.server.View().CountAuthLookup()
-		}
-		if err := h.authorizeRoot(r); err != nil {
-			h.failMessage(w, r, err)
-			return
-		}
-	default:
-		notAllowed(w, membersMethods)
-		return
-	}
 	w.Header()["X-Etcd-Cluster-Id"] = h.clusterID
 	var err error
 	switch {

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"net/netip"
 	"path"
@@ -9,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"pando/auth"
 	"pando/eventhistory"
 	"pando/jsonstring"
 	"pando/store"
@@ -69,6 +71,13 @@ func (h *handler) answerSelf(w http.ResponseWriter, r *http.Request, p *progress
 	if _, mapped := who.names[name]; name != "" && !mapped {
 		return store.NewError(store.CodeKeyNotFound, "/"+name, v.Index)
 	}
+	asText := strings.Contains(r.Header.Get("Accept"), "text/plain")
+	// An address is no login, so it gives no right to shared keys that v3 protects.
+	if now := h.guard.At(v); name == "" {
+		maps.DeleteFunc(who.names, func(_, key string) bool { return now.HidesFromV2(key, true) })
+	} else if now.HidesFromV2(path.Join(who.names[name], below), c.Recursive || asText) {
+		return auth.ErrDenied
+	}
 	if a == nil {
 		a = &additions{}
 	}
@@ -76,8 +85,8 @@ func (h *handler) answerSelf(w http.ResponseWriter, r *http.Request, p *progress
 	switch {
 	case c.Wait:
 		a.only = who.targets(name, below, c.Recursive)
-		return h.watch(w, r, &c, a)
-	case strings.Contains(r.Header.Get("Accept"), "text/plain"):
+		return h.watch(w, r, &c, a, false)
+	case asText:
 		return h.tellSelf(w, v, who, name, below)
 	case name == "":
 		h.listSelf(w, r, v, who, c.Recursive)

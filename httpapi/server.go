@@ -11,6 +11,7 @@ import (
 
 	"pando/auth"
 	"pando/eventhistory"
+	"pando/internal/access"
 	"pando/slowlog"
 	"pando/store"
 )
@@ -71,8 +72,10 @@ var ErrStopped = errors.New("the server is stopping")
 type Options struct {
 	// CORS lists the origins that get CORS headers; "*" stands for all. None by default.
 	CORS []string
-	// Auth decides what requests may do; nil is a service of New's own.
+	// Auth has the users and roles; nil is a service of New's own.
 	Auth *auth.Service
+	// Guard decides who may do what; nil is one that knows the users of Auth alone.
+	Guard *access.Guard
 	// Limits are those that NewHTTPServer does not keep; the zero value stands for DefaultLimits.
 	Limits Limits
 	// Logger is told of panics and of errors that no client caused; nil is nobody.
@@ -129,12 +132,17 @@ func New(s Server, o Options) http.Handler {
 	if o.Auth == nil {
 		o.Auth = auth.NewService(s, o.Logger)
 	}
+	if o.Guard == nil {
+		o.Guard = access.New(access.Options{Member: s, V2: o.Auth})
+		o.Guard.SetCaughtUp()
+	}
 	if o.Limits == (Limits{}) {
 		o.Limits = DefaultLimits()
 	}
 	h := &handler{
 		server:    s,
 		auth:      o.Auth,
+		guard:     o.Guard,
 		observer:  o.Observer,
 		slow:      slowlog.New(o.Slow, o.Logger),
 		stats:     o.Statistics,

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"go.uber.org/zap"
+
 	"pando/share"
 	"pando/store"
 )
@@ -22,10 +24,6 @@ type shares struct {
 // serveShares lists them, and shares a directory or ends that. It is for the role root, as what is about all keys.
 func (h *handler) serveShares(w http.ResponseWriter, r *http.Request) {
 	dir := path.Clean(strings.TrimPrefix(r.URL.Path, sharesRoute))
-	if err := h.authorizeRoot(r); err != nil {
-		h.failMessage(w, r, err)
-		return
-	}
 	w.Header()["X-Etcd-Cluster-Id"] = h.clusterID
 	var command store.Command
 	switch {
@@ -60,6 +58,10 @@ func (h *handler) serveShares(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		h.fail(w, r, err)
 		return
+	}
+	if r.Method == http.MethodDelete && h.guard.Now().Any() {
+		h.log.Warn("a share has ended: each API's copy is now protected by that API's passwords and roles alone",
+			zap.String("directory", dir))
 	}
 	h.listShares(w, http.StatusOK)
 }

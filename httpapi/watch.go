@@ -6,7 +6,9 @@ import (
 	"net/http"
 	"strings"
 
+	"pando/auth"
 	"pando/eventhistory"
+	"pando/internal/access"
 	"pando/store"
 )
 
@@ -25,7 +27,7 @@ type parkingWriter interface {
 
 // watch answers with the next event, or with one after the other: docs/spec/keys.md, section 15. The
 // headers go out at once: they tell the client that no event from now on is missed.
-func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions) error {
+func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, loggedIn bool) error {
 	if err := discardBody(w, r); err != nil {
 		return err
 	}
@@ -36,6 +38,9 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 	response := &watchResponse{budget: &h.watchers, cost: watchCost(&h.watchers, targets), path: c.Path, stream: c.Stream}
 	if !response.budget.take(response.cost) {
 		return &Failure{Status: http.StatusServiceUnavailable, Cause: causeTooManyWatchers}
+	}
+	if !loggedIn {
+		response.guard = h.guard
 	}
 	parking, canPark := w.(parkingWriter)
 	var wake func()
@@ -76,7 +81,14 @@ type watchResponse struct {
 	watcher *eventhistory.Watcher
 	path    string
 	stream  bool
-	marks   *bookmarks // nil for a watch as etcd has them
+	marks   *bookmarks    // nil for a watch as etcd has them
+	guard   *access.Guard // asked about each event; nil if the client has logged in
+}
+
+// withholds reports whether an event is in a share that became protected after the watch began. The
+// watch ends there, and the client's next request is decided anew.
+func (wr *watchResponse) withholds(e *eventhistory.Event) bool {
+	return e != nil && wr.guard != nil && wr.guard.Now().HidesFromV2(clientKey(e.Node.Key), false)
 }
 
 func (wr *watchResponse) close() {
@@ -107,6 +119,9 @@ func watchCost(watchers *budget, targets []eventhistory.Target) int64 {
 func (wr *watchResponse) writeEvents(w http.ResponseWriter) (done bool) {
 	for {
 		e, reached, err := wr.poll()
+		if wr.withholds(e) {
+			err = auth.ErrDenied
+		}
 		switch {
 		case err != nil && wr.stream:
 			return true
@@ -141,7 +156,7 @@ func (wr *watchResponse) waitAndWrite(w http.ResponseWriter, r *http.Request) {
 	clear(r.Header)
 	for flush() == nil {
 		e, reached, err := wr.next(r.Context())
-		if err != nil {
+		if err != nil || wr.withholds(e) {
 			endWatch(r, wr.stream)
 			return
 		}

@@ -30,6 +30,8 @@ const (
 type directories struct {
 	known atomic.Pointer[map[string]*use]
 	mu    sync.Mutex // held while it is replaced
+	// secret says whether a scrape must not show names; nil: it may.
+	secret func() bool
 }
 
 type use struct{ v2, v3 atomic.Uint64 }
@@ -77,6 +79,10 @@ func (m *Metrics) KeyV2(key string) { m.directories.of(key).v2.Add(1) }
 // KeyV3 counts a request about a key of the v3 API.
 func (m *Metrics) KeyV3(key string) { m.directories.of(key).v3.Add(1) }
 
+// HideDirectories makes scrapes count all directories as one for as long as secret returns true. It
+// is called before the first scrape.
+func (m *Metrics) HideDirectories(secret func() bool) { m.directories.secret = secret }
+
 // Directories lists them by name.
 func (m *Metrics) Directories() []Directory { return m.directories.list() }
 
@@ -100,7 +106,16 @@ func (d *directories) Describe(c chan<- *prometheus.Desc) { c <- directoryReques
 
 // Collect implements prometheus.Collector.
 func (d *directories) Collect(c chan<- prometheus.Metric) {
-	for _, d := range d.list() {
+	list := d.list()
+	if d.secret != nil && d.secret() {
+		sum := Directory{Directory: otherDirectory}
+		for _, d := range list {
+			sum.V2 += d.V2
+			sum.V3 += d.V3
+		}
+		list = []Directory{sum}
+	}
+	for _, d := range list {
 		if d.V2 > 0 {
 			c <- prometheus.MustNewConstMetric(directoryRequests, prometheus.CounterValue, float64(d.V2), "v2", d.Directory)
 		}

@@ -71,6 +71,7 @@ func (s *server) admit() error {
 		return raft.ErrRemoved
 	}
 	s.reportStranger()
+	s.inherit()
 	s.auth.WarnOfGuest()
 	skipped := s.machine.Skipped()
 	if len(skipped) > 0 {
@@ -128,6 +129,9 @@ func (s *server) alone() bool {
 // start does. It repeats what fails until it succeeds or the server stops; on a
 // full disk it gives up, and expire tries again when there is room.
 func (s *server) publish() {
+	if !s.recordInherited() {
+		return
+	}
 	id := raft.FormatID(s.MemberID())
 	attributes, err := json.Marshal(struct {
 		Name       string   `json:"name,omitempty"`
@@ -144,6 +148,7 @@ func (s *server) publish() {
 	}
 	s.log.Info("published {Name:" + s.cfg.Name + " ClientURLs:[" + strings.Join(s.cfg.AdvertiseClient, " ") + "]} to cluster " +
 		raft.FormatID(s.ClusterID()))
+	s.guard.SetCaughtUp()
 	s.published = true
 }
 

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"pando/config"
@@ -95,10 +96,11 @@ func (l *limited) Close() error {
 
 type limitedConn struct {
 	net.Conn
-	slot chan struct{}
-	head *httpapi.Head
-	end  *time.Timer // of one too many; nil if it may stay
-	once sync.Once
+	slot   chan struct{}
+	head   *httpapi.Head
+	end    *time.Timer // of one too many; nil if it may stay
+	once   sync.Once
+	closed atomic.Bool
 	// unread is what package front has read of a request that it has handed on.
 	unread []byte
 }
@@ -143,6 +145,7 @@ func (c *limitedConn) CloseWrite() error {
 // Close gives the slot back, once.
 func (c *limitedConn) Close() error {
 	err := c.Conn.Close()
+	c.closed.Store(true)
 	c.once.Do(func() {
 		if c.end != nil {
 			c.end.Stop()
@@ -152,6 +155,9 @@ func (c *limitedConn) Close() error {
 	})
 	return err
 }
+
+// Closed tells package tlsconfig that it can forget the connection.
+func (c *limitedConn) Closed() bool { return c.closed.Load() }
 
 // url is where the listener is bound.
 func (l listener) url() string {

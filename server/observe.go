@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"pando/httpapi"
+	"pando/internal/access"
 	"pando/metrics"
 	"pando/peerstats"
 	"pando/raft"
@@ -41,7 +42,7 @@ func (s *server) api(setLogLevel func(name string) bool) http.Handler {
 	}
 	return httpapi.New(s, httpapi.Options{
 		V3: s.v3Version, OpenV3: s.prepareSharing, Directories: func() any { return s.metrics.Directories() },
-		CORS: s.cfg.CORS, Auth: s.auth, Logger: s.logs.Named(logAPI), Slow: s.cfg.SlowRequest, Pprof: s.cfg.EnablePprof,
+		CORS: s.cfg.CORS, Auth: s.auth, Guard: s.guard, Logger: s.logs.Named(logAPI), Slow: s.cfg.SlowRequest, Pprof: s.cfg.EnablePprof,
 		Now: hostTime, Limits: portLimits(s.cfg),
 		Observer: s.metrics, Metrics: s.metrics, Statistics: &statistics{s, time.Now()},
 		EngineStatus: s.engineStatus, SetLogLevel: setLogLevel, Alarms: s.alarms,
@@ -60,8 +61,10 @@ func (s *server) page() http.Handler {
 // v3Keys is what the page shows of the v3 API.
 func (s *server) v3Keys() ui.V3 {
 	switch {
-	case s.v3Version() == "":
+	case s.v3Version() == "", s.cfg.APIs.GatewayOff:
 		return ui.V3Off
+	case !s.guard.Serves(s.View(), access.WithV2):
+		return ui.V3Only
 	case s.View().V3:
 		return ui.V3Used
 	}

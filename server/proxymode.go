@@ -22,6 +22,7 @@ type proxyServer struct {
 	port  *http.Server
 	// metricsPort is nil without --listen-metrics-urls.
 	metricsPort *http.Server
+	cancel      context.CancelFunc // ends enforce
 }
 
 // startProxy binds the ports, finds members to begin with and serves.
@@ -32,7 +33,7 @@ func startProxy(cfg *config.Config, o Options) (Process, error) {
 	}
 	parts := newService(o.Logger)
 	log := parts.log
-	certs, err := loadCertificates(cfg, log)
+	certs, err := loadCertificates(cfg, log, demands{})
 	if err != nil {
 		return nil, err
 	}
@@ -61,6 +62,12 @@ func startProxy(cfg *config.Config, o Options) (Process, error) {
 		return nil, fsys.Advise(hostFS(), err, cfg.DataDir)
 	}
 	o.opening()
+	var life context.Context
+	life, s.cancel = context.WithCancel(noContext)
+	s.enforce(life, certs)
+	if cfg.ClientTLS.CAAlone() {
+		s.reportCAAlone("", false)
+	}
 	// Each client may need a connection to a member.
 	clients.limit(max(1, connections/2))
 	h := httpapi.WithCORS(cfg.CORS, s.proxy)
@@ -83,6 +90,7 @@ func startProxy(cfg *config.Config, o Options) (Process, error) {
 func (s *proxyServer) Close() error {
 	ctx, cancel := context.WithTimeout(noContext, drain)
 	defer cancel()
+	s.cancel()
 	s.proxy.StopWatches()
 	shutdown(ctx, s.port)
 	shutdown(ctx, s.metricsPort)

@@ -18,6 +18,7 @@ import (
 	"pando/eventhistory"
 	"pando/front"
 	"pando/httpapi"
+	"pando/internal/access"
 	"pando/internal/equal"
 	"pando/internal/machine"
 	"pando/metrics"
@@ -39,6 +40,7 @@ type server struct {
 	certs   certificates
 	store   *store.Store
 	auth    *auth.Service
+	guard   *access.Guard
 	machine *machine.Machine
 	node    *raft.Node
 	first   bool // the data directory was empty
@@ -55,9 +57,11 @@ type server struct {
 	rpcPort                 *http.Server // where only gRPC is spoken; nil if there is no such port
 	metricsPort             *http.Server // nil without --listen-metrics-urls
 
-	life   context.Context // ends when the server begins to stop
-	cancel context.CancelFunc
-	open   chan struct{} // closed when keys may be served
+	life       context.Context // ends when the server begins to stop
+	cancel     context.CancelFunc
+	open       chan struct{} // closed when keys may be served
+	restricted chan struct{} // closed when the restrictions of a takeover are in force
+	inheriting bool          // they are not in the log yet; housekeeping's own
 	// published: this member's attributes are in the tree. Housekeeping's own, as settled is.
 	published bool
 	v3        v3Gate
@@ -76,7 +80,11 @@ func start(cfg *config.Config, o Options) (*server, error) {
 		return nil, err
 	}
 	parts := newService(o.Logger)
-	certs, err := loadCertificates(cfg, parts.log)
+	var s *server // is there before the first handshake
+	certs, err := loadCertificates(cfg, parts.log, demands{
+		clients: func(ctx context.Context) bool { return s.demandsOfClients(ctx) },
+		peers:   func(ctx context.Context) bool { return s.demandsOfPeers(ctx) },
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -85,10 +93,10 @@ func start(cfg *config.Config, o Options) (*server, error) {
 		return nil, err
 	}
 	clients, peers := bound.clients, bound.peers
-	s := &server{
+	s = &server{
 		service: parts, cfg: cfg, certs: certs, clients: clients,
 		store: store.New(store.Options{HistorySize: cfg.EventHistory, Now: hostTime}),
-		open:  make(chan struct{}), elected: make(chan struct{}, 1),
+		open:  make(chan struct{}), restricted: make(chan struct{}), elected: make(chan struct{}, 1),
 	}
 	s.metrics = metrics.New(config.Version, s.store.Hub().Span, s.state)
 	s.life, s.cancel = context.WithCancel(noContext)
@@ -109,7 +117,7 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	clients.limit(connections)
 	peers.wrap(transport.NewListener)
 	peers.limit(peerConnections)
-	s.auth = auth.NewService(s, s.log)
+	s.startGuard()
 	api := s.api(o.SetLogLevel)
 	s.serveAPI(api)
 	s.metricsPort = s.serveMetrics(bound.metrics, api, certs)

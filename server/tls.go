@@ -21,22 +21,36 @@ import (
 // certificates are those of the two ports. The peer port's are for connections to other members, too.
 type certificates struct{ clients, peers *tlsconfig.Source }
 
+// demands say whether a port that has only a CA demands certificates; nil: it does not.
+type demands struct{ clients, peers func(context.Context) bool }
+
+// enforce closes connections whose certificate stops being enough, until ctx ends.
+func (s *service) enforce(ctx context.Context, c certificates) {
+	s.wg.Go(func() { c.clients.Enforce(ctx) })
+	s.wg.Go(func() { c.peers.Enforce(ctx) })
+}
+
 // loadCertificates reads the files that the flags name. Nothing is bound before they are found good, and no data touched; a
 // certificate that is made up is written below the data directory.
-func loadCertificates(cfg *config.Config, log *zap.Logger) (c certificates, err error) {
-	if c.peers, err = loadPort(cfg, "peer", cfg.PeerTLS, cfg.ListenPeer, log); err != nil {
+func loadCertificates(cfg *config.Config, log *zap.Logger, d demands) (c certificates, err error) {
+	if c.peers, err = loadPort(cfg, "peer", cfg.PeerTLS, cfg.ListenPeer, d.peers, log); err != nil {
 		return c, err
 	}
-	c.clients, err = loadPort(cfg, "client", cfg.ClientTLS, cfg.ListenClient, log)
+	c.clients, err = loadPort(cfg, "client", cfg.ClientTLS, cfg.ListenClient, d.clients, log)
 	return c, err
 }
 
-func loadPort(cfg *config.Config, port string, t config.TLS, listen []config.Listen, log *zap.Logger) (*tlsconfig.Source, error) {
+func loadPort(cfg *config.Config, port string, t config.TLS, listen []config.Listen,
+	demand func(context.Context) bool, log *zap.Logger,
+) (*tlsconfig.Source, error) {
 	o := tlsconfig.Options{
 		Port: port, CertFile: t.CertFile, KeyFile: t.KeyFile, TrustedCAFile: t.TrustedCAFile, CAFile: t.CAFile,
 		ClientCertAuth: t.ClientCertAuth, ClientCertFile: t.ClientCertFile, ClientKeyFile: t.ClientKeyFile,
 		CRLFile: t.CRLFile, AllowedCNs: t.AllowedCNs, AllowedHostnames: t.AllowedHostnames,
 		MinVersion: t.MinVersion, MaxVersion: t.MaxVersion, CipherSuites: t.CipherSuites, Hosts: t.Hosts, Logger: log,
+	}
+	if t.CAAlone() {
+		o.Demand = demand
 	}
 	if t.MadeUp > 0 {
 		o.MadeUp = &tlsconfig.MadeUp{Dir: madeUpFor(cfg, port), Hosts: namesOf(t, listen), Years: t.MadeUp}

@@ -37,7 +37,7 @@ func (s *server) serveV3(api http.Handler) http.Handler {
 			s.v3.server.ServeHTTP(w, r)
 			return
 		}
-		if v3.InJSON(r.URL.Path) {
+		if v3.InJSON(r.URL.Path) && !s.cfg.APIs.GatewayOff {
 			gateway.ServeHTTP(w, r)
 			return
 		}

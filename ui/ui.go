@@ -58,6 +58,7 @@ const (
 	V3Off    V3 = "off"    // nothing
 	V3Unused V3 = "unused" // nobody has written a key yet: a link is enough
 	V3Used   V3 = "used"   // its keys
+	V3Only   V3 = "only"   // its keys and no others: the v2 API is off
 )
 
 // Handler serves the page. cluster answers the page's question how the members are.
@@ -88,7 +89,7 @@ func (h *handler) add(name string, text []byte, readOnly bool) {
 	if readOnly {
 		text = bytes.Replace(text, []byte(`name="pando-ui" content="on"`), []byte(`name="pando-ui" content="readonly"`), 1)
 	}
-	for _, v3 := range []V3{V3Off, V3Unused, V3Used} {
+	for _, v3 := range []V3{V3Off, V3Unused, V3Used, V3Only} {
 		h.pages[v3] = newFile(name, bytes.Replace(text, []byte(`name="pando-v3" content="off"`), []byte(`name="pando-v3" content="`+v3+`"`), 1))
 	}
 }

@@ -3,11 +3,9 @@ package v3
 import (
 	"context"
 	"errors"
-	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/auth"
-	"google.golang.org/grpc"
 )
 
 // rootName is the user that a member passes for when it writes something by itself.
@@ -24,6 +22,9 @@ func (s *Server) users() auth.AuthStore {
 // ownKey marks the context of what the member does by itself.
 type ownKey struct{}
 
+// callerKey finds the user as whom a call was admitted.
+type callerKey struct{}
+
 // identify writes the caller into the header of a request for the log. When the entry is applied, his rights are checked.
 func (s *Server) identify(ctx context.Context, r *pb.InternalRaftRequest) error {
 	users := s.users()
@@ -31,7 +32,9 @@ func (s *Server) identify(ctx context.Context, r *pb.InternalRaftRequest) error 
 		return nil
 	}
 	who := &auth.AuthInfo{Username: rootName, Revision: users.Revision()}
-	if ctx.Value(ownKey{}) == nil {
+	if admitted, ok := ctx.Value(callerKey{}).(*auth.AuthInfo); ok && admitted.Revision == who.Revision {
+		who = admitted
+	} else if ctx.Value(ownKey{}) == nil {
 		var err error
 		if who, err = s.caller(ctx, users); err != nil {
 			return err
@@ -59,13 +62,10 @@ func (s *Server) caller(ctx context.Context, users auth.AuthStore) (*auth.AuthIn
 		return nil, err
 	}
 	if who == nil {
-		who = s.passedOn(ctx, users)
-	}
-	if who == nil { // only --client-cert-auth has certificates verified
-		who = users.AuthInfoFromTLS(ctx)
-	}
-	if who == nil {
-		who = &auth.AuthInfo{}
+		who = &auth.AuthInfo{Username: s.certified(ctx)}
+		if who.Username != "" {
+			who.Revision = users.Revision()
+		}
 	}
 	return who, nil
 }
@@ -116,72 +116,3 @@ func (s *Server) permitted(ctx context.Context, may rule, read func() error) err
 
 // nothing is what permitted reads where only the rule counts.
 func nothing() error { return nil }
-
-// rules are those of the methods that do not ask by themselves. Status and the list of members are for everybody, as in etcd up to
-// 3.5.13 and in the v2 API: Patroni reads the list before it logs in.
-var rules = map[string]rule{
-	pb.KV_Compact_FullMethodName:             isRoot,
-	pb.Cluster_MemberAdd_FullMethodName:      isRoot,
-	pb.Cluster_MemberRemove_FullMethodName:   isRoot,
-	pb.Cluster_MemberUpdate_FullMethodName:   isRoot,
-	pb.Cluster_MemberPromote_FullMethodName:  isRoot,
-	pb.Maintenance_Alarm_FullMethodName:      isRoot,
-	pb.Maintenance_Defragment_FullMethodName: isRoot,
-	pb.Maintenance_Hash_FullMethodName:       isRoot,
-	pb.Maintenance_HashKV_FullMethodName:     isRoot,
-	pb.Maintenance_Snapshot_FullMethodName:   isRoot,
-	pb.Maintenance_MoveLeader_FullMethodName: isRoot,
-	pb.Maintenance_Downgrade_FullMethodName:  isRoot,
-	pb.Lease_LeaseGrant_FullMethodName:       isKnown,
-	pb.Lease_LeaseRevoke_FullMethodName:      isKnown,
-}
-
-// admitCall refuses a call that its caller may not make. It returns the context for the method.
-func (s *Server) admitCall(ctx context.Context, method string, request any) (context.Context, error) {
-	if !strings.HasPrefix(method, ownServices) {
-		return s.passOn(ctx), nil // locks and elections are clients themselves
-	}
-	may := rules[method]
-	if may == nil {
-		return ctx, nil
-	}
-	if err := s.member.AwaitV3(ctx); err != nil { // until the log has been replayed, authentication may seem to be off
-		return nil, asStatus(err)
-	}
-	if alarm, ok := request.(*pb.AlarmRequest); ok && alarm.Action == pb.AlarmRequest_GET {
-		may = isKnown
-	}
-	return ctx, asStatus(s.permitted(ctx, may, nothing))
-}
-
-// admitUnary is admitCall as an interceptor.
-func (s *Server) admitUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo, method grpc.UnaryHandler) (answer any, err error) {
-	err = s.whileLed(ctx, func(ctx context.Context) error {
-		ctx, err := s.admitCall(ctx, info.FullMethod, request)
-		if err == nil {
-			answer, err = method(ctx, request)
-		}
-		return err
-	})
-	return answer, err
-}
-
-// admitStream is the same for streams.
-func (s *Server) admitStream(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, method grpc.StreamHandler) error {
-	return s.whileLed(stream.Context(), func(ctx context.Context) error {
-		ctx, err := s.admitCall(ctx, info.FullMethod, nil)
-		if err != nil {
-			return err
-		}
-		return method(server, streamWith{stream, ctx})
-	})
-}
-
-// streamWith is a stream with another context.
-type streamWith struct {
-	grpc.ServerStream
-	ctx context.Context
-}
-
-// Context implements grpc.ServerStream.
-func (s streamWith) Context() context.Context { return s.ctx }

@@ -48,6 +48,8 @@
 //	userstore.go  logins and passwords as etcd 3.4, 3.5 and Pando 1.0 apply them
 //	userrecords.go  users in the database
 //	lenient.go    encoding and decoding entries, whose names need not be UTF-8
+//	door.go       the check of each call against its class in package access
+//	otherapi.go   v2's root and shared keys in this API, and this API's root in v2
 //	caller.go     who asks, and what he may do
 //	nousers.go    users and roles before anything was written
 //	space.go      how large requests and the database may be

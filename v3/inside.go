@@ -5,15 +5,17 @@ import (
 	"crypto/subtle"
 	"math"
 	"net"
+	"strings"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.etcd.io/etcd/server/v3/auth"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/test/bufconn"
 )
 
@@ -63,23 +65,35 @@ func (s *Server) passOn(ctx context.Context) context.Context {
 			out[key] = token
 		}
 	}
-	if users := s.users(); len(out) == 0 && users.IsAuthEnabled() {
-		if who := users.AuthInfoFromTLS(ctx); who != nil {
-			out.Set(certifiedKey, s.secret+who.Username)
-		}
+	if name := s.certified(ctx); name != "" {
+		out.Set(certifiedKey, s.secret+name)
+	}
+	if token := tokenOf(ctx); strings.HasPrefix(token, basicPrefix) {
+		out.Set("x-forwarded-for", from(ctx)) // guesses count against the caller's address
 	}
 	return metadata.NewOutgoingContext(ctx, out)
 }
 
-// passedOn returns the user of a certificate for whom the inner client speaks, or nil.
-func (s *Server) passedOn(ctx context.Context, users auth.AuthStore) *auth.AuthInfo {
+// certified returns the user that the caller's certificate names, also if the inner client speaks
+// for the caller. It is empty if there is none.
+func (s *Server) certified(ctx context.Context) string {
+	client, ok := peer.FromContext(ctx)
+	if !ok || !s.options.Guard.CertificatesNameUsers() {
+		return ""
+	}
+	if info, ok := client.AuthInfo.(credentials.TLSInfo); ok && len(info.State.VerifiedChains) > 0 {
+		if len(metadata.ValueFromIncomingContext(ctx, "grpcgateway-accept")) > 0 {
+			return "" // a JSON gateway in front shows its own certificate for all of its clients
+		}
+		return info.State.VerifiedChains[0][0].Subject.CommonName
+	}
 	said := metadata.ValueFromIncomingContext(ctx, certifiedKey)
 	if len(said) != 1 || len(said[0]) < len(s.secret) {
-		return nil
+		return ""
 	}
 	secret, name := said[0][:len(s.secret)], said[0][len(s.secret):]
 	if subtle.ConstantTimeCompare([]byte(secret), []byte(s.secret)) == 0 {
-		return nil
+		return ""
 	}
-	return &auth.AuthInfo{Username: name, Revision: users.Revision()}
+	return name
 }

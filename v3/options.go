@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/keepalive"
 
+	"pando/internal/access"
 	"pando/store"
 )
 
@@ -47,6 +48,8 @@ type Options struct {
 	Store *store.Store
 
 	Comparison Comparison // nil: members are not compared
+	// Guard decides who may do what; nil is one that knows the users of the Database alone.
+	Guard *access.Guard
 
 	Observer Observer
 	Slow     time.Duration // after which a call is logged; 0: none is

@@ -22,6 +22,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/health/grpc_health_v1"
 
+	"pando/internal/access"
 	"pando/slowlog"
 )
 
@@ -86,6 +87,9 @@ type Server struct {
 // NewServer begins to serve a Database.
 func NewServer(m Member, d *Database, o Options) *Server {
 	o.QuotaBytes = d.options.QuotaBytes // see fitMap
+	if o.Guard == nil {
+		o.Guard = access.New(access.Options{V3: d.Users()})
+	}
 	s := &Server{member: m, db: d, space: &d.space, options: o, log: o.Logger, secret: rand.Text(), slow: slowlog.New(o.Slow, o.Logger)}
 	s.renewals, s.questions = make(chan *renewal, maxRenewals), make(chan struct{}, maxQuestions)
 	s.life, s.cancel = context.WithCancel(context.WithValue(context.Background(), ownKey{}, true))

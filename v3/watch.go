@@ -10,7 +10,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"go.etcd.io/etcd/server/v3/auth"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"google.golang.org/protobuf/proto"
 )
@@ -40,6 +39,8 @@ type watches struct {
 
 // watcher is what a client wants to see of one watch.
 type watcher struct {
+	key, end            []byte
+	loggedIn            bool // a user has begun it
 	previous, fragments bool
 	progress            bool // it wants to hear that nothing has happened
 	quiet               bool // nothing was sent since the last time
@@ -134,14 +135,12 @@ func (w *watches) open() error {
 	return nil
 }
 
-// watch begins a watch, if the client may read all of its keys. That is not asked again while it lasts.
+// watch begins a watch, if the client may read all of its keys. A user is not asked again while it lasts.
 func (w *watches) watch(r *pb.WatchCreateRequest) (id mvcc.WatchID, err error) {
 	ctx := w.stream.Context()
-	err = w.s.permitted(ctx, func(users auth.AuthStore, who *auth.AuthInfo) error {
-		return users.IsRangePermitted(who, r.Key, r.RangeEnd)
-	}, nothing)
+	loggedIn, err := w.s.mayWatch(ctx, r)
 	if err != nil {
-		return 0, asStatus(err) // as its text clients know it
+		return 0, err
 	}
 	end := r.RangeEnd
 	switch {
@@ -150,7 +149,18 @@ func (w *watches) watch(r *pb.WatchCreateRequest) (id mvcc.WatchID, err error) {
 	case toLast(end):
 		end = []byte{}
 	}
-	return w.events.Watch(ctx, mvcc.WatchID(r.WatchId), r.Key, end, r.StartRevision, filters(r)...)
+	id, err = w.events.Watch(ctx, mvcc.WatchID(r.WatchId), r.Key, end, r.StartRevision, filters(r)...)
+	if err == nil {
+		w.register(id, r, loggedIn)
+	}
+	return id, err
+}
+
+func (w *watches) register(id mvcc.WatchID, r *pb.WatchCreateRequest, loggedIn bool) {
+	w.byID[id] = &watcher{
+		key: r.Key, end: r.RangeEnd, loggedIn: loggedIn,
+		previous: r.PrevKv, fragments: r.Fragment, progress: r.ProgressNotify, quiet: true,
+	}
 }
 
 // toLast reports whether a range goes to the last key.
@@ -198,7 +208,6 @@ func (w *watches) create(r *pb.WatchCreateRequest) error {
 			Header: header, WatchId: noWatcher, Created: true, Canceled: true, CancelReason: err.Error(),
 		})
 	}
-	w.byID[id] = &watcher{previous: r.PrevKv, fragments: r.Fragment, progress: r.ProgressNotify, quiet: true}
 	return w.stream.Send(&pb.WatchResponse{Header: header, WatchId: int64(id), Created: true})
 }
 
@@ -219,6 +228,7 @@ func (w *watches) begin(r *pb.WatchCreateRequest) (mvcc.WatchID, error) {
 		r.WatchId++ // the next one that is free, as for 0 in etcd
 	}
 	w.early = append(w.early, r)
+	w.register(mvcc.WatchID(r.WatchId), r, false)
 	return mvcc.WatchID(r.WatchId), nil
 }
 
@@ -244,6 +254,12 @@ func (w *watches) tell(e mvcc.WatchResponse) error {
 		if e.WatchID != noWatcher {
 			return nil // it was cancelled a moment ago
 		}
+		return w.stream.Send(r)
+	}
+	if err := w.s.maySee(w.stream.Context(), watch, e.Events); err != nil {
+		_ = w.events.Cancel(e.WatchID) // it exists
+		delete(w.byID, e.WatchID)
+		r.Events, r.Canceled, r.CancelReason = nil, true, err.Error()
 		return w.stream.Send(r)
 	}
 	if r.Canceled {

@@ -32,12 +32,12 @@ var mayImport = map[string][]string{
 	"raft/recovery":  {"raft/wal", "snapshot", "fsys"},
 	"raft":           {"raft/recovery", "raft/wal", "snapshot", "fsys"},
 	"auth":           {"store"},
-	"v3":             {"fsys", "snapshot", "slowlog", "share", "store"},
+	"v3":             {"internal/access", "auth", "fsys", "snapshot", "slowlog", "share", "store"},
 	"share":          {"store", "eventhistory"},
 	"slowlog":        {},
 	"socket":         {},
 	"front":          {"socket"},
-	"httpapi":        {"share", "slowlog", "store", "eventhistory", "auth", "peerstats", "jsonstring", "urls", "etcdversion"},
+	"httpapi":        {"internal/access", "share", "slowlog", "store", "eventhistory", "auth", "peerstats", "jsonstring", "urls", "etcdversion"},
 	"peerstats":      {},
 	"docs":           {}, // the manual, built in
 	"ui":             {"docs"},
@@ -46,7 +46,7 @@ var mayImport = map[string][]string{
 	"client":         {"urls"},
 	"backup":         {"config", "fsys", "internal/machine", "raft", "raft/recovery", "raft/wal", "snapshot", "store", "v3"},
 	"ctl":            {"client", "config", "backup"},
-	"server":         {"internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui"},
+	"server":         {"internal/access", "internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui"},
 	"process":        {"config"},
 	"command":        {"config", "etcdversion", "raft", "server", "bench", "process", "ctl"},
 	"":               {"command"}, // main
@@ -55,6 +55,8 @@ var mayImport = map[string][]string{
 
 	"internal/equal":         {"internal/equal/verdict", "store", "v3"},
 	"internal/equal/verdict": {"fsys"},
+
+	"internal/access": {"auth", "store"},
 
 	"packaging/inventory": {},
 }

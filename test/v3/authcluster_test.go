@@ -65,7 +65,10 @@ func TestNewMemberKnowsUsers(t *testing.T) {
 		t.Fatal(err)
 	}
 	protect(t, before)
+	endpoint := leader.Endpoint
+	leader.Endpoint = strings.Replace(endpoint, "://", "://root:rootpw@", 1)
 	added := c.Add(leader)
+	leader.Endpoint = endpoint
 	added.Start()
 	client := connectTo(t, added.Endpoint)
 	server.Eventually(t, "the new member to refuse strangers", func() error {

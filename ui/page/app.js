@@ -6,7 +6,7 @@ import { Tree } from './tree.js';
 
 const setting = (name) => document.querySelector(`meta[name=${name}]`).content;
 const canWrite = setting('pando-ui') === 'on';
-const v3Keys = setting('pando-v3'); // "used", "unused" or "off"
+const v3Keys = setting('pando-v3'); // "only", "used", "unused" or "off"
 
 // What the page shows are the keys of one API. Nothing of v3's is loaded before somebody wants to see them.
 const v2 = { ...requests, names, Tree };
@@ -15,6 +15,9 @@ const loadV3 = () => import('./v3/index.js');
 // The page begins with v3's keys if there are no others, unless the address says what to show.
 let mayBeginWithV3 = v3Keys === 'used' && !location.hash;
 
+// Where the v2 API is off, its addresses lead to v3's keys.
+const shownHash = () => (v3Keys === 'only' && !/^#(v3|cluster$)/.test(location.hash) ? '#v3' : location.hash);
+
 function begun(empty) {
   if (mayBeginWithV3 && empty) location.replace('#v3');
   mayBeginWithV3 = false;
@@ -22,9 +25,9 @@ function begun(empty) {
 
 // useHash follows the address, which says what is shown: #cluster, or what the names of an API make of it.
 function useHash() {
-  const [hash, setHash] = useState(location.hash);
+  const [hash, setHash] = useState(shownHash);
   useEffect(() => {
-    const moved = () => setHash(location.hash);
+    const moved = () => setHash(shownHash());
     addEventListener('hashchange', moved);
     return () => removeEventListener('hashchange', moved);
   }, []);
@@ -36,7 +39,7 @@ function App() {
   const [cluster, setCluster] = useState({ now: null, looks: [], lost: false }); // as cluster.js saw it
   const [v3, setV3] = useState(null);
   const [wrong, setWrong] = useState('');
-  const wantsV3 = useRef(false);
+  const wantsV3 = useRef(v3Keys === 'only');
   if (hash !== '#cluster') wantsV3.current = v3Keys !== 'off' && hash.startsWith('#v3');
   useEffect(() => {
     if (wantsV3.current && !v3) loadV3().then((api) => setV3({ ...api }), (error) => setWrong(error.message));
@@ -44,7 +47,7 @@ function App() {
   const api = wantsV3.current ? v3 : v2;
   if (!api) return html`<p class="note" role="status">${wrong || 'Loading…'}</p>`;
   const at = hash === '#cluster' ? { cluster: true } : api.names.place(hash);
-  const shownV3 = v3 ? 'used' : v3Keys;
+  const shownV3 = v3 && v3Keys !== 'only' ? 'used' : v3Keys;
   return html`<${Keys} key=${api.word} api=${api} at=${at} cluster=${cluster} looked=${setCluster}
     canWrite=${canWrite} v3=${shownV3} begun=${begun} />`;
 }

@@ -61,6 +61,9 @@ func (s *Server) serves() error {
 		return fmt.Errorf("the cluster version is %q", version.Etcdcluster)
 	}
 	_, err = s.get(s.Endpoint + "/v2/keys/?quorum=true")
+	if err != nil && strings.HasSuffix(err.Error(), "404 Not Found") { // the v2 API is off
+		_, err = s.get(s.Endpoint + "/health")
+	}
 	return err
 }
 

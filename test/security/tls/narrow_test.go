@@ -86,13 +86,11 @@ func TestRevokedMember(t *testing.T) {
 		certs.Copy(t, lists[i], full)
 		c.handshakes(i, "a new revocation list of the peer port counts from now on", trusting(a.ca, pairs[i]))
 	}
-	c.restart(0) // which ends the connections that it had
+	c.members[1].AwaitLog(t, "a connection of the peer port was closed")
 	c.members[1].AwaitLog(t, "a connection to the peer port was refused", `the certificate \"CN=m0\" was revoked: it is in --peer-crl-file`)
 	c.members[1].AwaitLog(t, "cannot connect to a member: the TLS handshake failed")
 	c.ready(1, 2)
-	if got := c.answer(0, "/health"); !strings.HasPrefix(got, "503") {
-		t.Errorf("the member that was revoked: /health says %s", got)
-	}
+	server.Until(t, "the revoked member is unhealthy", func() bool { return strings.HasPrefix(c.answer(0, "/health"), "503") })
 	fresh := a.ca.Sign(t, certs.Leaf{Name: "fresh"})
 	certs.Copy(t, pairs[0].Cert, fresh.Cert)
 	certs.Copy(t, pairs[0].Key, fresh.Key)

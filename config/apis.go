@@ -1,0 +1,55 @@
+package config
+
+import (
+	"flag"
+	"strings"
+)
+
+// APIs says which ways to the keys were switched on or off, besides --enable-v3.
+type APIs struct {
+	// V2On and V2Off are both false unless a setting decides. Then the data directory does.
+	V2On, V2Off bool
+	GatewayOff  bool // the v3 API is not served in JSON
+}
+
+// looseSwitch is the flag.Value of a switch that earlier releases ignored. It takes any text, so
+// that what started then starts now.
+type looseSwitch string
+
+func (l *looseSwitch) String() string        { return string(*l) }
+func (l *looseSwitch) Set(text string) error { *l = looseSwitch(text); return nil }
+
+// IsBoolFlag tells package flag that a word behind the flag is not its value.
+func (l *looseSwitch) IsBoolFlag() bool { return true }
+
+func apiFlags(s *flag.FlagSet) {
+	s.Var(new(looseSwitch), "enable-v2", "Serve the v2 API. Default: true, but false after a takeover from etcd 3.4 or later with v3 passwords and no v2 keys.")
+	s.Var(new(looseSwitch("true")), "enable-grpc-gateway", "Serve the v3 API in JSON, below /v3/.")
+	s.String("v2-deprecation", "not-yet", "`Stage`: write-only and later ones mean --enable-v2=false. No data is dropped.")
+}
+
+func (f *flags) apis() (a APIs) {
+	a.V2On, a.V2Off = f.switched("enable-v2")
+	_, a.GatewayOff = f.switched("enable-grpc-gateway")
+	if stage := f.value("v2-deprecation"); !a.V2On && (strings.HasPrefix(stage, "write-only") || stage == "gone") {
+		a.V2Off = true
+	}
+	if a.V2Off && !f.v3.enable {
+		f.warn("both the v2 and the v3 API are off: this member serves no keys")
+	}
+	return a
+}
+
+// switched reads a looseSwitch.
+func (f *flags) switched(name string) (on, off bool) {
+	switch strings.ToLower(f.value(name)) {
+	case "true", "t", "1", "yes", "y", "on":
+		return true, false
+	case "false", "f", "0", "no", "n", "off":
+		return false, true
+	case "":
+	default:
+		f.warn("%s is ignored: it must be true or false", f.from[name])
+	}
+	return false, false
+}

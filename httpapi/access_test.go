@@ -1,0 +1,110 @@
+package httpapi
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/go-chi/chi/v5"
+
+	"pando/internal/access"
+	"pando/store"
+)
+
+// usersV3 are root:v3 and u:v3.
+type usersV3 struct{ enabled bool }
+
+func (u *usersV3) Enabled() bool                     { return u.enabled }
+func (*usersV3) Revision() uint64                    { return 1 }
+func (*usersV3) IsRoot(name string) bool             { return name == "root" }
+func (*usersV3) HasPassword(_, password string) bool { return password == "v3" }
+
+// unchanging carries out no command, so that each request meets the same state.
+type unchanging struct{ Server }
+
+var errUnchanging = &Failure{Status: http.StatusTeapot}
+
+func (unchanging) Do(context.Context, store.Command) (store.Result, error) {
+	return store.Result{}, errUnchanging
+}
+
+// mayRequest is the table of docs/security.md, written independently of package access.
+func mayRequest(p access.Passwords, login, request string) bool {
+	is := func(pattern string) bool { return regexp.MustCompile(pattern).MatchString(request) }
+	root2, root3 := p.V2 && login == "root:rpw", p.V3 && login == "root:v3"
+	switch {
+	case !p.Any(), is(`GET /v2/(members|auth/enable)`):
+		return true
+	case is(`/v2/keys`):
+		return !p.V2 || root2
+	case is(`/v2/auth`):
+		return root2 || root3 && !p.V2
+	}
+	return root2 || root3 || !is(`/v2/(members|shares|snapshot|stats/directories)`)
+}
+
+// withAllRoutes returns a server with those passwords and every optional route.
+func withAllRoutes(t *testing.T, p access.Passwords) *rig {
+	g := newAuthRig(t)
+	if !p.V2 {
+		g.as("root:rpw", "DELETE", enableRoute, "")
+	}
+	s := unchanging{g.lone}
+	g.handler = New(s, Options{
+		Guard:      access.New(access.Options{Member: s, V2: g.handler.(*handler).auth, V3: &usersV3{p.V3}}),
+		Statistics: &known{store: g.store}, Directories: func() any { return nil }, Self: &Self{}, Pprof: true,
+		Metrics: http.NotFoundHandler(), Page: http.NotFoundHandler(),
+		SetLogLevel: func(string) bool { return true },
+		Backup:      func() (Backup, error) { return nil, errUnchanging },
+		OpenV3:      func(context.Context) error { return errUnchanging },
+	})
+	return g
+}
+
+func TestEveryRouteHasItsGuard(t *testing.T) {
+	for _, p := range []access.Passwords{{}, {V2: true}, {V3: true}, {V2: true, V3: true}} {
+		g := withAllRoutes(t, p)
+		for _, route := range g.handler.(*handler).router.(chi.Routes).Routes() {
+			path := strings.Replace(route.Pattern, "*", "x", 1)
+			for _, method := range []string{"GET", "HEAD", "PUT", "POST", "DELETE"} {
+				for _, login := range []string{"", "u:upw", "u:v3", "root:rpw", "root:v3"} {
+					status := g.as(login, method, path, "").Code
+					if status != 405 && (status == 401) == mayRequest(p, login, method+" "+path) {
+						t.Errorf("%+v, %q: %s %s: %d", p, login, method, path, status)
+					}
+				}
+			}
+		}
+	}
+}
+
+func TestRouteWithoutAClassIsRefused(t *testing.T) {
+	h, w := newRig(t, Options{}).handler.(*handler), newRecorder()
+	h.guarded(access.RouteOf("/new"), http.NotFound, nil)(w, httptest.NewRequest("GET", "/new", nil))
+	if w.Code != 401 {
+		t.Error(w.Code)
+	}
+}
+
+// lagging learns of v3's passwords at its first barrier.
+type lagging struct {
+	Server
+	users usersV3
+}
+
+func (l *lagging) ReadBarrier(context.Context) error {
+	l.users.enabled = true
+	return nil
+}
+
+func TestANewMemberCatchesUpBeforeAChange(t *testing.T) {
+	g := newRig(t, Options{})
+	late := &lagging{Server: g.lone}
+	g.handler = New(late, Options{Guard: access.New(access.Options{Member: late, V3: &late.users})})
+	if w := g.as("", "DELETE", "/v2/members/1", ""); w.Code != 401 {
+		t.Error(w.Code, w.Body)
+	}
+}

@@ -1,0 +1,22 @@
+// Package access decides who may do what on the client port, for both APIs.
+//
+// Each API has its own users, and its passwords are switched on separately. Every route and RPC has
+// a Class, and Passwords.Need says whom a class admits. Packages httpapi and v3 ask before they do
+// any work for a request. The roles of an API are still matched against its keys by that API.
+//
+//	rule.go      the classes, and whom each admits
+//	classes.go   the class of every route and RPC
+//	guard.go     a member's Guard, which applies the rule to its current state
+//	root.go      recognizing a root by a password or a certificate
+//	shares.go    which requests reach shared keys
+//	takeover.go  restrictions that a cluster inherits from etcd 3
+//
+// It promises
+//   - that a route or RPC without a class is refused;
+//   - that once either API has passwords, only a root of an API with passwords manages the server;
+//   - that a client without a login never reaches shared keys through one API while the other has
+//     passwords.
+//
+// Decisions are made before a request is proposed, from the state that the member has applied. They
+// never change the result of a log entry.
+package access

@@ -1,0 +1,83 @@
+package access
+
+import (
+	"fmt"
+	"slices"
+
+	"pando/store"
+)
+
+// Restriction is something that etcd 3.4 and later enforce without being told, and that a cluster
+// keeps when it is taken over. It is the path of a record among the cluster's own in the v2 tree,
+// so it reaches members that join later and is part of backups. etcd and Pando 1.0 ignore it.
+type Restriction string
+
+const (
+	// NoV2 turns the v2 API off on members that are not given --enable-v2.
+	NoV2 Restriction = "/0/no_v2"
+	// ClientCertificates makes --trusted-ca-file demand certificates.
+	ClientCertificates Restriction = "/0/client_certificates"
+	// PeerCertificates makes --peer-trusted-ca-file demand certificates.
+	PeerCertificates Restriction = "/0/peer_certificates"
+)
+
+// Command returns the command that records the restriction.
+func (r Restriction) Command() store.Command {
+	return store.Command{Method: store.MethodPut, Path: string(r), Val: "true"}
+}
+
+func (r Restriction) recordedIn(v *store.View) bool {
+	_, reached := v.Root().Lookup(string(r))
+	return reached == len(r)
+}
+
+// Restricts reports whether a restriction is in force.
+func (g *Guard) Restricts(v *store.View, r Restriction) bool {
+	inherited := g.inherited.Load()
+	return inherited != nil && slices.Contains(*inherited, r) || r.recordedIn(v)
+}
+
+// Inherit puts into force what etcd enforced, if etcd was the last to run the member with that ID.
+// It returns the restrictions that are not recorded yet. The caller records them before the member
+// publishes its attributes, because afterwards the takeover is not new any more.
+func (g *Guard) Inherit(member uint64) []Restriction {
+	v := g.o.Member.View()
+	if !LastRunByEtcd34(v, member) {
+		return nil
+	}
+	var all []Restriction
+	if g.passwordsV3() && !HasV2Keys(v) {
+		all = append(all, NoV2)
+	}
+	if g.o.ClientCAAlone {
+		all = append(all, ClientCertificates)
+	}
+	if g.o.PeerCAAlone {
+		all = append(all, PeerCertificates)
+	}
+	all = slices.DeleteFunc(all, func(r Restriction) bool { return r.recordedIn(v) })
+	g.inherited.Store(&all)
+	return all
+}
+
+// LastRunByEtcd34 reports whether a member comes from etcd 3.4 or later, and Pando has not published
+// its attributes since. A directory that etcd's tools restored has a database and no version.
+func LastRunByEtcd34(v *store.View, member uint64) bool {
+	var major, minor int
+	if _, err := fmt.Sscanf(v.ClusterVersion(), "%d.%d", &major, &minor); err != nil {
+		return v.V3 && v.Level() == store.LevelEtcd
+	}
+	return major == 3 && minor >= 4 && slices.ContainsFunc(v.Members(), func(m store.Member) bool {
+		return m.ID == member && m.Name != "" && m.Pando == store.LevelEtcd
+	})
+}
+
+// HasV2Keys reports whether the v2 API has any key or directory.
+func HasV2Keys(v *store.View) bool {
+	if keys, err := v.Lookup(store.KeysPrefix); err == nil {
+		for range keys.Children() {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,111 @@
+package server
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"time"
+
+	"pando/auth"
+	"pando/internal/access"
+)
+
+// startGuard makes what decides about requests. It comes before any port is served.
+func (s *server) startGuard() {
+	cfg := s.cfg
+	s.auth = auth.NewService(s, s.log)
+	s.guard = access.New(access.Options{
+		Member: s, V2: s.auth, V3: s.machine.Database().Users(),
+		V2On: cfg.APIs.V2On, V2Off: cfg.APIs.V2Off, IgnoreCertificates: !cfg.ClientTLS.ClientCertAuth,
+		ClientCAAlone: cfg.ClientTLS.CAAlone(), PeerCAAlone: cfg.PeerTLS.CAAlone(),
+	})
+	s.metrics.HideDirectories(func() bool { return !s.knowsRestrictions() || s.guard.Now().Any() })
+	s.enforce(s.life, s.certs)
+}
+
+// knowsRestrictions reports whether inherit has seen the replayed state.
+func (s *server) knowsRestrictions() bool {
+	select {
+	case <-s.restricted:
+		return true
+	default:
+		return false
+	}
+}
+
+// inherit puts into force what etcd enforced, if the directory has just been taken over. It is
+// called when the log has been replayed, before keys are served.
+func (s *server) inherit() {
+	s.inheriting = !s.first && len(s.guard.Inherit(s.MemberID())) > 0
+	close(s.restricted)
+	v := s.View()
+	switch {
+	case s.guard.Serves(v, access.WithV2):
+	case access.HasV2Keys(v):
+		s.log.Warn("the v2 API is off, and its keys are not served; --enable-v2 turns it on")
+	case !s.cfg.APIs.V2Off:
+		s.log.Info("the v2 API is off, because etcd 3 left v3 passwords and no v2 keys here; --enable-v2 turns it on")
+	}
+	if s.cfg.ClientTLS.CAAlone() {
+		s.reportCAAlone("", s.guard.Restricts(v, access.ClientCertificates))
+	}
+	if s.cfg.PeerTLS.CAAlone() {
+		s.reportCAAlone("peer-", s.guard.Restricts(v, access.PeerCertificates))
+	}
+}
+
+// reportCAAlone says what a CA without the flag that demands certificates means here.
+func (s *service) reportCAAlone(prefix string, demanded bool) {
+	if demanded {
+		s.log.Info("--" + prefix + "trusted-ca-file demands a certificate of everybody who connects, as it did under etcd 3")
+		return
+	}
+	s.log.Warn("--" + prefix + "trusted-ca-file alone lets everybody connect without a certificate, unlike in etcd 3: " +
+		"add --" + prefix + "client-cert-auth to demand one")
+}
+
+// recordInherited writes the restrictions of a takeover into the log, which makes them durable. It
+// decides again when the member has caught up. The result is that of write.
+func (s *server) recordInherited() bool {
+	if !s.inheriting {
+		return true
+	}
+	for s.ReadBarrier(s.life) != nil {
+		select {
+		case <-time.After(s.cfg.Heartbeat):
+		case <-s.life.Done():
+			return false
+		case <-s.node.Done():
+			return false
+		}
+	}
+	for _, r := range s.guard.Inherit(s.MemberID()) {
+		if !s.write(r.Command()) {
+			return false
+		}
+	}
+	s.inheriting = false
+	return true
+}
+
+// demandsOfClients is tlsconfig.Options.Demand. A handshake waits until the answer is known.
+func (s *server) demandsOfClients(ctx context.Context) bool {
+	select {
+	case <-s.restricted:
+		return s.guard.Restricts(s.View(), access.ClientCertificates)
+	case <-ctx.Done():
+	case <-s.life.Done():
+	}
+	return !s.knowsRestrictions() || s.guard.Restricts(s.View(), access.ClientCertificates)
+}
+
+// demandsOfPeers cannot wait, because the member needs its peers to catch up. Until then it demands
+// certificates wherever etcd 3 has left a trace.
+func (s *server) demandsOfPeers(context.Context) bool {
+	known, v := s.knowsRestrictions(), s.View()
+	if demanded := s.guard.Restricts(v, access.PeerCertificates); demanded || known {
+		return demanded
+	}
+	_, err := os.Stat(filepath.Join(s.cfg.DataDir, "member.before-pando"))
+	return err == nil || access.LastRunByEtcd34(v, s.MemberID())
+}

@@ -1,0 +1,120 @@
+//go:build long
+
+package access
+
+import (
+	"os/exec"
+	"testing"
+
+	"pando/test/harness/certs"
+	"pando/test/harness/need"
+	"pando/test/harness/server"
+)
+
+func etcd(t *testing.T, o server.Options, args ...string) *rig {
+	need.Test(t, need.Program("etcd"))
+	o.Binary = "etcd"
+	return start(t, o, args...)
+}
+
+// again starts a binary on the directory of a server, which it stops. "" is this version.
+func (g *rig) again(binary string, args ...string) *rig {
+	_ = g.Stop() // etcd ends by the signal
+	return start(g.t, server.Options{Binary: binary, Dir: g.Dir, Peer: g.Peer[len("http://"):], TLS: g.tls}, args...)
+}
+
+func TestTakeoverKeepsV2Off(t *testing.T) {
+	t.Parallel()
+	g := etcd(t, server.Options{})
+	g.protect("v3")
+	for range 2 {
+		g = g.again("")
+		g.want(404, stranger, "PUT /v2/keys/a value=1")
+	}
+	g = g.again("etcd").again("", "--enable-v2")
+	g.want(200, stranger, "GET /v2/keys/")
+
+	file, restored := t.TempDir()+"/backup", t.TempDir()+"/data"
+	g.ok(g.pando("--username", root3, "backup", file))
+	g.ok(exec.Command(server.Build(t), "restore", file, "--data-dir", restored).Output())
+	start(t, server.Options{Dir: restored}).want(404, stranger, "GET /v2/keys/")
+
+	peer := server.FreeAddr(t)
+	g.ok(g.pando("--username", root3, "member", "add", "late", "http://"+peer))
+	late := start(t, server.Options{Name: "late", Peer: peer, Bootstrap: []string{
+		"--initial-cluster-state=existing", "--initial-cluster=default=" + g.Peer + ",late=http://" + peer,
+	}})
+	late.want(404, stranger, "PUT /v2/keys/a value=1")
+}
+
+func TestTakeoverKeepsV2On(t *testing.T) {
+	for name, prepare := range map[string]func(*rig) *rig{
+		"v2 keys": func(g *rig) *rig {
+			g.want(201, stranger, "PUT /v2/keys/_hidden value=1")
+			g.protect("v3")
+			return g
+		},
+		"passwords came later": func(g *rig) *rig {
+			g = g.again("")
+			g.protect("v3")
+			return g
+		},
+		"the release served it": func(g *rig) *rig {
+			g.protect("v3")
+			return g.again(server.Release(g.t))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			prepare(etcd(t, server.Options{}, "--enable-v2")).again("").want(201, stranger, "PUT /v2/keys/a value=1")
+		})
+	}
+}
+
+func TestShareThatTheReleaseLeftOpen(t *testing.T) {
+	t.Parallel()
+	g := shared(t, server.Release(t))
+	g.protect("v3")
+	g.want(200, stranger, "GET /v2/keys/top/s/a")
+	g.again("", "--self").closedInV2()
+}
+
+func TestTakeoverKeepsDemandingCertificates(t *testing.T) {
+	t.Parallel()
+	ca := certs.NewAuthority(t, "ca")
+	root := ca.Sign(t, certs.Leaf{Name: "root"})
+	flags := append(portFlags(t, ca, ""), portFlags(t, ca, "peer-")...)
+	o := server.Options{TLS: showing(ca, root), PeerTLS: true, Peer: server.FreeAddr(t)}
+	g := etcd(t, o, flags...)
+	g.protect("v3")
+	o.Dir = g.Dir
+	for range 2 {
+		_ = g.Stop()
+		g = start(t, o, flags...)
+		for _, port := range []string{g.Endpoint, g.Peer} {
+			at := &rig{&server.Server{Endpoint: port}, t, g.ctx, g.tls}
+			at.want(200, stranger, "GET /version")
+			if _, err := at.with(showing(ca)).open(stranger, "GET /version"); err == nil {
+				t.Errorf("%s answers without a certificate", port)
+			}
+		}
+		// As in etcd, only --client-cert-auth makes a certificate a login.
+		g.denied(g.v3(stranger).Get(g.ctx, "/k"))
+		g.want(401, stranger, "GET /v2/snapshot")
+	}
+}
+
+func TestEtcdctlAsRootOfV2(t *testing.T) {
+	t.Parallel()
+	need.Test(t, need.Program("etcdctl"))
+	g := start(t, server.Options{}, "--enable-v3")
+	g.protect("v2")
+	for _, words := range [][]string{{"user", "add", root3}, {"user", "grant-role", "root", "root"}, {"auth", "enable"}} {
+		c := exec.Command("etcdctl", append(words, "--endpoints", g.Endpoint, "--user", root2, "--dial-timeout=1m", "--command-timeout=1m")...)
+		c.Env = []string{"ETCDCTL_API=3"}
+		if out, err := c.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", words, out)
+		}
+	}
+	g.ok(g.v3(root3).UserList(g.ctx))
+}

@@ -1,0 +1,137 @@
+package v3
+
+import (
+	"context"
+	"encoding/base64"
+	"errors"
+	"slices"
+	"strings"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"go.etcd.io/etcd/server/v3/auth"
+	"go.etcd.io/etcd/server/v3/lease"
+	"golang.org/x/crypto/bcrypt"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	v2auth "pando/auth"
+	"pando/internal/access"
+)
+
+// basicPrefix begins the token of v2's root, which is the header of Basic authentication. Every
+// member can check it, and nothing is stored.
+const basicPrefix = "Basic "
+
+var errNeedsRootV2 = status.Error(codes.PermissionDenied,
+	"etcdserver: permission denied: only the v2 API has passwords here, so this needs the name and password of its root")
+
+// tokenOf returns the token of a call, "" if it has none.
+func tokenOf(ctx context.Context) string {
+	for _, key := range []string{rpctypes.TokenFieldNameGRPC, rpctypes.TokenFieldNameSwagger} {
+		if all := metadata.ValueFromIncomingContext(ctx, key); len(all) > 0 {
+			return strings.TrimPrefix(all[0], "Bearer ")
+		}
+	}
+	return ""
+}
+
+// loginRootV2 answers a login while this API has no passwords. v2's root gets a token. Everybody
+// else hears that authentication is off, at which clients go on without a token.
+func (s *Server) loginRootV2(ctx context.Context, r *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
+	who := v2auth.Credentials{User: r.Name, Password: r.Password, From: from(ctx)}
+	if guard := s.options.Guard; !guard.Now().V2 || guard.AllowRootV2(ctx, who) != nil {
+		return nil, rpctypes.ErrGRPCAuthNotEnabled
+	}
+	token := basicPrefix + base64.StdEncoding.EncodeToString([]byte(r.Name+":"+r.Password))
+	return &pb.AuthenticateResponse{Header: s.header(0), Token: token}, nil
+}
+
+// allowRootV2 refuses a caller that is not v2's root.
+func (s *Server) allowRootV2(ctx context.Context) error {
+	token := tokenOf(ctx)
+	who := v2auth.Credentials{Anonymous: token == "", Certified: s.certified(ctx), From: from(ctx)}
+	if token != "" {
+		encoded, basic := strings.CutPrefix(token, basicPrefix)
+		pair, err := base64.StdEncoding.DecodeString(encoded)
+		if !basic || err != nil {
+			return rpctypes.ErrGRPCInvalidAuthToken // at which clients log in again
+		}
+		who.User, who.Password, _ = strings.Cut(string(pair), ":")
+	}
+	switch err := s.options.Guard.AllowRootV2(ctx, who); {
+	case errors.Is(err, v2auth.ErrDenied):
+		return errNeedsRootV2
+	case err != nil:
+		return asStatus(busy(ctx))
+	}
+	return nil
+}
+
+// guardShares refuses a message about shared keys that only v2's passwords protect, unless the
+// caller is v2's root.
+func (s *Server) guardShares(ctx context.Context, message any) error {
+	now := s.options.Guard.Now()
+	if len(now.Shares) == 0 || now.Need(access.V3, access.Shared) != access.RootV2 || !now.ReachedBy(message, s.keysOfLease) {
+		return nil
+	}
+	return s.allowRootV2(ctx)
+}
+
+func (s *Server) keysOfLease(id int64) []string {
+	if s.db.IsOpen() {
+		if found := s.db.lessor.Lookup(lease.LeaseID(id)); found != nil {
+			return found.Keys()
+		}
+	}
+	return nil
+}
+
+// mayWatch checks that the caller may read all keys of a watch. It reports whether that took the
+// login of one of this API's users.
+func (s *Server) mayWatch(ctx context.Context, r *pb.WatchCreateRequest) (loggedIn bool, err error) {
+	err = s.permitted(ctx, func(users auth.AuthStore, who *auth.AuthInfo) error {
+		loggedIn = who.Username != ""
+		return users.IsRangePermitted(who, r.Key, r.RangeEnd)
+	}, nothing)
+	if err == nil {
+		err = s.guardShares(ctx, r)
+	}
+	return loggedIn, asStatus(err)
+}
+
+// maySee checks a watch that began without a login again, before it shows protected shared keys.
+func (s *Server) maySee(ctx context.Context, w *watcher, events []*mvccpb.Event) error {
+	now := s.options.Guard.Now()
+	shared := func(e *mvccpb.Event) bool { return now.Overlap(e.Kv.Key, nil) }
+	if w.loggedIn || !now.Any() || !slices.ContainsFunc(events, shared) {
+		return nil
+	}
+	_, err := s.mayWatch(ctx, &pb.WatchCreateRequest{Key: w.key, RangeEnd: w.end})
+	return err
+}
+
+// Users returns the users of the database as the guard sees them. Any goroutine may use them.
+func (d *Database) Users() access.UsersV3 { return guardUsers{d} }
+
+type guardUsers struct{ d *Database }
+
+// Enabled implements access.UsersV3, as the other methods do. They are called once it has been true.
+func (u guardUsers) Enabled() bool    { return u.d.IsOpen() && u.d.auth.IsAuthEnabled() }
+func (u guardUsers) Revision() uint64 { return u.d.auth.Revision() }
+
+func (u guardUsers) IsRoot(name string) bool {
+	// IsAdminPermitted allows everybody while authentication is off.
+	return u.d.auth.IsAdminPermitted(&auth.AuthInfo{Username: name}) == nil && u.Enabled()
+}
+
+func (u guardUsers) HasPassword(name, password string) bool {
+	if errors.Is(u.d.auth.IsAdminPermitted(&auth.AuthInfo{Username: name}), auth.ErrUserNotFound) {
+		_ = bcrypt.CompareHashAndPassword(decoy(u.d.auth.BcryptCost()), []byte(password))
+		return false
+	}
+	_, err := u.d.auth.CheckPassword(name, password)
+	return err == nil
+}
