@@ -9,6 +9,7 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/cluster"
@@ -142,6 +143,48 @@ func TestRevokeNamesItsRevision(t *testing.T) {
 		}
 		if at := (<-deletions).Events[0].Kv.ModRevision; at != revoked.Header.Revision {
 			t.Fatalf("deleted at revision %d, but the answer says %d", at, revoked.Header.Revision)
+		}
+	}
+}
+
+// TestRenewalsFollowRights: an open stream loses its right to renew together with its user.
+func TestRenewalsFollowRights(t *testing.T) {
+	s := start(t, "", "--bcrypt-cost", "4")
+	c, ctx := connect(t, s), t.Context()
+	done := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	login := func(name string) *clientv3.Client {
+		user, err := clientv3.New(clientv3.Config{Endpoints: []string{s.Endpoint}, Username: name, Password: "secret"})
+		done(user, err)
+		t.Cleanup(func() { user.Close() })
+		return user
+	}
+	for _, name := range []string{"root", "ann"} {
+		done(c.UserAdd(ctx, name, "secret"))
+		done(c.RoleAdd(ctx, name))
+		done(c.UserGrantRole(ctx, name, name))
+	}
+	done(c.RoleGrantPermission(ctx, "ann", "hers", "", clientv3.PermissionType(clientv3.PermWrite)))
+	done(c.AuthEnable(ctx))
+	root, ann := login("root"), login("ann")
+	for i, forbid := range []func(clientv3.LeaseID){
+		func(id clientv3.LeaseID) { done(root.Put(ctx, "other", "", clientv3.WithLease(id))) },
+		func(clientv3.LeaseID) { done(root.UserRevokeRole(ctx, "ann", "ann")) },
+	} {
+		id := grantFor(t, ann, 600).ID
+		done(ann.Put(ctx, "hers", "", clientv3.WithLease(id)))
+		stream, err := pb.NewLeaseClient(ann.ActiveConnection()).LeaseKeepAlive(ctx)
+		done(stream, err)
+		done(nil, stream.Send(&pb.LeaseKeepAliveRequest{ID: int64(id)}))
+		done(stream.Recv())
+		forbid(id)
+		done(nil, stream.Send(&pb.LeaseKeepAliveRequest{ID: int64(id)}))
+		if got, err := stream.Recv(); !errors.Is(err, rpctypes.ErrGRPCPermissionDenied) {
+			t.Errorf("case %d: %v, %v", i, got, err)
 		}
 	}
 }
