@@ -15,6 +15,7 @@ type Compare struct {
 
 // compareFlags are etcd's flags for corruption checks, as given.
 type compareFlags struct {
+	set                           *flag.FlagSet
 	initial, compact              bool
 	every, oldEvery               goTime
 	compactEvery, oldCompactEvery goTime
@@ -23,6 +24,7 @@ type compareFlags struct {
 
 func (f *flags) compareFlags(s *flag.FlagSet) {
 	c := &f.compare
+	c.set = s
 	c.every, c.oldEvery, c.compactEvery, c.oldCompactEvery = 300_000, 300_000, 60_000, 60_000
 	s.BoolVar(&c.initial, "experimental-initial-corrupt-check", true, "Compare this member's data with the others' before it serves keys.")
 	s.Var(&c.every, "corrupt-check-time", "`Time` between two comparisons of the members' data. 0: none.")
@@ -55,4 +57,14 @@ func (f *flags) compareConfig() Compare {
 		c.every = c.compactEvery
 	}
 	return Compare{AtStart: c.initial, Every: c.every.duration()}
+}
+
+// tolerated reports whether a wrong value for a flag is only a warning, and notes that. Version 1.0
+// took any value for the flags here, and what started then has to start now.
+func (f *flags) tolerated(name string) bool {
+	if f.compare.set.Lookup(name) == nil {
+		return false
+	}
+	f.remark(name, "the value is not understood, and is ignored")
+	return true
 }

@@ -22,6 +22,15 @@ type setting struct {
 
 // Set implements flag.Value.
 func (s *setting) Set(text string) error {
+	before := s.String()
+	err := s.set(text)
+	if err != nil && s.flags.tolerated(s.name) {
+		return s.Value.Set(before)
+	}
+	return err
+}
+
+func (s *setting) set(text string) error {
 	text = s.flags.bareValue(s.name, text, false)
 	if err := s.flags.checkExpanded(s.name, text); err != nil {
 		return err
