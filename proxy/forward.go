@@ -76,9 +76,17 @@ func (buffers) Put(b []byte) { bufferPool.Put((*[bufferSize]byte)(b)) }
 func (p *Proxy) RoundTrip(r *http.Request) (*http.Response, error) {
 	began := time.Now()
 	tried := 0
-	for _, e := range p.endpoints.available() {
+	available := p.endpoints.available()
+	for _, e := range available {
 		tried++
 		resp, sent, err := p.try(r, e)
+		if err == nil && isQuarantined(resp) {
+			p.endpoints.putLast(e)
+			if repeatable(r) && tried < len(available) {
+				resp.Body.Close()
+				continue
+			}
+		}
 		if err == nil {
 			p.metrics.answered(r, resp, began)
 			return resp, nil
