@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"pando/fsys"
 )
@@ -70,6 +71,9 @@ func fileIn(dataDir string) string { return filepath.Join(dataDir, "member", "co
 // Load reads the verdict of a data directory. It is empty if none was saved.
 func Load(dataDir string) (*Verdict, error) {
 	v := &Verdict{}
+	if _, err := os.Stat(fileIn(dataDir)); errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR) {
+		return v, nil // the directory itself is wrong, which whoever opens it explains
+	}
 	text, err := os.ReadFile(fileIn(dataDir))
 	if err == nil {
 		err = json.Unmarshal(text, v)

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -49,6 +50,10 @@ func TestDamagedMemberNeverServes(t *testing.T) {
 	}
 
 	m.Kill()
+	out, err := exec.Command(server.Build(t), "backup", "--data-dir", m.Dir, "--backup-dir", t.TempDir()).CombinedOutput()
+	if err == nil || !bytes.Contains(out, []byte("back up another member")) {
+		t.Errorf("a backup of the directory: %v: %s", err, out)
+	}
 	c.Isolate(m)
 	m.Launch()
 	neverServes(t, m)
