@@ -27,6 +27,7 @@
 //	shared.go     what v2 commands write into shared directories
 //	records.go    what is kept to replay the v2 side of shared writes
 //	cost.go       how much an entry writes
+//	pages.go      finding damage at which bbolt would end the process
 //	offline.go    reading and editing a file that no server has open
 //	server.go     the gRPC server, and what it needs of the member
 //	options.go    its options

@@ -59,6 +59,9 @@ func IndexOf(file string) (index uint64, err error) {
 			if info.Size() < tx.Size() {
 				return damaged(file, fmt.Sprintf("it is cut off at %d of %d bytes", info.Size(), tx.Size()))
 			}
+			if err := checkPages(file, tx); err != nil {
+				return err
+			}
 			if meta := tx.Bucket(schema.Meta.Name()); meta != nil {
 				if at := meta.Get(schema.MetaConsistentIndexKeyName); len(at) == 8 {
 					index = binary.BigEndian.Uint64(at)
