@@ -241,7 +241,16 @@ func TestEtcdSnapshot(t *testing.T) {
 		want.inspectedIn(t, file)
 		pando(t, "restore", file, "--data-dir", dir)
 		must(t, want.servedBy(t, server.Options{Dir: dir}).Stop())
-		want.servedBy(t, server.Options{Dir: dir, Binary: "etcd", Args: []string{"--enable-v2"}})
+		must(t, want.servedBy(t, server.Options{Dir: dir, Binary: "etcd", Args: []string{"--enable-v2"}}).Stop())
+
+		database := filepath.Join(dir, "member", "snap", "db")
+		bare, err := os.ReadFile(database)
+		must(t, err, os.WriteFile(database, append(bare, 0, 0, 0), 0o600))
+		want.inspectedIn(t, database)
+		undecodable := strings.ReplaceAll(string(bare), "\x08/s/three", "\x7f/s/three")
+		must(t, os.WriteFile(database, []byte(undecodable), 0o600))
+		refused(t, "damaged", "inspect", dir)
+		refused(t, "damaged", "restore", database, "--data-dir", newPath(t), "--skip-hash-check")
 
 		whole, err := os.ReadFile(file)
 		must(t, err, os.WriteFile(file, whole[:len(whole)-32], 0o600))

@@ -19,7 +19,7 @@ import (
 const (
 	boltMagic       = 0xED0CDAED
 	boltMagicOffset = 16
-	sector          = 512 // divides the size of every database
+	sector          = 512 // divides the size of the database in such a file
 )
 
 // isEtcdSnapshot reports whether a file begins as a database.
@@ -38,7 +38,7 @@ func isEtcdSnapshot(name string) bool {
 // if there is one.
 func readEtcdSnapshot(to io.Writer, r io.Reader, size int64, hashOptional bool) (int64, error) {
 	switch rest := size % sector; {
-	case rest == 0 && hashOptional:
+	case rest != sha256.Size && hashOptional:
 		return io.CopyN(to, r, size)
 	case rest != sha256.Size:
 		return 0, errors.New("not a whole snapshot: it has no hash at its end. " +
@@ -49,7 +49,8 @@ func readEtcdSnapshot(to io.Writer, r io.Reader, size int64, hashOptional bool) 
 	if err == nil {
 		_, err = io.ReadFull(r, want)
 	}
-	if err == nil && !bytes.Equal(sum.Sum(nil), want) {
+	padding := hashOptional && [sha256.Size]byte(want) == [sha256.Size]byte{} // a server's file has any size
+	if err == nil && !padding && !bytes.Equal(sum.Sum(nil), want) {
 		err = errors.New("not a whole snapshot: its SHA-256 does not match")
 	}
 	return n, err
@@ -69,7 +70,7 @@ func (r *Restore) readEtcds(s *store.Store) (source, error) {
 	if err := extract(io.Discard); err != nil {
 		return source{}, err
 	}
-	found, err := v3.Survey(r.File, nil)
+	found, err := v3.Survey(r.File, func(string, int) {})
 	if err != nil {
 		return source{}, err
 	}
@@ -79,6 +80,10 @@ func (r *Restore) readEtcds(s *store.Store) (source, error) {
 	})
 	if r.Warnings != nil {
 		fmt.Fprintf(r.Warnings, "warning: %s is a snapshot of the v3 API: it has no v2 keys, v2 users or shares\n", r.File)
+		if found.AuthEnabled {
+			fmt.Fprintln(r.Warnings, "warning: its passwords do not guard the v2 keys: "+
+				"start with --enable-v2=false, or give the v2 API passwords too")
+		}
 	}
 	return source{m, func(file string) error {
 		if err := WriteDurably(file, extract); err != nil {

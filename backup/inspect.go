@@ -2,7 +2,6 @@ package backup
 
 import (
 	"io"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -48,6 +47,9 @@ func (v Visitor) scan(r io.Reader, size int64) (*Contents, error) {
 }
 
 func (v Visitor) survey(c *Contents, database string) error {
+	if v.V3 == nil {
+		v.V3 = func(string, int) {}
+	}
 	summary, err := v3.Survey(database, v.V3)
 	c.V3 = &summary
 	return err
@@ -89,12 +91,9 @@ func (d Directory) Inspect(v Visitor) (c *Contents, err error) {
 		if err != nil || !r.store.View().V3 {
 			return err
 		}
-		info, err := os.Stat(r.database())
-		if err != nil {
-			return err
-		}
-		c.Bytes, c.V3Bytes = c.Bytes+info.Size(), info.Size()
-		return v.survey(c, r.database())
+		err = v.survey(c, r.database())
+		c.Bytes, c.V3Bytes = c.Bytes+c.V3.Bytes, c.V3.Bytes
+		return err
 	})
 	return c, err
 }

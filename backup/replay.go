@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
 
 	"pando/fsys"
 	"pando/internal/machine"
@@ -29,7 +30,7 @@ func (r *replay) config() recovery.Config {
 	return recovery.Config{
 		FS: fsys.OS, DataDir: r.from.DataDir, WALDir: r.from.WALDir, Logger: zap.NewNop(),
 		Scratch: r.scratch, DatabaseIndex: v3.IndexOf, TakeOver: r.begin,
-		Restored: func(snapshot, last uint64) error { return r.machine.Restored(snapshot, last) },
+		Restored: r.restored,
 	}
 }
 
@@ -43,10 +44,21 @@ func (r *replay) begin() recovery.Trial {
 	r.store = store.New(store.Options{HistorySize: historySize})
 	r.machine = machine.New(machine.Options{
 		Store: r.store, Database: r.database(), Logger: zap.NewNop(),
-		V3: v3.Options{Store: r.store, Logger: zap.NewNop()},
+		V3: v3.Options{Store: r.store, Logger: zap.NewNop().WithOptions(zap.WithFatalHook(zapcore.WriteThenPanic))},
 	})
 	r.machine.Database().Stop() // so that it fails on a full disk, where a server would wait
 	return r.machine
+}
+
+// restored opens the database. etcd's packages panic at records that they cannot decode.
+func (r *replay) restored(snapshot, last uint64) (err error) {
+	defer func() {
+		if reason := recover(); reason != nil {
+			r.machine = nil // it may hold locks, and cannot be closed
+			err = fmt.Errorf("the database of the v3 API is damaged: %s: %v", r.database(), reason)
+		}
+	}()
+	return r.machine.Restored(snapshot, last)
 }
 
 // end closes the copy of the database, and returns err in a user's words.

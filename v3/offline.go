@@ -20,12 +20,13 @@ import (
 type Summary struct {
 	Index                uint64 // of the last log entry in it
 	ClusterVersion       string // "" unless an etcd wrote one
+	Bytes                int64  // without what the file has reserved for growth
 	Revision             int64
 	Leases, Users, Roles int
 	AuthEnabled          bool
 }
 
-// Survey verifies and describes a database. If visit is not nil, it gets each present key and the size
+// Survey verifies and describes a database. visit gets each present key and the size
 // of its value; all keys are held in memory for that.
 func Survey(file string, visit func(key string, size int)) (s Summary, err error) {
 	if s.Index, err = IndexOf(file); err != nil {
@@ -33,16 +34,13 @@ func Survey(file string, visit func(key string, size int)) (s Summary, err error
 	}
 	err = transactFile(file, false, func(tx *bolt.Tx) error {
 		s.ClusterVersion = string(storedValue(tx, schema.Cluster, schema.ClusterClusterVersionKeyName))
-		s.Revision = storedRevision(tx)
+		s.Bytes, s.Revision = tx.Size(), storedRevision(tx)
 		s.Leases = storedCount(tx, schema.Lease)
 		s.Users, s.Roles = storedCount(tx, schema.AuthUsers), storedCount(tx, schema.AuthRoles)
 		s.AuthEnabled = bytes.Equal(storedValue(tx, schema.Auth, schema.AuthEnabledKeyName), []byte{1})
 		keys := tx.Bucket(schema.Key.Name())
 		if keys == nil {
 			return errors.New("it is a bbolt file, but not one of etcd")
-		}
-		if visit == nil {
-			return nil
 		}
 		return visitPresent(keys.Cursor(), visit)
 	})
