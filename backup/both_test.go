@@ -211,6 +211,9 @@ func TestCopyByEtcdctl(t *testing.T) {
 		want := fillBoth(t, s)
 		must(t, errOf(content.Connect(t, s.Endpoint).Delete(t.Context(), "none"))) // the last entry is v3's
 		to := copyOf(s)
+		if binary == "etcd" { // Pando may write further entries, which close the gap
+			server.Launch(t, server.Options{Dir: to}).Exits(t, 1, "start it once with --force-new-cluster")
+		}
 		s = want.servedBy(t, server.Options{Dir: to, Args: force})
 		must(t, errOf(content.Connect(t, s.Endpoint).Put(t.Context(), "new", "1")))
 		want = readBoth(t, s)
@@ -219,9 +222,10 @@ func TestCopyByEtcdctl(t *testing.T) {
 	}
 	s := server.Start(t, server.Options{})
 	must(t, connect(t, s).Share(t.Context(), "/s", ""))
-	server.Put(t, s.Endpoint, "/s/a", "1")
+	for _, key := range []string{"/s/a", "/b", "/c", "/d"} { // the log ends after the database
+		server.Put(t, s.Endpoint, key, "1")
+	}
 	to := copyOf(s)
-	server.Launch(t, server.Options{Dir: to}).Exits(t, 1, "start it once with --force-new-cluster")
 	server.Launch(t, server.Options{Dir: to, Args: force}).Exits(t, 1, "shared directories cannot be replayed")
 }
 

@@ -41,17 +41,18 @@ func (o *Opened) etcdctlGap(cfg Config, sm StateMachine, replay *wal.Replay) (ui
 		return 0, err
 	}
 	at, err := cfg.DatabaseIndex(file)
-	last := o.last(replay)
-	if err != nil || at <= last || at-last > maxGap {
+	gap := at - min(at, o.last(replay))
+	if err != nil || gap > maxGap {
 		return 0, err
 	}
-	if cfg.ForceNewCluster == nil {
-		return 0, fmt.Errorf("%w: it is a copy by `etcdctl backup --with-v3`: start it once with --force-new-cluster", ErrDataDir)
-	}
-	if checker, ok := sm.(RenumberChecker); ok {
+	renumbered := gap > 0 || o.Snapshot.Meta.Index == 0 // every log begins with entries about members
+	if checker, ok := sm.(RenumberChecker); ok && renumbered {
 		if err := checker.CheckRenumbered(o.Entries); err != nil {
 			return 0, fmt.Errorf("%w: `etcdctl backup` has renumbered the log: %w", ErrDataDir, err)
 		}
 	}
-	return at - last, nil
+	if gap > 0 && cfg.ForceNewCluster == nil {
+		return 0, fmt.Errorf("%w: it is a copy by `etcdctl backup --with-v3`: start it once with --force-new-cluster", ErrDataDir)
+	}
+	return gap, nil
 }
