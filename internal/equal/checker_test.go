@@ -144,9 +144,9 @@ func TestFirstCheckIsMadeUpFor(t *testing.T) {
 		if r.members[0].FirstCheck(); time.Since(began) > 0 {
 			t.Error("the start has waited for a quorum")
 		}
-		time.Sleep(10 * time.Second)
+		advance(10 * time.Second)
 		r.locked(func() { r.leader = 2 })
-		time.Sleep(2 * time.Second)
+		advance(2 * time.Second)
 		if r.members[0].Refusal() == nil {
 			t.Error("the member still serves")
 		}
@@ -158,7 +158,7 @@ func TestEntriesInAnHour(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			r := newRig(t, values...)
 			r.members[0].FirstCheck()
-			time.Sleep(time.Hour + time.Second)
+			advance(time.Hour + time.Second)
 			r.locked(func() {
 				if r.entries != want {
 					t.Errorf("%d members wrote %d entries, not %d", len(values), r.entries, want)
@@ -166,4 +166,10 @@ func TestEntriesInAnHour(t *testing.T) {
 			})
 		})
 	}
+}
+
+// advance moves the simulated clock, and waits until the members have done what was due.
+func advance(d time.Duration) {
+	<-time.After(d)
+	synctest.Wait()
 }
