@@ -32,21 +32,21 @@ var mayImport = map[string][]string{
 	"raft/recovery":  {"raft/wal", "snapshot", "fsys"},
 	"raft":           {"raft/recovery", "raft/wal", "snapshot", "fsys"},
 	"auth":           {"store"},
-	"v3":             {"internal/access", "auth", "fsys", "snapshot", "slowlog", "share", "store"},
+	"v3":             {"internal/budget", "internal/rpcmeter", "internal/access", "auth", "fsys", "snapshot", "slowlog", "share", "store"},
 	"share":          {"store", "eventhistory"},
 	"slowlog":        {},
 	"socket":         {},
 	"front":          {"socket"},
-	"httpapi":        {"internal/access", "share", "slowlog", "store", "eventhistory", "auth", "peerstats", "jsonstring", "urls", "etcdversion"},
+	"httpapi":        {"internal/budget", "internal/access", "share", "slowlog", "store", "eventhistory", "auth", "peerstats", "jsonstring", "urls", "etcdversion"},
 	"peerstats":      {},
 	"docs":           {}, // the manual, built in
 	"ui":             {"docs"},
-	"metrics":        {"store", "peerstats", "etcdversion"},
+	"metrics":        {"internal/budget", "store", "peerstats", "etcdversion"},
 	"bench":          {"config"},
 	"client":         {"urls"},
 	"backup":         {"internal/equal/verdict", "config", "fsys", "internal/machine", "raft", "raft/recovery", "raft/wal", "snapshot", "store", "v3"},
 	"ctl":            {"client", "config", "backup"},
-	"server":         {"internal/access", "internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui"},
+	"server":         {"internal/budget", "internal/access", "internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui"},
 	"process":        {"config"},
 	"command":        {"config", "etcdversion", "raft", "server", "bench", "process", "ctl"},
 	"":               {"command"}, // main
@@ -57,6 +57,9 @@ var mayImport = map[string][]string{
 	"internal/equal/verdict": {"fsys"},
 
 	"internal/access": {"auth", "store"},
+
+	"internal/budget":   {},
+	"internal/rpcmeter": {"internal/budget"},
 
 	"packaging/inventory": {},
 }

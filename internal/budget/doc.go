@@ -1,0 +1,20 @@
+// Package budget bounds what all clients of a member hold together, whichever API they use: memory
+// for requests and answers, streams, and watches.
+//
+// A member has one Budget. Each connection has an Account, and each request charges its memory to
+// a Hold of that account. Nothing here waits: a charge is granted, or refused with a *Refusal that
+// names the flag to raise. Any goroutine may call any method.
+//
+// Four rules keep a greedy or suspended client from locking the others out:
+//
+//   - A request's first Free bytes and a connection's first few streams are always granted.
+//   - The last quarter of the memory and of the streams is kept for connections that hold little.
+//   - One hold at a time may lie outside the limit, so a list larger than the budget is answered.
+//   - When memory is short, connections that hold some and have stalled are cut.
+//
+// # Files
+//
+//	budget.go   the limits, refusals and watches
+//	account.go  a connection: its streams, its progress and its end
+//	hold.go     a request's memory
+package budget
