@@ -19,20 +19,25 @@ type Limits struct {
 	IdleTimeout    time.Duration
 	RequestTimeout time.Duration // of a write, a quorum read or a membership change
 	Memory         int64         // bytes of the process, near which the garbage collector does all it can; 0: what GOMEMLIMIT says
+	ClientMemory   int64         // bytes of requests and answers of all clients; 0: chosen by the server
+	AllStreams     int64         // of all connections; 0: chosen by the server
 }
 
 // limitFlags are the values of the flags, as given.
 type limitFlags struct {
 	connections, watchers, streams, headerBytes, bodyBytes uint
 	headerTimeout, idleTimeout, requestTimeout             milliseconds
-	memory                                                 uint // MiB
+	allStreams                                             uint
+	memory, clientMemory                                   uint // MiB
 }
 
 func (f *flags) limitFlags(s *flag.FlagSet) {
 	l := &f.limits
 	s.UintVar(&l.connections, "max-connections", 0, "`Connections` to the client port; more are answered with 503. 0: as many as the limit of open files allows.")
-	s.UintVar(&l.watchers, "max-watchers", 100_000, "`Watches` of all clients together; more are answered with 503.")
-	s.UintVar(&l.streams, "max-concurrent-streams", 100, "`Requests`, watches among them, under way on one connection of HTTP/2 or gRPC; more wait. For gRPC without TLS the default is 10000.")
+	s.UintVar(&l.watchers, "max-watchers", 100_000, "`Watches` of all clients of both APIs together; more are refused.")
+	s.UintVar(&l.allStreams, "max-streams", 0, "`Requests` of gRPC, the JSON gateway and HTTP/2 under way on all connections; more are refused. 0: eight for each MiB of the process's memory.")
+	s.UintVar(&l.clientMemory, "max-client-memory", 0, "`MiB` that large requests and unread answers of all clients may take; more are refused. 0: 256, or four times the v3 database, within a quarter of the process's memory.")
+	s.UintVar(&l.streams, "max-concurrent-streams", 100, "`Requests`, watches among them, under way on one connection of HTTP/2 or gRPC; more wait. Where gRPC is served the default is 10000.")
 	s.UintVar(&l.headerBytes, "max-header-bytes", 1<<20, "`Bytes` of a request line and its headers; more are answered with 431.")
 	s.UintVar(&l.bodyBytes, "max-body-bytes", 10<<20, "`Bytes` of a form; more are answered with 400, error 210.")
 	l.headerTimeout, l.idleTimeout = 30_000, 3_600_000
@@ -43,7 +48,7 @@ func (f *flags) limitFlags(s *flag.FlagSet) {
 }
 
 // rpcStreams is how many requests an unattended server lets one connection of gRPC have under way. Some clients open a stream
-// for each watch, all on one connection; a stream of the v2 API may take more memory.
+// for each watch, all on one connection.
 const rpcStreams = 10_000
 
 const (
@@ -66,6 +71,8 @@ func (l *limitFlags) all() []limit {
 		{"max-connections", &l.connections, 0, math.MaxInt32},
 		{"max-watchers", &l.watchers, 1, math.MaxInt32},
 		{"max-concurrent-streams", &l.streams, 1, math.MaxInt32},
+		{"max-streams", &l.allStreams, 0, math.MaxInt32},
+		{"max-client-memory", &l.clientMemory, 0, math.MaxInt32},
 		{"max-header-bytes", &l.headerBytes, minHeaderBytes, maxHeaderBytes},
 		{"max-body-bytes", &l.bodyBytes, 1, maxBodyBytes},
 		{"header-timeout", (*uint)(&l.headerTimeout), 1, math.MaxInt32},
@@ -111,7 +118,7 @@ func (l *limitFlags) limits() Limits {
 		Connections: int(l.connections), Watchers: int64(l.watchers), Streams: int(l.streams), RPCStreams: int(l.streams),
 		HeaderBytes: int(l.headerBytes), BodyBytes: int64(l.bodyBytes),
 		HeaderTimeout: l.headerTimeout.duration(), IdleTimeout: l.idleTimeout.duration(), RequestTimeout: l.requestTimeout.duration(),
-		Memory: int64(l.memory) << 20,
+		Memory: int64(l.memory) << 20, ClientMemory: int64(l.clientMemory) << 20, AllStreams: int64(l.allStreams),
 	}
 }
 

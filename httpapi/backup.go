@@ -66,6 +66,9 @@ func (h *handler) serveSnapshot(w http.ResponseWriter, r *http.Request) {
 	if r.Method == http.MethodHead {
 		return
 	}
+	if b, ok := b.(interface{ Outgrown() bool }); ok { // it keeps the v3 database from reusing space
+		defer h.budget.Account(r.Context()).CutWhen("it reads a backup too slowly", b.Outgrown)()
+	}
 	if _, err := b.WriteTo(&paced{w, http.NewResponseController(w)}); err != nil {
 		h.log.Info("a snapshot was not taken to its end", zap.String("remote", r.RemoteAddr), zap.Error(err))
 		panic(http.ErrAbortHandler) // it must not look whole

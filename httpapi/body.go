@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"pando/internal/budget"
 	"pando/store"
 )
 
@@ -29,7 +30,28 @@ var chunks = sync.Pool{New: func() any { return new([chunkSize]byte) }}
 // request has been answered.
 type body struct {
 	reserved int64
-	budget   *budget
+	budget   *allowance // of all bodies, within the shared one
+	shared   *budget.Budget
+	hold     *budget.Hold // nil until the body takes memory
+	// The request, from read on.
+	w http.ResponseWriter
+	r *http.Request
+}
+
+// take reserves n more bytes.
+func (b *body) take(n int64) error {
+	if !b.budget.take(n) {
+		return &Failure{Status: http.StatusServiceUnavailable, Cause: causeTooMany}
+	}
+	if b.hold == nil {
+		b.hold = &budget.Hold{Account: b.shared.Account(b.r.Context())}
+	}
+	if b.hold.Take(n) != nil {
+		b.budget.give(n)
+		return overBudget(b.w, budget.ErrMemory, causeTooMany)
+	}
+	b.reserved += n
+	return nil
 }
 
 func (b *body) release() { b.giveBack(b.reserved) }
@@ -39,6 +61,7 @@ func (b *body) giveBack(n int64) {
 	if n > 0 {
 		b.reserved -= n
 		b.budget.give(n)
+		b.hold.Give(n)
 	}
 }
 
@@ -55,6 +78,7 @@ func awaitsBody(r *http.Request) bool {
 // announced. A body that breaks off is an error. A client that is too slow loses its connection:
 // read panics.
 func (b *body) read(w http.ResponseWriter, r *http.Request, max int64) (string, error) {
+	b.w, b.r = w, r
 	if r.ContentLength == 0 {
 		return "", nil
 	}
@@ -70,7 +94,14 @@ func (b *body) read(w http.ResponseWriter, r *http.Request, max int64) (string, 
 		}
 		return "", tooLarge()
 	}
-	return b.collect(sent.next, max)
+	return b.collect(func() ([]byte, error) {
+		if b.hold != nil {
+			b.hold.Account.Moved(chunkSize)
+			b.hold.Account.Await(budget.Everything)
+			defer b.hold.Account.Await(-budget.Everything)
+		}
+		return sent.next()
+	}, max)
 }
 
 // collect returns all that next gives until io.EOF, up to max bytes. Text longer than a chunk takes
@@ -87,10 +118,9 @@ func (b *body) collect(next func() ([]byte, error), max int64) (string, error) {
 		}
 		if text.Len()+len(chunk) > text.Cap() {
 			grow := int64(text.Cap() + len(chunk)) // as Grow does
-			if !b.budget.take(grow) {
-				return "", &Failure{Status: http.StatusServiceUnavailable, Cause: causeTooMany}
+			if err := b.take(grow); err != nil {
+				return "", err
 			}
-			b.reserved += grow
 			text.Grow(len(chunk))
 		}
 		text.Write(chunk)

@@ -12,6 +12,7 @@ import (
 
 	"pando/auth"
 	"pando/internal/access"
+	"pando/internal/budget"
 	"pando/slowlog"
 )
 
@@ -26,9 +27,9 @@ type handler struct {
 	router    http.Handler
 	clusterID []string // the header's value
 	limits    Limits
-	bodies    budget
-	watchers  budget
-	backups   budget
+	bodies    allowance
+	budget    *budget.Budget
+	backups   allowance
 	alarms    func() Alarms
 
 	observer     Observer
@@ -55,6 +56,14 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		startReadDeadline(w)
 	}
 	h.cors.set(w.Header(), r)
+	if r.ProtoMajor > 1 {
+		account := h.budget.Account(r.Context())
+		if account.OpenStream() != nil {
+			h.fail(w, r, overBudget(w, budget.ErrStreams, causeTooMany))
+			return
+		}
+		defer account.CloseStream()
+	}
 	if r.Method == http.MethodOptions {
 		return // 200 without a body, for any path
 	}

@@ -28,10 +28,10 @@ var newline = []byte{'\n'}
 var errLongHeads = &net.OpError{Op: "read", Err: errors.New("httpapi: too many long heads at a time")}
 
 // Heads bounds the memory of the heads of all requests on a port.
-type Heads struct{ budget budget }
+type Heads struct{ budget allowance }
 
 // NewHeads returns the Heads of one port.
-func NewHeads() *Heads { return &Heads{budget{limit: headBudget}} }
+func NewHeads() *Heads { return &Heads{allowance{limit: headBudget}} }
 
 // Head counts what one connection takes for the head of its request. The listener makes one for
 // each connection.

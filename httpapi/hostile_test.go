@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"pando/internal/budget"
 	"pando/test/harness/server"
 )
 
@@ -50,9 +51,8 @@ func TestTheDeepestKeyIsServed(t *testing.T) {
 
 // TestWatchesTakeWhatTheirPathsNeed: a path of eight kilobytes can take three hundred of them in the tree of watched paths.
 func TestWatchesTakeWhatTheirPathsNeed(t *testing.T) {
-	g := newRig(t, Options{})
-	watchers := &g.handler.(*handler).watchers
-	watchers.limit = 1000
+	watchers := budget.New(budget.Options{Watchers: 1000})
+	g := newRig(t, Options{Budget: watchers})
 	addr := g.listen(t)
 	for _, path := range []string{strings.Repeat("/a", maxDepth-1), "/" + strings.Repeat("a", 400_000)} {
 		var open []*client
@@ -75,20 +75,20 @@ func TestWatchesTakeWhatTheirPathsNeed(t *testing.T) {
 			}
 			open = append(open, c)
 		}
-		if used := watchers.used.Load(); used < 300 {
+		if used := watchers.Usage().Used.Watchers; used < 300 {
 			t.Errorf("they count for %d", used)
 		}
 		for _, c := range open {
 			c.Close()
 		}
 		server.Await(t, "all of it is given back", time.Minute, func() error {
-			if used := watchers.used.Load(); used != 0 {
+			if used := watchers.Usage().Used.Watchers; used != 0 {
 				return fmt.Errorf("%d", used)
 			}
 			return nil
 		})
 	}
-	watchers.limit = 1
+	addr = newRig(t, Options{Budget: budget.New(budget.Options{Watchers: 1})}).listen(t)
 	if resp := dial(t, addr).get("/v2/keys" + strings.Repeat("/a", maxDepth) + "?wait=true"); resp.StatusCode != 200 {
 		t.Error("where there is room for one watch, that may be any:", resp.Status)
 	}

@@ -25,7 +25,7 @@ func (h *handler) serveKey(w http.ResponseWriter, r *http.Request, key string) {
 		return
 	}
 	p := progress{started: h.now()}
-	f := form{body: body{budget: &h.bodies}}
+	f := form{body: body{budget: &h.bodies, shared: h.budget}}
 	defer f.release()
 	c, err := h.parseRequest(w, r, key, &f, &p)
 	var a *additions

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"pando/internal/budget"
 )
 
 const (
@@ -84,14 +86,20 @@ func NewHTTPServer(h http.Handler, log *zap.Logger, l Limits) *http.Server {
 // causeTooManyWatchers is the cause of the error for a watch beyond Limits.Watchers.
 const causeTooManyWatchers = "etcdserver: too many watchers"
 
-// budget is an amount of bytes, or of watches, that requests take from and give back to. Any
+// overBudget is the failure for a refusal. Clients compare the cause, so a header names the flag.
+func overBudget(w http.ResponseWriter, r *budget.Refusal, cause string) error {
+	w.Header().Set("X-Pando-Limit", r.Flag)
+	return &Failure{Status: http.StatusServiceUnavailable, Cause: cause}
+}
+
+// allowance is an amount of bytes, or of backups, that requests take from and give back to. Any
 // goroutine may use it.
-type budget struct {
+type allowance struct {
 	limit int64
 	used  atomic.Int64
 }
 
-func (b *budget) take(n int64) bool {
+func (b *allowance) take(n int64) bool {
 	if b.used.Add(n) > b.limit {
 		b.used.Add(-n)
 		return false
@@ -99,4 +107,4 @@ func (b *budget) take(n int64) bool {
 	return true
 }
 
-func (b *budget) give(n int64) { b.used.Add(-n) }
+func (b *allowance) give(n int64) { b.used.Add(-n) }

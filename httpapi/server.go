@@ -12,6 +12,7 @@ import (
 	"pando/auth"
 	"pando/eventhistory"
 	"pando/internal/access"
+	"pando/internal/budget"
 	"pando/slowlog"
 	"pando/store"
 )
@@ -109,6 +110,8 @@ type Options struct {
 	OpenV3 func(ctx context.Context) error
 	// Alarms is asked by /health and /readyz; nil: there are none.
 	Alarms func() Alarms
+	// Budget is shared with the v3 API, and replaces Limits.Watchers; nil: the handler has its own.
+	Budget *budget.Budget
 	// Pprof serves the profiles of the process below /debug/pprof.
 	Pprof bool
 	// Now is the clock that a TTL begins at and that remaining TTLs are shown by; nil is time.Now.
@@ -139,6 +142,9 @@ func New(s Server, o Options) http.Handler {
 	if o.Limits == (Limits{}) {
 		o.Limits = DefaultLimits()
 	}
+	if o.Budget == nil {
+		o.Budget = budget.New(budget.Options{Watchers: o.Limits.Watchers, Logger: o.Logger})
+	}
 	h := &handler{
 		server:    s,
 		auth:      o.Auth,
@@ -152,9 +158,9 @@ func New(s Server, o Options) http.Handler {
 		cors:      newCORS(o.CORS),
 		clusterID: []string{hexID(s.ClusterID())},
 		limits:    o.Limits,
-		bodies:    budget{limit: bodyBudget},
-		watchers:  budget{limit: o.Limits.Watchers},
-		backups:   budget{limit: maxBackups},
+		bodies:    allowance{limit: bodyBudget},
+		budget:    o.Budget,
+		backups:   allowance{limit: maxBackups},
 
 		openV3:        o.OpenV3,
 		backup:        o.Backup,

@@ -9,6 +9,7 @@ import (
 	"pando/auth"
 	"pando/eventhistory"
 	"pando/internal/access"
+	"pando/internal/budget"
 	"pando/store"
 )
 
@@ -35,10 +36,11 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 	if len(targets) == 0 {
 		targets = []eventhistory.Target{{Path: c.Path, Recursive: c.Recursive}}
 	}
-	response := &watchResponse{budget: &h.watchers, cost: watchCost(&h.watchers, targets), path: c.Path, stream: c.Stream}
-	if !response.budget.take(response.cost) {
-		return &Failure{Status: http.StatusServiceUnavailable, Cause: causeTooManyWatchers}
+	cost, err := h.budget.OpenWatch(pathMemory(targets))
+	if err != nil {
+		return overBudget(w, budget.ErrWatchers, causeTooManyWatchers)
 	}
+	response := &watchResponse{budget: h.budget, cost: cost, path: c.Path, stream: c.Stream}
 	if !loggedIn {
 		response.guard = h.guard
 	}
@@ -50,7 +52,6 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 	if a != nil {
 		response.marks = newBookmarks(a, wake)
 	}
-	var err error
 	stream := c.Stream || response.marks.filters() // an event that is left out must not end the watch
 	response.watcher, err = h.server.Watch(targets, stream, c.Since, wake)
 	if cleared := response.marks.goesOnAfter(err); cleared != nil {
@@ -58,7 +59,7 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 	}
 	if err != nil {
 		response.marks.stop()
-		response.budget.give(response.cost)
+		response.budget.CloseWatch(response.cost)
 		return err
 	}
 	h.setHeaders(w, response.watcher.StartIndex(), h.server.View())
@@ -76,7 +77,7 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 // watchResponse is the response to a watch. Nothing else of the request is kept while it waits:
 // with HTTP/2, a few bytes of a compressed head can take a megabyte here.
 type watchResponse struct {
-	budget  *budget // that cost was taken from
+	budget  *budget.Budget // that cost was taken from
 	cost    int64
 	watcher *eventhistory.Watcher
 	path    string
@@ -94,24 +95,19 @@ func (wr *watchResponse) withholds(e *eventhistory.Event) bool {
 func (wr *watchResponse) close() {
 	wr.watcher.Close()
 	wr.marks.stop()
-	wr.budget.give(wr.cost)
+	wr.budget.CloseWatch(wr.cost)
 }
 
-// The memory in bytes that a waiting watch takes, and that package eventhistory takes for each
-// element of its path that no other watch shares.
-const (
-	watchMemory = 2 << 10
-	pointMemory = 80
-)
+// pointMemory is how many bytes package eventhistory takes for each element of a watched path that
+// no other watch shares.
+const pointMemory = 80
 
-// watchCost is how much of the budget a watch takes: 1, and 1 more for each watchMemory bytes of
-// its paths. It never exceeds the whole budget.
-func watchCost(watchers *budget, targets []eventhistory.Target) int64 {
-	memory := 0
+// pathMemory is how many bytes the paths of a watch take.
+func pathMemory(targets []eventhistory.Target) (memory int) {
 	for _, t := range targets {
 		memory += len(t.Path) + pointMemory*strings.Count(t.Path, "/")
 	}
-	return min(int64(1+memory/watchMemory), watchers.limit)
+	return memory
 }
 
 // writeEvents writes the events that have happened, and returns true after the last one. It never

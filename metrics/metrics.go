@@ -11,6 +11,8 @@ import (
 
 // Metrics counts and times what a server does. Its methods may be called from any goroutine.
 type Metrics struct {
+	registry *prometheus.Registry
+
 	handler http.Handler
 
 	requests    requests
@@ -69,7 +71,7 @@ func New(version string, span func() (oldest, last uint64), read func() State) *
 		leaderChanges:  f.counter("etcd_server_leader_changes_seen_total", "How often another leader, or one again, was learned."),
 	}
 	m.requests.slots = map[string]*route{}
-	m.history.span = span
+	m.registry, m.history.span = registry, span
 	f.histogram("etcd_snapshot_save_marshalling_durations_seconds", "Always empty: a snapshot is streamed, and never in memory as a whole.", etcdBuckets)
 	f.unused()
 	registry.MustRegister(

@@ -9,6 +9,7 @@ import (
 
 	"pando/config"
 	"pando/httpapi"
+	"pando/internal/budget"
 )
 
 // keepAlive is how often the system asks whether a silent client is still there
@@ -101,6 +102,8 @@ type limitedConn struct {
 	end    *time.Timer // of one too many; nil if it may stay
 	once   sync.Once
 	closed atomic.Bool
+	// account is set before net/http serves the connection.
+	account *budget.Account
 	// unread is what package front has read of a request that it has handed on.
 	unread []byte
 }
@@ -151,6 +154,9 @@ func (c *limitedConn) Close() error {
 			c.end.Stop()
 		}
 		c.head.Close()
+		if c.account != nil {
+			c.account.Close()
+		}
 		<-c.slot
 	})
 	return err

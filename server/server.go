@@ -19,6 +19,7 @@ import (
 	"pando/front"
 	"pando/httpapi"
 	"pando/internal/access"
+	"pando/internal/budget"
 	"pando/internal/equal"
 	"pando/internal/machine"
 	"pando/metrics"
@@ -46,6 +47,7 @@ type server struct {
 	first   bool // the data directory was empty
 	peers   *peers
 	equal   *equal.Checker
+	budget  *budget.Budget
 	metrics *metrics.Metrics
 	syncs   syncTimes
 	// transport is the way to the other members; peers decides who they are.
@@ -99,6 +101,7 @@ func start(cfg *config.Config, o Options) (*server, error) {
 		open:  make(chan struct{}), restricted: make(chan struct{}), elected: make(chan struct{}, 1),
 	}
 	s.metrics = metrics.New(config.Version, s.store.Hub().Span, s.state)
+	s.budget = s.newBudget()
 	s.life, s.cancel = context.WithCancel(noContext)
 	s.peers = newPeers(s.store, s.log)
 	s.equal = s.newChecker()
@@ -136,14 +139,13 @@ func start(cfg *config.Config, o Options) (*server, error) {
 func (s *server) serveAPI(api http.Handler) {
 	limits := portLimits(s.cfg)
 	api = httpapi.WithHosts(s.cfg.Hosts, s.serveV3(api))
-	s.clientPort = httpapi.NewHTTPServer(api, s.log, limits)
-	reportRefused(s.clientPort, s.certs.clients)
+	s.clientPort = s.newClientPort(api, limits)
 	s.front = front.New(api, front.Options{
 		HeaderTimeout: limits.HeaderTimeout, IdleTimeout: limits.IdleTimeout, BodyTimeout: bodyTimeout,
 		HeaderBytes: limits.HeaderBytes, Logger: s.logs.Named(logAPI),
 		Brief: s.isBrief, Held: func() { s.node.Drive() },
-		Elsewhere: func(path string) bool { // what lasts as long as asked for: profiles, and watches of the v3 API
-			return strings.HasPrefix(path, "/debug/") || v3.InJSON(path)
+		Elsewhere: func(path string) bool { // what lasts as long as asked for: profiles, backups, and watches of the v3 API
+			return strings.HasPrefix(path, "/debug/") || path == "/v2/snapshot" || v3.InJSON(path)
 		},
 	})
 	others := s.front.Others()
@@ -240,6 +242,7 @@ func (s *server) Close() error {
 	s.equal.Close()
 	ctx, cancel := context.WithTimeout(noContext, drain)
 	defer cancel()
+	defer context.AfterFunc(ctx, s.budget.CutStreams)() // closing TLS would wait for each client
 	s.handOver(ctx)
 	s.store.StopWatches()
 	s.v3.close()

@@ -96,14 +96,12 @@ func (l *rpcListener) Addr() net.Addr { return &net.TCPAddr{} }
 
 // serveRPC serves the listeners on which only gRPC is spoken.
 func (s *server) serveRPC(limits httpapi.Limits) {
-	limits.Streams = s.cfg.Limits.RPCStreams
 	for _, l := range s.clients {
 		if !l.onlyRPC {
 			continue
 		}
 		if s.rpcPort == nil {
-			s.rpcPort = httpapi.NewHTTPServer(http.HandlerFunc(s.answerRPC), s.log, limits)
-			reportRefused(s.rpcPort, s.certs.clients)
+			s.rpcPort = s.newClientPort(http.HandlerFunc(s.answerRPC), limits)
 		}
 		s.log.Info("serving gRPC requests on " + l.url())
 		if l.secure {

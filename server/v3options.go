@@ -24,6 +24,6 @@ func (s *server) v3Options() v3.Options {
 		Verify: func(ctx context.Context, user, address string, check func() bool) error {
 			return s.auth.Verify(ctx, auth.Credentials{User: user, From: address}, check)
 		},
-		Store: s.store, Guard: s.guard, Logger: s.logs.Named(logV3),
+		Store: s.store, Budget: s.budget, Guard: s.guard, Logger: s.logs.Named(logV3),
 	}
 }

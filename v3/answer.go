@@ -9,6 +9,8 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"pando/internal/budget"
 )
 
 // The ranges of a transaction may read every key once and answerMargin more, but no more than
@@ -22,6 +24,19 @@ const (
 type answerBudget struct {
 	left     int64 // bytes
 	exceeded bool  // a range was left out, so the answer must not be sent
+
+	// The answers of a batch of entries are all in memory before any call gets its own.
+	hold    *budget.Hold // nil if the transaction only reads
+	refusal error        // of hold
+}
+
+func (b *answerBudget) spend(bytes int64) {
+	if b.left -= bytes; b.hold == nil || bytes == 0 {
+		return
+	}
+	if b.refusal = b.hold.Take(bytes); b.refusal != nil {
+		b.left, b.exceeded = -1, true
+	}
 }
 
 func (d *Database) newAnswerBudget() *answerBudget {
@@ -35,11 +50,15 @@ func isRange(op *pb.RequestOp) bool { return op.GetRequestRange() != nil }
 
 const answerTooLarge = "etcdserver: the answer of the transaction is too large: ask for fewer ranges"
 
-// errAnswerLost is the answer to a transaction in the log whose budget was exceeded. The budget
+// lost is the answer to a transaction in the log whose budget was exceeded. The budget
 // differs between members, so it must not decide what is written.
-func errAnswerLost(done *pb.TxnResponse) error {
+func (b *answerBudget) lost(done *pb.TxnResponse) error {
+	why := answerTooLarge
+	if b.refusal != nil {
+		why = b.refusal.Error()
+	}
 	return status.Errorf(codes.ResourceExhausted, "%s. It was carried out (succeeded: %t, revision %d)",
-		answerTooLarge, done.Succeeded, done.Header.Revision)
+		why, done.Succeeded, done.Header.Revision)
 }
 
 // boundedTxn is a transaction whose range operations find nothing once the budget is used up.
@@ -57,9 +76,11 @@ func (t boundedTxn) Range(ctx context.Context, key, end []byte, o mvcc.RangeOpti
 	}
 	found, err := t.TxnWrite.Range(ctx, key, end, o)
 	if err == nil && o.WithTotalCount {
+		var size int64
 		for _, kv := range found.KVs {
-			t.budget.left -= int64(len(kv.Key) + len(kv.Value) + itemOverhead)
+			size += int64(len(kv.Key) + len(kv.Value) + itemOverhead)
 		}
+		t.budget.spend(size)
 	}
 	return found, err
 }
@@ -77,7 +98,7 @@ func (k boundedKV) Read(mode mvcc.ReadTxMode, trace *traceutil.Trace) mvcc.TxnRe
 
 // readTxn answers a transaction that only reads.
 func (s *Server) readTxn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
-	kv := boundedKV{s.kv(), s.db.newAnswerBudget()}
+	kv := boundedKV{s.chargedKV(), s.db.newAnswerBudget()}
 	answer, _, err := txn.Txn(ctx, s.log, r, false, kv, nil, false) // it needs no leases
 	if kv.budget.exceeded {
 		return nil, status.Error(codes.ResourceExhausted, answerTooLarge)

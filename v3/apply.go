@@ -6,6 +6,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 	"go.etcd.io/etcd/server/v3/etcdserver/apply"
 
+	"pando/internal/budget"
 	"pando/share"
 )
 
@@ -52,12 +53,13 @@ func (d *Database) Apply(index, term uint64, data []byte, wanted bool) (id uint6
 func (d *Database) execute(r *pb.InternalRaftRequest, wanted bool) *apply.Result {
 	request := &apply.InternalRaftRequestWrapper{InternalRaftRequest: r}
 	if r.Txn != nil {
-		_, asked := d.asked.Load(r.GetHeader().GetID())
+		hold, asked := d.asked.Load(r.GetHeader().GetID())
+		d.entry.answer.hold, _ = hold.(*budget.Hold)
 		request.SkipRangeExecution = !wanted || !asked
 	}
 	done := d.applier.Apply(request, membership.ApplyBoth)
 	if answer, ok := done.Resp.(*pb.TxnResponse); ok && d.entry.answer.exceeded {
-		return &apply.Result{Err: errAnswerLost(answer)}
+		return &apply.Result{Err: d.entry.answer.lost(answer)}
 	}
 	return done
 }

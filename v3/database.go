@@ -59,6 +59,7 @@ type Database struct {
 
 	defragmenting atomic.Int32 // calls under way; see ErrDefragmenting
 
+	images  images
 	closing sync.WaitGroup // files that were replaced, and are still read
 	disk    disk
 	stop    chan struct{} // closed by Stop

@@ -38,6 +38,9 @@
 //	decode.go     what keeps every entry readable
 //	keyfile.go    the file as mvcc sees it: compaction spares recreated keys
 //	watch.go      watches
+//	watchfeed.go  their events, and pausing them while a client does not read
+//	watchsend.go  sending events within the budget
+//	charge.go     charging ranges and transactions to the budget
 //	lease.go      leases
 //	primary.go    the leader counts their time and ends them
 //	keepalive.go  a client's stream of renewals
@@ -60,7 +63,9 @@
 //	alarm.go      alarms
 //	digest.go     the hash by which members are compared
 //	quarantine.go what a member that differs still answers
-//	maintenance.go  status, hashes, snapshots and defragmentation
+//	maintenance.go  status, hashes and defragmentation
+//	snapshot.go   sending the database to a client
+//	image.go      readers of the whole file, which must not hold up writes
 //	cluster.go    the members, and who leads
 //	inside.go     the server's own client, for locks, elections and the gateway
 //	gateway.go    the API in JSON

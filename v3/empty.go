@@ -47,8 +47,10 @@ func (noKeysRead) Range(_ context.Context, _, _ []byte, o mvcc.RangeOptions) (*m
 // image is the database as it is now, for a client to keep. One that is not there yet is empty.
 func (d *Database) image() (pages backend.Snapshot, err error) {
 	if d.IsOpen() {
-		d.withFile(func(b backend.Backend) { pages = b.Snapshot() })
-		return pages, nil
+		return d.images.take(func() backend.Snapshot {
+			d.withFile(func(b backend.Backend) { pages = b.Snapshot() })
+			return pages
+		}), nil
 	}
 	file, err := os.CreateTemp(filepath.Dir(d.path), "empty-*.snap.tmp") // a start removes what ends so
 	if err != nil {

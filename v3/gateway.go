@@ -17,8 +17,12 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/grpclog"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
+
+	"pando/internal/budget"
+	"pando/internal/rpcmeter"
 )
 
 const (
@@ -51,16 +55,25 @@ func (s *Server) Gateway() http.Handler {
 		gw.RegisterKVHandler, gw.RegisterWatchHandler, gw.RegisterLeaseHandler, gw.RegisterClusterHandler, gw.RegisterMaintenanceHandler,
 		gw.RegisterAuthHandler, lock.RegisterLockHandler, election.RegisterElectionHandler,
 	} {
-		if err := register(s.life, mux, s.inside); err != nil {
+		if err := register(s.life, mux, s.rpc.Inside()); err != nil {
 			panic(err) // a route cannot be read
 		}
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, err := readBody(w, r, s.options.jsonBytes())
+		relay, r, err := s.rpc.Relay(w, r)
+		if err != nil {
+			refuseInJSON(w, err)
+			return
+		}
+		defer relay.Close()
+		body, err := readBody(relay, r, s.options.jsonBytes())
 		var tooLong *http.MaxBytesError
 		switch {
 		case errors.As(err, &tooLong):
 			http.Error(w, `{"error":"etcdserver: request is too large","code":3,"message":"etcdserver: request is too large"}`, http.StatusBadRequest)
+			return
+		case errors.Is(err, budget.ErrMemory):
+			refuseInJSON(w, err)
 			return
 		case err != nil:
 			panic(http.ErrAbortHandler) // it broke off, so nothing may be done
@@ -69,18 +82,31 @@ func (s *Server) Gateway() http.Handler {
 		if rest, beta := strings.CutPrefix(r.URL.Path, betaPath); beta {
 			r.URL.Path = gatewayPath + rest
 		}
-		mux.ServeHTTP(w, r)
+		mux.ServeHTTP(relay, r)
 	})
 }
 
 // readBody reads the whole body before anything is done. What a stream is asked for stands in its body, too.
-func readBody(w http.ResponseWriter, r *http.Request, most int64) ([]byte, error) {
+func readBody(w *rpcmeter.Relay, r *http.Request, most int64) ([]byte, error) {
 	c := http.NewResponseController(w)
 	if err := c.SetReadDeadline(time.Now().Add(bodyTimeout)); err != nil {
 		return nil, err
 	}
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, most))
-	return body, errors.Join(err, c.SetReadDeadline(time.Time{}))
+	body, err := w.ReadAll(http.MaxBytesReader(w.Unwrap(), r.Body, most))
+	if err != nil {
+		return nil, err // the deadline stays: net/http reads on before it answers
+	}
+	// The decoder copies the text twice, and makes a message of each object.
+	decoded := 3*len(body) + partOverhead*bytes.Count(body, []byte("{"))
+	return body, errors.Join(w.Take(int64(decoded)), c.SetReadDeadline(time.Time{}))
+}
+
+// refuseInJSON answers as the gateway does for the status ResourceExhausted.
+func refuseInJSON(w http.ResponseWriter, why error) {
+	text, _ := new(asEtcd35).Marshal(status.New(codes.ResourceExhausted, why.Error()).Proto()) // two strings
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(http.StatusTooManyRequests)
+	_, _ = w.Write(text) // the client may have gone
 }
 
 // failure is a gRPC status as a message.

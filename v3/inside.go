@@ -3,8 +3,6 @@ package v3
 import (
 	"context"
 	"crypto/subtle"
-	"math"
-	"net"
 	"strings"
 	"time"
 
@@ -13,37 +11,14 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
-	"google.golang.org/grpc/test/bufconn"
 )
-
-// insideNetwork is where the inner client's address is, and nobody else's.
-const insideNetwork = "bufconn"
-
-// insideBuffer is how many bytes may be on their way to the server from within, and as many back.
-const insideBuffer = 64 << 10
-
-// connectInside returns a connection to the server from within the process, for the services that stand on the others: locks,
-// elections and the JSON gateway. Nothing is sent before it is used. The server has to accept from the listener.
-func connectInside() (*grpc.ClientConn, net.Listener) {
-	l := bufconn.Listen(insideBuffer)
-	conn, err := grpc.NewClient("passthrough:///inside",
-		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return l.DialContext(ctx) }),
-		grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32), grpc.MaxCallSendMsgSize(math.MaxInt32)),
-	)
-	if err != nil {
-		panic(err) // the target above cannot be read
-	}
-	return conn, l
-}
 
 // renewalTimeout is how long a lock waits for the first answer about its lease.
 const renewalTimeout = 5 * time.Second
 
-// clientInside is etcd's client on that connection, with what locks and elections need of it.
+// clientInside is etcd's client on the inner connection, with what locks and elections need of it.
 func clientInside(conn *grpc.ClientConn) *clientv3.Client {
 	c := clientv3.NewCtxClient(context.Background())
 	c.KV = clientv3.NewKVFromKVClient(pb.NewKVClient(conn), c)

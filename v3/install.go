@@ -66,4 +66,4 @@ func (d *Database) reopen() error {
 }
 
 // Pages returns the database as it is now. It has to be closed before the Database is.
-func (d *Database) Pages() snapshot.Database { return d.backend().Snapshot() }
+func (d *Database) Pages() snapshot.Database { return d.images.take(d.backend().Snapshot) }

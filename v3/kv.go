@@ -23,7 +23,7 @@ func (s *Server) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRespon
 	err := s.permitted(ctx, func(users auth.AuthStore, who *auth.AuthInfo) error {
 		return users.IsRangePermitted(who, r.Key, r.RangeEnd)
 	}, func() (err error) {
-		found, _, err = txn.Range(ctx, s.log, s.kv(), r, true)
+		found, _, err = txn.Range(ctx, s.log, s.chargedKV(), r, true)
 		return err
 	})
 	if err != nil {

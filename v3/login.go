@@ -20,6 +20,8 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
+
+	"pando/internal/rpcmeter"
 )
 
 const (
@@ -172,7 +174,7 @@ func from(ctx context.Context) string {
 	if !ok {
 		return ""
 	}
-	if client.Addr.Network() == insideNetwork {
+	if client.Addr.Network() == rpcmeter.InsideNetwork {
 		if all := metadata.ValueFromIncomingContext(ctx, "x-forwarded-for"); len(all) > 0 {
 			last := all[len(all)-1]
 			return strings.TrimSpace(last[strings.LastIndex(last, ",")+1:])

@@ -1,11 +1,8 @@
 package v3
 
 import (
-	"bytes"
 	"context"
-	"crypto/sha256"
 	"fmt"
-	"hash"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/storage/backend"
@@ -64,52 +61,23 @@ func (m *maintenanceServer) Hash(context.Context, *pb.HashRequest) (*pb.HashResp
 }
 
 // Defragment makes the file as small as what is in it. Writes of both APIs wait until it is done.
-func (m *maintenanceServer) Defragment(context.Context, *pb.DefragmentRequest) (*pb.DefragmentResponse, error) {
-	if m.s.db.IsOpen() {
+// It is refused while a snapshot is being sent.
+func (m *maintenanceServer) Defragment(ctx context.Context, _ *pb.DefragmentRequest) (*pb.DefragmentResponse, error) {
+	if d := m.s.db; d.IsOpen() {
 		if err := m.s.roomForCopy(); err != nil {
 			return nil, err
 		}
-		m.s.db.defragmenting.Add(1)
-		defer m.s.db.defragmenting.Add(-1)
-		var err error
-		m.s.db.withFile(func(b backend.Backend) { err = b.Defrag() })
+		err := d.images.without(ctx, func() (err error) {
+			d.defragmenting.Add(1)
+			defer d.defragmenting.Add(-1)
+			d.withFile(func(b backend.Backend) { err = b.Defrag() })
+			return err
+		})
 		if err != nil {
 			return nil, asStatus(err)
 		}
 	}
 	return &pb.DefragmentResponse{}, nil // without a header, as from etcd
-}
-
-// Snapshot sends the database as it is now, and its SHA-256 behind it.
-func (m *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenance_SnapshotServer) error {
-	if err := m.s.read(stream.Context(), false); err != nil {
-		return asStatus(err)
-	}
-	image, err := m.s.db.image()
-	if err != nil {
-		return asStatus(err)
-	}
-	defer image.Close()
-	to := &blobs{stream: stream, left: image.Size(), sum: sha256.New()}
-	if _, err := image.WriteTo(to); err != nil {
-		return asStatus(err)
-	}
-	return stream.Send(&pb.SnapshotResponse{Blob: to.sum.Sum(nil), Version: Version})
-}
-
-// blobs sends what is written to it.
-type blobs struct {
-	stream pb.Maintenance_SnapshotServer
-	left   int64
-	sum    hash.Hash
-}
-
-// Write implements io.Writer.
-func (b *blobs) Write(p []byte) (int, error) {
-	b.left -= int64(len(p))
-	b.sum.Write(p)
-	err := b.stream.Send(&pb.SnapshotResponse{RemainingBytes: uint64(max(b.left, 0)), Blob: bytes.Clone(p), Version: Version})
-	return len(p), err
 }
 
 // HashKV is a hash of the keys up to a revision, which is the same on all members.

@@ -9,9 +9,6 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/encoding"
-	_ "google.golang.org/grpc/encoding/proto" // registers the codec that counting wraps
-	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
@@ -150,27 +147,4 @@ func slowCall(ctx *timedContext, method string, request, answer any, err error, 
 		fields = append(fields, zap.Int("bytes", proto.Size(m)))
 	}
 	return fields
-}
-
-// counting is the codec of gRPC, and counts the bytes.
-type counting struct {
-	encoding.CodecV2
-	observer Observer
-}
-
-func countingCodec(o Observer) encoding.CodecV2 {
-	return counting{lenientCodec{encoding.GetCodecV2("proto")}, o}
-}
-
-// Marshal implements encoding.CodecV2.
-func (c counting) Marshal(v any) (mem.BufferSlice, error) {
-	data, err := c.CodecV2.Marshal(v)
-	c.observer.Sent(data.Len())
-	return data, err
-}
-
-// Unmarshal implements encoding.CodecV2.
-func (c counting) Unmarshal(data mem.BufferSlice, v any) error {
-	c.observer.Received(data.Len())
-	return c.CodecV2.Unmarshal(data, v)
 }

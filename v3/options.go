@@ -7,9 +7,13 @@ import (
 
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/encoding"
+	"google.golang.org/grpc/encoding/proto"
 	"google.golang.org/grpc/keepalive"
 
 	"pando/internal/access"
+	"pando/internal/budget"
+	"pando/internal/rpcmeter"
 	"pando/store"
 )
 
@@ -51,6 +55,9 @@ type Options struct {
 	// Guard decides who may do what; nil is one that knows the users of the Database alone.
 	Guard *access.Guard
 
+	// Budget bounds what clients hold, together with those of the v2 API. nil: one with the defaults.
+	Budget *budget.Budget
+
 	Observer Observer
 	Slow     time.Duration // after which a call is logged; 0: none is
 	Logger   *zap.Logger
@@ -65,16 +72,17 @@ func (o *Options) messageBytes() int { return o.RequestBytes + overhead }
 // jsonBytes bounds the body of a request in JSON: as many bytes as the largest gRPC message has in base64.
 func (o *Options) jsonBytes() int64 { return int64(o.messageBytes()) / 3 * 4 }
 
-// streamWorkers is how many goroutines carry out one request after the other (a count). Further requests, and those that last,
-// have one of their own each, whose stack has to grow first: that is a tenth of what a write costs.
-const streamWorkers = 64
-
-// grpc are the options of the gRPC server.
-func (o *Options) grpc() []grpc.ServerOption {
-	all := []grpc.ServerOption{
-		grpc.MaxRecvMsgSize(o.messageBytes()), grpc.MaxSendMsgSize(math.MaxInt32), grpc.MaxConcurrentStreams(uint32(o.Streams)),
-		grpc.NumStreamWorkers(streamWorkers), grpc.WaitForHandlers(true), grpc.ForceServerCodecV2(countingCodec(o.Observer)),
+// meter says how calls are charged to the budget, and counted.
+func (o *Options) meter() rpcmeter.Options {
+	return rpcmeter.Options{
+		Budget: o.Budget, Streams: o.Streams, MessageBytes: o.messageBytes(),
+		Codec: lenientCodec{encoding.GetCodecV2(proto.Name)}, Overhead: decodeOverhead,
+		Sent: o.Observer.Sent, Received: o.Observer.Received,
 	}
+}
+
+// grpc are the further options of the gRPC server.
+func (o *Options) grpc() (all []grpc.ServerOption) {
 	if o.MinPing > 0 {
 		all = append(all, grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: o.MinPing}))
 	}

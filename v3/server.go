@@ -23,6 +23,8 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 
 	"pando/internal/access"
+	"pando/internal/budget"
+	"pando/internal/rpcmeter"
 	"pando/slowlog"
 )
 
@@ -65,14 +67,14 @@ type Server struct {
 	db      *Database
 	options Options
 	log     *zap.Logger
-	rpc     *grpc.Server
+	rpc     *rpcmeter.Server
 	secret  string          // by which its inner client is known
 	life    context.Context // of what the member does by itself; ends when Close begins
 	cancel  context.CancelFunc
 	primary atomic.Uint64                   // the term in which this member counts the time of leases, or 0
 	led     atomic.Pointer[context.Context] // ends when there is no leader; see whileLed
-	inside  *grpc.ClientConn
-	client  *clientv3.Client // on that connection
+	readers *readers
+	client  *clientv3.Client // on the inner connection
 	space   *space           // the database's
 	methods map[string]method
 	slow    *slowlog.Log
@@ -90,10 +92,14 @@ func NewServer(m Member, d *Database, o Options) *Server {
 	if o.Guard == nil {
 		o.Guard = access.New(access.Options{V3: d.Users()})
 	}
+	if o.Budget == nil {
+		o.Budget = budget.New(budget.Options{Data: d.Size, Logger: o.Logger})
+	}
 	s := &Server{member: m, db: d, space: &d.space, options: o, log: o.Logger, secret: rand.Text(), slow: slowlog.New(o.Slow, o.Logger)}
 	s.renewals, s.questions = make(chan *renewal, maxRenewals), make(chan struct{}, maxQuestions)
 	s.life, s.cancel = context.WithCancel(context.WithValue(context.Background(), ownKey{}, true))
-	s.rpc = grpc.NewServer(append(o.grpc(),
+	s.readers = newReaders()
+	s.rpc = rpcmeter.New(o.meter(), append(o.grpc(),
 		grpc.ChainUnaryInterceptor(s.observeUnary, s.quarantineUnary, s.admitUnary),
 		grpc.ChainStreamInterceptor(s.observeStream, s.quarantineStream, s.admitStream))...)
 	pb.RegisterKVServer(s.rpc, s)
@@ -103,15 +109,14 @@ func NewServer(m Member, d *Database, o Options) *Server {
 	pb.RegisterClusterServer(s.rpc, &clusterServer{s: s})
 	pb.RegisterAuthServer(s.rpc, &authServer{s: s})
 	grpc_health_v1.RegisterHealthServer(s.rpc, &healthServer{s: s})
-	conn, calls := connectInside()
-	s.inside, s.client = conn, clientInside(conn)
+	s.client = clientInside(s.rpc.Inside())
 	v3lockpb.RegisterLockServer(s.rpc, v3lock.NewLockServer(s.client))
 	v3electionpb.RegisterElectionServer(s.rpc, v3election.NewElectionServer(s.client))
 	s.observeMethods()
 	led := context.Background() // until followLeaders has looked
 	s.led.Store(&led)
 	s.wg.Go(s.followLeaders)
-	s.wg.Go(func() { _ = s.rpc.Serve(calls) }) // until the server stops
+	s.rpc.Start()
 	s.wg.Go(s.endLeases)
 	s.wg.Go(s.renewLeases)
 	s.wg.Go(s.compactAlone)
@@ -128,7 +133,6 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.rpc.Serve
 func (s *Server) Close() {
 	s.cancel()
 	_ = s.client.Close() // which waits for its goroutines
-	_ = s.inside.Close()
 	s.rpc.Stop()
 	s.wg.Wait()
 }
@@ -179,7 +183,9 @@ func (s *Server) write(ctx context.Context, r *pb.InternalRaftRequest) (*apply.R
 		return nil, err
 	}
 	if anyOp(r.Txn, isRange) {
-		s.db.asked.Store(r.Header.ID, nil)
+		hold := s.newHold(ctx) // until the call takes the answer over
+		defer hold.Close()
+		s.db.asked.Store(r.Header.ID, hold)
 		defer s.db.asked.Delete(r.Header.ID)
 	}
 	done, took, err := s.member.ProposeV3(ctx, r.Header.ID, data)

@@ -1,17 +1,16 @@
 package v3
 
 import (
-	"context"
 	"errors"
 	"io"
-	"slices"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
-	"google.golang.org/protobuf/proto"
+
+	"pando/internal/rpcmeter"
 )
 
 // noWatcher is the ID in answers that are about none, or about all.
@@ -28,10 +27,10 @@ type watches struct {
 	stream   pb.Watch_WatchServer
 	requests chan *pb.WatchRequest
 
-	events  mvcc.WatchStream // nil while there is no database
-	changes <-chan mvcc.WatchResponse
-	early   []*pb.WatchCreateRequest // those that wait for it
-	byID    map[mvcc.WatchID]*watcher
+	call   *rpcmeter.Call
+	feed   *feed
+	byID   map[int64]*watcher
+	nextID int64 // from which one is chosen for a client that names none
 
 	asks int              // how often progress may still be asked for, for a client that has asked once
 	ask  <-chan time.Time // when to
@@ -39,11 +38,18 @@ type watches struct {
 
 // watcher is what a client wants to see of one watch.
 type watcher struct {
-	key, end            []byte
+	id       int64
+	key, end []byte
+	filters  []mvcc.FilterFunc
+	from     int64        // the revision at which the feed starts it
+	inner    mvcc.WatchID // see feed.running
+	cost     int64        // in the budget
+
 	loggedIn            bool // a user has begun it
 	previous, fragments bool
 	progress            bool // it wants to hear that nothing has happened
 	quiet               bool // nothing was sent since the last time
+	cancelled           bool
 }
 
 // Watch implements pb.WatchServer.
@@ -51,18 +57,26 @@ func (w *watchServer) Watch(stream pb.Watch_WatchServer) error {
 	if err := w.s.member.AwaitV3(stream.Context()); err != nil {
 		return asStatus(err)
 	}
-	all := &watches{s: w.s, stream: stream, requests: make(chan *pb.WatchRequest), byID: map[mvcc.WatchID]*watcher{}}
+	call := rpcmeter.CallOf(stream.Context())
+	all := &watches{
+		s: w.s, stream: stream, requests: make(chan *pb.WatchRequest),
+		call: call, feed: newFeed(call.Account()), byID: map[int64]*watcher{},
+	}
+	defer all.close()
 	broken := make(chan error, 1)
 	go func() { // it ends with the stream, when this method has returned
 		if err := all.receive(); err != nil {
 			broken <- err
 		}
 	}()
-	err := all.serve(broken)
-	if all.events != nil {
-		all.events.Close()
+	return all.serve(broken)
+}
+
+func (w *watches) close() {
+	w.feed.close()
+	for _, watch := range w.byID {
+		w.s.options.Budget.CloseWatch(watch.cost)
 	}
-	return err
 }
 
 // receive hands requests on until the client has no more. Its watches go on then.
@@ -90,6 +104,7 @@ func (w *watches) serve(broken <-chan error) error {
 	opened := w.s.db.Opened()
 	for {
 		var err error
+		fresh, kept := w.feed.next()
 		select {
 		case <-opened:
 			opened = nil
@@ -102,12 +117,14 @@ func (w *watches) serve(broken <-chan error) error {
 			if err == nil {
 				err = w.handle(r)
 			}
-		case e := <-w.changes:
-			err = w.tell(e)
+		case r := <-fresh:
+			err = w.tellFresh(r)
+		case <-kept:
+			err = w.tell(w.feed.pop())
 		case <-w.ask:
 			w.askProgress()
 		case <-progress.C:
-			w.tellProgress()
+			err = w.tellProgress()
 		case err := <-broken:
 			return asStatus(err)
 		case <-w.stream.Context().Done():
@@ -115,52 +132,47 @@ func (w *watches) serve(broken <-chan error) error {
 		case <-w.s.life.Done():
 			return errStopped
 		}
+		if err == nil {
+			err = w.resume()
+		}
 		if err != nil {
 			return err
 		}
 	}
 }
 
-// open begins the watches that were asked for before there was a database. They have seen the first revision.
+// resume starts paused watches again, and repeats a request for progress that their pause has voided.
+func (w *watches) resume() error {
+	err := w.feed.resume()
+	if w.feed.lostProgress && len(w.feed.paused) == 0 {
+		w.feed.lostProgress, w.asks = false, maxAsks
+		w.askProgress()
+	}
+	return err
+}
+
+// open starts the watches that were created before there was a database. They have seen the first revision.
 func (w *watches) open() error {
-	w.events = w.s.db.kv.NewWatchStream()
-	w.changes = w.events.Chan()
-	for _, r := range w.early {
-		r.StartRevision = max(r.StartRevision, firstRevision+1)
-		if _, err := w.watch(r); err != nil {
+	w.feed.source = w.s.db.kv.NewWatchStream()
+	for _, watch := range w.byID {
+		watch.from = max(watch.from, firstRevision+1)
+		if err := w.permit(watch); err != nil {
+			return err
+		}
+		if err := w.feed.start(watch); err != nil {
 			return asStatus(err)
 		}
 	}
-	w.early = nil
 	return nil
 }
 
-// watch begins a watch, if the client may read all of its keys. A user is not asked again while it lasts.
-func (w *watches) watch(r *pb.WatchCreateRequest) (id mvcc.WatchID, err error) {
-	ctx := w.stream.Context()
-	loggedIn, err := w.s.mayWatch(ctx, r)
-	if err != nil {
-		return 0, err
+// permit checks that the client may read all keys of a watch. A user is not asked again while it lasts.
+func (w *watches) permit(watch *watcher) (err error) {
+	if w.feed.source != nil {
+		keys := &pb.WatchCreateRequest{Key: watch.key, RangeEnd: watch.end}
+		watch.loggedIn, err = w.s.mayWatch(w.stream.Context(), keys)
 	}
-	end := r.RangeEnd
-	switch {
-	case len(end) == 0:
-		end = nil // one key
-	case toLast(end):
-		end = []byte{}
-	}
-	id, err = w.events.Watch(ctx, mvcc.WatchID(r.WatchId), r.Key, end, r.StartRevision, filters(r)...)
-	if err == nil {
-		w.register(id, r, loggedIn)
-	}
-	return id, err
-}
-
-func (w *watches) register(id mvcc.WatchID, r *pb.WatchCreateRequest, loggedIn bool) {
-	w.byID[id] = &watcher{
-		key: r.Key, end: r.RangeEnd, loggedIn: loggedIn,
-		previous: r.PrevKv, fragments: r.Fragment, progress: r.ProgressNotify, quiet: true,
-	}
+	return err
 }
 
 // toLast reports whether a range goes to the last key.
@@ -171,29 +183,32 @@ func (w *watches) handle(r *pb.WatchRequest) error {
 	case r.GetCreateRequest() != nil:
 		return w.create(r.GetCreateRequest())
 	case r.GetCancelRequest() != nil:
-		return w.cancel(mvcc.WatchID(r.GetCancelRequest().WatchId))
-	case r.GetProgressRequest() != nil && w.events != nil:
+		return w.cancel(r.GetCancelRequest().WatchId)
+	case r.GetProgressRequest() != nil && w.feed.source != nil:
 		w.asks = maxAsks
 		w.askProgress()
 	case r.GetProgressRequest() != nil:
-		return w.stream.Send(&pb.WatchResponse{Header: w.s.header(0), WatchId: noWatcher})
+		return w.send(&pb.WatchResponse{Header: w.s.header(0), WatchId: noWatcher})
 	}
 	return nil
 }
 
 // cancel ends one watch, also one that a compaction has ended: until then mvcc counts it among those that have to catch up before
 // the client is told how far they are.
-func (w *watches) cancel(id mvcc.WatchID) error {
-	known := w.byID[id] != nil
-	delete(w.byID, id)
-	if w.events != nil {
-		known = w.events.Cancel(id) == nil
-	}
-	w.early = slices.DeleteFunc(w.early, func(r *pb.WatchCreateRequest) bool { return r.WatchId == int64(id) })
-	if !known {
+func (w *watches) cancel(id int64) error {
+	watch := w.byID[id]
+	if watch == nil {
 		return nil
 	}
-	return w.stream.Send(&pb.WatchResponse{Header: w.s.header(0), WatchId: int64(id), Canceled: true})
+	w.remove(watch)
+	return w.send(&pb.WatchResponse{Header: w.s.header(0), WatchId: id, Canceled: true})
+}
+
+func (w *watches) remove(watch *watcher) {
+	watch.cancelled = true
+	w.feed.stop(watch)
+	delete(w.byID, watch.id)
+	w.s.options.Budget.CloseWatch(watch.cost)
 }
 
 // create begins one watch. The answer is sent before anything that the watch sees, because both are sent by this goroutine.
@@ -204,111 +219,57 @@ func (w *watches) create(r *pb.WatchCreateRequest) error {
 	header := w.s.header(0) // a client that loses its connection begins again there, so the watch must not be ahead of it
 	id, err := w.begin(r)
 	if err != nil {
-		return w.stream.Send(&pb.WatchResponse{
+		return w.send(&pb.WatchResponse{
 			Header: header, WatchId: noWatcher, Created: true, Canceled: true, CancelReason: err.Error(),
 		})
 	}
-	return w.stream.Send(&pb.WatchResponse{Header: header, WatchId: int64(id), Created: true})
+	return w.send(&pb.WatchResponse{Header: header, WatchId: id, Created: true})
 }
 
-func (w *watches) begin(r *pb.WatchCreateRequest) (mvcc.WatchID, error) {
-	if r.StartRevision < 0 {
+func (w *watches) begin(r *pb.WatchCreateRequest) (id int64, err error) {
+	watch := &watcher{
+		id: r.WatchId, key: r.Key, end: r.RangeEnd, filters: filters(r), from: r.StartRevision,
+		previous: r.PrevKv, fragments: r.Fragment, progress: r.ProgressNotify, quiet: true,
+	}
+	switch denied := w.permit(watch); {
+	case r.StartRevision < 0:
 		return 0, rpctypes.ErrCompacted
-	}
-	if w.events != nil {
-		return w.watch(r)
-	}
-	if len(r.RangeEnd) > 0 && !toLast(r.RangeEnd) && string(r.Key) >= string(r.RangeEnd) {
+	case denied != nil:
+		return 0, denied
+	case len(r.RangeEnd) > 0 && !toLast(r.RangeEnd) && string(r.Key) >= string(r.RangeEnd):
 		return 0, mvcc.ErrEmptyWatcherRange
-	}
-	if r.WatchId != 0 && w.byID[mvcc.WatchID(r.WatchId)] != nil {
+	case r.WatchId != 0 && w.byID[r.WatchId] != nil:
 		return 0, mvcc.ErrWatcherDuplicateID
 	}
-	for w.byID[mvcc.WatchID(r.WatchId)] != nil {
-		r.WatchId++ // the next one that is free, as for 0 in etcd
+	if watch.cost, err = w.s.options.Budget.OpenWatch(len(r.Key) + len(r.RangeEnd)); err != nil {
+		return 0, err
 	}
-	w.early = append(w.early, r)
-	w.register(mvcc.WatchID(r.WatchId), r, false)
-	return mvcc.WatchID(r.WatchId), nil
+	for taken := r.WatchId == 0; taken; taken = w.byID[watch.id] != nil {
+		watch.id = w.nextID
+		w.nextID++
+	}
+	w.byID[watch.id] = watch
+	if w.feed.source != nil {
+		if err = w.feed.start(watch); err != nil {
+			w.remove(watch)
+		}
+	}
+	return watch.id, err
 }
 
-func filters(r *pb.WatchCreateRequest) (out []mvcc.FilterFunc) {
+// filters returns one filter at most, however many the request lists.
+func filters(r *pb.WatchCreateRequest) []mvcc.FilterFunc {
+	if len(r.Filters) == 0 {
+		return nil
+	}
+	var noPut, noDelete bool
 	for _, f := range r.Filters {
-		without := mvccpb.Event_PUT
-		if f == pb.WatchCreateRequest_NODELETE {
-			without = mvccpb.Event_DELETE
-		}
-		out = append(out, func(e *mvccpb.Event) bool { return e.Type == without })
+		noDelete = noDelete || f == pb.WatchCreateRequest_NODELETE
+		noPut = noPut || f != pb.WatchCreateRequest_NODELETE
 	}
-	return out
-}
-
-// tell sends what a watch has seen.
-func (w *watches) tell(e mvcc.WatchResponse) error {
-	r := &pb.WatchResponse{
-		Header: w.s.header(e.Revision), WatchId: int64(e.WatchID), Events: e.Events,
-		CompactRevision: e.CompactRevision, Canceled: e.CompactRevision != 0,
-	}
-	watch := w.byID[e.WatchID]
-	if watch == nil {
-		if e.WatchID != noWatcher {
-			return nil // it was cancelled a moment ago
-		}
-		return w.stream.Send(r)
-	}
-	if err := w.s.maySee(w.stream.Context(), watch, e.Events); err != nil {
-		_ = w.events.Cancel(e.WatchID) // it exists
-		delete(w.byID, e.WatchID)
-		r.Events, r.Canceled, r.CancelReason = nil, true, err.Error()
-		return w.stream.Send(r)
-	}
-	if r.Canceled {
-		delete(w.byID, e.WatchID)
-	}
-	watch.quiet = watch.quiet && len(e.Events) == 0
-	if watch.previous {
-		w.addPrevious(r)
-	}
-	if watch.fragments {
-		return w.sendFragments(r)
-	}
-	return w.stream.Send(r)
-}
-
-// addPrevious puts what each key was before into the events, which other watches share, so they are copied.
-func (w *watches) addPrevious(r *pb.WatchResponse) {
-	events := make([]*mvccpb.Event, len(r.Events))
-	for i, e := range r.Events {
-		events[i] = &mvccpb.Event{Type: e.Type, Kv: e.Kv}
-		if e.Type == mvccpb.Event_PUT && e.Kv.CreateRevision == e.Kv.ModRevision {
-			continue
-		}
-		was, err := w.s.db.kv.Range(context.Background(), e.Kv.Key, nil, mvcc.RangeOptions{Rev: e.Kv.ModRevision - 1})
-		if err == nil && len(was.KVs) > 0 { // it may be compacted
-			events[i].PrevKv = was.KVs[0]
-		}
-	}
-	r.Events = events
-}
-
-// sendFragments sends an answer in pieces that are no larger than a request may be, if its events allow that.
-func (w *watches) sendFragments(r *pb.WatchResponse) error {
-	events := r.Events
-	for {
-		n, size := 0, 0
-		for n < len(events) && (n == 0 || size+proto.Size(events[n]) < w.s.options.RequestBytes) {
-			size += proto.Size(events[n])
-			n++
-		}
-		piece := &pb.WatchResponse{
-			Header: r.Header, WatchId: r.WatchId, Events: events[:n], CompactRevision: r.CompactRevision, Canceled: r.Canceled,
-			Fragment: n < len(events),
-		}
-		if err := w.stream.Send(piece); err != nil || !piece.Fragment {
-			return err
-		}
-		events = events[n:]
-	}
+	return []mvcc.FilterFunc{func(e *mvccpb.Event) bool {
+		return noPut && e.Type == mvccpb.Event_PUT || noDelete && e.Type == mvccpb.Event_DELETE
+	}}
 }
 
 const (
@@ -322,17 +283,26 @@ const (
 func (w *watches) askProgress() {
 	w.asks--
 	w.ask = nil
-	if !w.events.RequestProgressAll() && w.asks > 0 {
+	if len(w.feed.paused) > 0 { // mvcc does not know that they are behind
+		w.feed.lostProgress = true
+	} else if !w.feed.source.RequestProgressAll() && w.asks > 0 {
 		w.ask = time.After(askAgain)
 	}
 }
 
 // tellProgress tells watchers that have heard nothing for a while how far they are.
-func (w *watches) tellProgress() {
+func (w *watches) tellProgress() error {
 	for id, watch := range w.byID {
-		if watch.progress && watch.quiet && w.events != nil {
-			w.events.RequestProgress(id)
+		switch {
+		case !watch.progress || !watch.quiet:
+		case w.feed.runs(watch):
+			w.feed.source.RequestProgress(watch.inner)
+		case w.feed.source == nil && watch.from <= firstRevision:
+			if err := w.send(&pb.WatchResponse{Header: w.s.header(firstRevision), WatchId: id}); err != nil {
+				return err
+			}
 		}
 		watch.quiet = true
 	}
+	return nil
 }

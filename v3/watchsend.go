@@ -1,0 +1,148 @@
+package v3
+
+import (
+	"context"
+	"math"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
+	"google.golang.org/protobuf/proto"
+)
+
+// shortBatch is about how many bytes of history a watch is sent at a time while memory is short.
+const shortBatch = 1 << 20
+
+func (w *watches) send(r *pb.WatchResponse) error {
+	return w.feed.blocking(func() error { return w.stream.Send(r) })
+}
+
+// tellFresh sends a response that comes straight from mvcc. A batch of history may have any size,
+// and must not wait for memory as a whole.
+func (w *watches) tellFresh(r mvcc.WatchResponse) error {
+	u, wanted := w.feed.identify(r)
+	if !wanted {
+		return nil
+	}
+	if n := wholeRevisions(u.Events, shortBatch); n < len(u.Events) && !w.hasRoom(eventBytes(u.Events)) {
+		w.feed.pause(u.watch, u.Events[n].Kv.ModRevision)
+		clear(u.Events[n:]) // each watch has its own slice
+		u.Events, u.Revision = u.Events[:n], u.Events[n-1].Kv.ModRevision
+	}
+	return w.tell(u)
+}
+
+func (w *watches) hasRoom(bytes int64) bool {
+	defer w.call.Unreserve(bytes)
+	return w.call.TryReserve(bytes)
+}
+
+// wholeRevisions counts the events up to the end of the revision in which they reach a size.
+func wholeRevisions(events []*mvccpb.Event, bytes int64) int {
+	for i, e := range events {
+		if bytes <= 0 && e.Kv.ModRevision != events[i-1].Kv.ModRevision {
+			return i
+		}
+		bytes -= keyBytes(e.Kv)
+	}
+	return len(events)
+}
+
+// tell sends what a watch has seen. It waits for memory: events are never refused.
+func (w *watches) tell(u update) error {
+	r := &pb.WatchResponse{
+		Header: w.s.header(u.Revision), WatchId: noWatcher,
+		CompactRevision: u.CompactRevision, Canceled: u.CompactRevision != 0,
+	}
+	watch := u.watch
+	switch {
+	case watch == nil:
+		return w.send(r)
+	case watch.cancelled:
+		return nil
+	}
+	r.WatchId = watch.id
+	if err := w.s.maySee(w.stream.Context(), watch, u.Events); err != nil {
+		w.remove(watch)
+		r.Canceled, r.CancelReason = true, err.Error()
+		return w.send(r)
+	}
+	watch.quiet = watch.quiet && len(u.Events) == 0
+	defer w.call.Unreserve(math.MaxInt64)
+	return w.feed.blocking(func() error {
+		var need int64
+		if err := w.call.Retry(func() bool { return w.load(r, u, &need) }); err != nil {
+			return err
+		}
+		if watch.fragments {
+			return w.sendFragments(r)
+		}
+		return w.stream.Send(r)
+	})
+}
+
+// load puts the events into an answer if there is memory for them. If not, it holds none, and need
+// says how much the next attempt should find before it reads anything.
+func (w *watches) load(r *pb.WatchResponse, u update, need *int64) bool {
+	size, paid := eventBytes(u.Events), int64(0)
+	afford := func() bool {
+		if *need = max(*need, size); *need <= paid+unpaidBytes {
+			return true
+		}
+		if !w.call.TryReserve(*need - paid) {
+			w.call.Unreserve(paid)
+			return false
+		}
+		paid = *need
+		return true
+	}
+	if !afford() {
+		return false
+	}
+	if !u.watch.previous {
+		r.Events = u.Events
+		return true
+	}
+	events := make([]*mvccpb.Event, len(u.Events))
+	for i, e := range u.Events {
+		events[i] = &mvccpb.Event{Type: e.Type, Kv: e.Kv, PrevKv: w.previous(e)}
+		if size += keyBytes(events[i].PrevKv); !afford() {
+			return false
+		}
+	}
+	r.Events = events
+	return true
+}
+
+// previous returns what the key of an event was before, or nil if it is new or that is compacted.
+func (w *watches) previous(e *mvccpb.Event) *mvccpb.KeyValue {
+	if e.Type == mvccpb.Event_PUT && e.Kv.CreateRevision == e.Kv.ModRevision {
+		return nil
+	}
+	before := mvcc.RangeOptions{Rev: e.Kv.ModRevision - 1}
+	was, err := w.s.db.kv.Range(context.Background(), e.Kv.Key, nil, before)
+	if err != nil || len(was.KVs) == 0 {
+		return nil
+	}
+	return was.KVs[0]
+}
+
+// sendFragments sends an answer in pieces that are no larger than a request may be, if its events allow that.
+func (w *watches) sendFragments(r *pb.WatchResponse) error {
+	events := r.Events
+	for {
+		n, size := 0, 0
+		for n < len(events) && (n == 0 || size+proto.Size(events[n]) < w.s.options.RequestBytes) {
+			size += proto.Size(events[n])
+			n++
+		}
+		piece := &pb.WatchResponse{
+			Header: r.Header, WatchId: r.WatchId, Events: events[:n], CompactRevision: r.CompactRevision, Canceled: r.Canceled,
+			Fragment: n < len(events),
+		}
+		if err := w.stream.Send(piece); err != nil || !piece.Fragment {
+			return err
+		}
+		events = events[n:]
+	}
+}
