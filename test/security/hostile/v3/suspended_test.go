@@ -1,0 +1,143 @@
+//go:build long
+
+package v3
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+
+	"pando/test/harness/server"
+)
+
+func TestSuspendedClientsDoNotHoldUpAShutdown(t *testing.T) {
+	eachWay(t, func(t *testing.T, w way) {
+		g := newRig(t, w)
+		g.flood(g.ctx, 1, 1, watchMethod, g.encode(watchBig(0, false)))
+		g.fill(12)
+		_, address, _ := strings.Cut(g.Endpoint, "://")
+		silent, err := net.Dial("tcp", address)
+		check(t, err)
+		defer silent.Close()
+		fmt.Fprint(silent, "PRI * HTTP/2.0\r\n\r\n")
+		g.flood(g.ctx, 1, 1, rangeMethod, g.encode(allBig))
+		g.flood(g.ctx, 1, 1, snapshotMethod, g.encode(&pb.SnapshotRequest{}))
+		check(t, g.Stop())
+		g.Said(t, "stopped: everything")
+	})
+}
+
+func TestAnUnreadSnapshotDoesNotHoldUpWrites(t *testing.T) {
+	eachWay(t, func(t *testing.T, w way) {
+		g := newRig(t, w, small, "--quota-backend-bytes=100000000")
+		g.fill(20)
+		g.withstand(smallCap, func(ctx context.Context) {
+			g.flood(ctx, 1, 1, snapshotMethod, g.encode(&pb.SnapshotRequest{}))
+			_, err := g.good.Defragment(ctx, g.Endpoint)
+			g.mustName("a snapshot of the database is being sent", fmt.Sprint(err))
+			for g.metric("pando_budget_disconnected_total") == 0 { // before the quota is reached
+				g.fill(1)
+			}
+			server.Eventually(t, "the database is defragmented", func() error {
+				_, err := g.good.Defragment(ctx, g.Endpoint)
+				return err
+			})
+		})
+	})
+}
+
+func TestAnUnreadBackupDoesNotHoldUpWrites(t *testing.T) {
+	t.Parallel()
+	g := newRig(t, plain, small, "--quota-backend-bytes=100000000")
+	g.fill(20)
+	g.withstand(smallCap, func(ctx context.Context) {
+		backup, err := g.web.Get(g.Endpoint + "/v2/snapshot")
+		check(t, err)
+		defer backup.Body.Close()
+		_, err = g.good.Defragment(ctx, g.Endpoint)
+		g.mustName("a snapshot of the database is being sent", fmt.Sprint(err))
+		for g.metric("pando_budget_disconnected_total") == 0 {
+			g.fill(1)
+		}
+	})
+}
+
+// The watches of a client that does not read are paused. It misses nothing, and a report of
+// progress does not overtake its events.
+func TestASuspendedWatcherMissesNothing(t *testing.T) {
+	t.Parallel()
+	const watches, events = 3, 30
+	for _, flag := range []string{small, "--memory-limit=40"} { // the second has no room for a whole batch
+		g := newRig(t, plain, flag, memoryFlag+"=32")
+		conn, err := grpc.NewClient(strings.TrimPrefix(g.Endpoint, "http://"),
+			grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithStaticStreamWindowSize(1<<16))
+		check(t, err)
+		defer conn.Close()
+		stream, err := pb.NewWatchClient(conn).Watch(g.ctx, grpc.MaxCallRecvMsgSize(1<<30))
+		check(t, err)
+		for range watches {
+			check(t, stream.Send(watchBig(2, false)))
+			_, err := stream.Recv()
+			check(t, err)
+		}
+		g.fill(events)
+		server.Until(t, "the watches are paused", func() bool { return g.metric("etcd_debugging_mvcc_watcher_total") == 0 })
+		progress := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{}}
+		var seen [watches]int64
+		for {
+			check(t, stream.Send(progress))
+			r, err := stream.Recv()
+			check(t, err)
+			if len(r.Events) == 0 {
+				break
+			}
+			for _, e := range r.Events {
+				if seen[r.WatchId]++; e.Kv.ModRevision != 1+seen[r.WatchId] {
+					t.Fatalf("event %d of watch %d has revision %d", seen[r.WatchId], r.WatchId, e.Kv.ModRevision)
+				}
+			}
+		}
+		if seen != [watches]int64{events, events, events} {
+			t.Error("progress was reported after so many events:", seen)
+		}
+	}
+}
+
+func TestASnapshotNeedsNoQuorum(t *testing.T) {
+	t.Parallel()
+	options := []server.Options{{Name: "a", Peer: server.FreeAddr(t)}, {Name: "b", Peer: server.FreeAddr(t)}}
+	var members []*server.Server
+	for i := range options {
+		o := &options[i]
+		o.Client, o.Dir = server.FreeAddr(t), t.TempDir()
+		o.Bootstrap = []string{"--initial-cluster=a=http://" + options[0].Peer + ",b=http://" + options[1].Peer}
+		members = append(members, server.Launch(t, *o))
+	}
+	server.AwaitReady(t, members...)
+	ctx, cancel := context.WithTimeout(t.Context(), server.Patience)
+	defer cancel()
+	survivor := connect(t, members[0].Endpoint, nil)
+	_, err := survivor.Put(ctx, "k", "the last write")
+	check(t, err)
+	save := func() {
+		t.Helper()
+		saved, err := survivor.SnapshotWithVersion(ctx)
+		check(t, err)
+		defer saved.Snapshot.Close()
+		if file, err := io.ReadAll(saved.Snapshot); !strings.Contains(string(file), "the last write") {
+			t.Error("the snapshot lacks the key:", err)
+		}
+	}
+	members[1].Kill()
+	save()
+	members[0].Kill()
+	server.Launch(t, options[0])
+	save()
+}
