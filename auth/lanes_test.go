@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/crypto/bcrypt"
+
+	"pando/test/harness/timing"
 )
 
 // lanesWithCost returns lanes for which each check takes that much processor time.
@@ -110,7 +112,7 @@ func TestWrongPasswordOnABusyMachine(t *testing.T) {
 
 func TestProcessorTimeCountsWorkAndNoWaiting(t *testing.T) {
 	const wait = 200 * time.Millisecond
-	if got := processorTime(func() { <-time.After(wait) }); got >= wait {
+	if got := processorTime(func() { timing.Hold(wait) }); got >= wait {
 		t.Errorf("waiting for %v cost %v", wait, got)
 	}
 	check := func() { _ = bcrypt.CompareHashAndPassword([]byte(bcryptDecoy), []byte("wrong")) }

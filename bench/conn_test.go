@@ -8,6 +8,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"pando/test/harness/timing"
 )
 
 // TestAServerThatDoesNotAnswer: a request gives up, in whatever state the server hangs, and the next one has its time again.
@@ -47,6 +49,6 @@ func TestPatienceIsForEachRequest(t *testing.T) {
 		if _, _, err := c.do(t.Context(), &request{method: http.MethodGet}); err != nil {
 			t.Fatal(err)
 		}
-		<-time.After(renewPatience / 10)
+		timing.Hold(renewPatience / 10)
 	}
 }

@@ -18,6 +18,7 @@ import (
 
 	"pando/bench"
 	"pando/test/harness/server"
+	"pando/test/harness/timing"
 )
 
 // options are those of a command line.
@@ -82,7 +83,7 @@ func TestCoordinatedOmission(t *testing.T) {
 		if requests.Add(1) == 50 {
 			stalled.Lock()
 			defer stalled.Unlock()
-			<-time.After(stall)
+			timing.Hold(stall)
 			return
 		}
 		stalled.RLock()
@@ -134,7 +135,7 @@ func TestSharedConnections(t *testing.T) {
 		n := atOnce.Add(1)
 		for old := most.Load(); n > old && !most.CompareAndSwap(old, n); old = most.Load() {
 		}
-		<-time.After(time.Millisecond)
+		timing.Hold(time.Millisecond)
 		atOnce.Add(-1)
 	}))
 	s.Config.ConnState = func(_ net.Conn, state http.ConnState) {

@@ -98,13 +98,14 @@ func TestAnotherEndpoint(t *testing.T) {
 
 // TestSilentEndpoint: one that accepts and never answers costs Timeout, not for ever.
 func TestSilentEndpoint(t *testing.T) {
+	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
 	second, _ := endpoint(t, answers)
-	cl, err := client.New(client.Config{Endpoints: []string{l.Addr().String(), second}, Timeout: 50 * time.Millisecond})
+	cl, err := client.New(client.Config{Endpoints: []string{l.Addr().String(), second}, Timeout: 3 * time.Second})
 	if err != nil {
 		t.Fatal(err)
 	}

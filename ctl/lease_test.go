@@ -15,6 +15,7 @@ import (
 
 	"pando/client"
 	"pando/test/harness/server"
+	"pando/test/harness/timing"
 )
 
 // TestSignals: a command that is told to stop ends by that signal and leaves nothing behind.
@@ -33,7 +34,7 @@ func TestSignals(t *testing.T) {
 			}
 			return err
 		}
-		server.Await(t, "the lock is held", 10*time.Second, held)
+		server.Await(t, "the lock is held", server.Patience, held)
 		endBy(t, lock, sig)
 		if held() == nil {
 			t.Errorf("%v: the lock is still held", sig)
@@ -55,7 +56,7 @@ func lateAnswer(t *testing.T, s *server.Server, nth int32) (endpoint string, wri
 	proxy.ModifyResponse = func(r *http.Response) error {
 		if r.Request.Method != http.MethodGet && writes.Add(1) == nth {
 			close(done)
-			<-time.After(200 * time.Millisecond)
+			timing.Hold(200 * time.Millisecond)
 		}
 		return nil
 	}

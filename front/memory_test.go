@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"pando/test/harness/timing"
 )
 
 // Long answers that nobody reads cost no copy of what the handler writes. With one it was 50 KiB, of which the test has a part.
@@ -36,7 +38,7 @@ func TestUnreadAnswersCostLittle(t *testing.T) {
 	}
 	g.eventually("all wait for their clients", func() bool {
 		n := pieces.Load()
-		<-time.After(100 * time.Millisecond)
+		timing.Hold(100 * time.Millisecond)
 		return n > clients && n == pieces.Load()
 	})
 	grown := (heap() - before) / clients

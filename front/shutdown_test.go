@@ -193,11 +193,11 @@ func TestIdleConnections(t *testing.T) {
 	answer := waits.head()
 	silent.send(get("/wait/silent"))
 	rested := silent.head()
+	began := time.Now() // the connection is idle from some moment after this
 	g.notifier.notify("/wait/silent", "now")
 	if _, err := io.ReadAll(rested.Body); err != nil {
 		t.Fatal(err)
 	}
-	began := time.Now()
 	pause := time.NewTicker(idle / 4)
 	defer pause.Stop()
 	closed := make(chan time.Duration, 1)

@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"pando/test/harness/timing"
 )
 
 var (
@@ -99,7 +101,7 @@ func (s *stress) notifySome(rnd *rand.Rand) {
 		l.mu.Unlock()
 		l.wake()
 	}
-	<-time.After(time.Duration(rnd.IntN(300)) * time.Microsecond)
+	timing.Hold(time.Duration(rnd.IntN(300)) * time.Microsecond)
 }
 
 // client makes connections until the server ends.

@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"pando/test/harness/timing"
 )
 
 func mustParse(t *testing.T, text string) *url.URL {
@@ -294,7 +296,7 @@ func TestPace(t *testing.T) {
 	broken := make(chan bool, 10)
 	b := newBackend(t, func(c net.Conn, r *http.Request) bool {
 		if r.URL.Query().Has("wait") {
-			<-time.After(300 * time.Millisecond) // several paces
+			timing.Hold(300 * time.Millisecond) // several paces
 			return ok(c, r)
 		}
 		if _, err := io.WriteString(c, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"); err != nil {

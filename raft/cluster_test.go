@@ -7,9 +7,8 @@ import (
 	"math/rand/v2"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"pando/fsys"
 )
 
 func TestEveryMemberTakesWrites(t *testing.T) {
@@ -57,47 +56,49 @@ func TestHandOverIsQuick(t *testing.T) {
 
 // A broken connection to a leader that is alive changes nothing.
 func TestFalseAlarmDisturbsNobody(t *testing.T) {
-	c := startCluster(t)
-	lead := c.leader()
-	term := c.rigs[lead].node.Status().Term
-	for _, id := range three {
-		if id != lead {
-			c.rigs[id].node.ConnectionLost(lead)
-			break
+	synctest.Test(t, func(t *testing.T) {
+		c := startCluster(t)
+		lead := c.leader()
+		term := c.rigs[lead].node.Status().Term
+		for _, id := range three {
+			if id != lead {
+				c.rigs[id].node.ConnectionLost(lead)
+				break
+			}
 		}
-	}
-	for i := range 50 {
-		c.rigs[lead].mustPropose(fmt.Sprint(i))
-	}
-	c.equal(50)
-	if s := c.rigs[lead].node.Status(); s.Leader != lead || s.Term != term {
-		t.Errorf("the leader of term %d is now %d of term %d", term, s.Leader, s.Term)
-	}
+		for i := range 50 {
+			c.rigs[lead].mustPropose(fmt.Sprint(i))
+		}
+		c.equal(50)
+		if s := c.rigs[lead].node.Status(); s.Leader != lead || s.Term != term {
+			t.Errorf("the leader of term %d is now %d of term %d", term, s.Leader, s.Term)
+		}
+	})
 }
 
 // A batch that was lost, and whose callers gave up, does not stand in the way of those
 // behind it.
 func TestWritesAfterALostBatch(t *testing.T) {
-	c := startCluster(t)
-	lead := c.leader()
-	follower := c.rigs[lead%3+1]
-	term := follower.node.Status().Term
-	c.net.set(lead%3+1, follower.node, true)
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Millisecond)
-	defer cancel()
-	id := follower.ids.Next()
-	if _, err := follower.node.Propose(ctx, id, command(id, "lost")); !errors.Is(err, context.DeadlineExceeded) {
-		t.Fatalf("a member that is cut off answers %v", err)
-	}
-	for range 3 { // until it has been given up
-		<-time.After(testConfig(t, fsys.OS, "").Heartbeat)
-	}
-	c.net.set(lead%3+1, follower.node, false)
-	follower.mustPropose("after it")
-	if s := follower.node.Status(); s.Term != term {
-		t.Logf("there was an election: term %d after %d", s.Term, term)
-	}
-	c.equal(1)
+	synctest.Test(t, func(t *testing.T) {
+		c := startCluster(t)
+		lead := c.leader()
+		follower := c.rigs[lead%3+1]
+		term := follower.node.Status().Term
+		c.net.set(lead%3+1, follower.node, true)
+		ctx, cancel := context.WithTimeout(context.Background(), 30*time.Millisecond)
+		defer cancel()
+		id := follower.ids.Next()
+		if _, err := follower.node.Propose(ctx, id, command(id, "lost")); !errors.Is(err, context.DeadlineExceeded) {
+			t.Fatalf("a member that is cut off answers %v", err)
+		}
+		time.Sleep(3 * follower.node.cfg.Heartbeat) // until it has been given up
+		c.net.set(lead%3+1, follower.node, false)
+		follower.mustPropose("after it")
+		if s := follower.node.Status(); s.Term != term {
+			t.Logf("there was an election: term %d after %d", s.Term, term)
+		}
+		c.equal(1)
+	})
 }
 
 // What a member gets from its leader after its start is not replayed: it may become ready, and be

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"pando/fsys"
@@ -99,32 +100,34 @@ func TestLevelOf(t *testing.T) {
 // With an etcd among them every member takes writes and linearizable reads, and an
 // early election does not take place.
 func TestLevelZero(t *testing.T) {
-	c := startMixed(t)
-	c.awaitLevel(0)
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	for i := range 9 {
-		c.rigs[three[i%3]].mustPropose(fmt.Sprint(i))
-		reader := c.rigs[three[(i+1)%3]]
-		if err := reader.node.ReadIndex(ctx); err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		c := startMixed(t)
+		c.awaitLevel(0)
+		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		defer cancel()
+		for i := range 9 {
+			c.rigs[three[i%3]].mustPropose(fmt.Sprint(i))
+			reader := c.rigs[three[(i+1)%3]]
+			if err := reader.node.ReadIndex(ctx); err != nil {
+				t.Fatal(err)
+			}
+			if texts := reader.sm.texts(); !slices.Contains(texts, fmt.Sprint(i)) {
+				t.Fatalf("after write %d another member sees %q", i, texts)
+			}
 		}
-		if texts := reader.sm.texts(); !slices.Contains(texts, fmt.Sprint(i)) {
-			t.Fatalf("after write %d another member sees %q", i, texts)
+		c.equal(9)
+		lead := c.leader()
+		term := c.rigs[lead].node.Status().Term
+		for _, id := range three {
+			if id != lead {
+				c.rigs[id].node.ConnectionLost(lead)
+			}
 		}
-	}
-	c.equal(9)
-	lead := c.leader()
-	term := c.rigs[lead].node.Status().Term
-	for _, id := range three {
-		if id != lead {
-			c.rigs[id].node.ConnectionLost(lead)
+		time.Sleep(2 * earlyCampaign)
+		if s := c.rigs[lead].node.Status(); s.Term != term {
+			t.Errorf("an alarm caused an election: term %d after %d", s.Term, term)
 		}
-	}
-	<-time.After(2 * earlyCampaign)
-	if s := c.rigs[lead].node.Status(); s.Term != term {
-		t.Errorf("an alarm caused an election: term %d after %d", s.Term, term)
-	}
+	})
 }
 
 // Writers and readers at every member go on while the level changes to and fro, and

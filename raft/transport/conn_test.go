@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
+
+	"pando/test/harness/timing"
 )
 
 // TestSilentStreamIsGivenUp: a peer says something on each stream, however little there is to say. Where nothing comes its
@@ -81,9 +83,7 @@ func TestPeerThatStandsStillHoldsNobodyUp(t *testing.T) {
 		n, _ := standstill(t)
 		began := time.Now()
 		end(n)
-		if took := time.Since(began); took > time.Second {
-			t.Errorf("it was %s in %v", name, took)
-		}
+		timing.AtMost(t, "being "+name, time.Since(began), time.Second)
 	}
 }
 

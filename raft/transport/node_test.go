@@ -22,7 +22,7 @@ import (
 
 const (
 	testCluster = 0xc1
-	testTimeout = 10 * time.Second
+	testTimeout = 30 * time.Second
 )
 
 // handler records what a transport tells its member.

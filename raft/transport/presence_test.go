@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
+
+	"pando/test/harness/timing"
 )
 
 // childEnv makes the test binary a member of its own process, to be killed.
@@ -99,9 +101,7 @@ func TestBrokenWhenKilled(t *testing.T) {
 		took = append(took, time.Since(start))
 	}
 	slices.Sort(took)
-	if took[2] > 100*time.Millisecond {
-		t.Errorf("the end of a killed process was noticed after %v", took)
-	}
+	timing.AtMost(t, "noticing the kill", took[2], 100*time.Millisecond)
 }
 
 // TestBrokenOnceForEachConnection: also for a second death of the same peer, and not for what we do ourselves.

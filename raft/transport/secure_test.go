@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"pando/test/harness/certs"
+	"pando/test/harness/timing"
 	"pando/tlsconfig"
 )
 
@@ -78,6 +79,17 @@ func TestEncryptedPresence(t *testing.T) {
 	await(t, "its end to be noticed", func() bool { return !a.held.send(heartbeat(1, 2, 3)) })
 }
 
+// countedWrites counts the writes of one goroutine.
+type countedWrites struct {
+	net.Conn
+	n int
+}
+
+func (c *countedWrites) Write(p []byte) (int, error) {
+	c.n++
+	return c.Conn.Write(p)
+}
+
 // TestEncryptedStreamEndsAtOnce, although there is no room to say goodbye to a peer that does not read: Send waits for that.
 func TestEncryptedStreamEndsAtOnce(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -106,7 +118,8 @@ func TestEncryptedStreamEndsAtOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	own := tls.Server(c, certificates.Server())
+	counted := &countedWrites{Conn: c}
+	own := tls.Server(counted, certificates.Server())
 	if err := own.Handshake(); err != nil {
 		t.Fatal(err)
 	}
@@ -114,7 +127,7 @@ func TestEncryptedStreamEndsAtOnce(t *testing.T) {
 		defer peer.NetConn().Close()
 	}
 	s := newStream(own, nil)
-	for tcp, full := below(s.raw), 0; full < 3; { // past TLS: the peer never sees it
+	for tcp, full := below(c), 0; full < 3; { // past TLS: the peer never sees it
 		n, err := tcp.WriteNow(bytes.Repeat([]byte("x"), 64<<10))
 		if err != nil {
 			t.Fatal(err)
@@ -123,11 +136,12 @@ func TestEncryptedStreamEndsAtOnce(t *testing.T) {
 			full = 0
 		}
 	}
-	began := time.Now()
+	began, writes := time.Now(), counted.n
 	s.end()
-	if took := time.Since(began); took > time.Second {
-		t.Errorf("it took %v", took)
+	if counted.n != writes {
+		t.Error("ending the stream wrote to a peer that does not read")
 	}
+	timing.AtMost(t, "ending the stream", time.Since(began), time.Second)
 	if s.send(&raftpb.Message{}) {
 		t.Error("there is room in what has ended")
 	}

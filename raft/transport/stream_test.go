@@ -22,6 +22,7 @@ import (
 	"pando/test/harness/certs"
 
 	"pando/test/harness/need"
+	"pando/test/harness/timing"
 )
 
 func appendOf(from, to uint64, size int) *raftpb.Message {
@@ -40,7 +41,7 @@ func TestMessagesAlongThePresence(t *testing.T) {
 	sizes := make(chan int, 1000)
 	b.h.setProcess(func(_ context.Context, m *raftpb.Message) error {
 		if len(m.GetEntries()[0].GetData()) > 100_000 {
-			<-time.After(time.Millisecond)
+			timing.Hold(time.Millisecond)
 		}
 		sizes <- len(m.GetEntries()[0].GetData())
 		return nil
@@ -292,9 +293,7 @@ func TestUnansweredStream(t *testing.T) {
 		defer mine.stream.mu.Unlock()
 		return mine.stream.closed
 	})
-	if took := time.Since(began); took > 2*ackTimeout {
-		t.Errorf("it took %v", took)
-	}
+	timing.AtMost(t, "giving up the connection", time.Since(began), 2*ackTimeout)
 	if id := receive(t, "word that messages may be lost", a.h.unreachable); id != 2 {
 		t.Errorf("%d is unreachable", id)
 	}

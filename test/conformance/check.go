@@ -9,6 +9,7 @@ import (
 
 	"pando/test/conformance/ordered"
 	"pando/test/conformance/rawhttp"
+	"pando/test/harness/timing"
 )
 
 // checker compares one answer of a run; it knows what the step asked.
@@ -53,7 +54,7 @@ func (k *checker) elapsed() {
 	if len(limit) != 2 {
 		return
 	}
-	least, most := ms(limit[0], 0), ms(limit[1], 0)
+	least, most := ms(limit[0], 0), timing.Limit(ms(limit[1], 0))
 	if e := k.a.elapsed; e == nil || *e < least || *e > most {
 		k.Say("elapsed", "want %v to %v got %v", least, most, e)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"pando/test/conformance/rawhttp"
+	"pando/test/harness/timing"
 )
 
 // How long to wait where a step does not say.
@@ -95,7 +96,7 @@ func (r *run) step(st *Step) (*answer, error) {
 		return nil, err
 	}
 	if st.Async {
-		x.Wait(ms(st.TimeoutMS, headerTime), func(reply rawhttp.Reply) bool { return reply.Status != 0 })
+		x.Wait(timing.Limit(ms(st.TimeoutMS, headerTime)), func(reply rawhttp.Reply) bool { return reply.Status != 0 })
 		reply := x.Reply()
 		r.waiting[st.ID] = &pending{st, x, reply.Status != 0}
 		r.noteHeader(st.ID, reply)
@@ -118,13 +119,16 @@ func (r *run) await(st *Step) *answer {
 			p.x.WaitDone(quietTime)
 		}
 	case st.Events > 0:
-		p.x.Wait(timeout, func(reply rawhttp.Reply) bool { return lines(reply) >= st.Events })
+		p.x.Wait(timing.Limit(timeout), func(reply rawhttp.Reply) bool { return lines(reply) >= st.Events })
 		settle := settleTime
 		if st.SettleMS != nil {
 			settle = ms(*st.SettleMS, 0)
 		}
 		p.x.WaitDone(settle)
 	default:
+		if _, open := st.Expect.Get("open"); !open && st.TimeoutMS == 0 {
+			timeout = timing.Limit(timeout)
+		}
 		p.x.WaitDone(timeout)
 	}
 	a := r.answer(st, p.st, p.x, r.scope.base)

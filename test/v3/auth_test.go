@@ -20,6 +20,7 @@ import (
 	"pando/test/harness/certs"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
+	"pando/test/harness/timing"
 )
 
 // cheap are passwords that cost next to nothing to check, for tests that are not about that.
@@ -303,9 +304,10 @@ func TestWrongPasswordsAreBounded(t *testing.T) {
 		}
 	}
 	wrong, busy := counts["InvalidArgument: etcdserver: authentication failed, invalid user ID or password"], counts["ResourceExhausted: etcdserver: too many requests"]
-	if wrong == 0 || busy == 0 || wrong+busy != flood || time.Since(began) > patience {
-		t.Errorf("%v after %v", counts, time.Since(began))
+	if wrong == 0 || busy == 0 || wrong+busy != flood {
+		t.Error(counts)
 	}
+	timing.AtMost(t, "the flood", time.Since(began), patience)
 	as(t, s, "ann")
 }
 

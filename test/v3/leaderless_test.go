@@ -8,9 +8,9 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.etcd.io/etcd/client/v3/concurrency"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/timing"
 )
 
 // TestRequireLeader: a client that requires a leader, as Kubernetes does, does not wait for news at a member that is cut off. Others
@@ -35,9 +35,7 @@ func TestRequireLeader(t *testing.T) {
 	if r := <-strict; !errors.Is(r.Err(), rpctypes.ErrNoLeader) {
 		t.Errorf("the watch that requires a leader got %+v, %v", r, r.Err())
 	}
-	if took := time.Since(begun); took > 8*cluster.Election {
-		t.Errorf("it heard of that after %v", took)
-	}
+	timing.AtMost(t, "ending the watch", time.Since(begun), 8*cluster.Election)
 	if _, err := client.Get(clientv3.WithRequireLeader(ctx), "k", clientv3.WithSerializable()); !errors.Is(err, rpctypes.ErrNoLeader) {
 		t.Errorf("so does a read: %v", err)
 	}
@@ -61,22 +59,33 @@ func TestRequireLeader(t *testing.T) {
 func TestSessionsLeaveACutMember(t *testing.T) {
 	c := three(t)
 	cut := c.Without(c.AwaitLeader())[0]
-	var sessions []*concurrency.Session
+	ctx, cancel := context.WithTimeout(t.Context(), 2*cluster.Patience)
+	defer cancel()
+	var sessions []<-chan *clientv3.LeaseKeepAliveResponse
 	for range 12 { // each begins at a member of its own choice
-		s, err := concurrency.NewSession(connectTo(t, cluster.Endpoints(c.Members())...), concurrency.WithTTL(10))
+		client := connectTo(t, cluster.Endpoints(c.Members())...)
+		lease, err := client.Grant(ctx, 10)
 		if err != nil {
 			t.Fatal(err)
 		}
-		sessions = append(sessions, s)
+		renewals, err := client.KeepAlive(ctx, lease.ID)
+		if err != nil {
+			t.Fatal(err)
+		}
+		<-renewals // it has chosen
+		sessions = append(sessions, renewals)
 	}
-	<-time.After(time.Second) // so that the next renewals come when it is cut off
 	c.Isolate(cut)
-	<-time.After(12 * time.Second) // by then each of them has had to be renewed
-	for i, s := range sessions {
-		select {
-		case <-s.Done():
-			t.Errorf("session %d has ended", i)
-		default:
+	for _, renewals := range sessions {
+		for len(renewals) > 0 {
+			<-renewals
+		}
+	}
+	for i, renewals := range sessions {
+		for range 2 { // the first answer may have been on its way before the cut
+			if <-renewals == nil {
+				t.Fatalf("session %d has ended", i)
+			}
 		}
 	}
 }

@@ -22,6 +22,7 @@ func TestLeases(t *testing.T) {
 	if _, err := c.Revoke(ctx, 7); !errors.Is(err, rpctypes.ErrLeaseNotFound) {
 		t.Errorf("revoking what there is not: %v", err)
 	}
+	begun := time.Now()
 	short, err := c.Grant(ctx, 2)
 	if err != nil {
 		t.Fatal(err)
@@ -35,10 +36,9 @@ func TestLeases(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	ended := c.Watch(ctx, "short")
-	begun := time.Now()
+	ended := c.Watch(ctx, "short", clientv3.WithRev(4))
 	renew(t, c, long.ID)
-	if got := seen(t, ended, 1); got[0] != "DELETE short=@4" || time.Since(begun) < time.Second {
+	if got := seen(t, ended, 1); got[0] != "DELETE short=@4" || time.Since(begun) < 2*time.Second {
 		t.Errorf("%q after %v", got, time.Since(begun))
 	}
 	renew(t, c, long.ID)

@@ -2,7 +2,11 @@
 
 package lives
 
-import "time"
+import (
+	"time"
+
+	"pando/test/harness/timing"
+)
 
 func (l *life) killOne() {
 	m := pick(l.random, l.members)
@@ -26,7 +30,7 @@ func (l *life) maybeInterruptStart(members []*member) {
 		moment := time.Duration(l.random.IntN(300)) * time.Millisecond
 		l.note("kill -9 at %v into the start", moment)
 		l.launch(members...)
-		<-time.After(moment)
+		timing.Hold(moment)
 		l.kill(members...)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
 	"pando/test/harness/server"
+	"pando/test/harness/timing"
 )
 
 // A watch's headers come before any event, and each event of a stream by itself, through the proxy as without it.
@@ -63,9 +64,7 @@ func TestWatches(t *testing.T) {
 	if _, err := events.ReadString('\n'); err == nil {
 		t.Error("the stream goes on")
 	}
-	if took := time.Since(began); took >= 3*time.Second { // what requests under way are given
-		t.Errorf("the stop took %v", took)
-	}
+	timing.AtMost(t, "the stop", time.Since(began), 3*time.Second) // what requests under way are given
 }
 
 // Every member is replaced while the proxy is in use, until it knows nobody of those that it began with. It goes on from its
@@ -145,7 +144,7 @@ func TestWritesAreNeverDoubled(t *testing.T) {
 	}
 	for range 4 {
 		m := c.Members()[rnd.IntN(3)]
-		<-time.After(time.Duration(rnd.IntN(300)) * time.Millisecond) // at any moment
+		timing.Hold(time.Duration(rnd.IntN(300)) * time.Millisecond) // at any moment
 		m.Kill()
 		server.Eventually(t, "writes without "+m.Name, func() error {
 			a, err := client.Do(t.Context(), "PUT", keys.Path("/probe"), keys.Form("value", "x"))

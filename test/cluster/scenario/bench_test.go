@@ -9,10 +9,11 @@ import (
 	"time"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/timing"
 )
 
 // What clients notice of the planned and unplanned ends of members, with the default timeouts. `make bench-cluster` prints the
-// figures; the scenarios hold bounds that leave room for a busy machine.
+// figures; `make bench-timing` checks the bounds that the scenarios state.
 
 // pulse is how often the members are written to while a time without a write is measured.
 const pulse = 10 * time.Millisecond
@@ -102,7 +103,7 @@ func BenchmarkReturnFromIsolation(b *testing.B) {
 		p := probingEvery(pulse, c.Without(away))
 		term := leader.MustPut("/begin", "1").Term
 		c.Isolate(away)
-		lasting(12 * et)
+		timing.Hold(12 * et)
 		c.Heal()
 		last := fmt.Sprint(n)
 		leader.MustPut("/last", last)

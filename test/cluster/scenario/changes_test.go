@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/timing"
 )
 
 // TestMembershipChangesUnderLoad: members are added, removed and replaced, the leader among them, until nobody of the
@@ -53,7 +54,7 @@ func TestMembershipChangesUnderLoad(t *testing.T) {
 	}
 	for _, m := range spares { // each of the two is needed, so both have a vote
 		m.Pause()
-		lasting(et / 2)
+		timing.Hold(et / 2)
 		m.Resume()
 		work()
 	}

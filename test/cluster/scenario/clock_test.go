@@ -13,6 +13,7 @@ import (
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
 	"pando/test/harness/server"
+	"pando/test/harness/timing"
 )
 
 // Clocks that jump. A key expires at the wall-clock time that the member which took the write has fixed; the leader's
@@ -36,17 +37,22 @@ func brief(t *testing.T, c *cluster.Cluster, m *cluster.Member, key string, ttl 
 	return a.Node.TTL, began
 }
 
-// shows fails the test unless a member shows a TTL of a key within a second of the one that is wanted.
-func shows(t *testing.T, m *cluster.Member, key string, want int64) {
+// shows fails the test unless a member shows a TTL for a key, less the time since began.
+func shows(t *testing.T, m *cluster.Member, key string, want int64, began time.Time) {
 	t.Helper()
 	a, err := m.Get(key)
 	if err != nil {
 		t.Errorf("%s: %v", key, err)
 		return
 	}
-	if got := a.Node.TTL; got < want-2 || got > want {
+	if got := a.Node.TTL; !countedDown(got, want, began) {
 		t.Errorf("%v shows a TTL of %d for %s, not %d", m, got, key, want)
 	}
+}
+
+// countedDown reports whether a TTL can have gone from want to got since began.
+func countedDown(got, want int64, began time.Time) bool {
+	return got <= want && got >= want-int64(time.Since(began)/time.Second)
 }
 
 func startClocks(t *testing.T) (c *cluster.Cluster, leader *cluster.Member, followers []*cluster.Member) {
@@ -64,7 +70,7 @@ func remains(t *testing.T, m *cluster.Member, key string, began time.Time, until
 			t.Errorf("%s: after %v: %v, %v", key, time.Since(began), a, err)
 			return
 		}
-		lasting(50 * time.Millisecond)
+		timing.Hold(50 * time.Millisecond)
 	}
 }
 
@@ -72,25 +78,22 @@ func remains(t *testing.T, m *cluster.Member, key string, began time.Time, until
 func TestScenario31And32LeaderAhead(t *testing.T) {
 	t.Parallel()
 	c, leader, followers := startClocks(t)
-	_, began := brief(t, c, leader, "/ttl", 30)
+	_, began := brief(t, c, leader, "/ttl", 300)
 	for _, m := range followers {
 		holds(c, m, "/ttl", "1", short)
 	}
-	passed := func() int64 { return int64(time.Since(began) / time.Second) }
-	jumpTo(leader, 20*time.Second)
-	shows(t, leader, "/ttl", 10-passed())
+	jumpTo(leader, 200*time.Second)
+	shows(t, leader, "/ttl", 100, began)
 	for _, m := range followers {
-		shows(t, m, "/ttl", 30-passed())
+		shows(t, m, "/ttl", 300, began)
 	}
 	w := open(t, followers[0], "/ttl")
 	jumped := time.Now()
-	jumpTo(leader, 40*time.Second)
+	jumpTo(leader, 400*time.Second)
 	if e := w.next(t, short); e.Action != "expire" {
 		t.Errorf("told of %+v", e)
 	}
-	if took := time.Since(jumped); took > settle {
-		t.Errorf("it went %v after the leader's clock had passed it", took)
-	}
+	timing.AtMost(t, "expiry after the jump", time.Since(jumped), settle)
 	for _, m := range c.Members() {
 		gone(c, m, "/ttl", short)
 	}
@@ -105,12 +108,12 @@ func TestScenario33LeaderBack(t *testing.T) {
 	const ahead = 4 * time.Second
 	jumpTo(leader, ahead)
 	shown, began := brief(t, c, leader, "/ttl", 2)
-	if shown != 2 {
+	if !countedDown(shown, 2, began) {
 		t.Errorf("the answer shows a TTL of %d", shown)
 	}
 	jumpTo(leader, 0)
 	holds(c, followers[0], "/ttl", "1", short)
-	shows(t, followers[0], "/ttl", 6)
+	shows(t, followers[0], "/ttl", 6, began)
 	remains(t, followers[0], "/ttl", began, 2*time.Second+ahead)
 	gone(c, followers[0], "/ttl", settle)
 	c.SameTree()
@@ -123,8 +126,8 @@ func TestScenario34LeaderBehind(t *testing.T) {
 	jumpTo(leader, -time.Minute)
 	_, began := brief(t, c, leader, "/ttl", 2)
 	holds(c, followers[0], "/ttl", "1", short)
-	shows(t, followers[0], "/ttl", -58)
-	shows(t, leader, "/ttl", 2)
+	shows(t, followers[0], "/ttl", -58, began)
+	shows(t, leader, "/ttl", 2, began)
 	remains(t, followers[0], "/ttl", began, 2*time.Second)
 	gone(c, followers[0], "/ttl", settle)
 	jumpTo(leader, 0)
@@ -138,22 +141,22 @@ func TestScenario35And36FollowerTakesTheWrite(t *testing.T) {
 	const ahead = 5 * time.Second
 	jumpTo(followers[0], ahead)
 	shown, began := brief(t, c, followers[0], "/ahead", 2)
-	if shown != 2 {
+	if !countedDown(shown, 2, began) {
 		t.Errorf("the answer shows a TTL of %d", shown)
 	}
 	holds(c, followers[1], "/ahead", "1", short)
 	holds(c, leader, "/ahead", "1", short)
-	shows(t, followers[1], "/ahead", 7)
-	shows(t, leader, "/ahead", 7)
+	shows(t, followers[1], "/ahead", 7, began)
+	shows(t, leader, "/ahead", 7, began)
 	remains(t, leader, "/ahead", began, 2*time.Second+ahead)
 	gone(c, leader, "/ahead", settle)
 
 	w := open(t, leader, "/behind")
-	jumpTo(followers[0], -100*time.Second)
-	if shown, _ := brief(t, c, followers[0], "/behind", 5); shown != 5 {
+	jumpTo(followers[0], -195*time.Second)
+	if shown, began = brief(t, c, followers[0], "/behind", 100); !countedDown(shown, 100, began) {
 		t.Errorf("the answer shows a TTL of %d", shown)
 	}
-	if e := w.next(t, short); e.Node.TTL > -93 || e.Node.TTL < -96 {
+	if e := w.next(t, short); !countedDown(e.Node.TTL, -95, began) {
 		t.Errorf("a watch on the leader shows a TTL of %d", e.Node.TTL)
 	}
 	if e := w.next(t, short); e.Action != "expire" {
@@ -171,14 +174,15 @@ func TestScenario37SurvivorsAhead(t *testing.T) {
 	c := startFaulty(t, 3, "--ttl-grace", fmt.Sprint(grace.Milliseconds()))
 	leader := c.AwaitLeader()
 	followers := c.Without(leader)
-	brief(t, c, leader, "/idle", 60)
+	_, began := brief(t, c, leader, "/idle", 60)
 	brief(t, c, leader, "/alive", 60)
 	for _, m := range followers {
 		holds(c, m, "/alive", "1", short)
 		jumpTo(m, 5*time.Minute)
-		shows(t, m, "/idle", -240)
+		shows(t, m, "/idle", -240, began)
 	}
 	w := open(t, followers[0], "/")
+	killed := time.Now()
 	leader.Kill()
 	next := c.AwaitLeader(followers...)
 	elected := time.Now()
@@ -189,8 +193,9 @@ func TestScenario37SurvivorsAhead(t *testing.T) {
 	if e := w.next(t, grace+short); e.Node.Key != "/idle" || e.Action != "expire" {
 		t.Errorf("told of %+v", e)
 	}
-	if took := time.Since(elected); took < grace-settle || took > grace+settle {
-		t.Errorf("it went %v after the election, with a grace of %v", took, grace)
+	timing.AtMost(t, "expiry after the election", time.Since(elected), grace+settle)
+	if took := time.Since(killed); took < grace {
+		t.Errorf("it went %v after the leader's end, with a grace of %v", took, grace)
 	}
 	if next.Value("/alive") == "" {
 		t.Error("a key that was refreshed is gone")

@@ -14,6 +14,7 @@ import (
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
 	"pando/test/harness/server"
+	"pando/test/harness/timing"
 )
 
 // unmoved fails the test if anybody but this leader has led since the term.
@@ -112,7 +113,7 @@ func refuses(t *testing.T, m *cluster.Member) {
 			t.Errorf("%v: GET %s: %v, %v", m, target, a, err)
 		}
 	}
-	a, err := m.Do(short, http.MethodPut, keys.Path("/refused"), keys.Form("value", "1"))
+	a, err := m.Do(timing.Limit(short), http.MethodPut, keys.Path("/refused"), keys.Form("value", "1"))
 	if err != nil || a.Status != http.StatusServiceUnavailable || a.ErrorCode != 300 || !strings.Contains(a.Cause, "no space left on the disk") {
 		t.Errorf("%v: a write: %v, %v", m, a, err)
 	}

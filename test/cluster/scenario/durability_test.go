@@ -17,6 +17,7 @@ import (
 	"pando/test/harness/cluster"
 	"pando/test/harness/cluster/history"
 	"pando/test/harness/keys"
+	"pando/test/harness/timing"
 )
 
 func TestScenario12KillTheLeaderUnderWriters(t *testing.T) {
@@ -109,8 +110,9 @@ func TestScenario13RollingRestart(t *testing.T) {
 	p.all.Wait()
 	t.Logf("%d writes, longest %v", p.count.Load(), p.longest)
 	// etcd can do it in 1.4 s, or need several elections when the next member is stopped before the last one is in touch.
-	if limit := by(c, et, 2*rt, 2*rt); p.err != nil || p.longest > limit {
-		t.Errorf("a write took %v, more than %v: %v", p.longest, limit, p.err)
+	timing.AtMost(t, "the slowest write", p.longest, by(c, et, 2*rt, 2*rt))
+	if p.err != nil {
+		t.Error(p.err)
 	}
 	if now := fmt.Sprint(c.Members()[0].List()); now != ids {
 		t.Errorf("the members were %s and are %s", ids, now)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/timing"
 )
 
 // timeEnv is how long the tests of random faults go on, as a Go duration; -faults says the same. Each has a time of its own otherwise.
@@ -64,7 +65,7 @@ func playRound(t *testing.T, c *cluster.Cluster, n int, d time.Duration, random 
 	counts := map[string]int{}
 	var order []string
 	for until := time.Now().Add(d); time.Now().Before(until); {
-		lasting(time.Duration(random.Int64N(int64(calm))))
+		timing.Hold(time.Duration(random.Int64N(int64(calm))))
 		began := r.history.Now()
 		name := suffer(c, random)
 		counts[name]++

@@ -8,6 +8,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
+	"pando/test/harness/timing"
 )
 
 // elected is how long survivors may go without a leader: a bound for any etcd on a busy machine, with split votes.
@@ -43,10 +44,9 @@ func TestScenario02TerminateTheLeader(t *testing.T) {
 		}
 		return nil
 	})
-	handed := time.Since(began)
-	t.Logf("another leader after %v", handed)
-	if limit := by(c, longElection/2, cluster.Patience, longElection/2); handed > limit {
-		t.Errorf("another leader after %v, not %v", handed, limit)
+	timing.AtMost(t, "the handover", time.Since(began), by(c, longElection/2, cluster.Patience, longElection/2))
+	if c.Kind() != cluster.Etcd2 {
+		handedOver(c, others)
 	}
 	if err := leader.Wait(cluster.Patience); err != nil {
 		t.Logf("it ended with %v", err) // etcd ends by the signal that it caught
@@ -129,7 +129,7 @@ func TestScenario05IsolateTheLeaderForAMoment(t *testing.T) {
 	p := probing(c.Members())
 	p.more(c, 5)
 	c.Isolate(leader)
-	lasting(longElection * 6 / 10)
+	timing.Hold(longElection * 6 / 10)
 	c.Heal()
 	p.more(c, 10)
 	p.end(t, limits{gap: longElection, slowest: longElection})
@@ -153,7 +153,7 @@ func TestScenario06EverybodyAlone(t *testing.T) {
 			leads(c, m, nil, 2*elected)
 		}
 	}
-	lasting(2 * et)
+	timing.Hold(2 * et)
 	for _, m := range c.Members() {
 		if m.Value("/ttl") == "" || m.Value("/a") != "1" {
 			t.Errorf("without a quorum, %v lost a key", m)

@@ -6,16 +6,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
+	"pando/test/harness/timing"
 )
 
 const et, rt = cluster.Election, cluster.Request
 
-// short bounds what a member answers by itself.
+// short bounds what a member answers by itself on a quiet machine. The helpers that wait pass such
+// bounds through timing.Limit.
 const short = 2 * time.Second
 
 func start(t testing.TB, size int, args ...string) *cluster.Cluster {
@@ -26,19 +29,28 @@ func start(t testing.TB, size int, args ...string) *cluster.Cluster {
 // longElection is an election timeout much longer than the pauses of a busy machine.
 const longElection = 4 * et
 
-// startUnhurried starts three members with that timeout.
+// startUnhurried starts three members with that timeout and a debug log.
 func startUnhurried(t testing.TB) *cluster.Cluster {
 	t.Helper()
-	return start(t, 3, "--election-timeout", fmt.Sprint(longElection.Milliseconds()))
+	return start(t, 3, "--election-timeout", fmt.Sprint(longElection.Milliseconds()), "--debug")
+}
+
+// handedOver waits for raft's debug line that one of the members campaigned on the leader's orders.
+func handedOver(c *cluster.Cluster, members []*cluster.Member) {
+	c.Await("a handover", cluster.Patience, func() error {
+		for _, m := range members {
+			if strings.Contains(m.Log(), "received MsgTimeoutNow") {
+				return nil
+			}
+		}
+		return errors.New("the leader told nobody to campaign")
+	})
 }
 
 // by chooses what to expect of the members: Pando's value, etcd 2's or etcd 3's.
 func by[T any](c *cluster.Cluster, pando, etcd2, etcd3 T) T {
 	return map[cluster.Kind]T{cluster.Pando: pando, cluster.Etcd2: etcd2, cluster.Etcd3: etcd3}[c.Kind()]
 }
-
-// lasting lets time pass: for a fault that is to last so long.
-func lasting(d time.Duration) { <-time.After(d) }
 
 // pending is a request that was sent and may take its time.
 type pending struct {
@@ -55,7 +67,7 @@ func send(m *cluster.Member, method, target string, form ...string) *pending {
 	began := time.Now()
 	go func() {
 		defer close(p.done)
-		p.answer, p.err = m.Do(2*rt, method, target, keys.Form(form...))
+		p.answer, p.err = m.Do(timing.Limit(2*rt), method, target, keys.Form(form...))
 		p.took = time.Since(began)
 	}()
 	return p
@@ -73,7 +85,8 @@ func (p *pending) fails(t *testing.T, c *cluster.Cluster) {
 	if p.answer.Status != 500 || p.answer.ErrorCode != 300 {
 		t.Errorf("%s: %v instead of 500 and code 300", p.what, p.answer)
 	}
-	if p.took > rt+time.Second || p.took < rt-time.Second && c.Kind() != cluster.Pando {
+	timing.AtMost(t, p.what, p.took, rt+time.Second)
+	if p.took < rt-time.Second && c.Kind() != cluster.Pando {
 		t.Errorf("%s: failed after %v, not %v", p.what, p.took, rt)
 	}
 }
@@ -125,8 +138,8 @@ func (w *watch) next(t *testing.T, within time.Duration) *keys.Event {
 			t.Fatalf("the watch ended: %v", w.err)
 		}
 		return e
-	case <-time.After(within):
-		t.Fatalf("no event within %v", within)
+	case <-time.After(timing.Limit(within)):
+		t.Fatalf("no event within %v", timing.Limit(within))
 	}
 	return nil
 }
@@ -134,7 +147,7 @@ func (w *watch) next(t *testing.T, within time.Duration) *keys.Event {
 // cut waits for the stream to break off.
 func (w *watch) cut(t *testing.T, within time.Duration) {
 	t.Helper()
-	late := time.After(within)
+	late := time.After(timing.Limit(within))
 	for {
 		select {
 		case _, ok := <-w.events:
@@ -142,7 +155,7 @@ func (w *watch) cut(t *testing.T, within time.Duration) {
 				return
 			}
 		case <-late:
-			t.Errorf("the watch did not end within %v", within)
+			t.Errorf("the watch did not end within %v", timing.Limit(within))
 			return
 		}
 	}
@@ -154,7 +167,7 @@ func leads(c *cluster.Cluster, m, leader *cluster.Member, within time.Duration) 
 	if leader != nil {
 		name = leader.Name
 	}
-	return c.Await(fmt.Sprintf("%v to name %q as the leader", m, name), within, func() error {
+	return c.Await(fmt.Sprintf("%v to name %q as the leader", m, name), timing.Limit(within), func() error {
 		if said := m.Leader(); said != name {
 			return fmt.Errorf("it names %q", said)
 		}
@@ -164,7 +177,7 @@ func leads(c *cluster.Cluster, m, leader *cluster.Member, within time.Duration) 
 
 // holds waits until a member knows a value for a key.
 func holds(c *cluster.Cluster, m *cluster.Member, key, value string, within time.Duration) {
-	c.Await(fmt.Sprintf("%v to hold %s=%s", m, key, value), within, func() error {
+	c.Await(fmt.Sprintf("%v to hold %s=%s", m, key, value), timing.Limit(within), func() error {
 		if v := m.Value(key); v != value {
 			return fmt.Errorf("it holds %q", v)
 		}
@@ -176,7 +189,7 @@ var errStill = errors.New("it is still there")
 
 // gone waits until a member knows a key no longer.
 func gone(c *cluster.Cluster, m *cluster.Member, key string, within time.Duration) time.Duration {
-	return c.Await(fmt.Sprintf("%v to lose %s", m, key), within, func() error {
+	return c.Await(fmt.Sprintf("%v to lose %s", m, key), timing.Limit(within), func() error {
 		a, err := m.Do(short, "GET", keys.Path(key), nil)
 		if err == nil && a.ErrorCode != 100 {
 			err = errStill

@@ -13,6 +13,7 @@ import (
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
 	"pando/test/harness/server"
+	"pando/test/harness/timing"
 )
 
 func TestScenario17AddThenStart(t *testing.T) {
@@ -69,7 +70,7 @@ func TestScenario19RemoveAFollower(t *testing.T) {
 	w.cut(t, short)
 	ends := func(why string) {
 		t.Helper()
-		if err := m.Wait(2 * short); err != nil {
+		if err := m.Wait(timing.Limit(2 * short)); err != nil {
 			t.Errorf("%s: it ended with %v", why, err)
 		}
 	}
@@ -95,7 +96,7 @@ func TestScenario20TheLeaderRemovesItself(t *testing.T) {
 	c.Remove(leader, leader)
 	began := time.Now()
 	c.Await("another leader", cluster.Patience, func() error {
-		r, err := others[0].Request(short, "GET", "/v2/members/leader", "")
+		r, err := others[0].Request(by(c, timing.Limit(short), short, short), "GET", "/v2/members/leader", "")
 		if err != nil && c.Kind() == cluster.Pando {
 			t.Errorf("without an answer: %v", err) // as etcd does while it knows a leader that is no member
 		}
@@ -104,12 +105,11 @@ func TestScenario20TheLeaderRemovesItself(t *testing.T) {
 		}
 		return nil
 	})
-	took := time.Since(began)
-	t.Logf("another leader after %v", took)
-	if c.Kind() == cluster.Pando && took > longElection/2 {
-		t.Errorf("another leader only after %v: it did not hand over", took)
+	if c.Kind() == cluster.Pando {
+		timing.AtMost(t, "the handover", time.Since(began), longElection/2)
+		handedOver(c, others)
 	}
-	if err := leader.Wait(2 * short); err != nil {
+	if err := leader.Wait(timing.Limit(2 * short)); err != nil {
 		t.Errorf("removed, it ended with %v", err)
 	}
 	next := c.AwaitLeader(others...)
@@ -122,7 +122,7 @@ func TestScenario20TheLeaderRemovesItself(t *testing.T) {
 		t.Fatalf("to remove the last member: %v, %v", r, err)
 	}
 	if c.Kind() == cluster.Etcd2 {
-		if err := next.Wait(2 * short); err != nil {
+		if err := next.Wait(timing.Limit(2 * short)); err != nil {
 			t.Errorf("removed, the last member ended with %v", err)
 		}
 		return

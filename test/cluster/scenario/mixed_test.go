@@ -17,6 +17,7 @@ import (
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
 	"pando/test/harness/need"
+	"pando/test/harness/timing"
 )
 
 // etcd238 is the real thing, if it was named.
@@ -73,7 +74,7 @@ func (x *indexes) follow(ctx context.Context, m *cluster.Member) {
 	for ctx.Err() == nil {
 		a, err := m.Do(short, "GET", keys.Path("/"), nil)
 		if err != nil {
-			lasting(10 * time.Millisecond)
+			timing.Hold(10 * time.Millisecond)
 			continue
 		}
 		index, err := strconv.ParseUint(a.Header.Get("X-Etcd-Index"), 10, 64)
@@ -272,7 +273,7 @@ func TestEtcdTakesAPlace(t *testing.T) {
 	m.Become(etcd)
 	c.Isolate(m)
 	m.Launch()
-	lasting(3 * et) // some elections of its own
+	timing.Hold(3 * et) // some elections of its own
 	c.Heal()
 	c.AwaitReady(m)
 	level(c, true, c.Members()...)
@@ -336,7 +337,7 @@ func TestRandomExchange(t *testing.T) {
 			m.Stop()
 		case 1:
 			m.Pause()
-			lasting(time.Duration(random.Int64N(int64(worst))))
+			timing.Hold(time.Duration(random.Int64N(int64(worst))))
 			m.Resume()
 			counts[fmt.Sprintf("paused %v", m.Kind())]++
 			continue

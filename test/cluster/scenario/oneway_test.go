@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/timing"
 )
 
 // A way that carries nothing in one direction costs no election and no write, whichever it is: the leader is heard by one
@@ -24,7 +25,7 @@ func TestOneWayCuts(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := probing([]*cluster.Member{leader, followers[1]})
 			c.Cut(cut[0], cut[1])
-			lasting(4 * et)
+			timing.Hold(4 * et)
 			c.Heal()
 			p.more(c, 5)
 			etcd := limits{gap: elected, slowest: rt + short, failing: true}

@@ -15,6 +15,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
+	"pando/test/harness/timing"
 )
 
 // stream reads a watch into events until it ends or ctx does; began is closed when the server has taken it on.
@@ -157,19 +158,14 @@ func (p *probe) finish() met {
 func (p *probe) end(t *testing.T, l limits) {
 	t.Helper()
 	m := p.finish()
-	t.Logf("%d writes, %d failed, longest %v, longest time without one %v",
-		len(p.writes), len(m.failed), m.slowest.Round(time.Millisecond), m.gap.Round(time.Millisecond))
+	t.Logf("%d writes, %d failed", len(p.writes), len(m.failed))
 	for _, w := range m.failed {
 		if !l.failing {
 			t.Errorf("a write to %v failed after %v: %v", w.to, w.took, w.err)
 		}
 	}
-	if m.gap > l.gap {
-		t.Errorf("%v without a write, more than %v", m.gap, l.gap)
-	}
-	if m.slowest > l.slowest {
-		t.Errorf("a write took %v, more than %v", m.slowest, l.slowest)
-	}
+	timing.AtMost(t, "the longest gap between writes", m.gap, l.gap)
+	timing.AtMost(t, "the slowest write", m.slowest, l.slowest)
 	for _, err := range p.reads {
 		t.Errorf("a read failed: %v", err)
 	}

@@ -10,6 +10,7 @@ import (
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
 	"pando/test/harness/server"
+	"pando/test/harness/timing"
 )
 
 func TestScenario07OnlyTheLeaderIsLeft(t *testing.T) {
@@ -76,7 +77,9 @@ func TestScenario08OnlyAFollowerIsLeft(t *testing.T) {
 	}
 	c.AwaitReady(c.Members()...)
 	after := left.MustPut("/last", "1")
-	holds(c, left, "/a", "old", 0)
+	if got, want := left.Value("/a"), "old"; got != want {
+		t.Errorf("/a is %q, want %q", got, want)
+	}
 	if terms := after.Term - before.Term; terms > 3 && c.Kind() == cluster.Pando {
 		t.Errorf("it campaigned alone: %d terms later", terms)
 	}
@@ -96,7 +99,9 @@ func TestScenario09OneOfTwoIsLeft(t *testing.T) {
 	other.Launch()
 	c.AwaitReady(c.Members()...)
 	leader.MustPut("/last", "1")
-	holds(c, leader, "/a", by(c, "", "zombie", "zombie"), 0)
+	if got, want := leader.Value("/a"), by(c, "", "zombie", "zombie"); got != want {
+		t.Errorf("/a is %q, want %q", got, want)
+	}
 	c.SameTree()
 }
 
@@ -138,7 +143,7 @@ func TestScenario11OneOfThreeEverStarted(t *testing.T) {
 			}
 			return err
 		})
-		c.Await("plain reads", elected, func() error {
+		c.Await("plain reads", timing.Limit(elected), func() error {
 			_, err := first.Get("/")
 			return err
 		})

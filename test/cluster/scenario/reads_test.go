@@ -10,6 +10,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
+	"pando/test/harness/timing"
 )
 
 func TestScenario26ReadsOnAFollower(t *testing.T) {
@@ -84,8 +85,8 @@ func TestScenario28TTLAcrossLeaders(t *testing.T) {
 	t.Logf("a TTL of 1 s: gone after %v", time.Since(began))
 	gone(c, others[0], "/later", 2*elected)
 	took := time.Since(began)
-	t.Logf("a TTL of 5 s: gone after %v", took)
-	if took < 4900*time.Millisecond || took > 5*time.Second+elected {
+	timing.AtMost(t, "a TTL of 5 s", took, 5*time.Second+elected)
+	if took < 4900*time.Millisecond {
 		t.Errorf("a TTL of 5 s lasted %v", took)
 	}
 	leader.Start()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/timing"
 )
 
 func TestScenario22WipedDisk(t *testing.T) {
@@ -39,7 +40,7 @@ func TestScenario30AFollowerComesBack(t *testing.T) {
 	p := probing(c.Without(follower))
 	c.Isolate(follower)
 	leads(c, follower, nil, elected)
-	lasting(2 * et)
+	timing.Hold(2 * et)
 	c.Heal()
 	after := leader.MustPut("/last", "1")
 	holds(c, follower, "/last", "1", 2*elected)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/timing"
 )
 
 // TestSafeChanges asks a follower for changes while a member is dead: what would cost the quorum is refused with a sentence,
@@ -24,7 +25,7 @@ func TestSafeChanges(t *testing.T) {
 	dead, alive := followers[0], followers[1]
 	deadID, aliveID := dead.ID(leader), alive.ID(leader)
 	dead.Kill()
-	lasting(2 * et)
+	timing.Hold(2 * et)
 
 	ask := func(method, path, body string, status int, answer string) {
 		t.Helper()

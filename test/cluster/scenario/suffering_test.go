@@ -10,6 +10,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/server"
+	"pando/test/harness/timing"
 )
 
 // worst is the longest time that a member is away: long enough for an election and for some work without it.
@@ -35,20 +36,20 @@ var sufferings = []struct {
 }{
 	{"killed", 4, func(v victim) {
 		v.Kill()
-		lasting(v.away)
+		timing.Hold(v.away)
 		v.Start()
 	}},
 	{"killed with another", 1, func(v victim) {
 		v.Kill()
 		v.other.Kill()
-		lasting(v.away / 2)
+		timing.Hold(v.away / 2)
 		v.Launch()
 		v.other.Launch()
 		v.c.AwaitReady(v.Member, v.other)
 	}},
 	{"paused", 3, func(v victim) {
 		v.Pause()
-		lasting(v.away)
+		timing.Hold(v.away)
 		v.Resume()
 	}},
 	{"stopped", 1, func(v victim) {
@@ -80,7 +81,7 @@ var sufferings = []struct {
 	}},
 	{"killed with a slow disk", 1, func(v victim) {
 		v.Suffer(server.Faults{Slow: v.away / 10})
-		lasting(v.away / 2)
+		timing.Hold(v.away / 2)
 		v.Kill()
 		v.Start()
 		v.suffer(server.Faults{})
@@ -148,14 +149,14 @@ func (v victim) replace() {
 }
 
 func (v victim) heal() {
-	lasting(v.away)
+	timing.Hold(v.away)
 	v.c.Heal()
 }
 
 // suffer has the disk or the clock faults for as long as the victim is to suffer.
 func (v victim) suffer(f server.Faults) {
 	v.Suffer(f)
-	lasting(v.away)
+	timing.Hold(v.away)
 	v.Suffer(server.Faults{})
 }
 

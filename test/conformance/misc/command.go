@@ -1,7 +1,7 @@
 package misc
 
 import (
-	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -19,9 +20,6 @@ const (
 	cliTime   = 15 * time.Second
 	spawnTime = 4 * time.Second // after which a server that was started runs
 	stopTime  = 15 * time.Second
-	// A client that watches cannot be asked whether it has begun, nor whether it has seen what was done.
-	watchTime   = 700 * time.Millisecond
-	betweenTime = 200 * time.Millisecond
 )
 
 var signals = map[string]syscall.Signal{"TERM": syscall.SIGTERM, "INT": syscall.SIGINT, "KILL": syscall.SIGKILL,
@@ -45,7 +43,7 @@ func ending(state *os.ProcessState) any {
 
 // cli runs the command-line client.
 func (r *run) cli(st *Step) (outcome, error) {
-	var stdout, stderr bytes.Buffer
+	var stdout, stderr output
 	cmd := r.client(st.Bare, st.CLI)
 	for name, value := range st.Env {
 		cmd.Env = append(cmd.Env, name+"="+r.expand(value))
@@ -60,7 +58,7 @@ func (r *run) cli(st *Step) (outcome, error) {
 		close(ended)
 	}()
 	if st.Then != nil {
-		r.meanwhile(st.Then)
+		r.meanwhile(st, &stdout, ended)
 		if s, ok := signals[st.Signal]; ok {
 			_ = cmd.Process.Signal(s)
 		}
@@ -122,14 +120,47 @@ func (r *run) client(bare bool, args []string) *exec.Cmd {
 	return cmd
 }
 
-// meanwhile runs commands while a watching client waits.
-func (r *run) meanwhile(commands [][]string) {
-	<-time.After(watchTime)
-	for _, args := range commands {
+// meanwhile runs a step's commands once the client watches, and waits until it has printed as many
+// lines as are expected. If either never happens, the comparison of the output says so.
+func (r *run) meanwhile(st *Step, stdout *output, ended chan struct{}) {
+	await(ended, func() bool {
+		var stats struct{ Watchers int }
+		reply, err := r.server.get("/v2/stats/store")
+		return err == nil && json.Unmarshal(reply.Body, &stats) == nil && stats.Watchers > 0
+	})
+	for _, args := range st.Then {
 		_ = r.client(false, args).Run() // what it does is seen by the client that waits
-		<-time.After(betweenTime)
 	}
-	<-time.After(betweenTime)
+	want, _ := st.Expect.Get("stdout")
+	lines := strings.Count(fmt.Sprint(want), "\n")
+	await(ended, func() bool { return strings.Count(stdout.String(), "\n") >= lines })
+}
+
+// await polls until a condition holds, a process has ended, or readyTime has passed.
+func await(ended chan struct{}, done func() bool) {
+	for deadline := time.Now().Add(readyTime); !done() && time.Now().Before(deadline); {
+		if within(ended, poll) {
+			return
+		}
+	}
+}
+
+// output collects what a process prints. It can be read while the process runs.
+type output struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (o *output) Write(p []byte) (int, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.text.Write(p)
+}
+
+func (o *output) String() string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.text.String()
 }
 
 // within waits for a channel to be closed.
@@ -150,7 +181,7 @@ func (r *run) spawn(st *Step) (outcome, error) {
 	for _, a := range st.Spawn {
 		args = append(args, r.expand(a))
 	}
-	var out bytes.Buffer
+	var out output
 	cmd := exec.Command(r.suite.binary, args...)
 	cmd.Stdout, cmd.Stderr = &out, &out
 	cmd.Env = r.suite.environment(st.Env, r.expand)
@@ -168,6 +199,10 @@ func (r *run) spawn(st *Step) (outcome, error) {
 		close(ended)
 	}()
 	running := !within(ended, ms(st.TimeoutMS, spawnTime))
+	if rc, _ := st.Expect.Get("rc"); running && rc != "running" { // it may only be slow
+		await(ended, func() bool { return strings.Contains(out.String(), "published") })
+		running = !within(ended, poll)
+	}
 	if running {
 		_ = cmd.Process.Signal(syscall.SIGTERM)
 		if !within(ended, stopTime) {

@@ -15,6 +15,7 @@ import (
 
 	"pando/test/conformance/ordered"
 	"pando/test/conformance/rawhttp"
+	"pando/test/harness/timing"
 )
 
 const answerTime = 12 * time.Second
@@ -55,7 +56,7 @@ func (r *run) request(st *Step) (outcome, error) {
 	default:
 		o, err = r.answer(st, reply)
 	}
-	if took := reply.DoneAt.Sub(x.Began); len(st.ElapsedMS) == 2 && (took < ms(st.ElapsedMS[0], 0) || took > ms(st.ElapsedMS[1], 0)) {
+	if took := reply.DoneAt.Sub(x.Began); len(st.ElapsedMS) == 2 && (took < ms(st.ElapsedMS[0], 0) || took > timing.Limit(ms(st.ElapsedMS[1], 0))) {
 		o.extra = append(o.extra, fmt.Sprintf("elapsed: want %v ms got %v", st.ElapsedMS, took))
 	}
 	return o, err

@@ -15,6 +15,7 @@ import (
 
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
+	"pando/test/harness/timing"
 )
 
 // three are three members with ports and directories of their own, whoever runs them.
@@ -149,7 +150,7 @@ func (c *three) killWhileStarting(t *testing.T, random *rand.Rand) {
 			c.launch(t, i, "")
 		}
 		for _, i := range random.Perm(len(c.members)) {
-			<-time.After(time.Duration(random.Int64N(int64(80 * time.Millisecond))))
+			timing.Hold(time.Duration(random.Int64N(int64(80 * time.Millisecond))))
 			c.members[i].Kill()
 		}
 	}

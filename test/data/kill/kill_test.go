@@ -18,6 +18,7 @@ import (
 
 	"pando/test/harness/keys"
 	"pando/test/harness/server"
+	"pando/test/harness/timing"
 )
 
 var (
@@ -55,14 +56,14 @@ func TestKill(t *testing.T) {
 	defer r.end()
 	for n := 1; n <= *kills && !t.Failed(); n++ {
 		r.awaitWrites(least + random.IntN(most-least))
-		<-time.After(time.Duration(random.Int64N(int64(lastMoments))))
+		timing.Hold(time.Duration(random.Int64N(int64(lastMoments))))
 		r.gate.close()
 		s.Kill()
 		r.gate.empty()
 		r.client.Close()
 		if random.IntN(4) == 0 { // once more while it starts
 			young := server.Launch(t, options)
-			<-time.After(time.Duration(random.Int64N(int64(40 * time.Millisecond))))
+			timing.Hold(time.Duration(random.Int64N(int64(40 * time.Millisecond))))
 			young.Kill()
 		}
 		s = server.Start(t, options)

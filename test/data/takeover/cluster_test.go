@@ -13,6 +13,7 @@ import (
 	"pando/test/harness/keys"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
+	"pando/test/harness/timing"
 )
 
 // member is one of the members that were recorded as a cluster.
@@ -119,7 +120,7 @@ func TestClusterOf238IsKilledWhileItStarts(t *testing.T) {
 			m.launch(t)
 		}
 		for _, i := range random.Perm(len(members))[:1+random.IntN(len(members))] {
-			<-time.After(time.Duration(random.Int64N(int64(500 * time.Millisecond))))
+			timing.Hold(time.Duration(random.Int64N(int64(500 * time.Millisecond))))
 			members[i].Kill()
 		}
 		for _, m := range members {

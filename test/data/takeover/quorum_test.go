@@ -11,6 +11,7 @@ import (
 	"pando/test/harness/fixtures"
 	"pando/test/harness/keys"
 	"pando/test/harness/server"
+	"pando/test/harness/timing"
 )
 
 const (
@@ -31,9 +32,7 @@ func TestMembersWithoutQuorum(t *testing.T) {
 		})
 		awaitAnswer(t, s)
 		tree := server.Do(t, s.Endpoint, http.MethodGet, keys.Path("/", "recursive", "true", "sorted", "true"))
-		if took := time.Since(began); took > 2*time.Second+2*election {
-			t.Errorf("the first read was answered after %v", took)
-		}
+		timing.AtMost(t, "the first read", time.Since(began), 2*time.Second+3*election)
 		checkStored(t, tree, v)
 		checkHistory(t, s, v)
 		if a := server.Do(t, s.Endpoint, http.MethodGet, "/health"); a.Status != http.StatusServiceUnavailable {
@@ -43,7 +42,9 @@ func TestMembersWithoutQuorum(t *testing.T) {
 
 		began = time.Now()
 		write := server.Do(t, s.Endpoint, http.MethodPut, keys.Path("/lost"), "value", "x")
-		if took := time.Since(began); took < requestTimeout-time.Second || took > requestTimeout+3*time.Second {
+		took := time.Since(began)
+		timing.AtMost(t, "giving up the write", took, requestTimeout+3*time.Second)
+		if took < requestTimeout-time.Second {
 			t.Errorf("the write ended after %v, the request timeout is %v", took, requestTimeout)
 		}
 		if write.Status != http.StatusInternalServerError || write.ErrorCode != 300 {

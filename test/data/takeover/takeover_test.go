@@ -76,6 +76,7 @@ var counting = regexp.MustCompile(`"ttl":-?\d+,`)
 // checkTree compares the tree byte for byte, but for the remaining time of keys, which must fit their expiration.
 func checkTree(t *testing.T, s *server.Server, v fixtures.Variant, index uint64) {
 	t.Helper()
+	asked := time.Now()
 	a := server.Do(t, s.Endpoint, http.MethodGet, keys.Path("/", "recursive", "true", "sorted", "true"))
 	got, want := counting.ReplaceAllString(string(a.Body), ""), counting.ReplaceAllString(string(v.Answer(t, fixtures.Tree)), "")
 	if strings.TrimSpace(got) != strings.TrimSpace(want) {
@@ -101,7 +102,9 @@ func checkTree(t *testing.T, s *server.Server, v fixtures.Variant, index uint64)
 			return
 		}
 		timed++
-		if left := time.Until(*n.Expiration).Seconds(); float64(n.TTL) < left-5 || float64(n.TTL) > left+5 {
+		// The server read its clock between the request and now, and rounded up.
+		left, before := time.Until(*n.Expiration).Seconds(), n.Expiration.Sub(asked).Seconds()
+		if float64(n.TTL) < left-1 || float64(n.TTL) > before+1 {
 			t.Errorf("%s: ttl %d, and it expires in %.1f s", n.Key, n.TTL, left)
 		}
 	})

@@ -12,6 +12,7 @@ import (
 
 	"pando/test/harness/certs"
 	"pando/test/harness/server"
+	"pando/test/harness/timing"
 )
 
 // get asks on a connection that is there and returns the status and the body.
@@ -268,6 +269,7 @@ func TestRequestTimeout(t *testing.T) {
 	peer, other := server.FreeAddr(t), server.FreeAddr(t)
 	s := server.Launch(t, server.Options{Client: server.FreeAddr(t), Peer: peer, Args: []string{
 		"--initial-cluster", "default=http://" + peer + ",other=http://" + other, "--request-timeout", "200",
+		"--election-timeout", "50000", // the default request timeout would outlast the test's patience
 	}})
 	g := &rig{s, t}
 	server.Until(t, "it listens", func() bool {
@@ -281,7 +283,5 @@ func TestRequestTimeout(t *testing.T) {
 	if status := g.ask("PUT /v2/keys/k" + host + form + "Content-Length: 7\r\n\r\nvalue=x"); status != 500 {
 		t.Error(status)
 	}
-	if took := time.Since(began); took > 5*time.Second {
-		t.Error("given up only after", took)
-	}
+	timing.AtMost(t, "giving up", time.Since(began), 5*time.Second)
 }

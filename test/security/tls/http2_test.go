@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"pando/test/harness/server"
+	"pando/test/harness/timing"
 )
 
 // TestHTTP2: clients that offer it get it, with every kind of request on one connection: reads, writes, polls and streams, more of
@@ -77,9 +78,7 @@ func TestHTTP2(t *testing.T) {
 	if err := s.Stop(); err != nil {
 		t.Fatal(err)
 	}
-	if took := time.Since(began); took > 3*time.Second {
-		t.Errorf("stopping took %v", took)
-	}
+	timing.AtMost(t, "the stop", time.Since(began), 3*time.Second)
 	if events.Scan() || events.Err() != nil {
 		t.Errorf("the stream went on with %q, %v", events.Text(), events.Err())
 	}
