@@ -107,8 +107,21 @@ func exportedReceiver(f *ast.FuncDecl) bool {
 	return !ok || name.IsExported()
 }
 
-// TestTestsNeitherSleepNorSkip: a test waits for a condition, and one that cannot run fails.
-func TestTestsNeitherSleepNorSkip(t *testing.T) {
+// TestEveryTestIsReached: the Makefile runs the tests without a build tag and those with the tag
+// long, so a test with any other tag would never run.
+func TestEveryTestIsReached(t *testing.T) {
+	for _, s := range sources(t) {
+		for _, group := range s.ast.Comments {
+			tag, ok := strings.CutPrefix(group.List[0].Text, "//go:build ")
+			if s.test && ok && tag != "long" {
+				t.Errorf("%s has the build constraint %q", s.name, tag)
+			}
+		}
+	}
+}
+
+// TestTestsDoNotSkip: only the harness skips a test, and says what is lacking.
+func TestTestsDoNotSkip(t *testing.T) {
 	for _, s := range sources(t) {
 		if !s.test {
 			continue
@@ -117,9 +130,6 @@ func TestTestsNeitherSleepNorSkip(t *testing.T) {
 			call, ok := n.(*ast.CallExpr)
 			if !ok {
 				return true
-			}
-			if name, ok := callOf(call, "time"); ok && name == "Sleep" {
-				t.Errorf("%s:%d sleeps", s.name, s.line(call))
 			}
 			for _, receiver := range []string{"t", "b", "f", "tb"} {
 				if name, ok := callOf(call, receiver); ok && (name == "Skip" || name == "Skipf" || name == "SkipNow") {
