@@ -1,7 +1,8 @@
-# `make` builds bin/pando. `make test` is all that has to pass before a change goes in. `make help` lists the rest.
+# `make` builds bin/pando. `make test` is for every commit, `make test-all` is what CI runs. `make help` lists the rest.
 
 SHELL := /bin/bash
 .DELETE_ON_ERROR:
+MAKEFLAGS += --no-print-directory
 
 VERSION := $(shell sed -n 's/^const Version = "\(.*\)"$$/\1/p' config/version.go)
 # The commit and its time, in seconds. An archive made by git has them in this file. A clone asks git, which reads none of another
@@ -24,16 +25,25 @@ BENCHTIME ?= 1s
 SIMULATION ?= 1000
 # How often test-kill kills; `make test-kill PANDO_KILLS=500` is a long run.
 export PANDO_KILLS ?= 8
-# `make test INSTALL=no` installs nothing and skips what needs it; INSTALL=yes does not ask.
+# `make test-all INSTALL=no` installs nothing and skips what needs it; INSTALL=yes does not ask.
 export INSTALL
 
-# Tests of whole processes: the race detector sees nothing of those, and would double the time.
-PROCESS  := kill fault service takeover etcd34 etcd238 cluster lives bootstrap proxy tls access bench browser packages
-UNIT      = $(shell go list ./... | grep -v -E '^pando/test/(data|cluster|harness/cluster|program/(service|browser|packages)|security/(tls|access)|bench|clients|conformance)(/|$$)')
-GO_FILES  = $(shell find . -name '*.go' -not -path '*/node_modules/*')
+# How many packages run at a time, and how many tests in each. Most tests wait more than they compute.
+JOBS ?= 4
 
-# `go test` that says SKIP for what did not run. The tag adds the suites that take long.
-TEST := go run ./test/harness/run -tags long -count=1
+GO_FILES = $(shell find . -name '*.go' -not -path '*/node_modules/*')
+PRODUCT  = $(shell go list ./... | grep -v '^pando/test/')
+folders  = $(sort $(dir $1))
+
+# No list names the suites: `make test` runs the tests without a build tag, test-long those with the tag long.
+# Two of the latter have targets of their own, because one only compiles and the other cannot skip by itself.
+LONG_FILES = $(filter-out ./test/program/packages/% ./test/clients/%,$(shell grep -l '^//go:build long' $(GO_FILES)))
+LONG_TESTS = $(shell grep -h -o -E '^func (Test|Fuzz|Example)\w*' $(LONG_FILES) | cut -c6- | paste -s -d '|')
+
+# `go test` that says SKIP for what did not run. The timeout only ends a test that hangs.
+TIMEOUT ?= $(if $(PANDO_LIVES_TIME),0,30m)
+TEST     = go run ./test/harness/run -count=1 -vet=off -timeout $(TIMEOUT)
+LONG     = $(TEST) -tags long
 
 .PHONY: build
 build: ## bin/pando, a static binary
@@ -44,15 +54,30 @@ build: ## bin/pando, a static binary
 release: ## archives, .deb, .rpm, lists of contents and checksums, in dist/
 	@packaging/release.sh '$(DIST)' '$(VERSION)' '$(COMMIT)' '$(DATE)' $(ARCHS)
 
+# A test that lacks a program is skipped here even if CI is set, because this target installs nothing.
+# The longest suite is named so that it starts first.
+.PHONY: test
+test: ## units, conformance, simulation, and the binary on both APIs, alone and as a cluster; needs only Go
+	@CI= $(TEST) -p $(JOBS) -parallel $(JOBS) ./test/v3/... ./...
+
 # What cannot be installed is skipped, and listed at the end. The first words are for make -n, which runs each line that has
 # $(MAKE) in it.
-.PHONY: test
-test: ## everything; says what it installs before it does (INSTALL=no: nothing)
+.PHONY: test-all
+test-all: ## test and test-rest; says what it installs before it does (INSTALL=no: nothing)
 	@$(if $(findstring n,$(filter-out --%,$(firstword -$(MAKEFLAGS)))),exit 0;) export PANDO_SKIPPED=$$(mktemp); trap 'rm -f "$$PANDO_SKIPPED"' EXIT; \
 	test/harness/install/install.sh || { [ -z "$$CI$$PANDO_CI" ] || exit 1; export INSTALL=no; }; \
-	$(MAKE) lint && \
-	$(MAKE) --keep-going SIMULATION=300 test-race conformance test-simulation $(PROCESS:%=test-%) test-clients; status=$$?; \
+	$(MAKE) --keep-going test test-rest; status=$$?; \
 	go run ./test/harness/run -report "$$PANDO_SKIPPED"; exit $$status
+
+# Work that only computes runs at the lowest priority beside the suites that mostly wait. The first 50 seeds of the
+# simulation are part of `make test`.
+.PHONY: test-rest
+test-rest: ## lint, the race detector, the long suites, real clients, packages and more seeds
+	@(trap - INT; PANDO_SIMULATION_SEED=51 nice -n 19 \
+		$(MAKE) --keep-going SIMULATION=250 lint test-packages compile-race test-simulation) & \
+	status=0; $(MAKE) --keep-going test-long test-clients || status=1; \
+	wait $$! || status=1; \
+	$(MAKE) test-race && exit $$status
 
 .PHONY: lint
 lint: ## go vet, staticcheck and gofmt, on what build tags leave out, too
@@ -62,34 +87,23 @@ lint: ## go vet, staticcheck and gofmt, on what build tags leave out, too
 	go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags long,faults ./server ./fsys/...
 	@unformatted=$$(gofmt -l $(GO_FILES)); test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
 
-.PHONY: test-race
-test-race: ## every package under the race detector; 5 minutes at most
-	@race=-race; command -v $${CC:-gcc} >/dev/null || { race=; \
-		echo "the race detector: needs a C compiler (apt-get install gcc libc6-dev)" | tee -a "$${PANDO_SKIPPED:-/dev/null}"; }; \
-	CGO_ENABLED=$${race:+1} go run ./test/harness/run $$race -timeout 5m $(UNIT)
+# The suites below test/ are left out: the detector sees nothing of the processes that they start.
+RACE = $(if $(shell command -v $${CC:-gcc}),-race)
+.PHONY: test-race compile-race
+test-race: ## the packages of the product under the race detector
+	@$(if $(RACE),CGO_ENABLED=1 $(TEST) -race $(PRODUCT), \
+		echo "the race detector: needs a C compiler (apt-get install gcc libc6-dev)" | tee -a "$${PANDO_SKIPPED:-/dev/null}")
+compile-race:
+	@$(if $(RACE),CGO_ENABLED=1 go list -race -test -export $(PRODUCT) >/dev/null)
 
-.PHONY: $(PROCESS:%=test-%)
-test-kill: ## servers that are killed at any moment
-test-fault: ## disks that fail, fill up and lie
-test-service: ## what systemd, a container's runtime and a shell see: readiness, health, signals, exit codes, draining
-test-takeover: ## data directories that real etcds wrote
-test-cluster: ## clusters of processes, on a network that is cut, with members that are killed, frozen and replaced; with PANDO_TEST_ETCD238 also mixed ones
-test-lives: ## whole lives of clusters against a model: a few seeds, PANDO_LIVES_SEED, or seeds for PANDO_LIVES_TIME
-test-etcd34: ## Pando beside Debian's etcd 3.4
-test-etcd238: ## one data directory from Pando to etcd 2.3.8 and back; PANDO_TEST_ETCD238 names its binary
-test-bootstrap: ## clusters that find themselves through a discovery service, Debian's too, and through DNS
-test-proxy: ## proxy mode in front of members that are killed and replaced
-test-bench: ## the comparison behind docs/performance.md, in little
-test-tls: ## TLS on both ports: who is let in, certificates that are exchanged, files that are wrong, curl and etcdctl
-test-access: ## who may do what: passwords in either API, shares, certificates, takeovers
-test-browser: ## the page below /ui/ in a real browser
-test-packages: ## what make release makes
-# Their folders; see test/README.md.
-test-cluster: FOLDERS = ./test/cluster/scenario/... ./test/harness/cluster/...
-test-lives: LIMIT = $(if $(PANDO_LIVES_TIME),0)
-test-bench: FOLDERS = ./test/bench/...
-$(PROCESS:%=test-%): test-%:
-	@$(TEST) -timeout $(or $(LIMIT),15m) $(or $(FOLDERS),$(patsubst %,./%/...,$(wildcard test/*/$*)))
+.PHONY: test-long
+test-long: ## the tests with the build tag long: faults, lives of clusters, real etcds, systemd, the browser
+	@$(LONG) -p 3 -run '^($(LONG_TESTS))$$' ./test/cluster/scenario $(call folders,$(LONG_FILES))
+
+# One suite, with its long tests; see test/README.md.
+test-%: ## the folder test/% or test/*/%, such as test-kill, test-v3, test-cluster, test-lives or test-browser
+	@$(LONG) $(patsubst %,./%/...,$(or $(wildcard test/$* test/*/$*),$(error there is no suite $*)))
+
 .PHONY: test-faults
 test-faults: ## ten minutes (PANDO_TEST_CLUSTER_TIME) of kills, pauses, partitions, bad disks and wrong clocks under clients of v2, and ten under those of both APIs
 	PANDO_TEST_CLUSTER_TIME=$${PANDO_TEST_CLUSTER_TIME:-10m} \
@@ -97,15 +111,15 @@ test-faults: ## ten minutes (PANDO_TEST_CLUSTER_TIME) of kills, pauses, partitio
 
 .PHONY: test-simulation
 test-simulation: ## 1,000 seeds of raft's simulation, from PANDO_SIMULATION_SEED on; 5 minutes at most
-	@PANDO_SIMULATION_SEEDS=$${PANDO_SIMULATION_SEEDS:-$(SIMULATION)} $(TEST) -timeout 30m -run 'TestSimulation$$' ./raft
+	@PANDO_SIMULATION_SEEDS=$${PANDO_SIMULATION_SEEDS:-$(SIMULATION)} $(TEST) -run 'TestSimulation$$' ./raft
 
 .PHONY: test-clients
 test-clients: ## programs with real client libraries
-	@test/harness/install/with.sh "tests with real clients" $(TEST) -timeout 10m ./test/clients/...
+	@test/harness/install/with.sh "tests with real clients" $(LONG) ./test/clients/...
 
 .PHONY: conformance conformance-etcd34
 conformance: ## the recorded cases against Pando
-	@$(TEST) -timeout 10m ./test/conformance/...
+	@$(TEST) ./test/conformance/...
 conformance-etcd34: ## the same cases against Debian's etcd 3.4: they have to hold there too
 	@test/harness/install/with.sh "the cases against etcd 3.4" test/harness/install/etcd34.sh go run ./test/conformance/cmd/conformance
 
@@ -128,14 +142,14 @@ vuln: ## known vulnerabilities in what is called, by govulncheck; needs vuln.go.
 		echo "$$out"; exit $$status; \
 	fi
 
-.PHONY: bench bench-page bench-go bench-compare bench-server bench-cluster
+.PHONY: bench bench-page bench-go bench-compare bench-server bench-cluster bench-timing
 bench: build ## Pando beside etcd 3.4 and BINARIES: docs/performance.md, in 40 minutes; ONLY=get,put is part of it, ROUNDS=2 is shorter, QUICK=1 tries it in bin/bench
 	@test/harness/install/with.sh "the comparison with etcd 3.4" go run ./test/bench/compare --pando bin/pando \
 		$(if $(ONLY),--only $(ONLY)) $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(QUICK),--quick --out bin/bench) $(BINARIES)
 bench-page: ## docs/performance.md again, from docs/benchmarks/results.json
 	go run ./test/bench/compare --render
 bench-go: ## the benchmarks of every package
-	go test -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) $(UNIT)
+	go test -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) $(PRODUCT)
 bench-compare: ## micro-benchmarks (BENCH, BENCHTIME, COUNT) beside those of the commit before, or of BASE, by benchstat
 	@BASE='$(BASE)' BENCH='$(BENCH)' BENCHTIME='$(BENCHTIME)' COUNT='$(COUNT)' test/bench/compare.sh \
 		$(addprefix pando/,tree ttl store eventhistory snapshot raft/wal auth metrics front httpapi)
@@ -144,10 +158,13 @@ bench-server: ## the binary over sockets: passwords, crowds, expiry
 	go test -run '^$$' -bench . -benchtime 1x -timeout 60m ./test/bench
 bench-cluster: ## leaders killed, restarts and returns: what clients notice, 20 times each
 	go test -tags long -run '^$$' -bench . -benchtime 20x -timeout 60m ./test/cluster/scenario
+bench-timing: ## the bounds on time that tests state, one test at a time; needs a quiet machine
+	PANDO_TEST_TIMING=1 $(LONG) -p 1 -parallel 1 \
+		$(call folders,$(shell grep -l -E 'timing\.(AtMost|Limit)' $(GO_FILES)))
 
 .PHONY: pictures
 pictures: ## the pictures of the page in docs/ui.md
-	PANDO_TEST_PICTURES=$(CURDIR)/docs/images go test -count=1 -run 'TestEdit|TestV3$$|TestSlowMember' ./test/program/browser
+	PANDO_TEST_PICTURES=$(CURDIR)/docs/images go test -tags long -count=1 -run 'TestEdit|TestV3$$|TestSlowMember' ./test/program/browser
 
 .PHONY: image
 image: ## the Docker image, with the binary of the release
@@ -159,4 +176,4 @@ clean: ## remove what was built
 
 .PHONY: help
 help: ## this list
-	@grep -h -E '^[a-z0-9 -]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z0-9-]+):.*## /\1\t/' | sort | expand -t 20
+	@grep -h -E '^[a-z0-9% -]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z0-9%-]+):.*## /\1\t/' | sort | expand -t 20

@@ -20,6 +20,7 @@ import (
 
 // TestTxnDeletesWhatItPuts: etcd lets a transaction put a key and then delete all keys. Only the last of it counts.
 func TestTxnDeletesWhatItPuts(t *testing.T) {
+	t.Parallel()
 	b := newBoth(t)
 	b.use(server.Start(t, server.Options{}).Endpoint)
 	share(t, b.endpoint, shared)
@@ -38,6 +39,7 @@ func TestTxnDeletesWhatItPuts(t *testing.T) {
 // TestRights: nobody learns or writes by way of the other API what he may not. Why v2 could not say a key is told to those who may write
 // it. Others would learn names, and by comparisons values.
 func TestRights(t *testing.T) {
+	t.Parallel()
 	s := server.Start(t, server.Options{})
 	root := content.Connect(t, s.Endpoint)
 	ctx := t.Context()
@@ -78,6 +80,7 @@ func TestRights(t *testing.T) {
 
 // TestKeep: a key that is equal on both sides when a directory begins to be shared is not touched, and ends when either side says so.
 func TestKeep(t *testing.T) {
+	t.Parallel()
 	s := server.Start(t, server.Options{})
 	c := content.Connect(t, s.Endpoint)
 	ctx := t.Context()
@@ -115,6 +118,7 @@ func TestKeep(t *testing.T) {
 
 // TestNothingStays: what the database keeps to replay the log is gone some snapshots later, also when nothing is shared any more.
 func TestNothingStays(t *testing.T) {
+	t.Parallel()
 	s := server.Start(t, server.Options{Args: []string{"--snapshot-count", "20"}})
 	c := content.Connect(t, s.Endpoint)
 	ctx := t.Context()
@@ -145,6 +149,7 @@ func TestNothingStays(t *testing.T) {
 
 // TestClientLibrary: directories are named as keys are, with a slash in front or without.
 func TestClientLibrary(t *testing.T) {
+	t.Parallel()
 	c, err := client.New(client.Config{Endpoints: []string{server.Start(t, server.Options{}).Endpoint}})
 	if err != nil {
 		t.Fatal(err)

@@ -51,6 +51,7 @@ func (b *both) putMany(hundreds int) {
 
 // TestEmptyRangeDeletesNothing: deleting an empty range makes no room for a key below or above.
 func TestEmptyRangeDeletesNothing(t *testing.T) {
+	t.Parallel()
 	b, _ := startShared(t, server.Options{})
 	b.commit(clientv3.OpPut("/s/a/b", "1"))
 	b.want["/s/a/b"] = "1"
@@ -67,6 +68,7 @@ func TestEmptyRangeDeletesNothing(t *testing.T) {
 
 // TestStreamGetsWholeEntry: a v2 stream gets all events of an entry that overflows the history.
 func TestStreamGetsWholeEntry(t *testing.T) {
+	t.Parallel()
 	b, s := startShared(t, server.Options{})
 	b.putMany(50)
 	client := http.Client{Timeout: server.Patience}
@@ -91,6 +93,7 @@ var (
 
 // TestQuotaCountsWhatIsWritten: small requests that would write much are refused.
 func TestQuotaCountsWhatIsWritten(t *testing.T) {
+	t.Parallel()
 	b, s := startShared(t, smallQuota)
 	for i := range 10 {
 		server.Put(t, s.Endpoint, fmt.Sprint("/large/", i), halfMiB)
@@ -110,6 +113,7 @@ func TestQuotaCountsWhatIsWritten(t *testing.T) {
 
 // TestQuotaHoldsForV2: v2 cannot put more into a share than the quota allows. All else goes on.
 func TestQuotaHoldsForV2(t *testing.T) {
+	t.Parallel()
 	_, s := startShared(t, smallQuota)
 	var a *keys.Answer
 	for i := range 9 {

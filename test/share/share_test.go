@@ -215,6 +215,7 @@ func (b *both) writeMany(round, n int) {
 
 // TestBothSidesAreEqual: whatever is written on either side is on both at once, also after kills, with snapshots in between.
 func TestBothSidesAreEqual(t *testing.T) {
+	t.Parallel()
 	b := newBoth(t)
 	o := server.Options{Args: []string{"--snapshot-count", []string{"40", "1000"}[b.random.IntN(2)]}}
 	s := server.Start(t, o)
@@ -234,6 +235,7 @@ func TestBothSidesAreEqual(t *testing.T) {
 
 // TestMembersAgree: the same in a cluster, whose leader is killed each time, and one of whose members needs a snapshot.
 func TestMembersAgree(t *testing.T) {
+	t.Parallel()
 	b := newBoth(t)
 	c := cluster.Start(t, cluster.Options{Size: 3, Binary: cluster.Chosen(t), Args: []string{"--snapshot-count", "40"}})
 	if a := share(t, c.AwaitLeader().Endpoint, shared); !a.OK() {
@@ -279,6 +281,7 @@ func share(t *testing.T, endpoint, target string) *keys.Answer {
 
 // TestClocks: whoever wrote a key keeps its clock, and its end is seen on both sides.
 func TestClocks(t *testing.T) {
+	t.Parallel()
 	s := server.Start(t, server.Options{})
 	c := content.Connect(t, s.Endpoint)
 	ctx := t.Context()
@@ -318,6 +321,7 @@ func TestClocks(t *testing.T) {
 
 // TestRefusedThenKilled: a directory that could not be shared is not shared after a kill either.
 func TestRefusedThenKilled(t *testing.T) {
+	t.Parallel()
 	s := server.Start(t, server.Options{})
 	server.Put(t, s.Endpoint, "/s", "a file")
 	if a := share(t, s.Endpoint, "/s"); a.Status != http.StatusBadRequest {
@@ -338,6 +342,7 @@ func TestRefusedThenKilled(t *testing.T) {
 
 // TestBegin: what is there decides whether a directory can be shared, or the administrator does.
 func TestBegin(t *testing.T) {
+	t.Parallel()
 	s := server.Start(t, server.Options{})
 	c := content.Connect(t, s.Endpoint)
 	put := func(key, value string) {

@@ -29,6 +29,7 @@ func post(t *testing.T, address, body string) (int, string) {
 
 // TestNotStartedMember: nobody knows whether a member that never ran can take the first v3 write, and the answer names it.
 func TestNotStartedMember(t *testing.T) {
+	t.Parallel()
 	s := start(t, "", "--request-timeout", "1s")
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
@@ -42,6 +43,7 @@ func TestNotStartedMember(t *testing.T) {
 
 // TestPasswordsOfV2: a server with passwords does not open the v3 API to everybody unless it is told to.
 func TestPasswordsOfV2(t *testing.T) {
+	t.Parallel()
 	s := server.Start(t, server.Options{})
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
@@ -67,6 +69,7 @@ func TestPasswordsOfV2(t *testing.T) {
 
 // TestNothingWithoutWrites: reads and watches make no database, and without the flag nothing of the API is served.
 func TestNothingWithoutWrites(t *testing.T) {
+	t.Parallel()
 	s := start(t, "")
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
@@ -100,6 +103,7 @@ func TestNothingWithoutWrites(t *testing.T) {
 
 // TestFirstWritesTogether: whoever comes while the database is being made waits for it.
 func TestFirstWritesTogether(t *testing.T) {
+	t.Parallel()
 	s := start(t, "")
 	c := connect(t, s)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -129,6 +133,7 @@ func TestFirstWritesTogether(t *testing.T) {
 // TestVersionForPeers: once there are v3 keys, who asks a member in order to join is told that it takes a later version. By that
 // pandos without the v3 API stay away, and say why.
 func TestVersionForPeers(t *testing.T) {
+	t.Parallel()
 	s := start(t, "")
 	version := func() string {
 		t.Helper()
@@ -156,6 +161,7 @@ func TestVersionForPeers(t *testing.T) {
 
 // TestHashOfNoKeys: members can be compared before the first write, and have the hash that etcd has later for that revision.
 func TestHashOfNoKeys(t *testing.T) {
+	t.Parallel()
 	client := connect(t, start(t, ""))
 	endpoint := client.Endpoints()[0]
 	before, err := client.HashKV(t.Context(), endpoint, 0)

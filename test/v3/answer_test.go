@@ -12,6 +12,7 @@ import (
 
 // TestAnswerIsBounded: a transaction cannot multiply a value in its answer. It writes all the same.
 func TestAnswerIsBounded(t *testing.T) {
+	t.Parallel()
 	s := start(t, "")
 	c, ctx := connect(t, s), t.Context()
 	value := strings.Repeat("x", 1<<20)

@@ -66,6 +66,7 @@ func connectWith(t *testing.T, c clientv3.Config) *clientv3.Client {
 
 // TestUsers: etcd's library sees what its user may see, before and after a kill -9.
 func TestUsers(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir() + "/data"
 	s := start(t, dir, cheap)
 	c := connect(t, s)
@@ -108,6 +109,7 @@ func TestUsers(t *testing.T) {
 
 // TestLeasesOfUsers: leases end by themselves while authentication is on, and only users that may write their keys may renew them.
 func TestLeasesOfUsers(t *testing.T) {
+	t.Parallel()
 	s := start(t, "", cheap)
 	protect(t, connect(t, s))
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -144,6 +146,7 @@ func TestLeasesOfUsers(t *testing.T) {
 
 // TestLocksOfUsers: the server's locks are taken in the name of the caller, and so are the watches that wait for them.
 func TestLocksOfUsers(t *testing.T) {
+	t.Parallel()
 	s := start(t, "", cheap)
 	protect(t, connect(t, s))
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -184,6 +187,7 @@ func TestLocksOfUsers(t *testing.T) {
 
 // TestUsersInJSON: the gateway gives out tokens, and takes them in either header.
 func TestUsersInJSON(t *testing.T) {
+	t.Parallel()
 	s := start(t, "", cheap)
 	protect(t, connect(t, s))
 	code, text := post(t, s.Endpoint+"/v3/auth/authenticate", `{"name":"ann","password":"annpw"}`)
@@ -223,6 +227,7 @@ func TestUsersInJSON(t *testing.T) {
 
 // TestCertificatesAreUsers: with --client-cert-auth the common name is the user, also for locks, but not in JSON.
 func TestCertificatesAreUsers(t *testing.T) {
+	t.Parallel()
 	ca := certs.NewAuthority(t, "ca")
 	own, ann := ca.Sign(t, certs.Leaf{Name: "server"}), ca.Sign(t, certs.Leaf{Name: "ann"})
 	config := func(p certs.Pair) *tls.Config {
@@ -262,6 +267,7 @@ func TestCertificatesAreUsers(t *testing.T) {
 
 // TestSignedTokens: tokens are good after a restart if they are signed, and a key that cannot be read is an error at the start.
 func TestSignedTokens(t *testing.T) {
+	t.Parallel()
 	key := certs.NewAuthority(t, "ca").Sign(t, certs.Leaf{}).Key
 	dir, signed := t.TempDir()+"/data", "--auth-token=jwt,sign-method=ES256,ttl=1h,priv-key="+key
 	s := start(t, dir, signed, cheap)
@@ -313,6 +319,7 @@ func TestWrongPasswordsAreBounded(t *testing.T) {
 
 // TestUsersByEtcdctl is the session of docs/security.md. An etcd that goes on from the directory knows the same users.
 func TestUsersByEtcdctl(t *testing.T) {
+	t.Parallel()
 	need.Test(t, need.Program("etcd", "etcdctl"))
 	s := start(t, "")
 	at := "--endpoints=" + s.Endpoint

@@ -17,6 +17,7 @@ import (
 // TestTokensInCluster: a token is good at every member as soon as one has given it out. Leases are renewed through any member, and
 // end by themselves.
 func TestTokensInCluster(t *testing.T) {
+	t.Parallel()
 	c := three(t, cheap)
 	members := c.Members()
 	protect(t, connectTo(t, members[0].Endpoint))
@@ -58,6 +59,7 @@ func TestTokensInCluster(t *testing.T) {
 
 // TestNewMemberKnowsUsers: a member that is added protects the keys from the moment at which it has them.
 func TestNewMemberKnowsUsers(t *testing.T) {
+	t.Parallel()
 	c := three(t, cheap)
 	leader := c.AwaitLeader()
 	before := connectTo(t, leader.Endpoint)

@@ -243,6 +243,7 @@ func (a *actors) take(t *testing.T, s authStep) string {
 
 // TestUsersAreEtcds: users, roles and what they may do get the answers of etcd 3.4, or those of 3.5 where it has become stricter.
 func TestUsersAreEtcds(t *testing.T) {
+	t.Parallel()
 	need.Test(t, need.Program("etcd"))
 	ours := newActors(t, start(t, "", cheap).Endpoint)
 	theirs := newActors(t, server.Start(t, server.Options{Binary: "etcd", Args: []string{"--enable-v2", cheap}}).Endpoint)
@@ -261,6 +262,7 @@ func TestUsersAreEtcds(t *testing.T) {
 
 // TestPasswords: only the hash of a password is kept, and a client may send a hash instead. Names that no database could keep are refused.
 func TestPasswords(t *testing.T) {
+	t.Parallel()
 	hash, err := bcrypt.GenerateFromPassword([]byte("x"), bcrypt.MinCost)
 	if err != nil {
 		t.Fatal(err)

@@ -46,6 +46,7 @@ func everything(t *testing.T, c *clientv3.Client) string {
 
 // TestBackupHasBothAPIs: one file has the keys of both APIs as of one moment, and makes one server or a cluster.
 func TestBackupHasBothAPIs(t *testing.T) {
+	t.Parallel()
 	s := start(t, "")
 	c := connect(t, s)
 	lease, err := c.Grant(t.Context(), 3600)

@@ -48,6 +48,7 @@ func sameKeys(t *testing.T, c *cluster.Cluster) {
 
 // TestClusterTakesWrites: each member takes writes, and each shows them.
 func TestClusterTakesWrites(t *testing.T) {
+	t.Parallel()
 	c := three(t)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
@@ -89,6 +90,7 @@ func writeMany(t *testing.T, client *clientv3.Client, writes int) {
 // TestLaggingMemberGetsDatabase: a member that needs a snapshot gets the database with it. That holds if it had one before, if it
 // had none, and for a new member. Its watches go on.
 func TestLaggingMemberGetsDatabase(t *testing.T) {
+	t.Parallel()
 	c := three(t, "--snapshot-count", "100")
 	leader := c.AwaitLeader()
 	late, never := c.Without(leader)[0], c.Without(leader)[1]
@@ -110,6 +112,7 @@ func TestLaggingMemberGetsDatabase(t *testing.T) {
 
 // TestWatchOverSnapshot: a watch on a member that is cut off, and then gets a snapshot, misses nothing.
 func TestWatchOverSnapshot(t *testing.T) {
+	t.Parallel()
 	c := three(t, "--snapshot-count", "100")
 	leader := c.AwaitLeader()
 	cut := c.Without(leader)[0]
@@ -147,6 +150,7 @@ func TestWatchOverSnapshot(t *testing.T) {
 
 // TestSessionsOutliveLeaders: a session that is held through a follower lives on when the leader goes, and ends when its owner does.
 func TestSessionsOutliveLeaders(t *testing.T) {
+	t.Parallel()
 	c := three(t)
 	leader := c.AwaitLeader()
 	follower := c.Without(leader)[0]
@@ -184,6 +188,7 @@ func TestSessionsOutliveLeaders(t *testing.T) {
 // TestLeasesOutliveTwoLeaders: what is due when a leader is cut off, and is renewed at the next one, does not end when the first
 // leads again.
 func TestLeasesOutliveTwoLeaders(t *testing.T) {
+	t.Parallel()
 	c := three(t)
 	first := c.AwaitLeader()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*cluster.Patience)

@@ -183,6 +183,7 @@ func failed(answer string) bool { return strings.Contains(answer, ": ") }
 
 // TestAnswersAreEtcds: random requests get the answers of etcd 3.4, to the byte, errors and revisions included.
 func TestAnswersAreEtcds(t *testing.T) {
+	t.Parallel()
 	need.Test(t, need.Program("etcd"))
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
@@ -216,6 +217,7 @@ func TestAnswersAreEtcds(t *testing.T) {
 
 // TestNoRequestEndsTheServer: whatever is in a request, the server answers it, and starts again on what it has written.
 func TestNoRequestEndsTheServer(t *testing.T) {
+	t.Parallel()
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
 	r := &requests{Rand: rand.New(rand.NewPCG(seed, 0)), bold: true}

@@ -57,6 +57,7 @@ func fill(t *testing.T, dir string) string {
 
 // TestFullDisk: when something else fills the disk, puts are refused, what makes room goes on, and the server lives.
 func TestFullDisk(t *testing.T) {
+	t.Parallel()
 	dir := smallDisk(t, "100m")
 	s := start(t, filepath.Join(dir, "data"), "--auto-compaction-retention=0")
 	c := connect(t, s)
@@ -108,6 +109,7 @@ func TestFullDisk(t *testing.T) {
 
 // TestFullDiskCostsOneMember: a member whose disk is full lives, the others go on, and it has everything when there is room.
 func TestFullDiskCostsOneMember(t *testing.T) {
+	t.Parallel()
 	c := cluster.New(t, cluster.Options{Size: 3, Binary: cluster.Chosen(t), Args: []string{"--enable-v3"}})
 	full, others := c.Members()[0], c.Members()[1:]
 	dir := smallDisk(t, "250m")
@@ -139,6 +141,7 @@ func TestFullDiskCostsOneMember(t *testing.T) {
 
 // TestSmallRequestsThatWriteMuch: the disk's room is compared with what a request would write.
 func TestSmallRequestsThatWriteMuch(t *testing.T) {
+	t.Parallel()
 	dir := smallDisk(t, "600m")
 	s := start(t, filepath.Join(dir, "data"), "--snapshot-count=100000")
 	c, ctx := connect(t, s), t.Context()

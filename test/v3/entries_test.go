@@ -45,6 +45,7 @@ func compactAndRead(t *testing.T, revision int64, endpoints ...string) {
 
 // TestRecreatedKeyOutlivesCompaction, whether the last release wrote it or this version.
 func TestRecreatedKeyOutlivesCompaction(t *testing.T) {
+	t.Parallel()
 	old := server.Start(t, server.Options{Binary: server.Release(t)})
 	revision := recreate(t, connect(t, old))
 	old.Kill()
@@ -55,6 +56,7 @@ func TestRecreatedKeyOutlivesCompaction(t *testing.T) {
 
 // TestCompactionSparesTheRelease: no compaction is proposed that would end a member of 1.0.0.
 func TestCompactionSparesTheRelease(t *testing.T) {
+	t.Parallel()
 	members := besideRelease(t).Members()
 	old := connectTo(t, members[0].Endpoint)
 	revision := recreate(t, old)
@@ -86,6 +88,7 @@ func nestEmpty(t *testing.T, s *server.Server) error {
 
 // TestDeepTransactions: an entry that 1.0.0 cannot read is not proposed, but one in its log is read.
 func TestDeepTransactions(t *testing.T) {
+	t.Parallel()
 	args := []string{"--max-txn-ops", "10000"}
 	old := server.Start(t, server.Options{Binary: server.Release(t), Args: args})
 	if err := putNested(t, old, 4998); err != nil {
@@ -110,6 +113,7 @@ func TestDeepTransactions(t *testing.T) {
 
 // TestUnknownFieldsStayOutOfTheLog: here a put's lease is a text, which etcd could not read back.
 func TestUnknownFieldsStayOutOfTheLog(t *testing.T) {
+	t.Parallel()
 	s := start(t, "")
 	put, text := &pb.PutRequest{Key: []byte("a known field")}, []byte("not a number")
 	put.ProtoReflect().SetUnknown(protowire.AppendBytes(protowire.AppendTag(nil, 3, protowire.BytesType), text))

@@ -40,6 +40,7 @@ var jsonRequests = []struct{ path, body string }{
 
 // TestJSONIsEtcds: the gateway answers as that of etcd 3.4 does, errors and their status included.
 func TestJSONIsEtcds(t *testing.T) {
+	t.Parallel()
 	need.Test(t, need.Program("etcd"))
 	ours, theirs := start(t, ""), server.Start(t, server.Options{Binary: "etcd", Args: []string{"--enable-v2"}})
 	for _, r := range jsonRequests {
@@ -86,6 +87,7 @@ func comparable(t *testing.T, text string) any {
 
 // TestWatchInJSON: a watch goes on after its request has been read whole.
 func TestWatchInJSON(t *testing.T) {
+	t.Parallel()
 	s := start(t, "")
 	r, err := http.Post(s.Endpoint+"/v3/watch", "", strings.NewReader(`{"create_request":{"key":"YQ=="}}`))
 	if err != nil {

@@ -152,6 +152,7 @@ func read(t *testing.T, c *clientv3.Client, v2 string) state {
 // carried out once. Of the write that was under way it has all or nothing. Snapshots are frequent, so that the log is often
 // replayed from one that is newer than what the database had committed by itself.
 func TestKill(t *testing.T) {
+	t.Parallel()
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
 	r := rand.New(rand.NewPCG(seed, 0))

@@ -16,6 +16,7 @@ import (
 // TestRequireLeader: a client that requires a leader, as Kubernetes does, does not wait for news at a member that is cut off. Others
 // do, and miss nothing.
 func TestRequireLeader(t *testing.T) {
+	t.Parallel()
 	c := three(t)
 	leader := c.AwaitLeader()
 	cut := c.Without(leader)[0]
@@ -57,6 +58,7 @@ func TestRequireLeader(t *testing.T) {
 
 // TestSessionsLeaveACutMember: sessions of 10 s go from a member that is cut off to another one in time.
 func TestSessionsLeaveACutMember(t *testing.T) {
+	t.Parallel()
 	c := three(t)
 	cut := c.Without(c.AwaitLeader())[0]
 	ctx, cancel := context.WithTimeout(t.Context(), 2*cluster.Patience)

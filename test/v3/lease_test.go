@@ -14,6 +14,7 @@ import (
 
 // TestLeases: a lease ends with its keys, unless it is renewed; who renews it keeps it over a kill -9.
 func TestLeases(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir() + "/data"
 	s := start(t, dir)
 	c := connect(t, s)
@@ -70,6 +71,7 @@ func renew(t *testing.T, c *clientv3.Client, id clientv3.LeaseID) {
 
 // TestLocks: etcd's own library for locks works, which is built on leases, transactions and watches.
 func TestLocks(t *testing.T) {
+	t.Parallel()
 	s := start(t, "")
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()

@@ -16,6 +16,7 @@ import (
 
 // TestMembersByV3: members are added, promoted, moved and removed by the v3 API as by /v2/members, and the leadership is moved.
 func TestMembersByV3(t *testing.T) {
+	t.Parallel()
 	c := three(t)
 	leader := c.AwaitLeader()
 	ctx, cancel := context.WithTimeout(t.Context(), cluster.Patience)
@@ -69,6 +70,7 @@ func TestMembersByV3(t *testing.T) {
 
 // TestAddedAsAsked: etcdctl says "added to cluster" or "added as learner" by what the answer says, and scripts look for it.
 func TestAddedAsAsked(t *testing.T) {
+	t.Parallel()
 	const peer = "http://127.0.0.1:1"
 	member, err := connect(t, start(t, "")).MemberAdd(t.Context(), []string{peer})
 	if err != nil || member.Member.IsLearner {
@@ -82,6 +84,7 @@ func TestAddedAsAsked(t *testing.T) {
 
 // TestLastMember: it cannot be removed, and clients are told so as by etcd.
 func TestLastMember(t *testing.T) {
+	t.Parallel()
 	client := connect(t, start(t, ""))
 	list, err := client.MemberList(t.Context())
 	if err != nil {
@@ -94,6 +97,7 @@ func TestLastMember(t *testing.T) {
 
 // TestLeaderWithoutV3: while a member leads that serves no v3 API, nobody is told that his lease has ended.
 func TestLeaderWithoutV3(t *testing.T) {
+	t.Parallel()
 	c := three(t)
 	closed := c.AwaitLeader()
 	open := c.Without(closed)[0]

@@ -14,6 +14,7 @@ import (
 
 // TestObserved: what clients of the v3 API do is counted under etcd 3's names, and what is slow is logged with where the time went.
 func TestObserved(t *testing.T) {
+	t.Parallel()
 	s := server.Start(t, server.Options{Args: []string{"--slow-request", "1ms"}})
 	client := connectTo(t, s.Endpoint)
 	if _, err := client.Put(t.Context(), "observed", strings.Repeat("x", 1<<20)); err != nil {
@@ -41,6 +42,7 @@ func TestObserved(t *testing.T) {
 
 // TestHealthCheck: gRPC's own health check says what /health says.
 func TestHealthCheck(t *testing.T) {
+	t.Parallel()
 	s := server.Start(t, server.Options{})
 	health := grpc_health_v1.NewHealthClient(connectTo(t, s.Endpoint).ActiveConnection())
 	for service, want := range map[string]string{

@@ -14,6 +14,7 @@ import (
 
 // TestPortForGRPC: with --listen-client-http-urls the other client URLs speak gRPC and nothing else, as with etcd 3.5.
 func TestPortForGRPC(t *testing.T) {
+	t.Parallel()
 	for _, scheme := range []string{"http", "https"} {
 		t.Run(scheme, func(t *testing.T) {
 			web, peer, rpc := server.FreeAddr(t), server.FreeAddr(t), scheme+"://"+server.FreeAddr(t)

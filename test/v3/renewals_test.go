@@ -52,6 +52,7 @@ func handLeadTo(t *testing.T, c *cluster.Cluster, m *cluster.Member) {
 
 // TestRenewalsInABurst: each member answers a burst whole and in order, whichever version leads.
 func TestRenewalsInABurst(t *testing.T) {
+	t.Parallel()
 	c := besideRelease(t)
 	client := connectTo(t, c.Members()[1].Endpoint)
 	leases := []*clientv3.LeaseGrantResponse{grantFor(t, client, 600), {ID: 1}, grantFor(t, client, 700)}
@@ -86,6 +87,7 @@ func renewInABurst(t *testing.T, c *clientv3.Client, leases []*clientv3.LeaseGra
 
 // TestCutOffLeaderRenewsNothing: the others may elect a leader at which the lease runs out.
 func TestCutOffLeaderRenewsNothing(t *testing.T) {
+	t.Parallel()
 	c := three(t)
 	leader := c.AwaitLeader()
 	client := connectTo(t, leader.Endpoint)
@@ -107,6 +109,7 @@ func TestCutOffLeaderRenewsNothing(t *testing.T) {
 
 // TestLeaseOutlastsAnElection: the minimum is in the entry, so other settings do not change it later.
 func TestLeaseOutlastsAnElection(t *testing.T) {
+	t.Parallel()
 	s := start(t, "", "--election-timeout", "5000")
 	granted := grantFor(t, connect(t, s), 1)
 	s.Kill()
@@ -118,6 +121,7 @@ func TestLeaseOutlastsAnElection(t *testing.T) {
 
 // TestRevokeNamesItsRevision: the header has the revision that deleted the keys, also amid writes.
 func TestRevokeNamesItsRevision(t *testing.T) {
+	t.Parallel()
 	c := connect(t, start(t, ""))
 	ctx, cancel := context.WithCancel(t.Context())
 	var writers sync.WaitGroup
@@ -149,6 +153,7 @@ func TestRevokeNamesItsRevision(t *testing.T) {
 
 // TestRenewalsFollowRights: an open stream loses its right to renew together with its user.
 func TestRenewalsFollowRights(t *testing.T) {
+	t.Parallel()
 	s := start(t, "", "--bcrypt-cost", "4")
 	c, ctx := connect(t, s), t.Context()
 	done := func(_ any, err error) {

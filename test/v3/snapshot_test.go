@@ -26,6 +26,7 @@ func etcdctl(t *testing.T, args ...string) string {
 
 // TestSnapshotIsEtcds: what `etcdctl snapshot save` gets, etcd restores and starts on.
 func TestSnapshotIsEtcds(t *testing.T) {
+	t.Parallel()
 	need.Test(t, need.Program("etcd", "etcdctl"))
 	s := start(t, "")
 	at, file, dir := "--endpoints="+s.Endpoint, filepath.Join(t.TempDir(), "saved"), filepath.Join(t.TempDir(), "restored")
@@ -53,6 +54,7 @@ func TestSnapshotIsEtcds(t *testing.T) {
 
 // TestEmptySnapshotIsEtcds: a backup before the first write can be restored, too.
 func TestEmptySnapshotIsEtcds(t *testing.T) {
+	t.Parallel()
 	need.Test(t, need.Program("etcd", "etcdctl"))
 	s := start(t, "")
 	file, dir, peer := filepath.Join(t.TempDir(), "saved"), filepath.Join(t.TempDir(), "restored"), "http://"+server.FreeAddr(t)

@@ -34,6 +34,7 @@ var smallQuota = []string{fmt.Sprintf("--quota-backend-bytes=%d", quota), "--aut
 
 // TestQuota: over the quota, puts are refused and what makes room goes on. When there is room, puts are taken without more ado.
 func TestQuota(t *testing.T) {
+	t.Parallel()
 	s := start(t, "", smallQuota...)
 	c := connect(t, s)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -88,6 +89,7 @@ var number = regexp.MustCompile(`memberID:\d+`)
 
 // TestAlarmsAreEtcds: etcdctl shows the same about a full Pando as about a full etcd.
 func TestAlarmsAreEtcds(t *testing.T) {
+	t.Parallel()
 	need.Test(t, need.Program("etcd", "etcdctl"))
 	said := map[string]string{}
 	for _, binary := range []string{"", "etcd"} {
@@ -151,6 +153,7 @@ func awaitCompacted(ctx context.Context, t *testing.T, c *clientv3.Client, revis
 
 // TestForgetsByItself: old revisions go, the latest stay.
 func TestForgetsByItself(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		args []string
 		keep int64
@@ -181,6 +184,7 @@ func TestForgetsByItself(t *testing.T) {
 
 // TestRequestLimits: how large a request and a transaction may be is a setting, for JSON, too.
 func TestRequestLimits(t *testing.T) {
+	t.Parallel()
 	const limit = 10 << 20 // there is always one
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
@@ -222,6 +226,7 @@ func TestRequestLimits(t *testing.T) {
 
 // TestProgressInterval: a quiet watch hears how far it is when the settings say.
 func TestProgressInterval(t *testing.T) {
+	t.Parallel()
 	c := connect(t, start(t, "", "--experimental-watch-progress-notify-interval=200ms"))
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
@@ -236,6 +241,7 @@ func TestProgressInterval(t *testing.T) {
 
 // TestPings: a client that says nothing is sent a ping, and loses its connection if it does not answer.
 func TestPings(t *testing.T) {
+	t.Parallel()
 	s := start(t, "", "--grpc-keepalive-interval=1s", "--grpc-keepalive-timeout=500ms")
 	conn, err := net.Dial("tcp", strings.TrimPrefix(s.Endpoint, "http://"))
 	if err != nil {

@@ -32,6 +32,7 @@ func seen(t *testing.T, w clientv3.WatchChan, n int) (out []string) {
 
 // TestWatch: watches that begin before there is a database, at the present and in the past see the same writes.
 func TestWatch(t *testing.T) {
+	t.Parallel()
 	c := connect(t, start(t, ""))
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
@@ -76,6 +77,7 @@ func TestWatch(t *testing.T) {
 
 // TestWatchFragments: a client that asks for it gets more than fits into one message.
 func TestWatchFragments(t *testing.T) {
+	t.Parallel()
 	c := connect(t, start(t, ""))
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
@@ -91,6 +93,7 @@ func TestWatchFragments(t *testing.T) {
 
 // TestProgress: a client that asks how far its watches are is told, with or without a database.
 func TestProgress(t *testing.T) {
+	t.Parallel()
 	c := connect(t, start(t, ""))
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
@@ -112,6 +115,7 @@ func TestProgress(t *testing.T) {
 // TestProgressAfterCompaction: a watch that a compaction has ended does not keep the others of its connection from hearing how far
 // they are. Kubernetes asks for that before it answers from its cache.
 func TestProgressAfterCompaction(t *testing.T) {
+	t.Parallel()
 	c := connect(t, start(t, ""))
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
@@ -138,6 +142,7 @@ func TestProgressAfterCompaction(t *testing.T) {
 
 // TestManyStreams: clients in some languages open a stream for each watch, all of them on one connection, and never another one.
 func TestManyStreams(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	watchAndPut(ctx, t, connect(t, start(t, "")))

@@ -1,3 +1,5 @@
+//go:build long
+
 // Package fault damages what a server depends on (its log, its snapshots, its disk, its permissions) and looks at what
 // the next start, or the running server, makes of it. Everything here is the real binary on a real file system. The
 // rules that the tests hold it to:

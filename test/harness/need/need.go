@@ -30,7 +30,7 @@ func Root() Lack {
 	if _, scanned := fmt.Sscan(string(text), &inside, &outside, &users); os.Geteuid() == 0 && (err != nil || scanned != nil || users > 1) {
 		return ""
 	}
-	return "needs root (sudo make test)"
+	return "needs root (sudo make test-all)"
 }
 
 // packages are the Debian packages that programs are in, where the name is another.

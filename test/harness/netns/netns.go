@@ -24,11 +24,15 @@ import (
 // inside marks the process that runs the tests.
 const inside = "PANDO_TEST_IN_NETNS"
 
+const forbidden = "needs a network of its own, which takes root here (sudo make test-all)"
+
 // Run runs the tests in a process of their own in a new network, and returns the exit code of both. Where the kernel
 // allows no network without root, the tests are left out, see package need.
 func Run(m *testing.M) int {
 	if os.Getenv(inside) != "" {
-		if err := loopbackUp(); err != nil {
+		if err := loopbackUp(); errors.Is(err, os.ErrPermission) { // a namespace without rights
+			return need.LeaveOut(forbidden)
+		} else if err != nil {
 			fmt.Fprintln(os.Stderr, "the loopback interface of a new network:", err)
 			return 1
 		}
@@ -46,8 +50,8 @@ func Run(m *testing.M) int {
 		cmd.SysProcAttr.GidMappings = []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Getegid(), Size: 1}}
 	}
 	if err := cmd.Start(); err != nil {
-		if errors.Is(err, syscall.EPERM) {
-			return need.LeaveOut("needs a network of its own, which takes root here (sudo make test)")
+		if errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.ENOSPC) {
+			return need.LeaveOut(forbidden)
 		}
 		fmt.Fprintln(os.Stderr, "a network of the tests' own:", err)
 		return 1

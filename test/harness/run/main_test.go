@@ -9,7 +9,7 @@ import (
 func TestSummary(t *testing.T) {
 	var out strings.Builder
 	s := summary{to: &out, packages: map[string]*pkg{}}
-	for line := range strings.Lines(`{"Action":"output","Package":"p/skipped","Test":"TestA","Output":"    a_test.go:1: left out: needs root (sudo make test)\n"}
+	for line := range strings.Lines(`{"Action":"output","Package":"p/skipped","Test":"TestA","Output":"    a_test.go:1: left out: needs root (sudo make test-all)\n"}
 {"Action":"skip","Package":"p/skipped","Test":"TestA"}
 {"Action":"pass","Package":"p/skipped","Elapsed":1}
 {"Action":"output","Package":"p/whole","Output":"left out: needs etcd\n"}
@@ -30,7 +30,7 @@ func TestSummary(t *testing.T) {
 `) {
 		s.take([]byte(line))
 	}
-	if want := `SKIP  p/skipped  needs root (sudo make test)
+	if want := `SKIP  p/skipped  needs root (sudo make test-all)
 SKIP  p/whole  needs etcd
 ok    p/ok  2.5s, passed: 2, skipped: 1
     e_test.go:1: wrong
@@ -40,7 +40,7 @@ FAIL	p/bad
 	}
 	out.Reset()
 	list(&out, append(s.skipped, "needs etcd"))
-	if want := "\nnot run:\n    2  needs etcd\n    1  needs root (sudo make test)\n"; out.String() != want {
+	if want := "\nnot run:\n    2  needs etcd\n    1  needs root (sudo make test-all)\n"; out.String() != want {
 		t.Errorf("got %q, want %q", &out, want)
 	}
 }
