@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -43,8 +44,18 @@ func (s *source) imports() map[string]string {
 // sources parses every Go file of the module. Modules nested in it (client programs) and what npm fetched are not ours to judge.
 func sources(t *testing.T) []*source {
 	t.Helper()
-	var all []*source
-	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
+	all, err := parseAll()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(all) == 0 {
+		t.Fatal("no Go file found")
+	}
+	return all
+}
+
+var parseAll = sync.OnceValues(func() (all []*source, err error) {
+	err = filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
@@ -57,14 +68,8 @@ func sources(t *testing.T) []*source {
 		all = append(all, s)
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(all) == 0 {
-		t.Fatal("no Go file found")
-	}
-	return all
-}
+	return all, err
+})
 
 func leftOut(path, name string) bool {
 	if strings.HasPrefix(name, ".") || name == "testdata" || name == "node_modules" {
