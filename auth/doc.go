@@ -24,6 +24,8 @@
 //
 //	user.go, role.go   what a record holds and how it is changed, without looking at anything else
 //	change.go          the record as read here, changed, through the log; again if another was faster
+//	enable.go          turns authentication on and off
+//	errors.go          refusals as clients see them
 //
 // It promises
 //   - that a password is checked with bcrypt once, and from then on with a keyed hash in memory, until another password is set;

@@ -25,6 +25,7 @@
 //	match.go     which events a watcher gets
 //	watcher.go   Poll and Next, by which a watcher gets its events
 //	restore.go   the window after a snapshot was installed
+//	resume.go    accepts watches again after Stop
 //
 // # Order
 //

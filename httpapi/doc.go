@@ -5,6 +5,7 @@
 //
 //	guard.go     refuses connections beyond the limit, on both ports; heads.go bounds the memory of heads
 //	handler.go   CORS, unclean paths (path.go), and the routes; hosts.go checks the Host header
+//	cors.go      which origins get the CORS headers
 //	keys.go      serveKey calls the steps below: parse, authorize, execute
 //	body.go      reads the body in bounded memory
 //	form.go      finds the parameters in it, in whatever form a client sends them
@@ -12,13 +13,16 @@
 //	auth.go      asks package access whether the client may do that, on all routes
 //	write.go     a write: through the log, and back with its event; held.go does so without a goroutine
 //	read.go      a read: a key or a listing of a View, written in bounded memory (encode.go, encoder.go)
+//	find.go      a search for keys by a part of their name
 //	watch.go     a watch: waits for events, without a goroutine if package front serves the request
+//	headers.go   the X-Etcd and X-Raft headers of an answer
 //	errors.go    makes an answer of an error; nothing else does
 //	observe.go   metrics, and the log of slow requests
 //
 // server.go says what this package needs of a member, and what can be configured; limits.go has the bounds.
 // additions.go, shape.go and bookmark.go are parameters that etcd does not have. members.go, authapi.go,
-// stats.go, status.go, backup.go, self.go and debug.go serve the other routes, and peer.go the peer port.
+// stats.go, status.go, probes.go, shares.go, backup.go, self.go and debug.go serve the other routes,
+// and peer.go the peer port.
 //
 // Keys have the prefix /1 inside the store. parse adds it, and the encoder removes it.
 //

@@ -17,7 +17,13 @@
 //	v3*.go               etcd's v3 API (package v3), and the adapter through which it uses the member
 //	shares.go            how a directory begins to be shared; shareroom.go has the room that shares take
 //	lastsnapshot.go      the snapshot at a stop, which etcd needs after shared writes
+//	backup.go            a backup on its way to a client
+//	restored.go          makes a member of a restored backup
+//	leaderwatch.go       who leads, and when that changes
 //	proxymode.go         a proxy
+//	ports.go             the sockets of a server; bind.go and unixsocket.go bind them
+//	tls.go               the certificates of both ports
 //	service.go listen.go what both have in common: ports, their limits, an end
 //	host.go              disk and clock of the machine
+//	host_faults.go       a disk and a clock that tests control (build tag faults)
 package server

@@ -19,6 +19,8 @@
 // # Files
 //
 //	database.go   the file and what etcd keeps in it: opening, checking, closing
+//	found.go      reads and checks a database that is found on disk
+//	install.go    replaces the database with that of a snapshot
 //	apply.go      carrying out entries of the log
 //	members.go    the member list that etcd reads from the database
 //	commit.go     the transaction of an entry: when it shows, and what happens if it fails

@@ -38,4 +38,17 @@
 //
 // Stop waits for all that can reach the Handler, a callback or a connection. What rafthttp leaves to itself (two dispatchers
 // per peer) ends by itself right after, touching nothing.
+//
+// # Other files
+//
+//	transport.go     Transport, its start and its stop; config.go has what it needs
+//	peers.go         the peers, and which way a message takes to each
+//	sendsnapshot.go  streams a snapshot to a peer
+//	ask.go           questions between members, outside raft
+//	client.go        the HTTP clients for those
+//	conn.go          connections with deadlines; body.go limits request bodies that stall
+//	receiver.go      passes incoming messages to the Handler
+//	decode.go        decodes a message; check.go refuses those that would harm raft
+//	version.go       which versions may talk to each other
+//	clocks.go        compares the clocks of the peers with this one
 package transport
