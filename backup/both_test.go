@@ -160,16 +160,22 @@ func TestCopyUnderV3Writes(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	var written atomic.Int64
 	var writer sync.WaitGroup
-	writer.Go(func() {
-		for errOf(c.Put(ctx, fmt.Sprint("/s/", written.Load()), strings.Repeat("x", 200))) == nil {
+	// A burst ends, because a slow machine cannot copy the database between two commits.
+	burst := func() {
+		for range 300 {
+			if errOf(c.Put(ctx, fmt.Sprint("/s/", written.Load()), strings.Repeat("x", 200))) != nil {
+				return
+			}
 			written.Add(1)
 		}
-	})
+	}
 	defer writer.Wait()
 	defer stop()
 	copies := map[string]int64{}
 	for i := range int64(4) {
-		server.Until(t, "more writes", func() bool { return written.Load() > 200*i })
+		writer.Wait()
+		writer.Go(burst)
+		server.Until(t, "more writes", func() bool { return written.Load() > 300*i })
 		to := newPath(t)
 		copies[to] = written.Load()
 		pando(t, "backup", "--data-dir", s.Dir, "--backup-dir", to)
@@ -212,7 +218,12 @@ func TestCopyByEtcdctl(t *testing.T) {
 		must(t, errOf(content.Connect(t, s.Endpoint).Delete(t.Context(), "none"))) // the last entry is v3's
 		to := copyOf(s)
 		if binary == "etcd" { // Pando may write further entries, which close the gap
-			server.Launch(t, server.Options{Dir: to}).Exits(t, 1, "start it once with --force-new-cluster")
+			unforced := server.Launch(t, server.Options{Dir: copyOf(s)})
+			unforced.AwaitLog(t, "once with --force-new-cluster")
+			if !strings.Contains(unforced.Log(), "not among the members") { // which it says if there is no gap
+				unforced.Exits(t, 1, "start it once with --force-new-cluster")
+			}
+			unforced.Kill()
 		}
 		s = want.servedBy(t, server.Options{Dir: to, Args: force})
 		must(t, errOf(content.Connect(t, s.Endpoint).Put(t.Context(), "new", "1")))

@@ -153,15 +153,16 @@ func TestSilentPeer(t *testing.T) {
 	// count sends a heartbeat and a proposal, and others behind them, whose coming says that those have come as often as they do.
 	count := func(silent bool) (heartbeats, proposals int) {
 		a.mu.RLock()
-		a.peers[2].heard.Store(int64(time.Since(epoch)))
-		ends := 2
+		a.peers[2].heard.Store(int64(time.Since(epoch) + time.Hour))
+		ends, ways := 2, 1
 		if silent {
-			a.peers[2].heard.Add(-int64(a.cfg.Silence))
-			ends++
+			a.peers[2].heard.Add(-int64(time.Hour + a.cfg.Silence))
+			ends, ways = 3, 2
 		}
 		a.mu.RUnlock()
 		a.Send([]*raftpb.Message{message(raftpb.MsgHeartbeat), proposal("1"), message(raftpb.MsgVoteResp), proposal("2")})
-		for ends > 0 {
+		// Until its stream is open, rafthttp posts messages on several connections, in any order.
+		for ends > 0 || heartbeats < ways || proposals == 0 {
 			switch receive(t, "messages", came) {
 			case "MsgHeartbeat":
 				heartbeats++

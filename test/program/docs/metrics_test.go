@@ -174,7 +174,7 @@ func checkTable(t *testing.T, served families) {
 	_, section, _ := strings.Cut(string(text), "\n## Metrics\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	documented, beginnings := map[string]bool{}, []string{}
-	for _, row := range regexp.MustCompile("(?m)^\\| (`.*`) \\|").FindAllStringSubmatch(section, -1) {
+	for _, row := range regexp.MustCompile("(?m)^\\| (`[^|]*`) \\|").FindAllStringSubmatch(section, -1) {
 		for _, name := range regexp.MustCompile("`([a-z_]+)`").FindAllStringSubmatch(row[1], -1) {
 			documented[name[1]] = true
 		}

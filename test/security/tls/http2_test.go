@@ -22,7 +22,7 @@ func TestHTTP2(t *testing.T) {
 	a := newAuthorities(t)
 	config := trusting(a.ca)
 	s := server.Start(t, server.Options{Client: server.FreeAddr(t), TLS: config, PeerTLS: true, Args: append(peerFlags(a.server),
-		"--cert-file", a.server.Cert, "--key-file", a.server.Key)})
+		"--cert-file", a.server.Cert, "--key-file", a.server.Key, "--max-concurrent-streams", "100")})
 	var dialled atomic.Int32
 	c := &http.Client{Timeout: server.Patience, Transport: &http.Transport{
 		TLSClientConfig: config.Clone(), ForceAttemptHTTP2: true,
