@@ -236,8 +236,13 @@ func TestCopyByEtcdctl(t *testing.T) {
 	for _, key := range []string{"/s/a", "/b", "/c", "/d"} { // the log ends after the database
 		server.Put(t, s.Endpoint, key, "1")
 	}
-	to := copyOf(s)
+	want := readBoth(t, s)
+	s.Kill() // a clean stop takes a snapshot, which leaves nothing to replay
+	to := newPath(t)
+	etcdctl(t, "2", "backup", "--with-v3", "--data-dir", s.Dir, "--backup-dir", to)
 	server.Launch(t, server.Options{Dir: to, Args: force}).Exits(t, 1, "shared directories cannot be replayed")
+	s = server.Start(t, server.Options{Dir: s.Dir})
+	want.servedBy(t, server.Options{Dir: copyOf(s), Args: force})
 }
 
 // TestEtcdSnapshot: a file of `etcdctl snapshot save` is inspected and restored, if it is whole.
