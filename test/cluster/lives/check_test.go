@@ -202,7 +202,7 @@ func (l *life) compareAccess(m *member) error {
 	for _, a := range apis {
 		// The last release lets strangers into a share through the API without passwords.
 		byOther := m.program == current && l.model.dirs[dirBoth].shared && l.model.protected[a.other()]
-		if !l.model.protected[a] && !(byOther && false) {
+		if !l.model.protected[a] && !byOther {
 			continue
 		}
 		if err := m.readAsStranger(a, dirBoth); !refused(err) {
