@@ -2,6 +2,8 @@ package v3
 
 import (
 	"bytes"
+	"sync"
+	"sync/atomic"
 
 	"go.etcd.io/etcd/api/v3/authpb"
 	"go.etcd.io/etcd/server/v3/auth"
@@ -16,10 +18,15 @@ type userRecords struct {
 	auth.AuthBackend
 	file backend.Backend
 	log  *zap.Logger
+	// decoded has existing users by name, because each request looks its user up. It is nil during
+	// a change and empty after one.
+	decoded atomic.Pointer[sync.Map]
 }
 
 func newUserRecords(log *zap.Logger, file backend.Backend) *userRecords {
-	return &userRecords{schema.NewAuthBackend(log, file), file, log}
+	r := &userRecords{AuthBackend: schema.NewAuthBackend(log, file), file: file, log: log}
+	r.decoded.Store(new(sync.Map))
+	return r
 }
 
 // GetUser implements auth.AuthBackend, as the other methods do.
@@ -51,6 +58,22 @@ func (r *userRecords) one(tx backend.UnsafeReader, name string) *authpb.User {
 	return nil
 }
 
+// cached is one for a caller that holds the read lock, which keeps a change from becoming visible
+// meanwhile. The result is shared, and must not be changed.
+func (r *userRecords) cached(name string) *authpb.User {
+	decoded := r.decoded.Load()
+	if decoded != nil {
+		if user, ok := decoded.Load(name); ok {
+			return user.(*authpb.User)
+		}
+	}
+	user := r.one(r.file.ReadTx(), name)
+	if decoded != nil && user != nil {
+		decoded.Store(name, user)
+	}
+	return user
+}
+
 func (r *userRecords) all(tx backend.UnsafeReader) (users []*authpb.User) {
 	_ = tx.UnsafeForEach(schema.AuthUsers, func(name, record []byte) error { // only this could fail
 		users = append(users, r.decode(name, record))
@@ -75,7 +98,7 @@ type userReader struct {
 }
 
 // UnsafeGetUser implements auth.AuthReadTx, as the other methods do.
-func (t userReader) UnsafeGetUser(name string) *authpb.User { return t.r.one(t.r.file.ReadTx(), name) }
+func (t userReader) UnsafeGetUser(name string) *authpb.User { return t.r.cached(name) }
 func (t userReader) UnsafeGetAllUsers() []*authpb.User      { return t.r.all(t.r.file.ReadTx()) }
 
 type userWriter struct {
@@ -89,4 +112,16 @@ func (t userWriter) UnsafeGetAllUsers() []*authpb.User      { return t.r.all(t.r
 func (t userWriter) UnsafePutUser(user *authpb.User) {
 	record, _ := marshal(user) // only its strings could be refused
 	t.r.file.BatchTx().UnsafePut(schema.AuthUsers, user.Name, record)
+}
+
+// Lock begins a change.
+func (t userWriter) Lock() {
+	t.AuthBatchTx.Lock()
+	t.r.decoded.Store(nil)
+}
+
+// Unlock makes the change visible to readers.
+func (t userWriter) Unlock() {
+	t.AuthBatchTx.Unlock()
+	t.r.decoded.Store(new(sync.Map))
 }
