@@ -14,10 +14,6 @@ var keysMethods = []string{"HEAD,GET,PUT,POST,DELETE"}
 
 // serveKey answers a request for a key, "" for the root: docs/spec/keys.md, section 5.
 func (h *handler) serveKey(w http.ResponseWriter, r *http.Request, key string) {
-	if !h.guard.Serves(h.server.View(), access.WithV2) {
-		h.fail(w, r, errNotServed)
-		return
-	}
 	switch r.Method {
 	case http.MethodHead, http.MethodGet, http.MethodPut, http.MethodPost, http.MethodDelete:
 	default:
@@ -37,6 +33,8 @@ func (h *handler) serveKey(w http.ResponseWriter, r *http.Request, key string) {
 	}
 	if err == nil {
 		err = h.execute(w, r, &c, a, &p)
+	} else if !h.guard.Serves(h.server.View(), access.WithV2) {
+		err = errNotServed
 	}
 	if errors.Is(err, auth.ErrUnverified) {
 		w.(holdingWriter).Decline()

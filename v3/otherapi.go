@@ -12,6 +12,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/auth"
 	"go.etcd.io/etcd/server/v3/lease"
+	"go.etcd.io/etcd/server/v3/storage/backend"
+	"go.etcd.io/etcd/server/v3/storage/schema"
 	"golang.org/x/crypto/bcrypt"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
@@ -119,8 +121,19 @@ func (d *Database) Users() access.UsersV3 { return guardUsers{d} }
 type guardUsers struct{ d *Database }
 
 // Enabled implements access.UsersV3, as the other methods do. They are called once it has been true.
-func (u guardUsers) Enabled() bool    { return u.d.IsOpen() && u.d.auth.IsAuthEnabled() }
-func (u guardUsers) Revision() uint64 { return u.d.auth.Revision() }
+func (u guardUsers) Enabled() bool { return u.d.IsOpen() && u.d.auth.IsAuthEnabled() }
+
+// Revision is the stored one. The store's own rises before readers see the change, so an old
+// password could be remembered under it.
+func (u guardUsers) Revision() (revision uint64) {
+	u.d.withFile(func(file backend.Backend) {
+		tx := schema.NewAuthBackend(u.d.log, file).ReadTx()
+		tx.RLock()
+		defer tx.RUnlock()
+		revision = tx.UnsafeReadAuthRevision()
+	})
+	return revision
+}
 
 func (u guardUsers) IsRoot(name string) bool {
 	// IsAdminPermitted allows everybody while authentication is off.

@@ -48,6 +48,7 @@ type Guard struct {
 	caughtUp atomic.Bool
 	// inherited are the restrictions of a takeover that are not in the log yet.
 	inherited atomic.Pointer[[]Restriction]
+	recorded  atomic.Pointer[recorded]
 
 	mu    sync.Mutex
 	roots roots // guarded by mu

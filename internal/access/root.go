@@ -27,7 +27,9 @@ func (g *Guard) allowRootV3(ctx context.Context, v *store.View, c auth.Credentia
 	if c.Anonymous {
 		name = c.Certified
 	}
-	revision := g.o.V3.Revision()
+	if c.NoWait && name != "" {
+		return auth.ErrUnverified // reading v3's users may wait for its database
+	}
 	isRoot := name != "" && g.o.V3.IsRoot(name)
 	switch {
 	case !isRoot && orV2:
@@ -39,7 +41,7 @@ func (g *Guard) allowRootV3(ctx context.Context, v *store.View, c auth.Credentia
 	}
 	memory := new(auth.Memory)
 	if isRoot {
-		memory = g.memoryOf(rootKey{name, orV2}, v.AuthRecords(), revision)
+		memory = g.memoryOf(rootKey{name, orV2}, v.AuthRecords(), g.o.V3.Revision())
 	}
 	err := g.o.V2.Check(ctx, c, memory, func(password string) bool {
 		return g.o.V3.HasPassword(name, password) || orV2 && g.o.V2.IsRootPassword(v, name, password)

@@ -14,11 +14,11 @@ type Restriction string
 
 const (
 	// NoV2 turns the v2 API off on members that are not given --enable-v2.
-	NoV2 Restriction = "/0/no_v2"
+	NoV2 Restriction = records + "/no_v2"
 	// ClientCertificates makes --trusted-ca-file demand certificates.
-	ClientCertificates Restriction = "/0/client_certificates"
+	ClientCertificates Restriction = records + "/client_certificates"
 	// PeerCertificates makes --peer-trusted-ca-file demand certificates.
-	PeerCertificates Restriction = "/0/peer_certificates"
+	PeerCertificates Restriction = records + "/peer_certificates"
 )
 
 // Command returns the command that records the restriction.
@@ -26,15 +26,33 @@ func (r Restriction) Command() store.Command {
 	return store.Command{Method: store.MethodPut, Path: string(r), Val: "true"}
 }
 
-func (r Restriction) recordedIn(v *store.View) bool {
-	_, reached := v.Root().Lookup(string(r))
-	return reached == len(r)
+// records is the directory of the cluster's own records.
+const records = "/0"
+
+// recorded are the restrictions in one state of that directory.
+type recorded struct {
+	in  *store.Node
+	all []Restriction
+}
+
+// recordedIn reads the directory once for each change, because every v2 request asks.
+func (g *Guard) recordedIn(v *store.View) []Restriction {
+	dir := v.Root().Child(records[1:])
+	if last := g.recorded.Load(); last != nil && last.in == dir {
+		return last.all
+	}
+	all := slices.DeleteFunc([]Restriction{NoV2, ClientCertificates, PeerCertificates}, func(r Restriction) bool {
+		_, missing := v.Lookup(string(r))
+		return missing != nil
+	})
+	g.recorded.Store(&recorded{dir, all})
+	return all
 }
 
 // Restricts reports whether a restriction is in force.
 func (g *Guard) Restricts(v *store.View, r Restriction) bool {
 	inherited := g.inherited.Load()
-	return inherited != nil && slices.Contains(*inherited, r) || r.recordedIn(v)
+	return inherited != nil && slices.Contains(*inherited, r) || slices.Contains(g.recordedIn(v), r)
 }
 
 // Inherit puts into force what etcd enforced, if etcd was the last to run the member with that ID.
@@ -55,7 +73,7 @@ func (g *Guard) Inherit(member uint64) []Restriction {
 	if g.o.PeerCAAlone {
 		all = append(all, PeerCertificates)
 	}
-	all = slices.DeleteFunc(all, func(r Restriction) bool { return r.recordedIn(v) })
+	all = slices.DeleteFunc(all, func(r Restriction) bool { return slices.Contains(g.recordedIn(v), r) })
 	g.inherited.Store(&all)
 	return all
 }

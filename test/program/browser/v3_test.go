@@ -72,6 +72,16 @@ func TestOnlyV3(t *testing.T) {
 	walk(t, "onlyv3.js", s.Endpoint)
 }
 
+func TestV2Off(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{Args: []string{"--enable-v2=false"}})
+	put3(t, s.Endpoint, 0, "greeting", "hello")
+	ask3(t, s.Endpoint, "auth/user/add", map[string]any{"name": "root", "password": "r"})
+	ask3(t, s.Endpoint, "auth/user/grant", map[string]any{"user": "root", "role": "root"})
+	ask3(t, s.Endpoint, "auth/enable", map[string]any{})
+	walk(t, "v2off.js", s.Endpoint)
+}
+
 func TestLargeV3Directory(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{})

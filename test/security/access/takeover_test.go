@@ -109,12 +109,29 @@ func TestEtcdctlAsRootOfV2(t *testing.T) {
 	need.Test(t, need.Program("etcdctl"))
 	g := start(t, server.Options{}, "--enable-v3")
 	g.protect("v2")
-	for _, words := range [][]string{{"user", "add", root3}, {"user", "grant-role", "root", "root"}, {"auth", "enable"}} {
-		c := exec.Command("etcdctl", append(words, "--endpoints", g.Endpoint, "--user", root2, "--dial-timeout=1m", "--command-timeout=1m")...)
-		c.Env = []string{"ETCDCTL_API=3"}
-		if out, err := c.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", words, out)
-		}
-	}
+	g.etcdctl(root2, "user", "add", root3)
+	g.etcdctl(root2, "user", "grant-role", "root", "root")
+	g.etcdctl(root2, "auth", "enable")
 	g.ok(g.v3(root3).UserList(g.ctx))
+}
+
+// A directory that etcd's tools restored has no cluster version yet.
+func TestTakeoverOfARestoredSnapshot(t *testing.T) {
+	t.Parallel()
+	need.Test(t, need.Program("etcdctl"))
+	g, dir := etcd(t, server.Options{}), t.TempDir()
+	g.protect("v3")
+	g.etcdctl(root3, "snapshot", "save", dir+"/db")
+	g.etcdctl(root3, "snapshot", "restore", dir+"/db", "--data-dir", dir+"/data")
+	start(t, server.Options{Dir: dir + "/data"}).again("").want(404, stranger, "GET /v2/keys/")
+}
+
+func (g *rig) etcdctl(login string, words ...string) {
+	g.t.Helper()
+	words = append(words, "--endpoints", g.Endpoint, "--user", login, "--dial-timeout=1m", "--command-timeout=1m")
+	c := exec.CommandContext(g.ctx, "etcdctl", words...)
+	c.Env = []string{"ETCDCTL_API=3"}
+	if out, err := c.CombinedOutput(); err != nil {
+		g.t.Fatalf("%v: %s", words, out)
+	}
 }
