@@ -153,9 +153,12 @@ func (s *server) publish() {
 }
 
 // settleVersion lets the leader write the cluster's version where it is missing,
-// or where a lone member took over a directory of another.
+// or where a lone member took over a directory of another. It also corrects a first version
+// that was proposed before the v3 API was opened and applied after: etcd 3.5 serves no v3 with it.
 func (s *server) settleVersion() {
-	if s.Leader() != s.MemberID() || !s.versionDue() {
+	v := s.View()
+	outdated := v.V3 && !keepsVersion(v.ClusterVersion())
+	if s.Leader() != s.MemberID() || !s.versionDue() && !outdated {
 		return
 	}
 	if s.write(store.Command{Method: "PUT", Path: "/0/version", Val: s.clusterVersion()}) {
