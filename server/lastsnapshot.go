@@ -13,21 +13,21 @@ import (
 // lastSnapshotTime bounds the wait for the snapshot at a stop.
 const lastSnapshotTime = 10 * time.Second
 
-// coverSharedWrites returns when a durable snapshot covers every write to a shared directory. An
-// etcd that went on with this directory would replay those without their v2 copies. Its v2 index
-// would fall behind, and every later write with a prevIndex would fail, in any directory.
+// writeLastSnapshot returns when a durable snapshot covers every entry that etcd would replay
+// differently, such as a shared write without its v2 copy. etcd's v2 index would fall behind, and
+// every later write with a prevIndex would fail, in any directory.
 //
 // It is called at a stop, when no more entries arrive. The last ones may still be being applied.
-func (s *server) coverSharedWrites() {
+func (s *server) writeLastSnapshot() {
 	ctx, cancel := context.WithTimeout(noContext, lastSnapshotTime)
 	defer cancel()
 	var err error
-	for covered := uint64(0); err == nil && covered < s.machine.LastShared(); {
-		covered = s.machine.LastShared()
+	for covered := uint64(0); err == nil && covered < s.machine.LastUnportable(); {
+		covered = s.machine.LastUnportable()
 		err = s.node.AwaitSnapshot(ctx, covered)
 	}
 	if err != nil && !errors.Is(err, raft.ErrStopped) {
-		s.log.Warn("no snapshot covers the writes to shared directories: "+
+		s.log.Warn("no snapshot covers the writes that etcd cannot replay: "+
 			"start and stop pando once more before etcd gets this directory", zap.Error(err))
 	}
 }

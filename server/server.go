@@ -253,7 +253,7 @@ func (s *server) Close() error {
 	s.shareWork.Wait()
 	s.transport.Stop()
 	shutdown(ctx, s.membersPort)
-	s.coverSharedWrites()
+	s.writeLastSnapshot()
 	s.machine.Database().Stop()
 	err := errors.Join(s.node.Close(), s.machine.Database().Close())
 	s.front.Wait()

@@ -61,12 +61,18 @@ func (s *Store) markLearner(id uint64, isLearner bool) {
 // Etcd35Refuses reports whether the cluster is one of etcd 3.5, and the command updates a directory.
 // That version refuses it and takes no index. Only the apply goroutine calls it.
 func (s *Store) Etcd35Refuses(c *Command) bool {
+	return s.UpdatesDirectory(c) && strings.HasPrefix(s.ClusterVersion(), "3.5.")
+}
+
+// UpdatesDirectory reports whether a command changes the TTL of an existing directory. Only the
+// apply goroutine calls it.
+func (s *Store) UpdatesDirectory(c *Command) bool {
 	if c.PrevExist == nil || !*c.PrevExist || c.Val != "" || c.Method != MethodPut || c.compares() {
 		return false
 	}
 	path := cleanPath(c.Path)
 	n, missing := s.find(path)
-	return missing == nil && n.Dir() && !readOnly(path) && strings.HasPrefix(s.ClusterVersion(), "3.5.")
+	return missing == nil && n.Dir() && !readOnly(path)
 }
 
 // WithoutV2 reports whether a cluster version is etcd 3.6 or later, which has no v2 API.

@@ -36,7 +36,7 @@ type Machine struct {
 	check     func(*store.View, *v3.Database)
 	skipped   skipped
 
-	lastShared atomic.Uint64 // see LastShared
+	lastUnportable atomic.Uint64 // see LastUnportable
 
 	joinBySnapshot atomic.Bool // a new member would not replay the log as this one did
 
@@ -93,8 +93,8 @@ func (m *Machine) apply(index, term uint64, data []byte, wanted bool) (id uint64
 	if index >= m.oldRulesUntil {
 		m.oldRulesUntil = 0
 	}
-	if e.Kind == Sharing || m.share.Active() {
-		m.lastShared.Store(index)
+	if e.Kind == Sharing || m.share.Active() || m.store.UpdatesDirectory(&e.Command) && m.v3.IsOpen() {
+		m.lastUnportable.Store(index)
 	}
 	id = e.Command.ID
 	switch e.Kind {
@@ -153,9 +153,10 @@ func (m *Machine) applyV3(index, term uint64, name string, data []byte, wanted b
 	return m.v3.Apply(index, term, data, wanted)
 }
 
-// LastShared is the index of the last entry that was applied while a directory was shared; 0 if
+// LastUnportable is the index of the last entry that etcd 3 may replay differently: one that was
+// applied while a directory was shared, or the update of a directory, which 3.5 refuses. It is 0 if
 // there was none since the start. Any goroutine may call it.
-func (m *Machine) LastShared() uint64 { return m.lastShared.Load() }
+func (m *Machine) LastUnportable() uint64 { return m.lastUnportable.Load() }
 
 // Light reports whether data writes one key.
 func (m *Machine) Light(data []byte) bool { return store.Light(data) && !m.share.Any() }
