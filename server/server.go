@@ -160,7 +160,7 @@ func (s *server) serveAPI(api http.Handler) {
 func (s *server) isBrief(r *http.Request) bool {
 	select {
 	case <-s.open:
-		return s.Crowded() && httpapi.IsWrite(r) && !s.touchesShare(r)
+		return s.Crowded() && httpapi.IsWrite(r) && !s.slowToReserve(r)
 	default:
 		return false
 	}

@@ -19,10 +19,12 @@ func (s *server) reserveShared(c *store.Command) (release func(), err error) {
 	return release, nil
 }
 
-// touchesShare reports whether a request of the keys API may have to wait for the v3 database.
-func (s *server) touchesShare(r *http.Request) bool {
+// slowToReserve reports whether reserveShared may wait for the v3 database with a write of the keys
+// API. For a deletion it may have to count keys.
+func (s *server) slowToReserve(r *http.Request) bool {
 	sharing := s.machine.Sharing()
-	return sharing.Any() && sharing.Published().Touches(path.Clean("/"+strings.TrimPrefix(r.URL.Path, "/v2/keys")))
+	return sharing.Any() && (r.Method == http.MethodDelete || s.machine.Database().NearQuota()) &&
+		sharing.Published().Touches(path.Clean("/"+strings.TrimPrefix(r.URL.Path, "/v2/keys")))
 }
 
 // reclaimRoom takes the snapshots after which the v3 database can forget how to replay shared

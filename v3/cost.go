@@ -42,6 +42,9 @@ type meter struct {
 // costOf is the cost of a request with its header. Keys are read only for a caller with the rights.
 func (d *Database) costOf(r *pb.InternalRaftRequest, shares share.State) (c cost) {
 	m := meter{shares: shares}
+	if r.Put != nil && !r.Put.IgnoreValue { // the most frequent request needs no allocation
+		return m.put(string(r.Put.Key), len(r.Put.Value))
+	}
 	switch t := asTxn(r); {
 	case t != nil:
 		if d.IsOpen() && anyOp(t, dependsOnKeys) && d.permits(r) {

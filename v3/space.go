@@ -66,6 +66,12 @@ func (d *Database) Reserve(c *store.Command) (release func(), err error) {
 	return func() { d.space.release(need) }, nil
 }
 
+// NearQuota reports whether Reserve may have to wait for a commit of the file to judge a put.
+func (d *Database) NearQuota() bool {
+	b, quota := d.backend(), d.options.QuotaBytes
+	return b != nil && quota > 0 && b.SizeInUse()+maxUnsaved > quota/4*3
+}
+
 // reserve keeps room for an entry, or says why there is none. Entries that make room go on for as
 // long as possible.
 func (d *Database) reserve(need cost) (why string) {
@@ -94,14 +100,13 @@ func (s *Server) shortage(bytes int64) string {
 
 // shortage says why an entry has no room, and what to do; "" if it has. The caller holds space.mu.
 func (d *Database) shortage(need cost) string {
-	var size, used int64
+	var size int64
 	b, quota := d.backend(), d.options.QuotaBytes
 	if d.IsOpen() && b != nil {
 		size = b.Size()
 	}
 	if quota > 0 && size > 0 && need.values > 0 {
-		d.withFile(func(b backend.Backend) { used = d.exceed(b, quota, need.values) })
-		if used > 0 {
+		if used := d.exceed(b, quota, need.values); used > 0 {
 			return fmt.Sprintf("%d bytes are in use, %d more are wanted, and --quota-backend-bytes allows %d: "+
 				"delete keys and compact the history, or allow more", used, need.values, quota)
 		}
@@ -153,7 +158,7 @@ func (d *Database) exceed(b backend.Backend, quota, more int64) int64 {
 	enough := quota - max(more, p.wanted)
 	used := inUse()
 	if used > enough && (p.wanted == 0 || time.Since(p.forced) >= lookEvery) {
-		d.unsaved.save(b) // no other commit may come while nobody can put anything
+		d.withFile(d.unsaved.save) // no other commit may come while nobody can put anything
 		p.forced, used = time.Now(), inUse()
 	}
 	if used <= enough {
