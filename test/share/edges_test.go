@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -165,5 +166,28 @@ func TestClientLibrary(t *testing.T) {
 	}
 	if got, err := c.Shares(ctx); err != nil || !slices.Equal(got, []string{"/plain", "/with a blank/100%?"}) {
 		t.Errorf("%q, %v", got, err)
+	}
+}
+
+// TestNeverSeenThenMissed: a reader that alternates between the APIs never goes back in time, even
+// with reads that wait for no quorum.
+func TestNeverSeenThenMissed(t *testing.T) {
+	b, s := startShared(t, server.Options{})
+	server.Put(t, s.Endpoint, "/s/k", "1000")
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	writer.Go(func() {
+		for i := 1001; i < 1200; i += 2 {
+			server.Put(t, s.Endpoint, "/s/k", fmt.Sprint(i))
+			b.commit(clientv3.OpPut("/s/k", fmt.Sprint(i+1)))
+		}
+	})
+	for seen := ""; seen != "1200" && !t.Failed(); {
+		v2 := server.Do(t, s.Endpoint, http.MethodGet, keys.Path("/s/k")).Node.Value
+		v3, err := b.v3.Get(t.Context(), "/s/k", clientv3.WithSerializable())
+		if err != nil || v2 < seen || string(v3.Kvs[0].Value) < v2 {
+			t.Fatalf("v3 showed %s, then v2 %s, then v3 %v, %v", seen, v2, v3, err)
+		}
+		seen = string(v3.Kvs[0].Value)
 	}
 }
