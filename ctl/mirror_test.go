@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -76,6 +77,13 @@ func TestMirror(t *testing.T) {
 	if _, err := source.Set(t.Context(), "/a/lease", "held", client.SetOptions{TTL: 4 * time.Second}); err != nil {
 		t.Fatal(err)
 	}
+	var holder sync.WaitGroup
+	t.Cleanup(holder.Wait)
+	holder.Go(func() {
+		for tick := time.Tick(100 * time.Millisecond); t.Context().Err() == nil; <-tick {
+			_, _ = source.Set(t.Context(), "/a/lease", "", refresh) // fails while the source is down
+		}
+	})
 	var said bytes.Buffer
 	mirror := exec.Command(server.Build(t), "mirror", "--prune", from.Endpoint+"/a", to.Endpoint+"/b")
 	mirror.Stdout, mirror.Stderr = &said, &said
@@ -89,7 +97,6 @@ func TestMirror(t *testing.T) {
 		}
 	}()
 	same := func() error {
-		_, _ = source.Set(t.Context(), "/a/lease", "", refresh) // whoever holds it does so all the time
 		want, err := below(t, source, "/a")
 		got, gotErr := below(t, destination, "/b")
 		if err = errors.Join(err, gotErr); err == nil && !maps.Equal(want, got) {

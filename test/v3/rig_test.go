@@ -2,7 +2,6 @@ package v3
 
 import (
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
@@ -10,7 +9,7 @@ import (
 	"pando/test/harness/server"
 )
 
-const patience = 20 * time.Second
+const patience = server.Patience
 
 var clientCreated = clientv3.WithCreatedNotify()
 
