@@ -2,6 +2,7 @@ package rpcmeter
 
 import (
 	"context"
+	"errors"
 	"math"
 	"net"
 	"slices"
@@ -97,8 +98,13 @@ func (s *Server) Start() {
 	s.wg.Go(func() { _ = s.inner.Serve(s.pipe) }) // until Stop
 }
 
-// Serve answers on the connections of a listener until Stop.
-func (s *Server) Serve(l net.Listener) error { return s.outer.Serve(listener{l, s}) }
+// Serve answers on the connections of a listener until Stop, which may also come first.
+func (s *Server) Serve(l net.Listener) error {
+	if err := s.outer.Serve(listener{l, s}); !errors.Is(err, grpc.ErrServerStopped) {
+		return err
+	}
+	return nil
+}
 
 // Stop ends all calls and waits for their handlers.
 func (s *Server) Stop() {
