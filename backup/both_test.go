@@ -215,7 +215,8 @@ func TestCopyByEtcdctl(t *testing.T) {
 	for _, binary := range []string{"etcd", ""} {
 		s := server.Start(t, server.Options{Binary: binary, Args: []string{"--enable-v2"}})
 		want := fillBoth(t, s)
-		must(t, errOf(content.Connect(t, s.Endpoint).Delete(t.Context(), "none"))) // the last entry is v3's
+		must(t, errOf(content.Connect(t, s.Endpoint).Put(t.Context(), "last", "1"))) // the database reaches the log's end
+		want.v3 = content.ReadV3(t, s.Endpoint, 1)
 		to := copyOf(s)
 		if binary == "etcd" { // Pando may write further entries, which close the gap
 			unforced := server.Launch(t, server.Options{Dir: copyOf(s)})
