@@ -93,7 +93,7 @@ func (m *Machine) apply(index, term uint64, data []byte, wanted bool) (id uint64
 	if index >= m.oldRulesUntil {
 		m.oldRulesUntil = 0
 	}
-	if e.Kind == Sharing || m.share.Active() || m.store.UpdatesDirectory(&e.Command) && m.v3.IsOpen() {
+	if m.unportable(&e) {
 		m.lastUnportable.Store(index)
 	}
 	id = e.Command.ID
@@ -153,9 +153,18 @@ func (m *Machine) applyV3(index, term uint64, name string, data []byte, wanted b
 	return m.v3.Apply(index, term, data, wanted)
 }
 
-// LastUnportable is the index of the last entry that etcd 3 may replay differently: one that was
-// applied while a directory was shared, or the update of a directory, which 3.5 refuses. It is 0 if
-// there was none since the start. Any goroutine may call it.
+// unportable reports whether etcd 3 can go on only from a snapshot that covers the entry. It knows
+// no shares. 3.5 also refuses the update of a directory, and serves no v3 if the first cluster
+// version that it reads is 2.3.
+func (m *Machine) unportable(e *Entry) bool {
+	if e.Kind == OpenV3 || e.Kind == Sharing || m.share.Active() {
+		return true
+	}
+	return (e.Command.Path == "/0/version" || m.store.UpdatesDirectory(&e.Command)) && m.v3.IsOpen()
+}
+
+// LastUnportable is the index of the last entry that etcd 3 must not replay; 0 if there was none
+// since the start. Any goroutine may call it.
 func (m *Machine) LastUnportable() uint64 { return m.lastUnportable.Load() }
 
 // Light reports whether data writes one key.
