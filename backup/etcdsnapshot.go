@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 
+	"pando/internal/access"
 	"pando/snapshot"
 	"pando/store"
 	"pando/v3"
@@ -78,11 +79,14 @@ func (r *Restore) readEtcds(s *store.Store) (source, error) {
 	s.Apply(m.Index, m.Term, store.Command{
 		Method: store.MethodPut, Path: "/0/version", Val: cmp.Or(found.ClusterVersion, oldestV3Version), OpensV3: true,
 	})
+	for _, restriction := range restrictionsOf(found) {
+		s.Apply(m.Index, m.Term, restriction.Command())
+	}
 	if r.Warnings != nil {
 		fmt.Fprintf(r.Warnings, "warning: %s is a snapshot of the v3 API: it has no v2 keys, v2 users or shares\n", r.File)
 		if found.AuthEnabled {
-			fmt.Fprintln(r.Warnings, "warning: its passwords do not guard the v2 keys: "+
-				"start with --enable-v2=false, or give the v2 API passwords too")
+			fmt.Fprintln(r.Warnings, "warning: its passwords do not guard v2 keys, "+
+				"so the v2 API is off unless the server has --enable-v2")
 		}
 	}
 	return source{m, func(file string) error {
@@ -91,4 +95,16 @@ func (r *Restore) readEtcds(s *store.Store) (source, error) {
 		}
 		return v3.Detach(file, m.Index, m.Term)
 	}}, nil
+}
+
+// restrictionsOf returns what a takeover of the snapshot's cluster would keep in force. Those about
+// certificates matter only on a port that has a CA.
+func restrictionsOf(found v3.Summary) (all []access.Restriction) {
+	if found.AuthEnabled {
+		all = append(all, access.NoV2)
+	}
+	if found.ClusterVersion != "" { // only etcd stores one
+		all = append(all, access.ClientCertificates, access.PeerCertificates)
+	}
+	return all
 }

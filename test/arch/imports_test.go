@@ -44,7 +44,7 @@ var mayImport = map[string][]string{
 	"metrics":        {"internal/budget", "store", "peerstats", "etcdversion"},
 	"bench":          {"config"},
 	"client":         {"urls"},
-	"backup":         {"internal/equal/verdict", "config", "fsys", "internal/machine", "raft", "raft/recovery", "raft/wal", "snapshot", "store", "v3"},
+	"backup":         {"internal/access", "internal/equal/verdict", "config", "fsys", "internal/machine", "raft", "raft/recovery", "raft/wal", "snapshot", "store", "v3"},
 	"ctl":            {"client", "config", "backup"},
 	"server":         {"internal/budget", "internal/access", "internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui"},
 	"process":        {"config"},

@@ -126,6 +126,30 @@ func TestTakeoverOfARestoredSnapshot(t *testing.T) {
 	start(t, server.Options{Dir: dir + "/data"}).again("").want(404, stranger, "GET /v2/keys/")
 }
 
+// Restoring etcd's snapshot lets in nobody whom a takeover of its directory would keep out.
+func TestRestoreKeepsRestrictions(t *testing.T) {
+	t.Parallel()
+	need.Test(t, need.Program("etcdctl"))
+	g, dir := etcd(t, server.Options{}), t.TempDir()
+	g.protect("v3")
+	g.etcdctl(root3, "snapshot", "save", dir+"/db")
+	restore := exec.CommandContext(g.ctx, server.Build(t), "restore", dir+"/db", "--data-dir", dir+"/data")
+	if out, err := restore.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	g = start(t, server.Options{Dir: dir + "/data"})
+	g.want(404, stranger, "GET /v2/keys/")
+	_ = g.Stop()
+
+	ca := certs.NewAuthority(t, "ca")
+	o := server.Options{Dir: g.Dir, TLS: showing(ca, ca.Sign(t, certs.Leaf{Name: "ann"}))}
+	g = start(t, o, append(portFlags(t, ca, ""), "--enable-v2")...)
+	g.want(200, stranger, "GET /v2/keys/")
+	if _, err := g.with(showing(ca)).open(stranger, "GET /version"); err == nil {
+		t.Error("the server answers without a certificate")
+	}
+}
+
 func (g *rig) etcdctl(login string, words ...string) {
 	g.t.Helper()
 	words = append(words, "--endpoints", g.Endpoint, "--user", login, "--dial-timeout=1m", "--command-timeout=1m")
