@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"pando/client"
+	"pando/test/harness/timing"
 )
 
 const found = `{"action":"get","node":{"key":"/k","value":"v","modifiedIndex":7,"createdIndex":7}}`
@@ -105,13 +106,17 @@ func TestSilentEndpoint(t *testing.T) {
 	}
 	defer l.Close()
 	second, _ := endpoint(t, answers)
-	cl, err := client.New(client.Config{Endpoints: []string{l.Addr().String(), second}, Timeout: 3 * time.Second})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if r, err := cl.Get(t.Context(), "/k", client.GetOptions{}); err != nil || r.Node.Value != "v" {
-		t.Fatalf("%+v, %v", r, err)
-	}
+	timing.Outrun(t, 100*time.Millisecond, func(timer *timing.Timer) error {
+		cl, err := client.New(client.Config{Endpoints: []string{l.Addr().String(), second}, Timeout: timer.Length})
+		if err != nil {
+			return err
+		}
+		r, err := cl.Get(t.Context(), "/k", client.GetOptions{})
+		if err == nil && r.Node.Value != "v" {
+			t.Errorf("%+v", r)
+		}
+		return err
+	})
 }
 
 func TestEndpointSpellings(t *testing.T) {

@@ -9,12 +9,12 @@ import (
 	"os"
 	"os/exec"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"pando/client"
 	"pando/test/harness/server"
+	"pando/test/harness/timing"
 )
 
 func clientOf(t *testing.T, s *server.Server) *client.Client {
@@ -70,20 +70,12 @@ func TestMirror(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	refresh := client.SetOptions{TTL: 4 * time.Second, Refresh: true, Exist: client.Present}
 	for range 20 {
 		write()
 	}
-	if _, err := source.Set(t.Context(), "/a/lease", "held", client.SetOptions{TTL: 4 * time.Second}); err != nil {
+	if _, err := source.Set(t.Context(), "/a/lease", "held", client.SetOptions{TTL: time.Hour}); err != nil {
 		t.Fatal(err)
 	}
-	var holder sync.WaitGroup
-	t.Cleanup(holder.Wait)
-	holder.Go(func() {
-		for tick := time.Tick(100 * time.Millisecond); t.Context().Err() == nil; <-tick {
-			_, _ = source.Set(t.Context(), "/a/lease", "", refresh) // fails while the source is down
-		}
-	})
 	var said bytes.Buffer
 	mirror := exec.Command(server.Build(t), "mirror", "--prune", from.Endpoint+"/a", to.Endpoint+"/b")
 	mirror.Stdout, mirror.Stderr = &said, &said
@@ -104,7 +96,7 @@ func TestMirror(t *testing.T) {
 		}
 		return err
 	}
-	server.Await(t, "the copy", 20*time.Second, same)
+	server.Await(t, "the copy", server.Patience, same)
 	from.Kill()
 	fromAgain()
 	for range 50 {
@@ -115,14 +107,34 @@ func TestMirror(t *testing.T) {
 		write()
 	}
 	toAgain()
-	server.Await(t, "both are the same after restarts", 30*time.Second, same)
+	server.Await(t, "both are the same after restarts", server.Patience, same)
 	if all, err := below(t, destination, "/b"); err != nil || all["/lease"] != "held" {
 		t.Errorf("the lease is %q, %v", all["/lease"], err)
 	}
+	timing.Outrun(t, 2*time.Second, func(ttl *timing.Timer) error { return staysRefreshed(t, source, destination, ttl) })
 	if err := mirror.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
 	if err := mirror.Wait(); err != nil {
 		t.Errorf("%v\n%s", err, &said)
 	}
+}
+
+// staysRefreshed refreshes a key at the source for longer than its TTL. Refreshes are no events, yet
+// the copy has to stay.
+func staysRefreshed(t *testing.T, source, destination *client.Client, ttl *timing.Timer) error {
+	key := fmt.Sprint("/refreshed", ttl.Seconds())
+	o := client.SetOptions{TTL: ttl.Length}
+	if _, err := source.Set(t.Context(), "/a"+key, "held", o); err != nil {
+		return err
+	}
+	o.Refresh, o.Exist = true, client.Present
+	for range 12 {
+		timing.Hold(ttl.Length / 8)
+		if _, err := source.Set(t.Context(), "/a"+key, "", o); err != nil {
+			return err
+		}
+	}
+	_, err := destination.Get(t.Context(), "/b"+key, client.GetOptions{})
+	return err
 }

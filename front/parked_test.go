@@ -137,7 +137,7 @@ func TestNothingToReadAfterParking(t *testing.T) {
 			asked++
 			return asked == 3
 		}, func() {})
-	}), Options{HeaderTimeout: 2 * time.Second}, 10*time.Millisecond)
+	}), Options{HeaderTimeout: 2 * patience}, 10*time.Millisecond)
 	c := g.dial()
 	for range 3 {
 		c.send(get("/"))

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log"
 	"net"
@@ -260,6 +261,26 @@ func (c *client) hears(want string) {
 	if got := string(b); err != nil || got != want {
 		c.t.Fatalf("%s %q, %v, want %q", resp.Status, got, err, want)
 	}
+}
+
+// ask sends a request and reads the head of its answer.
+func (c *client) ask(target string) (*http.Response, error) {
+	if _, err := io.WriteString(c, get(target)); err != nil {
+		return nil, err
+	}
+	return http.ReadResponse(c.r, nil)
+}
+
+// echo sends a request and checks its answer.
+func (c *client) echo() error {
+	resp, err := c.ask("/echo")
+	if err != nil {
+		return err
+	}
+	if b, err := io.ReadAll(resp.Body); err != nil || string(b) != "GET /echo " {
+		return fmt.Errorf("%s %q, %v", resp.Status, b, err)
+	}
+	return nil
 }
 
 // ends checks that nothing comes any more.

@@ -2,6 +2,7 @@ package front
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net"
 	"net/http"
@@ -9,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"pando/test/harness/timing"
 )
 
 // Connections that ask for nothing are closed at once, in whatever way they ask for nothing.
@@ -151,8 +154,6 @@ func TestServeAfterShutdown(t *testing.T) {
 
 // Clients that send too slowly are cut: heads from their first byte, bodies, and connections that send nothing at first.
 func TestTimeouts(t *testing.T) {
-	const short = 300 * time.Millisecond
-	g := newRig(t, nil, Options{HeaderTimeout: short, BodyTimeout: short})
 	for name, sent := range map[string]string{
 		"nothing":       "",
 		"half a head":   "GET /echo HTTP/1.1\r\n",
@@ -162,22 +163,29 @@ func TestTimeouts(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			began := time.Now() // its time may begin before dial returns
-			c := g.dial()
-			c.t = t
-			c.send(sent)
-			switch {
-			case strings.HasPrefix(sent, get("/echo")):
-				c.hears("GET /echo ")
-			case strings.HasPrefix(sent, get("/wait")):
-				resp := c.head()
-				g.notifier.notify("", "now")
-				_, _ = io.ReadAll(resp.Body)
-			}
-			c.ends()
-			if took := time.Since(began); took < short {
-				t.Error("cut after", took)
-			}
+			timing.Outrun(t, 300*time.Millisecond, func(timer *timing.Timer) error {
+				g := newRig(t, nil, Options{HeaderTimeout: timer.Length, BodyTimeout: timer.Length})
+				began := time.Now() // its time may begin before dial returns
+				c := g.dial()
+				if _, err := io.WriteString(c, sent); err != nil {
+					return err
+				}
+				if strings.Contains(sent, "\r\n\r\nGET") { // the first request is whole
+					resp, err := http.ReadResponse(c.r, nil)
+					if err != nil {
+						return err
+					}
+					g.notifier.notify("", "now")
+					if body, err := io.ReadAll(resp.Body); err != nil || len(body) == 0 {
+						t.Errorf("the first answer is %q, %v", body, err)
+					}
+				}
+				c.ends()
+				if took := time.Since(began); took < timer.Length {
+					t.Error("cut after", took)
+				}
+				return nil
+			})
 		})
 	}
 }
@@ -186,41 +194,48 @@ func TestTimeouts(t *testing.T) {
 // neither is one that asks from time to time. No deadline is left over from before.
 func TestIdleConnections(t *testing.T) {
 	t.Parallel()
-	const idle = time.Second
-	g := newRig(t, nil, Options{IdleTimeout: idle, HeaderTimeout: idle})
+	timing.Outrun(t, time.Second, func(timer *timing.Timer) error { return idleConnections(t, timer) })
+}
+
+func idleConnections(t *testing.T, idle *timing.Timer) error {
+	g := newRig(t, nil, Options{IdleTimeout: idle.Length, HeaderTimeout: idle.Length})
+	defer g.stop(0)
 	waits, asks, silent := g.dial(), g.dial(), g.dial()
-	waits.send(get("/wait"))
-	answer := waits.head()
-	silent.send(get("/wait/silent"))
-	rested := silent.head()
+	answer, waitErr := waits.ask("/wait")
+	rested, silentErr := silent.ask("/wait/silent")
+	if err := errors.Join(waitErr, silentErr); err != nil {
+		return err
+	}
 	began := time.Now() // the connection is idle from some moment after this
 	g.notifier.notify("/wait/silent", "now")
 	if _, err := io.ReadAll(rested.Body); err != nil {
 		t.Fatal(err)
 	}
-	pause := time.NewTicker(idle / 4)
-	defer pause.Stop()
 	closed := make(chan time.Duration, 1)
 	go func() {
 		_, _ = silent.r.ReadByte()
 		closed <- time.Since(began)
 	}()
 	for range 6 { // longer than any deadline
-		<-pause.C
-		asks.send(get("/echo"))
-		asks.hears("GET /echo ")
+		timing.Hold(idle.Length / 4)
+		if err := idle.Restart(asks.echo); err != nil {
+			<-closed
+			return err
+		}
 	}
-	if took := <-closed; took < idle {
+	if took := <-closed; took < idle.Length {
 		t.Errorf("closed after %v", took)
 	}
 	g.notifier.notify("", "now")
 	if b, err := io.ReadAll(answer.Body); string(b) != "now\n" || err != nil {
 		t.Errorf("%q, %v", b, err)
 	}
-	waits.send(get("/echo"))
-	waits.hears("GET /echo ")
+	if err := waits.echo(); err != nil {
+		return err
+	}
 	g.eventually("all are closed", func() bool { return g.open.Load() == 0 })
 	if _, err := waits.r.ReadByte(); err == nil || os.IsTimeout(err) {
 		t.Error(err)
 	}
+	return nil
 }

@@ -294,9 +294,10 @@ func (r *recorder) Write(b []byte) (int, error) { return len(b), nil }
 // A client that does not send what it announced, or does not take what it asked for, is cut; one that waits is not.
 func TestPace(t *testing.T) {
 	broken := make(chan bool, 10)
+	var wait atomic.Int64 // several paces
 	b := newBackend(t, func(c net.Conn, r *http.Request) bool {
 		if r.URL.Query().Has("wait") {
-			timing.Hold(300 * time.Millisecond) // several paces
+			timing.Hold(time.Duration(wait.Load()))
 			return ok(c, r)
 		}
 		if _, err := io.WriteString(c, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"); err != nil {
@@ -309,8 +310,6 @@ func TestPace(t *testing.T) {
 			}
 		}
 	})
-	p, port := start(t, nil, b.url)
-	p.pace = 50 * time.Millisecond
 	for name, c := range map[string]struct {
 		request string
 		cut     bool
@@ -322,26 +321,32 @@ func TestPace(t *testing.T) {
 		"waits, not yet having": {"GET /v2/keys/a?wait=true HTTP/1.1\r\nHost: x\r\nContent-Length: 6\r\n\r\nvalue", true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c1, err := net.Dial("tcp", strings.TrimPrefix(port, "http://"))
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer c1.Close()
-			if _, err := io.WriteString(c1, c.request); err != nil {
-				t.Fatal(err)
-			}
-			if name == "takes nothing" {
-				select {
-				case <-broken:
-				case <-time.After(10 * time.Second):
-					t.Error("the member's connection stays open")
+			timing.Outrun(t, 50*time.Millisecond, func(pace *timing.Timer) error {
+				p, port := start(t, nil, b.url)
+				p.pace = pace.Length
+				wait.Store(int64(6 * pace.Length))
+				conn, err := net.Dial("tcp", strings.TrimPrefix(port, "http://"))
+				if err != nil {
+					t.Fatal(err)
 				}
-				return
-			}
-			resp, err := http.ReadResponse(bufio.NewReader(c1), nil)
-			if got := err != nil || resp.StatusCode != 200; got != c.cut {
-				t.Errorf("%v, %v", resp, err)
-			}
+				defer conn.Close()
+				if _, err := io.WriteString(conn, c.request); err != nil {
+					t.Fatal(err)
+				}
+				if name == "takes nothing" {
+					select {
+					case <-broken:
+					case <-time.After(timing.Limit(10 * time.Second)):
+						t.Error("the member's connection stays open")
+					}
+					return nil
+				}
+				resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
+				if got := err != nil || resp.StatusCode != 200; got != c.cut {
+					return fmt.Errorf("%v, %v", resp, err)
+				}
+				return nil
+			})
 		})
 	}
 }

@@ -16,12 +16,13 @@ import (
 
 	"pando/fsys"
 	"pando/fsys/fsystest"
+	"pando/test/harness/timing"
 )
 
 // await waits for a condition.
 func await(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	late := time.After(10 * time.Second)
+	late := time.After(timing.Limit(10 * time.Second))
 	next := time.NewTicker(5 * time.Millisecond)
 	defer next.Stop()
 	for !holds() {

@@ -139,7 +139,7 @@ func start(t *testing.T, change func(*Config), urls ...string) (*Proxy, string) 
 	cfg := Config{
 		FS: fsys.OS, DataDir: t.TempDir(), Ask: c.ask, Logger: zap.NewNop(),
 		Bootstrap:   func(context.Context) ([]string, error) { return []string{"peer"}, nil },
-		FailureWait: time.Minute, RefreshInterval: time.Minute, DialTimeout: time.Second,
+		FailureWait: time.Minute, RefreshInterval: time.Minute, DialTimeout: time.Minute,
 	}
 	if change != nil {
 		change(&cfg)

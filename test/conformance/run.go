@@ -26,6 +26,7 @@ type recording struct {
 	c       *Case
 	scope   *scope
 	answers []*answer
+	lag     time.Duration // spent on plain requests, and on pauses beyond their length
 }
 
 // run is a case being played.
@@ -57,10 +58,12 @@ func play(host string, c *Case) (rec *recording, err error) {
 		r.cleanup()
 	}()
 	for n, st := range c.Steps {
-		if st.SleepMS > 0 {
-			<-time.After(ms(st.SleepMS, 0))
-		}
+		due := time.Now().Add(ms(st.SleepMS, 0))
+		<-time.After(time.Until(due))
 		a, err := r.step(st)
+		if st.Await == "" {
+			r.lag += time.Since(due)
+		}
 		if err != nil {
 			return nil, fmt.Errorf("step %d: %w", n, err)
 		}

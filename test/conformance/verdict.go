@@ -2,7 +2,9 @@ package conformance
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
 	"pando/test/conformance/ordered"
 )
@@ -78,15 +80,43 @@ func (r Result) String() string {
 	return b.String()
 }
 
+const (
+	// maxLag is how far a case with TTLs may fall behind its script. TTLs are whole seconds.
+	maxLag = 500 * time.Millisecond
+	// maxPlays bounds how often such a case is played on a machine that is always too slow.
+	maxPlays = 8
+)
+
 // Run plays a case against the server at host:port and compares. With strict, only 2.3.8 counts.
+//
+// The answers of a case with TTLs hold only at the pace at which it was recorded. So a play that
+// differs and has fallen behind proves nothing, and is repeated.
 func Run(host string, c *Case, strict bool) Result {
-	rec, err := play(host, c)
-	if err != nil {
-		return Result{Case: c, Err: err}
+	for plays := 1; ; plays++ {
+		rec, err := play(host, c)
+		if err != nil {
+			return Result{Case: c, Err: err}
+		}
+		result := rec.bestVerdict(strict)
+		if result.Passed() || rec.lag < maxLag || !c.setsTTL() || plays == maxPlays {
+			return result
+		}
 	}
+}
+
+// setsTTL reports whether a request of the case names a TTL.
+func (c *Case) setsTTL() bool {
+	return slices.ContainsFunc(c.Steps, func(st *Step) bool {
+		_, inForm := st.Form.Get("ttl")
+		return inForm || strings.Contains(st.Path, "ttl=")
+	})
+}
+
+// bestVerdict is the verdict of the flavour that fits best.
+func (rec *recording) bestVerdict(strict bool) Result {
 	best := rec.verdict(Etcd23)
 	for f := Etcd34; f < flavours && !strict && !best.Passed(); f++ {
-		if !c.has(f) {
+		if !rec.c.has(f) {
 			continue
 		}
 		if r := rec.verdict(f); len(r.Problems) < len(best.Problems) {

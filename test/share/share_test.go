@@ -18,6 +18,7 @@ import (
 	"pando/test/harness/keys"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
+	"pando/test/harness/timing"
 )
 
 // shared is the directory.
@@ -288,20 +289,24 @@ func TestClocks(t *testing.T) {
 	if a := share(t, s.Endpoint, "/s"); !a.OK() {
 		t.Fatal(a)
 	}
-	lease, err := c.Grant(ctx, 2)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := c.Put(ctx, "/s/lease", "1", clientv3.WithLease(lease.ID)); err != nil {
-		t.Fatal(err)
-	}
-	created := server.Do(t, s.Endpoint, http.MethodGet, "/v2/keys/s/lease")
-	if _, err := c.Put(ctx, "/s/kept", "1", clientv3.WithLease(lease.ID)); err != nil {
-		t.Fatal(err)
-	}
-	if a := server.Do(t, s.Endpoint, http.MethodPut, "/v2/keys/s/kept", "ttl", "1000", "refresh", "true", "prevExist", "true"); !a.OK() {
-		t.Fatal(a)
-	}
+	var created uint64
+	timing.Outrun(t, 2*time.Second, func(timer *timing.Timer) error {
+		lease, err := c.Grant(ctx, timer.Seconds())
+		if err != nil {
+			return err
+		}
+		for _, key := range []string{"/s/lease", "/s/kept"} {
+			if _, err := c.Put(ctx, key, "1", clientv3.WithLease(lease.ID)); err != nil {
+				return err
+			}
+		}
+		a := server.Do(t, s.Endpoint, http.MethodPut, "/v2/keys/s/kept", "ttl", "1000", "refresh", "true", "prevExist", "true")
+		if !a.OK() {
+			return fmt.Errorf("the refresh: %v", a)
+		}
+		created = a.Node.ModifiedIndex
+		return nil
+	})
 	watch := c.Watch(ctx, "/s/ttl", clientv3.WithCreatedNotify())
 	<-watch
 	server.Do(t, s.Endpoint, http.MethodPut, "/v2/keys/s/ttl", "value", "1", "ttl", "1")
@@ -310,7 +315,7 @@ func TestClocks(t *testing.T) {
 			t.Errorf("v3 is told %v, want %s", r.Events, want)
 		}
 	}
-	expired := server.Do(t, s.Endpoint, http.MethodGet, keys.Path("/s/lease", "wait", "true", "waitIndex", fmt.Sprint(created.Node.ModifiedIndex+1)))
+	expired := server.Do(t, s.Endpoint, http.MethodGet, keys.Path("/s/lease", "wait", "true", "waitIndex", fmt.Sprint(created+1)))
 	if expired.Action != "expire" || expired.PrevNode.Value != "1" {
 		t.Errorf("v2 is told %v", expired)
 	}

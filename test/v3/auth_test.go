@@ -115,20 +115,9 @@ func TestLeasesOfUsers(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	ann, root := as(t, s, "ann"), as(t, s, "root")
-	for who, c := range map[string]*clientv3.Client{"a/": ann, "r/": root} {
-		short, err := c.Grant(ctx, 2)
-		if err != nil {
-			t.Fatal(err)
-		}
-		gone := c.Watch(ctx, who+"short")
-		if _, err := c.Put(ctx, who+"short", "", clientv3.WithLease(short.ID)); err != nil {
-			t.Fatal(err)
-		}
-		if got := seen(t, gone, 2); !strings.HasPrefix(got[1], "DELETE") {
-			t.Error(got)
-		}
-	}
-	long, err := root.Grant(ctx, 100)
+	expires(t, ann, "a/short")
+	expires(t, root, "r/short")
+	long, err := root.Grant(ctx, 600)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -152,7 +141,7 @@ func TestLocksOfUsers(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	lock := func(c *clientv3.Client, name string) (*v3lockpb.LockResponse, error) {
-		lease, err := c.Grant(ctx, 60)
+		lease, err := c.Grant(ctx, 600)
 		if err != nil {
 			t.Fatal(err)
 		}

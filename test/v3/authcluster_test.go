@@ -37,23 +37,9 @@ func TestTokensInCluster(t *testing.T) {
 			t.Errorf("login %d: %s", i, got)
 		}
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
-	defer cancel()
 	for i, m := range members {
 		ann := connectWith(t, clientv3.Config{Endpoints: []string{m.Endpoint}, Username: "ann", Password: "annpw"})
-		lease, err := ann.Grant(ctx, 3)
-		if err != nil {
-			t.Fatal(err)
-		}
-		key := fmt.Sprint("a/leased", i)
-		gone := ann.Watch(ctx, key)
-		if _, err := ann.Put(ctx, key, "", clientv3.WithLease(lease.ID)); err != nil {
-			t.Fatal(err)
-		}
-		renew(t, ann, lease.ID)
-		if got := seen(t, gone, 2); !strings.HasPrefix(got[1], "DELETE") {
-			t.Error(got)
-		}
+		expires(t, ann, fmt.Sprint("a/leased", i))
 	}
 }
 

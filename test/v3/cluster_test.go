@@ -2,9 +2,10 @@ package v3
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
-	"strconv"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -12,9 +13,9 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.etcd.io/etcd/client/v3/concurrency"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/timing"
 )
 
 // three starts a cluster that serves the v3 API.
@@ -148,94 +149,93 @@ func TestWatchOverSnapshot(t *testing.T) {
 	cut.AwaitLog("installed a snapshot")
 }
 
-// TestSessionsOutliveLeaders: a session that is held through a follower lives on when the leader goes, and ends when its owner does.
+// TestSessionsOutliveLeaders: a lease that is renewed through a follower lives on when the leader
+// goes, and ends with its keys when the renewals do.
 func TestSessionsOutliveLeaders(t *testing.T) {
 	t.Parallel()
 	c := three(t)
-	leader := c.AwaitLeader()
-	follower := c.Without(leader)[0]
-	ctx, cancel := context.WithTimeout(t.Context(), cluster.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 4*patience)
 	defer cancel()
-	client := connectTo(t, follower.Endpoint)
-	session, err := concurrency.NewSession(client, concurrency.WithTTL(3))
-	if err != nil {
-		t.Fatal(err)
-	}
-	lock := concurrency.NewMutex(session, "lock")
-	if err := lock.Lock(ctx); err != nil {
-		t.Fatal(err)
-	}
-	leader.Kill()
-	select {
-	case <-session.Done():
-		t.Fatal("the session has ended")
-	case <-time.After(5 * time.Second): // longer than its TTL
-	}
-	if got, err := client.Get(ctx, lock.Key()); err != nil || len(got.Kvs) != 1 {
-		t.Fatalf("the lock is gone: %v, %v", got, err)
-	}
-	session.Orphan() // nobody renews it any more
-	watch := client.Watch(ctx, lock.Key(), clientv3.WithCreatedNotify())
-	<-watch
-	if got, err := client.Get(ctx, lock.Key()); err != nil || len(got.Kvs) == 0 {
-		return
-	}
-	if r := <-watch; r.Err() != nil || len(r.Events) != 1 || r.Events[0].Type != clientv3.EventTypeDelete {
+	var client *clientv3.Client
+	var killed *cluster.Member
+	var held int64
+	timing.Outrun(t, 3*time.Second, func(timer *timing.Timer) error {
+		if killed != nil {
+			killed.Start()
+		}
+		killed = c.AwaitLeader()
+		client = connectTo(t, c.Without(killed)[0].Endpoint)
+		lease := grantFor(t, client, timer.Seconds())
+		_, err := client.Put(ctx, "lock", "", clientv3.WithLease(lease.ID))
+		killed.Kill()
+		for end := time.Now().Add(timer.Length * 5 / 3); err == nil && time.Now().Before(end); {
+			timing.Hold(timer.Length / 3)
+			err = timer.Restart(func() error { return keepAlive(ctx, client, lease.ID) })
+		}
+		if err != nil {
+			return err
+		}
+		got, err := client.Get(ctx, "lock")
+		if err != nil || len(got.Kvs) != 1 {
+			return fmt.Errorf("the lock is gone: %v, %v", got, err)
+		}
+		held = got.Header.Revision
+		return nil
+	})
+	r := <-client.Watch(ctx, "lock", clientv3.WithRev(held+1))
+	if r.Err() != nil || len(r.Events) != 1 || r.Events[0].Type != clientv3.EventTypeDelete {
 		t.Errorf("%v, %v", r.Events, r.Err())
 	}
 }
 
-// TestLeasesOutliveTwoLeaders: what is due when a leader is cut off, and is renewed at the next one, does not end when the first
-// leads again.
+// TestLeasesOutliveTwoLeaders: a lease that is due when a leader is cut off, and is renewed at the
+// next one, does not end when the first leads again.
 func TestLeasesOutliveTwoLeaders(t *testing.T) {
 	t.Parallel()
 	c := three(t)
-	first := c.AwaitLeader()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*cluster.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 4*patience)
 	defer cancel()
-	client := connectTo(t, first.Endpoint)
-	const ttl = 2 * time.Second
-	due := map[clientv3.LeaseID]time.Time{} // at the earliest
-	next := time.NewTicker(75 * time.Millisecond)
-	defer next.Stop()
-	for range 20 { // one after the other is due while the leader does not know yet that it is cut off
-		asked := time.Now()
-		lease, err := client.Grant(ctx, int64(ttl.Seconds()))
-		if err != nil {
-			t.Fatal(err)
+	timing.Outrun(t, 2*time.Second, func(timer *timing.Timer) error {
+		first := c.AwaitLeader()
+		defer c.Heal()
+		leases := cutOffWithLeases(t, c, first, timer.Length)
+		if len(leases) == 0 {
+			return errors.New("all leases were due before the leader was cut off")
 		}
-		due[lease.ID] = asked.Add(ttl)
-		<-next.C
-	}
-	c.Isolate(first)
-	maps.DeleteFunc(due, func(_ clientv3.LeaseID, at time.Time) bool { return time.Now().After(at) })
-	if len(due) == 0 {
-		t.Fatal("all leases were due before the leader was cut off")
-	}
-	others := connectTo(t, cluster.Endpoints(c.Without(first))...)
-	renewAll := func() {
-		t.Helper()
-		for id := range due {
-			if _, err := others.KeepAliveOnce(ctx, id); err != nil {
-				t.Fatalf("lease %x: %v", id, err)
+		others := connectTo(t, cluster.Endpoints(c.Without(first))...)
+		renewAll := func() (err error) {
+			for _, id := range leases {
+				err = errors.Join(err, keepAlive(ctx, others, id))
+			}
+			return err
+		}
+		pause := func() { timing.Hold(timer.Length / 4) }
+		for _, step := range []func(){
+			func() { c.AwaitLeader(c.Without(first)...) },
+			func() { c.Heal(); c.AwaitLeader() },
+			func() { handLeadTo(t, c, first) },
+			pause, pause, pause, pause, // all could have ended meanwhile
+		} {
+			step()
+			if err := timer.Restart(renewAll); err != nil {
+				return err
 			}
 		}
+		return nil
+	})
+}
+
+// cutOffWithLeases isolates the leader, and returns leases that become due one after the other
+// while it does not know that yet.
+func cutOffWithLeases(t *testing.T, c *cluster.Cluster, leader *cluster.Member, ttl time.Duration) []clientv3.LeaseID {
+	client := connectTo(t, leader.Endpoint)
+	due := map[clientv3.LeaseID]time.Time{} // at the earliest
+	for range 20 {
+		at := time.Now().Add(ttl)
+		due[grantFor(t, client, int64(ttl.Seconds())).ID] = at
+		timing.Hold(ttl * 3 / 80)
 	}
-	second := c.AwaitLeader(c.Without(first)...)
-	renewAll()
-	c.Heal()
-	c.AwaitLeader()
-	renewAll()
-	id, err := strconv.ParseUint(first.ID(second), 16, 64)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := connectTo(t, second.Endpoint).MoveLeader(ctx, id); err != nil {
-		t.Fatal(err)
-	}
-	next.Reset(500 * time.Millisecond)
-	for range 4 { // all could have ended meanwhile
-		renewAll()
-		<-next.C
-	}
+	c.Isolate(leader)
+	maps.DeleteFunc(due, func(_ clientv3.LeaseID, at time.Time) bool { return time.Now().After(at) })
+	return slices.Collect(maps.Keys(due))
 }

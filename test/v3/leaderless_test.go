@@ -3,6 +3,7 @@ package v3
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -60,34 +61,34 @@ func TestRequireLeader(t *testing.T) {
 func TestSessionsLeaveACutMember(t *testing.T) {
 	t.Parallel()
 	c := three(t)
-	cut := c.Without(c.AwaitLeader())[0]
-	ctx, cancel := context.WithTimeout(t.Context(), 2*cluster.Patience)
-	defer cancel()
-	var sessions []<-chan *clientv3.LeaseKeepAliveResponse
-	for range 12 { // each begins at a member of its own choice
-		client := connectTo(t, cluster.Endpoints(c.Members())...)
-		lease, err := client.Grant(ctx, 10)
-		if err != nil {
-			t.Fatal(err)
+	timing.Outrun(t, 10*time.Second, func(timer *timing.Timer) error {
+		ctx, cancel := context.WithTimeout(t.Context(), 4*timer.Length)
+		defer cancel()
+		cut := c.Without(c.AwaitLeader())[0]
+		var sessions []<-chan *clientv3.LeaseKeepAliveResponse
+		for range 12 { // each begins at a member of its own choice
+			client := connectTo(t, cluster.Endpoints(c.Members())...)
+			renewals, err := client.KeepAlive(ctx, grantFor(t, client, timer.Seconds()).ID)
+			if err != nil {
+				return err
+			}
+			<-renewals // it has chosen
+			sessions = append(sessions, renewals)
 		}
-		renewals, err := client.KeepAlive(ctx, lease.ID)
-		if err != nil {
-			t.Fatal(err)
-		}
-		<-renewals // it has chosen
-		sessions = append(sessions, renewals)
-	}
-	c.Isolate(cut)
-	for _, renewals := range sessions {
-		for len(renewals) > 0 {
-			<-renewals
-		}
-	}
-	for i, renewals := range sessions {
-		for range 2 { // the first answer may have been on its way before the cut
-			if <-renewals == nil {
-				t.Fatalf("session %d has ended", i)
+		c.Isolate(cut)
+		defer c.Heal()
+		for _, renewals := range sessions {
+			for len(renewals) > 0 {
+				<-renewals
 			}
 		}
-	}
+		for i, renewals := range sessions {
+			for range 2 { // the first answer may have been on its way before the cut
+				if <-renewals == nil {
+					return fmt.Errorf("session %d has ended", i)
+				}
+			}
+		}
+		return nil
+	})
 }

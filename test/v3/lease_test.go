@@ -3,6 +3,7 @@ package v3
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -10,9 +11,11 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
+
+	"pando/test/harness/timing"
 )
 
-// TestLeases: a lease ends with its keys, unless it is renewed; who renews it keeps it over a kill -9.
+// TestLeases: a lease ends with its keys, unless it is renewed; it survives a kill -9.
 func TestLeases(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir() + "/data"
@@ -23,32 +26,29 @@ func TestLeases(t *testing.T) {
 	if _, err := c.Revoke(ctx, 7); !errors.Is(err, rpctypes.ErrLeaseNotFound) {
 		t.Errorf("revoking what there is not: %v", err)
 	}
-	begun := time.Now()
-	short, err := c.Grant(ctx, 2)
-	if err != nil {
+	long := grantFor(t, c, 600)
+	if _, err := c.Put(ctx, "long", "", clientv3.WithLease(long.ID)); err != nil {
 		t.Fatal(err)
 	}
-	long, err := c.Grant(ctx, 4)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for key, id := range map[string]clientv3.LeaseID{"short": short.ID, "long": long.ID} {
-		if _, err := c.Put(ctx, key, "", clientv3.WithLease(id)); err != nil {
-			t.Fatal(err)
+	expires(t, c, "short")
+	timing.Outrun(t, 2*time.Second, func(timer *timing.Timer) error {
+		renewed := grantFor(t, c, timer.Seconds())
+		renewal := func() error { return keepAlive(ctx, c, renewed.ID) }
+		for end := time.Now().Add(timer.Length * 5 / 4); time.Now().Before(end); {
+			timing.Hold(timer.Length / 4)
+			if err := timer.Restart(renewal); err != nil {
+				return err
+			}
 		}
-	}
-	ended := c.Watch(ctx, "short", clientv3.WithRev(4))
-	renew(t, c, long.ID)
-	if got := seen(t, ended, 1); got[0] != "DELETE short=@4" || time.Since(begun) < 2*time.Second {
-		t.Errorf("%q after %v", got, time.Since(begun))
-	}
-	renew(t, c, long.ID)
+		_, err := c.Revoke(ctx, renewed.ID)
+		return err
+	})
 	s.Kill()
 	s = start(t, dir)
 	c = connect(t, s)
 	renew(t, c, long.ID)
 	left, err := c.TimeToLive(ctx, long.ID, clientv3.WithAttachedKeys())
-	if err != nil || left.TTL < 1 || left.GrantedTTL != 4 || len(left.Keys) != 1 {
+	if err != nil || left.TTL < 1 || left.GrantedTTL != 600 || len(left.Keys) != 1 {
 		t.Errorf("%+v, %v", left, err)
 	}
 	if all, err := c.Leases(ctx); err != nil || len(all.Leases) != 1 {
@@ -62,10 +62,39 @@ func TestLeases(t *testing.T) {
 	}
 }
 
+// expires gives a key a short lease and renews it once. The key has to be deleted in the next
+// revision, and not before the lease has ended.
+func expires(t *testing.T, c *clientv3.Client, key string) {
+	t.Helper()
+	var put *clientv3.PutResponse
+	var due time.Time
+	timing.Outrun(t, 2*time.Second, func(timer *timing.Timer) (err error) {
+		lease := grantFor(t, c, timer.Seconds())
+		if put, err = c.Put(t.Context(), key, "", clientv3.WithLease(lease.ID)); err != nil {
+			return err
+		}
+		due = time.Now().Add(timer.Length)
+		return keepAlive(t.Context(), c, lease.ID)
+	})
+	next := put.Header.Revision + 1
+	got := seen(t, c.Watch(t.Context(), key, clientv3.WithRev(next)), 1)
+	if got[0] != fmt.Sprintf("DELETE %s=@%d", key, next) || time.Now().Before(due) {
+		t.Errorf("%q, %v before the end of the lease", got, time.Until(due))
+	}
+}
+
+func keepAlive(ctx context.Context, c *clientv3.Client, id clientv3.LeaseID) error {
+	r, err := c.KeepAliveOnce(ctx, id)
+	if err == nil && r.TTL < 1 {
+		return fmt.Errorf("renewed for %d s", r.TTL)
+	}
+	return err
+}
+
 func renew(t *testing.T, c *clientv3.Client, id clientv3.LeaseID) {
 	t.Helper()
-	if r, err := c.KeepAliveOnce(t.Context(), id); err != nil || r.TTL < 1 {
-		t.Fatalf("%+v, %v", r, err)
+	if err := keepAlive(t.Context(), c, id); err != nil {
+		t.Fatal(err)
 	}
 }
 
@@ -92,7 +121,7 @@ func TestLocks(t *testing.T) {
 
 // lockInTurn takes a lock again and again. held counts who has it.
 func lockInTurn(ctx context.Context, c *clientv3.Client, held *atomic.Int32) error {
-	session, err := concurrency.NewSession(c, concurrency.WithTTL(10))
+	session, err := concurrency.NewSession(c, concurrency.WithTTL(600))
 	if err != nil {
 		return err
 	}

@@ -104,7 +104,7 @@ func TestLeaderWithoutV3(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), cluster.Patience)
 	defer cancel()
 	client := connectTo(t, open.Endpoint)
-	granted, err := client.Grant(ctx, 60)
+	granted, err := client.Grant(ctx, 600)
 	if err != nil {
 		t.Fatal(err)
 	}
