@@ -63,7 +63,7 @@ func TestCompare(t *testing.T) {
 		}
 	}
 	page := read(t, filepath.Join(o.out, "performance.md"))
-	_, table, _ := strings.Cut(page, "## Beside etcd 3.4")
+	_, table, _ := strings.Cut(read(t, filepath.Join(o.out, "benchmarks.md")), "## Targets")
 	table, _, _ = strings.Cut(table, "## Beside the machine")
 	rows := 0
 	for line := range strings.Lines(table) {
@@ -153,7 +153,7 @@ func TestPage(t *testing.T) {
 	if err != nil || len(there) != len(made) {
 		t.Errorf("%d files instead of %d: %v", len(there), len(made), err)
 	}
-	for _, file := range append(made, filepath.Join(o.out, "performance.md")) {
+	for _, file := range append(made, filepath.Join(o.out, "performance.md"), filepath.Join(o.out, "benchmarks.md")) {
 		name, err := filepath.Rel(o.out, file)
 		if err != nil {
 			t.Fatal(err)

@@ -1,4 +1,5 @@
-// Package page writes docs/performance.md and its plots from a record and nothing else: the same record makes the same page.
+// Package page writes docs/performance.md, docs/benchmarks.md and their plots from a record and
+// nothing else: the same record makes the same pages.
 package page
 
 import (
@@ -15,7 +16,7 @@ import (
 	"pando/test/bench/record"
 )
 
-//go:embed performance.md.tmpl
+//go:embed *.md.tmpl
 var templates embed.FS
 
 // view is a record as the template sees it.
@@ -26,7 +27,7 @@ type view struct {
 	drawn    map[string]bool // by the name of the plot
 }
 
-// Write writes performance.md in dir, and the plots in benchmarks/ below it, which has to exist. The page
+// Write writes both pages in dir, and the plots in benchmarks/ below it, which has to exist. The page
 // lists the measures that can be taken.
 func Write(r *record.Record, dir string, measures []string) error {
 	if r.Latest() == nil {
@@ -47,15 +48,20 @@ func Write(r *record.Record, dir string, measures []string) error {
 	if v.drawn, err = v.plots(filepath.Join(dir, "benchmarks")); err != nil {
 		return err
 	}
-	t, err := template.ParseFS(templates, "performance.md.tmpl")
+	pages, err := template.ParseFS(templates, "*.md.tmpl")
 	if err != nil {
 		return err
 	}
-	var b bytes.Buffer
-	if err := t.Execute(&b, v); err != nil {
-		return err
+	for _, t := range pages.Templates() {
+		var b bytes.Buffer
+		if err := t.Execute(&b, v); err != nil {
+			return err
+		}
+		if err := os.WriteFile(filepath.Join(dir, strings.TrimSuffix(t.Name(), ".tmpl")), b.Bytes(), 0o644); err != nil {
+			return err
+		}
 	}
-	return os.WriteFile(filepath.Join(dir, "performance.md"), b.Bytes(), 0o644)
+	return nil
 }
 
 // Has reports whether anything of a measure is there.

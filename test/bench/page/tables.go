@@ -20,6 +20,9 @@ var loads = []struct{ measure, name string }{
 	{"three-put-one", "three nodes, PUT, one client"},
 }
 
+// loadClients is the number of clients in those loads that have many.
+const loadClients = 64
+
 // column is a figure in a table, with its heading.
 type column struct {
 	head, value string
@@ -80,6 +83,9 @@ func (v *view) Through(measure, what string) string {
 	}
 	t := newTable(append([]string{what, ""}, heads(columns)...)...)
 	for _, at := range v.Ats(measure) {
+		if what == "clients" && at == loadClients {
+			continue // Loads has it
+		}
 		v.addRows(t, number.short(float64(at)), record.Figure{Measure: measure, At: at}, columns)
 	}
 	return t.String()
