@@ -114,8 +114,9 @@ func (h *handler) routes(o Options) http.Handler {
 	handle(usersRoute+"/*", "auth", h.orMessage(h.serveUsers), h.capable, records(usersRoute))
 	handle(rolesRoute, "auth", h.orMessage(h.serveRoles), h.capable, records(rolesRoute))
 	handle(rolesRoute+"/*", "auth", h.orMessage(h.serveRoles), h.capable, records(rolesRoute))
-	handle("/health", "health", allow(h.serveHealth, http.MethodGet))
+	handle("/health", "health", allow(countHealth(o.Observer, h.serveHealth), http.MethodGet))
 	for root, checks := range map[string][]probe{"/livez": h.live(), "/readyz": h.ready()} {
+		countProbes(o.Observer, root, checks)
 		handle(root, "health", allow(serveProbes(root, checks), http.MethodGet))
 		handle(root+"/*", "health", allow(serveProbes(root, checks), http.MethodGet))
 	}

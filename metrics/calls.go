@@ -1,6 +1,8 @@
 package metrics
 
 import (
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -12,10 +14,13 @@ import (
 
 // call is what is known of one gRPC method.
 type call struct {
+	name    string
 	labels  [3]string // kind, service and method, as etcd's metrics have them
 	started atomic.Uint64
 	took    latency
 	codes   [codes.Unauthenticated + 1]atomic.Uint64
+	// sent and received count the messages of streams.
+	sent, received atomic.Uint64
 }
 
 func (c *call) ended(code codes.Code, took time.Duration) {
@@ -31,16 +36,41 @@ type calls struct {
 	mu             sync.Mutex
 	all            []*call
 	sent, received atomic.Uint64
+	// clients counts unary calls and streams by the minor version of etcd 3 that a client names.
+	// The last of each is for all others.
+	clients [2][minors + 1]atomic.Uint64
 }
+
+// minors bounds the versions that clients can put into a label.
+const minors = 16
 
 // Method implements v3.Observer, as Sent and Received do.
 func (m *Metrics) Method(name, kind string) (began func(), ended func(code codes.Code, took time.Duration)) {
 	service, method, _ := strings.Cut(strings.TrimPrefix(name, "/"), "/")
-	c := &call{labels: [3]string{kind, service, method}}
+	c := &call{name: name, labels: [3]string{kind, service, method}}
 	m.calls.mu.Lock()
 	defer m.calls.mu.Unlock()
 	m.calls.all = append(m.calls.all, c)
 	return func() { c.started.Add(1) }, c.ended
+}
+
+// Messages implements v3.DetailObserver, as Called does.
+func (m *Metrics) Messages(name string) (received, sent func()) {
+	m.calls.mu.Lock()
+	defer m.calls.mu.Unlock()
+	c := m.calls.all[slices.IndexFunc(m.calls.all, func(c *call) bool { return c.name == name })]
+	return func() { c.received.Add(1) }, func() { c.sent.Add(1) }
+}
+
+// Called counts a call by the version of the API that its client names.
+func (m *Metrics) Called(stream bool, version string) {
+	minor := minors
+	if text, ok := strings.CutPrefix(version, "3."); ok {
+		if n, err := strconv.ParseUint(text, 10, 8); err == nil {
+			minor = min(int(n), minors)
+		}
+	}
+	m.calls.clients[int(number(stream))][minor].Add(1)
 }
 
 // Sent counts bytes of gRPC messages.
@@ -56,7 +86,14 @@ var (
 	callsTook    = describe("grpc_server_handling_seconds", "Time of calls that ended. That of a stream is how long it was open.", callLabels...)
 	grpcSent     = describe("etcd_network_client_grpc_sent_bytes_total", "Bytes of gRPC messages to clients.")
 	grpcReceived = describe("etcd_network_client_grpc_received_bytes_total", "Bytes of gRPC messages from clients.")
-	callFamilies = []*prometheus.Desc{callsStarted, callsHandled, callsTook, grpcSent, grpcReceived}
+	messagesIn   = describe("grpc_server_msg_received_total", "gRPC messages from clients.", callLabels...)
+	messagesOut  = describe("grpc_server_msg_sent_total", "gRPC messages to clients.", callLabels...)
+	byClient     = describe("etcd_server_client_requests_total", "Calls by the version of the API that their client names.", "type", "client_api_version")
+	promoted     = describe("etcd_server_learner_promote_successes", "Requests to promote a learner that succeeded here.")
+	notPromoted  = describe("etcd_server_learner_promote_failures", "Requests to promote a learner that failed here.", "Reason")
+	callFamilies = []*prometheus.Desc{
+		callsStarted, callsHandled, callsTook, grpcSent, grpcReceived, messagesIn, messagesOut, byClient, promoted, notPromoted,
+	}
 )
 
 // Describe implements prometheus.Collector.
@@ -82,6 +119,44 @@ func (s *calls) Collect(c chan<- prometheus.Metric) {
 		}
 		if buckets, count, sum := m.took.read(0); count > 0 {
 			c <- prometheus.MustNewConstHistogram(callsTook, count, sum, buckets, labels...)
+		}
+		m.collectMessages(c)
+		if m.labels[2] == "MemberPromote" {
+			m.collectPromotions(c)
+		}
+	}
+	s.collectClients(c)
+}
+
+// collectMessages counts nothing twice: a unary call is one request, and one answer if it succeeds.
+func (c *call) collectMessages(to chan<- prometheus.Metric) {
+	received, sent := c.received.Load(), c.sent.Load()
+	if c.labels[0] == "unary" {
+		received, sent = c.started.Load(), c.codes[codes.OK].Load()
+	}
+	to <- prometheus.MustNewConstMetric(messagesIn, prometheus.CounterValue, float64(received), c.labels[:]...)
+	to <- prometheus.MustNewConstMetric(messagesOut, prometheus.CounterValue, float64(sent), c.labels[:]...)
+}
+
+func (c *call) collectPromotions(to chan<- prometheus.Metric) {
+	to <- prometheus.MustNewConstMetric(promoted, prometheus.CounterValue, float64(c.codes[codes.OK].Load()))
+	for code := codes.OK + 1; int(code) < len(c.codes); code++ {
+		if n := c.codes[code].Load(); n > 0 {
+			to <- prometheus.MustNewConstMetric(notPromoted, prometheus.CounterValue, float64(n), code.String())
+		}
+	}
+}
+
+func (s *calls) collectClients(to chan<- prometheus.Metric) {
+	for i, kind := range []string{"unary", "stream"} {
+		for minor := range s.clients[i] {
+			version := "3." + strconv.Itoa(minor)
+			if minor == minors {
+				version = "unknown"
+			}
+			if n := s.clients[i][minor].Load(); n > 0 {
+				to <- prometheus.MustNewConstMetric(byClient, prometheus.CounterValue, float64(n), kind, version)
+			}
 		}
 	}
 }

@@ -18,6 +18,7 @@ type Metrics struct {
 	requests    requests
 	calls       calls
 	directories directories
+	events      events
 	slow        prometheus.Counter
 
 	proposals      prometheus.Histogram
@@ -74,13 +75,14 @@ func New(version string, span func() (oldest, last uint64), read func() State) *
 	m.registry, m.history.span = registry, span
 	f.histogram("etcd_snapshot_save_marshalling_durations_seconds", "Always empty: a snapshot is streamed, and never in memory as a whole.", etcdBuckets)
 	f.unused()
+	m.events = f.events()
 	registry.MustRegister(
 		&m.requests, &m.calls, &m.directories,
 		&state{read: read, history: &m.history, version: version},
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
-	m.handler = promhttp.HandlerFor(prometheus.Gatherers{registry, prometheus.GathererFunc(gatherEtcd3)}, promhttp.HandlerOpts{})
+	m.handler = promhttp.HandlerFor(prometheus.GathererFunc(m.gather), promhttp.HandlerOpts{})
 	return m
 }
 
@@ -157,6 +159,12 @@ type factory struct{ registry *prometheus.Registry }
 
 func (f factory) counter(name, help string) prometheus.Counter {
 	c := prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
+	f.registry.MustRegister(c)
+	return c
+}
+
+func (f factory) counters(name, help string, labels ...string) *prometheus.CounterVec {
+	c := prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, labels)
 	f.registry.MustRegister(c)
 	return c
 }

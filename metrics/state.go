@@ -3,7 +3,6 @@ package metrics
 import (
 	"os"
 	"runtime"
-	"strconv"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -17,6 +16,7 @@ type State struct {
 	Member, Leader    uint64 // IDs; Leader is 0 if none is known
 	Term              uint64
 	Applied           uint64 // index of the last log entry that was applied
+	Committed         uint64 // and of the last that is known to be committed
 	Pending           int    // proposals that wait for their outcome
 	DiskFull          bool   // writes are refused because the log cannot grow
 	Learner           bool   // this member does not vote
@@ -28,6 +28,8 @@ type State struct {
 	KeyNodes, KeyData int64  // of the key space: files and directories; bytes of names and values
 	Peers             []Peer
 
+	Version, ClusterVersion string // as /version says; the second is empty until it is decided
+
 	Quarantined bool      // this member serves no keys, because its data differs
 	Differing   int       // members with the alarm CORRUPT
 	Agreed      time.Time // when this member last found its data equal to a majority's
@@ -38,6 +40,8 @@ type Peer struct {
 	ID      uint64
 	Active  bool // the streams with it are up
 	Appends peerstats.Follower
+	// Sent and Received are the bytes of messages that rafthttp has not counted.
+	Sent, Received uint64
 }
 
 // state turns a State into metrics. It is their Collector.
@@ -107,7 +111,9 @@ func (s *state) Collect(c chan<- prometheus.Metric) {
 	gauge(hasLeader, number(now.Leader != 0))
 	gauge(isLeader, number(now.Leader != 0 && now.Leader == now.Member))
 	gauge(pending, float64(now.Pending))
-	gauge(descriptors, float64(openFiles()))
+	files := float64(openFiles())
+	gauge(descriptors, files)
+	gauge(filesUsed, files)
 	gauge(watchers, float64(now.Watchers))
 	gauge(etcdWatchers, float64(now.Watchers))
 	gauge(term, float64(now.Term))
@@ -121,7 +127,7 @@ func (s *state) Collect(c chan<- prometheus.Metric) {
 	gauge(treeKeys, float64(now.KeyNodes))
 	gauge(treeBytes, float64(now.KeyData))
 	gauge(build, 1, s.version, runtime.Version())
-	collectEtcd3(now, gauge)
+	collectEtcd3(now, gauge, counter)
 	counter(watchRequests, now.Watches)
 	for action, n := range now.Operations {
 		all, failed := writes, writesFailed
@@ -136,7 +142,7 @@ func (s *state) Collect(c chan<- prometheus.Metric) {
 		counter(failed, n.Fail, action)
 	}
 	for _, p := range now.Peers {
-		id := strconv.FormatUint(p.ID, 16)
+		id := hex(p.ID)
 		gauge(peerActive, number(p.Active), id)
 		gauge(peerLatency, p.Appends.Current/1000, id)
 		counter(peerAppends, p.Appends.Success, id, "success")

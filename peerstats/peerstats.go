@@ -48,6 +48,8 @@ type follower struct {
 	squares float64   // mean of the squares of the latencies
 	probe   uint64    // index of the last entry of the append that is being timed
 	since   time.Time // when it was sent; zero if none is
+	term    uint64    // of the last heartbeat
+	beat    time.Time // when that was sent
 }
 
 // patience is how long an acknowledgement may take to be one of the append that is timed: behind a change of the leader or a
@@ -71,6 +73,19 @@ func (s *Stats) Sent(to, last uint64, size int) {
 	if f := s.of(to); last > 0 && now.Sub(f.since) > patience {
 		f.probe, f.since = last, now
 	}
+}
+
+// Heartbeat notes one to a follower. It returns the time since the one before, 0 for the first of a term.
+func (s *Stats) Heartbeat(to, term uint64) (gap time.Duration) {
+	now := s.now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f := s.of(to)
+	if f.term == term {
+		gap = now.Sub(f.beat)
+	}
+	f.term, f.beat = term, now
+	return gap
 }
 
 // Received counts an append from a leader.

@@ -58,6 +58,7 @@
 //	queue.go            proposals that the loop has not taken yet
 //	waiters.go          proposals whose callers want to know what came of them
 //	forwarding.go       proposals to the leader, across elections and lost messages
+//	committed.go        the commit index, for those who watch
 //	reads.go            linearizable reads
 //	membership.go       changes of the members, for those who ask for them
 //	changes.go          how they queue, are proposed and answered

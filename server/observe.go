@@ -4,12 +4,14 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"net/http"
 	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"pando/etcdversion"
 	"pando/httpapi"
 	"pando/internal/access"
 	"pando/metrics"
@@ -107,10 +109,19 @@ func (s *server) state() metrics.State {
 		KeyNodes: size.Nodes, KeyData: size.Bytes,
 		Quarantined: s.equal.Refusal() != nil, Differing: len(s.equal.Differing()), Agreed: s.equal.Agreed(),
 	}
+	now.Committed, now.Version, now.ClusterVersion = s.node.Committed(), etcdversion.Server, v.ClusterVersion()
+	if version := s.v3Version(); version != "" {
+		now.Version = version
+		if now.ClusterVersion != "" {
+			now.ClusterVersion = version
+		}
+	}
 	for _, m := range v.Members() {
 		if m.ID != st.MemberID {
+			sent, received := s.transport.Bytes(m.ID)
 			now.Peers = append(now.Peers, metrics.Peer{
 				ID: m.ID, Active: !s.transport.ActiveSince(m.ID).IsZero(), Appends: s.peers.stats.Follower(m.ID),
+				Sent: sent, Received: received,
 			})
 		}
 	}
@@ -140,17 +151,30 @@ func (s *server) countCommand(ctx context.Context, began time.Time, t raft.Timin
 	}
 }
 
-// countSent counts the appends among messages to others.
-func countSent(stats *peerstats.Stats, ms []*raftpb.Message) {
+// countSent counts the appends and the late heartbeats among messages to others.
+func (p *peers) countSent(ms []*raftpb.Message) {
 	for _, m := range ms {
-		if m.GetType() == raftpb.MsgApp {
+		switch m.GetType() {
+		case raftpb.MsgHeartbeat:
+			if p.stats.Heartbeat(m.GetTo(), m.GetTerm()) > 2*p.heartbeat {
+				p.metrics.LateHeartbeat()
+			}
+		case raftpb.MsgApp:
 			last := uint64(0)
 			if n := len(m.GetEntries()); n > 0 {
 				last = m.GetEntries()[n-1].GetIndex()
 			}
-			stats.Sent(m.GetTo(), last, sizeOf(m))
+			p.stats.Sent(m.GetTo(), last, sizeOf(m))
 		}
 	}
+}
+
+// receiveSnapshot hands a snapshot to the engine, and counts it.
+func (p *peers) receiveSnapshot(ctx context.Context, m *raftpb.Message, r io.Reader) error {
+	done := p.metrics.ReceivingSnapshot(m.GetFrom())
+	err := p.node.ReceiveSnapshot(ctx, m, r)
+	done(err)
+	return err
 }
 
 // countReceived counts a message from another member.

@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
+	"pando/metrics"
 	"pando/peerstats"
 	"pando/raft"
 	"pando/raft/transport"
@@ -27,6 +28,8 @@ type peers struct {
 	log          *zap.Logger
 	store        *store.Store
 	stats        *peerstats.Stats
+	metrics      *metrics.Metrics
+	heartbeat    time.Duration // the interval
 	node         *raft.Node
 	certs        *tlsconfig.Source // for https peer URLs; set before start, as is the transport's logger
 	transportLog *zap.Logger
@@ -56,8 +59,8 @@ func (p *peers) start(node *raft.Node, own []string, election time.Duration, joi
 		MemberID: st.MemberID, ClusterID: st.ClusterID, PeerURLs: own,
 		Handler: p, Logger: p.transportLog.WithOptions(zap.IncreaseLevel(zap.WarnLevel)), Broken: node.ConnectionLost, TLS: p.certs,
 		Silence:         election / 2,
-		ReceiveSnapshot: node.ReceiveSnapshot,
-		Expelled:        func(error) { node.Expelled() },
+		ReceiveSnapshot: p.receiveSnapshot, RoundTrip: p.metrics.RoundTrip,
+		Expelled: func(error) { node.Expelled() },
 	})
 	if err != nil {
 		return nil, err
@@ -99,6 +102,7 @@ func (p *peers) updateConnections() {
 		if !listed[id] {
 			t.RemovePeer(id)
 			p.stats.Forget(id)
+			p.metrics.PeerRemoved(id)
 			delete(p.known, id)
 		}
 	}
@@ -122,6 +126,7 @@ func (p *peers) connect(t *transport.Transport, m store.Member) {
 	var err error
 	switch {
 	case !connected:
+		p.metrics.PeerAdded(m.ID)
 		err = t.AddPeer(m.ID, m.PeerURLs)
 	case !slices.Equal(urls, m.PeerURLs):
 		err = t.UpdatePeer(m.ID, m.PeerURLs)
@@ -135,7 +140,7 @@ func (p *peers) connect(t *transport.Transport, m store.Member) {
 // Send implements raft.Transport.
 func (p *peers) Send(ms []*raftpb.Message) {
 	if t := p.transport.Load(); t != nil {
-		countSent(p.stats, ms)
+		p.countSent(ms)
 		t.Send(ms)
 	}
 }
@@ -160,6 +165,7 @@ func (p *peers) SendSnapshot(ctx context.Context, to uint64, m *raftpb.Message, 
 	if errors.Is(err, transport.ErrNotPando) {
 		return raft.ErrOneMessage
 	}
+	p.metrics.SnapshotSent(to, err)
 	return err
 }
 

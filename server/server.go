@@ -105,6 +105,7 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	s.life, s.cancel = context.WithCancel(noContext)
 	s.peers = newPeers(s.store, s.log)
 	s.equal = s.newChecker()
+	s.peers.metrics, s.peers.heartbeat = s.metrics, cfg.Heartbeat
 	s.peers.maySend = s.equal.MaySendSnapshot
 	s.peers.certs, s.peers.transportLog = certs.peers, s.logs.Named(logTransport)
 	s.machine = machine.New(machine.Options{
@@ -386,7 +387,9 @@ func (s *server) ReadBarrier(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, s.requestTimeout())
 	defer cancel()
 	began := time.Now()
-	if err := s.node.ReadIndex(ctx); err != nil {
+	err := s.node.ReadIndex(ctx)
+	s.metrics.ReadWaited(time.Since(began), err != nil && !errors.Is(err, context.Canceled))
+	if err != nil {
 		return s.failure(err, began)
 	}
 	return nil

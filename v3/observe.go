@@ -6,9 +6,11 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
@@ -26,6 +28,31 @@ type Observer interface {
 	Slow()            // is called for each call that is logged for its time, or would be
 }
 
+// DetailObserver is what an Observer implements to count more.
+type DetailObserver interface {
+	// Messages returns the functions to call for each message of a stream. It is called once for
+	// each method, after Observer.Method.
+	Messages(method string) (received, sent func())
+	// Called is told of each call, with the version of the API that its client names, if any.
+	Called(stream bool, version string)
+	// LeaseExpired is called when this member has ended a lease whose time was up.
+	LeaseExpired()
+}
+
+type noDetails struct{}
+
+// Messages implements DetailObserver, as the other methods do.
+func (noDetails) Messages(string) (received, sent func()) { return func() {}, func() {} }
+func (noDetails) Called(bool, string)                     {}
+func (noDetails) LeaseExpired()                           {}
+
+func (s *Server) details() DetailObserver {
+	if d, ok := s.options.Observer.(DetailObserver); ok {
+		return d
+	}
+	return noDetails{}
+}
+
 // Timing says where the time of a write went.
 type Timing struct {
 	Queue  time.Duration // until it was in the leader's log, or on the way there
@@ -38,8 +65,9 @@ const ownServices = "/etcdserverpb."
 
 // method is what is called for each call of it.
 type method struct {
-	began func()
-	ended func(codes.Code, time.Duration)
+	began          func()
+	ended          func(codes.Code, time.Duration)
+	received, sent func() // for each message of a stream
 }
 
 // observeMethods prepares for the calls of all methods that are registered.
@@ -56,7 +84,8 @@ func (s *Server) observeMethods() {
 			}
 			name := "/" + service + "/" + m.Name
 			began, ended := s.options.Observer.Method(name, kind)
-			s.methods[name] = method{began, ended}
+			received, sent := s.details().Messages(name)
+			s.methods[name] = method{began, ended, received, sent}
 		}
 	}
 }
@@ -81,6 +110,7 @@ func (t *timedContext) Value(key any) any {
 func (s *Server) observeUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 	m, began := s.methods[info.FullMethod], time.Now()
 	m.began()
+	s.details().Called(false, clientVersion(ctx))
 	if key := keyOf(request); key != nil {
 		s.options.Observer.KeyV3(string(key))
 	}
@@ -99,9 +129,42 @@ func (s *Server) observeUnary(ctx context.Context, request any, info *grpc.Unary
 func (s *Server) observeStream(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
 	m, began := s.methods[info.FullMethod], time.Now()
 	m.began()
-	err := next(server, stream)
+	s.details().Called(true, clientVersion(stream.Context()))
+	err := next(server, countedStream{stream, m})
 	m.ended(status.Code(err), time.Since(began))
 	return err
+}
+
+// countedStream counts its messages.
+type countedStream struct {
+	grpc.ServerStream
+	method method
+}
+
+// RecvMsg implements grpc.ServerStream.
+func (s countedStream) RecvMsg(m any) error {
+	err := s.ServerStream.RecvMsg(m)
+	if err == nil {
+		s.method.received()
+	}
+	return err
+}
+
+// SendMsg implements grpc.ServerStream.
+func (s countedStream) SendMsg(m any) error {
+	err := s.ServerStream.SendMsg(m)
+	if err == nil {
+		s.method.sent()
+	}
+	return err
+}
+
+// clientVersion is the version of the API that etcd's Go client names with each call.
+func clientVersion(ctx context.Context) string {
+	if said := metadata.ValueFromIncomingContext(ctx, rpctypes.MetadataClientAPIVersionKey); len(said) > 0 {
+		return said[0]
+	}
+	return ""
 }
 
 // keyOf is the key that a request is about, or the first of a transaction; nil if it is about none.

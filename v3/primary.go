@@ -157,6 +157,9 @@ func (s *Server) endDue(leading context.Context, term uint64, due []*lease.Lease
 // endLease proposes the end of one. If that fails, the lessor comes back to it.
 func (s *Server) endLease(leading context.Context, term uint64, id lease.LeaseID) {
 	err := s.writeInTerm(leading, term, &pb.InternalRaftRequest{LeaseRevoke: &pb.LeaseRevokeRequest{ID: int64(id)}})
+	if err == nil {
+		s.details().LeaseExpired()
+	}
 	if err != nil && !errors.Is(err, lease.ErrLeaseNotFound) && leading.Err() == nil {
 		s.log.Warn("cannot end a lease, will retry", zap.Int64("lease", int64(id)), zap.Error(err))
 	}

@@ -104,7 +104,7 @@ func (t *Transport) compareClock(id uint64, urls []string) {
 func (t *Transport) aheadOf(id uint64, url string) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(t.ctx, comparisonTimeout)
 	defer cancel()
-	request, err := t.newRequest(ctx, http.MethodGet, url+rafthttp.ProbingPrefix, nil, id)
+	request, err := t.newRequest(t.timed(ctx, id), http.MethodGet, url+rafthttp.ProbingPrefix, nil, id)
 	if err != nil {
 		return 0, err
 	}

@@ -28,7 +28,7 @@ type Handler interface {
 	Member(id uint64) bool
 }
 
-// Config is what New needs. All functions are required.
+// Config is what New needs. All functions but RoundTrip are required.
 type Config struct {
 	MemberID  uint64
 	ClusterID uint64
@@ -52,6 +52,8 @@ type Config struct {
 	Broken func(id uint64)
 	// Expelled says that a peer told us that this member was removed from the cluster. It comes once at most.
 	Expelled func(err error)
+	// RoundTrip, which may be nil, is told the time of one to a peer: when it is connected, and twice a minute.
+	RoundTrip func(id uint64, took time.Duration)
 }
 
 func (c *Config) check() error {

@@ -50,5 +50,6 @@
 //	receiver.go      passes incoming messages to the Handler
 //	decode.go        decodes a message; check.go refuses those that would harm raft
 //	version.go       which versions may talk to each other
+//	meter.go         counts bytes, and times round trips
 //	clocks.go        compares the clocks of the peers with this one
 package transport

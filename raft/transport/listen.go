@@ -18,7 +18,7 @@ const listenBuffer = 16 << 10
 
 // listenTo hands on the messages that come along a presence connection, until its end, whose reason it returns.
 func (t *Transport) listenTo(ctx context.Context, from uint64, body io.Reader) error {
-	in := bufio.NewReaderSize(body, listenBuffer)
+	in := bufio.NewReaderSize(meteredBody{body, t.meterOf(from)}, listenBuffer)
 	for {
 		m, err := readNext(in)
 		if err != nil {

@@ -32,7 +32,8 @@ type peer struct {
 	stranger bool               // it has answered as Pando does not
 	cancel   context.CancelFunc // ends the presence connection; nil if there is none
 	heard    atomic.Int64       // when its last message came, in nanoseconds since epoch
-	knock    chan struct{}      // capacity 1: it is there, and worth another try
+	meter    meter
+	knock    chan struct{} // capacity 1: it is there, and worth another try
 }
 
 // mayGet reports whether entries and snapshots may be sent to the peer.
@@ -66,9 +67,9 @@ func (t *Transport) sendAlong(p *peer, m *raftpb.Message) (enough bool) {
 	case raftpb.MsgSnap:
 		return false
 	case raftpb.MsgProp:
-		return !t.silent(p) && t.held.send(m)
+		return !t.silent(p) && t.sendMetered(p, m)
 	}
-	return t.held.send(m) && !t.silent(p)
+	return t.sendMetered(p, m) && !t.silent(p)
 }
 
 func hasEntries(m *raftpb.Message) bool {

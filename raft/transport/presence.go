@@ -147,7 +147,7 @@ func (t *Transport) longestPause(id uint64) time.Duration {
 func (t *Transport) present(ctx context.Context, id uint64, base string) (held bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	request, err := t.newRequest(ctx, http.MethodGet, base+presencePath, nil, id)
+	request, err := t.newRequest(t.timed(ctx, id), http.MethodGet, base+presencePath, nil, id)
 	if err != nil {
 		return false, err
 	}

@@ -41,7 +41,7 @@ var mayImport = map[string][]string{
 	"peerstats":      {},
 	"docs":           {}, // the manual, built in
 	"ui":             {"docs"},
-	"metrics":        {"internal/budget", "store", "peerstats", "etcdversion"},
+	"metrics":        {"internal/budget", "store", "peerstats"},
 	"bench":          {"config"},
 	"client":         {"urls"},
 	"backup":         {"internal/access", "internal/equal/verdict", "config", "fsys", "internal/machine", "raft", "raft/recovery", "raft/wal", "snapshot", "store", "v3"},
