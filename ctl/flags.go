@@ -102,6 +102,7 @@ type globals struct {
 	insecureDiscovery          bool
 	output                     string
 	noSync, debug              bool
+	v3                         bool
 	certFile, keyFile, caFile  string
 	username, passwordFile     string
 	timeout, totalTimeout      time.Duration

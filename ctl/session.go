@@ -49,8 +49,16 @@ func (s *session) variable(name string) string {
 // connect returns a client of the cluster. Unless --no-sync was given, it has asked for the members.
 func (s *session) connect(ctx context.Context) (*client.Client, error) {
 	c, err := s.newClient()
-	if err != nil || s.noSync {
-		return c, err
+	if err != nil {
+		return nil, err
+	}
+	return s.synced(ctx, c)
+}
+
+// synced is connect for a client that exists already.
+func (s *session) synced(ctx context.Context, c *client.Client) (*client.Client, error) {
+	if s.noSync {
+		return c, nil
 	}
 	if s.debug {
 		fmt.Fprintf(s.err, "start to sync cluster using endpoints(%s)\n", strings.Join(c.Endpoints(), ","))
@@ -217,9 +225,9 @@ func (s *session) tls() (*tls.Config, error) {
 	return cfg, nil
 }
 
-// limited bounds a command by --total-timeout.
+// limited bounds a command by --total-timeout. With --v3 any command may read many pages.
 func (s *session) limited(ctx context.Context) (context.Context, context.CancelFunc) {
-	if s.totalTimeout <= 0 || s.long && !s.given["total-timeout"] {
+	if s.totalTimeout <= 0 || (s.long || s.v3) && !s.given["total-timeout"] {
 		return context.WithCancel(ctx)
 	}
 	return context.WithTimeoutCause(ctx, s.totalTimeout, fmt.Errorf("the command took longer than --total-timeout (%s)", s.totalTimeout))
