@@ -127,7 +127,7 @@ func (l *loop) switchRules() {
 		return
 	}
 	if led { // there is nobody to hand over to, and nobody who would refuse
-		if err := l.rn.Campaign(); err != nil {
+		if err := l.campaign(); err != nil {
 			l.n.log.Debug("cannot campaign under the other rules", zap.Error(err))
 		}
 	}

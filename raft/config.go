@@ -45,6 +45,10 @@ type Config struct {
 	// with etcd members, where they go through the log. Without it they do not.
 	Barrier func(id uint64) []byte
 
+	// Barred is optional, and reports whether a member must not lead (see barred.go). Any goroutine
+	// may call it, and it must not wait.
+	Barred func(member uint64) bool
+
 	Logger *zap.Logger
 
 	Observer Observer // optional

@@ -52,6 +52,7 @@
 //	disk.go             the write-ahead log
 //	todisk.go           what the loop gives the disk, and what a slow or full one means
 //	log.go              the entries in memory
+//	unapplied.go        the entries that wait to be applied, for callers that cannot wait
 //	apply.go            the state machine, and how batches are applied and published
 //	hooks.go            what a state machine may want to know and decide besides
 //	proposals.go        proposals, and those who make them
@@ -65,6 +66,7 @@
 //	confchange.go       how they are applied
 //	leadership.go       who leads, which members answer, handing over, becoming ready
 //	failover.go         elections that begin when the connection to the leader breaks
+//	barred.go           members that vote but must not lead
 //	compat.go           living with etcd 2.3 members
 //	messages.go         messages from and to other members
 //	writesnapshot.go    snapshots written to disk

@@ -107,7 +107,7 @@ func (l *loop) campaignEarly() {
 		l.n.log.Debug("the leader is not forgotten", zap.Error(err))
 		return
 	}
-	if err := l.rn.Campaign(); err != nil {
+	if err := l.campaign(); err != nil {
 		l.n.log.Debug("cannot campaign early", zap.Error(err))
 	}
 	l.failover.campaigns++

@@ -91,9 +91,10 @@ func (l *loop) stayInTouch() {
 }
 
 // missLeader forgets a leader that has been silent for an election timeout. A voter forgets it by
-// campaigning; a member without a vote would go on reporting a dead leader. Each tick calls it.
+// campaigning; other members would go on reporting a dead leader. Each tick calls it.
 func (l *loop) missLeader() {
-	if !l.follows() || !l.liveness.silent(l.leader) || slices.Contains(l.conf.GetVoters(), l.n.meta.NodeID) {
+	campaigns := slices.Contains(l.conf.GetVoters(), l.n.meta.NodeID) && !l.abstains()
+	if !l.follows() || !l.liveness.silent(l.leader) || campaigns {
 		return
 	}
 	if err := l.rn.ForgetLeader(); err != nil {
@@ -179,7 +180,7 @@ func (l *loop) successor(but uint64) uint64 {
 
 // canTakeOver reports whether another member answers and can be handed the leadership.
 func (l *loop) canTakeOver(id uint64) bool {
-	return id != l.n.meta.NodeID && l.compat.takesOver(id) && !l.liveness.silent(id)
+	return id != l.n.meta.NodeID && l.compat.takesOver(id) && !l.liveness.silent(id) && !l.n.cfg.Barred(id)
 }
 
 // somebodyElse reports whether there is a voter to hand the leadership to.

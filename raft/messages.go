@@ -108,7 +108,7 @@ func (l *loop) step(m *raftpb.Message) {
 			return
 		}
 	}
-	if err := l.rn.Step(m); err != nil {
+	if err := l.stepUnlessBarred(m); err != nil {
 		l.n.log.Debug("message not taken", zap.Stringer("type", m.GetType()), zap.String("from", FormatID(m.GetFrom())), zap.Error(err))
 	}
 }

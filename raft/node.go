@@ -99,6 +99,9 @@ func newNode(cfg Config, sm StateMachine) (*Node, error) {
 	if cfg.Observer == nil {
 		cfg.Observer = noObserver{}
 	}
+	if cfg.Barred == nil {
+		cfg.Barred = func(uint64) bool { return false }
+	}
 	st, err := open(cfg, sm)
 	if err != nil {
 		return nil, err

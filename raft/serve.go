@@ -83,7 +83,7 @@ func (l *loop) passTicks(ticks int) {
 
 func (l *loop) tick() {
 	l.liveness.ticks++
-	if !l.replaying() && !l.compat.switching {
+	if !l.replaying() && !l.compat.switching && (l.leading || !l.abstains()) {
 		l.rn.Tick() // by the rules of a level that is known
 	}
 	l.endLate()

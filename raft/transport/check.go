@@ -44,7 +44,7 @@ func check(m *raftpb.Message, self uint64) error {
 		return errors.New("it has no term") // the engine takes those for local ones
 	}
 	switch m.GetType() {
-	case raftpb.MsgApp:
+	case raftpb.MsgApp, raftpb.MsgPreVoteResp: // a member that must not lead passes entries on with it
 		return checkAppend(m)
 	case raftpb.MsgSnap:
 		return checkSnapshot(m.GetSnapshot())
@@ -54,7 +54,7 @@ func check(m *raftpb.Message, self uint64) error {
 		}
 		return nil
 	case raftpb.MsgAppResp, raftpb.MsgVote, raftpb.MsgVoteResp, raftpb.MsgTimeoutNow, raftpb.MsgReadIndexResp,
-		raftpb.MsgPreVote, raftpb.MsgPreVoteResp:
+		raftpb.MsgPreVote:
 		return nil
 	case raftpb.MsgTransferLeader:
 		return errors.New("only a leader itself hands over") // the engine of a follower panics on forwarding it

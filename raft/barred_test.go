@@ -1,0 +1,83 @@
+package raft
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
+)
+
+// startWithBarred returns the leader of a cluster, a sound follower and a barred one.
+func startWithBarred(t *testing.T) (c *cluster, lead, sound, barred uint64) {
+	var id atomic.Uint64
+	c = startTuned(t, func(_ uint64, cfg *Config) {
+		cfg.Barred = func(member uint64) bool { return member == id.Load() }
+	})
+	lead = c.leader()
+	sound, barred = lead%3+1, (lead+1)%3+1
+	id.Store(barred)
+	return c, lead, sound, barred
+}
+
+// refuseCampaigns fails the test if a member asks for a vote.
+func (c *cluster) refuseCampaigns(id uint64) {
+	c.net.drop(func(m *raftpb.Message) bool {
+		if m.GetFrom() == id && (m.GetType() == raftpb.MsgVote || m.GetType() == raftpb.MsgPreVote) {
+			c.t.Errorf("member %d campaigns", id)
+		}
+		return false
+	})
+}
+
+// TestBarredMemberPassesItsLogOn: the leader dies after writes that only the barred member has.
+func TestBarredMemberPassesItsLogOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, lead, sound, barred := startWithBarred(t)
+		c.refuseCampaigns(barred)
+		c.rigs[lead].mustPropose("for all")
+		c.equal(1)
+		c.cutOff(sound)
+		c.rigs[lead].write("missed", 20)
+		c.cutOff(lead)
+		c.rigs[barred].node.ConnectionLost(lead)
+		<-time.After(time.Minute)
+		c.rigs[barred].close()
+		c.start(barred)
+		<-time.After(time.Minute)
+
+		c.net.set(sound, c.rigs[sound].node, false)
+		if next := c.leaderOtherThan(lead); next != sound {
+			t.Fatalf("member %d leads", next)
+		}
+		c.rigs[sound].mustPropose("with the barred member's acknowledgement")
+		c.net.set(lead, c.rigs[lead].node, false)
+		c.equal(22)
+	})
+}
+
+func TestBarredMemberTakesNoLeadership(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, lead, sound, barred := startWithBarred(t)
+		c.refuseCampaigns(barred)
+		old := c.rigs[lead].node
+		old.loop.handle(func() { old.loop.rn.TransferLeader(barred) }) // as a leader that does not know
+		<-time.After(time.Minute)
+
+		c.net.drop(func(m *raftpb.Message) bool {
+			if m.GetType() == raftpb.MsgTimeoutNow && m.GetTo() == barred {
+				t.Error("the barred member is offered the leadership")
+			}
+			return false
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		defer cancel()
+		must(t, old.HandOverTo(ctx, barred))
+		must(t, old.HandOver(ctx))
+		if next := c.leader(); next != sound {
+			t.Errorf("member %d leads", next)
+		}
+	})
+}
