@@ -3,6 +3,8 @@ package server
 import (
 	"context"
 
+	"go.etcd.io/raft/v3/raftpb"
+
 	"pando/auth"
 	v3 "pando/v3"
 )
@@ -20,6 +22,7 @@ func (s *server) v3Options() v3.Options {
 		AuthToken: c.AuthToken, AnyToken: c.V3ByDefault, AuthTokenTTL: c.AuthTokenTTL, BcryptCost: c.BcryptCost,
 		MinTTL:        s.cfg.Election * 3 / 2, // a lease outlasts an election
 		ConfirmLeader: func(ctx context.Context) error { return s.node.ConfirmLeader(ctx) },
+		Unapplied:     func() []*raftpb.Entry { return s.node.Unapplied() },
 		Comparison:    s.equal,
 		Verify: func(ctx context.Context, user, address string, check func() bool) error {
 			return s.auth.Verify(ctx, auth.Credentials{User: user, From: address}, check)

@@ -3,6 +3,8 @@ package v3
 import (
 	"fmt"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -28,4 +30,27 @@ func decodeRequest(data mem.BufferSlice, into any) error {
 	whole := data.MaterializeToBuffer(mem.DefaultBufferPool())
 	defer whole.Free()
 	return proto.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(whole.ReadOnlyData(), request)
+}
+
+// The fields of an InternalRaftRequest that are looked for in entries which are not applied yet.
+const (
+	fieldCompaction  protowire.Number = 7
+	fieldLeaseRevoke protowire.Number = 9
+)
+
+// requestIn decodes an entry if it is a v3 request with that field, and returns nil otherwise. It
+// skips over other entries without copying them. v2's fields of these numbers are integers.
+func requestIn(e *raftpb.Entry, field protowire.Number) *pb.InternalRaftRequest {
+	for rest := e.GetData(); len(rest) > 0 && e.GetType() == raftpb.EntryNormal; {
+		number, kind, n := protowire.ConsumeField(rest)
+		if n < 0 {
+			break
+		}
+		if number == field && kind == protowire.BytesType {
+			r, _ := Decode(e.GetData()) // Apply reports what cannot be decoded
+			return r
+		}
+		rest = rest[n:]
+	}
+	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/encoding"
@@ -30,6 +31,8 @@ type Options struct {
 	MinTTL time.Duration
 	// ConfirmLeader is Member.BarrierV3 without the wait for entries to be applied. nil: that is used.
 	ConfirmLeader func(context.Context) error
+	// Unapplied lists the entries of the log that wait to be applied. It comes with ConfirmLeader.
+	Unapplied func() []*raftpb.Entry
 
 	// KeepTime or KeepRevisions is how much history automatic compaction leaves. 0 and 0: everything.
 	KeepTime      time.Duration

@@ -97,7 +97,7 @@ func (s *Server) askToRenewEach(ctx context.Context, leader uint64, ids []int64)
 		})
 	}
 	askers.Wait()
-	return renewed{TTLs: ttls, Current: true}
+	return renewed{ttls}
 }
 
 // Answer answers what another member asked by Member.AskV3.
@@ -122,6 +122,9 @@ func (s *Server) Answer(ctx context.Context, question []byte) (status int, answe
 
 func (s *Server) answerHere(ctx context.Context, q leaseQuestion) (any, error) {
 	if err := s.member.AwaitV3(ctx); err != nil {
+		return nil, err
+	}
+	if err := quarantined(s.serving()); err != nil { // its leases may be wrong; a sound leader follows
 		return nil, err
 	}
 	if len(q.Batch) > 0 {

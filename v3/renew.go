@@ -29,8 +29,7 @@ type renewal struct {
 
 // renewed is what the leader says about a batch of renewals.
 type renewed struct {
-	TTLs    []int64 `json:"ttls"`    // for each lease: seconds, leaseGone or leaseUndecided
-	Current bool    `json:"current"` // the leader had applied all that was committed
+	TTLs []int64 `json:"ttls"` // for each lease: seconds, leaseGone or leaseUndecided
 }
 
 const (
@@ -75,8 +74,7 @@ func (s *Server) renewBatch(batch []*renewal) (again []*renewal) {
 	answer, err := s.renewAtLeader(ctx, ids)
 	for i, r := range batch {
 		switch {
-		// A leader that lags may still have a lease whose end this member has acknowledged.
-		case err == nil && answer.TTLs[i] >= leaseGone && (answer.Current || s.findLease(r.id) != nil):
+		case err == nil && answer.TTLs[i] >= leaseGone:
 			r.ttl = answer.TTLs[i]
 		case time.Now().After(r.deadline):
 			r.err = context.DeadlineExceeded
@@ -112,15 +110,33 @@ func (s *Server) renewHere(ctx context.Context, ids []int64) (renewed, error) {
 	if err != nil {
 		return renewed{}, err
 	}
+	var ending map[int64]bool
+	if !current && s.options.Unapplied != nil {
+		ending = s.endingLeases() // before the look below, so that an end is seen in one of them
+	}
 	for i, id := range ids {
 		switch missing := s.findLease(id) == nil; {
+		case ending[id]:
+			ttls[i] = leaseUndecided
 		case missing && current:
 			ttls[i] = leaseGone
 		case missing || ttls[i] == leaseUndecided:
 			ttls[i] = s.extend(id)
 		}
 	}
-	return renewed{ttls, current}, nil
+	return renewed{ttls}, nil
+}
+
+// endingLeases finds the leases whose revocation is in the log and not applied here. A faster member
+// may have acknowledged it already.
+func (s *Server) endingLeases() map[int64]bool {
+	ending := map[int64]bool{}
+	for _, e := range s.options.Unapplied() {
+		if r := requestIn(e, fieldLeaseRevoke); r != nil {
+			ending[r.LeaseRevoke.GetID()] = true
+		}
+	}
+	return ending
 }
 
 // extend gives a lease its full time again. It leaves out one that is due, because the lessor would

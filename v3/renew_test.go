@@ -8,7 +8,12 @@ import (
 	"slices"
 	"testing"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/lease"
+	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+
+	"pando/store"
 )
 
 // stalled is a member whose state machine never finishes an entry.
@@ -58,9 +63,36 @@ func TestRenewalsDuringASlowEntry(t *testing.T) {
 			return c.quorum
 		}
 		got, err := s.renewHere(t.Context(), []int64{1, 2})
-		if !slices.Equal(got.TTLs, c.want) || got.Current || (err == nil) != (c.want != nil) {
+		if !slices.Equal(got.TTLs, c.want) || (err == nil) != (c.want != nil) {
 			t.Errorf("%s: %v, %v, want %v", name, got, err, c.want)
 		}
+	}
+}
+
+// TestRenewalBehindARevocation: a follower has acknowledged the end of a lease, which the leader
+// has not applied yet.
+func TestRenewalBehindARevocation(t *testing.T) {
+	d := opened(t, filepath.Join(t.TempDir(), "db"), 4)
+	d.lessor.Promote(0)
+	for _, id := range []lease.LeaseID{1, 2} {
+		if _, err := d.lessor.Grant(id, 600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	revoke, err := proto.Marshal(&pb.InternalRaftRequest{
+		Header: &pb.RequestHeader{ID: 7}, LeaseRevoke: &pb.LeaseRevokeRequest{ID: 2},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	v2 := store.Command{Method: store.MethodPut, Path: "/1/k", Expiration: 1}
+	s := &Server{member: &stalled{status: Status{MemberID: 1, Leader: 1, Term: 7}}, db: d}
+	s.primary.Store(7)
+	s.options.ConfirmLeader = func(context.Context) error { return nil }
+	s.options.Unapplied = func() []*raftpb.Entry { return []*raftpb.Entry{{}, {Data: v2.Marshal()}, {Data: revoke}} }
+	got, err := s.renewHere(t.Context(), []int64{1, 2})
+	if err != nil || !slices.Equal(got.TTLs, []int64{600, leaseUndecided}) {
+		t.Errorf("%v, %v", got, err)
 	}
 }
 
