@@ -2,16 +2,13 @@ package server
 
 import (
 	"context"
-	"math/rand/v2"
 	"net/http"
-	"slices"
 	"time"
 
 	"go.uber.org/zap"
 
 	"pando/httpapi"
 	"pando/internal/equal"
-	"pando/store"
 )
 
 // newChecker returns what compares this member's data with the others'.
@@ -53,8 +50,8 @@ func (c compared) Ask(ctx context.Context, member uint64, question []byte) (int,
 	return c.transport.Ask(ctx, member, equal.Path, question)
 }
 
-// Quarantine ends the v2 watches, and gives the leadership away whenever this member has it. The
-// member may still win an election: its log is sound, and may be the only one that is long enough.
+// Quarantine ends the v2 watches, and gives the leadership away if this member has it. The engine
+// keeps the member from becoming the leader again.
 func (c compared) Quarantine(ctx context.Context) {
 	c.store.StopWatches()
 	defer c.store.Hub().Resume()
@@ -73,19 +70,11 @@ func (c compared) Quarantine(ctx context.Context) {
 	}
 }
 
-// resign offers the leadership to one of the connected voters that are not quarantined.
+// resign offers the leadership to a voter that is not quarantined.
 func (c compared) resign(ctx context.Context) {
-	findings := c.equal.Verdict().Findings
-	sound := slices.DeleteFunc(c.View().Members(), func(m store.Member) bool {
-		return findings[m.ID].Kind.Quarantined() || slices.Contains(c.Learners(), m.ID) ||
-			c.transport.ActiveSince(m.ID).IsZero()
-	})
-	if len(sound) == 0 {
-		return
-	}
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.Election)
 	defer cancel()
-	if err := c.node.HandOverTo(ctx, sound[rand.N(len(sound))].ID); err != nil {
+	if err := c.node.HandOver(ctx); err != nil {
 		c.log.Debug("the leadership was not handed over, will retry", zap.Error(err))
 	}
 }

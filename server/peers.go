@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
+	"pando/internal/equal"
 	"pando/metrics"
 	"pando/peerstats"
 	"pando/raft"
@@ -33,7 +34,7 @@ type peers struct {
 	node         *raft.Node
 	certs        *tlsconfig.Source // for https peer URLs; set before start, as is the transport's logger
 	transportLog *zap.Logger
-	maySend      func(to uint64) error // a snapshot
+	equal        *equal.Checker // has a say in snapshots
 
 	transport atomic.Pointer[transport.Transport]
 
@@ -59,7 +60,7 @@ func (p *peers) start(node *raft.Node, own []string, election time.Duration, joi
 		MemberID: st.MemberID, ClusterID: st.ClusterID, PeerURLs: own,
 		Handler: p, Logger: p.transportLog.WithOptions(zap.IncreaseLevel(zap.WarnLevel)), Broken: node.ConnectionLost, TLS: p.certs,
 		Silence:         election / 2,
-		ReceiveSnapshot: p.receiveSnapshot, RoundTrip: p.metrics.RoundTrip,
+		ReceiveSnapshot: p.takeSnapshot, RoundTrip: p.metrics.RoundTrip,
 		Expelled: func(error) { node.Expelled() },
 	})
 	if err != nil {
@@ -151,7 +152,10 @@ func (p *peers) SendSnapshot(ctx context.Context, to uint64, m *raftpb.Message, 
 	if t == nil {
 		return errNotConnected
 	}
-	if err := p.maySend(to); err != nil {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(p.equal.Serving(), cancel)() // a quarantine ends what is under way
+	if err := p.equal.MaySendSnapshot(to); err != nil {
 		return err
 	}
 	if p.store.View().V3 {
@@ -167,6 +171,14 @@ func (p *peers) SendSnapshot(ctx context.Context, to uint64, m *raftpb.Message, 
 	}
 	p.metrics.SnapshotSent(to, err)
 	return err
+}
+
+// takeSnapshot notes that this member becomes a copy of the leader, and receives the snapshot.
+func (p *peers) takeSnapshot(ctx context.Context, m *raftpb.Message, r io.Reader) error {
+	if err := p.equal.Copying(m.GetSnapshot().GetMetadata().GetIndex()); err != nil {
+		return err
+	}
+	return p.receiveSnapshot(ctx, m, r)
 }
 
 var (

@@ -106,7 +106,7 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	s.peers = newPeers(s.store, s.log)
 	s.equal = s.newChecker()
 	s.peers.metrics, s.peers.heartbeat = s.metrics, cfg.Heartbeat
-	s.peers.maySend = s.equal.MaySendSnapshot
+	s.peers.equal = s.equal
 	s.peers.certs, s.peers.transportLog = certs.peers, s.logs.Named(logTransport)
 	s.machine = machine.New(machine.Options{
 		Store: s.store, Database: filepath.Join(cfg.SnapDir, "db"), V3: s.v3Options(),
@@ -182,7 +182,7 @@ func (s *server) startNode() error {
 		Restored: s.machine.Restored, DatabaseIndex: v3.IndexOf,
 		Heartbeat: cfg.Heartbeat, Election: cfg.Election,
 		Transport: s.peers, Snapshots: s.peers,
-		Barrier:       barrier,
+		Barrier: barrier, Barred: s.equal.Barred,
 		SnapshotCount: cfg.SnapshotCount, MaxSnapshots: cfg.MaxSnapshots, MaxWALs: cfg.MaxWALs,
 		Logger: s.logs.Named(logEngine), Observer: engineObserver{s.metrics, s.elected, &s.syncs, &s.v3.leader},
 	}, s.machine)

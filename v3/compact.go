@@ -36,7 +36,7 @@ func (s *Server) compactAlone() {
 
 // forget compacts the history up to a revision. Only the leader does it. What fails is tried again after the next look.
 func (s *Server) forget(revision int64) {
-	if st := s.member.StatusV3(); st.Leader != st.MemberID {
+	if st := s.member.StatusV3(); st.Leader != st.MemberID || s.serving().Err() != nil {
 		return
 	}
 	_, err := s.Compact(s.life, &pb.CompactionRequest{Revision: revision, Physical: true})

@@ -3,6 +3,7 @@ package equal
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"maps"
 	"slices"
 	"sync"
@@ -54,11 +55,12 @@ type Checker struct {
 	verdict   atomic.Pointer[verdict.Verdict]
 	serving   atomic.Pointer[context.Context]
 	requested chan struct{} // capacity 1
+	started   atomic.Bool   // the stored verdict is in effect
+	file      verdictFile
 
 	// Owned by Start, and then by the goroutine that runs the rounds.
 	stopServing context.CancelCauseFunc
 	lift        func() // ends the quarantine and waits for that; nil without one
-	saved       *verdict.Verdict
 
 	mu       sync.Mutex
 	changed  chan struct{} // closed and replaced when anything below changes
@@ -91,19 +93,17 @@ func New(o Options) *Checker {
 
 // Start puts the stored verdict into effect and begins to compare.
 func (c *Checker) Start(m Member) error {
-	stored, err := verdict.Load(c.options.DataDir)
-	if err != nil {
+	if err := c.file.load(c.options.DataDir, m.MemberID()); err != nil {
 		return err
 	}
-	if stored.Member != m.MemberID() {
-		stored = &verdict.Verdict{Member: m.MemberID()}
-	}
-	c.member, c.saved = m, stored
+	c.member = m
 	if c.options.Forget {
-		c.adopt(&verdict.Verdict{Member: stored.Member})
-	} else if !c.options.off() {
-		c.adopt(stored)
+		c.save(func(stored *verdict.Verdict) { *stored = verdict.Verdict{Member: stored.Member} })
 	}
+	if !c.options.off() {
+		c.adopt(new(c.file.last()))
+	}
+	c.started.Store(true)
 	c.wg.Go(c.runRounds)
 	c.wg.Go(c.schedule)
 	return nil
@@ -140,6 +140,25 @@ func (c *Checker) Differing() []uint64 { return slices.Sorted(maps.Keys(c.Verdic
 func (c *Checker) Agreed() time.Time {
 	p, _ := c.look()
 	return p.agreed
+}
+
+// Barred reports whether a member must not lead, because it is quarantined. Before Start that may
+// be true of any member.
+func (c *Checker) Barred(member uint64) bool {
+	return !c.started.Load() || c.Verdict().Findings[member].Kind.Quarantined()
+}
+
+// Copying is called before a snapshot at a log index replaces this member's state. When it returns
+// nil, the member knows durably that its state is no evidence against another one.
+func (c *Checker) Copying(index uint64) error {
+	if !c.started.Load() {
+		return errors.New("this member is still starting")
+	}
+	err := c.file.update(func(stored *verdict.Verdict) { stored.CopiedAt = max(stored.CopiedAt, index) })
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil // a directory that has kept etcd 2.0's layout has no place for the file
+	}
+	return err
 }
 
 // MaySendSnapshot returns an error if this member's state must not replace that of another one.

@@ -16,6 +16,9 @@ type report struct {
 	V3       v3.Digest
 	FromEtcd bool // etcd has run on its database
 	Spread   bool // see verdict.Verdict
+	Copied   bool // its state came in a snapshot: see verdict.Verdict.CopiedAt
+
+	Finding verdict.Kind // about itself, before this round
 }
 
 func (r report) equals(o report) bool { return r.V2 == o.V2 && r.V3 == o.V3 }
@@ -72,18 +75,38 @@ func (t *tally) where(meets func(report) bool) []uint64 {
 
 func (t *tally) votes(members []uint64) (n int) {
 	for _, id := range members {
-		if !slices.Contains(t.learners, id) {
+		if !slices.Contains(t.learners, id) && !t.echoes(id) {
 			n++
 		}
 	}
 	return n
 }
 
+// echoes reports whether a member's state is a copy of one side of an open difference. It says no
+// more than its source does, and must not decide against a member that may be right.
+func (t *tally) echoes(id uint64) bool {
+	r := t.reports[id]
+	return r.Copied && len(t.where(func(o report) bool { return !o.equals(r) && !o.Finding.Quarantined() })) > 0
+}
+
+// undisputed reports whether members were compared, and none knows of an undecided difference.
+func (t *tally) undisputed(findings map[uint64]verdict.Finding) bool {
+	for id, r := range t.reports {
+		if r.Finding.Undecided() || findings[id].Kind.Undecided() {
+			return false
+		}
+	}
+	return len(t.reports) > 1
+}
+
 // majority lists the members that are equal and include most voters, silent ones counted. It is
-// nil if there are none. One member alone is no majority, even if it is the only voter.
+// nil if there are none. One member alone is no majority, even if it is the only voter, nor with
+// copies of itself.
 func (t *tally) majority() []uint64 {
 	for _, r := range t.reports {
-		if side := t.where(r.equals); len(side) > 1 && t.votes(side) > t.votes(t.members)/2 {
+		side := t.where(r.equals)
+		witnesses := slices.DeleteFunc(slices.Clone(side), t.echoes)
+		if len(witnesses) > 1 && t.votes(side) > t.votes(t.members)/2 {
 			return side
 		}
 	}

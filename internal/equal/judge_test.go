@@ -10,7 +10,8 @@ import (
 	"pando/v3"
 )
 
-// states are what members report in TestJudge. Capitals have a database from etcd.
+// states are what members report in TestJudge. Capitals have a database from etcd. A prime marks a
+// copy, and an exclamation mark a member that knows of its quarantine.
 var states = map[string]report{
 	"0":  {},
 	"v":  {V2: store.Digest{Keys: 1}},
@@ -21,6 +22,8 @@ var states = map[string]report{
 	"B":  {V3: v3.Digest{Writes: 1, Keys: 2}, FromEtcd: true},
 	"C":  {V3: v3.Digest{Writes: 9, Keys: 3}, FromEtcd: true},
 	"B+": {V3: v3.Digest{Writes: 1, Keys: 2}, FromEtcd: true, Spread: true},
+	"a'": {V3: v3.Digest{Writes: 1, Keys: 1}, Copied: true},
+	"b!": {V3: v3.Digest{Writes: 1, Keys: 2}, Finding: verdict.Outvoted},
 }
 
 // tallyOf reads one word for each member: a state, in parentheses for a learner, "?" for silence,
@@ -74,6 +77,10 @@ func TestJudge(t *testing.T) {
 		{"repaired", "a a b, a ? a", "- - -"},
 		{"removed", "a a b, a ? x", "- - -"},
 		{"a third decides", "a b ?, a b a", "- outvoted -"},
+		{"a copy does not", "a b, a b a'", "disputed disputed disputed"},
+		{"nor do several", "a b a' a' (a')", "disputed disputed disputed disputed disputed"},
+		{"nor do they prevent a decision", "a a b a' a'", "- - outvoted - -"},
+		{"a copy accepts an earlier decision", "a b! a'", "- outvoted -"},
 		{"the other side has left", "a b, a x", "- -"},
 	} {
 		var findings map[uint64]verdict.Finding

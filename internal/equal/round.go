@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -83,7 +82,8 @@ func (c *Checker) hash(at *checkpoint) (own report, ok bool) {
 		}
 		return own, false
 	}
-	own.Spread = c.saved.Spread
+	stored := c.file.last()
+	own.Spread, own.Copied, own.Finding = stored.Spread, stored.CopiedAt > 0, c.Verdict().Own()
 	index, took := at.v2.RaftIndex, time.Since(began)
 	c.update(func() {
 		c.reports = append(c.reports[max(len(c.reports)+1-keptReports, 0):], ownReport{index, own})
@@ -138,6 +138,13 @@ func (c *Checker) compare(at *checkpoint, own report) {
 	})
 	v := &verdict.Verdict{Member: self, Findings: t.judge(c.Verdict().Findings)}
 	v.Spread = own.Spread || own.FromEtcd && t.complete() && v.Findings == nil
+	if t.undisputed(v.Findings) {
+		c.save(func(stored *verdict.Verdict) {
+			if stored.CopiedAt < index { // else another snapshot has come during this round
+				stored.CopiedAt = 0
+			}
+		})
+	}
 	c.adopt(v)
 	agrees := v.Own() == "" && slices.Contains(t.majority(), self)
 	if agrees {
@@ -163,14 +170,14 @@ func (c *Checker) adopt(v *verdict.Verdict) {
 		c.lift = nil
 		c.beginServing()
 	}
-	if !reflect.DeepEqual(v, c.saved) {
-		if err := v.Save(c.options.DataDir); err != nil {
-			c.options.Logger.Error("cannot save the result of comparing the members, will retry", zap.Error(err))
-		} else {
-			c.saved = v
-		}
-	}
+	c.save(func(stored *verdict.Verdict) { stored.Findings, stored.Spread = v.Findings, v.Spread })
 	c.logChanges(before, v)
+}
+
+func (c *Checker) save(change func(*verdict.Verdict)) {
+	if err := c.file.update(change); err != nil {
+		c.options.Logger.Error("cannot save the result of comparing the members, will retry", zap.Error(err))
+	}
 }
 
 func (c *Checker) beginServing() {

@@ -1,5 +1,5 @@
 // Package verdict is what a member has found by comparing its data with the others' (package
-// equal), and the file that keeps it over restarts. Most directories never get that file.
+// equal), and the file that keeps it over restarts. A directory need not have that file.
 package verdict
 
 import (
@@ -31,6 +31,9 @@ const (
 // Quarantined reports whether such a member serves no keys.
 func (k Kind) Quarantined() bool { return k == Outvoted || k == Empty }
 
+// Undecided reports whether such a member differs from others, and goes on serving.
+func (k Kind) Undecided() bool { return k == Disputed || k == Keeper }
+
 // Advice says what is wrong with such a member, and what to do.
 func (k Kind) Advice() string {
 	const replace = "Remove it from the cluster, add it again, and start it on an empty data directory"
@@ -61,6 +64,9 @@ type Verdict struct {
 	// Spread says that this member's database comes from etcd, and that all members have been equal
 	// since. So it is not the only one with etcd's keys.
 	Spread bool `json:"spread,omitempty"`
+	// CopiedAt is the log index of a snapshot that replaced this member's state. It is 0 again after
+	// a later comparison without a dispute.
+	CopiedAt uint64 `json:"copiedAt,omitempty"`
 }
 
 // Own is how the member itself differs, "" if it does not.

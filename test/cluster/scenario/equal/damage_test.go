@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -146,6 +147,59 @@ func TestNoMajorityStopsNobody(t *testing.T) {
 	m.Stop()
 	m.Start("--force-new-cluster")
 	answers(t, m, "/v2/keys/k", 200, good)
+}
+
+// TestCopyDecidesNoTie: a member that is added during a tie copies the leader, here the wrong side.
+func TestCopyDecidesNoTie(t *testing.T) {
+	t.Parallel()
+	c, _ := withKeys(t, cluster.Options{Size: 2, Args: []string{often}, Insist: true})
+	wrong := c.AwaitLeader()
+	right := c.Without(wrong)[0]
+	alter(t, wrong, good, bad)
+	alarms(t, right, 2)
+	added := c.Add(wrong)
+	added.Start()
+	server.Until(t, "the new member votes", func() bool {
+		r, err := client(t, added).MemberList(patient(t))
+		return err == nil && !slices.ContainsFunc(r.Members, (*pb.Member).GetIsLearner)
+	})
+	added.Kill()
+	added.Start()
+	alarms(t, added, 3)
+	alarms(t, right, 3)
+	hasKey(t, right)
+
+	for _, m := range []*cluster.Member{added, wrong} {
+		c.Remove(m, right)
+	}
+	alarms(t, right, 0)
+	hasKey(t, right)
+}
+
+// TestQuarantinedMemberNeverLeads: the sound follower has missed writes when the leader dies. It
+// needs the quarantined member's vote, its entries and its acknowledgements.
+func TestQuarantinedMemberNeverLeads(t *testing.T) {
+	t.Parallel()
+	c, all := withKeys(t, cluster.Options{Size: 3, Args: []string{often}})
+	damaged := all[2]
+	damaged.Stop()
+	alter(t, damaged, good, bad)
+	leader := c.AwaitLeader(all[:2]...)
+	behind, id := c.Without(leader, damaged)[0], damaged.ID(leader)
+	damaged.Launch()
+	neverServes(t, damaged)
+	behind.Kill()
+	leader.MustPut("/missed", "acknowledged")
+	leader.Kill()
+	damaged.Kill()
+	damaged.Launch()
+	behind.Start()
+	answers(t, behind, "/v2/keys/missed?quorum=true", 200, "acknowledged")
+	behind.MustPut("/later", "")
+	hasKey(t, behind)
+	if strings.Contains(damaged.Log(), `"leader": "`+id) {
+		t.Error("the quarantined member was elected")
+	}
 }
 
 func TestHealthDuringNoSpace(t *testing.T) {
