@@ -20,6 +20,7 @@ import (
 	"pando/raft/transport"
 	"pando/store"
 	"pando/tlsconfig"
+	"pando/v3"
 )
 
 // peers keeps the connections to the other members as the tree lists them. It
@@ -35,6 +36,7 @@ type peers struct {
 	certs        *tlsconfig.Source // for https peer URLs; set before start, as is the transport's logger
 	transportLog *zap.Logger
 	equal        *equal.Checker // has a say in snapshots
+	database     *v3.Database   // and this in proposals
 
 	transport atomic.Pointer[transport.Transport]
 
@@ -189,7 +191,20 @@ var (
 // Process implements transport.Handler.
 func (p *peers) Process(ctx context.Context, m *raftpb.Message) error {
 	countReceived(p.stats, m)
+	if m.GetType() == raftpb.MsgProp && p.store.View().Level() == store.LevelV3 {
+		m.Entries = slices.DeleteFunc(m.Entries, p.endsFirstRelease)
+	}
 	return p.node.Process(ctx, m)
+}
+
+// endsFirstRelease reports whether a forwarded proposal has to be dropped. Its client times out.
+func (p *peers) endsFirstRelease(e *raftpb.Entry) bool {
+	if !p.database.EndsFirstRelease(e) {
+		return false
+	}
+	p.log.Warn("dropped a compaction that would end the members of pando 1.0.0: " +
+		"compact at another revision, or through an upgraded member")
+	return true
 }
 
 // ReportUnreachable implements transport.Handler.

@@ -112,6 +112,7 @@ func start(cfg *config.Config, o Options) (*server, error) {
 		Store: s.store, Database: filepath.Join(cfg.SnapDir, "db"), V3: s.v3Options(),
 		Logger: s.log, Published: s.peers.updateConnections, Checkpoint: s.equal.Checkpoint,
 	})
+	s.peers.database = s.machine.Database()
 	if err := s.startNode(); err != nil {
 		s.equal.Close()
 		bound.close()

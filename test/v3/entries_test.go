@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -12,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"pando/test/harness/cluster"
 	"pando/test/harness/server"
 )
 
@@ -64,6 +66,23 @@ func TestCompactionSparesTheRelease(t *testing.T) {
 	if _, err := old.Get(t.Context(), "m", clientv3.WithRev(revision-1)); err != nil {
 		t.Errorf("the compaction did not stop short: %v", err)
 	}
+}
+
+// TestCompactionByTheRelease: a leader of this version keeps it out of the log.
+func TestCompactionByTheRelease(t *testing.T) {
+	t.Parallel()
+	c := besideRelease(t)
+	old, leader := connectTo(t, c.Members()[0].Endpoint), c.Members()[1]
+	revision := recreate(t, connectTo(t, leader.Endpoint))
+	handLeadTo(t, c, leader)
+	var asking sync.WaitGroup
+	t.Cleanup(asking.Wait)
+	asking.Go(func() { _, _ = old.Compact(t.Context(), revision) }) // it gets no answer
+	leader.AwaitLog("dropped a compaction")
+	if _, err := old.Put(t.Context(), "later", ""); err != nil {
+		t.Fatal(err)
+	}
+	compactAndRead(t, revision+1, cluster.Endpoints(c.Members())...)
 }
 
 // putNested sends a put in a transaction that so many others enclose.
