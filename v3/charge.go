@@ -2,6 +2,7 @@ package v3
 
 import (
 	"context"
+	"iter"
 	"runtime"
 	"slices"
 
@@ -12,6 +13,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"pando/internal/budget"
+	"pando/internal/keycount"
 	"pando/internal/rpcmeter"
 )
 
@@ -38,6 +40,7 @@ func keyBytes(kv *mvccpb.KeyValue) int64 {
 type chargedKV struct {
 	mvcc.KV
 	readers *readers
+	counts  *keycount.Index
 }
 
 // readers bounds the memory that is not charged: each channel holds a token for each read under way.
@@ -47,76 +50,123 @@ func newReaders() *readers {
 	return &readers{make(chan struct{}, runtime.GOMAXPROCS(0)), make(chan struct{}, 2)}
 }
 
-func (s *Server) chargedKV() mvcc.KV { return chargedKV{s.kv(), s.readers} }
+func (s *Server) chargedKV() chargedKV { return chargedKV{s.kv(), s.readers, s.db.counts} }
 
 // Read implements mvcc.KV.
 func (k chargedKV) Read(mode mvcc.ReadTxMode, trace *traceutil.Trace) mvcc.TxnRead {
-	return &chargedRead{TxnRead: k.KV.Read(mode, trace), readers: k.readers}
+	return &chargedRead{TxnRead: k.KV.Read(mode, trace), kv: k}
+}
+
+// begin is Read for this package.
+func (k chargedKV) begin() *chargedRead {
+	return &chargedRead{TxnRead: k.KV.Read(mvcc.ConcurrentReadTxMode, traceutil.TODO()), kv: k}
 }
 
 type chargedRead struct {
 	mvcc.TxnRead
-	readers *readers
-	unpaid  int64 // bytes
+	kv     chargedKV
+	unpaid int64 // bytes
 }
 
-// Range implements mvcc.ReadView. The transaction keeps all pages at one revision.
+// Range implements mvcc.ReadView.
 func (t *chargedRead) Range(ctx context.Context, key, end []byte, o mvcc.RangeOptions) (*mvcc.RangeResult, error) {
-	// A comparison does not ask for the count. It keeps nothing, and would take an error for false.
-	if o.CountOnly || !o.WithTotalCount {
-		return t.inTurn(ctx, t.readers.comparisons, key, end, o)
+	all := &mvcc.RangeResult{Rev: t.Rev()}
+	var err error
+	switch {
+	case o.CountOnly:
+		all.Count, err = t.count(ctx, key, end, o.Rev)
+		return all, err
+	case !o.WithTotalCount: // a comparison, which keeps nothing, and would take an error for false
+		return t.inTurn(ctx, t.kv.readers.comparisons, key, end, o)
 	}
-	var all *mvcc.RangeResult
-	limit, keys := o.Limit, int64(firstPageKeys)
-	for {
-		if o.Limit = keys; limit > 0 {
-			o.Limit = min(keys, limit)
+	for page, err := range t.pages(ctx, key, end, o) {
+		if err == nil {
+			err = t.charge(ctx, page)
 		}
-		page, err := t.inTurn(ctx, t.readers.pages, key, end, o)
-		if err != nil {
-			return page, err
-		}
-		size, err := t.charge(ctx, page.KVs)
 		if err != nil {
 			return nil, err
 		}
-		n := int64(len(page.KVs))
-		if all == nil {
-			all = page
-		} else {
-			all.KVs = append(all.KVs, page.KVs...)
+		all.KVs = append(all.KVs, page...)
+	}
+	if all.Count = len(all.KVs); o.Limit > 0 && int64(all.Count) == o.Limit {
+		all.Count, err = t.count(ctx, key, end, o.Rev)
+	}
+	return all, err
+}
+
+// pages reads a range in small parts, none of which is empty. The transaction keeps them at one
+// revision. They are not charged.
+func (t *chargedRead) pages(ctx context.Context, key, end []byte, o mvcc.RangeOptions,
+) iter.Seq2[[]*mvccpb.KeyValue, error] {
+	return func(yield func([]*mvccpb.KeyValue, error) bool) {
+		left, keys := o.Limit, int64(firstPageKeys)
+		for o.WithTotalCount = false; ; {
+			if o.Limit = keys; left > 0 {
+				o.Limit = min(keys, left)
+			}
+			page, err := t.inTurn(ctx, t.kv.readers.pages, key, end, o)
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			n := int64(len(page.KVs))
+			if left -= n; n == 0 || !yield(page.KVs, nil) || n < o.Limit || left == 0 || end == nil {
+				return
+			}
+			key = keyAfter(page.KVs[n-1].Key)
+			keys = min(1+n*pageBytes/pageSize(page.KVs), pageKeys)
+			if o.FastKeysOnly { // the values have been read, and their size is unknown
+				keys = firstPageKeys
+			}
 		}
-		if limit -= n; n < o.Limit || limit == 0 || len(all.KVs) == all.Count {
-			return all, nil
-		}
-		key, o.WithTotalCount = append(slices.Clip(page.KVs[n-1].Key), 0), false
-		keys = min(1+n*pageBytes/size, pageKeys)
 	}
 }
+
+// keyAfter returns the first key that can follow key.
+func keyAfter(key []byte) []byte { return append(slices.Clip(key), 0) }
 
 // inTurn reads keys, with a token unless they are one or none.
 func (t *chargedRead) inTurn(ctx context.Context, tokens chan struct{}, key, end []byte,
 	o mvcc.RangeOptions,
 ) (*mvcc.RangeResult, error) {
-	if end != nil && !o.CountOnly {
+	if end != nil {
 		tokens <- struct{}{} // no holder waits for a client
 		defer func() { <-tokens }()
 	}
-	return t.TxnRead.Range(ctx, key, end, o)
+	return rangeWithLeases(ctx, t.TxnRead, key, end, o)
 }
 
-func (t *chargedRead) charge(ctx context.Context, page []*mvccpb.KeyValue) (size int64, err error) {
-	for _, kv := range page {
-		size += keyBytes(kv)
+// rangeWithLeases is Range as in etcd 3.5, where keys without their values still name their leases.
+// mvcc's index, from which 3.7 answers, does not know them.
+func rangeWithLeases(ctx context.Context, from mvcc.ReadView, key, end []byte, o mvcc.RangeOptions,
+) (*mvcc.RangeResult, error) {
+	keysOnly := o.FastKeysOnly
+	o.FastKeysOnly = false
+	found, err := from.Range(ctx, key, end, o)
+	if err == nil && keysOnly {
+		for _, kv := range found.KVs {
+			kv.Value = nil
+		}
 	}
-	if t.unpaid += size; t.unpaid <= unpaidBytes {
-		return size, nil
+	return found, err
+}
+
+func pageSize(page []*mvccpb.KeyValue) (bytes int64) {
+	for _, kv := range page {
+		bytes += keyBytes(kv)
+	}
+	return bytes
+}
+
+func (t *chargedRead) charge(ctx context.Context, page []*mvccpb.KeyValue) (err error) {
+	if t.unpaid += pageSize(page); t.unpaid <= unpaidBytes {
+		return nil
 	}
 	if call := rpcmeter.CallOf(ctx); call != nil {
 		err = call.Reserve(t.unpaid)
 	}
 	t.unpaid = 0
-	return size, err
+	return err
 }
 
 // newHold returns a hold for what another goroutine reads for the call of ctx.

@@ -25,7 +25,7 @@ func TestARangeInPagesEqualsOneReadAtOnce(t *testing.T) {
 			for _, r.Limit = range []int64{-1, 0, 1, 6, 7, 8, 9, 71, 72, 149, 150, 151} {
 				r.Key = []byte("k0")
 				want, _, wantErr := txn.Range(t.Context(), zap.NewNop(), d.kv, r, true)
-				got, _, err := txn.Range(t.Context(), zap.NewNop(), chargedKV{d.kv, newReaders()}, r, true)
+				got, _, err := txn.Range(t.Context(), zap.NewNop(), chargedKV{d.kv, newReaders(), d.counts}, r, true)
 				if err != wantErr || !proto.Equal(got, want) {
 					t.Fatalf("%v: %v, %v; want %v, %v", r, got, err, want, wantErr)
 				}

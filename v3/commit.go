@@ -1,6 +1,7 @@
 package v3
 
 import (
+	"context"
 	"fmt"
 	"time"
 
@@ -25,7 +26,7 @@ func (k *entryKV) Write(trace *traceutil.Trace) mvcc.TxnWrite {
 		return tx
 	}
 	k.tx = tx
-	return openTxn{boundedTxn{tx, k.answer}}
+	return openTxn{boundedTxn{leasedTxn{tx}, k.answer}}
 }
 
 // Rev implements mvcc.KV. It is the revision after the entry, which its answer names.
@@ -34,6 +35,14 @@ func (k *entryKV) Rev() int64 {
 		return k.WatchableKV.Rev()
 	}
 	return k.tx.Rev() + int64(min(1, len(k.tx.Changes())))
+}
+
+// leasedTxn is a transaction that reads with rangeWithLeases.
+type leasedTxn struct{ mvcc.TxnWrite }
+
+// Range implements mvcc.ReadView.
+func (t leasedTxn) Range(ctx context.Context, key, end []byte, o mvcc.RangeOptions) (*mvcc.RangeResult, error) {
+	return rangeWithLeases(ctx, t.TxnWrite, key, end, o)
 }
 
 // openTxn is a transaction that its user cannot end.

@@ -23,6 +23,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
+	"pando/internal/keycount"
 	"pando/share"
 	"pando/snapshot"
 )
@@ -46,6 +47,7 @@ type Database struct {
 	applier apply.UberApplier
 
 	revision atomic.Int64 // the latest, for callers that must not wait; see keyFile
+	counts   *keycount.Index
 
 	sharing   *share.Sharing
 	entry     entryKV      // kv, for carrying out entries
@@ -72,7 +74,7 @@ func New(path string, sharing *share.Sharing, o Options) *Database {
 	mapSize, o.QuotaBytes = fitMap(o.QuotaBytes, o.Logger)
 	return &Database{
 		path: path, mapSize: mapSize, sharing: sharing, options: o, log: o.Logger.WithOptions(zap.IncreaseLevel(zap.ErrorLevel)),
-		opened: make(chan struct{}), stop: make(chan struct{}),
+		opened: make(chan struct{}), stop: make(chan struct{}), counts: keycount.New(),
 	}
 }
 

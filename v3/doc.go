@@ -34,6 +34,9 @@
 //	server.go     the gRPC server, and what it needs of the member
 //	options.go    its options
 //	kv.go         ranges, writes, transactions, compaction
+//	list.go       ranges that are answered with the stored bytes
+//	rangestream.go  ranges that are sent in parts
+//	count.go      counting the keys of a range
 //	empty.go      what reads see before anything was written
 //	check.go      which requests are refused before they are proposed
 //	twice.go      transactions that write a key twice

@@ -1,6 +1,7 @@
 package v3
 
 import (
+	"bytes"
 	"encoding/binary"
 	"sync/atomic"
 
@@ -10,21 +11,25 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
+
+	"pando/internal/keycount"
 )
 
 // openKeys has mvcc read the keys of a file. If it had another file before, its watches go on.
 func (d *Database) openKeys(b backend.Backend) error {
-	file := keyFile{b, &keyTx{BatchTx: b.BatchTx(), latest: &d.revision}}
+	file := keyFile{b, &keyTx{BatchTx: b.BatchTx(), latest: &d.revision, counts: d.counts}}
+	d.counts.Suspend()
 	if d.kv == nil {
 		d.kv = mvcc.New(d.log, file, d.lessor, mvcc.StoreConfig{})
 	} else if err := d.kv.Restore(file); err != nil {
 		return err
 	}
 	d.revision.Store(d.kv.Rev())
+	d.counts.Resume(d.kv.Rev())
 	return nil
 }
 
-// keyFile is the database file as mvcc sees it. It adds two things.
+// keyFile is the database file as mvcc sees it. It adds three things.
 //
 // It protects recreated keys. One revision may delete a key and put it again. A compaction at
 // exactly that revision takes the deletion for the key's last change and removes the put from the
@@ -32,6 +37,8 @@ func (d *Database) openKeys(b backend.Backend) error {
 // The protection also covers compactions that are replayed from a log or resumed at a start.
 //
 // It publishes the latest revision. mvcc's own Rev waits for commits and for defragmentation.
+//
+// It reports each creation and deletion of a key to the index that counts keys.
 type keyFile struct {
 	backend.Backend
 	tx *keyTx
@@ -44,6 +51,7 @@ func (f keyFile) BatchTx() backend.BatchTx { return f.tx }
 type keyTx struct {
 	backend.BatchTx
 	latest     *atomic.Int64
+	counts     *keycount.Index
 	writing    int64                  // the revision that Unlock publishes, or 0
 	compacting int64                  // the revision of the last compaction that began
 	spared     map[mvcc.Revision]bool // its recreated keys; nil until they are needed
@@ -53,6 +61,11 @@ type keyTx struct {
 func (t *keyTx) UnsafeSeqPut(bucket backend.Bucket, key, value []byte) {
 	if bucket.ID() == schema.Key.ID() {
 		t.writing = mvcc.BytesToRev(key).Main
+		if name := recordField(value, keyField); mvcc.IsTombstone(key) {
+			t.counts.Change(t.writing, name, -1)
+		} else if bytes.Equal(recordField(value, versionField), []byte{1}) {
+			t.counts.Change(t.writing, name, 1)
+		}
 	}
 	t.BatchTx.UnsafeSeqPut(bucket, key, value)
 }

@@ -9,6 +9,8 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/txn"
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
+
+	"pando/internal/rpcmeter"
 )
 
 // Range implements pb.KVServer, as the other methods do.
@@ -20,10 +22,12 @@ func (s *Server) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRespon
 		return nil, asStatus(err)
 	}
 	var found *pb.RangeResponse
-	err := s.permitted(ctx, func(users auth.AuthStore, who *auth.AuthInfo) error {
-		return users.IsRangePermitted(who, r.Key, r.RangeEnd)
-	}, func() (err error) {
-		found, _, err = txn.Range(ctx, s.log, s.chargedKV(), r, true)
+	err := s.permitted(ctx, mayRead(r), func() (err error) {
+		if call := rpcmeter.CallOf(ctx); call != nil && s.db.IsOpen() && isListing(r) {
+			found, err = s.list(ctx, call, r)
+		} else {
+			found, _, err = txn.Range(ctx, s.log, s.chargedKV(), r, true)
+		}
 		return err
 	})
 	if err != nil {
@@ -31,6 +35,12 @@ func (s *Server) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRespon
 	}
 	found.Header = s.header(found.Header.Revision)
 	return found, nil
+}
+
+func mayRead(r *pb.RangeRequest) rule {
+	return func(users auth.AuthStore, who *auth.AuthInfo) error {
+		return users.IsRangePermitted(who, r.Key, r.RangeEnd)
+	}
 }
 
 // Put writes one key.

@@ -53,7 +53,12 @@ func (m *maintenanceServer) Hash(context.Context, *pb.HashRequest) (*pb.HashResp
 	if !m.s.db.IsOpen() {
 		return &pb.HashResponse{Header: m.s.header(0), Hash: hashOfNone}, nil
 	}
-	sum, err := m.s.db.backend().Hash(schema.DefaultIgnores)
+	var sum uint32
+	var err error
+	m.s.db.withFile(func(b backend.Backend) {
+		b.ForceCommit() // the hash covers only what is committed
+		sum, err = b.Hash(schema.DefaultIgnores)
+	})
 	if err != nil {
 		return nil, asStatus(err)
 	}

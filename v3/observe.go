@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"pando/internal/rpcmeter"
 	"pando/slowlog"
 )
 
@@ -207,7 +208,7 @@ func slowCall(ctx *timedContext, method string, request, answer any, err error, 
 		fields = append(fields, zap.Duration("queue", t.Queue), zap.Duration("fsync", t.Commit), zap.Duration("apply", t.Apply))
 	}
 	if m, ok := answer.(proto.Message); ok && err == nil {
-		fields = append(fields, zap.Int("bytes", proto.Size(m)))
+		fields = append(fields, zap.Int("bytes", proto.Size(m)+rpcmeter.CallOf(ctx).Appended()))
 	}
 	return fields
 }

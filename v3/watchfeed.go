@@ -67,13 +67,7 @@ func (f *feed) close() {
 
 // start has mvcc serve a watch from its revision on.
 func (f *feed) start(w *watcher) (err error) {
-	end := w.end
-	switch {
-	case len(end) == 0:
-		end = nil // one key
-	case toLast(end):
-		end = []byte{}
-	}
+	end := mvccEnd(w.end)
 	if w.inner, err = f.source.Watch(context.Background(), 0, w.key, end, w.from, w.filters...); err == nil {
 		f.running[w.inner] = w
 	}

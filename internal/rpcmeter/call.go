@@ -49,6 +49,7 @@ type Call struct {
 	reserved int64        // bytes of answers that are paid for and not encoded yet
 	sending  int64        // charged for the message whose encoding is being sent
 	encoded  mem.BufferSlice
+	tail     tail
 }
 
 type callKey struct{}
@@ -131,6 +132,7 @@ func asStatus(err error) error {
 func (c *Call) end() {
 	c.request.Close()
 	c.Unreserve(c.reserved)
+	c.dropTail()
 	c.sent()
 }
 
@@ -201,6 +203,7 @@ func (c *Call) encode(answer any, reserve func(int64) error) error {
 		pool = &unread{pool, c.answers, charged}
 	}
 	c.encoded = mem.BufferSlice{mem.NewBuffer(data, pool)}
+	c.encodeTail()
 	return nil
 }
 

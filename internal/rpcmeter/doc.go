@@ -13,6 +13,7 @@
 //
 //	server.go   the server, and the wrappers around each method
 //	call.go     the decoded request and the answers of one call
+//	tail.go     the part of an answer that its handler encodes itself
 //	arrival.go  a request that is still arriving
 //	conn.go     plain connections
 //	frames.go   finding the frames of HTTP/2 in their bytes

@@ -32,7 +32,7 @@ var mayImport = map[string][]string{
 	"raft/recovery":  {"raft/wal", "snapshot", "fsys"},
 	"raft":           {"raft/recovery", "raft/wal", "snapshot", "fsys"},
 	"auth":           {"store"},
-	"v3":             {"internal/budget", "internal/rpcmeter", "internal/access", "auth", "fsys", "snapshot", "slowlog", "share", "store"},
+	"v3":             {"internal/budget", "internal/keycount", "internal/rpcmeter", "internal/access", "auth", "fsys", "snapshot", "slowlog", "share", "store"},
 	"share":          {"store", "eventhistory"},
 	"slowlog":        {},
 	"socket":         {},
@@ -60,6 +60,7 @@ var mayImport = map[string][]string{
 
 	"internal/budget":   {},
 	"internal/rpcmeter": {"internal/budget"},
+	"internal/keycount": {},
 
 	"packaging/inventory": {},
 }

@@ -1,0 +1,199 @@
+package v3
+
+import (
+	"bytes"
+	"context"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/server/v3/etcdserver/txn"
+	"go.etcd.io/etcd/server/v3/storage/backend"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
+	"go.etcd.io/etcd/server/v3/storage/schema"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	"pando/internal/rpcmeter"
+)
+
+// The numbers of the fields of mvccpb.KeyValue and pb.RangeResponse that are handled without them.
+const (
+	keyField, versionField, valueField = 1, 4, 5
+	kvsField                           = 2
+)
+
+// listKeys is how many keys are taken from mvcc's index at a time.
+const listKeys = 256
+
+// inKeyOrder reports whether a range is answered in the order in which it is stored.
+func inKeyOrder(r *pb.RangeRequest) bool {
+	return r.SortTarget == pb.RangeRequest_KEY && r.SortOrder != pb.RangeRequest_DESCEND
+}
+
+// isListing reports whether list can answer a request.
+func isListing(r *pb.RangeRequest) bool {
+	return len(r.RangeEnd) > 0 && !r.CountOnly && inKeyOrder(r) && !txn.HasRevisionFilters(r)
+}
+
+// mvccEnd is the end of a range as mvcc wants it: nil for one key, empty for no bound.
+func mvccEnd(end []byte) []byte {
+	switch {
+	case len(end) == 0:
+		return nil
+	case toLast(end):
+		return []byte{}
+	}
+	return end
+}
+
+// list answers a range without decoding it. A record in the file is the KeyValue of the wire, so it
+// is copied straight into the answer. The returned message has only the header: the other fields
+// have been appended to the call.
+func (s *Server) list(ctx context.Context, call *rpcmeter.Call, r *pb.RangeRequest) (_ *pb.RangeResponse, err error) {
+	defer func(began time.Time) { txn.RangeSecObserve(err == nil, time.Since(began)) }(time.Now())
+	tx := s.chargedKV().begin()
+	defer tx.End()
+	// While tx is open, no snapshot is installed, and no compaction of what it reads begins.
+	file := s.db.backend().ConcurrentReadTx()
+	defer file.RUnlock()
+	l := listing{tx: tx, file: file, request: r, end: mvccEnd(r.RangeEnd), add: call.Append}
+	listed, err := l.run(ctx)
+	if err != nil {
+		return nil, err
+	}
+	rest, err := tx.summary(ctx, r, listed)
+	if err != nil {
+		return nil, err
+	}
+	encoded, err := proto.Marshal(rest)
+	if err != nil {
+		return nil, err
+	}
+	return &pb.RangeResponse{Header: &pb.ResponseHeader{Revision: tx.Rev()}}, call.Append(encoded)
+}
+
+// summary returns the count of a range of which so many keys were listed, and whether there are more.
+func (t *chargedRead) summary(ctx context.Context, r *pb.RangeRequest, listed int64) (*pb.RangeResponse, error) {
+	if !r.CountOnly && (r.Limit <= 0 || listed < r.Limit) {
+		return &pb.RangeResponse{Count: listed}, nil
+	}
+	n, err := t.count(ctx, r.Key, mvccEnd(r.RangeEnd), r.Revision)
+	return &pb.RangeResponse{Count: int64(n), More: !r.CountOnly && int64(n) > listed}, err
+}
+
+// listing encodes the keys of one range.
+type listing struct {
+	tx      *chargedRead
+	file    backend.UnsafeReader
+	request *pb.RangeRequest
+	end     []byte
+	add     func(fields ...[]byte) error
+
+	from, to [revisionBytes]byte // for storedRecord
+	head     [11]byte            // for addRecord: a tag and a length
+}
+
+// revisionBytes is the length of a record's key in the file.
+const revisionBytes = 17
+
+func (l *listing) run(ctx context.Context) (listed int64, err error) {
+	index := keysAt{ctx, l.tx.TxnRead, l.request.Revision}
+	for key, limit := l.request.Key, l.request.Limit; ; {
+		o := mvcc.RangeOptions{FastKeysOnly: true, Limit: listKeys}
+		if limit > 0 {
+			o.Limit = min(listKeys, limit-listed)
+		}
+		page, err := index.read(key, l.end, o)
+		if err != nil {
+			return 0, err
+		}
+		if err := l.addPage(ctx, page.KVs); err != nil {
+			return 0, err
+		}
+		n := int64(len(page.KVs))
+		if listed += n; n < o.Limit || listed == limit {
+			return listed, nil
+		}
+		key = keyAfter(page.KVs[n-1].Key)
+	}
+}
+
+// addPage adds keys that mvcc's index has listed.
+func (l *listing) addPage(ctx context.Context, keys []*mvccpb.KeyValue) error {
+	for i, kv := range keys {
+		record := l.storedRecord(kv)
+		if record == nil {
+			return l.addDecoded(ctx, kv.Key, len(keys)-i)
+		}
+		if err := l.addRecord(record); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// storedRecord returns nil if the key's revision has several records: the index does not say which
+// of them it means. The result is a part of the mapped file.
+func (l *listing) storedRecord(kv *mvccpb.KeyValue) []byte {
+	from := mvcc.RevToBytes(mvcc.Revision{Main: kv.ModRevision}, l.from[:])
+	to := mvcc.RevToBytes(mvcc.Revision{Main: kv.ModRevision + 1}, l.to[:])
+	_, records := l.file.UnsafeRange(schema.Key, from, to, 2)
+	if len(records) != 1 || !bytes.Equal(recordField(records[0], keyField), kv.Key) {
+		return nil
+	}
+	return records[0]
+}
+
+// addDecoded has mvcc read so many keys.
+func (l *listing) addDecoded(ctx context.Context, key []byte, keys int) error {
+	var record []byte
+	for page, err := range l.tx.pages(ctx, key, l.end, mvcc.RangeOptions{Rev: l.request.Revision, Limit: int64(keys)}) {
+		if err != nil {
+			return err
+		}
+		for _, kv := range page {
+			if record, err = (proto.MarshalOptions{}).MarshalAppend(record[:0], kv); err != nil {
+				return err
+			}
+			if err := l.addRecord(record); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (l *listing) addRecord(record []byte) error {
+	var rest []byte
+	if l.request.KeysOnly {
+		record, _, rest = cutField(record, valueField)
+	}
+	head := protowire.AppendTag(l.head[:0], kvsField, protowire.BytesType)
+	return l.add(protowire.AppendVarint(head, uint64(len(record)+len(rest))), record, rest)
+}
+
+// cutField splits an encoded message around a field, whose content it returns without tag and
+// length. If there is no such field, all of the message comes before it.
+func cutField(message []byte, wanted protowire.Number) (before, content, after []byte) {
+	for at := 0; at < len(message); {
+		number, kind, size := protowire.ConsumeField(message[at:])
+		if size < 0 {
+			break
+		}
+		if number == wanted {
+			content = message[at+protowire.SizeTag(number) : at+size]
+			if kind == protowire.BytesType {
+				content, _ = protowire.ConsumeBytes(content)
+			}
+			return message[:at], content, message[at+size:]
+		}
+		at += size
+	}
+	return message, nil, nil
+}
+
+func recordField(record []byte, number protowire.Number) []byte {
+	_, content, _ := cutField(record, number)
+	return content
+}
