@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"errors"
 	"net"
 	"net/http"
@@ -8,6 +9,7 @@ import (
 	"strings"
 
 	"pando/auth"
+	"pando/eventhistory"
 	"pando/internal/access"
 	"pando/store"
 )
@@ -89,30 +91,42 @@ func (h *handler) guarded(route access.Route, f http.HandlerFunc, checks []prech
 				return
 			}
 		}
-		if err := h.authorizeRoute(w, r, route); err != nil {
+		at, err := h.authorizeRoute(w, r, route)
+		if err != nil {
 			h.failMessage(w, r, err)
 			return
 		}
-		f(w, r)
+		if at == 0 || isRead(r) {
+			f(w, r)
+			return
+		}
+		f(w, r.WithContext(&access.Admission{Context: r.Context(), At: at, Decide: func() error {
+			_, err := h.authorizeRoute(w, r, route)
+			return err
+		}}))
 	}
 }
 
-// authorizeRoute leaves the class Keys to the handler, which knows the key.
-func (h *handler) authorizeRoute(w http.ResponseWriter, r *http.Request, route access.Route) error {
+// authorizeRoute returns the log index of the state that has admitted a request, 0 if none was
+// asked. It leaves the class Keys to the handler, which knows the key.
+func (h *handler) authorizeRoute(w http.ResponseWriter, r *http.Request, route access.Route) (at uint64, err error) {
 	class := route.Change
 	if isRead(r) {
 		class = route.Read
 	}
 	if class == access.Public || class == access.Keys {
-		return nil
+		return 0, nil
 	}
 	if err := h.awaitState(w, r); err != nil {
-		return err
+		return 0, err
 	}
-	_, err := h.authorize(route.Served, func(v *store.View, now access.State) error {
+	v, err := h.authorize(route.Served, func(v *store.View, now access.State) error {
 		return h.guard.Allow(detachedContext(r), v, now.Need(access.V2, class), credentialsOf(r), auth.Want{})
 	})
-	return err
+	if err != nil {
+		return 0, err
+	}
+	return v.RaftIndex, nil
 }
 
 // awaitState waits until the member knows whether there are passwords.
@@ -128,42 +142,93 @@ func (h *handler) awaitState(w http.ResponseWriter, r *http.Request) error {
 
 // authorizeKey checks that a client may do what it asks for on the keys API. It returns the View by
 // which that was decided, and a read has to be answered from that View: in a newer one the client
-// may have lost its rights. For roles, the path counts as the client sent it.
-func (h *handler) authorizeKey(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, p *progress) (*store.View, error) {
+// may have lost its rights.
+func (h *handler) authorizeKey(r *http.Request, c *store.Command, a *additions, mayWait bool) (*store.View, error) {
 	return h.authorize(access.WithV2, func(v *store.View, now access.State) error {
-		if p.loggedIn = false; !now.Any() {
+		if !now.Any() {
 			return nil
 		}
-		ctx, who := detachedContext(r), credentialsOf(r)
-		who.NoWait = !mayWait(w)
-		allow := func(need access.Need, want auth.Want) error {
-			p.loggedIn = p.loggedIn || need.Login() || need == access.UserOrGuest && !who.Anonymous
-			return h.guard.Allow(ctx, v, need, who, want)
-		}
-		// What is mapped below selfPrefix can be read without a password.
-		if now.V2 && (!isRead(r) && withinPath(c.Path, selfPrefix) || a != nil && a.hidden) {
-			return allow(access.RootV2, auth.Want{})
-		}
-		for _, t := range a.targets() {
-			want := auth.Want{Key: clientKey(t.Path), Recursive: t.Recursive}
-			if t.Recursive {
-				want.Key = strings.TrimSuffix(want.Key, "/") + "/"
-			}
-			need := now.Need(access.V2, now.ClassOfPath(want.Key, t.Recursive))
-			if err := allow(need, want); err != nil {
-				return err
-			}
-		}
-		if len(a.targets()) > 0 {
-			return nil
-		}
-		// A PUT can give a directory a TTL, which removes all that is below it.
-		subtree := c.Recursive || r.Method == http.MethodPut || r.Method == http.MethodDelete
-		need := now.Need(access.V2, now.ClassOfPath(clientKey(c.Path), subtree))
-		return allow(need, auth.Want{
-			Key: strings.TrimPrefix(r.URL.Path, keysRoute), Write: !isRead(r), Recursive: c.Recursive,
-		})
+		asked := claimOf(r, c, a)
+		asked.who.NoWait = !mayWait
+		return asked.check(detachedContext(r), h.guard, v, now)
 	})
+}
+
+// claim is all of a request on the keys API that counts for its rights.
+type claim struct {
+	who     auth.Credentials
+	want    auth.Want // with the path as the client sent it, which is what roles match
+	path    string    // in the tree
+	subtree bool      // it reads, or may remove, what is below the path
+	forRoot bool      // while v2 has passwords
+	targets []eventhistory.Target
+}
+
+func claimOf(r *http.Request, c *store.Command, a *additions) claim {
+	return claim{
+		who:  credentialsOf(r),
+		want: auth.Want{Key: strings.TrimPrefix(r.URL.Path, keysRoute), Write: !isRead(r), Recursive: c.Recursive},
+		path: c.Path, targets: a.targets(),
+		// A PUT can give a directory a TTL, which removes all that is below it.
+		subtree: c.Recursive || r.Method == http.MethodPut || r.Method == http.MethodDelete,
+		// What is mapped below selfPrefix can be read without a password.
+		forRoot: !isRead(r) && withinPath(c.Path, selfPrefix) || a != nil && a.hidden,
+	}
+}
+
+func (c *claim) check(ctx context.Context, guard *access.Guard, v *store.View, now access.State) error {
+	if now.V2 && c.forRoot {
+		return guard.Allow(ctx, v, access.RootV2, c.who, auth.Want{})
+	}
+	if len(c.targets) == 0 {
+		return guard.Allow(ctx, v, now.Need(access.V2, now.ClassOfPath(clientKey(c.path), c.subtree)), c.who, c.want)
+	}
+	for _, t := range c.targets {
+		want := auth.Want{Key: clientKey(t.Path), Recursive: t.Recursive}
+		if t.Recursive {
+			want.Key = strings.TrimSuffix(want.Key, "/") + "/"
+		}
+		if err := guard.Allow(ctx, v, now.Need(access.V2, now.ClassOfPath(want.Key, t.Recursive)), c.who, want); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// permit is the claim of a watch, which is checked again whenever the rules have changed.
+type permit struct {
+	claim
+	at uint64 // the log index of the state that admitted it last
+}
+
+// permitFor keeps nothing of the request's own memory.
+func permitFor(r *http.Request, c *store.Command, a *additions, admitted *store.View) *permit {
+	p := &permit{claimOf(r, c, a), admitted.RaftIndex}
+	p.want.Key = strings.Clone(p.want.Key)
+	p.who.NoWait = true // a password that is not remembered ends the watch
+	return p
+}
+
+// memory is how many bytes the client has made a permit take. p may be nil.
+func (p *permit) memory() int {
+	if p == nil {
+		return 0
+	}
+	return len(p.want.Key) + len(p.who.User) + len(p.who.Password)
+}
+
+// holds reports whether the watch may show what has been published so far. It never waits.
+func (p *permit) holds(h *handler) bool {
+	if !h.guard.Outdated(p.at) {
+		return true
+	}
+	v, err := h.authorize(access.WithV2, func(v *store.View, now access.State) error {
+		return p.check(context.Background(), h.guard, v, now)
+	})
+	if err == nil {
+		p.at = v.RaftIndex
+	}
+	return err == nil
 }
 
 // authorize returns the View by which allow has accepted a request. If users or roles change while

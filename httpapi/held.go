@@ -1,11 +1,13 @@
 package httpapi
 
 import (
+	"errors"
 	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
 
+	"pando/internal/access"
 	"pando/store"
 )
 
@@ -48,6 +50,7 @@ func IsWrite(r *http.Request) bool {
 type heldWrite struct {
 	*handler
 	request  *http.Request
+	command  store.Command
 	progress progress
 	wake     func()
 	answered atomic.Bool // result and err are set
@@ -70,7 +73,7 @@ func (h *handler) writeLater(w holdingWriter, r *http.Request, c *store.Command,
 		hw = new(heldWrite)
 		hw.onOutcome, hw.onWake = hw.setOutcome, hw.respond
 	}
-	hw.handler, hw.request, hw.progress, hw.wake = h, r, *p, w.Waker()
+	hw.handler, hw.request, hw.command, hw.progress, hw.wake = h, r, *c, *p, w.Waker()
 	if err := h.server.DoThen(*c, hw.onOutcome); err != nil {
 		return err
 	}
@@ -92,6 +95,10 @@ func (hw *heldWrite) respond(w http.ResponseWriter) (done bool) {
 		return false
 	}
 	p, err := &hw.progress, hw.err
+	if errors.Is(err, access.ErrOutdated) {
+		w.(holdingWriter).WillWait()
+		hw.result, err = hw.writeAgain(hw.request, hw.command)
+	}
 	p.executed = hw.now().Sub(p.started)
 	if hw.slow.Is(p.executed) {
 		w.(holdingWriter).WillWait() // for the line in the log

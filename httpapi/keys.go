@@ -66,7 +66,7 @@ func (h *handler) parseRequest(w http.ResponseWriter, r *http.Request, key strin
 // execute checks that the client may do what it asks for, does it and answers. If it returns an
 // error, nothing has been answered yet.
 func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, p *progress) error {
-	v, err := h.admit(w, r, c, a, p)
+	v, err := h.admit(w, r, c, a)
 	if err != nil {
 		return err
 	}
@@ -75,26 +75,27 @@ func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Comma
 		if err := h.server.ReadBarrier(detachedContext(r)); err != nil {
 			return err
 		}
-		if v, err = h.authorizeKey(w, r, c, a, p); err != nil { // by what is known now
+		if v, err = h.authorizeKey(r, c, a, true); err != nil { // by what is known now
 			return err
 		}
 		p.executed = h.now().Sub(p.started)
 		return h.read(w, r, c, a, v, p)
 	case c.Wait:
-		return h.watch(w, r, c, a, p.loggedIn)
+		return h.watch(w, r, c, a, permitFor(r, c, a, v))
 	case c.Method == http.MethodGet, c.Method == http.MethodHead:
 		return h.read(w, r, c, a, v, p)
 	}
+	c.AsOf = v.RaftIndex
 	return h.write(w, r, c, p)
 }
 
 // admit waits until keys are served, authorizes a request and counts it. After auth.ErrUnverified
 // nothing has been counted, because the request comes again.
-func (h *handler) admit(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, p *progress) (*store.View, error) {
+func (h *handler) admit(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions) (*store.View, error) {
 	if err := h.awaitState(w, r); err != nil {
 		return nil, err
 	}
-	v, err := h.authorizeKey(w, r, c, a, p)
+	v, err := h.authorizeKey(r, c, a, mayWait(w))
 	if !errors.Is(err, auth.ErrUnverified) {
 		h.observer.KeyV2(clientKey(c.Path))
 		h.server.View().CountAuthLookup()

@@ -75,7 +75,6 @@ type progress struct {
 	executed time.Duration // until the log or the quorum had answered; 0 if neither was asked
 	timing   Timing        // of a write
 	status   int           // 0 for a watch
-	loggedIn bool          // it was admitted as that of a user
 }
 
 // observe reports an answered request to the observer, and to the log if it was slow.

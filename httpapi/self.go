@@ -85,7 +85,7 @@ func (h *handler) answerSelf(w http.ResponseWriter, r *http.Request, p *progress
 	switch {
 	case c.Wait:
 		a.only = who.targets(name, below, c.Recursive)
-		return h.watch(w, r, &c, a, false)
+		return h.watch(w, r, &c, a, nil)
 	case asText:
 		return h.tellSelf(w, v, who, name, below)
 	case name == "":

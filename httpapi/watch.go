@@ -8,7 +8,6 @@ import (
 
 	"pando/auth"
 	"pando/eventhistory"
-	"pando/internal/access"
 	"pando/internal/budget"
 	"pando/store"
 )
@@ -27,8 +26,9 @@ type parkingWriter interface {
 }
 
 // watch answers with the next event, or with one after the other: docs/spec/keys.md, section 15. The
-// headers go out at once: they tell the client that no event from now on is missed.
-func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, loggedIn bool) error {
+// headers go out at once: they tell the client that no event from now on is missed. A watch without a
+// permit is one of /v2/self.
+func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, allowed *permit) error {
 	if err := discardBody(w, r); err != nil {
 		return err
 	}
@@ -36,14 +36,11 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 	if len(targets) == 0 {
 		targets = []eventhistory.Target{{Path: c.Path, Recursive: c.Recursive}}
 	}
-	cost, err := h.budget.OpenWatch(pathMemory(targets))
+	cost, err := h.budget.OpenWatch(pathMemory(targets) + allowed.memory())
 	if err != nil {
 		return overBudget(w, budget.ErrWatchers, causeTooManyWatchers)
 	}
-	response := &watchResponse{budget: h.budget, cost: cost, path: c.Path, stream: c.Stream}
-	if !loggedIn {
-		response.guard = h.guard
-	}
+	response := &watchResponse{handler: h, cost: cost, path: c.Path, stream: c.Stream, permit: allowed}
 	parking, canPark := w.(parkingWriter)
 	var wake func()
 	if canPark {
@@ -77,19 +74,25 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 // watchResponse is the response to a watch. Nothing else of the request is kept while it waits:
 // with HTTP/2, a few bytes of a compressed head can take a megabyte here.
 type watchResponse struct {
-	budget  *budget.Budget // that cost was taken from
-	cost    int64
+	*handler
+	cost    int64 // in the budget
 	watcher *eventhistory.Watcher
 	path    string
 	stream  bool
-	marks   *bookmarks    // nil for a watch as etcd has them
-	guard   *access.Guard // asked about each event; nil if the client has logged in
+	marks   *bookmarks // nil for a watch as etcd has them
+	permit  *permit
 }
 
-// withholds reports whether an event is in a share that became protected after the watch began. The
-// watch ends there, and the client's next request is decided anew.
+// withholds reports whether the client has lost the right to see an event since the watch began.
+// The watch ends there, and the client's next request is decided anew.
 func (wr *watchResponse) withholds(e *eventhistory.Event) bool {
-	return e != nil && wr.guard != nil && wr.guard.Now().HidesFromV2(clientKey(e.Node.Key), false)
+	switch {
+	case e == nil:
+		return false
+	case wr.permit == nil:
+		return wr.guard.Now().HidesFromV2(clientKey(e.Node.Key), false)
+	}
+	return !wr.permit.holds(wr.handler)
 }
 
 func (wr *watchResponse) close() {

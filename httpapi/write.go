@@ -1,9 +1,11 @@
 package httpapi
 
 import (
+	"errors"
 	"net/http"
 
 	"pando/eventhistory"
+	"pando/internal/access"
 	"pando/store"
 )
 
@@ -14,12 +16,23 @@ func (h *handler) write(w http.ResponseWriter, r *http.Request, c *store.Command
 	}
 	t := &timingContext{Context: detachedContext(r)} // Do fills in where the time went
 	result, err := h.server.Do(t, *c)
+	if errors.Is(err, access.ErrOutdated) {
+		result, err = h.writeAgain(r, *c)
+	}
 	p.timing = t.timing
 	p.executed = h.now().Sub(p.started)
 	if err != nil {
 		return err
 	}
 	return h.answerWrite(w, &result, p)
+}
+
+// writeAgain carries out a write that a change of the rules has overtaken, if the new ones allow it.
+func (h *handler) writeAgain(r *http.Request, c store.Command) (store.Result, error) {
+	return h.server.Do(&access.Admission{Context: detachedContext(r), At: c.AsOf, Decide: func() error {
+		_, err := h.authorizeKey(r, &c, nil, true)
+		return err
+	}}, c)
 }
 
 // answerWrite answers with the event of a command. If it returns an error, nothing has been answered yet.

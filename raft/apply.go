@@ -86,6 +86,7 @@ type published struct {
 	installed   *incoming // it was a snapshot
 	level       int       // of the cluster
 	levels      Levels    // of its members
+	fence       uint64    // see Node.LastFence
 }
 
 func newApplier(n *Node, st *opened) *applier {
@@ -154,6 +155,7 @@ func (a *applier) light(w *applyWork) bool {
 // missing entry.
 func (a *applier) carryOut(w applyWork) (published, bool) {
 	if w.install != nil {
+		a.n.fence.Store(w.install.message.GetSnapshot().GetMetadata().GetIndex())
 		p, err := a.install(w.install)
 		if err != nil {
 			a.n.fail(err)
@@ -222,6 +224,9 @@ func (a *applier) applyEntry(e *raftpb.Entry) error {
 	if len(e.GetData()) == 0 {
 		return nil // the first entry of a leader's term
 	}
+	if a.n.isFence(e.GetData()) {
+		a.n.fence.Store(e.GetIndex())
+	}
 	if a.unattended {
 		if err := a.n.sm.Replay(e.GetIndex(), e.GetTerm(), e.GetData()); err != nil {
 			return fmt.Errorf("log entry %d cannot be applied: %w", e.GetIndex(), err)
@@ -243,7 +248,7 @@ func (a *applier) applyEntry(e *raftpb.Entry) error {
 func (a *applier) publish(p *published, entries int) {
 	a.levels = a.n.sm.Levels()
 	a.level = levelOf(a.conf, a.levels, a.n.meta.NodeID)
-	p.level, p.levels = a.level, a.levels
+	p.level, p.levels, p.fence = a.level, a.levels, a.n.fence.Load()
 	a.n.level.Store(int32(a.level))
 	a.n.sm.Publish(p.index, p.term)
 	a.announce()
@@ -372,6 +377,7 @@ func (l *loop) publishedTo(p published) {
 		l.leadership.ownTerm = true
 	}
 	l.proposeAgain(p.term)
+	l.passFence(p)
 	l.compact()
 	l.releaseReads()
 	l.passBarrier()

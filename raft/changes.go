@@ -16,6 +16,7 @@ type change struct {
 	gone  <-chan struct{}    // closed when the caller has left; nil if there is none
 	done  chan error
 
+	asOf  uint64 // its condition, 0 if it has none: see fences.go
 	term  uint64 // in which it was proposed
 	index uint64 // at which it was applied, 0 before
 	err   error  // its outcome, once it was applied
@@ -148,6 +149,10 @@ func (l *loop) redirectChanges() {
 // tryChange proposes or refuses a change. It returns false if the change has to wait.
 func (l *loop) tryChange(c *change) bool {
 	if c.abandoned() {
+		return true
+	}
+	if overtaken(c.asOf, l.lastFence()) {
+		c.done <- ErrOvertaken
 		return true
 	}
 	if c.kind() == AddLearner && !l.compat.learners() {

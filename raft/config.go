@@ -44,6 +44,9 @@ type Config struct {
 	// Barrier makes a command with that ID which changes nothing, for reads in a cluster
 	// with etcd members, where they go through the log. Without it they do not.
 	Barrier func(id uint64) []byte
+	// IsFence, if it is not nil, reports whether an entry overtakes conditional proposals: see
+	// Node.AsOf. It depends on nothing but data, and is called for every entry.
+	IsFence func(data []byte) bool
 
 	// Barred is optional, and reports whether a member must not lead (see barred.go). Any goroutine
 	// may call it, and it must not wait.

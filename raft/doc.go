@@ -60,6 +60,7 @@
 //	waiters.go          proposals whose callers want to know what came of them
 //	forwarding.go       proposals to the leader, across elections and lost messages
 //	committed.go        the commit index, for those who watch
+//	fences.go           proposals that must not follow a change of the rules
 //	reads.go            linearizable reads
 //	membership.go       changes of the members, for those who ask for them
 //	changes.go          how they queue, are proposed and answered

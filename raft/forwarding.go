@@ -98,17 +98,22 @@ func (l *loop) leaderStays() bool { return slices.Contains(l.conf.GetVoters(), l
 
 // stepBatch appends a batch to this leader's log.
 func (l *loop) stepBatch(ps []*proposal) {
-	if len(ps) == 0 {
+	if l.awaitsOwnTerm(ps) {
+		l.n.queue.putBack(ps)
 		return
 	}
-	id := l.n.meta.NodeID
-	m := &raftpb.Message{Type: raftpb.MsgProp.Enum(), From: &id, Entries: asEntries(ps)}
 	now := time.Now()
 	for _, p := range ps {
 		p.stamp = l.term
 		p.proposed.set(now)
 		l.forwarding.othersStepped = l.forwarding.othersStepped || p.leaderTerm != 0
 	}
+	kept, afterFence := l.sift(ps)
+	if len(kept) == 0 {
+		return
+	}
+	id := l.n.meta.NodeID
+	m := &raftpb.Message{Type: raftpb.MsgProp.Enum(), From: &id, Entries: asEntries(kept)}
 	switch err := l.rn.Step(m); {
 	case errors.Is(err, etcdraft.ErrProposalDropped):
 		for _, p := range ps {
@@ -117,6 +122,8 @@ func (l *loop) stepBatch(ps []*proposal) {
 		l.n.queue.putBack(ps) // too much uncommitted, or leadership is moving: later
 	case err != nil:
 		l.n.fail(err)
+	case afterFence >= 0:
+		l.noteFence(afterFence)
 	}
 }
 
@@ -131,11 +138,12 @@ func asEntries(ps []*proposal) []*raftpb.Entry {
 	return all
 }
 
-// dropStale leaves out what other members sent to the leader of another term.
+// dropStale leaves out what other members sent to the leader of another term, and what a fence has
+// overtaken.
 func (l *loop) dropStale(ps []*proposal) []*proposal {
 	kept := ps[:0]
 	for _, p := range ps {
-		if p.leaderTerm == 0 || p.leaderTerm == l.term && l.leading {
+		if (p.leaderTerm == 0 || p.leaderTerm == l.term && l.leading) && !l.refuseOvertaken(p) {
 			kept = append(kept, p)
 		}
 	}
@@ -153,9 +161,9 @@ func (l *loop) forward() {
 		if len(ps) == 0 {
 			continue
 		}
-		now := time.Now()
+		now, checks := time.Now(), l.compat.levels[l.leader] >= levelFences
 		for _, p := range ps {
-			p.stamp = l.term
+			p.stamp, p.checked = l.term, checks && p.asOf != 0
 			p.proposed.set(now)
 		}
 		f.number++
@@ -172,6 +180,11 @@ func (l *loop) sendBatch(b batch) {
 		Type: raftpb.MsgProp.Enum(), From: &id, To: &to,
 		Term: &term, Index: &b.number, Commit: &oldest, LogTerm: &process,
 		Entries: asEntries(b.proposals),
+	}
+	for i, p := range b.proposals {
+		if p.checked {
+			m.Entries[i].Index = &p.asOf
+		}
 	}
 	l.outbox.add(m)
 }
@@ -251,7 +264,7 @@ func (l *loop) proposalsIn(m *raftpb.Message) []*proposal {
 	ps := make([]*proposal, 0, len(m.GetEntries()))
 	for _, e := range m.GetEntries() {
 		if e.GetType() == raftpb.EntryNormal && len(e.GetData()) > 0 {
-			ps = append(ps, &proposal{data: e.GetData(), leaderTerm: l.term})
+			ps = append(ps, &proposal{data: e.GetData(), asOf: e.GetIndex(), leaderTerm: l.term})
 		}
 	}
 	return ps

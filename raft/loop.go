@@ -32,6 +32,7 @@ type loop struct {
 	membership membership // changes of the members
 	compat     compat     // living with etcd 2.3 members
 	forwarding forwarding // proposals to the leader, and from others
+	fences     fences     // entries that overtake conditional proposals
 	reads      reads      // questions to the leader, for linearizable reads
 	snapshots  snapshots  // from and to other members
 	outbox     outbox     // messages to other members
@@ -49,6 +50,7 @@ func newLoop(n *Node, rn *etcdraft.RawNode, st *opened) *loop {
 		n.fail(err) // a storage in memory has no reason
 	}
 	process := n.cfg.env.random()
+	n.fence.Store(st.Snapshot.Meta.Index)
 	return &loop{
 		n: n, rn: rn, storage: st.storage,
 		term: st.State.Term, conf: st.Members,
@@ -63,6 +65,7 @@ func newLoop(n *Node, rn *etcdraft.RawNode, st *opened) *loop {
 		membership: membership{logged: last},
 		compat:     compat{level: n.Level(), levels: n.sm.Levels(), engine: n.Level()},
 		forwarding: forwarding{process: process},
+		fences:     fences{applied: st.Snapshot.Meta.Index},
 		reads:      reads{question: firstQuestion(process)},
 		snapshots:  snapshots{transfers: map[uint64]*transfer{}, overflows: map[uint64]int{}},
 		toDisk:     toDisk{ballot: ballot{st.State.Term, st.State.Vote}},
@@ -117,6 +120,9 @@ func (l *loop) route(m *raftpb.Message) {
 		l.toDisk.waiting = append(l.toDisk.waiting, m)
 		l.toDisk.bytes += entryBytes(m)
 		l.membership.noteLogged(m.GetEntries())
+		if ents := m.GetEntries(); len(ents) > 0 {
+			l.fences.logEnd = ents[len(ents)-1].GetIndex()
+		}
 		if l.forwarding.othersStepped && len(m.GetEntries()) > 0 {
 			l.hurryCommit(m.GetEntries())
 			l.forwarding.othersStepped = false

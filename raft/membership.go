@@ -39,7 +39,11 @@ const (
 // here. After the error of ctx, ErrInDoubt and ErrStopped the change may have been carried out or
 // not; after any other it was not.
 func (n *Node) ChangeMembership(ctx context.Context, kind raftpb.ConfChangeType, id uint64, member []byte) error {
-	asked := newChange(confChange(kind, id, member), ctx.Done())
+	return n.AsOf(0).ChangeMembership(ctx, kind, id, member)
+}
+
+// change hands a change to the loop and waits for its outcome.
+func (n *Node) change(ctx context.Context, asked *change) error {
 	select {
 	case n.changes <- asked:
 	case <-ctx.Done():

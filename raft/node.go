@@ -58,6 +58,7 @@ type Node struct {
 
 	conf  atomic.Pointer[raftpb.ConfState] // as of the last publication
 	level atomic.Int32                     // likewise
+	fence atomic.Uint64                    // see LastFence
 
 	leaving atomic.Bool // its removal has been published: it stops soon
 

@@ -17,15 +17,14 @@ import (
 // node the caller may write the log itself (see loop.runAs), and then waits for the disk in any
 // case.
 func (n *Node) ProposeTimed(ctx context.Context, id uint64, data []byte, patience time.Duration, t *Timing) (any, error) {
-	return n.await(ctx, &proposal{id: id, data: data, done: make(chan outcome, 1), queued: time.Now()}, patience, t)
+	return n.AsOf(0).ProposeTimed(ctx, id, data, patience, t)
 }
 
 // ProposeThen is ProposeTimed for a caller that does not wait; patience must not be 0. then is
 // called once with the outcome, by any goroutine that works for the node. It must not wait, nor call
 // methods of the node other than Status. After an error nothing was proposed, and then is not called.
 func (n *Node) ProposeThen(id uint64, data []byte, patience time.Duration, then func(result any, t Timing, err error)) error {
-	now := time.Now()
-	return n.add(&proposal{id: id, data: data, then: then, queued: now, deadline: now.Add(patience)})
+	return n.AsOf(0).ProposeThen(id, data, patience, then)
 }
 
 // Drive has the node take up what ProposeThen has been given since the last call: one round for many costs less than one for
@@ -161,6 +160,8 @@ type proposal struct {
 	deadline time.Time
 	dropped  bool // its caller has left while it was queued; guarded by the queue's lock
 
+	checked    bool   // the leader that it was last proposed to checks asOf; the loop's
+	asOf       uint64 // its condition, 0 if it has none: see fences.go
 	unknown    bool   // it may have been carried out: never to be proposed again; the loop's
 	stamp      uint64 // term in which it was last proposed, 0 while it is queued; the loop's
 	proposed   moment // when it last left the queue; none until then

@@ -15,7 +15,7 @@ func (s *server) startGuard() {
 	cfg := s.cfg
 	s.auth = auth.NewService(s, s.log)
 	s.guard = access.New(access.Options{
-		Member: s, V2: s.auth, V3: s.machine.Database().Users(),
+		Member: s, V2: s.auth, V3: s.machine.Database().Users(), LastChange: s.node.LastFence,
 		V2On: cfg.APIs.V2On, V2Off: cfg.APIs.V2Off, IgnoreCertificates: !cfg.ClientTLS.ClientCertAuth,
 		ClientCAAlone: cfg.ClientTLS.CAAlone(), PeerCAAlone: cfg.PeerTLS.CAAlone(),
 	})

@@ -11,6 +11,7 @@
 //	housekeeping.go      what a member writes by itself, and the clock that keys expire by
 //	equal.go             comparing this member with the others, and its quarantine
 //	access.go            the guard, and the restrictions that a takeover inherits from etcd 3
+//	admission.go         proposing a request only under the rules that admitted it
 //	budget.go            what the clients of both APIs may hold together
 //	mixed.go             members that are etcd
 //	observe.go           metrics and statistics; overview.go has those of the page

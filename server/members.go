@@ -22,6 +22,7 @@ type memberChange struct {
 	Method   string   `json:"method"` // POST, PUT or DELETE, as on /v2/members
 	ID       uint64   `json:"id"`
 	PeerURLs []string `json:"peerURLs,omitempty"`
+	AsOf     uint64   `json:"asOf,omitempty"` // see access.Admission.At
 }
 
 // The way of a change: changeMembership (members_handover.go) calls changeHere, which proposes the change if
@@ -31,12 +32,12 @@ type memberChange struct {
 // AddMember implements httpapi.Server.
 func (s *server) AddMember(ctx context.Context, peerURLs []string) (store.Member, error) {
 	m := store.Member{ID: s.newMemberID(peerURLs, hostTime()), PeerURLs: peerURLs}
-	return m, v2MemberFailure(s.changeMembership(ctx, memberChange{http.MethodPost, m.ID, peerURLs}))
+	return m, v2MemberFailure(s.changeMembership(ctx, memberChange{Method: http.MethodPost, ID: m.ID, PeerURLs: peerURLs}))
 }
 
 // UpdateMember implements httpapi.Server.
 func (s *server) UpdateMember(ctx context.Context, id uint64, peerURLs []string) error {
-	return v2MemberFailure(s.changeMembership(ctx, memberChange{http.MethodPut, id, peerURLs}))
+	return v2MemberFailure(s.changeMembership(ctx, memberChange{Method: http.MethodPut, ID: id, PeerURLs: peerURLs}))
 }
 
 // RemoveMember implements httpapi.Server.
@@ -117,11 +118,11 @@ func (s *server) propose(ctx context.Context, c memberChange) error {
 	member := config.MemberContext(c.ID, "", c.PeerURLs)
 	switch c.Method {
 	case http.MethodDelete:
-		return s.node.ChangeMembership(ctx, raft.RemoveMember, c.ID, nil)
+		return s.node.AsOf(c.AsOf).ChangeMembership(ctx, raft.RemoveMember, c.ID, nil)
 	case http.MethodPut:
-		return s.node.ChangeMembership(ctx, raft.UpdateMember, c.ID, member)
+		return s.node.AsOf(c.AsOf).ChangeMembership(ctx, raft.UpdateMember, c.ID, member)
 	}
-	return s.node.ChangeMembership(ctx, raft.AddLearner, c.ID, member)
+	return s.node.AsOf(c.AsOf).ChangeMembership(ctx, raft.AddLearner, c.ID, member)
 }
 
 // whyInvalid finds out why a change was refused when it was applied. The View shows

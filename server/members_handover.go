@@ -37,12 +37,15 @@ func (s *server) changeMembership(ctx context.Context, c memberChange) error {
 	defer cancel()
 	doubtful := false // it may have been carried out already
 	for {
+		if err := s.admitChange(ctx, &c); err != nil {
+			return err
+		}
 		err := s.changeHere(ctx, c)
 		var other *raft.NotLeaderError
 		if errors.As(err, &other) {
 			err = s.handToLeader(ctx, other.Leader, c)
 		}
-		if !errors.Is(err, errNoAnswer) && !errors.Is(err, errMisdirected) {
+		if !errors.Is(err, errNoAnswer) && !errors.Is(err, errMisdirected) && !errors.Is(err, raft.ErrOvertaken) {
 			return secondTime(err, c, doubtful)
 		}
 		doubtful = doubtful || errors.Is(err, errNoAnswer)
@@ -92,6 +95,8 @@ func (s *server) handToLeader(ctx context.Context, leader uint64, c memberChange
 		return nil
 	case http.StatusMisdirectedRequest:
 		return errMisdirected
+	case http.StatusPreconditionFailed:
+		return raft.ErrOvertaken
 	case http.StatusInternalServerError:
 		return errors.New("the leader could not carry it out")
 	}
@@ -131,6 +136,8 @@ func (s *server) answerChange(ctx context.Context, body []byte) (status int, ans
 		return http.StatusNoContent, nil
 	case errors.As(err, &refused):
 		return refused.reason.status(), message(refused.message)
+	case errors.Is(err, raft.ErrOvertaken):
+		return http.StatusPreconditionFailed, message(err.Error())
 	case errors.As(err, &other):
 		return http.StatusMisdirectedRequest, message(other.Error())
 	}

@@ -183,7 +183,7 @@ func (s *server) startNode() error {
 		Restored: s.machine.Restored, DatabaseIndex: v3.IndexOf,
 		Heartbeat: cfg.Heartbeat, Election: cfg.Election,
 		Transport: s.peers, Snapshots: s.peers,
-		Barrier: barrier, Barred: s.equal.Barred,
+		Barrier: barrier, Barred: s.equal.Barred, IsFence: machine.ChangesRules,
 		SnapshotCount: cfg.SnapshotCount, MaxSnapshots: cfg.MaxSnapshots, MaxWALs: cfg.MaxWALs,
 		Logger: s.logs.Named(logEngine), Observer: engineObserver{s.metrics, s.elected, &s.syncs, &s.v3.leader},
 	}, s.machine)
@@ -314,8 +314,7 @@ func (s *server) doOnce(ctx context.Context, c store.Command) (store.Result, err
 	c.ID = s.node.NextID()
 	began := time.Now()
 	var t raft.Timing
-	r, err := s.node.ProposeTimed(ctx, c.ID, c.Marshal(), s.requestTimeout(), &t)
-	s.countCommand(ctx, began, t, err)
+	r, err := s.proposeAdmitted(ctx, c.AsOf, c.ID, c.Marshal(), &t)
 	if err != nil {
 		return store.Result{}, s.failure(err, began)
 	}
@@ -344,9 +343,13 @@ func (s *server) DoThen(c store.Command, then func(store.Result, httpapi.Timing,
 	}
 	c.ID = s.node.NextID()
 	began := time.Now()
-	data := c.Marshal()
-	err = s.node.ProposeThen(c.ID, data, s.requestTimeout(), func(r any, t raft.Timing, err error) {
+	data, asOf := c.Marshal(), c.AsOf
+	err = s.node.AsOf(asOf).ProposeThen(c.ID, data, s.requestTimeout(), func(r any, t raft.Timing, err error) {
 		release()
+		if errors.Is(err, raft.ErrOvertaken) {
+			then(store.Result{}, httpapi.Timing{}, access.ErrOutdated)
+			return
+		}
 		s.metrics.Proposed(time.Since(began), err)
 		if err != nil {
 			then(store.Result{}, httpapi.Timing{}, s.failure(err, began))
@@ -362,6 +365,7 @@ func (s *server) DoThen(c store.Command, then func(store.Result, httpapi.Timing,
 		if r.(store.Result).Err == share.ErrBusy {
 			s.wg.Go(func() {
 				again, _ := store.Unmarshal(data) // keeping c would cost each write an allocation
+				again.AsOf = asOf
 				result, err := s.doAfterShare(noContext, again)
 				then(result, httpapi.Timing(t), err)
 			})

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc/status"
 
+	"pando/auth"
 	"pando/httpapi"
 	"pando/internal/machine"
 	"pando/share"
@@ -21,7 +23,9 @@ func (s *server) prepareSharing(ctx context.Context) error {
 	if !s.cfg.EnableV3 {
 		return &httpapi.Failure{Status: http.StatusServiceUnavailable, Cause: "the v3 API is switched off here, by --enable-v3=false"}
 	}
-	if err := (v3Adapter{s}).OpenV3(ctx); err != nil {
+	if err := (v3Adapter{s}).OpenV3(ctx); errors.Is(err, auth.ErrDenied) {
+		return err
+	} else if err != nil {
 		return &httpapi.Failure{Status: http.StatusServiceUnavailable, Cause: status.Convert(err).Message()}
 	}
 	// The next start of any member would end the share while one still counts as an etcd.

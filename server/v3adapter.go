@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"pando/httpapi"
+	"pando/internal/access"
 	"pando/raft"
 	"pando/store"
 	v3 "pando/v3"
@@ -38,7 +39,8 @@ func (s v3Adapter) OpenV3(ctx context.Context) error {
 	if s.machine.Database().IsOpen() {
 		return nil
 	}
-	result, err := s.Do(ctx, store.Command{Method: store.MethodPut, Path: "/0/version", Val: v3ClusterVersion, OpensV3: true})
+	capable := access.Require(ctx, func() error { return s.awaitCapable(ctx) })
+	result, err := s.Do(capable, store.Command{Method: store.MethodPut, Path: "/0/version", Val: v3ClusterVersion, OpensV3: true})
 	if err != nil {
 		return v3Failure(err)
 	}
@@ -89,10 +91,8 @@ func (s v3Adapter) AwaitV3(ctx context.Context) error {
 
 // ProposeV3 puts an entry into the log.
 func (s v3Adapter) ProposeV3(ctx context.Context, id uint64, data []byte) (any, v3.Timing, error) {
-	began := time.Now()
 	var t raft.Timing
-	result, err := s.node.ProposeTimed(ctx, id, data, s.requestTimeout(), &t)
-	s.countCommand(ctx, began, t, err)
+	result, err := s.proposeAdmitted(ctx, 0, id, data, &t)
 	return result, v3.Timing(t), v3Failure(err)
 }
 

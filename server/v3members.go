@@ -32,7 +32,7 @@ func (s v3Adapter) AddMemberV3(ctx context.Context, peerURLs []string) (uint64, 
 		return 0, badURLs(err)
 	}
 	id := s.newMemberID(all, hostTime())
-	return id, v3MemberFailure(s.changeMembership(ctx, memberChange{http.MethodPost, id, all}))
+	return id, v3MemberFailure(s.changeMembership(ctx, memberChange{Method: http.MethodPost, ID: id, PeerURLs: all}))
 }
 
 // UpdateMemberV3 is PUT /v2/members/ID.
@@ -41,7 +41,7 @@ func (s v3Adapter) UpdateMemberV3(ctx context.Context, id uint64, peerURLs []str
 	if err != nil {
 		return badURLs(err)
 	}
-	return v3MemberFailure(s.changeMembership(ctx, memberChange{http.MethodPut, id, all}))
+	return v3MemberFailure(s.changeMembership(ctx, memberChange{Method: http.MethodPut, ID: id, PeerURLs: all}))
 }
 
 // RemoveMemberV3 is DELETE /v2/members/ID.

@@ -101,24 +101,35 @@ func appendString(b []byte, n protowire.Number, v string) []byte {
 
 // Light reports whether data is an encoded command that touches one key: what it takes does not grow with the tree.
 func Light(data []byte) bool {
-	n, kind, size := protowire.ConsumeTag(data)
-	if size < 0 || n != fieldID || kind != protowire.VarintType {
-		return false
-	}
-	_, id := protowire.ConsumeVarint(data[size:])
-	if id < 0 {
-		return false
-	}
-	data = data[size+id:]
-	if n, kind, size = protowire.ConsumeTag(data); size < 0 || n != fieldMethod || kind != protowire.BytesType {
-		return false
-	}
-	method, _ := protowire.ConsumeBytes(data[size:])
+	method, _, _ := Peek(data)
 	switch string(method) {
 	case MethodPut, MethodPost, MethodQGet:
 		return true
 	}
 	return false
+}
+
+// Peek returns the method and the path of a command as Marshal and etcd encode it, and reads no
+// further. Both are parts of data.
+func Peek(data []byte) (method, path []byte, ok bool) {
+	const (
+		idTag     = byte(fieldID<<3) | byte(protowire.VarintType)
+		methodTag = byte(fieldMethod<<3) | byte(protowire.BytesType)
+		pathTag   = byte(fieldPath<<3) | byte(protowire.BytesType)
+	)
+	if len(data) == 0 || data[0] != idTag {
+		return nil, nil, false
+	}
+	_, size := protowire.ConsumeVarint(data[1:])
+	if data = data[1+max(size, 0):]; size < 0 || len(data) == 0 || data[0] != methodTag {
+		return nil, nil, false
+	}
+	method, size = protowire.ConsumeBytes(data[1:])
+	if data = data[1+max(size, 0):]; size < 0 || len(data) == 0 || data[0] != pathTag {
+		return method, nil, size >= 0
+	}
+	path, _ = protowire.ConsumeBytes(data[1:])
+	return method, path, true
 }
 
 // Unmarshal decodes the data of a log entry; the command shares no memory with it. Its errors are those of UnmarshalShared.

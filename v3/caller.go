@@ -97,7 +97,7 @@ func isKnown(users auth.AuthStore, who *auth.AuthInfo) error {
 // that right before.
 func (s *Server) permitted(ctx context.Context, may rule, read func() error) error {
 	users := s.users()
-	since := users.Revision()
+	since, enabled := users.Revision(), users.IsAuthEnabled()
 	who, err := s.caller(ctx, users)
 	if err != nil {
 		return err
@@ -108,7 +108,7 @@ func (s *Server) permitted(ctx context.Context, may rule, read func() error) err
 	if err := read(); err != nil {
 		return err
 	}
-	if now := s.users(); now.IsAuthEnabled() && now.Revision() != since {
+	if now := s.users(); now.IsAuthEnabled() && (now.Revision() != since || !enabled) {
 		return auth.ErrAuthOldRevision
 	}
 	return nil

@@ -1,6 +1,7 @@
 package v3
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -20,12 +21,6 @@ import (
 // the context for the method. The request is nil for a stream.
 func (s *Server) admitCall(ctx context.Context, method string, request any) (context.Context, error) {
 	class := access.ClassOf(method, request)
-	if class == access.Public {
-		return ctx, nil
-	}
-	if err := s.awaitState(ctx, class, request); err != nil {
-		return nil, err
-	}
 	if !strings.HasPrefix(method, ownServices) {
 		ctx = s.passOn(ctx) // locks and elections are clients themselves
 	}
@@ -42,10 +37,14 @@ func (s *Server) admitCall(ctx context.Context, method string, request any) (con
 }
 
 // awaitState waits until the member knows whether there are passwords.
-func (s *Server) awaitState(ctx context.Context, class access.Class, request any) error {
+func (s *Server) awaitState(ctx context.Context, method string, request any) error {
+	if method == pb.Maintenance_MoveLeader_FullMethodName && s.member.Healthy() {
+		return s.member.BarrierV3(ctx) // it has no entry that a change of the rules could overtake
+	}
 	if err := s.member.AwaitV3(ctx); err != nil || s.options.Guard.CaughtUp() {
 		return err
 	}
+	class := access.ClassOf(method, request)
 	if class == access.Server || class == access.Users || changesKeys(request) {
 		return s.member.BarrierV3(ctx) // see access.Guard.CatchUp
 	}
@@ -138,18 +137,19 @@ func (s *Server) admitted(ctx context.Context, method string, request any) (cont
 // admitUnary is the interceptor that admits calls.
 func (s *Server) admitUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo, method grpc.UnaryHandler) (answer any, err error) {
 	err = s.whileLed(ctx, func(ctx context.Context) error {
-		ctx, err := s.admitted(ctx, info.FullMethod, request)
+		admission, err := s.admission(ctx, info.FullMethod, request)
 		if err != nil {
 			return err
 		}
-		answer, err = method(ctx, request)
+		answer, err = method(admission, request)
 		if login, ok := request.(*pb.AuthenticateRequest); ok && errors.Is(err, rpctypes.ErrGRPCAuthNotEnabled) {
 			answer, err = s.loginRootV2(ctx, login)
 		}
-		if err == nil && !changesKeys(request) {
-			return s.guardShares(ctx, request) // the read may show a later state than the one that admitted it
+		if admission.Proposed || !strings.HasPrefix(info.FullMethod, ownServices) {
+			return err
 		}
-		return err
+		// A read may show a later state than the one that admitted it.
+		return cmp.Or(s.stillAdmitted(admission), s.guardShares(ctx, request), err)
 	})
 	return answer, err
 }
@@ -157,12 +157,36 @@ func (s *Server) admitUnary(ctx context.Context, request any, info *grpc.UnarySe
 // admitStream is the same for streams.
 func (s *Server) admitStream(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, method grpc.StreamHandler) error {
 	return s.whileLed(stream.Context(), func(ctx context.Context) error {
-		ctx, err := s.admitted(ctx, info.FullMethod, nil)
+		admission, err := s.admission(ctx, info.FullMethod, nil)
 		if err != nil {
 			return err
 		}
-		return method(server, admittedStream{streamWith{stream, ctx}, s})
+		return method(server, admittedStream{streamWith{stream, admission.Context}, s, admission})
 	})
+}
+
+// admission admits a call, and returns the context in which it can be admitted again.
+func (s *Server) admission(ctx context.Context, method string, request any) (*access.Admission, error) {
+	if access.ClassOf(method, request) == access.Public {
+		return &access.Admission{Context: ctx}, nil // without a condition
+	}
+	if err := s.awaitState(ctx, method, request); err != nil {
+		return nil, asStatus(err)
+	}
+	at := s.options.Guard.Index()
+	admitted, err := s.admitted(ctx, method, request)
+	return &access.Admission{Context: admitted, At: at, Decide: func() error {
+		_, err := s.admitted(ctx, method, request)
+		return err
+	}}, err
+}
+
+// stillAdmitted decides about a call again if the rules have changed.
+func (s *Server) stillAdmitted(a *access.Admission) error {
+	if a.Decide == nil || !s.options.Guard.Outdated(a.At) {
+		return nil
+	}
+	return s.options.Guard.Renew(a)
 }
 
 // streamWith is a stream with another context.
@@ -174,10 +198,11 @@ type streamWith struct {
 // Context implements grpc.ServerStream.
 func (s streamWith) Context() context.Context { return s.ctx }
 
-// admittedStream guards shares at each message.
+// admittedStream guards shares at each message, and sends none under rules that refuse the call.
 type admittedStream struct {
 	streamWith
-	server *Server
+	server    *Server
+	admission *access.Admission // the sender's
 }
 
 // RecvMsg implements grpc.ServerStream.
@@ -190,7 +215,7 @@ func (s admittedStream) RecvMsg(m any) error {
 
 // SendMsg implements grpc.ServerStream.
 func (s admittedStream) SendMsg(m any) error {
-	if err := s.server.guardShares(s.ctx, m); err != nil {
+	if err := cmp.Or(s.server.stillAdmitted(s.admission), s.server.guardShares(s.ctx, m)); err != nil {
 		return err
 	}
 	return s.ServerStream.SendMsg(m)

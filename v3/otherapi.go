@@ -4,7 +4,7 @@ import (
 	"context"
 	"encoding/base64"
 	"errors"
-	"slices"
+	"math"
 	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -91,28 +91,40 @@ func (s *Server) keysOfLease(id int64) []string {
 	return nil
 }
 
-// mayWatch checks that the caller may read all keys of a watch. It reports whether that took the
-// login of one of this API's users.
-func (s *Server) mayWatch(ctx context.Context, r *pb.WatchCreateRequest) (loggedIn bool, err error) {
-	err = s.permitted(ctx, func(users auth.AuthStore, who *auth.AuthInfo) error {
-		loggedIn = who.Username != ""
-		return users.IsRangePermitted(who, r.Key, r.RangeEnd)
-	}, nothing)
-	if err == nil {
-		err = s.guardShares(ctx, r)
-	}
-	return loggedIn, asStatus(err)
+// watchPermit says by which state, and as whom, a watch was last admitted.
+type watchPermit struct {
+	at   uint64
+	user string // "" if no user of this API has logged in
 }
 
-// maySee checks a watch that began without a login again, before it shows protected shared keys.
+// mayWatch checks that the caller may read all keys of a watch. A user's token counts only the first
+// time, because it may expire while the watch lasts.
+func (s *Server) mayWatch(ctx context.Context, w *watcher) error {
+	at, user := s.options.Guard.Index(), w.permit.user
+	err := auth.ErrAuthOldRevision
+	if users := s.users(); user != "" && users.IsAuthEnabled() {
+		err = users.IsRangePermitted(&auth.AuthInfo{Username: user, Revision: math.MaxUint64}, w.key, w.end)
+	} else {
+		for tries := 0; tries < 3 && errors.Is(err, auth.ErrAuthOldRevision); tries++ {
+			err = s.permitted(ctx, func(users auth.AuthStore, who *auth.AuthInfo) error {
+				user = who.Username
+				return users.IsRangePermitted(who, w.key, w.end)
+			}, nothing)
+		}
+	}
+	if err == nil {
+		err = s.guardShares(ctx, &pb.WatchCreateRequest{Key: w.key, RangeEnd: w.end})
+	}
+	w.permit = watchPermit{at, user}
+	return asStatus(err)
+}
+
+// maySee checks a watch again before it shows events, if the rules have changed.
 func (s *Server) maySee(ctx context.Context, w *watcher, events []*mvccpb.Event) error {
-	now := s.options.Guard.Now()
-	shared := func(e *mvccpb.Event) bool { return now.Overlap(e.Kv.Key, nil) }
-	if w.loggedIn || !now.Any() || !slices.ContainsFunc(events, shared) {
+	if len(events) == 0 || !s.options.Guard.Outdated(w.permit.at) {
 		return nil
 	}
-	_, err := s.mayWatch(ctx, &pb.WatchCreateRequest{Key: w.key, RangeEnd: w.end})
-	return err
+	return s.mayWatch(ctx, w)
 }
 
 // Users returns the users of the database as the guard sees them. Any goroutine may use them.

@@ -44,8 +44,8 @@ type watcher struct {
 	from     int64        // the revision at which the feed starts it
 	inner    mvcc.WatchID // see feed.running
 	cost     int64        // in the budget
+	permit   watchPermit
 
-	loggedIn            bool // a user has begun it
 	previous, fragments bool
 	progress            bool // it wants to hear that nothing has happened
 	quiet               bool // nothing was sent since the last time
@@ -166,13 +166,12 @@ func (w *watches) open() error {
 	return nil
 }
 
-// permit checks that the client may read all keys of a watch. A user is not asked again while it lasts.
-func (w *watches) permit(watch *watcher) (err error) {
-	if w.feed.source != nil {
-		keys := &pb.WatchCreateRequest{Key: watch.key, RangeEnd: watch.end}
-		watch.loggedIn, err = w.s.mayWatch(w.stream.Context(), keys)
+// permit checks that the client may read all keys of a watch.
+func (w *watches) permit(watch *watcher) error {
+	if w.feed.source == nil {
+		return nil
 	}
-	return err
+	return w.s.mayWatch(w.stream.Context(), watch)
 }
 
 // toLast reports whether a range goes to the last key.

@@ -7,6 +7,7 @@
 //	rule.go      the classes, and whom each admits
 //	classes.go   the class of every route and RPC
 //	guard.go     a member's Guard, which applies the rule to its current state
+//	admission.go deciding again when the rules change before a request is carried out
 //	root.go      recognizing a root by a password or a certificate
 //	shares.go    which requests reach shared keys
 //	takeover.go  restrictions that a cluster inherits from etcd 3
@@ -15,8 +16,10 @@
 //   - that a route or RPC without a class is refused;
 //   - that once either API has passwords, only a root of an API with passwords manages the server;
 //   - that a client without a login never reaches shared keys through one API while the other has
-//     passwords.
+//     passwords;
+//   - that a write is carried out only under the rules that admitted it.
 //
-// Decisions are made before a request is proposed, from the state that the member has applied. They
-// never change the result of a log entry.
+// Decisions are made before a request is proposed, from the state that the member has applied. The
+// leader keeps a proposal out of the log if the rules have changed since that state, so no decision
+// changes the result of a log entry.
 package access

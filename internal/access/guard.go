@@ -34,6 +34,8 @@ type Options struct {
 	Member Member
 	V2     *auth.Service
 	V3     UsersV3
+	// LastChange is the log index of the last change of the rules that is, or is being, applied.
+	LastChange func() uint64
 	// V2On and V2Off say what --enable-v2 was set to. Without either, the cluster's state decides.
 	V2On, V2Off bool
 	// IgnoreCertificates keeps the common name of a client's certificate from naming a user.

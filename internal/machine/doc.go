@@ -29,6 +29,7 @@
 // # Files
 //
 //	decode.go    what an entry is
+//	rules.go     which entries change who may do what
 //	machine.go   Machine, and how it applies an entry
 //	database.go  when the v3 database belongs to the state
 //	shares.go    writes in directories that both APIs have

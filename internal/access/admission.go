@@ -1,0 +1,74 @@
+package access
+
+import (
+	"context"
+	"errors"
+)
+
+// ErrOutdated says that a write was not carried out, because the rules changed after it had been
+// admitted. It has to be decided again.
+var ErrOutdated = errors.New("etcdserver: users, roles or shares changed while the request was under way")
+
+// Admission is the context of a request that may change something. Whoever proposes for the request
+// makes the proposal conditional on At, and calls Renew if the rules have changed since.
+type Admission struct {
+	context.Context
+	// At is a log index that was applied before the request was last admitted.
+	At uint64
+	// Decide admits the request again. Its error is the one for the client.
+	Decide func() error
+	// Proposed is set once the log has had the last word about the request.
+	Proposed bool
+}
+
+type admissionKey struct{}
+
+// Value finds the Admission.
+func (a *Admission) Value(key any) any {
+	if key == (admissionKey{}) {
+		return a
+	}
+	return a.Context.Value(key)
+}
+
+// AdmissionOf returns the Admission of a request, and nil for what a member does by itself.
+func AdmissionOf(ctx context.Context) *Admission {
+	a, _ := ctx.Value(admissionKey{}).(*Admission)
+	return a
+}
+
+// Require returns a context whose request is admitted again only if check passes, too.
+func Require(ctx context.Context, check func() error) context.Context {
+	a := AdmissionOf(ctx)
+	if a == nil {
+		return ctx
+	}
+	return &Admission{Context: ctx, At: a.At, Decide: func() error {
+		if err := a.Decide(); err != nil {
+			return err
+		}
+		return check()
+	}}
+}
+
+// Index is the log index of the state by which a decision that follows is made, or an earlier one.
+func (g *Guard) Index() uint64 {
+	if g.o.Member == nil {
+		return 0
+	}
+	return g.o.Member.View().RaftIndex
+}
+
+// Outdated reports whether the rules may have changed since the state at an index. If it says no,
+// nothing that the caller has seen so far was written under other rules.
+func (g *Guard) Outdated(at uint64) bool { return g.o.LastChange != nil && at < g.o.LastChange() }
+
+// Renew decides about a request by the current state.
+func (g *Guard) Renew(a *Admission) error {
+	at := g.Index()
+	if err := a.Decide(); err != nil {
+		return err
+	}
+	a.At = at
+	return nil
+}

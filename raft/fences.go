@@ -1,0 +1,153 @@
+package raft
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
+)
+
+// Proposals that were decided by a state which may be out of date.
+//
+// A fence is an entry after which such decisions have to be made again: see Config.IsFence. A
+// conditional proposal names the applied index that it was decided at. It enters the log only if no
+// fence lies between that index and its own, so entries stay as they are and apply as they did.
+//
+// The proposer knows the fences of earlier terms, because it proposes nothing conditional before it
+// has applied an entry of the leader's term. The leader knows those of its own term, and drops in
+// silence what they have overtaken. The proposer finds out by applying the fence: what it has not
+// seen applied by then never will be. If the fence is lost with its term, the proposal is proposed
+// again like any other.
+//
+// In a forwarded batch the Index of an entry is its condition. Leaders below levelFences get none.
+
+// ErrOvertaken says that a fence came before a conditional proposal, which never enters the log.
+var ErrOvertaken = errors.New("the state by which the proposal was decided is out of date")
+
+// levelFences is the level from which a leader checks conditions.
+const levelFences = 3
+
+// fences is what the loop knows of them. Both are indexes.
+type fences struct {
+	applied  uint64 // the last published one; a snapshot counts as one, since it may hide any
+	appended uint64 // the last one that this member appended as the leader of term
+	term     uint64
+	logEnd   uint64 // the last entry that was handed to the disk
+}
+
+// LastFence is the index of the last fence or snapshot. It is set before that is applied, so it is
+// never behind the state that a caller has seen. Any goroutine may call it.
+func (n *Node) LastFence() uint64 { return n.fence.Load() }
+
+// Conditional proposes what was decided by the state at an index. Its methods are those of Node, and
+// may also end with ErrOvertaken.
+type Conditional struct {
+	n    *Node
+	asOf uint64
+}
+
+// AsOf makes proposals conditional on an applied index. With 0 they have no condition.
+func (n *Node) AsOf(index uint64) Conditional { return Conditional{n, index} }
+
+// ProposeTimed is Node.ProposeTimed.
+func (c Conditional) ProposeTimed(ctx context.Context, id uint64, data []byte, patience time.Duration, t *Timing) (any, error) {
+	p := &proposal{id: id, data: data, asOf: c.asOf, done: make(chan outcome, 1), queued: time.Now()}
+	return c.n.await(ctx, p, patience, t)
+}
+
+// ProposeThen is Node.ProposeThen.
+func (c Conditional) ProposeThen(id uint64, data []byte, patience time.Duration, then func(any, Timing, error)) error {
+	now := time.Now()
+	return c.n.add(&proposal{id: id, data: data, asOf: c.asOf, then: then, queued: now, deadline: now.Add(patience)})
+}
+
+// ChangeMembership is Node.ChangeMembership. The index may be that of another member.
+func (c Conditional) ChangeMembership(ctx context.Context, kind raftpb.ConfChangeType, id uint64, member []byte) error {
+	asked := newChange(confChange(kind, id, member), ctx.Done())
+	asked.asOf = c.asOf
+	return c.n.change(ctx, asked)
+}
+
+func overtaken(asOf, fence uint64) bool { return asOf != 0 && asOf < fence }
+
+func (n *Node) isFence(data []byte) bool { return n.cfg.IsFence != nil && n.cfg.IsFence(data) }
+
+// lastFence is the last fence in the log of a leader that has applied an entry of its term.
+func (l *loop) lastFence() uint64 {
+	if l.fences.term != l.term {
+		return l.fences.applied
+	}
+	return max(l.fences.applied, l.fences.appended)
+}
+
+// refuseOvertaken ends a proposal of this member that a known fence has overtaken in the queue.
+func (l *loop) refuseOvertaken(p *proposal) bool {
+	if p.leaderTerm != 0 || !overtaken(p.asOf, l.fences.applied) {
+		return false
+	}
+	if l.n.waiters.remove(p) {
+		p.end(outcome{err: ErrOvertaken})
+	}
+	return true
+}
+
+// awaitsOwnTerm reports whether a batch has to wait, because this leader may not know all fences of
+// earlier terms yet.
+func (l *loop) awaitsOwnTerm(ps []*proposal) bool {
+	return l.appliedTerm < l.term && slices.ContainsFunc(ps, func(p *proposal) bool { return p.asOf != 0 })
+}
+
+// sift returns the proposals of a batch that this leader appends, and how many of them follow the
+// last fence among them. That is -1 if there is none.
+func (l *loop) sift(ps []*proposal) (kept []*proposal, afterFence int) {
+	known := uint64(0)
+	if l.fences.term == l.term {
+		known = l.fences.appended
+	}
+	kept, afterFence = ps[:0], -1
+	for i, p := range ps {
+		p.checked = p.asOf != 0
+		if p.checked && (afterFence >= 0 || p.asOf < known) {
+			if len(kept) == i {
+				kept = slices.Clone(kept) // the caller still needs ps
+			}
+			continue
+		}
+		kept = append(kept, p)
+		if l.n.isFence(p.data) {
+			afterFence = 0
+		} else if afterFence >= 0 {
+			afterFence++
+		}
+	}
+	return kept, afterFence
+}
+
+// noteFence records a fence that has just been stepped, with so many entries after it.
+func (l *loop) noteFence(after int) {
+	l.handleReadies() // the library tells the indexes in no other way
+	l.fences.appended, l.fences.term = l.fences.logEnd-uint64(after), l.term
+}
+
+// passFence ends the proposals that a published fence has overtaken on their way to the log.
+func (l *loop) passFence(p published) {
+	if p.fence <= l.fences.applied {
+		return
+	}
+	l.fences.applied = p.fence
+	w := l.n.waiters
+	w.mu.Lock()
+	var ended []*proposal
+	for _, waiting := range w.byID {
+		if waiting.stamp != 0 && waiting.checked && !waiting.unknown && waiting.asOf < p.fence {
+			w.forget(waiting)
+			ended = append(ended, waiting)
+		}
+	}
+	w.mu.Unlock()
+	for _, waiting := range ended {
+		waiting.end(outcome{err: ErrOvertaken})
+	}
+}

@@ -1,0 +1,104 @@
+package access
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"pando/test/harness/server"
+)
+
+// Writers keep going while guest loses its rights. No write of a stranger has a later index than
+// that change, and each write of a user is carried out once.
+func TestWritesBesideAChangeOfTheRules(t *testing.T) {
+	t.Parallel()
+	g := start(t, server.Options{})
+	g.protect("v2")
+	const users, writes = 4, 30
+	var begun, all sync.WaitGroup
+	for range 12 {
+		begun.Add(1)
+		all.Go(func() {
+			started := sync.OnceFunc(begun.Done)
+			defer started()
+			for status := 201; status == 201; started() {
+				answer, err := g.open(stranger, "POST /v2/keys/strangers value=1")
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				status = answer.StatusCode
+				answer.Body.Close()
+			}
+		})
+	}
+	for range users {
+		all.Go(func() {
+			for range writes {
+				g.want(201, ann2, "POST /v2/keys/users value=1")
+			}
+		})
+	}
+	begun.Wait()
+	for i := range 10 {
+		g.want(200, root2, fmt.Sprintf(`PUT /v2/auth/roles/app {"role":"app","grant":{"kv":{"read":["/%d"]}}}`, i))
+	}
+	g.want(200, root2, "DELETE /v2/auth/roles/guest")
+	before := g.want(200, root2, "GET /v2/keys/strangers?sorted=true")
+	all.Wait()
+	if after := g.want(200, root2, "GET /v2/keys/strangers?sorted=true"); after != before {
+		t.Errorf("%d writes of strangers came after the change", strings.Count(after, "value")-strings.Count(before, "value"))
+	}
+	if n := strings.Count(g.want(200, root2, "GET /v2/keys/users"), "value"); n != users*writes {
+		t.Errorf("%d writes of users, want %d", n, users*writes)
+	}
+}
+
+func TestV2WatchEndsWithItsRight(t *testing.T) {
+	t.Parallel()
+	g := start(t, server.Options{})
+	g.protect("v2")
+	watches := map[string]io.ReadCloser{}
+	for _, login := range []string{stranger, ann2, root2} {
+		w, err := g.open(login, "GET /v2/keys/k?wait=true")
+		g.ok(nil, err)
+		defer w.Body.Close()
+		watches[login] = w.Body
+	}
+	g.want(200, root2, "DELETE /v2/auth/roles/guest")
+	g.want(200, root2, `PUT /v2/auth/users/ann {"user":"ann","password":"new"}`)
+	g.want(201, root2, "PUT /v2/keys/k value=secret")
+	for login, w := range watches {
+		if seen, _ := io.ReadAll(w); strings.Contains(string(seen), "secret") != (login == root2) {
+			t.Errorf("%q sees %q", login, seen)
+		}
+	}
+}
+
+func TestV3WatchEndsWithItsRight(t *testing.T) {
+	t.Parallel()
+	g := start(t, server.Options{})
+	watch := func(login string) clientv3.WatchChan {
+		w := g.v3(login).Watch(g.ctx, "/k", clientv3.WithCreatedNotify())
+		<-w
+		return w
+	}
+	g.ok(g.v3(stranger).Put(g.ctx, "/k", "open"))
+	strangers := watch(stranger)
+	g.protect("v3")
+	anns, roots, root := watch(ann3), watch(root3), g.v3(root3)
+	g.ok(root.RoleRevokePermission(g.ctx, "app", "/", "0"))
+	g.ok(root.Put(g.ctx, "/k", "secret"))
+	for _, w := range []clientv3.WatchChan{strangers, anns} {
+		if seen, open := <-w; open { // the client closes the channel of a watch that is cancelled
+			t.Errorf("the watch goes on: %+v", seen)
+		}
+	}
+	if seen := <-roots; len(seen.Events) != 1 {
+		t.Errorf("root sees %+v", seen)
+	}
+}
