@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"pando/fsys"
 )
 
 // WriteDurably gives a file its name when all of it is on disk: there is never half a file of that name. A link stays, and
@@ -16,6 +18,9 @@ func WriteDurably(name string, write func(io.Writer) error) (err error) {
 		return err
 	}
 	file, err := os.CreateTemp(filepath.Dir(name), "."+filepath.Base(name)+"-*.part") // mode 0600
+	if failed := new(fs.PathError); errors.As(err, &failed) { // the user has never heard of that name
+		return fmt.Errorf("cannot write to the directory %s: %w", filepath.Dir(name), failed.Err)
+	}
 	if err != nil {
 		return err
 	}
@@ -34,11 +39,22 @@ func WriteDurably(name string, write func(io.Writer) error) (err error) {
 	if err = os.Rename(file.Name(), name); err != nil {
 		return err
 	}
-	dir, err := os.Open(filepath.Dir(name))
-	if err != nil {
+	return fsys.OS.SyncDir(filepath.Dir(name))
+}
+
+// MakeDirDurably makes a directory that only its owner can read, with its parents, unless it exists.
+func MakeDirDurably(dir string) error {
+	dir = filepath.Clean(dir)
+	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) || dir == filepath.Dir(dir) {
 		return err
 	}
-	return errors.Join(dir.Sync(), dir.Close())
+	if err := MakeDirDurably(filepath.Dir(dir)); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil { // unlike Mkdir, it lets another process be first
+		return err
+	}
+	return fsys.OS.SyncDir(filepath.Dir(dir))
 }
 
 // synced is a file that is synced after every so many bytes. One large sync at the end would let the log of a server on the

@@ -8,20 +8,35 @@ import (
 	"strings"
 )
 
+// Health is a member's answer to GET /health.
+type Health struct {
+	Healthy bool
+	Reason  string // why it is not, such as "ALARM NOSPACE"; "" if the member does not say
+}
+
 // Healthy asks the first endpoint that answers whether it can be expected to carry out writes.
 func (c *Client) Healthy(ctx context.Context) (bool, error) {
+	h, err := c.Health(ctx)
+	return h.Healthy, err
+}
+
+// Health is Healthy with the reason.
+func (c *Client) Health(ctx context.Context) (Health, error) {
 	resp, err := c.do(ctx, request{method: http.MethodGet, path: "/health", final: true})
 	if err != nil {
-		return false, err
+		return Health{}, err
 	}
 	body, err := resp.readAll()
 	if err != nil {
-		return false, err
+		return Health{}, err
 	}
 	// etcd 2.3 says "true", etcd 3.3 true.
-	var answer struct{ Health json.RawMessage }
-	if err := json.Unmarshal(body, &answer); err != nil || answer.Health == nil {
-		return false, fmt.Errorf("%s/health: no answer of etcd or Pando: %.100q", resp.endpoint, body)
+	var answer struct {
+		Health json.RawMessage
+		Reason string
 	}
-	return strings.Trim(string(answer.Health), `"`) == "true", nil
+	if err := json.Unmarshal(body, &answer); err != nil || answer.Health == nil {
+		return Health{}, fmt.Errorf("%s/health: no answer of etcd or Pando: %.100q", resp.endpoint, body)
+	}
+	return Health{strings.Trim(string(answer.Health), `"`) == "true", answer.Reason}, nil
 }

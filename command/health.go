@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"pando/config"
+	"pando/ctl"
 	"pando/server"
 )
 
@@ -23,6 +24,8 @@ const healthUsage = `Usage: pando health [flags]
 Asks the server on this machine that has these flags and variables whether it is
 healthy: exit code 0 if it is and 1 if it is not. The flags are those of the server,
 see pando --help; without any it is the one at http://localhost:2379.
+
+With --endpoints URL,... it takes the client's flags instead, and asks each of those.
 `
 
 // runHealth is `pando health`, the health check of an image that holds nothing but
@@ -32,6 +35,9 @@ func runHealth(p *program, args []string) int {
 	if len(args) > 0 && slices.Contains([]string{"-h", "-help", "--help"}, args[0]) {
 		fmt.Fprint(p.out, healthUsage)
 		return 0
+	}
+	if ctl.NamesEndpoints(args) {
+		return ctl.Main(p.name, append([]string{"health"}, args...))
 	}
 	cfg, err := config.Parse(args)
 	if err != nil {

@@ -54,3 +54,6 @@ func Distance(a, b string) int {
 	}
 	return rows[len(a)][len(b)]
 }
+
+// IsFlag reports whether the server takes a flag of this name, which has no dashes before it.
+func IsFlag(name string) bool { return newFlags().all.Lookup(name) != nil || isForeign(name) }

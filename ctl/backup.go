@@ -40,6 +40,9 @@ func backup(f *flags) action {
 		to, dir := words[0], ""
 		if info, err := os.Stat(to); err == nil && info.IsDir() || strings.HasSuffix(to, "/") {
 			dir = to
+			if err := backups.MakeDirDurably(dir); err != nil {
+				return &failure{status: statusUsage, text: errorText(err)}
+			}
 			to = filepath.Join(dir, backupName{time.Now(), snap.Index}.String())
 		}
 		report, err := s.backupToFile(snap, to)

@@ -10,11 +10,13 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"pando/client"
+	"pando/config"
 )
 
 // The exit statuses of etcd's client.
@@ -48,10 +50,44 @@ func CalledEtcdctl(program string) bool {
 func Wants(args []string) bool {
 	g, f := newGlobals()
 	if f.Parse(args) != nil {
-		return false
+		return hasBadFlag(f, args)
 	}
-	ours := g.endpoints+g.endpoint+g.peers != "" || g.noSync
-	return find(f.Args()) != nil || ours && f.NArg() > 0
+	return isCommand(f.Args()) || (g.namesEndpoints() || g.noSync) && f.NArg() > 0
+}
+
+// hasBadFlag reports whether flags that cannot be read stand before a command, on a line that has
+// none of the server's own. A directory may be called like a command: --data-dir backup.
+func hasBadFlag(global *flags, args []string) bool {
+	rest := args
+	for len(rest) > 0 && strings.HasPrefix(rest[0], "-") {
+		unknown := global.Lookup(flagName(rest[0])) == nil
+		rest = rest[flagLength(global.FlagSet, rest):]
+		if unknown && len(rest) > 0 && !isCommand(rest) && !strings.HasPrefix(rest[0], "-") {
+			rest = rest[1:] // its value
+		}
+	}
+	return isCommand(rest) && !slices.ContainsFunc(args, func(word string) bool {
+		name := flagName(word)
+		return strings.HasPrefix(word, "-") && global.Lookup(name) == nil && config.IsFlag(name)
+	})
+}
+
+func flagName(word string) string {
+	name, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "=")
+	return name
+}
+
+// isCommand reports whether the words begin with a command, or with the first word of several.
+func isCommand(words []string) bool {
+	return find(words) != nil || len(words) > 0 && group(words[0]) != nil
+}
+
+func (g *globals) namesEndpoints() bool { return g.endpoints+g.endpoint+g.peers != "" }
+
+// NamesEndpoints reports whether these are flags of the client that say which server to ask.
+func NamesEndpoints(args []string) bool {
+	g, f := newGlobals()
+	return f.Parse(args) == nil && g.namesEndpoints()
 }
 
 // Main runs the client and returns its exit status. A signal that ends a command ends the process, too.
@@ -89,7 +125,19 @@ func (s *session) run(ctx context.Context, args []string) int {
 		return s.wrongUsage(nil, err)
 	}
 	words := global.Args()
+	if len(words) > 1 && words[0] == "help" && isCommand(words[1:]) {
+		words, s.help = words[1:], true
+	}
+	if len(words) > 0 && group(words[0]) != nil { // member --debug list
+		if err := global.Parse(words[1:]); err != nil {
+			return s.wrongUsage(nil, err)
+		}
+		words = append(words[:1:1], global.Args()...)
+	}
 	cmd := find(words)
+	if len(words) > 0 && words[0] == healthCommand.name && !s.etcdctl {
+		cmd = healthCommand
+	}
 	if cmd == nil {
 		return s.withoutCommand(words)
 	}
@@ -181,6 +229,9 @@ func (s *session) wrongUsage(cmd *command, err error) int {
 		fmt.Fprintf(to, "\nMore: %s --help\n", s.name())
 	}
 	_ = s.out.Flush()
+	if name, unknown := strings.CutPrefix(err.Error(), "flag provided but not defined: -"); unknown {
+		s.referToV3("--" + name)
+	}
 	return statusUsage
 }
 

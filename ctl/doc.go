@@ -10,7 +10,7 @@
 //	commands.go   the table of commands
 //	keys.go       set, get, rm, ls and their kin; print.go has the output formats
 //	watch.go      watch and exec-watch
-//	members.go    members and the health of the cluster
+//	members.go    members; health.go asks them how they are
 //	users.go      users, roles, authentication
 //	share.go      directories that both APIs have
 //	browse.go     tree, du, diff

@@ -3,6 +3,8 @@ package ctl
 import (
 	"flag"
 	"fmt"
+	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -51,16 +53,25 @@ func explainFlag(to *strings.Builder, fl *flag.Flag, short string) {
 	fmt.Fprintf(to, "  %s\n        %s\n", name, text)
 }
 
-// overview lists the commands.
-func (s *session) overview() {
-	fmt.Fprintf(s.out, "usage: %s [flags] COMMAND [flags] ...\n\n", s.name())
-	for _, c := range commands() {
-		if c.about == "" {
-			continue
+// overview lists commands.
+func (s *session) overview(to io.Writer, list []*command) {
+	fmt.Fprintf(to, "usage: %s [flags] COMMAND [flags] ...\n\n", s.name())
+	for _, c := range list {
+		if c.about != "" {
+			fmt.Fprintf(to, "  %-16s %s\n", c.name, c.about)
 		}
-		fmt.Fprintf(s.out, "  %-16s %s\n", c.name, c.about)
 	}
-	fmt.Fprintf(s.out, "\n%s COMMAND --help explains a command.\n", s.name())
+	fmt.Fprintf(to, "\n%s COMMAND --help explains a command.\n", s.name())
+}
+
+// group returns the commands of two words that begin with this one.
+func group(word string) (found []*command) {
+	for _, c := range commands() {
+		if strings.HasPrefix(c.name, word+" ") {
+			found = append(found, c)
+		}
+	}
+	return found
 }
 
 // withoutCommand answers a command line that names no command.
@@ -68,20 +79,64 @@ func (s *session) withoutCommand(words []string) int {
 	switch {
 	case s.version, len(words) > 0 && words[0] == "version":
 		fmt.Fprintf(s.out, "%s version %s\n", s.name(), config.EtcdVersion)
-	case len(words) == 0, s.help, words[0] == "help":
-		s.overview()
+	case len(words) > 0 && group(words[0]) != nil:
+		if len(words) > 1 && words[1] != "help" {
+			fmt.Fprintf(s.err, "%s: unknown command %q\n", s.name(), words[0]+" "+words[1])
+			s.referToV3(words[0] + " " + words[1])
+			s.overview(s.err, group(words[0]))
+			return statusUsage
+		}
+		s.overview(s.out, group(words[0]))
+	case len(words) == 0, s.help && !slices.Contains(onlyInV3, words[0]), words[0] == "help":
+		s.overview(s.out, commands())
+		if s.etcdctl {
+			fmt.Fprintln(s.out, "These are the commands of the v2 API. Set ETCDCTL_API=3 for those of the v3 API.")
+		}
 	default:
 		advice := ""
-		if near := nearest(words[0]); near != nil {
+		if near := nearest(words[0]); near != nil && !slices.Contains(onlyInV3, words[0]) {
 			advice = ", did you mean " + strings.Join(near, " or ") + "?"
 		}
-		fmt.Fprintf(s.err, "%s: unknown command %q%s\nMore: %s --help\n", s.name(), words[0], advice, s.name())
+		fmt.Fprintf(s.err, "%s: unknown command %q%s\n", s.name(), words[0], advice)
+		s.referToV3(words[0])
+		fmt.Fprintf(s.err, "More: %s --help\n", s.name())
 		return statusUsage
 	}
 	if s.flush() != nil {
 		return statusUsage
 	}
 	return statusOK
+}
+
+// onlyInV3 are the commands and flags by which a line that was written for etcd's v3 client is
+// recognized.
+var onlyInV3 = []string{
+	"put", "del", "txn", "compaction", "compact", "alarm", "defrag", "endpoint", "move-leader", "lease",
+	"snapshot", "make-mirror", "check", "downgrade", "options",
+	"member promote", "auth status", "user delete", "user grant-role", "user revoke-role",
+	"role delete", "role grant-permission", "role revoke-permission",
+	"--write-out", "--w", "--hex", "--user", "--password", "--auth-jwt-token", "--command-timeout",
+	"--dial-timeout", "--keepalive-time", "--keepalive-timeout", "--insecure-transport",
+	"--insecure-skip-tls-verify", "--discovery-srv-name", "--d", "--max-request-bytes", "--max-recv-bytes",
+	"--prefix", "--from-key", "--keys-only", "--count-only", "--print-value-only", "--rev", "--limit",
+	"--order", "--sort-by", "--consistency", "--min-mod-rev", "--max-mod-rev", "--min-create-rev",
+	"--max-create-rev", "--prev-kv", "--progress-notify", "--interactive", "--i", "--peer-urls",
+	"--learner", "--new-user-password", "--no-password", "--detail",
+}
+
+// referToV3 says how to get the v3 client, if it has the command or flag that was refused.
+func (s *session) referToV3(refused string) {
+	if !slices.Contains(onlyInV3, refused) {
+		return
+	}
+	how := "set ETCDCTL_API=3"
+	if !s.etcdctl {
+		how = "call this program by the name etcdctl, with ETCDCTL_API=3"
+	}
+	if len(refused) == len("--w") && strings.HasPrefix(refused, "--") {
+		refused = refused[1:]
+	}
+	fmt.Fprintf(s.err, "%q belongs to the client of the v3 API: %s\n", refused, how)
 }
 
 // nearest returns the commands that somebody may have meant: `auth` alone is the beginning of two.

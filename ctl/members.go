@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"time"
 
 	"pando/client"
 )
@@ -144,92 +143,4 @@ func memberUpdate(*flags) action {
 		fmt.Fprintf(s.out, "Updated member with ID %s in cluster\n", words[0])
 		return nil
 	}
-}
-
-// healthInterval is how often --forever looks.
-const healthInterval = 10 * time.Second
-
-func clusterHealth(f *flags) action {
-	forever := f.Bool("forever", false, "Look again every 10 seconds, until Ctrl-C.")
-	return func(ctx context.Context, s *session, _ []string) error {
-		for {
-			err := s.checkHealth(ctx)
-			if !*forever {
-				return err
-			}
-			fmt.Fprint(s.out, "\nnext check after 10 second...\n\n")
-			if err := s.flush(); err != nil {
-				return err
-			}
-			select {
-			case <-time.After(healthInterval):
-			case <-ctx.Done():
-				return context.Cause(ctx)
-			}
-		}
-	}
-}
-
-// checkHealth asks each member under its own URLs, whatever the endpoints are.
-func (s *session) checkHealth(ctx context.Context) error {
-	c, err := s.newClient()
-	if err != nil {
-		return err
-	}
-	members, err := c.Members(ctx)
-	if err != nil {
-		fmt.Fprintln(s.out, "cluster may be unhealthy: failed to list members")
-		return err
-	}
-	healthy := 0
-	for _, m := range members {
-		if s.memberHealth(ctx, m) {
-			healthy++
-		}
-	}
-	switch healthy {
-	case len(members):
-		fmt.Fprintln(s.out, "cluster is healthy")
-		return nil
-	case 0:
-		fmt.Fprintln(s.out, "cluster is unhealthy")
-	default:
-		fmt.Fprintln(s.out, "cluster is degraded")
-	}
-	return &failure{status: statusUnhealthy}
-}
-
-// memberHealth prints a line about a member.
-func (s *session) memberHealth(ctx context.Context, m client.Member) (healthy bool) {
-	if len(m.ClientURLs) == 0 {
-		fmt.Fprintf(s.out, "member %s is unreachable: no available published client urls\n", m.ID)
-		return false
-	}
-	for _, url := range m.ClientURLs {
-		c, err := s.clientOf([]string{url})
-		if err == nil {
-			healthy, err = c.Healthy(ctx)
-		}
-		if err != nil {
-			fmt.Fprintf(s.out, "failed to check the health of member %s on %s: %v\n", m.ID, url, reason(err))
-			continue
-		}
-		if healthy {
-			fmt.Fprintf(s.out, "member %s is healthy: got healthy result from %s\n", m.ID, url)
-		} else {
-			fmt.Fprintf(s.out, "member %s is unhealthy: got unhealthy result from %s\n", m.ID, url)
-		}
-		return healthy
-	}
-	fmt.Fprintf(s.out, "member %s is unreachable: %v are all unreachable\n", m.ID, m.ClientURLs)
-	return false
-}
-
-// reason is why a single endpoint gave no answer.
-func reason(err error) error {
-	var none *client.UnavailableError
-	if errors.As(err, &none) && len(none.Failures) == 1 {
-		return none.Failures[0]
-	}
-	return err
 }

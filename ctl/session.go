@@ -58,6 +58,9 @@ func (s *session) connect(ctx context.Context) (*client.Client, error) {
 // synced is connect for a client that exists already.
 func (s *session) synced(ctx context.Context, c *client.Client) (*client.Client, error) {
 	if s.noSync {
+		if s.debug {
+			fmt.Fprintf(s.err, "Cluster-Endpoints: %s\n", strings.Join(c.Endpoints(), ", "))
+		}
 		return c, nil
 	}
 	if s.debug {
