@@ -18,7 +18,8 @@ func WriteDurably(name string, write func(io.Writer) error) (err error) {
 		return err
 	}
 	file, err := os.CreateTemp(filepath.Dir(name), "."+filepath.Base(name)+"-*.part") // mode 0600
-	if failed := new(fs.PathError); errors.As(err, &failed) { // the user has never heard of that name
+	var failed *fs.PathError
+	if errors.As(err, &failed) { // its text has a name that the user has never heard of
 		return fmt.Errorf("cannot write to the directory %s: %w", filepath.Dir(name), failed.Err)
 	}
 	if err != nil {

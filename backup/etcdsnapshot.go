@@ -57,8 +57,34 @@ func readEtcdSnapshot(to io.Writer, r io.Reader, size int64, hashOptional bool) 
 	return n, err
 }
 
+// inspectEtcds is InspectFile for such a file, or for a server's database.
+func (v Visitor) inspectEtcds(name string, r io.Reader, size int64) (*Contents, error) {
+	n, err := readEtcdSnapshot(io.Discard, r, size, true)
+	if err != nil {
+		return nil, err
+	}
+	c := &Contents{Bytes: size, V3Bytes: n, NoHash: n == size}
+	if err := v.survey(c, name); err != nil || !c.NoHash || size-c.V3.Bytes >= sha256.Size {
+		return c, err
+	}
+	return c, withFile(name, func(file *os.File, _ int64) error {
+		rest, err := io.ReadAll(io.NewSectionReader(file, c.V3.Bytes, sha256.Size))
+		if len(bytes.Trim(rest, "\x00")) > 0 { // a server's file may be padded
+			return errors.New("not a whole snapshot: it is cut off within the hash at its end")
+		}
+		return err
+	})
+}
+
 // oldestV3Version is the cluster version of a database that names none.
 const oldestV3Version = "3.4.0"
+
+// opensV3 is the command that tells the v2 half that a database belongs to it.
+func opensV3(clusterVersion string) store.Command {
+	return store.Command{
+		Method: store.MethodPut, Path: "/0/version", Val: cmp.Or(clusterVersion, oldestV3Version), OpensV3: true,
+	}
+}
 
 // readEtcds verifies such a file, and makes s the empty v2 half that belongs to it.
 func (r *Restore) readEtcds(s *store.Store) (source, error) {
@@ -76,9 +102,7 @@ func (r *Restore) readEtcds(s *store.Store) (source, error) {
 		return source{}, err
 	}
 	m := snapshot.Meta{Index: max(found.Index, 1), Term: 1}
-	s.Apply(m.Index, m.Term, store.Command{
-		Method: store.MethodPut, Path: "/0/version", Val: cmp.Or(found.ClusterVersion, oldestV3Version), OpensV3: true,
-	})
+	s.Apply(m.Index, m.Term, opensV3(found.ClusterVersion))
 	for _, restriction := range restrictionsOf(found) {
 		s.Apply(m.Index, m.Term, restriction.Command())
 	}

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -20,6 +21,7 @@ type Contents struct {
 	Bytes   int64         // of the backup
 	V3Bytes int64         // of the v3 database; 0 if there is none
 	V3      *v3.Summary   // nil if there is no database, or if it was not opened
+	NoHash  bool          // a bare database, whose values nothing vouches for
 }
 
 // Visitor gets the keys of each API with the sizes of their values. Its functions may be nil.
@@ -59,12 +61,7 @@ func (v Visitor) survey(c *Contents, database string) error {
 // of the file from r, and opens it again by name for the database.
 func InspectFile(name string, r io.Reader, size int64, v Visitor) (*Contents, error) {
 	if isEtcdSnapshot(name) {
-		n, err := readEtcdSnapshot(io.Discard, r, size, true)
-		if err != nil {
-			return nil, err
-		}
-		c := &Contents{Bytes: size, V3Bytes: n}
-		return c, v.survey(c, name)
+		return v.inspectEtcds(name, r, size)
 	}
 	c, err := v.scan(r, size)
 	if err != nil || c.V3Bytes == 0 {
@@ -77,6 +74,15 @@ func InspectFile(name string, r io.Reader, size int64, v Visitor) (*Contents, er
 		}
 		return v.survey(c, database)
 	})
+}
+
+// InspectNamed is InspectFile for a caller that does not follow the progress.
+func InspectNamed(name string, v Visitor) (c *Contents, err error) {
+	err = withFile(name, func(file *os.File, size int64) error {
+		c, err = InspectFile(name, file, size, v)
+		return err
+	})
+	return c, err
 }
 
 // Inspect describes the state that the member has on disk.

@@ -1,6 +1,8 @@
 package backup
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -29,6 +31,10 @@ type Restore struct {
 	// which the restored cluster has yet to reach is told to read again.
 	// The revision of the v3 API jumps as far, and earlier ones count as compacted.
 	Bump uint64
+	// BumpRevision is how far the revision alone jumps, in place of Bump. As in etcdutl it goes together
+	// with MarkCompacted, by which the user confirms that earlier revisions cannot be read any more.
+	BumpRevision  uint64
+	MarkCompacted bool
 	// SkipHashCheck takes a bare database in place of a file of `etcdctl snapshot save`.
 	SkipHashCheck bool
 	Warnings      io.Writer // may be nil
@@ -54,6 +60,21 @@ func Pending(dataDir string) (file string, there bool) {
 	return file, err == nil
 }
 
+// Prepare checks what a command line has set, and makes Members of the values of --initial-cluster
+// and --initial-advertise-peer-urls. The URLs are enough for a cluster of one.
+func (r *Restore) Prepare(cluster, peerURLs string) (err error) {
+	if r.MarkCompacted && r.BumpRevision+r.Bump == 0 || r.BumpRevision > 0 && !r.MarkCompacted {
+		return errors.New("--bump-revision N and --mark-compacted go together: the revision jumps by N, and earlier ones cannot be read")
+	}
+	if cluster == "" {
+		for _, url := range config.SplitList(peerURLs) {
+			cluster += r.Name + "=" + url + ","
+		}
+	}
+	r.Members, err = config.ParseCluster(cluster)
+	return err
+}
+
 // Run writes the data directory, durably. Without Members, the member comes into being with the first start.
 func (r *Restore) Run() error {
 	s := store.New(store.Options{HistorySize: historySize})
@@ -61,14 +82,7 @@ func (r *Restore) Run() error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", r.File, err)
 	}
-	if extract := found.database; extract != nil && r.Bump > 0 {
-		found.database = func(file string) error {
-			if err := extract(file); err != nil {
-				return err
-			}
-			return v3.BumpRevision(file, r.Bump)
-		}
-	}
+	found.database = r.bumped(s, found)
 	m := found.meta
 	if len(r.Members) == 0 {
 		return r.wait(s, found)
@@ -96,6 +110,27 @@ func (r *Restore) Run() error {
 	}
 	md.ClusterID = config.ClusterID(m.Voters)
 	return recovery.Create(recovery.Config{FS: fsys.OS, DataDir: r.DataDir, WALDir: r.WALDir}, md, m, r.image(s, m), found.database)
+}
+
+// bumped returns what writes the database with its new revision. If a revision is asked for and the
+// backup is older than the first v3 write, it opens the v3 API in s.
+func (r *Restore) bumped(s *store.Store, found source) func(file string) error {
+	extract, m := found.database, found.meta
+	if extract == nil && r.BumpRevision > 0 {
+		s.Publish(m.Index, m.Term)
+		s.Apply(m.Index, m.Term, opensV3(s.View().ClusterVersion()))
+		extract = func(file string) error { return v3.CreateEmpty(file, m.Index, m.Term) }
+	}
+	by := cmp.Or(r.BumpRevision, r.Bump)
+	if extract == nil || by == 0 {
+		return extract
+	}
+	return func(file string) error {
+		if err := extract(file); err != nil {
+			return err
+		}
+		return v3.BumpRevision(file, by)
+	}
 }
 
 // image is the state that the member begins with.

@@ -13,6 +13,7 @@ import (
 
 	"pando/config"
 	"pando/ctl"
+	"pando/internal/etcdctl3"
 )
 
 // program is what a sub-command may use of the process.
@@ -63,7 +64,10 @@ func find(word string) *command {
 func Main(argv []string) int {
 	p := &program{out: os.Stdout, errOut: os.Stderr, name: argv[0]}
 	args := argv[1:]
-	if ctl.CalledEtcdctl(p.name) || ctl.Wants(args) {
+	if ctl.CalledEtcdctl(p.name) {
+		return etcdctl(p, args)
+	}
+	if ctl.Wants(args) {
 		return ctl.Main(p.name, args)
 	}
 	if len(args) == 0 {
@@ -78,6 +82,18 @@ func Main(argv []string) int {
 		suggest(p.errOut, word)
 	}
 	return code
+}
+
+// etcdctl runs the client of the API that ETCDCTL_API names; without it, that of v2.
+func etcdctl(p *program, args []string) int {
+	switch v3, err := etcdctl3.Wanted(); {
+	case err != nil:
+		fmt.Fprintln(p.errOut, err)
+		return 1
+	case v3:
+		return etcdctl3.Main()
+	}
+	return ctl.Main(p.name, args)
 }
 
 // badFlag is the exit code for a flag that is unknown or cannot be read; everything else that is refused ends with 1.

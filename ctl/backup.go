@@ -15,7 +15,6 @@ import (
 
 	backups "pando/backup"
 	"pando/client"
-	"pando/config"
 )
 
 func backup(f *flags) action {
@@ -199,21 +198,17 @@ func restore(f *flags) action {
 	f.StringVar(&r.Token, "initial-cluster-token", "", "`Text` that makes the IDs of this cluster differ; the same for all members.")
 	f.BoolVar(&r.SkipHashCheck, "skip-hash-check", false, "Take a database without a hash: member/snap/db of a stopped server.")
 	f.Uint64Var(&r.Bump, "bump-index", 0, "Let all indexes and the v3 revision jump ahead by `N`: clients that still know later ones read again.")
+	f.Uint64Var(&r.BumpRevision, "bump-revision", 0, "Let the v3 revision alone jump ahead by `N`. As in etcdutl, it needs --mark-compacted.")
+	f.BoolVar(&r.MarkCompacted, "mark-compacted", false, "Count all revisions before the jump as compacted: watches from there read again.")
 	return func(ctx context.Context, s *session, words []string) error {
 		if len(words) != 1 || r.DataDir == "" {
-			return usage("Error:  a file of `pando backup` and --data-dir are required")
+			return usage("Error:  a file of `pando backup` or `etcdctl snapshot save`, and --data-dir, are required")
 		}
 		r.File, r.Warnings = words[0], s.err
 		if r.Name == "" {
 			r.Name = "default"
 		}
-		if *cluster == "" && *peers != "" {
-			for url := range strings.SplitSeq(*peers, ",") {
-				*cluster += r.Name + "=" + url + ","
-			}
-		}
-		var err error
-		if r.Members, err = config.ParseCluster(*cluster); err != nil {
+		if err := r.Prepare(*cluster, *peers); err != nil {
 			return usage(errorText(err))
 		}
 		if len(r.Members) == 0 && (s.given["name"] || r.Token+r.WALDir != "") {

@@ -18,7 +18,7 @@ func inspect(f *flags) action {
 	dir := directoryFlags(f)
 	return func(ctx context.Context, s *session, words []string) error {
 		if len(words) != 1 || *depth < 0 {
-			return usage("Error:  a file of `pando backup` or a data directory is required, and a --depth of 0 at least")
+			return usage("Error:  a file of `pando backup` or `etcdctl snapshot save`, or a data directory, is required, and a --depth of 0 at least")
 		}
 		dir.DataDir, dir.Warnings = words[0], s.err
 		v2, v3, v3Keys := sizesByPrefix{}, sizesByPrefix{}, 0
@@ -31,6 +31,10 @@ func inspect(f *flags) action {
 		})
 		if err != nil {
 			return &failure{status: statusUsage, text: errorText(fmt.Errorf("%s: %w", words[0], err))}
+		}
+		if found.NoHash {
+			fmt.Fprintf(s.err, "warning: %s has no hash at its end: it is a server's database, or a snapshot "+
+				"that was cut off. Restoring it takes --skip-hash-check\n", words[0])
 		}
 		fmt.Fprintln(s.out, backupLine(found))
 		if found.Meta.Index > 0 || found.V3 == nil {

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"math"
 	"time"
 
@@ -24,6 +25,8 @@ type Summary struct {
 	Revision             int64
 	Leases, Users, Roles int
 	AuthEnabled          bool
+	Records              int    // in all buckets
+	Hash                 uint32 // of those, as `etcdctl snapshot status` prints it
 }
 
 // Survey verifies and describes a database. visit gets each present key and the size
@@ -42,9 +45,23 @@ func Survey(file string, visit func(key string, size int)) (s Summary, err error
 		if keys == nil {
 			return errors.New("it is a bbolt file, but not one of etcd")
 		}
-		return visitPresent(keys.Cursor(), visit)
+		return errors.Join(s.hashRecords(tx), visitPresent(keys.Cursor(), visit))
 	})
 	return s, err
+}
+
+func (s *Summary) hashRecords(tx *bolt.Tx) error {
+	castagnoli := crc32.MakeTable(crc32.Castagnoli)
+	add := func(data []byte) { s.Hash = crc32.Update(s.Hash, castagnoli, data) }
+	return tx.ForEach(func(name []byte, b *bolt.Bucket) error {
+		add(name)
+		return b.ForEach(func(key, value []byte) error {
+			add(key)
+			add(value)
+			s.Records++
+			return nil
+		})
+	})
 }
 
 // visitPresent goes back through the revisions: the first one that it meets of a key is the latest.
@@ -80,6 +97,14 @@ func BumpRevision(file string, n uint64) error {
 		to := mvcc.RevToBytes(mvcc.Revision{Main: now + int64(n)}, mvcc.NewRevBytes())
 		return errors.Join(meta.Put(schema.ScheduledCompactKeyName, to), meta.Put(schema.FinishedCompactKeyName, to))
 	})
+}
+
+// CreateEmpty durably makes a database without keys, for a log that begins at that index and term.
+func CreateEmpty(file string, index, term uint64) error {
+	if err := createEmpty(file); err != nil {
+		return err
+	}
+	return Detach(file, index, term)
 }
 
 // Detach durably makes a database the beginning of a new log, at that index and term. It forgets the

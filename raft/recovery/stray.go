@@ -110,7 +110,7 @@ func recognize(f fsys.FS, dir string, entries []fs.DirEntry, top bool) *stray {
 			}
 		case top && (filepath.Ext(name) == ".db" || strings.Contains(name, "snap")) && isBolt(f, filepath.Join(dir, name)):
 			return &stray{filepath.Join(dir, name), "is a backup of the keys of etcd 3's own API",
-				"Pando does not serve those, and keys of the v2 API are not in it but in the data directory that it was made of"}
+				"To serve it, run: pando restore FILE --data-dir EMPTY-DIRECTORY"}
 		}
 	}
 	return nil

@@ -48,7 +48,7 @@ var mayImport = map[string][]string{
 	"ctl":            {"client", "config", "backup"},
 	"server":         {"internal/budget", "internal/access", "internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui"},
 	"process":        {"config"},
-	"command":        {"config", "etcdversion", "raft", "server", "bench", "process", "ctl"},
+	"command":        {"config", "etcdversion", "raft", "server", "bench", "process", "ctl", "internal/etcdctl3"},
 	"":               {"command"}, // main
 
 	"internal/machine": {"raft", "share", "snapshot", "store", "v3"},
@@ -61,6 +61,8 @@ var mayImport = map[string][]string{
 	"internal/budget":   {},
 	"internal/rpcmeter": {"internal/budget"},
 	"internal/keycount": {},
+
+	"internal/etcdctl3": {"backup"},
 
 	"packaging/inventory": {},
 }

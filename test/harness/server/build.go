@@ -20,6 +20,14 @@ func Build(t testing.TB) string {
 	return built(t, build)
 }
 
+// Etcdctl returns a command that runs the binary as etcd's v3 client.
+func Etcdctl(t testing.TB, args ...string) *exec.Cmd {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), Build(t), args...)
+	cmd.Args[0], cmd.Env = "etcdctl", []string{"ETCDCTL_API=3", "PATH=" + os.Getenv("PATH")}
+	return cmd
+}
+
 // BuildFaults is Build for a binary that a test can give a disk and a clock with faults, see Faults. It is always built
 // from the source.
 func BuildFaults(t testing.TB) string {

@@ -47,7 +47,13 @@ func (e example) run(t *testing.T, s *server.Server, dir string) {
 	t.Helper()
 	cmd := exec.Command("bash", "-c", strings.ReplaceAll(e.command, "http://127.0.0.1:2379", s.Endpoint))
 	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "PANDO_ENDPOINTS="+s.Endpoint, "PATH="+filepath.Dir(server.Build(t))+":"+os.Getenv("PATH"))
+	bin := t.TempDir()
+	for _, name := range []string{"pando", "etcdctl"} {
+		if err := os.Symlink(server.Build(t), filepath.Join(bin, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	cmd.Env = append(os.Environ(), "PANDO_ENDPOINTS="+s.Endpoint, "ETCDCTL_ENDPOINTS="+s.Endpoint, "PATH="+bin+":"+os.Getenv("PATH"))
 	got, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Errorf("$ %s\n%v", e.command, err)
@@ -60,7 +66,7 @@ func (e example) run(t *testing.T, s *server.Server, dir string) {
 
 // TestExamples runs the commands of each page in order, against a fresh server for each page.
 func TestExamples(t *testing.T) {
-	for page, atLeast := range map[string]int{"docs/users.md": 13, "docs/client.md": 9, "docs/additions.md": 9, "docs/scripts.md": 10, "docs/monitoring.md": 1} {
+	for page, atLeast := range map[string]int{"docs/users.md": 13, "docs/client.md": 9, "docs/additions.md": 9, "docs/scripts.md": 10, "docs/monitoring.md": 1, "docs/install.md": 3} {
 		t.Run(filepath.Base(page), func(t *testing.T) {
 			all := examples(t, page)
 			if len(all) < atLeast {

@@ -1,0 +1,68 @@
+// Package etcdctl3 is what the program does by the name etcdctl with ETCDCTL_API=3.
+//
+// It runs etcd's own client, which takes over the process: its arguments, its signals and its exit.
+// That client has lost two commands since etcd 3.5, `snapshot restore` and `snapshot status`. Scripts
+// still use them, so snapshot.go has them.
+package etcdctl3
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"runtime/debug"
+	"strings"
+
+	"github.com/spf13/pflag"
+	"go.etcd.io/etcd/api/v3/version"
+	"go.etcd.io/etcd/etcdctl/v3/ctlv3"
+	"go.etcd.io/etcd/pkg/v3/cobrautl"
+)
+
+// Wanted reports whether ETCDCTL_API asks for the v3 client. A value that names neither API is an
+// error: a command for one API would be carried out in the other.
+func Wanted() (bool, error) {
+	switch api := strings.TrimSpace(os.Getenv("ETCDCTL_API")); strings.TrimPrefix(api, "v") {
+	case "", "2":
+		return false, nil
+	case "3":
+		return true, nil
+	default:
+		return false, fmt.Errorf("unsupported API version %q: ETCDCTL_API is 2 or 3", api)
+	}
+}
+
+// Main runs the command in os.Args. It returns the exit code, unless the client ends the process.
+func Main() int {
+	if run := findSnapshotCommand(os.Args[1:]); run != nil {
+		err := run(os.Stdout, os.Stderr)
+		if err == nil {
+			return cobrautl.ExitSuccess
+		}
+		fmt.Fprintln(os.Stderr, "Error:", err)
+		if errors.As(err, new(usageError)) {
+			return cobrautl.ExitBadArgs
+		}
+		return cobrautl.ExitError
+	}
+	// The client warns of each ETCDCTL_ variable that stands for none of its flags. This one cannot be
+	// removed from the environment: `lock` and `watch` may run a script that calls etcdctl again.
+	pflag.String("api", "3", "the version of the API, from ETCDCTL_API")
+	pflag.Lookup("api").Hidden = true
+	restoreVersion()
+	ctlv3.MustStart()
+	return cobrautl.ExitSuccess
+}
+
+// restoreVersion makes `etcdctl version` print that of the client. Package raft/transport has set
+// the variable to what the server announces to its peers.
+func restoreVersion() {
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return
+	}
+	for _, module := range info.Deps {
+		if module.Path == "go.etcd.io/etcd/etcdctl/v3" {
+			version.Version = strings.TrimPrefix(module.Version, "v")
+		}
+	}
+}
