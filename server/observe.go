@@ -38,6 +38,7 @@ func (s *statistics) Operations() store.Stats { return s.store.Stats() }
 
 // api is the handler of the client port.
 func (s *server) api(setLogLevel func(name string) bool) http.Handler {
+	s.metrics.ShowV3(s.v3State)
 	var self *httpapi.Self
 	if s.cfg.Self.On {
 		self = &httpapi.Self{TrustedProxies: s.cfg.Self.TrustedProxies}
@@ -103,7 +104,7 @@ func (s *server) state() metrics.State {
 	size := v.KeySpace()
 	now := metrics.State{
 		Member: st.MemberID, Leader: st.Leader, Term: st.Term, Applied: st.Applied,
-		Pending: s.node.Pending(), DiskFull: st.DiskFull, Learner: slices.Contains(s.node.Learners(), st.MemberID), Quota: s.cfg.QuotaBytes,
+		Pending: s.node.Pending(), DiskFull: st.DiskFull, Learner: slices.Contains(s.node.Learners(), st.MemberID), Quota: s.machine.Database().Usage().Quota,
 		Operations: s.store.Counted(),
 		Watches:    hub.Asked(), Watchers: hub.Watchers(), HistoryEvents: hub.Len(),
 		KeyNodes: size.Nodes, KeyData: size.Bytes,

@@ -12,6 +12,8 @@ import (
 
 	"pando/config"
 	"pando/fsys"
+	"pando/internal/access"
+	"pando/metrics"
 	"pando/raft"
 	"pando/store"
 )
@@ -32,7 +34,11 @@ type memberStatus struct {
 	Sync     float64 `json:"syncSeconds"` // a sync of its log, mean of the last few; 0 if none was lately
 	DiskFree int64   `json:"diskFree"`    // bytes, on the fuller disk if the log has its own
 	DiskFull bool    `json:"diskFull"`
-	V3Full   bool    `json:"v3Full"` // no room for v3 keys, on the disk or within the quota
+	V3Full   bool    `json:"v3Full"`  // no room for v3 keys, on the disk or within the quota
+	V3Bytes  int64   `json:"v3Bytes"` // in use in its v3 database
+	V3Quota  int64   `json:"v3Quota"` // 0: there is none
+	// Quarantined: it serves no keys, because its data differs.
+	Quarantined bool `json:"quarantined"`
 	// Appends are, on the leader, the seconds that each follower took to acknowledge the last few appends, by ID. Those that got
 	// none lately are left out.
 	Appends map[string]float64 `json:"appends,omitempty"`
@@ -72,11 +78,15 @@ func (o *overview) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 	_, _ = w.Write(text) // the client may have left
 }
 
-// clusterOverview is the document that the page gets.
+// clusterOverview is the document that the page gets. Anybody may read it, so it names no key and
+// no directory.
 type clusterOverview struct {
 	Self    string           `json:"self"`
 	Leader  string           `json:"leader"` // "" if none is known
 	Members []memberOverview `json:"members"`
+	V2      bool             `json:"v2"` // this member serves the API
+	V3      bool             `json:"v3"`
+	Shares  int              `json:"shares"`
 }
 
 // look asks all members at the same time.
@@ -85,6 +95,8 @@ func (o *overview) look() clusterOverview {
 	defer cancel()
 	st, members := o.node.Status(), o.View().Members()
 	all := clusterOverview{Self: raft.FormatID(st.MemberID), Members: make([]memberOverview, len(members))}
+	all.V2, all.V3 = o.guard.Serves(o.View(), access.WithV2), o.v3Version() != ""
+	all.Shares = len(o.View().CompleteShares())
 	if st.Leader != 0 {
 		all.Leader = raft.FormatID(st.Leader)
 	}
@@ -127,6 +139,8 @@ func (s *server) status() memberStatus {
 		DiskFree: diskFree(s.cfg.DataDir, s.cfg.WALDir), DiskFull: st.DiskFull,
 	}
 	now.V3Full = s.v3.server != nil && s.v3.server.OutOfSpace()
+	usage := s.machine.Database().Usage()
+	now.V3Bytes, now.V3Quota, now.Quarantined = usage.Bytes, usage.Quota, s.equal.Refusal() != nil
 	if st.Leader == st.MemberID {
 		now.Appends = map[string]float64{}
 		for _, m := range s.View().Members() {
@@ -136,6 +150,14 @@ func (s *server) status() memberStatus {
 		}
 	}
 	return now
+}
+
+// v3State is what a scrape reads of the v3 API.
+func (s *server) v3State() metrics.V3State {
+	return metrics.V3State{
+		Leases: s.machine.Database().Usage().Leases, Shares: len(s.View().CompleteShares()),
+		NoSpace: s.v3.server != nil && s.v3.server.RefusesWrites(),
+	}
 }
 
 // diskFree is the least room on the disks of some directories. Those that cannot be looked at, or are "", do not count.

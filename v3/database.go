@@ -48,6 +48,7 @@ type Database struct {
 
 	revision atomic.Int64 // the latest, for callers that must not wait; see keyFile
 	counts   *keycount.Index
+	leases   atomic.Int64 // their number; see countingLessor
 
 	sharing   *share.Sharing
 	entry     entryKV      // kv, for carrying out entries
@@ -213,6 +214,7 @@ func (d *Database) open() error {
 	b := d.openFile()
 	b.SetTxPostLockInsideApplyHook(d.advance)
 	d.lessor = lease.NewLessor(d.log, b, membership.NewCluster(d.log), lease.LessorConfig{MinLeaseTTL: minTTL, CheckpointPersist: true})
+	d.lessor = countLeases(d.lessor, &d.leases)
 	if err := d.openKeys(b); err != nil {
 		return err
 	}

@@ -76,5 +76,6 @@
 //	gateway.go    the API in JSON
 //	health.go     gRPC's health check
 //	observe.go    what is counted, and which calls are logged
+//	usage.go      size, quota and leases, for the metrics and the page
 //	errors.go     errors as clients know them
 package v3
