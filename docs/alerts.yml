@@ -76,3 +76,60 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} uses more than 80 % of its file descriptors."
+      - alert: PandoV2RequestsFail
+        expr: |
+          sum by (instance) (rate(etcd_http_failed_total{job="pando",code=~"5.."}[5m]))
+            / sum by (instance) (rate(etcd_http_received_total{job="pando"}[5m])) > 0.05
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} fails {{ $value | humanizePercentage }} of the v2 requests."
+      # The other codes are a client's own mistakes, such as a wrong password or a compacted revision.
+      - alert: PandoV3RequestsFail
+        expr: |
+          sum by (instance) (rate(grpc_server_handled_total{job="pando",grpc_type="unary",grpc_code=~"Unknown|Internal|Unavailable|DataLoss|DeadlineExceeded|ResourceExhausted"}[5m]))
+            / sum by (instance) (rate(grpc_server_handled_total{job="pando",grpc_type="unary"}[5m])) > 0.05
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} fails {{ $value | humanizePercentage }} of the v3 requests."
+      - alert: PandoV2Latency
+        expr: histogram_quantile(0.99, sum by (le, instance) (rate(pando_http_request_duration_seconds_bucket{job="pando",route="keys"}[5m]))) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "One v2 request in a hundred takes {{ $value | humanizeDuration }} or more on {{ $labels.instance }}."
+      - alert: PandoV3Latency
+        expr: histogram_quantile(0.99, sum by (le, instance) (rate(grpc_server_handling_seconds_bucket{job="pando",grpc_type="unary",grpc_service="etcdserverpb.KV"}[5m]))) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "One v3 request in a hundred takes {{ $value | humanizeDuration }} or more on {{ $labels.instance }}."
+      # A quota of 0 means that there is none.
+      - alert: PandoV3QuotaNearlyFull
+        expr: etcd_mvcc_db_total_size_in_use_in_bytes{job="pando"} / (etcd_server_quota_backend_bytes{job="pando"} > 0) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of the v3 quota. Delete keys and compact, or raise --quota-backend-bytes."
+      - alert: PandoV3QuotaFillsUp
+        expr: predict_linear(etcd_mvcc_db_total_size_in_use_in_bytes{job="pando"}[2h], 4 * 3600) > (etcd_server_quota_backend_bytes{job="pando"} > 0)
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "At this rate {{ $labels.instance }} reaches the v3 quota within four hours."
+      - alert: PandoV3NoSpace
+        expr: pando_v3_no_space{job="pando"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses v3 puts and puts into shared directories. Its log says whether the quota or the disk is full."
+      - alert: PandoV3LeasesExpire
+        expr: sum(increase(etcd_debugging_server_lease_expired_total{job="pando"}[5m])) > clamp_min(max(pando_v3_leases{job="pando"} offset 5m) / 2, 100)
+        labels: {severity: warning}
+        annotations:
+          summary: "Most leases have expired within five minutes: their clients may be cut off."
+      - alert: PandoShareEnded
+        expr: max(pando_shares{job="pando"}) < max(max_over_time(pando_shares{job="pando"}[15m]))
+        labels: {severity: info}
+        annotations:
+          summary: "A directory is no longer shared: v2 and v3 clients now see separate copies."

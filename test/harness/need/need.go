@@ -36,7 +36,8 @@ func Root() Lack {
 // packages are the Debian packages that programs are in, where the name is another.
 var packages = map[string]string{
 	"etcd": "etcd-server", "etcdctl": "etcd-client", "discovery.etcd.io": "etcd-discovery", "systemd-analyze": "systemd",
-	"ip": "iproute2", "node": "nodejs", "mkfs.ext4": "e2fsprogs", "mkfs.xfs": "xfsprogs", "mkfs.btrfs": "btrfs-progs",
+	"promtool": "prometheus",
+	"ip":       "iproute2", "node": "nodejs", "mkfs.ext4": "e2fsprogs", "mkfs.xfs": "xfsprogs", "mkfs.btrfs": "btrfs-progs",
 }
 
 // Program is what the machine lacks if one of the programs is not in PATH, or at the path that is given.
@@ -113,6 +114,11 @@ func LeaveOut(lack Lack) int {
 		fmt.Fprintf(os.Stderr, "everything has to run on CI, and this %s\n", lack)
 		return 1
 	}
+	return Excuse(lack)
+}
+
+// Excuse is LeaveOut for what even CI may be unable to install.
+func Excuse(lack Lack) int {
 	// By the second line `go test` knows that nothing ran.
 	fmt.Printf("%s%s\ntesting: warning: no tests to run\n", Mark, lack)
 	return 0

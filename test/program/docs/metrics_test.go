@@ -24,10 +24,10 @@ import (
 type families map[string]map[string]bool
 
 var (
-	sample    = regexp.MustCompile(`^([a-z_]+)(?:\{(.*)\})? `)
+	sample    = regexp.MustCompile(`^(\w+)(?:\{(.*)\})? `)
 	labelName = regexp.MustCompile(`([a-zA-Z_]+)=`)
 	// used is a metric in an expression, with its matchers if there are any.
-	used = regexp.MustCompile(`\b((?:etcd|pando|process|go)_[a-z0-9_]+)(?:\{([^}]*)\})?`)
+	used = regexp.MustCompile(`\b((?:etcd|pando|process|go|grpc)_[a-z0-9_]+)(?:\{([^}]*)\})?`)
 )
 
 // target are the labels that Prometheus adds, and those that grouping by them is about.
@@ -127,6 +127,16 @@ func expressions(document any) []string {
 	return all
 }
 
+var grouping = regexp.MustCompile(`\bby \(([^)]*)\)(.*?\{)`)
+
+// selectors turns the labels by which an expression groups into matchers of the metric that follows.
+func selectors(expression string) string {
+	return grouping.ReplaceAllStringFunc(expression, func(text string) string {
+		m := grouping.FindStringSubmatch(text)
+		return m[2] + strings.ReplaceAll(m[1], ",", "=,") + "=,"
+	})
+}
+
 // TestDashboardAndAlerts: every metric and label that they ask for is served.
 func TestDashboardAndAlerts(t *testing.T) {
 	served := scrape(t)
@@ -148,7 +158,7 @@ func TestDashboardAndAlerts(t *testing.T) {
 			t.Errorf("%s: only %d expressions were found", file.name, len(all))
 		}
 		for _, expression := range all {
-			for _, use := range used.FindAllStringSubmatch(expression, -1) {
+			for _, use := range used.FindAllStringSubmatch(selectors(expression), -1) {
 				name, ok := served.name(use[1])
 				if !ok {
 					t.Errorf("%s asks for %s, which is not served: %s", file.name, use[1], expression)
@@ -175,7 +185,7 @@ func checkTable(t *testing.T, served families) {
 	section, _, _ = strings.Cut(section, "\n## ")
 	documented, beginnings := map[string]bool{}, []string{}
 	for _, row := range regexp.MustCompile("(?m)^\\| (`[^|]*`) \\|").FindAllStringSubmatch(section, -1) {
-		for _, name := range regexp.MustCompile("`([a-z_]+)`").FindAllStringSubmatch(row[1], -1) {
+		for _, name := range regexp.MustCompile("`([a-z0-9_]+)`").FindAllStringSubmatch(row[1], -1) {
 			documented[name[1]] = true
 		}
 		for _, name := range regexp.MustCompile("`([a-z_]+)\\*`").FindAllStringSubmatch(row[1], -1) {

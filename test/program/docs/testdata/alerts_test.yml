@@ -1,0 +1,77 @@
+# For `promtool test rules`: what the alerts about the two APIs fire for, and what they stay quiet for.
+rule_files: [../../../../docs/alerts.yml]
+tests:
+  - name: the quota, from far off until it is reached
+    interval: 1m
+    input_series:
+      - {series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="pando",instance="grows"}', values: 0+4x250}
+      - {series: 'etcd_server_quota_backend_bytes{job="pando",instance="grows"}', values: 1000x250}
+      - {series: 'pando_v3_no_space{job="pando",instance="grows"}', values: 0x249 1}
+      - {series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="pando",instance="steady"}', values: 700x250}
+      - {series: 'etcd_server_quota_backend_bytes{job="pando",instance="steady"}', values: 1000x250}
+      - {series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="pando",instance="no quota"}', values: 0+4x250}
+      - {series: 'etcd_server_quota_backend_bytes{job="pando",instance="no quota"}', values: 0x250}
+    promql_expr_test:
+      - expr: &firing sum by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{alertname="PandoV3QuotaFillsUp",instance="grows"}', value: 1}
+      - expr: *firing
+        eval_time: 210m
+        exp_samples:
+          - {labels: '{alertname="PandoV3QuotaFillsUp",instance="grows"}', value: 1}
+          - {labels: '{alertname="PandoV3QuotaNearlyFull",instance="grows"}', value: 1}
+      - expr: sum by (instance) (ALERTS{alertname="PandoV3NoSpace"})
+        eval_time: 250m
+        exp_samples:
+          - {labels: '{instance="grows"}', value: 1}
+
+  - name: the server's failures count, the clients' mistakes do not
+    interval: 1m
+    input_series:
+      - {series: 'etcd_http_received_total{job="pando",instance="fails"}', values: 0+100x20}
+      - {series: 'etcd_http_failed_total{job="pando",instance="fails",code="503"}', values: 0+10x20}
+      - {series: 'etcd_http_received_total{job="pando",instance="well"}', values: 0+100x20}
+      - {series: 'etcd_http_failed_total{job="pando",instance="well",code="404"}', values: 0+50x20}
+      - {series: 'grpc_server_handled_total{job="pando",instance="fails",grpc_type="unary",grpc_code="OK"}', values: 0+90x20}
+      - {series: 'grpc_server_handled_total{job="pando",instance="fails",grpc_type="unary",grpc_code="Unavailable"}', values: 0+10x20}
+      - {series: 'grpc_server_handled_total{job="pando",instance="well",grpc_type="unary",grpc_code="NotFound"}', values: 0+50x20}
+      - {series: 'grpc_server_handled_total{job="pando",instance="well",grpc_type="bidi_stream",grpc_code="Unavailable"}', values: 0+50x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="PandoV2RequestsFail",instance="fails"}', value: 1}
+          - {labels: '{alertname="PandoV3RequestsFail",instance="fails"}', value: 1}
+
+  - name: slow requests count, a lock that waits does not
+    interval: 1m
+    input_series:
+      - {series: 'pando_http_request_duration_seconds_bucket{job="pando",instance="slow",route="keys",le="1"}', values: 0+9x20}
+      - {series: 'pando_http_request_duration_seconds_bucket{job="pando",instance="slow",route="keys",le="+Inf"}', values: 0+10x20}
+      - {series: 'grpc_server_handling_seconds_bucket{job="pando",instance="slow",grpc_type="unary",grpc_service="etcdserverpb.KV",le="1"}', values: 0+9x20}
+      - {series: 'grpc_server_handling_seconds_bucket{job="pando",instance="slow",grpc_type="unary",grpc_service="etcdserverpb.KV",le="+Inf"}', values: 0+10x20}
+      - {series: 'grpc_server_handling_seconds_bucket{job="pando",instance="well",grpc_type="unary",grpc_service="v3lockpb.Lock",le="1"}', values: 0+9x20}
+      - {series: 'grpc_server_handling_seconds_bucket{job="pando",instance="well",grpc_type="unary",grpc_service="v3lockpb.Lock",le="+Inf"}', values: 0+10x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="PandoV2Latency",instance="slow"}', value: 1}
+          - {labels: '{alertname="PandoV3Latency",instance="slow"}', value: 1}
+
+  - name: leases expire all at once, and a share ends
+    interval: 1m
+    input_series:
+      - {series: 'pando_v3_leases{job="pando",instance="a"}', values: 1000x19 100x5}
+      - {series: 'etcd_debugging_server_lease_expired_total{job="pando",instance="a"}', values: 0+30x19 1470x5}
+      - {series: 'pando_shares{job="pando",instance="a"}', values: 1x9 2x9 1x5}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 19m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 21m
+        exp_samples:
+          - {labels: '{alertname="PandoV3LeasesExpire"}', value: 1}
+          - {labels: '{alertname="PandoShareEnded"}', value: 1}
