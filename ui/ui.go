@@ -2,6 +2,9 @@
 //
 // The page is a client like any other: it uses the routes of the API, with the rights of the user who has signed in. There is no
 // build step: the browser gets the files in page as they are. page/vendor has libraries as they are published, with their licences.
+//
+// The modules import each other without circles. TypeScript checks their JSDoc comments against
+// types.d.ts (make lint-js).
 package ui
 
 import (

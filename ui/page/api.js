@@ -5,6 +5,7 @@ export const word = 'index'; // what a change is counted by
 export const newKeyHelp = 'In seconds. Directories above it are made where they are missing.';
 
 // session is who has signed in, and the directories that they may read; none: all.
+/** @type {Api['session']} */
 export const session = { user: '', roots: [] };
 
 // codes are those of the keys API that the page tells apart.
@@ -12,11 +13,15 @@ export const codes = { notFound: 100, compareFailed: 101, exists: 105, historyCl
 
 // ApiError is a refusal. code is that of the keys API, 0 where there is none.
 export class ApiError extends Error {
+  /** @param {number} status @param {{message?: string, cause?: string, errorCode?: number}} body */
   constructor(status, body) {
-    super(body.cause ? `${body.message} (${body.cause})` : body.message || `the server answered with ${status}`);
+    // With code 300 the message is always "Raft Internal Error", and only the cause says anything.
+    const { message, cause, errorCode } = body;
+    const text = cause && errorCode !== 300 ? `${message} (${cause})` : cause || message;
+    super(text?.replace(/^etcdserver: (corrupt cluster: )?/, '') || `the server answered with ${status}`);
     this.status = status;
-    this.code = body.errorCode || 0;
-    this.cause = body.cause || '';
+    this.code = errorCode || 0;
+    this.cause = cause || '';
   }
 
   get denied() {
@@ -29,33 +34,43 @@ export class ApiError extends Error {
 let authorization = '';
 
 // signIn returns a function that goes back to the previous user.
+/** @type {Api['signIn']} */
 export async function signIn(name, password) {
   const previous = authorization;
-  const bytes = new TextEncoder().encode(`${name}:${password}`);
-  authorization = name ? 'Basic ' + btoa(String.fromCharCode(...bytes)) : '';
+  authorization = basic(name, password);
   return () => { authorization = previous; };
 }
 
+/** @type {(name: string, password: string) => string} */
+export function basic(name, password) {
+  const bytes = new TextEncoder().encode(`${name}:${password}`);
+  return name && 'Basic ' + btoa(String.fromCharCode(...bytes));
+}
+
+/** @param {string} key @param {Query} query */
 export function keyURL(key, query = {}) {
   const path = key.split('/').map(encodeURIComponent).join('/');
-  const text = new URLSearchParams(query).toString();
+  const given = Object.entries(query).filter(([, value]) => value !== undefined);
+  const text = new URLSearchParams(given.map(([name, value]) => [name, String(value)])).toString();
   return '/v2/keys' + path + (text ? '?' + text : '');
 }
 
 let ahead = 0; // ms that the server's clock is ahead of the browser's
 
 // setClock takes the Date of an answer. It has no fractions of a second, so small differences are none.
+/** @param {string | null} date */
 function setClock(date) {
-  const difference = date ? new Date(date) - Date.now() + 500 : 0;
+  const difference = date ? Date.parse(date) - Date.now() + 500 : 0;
   ahead = Math.abs(difference) > 2000 ? difference : 0;
 }
 
 // now is the time by the server's clock, which keys expire by.
 export const now = () => Date.now() + ahead;
 
-export async function request(url, options = {}) {
-  const headers = { ...options.headers };
-  if (authorization) headers.Authorization = authorization;
+/** @param {string} url @param {RequestInit} options */
+export async function request(url, options = {}, login = authorization) {
+  const headers = new Headers(options.headers);
+  if (login) headers.set('Authorization', login);
   const response = await fetch(url, { ...options, headers, credentials: 'omit', cache: 'no-store' });
   setClock(response.headers.get('Date'));
   if (response.ok) return response;
@@ -69,30 +84,35 @@ export async function request(url, options = {}) {
 
 // list returns a part of a directory, sorted and without values; next is where the following part begins. dir is false if the key is
 // none.
+/**
+ * @param {string} dir
+ * @param {{after?: string, limit: number, hidden?: boolean}} options
+ * @returns {Promise<{dir: boolean, nodes: Entry[], next: string, index: number}>}
+ */
 export async function list(dir, { after, limit, hidden }) {
-  const query = { limit, values: false };
-  if (after) query.after = after;
-  if (hidden) query.hidden = true;
+  const query = { limit, values: false, after: after || undefined, hidden: hidden || undefined };
   const response = await request(keyURL(inside(dir), query));
   const { node } = await response.json();
   const index = Number(response.headers.get('X-Etcd-Index'));
-  return { dir: !!node.dir, nodes: node.nodes || [], next: node.next || '', index, expiration: node.expiration };
+  return { dir: !!node.dir, nodes: node.nodes || [], next: node.next || '', index };
 }
 
 // suggest returns how the text of a path may go on.
+/** @type {Api['suggest']} */
 export async function suggest(text) {
   const { nodes } = await list(text.slice(0, text.lastIndexOf('/')) || '/', { after: base(text), limit: 20 });
   return nodes.map((n) => (n.dir ? n.key + '/' : n.key));
 }
 
 // find yields the keys below a directory whose names contain a text, up to a number.
+/** @type {Api['find']} */
 export async function* find(dir, text, { most, hidden }) {
-  const query = { recursive: true, values: false, find: text, limit: most };
-  if (hidden) query.hidden = true;
+  const query = { recursive: true, values: false, find: text, limit: most, hidden: hidden || undefined };
   yield (await (await request(keyURL(inside(dir), query))).json()).node.nodes;
 }
 
 // look tells what a key is, and about how many bytes an answer with its value has.
+/** @type {Api['look']} */
 export async function look(key) {
   const { node } = await (await request(keyURL(key, { values: false, limit: 1 }))).json();
   if (node.dir) return { dir: true };
@@ -101,9 +121,11 @@ export async function look(key) {
 }
 
 // control characters show that bytes are no text, even where they are UTF-8.
+// eslint-disable-next-line no-control-regex
 export const control = /[\0-\x08\x0b\x0c\x0e-\x1a\x1c-\x1f]/;
 
 // decode adds to a node its value as bytes, and as text; text is null if it is none.
+/** @type {Api['decode']} */
 export function decode(node) {
   if (node.value64 !== undefined) {
     return { ...node, bytes: Uint8Array.from(atob(node.value64), (c) => c.charCodeAt(0)), text: null };
@@ -112,16 +134,19 @@ export function decode(node) {
   return { ...node, bytes: new TextEncoder().encode(value), text: control.test(value) ? null : value };
 }
 
+/** @type {Api['read']} */
 export async function read(key) {
   const { node } = await (await request(keyURL(key, { encoding: 'base64' }))).json();
   return decode(node);
 }
 
-// loadBulk loads the requests of export, copy and import.
-export const loadBulk = () => import('./bulk.js');
+// shares lists the directories that belong to both APIs.
+export const shares = async (login = authorization) => (await (await request('/v2/shares', {}, login)).json()).shares;
 
 // put sends a form. A value may be bytes, which URLSearchParams cannot encode.
+/** @type {(key: string, conditions: Query, fields: object) => Promise<KeyNode>} */
 async function put(key, conditions, fields) {
+  /** @param {string | Uint8Array} v */
   const encode = (v) => (v instanceof Uint8Array
     ? Array.from(v, (b) => '%' + b.toString(16).padStart(2, '0')).join('')
     : encodeURIComponent(v));
@@ -132,16 +157,19 @@ async function put(key, conditions, fields) {
 }
 
 // write stores a value, text or bytes. Without a ttl (in seconds) the key is permanent.
+/** @type {Api['write']} */
 export function write(key, value, conditions, ttl) {
   return put(key, conditions, ttl ? { value, ttl } : { value });
 }
 
+/** @type {Required<Api>['makeDir']} */
 export function makeDir(key, ttl) {
   return put(key, { dir: true, prevExist: false }, ttl ? { ttl } : {});
 }
 
 // mayWrite reports whether the user may change a key. Nobody says so but the check before a write, so
 // it asks for one that cannot be: no key has that index.
+/** @type {Api['mayWrite']} */
 export async function mayWrite(key) {
   const { enabled } = await (await request('/v2/auth/enable')).json();
   if (!enabled) return true;
@@ -153,6 +181,7 @@ export async function mayWrite(key) {
   return true;
 }
 
+/** @type {Api['remove']} */
 export async function remove(node) {
   const query = node.dir ? { recursive: true } : { prevIndex: node.modifiedIndex };
   await request(keyURL(node.key, query), { method: 'DELETE' });
@@ -160,34 +189,38 @@ export async function remove(node) {
 
 // watch yields each change since a tree was read, and calls begun() when the server has taken the request. roots narrows it down
 // for people who may not read everything.
+/** @type {Api['watch']} */
 export async function* watch({ tree: { index, roots }, signal, begun }) {
   const query = { wait: true, recursive: true, stream: true, heartbeat: 20, encoding: 'base64' };
-  if (index) query.waitIndex = index + 1;
+  const waitIndex = index ? index + 1 : undefined;
   const only = roots.map((root) => '&only=' + encodeURIComponent(root + '/')).join('');
-  const response = await request(keyURL('/', query) + only, { signal });
+  const response = await request(keyURL('/', { ...query, waitIndex }) + only, { signal });
   begun();
   yield* lines(response);
 }
 
+/** @param {Change} event */
 export const removed = (event) => ['delete', 'expire', 'compareAndDelete'].includes(event.action);
 
 // lines yields the JSON lines of an answer as they come.
+/** @param {Response} response */
 export async function* lines(response) {
-  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+  const reader = /** @type {ReadableStream} */ (response.body).pipeThrough(new TextDecoderStream()).getReader();
   let rest = '';
   for (;;) {
     const { done, value } = await reader.read();
     if (done) return;
     const parts = (rest + value).split('\n');
-    rest = parts.pop();
+    rest = parts.pop() ?? '';
     for (const line of parts) if (line) yield JSON.parse(line);
   }
 }
 
 // history returns the events at and below a key that the server still knows, oldest first.
+/** @type {Api['history']} */
 export async function history(key, dir) {
-  const query = { wait: true, stream: true, waitTimeout: 0, encoding: 'base64' };
-  if (dir) query.recursive = true;
+  const query = { wait: true, stream: true, waitTimeout: 0, encoding: 'base64', recursive: dir };
+  /** @param {number | string} waitIndex */
   const ask = (waitIndex) => request(keyURL(dir ? inside(key) : key, { ...query, waitIndex }));
   let response;
   try {

@@ -4,12 +4,14 @@ import { Keys } from './keys.js';
 import * as names from './names.js';
 import { Tree } from './tree.js';
 
-const setting = (name) => document.querySelector(`meta[name=${name}]`).content;
+/** @param {string} name */
+const setting = (name) => document.querySelector(`meta[name=${name}]`)?.getAttribute('content');
 const canWrite = setting('pando-ui') === 'on';
 const v3Keys = setting('pando-v3'); // "only", "used", "unused" or "off"
 
 // What the page shows are the keys of one API. Nothing of v3's is loaded before somebody wants to see them.
-const v2 = { ...requests, names, Tree };
+/** @type {Api} */
+const v2 = { ...requests, names, Tree, loadBulk: () => import('./bulk.js') };
 const loadV3 = () => import('./v3/index.js');
 
 // The page begins with v3's keys if there are no others, unless the address says what to show.
@@ -18,6 +20,7 @@ let mayBeginWithV3 = v3Keys === 'used' && !location.hash;
 // Where the v2 API is off, its addresses lead to v3's keys.
 const shownHash = () => (v3Keys === 'only' && !/^#(v3|cluster$)/.test(location.hash) ? '#v3' : location.hash);
 
+/** @param {boolean} empty */
 function begun(empty) {
   if (mayBeginWithV3 && empty) location.replace('#v3');
   mayBeginWithV3 = false;
@@ -36,8 +39,8 @@ function useHash() {
 
 function App() {
   const hash = useHash();
-  const [cluster, setCluster] = useState({ now: null, looks: [], lost: false }); // as cluster.js saw it
-  const [v3, setV3] = useState(null);
+  const [cluster, setCluster] = useState(/** @type {Cluster} */ ({ now: null, looks: [], lost: false }));
+  const [v3, setV3] = useState(/** @type {Api | null} */ (null));
   const [wrong, setWrong] = useState('');
   const wantsV3 = useRef(v3Keys === 'only');
   if (hash !== '#cluster') wantsV3.current = v3Keys !== 'off' && hash.startsWith('#v3');

@@ -5,8 +5,10 @@ import { flatten, isV3Export, itemsBelow, itemsIn } from './items.js';
 import { fromText, inside } from './names.js';
 
 // readAll asks for a directory and everything below it, with hidden keys if the user may list them.
+/** @param {string} dir */
 async function readAll(dir) {
   const query = { recursive: true, sorted: true, encoding: 'base64' };
+  /** @param {boolean} hidden */
   const ask = (hidden) => request(keyURL(inside(dir), { ...query, hidden }));
   try {
     return { response: await ask(true), note: '' };
@@ -18,6 +20,7 @@ async function readAll(dir) {
 }
 
 // exportOf returns the file that `pando export` writes.
+/** @type {Bulk['exportOf']} */
 export async function exportOf(dir) {
   const { response, note } = await readAll(dir);
   return { blob: await response.blob(), note };
@@ -27,6 +30,7 @@ export async function exportOf(dir) {
 export const directory = fromText;
 
 // placed gives each item its key in a directory.
+/** @type {(items: Named[], dir: string) => Item[]} */
 const placed = (items, dir) => items.map((item) => {
   const key = fromText(dir + item.name);
   // The browser would resolve the dots, and write another key than the preview shows.
@@ -35,18 +39,21 @@ const placed = (items, dir) => items.map((item) => {
 });
 
 // fromDirectory returns the items of a copy, each with its new key.
+/** @type {Bulk['fromDirectory']} */
 export async function fromDirectory(from, to) {
   const { response, note } = await readAll(from);
   return { items: placed(itemsBelow((await response.json()).node), to), note };
 }
 
 // fromFile returns the items of an import, each with its key.
+/** @type {Bulk['fromFile']} */
 export function fromFile(json, to) {
   if (isV3Export(json)) throw new Error('This file has v3 keys. Import it under “v3 keys”.');
   return { items: placed(itemsIn(json), to), note: '' };
 }
 
 // existing returns the nodes that a write to a directory may replace.
+/** @type {Bulk['existing']} */
 export async function existing(dir) {
   try {
     const { response } = await readAll(dir);
@@ -59,8 +66,9 @@ export async function existing(dir) {
 
 // writeAll writes changes in their order, and yields {written: count} after each request. If a key
 // is no longer at its prevIndex (0: absent), it yields {stale: key} instead.
+/** @type {Bulk['writeAll']} */
 export async function* writeAll(changes) {
-  for (const { key, dir, bytes, ttl, prevIndex } of changes) {
+  for (const { key, dir, bytes = '', ttl, prevIndex } of changes) {
     try {
       const conditions = prevIndex ? { prevIndex } : { prevExist: false };
       await (dir ? makeDir(key, ttl) : write(key, bytes, conditions, ttl));

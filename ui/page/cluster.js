@@ -8,33 +8,36 @@ const seldom = 30000; // otherwise
 const kept = 100; // looks that a plot shows
 
 // parse reads Prometheus' text format: name{labels} → number.
+/** @type {(text: string) => Metrics} */
 function parse(text) {
   const all = new Map();
   for (const line of text.split('\n')) {
-    const m = /^([a-z_]+(?:\{.*\})?) (\S+)$/.exec(line);
+    const m = /^(\w+(?:\{.*\})?) (\S+)$/.exec(line);
     if (m) all.set(m[1], Number(m[2]));
   }
   return all;
 }
 
+/** @param {boolean} closely */
 async function look(closely) {
-  const [cluster, metrics] = await Promise.all([
+  const [now, metrics] = await Promise.all([
     request('cluster.json').then((r) => r.json()),
     closely ? request('/metrics').then((r) => r.text()).then(parse) : null,
   ]);
-  return { at: Date.now(), ...cluster, metrics };
+  return { now, sample: metrics && { at: Date.now(), metrics } };
 }
 
 // Look looks at the cluster while the page can be seen: closely if it is what is shown. looked changes what is known of it: how it is
 // now, or that nobody answers, and looks, which are those with metrics. There is nothing to draw.
+/** @param {{closely: boolean, cluster: Cluster, looked: State<Cluster>[1]}} props */
 export function Look({ closely, cluster, looked }) {
   const wrong = problems(cluster).length > 0;
   useEffect(() => {
     const once = async () => {
       if (document.hidden) return;
       try {
-        const now = await look(closely);
-        looked(({ looks }) => ({ now, lost: false, looks: now.metrics ? [...looks.slice(-kept), now] : looks }));
+        const { now, sample } = await look(closely);
+        looked(({ looks }) => ({ now, lost: false, looks: sample ? [...looks.slice(-kept), sample] : looks }));
       } catch {
         looked((old) => ({ ...old, lost: true }));
       }

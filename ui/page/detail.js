@@ -4,18 +4,25 @@ import { DirView } from './dirview.js';
 import { editingOf } from './editing.js';
 import { KeyView } from './keyview.js';
 import { listen } from './live.js';
+import { Shared } from './shares.js';
+
+/** @typedef {{name?: string, dir?: boolean, size?: number, at?: string, missing?: boolean, wrong?: string}} Found */
 
 // Crumbs is a path whose parts lead to the directories above.
+/** @param {{names: Names, name: string}} props */
 const Crumbs = ({ names, name }) => names.crumbs(name).map(({ text, key }) => html`
   <a key=${key} href=${names.link(key)}><bdi>${text}</bdi></a><wbr />`);
 
 // Detail finds out what a key is, and shows it. known is what the tree knows of it.
-export function Detail({ name, known, ...rest }) {
+/** @param {DetailProps & {known?: Entry, shares: string[]}} props */
+export function Detail({ name, known, shares, ...rest }) {
   const { api } = rest;
-  const [found, setFound] = useState(null);
+  const [found, setFound] = useState(/** @type {Found | null} */ (null));
   useEffect(() => {
+    /** @type {Found | null} */
     let what = null;
     let ended = false;
+    /** @param {Found} answer */
     const show = (answer) => {
       if (answer.at) location.replace(api.names.link(answer.at));
       else if (!ended) setFound(what = { name, ...answer });
@@ -42,6 +49,7 @@ export function Detail({ name, known, ...rest }) {
   return html`
     <section class="detail" aria-label="Key">
       <h2><${Crumbs} names=${api.names} name=${name} /></h2>
+      <${Shared} api=${api} name=${name} shares=${shares} />
       ${now.dir && html`<${DirView} key=${name} name=${name} ...${rest} />`}
       ${now.size !== undefined && html`<${KeyView} key=${name} name=${name} size=${now.size} ...${rest} />`}
       ${now.missing && html`<p role="status">There is no such key. It shows here as soon as there is one.</p>`}

@@ -2,16 +2,19 @@ import { html, useEffect, useRef, useState } from 'preact';
 import { codes } from './api.js';
 
 // Dialog asks for something. submit gets the form's fields by name; what it throws is shown.
+/** @param {{title: string, action: string, children: unknown, close(): void, submit(fields: object): unknown}} props */
 export function Dialog({ title, close, submit, action, children }) {
+  /** @type {Ref<HTMLDialogElement>} */
   const box = useRef();
   const [wrong, setWrong] = useState('');
   const [busy, setBusy] = useState(false);
   useEffect(() => {
-    const opener = document.activeElement;
+    const opener = /** @type {HTMLElement} */ (document.activeElement);
     box.current.showModal();
     // The browser returns the focus when a dialog is closed, but not when it is removed.
     return () => queueMicrotask(() => document.activeElement === document.body && opener.focus());
   }, []);
+  /** @param {Targeted<HTMLFormElement>} event */
   async function send(event) {
     event.preventDefault();
     if (busy) return; // the button is not disabled, for it would lose the keyboard's focus
@@ -38,10 +41,12 @@ export function Dialog({ title, close, submit, action, children }) {
     </dialog>`;
 }
 
+/** @param {{api: Api, why: string, close(): void, done(user: string, password: string, roots: string[]): unknown}} props */
 export function SignIn({ api, why, done, close }) {
+  /** @param {Fields} fields */
+  const submit = ({ user, password, paths }) => done(user, password, api.names.directories(paths));
   return html`
-    <${Dialog} title="Sign in" action="Sign in" close=${close}
-      submit=${({ user, password, paths }) => done(user, password, api.names.directories(paths))}>
+    <${Dialog} title="Sign in" action="Sign in" close=${close} submit=${submit}>
       ${why && html`<p>${why}</p>`}
       <label>Name <input name="user" autocomplete="username" autofocus /></label>
       <label>Password <input name="password" type="password" autocomplete="current-password" /></label>
@@ -51,14 +56,16 @@ export function SignIn({ api, why, done, close }) {
 }
 
 // NewKey makes a key, or a directory, below the one that is shown. missing is a key to propose.
+/** @param {{api: Api, dir: boolean, within: string, missing?: string, close(): void, done(key: string): void}} props */
 export function NewKey({ api, dir, within, missing, close, done }) {
   const start = api.names.title(api.names.inside(within));
   const proposed = missing && api.names.title(missing);
+  /** @param {Fields} fields */
   async function make({ name, value, ttl }) {
     const key = name === proposed ? missing : api.names.fromText(name);
     if (key === api.names.top || !key || name === start && !missing) throw new Error('Give it a name.');
     try {
-      await (dir ? api.makeDir(key, ttl) : api.write(key, value.replace(/\r\n/g, '\n'), { prevExist: false }, ttl));
+      await (dir ? api.makeDir?.(key, ttl) : api.write(key, value.replace(/\r\n/g, '\n'), { prevExist: false }, ttl));
     } catch (error) {
       throw error.code === codes.exists ? new Error(`${name} exists already.`) : error;
     }

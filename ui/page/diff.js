@@ -1,15 +1,21 @@
-// diff compares two texts by lines: [{sign: ' ' | '-' | '+', line}]. Long texts are compared from both ends only.
+/** @typedef {{sign: string, line: string}} Line sign is ' ', '-' or '+' */
+
+// diff compares two texts by lines. Long texts are compared from both ends only.
+/** @type {(a: string, b: string) => Line[]} */
 export function diff(a, b) {
   const x = a.split('\n'), y = b.split('\n');
   let head = 0, tail = 0;
   while (head < x.length && head < y.length && x[head] === y[head]) head++;
   while (tail < x.length - head && tail < y.length - head && x[x.length - 1 - tail] === y[y.length - 1 - tail]) tail++;
   const mid = middle(x.slice(head, x.length - tail), y.slice(head, y.length - tail));
+  /** @param {string[]} lines */
   const same = (lines) => lines.map((line) => ({ sign: ' ', line }));
   return [...same(x.slice(0, head)), ...mid, ...same(x.slice(x.length - tail))];
 }
 
+/** @type {(x: string[], y: string[]) => Line[]} */
 function middle(x, y) {
+  /** @type {(sign: string, lines: string[]) => Line[]} */
   const all = (sign, lines) => lines.map((line) => ({ sign, line }));
   if (x.length * y.length > 1e6) return [...all('-', x), ...all('+', y)];
   // common[i][j] is how many lines x from i on and y from j on have in common, in order.

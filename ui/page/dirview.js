@@ -9,9 +9,11 @@ import { drawDelay } from './tree.js';
 const maxEvents = 100;
 
 // DirView shows what happens below a directory, and what can be done with all of it.
+/** @param {DetailProps} props */
 export function DirView({ api, name, canWrite, denied, gone }) {
   const [note, setNote] = useState('');
-  const [asked, setAsked] = useState(null); // {Form, kind}: the dialog that is open
+  const [asked, setAsked] = useState(/** @type {{Form: Function, kind?: string} | null} */ (null)); // the open dialog
+  /** @param {Failure} error */
   const failed = (error) => (error.denied ? denied(error) : setNote(error.message));
   async function drop() {
     if (api.RemoveAll) return setAsked({ Form: api.RemoveAll });
@@ -25,6 +27,7 @@ export function DirView({ api, name, canWrite, denied, gone }) {
     download(file.blob, (api.names.title(name).split('/').findLast(Boolean) ?? 'keys') + '.json');
     setNote(file.note);
   }
+  /** @param {string} kind */
   function transfer(kind) {
     setNote('');
     import('./transfer.js').then(({ Transfer }) => setAsked({ Form: Transfer, kind }), failed);
@@ -45,18 +48,22 @@ export function DirView({ api, name, canWrite, denied, gone }) {
 
 // Events lists the changes below a directory, the last one first: those that the server remembers, and
 // then each as it happens.
+/** @param {{api: Api, name: string}} props */
 function Events({ api, name }) {
-  const [events, setEvents] = useState([]);
+  const [events, setEvents] = useState(/** @type {Change[]} */ ([]));
   const [wrong, setWrong] = useState('');
   useEffect(() => {
     let ended = false;
+    /** @param {Change} event */
     const idOf = ({ node }) => `${node.modifiedIndex} ${node.key}`;
+    /** @param {Change[]} more */
     const add = (more) => ended || setEvents((old) => {
       const all = new Map(old.map((event) => [idOf(event), event]));
       // What was seen as it happened stays so when the server tells it again.
       for (const event of more) if (event.seen || !all.has(idOf(event))) all.set(idOf(event), event);
       return [...all.values()].sort((a, b) => b.node.modifiedIndex - a.node.modifiedIndex).slice(0, maxEvents);
     });
+    /** @type {Change[]} */
     const waiting = [];
     const stop = listen((event) => {
       if (!api.names.isBelow(event.node.key, name)) return;
@@ -79,6 +86,7 @@ function Events({ api, name }) {
     </table>`}`;
 }
 
+/** @param {{api: Api, dir: string, event: Change}} props */
 function Event({ api, dir, event }) {
   const { node, seen } = event;
   const gone = removed(event);

@@ -1,4 +1,5 @@
 // download hands a file to the user.
+/** @param {Blob} blob @param {string} name */
 export function download(blob, name) {
   const link = document.createElement('a');
   link.href = URL.createObjectURL(blob);

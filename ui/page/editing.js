@@ -3,6 +3,7 @@ import { codes, removed } from './api.js';
 import { left } from './text.js';
 
 // An editor in a browser ends its lines with \n. toEditor says whether a value can come back as it was.
+/** @param {string} text */
 export function toEditor(text) {
   const shown = text.replace(/\r\n?/g, '\n');
   const end = text.includes('\r\n') ? '\r\n' : '\n';
@@ -12,12 +13,29 @@ export function toEditor(text) {
 // Editing is one key: what the server has, what the user has written, and what somebody else has
 // written meanwhile. It is shown between enter and leave.
 class Editing {
+  /** @type {Decoded | null} */ node = null;
+  /** @type {Decoded | null} */ theirs = null;
+  /** @type {Change | null} */ later = null;
+  /** @type {(() => void) | null} */ render = null;
+  /** @type {(error: Failure) => void} */ denied = () => {};
+  /** @type {(dirty: boolean) => void} */ mark = () => {};
+  text = toEditor('');
+  draft = '';
+  note = '';
+  user = '';
+  gone = false;
+  saving = false;
+  allowed = true;
+
+  /** @param {Api} api @param {string} name */
   constructor(api, name) {
-    Object.assign(this, { api, name, node: null, draft: '', theirs: null, gone: false, note: '', allowed: true });
+    this.api = api;
+    this.name = name;
   }
 
   // enter begins to call render() after each change, and denied(error) where signing in may help. mark(dirty) is called after
   // leave, too: a save may still be under way.
+  /** @param {() => void} render @param {Editing['denied']} denied @param {Editing['mark']} mark */
   enter(render, denied, mark) {
     all.set(idOf(this), this);
     this.set({ render, denied, mark, user: this.api.session.user, allowed: true, note: this.dirty ? 'This text is not saved yet.' : '' });
@@ -27,6 +45,7 @@ class Editing {
     this.set({ render: null });
   }
 
+  /** @param {Partial<Editing>} fields */
   set(fields) {
     Object.assign(this, fields);
     this.mark(this.dirty);
@@ -34,6 +53,7 @@ class Editing {
     else if (!this.dirty) all.delete(idOf(this));
   }
 
+  /** @param {Decoded} node */
   show(node, note = '') {
     const text = toEditor(node.text ?? '');
     this.set({ node, text, draft: text.shown, theirs: null, gone: false, note });
@@ -44,6 +64,7 @@ class Editing {
   }
 
   // told takes an event. Those of a save under way wait until it has ended.
+  /** @param {Change} event */
   told(event) {
     if (event.action === 'missed') this.again();
     if (!this.node || !this.api.names.endsWith(this.name, event.node.key)) return;
@@ -59,8 +80,9 @@ class Editing {
   }
 
   // changed takes what somebody else has written. Services write the same again to stay registered.
+  /** @param {Decoded} node */
   changed(node) {
-    if (node.text !== null && node.text === this.node.text) {
+    if (node.text !== null && node.text === this.node?.text) {
       this.set({ node, theirs: null, gone: false, note: this.gone ? '' : this.note });
     } else if (this.dirty) this.set({ theirs: node, gone: false, note: '' });
     else this.show(node, 'Somebody else has just changed it.');
@@ -76,6 +98,7 @@ class Editing {
   }
 
   async save(over = this.node) {
+    if (!over) return;
     const conditions = this.gone ? { prevExist: false } : { prevIndex: over.modifiedIndex };
     const sent = this.draft;
     const value = sent.replaceAll('\n', this.text.end);
@@ -94,10 +117,11 @@ class Editing {
     this.later = null;
   }
 
+  /** @param {Failure} error */
   async refused(error) {
     if (error.code === codes.compareFailed || error.code === codes.exists) {
       const node = await this.api.read(this.name);
-      const same = node.text !== null && node.text === this.node.text;
+      const same = node.text !== null && node.text === this.node?.text;
       this.set(same ? { node, theirs: null, gone: false, note: 'Not saved: try again.' }
         : { theirs: node, gone: false });
     } else if (error.code === codes.notFound) {
@@ -110,11 +134,14 @@ class Editing {
   }
 }
 
+/** @type {Map<string, Editing>} */
 const all = new Map(); // the key that is shown, and those that were left with unsaved text
 
+/** @param {{api: Api, name: string}} key */
 const idOf = ({ api, name }) => `${api.word} ${name}`;
 
 // editingOf returns the state of a key. Unsaved text is still there when its user comes back, or has signed in meanwhile.
+/** @param {Api} api @param {string} name */
 export function editingOf(api, name) {
   const old = all.get(idOf({ api, name }));
   return old && ['', api.session.user].includes(old.user) ? old : new Editing(api, name);

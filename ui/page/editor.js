@@ -5,17 +5,23 @@ import { merge } from './merge.js';
 import { pretty } from './text.js';
 
 // useColours returns the pieces of a text that is in a known language, else null.
+/** @param {string} name @param {string} text */
 function useColours(name, text) {
-  const [syntax, setSyntax] = useState(null);
+  const [syntax, setSyntax] = useState(/** @type {typeof import('./syntax.js') | null} */ (null));
   useEffect(() => { import('./syntax.js').then((module) => setSyntax({ ...module })); }, []);
   return syntax?.language(name, text) ? syntax.colour(text) : null;
 }
 
 // The colours lie behind the text field, whose own letters cannot be seen then.
+/** @param {{edit: Editing, writable: boolean}} props */
 export function Editor({ edit, writable }) {
   const colours = useColours(edit.name, edit.draft);
+  /** @type {Ref<HTMLElement | null>} */
   const behind = useRef(null);
+  /** @param {Targeted<HTMLElement>} event */
   const scrolled = ({ target }) => behind.current?.scrollTo(target.scrollLeft, target.scrollTop);
+  /** @param {Targeted<HTMLTextAreaElement>} event */
+  const typed = ({ target }) => edit.set({ draft: target.value, note: '' });
   const asked = useRef(false);
   // Rights are looked up when somebody begins to edit, not for each key that is read.
   async function begin() {
@@ -24,6 +30,7 @@ export function Editor({ edit, writable }) {
     const allowed = await edit.api.mayWrite(edit.name).catch(() => true);
     if (!allowed) edit.set({ allowed, note: 'You may read this key, but not change it.' });
   }
+  /** @param {KeyboardEvent} event */
   function pressed(event) {
     if (!(event.ctrlKey || event.metaKey) || event.key !== 's') return;
     event.preventDefault();
@@ -35,25 +42,29 @@ export function Editor({ edit, writable }) {
       ${colours && html`<pre aria-hidden="true" ref=${behind}>${colours.map(([kind, text]) => (
         kind ? html`<span class=${kind}>${text}</span>` : text))}${'\n'}</pre>`}
       <textarea key="text" aria-label="Value" spellcheck="false" readOnly=${!writable} value=${edit.draft} onFocus=${begin} onScroll=${scrolled}
-        onInput=${(event) => edit.set({ draft: event.target.value, note: '' })} onKeyDown=${pressed}></textarea>
+        onInput=${typed} onKeyDown=${pressed}></textarea>
     </div>`;
 }
 
+/** @param {{edit: Editing, writable: boolean}} props */
 export function Format({ edit, writable }) {
-  const text = writable && edit.node.text !== null && pretty(edit.draft);
+  const text = writable && edit.node?.text !== null && pretty(edit.draft);
   if (!text || text === edit.draft) return null;
   return html`<button onClick=${() => edit.set({ draft: text })}>Format</button>`;
 }
 
 // Conflict shows what somebody else has written, and lets the user decide.
+/** @param {{edit: Editing & {theirs: Decoded}}} props */
 export function Conflict({ edit }) {
   const { theirs, draft } = edit;
+  /** @type {Record<string, string>} */
   const colours = { '-': 'theirs', '+': 'mine', ' ': '' };
   const other = toEditor(theirs.text ?? '').shown;
   const both = theirs.text === null ? null : merge(edit.text.shown, draft, other);
-  function takeBoth() {
+  /** @param {string} text */
+  function takeBoth(text) {
     edit.show(theirs, 'This text has both changes. Save it if it is right.');
-    edit.set({ draft: both });
+    edit.set({ draft: text });
   }
   return html`
     <div class="conflict" role="alert">
@@ -62,7 +73,7 @@ export function Conflict({ edit }) {
       ${theirs.text === null ? html`<p>Their version is not text.</p>` : html`<pre tabindex="0">${diff(other, draft).map(({ sign, line }) =>
         html`<div class=${colours[sign]}>${sign === '-' ? '−' : sign} ${line}</div>`)}</pre>`}
       <div class="buttons">
-        ${both !== null && html`<button class="primary" onClick=${takeBoth}>Take both</button>`}
+        ${both !== null && html`<button class="primary" onClick=${() => takeBoth(both)}>Take both</button>`}
         <button onClick=${() => edit.save(theirs)}>Save mine</button>
         <button onClick=${() => edit.show(theirs)}>Take theirs</button>
       </div>

@@ -1,9 +1,11 @@
-import { html, useEffect, useRef, useState } from 'preact';
+import { html, useRef, useState } from 'preact';
 
 // Find goes to a key whose path is entered, with suggestions from the server, or searches for a name.
+/** @param {{api: Api}} props */
 export function Find({ api }) {
-  const [found, setFound] = useState([]);
+  const [found, setFound] = useState(/** @type {string[]} */ ([]));
   const latest = useRef('');
+  /** @param {Targeted<HTMLInputElement>} event */
   async function suggest(event) {
     const text = latest.current = event.target.value;
     if (!api.names.isPath(text)) return setFound([]);
@@ -12,6 +14,7 @@ export function Find({ api }) {
       if (text === latest.current) setFound(titles.filter((title) => title.startsWith(text)));
     } catch { /* no suggestions then */ }
   }
+  /** @param {Targeted<HTMLFormElement>} event */
   function submit(event) {
     event.preventDefault();
     const text = event.target.find.value.trim();

@@ -2,9 +2,11 @@ import { html } from 'preact';
 import { Find } from './find.js';
 import { problems } from './problems.js';
 
+/** @type {Record<string, string>} */
 const states = { live: 'live', lost: 'not live, trying again' };
 
 // Header is the line above everything.
+/** @param {{api: Api, cluster: Cluster, live: string, canWrite: boolean, signIn(): void}} props */
 export function Header({ api, cluster, live, canWrite, signIn }) {
   const { user } = api.session;
   return html`
@@ -19,6 +21,7 @@ export function Header({ api, cluster, live, canWrite, signIn }) {
 }
 
 // Health says in a few words how the cluster is. A click says more.
+/** @param {{cluster: Cluster}} props */
 function Health({ cluster }) {
   const [worst, ...others] = problems(cluster);
   const count = cluster.now?.members.length;

@@ -3,16 +3,20 @@
 import { decode } from './api.js';
 import { left } from './text.js';
 
+/** @param {string} dir @param {string} name */
 const join = (dir, name) => dir + (name.startsWith('/') ? name : '/' + name);
 
 // flatten lists a node of the v2 API and all nodes below it, parents first.
+/** @type {(node: KeyNode) => KeyNode[]} */
 export const flatten = (node) => [node, ...(node.nodes ?? []).flatMap(flatten)];
 
+/** @type {(name: string, node: any, ttl?: number) => Named} */
 const itemOf = (name, node, ttl) => (
   node.dir ? { name, dir: true, ttl } : { name, bytes: decode(node).bytes, ttl });
 
 // itemsBelow lists what is below a node of the v2 API. Writing a key creates its directories, so
 // a directory is an item only if it is empty or expires.
+/** @param {KeyNode} root */
 export function itemsBelow(root) {
   const top = root.key === '/' ? '' : root.key || '';
   return flatten(root).slice(1)
@@ -21,9 +25,11 @@ export function itemsBelow(root) {
 }
 
 // isV3Export recognizes the answer to a range request, which has no kvs if it found no keys.
+/** @param {any} json */
 export const isV3Export = (json) => !!json?.header?.cluster_id && Array.isArray(json.kvs ?? []);
 
 // itemsIn reads a file: what `pando export` or curl saved, a list of {key, value}, or nested names.
+/** @type {(json: any) => Named[]} */
 export function itemsIn(json) {
   if (!json || typeof json !== 'object') {
     throw new Error('There should be names with values, or a list of keys with values.');
@@ -36,11 +42,13 @@ export function itemsIn(json) {
   });
 }
 
+/** @param {unknown} value */
 function plain(value) {
   if (value === null || value === undefined) return '';
   return typeof value === 'string' ? value : JSON.stringify(value);
 }
 
+/** @type {(name: string, value: unknown) => Named[]} */
 function nested(name, value) {
   if (!value || typeof value !== 'object' || Array.isArray(value)) {
     return [itemOf(name, { value: plain(value) })];

@@ -2,18 +2,24 @@ import { html, useEffect, useLayoutEffect, useReducer, useState } from 'preact';
 import { TreeView } from './treeview.js';
 import { View, show } from './view.js';
 
+/** @typedef {{sign?: string, dir?: boolean, within?: string, missing?: string}} Asking the open dialog */
+
 // Keys is the page for the keys of one API: their tree, what is at the place that the address says, and the dialogs. It calls
 // begun(empty) when the first keys are there.
+/** @param {KeysProps} props */
 export function Keys({ api, at, cluster, looked, canWrite, v3, begun }) {
   const [, changed] = useReducer((n) => n + 1, 0);
   // The first keys are on their way while the page is rendered.
   const [tree, setTree] = useState(() => new api.Tree(api.session.roots, changed).ask(at.key));
   const [live, setLive] = useState('');
-  const [asking, setAsking] = useState(null); // {sign: why} or NewKey's props: the open dialog
+  const [asking, setAsking] = useState(/** @type {Asking | null} */ (null));
   const [note, setNote] = useState('');
+  const [shares, setShares] = useState(/** @type {string[]} */ ([]));
   const { names, session: { user } } = api;
+  /** @param {string} key */
   const go = (key) => { location.hash = names.link(key); };
 
+  /** @param {Failure} error */
   const failed = (error) => {
     if (!error.denied) return setNote(error.message);
     const known = error.stranger ? 'The server does not know you any more.' : `${user} may not read that.`;
@@ -22,6 +28,7 @@ export function Keys({ api, at, cluster, looked, canWrite, v3, begun }) {
   const reveal = () => at.key && at.key !== names.top && tree.reveal(at.key).catch((e) => e.code === api.codes.notFound || failed(e));
 
   // begin shows a tree, and follows what changes in it.
+  /** @param {Tree} next */
   async function begin(next) {
     await next.begin(at.key).finally(show);
     begun(!next.rows().length);
@@ -29,7 +36,7 @@ export function Keys({ api, at, cluster, looked, canWrite, v3, begun }) {
     setNote('');
   }
   useLayoutEffect(() => { // which does not wait for the browser to draw the page without keys
-    let timer;
+    let timer = 0;
     const first = () => begin(tree).catch((error) => {
       failed(error);
       if (!error.denied) timer = setTimeout(first, 2000); // the server is starting, or away
@@ -45,6 +52,7 @@ export function Keys({ api, at, cluster, looked, canWrite, v3, begun }) {
   const title = at.cluster ? 'Cluster' : at.search || at.key && names.title(at.key);
   useEffect(() => { document.title = title ? `${title} – Pando` : 'Pando'; }, [title]);
 
+  /** @param {string} name @param {string} password @param {string[]} roots */
   async function enter(name, password, roots) {
     let undo;
     try {
@@ -60,39 +68,46 @@ export function Keys({ api, at, cluster, looked, canWrite, v3, begun }) {
     setAsking(null);
   }
 
+  /** @type {DetailProps['make']} */
   const make = (dir, within, missing) => setAsking({ dir, within, missing });
   const close = () => setAsking(null);
+  /** @param {string} key */
   const created = (key) => {
     close();
     go(key);
   };
+  /** @param {string} key */
+  const gone = (key) => go(names.parent(key));
+  /** @param {string} key */
+  const open = (key, more = false) => (more ? tree.load(key, true) : tree.toggle(key)).catch(failed);
   const isDir = at.key && (tree.dirs.has(at.key) || tree.find(at.key)?.dir);
   return html`
     ${tree.begun && html`
       <${View} of="Follow" api=${api} tree=${tree} state=${setLive} denied=${failed} />`}
     <${View} of="Look" closely=${!!at.cluster} cluster=${cluster} looked=${looked} />
+    <${View} of="ListShares" key=${'shares of ' + user} api=${api} now=${cluster.now} found=${setShares} />
     <${View} of="Header" instead=${html`<header />`} api=${api} cluster=${cluster} live=${live} canWrite=${canWrite}
       signIn=${() => setAsking({ sign: '' })} />
-    ${note && html`<p class="note" role="alert">${note} <button onClick=${() => setNote('')}>Close</button></p>`}
+    ${note && (tree.begun || !at.cluster) && html`<p class="note" role="alert">${note} <button onClick=${() => setNote('')}>Close</button></p>`}
     ${asking?.sign !== undefined && html`<${View} of="SignIn" api=${api} why=${asking.sign} close=${close} done=${enter} />`}
     ${asking?.within !== undefined && html`<${View} of="NewKey" api=${api} ...${asking} close=${close} done=${created} />`}
     <main class=${isDir ? 'dir' : chosen ? 'chosen' : ''}>
       <nav aria-label="Tree">
         ${v3 === 'used' && html`<${Choice} home=${names.home} />`}
         <${Tools} api=${api} tree=${tree} at=${at} canWrite=${canWrite} make=${make} failed=${failed} />
-        <${TreeView} tree=${tree} selected=${at.key} select=${go}
-          open=${(key, more) => (more ? tree.load(key, true) : tree.toggle(key)).catch(failed)} />
+        <${TreeView} tree=${tree} shares=${shares} selected=${at.key} select=${go} open=${open} />
       </nav>
-      ${at.cluster && html`<${View} of="ClusterView" cluster=${cluster} />`}
+      ${at.cluster && html`<${View} of="ClusterView" cluster=${cluster} api=${api} shares=${shares} />`}
       ${at.search && html`<${View} of="Search" api=${api} text=${at.search} roots=${tree.roots} hidden=${tree.hidden} />`}
-      ${at.key && html`<${View} of="Detail" key=${user} api=${api} name=${at.key}
+      ${at.key && html`<${View} of="Detail" key=${user} api=${api} name=${at.key} shares=${shares}
         known=${at.key === names.top ? { dir: true } : tree.find(at.key)} canWrite=${canWrite} denied=${failed} make=${make}
-        mark=${(key, unsaved) => tree.mark(key, unsaved)} gone=${(key) => go(names.parent(key))} />`}
+        mark=${tree.mark.bind(tree)} gone=${gone} />`}
       ${!chosen && html`<${Start} names=${names} v3=${v3} />`}
     </main>`;
 }
 
 // Choice is between the two APIs, where both have keys.
+/** @param {{home: string}} props */
 const Choice = ({ home }) => html`
   <div class="apis">
     <a href="#" aria-current=${home === '#'}>v2 keys</a>
@@ -100,8 +115,10 @@ const Choice = ({ home }) => html`
   </div>`;
 
 // Tools are the buttons above the tree.
+/** @param {Pick<DetailProps, 'api' | 'canWrite' | 'make'> & {tree: Tree, at: Place, failed(error: Failure): void}} props */
 function Tools({ api, tree, at, canWrite, make, failed }) {
   const above = nearest(tree, at.key);
+  /** @param {Targeted<HTMLInputElement>} event */
   function showHidden(event) {
     tree.hidden = event.target.checked;
     tree.reload().catch(failed);
@@ -116,12 +133,14 @@ function Tools({ api, tree, at, canWrite, make, failed }) {
 }
 
 // nearest is the directory that a new key most likely belongs in.
+/** @param {Tree} tree @param {string} [key] */
 function nearest(tree, key) {
   if (!key) return tree.roots[0] || tree.names.top;
   return tree.find(key)?.dir ? key : tree.names.parent(key);
 }
 
 // Start is what there is to do before a key is chosen.
+/** @param {{names: Names, v3: string}} props */
 const Start = ({ names, v3 }) => html`
   <section class="dim">
     <p>Choose a key in the tree, or enter its path above.</p>

@@ -1,4 +1,4 @@
-import { html, useEffect, useRef, useState } from 'preact';
+import { html, useEffect, useState } from 'preact';
 import { codes, now } from './api.js';
 import { download } from './download.js';
 import { editingOf, toEditor } from './editing.js';
@@ -10,12 +10,12 @@ import { duration, hex, left, size as sizeOf } from './text.js';
 const maxShown = 1 << 20; // bytes of a value that is shown; longer ones can be downloaded
 
 // KeyView shows a key, and changes it if the page and the user may.
+/** @param {DetailProps & {size: number}} props */
 export function KeyView({ api, name, size, canWrite, denied, gone, mark }) {
   const [, render] = useState(0);
-  const edit = useRef(null);
-  edit.current ??= editingOf(api, name);
-  const e = edit.current;
+  const [e] = useState(() => editingOf(api, name));
   const large = size > maxShown * 1.4; // base64 takes a third more
+  /** @param {Failure} error */
   const failed = (error) => (error.denied ? denied(error) : e.set({ note: error.message }));
 
   useEffect(() => {
@@ -34,7 +34,7 @@ export function KeyView({ api, name, size, canWrite, denied, gone, mark }) {
     download(new Blob([bytes]), api.names.base(name));
   }
   async function drop() {
-    if (!confirm(`Remove ${api.names.title(name)}?`)) return;
+    if (!e.node || !confirm(`Remove ${api.names.title(name)}?`)) return;
     try {
       await api.remove(e.node);
       e.set({ draft: e.text.shown });
@@ -45,11 +45,13 @@ export function KeyView({ api, name, size, canWrite, denied, gone, mark }) {
     }
   }
 
-  if (large || e.node?.bytes.length > maxShown) {
+  if (large || e.node && e.node.bytes.length > maxShown) {
     return html`<p>This value has more than 1 MB, too much to show.</p>
       <div class="buttons"><button onClick=${() => save().catch(failed)}>Download</button></div>`;
   }
   if (!e.node) return html`<p role="status">${e.note}</p>`;
+  /** @param {string} text */
+  const use = (text) => e.set({ draft: toEditor(text).shown });
   const writable = canWrite && e.allowed;
   return html`
     <${Facts} edit=${e} />
@@ -67,19 +69,21 @@ export function KeyView({ api, name, size, canWrite, denied, gone, mark }) {
       ${writable && !e.gone && html`<button class="danger" onClick=${drop}>Remove</button>`}
     </div>
     <${Past} api=${api} name=${name} index=${e.node.modifiedIndex}
-      use=${writable && e.node.text !== null ? (text) => e.set({ draft: toEditor(text).shown }) : null} />`;
+      use=${writable && e.node.text !== null ? use : null} />`;
 }
 
 const overdue = 2000; // ms that a key may still be there after its time
 
+/** @param {{edit: Editing & {node: Decoded}}} props */
 function Facts({ edit }) {
   const { node, draft, gone } = edit;
   const [at, setAt] = useState(now());
   useEffect(() => {
-    if (!node.expiration || gone) return undefined;
+    const { expiration } = node;
+    if (!expiration || gone) return undefined;
     const timer = setInterval(() => {
       setAt(now());
-      if (now() - new Date(node.expiration) > overdue) edit.again();
+      if (now() - Date.parse(expiration) > overdue) edit.again();
     }, 1000);
     return () => clearInterval(timer);
   }, [node.expiration, gone]);
@@ -94,15 +98,16 @@ function Facts({ edit }) {
 }
 
 // useVerdict says in which language a text is, and what is wrong with it.
+/** @param {string} name @param {string} text */
 function useVerdict(name, text) {
-  const [verdict, setVerdict] = useState(null);
+  const [verdict, setVerdict] = useState(/** @type {{wrong: string, text: string} | null} */ (null));
   useEffect(() => {
     let current = true;
     import('./syntax.js').then(async ({ check, language }) => {
       const kind = language(name, text);
       const wrong = kind && text.trim() && await check(kind, text);
       const label = kind.toUpperCase();
-      if (current) setVerdict(kind && { wrong, text: wrong ? `not valid ${label}: ${wrong}` : label });
+      if (current) setVerdict(kind ? { wrong, text: wrong ? `not valid ${label}: ${wrong}` : label } : null);
     });
     return () => { current = false; };
   }, [name, text]);

@@ -3,16 +3,19 @@
 import { useLayoutEffect } from 'preact';
 import { codes } from './api.js';
 
+/** @type {Set<(event: Change) => void>} */
 const listeners = new Set();
 
 // listen has told called with each event, until the function that it returns is called. An event with
 // the action "missed" stands for changes that nobody could tell.
+/** @param {(event: Change) => void} told */
 export function listen(told) {
   listeners.add(told);
   return () => listeners.delete(told);
 }
 
 // Follow keeps a tree up to date for as long as it is shown. There is nothing to draw.
+/** @param {Parameters<typeof follow>[0]} props */
 export function Follow(props) {
   useLayoutEffect(() => follow(props), [props.tree]);
   return null;
@@ -20,12 +23,15 @@ export function Follow(props) {
 
 // follow passes on each change that api tells. tree.index says where the watch begins. After changes were missed, all that is
 // shown is read again. It returns a function that ends the watch.
+/** @param {{api: Api, tree: Tree, state(state: string): void, denied(error: Failure): void}} props */
 function follow({ api, tree, state, denied }) {
   let abort = new AbortController();
   let ended = false;
 
+  /** @param {Change} event */
   const tell = (event) => listeners.forEach((told) => told(event));
 
+  /** @param {AbortSignal} signal */
   async function once(signal) {
     for await (const event of api.watch({ tree, signal, begun: () => state('live') })) {
       tree.apply(event);
@@ -33,6 +39,7 @@ function follow({ api, tree, state, denied }) {
     }
   }
 
+  /** @param {AbortSignal} signal */
   async function run(signal) {
     let pause = 500;
     let missed = false;
@@ -40,7 +47,7 @@ function follow({ api, tree, state, denied }) {
       try {
         if (missed) {
           await tree.reload();
-          tell({ action: 'missed', node: { key: '' } });
+          tell({ action: 'missed', node: { key: '', modifiedIndex: 0 } });
         }
         missed = false;
         await once(signal);

@@ -3,17 +3,23 @@
 export const home = '#';
 export const top = '/';
 
+/** @type {Rename} */
 export const parent = (key) => key.slice(0, key.lastIndexOf('/')) || '/';
+/** @type {Rename} */
 export const base = (key) => key.slice(key.lastIndexOf('/') + 1);
 
 // title is a key as people read it.
+/** @type {Rename} */
 export const title = (key) => key;
 
 // link is the address of a key within this page.
+/** @type {Rename} */
 export const link = (key) => '#' + key.split('/').map(encodeURIComponent).join('/');
+/** @type {Rename} */
 export const searchLink = (text) => '#search=' + encodeURIComponent(text);
 
 // unescape is decodeURIComponent for what may have been typed by hand, with a % that stands for itself.
+/** @type {Rename} */
 export function unescape(text) {
   try {
     return decodeURIComponent(text);
@@ -23,6 +29,7 @@ export function unescape(text) {
 }
 
 // place is what an address says: {key}, {search}, or nothing.
+/** @type {(hash: string) => Place} */
 export function place(hash) {
   const text = unescape(hash.slice(1));
   if (text.startsWith('search=')) return { search: text.slice(7) };
@@ -30,23 +37,35 @@ export function place(hash) {
 }
 
 // What people enter is a path, or a part of a name.
+/** @param {string} text */
 export const isPath = (text) => text.startsWith('/');
+/** @type {Rename} */
 export const fromText = (text) => '/' + text.split('/').filter(Boolean).join('/');
 
 // directories reads the paths that somebody enters: /app/, app/*, with commas or blanks between them.
+/** @param {string} text */
 export const directories = (text) => text.split(/[\s,]+/).map((p) => '/' + p.replace(/^\/+|[/*]+$/g, '')).filter((p) => p !== '/');
 
+// ofShare is the directory that the server means by the path of a share.
+/** @type {Rename} */
+export const ofShare = (path) => path;
+
 // inside is the name by which a directory is read: who may read /app/* only may read /app/, not /app.
+/** @type {Rename} */
 export const inside = (dir) => (dir.endsWith('/') ? dir : dir + '/');
+/** @param {string} key @param {string} dir */
 export const isBelow = (key, dir) => key.startsWith(inside(dir));
 
 // within is the title of a key below a directory, without that of the directory.
+/** @param {string} key @param {string} dir */
 export const within = (key, dir) => key.slice(inside(dir).length);
 
 // endsWith reports whether a key has ended when another did: a directory takes all below with it.
+/** @param {string} key @param {string} ended */
 export const endsWith = (key, ended) => ended === key || isBelow(key, ended);
 
 // crumbs are the directories above a key, and the key, as parts of its title.
+/** @param {string} key */
 export function crumbs(key) {
   const parts = key.split('/').slice(1).filter(Boolean);
   const last = parts.length - 1;

@@ -1,17 +1,24 @@
 // What is wrong with a cluster, and what to do. now is an answer that cluster.js got, and m one of its members.
 import { brief, size } from './text.js';
 
+/** @typedef {(now: Overview, m: Member) => number} Measure */
+/** @template T @typedef {(m: Member, now: Overview) => T} Judge */
+
 // appendTime is how long a member takes to acknowledge what the leader sends; only the leader knows.
+/** @type {Measure} */
 export const appendTime = (now, m) => now.members.find((l) => l.id === now.leader)?.status?.appends?.[m.id] || 0;
 
 // delay is what makes writes wait for a member: its disk, or the way to it and its disk.
+/** @type {Measure} */
 const delay = (now, m) => (m.status ? Math.max(m.status.syncSeconds, appendTime(now, m)) : 0);
 
 export const slow = 0.1; // seconds that a write may take
 
+/** @param {Overview} now @param {Member} m */
 export const isSlow = (now, m) => delay(now, m) > slow;
 
 // behind is how many entries of the log a member has not applied, and the leader has.
+/** @type {Measure} */
 export function behind(now, m) {
   const leader = now.members.find((l) => l.id === now.leader);
   return leader?.status && m.status ? Math.max(0, leader.status.applied - m.status.applied) : 0;
@@ -19,8 +26,13 @@ export function behind(now, m) {
 
 const manyEntries = 5000; // that a member may be behind without being called so
 const littleRoom = 512 << 20; // bytes: a few log files and a snapshot
+export const nearlyFull = 0.8; // of the quota
+
+/** @param {Member} m */
+const quotaUsed = ({ status }) => (status?.v3Quota ? status.v3Bytes / status.v3Quota : 0);
 
 // running says how many members may still fail before writes have to wait.
+/** @param {Overview} now */
 function running({ members }) {
   const voters = members.filter((m) => !m.learner);
   const reached = voters.filter((m) => m.connected).length;
@@ -28,10 +40,11 @@ function running({ members }) {
 }
 
 // troubles are what a member may have, the worst first.
+/** @type {{has: Judge<unknown>, text: Judge<string>, help: Judge<string>, page: string}[]} */
 const troubles = [{
-  has: (m) => m.differs,
-  text: (m) => `The data of ${m.name} differs`,
-  help: (m) => `It ${m.differs}.`,
+  has: (m) => m.differs || m.status?.quarantined,
+  text: (m) => (m.status?.quarantined ? `${m.name} is quarantined` : `The data of ${m.name} differs`),
+  help: (m) => `It ${m.differs ?? 'serves no keys, because its data differs'}.`,
   page: 'troubleshooting.md#members-differ',
 }, {
   has: (m) => m.name && !m.connected,
@@ -49,9 +62,14 @@ const troubles = [{
   help: () => 'Its disk or the quota of the v3 API is full.',
   page: 'v3.md#space',
 }, {
-  has: (m) => m.status?.diskFree < littleRoom && !m.status.diskFull,
+  has: (m) => quotaUsed(m) > nearlyFull && !m.status?.v3Full,
+  text: (m) => `${m.name} uses ${Math.round(100 * quotaUsed(m))} % of the v3 quota`,
+  help: () => 'At 100 % it refuses puts. Delete keys and compact, or raise the quota.',
+  page: 'v3.md#space',
+}, {
+  has: (m) => m.status && m.status.diskFree < littleRoom && !m.status.diskFull,
   text: (m) => `The disk of ${m.name} is nearly full`,
-  help: (m) => `${size(m.status.diskFree)} are free. Without any, this member takes no writes.`,
+  help: (m) => `${size(m.status?.diskFree ?? 0)} are free. Without any, this member takes no writes.`,
   page: 'troubleshooting.md#the-disk-is-full',
 }, {
   has: (m, now) => isSlow(now, m),
@@ -70,13 +88,13 @@ const troubles = [{
   page: 'clustering.md#adding-a-member',
 }];
 
-// problems lists what is wrong, the worst first: {text, help, page}, with the place in the manual that
-// says more. from is whose manual that is, if not that of the member that the page is from.
+// problems lists what is wrong, the worst first.
+/** @type {(cluster: Cluster) => Problem[]} */
 export function problems({ now, lost }) {
   if (lost) {
     const help = 'Is it running? The last line of its log says why it ended.';
     const other = now?.members.find((m) => m.id !== now.self && m.clientURLs?.length); // which has the manual, too
-    return [{ text: 'This member does not answer', help, page: 'troubleshooting.md', from: other && other.clientURLs[0] + '/ui/' }];
+    return [{ text: 'This member does not answer', help, page: 'troubleshooting.md', from: other && other.clientURLs?.[0] + '/ui/' }];
   }
   if (!now) return [];
   const found = troubles.flatMap(({ has, text, help, page }) => (

@@ -2,13 +2,18 @@ import { html, useEffect, useState } from 'preact';
 
 const maxHits = 500;
 
+/** @typedef {{hits: KeyNode[], done?: boolean, wrong?: string}} Result */
+
 // Search lists the keys whose names contain a text, as they are found.
+/** @param {{api: Api, text: string, roots: string[], hidden?: boolean}} props */
 export function Search({ api, text, roots, hidden }) {
   const { base, inside, link, parent, title } = api.names;
-  const [{ hits, done, wrong }, setState] = useState({ hits: [] });
+  const [{ hits, done, wrong }, setState] = useState(/** @type {Result} */ ({ hits: [] }));
   useEffect(() => {
     let ended = false;
+    /** @type {KeyNode[]} */
     const found = [];
+    /** @param {boolean} done */
     const show = (done) => ended || setState({ hits: found.slice(0, maxHits), done });
     async function run() {
       for (const root of roots.length ? roots : [api.names.top]) {

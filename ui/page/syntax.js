@@ -3,6 +3,7 @@
 const longest = 64 << 10; // characters of a text that is coloured
 
 // language goes by the name of the key, else by how the text begins.
+/** @param {string} name @param {string} text */
 export function language(name, text) {
   const ending = /\.(json|ya?ml|toml)$/i.exec(name)?.[1].toLowerCase();
   if (ending) return ending === 'yml' ? 'yaml' : ending;
@@ -15,6 +16,7 @@ export function language(name, text) {
 const parts = /((?:^|(?<=\s))#[^\n]*)|("(?:[^"\\\n]|\\.)*"|'[^'\n]*')(?=(\s*[:=])?)|((?<=^[ \t-]*)[\w./-]+(?=\s*[:=]))|(-?\b\d[\w.+-]*|\b(?:true|false|null)\b)/gm;
 
 // colour cuts a text into pieces, [kind, text]; kind is a class of the style sheet, or "".
+/** @param {string} text */
 export function colour(text) {
   if (text.length > longest) return [['', text]];
   const pieces = [];
@@ -29,6 +31,7 @@ export function colour(text) {
   return pieces;
 }
 
+/** @type {Record<string, () => Promise<(text: string) => unknown>>} */
 const parsers = {
   json: async () => JSON.parse,
   yaml: async () => (await import('./vendor/js-yaml.js')).loadAll,
@@ -36,6 +39,7 @@ const parsers = {
 };
 
 // check returns what is wrong with a text, "" if nothing is.
+/** @param {string} kind @param {string} text */
 export async function check(kind, text) {
   const parse = await parsers[kind]();
   try {

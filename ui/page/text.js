@@ -1,21 +1,26 @@
 // How values, sizes and times are written.
 import { now } from './api.js';
 
+/** @param {number} n */
 export function size(n) {
   if (n < 1024) return n === 1 ? '1 byte' : `${n} bytes`;
   const i = Math.min(3, Math.floor(Math.log2(n) / 10));
   return `${(n / 1024 ** i).toFixed(1)} ${['', 'KiB', 'MiB', 'GiB'][i]}`;
 }
 
+/** @param {number} n */
 export const keyCount = (n) => (n === 1 ? '1 key' : `${n} keys`);
 
+/** @param {number} seconds */
 export function brief(seconds) {
   if (seconds < 1e-3) return `${Math.round(seconds * 1e6)} µs`;
   return seconds < 1 ? `${(seconds * 1e3).toFixed(1)} ms` : `${seconds.toFixed(1)} s`;
 }
 
 // duration writes seconds with their two largest units.
+/** @param {number} seconds */
 export function duration(seconds) {
+  /** @type {[number, string][]} */
   const units = [[86400, 'd'], [3600, 'h'], [60, 'min'], [1, 's']];
   const i = units.findIndex(([n]) => seconds >= n);
   if (i < 0) return '0 s';
@@ -25,12 +30,14 @@ export function duration(seconds) {
 }
 
 // left is how many seconds a node still has; 0 if it is permanent. A key that is about to go has one.
+/** @param {KeyNode} node */
 export function left(node, at = now()) {
-  return node.expiration ? Math.max(1, Math.ceil((new Date(node.expiration) - at) / 1000)) : 0;
+  return node.expiration ? Math.max(1, Math.ceil((Date.parse(node.expiration) - at) / 1000)) : 0;
 }
 
 const hexShown = 64 << 10;
 
+/** @param {Uint8Array} bytes */
 export function hex(bytes) {
   const rows = [];
   for (let at = 0; at < Math.min(bytes.length, hexShown); at += 16) {
@@ -43,6 +50,7 @@ export function hex(bytes) {
 }
 
 // pretty lays JSON out anew; null: the text is none.
+/** @param {string} text */
 export function pretty(text) {
   if (!/^\s*[[{]/.test(text)) return null;
   try {
@@ -55,6 +63,7 @@ export function pretty(text) {
 
 // indent lays out valid JSON anew. Names and values stay as they are written: a number may have more
 // digits than JavaScript keeps.
+/** @param {string} text */
 function indent(text) {
   let out = '';
   let level = 0;

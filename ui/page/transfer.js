@@ -3,6 +3,7 @@ import { html, useLayoutEffect, useRef, useState } from 'preact';
 import { Dialog } from './dialogs.js';
 import { keyCount } from './text.js';
 
+/** @param {string} text */
 function parse(text) {
   try {
     return JSON.parse(text);
@@ -11,22 +12,26 @@ function parse(text) {
   }
 }
 
-const same = (a, b) => a.length === b.length && a.every((byte, i) => byte === b[i]);
+/** @param {Content} a @param {Content} b */
+const same = ({ bytes: a }, { bytes: b }) => a && a.length === b?.length && a.every((byte, i) => byte === b[i]);
+/** @type {<T extends {key: string}>(all: T[]) => Map<string, T>} */
 const byKey = (all) => new Map(all.map((one) => [one.key, one]));
 
 // changesOf returns the items that differ from the nodes on the server. Each has the prevIndex of
 // the node that it replaces, or 0. Of two items with the same key, the last one counts.
+/** @type {(items: Item[], nodes: (KeyNode & Content)[]) => Write[]} */
 function changesOf(items, nodes) {
   const there = byKey(nodes);
   return [...byKey(items).values()].flatMap((item) => {
     const old = there.get(item.key);
     if (old?.dir && !item.dir) throw new Error(`${item.key} is a directory, so it takes no value.`);
-    if (old && (item.dir || same(old.bytes, item.bytes))) return [];
+    if (old && (item.dir || same(old, item))) return [];
     return [{ ...item, prevIndex: old?.modifiedIndex ?? 0 }];
   });
 }
 
 // planOf works out what the form asks for: an import if it has a file, else a copy.
+/** @type {(api: Api, dir: string, fields: {to: string, file?: File}) => Promise<Plan>} */
 async function planOf({ names, loadBulk }, dir, fields) {
   const bulk = await loadBulk();
   const to = fields.file ? dir : bulk.directory(fields.to);
@@ -39,20 +44,23 @@ async function planOf({ names, loadBulk }, dir, fields) {
   return { changes: changesOf(items, await bulk.existing(to, items)), note };
 }
 
+/** @param {number} count */
 const wereWritten = (count) => `${keyCount(count)} ${count === 1 ? 'was' : 'were'} written.`;
 
 // Transfer first shows what would change, and then writes it. Closing the dialog stops the writes.
 // report gets a sentence about what was written.
+/** @param {{api: Api, kind: string, name: string, close(): void, report(note: string): void}} props */
 export function Transfer({ api, kind, name, close, report }) {
-  const [plan, setPlan] = useState(null);
+  const [plan, setPlan] = useState(/** @type {Plan | null} */ (null));
   const [progress, setProgress] = useState(0);
   const closed = useRef(false);
   useLayoutEffect(() => () => { closed.current = true; }, []);
 
-  async function write() {
+  /** @param {Plan} plan */
+  async function write({ changes }) {
     let count = 0;
     try {
-      for await (const { written, stale } of (await api.loadBulk()).writeAll(plan.changes)) {
+      for await (const { written = 0, stale } of (await api.loadBulk()).writeAll(changes)) {
         if (stale) throw new Error(`${api.names.title(stale)} is not as the preview found it`);
         count += written;
         if (closed.current) return report(`Cancelled. ${wereWritten(count)}`);
@@ -70,7 +78,8 @@ export function Transfer({ api, kind, name, close, report }) {
   const title = api.names.title(name) || 'all keys';
   const count = plan?.changes.length;
   const action = !plan ? 'Show what would change' : count ? `Write ${keyCount(count)}` : 'Close';
-  const submit = plan ? write : async (fields) => setPlan(await planOf(api, name, fields));
+  /** @param {{to: string, file?: File}} fields */
+  const submit = async (fields) => (plan ? write(plan) : setPlan(await planOf(api, name, fields)));
   return html`
     <${Dialog} title=${`${kind === 'copy' ? 'Copy' : 'Import into'} ${title}`} action=${action}
       close=${close} submit=${submit}>
@@ -80,6 +89,7 @@ export function Transfer({ api, kind, name, close, report }) {
     <//>`;
 }
 
+/** @param {{title: string}} props */
 const Target = ({ title }) => html`
   <label>To <input name="to" defaultValue=${title.replace(/\/?$/, '-copy$&')} spellcheck="false"
     required autofocus /></label>`;
@@ -92,6 +102,7 @@ const Source = () => html`
 const maxNew = 1000; // new keys that a preview lists
 
 // listOf names every key that would be overwritten, and then the first new ones.
+/** @param {Names} names @param {Write[]} changes */
 function listOf(names, changes) {
   const added = changes.filter((change) => !change.prevIndex);
   const lines = [...changes.filter((change) => change.prevIndex), ...added.slice(0, maxNew)].map(
@@ -100,8 +111,10 @@ function listOf(names, changes) {
   return lines.join('\n');
 }
 
+/** @param {Plan & {names: Names}} props */
 function Preview({ names, changes, note }) {
   const [list] = useState(() => listOf(names, changes));
+  /** @type {Ref<HTMLElement | undefined>} */
   const box = useRef();
   useLayoutEffect(() => box.current?.focus(), []); // the field that had the focus is hidden now
   if (!list) return html`<p role="status">Nothing would change.</p>`;

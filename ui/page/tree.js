@@ -10,22 +10,28 @@ const partSize = 1000;
 // up with a busy server.
 export const drawDelay = 100;
 
+/** @param {string} key */
 const isHidden = (key) => base(key).startsWith('_');
 
 // Tree knows the directories that were loaded. It calls changed() after each change of rows(). roots
 // are the directories that are shown if the user may not read everything.
 export class Tree {
-  names = names;
+  /** @type {Names} */ names = names;
+  /** @type {Map<string, Dir>} */ dirs = new Map();
+  /** @type {Map<string, Promise<void>>} */ loading = new Map();
+  /** @type {Set<string>} */ unsaved = new Set();
+  /** @type {Row[] | null} */ listed = null;
+  /** @type {number | null} */ timer = null;
+  /** @type {boolean | undefined} */ hidden = false;
+  index = 0; // of the store: what is shown is at least that new
+  begun = false;
+  fresh = false; // it was read since the last watch began; only v3 needs to know
   empty = 'There are no keys.';
 
+  /** @param {string[]} roots @param {() => void} changed */
   constructor(roots, changed) {
     this.roots = roots;
     this.told = changed;
-    this.dirs = new Map(); // key → {nodes, next, open}
-    this.loading = new Map(); // key → the promise of load
-    this.index = 0; // of the store: what is shown is at least that new
-    this.hidden = false;
-    this.unsaved = new Set(); // keys
   }
 
   changed() {
@@ -42,6 +48,7 @@ export class Tree {
   }
 
   // mark remembers whether a key has text that is not saved.
+  /** @param {string} key @param {boolean} unsaved */
   mark(key, unsaved) {
     if (unsaved === this.unsaved.has(key)) return;
     this.unsaved[unsaved ? 'add' : 'delete'](key);
@@ -56,6 +63,7 @@ export class Tree {
   }
 
   // begin loads what is shown first, with the place that the address says, and has it drawn at once.
+  /** @param {string} [key] */
   async begin(key) {
     await this.openTop();
     if (key && key !== this.names.top) await this.reveal(key).catch(() => {}); // who shows the key says what is wrong
@@ -72,22 +80,25 @@ export class Tree {
   }
 
   // load reads a directory, or more of it, and nothing of a key that is none. Whoever asks for one that is being read waits for that.
+  /** @param {string} key */
   load(key, more = false) {
-    if (!this.loading.has(key)) this.loading.set(key, this.read(key, more).finally(() => this.loading.delete(key)));
-    return this.loading.get(key);
+    const reading = this.loading.get(key) ?? this.read(key, more).finally(() => this.loading.delete(key));
+    this.loading.set(key, reading);
+    return reading;
   }
 
+  /** @param {string} key @param {boolean} more */
   async read(key, more) {
-    const old = this.dirs.get(key);
-    const query = { after: more ? old.next : '', limit: partSize, hidden: this.hidden };
-    const part = await list(key, query);
+    const old = more ? this.dirs.get(key) : undefined;
+    const part = await list(key, { after: old?.next, limit: partSize, hidden: this.hidden });
     if (!part.dir) return;
-    const nodes = more ? old.nodes.concat(part.nodes) : part.nodes;
+    const nodes = old ? old.nodes.concat(part.nodes) : part.nodes;
     this.dirs.set(key, { nodes, next: part.next, open: true });
     this.index = this.index ? Math.min(this.index, part.index) : part.index;
     this.changed();
   }
 
+  /** @param {string} key */
   async toggle(key) {
     const dir = this.dirs.get(key);
     if (!dir) return this.load(key);
@@ -96,6 +107,7 @@ export class Tree {
   }
 
   // reveal opens the directories above a key, as far as the user may, and the key if it is one.
+  /** @param {string} key */
   async reveal(key) {
     const { crumbs, isBelow } = this.names;
     for (const { key: dir } of crumbs(key).slice(0, -1)) {
@@ -104,8 +116,9 @@ export class Tree {
       if (!known) await this.load(dir);
       else known.open = true;
     }
-    if (this.find(key)?.dir && !this.dirs.get(key)) await this.load(key);
-    else if (this.dirs.get(key)) this.dirs.get(key).open = true;
+    const own = this.dirs.get(key);
+    if (own) own.open = true;
+    else if (this.find(key)?.dir) await this.load(key);
     this.changed();
   }
 
@@ -129,11 +142,12 @@ export class Tree {
     return this.listed;
   }
 
+  /** @param {string} key @param {number} level @param {Row[]} into */
   addRows(key, level, into) {
     const dir = this.dirs.get(key);
     if (!dir?.open) return;
     dir.nodes.forEach((node, i) => {
-      const own = node.dir && this.dirs.get(node.key);
+      const own = node.dir ? this.dirs.get(node.key) : undefined;
       const size = dir.next ? -1 : dir.nodes.length;
       into.push({ node, level, position: i + 1, size, open: own?.open, count: this.countOf(node, own) });
       if (own) this.addRows(node.key, level + 1, into);
@@ -141,13 +155,15 @@ export class Tree {
     if (dir.next) into.push({ more: key, level });
   }
 
+  /** @param {Entry} node @param {Dir} [own] */
   countOf(node, own) {
     return own && !own.next ? own.nodes.length : node.count;
   }
 
   // apply takes an event. Directories that were not opened only change their counts.
+  /** @param {Told} event */
   apply(event) {
-    this.index = Math.max(this.index, event.index || event.node.modifiedIndex);
+    this.index = Math.max(this.index, event.index || event.node?.modifiedIndex || 0);
     if (!event.node || event.action === 'bookmark') return;
     const { key, dir, modifiedIndex, expiration } = event.node;
     if (isHidden(key) && !this.hidden) return;
@@ -156,6 +172,7 @@ export class Tree {
     this.changedSoon();
   }
 
+  /** @param {string} key */
   drop(key) {
     const above = this.dirs.get(parent(key));
     if (above && !above.fixed) above.nodes = above.nodes.filter((n) => n.key !== key);
@@ -163,6 +180,7 @@ export class Tree {
     for (const dir of this.dirs.keys()) if (dir === key || dir.startsWith(key + '/')) this.dirs.delete(dir);
   }
 
+  /** @param {Entry} node @param {boolean} isNew */
   put(node, isNew) {
     const dir = parent(node.key);
     const above = this.dirs.get(dir);
@@ -180,6 +198,7 @@ export class Tree {
   }
 
   // count keeps the number beside a closed directory right, or takes it away where it cannot be known.
+  /** @param {string} key @param {number} by */
   count(key, by) {
     const dir = this.find(parent(key));
     if (dir) {
@@ -195,6 +214,7 @@ export class Tree {
     }
   }
 
+  /** @param {string} key */
   find(key) {
     return this.dirs.get(this.names.parent(key))?.nodes.find((n) => n.key === key);
   }

@@ -5,10 +5,13 @@ const minHeight = 800; // px that are filled with rows, so most screens need no 
 const beyond = 10; // rows that are drawn above and below what can be seen
 
 // idOf names a row for as long as it is shown, wherever it moves.
-const idOf = (row) => (row.more ? 'more:' + row.more : row.node.key);
+/** @param {Row} row */
+const idOf = (row) => (row.node ? row.node.key : 'more:' + row.more);
 
 // TreeView draws the rows that can be seen. Arrow keys move as in every tree, letters jump to a name.
-export function TreeView({ tree, selected, select, open }) {
+/** @param {{tree: Tree, shares: string[], selected?: string, select(key: string): void, open(key: string, more?: boolean): void}} props */
+export function TreeView({ tree, shares, selected, select, open }) {
+  /** @type {Ref<HTMLElement>} */
   const box = useRef();
   const [top, setTop] = useState(0);
   const [height, setHeight] = useState(minHeight);
@@ -36,6 +39,7 @@ export function TreeView({ tree, selected, select, open }) {
     for (const row of rows.slice(first, last)) if (row.more) open(row.more, true);
   }, [rows.length, first, last]);
 
+  /** @param {number} i */
   function moveTo(i) {
     i = Math.max(0, Math.min(i, rows.length - 1));
     if (!rows[i]) return;
@@ -46,15 +50,18 @@ export function TreeView({ tree, selected, select, open }) {
     if (under > el.scrollTop) el.scrollTop = under;
   }
 
+  /** @param {Row} row */
   function act(row) {
-    if (row.more) return;
+    if (!row.node) return;
     if (row.node.dir && row.node.key === selected) open(row.node.key);
     else select(row.node.key); // which opens a directory
   }
 
+  /** @param {KeyboardEvent} event */
   function pressed(event) {
     if (event.ctrlKey || event.metaKey || event.altKey) return;
     const row = rows[at];
+    /** @type {Record<string, number>} */
     const steps = { ArrowDown: 1, ArrowUp: -1, PageDown: 15, PageUp: -15, Home: -rows.length, End: rows.length };
     if (steps[event.key]) moveTo(at + steps[event.key]);
     else if (event.key === 'ArrowRight' && row?.node?.dir) row.open ? moveTo(at + 1) : open(row.node.key);
@@ -66,13 +73,16 @@ export function TreeView({ tree, selected, select, open }) {
   }
 
   // leave closes a directory, or goes to the one above.
+  /** @param {Row} row */
   function leave(row) {
-    if (row.open) return open(row.node.key);
-    const above = rows.findIndex((r) => r.node?.key === (row.more || names.parent(row.node.key)));
+    if (row.node && row.open) return open(row.node.key);
+    const above = rows.findIndex((r) => r.node?.key === (row.node ? names.parent(row.node.key) : row.more));
     if (above >= 0) moveTo(above);
   }
 
+  /** @param {string} letter */
   function jump(letter) {
+    /** @param {Row} row */
     const named = (row) => row.node && names.base(row.node.key).toLowerCase().startsWith(letter);
     const next = rows.findIndex((row, i) => i > at && named(row));
     const found = next >= 0 ? next : rows.findIndex(named);
@@ -85,16 +95,17 @@ export function TreeView({ tree, selected, select, open }) {
       <div role="presentation" style=${{ height: rows.length * rowHeight + 'px' }}>
         ${rows.slice(first, last).map((row, n) => html`
           <${Row} key=${idOf(row)} names=${names} row=${row} i=${first + n} active=${first + n === at} unsaved=${tree.unsaved.has(idOf(row))}
-            selected=${row.node?.key === selected} act=${() => { setActive(idOf(row)); act(row); }} />`)}
+            shared=${shares.includes(idOf(row))} selected=${row.node?.key === selected} act=${() => { setActive(idOf(row)); act(row); }} />`)}
       </div>
       ${tree.begun && rows.length === 0 && html`<p class="empty">${tree.empty}</p>`}
     </div>`;
 }
 
-function Row({ names, row, i, active, unsaved, selected, act }) {
+/** @param {{names: Names, row: Row, i: number, act(): void} & Record<'active' | 'unsaved' | 'shared' | 'selected', boolean>} props */
+function Row({ names, row, i, active, unsaved, shared, selected, act }) {
   const place = { top: i * rowHeight + 'px', paddingLeft: row.level * 16 - 8 + 'px' };
   const classes = 'row' + (active ? ' active' : '') + (selected ? ' selected' : '');
-  if (row.more) return html`<div class=${classes} role="treeitem" id=${'row' + i} aria-level=${row.level} style=${place}>…</div>`;
+  if (!row.node) return html`<div class=${classes} role="treeitem" id=${'row' + i} aria-level=${row.level} style=${place}>…</div>`;
   const { node } = row;
   return html`
     <div class=${classes} role="treeitem" id=${'row' + i} aria-level=${row.level} aria-selected=${selected}
@@ -104,5 +115,6 @@ function Row({ names, row, i, active, unsaved, selected, act }) {
       <bdi>${node.root ? names.title(node.key) : names.base(node.key)}</bdi>
       ${unsaved && html` <span role="img" aria-label="not saved" title="Not saved yet">●</span>`}
       ${node.dir && row.count !== undefined && html`<span class="count">${' ' + row.count}</span>`}
+      ${shared && html` <span class="tag">shared</span>`}
     </div>`;
 }

@@ -5,7 +5,8 @@ const unhide = () => { document.body.hidden = false; };
 
 // show has the page drawn: once, with its first keys. If they take long, the page is seen without
 // them. The views wait longer, because loading them would delay the keys further.
-export let show;
+/** @type {(value?: unknown) => void} */
+export let show = () => {};
 const shown = new Promise((resolve) => { show = resolve; })
   .then(unhide)
   .then(() => new Promise((drawn) => { requestAnimationFrame(() => setTimeout(drawn)); }));
@@ -13,7 +14,8 @@ document.body.hidden = true;
 setTimeout(unhide, 300);
 setTimeout(show, 1000);
 
-let loaded = null; // views.js
+/** @type {typeof import('./views.js') | null} */
+let loaded = null;
 
 async function loadViews() {
   await shown;
@@ -21,10 +23,11 @@ async function loadViews() {
 }
 
 // View shows one of views.js, and instead until they are there.
+/** @param {{of: keyof typeof import('./views.js'), instead?: object}} props */
 export function View({ of, instead, ...rest }) {
   const [views, setViews] = useState(loaded);
   useEffect(() => {
-    let timer;
+    let timer = 0;
     const load = () => loadViews().then(() => setViews(loaded), () => { timer = setTimeout(load, 2000); });
     load();
     return () => clearTimeout(timer);

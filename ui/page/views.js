@@ -6,3 +6,4 @@ export { NewKey, SignIn } from './dialogs.js';
 export { Header } from './header.js';
 export { Follow } from './live.js';
 export { Search } from './search.js';
+export { ListShares } from './shares.js';

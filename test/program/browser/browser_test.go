@@ -101,6 +101,25 @@ func putMany(t testing.TB, c *keys.Client, n int) {
 	writing.Wait()
 }
 
+// askAuth sends a request about the users of the v2 API, as root with the password "r".
+func askAuth(t *testing.T, endpoint, method, path, body string) {
+	t.Helper()
+	q, err := http.NewRequestWithContext(t.Context(), method, endpoint+"/v2/auth"+path, strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	q.Header.Set("Content-Type", "application/json")
+	q.SetBasicAuth("root", "r")
+	a, err := http.DefaultClient.Do(q)
+	if err != nil {
+		t.Fatal(err)
+	}
+	a.Body.Close()
+	if a.StatusCode >= 300 {
+		t.Fatalf("%s %s: %s", method, path, a.Status)
+	}
+}
+
 func TestRights(t *testing.T) {
 	t.Parallel()
 	s, c := start(t)
@@ -114,20 +133,7 @@ func TestRights(t *testing.T) {
 		{"PUT", "/enable", ""},
 		{"DELETE", "/roles/guest", ""},
 	} {
-		q, err := http.NewRequestWithContext(t.Context(), r.method, s.Endpoint+"/v2/auth"+r.path, strings.NewReader(r.body))
-		if err != nil {
-			t.Fatal(err)
-		}
-		q.Header.Set("Content-Type", "application/json")
-		q.SetBasicAuth("root", "r")
-		a, err := http.DefaultClient.Do(q)
-		if err != nil {
-			t.Fatal(err)
-		}
-		a.Body.Close()
-		if a.StatusCode >= 300 {
-			t.Fatalf("%s %s: %s", r.method, r.path, a.Status)
-		}
+		askAuth(t, s.Endpoint, r.method, r.path, r.body)
 	}
 	walk(t, "rights.js", s.Endpoint)
 }

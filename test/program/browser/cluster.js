@@ -1,13 +1,15 @@
 // The page of a follower tells which of the others is slow, and what to do.
 const assert = require('node:assert/strict');
-const { get, journey, picture, pictures } = require('./page.js');
+const { ask3, get, journey, picture, pictures } = require('./page.js');
 
 journey({ colorScheme: 'dark' }, async (page, url, slow) => {
   await page.getByRole('link', { name: /members|is slow/ }).first().click();
   await page.getByRole('row', { name: new RegExp(`^${slow} .* slow`) }).waitFor();
   await page.getByRole('alert').getByText(`${slow} is slow.`).waitFor();
-  await page.getByText(/Requests a second [\d.]+/).waitFor();
-  for (const end = Date.now() + 20000; pictures && Date.now() < end;) await get(url, '/a'); // so that there is something to plot
+  await page.getByText(/Requests a second [\d.]+/).first().waitFor();
+  for (const end = Date.now() + 20000; pictures && Date.now() < end;) { // so that there is something to plot
+    await Promise.all([get(url, '/a'), ask3(url, 'kv/range', { key: 'YQ==', serializable: true })]);
+  }
   await picture(page, 'ui-cluster');
 
   // Nobody fills a disk for this: the answer says that one is.
@@ -23,7 +25,7 @@ journey({ colorScheme: 'dark' }, async (page, url, slow) => {
   await page.unroute('**/cluster.json');
   await page.route('**/cluster.json', (route) => route.abort());
   const away = page.getByRole('alert').getByRole('listitem').filter({ hasText: 'This member does not answer.' });
-  const link = await away.getByRole('link', { name: 'What to do' }).getAttribute('href');
+  const link = await away.getByRole('link', { name: 'What to do' }).getAttribute('href') ?? '';
   assert.match(link, /^http:.*\/ui\/manual\/troubleshooting.md$/);
   assert.ok(!link.startsWith(url));
   await page.unroute('**/cluster.json');

@@ -4,6 +4,7 @@ const { journey, leave, put, put3 } = require('./page.js');
 
 journey({}, async (page, url) => {
   const tabs = page.getByRole('link', { name: /^v[23] keys$/ });
+  /** @param {string} name */
   const row = (name) => page.getByRole('treeitem', { name, exact: true });
   await page.getByText('There are no keys.').waitFor();
   assert.equal(await tabs.count(), 0);

@@ -4,9 +4,11 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { chromium } = require('playwright-core');
 
+/** @typedef {import('playwright-core').Page} Page */
+
 // browser is the first Chromium in PATH.
 function browser() {
-  for (const dir of process.env.PATH.split(':')) {
+  for (const dir of process.env.PATH?.split(':') ?? []) {
     for (const name of ['chromium', 'chromium-browser', 'google-chrome']) {
       if (fs.existsSync(path.join(dir, name))) return path.join(dir, name);
     }
@@ -15,16 +17,21 @@ function browser() {
 }
 
 function launch() {
-  return chromium.launch({ executablePath: browser(), args: process.getuid() === 0 ? ['--no-sandbox'] : [] });
+  return chromium.launch({ executablePath: browser(), args: process.getuid?.() === 0 ? ['--no-sandbox'] : [] });
 }
 
 // journey opens the page at the URL that the test has given, goes through it, and then looks at what the page has done on the
 // way: no mistake in the console, nothing that the policy forbids, no request to another host.
+/**
+ * @param {import('playwright-core').BrowserContextOptions} options
+ * @param {(page: Page, url: string, ...more: string[]) => Promise<void>} walk
+ */
 async function journey(options, walk) {
   const [url, ...more] = process.argv.slice(2);
   const chrome = await launch();
   const page = await chrome.newPage({ viewport: { width: 1100, height: 700 }, ...options });
   page.setDefaultTimeout(20000);
+  /** @type {unknown[]} */
   const wrong = [];
   // The console names each answer that is a refusal; those are the page's to handle.
   page.on('console', (m) => m.type() === 'error' && !m.text().startsWith('Failed to load resource') && wrong.push(m.text()));
@@ -44,16 +51,19 @@ async function journey(options, walk) {
 
 // leave closes the page, so that the next address loads it anew. It stays on the same origin:
 // Chromium may fetch the page's icon from the next document, and about:blank is not allowed to.
+/** @param {Page} page @param {string} url */
 const leave = (page, url) => page.goto(url + '/ui/manual/');
 
 const pictures = process.env.PANDO_TEST_PICTURES; // the directory for them, if somebody wants any (make pictures)
 
 // picture keeps what the page looks like now.
+/** @param {Page} page @param {string} name */
 async function picture(page, name) {
   if (pictures) await page.screenshot({ path: path.join(pictures, name + '.png'), animations: 'disabled', caret: 'initial' });
 }
 
 // downloaded clicks a button, and returns the bytes of the file that the page hands over.
+/** @param {Page} page @param {string} button */
 async function downloaded(page, button) {
   const file = page.waitForEvent('download');
   await page.getByRole('button', { name: button }).click();
@@ -62,8 +72,10 @@ async function downloaded(page, button) {
 
 // hold keeps the page's next request to a URL from the server. It runs start(), which causes that
 // request, and then meanwhile(), before it lets the request go on.
+/** @type {(page: Page, pattern: string | RegExp, start: () => unknown, meanwhile: () => unknown) => Promise<void>} */
 async function hold(page, pattern, start, meanwhile) {
-  let arrived;
+  /** @type {(route: import('playwright-core').Route) => void} */
+  let arrived = () => {};
   const held = new Promise((resolve) => { arrived = resolve; });
   await page.route(pattern, arrived, { times: 1 });
   await start();
@@ -73,6 +85,7 @@ async function hold(page, pattern, start, meanwhile) {
 }
 
 // mistype tries to sign in as root with a wrong password, and gives up. Bob is signed in.
+/** @param {Page} page */
 async function mistype(page) {
   await page.getByRole('button', { name: 'bob' }).click();
   await page.getByLabel('Name', { exact: true }).fill('root');
@@ -83,42 +96,62 @@ async function mistype(page) {
 }
 
 // put writes a key as another client would.
+/** @param {string} url @param {string} key @param {Record<string, string>} fields */
 async function put(url, key, fields) {
   const response = await fetch(`${url}/v2/keys${key}`, { method: 'PUT', body: new URLSearchParams(fields) });
   assert.ok(response.ok, `PUT ${key}: ${response.status}`);
   return (await response.json()).node;
 }
 
+/** @param {string} url @param {string} key */
 async function get(url, key, query = '') {
   return (await (await fetch(`${url}/v2/keys${key}${query}`)).json()).node;
 }
 
 // ask3 asks the v3 API, in JSON; token is for one with users.
+/** @param {string} url @param {string} path @param {object} body @param {string} [token] */
 async function ask3(url, path, body, token) {
+  /** @type {RequestInit} */
   const options = { method: 'POST', body: JSON.stringify(body), headers: token ? { Authorization: token } : {} };
   const response = await fetch(`${url}/v3/${path}`, options);
   assert.ok(response.ok, `${path}: ${response.status}`);
   return response.json();
 }
 
+/** @param {string} url @param {string} key @param {string} value @param {number} [lease] */
 const put3 = (url, key, value, lease) => ask3(url, 'kv/put', { key: btoa(key), value: btoa(value), lease });
 
+/** @param {string} url @param {string} key @param {string} [token] */
 async function get3(url, key, token) {
   const { kvs } = await ask3(url, 'kv/range', { key: btoa(key) }, token);
   return kvs && { ...kvs[0], text: atob(kvs[0].value ?? '') };
 }
 
 // watchers waits until the server has so many waiting watches.
+/** @param {string} url @param {number} count */
 async function watchers(url, count) {
   let text = '';
   for (const end = Date.now() + 20000; Date.now() < end; await new Promise((resolve) => setTimeout(resolve, 50))) {
-    text = /^pando_watchers .*$/m.exec(await (await fetch(url + '/metrics')).text())[0];
+    text = /^pando_watchers .*$/m.exec(await (await fetch(url + '/metrics')).text())?.[0] ?? '';
     if (text === `pando_watchers ${count}`) return;
   }
   assert.fail(`${text}, not ${count}`);
 }
 
+// fact waits until a group of the overview has a value under a name.
+/** @type {(page: Page, group: string, name: string, value: RegExp) => Promise<void>} */
+const fact = (page, group, name, value) => (
+  page.getByRole('group', { name: group }).locator(`dt:text-is("${name}") + dd`).filter({ hasText: value }).waitFor());
+
+// until does something again and again, until the page shows an element.
+/** @param {import('playwright-core').Locator} element @param {() => Promise<unknown>} action */
+async function until(element, action) {
+  let waiting = true;
+  const shown = element.waitFor().finally(() => { waiting = false; });
+  await Promise.all([shown, (async () => { while (waiting) await action(); })()]);
+}
+
 module.exports = {
-  launch, journey, leave, picture, pictures, downloaded, hold, mistype,
+  launch, journey, leave, picture, pictures, downloaded, hold, mistype, fact, until,
   put, get, ask3, put3, get3, watchers,
 };

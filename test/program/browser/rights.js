@@ -2,7 +2,7 @@
 const assert = require('node:assert/strict');
 const { downloaded, journey, mistype } = require('./page.js');
 
-journey({ viewport: { width: 375, height: 667 }, isMobile: true, hasTouch: true }, async (page, url) => {
+journey({ viewport: { width: 375, height: 667 }, isMobile: true, hasTouch: true }, async (page) => {
   const dialog = page.getByRole('dialog');
   await dialog.getByText('This server wants to know who you are').waitFor();
   await dialog.getByLabel('Name').fill('bob');

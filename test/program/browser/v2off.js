@@ -1,12 +1,16 @@
 // Where the v2 API is off, the page begins with v3's login and offers no v2 keys.
 const assert = require('node:assert/strict');
-const { journey } = require('./page.js');
+const { fact, journey } = require('./page.js');
 
-journey({}, async (page) => {
+journey({}, async (page, url) => {
   const dialog = page.getByRole('dialog');
   await dialog.getByLabel('Name').fill('root');
   await dialog.getByLabel('Password').fill('r');
   await dialog.getByRole('button', { name: 'Sign in' }).click();
   await page.getByRole('treeitem', { name: 'greeting', exact: true }).waitFor();
   assert.equal(await page.getByRole('link', { name: 'v2 keys' }).count(), 0);
+
+  await page.goto(url + '/ui/#cluster');
+  await fact(page, 'v3 API', 'Keys', /^1$/);
+  assert.equal(await page.getByRole('group', { name: 'v2 API' }).count(), 0);
 });

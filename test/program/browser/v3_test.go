@@ -42,6 +42,14 @@ func ask3(t *testing.T, endpoint, path string, request any) {
 	}
 }
 
+// enablePasswords3 gives the v3 API a user root with the password "r".
+func enablePasswords3(t *testing.T, endpoint string) {
+	t.Helper()
+	ask3(t, endpoint, "auth/user/add", map[string]any{"name": "root", "password": "r"})
+	ask3(t, endpoint, "auth/user/grant", map[string]any{"user": "root", "role": "root"})
+	ask3(t, endpoint, "auth/enable", map[string]any{})
+}
+
 func TestV3(t *testing.T) {
 	t.Parallel()
 	s, c := start(t, "--quota-backend-bytes=1048576", "--auto-compaction-retention=0")
@@ -76,9 +84,7 @@ func TestV2Off(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{Args: []string{"--enable-v2=false"}})
 	put3(t, s.Endpoint, 0, "greeting", "hello")
-	ask3(t, s.Endpoint, "auth/user/add", map[string]any{"name": "root", "password": "r"})
-	ask3(t, s.Endpoint, "auth/user/grant", map[string]any{"user": "root", "role": "root"})
-	ask3(t, s.Endpoint, "auth/enable", map[string]any{})
+	enablePasswords3(t, s.Endpoint)
 	walk(t, "v2off.js", s.Endpoint)
 }
 

@@ -4,6 +4,7 @@ const { ask3, get3, journey, mistype } = require('./page.js');
 
 journey({}, async (page, url) => {
   const dialog = page.getByRole('dialog');
+  /** @param {string} password */
   const signIn = async (password) => {
     await dialog.getByLabel('Name').fill('bob');
     await dialog.getByLabel('Password').fill(password);
@@ -20,6 +21,7 @@ journey({}, async (page, url) => {
 
   // A key that he may only read.
   const value = page.getByLabel('Value', { exact: true });
+  /** @param {string} text */
   const shows = (text) => page.waitForFunction((wanted) => document.querySelector('textarea')?.value === wanted, text);
   const save = () => page.getByRole('button', { name: 'Save' }).click();
   await page.getByRole('treeitem', { name: 'x', exact: true }).click();

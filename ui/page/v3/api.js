@@ -1,15 +1,17 @@
 // What the page asks of the v3 API, in JSON. It has the functions of ../api.js, so that the same views show both.
-import { ApiError, codes, lines } from '../api.js';
+import { ApiError, basic, codes, lines, shares as sharesFor } from '../api.js';
 import { dirOf, end, fromText, isDir, prefixOf, textOf, title } from './names.js';
 
 export { codes };
 export const word = 'revision'; // what a change is counted by
 export const newKeyHelp = 'In seconds. The key gets a lease of its own, which nobody renews.';
 
+/** @type {Api['session']} */
 export const session = { user: '', roots: [] };
 
 // A token stays in this page's memory, and so do the rights of who has it.
 let token = '';
+let login = ''; // for the list of shares, which takes no token
 
 // strange are the refusals of those whom the server does not know, which it calls bad requests.
 const strange = /user name is empty|authentication failed|invalid auth token|revision of auth store is old/;
@@ -25,12 +27,16 @@ class Refusal extends ApiError {
   }
 }
 
+/** @type {(status: number, answer: {message?: string, error?: string}, code?: number) => Refusal} */
 const refusal = (status, { message = '', error = message }, code = 0) => (
-  new Refusal(status, { message: error.replace(/^etcdserver: /, ''), errorCode: code }));
+  new Refusal(status, { message: error, errorCode: code }));
 
+/** @param {string} path @param {string} body @param {AbortSignal} [signal] */
 async function post(path, body, signal) {
+  /** @type {Record<string, string>} */
   const headers = { 'Content-Type': 'application/json' };
   if (token && path !== 'auth/authenticate') headers.Authorization = token;
+  /** @type {RequestInit} */
   const options = { method: 'POST', headers, body, signal, credentials: 'omit', cache: 'no-store' };
   const response = await fetch('/v3/' + path, options);
   if (response.ok) return response;
@@ -42,6 +48,7 @@ async function post(path, body, signal) {
   throw refusal(response.status, answer);
 }
 
+/** @param {string} path @param {object} body */
 export const ask = async (path, body) => (await post(path, JSON.stringify(body))).json();
 
 const tokenUse = 2 * 60 * 1000; // ms; the server forgets a token that nobody uses for five minutes
@@ -51,32 +58,39 @@ setInterval(() => {
   if (token && !document.hidden) one('\0', { count_only: true }).catch(() => {});
 }, tokenUse);
 
+/** @type {Api['signIn']} */
 export async function signIn(name, password) {
-  const previous = token;
+  const previous = [token, login];
   token = name ? (await ask('auth/authenticate', { name, password })).token : '';
-  return () => { token = previous; };
+  login = basic(name, password);
+  return () => { [token, login] = previous; };
 }
 
 // range reads keys from one on, up to the end of a prefix. Its answer says how many there are, whatever limit is.
+/** @type {(prefix: string, options?: Query & {from?: string}) => Promise<RangeAnswer>} */
 export function range(prefix, { from = prefix, ...options } = {}) {
   return ask('kv/range', { key: btoa(from || '\0'), range_end: btoa(end(prefix)), ...options });
 }
 
+/** @type {(key: string, options?: Query) => Promise<RangeAnswer>} */
 const one = (key, options) => ask('kv/range', { key: btoa(key), ...options });
 
 // nodeOf gives a key the form that the page's views know.
+/** @type {(kv: KeyValue) => KeyNode} */
 export function nodeOf({ key, value = '', mod_revision: modified, create_revision: created, lease }) {
   return { key: atob(key), value64: value, modifiedIndex: Number(modified), createdIndex: Number(created), lease };
 }
 
+/** @type {Api['decode']} */
 export function decode(node) {
-  const bytes = Uint8Array.from(atob(node.value64), (c) => c.charCodeAt(0));
+  const bytes = Uint8Array.from(atob(node.value64 ?? ''), (c) => c.charCodeAt(0));
   return { ...node, bytes, text: textOf(bytes) };
 }
 
 const missing = () => refusal(404, { message: 'there is no such key' }, codes.notFound);
 
 // look tells what a name is. at is the directory that somebody means who enters its name without a slash.
+/** @type {Api['look']} */
 export async function look(name) {
   if (isDir(name)) return { dir: true };
   if ((await one(name, { count_only: true })).count) return { size: 0 };
@@ -85,16 +99,17 @@ export async function look(name) {
   throw missing();
 }
 
+/** @type {Api['read']} */
 export async function read(key) {
   const { kvs } = await one(key);
   if (!kvs) throw missing();
   return decode(nodeOf(kvs[0]));
 }
 
-// loadBulk loads the requests of export, copy and import.
-export const loadBulk = () => import('./bulk.js');
+export const shares = () => sharesFor(login);
 
 // base64 encodes a value, text or bytes.
+/** @param {string | Uint8Array} value */
 export function base64(value) {
   const bytes = typeof value === 'string' ? new TextEncoder().encode(value) : value;
   let all = '';
@@ -103,6 +118,7 @@ export function base64(value) {
 }
 
 // change does something to a key if it is as it was at an index, or is not there for 0. It returns what the key is then.
+/** @param {string} key @param {number | undefined} index @param {object} operation */
 async function change(key, index, operation) {
   const k = btoa(key);
   const condition = index ? { target: 'MOD', mod_revision: index } : { target: 'CREATE', create_revision: 0 };
@@ -117,6 +133,7 @@ async function change(key, index, operation) {
 }
 
 // write stores a value, text or bytes. A key that is there keeps its lease. A new one with a ttl (in seconds) gets its own.
+/** @type {Api['write']} */
 export async function write(key, value, { prevIndex = 0 }, ttl) {
   const put = { key: btoa(key), value: base64(value) };
   if (prevIndex) return change(key, prevIndex, { request_put: { ...put, ignore_lease: true } });
@@ -129,6 +146,7 @@ export async function write(key, value, { prevIndex = 0 }, ttl) {
   }
 }
 
+/** @type {Api['remove']} */
 export async function remove({ key, modifiedIndex }) {
   await change(key, modifiedIndex, { request_delete_range: { key: btoa(key) } });
 }
@@ -141,28 +159,30 @@ const maxInside = 50; // keys of a directory
 
 // history returns earlier versions of a key, as far back as the server has them, oldest first. Of a directory it returns how its
 // keys came to be as they are, if they are few: the server knows no order in time.
+/** @type {Api['history']} */
 export async function history(key, dir) {
   if (dir) {
     const { count } = await range(prefixOf(key), { count_only: true });
-    if (count > maxInside) return [];
+    if (Number(count) > maxInside) return [];
     const { kvs = [] } = await range(prefixOf(key), { limit: maxInside });
     return kvs.map((kv) => eventOf({ kv })).sort((a, b) => a.node.modifiedIndex - b.node.modifiedIndex);
   }
   const versions = [];
   for (let revision = 0; versions.length < maxPast;) {
     const { kvs } = await one(key, { revision }).catch((error) => {
-      if (/compacted/.test(error.message)) return {};
+      if (/compacted/.test(error.message)) return { kvs: undefined };
       throw error;
     });
     if (!kvs) break;
     versions.unshift(eventOf({ kv: kvs[0] }));
-    revision = kvs[0].mod_revision - 1;
+    revision = Number(kvs[0].mod_revision) - 1;
     if (kvs[0].version === '1') break;
   }
   return versions;
 }
 
 // suggest returns how the text of a key may go on.
+/** @type {Api['suggest']} */
 export async function suggest(text) {
   const start = fromText(text);
   const { nodes } = await list(start.replace(/[^/]*$/, ''), start, 20);
@@ -174,36 +194,44 @@ const maxRequests = 20; // that one part of a directory may take
 // list returns what is directly in a directory: its keys, and the directories in it, each with the number of keys below. from is
 // the key to begin with, and next that of the following part, "" behind the last. What is inside the directories is passed over, as
 // far as it does not come with their names, so a part is a few requests however many keys there are.
+/** @param {string} prefix */
 export async function list(prefix, from = prefix, most = 1000) {
+  /** @type {Entry[]} */
   const nodes = [];
-  let revision, rest, last; // last: the directory whose keys the answer before has not told to the end
-  for (let requests = 0, limit = 100; requests < maxRequests && nodes.length < most; requests++) {
+  /** @type {Entry | null} */
+  let last = null; // the directory whose keys the answer before has not told to the end
+  let revision;
+  for (let requests = 0, limit = 100, rest = 0; requests < maxRequests && nodes.length < most; requests++) {
     const { header, kvs = [], count = 0, more } = await range(prefix, { from, limit, revision, keys_only: true });
     revision ??= header.revision; // so that the counts belong together
-    if (last) last.count += rest - count;
+    if (last?.count) last.count += rest - Number(count);
     const before = nodes.length;
     for (const kv of kvs) addTo(nodes, prefix, nodeOf(kv), Number(revision));
     from = '';
     if (!more) break;
-    last = nodes.at(-1).dir ? nodes.at(-1) : null;
-    from = last ? end(prefixOf(last.key)) : nodes.at(-1).key + '\0';
-    rest = count - kvs.length;
+    const tail = nodes[nodes.length - 1];
+    last = tail.dir ? tail : null;
+    from = last ? end(prefixOf(last.key)) : tail.key + '\0';
+    rest = Number(count) - kvs.length;
     limit = Math.min(1000, Math.max(20, 10 * (nodes.length - before)));
   }
   if (from && last) last.count = undefined; // nobody has said how many more it has
   return { nodes, next: from, index: Number(revision) };
 }
 
+/** @param {Entry[]} nodes @param {string} prefix @param {KeyNode} node @param {number} revision */
 function addTo(nodes, prefix, node, revision) {
   const slash = node.key.indexOf('/', prefix.length) + 1;
   const key = slash ? dirOf(node.key.slice(0, slash)) : node.key;
-  if (nodes.at(-1)?.key === key) nodes.at(-1).count++;
+  const tail = nodes.at(-1);
+  if (tail?.count && tail.key === key) tail.count++;
   else nodes.push(slash ? { key, dir: true, count: 1, revision } : { key, modifiedIndex: node.modifiedIndex });
 }
 
 const walked = 5000; // keys in one answer
 
 // find yields the keys of a directory whose names contain a text, a part at a time: the server looks for no names, so it tells all.
+/** @type {Api['find']} */
 export async function* find(dir, text) {
   const prefix = prefixOf(dir);
   const wanted = text.toLowerCase();
@@ -211,11 +239,12 @@ export async function* find(dir, text) {
     const part = await range(prefix, { from, limit: walked, keys_only: true });
     const nodes = (part.kvs ?? []).map(nodeOf);
     yield nodes.filter((node) => title(node.key).toLowerCase().includes(wanted));
-    more = part.more && nodes.length > 0;
-    if (more) from = nodes.at(-1).key + '\0';
+    more = !!part.more && nodes.length > 0;
+    if (more) from = nodes[nodes.length - 1].key + '\0';
   }
 }
 
+/** @type {(event: {type?: string, kv: KeyValue}) => Change} */
 function eventOf({ type, kv }) {
   const action = type === 'DELETE' ? 'delete' : kv.version === '1' ? 'create' : 'set';
   return { action, node: nodeOf(kv) };
@@ -223,6 +252,7 @@ function eventOf({ type, kv }) {
 
 // watch yields each change from a revision on, and calls begun() when the server has taken the request. index is set where the watch
 // can go on after it was broken off. With several directories it cannot, for one may be ahead of another.
+/** @type {Api['watch']} */
 export async function* watch({ tree, signal, begun }) {
   const prefixes = tree.roots.length ? tree.roots.map(prefixOf) : [''];
   const alone = prefixes.length === 1;

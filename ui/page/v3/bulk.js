@@ -9,21 +9,26 @@ const batchSize = 128; // keys in one transaction: the default of --max-txn-ops
 const batchBytes = 512 << 10; // a third of the default of --max-request-bytes
 
 // readAll returns all keys with a prefix, as they were at the revision of the first answer.
+/** @param {string} prefix */
 async function readAll(prefix) {
   const { header, kvs = [], count = 0 } = await range(prefix, { limit: pageSize });
-  while (kvs.length < count) {
-    const from = atob(kvs.at(-1).key) + '\0';
-    kvs.push(...(await range(prefix, { from, limit: pageSize, revision: header.revision })).kvs);
+  while (kvs.length < Number(count)) {
+    const from = atob(kvs[kvs.length - 1].key) + '\0';
+    const page = await range(prefix, { from, limit: pageSize, revision: header.revision });
+    if (!page.kvs) throw new Error('The server has sent fewer keys than it has counted.');
+    kvs.push(...page.kvs);
   }
   return { header, kvs };
 }
 
 // etcdctlJSON writes integers without the gateway's quotes. They stay text on the way, because
 // IDs have more digits than JavaScript keeps.
+/** @param {object} message */
 const etcdctlJSON = (message) => (
   JSON.stringify(message).replace(/"(?!key"|value")(\w+)":"(-?\d+)"/g, '"$1":$2'));
 
 // exportOf returns what `etcdctl get --prefix -w json` writes, with the prefix as one more field.
+/** @type {Bulk['exportOf']} */
 export async function exportOf(dir) {
   const { header, kvs } = await readAll(prefixOf(dir));
   const blob = new Blob([
@@ -34,14 +39,17 @@ export async function exportOf(dir) {
   return { blob, note: `Exported ${keyCount(kvs.length)} at revision ${header.revision}.` };
 }
 
+/** @type {Rename} */
 export const directory = (text) => dirOf(fromText(text).replace(/\/?$/, '/'));
 
+/** @param {KeyValue} kv */
 function itemOf(kv) {
   const node = nodeOf(kv);
-  return { ...node, bytes: bytesOf(atob(node.value64)) };
+  return { ...node, bytes: bytesOf(atob(kv.value ?? '')) };
 }
 
 // moved replaces the prefix of each item's key, and says what becomes of leases.
+/** @type {(items: Item[], from: string, to: string) => Items} */
 function moved(items, from, to) {
   const expiring = items.filter((item) => item.lease || item.ttl).length;
   const lost = expiring ? `The source has ${keyCount(expiring)} with a lease or a TTL. ` : '';
@@ -51,12 +59,14 @@ function moved(items, from, to) {
   };
 }
 
+/** @type {Bulk['fromDirectory']} */
 export async function fromDirectory(from, to) {
   const { kvs } = await readAll(prefixOf(from));
   return moved(kvs.map(itemOf), prefixOf(from), prefixOf(to));
 }
 
 // commonDirectory is the prefix of the deepest directory that has all items.
+/** @param {Item[]} items */
 function commonDirectory(items) {
   let prefix = items[0]?.key ?? '';
   for (const { key } of items) while (!key.startsWith(prefix)) prefix = prefix.slice(0, -1);
@@ -65,6 +75,7 @@ function commonDirectory(items) {
 
 // fromFile keeps the names of exported keys if they are all in the directory. Otherwise that
 // directory takes the place of the exported one.
+/** @type {Bulk['fromFile']} */
 export function fromFile(json, dir) {
   const to = prefixOf(dir);
   if (!isV3Export(json)) {
@@ -78,6 +89,7 @@ export function fromFile(json, dir) {
   return moved(items, common.startsWith(exported) ? exported : common, to);
 }
 
+/** @param {KeyValue} kv @param {number} i */
 function checkedItem(kv, i) {
   try {
     if (kv.key) return itemOf(kv);
@@ -86,11 +98,13 @@ function checkedItem(kv, i) {
 }
 
 // existing reads only the items' own directory: dir may be all keys.
+/** @type {Bulk['existing']} */
 export async function existing(dir, items) {
   return items.length ? (await readAll(commonDirectory(items))).kvs.map(itemOf) : [];
 }
 
 // writeAll writes a transaction at a time, and halves its size if the server has lower limits.
+/** @type {Bulk['writeAll']} */
 export async function* writeAll(changes) {
   for (let at = 0, most = batchSize; at < changes.length;) {
     const batch = fitting(changes.slice(at, at + most));
@@ -107,24 +121,27 @@ export async function* writeAll(changes) {
 }
 
 // fitting returns the first changes up to batchBytes, and at least one.
+/** @param {Write[]} changes */
 function fitting(changes) {
   let size = 0;
-  return changes.filter(({ key, bytes }, i) => {
+  return changes.filter(({ key, bytes = '' }, i) => {
     size += key.length + bytes.length;
     return i === 0 || size <= batchBytes;
   });
 }
 
 // commit writes all changes, or writes none and returns a key that is not at its prevIndex.
+/** @param {Write[]} changes */
 async function commit(changes) {
   const { succeeded, responses } = await ask('kv/txn', {
     compare: changes.map(({ key, prevIndex }) => (
       { key: btoa(key), target: 'MOD', result: 'EQUAL', mod_revision: prevIndex })),
-    success: changes.map(({ key, bytes, prevIndex }) => (
+    success: changes.map(({ key, bytes = '', prevIndex }) => (
       { request_put: { key: btoa(key), value: base64(bytes), ignore_lease: prevIndex > 0 } })),
     failure: changes.map(({ key }) => ({ request_range: { key: btoa(key), keys_only: true } })),
   });
   if (succeeded) return null;
+  /** @param {number} i */
   const revisionOf = (i) => Number(responses[i].response_range.kvs?.[0].mod_revision ?? 0);
-  return changes.find(({ prevIndex }, i) => revisionOf(i) !== prevIndex).key;
+  return changes.find(({ prevIndex }, i) => revisionOf(i) !== prevIndex)?.key;
 }

@@ -3,3 +3,5 @@ export * from './api.js';
 export * as names from './names.js';
 export { Tree } from './tree.js';
 export { Lease, RemoveAll } from './views.js';
+
+export const loadBulk = () => import('./bulk.js');

@@ -9,22 +9,30 @@ const all = '\u0100';
 export const home = '#v3';
 export const top = all;
 
+/** @type {Rename} */
 export const dirOf = (prefix) => prefix + all;
+/** @param {string} name */
 export const isDir = (name) => name.endsWith(all);
+/** @type {Rename} */
 export const prefixOf = (dir) => dir.slice(0, -1);
 
 // end is the first key behind all that begin with a prefix; a byte of 0 stands for the end of all keys.
+/** @type {Rename} */
 export function end(prefix) {
   const kept = prefix.replace(/\xff+$/, '');
   return kept ? kept.slice(0, -1) + String.fromCharCode(kept.charCodeAt(kept.length - 1) + 1) : '\0';
 }
 
+/** @type {Rename} */
 const above = (name) => (isDir(name) ? name.slice(0, -2) : name).replace(/[^/]*$/, '');
+/** @type {Rename} */
 export const parent = (name) => dirOf(above(name));
 
+/** @param {string} key */
 export const bytesOf = (key) => Uint8Array.from(key, (c) => c.charCodeAt(0));
 
 // textOf returns the text that bytes are, null if they are none.
+/** @param {Uint8Array} bytes */
 export function textOf(bytes) {
   try {
     const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
@@ -34,34 +42,53 @@ export function textOf(bytes) {
   }
 }
 
+/** @type {(key: string, odd: RegExp, mark: string) => string} */
 const escape = (key, odd, mark) => key.replace(odd, (c) => mark + c.charCodeAt(0).toString(16).padStart(2, '0'));
+/** @type {Rename} */
 const readable = (key) => textOf(bytesOf(key)) ?? escape(key, /[^ -~]/g, '\\x');
 
+/** @type {Rename} */
 export const title = (name) => readable(isDir(name) ? prefixOf(name) : name);
+/** @type {Rename} */
 export const base = (name) => readable((isDir(name) ? prefixOf(name) : name).slice(above(name).length)) || '(no name)';
 
 // An address has every unusual byte as %xx. That of a directory ends with a star.
+/** @type {Rename} */
 export const link = (name) => `#v3=${escape(isDir(name) ? prefixOf(name) : name, /[^\w./:@~-]/g, '%')}${isDir(name) ? '*' : ''}`;
+/** @type {Rename} */
 export const searchLink = (text) => '#v3-search=' + encodeURIComponent(text);
 
+/** @type {Rename} */
 const fromUTF8 = (text) => Array.from(new TextEncoder().encode(text), (b) => String.fromCharCode(b)).join('');
 
+/** @type {Names['place']} */
 export function place(hash) {
   if (hash.startsWith('#v3-search=')) return { search: unescape(hash.slice(11)) };
   if (!hash.startsWith('#v3=')) return {};
-  const [, text, star] = /^(.*?)(\*?)$/s.exec(hash.slice(4));
+  const star = hash.endsWith('*');
+  const text = hash.slice(4, star ? -1 : undefined);
   const key = fromUTF8(text).replace(/%([0-9a-f]{2})/gi, (_, code) => String.fromCharCode(parseInt(code, 16)));
   return key || star ? { key: star ? dirOf(key) : key } : {};
 }
 
+/** @type {Names['isPath']} */
 export const isPath = (text) => text.includes('/');
+/** @type {Rename} */
 export const fromText = (text) => fromUTF8(text);
+/** @type {Names['directories']} */
 export const directories = (text) => text.split(/[\s,]+/).filter(Boolean).map((p) => dirOf(fromUTF8(p.replace(/\/*\**$/, '/'))));
+/** @type {Rename} */
+export const ofShare = (path) => dirOf(fromUTF8(path + '/'));
+/** @type {Rename} */
 export const inside = (dir) => dir;
+/** @type {Names['isBelow']} */
 export const isBelow = (key, dir) => key !== '' && key.startsWith(prefixOf(dir));
+/** @type {Names['within']} */
 export const within = (key, dir) => readable(key.slice(prefixOf(dir).length)) || '(no name)';
+/** @type {Names['endsWith']} */
 export const endsWith = (key, ended) => key === ended;
 
+/** @type {Names['crumbs']} */
 export function crumbs(name) {
   const parts = [{ text: 'all keys: ', key: top }];
   const key = isDir(name) ? prefixOf(name) : name;

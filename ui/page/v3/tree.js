@@ -11,17 +11,18 @@ export class Tree extends Loaded {
   names = names;
   hidden = undefined; // v3 has no such keys
   empty = 'There are no v3 keys. Once there is one, etcd 2.3 does not start on this data directory any more.';
+  /** @type {Change[]} */
   recent = []; // events that a part on its way may not have in it
 
   // openTop opens "/" as well, which most keys begin with, and what is alone in its directory.
   async openTop() {
     await super.openTop();
-    const { nodes } = this.dirs.get(top);
+    const nodes = this.dirs.get(top)?.nodes ?? [];
     let next = nodes.find((node) => node.key === dirOf('/') || nodes.length === 1);
     for (let level = 0; level < 4 && next?.dir; level++) {
       if (!this.dirs.get(next.key)) await this.load(next.key);
-      const inside = this.dirs.get(next.key).nodes;
-      next = inside.length === 1 ? inside[0] : null;
+      const inside = this.dirs.get(next.key)?.nodes;
+      next = inside?.length === 1 ? inside[0] : undefined;
     }
     this.fresh = true;
   }
@@ -31,13 +32,14 @@ export class Tree extends Loaded {
     this.fresh = true;
   }
 
+  /** @param {string} key @param {boolean} more */
   async read(key, more) {
     if (!names.isDir(key)) return;
-    const old = this.dirs.get(key);
+    const old = more ? this.dirs.get(key) : undefined;
     const prefix = prefixOf(key);
-    const from = more ? old.next : prefix;
+    const from = old ? old.next : prefix;
     const part = await list(prefix, from);
-    const dir = { nodes: more ? old.nodes.concat(part.nodes) : part.nodes, next: part.next, open: true };
+    const dir = { nodes: old ? old.nodes.concat(part.nodes) : part.nodes, next: part.next, open: true };
     this.dirs.set(key, dir);
     this.index = this.index ? Math.min(this.index, part.index) : part.index;
     for (const event of this.recent) {
@@ -46,10 +48,12 @@ export class Tree extends Loaded {
     this.changed();
   }
 
+  /** @param {Entry} node */
   countOf(node) {
     return node.count;
   }
 
+  /** @param {Told} event */
   apply(event) {
     if (event.index) this.index = event.index;
     if (!event.node) return;
@@ -67,6 +71,7 @@ export class Tree extends Loaded {
   }
 
   // change applies an event to a directory above its key.
+  /** @param {Dir} dir @param {string} prefix @param {Change} event */
   change(dir, prefix, event) {
     const { key, modifiedIndex, createdIndex } = event.node;
     const slash = key.indexOf('/', prefix.length) + 1;
@@ -74,17 +79,19 @@ export class Tree extends Loaded {
     if (dir.next && name >= dir.next) return;
     const at = position(dir.nodes, name);
     const old = dir.nodes[at]?.key === name ? dir.nodes[at] : null;
-    if (old && modifiedIndex <= (old.revision ?? old.modifiedIndex)) return; // it was read after that
+    if (old && modifiedIndex <= (old.revision ?? old.modifiedIndex ?? 0)) return; // it was read after that
     const by = removed(event) ? -1 : createdIndex === modifiedIndex ? 1 : 0;
+    /** @type {Entry} */
     const node = slash ? { key: name, dir: true, revision: modifiedIndex - 1, ...old } : { key, modifiedIndex };
     if (slash) node.count = old ? old.count && old.count + by : by || undefined;
-    const gone = by < 0 && (!slash || !old || node.count <= 0);
+    const gone = by < 0 && (!slash || !old || (node.count ?? Infinity) <= 0);
     if (gone) this.dirs.delete(name);
     dir.nodes.splice(at, old ? 1 : 0, ...(gone ? [] : [node]));
   }
 }
 
 // position is where a name is among sorted nodes, or belongs.
+/** @param {Entry[]} nodes @param {string} name */
 function position(nodes, name) {
   let low = 0;
   let high = nodes.length;

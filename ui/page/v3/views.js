@@ -8,8 +8,9 @@ import { end, prefixOf, title } from './names.js';
 const often = 2000; // ms between two looks at a lease, which somebody else renews
 
 // Lease says how long a lease goes on.
+/** @param {{id: string}} props */
 export function Lease({ id }) {
-  const [left, setLeft] = useState(null);
+  const [left, setLeft] = useState(/** @type {{TTL?: number, grantedTTL?: number} | null} */ (null));
   useEffect(() => {
     const look = () => document.hidden || ask('lease/timetolive', { ID: id }).then(setLeft, () => setLeft(null));
     look();
@@ -24,15 +25,18 @@ export function Lease({ id }) {
 
 // RemoveAll removes all keys below a directory, once somebody has entered how many they are. Keys that came after they were counted
 // keep all in place.
+/** @param {{name: string, close(): void, done(): void}} props */
 export function RemoveAll({ name, close, done }) {
   const keys = { key: btoa(prefixOf(name)), range_end: btoa(end(prefixOf(name))) };
-  const [found, setFound] = useState(null);
+  const [found, setFound] = useState(/** @type {{count?: string, revision?: number, wrong?: string} | null} */ (null));
   const look = async () => {
     const { header, count = '0' } = await range(prefixOf(name), { count_only: true });
     setFound({ count, revision: Number(header.revision) });
   };
   useEffect(() => { look().catch((error) => setFound({ wrong: error.message })); }, []);
+  /** @param {Fields} fields */
   async function remove({ typed }) {
+    if (!found?.revision) throw new Error('The keys are not counted yet.');
     if (typed.replace(/[ ,.]/g, '') !== found.count) throw new Error(`Enter ${found.count} to remove them.`);
     const { succeeded } = await ask('kv/txn', {
       compare: [{ ...keys, target: 'CREATE', result: 'LESS', create_revision: found.revision + 1 }],

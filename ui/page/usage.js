@@ -1,0 +1,117 @@
+// What this member's APIs hold and are asked, from its metrics.
+import { html } from 'preact';
+import { nearlyFull } from './problems.js';
+import { brief, duration, size } from './text.js';
+
+// The histograms of the APIs' requests. Watches and locks are left out, because they wait for
+// others. So are probes and the page's own requests.
+const v2Requests = /^pando_http_request_duration_seconds_(count|sum)\{.*route="(keys|self)"/;
+const v3Requests = /^grpc_server_handling_seconds_(count|sum)\{.*grpc_service="etcdserverpb\..*grpc_type="unary"/;
+
+/** @typedef {(name: string) => number} Metric */
+
+/** @param {{now: Overview, looks: Sample[], names: Names, shares: string[]}} props */
+export function Usage({ now, looks, names, shares }) {
+  /** @type {Metric} */
+  const metric = (name) => looks.at(-1)?.metrics.get(name) ?? 0;
+  const self = now.members.find((m) => m.id === now.self);
+  const memory = looks.map((look) => look.metrics.get('process_resident_memory_bytes') ?? 0);
+  const snapshot = metric('pando_snapshot_size_bytes');
+  return html`
+    <h2>This member${self?.name && `: ${self.name}`}</h2>
+    <div class="usage">
+      ${now.v2 && html`<${Group} name="v2 API">
+        <${Requests} looks=${looks} histogram=${v2Requests} /><${V2} metric=${metric} /><//>`}
+      ${now.v3 && html`<${Group} name="v3 API">
+        <${Requests} looks=${looks} histogram=${v3Requests} /><${V3} metric=${metric} /><//>`}
+      <${Group} name="Server">
+        <${Plot} name="Memory" values=${memory} text=${size} />
+        <dl>
+          <dt>Last snapshot</dt><dd>${snapshot ? size(snapshot) : 'none since the start'}</dd>
+          <dt>Shared directories</dt><dd><${Shares} count=${now.shares} names=${names} shares=${shares} /></dd>
+        </dl>
+      <//>
+    </div>`;
+}
+
+/** @param {{name: string, children: unknown}} props */
+const Group = ({ name, children }) => html`<div role="group" aria-label=${name}><h3>${name}</h3>${children}</div>`;
+
+/** @param {{looks: Sample[], histogram: RegExp}} props */
+function Requests({ looks, histogram }) {
+  const totals = looks.map(({ at, metrics }) => {
+    /** @type {Record<string, number>} */
+    const total = { at, count: 0, sum: 0 };
+    for (const [name, value] of metrics) {
+      const part = histogram.exec(name)?.[1];
+      if (part) total[part] += value;
+    }
+    return total;
+  });
+  // Counters begin at 0 after a restart.
+  /** @param {string} part */
+  const growth = (part) => totals.slice(1).map((total, i) => Math.max(0, total[part] - totals[i][part]));
+  const [ms, counts, seconds] = ['at', 'count', 'sum'].map(growth);
+  return html`
+    <div class="plots">
+      <${Plot} name="Requests a second" values=${counts.map((n, i) => (1000 * n) / (ms[i] || 1))} text=${rate} />
+      <${Plot} name="Time of a request" values=${counts.map((n, i) => n && seconds[i] / n)} text=${time} />
+    </div>`;
+}
+
+/** @param {number} n */
+const rate = (n) => n.toFixed(n < 10 ? 1 : 0);
+/** @param {number} seconds */
+const time = (seconds) => (seconds ? brief(seconds) : '–');
+
+/** @param {{name: string, values: number[], text: (value: number) => string}} props */
+function Plot({ name, values, text }) {
+  const top = Math.max(...values, 1e-9);
+  const drawn = values.length === 1 ? [values[0], values[0]] : values; // one point makes no line
+  const step = 200 / (drawn.length - 1);
+  const points = drawn.map((v, i) => `${i * step},${40 - (v / top) * 36}`).join(' ');
+  const last = values.length ? text(values[values.length - 1]) : '…';
+  return html`
+    <figure>
+      <figcaption>${name} <strong>${last}</strong></figcaption>
+      <svg viewBox="0 0 200 42" preserveAspectRatio="none" role="img" aria-label=${`${name}: now ${last}, highest ${text(top)}`}>
+        <polyline points=${points} />
+      </svg>
+    </figure>`;
+}
+
+const shortHistory = 60; // seconds
+
+/** @param {{metric: Metric}} props */
+function V2({ metric }) {
+  const reach = metric('pando_history_window_seconds');
+  const events = metric('pando_history_events');
+  return html`
+    <dl>
+      <dt>Keys and directories</dt><dd>${metric('pando_tree_keys')} (${size(metric('pando_tree_bytes'))})</dd>
+      <dt>Watches</dt><dd>${metric('pando_watchers')}</dd>
+      <dt>History</dt><dd>${events} events, from the last ${duration(reach)}
+        ${events > 900 && reach < shortHistory && html`<br />A watcher that is away for longer has to read everything again.${' '}
+          <a href="manual/limits.md">--event-history</a> keeps more.`}</dd>
+    </dl>`;
+}
+
+/** @param {{metric: Metric}} props */
+function V3({ metric }) {
+  const used = metric('etcd_mvcc_db_total_size_in_use_in_bytes');
+  const quota = metric('etcd_server_quota_backend_bytes');
+  return html`
+    <dl>
+      <dt>Keys</dt><dd>${metric('etcd_debugging_mvcc_keys_total')}</dd>
+      <dt>Size</dt><dd>${size(used)}${quota ? html` of ${size(quota)}${' '}
+        <meter aria-label="Quota in use" value=${used / quota} high=${nearlyFull} optimum="0" />` : ', no quota'}</dd>
+      <dt>Leases</dt><dd>${metric('pando_v3_leases')}</dd>
+      <dt>Watches</dt><dd>${metric('etcd_debugging_mvcc_watcher_total')}</dd>
+    </dl>`;
+}
+
+// Anybody may know how many directories are shared. With passwords, only root is told which.
+/** @param {{count: number, names: Names, shares: string[]}} props */
+const Shares = ({ count, names, shares }) => (shares.length
+  ? shares.map((dir, i) => html`${i > 0 && ', '}<a href=${names.link(dir)}><bdi>${names.title(dir)}</bdi></a>`)
+  : count || 'none');

@@ -1,0 +1,180 @@
+// The types that the page's JSDoc comments name. They stand here because comments are served.
+
+/** A key or directory as the v2 API sends it. v3/api.js gives v3's keys the same form. */
+interface KeyNode {
+  key: string;
+  dir?: boolean;
+  nodes?: KeyNode[];
+  value?: string;
+  value64?: string;
+  modifiedIndex: number;
+  createdIndex?: number;
+  expiration?: string;
+  ttl?: number;
+  lease?: string;
+}
+
+/** A key with its value as bytes, and as text; null if the bytes are no text. */
+type Decoded = KeyNode & { bytes: Uint8Array<ArrayBuffer>; text: string | null };
+
+/** What happened to a key. seen is when the page was told, if it was open then. */
+interface Change {
+  action: string;
+  node: KeyNode;
+  prevNode?: KeyNode;
+  index?: number;
+  seen?: Date;
+}
+
+/** What a watch tells: a change, or only how far it has come. */
+type Told = Change | { index: number; node?: undefined; action?: undefined };
+
+/** A key or directory in the tree. revision is when a v3 directory's keys were counted. */
+type Entry = Partial<KeyNode> & { key: string; root?: boolean; count?: number; revision?: number };
+
+/** A directory as far as it was loaded. A fixed one lists the roots, not what the server has. */
+interface Dir { nodes: Entry[]; next: string; open: boolean; fixed?: boolean }
+
+/** A line of the tree: an entry, or the place where the directory named by more goes on. */
+type Row = { level: number; position?: number; size?: number; open?: boolean; count?: number } & (
+  { node: Entry; more?: undefined } | { more: string; node?: undefined });
+
+type Tree = import('./page/tree.js').Tree;
+type Editing = ReturnType<typeof import('./page/editing.js').editingOf>;
+
+/** How an API spells the names of its keys. */
+type Names = Omit<typeof import('./page/names.js'), 'home' | 'top' | 'unescape'> & { home: string; top: string };
+
+type Rename = (name: string) => string;
+
+/** What an address shows. */
+interface Place { key?: string; search?: string; cluster?: boolean }
+
+/** An error, with the fields of an ApiError if the server has refused. */
+type Failure = Error & { code?: number; denied?: boolean; stranger?: boolean };
+
+type Conditions = { prevIndex?: number; prevExist?: boolean };
+type Query = Record<string, string | number | boolean | undefined>;
+
+/** What the views ask of an API. Both APIs are checked against it in app.js. */
+interface Api {
+  word: string;
+  newKeyHelp: string;
+  session: { user: string; roots: string[] };
+  codes: typeof import('./page/api.js').codes;
+  names: Names;
+  Tree: new (roots: string[], changed: () => void) => Tree;
+  signIn(name: string, password: string): Promise<() => void>;
+  look(key: string): Promise<{ dir?: boolean; size?: number; at?: string }>;
+  read(key: string): Promise<Decoded>;
+  decode(node: KeyNode): Decoded;
+  suggest(text: string): Promise<string[]>;
+  find(dir: string, text: string, options: { most: number; hidden?: boolean }): AsyncGenerator<KeyNode[]>;
+  history(key: string, dir?: boolean): Promise<Change[]>;
+  watch(options: { tree: Tree; signal: AbortSignal; begun(): void }): AsyncGenerator<Told>;
+  mayWrite(key: string): Promise<boolean>;
+  write(key: string, value: string | Uint8Array, conditions: Conditions, ttl?: number | string): Promise<KeyNode>;
+  remove(node: Entry): Promise<void>;
+  shares(): Promise<string[]>;
+  loadBulk(): Promise<Bulk>;
+  makeDir?(key: string, ttl?: number | string): Promise<KeyNode>; // v2 only
+  Lease?: Function; // v3 only
+  RemoveAll?: Function;
+}
+
+/** What a copy or an import writes. Named has a name below its source, Item the key to write. */
+interface Content { dir?: boolean; bytes?: Uint8Array; ttl?: number; lease?: string }
+type Named = Content & { name: string };
+type Item = Content & { key: string };
+type Write = Item & { prevIndex: number };
+type Items = { items: Item[]; note: string };
+type Plan = { changes: Write[]; note: string };
+
+/** How an API reads and writes whole directories; page/bulk.js describes the functions. */
+interface Bulk {
+  exportOf(dir: string): Promise<{ blob: Blob; note: string }>;
+  directory(text: string): string;
+  fromDirectory(from: string, to: string): Promise<Items>;
+  fromFile(json: any, to: string): Items;
+  existing(dir: string, items: Item[]): Promise<(KeyNode & Content)[]>;
+  writeAll(changes: Write[]): AsyncGenerator<{ written?: number; stale?: string }, void, void>;
+}
+
+/** A key in the JSON of the v3 API: bytes are base64, and numbers are text. */
+interface KeyValue {
+  key: string;
+  value?: string;
+  mod_revision: string;
+  create_revision: string;
+  version: string;
+  lease?: string;
+}
+
+interface RangeAnswer { header: { revision: string }; kvs?: KeyValue[]; count?: string; more?: boolean }
+
+/** /ui/cluster.json; server/overview.go describes the fields. */
+interface Overview {
+  self: string;
+  leader: string;
+  members: Member[];
+  v2: boolean;
+  v3: boolean;
+  shares: number;
+}
+
+interface Member {
+  id: string;
+  name: string;
+  clientURLs: string[] | null;
+  peerURLs: string[];
+  connected: boolean;
+  learner: boolean;
+  differs?: string;
+  status: {
+    version: string;
+    applied: number;
+    syncSeconds: number;
+    diskFree: number;
+    diskFull: boolean;
+    v3Full: boolean;
+    v3Bytes: number;
+    v3Quota: number;
+    quarantined: boolean;
+    appends?: Record<string, number>;
+  } | null;
+}
+
+/** /metrics at one time: name{labels} → value. */
+type Metrics = Map<string, number>;
+interface Sample { at: number; metrics: Metrics }
+
+/** What the page knows of the cluster. lost: its own member does not answer. */
+interface Cluster { now: Overview | null; looks: Sample[]; lost: boolean }
+
+/** page is the place in the manual that helps, and from the page of the member that serves it. */
+interface Problem { text: string; help: string; page: string; from?: string }
+
+/** What app.js gives keys.js. v3 is the setting "pando-v3" of index.html. */
+interface KeysProps {
+  api: Api;
+  at: Place;
+  cluster: Cluster;
+  looked: State<Cluster>[1];
+  canWrite: boolean;
+  v3: string;
+  begun(empty: boolean): void;
+}
+
+/** What keys.js gives the views of a key or directory. */
+interface DetailProps {
+  api: Api;
+  name: string;
+  canWrite: boolean;
+  denied(error: Failure): void;
+  make(dir: boolean, within: string, missing?: string): void;
+  mark(key: string, unsaved: boolean): void;
+  gone(key: string): void;
+}
+
+type Targeted<T, E = Event> = E & { target: T };
+type Fields = Record<string, string>;
