@@ -80,12 +80,16 @@ test-rest: ## lint, the race detector, the long suites, real clients, packages a
 	$(MAKE) test-race && exit $$status
 
 .PHONY: lint
-lint: ## go vet, staticcheck and gofmt, on what build tags leave out, too
+lint: lint-js ## go vet, staticcheck and gofmt, on what build tags leave out, too; and lint-js
 	go vet ./...
 	go vet -tags long,faults ./...
 	go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags long ./...
 	go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags long,faults ./server ./fsys/...
 	@unformatted=$$(gofmt -l $(GO_FILES)); test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
+
+.PHONY: lint-js
+lint-js: ## ESLint and TypeScript's check of the JSDoc comments; installs both with npm
+	@test/harness/jslint/lint.sh
 
 # The suites below test/ are left out: the detector sees nothing of the processes that they start.
 RACE = $(if $(shell command -v $${CC:-gcc}),-race)

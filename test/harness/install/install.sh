@@ -1,7 +1,8 @@
 #!/bin/bash
 # Installs what the tests need and is not there yet: a C compiler for the race detector, etcd 3.4 to compare with,
 # etcd-discovery, openssl, systemd (to read unit files), file systems to fill up, a browser with the library that steers it,
-# and what test/clients/install.sh brings. Idempotent, and quick when nothing is missing.
+# promtool, the checks of JavaScript, Kubernetes, and what test/clients/install.sh brings.
+# Idempotent, and quick when nothing is missing.
 #
 # Exit codes: 0 all is there; 2 something is missing and was not installed (see packages.sh); else it failed.
 set -euo pipefail
@@ -18,10 +19,12 @@ has systemd-analyze || packages+=(systemd)
 has mkfs.ext4 || packages+=(e2fsprogs)
 has mkfs.xfs || packages+=(xfsprogs)
 has mkfs.btrfs || packages+=(btrfs-progs)
+has promtool || packages+=(prometheus)
 has chromium || packages+=(chromium)
 
 sh "$here/../../clients/install.sh" "${packages[@]}" # which brings npm, too
-cd "$here/../../program/browser"
-if ! [ node_modules/.package-lock.json -nt package-lock.json ]; then
-	npm ci --no-audit --no-fund
-fi
+for dir in "$here/../../program/browser" "$here/../jslint"; do
+	[ "$dir/node_modules/.package-lock.json" -nt "$dir/package-lock.json" ] || (cd "$dir" && npm ci --no-audit --no-fund)
+done
+# Only one suite needs it, and that says what it lacks.
+"$here/kubernetes.sh" || echo "Kubernetes was not installed" >&2
