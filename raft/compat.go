@@ -14,7 +14,9 @@ import (
 // answers.
 //
 // Pre-vote and the check of the quorum are fixed when a RawNode is made. So a change of level needs
-// a new one, over the same storage. A follower makes it at once, a leader after it has handed over.
+// a new one, over the same storage. A follower makes it at once. A leader whose level falls hands
+// over first. A leader whose level rises stays, and the loop does what its RawNode leaves out: it
+// ignores candidates, and steps down without a quorum. So a new cluster has one election.
 
 // Levels are the levels that members have published, by ID. A member that is missing is etcd, or
 // has not published anything yet. The map is never changed after it was returned.
@@ -46,7 +48,8 @@ type compat struct {
 	level  int    // the cluster's, as applied
 	levels Levels // of its members
 
-	engine    int    // the level that the RawNode was made for
+	engine    int    // the level whose rules are in force
+	built     int    // the level that the RawNode was made for; lower than engine only at a leader
 	switching bool   // a new one is due, and nothing is begun before it is there
 	nextOffer uint64 // the tick at which a leader hands over before that (again); 0 if it need not
 	successor uint64 // the member that was to take over at the last try
@@ -109,13 +112,18 @@ func (l *loop) learnLevel(p published) {
 // nothing comes to rest before.
 func (l *loop) switchRules() {
 	c := &l.compat
-	if c.engine == l.wantedLevel() || l.replaying() || l.toDisk.noSpace != nil {
+	wanted := l.wantedLevel()
+	stays := c.built < wanted && l.leading && !l.leadership.outOfTouch
+	if c.engine = c.built; stays {
+		c.engine = wanted
+	}
+	if c.engine == wanted || l.replaying() || l.toDisk.noSpace != nil {
 		c.switching, c.nextOffer = false, 0
 		return
 	}
 	l.handleReadies() // what it has said is not lost with it: entries, and a commit index that covers them
 	led := l.leading
-	if led && !l.offerBeforeSwitch() {
+	if led && wanted < c.built && !l.offerBeforeSwitch() {
 		return
 	}
 	c.switching = true
@@ -179,7 +187,8 @@ func (l *loop) renewEngine() error {
 		return err
 	}
 	l.rn = rn
-	l.compat.engine, l.compat.switching, l.compat.nextOffer = level, false, 0
+	l.compat.engine, l.compat.built = level, level
+	l.compat.switching, l.compat.nextOffer = false, 0
 	l.reads.asked = false
 	l.publishStatus()
 	if l.leader != 0 && !l.leading {
@@ -190,6 +199,13 @@ func (l *loop) renewEngine() error {
 	}
 	l.leaderChanged(&etcdraft.SoftState{RaftState: etcdraft.StateFollower})
 	return nil
+}
+
+// ignoresCandidate reports whether m asks for a vote that a RawNode of level 1 would ignore while it
+// leads. A candidate that was handed the leadership says so in the context.
+func (l *loop) ignoresCandidate(m *raftpb.Message) bool {
+	asks := m.GetType() == raftpb.MsgVote || m.GetType() == raftpb.MsgPreVote
+	return asks && l.leading && l.compat.built < l.compat.engine && m.GetTerm() > l.term && len(m.GetContext()) == 0
 }
 
 // noteCandidate detects an etcd that has taken the place of a Pando before its log says so. At

@@ -108,6 +108,9 @@ func (l *loop) step(m *raftpb.Message) {
 			return
 		}
 	}
+	if l.ignoresCandidate(m) {
+		return
+	}
 	if err := l.stepUnlessBarred(m); err != nil {
 		l.n.log.Debug("message not taken", zap.Stringer("type", m.GetType()), zap.String("from", FormatID(m.GetFrom())), zap.Error(err))
 	}

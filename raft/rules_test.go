@@ -210,3 +210,47 @@ func TestCandidatesOfTwoElectionsAreNoStrangers(t *testing.T) {
 		t.Error("a member is taken for an etcd because it was a candidate in two elections")
 	}
 }
+
+// raisedLeader is a calm cluster whose level has fallen and risen again under its leader.
+func raisedLeader(t *testing.T) (s *simulation, lead, follower *simMember) {
+	t.Helper()
+	s, _, etcd := calmCluster(t, nil)
+	publish := func(level int) {
+		s.lastID++
+		s.propose(s.leader(), s.lastID, simPublish(s.lastID, etcd.id, level), 5*time.Second, func(bool) {})
+		s.until(5*time.Second, func() bool { return false })
+	}
+	publish(0)
+	lead = s.leader()
+	term := lead.node.loop.term
+	publish(1)
+	if l := lead.node.loop; !l.leading || l.term != term || lead.node.Status().Rules != 1 {
+		t.Fatalf("the leader of term %d has the status %+v", term, lead.node.Status())
+	}
+	return s, lead, s.members[lead.id%3]
+}
+
+// A leader that stays when the level rises is no easier to disturb than any other.
+func TestRaisedLeaderIgnoresCandidates(t *testing.T) {
+	_, lead, follower := raisedLeader(t)
+	l := lead.node.loop
+	for _, kind := range []raftpb.MessageType{raftpb.MsgPreVote, raftpb.MsgVote} {
+		m := voteRequest(follower.id, lead.id, l.term+1)
+		m.Type, m.LogTerm, m.Index = &kind, new(l.term), new(uint64(1000))
+		if l.step(m); l.rn.HasReady() {
+			t.Errorf("it has answered %v", kind)
+		}
+	}
+}
+
+func TestRaisedLeaderStepsDownWithoutQuorum(t *testing.T) {
+	s, lead, _ := raisedLeader(t)
+	for _, m := range s.members {
+		if m != lead {
+			m.stop()
+		}
+	}
+	if !s.until(5*time.Second, func() bool { return lead.node.Status().Leader == 0 }) {
+		t.Error("it goes on leading")
+	}
+}
