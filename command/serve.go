@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"strings"
 
 	"github.com/coreos/go-systemd/v22/daemon"
 	"go.uber.org/zap"
@@ -55,9 +56,11 @@ func runServer(cfg *config.Config, log *zap.Logger, setLevel func(name string) b
 		Opening: func() { signals = process.WatchSignals() },
 		Settled: func(urls []string, first bool) {
 			log.Info("ready to serve client requests") // etcd's words, which scripts wait for
-			if first {
-				log.Info(welcome(cfg, urls))
+			line := welcome(cfg, urls)
+			if !first {
+				line, _, _ = strings.Cut(line, "; try: ") // the command would write into a store that is in use
 			}
+			log.Info(line)
 			settled <- struct{}{}
 		},
 	})

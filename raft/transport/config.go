@@ -50,6 +50,8 @@ type Config struct {
 	// Broken says that the process of a peer that is Pando has just ended, or that the connection to it broke. A false alarm is
 	// possible. It must not block.
 	Broken func(id uint64)
+	// Connected says that a peer has opened its stream of messages. It may be nil, and must not block.
+	Connected func(id uint64)
 	// Expelled says that a peer told us that this member was removed from the cluster. It comes once at most.
 	Expelled func(err error)
 	// RoundTrip, which may be nil, is told the time of one to a peer: when it is connected, and twice a minute.
@@ -64,6 +66,9 @@ func (c *Config) check() error {
 		return errors.New("transport: no handler")
 	case c.ReceiveSnapshot == nil || c.Broken == nil || c.Expelled == nil:
 		return errors.New("transport: a callback is missing")
+	}
+	if c.Connected == nil {
+		c.Connected = func(uint64) {}
 	}
 	if c.Logger == nil {
 		c.Logger = zap.NewNop()

@@ -25,6 +25,7 @@ var (
 	errPath     = &refusal{status: http.StatusNotFound, body: "invalid path"}
 	errFrom     = &refusal{status: http.StatusNotFound, body: "invalid from"}
 	errUnknown  = &refusal{status: http.StatusNotFound, body: "error sender not found"}
+	errNotYet   = &refusal{status: http.StatusNotFound, body: errUnknown.body} // to a member, which tries again
 	errGone     = &refusal{status: http.StatusGone, body: "removed member"}
 	errRemoved  = &refusal{
 		status: http.StatusForbidden, body: `{"message":"cannot process message from removed member"}`, json: true,
@@ -61,7 +62,10 @@ func (t *Transport) newRoutes() http.Handler {
 	mux.Handle("GET "+rafthttp.RaftStreamPrefix+"/", t.guarded(senderOfStream, errGone,
 		func(w http.ResponseWriter, r *http.Request, from uint64) *refusal {
 			if !t.isProven(from) {
-				return errUnknown // it tries again
+				return errNotYet
+			}
+			if path.Dir(r.URL.Path) == rafthttp.RaftStreamPrefix+"/message" {
+				t.cfg.Connected(from)
 			}
 			defer t.streams.open(from, http.NewResponseController(w))()
 			behind.ServeHTTP(w, r)
@@ -90,11 +94,13 @@ func (t *Transport) guarded(sender func(*http.Request) (uint64, *refusal), remov
 		if refused == nil {
 			refused = next(w, r, from)
 		}
-		if refused != nil {
+		if refused != nil && refused != errNotYet {
 			t.refusals.Do(func() {
 				t.log.Warn("refused a request of a peer", zap.String("path", r.URL.Path), zap.String("remote", r.RemoteAddr),
 					zap.String("from", r.Header.Get("X-Server-From")), zap.Int("status", refused.status), zap.Error(refused))
 			})
+		}
+		if refused != nil {
 			refused.writeTo(w)
 		}
 	})

@@ -173,13 +173,14 @@ func (t *Transport) lostSight(id uint64) {
 	}
 }
 
-// isProven reports whether a member may open streams. One that cannot yet is asked who it is.
+// isProven reports whether a member may open streams. One that cannot yet is asked who it is. A member
+// that joins has no peers before its log names them, and rafthttp would warn of each attempt.
 func (t *Transport) isProven(id uint64) bool {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	p := t.peers[id]
 	if p == nil || p.mayGet() {
-		return true
+		return p != nil
 	}
 	select {
 	case p.knock <- struct{}{}:
