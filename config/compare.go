@@ -20,6 +20,7 @@ type compareFlags struct {
 	every, oldEvery               goTime
 	compactEvery, oldCompactEvery goTime
 	gates                         string
+	checkpoints, persist          bool // of leases; they share --feature-gates with the checks
 }
 
 func (f *flags) compareFlags(s *flag.FlagSet) {
@@ -32,13 +33,18 @@ func (f *flags) compareFlags(s *flag.FlagSet) {
 	s.BoolVar(&c.compact, "experimental-compact-hash-check-enabled", false, "Compare at least as often as --compact-hash-check-time says.")
 	s.Var(&c.compactEvery, "compact-hash-check-time", "`Time` between two comparisons, if that check is enabled.")
 	s.Var(&c.oldCompactEvery, "experimental-compact-hash-check-time", "The old name of --compact-hash-check-time.")
-	s.StringVar(&c.gates, "feature-gates", "", "`Switches` as etcd 3.6 names them: InitialCorruptCheck=false,CompactHashCheck=true. Others are ignored.")
+	s.BoolVar(&c.checkpoints, "experimental-enable-lease-checkpoint", false, "Let leases keep the time that they have left across restarts and elections.")
+	s.BoolVar(&c.persist, "experimental-enable-lease-checkpoint-persist", false, "The same: checkpoints are always stored.")
+	s.StringVar(&c.gates, "feature-gates", "", "`Switches` as etcd 3.6 names them: InitialCorruptCheck=false,CompactHashCheck=true,LeaseCheckpoint=true. Others are ignored.")
 }
 
 // compareConfig reads the flags. The newer spelling of a setting wins.
 func (f *flags) compareConfig() Compare {
-	c := f.compare
-	gates := map[string]*bool{"InitialCorruptCheck": &c.initial, "CompactHashCheck": &c.compact}
+	c := &f.compare
+	gates := map[string]*bool{
+		"InitialCorruptCheck": &c.initial, "CompactHashCheck": &c.compact,
+		"LeaseCheckpoint": &c.checkpoints, "LeaseCheckpointPersist": &c.persist,
+	}
 	for gate := range strings.FieldsFuncSeq(c.gates, func(r rune) bool { return r == ',' }) {
 		name, value, _ := strings.Cut(strings.ReplaceAll(gate, " ", ""), "=")
 		if on, err := strconv.ParseBool(value); err == nil && gates[name] != nil {
@@ -58,6 +64,9 @@ func (f *flags) compareConfig() Compare {
 	}
 	return Compare{AtStart: c.initial, Every: c.every.duration()}
 }
+
+// leaseCheckpoints comes after compareConfig, which reads the feature gates.
+func (f *flags) leaseCheckpoints() bool { return f.compare.checkpoints || f.compare.persist }
 
 // tolerated reports whether a wrong value for a flag is only a warning, and notes that. Version 1.0
 // took any value for the flags here, and what started then has to start now.

@@ -42,3 +42,18 @@ func TestWrongCompareValuesOnlyWarn(t *testing.T) {
 		}
 	}
 }
+
+func TestLeaseCheckpoints(t *testing.T) {
+	for arg, want := range map[string]bool{
+		"--experimental-enable-lease-checkpoint":         true,
+		"--experimental-enable-lease-checkpoint-persist": true,
+		"--experimental-enable-lease-checkpoint=false":   false,
+		"--feature-gates=LeaseCheckpoint=true":           true,
+		"--feature-gates=LeaseCheckpointPersist=true":    true,
+		"--feature-gates=CompactHashCheck=true":          false,
+	} {
+		if got := must(t, nil, arg).V3.LeaseCheckpoints; got != want {
+			t.Errorf("%s: %v", arg, got)
+		}
+	}
+}

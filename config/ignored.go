@@ -19,7 +19,6 @@ var (
 		"initial-election-tick-advance", "next-cluster-version-compatible", "pre-vote",
 		"unsafe-no-fsync",
 		"experimental-enable-distributed-tracing",
-		"experimental-enable-lease-checkpoint", "experimental-enable-lease-checkpoint-persist",
 		"experimental-memory-mlock", "experimental-stop-grpc-service-on-defrag",
 		"experimental-txn-mode-write-with-shared-buffer", "experimental-v3demo",
 		"enable-distributed-tracing", "memory-mlock", "peer-skip-client-san-verification",

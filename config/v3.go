@@ -22,6 +22,8 @@ type V3 struct {
 	KeepTime      time.Duration
 	KeepRevisions int64
 
+	LeaseCheckpoints bool // the time that leases have left outlasts their leader
+
 	ProgressInterval time.Duration // between two answers to a watch that say that nothing has happened
 
 	MinPing                   time.Duration // between two pings of a client; 0: as gRPC has it
@@ -93,7 +95,8 @@ func (f *flags) v3Config() (V3, error) {
 		ProgressInterval: v.progress.duration(),
 		MinPing:          v.minPing.duration(), PingInterval: v.pingInterval.duration(), PingTimeout: v.pingTimeout.duration(),
 		AuthToken: v.token, AuthTokenTTL: time.Duration(min(cmp.Or(v.tokenTTL, 300), math.MaxInt32)) * time.Second,
-		BcryptCost: int(min(v.bcrypt, maxBcrypt+1)),
+		LeaseCheckpoints: f.leaseCheckpoints(),
+		BcryptCost:       int(min(v.bcrypt, maxBcrypt+1)),
 	}
 	if !f.given("watch-progress-notify-interval") {
 		c.ProgressInterval = v.oldProgress.duration()

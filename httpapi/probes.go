@@ -28,7 +28,13 @@ func (h *handler) live() []probe {
 // ready are the checks of /readyz. Clients are kept away from a member that fails one.
 func (h *handler) ready() []probe {
 	return []probe{
-		{"data_corruption", func(context.Context) error { return h.alarms().Quarantine }},
+		{"data_corruption", func(context.Context) error {
+			alarms := h.alarms()
+			if alarms.Corrupt {
+				return errors.New("alarm activated: CORRUPT")
+			}
+			return alarms.Quarantine
+		}},
 		{"serializable_read", func(ctx context.Context) error {
 			ctx, cancel := context.WithTimeout(ctx, probePatience)
 			defer cancel()
@@ -39,6 +45,12 @@ func (h *handler) ready() []probe {
 				return errors.New("writes cannot succeed now")
 			}
 			return h.server.ReadBarrier(ctx)
+		}},
+		{"non_learner", func(context.Context) error {
+			if h.alarms().Standby {
+				return errors.New("not supported for learner")
+			}
+			return nil
 		}},
 	}
 }

@@ -15,8 +15,8 @@ func TestProbes(t *testing.T) {
 		{"/livez", 200, 200, "ok\n"},
 		{"/livez?verbose", 200, 200, "[+]serializable_read ok\nok\n"},
 		{"/readyz", 200, 503, "ok\n"},
-		{"/readyz?verbose=true", 200, 503, all + "[+]linearizable_read ok\nok\n"},
-		{"/readyz?exclude=linearizable_read&exclude=other&verbose", 200, 200, all + "ok\n"},
+		{"/readyz?verbose=true", 200, 503, all + "[+]linearizable_read ok\n[+]non_learner ok\nok\n"},
+		{"/readyz?exclude=linearizable_read&exclude=non_learner&exclude=other&verbose", 200, 200, all + "ok\n"},
 		{"/readyz/linearizable_read", 200, 503, "ok\n"},
 		{"/readyz/serializable_read", 200, 200, "ok\n"},
 		{"/readyz/other", 404, 404, "404 page not found\n"},
@@ -28,7 +28,7 @@ func TestProbes(t *testing.T) {
 			t.Errorf("%s without a leader: %d %s", c.target, w.Code, w.Body)
 		}
 	}
-	if w := ill.do("GET", "/readyz", ""); w.Body.String() != all+"[-]linearizable_read failed: writes cannot succeed now\n\n" {
+	if w := ill.do("GET", "/readyz", ""); w.Body.String() != all+"[-]linearizable_read failed: writes cannot succeed now\n[+]non_learner ok\n\n" {
 		t.Errorf("without a leader: %s", w.Body)
 	}
 }
@@ -52,6 +52,34 @@ func TestHealthParameters(t *testing.T) {
 		w := r.do("GET", "/health?"+c.query, "")
 		if w.Code != c.status || (w.Header().Get("X-Pando-Alarm") != "") != c.alarms.MembersDiffer {
 			t.Errorf("%+v: %d %v %s", c, w.Code, w.Header(), w.Body)
+		}
+	}
+}
+
+func TestHealthBodies(t *testing.T) {
+	for _, c := range []struct {
+		alarms       Alarms
+		leaderless   bool
+		target, body string
+	}{
+		{Alarms{}, false, "/health", `{"health": "true"}`},
+		{Alarms{}, true, "/health", `{"health": "false"}` + "\n"},
+		{Alarms{}, true, "/health?exclude=NOSPACE", `{"health": "false", "reason": "RAFT NO LEADER"}` + "\n"},
+		{Alarms{Corrupt: true}, false, "/health", `{"health": "false", "reason": "ALARM CORRUPT"}` + "\n"},
+		{Alarms{Corrupt: true}, false, "/health?exclude=CORRUPT", `{"health": "true"}`},
+		{Alarms{Corrupt: true}, false, "/readyz/data_corruption", "[-]data_corruption failed: alarm activated: CORRUPT\n\n"},
+		{Alarms{Standby: true}, false, "/readyz/non_learner", "[-]non_learner failed: not supported for learner\n\n"},
+		{Alarms{Standby: true, Corrupt: true}, true, "/livez", "ok\n"},
+		{Alarms{FromEtcd3: true}, false, "/health", `{"health":"true","reason":""}`},
+		{Alarms{FromEtcd3: true}, true, "/health", `{"health":"false","reason":"RAFT NO LEADER"}` + "\n"},
+		{Alarms{FromEtcd3: true, NoSpace: true}, false, "/health", `{"health":"false","reason":"ALARM NOSPACE"}` + "\n"},
+	} {
+		r := newRig(t, Options{Alarms: func() Alarms { return c.alarms }})
+		if r.sick = c.leaderless; r.sick {
+			r.leader = 0
+		}
+		if w := r.do("GET", c.target, ""); w.Body.String() != c.body {
+			t.Errorf("%+v: %d %s", c, w.Code, w.Body)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"pando/etcdversion"
@@ -23,7 +24,7 @@ func serveVersion(s Server, v3 func() string) http.HandlerFunc {
 		if v3 != nil && v3() != "" {
 			server = v3()
 			if cluster != "" {
-				cluster = server
+				cluster = server[:strings.LastIndex(server, ".")+1] + "0" // it has no patch level
 			}
 		}
 		if cluster == "" {
@@ -34,11 +35,14 @@ func serveVersion(s Server, v3 func() string) http.HandlerFunc {
 	}
 }
 
-// Alarms is what is wrong with a member's data.
+// Alarms is what /health and /readyz have to know about a member, besides whether it can write.
 type Alarms struct {
-	NoSpace       bool  // the v3 API has no room for keys
+	NoSpace       bool  // the v3 API has no room for keys, or a client has raised NOSPACE
+	Corrupt       bool  // a client or an etcd has raised CORRUPT
 	MembersDiffer bool  // some member's data differs from another's
 	Quarantine    error // why this member serves no keys; nil if it does
+	Standby       bool  // it is a learner that waits to be promoted
+	FromEtcd3     bool  // its directory was etcd 3's, so probes expect the body of that
 }
 
 // serveHealth answers at once: docs/spec/cluster.md, section 6. A header says which members are not Pando, if
@@ -52,25 +56,37 @@ func (h *handler) serveHealth(w http.ResponseWriter, r *http.Request) {
 	if alarms.MembersDiffer {
 		w.Header()["X-Pando-Alarm"] = []string{"CORRUPT"}
 	}
-	if name := alarms.worst(query["exclude"]); name != "" {
-		http.Error(w, `{"health": "false", "reason": "ALARM `+name+`"}`, http.StatusServiceUnavailable)
-		return
+	reason := alarms.worst(query["exclude"])
+	alarmed := reason != ""
+	if !alarmed && query.Get("serializable") != "true" && !h.server.Healthy() {
+		if reason = "RAFT CANNOT WRITE"; h.server.Leader() == 0 {
+			reason = "RAFT NO LEADER"
+		}
 	}
-	if query.Get("serializable") != "true" && !h.server.Healthy() {
-		http.Error(w, `{"health": "false"}`, http.StatusServiceUnavailable)
+	healthy := strconv.FormatBool(reason == "")
+	body := `{"health": "` + healthy + `"}` // etcd 2.3's, which scripts compare byte for byte
+	switch {
+	case alarms.FromEtcd3:
+		body = `{"health":"` + healthy + `","reason":"` + reason + `"}`
+	case alarmed, reason != "" && (query.Has("exclude") || query.Has("serializable")):
+		body = `{"health": "false", "reason": "` + reason + `"}`
+	}
+	if reason != "" {
+		http.Error(w, body, http.StatusServiceUnavailable)
 		return
 	}
 	w.Header()["Content-Type"] = typeText
-	_, _ = io.WriteString(w, `{"health": "true"}`)
+	_, _ = io.WriteString(w, body)
 }
 
-// worst names the alarm that makes this member unhealthy, "" if there is none but those excluded.
+// worst is the reason for the alarm that makes this member unhealthy, "" if there is none but those
+// excluded.
 func (a Alarms) worst(excluded []string) string {
 	switch {
-	case a.Quarantine != nil && !slices.Contains(excluded, "CORRUPT"):
-		return "CORRUPT"
+	case (a.Quarantine != nil || a.Corrupt) && !slices.Contains(excluded, "CORRUPT"):
+		return "ALARM CORRUPT"
 	case a.NoSpace && !slices.Contains(excluded, "NOSPACE"):
-		return "NOSPACE"
+		return "ALARM NOSPACE"
 	}
 	return ""
 }

@@ -21,6 +21,7 @@ type change struct {
 	index uint64 // at which it was applied, 0 before
 	err   error  // its outcome, once it was applied
 
+	standby   bool // it adds a learner, and never a voter in its place
 	forwarded bool // to an etcd that leads: what becomes of it shows in the log, or never
 }
 
@@ -36,6 +37,9 @@ func confChange(kind raftpb.ConfChangeType, id uint64, member []byte) *raftpb.Co
 func (c *change) kind() raftpb.ConfChangeType { return c.entry.GetType() }
 
 func (c *change) member() uint64 { return c.entry.GetNodeId() }
+
+// isPromotion reports whether the change is meant to make a voter of a learner.
+func (c *change) isPromotion() bool { return c.kind() == AddVoter && len(c.entry.GetContext()) == 0 }
 
 // abandoned reports whether nobody waits for the outcome any more.
 func (c *change) abandoned() bool {
@@ -155,6 +159,10 @@ func (l *loop) tryChange(c *change) bool {
 		c.done <- ErrOvertaken
 		return true
 	}
+	if err := l.checkLearner(c); err != nil {
+		c.done <- err
+		return true
+	}
 	if c.kind() == AddLearner && !l.compat.learners() {
 		c.entry.Type = AddVoter.Enum()
 	}
@@ -174,6 +182,20 @@ func (l *loop) tryChange(c *change) bool {
 		return false // the new leader gets it
 	}
 	return l.proposeChange(c)
+}
+
+// checkLearner refuses what cannot be done with a learner now. No other program could apply the
+// promotion of a member that is no learner, so that never enters the log.
+func (l *loop) checkLearner(c *change) error {
+	switch {
+	case c.isPromotion() && !promotes(l.conf, c.entry):
+		return ErrChangeInvalid
+	case (c.standby || c.isPromotion()) && !l.compat.learners():
+		return ErrNoLearners
+	case c.isPromotion() && !slices.Contains(l.readyLearners(), c.member()):
+		return ErrLearnerBehind
+	}
+	return nil
 }
 
 // votersAfter are the voters that a change would leave.
@@ -229,22 +251,27 @@ func (l *loop) leaveIfRemoved() {
 	}
 }
 
-// promoteLearner queues the promotion of a learner that has caught up and has published its level;
-// without that its vote would lower the level of the cluster. Each tick calls it.
+// promoteLearner queues the promotion of a learner that is ready and no standby. Each tick calls it.
 func (l *loop) promoteLearner() {
 	m := &l.membership
 	if !l.leading || !l.compat.learners() || len(l.conf.GetLearners()) == 0 || m.current != nil || len(m.waiting) > 0 {
 		return
 	}
-	var ready uint64
+	if ready := slices.DeleteFunc(l.readyLearners(), l.n.hooks.Standby); len(ready) > 0 {
+		l.queueChange(newChange(confChange(AddVoter, slices.Max(ready), nil), nil))
+	}
+}
+
+// readyLearners are those that have caught up with this leader and have published their level.
+// Without that, a learner's vote would lower the level of the cluster.
+func (l *loop) readyLearners() (ready []uint64) {
 	l.rn.WithProgress(func(id uint64, typ etcdraft.ProgressType, pr tracker.Progress) {
-		if typ == etcdraft.ProgressTypeLearner && l.compat.isPando(id) && pr.State == tracker.StateReplicate && !l.liveness.silent(id) && pr.Match+promoteLag > l.applied {
-			ready = id
+		follows := pr.State == tracker.StateReplicate && !l.liveness.silent(id) && pr.Match+promoteLag > l.applied
+		if typ == etcdraft.ProgressTypeLearner && l.compat.isPando(id) && follows {
+			ready = append(ready, id)
 		}
 	})
-	if ready != 0 {
-		l.queueChange(newChange(confChange(AddVoter, ready, nil), nil))
-	}
+	return ready
 }
 
 // failChanges answers everybody when the loop ends.

@@ -307,6 +307,10 @@ func (l *loop) receiveChange(e *raftpb.Entry) {
 // forwardChange sends a membership change to an etcd that leads. If the etcd drops it, the caller
 // times out.
 func (l *loop) forwardChange(c *change) {
+	if c.standby || c.isPromotion() {
+		c.done <- ErrNoLearners
+		return
+	}
 	if c.kind() == AddLearner {
 		c.entry.Type = AddVoter.Enum()
 	}

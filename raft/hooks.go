@@ -13,6 +13,9 @@ type Hooks interface {
 	// MembersAre says who votes as of an entry: at the start, after a snapshot was installed, and
 	// after each membership change.
 	MembersAre(index, term uint64, conf *raftpb.ConfState)
+	// Standby reports whether a learner waits for Conditional.Promote, as of what was published. Any
+	// goroutine may call it.
+	Standby(learner uint64) bool
 }
 
 // noHooks stands in for a StateMachine that has none.
@@ -21,6 +24,7 @@ type noHooks struct{}
 func (noHooks) JoinBySnapshot() bool                         { return false }
 func (noHooks) SnapshotWanted() bool                         { return false }
 func (noHooks) MembersAre(uint64, uint64, *raftpb.ConfState) {}
+func (noHooks) Standby(uint64) bool                          { return false }
 
 func hooksOf(sm StateMachine) Hooks {
 	if h, ok := sm.(Hooks); ok {

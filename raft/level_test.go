@@ -224,9 +224,13 @@ func TestProposalsOfEtcd(t *testing.T) {
 	c.await("fourth voter", func() bool { return len(c.rigs[lead].node.Voters()) == 4 })
 }
 
-// With etcd members a new one is a voter at once, whatever was asked for.
+// With etcd members a new one is a voter at once, and a standby is refused.
 func TestNoLearnersAtLevelZero(t *testing.T) {
 	c := startMixed(t)
+	err := c.rigs[c.leader()].node.AsOf(0).AddStandby(t.Context(), 5, contextOf(AddLearner, 5))
+	if !errors.Is(err, ErrNoLearners) {
+		t.Errorf("a standby: %v", err)
+	}
 	must(t, c.change(AddLearner, 4))
 	if l := c.rigs[c.leader()].node.Learners(); len(l) > 0 {
 		t.Errorf("learners %v", l)

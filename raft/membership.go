@@ -24,8 +24,8 @@ const (
 	// AddVoter adds a member that counts for the quorum at once: what an etcd 2.3 can be.
 	AddVoter = raftpb.ConfChangeAddNode
 	// AddLearner adds a member that gets the log and counts for nothing. The leader makes
-	// it a voter by itself as soon as it has caught up and has published that it is Pando.
-	// With etcd members, which know no learners, it means AddVoter.
+	// it a voter by itself as soon as it has caught up and has published that it is Pando,
+	// unless it is a standby. With etcd members, which know no learners, it means AddVoter.
 	AddLearner = raftpb.ConfChangeAddLearnerNode
 	// UpdateMember gives a member other peer URLs.
 	UpdateMember = raftpb.ConfChangeUpdateNode
@@ -40,6 +40,20 @@ const (
 // not; after any other it was not.
 func (n *Node) ChangeMembership(ctx context.Context, kind raftpb.ConfChangeType, id uint64, member []byte) error {
 	return n.AsOf(0).ChangeMembership(ctx, kind, id, member)
+}
+
+// AddStandby is ChangeMembership with AddLearner for a member that must not vote: with etcd members
+// it returns ErrNoLearners. The member stays a learner for as long as Hooks.Standby says so.
+func (c Conditional) AddStandby(ctx context.Context, id uint64, member []byte) error {
+	asked := newChange(confChange(AddLearner, id, member), ctx.Done())
+	asked.asOf, asked.standby = c.asOf, true
+	return c.n.change(ctx, asked)
+}
+
+// Promote makes a voter of a learner, as ChangeMembership makes other changes. It returns
+// ErrLearnerBehind until the learner has caught up, and ErrChangeInvalid for any other member.
+func (c Conditional) Promote(ctx context.Context, id uint64) error {
+	return c.ChangeMembership(ctx, AddVoter, id, nil)
 }
 
 // change hands a change to the loop and waits for its outcome.
@@ -64,6 +78,10 @@ func (n *Node) change(ctx context.Context, asked *change) error {
 var (
 	// ErrChangeInvalid means that the state machine refused the change: its state says why.
 	ErrChangeInvalid = errors.New("the membership change is not valid")
+	// ErrLearnerBehind refuses to promote a learner that does not run or has not caught up.
+	ErrLearnerBehind = errors.New("the learner has not caught up with the leader")
+	// ErrNoLearners refuses to add or promote a standby while a voter may be an etcd 2.3.
+	ErrNoLearners = errors.New("learners need every voter to have started as Pando: start the others, or remove them")
 	// ErrLastMember refuses to remove the only member that votes.
 	ErrLastMember = errors.New("the last member of a cluster cannot be removed: its data would be lost. " +
 		"To give the data up, stop the member and remove its data directory")

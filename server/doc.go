@@ -13,6 +13,8 @@
 //	access.go            the guard, and the restrictions that a takeover inherits from etcd 3
 //	admission.go         proposing a request only under the rules that admitted it
 //	budget.go            what the clients of both APIs may hold together
+//	health.go            what /health and /readyz report
+//	absent.go            members that have never been started when the v3 API opens
 //	mixed.go             members that are etcd
 //	observe.go           metrics and statistics; overview.go has those of the page
 //	v3*.go               etcd's v3 API (package v3), and the adapter through which it uses the member

@@ -30,15 +30,6 @@ func (s *server) WaitReady(ctx context.Context) error {
 	return nil
 }
 
-// alarms is what /health and /readyz report.
-func (s *server) alarms() httpapi.Alarms {
-	return httpapi.Alarms{
-		NoSpace:       s.v3.server != nil && s.v3.server.NoSpaceAlarm(),
-		MembersDiffer: len(s.equal.Verdict().Findings) > 0,
-		Quarantine:    s.equal.Refusal(),
-	}
-}
-
 // compared is a server as package equal sees it (equal.Member).
 type compared struct{ *server }
 

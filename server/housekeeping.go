@@ -134,11 +134,12 @@ func (s *server) publish() {
 	}
 	id := raft.FormatID(s.MemberID())
 	attributes, err := json.Marshal(struct {
-		Name       string   `json:"name,omitempty"`
-		ClientURLs []string `json:"clientURLs,omitempty"`
-		Pando      int      `json:"pando"`                // the level
-		AlignIndex bool     `json:"alignIndex,omitempty"` // see store.Store.AlignIndex
-	}{s.cfg.Name, s.cfg.AdvertiseClient, store.LevelChecked, store.WithoutV2(s.machine.Database().EtcdVersion())})
+		Name       string     `json:"name,omitempty"`
+		ClientURLs []string   `json:"clientURLs,omitempty"`
+		Pando      int        `json:"pando"`                // the level
+		AlignIndex bool       `json:"alignIndex,omitempty"` // see store.Store.AlignIndex
+		Role       store.Role `json:"role,omitempty"`
+	}{s.cfg.Name, s.cfg.AdvertiseClient, store.LevelChecked, store.WithoutV2(s.machine.Database().EtcdVersion()), s.role()})
 	if err != nil {
 		s.fail(err)
 		return

@@ -19,11 +19,15 @@ import (
 // memberChange is a change of the membership on its way to the leader. It can be
 // sent again after a doubtful end: the ID of a new member is chosen before.
 type memberChange struct {
-	Method   string   `json:"method"` // POST, PUT or DELETE, as on /v2/members
+	Method   string   `json:"method"` // POST, PUT or DELETE, as on /v2/members, or methodPromote
 	ID       uint64   `json:"id"`
 	PeerURLs []string `json:"peerURLs,omitempty"`
-	AsOf     uint64   `json:"asOf,omitempty"` // see access.Admission.At
+	AsOf     uint64   `json:"asOf,omitempty"`    // see access.Admission.At
+	Standby  bool     `json:"standby,omitempty"` // of a POST; a leader of version 1.0 ignores it
 }
+
+// methodPromote makes a voter of a learner. A leader of version 1.0 does not know it.
+const methodPromote = "PROMOTE"
 
 // The way of a change: changeMembership (members_handover.go) calls changeHere, which proposes the change if
 // this member leads. If another one leads, changeMembership hands it to that one, whose answerChange calls
@@ -58,6 +62,22 @@ func (s *server) newMemberID(peerURLs []string, now time.Time) uint64 {
 	}
 }
 
+// isStandby reports whether a member is a learner that waits for a client to promote it.
+func (s *server) isStandby(id uint64) bool {
+	return slices.Contains(s.node.Learners(), id) && s.machine.Standby(id)
+}
+
+// role is what this member publishes about its promotion.
+func (s *server) role() store.Role {
+	switch id := s.MemberID(); {
+	case s.isStandby(id):
+		return store.RoleStandby
+	case slices.Contains(s.node.Learners(), id):
+		return store.RoleJoining
+	}
+	return ""
+}
+
 // errNotStrict refuses what --strict-reconfig-check refuses in the reference.
 var errNotStrict = errors.New("re-configuration failed due to not enough started members (--strict-reconfig-check)")
 
@@ -65,20 +85,20 @@ var errNotStrict = errors.New("re-configuration failed due to not enough started
 func (s *server) isStrict(c memberChange) bool {
 	switch c.Method {
 	case http.MethodPost:
-		return s.startedAreQuorum(0, 1)
+		return c.Standby || s.startedAreQuorum(0, 1)
 	case http.MethodDelete:
-		return s.startedAreQuorum(c.ID, 0)
+		return s.isStandby(c.ID) || s.startedAreQuorum(c.ID, 0)
 	}
 	return true
 }
 
 // startedAreQuorum applies the reference's strict check: enough members have ever been
 // started, without the one to be removed and with so many new ones. A lone member may
-// always be joined by a second.
+// always be joined by a second. Standbys do not count.
 func (s *server) startedAreQuorum(without uint64, more int) bool {
 	all, started := more, 0
 	for _, m := range s.View().Members() {
-		if m.ID == without {
+		if m.ID == without || s.isStandby(m.ID) {
 			continue
 		}
 		all++
@@ -101,6 +121,10 @@ func (s *server) changeHere(ctx context.Context, c memberChange) error {
 		return s.whyInvalid(c)
 	case errors.Is(err, raft.ErrLastMember):
 		return errLastMember
+	case errors.Is(err, raft.ErrLearnerBehind):
+		return errLearnerBehind
+	case errors.Is(err, raft.ErrNoLearners):
+		return errNoLearners
 	case errors.As(err, &unsafe):
 		return &refusal{losesQuorum, err.Error()}
 	case errors.Is(err, raft.ErrTooManyRequests):
@@ -116,13 +140,21 @@ func (s *server) changeHere(ctx context.Context, c memberChange) error {
 // propose puts a change into the log.
 func (s *server) propose(ctx context.Context, c memberChange) error {
 	member := config.MemberContext(c.ID, "", c.PeerURLs)
-	switch c.Method {
-	case http.MethodDelete:
-		return s.node.AsOf(c.AsOf).ChangeMembership(ctx, raft.RemoveMember, c.ID, nil)
-	case http.MethodPut:
-		return s.node.AsOf(c.AsOf).ChangeMembership(ctx, raft.UpdateMember, c.ID, member)
+	if c.Standby || s.isStandby(c.ID) {
+		member = store.StandbyContext(c.ID, c.PeerURLs)
 	}
-	return s.node.AsOf(c.AsOf).ChangeMembership(ctx, raft.AddLearner, c.ID, member)
+	node := s.node.AsOf(c.AsOf)
+	switch {
+	case c.Method == http.MethodDelete:
+		return node.ChangeMembership(ctx, raft.RemoveMember, c.ID, nil)
+	case c.Method == http.MethodPut:
+		return node.ChangeMembership(ctx, raft.UpdateMember, c.ID, member)
+	case c.Method == methodPromote:
+		return node.Promote(ctx, c.ID)
+	case c.Standby:
+		return node.AddStandby(ctx, c.ID, member)
+	}
+	return node.ChangeMembership(ctx, raft.AddLearner, c.ID, member)
 }
 
 // whyInvalid finds out why a change was refused when it was applied. The View shows
@@ -132,7 +164,9 @@ func (s *server) whyInvalid(c memberChange) error {
 	members := v.Members()
 	known := slices.ContainsFunc(members, func(m store.Member) bool { return m.ID == c.ID })
 	switch {
-	case v.Removed(c.ID) && c.Method == http.MethodDelete:
+	case known && c.Method == methodPromote:
+		return errNotLearner
+	case v.Removed(c.ID) && (c.Method == http.MethodDelete || c.Method == methodPromote):
 		return &refusal{removedMember, "Member permanently removed: " + raft.FormatID(c.ID)}
 	case v.Removed(c.ID):
 		return errors.New("the member was removed, and its ID cannot be used again")

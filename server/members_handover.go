@@ -99,6 +99,10 @@ func (s *server) handToLeader(ctx context.Context, leader uint64, c memberChange
 		return raft.ErrOvertaken
 	case http.StatusInternalServerError:
 		return errors.New("the leader could not carry it out")
+	case http.StatusBadRequest:
+		if c.Method == methodPromote { // version 1.0 promotes every learner that has caught up
+			return errLearnerBehind
+		}
 	}
 	var refused struct {
 		Message string `json:"message"`
@@ -123,7 +127,8 @@ func (s *server) showChange(ctx context.Context) {
 // and body that /v2/members has for it.
 func (s *server) answerChange(ctx context.Context, body []byte) (status int, answer []byte) {
 	var c memberChange
-	if err := json.Unmarshal(body, &c); err != nil || !slices.Contains([]string{http.MethodPost, http.MethodPut, http.MethodDelete}, c.Method) {
+	methods := []string{http.MethodPost, http.MethodPut, http.MethodDelete, methodPromote}
+	if err := json.Unmarshal(body, &c); err != nil || !slices.Contains(methods, c.Method) {
 		return http.StatusBadRequest, message("no membership change")
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.requestTimeout())

@@ -31,6 +31,9 @@ const (
 	unknownMember                // no member ever had the ID
 	removedMember                // the member was removed before
 	tooManyChanges               // the leader's queue is full
+	notLearner                   // the member to promote votes already
+	learnerBehind                // it has not caught up
+	noLearners                   // a voter may be an etcd 2.3
 )
 
 // The refusals whose message is always the same.
@@ -39,6 +42,9 @@ var (
 	errPeerURLExists  = &refusal{peerURLExists, "etcdserver: peerURL exists"}
 	errLastMember     = &refusal{lastMember, raft.ErrLastMember.Error()}
 	errTooManyChanges = &refusal{tooManyChanges, "too many membership changes are waiting"}
+	errNotLearner     = &refusal{notLearner, "the member is no learner"}
+	errLearnerBehind  = &refusal{learnerBehind, raft.ErrLearnerBehind.Error()}
+	errNoLearners     = &refusal{noLearners, raft.ErrNoLearners.Error()}
 )
 
 // status is the HTTP status of a refusal, for clients of the v2 API and for other members.
@@ -56,7 +62,7 @@ func (r reason) status() int {
 
 // decodeRefusal reads the answer of a leader. Every release sends a status and a message.
 func decodeRefusal(status int, message string) *refusal {
-	for _, r := range []*refusal{errIDExists, errPeerURLExists, errLastMember} {
+	for _, r := range []*refusal{errIDExists, errPeerURLExists, errLastMember, errNotLearner, errLearnerBehind, errNoLearners} {
 		if r.message == message {
 			return r
 		}
@@ -95,6 +101,10 @@ func v3MemberFailure(err error) error {
 		return rpctypes.ErrGRPCMemberExist
 	case peerURLExists:
 		return rpctypes.ErrGRPCPeerURLExist
+	case notLearner:
+		return rpctypes.ErrGRPCMemberNotLearner
+	case learnerBehind:
+		return rpctypes.ErrGRPCLearnerNotReady
 	case tooManyChanges:
 		return status.Error(codes.Unavailable, "etcdserver: "+r.message)
 	}

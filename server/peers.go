@@ -62,7 +62,7 @@ func (p *peers) start(node *raft.Node, own []string, election time.Duration, joi
 		MemberID: st.MemberID, ClusterID: st.ClusterID, PeerURLs: own,
 		Handler: p, Logger: p.transportLog.WithOptions(zap.IncreaseLevel(zap.WarnLevel)), Broken: node.ConnectionLost, TLS: p.certs,
 		Silence:         election / 2,
-		ReceiveSnapshot: p.takeSnapshot, RoundTrip: p.metrics.RoundTrip,
+		ReceiveSnapshot: p.takeSnapshot, RoundTrip: p.metrics.RoundTrip, Connected: p.connected,
 		Expelled: func(error) { node.Expelled() },
 	})
 	if err != nil {
@@ -80,6 +80,11 @@ func (p *peers) start(node *raft.Node, own []string, election time.Duration, joi
 	p.transport.Store(t)
 	p.updateConnections()
 	return t, nil
+}
+
+// connected logs in etcd's words, for which Bitnami's scripts wait.
+func (p *peers) connected(id uint64) {
+	p.transportLog.Info("established TCP streaming connection with remote peer", zap.String("remote-peer-id", raft.FormatID(id)))
 }
 
 // updateConnections makes the connections equal to the member list of the published state.
@@ -116,7 +121,7 @@ func (p *peers) updateConnections() {
 // was taken over may need a snapshot before it can publish its level.
 func (p *peers) kind(m store.Member) transport.Kind {
 	switch {
-	case m.Pando > 0:
+	case m.Pando > 0 && started(m):
 		return transport.Pando
 	case p.node.Level() > 0, p.store.View().V3:
 		return transport.Newcomer

@@ -50,7 +50,7 @@ func (s *server) v3Version() string {
 	if !s.cfg.EnableV3 {
 		return ""
 	}
-	if why, _ := s.whyClosed(); why != "" {
+	if why, starting := s.whyClosed(); why != "" && !starting {
 		return ""
 	}
 	return v3.Version

@@ -55,8 +55,8 @@ func (s v3Adapter) OpenV3(ctx context.Context) error {
 // capablePause is the time between two looks at the members.
 const capablePause = 50 * time.Millisecond
 
-// awaitCapable returns nil when the v3 API can be opened: all members have published that they know it. Members that have not published
-// anything yet are waited for: a new cluster gets its first write when some of them are still starting.
+// awaitCapable returns nil when the v3 API can be opened: all members are recorded as knowing it. Members that are
+// starting are waited for, and those that are absent get a placeholder.
 func (s v3Adapter) awaitCapable(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, s.requestTimeout())
 	defer cancel()
@@ -66,6 +66,10 @@ func (s v3Adapter) awaitCapable(ctx context.Context) error {
 			return nil
 		}
 		if starting {
+			s.reserveAbsent(ctx)
+			if why, _ := s.whyClosed(); why == "" {
+				return nil
+			}
 			select {
 			case <-time.After(capablePause):
 				continue

@@ -27,6 +27,7 @@ func (s *server) v3Options() v3.Options {
 		Verify: func(ctx context.Context, user, address string, check func() bool) error {
 			return s.auth.Verify(ctx, auth.Credentials{User: user, From: address}, check)
 		},
+		Learners: v3Adapter{s}, LeaseCheckpoints: c.LeaseCheckpoints,
 		Store: s.store, Budget: s.budget, Guard: s.guard, Logger: s.logs.Named(logV3),
 	}
 }

@@ -32,12 +32,24 @@ type Member struct {
 	PeerURLs []string
 	// Pando is the level that a Pando member published; 0 for etcd.
 	Pando int
+	// Role is how it came into the cluster. It does not say whether it is a learner now: raft does.
+	Role Role
 }
+
+// Role says who promotes a member that was added as a learner.
+type Role string
+
+const (
+	// RoleStandby is that of a learner that was asked for. It stays one until a client promotes it.
+	RoleStandby Role = "standby"
+	// RoleJoining is that of a member which the leader promotes by itself, until its next start.
+	RoleJoining Role = "joining"
+)
 
 // memberRaftAttributes is the value of a member's raftAttributes.
 type memberRaftAttributes struct {
 	PeerURLs  []string `json:"peerURLs"`
-	IsLearner bool     `json:"isLearner,omitempty"` // etcd 3's mark; Pando's own learners have none
+	IsLearner bool     `json:"isLearner,omitempty"` // etcd 3's mark, and that of a standby
 }
 
 // memberAttributes is the value of a member's attributes; etcd passes over what it does not know.
@@ -45,6 +57,7 @@ type memberAttributes struct {
 	Name       string   `json:"name,omitempty"`
 	ClientURLs []string `json:"clientURLs,omitempty"`
 	Pando      int      `json:"pando,omitempty"`
+	Role       Role     `json:"role,omitempty"` // Pando 1.0 keeps this, whereas it makes no mark
 }
 
 // cluster is what the records below /0 say.
@@ -54,7 +67,7 @@ type cluster struct {
 	members []Member
 	removed map[uint64]bool
 	version string
-	// learners has the peer URLs of the members that etcd 3 marked as learners.
+	// learners has the peer URLs of the members that are marked as learners.
 	learners map[uint64][]string
 
 	level         int    // see View.Level
@@ -124,7 +137,10 @@ func readMember(n *tree.Node) (m Member, isLearner, ok bool) {
 	m.PeerURLs = ra.PeerURLs
 	var a memberAttributes
 	if own := n.Child(attributes); own != nil && json.Unmarshal([]byte(own.Value()), &a) == nil {
-		m.Name, m.ClientURLs, m.Pando = a.Name, a.ClientURLs, a.Pando
+		m.Name, m.ClientURLs, m.Pando, m.Role = a.Name, a.ClientURLs, a.Pando, a.Role
+	}
+	if ra.IsLearner {
+		m.Role = RoleStandby
 	}
 	return m, ra.IsLearner, true
 }

@@ -15,8 +15,7 @@ import (
 // ApplyEtcd3Member is ApplyMember with etcd 3's learners. etcd marks a learner in the tree, has one
 // at a time, and takes an index for its promotion. Only the apply goroutine calls it.
 func (s *Store) ApplyEtcd3Member(c MemberChange) (valid bool) {
-	var marks struct{ IsLearner, IsPromote bool }
-	_ = json.Unmarshal(c.Context, &marks) // ApplyMember refuses a context that is not JSON
+	marks := c.marks()
 	now := s.cluster()
 	urls, isLearner := now.learners[c.ID]
 	switch {
@@ -34,7 +33,42 @@ func (s *Store) ApplyEtcd3Member(c MemberChange) (valid bool) {
 	return valid
 }
 
-// MarkVoters removes etcd's mark from learners that Pando has promoted. It takes no index. Only the
+// memberMarks are what the context of a membership change says about a learner.
+type memberMarks struct {
+	IsLearner bool `json:"isLearner"`
+	IsPromote bool `json:"isPromote,omitempty"`
+	Standby   bool `json:"standby"` // Pando wrote the entry
+}
+
+func (c *MemberChange) marks() (m memberMarks) {
+	_ = json.Unmarshal(c.Context, &m) // ApplyMember refuses a context that is not JSON
+	return m
+}
+
+// StandbyContext is the context that adds a standby or gives it other peer URLs. etcd 3 reads it as
+// that of its own learner, and Pando 1.0 as that of any member.
+func StandbyContext(id uint64, peerURLs []string) []byte {
+	context, _ := json.Marshal(struct { // a number, strings and booleans
+		ID       uint64   `json:"id"`
+		PeerURLs []string `json:"peerURLs"`
+		memberMarks
+	}{id, peerURLs, memberMarks{IsLearner: true, Standby: true}})
+	return context
+}
+
+// OfStandby reports whether StandbyContext made the context.
+func (c *MemberChange) OfStandby() bool { return c.marks().Standby }
+
+// ApplyStandby is ApplyMember for a change of a standby. It is valid whenever Pando 1.0 finds it so,
+// also beside other learners. Only the apply goroutine calls it.
+func (s *Store) ApplyStandby(c MemberChange) (valid bool) {
+	if valid = s.ApplyMember(c); valid {
+		s.markLearner(c.ID, true)
+	}
+	return valid
+}
+
+// MarkVoters removes the mark from learners that Pando has promoted. It takes no index. Only the
 // apply goroutine calls it.
 func (s *Store) MarkVoters(voters []uint64) {
 	learners := s.cluster().learners
@@ -105,9 +139,9 @@ func (s *Store) AlignIndex(raftIndex uint64, c *Command) (done bool) {
 }
 
 // PublishedLevel returns the level that a member publishes with a command. ok is false for any other
-// command.
+// command, also for the placeholder of a member that has never started.
 func PublishedLevel(c *Command) (level int, ok bool) {
-	if !strings.HasPrefix(c.Path, membersPath) || !strings.HasSuffix(c.Path, "/"+attributes) {
+	if c.PrevExist != nil || !strings.HasPrefix(c.Path, membersPath) || !strings.HasSuffix(c.Path, "/"+attributes) {
 		return 0, false
 	}
 	var a memberAttributes

@@ -33,7 +33,7 @@ type MemberChange struct {
 // ApplyMember carries out a membership change on etcd's own records and says whether it is valid there: the
 // rules are those of etcd 2.3.8 (docs/spec/data-directory.md, section 3). An invalid one changes nothing and
 // takes no index; raft has to pass over it as well. The promotion of a learner changes nothing in the tree and
-// must not be given to ApplyMember, which would refuse it: the tree does not know who is a learner. Only the
+// must not be given to ApplyMember, which would refuse it: only raft knows all learners. Only the
 // apply goroutine calls it.
 func (s *Store) ApplyMember(c MemberChange) (valid bool) {
 	now := s.cluster()

@@ -87,6 +87,16 @@ func (v *View) KeySpace() tree.Size { return v.root.Child(keysPrefix[1:]).Below(
 // Members lists the members in the order of their IDs. The caller may change the slice, but not what is in it.
 func (v *View) Members() []Member { return slices.Clone(v.cluster.members) }
 
+// Member looks a member up. The caller must not change its URLs.
+func (v *View) Member(id uint64) (m Member, found bool) {
+	for _, m := range v.cluster.members {
+		if m.ID == id {
+			return m, true
+		}
+	}
+	return Member{}, false
+}
+
 // Removed says whether a member of that ID was removed. Its ID cannot be used again.
 func (v *View) Removed(id uint64) bool { return v.cluster.removed[id] }
 

@@ -1,17 +1,71 @@
 package v3
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"slices"
+	"sync/atomic"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	etcderrors "go.etcd.io/etcd/server/v3/etcdserver/errors"
-	"go.etcd.io/etcd/server/v3/storage/backend"
-	"go.etcd.io/etcd/server/v3/storage/schema"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3alarm"
+	"go.uber.org/zap"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 )
 
-// noSpace is what is known about the alarm NOSPACE, beside whether there is room.
+// There are two kinds of alarms. Those that a client or an etcd has raised go through the log into
+// the database, where etcd's applier refuses writes on all members until they are disarmed. Those
+// that Pando raises itself are stored nowhere: they describe a condition, and end with it.
+
+// raisedAlarms are the alarms in the database. Whoever applies the log keeps a copy of the list, so
+// that a health check never waits for the file.
+type raisedAlarms struct {
+	store *v3alarm.AlarmStore
+	list  atomic.Pointer[[]*pb.AlarmMember] // never changed once stored
+}
+
+// follow begins with the alarms of a file that was opened.
+func (r *raisedAlarms) follow(store *v3alarm.AlarmStore, log *zap.Logger) {
+	r.store = store
+	r.update(log)
+}
+
+// update copies the list, and logs what has changed.
+func (r *raisedAlarms) update(log *zap.Logger) {
+	before, now := r.all(), r.store.Get(pb.AlarmType_NONE)
+	slices.SortFunc(now, compareAlarms)
+	r.list.Store(&now)
+	for _, a := range now {
+		if !hasAlarm(before, a) {
+			log.Warn("an alarm is raised: the v3 API takes no keys until `etcdctl alarm disarm`",
+				zap.Stringer("alarm", a.Alarm), zap.Uint64("member", a.MemberID))
+		}
+	}
+	if len(before) > 0 && len(now) == 0 {
+		log.Info("all alarms are disarmed")
+	}
+}
+
+func (r *raisedAlarms) all() []*pb.AlarmMember {
+	if list := r.list.Load(); list != nil {
+		return *list
+	}
+	return nil
+}
+
+func (r *raisedAlarms) has(kind pb.AlarmType) bool {
+	return slices.ContainsFunc(r.all(), func(a *pb.AlarmMember) bool { return a.Alarm == kind })
+}
+
+func compareAlarms(a, b *pb.AlarmMember) int {
+	return cmp.Or(cmp.Compare(a.Alarm, b.Alarm), cmp.Compare(a.MemberID, b.MemberID))
+}
+
+func hasAlarm(list []*pb.AlarmMember, a *pb.AlarmMember) bool {
+	return slices.ContainsFunc(list, func(b *pb.AlarmMember) bool { return compareAlarms(a, b) == 0 })
+}
+
+// noSpace is what is known about Pando's own alarm NOSPACE, beside whether there is room.
 type noSpace int32
 
 const (
@@ -20,7 +74,7 @@ const (
 	noSpaceDisarmed                // a client has ended it: it comes back with the next request that is refused
 )
 
-// alarmed reports whether there is the alarm NOSPACE.
+// alarmed reports whether there is Pando's own alarm NOSPACE.
 func (s *Server) alarmed() bool {
 	switch noSpace(s.space.alarm.Load()) {
 	case noSpaceRaised:
@@ -31,17 +85,17 @@ func (s *Server) alarmed() bool {
 	return s.shortage(1) != ""
 }
 
-// alarms are those that there are now.
-func (s *Server) alarms() ([]*pb.AlarmMember, error) {
-	all, err := s.storedAlarms()
-	all = slices.DeleteFunc(all, outOfSpace)
+// alarms are those of both kinds that there are now.
+func (s *Server) alarms() []*pb.AlarmMember {
+	all := slices.Clone(s.db.raised.all())
 	if s.alarmed() {
 		all = append(all, &pb.AlarmMember{MemberID: s.member.StatusV3().MemberID, Alarm: pb.AlarmType_NOSPACE})
 	}
 	for _, id := range s.differing() {
 		all = append(all, &pb.AlarmMember{MemberID: id, Alarm: pb.AlarmType_CORRUPT})
 	}
-	return all, err
+	slices.SortFunc(all, compareAlarms)
+	return slices.CompactFunc(all, func(a, b *pb.AlarmMember) bool { return compareAlarms(a, b) == 0 })
 }
 
 // differing lists the members whose data was found to differ.
@@ -52,75 +106,80 @@ func (s *Server) differing() []uint64 {
 	return s.options.Comparison.Differing()
 }
 
-// NoSpaceAlarm reports whether the alarm NOSPACE is raised and room is still short. A member that
-// fails its health check gets no writes, so this must end without one.
+// NoSpaceAlarm reports whether NOSPACE was raised in the database, or by this member while room is
+// still short. A member that fails its health check gets no writes, so its own alarm must end
+// without one.
 func (s *Server) NoSpaceAlarm() bool {
-	return s.db.IsOpen() && noSpace(s.space.alarm.Load()) != noSpaceDisarmed && s.OutOfSpace()
+	return s.db.raised.has(pb.AlarmType_NOSPACE) || noSpace(s.space.alarm.Load()) != noSpaceDisarmed && s.OutOfSpace()
 }
+
+// CorruptAlarm reports whether CORRUPT was raised in the database.
+func (s *Server) CorruptAlarm() bool { return s.db.raised.has(pb.AlarmType_CORRUPT) }
 
 // OutOfSpace reports whether this member refuses new keys for want of room.
 func (s *Server) OutOfSpace() bool { return s.db.IsOpen() && s.shortage(1) != "" }
 
-// storedAlarms are those that an etcd has raised on this database. Pando raises none there.
-func (s *Server) storedAlarms() (all []*pb.AlarmMember, err error) {
-	if s.db.IsOpen() {
-		s.db.withFile(func(b backend.Backend) { all, err = schema.NewAlarmBackend(s.log, b).GetAllAlarms() })
-	}
-	return all, err
-}
-
-func outOfSpace(a *pb.AlarmMember) bool { return a.Alarm == pb.AlarmType_NOSPACE }
-
-// disarmed reports whether a request failed only because an etcd had no space here once, and removes its alarm.
-func (s *Server) disarmed(failed error) bool {
-	if !errors.Is(failed, etcderrors.ErrNoSpace) {
-		return false
-	}
-	all, err := s.storedAlarms()
-	for _, a := range all {
-		if outOfSpace(a) && err == nil {
-			err = s.disarm(s.life, a)
-		}
-	}
-	return err == nil && slices.ContainsFunc(all, outOfSpace)
-}
-
-// disarm removes an alarm from the database.
-func (s *Server) disarm(ctx context.Context, a *pb.AlarmMember) error {
-	_, err := s.write(ctx, &pb.InternalRaftRequest{Alarm: &pb.AlarmRequest{
-		Action: pb.AlarmRequest_DEACTIVATE, MemberID: a.MemberID, Alarm: a.Alarm,
-	}})
-	return err
-}
-
-// Alarm lists alarms, or ends them.
+// Alarm lists alarms, raises one or ends one. Without a quorum it lists what this member knows.
 func (m *maintenanceServer) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmResponse, error) {
-	if r.Action == pb.AlarmRequest_ACTIVATE {
-		return m.UnimplementedMaintenanceServer.Alarm(ctx, r)
+	m.s.catchUp(ctx)
+	var alarms []*pb.AlarmMember
+	var err error
+	switch a := (&pb.AlarmMember{MemberID: r.MemberID, Alarm: r.Alarm}); r.Action {
+	case pb.AlarmRequest_GET:
+		alarms = slices.DeleteFunc(m.s.alarms(), func(b *pb.AlarmMember) bool {
+			return r.Alarm != pb.AlarmType_NONE && b.Alarm != r.Alarm
+		})
+	case pb.AlarmRequest_ACTIVATE:
+		alarms, err = m.s.raise(ctx, a)
+	case pb.AlarmRequest_DEACTIVATE:
+		alarms, err = m.s.disarm(ctx, a)
+	default:
+		err = status.Errorf(codes.InvalidArgument, "etcdserver: unknown alarm action %d", r.Action)
 	}
-	all, err := m.s.alarms()
 	if err != nil {
 		return nil, asStatus(err)
 	}
-	answer := &pb.AlarmResponse{}
-	for _, a := range all {
-		disarm := r.Action == pb.AlarmRequest_DEACTIVATE
-		if a.Alarm != r.Alarm && (disarm || r.Alarm != pb.AlarmType_NONE) || disarm && a.MemberID != r.MemberID {
-			continue
-		}
-		if disarm && a.Alarm == pb.AlarmType_CORRUPT && slices.Contains(m.s.differing(), a.MemberID) {
-			m.s.options.Comparison.Request() // only a comparison ends this alarm
-			continue
-		}
-		if disarm && outOfSpace(a) {
-			m.s.space.alarm.Store(int32(noSpaceDisarmed))
-		} else if disarm {
-			if err := m.s.disarm(ctx, a); err != nil {
-				return nil, asStatus(err)
-			}
-		}
-		answer.Alarms = append(answer.Alarms, a)
+	return &pb.AlarmResponse{Header: m.s.header(0), Alarms: alarms}, nil
+}
+
+// maxRaised bounds the alarms in the database: a client may name any member ID.
+const maxRaised = 256
+
+// raise puts an alarm into the database, and returns it.
+func (s *Server) raise(ctx context.Context, a *pb.AlarmMember) ([]*pb.AlarmMember, error) {
+	switch raised := s.db.raised.all(); {
+	case a.Alarm == pb.AlarmType_NONE:
+		return nil, nil
+	case a.Alarm != pb.AlarmType_NOSPACE && a.Alarm != pb.AlarmType_CORRUPT:
+		return nil, status.Errorf(codes.InvalidArgument, "etcdserver: unknown alarm %d", a.Alarm)
+	case len(raised) >= maxRaised && !hasAlarm(raised, a):
+		return nil, status.Error(codes.ResourceExhausted, "etcdserver: too many alarms: disarm them first")
 	}
-	answer.Header = m.s.header(0)
-	return answer, nil
+	return s.writeAlarm(ctx, pb.AlarmRequest_ACTIVATE, a)
+}
+
+// disarm ends an alarm, and returns it if it has ended.
+func (s *Server) disarm(ctx context.Context, a *pb.AlarmMember) (ended []*pb.AlarmMember, err error) {
+	if hasAlarm(s.db.raised.all(), a) {
+		if ended, err = s.writeAlarm(ctx, pb.AlarmRequest_DEACTIVATE, a); err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case a.Alarm == pb.AlarmType_CORRUPT && slices.Contains(s.differing(), a.MemberID):
+		s.options.Comparison.Request() // only a comparison ends this alarm
+	case a.Alarm == pb.AlarmType_NOSPACE && a.MemberID == s.member.StatusV3().MemberID && s.alarmed():
+		s.space.alarm.Store(int32(noSpaceDisarmed))
+		ended = []*pb.AlarmMember{a}
+	}
+	return ended, nil
+}
+
+func (s *Server) writeAlarm(ctx context.Context, action pb.AlarmRequest_AlarmAction, a *pb.AlarmMember) ([]*pb.AlarmMember, error) {
+	request := &pb.AlarmRequest{Action: action, MemberID: a.MemberID, Alarm: a.Alarm}
+	done, err := s.write(ctx, &pb.InternalRaftRequest{Alarm: request})
+	if err != nil {
+		return nil, err
+	}
+	return done.Resp.(*pb.AlarmResponse).Alarms, nil
 }

@@ -1,6 +1,8 @@
 package v3
 
 import (
+	"slices"
+
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
@@ -23,7 +25,7 @@ func (d *Database) Apply(index, term uint64, data []byte, wanted bool) (id uint6
 	var shares share.State
 	sharing := d.sharing.Active()
 	switch done := index <= d.index.ConsistentIndex(); {
-	case passedOver(r), done && !sharing:
+	case d.passedOver(r), done && !sharing:
 		return id, nil, nil
 	case done:
 		return id, nil, d.replayRecord(index, term)
@@ -58,16 +60,20 @@ func (d *Database) execute(r *pb.InternalRaftRequest, wanted bool) *apply.Result
 		request.SkipRangeExecution = !wanted || !asked
 	}
 	done := d.applier.Apply(request, membership.ApplyBoth)
+	if r.Alarm != nil {
+		d.raised.update(d.options.Logger)
+	}
 	if answer, ok := done.Resp.(*pb.TxnResponse); ok && d.entry.answer.exceeded {
 		return &apply.Result{Err: d.entry.answer.lost(answer)}
 	}
 	return done
 }
 
-// passedOver reports whether a request means nothing here. The v2 tree has the members and the cluster's version, and how much time
-// leases have left is not kept (see forgetCheckpoints).
-func passedOver(r *pb.InternalRaftRequest) bool {
-	return r.ClusterVersionSet != nil || r.ClusterMemberAttrSet != nil || r.DowngradeInfoSet != nil || r.LeaseCheckpoint != nil
+// passedOver reports whether a request means nothing here. The v2 tree has the members and the
+// cluster's version, and checkpoint.go says why there are no checkpoints beside Pando 1.0.
+func (d *Database) passedOver(r *pb.InternalRaftRequest) bool {
+	return r.ClusterVersionSet != nil || r.ClusterMemberAttrSet != nil || r.DowngradeInfoSet != nil ||
+		r.LeaseCheckpoint != nil && slices.ContainsFunc(d.auth.members(), isFirstRelease)
 }
 
 // nobody is the member as etcd's applier knows it. It only fills headers with it, which the services write themselves.

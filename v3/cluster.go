@@ -3,7 +3,6 @@ package v3
 import (
 	"context"
 	"slices"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -37,10 +36,14 @@ func (c *clusterServer) MemberList(ctx context.Context, r *pb.MemberListRequest)
 	return &pb.MemberListResponse{Header: c.s.header(0), Members: c.s.member.MembersV3()}, nil
 }
 
-// MemberAdd adds a member. Each begins as a learner, whether that is asked for or not. Who did not ask for one is not told so: the
-// member votes without his doing.
+// MemberAdd adds a member. Each begins as a learner. The answer says so only if the client asked for
+// one, because any other votes as soon as it has caught up.
 func (c *clusterServer) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (*pb.MemberAddResponse, error) {
-	id, err := c.s.member.AddMemberV3(ctx, r.PeerURLs)
+	add := c.s.member.AddMemberV3
+	if r.IsLearner {
+		add = c.s.learners().AddStandbyV3
+	}
+	id, err := add(ctx, r.PeerURLs)
 	if err != nil {
 		return nil, asStatus(err)
 	}
@@ -66,36 +69,6 @@ func (c *clusterServer) MemberRemove(ctx context.Context, r *pb.MemberRemoveRequ
 		return nil, asStatus(err)
 	}
 	return &pb.MemberRemoveResponse{Header: c.s.header(0), Members: c.s.member.MembersV3()}, nil
-}
-
-const (
-	// promotionPause is the time between two looks at a learner, and promotionTimeout how long it may take to catch up before
-	// the client is told to try again.
-	promotionPause   = 50 * time.Millisecond
-	promotionTimeout = 3 * time.Second
-)
-
-// MemberPromote returns when a member votes. The leader promotes it by itself, so there is nothing to do but to wait.
-func (c *clusterServer) MemberPromote(ctx context.Context, r *pb.MemberPromoteRequest) (*pb.MemberPromoteResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, promotionTimeout)
-	defer cancel()
-	for {
-		members := c.s.member.MembersV3()
-		i := indexOf(members, r.ID)
-		switch {
-		case i < 0:
-			return nil, rpctypes.ErrGRPCMemberNotFound
-		case !members[i].IsLearner:
-			return &pb.MemberPromoteResponse{Header: c.s.header(0), Members: members}, nil
-		}
-		select {
-		case <-time.After(promotionPause):
-		case <-ctx.Done():
-			return nil, rpctypes.ErrGRPCLearnerNotReady
-		case <-c.s.life.Done():
-			return nil, errStopped
-		}
-	}
 }
 
 func indexOf(members []*pb.Member, id uint64) int {

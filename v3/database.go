@@ -46,6 +46,9 @@ type Database struct {
 	auth    *userStore
 	applier apply.UberApplier
 
+	raised      raisedAlarms
+	etcdVersion atomic.Value // a string; see EtcdVersion
+
 	revision atomic.Int64 // the latest, for callers that must not wait; see keyFile
 	counts   *keycount.Index
 	leases   atomic.Int64 // their number; see countingLessor
@@ -219,23 +222,8 @@ func (d *Database) open() error {
 		return err
 	}
 	d.lessor.SetRangeDeleter(d.deleter)
-	d.forgetCheckpoints()
 	d.openAuth()
 	return d.prepareToApply()
-}
-
-// forgetCheckpoints has renewals give leases all of their time again. An etcd may have noted how much was left of some, for the next
-// leader. Its lessor goes on from that at each renewal, until somebody notes something else, and Pando notes nothing.
-func (d *Database) forgetCheckpoints() {
-	tx := d.backend().ReadTx()
-	tx.RLock()
-	all := schema.MustUnsafeGetAllLeases(tx)
-	tx.RUnlock()
-	for _, l := range all {
-		if l.RemainingTTL > 0 {
-			_ = d.lessor.Checkpoint(lease.LeaseID(l.ID), 0) // it never fails
-		}
-	}
 }
 
 // prepareToApply makes what carries out entries. It knows the file, so a new one needs a new one.
@@ -244,6 +232,8 @@ func (d *Database) prepareToApply() error {
 	if err != nil {
 		return err
 	}
+	d.raised.follow(alarms, d.options.Logger)
+	d.readEtcdVersion()
 	d.entry.WatchableKV = d.kv
 	d.trimRecords(0)
 	d.applier = apply.NewUberApplier(apply.ApplierOptions{

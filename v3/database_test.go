@@ -6,11 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/etcdserver/apply"
-	"go.etcd.io/etcd/server/v3/lease"
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.uber.org/zap"
@@ -189,42 +187,5 @@ func TestLeftovers(t *testing.T) {
 		if exists(name) {
 			t.Errorf("%s is still there", name)
 		}
-	}
-}
-
-// TestCheckpointsOfEtcd: a renewal gives a lease all of its time, also if an etcd has noted how little was left of it.
-func TestCheckpointsOfEtcd(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "db")
-	d := opened(t, path, 4)
-	apply := func(index uint64, r *pb.InternalRaftRequest) {
-		t.Helper()
-		data, err := proto.Marshal(r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, _, err := d.Apply(index, 1, data, false); err != nil {
-			t.Fatal(err)
-		}
-	}
-	left := func(id lease.LeaseID) time.Duration {
-		t.Helper()
-		d.lessor.Promote(0)
-		if _, err := d.lessor.Renew(id); err != nil {
-			t.Fatal(err)
-		}
-		return d.lessor.Lookup(id).Remaining()
-	}
-	apply(6, &pb.InternalRaftRequest{LeaseGrant: &pb.LeaseGrantRequest{ID: 1, TTL: 1000}})
-	apply(7, &pb.InternalRaftRequest{LeaseCheckpoint: &pb.LeaseCheckpointRequest{Checkpoints: []*pb.LeaseCheckpoint{{ID: 1, Remaining_TTL: 5}}}})
-	if got := left(1); got < 900*time.Second {
-		t.Errorf("noted in the log: it has %v", got)
-	}
-	if err := d.lessor.Checkpoint(1, 5); err != nil { // as it stands in the database of an etcd
-		t.Fatal(err)
-	}
-	closed(t, d)
-	d = opened(t, path, 9)
-	if got := left(1); got < 900*time.Second {
-		t.Errorf("noted in the database: it has %v", got)
 	}
 }

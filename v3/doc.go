@@ -48,6 +48,7 @@
 //	charge.go     charging ranges and transactions to the budget
 //	lease.go      leases
 //	primary.go    the leader counts their time and ends them
+//	checkpoint.go the time that they have left, for the next leader
 //	keepalive.go  a client's stream of renewals
 //	renew.go      renewals in batches
 //	question.go   what members ask the leader about leases
@@ -72,6 +73,7 @@
 //	snapshot.go   sending the database to a client
 //	image.go      readers of the whole file, which must not hold up writes
 //	cluster.go    the members, and who leads
+//	learner.go    learners that clients ask for, and what such a member answers
 //	inside.go     the server's own client, for locks, elections and the gateway
 //	gateway.go    the API in JSON
 //	health.go     gRPC's health check

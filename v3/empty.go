@@ -19,6 +19,10 @@ import (
 // firstRevision is that of a store in which nothing was ever written.
 const firstRevision = 1
 
+// emptySize is about what the file of such a store takes. It is reported while there is no file,
+// because JSON leaves out a size of 0 and programs divide by it.
+const emptySize = 20 << 10
+
 // hashOfNone is mvcc's hash of such a store.
 var hashOfNone = crc32.Checksum(schema.Key.Name(), crc32.MakeTable(crc32.Castagnoli))
 

@@ -55,7 +55,6 @@ func (d *Database) reopen() error {
 		return err
 	}
 	b.SetTxPostLockInsideApplyHook(d.advance)
-	d.forgetCheckpoints()
 	d.auth.install(b)
 	d.closing.Go(func() { // when the last reader has ended
 		if err := before.Close(); err != nil {

@@ -32,17 +32,14 @@ func (m *maintenanceServer) Status(context.Context, *pb.StatusRequest) (*pb.Stat
 	if st.Leader == 0 {
 		answer.Errors = []string{"etcdserver: no leader"}
 	}
+	answer.DbSize, answer.DbSizeInUse = emptySize, emptySize
 	if m.s.db.IsOpen() {
 		answer.DbSize, answer.DbSizeInUse = m.s.db.backend().Size(), m.s.db.backend().SizeInUse()
 	}
 	if answer.DbSizeQuota = m.s.options.QuotaBytes; answer.DbSizeQuota == 0 {
 		answer.DbSizeQuota = -1 // as it is given for none
 	}
-	alarms, err := m.s.alarms()
-	if err != nil {
-		return nil, asStatus(err)
-	}
-	for _, a := range alarms {
+	for _, a := range m.s.alarms() {
 		answer.Errors = append(answer.Errors, fmt.Sprintf("memberID:%d alarm:%v ", a.MemberID, a.Alarm))
 	}
 	return answer, nil

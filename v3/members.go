@@ -61,17 +61,19 @@ func replaceBucket(tx backend.BatchTx, bucket backend.Bucket, content map[string
 
 // EtcdVersion is the cluster version that etcd last stored in the database, "" if it never ran on it.
 // Any goroutine may call it.
-func (d *Database) EtcdVersion() (version string) {
-	if !d.IsOpen() {
-		return ""
-	}
-	d.withFile(func(b backend.Backend) {
-		tx := b.ReadTx()
-		tx.RLock()
-		defer tx.RUnlock()
-		if _, values := tx.UnsafeRange(schema.Cluster, schema.ClusterClusterVersionKeyName, nil, 0); len(values) > 0 {
-			version = string(values[0])
-		}
-	})
+func (d *Database) EtcdVersion() string {
+	version, _ := d.etcdVersion.Load().(string)
 	return version
+}
+
+// readEtcdVersion is called for each file that is opened. Pando never changes that record.
+func (d *Database) readEtcdVersion() {
+	tx := d.backend().ReadTx()
+	tx.RLock()
+	defer tx.RUnlock()
+	version := ""
+	if _, values := tx.UnsafeRange(schema.Cluster, schema.ClusterClusterVersionKeyName, nil, 0); len(values) > 0 {
+		version = string(values[0])
+	}
+	d.etcdVersion.Store(version)
 }

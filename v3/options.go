@@ -29,6 +29,8 @@ type Options struct {
 
 	// MinTTL is the shortest lease that this member grants. No lease is shorter than two seconds.
 	MinTTL time.Duration
+	// LeaseCheckpoints has this member, while it leads, write down how much time leases have left.
+	LeaseCheckpoints bool
 	// ConfirmLeader is Member.BarrierV3 without the wait for entries to be applied. nil: that is used.
 	ConfirmLeader func(context.Context) error
 	// Unapplied lists the entries of the log that wait to be applied. It comes with ConfirmLeader.
@@ -57,6 +59,8 @@ type Options struct {
 	Comparison Comparison // nil: members are not compared
 	// Guard decides who may do what; nil is one that knows the users of the Database alone.
 	Guard *access.Guard
+
+	Learners Learners // nil: clients can neither add nor promote one
 
 	// Budget bounds what clients hold, together with those of the v2 API. nil: one with the defaults.
 	Budget *budget.Budget

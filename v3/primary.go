@@ -12,7 +12,7 @@ import (
 )
 
 // The leader alone counts the time of leases. Renewals are not in the log: the other members ask it. A new leader lets every
-// lease begin anew, because nobody could renew one meanwhile.
+// lease begin anew, because nobody could renew one meanwhile. A lease with a checkpoint goes on from that.
 
 // remaining returns how many seconds a lease has left, wherever it is counted. It tries again while
 // there is no leader.
@@ -121,7 +121,9 @@ func (s *Server) countTime(term uint64, changed <-chan struct{}) {
 		case <-leading.Done():
 		}
 	})
-	lessor := s.db.lessor
+	lessor, noted := s.db.lessor, newCheckpoints(s.db.checkpointed())
+	s.checkpoints.Store(noted)
+	s.wg.Go(func() { s.keepCheckpoints(leading, term, noted) })
 	lessor.Promote(s.options.Grace)
 	s.primary.Store(term)
 	defer func() {
@@ -141,7 +143,7 @@ func (s *Server) countTime(term uint64, changed <-chan struct{}) {
 // endDue proposes the end of leases, all at the same time. A leader that was frozen does not know that another one has taken its
 // place, where they may have been renewed: a quorum has to confirm it first, and what it says counts only in its own term.
 func (s *Server) endDue(leading context.Context, term uint64, due []*lease.Lease) {
-	if s.member.BarrierV3(leading) != nil {
+	if s.CorruptAlarm() || s.member.BarrierV3(leading) != nil {
 		return // the lessor comes back to them
 	}
 	var ends sync.WaitGroup

@@ -143,7 +143,7 @@ func (s *Server) endingLeases() map[int64]bool {
 // wait for its end and hold up the batch.
 func (s *Server) extend(id int64) (ttl int64) {
 	if found := s.findLease(id); found != nil && found.Remaining() > time.Millisecond {
-		if ttl, err := s.db.lessor.Renew(found.ID); err == nil {
+		if ttl, err := s.checkpoints.Load().renew(s.db.lessor, found.ID); err == nil {
 			return ttl
 		}
 	}

@@ -80,6 +80,8 @@ type Server struct {
 	slow    *slowlog.Log
 	wg      sync.WaitGroup
 
+	checkpoints atomic.Pointer[checkpoints] // of the last term in which this member led
+
 	renewals  chan *renewal // for renewLeases; never closed
 	questions chan struct{} // holds one for each askAboutOne under way
 
@@ -100,8 +102,8 @@ func NewServer(m Member, d *Database, o Options) *Server {
 	s.life, s.cancel = context.WithCancel(context.WithValue(context.Background(), ownKey{}, true))
 	s.readers = newReaders()
 	s.rpc = rpcmeter.New(o.meter(), append(o.grpc(),
-		grpc.ChainUnaryInterceptor(s.observeUnary, s.quarantineUnary, s.admitUnary),
-		grpc.ChainStreamInterceptor(s.observeStream, s.quarantineStream, s.admitStream))...)
+		grpc.ChainUnaryInterceptor(s.observeUnary, s.quarantineUnary, s.admitUnary, s.standbyUnary),
+		grpc.ChainStreamInterceptor(s.observeStream, s.quarantineStream, s.admitStream, s.standbyStream))...)
 	pb.RegisterKVServer(s.rpc, s)
 	pb.RegisterWatchServer(s.rpc, &watchServer{s: s})
 	pb.RegisterLeaseServer(s.rpc, &leaseServer{s: s})
@@ -194,7 +196,7 @@ func (s *Server) write(ctx context.Context, r *pb.InternalRaftRequest) (*apply.R
 		*t = took
 	}
 	result, err := resultOf(done, err)
-	if s.disarmed(err) || errors.Is(err, errShareBusy) && s.db.AwaitShare(ctx) {
+	if errors.Is(err, errShareBusy) && s.db.AwaitShare(ctx) {
 		return s.write(ctx, r)
 	}
 	return result, err

@@ -59,6 +59,9 @@ func (d *Database) Reserve(c *store.Command) (release func(), err error) {
 	if need.total() == 0 {
 		return func() {}, nil
 	}
+	if need.values > 0 && len(d.raised.all()) > 0 {
+		return nil, fmt.Errorf("%w: an alarm stops writes of shared keys until `etcdctl alarm disarm`", rpctypes.ErrNoSpace)
+	}
 	if d.reserve(need) != "" {
 		return nil, fmt.Errorf("%w: shared keys need %d bytes in the v3 database; the log says what to do",
 			rpctypes.ErrNoSpace, need.total())

@@ -13,6 +13,10 @@ import (
 // ApplyConfChange writes a membership change into the tree, if it is valid there.
 func (m *Machine) ApplyConfChange(cc *raftpb.ConfChange) bool {
 	c := store.MemberChange{Kind: store.MemberChangeKind(cc.GetType()), ID: cc.GetNodeId(), Context: cc.GetContext()}
+	if c.OfStandby() {
+		m.snapshotWanted = true // etcd 3 would refuse a second learner in the log
+		return m.store.ApplyStandby(c)
+	}
 	if m.oldRules() {
 		return m.store.ApplyMember(c)
 	}
@@ -29,9 +33,18 @@ func (m *Machine) MembersAre(index, term uint64, conf *raftpb.ConfState) {
 	m.saveMembers(index, term)
 }
 
+// Standby implements raft.Hooks.
+func (m *Machine) Standby(learner uint64) bool {
+	member, _ := m.store.View().Member(learner)
+	return member.Role == store.RoleStandby
+}
+
 // applyAttributes applies the entry by which a member says who it is. Each start writes one.
 func (m *Machine) applyAttributes(index, term uint64, c store.Command) store.Result {
 	result := m.store.Apply(index, term, c)
+	if level, _ := store.PublishedLevel(&c); level == store.LevelV3 {
+		m.v3.ForgetCheckpoints(index)
+	}
 	if m.store.AlignIndex(index, &c) {
 		m.snapshotWanted = true // no other program would replay that
 	}

@@ -27,16 +27,16 @@ func post(t *testing.T, address, body string) (int, string) {
 	return r.StatusCode, string(text)
 }
 
-// TestNotStartedMember: nobody knows whether a member that never ran can take the first v3 write, and the answer names it.
+// TestNotStartedMember: a member that never ran does not hold up the first v3 write.
 func TestNotStartedMember(t *testing.T) {
 	t.Parallel()
-	s := start(t, "", "--request-timeout", "1s")
+	s := start(t, "")
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	if status, text := post(t, s.Endpoint+"/v2/members", `{"peerURLs":["http://127.0.0.1:1"]}`); status != http.StatusCreated {
 		t.Fatalf("%d %s", status, text)
 	}
-	if _, err := connect(t, s).Put(ctx, "a", "1"); err == nil || !strings.Contains(err.Error(), "never been started") {
+	if _, err := connect(t, s).Put(ctx, "a", "1"); err != nil {
 		t.Errorf("a put beside a member that never ran: %v", err)
 	}
 }

@@ -40,12 +40,12 @@ func (l *life) check() {
 	}
 }
 
-// readable leaves out a learner of etcd, which refuses logins and linearizable reads.
+// readable leaves out a learner, which refuses linearizable reads. The last release promotes it.
 func (l *life) readable() []*member {
-	if l.members[0].program == etcd {
-		return l.voters()
+	if l.stage.program == release {
+		return l.members
 	}
-	return l.members
+	return l.voters()
 }
 
 // checkAlive fails the test if a process has ended by itself or a writer has found a fault.

@@ -3,9 +3,15 @@
 package etcd34
 
 import (
+	"errors"
 	"net/http"
 	"strconv"
+	"strings"
 	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
@@ -13,12 +19,13 @@ import (
 	"pando/test/harness/server/content"
 )
 
-// withLearner starts an etcd and a second one as its learner. It returns how to start them again.
-func withLearner(t *testing.T) (members []*server.Server, options []server.Options, learner uint64) {
+// withLearner starts a member and its learner from a binary, "" for Pando. It returns how to start
+// them again.
+func withLearner(t *testing.T, binary string) (members []*server.Server, options []server.Options, learner uint64) {
 	t.Helper()
 	initial, state := "", "new"
 	for _, name := range []string{"a", "b"} {
-		o := server.Options{Binary: etcd, Name: name, Dir: t.TempDir() + "/data", Client: server.FreeAddr(t), Peer: server.FreeAddr(t)}
+		o := server.Options{Binary: binary, Name: name, Dir: t.TempDir() + "/data", Client: server.FreeAddr(t), Peer: server.FreeAddr(t)}
 		if len(members) > 0 {
 			added, err := content.Connect(t, members[0].Endpoint).MemberAddAsLearner(t.Context(), []string{"http://" + o.Peer})
 			if err != nil {
@@ -50,7 +57,7 @@ func restartAs(t *testing.T, members []*server.Server, options []server.Options,
 // compare-and-swap depends.
 func TestTakeoverAfterPromotion(t *testing.T) {
 	t.Parallel()
-	members, options, learner := withLearner(t)
+	members, options, learner := withLearner(t, etcd)
 	first := members[0].Endpoint
 	client := content.Connect(t, first)
 	server.Await(t, "the promotion", cluster.Patience, func() error {
@@ -70,9 +77,64 @@ func TestTakeoverAfterPromotion(t *testing.T) {
 // TestLearnerGoesOnAlone: --force-new-cluster makes a voter of a learner that is all that is left.
 func TestLearnerGoesOnAlone(t *testing.T) {
 	t.Parallel()
-	members, options, _ := withLearner(t)
+	members, options, _ := withLearner(t, etcd)
 	members[0].Kill()
 	options[1].Args = append(options[1].Args, "--force-new-cluster")
 	restartAs(t, members[1:], options[1:], "")
 	server.Put(t, members[1].Endpoint, "/k", "v")
+}
+
+// TestLearnerStaysAcrossPrograms: a learner of etcd is a standby here, and one of Pando a learner there.
+func TestLearnerStaysAcrossPrograms(t *testing.T) {
+	t.Parallel()
+	for _, programs := range [][]string{{etcd, ""}, {"", etcd}} {
+		members, options, learner := withLearner(t, programs[0])
+		client := content.Connect(t, members[0].Endpoint)
+		if _, err := client.Put(t.Context(), "a", "1"); err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range members {
+			if err := m.Stop(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		restartAs(t, members, options, programs[1])
+		_, err := content.Connect(t, members[1].Endpoint).Put(t.Context(), "a", "2")
+		if err == nil || !strings.Contains(err.Error(), "not supported for learner") {
+			t.Errorf("%q: a put at the learner: %v", programs, err)
+		}
+		client = content.Connect(t, members[0].Endpoint)
+		server.Await(t, "the promotion", cluster.Patience, func() error {
+			_, err := client.MemberPromote(t.Context(), learner)
+			return err
+		})
+	}
+}
+
+// TestAlarmOfEtcdHolds: it refuses puts until it is disarmed, and /health has the body of etcd 3.
+func TestAlarmOfEtcdHolds(t *testing.T) {
+	t.Parallel()
+	c := etcdCluster(t, 1)
+	m := c.Members()[0]
+	alarm := &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, MemberID: 1, Alarm: pb.AlarmType_NOSPACE}
+	if _, err := pb.NewMaintenanceClient(content.Connect(t, m.Endpoint).ActiveConnection()).Alarm(t.Context(), alarm); err != nil {
+		t.Fatal(err)
+	}
+	exchange(t, c, "")
+	health := func(want string) {
+		t.Helper()
+		if r, err := m.Request(cluster.Patience, http.MethodGet, "/health", ""); err != nil || strings.TrimSpace(string(r.Body)) != want {
+			t.Errorf("/health: %v, %v", r, err)
+		}
+	}
+	client := content.Connect(t, m.Endpoint)
+	if _, err := client.Put(t.Context(), "a", "1"); !errors.Is(err, rpctypes.ErrNoSpace) {
+		t.Errorf("a put: %v", err)
+	}
+	health(`{"health":"false","reason":"ALARM NOSPACE"}`)
+	if _, err := client.AlarmDisarm(t.Context(), &clientv3.AlarmMember{}); err != nil {
+		t.Fatal(err)
+	}
+	putV3(t, m, "a", 1)
+	health(`{"health":"true","reason":""}`)
 }

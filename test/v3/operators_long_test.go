@@ -1,0 +1,116 @@
+//go:build long
+
+package v3
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"pando/test/harness/cluster"
+	"pando/test/harness/server"
+)
+
+// TestThirdIsAnEarlierRelease: the member that was absent at the first write has the same keys, or stops.
+func TestThirdIsAnEarlierRelease(t *testing.T) {
+	t.Parallel()
+	c, third := twoOfThree(t)
+	third.Become(cluster.At(t, server.ReleaseBeforeV3(t)))
+	third.Launch()
+	if err := third.Wait(cluster.Patience); third.Running() || err == nil || !strings.Contains(third.Log(), "later version") {
+		t.Fatalf("a pando without v3: %v\n%s", err, third.Log())
+	}
+	third.Become(cluster.At(t, server.Release(t)))
+	third.Start()
+	sameKeys(t, c)
+	c.SameTree()
+}
+
+// TestStandbyOutlastsTheRelease: a member that ran 1.0 when the learner was added leads after its upgrade.
+func TestStandbyOutlastsTheRelease(t *testing.T) {
+	t.Parallel()
+	c := three(t, "--snapshot-count", "5")
+	leader := c.AwaitLeader()
+	old := c.Without(leader)[0]
+	old.Stop()
+	old.Become(cluster.At(t, server.Release(t)))
+	old.Start()
+	_, id := addStandby(t, c, leader)
+	for range 20 {
+		old.MustPut("/until", "a snapshot covers the addition")
+	}
+	old.Stop()
+	old.Become(cluster.At(t, ""))
+	old.Start()
+	handLeadTo(t, c, old)
+	overtake(t, c, old, id)
+	promote(t, c, leader, id)
+}
+
+func timeLeft(t *testing.T, m *cluster.Member, id clientv3.LeaseID) int64 {
+	t.Helper()
+	client := connectTo(t, m.Endpoint)
+	defer client.Close()
+	r, err := client.TimeToLive(patient(t), id)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r.TTL
+}
+
+// awaitCheckpoint waits until the leader has written an entry by itself.
+func awaitCheckpoint(t *testing.T, leader *cluster.Member) {
+	t.Helper()
+	client := connectTo(t, leader.Endpoint)
+	applied := func() uint64 {
+		r, err := client.Status(patient(t), leader.Endpoint)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return r.RaftAppliedIndex
+	}
+	before := applied()
+	server.Until(t, "a checkpoint", func() bool { return applied() > before })
+}
+
+// TestLeaseCheckpoints: the time that a lease has left outlasts its leader and a restart of all
+// members, and so does a renewal. The long grace keeps later leaders from writing checkpoints.
+func TestLeaseCheckpoints(t *testing.T) {
+	t.Parallel()
+	const ttl, grace, lost = 9000, 600, 5
+	c := three(t, "--feature-gates", "LeaseCheckpoint=true", "--corrupt-check-time", "0", "--ttl-grace", "600s")
+	leader := c.AwaitLeader()
+	next := c.Without(leader)[0]
+	client := connectTo(t, next.Endpoint)
+	id := grantFor(t, client, ttl).ID
+	renew(t, client, id)
+	server.Until(t, "the lease to age", func() bool { return timeLeft(t, leader, id) < ttl-lost })
+	awaitCheckpoint(t, leader)
+	restartAll := func() {
+		for _, m := range c.Members() {
+			m.Kill()
+		}
+		for _, m := range c.Members() {
+			m.Launch()
+		}
+		c.AwaitReady(c.Members()...)
+	}
+	handLeadTo(t, c, next)
+	if left := timeLeft(t, next, id); left > ttl+grace-lost {
+		t.Errorf("at the next leader it has %d s", left)
+	}
+	restartAll()
+	if left := timeLeft(t, next, id); left > ttl+grace-lost {
+		t.Errorf("after a restart it has %d s", left)
+	}
+	began := time.Now()
+	follower := c.Without(c.AwaitLeader())[0]
+	renew(t, connectTo(t, follower.Endpoint), id)
+	handLeadTo(t, c, follower)
+	left := timeLeft(t, follower, id)
+	if earliest := began.Add((ttl + grace - 1) * time.Second); time.Now().Add(time.Duration(left) * time.Second).Before(earliest) {
+		t.Errorf("after a renewal it has %d s", left)
+	}
+}

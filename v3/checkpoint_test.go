@@ -1,0 +1,85 @@
+package v3
+
+import (
+	"errors"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/server/v3/lease"
+	"google.golang.org/protobuf/proto"
+)
+
+func applyAt(t *testing.T, d *Database, index uint64, r *pb.InternalRaftRequest) {
+	t.Helper()
+	data, err := proto.Marshal(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := d.Apply(index, 1, data, false); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func checkpointsOf(all ...*pb.LeaseCheckpoint) *pb.InternalRaftRequest {
+	return &pb.InternalRaftRequest{LeaseCheckpoint: &pb.LeaseCheckpointRequest{Checkpoints: all}}
+}
+
+// withCheckpoint has two leases of 1000 s, as a leader finds them after a restart. Lease 1 has 500 s left.
+func withCheckpoint(t *testing.T) *Database {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "db")
+	d := opened(t, path, 4)
+	applyAt(t, d, 6, &pb.InternalRaftRequest{LeaseGrant: &pb.LeaseGrantRequest{ID: 1, TTL: 1000}})
+	applyAt(t, d, 7, &pb.InternalRaftRequest{LeaseGrant: &pb.LeaseGrantRequest{ID: 2, TTL: 1000}})
+	applyAt(t, d, 8, checkpointsOf(&pb.LeaseCheckpoint{ID: 1, Remaining_TTL: 500}))
+	closed(t, d)
+	d = opened(t, path, 9)
+	d.lessor.Promote(0)
+	return d
+}
+
+func TestRenewalWaitsForItsCheckpointToBeCleared(t *testing.T) {
+	d := withCheckpoint(t)
+	if left := d.lessor.Lookup(1).Remaining(); left > 500*time.Second {
+		t.Errorf("after the restart it has %v", left)
+	}
+	c := newCheckpoints(d.checkpointed())
+	if _, err := c.renew(d.lessor, 2); err != nil {
+		t.Errorf("without a checkpoint: %v", err)
+	}
+	if _, err := c.renew(d.lessor, 1); !errors.Is(err, lease.ErrNotPrimary) {
+		t.Errorf("with a checkpoint: %v", err)
+	}
+	clearing := c.awaited()
+	applyAt(t, d, 9, checkpointsOf(clearing...))
+	c.cleared(clearing)
+	_, err := c.renew(d.lessor, 1)
+	if left := d.lessor.Lookup(1).Remaining(); err != nil || left <= 500*time.Second || len(d.checkpointed()) > 0 {
+		t.Errorf("it has %v, %v; checkpoints of %v", left, err, d.checkpointed())
+	}
+}
+
+// A checkpoint that is still on its way to the log would undo a renewal.
+func TestRenewalWaitsForACheckpointUnderWay(t *testing.T) {
+	d := withCheckpoint(t)
+	c := newCheckpoints(nil)
+	if due := c.due(d.lessor.Leases(), 400*time.Second); len(due) != 1 || due[0].ID != 1 || due[0].Remaining_TTL > 500 {
+		t.Fatalf("due are %v", due)
+	}
+	if _, err := c.renew(d.lessor, 1); !errors.Is(err, lease.ErrNotPrimary) {
+		t.Errorf("the renewal: %v", err)
+	}
+}
+
+func TestForgetCheckpoints(t *testing.T) {
+	d := withCheckpoint(t)
+	if d.ForgetCheckpoints(7); !slices.Equal(d.checkpointed(), []lease.LeaseID{1}) {
+		t.Error("a replayed entry has cleared a later checkpoint")
+	}
+	if d.ForgetCheckpoints(9); len(d.checkpointed()) > 0 {
+		t.Error("the checkpoint is still there")
+	}
+}
