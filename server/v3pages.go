@@ -16,11 +16,18 @@ func ownPages(origins []string, h http.Handler) http.Handler {
 	for _, origin := range origins {
 		_ = guard.AddTrustedOrigin(origin) // no browser sends what it refuses
 	}
-	guard.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		asked := r
+		if r.Header["Upgrade"] != nil { // a WebSocket begins with GET, which counts as harmless
+			asked = &http.Request{Method: http.MethodPost, URL: r.URL, Host: r.Host, Header: r.Header}
+		}
+		if guard.Check(asked) == nil {
+			h.ServeHTTP(w, r)
+			return
+		}
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(http.StatusForbidden)
 		const why = "pages of other sites may not use this server; --cors names those that may"
 		_, _ = io.WriteString(w, `{"error":"`+why+`","code":7,"message":"`+why+`"}`) // the client may have left
-	}))
-	return guard.Handler(h)
+	})
 }

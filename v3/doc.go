@@ -76,6 +76,8 @@
 //	learner.go    learners that clients ask for, and what such a member answers
 //	inside.go     the server's own client, for locks, elections and the gateway
 //	gateway.go    the API in JSON
+//	json.go       reading its requests
+//	websocket.go  its calls over WebSocket
 //	health.go     gRPC's health check
 //	observe.go    what is counted, and which calls are logged
 //	usage.go      size, quota and leases, for the metrics and the page

@@ -8,9 +8,11 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/etcdserverpb/gw"
 	election "go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb/gw"
 	lock "go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb/gw"
@@ -40,50 +42,96 @@ func InJSON(path string) bool {
 	return strings.HasPrefix(path, gatewayPath) || strings.HasPrefix(path, betaPath)
 }
 
-// Gateway answers requests in JSON.
+// streams are the paths of the calls with many answers. For those with many requests, too, the
+// function returns an empty request.
+var streams = map[string]func() proto.Message{
+	"/v3/watch":                func() proto.Message { return new(pb.WatchRequest) },
+	"/v3/lease/keepalive":      func() proto.Message { return new(pb.LeaseKeepAliveRequest) },
+	"/v3/election/observe":     nil,
+	"/v3/maintenance/snapshot": nil,
+}
+
+// gateway turns requests in JSON into calls on the inner connection.
+type gateway struct {
+	*Server
+	mux *runtime.ServeMux
+	// Each WebSocket holds a read lock, because net/http does not wait for those when it stops.
+	sockets sync.RWMutex
+}
+
+// Gateway answers requests in JSON, also over WebSocket. Its caller keeps pages of other sites away.
 func (s *Server) Gateway() http.Handler {
-	mux := runtime.NewServeMux(
+	g := &gateway{Server: s, mux: runtime.NewServeMux(
 		runtime.WithMarshalerOption(runtime.MIMEWildcard, &asEtcd35{runtime.JSONPb{
-			MarshalOptions:   protojson.MarshalOptions{UseProtoNames: true},
-			UnmarshalOptions: protojson.UnmarshalOptions{DiscardUnknown: true},
+			MarshalOptions: protojson.MarshalOptions{UseProtoNames: true},
 		}}),
 		runtime.WithRoutingErrorHandler(func(_ context.Context, _ *runtime.ServeMux, _ runtime.Marshaler, w http.ResponseWriter, _ *http.Request, code int) {
 			http.Error(w, http.StatusText(code), code)
 		}),
-	)
+	)}
 	for _, register := range []func(context.Context, *runtime.ServeMux, *grpc.ClientConn) error{
 		gw.RegisterKVHandler, gw.RegisterWatchHandler, gw.RegisterLeaseHandler, gw.RegisterClusterHandler, gw.RegisterMaintenanceHandler,
 		gw.RegisterAuthHandler, lock.RegisterLockHandler, election.RegisterElectionHandler,
 	} {
-		if err := register(s.life, mux, s.rpc.Inside()); err != nil {
+		if err := register(s.life, g.mux, s.rpc.Inside()); err != nil {
 			panic(err) // a route cannot be read
 		}
 	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		relay, r, err := s.rpc.Relay(w, r)
-		if err != nil {
-			refuseInJSON(w, err)
-			return
-		}
-		defer relay.Close()
-		body, err := readBody(relay, r, s.options.jsonBytes())
-		var tooLong *http.MaxBytesError
-		switch {
-		case errors.As(err, &tooLong):
-			http.Error(w, `{"error":"etcdserver: request is too large","code":3,"message":"etcdserver: request is too large"}`, http.StatusBadRequest)
-			return
-		case errors.Is(err, budget.ErrMemory):
-			refuseInJSON(w, err)
-			return
-		case err != nil:
-			panic(http.ErrAbortHandler) // it broke off, so nothing may be done
-		}
-		r.Body = io.NopCloser(bytes.NewReader(body))
-		if rest, beta := strings.CutPrefix(r.URL.Path, betaPath); beta {
-			r.URL.Path = gatewayPath + rest
-		}
-		mux.ServeHTTP(relay, r)
+	s.wg.Go(func() {
+		<-s.life.Done()
+		g.sockets.Lock() // for good
 	})
+	return g
+}
+
+// ServeHTTP implements http.Handler.
+func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if rest, beta := strings.CutPrefix(r.URL.Path, betaPath); beta {
+		r.URL.Path = gatewayPath + rest
+	}
+	if isWebSocket(r) {
+		g.serveWebSocket(w, r)
+		return
+	}
+	relay, r, err := g.rpc.Relay(w, r)
+	if err != nil {
+		refuseInJSON(w, exhausted(err))
+		return
+	}
+	defer relay.Close()
+	body, err := readBody(relay, r, g.options.jsonBytes())
+	var tooLong *http.MaxBytesError
+	switch {
+	case errors.As(err, &tooLong):
+		http.Error(w, `{"error":"etcdserver: request is too large","code":3,"message":"etcdserver: request is too large"}`, http.StatusBadRequest)
+		return
+	case errors.Is(err, budget.ErrMemory):
+		refuseInJSON(w, exhausted(err))
+		return
+	case err != nil:
+		panic(http.ErrAbortHandler) // it broke off, so nothing may be done
+	}
+	if err := checkStream(streams[r.URL.Path], body); err != nil {
+		refuseInJSON(w, unreadable(err))
+		return
+	}
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	g.mux.ServeHTTP(relay, r)
+}
+
+// checkStream reads all requests of a stream before it begins. At one that cannot be read, the
+// generated handlers would only stop reading, and tell nobody.
+func checkStream(newRequest func() proto.Message, body []byte) error {
+	if newRequest == nil {
+		return nil
+	}
+	for requests := newJSONDecoder(bytes.NewReader(body)); ; {
+		if err := requests.Decode(newRequest()); err == io.EOF {
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
 }
 
 // readBody reads the whole body before anything is done. What a stream is asked for stands in its body, too.
@@ -96,16 +144,22 @@ func readBody(w *rpcmeter.Relay, r *http.Request, most int64) ([]byte, error) {
 	if err != nil {
 		return nil, err // the deadline stays: net/http reads on before it answers
 	}
-	// The decoder copies the text twice, and makes a message of each object.
-	decoded := 3*len(body) + partOverhead*bytes.Count(body, []byte("{"))
-	return body, errors.Join(w.Take(int64(decoded)), c.SetReadDeadline(time.Time{}))
+	return body, errors.Join(w.Take(decodedSize(body)), c.SetReadDeadline(time.Time{}))
 }
 
-// refuseInJSON answers as the gateway does for the status ResourceExhausted.
+// decodedSize is the memory that decoding takes: it copies the text twice, and makes a message of each object.
+func decodedSize(text []byte) int64 {
+	return int64(3*len(text) + partOverhead*bytes.Count(text, []byte("{")))
+}
+
+func exhausted(why error) error  { return status.Error(codes.ResourceExhausted, why.Error()) }
+func unreadable(why error) error { return status.Error(codes.InvalidArgument, why.Error()) }
+
+// refuseInJSON answers as the gateway does for a status.
 func refuseInJSON(w http.ResponseWriter, why error) {
-	text, _ := new(asEtcd35).Marshal(status.New(codes.ResourceExhausted, why.Error()).Proto()) // two strings
+	text, _ := new(asEtcd35).Marshal(status.Convert(why).Proto()) // two strings
 	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(http.StatusTooManyRequests)
+	w.WriteHeader(runtime.HTTPStatusFromCode(status.Code(why)))
 	_, _ = w.Write(text) // the client may have gone
 }
 
@@ -116,7 +170,7 @@ type failure interface {
 	GetMessage() string
 }
 
-// asEtcd35 writes errors as etcd 3.5 does, which clients look for: those of 3.6 have another form.
+// asEtcd35 reads requests and writes errors as etcd 3.5 does, which clients look for: those of 3.6 have another form.
 type asEtcd35 struct{ runtime.JSONPb }
 
 // Marshal implements runtime.Marshaler.
@@ -130,7 +184,7 @@ func (m *asEtcd35) Marshal(v any) ([]byte, error) {
 		}{v.GetMessage(), v.GetCode(), v.GetMessage()})
 	case map[string]proto.Message: // a message of a stream: its result, or its error
 		if failed, ok := v["error"].(failure); ok {
-			return json.Marshal(map[string]streamError{"error": newStreamError(failed)})
+			return streamFailure(failed), nil
 		}
 	}
 	text, err := m.JSONPb.Marshal(v)
@@ -142,14 +196,24 @@ func (m *asEtcd35) Marshal(v any) ([]byte, error) {
 	return tight.Bytes(), err
 }
 
-type streamError struct {
-	Code       int32  `json:"grpc_code"`
-	HTTPCode   int    `json:"http_code"`
-	Message    string `json:"message"`
-	HTTPStatus string `json:"http_status"`
+// NewDecoder implements runtime.Marshaler.
+func (m *asEtcd35) NewDecoder(body io.Reader) runtime.Decoder {
+	if messages, ok := body.(*socket); ok {
+		return messages
+	}
+	return newJSONDecoder(body)
 }
 
-func newStreamError(f failure) streamError {
+// streamFailure is the message that ends a stream with an error.
+func streamFailure(f failure) []byte {
+	type streamError struct {
+		Code       int32  `json:"grpc_code"`
+		HTTPCode   int    `json:"http_code"`
+		Message    string `json:"message"`
+		HTTPStatus string `json:"http_status"`
+	}
 	code := runtime.HTTPStatusFromCode(codes.Code(f.GetCode()))
-	return streamError{f.GetCode(), code, f.GetMessage(), http.StatusText(code)}
+	failed := streamError{f.GetCode(), code, f.GetMessage(), http.StatusText(code)}
+	text, _ := json.Marshal(map[string]streamError{"error": failed}) // numbers and strings
+	return text
 }

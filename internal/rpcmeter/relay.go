@@ -80,6 +80,20 @@ func (r *Relay) ReadAll(body io.Reader) (text []byte, err error) {
 	}
 }
 
+// ReadMessage is ReadAll for one of many messages. The text, and what more returns for it, stay
+// charged until release is called or the connection ends.
+func (r *Relay) ReadMessage(from io.Reader, more func([]byte) int64) (text []byte, release func(), err error) {
+	part := &Relay{progressWriter: r.progressWriter, hold: budget.Hold{Account: r.account}}
+	if text, err = part.ReadAll(from); err == nil {
+		err = part.Take(more(text))
+	}
+	if err != nil {
+		part.hold.Close()
+		return nil, nil, err
+	}
+	return text, part.hold.Close, nil
+}
+
 // await says that all the relay holds depends on the client, until done is called.
 func (r *Relay) await() (done func()) {
 	r.account.Await(budget.Everything)

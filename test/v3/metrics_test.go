@@ -9,8 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"pando/test/harness/server"
 )
 
@@ -55,7 +53,7 @@ func TestMetricsOfEtcd3(t *testing.T) {
 	c := three(t)
 	leader := c.AwaitLeader(c.Members()...)
 	client := connectTo(t, leader.Endpoint)
-	events := client.Watch(t.Context(), "k", clientv3.WithCreatedNotify())
+	events := client.Watch(t.Context(), "k", clientCreated)
 	<-events
 	if _, err := client.Put(t.Context(), "k", strings.Repeat("x", 100_000)); err != nil {
 		t.Fatal(err)
