@@ -76,7 +76,10 @@ func NewHTTPServer(h http.Handler, log *zap.Logger, l Limits) *http.Server {
 		IdleTimeout:                  l.IdleTimeout,
 		MaxHeaderBytes:               l.HeaderBytes,
 		Protocols:                    protocols,
-		HTTP2:                        &http.HTTP2Config{MaxConcurrentStreams: l.Streams, WriteByteTimeout: paceTimeout},
+		HTTP2: &http.HTTP2Config{
+			MaxConcurrentStreams: l.Streams, WriteByteTimeout: paceTimeout,
+			MaxReadFrameSize: 16 << 10, // a proxy keeps a buffer of this size for each open gRPC stream
+		},
 	}
 	// NewStdLogAt refuses only levels that do not exist.
 	s.ErrorLog, _ = zap.NewStdLogAt(log, zap.DebugLevel)

@@ -9,8 +9,9 @@
 //     connected to; if the answer is lost, the client is told. Reads are tried everywhere.
 //   - Members are asked for the member list all at once, at intervals and when one of them has failed. Most votes win, and a
 //     list is never exchanged for none: what was known last is what is tried.
+//   - gRPC calls and WebSockets go through, too. The proxy's certificate never names the user of a client's request.
 //
-// It asks of its caller: an HTTP server that keeps the limits of a client port; StopWatches, then the end of that server, then
+// It asks of its caller: an HTTP server that keeps the limits of a client port, given to Attach; StopWatches, then the end of that server, then
 // Close.
 package proxy
 
@@ -36,6 +37,9 @@ type Config struct {
 	// Transport makes the transport to the members around a function that connects, and decides about TLS. New sets its other
 	// fields. nil is net/http's.
 	Transport func(Connect) *http.Transport
+	// SecureRPC adds TLS for gRPC to a function that connects: the result returns a *tls.Conn that has agreed on HTTP/2.
+	// nil is net/http's way.
+	SecureRPC func(Connect) Connect
 	// CORS says that the caller adds CORS headers: those of the members are dropped, since browsers take no two.
 	CORS bool
 
@@ -65,6 +69,10 @@ type Proxy struct {
 	metrics   *metrics
 	pace      time.Duration // paceTimeout
 
+	// gRPC has its own order of members, and its own way to them.
+	rpcEndpoints endpoints
+	rpcTransport *http.Transport
+
 	// These are the refresher's: the peer URLs as known last, whose they are, what the file holds, and that nobody answers.
 	peers, written []string
 	id             uint64
@@ -84,7 +92,7 @@ type Proxy struct {
 func New(ctx context.Context, cfg Config) (*Proxy, error) {
 	p := &Proxy{
 		cfg: cfg, log: cfg.Logger, file: newClusterFile(cfg.FS, cfg.DataDir),
-		transport: newTransport(cfg), metrics: newMetrics(), pace: paceTimeout,
+		transport: newTransport(cfg), rpcTransport: newRPCTransport(cfg), metrics: newMetrics(), pace: paceTimeout,
 		looked: make(chan struct{}), hurry: make(chan struct{}, 1), done: make(chan struct{}),
 	}
 	peers, found, err := p.file.load()

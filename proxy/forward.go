@@ -34,11 +34,7 @@ func (p *Proxy) forwarder() http.Handler {
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.RawQuery = r.In.URL.RawQuery // also what cannot be parsed: the member says so
 			r.Out.URL.Scheme = "http"              // until a member is chosen
-			chain := r.In.Header["X-Forwarded-For"]
-			if host, _, err := net.SplitHostPort(r.In.RemoteAddr); err == nil {
-				chain = append(chain[:len(chain):len(chain)], host)
-			}
-			r.Out.Header["X-Forwarded-For"] = []string{strings.Join(chain, ", ")}
+			r.Out.Header.Set("X-Forwarded-For", forwardedFor(r.In))
 			r.Out.Header.Del("Expect") // was between the client and us
 			// net/http would send a request again that has one of these.
 			r.Out.Header.Del("Idempotency-Key")
@@ -58,6 +54,15 @@ func (p *Proxy) forwarder() http.Handler {
 	// NewStdLogAt refuses only levels that do not exist. A broken connection is no news.
 	h.ErrorLog, _ = zap.NewStdLogAt(p.log, zap.DebugLevel)
 	return h
+}
+
+// forwardedFor is the header X-Forwarded-For with the client at its end.
+func forwardedFor(r *http.Request) string {
+	chain := r.Header["X-Forwarded-For"]
+	if host, _, err := net.SplitHostPort(r.RemoteAddr); err == nil {
+		chain = append(chain[:len(chain):len(chain)], host)
+	}
+	return strings.Join(chain, ", ")
 }
 
 // bufferSize is how much of an answer is in memory.

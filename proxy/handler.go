@@ -3,8 +3,11 @@ package proxy
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"strings"
+
+	"google.golang.org/grpc/codes"
 )
 
 // ServeHTTP answers what is about the proxy itself and passes on everything else.
@@ -21,8 +24,13 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	p.metrics.come(r)
-	delete(r.Header, "Cookie") // no member reads them; with HTTP/2 a watch would keep much more of them than the client has sent
-	if r.ContentLength != 0 {
+	if !isWebSocket(r) { // only a WebSocket has its token there
+		delete(r.Header, "Cookie") // with HTTP/2 a watch would keep much more of them than the client has sent
+	}
+	forward := p.forward.ServeHTTP
+	if isRPC(r) && linksOf(r.Context()) != nil {
+		forward = p.forwardRPC // a stream's requests come whenever its client likes
+	} else if r.ContentLength != 0 {
 		r.Body = newPacedBody(w, r.Body, p.pace)
 	}
 	if isWatch(r) {
@@ -36,22 +44,37 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case <-r.Context().Done():
 		panic(http.ErrAbortHandler)
 	}
-	p.forward.ServeHTTP(newPacedWriter(w, p.pace), r)
+	forward(newPacedWriter(w, p.pace), r)
 }
 
 // isWatch: it may be answered at any time, or never.
 func isWatch(r *http.Request) bool {
-	return r.Method == http.MethodGet && strings.Contains(r.URL.RawQuery, "wait")
+	return r.Method == http.MethodGet && strings.Contains(r.URL.RawQuery, "wait") ||
+		isWebSocket(r) || watchesInJSON(r) || methods[r.URL.Path].waits
 }
 
-// ReadOnly lets nothing through but GET: everything else, HEAD and OPTIONS included, is an empty 501.
+func isWebSocket(r *http.Request) bool {
+	return strings.EqualFold(r.Header.Get("Upgrade"), "websocket")
+}
+
+func watchesInJSON(r *http.Request) bool {
+	return r.URL.Path == "/v3/watch" || r.URL.Path == "/v3beta/watch"
+}
+
+var errReadOnly = errors.New("proxy: this proxy is read-only")
+
+// ReadOnly lets nothing through but GET and the gRPC calls that only read; of WebSockets only watches.
+// Everything else, HEAD and OPTIONS included, is an empty 501.
 func ReadOnly(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method != http.MethodGet {
+		switch {
+		case isRPC(r) && methods[r.URL.Path].reads, r.Method == http.MethodGet && (!isWebSocket(r) || watchesInJSON(r)):
+			h.ServeHTTP(w, r)
+		case isRPC(r):
+			refuseRPC(w, codes.PermissionDenied, errReadOnly)
+		default:
 			w.WriteHeader(http.StatusNotImplemented)
-			return
 		}
-		h.ServeHTTP(w, r)
 	})
 }
 

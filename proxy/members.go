@@ -60,6 +60,11 @@ func (p *Proxy) failed(e *endpoint, err error) {
 	if p.endpoints.rest(e, p.cfg.FailureWait) {
 		p.log.Warn("proxy: marked endpoint unavailable", zap.String("url", e.text), zap.Duration("for", p.cfg.FailureWait), zap.Error(err))
 	}
+	p.lookSoon()
+}
+
+// lookSoon has the members asked for their list.
+func (p *Proxy) lookSoon() {
 	select {
 	case p.hurry <- struct{}{}:
 	default:
@@ -87,6 +92,7 @@ func (p *Proxy) refresh() {
 	p.id, p.peers = c.ID, c.PeerURLs
 	if len(c.ClientURLs) > 0 { // members that have just been started have none yet
 		p.endpoints.replace(c.ClientURLs)
+		p.rpcEndpoints.replace(c.ClientURLs)
 	}
 	p.save()
 }

@@ -1,7 +1,9 @@
 package proxy
 
 import (
+	"bufio"
 	"io"
+	"net"
 	"net/http"
 	"time"
 )
@@ -65,6 +67,24 @@ func (w *pacedWriter) Write(b []byte) (int, error) {
 func (w *pacedWriter) FlushError() error {
 	defer w.timed()()
 	return w.c.Flush()
+}
+
+// Hijack keeps the pace for a WebSocket.
+func (w *pacedWriter) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	c, buffers, err := w.c.Hijack()
+	return pacedConn{c, w.pace}, buffers, err
+}
+
+type pacedConn struct {
+	net.Conn
+	pace time.Duration // for each piece
+}
+
+func (c pacedConn) Write(b []byte) (int, error) {
+	if err := c.SetWriteDeadline(time.Now().Add(c.pace)); err != nil {
+		return 0, err
+	}
+	return c.Conn.Write(b)
 }
 
 // Unwrap lets http.ResponseController find the rest.

@@ -106,6 +106,8 @@ type limitedConn struct {
 	account *budget.Account
 	// unread is what package front has read of a request that it has handed on.
 	unread []byte
+	// preface is how many bytes of HTTP/2's preface have come; negative once others have.
+	preface int
 }
 
 // NetConn implements front.Conn.
@@ -124,10 +126,27 @@ func (c *limitedConn) Read(p []byte) (n int, err error) {
 	} else {
 		n, err = c.Conn.Read(p)
 	}
+	if c.speaksHTTP2(p[:n]) {
+		return n, err // whose heads are counted request by request
+	}
 	if refused := c.head.Count(p[:n]); refused != nil {
 		return 0, refused
 	}
 	return n, err
+}
+
+// speaksHTTP2 reports whether the connection has begun as HTTP/2 without TLS, which a proxy serves.
+func (c *limitedConn) speaksHTTP2(read []byte) bool {
+	const whole = http2Preface + "\r\nSM\r\n\r\n"
+	if c.preface >= 0 && c.preface < len(whole) {
+		n := min(len(read), len(whole)-c.preface)
+		if string(read[:n]) != whole[c.preface:c.preface+n] {
+			c.preface = -1
+			return false
+		}
+		c.preface += n
+	}
+	return c.preface == len(whole)
 }
 
 // Head implements httpapi.Conn.

@@ -52,6 +52,7 @@ func startProxy(cfg *config.Config, o Options) (Process, error) {
 		},
 		Ask:         func(ctx context.Context, url string) (proxy.Cluster, error) { return askCluster(ctx, asking, url) },
 		Transport:   func(connect proxy.Connect) *http.Transport { return certs.peers.Transport(tlsconfig.Dial(connect)) },
+		SecureRPC:   func(connect proxy.Connect) proxy.Connect { return certs.peers.DialHTTP2(connect) },
 		CORS:        len(cfg.CORS) > 0,
 		FailureWait: cfg.Proxy.FailureWait, RefreshInterval: cfg.Proxy.RefreshInterval,
 		DialTimeout: cfg.Proxy.DialTimeout, WriteTimeout: cfg.Proxy.WriteTimeout, ReadTimeout: cfg.Proxy.ReadTimeout,
@@ -78,7 +79,10 @@ func startProxy(cfg *config.Config, o Options) (Process, error) {
 	for _, l := range cfg.ListenClient {
 		log.Info("proxy: listening for client requests on " + l.URL)
 	}
-	s.port = httpapi.NewHTTPServer(h, log, portLimits(cfg))
+	limits := portLimits(cfg)
+	limits.Streams = cfg.Limits.RPCStreams // a connection learns its limit before it shows whether it speaks gRPC
+	s.port = httpapi.NewHTTPServer(h, log, limits)
+	s.proxy.Attach(s.port)
 	reportRefused(s.port, certs.clients)
 	s.serve(clients, s.port, "client", certs.clients.Server(clientProtocols...))
 	s.metricsPort = s.serveMetrics(bound.metrics, s.proxy, certs)

@@ -36,13 +36,28 @@ func (s *Source) Client() *tls.Config {
 
 // DialTLS makes a dial function for http.Transport.DialTLSContext from one that connects. A handshake that fails, or a
 // certificate of ours that is refused, is logged now and then, with what to do about it. HTTP/2 is not offered.
-func (s *Source) DialTLS(connect Dial) Dial {
+func (s *Source) DialTLS(connect Dial) Dial { return s.dialTLS(connect, nil) }
+
+// DialHTTP2 is DialTLS for HTTP/2, which net/http speaks only on a bare *tls.Conn.
+func (s *Source) DialHTTP2(connect Dial) Dial {
+	dial := s.dialTLS(connect, []string{"h2"})
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		c, err := dial(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return c.(*dialled).Conn, nil
+	}
+}
+
+func (s *Source) dialTLS(connect Dial, protocols []string) Dial {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		plain, err := connect(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}
 		config := s.Client()
+		config.NextProtos = protocols
 		if config.ServerName, _, err = net.SplitHostPort(address); err != nil {
 			_ = plain.Close()
 			return nil, err
