@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"path"
 	"slices"
 	"strings"
 )
@@ -37,4 +38,13 @@ func matches(pattern string, w Want) bool {
 		return strings.HasPrefix(w.Key, prefix)
 	}
 	return pattern != "" && pattern == w.Key && !w.Recursive
+}
+
+// reaches reports whether a pattern of guest covers a directory or a key in it. For a guest, the
+// pattern of a directory above does: it allows a recursive request there.
+func reaches(pattern, dir string) bool {
+	prefix, open := strings.CutSuffix(pattern, "*")
+	exact := strings.TrimSuffix(path.Clean("/"+prefix), "/") + "/"
+	return pattern != "" && (open && strings.HasPrefix(dir, prefix) ||
+		strings.HasPrefix(exact, dir+"/") || strings.HasPrefix(dir, exact))
 }

@@ -93,6 +93,16 @@ func (s *Service) AllowKey(ctx context.Context, v *store.View, c Credentials, w 
 	return ErrDenied
 }
 
+// GuestReaches reports whether the role guest may read or write anything in a directory.
+func (s *Service) GuestReaches(v *store.View, dir string) bool {
+	guest := s.table(v).role(GuestName)
+	if guest == nil {
+		return false
+	}
+	kv := guest.Permissions.KV
+	return slices.ContainsFunc(slices.Concat(kv.Read, kv.Write), func(p string) bool { return reaches(p, dir) })
+}
+
 // AllowRoot says whether a request comes from a user with the role root, by the state of a View in which authentication is
 // enabled. The error is ErrDenied, ErrBusy, ErrUnverified or that of ctx.
 func (s *Service) AllowRoot(ctx context.Context, v *store.View, c Credentials) error {

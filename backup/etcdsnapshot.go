@@ -128,7 +128,7 @@ func restrictionsOf(found v3.Summary) (all []access.Restriction) {
 		all = append(all, access.NoV2)
 	}
 	if found.ClusterVersion != "" { // only etcd stores one
-		all = append(all, access.ClientCertificates, access.PeerCertificates)
+		all = append(all, access.ClientCertificates, access.PeerCertificates, access.PeerAddresses)
 	}
 	return all
 }

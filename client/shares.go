@@ -29,9 +29,15 @@ func (c *Client) Share(ctx context.Context, dir, keep string) error {
 	return c.exchange(ctx, request{method: http.MethodPut, path: target, watch: true}, nil)
 }
 
-// EndShare ends that. Both APIs keep a copy.
+// EndShare ends that. Both APIs keep a copy, so it is refused if only one of them protects the keys.
 func (c *Client) EndShare(ctx context.Context, dir string) error {
 	return c.document(ctx, http.MethodDelete, pathBelow(sharesPath, dir), nil, nil)
+}
+
+// EndShareKeeping ends it and leaves the keys to one API, "v2" or "v3". The other's copy is removed.
+func (c *Client) EndShareKeeping(ctx context.Context, dir, keep string) error {
+	target := pathBelow(sharesPath, dir) + "?keep=" + url.QueryEscape(keep)
+	return c.exchange(ctx, request{method: http.MethodDelete, path: target, watch: true}, nil)
 }
 
 // Directory is how often the keys of a directory at the top were asked for, by API.

@@ -10,6 +10,8 @@ type APIs struct {
 	// V2On and V2Off are both false unless a setting decides. Then the data directory does.
 	V2On, V2Off bool
 	GatewayOff  bool // the v3 API is not served in JSON
+	// V2InV3 is --experimental-enable-v2v3: the prefix below which etcd has kept v2 keys as v3 keys.
+	V2InV3 string
 }
 
 // looseSwitch is the flag.Value of a switch that earlier releases ignored. It takes any text, so
@@ -26,11 +28,15 @@ func apiFlags(s *flag.FlagSet) {
 	s.Var(new(looseSwitch), "enable-v2", "Serve the v2 API. Default: true, but false after a takeover from etcd 3.4 or later with v3 passwords and no v2 keys.")
 	s.Var(new(looseSwitch("true")), "enable-grpc-gateway", "Serve the v3 API in JSON, below /v3/.")
 	s.String("v2-deprecation", "not-yet", "`Stage`: write-only and later ones mean --enable-v2=false. No data is dropped.")
+	s.String("experimental-enable-v2v3", "", "`Prefix` below which etcd has kept v2 keys as v3 keys. A directory that has any is refused.")
 }
 
 func (f *flags) apis() (a APIs) {
 	a.V2On, a.V2Off = f.switched("enable-v2")
 	_, a.GatewayOff = f.switched("enable-grpc-gateway")
+	if a.V2InV3 = f.value("experimental-enable-v2v3"); a.V2InV3 != "" {
+		f.warn("%s is not carried out: v2 keys are kept apart, and `pando share` gives them to both APIs", f.from["experimental-enable-v2v3"])
+	}
 	if stage := f.value("v2-deprecation"); !a.V2On && (strings.HasPrefix(stage, "write-only") || stage == "gone") {
 		a.V2Off = true
 	}

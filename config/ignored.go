@@ -21,7 +21,7 @@ var (
 		"experimental-enable-distributed-tracing",
 		"experimental-memory-mlock", "experimental-stop-grpc-service-on-defrag",
 		"experimental-txn-mode-write-with-shared-buffer", "experimental-v3demo",
-		"enable-distributed-tracing", "memory-mlock", "peer-skip-client-san-verification",
+		"enable-distributed-tracing", "memory-mlock",
 	}
 	foreignFlags = []string{
 		"backend-batch-interval", "backend-batch-limit", "backend-bbolt-freelist-type",
@@ -30,7 +30,7 @@ var (
 		"experimental-compaction-sleep-interval",
 		"experimental-distributed-tracing-address", "experimental-distributed-tracing-instance-id",
 		"experimental-distributed-tracing-sampling-rate", "experimental-distributed-tracing-service-name",
-		"experimental-downgrade-check-time", "experimental-enable-v2v3", "experimental-gRPC-addr",
+		"experimental-downgrade-check-time", "experimental-gRPC-addr",
 		"experimental-snapshot-catch-up-entries", "experimental-snapshot-catchup-entries",
 		"experimental-warning-apply-duration", "client-cert-file", "client-key-file", "logger",
 		"raft-read-timeout", "raft-write-timeout", "self-signed-cert-validity",

@@ -21,12 +21,15 @@ type TLS struct {
 	CRLFile          string   // who is not on this list
 	AllowedCNs       []string // who has one of these common names, unless there are none
 	AllowedHostnames []string // whose certificate is for one of these hosts, unless there are none
+	AnyAddress       bool     // --peer-skip-client-san-verification
 
 	MinVersion, MaxVersion uint16   // of crypto/tls; 0: its choice
 	CipherSuites           []uint16 // of crypto/tls; empty: its choice
 	// Hosts are those of the port's https URLs that others are told.
 	Hosts []string
 }
+
+const skipAddresses = "peer-skip-client-san-verification"
 
 // maxValidity is the most years for which a certificate is made up.
 const maxValidity = 100
@@ -47,7 +50,8 @@ func (f *flags) tlsFlags(s *flag.FlagSet) {
 	s.String("peer-client-cert-file", "", "PEM `file`: the certificate for connections to other members. Default: peer-cert-file.")
 	s.String("peer-client-key-file", "", "PEM `file`: its key.")
 	s.UintVar(&f.validity, "self-signed-cert-validity", 1, "`Years` for which certificates are made up.")
-	s.Bool("experimental-peer-skip-client-san-verification", false, "Accepted and ignored: the names in a connecting member's certificate are never checked.")
+	s.Var(new(looseSwitch), skipAddresses, "After a takeover from etcd 3, do not compare a member's certificate with the address that it connects from.")
+	s.Var(new(looseSwitch), "experimental-"+skipAddresses, "The same, by its name before etcd 3.6.")
 	f.tlsMinVersion = tls.VersionTLS12
 	s.Var(&f.tlsMinVersion, "tls-min-version", "Lowest `version` of TLS on both ports: 1.0, 1.1, 1.2 or 1.3.")
 	s.Var(&f.tlsMaxVersion, "tls-max-version", "Highest `version` of TLS on both ports. Default: the newest.")
@@ -87,6 +91,9 @@ func (f *flags) portTLS(prefix, port string, listen []Listen, advertised []strin
 	}
 	if port == "peer" {
 		t.ClientCertFile, t.ClientKeyFile = f.value("peer-client-cert-file"), f.value("peer-client-key-file")
+		skip, _ := f.switched(skipAddresses)
+		skipBefore36, _ := f.switched("experimental-" + skipAddresses)
+		t.AnyAddress = skip || skipBefore36
 	}
 	t.ClientCertAuth = f.value(prefix+"client-cert-auth") == "true" || t.CAFile != ""
 	secure := slices.ContainsFunc(listen, Listen.Secure)
@@ -154,6 +161,10 @@ func (f *flags) checkListeners(t *TLS, prefix, port string, listen []Listen) err
 func (t *TLS) CAAlone() bool {
 	return t.TrustedCAFile != "" && !t.ClientCertAuth && (t.CertFile != "" || t.MadeUp > 0)
 }
+
+// ComparesAddresses reports whether etcd 3, with these flags of the peer port, compares a member's
+// certificate with the address that it connects from.
+func (t *TLS) ComparesAddresses() bool { return (t.ClientCertAuth || t.CAAlone()) && !t.AnyAddress }
 
 func (t *TLS) narrowed() bool {
 	return t.CRLFile != "" || len(t.AllowedCNs)+len(t.AllowedHostnames) > 0

@@ -13,7 +13,7 @@ import (
 
 func shareDir(f *flags) action {
 	keep := f.String("keep", "", "Where both APIs have keys that differ, those of this `API` win: v2 or v3.")
-	end := f.Bool("end", false, "End it. Both APIs keep a copy.")
+	end := f.Bool("end", false, "End it. Both APIs keep a copy; with --keep only that one does.")
 	return func(ctx context.Context, s *session, words []string) error {
 		if len(words) > 1 || *end && len(words) == 0 {
 			return usage("Error:  a directory is required")
@@ -24,6 +24,8 @@ func shareDir(f *flags) action {
 		}
 		switch {
 		case len(words) == 0:
+		case *end && *keep != "":
+			err = c.EndShareKeeping(ctx, path.Clean("/"+words[0]), *keep)
 		case *end:
 			err = c.EndShare(ctx, path.Clean("/"+words[0]))
 		default:

@@ -1,13 +1,14 @@
 package httpapi
 
 import (
+	"context"
 	"net/http"
 	"path"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
-	"go.uber.org/zap"
-
+	"pando/internal/access"
 	"pando/share"
 	"pando/store"
 )
@@ -21,49 +22,77 @@ type shares struct {
 	Shares []string `json:"shares"`
 }
 
-// serveShares lists them, and shares a directory or ends that. It is for the role root, as what is about all keys.
+// serveShares lists the shared directories, and shares one or ends that.
 func (h *handler) serveShares(w http.ResponseWriter, r *http.Request) {
-	dir := path.Clean(strings.TrimPrefix(r.URL.Path, sharesRoute))
+	dir, keep := path.Clean(strings.TrimPrefix(r.URL.Path, sharesRoute)), r.URL.Query().Get("keep")
 	w.Header()["X-Etcd-Cluster-Id"] = h.clusterID
-	var command store.Command
+	var err error
 	switch {
 	case r.Method == http.MethodGet && (dir == "." || dir == "/"):
-		h.listShares(w, http.StatusOK)
-		return
-	case r.Method == http.MethodPut && dir != ".":
-		keep := r.URL.Query().Get("keep")
-		if keep != "" && keep != share.KeepV2 && keep != share.KeepV3 {
-			h.fail(w, r, store.NewError(store.CodeInvalidField, `keep has to be "v2" or "v3", the API whose keys win`, 0))
-			return
-		}
-		if dir == "/" || !utf8.ValidString(dir) {
-			h.fail(w, r, store.NewError(store.CodeRootReadOnly, "only directories below / can be shared, with names in UTF-8", 0))
-			return
-		}
-		if err := h.openV3(r.Context()); err != nil {
-			h.fail(w, r, err)
-			return
-		}
-		command = share.Begins(dir, keep)
-	case r.Method == http.MethodDelete && dir != ".":
-		command = share.Ends(dir)
-	default:
+	case r.Method != http.MethodPut && r.Method != http.MethodDelete || dir == ".":
 		notAllowed(w, sharesMethods)
 		return
-	}
-	result, err := h.server.Do(r.Context(), command)
-	if err == nil && result.Err != nil {
-		err = result.Err
+	case keep != "" && keep != share.KeepV2 && keep != share.KeepV3:
+		err = store.NewError(store.CodeInvalidField, `keep has to be "v2" or "v3", the API whose keys win`, 0)
+	case r.Method == http.MethodPut:
+		err = h.beginShare(r.Context(), dir, keep)
+	default:
+		err = h.endShare(r.Context(), dir, keep)
 	}
 	if err != nil {
 		h.fail(w, r, err)
 		return
 	}
-	if r.Method == http.MethodDelete && h.guard.Now().Any() {
-		h.log.Warn("a share has ended: each API's copy is now protected by that API's passwords and roles alone",
-			zap.String("directory", dir))
-	}
 	h.listShares(w, http.StatusOK)
+}
+
+func (h *handler) beginShare(ctx context.Context, dir, keep string) error {
+	if dir == "/" || !utf8.ValidString(dir) {
+		return store.NewError(store.CodeRootReadOnly, "only directories below / can be shared, with names in UTF-8", 0)
+	}
+	if err := h.openV3(ctx); err != nil {
+		return err
+	}
+	return h.changeShares(ctx, share.Begins(dir, keep))
+}
+
+// endShare ends a share unless that would leave an open copy of protected keys.
+func (h *handler) endShare(ctx context.Context, dir, keep string) error {
+	if err := h.server.ReadBarrier(ctx); err != nil { // a refusal must not come from an old state
+		return err
+	}
+	check := func() error { return h.mayEndShare(h.server.View(), dir, keep) }
+	if err := check(); err != nil {
+		return err
+	}
+	command := share.Ends(dir)
+	if keep != "" {
+		command = share.EndsKeeping(dir, keep)
+	}
+	return h.changeShares(access.Require(ctx, check), command)
+}
+
+func (h *handler) mayEndShare(v *store.View, dir, keep string) error {
+	if !slices.Contains(v.RecordedShares(), dir) {
+		return store.NewError(store.CodeKeyNotFound, dir+" is not shared", v.Index)
+	}
+	if keep != "" && v.Level() < store.LevelChecked {
+		return &Failure{Status: http.StatusServiceUnavailable, Cause: "etcdserver: not capable: keep needs all members upgraded from 1.0"}
+	}
+	for side, api := range map[string]access.API{share.KeepV2: access.V2, share.KeepV3: access.V3} {
+		if why := h.guard.Exposes(v, dir, api); why != "" && (keep == "" || keep == side) {
+			return store.NewError(store.CodeUnauthorized, why, v.Index)
+		}
+	}
+	return nil
+}
+
+func (h *handler) changeShares(ctx context.Context, c store.Command) error {
+	result, err := h.server.Do(ctx, c)
+	if err == nil && result.Err != nil {
+		return result.Err
+	}
+	return err
 }
 
 func (h *handler) listShares(w http.ResponseWriter, status int) {

@@ -2,8 +2,7 @@ package server
 
 import (
 	"context"
-	"os"
-	"path/filepath"
+	"slices"
 	"time"
 
 	"pando/auth"
@@ -15,9 +14,9 @@ func (s *server) startGuard() {
 	cfg := s.cfg
 	s.auth = auth.NewService(s, s.log)
 	s.guard = access.New(access.Options{
-		Member: s, V2: s.auth, V3: s.machine.Database().Users(), LastChange: s.node.LastFence,
+		Member: s, V2: s.auth, V3: s.machine.Database().Users(), LastChange: s.node.LastFence, Do: s.Do,
 		V2On: cfg.APIs.V2On, V2Off: cfg.APIs.V2Off, IgnoreCertificates: !cfg.ClientTLS.ClientCertAuth,
-		ClientCAAlone: cfg.ClientTLS.CAAlone(), PeerCAAlone: cfg.PeerTLS.CAAlone(),
+		ClientCAAlone: cfg.ClientTLS.CAAlone(), PeerCAAlone: cfg.PeerTLS.CAAlone(), PeerAddresses: cfg.PeerTLS.ComparesAddresses(),
 	})
 	s.metrics.HideDirectories(func() bool { return !s.knowsRestrictions() || s.guard.Now().Any() })
 	s.enforce(s.life, s.certs)
@@ -45,6 +44,11 @@ func (s *server) inherit() {
 		s.log.Warn("the v2 API is off, and its keys are not served; --enable-v2 turns it on")
 	case !s.cfg.APIs.V2Off:
 		s.log.Info("the v2 API is off, because etcd 3 left v3 passwords and no v2 keys here; --enable-v2 turns it on")
+	}
+	for _, dir := range v.RecordedShares() {
+		if !slices.Contains(v.Shares, dir) && s.guard.Now().Any() {
+			s.log.Warn("etcd has ended a share, and both APIs still have its keys: they stay guarded as shared ones until `pando share --end " + dir + "`")
+		}
 	}
 	if s.cfg.ClientTLS.CAAlone() {
 		s.reportCAAlone("", s.guard.Restricts(v, access.ClientCertificates))
@@ -99,13 +103,12 @@ func (s *server) demandsOfClients(ctx context.Context) bool {
 	return !s.knowsRestrictions() || s.guard.Restricts(s.View(), access.ClientCertificates)
 }
 
-// demandsOfPeers cannot wait, because the member needs its peers to catch up. Until then it demands
-// certificates wherever etcd 3 has left a trace.
-func (s *server) demandsOfPeers(context.Context) bool {
+// holdsForPeers reports whether a restriction of the peer port is in force. It cannot wait, because
+// the member needs its peers to catch up. Until then it says yes wherever etcd 3 has left a trace.
+func (s *server) holdsForPeers(r access.Restriction) bool {
 	known, v := s.knowsRestrictions(), s.View()
-	if demanded := s.guard.Restricts(v, access.PeerCertificates); demanded || known {
-		return demanded
+	if holds := s.guard.Restricts(v, r); holds || known {
+		return holds
 	}
-	_, err := os.Stat(filepath.Join(s.cfg.DataDir, "member.before-pando"))
-	return err == nil || access.LastRunByEtcd34(v, s.MemberID())
+	return wasTakenOver(s.cfg) || access.LastRunByEtcd34(v, s.MemberID())
 }

@@ -15,6 +15,7 @@
 //	budget.go            what the clients of both APIs may hold together
 //	health.go            what /health and /readyz report
 //	absent.go            members that have never been started when the v3 API opens
+//	v2v3.go              refusing a directory whose v2 keys etcd has kept in v3
 //	mixed.go             members that are etcd
 //	observe.go           metrics and statistics; overview.go has those of the page
 //	v3*.go               etcd's v3 API (package v3), and the adapter through which it uses the member

@@ -85,7 +85,8 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	var s *server // is there before the first handshake
 	certs, err := loadCertificates(cfg, parts.log, demands{
 		clients: func(ctx context.Context) bool { return s.demandsOfClients(ctx) },
-		peers:   func(ctx context.Context) bool { return s.demandsOfPeers(ctx) },
+		peers:   func(context.Context) bool { return s.holdsForPeers(access.PeerCertificates) },
+		addresses: func(context.Context) bool { return s.holdsForPeers(access.PeerAddresses) },
 	})
 	if err != nil {
 		return nil, err

@@ -85,6 +85,9 @@ func Start(cfg *config.Config, o Options) (Process, error) {
 	if who == proxyRole || who == nobody && cfg.ProxyMode {
 		return startProxy(cfg, o)
 	}
+	if err := refuseV2InV3(cfg); err != nil {
+		return nil, err
+	}
 	s, err := start(cfg, o)
 	if err == nil {
 		return s, nil

@@ -22,7 +22,8 @@ import (
 type certificates struct{ clients, peers *tlsconfig.Source }
 
 // demands say whether a port that has only a CA demands certificates; nil: it does not.
-type demands struct{ clients, peers func(context.Context) bool }
+// addresses says whether a peer's certificate has to name the address that it connects from.
+type demands struct{ clients, peers, addresses func(context.Context) bool }
 
 // enforce closes connections whose certificate stops being enough, until ctx ends.
 func (s *service) enforce(ctx context.Context, c certificates) {
@@ -33,15 +34,15 @@ func (s *service) enforce(ctx context.Context, c certificates) {
 // loadCertificates reads the files that the flags name. Nothing is bound before they are found good, and no data touched; a
 // certificate that is made up is written below the data directory.
 func loadCertificates(cfg *config.Config, log *zap.Logger, d demands) (c certificates, err error) {
-	if c.peers, err = loadPort(cfg, "peer", cfg.PeerTLS, cfg.ListenPeer, d.peers, log); err != nil {
+	if c.peers, err = loadPort(cfg, "peer", cfg.PeerTLS, cfg.ListenPeer, d.peers, d.addresses, log); err != nil {
 		return c, err
 	}
-	c.clients, err = loadPort(cfg, "client", cfg.ClientTLS, cfg.ListenClient, d.clients, log)
+	c.clients, err = loadPort(cfg, "client", cfg.ClientTLS, cfg.ListenClient, d.clients, nil, log)
 	return c, err
 }
 
 func loadPort(cfg *config.Config, port string, t config.TLS, listen []config.Listen,
-	demand func(context.Context) bool, log *zap.Logger,
+	demand, addresses func(context.Context) bool, log *zap.Logger,
 ) (*tlsconfig.Source, error) {
 	o := tlsconfig.Options{
 		Port: port, CertFile: t.CertFile, KeyFile: t.KeyFile, TrustedCAFile: t.TrustedCAFile, CAFile: t.CAFile,
@@ -51,6 +52,9 @@ func loadPort(cfg *config.Config, port string, t config.TLS, listen []config.Lis
 	}
 	if t.CAAlone() {
 		o.Demand = demand
+	}
+	if t.ComparesAddresses() {
+		o.CheckAddress = addresses
 	}
 	if t.MadeUp > 0 {
 		o.MadeUp = &tlsconfig.MadeUp{Dir: madeUpFor(cfg, port), Hosts: namesOf(t, listen), Years: t.MadeUp}

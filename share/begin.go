@@ -20,19 +20,9 @@ func Begins(dir, keep string) store.Command {
 	return store.Command{Method: store.MethodPando, Path: dir, Val: valueShare, PrevValue: keep}
 }
 
-// Ends returns the command that ends it and leaves both copies.
-func Ends(dir string) store.Command {
-	return store.Command{Method: store.MethodPando, Path: dir, Val: valueUnshare}
-}
-
 // BeginsSharing reports whether a command is one of Begins or BeginsInSteps.
 func BeginsSharing(c *store.Command) bool {
 	return (c.Method == store.MethodPando || c.Method == store.MethodShareStep) && c.Val == valueShare
-}
-
-// EndsSharing reports whether a command is one of Ends.
-func EndsSharing(c *store.Command) bool {
-	return c.Method == store.MethodPando && c.Val == valueUnshare
 }
 
 // maxNamed is how many keys an error names.
@@ -86,15 +76,6 @@ func (s *Sharing) obstacle(dir string, v3Auth bool) *store.Error {
 		return s.refuse(store.CodeNotDir, strings.TrimPrefix(inKeys(dir)[:reached], store.KeysPrefix)+" has a value")
 	}
 	return nil
-}
-
-// End carries out a command of Ends. A pending share ends where it is.
-func (s *Sharing) End(c store.Command) store.Result {
-	if !s.isShared(c.Path) {
-		return store.Result{Err: s.notShared(c.Path)}
-	}
-	s.store.SetShares(without(s.store.Shares(), c.Path))
-	return store.Result{}
 }
 
 func (s *Sharing) isShared(dir string) bool { return slices.Contains(s.store.Shares(), dir) }

@@ -28,7 +28,8 @@
 //	tov3.go     what a v2 command changes on the v3 side
 //	tov2.go     what a v3 transaction changes on the v2 side
 //	record.go   how such changes are recorded and replayed
-//	begin.go    beginning and ending a share in one entry
+//	begin.go    beginning a share in one entry
 //	steps.go    beginning one in steps
+//	end.go      ending one
 //	pending.go  what other writes mean meanwhile
 package share

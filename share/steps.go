@@ -27,7 +27,7 @@ func Steps(dir string) store.Command {
 	return store.Command{Method: store.MethodShareStep, Path: dir, Val: valueStep, PrevIndex: stepKeys}
 }
 
-// Known reports whether a command is one of Begins, Ends, BeginsInSteps or Steps.
+// Known reports whether a command is one of this package.
 func Known(c *store.Command) bool {
 	return BeginsSharing(c) || EndsSharing(c) || c.Method == store.MethodShareStep && c.Val == valueStep
 }

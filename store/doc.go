@@ -26,6 +26,7 @@
 // them back. level.go says by which rules the members apply entries, and etcd3.go where etcd 3 differs.
 // errors.go has the v2 error codes, stats.go the counters.
 // share.go has what package share needs, and pendingshare.go the progress of a share that is being copied.
+// sharerecord.go remembers shares beyond a run of etcd.
 // digest.go hashes the state, so that members can compare it.
 //
 // image*.go writes the state into a snapshot. restore*.go reads one, and install.go puts it in the place of

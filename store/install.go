@@ -43,6 +43,7 @@ func (s *Store) install(r restored) {
 	s.tree, s.due = r.tree, r.due
 	s.index, s.v3, s.shares, s.pendingShare = r.index, r.v3, r.shares, r.pendingShare
 	s.pending, s.records = nil, nil
+	s.recordShares() // Pando 1.0 kept no record
 	s.stats.restore(r.stats)
 	old := s.View()
 	v := s.newView(old.RaftIndex, old.RaftTerm)

@@ -12,6 +12,7 @@ import (
 // SetShares says which directories the state shares from now on: see View.Shares.
 func (s *Store) SetShares(paths []string) {
 	s.shares = paths
+	s.recordShares()
 	if s.pendingShare != nil && !slices.Contains(paths, s.pendingShare.Dir) {
 		s.pendingShare = nil
 	}

@@ -11,6 +11,7 @@
 //	dial.go     connections to other members
 //	madeup.go   certificates that are made up, for --auto-tls
 //	narrow.go   revocation lists, and names that a certificate must have
+//	address.go  compares a certificate with the address that it comes from
 //	open.go     closes open connections whose certificate is revoked
 //	chain.go    why package x509 refuses a certificate
 //	advice.go   what to do about a handshake that failed

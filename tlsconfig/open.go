@@ -51,9 +51,10 @@ func (c *connections) remove(conn net.Conn) {
 // rechecks reports whether an open connection may have to be closed later.
 func (s *Source) rechecks() bool { return s.revoked != nil || s.o.Demand != nil }
 
-// noting returns a configuration that notes what the handshake of one connection verifies.
-func (s *Source) noting(shared *tls.Config, conn net.Conn) *tls.Config {
-	if !s.rechecks() {
+// noting returns a configuration that notes what the handshake of one connection verifies, and
+// compares the certificate with the connection's address.
+func (s *Source) noting(shared *tls.Config, hello *tls.ClientHelloInfo) *tls.Config {
+	if !s.rechecks() && s.o.CheckAddress == nil {
 		return shared
 	}
 	c := shared.Clone()
@@ -63,7 +64,12 @@ func (s *Source) noting(shared *tls.Config, conn net.Conn) *tls.Config {
 				return err
 			}
 		}
-		s.connections.admit(conn, state.VerifiedChains)
+		if len(state.VerifiedChains) > 0 {
+			if err := s.checkAddress(hello.Context(), state.VerifiedChains[0][0], hello.Conn.RemoteAddr()); err != nil {
+				return err
+			}
+		}
+		s.connections.admit(hello.Conn, state.VerifiedChains)
 		return nil
 	}
 	return c

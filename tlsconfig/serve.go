@@ -22,9 +22,9 @@ func (s *Source) Server(protocols ...string) *tls.Config {
 			s.serving.Store(c)
 		}
 		if slices.Contains(hello.SupportedProtos, "h2") && !speaksHTTP2(hello, pair) {
-			return s.noting(c.plain, hello.Conn), nil
+			return s.noting(c.plain, hello), nil
 		}
-		return s.noting(c.all, hello.Conn), nil
+		return s.noting(c.all, hello), nil
 	}
 	return outer
 }

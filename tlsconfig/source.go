@@ -24,6 +24,8 @@ type Options struct {
 	ClientCertAuth        bool   // who connects has to show a certificate
 	// Demand is asked at each handshake whether a certificate is demanded although ClientCertAuth is not set; nil: never.
 	Demand func(context.Context) bool
+	// CheckAddress is asked at each handshake whether a certificate counts only from the addresses that it names; nil: never.
+	CheckAddress func(context.Context) bool
 
 	MadeUp *MadeUp // where the port's certificate is made up, instead of CertFile and KeyFile; nil: it is not
 	// Both or neither: the certificate for connections that are made, if it is not the port's.

@@ -23,8 +23,7 @@ import (
 	"pando/internal/access"
 )
 
-// basicPrefix begins the token of v2's root, which is the header of Basic authentication. Every
-// member can check it, and nothing is stored.
+// basicPrefix begins the header of Basic authentication, which v2's root may send in place of a token.
 const basicPrefix = "Basic "
 
 var errNeedsRootV2 = status.Error(codes.PermissionDenied,
@@ -44,26 +43,36 @@ func tokenOf(ctx context.Context) string {
 // else hears that authentication is off, at which clients go on without a token.
 func (s *Server) loginRootV2(ctx context.Context, r *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
 	who := v2auth.Credentials{User: r.Name, Password: r.Password, From: from(ctx)}
-	if guard := s.options.Guard; !guard.Now().V2 || guard.AllowRootV2(ctx, who) != nil {
+	if !s.options.Guard.Now().V2 {
 		return nil, rpctypes.ErrGRPCAuthNotEnabled
 	}
-	token := basicPrefix + base64.StdEncoding.EncodeToString([]byte(r.Name+":"+r.Password))
-	return &pb.AuthenticateResponse{Header: s.header(0), Token: token}, nil
+	switch token, err := s.options.Guard.LoginRootV2(ctx, who); {
+	case errors.Is(err, v2auth.ErrDenied):
+		return nil, rpctypes.ErrGRPCAuthNotEnabled
+	case errors.Is(err, v2auth.ErrBusy):
+		return nil, asStatus(busy(ctx))
+	case err != nil:
+		return nil, status.Error(codes.Unavailable, err.Error())
+	default:
+		return &pb.AuthenticateResponse{Header: s.header(0), Token: token}, nil
+	}
 }
 
 // allowRootV2 refuses a caller that is not v2's root.
-func (s *Server) allowRootV2(ctx context.Context) error {
+func (s *Server) allowRootV2(ctx context.Context) (err error) {
 	token := tokenOf(ctx)
-	who := v2auth.Credentials{Anonymous: token == "", Certified: s.certified(ctx), From: from(ctx)}
-	if token != "" {
-		encoded, basic := strings.CutPrefix(token, basicPrefix)
-		pair, err := base64.StdEncoding.DecodeString(encoded)
-		if !basic || err != nil {
-			return rpctypes.ErrGRPCInvalidAuthToken // at which clients log in again
-		}
+	if encoded, basic := strings.CutPrefix(token, basicPrefix); basic || token == "" {
+		who := v2auth.Credentials{Anonymous: !basic, Certified: s.certified(ctx), From: from(ctx)}
+		pair, malformed := base64.StdEncoding.DecodeString(encoded)
 		who.User, who.Password, _ = strings.Cut(string(pair), ":")
+		who.Malformed = malformed != nil
+		err = s.options.Guard.AllowRootV2(ctx, who)
+	} else {
+		err = s.options.Guard.AllowTokenOfRootV2(ctx, token)
 	}
-	switch err := s.options.Guard.AllowRootV2(ctx, who); {
+	switch {
+	case errors.Is(err, access.ErrToken):
+		return rpctypes.ErrGRPCInvalidAuthToken // at which clients log in again
 	case errors.Is(err, v2auth.ErrDenied):
 		return errNeedsRootV2
 	case err != nil:

@@ -51,6 +51,8 @@ func (d *Database) Reserve(c *store.Command) (release func(), err error) {
 	case !d.IsOpen():
 	case share.BeginsSharing(c):
 		need = d.costOfShare(c)
+	case share.EndsSharing(c) && c.PrevValue == share.KeepV2:
+		need = d.costOfWrites(share.Write{Key: c.Path + "/", End: c.Path + "0", Delete: true})
 	case c.Method == store.MethodShareStep: // the quota has allowed all steps together
 		need.records = stepRoom
 	case d.sharing.Any():

@@ -9,7 +9,8 @@
 //	guard.go     a member's Guard, which applies the rule to its current state
 //	admission.go deciding again when the rules change before a request is carried out
 //	root.go      recognizing a root by a password or a certificate
-//	shares.go    which requests reach shared keys
+//	shares.go    which requests reach shared keys, and when a share may end
+//	tokens.go    the token by which a root of v2 is known in v3
 //	takeover.go  restrictions that a cluster inherits from etcd 3
 //
 // It promises

@@ -36,12 +36,17 @@ type Options struct {
 	V3     UsersV3
 	// LastChange is the log index of the last change of the rules that is, or is being, applied.
 	LastChange func() uint64
+	// Do sends a command through the log.
+	Do func(context.Context, store.Command) (store.Result, error)
 	// V2On and V2Off say what --enable-v2 was set to. Without either, the cluster's state decides.
 	V2On, V2Off bool
 	// IgnoreCertificates keeps the common name of a client's certificate from naming a user.
 	IgnoreCertificates bool
 	// ClientCAAlone and PeerCAAlone say that a port has a CA, and no flag that demands certificates.
 	ClientCAAlone, PeerCAAlone bool
+	// PeerAddresses says that etcd 3, with this member's flags, compares a peer's certificate with
+	// its address.
+	PeerAddresses bool
 }
 
 // Guard applies the rule to the state of a member. Any goroutine may call its methods.
@@ -52,12 +57,14 @@ type Guard struct {
 	inherited atomic.Pointer[[]Restriction]
 	recorded  atomic.Pointer[recorded]
 
+	tokens tokens
+
 	mu    sync.Mutex
 	roots roots // guarded by mu
 }
 
 // New returns the Guard of a member. Nothing has to be closed.
-func New(o Options) *Guard { return &Guard{o: o} }
+func New(o Options) *Guard { return &Guard{o: o, tokens: tokens{byUser: map[string]issued{}}} }
 
 // State is what a decision depends on.
 type State struct {
@@ -80,7 +87,7 @@ func (g *Guard) At(v *store.View) State {
 	if p.V2 && p.V3 && !g.Serves(v, WithV2) {
 		p.V2 = false
 	}
-	return State{p, v.Shares}
+	return State{p, g.recordedIn(v).shares}
 }
 
 func (g *Guard) passwordsV3() bool { return g.o.V3 != nil && g.o.V3.Enabled() }

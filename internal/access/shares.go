@@ -1,13 +1,17 @@
 package access
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"pando/store"
 )
 
-// Shares are the shared directories, such as "/service".
+// Shares are the shared directories, such as "/service". One whose share etcd has ended stays among
+// them until a root ends it too, because both APIs still have its keys.
 type Shares []string
 
 // ClassOfPath returns Shared if a v2 request for a clean key reaches a share, and Keys otherwise.
@@ -88,4 +92,22 @@ func (s Shares) reachedByTxn(t *pb.TxnRequest) bool {
 // passwords protect it.
 func (s State) HidesFromV2(key string, subtree bool) bool {
 	return s.Need(V2, s.ClassOfPath(key, subtree)).Login()
+}
+
+// Exposes says how the end of a share would open an API's copy to clients that the share keeps out,
+// and what to do instead. It returns "" if it would not. An API that is off counts as one that is
+// served, because it can be switched on.
+func (g *Guard) Exposes(v *store.View, dir string, copyIn API) string {
+	const open = "%[1]s has no passwords, so everybody could read its copy of %[3]s. Switch them on, " +
+		"or end the share with --keep %[2]s (keep=%[2]s), which removes that copy"
+	switch p := (Passwords{V2: v.AuthEnabled(), V3: g.passwordsV3()}); {
+	case copyIn == V3 && p.V2 && !p.V3:
+		return fmt.Sprintf(open, "v3", "v2", dir)
+	case copyIn == V2 && p.V3 && !p.V2:
+		return fmt.Sprintf(open, "v2", "v3", dir)
+	case copyIn == V2 && p.V3 && g.o.V2.GuestReaches(v, dir):
+		return "the role guest would open v2's copy of " + dir + " to everybody. Take that right from guest, " +
+			"or end the share with --keep v3 (keep=v3), which removes that copy"
+	}
+	return ""
 }

@@ -19,6 +19,8 @@ const (
 	ClientCertificates Restriction = records + "/client_certificates"
 	// PeerCertificates makes --peer-trusted-ca-file demand certificates.
 	PeerCertificates Restriction = records + "/peer_certificates"
+	// PeerAddresses makes a peer's certificate count only from the addresses that it names.
+	PeerAddresses Restriction = records + "/peer_addresses"
 )
 
 // Command returns the command that records the restriction.
@@ -29,30 +31,32 @@ func (r Restriction) Command() store.Command {
 // records is the directory of the cluster's own records.
 const records = "/0"
 
-// recorded are the restrictions in one state of that directory.
+// recorded is what one state of that directory says.
 type recorded struct {
-	in  *store.Node
-	all []Restriction
+	in     *store.Node
+	all    []Restriction
+	shares Shares // with those that etcd has ended
 }
 
 // recordedIn reads the directory once for each change, because every v2 request asks.
-func (g *Guard) recordedIn(v *store.View) []Restriction {
+func (g *Guard) recordedIn(v *store.View) *recorded {
 	dir := v.Root().Child(records[1:])
 	if last := g.recorded.Load(); last != nil && last.in == dir {
-		return last.all
+		return last
 	}
-	all := slices.DeleteFunc([]Restriction{NoV2, ClientCertificates, PeerCertificates}, func(r Restriction) bool {
+	all := slices.DeleteFunc([]Restriction{NoV2, ClientCertificates, PeerCertificates, PeerAddresses}, func(r Restriction) bool {
 		_, missing := v.Lookup(string(r))
 		return missing != nil
 	})
-	g.recorded.Store(&recorded{dir, all})
-	return all
+	now := &recorded{dir, all, v.RecordedShares()}
+	g.recorded.Store(now)
+	return now
 }
 
 // Restricts reports whether a restriction is in force.
 func (g *Guard) Restricts(v *store.View, r Restriction) bool {
 	inherited := g.inherited.Load()
-	return inherited != nil && slices.Contains(*inherited, r) || slices.Contains(g.recordedIn(v), r)
+	return inherited != nil && slices.Contains(*inherited, r) || slices.Contains(g.recordedIn(v).all, r)
 }
 
 // Inherit puts into force what etcd enforced, if etcd was the last to run the member with that ID.
@@ -73,7 +77,10 @@ func (g *Guard) Inherit(member uint64) []Restriction {
 	if g.o.PeerCAAlone {
 		all = append(all, PeerCertificates)
 	}
-	all = slices.DeleteFunc(all, func(r Restriction) bool { return slices.Contains(g.recordedIn(v), r) })
+	if g.o.PeerAddresses {
+		all = append(all, PeerAddresses)
+	}
+	all = slices.DeleteFunc(all, func(r Restriction) bool { return slices.Contains(g.recordedIn(v).all, r) })
 	g.inherited.Store(&all)
 	return all
 }

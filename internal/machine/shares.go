@@ -15,11 +15,15 @@ func (m *Machine) Sharing() *share.Sharing { return m.share }
 
 // applySharing begins or ends the sharing of a directory.
 func (m *Machine) applySharing(index, term uint64, c store.Command) (store.Result, error) {
-	if share.EndsSharing(&c) {
+	if share.EndsSharing(&c) && c.Method == store.MethodPando {
 		return m.share.End(c), nil
 	}
 	if err := m.requireDatabase(index, term); err != nil {
 		return store.Result{}, err
+	}
+	if share.EndsSharing(&c) {
+		result, writes := m.share.EndKeeping(index, term, c)
+		return result, m.v3.Mirror(index, term, writes, nil)
 	}
 	return m.v3.Share(index, term, c)
 }

@@ -102,6 +102,14 @@ func (g *rig) v3(login string) *clientv3.Client {
 	return c
 }
 
+// pandoFails runs a command that has to fail with a text.
+func (g *rig) pandoFails(text string, args ...string) {
+	g.t.Helper()
+	if out, err := g.pando(args...); err == nil || !strings.Contains(out+err.Error(), text) {
+		g.t.Errorf("%v: %q, %v; want %q", args, out, err, text)
+	}
+}
+
 // protectV2 makes root, and ann with all rights below /, and switches v2's passwords on.
 func (g *rig) protectV2(login string) {
 	g.t.Helper()

@@ -128,3 +128,44 @@ func TestShareAfterPasswordsAreSwitchedOff(t *testing.T) {
 	g.want(200, root2, "DELETE /v2/auth/enable")
 	g.closedInV2()
 }
+
+// A share does not end in a way that opens a copy of its keys.
+func TestEndOfAProtectedShare(t *testing.T) {
+	for passwords, c := range map[string]struct{ root, keep, open string }{
+		"v2": {root2, "v2", "v3"}, "v3": {root3, "v3", "v2"}, "both": {root3, "v3", "v2"},
+	} {
+		t.Run(passwords, func(t *testing.T) {
+			t.Parallel()
+			g := shared(t, "")
+			g.protect(passwords)
+			end := []string{"--username", c.root, "share", "--end", "/top/s"}
+			g.pandoFails("--keep "+c.keep, end...)
+			g.pandoFails("--keep "+c.keep, append(end, "--keep", c.open)...)
+			g.ok(g.pando(append(end, "--keep", c.keep)...))
+			g.want(404, c.root, "DELETE /v2/shares/top/s?keep="+c.open)
+			for range 2 {
+				inV2, inV3 := map[string]int{"v2": 200, "v3": 404}[c.keep], map[string]int64{"v3": 1}[c.keep]
+				g.want(inV2, stranger, "GET /v2/keys/top/s/a")
+				if found, err := g.v3(c.root).Get(g.ctx, "/top/s/a"); err != nil || found.Count != inV3 {
+					t.Errorf("v3 has %v, %v", found, err)
+				}
+				g.Kill()
+				g = start(t, server.Options{Dir: g.Dir})
+			}
+		})
+	}
+}
+
+func TestEndOfAShareThatBothProtect(t *testing.T) {
+	t.Parallel()
+	g := shared(t, "")
+	g.protect("both")
+	for pattern, status := range map[string]int{"/to*": 401, "/top": 401, "/top/s/a": 401, "/top/side*": 200} {
+		g.want(200, root2, "DELETE /v2/auth/roles/guest")
+		g.want(201, root2, `PUT /v2/auth/roles/guest {"role":"guest","permissions":{"kv":{"read":["`+pattern+`"]}}}`)
+		if g.want(status, root2, "DELETE /v2/shares/top/s"); status == 200 {
+			g.want(401, stranger, "GET /v2/keys/top/s/a")
+			g.want(200, root2, "PUT /v2/shares/top/s")
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"encoding/base64"
 	"context"
 	"errors"
 	"os/exec"
@@ -174,4 +175,30 @@ func TestRefusedWritesAreNotProposed(t *testing.T) {
 	if grown := index() - before; grown >= rounds {
 		t.Errorf("the log grew by %d entries", grown)
 	}
+}
+
+func TestTokenOfV2Root(t *testing.T) {
+	t.Parallel()
+	g := start(t, server.Options{}, "--enable-v3")
+	g.protect("v2")
+	login := func(password string) string {
+		answer, err := g.v3(stranger).Authenticate(g.ctx, "root", password)
+		g.ok(nil, err)
+		return answer.Token
+	}
+	const request = "POST /v3/auth/user/list {}"
+	token := login("r2")
+	if strings.Contains(token, base64.RawStdEncoding.EncodeToString([]byte(root2))) || login("r2") != token {
+		t.Errorf("the token %s has the password, or each login makes a record", token)
+	}
+	if backup := g.want(200, root2, "GET /v2/snapshot"); strings.Contains(backup, token) {
+		t.Error("a backup has the token")
+	}
+	g.Kill() // a member that has not handed it out knows it, too
+	g = start(t, server.Options{Dir: g.Dir}, "--enable-v3")
+	g.want(200, stranger, request, "Authorization", token)
+	g.want(401, stranger, request, "Authorization", token+"A")
+	g.want(200, root2, `PUT /v2/auth/users/root {"user":"root","password":"new"}`)
+	g.want(401, stranger, request, "Authorization", token)
+	g.want(200, stranger, request, "Authorization", login("new"))
 }

@@ -3,6 +3,8 @@
 package access
 
 import (
+	"errors"
+	"os"
 	"os/exec"
 	"testing"
 
@@ -148,6 +150,90 @@ func TestRestoreKeepsRestrictions(t *testing.T) {
 	if _, err := g.with(showing(ca)).open(stranger, "GET /version"); err == nil {
 		t.Error("the server answers without a certificate")
 	}
+}
+
+// etcd ends a share, and keeps both copies. Pando goes on guarding them until a root decides.
+func TestShareThatEtcdHasEnded(t *testing.T) {
+	need.Test(t, need.Program("etcd"))
+	for name, flags := range map[string][]string{"in its log": nil, "in its snapshot": {"--snapshot-count=1"}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			g := shared(t, "")
+			g.protect("v3")
+			g = g.again("etcd", flags...)
+			g.ok(g.v3(root3).Put(g.ctx, "/top/s/a", "later"))
+			g = g.again("", "--self")
+			g.AwaitLog(t, "pando share --end /top/s")
+			g.closedInV2()
+
+			file, restored := t.TempDir()+"/backup", t.TempDir()+"/data"
+			g.ok(g.pando("--username", root3, "backup", file))
+			g.ok(exec.Command(server.Build(t), "restore", file, "--data-dir", restored).Output())
+			g = start(t, server.Options{Dir: restored})
+			g.want(401, stranger, "GET /v2/keys/top/s/a")
+			g.want(401, root3, "DELETE /v2/shares/top/s")
+			g.want(200, root3, "DELETE /v2/shares/top/s?keep=v3")
+			g.want(404, stranger, "GET /v2/keys/top/s/a")
+		})
+	}
+}
+
+func TestTakeoverKeepsComparingAddresses(t *testing.T) {
+	ca := certs.NewAuthority(t, "ca")
+	flags := append(portFlags(t, ca, "peer-"), "--peer-client-cert-auth")
+	admits := func(g *rig, hosts ...string) bool {
+		pair := ca.Sign(g.t, certs.Leaf{Name: "peer", Hosts: hosts, NoHosts: hosts == nil})
+		answer, err := (&rig{&server.Server{Endpoint: g.Peer}, g.t, g.ctx, showing(ca, pair)}).open(stranger, "GET /version")
+		return err == nil && answer.Body.Close() == nil
+	}
+	const elsewhere = "127.0.0.2"
+	o := server.Options{PeerTLS: true, Peer: server.FreeAddr(t)}
+	g := etcd(t, o, flags...)
+	o.Dir = g.Dir
+	for _, program := range []string{"etcd", "the takeover", "a restart"} {
+		if admits(g, elsewhere) || !admits(g, elsewhere, "127.0.0.1") || !admits(g, "localhost") || !admits(g) {
+			t.Errorf("%s admits other peers than those whose certificate names their address or none", program)
+		}
+		_ = g.Stop()
+		g = start(t, o, flags...)
+	}
+	_ = g.Stop()
+	if !admits(start(t, o, append(flags, "--peer-skip-client-san-verification")...), elsewhere) {
+		t.Error("the flag does not end the comparison")
+	}
+
+	o.Peer = server.FreeAddr(t)
+	o.Dir = ""
+	g = etcd(t, o, flags...)
+	o.Dir = g.Dir
+	for _, o.Binary = range []string{server.Release(t), ""} {
+		_ = g.Stop()
+		if g = start(t, o, flags...); !admits(g, elsewhere) {
+			t.Errorf("%q refuses a peer that the release admitted", o.Binary)
+		}
+	}
+}
+
+func TestTakeoverOfV2KeysInV3(t *testing.T) {
+	t.Parallel()
+	const flag = "--experimental-enable-v2v3"
+	need.Test(t, need.Program("etcd"))
+	// Such an etcd does not answer /version, by which Start would know that it serves.
+	o := server.Options{Binary: "etcd", Client: server.FreeAddr(t), Args: []string{"--enable-v2", flag + "=/v2"}}
+	g := &rig{server.Launch(t, o), t, t.Context(), nil}
+	server.Eventually(t, "etcd serves", func() error {
+		_, err := g.pando("set", "/dir/a", "1")
+		return err
+	})
+	saved := t.TempDir() + "/keys.json"
+	text, err := g.pando("export")
+	g.ok(nil, errors.Join(err, os.WriteFile(saved, []byte(text), 0o600)))
+	_ = g.Stop()
+	server.Launch(t, server.Options{Dir: g.Dir, Args: []string{flag + "=/v2"}}).Exits(t, 1, flag, "export")
+
+	g = g.again("")
+	g.ok(g.pando("import", saved))
+	g.again("", flag+"=/v2").want(200, stranger, "GET /v2/keys/dir/a")
 }
 
 func (g *rig) etcdctl(login string, words ...string) {

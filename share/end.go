@@ -1,0 +1,53 @@
+package share
+
+import (
+	"slices"
+
+	"pando/store"
+)
+
+// Ends returns the command that ends a share and leaves both copies.
+func Ends(dir string) store.Command {
+	return store.Command{Method: store.MethodPando, Path: dir, Val: valueUnshare}
+}
+
+// EndsKeeping returns the command that ends a share and removes the copy of the side that is not
+// kept. It needs store.LevelChecked.
+func EndsKeeping(dir, keep string) store.Command {
+	return store.Command{Method: store.MethodShareStep, Path: dir, Val: valueUnshare, PrevValue: keep}
+}
+
+// EndsSharing reports whether a command is one of Ends or EndsKeeping.
+func EndsSharing(c *store.Command) bool {
+	return (c.Method == store.MethodPando || c.Method == store.MethodShareStep) && c.Val == valueUnshare
+}
+
+// End carries out a command of Ends. A pending share ends where it is.
+func (s *Sharing) End(c store.Command) store.Result {
+	if recorded := s.store.ForgetShare(c.Path); !recorded && !s.isShared(c.Path) {
+		return store.Result{Err: s.notShared(c.Path)}
+	}
+	s.store.SetShares(without(s.store.Shares(), c.Path))
+	return store.Result{}
+}
+
+// EndKeeping carries out a command of EndsKeeping. writes are what the v3 side has to do. The share
+// may be one that etcd has ended: that it was one is the proposer's to check.
+func (s *Sharing) EndKeeping(index, term uint64, c store.Command) (result store.Result, writes []Write) {
+	dir := c.Path
+	if p := s.store.Pending(); p != nil && p.Dir == dir {
+		return store.Result{Err: s.refuse(store.CodeKeyExists, dir+" is being shared right now: wait until it is listed")}, nil
+	}
+	others := without(s.store.Shares(), dir)
+	if i := slices.IndexFunc(others, func(other string) bool { return overlap(dir, other) }); i >= 0 {
+		return store.Result{Err: s.refuse(store.CodeKeyExists, others[i]+" is shared: end that first")}, nil
+	}
+	s.End(c)
+	if c.PrevValue == KeepV2 {
+		return store.Result{}, []Write{keysBelow(dir)}
+	}
+	if root, _ := s.store.Applied(); store.Keys(root, dir) != nil {
+		s.store.Apply(index, term, store.Command{Method: store.MethodDelete, Path: inKeys(dir), Dir: true, Recursive: true})
+	}
+	return store.Result{}, nil
+}
