@@ -75,6 +75,13 @@ func New(cfg Config) (*Client, error) {
 	return c, nil
 }
 
+// Config returns the configuration with its defaults, and the endpoints as they are now.
+func (c *Client) Config() Config {
+	cfg := c.cfg
+	cfg.Endpoints = c.Endpoints()
+	return cfg
+}
+
 // Endpoints returns the URLs that requests go to, in the order in which they are tried.
 func (c *Client) Endpoints() []string {
 	c.mu.Lock()

@@ -28,6 +28,10 @@ type Node struct {
 	TTL           int64      `json:"ttl,omitempty"` // seconds that are left; 0: permanent
 	// Value64 has a value that is no UTF-8 on its way through JSON. What this package returns has it in Value.
 	Value64 []byte `json:"value64,omitempty"`
+	// Key64 and Lease are for keys of the v3 API, which the command-line client prints as nodes, too.
+	// This package sets neither.
+	Key64 []byte `json:"key64,omitempty"`
+	Lease int64  `json:"lease,omitempty,string"`
 }
 
 // Nodes are those of a directory.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"net/url"
 	"path"
 	"slices"
@@ -12,66 +13,94 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"pando/client"
+	"pando/internal/keyspace"
+	"pando/internal/v3file"
 )
 
 func tree(f *flags) action {
 	depth := f.Int("depth", 0, "Show so many `levels`. 0: all.")
 	return func(ctx context.Context, s *session, words []string) error {
-		dir := "/"
-		if len(words) > 0 {
-			dir = slashed(words[0])
-		}
 		if *depth < 0 {
 			return usage("Error:  --depth is a number of levels, or 0 for all")
 		}
-		c, err := s.connect(ctx)
-		if err != nil {
-			return err
-		}
-		r, err := c.Get(ctx, dir, client.GetOptions{Recursive: true, Sorted: true})
-		if err != nil {
-			return err
-		}
-		fmt.Fprintln(s.out, dir)
-		s.drawBelow(r.Node, "", *depth)
-		keys, dirs := countBelow(r.Node)
-		fmt.Fprintf(s.out, "\n%d keys, %d directories\n", keys, dirs)
-		return nil
+		dir := s.oneDir(words)
+		return s.on(ctx, target{key: dir, whole: true}, func(space keyspace.Space) error {
+			o := keyspace.ReadOptions{GetOptions: client.GetOptions{Recursive: true, Sorted: true}, NoValues: true}
+			l, err := s.read(ctx, space, dir, o)
+			if err != nil {
+				return err
+			}
+			return s.draw(dir, l, cmp.Or(*depth, math.MaxInt))
+		})
 	}
 }
 
-// drawBelow draws what is in a directory, behind indent. Directories that are not opened say how many keys they have.
-func (s *session) drawBelow(dir *client.Node, indent string, depth int) {
-	for i, n := range dir.Nodes {
-		branch, below := "├── ", "│   "
-		if i == len(dir.Nodes)-1 {
-			branch, below = "└── ", "    "
+// lastOfDirs says for each entry down to a depth whether it is the last of its directory. That has to
+// be known before what is in it is drawn, so `tree` goes through the listing twice.
+func lastOfDirs(l *keyspace.Listing, depth int) ([]bool, error) {
+	var last []bool
+	var latest []int // for each open directory, its entry that came last
+	for e, err := range l.Below {
+		if err != nil {
+			return nil, err
 		}
-		fmt.Fprint(s.out, indent, branch, path.Base(n.Key))
-		if n.Dir {
-			fmt.Fprint(s.out, "/")
+		if e.Depth > depth {
+			continue
 		}
-		if keys, _ := countBelow(n); n.Dir && depth == 1 && keys > 0 {
-			fmt.Fprintf(s.out, " (%d keys)", keys)
+		if len(latest) >= e.Depth {
+			last[latest[e.Depth-1]] = false
+		}
+		latest = append(latest[:e.Depth-1], len(last))
+		last = append(last, true)
+	}
+	return last, nil
+}
+
+// draw draws a directory. Directories that are not opened say how many keys they have.
+func (s *session) draw(dir string, l *keyspace.Listing, depth int) error {
+	last, err := lastOfDirs(l, depth)
+	if err != nil {
+		return err
+	}
+	if fmt.Fprint(s.out, s.shown(dir)); l.Self != nil && l.Node.Dir {
+		fmt.Fprint(s.out, " (also a key)")
+	}
+	var indent []string
+	var keys, dirs, unshown int
+	endLine := func() {
+		if unshown > 0 {
+			fmt.Fprintf(s.out, " (%d keys)", unshown)
 		}
 		fmt.Fprintln(s.out)
-		if depth != 1 {
-			s.drawBelow(n, indent+below, max(depth-1, 0))
-		}
 	}
-}
-
-func countBelow(n *client.Node) (keys, dirs int) {
-	n.Walk(func(child *client.Node) {
-		switch {
-		case child == n:
-		case child.Dir:
-			dirs++
-		default:
-			keys++
+	for e, err := range l.Below {
+		if err != nil {
+			endLine()
+			return err
 		}
-	})
-	return keys, dirs
+		name := cmp.Or(s.shown(e.Name), `""`)
+		if e.Dir {
+			dirs, name = dirs+1, name+"/"
+		} else {
+			keys, unshown = keys+1, unshown+1
+		}
+		if e.Depth > depth {
+			continue
+		}
+		if !e.Dir {
+			unshown--
+		}
+		endLine()
+		branch, below := "├── ", "│   "
+		if len(last) == 0 || last[0] {
+			branch, below = "└── ", "    "
+		}
+		fmt.Fprint(s.out, strings.Join(indent[:e.Depth-1], ""), branch, name)
+		indent, last, unshown = append(indent[:e.Depth-1], below), last[min(1, len(last)):], 0
+	}
+	endLine()
+	fmt.Fprintf(s.out, "\n%d keys, %d directories\n", keys, dirs)
+	return nil
 }
 
 // largest is how many lines `du` shows of each kind.
@@ -80,27 +109,25 @@ const largest = 20
 func du(f *flags) action {
 	top := f.Int("top", largest, "Show so many `lines` of each kind. 0: all.")
 	return func(ctx context.Context, s *session, words []string) error {
-		dir := "/"
-		if len(words) > 0 {
-			dir = slashed(words[0])
-		}
 		if *top < 0 {
 			return usage("Error:  --top is a number of lines, or 0 for all")
 		}
-		c, err := s.connect(ctx)
-		if err != nil {
-			return err
-		}
-		all, err := s.readItems(ctx, c, dir)
-		if err != nil {
-			return err
-		}
-		dirs, values := sizes(all, dir)
-		fmt.Fprintln(s.out, "directories, with everything in them:")
-		s.printSizes(dirs, *top)
-		fmt.Fprintln(s.out, "values:")
-		s.printSizes(values, *top)
-		return nil
+		dir := s.oneDir(words)
+		return s.on(ctx, target{key: dir, whole: true}, func(space keyspace.Space) error {
+			l, err := s.read(ctx, space, dir, everything())
+			if err != nil {
+				return err
+			}
+			dirs, values, err := s.sizes(l, *top)
+			if err != nil {
+				return err
+			}
+			fmt.Fprintln(s.out, "directories, with everything in them:")
+			s.printSizes(dirs, *top)
+			fmt.Fprintln(s.out, "values:")
+			s.printSizes(values, *top)
+			return nil
+		})
 	}
 }
 
@@ -111,38 +138,59 @@ type size struct {
 	keys  int
 }
 
-func sizes(all []item, root string) (dirs, values []size) {
-	below := map[string]*size{}
-	for _, i := range all {
-		if i.Dir {
-			below[i.Key] = &size{key: i.Key}
-			continue
+// sizes sums a listing up. It keeps little more than the top sizes of each kind.
+func (s *session) sizes(l *keyspace.Listing, top int) (dirs, values []size, err error) {
+	keep := func(all []size, one size) []size {
+		if top > 0 && len(all)/2 > top {
+			all = largestOf(all, top)
 		}
-		bytes := uint64(len(path.Base(i.Key)) + len(i.Value))
-		values = append(values, size{key: i.Key, bytes: bytes, keys: 1})
-		for dir := path.Dir(i.Key); ; dir = path.Dir(dir) {
-			if d := below[dir]; d != nil {
-				d.bytes, d.keys = d.bytes+bytes, d.keys+1
-			}
-			if dir == root || dir == "/" {
-				break
-			}
+		return append(all, one)
+	}
+	open := []size{{key: s.shown(cmp.Or(l.Node.Key, keyspace.Root))}}
+	addKey := func(n *client.Node, name string) {
+		one := size{key: s.shown(n.Key), bytes: uint64(len(name) + len(n.Value)), keys: 1}
+		values = keep(values, one)
+		open[len(open)-1].add(one)
+	}
+	closeBelow := func(depth int) {
+		for ; len(open) > depth; open = open[:len(open)-1] {
+			dirs = keep(dirs, open[len(open)-1])
+			open[len(open)-2].add(open[len(open)-1])
 		}
 	}
-	for _, d := range below {
-		dirs = append(dirs, *d)
+	if l.Self != nil {
+		addKey(l.Self, path.Base(l.Self.Key))
 	}
-	return dirs, values
+	for e, err := range l.Below {
+		if err != nil {
+			return nil, nil, err
+		}
+		if closeBelow(e.Depth); e.Dir {
+			open = append(open, size{key: s.shown(e.Key)})
+		} else {
+			addKey(e.Node, e.Name)
+		}
+	}
+	if closeBelow(1); l.Node.Dir {
+		dirs = append(dirs, open[0])
+	}
+	return dirs, values, nil
 }
 
-func (s *session) printSizes(all []size, top int) {
+func (sum *size) add(part size) { sum.bytes, sum.keys = sum.bytes+part.bytes, sum.keys+part.keys }
+
+func largestOf(all []size, top int) []size {
 	slices.SortFunc(all, func(a, b size) int {
 		return cmp.Or(cmp.Compare(b.bytes, a.bytes), cmp.Compare(a.key, b.key))
 	})
 	if top > 0 && len(all) > top {
-		all = all[:top]
+		return all[:top]
 	}
-	for _, one := range all {
+	return all
+}
+
+func (s *session) printSizes(all []size, top int) {
+	for _, one := range largestOf(all, top) {
 		fmt.Fprintf(s.out, "%10s %8d keys  %s\n", humanize.IBytes(one.bytes), one.keys, one.key)
 	}
 }
@@ -157,58 +205,46 @@ func diff(*flags) action {
 		if len(words) != 2 {
 			return &failure{statusNoDiff, "Error:  two things to compare are required: DIR and FILE, or DIR and http://HOST:PORT/DIR"}
 		}
-		changes, err := s.difference(ctx, words[0], words[1])
-		if err != nil {
+		dir, different := cmp.Or(s.cleanName(words[0]), keyspace.Root), false
+		err := s.on(ctx, target{key: dir, whole: true}, func(space keyspace.Space) error {
+			l, err := space.Read(ctx, dir, everything())
+			if err != nil {
+				return err
+			}
+			return s.withOther(ctx, words[1], dir, func(other keyspace.Nodes) (err error) {
+				different, err = s.printChanges(comparison{space: space, have: l.Sorted, want: other}.changes())
+				return err
+			})
+		})
+		switch {
+		case err != nil:
 			return &failure{statusNoDiff, errorText(err)}
-		}
-		s.printChanges(changes)
-		if len(changes) > 0 {
+		case different:
 			return &failure{status: statusDifferent}
 		}
 		return nil
 	}
 }
 
-// difference compares a directory with a file or with a directory of another cluster.
-func (s *session) difference(ctx context.Context, dir, other string) ([]change, error) {
-	c, err := s.connect(ctx)
-	if err != nil {
-		return nil, err
-	}
-	dir = path.Clean(slashed(dir))
-	first, err := s.readItems(ctx, c, dir)
-	if err != nil {
-		return nil, err
-	}
+// withOther calls do with a file, or with http://HOST:PORT/DIR, as if it were dir. Without a DIR it is
+// the same one there.
+func (s *session) withOther(ctx context.Context, other, dir string, do func(keyspace.Nodes) error) error {
 	if !strings.Contains(other, "://") {
-		text, err := s.readFile(other)
+		return s.withKeyFile(other, func(f *v3file.File) error { return do(s.moved(f.Nodes, f.Dir, dir)) })
+	}
+	c, from, err := s.remote(other)
+	if err == nil && !strings.Contains(other, "?dir=") {
+		from, err = url.PathUnescape(from)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", other, err)
+	}
+	from = cmp.Or(from, dir)
+	return s.through(ctx, c, false, target{key: from, whole: true}, func(space keyspace.Space) error {
+		l, err := space.Read(ctx, from, everything())
 		if err != nil {
-			return nil, err
+			return fmt.Errorf("%s: %w", other, err)
 		}
-		from, second, err := parseItems(text)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", other, err)
-		}
-		return compare(first, move(second, from, dir)), nil
-	}
-	second, err := s.readElsewhere(ctx, other, dir)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", other, err)
-	}
-	return compare(first, second), nil
-}
-
-// readElsewhere reads http://HOST:PORT/DIR as if it were dir. Without a DIR it is the same one there.
-func (s *session) readElsewhere(ctx context.Context, address, dir string) ([]item, error) {
-	u, err := url.Parse(address)
-	if err != nil {
-		return nil, err
-	}
-	c, err := s.clientOf([]string{u.Scheme + "://" + u.Host})
-	if err != nil {
-		return nil, err
-	}
-	from := cmp.Or(strings.TrimRight(u.Path, "/"), dir)
-	all, err := s.readItems(ctx, c, from)
-	return move(all, from, dir), err
+		return do(s.moved(l.Sorted, from, dir))
+	})
 }

@@ -21,6 +21,7 @@ type command struct {
 	long    bool // may last: no --total-timeout unless it is given
 	endless bool // runs until Ctrl-C, which is success
 	plain   bool // about members, users or roles: errors have no prefix, and status 1
+	v3      bool // takes --v3
 }
 
 // commands is the table, in the order in which help shows it.
@@ -31,24 +32,24 @@ func commands() []*command {
 // keyCommands are about single keys, as etcd's client has them.
 func keyCommands() []*command {
 	return []*command{
-		{name: "get", words: "KEY", about: "print a value", define: get,
-			example: "pando get /config/name\npando get -r /config          # KEY<TAB>VALUE of everything below"},
-		{name: "set", words: "KEY [VALUE]", about: "write a value; without one, what is on standard input", define: set,
+		{name: "get", words: "KEY", about: "print a value", define: get, v3: true,
+			example: "pando get /config/name\npando get -r /config          # KEY<TAB>VALUE of everything below\npando get --v3 greeting"},
+		{name: "set", words: "KEY [VALUE]", about: "write a value; without one, what is on standard input", define: set, v3: true,
 			example: "pando set /config/name web\npando set /config/file < app.conf\npando set --swap-with-value web /config/name db"},
-		{name: "mk", words: "KEY [VALUE]", about: "write a value if there is none", define: mk,
+		{name: "mk", words: "KEY [VALUE]", about: "write a value if there is none", define: mk, v3: true,
 			example: "pando mk --ttl 30 /lock \"$HOSTNAME\" && echo \"it is mine\"\npando mk --in-order /queue job1"},
-		{name: "update", words: "KEY [VALUE]", about: "write a value if there is one", define: update},
-		{name: "rm", words: "KEY", about: "remove a key, or a directory with --dir or --recursive", define: rm,
+		{name: "update", words: "KEY [VALUE]", about: "write a value if there is one", define: update, v3: true},
+		{name: "rm", words: "KEY", about: "remove a key, or a directory with --dir or --recursive", define: rm, v3: true,
 			example: "pando rm /config/name\npando rm --recursive /config"},
-		{name: "ls", words: "[DIR]", about: "list a directory", define: ls,
+		{name: "ls", words: "[DIR]", about: "list a directory", define: ls, v3: true,
 			example: "pando ls --recursive -p /config"},
 		{name: "mkdir", words: "DIR", about: "make a directory if there is none", define: mkdir},
 		{name: "setdir", words: "DIR", about: "make a directory, also of a key, which loses its value", define: setdir},
 		{name: "updatedir", words: "DIR", about: "change the TTL of a directory", define: updatedir},
 		{name: "rmdir", words: "DIR", about: "remove an empty directory, or a key", define: rmdir},
-		{name: "watch", words: "KEY", about: "wait for a change and print it", define: watch, long: true, endless: true,
+		{name: "watch", words: "KEY", about: "wait for a change and print it", define: watch, v3: true, long: true, endless: true,
 			example: "pando watch --forever --recursive /config"},
-		{name: "exec-watch", words: "KEY -- COMMAND ...", about: "run a command for each change", define: execWatch,
+		{name: "exec-watch", words: "KEY -- COMMAND ...", about: "run a command for each change", define: execWatch, v3: true,
 			rest: 1, long: true, endless: true,
 			example: "pando exec-watch --recursive /config -- sh -c 'echo $ETCD_WATCH_ACTION $ETCD_WATCH_KEY'"},
 	}
@@ -57,16 +58,16 @@ func keyCommands() []*command {
 // treeCommands are about whole directories and what is made of keys.
 func treeCommands() []*command {
 	return []*command{
-		{name: "tree", words: "[DIR]", about: "draw a directory with everything below", define: tree, long: true},
-		{name: "du", words: "[DIR]", about: "show the largest directories and values", define: du, long: true},
-		{name: "edit", words: "KEY", about: "change a value in your editor", define: edit, long: true,
+		{name: "tree", words: "[DIR]", about: "draw a directory with everything below", define: tree, v3: true, long: true},
+		{name: "du", words: "[DIR]", about: "show the largest directories and values", define: du, v3: true, long: true},
+		{name: "edit", words: "KEY", about: "change a value in your editor", define: edit, v3: true, long: true,
 			example: "EDITOR=nano pando edit --format json /config/app"},
-		{name: "cp", words: "FROM TO", about: "copy a key, or with -r a directory", define: copyTree, long: true},
-		{name: "mv", words: "FROM TO", about: "give a key, or with -r a directory, another name", define: moveTree, long: true},
+		{name: "cp", words: "FROM TO", about: "copy a key, or with -r a directory", define: copyTree, v3: true, long: true},
+		{name: "mv", words: "FROM TO", about: "give a key, or with -r a directory, another name", define: moveTree, v3: true, long: true},
 		{name: "prune", words: "DIR", about: "remove the empty directories below", define: prune, long: true},
-		{name: "export", words: "[DIR]", about: "print a directory with everything below, to be imported", define: export, long: true,
+		{name: "export", words: "[DIR]", about: "print a directory with everything below, to be imported", define: export, v3: true, long: true,
 			example: "pando export /config > config.json\npando export --format yaml /config"},
-		{name: "import", words: "[FILE]", about: "write keys from a file: exported, or JSON, YAML, TOML of your own", define: importTree, long: true,
+		{name: "import", words: "[FILE]", about: "write keys from a file: exported, or JSON, YAML, TOML of your own", define: importTree, v3: true, long: true,
 			example: "pando import --dry-run --prune config.json\npando import --to /staging config.json"},
 		{name: "backup", words: "FILE|DIR|-", about: "save everything that a running cluster has, verified", define: backup, long: true,
 			example: "pando backup /var/backups/pando/ --keep 7\npando backup - | ssh backup@host 'cat > pando.snap'"},
@@ -75,19 +76,19 @@ func treeCommands() []*command {
 				"pando restore pando.snap --data-dir /var/lib/pando --name n1 --initial-cluster n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380"},
 		{name: "inspect", words: "FILE|DIR", about: "say what a backup or a data directory holds", define: inspect, long: true},
 		{name: "dump-log", words: "--data-dir DIR", about: "print the log of a member, entry by entry", define: dumpLog, long: true},
-		{name: "diff", words: "DIR FILE|URL", about: "compare a directory with a file or another cluster", define: diff, long: true,
+		{name: "diff", words: "DIR FILE|URL", about: "compare a directory with a file or another cluster", define: diff, v3: true, long: true,
 			example: "pando diff /config config.json\npando diff /config http://10.0.0.2:2379/config"},
 		{name: "lock", words: "NAME [-- COMMAND ...]", about: "hold a lock while a command runs, or until Ctrl-C", define: lock, rest: 1, long: true,
 			example: "pando lock backup -- ./backup.sh\npando lock --timeout 5 backup -- ./backup.sh    # exit 124: somebody else has it"},
 		{name: "elect", words: "KEY VALUE [-- COMMAND ...]", about: "lead while a command runs, or until Ctrl-C", define: elect, rest: 2, long: true,
 			example: "pando elect /service/leader \"$HOSTNAME\" -- ./serve\npando elect --listen /service/leader"},
-		{name: "mirror", words: "SOURCE DESTINATION", about: "keep a directory of another cluster the same", define: mirror, long: true, endless: true,
+		{name: "mirror", words: "SOURCE DESTINATION", about: "keep a directory of another cluster the same", define: mirror, v3: true, long: true, endless: true,
 			example: "pando mirror --prune http://10.0.0.1:2379/config http://10.1.0.1:2379/config"},
 		{name: "share", words: "[DIR]", about: "let a directory belong to both APIs; without one, show who uses which", define: shareDir, long: true,
 			example: "pando share /service\npando share --end /service"},
 		{name: "completion", words: "bash|zsh|fish", about: "print what a shell needs to complete commands and keys", define: completion,
 			example: "source <(pando completion bash)"},
-		{name: "complete", define: complete},
+		{name: "complete", define: complete, v3: true},
 	}
 }
 
@@ -99,23 +100,23 @@ func adminCommands() []*command {
 		{name: "member add", words: "NAME PEER-URL", about: "make room for a new member, and say how to start it", define: memberAdd, plain: true},
 		{name: "member remove", words: "ID", about: "remove a member for good", define: memberRemove, plain: true},
 		{name: "member update", words: "ID PEER-URL,...", about: "change the peer URLs of a member", define: memberUpdate, plain: true},
-		{name: "user list", about: "list the users", define: userList, plain: true},
-		{name: "user get", words: "NAME", about: "show the roles of a user", define: userGet, plain: true},
-		{name: "user add", words: "NAME[:PASSWORD]", about: "make a user", define: userAdd, plain: true},
-		{name: "user remove", words: "NAME", about: "remove a user", define: userRemove, plain: true},
-		{name: "user grant", words: "NAME", about: "give a user roles", define: userGrant, plain: true,
+		{name: "user list", about: "list the users", define: userList, v3: true, plain: true},
+		{name: "user get", words: "NAME", about: "show the roles of a user", define: userGet, v3: true, plain: true},
+		{name: "user add", words: "NAME[:PASSWORD]", about: "make a user", define: userAdd, v3: true, plain: true},
+		{name: "user remove", words: "NAME", about: "remove a user", define: userRemove, v3: true, plain: true},
+		{name: "user grant", words: "NAME", about: "give a user roles", define: userGrant, v3: true, plain: true,
 			example: "pando user grant --roles reader,writer alice"},
-		{name: "user revoke", words: "NAME", about: "take roles from a user", define: userRevoke, plain: true},
-		{name: "user passwd", words: "NAME", about: "change a password", define: userPasswd, plain: true},
-		{name: "role list", about: "list the roles", define: roleList, plain: true},
-		{name: "role get", words: "NAME", about: "show what a role may do", define: roleGet, plain: true},
-		{name: "role add", words: "NAME", about: "make a role", define: roleAdd, plain: true},
-		{name: "role remove", words: "NAME", about: "remove a role", define: roleRemove, plain: true},
-		{name: "role grant", words: "NAME", about: "let a role read or write", define: roleGrant, plain: true,
+		{name: "user revoke", words: "NAME", about: "take roles from a user", define: userRevoke, v3: true, plain: true},
+		{name: "user passwd", words: "NAME", about: "change a password", define: userPasswd, v3: true, plain: true},
+		{name: "role list", about: "list the roles", define: roleList, v3: true, plain: true},
+		{name: "role get", words: "NAME", about: "show what a role may do", define: roleGet, v3: true, plain: true},
+		{name: "role add", words: "NAME", about: "make a role", define: roleAdd, v3: true, plain: true},
+		{name: "role remove", words: "NAME", about: "remove a role", define: roleRemove, v3: true, plain: true},
+		{name: "role grant", words: "NAME", about: "let a role read or write", define: roleGrant, v3: true, plain: true,
 			example: "pando role grant --path '/config/*' --read reader"},
-		{name: "role revoke", words: "NAME", about: "take rights from a role", define: roleRevoke, plain: true},
-		{name: "auth enable", about: "ask everybody for a name and password from now on", define: authEnable, plain: true},
-		{name: "auth disable", about: "ask nobody any more", define: authDisable, plain: true},
+		{name: "role revoke", words: "NAME", about: "take rights from a role", define: roleRevoke, v3: true, plain: true},
+		{name: "auth enable", about: "ask everybody for a name and password from now on", define: authEnable, v3: true, plain: true},
+		{name: "auth disable", about: "ask nobody any more", define: authDisable, v3: true, plain: true},
 	}
 }
 

@@ -1,14 +1,17 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
 	"pando/client"
+	"pando/internal/keyspace"
 )
 
 // completions are what shells load. Each asks the program itself for the words that may come next.
@@ -62,6 +65,7 @@ func complete(*flags) action {
 		if global.Parse(before) == nil {
 			cmd = find(global.Args())
 		}
+		s.v3 = s.v3 || slices.Contains(before, "--v3")
 		var found []string
 		switch {
 		case strings.HasPrefix(last, "-"):
@@ -123,27 +127,40 @@ func commandWords(before []string) []string {
 	return words
 }
 
+// maxCompletions is how many keys a shell is offered.
+const maxCompletions = 10_000
+
 // keysBelow lists the directory that a half-written key is in.
-func (s *session) keysBelow(ctx context.Context, begun string) []string {
+func (s *session) keysBelow(ctx context.Context, begun string) (keys []string) {
 	dir := path.Dir(slashed(begun) + "x")
+	o := keyspace.ReadOptions{GetOptions: client.GetOptions{Sorted: true}, NoValues: true}
+	if s.v3 {
+		dir = cmp.Or(begun[:strings.LastIndex(begun, "/")+1], keyspace.Root)
+		o.First, o.Last = begun, begun+"\xff"
+	}
 	c, err := s.newClient()
 	if err != nil {
 		return nil
 	}
-	r, err := c.Get(ctx, dir, client.GetOptions{Sorted: true})
-	if err != nil {
-		return nil // a shell has no place for errors
-	}
-	var keys []string
-	for _, n := range r.Node.Nodes {
-		key := n.Key
-		if n.Dir {
-			key += "/"
+	_ = s.through(ctx, c, false, target{}, func(space keyspace.Space) error { // a shell has no place for errors
+		l, err := space.Read(ctx, dir, o)
+		if err != nil {
+			return err
 		}
-		if !strings.HasPrefix(begun, "/") {
-			key = strings.TrimPrefix(key, "/")
+		for e, err := range l.Below {
+			if err != nil || s.v3 && len(keys) == maxCompletions {
+				return err
+			}
+			key := s.shown(e.Key)
+			if e.Dir {
+				key += "/"
+			}
+			if !s.v3 && !strings.HasPrefix(begun, "/") {
+				key = strings.TrimPrefix(key, "/")
+			}
+			keys = append(keys, key)
 		}
-		keys = append(keys, key)
-	}
+		return nil
+	})
 	return keys
 }

@@ -52,7 +52,7 @@ func Wants(args []string) bool {
 	if f.Parse(args) != nil {
 		return hasBadFlag(f, args)
 	}
-	return isCommand(f.Args()) || (g.namesEndpoints() || g.noSync) && f.NArg() > 0
+	return isCommand(f.Args()) || (g.namesEndpoints() || g.noSync || g.v3) && f.NArg() > 0
 }
 
 // hasBadFlag reports whether flags that cannot be read stand before a command, on a line that has
@@ -151,6 +151,8 @@ func (s *session) run(ctx context.Context, args []string) int {
 	case s.help:
 		s.explain(cmd, f)
 		return s.report(ctx, cmd, s.flush())
+	case s.v3 && !cmd.v3:
+		return s.wrongUsage(cmd, whyNoV3(cmd))
 	case !s.knownOutput() && !s.etcdctl:
 		return s.wrongUsage(cmd, fmt.Errorf("--output is simple, extended or json, not %q", s.output))
 	}

@@ -7,6 +7,7 @@
 //	ctl.go        from the words of the command line to a command that runs, and its exit status
 //	flags.go      flags anywhere on the line, and those that every command has
 //	session.go    the connection to the cluster, made when a command asks for it
+//	space.go      the keys of the API that --v3 chooses; hint.go names the other API
 //	commands.go   the table of commands
 //	keys.go       set, get, rm, ls and their kin; print.go has the output formats
 //	watch.go      watch and exec-watch
@@ -17,8 +18,9 @@
 //	rename.go     cp, mv, prune
 //	edit.go       a value in an editor
 //	lock.go       lock; elect.go has elect, lease.go the key that both hold
-//	items.go      trees as lists, and their differences
-//	export.go     export
+//	items.go      trees as lists; changes.go finds and writes their differences
+//	files.go      the files that import and diff take
+//	export.go     export; exportv3.go has its ways from and to the v3 API
 //	import.go     import; parse.go and toml.go read its files
 //	mirror.go     mirror
 //	backup.go     backup, restore, dump-log; retention.go says which backups stay

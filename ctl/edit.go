@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"os/exec"
 	"path"
@@ -17,12 +18,13 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"pando/client"
+	"pando/internal/keyspace"
 )
 
 func edit(f *flags) action {
 	format := f.String("format", "", "`Format` that the text must have: json, yaml or toml.")
 	return func(ctx context.Context, s *session, words []string) error {
-		key, err := oneKey(words)
+		key, err := s.oneKey(words)
 		if err != nil {
 			return err
 		}
@@ -30,21 +32,20 @@ func edit(f *flags) action {
 		if !known {
 			return usage("Error:  --format is json, yaml or toml")
 		}
-		c, err := s.connect(ctx)
-		if err != nil {
-			return err
-		}
-		before, err := c.Get(ctx, key, client.GetOptions{Quorum: true})
-		switch {
-		case client.IsCode(err, client.CodeKeyNotFound):
-			before = nil
-		case err != nil:
-			return err
-		case before.Node.Dir:
-			return usage(key + ": is a directory")
-		}
-		e := editing{key: key, before: before, check: check}
-		return e.run(ctx, s, c, *format)
+		return s.on(ctx, target{key: key, first: true}, func(space keyspace.Space) error {
+			e := editing{key: key, check: check}
+			before, err := space.Get(ctx, key, client.GetOptions{Quorum: true})
+			switch {
+			case client.IsCode(err, client.CodeKeyNotFound):
+			case err != nil:
+				return err
+			case !before.Node.Dir:
+				e.before = before
+			case !space.Flat():
+				return usage(key + ": is a directory")
+			}
+			return e.run(ctx, s, space, *format)
+		})
 	}
 }
 
@@ -71,8 +72,8 @@ func (e *editing) old() string {
 }
 
 // run lets the user edit, and writes what has changed. Whatever fails then, the text stays in a file that is named.
-func (e *editing) run(ctx context.Context, s *session, c *client.Client, format string) error {
-	file, err := os.CreateTemp("", "pando-*-"+path.Base(e.key)+extension(format)) // mode 0600
+func (e *editing) run(ctx context.Context, s *session, space keyspace.Space, format string) error {
+	file, err := os.CreateTemp("", "pando-*-"+fileName(e.key)+extension(format)) // mode 0600
 	if err != nil {
 		return err
 	}
@@ -82,13 +83,20 @@ func (e *editing) run(ctx context.Context, s *session, c *client.Client, format 
 	}
 	text, err := e.ask(ctx, s, file.Name())
 	if err == nil && text != e.old() {
-		err = e.write(ctx, c, text)
+		err = e.write(ctx, space, text)
 	}
 	if err != nil {
 		fmt.Fprintf(s.err, "your text is in %s\n", file.Name())
 		return err
 	}
 	return os.Remove(file.Name())
+}
+
+// fileName is the end of a key, by which an editor knows the language, as far as a file may be called so.
+func fileName(key string) string {
+	const longest = 100
+	name := strings.NewReplacer("/", "", "*", "", `\`, "").Replace(keyspace.Printable(path.Base(key)))
+	return strings.ToValidUTF8(name[max(0, len(name)-longest):], "")
 }
 
 func extension(format string) string {
@@ -117,15 +125,14 @@ func (e *editing) ask(ctx context.Context, s *session, name string) (string, err
 	return string(text), e.check(text)
 }
 
-// write replaces the value that was read, and no other. The TTL goes on.
-func (e *editing) write(ctx context.Context, c *client.Client, text string) error {
-	o := client.SetOptions{Exist: client.Absent}
+// write replaces the value that was read, and no other. The TTL or lease goes on.
+func (e *editing) write(ctx context.Context, space keyspace.Space, text string) error {
+	w := keyspace.Write{Node: &client.Node{Key: e.key, Value: text}, Exist: client.Absent}
 	if e.before != nil {
-		o = client.SetOptions{PrevIndex: e.before.Node.ModifiedIndex}
+		w.Exist, w.PrevIndex = client.Whatever, e.before.Node.ModifiedIndex
 		if end := e.before.Node.Expiration; end != nil {
-			o.TTL = max(time.Until(*end), time.Second)
+			w.TTL = max(int64(math.Ceil(time.Until(*end).Seconds())), 1)
 		}
 	}
-	_, err := c.Set(ctx, e.key, text, o)
-	return err
+	return space.Write(ctx, keyspace.Each([]keyspace.Write{w}), keyspace.WriteOptions{})
 }

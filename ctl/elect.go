@@ -141,5 +141,5 @@ func (s *session) listen(ctx context.Context, c *client.Client, key string) erro
 	if err != nil && !client.IsCode(err, client.CodeKeyNotFound) {
 		return err
 	}
-	return s.follow(ctx, c, key, watchFlags{after: after}, func(r *client.Response) error { return say(r.Node.Value) })
+	return s.follow(ctx, s.v2Space(c), key, watchFlags{after: after}, func(r *client.Response) error { return say(r.Node.Value) })
 }

@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 
 	"pando/client"
+	"pando/internal/keyspace"
 )
 
 // exportFormats are the values of `export --format`.
@@ -23,28 +25,35 @@ var exportFormats = []string{"json", "flat", "yaml"}
 
 func export(f *flags) action {
 	format := f.String("format", "json", "`Format`: json (what the API answers), flat (a list) or yaml (nested, without TTLs).")
+	toV3 := f.String("to-etcd3", "", "`URL` of a cluster: write the keys to its v3 API, with leases for TTLs, and print none.")
 	return func(ctx context.Context, s *session, words []string) error {
-		dir := "/"
-		if len(words) > 0 {
-			dir = slashed(words[0])
+		switch {
+		case !slices.Contains(exportFormats, *format):
+			return usage(fmt.Sprintf("Error:  --format is one of %s", strings.Join(exportFormats, ", ")))
+		case s.given["to-etcd3"] && s.v3:
+			return notWithV3("--to-etcd3", "it takes keys of the v2 API; mirror --v3 --once copies from v3 to v3")
+		case s.given["to-etcd3"] && s.given["format"]:
+			return usage("Error:  --to-etcd3 writes no file, so it has no --format")
 		}
-		c, err := s.connect(ctx)
-		if err != nil {
-			return err
-		}
-		r, err := s.readTree(ctx, c, dir)
-		if err != nil {
-			return err
-		}
-		switch *format {
-		case "json":
-			return s.exportJSON(r)
-		case "flat":
-			return s.exportFlat(itemsOf(r.Node))
-		case "yaml":
-			return s.exportYAML(r.Node)
-		}
-		return usage(fmt.Sprintf("Error:  --format is one of %s", strings.Join(exportFormats, ", ")))
+		at := target{key: s.oneDir(words), whole: true}
+		return s.on(ctx, at, func(space keyspace.Space) error {
+			o := everything()
+			o.TTLs = *format != "yaml"
+			l, err := s.read(ctx, space, at.key, o)
+			switch {
+			case err != nil:
+				return err
+			case s.given["to-etcd3"]:
+				return s.exportToV3(ctx, l, *toV3)
+			case s.v3:
+				return s.exportV3(l, *format)
+			case *format == "json":
+				return s.exportJSON(l.Response)
+			case *format == "flat":
+				return s.exportFlat(itemsOf(l.Node))
+			}
+			return s.exportYAML(l.Node)
+		})
 	}
 }
 

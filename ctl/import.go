@@ -1,14 +1,15 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"strings"
-	"sync"
 
 	"pando/client"
+	"pando/internal/keyspace"
+	"pando/internal/v3file"
 )
 
 // importFlags are those of `import`.
@@ -33,22 +34,23 @@ func importTree(f *flags) action {
 		if len(words) > 0 {
 			name = words[0]
 		}
-		text, err := s.readFile(name)
-		if err != nil {
-			return err
-		}
-		from, items, err := parseItems(text)
-		if err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
-		if i.to != "" {
-			items, from = move(items, from, slashed(i.to)), slashed(i.to)
-		}
-		c, err := s.connect(ctx)
-		if err != nil {
-			return err
-		}
-		return i.write(ctx, s, c, from, items)
+		return s.withKeyFile(name, func(file *v3file.File) error {
+			if file.Partial && i.prune {
+				return usage("Error:  " + name + " has only the first keys of a range, so --prune would remove the others")
+			} else if file.Partial {
+				s.warn(name + " has only the first keys of a range")
+			}
+			if i.to != "" {
+				file.Nodes, file.Dir = s.moved(file.Nodes, file.Dir, s.keyName(i.to)), s.keyName(i.to)
+			}
+			named, err := namesIn(file)
+			if err != nil {
+				return fmt.Errorf("%s: %w", name, err)
+			}
+			return s.on(ctx, target{key: file.Dir, whole: true}, func(space keyspace.Space) error {
+				return i.write(ctx, s, space, file, named)
+			})
+		})
 	}
 }
 
@@ -70,137 +72,67 @@ func (i *importFlags) checkLegacy(s *session, words []string) error {
 	return nil
 }
 
-// readFile reads a file, or standard input if its name is "-".
-func (s *session) readFile(name string) ([]byte, error) {
-	if name == "-" {
-		return io.ReadAll(s.in)
+// write makes the directory what the file says.
+func (i *importFlags) write(ctx context.Context, s *session, space keyspace.Space, file *v3file.File, named names) error {
+	o := everything()
+	o.Live = true
+	if !i.prune {
+		o.First, o.Last = named.first, named.last
 	}
-	return os.ReadFile(name)
-}
-
-// write makes the directory from what the items say.
-func (i *importFlags) write(ctx context.Context, s *session, c *client.Client, from string, items []item) error {
-	there, err := s.readOrNothing(ctx, c, from)
+	there, err := readOrNothing(ctx, space, file.Dir, o)
 	if err != nil {
 		return err
 	}
-	var changes []change
-	mayRemove := i.removable(from, items)
-	for _, ch := range compare(there, items) {
-		if ch.sign == '+' || ch.sign == '-' && mayRemove(ch.item.Key) || ch.sign == '~' && !i.ifAbsent {
-			changes = append(changes, ch)
-		}
-	}
+	c := comparison{space: space, have: there, want: file.Nodes, count: file.Count, allowed: func(ch change) bool {
+		return ch.sign == '+' || ch.sign == '~' && !i.ifAbsent || ch.sign == '-' && i.prune && named.cover(space, file, ch.Key)
+	}}
 	if i.dryRun {
-		s.printChanges(changes)
-		return nil
-	}
-	if err := apply(ctx, s.progress("importing", len(changes)), c, changes, i.ifAbsent); err != nil {
-		return err
-	}
-	fmt.Fprintf(s.out, "%s: %s\n", from, summary(changes))
-	return nil
-}
-
-// removable says which keys --prune may remove. A file of one's own says nothing about directories that it does
-// not name, and one without hidden names nothing about locks and the like.
-func (i *importFlags) removable(from string, items []item) func(key string) bool {
-	named, hidden, whole := map[string]bool{}, false, false
-	for _, one := range items {
-		named[firstName(one.Key)] = true
-		hidden = hidden || strings.Contains(one.Key, "/_")
-		whole = whole || one.Key == from && one.modified > 0 // an answer of the API
-	}
-	return func(key string) bool {
-		return i.prune && key != from && (hidden || !strings.Contains(key, "/_")) &&
-			(from != "/" || whole || named[firstName(key)])
-	}
-}
-
-func firstName(key string) string {
-	name, _, _ := strings.Cut(strings.TrimPrefix(key, "/"), "/")
-	return name
-}
-
-func summary(changes []change) string {
-	count := map[byte]int{}
-	for _, ch := range changes {
-		if !ch.implied {
-			count[ch.sign]++
-		}
-	}
-	return fmt.Sprintf("%d created, %d changed, %d removed", count['+'], count['~'], count['-'])
-}
-
-func (s *session) printChanges(changes []change) {
-	for _, ch := range changes {
-		if ch.implied {
-			continue
-		}
-		fmt.Fprintf(s.out, "%c %s", ch.sign, ch.item.Key)
-		if ch.item.Dir {
-			fmt.Fprint(s.out, "/")
-		} else if ch.sign != '-' {
-			fmt.Fprintf(s.out, "\t%s", oneLine.Replace(ch.item.Value))
-		}
-		fmt.Fprintln(s.out)
-	}
-}
-
-// writers is how many keys are written at the same time: they share a sync of the server's log.
-const writers = 16
-
-// apply carries changes out. Removals and directories go in order, keys in between at the same time. It stops
-// at the first failure.
-func apply(ctx context.Context, done func(), c *client.Client, changes []change, ifAbsent bool) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	slots := make(chan struct{}, writers)
-	var running sync.WaitGroup
-	for _, ch := range changes {
-		if ch.implied && ch.sign == '+' && ch.item.TTL == 0 {
-			done()
-			continue // it is made with what is in it
-		}
-		if ch.sign == '-' || ch.item.Dir || ch.sign == '~' {
-			running.Wait()
-		}
-		slots <- struct{}{}
-		if ctx.Err() != nil {
-			break
-		}
-		running.Go(func() {
-			defer func() { <-slots }()
-			if err := ch.carryOut(ctx, c, ifAbsent); err != nil {
-				cancel(fmt.Errorf("%s: %w", ch.item.Key, err))
-			}
-			done()
-		})
-		if ch.sign == '-' || ch.item.Dir {
-			running.Wait()
-		}
-	}
-	running.Wait()
-	return context.Cause(ctx)
-}
-
-func (ch *change) carryOut(ctx context.Context, c *client.Client, ifAbsent bool) error {
-	if ch.sign == '-' {
-		_, err := c.Delete(ctx, ch.item.Key, client.DeleteOptions{Dir: ch.item.Dir})
-		if client.IsCode(err, client.CodeKeyNotFound) {
-			return nil
-		}
+		_, err := s.printChanges(c.changes())
 		return err
 	}
 	exist := client.Whatever
-	if ifAbsent {
+	if i.ifAbsent {
 		exist = client.Absent
 	}
-	err := put(ctx, c, ch.item, exist)
-	if ifAbsent && client.IsCode(err, client.CodeNodeExists) {
-		return nil // somebody else was faster
+	summary, err := s.apply(ctx, "importing", c, space.Write, exist)
+	if err == nil {
+		fmt.Fprintf(s.out, "%s: %s\n", s.shown(file.Dir), summary)
 	}
 	return err
+}
+
+// names is what the keys of a file have to say about those that are not in it.
+type names struct {
+	first, last string
+	top         map[string]bool // the names at the top; nil if the file is of a whole directory
+	hidden      bool
+}
+
+func namesIn(file *v3file.File) (names, error) {
+	var all names
+	if file.Dir == keyspace.Root && !file.Whole {
+		all.top = map[string]bool{}
+	}
+	for n, err := range file.Nodes {
+		if err != nil {
+			return all, err
+		}
+		all.first, all.last = cmp.Or(all.first, n.Key), n.Key
+		all.hidden = all.hidden || strings.Contains(n.Key, "/_")
+		if all.top != nil {
+			all.top[keyspace.Top(n.Key)] = true
+		}
+	}
+	return all, nil
+}
+
+// cover says which keys --prune may remove. A file of one's own says nothing about directories that it
+// does not name, and one without v2's hidden names nothing about locks and the like.
+func (n names) cover(space keyspace.Space, file *v3file.File, key string) bool {
+	if key == file.Dir && !(space.Flat() && file.Whole) {
+		return false
+	}
+	return (space.Flat() || n.hidden || !strings.Contains(key, "/_")) && (n.top == nil || n.top[keyspace.Top(key)])
 }
 
 func isSpace(text []byte) bool { return strings.TrimSpace(string(text)) == "" }

@@ -8,32 +8,21 @@ import (
 	"time"
 
 	"pando/client"
+	"pando/internal/keyspace"
 )
 
-// oneKey is the key that a command is about.
-func oneKey(words []string) (string, error) {
-	if len(words) == 0 {
-		return "", usage("Error:  key required")
-	}
-	return slashed(words[0]), nil
-}
-
-// onKey is an action about one key.
-func onKey(do func(ctx context.Context, s *session, c *client.Client, key string) error) action {
+// onKey is an action about one key or, if recursive is set by then, about everything below it.
+func onKey(recursive *bool, do func(ctx context.Context, s *session, space keyspace.Space, key string) error) action {
 	return func(ctx context.Context, s *session, words []string) error {
-		key, err := oneKey(words)
+		key, err := s.oneKey(words)
 		if err != nil {
 			return err
 		}
-		c, err := s.connect(ctx)
-		if err != nil {
-			return err
-		}
-		return do(ctx, s, c, key)
+		return s.on(ctx, target{key: key, whole: recursive != nil && *recursive}, func(space keyspace.Space) error {
+			return do(ctx, s, space, key)
+		})
 	}
 }
-
-func slashed(key string) string { return "/" + strings.TrimLeft(key, "/") }
 
 // value is the word behind the key or, without one, what is on standard input, to its last byte.
 func (s *session) value(words []string) (string, error) {
@@ -57,28 +46,42 @@ func get(f *flags) action {
 	f.alias("quorum", "q")
 	f.BoolVar(&o.Recursive, "recursive", false, "Print KEY<TAB>VALUE of everything in a directory.")
 	f.alias("recursive", "r")
-	return onKey(func(ctx context.Context, s *session, c *client.Client, key string) error {
-		r, err := c.Get(ctx, key, o)
+	return onKey(&o.Recursive, func(ctx context.Context, s *session, space keyspace.Space, key string) error {
+		if o.Recursive {
+			return s.getBelow(ctx, space, key, o)
+		}
+		r, err := space.Get(ctx, key, o)
 		switch {
 		case err != nil:
 			return err
 		case !r.Node.Dir:
 			return s.print(r)
-		case !o.Recursive:
-			if r.Node.Key == "" && !s.etcdctl { // the root has no name in etcd's answers
-				r.Node.Key = "/"
-			}
-			return usage(r.Node.Key + ": is a directory")
-		case s.output != "simple":
-			return s.print(r)
+		case r.Node.Key == "" && !s.etcdctl: // the root has no name in etcd's answers
+			r.Node.Key = "/"
 		}
-		r.Node.Walk(func(n *client.Node) {
-			if !n.Dir {
-				fmt.Fprintf(s.out, "%s\t%s\n", n.Key, oneLine.Replace(n.Value))
-			}
-		})
-		return nil
+		return usage(s.shown(r.Node.Key) + ": is a directory")
 	})
+}
+
+func (s *session) getBelow(ctx context.Context, space keyspace.Space, dir string, o client.GetOptions) error {
+	l, err := s.read(ctx, space, dir, keyspace.ReadOptions{GetOptions: o, TTLs: s.output != "simple"})
+	switch {
+	case err != nil:
+		return err
+	case !l.Node.Dir || s.output != "simple":
+		return s.printListing(l, l.Sorted)
+	case l.Self != nil:
+		fmt.Fprintf(s.out, "%s\t%s\n", s.shown(l.Self.Key), oneLine.Replace(l.Self.Value))
+	}
+	for e, err := range l.Below {
+		if err == nil && !e.Dir {
+			_, err = fmt.Fprintf(s.out, "%s\t%s\n", s.shown(e.Key), oneLine.Replace(e.Value))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // oneLine keeps a value within its column of `get -r`.
@@ -100,8 +103,11 @@ func mk(f *flags) action {
 		if !*inOrder {
 			return s.write(ctx, words, client.SetOptions{TTL: time.Duration(*ttl), Exist: client.Absent})
 		}
-		return s.writeWith(ctx, words, func(c *client.Client, key, value string) (*client.Response, error) {
-			return c.CreateInOrder(ctx, key, value, time.Duration(*ttl))
+		if s.v3 {
+			return notWithV3("--in-order", "the server makes up no names")
+		}
+		return s.writeWith(ctx, words, func(space keyspace.Space, key, value string) (*client.Response, error) {
+			return space.(*keyspace.V2).CreateInOrder(ctx, key, value, time.Duration(*ttl))
 		})
 	}
 }
@@ -114,13 +120,13 @@ func update(f *flags) action {
 }
 
 func (s *session) write(ctx context.Context, words []string, o client.SetOptions) error {
-	return s.writeWith(ctx, words, func(c *client.Client, key, value string) (*client.Response, error) {
-		return c.Set(ctx, key, value, o)
+	return s.writeWith(ctx, words, func(space keyspace.Space, key, value string) (*client.Response, error) {
+		return space.Set(ctx, key, value, o)
 	})
 }
 
-func (s *session) writeWith(ctx context.Context, words []string, do func(c *client.Client, key, value string) (*client.Response, error)) error {
-	key, err := oneKey(words)
+func (s *session) writeWith(ctx context.Context, words []string, do func(space keyspace.Space, key, value string) (*client.Response, error)) error {
+	key, err := s.oneKey(words)
 	if err != nil {
 		return err
 	}
@@ -128,15 +134,13 @@ func (s *session) writeWith(ctx context.Context, words []string, do func(c *clie
 	if err != nil {
 		return err
 	}
-	c, err := s.connect(ctx)
-	if err != nil {
-		return err
-	}
-	r, err := do(c, key, value)
-	if err != nil {
-		return err
-	}
-	return s.print(r)
+	return s.on(ctx, target{key: key}, func(space keyspace.Space) error {
+		r, err := do(space, key, value)
+		if err != nil {
+			return err
+		}
+		return s.print(r)
+	})
 }
 
 func mkdir(f *flags) action     { return writeDir(f, client.Absent) }
@@ -145,8 +149,8 @@ func updatedir(f *flags) action { return writeDir(f, client.Present) }
 
 func writeDir(f *flags, exist client.Exist) action {
 	ttl := f.ttl()
-	return onKey(func(ctx context.Context, s *session, c *client.Client, key string) error {
-		r, err := c.Set(ctx, key, "", client.SetOptions{Dir: true, Exist: exist, TTL: time.Duration(*ttl)})
+	return onKey(nil, func(ctx context.Context, s *session, space keyspace.Space, key string) error {
+		r, err := space.Set(ctx, key, "", client.SetOptions{Dir: true, Exist: exist, TTL: time.Duration(*ttl)})
 		if err != nil {
 			return err
 		}
@@ -161,7 +165,15 @@ func rm(f *flags) action {
 	f.alias("recursive", "r")
 	f.StringVar(&o.PrevValue, "with-value", "", "Remove only if this is the `value` now.")
 	f.Uint64Var(&o.PrevIndex, "with-index", 0, "Remove only if this is the modified `index` now.")
-	return remove(&o)
+	return func(ctx context.Context, s *session, words []string) error {
+		switch {
+		case s.v3 && o.Dir:
+			return notWithV3("--dir", "there are no empty directories; -r removes the keys below a name")
+		case s.v3 && o.Recursive && (o.PrevValue != "" || o.PrevIndex != 0):
+			return usage("Error:  --with-value and --with-index are for one key, not for -r")
+		}
+		return remove(&o)(ctx, s, words)
+	}
 }
 
 func rmdir(*flags) action {
@@ -169,8 +181,8 @@ func rmdir(*flags) action {
 }
 
 func remove(o *client.DeleteOptions) action {
-	return onKey(func(ctx context.Context, s *session, c *client.Client, key string) error {
-		r, err := c.Delete(ctx, key, *o)
+	return onKey(&o.Recursive, func(ctx context.Context, s *session, space keyspace.Space, key string) error {
+		r, err := space.Delete(ctx, key, *o)
 		if err != nil {
 			return err
 		}
@@ -190,33 +202,35 @@ func ls(f *flags) action {
 	f.alias("quorum", "q")
 	slash := f.Bool("p", false, "Put a slash behind directories.")
 	return func(ctx context.Context, s *session, words []string) error {
-		dir := "/"
-		if len(words) > 0 {
-			dir = slashed(words[0])
+		dir, simple := s.oneDir(words), s.output == "simple"
+		return s.on(ctx, target{key: dir, whole: true}, func(space keyspace.Space) error {
+			l, err := s.read(ctx, space, dir, keyspace.ReadOptions{GetOptions: o, NoValues: simple, TTLs: !simple})
+			switch {
+			case err != nil:
+				return err
+			case !simple:
+				return s.printListing(l, keyspace.Map(l.Below, func(e keyspace.Entry) (*client.Node, bool) { return e.Node, true }))
+			case !l.Node.Dir:
+				fmt.Fprintln(s.out, s.shown(l.Node.Key))
+			}
+			return s.printNames(l, *slash)
+		})
+	}
+}
+
+// printNames prints a v3 name once that is both a key and a directory, unless a slash tells them apart.
+func (s *session) printNames(l *keyspace.Listing, slash bool) error {
+	for e, err := range l.Below {
+		switch {
+		case err != nil:
+		case e.Dir && (slash || strings.HasSuffix(e.Key, "/")): // without it, /a// would pass for /a/
+			_, err = fmt.Fprintln(s.out, s.shown(e.Key)+"/")
+		case !e.Twin:
+			_, err = fmt.Fprintln(s.out, s.shown(e.Key))
 		}
-		c, err := s.connect(ctx)
 		if err != nil {
 			return err
 		}
-		r, err := c.Get(ctx, dir, o)
-		switch {
-		case err != nil:
-			return err
-		case s.output != "simple":
-			return s.print(r)
-		case !r.Node.Dir:
-			fmt.Fprintln(s.out, r.Node.Key)
-			return nil
-		}
-		for _, n := range r.Node.Nodes {
-			n.Walk(func(n *client.Node) {
-				fmt.Fprint(s.out, n.Key)
-				if n.Dir && *slash {
-					fmt.Fprint(s.out, "/")
-				}
-				fmt.Fprintln(s.out)
-			})
-		}
-		return nil
 	}
+	return nil
 }

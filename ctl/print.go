@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"pando/client"
+	"pando/internal/keyspace"
+	"pando/internal/v3file"
 )
 
 // print writes an event or a key in the format that --output asks for.
@@ -15,6 +17,9 @@ func (s *session) print(r *client.Response) error {
 	case "extended":
 		s.printExtended(r)
 	case "json":
+		if s.v3 {
+			r = &client.Response{Action: r.Action, Node: v3file.Encodable(r.Node), PrevNode: v3file.Encodable(r.PrevNode)}
+		}
 		text, err := json.Marshal(r)
 		if err != nil {
 			return err
@@ -22,6 +27,26 @@ func (s *session) print(r *client.Response) error {
 		fmt.Fprintf(s.out, "%s\n", text)
 	default: // etcd's client finds out when the request has been carried out
 		fmt.Fprintln(s.err, "Unsupported output format:", s.output)
+	}
+	return nil
+}
+
+// printListing is print for a directory. Of a v3 directory, whose nodes arrive page by page, it
+// prints the given ones.
+func (s *session) printListing(l *keyspace.Listing, nodes keyspace.Nodes) error {
+	switch {
+	case !s.v3 || !l.Node.Dir:
+		return s.print(l.Response)
+	case s.output == "json":
+		return v3file.WriteJSON(s.out, l, nodes)
+	}
+	for n, err := range nodes {
+		if err == nil {
+			err = s.print(&client.Response{Action: l.Action, Node: n, Index: l.Index})
+		}
+		if err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -38,13 +63,16 @@ func (s *session) simple(r *client.Response) string {
 
 // printExtended has a head of lines as a letter has one, an empty line, and the value.
 func (s *session) printExtended(r *client.Response) {
-	fmt.Fprintln(s.out, "Key:", r.Node.Key)
+	fmt.Fprintln(s.out, "Key:", s.shown(r.Node.Key))
 	fmt.Fprintln(s.out, "Created-Index:", r.Node.CreatedIndex)
 	fmt.Fprintln(s.out, "Modified-Index:", r.Node.ModifiedIndex)
 	if r.PrevNode != nil {
 		fmt.Fprintln(s.out, "PrevNode.Value:", r.PrevNode.Value)
 	}
 	fmt.Fprintln(s.out, "TTL:", r.Node.TTL)
+	if r.Node.Lease != 0 {
+		fmt.Fprintf(s.out, "Lease: %016x\n", r.Node.Lease) // as etcdctl takes it
+	}
 	fmt.Fprintln(s.out, "Index:", r.Index)
 	if r.Action != "delete" {
 		fmt.Fprintf(s.out, "\n%s\n", r.Node.Value)

@@ -1,14 +1,13 @@
 package ctl
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"path"
-	"slices"
-	"strings"
 
 	"pando/client"
+	"pando/internal/keyspace"
 )
 
 func copyTree(f *flags) action { return transfer(f, false) }
@@ -20,66 +19,101 @@ func transfer(f *flags, remove bool) action {
 	recursive := f.Bool("recursive", false, "A directory with everything in it.")
 	f.alias("recursive", "r")
 	return func(ctx context.Context, s *session, words []string) error {
-		if len(words) != 2 {
+		if len(words) != 2 || s.cleanName(words[0]) == "" || s.cleanName(words[1]) == "" {
 			return usage("Error:  two keys are required: from and to")
 		}
-		from, to := path.Clean(slashed(words[0])), path.Clean(slashed(words[1]))
-		if strings.HasPrefix(to+"/", strings.TrimSuffix(from, "/")+"/") {
-			return usage(fmt.Sprintf("Error:  %s is %s or lies in it", to, from))
+		from, to := s.cleanName(words[0]), s.cleanName(words[1])
+		if to == from || keyspace.Within(to, from) && (*recursive || !s.v3) {
+			return usage(fmt.Sprintf("Error:  %s is %s or lies in it", s.shown(to), s.shown(from)))
 		}
-		c, err := s.connect(ctx)
-		if err != nil {
-			return err
-		}
-		all, err := s.readItems(ctx, c, from)
-		if err != nil {
-			return err
-		}
-		if all[0].Dir && !*recursive {
-			return usage(from + ": is a directory; -r takes it with everything in it")
-		}
-		for _, i := range move(all, from, to) {
-			if err := put(ctx, c, i, client.Absent); err != nil {
+		return s.on(ctx, target{key: from, whole: *recursive}, func(space keyspace.Space) error {
+			all, err := s.transferred(ctx, space, from, to, *recursive)
+			if err != nil {
 				return err
 			}
-		}
-		if !remove {
-			return nil
-		}
-		return removeCopied(ctx, c, all)
+			copies := keyspace.Map(all, func(n *client.Node) (keyspace.Write, bool) {
+				return keyspace.Write{Node: s.movedNode(n, from, to), Exist: client.Absent}, true
+			})
+			if err := space.Write(ctx, copies, keyspace.WriteOptions{}); err != nil || !remove {
+				return err
+			}
+			return s.removeCopied(ctx, space, all)
+		})
 	}
 }
 
-// removeCopied removes what was copied, from the leaves up. A key that was written meanwhile stays, and so do
-// the directories above it.
-func removeCopied(ctx context.Context, c *client.Client, all []item) error {
-	slices.SortFunc(all, func(a, b item) int { return cmp.Compare(b.Key, a.Key) })
-	for _, i := range all {
-		o := client.DeleteOptions{Dir: i.Dir}
-		if !i.Dir {
-			o.PrevIndex = i.modified
+// transferred returns what is to be copied.
+func (s *session) transferred(ctx context.Context, space keyspace.Space, from, to string, recursive bool) (keyspace.Nodes, error) {
+	if !recursive {
+		r, err := space.Get(ctx, from, client.GetOptions{Quorum: true})
+		if err != nil {
+			return nil, err
 		}
-		if _, err := c.Delete(ctx, i.Key, o); err != nil && !client.IsCode(err, client.CodeKeyNotFound) {
-			return fmt.Errorf("%s was copied and stays, because it has changed meanwhile: %w", i.Key, err)
+		if r.Node.Dir {
+			return nil, usage(s.shown(from) + ": is a directory; -r takes it with everything in it")
 		}
+		return keyspace.Each([]*client.Node{r.Node}), nil
 	}
-	return nil
+	l, err := space.Read(ctx, from, everything())
+	if err != nil {
+		return nil, err
+	}
+	if !space.Flat() {
+		return l.Sorted, nil // the first write makes the directory, or finds it taken
+	}
+	there, err := space.Read(ctx, to, everything())
+	switch {
+	case err == nil:
+		return nil, keyspace.Exists(to, there.Index)
+	case client.IsCode(err, client.CodeKeyNotFound):
+		return l.Sorted, nil
+	}
+	return nil, err
+}
+
+// removeCopied removes what was copied. A key that was written meanwhile stays, and so do the
+// directories above it.
+func (s *session) removeCopied(ctx context.Context, space keyspace.Space, all keyspace.Nodes) error {
+	all, err := leavesFirst(space, all)
+	if err != nil {
+		return err
+	}
+	removals := keyspace.Map(all, func(n *client.Node) (keyspace.Write, bool) {
+		w := keyspace.Write{Node: n, Remove: true}
+		if !n.Dir {
+			w.PrevIndex = n.ModifiedIndex
+		}
+		return w, true
+	})
+	err = space.Write(ctx, removals, keyspace.WriteOptions{Failed: func(w keyspace.Write, err error) error {
+		if s.v3 && !client.IsCode(err, client.CodeTestFailed) {
+			return fmt.Errorf("%s was copied and stays: %w", s.shown(w.Key), err)
+		}
+		return fmt.Errorf("%s was copied and stays, because it has changed meanwhile: %w", s.shown(w.Key), err)
+	}})
+	if errors.Is(err, keyspace.ErrCompacted) {
+		return errors.New("all keys were copied, but some originals stay: their revision was compacted meanwhile")
+	}
+	return err
 }
 
 func prune(*flags) action {
-	return onKey(func(ctx context.Context, s *session, c *client.Client, dir string) error {
-		all, err := s.readItems(ctx, c, dir)
+	return onKey(nil, func(ctx context.Context, s *session, space keyspace.Space, dir string) error {
+		l, err := space.Read(ctx, dir, everything())
 		if err != nil {
 			return err
 		}
-		slices.SortFunc(all, func(a, b item) int { return cmp.Compare(b.Key, a.Key) })
+		all, err := leavesFirst(space, l.Sorted)
+		if err != nil {
+			return err
+		}
 		full := map[string]bool{dir: true} // which stays itself
-		for _, i := range all {
+		for i := range all {
 			if !i.Dir || full[i.Key] {
 				full[path.Dir(i.Key)] = true
 				continue
 			}
-			_, err := c.Delete(ctx, i.Key, client.DeleteOptions{Dir: true})
+			_, err := space.Delete(ctx, i.Key, client.DeleteOptions{Dir: true})
 			switch {
 			case client.IsCode(err, client.CodeNotEmpty): // somebody has written there
 				full[path.Dir(i.Key)] = true

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/schollz/progressbar/v3"
@@ -29,12 +30,13 @@ type session struct {
 	etcdctl bool // called by that name: as etcd's client, where the two differ
 	long    bool // the command may last: --total-timeout holds only if it was given
 	given   map[string]bool
-	// toldHidden: the warning of readTree was printed.
-	toldHidden bool
-	in         io.Reader
-	out        *bufio.Writer // flushed when the command ends, and before it waits
-	err        io.Writer
-	getenv     func(string) string
+	// warned is the last warning. foundNothing: the directory that the command read was empty.
+	warned       atomic.Pointer[string]
+	foundNothing bool
+	in           io.Reader
+	out          *bufio.Writer // flushed when the command ends, and before it waits
+	err          io.Writer
+	getenv       func(string) string
 }
 
 // variable reads PANDO_NAME, unless that is the server's, or ETCDCTL_NAME.

@@ -8,45 +8,40 @@ import (
 	"strings"
 
 	"pando/client"
+	"pando/internal/keyspace"
 )
 
 // named is an action about one user or role.
-func named(kind string, do func(ctx context.Context, s *session, c *client.Client, name string) error) action {
+func named(kind string, do func(ctx context.Context, s *session, c keyspace.Accounts, name string) error) action {
 	return func(ctx context.Context, s *session, words []string) error {
 		if len(words) != 1 {
 			return usage("Please provide a " + kind)
 		}
-		c, err := s.connect(ctx)
-		if err != nil {
-			return err
-		}
-		return do(ctx, s, c, words[0])
+		return s.on(ctx, target{}, func(space keyspace.Space) error { return do(ctx, s, space.Accounts(), words[0]) })
 	}
 }
 
 // list prints names, a line each.
-func list(names func(*client.Client, context.Context) ([]string, error)) action {
+func list(names func(keyspace.Accounts, context.Context) ([]string, error)) action {
 	return func(ctx context.Context, s *session, words []string) error {
 		if err := noWords(words); err != nil {
 			return err
 		}
-		c, err := s.connect(ctx)
-		if err != nil {
+		return s.on(ctx, target{}, func(space keyspace.Space) error {
+			all, err := names(space.Accounts(), ctx)
+			for _, name := range all {
+				fmt.Fprintln(s.out, name)
+			}
 			return err
-		}
-		all, err := names(c, ctx)
-		for _, name := range all {
-			fmt.Fprintln(s.out, name)
-		}
-		return err
+		})
 	}
 }
 
-func userList(*flags) action { return list((*client.Client).Users) }
-func roleList(*flags) action { return list((*client.Client).Roles) }
+func userList(*flags) action { return list(keyspace.Accounts.Users) }
+func roleList(*flags) action { return list(keyspace.Accounts.Roles) }
 
 func userGet(*flags) action {
-	return named("username", func(ctx context.Context, s *session, c *client.Client, name string) error {
+	return named("username", func(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
 		u, err := c.User(ctx, name)
 		if err != nil {
 			return err
@@ -58,7 +53,7 @@ func userGet(*flags) action {
 }
 
 func userAdd(*flags) action {
-	return named("username", func(ctx context.Context, s *session, c *client.Client, given string) error {
+	return named("username", func(ctx context.Context, s *session, c keyspace.Accounts, given string) error {
 		name, password, complete := strings.Cut(given, ":")
 		if _, err := c.User(ctx, name); err == nil {
 			return usage("User " + name + " already exists")
@@ -78,7 +73,7 @@ func userAdd(*flags) action {
 }
 
 func userRemove(*flags) action {
-	return named("username", func(ctx context.Context, s *session, c *client.Client, name string) error {
+	return named("username", func(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
 		if err := c.RemoveUser(ctx, name); err != nil {
 			return err
 		}
@@ -88,7 +83,7 @@ func userRemove(*flags) action {
 }
 
 func userPasswd(*flags) action {
-	return named("username", func(ctx context.Context, s *session, c *client.Client, name string) error {
+	return named("username", func(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
 		if _, err := c.User(ctx, name); err != nil {
 			return err
 		}
@@ -104,17 +99,17 @@ func userPasswd(*flags) action {
 	})
 }
 
-func userGrant(f *flags) action  { return changeRoles(f, (*client.Client).GrantUser) }
-func userRevoke(f *flags) action { return changeRoles(f, (*client.Client).RevokeUser) }
+func userGrant(f *flags) action  { return changeRoles(f, keyspace.Accounts.GrantUser) }
+func userRevoke(f *flags) action { return changeRoles(f, keyspace.Accounts.RevokeUser) }
 
-func changeRoles(f *flags, change func(*client.Client, context.Context, string, []string) error) action {
+func changeRoles(f *flags, change func(keyspace.Accounts, context.Context, string, []string) error) action {
 	roles := f.String("roles", "", "`Names` of roles, separated by commas.")
 	return func(ctx context.Context, s *session, words []string) error {
 		names := strings.FieldsFunc(*roles, func(r rune) bool { return r == ',' || r == ' ' })
 		if len(names) == 0 {
 			return usage("No roles specified; please use `-roles`")
 		}
-		return named("username", func(ctx context.Context, s *session, c *client.Client, name string) error {
+		return named("username", func(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
 			if _, err := c.User(ctx, name); err != nil {
 				return err
 			}
@@ -128,7 +123,7 @@ func changeRoles(f *flags, change func(*client.Client, context.Context, string, 
 }
 
 func roleGet(*flags) action {
-	return named("role name", func(ctx context.Context, s *session, c *client.Client, name string) error {
+	return named("role name", func(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
 		r, err := c.Role(ctx, name)
 		if err != nil {
 			return err
@@ -146,7 +141,7 @@ func roleGet(*flags) action {
 }
 
 func roleAdd(*flags) action {
-	return named("role name", func(ctx context.Context, s *session, c *client.Client, name string) error {
+	return named("role name", func(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
 		if _, err := c.Role(ctx, name); err == nil {
 			return usage("Role " + name + " already exists")
 		}
@@ -159,7 +154,7 @@ func roleAdd(*flags) action {
 }
 
 func roleRemove(*flags) action {
-	return named("role name", func(ctx context.Context, s *session, c *client.Client, name string) error {
+	return named("role name", func(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
 		if err := c.RemoveRole(ctx, name); err != nil {
 			return err
 		}
@@ -168,21 +163,21 @@ func roleRemove(*flags) action {
 	})
 }
 
-func roleGrant(f *flags) action  { return changeRights(f, (*client.Client).GrantRole) }
-func roleRevoke(f *flags) action { return changeRights(f, (*client.Client).RevokeRole) }
+func roleGrant(f *flags) action  { return changeRights(f, keyspace.Accounts.GrantRole) }
+func roleRevoke(f *flags) action { return changeRights(f, keyspace.Accounts.RevokeRole) }
 
-func changeRights(f *flags, change func(*client.Client, context.Context, string, client.Grants) error) action {
+func changeRights(f *flags, change func(keyspace.Accounts, context.Context, string, client.Grants) error) action {
 	pattern := f.String("path", "", "`Key`, or the beginning of keys with a * behind it.")
 	read := f.Bool("read", false, "To read.")
 	write := f.Bool("write", false, "To write.")
 	both := f.Bool("readwrite", false, "To read and to write.")
 	f.alias("readwrite", "rw")
 	return func(ctx context.Context, s *session, words []string) error {
-		rights, err := rightsOf(*pattern, *read, *write, *both)
+		rights, err := s.rightsOf(*pattern, *read, *write, *both)
 		if err != nil {
 			return usage(err.Error())
 		}
-		return named("role name", func(ctx context.Context, s *session, c *client.Client, name string) error {
+		return named("role name", func(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
 			if _, err := c.Role(ctx, name); err != nil {
 				return err
 			}
@@ -195,11 +190,11 @@ func changeRights(f *flags, change func(*client.Client, context.Context, string,
 	}
 }
 
-func rightsOf(pattern string, read, write, both bool) (client.Grants, error) {
+func (s *session) rightsOf(pattern string, read, write, both bool) (client.Grants, error) {
 	if pattern == "" {
 		return client.Grants{}, errors.New("No path specified; please use `-path`")
 	}
-	if clean := canonical(pattern); clean != pattern {
+	if clean := canonical(pattern); clean != pattern && !s.v3 {
 		return client.Grants{}, fmt.Errorf("Not canonical path; please use `-path=%s`", clean)
 	}
 	chosen := 0
@@ -238,10 +233,10 @@ func authEnable(*flags) action {
 
 // enableAuth switches v2's passwords on, and says what clients without one may still do. The role
 // guest is read first, because afterwards that takes a password.
-func (s *session) enableAuth(c *client.Client, ctx context.Context) error {
+func (s *session) enableAuth(c keyspace.Accounts, ctx context.Context) error {
 	open := client.Grants{Read: []string{"/*"}, Write: []string{"/*"}} // of the guest that the server makes
-	if s.etcdctl {
-		return c.EnableAuth(ctx) // scripts compare its output
+	if s.etcdctl || s.v3 {
+		return c.EnableAuth(ctx) // scripts compare etcdctl's output, and v3 has no guest
 	}
 	if guest, err := c.Role(ctx, "guest"); err == nil {
 		open = guest.Permissions.KV
@@ -255,22 +250,20 @@ func (s *session) enableAuth(c *client.Client, ctx context.Context) error {
 }
 
 func authDisable(*flags) action {
-	return switchAuth((*client.Client).DisableAuth, "Authentication Disabled")
+	return switchAuth(keyspace.Accounts.DisableAuth, "Authentication Disabled")
 }
 
-func switchAuth(change func(*client.Client, context.Context) error, done string) action {
+func switchAuth(change func(keyspace.Accounts, context.Context) error, done string) action {
 	return func(ctx context.Context, s *session, words []string) error {
 		if err := noWords(words); err != nil {
 			return err
 		}
-		c, err := s.connect(ctx)
-		if err != nil {
-			return err
-		}
-		if err := change(c, ctx); err != nil {
-			return err
-		}
-		fmt.Fprintln(s.out, done)
-		return nil
+		return s.on(ctx, target{key: keyspace.Root}, func(space keyspace.Space) error {
+			if err := change(space.Accounts(), ctx); err != nil {
+				return err
+			}
+			fmt.Fprintln(s.out, done)
+			return nil
+		})
 	}
 }

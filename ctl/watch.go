@@ -10,12 +10,14 @@ import (
 	"sync"
 
 	"pando/client"
+	"pando/internal/keyspace"
 )
 
 // watchFlags are those of both commands that wait.
 type watchFlags struct {
 	recursive bool
 	after     uint64
+	once      bool // only one change is wanted, and none is made up after a gap
 }
 
 func (w *watchFlags) define(f *flags) {
@@ -29,39 +31,38 @@ func watch(f *flags) action {
 	w.define(f)
 	forever := f.Bool("forever", false, "Go on until Ctrl-C, over restarts of the servers and whatever was missed meanwhile.")
 	f.alias("forever", "f")
-	return onKey(func(ctx context.Context, s *session, c *client.Client, key string) error {
-		show := func(r *client.Response) error {
-			if r.Node.Dir {
+	return onKey(&w.recursive, func(ctx context.Context, s *session, space keyspace.Space, key string) error {
+		w.once = !*forever
+		err := s.follow(ctx, space, key, w, func(r *client.Response) error {
+			// The keys in a directory go without events of their own. etcd's client is silent about it.
+			if r.Node.Dir && (s.etcdctl || !keyspace.IsRemoval(r)) {
 				return nil
 			}
 			if w.recursive {
-				fmt.Fprintf(s.out, "[%s] %s\n", r.Action, r.Node.Key)
+				fmt.Fprintf(s.out, "[%s] %s\n", r.Action, s.shown(r.Node.Key))
 			}
 			if err := s.print(r); err != nil {
 				return err
 			}
+			if w.once {
+				return errWatched
+			}
 			return s.flush()
+		})
+		if errors.Is(err, errWatched) {
+			return nil
 		}
-		if *forever {
-			return s.follow(ctx, c, key, w, show)
-		}
-		watcher := c.Watch(key, client.WatchOptions{Recursive: w.recursive, After: w.after})
-		for {
-			r, err := watcher.Next(ctx)
-			if err != nil {
-				return err
-			}
-			if !r.Node.Dir {
-				return show(r)
-			}
-		}
+		return err
 	})
 }
 
+// errWatched ends a watch that has printed its one change.
+var errWatched = errors.New("watched")
+
 // follow tells of what goes wrong on the way, once for each kind.
-func (s *session) follow(ctx context.Context, c *client.Client, key string, w watchFlags, tell func(*client.Response) error) error {
+func (s *session) follow(ctx context.Context, space keyspace.Space, key string, w watchFlags, tell func(*client.Response) error) error {
 	last := ""
-	return c.Follow(ctx, key, client.FollowOptions{
+	o := client.FollowOptions{
 		Recursive: w.recursive, After: w.after,
 		Trouble: func(err error) {
 			if text := detail(err); text != last {
@@ -69,7 +70,9 @@ func (s *session) follow(ctx context.Context, c *client.Client, key string, w wa
 				last = text
 			}
 		},
-	}, func(r *client.Response) error {
+	}
+	options := keyspace.FollowOptions{FollowOptions: o, Strict: w.once, TTLs: s.output != "simple"}
+	return space.Follow(ctx, key, options, func(r *client.Response) error {
 		last = ""
 		return tell(r)
 	})
@@ -89,32 +92,31 @@ func execWatch(f *flags) action {
 		if _, err := exec.LookPath(words[1]); err != nil {
 			return usage("Error:  " + err.Error())
 		}
-		c, err := s.connect(ctx)
-		if err != nil {
-			return err
-		}
-		slots := make(chan struct{}, maxCommands)
+		atOnce := maxCommands
 		if *serial {
-			slots = make(chan struct{}, 1)
+			atOnce = 1
 		}
-		var running sync.WaitGroup
-		defer running.Wait()
-		return s.follow(ctx, c, slashed(words[0]), w, func(r *client.Response) error {
-			if r.Node.Dir {
-				fmt.Fprintf(s.err, "Ignored dir %s change\n", r.Node.Key)
+		return onKey(&w.recursive, func(ctx context.Context, s *session, space keyspace.Space, key string) error {
+			slots := make(chan struct{}, atOnce)
+			var running sync.WaitGroup
+			defer running.Wait()
+			return s.follow(ctx, space, key, w, func(r *client.Response) error {
+				if r.Node.Dir {
+					fmt.Fprintf(s.err, "Ignored dir %s change\n", r.Node.Key)
+					return nil
+				}
+				select {
+				case slots <- struct{}{}:
+				case <-ctx.Done():
+					return context.Cause(ctx)
+				}
+				running.Go(func() {
+					defer func() { <-slots }()
+					s.execute(words[1:], r)
+				})
 				return nil
-			}
-			select {
-			case slots <- struct{}{}:
-			case <-ctx.Done():
-				return context.Cause(ctx)
-			}
-			running.Go(func() {
-				defer func() { <-slots }()
-				s.execute(words[1:], r)
 			})
-			return nil
-		})
+		})(ctx, s, words)
 	}
 }
 

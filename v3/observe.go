@@ -112,7 +112,7 @@ func (s *Server) observeUnary(ctx context.Context, request any, info *grpc.Unary
 	m, began := s.methods[info.FullMethod], time.Now()
 	m.began()
 	s.details().Called(false, clientVersion(ctx))
-	if key := keyOf(request); key != nil {
+	if key := keyOf(request); key != nil && !isProbe(ctx, request) {
 		s.options.Observer.KeyV3(string(key))
 	}
 	timed := &timedContext{Context: ctx}
@@ -182,6 +182,13 @@ func keyOf(request any) []byte {
 		}
 	}
 	return nil
+}
+
+// isProbe reports whether Pando's client only looks for v3 keys where its user has asked for v2's.
+// Counting that would show a v3 program in `pando share` where there is none.
+func isProbe(ctx context.Context, request any) bool {
+	r, ok := request.(*pb.RangeRequest)
+	return ok && r.KeysOnly && metadata.ValueFromIncomingContext(ctx, "pando-probe") != nil
 }
 
 // operation is what stands in a part of a transaction.

@@ -45,7 +45,7 @@ var mayImport = map[string][]string{
 	"bench":          {"config"},
 	"client":         {"urls"},
 	"backup":         {"internal/access", "internal/equal/verdict", "config", "fsys", "internal/machine", "raft", "raft/recovery", "raft/wal", "snapshot", "store", "v3"},
-	"ctl":            {"client", "config", "backup"},
+	"ctl":            {"internal/keyspace", "internal/v3file", "client", "config", "backup"},
 	"server":         {"internal/budget", "internal/access", "internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui"},
 	"process":        {"config"},
 	"command":        {"config", "etcdversion", "raft", "server", "bench", "process", "ctl", "internal/etcdctl3"},
@@ -63,6 +63,10 @@ var mayImport = map[string][]string{
 	"internal/keycount": {},
 
 	"internal/etcdctl3": {"backup"},
+
+	"internal/keyspace": {"client", "internal/v3conn"},
+	"internal/v3conn":   {"client", "urls"},
+	"internal/v3file":   {"client", "internal/keyspace"},
 
 	"packaging/inventory": {},
 }

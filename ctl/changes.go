@@ -1,0 +1,148 @@
+package ctl
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"path"
+	"slices"
+
+	"pando/client"
+	"pando/internal/keyspace"
+)
+
+// change is a line of a difference: + for what is only in the second tree, ~ for another value, - for
+// what is only in the first.
+type change struct {
+	sign         byte
+	*client.Node // of the second tree; with -, of the first
+	// implied: a directory that comes or goes with what is in it. It is not told.
+	implied bool
+}
+
+// comparison finds what makes one sorted stream of nodes into another. TTLs make no difference.
+type comparison struct {
+	space       keyspace.Space
+	have, want  keyspace.Nodes
+	count       int               // of the nodes in want
+	leasesCount bool              // another lease is a difference
+	allowed     func(change) bool // nil: all changes are wanted
+}
+
+// changes come in the order of the keys. Where there are directories, removals come first, from the
+// leaves up.
+func (c comparison) changes() iter.Seq2[change, error] {
+	pairs := keyspace.Merge(c.have, c.want)
+	changes := keyspace.Map(pairs, c.changeOf)
+	if !c.space.Flat() {
+		changes = c.treeChanges(pairs)
+	}
+	return keyspace.Map(changes, func(ch change) (change, bool) { return ch, c.allowed == nil || c.allowed(ch) })
+}
+
+func (c comparison) changeOf(p keyspace.Pair) (ch change, differs bool) {
+	switch {
+	case p.A == nil:
+		return change{sign: '+', Node: p.B}, true
+	case p.B == nil:
+		return change{sign: '-', Node: p.A}, true
+	}
+	differs = p.A.Dir != p.B.Dir || p.A.Value != p.B.Value || c.leasesCount && p.A.Lease != p.B.Lease
+	return change{sign: '~', Node: p.B}, differs
+}
+
+func (c comparison) treeChanges(stream iter.Seq2[keyspace.Pair, error]) iter.Seq2[change, error] {
+	pairs, err := keyspace.Collect(stream)
+	if err != nil {
+		return func(yield func(change, error) bool) { yield(change{}, err) }
+	}
+	wasFull, isFull := map[string]bool{}, map[string]bool{}
+	for _, p := range pairs {
+		markAbove(wasFull, p.A)
+		markAbove(isFull, p.B)
+	}
+	var removals, others []change
+	for _, p := range pairs {
+		switch ch, differs := c.changeOf(p); {
+		case !differs:
+		case ch.sign != '-':
+			ch.implied = ch.sign == '+' && ch.Dir && isFull[ch.Key]
+			others = append(others, ch)
+		case !ch.Dir || !isFull[ch.Key]: // a list of keys need not name their directories
+			ch.implied = wasFull[ch.Key]
+			removals = append(removals, ch)
+		}
+	}
+	slices.Reverse(removals)
+	return keyspace.Each(append(removals, others...))
+}
+
+// markAbove marks the directories that a node is in.
+func markAbove(full map[string]bool, n *client.Node) {
+	if n == nil {
+		return
+	}
+	for key := n.Key; key != keyspace.Root && !full[path.Dir(key)]; key = path.Dir(key) {
+		full[path.Dir(key)] = true
+	}
+}
+
+// printChanges returns whether there were any.
+func (s *session) printChanges(changes iter.Seq2[change, error]) (found bool, err error) {
+	for ch, err := range changes {
+		if err != nil {
+			return found, err
+		}
+		if found = true; ch.implied {
+			continue
+		}
+		fmt.Fprintf(s.out, "%c %s", ch.sign, s.shown(ch.Key))
+		if ch.Dir {
+			fmt.Fprint(s.out, "/")
+		} else if ch.sign != '-' {
+			fmt.Fprintf(s.out, "\t%s", oneLine.Replace(ch.Value))
+		}
+		if _, err := fmt.Fprintln(s.out); err != nil {
+			return found, err
+		}
+	}
+	return found, nil
+}
+
+// writeFunc is the Write of a Space or of a Replica.
+type writeFunc func(context.Context, iter.Seq2[keyspace.Write, error], keyspace.WriteOptions) error
+
+// apply writes the changes, and sums them up. With client.Absent it leaves a key alone that somebody
+// else has created meanwhile. It stops at the first failure.
+func (s *session) apply(ctx context.Context, verb string, c comparison, write writeFunc, exist client.Exist) (summary string, err error) {
+	o := keyspace.WriteOptions{Foreign: true, Failed: func(w keyspace.Write, err error) error {
+		if exist == client.Absent && client.IsCode(err, client.CodeNodeExists) {
+			return nil
+		}
+		return fmt.Errorf("%s: %w", s.shown(w.Key), err)
+	}}
+	if c.space.Flat() { // the changes are found while they are written
+		step := s.progress(verb, c.count)
+		c.want = keyspace.Map(c.want, func(n *client.Node) (*client.Node, bool) { step(); return n, true })
+	}
+	count := map[byte]int{}
+	writes := keyspace.Map(c.changes(), func(ch change) (keyspace.Write, bool) {
+		if !ch.implied {
+			count[ch.sign]++
+		}
+		if ch.sign == '-' {
+			return keyspace.Write{Node: ch.Node, Remove: true}, true
+		}
+		// A directory without a TTL is made with what is in it.
+		return keyspace.Write{Node: ch.Node, Exist: exist}, !ch.implied || ch.TTL > 0
+	})
+	if !c.space.Flat() {
+		all, err := keyspace.Collect(writes)
+		if err != nil {
+			return "", err
+		}
+		writes, o.Done = keyspace.Each(all), s.progress(verb, len(all))
+	}
+	err = write(ctx, writes, o)
+	return fmt.Sprintf("%d created, %d changed, %d removed", count['+'], count['~'], count['-']), err
+}

@@ -1,0 +1,125 @@
+package ctl
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"unicode/utf8"
+
+	"pando/client"
+	"pando/internal/keyspace"
+	"pando/internal/v3file"
+)
+
+// withKeyFile calls do with the keys of a file, or of standard input if its name is "-". The file
+// has been read to its end by then, and its keys fit the API.
+func (s *session) withKeyFile(name string, do func(*v3file.File) error) error {
+	content, release, err := s.openFile(name)
+	if err != nil {
+		return err
+	}
+	defer release()
+	var file *v3file.File
+	switch kind := v3file.KindOf(content); {
+	case s.v3 && kind != v3file.Other:
+		file, err = v3file.Read(content)
+	case kind == v3file.Export || kind == v3file.YAML:
+		s.warn(name + " was exported with --v3, and is now taken for keys of the v2 API")
+		if file, err = v3file.Read(content); err == nil {
+			err = fitForV2(file)
+		}
+	default:
+		file, err = parseFile(content)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	if s.v3 {
+		file.Nodes = keyspace.Flatten(file.Nodes)
+	}
+	return do(file)
+}
+
+func parseFile(content *io.SectionReader) (*v3file.File, error) {
+	text, err := io.ReadAll(content)
+	if err != nil {
+		return nil, err
+	}
+	from, items, err := parseItems(text)
+	file := &v3file.File{Dir: from, Count: len(items)}
+	nodes := make([]*client.Node, len(items))
+	for n, i := range items {
+		nodes[n] = &client.Node{Key: i.Key, Value: i.Value, Dir: i.Dir, TTL: i.TTL}
+		file.Whole = file.Whole || i.Key == from && i.modified > 0 // an answer of the API
+	}
+	file.Nodes = keyspace.Each(keyspace.Sort(nodes))
+	return file, err
+}
+
+// fitForV2 gives v3 keys their leading slash, and refuses those that the v2 API cannot hold.
+func fitForV2(file *v3file.File) error {
+	nodes, err := keyspace.Collect(file.Nodes)
+	taken, dirs := map[string]bool{}, map[string]bool{}
+	for _, n := range nodes {
+		key := path.Join("/", n.Key)
+		if key != n.Key && key != "/"+n.Key || key == keyspace.Root || taken[key] || !utf8.ValidString(key) {
+			return fmt.Errorf("the v2 API cannot hold the key %s; use --v3", keyspace.Printable(n.Key))
+		}
+		n.Key, taken[key] = key, true
+		markAbove(dirs, n)
+	}
+	for _, n := range nodes {
+		if dirs[n.Key] {
+			return fmt.Errorf("the v2 API cannot hold %s both as a key and as a directory; use --v3", n.Key)
+		}
+	}
+	file.Dir, file.Nodes = path.Join("/", file.Dir), keyspace.Each(keyspace.Sort(nodes))
+	return err
+}
+
+// maxPipeInMemory is how much of a pipe is kept in memory. For v3, more goes into a temporary file.
+const maxPipeInMemory = 16 << 20
+
+// openFile makes a file or standard input readable more than once.
+func (s *session) openFile(name string) (content *io.SectionReader, release func(), err error) {
+	in := s.in
+	if name != "-" {
+		file, err := os.Open(name)
+		if err != nil {
+			return nil, nil, err
+		}
+		if info, err := file.Stat(); err == nil && info.Mode().IsRegular() && info.Size() > 0 {
+			return io.NewSectionReader(file, 0, info.Size()), func() { _ = file.Close() }, nil
+		}
+		defer file.Close()
+		in = file
+	}
+	first := in
+	if s.v3 {
+		first = io.LimitReader(in, maxPipeInMemory)
+	}
+	text, err := io.ReadAll(first)
+	if err != nil || !s.v3 || len(text) < maxPipeInMemory {
+		return io.NewSectionReader(bytes.NewReader(text), 0, int64(len(text))), func() {}, err
+	}
+	return spool(io.MultiReader(bytes.NewReader(text), in))
+}
+
+// spool copies a stream into a file without a name, which ends with the process and is never synced.
+func spool(in io.Reader) (content *io.SectionReader, release func(), err error) {
+	file, err := os.CreateTemp("", "pando-import-")
+	if err != nil {
+		return nil, nil, err
+	}
+	size := int64(0)
+	if err = os.Remove(file.Name()); err == nil {
+		size, err = io.Copy(file, in)
+	}
+	if err != nil {
+		return nil, nil, errors.Join(err, file.Close())
+	}
+	return io.NewSectionReader(file, 0, size), func() { _ = file.Close() }, nil
+}

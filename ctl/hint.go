@@ -1,0 +1,111 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"path"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"pando/client"
+	"pando/internal/keyspace"
+)
+
+// hintPatience is how long a command that is done waits for the other API.
+const hintPatience = 500 * time.Millisecond
+
+// hint says on standard error if the other API has keys at the target. It asks with the caller's own
+// rights, and is silent about every failure. The caller runs the returned function with the
+// command's outcome.
+func (s *session) hint(ctx context.Context, c *client.Client, at target) (finish func(*error)) {
+	if s.etcdctl || at.key == "" {
+		return func(*error) {}
+	}
+	cfg := c.Config()
+	cfg.Trace = nil
+	if s.v3 {
+		return func(err *error) {
+			if s.foundNothing || client.IsCode(*err, client.CodeKeyNotFound) {
+				s.hintAtV2(ctx, cfg, at.key)
+			}
+		}
+	}
+	// A login costs the server a tenth of a second, and a line in its log if the user is only v2's.
+	// So commands about single keys try without one, and log in only if they have found nothing.
+	first := cfg
+	if !at.whole {
+		first.Username, first.Password = "", ""
+	}
+	wait := s.startHintAtV3(ctx, first, cfg, at.key)
+	if at.first {
+		_ = wait()
+	}
+	return func(err *error) {
+		needsLogin := errors.Is(wait(), rpctypes.ErrUserEmpty) && first.Username != cfg.Username
+		if needsLogin && client.IsCode(*err, client.CodeKeyNotFound) {
+			_ = s.startHintAtV3(ctx, cfg, cfg, at.key)()
+		}
+	}
+}
+
+// startHintAtV3 looks for v3 keys while the command runs. wait ends that, and returns its failure.
+func (s *session) startHintAtV3(ctx context.Context, v3, v2 client.Config, key string) (wait func() error) {
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan struct{})
+	var err error
+	go func() {
+		defer close(done)
+		var found bool
+		if found, err = hasOwnV3Keys(ctx, v3, v2, path.Clean(key)); found {
+			fmt.Fprintf(s.err, "note: the v3 API has keys at %s; this command works on them only with --v3\n", key)
+		}
+	}()
+	return func() error {
+		defer cancel()
+		defer time.AfterFunc(hintPatience, cancel).Stop()
+		<-done
+		return err
+	}
+}
+
+// hasOwnV3Keys reports whether the v3 API has keys in a directory that it does not share with v2.
+func hasOwnV3Keys(ctx context.Context, v3, v2 client.Config, dir string) (bool, error) {
+	space, err := keyspace.NewV3(v3, func(string) {})
+	if err != nil {
+		return false, err
+	}
+	defer space.Close()
+	key, err := space.FirstKey(ctx, dir, nil)
+	if key == "" {
+		return false, err
+	}
+	c, err := client.New(v2)
+	if err != nil {
+		return false, err
+	}
+	shares, err := c.Shares(ctx)
+	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Status != http.StatusNotFound {
+		_, err := c.Get(ctx, key, client.GetOptions{}) // only root may list shares; a shared key is in both APIs
+		return client.IsCode(err, client.CodeKeyNotFound), nil
+	}
+	if len(shares) > 0 {
+		key, _ = space.FirstKey(ctx, dir, shares)
+	}
+	return key != "" && ctx.Err() == nil, nil
+}
+
+func (s *session) hintAtV2(ctx context.Context, cfg client.Config, key string) {
+	ctx, cancel := context.WithTimeout(ctx, hintPatience)
+	defer cancel()
+	c, err := client.New(cfg)
+	if err != nil {
+		return
+	}
+	r, err := c.Get(ctx, key, client.GetOptions{})
+	if err == nil && (!r.Node.Dir || len(r.Node.Nodes) > 0) {
+		fmt.Fprintf(s.err, "note: the v2 API has keys at %s; this command works on them without --v3\n", s.shown(slashed(key)))
+	}
+}

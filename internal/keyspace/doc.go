@@ -1,0 +1,24 @@
+// Package keyspace lets the command-line client work on the keys of either API through one
+// interface, Space. Both sides speak in the nodes, events and errors of package client: a v3
+// revision is an index, and a missing key is code 100.
+//
+// The v3 API has no directories. Here the directory /app is the key /app together with the keys that
+// begin with /app/, so /apple is not in it. The directory /app/ leaves the key /app out. The
+// directory / has all keys, also those that begin with no slash.
+//
+// The v3 side reads in pages at one revision and writes in batches, so that its memory does not
+// grow with the number of keys. The v2 side holds the whole answer of the server.
+//
+// The files:
+//
+//	space.go       the interfaces
+//	names.go       how keys lie in directories, and move between them
+//	streams.go     sorted streams of nodes: merged, moved, without directories
+//	v2.go          the v2 side; v2replica.go has its end of a mirror
+//	v3.go          single keys of the v3 side
+//	v3read.go      its directories; v3pages.go reads ranges
+//	v3write.go     its batches
+//	v3watch.go     its watches
+//	v3lease.go     leases for TTLs; v3replica.go keeps those of a mirror alive
+//	v3users.go     its users and roles
+package keyspace

@@ -1,0 +1,161 @@
+package keyspace
+
+import (
+	"context"
+	"errors"
+	"iter"
+
+	"pando/client"
+)
+
+// Space is the keys of one cluster in one API.
+type Space interface {
+	// Flat reports whether directories are mere prefixes, which are never written or removed.
+	Flat() bool
+	// ClusterID is what the cluster calls itself.
+	ClusterID(ctx context.Context) (string, error)
+
+	// Get reads one key. Its node is a directory if there are only keys below it.
+	Get(ctx context.Context, key string, o client.GetOptions) (*client.Response, error)
+	Set(ctx context.Context, key, value string, o client.SetOptions) (*client.Response, error)
+	Delete(ctx context.Context, key string, o client.DeleteOptions) (*client.Response, error)
+
+	// Read lists a directory. ctx also governs the streams of the listing.
+	Read(ctx context.Context, dir string, o ReadOptions) (*Listing, error)
+	// Write carries out writes, and stops at the first failure.
+	Write(ctx context.Context, writes iter.Seq2[Write, error], o WriteOptions) error
+	// Follow calls tell for each event, until ctx ends, tell fails or the server refuses.
+	Follow(ctx context.Context, key string, o FollowOptions, tell func(*client.Response) error) error
+	// Replica makes this space the destination of a mirror. The source is of the same API.
+	Replica(m Mirror) Replica
+
+	// Accounts are the users and roles of this API.
+	Accounts() Accounts
+	// Close ends the connections.
+	Close() error
+}
+
+// Nodes is a stream that ends at its first error. It can be read more than once.
+type Nodes = iter.Seq2[*client.Node, error]
+
+// ReadOptions say what a listing has.
+type ReadOptions struct {
+	client.GetOptions
+	NoValues bool // the values are not needed
+	TTLs     bool // the TTLs are needed, which costs a request for each lease
+	// Live allows each page to be of a later state, so that no compaction can end the listing.
+	Live bool
+	// First and Last, if Last is set, allow a listing to leave out the keys that are not between them.
+	First, Last string
+}
+
+// Listing is a directory at one index. A v3 listing reads its pages as its streams are consumed.
+type Listing struct {
+	// Response has the directory, or the key if nothing is below it. Only v2 fills in Node.Nodes.
+	*client.Response
+	Self  *client.Node // the key with the name of the directory, or nil
+	Count int          // how many nodes Sorted has
+	// Below has what is in the directory, each directory before its contents.
+	Below iter.Seq2[Entry, error]
+	// Sorted has everything that is stored at and below the name, in the byte order of the keys.
+	Sorted Nodes
+}
+
+// Entry is a node with its place in a listing.
+type Entry struct {
+	*client.Node
+	Name  string // within its directory
+	Depth int    // 1 for what is directly in the listed directory
+	Twin  bool   // a directory whose name was listed as a key before
+}
+
+// Write sets or removes one node, if its conditions hold.
+type Write struct {
+	*client.Node
+	Remove    bool         // a key that is gone already is no failure
+	Exist     client.Exist // Whatever or Absent
+	PrevIndex uint64       // 0: any
+}
+
+// WriteOptions say how writes are carried out.
+type WriteOptions struct {
+	// Foreign says that the nodes come from a file or another cluster. Their TTLs get new leases,
+	// and v2 keys are written several at a time. Otherwise a node keeps its lease.
+	Foreign bool
+	// Failed, if any, is asked about a write that failed. If it returns nil, the others go on.
+	Failed func(Write, error) error
+	// Done, if any, is called for each write, from any goroutine.
+	Done func()
+}
+
+// finish reports the outcome of one write.
+func (o WriteOptions) finish(w Write, err error) error {
+	if o.Done != nil {
+		o.Done()
+	}
+	switch {
+	case err == nil, w.Remove && client.IsCode(err, client.CodeKeyNotFound):
+		return nil
+	case o.Failed != nil:
+		return o.Failed(w, err)
+	}
+	return err
+}
+
+// FollowOptions say what is followed. With Known, a v3 space does not catch up after a gap in the
+// history: it returns ErrGap, and the caller reads again.
+type FollowOptions struct {
+	client.FollowOptions
+	Strict bool // a gap in the history is an error with client.CodeCleared
+	TTLs   bool // as in ReadOptions
+}
+
+// ErrGap is part of the error after which a mirror has to compare both sides again.
+var ErrGap = errors.New("changes were missed")
+
+// Mirror describes the source of a Replica.
+type Mirror struct {
+	Source   Space
+	From, To string // the directories at the source and at the destination
+	Once     bool   // no events follow the copy
+}
+
+// Replica writes the copy of a mirror, and keeps its keys alive as long as they live at the source.
+// Its nodes have the keys of the destination. One goroutine uses it.
+type Replica interface {
+	// Track is called for each node of the source during a copy, whether it is written or not.
+	Track(ctx context.Context, n *client.Node) error
+	// Write writes the differences that a copy has found.
+	Write(ctx context.Context, writes iter.Seq2[Write, error], o WriteOptions) error
+	// Repeat writes events. It leaves out what is there already, so that two mirrors in opposite
+	// directions come to rest. After a failure the caller tries again with those not yet written.
+	Repeat(ctx context.Context, writes []Write) (written int, err error)
+	// Refresh prolongs what lives on at the source. It is called every second.
+	Refresh(ctx context.Context) error
+}
+
+// Accounts are users and roles, with the methods of client.Client.
+type Accounts interface {
+	Users(ctx context.Context) ([]string, error)
+	User(ctx context.Context, name string) (client.User, error)
+	AddUser(ctx context.Context, name, password string) error
+	SetPassword(ctx context.Context, name, password string) error
+	GrantUser(ctx context.Context, name string, roles []string) error
+	RevokeUser(ctx context.Context, name string, roles []string) error
+	RemoveUser(ctx context.Context, name string) error
+
+	Roles(ctx context.Context) ([]string, error)
+	Role(ctx context.Context, name string) (client.Role, error)
+	AddRole(ctx context.Context, name string) error
+	GrantRole(ctx context.Context, name string, more client.Grants) error
+	RevokeRole(ctx context.Context, name string, less client.Grants) error
+	RemoveRole(ctx context.Context, name string) error
+
+	EnableAuth(ctx context.Context) error
+	DisableAuth(ctx context.Context) error
+}
+
+// IsRemoval reports whether an event says that its node is gone.
+func IsRemoval(event *client.Response) bool {
+	return event.Action == "delete" || event.Action == "expire" || event.Action == "compareAndDelete"
+}

@@ -1,0 +1,140 @@
+package keyspace
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"path"
+	"sync"
+	"time"
+
+	"pando/client"
+)
+
+// V2 is the keys of the v2 API.
+type V2 struct {
+	*client.Client
+	Warn func(text string) // is told what a read leaves out
+}
+
+// Flat implements Space, as the other exported methods do.
+func (*V2) Flat() bool { return false }
+
+// Accounts implements Space.
+func (v *V2) Accounts() Accounts { return v.Client }
+
+// Close implements Space.
+func (*V2) Close() error { return nil }
+
+// Read implements Space. Hidden names are for the role root alone: others get what they may read,
+// and a warning.
+func (v *V2) Read(ctx context.Context, dir string, o ReadOptions) (*Listing, error) {
+	r, err := v.Get(ctx, dir, o.GetOptions)
+	if o.Hidden && client.IsCode(err, client.CodeUnauthorized) {
+		o.Hidden = false
+		if r, err = v.Get(ctx, dir, o.GetOptions); err == nil && r.Node.Dir {
+			v.Warn("without names that begin with _, which only the role root can list")
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	var all []*client.Node
+	r.Node.Walk(func(n *client.Node) { all = append(all, n) })
+	if r.Node.Key == "" { // the root has no name in an answer
+		all[0] = &client.Node{Key: Root, Dir: true}
+	}
+	l := &Listing{Response: r, Count: len(all), Sorted: Each(Sort(all))}
+	l.Below = func(yield func(Entry, error) bool) { walk(r.Node, 1, yield) }
+	if !r.Node.Dir {
+		l.Self = r.Node
+	}
+	return l, nil
+}
+
+func walk(dir *client.Node, depth int, yield func(Entry, error) bool) bool {
+	for _, n := range dir.Nodes {
+		if !yield(Entry{Node: n, Name: path.Base(n.Key), Depth: depth}, nil) || !walk(n, depth+1, yield) {
+			return false
+		}
+	}
+	return true
+}
+
+// writers is how many keys are written at the same time: they share a sync of the server's log.
+const writers = 16
+
+// Write implements Space. Removals and directories go in order, and keys between them at the same
+// time.
+func (v *V2) Write(ctx context.Context, writes iter.Seq2[Write, error], o WriteOptions) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	slots := make(chan struct{}, writers)
+	var running sync.WaitGroup
+	for w, err := range writes {
+		if err != nil {
+			cancel(err)
+			break
+		}
+		alone := !o.Foreign || w.Remove || w.Dir
+		if alone {
+			running.Wait()
+		}
+		slots <- struct{}{}
+		if ctx.Err() != nil {
+			break
+		}
+		running.Go(func() {
+			defer func() { <-slots }()
+			if err := o.finish(w, v.write(ctx, w)); err != nil {
+				cancel(err)
+			}
+		})
+		if alone {
+			running.Wait()
+		}
+	}
+	running.Wait()
+	return context.Cause(ctx)
+}
+
+// write carries out one write. A directory that is there keeps what is in it and gets the TTL.
+func (v *V2) write(ctx context.Context, w Write) error {
+	if w.Remove {
+		_, err := v.Delete(ctx, w.Key, client.DeleteOptions{Dir: w.Dir, PrevIndex: w.PrevIndex})
+		return err
+	}
+	o := client.SetOptions{TTL: time.Duration(w.TTL) * time.Second, Exist: w.Exist, PrevIndex: w.PrevIndex}
+	if !w.Dir {
+		_, err := v.Set(ctx, w.Key, w.Value, o)
+		return err
+	}
+	o.Dir, o.Exist = true, cmp.Or(w.Exist, client.Absent)
+	_, err := v.Set(ctx, w.Key, "", o)
+	if w.Exist != client.Whatever || !client.IsCode(err, client.CodeNodeExists) {
+		return err
+	}
+	if w.TTL == 0 {
+		return nil
+	}
+	o.Exist = client.Present
+	_, err = v.Set(ctx, w.Key, "", o)
+	return err
+}
+
+// Follow implements Space. With Strict it also ends when the connection is lost, as etcd's client does.
+func (v *V2) Follow(ctx context.Context, key string, o FollowOptions, tell func(*client.Response) error) error {
+	if !o.Strict {
+		return v.Client.Follow(ctx, key, o.FollowOptions, tell)
+	}
+	watcher := v.Watch(key, client.WatchOptions{Recursive: o.Recursive, After: o.After})
+	for {
+		r, err := watcher.Next(ctx)
+		if err == nil {
+			err = tell(r)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,272 @@
+package keyspace
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"pando/client"
+	"pando/internal/v3conn"
+)
+
+// V3 is the keys of the v3 API.
+type V3 struct {
+	*v3conn.Conn
+	kv     pb.KVClient
+	leases pb.LeaseClient
+	warn   func(text string)
+}
+
+// NewV3 sends nothing yet. warn is told of what is left out or cannot be kept, from any goroutine.
+func NewV3(cfg client.Config, warn func(text string)) (*V3, error) {
+	conn, err := v3conn.New(cfg)
+	if err != nil {
+		return nil, err
+	}
+	return &V3{conn, pb.NewKVClient(conn), pb.NewLeaseClient(conn), warn}, nil
+}
+
+// Flat implements Space.
+func (*V3) Flat() bool { return true }
+
+// ClusterID implements Space.
+func (v *V3) ClusterID(ctx context.Context) (string, error) {
+	r, err := pb.NewClusterClient(v).MemberList(ctx, &pb.MemberListRequest{})
+	return strconv.FormatUint(r.GetHeader().GetClusterId(), 16), err
+}
+
+func nodeOf(kv *mvccpb.KeyValue) *client.Node {
+	if kv == nil {
+		return nil
+	}
+	return &client.Node{
+		Key: string(kv.Key), Value: string(kv.Value), Lease: kv.Lease,
+		CreatedIndex: uint64(kv.CreateRevision), ModifiedIndex: uint64(kv.ModRevision),
+	}
+}
+
+// codeRootReadOnly is v2's refusal to remove the root.
+const codeRootReadOnly = 107
+
+// keyError is the error that the v2 API has for the same case.
+func keyError(code int, cause string, revision int64) error {
+	message := map[int]string{
+		client.CodeKeyNotFound: "Key not found",
+		client.CodeTestFailed:  "Compare failed",
+		client.CodeNotFile:     "Not a file",
+		client.CodeNodeExists:  "Key already exists",
+		codeRootReadOnly:       "Root is read only",
+		client.CodeCleared:     "The event in requested index is outdated and cleared",
+	}[code]
+	return &client.Error{
+		Code: code, Message: message, Cause: Printable(cause), Index: uint64(revision), Status: http.StatusBadRequest,
+	}
+}
+
+// Exists is the error of a write that finds its key taken.
+func Exists(key string, index uint64) error {
+	return keyError(client.CodeNodeExists, key, int64(index))
+}
+
+func denied(err error) bool { return errors.Is(err, rpctypes.ErrPermissionDenied) }
+
+// Get implements Space.
+func (v *V3) Get(ctx context.Context, key string, o client.GetOptions) (*client.Response, error) {
+	r := reader{v: v, o: ReadOptions{GetOptions: o, TTLs: true}}
+	n, err := r.key(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+	if n == nil {
+		count, err := r.count(ctx, prefixSpan(Prefix(key)))
+		if err != nil && !denied(err) {
+			return nil, err
+		}
+		if count == 0 {
+			return nil, keyError(client.CodeKeyNotFound, key, r.revision)
+		}
+		n = &client.Node{Key: key, Dir: true}
+	}
+	return &client.Response{Action: "get", Node: n, Index: uint64(r.revision)}, nil
+}
+
+// condition is what has to be true of a key before it is written or removed.
+type condition struct {
+	key   string
+	exist client.Exist
+	value string // "": any
+	index uint64 // 0: any
+}
+
+func (c condition) swaps() bool { return c.value != "" || c.index != 0 }
+
+func (c condition) compares() (all []*pb.Compare) {
+	key := []byte(c.key)
+	if c.exist != client.Whatever {
+		result := pb.Compare_EQUAL
+		if c.exist == client.Present {
+			result = pb.Compare_GREATER
+		}
+		all = append(all, &pb.Compare{
+			Key: key, Target: pb.Compare_CREATE, Result: result, TargetUnion: &pb.Compare_CreateRevision{},
+		})
+	}
+	if c.value != "" {
+		all = append(all, &pb.Compare{
+			Key: key, Target: pb.Compare_VALUE, TargetUnion: &pb.Compare_Value{Value: []byte(c.value)},
+		})
+	}
+	if c.index != 0 {
+		all = append(all, &pb.Compare{
+			Key: key, Target: pb.Compare_MOD, TargetUnion: &pb.Compare_ModRevision{ModRevision: int64(c.index)},
+		})
+	}
+	return all
+}
+
+// explain says why the condition failed, given what the key was then.
+func (c condition) explain(found *pb.RangeResponse, revision int64) error {
+	if len(found.GetKvs()) == 0 {
+		return keyError(client.CodeKeyNotFound, c.key, revision)
+	}
+	if c.exist == client.Absent {
+		return keyError(client.CodeNodeExists, c.key, revision)
+	}
+	var causes []string
+	n := nodeOf(found.Kvs[0])
+	if c.value != "" && c.value != n.Value {
+		causes = append(causes, fmt.Sprintf("[%s != %s]", c.value, n.Value))
+	}
+	if c.index != 0 && c.index != n.ModifiedIndex {
+		causes = append(causes, fmt.Sprintf("[%d != %d]", c.index, n.ModifiedIndex))
+	}
+	return keyError(client.CodeTestFailed, strings.Join(causes, " "), revision)
+}
+
+func rangeOp(key string) *pb.RequestOp {
+	return &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: []byte(key)}}}
+}
+
+func putOp(r *pb.PutRequest) *pb.RequestOp {
+	return &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: r}}
+}
+
+func deleteOp(s span) *pb.RequestOp {
+	r := &pb.DeleteRangeRequest{Key: []byte(s.from), RangeEnd: []byte(s.end)}
+	return &pb.RequestOp{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: r}}
+}
+
+// change carries out one operation if a condition holds. It returns the revision, and the key as it
+// was before, unless the caller may write but not read.
+func (v *V3) change(ctx context.Context, c condition, op *pb.RequestOp) (*client.Response, error) {
+	txn := &pb.TxnRequest{Compare: c.compares(), Success: []*pb.RequestOp{rangeOp(c.key), op}}
+	if txn.Compare != nil {
+		txn.Failure = txn.Success[:1]
+	}
+	r, err := v.kv.Txn(ctx, txn)
+	if denied(err) && txn.Compare == nil {
+		txn.Success = txn.Success[1:]
+		r, err = v.kv.Txn(ctx, txn)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if len(r.Responses) == 0 {
+		return nil, errors.New("the server has answered a transaction without its results")
+	}
+	revision, found := r.Header.GetRevision(), r.Responses[0].GetResponseRange()
+	if removed := r.Responses[len(r.Responses)-1].GetResponseDeleteRange(); !r.Succeeded || removed != nil && removed.Deleted == 0 {
+		return nil, c.explain(found, revision)
+	}
+	index := uint64(revision)
+	event := &client.Response{Index: index, Node: &client.Node{Key: c.key, CreatedIndex: index, ModifiedIndex: index}}
+	if len(found.GetKvs()) > 0 {
+		event.PrevNode = nodeOf(found.Kvs[0])
+		event.Node.CreatedIndex = event.PrevNode.CreatedIndex
+	}
+	return event, nil
+}
+
+// Set implements Space. A TTL is a new lease.
+func (v *V3) Set(ctx context.Context, key, value string, o client.SetOptions) (*client.Response, error) {
+	put, ttl := &pb.PutRequest{Key: []byte(key), Value: []byte(value)}, int64(0)
+	if o.TTL > 0 {
+		lease, err := v.leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: int64((o.TTL + time.Second - 1) / time.Second)})
+		if err != nil {
+			return nil, err
+		}
+		put.Lease, ttl = lease.ID, lease.TTL
+	}
+	c := condition{key, o.Exist, o.PrevValue, o.PrevIndex}
+	event, err := v.change(ctx, c, putOp(put))
+	if v3conn.Refused(err) && put.Lease != 0 {
+		_, _ = v.leases.LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: put.Lease}) // or it expires
+	}
+	if err != nil {
+		return nil, err
+	}
+	event.Action = map[client.Exist]string{client.Whatever: "set", client.Absent: "create", client.Present: "update"}[o.Exist]
+	if c.swaps() {
+		event.Action = "compareAndSwap"
+	}
+	event.Node.Value, event.Node.Lease = value, put.Lease
+	setTTL(event.Node, ttl)
+	return event, nil
+}
+
+// Delete implements Space. A recursive removal is one transaction.
+func (v *V3) Delete(ctx context.Context, key string, o client.DeleteOptions) (*client.Response, error) {
+	c := condition{key: key, value: o.PrevValue, index: o.PrevIndex}
+	if o.Recursive {
+		if event, err := v.deleteBelow(ctx, key); event != nil || err != nil {
+			return event, err
+		}
+	}
+	event, err := v.change(ctx, c, deleteOp(span{from: key}))
+	if client.IsCode(err, client.CodeKeyNotFound) && !o.Recursive {
+		if found, err := v.Get(ctx, key, client.GetOptions{Quorum: true}); err == nil && found.Node.Dir {
+			return nil, keyError(client.CodeNotFile, key, int64(found.Index))
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	event.Action = "delete"
+	if c.swaps() {
+		event.Action = "compareAndDelete"
+	}
+	return event, nil
+}
+
+// deleteBelow removes a directory with the key of its name. It returns nil if no key is below it.
+func (v *V3) deleteBelow(ctx context.Context, dir string) (*client.Response, error) {
+	if dir == Root {
+		return nil, keyError(codeRootReadOnly, Root, 0)
+	}
+	below := prefixSpan(Prefix(dir))
+	r := reader{v: v, o: ReadOptions{GetOptions: client.GetOptions{Quorum: true}, NoValues: true, Live: true}}
+	if count, err := r.count(ctx, below); err != nil && !denied(err) || err == nil && count == 0 {
+		return nil, err
+	}
+	txn := &pb.TxnRequest{Success: []*pb.RequestOp{deleteOp(below), deleteOp(span{from: dir})}}
+	done, err := v.kv.Txn(ctx, txn, v3conn.Bulk{})
+	if denied(err) { // the rights may cover only the prefix
+		if self, _ := r.key(ctx, dir); self == nil {
+			txn.Success = txn.Success[:1]
+			done, err = v.kv.Txn(ctx, txn, v3conn.Bulk{})
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	index := uint64(done.Header.GetRevision())
+	return &client.Response{Action: "delete", Node: &client.Node{Key: dir, Dir: true, ModifiedIndex: index}, Index: index}, nil
+}

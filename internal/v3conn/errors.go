@@ -1,0 +1,111 @@
+package v3conn
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"pando/client"
+)
+
+// failure says why an endpoint has not carried out a call, or may not have.
+type failure struct {
+	url   string
+	cause error
+	final bool // a write may have arrived, so no other endpoint is asked
+}
+
+func (f *failure) Error() string { return f.url + ": " + f.cause.Error() }
+func (f *failure) Unwrap() error { return f.cause }
+
+// errNoAnswer is part of the failure of an endpoint that was too slow.
+var errNoAnswer = errors.New("no answer in time")
+
+func noAnswer(timeout time.Duration) error { return fmt.Errorf("%w (%s)", errNoAnswer, timeout) }
+
+// refusal is a gRPC status.
+type refusal struct {
+	code    codes.Code
+	message string
+}
+
+func fromStatus(err error) error {
+	s := status.Convert(err)
+	return &refusal{s.Code(), s.Message()}
+}
+
+func (r *refusal) Error() string {
+	if r.message == rpctypes.ErrUserEmpty.Error() {
+		return r.message + ": the v3 API asks for --username"
+	}
+	return r.message
+}
+
+// Is matches the errors of package rpctypes. Pando may add a reason to their text.
+func (r *refusal) Is(target error) bool {
+	known, ok := target.(rpctypes.EtcdError)
+	return ok && strings.HasPrefix(r.message, known.Error())
+}
+
+// Unwrap gives the refusal the form of package client, where a status from 500 on may pass.
+func (r *refusal) Unwrap() error {
+	e := &client.Error{Message: r.message, Status: http.StatusBadRequest}
+	if !isAnswer(r) || r.Is(rpctypes.ErrTooManyRequests) {
+		e.Status = http.StatusServiceUnavailable
+	}
+	return e
+}
+
+// isAnswer reports whether the cluster has decided, so that another member would say the same.
+func isAnswer(err error) bool {
+	r, ok := errors.AsType[*refusal](err)
+	if !ok || declined(r) {
+		return false
+	}
+	if r.Is(rpctypes.ErrNotCapable) {
+		return true
+	}
+	return r.code != codes.Unavailable && r.code != codes.DeadlineExceeded &&
+		r.code != codes.Canceled && r.code != codes.Internal
+}
+
+// declined reports whether a learner has refused a call that only voters serve.
+func declined(err error) bool {
+	return err.Error() == status.Convert(rpctypes.ErrGRPCNotSupportedForLearner).Message()
+}
+
+// StreamError is an error of a stream in the form that calls have.
+func StreamError(err error) error {
+	if _, ok := status.FromError(err); !ok {
+		return err
+	}
+	return fromStatus(err)
+}
+
+// Unavailable reports whether no endpoint has answered.
+func Unavailable(err error) bool {
+	_, ok := errors.AsType[*client.UnavailableError](err)
+	return ok
+}
+
+// Refused reports whether the cluster has refused a call for good, and changed nothing.
+func Refused(err error) bool {
+	refused, ok := errors.AsType[*client.Error](err)
+	return ok && refused.Status < http.StatusInternalServerError && !Unavailable(err)
+}
+
+// TooLarge reports whether a smaller request, or one for a smaller answer, may succeed.
+func TooLarge(err error) bool {
+	r, ok := errors.AsType[*refusal](err)
+	return ok && !r.Is(rpctypes.ErrNoSpace) &&
+		(r.code == codes.ResourceExhausted || r.Is(rpctypes.ErrRequestTooLarge) || r.Is(rpctypes.ErrTooManyOps))
+}
+
+// TimedOut reports whether an endpoint was too slow.
+func TimedOut(err error) bool { return errors.Is(err, errNoAnswer) }
