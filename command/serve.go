@@ -2,6 +2,7 @@ package command
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"os/signal"
 	"runtime"
@@ -40,6 +41,9 @@ func serve(p *program, args []string) int {
 		return 0
 	case err != nil:
 		log.Error("fatal", zap.Error(err))
+		if cfg.LogLevel > zap.ErrorLevel { // the reason for an exit is told at every level
+			fmt.Fprintln(p.errOut, "fatal:", err)
+		}
 		return 1
 	}
 	_ = log.Sync()

@@ -92,7 +92,10 @@ func isLoopback(host string) bool {
 func ownAddress() (host, device string) {
 	route, _ := netutil.GetDefaultHost() // without a default route it is ""
 	host, device = "127.0.0.1", "the loopback interface (there is no other)"
-	interfaces, _ := net.Interfaces()
+	interfaces, err := net.Interfaces()
+	if err != nil {
+		return host, "the loopback interface (the others cannot be listed: " + err.Error() + "; a systemd unit has to allow AF_NETLINK)"
+	}
 	for _, i := range slices.Backward(interfaces) {
 		addresses, _ := i.Addrs()
 		for _, a := range slices.Backward(addresses) {

@@ -19,6 +19,9 @@ const lookupTimeout = 30 * time.Second
 // is empty, and only then: once data exists these flags mean nothing. Every error is an *ExitError with code 1.
 // It may resolve host names.
 func (c *Config) CheckBootstrap(ctx context.Context) error {
+	if err := c.CheckDiscovery(); err != nil {
+		return err
+	}
 	if c.JoinExisting && c.Discovery.URL != "" {
 		return refuse("discovery URL should not be set when joining existing initial cluster")
 	}

@@ -32,8 +32,7 @@ func TestFeatureGatesInFile(t *testing.T) {
 
 func TestWrongCompareValuesOnlyWarn(t *testing.T) {
 	for _, c := range []*Config{
-		must(t, nil, "--corrupt-check-time=-1s"),
-		must(t, nil, "--corrupt-check-time="),
+		must(t, nil, "--corrupt-check-time=soon"),
 		must(t, []string{"ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK=yes"}),
 		must(t, nil, "--config-file", writeFile(t, "feature-gates: {A: true}")),
 	} {

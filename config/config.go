@@ -85,6 +85,7 @@ type Config struct {
 
 	// For the hints of CheckBootstrap: which of its flags were left alone.
 	defaultCluster, defaultPeerURLs bool
+	unusedDiscovery                 string // see CheckDiscovery
 }
 
 // Discovery says where a member without data, or a proxy, finds the members of its cluster, if not in --initial-cluster. At
@@ -230,6 +231,7 @@ func (f *flags) config() (*Config, error) {
 	if err := f.certificates(c); err != nil {
 		return nil, err
 	}
+	c.unusedDiscovery = f.unusedDiscovery()
 	f.noteIgnored()
 	f.directories(c)
 	c.Notes = f.notes

@@ -16,7 +16,7 @@ var units = strings.NewReplacer(" ", "",
 	"milliseconds", "ms", "millisecond", "ms", "msecs", "ms", "msec", "ms",
 	"seconds", "s", "second", "s", "secs", "s", "sec", "s",
 	"minutes", "m", "minute", "m", "mins", "m", "min", "m",
-	"hours", "h", "hour", "h")
+	"hours", "h", "hour", "h", "hrs", "h", "hr", "h")
 
 func (m *milliseconds) String() string { return strconv.FormatUint(uint64(*m), 10) }
 

@@ -21,7 +21,8 @@ type section struct {
 
 var sections = map[string]section{
 	"client-transport-security": {"", map[string]string{
-		"allowed-cn": "client-cert-allowed-cn", "allowed-hostname": "client-cert-allowed-hostname"}},
+		"allowed-cn": "client-cert-allowed-cn", "allowed-hostname": "client-cert-allowed-hostname",
+		"skip-client-san-verification": "experimental-skip-client-san-verification"}},
 	"peer-transport-security": {"peer-", map[string]string{
 		"allowed-cn": "peer-cert-allowed-cn", "allowed-hostname": "peer-cert-allowed-hostname"}},
 	"socket-options": {prefix: "socket-"},
@@ -90,7 +91,11 @@ func explainYAML(err error, text []byte) string {
 // assignment is a line of a file of variables, as /etc/etcd/etcd.conf is on some systems.
 var assignment = regexp.MustCompile(`^\s*(export\s+)?(ETCD|PANDO)_\w+=`)
 
-// readable is a file as YAML wants it: the blanks that web pages have are plain ones, and a comment may be in any encoding.
+// fence is a line that Markdown has around a block of code.
+var fence = regexp.MustCompile("^\ufeff?```+\\w*\\s*$")
+
+// readable is a file as YAML wants it: the blanks that web pages have are plain ones, fences are left out, and a comment may be
+// in any encoding.
 // The error begins with the line's number.
 func readable(text []byte) ([]byte, error) {
 	if bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff")) {
@@ -101,6 +106,9 @@ func readable(text []byte) ([]byte, error) {
 		if assignment.Match(line) {
 			return nil, fmt.Errorf(`%d: this is a variable; in YAML it is a key, as in "name: one". `+
 				"A file of variables is for EnvironmentFile= of systemd or --env-file of Docker", i+1)
+		}
+		if fence.Match(line) {
+			line = nil
 		}
 		if !utf8.Valid(line) {
 			head, _, _ := bytes.Cut(line, []byte("#"))
@@ -145,6 +153,10 @@ func (f *configFile) mapping(n *yaml.Node, in *section) error {
 		switch {
 		case in != nil:
 			err = f.setFlag(p.key, p.value, in.flagName(p.key.Value))
+		case strings.EqualFold(p.key.Value, discoverySection):
+			if namesDiscovery(p.value, 0) {
+				err = f.setFlag(p.key, p.value, "discovery-token")
+			}
 		case !isSection:
 			err = f.setFlag(p.key, p.value, p.key.Value)
 		case !isNull(p.value):
@@ -166,11 +178,11 @@ func (f *configFile) setFlag(key, value *yaml.Node, name string) error {
 	}
 	switch {
 	case fl == nil || name == "version" || name == "config-file":
-		return f.unknown(key, value)
+		return f.unknown(key, value, name)
 	}
 	source := fmt.Sprintf("%s (%s:%d)", key.Value, f.name, key.Line)
 	if _, ignored := fl.Value.(*ignored); ignored {
-		if !f.given(name) && !isNull(value) {
+		if !f.given(name) && !isEmpty(value) {
 			f.from[name] = source
 		}
 		return nil
@@ -209,9 +221,9 @@ func (f *configFile) setText(fl *flag.Flag, key *yaml.Node, text string) error {
 }
 
 // unknown is about a key that is no setting. One that only holds what other places refer to is fine.
-func (f *configFile) unknown(key, value *yaml.Node) error {
+func (f *configFile) unknown(key, value *yaml.Node, name string) error {
 	switch {
-	case isForeign(key.Value):
+	case isForeign(key.Value), isForeign(name), name == "grpc-additional-server-options":
 		f.warn(noMeaning, fmt.Sprintf("%s (%s:%d)", key.Value, f.name, key.Line))
 	case strings.HasPrefix(key.Value, "x-") || hasAnchor(value):
 		f.info("%s:%d: %s is no setting, and counts only where the file refers to it", f.name, key.Line, key.Value)

@@ -212,3 +212,12 @@ func FuzzConfigFile(f *testing.F) {
 		}
 	})
 }
+
+// TestFencedFile: a file that was copied from Markdown with its fences is read, and its lines keep their numbers.
+func TestFencedFile(t *testing.T) {
+	if c := must(t, nil, "--config-file", writeFile(t, "```yaml\r\nname: one\r\n```\r\n")); c.Name != "one" {
+		t.Error(c.Name)
+	}
+	_, err := parse([]string{"--config-file", writeFile(t, "```\nnone: 1\n```")}, nil)
+	ended(t, err, 1, `:2: "none" is no setting`)
+}

@@ -106,6 +106,7 @@ func newFlags() *flags {
 	})
 	f.ignoredGroup("Of etcd 0.4, accepted and ignored", goneFlags, nil)
 	f.ignoredGroup("Of etcd 3.x, accepted and ignored", foreignSwitches, foreignFlags)
+	f.ignoredGroup("Of etcd 3.6's discovery, ignored; a new member does not start alone with them", discoverySwitches, discoveryValues)
 	return f
 }
 
@@ -113,7 +114,7 @@ func (f *flags) group(title string, define func(*flag.FlagSet)) {
 	set := flag.NewFlagSet(title, flag.ContinueOnError)
 	define(set)
 	set.VisitAll(func(fl *flag.Flag) {
-		f.all.Var(&setting{Value: fl.Value, name: fl.Name, flags: f}, fl.Name, fl.Usage)
+		f.all.Var(&setting{Value: fl.Value, name: fl.Name, counts: counts(fl), flags: f}, fl.Name, fl.Usage)
 	})
 	f.groups = append(f.groups, group{title: title, set: set})
 }
@@ -210,7 +211,11 @@ func (f *flags) parse(args, environ []string) error {
 	args = f.oneWord(args)
 	f.acceptFuture(args)
 	err := f.all.Parse(args)
-	f.all.Visit(func(fl *flag.Flag) { f.from[fl.Name] = "--" + fl.Name })
+	f.all.Visit(func(fl *flag.Flag) {
+		if !isBlank(fl.Value) {
+			f.from[fl.Name] = "--" + fl.Name
+		}
+	})
 	switch {
 	case errors.Is(err, flag.ErrHelp):
 		return &ExitError{Code: 0, Usage: true, Stdout: f.help()}
@@ -256,6 +261,9 @@ func (f *flags) explain(err error) string {
 // strayWord refuses a word that is neither a flag nor the value of one.
 func (f *flags) strayWord(word string) error {
 	hint := f.didYouMean(word, flagSpelling)
+	if instead, missing := missingCommands[word]; missing {
+		hint = ". " + instead
+	}
 	if on := switchText(word); on == "true" || on == "false" {
 		hint = "; a switch has its value behind =, as in --debug=" + on
 	}

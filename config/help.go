@@ -11,7 +11,8 @@ func (f *flags) help() string {
 	var b strings.Builder
 	b.WriteString("Each flag --my-flag can also be given as PANDO_MY_FLAG or, after that, ETCD_MY_FLAG in the environment,\n" +
 		"or, after those, as my-flag in the YAML file that --config-file names. A time is a number of milliseconds\n" +
-		"or has a unit, as 250ms or 1.5s. Lists are separated by commas.\n")
+		"or has a unit, as 250ms, 1.5s or 7d; a negative one is never. A size may have a unit, as 8G for 8 GiB.\n" +
+		"Lists are separated by commas.\n")
 	for _, g := range f.groups {
 		fmt.Fprintf(&b, "\n%s:\n", g.title)
 		if g.terse {

@@ -13,17 +13,26 @@ import (
 
 // setting is a flag as the command line, the environment and the configuration file see it. All
 // three set it with the text that they find. It understands what people write: quotes that only a
-// shell would remove, and the numbers of YAML.
+// shell would remove, the numbers of YAML, and units.
 type setting struct {
 	flag.Value // as it was defined
 	name       string
+	counts     string // what its help calls the value, such as "bytes"
 	flags      *flags
+	taken      bool // it was given a value
 }
 
 // Set implements flag.Value.
 func (s *setting) Set(text string) error {
 	before := s.String()
 	err := s.set(text)
+	if err != nil && bare(text) == "" { // as a template leaves it: not given
+		s.flags.forget(s.name)
+		s.flags.warn("--%s is empty, and counts as not given", s.name)
+		_ = s.Value.Set(before) // only numbers and switches lose their value to an error
+		return nil
+	}
+	s.taken = true
 	if err != nil && s.flags.tolerated(s.name) {
 		return s.Value.Set(before)
 	}
@@ -33,6 +42,10 @@ func (s *setting) Set(text string) error {
 func (s *setting) set(text string) error {
 	text = s.flags.bareValue(s.name, text, false)
 	if err := s.flags.checkExpanded(s.name, text); err != nil {
+		return err
+	}
+	text, err := s.plain(text)
+	if err != nil {
 		return err
 	}
 	if c, ok := s.Value.(*choice); ok {

@@ -53,8 +53,8 @@ const (
 	largeRequest   = 10 << 20
 	defaultRequest = 1536 << 10
 	defaultTxnOps  = 128
-	// minProgress is etcd's.
-	minProgress = 100 * time.Millisecond
+	// minProgress and defaultProgress, which 0 stands for, are etcd's.
+	minProgress, defaultProgress = 100 * time.Millisecond, 10 * time.Minute
 	// defaultBcrypt, minBcrypt and maxBcrypt are package bcrypt's.
 	defaultBcrypt, minBcrypt, maxBcrypt = 10, 4, 31
 )
@@ -101,7 +101,7 @@ func (f *flags) v3Config() (V3, error) {
 	if !f.given("watch-progress-notify-interval") {
 		c.ProgressInterval = v.oldProgress.duration()
 	}
-	c.ProgressInterval = max(c.ProgressInterval, minProgress)
+	c.ProgressInterval = max(cmp.Or(c.ProgressInterval, defaultProgress), minProgress)
 	f.keep(&c)
 	if c.BcryptCost < minBcrypt || c.BcryptCost > maxBcrypt {
 		c.BcryptCost = defaultBcrypt

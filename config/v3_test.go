@@ -47,7 +47,7 @@ func TestHistory(t *testing.T) {
 			t.Errorf("%s: %v and %d revisions", c.args, got.KeepTime, got.KeepRevisions)
 		}
 	}
-	for _, text := range []string{"-1", "-1h", "1.5", "soon", ""} {
+	for _, text := range []string{"1.5", "soon", "-soon"} {
 		_, err := parse([]string{retention + text}, nil)
 		ended(t, err, 2, "auto-compaction-retention", "1h or 30m")
 	}

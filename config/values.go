@@ -84,6 +84,9 @@ func (l *urlList) read(scheme string) []string {
 func readURLs(texts []string, at urls.Place) ([]string, error) {
 	all, err := at.ParseList(texts)
 	if wrong := new(urls.Error); errors.As(err, &wrong) && wrong.Right != "" {
+		if strings.Contains(err.Error(), "https: unix") {
+			err = fmt.Errorf("%w (unix sockets are only for --listen-client-urls)", err)
+		}
 		return nil, fmt.Errorf("%w; write %s", err, wrong.Right)
 	}
 	return all, err

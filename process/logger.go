@@ -76,7 +76,11 @@ type levelled struct {
 	levels *logLevels
 }
 
-func (c *levelled) Enabled(level zapcore.Level) bool { return level >= c.levels.now.Load().lowest }
+// Enabled leaves warnings and above to Check. Otherwise zap.IncreaseLevel would complain on standard
+// error that such a level is no increase.
+func (c *levelled) Enabled(level zapcore.Level) bool {
+	return level >= min(c.levels.now.Load().lowest, zapcore.WarnLevel)
+}
 
 func (c *levelled) With(fields []zapcore.Field) zapcore.Core {
 	return &levelled{c.Core.With(fields), c.levels}

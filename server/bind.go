@@ -96,7 +96,7 @@ func distinct(addrs []config.Listen, log *zap.Logger) ([]socketAddr, error) {
 		case by < 0:
 			kept = append(kept, s)
 		case s.Secure() != all[by].Secure():
-			return nil, fmt.Errorf("cannot listen on both %s and %s: they are one port, which speaks either http or https", s.URL, all[by].URL)
+			return nil, fmt.Errorf("cannot listen on both %s and %s: they are one port, which speaks either http or https; give each its own port", s.URL, all[by].URL)
 		case s.OnlyRPC != all[by].OnlyRPC:
 			return nil, fmt.Errorf("cannot listen on both %s and %s: --listen-client-http-urls needs ports of its own", s.URL, all[by].URL)
 		default:

@@ -109,7 +109,7 @@ func (s *proxyServer) Close() error {
 
 // firstPeers are the peer URLs that a proxy without a file begins with.
 func firstPeers(ctx context.Context, cfg *config.Config, log *zap.Logger) ([]string, error) {
-	members, err := cfg.InitialCluster, error(nil)
+	members, err := cfg.InitialCluster, cfg.CheckDiscovery()
 	switch d := cfg.Discovery; {
 	case d.URL != "":
 		members, err = tokenOf(cfg, log).Members(ctx)
