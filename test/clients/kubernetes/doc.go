@@ -1,0 +1,8 @@
+// Package kubernetes runs a real control plane on Pando. kubeadm writes the certificates and the
+// static pods, with the patch of docs/kubernetes.md, and adds and removes members. The test takes
+// the kubelet's part: it starts what the pods say and asks their probes.
+//
+// The nodes are directories that kubeadm takes as its root, and addresses on the loopback interface
+// of a network namespace. kubeadm and kube-apiserver come from PATH, or from where
+// test/harness/install/kubernetes.sh has put them.
+package kubernetes
