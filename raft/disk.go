@@ -131,6 +131,9 @@ func (d *disk) append(w diskWork) error {
 		if m.Term != nil {
 			b.State = &wal.HardState{Term: m.GetTerm(), Vote: m.GetVote(), Commit: m.GetCommit()}
 		}
+		for _, e := range m.GetEntries() {
+			d.n.hooks.WillLog(e)
+		}
 		b.Entries = appendEntries(b.Entries, m.GetEntries())
 	}
 	defer func() {

@@ -16,6 +16,8 @@ type Hooks interface {
 	// Standby reports whether a learner waits for Conditional.Promote, as of what was published. Any
 	// goroutine may call it.
 	Standby(learner uint64) bool
+	// WillLog is called before an entry is written to the log, by whoever writes it.
+	WillLog(e *raftpb.Entry)
 }
 
 // noHooks stands in for a StateMachine that has none.
@@ -25,6 +27,7 @@ func (noHooks) JoinBySnapshot() bool                         { return false }
 func (noHooks) SnapshotWanted() bool                         { return false }
 func (noHooks) MembersAre(uint64, uint64, *raftpb.ConfState) {}
 func (noHooks) Standby(uint64) bool                          { return false }
+func (noHooks) WillLog(*raftpb.Entry)                        {}
 
 func hooksOf(sm StateMachine) Hooks {
 	if h, ok := sm.(Hooks); ok {

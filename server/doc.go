@@ -20,7 +20,7 @@
 //	observe.go           metrics and statistics; overview.go has those of the page
 //	v3*.go               etcd's v3 API (package v3), and the adapter through which it uses the member
 //	shares.go            how a directory begins to be shared; shareroom.go has the room that shares take
-//	lastsnapshot.go      the snapshot at a stop, which etcd needs after shared writes
+//	lastsnapshot.go      after shared writes: etcd is locked out until the snapshot at a stop
 //	backup.go            a backup on its way to a client
 //	restored.go          makes a member of a restored backup
 //	leaderwatch.go       who leads, and when that changes

@@ -47,6 +47,7 @@ type server struct {
 	first   bool // the data directory was empty
 	peers   *peers
 	equal   *equal.Checker
+	lockout *etcdLockout
 	budget  *budget.Budget
 	metrics *metrics.Metrics
 	syncs   syncTimes
@@ -109,9 +110,10 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	s.peers.metrics, s.peers.heartbeat = s.metrics, cfg.Heartbeat
 	s.peers.equal = s.equal
 	s.peers.certs, s.peers.transportLog = certs.peers, s.logs.Named(logTransport)
+	s.lockout = &etcdLockout{snapDir: cfg.SnapDir, log: s.log}
 	s.machine = machine.New(machine.Options{
 		Store: s.store, Database: filepath.Join(cfg.SnapDir, "db"), V3: s.v3Options(),
-		Logger: s.log, Published: s.peers.updateConnections, Checkpoint: s.equal.Checkpoint,
+		Logger: s.log, Published: s.peers.updateConnections, Checkpoint: s.equal.Checkpoint, Lockout: s.lockout,
 	})
 	s.peers.database = s.machine.Database()
 	if err := s.startNode(); err != nil {
@@ -256,9 +258,10 @@ func (s *server) Close() error {
 	s.shareWork.Wait()
 	s.transport.Stop()
 	shutdown(ctx, s.membersPort)
-	s.writeLastSnapshot()
+	covered := s.writeLastSnapshot()
 	s.machine.Database().Stop()
 	err := errors.Join(s.node.Close(), s.machine.Database().Close())
+	s.settleLockout(covered)
 	s.front.Wait()
 	s.wg.Wait()
 	if err = s.why(err); err == nil {

@@ -1,6 +1,7 @@
 package share
 
 import (
+	"path"
 	"slices"
 
 	"pando/store"
@@ -40,4 +41,15 @@ func (st State) Has(key string) bool {
 // Touches reports whether a clean v2 path is a shared directory, or lies in one or above one.
 func (st State) Touches(path string) bool {
 	return slices.ContainsFunc(st.dirs, func(dir string) bool { return overlap(dir, path) })
+}
+
+// MayChange reports whether a v2 command names a path that Touches.
+func (st State) MayChange(c *store.Command) bool {
+	key, ok := keyOf(path.Clean(c.Path))
+	return ok && st.Touches(key)
+}
+
+// Meets reports whether a v3 write is about a shared key.
+func (st State) Meets(w Write) bool {
+	return slices.ContainsFunc(st.dirs, func(dir string) bool { return w.meets(dir+"/", dir+"0") })
 }

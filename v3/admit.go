@@ -41,6 +41,21 @@ func (d *Database) admitShared(r *pb.InternalRaftRequest, shares share.State, kv
 	return status.Error(codes.FailedPrecondition, "etcdserver: "+refused.Text)
 }
 
+// MayWriteShared reports whether an entry can change a key that the published state shares. Any
+// goroutine may call it.
+func (d *Database) MayWriteShared(data []byte) bool {
+	r, err := Decode(data)
+	if err != nil || r.LeaseRevoke != nil {
+		return true
+	}
+	shares := d.sharing.Published()
+	return anyOp(asTxn(r), func(op *pb.RequestOp) bool {
+		deletion := op.GetRequestDeleteRange()
+		return shares.Has(string(op.GetRequestPut().GetKey())) ||
+			shares.Meets(share.Write{Key: string(deletion.GetKey()), End: string(deletion.GetRangeEnd())})
+	})
+}
+
 // admitEarly is admitShared before the proposal, for the transactions that Pando 1.0 judges
 // wrongly. While it is in the cluster, all members have to apply them as it does.
 func (s *Server) admitEarly(ctx context.Context, r *pb.InternalRaftRequest) error {

@@ -35,6 +35,7 @@
 //	shares.go    writes in directories that both APIs have
 //	members.go   membership changes, and what members publish
 //	etcd3.go     entries whose result depends on the program that wrote them
+//	wayback.go   entries that etcd must not replay
 //	image.go     snapshots and backups
 //	renumbered.go  logs that `etcdctl backup` has rewritten
 //	check.go     reading a log without applying it

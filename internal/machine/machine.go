@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"errors"
 	"sync/atomic"
 
@@ -24,6 +25,8 @@ type Options struct {
 	// Checkpoint is called with both halves at each store.Checkpoint that is not replayed. It may
 	// be nil.
 	Checkpoint func(*store.View, *v3.Database)
+	// Lockout may be nil.
+	Lockout Lockout
 }
 
 // Machine implements raft.StateMachine and raft.Hooks, which say how its methods are called.
@@ -34,6 +37,7 @@ type Machine struct {
 	log       *zap.Logger
 	published func()
 	check     func(*store.View, *v3.Database)
+	lockout   Lockout
 	skipped   skipped
 
 	lastUnportable atomic.Uint64 // see LastUnportable
@@ -41,14 +45,15 @@ type Machine struct {
 	joinBySnapshot atomic.Bool // a new member would not replay the log as this one did
 
 	// Owned by whoever applies.
-	lastAtStart    uint64            // the end of the log when the process began
-	fromStart      bool              // the member began empty and has applied every entry since the first
-	oldRulesUntil  uint64            // see Preview; 0 once that index is reached
-	snapshotWanted bool              // see SnapshotWanted
-	adopted        bool              // no snapshot says yet that the database belongs to the state
-	conf           *raftpb.ConfState // see MembersAre
-	members        *store.Node       // the records that levels was read from
-	levels         raft.Levels
+	lastAtStart      uint64            // the end of the log when the process began
+	fromStart        bool              // the member began empty and has applied every entry since the first
+	oldRulesUntil    uint64            // see Preview; 0 once that index is reached
+	snapshotWanted   bool              // see SnapshotWanted
+	adopted          bool              // no snapshot says yet that the database belongs to the state
+	updatedDirectory bool              // some entry since the start has; see noteUnportable
+	conf             *raftpb.ConfState // see MembersAre
+	members          *store.Node       // the records that levels was read from
+	levels           raft.Levels
 }
 
 var (
@@ -63,6 +68,7 @@ func New(o Options) *Machine {
 	return &Machine{
 		store: o.Store, share: sharing, v3: v3.New(o.Database, sharing, o.V3),
 		log: o.Logger, published: o.Published, check: o.Checkpoint,
+		lockout: cmp.Or[Lockout](o.Lockout, noLockout{}),
 	}
 }
 
@@ -93,9 +99,7 @@ func (m *Machine) apply(index, term uint64, data []byte, wanted bool) (id uint64
 	if index >= m.oldRulesUntil {
 		m.oldRulesUntil = 0
 	}
-	if m.unportable(&e) {
-		m.lastUnportable.Store(index)
-	}
+	m.noteUnportable(index, &e)
 	id = e.Command.ID
 	switch e.Kind {
 	case V2:
@@ -152,20 +156,6 @@ func (m *Machine) applyV3(index, term uint64, name string, data []byte, wanted b
 	}
 	return m.v3.Apply(index, term, data, wanted)
 }
-
-// unportable reports whether etcd 3 can go on only from a snapshot that covers the entry. It knows
-// no shares. 3.5 also refuses the update of a directory, and serves no v3 if the first cluster
-// version that it reads is 2.3.
-func (m *Machine) unportable(e *Entry) bool {
-	if e.Kind == OpenV3 || e.Kind == Sharing || m.share.Active() {
-		return true
-	}
-	return (e.Command.Path == "/0/version" || m.store.UpdatesDirectory(&e.Command)) && m.v3.IsOpen()
-}
-
-// LastUnportable is the index of the last entry that etcd 3 must not replay; 0 if there was none
-// since the start. Any goroutine may call it.
-func (m *Machine) LastUnportable() uint64 { return m.lastUnportable.Load() }
 
 // Light reports whether data writes one key.
 func (m *Machine) Light(data []byte) bool { return store.Light(data) && !m.share.Any() }

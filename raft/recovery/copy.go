@@ -25,6 +25,7 @@ func Copy(cfg Config, to string, md wal.Metadata) error {
 	}
 	defer cfg.FS.RemoveAll(Staging(to))
 	building := layoutIn(filepath.Join(Staging(to), "member"))
+	lockedOut := etcdLockedOut(cfg.FS, layoutOf(cfg).snap) // a server may stop during the copy
 	err := readBeside(cfg, func(src *etcd3) error {
 		src.replay.Metadata = md
 		if err := src.build(cfg, layoutOf(cfg), building); err != nil {
@@ -32,6 +33,9 @@ func Copy(cfg Config, to string, md wal.Metadata) error {
 		}
 		return src.try() // last, because it changes the database in cfg.Scratch
 	})
+	if err == nil && (lockedOut || etcdLockedOut(cfg.FS, layoutOf(cfg).snap)) {
+		err = LockOutEtcd(cfg.FS, building.snap)
+	}
 	if err != nil {
 		return err
 	}

@@ -22,6 +22,7 @@
 //	stray.go     data in places where a member does not look for it
 //	datadir.go   where things are, and the layout of etcd 2.0
 //	restore.go   the newest snapshot and the log behind it, read at the same time if both are whole
+//	lockout.go   what keeps etcd 3 from starting on a log that it would replay wrongly
 //	force.go     --force-new-cluster
 //	etcdctl.go   copies by etcdctl, whose database is ahead of their log
 //	copy.go      reading and copying a directory that a server may be using; livedatabase.go copies

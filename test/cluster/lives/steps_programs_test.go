@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -30,17 +31,46 @@ func (l *life) takeOverWithOneBehind() {
 	l.avoid(nil)
 }
 
-// backToEtcd replaces all Pandos by etcds, which ends a share. As docs/migration.md demands, every
-// member has applied the last shared write by then. The other writers go on.
+// backToEtcd replaces all Pandos by etcds, which ends a share. It waits for no member that lags, and
+// may use kill -9. etcd has to refuse a directory then, or to serve all of it. After a refusal the
+// life does what docs/migration.md says.
 func (l *life) backToEtcd() {
-	if d := l.model.dirs[dirBoth]; d.shared {
+	d := l.model.dirs[dirBoth]
+	if d.shared { // the model could not tell whether a write under way was still shared
+		l.stopWriters()
+		l.startWriters(dirV2, dirV3)
+	}
+	if l.coin() {
+		l.note("after kill -9")
+		l.kill(l.members...)
+	}
+	l.stop(l.members...)
+	if slices.ContainsFunc(l.members, l.etcdRefuses) {
+		l.start(l.members...)
 		l.stopWriters()
 		l.check()
 		l.startWriters(dirV2, dirV3)
-		d.shared = false
+	}
+	if d.shared {
+		d.shared = false // no writer reads it now
 	}
 	l.stopAll(etcd)
 	l.start(l.members...)
+}
+
+// etcdRefuses tries etcd on a stopped member that Pando has marked as not fit for it.
+func (l *life) etcdRefuses(m *member) bool {
+	if _, err := os.Stat(filepath.Join(m.Dir, "member", "snap", ".touch")); err != nil {
+		return false
+	}
+	l.note("etcd is locked out of %s", m.Name)
+	m.Become(l.binary(etcd))
+	m.Launch()
+	m.AwaitLog(".touch: is a directory")
+	if m.Wait(server.Patience) == nil {
+		l.t.Fatalf("etcd has not refused %s", m.Name)
+	}
+	return true
 }
 
 // stopAll stops the members and changes their program.

@@ -11,7 +11,7 @@ import (
 )
 
 // TestBothAPIs: a directory with keys of both APIs goes from etcd to Pando and back, twice. Each of them ends by a kill or in peace,
-// with snapshots of its own or without.
+// with snapshots of its own or without. After a kill, Pando has to stop cleanly before etcd starts.
 func TestBothAPIs(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(*testing.T, *server.Server){
@@ -30,6 +30,10 @@ func TestBothAPIs(t *testing.T) {
 					content.FillV3(t, s.Endpoint, r, 50)
 					before, beforeV3 := content.Read(t, s.Endpoint, last), content.ReadV3(t, s.Endpoint, 1)
 					end(t, s)
+					if name == "kill" && next.Binary == etcd { // Fill has changed the TTL of a directory
+						refusedByEtcd(t, s.Dir)
+						stop(t, server.Start(t, pandos))
+					}
 					s = found(t, next, before)
 					if d := beforeV3.Differs(content.ReadV3(t, s.Endpoint, 1)); d != "" {
 						t.Fatalf("%s found of the v3 API\n%s", next.Binary, d)

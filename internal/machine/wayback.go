@@ -1,0 +1,81 @@
+package machine
+
+import (
+	"path"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"pando/store"
+)
+
+// etcd 3 replays some entries with another result, and says nothing. It knows no shares, and 3.5
+// refuses the update of a directory. Its v2 index then falls behind, and every later write with a
+// prevIndex fails, in any directory. So etcd is locked out before such an entry reaches the log,
+// until a snapshot at a clean stop covers it.
+
+// Lockout keeps etcd from starting on the data directory. Any goroutine may call its methods.
+type Lockout interface {
+	// Begin returns when etcd is locked out. Further calls cost nothing.
+	Begin()
+	// Holds reports whether Begin has succeeded.
+	Holds() bool
+}
+
+// noLockout is for tools, which write no log.
+type noLockout struct{}
+
+func (noLockout) Begin()      {}
+func (noLockout) Holds() bool { return true }
+
+// noteUnportable comes before an entry is applied. It sees the entry's real effect, and also the
+// entries that an earlier release has logged.
+func (m *Machine) noteUnportable(index uint64, e *Entry) {
+	updates := m.store.UpdatesDirectory(&e.Command)
+	m.updatedDirectory = m.updatedDirectory || updates
+	opens := e.Kind == OpenV3
+	// Without a database nothing is done: etcd 3.4 could not start from a snapshot at all.
+	if e.Kind == Sharing || m.share.Active() || updates && m.v3.IsOpen() || opens && m.updatedDirectory {
+		m.lockout.Begin()
+		m.lastUnportable.Store(index)
+	}
+	// etcd 3.5 serves no v3 if the first cluster version that it reads is 2.3. That loses nothing.
+	if opens || e.Command.Path == "/0/version" && m.v3.IsOpen() {
+		m.lastUnportable.Store(index)
+	}
+}
+
+// LastUnportable is the index of the last applied entry that etcd 3 must not replay; 0 if there was
+// none since the start. Any goroutine may call it.
+func (m *Machine) LastUnportable() uint64 { return m.lastUnportable.Load() }
+
+// WillLog implements raft.Hooks. Other members may apply an entry that this one has only logged.
+func (m *Machine) WillLog(e *raftpb.Entry) {
+	if !m.lockout.Holds() && m.MayBeUnportable(e) {
+		m.lockout.Begin()
+	}
+}
+
+// MayBeUnportable judges an entry that is not applied yet, by the published state. Any goroutine
+// may call it.
+func (m *Machine) MayBeUnportable(logged *raftpb.Entry) bool {
+	c, err := store.UnmarshalShared(logged.GetData())
+	switch {
+	case logged.GetType() != raftpb.EntryNormal:
+		return false
+	case err != nil:
+		return m.share.Any() && m.v3.MayWriteShared(logged.GetData())
+	case c.Method == store.MethodPando, c.Method == store.MethodShareStep:
+		return true
+	case c.Method == store.MethodSync:
+		return c.Time != 0 && m.share.Any() // shared keys may expire
+	}
+	return m.v3.IsOpen() && m.mayUpdateDirectory(&c) || m.share.Any() && m.share.Published().MayChange(&c)
+}
+
+func (m *Machine) mayUpdateDirectory(c *store.Command) bool {
+	if c.Method != store.MethodPut || c.PrevExist == nil || !*c.PrevExist || c.Val != "" {
+		return false
+	}
+	n, missing := m.store.View().Lookup(path.Clean(c.Path))
+	return c.Dir || missing == nil && n.Dir()
+}
