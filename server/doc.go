@@ -10,6 +10,7 @@
 //	bootstrap.go join.go how a member without data begins, alone or by what others say
 //	housekeeping.go      what a member writes by itself, and the clock that keys expire by
 //	equal.go             comparing this member with the others, and its quarantine
+//	missingkeys.go       a member without etcd's database asks whether the others have it
 //	access.go            the guard, and the restrictions that a takeover inherits from etcd 3
 //	admission.go         proposing a request only under the rules that admitted it
 //	budget.go            what the clients of both APIs may hold together

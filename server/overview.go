@@ -39,6 +39,7 @@ type memberStatus struct {
 	V3Quota  int64   `json:"v3Quota"` // 0: there is none
 	// Quarantined: it serves no keys, because its data differs.
 	Quarantined bool `json:"quarantined"`
+	HasV3       bool `json:"hasV3"` // it has a database for v3 keys
 	// Appends are, on the leader, the seconds that each follower took to acknowledge the last few appends, by ID. Those that got
 	// none lately are left out.
 	Appends map[string]float64 `json:"appends,omitempty"`
@@ -138,6 +139,7 @@ func (s *server) status() memberStatus {
 		Version: config.Version, Applied: st.Applied, Sync: s.syncs.mean().Seconds(),
 		DiskFree: diskFree(s.cfg.DataDir, s.cfg.WALDir), DiskFull: st.DiskFull,
 	}
+	now.HasV3 = s.machine.Database().IsOpen()
 	now.V3Full = s.v3.server != nil && s.v3.server.OutOfSpace()
 	usage := s.machine.Database().Usage()
 	now.V3Bytes, now.V3Quota, now.Quarantined = usage.Bytes, usage.Quota, s.equal.Refusal() != nil

@@ -35,8 +35,9 @@ type peers struct {
 	node         *raft.Node
 	certs        *tlsconfig.Source // for https peer URLs; set before start, as is the transport's logger
 	transportLog *zap.Logger
-	equal        *equal.Checker // has a say in snapshots
-	database     *v3.Database   // and this in proposals
+	equal        *equal.Checker
+	database     *v3.Database
+	maySend      func(to uint64) error // a snapshot
 
 	transport atomic.Pointer[transport.Transport]
 
@@ -162,7 +163,7 @@ func (p *peers) SendSnapshot(ctx context.Context, to uint64, m *raftpb.Message, 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(p.equal.Serving(), cancel)() // a quarantine ends what is under way
-	if err := p.equal.MaySendSnapshot(to); err != nil {
+	if err := p.maySend(to); err != nil {
 		return err
 	}
 	if p.store.View().V3 {

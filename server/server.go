@@ -51,6 +51,8 @@ type server struct {
 	budget  *budget.Budget
 	metrics *metrics.Metrics
 	syncs   syncTimes
+
+	keySurvey keySurvey
 	// transport is the way to the other members; peers decides who they are.
 	transport *transport.Transport
 
@@ -108,7 +110,7 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	s.peers = newPeers(s.store, s.log)
 	s.equal = s.newChecker()
 	s.peers.metrics, s.peers.heartbeat = s.metrics, cfg.Heartbeat
-	s.peers.equal = s.equal
+	s.peers.equal, s.peers.maySend = s.equal, s.maySendSnapshot
 	s.peers.certs, s.peers.transportLog = certs.peers, s.logs.Named(logTransport)
 	s.lockout = &etcdLockout{snapDir: cfg.SnapDir, log: s.log}
 	s.machine = machine.New(machine.Options{

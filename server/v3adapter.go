@@ -90,6 +90,9 @@ func (s v3Adapter) AwaitV3(ctx context.Context) error {
 		return status.Errorf(codes.FailedPrecondition, "etcdserver: not capable: %s has keys of etcd 3, which were left behind when this directory was taken over. "+
 			"To begin without them, move the file away", file)
 	}
+	if err := s.mayServeEmptyV3(ctx); err != nil {
+		return status.Error(codes.Unavailable, "etcdserver: "+err.Error())
+	}
 	return nil
 }
 

@@ -3,7 +3,10 @@
 package equal
 
 import (
+	"bytes"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -131,4 +134,35 @@ func TestNoFalseAlarmAfterEtcd(t *testing.T) {
 	late.Become(cluster.Binary{})
 	late.Start(often)
 	agree(t, c.Members()...)
+}
+
+// TestDatabaseMovedAway: with the comparisons off, a member whose database was moved away at the
+// takeover serves v3 only if the others have given theirs up, too.
+func TestDatabaseMovedAway(t *testing.T) {
+	t.Parallel()
+	for moved, want := range map[int]string{1: "has them", 2: `"header"`} {
+		c, all := withKeys(t, cluster.Options{Size: 2, Binary: etcd(t)})
+		for i, m := range all {
+			m.Stop()
+			m.Become(cluster.Binary{})
+			if i < moved {
+				must(t)(nil, os.Remove(filepath.Join(m.Dir, "member", "snap", "db")))
+			}
+		}
+		reads := func(text string) {
+			server.Until(t, "a v3 read says "+text, func() bool {
+				r, err := all[0].Request(cluster.Patience, "POST", "/v3/kv/range", `{"key":"aw==","serializable":true}`)
+				if err == nil && r.Status == 200 && text != `"header"` {
+					t.Fatalf("the member has served %s", r.Body)
+				}
+				return err == nil && bytes.Contains(r.Body, []byte(text))
+			})
+		}
+		all[0].Launch(unchecked, never)
+		reads("too few members answer")
+		all[1].Launch(unchecked, never)
+		reads(want)
+		c.AwaitLeader()
+		answers(t, all[0], "/v2/keys/k", 200, good)
+	}
 }
