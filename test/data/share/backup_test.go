@@ -1,0 +1,68 @@
+//go:build long
+
+package share
+
+import (
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"testing"
+
+	"pando/test/harness/cluster"
+	"pando/test/harness/keys"
+	"pando/test/harness/server"
+	"pando/test/harness/server/content"
+)
+
+func pando(t *testing.T, args ...string) {
+	t.Helper()
+	if out, err := exec.Command(server.Build(t), args...).CombinedOutput(); err != nil {
+		t.Fatalf("pando %s: %v: %s", args, err, out)
+	}
+}
+
+// TestBackupDuringSteps: backups that are taken while a large share is copied lead to the complete
+// share, whether they come from the server or from its directory.
+func TestBackupDuringSteps(t *testing.T) {
+	c := cluster.Start(t, cluster.Options{Size: 2, Binary: cluster.Chosen(t)})
+	leader := c.AwaitLeader()
+	fill(t, content.Connect(t, leader.Endpoint), many)
+	web := http.Client{Timeout: server.Patience}
+	copied, err := web.Get(leader.Endpoint + keys.Path("/s/0/0", "wait", "true"))
+	must(t, err)
+	defer copied.Body.Close()
+	var asking sync.WaitGroup
+	t.Cleanup(asking.Wait)
+	v2 := v2Client(t, leader.Endpoint)
+	asking.Go(func() { _ = v2.Share(t.Context(), "/s", "") }) // it gets no answer
+	_, err = io.ReadAll(copied.Body)
+	must(t, err)
+	snapshot, err := web.Get(leader.Endpoint + "/v2/snapshot") // its state is taken before it answers
+	must(t, err)
+	defer snapshot.Body.Close()
+	c.Without(leader)[0].Kill() // the steps stand still
+	dirs := server.Do(t, leader.Endpoint, http.MethodGet, keys.Path("/s")).Node.Nodes
+	t.Logf("%d of %d directories were copied", len(dirs), many/100)
+	data, err := io.ReadAll(snapshot.Body)
+	must(t, err)
+	file := filepath.Join(t.TempDir(), "backup.snap")
+	must(t, os.WriteFile(file, data, 0o600))
+
+	restored := cluster.New(t, cluster.Options{Size: 2, Binary: cluster.Chosen(t)})
+	for _, m := range restored.Members() {
+		pando(t, "restore", file, "--data-dir", m.Dir, "--name", m.Name, "--initial-cluster", restored.InitialCluster())
+		m.Launch()
+	}
+	restored.AwaitReady(restored.Members()...)
+	writeBoth(t, restored.AwaitLeader().Endpoint, "restored")
+	awaitEqual(t, restored, many+4)
+
+	forced := cluster.New(t, cluster.Options{Size: 1, Binary: cluster.Chosen(t)})
+	m := forced.Members()[0]
+	pando(t, "backup", "--data-dir", leader.Dir, "--backup-dir", m.Dir)
+	m.Start("--force-new-cluster")
+	awaitEqual(t, forced, many)
+}
