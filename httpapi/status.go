@@ -2,11 +2,13 @@ package httpapi
 
 import (
 	"cmp"
+	"context"
 	"io"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"pando/etcdversion"
 )
@@ -45,7 +47,7 @@ type Alarms struct {
 	FromEtcd3     bool  // its directory was etcd 3's, so probes expect the body of that
 }
 
-// serveHealth answers at once: docs/spec/cluster.md, section 6. A header says which members are not Pando, if
+// serveHealth answers /health: docs/spec/cluster.md, section 6. A header says which members are not Pando, if
 // that has consequences. As in etcd 3.5, exclude names an alarm that does not count, and with
 // serializable=true a member needs no leader.
 func (h *handler) serveHealth(w http.ResponseWriter, r *http.Request) {
@@ -58,10 +60,8 @@ func (h *handler) serveHealth(w http.ResponseWriter, r *http.Request) {
 	}
 	reason := alarms.worst(query["exclude"])
 	alarmed := reason != ""
-	if !alarmed && query.Get("serializable") != "true" && !h.server.Healthy() {
-		if reason = "RAFT CANNOT WRITE"; h.server.Leader() == 0 {
-			reason = "RAFT NO LEADER"
-		}
+	if !alarmed && query.Get("serializable") != "true" {
+		reason = h.whyNotServing(r.Context())
 	}
 	healthy := strconv.FormatBool(reason == "")
 	body := `{"health": "` + healthy + `"}` // etcd 2.3's, which scripts compare byte for byte
@@ -77,6 +77,25 @@ func (h *handler) serveHealth(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header()["Content-Type"] = typeText
 	_, _ = io.WriteString(w, body)
+}
+
+// healthPatience is how long /health waits for a linearizable read.
+const healthPatience = 3 * time.Second
+
+// whyNotServing is "" if this member takes writes and answers linearizable reads. A member can know
+// its leader and still be cut off from it, or wait for a snapshot that does not come.
+func (h *handler) whyNotServing(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(ctx, healthPatience)
+	defer cancel()
+	switch healthy := h.server.Healthy(); {
+	case !healthy && h.server.Leader() == 0:
+		return "RAFT NO LEADER"
+	case !healthy:
+		return "RAFT CANNOT WRITE"
+	case h.server.ReadBarrier(ctx) != nil:
+		return "RAFT CANNOT READ"
+	}
+	return ""
 }
 
 // worst is the reason for the alarm that makes this member unhealthy, "" if there is none but those

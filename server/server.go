@@ -471,8 +471,13 @@ func (s *server) MemberID() uint64 { return s.node.Status().MemberID }
 func (s *server) Leader() uint64 { return s.node.Status().Leader }
 
 // Healthy reports whether writes can be expected to succeed now: somebody leads,
-// the log can grow, and this member is not quarantined.
+// the log can grow, and this member has begun to serve keys and is not quarantined.
 func (s *server) Healthy() bool {
+	select {
+	case <-s.open:
+	default:
+		return false
+	}
 	st := s.node.Status()
 	return st.Leader != 0 && !st.DiskFull && !st.OutOfTouch && s.equal.Refusal() == nil
 }
