@@ -66,7 +66,7 @@ func (s *session) v2Space(c *client.Client) keyspace.Space {
 func (s *session) v3Space(c *client.Client) (*keyspace.V3, error) {
 	cfg := c.Config()
 	if s.debug {
-		cfg.Trace = func(_, call, about string) { fmt.Fprintln(s.err, "gRPC call:", call, about) }
+		cfg.Trace = func(_, call, about string) { fmt.Fprintln(s.err, "v3 call:", call, about) }
 	}
 	return keyspace.NewV3(cfg, s.warn)
 }

@@ -127,7 +127,7 @@ func (w *writer) transact(ctx context.Context, batch []Write) error {
 	if len(txn.Success) == 0 {
 		return nil
 	}
-	if put := txn.Success[0].GetRequestPut(); len(txn.Success) == 1 && put != nil && txn.Compare == nil {
+	if put := txn.Success[0].GetRequestPut(); sizeOf(batch...) > w.maxBytes && len(batch) == 1 && put != nil && txn.Compare == nil {
 		_, err := w.v.kv.Put(ctx, put, v3conn.Bulk{}) // a value at the limit leaves no room for more
 		return err
 	}

@@ -80,6 +80,9 @@ func (c *Conn) prefer(e *endpoint) {
 func (c *Conn) Close() (err error) {
 	for _, e := range c.list() {
 		err = errors.Join(err, e.conn.Close())
+		if e.gateway != nil {
+			e.gateway.CloseIdleConnections()
+		}
 	}
 	return err
 }

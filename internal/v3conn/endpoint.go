@@ -40,6 +40,8 @@ type endpoint struct {
 	conn  *grpc.ClientConn
 	token atomic.Pointer[string]    // nil: not logged in; "": the cluster asks for no passwords
 	led   atomic.Pointer[time.Time] // when checkLeader last succeeded
+	// gateway, if any, carries the calls in the place of conn.
+	gateway *http.Transport
 }
 
 func newEndpoint(cfg client.Config, address string) (*endpoint, error) {
@@ -82,6 +84,9 @@ func (e *endpoint) sameScheme(other string) bool {
 
 // connect waits until the connection stands or has failed. The next call says why it failed.
 func (e *endpoint) connect(ctx context.Context) error {
+	if e.gateway != nil {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, e.cfg.Timeout)
 	defer cancel()
 	for {
@@ -103,7 +108,7 @@ func (e *endpoint) invoke(ctx context.Context, c *call) error {
 		if err != nil {
 			return err
 		}
-		if !c.repeatable() {
+		if !c.repeatable() && e.gateway == nil {
 			err = e.checkLeader(withToken)
 		}
 		if err == nil {
@@ -175,8 +180,7 @@ func (e *endpoint) send(ctx context.Context, c *call) error {
 	if c.repeatable() && c.needsLeader() {
 		ctx = requireLeader(ctx)
 	}
-	var reached peer.Peer // stays empty unless a stream was opened
-	err := e.conn.Invoke(ctx, c.method, c.request, c.reply, append(slices.Clip(c.options), grpc.Peer(&reached))...)
+	sent, err := e.carry(ctx, c)
 	if err == nil {
 		return nil
 	}
@@ -185,7 +189,17 @@ func (e *endpoint) send(ctx context.Context, c *call) error {
 	} else if err = fromStatus(err); isAnswer(err) {
 		return err
 	}
-	return &failure{url: e.url, cause: err, final: reached.Addr != nil && !c.repeatable() && !declined(err)}
+	return &failure{url: e.url, cause: err, final: sent && !c.repeatable() && !declined(err)}
+}
+
+// carry reports whether the request may have arrived.
+func (e *endpoint) carry(ctx context.Context, c *call) (sent bool, err error) {
+	if e.gateway != nil {
+		return e.post(ctx, c)
+	}
+	var reached peer.Peer // stays empty unless a stream was opened
+	err = e.conn.Invoke(ctx, c.method, c.request, c.reply, append(slices.Clip(c.options), grpc.Peer(&reached))...)
+	return reached.Addr != nil, err
 }
 
 func (e *endpoint) openStream(ctx context.Context, desc *grpc.StreamDesc, method string,

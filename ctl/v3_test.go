@@ -1,0 +1,246 @@
+package ctl_test
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+
+	"pando/test/harness/server"
+)
+
+// try runs the client, and returns what it printed.
+func try(t *testing.T, endpoint, line string) (stdout, stderr string, err error) {
+	cmd := exec.Command(server.Build(t), append([]string{"--endpoints", endpoint, "--timeout", "1m",
+		"--total-timeout", "1m"}, strings.Fields(line)...)...)
+	var out, said bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &out, &said
+	if err = cmd.Run(); err != nil {
+		err = fmt.Errorf("%s: %w: %s", line, err, &said)
+	}
+	return out.String(), said.String(), err
+}
+
+// run runs command lines that have to succeed, and returns what the last one printed.
+func run(t *testing.T, s *server.Server, lines ...string) (stdout string) {
+	t.Helper()
+	for _, line := range lines {
+		var err error
+		if stdout, _, err = try(t, s.Endpoint, line); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return stdout
+}
+
+// lasting is a command that runs beside the test.
+type lasting struct {
+	*exec.Cmd
+	t      *testing.T
+	output string // the name of a file
+}
+
+func launch(t *testing.T, args ...string) *lasting {
+	l := &lasting{exec.Command(server.Build(t), args...), t, filepath.Join(t.TempDir(), "output")}
+	file, err := os.Create(l.output)
+	if err == nil {
+		defer file.Close()
+		l.Stdout, l.Stderr = file, file
+		err = l.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = l.Process.Kill() // or it has ended
+		if err := l.Wait(); t.Failed() {
+			t.Logf("%s: %v\n%s", args, err, l.said())
+		}
+	})
+	return l
+}
+
+func (l *lasting) said() string {
+	text, _ := os.ReadFile(l.output) // what is missing is reported
+	return string(text)
+}
+
+func (l *lasting) await(text string) {
+	l.t.Helper()
+	server.Until(l.t, text, func() bool { return strings.Contains(l.said(), text) })
+}
+
+// miss does something while the command cannot follow it.
+func (l *lasting) miss(meanwhile func()) {
+	l.t.Helper()
+	if err := l.Process.Signal(syscall.SIGSTOP); err != nil {
+		l.t.Fatal(err)
+	}
+	meanwhile()
+	if err := l.Process.Signal(syscall.SIGCONT); err != nil {
+		l.t.Fatal(err)
+	}
+}
+
+// compactAll forgets the whole history.
+func compactAll(t *testing.T, s *server.Server) {
+	t.Helper()
+	revision := regexp.MustCompile(`\nIndex: (\d+)`).FindStringSubmatch(run(t, s, "set --v3 -o extended other x"))[1]
+	if said, err := server.Etcdctl(t, "--endpoints", s.Endpoint, "--command-timeout", "1m", "compaction", revision).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, said)
+	}
+}
+
+// TestV3AfterAGap: a watch and a mirror go on after a restart, and catch up after a compaction.
+func TestV3AfterAGap(t *testing.T) {
+	t.Parallel()
+	s, again := restartable(t)
+	to := server.Start(t, server.Options{})
+	run(t, s, "set --v3 /a/same 0", "set --v3 /a/gone 0", "set --v3 /a/changed 0")
+	watch := launch(t, "watch", "--v3", "-r", "-f", "--after-index", "3", "--timeout", "1m", "--endpoints", s.Endpoint, "/a")
+	mirror := launch(t, "mirror", "--v3", "--prune", "--timeout", "1m", s.Endpoint+"/a", to.Endpoint+"/b")
+	same := func() error { _, _, err := try(t, s.Endpoint, "diff --v3 /a "+to.Endpoint+"/b"); return err }
+	watch.await("[set] /a/changed\n0\n")
+	mirror.await("3 created")
+
+	s.Kill()
+	s = again()
+	run(t, s, "set --v3 /a.old 1", "set --v3 /a resumed")
+	watch.await("[set] /a\nresumed\n")
+	server.Eventually(t, "the mirror resumes", same)
+
+	watch.miss(func() {
+		mirror.miss(func() {
+			s.Kill()
+			s = again()
+			run(t, s, "rm --v3 /a/gone", "set --v3 /a/changed 1")
+			compactAll(t, s)
+		})
+	})
+	watch.await("; reading the keys again\n[set] /a/changed\n1\n[delete] /a/gone\n")
+	mirror.await("the history was compacted")
+	mirror.await("0 created, 1 changed, 1 removed")
+	run(t, s, "rm --v3 -r /a/")
+	watch.await("[delete] /a/same\nPrevNode.Value: 0\n")
+	server.Eventually(t, "the mirror goes on", same)
+	if said := watch.said(); strings.Contains(said, "/a.old") || strings.Count(said, "resumed") != 1 {
+		t.Error("the watch has told a neighbour, or an event twice")
+	}
+	if _, said, _ := try(t, s.Endpoint, "watch --v3 --after-index 2 /a"); !strings.Contains(said, "401: ") {
+		t.Errorf("a single watch in the gap: %s", said)
+	}
+}
+
+// TestV3MirrorLeases: a key has the same lease at the destination, and gets it back if it ends there.
+// Without --prune, too, the copy goes when the lease ends at the source.
+func TestV3MirrorLeases(t *testing.T) {
+	t.Parallel()
+	s, to := server.Start(t, server.Options{}), server.Start(t, server.Options{})
+	etcdctl := func(at *server.Server, args ...string) string {
+		said, _ := server.Etcdctl(t, append(args, "--endpoints", at.Endpoint)...).Output() // what is missing is reported
+		return string(said)
+	}
+	leaseOf := func(at *server.Server) string {
+		said, _, _ := try(t, at.Endpoint, "get --v3 -o extended /a/key")
+		return regexp.MustCompile(`\b[0-9a-f]{16}\b`).FindString(said)
+	}
+	mirror := launch(t, "mirror", "--v3", "--timeout", "1m", s.Endpoint, to.Endpoint)
+	mirror.await("0 created")
+	lease := ""
+	copied := func() bool { // renews the lease, or makes a new one if a busy machine has let it end
+		if !strings.Contains(etcdctl(s, "lease", "keep-alive", "--once", lease), "keepalived") {
+			run(t, s, "set --v3 --ttl 3 /a/key held")
+			lease = leaseOf(s)
+		}
+		return lease != "" && leaseOf(to) == lease
+	}
+	server.Until(t, "the copy has the lease", copied)
+	server.Until(t, "the copy is revoked", func() bool {
+		return copied() && strings.Contains(etcdctl(to, "lease", "revoke", lease), "revoked")
+	})
+	server.Until(t, "the copy is back", copied)
+	etcdctl(s, "lease", "revoke", lease)
+	server.Until(t, "the copy goes", func() bool { return !strings.Contains(run(t, to, "ls --v3"), "/a") })
+}
+
+// TestHints: a command names the other API where that has keys of its own which the caller may read.
+func TestHints(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{Client: server.FreeAddr(t)})
+	hints := func(line, want string) {
+		t.Helper()
+		server.Until(t, line, func() bool { // on a busy machine the command may not wait for the hint
+			_, said, _ := try(t, s.Endpoint, line)
+			return strings.Contains(said, want)
+		})
+	}
+	silent := func(line string) {
+		t.Helper()
+		if _, said, _ := try(t, s.Endpoint, line); strings.Contains(said, "note:") {
+			t.Errorf("%s: %s", line, said)
+		}
+	}
+	run(t, s, "set /both/a 1", "share /both", "set /old/a 1")
+	silent("ls /")
+	silent("get /both/a")
+	if table := run(t, s, "share"); !regexp.MustCompile(`/old +1 +0 `).MatchString(table) {
+		t.Errorf("looking for v3 keys counts as their use:\n%s", table)
+	}
+	run(t, s, "set --v3 /new/a 1")
+	for _, line := range []string{"get /new/a", "ls", "export /new", "du /", "diff / " + s.Endpoint} {
+		hints(line, "only with --v3")
+	}
+	silent("ls /ne")
+	hints("get --v3 /old/a", "without --v3")
+
+	run(t, s, "user add --v3 root:secret", "auth enable --v3")
+	silent("ls /new")
+	silent("-u root:wrong ls /new")
+	hints("-u root:secret ls /new", "only with --v3")
+	hints("-u root:secret get /new/a", "only with --v3")
+}
+
+// TestWatchShowsDirectoryDeletion: the keys of a directory go without events of their own.
+func TestWatchShowsDirectoryDeletion(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	index := server.Put(t, s.Endpoint, "/w/a", "1").Node.ModifiedIndex
+	said := run(t, s, "--no-sync rm -r /w", fmt.Sprint("--no-sync watch -r /w --after-index ", index))
+	if !strings.HasPrefix(said, "[delete] /w\n") {
+		t.Errorf("%q", said)
+	}
+}
+
+// TestExportToV3: it passes a proxy that knows no gRPC, and reaches a server without a gateway.
+func TestExportToV3(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{Client: server.FreeAddr(t)})
+	bare := server.Start(t, server.Options{Args: []string{"--enable-grpc-gateway=false"}})
+	address, err := url.Parse(s.Endpoint)
+	if err != nil {
+		t.Fatal(err)
+	}
+	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+		if r.SetURL(address); r.In.Method != http.MethodPost {
+			t.Errorf("the proxy got %s %s", r.In.Method, r.In.URL)
+		}
+	}})
+	defer proxy.Close()
+	run(t, s, "set --ttl 1h /app/a 1", "export /app --to-etcd3 "+bare.Endpoint,
+		"user add --v3 root:secret", "auth enable --v3",
+		"export /app --to-etcd3 "+strings.Replace(proxy.URL, "//", "//root:secret@", 1)+"/moved")
+	for _, said := range []string{run(t, bare, "get --v3 -o json /app/a"), run(t, s, "-u root:secret get --v3 -o json /moved/a")} {
+		if !regexp.MustCompile(`"value":"1".*"ttl":3\d\d\d,"lease"`).MatchString(said) {
+			t.Error(said)
+		}
+	}
+}
