@@ -37,7 +37,9 @@ func (s *session) exportToV3(ctx context.Context, l *keyspace.Listing, address s
 		return err
 	}
 	defer space.Close()
-	space.PreferGateway(ctx)
+	if err := space.PreferGateway(ctx); err != nil {
+		return err
+	}
 	from := cmp.Or(l.Node.Key, keyspace.Root)
 	to = cmp.Or(to, from)
 	writes, err := keyspace.Collect(keyspace.Map(keyspace.Flatten(l.Sorted), func(n *client.Node) (keyspace.Write, bool) {

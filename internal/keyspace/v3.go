@@ -257,11 +257,11 @@ func (v *V3) deleteBelow(ctx context.Context, dir string) (*client.Response, err
 		return nil, err
 	}
 	txn := &pb.TxnRequest{Success: []*pb.RequestOp{deleteOp(below), deleteOp(span{from: dir})}}
-	done, err := v.kv.Txn(ctx, txn, v3conn.Bulk{})
+	done, err := v.kv.Txn(ctx, txn, v3conn.Slow{})
 	if denied(err) { // the rights may cover only the prefix
 		if self, _ := r.key(ctx, dir); self == nil {
 			txn.Success = txn.Success[:1]
-			done, err = v.kv.Txn(ctx, txn, v3conn.Bulk{})
+			done, err = v.kv.Txn(ctx, txn, v3conn.Slow{})
 		}
 	}
 	if err != nil {

@@ -45,7 +45,7 @@ func (r *reader) get(ctx context.Context, s span, limit int, keysOnly bool) (*pb
 	}
 	var options []grpc.CallOption
 	if s.end != "" {
-		options = append(options, v3conn.Bulk{})
+		options = append(options, v3conn.Slow{})
 	}
 	if limit > 1 {
 		options = append(options, grpc.MaxCallRecvMsgSize(maxPageBytes))

@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"pando/client"
+	"pando/internal/v3conn"
 )
 
 // rootName is the user and the role that may do everything.
@@ -40,7 +41,8 @@ func (a v3Accounts) AddUser(ctx context.Context, name, password string) error {
 	if password == "" {
 		return errNoPassword
 	}
-	_, err := a.auth.UserAdd(ctx, &pb.AuthUserAddRequest{Name: name, Password: password, Options: &authpb.UserAddOptions{}})
+	r := &pb.AuthUserAddRequest{Name: name, Password: password, Options: &authpb.UserAddOptions{}}
+	_, err := a.auth.UserAdd(ctx, r, v3conn.Slow{})
 	if err != nil || name != rootName {
 		return err
 	}
@@ -58,7 +60,8 @@ func (a v3Accounts) SetPassword(ctx context.Context, name, password string) erro
 	if password == "" {
 		return errNoPassword
 	}
-	_, err := a.auth.UserChangePassword(ctx, &pb.AuthUserChangePasswordRequest{Name: name, Password: password})
+	r := &pb.AuthUserChangePasswordRequest{Name: name, Password: password}
+	_, err := a.auth.UserChangePassword(ctx, r, v3conn.Slow{})
 	return err
 }
 

@@ -128,13 +128,13 @@ func (w *writer) transact(ctx context.Context, batch []Write) error {
 		return nil
 	}
 	if put := txn.Success[0].GetRequestPut(); sizeOf(batch...) > w.maxBytes && len(batch) == 1 && put != nil && txn.Compare == nil {
-		_, err := w.v.kv.Put(ctx, put, v3conn.Bulk{}) // a value at the limit leaves no room for more
+		_, err := w.v.kv.Put(ctx, put, v3conn.Slow{}) // a value at the limit leaves no room for more
 		return err
 	}
 	if txn.Compare != nil {
 		txn.Failure = []*pb.RequestOp{rangeOp(batch[0].Key)}
 	}
-	r, err := w.v.kv.Txn(ctx, txn, v3conn.Bulk{})
+	r, err := w.v.kv.Txn(ctx, txn, v3conn.Slow{})
 	if err != nil || txn.Compare == nil || r.Succeeded {
 		return err
 	}
@@ -169,7 +169,7 @@ func (w *writer) current(ctx context.Context, batch []Write) ([]*client.Node, er
 	for _, one := range batch {
 		txn.Success = append(txn.Success, rangeOp(one.Key))
 	}
-	r, err := w.v.kv.Txn(ctx, txn, v3conn.Bulk{})
+	r, err := w.v.kv.Txn(ctx, txn, v3conn.Slow{})
 	for i, found := range r.GetResponses() {
 		if kvs := found.GetResponseRange().GetKvs(); len(kvs) > 0 && i < len(there) {
 			there[i] = nodeOf(kvs[0])

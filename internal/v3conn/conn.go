@@ -25,8 +25,8 @@ import (
 )
 
 const (
-	// bulkTimeout is added to the timeout of a call with the option Bulk.
-	bulkTimeout = 20 * time.Second
+	// slowTimeout is added to the timeout of a call with the option Slow.
+	slowTimeout = 20 * time.Second
 	// electionPause separates two rounds through the endpoints while there is no leader.
 	electionPause = 100 * time.Millisecond
 )
@@ -114,8 +114,8 @@ func (c *Conn) Sync(ctx context.Context) error {
 	return nil
 }
 
-// Bulk is the option of a call that reads or writes many keys, and so has more time to answer.
-type Bulk struct{ grpc.EmptyCallOption }
+// Slow is the option of a call that has more time to answer: it is about many keys, or hashes a password.
+type Slow struct{ grpc.EmptyCallOption }
 
 // call is one request on its way through the endpoints.
 type call struct {

@@ -148,7 +148,7 @@ func (e *endpoint) loggedIn(ctx context.Context) (context.Context, error) {
 	if token == nil {
 		var reply pb.AuthenticateResponse
 		err := e.send(ctx, &call{
-			method: pb.Auth_Authenticate_FullMethodName, reply: &reply,
+			method: pb.Auth_Authenticate_FullMethodName, reply: &reply, options: []grpc.CallOption{Slow{}},
 			request: &pb.AuthenticateRequest{Name: e.cfg.Username, Password: e.cfg.Password},
 		})
 		if err != nil && !errors.Is(err, rpctypes.ErrAuthNotEnabled) {
@@ -170,8 +170,8 @@ func (e *endpoint) send(ctx context.Context, c *call) error {
 		return err
 	}
 	timeout := e.cfg.Timeout
-	if slices.Contains(c.options, grpc.CallOption(Bulk{})) {
-		timeout += bulkTimeout
+	if slices.Contains(c.options, grpc.CallOption(Slow{})) {
+		timeout += slowTimeout
 	}
 	// A deadline would travel to the server, whose error might then come before ours.
 	ctx, cancel := context.WithCancelCause(ctx)

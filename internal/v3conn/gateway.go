@@ -35,8 +35,9 @@ func gatewayPath(method string) string {
 }
 
 // PreferGateway sends the calls as JSON, which passes every HTTP proxy, if the cluster's gateway
-// takes them. Then only puts, transactions of puts and new leases work. It comes before other calls.
-func (c *Conn) PreferGateway(ctx context.Context) {
+// takes them. Then only puts, transactions of puts and new leases work. It comes before other calls,
+// and fails if gRPC does not work either.
+func (c *Conn) PreferGateway(ctx context.Context) error {
 	transport := &http.Transport{
 		Proxy: http.ProxyFromEnvironment, DialContext: urls.Dialer(new(net.Dialer).DialContext),
 		TLSClientConfig: c.cfg.TLS.Clone(),
@@ -45,12 +46,14 @@ func (c *Conn) PreferGateway(ctx context.Context) {
 		e.gateway = transport
 	}
 	if _, err := pb.NewKVClient(c).Txn(ctx, &pb.TxnRequest{}); err == nil {
-		return
+		return nil
 	}
 	transport.CloseIdleConnections()
 	for _, e := range c.list() {
 		e.gateway = nil
 	}
+	_, err := pb.NewKVClient(c).Txn(ctx, &pb.TxnRequest{})
+	return err
 }
 
 // post makes a call through the gateway. Its error is a gRPC status. sent says whether the request
