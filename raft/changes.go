@@ -21,8 +21,10 @@ type change struct {
 	index uint64 // at which it was applied, 0 before
 	err   error  // its outcome, once it was applied
 
-	standby   bool // it adds a learner, and never a voter in its place
-	forwarded bool // to an etcd that leads: what becomes of it shows in the log, or never
+	standby bool // it adds a learner, and never a voter in its place
+	// promotesAsEtcd3: it is a promotion, although it has a context.
+	promotesAsEtcd3 bool
+	forwarded       bool // to an etcd that leads: what becomes of it shows in the log, or never
 }
 
 func newChange(entry *raftpb.ConfChange, gone <-chan struct{}) *change {
@@ -138,7 +140,7 @@ func (l *loop) redirectChanges() {
 		for len(m.waiting) > 0 && m.current == nil {
 			c := m.waiting[0]
 			m.waiting = slices.Delete(m.waiting, 0, 1)
-			if c.gone != nil && !c.abandoned() { // else nobody would learn that it is lost
+			if (c.gone != nil || l.compat.etcd3) && !c.abandoned() {
 				l.forwardChange(c)
 			}
 		}
@@ -187,12 +189,12 @@ func (l *loop) tryChange(c *change) bool {
 // checkLearner refuses what cannot be done with a learner now. No other program could apply the
 // promotion of a member that is no learner, so that never enters the log.
 func (l *loop) checkLearner(c *change) error {
-	switch {
-	case c.isPromotion() && !promotes(l.conf, c.entry):
+	switch promotion := c.isPromotion() || c.promotesAsEtcd3; {
+	case promotion && !slices.Contains(l.conf.GetLearners(), c.member()):
 		return ErrChangeInvalid
-	case (c.standby || c.isPromotion()) && !l.compat.learners():
+	case (c.standby || promotion) && !l.compat.learners(), c.isPromotion() && l.compat.etcd3:
 		return ErrNoLearners
-	case c.isPromotion() && !slices.Contains(l.readyLearners(), c.member()):
+	case promotion && !slices.Contains(l.readyLearners(), c.member()):
 		return ErrLearnerBehind
 	}
 	return nil
@@ -207,7 +209,7 @@ func (l *loop) votersAfter(c *change) ([]uint64, error) {
 		return nil, ErrLastMember
 	case c.kind() == RemoveMember && votes:
 		return slices.DeleteFunc(slices.Clone(now), func(id uint64) bool { return id == member }), nil
-	case c.kind() == AddVoter && len(now) == 1 && !promotes(l.conf, c.entry):
+	case c.kind() == AddVoter && len(now) == 1 && !slices.Contains(l.conf.GetLearners(), member):
 		return now, nil // it cannot be started before it was added: etcd 2.3's way to two members
 	case c.kind() == AddVoter && !votes:
 		return append(slices.Clone(now), member), nil
@@ -254,7 +256,7 @@ func (l *loop) leaveIfRemoved() {
 // promoteLearner queues the promotion of a learner that is ready and no standby. Each tick calls it.
 func (l *loop) promoteLearner() {
 	m := &l.membership
-	if !l.leading || !l.compat.learners() || len(l.conf.GetLearners()) == 0 || m.current != nil || len(m.waiting) > 0 {
+	if !l.leading || !l.compat.learners() || l.compat.etcd3 || len(l.conf.GetLearners()) == 0 || m.current != nil || len(m.waiting) > 0 {
 		return
 	}
 	if ready := slices.DeleteFunc(l.readyLearners(), l.n.hooks.Standby); len(ready) > 0 {
@@ -267,7 +269,7 @@ func (l *loop) promoteLearner() {
 func (l *loop) readyLearners() (ready []uint64) {
 	l.rn.WithProgress(func(id uint64, typ etcdraft.ProgressType, pr tracker.Progress) {
 		follows := pr.State == tracker.StateReplicate && !l.liveness.silent(id) && pr.Match+promoteLag > l.applied
-		if typ == etcdraft.ProgressTypeLearner && l.compat.isPando(id) && follows {
+		if typ == etcdraft.ProgressTypeLearner && l.compat.takesOver(id) && follows {
 			ready = append(ready, id)
 		}
 	})

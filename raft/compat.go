@@ -13,6 +13,9 @@ import (
 // from the log alone, so it is the same on every member at each index and known before any peer
 // answers.
 //
+// etcd 3 has all of that, so it counts for level 1. But it takes proposals as etcd 2.3 does, and
+// Pando's own promotion of a learner would end it.
+//
 // Pre-vote and the check of the quorum are fixed when a RawNode is made. So a change of level needs
 // a new one, over the same storage. A follower makes it at once. A leader whose level falls hands
 // over first. A leader whose level rises stays, and the loop does what its RawNode leaves out: it
@@ -21,6 +24,9 @@ import (
 // Levels are the levels that members have published, by ID. A member that is missing is etcd, or
 // has not published anything yet. The map is never changed after it was returned.
 type Levels map[uint64]int
+
+// MaybeEtcd3 is the level of a member that may be an etcd 3.4 or 3.5.
+const MaybeEtcd3 = -1
 
 // levelOf is the level of a cluster with these voters. A lone Pando is at level 1 without having
 // published it.
@@ -34,7 +40,9 @@ func levelOf(conf *raftpb.ConfState, levels Levels, self uint64) int {
 	}
 	level := 1
 	for _, id := range voters {
-		level = min(level, levels[id])
+		if levels[id] == 0 {
+			level = 0
+		}
 	}
 	return level
 }
@@ -47,6 +55,7 @@ func (n *Node) Level() int { return int(n.level.Load()) }
 type compat struct {
 	level  int    // the cluster's, as applied
 	levels Levels // of its members
+	etcd3  bool   // one of them is MaybeEtcd3
 
 	engine    int    // the level whose rules are in force
 	built     int    // the level that the RawNode was made for; lower than engine only at a leader
@@ -62,6 +71,16 @@ type compat struct {
 // isPando reports whether a member has published that it is.
 func (c *compat) isPando(id uint64) bool { return c.levels[id] > 0 }
 
+// besideEtcd3 reports whether a member may be an etcd 3.
+func (levels Levels) besideEtcd3() bool {
+	for _, level := range levels {
+		if level == MaybeEtcd3 {
+			return true
+		}
+	}
+	return false
+}
+
 // stampedProposals reports whether a leader takes each forwarded batch once, and only in its term,
 // so that the batch can be sent again. An etcd appends whatever it gets.
 func (c *compat) stampedProposals(leader uint64) bool { return c.isPando(leader) }
@@ -71,7 +90,7 @@ func (c *compat) stampedProposals(leader uint64) bool { return c.isPando(leader)
 func (c *compat) parallelChanges(leader uint64) bool { return c.isPando(leader) }
 
 // takesOver reports whether a member can be handed the leadership.
-func (c *compat) takesOver(id uint64) bool { return c.isPando(id) }
+func (c *compat) takesOver(id uint64) bool { return c.levels[id] != 0 }
 
 // learners reports whether members can be added without a vote. An etcd panics over that log entry.
 func (c *compat) learners() bool { return c.level > 0 }
@@ -85,7 +104,7 @@ func (c *compat) preVote() bool { return c.engine > 0 }
 
 // fewerMessages reports whether members do without messages that repeat others or that the next one
 // makes unnecessary.
-func (c *compat) fewerMessages() bool { return c.engine > 0 }
+func (c *compat) fewerMessages() bool { return c.engine > 0 && !c.etcd3 }
 
 // wantedLevel is the level that the RawNode should be made for.
 func (l *loop) wantedLevel() int {
@@ -99,12 +118,13 @@ func (l *loop) wantedLevel() int {
 func (l *loop) learnLevel(p published) {
 	c := &l.compat
 	switch {
+	case p.level > c.level && p.levels.besideEtcd3():
 	case p.level > c.level:
 		l.n.log.Info("all members run Pando: pre-vote and learners are on")
 	case p.level < c.level:
 		l.n.log.Info("a member may not run Pando: pre-vote and learners are off, as in etcd 2.3")
 	}
-	c.level, c.levels = p.level, p.levels
+	c.level, c.levels, c.etcd3 = p.level, p.levels, p.levels.besideEtcd3()
 }
 
 // switchRules makes a new RawNode if the level has changed and nothing is under way. It waits for
@@ -214,7 +234,7 @@ func (l *loop) ignoresCandidate(m *raftpb.Message) bool {
 // asks twice in vain is an etcd.
 func (l *loop) noteCandidate(m *raftpb.Message) {
 	c := &l.compat
-	if m.GetType() != raftpb.MsgVote || !c.preVote() || l.leader == 0 || m.GetTerm() <= l.term || len(m.GetContext()) > 0 {
+	if m.GetType() != raftpb.MsgVote || !c.preVote() || c.etcd3 || l.leader == 0 || m.GetTerm() <= l.term || len(m.GetContext()) > 0 {
 		return
 	}
 	before := c.campaigns[m.GetFrom()]
@@ -305,13 +325,13 @@ func (l *loop) receiveChange(e *raftpb.Entry) {
 }
 
 // forwardChange sends a membership change to an etcd that leads. If the etcd drops it, the caller
-// times out.
+// times out. The change of another member is only passed on.
 func (l *loop) forwardChange(c *change) {
-	if c.standby || c.isPromotion() {
+	if c.standby && !l.compat.learners() || c.isPromotion() {
 		c.done <- ErrNoLearners
 		return
 	}
-	if c.kind() == AddLearner {
+	if c.kind() == AddLearner && !c.standby && c.gone != nil {
 		c.entry.Type = AddVoter.Enum()
 	}
 	data, err := proto.Marshal(l.stamp(c))
@@ -320,6 +340,8 @@ func (l *loop) forwardChange(c *change) {
 		return
 	}
 	l.sendStock([]*raftpb.Entry{{Type: raftpb.EntryConfChange.Enum(), Data: data}})
-	c.forwarded = true
-	l.membership.current = c
+	if c.gone != nil {
+		c.forwarded = true
+		l.membership.current = c
+	}
 }

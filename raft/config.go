@@ -25,7 +25,10 @@ type Config struct {
 	Bootstrap       func() (Bootstrap, error)
 	ForceNewCluster func(memberID uint64) []byte
 	TakeOver        func() (trial StateMachine)
-	DatabaseIndex   func(file string) (uint64, error)
+	// BeforeTakeOver, if it is not nil, is called with the name of the database when etcd 3.x has
+	// written in the log. Its error refuses the directory, which is as it was.
+	BeforeTakeOver func(database string) error
+	DatabaseIndex  func(file string) (uint64, error)
 
 	// Restored, if it is not nil, is called once the snapshot has been restored, with its index and that of the last entry
 	// behind it, before any of those is applied. An error refuses the directory.

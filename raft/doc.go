@@ -68,7 +68,7 @@
 //	leadership.go       who leads, which members answer, handing over, becoming ready
 //	failover.go         elections that begin when the connection to the leader breaks
 //	barred.go           members that vote but must not lead
-//	compat.go           living with etcd 2.3 members
+//	compat.go           living with etcd members
 //	messages.go         messages from and to other members
 //	writesnapshot.go    snapshots written to disk
 //	sendsnapshot.go     snapshots sent to members that lag behind

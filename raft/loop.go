@@ -63,7 +63,7 @@ func newLoop(n *Node, rn *etcdraft.RawNode, st *opened) *loop {
 		},
 		liveness:   newLiveness(n.meta.NodeID, n.cfg),
 		membership: membership{logged: last},
-		compat:     compat{level: n.Level(), levels: n.sm.Levels(), engine: n.Level(), built: n.Level()},
+		compat:     compat{level: n.Level(), levels: n.sm.Levels(), etcd3: n.sm.Levels().besideEtcd3(), engine: n.Level(), built: n.Level()},
 		forwarding: forwarding{process: process},
 		fences:     fences{applied: st.Snapshot.Meta.Index},
 		reads:      reads{question: firstQuestion(process)},

@@ -56,6 +56,13 @@ func (c Conditional) Promote(ctx context.Context, id uint64) error {
 	return c.ChangeMembership(ctx, AddVoter, id, nil)
 }
 
+// PromoteAsEtcd3 is Promote with the entry of etcd 3, which has a context and goes to the state machine.
+func (c Conditional) PromoteAsEtcd3(ctx context.Context, id uint64, context []byte) error {
+	asked := newChange(confChange(AddVoter, id, context), ctx.Done())
+	asked.asOf, asked.promotesAsEtcd3 = c.asOf, true
+	return c.n.change(ctx, asked)
+}
+
 // change hands a change to the loop and waits for its outcome.
 func (n *Node) change(ctx context.Context, asked *change) error {
 	select {

@@ -28,8 +28,8 @@ func open(cfg Config, sm StateMachine) (*opened, error) {
 	rc := recovery.Config{
 		FS: cfg.FS, DataDir: cfg.DataDir, WALDir: cfg.WALDir,
 		Bootstrap: cfg.Bootstrap, ForceNewCluster: cfg.ForceNewCluster,
-		DatabaseIndex: cfg.DatabaseIndex,
-		Log:           cfg.walOptions(), Both: cfg.env.both, Logger: cfg.Logger,
+		DatabaseIndex: cfg.DatabaseIndex, BeforeTakeOver: cfg.BeforeTakeOver,
+		Log: cfg.walOptions(), Both: cfg.env.both, Logger: cfg.Logger,
 	}
 	if cfg.TakeOver != nil {
 		rc.TakeOver = func() recovery.Trial { return cfg.TakeOver() }

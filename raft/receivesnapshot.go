@@ -58,20 +58,47 @@ func (in *incoming) metadata() *raftpb.SnapshotMetadata {
 // the .snap file. It returns nil when the snapshot is durable and installed. One snapshot at a time
 // is received. When the node stops, it returns after the next Read of r; Close does not wait for
 // that. Any goroutine may call it.
+//
+// From etcd 3, m has the v2 tree as its data, and r is the bare database.
 func (n *Node) ReceiveSnapshot(ctx context.Context, m *raftpb.Message, r io.Reader) error {
+	r = &interruptible{ctx: ctx, stop: n.stop, r: r}
 	return n.receiveSnapshot(ctx, m, func() (*snapshot.Received, error) {
-		return snapshot.Receive(n.cfg.FS, n.snaps.dir, &interruptible{ctx: ctx, stop: n.stop, r: r})
+		if len(m.GetSnapshot().GetData()) > 0 {
+			return n.receiveFromEtcd3(m, r)
+		}
+		return snapshot.Receive(n.cfg.FS, n.snaps.dir, r)
 	})
+}
+
+// receiveFromEtcd3 stores both halves. No checksum comes with the database, so all of it is read.
+func (n *Node) receiveFromEtcd3(m *raftpb.Message, database io.Reader) (*snapshot.Received, error) {
+	file, err := n.receivePayload(m)
+	if err != nil {
+		return nil, err
+	}
+	var index uint64
+	if err = file.ReceiveDatabase(database); err == nil {
+		index, err = n.cfg.DatabaseIndex(file.Database())
+	}
+	if err == nil && index < file.Meta.Index {
+		err = fmt.Errorf("its database ends at index %d, before %d", index, file.Meta.Index)
+	}
+	if err != nil {
+		return nil, errors.Join(err, file.Discard())
+	}
+	return file, nil
 }
 
 // receiveWhole takes a snapshot that came inside its message, as from etcd 2.3.
 func (n *Node) receiveWhole(ctx context.Context, m *raftpb.Message) error {
-	data := m.GetSnapshot().GetData()
+	return n.receiveSnapshot(ctx, m, func() (*snapshot.Received, error) { return n.receivePayload(m) })
+}
+
+// receivePayload stores the data of a snapshot message.
+func (n *Node) receivePayload(m *raftpb.Message) (*snapshot.Received, error) {
 	meta := m.GetSnapshot().GetMetadata()
-	return n.receiveSnapshot(ctx, m, func() (*snapshot.Received, error) {
-		at := snapshotMeta(meta.GetIndex(), meta.GetTerm(), meta.GetConfState())
-		return snapshot.ReceivePayload(n.cfg.FS, n.snaps.dir, at, whole(data))
-	})
+	at := snapshotMeta(meta.GetIndex(), meta.GetTerm(), meta.GetConfState())
+	return snapshot.ReceivePayload(n.cfg.FS, n.snaps.dir, at, whole(m.GetSnapshot().GetData()))
 }
 
 // whole is the data of a snapshot in memory.

@@ -198,19 +198,28 @@ func readDatabase(r *bufio.Reader, use func(io.Reader) error) (found bool, err e
 func saveDatabase(f fsys.FS, name string, r *bufio.Reader) (bool, error) {
 	saved := false
 	found, err := readDatabase(r, func(in io.Reader) error {
-		file, err := f.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
-		if err != nil {
-			return err
-		}
-		saved = true
-		_, err = io.CopyBuffer(&syncer{file: file}, onlyReader{in}, make([]byte, 256<<10))
-		if err == nil {
-			err = file.Sync()
-		}
-		return errors.Join(err, file.Close())
+		err := save(f, name, in)
+		saved = err == nil
+		return err
 	})
 	if err != nil && saved {
 		err = errors.Join(err, f.Remove(name))
 	}
 	return found, err
+}
+
+// save writes a file, durably but for its name. After an error there is none.
+func save(f fsys.FS, name string, r io.Reader) error {
+	file, err := f.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = io.CopyBuffer(&syncer{file: file}, onlyReader{r}, make([]byte, 256<<10))
+	if err == nil {
+		err = file.Sync()
+	}
+	if err = errors.Join(err, file.Close()); err != nil {
+		return errors.Join(err, f.Remove(name))
+	}
+	return nil
 }

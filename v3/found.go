@@ -88,14 +88,12 @@ func readAll(tx *bolt.Tx) error {
 // Found reports whether there is a database that reaches the restored snapshot, whatever that says: etcd 3.x marks none of
 // its snapshots. Begin then gets to know that it belongs to it.
 func (d *Database) Found(snapshot uint64) (bool, error) {
-	if _, err := os.Stat(d.path); errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
-	at, err := IndexOf(d.path)
-	if err != nil || at >= snapshot {
-		return err == nil, err
+	if _, err := os.Stat(d.path); !errors.Is(err, fs.ErrNotExist) {
+		if at, err := IndexOf(d.path); err != nil || at >= snapshot {
+			return err == nil, err
+		}
 	}
 	// One that came with the snapshot has a name of its own until it was installed.
-	_, err = os.Stat(filepath.Join(filepath.Dir(d.path), fmt.Sprintf("%016x.snap.db", snapshot)))
+	_, err := os.Stat(filepath.Join(filepath.Dir(d.path), fmt.Sprintf("%016x.snap.db", snapshot)))
 	return err == nil, nil
 }

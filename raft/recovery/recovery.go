@@ -68,6 +68,9 @@ type Config struct {
 	// is. Its state is first applied to what TakeOver returns, and if that fails, so
 	// does Open, and nothing was changed.
 	TakeOver func() Trial
+	// BeforeTakeOver, if it is not nil, is called with the name of the database when etcd 3.x has
+	// written in the log. Its error refuses the directory, which is as it was.
+	BeforeTakeOver func(database string) error
 
 	// DatabaseIndex reads the log index in the database of etcd's v3 API, which then goes
 	// along when a directory is taken over. nil: it stays behind.

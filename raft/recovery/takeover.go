@@ -64,6 +64,11 @@ func takeOver(cfg Config, l layout) error {
 	if foreign, err := foreignLog(cfg, l); err != nil || !foreign {
 		return err
 	}
+	if cfg.BeforeTakeOver != nil {
+		if err := cfg.BeforeTakeOver(filepath.Join(l.snap, databaseName)); err != nil {
+			return err
+		}
+	}
 	if plain, err := ownDirectories(cfg, l); err != nil || !plain {
 		if err == nil {
 			cfg.Logger.Warn("the log of etcd 3.x is continued where it is: it is not a plain directory below member, so no copy of it is kept", zap.String("log", l.wal))

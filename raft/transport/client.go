@@ -54,7 +54,7 @@ func newKeepingClient(certs *tlsconfig.Source, dialTimeout time.Duration) *http.
 // rafthttp takes names of files: it reads the authorities once and the pair at each handshake, also between the writing of
 // one and of the other. It offers no other way in, so its two clients are found by the names of the fields that hold them. If a
 // version of it has others, the error says so. What is returned is the client for messages one by one, which keeps its connections.
-func secure(r *rafthttp.Transport, certs *tlsconfig.Source) (pipelines *http.Transport, err error) {
+func secure(r *rafthttp.Transport, certs *tlsconfig.Source, prepare func(*http.Transport)) (pipelines *http.Transport, err error) {
 	for _, name := range []string{"streamRt", "pipelineRt"} {
 		field := reflect.ValueOf(r).Elem().FieldByName(name)
 		if !field.IsValid() || field.Kind() != reflect.Interface || field.IsNil() || field.Elem().Type() != reflect.TypeFor[*http.Transport]() {
@@ -68,6 +68,7 @@ func secure(r *rafthttp.Transport, certs *tlsconfig.Source) (pipelines *http.Tra
 		}
 		client.DialTLSContext = certs.DialTLS(client.DialContext)
 		client.TLSClientConfig = certs.Client() // through a proxy
+		prepare(client)
 	}
 	return pipelines, nil
 }

@@ -37,6 +37,8 @@ type Config struct {
 	Logger    *zap.Logger // nil = none
 	// TLS has the certificates for https peer URLs; nil: none, and the system's authorities.
 	TLS *tlsconfig.Source
+	// Etcd3 decides about peers that run etcd 3; nil: none takes part.
+	Etcd3 Etcd3
 	// DialTimeout bounds how long it takes to connect to a peer; 0 = 1 s.
 	DialTimeout time.Duration
 	// Silence is how long a peer may say nothing before it gets messages both ways; 0 = 500 ms. Of two that have to do with

@@ -1,5 +1,5 @@
 // Package transport carries raft messages between the members of a cluster, in etcd's wire
-// protocol, so that a member may be Pando or etcd 2.3. The streams are etcd's own rafthttp; what
+// protocol, so that a member may be Pando or etcd. The streams are etcd's own rafthttp; what
 // faces the network in front of it is ours.
 //
 // # What it promises
@@ -26,7 +26,7 @@
 //
 //	POST /raft                          one message                        post.go
 //	GET  /raft/stream/{message,msgapp}/ rafthttp's streams, behind a guard guard.go
-//	POST /raft/snapshot                 a snapshot as a stream, from Pando  receive.go
+//	POST /raft/snapshot                 a snapshot as a stream             receive.go
 //	GET  /raft/presence                 held open between Pandos, with the presence.go, stream.go,
 //	                                    messages to who has asked for it   listen.go
 //	GET  /raft/probing                  rafthttp's, open to everybody
@@ -49,6 +49,7 @@
 //	conn.go          connections with deadlines; body.go limits request bodies that stall
 //	receiver.go      passes incoming messages to the Handler
 //	decode.go        decodes a message; check.go refuses those that would harm raft
+//	etcd3.go         peers that run etcd 3
 //	version.go       which versions may talk to each other
 //	meter.go         counts bytes, and times round trips
 //	clocks.go        compares the clocks of the peers with this one

@@ -107,7 +107,8 @@ func (t *Transport) guarded(sender func(*http.Request) (uint64, *refusal), remov
 }
 
 func (t *Transport) admit(r *http.Request, sender func(*http.Request) (uint64, *refusal), removed *refusal) (uint64, *refusal) {
-	if !compatible(r.Header) {
+	etcd3 := t.cfg.Etcd3 != nil && fromEtcd3(r.Header)
+	if !etcd3 && !compatible(r.Header) {
 		return 0, errVersion
 	}
 	if r.Header.Get("X-Etcd-Cluster-ID") != hex(t.cfg.ClusterID) {
@@ -123,6 +124,8 @@ func (t *Transport) admit(r *http.Request, sender func(*http.Request) (uint64, *
 		return 0, errUnknown
 	case t.isStranger(from):
 		return 0, errStranger
+	case etcd3:
+		return from, t.admitEtcd3(r, from)
 	}
 	return from, nil
 }

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -17,7 +18,8 @@ const maxEnvelope = 1 << 20
 var errBusy = &refusal{status: http.StatusServiceUnavailable, body: "another snapshot is being received"}
 
 // receiveSnapshot serves POST /raft/snapshot: eight bytes of length, big-endian, a MsgSnap without data of that length, and
-// then the bytes of the .snap file up to the end of the body.
+// then the bytes of the .snap file up to the end of the body. From etcd 3 the message has the v2 tree as
+// its data, and the bare database follows.
 func (t *Transport) receiveSnapshot(w http.ResponseWriter, r *http.Request, from uint64) *refusal {
 	if !t.snapshots.tryAcquire() {
 		return errBusy
@@ -27,14 +29,18 @@ func (t *Transport) receiveSnapshot(w http.ResponseWriter, r *http.Request, from
 	defer cancel()
 	in := t.newBody(w, r)
 	defer in.interruptAtStop()()
-	m, err := readEnvelope(in)
+	limit, etcd3 := uint64(maxEnvelope), t.cfg.Etcd3 != nil && fromEtcd3(r.Header)
+	if etcd3 {
+		limit = maxMemorySnapshot
+	}
+	m, err := readEnvelope(in, limit)
 	if err != nil {
 		return badRequest("cannot read the snapshot message: %v", err)
 	}
 	if refused := t.accept(m, from); refused != nil {
 		return refused
 	}
-	if m.GetType() != raftpb.MsgSnap || len(m.GetSnapshot().GetData()) > 0 {
+	if m.GetType() != raftpb.MsgSnap || len(m.GetSnapshot().GetData()) > 0 != etcd3 {
 		return badRequest("not a snapshot message without data")
 	}
 	if err := t.cfg.ReceiveSnapshot(ctx, m, in); err != nil {
@@ -45,21 +51,21 @@ func (t *Transport) receiveSnapshot(w http.ResponseWriter, r *http.Request, from
 	return nil
 }
 
-func readEnvelope(r io.Reader) (*raftpb.Message, error) {
+func readEnvelope(r io.Reader, limit uint64) (*raftpb.Message, error) {
 	var head [8]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
 		return nil, err
 	}
 	n := binary.BigEndian.Uint64(head[:])
-	if n > maxEnvelope {
+	if n > limit {
 		return nil, fmt.Errorf("its length is %d", n)
 	}
-	data := make([]byte, n)
-	if _, err := io.ReadFull(r, data); err != nil {
+	var data bytes.Buffer // grows with what comes, not with what was announced
+	if _, err := io.CopyN(&data, r, int64(n)); err != nil {
 		return nil, err
 	}
 	var m raftpb.Message
-	return &m, proto.Unmarshal(data, &m)
+	return &m, proto.Unmarshal(data.Bytes(), &m)
 }
 
 func envelope(m *raftpb.Message) ([]byte, error) {

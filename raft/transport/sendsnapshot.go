@@ -33,6 +33,9 @@ var errStalled = errors.New("transport: the peer has stopped taking the snapshot
 // data; open gives the bytes of the .snap file and their number, once for each of the peer's URLs that is tried. How it ended is
 // reported to the Handler, as it is for a MsgSnap that went with Send, but for ErrNotPando, when nothing was sent. The error says
 // why it failed.
+//
+// For a peer that Config.Etcd3 has just approved, m has the v2 tree as its data, and open gives the
+// bare database.
 func (t *Transport) SendSnapshot(ctx context.Context, to uint64, m *raftpb.Message, open func() (io.ReadCloser, int64, error)) error {
 	if !t.enter() {
 		return errStopped
@@ -61,7 +64,7 @@ func (t *Transport) sendSnapshot(ctx context.Context, to uint64, m *raftpb.Messa
 	}
 	for _, url := range urls {
 		var answered bool
-		if answered, err = t.postSnapshot(ctx, to, url, head, open); err == nil || answered || ctx.Err() != nil {
+		if answered, err = t.postSnapshot(ctx, to, url, snapshotVersion(m), head, open); err == nil || answered || ctx.Err() != nil {
 			break
 		}
 	}
@@ -78,7 +81,7 @@ func (t *Transport) urlsOfPando(id uint64) []string {
 }
 
 // postSnapshot tries one URL. If the peer answered, another URL would bring the same answer.
-func (t *Transport) postSnapshot(ctx context.Context, to uint64, url string, head []byte,
+func (t *Transport) postSnapshot(ctx context.Context, to uint64, url, version string, head []byte,
 	open func() (io.ReadCloser, int64, error)) (answered bool, err error) {
 	file, size, err := open()
 	if err != nil {
@@ -95,6 +98,7 @@ func (t *Transport) postSnapshot(ctx context.Context, to uint64, url string, hea
 		return true, err
 	}
 	request.ContentLength = int64(len(head)) + size
+	request.Header.Set("X-Server-Version", version)
 	request.Header.Set("Content-Type", "application/octet-stream")
 	request.Header.Set("Expect", "100-continue") // a refusal comes before anything was sent
 	answer, err := t.client.RoundTrip(request)
