@@ -21,6 +21,7 @@ type V3 struct {
 	// KeepTime and KeepRevisions say how much history automatic compaction leaves. At most one is set; without any, everything is kept.
 	KeepTime      time.Duration
 	KeepRevisions int64
+	KeepByDefault bool // no flag has asked for it
 
 	LeaseCheckpoints bool // the time that leases have left outlasts their leader
 
@@ -137,6 +138,7 @@ func (f *flags) keep(c *V3) {
 	if !f.given("auto-compaction-retention") {
 		text = f.v3.oldRetention
 	}
+	c.KeepByDefault = !f.given("auto-compaction-retention") && !f.given("experimental-auto-compaction-retention")
 	n, t := text.read()
 	switch {
 	case t > 0: // which etcd, too, takes for a time in both modes

@@ -22,7 +22,7 @@
 // server.go says what this package needs of a member, and what can be configured; limits.go has the bounds.
 // additions.go, shape.go and bookmark.go are parameters that etcd does not have. members.go, authapi.go,
 // stats.go, status.go, probes.go (checkcount.go counts them),
-// shares.go, backup.go, self.go and debug.go serve the other routes,
+// shares.go, migration.go, backup.go, self.go and debug.go serve the other routes,
 // and peer.go the peer port.
 //
 // Keys have the prefix /1 inside the store. parse adds it, and the encoder removes it.

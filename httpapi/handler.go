@@ -125,6 +125,9 @@ func (h *handler) routes(o Options) http.Handler {
 		handle(sharesRoute, "shares", h.serveShares)
 		handle(sharesRoute+"/*", "shares", h.serveShares)
 	}
+	if o.Migration != nil {
+		handle(migrationRoute, "members", h.serveMigration(o.Migration), only(http.MethodGet, http.MethodDelete))
+	}
 	if h.stats != nil {
 		handle("/v2/stats/self", "stats", allow(h.serveSelfStats, http.MethodGet))
 		handle("/v2/stats/leader", "stats", allow(h.serveLeaderStats, http.MethodGet))

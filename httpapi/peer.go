@@ -13,6 +13,7 @@ import (
 type peerMember struct {
 	ID         uint64   `json:"id"`
 	PeerURLs   []string `json:"peerURLs"`
+	IsLearner  bool     `json:"isLearner,omitempty"`
 	Name       string   `json:"name,omitempty"`
 	ClientURLs []string `json:"clientURLs,omitempty"`
 }
@@ -26,8 +27,9 @@ func NewPeer(s Server, now func() time.Time) http.Handler {
 	mux.HandleFunc("/members", allow(func(w http.ResponseWriter, r *http.Request) {
 		w.Header()["X-Etcd-Cluster-Id"] = clusterID
 		list := []peerMember{}
-		for _, m := range s.View().Members() {
-			list = append(list, peerMember{m.ID, listed(m.PeerURLs), m.Name, m.ClientURLs})
+		v := s.View()
+		for _, m := range v.Members() {
+			list = append(list, peerMember{m.ID, listed(m.PeerURLs), v.MarkedAsLearner(m.ID), m.Name, m.ClientURLs})
 		}
 		writeJSON(w, http.StatusOK, list)
 	}, http.MethodGet))

@@ -15,7 +15,8 @@ func (s *server) startGuard() {
 	s.auth = auth.NewService(s, s.log)
 	s.guard = access.New(access.Options{
 		Member: s, V2: s.auth, V3: s.machine.Database().Users(), LastChange: s.node.LastFence, Do: s.Do,
-		V2On: cfg.APIs.V2On, V2Off: cfg.APIs.V2Off, IgnoreCertificates: !cfg.ClientTLS.ClientCertAuth,
+		BesideEtcd3: s.beside.Live,
+		V2On:        cfg.APIs.V2On, V2Off: cfg.APIs.V2Off, IgnoreCertificates: !cfg.ClientTLS.ClientCertAuth,
 		ClientCAAlone: cfg.ClientTLS.CAAlone(), PeerCAAlone: cfg.PeerTLS.CAAlone(), PeerAddresses: cfg.PeerTLS.ComparesAddresses(),
 	})
 	s.metrics.HideDirectories(func() bool { return !s.knowsRestrictions() || s.guard.Now().Any() })
@@ -35,11 +36,14 @@ func (s *server) knowsRestrictions() bool {
 // inherit puts into force what etcd enforced, if the directory has just been taken over. It is
 // called when the log has been replayed, before keys are served.
 func (s *server) inherit() {
-	s.inheriting = !s.first && len(s.guard.Inherit(s.MemberID())) > 0
+	joinsEtcd := s.first && s.beside.Heard() // what it enforces shows once this member has caught up
+	s.inheriting = (!s.first || joinsEtcd) && len(s.guard.Inherit(s.MemberID())) > 0 || joinsEtcd
 	close(s.restricted)
 	v := s.View()
 	switch {
 	case s.guard.Serves(v, access.WithV2):
+	case s.beside.Live() && !s.cfg.APIs.V2Off:
+		s.log.Warn("the v2 API is off while etcd 3 may be a member, as in etcd; --enable-v2 turns it on")
 	case access.HasV2Keys(v):
 		s.log.Warn("the v2 API is off, and its keys are not served; --enable-v2 turns it on")
 	case !s.cfg.APIs.V2Off:

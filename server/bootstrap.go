@@ -8,6 +8,7 @@ import (
 
 	"pando/config"
 	"pando/discovery"
+	"pando/internal/beside"
 	"pando/raft"
 	"pando/store"
 )
@@ -19,7 +20,8 @@ type beginning struct {
 	cfg    *config.Config
 	log    *zap.Logger
 	client *http.Client // for questions to other members
-	empty  bool         // there was no data
+	beside *beside.Etcd3
+	empty  bool // there was no data
 	joined []store.Member
 }
 
@@ -106,7 +108,7 @@ func (b *beginning) join(cfg *config.Config) (raft.Bootstrap, error) {
 			b.joined = append(b.joined, m)
 		}
 	}
-	return raft.Bootstrap{MemberID: self, ClusterID: c.id}, nil
+	return raft.Bootstrap{MemberID: self, ClusterID: c.id}, b.beside.Survey(noContext, beside.Start{Others: b.joined, Joins: true})
 }
 
 // forceNewCluster is what raft.Config asks for to go on alone, nil if nobody

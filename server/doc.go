@@ -17,7 +17,8 @@
 //	health.go            what /health and /readyz report
 //	absent.go            members that have never been started when the v3 API opens
 //	v2v3.go              refusing a directory whose v2 keys etcd has kept in v3
-//	mixed.go             members that are etcd
+//	mixed.go             members that are etcd 2.3
+//	beside.go            members that are etcd 3; members_etcd3.go has changes of the membership there
 //	observe.go           metrics and statistics; overview.go has those of the page
 //	v3*.go               etcd's v3 API (package v3), and the adapter through which it uses the member
 //	shares.go            how a directory begins to be shared; shareroom.go has the room that shares take

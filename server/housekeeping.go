@@ -41,7 +41,13 @@ func (s *server) housekeeping() {
 	// A lone member opens after its own writes, so that the first key of a fresh
 	// one has index 4 as in the reference. A member of a cluster cannot know how
 	// long they take.
-	if !s.alone() {
+	// Beside a live etcd 3 the mark comes first.
+	if s.beside.Live() && !s.alone() {
+		if err := s.openBesideEtcd3(); err != nil {
+			s.fail(err)
+			return
+		}
+	} else if !s.alone() {
 		if s.equal.FirstCheck(); s.life.Err() != nil {
 			return
 		}
@@ -71,6 +77,7 @@ func (s *server) admit() error {
 		return raft.ErrRemoved
 	}
 	s.reportStranger()
+	s.doubtHeard()
 	s.inherit()
 	s.auth.WarnOfGuest()
 	skipped := s.machine.Skipped()
@@ -252,6 +259,10 @@ func (s *server) expire() {
 			now := time.Now()
 			if (!s.published || s.overwritten()) && s.Healthy() {
 				s.publish()
+			}
+			if s.published && s.Healthy() {
+				s.markBeside()
+				s.reportRights()
 			}
 			s.settleVersion()
 			s.reportSettled()

@@ -13,8 +13,9 @@ import (
 	"time"
 
 	"pando/config"
+	"pando/internal/beside"
 	"pando/store"
-	"pando/v3"
+	v3 "pando/v3"
 )
 
 const (
@@ -25,7 +26,6 @@ const (
 
 // remoteCluster is what one member says of its cluster on its peer port.
 type remoteCluster struct {
-	url     string // that answered
 	id      uint64
 	members []store.Member
 }
@@ -59,7 +59,7 @@ func askMember(ctx context.Context, client *http.Client, url string, timeout tim
 	if err != nil {
 		return nil, err
 	}
-	c := &remoteCluster{url: url}
+	c := &remoteCluster{}
 	if c.id, err = strconv.ParseUint(header.Get("X-Etcd-Cluster-Id"), 16, 64); err != nil {
 		return nil, fmt.Errorf("%s/members names no cluster: %w", url, err)
 	}
@@ -90,9 +90,6 @@ func ask(ctx context.Context, client *http.Client, url string, answer any) (http
 	return resp.Header, nil
 }
 
-// inFactPando stands in the version that a member tells on the peer port once the cluster has v3 keys.
-const inFactPando = "in fact pando "
-
 // versionForPeers answers what everybody asks who wants to join. Versions of Pando without the v3 API take members with v3 keys for
 // etcd 3, do not join, and write this version into their log.
 func (s *server) versionForPeers(without http.Handler) http.Handler {
@@ -104,28 +101,10 @@ func (s *server) versionForPeers(without http.Handler) http.Handler {
 		}
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(map[string]string{
-			"etcdserver":  v3.Version + " (" + inFactPando + config.Version + ": start that version here, or a later one)",
+			"etcdserver":  v3.Version + " (" + beside.InFactPando + config.Version + ": start that version here, or a later one)",
 			"etcdcluster": view.ClusterVersion(),
 		})
 	})
-}
-
-// refuseEtcd3 refuses to join a live cluster of etcd 3, which speaks another protocol
-// between members.
-func refuseEtcd3(ctx context.Context, client *http.Client, url string) error {
-	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
-	defer cancel()
-	var version struct {
-		Server string `json:"etcdserver"`
-	}
-	if _, err := ask(ctx, client, url+"/version", &version); err != nil {
-		return fmt.Errorf("a member of the cluster does not tell its version: %w", err)
-	}
-	if major, _, _ := strings.Cut(version.Server, "."); major != "2" && !strings.Contains(version.Server, inFactPando) {
-		return fmt.Errorf("the member at %s is etcd %s, and pando cannot join a live cluster of etcd 3 or later. "+
-			"Stop its members and start pando on their data directories, or begin a new cluster", url, version.Server)
-	}
-	return nil
 }
 
 // othersURLs are the peer URLs of all other initial members, sorted.
@@ -169,9 +148,6 @@ func findCluster(ctx context.Context, client *http.Client, cfg *config.Config) (
 	c, err := askMembers(ctx, client, othersURLs(cfg), joinTimeout)
 	if err != nil {
 		return nil, 0, fmt.Errorf("cannot fetch cluster info from peer urls: could not retrieve cluster information from the given urls: %w", err)
-	}
-	if err := refuseEtcd3(ctx, client, c.url); err != nil {
-		return nil, 0, err
 	}
 	if len(c.members) != len(cfg.InitialCluster) {
 		return nil, 0, fmt.Errorf("error validating peerURLs: member count is unequal: the cluster has %d members, --initial-cluster has %d",

@@ -139,6 +139,9 @@ func (s *server) changeHere(ctx context.Context, c memberChange) error {
 
 // propose puts a change into the log.
 func (s *server) propose(ctx context.Context, c memberChange) error {
+	if s.beside.Version() != "" {
+		return s.proposeAsEtcd3(ctx, c)
+	}
 	member := config.MemberContext(c.ID, "", c.PeerURLs)
 	if c.Standby || s.isStandby(c.ID) {
 		member = store.StandbyContext(c.ID, c.PeerURLs)

@@ -24,16 +24,17 @@ func (r *refusal) Error() string { return r.message }
 type reason int
 
 const (
-	losesQuorum    reason = iota // the members that answer would be no quorum afterwards
-	idExists                     // a member has the ID of the new one
-	peerURLExists                // another member has one of the peer URLs
-	lastMember                   // it would remove the only voter
-	unknownMember                // no member ever had the ID
-	removedMember                // the member was removed before
-	tooManyChanges               // the leader's queue is full
-	notLearner                   // the member to promote votes already
-	learnerBehind                // it has not caught up
-	noLearners                   // a voter may be an etcd 2.3
+	losesQuorum     reason = iota // the members that answer would be no quorum afterwards
+	idExists                      // a member has the ID of the new one
+	peerURLExists                 // another member has one of the peer URLs
+	lastMember                    // it would remove the only voter
+	unknownMember                 // no member ever had the ID
+	removedMember                 // the member was removed before
+	tooManyChanges                // the leader's queue is full
+	notLearner                    // the member to promote votes already
+	learnerBehind                 // it has not caught up
+	noLearners                    // a voter may be an etcd 2.3
+	tooManyLearners               // etcd 3 has one at a time
 )
 
 // The refusals whose message is always the same.
@@ -62,7 +63,7 @@ func (r reason) status() int {
 
 // decodeRefusal reads the answer of a leader. Every release sends a status and a message.
 func decodeRefusal(status int, message string) *refusal {
-	for _, r := range []*refusal{errIDExists, errPeerURLExists, errLastMember, errNotLearner, errLearnerBehind, errNoLearners} {
+	for _, r := range []*refusal{errIDExists, errPeerURLExists, errLastMember, errNotLearner, errLearnerBehind, errNoLearners, errSecondLearner} {
 		if r.message == message {
 			return r
 		}
@@ -101,6 +102,8 @@ func v3MemberFailure(err error) error {
 		return rpctypes.ErrGRPCMemberExist
 	case peerURLExists:
 		return rpctypes.ErrGRPCPeerURLExist
+	case tooManyLearners:
+		return rpctypes.ErrGRPCTooManyLearners
 	case notLearner:
 		return rpctypes.ErrGRPCMemberNotLearner
 	case learnerBehind:

@@ -48,7 +48,7 @@ func (s *server) api(setLogLevel func(name string) bool) http.Handler {
 		CORS: s.cfg.CORS, Auth: s.auth, Guard: s.guard, Logger: s.logs.Named(logAPI), Slow: s.cfg.SlowRequest, Pprof: s.cfg.EnablePprof,
 		Now: hostTime, Limits: portLimits(s.cfg), Budget: s.budget,
 		Observer: s.metrics, Metrics: s.metrics, Statistics: &statistics{s, time.Now()},
-		EngineStatus: s.engineStatus, SetLogLevel: setLogLevel, Alarms: s.alarms,
+		EngineStatus: s.engineStatus, SetLogLevel: setLogLevel, Alarms: s.alarms, Migration: migration{s},
 		Backup: s.backup, RemoteBackups: s.cfg.RemoteBackups, Self: self, Page: s.page(),
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
+	"pando/internal/beside"
 	"pando/internal/equal"
 	"pando/metrics"
 	"pando/peerstats"
@@ -20,7 +21,7 @@ import (
 	"pando/raft/transport"
 	"pando/store"
 	"pando/tlsconfig"
-	"pando/v3"
+	v3 "pando/v3"
 )
 
 // peers keeps the connections to the other members as the tree lists them. It
@@ -35,6 +36,7 @@ type peers struct {
 	node         *raft.Node
 	certs        *tlsconfig.Source // for https peer URLs; set before start, as is the transport's logger
 	transportLog *zap.Logger
+	beside       *beside.Etcd3
 	equal        *equal.Checker
 	database     *v3.Database
 	maySend      func(to uint64) error // a snapshot
@@ -61,7 +63,7 @@ func (p *peers) start(node *raft.Node, own []string, election time.Duration, joi
 	st := node.Status()
 	t, err := transport.New(transport.Config{
 		MemberID: st.MemberID, ClusterID: st.ClusterID, PeerURLs: own,
-		Handler: p, Logger: p.transportLog.WithOptions(zap.IncreaseLevel(zap.WarnLevel)), Broken: node.ConnectionLost, TLS: p.certs,
+		Handler: p, Logger: p.transportLog.WithOptions(zap.IncreaseLevel(zap.WarnLevel)), Broken: node.ConnectionLost, TLS: p.certs, Etcd3: p.beside,
 		Silence:         election / 2,
 		ReceiveSnapshot: p.takeSnapshot, RoundTrip: p.metrics.RoundTrip, Connected: p.connected,
 		Expelled: func(error) { node.Expelled() },
@@ -122,7 +124,7 @@ func (p *peers) updateConnections() {
 // was taken over may need a snapshot before it can publish its level.
 func (p *peers) kind(m store.Member) transport.Kind {
 	switch {
-	case m.Pando > 0 && started(m):
+	case m.Pando > 0 && started(m), p.beside.Version() != "": // beside etcd 3, each is asked what it runs
 		return transport.Pando
 	case p.node.Level() > 0, p.store.View().V3:
 		return transport.Newcomer
@@ -164,6 +166,16 @@ func (p *peers) SendSnapshot(ctx context.Context, to uint64, m *raftpb.Message, 
 	defer cancel()
 	defer context.AfterFunc(p.equal.Serving(), cancel)() // a quarantine ends what is under way
 	if err := p.maySend(to); err != nil {
+		return err
+	}
+	if p.beside.Differs() {
+		return beside.ErrDiffers
+	}
+	if etcd3, err := p.beside.RunsEtcd3(ctx, to); err != nil {
+		return err
+	} else if etcd3 {
+		err := snapshotToEtcd3(ctx, t, to, m, open)
+		p.metrics.SnapshotSent(to, err)
 		return err
 	}
 	if p.store.View().V3 {

@@ -19,6 +19,7 @@ import (
 	"pando/front"
 	"pando/httpapi"
 	"pando/internal/access"
+	"pando/internal/beside"
 	"pando/internal/budget"
 	"pando/internal/equal"
 	"pando/internal/machine"
@@ -27,7 +28,7 @@ import (
 	"pando/raft/transport"
 	"pando/share"
 	"pando/store"
-	"pando/v3"
+	v3 "pando/v3"
 )
 
 // noContext marks the few calls that nobody can give up on.
@@ -48,6 +49,7 @@ type server struct {
 	peers   *peers
 	equal   *equal.Checker
 	lockout *etcdLockout
+	beside  *beside.Etcd3
 	budget  *budget.Budget
 	metrics *metrics.Metrics
 	syncs   syncTimes
@@ -74,6 +76,7 @@ type server struct {
 	elected   chan struct{} // capacity 1: another leader, or none; wakes housekeeping
 	synced    time.Time     // when the clock was last proposed; housekeeping's own
 	mixed     mixedReport
+	etcd3     besideEtcd3
 	shareWork sync.WaitGroup // goroutines that use the v3 database, and end with life
 }
 
@@ -87,8 +90,8 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	parts := newService(o.Logger)
 	var s *server // is there before the first handshake
 	certs, err := loadCertificates(cfg, parts.log, demands{
-		clients: func(ctx context.Context) bool { return s.demandsOfClients(ctx) },
-		peers:   func(context.Context) bool { return s.holdsForPeers(access.PeerCertificates) },
+		clients:   func(ctx context.Context) bool { return s.demandsOfClients(ctx) },
+		peers:     func(context.Context) bool { return s.holdsForPeers(access.PeerCertificates) },
 		addresses: func(context.Context) bool { return s.holdsForPeers(access.PeerAddresses) },
 	})
 	if err != nil {
@@ -108,7 +111,8 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	s.budget = s.newBudget()
 	s.life, s.cancel = context.WithCancel(noContext)
 	s.peers = newPeers(s.store, s.log)
-	s.equal = s.newChecker()
+	s.equal, s.beside = s.newChecker(), s.newBeside()
+	s.peers.beside = s.beside
 	s.peers.metrics, s.peers.heartbeat = s.metrics, cfg.Heartbeat
 	s.peers.equal, s.peers.maySend = s.equal, s.maySendSnapshot
 	s.peers.certs, s.peers.transportLog = certs.peers, s.logs.Named(logTransport)
@@ -116,6 +120,7 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	s.machine = machine.New(machine.Options{
 		Store: s.store, Database: filepath.Join(cfg.SnapDir, "db"), V3: s.v3Options(),
 		Logger: s.log, Published: s.peers.updateConnections, Checkpoint: s.equal.Checkpoint, Lockout: s.lockout,
+		BesideEtcd3: s.beside.Live,
 	})
 	s.peers.database = s.machine.Database()
 	if err := s.startNode(); err != nil {
@@ -139,6 +144,7 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	go s.housekeeping()
 	s.shareWork.Go(s.reclaimRoom)
 	s.shareWork.Go(s.resumeShares)
+	s.shareWork.Go(s.keepComparing)
 	return s, nil
 }
 
@@ -181,11 +187,11 @@ const bodyTimeout = 30 * time.Second
 func (s *server) startNode() error {
 	cfg := s.cfg
 	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // what is read from the disk stays: there is nothing to collect
-	begin := &beginning{cfg: cfg, log: s.log, client: s.certs.peerClient(joinTimeout)}
+	begin := &beginning{cfg: cfg, log: s.log, client: s.certs.peerClient(joinTimeout), beside: s.beside}
 	node, err := raft.Start(raft.Config{
 		FS: hostFS(), DataDir: cfg.DataDir, WALDir: cfg.WALDir,
 		Bootstrap: begin.bootstrap, ForceNewCluster: forceNewCluster(cfg), TakeOver: machine.NewChecker,
-		Restored: s.machine.Restored, DatabaseIndex: v3.IndexOf,
+		Restored: s.machine.Restored, DatabaseIndex: v3.IndexOf, BeforeTakeOver: s.beforeTakeOver,
 		Heartbeat: cfg.Heartbeat, Election: cfg.Election,
 		Transport: s.peers, Snapshots: s.peers,
 		Barrier: barrier, Barred: s.equal.Barred, IsFence: machine.ChangesRules,
@@ -229,7 +235,7 @@ func (s *server) peerHandler() http.Handler {
 	mux.Handle("/version", s.versionForPeers(others))
 	mux.Handle("/raft/probing", others) // which tells the host's clock
 	mux.Handle("/", others)
-	return mux
+	return s.beside.Routes(etcd3Routes{s, s.machine.Database()}, config.Version, mux)
 }
 
 // peerConnections bounds the connections to the peer port, out of the descriptors

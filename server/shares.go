@@ -23,6 +23,10 @@ func (s *server) prepareSharing(ctx context.Context) error {
 	if !s.cfg.EnableV3 {
 		return &httpapi.Failure{Status: http.StatusServiceUnavailable, Cause: "the v3 API is switched off here, by --enable-v3=false"}
 	}
+	if s.beside.Version() != "" {
+		const cause = "etcdserver: not capable: etcd 3 may be a member, and it knows no shares. See `pando migrate status`"
+		return &httpapi.Failure{Status: http.StatusServiceUnavailable, Cause: cause}
+	}
 	if err := (v3Adapter{s}).OpenV3(ctx); errors.Is(err, auth.ErrDenied) {
 		return err
 	} else if err != nil {

@@ -17,7 +17,7 @@ func (s *server) v3Options() v3.Options {
 	c := &s.cfg.V3
 	return v3.Options{
 		Streams: s.cfg.Limits.RPCStreams, Grace: s.cfg.TTLGrace, Leaderless: leaderless * s.cfg.Election, Observer: s.metrics, Slow: s.cfg.SlowRequest, RequestBytes: c.RequestBytes, TxnOps: c.TxnOps,
-		QuotaBytes: c.QuotaBytes, KeepTime: c.KeepTime, KeepRevisions: c.KeepRevisions,
+		QuotaBytes: c.QuotaBytes, KeepTime: c.KeepTime, KeepRevisions: c.KeepRevisions, KeepByDefault: c.KeepByDefault,
 		ProgressInterval: c.ProgressInterval, MinPing: c.MinPing, PingInterval: c.PingInterval, PingTimeout: c.PingTimeout,
 		AuthToken: c.AuthToken, AnyToken: c.V3ByDefault, AuthTokenTTL: c.AuthTokenTTL, BcryptCost: c.BcryptCost,
 		MinTTL:        s.cfg.Election * 3 / 2, // a lease outlasts an election
@@ -27,7 +27,7 @@ func (s *server) v3Options() v3.Options {
 		Verify: func(ctx context.Context, user, address string, check func() bool) error {
 			return s.auth.Verify(ctx, auth.Credentials{User: user, From: address}, check)
 		},
-		Learners: v3Adapter{s}, LeaseCheckpoints: c.LeaseCheckpoints,
+		Etcd3: s.beside, Learners: v3Adapter{s}, LeaseCheckpoints: c.LeaseCheckpoints,
 		Store: s.store, Budget: s.budget, Guard: s.guard, Logger: s.logs.Named(logV3),
 	}
 }

@@ -67,6 +67,7 @@ type cluster struct {
 	members []Member
 	removed map[uint64]bool
 	version string
+	marked  bool // see View.MarkedBesideEtcd3
 	// learners has the peer URLs of the members that are marked as learners.
 	learners map[uint64][]string
 
@@ -113,6 +114,7 @@ func readCluster(records *tree.Node) *cluster {
 			c.removed[id] = true
 		}
 	}
+	c.marked = records.Child(besideName) != nil
 	if n := records.Child(versionName); n != nil {
 		c.version = n.Value()
 	}

@@ -37,7 +37,7 @@ func (s *Store) ApplyEtcd3Member(c MemberChange) (valid bool) {
 type memberMarks struct {
 	IsLearner bool `json:"isLearner"`
 	IsPromote bool `json:"isPromote,omitempty"`
-	Standby   bool `json:"standby"` // Pando wrote the entry
+	Standby   bool `json:"standby,omitempty"` // Pando wrote the entry
 }
 
 func (c *MemberChange) marks() (m memberMarks) {
@@ -48,11 +48,15 @@ func (c *MemberChange) marks() (m memberMarks) {
 // StandbyContext is the context that adds a standby or gives it other peer URLs. etcd 3 reads it as
 // that of its own learner, and Pando 1.0 as that of any member.
 func StandbyContext(id uint64, peerURLs []string) []byte {
+	return memberContext(id, peerURLs, memberMarks{IsLearner: true, Standby: true})
+}
+
+func memberContext(id uint64, peerURLs []string, marks memberMarks) []byte {
 	context, _ := json.Marshal(struct { // a number, strings and booleans
 		ID       uint64   `json:"id"`
 		PeerURLs []string `json:"peerURLs"`
 		memberMarks
-	}{id, peerURLs, memberMarks{IsLearner: true, Standby: true}})
+	}{id, peerURLs, marks})
 	return context
 }
 

@@ -32,6 +32,6 @@ func (c *cluster) notePublished(level int, index uint64) {
 }
 
 // WrittenByEtcd reports whether the entries at hand come from etcd: the member that started last
-// was one. etcd 3 and Pando never run in one cluster, and etcd publishes its attributes before it
-// serves. Only the apply goroutine calls it.
+// was one. etcd publishes its attributes before it serves. It says nothing where both run at once:
+// see BesideEtcd3. Only the apply goroutine calls it.
 func (s *Store) WrittenByEtcd() bool { return s.cluster().lastLevel == LevelEtcd }

@@ -64,6 +64,9 @@ func (s *Store) ReplaceMembers(added []MemberChange) error {
 			return r.Err
 		}
 	}
+	if _, marked := s.BesideEtcd3(); marked { // no etcd is among the new ones
+		s.Apply(0, 0, UnmarkBesideEtcd3())
+	}
 	for _, c := range added {
 		if !s.ApplyMember(c) {
 			return fmt.Errorf("two members have the same peer URL: %s", c.Context)

@@ -79,6 +79,9 @@ func (s *Store) Publish(raftIndex, raftTerm uint64) {
 	s.records, s.spare = s.records[:0], nil
 }
 
+// HasV3 is View.V3 of the applied state. Only the apply goroutine calls it.
+func (s *Store) HasV3() bool { return s.v3 }
+
 // AdoptV3 makes View.V3 true, for a state beside which a database of etcd 3.x was found. The apply goroutine calls it, between
 // batches.
 func (s *Store) AdoptV3() {

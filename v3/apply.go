@@ -59,7 +59,11 @@ func (d *Database) execute(r *pb.InternalRaftRequest, wanted bool) *apply.Result
 		d.entry.answer.hold, _ = hold.(*budget.Hold)
 		request.SkipRangeExecution = !wanted || !asked
 	}
+	unread := d.writeDespiteRanges(r.Txn)
 	done := d.applier.Apply(request, membership.ApplyBoth)
+	if unread != nil && done.Err == nil {
+		return &apply.Result{Err: unread}
+	}
 	if r.Alarm != nil {
 		d.raised.update(d.options.Logger)
 	}

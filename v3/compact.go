@@ -39,6 +39,9 @@ func (s *Server) forget(revision int64) {
 	if st := s.member.StatusV3(); st.Leader != st.MemberID || s.serving().Err() != nil {
 		return
 	}
+	if s.options.KeepByDefault && s.etcd3() != "" {
+		return
+	}
 	_, err := s.Compact(s.life, &pb.CompactionRequest{Revision: revision, Physical: true})
 	if err != nil && !errors.Is(err, rpctypes.ErrGRPCCompacted) && s.life.Err() == nil { // a client may have been faster
 		s.log.Warn("cannot compact the history, will retry", zap.Int64("revision", revision), zap.Error(err))

@@ -74,6 +74,8 @@
 //	image.go      readers of the whole file, which must not hold up writes
 //	cluster.go    the members, and who leads
 //	learner.go    learners that clients ask for, and what such a member answers
+//	etcd3.go      what is refused, or carried out differently, beside etcd 3
+//	etcd3leases.go  questions about leases in etcd's protocol
 //	inside.go     the server's own client, for locks, elections and the gateway
 //	gateway.go    the API in JSON
 //	json.go       reading its requests

@@ -144,11 +144,14 @@ func busy(ctx context.Context) error {
 // hashed returns what the log has of a new password: a random one in its place, and its hash. etcd 3.4
 // reads no hash, and would otherwise set the empty password. A client may send the hash alone. The
 // caller has to be root, so that nobody else can keep the server busy with hashing.
-func (a *authServer) hashed(ctx context.Context, password, hash string) (random, hashed string, err error) {
+func (a *authServer) hashed(ctx context.Context, password, hash string) (logged, hashed string, err error) {
 	if err := a.s.read(ctx, false); err != nil {
 		return "", "", err
 	}
 	if err := a.s.permitted(ctx, isRoot, nothing); err != nil {
+		return "", "", err
+	}
+	if logged, err = a.s.loggedPassword(password, rand.Text()); err != nil {
 		return "", "", err
 	}
 	if password == "" && hash != "" {
@@ -156,7 +159,7 @@ func (a *authServer) hashed(ctx context.Context, password, hash string) (random,
 		if cost, bad := bcrypt.Cost(data); err != nil || bad != nil || cost > maxCost {
 			return "", "", status.Errorf(codes.InvalidArgument, "etcdserver: the hashed password has to be one of bcrypt, with a cost of %d at most, in base64", maxCost)
 		}
-		return rand.Text(), hash, nil
+		return logged, hash, nil
 	}
 	turn := a.s.options.Verify(ctx, "", from(ctx), func() bool {
 		hashed, err = hashOf(password, a.s.options.BcryptCost)
@@ -165,7 +168,7 @@ func (a *authServer) hashed(ctx context.Context, password, hash string) (random,
 	if err == nil && turn != nil {
 		err = busy(ctx)
 	}
-	return rand.Text(), hashed, err
+	return logged, hashed, err
 }
 
 // from is the address of a client, without its port. For one of the gateway, that is the last one which it was forwarded for.

@@ -1,9 +1,11 @@
 package v3
 
 import (
+	"bytes"
 	"encoding/json"
 	"slices"
 
+	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 	"go.etcd.io/etcd/server/v3/storage/backend"
@@ -76,4 +78,29 @@ func (d *Database) readEtcdVersion() {
 		version = string(values[0])
 	}
 	d.etcdVersion.Store(version)
+}
+
+// StoredMembers reads the members from a database that no server has open, and whether its
+// authentication is on. A learner has the role of a standby.
+func StoredMembers(file string) (members []store.Member, auth bool, err error) {
+	err = transactFile(file, false, func(tx *bolt.Tx) error {
+		auth = bytes.Equal(storedValue(tx, schema.Auth, schema.AuthEnabledKeyName), []byte{1})
+		bucket := tx.Bucket(schema.Members.Name())
+		if bucket == nil {
+			return nil
+		}
+		return bucket.ForEach(func(_, record []byte) error {
+			var m membership.Member
+			if err := json.Unmarshal(record, &m); err != nil {
+				return err
+			}
+			member := store.Member{ID: uint64(m.ID), Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs}
+			if m.IsLearner {
+				member.Role = store.RoleStandby
+			}
+			members = append(members, member)
+			return nil
+		})
+	})
+	return members, auth, err
 }

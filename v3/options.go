@@ -39,6 +39,8 @@ type Options struct {
 	// KeepTime or KeepRevisions is how much history automatic compaction leaves. 0 and 0: everything.
 	KeepTime      time.Duration
 	KeepRevisions int64
+	// KeepByDefault says that nobody has asked for it, so that the history of etcd members is spared.
+	KeepByDefault bool
 
 	ProgressInterval          time.Duration // between two answers to a quiet watch that asked for them
 	MinPing                   time.Duration // between two pings of a client; 0: gRPC's
@@ -55,6 +57,11 @@ type Options struct {
 	// Store is the v2 half of the state. Its members and its cluster version say how logins and
 	// passwords are applied. Without it they are applied as by etcd 3.5.
 	Store *store.Store
+
+	// Etcd3 says what runs beside this member; nil: no etcd 3 does.
+	Etcd3 Etcd3
+	// EtcdRules reports whether the entry at hand is carried out as etcd 3 does. Whoever applies calls it.
+	EtcdRules func() bool
 
 	Comparison Comparison // nil: members are not compared
 	// Guard decides who may do what; nil is one that knows the users of the Database alone.

@@ -45,6 +45,8 @@ func (s *Server) askPrimary(ctx context.Context, leader uint64, q leaseQuestion,
 		return ctx.Err()
 	case err == nil && status == http.StatusNotFound && len(text) == 0: // with a text it is the transport's
 		return lease.ErrLeaseNotFound
+	case err == nil && status == http.StatusNotFound && s.etcd3() != "":
+		return s.askEtcd3(ctx, leader, q, answer)
 	case err != nil, status != http.StatusOK, json.Unmarshal(text, answer) != nil:
 		return lease.ErrNotPrimary
 	}

@@ -226,6 +226,9 @@ func (s *Server) entry(ctx context.Context, r *pb.InternalRaftRequest) ([]byte, 
 	if err := s.identify(ctx, r); err != nil {
 		return nil, err
 	}
+	if err := s.alikeInEtcd3(ctx, r); err != nil {
+		return nil, err
+	}
 	data, err := s.encode(r)
 	if err != nil {
 		return nil, err

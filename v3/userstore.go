@@ -130,7 +130,7 @@ func (u *userStore) UserAdd(r *pb.AuthUserAddRequest) (_ *pb.AuthUserAddResponse
 // empty password if etcd 3.4 wrote it. From etcd 3.5 or Pando 1.0 it locks the user out.
 func (u *userStore) UserChangePassword(r *pb.AuthUserChangePasswordRequest) (_ *pb.AuthUserChangePasswordResponse, err error) {
 	isPando := func(m store.Member) bool { return m.Pando != store.LevelEtcd }
-	fromEtcd34 := r.Password != "" || u.before35() && !slices.ContainsFunc(u.members(), isPando)
+	fromEtcd34 := r.Password != "" || u.before35() && (u.besideEtcd3() || !slices.ContainsFunc(u.members(), isPando))
 	if r.HashedPassword == "" && fromEtcd34 {
 		if r.HashedPassword, err = hashOf(r.Password, u.BcryptCost()); err != nil {
 			return nil, err
@@ -152,6 +152,12 @@ func (u *userStore) members() []store.Member {
 	}
 	_, members := u.cluster.Members()
 	return members()
+}
+
+// besideEtcd3 is that of the applied state.
+func (u *userStore) besideEtcd3() bool {
+	beside, _ := u.cluster.BesideEtcd3()
+	return beside
 }
 
 // before35 reports whether the applied state has a cluster version below 3.5.

@@ -41,6 +41,7 @@ var routes = map[string]Route{
 	"/v2/auth/roles":  {Users, Users, WithV2Users},
 
 	"/v2/members":           {Public, Server, Always},
+	"/v2/migration":         {Server, Server, Always},
 	"/v2/shares":            {Server, Server, Always},
 	"/v2/snapshot":          {Server, Server, Always},
 	"/v2/stats/directories": {Server, Server, Always},

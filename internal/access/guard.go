@@ -38,6 +38,9 @@ type Options struct {
 	LastChange func() uint64
 	// Do sends a command through the log.
 	Do func(context.Context, store.Command) (store.Result, error)
+	// BesideEtcd3, if it is not nil, reports whether a live etcd 3 may be a member. The v2 API is then
+	// off unless it is asked for, as in etcd.
+	BesideEtcd3 func() bool
 	// V2On and V2Off say what --enable-v2 was set to. Without either, the cluster's state decides.
 	V2On, V2Off bool
 	// IgnoreCertificates keeps the common name of a client's certificate from naming a user.
@@ -94,7 +97,7 @@ func (g *Guard) passwordsV3() bool { return g.o.V3 != nil && g.o.V3.Enabled() }
 
 // Serves reports whether routes of a kind exist.
 func (g *Guard) Serves(v *store.View, kind Served) bool {
-	if kind == Always || g.o.V2On || !g.o.V2Off && !g.Restricts(v, NoV2) {
+	if kind == Always || g.o.V2On || !g.o.V2Off && !g.Restricts(v, NoV2) && !g.besideEtcd3() {
 		return true
 	}
 	return kind == WithV2Users && v.AuthEnabled() && !g.passwordsV3()

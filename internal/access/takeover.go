@@ -59,12 +59,12 @@ func (g *Guard) Restricts(v *store.View, r Restriction) bool {
 	return inherited != nil && slices.Contains(*inherited, r) || slices.Contains(g.recordedIn(v).all, r)
 }
 
-// Inherit puts into force what etcd enforced, if etcd was the last to run the member with that ID.
-// It returns the restrictions that are not recorded yet. The caller records them before the member
-// publishes its attributes, because afterwards the takeover is not new any more.
+// Inherit puts into force what etcd enforced, if etcd was the last to run the member with that ID
+// or runs beside it. It returns the restrictions that are not recorded yet. The caller records them
+// before the member publishes its attributes, because afterwards the takeover is not new any more.
 func (g *Guard) Inherit(member uint64) []Restriction {
 	v := g.o.Member.View()
-	if !LastRunByEtcd34(v, member) {
+	if !LastRunByEtcd34(v, member) && !g.besideEtcd3() {
 		return nil
 	}
 	var all []Restriction
@@ -84,6 +84,8 @@ func (g *Guard) Inherit(member uint64) []Restriction {
 	g.inherited.Store(&all)
 	return all
 }
+
+func (g *Guard) besideEtcd3() bool { return g.o.BesideEtcd3 != nil && g.o.BesideEtcd3() }
 
 // LastRunByEtcd34 reports whether a member comes from etcd 3.4 or later, and Pando has not published
 // its attributes since. A directory that etcd's tools restored has a database and no version.

@@ -22,7 +22,21 @@ func (m *Machine) Restored(snapshot, last uint64) error {
 			m.adopt()
 		}
 	}
-	return m.v3.Begin(snapshot, last, m.store.View().V3)
+	if err := m.v3.Begin(snapshot, last, m.store.View().V3); err != nil {
+		return err
+	}
+	return m.joinEtcd3(0, 0)
+}
+
+// joinEtcd3 creates the database of a member that begins empty beside a live etcd 3. etcd's log has
+// no opening entry, and it is applied by etcd's rules.
+func (m *Machine) joinEtcd3(applied, term uint64) error {
+	if !m.fromStart || m.live == nil || !m.live() {
+		return nil
+	}
+	m.fromStart = false
+	m.adopt()
+	return m.v3.Open(applied, term)
 }
 
 // adopt makes a database part of the state although no entry has opened it.

@@ -36,6 +36,12 @@ const pathWithin = 32
 // release sends them to a member that begins empty: this version sends a snapshot.
 func (m *Machine) oldRules() bool { return m.oldRulesUntil > 0 || m.fromStart }
 
+// besideEtcd3 reports whether an etcd 3 may apply the entry at hand, too, so that its rules count.
+func (m *Machine) besideEtcd3() bool {
+	beside, _ := m.store.BesideEtcd3()
+	return beside && !m.oldRules()
+}
+
 // etcdSetsVersion is the entry by which etcd 3.6 sets the cluster's version.
 const etcdSetsVersion = "cluster_version_set"
 
@@ -65,9 +71,10 @@ type Provisional struct {
 
 // updateDirectory applies a command that etcd 3.5 refuses.
 func (m *Machine) updateDirectory(index, term uint64, c store.Command) any {
-	if !m.oldRules() && m.store.WrittenByEtcd() {
+	if m.besideEtcd3() || !m.oldRules() && m.store.WrittenByEtcd() {
 		m.joinBySnapshot.Store(true)
-		return store.Result{Err: store.NewError(store.CodeRaftInternal, "no member has started as Pando yet: try again", 0)}
+		const cause = "etcd 3.5 cannot change the TTL of a directory, and it may still be a member"
+		return store.Result{Err: store.NewError(store.CodeRaftInternal, cause, 0)}
 	}
 	m.snapshotWanted = true
 	return Provisional{m.store.Apply(index, term, c), index}

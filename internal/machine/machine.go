@@ -27,6 +27,9 @@ type Options struct {
 	Checkpoint func(*store.View, *v3.Database)
 	// Lockout may be nil.
 	Lockout Lockout
+	// BesideEtcd3 reports whether a live etcd 3 takes part, which the log of a member that joins does
+	// not say yet. It may be nil.
+	BesideEtcd3 func() bool
 }
 
 // Machine implements raft.StateMachine and raft.Hooks, which say how its methods are called.
@@ -38,6 +41,7 @@ type Machine struct {
 	published func()
 	check     func(*store.View, *v3.Database)
 	lockout   Lockout
+	live      func() bool // see Options.BesideEtcd3
 	skipped   skipped
 
 	lastUnportable atomic.Uint64 // see LastUnportable
@@ -65,11 +69,13 @@ var (
 func New(o Options) *Machine {
 	sharing := share.New(o.Store)
 	o.V3.Store = o.Store
-	return &Machine{
-		store: o.Store, share: sharing, v3: v3.New(o.Database, sharing, o.V3),
-		log: o.Logger, published: o.Published, check: o.Checkpoint,
-		lockout: cmp.Or[Lockout](o.Lockout, noLockout{}),
+	m := &Machine{
+		store: o.Store, share: sharing, log: o.Logger, published: o.Published, check: o.Checkpoint,
+		lockout: cmp.Or[Lockout](o.Lockout, noLockout{}), live: o.BesideEtcd3,
 	}
+	o.V3.EtcdRules = m.besideEtcd3
+	m.v3 = v3.New(o.Database, sharing, o.V3)
+	return m
 }
 
 // Database is the v3 half.
@@ -95,6 +101,9 @@ func (m *Machine) apply(index, term uint64, data []byte, wanted bool) (id uint64
 	}
 	if wanted || e.Kind != V2 || m.share.Active() { // only store.Replay can use the entry's own memory
 		e.detach()
+	}
+	if err := m.joinEtcd3(index-1, term); err != nil {
+		return 0, nil, err
 	}
 	if index >= m.oldRulesUntil {
 		m.oldRulesUntil = 0

@@ -70,8 +70,11 @@ func (m *Machine) Levels() raft.Levels {
 	records, members := m.store.Members()
 	if m.levels == nil || records != m.members {
 		m.members, m.levels = records, raft.Levels{}
+		beside, marked := m.store.BesideEtcd3()
 		for _, member := range members() {
-			if member.Pando > 0 {
+			if marked || beside && member.Pando == store.LevelEtcd { // an etcd may be back before the log says so
+				m.levels[member.ID] = raft.MaybeEtcd3
+			} else if member.Pando > 0 {
 				m.levels[member.ID] = member.Pando
 			}
 		}

@@ -1,0 +1,30 @@
+package httpapi
+
+import (
+	"context"
+	"net/http"
+)
+
+const migrationRoute = "/v2/migration"
+
+// Migration is the move of a running cluster from etcd 3 to Pando.
+type Migration interface {
+	// Status says who runs what, as a value for JSON.
+	Status(ctx context.Context) any
+	// Finish ends the move. A *MemberError says why it cannot end yet.
+	Finish(ctx context.Context) error
+}
+
+// serveMigration answers with the status, after a DELETE has finished the move.
+func (h *handler) serveMigration(m Migration) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		w.Header()["X-Etcd-Cluster-Id"] = h.clusterID
+		if r.Method == http.MethodDelete {
+			if err := m.Finish(r.Context()); err != nil {
+				h.failMessage(w, r, err)
+				return
+			}
+		}
+		writeJSON(w, http.StatusOK, m.Status(r.Context()))
+	}
+}

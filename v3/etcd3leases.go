@@ -1,0 +1,106 @@
+package v3
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/server/v3/lease"
+	"go.etcd.io/etcd/server/v3/lease/leasepb"
+	"google.golang.org/protobuf/proto"
+)
+
+// The paths on which members of etcd 3 ask their leader about one lease, in protobuf.
+const (
+	etcdRenewPath     = "/leases"
+	etcdRemainingPath = "/leases/internal"
+)
+
+// askEtcd3 is askPrimary for a leader that has turned out to be an etcd. Like Pando 1.0 it knows no
+// batches.
+func (s *Server) askEtcd3(ctx context.Context, leader uint64, q leaseQuestion, answer any) error {
+	one, single := answer.(*leaseAnswer)
+	if !single {
+		return lease.ErrLeaseNotFound
+	}
+	renewed, remaining := &pb.LeaseKeepAliveResponse{}, &leasepb.LeaseInternalResponse{}
+	path, reply := etcdRenewPath, proto.Message(renewed)
+	var request proto.Message = &pb.LeaseKeepAliveRequest{ID: q.ID}
+	if !q.Renew {
+		path, reply = etcdRemainingPath, remaining
+		request = &leasepb.LeaseInternalRequest{LeaseTimeToLiveRequest: &pb.LeaseTimeToLiveRequest{ID: q.ID}}
+	}
+	body, err := proto.Marshal(request)
+	if err != nil {
+		return err
+	}
+	status, text, err := s.options.Etcd3.AskAboutLease(ctx, leader, path, body)
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case err == nil && status == http.StatusNotFound && strings.Contains(string(text), lease.ErrLeaseNotFound.Error()):
+		return lease.ErrLeaseNotFound
+	case err != nil, status != http.StatusOK, proto.Unmarshal(text, reply) != nil:
+		return lease.ErrNotPrimary
+	}
+	one.Seconds = renewed.GetTTL() + max(remaining.GetLeaseTimeToLiveResponse().GetTTL(), 0) // one of them is 0
+	return nil
+}
+
+// AnswerEtcd3 answers what an etcd 3 has posted to /leases or /leases/internal.
+func (s *Server) AnswerEtcd3(ctx context.Context, path string, body []byte) (status int, answer []byte) {
+	var reply proto.Message
+	var err error
+	if path == etcdRenewPath {
+		reply, err = s.renewForEtcd3(ctx, body)
+	} else {
+		reply, err = s.remainingForEtcd3(ctx, body)
+	}
+	if err == nil {
+		answer, err = proto.Marshal(reply)
+	}
+	switch {
+	case errors.Is(err, lease.ErrLeaseNotFound):
+		return http.StatusNotFound, []byte(err.Error())
+	case err != nil:
+		return http.StatusInternalServerError, []byte(err.Error()) // it asks again
+	}
+	return http.StatusOK, answer
+}
+
+func (s *Server) renewForEtcd3(ctx context.Context, body []byte) (proto.Message, error) {
+	var r pb.LeaseKeepAliveRequest
+	if err := proto.Unmarshal(body, &r); err != nil {
+		return nil, err
+	}
+	left, err := s.answerHere(ctx, leaseQuestion{ID: r.ID, Renew: true})
+	if err != nil {
+		return nil, err
+	}
+	return &pb.LeaseKeepAliveResponse{ID: r.ID, TTL: left.(leaseAnswer).Seconds}, nil
+}
+
+func (s *Server) remainingForEtcd3(ctx context.Context, body []byte) (proto.Message, error) {
+	var r leasepb.LeaseInternalRequest
+	if err := proto.Unmarshal(body, &r); err != nil {
+		return nil, err
+	}
+	asked := r.GetLeaseTimeToLiveRequest()
+	left, err := s.answerHere(ctx, leaseQuestion{ID: asked.GetID()})
+	if err != nil {
+		return nil, err
+	}
+	found := s.findLease(asked.GetID())
+	if found == nil {
+		return nil, lease.ErrLeaseNotFound
+	}
+	reply := &pb.LeaseTimeToLiveResponse{Header: &pb.ResponseHeader{}, ID: asked.GetID(), TTL: left.(leaseAnswer).Seconds, GrantedTTL: found.TTL()}
+	if asked.GetKeys() {
+		for _, key := range found.Keys() {
+			reply.Keys = append(reply.Keys, []byte(key))
+		}
+	}
+	return &leasepb.LeaseInternalResponse{LeaseTimeToLiveResponse: reply}, nil
+}
