@@ -28,10 +28,11 @@ type Node struct {
 	TTL           int64      `json:"ttl,omitempty"` // seconds that are left; 0: permanent
 	// Value64 has a value that is no UTF-8 on its way through JSON. What this package returns has it in Value.
 	Value64 []byte `json:"value64,omitempty"`
-	// Key64 and Lease are for keys of the v3 API, which the command-line client prints as nodes, too.
-	// This package sets neither.
+	// Key64 is the same for Key.
 	Key64 []byte `json:"key64,omitempty"`
-	Lease int64  `json:"lease,omitempty,string"`
+	// Lease is for keys of the v3 API, which the command-line client prints as nodes, too. This package
+	// does not set it.
+	Lease int64 `json:"lease,omitempty,string"`
 }
 
 // Nodes are those of a directory.
@@ -54,6 +55,9 @@ func (n *Node) Decode() {
 	n.Walk(func(n *Node) {
 		if n.Value64 != nil {
 			n.Value, n.Value64 = string(n.Value64), nil
+		}
+		if n.Key64 != nil {
+			n.Key, n.Key64 = string(n.Key64), nil
 		}
 	})
 }

@@ -21,7 +21,7 @@
 //	items.go      trees as lists; changes.go finds and writes their differences
 //	files.go      the files that import and diff take
 //	export.go     export; exportv3.go has its ways from and to the v3 API
-//	import.go     import; parse.go and toml.go read its files
+//	import.go     import
 //	mirror.go     mirror
 //	backup.go     backup, restore, dump-log; retention.go says which backups stay
 //	inspect.go    inspect

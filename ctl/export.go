@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -8,11 +9,13 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 
 	"pando/client"
+	"pando/internal/keyfile"
 	"pando/internal/keyspace"
 )
 
@@ -60,6 +63,7 @@ func export(f *flags) action {
 // wireNode is a node as the API writes it.
 type wireNode struct {
 	Key           string      `json:"key,omitempty"`
+	Key64         []byte      `json:"key64,omitempty"`
 	Value         *string     `json:"value,omitempty"`
 	Value64       []byte      `json:"value64,omitempty"`
 	Dir           bool        `json:"dir,omitempty"`
@@ -71,7 +75,7 @@ type wireNode struct {
 }
 
 func newWireNode(n *client.Node) *wireNode {
-	w := &wireNode{Key: n.Key, Dir: n.Dir, TTL: n.TTL, ModifiedIndex: n.ModifiedIndex, CreatedIndex: n.CreatedIndex}
+	w := &wireNode{Key: n.Key, Key64: unlessUTF8(n.Key), Dir: n.Dir, TTL: n.TTL, ModifiedIndex: n.ModifiedIndex, CreatedIndex: n.CreatedIndex}
 	if n.Expiration != nil {
 		w.Expiration = n.Expiration.Format("2006-01-02T15:04:05.999999999Z07:00")
 	}
@@ -88,6 +92,14 @@ func newWireNode(n *client.Node) *wireNode {
 	return w
 }
 
+// unlessUTF8 returns the bytes of a key that a string of JSON cannot hold, and otherwise nil.
+func unlessUTF8(key string) []byte {
+	if utf8.ValidString(key) {
+		return nil
+	}
+	return []byte(key)
+}
+
 func (s *session) exportJSON(r *client.Response) error {
 	to := json.NewEncoder(s.out)
 	to.SetEscapeHTML(false)
@@ -97,23 +109,40 @@ func (s *session) exportJSON(r *client.Response) error {
 	}{r.Action, newWireNode(r.Node)})
 }
 
+// flatEntry is an element of the list that --format flat writes.
+type flatEntry struct {
+	item
+	Key64 []byte `json:"key64,omitempty"`
+	// Level is how far the first entry is below the exported directory. It is there only if that is not
+	// the lowest one that has all keys.
+	Level *int `json:"level,omitempty"`
+}
+
+// flatEntries leaves out the directories that come with what is in them.
+func flatEntries(items []item) (entries []flatEntry) {
+	full, top, common := parents(items), items[0], ""
+	for _, i := range items {
+		if !i.Dir || !full[i.Key] || i.TTL != 0 {
+			entries = append(entries, flatEntry{item: i.encodable(), Key64: unlessUTF8(i.Key)})
+			common = keyfile.Above(cmp.Or(common, path.Dir(i.Key)), i.Key)
+		}
+	}
+	if top.Dir && common != top.Key {
+		entries[0].Level = new(strings.Count(strings.TrimPrefix(entries[0].Key, strings.TrimSuffix(top.Key, "/")), "/"))
+	}
+	return entries
+}
+
 func (s *session) exportFlat(items []item) error {
-	full := parents(items)
 	to := json.NewEncoder(s.out)
 	to.SetEscapeHTML(false)
 	separator := "["
-	for _, i := range items {
-		if i.Dir && full[i.Key] && i.TTL == 0 {
-			continue // it comes with what is in it
-		}
+	for _, entry := range flatEntries(items) {
 		fmt.Fprint(s.out, separator)
-		if err := to.Encode(i.encodable()); err != nil { // with a line break behind it
+		if err := to.Encode(entry); err != nil { // with a line break behind it
 			return err
 		}
 		separator = ","
-	}
-	if separator == "[" {
-		fmt.Fprint(s.out, separator)
 	}
 	fmt.Fprintln(s.out, "]")
 	return nil
@@ -132,9 +161,7 @@ func (s *session) exportYAML(root *client.Node) error {
 	if lost > 0 {
 		fmt.Fprintf(s.err, "warning: yaml has no place for TTLs: %d keys would be permanent after an import. --format flat keeps them.\n", lost)
 	}
-	if root.Key != "" { // the root has no name in an answer
-		fmt.Fprintf(s.out, yamlOrigin, root.Key)
-	}
+	fmt.Fprint(s.out, keyfile.Origin(cmp.Or(root.Key, "/"))) // the root has no name in an answer
 	to := yaml.NewEncoder(s.out)
 	defer to.Close()
 	return to.Encode(yamlOf(root))
@@ -143,18 +170,24 @@ func (s *session) exportYAML(root *client.Node) error {
 // yamlOf keeps the order of the keys. A value is a string, whatever it looks like.
 func yamlOf(n *client.Node) *yaml.Node {
 	if !n.Dir {
-		value := &yaml.Node{}
-		value.SetString(n.Value) // quoted where it would be read as something else; !!binary if not UTF-8
-		return value
+		return yamlString(n.Value)
 	}
 	m := &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map"}
 	for _, child := range n.Nodes {
-		name := &yaml.Node{}
-		name.SetString(path.Base(child.Key))
-		if name.Value == "<<" { // without quotes it merges mappings
-			name.Style = yaml.DoubleQuotedStyle
-		}
-		m.Content = append(m.Content, name, yamlOf(child))
+		m.Content = append(m.Content, yamlString(path.Base(child.Key)), yamlOf(child))
 	}
 	return m
+}
+
+// yamlString is text in a form that is read back as it is: !!binary if it is not UTF-8. The library
+// quotes what would be taken for a number, but writes some blanks and line breaks so that they change.
+func yamlString(text string) *yaml.Node {
+	n := &yaml.Node{}
+	n.SetString(text)
+	fragile := text == "<<" || text != strings.TrimLeft(text, " \t\n") ||
+		strings.ContainsFunc(text, func(r rune) bool { return r != '\n' && !unicode.IsPrint(r) })
+	if fragile && utf8.ValidString(text) {
+		n.Style = yaml.DoubleQuotedStyle
+	}
+	return n
 }

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"pando/client"
+	"pando/internal/keyfile"
 	"pando/internal/keyspace"
 	"pando/internal/v3file"
 )
@@ -32,7 +33,7 @@ func (s *session) withKeyFile(name string, do func(*v3file.File) error) error {
 			err = fitForV2(file)
 		}
 	default:
-		file, err = parseFile(content)
+		file, err = s.parseFile(content)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
@@ -43,20 +44,26 @@ func (s *session) withKeyFile(name string, do func(*v3file.File) error) error {
 	return do(file)
 }
 
-func parseFile(content *io.SectionReader) (*v3file.File, error) {
+func (s *session) parseFile(content *io.SectionReader) (*v3file.File, error) {
 	text, err := io.ReadAll(content)
 	if err != nil {
 		return nil, err
 	}
-	from, items, err := parseItems(text)
-	file := &v3file.File{Dir: from, Count: len(items)}
-	nodes := make([]*client.Node, len(items))
-	for n, i := range items {
-		nodes[n] = &client.Node{Key: i.Key, Value: i.Value, Dir: i.Dir, TTL: i.TTL}
-		file.Whole = file.Whole || i.Key == from && i.modified > 0 // an answer of the API
+	read, err := keyfile.Parse(text)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range read.Ignored {
+		s.warn(fmt.Sprintf("the field %q is ignored", name))
+	}
+	file := &v3file.File{Dir: read.Dir, Count: len(read.Keys)}
+	nodes := make([]*client.Node, len(read.Keys))
+	for i, k := range read.Keys {
+		nodes[i] = &client.Node{Key: k.Name, Value: k.Value, Dir: k.Dir, TTL: k.TTL}
+		file.Whole = file.Whole || k.Name == read.Dir && k.Modified > 0 // an answer of the API
 	}
 	file.Nodes = keyspace.Each(keyspace.Sort(nodes))
-	return file, err
+	return file, nil
 }
 
 // fitForV2 gives v3 keys their leading slash, and refuses those that the v2 API cannot hold.

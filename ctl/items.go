@@ -2,8 +2,6 @@ package ctl
 
 import (
 	"path"
-	"slices"
-	"strings"
 	"unicode/utf8"
 
 	"pando/client"
@@ -16,8 +14,6 @@ type item struct {
 	Value64 []byte `json:"value64,omitempty"` // the value, where that is no UTF-8
 	Dir     bool   `json:"dir,omitempty"`
 	TTL     int64  `json:"ttl,omitempty"` // seconds that are left; 0: permanent
-
-	modified uint64 // the index at which it was read
 }
 
 func itemsOf(root *client.Node) []item {
@@ -27,18 +23,9 @@ func itemsOf(root *client.Node) []item {
 		if key == "" {
 			key = "/" // the root has no name in an answer
 		}
-		all = append(all, item{Key: key, Value: n.Value, Dir: n.Dir, TTL: n.TTL, modified: n.ModifiedIndex})
+		all = append(all, item{Key: key, Value: n.Value, Dir: n.Dir, TTL: n.TTL})
 	})
 	return all
-}
-
-// move gives items another place: what was at or below from is at or below to.
-func move(items []item, from, to string) []item {
-	moved := slices.Clone(items)
-	for i := range moved {
-		moved[i].Key = path.Join("/", to, strings.TrimPrefix(moved[i].Key, strings.TrimSuffix(from, "/")))
-	}
-	return moved
 }
 
 // encodable has the value in the field in which JSON keeps it whole.

@@ -27,6 +27,9 @@ func (e *encoder) eventNode(n *eventhistory.Node) {
 	e.raw(`{"key":"`)
 	e.string(clientKey(n.Key))
 	e.raw(`"`)
+	if e.exact {
+		e.key64([]byte(clientKey(n.Key)))
+	}
 	if n.Value != nil {
 		e.raw(",")
 		e.value(*n.Value)

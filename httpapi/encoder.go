@@ -19,7 +19,9 @@ type encoder struct {
 	pace *http.ResponseController // nil until a piece has been sent
 	// path is the escaped key of the directory that is being listed.
 	path []byte
-	now  time.Time
+	// exactPath is that key as it is stored. It is kept only if exact is set.
+	exactPath []byte
+	now       time.Time
 	// head is set for a HEAD: the answer has a length and no body.
 	head bool
 	// line is set for an event of a watch: the answer has begun long ago, and nothing is timed.

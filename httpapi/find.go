@@ -4,7 +4,6 @@ import (
 	"strings"
 	"time"
 
-	"pando/jsonstring"
 	"pando/store"
 )
 
@@ -29,13 +28,12 @@ func (f *finder) within(n *store.Node, levels int) {
 		if child.Hidden() && !f.asked.hidden {
 			continue
 		}
-		f.path = append(f.path, '/')
-		f.path = jsonstring.Append(f.path, child.Name())
+		f.enter(child.Name())
 		f.look(child)
 		if child.Dir() && levels != 1 {
 			f.within(child, max(0, levels-1))
 		}
-		f.path = f.path[:above]
+		f.leave(above)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"strings"
 
-	"pando/jsonstring"
 	"pando/store"
 )
 
@@ -63,11 +62,10 @@ func unchanged(w http.ResponseWriter, known []string, modified uint64) bool {
 // get appends the answer to a GET of the node at a key.
 func (e *encoder) get(n *store.Node, key string, recursive bool) {
 	e.raw(`{"action":"get","node":{`)
-	e.path = jsonstring.Append(e.path[:0], key)
+	e.beginAt(key)
 	if key != "" {
-		e.raw(`"key":"`)
-		e.buf = append(e.buf, e.path...)
-		e.raw(`",`)
+		e.key()
+		e.raw(",")
 	}
 	e.node(n, true, recursive)
 	e.raw("}\n")
@@ -106,13 +104,12 @@ func (e *encoder) children(n *store.Node, recursive bool) {
 		}
 		e.raw(separator)
 		separator = ","
-		e.path = append(e.path, '/')
-		e.path = jsonstring.Append(e.path, child.Name())
-		e.raw(`{"key":"`)
-		e.buf = append(e.buf, e.path...)
-		e.raw(`",`)
+		e.enter(child.Name())
+		e.raw("{")
+		e.key()
+		e.raw(",")
 		e.node(child, recursive, recursive)
-		e.path = e.path[:above]
+		e.leave(above)
 	}
 	if separator == "," {
 		e.raw("]")

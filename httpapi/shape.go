@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"encoding/base64"
 	"unicode/utf8"
 
@@ -16,7 +17,7 @@ func (e *encoder) shape(n *store.Node, key string, recursive bool, a *additions)
 		levels = a.depth
 	}
 	e.raw(`{"action":"get","node":{`)
-	e.path = jsonstring.Append(e.path[:0], key)
+	e.beginAt(key)
 	e.shapedNode(n, levels, a, true)
 	e.raw("}\n")
 }
@@ -25,9 +26,7 @@ func (e *encoder) shape(n *store.Node, key string, recursive bool, a *additions)
 // for none. top is the node that was asked for, the only one whose children come in pages.
 func (e *encoder) shapedNode(n *store.Node, levels int, a *additions, top bool) {
 	if len(e.path) > 0 { // the root has no key
-		e.raw(`"key":"`)
-		e.buf = append(e.buf, e.path...)
-		e.raw(`"`)
+		e.key()
 	}
 	switch {
 	case n.Dir() && len(e.path) > 0:
@@ -88,11 +87,10 @@ func (e *encoder) shapedChildren(n *store.Node, levels int, a *additions, top bo
 		}
 		e.raw(separator)
 		separator = ","
-		e.path = append(e.path, '/')
-		e.path = jsonstring.Append(e.path, child.Name())
+		e.enter(child.Name())
 		e.raw("{")
 		e.shapedNode(child, below, a, false)
-		e.path = e.path[:above]
+		e.leave(above)
 		shown, last = shown+1, child.Name()
 	}
 	if shown > 0 {
@@ -113,6 +111,49 @@ func visible(n *store.Node, hidden bool) int {
 		count--
 	}
 	return count
+}
+
+// beginAt sets the path to the key that was asked for.
+func (e *encoder) beginAt(key string) {
+	e.path = jsonstring.Append(e.path[:0], key)
+	if e.exact {
+		e.exactPath = []byte(key)
+	}
+}
+
+// enter extends the path by the name of a child.
+func (e *encoder) enter(name string) {
+	e.path = jsonstring.Append(append(e.path, '/'), name)
+	if e.exact {
+		e.exactPath = append(append(e.exactPath, '/'), name...)
+	}
+}
+
+// leave undoes enter; above is the length that the path had before.
+func (e *encoder) leave(above int) {
+	e.path = e.path[:above]
+	if e.exact {
+		e.exactPath = e.exactPath[:bytes.LastIndexByte(e.exactPath, '/')]
+	}
+}
+
+// key appends the path as a node's key.
+func (e *encoder) key() {
+	e.raw(`"key":"`)
+	e.buf = append(e.buf, e.path...)
+	e.raw(`"`)
+	if e.exact {
+		e.key64(e.exactPath)
+	}
+}
+
+// key64 appends a key once more if it is no UTF-8, and so was not whole the first time.
+func (e *encoder) key64(key []byte) {
+	if !utf8.Valid(key) {
+		e.raw(`,"key64":"`)
+		e.buf = base64.StdEncoding.AppendEncode(e.buf, key)
+		e.raw(`"`)
+	}
 }
 
 // value appends a value with its name. One that is no UTF-8 is whole only in base64, if that was asked for.

@@ -29,7 +29,7 @@ var mayImport = map[string][]string{
 	"raft/wal":       {"fsys", "protofields"},
 	"tlsconfig":      {},
 	"raft/transport": {"tlsconfig", "socket", "etcdversion"},
-	"raft/recovery":  {"raft/wal", "snapshot", "fsys"},
+	"raft/recovery":  {"internal/livecopy", "raft/wal", "snapshot", "fsys"},
 	"raft":           {"raft/recovery", "raft/wal", "snapshot", "fsys"},
 	"auth":           {"store"},
 	"v3":             {"internal/budget", "internal/keycount", "internal/rpcmeter", "internal/access", "auth", "fsys", "snapshot", "slowlog", "share", "store"},
@@ -45,7 +45,7 @@ var mayImport = map[string][]string{
 	"bench":          {"config"},
 	"client":         {"urls"},
 	"backup":         {"internal/access", "internal/equal/verdict", "config", "fsys", "internal/machine", "raft", "raft/recovery", "raft/wal", "snapshot", "store", "v3"},
-	"ctl":            {"internal/keyspace", "internal/v3file", "client", "config", "backup"},
+	"ctl":            {"internal/keyspace", "internal/v3file", "client", "config", "backup", "internal/keyfile"},
 	"server":         {"internal/beside", "internal/budget", "internal/access", "internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/recovery", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui"},
 	"process":        {"config"},
 	"command":        {"config", "etcdversion", "raft", "server", "bench", "process", "ctl", "internal/etcdctl3"},
@@ -65,6 +65,8 @@ var mayImport = map[string][]string{
 	"internal/keycount": {},
 
 	"internal/etcdctl3": {"backup"},
+	"internal/keyfile":  {},
+	"internal/livecopy": {},
 
 	"internal/keyspace": {"client", "internal/v3conn"},
 	"internal/v3conn":   {"client", "urls"},

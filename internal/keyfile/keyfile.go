@@ -1,0 +1,150 @@
+// Package keyfile reads the files that `pando import` and `pando diff` take for the v2 API.
+//
+// A file is read whole and as it was written, or it is refused with the line and the cause. No value
+// passes through a number or a date. A file's contents tell its format.
+//
+// # Files
+//
+//	keyfile.go  which format a file has; the checks that hold for all of them
+//	text.go     encodings, and what is left from copying out of a web page
+//	value.go    the tree that each format is read into
+//	json.go     JSON, also with comments, and JSON Lines
+//	yaml.go     YAML
+//	toml.go     TOML
+//	entries.go  keys from answers of the API and from lists
+//	nested.go   keys from names within names
+package keyfile
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// File is what a file says.
+type File struct {
+	Dir  string // the directory that it describes; "/" if it does not say
+	Keys []Key  // sorted, so a directory comes before what is in it
+	// Ignored names the first few fields of entries that mean nothing here. The user has to be told.
+	Ignored []string
+}
+
+// Key is a key or a directory.
+type Key struct {
+	Name, Value string
+	Dir         bool
+	TTL         int64  // seconds; 0 is permanent
+	Modified    uint64 // its index, in a saved answer
+
+	line int
+}
+
+// Origin returns the first line of an export in YAML, whose names are relative to that directory.
+func Origin(dir string) string { return "# pando export of " + strconv.Quote(dir) + "\n" }
+
+var originLine = regexp.MustCompile(`\A(?:\s|#.*\n|---)*?# pando export of (".*")[ \t]*\r?\n`)
+
+// Parse reads an answer of the API, a list of {"key":...,"value":...}, or nested JSON, YAML or TOML.
+func Parse(text []byte) (*File, error) {
+	text, err := plainText(text)
+	if err != nil {
+		return nil, err
+	}
+	origin := ""
+	if found := originLine.FindSubmatch(text); found != nil {
+		origin, _ = strconv.Unquote(string(found[1])) // otherwise it is a comment like any other
+	}
+	f, err := read(text, origin)
+	if err != nil {
+		return nil, err
+	}
+	slices.SortStableFunc(f.Keys, func(a, b Key) int { return strings.Compare(a.Name, b.Name) })
+	return f, f.check()
+}
+
+var (
+	// firstLine matches the first line that is no comment, up to a length that tells the format.
+	firstLine   = regexp.MustCompile(`\A(?:[\s\x{a0}]|#[^\r\n]*[\r\n])*([^#\s\x{a0}][^\r\n]{0,999})`)
+	tomlTable   = regexp.MustCompile(`^\[\[?(?:[^][{}"',]|"[^"]*"|'[^']*')+\]\]?\s*(?:#.*)?$`)
+	tomlPair    = regexp.MustCompile(`^(?:[^:"'=]|"[^"]*"|'[^']*')+=`)
+	yamlStart   = regexp.MustCompile(`^(?:(?:\[?\{\s*)?[^\s"']+:|-)(?:\s|$)`)
+	jsonComment = regexp.MustCompile(`^/[/*]`)
+)
+
+// read chooses the format by the first line.
+func read(text []byte, origin string) (*File, error) {
+	found := firstLine.FindSubmatchIndex(text)
+	if found == nil {
+		return nil, errors.New("nothing in it")
+	}
+	line, rest := text[found[2]:found[3]], text[found[2]:]
+	var tree *value
+	var err error
+	switch {
+	case origin != "":
+		tree, err = readYAML(text)
+	case tomlTable.Match(line) && !json.Valid(rest):
+		tree, err = readTOML(text)
+	case jsonComment.Match(line), (line[0] == '{' || line[0] == '[') && !yamlStart.Match(line):
+		return fromJSON(text)
+	case !tomlPair.Match(line) || yamlStart.Match(line):
+		tree, err = readYAML(text)
+	default:
+		tree, err = readTOML(text)
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case tree.kind == list:
+		return fromEntries(tree.elements)
+	}
+	return fromNested(tree, path.Join("/", origin))
+}
+
+// check refuses keys that cannot all be written. It drops those that only repeat another.
+func (f *File) check() error {
+	values := map[string]Key{}
+	kept := f.Keys[:0]
+	for _, k := range f.Keys {
+		if k.Name == "/" && !k.Dir {
+			return at(k.line, "/ is a directory, and cannot have a value")
+		}
+		if n := len(kept); n > 0 && kept[n-1].Name == k.Name {
+			if first := kept[n-1]; first.Dir != k.Dir || first.Value != k.Value || first.TTL != k.TTL {
+				return at(k.line, "%q is given twice%s", k.Name, alsoAt(first.line))
+			}
+			continue
+		}
+		for dir := path.Dir(k.Name); dir != "/"; dir = path.Dir(dir) {
+			if above, is := values[dir]; is {
+				return at(k.line, "%q cannot be both the directory of %q and a key with a value%s", dir, k.Name, alsoAt(above.line))
+			}
+		}
+		if !k.Dir {
+			values[k.Name] = k
+		}
+		kept = append(kept, k)
+	}
+	f.Keys = kept
+	return nil
+}
+
+// at is an error at a line, which is 0 where the format's library does not tell it.
+func at(line int, format string, args ...any) error {
+	if line == 0 {
+		return fmt.Errorf(format, args...)
+	}
+	return fmt.Errorf("line %d: %s", line, fmt.Sprintf(format, args...))
+}
+
+func alsoAt(line int) string {
+	if line == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" (line %d)", line)
+}

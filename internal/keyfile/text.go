@@ -1,0 +1,109 @@
+package keyfile
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"unicode"
+	"unicode/utf16"
+	"unicode/utf8"
+)
+
+const noBreakSpace = "\u00a0"
+
+// plainText returns a file in UTF-8, without a byte order mark or a fence of Markdown around it. All
+// lines keep their numbers.
+func plainText(text []byte) ([]byte, error) {
+	switch {
+	case bytes.HasPrefix(text, []byte("\xff\xfe")): // what PowerShell's > writes
+		text = fromUTF16(text, binary.LittleEndian)
+	case bytes.HasPrefix(text, []byte("\xfe\xff")):
+		text = fromUTF16(text, binary.BigEndian)
+	}
+	text = bytes.TrimLeft(text, "\ufeff")
+	if bytes.IndexByte(text, '\n') < 0 {
+		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
+	}
+	if !utf8.Valid(text) || bytes.IndexByte(text, 0) >= 0 {
+		number := 0
+		for line := range bytes.Lines(text) {
+			if number++; !utf8.Valid(line) || bytes.IndexByte(line, 0) >= 0 {
+				return nil, at(number, "this is not UTF-8; save the file in that encoding")
+			}
+		}
+	}
+	return withoutFence(text), nil
+}
+
+// fromUTF16 converts text. Half a character becomes a byte that is not UTF-8, which the caller refuses.
+func fromUTF16(text []byte, order binary.ByteOrder) (converted []byte) {
+	for ; len(text) >= 2; text = text[2:] {
+		r := rune(order.Uint16(text))
+		if utf16.IsSurrogate(r) {
+			if len(text) < 4 {
+				break
+			}
+			if r = utf16.DecodeRune(r, rune(order.Uint16(text[2:]))); r == unicode.ReplacementChar {
+				break
+			}
+			text = text[2:]
+		}
+		converted = utf8.AppendRune(converted, r)
+	}
+	if len(text) > 0 {
+		converted = append(converted, 0xff)
+	}
+	return converted
+}
+
+var openingFence = regexp.MustCompile("\\A\\s*(```+\\w*)[ \t]*\r?\n")
+
+func withoutFence(text []byte) []byte {
+	opening := openingFence.FindSubmatchIndex(text)
+	trimmed := bytes.TrimSpace(text)
+	if opening == nil || !bytes.HasSuffix(trimmed, []byte("\n```")) {
+		return text
+	}
+	end := bytes.LastIndex(text, []byte("```"))
+	return append(bytes.Clone(text[:opening[2]]), text[opening[3]:end]...)
+}
+
+func lineOf(text []byte, offset int) int { return 1 + bytes.Count(text[:offset], []byte("\n")) }
+
+// cause is something that breaks a file and is hard to see in it.
+type cause struct{ pattern, text string }
+
+// causes come from web pages and word processors.
+var causes = []cause{
+	{"^(?:```|~~~)", "a fence of Markdown; remove it and the text outside"},
+	{`^\s*\x{a0}|[:=-] ?\x{a0}|\x{a0}[:=]`, "a no-break space; replace it by a blank"},
+	{`(?:^|[\s:=,{[])[“”„‘’]`, `a typographic quotation mark; replace it by "`},
+	{`[\x01-\x08\x0b\x0c\x0e-\x1f\x7f-\x{84}\x{86}-\x{9f}\x{fffe}\x{ffff}\x{200b}-\x{200f}\x{2060}\x{feff}]`, "an invisible character; remove it"},
+}
+
+// explain adds the likely cause to a library's error, which often names an earlier line.
+func explain(err error, text []byte, more ...cause) error {
+	message := strings.TrimPrefix(strings.TrimPrefix(err.Error(), "yaml: "), "toml: ")
+	named := 0
+	_, _ = fmt.Sscanf(message, "line %d", &named)
+	lines := bytes.Split(text, []byte("\n"))
+	first, found := len(lines), ""
+	for _, c := range append(more, causes...) {
+		pattern := regexp.MustCompile(c.pattern)
+		for i := max(0, named-2); i < first; i++ {
+			if pattern.Match(lines[i]) {
+				first, found = i, c.text
+			}
+		}
+	}
+	switch {
+	case found != "":
+		return at(first+1, "there is %s (%s)", found, message)
+	case named == 0: // the YAML library does not name the first line
+		return at(1, "%s", message)
+	}
+	return errors.New(message)
+}
