@@ -160,22 +160,23 @@ func TestCopyUnderV3Writes(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	var written atomic.Int64
 	var writer sync.WaitGroup
-	// A burst ends, because a slow machine cannot copy the database between two commits.
-	burst := func() {
-		for range 300 {
-			if errOf(c.Put(ctx, fmt.Sprint("/s/", written.Load()), strings.Repeat("x", 200))) != nil {
-				return
-			}
-			written.Add(1)
-		}
+	// Large values make the file too long to be read between two commits, which each lease forces.
+	for range 4 {
+		must(t, errOf(c.Put(ctx, "/s/0", strings.Repeat("x", 1<<20))))
 	}
+	writer.Go(func() {
+		for errOf(c.Put(ctx, fmt.Sprint("/s/", written.Load()), strings.Repeat("x", 200))) == nil {
+			written.Add(1)
+			if lease, err := c.Grant(ctx, 600); err == nil {
+				_, _ = c.Revoke(ctx, lease.ID) // it fails when the test ends
+			}
+		}
+	})
 	defer writer.Wait()
 	defer stop()
 	copies := map[string]int64{}
-	for i := range int64(4) {
-		writer.Wait()
-		writer.Go(burst)
-		server.Until(t, "more writes", func() bool { return written.Load() > 300*i })
+	for i := range int64(3) {
+		server.Until(t, "more writes", func() bool { return written.Load() > 50*i })
 		to := newPath(t)
 		copies[to] = written.Load()
 		pando(t, "backup", "--data-dir", s.Dir, "--backup-dir", to)
@@ -183,7 +184,7 @@ func TestCopyUnderV3Writes(t *testing.T) {
 	stop()
 	for dir, least := range copies {
 		got := readBoth(t, server.Start(t, server.Options{Dir: dir, Args: force}))
-		if n := len(got.v3.Keys); int64(n) < least || n != len(got.v2) || int64(n) != got.v3.Revision-1 {
+		if n := len(got.v3.Keys); int64(n) < least || n != len(got.v2) || int64(n) != got.v3.Revision-1-4 {
 			t.Errorf("%d v3 keys at revision %d and %d v2 keys; want %d at least", n, got.v3.Revision, len(got.v2), least)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"pando/fsys"
+	"pando/internal/livecopy"
 	"pando/snapshot"
 )
 
@@ -36,9 +37,9 @@ func copyDatabases(cfg Config, l layout) error {
 	return nil
 }
 
-// liveAttempts bounds how many commits may spoil the copy of a database. A busy server makes ten a
-// second.
-const liveAttempts = 50
+// liveAttempts is how many commits may spoil the copy of a database's bytes. After that it is copied
+// record by record, which is slower but lets the server commit.
+const liveAttempts = 3
 
 // copyLive copies a bbolt file that a server may be writing to, if there is one.
 func copyLive(f fsys.FS, from, to string) error {
@@ -51,7 +52,7 @@ func copyLive(f fsys.FS, from, to string) error {
 	}
 	defer in.Close()
 	for range liveAttempts {
-		out, err := f.OpenFile(to, os.O_WRONLY|os.O_CREATE, 0o600) // the original never shrinks
+		out, err := f.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 		if err != nil {
 			return err
 		}
@@ -60,8 +61,10 @@ func copyLive(f fsys.FS, from, to string) error {
 			return err
 		}
 	}
-	return fmt.Errorf("%s, with the keys of the v3 API, changes faster than it can be copied. "+
-		"Stop the server, or ask it for a backup: pando backup FILE", from)
+	if err := livecopy.Copy(in, to); err != nil {
+		return fmt.Errorf("%s, with the keys of the v3 API: %w. Stop the server, or ask it for a backup: pando backup FILE", from, err)
+	}
+	return nil
 }
 
 // copyBetweenCommits copies a bbolt file, and gives up as soon as a transaction commits. A transaction
