@@ -59,6 +59,9 @@ func (p *Proxy) forwardRPC(w http.ResponseWriter, r *http.Request) {
 	outcome := resp.Header
 	if outcome["Grpc-Status"] == nil { // else the head is all there is, and has to end the stream
 		if err := copyFlushed(w, resp.Body); err != nil {
+			if errors.Is(err, errBroken) && r.Context().Err() == nil {
+				p.failedRPC(e, err) // or the client resumes its watch there
+			}
 			setStatus(w.Header(), http.TrailerPrefix, codes.Unavailable, p.whyEnded(errBroken))
 			return
 		}
@@ -84,7 +87,7 @@ func (p *Proxy) whyEnded(err error) error {
 	return err
 }
 
-// copyFlushed sends the head at once, and then each piece as it comes.
+// copyFlushed sends the head at once, and then each piece as it comes. Errors of the member are errBroken.
 func copyFlushed(w http.ResponseWriter, from io.Reader) error {
 	c, buffer := http.NewResponseController(w), buffers{}.Get()
 	defer buffers{}.Put(buffer)
@@ -99,7 +102,7 @@ func copyFlushed(w http.ResponseWriter, from io.Reader) error {
 		if err == io.EOF {
 			return nil
 		} else if err != nil {
-			return err
+			return errors.Join(errBroken, err)
 		}
 	}
 }
