@@ -40,6 +40,8 @@ type Config struct {
 	// SecureRPC adds TLS for gRPC to a function that connects: the result returns a *tls.Conn that has agreed on HTTP/2.
 	// nil is net/http's way.
 	SecureRPC func(Connect) Connect
+	// Admit bounds the requests of HTTP/2 that are under way: it refuses one, or counts it until done is called. nil admits all.
+	Admit func(context.Context) (done func(), err error)
 	// CORS says that the caller adds CORS headers: those of the members are dropped, since browsers take no two.
 	CORS bool
 

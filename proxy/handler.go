@@ -24,6 +24,14 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	p.metrics.come(r)
+	if r.ProtoMajor == 2 && p.cfg.Admit != nil {
+		done, err := p.cfg.Admit(r.Context())
+		if err != nil {
+			refuseOneMore(w, r, err)
+			return
+		}
+		defer done()
+	}
 	if !isWebSocket(r) { // only a WebSocket has its token there
 		delete(r.Header, "Cookie") // with HTTP/2 a watch would keep much more of them than the client has sent
 	}
@@ -45,6 +53,14 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		panic(http.ErrAbortHandler)
 	}
 	forward(newPacedWriter(w, p.pace), r)
+}
+
+func refuseOneMore(w http.ResponseWriter, r *http.Request, why error) {
+	if isRPC(r) {
+		refuseRPC(w, codes.ResourceExhausted, why)
+	} else {
+		writeMessage(w, http.StatusServiceUnavailable, why)
+	}
 }
 
 // isWatch: it may be answered at any time, or never.

@@ -31,6 +31,12 @@ func (s *server) newClientPort(h http.Handler, limits httpapi.Limits) *http.Serv
 	}
 	port := httpapi.NewHTTPServer(h, s.log, limits)
 	reportRefused(port, s.certs.clients)
+	openAccounts(port, s.budget)
+	return port
+}
+
+// openAccounts gives each connection of a port an account in a budget.
+func openAccounts(port *http.Server, b *budget.Budget) {
 	remember := port.ConnContext
 	port.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
 		ctx = remember(ctx, c)
@@ -38,10 +44,9 @@ func (s *server) newClientPort(h http.Handler, limits httpapi.Limits) *http.Serv
 			c = secured.NetConn()
 		}
 		if ours, ok := c.(*limitedConn); ok {
-			ours.account = s.budget.Open(ours.Conn)
+			ours.account = b.Open(ours.Conn)
 			ctx = budget.NewContext(ctx, ours.account)
 		}
 		return ctx
 	}
-	return port
 }

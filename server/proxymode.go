@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"net/http"
+	"runtime/debug"
 	"slices"
 
 	"go.uber.org/zap"
@@ -11,6 +12,7 @@ import (
 	"pando/discovery"
 	"pando/fsys"
 	"pando/httpapi"
+	"pando/internal/budget"
 	"pando/proxy"
 	"pando/tlsconfig"
 )
@@ -43,6 +45,7 @@ func startProxy(cfg *config.Config, o Options) (Process, error) {
 	}
 	clients := bound.clients
 	s := &proxyServer{service: parts}
+	streams := budget.New(budget.Options{Process: debug.SetMemoryLimit(-1), Streams: cfg.Limits.AllStreams, Logger: log})
 	asking, first := certs.peerClient(joinTimeout), false
 	s.proxy, err = proxy.New(noContext, proxy.Config{
 		FS: hostFS(), DataDir: cfg.DataDir,
@@ -56,6 +59,10 @@ func startProxy(cfg *config.Config, o Options) (Process, error) {
 		CORS:        len(cfg.CORS) > 0,
 		FailureWait: cfg.Proxy.FailureWait, RefreshInterval: cfg.Proxy.RefreshInterval,
 		DialTimeout: cfg.Proxy.DialTimeout, WriteTimeout: cfg.Proxy.WriteTimeout, ReadTimeout: cfg.Proxy.ReadTimeout,
+		Admit: func(ctx context.Context) (func(), error) {
+			account := streams.Account(ctx)
+			return account.CloseStream, account.OpenStream()
+		},
 		Logger: log,
 	})
 	if err != nil {
@@ -71,23 +78,29 @@ func startProxy(cfg *config.Config, o Options) (Process, error) {
 	}
 	// Each client may need a connection to a member.
 	clients.limit(max(1, connections/2))
-	h := httpapi.WithCORS(cfg.CORS, s.proxy)
-	if cfg.Proxy.ReadOnly {
-		h = proxy.ReadOnly(h)
-	}
-	h = httpapi.WithHosts(cfg.Hosts, h)
 	for _, l := range cfg.ListenClient {
 		log.Info("proxy: listening for client requests on " + l.URL)
 	}
-	limits := portLimits(cfg)
-	limits.Streams = cfg.Limits.RPCStreams // a connection learns its limit before it shows whether it speaks gRPC
-	s.port = httpapi.NewHTTPServer(h, log, limits)
-	s.proxy.Attach(s.port)
+	s.port = s.newPort(cfg)
+	openAccounts(s.port, streams)
 	reportRefused(s.port, certs.clients)
 	s.serve(clients, s.port, "client", certs.clients.Server(clientProtocols...))
 	s.metricsPort = s.serveMetrics(bound.metrics, s.proxy, certs)
 	o.settled(clients, first)
 	return s, nil
+}
+
+// newPort returns the server of the client port.
+func (s *proxyServer) newPort(cfg *config.Config) *http.Server {
+	h := httpapi.WithCORS(cfg.CORS, s.proxy)
+	if cfg.Proxy.ReadOnly {
+		h = proxy.ReadOnly(h)
+	}
+	limits := portLimits(cfg)
+	limits.Streams = cfg.Limits.RPCStreams // a connection learns its limit before it shows whether it speaks gRPC
+	port := httpapi.NewHTTPServer(httpapi.WithHosts(cfg.Hosts, h), s.log, limits)
+	s.proxy.Attach(port)
+	return port
 }
 
 // Close implements Process: watches are cut, because nothing else would end them; other requests get their answers.

@@ -191,7 +191,11 @@ func wrapped(wrapper proto.Message, text []byte, must string) (none protoreflect
 // bytesValue reads base64 with padding, in which line breaks do not count, or a list of bytes.
 func bytesValue(text []byte) (none protoreflect.Value, err error) {
 	var value []byte
-	err = json.Unmarshal(text, &value)
+	if text[0] == '"' && bytes.IndexByte(text, '\\') < 0 { // package json would scan it twice more
+		value, err = base64.StdEncoding.AppendDecode([]byte{}, text[1:len(text)-1])
+	} else {
+		err = json.Unmarshal(text, &value)
+	}
 	if at, ok := errors.AsType[base64.CorruptInputError](err); ok {
 		return none, fmt.Errorf("must be base64 with + and / and padding, as in \"YQ==\" for a: %w", at)
 	}

@@ -26,6 +26,7 @@ func TestJSONSpellings(t *testing.T) {
 		`{"limit":" 1","revision":2.0}`:          `{"limit":1,"revision":2}`,
 		`{"limit":"9223372036854775807"}`:        `{"limit":9223372036854775807}`,
 		`{"limit":"null","sort_order":2}`:        `{"sort_order":"DESCEND"}`,
+		`{"key":"","range_end":[]}`:              `{}`,
 		`{"keys_only":true} and more`:            `{"keysOnly":true}`,
 	} {
 		got, want := new(pb.RangeRequest), new(pb.RangeRequest)

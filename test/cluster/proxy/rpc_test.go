@@ -190,3 +190,23 @@ func TestRPCAddsNoRight(t *testing.T) {
 		})
 	}
 }
+
+// TestRPCStreamsAreBounded: one client cannot take all streams of a proxy.
+func TestRPCStreamsAreBounded(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Size: 1})
+	p, _ := start(t, "", initial(c.Members()...), "--max-streams=8")
+	greedy, ctx := connect(t, clientv3.Config{}, p.Endpoint)
+	var err error
+	for i := 0; err == nil && i < 9; i++ {
+		stream, failed := pb.NewLeaseClient(greedy.ActiveConnection()).LeaseKeepAlive(ctx)
+		must(t)(nil, failed)
+		_ = stream.Send(&pb.LeaseKeepAliveRequest{ID: 1}) // Recv tells
+		_, err = stream.Recv()
+	}
+	if said := fmt.Sprint(err); !strings.Contains(said, "ResourceExhausted") || !strings.Contains(said, "--max-streams") {
+		t.Error(err)
+	}
+	other, _ := connect(t, clientv3.Config{}, p.Endpoint)
+	must(t)(other.Get(ctx, "a"))
+}
