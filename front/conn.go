@@ -1,6 +1,7 @@
 package front
 
 import (
+	"crypto/tls"
 	"net"
 	"net/http"
 	"net/url"
@@ -10,6 +11,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"pando/socket"
 )
 
 const (
@@ -37,8 +40,10 @@ const (
 // conn is one connection.
 type conn struct {
 	server     *Server
-	accepted   Conn   // as the listener returned it
-	sock       fdConn // the same without what the listener put around it
+	accepted   Conn            // as the listener returned it
+	sock       fdConn          // the same without what the listener put around it
+	secured    *socket.Secured // sock; nil without TLS
+	tlsState   *tls.ConnectionState
 	remoteAddr string
 	state      atomic.Int32
 
@@ -69,7 +74,11 @@ type fdConn interface {
 }
 
 func newConn(s *Server, c Conn, sock fdConn) *conn {
-	return &conn{server: s, accepted: c, sock: sock, remoteAddr: c.RemoteAddr().String()}
+	n := &conn{server: s, accepted: c, sock: sock, remoteAddr: c.RemoteAddr().String()}
+	if n.secured, _ = sock.(*socket.Secured); n.secured != nil {
+		n.tlsState = new(n.secured.ConnectionState())
+	}
+	return n
 }
 
 // nextStep is what to do with a connection next.

@@ -38,6 +38,11 @@
 //	held.go       reads the request, and calls its handler
 //	workers.go    write the responses when the log has answered
 //
+// # TLS
+//
+// A listener may return connections whose handshake is complete. They go the same ways, because
+// socket.Secured can be read and written without waiting.
+//
 // # Promises
 //
 //   - The handler sees what it would see under net/http, except that r.Context() never ends. If the

@@ -71,6 +71,12 @@ func (c *conn) onEvent(heard uint32) {
 	c.react(c.serveArrived)
 }
 
+// onClosed is called when somebody has closed the connection.
+func (c *conn) onClosed() {
+	c.heard.Or(isBroken)
+	c.react(c.close)
+}
+
 // react takes a parked connection and does what is due; serve reads its next request. It decides
 // only as the owner: another request may have been served since the caller looked. If the
 // connection is not parked, its owner reacts when it parks it.
@@ -102,7 +108,7 @@ func (c *conn) readEarly() bool {
 		return true
 	case n == 0 && err == nil: // the client has closed its side, but may still read
 		if c.pending.chunked {
-			_, _ = c.slot.tryWrite(lastChunk)
+			_, _, _ = c.tryWrite(lastChunk)
 		}
 		return false
 	default:
@@ -116,10 +122,25 @@ var lastChunk = []byte("0\r\n\r\n")
 // error are the end.
 func (c *conn) readNow(b []byte) (n int, err error) {
 	c.heard.And(^hasSent)
-	if n, err = socket.ReadNow(c.slot.raw, b); n == len(b) {
+	var more bool
+	if c.secured != nil {
+		n, more, err = c.secured.ReadNow(b)
+	} else {
+		n, err = socket.ReadNow(c.slot.raw, b)
+	}
+	if more || n == len(b) {
 		c.heard.Or(hasSent) // there may be more, of which the poller says nothing again
 	}
 	return n, err
+}
+
+// unreported is what to assume after a read that has waited. TLS may have taken further records
+// from the socket, which the poller cannot know.
+func (c *conn) unreported() uint32 {
+	if c.secured != nil {
+		return hasSent
+	}
+	return 0
 }
 
 // wake makes the parked response go on: a worker calls its write. If the connection is busy, its

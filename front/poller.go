@@ -113,7 +113,7 @@ func (p *poller) listen(c *conn) {
 		p.add(c)
 	}
 	c.listened = true
-	c.heard.Store(0)
+	c.heard.Store(c.unreported())
 	p.control(c.slot, op, unix.EPOLLET|unix.EPOLLIN|unix.EPOLLRDHUP)
 }
 
@@ -174,13 +174,17 @@ func (p *poller) remove(c *conn) {
 
 func (p *poller) close() { p.epoll.Close() }
 
-// tryWrite writes as much as the kernel takes without waiting.
-func (s *slot) tryWrite(b []byte) (n int, err error) {
-	n, err = socket.WriteNow(s.raw, b)
-	if err != nil && !isWouldBlock(err) {
-		return 0, &net.OpError{Op: "write", Err: err}
+// tryWrite writes as much as the kernel takes without waiting. Unless all has been sent, a write of
+// the rest has to follow, even if that is empty.
+func (c *conn) tryWrite(b []byte) (n int, sent bool, err error) {
+	if c.secured != nil {
+		return c.secured.WriteNow(b)
 	}
-	return n, nil
+	n, err = socket.WriteNow(c.slot.raw, b)
+	if err != nil && !isWouldBlock(err) {
+		return 0, false, &net.OpError{Op: "write", Err: err}
+	}
+	return n, n == len(b), nil
 }
 
 // isWouldBlock reports whether a system call did nothing because it would have had to wait.

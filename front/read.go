@@ -105,7 +105,7 @@ func (c *conn) takeBody(x *exchange, head int) {
 		x.body.rest = string(c.buf[head : head+x.length])
 		x.request.Body = &x.body
 	}
-	x.request.RemoteAddr = c.remoteAddr
+	x.request.RemoteAddr, x.request.TLS = c.remoteAddr, c.tlsState
 }
 
 // skipLineBreaks drops line breaks after the body of a POST, which may come in pieces.
@@ -175,6 +175,7 @@ func (c *conn) becomeIdle() bool {
 func (c *conn) readOnce() error {
 	n, err := c.sock.Read(c.buf[c.filled:])
 	c.filled += n
+	c.heard.Or(c.unreported())
 	if n > 0 {
 		return nil
 	}

@@ -18,12 +18,19 @@ import (
 type Conn interface {
 	net.Conn
 	// NetConn returns the connection inside. Plain requests are read from it, and answered on it.
+	// With TLS it is a *socket.Secured.
 	NetConn() net.Conn
 	// Unread makes the next reads return b first. It keeps b.
 	Unread(b []byte)
 	// Refused reports whether there are too many connections. Then net/http gets this one, to say
 	// so.
 	Refused() bool
+}
+
+// Revocable is a Conn that somebody else may close. The poller would not report that.
+type Revocable interface {
+	// OnClose has tell called after each Close, until Unread.
+	OnClose(tell func())
 }
 
 // Options configure a Server. No duration may be 0.
@@ -157,6 +164,9 @@ func (s *Server) accept(c net.Conn) {
 		return
 	}
 	n := newConn(s, ours, socket.Direct(tcp).(fdConn))
+	if revocable, ok := c.(Revocable); ok {
+		revocable.OnClose(n.onClosed)
+	}
 	s.conns[n] = struct{}{}
 	s.wg.Go(n.serve)
 }

@@ -93,8 +93,8 @@ func (w *worker) write(c *conn, b []byte) error {
 		w.leavePool()
 	}
 	if !w.blocked {
-		n, err := c.slot.tryWrite(b)
-		if err != nil || n == len(b) {
+		n, sent, err := c.tryWrite(b)
+		if err != nil || sent {
 			return err
 		}
 		b = b[n:]

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"crypto/tls"
 	"net"
 	"net/http"
 	"runtime/debug"
@@ -30,7 +29,12 @@ func (s *server) newClientPort(h http.Handler, limits httpapi.Limits) *http.Serv
 		limits.Streams = s.cfg.Limits.RPCStreams
 	}
 	port := httpapi.NewHTTPServer(h, s.log, limits)
-	reportRefused(port, s.certs.clients)
+	follow := port.ConnState
+	port.ConnState = func(c net.Conn, state http.ConnState) {
+		if follow(c, state); state != http.StateNew { // a securePort has reported that before the handshake
+			s.certs.clients.ConnState(c, state)
+		}
+	}
 	openAccounts(port, s.budget)
 	return port
 }
@@ -40,12 +44,12 @@ func openAccounts(port *http.Server, b *budget.Budget) {
 	remember := port.ConnContext
 	port.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
 		ctx = remember(ctx, c)
-		if secured, ok := c.(*tls.Conn); ok {
-			c = secured.NetConn()
-		}
-		if ours, ok := c.(*limitedConn); ok {
-			ours.account = b.Open(ours.Conn)
-			ctx = budget.NewContext(ctx, ours.account)
+		if ours, ok := socketOf(c); ok {
+			account := b.Open(ours.Conn)
+			if ours.account.Store(account); ours.Closed() { // its certificate has just been revoked
+				account.Close()
+			}
+			ctx = budget.NewContext(ctx, account)
 		}
 		return ctx
 	}

@@ -29,6 +29,7 @@
 //	proxymode.go         a proxy
 //	ports.go             the sockets of a server; bind.go and unixsocket.go bind them
 //	tls.go               the certificates of both ports
+//	secureport.go        which server gets a client's TLS connection
 //	service.go listen.go what both have in common: ports, their limits, an end
 //	host.go              disk and clock of the machine
 //	host_faults.go       a disk and a clock that tests control (build tag faults)

@@ -10,6 +10,7 @@ import (
 	"pando/config"
 	"pando/httpapi"
 	"pando/internal/budget"
+	"pando/socket"
 )
 
 // keepAlive is how often the system asks whether a silent client is still there
@@ -47,7 +48,7 @@ func (ls listeners) wrap(with func(net.Listener) net.Listener) {
 func (ls listeners) limit(n int) {
 	slots, refusals, heads := make(chan struct{}, n), make(chan struct{}, turnedAway), httpapi.NewHeads()
 	for i, l := range ls {
-		ls[i].Listener = &limited{Listener: l.Listener, slots: slots, refusals: refusals, heads: heads, closed: make(chan struct{})}
+		ls[i].Listener = &limited{Listener: l.Listener, secure: l.secure, slots: slots, refusals: refusals, heads: heads, closed: make(chan struct{})}
 	}
 }
 
@@ -55,6 +56,7 @@ func (ls listeners) limit(n int) {
 // why it is not x/net's LimitListener.
 type limited struct {
 	net.Listener
+	secure          bool
 	slots, refusals chan struct{}
 	heads           *httpapi.Heads
 	closed          chan struct{}
@@ -86,7 +88,13 @@ func (l *limited) Accept() (net.Conn, error) {
 }
 
 func (l *limited) admit(c net.Conn, slot chan struct{}) *limitedConn {
-	return &limitedConn{Conn: c, slot: slot, head: l.heads.New()}
+	admitted := &limitedConn{Conn: c, slot: slot, heads: l.heads, head: l.heads.New()}
+	if l.secure {
+		if admitted.wire = socket.NewWire(c); admitted.wire != nil {
+			admitted.Conn = admitted.wire
+		}
+	}
+	return admitted
 }
 
 // Close ends a waiting Accept as well.
@@ -98,16 +106,23 @@ func (l *limited) Close() error {
 type limitedConn struct {
 	net.Conn
 	slot   chan struct{}
+	heads  *httpapi.Heads
 	head   *httpapi.Head
 	end    *time.Timer // of one too many; nil if it may stay
 	once   sync.Once
 	closed atomic.Bool
 	// account is set before net/http serves the connection.
-	account *budget.Account
+	account atomic.Pointer[budget.Account]
+	// onClose is set while package front serves the connection over TLS.
+	onClose atomic.Pointer[func()]
 	// unread is what package front has read of a request that it has handed on.
-	unread []byte
+	unread readAgain
 	// preface is how many bytes of HTTP/2's preface have come; negative once others have.
 	preface int
+
+	// These are for a securePort.
+	wire        *socket.Wire // Conn; nil without TLS or without a descriptor
+	offersHTTP1 bool         // in its handshake
 }
 
 // NetConn implements front.Conn.
@@ -117,15 +132,8 @@ func (c *limitedConn) NetConn() net.Conn { return c.Conn }
 func (c *limitedConn) Unread(b []byte) { c.unread = b }
 
 // Read meters what a request's head takes.
-func (c *limitedConn) Read(p []byte) (n int, err error) {
-	if len(c.unread) > 0 {
-		n = copy(p, c.unread)
-		if c.unread = c.unread[n:]; len(c.unread) == 0 {
-			c.unread = nil // or its memory stays as long as the connection
-		}
-	} else {
-		n, err = c.Conn.Read(p)
-	}
+func (c *limitedConn) Read(p []byte) (int, error) {
+	n, err := c.unread.read(c.Conn, p)
 	if c.speaksHTTP2(p[:n]) {
 		return n, err // whose heads are counted request by request
 	}
@@ -173,11 +181,14 @@ func (c *limitedConn) Close() error {
 			c.end.Stop()
 		}
 		c.head.Close()
-		if c.account != nil {
-			c.account.Close()
+		if account := c.account.Load(); account != nil {
+			account.Close()
 		}
 		<-c.slot
 	})
+	if tell := c.onClose.Load(); tell != nil {
+		(*tell)()
+	}
 	return err
 }
 

@@ -161,11 +161,7 @@ func (s *server) serveAPI(api http.Handler) {
 			return strings.HasPrefix(path, "/debug/") || path == "/v2/snapshot" || v3.InJSON(path)
 		},
 	})
-	others := s.front.Others()
-	if s.v3.conns != nil {
-		others = sorter{others, s.v3.conns, false}
-	}
-	s.serveClients(s.clients, s.front, others, s.clientPort, s.certs.clients.Server(clientProtocols...))
+	s.serveClients(api, limits)
 	s.serveRPC(limits)
 }
 
@@ -262,6 +258,7 @@ func (s *server) Close() error {
 	s.front.Shutdown(ctx)
 	shutdown(ctx, s.clientPort)
 	shutdown(ctx, s.rpcPort)
+	shutdown(ctx, s.v3.sniffedPort)
 	shutdown(ctx, s.metricsPort)
 	s.shareWork.Wait()
 	s.transport.Stop()

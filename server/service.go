@@ -8,8 +8,6 @@ import (
 	"sync"
 
 	"go.uber.org/zap"
-
-	"pando/front"
 )
 
 // The loggers' names.
@@ -41,23 +39,6 @@ func (s *service) serve(ls listeners, port *http.Server, kind string, secured *t
 	for _, l := range ls {
 		s.log.Info("serving " + kind + " requests on " + l.url())
 		s.accept(port.Serve, l.accepting(secured))
-	}
-}
-
-// serveClients is serve for the client port of a member, where plain requests are served by f, and only others, which it hands on, and
-// what comes over TLS, by port. It passes over listeners for gRPC alone.
-func (s *service) serveClients(ls listeners, f *front.Server, others net.Listener, port *http.Server, secured *tls.Config) {
-	s.accept(port.Serve, others)
-	for _, l := range ls {
-		if l.onlyRPC {
-			continue
-		}
-		s.log.Info("serving client requests on " + l.url())
-		if l.secure {
-			s.accept(port.Serve, l.accepting(secured))
-		} else {
-			s.accept(f.Serve, l.Listener)
-		}
 	}
 }
 

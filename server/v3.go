@@ -13,7 +13,10 @@ import (
 // v3Gate is the way to etcd's v3 API. It has a server only with --enable-v3.
 type v3Gate struct {
 	server *v3.Server
-	conns  *rpcListener
+	conns  *inbox
+	// sniffed has the connections of HTTP/2 over TLS that turned out not to be gRPC's.
+	sniffed     *inbox
+	sniffedPort *http.Server
 
 	leader leaderWatch
 
@@ -29,7 +32,7 @@ func (s *server) serveV3(api http.Handler) http.Handler {
 		return api
 	}
 	s.v3.server = v3.NewServer(v3Adapter{s}, s.machine.Database(), s.v3Options())
-	s.v3.conns = newRPCListener()
+	s.v3.conns = newInbox()
 	s.accept(s.v3.server.Serve, s.v3.conns)
 	gateway := httpapi.WithCORS(s.cfg.CORS, ownPages(s.cfg.CORS, s.v3.server.Gateway()))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -3,6 +3,7 @@ package server
 import (
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 
@@ -15,7 +16,7 @@ const http2Preface = "PRI * HTTP/2.0\r\n"
 // sorter hands connections on that begin with HTTP/2 to the gRPC server, or all of them, and returns the others.
 type sorter struct {
 	net.Listener
-	rpc *rpcListener
+	rpc *inbox
 	all bool
 }
 
@@ -45,29 +46,20 @@ func beginsHTTP2(b []byte) bool {
 type rpcConn struct{ *limitedConn }
 
 // Read implements net.Conn.
-func (c *rpcConn) Read(p []byte) (int, error) {
-	if len(c.unread) == 0 {
-		return c.Conn.Read(p)
-	}
-	n := copy(p, c.unread)
-	if c.unread = c.unread[n:]; len(c.unread) == 0 {
-		c.unread = nil
-	}
-	return n, nil
-}
+func (c *rpcConn) Read(p []byte) (int, error) { return c.unread.read(c.Conn, p) }
 
-// rpcListener is the listener by which the gRPC server gets its connections.
-type rpcListener struct {
+// inbox is the listener by which a server gets connections that another has accepted.
+type inbox struct {
 	conns  chan net.Conn
 	closed chan struct{}
 	once   sync.Once
 }
 
-func newRPCListener() *rpcListener {
-	return &rpcListener{conns: make(chan net.Conn), closed: make(chan struct{})}
+func newInbox() *inbox {
+	return &inbox{conns: make(chan net.Conn), closed: make(chan struct{})}
 }
 
-func (l *rpcListener) handOver(c net.Conn) {
+func (l *inbox) handOver(c net.Conn) {
 	select {
 	case l.conns <- c:
 	case <-l.closed:
@@ -76,7 +68,7 @@ func (l *rpcListener) handOver(c net.Conn) {
 }
 
 // Accept implements net.Listener.
-func (l *rpcListener) Accept() (net.Conn, error) {
+func (l *inbox) Accept() (net.Conn, error) {
 	select {
 	case c := <-l.conns:
 		return c, nil
@@ -85,14 +77,38 @@ func (l *rpcListener) Accept() (net.Conn, error) {
 	}
 }
 
-// Close implements net.Listener. The gRPC server calls it.
-func (l *rpcListener) Close() error {
+// Close implements net.Listener. The server calls it.
+func (l *inbox) Close() error {
 	l.once.Do(func() { close(l.closed) })
 	return nil
 }
 
 // Addr implements net.Listener. A connection has that of the listener that accepted it.
-func (l *rpcListener) Addr() net.Addr { return &net.TCPAddr{} }
+func (l *inbox) Addr() net.Addr { return &net.TCPAddr{} }
+
+// serveClients serves the client port of a member. Package front answers plain requests, and hands
+// the others on.
+func (s *server) serveClients(api http.Handler, limits httpapi.Limits) {
+	others := s.front.Others()
+	if s.v3.conns != nil {
+		others = sorter{others, s.v3.conns, false}
+		if slices.ContainsFunc(s.clients, func(l listener) bool { return l.secure }) {
+			s.serveSniffed(api, limits)
+		}
+	}
+	s.accept(s.clientPort.Serve, others)
+	for _, l := range s.clients {
+		if l.onlyRPC {
+			continue
+		}
+		s.log.Info("serving client requests on " + l.url())
+		if l.secure {
+			s.serveSecure(l, s.clientPort)
+		} else {
+			s.accept(s.front.Serve, l.Listener)
+		}
+	}
+}
 
 // serveRPC serves the listeners on which only gRPC is spoken.
 func (s *server) serveRPC(limits httpapi.Limits) {
@@ -105,14 +121,14 @@ func (s *server) serveRPC(limits httpapi.Limits) {
 		}
 		s.log.Info("serving gRPC requests on " + l.url())
 		if l.secure {
-			s.accept(s.rpcPort.Serve, l.accepting(s.certs.clients.Server(clientProtocols...)))
+			s.serveSecure(l, s.rpcPort)
 		} else {
 			s.accept(s.rpcPort.Serve, sorter{l.Listener, s.v3.conns, true})
 		}
 	}
 }
 
-// answerRPC answers what comes over TLS.
+// answerRPC answers the clients that offer HTTP/1.1 in their TLS handshake.
 func (s *server) answerRPC(w http.ResponseWriter, r *http.Request) {
 	if isRPC(r) {
 		s.v3.server.ServeHTTP(w, r)

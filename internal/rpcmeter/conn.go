@@ -45,7 +45,7 @@ func (s *Server) newConn(raw net.Conn) *conn {
 	return c
 }
 
-// conn is a plain connection. Its frames show what gRPC does not tell: how long a stream lasts
+// conn is a connection of Serve. Its frames show what gRPC does not tell: how long a stream lasts
 // before and after its handler, and which requests are arriving.
 type conn struct {
 	net.Conn
@@ -171,7 +171,7 @@ func (c *conn) clientData(id uint32, p []byte) {
 	c.streams[id] = s
 }
 
-// admitStream is called by gRPC for each new stream of a plain connection.
+// admitStream is called by gRPC for each new stream of a connection of Serve.
 func admitStream(ctx context.Context, info *tap.Info) (context.Context, error) {
 	client, _ := peer.FromContext(ctx)
 	c := client.LocalAddr.(connAddr).conn

@@ -5,7 +5,7 @@
 // the transport has written its last byte. A handler that builds a large answer calls
 // Call.Reserve as it goes. A refusal is the status ResourceExhausted, and ends only its own call.
 //
-// Calls come three ways: on a plain connection (Server.Serve), through net/http with TLS
+// Calls come three ways: on a connection that is gRPC's alone (Server.Serve), through net/http
 // (Server.ServeHTTP), and from within the process (Server.Inside). A JSON gateway uses the last
 // way, and has its calls charged to its own client with Server.Relay.
 //
@@ -15,7 +15,8 @@
 //	call.go     the decoded request and the answers of one call
 //	tail.go     the part of an answer that its handler encodes itself
 //	arrival.go  a request that is still arriving
-//	conn.go     plain connections
+//	conn.go     connections of Serve
+//	secure.go   the certificates of their clients
 //	frames.go   finding the frames of HTTP/2 in their bytes
 //	http.go     calls through net/http
 //	relay.go    calls of a gateway

@@ -22,7 +22,7 @@ import (
 // Options configure a Server. All are required.
 type Options struct {
 	Budget       *budget.Budget
-	Streams      int // bounds the calls on one plain connection
+	Streams      int // bounds the calls on one connection of Serve
 	MessageBytes int // bounds a client's message
 	// Codec decodes requests, and encodes the answers that package proto refuses.
 	Codec encoding.CodecV2
@@ -37,7 +37,7 @@ const (
 	// It is not charged, so gRPC must not widen it. connWindow has no bearing on memory.
 	streamWindow = 64 << 10
 	connWindow   = 16 << 20
-	// maxMetadata bounds the headers of a call on a plain connection.
+	// maxMetadata bounds the headers of a call on a connection of Serve.
 	maxMetadata = 64 << 10
 	// workers is how many goroutines run one call after the other. Further calls get a goroutine
 	// each, whose stack has to grow first: that is a tenth of what a write costs.
@@ -72,6 +72,7 @@ func New(o Options, more ...grpc.ServerOption) *Server {
 	}, more...)
 	s.inner = grpc.NewServer(append(both, grpc.NumStreamWorkers(workers/4))...)
 	s.outer = grpc.NewServer(append(both, grpc.NumStreamWorkers(workers), grpc.InTapHandle(admitStream),
+		grpc.Creds(handshaken{insecure.NewCredentials()}),
 		grpc.MaxConcurrentStreams(uint32(o.Streams)), grpc.MaxHeaderListSize(maxMetadata))...)
 	dial := func(ctx context.Context, _ string) (net.Conn, error) { return s.pipe.DialContext(ctx) }
 	var err error
@@ -98,7 +99,8 @@ func (s *Server) Start() {
 	s.wg.Go(func() { _ = s.inner.Serve(s.pipe) }) // until Stop
 }
 
-// Serve answers on the connections of a listener until Stop, which may also come first.
+// Serve answers on the connections of a listener until Stop, which may also come first. Those
+// with TLS implement Secure.
 func (s *Server) Serve(l net.Listener) error {
 	if err := s.outer.Serve(listener{l, s}); !errors.Is(err, grpc.ErrServerStopped) {
 		return err

@@ -1,0 +1,225 @@
+package server
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"net/http"
+	"slices"
+	"time"
+
+	"pando/httpapi"
+	"pando/internal/sniff"
+	"pando/socket"
+)
+
+// securePort shakes hands with the clients of a TLS listener, and gives each connection to the
+// server that costs least for it:
+//
+//	HTTP/1.1                     package front, which passes what is unusual on to net/http
+//	HTTP/2 from a gRPC library   gRPC's own transport
+//	other HTTP/2, and failures   net/http
+type securePort struct {
+	s       *server
+	config  *tls.Config
+	timeout time.Duration // for the handshake, and again for the first request of HTTP/2
+	onlyRPC bool
+	// Connections on their way to package front, and to net/http as they are.
+	toFront, toHTTP *inbox
+}
+
+// serveSecure begins to serve a TLS listener. port is the net/http that belongs to it.
+func (s *server) serveSecure(l listener, port *http.Server) {
+	p := &securePort{
+		s: s, config: s.certs.clients.Server(clientProtocols...), timeout: port.ReadHeaderTimeout,
+		onlyRPC: l.onlyRPC, toFront: newInbox(), toHTTP: newInbox(),
+	}
+	choose := p.config.GetConfigForClient
+	p.config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		hello.Conn.(*limitedConn).offersHTTP1 = slices.Contains(hello.SupportedProtos, "http/1.1")
+		return choose(hello)
+	}
+	s.accept(s.front.Serve, p.toFront)
+	s.accept(port.Serve, handshaking{l.Listener, p})
+	s.accept(port.Serve, p.toHTTP)
+}
+
+// handshaking is a listener that returns only the connections beyond the limit, for net/http to say
+// so. net/http also closes it, and waits when there are no descriptors.
+type handshaking struct {
+	net.Listener
+	port *securePort
+}
+
+// Accept implements net.Listener.
+func (l handshaking) Accept() (net.Conn, error) {
+	for {
+		c, err := l.Listener.Accept()
+		if err != nil {
+			return nil, err
+		}
+		below := c.(*limitedConn)
+		conn := tls.Server(below, l.port.config)
+		l.port.s.certs.clients.ConnState(conn, http.StateNew)
+		if below.Refused() {
+			return conn, nil
+		}
+		l.port.s.wg.Go(func() { l.port.route(conn, below) })
+	}
+}
+
+// route ends when the connection has been handed over, at the latest when the server stops.
+func (p *securePort) route(conn *tls.Conn, below *limitedConn) {
+	socketOnly := below.Conn
+	defer context.AfterFunc(p.s.life, func() { _ = socketOnly.Close() })()
+	_ = conn.SetDeadline(time.Now().Add(p.timeout))
+	err := conn.HandshakeContext(p.s.life)
+	_ = conn.SetDeadline(time.Time{})
+	isHTTP2 := conn.ConnectionState().NegotiatedProtocol == "h2"
+	switch {
+	case err != nil: // net/http meets the same error, answers a client without TLS, and has it logged
+		p.toHTTP.handOver(conn)
+	case isHTTP2 && !below.offersHTTP1 && p.s.v3.conns != nil:
+		p.routeHTTP2(&secureConn{Conn: conn, below: below})
+	case isHTTP2 || p.onlyRPC || below.wire == nil:
+		p.toHTTP.handOver(conn)
+	default:
+		below.head.Close() // front bounds heads itself
+		p.toFront.handOver(&frontConn{Secured: below.wire.Secure(conn), below: below, head: below.heads.New()})
+	}
+}
+
+func (p *securePort) routeHTTP2(c *secureConn) {
+	isRPC := p.onlyRPC
+	if !isRPC {
+		_ = c.SetDeadline(time.Now().Add(p.timeout))
+		isRPC, c.unread = sniff.GRPC(c.Conn, uint32(p.s.cfg.Limits.RPCStreams))
+		_ = c.SetDeadline(time.Time{})
+	}
+	c.below.head.Close() // the heads of HTTP/2 are counted one by one
+	if isRPC {
+		p.s.v3.conns.handOver(secureRPCConn{c})
+	} else {
+		p.s.v3.sniffed.handOver(c)
+	}
+}
+
+// readAgain is bytes that have been read from a connection by somebody else.
+type readAgain []byte
+
+// read returns them first, and then reads from c.
+func (r *readAgain) read(c net.Conn, p []byte) (int, error) {
+	if len(*r) == 0 {
+		return c.Read(p)
+	}
+	n := copy(p, *r)
+	if *r = (*r)[n:]; len(*r) == 0 {
+		*r = nil // or its memory stays as long as the connection
+	}
+	return n, nil
+}
+
+// secureConn is HTTP/2 whose beginning has been read. net/http takes that only from a connection
+// that it believes to be without TLS, so the type hides the methods of tls.Conn.
+type secureConn struct {
+	net.Conn // a *tls.Conn
+	below    *limitedConn
+	unread   readAgain
+}
+
+// Read implements net.Conn.
+func (c *secureConn) Read(p []byte) (int, error) { return c.unread.read(c.Conn, p) }
+
+// Close implements net.Conn. It skips TLS's last record, for which a client may leave no room.
+func (c *secureConn) Close() error { return c.below.Close() }
+
+// Refused implements httpapi.Conn.
+func (c *secureConn) Refused() bool { return false }
+
+// Head implements httpapi.Conn.
+func (c *secureConn) Head() *httpapi.Head { return c.below.head }
+
+// secureRPCConn shows the gRPC server the client's certificate.
+type secureRPCConn struct{ *secureConn }
+
+// ConnectionState implements rpcmeter.Secure.
+func (c secureRPCConn) ConnectionState() tls.ConnectionState {
+	return c.Conn.(*tls.Conn).ConnectionState()
+}
+
+type tlsStateKey struct{}
+
+// serveSniffed has net/http serve the secureConns that are not gRPC's.
+func (s *server) serveSniffed(h http.Handler, limits httpapi.Limits) {
+	port := s.newClientPort(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		secure := *r
+		secure.TLS = r.Context().Value(tlsStateKey{}).(*tls.ConnectionState)
+		h.ServeHTTP(w, &secure)
+	}), limits)
+	port.Protocols = new(http.Protocols)
+	port.Protocols.SetUnencryptedHTTP2(true)
+	charge := port.ConnContext
+	port.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
+		state := secureRPCConn{c.(*secureConn)}.ConnectionState()
+		return context.WithValue(charge(ctx, c), tlsStateKey{}, &state)
+	}
+	s.v3.sniffed, s.v3.sniffedPort = newInbox(), port
+	s.accept(port.Serve, s.v3.sniffed)
+}
+
+// frontConn is HTTP/1.1 over TLS, as package front takes it. Its own methods are for net/http.
+type frontConn struct {
+	*socket.Secured
+	below  *limitedConn
+	head   *httpapi.Head
+	unread readAgain
+}
+
+// NetConn implements front.Conn.
+func (c *frontConn) NetConn() net.Conn { return c.Secured }
+
+// OnClose implements front.Revocable.
+func (c *frontConn) OnClose(tell func()) { c.below.onClose.Store(&tell) }
+
+// Unread implements front.Conn.
+func (c *frontConn) Unread(b []byte) {
+	c.unread = b
+	c.below.onClose.Store(nil)
+}
+
+// Refused implements httpapi.Conn and front.Conn.
+func (c *frontConn) Refused() bool { return false }
+
+// Head implements httpapi.Conn.
+func (c *frontConn) Head() *httpapi.Head { return c.head }
+
+// Read meters what a request's head takes.
+func (c *frontConn) Read(p []byte) (int, error) {
+	n, err := c.unread.read(c.Secured, p)
+	if refused := c.head.Count(p[:n]); refused != nil {
+		return 0, refused
+	}
+	return n, err
+}
+
+// Close implements net.Conn.
+func (c *frontConn) Close() error {
+	c.head.Close()
+	return c.Secured.Close()
+}
+
+// socketOf returns the connection that a listener of the client port has accepted.
+func socketOf(c net.Conn) (*limitedConn, bool) {
+	for {
+		switch layer := c.(type) {
+		case *limitedConn:
+			return layer, true
+		case *secureConn:
+			return layer.below, true
+		case interface{ NetConn() net.Conn }:
+			c = layer.NetConn()
+		default:
+			return nil, false
+		}
+	}
+}
