@@ -1,11 +1,12 @@
-// Package bench puts load on a server of etcd's v2 API and measures how it answers: the load
-// generator behind `pando bench`. It knows the server as its clients do, and so measures any: Pando,
-// etcd 2.3, etcd 3.4 with --enable-v2.
+// Package bench puts load on a server of etcd's v2 or v3 API and measures how it answers: the load
+// generator behind `pando bench`. It knows the server as its clients do, and so measures Pando and
+// any etcd.
 //
 // A run has N clients that share M connections. v2 is HTTP/1.1, and nobody pipelines it: a connection
 // carries one request at a time, so that of more clients than connections some wait for a connection.
 // That wait counts as latency, as it does in a program with a pool. Each client makes its requests one
-// after the other, and never waits in between unless there is a rate.
+// after the other, and never waits in between unless there is a rate. With v3 each client keeps to one
+// connection, which carries the calls of all its clients at once, and each answer is checked.
 //
 // With a rate, request i is due i/rate seconds after the start, and its latency counts from then,
 // not from when it could be sent. A server that stalls for a second so adds a second to all that
@@ -13,8 +14,9 @@
 // to Measure Latency"). What was due before the end is sent, at most for 10 s longer; what
 // could not be sent then counts as failed.
 //
-// Keys are /prefix/keys/D/K with a thousand keys in each D. What a workload reads is written before
-// the run, which is not measured; nothing is deleted afterwards.
+// Keys are /prefix/keys/D/K with a thousand keys in each D, and /prefix/keys/K with v3.
+// What a workload reads is written before the run, which is not measured; nothing is deleted
+// afterwards.
 package bench
 
 import (
@@ -40,9 +42,10 @@ type run struct {
 	*Options
 	kind     workload
 	servers  *processes
-	values   []byte   // of which each value is a part
-	indexes  []uint64 // modifiedIndex of each key, for cas; each belongs to one client at a time
-	crowd    *crowd   // nil without watchers
+	values   []byte     // of which each value is a part
+	indexes  []uint64   // modifiedIndex of each key, for cas; each belongs to one client at a time
+	crowd    *crowd     // nil without watchers
+	rpcs     []*rpcConn // with v3
 	rec      *recorder
 	progress io.Writer
 }
@@ -56,7 +59,13 @@ func Run(ctx context.Context, o *Options, progress io.Writer) (*Result, error) {
 		return nil, err
 	}
 	opts := *o
-	r := &run{Options: &opts, kind: workloads[o.Workload], servers: servers, values: randomText(o), rec: newRecorder(), progress: progress}
+	r := &run{Options: &opts, kind: o.workloads()[o.Workload], servers: servers, values: randomText(o), rec: newRecorder(), progress: progress}
+	if r.V3 {
+		defer r.disconnectRPC()
+		if err := r.connectRPC(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if r.kind.adapt != nil {
 		r.kind.adapt(r.Options)
 	}
@@ -111,7 +120,10 @@ func (r *run) measure(ctx context.Context) (*Result, error) {
 	}
 	result := &Result{
 		Workload: r.Workload, Endpoints: r.Endpoints, Clients: r.Clients, Connections: r.Connections, Rate: r.Rate,
-		Seconds: round(took.Seconds(), 3),
+		Seconds: round(took.Seconds(), 3), V3: r.V3,
+	}
+	if r.V3 {
+		result.Connections = len(r.rpcs)
 	}
 	r.rec.finish(result)
 	if took > 0 {
@@ -207,6 +219,9 @@ func (w *work) attend(ctx context.Context, done <-chan struct{}) (stopped time.T
 
 // connect opens the connections, in turn to each endpoint.
 func (w *work) connect(ctx context.Context, connections int) error {
+	if w.run.V3 {
+		return nil // the run has them
+	}
 	w.conns = make(chan *conn, connections)
 	for i := range connections {
 		c := &conn{target: w.run.target(i), patience: answerPatience}

@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"strconv"
 	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
 // client makes requests one after the other. It belongs to the goroutine of its loop.
@@ -21,6 +23,12 @@ type client struct {
 	req    request
 	path   []byte
 	form   []byte
+
+	// These are for the v3 API.
+	rpc      *rpcConn
+	revision int64 // of the last put
+	lease    int64
+	renewals pb.Lease_LeaseKeepAliveClient
 }
 
 // answerError is an answer that refuses a request.
@@ -39,6 +47,9 @@ func (e *answerError) Error() string { return fmt.Sprintf("%s: %d %s", e.method,
 
 func newClient(ctx context.Context, w *work, number int) (*client, error) {
 	c := &client{work: w, number: number, random: rand.New(rand.NewPCG(w.run.Seed, uint64(number)))}
+	if rpcs := w.run.rpcs; rpcs != nil {
+		c.rpc = rpcs[number%len(rpcs)]
+	}
 	if w.pace.rate > 0 {
 		t, err := newTimer(ctx)
 		if err != nil {
@@ -112,6 +123,10 @@ func modifiedIndex(body []byte) uint64 {
 
 // at makes a path of the request: /prefix/kind/D/K, a thousand keys in each D.
 func (c *client) at(kind string, k int) {
+	if c.rpc != nil {
+		c.req.path = c.run.keyV3(kind, k)
+		return
+	}
 	c.in(kind)
 	c.path = append(c.path, '/')
 	c.path = strconv.AppendInt(c.path, int64(k/1000), 10)
@@ -134,14 +149,22 @@ func (c *client) get(query string) (uint64, error) {
 
 // write writes a random value to the path.
 func (c *client) write(method, query, more string) (uint64, error) {
-	c.form = append(c.form[:0], "value="...)
-	if spare := len(c.run.values) - c.run.ValueSize; c.run.ValueSize > 0 {
-		from := c.random.IntN(spare)
-		c.form = append(c.form, c.run.values[from:from+c.run.ValueSize]...)
+	if c.rpc != nil {
+		return c.putV3(0)
 	}
+	c.form = append(append(c.form[:0], "value="...), c.value()...)
 	c.form = append(c.form, more...)
 	c.req.method, c.req.query, c.req.form = method, query, c.form
 	return c.do()
+}
+
+// value returns random text of the wanted size.
+func (c *client) value() []byte {
+	if c.run.ValueSize == 0 {
+		return nil
+	}
+	from := c.random.IntN(len(c.run.values) - c.run.ValueSize)
+	return c.run.values[from : from+c.run.ValueSize]
 }
 
 // randomText is what values are cut from: characters that a form does not escape.

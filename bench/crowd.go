@@ -61,11 +61,14 @@ func newCrowd(r *run) *crowd {
 // connect starts the watchers and returns when all wait.
 func (c *crowd) connect(ctx context.Context) error {
 	before, began := c.run.servers.rss(), time.Now()
-	waits := make(chan error, c.run.Watchers)
+	waits, watch := make(chan error, c.run.Watchers), c.watch
+	if c.run.V3 {
+		watch = c.watchV3
+	}
 	for i := range c.run.Watchers {
 		w := &watcher{number: i, conn: conn{target: c.run.target(i)}}
 		w.req = request{method: http.MethodGet, path: c.key(i), query: "?wait=true"}
-		c.running.Go(func() { c.watch(w, waits) })
+		c.running.Go(func() { watch(w, waits) })
 	}
 	late := time.NewTimer(watchPatience)
 	defer late.Stop()

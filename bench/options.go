@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"flag"
@@ -16,10 +17,13 @@ import (
 
 const usage = `Usage: pando bench WORKLOAD [flags]
 
-Puts load on any server of etcd's v2 API and measures latency, throughput and, of
-a server on this machine, CPU per request and memory. Ctrl-C ends a run early.
+Puts load on any server of etcd's v2 or v3 API and measures latency, throughput
+and, of a server on this machine, CPU per request and memory. Ctrl-C ends a run
+early.
 
 Workloads:
+%s
+Workloads with --v3:
 %s
 Flags:
 `
@@ -44,6 +48,9 @@ type Options struct {
 	Seed        uint64 // of the choice of keys
 	PIDs        []int  // the servers' processes; empty: those that listen on the endpoints
 	JSON        bool   // print the Result as JSON
+
+	V3           bool              // the v3 API is measured, by gRPC
+	Certificates []tls.Certificate // that the clients show to https endpoints
 }
 
 // Parse reads the arguments behind `pando bench`. The error is flag.ErrHelp if help was
@@ -54,7 +61,7 @@ func Parse(args []string, out io.Writer) (*Options, error) {
 	f.SetOutput(io.Discard)
 	endpoints := f.String("endpoints", "http://127.0.0.1:2379", "comma-separated `URLs` of servers, over which the connections are spread")
 	f.IntVar(&o.Clients, "clients", 1, "requests in flight at once")
-	f.IntVar(&o.Connections, "connections", 0, "TCP connections, shared by the clients (default as many as clients)")
+	f.IntVar(&o.Connections, "connections", 0, "TCP connections, shared by the clients (default as many as clients; with --v3 an eighth)")
 	f.Float64Var(&o.Rate, "rate", 0, "`requests` per second in all, latency counts from when each was due (default as fast as it goes)")
 	f.DurationVar(&o.Duration, "duration", 10*time.Second, "how long requests are started; fill and --count have no limit unless this flag is given")
 	f.Int64Var(&o.Count, "count", 0, "`requests` in all, if that comes before --duration; writes for watch-one")
@@ -62,10 +69,13 @@ func Parse(args []string, out io.Writer) (*Options, error) {
 	f.StringVar(&o.Prefix, "prefix", "/bench", "`directory` of all keys; what is in it is not deleted")
 	f.BoolVar(&o.Prepared, "prepared", false, "the keys are there already, from an earlier run with the same --keys and --prefix")
 	f.IntVar(&o.ValueSize, "value-size", 100, "`bytes` of each value")
-	f.IntVar(&o.Watchers, "watchers", 100, "watchers of watch-one and watch-each, each with a connection of its own")
+	f.IntVar(&o.Watchers, "watchers", 100, "watchers of watch-one and watch-each, each with a connection of its own; with --v3 a stream")
 	f.IntVar(&o.Reads, "reads", 90, "`percent` of reads in mixed")
 	f.Uint64Var(&o.Seed, "seed", 1, "of the random choice of keys")
 	caFile := f.String("ca-file", "", "PEM `file` with the authorities of https endpoints (default the system's)")
+	certFile := f.String("cert-file", "", "PEM `file` with the certificate that the clients show")
+	keyFile := f.String("key-file", "", "PEM `file` with its key")
+	f.BoolVar(&o.V3, "v3", false, "measure the v3 API")
 	f.StringVar(&o.Username, "username", "", "`name:password` that each request carries")
 	pids := f.String("pid", "", "comma-separated process `ids` of the servers (default those that listen on the endpoints, if on this machine)")
 	f.BoolVar(&o.JSON, "json", false, "print one JSON object instead of text")
@@ -75,7 +85,7 @@ func Parse(args []string, out io.Writer) (*Options, error) {
 	}
 	err := f.Parse(args)
 	if help || errors.Is(err, flag.ErrHelp) {
-		fmt.Fprintf(out, usage, aboutWorkloads())
+		fmt.Fprintf(out, usage, aboutWorkloads(workloads), aboutWorkloads(workloadsV3))
 		f.SetOutput(out)
 		f.PrintDefaults()
 		return nil, flag.ErrHelp
@@ -92,10 +102,15 @@ func Parse(args []string, out io.Writer) (*Options, error) {
 		o.Duration = 0
 	}
 	if o.Connections == 0 && !given["connections"] {
-		o.Connections = o.Clients
+		if o.Connections = o.Clients; o.V3 {
+			o.Connections = (o.Clients + clientsPerConn - 1) / clientsPerConn
+		}
 	}
 	o.Endpoints = config.SplitList(*endpoints)
 	if o.Authorities, err = authorities(*caFile); err != nil {
+		return nil, err
+	}
+	if o.Certificates, err = certificates(*certFile, *keyFile); err != nil {
 		return nil, err
 	}
 	if o.PIDs, err = numbers(*pids); err != nil {
@@ -114,10 +129,14 @@ func (o *Options) check() error {
 			return err
 		}
 	}
-	w, known := workloads[o.Workload]
+	w, known := o.workloads()[o.Workload]
 	switch {
 	case o.Workload == "":
 		return errors.New("which workload? See pando bench --help")
+	case !known && workloadsV3[o.Workload].step != nil:
+		return fmt.Errorf("%q is a workload of the v3 API; add --v3", o.Workload)
+	case !known && workloads[o.Workload].step != nil:
+		return fmt.Errorf("%q is a workload of the v2 API; omit --v3", o.Workload)
 	case !known:
 		return fmt.Errorf("%q is not a workload; see pando bench --help", o.Workload)
 	case o.Username != "" && !strings.Contains(o.Username, ":"):

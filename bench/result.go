@@ -14,6 +14,7 @@ import (
 // is one that succeeded, an error one that did not; of watch workloads it is an event that has reached a watcher.
 type Result struct {
 	Workload      string       `json:"workload"`
+	V3            bool         `json:"v3,omitempty"`
 	Endpoints     []string     `json:"endpoints"`
 	Clients       int          `json:"clients"`
 	Connections   int          `json:"connections"`
@@ -80,6 +81,9 @@ func (r *Result) WriteJSON(to io.Writer) error {
 // WriteText writes the result for people.
 func (r *Result) WriteText(to io.Writer) error {
 	var b strings.Builder
+	if r.V3 {
+		b.WriteString("v3 ")
+	}
 	fmt.Fprintf(&b, "%s: clients %d, connections %d to %s", r.Workload, r.Clients, r.Connections, strings.Join(r.Endpoints, ", "))
 	if r.Rate > 0 {
 		fmt.Fprintf(&b, ", %s requests/s wanted", humanize.CommafWithDigits(r.Rate, 1))

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"net"
 	"net/url"
@@ -48,7 +49,7 @@ func (o *Options) target(i int) target {
 	t := target{host: host}
 	if secure {
 		name, _, _ := net.SplitHostPort(host) // address has joined it
-		t.tls = &tls.Config{RootCAs: o.Authorities, ServerName: name}
+		t.tls = &tls.Config{RootCAs: o.Authorities, ServerName: name, Certificates: o.Certificates}
 	}
 	if o.Username != "" {
 		t.auth = "Authorization: Basic " + base64.StdEncoding.EncodeToString([]byte(o.Username)) + "\r\n"
@@ -70,4 +71,19 @@ func authorities(file string) (*x509.CertPool, error) {
 		return nil, fmt.Errorf("--ca-file %s: no certificate in it", file)
 	}
 	return pool, nil
+}
+
+// certificates are those that the clients show; none if no file is named.
+func certificates(certFile, keyFile string) ([]tls.Certificate, error) {
+	switch {
+	case certFile == "" && keyFile == "":
+		return nil, nil
+	case certFile == "" || keyFile == "":
+		return nil, errors.New("--cert-file and --key-file: give both or neither")
+	}
+	pair, err := tls.LoadX509KeyPair(certFile, keyFile)
+	if err != nil {
+		return nil, fmt.Errorf("--cert-file and --key-file: %w", err)
+	}
+	return []tls.Certificate{pair}, nil
 }

@@ -43,8 +43,16 @@ var workloads = map[string]workload{
 	"fill":       {about: "writes each key once", step: create, adapt: countKeys},
 }
 
+// workloads are those of the chosen API.
+func (o *Options) workloads() map[string]workload {
+	if o.V3 {
+		return workloadsV3
+	}
+	return workloads
+}
+
 // aboutWorkloads are lines of the help text.
-func aboutWorkloads() string {
+func aboutWorkloads(workloads map[string]workload) string {
 	var b strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(workloads)) {
 		fmt.Fprintf(&b, "  %-11s %s\n", name, workloads[name].about)
@@ -62,6 +70,12 @@ func oneWriter(o *Options) { o.Clients, o.Connections = 1, 1 }
 
 // anyKey chooses among all keys.
 func (c *client) anyKey() int { return c.random.IntN(c.run.Keys) }
+
+// ownKey chooses among the keys that no other client chooses.
+func (c *client) ownKey() int {
+	own := (c.run.Keys - c.number + c.run.Clients - 1) / c.run.Clients
+	return c.number + c.run.Clients*c.random.IntN(own)
+}
 
 func get(c *client, _ int64) error {
 	c.at("keys", c.anyKey())
@@ -94,8 +108,7 @@ func create(c *client, n int64) error {
 // swap changes a key of the client's from the index that it knows. It asks for an index that it does not know:
 // of a key that was there before, or after a request whose outcome is unknown.
 func swap(c *client, _ int64) error {
-	own := (c.run.Keys - c.number + c.run.Clients - 1) / c.run.Clients
-	k := c.number + c.run.Clients*c.random.IntN(own)
+	k := c.ownKey()
 	c.at("keys", k)
 	old := &c.run.indexes[k]
 	var err error
