@@ -17,6 +17,7 @@
 //	health.go            what /health and /readyz report
 //	absent.go            members that have never been started when the v3 API opens
 //	v2v3.go              refusing a directory whose v2 keys etcd has kept in v3
+//	collector.go         the garbage collector during a start
 //	mixed.go             members that are etcd 2.3
 //	beside.go            members that are etcd 3; members_etcd3.go has changes of the membership there
 //	observe.go           metrics and statistics; overview.go has those of the page

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
-	"runtime/debug"
 	"strings"
 	"sync"
 	"time"
@@ -182,12 +181,13 @@ const bodyTimeout = 30 * time.Second
 // other members.
 func (s *server) startNode() error {
 	cfg := s.cfg
-	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // what is read from the disk stays: there is nothing to collect
+	collect := pauseCollector() // what v2 reads from the disk stays: there is nothing to collect
+	defer collect()
 	begin := &beginning{cfg: cfg, log: s.log, client: s.certs.peerClient(joinTimeout), beside: s.beside}
 	node, err := raft.Start(raft.Config{
 		FS: hostFS(), DataDir: cfg.DataDir, WALDir: cfg.WALDir,
 		Bootstrap: begin.bootstrap, ForceNewCluster: forceNewCluster(cfg), TakeOver: machine.NewChecker,
-		Restored: s.machine.Restored, DatabaseIndex: v3.IndexOf, BeforeTakeOver: s.beforeTakeOver,
+		Restored: s.openDatabase(collect), DatabaseIndex: v3.IndexOf, BeforeTakeOver: s.beforeTakeOver,
 		Heartbeat: cfg.Heartbeat, Election: cfg.Election,
 		Transport: s.peers, Snapshots: s.peers,
 		Barrier: barrier, Barred: s.equal.Barred, IsFence: machine.ChangesRules,

@@ -23,6 +23,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
+	"pando/internal/dbfile"
 	"pando/internal/keycount"
 	"pando/share"
 	"pando/snapshot"
@@ -38,9 +39,9 @@ type Database struct {
 	tokens  auth.TokenProvider
 	opened  chan struct{} // closed when what follows is there
 
-	file    atomic.Pointer[backend.Backend] // another one after Install
-	replace sync.RWMutex                    // held by Install, and for reading in withFile
-	index   cindex.ConsistentIndexer        // of the last entry whose effect is in the database
+	file    atomic.Pointer[dbfile.File] // another one after Install
+	replace sync.RWMutex                // held by Install, and for reading in withFile
+	index   cindex.ConsistentIndexer    // of the last entry whose effect is in the database
 	lessor  lease.Lessor
 	kv      mvcc.WatchableKV
 	auth    *userStore
@@ -63,7 +64,7 @@ type Database struct {
 	unsaved     unsaved
 	recordBytes atomic.Int64 // see records.go
 
-	defragmenting atomic.Int32 // calls under way; see ErrDefragmenting
+	defragTurn chan struct{} // holds a token during a defragmentation
 
 	images  images
 	closing sync.WaitGroup // files that were replaced, and are still read
@@ -79,6 +80,7 @@ func New(path string, sharing *share.Sharing, o Options) *Database {
 	return &Database{
 		path: path, mapSize: mapSize, sharing: sharing, options: o, log: o.Logger.WithOptions(zap.IncreaseLevel(zap.ErrorLevel)),
 		opened: make(chan struct{}), stop: make(chan struct{}), counts: keycount.New(),
+		defragTurn: make(chan struct{}, 1),
 	}
 }
 
@@ -98,7 +100,7 @@ func (d *Database) IsOpen() bool {
 // backend is the file that is open, nil if none is.
 func (d *Database) backend() backend.Backend {
 	if b := d.file.Load(); b != nil {
-		return *b
+		return b
 	}
 	return nil
 }
@@ -189,6 +191,9 @@ func (d *Database) look() (index uint64, err error) {
 	})
 }
 
+// Exists reports whether the file is there, whether or not it is open.
+func (d *Database) Exists() bool { return exists(d.path) }
+
 func exists(name string) bool {
 	_, err := os.Stat(name)
 	return err == nil
@@ -203,10 +208,10 @@ func (d *Database) openFile() backend.Backend {
 	config := backend.DefaultBackendConfig(d.log)
 	config.Path, config.Hooks = d.path, saveIndex{d.index}
 	config.MmapSize = d.mapSize
-	b := backend.New(config)
+	b := dbfile.Open(config)
 	schema.CreateMetaBucket(b.BatchTx())
 	d.index.SetBackend(b)
-	d.file.Store(&b)
+	d.file.Store(b)
 	return b
 }
 

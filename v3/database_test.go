@@ -1,6 +1,7 @@
 package v3
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
+	"pando/internal/dbfile"
 	"pando/share"
 	"pando/store"
 )
@@ -157,7 +159,7 @@ func TestInstallWhileInUse(t *testing.T) {
 	if err := d.Install(filepath.Join(dir, "came")); err != nil {
 		t.Fatal(err)
 	}
-	if err := <-smaller; err != nil {
+	if err := <-smaller; err != nil && !errors.Is(err, dbfile.ErrRetired) {
 		t.Error(err)
 	}
 	d.closing.Wait()

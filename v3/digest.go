@@ -3,7 +3,6 @@ package v3
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -35,19 +34,16 @@ type Frozen struct {
 	revision, compacted int64
 }
 
-// ErrDefragmenting says that a hash has given way to defragmentation, which would wait for it
-// while writers are locked out.
-var ErrDefragmenting = errors.New("the database is being defragmented")
-
-// Freeze is called by whoever applies the entry at index. It returns nil during defragmentation,
-// and if the database holds later entries already, as it may after a start.
+// Freeze is called by whoever applies the entry at index. It returns nil if the database holds
+// later entries already, as it may after a start.
 func (d *Database) Freeze(index uint64) *Frozen {
 	if !d.IsOpen() {
 		return &Frozen{}
 	}
-	if d.defragmenting.Load() > 0 || d.index.ConsistentIndex() > index {
+	if d.index.ConsistentIndex() > index {
 		return nil
 	}
+	d.file.Load().CommitDeletions()
 	return &Frozen{
 		db: d, revision: d.kv.Rev(), compacted: max(d.kv.FirstRev(), 0),
 		tx: d.backend().ConcurrentReadTx(),
@@ -95,9 +91,6 @@ func (f *Frozen) sumKeys(pace func(bytes int) error) (sum uint64, err error) {
 	firstKept := binary.BigEndian.AppendUint64(nil, uint64(f.compacted)+1)
 	latest := map[uint64]uint64{} // hash of a key → hash of its last compacted version
 	for revision, record := range f.versions {
-		if f.db.defragmenting.Load() > 0 {
-			return 0, ErrDefragmenting
-		}
 		if err := pace(len(revision) + len(record)); err != nil {
 			return 0, err
 		}

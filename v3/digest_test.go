@@ -1,7 +1,6 @@
 package v3
 
 import (
-	"errors"
 	"fmt"
 	"path/filepath"
 	"testing"
@@ -60,10 +59,11 @@ func TestDigestIsOfOneMoment(t *testing.T) {
 		t.Error("a database that is ahead of the entry was frozen")
 	}
 	f := d.Freeze(5)
-	defer f.Close()
-	d.defragmenting.Add(1)
-	if _, _, err := f.Digest(unpaced); !errors.Is(err, ErrDefragmenting) {
-		t.Errorf("during defragmentation: %v", err)
+	if err := d.backend().Defrag(); err != nil {
+		t.Fatal(err)
+	}
+	if old, now := digestOf(t, f), digestOf(t, d.Freeze(5)); old != before || now != before {
+		t.Errorf("before defragmentation %v, across it %v, after it %v", before, old, now)
 	}
 }
 

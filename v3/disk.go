@@ -138,6 +138,13 @@ func (d *disk) room(path string, size, entry int64) (free, held int64) {
 	return d.free, d.held
 }
 
+// forget is called when another file has taken the name.
+func (d *disk) forget() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.looked = time.Time{}
+}
+
 // hold gives the file as much room beyond size as it wants. bbolt makes it longer without taking the room for that. Where the file
 // system cannot keep room for a file, the file has what is free.
 func (d *disk) hold(path string, size, want int64) {
@@ -147,6 +154,9 @@ func (d *disk) hold(path string, size, want int64) {
 		return
 	}
 	defer f.Close()
+	if info, err := f.Stat(); err == nil {
+		size = min(size, info.Size()) // the caller may have measured the file before a defragmentation
+	}
 	held, err := blocks(f)
 	if err == nil && held < size+want {
 		if err = syscall.Fallocate(int(f.Fd()), 0, 0, size+want+spareStep); err == nil || fsys.NoRoom(err) {

@@ -69,7 +69,8 @@
 //	alarm.go      alarms
 //	digest.go     the hash by which members are compared
 //	quarantine.go what a member that differs still answers
-//	maintenance.go  status, hashes and defragmentation
+//	maintenance.go  status and hashes
+//	defrag.go     defragmentation, on request and by itself
 //	snapshot.go   sending the database to a client
 //	image.go      readers of the whole file, which must not hold up writes
 //	cluster.go    the members, and who leads

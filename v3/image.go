@@ -3,6 +3,7 @@ package v3
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/server/v3/storage/backend"
@@ -10,19 +11,16 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// images keeps defragmentation and the readers of the whole file apart. bbolt would stop all writes
-// first, and then wait for the slowest reader.
-type images struct {
-	open sync.RWMutex // held for reading by each open image
-	turn sync.Mutex   // held by the one defragmentation that runs or waits for images
-}
+// images counts the readers of the whole file. A defragmentation does not begin beside one, which
+// would keep the old file on the disk and in the address space for as long as it likes.
+type images struct{ open atomic.Int64 }
 
 // take returns the image that open returns. It counts as open until it is closed.
 func (i *images) take(open func() backend.Snapshot) backend.Snapshot {
-	i.open.RLock()
+	i.open.Add(1)
 	image := open()
 	return openImage{image, sync.OnceValue(func() error {
-		defer i.open.RUnlock()
+		defer i.open.Add(-1)
 		return image.Close()
 	})}
 }
@@ -35,8 +33,7 @@ type openImage struct {
 // Close implements backend.Snapshot. It may be called again.
 func (i openImage) Close() error { return i.close() }
 
-// Defragmentation looks imageLooks times whether the images are closed. Waiting in Lock would hold
-// up the log, which takes images for other members.
+// Defragmentation looks imageLooks times whether the images are closed.
 const (
 	imageLooks = 40
 	imagePause = 50 * time.Millisecond
@@ -45,14 +42,11 @@ const (
 var errImageOpen = status.Error(codes.FailedPrecondition,
 	"etcdserver: a snapshot of the database is being sent: defragment when it is done")
 
-// without calls do while no image is open, or refuses.
-func (i *images) without(ctx context.Context, do func() error) error {
-	i.turn.Lock()
-	defer i.turn.Unlock()
+// awaitClosed returns when no image is open, or soon refuses.
+func (i *images) awaitClosed(ctx context.Context) error {
 	for range imageLooks {
-		if i.open.TryLock() {
-			defer i.open.Unlock()
-			return do()
+		if i.open.Load() == 0 {
+			return nil
 		}
 		select {
 		case <-time.After(imagePause):

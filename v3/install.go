@@ -20,6 +20,9 @@ func (d *Database) Install(file string) error {
 		}
 		return nil
 	}
+	if before := d.file.Load(); before != nil {
+		before.Retire() // or a defragmentation would rename its copy over the new file
+	}
 	d.replace.Lock()
 	defer d.replace.Unlock()
 	if err := d.take(file); err != nil {

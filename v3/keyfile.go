@@ -36,7 +36,7 @@ func (d *Database) openKeys(b backend.Backend) error {
 // file, but not from the index: the next read would end the process, and the key would be lost.
 // The protection also covers compactions that are replayed from a log or resumed at a start.
 //
-// It publishes the latest revision. mvcc's own Rev waits for commits and for defragmentation.
+// It publishes the latest revision. mvcc's own Rev waits for commits.
 //
 // It reports each creation and deletion of a key to the index that counts keys.
 type keyFile struct {

@@ -62,26 +62,6 @@ func (m *maintenanceServer) Hash(context.Context, *pb.HashRequest) (*pb.HashResp
 	return &pb.HashResponse{Header: m.s.header(0), Hash: sum}, nil
 }
 
-// Defragment makes the file as small as what is in it. Writes of both APIs wait until it is done.
-// It is refused while a snapshot is being sent.
-func (m *maintenanceServer) Defragment(ctx context.Context, _ *pb.DefragmentRequest) (*pb.DefragmentResponse, error) {
-	if d := m.s.db; d.IsOpen() {
-		if err := m.s.roomForCopy(); err != nil {
-			return nil, err
-		}
-		err := d.images.without(ctx, func() (err error) {
-			d.defragmenting.Add(1)
-			defer d.defragmenting.Add(-1)
-			d.withFile(func(b backend.Backend) { err = b.Defrag() })
-			return err
-		})
-		if err != nil {
-			return nil, asStatus(err)
-		}
-	}
-	return &pb.DefragmentResponse{}, nil // without a header, as from etcd
-}
-
 // HashKV is a hash of the keys up to a revision, which is the same on all members.
 func (m *maintenanceServer) HashKV(_ context.Context, r *pb.HashKVRequest) (*pb.HashKVResponse, error) {
 	if !m.s.db.IsOpen() {

@@ -122,6 +122,7 @@ func NewServer(m Member, d *Database, o Options) *Server {
 	s.wg.Go(s.endLeases)
 	s.wg.Go(s.renewLeases)
 	s.wg.Go(s.compactAlone)
+	s.wg.Go(s.defragmentAlone)
 	return s
 }
 

@@ -77,7 +77,7 @@ func (c *Checker) hash(at *checkpoint) (own report, ok bool) {
 		own.V2, err = at.v2.Digest(pace)
 	}
 	if err != nil {
-		if at.round.Err() == nil && !errors.Is(err, v3.ErrDefragmenting) {
+		if at.round.Err() == nil {
 			c.options.Logger.Error("cannot hash this member's data", zap.Error(err))
 		}
 		return own, false

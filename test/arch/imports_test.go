@@ -32,7 +32,7 @@ var mayImport = map[string][]string{
 	"raft/recovery":  {"internal/livecopy", "raft/wal", "snapshot", "fsys"},
 	"raft":           {"raft/recovery", "raft/wal", "snapshot", "fsys"},
 	"auth":           {"store"},
-	"v3":             {"internal/budget", "internal/keycount", "internal/rpcmeter", "internal/access", "auth", "fsys", "snapshot", "slowlog", "share", "store"},
+	"v3":             {"internal/budget", "internal/dbfile", "internal/keycount", "internal/rpcmeter", "internal/access", "auth", "fsys", "snapshot", "slowlog", "share", "store"},
 	"share":          {"store", "eventhistory"},
 	"slowlog":        {},
 	"socket":         {},
@@ -63,6 +63,7 @@ var mayImport = map[string][]string{
 	"internal/budget":   {},
 	"internal/rpcmeter": {"internal/budget"},
 	"internal/keycount": {},
+	"internal/dbfile":   {"fsys"},
 	"internal/sniff":    {},
 
 	"internal/etcdctl3": {"backup"},

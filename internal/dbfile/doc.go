@@ -1,0 +1,17 @@
+// Package dbfile is etcd's backend on a bbolt file, with two changes that take work out of the way
+// of writes. The format of the file is etcd's.
+//
+// A File is defragmented beside reads and writes. Its users keep one File, behind which the
+// backend is exchanged. See File.Defragment for the steps, and for what a crash leaves.
+//
+// The record of a lease is deleted with the next commit. etcd's backend commits at once after each
+// deletion, because its readers would not see it before. So leases have to be read with
+// UnsafeForEach of the BatchTx, or after File.CommitDeletions.
+//
+// # Files
+//
+//	file.go     the File, and its transactions
+//	defrag.go   the steps of a defragmentation
+//	copy.go     how far a copy has come, and the writes behind that point
+//	metrics.go  etcd's metrics of defragmentation
+package dbfile
