@@ -2,7 +2,9 @@ package v3
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -24,7 +26,7 @@ const (
 )
 
 // listKeys is how many keys are taken from mvcc's index at a time.
-const listKeys = 256
+const listKeys = 512
 
 // inKeyOrder reports whether a range is answered in the order in which it is stored.
 func inKeyOrder(r *pb.RangeRequest) bool {
@@ -50,45 +52,41 @@ func mvccEnd(end []byte) []byte {
 // list answers a range without decoding it. A record in the file is the KeyValue of the wire, so it
 // is copied straight into the answer. The returned message has only the header: the other fields
 // have been appended to the call.
-func (s *Server) list(ctx context.Context, call *rpcmeter.Call, r *pb.RangeRequest) (_ *pb.RangeResponse, err error) {
-	defer func(began time.Time) { txn.RangeSecObserve(err == nil, time.Since(began)) }(time.Now())
-	tx := s.chargedKV().begin()
-	defer tx.End()
-	// While tx is open, no snapshot is installed, and no compaction of what it reads begins.
-	file := s.db.backend().ConcurrentReadTx()
-	defer file.RUnlock()
-	l := listing{tx: tx, file: file, request: r, end: mvccEnd(r.RangeEnd), add: call.Append}
-	listed, err := l.run(ctx)
-	if err != nil {
-		return nil, err
+func (s *Server) list(ctx context.Context, call *rpcmeter.Call, r *pb.RangeRequest) (*pb.RangeResponse, error) {
+	began := time.Now()
+	l := listing{db: s.db, kv: s.chargedKV(), request: r, end: mvccEnd(r.RangeEnd), add: call.Append}
+	err := l.run(ctx)
+	if errors.Is(err, mvcc.ErrCompacted) && r.Revision <= 0 { // one transaction cannot be overtaken
+		call.DropAppended()
+		found, _, err := txn.Range(ctx, s.log, l.kv, r, true)
+		return found, err
 	}
-	rest, err := tx.summary(ctx, r, listed)
-	if err != nil {
-		return nil, err
-	}
-	encoded, err := proto.Marshal(rest)
-	if err != nil {
-		return nil, err
-	}
-	return &pb.RangeResponse{Header: &pb.ResponseHeader{Revision: tx.Rev()}}, call.Append(encoded)
+	txn.RangeSecObserve(err == nil, time.Since(began))
+	return &pb.RangeResponse{Header: &pb.ResponseHeader{Revision: l.latest}}, err
 }
 
 // summary returns the count of a range of which so many keys were listed, and whether there are more.
-func (t *chargedRead) summary(ctx context.Context, r *pb.RangeRequest, listed int64) (*pb.RangeResponse, error) {
+func (t *chargedRead) summary(ctx context.Context, r *pb.RangeRequest, revision, listed int64,
+) (*pb.RangeResponse, error) {
 	if !r.CountOnly && (r.Limit <= 0 || listed < r.Limit) {
 		return &pb.RangeResponse{Count: listed}, nil
 	}
-	n, err := t.count(ctx, r.Key, mvccEnd(r.RangeEnd), r.Revision)
+	n, err := t.count(ctx, r.Key, mvccEnd(r.RangeEnd), revision)
 	return &pb.RangeResponse{Count: int64(n), More: !r.CountOnly && int64(n) > listed}, err
 }
 
-// listing encodes the keys of one range.
+// listing encodes the keys of one range at one revision. It reads mvcc's index and the file in turns,
+// each in a transaction of its own. It must never have two open: a commit that maps the file anew
+// waits for the first, and keeps the second from opening.
 type listing struct {
-	tx      *chargedRead
-	file    backend.UnsafeReader
+	db      *Database
+	kv      chargedKV
 	request *pb.RangeRequest
 	end     []byte
 	add     func(fields ...[]byte) error
+
+	latest   int64 // the store's revision at the first page
+	revision int64 // that is read; 0 before the first page, if it is the latest
 
 	from, to [revisionBytes]byte // for storedRecord
 	head     [11]byte            // for addRecord: a tag and a length
@@ -97,48 +95,74 @@ type listing struct {
 // revisionBytes is the length of a record's key in the file.
 const revisionBytes = 17
 
-func (l *listing) run(ctx context.Context) (listed int64, err error) {
-	index := keysAt{ctx, l.tx.TxnRead, l.request.Revision}
+func (l *listing) run(ctx context.Context) error {
+	listed, err := l.addKeys(ctx)
+	if err != nil {
+		return err
+	}
+	tx := l.kv.begin()
+	defer tx.End()
+	if l.revision < tx.FirstRev() { // the only record that is left of a revision may be the wrong one
+		return mvcc.ErrCompacted
+	}
+	summary, err := tx.summary(ctx, l.request, l.revision, listed)
+	if err != nil {
+		return err
+	}
+	encoded, err := proto.Marshal(summary)
+	if err != nil {
+		return err
+	}
+	return l.add(encoded)
+}
+
+func (l *listing) addKeys(ctx context.Context) (listed int64, err error) {
+	l.revision = max(l.request.Revision, 0)
 	for key, limit := l.request.Key, l.request.Limit; ; {
 		o := mvcc.RangeOptions{FastKeysOnly: true, Limit: listKeys}
 		if limit > 0 {
 			o.Limit = min(listKeys, limit-listed)
 		}
-		page, err := index.read(key, l.end, o)
+		page, err := keysAt{ctx, l.kv.KV, l.revision}.read(key, l.end, o)
 		if err != nil {
 			return 0, err
 		}
-		if err := l.addPage(ctx, page.KVs); err != nil {
-			return 0, err
+		l.latest, l.revision = cmp.Or(l.latest, page.Rev), cmp.Or(l.revision, page.Rev)
+		rest, err := l.addStored(page.KVs)
+		if err == nil && len(rest) > 0 {
+			err = l.addDecoded(ctx, rest[0].Key, len(rest))
 		}
 		n := int64(len(page.KVs))
-		if listed += n; n < o.Limit || listed == limit {
-			return listed, nil
+		if listed += n; err != nil || n < o.Limit || listed == limit {
+			return listed, err
 		}
 		key = keyAfter(page.KVs[n-1].Key)
 	}
 }
 
-// addPage adds keys that mvcc's index has listed.
-func (l *listing) addPage(ctx context.Context, keys []*mvccpb.KeyValue) error {
-	for i, kv := range keys {
-		record := l.storedRecord(kv)
-		if record == nil {
-			return l.addDecoded(ctx, kv.Key, len(keys)-i)
+// addStored adds keys that mvcc's index has listed, as far as it finds their records.
+func (l *listing) addStored(keys []*mvccpb.KeyValue) (rest []*mvccpb.KeyValue, err error) {
+	l.db.withFile(func(b backend.Backend) {
+		file := b.ConcurrentReadTx()
+		defer file.RUnlock()
+		for rest = keys; len(rest) > 0 && err == nil; rest = rest[1:] {
+			record := l.storedRecord(file, rest[0])
+			if record == nil {
+				return
+			}
+			err = l.addRecord(record)
 		}
-		if err := l.addRecord(record); err != nil {
-			return err
-		}
-	}
-	return nil
+	})
+	return rest, err
 }
 
 // storedRecord returns nil if the key's revision has several records: the index does not say which
-// of them it means. The result is a part of the mapped file.
-func (l *listing) storedRecord(kv *mvccpb.KeyValue) []byte {
+// of them it means. It also does if a compaction has removed the record. The result is a part of the
+// mapped file.
+func (l *listing) storedRecord(file backend.UnsafeReader, kv *mvccpb.KeyValue) []byte {
 	from := mvcc.RevToBytes(mvcc.Revision{Main: kv.ModRevision}, l.from[:])
 	to := mvcc.RevToBytes(mvcc.Revision{Main: kv.ModRevision + 1}, l.to[:])
-	_, records := l.file.UnsafeRange(schema.Key, from, to, 2)
+	_, records := file.UnsafeRange(schema.Key, from, to, 2)
 	if len(records) != 1 || !bytes.Equal(recordField(records[0], keyField), kv.Key) {
 		return nil
 	}
@@ -147,8 +171,10 @@ func (l *listing) storedRecord(kv *mvccpb.KeyValue) []byte {
 
 // addDecoded has mvcc read so many keys.
 func (l *listing) addDecoded(ctx context.Context, key []byte, keys int) error {
+	tx := l.kv.begin()
+	defer tx.End()
 	var record []byte
-	for page, err := range l.tx.pages(ctx, key, l.end, mvcc.RangeOptions{Rev: l.request.Revision, Limit: int64(keys)}) {
+	for page, err := range tx.pages(ctx, key, l.end, mvcc.RangeOptions{Rev: l.revision, Limit: int64(keys)}) {
 		if err != nil {
 			return err
 		}

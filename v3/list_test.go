@@ -104,21 +104,16 @@ func (g *rangeRig) compare(t *rapid.T) {
 }
 
 func (g *rangeRig) stored(t *rapid.T, kv chargedKV, r *pb.RangeRequest) (*pb.RangeResponse, error) {
-	tx, file := kv.begin(), g.member.backend().ConcurrentReadTx()
-	defer tx.End()
-	defer file.RUnlock()
 	var encoded []byte
-	l := listing{tx: tx, file: file, request: r, end: mvccEnd(r.RangeEnd), add: func(fields ...[]byte) error {
+	l := listing{db: g.member, kv: kv, request: r, end: mvccEnd(r.RangeEnd), add: func(fields ...[]byte) error {
 		encoded = append(encoded, bytes.Join(fields, nil)...)
 		return nil
 	}}
-	listed, err := l.run(t.Context())
-	if err != nil {
+	if err := l.run(t.Context()); err != nil {
 		return nil, err
 	}
-	answer, err := tx.summary(t.Context(), r, listed)
-	answer.Header = &pb.ResponseHeader{Revision: tx.Rev()}
-	return answer, errors.Join(err, proto.UnmarshalOptions{Merge: true}.Unmarshal(encoded, answer))
+	answer := &pb.RangeResponse{Header: &pb.ResponseHeader{Revision: l.latest}}
+	return answer, proto.UnmarshalOptions{Merge: true}.Unmarshal(encoded, answer)
 }
 
 // TestRangesAgreeWithMVCC: counts from the index, and answers of stored bytes, are those of mvcc at

@@ -73,7 +73,7 @@ func (p *rangeParts) read(ctx context.Context) (*pb.RangeResponse, error) {
 	if err != nil || full {
 		return &pb.RangeResponse{Kvs: keys}, err
 	}
-	last, err := tx.summary(ctx, r, p.listed)
+	last, err := tx.summary(ctx, r, r.Revision, p.listed)
 	last.Header, last.Kvs = p.s.header(p.latest), keys
 	return last, err
 }

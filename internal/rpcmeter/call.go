@@ -132,7 +132,7 @@ func asStatus(err error) error {
 func (c *Call) end() {
 	c.request.Close()
 	c.Unreserve(c.reserved)
-	c.dropTail()
+	c.DropAppended()
 	c.sent()
 }
 

@@ -74,8 +74,8 @@ func (c *Call) encodeTail() {
 	}
 }
 
-// dropTail releases a tail that is not sent.
-func (c *Call) dropTail() {
+// DropAppended undoes all calls of Append.
+func (c *Call) DropAppended() {
 	c.answers.Give(int64(len(c.tail.pieces)) * c.pieceCost())
 	c.tail = tail{}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -165,4 +166,40 @@ func TestWatchBeforeTheFirstWrite(t *testing.T) {
 	server.Until(t, "no event is pending", func() bool {
 		return strings.Contains(string(server.Do(t, s.Endpoint, "GET", "/metrics").Body), "\netcd_debugging_mvcc_pending_events_total 0\n")
 	})
+}
+
+// TestListsBesideCompactions: a list of the latest revision is whole, whatever overtakes it.
+func TestListsBesideCompactions(t *testing.T) {
+	t.Parallel()
+	s := start(t, "")
+	c, ok := connect(t, s), must(t)
+	const keys = 1280
+	for first := 0; first < keys; first += 128 {
+		var puts []clientv3.Op
+		for i := range 128 {
+			puts = append(puts, clientv3.OpPut(fmt.Sprint("k", first+i), "v"))
+		}
+		ok(c.Txn(t.Context()).Then(puts...).Commit())
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	var listers sync.WaitGroup
+	defer listers.Wait()
+	defer cancel()
+	for range 2 {
+		listers.Go(func() {
+			for ctx.Err() == nil {
+				r, err := c.Get(ctx, "k", clientv3.WithPrefix())
+				if ctx.Err() == nil && (err != nil || len(r.Kvs) != keys || r.Count != keys) {
+					t.Errorf("a list is not whole: %v", err)
+					return
+				}
+			}
+		})
+	}
+	for range 10 {
+		put, err := c.Put(ctx, "k0", "again")
+		ok(nil, err)
+		ok(c.Compact(ctx, put.Header.Revision))
+		ok(c.Defragment(ctx, s.Endpoint))
+	}
 }
