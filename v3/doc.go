@@ -70,6 +70,7 @@
 //	digest.go     the hash by which members are compared
 //	quarantine.go what a member that differs still answers
 //	maintenance.go  status and hashes
+//	downgrade.go  the refusal of downgrades
 //	defrag.go     defragmentation, on request and by itself
 //	snapshot.go   sending the database to a client
 //	image.go      readers of the whole file, which must not hold up writes

@@ -112,3 +112,12 @@ func TestWatchInJSON(t *testing.T) {
 		}
 	}
 }
+
+// TestDowngradeIsRefused: the refusal says where to read on.
+func TestDowngradeIsRefused(t *testing.T) {
+	t.Parallel()
+	code, text := post(t, start(t, "").Endpoint+"/v3/maintenance/downgrade", `{"action":"ENABLE","version":"3.4"}`)
+	if code != http.StatusNotImplemented || !strings.Contains(text, "migration.md") {
+		t.Errorf("%d %s", code, text)
+	}
+}

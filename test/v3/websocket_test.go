@@ -177,7 +177,7 @@ func TestWebSocketAtAStop(t *testing.T) {
 	s := server.Start(t, server.Options{TLS: trust, Args: []string{"--cert-file", pair.Cert, "--key-file", pair.Key}})
 	o := &websocket.DialOptions{HTTPClient: &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: ca.Pool()}}}}
 	dialSocket(t, s.Endpoint+"/v3/watch", o).send(watchA).expect(`"created":true`) // and reads no more
-	for range 7 { // more than the buffers of a connection take
+	for range 7 {                                                                  // more than the buffers of a connection take
 		dialSocket(t, s.Endpoint+"/v3/kv/put", o).send(`{"key":"YQ==","value":"` + strings.Repeat("AAAA", 300_000) + `"}`).expect("revision")
 	}
 	reader := dialSocket(t, s.Endpoint+"/v3/watch", o).send(watchA).expect(`"created":true`)
