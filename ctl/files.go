@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -23,18 +24,7 @@ func (s *session) withKeyFile(name string, do func(*v3file.File) error) error {
 		return err
 	}
 	defer release()
-	var file *v3file.File
-	switch kind := v3file.KindOf(content); {
-	case s.v3 && kind != v3file.Other:
-		file, err = v3file.Read(content)
-	case kind == v3file.Export || kind == v3file.YAML:
-		s.warn(name + " was exported with --v3, and is now taken for keys of the v2 API")
-		if file, err = v3file.Read(content); err == nil {
-			err = fitForV2(file)
-		}
-	default:
-		file, err = s.parseFile(content)
-	}
+	file, err := s.readKeys(name, content)
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
@@ -44,12 +34,55 @@ func (s *session) withKeyFile(name string, do func(*v3file.File) error) error {
 	return do(file)
 }
 
-func (s *session) parseFile(content *io.SectionReader) (*v3file.File, error) {
-	text, err := io.ReadAll(content)
-	if err != nil {
-		return nil, err
+// readKeys chooses between the two readers. v3file needs little memory, and keyfile understands what
+// people write by hand.
+func (s *session) readKeys(name string, content *io.SectionReader) (*v3file.File, error) {
+	var strict error
+	kind := v3file.KindOf(content)
+	if kind == v3file.List && s.v3 {
+		file, err := v3file.Read(content)
+		if strict = err; err == nil {
+			return file, nil
+		}
 	}
-	read, err := keyfile.Parse(text)
+	if !s.isV3File(kind) {
+		text, err := io.ReadAll(content)
+		if err == nil {
+			text, err = keyfile.PlainText(text)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if content = inMemory(text); !s.isV3File(v3file.KindOf(content)) {
+			file, err := s.parseFile(text)
+			if err != nil {
+				return nil, cmp.Or(strict, err)
+			}
+			return file, nil
+		}
+	}
+	file, err := v3file.Read(content)
+	if err != nil || s.v3 {
+		return file, err
+	}
+	s.warn(name + " was exported with --v3, and is now taken for keys of the v2 API")
+	return file, fitForV2(file)
+}
+
+func (s *session) isV3File(kind v3file.Kind) bool {
+	return kind == v3file.Export || kind == v3file.YAML || kind == v3file.Etcdctl && s.v3
+}
+
+func inMemory(text []byte) *io.SectionReader {
+	return io.NewSectionReader(bytes.NewReader(text), 0, int64(len(text)))
+}
+
+func (s *session) parseFile(text []byte) (*v3file.File, error) {
+	parse := keyfile.Parse
+	if s.v3 {
+		parse = keyfile.ParseFlat
+	}
+	read, err := parse(text)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +95,10 @@ func (s *session) parseFile(content *io.SectionReader) (*v3file.File, error) {
 		nodes[i] = &client.Node{Key: k.Name, Value: k.Value, Dir: k.Dir, TTL: k.TTL}
 		file.Whole = file.Whole || k.Name == read.Dir && k.Modified > 0 // an answer of the API
 	}
-	file.Nodes = keyspace.Each(keyspace.Sort(nodes))
+	if file.Dir == "" {
+		file.Dir = v3file.CommonDir(nodes[0].Key, nodes[len(nodes)-1].Key)
+	}
+	file.Nodes = keyspace.Each(nodes)
 	return file, nil
 }
 
@@ -110,7 +146,7 @@ func (s *session) openFile(name string) (content *io.SectionReader, release func
 	}
 	text, err := io.ReadAll(first)
 	if err != nil || !s.v3 || len(text) < maxPipeInMemory {
-		return io.NewSectionReader(bytes.NewReader(text), 0, int64(len(text))), func() {}, err
+		return inMemory(text), func() {}, err
 	}
 	return spool(io.MultiReader(bytes.NewReader(text), in))
 }

@@ -130,7 +130,7 @@ func (f *File) addEntry(entry *value, name string) error {
 	case k.Dir && k.Value != "":
 		return at(k.line, "%q cannot be both a directory and a key with a value", k.Name)
 	}
-	k.Name = path.Join("/", k.Name)
+	k.Name, k.written = path.Join("/", k.Name), k.Name
 	f.Keys = append(f.Keys, k)
 	for _, node := range below {
 		index := len(f.Keys)

@@ -1,4 +1,5 @@
-// Package keyfile reads the files that `pando import` and `pando diff` take for the v2 API.
+// Package keyfile reads the files that `pando import` and `pando diff` take, but for those
+// that only the v3 API has (see package v3file).
 //
 // A file is read whole and as it was written, or it is refused with the line and the cause. No value
 // passes through a number or a date. A file's contents tell its format.
@@ -41,7 +42,8 @@ type Key struct {
 	TTL         int64  // seconds; 0 is permanent
 	Modified    uint64 // its index, in a saved answer
 
-	line int
+	line    int
+	written string // the name as an entry spells it
 }
 
 // Origin returns the first line of an export in YAML, whose names are relative to that directory.
@@ -50,8 +52,14 @@ func Origin(dir string) string { return "# pando export of " + strconv.Quote(dir
 var originLine = regexp.MustCompile(`\A(?:\s|#.*\n|---)*?# pando export of (".*")[ \t]*\r?\n`)
 
 // Parse reads an answer of the API, a list of {"key":...,"value":...}, or nested JSON, YAML or TOML.
-func Parse(text []byte) (*File, error) {
-	text, err := plainText(text)
+func Parse(text []byte) (*File, error) { return parse(text, false) }
+
+// ParseFlat is Parse for the v3 API, where the keys of a list stay as they are written and may lie
+// below one another. Dir is empty if one of them is no clean path.
+func ParseFlat(text []byte) (*File, error) { return parse(text, true) }
+
+func parse(text []byte, flat bool) (*File, error) {
+	text, err := PlainText(text)
 	if err != nil {
 		return nil, err
 	}
@@ -63,8 +71,13 @@ func Parse(text []byte) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
+	for i, k := range f.Keys {
+		if flat && k.written != "" && k.written != k.Name {
+			f.Keys[i].Name, f.Dir = k.written, ""
+		}
+	}
 	slices.SortStableFunc(f.Keys, func(a, b Key) int { return strings.Compare(a.Name, b.Name) })
-	return f, f.check()
+	return f, f.check(flat)
 }
 
 var (
@@ -107,11 +120,11 @@ func read(text []byte, origin string) (*File, error) {
 }
 
 // check refuses keys that cannot all be written. It drops those that only repeat another.
-func (f *File) check() error {
+func (f *File) check(flat bool) error {
 	values := map[string]Key{}
 	kept := f.Keys[:0]
 	for _, k := range f.Keys {
-		if k.Name == "/" && !k.Dir {
+		if k.Name == "/" && !k.Dir && !flat {
 			return at(k.line, "/ is a directory, and cannot have a value")
 		}
 		if n := len(kept); n > 0 && kept[n-1].Name == k.Name {
@@ -120,7 +133,7 @@ func (f *File) check() error {
 			}
 			continue
 		}
-		for dir := path.Dir(k.Name); dir != "/"; dir = path.Dir(dir) {
+		for dir := path.Dir(k.Name); dir != "/" && !flat; dir = path.Dir(dir) {
 			if above, is := values[dir]; is {
 				return at(k.line, "%q cannot be both the directory of %q and a key with a value%s", dir, k.Name, alsoAt(above.line))
 			}

@@ -14,9 +14,9 @@ import (
 
 const noBreakSpace = "\u00a0"
 
-// plainText returns a file in UTF-8, without a byte order mark or a fence of Markdown around it. All
+// PlainText returns a file in UTF-8, without a byte order mark or a fence of Markdown around it. All
 // lines keep their numbers.
-func plainText(text []byte) ([]byte, error) {
+func PlainText(text []byte) ([]byte, error) {
 	switch {
 	case bytes.HasPrefix(text, []byte("\xff\xfe")): // what PowerShell's > writes
 		text = fromUTF16(text, binary.LittleEndian)

@@ -48,11 +48,10 @@ func Map[A, B any](stream iter.Seq2[A, error], convert func(A) (B, bool)) iter.S
 	}
 }
 
-// Sort orders nodes by their keys. Of two with the same key the later one stays.
+// Sort orders nodes by their keys, and returns them.
 func Sort(nodes []*client.Node) []*client.Node {
-	slices.Reverse(nodes)
-	slices.SortStableFunc(nodes, func(a, b *client.Node) int { return cmp.Compare(a.Key, b.Key) })
-	return slices.CompactFunc(nodes, func(a, b *client.Node) bool { return a.Key == b.Key })
+	slices.SortFunc(nodes, func(a, b *client.Node) int { return cmp.Compare(a.Key, b.Key) })
+	return nodes
 }
 
 // Pair is what two streams have for one key. One of the nodes may be nil.

@@ -222,7 +222,7 @@ func (v *V3) Set(ctx context.Context, key, value string, o client.SetOptions) (*
 	return event, nil
 }
 
-// Delete implements Space. A recursive removal is one transaction.
+// Delete implements Space.
 func (v *V3) Delete(ctx context.Context, key string, o client.DeleteOptions) (*client.Response, error) {
 	c := condition{key: key, value: o.PrevValue, index: o.PrevIndex}
 	if o.Recursive {
@@ -246,6 +246,24 @@ func (v *V3) Delete(ctx context.Context, key string, o client.DeleteOptions) (*c
 	return event, nil
 }
 
+// maxDeleted is how many keys one transaction removes. All other writes wait for it, and a million
+// would take longer than the server lets a request last.
+const maxDeleted = 10_000
+
+// deleteMost removes a range in steps, and returns where the rest begins.
+func (r *reader) deleteMost(ctx context.Context, s span) (rest string, err error) {
+	rest, passed := s.from, 0
+	err = r.scan(ctx, s, func(n *client.Node) (_ string, err error) {
+		if passed++; passed%maxDeleted == 0 {
+			step := &pb.DeleteRangeRequest{Key: []byte(rest), RangeEnd: []byte(n.Key)}
+			_, err = r.v.kv.DeleteRange(ctx, step, v3conn.Slow{})
+			rest = n.Key
+		}
+		return "", err
+	})
+	return rest, err
+}
+
 // deleteBelow removes a directory with the key of its name. It returns nil if no key is below it.
 func (v *V3) deleteBelow(ctx context.Context, dir string) (*client.Response, error) {
 	if dir == Root {
@@ -253,8 +271,14 @@ func (v *V3) deleteBelow(ctx context.Context, dir string) (*client.Response, err
 	}
 	below := prefixSpan(Prefix(dir))
 	r := reader{v: v, o: ReadOptions{GetOptions: client.GetOptions{Quorum: true}, NoValues: true, Live: true}}
-	if count, err := r.count(ctx, below); err != nil && !denied(err) || err == nil && count == 0 {
+	count, err := r.count(ctx, below)
+	if err != nil && !denied(err) || err == nil && count == 0 {
 		return nil, err
+	}
+	if count > maxDeleted {
+		if below.from, err = r.deleteMost(ctx, below); err != nil {
+			return nil, err
+		}
 	}
 	txn := &pb.TxnRequest{Success: []*pb.RequestOp{deleteOp(below), deleteOp(span{from: dir})}}
 	done, err := v.kv.Txn(ctx, txn, v3conn.Slow{})

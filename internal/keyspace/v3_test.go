@@ -135,12 +135,15 @@ func TestFilesKeepEveryByte(t *testing.T) {
 			file, err := v3file.Read(io.NewSectionReader(bytes.NewReader(text.Bytes()), 0, int64(text.Len())))
 			c.check(err)
 			c.expect(name, dir, file.Nodes)
+			if keyspace.Prefix(file.Dir) != keyspace.Prefix(dir) {
+				t.Errorf("%s of %q says that it is of %q", name, dir, file.Dir)
+			}
 		}
 	}
 }
 
 // TestPages: a listing stays at its revision, skips subtrees when it is of one level, and fails
-// when its revision is compacted.
+// when its revision is compacted. A large directory is removed in steps.
 func TestPages(t *testing.T) {
 	c := start(t)
 	c.put(numbered("/big/%d/%05d", 20_000))
@@ -162,6 +165,11 @@ func TestPages(t *testing.T) {
 	if _, err := keyspace.Collect(l.Sorted); !errors.Is(err, keyspace.ErrCompacted) {
 		t.Errorf("after a compaction: %v", err)
 	}
+
+	_, err = c.Delete(t.Context(), "/big", client.DeleteOptions{Recursive: true})
+	c.check(err)
+	c.keys = map[string]string{"/big0": "", "zz": ""}
+	c.expect("what is left", "/", c.read("/", true).Sorted)
 }
 
 // TestLowLimits: batches shrink to what the server takes, and a key that it cannot take is named.

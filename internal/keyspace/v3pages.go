@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 
@@ -17,9 +18,9 @@ import (
 // while their values allow it.
 const (
 	firstPage    = 16
-	maxPage      = 2000
-	pageBytes    = 4 << 20  // what a page should have
-	maxPageBytes = 32 << 20 // a larger one is dropped unread, and asked for in parts
+	maxPage      = 1000
+	pageBytes    = 2 << 20  // what a page should have
+	maxPageBytes = 16 << 20 // a larger one is dropped unread, and asked for in parts
 )
 
 // ErrCompacted is part of the error of a listing whose revision was compacted before its end.
@@ -91,23 +92,22 @@ var errStop = errors.New("stopped")
 
 // scan calls visit for the keys of a range in order. visit may return a later key to skip to.
 func (r *reader) scan(ctx context.Context, s span, visit func(*client.Node) (skipTo string, err error)) error {
-	cursor, limit, ends := s.from, firstPage, windows{s.end}
+	cursor, size, ends := s.from, pageSize{limit: firstPage}, windows{s.end}
 	for previous := cursor; ; {
 		if ends = ends.after(cursor); len(ends) == 0 {
 			return nil
 		}
 		end := ends[len(ends)-1]
-		page, err := r.get(ctx, span{cursor, end}, limit, r.o.NoValues)
-		if v3conn.TooLarge(err) && limit > 1 || v3conn.TimedOut(err) && limit > firstPage {
-			limit = max(1, limit/firstPage)
+		page, err := r.get(ctx, span{cursor, end}, size.limit, r.o.NoValues)
+		if v3conn.TooLarge(err) && size.limit > 1 || v3conn.TimedOut(err) && size.limit > firstPage {
+			size.shrink()
 			continue
 		}
 		if err != nil {
 			return err
 		}
-		used, size := 0, 1
+		used := 0
 		for _, kv := range page.Kvs {
-			size += len(kv.Key) + len(kv.Value)
 			if string(kv.Key) < cursor {
 				continue
 			}
@@ -121,7 +121,7 @@ func (r *reader) scan(ctx context.Context, s span, visit func(*client.Node) (ski
 		}
 		switch {
 		case page.More && used > 0:
-			limit = max(1, min(max(firstPage, 4*used), maxPage, pageBytes/(size/len(page.Kvs)+1)))
+			size.adjust(page.Kvs, used)
 			if page.Count > 8*maxPage {
 				ends = ends.narrow(previous, cursor)
 			}
@@ -132,6 +132,29 @@ func (r *reader) scan(ctx context.Context, s span, visit func(*client.Node) (ski
 			cursor = max(cursor, end)
 		}
 	}
+}
+
+// pageSize chooses how many keys are asked for.
+type pageSize struct {
+	limit int
+	// wary counts down the keys of a page that was too large. The limit does not grow among them,
+	// because the server builds each page before it is dropped.
+	wary int
+}
+
+func (p *pageSize) shrink() { p.limit, p.wary = max(1, p.limit/32), max(p.wary, p.limit) }
+
+// adjust follows a full page, of which so many keys were not skipped.
+func (p *pageSize) adjust(page []*mvccpb.KeyValue, used int) {
+	bytes := 0
+	for _, kv := range page {
+		bytes += len(kv.Key) + len(kv.Value)
+	}
+	limit := min(max(firstPage, 4*used), maxPage, pageBytes/(bytes/len(page)+1))
+	if p.wary -= len(page); p.wary > 0 {
+		limit = min(limit, max(p.limit, firstPage/2))
+	}
+	p.limit = max(1, limit)
 }
 
 // windows are the ends of nested ranges, the innermost last. The server counts all keys up to the

@@ -3,16 +3,12 @@ package v3file
 import (
 	"bytes"
 	"cmp"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"regexp"
-	"slices"
-	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"pando/client"
 	"pando/internal/keyspace"
@@ -44,7 +40,7 @@ const byteOrderMark = "\xef\xbb\xbf"
 // KindOf looks at the beginning of a file.
 func KindOf(content *io.SectionReader) Kind {
 	head, _ := io.ReadAll(io.LimitReader(rewound(content), 4096)) // whoever reads the file gets the error
-	if bytes.HasPrefix(head, []byte(yamlHead)) {
+	if regexp.MustCompile(`^(\s|#.*\n|---)*` + yamlHead).Match(head) {
 		return YAML
 	}
 	head = bytes.Join(bytes.Fields(head), nil)
@@ -76,17 +72,14 @@ func Read(content *io.SectionReader) (*File, error) {
 	if kind == YAML {
 		return readYAML(content)
 	}
-	f, sorted, valued := &File{}, true, false
-	var lowest []string // the two lowest keys
-	highest := ""
+	f, sorted, valued, outside := &File{}, true, false, false
+	lowest, highest := "", ""
 	err := scan(content, kind, f, func(n *client.Node) error {
-		if f.Whole && !keyspace.Within(n.Key, f.Dir) {
+		if outside = outside || !keyspace.Within(n.Key, f.Dir); outside && f.Whole {
 			return fmt.Errorf("%s is not in %s, which the file is of", keyspace.Printable(n.Key), keyspace.Printable(f.Dir))
 		}
 		sorted = sorted && n.Key > highest
-		lowest, highest, valued = append(lowest, n.Key), max(highest, n.Key), valued || n.Value != ""
-		slices.Sort(lowest)
-		lowest = lowest[:min(2, len(lowest))]
+		lowest, highest, valued = min(cmp.Or(lowest, n.Key), n.Key), max(highest, n.Key), valued || n.Value != ""
 		f.Count++
 		return nil
 	})
@@ -96,8 +89,8 @@ func Read(content *io.SectionReader) (*File, error) {
 	if kind == Etcdctl && f.Count > 0 && !valued {
 		return nil, errors.New("no key has a value, as after etcdctl's --keys-only; pando export --v3 keeps empty values")
 	}
-	if !f.Whole {
-		f.Dir = commonDir(lowest, highest)
+	if f.Dir == "" || outside {
+		f.Dir = CommonDir(lowest, highest)
 	}
 	f.Nodes = func(yield func(*client.Node, error) bool) {
 		err := scan(content, kind, &File{}, func(n *client.Node) error {
@@ -113,28 +106,44 @@ func Read(content *io.SectionReader) (*File, error) {
 	if sorted {
 		return f, nil
 	}
+	return f, f.sort()
+}
+
+func (f *File) sort() error {
 	all, err := keyspace.Collect(f.Nodes)
-	f.Nodes = keyspace.Each(keyspace.Sort(all))
-	return f, err
+	all = keyspace.Sort(all)
+	for i := 1; i < len(all); i++ {
+		if all[i].Key == all[i-1].Key {
+			return fmt.Errorf("%s is given twice", keyspace.Printable(all[i].Key))
+		}
+	}
+	f.Nodes = keyspace.Each(all)
+	return err
 }
 
 var errStop = errors.New("stopped")
 
-// commonDir is the lowest directory that has all keys in it, given the two lowest and the highest.
-func commonDir(lowest []string, highest string) string {
-	if len(lowest) == 0 {
-		return keyspace.Root
+// CommonDir is the lowest directory that has two keys, and so all between them, below it.
+func CommonDir(lowest, highest string) string {
+	common := 0
+	for common < min(len(lowest), len(highest)) && lowest[common] == highest[common] {
+		common++
 	}
-	first := lowest[0]
-	if len(lowest) > 1 && strings.HasPrefix(lowest[1], first+"/") && strings.HasPrefix(highest, first+"/") {
-		return first
+	return above(lowest[:common], 1)
+}
+
+// above is the directory that a key lies so many levels below.
+func above(key string, level int) string {
+	if level == 0 {
+		return key
 	}
-	for end := len(first) - 1; end > 0; end-- {
-		if first[end] == '/' && first[end-1] != '/' && strings.HasPrefix(highest, first[:end+1]) {
-			return first[:end]
-		}
+	for ; level > 0 && key != ""; level-- {
+		key = key[:max(0, strings.LastIndexByte(key, '/'))]
 	}
-	return keyspace.Root
+	if key == "" || strings.HasSuffix(key, "/") {
+		key += "/"
+	}
+	return key
 }
 
 // scanner walks through a file in JSON, and holds one node at a time.
@@ -143,10 +152,13 @@ type scanner struct {
 	kind  Kind
 	file  *File
 	visit func(*client.Node) error
+	// nodeEnd is the offset after the node that is being checked, or 0.
+	nodeEnd int64
 }
 
 func scan(content *io.SectionReader, kind Kind, f *File, visit func(*client.Node) error) error {
-	s := scanner{json.NewDecoder(rewound(content)), kind, f, visit}
+	s := scanner{Decoder: json.NewDecoder(rewound(content)), kind: kind, file: f, visit: visit}
+	s.DisallowUnknownFields()
 	var err error
 	if kind == List {
 		err = s.list()
@@ -166,7 +178,7 @@ func scan(content *io.SectionReader, kind Kind, f *File, visit func(*client.Node
 	}
 	s.More() // skips the blanks in front of what is wrong
 	lines := lineCounter(1)
-	_, _ = io.CopyN(&lines, rewound(content), s.InputOffset()) // it has just been read
+	_, _ = io.CopyN(&lines, rewound(content), cmp.Or(s.nodeEnd, s.InputOffset())) // it has just been read
 	return fmt.Errorf("line %d: %w", lines, err)
 }
 
@@ -236,68 +248,38 @@ func (s *scanner) dirField(name string) error {
 
 func (s *scanner) list() error {
 	err := s.expect('[')
-	for err == nil && s.More() {
-		n := &client.Node{}
-		err = s.object(func(name string) error { return s.nodeField(n, name) })
-		if err == nil && n.Key == "" {
-			err = errors.New("an entry has no key")
+	for first := true; err == nil && s.More(); first = false {
+		var raw entry
+		err = s.Decode(&raw)
+		if _, wrong := errors.AsType[*json.UnmarshalTypeError](err); wrong {
+			err = errors.New(`each entry of the list has to be {"key":...,"value":...}`)
+		}
+		s.nodeEnd = s.InputOffset()
+		if _, broken := errors.AsType[*json.SyntaxError](err); broken {
+			s.nodeEnd = 0
 		}
 		if err == nil {
-			err = s.visit(n)
+			err = s.node(&raw, first)
 		}
 	}
 	if err != nil {
 		return err
 	}
+	s.nodeEnd = 0
 	return s.expect(']')
 }
 
-func (s *scanner) nodeField(n *client.Node, name string) error {
-	var raw json.RawMessage
-	if err := s.Decode(&raw); err != nil || string(raw) == "null" {
+func (s *scanner) node(raw *entry, first bool) error {
+	n, err := raw.node(s.kind == Etcdctl)
+	if err != nil {
 		return err
 	}
-	text, err := textOf(raw)
-	if err == nil && (strings.HasSuffix(name, "64") || s.kind == Etcdctl && (name == "key" || name == "value")) {
-		var decoded []byte
-		decoded, err = base64.StdEncoding.DecodeString(text)
-		text = string(decoded)
-	}
-	switch {
-	case err != nil:
-	case name == "key" || name == "key64":
-		n.Key = cmp.Or(text, n.Key)
-	case name == "value" || name == "value64":
-		n.Value = cmp.Or(text, n.Value)
-	case name == "dir":
-		n.Dir, err = strconv.ParseBool(text)
-	case name == "lease":
-		n.Lease, err = strconv.ParseInt(text, 10, 64)
-	case name == "ttl":
-		if n.TTL, err = strconv.ParseInt(text, 10, 64); err != nil || n.TTL < 0 {
-			err = errors.New("it has to be a number of seconds")
+	if first && raw.Level.text != "" && s.kind == List {
+		level, err := raw.Level.number("level")
+		if err != nil {
+			return err
 		}
-	case name == "modifiedIndex", name == "createdIndex", name == "expiration",
-		name == "create_revision", name == "mod_revision", name == "version":
-	default:
-		return fmt.Errorf("unknown field %q", name)
+		s.file.Dir = above(n.Key, int(level))
 	}
-	if err != nil {
-		return fmt.Errorf("field %q: %w", name, err)
-	}
-	return nil
-}
-
-// textOf is a string as it is, and any other value as JSON.
-func textOf(raw json.RawMessage) (text string, err error) {
-	if !utf8.Valid(raw) {
-		return "", errors.New("it is not UTF-8; such bytes go into key64 or value64")
-	}
-	if raw[0] == '"' {
-		err = json.Unmarshal(raw, &text)
-		return text, err
-	}
-	var compact bytes.Buffer
-	err = json.Compact(&compact, raw)
-	return compact.String(), err
+	return s.visit(n)
 }

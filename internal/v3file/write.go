@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"encoding/json"
 	"fmt"
+	"strings"
 	"unicode/utf8"
 
 	"pando/client"
@@ -21,6 +22,8 @@ type node struct {
 	Lease         int64   `json:"lease,omitempty,string"` // keys with the same one expire together
 	ModifiedIndex uint64  `json:"modifiedIndex,omitempty"`
 	CreatedIndex  uint64  `json:"createdIndex,omitempty"`
+	// Level is how far the first key of a bare list is below the exported directory, unless that is 1.
+	Level *int `json:"level,omitempty"`
 }
 
 // Encodable returns a copy of a node whose key and value JSON keeps whole. nil stays nil.
@@ -49,7 +52,10 @@ func WriteJSON(w *bufio.Writer, l *keyspace.Listing, nodes keyspace.Nodes) error
 		return err
 	}
 	fmt.Fprintf(w, `{"action":"get","api":"v3","revision":%d,"node":{%q:%s,"dir":true,"nodes":`+"\n", l.Index, field, text)
-	if err := writeList(w, nodes, true); err != nil {
+	addIndexes := func(one *node, n *client.Node) {
+		one.ModifiedIndex, one.CreatedIndex = n.ModifiedIndex, n.CreatedIndex
+	}
+	if err := writeList(w, nodes, addIndexes); err != nil {
 		return err
 	}
 	_, err = w.WriteString("}}\n")
@@ -58,14 +64,32 @@ func WriteJSON(w *bufio.Writer, l *keyspace.Listing, nodes keyspace.Nodes) error
 
 // WriteFlat writes a bare list.
 func WriteFlat(w *bufio.Writer, l *keyspace.Listing) error {
-	if err := writeList(w, l.Sorted, false); err != nil {
+	first := true
+	addLevel := func(one *node, n *client.Node) {
+		if first {
+			if level := levelOf(n.Key, l.Node.Key); level != 1 {
+				one.Level = &level
+			}
+		}
+		first = false
+	}
+	if err := writeList(w, l.Sorted, addLevel); err != nil {
 		return err
 	}
 	return w.WriteByte('\n')
 }
 
+// levelOf counts the names that a key has more than a directory.
+func levelOf(key, dir string) int {
+	dir = strings.TrimSuffix(dir, "/")
+	if dir == "" && !strings.HasPrefix(key, "/") {
+		key = "/" + key
+	}
+	return strings.Count(key[len(dir):], "/")
+}
+
 // writeList writes a node on each line. After a failure the list stays open, so nobody imports it.
-func writeList(w *bufio.Writer, nodes keyspace.Nodes, indexes bool) error {
+func writeList(w *bufio.Writer, nodes keyspace.Nodes, complete func(*node, *client.Node)) error {
 	to := json.NewEncoder(w)
 	to.SetEscapeHTML(false)
 	fmt.Fprint(w, "[")
@@ -74,14 +98,12 @@ func writeList(w *bufio.Writer, nodes keyspace.Nodes, indexes bool) error {
 		if err != nil {
 			return err
 		}
-		n = Encodable(n)
-		one := node{Key: n.Key, Key64: n.Key64, Value64: n.Value64, Dir: n.Dir, TTL: n.TTL, Lease: n.Lease}
-		if !n.Dir && n.Value64 == nil {
-			one.Value = &n.Value
+		e := Encodable(n)
+		one := node{Key: e.Key, Key64: e.Key64, Value64: e.Value64, Dir: e.Dir, TTL: e.TTL, Lease: e.Lease}
+		if !e.Dir && e.Value64 == nil {
+			one.Value = &e.Value
 		}
-		if indexes {
-			one.ModifiedIndex, one.CreatedIndex = n.ModifiedIndex, n.CreatedIndex
-		}
+		complete(&one, n)
 		fmt.Fprint(w, separator)
 		if err := to.Encode(one); err != nil {
 			return err

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// yamlHead begins the first line, which ends with the quoted name of the directory.
+	// yamlHead begins the comment at the top, which ends with the quoted name of the directory.
 	yamlHead = "# pando export --v3 of "
 	// yamlSelf is the name of the key that has the name of the exported directory.
 	yamlSelf = "/"
@@ -90,10 +90,14 @@ func yamlScalar(text string) string {
 
 // readYAML reads what WriteYAML has written, also after somebody has edited it.
 func readYAML(content *io.SectionReader) (*File, error) {
-	head, _ := bufio.NewReader(rewound(content)).ReadString('\n') // an error shows below
-	dir, err := strconv.Unquote(strings.TrimSpace(strings.TrimPrefix(head, yamlHead)))
+	lines, head, found := bufio.NewReader(rewound(content)), "", false
+	for err := error(nil); !found && err == nil; { // an error shows below
+		head, err = lines.ReadString('\n')
+		head, found = strings.CutPrefix(strings.TrimSpace(head), yamlHead)
+	}
+	dir, err := strconv.Unquote(head)
 	if err != nil || dir == "" {
-		return nil, errors.New("line 1: the name of the directory has to be in quotes")
+		return nil, errors.New("the name of the exported directory has to be in quotes")
 	}
 	decoder := yaml.NewDecoder(bufio.NewReader(rewound(content)))
 	var document, next yaml.Node
