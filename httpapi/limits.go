@@ -79,6 +79,8 @@ func NewHTTPServer(h http.Handler, log *zap.Logger, l Limits) *http.Server {
 		HTTP2: &http.HTTP2Config{
 			MaxConcurrentStreams: l.Streams, WriteByteTimeout: paceTimeout,
 			MaxReadFrameSize: 16 << 10, // a proxy keeps a buffer of this size for each open gRPC stream
+			// No budget counts what has arrived and is not read yet.
+			MaxReceiveBufferPerConnection: 256 << 10, MaxReceiveBufferPerStream: 256 << 10,
 		},
 	}
 	// NewStdLogAt refuses only levels that do not exist.

@@ -121,7 +121,8 @@ func (d *Database) chosenBranch(kv mvcc.KV, t *pb.TxnRequest) []*pb.RequestOp {
 	if len(t.Compare) == 0 {
 		return t.Success
 	}
-	answer, _, _ := txn.Txn(context.Background(), d.log, &pb.TxnRequest{Compare: t.Compare}, false, kv, nil, false)
+	alone := &pb.TxnRequest{Compare: t.Compare}
+	answer, _, _ := txn.Txn(context.Background(), d.log, alone, false, comparing(kv, alone), nil, false)
 	if answer.Succeeded {
 		return t.Success
 	}

@@ -28,6 +28,8 @@ type answerBudget struct {
 	// The answers of a batch of entries are all in memory before any call gets its own.
 	hold    *budget.Hold // nil if the transaction only reads
 	refusal error        // of hold
+
+	comparisons comparisons // of an entry
 }
 
 func (b *answerBudget) spend(bytes int64) {
@@ -98,7 +100,7 @@ func (k boundedKV) Read(mode mvcc.ReadTxMode, trace *traceutil.Trace) mvcc.TxnRe
 
 // readTxn answers a transaction that only reads.
 func (s *Server) readTxn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
-	kv := boundedKV{s.chargedKV(), s.db.newAnswerBudget()}
+	kv := boundedKV{comparing(s.chargedKV(), r), s.db.newAnswerBudget()}
 	answer, _, err := txn.Txn(ctx, s.log, r, false, kv, nil, false) // it needs no leases
 	if kv.budget.exceeded {
 		return nil, status.Error(codes.ResourceExhausted, answerTooLarge)

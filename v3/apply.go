@@ -57,6 +57,7 @@ func (d *Database) execute(r *pb.InternalRaftRequest, wanted bool) *apply.Result
 	if r.Txn != nil {
 		hold, asked := d.asked.Load(r.GetHeader().GetID())
 		d.entry.answer.hold, _ = hold.(*budget.Hold)
+		d.entry.answer.comparisons = comparisons(nil).with(r.Txn)
 		request.SkipRangeExecution = !wanted || !asked
 	}
 	unread := d.writeDespiteRanges(r.Txn)

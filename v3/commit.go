@@ -29,6 +29,14 @@ func (k *entryKV) Write(trace *traceutil.Trace) mvcc.TxnWrite {
 	return openTxn{boundedTxn{leasedTxn{tx}, k.answer}}
 }
 
+// Read implements mvcc.KV.
+func (k *entryKV) Read(mode mvcc.ReadTxMode, trace *traceutil.Trace) mvcc.TxnRead {
+	if k.answer == nil {
+		return k.WatchableKV.Read(mode, trace)
+	}
+	return comparingKV{k.WatchableKV, k.answer.comparisons}.Read(mode, trace)
+}
+
 // Rev implements mvcc.KV. It is the revision after the entry, which its answer names.
 func (k *entryKV) Rev() int64 {
 	if k.tx == nil {

@@ -45,6 +45,8 @@
 //	watch.go      watches
 //	watchfeed.go  their events, and pausing them while a client does not read
 //	watchsend.go  sending events within the budget
+//	watchhistory.go  reading a history that is too large for mvcc
+//	compare.go    comparisons that read a range page by page
 //	charge.go     charging ranges and transactions to the budget
 //	lease.go      leases
 //	primary.go    the leader counts their time and ends them

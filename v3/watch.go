@@ -3,6 +3,7 @@ package v3
 import (
 	"errors"
 	"io"
+	"slices"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -60,7 +61,7 @@ func (w *watchServer) Watch(stream pb.Watch_WatchServer) error {
 	call := rpcmeter.CallOf(stream.Context())
 	all := &watches{
 		s: w.s, stream: stream, requests: make(chan *pb.WatchRequest),
-		call: call, feed: newFeed(call.Account()), byID: map[int64]*watcher{},
+		call: call, feed: newFeed(call.Account(), w.s.historyTooLarge), byID: map[int64]*watcher{},
 	}
 	defer all.close()
 	broken := make(chan error, 1)
@@ -121,6 +122,8 @@ func (w *watches) serve(broken <-chan error) error {
 			err = w.tellFresh(r)
 		case <-kept:
 			err = w.tell(w.feed.pop())
+		case <-w.feed.historyDue():
+			err = w.catchUp()
 		case <-w.ask:
 			w.askProgress()
 		case <-progress.C:
@@ -144,7 +147,7 @@ func (w *watches) serve(broken <-chan error) error {
 // resume starts paused watches again, and repeats a request for progress that their pause has voided.
 func (w *watches) resume() error {
 	err := w.feed.resume()
-	if w.feed.lostProgress && len(w.feed.paused) == 0 {
+	if w.feed.lostProgress && !w.feed.lags() {
 		w.feed.lostProgress, w.asks = false, maxAsks
 		w.askProgress()
 	}
@@ -206,6 +209,7 @@ func (w *watches) cancel(id int64) error {
 func (w *watches) remove(watch *watcher) {
 	watch.cancelled = true
 	w.feed.stop(watch)
+	w.feed.behind = slices.DeleteFunc(w.feed.behind, func(other *watcher) bool { return other == watch })
 	delete(w.byID, watch.id)
 	w.s.options.Budget.CloseWatch(watch.cost)
 }
@@ -282,7 +286,7 @@ const (
 func (w *watches) askProgress() {
 	w.asks--
 	w.ask = nil
-	if len(w.feed.paused) > 0 { // mvcc does not know that they are behind
+	if w.feed.lags() {
 		w.feed.lostProgress = true
 	} else if !w.feed.source.RequestProgressAll() && w.asks > 0 {
 		w.ask = time.After(askAgain)

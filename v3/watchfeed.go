@@ -28,9 +28,12 @@ type feed struct {
 	// A watch gets a new ID in mvcc at each start, so what was queued before a pause is ignored.
 	running map[mvcc.WatchID]*watcher
 	paused  []*watcher
+	behind  []*watcher // they read the history themselves: see watchhistory.go
 	backlog []update
 	bytes   int64 // of the backlog
 	hold    budget.Hold
+	// tooLarge reports whether the history is too large for mvcc to read.
+	tooLarge func() bool
 	// lostProgress says that a report on the progress of all watches was dropped.
 	lostProgress bool
 
@@ -44,10 +47,10 @@ type update struct {
 	watch *watcher
 }
 
-func newFeed(account *budget.Account) *feed {
+func newFeed(account *budget.Account, tooLarge func() bool) *feed {
 	f := &feed{
 		running: map[mvcc.WatchID]*watcher{}, hold: budget.Hold{Account: account},
-		unblocked: make(chan struct{}),
+		unblocked: make(chan struct{}), tooLarge: tooLarge,
 	}
 	f.blocked = time.AfterFunc(time.Hour, f.collect)
 	f.blocked.Stop()
@@ -65,8 +68,28 @@ func (f *feed) close() {
 	}
 }
 
-// start has mvcc serve a watch from its revision on.
-func (f *feed) start(w *watcher) (err error) {
+// start serves a watch from its revision on.
+func (f *feed) start(w *watcher) error {
+	if w.from == 0 || !f.tooLarge() {
+		return f.handOver(w)
+	}
+	f.behind = append(f.behind, w)
+	return nil
+}
+
+// lags reports whether there are watches that mvcc does not know to be behind.
+func (f *feed) lags() bool { return len(f.paused)+len(f.behind) > 0 }
+
+// historyDue is ready while a watch can be sent its next part of the history.
+func (f *feed) historyDue() <-chan struct{} {
+	if len(f.behind) == 0 || len(f.backlog) > 0 {
+		return nil
+	}
+	return always
+}
+
+// handOver has mvcc serve a watch from its revision on.
+func (f *feed) handOver(w *watcher) (err error) {
 	end := mvccEnd(w.end)
 	if w.inner, err = f.source.Watch(context.Background(), 0, w.key, end, w.from, w.filters...); err == nil {
 		f.running[w.inner] = w
@@ -178,7 +201,7 @@ func (f *feed) keep(r mvcc.WatchResponse) {
 	size := eventBytes(r.Events)
 	switch {
 	case !wanted:
-	case u.watch == nil && len(f.paused) > 0:
+	case u.watch == nil && f.lags():
 		f.lostProgress = true
 	case size > 0 && (len(f.paused) > 0 || f.bytes+size > maxBacklog || !f.hold.TrySpare(size)):
 		f.pause(u.watch, r.Events[0].Kv.ModRevision)

@@ -22,9 +22,10 @@ func (r *Refusal) Error() string { return "etcdserver: " + r.reason + " (" + r.F
 
 // The refusals.
 var (
-	ErrMemory   = &Refusal{"--max-client-memory", "too many requests: the memory for clients is used up"}
-	ErrStreams  = &Refusal{"--max-streams", "too many requests: too many streams are open"}
-	ErrWatchers = &Refusal{"--max-watchers", "too many watchers"}
+	ErrMemory      = &Refusal{"--max-client-memory", "too many requests: the memory for clients is used up"}
+	ErrStreams     = &Refusal{"--max-streams", "too many requests: too many streams are open"}
+	ErrConnections = &Refusal{"--max-streams", "too many gRPC connections"}
+	ErrWatchers    = &Refusal{"--max-watchers", "too many watchers"}
 )
 
 // Options configure a Budget. All may be left out.
@@ -58,6 +59,7 @@ type Budget struct {
 	options           Options
 	own               *Account
 	streams, watchers atomic.Int64
+	connections       atomic.Int64 // of gRPC
 	refused, cut      atomic.Int64
 	warnings          map[*Refusal]*rate.Sometimes
 	cutWarning        rate.Sometimes
@@ -82,7 +84,7 @@ func New(o Options) *Budget {
 		options: o, accounts: map[*Account]struct{}{},
 		warnings: map[*Refusal]*rate.Sometimes{}, cutWarning: rate.Sometimes{Interval: logEvery},
 	}
-	for _, r := range []*Refusal{ErrMemory, ErrStreams, ErrWatchers} {
+	for _, r := range []*Refusal{ErrMemory, ErrStreams, ErrConnections, ErrWatchers} {
 		b.warnings[r] = &rate.Sometimes{Interval: logEvery}
 	}
 	b.own = &Account{budget: b}
@@ -105,6 +107,19 @@ func (b *Budget) refuse(r *Refusal) error {
 	b.warnings[r].Do(func() { b.options.Logger.Warn("clients are refused", zap.Error(r)) })
 	return r
 }
+
+// OpenConnection counts the buffers of a gRPC connection, until CloseConnection. They take about as
+// much as those of a stream, so there may be as many connections as streams.
+func (b *Budget) OpenConnection() error {
+	if b.connections.Add(1) > max(b.options.Streams, minStreams) {
+		b.CloseConnection()
+		return b.refuse(ErrConnections)
+	}
+	return nil
+}
+
+// CloseConnection undoes OpenConnection.
+func (b *Budget) CloseConnection() { b.connections.Add(-1) }
 
 // watchMemory is about how many bytes a waiting watch takes without its keys.
 const watchMemory = 2 << 10

@@ -26,18 +26,24 @@ type listener struct {
 	server *Server
 }
 
-// Accept implements net.Listener.
+// Accept implements net.Listener. It closes the connections that the budget has no room for.
 func (l listener) Accept() (net.Conn, error) {
-	raw, err := l.Listener.Accept()
-	if err != nil {
-		return nil, err
+	for {
+		raw, err := l.Listener.Accept()
+		if err != nil {
+			return nil, err
+		}
+		if l.server.options.Budget.OpenConnection() == nil {
+			return l.server.newConn(raw), nil
+		}
+		_ = raw.Close() // it was never used
 	}
-	return l.server.newConn(raw), nil
 }
 
 func (s *Server) newConn(raw net.Conn) *conn {
 	o := &s.options
 	c := &conn{Conn: raw, account: o.Budget.Open(raw), maxBytes: o.MessageBytes, streams: map[uint32]inbound{}}
+	c.release = sync.OnceFunc(o.Budget.CloseConnection)
 	c.in = frames{began: c.clientFrame, data: c.clientData, skip: len(http2.ClientPreface)}
 	c.out = frames{began: c.serverFrame, data: func(_ uint32, p []byte) { c.account.Moved(len(p)) }}
 	// gRPC's Stop would wait for a client that is silent in the middle of its preface.
@@ -52,6 +58,7 @@ type conn struct {
 	account  *budget.Account
 	maxBytes int // of a message
 	forget   func() bool
+	release  func()
 
 	mu       sync.Mutex
 	in, out  frames
@@ -103,6 +110,7 @@ func (c *conn) Write(p []byte) (int, error) {
 // Close implements net.Conn.
 func (c *conn) Close() error {
 	c.forget()
+	c.release()
 	c.account.Close()
 	c.mu.Lock()
 	for id := range c.streams {
