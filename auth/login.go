@@ -2,12 +2,9 @@ package auth
 
 import (
 	"context"
-	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
-	"hash"
 	"slices"
-	"sync"
 
 	"golang.org/x/crypto/bcrypt"
 
@@ -24,25 +21,20 @@ const (
 	bcryptDecoy = "$2a$10$N9qo8uLOickgx2ZMRZoMyeIjZAgcfl7p92ldGxad68LJZdL17lhWy"
 )
 
-// keyed is what a verified password is remembered by. The key never leaves the process and dies with it.
-type keyed struct {
-	macs sync.Pool // of hash.Hash: making one costs more than using it
-}
+// keyed is what a verified password is remembered by. The key never leaves the process and dies with
+// it. Nor do the hashes, so one round of SHA-256 is as good as an HMAC, at a quarter of the cost.
+type keyed [16]byte
 
 func newKeyed() *keyed {
-	key := make([]byte, sha256.Size)
-	_, _ = rand.Read(key) // never fails: it ends the process instead
-	return &keyed{macs: sync.Pool{New: func() any { return hmac.New(sha256.New, key) }}}
+	k := new(keyed)
+	_, _ = rand.Read(k[:]) // never fails: it ends the process instead
+	return k
 }
 
 // of returns the keyed hash of a password.
-func (k *keyed) of(password string) (sum [sha256.Size]byte) {
-	mac := k.macs.Get().(hash.Hash)
-	_, _ = mac.Write([]byte(password)) // never fails
-	mac.Sum(sum[:0])
-	mac.Reset()
-	k.macs.Put(mac)
-	return sum
+func (k *keyed) of(password string) [sha256.Size]byte {
+	var room [len(k) + maxPassword]byte
+	return sha256.Sum256(append(append(room[:0], k[:]...), password...))
 }
 
 // login returns the user whose credentials these are. The error is ErrDenied, ErrBusy,

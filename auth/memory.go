@@ -89,10 +89,11 @@ func (s *Service) Check(ctx context.Context, c Credentials, m *Memory, isRight f
 	if c.NoWait {
 		return ErrUnverified
 	}
-	if err := s.Verify(ctx, c, func() bool { return m.holds(&sum) || isRight(password) }); err != nil {
+	escaping := sum // so that only this path allocates
+	if err := s.Verify(ctx, c, func() bool { return m.holds(&escaping) || isRight(password) }); err != nil {
 		return err
 	}
-	m.verified.Store(new(sum))
+	m.verified.Store(&escaping)
 	address.grant()
 	connection.grant()
 	return nil

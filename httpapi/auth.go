@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"net"
 	"net/http"
@@ -20,14 +21,29 @@ const causeCredentials = "Insufficient credentials"
 // header is none.
 func credentialsOf(r *http.Request) auth.Credentials {
 	c := auth.Credentials{From: clientOf(r), Connection: r.RemoteAddr}
-	if r.Header.Get("Authorization") == "" {
+	header := r.Header["Authorization"]
+	if len(header) == 0 || header[0] == "" {
 		c.Anonymous, c.Certified = true, certifiedName(r)
 		return c
 	}
 	var ok bool
-	c.User, c.Password, ok = r.BasicAuth()
+	c.User, c.Password, ok = basicAuth(header[0])
 	c.Malformed = !ok
 	return c
+}
+
+// basicAuth is http.Request.BasicAuth with one allocation.
+func basicAuth(header string) (user, password string, ok bool) {
+	const scheme = "Basic "
+	if len(header) < len(scheme) || !strings.EqualFold(header[:len(scheme)], scheme) {
+		return "", "", false
+	}
+	var encoded, decoded [128]byte
+	pair, err := base64.StdEncoding.AppendDecode(decoded[:0], append(encoded[:0], header[len(scheme):]...))
+	if user, password, ok = strings.Cut(string(pair), ":"); err != nil || !ok {
+		return "", "", false
+	}
+	return user, password, true
 }
 
 // certifiedName is the common name of the client's verified certificate, if the request is the

@@ -58,6 +58,7 @@
 //	auth.go       users and roles: changes and questions
 //	login.go      passwords and tokens
 //	userstore.go  logins and passwords as etcd 3.4, 3.5 and Pando 1.0 apply them
+//	owners.go     the users of tokens that were checked a moment ago
 //	userrecords.go  users in the database
 //	lenient.go    encoding and decoding entries, whose names need not be UTF-8
 //	door.go       the check of each call against its class in package access

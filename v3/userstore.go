@@ -30,6 +30,7 @@ type userStore struct {
 	auth.AuthStore
 	cluster *store.Store // may be nil
 	log     *zap.Logger
+	owners  owners
 
 	// The entry at hand, and the last one before it that reached the database. The apply goroutine
 	// owns both.
@@ -65,6 +66,7 @@ func (u *userStore) install(file backend.Backend) {
 		_ = u.Close() // it only drops the tokens, and never fails
 	}
 	u.Recover(records)
+	u.owners.forget()
 }
 
 // Authenticate applies a login.
@@ -104,11 +106,25 @@ func (u *userStore) AuthInfoFromCtx(ctx context.Context) (*auth.AuthInfo, error)
 	if len(tokens) == 0 {
 		return nil, nil
 	}
-	secret, index, _ := strings.Cut(tokens[0], ".")
-	if _, err := strconv.ParseUint(index, 10, 64); err != nil { // it is not a simple token
-		return u.AuthStore.AuthInfoFromCtx(ctx)
-	}
-	return u.ownerOf(ctx, secret)
+	return u.owners.of(tokens[0], u.Revision(), func() (*auth.AuthInfo, error) {
+		secret, index, _ := strings.Cut(tokens[0], ".")
+		if _, err := strconv.ParseUint(index, 10, 64); err != nil { // it is not a simple token
+			return u.AuthStore.AuthInfoFromCtx(ctx)
+		}
+		return u.ownerOf(ctx, secret)
+	})
+}
+
+// AuthDisable ends all tokens.
+func (u *userStore) AuthDisable() {
+	defer u.owners.forget()
+	u.AuthStore.AuthDisable()
+}
+
+// UserDelete ends the tokens of a user.
+func (u *userStore) UserDelete(r *pb.AuthUserDeleteRequest) (*pb.AuthUserDeleteResponse, error) {
+	defer u.owners.forget()
+	return u.AuthStore.UserDelete(r)
 }
 
 func (u *userStore) ownerOf(ctx context.Context, secret string) (*auth.AuthInfo, error) {
@@ -136,6 +152,7 @@ func (u *userStore) UserChangePassword(r *pb.AuthUserChangePasswordRequest) (_ *
 			return nil, err
 		}
 	}
+	defer u.owners.forget()
 	return u.AuthStore.UserChangePassword(r)
 }
 

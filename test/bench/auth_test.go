@@ -37,10 +37,14 @@ func basic(login string) string {
 // withUsers starts a server with users, of whom app may write, and authentication off.
 func withUsers(b *testing.B) (addr string) {
 	addr = startServer(b)
-	admin(b, addr, "PUT", "/v2/auth/users/root", `{"user":"root","password":"secret"}`)
-	admin(b, addr, "PUT", "/v2/auth/roles/writer", `{"role":"writer","permissions":{"kv":{"read":[],"write":["/other","/load/*"]}}}`)
-	admin(b, addr, "PUT", "/v2/auth/users/app", `{"user":"app","password":"app's password","roles":["writer"]}`)
+	addUsers(b, addr)
 	return addr
+}
+
+func addUsers(b *testing.B, addr string) {
+	admin(b, addr, "PUT", "/v2/auth/users/root", `{"user":"root","password":"secret"}`)
+	admin(b, addr, "PUT", "/v2/auth/roles/writer", `{"role":"writer","permissions":{"kv":{"read":["/load/*"],"write":["/other","/load/*"]}}}`)
+	admin(b, addr, "PUT", "/v2/auth/users/app", `{"user":"app","password":"app's password","roles":["writer"]}`)
 }
 
 // BenchmarkAuth compares the writes of clients that send a user's password with each request with those of clients that

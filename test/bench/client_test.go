@@ -35,12 +35,23 @@ func (c *client) put(path string, form []byte) error {
 	c.out = fmt.Appendf(c.out[:0], "PUT /v2/keys%s HTTP/1.1\r\nHost: x\r\n%s"+
 		"Content-Type: application/x-www-form-urlencoded\r\nContent-Length: %d\r\n\r\n", path, c.login, len(form))
 	c.out = append(c.out, form...)
+	return c.exchange()
+}
+
+// get reads a key.
+func (c *client) get(path string) error {
+	c.out = fmt.Appendf(c.out[:0], "GET /v2/keys%s HTTP/1.1\r\nHost: x\r\n%s\r\n", path, c.login)
+	return c.exchange()
+}
+
+// exchange sends the request in out, which must succeed.
+func (c *client) exchange() error {
 	if _, err := c.conn.Write(c.out); err != nil {
 		return err
 	}
 	status, err := c.answer()
 	if err == nil && status != 200 && status != 201 {
-		err = fmt.Errorf("PUT %s: status %d", path, status)
+		err = fmt.Errorf("%.40q: status %d", c.out, status)
 	}
 	return err
 }

@@ -1,8 +1,8 @@
 package access
 
 import (
-	"encoding/base64"
 	"context"
+	"encoding/base64"
 	"errors"
 	"os/exec"
 	"path/filepath"
