@@ -25,11 +25,13 @@ func (s *Server) RangeStream(r *pb.RangeRequest, stream pb.KV_RangeStreamServer)
 	if err := malformed(r); err != nil {
 		return err
 	}
-	switch { // both would need the whole range at once; the texts are etcd's
-	case !inKeyOrder(r):
+	switch { // all would need the whole range at once; the texts are etcd's
+	case !txn.IsDefaultOrdering(r.SortTarget, r.SortOrder):
 		return status.Error(codes.Unimplemented, "RangeStream does not support custom sort orders")
 	case txn.HasRevisionFilters(r):
 		return status.Error(codes.Unimplemented, "RangeStream does not support revision filters")
+	case !inKeyOrder(r):
+		return s.streamSorted(r, stream)
 	}
 	ctx := stream.Context()
 	if err := s.read(ctx, r.Serializable); err != nil {
@@ -51,6 +53,16 @@ func (s *Server) RangeStream(r *pb.RangeRequest, stream pb.KV_RangeStreamServer)
 		}
 		rpcmeter.CallOf(ctx).Unreserve(math.MaxInt64)
 	}
+}
+
+// streamSorted answers a range that names a sort target without an order, which etcd accepts. It
+// is ascending, and has to be sorted as a whole, so it has one part.
+func (s *Server) streamSorted(r *pb.RangeRequest, stream pb.KV_RangeStreamServer) error {
+	found, err := s.Range(stream.Context(), r)
+	if err = cmp.Or(err, s.guardShares(stream.Context(), r)); err != nil {
+		return asStatus(err)
+	}
+	return stream.Send(&pb.RangeStreamResponse{RangeResponse: found})
 }
 
 // rangeParts is how far a streamed range has come.

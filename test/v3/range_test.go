@@ -78,7 +78,7 @@ func TestRangeStream(t *testing.T) {
 	}
 	for _, r := range []*pb.RangeRequest{
 		{Limit: -1, KeysOnly: true}, {CountOnly: true, Limit: 1}, {Limit: 3}, {Limit: 4}, {Limit: 5}, {Limit: 24},
-		{Revision: 9}, {Revision: 1000},
+		{Revision: 9}, {Revision: 1000}, {SortTarget: pb.RangeRequest_VALUE, Limit: 3},
 	} {
 		for _, r.RangeEnd = range [][]byte{nil, {0}, []byte("k14")} {
 			r.Key = []byte("k10")
