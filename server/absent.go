@@ -38,7 +38,8 @@ func (s *server) reserveAbsent(ctx context.Context) {
 		case s.View().Removed(m.ID): // meanwhile, and etcd does not start on half a record
 			s.write(store.Command{Method: store.MethodDelete, Path: dir, Dir: true, Recursive: true})
 		default:
-			s.log.Info("the v3 API opens without a member that has never been started: only pando 1.0 or later can start as that member",
+			s.log.Info("the v3 API opens without a member that has never been started: "+
+				"only pando 1.0 or later can start as that member",
 				zap.String("member", raft.FormatID(m.ID)))
 		}
 	}

@@ -124,7 +124,8 @@ func (s *Server) keepCheckpoints(leading context.Context, term uint64, c *checkp
 			if !s.besideFirstRelease() {
 				s.writeCheckpoints(leading, term, c.due(leases, pause))
 			}
-			pause = min(max(time.Duration(len(leases))*checkpointPausePerLease, shortestCheckpointPause), longestCheckpointPause)
+			pause = time.Duration(len(leases)) * checkpointPausePerLease
+			pause = min(max(pause, shortestCheckpointPause), longestCheckpointPause)
 			next.Reset(pause)
 		case <-leading.Done():
 			return
