@@ -1,0 +1,40 @@
+package v3
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"net/http"
+	"testing"
+
+	"pando/test/harness/cluster"
+)
+
+// TestSurvivor: without a quorum a member passes its liveness probes and sends a snapshot.
+func TestSurvivor(t *testing.T) {
+	t.Parallel()
+	c, _ := twoOfThree(t)
+	survivor := c.Members()[0]
+	client := connectTo(t, survivor.Endpoint)
+	if _, err := client.Put(patient(t), "last", "the last value"); err != nil {
+		t.Fatal(err)
+	}
+	c.Members()[1].Kill()
+	snapshot, err := client.SnapshotWithVersion(patient(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer snapshot.Snapshot.Close()
+	if file, err := io.ReadAll(snapshot.Snapshot); err != nil || !bytes.Contains(file, []byte("the last value")) {
+		t.Errorf("%d bytes without the last write, %v", len(file), err)
+	}
+	c.Await("the loss of the leader", cluster.Patience, func() error {
+		if survivor.Healthy() {
+			return errors.New("it is healthy")
+		}
+		return nil
+	})
+	expectPage(t, survivor, "/health?exclude=NOSPACE&serializable=true", http.StatusOK, `"true"`)
+	expectPage(t, survivor, "/livez", http.StatusOK, "ok")
+	expectPage(t, survivor, "/readyz", http.StatusServiceUnavailable, "[-]linearizable_read")
+}
