@@ -30,7 +30,7 @@ func (noLockout) Holds() bool { return true }
 // noteUnportable comes before an entry is applied. It sees the entry's real effect, and also the
 // entries that an earlier release has logged.
 func (m *Machine) noteUnportable(index uint64, e *Entry) {
-	updates := m.store.UpdatesDirectory(&e.Command)
+	updates := m.store.UpdatesDirectory(&e.Command) && !m.besideEtcd3() // there it is applied as etcd does
 	m.updatedDirectory = m.updatedDirectory || updates
 	opens := e.Kind == OpenV3
 	// Without a database nothing is done: etcd 3.4 could not start from a snapshot at all.
@@ -77,5 +77,5 @@ func (m *Machine) mayUpdateDirectory(c *store.Command) bool {
 		return false
 	}
 	n, missing := m.store.View().Lookup(path.Clean(c.Path))
-	return c.Dir || missing == nil && n.Dir()
+	return (c.Dir || missing == nil && n.Dir()) && !m.store.View().BesideEtcd3()
 }
