@@ -107,7 +107,7 @@ func foreignLog(cfg Config, l layout) (bool, error) {
 
 // swap puts the new directory into the place of the old one, which it keeps.
 func swap(cfg Config, l layout, built string) error {
-	kept, err := freeName(cfg.FS, l.member+keptSuffix)
+	kept, err := keptName(cfg, l)
 	if err != nil {
 		return err
 	}
@@ -133,14 +133,15 @@ func swap(cfg Config, l layout, built string) error {
 	return err
 }
 
-// freeName is name, or name.2 and so on if a takeover before this one has it.
-func freeName(f fsys.FS, name string) (string, error) {
-	for n, free := 2, name; ; n++ {
-		if taken, err := present(f, free); err != nil || !taken {
-			return free, err
-		}
-		free = fmt.Sprintf("%s.%d", name, n)
+// keptName is where etcd's directory is kept. That of the first takeover stays. Each later one
+// replaces the one before it, so that repeated exchanges do not fill the disk.
+func keptName(cfg Config, l layout) (string, error) {
+	first := l.member + keptSuffix
+	if taken, err := present(cfg.FS, first); err != nil || !taken {
+		return first, err
 	}
+	latest := first + ".2"
+	return latest, cfg.FS.RemoveAll(latest) // the rename that follows is synced
 }
 
 // ownDirectories reports whether member, wal and snap are directories in their
