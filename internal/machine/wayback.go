@@ -46,7 +46,12 @@ func (m *Machine) noteUnportable(index uint64, e *Entry) {
 
 // LastUnportable is the index of the last applied entry that etcd 3 must not replay; 0 if there was
 // none since the start. Any goroutine may call it.
-func (m *Machine) LastUnportable() uint64 { return m.lastUnportable.Load() }
+func (m *Machine) LastUnportable() uint64 {
+	if v := m.store.View(); store.WithoutV2(v.ClusterVersion()) { // etcd 3.6 and later end at v2 entries
+		return v.RaftIndex
+	}
+	return m.lastUnportable.Load()
+}
 
 // WillLog implements raft.Hooks. Other members may apply an entry that this one has only logged.
 func (m *Machine) WillLog(e *raftpb.Entry) {
