@@ -10,7 +10,7 @@ import (
 	"pando/fsys"
 	"pando/snapshot"
 	"pando/store"
-	"pando/v3"
+	v3 "pando/v3"
 )
 
 // Contents describes a backup or a data directory.
@@ -22,6 +22,10 @@ type Contents struct {
 	V3Bytes int64         // of the v3 database; 0 if there is none
 	V3      *v3.Summary   // nil if there is no database, or if it was not opened
 	NoHash  bool          // a bare database, whose values nothing vouches for
+
+	// ClusterVersion and Members are known for a data directory only.
+	ClusterVersion string
+	Members        []store.Member
 }
 
 // Visitor gets the keys of each API with the sizes of their values. Its functions may be nil.
@@ -94,8 +98,12 @@ func (d Directory) Inspect(v Visitor) (c *Contents, err error) {
 			return err
 		}
 		c, err = v.scanStore(r.store, snapshot.Meta{Index: at.Index, Term: at.Term})
-		if err != nil || !r.store.View().V3 {
+		if err != nil {
 			return err
+		}
+		c.ClusterVersion, c.Members = r.store.View().ClusterVersion(), r.store.View().Members()
+		if !r.store.View().V3 {
+			return nil
 		}
 		err = v.survey(c, r.database())
 		c.Bytes, c.V3Bytes = c.Bytes+c.V3.Bytes, c.V3.Bytes

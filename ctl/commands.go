@@ -96,6 +96,10 @@ func treeCommands() []*command {
 func adminCommands() []*command {
 	return []*command{
 		{name: "cluster-health", about: "ask each member whether it is healthy", define: clusterHealth, long: true, endless: true},
+		{name: "migrate check", words: "[-- ETCD-FLAG ...]", about: "say how a cluster of etcd can move to Pando; changes nothing", define: migrateCheck, long: true,
+			example: "pando migrate check --endpoints http://10.0.0.1:2379\npando migrate check --data-dir /var/lib/etcd/default --config-file /etc/etcd.yaml"},
+		{name: "migrate status", about: "show which members run etcd, and when their keys last agreed", define: migrateStatus, long: true},
+		{name: "migrate finish", about: "end a live move: no etcd can be a member any more", define: migrateFinish, long: true},
 		{name: "member list", about: "list the members", define: memberList, plain: true},
 		{name: "member add", words: "NAME PEER-URL", about: "make room for a new member, and say how to start it", define: memberAdd, plain: true},
 		{name: "member remove", words: "ID", about: "remove a member for good", define: memberRemove, plain: true},

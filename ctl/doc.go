@@ -14,6 +14,7 @@
 //	members.go    members; health.go asks them how they are
 //	users.go      users, roles, authentication
 //	share.go      directories that both APIs have
+//	migrate.go    the move from etcd: check, status, finish
 //	browse.go     tree, du, diff
 //	rename.go     cp, mv, prune
 //	edit.go       a value in an editor

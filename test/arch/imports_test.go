@@ -45,7 +45,7 @@ var mayImport = map[string][]string{
 	"bench":          {"config"},
 	"client":         {"urls"},
 	"backup":         {"internal/access", "internal/equal/verdict", "config", "fsys", "internal/machine", "raft", "raft/recovery", "raft/wal", "snapshot", "store", "v3"},
-	"ctl":            {"internal/keyspace", "internal/v3file", "client", "config", "backup", "internal/keyfile"},
+	"ctl":            {"internal/migrate", "internal/keyspace", "internal/v3file", "client", "config", "backup", "internal/keyfile"},
 	"server":         {"internal/sniff", "socket", "internal/beside", "internal/budget", "internal/access", "internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/recovery", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui"},
 	"process":        {"config"},
 	"command":        {"config", "etcdversion", "raft", "server", "bench", "process", "ctl", "internal/etcdctl3"},
@@ -56,7 +56,8 @@ var mayImport = map[string][]string{
 	"internal/equal":         {"internal/equal/verdict", "store", "v3"},
 	"internal/equal/verdict": {"fsys"},
 
-	"internal/beside": {"store", "v3"},
+	"internal/beside":  {"store", "v3"},
+	"internal/migrate": {"client", "config", "internal/beside"},
 
 	"internal/access": {"auth", "store"},
 

@@ -133,3 +133,6 @@ func (m *Member) Wipe() {
 		}
 	}
 }
+
+// PeerAddress is the host:port that the member listens on, behind PeerURL.
+func (m *Member) PeerAddress() string { return m.peer }

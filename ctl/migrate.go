@@ -1,0 +1,211 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	backups "pando/backup"
+	"pando/client"
+	"pando/config"
+	"pando/internal/migrate"
+)
+
+// migrateTimeout bounds the questions to a cluster, some of whose members may be silent.
+const migrateTimeout = 30 * time.Second
+
+func migrateCheck(f *flags) action {
+	dataDir := f.String("data-dir", "", "Read this data `directory` of etcd, which may be running.")
+	file := f.String("config-file", "", "etcd's configuration `file`. Its flags may follow --, and ETCD_* variables count.")
+	return func(ctx context.Context, s *session, words []string) error {
+		if *file != "" {
+			words = append(words, "--config-file", *file)
+		}
+		if *dataDir != "" {
+			words = append(words, "--data-dir", *dataDir)
+		}
+		cfg, refused := config.Parse(words)
+		var facts migrate.Facts
+		asks := s.namesEndpoints() || s.variable("ENDPOINTS") != "" || len(words) == 0 && s.getenv("ETCD_DATA_DIR") == ""
+		if asks {
+			var err error
+			if facts, err = s.askCluster(ctx); err != nil {
+				return err
+			}
+		}
+		if cfg != nil && (!asks || *dataDir != "") {
+			s.readDirectory(&facts, &backups.Directory{DataDir: cfg.DataDir, WALDir: cfg.WALDir, Warnings: s.err})
+		}
+		if exit, ok := errors.AsType[*config.ExitError](refused); ok {
+			facts.Obstacles = append(facts.Obstacles, "the configuration is refused: "+reasonOf(exit))
+		}
+		facts.Config = cfg
+		return s.printReport(migrate.Judge(facts))
+	}
+}
+
+// reasonOf is the error of a configuration without the usage or the notes around it.
+func reasonOf(exit *config.ExitError) string {
+	lines := strings.Split(strings.TrimSpace(exit.Stderr), "\n")
+	if exit.Code == 1 {
+		return lines[len(lines)-1]
+	}
+	return lines[0]
+}
+
+func (s *session) askCluster(ctx context.Context) (migrate.Facts, error) {
+	c, err := s.newClient()
+	if err != nil {
+		return migrate.Facts{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, migrateTimeout)
+	defer cancel()
+	cfg := c.Config()
+	cfg.Endpoints = c.Endpoints()
+	facts, err := migrate.Ask(ctx, cfg)
+	if isUnavailable(err) {
+		err = &failure{status: statusUnreachable, text: errorText(err)}
+	}
+	return facts, err
+}
+
+// readDirectory replays a data directory on a copy, as a takeover would, and adds what it says.
+func (s *session) readDirectory(facts *migrate.Facts, dir *backups.Directory) {
+	found, err := dir.Inspect(backups.Visitor{})
+	if err != nil {
+		facts.Obstacles = append(facts.Obstacles, fmt.Sprintf("%s: %v", dir.DataDir, err))
+		return
+	}
+	facts.V2Keys = facts.V2Keys || found.Keys > 0
+	if facts.Running {
+		return
+	}
+	facts.ClusterVersion = found.ClusterVersion
+	if found.V3 != nil {
+		facts.ClusterVersion, facts.V3Auth = cmp.Or(found.V3.ClusterVersion, found.ClusterVersion), found.V3.AuthEnabled
+	}
+	for _, m := range found.Members {
+		facts.Members = append(facts.Members, migrate.Member{Name: cmp.Or(m.Name, fmt.Sprintf("%x", m.ID)), Pando: m.Pando > 0})
+	}
+}
+
+// printReport ends with status 1 if the cluster cannot move.
+func (s *session) printReport(r migrate.Report) error {
+	var outcome error
+	if r.Move == migrate.Impossible {
+		outcome = &failure{status: statusUsage}
+	}
+	if s.output == "json" {
+		return cmp.Or(json.NewEncoder(s.out).Encode(r), outcome)
+	}
+	for _, m := range r.Members {
+		program := "etcd " + m.Version
+		if m.Pando {
+			program = "Pando"
+		}
+		fmt.Fprintf(s.out, "member %s: %s\n", m.Name, strings.TrimSpace(program))
+	}
+	if r.ClusterVersion != "" {
+		fmt.Fprintln(s.out, "cluster version:", r.ClusterVersion)
+	}
+	fmt.Fprintln(s.out, map[migrate.Way]string{
+		migrate.Live:       "This cluster can move live, one member at a time.",
+		migrate.Stopped:    "This cluster can move stopped, all members at once, but not live.",
+		migrate.Impossible: "This cluster cannot move as it is.",
+		migrate.Begun:      "This cluster runs Pando already.",
+	}[r.Move])
+	for _, reason := range r.Reasons {
+		fmt.Fprintln(s.out, "  -", reason)
+	}
+	if len(r.Differences) > 0 {
+		fmt.Fprintln(s.out, "What would behave differently (compatibility.md has the rest):\n  -", strings.Join(r.Differences, "\n  - "))
+	}
+	fmt.Fprintln(s.out, "Next:", r.Next)
+	return outcome
+}
+
+func migrateStatus(*flags) action { return migration((*client.Client).Migration) }
+
+func migrateFinish(*flags) action { return migration((*client.Client).FinishMigration) }
+
+// migration sends a request to the first of the endpoints that runs Pando, and prints the state.
+func migration(send func(*client.Client, context.Context) (client.Migration, error)) action {
+	return func(ctx context.Context, s *session, words []string) error {
+		if len(words) > 0 {
+			return usage("Error:  this command takes no arguments")
+		}
+		c, err := s.newClient()
+		if err != nil {
+			return err
+		}
+		ctx, cancel := context.WithTimeout(ctx, migrateTimeout)
+		defer cancel()
+		var failed error
+		for _, endpoint := range c.Endpoints() {
+			if err := c.SetEndpoints([]string{endpoint}); err != nil {
+				return err
+			}
+			state, err := send(c, ctx)
+			refused, _ := errors.AsType[*client.Error](err)
+			switch {
+			case err == nil:
+				return s.printMigration(state)
+			case refused != nil && refused.Status == http.StatusNotFound:
+				failed = fmt.Errorf("%s does not run Pando 1.1 or later: give --endpoints a member that does, or see `pando migrate check`", endpoint)
+			case !isUnavailable(err):
+				return err
+			case failed == nil:
+				failed = &failure{status: statusUnreachable, text: errorText(err)}
+			}
+		}
+		return failed
+	}
+}
+
+func (s *session) printMigration(m client.Migration) error {
+	if s.output == "json" {
+		return json.NewEncoder(s.out).Encode(m)
+	}
+	table := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "ID\tNAME\tROLE\tRUNS")
+	allPando := true
+	for _, member := range m.Members {
+		role, runs := "voter", cmp.Or(strings.TrimSpace(member.Program+" "+member.Version), "(no answer)")
+		if member.Learner {
+			role = "learner"
+		} else if member.Leader {
+			role = "leader"
+		}
+		if member.Refused != "" {
+			runs += ", kept out: " + member.Refused
+		}
+		allPando = allPando && member.Program == "pando"
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", member.ID, member.Name, role, runs)
+	}
+	if err := table.Flush(); err != nil {
+		return err
+	}
+	if at := m.Hashes.AgreedAt; !at.IsZero() {
+		fmt.Fprintf(s.out, "The v3 keys last agreed with etcd's at %s, revision %d.\n", at.Format(time.RFC3339), m.Hashes.Revision)
+	} else if m.BesideEtcd && !allPando {
+		fmt.Fprintln(s.out, "The v3 keys have not been found equal to etcd's since this member started.")
+	}
+	if len(m.Hashes.Differing) > 0 {
+		fmt.Fprintln(s.out, "The v3 keys DIFFER from those of", strings.Join(m.Hashes.Differing, ", "))
+	}
+	switch {
+	case !m.BesideEtcd:
+		fmt.Fprintln(s.out, "No live move from etcd 3 is under way.")
+	case allPando:
+		fmt.Fprintln(s.out, "All members run Pando, and each can still go back to etcd. `pando migrate finish` ends that.")
+	default:
+		fmt.Fprintln(s.out, "Members can be exchanged one at a time, in either direction.")
+	}
+	return nil
+}

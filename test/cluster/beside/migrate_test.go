@@ -1,0 +1,85 @@
+//go:build long
+
+package beside
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"pando/test/harness/cluster"
+	"pando/test/harness/server"
+)
+
+// run runs a command of the client, which has to print the texts and end with that status.
+func (g *rig) run(status int, command string, texts ...string) {
+	g.t.Helper()
+	cmd := exec.Command(server.Build(g.t), strings.Fields(command+" --timeout 30s")...)
+	out, _ := cmd.CombinedOutput() // the status is checked
+	if cmd.ProcessState.ExitCode() != status {
+		g.t.Errorf("pando %s: %v\n%s", command, cmd.ProcessState, out)
+	}
+	for _, text := range texts {
+		if !strings.Contains(string(out), text) {
+			g.t.Errorf("pando %s does not say %q:\n%s", command, text, out)
+		}
+	}
+}
+
+// sum is a hash of the names and contents of all files in a directory.
+func sum(t *testing.T, dir string) string {
+	t.Helper()
+	h := sha256.New()
+	err := filepath.WalkDir(dir, func(name string, e fs.DirEntry, err error) error {
+		fmt.Fprintln(h, name)
+		if err != nil || e.IsDir() {
+			return err
+		}
+		data, err := os.ReadFile(name)
+		h.Write(data)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return fmt.Sprintf("%x", h.Sum(nil))
+}
+
+// TestCommands follows docs/migration.md: check, exchange, status, finish. Repeated exchanges keep
+// two copies of etcd's directory.
+func TestCommands(t *testing.T) {
+	t.Parallel()
+	g := startEtcds(t, 2)
+	a, b := g.Members()[0], g.Members()[1]
+	all := " --endpoints " + strings.Join(cluster.Endpoints([]*cluster.Member{b, a}), ",")
+	g.put(a, "k", "1")
+	g.run(0, "migrate check"+all, "member "+b.Name+": etcd 3.", "can move live", "--learner")
+	g.run(1, "migrate check"+all+" --config-file /dev/null/none", "cannot move as it is", "cannot read the configuration file")
+	g.run(4, "migrate status"+all, "does not run Pando")
+	a.Stop()
+	before := sum(t, a.Dir)
+	g.run(0, "migrate check --data-dir "+a.Dir, "can move live", "only if every member runs at least")
+	if sum(t, a.Dir) != before {
+		t.Error("the check has changed the directory")
+	}
+	a.Become(g.pando)
+	a.Start()
+	g.run(0, "migrate check"+all, "member "+a.Name+": Pando", "runs Pando already")
+	g.run(0, "migrate status"+all, "pando 1.", "etcd 3.", "last agreed")
+	g.run(4, "migrate finish"+all, "runs etcd 3.")
+	for range 2 {
+		g.exchange(a, g.etcd)
+		g.exchange(a, g.pando)
+	}
+	if kept, _ := filepath.Glob(filepath.Join(a.Dir, "member.before-pando*")); len(kept) != 2 {
+		t.Errorf("kept: %v", kept)
+	}
+	g.exchange(b, g.pando)
+	g.run(0, "migrate status"+all, "All members run Pando")
+	g.run(0, "migrate finish"+all, "No live move")
+}

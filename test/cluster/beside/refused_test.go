@@ -1,0 +1,89 @@
+//go:build long
+
+package beside
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"pando/test/harness/cluster"
+	"pando/test/harness/server"
+)
+
+// pretend answers on a stopped member's peer URL as an etcd of another version would at /version.
+// It counts the raft requests that it gets.
+func (g *rig) pretend(m *cluster.Member, version, clusterVersion string) (raftRequests *atomic.Int32, stop func()) {
+	g.t.Helper()
+	raftRequests = new(atomic.Int32)
+	l, err := net.Listen("tcp", m.PeerAddress())
+	if err != nil {
+		g.t.Fatal(err)
+	}
+	s := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.URL.Path == "/version":
+			fmt.Fprintf(w, `{"etcdserver":%q,"etcdcluster":%q}`, version, clusterVersion)
+			return
+		case r.URL.Path == "/raft" || strings.HasPrefix(r.URL.Path, "/raft/s"):
+			raftRequests.Add(1)
+		}
+		http.NotFound(w, r)
+	})}
+	served := make(chan struct{})
+	go func() {
+		defer close(served)
+		_ = s.Serve(l) // until Close
+	}()
+	return raftRequests, func() { s.Close(); <-served }
+}
+
+// refusedStart starts a member that has to end with a reason, and leave its directory as it is.
+func (g *rig) refusedStart(m *cluster.Member, reason string, args ...string) {
+	g.t.Helper()
+	before := sum(g.t, m.Dir)
+	m.Launch(args...)
+	if err := m.Wait(server.Patience); err == nil || !strings.Contains(m.Log(), reason) {
+		g.t.Errorf("it ended with %v, and not for %q:\n%s", err, reason, m.Log())
+	}
+	if sum(g.t, m.Dir) != before {
+		g.t.Errorf("%s: the directory has changed", reason)
+	}
+}
+
+// TestRefusedVersions: Pando neither starts beside such an etcd, nor sends anything to one that
+// appears later.
+func TestRefusedVersions(t *testing.T) {
+	t.Parallel()
+	g := startEtcds(t, 2)
+	pando, other := g.Members()[0], g.Members()[1]
+	pando.Stop()
+	pando.Become(g.pando)
+	g.refusedStart(pando, "lease checkpoints", "--experimental-enable-lease-checkpoint")
+	other.Stop()
+	for reason, versions := range map[string][2]string{
+		"all members have to change together": {"3.7.1", "3.7.0"},
+		"3.4.4 and 3.5.3":                     {"3.5.2", "3.5.0"},
+		"upgrade or a downgrade":              {"3.5.33", "3.4.0"},
+	} {
+		requests, stop := g.pretend(other, versions[0], versions[1])
+		g.refusedStart(pando, reason)
+		if stop(); requests.Load() > 0 {
+			t.Errorf("%v got raft messages", versions)
+		}
+	}
+	other.Launch()
+	pando.Start()
+	other.Stop()
+	requests, stop := g.pretend(other, "3.6.4", "3.5.0")
+	pando.AwaitLog("runs etcd 3.6.4 and is kept out")
+	if _, err := pando.Put("/k", "1"); err == nil {
+		t.Error("a write without a quorum")
+	}
+	if stop(); requests.Load() > 0 {
+		t.Error("etcd 3.6 got raft messages")
+	}
+}
