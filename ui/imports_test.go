@@ -10,11 +10,8 @@ import (
 	"testing/fstest"
 )
 
-var (
-	comment = regexp.MustCompile(`(?s)/\*\*.*?\*/`)
-	// relativeImport matches what is imported, exported from or loaded later.
-	relativeImport = regexp.MustCompile(`\b(?:from|import)\s*\(?\s*['"](\.[^'"]+)['"]`)
-)
+// relativeImport matches what is imported, exported from or loaded later.
+var relativeImport = regexp.MustCompile(`\b(?:from|import)\s*\(?\s*['"](\.[^'"]+)['"]`)
 
 // circle returns a way from a module back to one on the way to it, or nil.
 func circle(t *testing.T, modules fs.FS, way []string, done map[string]bool) []string {
@@ -29,7 +26,7 @@ func circle(t *testing.T, modules fs.FS, way []string, done map[string]bool) []s
 	if err != nil {
 		t.Fatalf("%s: %v", strings.Join(way, " → "), err)
 	}
-	for _, m := range relativeImport.FindAllSubmatch(comment.ReplaceAll(text, nil), -1) {
+	for _, m := range relativeImport.FindAllSubmatch(withoutJSDoc(text), -1) {
 		next := path.Join(path.Dir(name), string(m[1]))
 		if found := circle(t, modules, append(way, next), done); found != nil {
 			return found

@@ -1,4 +1,4 @@
-// The types that the page's JSDoc comments name. They stand here because comments are served.
+// The types that the page's JSDoc comments name.
 
 /** A key or directory as the v2 API sends it. v3/api.js gives v3's keys the same form. */
 interface KeyNode {

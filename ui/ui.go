@@ -1,7 +1,8 @@
 // Package ui is the page that every member serves below /ui/: the tree, live, and how the cluster is.
 //
 // The page is a client like any other: it uses the routes of the API, with the rights of the user who has signed in. There is no
-// build step: the browser gets the files in page as they are. page/vendor has libraries as they are published, with their licences.
+// build step: the browser gets the files in page as they are, less their JSDoc.
+// page/vendor has libraries as they are published, with their licences.
 //
 // The modules import each other without circles. TypeScript checks their JSDoc comments against
 // types.d.ts (make lint-js).
@@ -84,6 +85,9 @@ func Handler(o Options, cluster http.Handler) http.Handler {
 }
 
 func (h *handler) add(name string, text []byte, readOnly bool) {
+	if path.Ext(name) == ".js" && !strings.HasPrefix(name, "vendor/") {
+		text = withoutJSDoc(text)
+	}
 	if name != "index.html" {
 		h.files[name] = newFile(name, text)
 		return
@@ -94,6 +98,22 @@ func (h *handler) add(name string, text []byte, readOnly bool) {
 	}
 	for _, v3 := range []V3{V3Off, V3Unused, V3Used, V3Only} {
 		h.pages[v3] = newFile(name, bytes.Replace(text, []byte(`name="pando-v3" content="off"`), []byte(`name="pando-v3" content="`+v3+`"`), 1))
+	}
+}
+
+// withoutJSDoc drops the comments that only the type check reads. Their line breaks stay, so that a
+// browser names the right line of the source.
+func withoutJSDoc(text []byte) []byte {
+	var kept []byte
+	for {
+		code, rest, _ := bytes.Cut(text, []byte("/**"))
+		comment, rest, closed := bytes.Cut(rest, []byte("*/"))
+		if !closed {
+			return append(kept, text...)
+		}
+		kept = append(kept, bytes.TrimRight(code, " ")...)
+		kept = append(kept, bytes.Repeat([]byte("\n"), bytes.Count(comment, []byte("\n")))...)
+		text = rest
 	}
 }
 

@@ -76,6 +76,26 @@ func modules(t *testing.T, h http.Handler, name string, found map[string]bool) {
 	}
 }
 
+// TestJSDocIsNotServed: the lines keep their numbers, and only comments go. A "/**" in a string or a
+// regular expression would take code with it.
+func TestJSDocIsNotServed(t *testing.T) {
+	jsdoc := regexp.MustCompile(`(?s) */\*\*\s+(\* )?@.*?\*/`)
+	lineBreaks := func(comment string) string { return strings.Repeat("\n", strings.Count(comment, "\n")) }
+	for name, served := range page(false).(*handler).files {
+		source, err := files.ReadFile("page/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		want := string(source)
+		if !strings.HasPrefix(name, "vendor/") {
+			want = jsdoc.ReplaceAllStringFunc(want, lineBreaks)
+		}
+		if string(served.text) != want {
+			t.Errorf("%s is served as\n%s", name, served.text)
+		}
+	}
+}
+
 func TestHeaders(t *testing.T) {
 	h := page(false)
 	for _, path := range []string{"/ui/", "/ui/app.js", "/ui/manual/", "/ui/manual/tls.md", "/ui/cluster.json"} {

@@ -2,7 +2,7 @@
 const assert = require('node:assert/strict');
 const { ask3, get, journey, picture, pictures } = require('./page.js');
 
-journey({ colorScheme: 'dark' }, async (page, url, slow) => {
+journey({ colorScheme: 'dark', viewport: { width: 1100, height: 790 } }, async (page, url, slow) => {
   await page.getByRole('link', { name: /members|is slow/ }).first().click();
   await page.getByRole('row', { name: new RegExp(`^${slow} .* slow`) }).waitFor();
   await page.getByRole('alert').getByText(`${slow} is slow.`).waitFor();
