@@ -123,6 +123,11 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} refuses v3 puts and puts into shared directories. Its log says whether the quota or the disk is full."
+      - alert: PandoV3AlarmRaised
+        expr: max(pando_v3_raised_alarms{job="pando"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A client or an etcd has raised an alarm. The v3 API takes no keys until `etcdctl alarm disarm`."
       - alert: PandoV3LeasesExpire
         expr: sum(increase(etcd_debugging_server_lease_expired_total{job="pando"}[5m])) > clamp_min(max(pando_v3_leases{job="pando"} offset 5m) / 2, 100)
         labels: {severity: warning}

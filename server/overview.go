@@ -88,6 +88,7 @@ type clusterOverview struct {
 	V2      bool             `json:"v2"` // this member serves the API
 	V3      bool             `json:"v3"`
 	Shares  int              `json:"shares"`
+	Raised  []string         `json:"raised,omitempty"` // alarms that hold until they are disarmed
 }
 
 // look asks all members at the same time.
@@ -97,7 +98,7 @@ func (o *overview) look() clusterOverview {
 	st, members := o.node.Status(), o.View().Members()
 	all := clusterOverview{Self: raft.FormatID(st.MemberID), Members: make([]memberOverview, len(members))}
 	all.V2, all.V3 = o.guard.Serves(o.View(), access.WithV2), o.v3Version() != ""
-	all.Shares = len(o.View().CompleteShares())
+	all.Shares, all.Raised = len(o.View().CompleteShares()), o.machine.Database().Usage().Alarms
 	if st.Leader != 0 {
 		all.Leader = raft.FormatID(st.Leader)
 	}
@@ -156,8 +157,9 @@ func (s *server) status() memberStatus {
 
 // v3State is what a scrape reads of the v3 API.
 func (s *server) v3State() metrics.V3State {
+	usage := s.machine.Database().Usage()
 	return metrics.V3State{
-		Leases: s.machine.Database().Usage().Leases, Shares: len(s.View().CompleteShares()),
+		Leases: usage.Leases, Alarms: len(usage.Alarms), Shares: len(s.View().CompleteShares()),
 		NoSpace: s.v3.server != nil && s.v3.server.RefusesWrites(),
 	}
 }

@@ -120,6 +120,7 @@ interface Overview {
   v2: boolean;
   v3: boolean;
   shares: number;
+  raised?: string[];
 }
 
 interface Member {

@@ -1,6 +1,7 @@
 package v3
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"go.etcd.io/etcd/server/v3/lease"
@@ -12,6 +13,8 @@ type Usage struct {
 	Bytes  int64 // in use, as of the last commit of the file
 	Quota  int64 // 0: there is none
 	Leases int64
+	// Alarms are the kinds of those that a client or an etcd has raised, such as "NOSPACE".
+	Alarms []string
 }
 
 // Usage waits for no commit and no entry. Any goroutine may call it.
@@ -20,6 +23,10 @@ func (d *Database) Usage() Usage {
 	if b := d.backend(); b != nil {
 		u.Bytes = b.SizeInUse()
 	}
+	for _, a := range d.raised.all() { // sorted by kind
+		u.Alarms = append(u.Alarms, a.Alarm.String())
+	}
+	u.Alarms = slices.Compact(u.Alarms)
 	return u
 }
 

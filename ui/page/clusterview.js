@@ -27,6 +27,7 @@ const Problems = ({ all }) => html`
 function Members({ now }) {
   const alarms = now.members.flatMap((m) => (
     [m.status?.v3Full && 'NOSPACE', m.differs && 'CORRUPT'].filter(Boolean).map((a) => `${a} on ${m.name}`)));
+  alarms.push(...now.raised ?? []);
   return html`
     <table class="members">
       <thead><tr><th>member</th><th>state</th>

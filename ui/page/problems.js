@@ -99,6 +99,10 @@ export function problems({ now, lost }) {
   if (!now) return [];
   const found = troubles.flatMap(({ has, text, help, page }) => (
     now.members.filter((m) => has(m, now)).map((m) => ({ text: text(m, now), help: help(m, now), page }))));
+  for (const alarm of now.raised ?? []) {
+    const help = 'The v3 API takes no keys until somebody runs etcdctl alarm disarm.';
+    found.unshift({ text: `The alarm ${alarm} is raised`, help, page: 'v3.md#alarms' });
+  }
   if (now.leader) return found;
   return [{ text: 'No member leads, so writes wait', help: running(now), page: 'clustering.md#when-most-members-are-lost' }, ...found];
 }

@@ -39,6 +39,14 @@ journey({}, async (page, url) => {
   await marked.waitFor({ state: 'detached' });
   await fact(page, 'Server', 'Shared directories', /^none$/);
 
+  // An alarm that a client raises shows until it is disarmed.
+  await ask3(url, 'maintenance/alarm', { action: 'ACTIVATE', alarm: 'CORRUPT' });
+  await page.getByRole('link', { name: 'The alarm CORRUPT is raised' }).waitFor();
+  await page.getByText('Alarms: CORRUPT').waitFor();
+  assert.match(await (await fetch(url + '/metrics')).text(), /^pando_v3_raised_alarms 1$/m);
+  await ask3(url, 'maintenance/alarm', { action: 'DEACTIVATE', alarm: 'CORRUPT' });
+  await page.getByText('Alarms: none').waitFor();
+
   // The page warns before the quota is reached, and then shows the alarm.
   const large = 'x'.repeat(100000);
   let count = 0;

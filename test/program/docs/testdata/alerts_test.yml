@@ -60,12 +60,13 @@ tests:
           - {labels: '{alertname="PandoV2Latency",instance="slow"}', value: 1}
           - {labels: '{alertname="PandoV3Latency",instance="slow"}', value: 1}
 
-  - name: leases expire all at once, and a share ends
+  - name: leases expire all at once, a share ends, and a client raises an alarm
     interval: 1m
     input_series:
       - {series: 'pando_v3_leases{job="pando",instance="a"}', values: 1000x19 100x5}
       - {series: 'etcd_debugging_server_lease_expired_total{job="pando",instance="a"}', values: 0+30x19 1470x5}
       - {series: 'pando_shares{job="pando",instance="a"}', values: 1x9 2x9 1x5}
+      - {series: 'pando_v3_raised_alarms{job="pando",instance="a"}', values: 0x19 1x5}
     promql_expr_test:
       - expr: *firing
         eval_time: 19m
@@ -75,3 +76,4 @@ tests:
         exp_samples:
           - {labels: '{alertname="PandoV3LeasesExpire"}', value: 1}
           - {labels: '{alertname="PandoShareEnded"}', value: 1}
+          - {labels: '{alertname="PandoV3AlarmRaised"}', value: 1}
