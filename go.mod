@@ -2,6 +2,9 @@ module pando
 
 go 1.26.0
 
+// Some of the npm packages that the tests install have Go files.
+ignore node_modules
+
 require (
 	github.com/BurntSushi/toml v1.6.0
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0
