@@ -77,6 +77,7 @@ func runServer(cfg *config.Config, log *zap.Logger, setLevel func(name string) b
 		select {
 		case <-settled:
 			runtime.GC() // What was read from the disk is garbage now, as much as there is in use, and would stay for minutes.
+			process.ReleaseProgram()
 			continue
 		case sig := <-signals:
 			signal.Reset(process.StopSignals...)

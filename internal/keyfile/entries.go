@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -149,13 +148,13 @@ var entryFields = []string{
 }
 
 // meaningful matches the names of unknown fields that were probably meant to change a key.
-var meaningful = regexp.MustCompile(`(?i)ttl|tll|tlt|expir|lease|val|dir|node|child|key|encod|64`)
+var meaningful = lazy(`(?i)ttl|tll|tlt|expir|lease|val|dir|node|child|key|encod|64`)
 
 // ignore notes a field that is a remark, such as "comment". It refuses one that may be the value or
 // the TTL under another name.
 func (f *File) ignore(field, entry *value) error {
 	complete := cmp.Or(entry.field("value"), entry.field("value64"), entry.field("dir")) != nil
-	if !complete || meaningful.MatchString(field.name) {
+	if !complete || meaningful().MatchString(field.name) {
 		return at(field.line, `unknown field %q; an entry has "key", "value", "dir" and "ttl"`, field.name)
 	}
 	if len(f.Ignored) < maxIgnored && !slices.Contains(f.Ignored, field.name) {

@@ -25,6 +25,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // File is what a file says.
@@ -49,7 +50,12 @@ type Key struct {
 // Origin returns the first line of an export in YAML, whose names are relative to that directory.
 func Origin(dir string) string { return "# pando export of " + strconv.Quote(dir) + "\n" }
 
-var originLine = regexp.MustCompile(`\A(?:\s|#.*\n|---)*?# pando export of (".*")[ \t]*\r?\n`)
+// lazy compiles a pattern when it is first used, which in a server is never.
+func lazy(pattern string) func() *regexp.Regexp {
+	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
+}
+
+var originLine = lazy(`\A(?:\s|#.*\n|---)*?# pando export of (".*")[ \t]*\r?\n`)
 
 // Parse reads an answer of the API, a list of {"key":...,"value":...}, or nested JSON, YAML or TOML.
 func Parse(text []byte) (*File, error) { return parse(text, false) }
@@ -64,7 +70,7 @@ func parse(text []byte, flat bool) (*File, error) {
 		return nil, err
 	}
 	origin := ""
-	if found := originLine.FindSubmatch(text); found != nil {
+	if found := originLine().FindSubmatch(text); found != nil {
 		origin, _ = strconv.Unquote(string(found[1])) // otherwise it is a comment like any other
 	}
 	f, err := read(text, origin)
@@ -82,16 +88,16 @@ func parse(text []byte, flat bool) (*File, error) {
 
 var (
 	// firstLine matches the first line that is no comment, up to a length that tells the format.
-	firstLine   = regexp.MustCompile(`\A(?:[\s\x{a0}]|#[^\r\n]*[\r\n])*([^#\s\x{a0}][^\r\n]{0,999})`)
-	tomlTable   = regexp.MustCompile(`^\[\[?(?:[^][{}"',]|"[^"]*"|'[^']*')+\]\]?\s*(?:#.*)?$`)
-	tomlPair    = regexp.MustCompile(`^(?:[^:"'=]|"[^"]*"|'[^']*')+=`)
-	yamlStart   = regexp.MustCompile(`^(?:(?:\[?\{\s*)?[^\s"']+:|-)(?:\s|$)`)
-	jsonComment = regexp.MustCompile(`^/[/*]`)
+	firstLine   = lazy(`\A(?:[\s\x{a0}]|#[^\r\n]*[\r\n])*([^#\s\x{a0}][^\r\n]{0,999})`)
+	tomlTable   = lazy(`^\[\[?(?:[^][{}"',]|"[^"]*"|'[^']*')+\]\]?\s*(?:#.*)?$`)
+	tomlPair    = lazy(`^(?:[^:"'=]|"[^"]*"|'[^']*')+=`)
+	yamlStart   = lazy(`^(?:(?:\[?\{\s*)?[^\s"']+:|-)(?:\s|$)`)
+	jsonComment = lazy(`^/[/*]`)
 )
 
 // read chooses the format by the first line.
 func read(text []byte, origin string) (*File, error) {
-	found := firstLine.FindSubmatchIndex(text)
+	found := firstLine().FindSubmatchIndex(text)
 	if found == nil {
 		return nil, errors.New("nothing in it")
 	}
@@ -101,11 +107,11 @@ func read(text []byte, origin string) (*File, error) {
 	switch {
 	case origin != "":
 		tree, err = readYAML(text)
-	case tomlTable.Match(line) && !json.Valid(rest):
+	case tomlTable().Match(line) && !json.Valid(rest):
 		tree, err = readTOML(text)
-	case jsonComment.Match(line), (line[0] == '{' || line[0] == '[') && !yamlStart.Match(line):
+	case jsonComment().Match(line), (line[0] == '{' || line[0] == '[') && !yamlStart().Match(line):
 		return fromJSON(text)
-	case !tomlPair.Match(line) || yamlStart.Match(line):
+	case !tomlPair().Match(line) || yamlStart().Match(line):
 		tree, err = readYAML(text)
 	default:
 		tree, err = readTOML(text)

@@ -59,10 +59,10 @@ func fromUTF16(text []byte, order binary.ByteOrder) (converted []byte) {
 	return converted
 }
 
-var openingFence = regexp.MustCompile("\\A\\s*(```+\\w*)[ \t]*\r?\n")
+var openingFence = lazy("\\A\\s*(```+\\w*)[ \t]*\r?\n")
 
 func withoutFence(text []byte) []byte {
-	opening := openingFence.FindSubmatchIndex(text)
+	opening := openingFence().FindSubmatchIndex(text)
 	trimmed := bytes.TrimSpace(text)
 	if opening == nil || !bytes.HasSuffix(trimmed, []byte("\n```")) {
 		return text

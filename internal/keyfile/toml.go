@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,7 +12,7 @@ import (
 )
 
 // tomlToken matches the tokens of valid TOML.
-var tomlToken = regexp.MustCompile(`(?s)#[^\n]*` +
+var tomlToken = lazy(`(?s)#[^\n]*` +
 	`|"""(?:\\.|[^\\])*?"{3,5}|'''.*?'{3,5}|"(?:\\.|[^"\\])*"|'[^']*'` +
 	`|(?:\d{4}-\d\d-\d\d \d)?[\w.:+-]+|[][{}=,]`)
 
@@ -31,7 +30,7 @@ func readTOML(text []byte) (*value, error) {
 
 func markLiterals(text, mark string) string {
 	open, valueNext := "", false // open has a bracket for each array and inline table
-	return tomlToken.ReplaceAllStringFunc(text, func(token string) string {
+	return tomlToken().ReplaceAllStringFunc(text, func(token string) string {
 		switch token[0] {
 		case '#':
 		case '=':

@@ -86,7 +86,7 @@ func (r *yamlReader) value(n *yaml.Node) (*value, error) {
 		v.kind, v.text = null, ""
 	case tag == "!!int", tag == "!!float", tag == "!!bool":
 		v.kind = literal
-	case n.Style == unquoted && swallowedPair.MatchString(n.Value):
+	case n.Style == unquoted && swallowedPair().MatchString(n.Value):
 		return nil, at(n.Line, "there is a no-break space after a colon or a dash; replace it by a blank, or use quotes")
 	}
 	return v, nil
@@ -94,8 +94,8 @@ func (r *yamlReader) value(n *yaml.Node) (*value, error) {
 
 // YAML takes a no-break space for a letter, so a line with one is valid and means something else.
 var (
-	swallowedPair = regexp.MustCompile(`^(?:[^\s:]+:|-)\x{a0}`)
-	invisibleEdge = regexp.MustCompile(`^[\x{a0}\x{200b}\x{feff}]|[\x{a0}\x{200b}\x{feff}]$`)
+	swallowedPair = lazy(`^(?:[^\s:]+:|-)\x{a0}`)
+	invisibleEdge = lazy(`^[\x{a0}\x{200b}\x{feff}]|[\x{a0}\x{200b}\x{feff}]$`)
 )
 
 const unquoted yaml.Style = 0
@@ -137,7 +137,7 @@ func (r *yamlReader) name(key *yaml.Node) (string, error) {
 		return "", at(key.Line, "a name has to be text; if this is {{ a template }}, put it into quotes")
 	case name.kind == null:
 		return key.Value, nil
-	case key.Style == unquoted && invisibleEdge.MatchString(name.text):
+	case key.Style == unquoted && invisibleEdge().MatchString(name.text):
 		return "", at(key.Line, "the name %+q begins or ends with a no-break space or an invisible character; remove it, or use quotes", name.text)
 	}
 	return name.text, nil
