@@ -86,9 +86,12 @@ func (s *session) askForSnapshot(ctx context.Context) (_ *client.Snapshot, curre
 	return snap, true, nil
 }
 
+// probeKey is read for the sake of a read with a quorum. Any key would do.
+const probeKey = "/_pando-backup"
+
 // caughtUp moves the client to a member that has applied all that is committed, if there is one.
 func caughtUp(ctx context.Context, c *client.Client) bool {
-	_, err := c.Get(ctx, "/_pando-backup", client.GetOptions{Quorum: true}) // any key will do
+	_, err := c.Get(ctx, probeKey, client.GetOptions{Quorum: true})
 	if err == nil || client.IsCode(err, client.CodeKeyNotFound) {
 		return true
 	}

@@ -166,7 +166,11 @@ func (s *session) run(ctx context.Context, args []string) int {
 	if flushed := s.flush(); err == nil {
 		err = flushed
 	}
-	return s.report(ctx, cmd, err)
+	status := s.report(ctx, cmd, err)
+	if !s.etcdctl && ctx.Err() == nil && mayLackQuorum(err) {
+		s.explainQuorum(ctx)
+	}
+	return status
 }
 
 func (s *session) knownOutput() bool {

@@ -11,7 +11,7 @@
 //	commands.go   the table of commands
 //	keys.go       set, get, rm, ls and their kin; print.go has the output formats
 //	watch.go      watch and exec-watch
-//	members.go    members; health.go asks them how they are
+//	members.go    members; health.go asks them how they are, quorum.go how many are left
 //	users.go      users, roles, authentication
 //	share.go      directories that both APIs have
 //	migrate.go    the move from etcd: check, status, finish

@@ -33,7 +33,9 @@ func memberList(*flags) action {
 		}
 		leader, err := c.Leader(ctx)
 		if err != nil {
-			return fmt.Errorf("Failed to get leader:  %w", err)
+			if err = fmt.Errorf("Failed to get leader:  %w", err); s.etcdctl {
+				return err
+			}
 		}
 		for _, m := range members {
 			if m.Name == "" {
@@ -43,7 +45,7 @@ func memberList(*flags) action {
 			fmt.Fprintf(s.out, "%s: name=%s peerURLs=%s clientURLs=%s isLeader=%t\n", m.ID, m.Name,
 				strings.Join(m.PeerURLs, ","), strings.Join(m.ClientURLs, ","), m.ID == leader.ID)
 		}
-		return nil
+		return err // without a leader, the list is needed most
 	}
 }
 

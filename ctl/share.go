@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -9,6 +10,7 @@ import (
 	"text/tabwriter"
 
 	"pando/client"
+	"pando/internal/keyspace"
 )
 
 func shareDir(f *flags) action {
@@ -74,6 +76,7 @@ func (s *session) listShares(ctx context.Context, c *client.Client) error {
 }
 
 func (s *session) printShares(shared []string, counts map[string]client.Directory) error {
+	delete(counts, probeKey)
 	var names []string
 	for name := range counts {
 		names = append(names, name)
@@ -90,10 +93,10 @@ func (s *session) printShares(shared []string, counts map[string]client.Director
 		var which []string
 		for _, dir := range shared {
 			if dir == name || strings.HasPrefix(dir, name+"/") {
-				which = append(which, dir)
+				which = append(which, keyspace.Printable(dir))
 			}
 		}
-		fmt.Fprintf(table, "%s\t%d\t%d\t%s\n", name, counts[name].V2, counts[name].V3, strings.Join(which, " "))
+		fmt.Fprintf(table, "%s\t%d\t%d\t%s\n", cmp.Or(keyspace.Printable(name), "(no name)"), counts[name].V2, counts[name].V3, strings.Join(which, " "))
 	}
 	return table.Flush()
 }

@@ -22,7 +22,8 @@ type Directory struct {
 const (
 	// maxDirectories is how many are told apart. Others count for otherDirectory.
 	maxDirectories   = 100
-	maxDirectoryName = 128 // bytes
+	maxWithShares    = 1000 // a share's counts tell when v2 has left it, so they have room of their own
+	maxDirectoryName = 128  // bytes
 	otherDirectory   = "other"
 )
 
@@ -32,6 +33,8 @@ type directories struct {
 	mu    sync.Mutex // held while it is replaced
 	// secret says whether a scrape must not show names; nil: it may.
 	secret func() bool
+	// shares lists the shared directories; nil: there are none.
+	shares func() []string
 }
 
 type use struct{ v2, v3 atomic.Uint64 }
@@ -48,11 +51,22 @@ func (d *directories) of(key string) *use {
 		if u := (*known)[key]; u != nil {
 			return u
 		}
-		if len(*known) > maxDirectories {
+		if !d.hasRoom(len(*known), key) {
 			return (*known)[otherDirectory]
 		}
 	}
 	return d.add(strings.Clone(key))
+}
+
+// hasRoom reports whether a directory is told apart when so many others are.
+func (d *directories) hasRoom(others int, name string) bool {
+	if others <= maxDirectories || others > maxWithShares || d.shares == nil {
+		return others <= maxDirectories
+	}
+	return slices.ContainsFunc(d.shares(), func(dir string) bool {
+		rest, within := strings.CutPrefix(dir, name)
+		return within && (rest == "" || rest[0] == '/')
+	})
 }
 
 func (d *directories) add(name string) *use {
@@ -63,7 +77,7 @@ func (d *directories) add(name string) *use {
 		more = maps.Clone(*known)
 	}
 	if more[name] == nil {
-		if len(more) > maxDirectories {
+		if !d.hasRoom(len(more), name) {
 			name = otherDirectory
 		} else {
 			more[name] = new(use)
@@ -82,6 +96,10 @@ func (m *Metrics) KeyV3(key string) { m.directories.of(key).v3.Add(1) }
 // HideDirectories makes scrapes count all directories as one for as long as secret returns true. It
 // is called before the first scrape.
 func (m *Metrics) HideDirectories(secret func() bool) { m.directories.secret = secret }
+
+// CountShares makes sure that the directories with these shares are counted, however many others there
+// are. It is called before the first request.
+func (m *Metrics) CountShares(shares func() []string) { m.directories.shares = shares }
 
 // Directories lists them by name.
 func (m *Metrics) Directories() []Directory { return m.directories.list() }

@@ -20,6 +20,7 @@ func (s *server) startGuard() {
 		ClientCAAlone: cfg.ClientTLS.CAAlone(), PeerCAAlone: cfg.PeerTLS.CAAlone(), PeerAddresses: cfg.PeerTLS.ComparesAddresses(),
 	})
 	s.metrics.HideDirectories(func() bool { return !s.knowsRestrictions() || s.guard.Now().Any() })
+	s.metrics.CountShares(func() []string { return s.store.View().Shares })
 	s.enforce(s.life, s.certs)
 }
 

@@ -1,0 +1,50 @@
+package ctl_test
+
+import (
+	"errors"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"pando/test/harness/cluster"
+	"pando/test/harness/server"
+	"pando/test/harness/server/content"
+)
+
+// says runs the client, which has to end with a status and print all these texts.
+func says(t *testing.T, status int, args []string, texts ...string) {
+	t.Helper()
+	cmd := exec.Command(server.Build(t), args...)
+	out, err := cmd.CombinedOutput()
+	if err != nil && !errors.As(err, new(*exec.ExitError)) {
+		t.Fatal(err)
+	}
+	for _, text := range texts {
+		if cmd.ProcessState.ExitCode() != status || !strings.Contains(string(out), text) {
+			t.Fatalf("pando %s: %v\n%swant status %d and %q", args, err, out, status, text)
+		}
+	}
+}
+
+func TestHealthNamesAlarm(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{Client: server.FreeAddr(t), Args: []string{"--quota-backend-bytes=500000"}})
+	c := content.Connect(t, s.Endpoint)
+	server.Until(t, "the alarm", func() bool {
+		_, _ = c.Put(t.Context(), "k", strings.Repeat("x", 20000)) // refused in the end
+		return server.Do(t, s.Endpoint, "GET", "/health").Status != 200
+	})
+	says(t, 1, []string{"health", "--listen-client-urls", s.Endpoint, "--advertise-client-urls", s.Endpoint}, "ALARM NOSPACE")
+	says(t, 1, []string{"health", "--timeout=1m", "--endpoints", s.Endpoint}, "ALARM NOSPACE")
+	says(t, 5, []string{"cluster-health", "--timeout=1m", "--endpoints", s.Endpoint}, "(ALARM NOSPACE)", "cluster is unhealthy")
+}
+
+func TestListWithoutQuorum(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Size: 2})
+	left := c.AwaitLeader()
+	c.Without(left)[0].Kill()
+	server.Until(t, "no leader", func() bool { return server.Do(t, left.Endpoint, "GET", "/v2/members/leader").Status != 200 })
+	says(t, 1, []string{"member", "list", "--timeout=1m", "--total-timeout=0", "--endpoints", left.Endpoint},
+		"isLeader=false", "Only 1 of 2 members can be reached, and the cluster needs 2")
+}
