@@ -52,6 +52,7 @@ type Database struct {
 
 	revision atomic.Int64 // the latest, for callers that must not wait; see keyFile
 	counts   *keycount.Index
+	events   eventCache
 	leases   atomic.Int64 // their number; see countingLessor
 
 	sharing   *share.Sharing

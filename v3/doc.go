@@ -47,6 +47,7 @@
 //	watchsend.go  sending events within the budget
 //	watchhistory.go  reading a history that is too large for mvcc
 //	compare.go    comparisons that read a range page by page
+//	watchcache.go encoding an event once for all watches
 //	charge.go     charging ranges and transactions to the budget
 //	lease.go      leases
 //	primary.go    the leader counts their time and ends them

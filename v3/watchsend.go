@@ -68,6 +68,10 @@ func (w *watches) tell(u update) error {
 		return w.send(r)
 	}
 	watch.quiet = watch.quiet && len(u.Events) == 0
+	if field := w.encoded(u); field != nil {
+		r.ProtoReflect().SetUnknown(field) // which is sent as it is, behind the other fields
+		return w.send(r)
+	}
 	defer w.call.Unreserve(math.MaxInt64)
 	return w.feed.blocking(func() error {
 		var need int64

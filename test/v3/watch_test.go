@@ -167,3 +167,36 @@ func watchAndPut(ctx context.Context, t *testing.T, c *clientv3.Client) {
 		t.Error(err)
 	}
 }
+
+// TestWatchersOfOneWrite: each gets the previous value only if it has asked for it, whatever the
+// sizes of both values are.
+func TestWatchersOfOneWrite(t *testing.T) {
+	t.Parallel()
+	c := connect(t, start(t, ""))
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	must(t)(c.Put(ctx, "k", "first"))
+	var watches []clientv3.WatchChan
+	for i := range 4 {
+		options := []clientv3.OpOption{clientCreated}
+		if i%2 == 1 {
+			options = append(options, clientv3.WithPrevKV())
+		}
+		watches = append(watches, c.Watch(ctx, "k", options...))
+		<-watches[i]
+	}
+	was := "first"
+	for n, value := range []string{"small", strings.Repeat("large", 8000), "after", ""} {
+		op, event := clientv3.OpPut("k", value), fmt.Sprintf("PUT k=%s@%d", value, n+3)
+		if value == "" {
+			op, event = clientv3.OpDelete("k"), fmt.Sprintf("DELETE k=@%d", n+3)
+		}
+		must(t)(c.Do(ctx, op))
+		for i, w := range watches {
+			if got, want := seen(t, w, 1)[0], event+[]string{"", " was " + was}[i%2]; got != want {
+				t.Errorf("watch %d: %.40q, want %.40q", i, got, want)
+			}
+		}
+		was = value
+	}
+}

@@ -5,12 +5,15 @@ package v3
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"encoding/binary"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"golang.org/x/net/http2"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 )
@@ -51,11 +54,28 @@ type greedy struct {
 	header http.Header
 }
 
+// libraryConn hides that its client switches pushes off, which is the first of net/http's settings.
+type libraryConn struct{ net.Conn }
+
+func (c libraryConn) Write(p []byte) (int, error) {
+	if bytes.HasPrefix(p, []byte(http2.ClientPreface)) {
+		p = bytes.Replace(p, []byte{0, byte(http2.SettingEnablePush), 0, 0, 0, 0}, []byte{0xf0, 0, 0, 0, 0, 0}, 1)
+	}
+	return c.Conn.Write(p)
+}
+
+func (g *rig) dialAsLibrary(ctx context.Context, network, address string) (net.Conn, error) {
+	config := g.trust.Clone()
+	config.NextProtos = []string{"h2"}
+	conn, err := (&tls.Dialer{Config: config}).DialContext(ctx, network, address)
+	return libraryConn{conn}, err
+}
+
 func (g *rig) greedy() *greedy {
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(g.json)
-	protocols.SetHTTP2(g.tls)
-	protocols.SetUnencryptedHTTP2(!g.tls && !g.json)
+	protocols.SetHTTP2(g.tls && !g.library)
+	protocols.SetUnencryptedHTTP2(!g.tls && !g.json || g.library)
 	transport := &http.Transport{
 		TLSClientConfig: g.trust.Clone(), Protocols: protocols,
 		HTTP2: &http.HTTP2Config{MaxReceiveBufferPerStream: 64 << 10},
@@ -64,10 +84,21 @@ func (g *rig) greedy() *greedy {
 		return &greedy{g, transport, http.Header{}}
 	}
 	scheme, address, _ := strings.Cut(g.Endpoint, "://")
+	header := http.Header{"Content-Type": {"application/grpc"}}
+	if g.library { // net/http does not know of the TLS below it
+		scheme, transport.DialContext = "http", g.dialAsLibrary
+		header.Set("User-Agent", "grpc-greedy")
+	}
 	conn, err := transport.NewClientConn(g.ctx, scheme, address)
 	check(g.t, err)
 	g.t.Cleanup(func() { conn.Close() })
-	return &greedy{g, conn, http.Header{"Content-Type": {"application/grpc"}}}
+	c := &greedy{g, conn, header}
+	if g.library { // the first call decides, so it has to be an ordinary one
+		ctx, cancel := context.WithCancel(g.ctx)
+		defer cancel()
+		c.call(ctx, rangeMethod, bytes.NewReader(g.encode(&pb.RangeRequest{Key: []byte("none")})))
+	}
+	return c
 }
 
 // call waits for the first byte of an answer, and leaves the rest unread until ctx ends. It returns
@@ -78,12 +109,17 @@ func (c *greedy) call(ctx context.Context, m method, body io.Reader) (failure st
 		path = m.json
 	}
 	r, _ := http.NewRequestWithContext(ctx, "POST", c.Endpoint+path, body)
-	r.Header = c.header
+	if r.Header = c.header; c.library {
+		r.URL.Scheme = "http"
+	}
 	answer, err := c.via.RoundTrip(r)
 	if err != nil {
 		return err.Error()
 	}
 	context.AfterFunc(ctx, func() { answer.Body.Close() })
+	if c.library && answer.Trailer != nil { // only net/http announces them
+		c.t.Error("net/http has answered a library")
+	}
 	if answer.StatusCode != http.StatusOK {
 		text, _ := io.ReadAll(answer.Body)
 		return answer.Status + string(text)

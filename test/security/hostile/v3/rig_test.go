@@ -27,16 +27,18 @@ import (
 type way struct {
 	name      string
 	tls, json bool
+	library   bool // the client passes for a gRPC library, and gets gRPC's own transport
 }
 
 var (
 	plain   = way{name: "gRPC"}
 	secured = way{name: "TLS", tls: true}
+	library = way{name: "TLS-library", tls: true, library: true}
 	gateway = way{name: "JSON", json: true}
 )
 
 func eachWay(t *testing.T, test func(*testing.T, way)) {
-	for _, w := range []way{plain, secured, gateway} {
+	for _, w := range []way{plain, secured, library, gateway} {
 		t.Run(w.name, func(t *testing.T) {
 			t.Parallel()
 			test(t, w)
