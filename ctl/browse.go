@@ -207,7 +207,7 @@ func diff(*flags) action {
 		}
 		dir, different := cmp.Or(s.cleanName(words[0]), keyspace.Root), false
 		err := s.on(ctx, target{key: dir, whole: true}, func(space keyspace.Space) error {
-			l, err := space.Read(ctx, dir, everything())
+			l, err := s.read(ctx, space, dir, everything())
 			if err != nil {
 				return err
 			}

@@ -114,7 +114,8 @@ type writeFunc func(context.Context, iter.Seq2[keyspace.Write, error], keyspace.
 
 // apply writes the changes, and sums them up. With client.Absent it leaves a key alone that somebody
 // else has created meanwhile. It stops at the first failure.
-func (s *session) apply(ctx context.Context, verb string, c comparison, write writeFunc, exist client.Exist) (summary string, err error) {
+func (s *session) apply(ctx context.Context, verb string, c comparison, write writeFunc,
+	exist client.Exist) (summary string, err error) {
 	o := keyspace.WriteOptions{Foreign: true, Failed: func(w keyspace.Write, err error) error {
 		if exist == client.Absent && client.IsCode(err, client.CodeNodeExists) {
 			return nil

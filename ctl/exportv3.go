@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 
-	"pando/client"
 	"pando/internal/keyspace"
 	"pando/internal/v3file"
 )
@@ -42,11 +41,12 @@ func (s *session) exportToV3(ctx context.Context, l *keyspace.Listing, address s
 	}
 	from := cmp.Or(l.Node.Key, keyspace.Root)
 	to = cmp.Or(to, from)
-	writes, err := keyspace.Collect(keyspace.Map(keyspace.Flatten(l.Sorted), func(n *client.Node) (keyspace.Write, bool) {
-		return keyspace.Write{Node: s.movedNode(n, from, to)}, true
-	}))
-	if err != nil {
-		return err
+	var writes []keyspace.Write
+	for n, err := range keyspace.Flatten(l.Sorted) {
+		if err != nil {
+			return err
+		}
+		writes = append(writes, keyspace.Write{Node: s.movedNode(n, from, to)})
 	}
 	err = space.Write(ctx, keyspace.Each(writes), keyspace.WriteOptions{
 		Foreign: true, Done: s.progress("exporting", len(writes)),

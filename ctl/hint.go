@@ -106,6 +106,7 @@ func (s *session) hintAtV2(ctx context.Context, cfg client.Config, key string) {
 	}
 	r, err := c.Get(ctx, key, client.GetOptions{})
 	if err == nil && (!r.Node.Dir || len(r.Node.Nodes) > 0) {
-		fmt.Fprintf(s.err, "note: the v2 API has keys at %s; this command works on them without --v3\n", s.shown(slashed(key)))
+		fmt.Fprintf(s.err, "note: the v2 API has keys at %s; this command works on them without --v3\n",
+			s.shown(slashed(key)))
 	}
 }

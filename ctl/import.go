@@ -36,7 +36,8 @@ func importTree(f *flags) action {
 		}
 		return s.withKeyFile(name, func(file *v3file.File) error {
 			if file.Partial && i.prune {
-				return usage("Error:  " + name + " has only the first keys of a range, so --prune would remove the others")
+				return usage("Error:  " + name +
+					" has only the first keys of a range, so --prune would remove the others")
 			} else if file.Partial {
 				s.warn(name + " has only the first keys of a range")
 			}
@@ -73,7 +74,8 @@ func (i *importFlags) checkLegacy(s *session, words []string) error {
 }
 
 // write makes the directory what the file says.
-func (i *importFlags) write(ctx context.Context, s *session, space keyspace.Space, file *v3file.File, named names) error {
+func (i *importFlags) write(ctx context.Context, s *session, space keyspace.Space,
+	file *v3file.File, named names) error {
 	o := everything()
 	o.Live = true
 	if !i.prune {
@@ -84,7 +86,8 @@ func (i *importFlags) write(ctx context.Context, s *session, space keyspace.Spac
 		return err
 	}
 	c := comparison{space: space, have: there, want: file.Nodes, count: file.Count, allowed: func(ch change) bool {
-		return ch.sign == '+' || ch.sign == '~' && !i.ifAbsent || ch.sign == '-' && i.prune && named.cover(space, file, ch.Key)
+		return ch.sign == '+' || ch.sign == '~' && !i.ifAbsent ||
+			ch.sign == '-' && i.prune && named.cover(space, file, ch.Key)
 	}}
 	if i.dryRun {
 		_, err := s.printChanges(c.changes())

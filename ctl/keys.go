@@ -125,7 +125,8 @@ func (s *session) write(ctx context.Context, words []string, o client.SetOptions
 	})
 }
 
-func (s *session) writeWith(ctx context.Context, words []string, do func(space keyspace.Space, key, value string) (*client.Response, error)) error {
+func (s *session) writeWith(ctx context.Context, words []string,
+	do func(space keyspace.Space, key, value string) (*client.Response, error)) error {
 	key, err := s.oneKey(words)
 	if err != nil {
 		return err
@@ -209,7 +210,8 @@ func ls(f *flags) action {
 			case err != nil:
 				return err
 			case !simple:
-				return s.printListing(l, keyspace.Map(l.Below, func(e keyspace.Entry) (*client.Node, bool) { return e.Node, true }))
+				node := func(e keyspace.Entry) (*client.Node, bool) { return e.Node, true }
+				return s.printListing(l, keyspace.Map(l.Below, node))
 			case !l.Node.Dir:
 				fmt.Fprintln(s.out, s.shown(l.Node.Key))
 			}

@@ -68,21 +68,24 @@ type mirroring struct {
 	once     bool
 	prune    bool
 	replica  keyspace.Replica
-	begun    bool // a copy has been made
+	index    uint64 // of the last copy or event; 0 before the first
 	changes  int
 	told     time.Time
 }
 
 // run copies and follows, and begins again when changes were missed.
 func (m *mirroring) run(ctx context.Context) error {
-	if m.from.cluster == m.to.cluster && (keyspace.Within(m.from.dir, m.to.dir) || keyspace.Within(m.to.dir, m.from.dir)) {
+	nested := keyspace.Within(m.from.dir, m.to.dir) || keyspace.Within(m.to.dir, m.from.dir)
+	if nested && m.from.cluster == m.to.cluster {
 		return usage("Error:  the source and the destination are the same cluster, and one directory lies in the other: that would never end")
 	}
-	m.replica = m.to.Replica(keyspace.Mirror{Source: m.from.Space, From: m.from.dir, To: m.to.dir, Once: m.once})
+	m.replica = m.to.Replica(keyspace.Mirror{
+		Source: m.from.Space, From: m.from.dir, To: m.to.dir, Once: m.once,
+	})
 	for {
 		var copied *client.Response
 		err := m.insist(ctx, func() (err error) { copied, err = m.copy(ctx); return err })
-		if m.begun = true; err == nil && !m.once {
+		if err == nil && !m.once {
 			err = m.follow(ctx, copied)
 		}
 		if !errors.Is(err, keyspace.ErrGap) {
@@ -92,17 +95,19 @@ func (m *mirroring) run(ctx context.Context) error {
 	}
 }
 
-// readSource lists the source. One that is missing is empty, unless that could be a mistake.
+// readSource lists the source. One that is missing is empty, unless that could be a mistake: a
+// mistyped name, or a cluster that has lost its data.
 func (m *mirroring) readSource(ctx context.Context, o keyspace.ReadOptions) (*keyspace.Listing, error) {
-	l, err := m.from.Read(ctx, m.from.dir, o)
+	emptied := func(index uint64) bool { return m.index > 0 && index >= m.index }
+	l, err := m.s.read(ctx, m.from, m.from.dir, o)
 	missing, ok := errors.AsType[*client.Error](err)
 	switch {
-	case err == nil && l.Count == 0 && m.prune && !m.begun: // v3's root, of a cluster that is not the one meant
-		return nil, usage("Error:  the source has no v3 keys, so --prune would remove all at the destination")
+	case err == nil && l.Count == 0 && m.prune && !emptied(l.Index): // v3's root is never missing
+		return nil, &failure{statusRefused, "Error:  the source has no keys, so --prune would remove all"}
 	case !ok || missing.Code != client.CodeKeyNotFound:
 		return l, err
-	case m.begun:
-	case m.once || m.prune: // a mistyped name must not pass for an empty directory
+	case emptied(missing.Index):
+	case m.once || m.prune:
 		return nil, fmt.Errorf("the source is missing: %w", err)
 	default:
 		fmt.Fprintf(m.s.err, "warning: the source %s is missing; waiting for it\n", m.s.shown(m.from.dir))
@@ -143,6 +148,7 @@ func (m *mirroring) copy(ctx context.Context) (*client.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+	m.index = l.Index
 	fmt.Fprintf(m.s.out, "%s at index %d: %s\n", m.s.shown(m.from.dir), l.Index, summary)
 	return l.Response, m.s.flush()
 }
@@ -214,35 +220,38 @@ func (m *mirroring) write(ctx context.Context, events []*client.Response) error 
 		writes = writes[written:]
 		return err
 	})
-	m.changes += len(events)
-	m.tell(events[len(events)-1].Node.ModifiedIndex)
+	m.changes, m.index = m.changes+len(events), events[len(events)-1].Node.ModifiedIndex
+	m.tell()
 	return err
 }
 
 // insist tries again while the destination, or the source, cannot be reached.
 func (m *mirroring) insist(ctx context.Context, do func() error) error {
-	for began, told := time.Now(), false; ; {
+	var firstFailure time.Time // a large copy may have run for long before it
+	for {
 		err := do()
 		_, final := errors.AsType[*failure](err)
-		final = final || errors.Is(err, keyspace.ErrGap) || errors.Is(err, keyspace.ErrSameName)
-		if err == nil || final || time.Since(began) > mirrorPatience {
+		if err == nil || final || errors.Is(err, keyspace.ErrGap) || errors.Is(err, keyspace.ErrSameName) {
+			return err
+		}
+		if !firstFailure.IsZero() && time.Since(firstFailure) > mirrorPatience {
 			return err
 		}
 		if again := pauseAfter(ctx, err); again != nil {
 			return again
 		}
-		if !told {
+		if firstFailure.IsZero() {
 			fmt.Fprintln(m.s.err, "trying again:", err)
-			told = true
+			firstFailure = time.Now()
 		}
 	}
 }
 
 // tell says now and then how far the mirror is.
-func (m *mirroring) tell(index uint64) {
+func (m *mirroring) tell() {
 	if time.Since(m.told) < reportEvery {
 		return
 	}
 	m.told = time.Now()
-	fmt.Fprintf(m.s.err, "%d changes repeated, at index %d of the source\n", m.changes, index)
+	fmt.Fprintf(m.s.err, "%d changes repeated, at index %d of the source\n", m.changes, m.index)
 }

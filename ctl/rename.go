@@ -43,7 +43,8 @@ func transfer(f *flags, remove bool) action {
 }
 
 // transferred returns what is to be copied.
-func (s *session) transferred(ctx context.Context, space keyspace.Space, from, to string, recursive bool) (keyspace.Nodes, error) {
+func (s *session) transferred(ctx context.Context, space keyspace.Space, from, to string,
+	recursive bool) (keyspace.Nodes, error) {
 	if !recursive {
 		r, err := space.Get(ctx, from, client.GetOptions{Quorum: true})
 		if err != nil {

@@ -33,7 +33,8 @@ func (s *session) on(ctx context.Context, at target, do func(keyspace.Space) err
 }
 
 // through is on for any cluster. With sync it asks for the members, unless --no-sync was given.
-func (s *session) through(ctx context.Context, c *client.Client, sync bool, at target, do func(keyspace.Space) error) (err error) {
+func (s *session) through(ctx context.Context, c *client.Client, sync bool, at target,
+	do func(keyspace.Space) error) (err error) {
 	defer s.hint(ctx, c, at)(&err)
 	if !s.v3 {
 		if sync {
@@ -146,22 +147,27 @@ func (s *session) remote(text string) (c *client.Client, dir string, err error) 
 		}
 		text = before
 	}
-	endpoints := config.SplitList(text)
+	hosts, dir := cutPath(text)
+	endpoints := config.SplitList(hosts)
 	if len(endpoints) == 0 {
 		return nil, "", errors.New("there is no URL in it")
 	}
-	last := &endpoints[len(endpoints)-1]
-	scheme, rest, found := strings.Cut(*last, "://")
-	if !found {
-		scheme, rest = "http", *last
-	}
-	host, dir, _ := strings.Cut(rest, "/")
-	*last = scheme + "://" + host
 	if dir != "" {
 		dir = s.cleanName("/" + dir)
 	}
 	c, err = s.clientOf(endpoints)
 	return c, cmp.Or(named, dir), err
+}
+
+// cutPath splits a list of URLs at the slash that begins the path of the last one.
+func cutPath(text string) (hosts, dir string) {
+	for i := range len(text) {
+		inScheme := strings.HasSuffix(text[:i], ":") || strings.HasSuffix(text[:i], ":/")
+		if text[i] == '/' && !inScheme && !strings.HasPrefix(text[i:], "/,") {
+			return text[:i], text[i+1:]
+		}
+	}
+	return text, ""
 }
 
 // everything reads a directory as commands do that must miss nothing.
@@ -172,14 +178,16 @@ func everything() keyspace.ReadOptions {
 }
 
 // read lists a directory, and notes for the hint whether there was nothing.
-func (s *session) read(ctx context.Context, space keyspace.Space, dir string, o keyspace.ReadOptions) (*keyspace.Listing, error) {
+func (s *session) read(ctx context.Context, space keyspace.Space, dir string,
+	o keyspace.ReadOptions) (*keyspace.Listing, error) {
 	l, err := space.Read(ctx, dir, o)
 	s.foundNothing = err == nil && l.Count == 0
 	return l, err
 }
 
 // readOrNothing is the sorted nodes of a directory, which need not exist.
-func readOrNothing(ctx context.Context, space keyspace.Space, dir string, o keyspace.ReadOptions) (keyspace.Nodes, error) {
+func readOrNothing(ctx context.Context, space keyspace.Space, dir string,
+	o keyspace.ReadOptions) (keyspace.Nodes, error) {
 	l, err := space.Read(ctx, dir, o)
 	if client.IsCode(err, client.CodeKeyNotFound) {
 		return keyspace.Each[*client.Node](nil), nil

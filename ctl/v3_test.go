@@ -95,7 +95,8 @@ func (l *lasting) miss(meanwhile func()) {
 func compactAll(t *testing.T, s *server.Server) {
 	t.Helper()
 	revision := regexp.MustCompile(`\nIndex: (\d+)`).FindStringSubmatch(run(t, s, "set --v3 -o extended other x"))[1]
-	if said, err := server.Etcdctl(t, "--endpoints", s.Endpoint, "--command-timeout", "1m", "compaction", revision).CombinedOutput(); err != nil {
+	compact := server.Etcdctl(t, "--endpoints", s.Endpoint, "--command-timeout", "1m", "compaction", revision)
+	if said, err := compact.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, said)
 	}
 }
@@ -138,38 +139,6 @@ func TestV3AfterAGap(t *testing.T) {
 	if _, said, _ := try(t, s.Endpoint, "watch --v3 --after-index 2 /a"); !strings.Contains(said, "401: ") {
 		t.Errorf("a single watch in the gap: %s", said)
 	}
-}
-
-// TestV3MirrorLeases: a key has the same lease at the destination, and gets it back if it ends there.
-// Without --prune, too, the copy goes when the lease ends at the source.
-func TestV3MirrorLeases(t *testing.T) {
-	t.Parallel()
-	s, to := server.Start(t, server.Options{}), server.Start(t, server.Options{})
-	etcdctl := func(at *server.Server, args ...string) string {
-		said, _ := server.Etcdctl(t, append(args, "--endpoints", at.Endpoint)...).Output() // what is missing is reported
-		return string(said)
-	}
-	leaseOf := func(at *server.Server) string {
-		said, _, _ := try(t, at.Endpoint, "get --v3 -o extended /a/key")
-		return regexp.MustCompile(`\b[0-9a-f]{16}\b`).FindString(said)
-	}
-	mirror := launch(t, "mirror", "--v3", "--timeout", "1m", s.Endpoint, to.Endpoint)
-	mirror.await("0 created")
-	lease := ""
-	copied := func() bool { // renews the lease, or makes a new one if a busy machine has let it end
-		if !strings.Contains(etcdctl(s, "lease", "keep-alive", "--once", lease), "keepalived") {
-			run(t, s, "set --v3 --ttl 3 /a/key held")
-			lease = leaseOf(s)
-		}
-		return lease != "" && leaseOf(to) == lease
-	}
-	server.Until(t, "the copy has the lease", copied)
-	server.Until(t, "the copy is revoked", func() bool {
-		return copied() && strings.Contains(etcdctl(to, "lease", "revoke", lease), "revoked")
-	})
-	server.Until(t, "the copy is back", copied)
-	etcdctl(s, "lease", "revoke", lease)
-	server.Until(t, "the copy goes", func() bool { return !strings.Contains(run(t, to, "ls --v3"), "/a") })
 }
 
 // TestHints: a command names the other API where that has keys of its own which the caller may read.

@@ -60,7 +60,8 @@ func watch(f *flags) action {
 var errWatched = errors.New("watched")
 
 // follow tells of what goes wrong on the way, once for each kind.
-func (s *session) follow(ctx context.Context, space keyspace.Space, key string, w watchFlags, tell func(*client.Response) error) error {
+func (s *session) follow(ctx context.Context, space keyspace.Space, key string, w watchFlags,
+	tell func(*client.Response) error) error {
 	last := ""
 	o := client.FollowOptions{
 		Recursive: w.recursive, After: w.after,

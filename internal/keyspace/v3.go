@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
 
 	"pando/client"
 	"pando/internal/v3conn"
@@ -164,6 +166,36 @@ func deleteOp(s span) *pb.RequestOp {
 	return &pb.RequestOp{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: r}}
 }
 
+// transact carries out a transaction. An etcd 3.4 without space refuses even those that only delete,
+// just when they are needed most, so their operations are then sent one by one.
+func (v *V3) transact(ctx context.Context, txn *pb.TxnRequest, o ...grpc.CallOption) (*pb.TxnResponse, error) {
+	r, err := v.kv.Txn(ctx, txn, o...)
+	puts := slices.ContainsFunc(txn.Success, func(op *pb.RequestOp) bool { return op.GetRequestPut() != nil })
+	if !errors.Is(err, rpctypes.ErrNoSpace) || puts || txn.Compare != nil {
+		return r, err
+	}
+	r = &pb.TxnResponse{Succeeded: true}
+	for _, op := range txn.Success {
+		var result pb.ResponseOp
+		if request := op.GetRequestRange(); request != nil {
+			found, err := v.kv.Range(ctx, request, o...)
+			if err != nil {
+				return nil, err
+			}
+			result.Response = &pb.ResponseOp_ResponseRange{ResponseRange: found}
+		} else {
+			done, err := v.kv.DeleteRange(ctx, op.GetRequestDeleteRange(), o...)
+			if err != nil {
+				return nil, err
+			}
+			r.Header = done.Header
+			result.Response = &pb.ResponseOp_ResponseDeleteRange{ResponseDeleteRange: done}
+		}
+		r.Responses = append(r.Responses, &result)
+	}
+	return r, nil
+}
+
 // change carries out one operation if a condition holds. It returns the revision, and the key as it
 // was before, unless the caller may write but not read.
 func (v *V3) change(ctx context.Context, c condition, op *pb.RequestOp) (*client.Response, error) {
@@ -171,10 +203,10 @@ func (v *V3) change(ctx context.Context, c condition, op *pb.RequestOp) (*client
 	if txn.Compare != nil {
 		txn.Failure = txn.Success[:1]
 	}
-	r, err := v.kv.Txn(ctx, txn)
+	r, err := v.transact(ctx, txn)
 	if denied(err) && txn.Compare == nil {
 		txn.Success = txn.Success[1:]
-		r, err = v.kv.Txn(ctx, txn)
+		r, err = v.transact(ctx, txn)
 	}
 	if err != nil {
 		return nil, err
@@ -183,7 +215,8 @@ func (v *V3) change(ctx context.Context, c condition, op *pb.RequestOp) (*client
 		return nil, errors.New("the server has answered a transaction without its results")
 	}
 	revision, found := r.Header.GetRevision(), r.Responses[0].GetResponseRange()
-	if removed := r.Responses[len(r.Responses)-1].GetResponseDeleteRange(); !r.Succeeded || removed != nil && removed.Deleted == 0 {
+	removed := r.Responses[len(r.Responses)-1].GetResponseDeleteRange()
+	if !r.Succeeded || removed != nil && removed.Deleted == 0 {
 		return nil, c.explain(found, revision)
 	}
 	index := uint64(revision)
@@ -199,7 +232,8 @@ func (v *V3) change(ctx context.Context, c condition, op *pb.RequestOp) (*client
 func (v *V3) Set(ctx context.Context, key, value string, o client.SetOptions) (*client.Response, error) {
 	put, ttl := &pb.PutRequest{Key: []byte(key), Value: []byte(value)}, int64(0)
 	if o.TTL > 0 {
-		lease, err := v.leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: int64((o.TTL + time.Second - 1) / time.Second)})
+		seconds := int64((o.TTL + time.Second - 1) / time.Second)
+		lease, err := v.leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: seconds})
 		if err != nil {
 			return nil, err
 		}
@@ -213,84 +247,17 @@ func (v *V3) Set(ctx context.Context, key, value string, o client.SetOptions) (*
 	if err != nil {
 		return nil, err
 	}
-	event.Action = map[client.Exist]string{client.Whatever: "set", client.Absent: "create", client.Present: "update"}[o.Exist]
-	if c.swaps() {
+	switch {
+	case c.swaps():
 		event.Action = "compareAndSwap"
+	case o.Exist == client.Absent:
+		event.Action = "create"
+	case o.Exist == client.Present:
+		event.Action = "update"
+	default:
+		event.Action = "set"
 	}
 	event.Node.Value, event.Node.Lease = value, put.Lease
 	setTTL(event.Node, ttl)
 	return event, nil
-}
-
-// Delete implements Space.
-func (v *V3) Delete(ctx context.Context, key string, o client.DeleteOptions) (*client.Response, error) {
-	c := condition{key: key, value: o.PrevValue, index: o.PrevIndex}
-	if o.Recursive {
-		if event, err := v.deleteBelow(ctx, key); event != nil || err != nil {
-			return event, err
-		}
-	}
-	event, err := v.change(ctx, c, deleteOp(span{from: key}))
-	if client.IsCode(err, client.CodeKeyNotFound) && !o.Recursive {
-		if found, err := v.Get(ctx, key, client.GetOptions{Quorum: true}); err == nil && found.Node.Dir {
-			return nil, keyError(client.CodeNotFile, key, int64(found.Index))
-		}
-	}
-	if err != nil {
-		return nil, err
-	}
-	event.Action = "delete"
-	if c.swaps() {
-		event.Action = "compareAndDelete"
-	}
-	return event, nil
-}
-
-// maxDeleted is how many keys one transaction removes. All other writes wait for it, and a million
-// would take longer than the server lets a request last.
-const maxDeleted = 10_000
-
-// deleteMost removes a range in steps, and returns where the rest begins.
-func (r *reader) deleteMost(ctx context.Context, s span) (rest string, err error) {
-	rest, passed := s.from, 0
-	err = r.scan(ctx, s, func(n *client.Node) (_ string, err error) {
-		if passed++; passed%maxDeleted == 0 {
-			step := &pb.DeleteRangeRequest{Key: []byte(rest), RangeEnd: []byte(n.Key)}
-			_, err = r.v.kv.DeleteRange(ctx, step, v3conn.Slow{})
-			rest = n.Key
-		}
-		return "", err
-	})
-	return rest, err
-}
-
-// deleteBelow removes a directory with the key of its name. It returns nil if no key is below it.
-func (v *V3) deleteBelow(ctx context.Context, dir string) (*client.Response, error) {
-	if dir == Root {
-		return nil, keyError(codeRootReadOnly, Root, 0)
-	}
-	below := prefixSpan(Prefix(dir))
-	r := reader{v: v, o: ReadOptions{GetOptions: client.GetOptions{Quorum: true}, NoValues: true, Live: true}}
-	count, err := r.count(ctx, below)
-	if err != nil && !denied(err) || err == nil && count == 0 {
-		return nil, err
-	}
-	if count > maxDeleted {
-		if below.from, err = r.deleteMost(ctx, below); err != nil {
-			return nil, err
-		}
-	}
-	txn := &pb.TxnRequest{Success: []*pb.RequestOp{deleteOp(below), deleteOp(span{from: dir})}}
-	done, err := v.kv.Txn(ctx, txn, v3conn.Slow{})
-	if denied(err) { // the rights may cover only the prefix
-		if self, _ := r.key(ctx, dir); self == nil {
-			txn.Success = txn.Success[:1]
-			done, err = v.kv.Txn(ctx, txn, v3conn.Slow{})
-		}
-	}
-	if err != nil {
-		return nil, err
-	}
-	index := uint64(done.Header.GetRevision())
-	return &client.Response{Action: "delete", Node: &client.Node{Key: dir, Dir: true, ModifiedIndex: index}, Index: index}, nil
 }

@@ -116,24 +116,33 @@ func awkwardKeys(t *testing.T) map[string]string {
 	return keys
 }
 
+type format func(*bufio.Writer, *keyspace.Listing) error
+
+var formats = map[string]format{
+	"json": func(w *bufio.Writer, l *keyspace.Listing) error { return v3file.WriteJSON(w, l, l.Sorted) },
+	"flat": v3file.WriteFlat,
+	"yaml": func(w *bufio.Writer, l *keyspace.Listing) error { _, err := v3file.WriteYAML(w, l); return err },
+}
+
+// throughFile reads what was written of a listing, even if the writing failed.
+func throughFile(l *keyspace.Listing, write format) (file *v3file.File, written, read error) {
+	var text bytes.Buffer
+	w := bufio.NewWriter(&text)
+	written = errors.Join(write(w, l), w.Flush())
+	file, read = v3file.Read(io.NewSectionReader(bytes.NewReader(text.Bytes()), 0, int64(text.Len())))
+	return file, written, read
+}
+
 // TestFilesKeepEveryByte: whatever the keys, each format brings them back.
 func TestFilesKeepEveryByte(t *testing.T) {
 	c := start(t)
 	c.put(awkwardKeys(t))
-	formats := map[string]func(*bufio.Writer, *keyspace.Listing) error{
-		"json": func(w *bufio.Writer, l *keyspace.Listing) error { return v3file.WriteJSON(w, l, l.Sorted) },
-		"flat": v3file.WriteFlat,
-		"yaml": func(w *bufio.Writer, l *keyspace.Listing) error { _, err := v3file.WriteYAML(w, l); return err },
-	}
 	for _, dir := range []string{"/", "a", "a/", "a//", "/a", "//", "\xff", "\xff\xff"} {
 		l := c.read(dir, true)
 		c.expect("the listing", dir, l.Sorted)
 		for name, write := range formats {
-			var text bytes.Buffer
-			w := bufio.NewWriter(&text)
-			c.check(errors.Join(write(w, l), w.Flush()))
-			file, err := v3file.Read(io.NewSectionReader(bytes.NewReader(text.Bytes()), 0, int64(text.Len())))
-			c.check(err)
+			file, written, read := throughFile(l, write)
+			c.check(errors.Join(written, read))
 			c.expect(name, dir, file.Nodes)
 			if keyspace.Prefix(file.Dir) != keyspace.Prefix(dir) {
 				t.Errorf("%s of %q says that it is of %q", name, dir, file.Dir)
@@ -164,6 +173,11 @@ func TestPages(t *testing.T) {
 	c.check(err)
 	if _, err := keyspace.Collect(l.Sorted); !errors.Is(err, keyspace.ErrCompacted) {
 		t.Errorf("after a compaction: %v", err)
+	}
+	for name, write := range formats {
+		if _, written, read := throughFile(l, write); written == nil || read == nil {
+			t.Errorf("%s after a compaction: written with %v, read with %v", name, written, read)
+		}
 	}
 
 	_, err = c.Delete(t.Context(), "/big", client.DeleteOptions{Recursive: true})
@@ -197,5 +211,15 @@ func TestLowLimits(t *testing.T) {
 		t.Errorf("refused: %q", blamed)
 	}
 	c.keys["/new/1"], c.keys["/new/2"] = "", ""
+	c.expect("the listing", "/", c.read("/", true).Sorted)
+}
+
+// TestCopyOfAnExpiredKey: a key whose lease ends during a copy is left out, and the others arrive.
+func TestCopyOfAnExpiredKey(t *testing.T) {
+	c := start(t)
+	c.check(c.Write(t.Context(), keyspace.Each([]keyspace.Write{
+		{Node: &client.Node{Key: "expired", Lease: 7}}, {Node: &client.Node{Key: "kept"}},
+	}), keyspace.WriteOptions{}))
+	c.keys["kept"] = ""
 	c.expect("the listing", "/", c.read("/", true).Sorted)
 }

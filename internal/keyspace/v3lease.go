@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -47,20 +48,33 @@ func (c *ttlCache) fill(ctx context.Context, v *V3, n *client.Node) error {
 	return nil
 }
 
+// errExpired says that a key need not be written, because its lease has ended where it comes from.
+var errExpired = errors.New("the lease has ended")
+
 // leaser chooses the leases of the keys that are written.
 type leaser interface {
 	// leaseFor returns 0 for a permanent key.
 	leaseFor(ctx context.Context, n *client.Node) (int64, error)
 	// forget is called when the lease that was chosen for a node has ended. It reports whether
-	// leaseFor may choose another one.
+	// leaseFor is to be asked again.
 	forget(n *client.Node) bool
 }
 
 // sameLeases leaves keys with their lease, so that a copy lives exactly as long as its original.
-type sameLeases struct{}
+// It holds the leases that have ended meanwhile, whose keys are not copied.
+type sameLeases map[int64]bool
 
-func (sameLeases) leaseFor(_ context.Context, n *client.Node) (int64, error) { return n.Lease, nil }
-func (sameLeases) forget(*client.Node) bool                                  { return false }
+func (ended sameLeases) leaseFor(_ context.Context, n *client.Node) (int64, error) {
+	if ended[n.Lease] {
+		return 0, errExpired
+	}
+	return n.Lease, nil
+}
+
+func (ended sameLeases) forget(n *client.Node) bool {
+	ended[n.Lease] = true
+	return true
+}
 
 // newLeases grants one lease for all keys that had the same lease, or without one the same TTL.
 type newLeases struct {
@@ -107,7 +121,7 @@ func (l *newLeases) forget(n *client.Node) bool {
 
 func (l *newLeases) warnOfUnknown() {
 	if l.unknown > 0 {
-		l.v.warn(fmt.Sprintf("%d leases have no TTL in the file and do not exist here: their keys are now permanent. "+
-			"pando export --v3 keeps TTLs.", l.unknown))
+		l.v.warn(fmt.Sprintf("%d leases have no TTL in the file and do not exist here: "+
+			"their keys are now permanent. pando export --v3 keeps TTLs.", l.unknown))
 	}
 }

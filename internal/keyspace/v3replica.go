@@ -14,9 +14,6 @@ import (
 	"pando/internal/v3conn"
 )
 
-// errExpired says that a key need not be written: its lease has ended at the source.
-var errExpired = errors.New("the lease has ended")
-
 // v3Replica gives each lease of the source a copy with the same ID. It renews the copy while the
 // original lives, and revokes it after.
 //
@@ -132,8 +129,9 @@ func (r *v3Replica) follow(ctx context.Context, id int64, lease *trackedLease) e
 	if err != nil {
 		return err
 	}
+	originalIsThere := lease.seen && source.GrantedTTL > lease.granted
 	switch {
-	case source.TTL < 0 || there.TTL < 0 && lease.seen && !lease.isCopy && source.GrantedTTL > lease.granted:
+	case source.TTL < 0, there.TTL < 0 && originalIsThere:
 		return r.end(ctx, id, lease)
 	case there.TTL < 0:
 		_, err = r.to.leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: id, TTL: source.GrantedTTL + 1})

@@ -203,7 +203,8 @@ func (a v3Accounts) setRights(ctx context.Context, role string, p *authpb.Permis
 	case write:
 		p.PermType = authpb.Permission_WRITE
 	default:
-		_, err := a.auth.RoleRevokePermission(ctx, &pb.AuthRoleRevokePermissionRequest{Role: role, Key: p.Key, RangeEnd: p.RangeEnd})
+		r := &pb.AuthRoleRevokePermissionRequest{Role: role, Key: p.Key, RangeEnd: p.RangeEnd}
+		_, err := a.auth.RoleRevokePermission(ctx, r)
 		return err
 	}
 	_, err := a.auth.RoleGrantPermission(ctx, &pb.AuthRoleGrantPermissionRequest{Name: role, Perm: p})

@@ -90,8 +90,8 @@ func (f *follower) attempt(ctx context.Context) error {
 		return err
 	}
 	if now.revision < f.latest || f.cluster != 0 && f.cluster != now.cluster {
-		return f.gap(ctx, now, 0, fmt.Sprintf("the cluster was restored or replaced: it is at revision %d, and was at %d",
-			now.revision, f.latest))
+		return f.gap(ctx, now, 0, fmt.Sprintf(
+			"the cluster was restored or replaced: it is at revision %d, and was at %d", now.revision, f.latest))
 	}
 	f.latest, f.cluster = now.revision, now.cluster
 	if f.next == 0 {
@@ -127,7 +127,8 @@ func (f *follower) locate(ctx context.Context) (span, *reader, error) {
 	}
 	if _, err = r.count(ctx, spans[1]); err == nil && f.cluster == 0 {
 		if _, selfErr := r.count(ctx, span{from: f.key}); selfErr == nil {
-			f.v.warn("watching only keys that begin with " + Printable(spans[1].from) + ": this user may not read more")
+			f.v.warn("watching only keys that begin with " + Printable(spans[1].from) +
+				": this user may not read more")
 		}
 	}
 	return spans[1], r, err
@@ -141,11 +142,11 @@ func (f *follower) stream(ctx context.Context, s span) (compacted int64, err err
 	if err != nil {
 		return 0, err
 	}
-	// Recv has the reason for a failure.
-	_ = stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{
+	create := &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{
 		Key: []byte(s.from), RangeEnd: []byte(s.end), StartRevision: f.next,
 		PrevKv: f.o.Known == nil, ProgressNotify: true, Fragment: true,
-	}}})
+	}}
+	_ = stream.Send(&pb.WatchRequest{RequestUnion: create}) // Recv has the reason for a failure
 	for repeated, watching := f.told, false; ; watching = true {
 		r, err := stream.Recv()
 		if watching {
@@ -180,7 +181,9 @@ func (f *follower) receive(ctx context.Context, r *pb.WatchResponse, repeated *i
 			*repeated--
 			continue
 		}
-		event := &client.Response{Action: "set", Node: nodeOf(e.Kv), PrevNode: nodeOf(e.PrevKv), Index: uint64(f.next)}
+		event := &client.Response{
+			Action: "set", Node: nodeOf(e.Kv), PrevNode: nodeOf(e.PrevKv), Index: uint64(f.next),
+		}
 		if e.Type == mvccpb.Event_DELETE {
 			event.Action = "delete"
 		}

@@ -127,7 +127,8 @@ func (w *writer) transact(ctx context.Context, batch []Write) error {
 	if len(txn.Success) == 0 {
 		return nil
 	}
-	if put := txn.Success[0].GetRequestPut(); sizeOf(batch...) > w.maxBytes && len(batch) == 1 && put != nil && txn.Compare == nil {
+	oversized := len(batch) == 1 && sizeOf(batch...) > w.maxBytes
+	if put := txn.Success[0].GetRequestPut(); oversized && put != nil && txn.Compare == nil {
 		_, err := w.v.kv.Put(ctx, put, v3conn.Slow{}) // a value at the limit leaves no room for more
 		return err
 	}

@@ -63,7 +63,9 @@ func newEndpoint(cfg client.Config, address string) (*endpoint, error) {
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: pingEvery, Timeout: max(cfg.Timeout, pingEvery/2)}),
 		grpc.WithConnectParams(grpc.ConnectParams{
-			Backoff:           backoff.Config{BaseDelay: electionPause, Multiplier: 2, Jitter: 0.2, MaxDelay: time.Second},
+			Backoff: backoff.Config{
+				BaseDelay: electionPause, Multiplier: 2, Jitter: 0.2, MaxDelay: time.Second,
+			},
 			MinConnectTimeout: 2 * cfg.Timeout,
 		}),
 	}
@@ -114,8 +116,8 @@ func (e *endpoint) invoke(ctx context.Context, c *call) error {
 		if err == nil {
 			err = e.send(withToken, c)
 		}
-		stale := errors.Is(err, rpctypes.ErrInvalidAuthToken) || errors.Is(err, rpctypes.ErrUserEmpty) ||
-			errors.Is(err, rpctypes.ErrAuthOldRevision)
+		stale := errors.Is(err, rpctypes.ErrInvalidAuthToken) || errors.Is(err, rpctypes.ErrAuthOldRevision) ||
+			errors.Is(err, rpctypes.ErrUserEmpty) && e.cfg.Username != ""
 		if !stale || attempt == 2 {
 			return err
 		}
@@ -130,7 +132,8 @@ func (e *endpoint) checkLeader(ctx context.Context) error {
 		return nil
 	}
 	err := e.send(requireLeader(ctx), &call{
-		method: pb.Cluster_MemberList_FullMethodName, request: &pb.MemberListRequest{}, reply: &pb.MemberListResponse{},
+		method:  pb.Cluster_MemberList_FullMethodName,
+		request: &pb.MemberListRequest{}, reply: &pb.MemberListResponse{},
 	})
 	if _, failed := errors.AsType[*failure](err); failed {
 		return err

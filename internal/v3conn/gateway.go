@@ -87,7 +87,8 @@ func (e *endpoint) post(ctx context.Context, c *call) (sent bool, err error) {
 	if answer.StatusCode != http.StatusOK {
 		return true, gatewayError(answer, body)
 	}
-	if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(body, c.reply.(proto.Message)); err != nil {
+	lenient := protojson.UnmarshalOptions{DiscardUnknown: true}
+	if err := lenient.Unmarshal(body, c.reply.(proto.Message)); err != nil {
 		return true, status.Error(codes.Internal, err.Error())
 	}
 	return true, nil

@@ -76,7 +76,8 @@ func Read(content *io.SectionReader) (*File, error) {
 	lowest, highest := "", ""
 	err := scan(content, kind, f, func(n *client.Node) error {
 		if outside = outside || !keyspace.Within(n.Key, f.Dir); outside && f.Whole {
-			return fmt.Errorf("%s is not in %s, which the file is of", keyspace.Printable(n.Key), keyspace.Printable(f.Dir))
+			return fmt.Errorf("%s is not in %s, which the file is of",
+				keyspace.Printable(n.Key), keyspace.Printable(f.Dir))
 		}
 		sorted = sorted && n.Key > highest
 		lowest, highest, valued = min(cmp.Or(lowest, n.Key), n.Key), max(highest, n.Key), valued || n.Value != ""
@@ -87,7 +88,8 @@ func Read(content *io.SectionReader) (*File, error) {
 		return nil, err
 	}
 	if kind == Etcdctl && f.Count > 0 && !valued {
-		return nil, errors.New("no key has a value, as after etcdctl's --keys-only; pando export --v3 keeps empty values")
+		return nil, errors.New("no key has a value, as after etcdctl's --keys-only; " +
+			"pando export --v3 keeps empty values")
 	}
 	if f.Dir == "" || outside {
 		f.Dir = CommonDir(lowest, highest)

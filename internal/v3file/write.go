@@ -51,7 +51,8 @@ func WriteJSON(w *bufio.Writer, l *keyspace.Listing, nodes keyspace.Nodes) error
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(w, `{"action":"get","api":"v3","revision":%d,"node":{%q:%s,"dir":true,"nodes":`+"\n", l.Index, field, text)
+	fmt.Fprintf(w, `{"action":"get","api":"v3","revision":%d,"node":{%q:%s,"dir":true,"nodes":`+"\n",
+		l.Index, field, text)
 	addIndexes := func(one *node, n *client.Node) {
 		one.ModifiedIndex, one.CreatedIndex = n.ModifiedIndex, n.CreatedIndex
 	}

@@ -1,0 +1,83 @@
+//go:build long
+
+package ctl_test
+
+import (
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+
+	"pando/test/harness/need"
+	"pando/test/harness/server"
+)
+
+// TestV3WithEtcd: keys go to a real etcd and back, and can be removed there when it is full.
+func TestV3WithEtcd(t *testing.T) {
+	need.Test(t, need.Program("etcd"))
+	binary, err := exec.LookPath("etcd")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Parallel()
+	etcd := server.Start(t, server.Options{Binary: binary, Args: []string{"--enable-v2", "--quota-backend-bytes", "500000"}})
+	s := server.Start(t, server.Options{Client: server.FreeAddr(t)})
+	run(t, s, "set --ttl 1h /app/a 1", "set /app/b/c 2", "export /app --to-etcd3 "+etcd.Endpoint)
+	run(t, etcd, "mv --v3 -r /app /moved", "mirror --v3 --once "+etcd.Endpoint+"/moved "+s.Endpoint+"/back")
+	if got := run(t, s, "get --v3 -r /back"); got != "/back/a\t1\n/back/b/c\t2\n" {
+		t.Errorf("came back as %q", got)
+	}
+	server.Until(t, "etcd is full", func() bool {
+		_, said, _ := try(t, etcd.Endpoint, "set --v3 large "+strings.Repeat("v", 100_000))
+		return strings.Contains(said, "space exceeded")
+	})
+	if left := run(t, etcd, "rm --v3 large", "rm --v3 -r /moved", "ls --v3"); left != "" {
+		t.Errorf("%q is left", left)
+	}
+}
+
+// TestV3MirrorOfALostSource: a source that comes back without its data empties no destination.
+func TestV3MirrorOfALostSource(t *testing.T) {
+	t.Parallel()
+	o := server.Options{Client: server.FreeAddr(t)}
+	s, to := server.Start(t, o), server.Start(t, server.Options{})
+	run(t, s, "set --v3 /a/key 1")
+	mirror := launch(t, "mirror", "--v3", "--prune", "--timeout", "1m", s.Endpoint+"/a", to.Endpoint+"/a")
+	mirror.await("1 created")
+	s.Kill()
+	server.Start(t, o)
+	mirror.await("the source is missing")
+	run(t, to, "get --v3 /a/key")
+}
+
+// TestV3MirrorLeases: a key has the same lease at the destination, and gets it back if it ends there.
+// Without --prune, too, the copy goes when the lease ends at the source.
+func TestV3MirrorLeases(t *testing.T) {
+	t.Parallel()
+	s, to := server.Start(t, server.Options{}), server.Start(t, server.Options{})
+	etcdctl := func(at *server.Server, args ...string) string {
+		said, _ := server.Etcdctl(t, append(args, "--endpoints", at.Endpoint)...).Output() // what is missing is reported
+		return string(said)
+	}
+	leaseOf := func(at *server.Server) string {
+		said, _, _ := try(t, at.Endpoint, "get --v3 -o extended /a/key")
+		return regexp.MustCompile(`\b[0-9a-f]{16}\b`).FindString(said)
+	}
+	mirror := launch(t, "mirror", "--v3", "--timeout", "1m", s.Endpoint, to.Endpoint)
+	mirror.await("0 created")
+	lease := ""
+	copied := func() bool { // renews the lease, or makes a new one if a busy machine has let it end
+		if !strings.Contains(etcdctl(s, "lease", "keep-alive", "--once", lease), "keepalived") {
+			run(t, s, "set --v3 --ttl 3 /a/key held")
+			lease = leaseOf(s)
+		}
+		return lease != "" && leaseOf(to) == lease
+	}
+	server.Until(t, "the copy has the lease", copied)
+	server.Until(t, "the copy is revoked", func() bool {
+		return copied() && strings.Contains(etcdctl(to, "lease", "revoke", lease), "revoked")
+	})
+	server.Until(t, "the copy is back", copied)
+	etcdctl(s, "lease", "revoke", lease)
+	server.Until(t, "the copy goes", func() bool { return !strings.Contains(run(t, to, "ls --v3"), "/a") })
+}
