@@ -12,11 +12,16 @@ import (
 	"runtime/debug"
 	"strings"
 
+	"github.com/olekukonko/tablewriter/pkg/twwidth"
 	"github.com/spf13/pflag"
 	"go.etcd.io/etcd/api/v3/version"
 	"go.etcd.io/etcd/etcdctl/v3/ctlv3"
 	"go.etcd.io/etcd/pkg/v3/cobrautl"
 )
+
+// The client's library for tables begins with a cache of 650 kB, which every server would keep. A
+// command prints one table, and gains nothing from it.
+func init() { twwidth.SetCacheCapacity(0) }
 
 // Wanted reports whether ETCDCTL_API asks for the v3 client. A value that names neither API is an
 // error: a command for one API would be carried out in the other.
