@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"pando/test/harness/server"
 )
@@ -56,6 +57,19 @@ func (l *life) backToEtcd() {
 	}
 	l.stopAll(etcd)
 	l.start(l.members...)
+	if slices.ContainsFunc(l.members, (*member).servesNoV3) {
+		l.note("etcd 3.5 has replayed the cluster version 2.3")
+		for _, p := range []program{current, etcd} {
+			l.stopAll(p)
+			l.start(l.members...)
+		}
+	}
+}
+
+// servesNoV3 recognizes an etcd 3.5 on a directory of a Pando that was killed before its first
+// snapshot.
+func (m *member) servesNoV3() bool {
+	return strings.Contains(m.Log(), `"enabled capabilities for version","cluster-version":"2.3"`)
 }
 
 // etcdRefuses tries etcd on a stopped member that Pando has marked as not fit for it.
