@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/base64"
 	"errors"
-	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -38,8 +37,8 @@ func basicAuth(header string) (user, password string, ok bool) {
 	if len(header) < len(scheme) || !strings.EqualFold(header[:len(scheme)], scheme) {
 		return "", "", false
 	}
-	var encoded, decoded [128]byte
-	pair, err := base64.StdEncoding.AppendDecode(decoded[:0], append(encoded[:0], header[len(scheme):]...))
+	var decoded [64]byte
+	pair, err := base64.StdEncoding.AppendDecode(decoded[:0], []byte(header[len(scheme):]))
 	if user, password, ok = strings.Cut(string(pair), ":"); err != nil || !ok {
 		return "", "", false
 	}
@@ -67,11 +66,11 @@ const unixClient = "@"
 
 // clientOf is the address of the client, without its port.
 func clientOf(r *http.Request) string {
-	host, _, err := net.SplitHostPort(r.RemoteAddr)
-	if err != nil {
+	end := strings.LastIndexByte(r.RemoteAddr, ':') // each login asks, and net.SplitHostPort takes long
+	if end < 0 {
 		return r.RemoteAddr
 	}
-	return host
+	return strings.TrimSuffix(strings.TrimPrefix(r.RemoteAddr[:end], "["), "]")
 }
 
 // errNotServed says that a route does not exist, because the v2 API is off.

@@ -47,7 +47,7 @@ type switcher func(passwords bool) (request func(writer int) error)
 
 // costOf returns the microseconds of processor time that the server takes for one request.
 func costOf(b *testing.B, s *server.Server, request func(writer int) error) float64 {
-	const warmUp, each = 2, 40
+	const warmUp, each = 4, 40
 	run := func(n int) {
 		var all sync.WaitGroup
 		for w := range writers {
@@ -131,7 +131,10 @@ func usersOfV3(b *testing.B, s *server.Server, puts bool) switcher {
 	}
 	return func(passwords bool) func(int) error {
 		if passwords {
-			must(b, errorOf(open.AuthEnable(ctx))) // the users log in again while they warm up
+			must(b, errorOf(open.AuthEnable(ctx)))
+			for _, c := range clients[true] { // it logs in again
+				must(b, errorOf(c.Get(ctx, keys[0])))
+			}
 		} else {
 			must(b, errorOf(root.AuthDisable(ctx)))
 		}
