@@ -2,6 +2,7 @@
 //
 //	make bench                                      # everything: more than half an hour on a quiet machine
 //	make bench BINARIES=/opt/etcd-2.3.8/etcd
+//	make bench BINARIES=/opt/etcd-3.7.1/etcd        # the v3 API is measured beside the newest etcd
 //	make bench ONLY=get,put                         # these measures; the page keeps the others as they were
 //	make bench-page                                 # the page again from what was measured
 //	go run ./test/bench/compare --quick --out /tmp/page --pando bin/pando

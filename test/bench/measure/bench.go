@@ -11,6 +11,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"pando/test/bench/record"
@@ -71,6 +72,11 @@ var measures = []struct {
 	{"crowd", crowd},
 	{"idle", idle},
 	{"keys", keys},
+	{"tls", setup{tls: true, loads: v2Loads}.take},
+	{"v3", setup{v3: true, loads: v3Loads}.take},
+	{"v3-tls", setup{v3: true, tls: true, loads: v3Loads}.take},
+	{"v3-three", setup{v3: true, tls: true, members: 3, loads: clusterLoads}.take},
+	{"v3-large", setup{v3: true, tls: true, large: true, loads: largeLoads}.take},
 }
 
 // Names are the measures that there are.
@@ -88,7 +94,9 @@ func (b *Bench) Run(ctx context.Context, names []string, done func(name string) 
 		if !slices.Contains(names, m.name) {
 			continue
 		}
-		m.take(b, ctx, m.name)
+		able := *b
+		able.Subjects = serving(b.Subjects, strings.HasPrefix(m.name, "v3"))
+		m.take(&able, ctx, m.name)
 		if err := ctx.Err(); err != nil {
 			return err
 		}

@@ -22,19 +22,25 @@ func (t *turn) start() *server.Server {
 	return s
 }
 
-// startThree starts a cluster of three members that dial each other directly.
-func (t *turn) startThree() []*server.Server {
+// startMembers starts a cluster whose members dial each other directly, and waits until they serve.
+func (t *turn) startMembers(o server.Options, n int) (members []*server.Server) {
 	var peers, initial []string
-	for i := range 3 {
+	for i := range n {
 		peers = append(peers, server.FreeAddr(t))
 		initial = append(initial, fmt.Sprintf("m%d=http://%s", i, peers[i]))
 	}
-	args := append([]string{"--initial-cluster", strings.Join(initial, ",")}, t.subject.args...)
-	var members []*server.Server
+	o.Bootstrap = []string{"--initial-cluster", strings.Join(initial, ",")}
 	for i, peer := range peers {
-		members = append(members, server.Launch(t, server.Options{Binary: t.subject.path, Name: fmt.Sprintf("m%d", i), Peer: peer, Args: args}))
+		o.Name, o.Peer = fmt.Sprintf("m%d", i), peer
+		members = append(members, server.Launch(t, o))
 	}
 	t.ready(members...)
+	return members
+}
+
+// startThree starts a cluster of three members that serve the v2 API.
+func (t *turn) startThree() []*server.Server {
+	members := t.startMembers(server.Options{Binary: t.subject.path, Args: t.subject.args}, 3)
 	// Pandos that have just met change their leader once more.
 	server.Await(t, "Pando's own rules", servePatience, func() error {
 		for _, m := range members {

@@ -3,16 +3,36 @@ package measure
 import (
 	"fmt"
 	"os/exec"
+	"slices"
 	"strings"
+
+	"github.com/coreos/go-semver/semver"
 
 	"pando/test/bench/record"
 )
 
-// Subject is a program that is measured: Pando, or an etcd that has the v2 API.
+// Subject is a program that is measured: Pando, or an etcd.
 type Subject struct {
 	record.Subject
 	path string
-	args []string // what it needs to serve the v2 API as Pando does by default
+	args []string       // what it needs to serve the v2 API as Pando does by default
+	etcd semver.Version // zero for Pando
+}
+
+// serving returns the subjects that have an API. Of those etcds that have v3 it returns the newest.
+func serving(all []Subject, v3 bool) []Subject {
+	newest, firstWithoutV2 := semver.Version{Major: 3}, semver.Version{Major: 3, Minor: 6}
+	for _, s := range all {
+		if newest.LessThan(s.etcd) {
+			newest = s.etcd
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(s Subject) bool {
+		if v3 {
+			return s.etcd.Major > 0 && s.etcd != newest
+		}
+		return !s.etcd.LessThan(firstWithoutV2)
+	})
 }
 
 // NewSubject asks a binary what it is. The name is that of the product with the first two numbers of the version; of Pando,
@@ -38,12 +58,11 @@ func NewSubject(path string, checkout bool) (Subject, error) {
 		}
 		return s, nil
 	}
-	numbers := strings.SplitN(said["etcd Version"], ".", 3)
-	if len(numbers) < 3 || checkout {
+	if err := s.etcd.Set(said["etcd Version"]); err != nil || checkout {
 		return s, fmt.Errorf("%s is not what was expected, but says\n%s", path, out)
 	}
-	s.Name = "etcd " + numbers[0] + "." + numbers[1]
-	if numbers[0] == "3" {
+	s.Name = fmt.Sprintf("etcd %d.%d", s.etcd.Major, s.etcd.Minor)
+	if s.etcd.Major == 3 {
 		s.args = []string{"--enable-v2"}
 	}
 	return s, nil

@@ -1,0 +1,112 @@
+package measure
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"slices"
+	"strings"
+
+	"pando/test/bench/record"
+	"pando/test/harness/certs"
+	"pando/test/harness/server"
+)
+
+// setup is servers that live through all rounds of a measure, and the loads that they get.
+type setup struct {
+	v3, tls bool
+	members int
+	large   bool // they are filled with largeKeys values of largeValue bytes first
+	loads   []namedLoad
+}
+
+// namedLoad is one run of the generator. Its figures are named after its workload.
+type namedLoad struct {
+	workload string
+	clients  int
+	flags    []string
+}
+
+// The size of Kubernetes' objects, and how many a large cluster has.
+const (
+	largeValue = "2000"
+	largeKeys  = 100_000
+)
+
+var (
+	v2Loads = []namedLoad{{"get", busy, nil}, {"put", busy, nil}}
+	v3Loads = []namedLoad{
+		{"put", busy, nil}, {"get", busy, nil}, {"txn", busy, []string{"--value-size", largeValue}},
+		{"watch-one", 1, []string{"--watchers", "500", "--connections", "8", "--value-size", largeValue}},
+		{"renew", busy, nil}, {"lease", busy, nil},
+	}
+	clusterLoads = []namedLoad{{"put", busy, nil}, {"renew", busy, nil}}
+	largeLoads   = []namedLoad{{"page", 1, []string{"--prepared"}}, {"count", 1, []string{"--prepared"}}}
+)
+
+// target is the servers of one subject, and the generator's flags for them.
+type target struct {
+	endpoints, pids string
+	flags           []string
+}
+
+// take is the measure of a setup. All members get their share of the connections.
+func (s setup) take(b *Bench, ctx context.Context, name string) {
+	up, owner, targets := *b, &owner{dir: b.Dir}, map[string]target{}
+	defer owner.close()
+	up.Subjects = nil
+	for _, subject := range b.Subjects {
+		t := &turn{owner: owner, ctx: ctx, bench: b, subject: subject}
+		if failed := attempt(func() { targets[subject.Name] = s.start(t) }); failed == "" {
+			up.Subjects = append(up.Subjects, subject)
+		} else if ctx.Err() == nil {
+			b.fail(record.Sample{Measure: name, Subject: subject.Name, Failed: failed})
+		}
+	}
+	for round := range b.Form.Rounds {
+		for _, l := range s.loads {
+			up.round(ctx, name, 0, round, func(t *turn) figures { return l.run(t, targets[t.subject.Name]) })
+		}
+	}
+}
+
+// run lasts half as long as the form says, because there are many loads.
+func (l namedLoad) run(t *turn, at target) figures {
+	d := t.bench.Form.Duration / 2
+	flags := slices.Concat(at.flags, l.flags, []string{"--duration", d.String(), "--clients", fmt.Sprint(l.clients)})
+	named := figures{values: map[string]float64{}}
+	for name, v := range t.loadAt(d+patience, at.endpoints, at.pids, l.workload, flags...).figures().values {
+		named.values[l.workload+"-"+name] = v
+	}
+	return named
+}
+
+// start returns when the servers answer, and have their keys.
+func (s setup) start(t *turn) (at target) {
+	o := server.Options{Binary: t.subject.path}
+	if s.v3 {
+		at.flags = []string{"--v3"}
+	} else {
+		o.Args = t.subject.args
+	}
+	if s.tls {
+		ca := certs.NewAuthority(t, "ca")
+		pair := ca.Sign(t, certs.Leaf{Name: "bench"})
+		files := []string{"--cert-file", pair.Cert, "--key-file", pair.Key}
+		o.TLS = &tls.Config{RootCAs: ca.Pool(), Certificates: []tls.Certificate{pair.TLS}}
+		o.Args = slices.Concat(o.Args, files, []string{"--client-cert-auth", "--trusted-ca-file", ca.File})
+		at.flags = slices.Concat(at.flags, files, []string{"--ca-file", ca.File})
+	}
+	var endpoints, pids []string
+	for _, m := range t.startMembers(o, cmp.Or(s.members, 1)) {
+		endpoints, pids = append(endpoints, m.Endpoint), append(pids, fmt.Sprint(m.PID()))
+	}
+	at.endpoints, at.pids = strings.Join(endpoints, ","), strings.Join(pids, ",")
+	if s.large {
+		at.flags = append(at.flags, "--keys", fmt.Sprint(min(largeKeys, slices.Max(t.bench.Form.Keys))))
+		t.loadAt(fillPatience, at.endpoints, at.pids, "fill",
+			slices.Concat(at.flags, []string{"--clients", fmt.Sprint(busy), "--value-size", largeValue})...)
+	}
+	return at
+}
