@@ -37,7 +37,8 @@ func (s *server) knowsRestrictions() bool {
 // inherit puts into force what etcd enforced, if the directory has just been taken over. It is
 // called when the log has been replayed, before keys are served.
 func (s *server) inherit() {
-	joinsEtcd := s.first && s.beside.Heard() // what it enforces shows once this member has caught up
+	// What etcd enforces shows once a new member has caught up.
+	joinsEtcd := (s.first || !s.isPublished()) && s.beside.Heard()
 	s.inheriting = (!s.first || joinsEtcd) && len(s.guard.Inherit(s.MemberID())) > 0 || joinsEtcd
 	close(s.restricted)
 	v := s.View()
@@ -115,5 +116,5 @@ func (s *server) holdsForPeers(r access.Restriction) bool {
 	if holds := s.guard.Restricts(v, r); holds || known {
 		return holds
 	}
-	return wasTakenOver(s.cfg) || access.LastRunByEtcd34(v, s.MemberID())
+	return s.beside.Heard() || wasTakenOver(s.cfg) || access.LastRunByEtcd34(v, s.MemberID())
 }

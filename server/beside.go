@@ -94,6 +94,12 @@ func (s *server) doubtHeard() {
 // openBesideEtcd3 begins to serve keys once the mark is written and the keys were compared. A member
 // under an old mark does not wait for a quorum to do so.
 func (s *server) openBesideEtcd3() error {
+	// A refused member stays unpublished, so its next start is refused too.
+	if !s.isPublished() && s.recordInherited() && !s.isStandby(s.MemberID()) {
+		if err := s.rightsDiffer(); err != nil {
+			return fmt.Errorf("%w. Remove this member, or start etcd in its place; a learner may join to try Pando", err)
+		}
+	}
 	if s.beside.Heard() {
 		if s.publish(); s.published {
 			s.markBeside()
@@ -103,9 +109,6 @@ func (s *server) openBesideEtcd3() error {
 	if err := s.compareWithEtcds(); err != nil {
 		return err
 	}
-	if err := s.rightsDiffer(); err != nil && s.first && !s.isStandby(s.MemberID()) {
-		return fmt.Errorf("%w. Remove this member; a learner may join to try Pando", err)
-	}
 	if s.life.Err() == nil {
 		close(s.open)
 	}
@@ -113,6 +116,12 @@ func (s *server) openBesideEtcd3() error {
 		s.publish()
 	}
 	return nil
+}
+
+// isPublished reports whether any program has ever published this member's name.
+func (s *server) isPublished() bool {
+	m, _ := s.View().Member(s.MemberID())
+	return m.Name != ""
 }
 
 // rightsDiffer returns an error if v3 authentication is on beside an etcd that checks it differently.

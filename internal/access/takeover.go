@@ -64,7 +64,9 @@ func (g *Guard) Restricts(v *store.View, r Restriction) bool {
 // before the member publishes its attributes, because afterwards the takeover is not new any more.
 func (g *Guard) Inherit(member uint64) []Restriction {
 	v := g.o.Member.View()
-	if !LastRunByEtcd34(v, member) && !g.besideEtcd3() {
+	self, _ := v.Member(member)
+	joinsEtcd := self.Name == "" && v.BesideEtcd3() // it may have the keys, and reach no member
+	if !LastRunByEtcd34(v, member) && !g.besideEtcd3() && !joinsEtcd {
 		return nil
 	}
 	var all []Restriction

@@ -16,6 +16,10 @@ import (
 // Pando does that starts at the same moment.
 const surveyTimeout = time.Second
 
+// joinRounds is how often a member that joins asks while nobody answers in time. It knows that one
+// member runs, and has no directory to tell it what that member enforces.
+const joinRounds = 10
+
 // Start describes a member that is about to join a cluster or to take over etcd's directory.
 type Start struct {
 	Others []store.Member
@@ -27,10 +31,16 @@ type Start struct {
 // Survey asks the other members what they run. It returns an error if one is an etcd 3 beside which
 // this member must not start. It comes before the data directory is touched.
 func (e *Etcd3) Survey(ctx context.Context, s Start) error {
-	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
-	defer cancel()
 	programs, refusals := make([]Program, len(s.Others)), make([]error, len(s.Others))
-	each(s.Others, func(i int, m store.Member) { programs[i], refusals[i] = e.surveyOne(ctx, m, s) })
+	for range joinRounds {
+		round, cancel := context.WithTimeout(ctx, surveyTimeout)
+		each(s.Others, func(i int, m store.Member) { programs[i], refusals[i] = e.surveyOne(round, m, s) })
+		late := round.Err() != nil
+		cancel()
+		if !s.Joins || !late || slices.ContainsFunc(programs, func(p Program) bool { return p.Server != "" }) {
+			break
+		}
+	}
 	if i := slices.IndexFunc(refusals, func(err error) bool { return err != nil }); i >= 0 {
 		return fmt.Errorf("member %s runs etcd %s, and Pando does not start beside it; nothing was changed: %w",
 			describe(s.Others[i]), programs[i].Server, refusals[i])
