@@ -95,7 +95,7 @@ func TestThereAndBack(t *testing.T) {
 		t.Helper()
 		g.lead(leader)
 		m.Stop()
-		g.outrunLog(leader)
+		outrunLog(g.ctx, g.at(leader))
 		if leader.Kind() == cluster.Pando { // it keeps more of the log in memory, but not over a restart
 			g.exchange(leader, g.pando)
 			g.lead(leader)

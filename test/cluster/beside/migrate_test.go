@@ -17,16 +17,16 @@ import (
 )
 
 // run runs a command of the client, which has to print the texts and end with that status.
-func (g *rig) run(status int, command string, texts ...string) {
-	g.t.Helper()
-	cmd := exec.Command(server.Build(g.t), strings.Fields(command+" --timeout 30s")...)
+func run(t *testing.T, status int, command string, texts ...string) {
+	t.Helper()
+	cmd := exec.Command(server.Build(t), strings.Fields("--timeout 30s "+command)...)
 	out, _ := cmd.CombinedOutput() // the status is checked
 	if cmd.ProcessState.ExitCode() != status {
-		g.t.Errorf("pando %s: %v\n%s", command, cmd.ProcessState, out)
+		t.Errorf("pando %s: %v\n%s", command, cmd.ProcessState, out)
 	}
 	for _, text := range texts {
 		if !strings.Contains(string(out), text) {
-			g.t.Errorf("pando %s does not say %q:\n%s", command, text, out)
+			t.Errorf("pando %s does not say %q:\n%s", command, text, out)
 		}
 	}
 }
@@ -58,20 +58,20 @@ func TestCommands(t *testing.T) {
 	a, b := g.Members()[0], g.Members()[1]
 	all := " --endpoints " + strings.Join(cluster.Endpoints([]*cluster.Member{b, a}), ",")
 	g.put(a, "k", "1")
-	g.run(0, "migrate check"+all, "member "+b.Name+": etcd 3.", "can move live", "--learner")
-	g.run(1, "migrate check"+all+" --config-file /dev/null/none", "cannot move as it is", "cannot read the configuration file")
-	g.run(4, "migrate status"+all, "does not run Pando")
+	run(t, 0, "migrate check"+all, "member "+b.Name+": etcd 3.", "can move live", "--learner")
+	run(t, 1, "migrate check"+all+" --config-file /dev/null/none", "cannot move as it is", "cannot read the configuration file")
+	run(t, 4, "migrate status"+all, "does not run Pando")
 	a.Stop()
 	before := sum(t, a.Dir)
-	g.run(0, "migrate check --data-dir "+a.Dir, "can move live", "only if every member runs at least")
+	run(t, 0, "migrate check --data-dir "+a.Dir, "can move live", "only if every member runs at least")
 	if sum(t, a.Dir) != before {
 		t.Error("the check has changed the directory")
 	}
 	a.Become(g.pando)
 	a.Start()
-	g.run(0, "migrate check"+all, "member "+a.Name+": Pando", "runs Pando already")
-	g.run(0, "migrate status"+all, "pando 1.", "etcd 3.", "last agreed")
-	g.run(4, "migrate finish"+all, "runs etcd 3.")
+	run(t, 0, "migrate check"+all, "member "+a.Name+": Pando", "runs Pando already")
+	run(t, 0, "migrate status"+all, "pando 1.", "etcd 3.", "last agreed")
+	run(t, 4, "migrate finish"+all, "runs etcd 3.")
 	for range 2 {
 		g.exchange(a, g.etcd)
 		g.exchange(a, g.pando)
@@ -80,6 +80,6 @@ func TestCommands(t *testing.T) {
 		t.Errorf("kept: %v", kept)
 	}
 	g.exchange(b, g.pando)
-	g.run(0, "migrate status"+all, "All members run Pando")
-	g.run(0, "migrate finish"+all, "No live move")
+	run(t, 0, "migrate status"+all, "All members run Pando")
+	run(t, 0, "migrate finish"+all, "No live move")
 }

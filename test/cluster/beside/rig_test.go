@@ -134,14 +134,12 @@ func (g *rig) promote(m, through *cluster.Member) {
 }
 
 // outrunLog writes more entries than etcd or Pando keep in memory for a member that is behind.
-func (g *rig) outrunLog(through *cluster.Member) {
-	g.t.Helper()
-	client := g.at(through)
+func outrunLog(ctx context.Context, client *clientv3.Client) {
 	var writers sync.WaitGroup
 	for w := range 40 {
 		writers.Go(func() {
-			for done := 0; done < 140 && g.ctx.Err() == nil; {
-				if _, err := client.Put(g.ctx, fmt.Sprint("many/", w), fmt.Sprint(done)); err == nil {
+			for done := 0; done < 140 && ctx.Err() == nil; {
+				if _, err := client.Put(ctx, fmt.Sprint("many/", w), fmt.Sprint(done)); err == nil {
 					done++
 				}
 			}
