@@ -226,8 +226,8 @@ func TestTakeoverOfV2KeysInV3(t *testing.T) {
 		return err
 	})
 	saved := t.TempDir() + "/keys.json"
-	text, err := g.pando("export")
-	g.ok(nil, errors.Join(err, os.WriteFile(saved, []byte(text), 0o600)))
+	text, err := exec.CommandContext(g.ctx, server.Build(t), "--endpoints", g.Endpoint, "--no-sync", "--timeout=1m", "export").Output()
+	g.ok(nil, errors.Join(err, os.WriteFile(saved, text, 0o600)))
 	_ = g.Stop()
 	server.Launch(t, server.Options{Dir: g.Dir, Args: []string{flag + "=/v2"}}).Exits(t, 1, flag, "export")
 
