@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
@@ -197,12 +198,26 @@ func bytesValue(text []byte) (none protoreflect.Value, err error) {
 		err = json.Unmarshal(text, &value)
 	}
 	if at, ok := errors.AsType[base64.CorruptInputError](err); ok {
+		if value, ok := urlSafe(text); ok {
+			return protoreflect.ValueOfBytes(value), nil
+		}
 		return none, fmt.Errorf("must be base64 with + and / and padding, as in \"YQ==\" for a: %w", at)
 	}
 	if err != nil || text[0] == '[' && bytes.Contains(text, []byte("null")) {
 		return none, errors.New("must be a string in base64, or a list of numbers from 0 to 255")
 	}
 	return protoreflect.ValueOfBytes(value), nil
+}
+
+// urlSafe reads base64 with - and _, which Pando 1.0 and etcd 3.6 take. Plain names such as my-key_1
+// look like that, too, so it needs padding or has to decode to text.
+func urlSafe(quoted []byte) (value []byte, ok bool) {
+	var text string
+	if json.Unmarshal(quoted, &text) != nil {
+		return nil, false
+	}
+	value, err := base64.URLEncoding.Strict().DecodeString(text)
+	return value, err == nil && (strings.HasSuffix(text, "=") || utf8.Valid(value))
 }
 
 // enumValue reads a name or a number that the enum has.

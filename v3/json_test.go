@@ -17,6 +17,8 @@ func TestJSONSpellings(t *testing.T) {
 		`null`:                                   `{}`,
 		`{"key":"Y\r\nQ==\n"}`:                   `{"key":"YQ=="}`,
 		`{"key":[97]}`:                           `{"key":"YQ=="}`,
+		`{"key":"_w=="}`:                         `{"key":"/w=="}`,
+		`{"key":"Pz8_"}`:                         `{"key":"Pz8/"}`,
 		`{"key":"+\/+\/"}`:                       `{"key":"+/+/"}`,
 		`{"key":"Yg==","key":"YQ=="}`:            `{"key":"YQ=="}`,
 		`{"key":"Yg==","key":null}`:              `{}`,
