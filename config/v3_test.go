@@ -11,7 +11,7 @@ import (
 func TestV3Defaults(t *testing.T) {
 	want := V3{
 		EnableV3: true, V3ByDefault: true,
-		RequestBytes: 1536 << 10, TxnOps: 128, QuotaBytes: 2 << 30, KeepTime: time.Hour, ProgressInterval: 10 * time.Minute,
+		RequestBytes: 1536 << 10, TxnOps: 128, QuotaBytes: 2 << 30, KeepTime: time.Hour, KeepByDefault: true, ProgressInterval: 10 * time.Minute,
 		MinPing: 5 * time.Second, PingInterval: 2 * time.Hour, PingTimeout: 20 * time.Second,
 		AuthToken: "simple", AuthTokenTTL: 5 * time.Minute, BcryptCost: 10,
 	}

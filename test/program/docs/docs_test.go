@@ -18,8 +18,8 @@ import (
 // root is the repository, seen from this folder.
 const root = "../../.."
 
-// moments are what differs from run to run: times, and how much of a TTL is left.
-var moments = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z|"ttl":\d+`)
+// moments are what differs from run to run: times, IDs, and how much of a TTL is left.
+var moments = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z|"ttl":\d+|"(cluster_id|member_id|raft_term)":"\d+"`)
 
 // example is a command of a page and what it prints there.
 type example struct{ command, output string }
@@ -34,9 +34,14 @@ func examples(t *testing.T, page string) []example {
 	var all []example
 	for _, block := range strings.Split(string(text), "```console\n")[1:] {
 		block, _, _ = strings.Cut(block, "```")
+		exported := "" // holds for the rest of the block
 		for _, one := range strings.Split("\n"+block, "\n$ ")[1:] {
 			command, output, _ := strings.Cut(one+"\n", "\n")
-			all = append(all, example{command, output})
+			if strings.HasPrefix(command, "export ") {
+				exported += command + "\n"
+				continue
+			}
+			all = append(all, example{exported + command, output})
 		}
 	}
 	return all
@@ -66,7 +71,10 @@ func (e example) run(t *testing.T, s *server.Server, dir string) {
 
 // TestExamples runs the commands of each page in order, against a fresh server for each page.
 func TestExamples(t *testing.T) {
-	for page, atLeast := range map[string]int{"docs/users.md": 13, "docs/client.md": 9, "docs/additions.md": 9, "docs/scripts.md": 10, "docs/monitoring.md": 1, "docs/install.md": 3} {
+	for page, atLeast := range map[string]int{
+		"docs/users.md": 13, "docs/client.md": 9, "docs/additions.md": 9, "docs/scripts.md": 10, "docs/monitoring.md": 1, "docs/install.md": 3,
+		"docs/v3.md": 3, "docs/sharing.md": 4, "docs/security.md": 9,
+	} {
 		t.Run(filepath.Base(page), func(t *testing.T) {
 			all := examples(t, page)
 			if len(all) < atLeast {
