@@ -31,7 +31,7 @@ func pando(t *testing.T, args ...string) string {
 
 func connect(t *testing.T, s *server.Server) *client.Client {
 	t.Helper()
-	c, err := client.New(client.Config{Endpoints: []string{s.Endpoint}})
+	c, err := client.New(client.Config{Endpoints: []string{s.Endpoint}, Timeout: server.Patience})
 	if err != nil {
 		t.Fatal(err)
 	}

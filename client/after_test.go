@@ -16,7 +16,7 @@ import (
 // changed meanwhile, though the history has moved on, and nothing else.
 func TestFollowAfterForgottenIndex(t *testing.T) {
 	s := server.Start(t, server.Options{})
-	c, err := client.New(client.Config{Endpoints: []string{s.Endpoint}})
+	c, err := client.New(client.Config{Endpoints: []string{s.Endpoint}, Timeout: server.Patience})
 	if err != nil {
 		t.Fatal(err)
 	}

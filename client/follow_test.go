@@ -127,7 +127,7 @@ func TestFollowLosesNothing(t *testing.T) {
 // TestFollowRepeatsNothing: after a gap only what has another value is told.
 func TestFollowRepeatsNothing(t *testing.T) {
 	s := server.Start(t, server.Options{})
-	c, err := client.New(client.Config{Endpoints: []string{s.Endpoint}})
+	c, err := client.New(client.Config{Endpoints: []string{s.Endpoint}, Timeout: server.Patience})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -89,7 +89,7 @@ func (f *flags) setFromVariable(fl *flag.Flag, name, value string) error {
 }
 
 // ClientVariables are the variables, without their prefix PANDO_, that the client has for itself.
-var ClientVariables = []string{"ENDPOINTS", "ENDPOINT", "USERNAME", "PASSWORD_FILE"}
+var ClientVariables = []string{"ENDPOINTS", "ENDPOINT", "USERNAME", "PASSWORD_FILE", "TIMEOUT", "TOTAL_TIMEOUT"}
 
 // noteUnknown tells of variables that are no settings, by name.
 func (f *flags) noteUnknown(names []string) {

@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -121,7 +122,7 @@ func (i *interrupt) Error() string { return i.signal.String() }
 func (s *session) run(ctx context.Context, args []string) int {
 	var global *flags
 	s.globals, global = newGlobals()
-	if err := global.Parse(args); err != nil {
+	if err := cmp.Or(s.defaultTimeouts(global), global.Parse(args)); err != nil {
 		return s.wrongUsage(nil, err)
 	}
 	words := global.Args()

@@ -19,7 +19,7 @@ import (
 
 func clientOf(t *testing.T, s *server.Server) *client.Client {
 	t.Helper()
-	c, err := client.New(client.Config{Endpoints: []string{s.Endpoint}})
+	c, err := client.New(client.Config{Endpoints: []string{s.Endpoint}, Timeout: server.Patience})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -48,6 +48,16 @@ func (s *session) variable(name string) string {
 	return cmp.Or(own, s.getenv("ETCDCTL_"+name))
 }
 
+// defaultTimeouts replaces the defaults of both timeouts by those of the environment.
+func (s *session) defaultTimeouts(global *flags) error {
+	for name, variable := range map[string]string{"timeout": "PANDO_TIMEOUT", "total-timeout": "PANDO_TOTAL_TIMEOUT"} {
+		if text := s.getenv(variable); text != "" && global.Lookup(name).Value.Set(text) != nil {
+			return fmt.Errorf("%s=%s is not a time such as 30s", variable, text)
+		}
+	}
+	return nil
+}
+
 // connect returns a client of the cluster. Unless --no-sync was given, it has asked for the members.
 func (s *session) connect(ctx context.Context) (*client.Client, error) {
 	c, err := s.newClient()

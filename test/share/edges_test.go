@@ -151,7 +151,7 @@ func TestNothingStays(t *testing.T) {
 // TestClientLibrary: directories are named as keys are, with a slash in front or without.
 func TestClientLibrary(t *testing.T) {
 	t.Parallel()
-	c, err := client.New(client.Config{Endpoints: []string{server.Start(t, server.Options{}).Endpoint}})
+	c, err := client.New(client.Config{Endpoints: []string{server.Start(t, server.Options{}).Endpoint}, Timeout: server.Patience})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,6 +17,17 @@ import (
 // Patience bounds every wait for something that should come soon: a busy machine takes its time.
 const Patience = 60 * time.Second
 
+// PatientClient is the environment that gives the command-line client that patience.
+var PatientClient = []string{"PANDO_TIMEOUT=" + Patience.String(), "PANDO_TOTAL_TIMEOUT=" + Patience.String()}
+
+// Every client that a test starts inherits it.
+func init() {
+	for _, variable := range PatientClient {
+		name, value, _ := strings.Cut(variable, "=")
+		_ = os.Setenv(name, value) // the name is valid
+	}
+}
+
 // Eventually is Await with Patience.
 func Eventually(t testing.TB, what string, try func() error) {
 	t.Helper()

@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
@@ -25,6 +26,10 @@ func Run(t *testing.T, names []string, prepare func(set func(name, value string)
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata",
 		Setup: func(e *testscript.Env) error {
+			for _, variable := range server.PatientClient {
+				name, value, _ := strings.Cut(variable, "=")
+				e.Setenv(name, value)
+			}
 			if prepare != nil {
 				prepare(e.Setenv)
 			}
