@@ -65,10 +65,10 @@ func (s *Service) WarnOfGuest() {
 	}
 	kv := guest.Permissions.KV
 	if slices.Contains(kv.Write, "/*") || slices.Contains(kv.Write, "*") {
-		s.log.Warn("authentication is enabled, but whoever sends no credentials may still read and write: " +
+		s.log.Warn("authentication is enabled, but clients without credentials may still read and write: " +
 			"the role guest allows it. Take its permissions away, or delete it")
 		return
 	}
-	s.log.Warn("authentication is enabled, and the role guest allows something to whoever sends no credentials",
+	s.log.Warn("authentication is enabled, and the role guest grants access to clients without credentials",
 		zap.Strings("read", kv.Read), zap.Strings("write", kv.Write))
 }

@@ -28,7 +28,7 @@ var (
 	// ErrDenied says that the credentials do not allow what was asked for.
 	ErrDenied = errors.New("insufficient credentials")
 	// ErrBusy says that too many passwords wait to be checked. Nothing was decided.
-	ErrBusy = errors.New("too many passwords wait to be checked")
+	ErrBusy = errors.New("too many passwords are waiting to be checked")
 	// ErrUnverified says that a password has to be checked, and Credentials.NoWait forbids that.
 	ErrUnverified = errors.New("the password has not been verified yet")
 )

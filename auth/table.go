@@ -100,7 +100,7 @@ func (s *Service) readRoles(t, old *table) {
 
 // unreadable: a record that cannot be read gives nobody anything. It can be deleted.
 func (s *Service) unreadable(kind, name string, err error) {
-	s.log.Warn("a record of authentication cannot be read and counts for nothing", zap.String("kind", kind), zap.String("name", name), zap.Error(err))
+	s.log.Warn("an authentication record cannot be read and is ignored", zap.String("kind", kind), zap.String("name", name), zap.Error(err))
 }
 
 // children yields the files in a directory below /2.

@@ -26,7 +26,7 @@ type Directory struct {
 // started with --force-new-cluster.
 func (d Directory) Copy(to Directory) error {
 	if to.WALDir != "" {
-		return errors.New("the log of a copy is within it: omit --backup-wal-dir, and move member/wal afterwards")
+		return errors.New("a copy contains its log: omit --backup-wal-dir, and move member/wal afterwards")
 	}
 	found, err := verdict.Load(d.DataDir)
 	if err != nil {

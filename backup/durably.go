@@ -82,7 +82,7 @@ func (s *synced) Seek(to int64, whence int) (int64, error) { return s.file.Seek(
 // replaceable follows links to the file that may be replaced. One that does not exist may be made.
 func replaceable(name string) (string, error) {
 	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
-		return "", fmt.Errorf("%s is no ordinary file, and would be replaced by one: write to standard output instead, with - for the name", name)
+		return "", fmt.Errorf("%s is not a regular file, and would be replaced by one: write to standard output instead, with - for the name", name)
 	}
 	if _, err := os.Lstat(name); errors.Is(err, fs.ErrNotExist) {
 		return name, nil

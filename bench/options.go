@@ -72,7 +72,7 @@ func Parse(args []string, out io.Writer) (*Options, error) {
 	f.IntVar(&o.Watchers, "watchers", 100, "watchers of watch-one and watch-each, each with a connection of its own; with --v3 a stream")
 	f.IntVar(&o.Reads, "reads", 90, "`percent` of reads in mixed")
 	f.Uint64Var(&o.Seed, "seed", 1, "of the random choice of keys")
-	caFile := f.String("ca-file", "", "PEM `file` with the authorities of https endpoints (default the system's)")
+	caFile := f.String("ca-file", "", "PEM `file` with the CAs of https endpoints (default the system's)")
 	certFile := f.String("cert-file", "", "PEM `file` with the certificate that the clients show")
 	keyFile := f.String("key-file", "", "PEM `file` with its key")
 	f.BoolVar(&o.V3, "v3", false, "measure the v3 API")

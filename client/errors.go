@@ -22,7 +22,7 @@ const (
 
 // ErrUnknownOutcome is part of the error of a write that was sent and not answered: it may have been
 // carried out, or may still be.
-var ErrUnknownOutcome = errors.New("nobody knows whether the write was carried out")
+var ErrUnknownOutcome = errors.New("it is unknown whether the write was carried out")
 
 // Error is an answer of the server that refuses a request.
 type Error struct {

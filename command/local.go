@@ -28,7 +28,7 @@ const localUsage = `Usage: pando local [flags] [-- flags of the members]
 
 Runs a cluster on this machine, each member a process of its own, until Ctrl-C.
 The data stays in the directory and is used again by the next start. Members log warnings only; for more, put
--- --log-level info behind the other flags.
+-- --log-level info after the other flags.
 
 `
 
@@ -87,7 +87,7 @@ func addresses(flag, list string) ([]string, error) {
 		address := strings.TrimSuffix(strings.TrimPrefix(text, "http://"), "/")
 		host, port, err := net.SplitHostPort(address)
 		if n, bad := strconv.ParseUint(port, 10, 16); err != nil || bad != nil || n == 0 || strings.Contains(host, "/") {
-			return nil, fmt.Errorf("%s: %q is no address like 127.0.0.1:2379", flag, text)
+			return nil, fmt.Errorf("%s: %q is not an address like 127.0.0.1:2379", flag, text)
 		}
 		if host == "" {
 			host = "127.0.0.1"

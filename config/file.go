@@ -58,7 +58,7 @@ func (f *flags) parseFile() error {
 		var document yaml.Node
 		switch err := documents.Decode(&document); {
 		case err == io.EOF && isNull(&first):
-			f.warn("%s: the configuration file says nothing", name)
+			f.warn("%s: the configuration file is empty", name)
 			return nil
 		case err == io.EOF:
 			return file.mapping(first.Content[0], nil)
@@ -67,7 +67,7 @@ func (f *flags) parseFile() error {
 		case isNull(&first):
 			first = document
 		case !isNull(&document):
-			return file.refuse(&document, "a second document begins here, and nobody would read it")
+			return file.refuse(&document, "a second document begins here, and would be ignored")
 		}
 	}
 }
@@ -83,7 +83,7 @@ func isNull(n *yaml.Node) bool {
 func explainYAML(err error, text []byte) string {
 	said := strings.TrimPrefix(err.Error(), "yaml: ")
 	if strings.Contains(said, "cannot start any token") && bytes.Contains(text, []byte("\n\t")) {
-		said += "; YAML is indented with blanks, not with tabs"
+		said += "; YAML is indented with spaces, not with tabs"
 	}
 	return said
 }
@@ -226,13 +226,13 @@ func (f *configFile) unknown(key, value *yaml.Node, name string) error {
 	case isForeign(key.Value), isForeign(name), name == "grpc-additional-server-options":
 		f.warn(noMeaning, fmt.Sprintf("%s (%s:%d)", key.Value, f.name, key.Line))
 	case strings.HasPrefix(key.Value, "x-") || hasAnchor(value):
-		f.info("%s:%d: %s is no setting, and counts only where the file refers to it", f.name, key.Line, key.Value)
+		f.info("%s:%d: %s is not a setting, and counts only where the file refers to it", f.name, key.Line, key.Value)
 	default:
 		hint := f.didYouMean(key.Value, func(flagName string) string { return flagName })
 		if hint == "" {
 			hint = "; pando --help lists them"
 		}
-		return f.refuse(key, "%q is no setting%s", key.Value, hint)
+		return f.refuse(key, "%q is not a setting%s", key.Value, hint)
 	}
 	return nil
 }

@@ -42,7 +42,7 @@ peer-transport-security:
   auto-tsl: false
 `)
 	_, err := parse([]string{"--config-file", name}, nil)
-	ended(t, err, 1, name+`:19: "auto-tsl" is no setting`)
+	ended(t, err, 1, name+`:19: "auto-tsl" is not a setting`)
 
 	text, err := os.ReadFile(name)
 	if err != nil {
@@ -219,5 +219,5 @@ func TestFencedFile(t *testing.T) {
 		t.Error(c.Name)
 	}
 	_, err := parse([]string{"--config-file", writeFile(t, "```\nnone: 1\n```")}, nil)
-	ended(t, err, 1, `:2: "none" is no setting`)
+	ended(t, err, 1, `:2: "none" is not a setting`)
 }

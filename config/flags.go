@@ -97,15 +97,15 @@ func newFlags() *flags {
 	f.group("Comparing the members' data", f.compareFlags)
 	f.group("Proxy", f.proxyFlags)
 	f.group("Unsafe", func(s *flag.FlagSet) {
-		s.BoolVar(&f.forceNewCluster, "force-new-cluster", false, "Drop all other members and go on alone with the data that is here.")
+		s.BoolVar(&f.forceNewCluster, "force-new-cluster", false, "Remove all other members and continue alone with this member's data.")
 	})
 	f.group("Of etcd 0.4", f.addressFlags)
 	f.group("General", func(s *flag.FlagSet) {
 		s.BoolVar(&f.version, "version", false, "Print the version and exit.")
 		s.String("config-file", "", "Read what neither flags nor the environment say from this YAML `file`, with etcd's key names.")
 	})
-	f.ignoredGroup("Of etcd 0.4, accepted and ignored", goneFlags, nil)
-	f.ignoredGroup("Of etcd 3.x, accepted and ignored", foreignSwitches, foreignFlags)
+	f.ignoredGroup("Flags of etcd 0.4, accepted and ignored", goneFlags, nil)
+	f.ignoredGroup("Flags of etcd 3.x, accepted and ignored", foreignSwitches, foreignFlags)
 	f.ignoredGroup("Of etcd 3.6's discovery, ignored; a new member does not start alone with them", discoverySwitches, discoveryValues)
 	return f
 }
@@ -126,7 +126,7 @@ func (f *flags) memberFlags(s *flag.FlagSet) {
 	s.Uint64Var(&f.snapshotCount, "snapshot-count", 0, "Applied `entries` between snapshots. 0: decide by the size of the log.")
 	s.UintVar(&f.maxSnapshots, "max-snapshots", 5, "Snapshot `files` kept. 0: all.")
 	s.UintVar(&f.maxWALs, "max-wals", 5, "Write-ahead log `files` kept. 0: all.")
-	s.IntVar(&f.eventHistory, "event-history", MinEventHistory, "`Events` that a watcher may look back on; at least 1000.")
+	s.IntVar(&f.eventHistory, "event-history", MinEventHistory, "`Events` that are kept for watchers; at least 1000.")
 	s.Var(&f.ttlGrace, "ttl-grace", "`Milliseconds` after an election or a start in which no key expires. Default: the election timeout.")
 	f.heartbeat, f.election = 100, 1000
 	s.Var(&f.heartbeat, "heartbeat-interval", "`Milliseconds` between two heartbeats of the leader.")
@@ -265,7 +265,7 @@ func (f *flags) strayWord(word string) error {
 		hint = ". " + instead
 	}
 	if on := switchText(word); on == "true" || on == "false" {
-		hint = "; a switch has its value behind =, as in --debug=" + on
+		hint = "; a boolean flag takes its value after =, as in --debug=" + on
 	}
 	return contradiction("'%s' is not a valid flag%s", Redacted(word), hint)
 }

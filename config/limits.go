@@ -93,7 +93,7 @@ func (f *flags) readNoLimits() {
 			continue
 		}
 		if l.max < noLimit {
-			f.warn("%s: there is always a limit; %d is the most, and is used", f.from[l.name], l.max)
+			f.warn("%s: there is always a limit; %d is the maximum, and is used", f.from[l.name], l.max)
 		}
 		*l.value = l.max
 	}

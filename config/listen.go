@@ -13,11 +13,11 @@ func (f *flags) listenFlags(s *flag.FlagSet) {
 	s.Var(&f.listenMetrics, "listen-metrics-urls",
 		"`URLs` that answer /metrics and health checks, and nothing else. The client port does that too.")
 	f.metrics = choice{value: "basic", of: []string{"basic", "extensive"}}
-	s.Var(&f.metrics, "metrics", "`Detail` of /metrics. There is only one: everything.")
+	s.Var(&f.metrics, "metrics", "`Detail` of /metrics. All metrics are always served.")
 	s.BoolVar(&f.reusePort, "socket-reuse-port", false,
 		"Let other processes listen on the same ports (SO_REUSEPORT).")
 	s.Bool("socket-reuse-address", true,
-		"Listen on ports that have closed connections in TIME_WAIT (SO_REUSEADDR). It is always so.")
+		"Listen on ports that have closed connections in TIME_WAIT (SO_REUSEADDR). This is always on.")
 }
 
 // httpURLs has --listen-client-http-urls take HTTP from --listen-client-urls, if they are given. It returns the latter, where only

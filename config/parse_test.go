@@ -201,7 +201,7 @@ func TestAccepted(t *testing.T) {
 		{[]string{"--peer-cert-file", "c", "--peer-key-file", "k"}, "Ignored peer key/cert files."},
 		{append([]string{"--cert-file", "c", "--key-file", "k", "--listen-client-urls", "https://a:1,http://a:2"}, "--advertise-client-urls", "https://a:1"),
 			"The scheme of client url http://a:2 is http while"},
-		{[]string{"--client-cert-auth"}, "no client certificate is demanded"},
+		{[]string{"--client-cert-auth"}, "no client certificate is required"},
 		{[]string{"--auto-tls"}, "Ignored client key/cert files."},
 	} {
 		t.Run(strings.Join(c.args, " "), func(t *testing.T) {

@@ -23,8 +23,8 @@ func (f *flags) proxyFlags(s *flag.FlagSet) {
 	f.proxy = choice{value: "off", of: []string{"off", "readonly", "on"}}
 	s.Var(&f.proxy, "proxy", "`Mode`: off, readonly or on.")
 	f.proxyTimes = proxyTimes{failure: 5000, refresh: 30_000, dial: 1000, write: 5000}
-	s.Var(&f.proxyTimes.failure, "proxy-failure-wait", "`Milliseconds` that a failed member is left alone.")
-	s.Var(&f.proxyTimes.refresh, "proxy-refresh-interval", "`Milliseconds` between two looks at the member list.")
+	s.Var(&f.proxyTimes.failure, "proxy-failure-wait", "`Milliseconds` for which a failed member is skipped.")
+	s.Var(&f.proxyTimes.refresh, "proxy-refresh-interval", "`Milliseconds` between refreshes of the member list.")
 	s.Var(&f.proxyTimes.dial, "proxy-dial-timeout", "`Milliseconds` for connecting. 0: no limit.")
 	s.Var(&f.proxyTimes.write, "proxy-write-timeout", "`Milliseconds` for sending. 0: no limit.")
 	s.Var(&f.proxyTimes.read, "proxy-read-timeout", "`Milliseconds` for receiving. 0: no limit; anything else breaks watches.")

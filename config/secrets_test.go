@@ -77,9 +77,9 @@ func TestSuggestions(t *testing.T) {
 		}
 	}
 	_, err := parse([]string{"--debug", "yes"}, nil)
-	ended(t, err, 1, "'yes' is not a valid flag; a switch has its value behind =, as in --debug=true")
+	ended(t, err, 1, "'yes' is not a valid flag; a boolean flag takes its value after =, as in --debug=true")
 	_, err = parse([]string{"--config-file", writeFile(t, "listen_client_urls: x\n")}, nil)
-	ended(t, err, 1, `"listen_client_urls" is no setting; did you mean listen-client-urls?`)
+	ended(t, err, 1, `"listen_client_urls" is not a setting; did you mean listen-client-urls?`)
 	if _, err = parse([]string{"--zzz"}, nil); strings.Contains(err.Error(), "did you mean") {
 		t.Errorf("a guess: %v", err)
 	}

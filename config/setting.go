@@ -168,11 +168,11 @@ func (f *flags) bareValue(flagName, text string, comments bool) string {
 	switch {
 	case bare == text:
 	case isPath(flagName) && exists(text):
-		f.remark(flagName, "quotes, blanks or a comment are part of the value; there is a file or directory "+
+		f.remark(flagName, "quotes, spaces or a comment are part of the value; there is a file or directory "+
 			"of that very name, which is used. Rename it, and write the value alone")
 		return text
 	default:
-		f.remark(flagName, "the quotes, blanks or comment around the value are left out; "+
+		f.remark(flagName, "the quotes, spaces or comment around the value are ignored; "+
 			"only a shell understands them. Write the value alone")
 	}
 	return bare

@@ -112,7 +112,7 @@ func TestNoLimit(t *testing.T) {
 		if c.MaxWALs != 0 || c.MaxSnapshots != 0 {
 			t.Errorf("%s: %d logs and %d snapshots are kept, want all", n, c.MaxWALs, c.MaxSnapshots)
 		}
-		if got, want := warnings(c), "--max-body-bytes: there is always a limit; 33554432 is the most, and is used"; got != want {
+		if got, want := warnings(c), "--max-body-bytes: there is always a limit; 33554432 is the maximum, and is used"; got != want {
 			t.Errorf("%s: warnings %q, want %q", n, got, want)
 		}
 	}

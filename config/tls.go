@@ -39,17 +39,17 @@ func (f *flags) tlsFlags(s *flag.FlagSet) {
 	for _, side := range []struct{ prefix, long, who string }{{"", "client-", "clients"}, {"peer-", "peer-", "members"}} {
 		s.String(side.prefix+"cert-file", "", "PEM `file`: the certificate shown to "+side.who+".")
 		s.String(side.prefix+"key-file", "", "PEM `file`: its key.")
-		s.String(side.prefix+"trusted-ca-file", "", "PEM `file`: the authorities that "+side.who+" are checked against.")
-		s.Bool(side.prefix+"client-cert-auth", false, "Demand a certificate of "+side.who+".")
+		s.String(side.prefix+"trusted-ca-file", "", "PEM `file`: the CAs that "+side.who+" are checked against.")
+		s.Bool(side.prefix+"client-cert-auth", false, "Require a certificate from "+side.who+".")
 		s.String(side.prefix+"ca-file", "", "PEM `file`; deprecated: "+side.prefix+"trusted-ca-file and "+side.prefix+"client-cert-auth in one.")
-		s.Bool(side.prefix+"auto-tls", false, "Make up a certificate, which proves nothing to anybody: the traffic is encrypted, and that is all.")
+		s.Bool(side.prefix+"auto-tls", false, "Generate a self-signed certificate: the traffic is encrypted, but not authenticated.")
 		s.String(side.long+"crl-file", "", "PEM or DER `file`: certificates of "+side.who+" that were revoked.")
 		s.Var(new(list), side.long+"cert-allowed-cn", "Common `names`, one of which certificates of "+side.who+" must have.")
 		s.Var(new(list), side.long+"cert-allowed-hostname", "`Hosts`, for one of which certificates of "+side.who+" must be.")
 	}
 	s.String("peer-client-cert-file", "", "PEM `file`: the certificate for connections to other members. Default: peer-cert-file.")
 	s.String("peer-client-key-file", "", "PEM `file`: its key.")
-	s.UintVar(&f.validity, "self-signed-cert-validity", 1, "`Years` for which certificates are made up.")
+	s.UintVar(&f.validity, "self-signed-cert-validity", 1, "`Years` for which self-signed certificates are valid.")
 	s.Var(new(looseSwitch), skipAddresses, "After a takeover from etcd 3, do not compare a member's certificate with the address that it connects from.")
 	s.Var(new(looseSwitch), "experimental-"+skipAddresses, "The same, by its name before etcd 3.6.")
 	f.tlsMinVersion = tls.VersionTLS12
@@ -128,8 +128,8 @@ func (f *flags) makeUp(t *TLS, prefix, port string) error {
 		f.warn("%s is ignored: there is a --%scert-file", f.from[prefix+"auto-tls"], prefix)
 		return nil
 	case port == "peer" && (t.ClientCertAuth || t.TrustedCAFile != "" || t.ClientCertFile != "" || t.narrowed()):
-		return refuse("with %s members show certificates that nobody has signed, and none can be checked: leave it out and give "+
-			"--peer-cert-file and --peer-key-file, or leave out the other --peer- flags about certificates", f.from["peer-auto-tls"])
+		return refuse("with %s members present self-signed certificates, which cannot be verified: omit it and give "+
+			"--peer-cert-file and --peer-key-file, or omit the other --peer- flags about certificates", f.from["peer-auto-tls"])
 	}
 	if f.validity < 1 || f.validity > maxValidity {
 		return contradiction("-self-signed-cert-validity[%d] must be from 1 to %d years", f.validity, maxValidity)
@@ -151,7 +151,7 @@ func (f *flags) checkListeners(t *TLS, prefix, port string, listen []Listen) err
 			f.warn("The scheme of %s url %s is http while %s key/cert files are presented. Ignored %s key/cert files.", port, l.URL, port, port)
 		}
 		if t.ClientCertAuth {
-			f.warn("%s url %s is http: no client certificate is demanded there.", port, l.URL)
+			f.warn("%s url %s is http: no client certificate is required there.", port, l.URL)
 		}
 	}
 	return nil
@@ -178,7 +178,7 @@ func (f *flags) checkNarrowed(t *TLS, prefix, port string) error {
 	}
 	for _, name := range []string{port + "-crl-file", port + "-cert-allowed-cn", port + "-cert-allowed-hostname"} {
 		if f.value(name) != "" {
-			return refuse("%s needs --%sclient-cert-auth: without that nobody who connects has to show a certificate", f.from[name], prefix)
+			return refuse("%s needs --%sclient-cert-auth: without it no certificate is required", f.from[name], prefix)
 		}
 	}
 	return nil

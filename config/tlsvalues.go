@@ -54,7 +54,7 @@ func (s *suites) Set(text string) error {
 	for _, name := range SplitList(strings.NewReplacer(":", ",", " ", ",", "\t", ",").Replace(text)) {
 		id, ok := suite(name)
 		if !ok {
-			return fmt.Errorf("there is no cipher suite %q here: leave it out, or use some of %s", name, strings.Join(secureSuites(), ", "))
+			return fmt.Errorf("there is no cipher suite %q here: omit it, or use some of %s", name, strings.Join(secureSuites(), ", "))
 		}
 		if !slices.Contains(ids, id) {
 			ids = append(ids, id)

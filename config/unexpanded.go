@@ -15,13 +15,13 @@ var placeholders = []struct {
 	text  string
 }{
 	{regexp.MustCompile(`\$\([^)]*\)|` + "`[^`]+`"),
-		"holds a command of a shell or a variable of Kubernetes, as $(hostname), that nobody has replaced. Write the result"},
+		"contains an unexpanded shell command or Kubernetes variable, such as $(hostname). Write the result"},
 	{regexp.MustCompile(`\{\{.*\}\}`),
-		"holds a part of a template, as {{ name }}, that nobody has filled in. Write the value itself"},
+		"contains an unfilled template field, such as {{ name }}. Write the value itself"},
 	{regexp.MustCompile(`\$\{[^}]*\}|\$[A-Za-z_]\w*`),
-		"holds a variable, as ${HOSTNAME}, that nobody replaces here. Write the value itself"},
+		"contains a variable, such as ${HOSTNAME}, which is not expanded here. Write the value itself"},
 	{regexp.MustCompile(`<[^<>]+>`),
-		"holds a placeholder, as <IP>, that an example has. Write the value itself"},
+		"contains a placeholder from an example, such as <IP>. Write the value itself"},
 }
 
 // specifier is one of systemd's, as %H for the host. An IPv6 address in brackets may end with one letter too: its interface.
@@ -50,7 +50,7 @@ func unexpanded(flagName, text string) string {
 	}
 	text = withoutUsers(text) // a password may hold anything
 	if specifier.MatchString(text) {
-		return "holds a specifier of systemd, as %H, which counts in a unit file only. Write the value itself"
+		return "contains a systemd specifier, such as %H, which works only in a unit file. Write the value itself"
 	}
 	for _, p := range placeholders {
 		if p.found.MatchString(text) {

@@ -73,14 +73,14 @@ func (f *flags) v3Flags(s *flag.FlagSet) {
 	s.Var(&v.retention, "auto-compaction-retention", "`History` that is kept: 1 or 1h for an hour, 30m, or 1000 revisions. 0: all of it.")
 	s.Var(&v.oldRetention, "experimental-auto-compaction-retention", "The old name of --auto-compaction-retention.")
 	v.progress, v.oldProgress = 600_000, 600_000
-	s.Var(&v.progress, "watch-progress-notify-interval", "`Time` after which a quiet watch that asked for it hears how far it is.")
+	s.Var(&v.progress, "watch-progress-notify-interval", "`Time` after which a quiet watch that asked for it gets a progress notification.")
 	s.Var(&v.oldProgress, "experimental-watch-progress-notify-interval", "The old name of --watch-progress-notify-interval.")
 	v.minPing, v.pingInterval, v.pingTimeout = 5_000, 7_200_000, 20_000
 	s.Var(&v.minPing, "grpc-keepalive-min-time", "`Time` that a client has to leave between two pings.")
 	s.Var(&v.pingInterval, "grpc-keepalive-interval", "`Time` after which a quiet client is sent a ping. 0: never.")
 	s.Var(&v.pingTimeout, "grpc-keepalive-timeout", "`Time` to answer it, before the connection is closed. 0: no pings.")
 	s.StringVar(&v.token, "auth-token", "simple", "`Kind` of the tokens that users get: simple, or jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=10m.")
-	s.UintVar(&v.tokenTTL, "auth-token-ttl", 300, "`Seconds` for which a simple token that nobody uses is valid.")
+	s.UintVar(&v.tokenTTL, "auth-token-ttl", 300, "`Seconds` for which an unused simple token stays valid.")
 	s.UintVar(&v.bcrypt, "bcrypt-cost", defaultBcrypt, "`Cost` of a password's hash, from 4 to 31; each step doubles the time.")
 }
 
@@ -122,7 +122,7 @@ func (f *flags) v3Config() (V3, error) {
 // warnV3 says where a value is not used as it was given, and where etcd warns, too.
 func (f *flags) warnV3(c *V3) {
 	if f.v3.requestBytes > largeRequest {
-		f.warn("%s: %d is the most, and is used", f.from["max-request-bytes"], largeRequest)
+		f.warn("%s: %d is the maximum, and is used", f.from["max-request-bytes"], largeRequest)
 	}
 	if c.QuotaBytes > largeQuota {
 		f.warn("%s: more than 8 GiB make starts, snapshots and defragmentation slow", f.from["quota-backend-bytes"])
@@ -204,7 +204,7 @@ func checkToken(text string) error {
 	for option := range strings.FieldsFuncSeq(all, func(r rune) bool { return r == ',' }) {
 		name, value, ok := strings.Cut(option, "=")
 		if !ok || options[name] || strings.Contains(value, "=") {
-			return contradiction("-auth-token: each option has to be name=value, and no name be there twice")
+			return contradiction("-auth-token: each option has to be name=value, and each name may appear only once")
 		}
 		options[name] = value != ""
 	}

@@ -72,7 +72,7 @@ func TestTimesOfEtcd3(t *testing.T) {
 // TestV3Warnings: what is not used as it was given, and what etcd refuses.
 func TestV3Warnings(t *testing.T) {
 	for arg, want := range map[string]string{
-		"--max-request-bytes=33554432":       "--max-request-bytes: 10485760 is the most, and is used",
+		"--max-request-bytes=33554432":       "--max-request-bytes: 10485760 is the maximum, and is used",
 		"--quota-backend-bytes=17179869184":  "--quota-backend-bytes: more than 8 GiB",
 		"--quota-backend-bytes=-1":           "",
 		"--bcrypt-cost=99":                   "--bcrypt-cost: the cost has to be from 4 to 31; 10 is used",

@@ -18,7 +18,7 @@ import (
 )
 
 func backup(f *flags) action {
-	keep := f.Int("keep", 0, "In a directory: remove all but so many `backups`, once the new one is whole. 0: keep all.")
+	keep := f.Int("keep", 0, "In a directory: remove all but this many `backups`, once the new one is complete. 0: keep all.")
 	var old oldBackup
 	old.define(f)
 	return func(ctx context.Context, s *session, words []string) error {
@@ -26,7 +26,7 @@ func backup(f *flags) action {
 			return old.run(s)
 		}
 		if len(words) != 1 || *keep < 0 {
-			return usage("Error:  where to is required: a file, a directory, or - for standard output")
+			return usage("Error:  a destination is required: a file, a directory, or - for standard output")
 		}
 		snap, current, err := s.askForSnapshot(ctx)
 		if err != nil {
@@ -111,7 +111,7 @@ func (s *session) backupToFile(snap *client.Snapshot, name string) (found *backu
 			return err
 		}
 		if n != snap.Size {
-			return fmt.Errorf("the connection broke off after %d of %d bytes", n, snap.Size)
+			return fmt.Errorf("the connection was lost after %d of %d bytes", n, snap.Size)
 		}
 		file, ok := w.(io.ReadSeeker)
 		if !ok {
@@ -174,8 +174,8 @@ func (o *oldBackup) define(f *flags) {
 	f.StringVar(&o.from.DataDir, "data-dir", "", "As etcd's client: copy this `directory` of a server, which may run.")
 	f.StringVar(&o.from.WALDir, "wal-dir", "", "`Directory` of its log, if that is elsewhere.")
 	f.StringVar(&o.to.DataDir, "backup-dir", "", "`Directory` that the copy is made in; start a server there with --force-new-cluster.")
-	f.StringVar(&o.to.WALDir, "backup-wal-dir", "", "Not supported: the log of the copy is within it.")
-	f.BoolVar(&o.withV3, "with-v3", false, "Accepted: the copy always has the keys of both APIs.")
+	f.StringVar(&o.to.WALDir, "backup-wal-dir", "", "Not supported: the log of the copy is inside it.")
+	f.BoolVar(&o.withV3, "with-v3", false, "Ignored: the copy always has the keys of both APIs.")
 }
 
 func (o *oldBackup) asked() bool { return o.from.DataDir+o.to.DataDir != "" }

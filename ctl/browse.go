@@ -18,7 +18,7 @@ import (
 )
 
 func tree(f *flags) action {
-	depth := f.Int("depth", 0, "Show so many `levels`. 0: all.")
+	depth := f.Int("depth", 0, "Show this many `levels`. 0: all.")
 	return func(ctx context.Context, s *session, words []string) error {
 		if *depth < 0 {
 			return usage("Error:  --depth is a number of levels, or 0 for all")
@@ -107,7 +107,7 @@ func (s *session) draw(dir string, l *keyspace.Listing, depth int) error {
 const largest = 20
 
 func du(f *flags) action {
-	top := f.Int("top", largest, "Show so many `lines` of each kind. 0: all.")
+	top := f.Int("top", largest, "Show this many `lines` of each kind. 0: all.")
 	return func(ctx context.Context, s *session, words []string) error {
 		if *top < 0 {
 			return usage("Error:  --top is a number of lines, or 0 for all")

@@ -119,8 +119,8 @@ func adminCommands() []*command {
 		{name: "role grant", words: "NAME", about: "let a role read or write", define: roleGrant, v3: true, plain: true,
 			example: "pando role grant --path '/config/*' --read reader"},
 		{name: "role revoke", words: "NAME", about: "take rights from a role", define: roleRevoke, v3: true, plain: true},
-		{name: "auth enable", about: "ask everybody for a name and password from now on", define: authEnable, v3: true, plain: true},
-		{name: "auth disable", about: "ask nobody any more", define: authDisable, v3: true, plain: true},
+		{name: "auth enable", about: "turn authentication on", define: authEnable, v3: true, plain: true},
+		{name: "auth disable", about: "turn authentication off", define: authDisable, v3: true, plain: true},
 	}
 }
 

@@ -14,7 +14,7 @@ func elect(f *flags) action {
 	listen := f.Bool("listen", false, "Print who leads, now and after each change.")
 	return func(ctx context.Context, s *session, words []string) error {
 		if len(words) == 0 || !*listen && len(words) < 2 || time.Duration(ttl) < time.Second {
-			return usage("Error:  KEY and VALUE are required, or --listen KEY, and a ttl of 1 at least")
+			return usage("Error:  KEY and VALUE are required, or --listen KEY, and a ttl of at least 1")
 		}
 		if !*listen {
 			s.timeout = min(s.timeout, time.Duration(ttl)/3)

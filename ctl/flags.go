@@ -33,7 +33,7 @@ func (f *flags) alias(name, other string) {
 // ttl defines --ttl.
 func (f *flags) ttl() *duration {
 	var d duration
-	f.Var(&d, "ttl", "`Seconds` until the key goes by itself, or 30s, 5m. 0: never.")
+	f.Var(&d, "ttl", "`Seconds` until the key expires, or 30s, 5m. 0: never.")
 	return &d
 }
 
@@ -133,14 +133,14 @@ func newGlobals() (*globals, *flags) {
 	f.alias("cert-file", "cert")
 	f.StringVar(&g.keyFile, "key-file", "", "PEM `file`: its key.")
 	f.alias("key-file", "key")
-	f.StringVar(&g.caFile, "ca-file", "", "PEM `file`: the authorities that members are checked against.")
+	f.StringVar(&g.caFile, "ca-file", "", "PEM `file`: the CAs that members are checked against.")
 	f.alias("ca-file", "cacert")
 	f.StringVar(&g.username, "username", "", "`NAME:PASSWORD`, or NAME to be asked for the password.")
 	f.alias("username", "u")
-	f.StringVar(&g.passwordFile, "password-file", "", "`File` with the password: others see the words of a command.")
+	f.StringVar(&g.passwordFile, "password-file", "", "`File` with the password: other users can see a command's arguments.")
 	f.DurationVar(&g.timeout, "timeout", defaultTimeout, "How long a member may take to begin its answer.")
 	f.DurationVar(&g.totalTimeout, "total-timeout", defaultTotalTimeout,
-		"How long the command may take. Those that last have no limit unless it is given.")
+		"How long the command may take. Long-running commands have no limit unless it is given.")
 	f.BoolVar(&g.help, "help", false, "Explain the command.")
 	f.alias("help", "h")
 	f.BoolVar(&g.version, "version", false, "Print the version.")

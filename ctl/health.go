@@ -15,7 +15,7 @@ import (
 const healthInterval = 10 * time.Second
 
 func clusterHealth(f *flags) action {
-	forever := f.Bool("forever", false, "Look again every 10 seconds, until Ctrl-C.")
+	forever := f.Bool("forever", false, "Check again every 10 seconds, until Ctrl-C.")
 	return func(ctx context.Context, s *session, _ []string) error {
 		for {
 			err := s.checkHealth(ctx)

@@ -14,11 +14,11 @@ import (
 )
 
 func inspect(f *flags) action {
-	depth := f.Int("depth", 1, "Add up by so many `levels` of directories.")
+	depth := f.Int("depth", 1, "Add up by this many `levels` of directories.")
 	dir := directoryFlags(f)
 	return func(ctx context.Context, s *session, words []string) error {
 		if len(words) != 1 || *depth < 0 {
-			return usage("Error:  a file of `pando backup` or `etcdctl snapshot save`, or a data directory, is required, and a --depth of 0 at least")
+			return usage("Error:  a file of `pando backup` or `etcdctl snapshot save`, or a data directory, is required, and a --depth of at least 0")
 		}
 		dir.DataDir, dir.Warnings = words[0], s.err
 		v2, v3, v3Keys := sizesByPrefix{}, sizesByPrefix{}, 0

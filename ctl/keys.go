@@ -201,7 +201,7 @@ func ls(f *flags) action {
 	f.alias("recursive", "r")
 	f.BoolVar(&o.Quorum, "quorum", false, "Read what was written last, whichever member answers.")
 	f.alias("quorum", "q")
-	slash := f.Bool("p", false, "Put a slash behind directories.")
+	slash := f.Bool("p", false, "Append a slash to directories.")
 	return func(ctx context.Context, s *session, words []string) error {
 		dir, simple := s.oneDir(words), s.output == "simple"
 		return s.on(ctx, target{key: dir, whole: true}, func(space keyspace.Space) error {

@@ -33,7 +33,7 @@ func lock(f *flags) action {
 	holders := f.Int("n", 1, "`Number` that may hold it at the same time.")
 	return func(ctx context.Context, s *session, words []string) error {
 		if len(words) == 0 || *holders < 1 || time.Duration(ttl) < time.Second {
-			return usage("Error:  the name of a lock is required, a ttl of 1 at least, and -n of 1 at least")
+			return usage("Error:  the name of a lock is required, a ttl of at least 1, and -n of at least 1")
 		}
 		s.timeout = min(s.timeout, time.Duration(ttl)/3)
 		c, err := s.connect(ctx)

@@ -77,7 +77,7 @@ type mirroring struct {
 func (m *mirroring) run(ctx context.Context) error {
 	nested := keyspace.Within(m.from.dir, m.to.dir) || keyspace.Within(m.to.dir, m.from.dir)
 	if nested && m.from.cluster == m.to.cluster {
-		return usage("Error:  the source and the destination are the same cluster, and one directory lies in the other: that would never end")
+		return usage("Error:  the source and the destination are the same cluster, and one directory contains the other: that would never end")
 	}
 	m.replica = m.to.Replica(keyspace.Mirror{
 		Source: m.from.Space, From: m.from.dir, To: m.to.dir, Once: m.once,

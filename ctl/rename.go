@@ -24,7 +24,7 @@ func transfer(f *flags, remove bool) action {
 		}
 		from, to := s.cleanName(words[0]), s.cleanName(words[1])
 		if to == from || keyspace.Within(to, from) && (*recursive || !s.v3) {
-			return usage(fmt.Sprintf("Error:  %s is %s or lies in it", s.shown(to), s.shown(from)))
+			return usage(fmt.Sprintf("Error:  %s is %s or is inside it", s.shown(to), s.shown(from)))
 		}
 		return s.on(ctx, target{key: from, whole: *recursive}, func(space keyspace.Space) error {
 			all, err := s.transferred(ctx, space, from, to, *recursive)

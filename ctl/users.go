@@ -167,7 +167,7 @@ func roleGrant(f *flags) action  { return changeRights(f, keyspace.Accounts.Gran
 func roleRevoke(f *flags) action { return changeRights(f, keyspace.Accounts.RevokeRole) }
 
 func changeRights(f *flags, change func(keyspace.Accounts, context.Context, string, client.Grants) error) action {
-	pattern := f.String("path", "", "`Key`, or the beginning of keys with a * behind it.")
+	pattern := f.String("path", "", "`Key`, or the beginning of keys followed by *.")
 	read := f.Bool("read", false, "To read.")
 	write := f.Bool("write", false, "To write.")
 	both := f.Bool("readwrite", false, "To read and to write.")

@@ -51,7 +51,7 @@ func newClient(token, proxy string) (*client, error) {
 	u, err := url.Parse(token)
 	switch {
 	case err != nil, u.Scheme != "http" && u.Scheme != "https", u.Host == "":
-		return nil, fmt.Errorf("%w: %q is no URL like http://host:2379/v2/keys/_etcd/registry/TOKEN", ErrBadEndpoint, token)
+		return nil, fmt.Errorf("%w: %q is not a URL like http://host:2379/v2/keys/_etcd/registry/TOKEN", ErrBadEndpoint, token)
 	case strings.Trim(u.Path, "/") == "":
 		return nil, fmt.Errorf("%w: the URL names no token", ErrBadEndpoint)
 	}

@@ -40,7 +40,7 @@ func Advise(f FS, err error, dir string, others ...string) error {
 			do = fmt.Sprintf("let that user pass through %s, or use another directory", at)
 		}
 	case shared:
-		do = fmt.Sprintf("%s is there for other things too: choose a directory that is pando's own, such as /var/lib/pando", dir)
+		do = fmt.Sprintf("%s has other uses too: choose a directory that is pando's own, such as /var/lib/pando", dir)
 	case ownedBy(f, at, uid):
 		do = condition + "give it back to its owner with: chmod -R u+rwX " + quote(dir)
 	default:

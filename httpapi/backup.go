@@ -49,7 +49,7 @@ func (h *handler) serveSnapshot(w http.ResponseWriter, r *http.Request) {
 	}
 	defer func() {
 		if err := b.Close(); err != nil {
-			h.log.Warn("a snapshot was not let go of", zap.Error(err))
+			h.log.Warn("cannot release a snapshot", zap.Error(err))
 		}
 	}()
 	// Passwords may have been switched on since the request was admitted.
@@ -70,7 +70,7 @@ func (h *handler) serveSnapshot(w http.ResponseWriter, r *http.Request) {
 		defer h.budget.Account(r.Context()).CutWhen("it reads a backup too slowly", b.Outgrown)()
 	}
 	if _, err := b.WriteTo(&paced{w, http.NewResponseController(w)}); err != nil {
-		h.log.Info("a snapshot was not taken to its end", zap.String("remote", r.RemoteAddr), zap.Error(err))
+		h.log.Info("a client did not read the whole snapshot", zap.String("remote", r.RemoteAddr), zap.Error(err))
 		panic(http.ErrAbortHandler) // it must not look whole
 	}
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})

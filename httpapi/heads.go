@@ -25,7 +25,7 @@ var newline = []byte{'\n'}
 
 // errLongHeads is an error that net/http does not answer: it closes the connection. Clients try
 // again then, but not after a 400.
-var errLongHeads = &net.OpError{Op: "read", Err: errors.New("httpapi: too many long heads at a time")}
+var errLongHeads = &net.OpError{Op: "read", Err: errors.New("httpapi: too many long request headers at once")}
 
 // Heads bounds the memory of the heads of all requests on a port.
 type Heads struct{ budget allowance }

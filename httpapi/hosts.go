@@ -22,7 +22,7 @@ func WithHosts(hosts []string, h http.Handler) http.Handler {
 			h.ServeHTTP(w, r)
 			return
 		}
-		why := fmt.Sprintf("This server answers only to the names in --host-whitelist, and %q is none of them.", host)
+		why := fmt.Sprintf("This server answers only to the names in --host-whitelist, and %q is not one of them.", host)
 		http.Error(w, why, http.StatusMisdirectedRequest)
 	})
 }

@@ -69,7 +69,7 @@ func New(version string, span func() (oldest, last uint64), read func() State) *
 		snapshots:      f.histogram("pando_snapshot_duration_seconds", "Time to write a snapshot, during which nothing waits.", prometheus.ExponentialBuckets(0.001, 2, 18)),
 		etcdSnapshots:  f.histogram("etcd_snapshot_save_total_durations_seconds", "Time to write a snapshot.", etcdBuckets),
 		snapshotSize:   f.gauge("pando_snapshot_size_bytes", "Size of the last snapshot that was written; 0 before the first since the start."),
-		leaderChanges:  f.counter("etcd_server_leader_changes_seen_total", "How often another leader, or one again, was learned."),
+		leaderChanges:  f.counter("etcd_server_leader_changes_seen_total", "Leader changes that this member has seen."),
 	}
 	m.requests.slots = map[string]*route{}
 	m.registry, m.history.span = registry, span

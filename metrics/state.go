@@ -75,7 +75,7 @@ var (
 	quarantined   = describe("pando_quarantined", "1 while this member serves no keys because its data differs from the others', else 0.")
 	differing     = describe("pando_members_differing", "Members for which this one has raised the alarm CORRUPT.")
 	agreed        = describe("pando_members_agreed_timestamp_seconds", "When this member last found its data equal to a majority's; 0 if not since its start.")
-	historyEvents = describe("pando_history_events", "Events in the window that watchers may look back on.")
+	historyEvents = describe("pando_history_events", "Events in the window that is kept for watchers.")
 	historyWindow = describe("pando_history_window_seconds", "How far back that window reaches at least; events from before the start do not count.")
 	treeKeys      = describe("pando_tree_keys", "Files and directories in the key space, hidden ones too.")
 	treeBytes     = describe("pando_tree_bytes", "Bytes of their names and values, without what it takes to hold them in memory.")

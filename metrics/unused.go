@@ -3,7 +3,7 @@ package metrics
 // unused are the families of etcd 2.3's preview of its v3 storage: they are there, and never counted, as in an etcd that nobody uses
 // that preview of.
 func (f factory) unused() {
-	const help = "Always 0: etcd's v3 storage, which there is none of here."
+	const help = "Always 0: etcd's v3 storage, which is not in use here."
 	for _, name := range []string{"delete", "events", "put", "range", "txn"} {
 		f.counter("etcd_storage_"+name+"_total", help)
 	}

@@ -9,6 +9,6 @@ import (
 // listens on NOTIFY_SOCKET, what the process is about to do: sd_notify(3).
 func Notify(state string, log *zap.Logger) {
 	if _, err := daemon.SdNotify(false, state); err != nil {
-		log.Warn("the service manager was not told", zap.String("state", state), zap.Error(err))
+		log.Warn("cannot notify the service manager", zap.String("state", state), zap.Error(err))
 	}
 }

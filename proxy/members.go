@@ -81,13 +81,13 @@ func (p *Proxy) refresh() {
 	if err != nil {
 		if p.life.Err() == nil && !p.silent { // once, not each second
 			p.silent = true
-			p.log.Warn("proxy: no member tells who the members are; keeping to those that are known", zap.Strings("peer urls", p.peers), zap.Error(err))
+			p.log.Warn("proxy: cannot refresh the member list; keeping the known members", zap.Strings("peer urls", p.peers), zap.Error(err))
 		}
 		return
 	}
 	if p.silent {
 		p.silent = false
-		p.log.Info("proxy: members tell who they are again", zap.Strings("peer urls", c.PeerURLs))
+		p.log.Info("proxy: the member list can be refreshed again", zap.Strings("peer urls", c.PeerURLs))
 	}
 	p.id, p.peers = c.ID, c.PeerURLs
 	if len(c.ClientURLs) > 0 { // members that have just been started have none yet
@@ -103,7 +103,7 @@ func (p *Proxy) save() {
 		return
 	}
 	if err := p.file.save(p.peers); err != nil {
-		p.log.Error("proxy: the list of members is not on disk", zap.String("file", p.file.name), zap.Error(err))
+		p.log.Error("proxy: cannot save the member list", zap.String("file", p.file.name), zap.Error(err))
 		return
 	}
 	p.log.Info("proxy: updated peer urls in cluster file", zap.Strings("from", p.written), zap.Strings("to", p.peers))

@@ -229,7 +229,7 @@ func (l *loop) stamp(c *change) *raftpb.ConfChange {
 // proposeChange puts a change into the log. It returns false if the library does not take it yet.
 func (l *loop) proposeChange(c *change) bool {
 	if err := l.rn.ProposeConfChange(l.stamp(c)); err != nil { // too much uncommitted, or leadership is moving: later
-		l.n.log.Debug("membership change not taken yet", zap.Error(err))
+		l.n.log.Debug("membership change not accepted yet", zap.Error(err))
 		return false
 	}
 	l.membership.current = c

@@ -245,7 +245,7 @@ func (l *loop) noteCandidate(m *raftpb.Message) {
 	if before != 0 && before != m.GetTerm() {
 		clear(c.campaigns)
 		c.suspected = l.liveness.ticks + 10*l.liveness.timeout
-		l.n.log.Warn("a member campaigns as etcd does, although it was Pando: it is heard", zap.String("member", FormatID(m.GetFrom())))
+		l.n.log.Warn("a member campaigns as etcd does, although it was Pando: its campaign is accepted", zap.String("member", FormatID(m.GetFrom())))
 	}
 }
 
@@ -307,7 +307,7 @@ func (l *loop) receiveFromEtcd(m *raftpb.Message) {
 		}
 	}
 	if err := l.n.queue.putAll(l.proposalsIn(m)); err != nil {
-		l.n.log.Debug("proposals of an etcd are not taken: its clients will time out")
+		l.n.log.Debug("proposals from an etcd member are dropped: its clients will time out")
 	}
 }
 

@@ -104,7 +104,7 @@ func (l *loop) campaignEarly() {
 		return
 	}
 	if err := l.rn.ForgetLeader(); err != nil {
-		l.n.log.Debug("the leader is not forgotten", zap.Error(err))
+		l.n.log.Debug("cannot forget the leader", zap.Error(err))
 		return
 	}
 	if err := l.campaign(); err != nil {

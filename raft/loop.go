@@ -131,7 +131,7 @@ func (l *loop) route(m *raftpb.Message) {
 		l.toApplier.waiting = append(l.toApplier.waiting, m)
 	case l.n.meta.NodeID:
 		if err := l.rn.Step(m); err != nil {
-			l.n.log.Debug("response of local storage not taken", zap.Error(err))
+			l.n.log.Debug("raft refused a response from local storage", zap.Error(err))
 		}
 	default:
 		if m.GetType() == raftpb.MsgSnap {

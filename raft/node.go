@@ -186,7 +186,7 @@ func (n *Node) finish() {
 // fail stops the node because of err. Only the first failure counts.
 func (n *Node) fail(err error) {
 	if n.failure.CompareAndSwap(nil, &err) {
-		n.log.Error("stopping: going on could lose acknowledged writes", zap.Error(err))
+		n.log.Error("stopping: continuing could lose acknowledged writes", zap.Error(err))
 	}
 	n.beginStop()
 }

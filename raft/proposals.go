@@ -96,7 +96,7 @@ func (n *Node) enqueue(p *proposal) error {
 // add queues a proposal.
 func (n *Node) add(p *proposal) error {
 	if !n.waiters.add(p) {
-		return fmt.Errorf("too much waits, or request id %x is in use: %w", p.id, ErrTooManyRequests)
+		return fmt.Errorf("too many proposals are waiting, or request id %x is in use: %w", p.id, ErrTooManyRequests)
 	}
 	if err := n.queue.put(p); err != nil && n.waiters.remove(p) {
 		return err

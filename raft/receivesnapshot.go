@@ -27,7 +27,7 @@ import (
 var (
 	// ErrSnapshotOld means that this member has all that the snapshot holds, is not
 	// in its membership, or knows that its sender does not lead any more.
-	ErrSnapshotOld = errors.New("the snapshot is not taken: this member has what it holds, is not in its membership, or follows another leader")
+	ErrSnapshotOld = errors.New("the snapshot is refused: this member already has its entries, is not in its membership, or follows another leader")
 	// ErrSnapshotBusy means that another snapshot is being received.
 	ErrSnapshotBusy = errors.New("another snapshot is being received")
 )

@@ -107,7 +107,7 @@ func (l *loop) transferEnded(t *transfer) {
 	case t.over:
 		delete(l.snapshots.transfers, t.to)
 	case t.sent:
-		l.n.log.Info("a member has its snapshot", zap.String("member", FormatID(t.to)))
+		l.n.log.Info("a member has received its snapshot", zap.String("member", FormatID(t.to)))
 	default:
 		delete(l.snapshots.transfers, t.to)
 		l.n.log.Warn("a snapshot did not reach its member; it is sent again if it is needed",

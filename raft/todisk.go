@@ -196,7 +196,7 @@ func (l *loop) noteSpace() {
 	case l.toDisk.noSpace != nil && was == nil:
 		l.n.log.Error("the next log segment cannot be prepared: writes are refused until there is room", zap.Error(l.toDisk.noSpace))
 	case l.toDisk.noSpace == nil && was != nil:
-		l.n.log.Info("the next log segment could be prepared: writes are taken again")
+		l.n.log.Info("the next log segment could be prepared: writes are accepted again")
 	}
 	l.n.queue.setFull(l.toDisk.noSpace)
 }

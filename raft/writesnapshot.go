@@ -169,7 +169,7 @@ func (s *snapshotter) take(j snapshotJob) error {
 	f, err := s.write(j)
 	if err != nil {
 		if !errors.Is(err, ErrStopped) {
-			s.n.log.Error("snapshot not written; the log is kept and it is tried again later", zap.Error(err))
+			s.n.log.Error("snapshot not written; the log is kept, will retry", zap.Error(err))
 		}
 		return err
 	}

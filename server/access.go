@@ -67,11 +67,11 @@ func (s *server) inherit() {
 // reportCAAlone says what a CA without the flag that demands certificates means here.
 func (s *service) reportCAAlone(prefix string, demanded bool) {
 	if demanded {
-		s.log.Info("--" + prefix + "trusted-ca-file demands a certificate of everybody who connects, as it did under etcd 3")
+		s.log.Info("--" + prefix + "trusted-ca-file requires a certificate from everybody who connects, as it did under etcd 3")
 		return
 	}
 	s.log.Warn("--" + prefix + "trusted-ca-file alone lets everybody connect without a certificate, unlike in etcd 3: " +
-		"add --" + prefix + "client-cert-auth to demand one")
+		"add --" + prefix + "client-cert-auth to require one")
 }
 
 // recordInherited writes the restrictions of a takeover into the log, which makes them durable. It

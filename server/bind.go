@@ -40,7 +40,7 @@ func listen(addrs []config.Listen, log *zap.Logger) (ls listeners, err error) {
 		case err == nil:
 			ls = append(ls, listener{l, s.Secure(), s.OnlyRPC})
 		case s.Optional:
-			log.Warn("the default second port is not free and is left out", zap.String("url", s.URL), zap.Error(err))
+			log.Warn("the default second port is in use and is skipped", zap.String("url", s.URL), zap.Error(err))
 		default:
 			ls.close()
 			return nil, fmt.Errorf("cannot listen on %s: %w%s", s.URL, err, bindAdvice(err, s))
@@ -140,7 +140,7 @@ func bindAdvice(err error, s socketAddr) string {
 		}
 		return fmt.Sprintf("; this machine has %s, and 0.0.0.0 is all of them", strings.Join(own, ", "))
 	case errors.Is(err, syscall.EACCES):
-		return "; ports below 1024 are root's: take another or give the process CAP_NET_BIND_SERVICE"
+		return "; ports below 1024 need root: choose another or give the process CAP_NET_BIND_SERVICE"
 	}
 	return ""
 }

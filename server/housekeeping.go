@@ -205,7 +205,7 @@ func (s *server) write(c store.Command) bool {
 		case s.life.Err() != nil || s.stopped() || s.node.Status().DiskFull:
 			return false
 		}
-		s.log.Warn("the server's own write is tried again", zap.String("path", c.Path), zap.Error(err))
+		s.log.Warn("retrying the server's own write", zap.String("path", c.Path), zap.Error(err))
 		select { // what is refused is refused at once
 		case <-time.After(expiryInterval):
 		case <-s.node.Done():

@@ -20,7 +20,7 @@ import (
 const membersPath = "/pando/members"
 
 var (
-	errNoAnswer    = errors.New("the leader did not say what became of it")
+	errNoAnswer    = errors.New("the leader did not report the outcome")
 	errMisdirected = errors.New("the member does not lead any more")
 )
 
@@ -49,7 +49,7 @@ func (s *server) changeMembership(ctx context.Context, c memberChange) error {
 			return secondTime(err, c, doubtful)
 		}
 		doubtful = doubtful || errors.Is(err, errNoAnswer)
-		s.log.Debug("the membership change is tried again", zap.Error(err))
+		s.log.Debug("retrying the membership change", zap.Error(err))
 		select {
 		case <-time.After(askAgain):
 		case <-ctx.Done():

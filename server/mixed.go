@@ -29,7 +29,7 @@ func (s *server) reportMixed(now time.Time) {
 		m.since = now
 	case !m.said && now.Sub(m.since) > mixedPatience:
 		m.said = true
-		s.log.Warn("these members do not run Pando: elections are slower, and adding members is not safe, as in etcd 2.3. Replace them by Pando, or remove them",
+		s.log.Warn("these members do not run Pando: elections are slower, and adding members is not safe, as in etcd 2.3. Replace them with Pando, or remove them",
 			zap.Strings("members", s.NotPando()))
 	}
 }

@@ -115,7 +115,7 @@ func (s *proxyServer) Close() error {
 	s.wg.Wait()
 	err := s.why(nil)
 	if err == nil {
-		s.log.Info("stopped: nobody is passed on to the members any more")
+		s.log.Info("stopped: no more requests are forwarded")
 	}
 	return err
 }

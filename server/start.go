@@ -131,7 +131,7 @@ func roleOf(dir string, log *zap.Logger) (role, error) {
 		}
 	}
 	if n := len(strangers); n > 0 {
-		log.Warn("ignoring what does not belong into the data directory",
+		log.Warn("ignoring what does not belong in the data directory",
 			zap.String("data-dir", dir), zap.Int("number", n), zap.Strings("names", strangers[:min(n, 10)]))
 	}
 	switch {

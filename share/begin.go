@@ -122,7 +122,7 @@ func (s *Sharing) requireEqual(differences []Write) *store.Error {
 		names = append(names, "...")
 	}
 	return s.refuse(store.CodeCompareFailed, "both APIs have keys there, which differ: "+strings.Join(names, ", ")+
-		". Say whose stay by keep=v2 or keep=v3")
+		". Choose which to keep with keep=v2 or keep=v3")
 }
 
 const bothValues = "%.100s is below %.100s, which has a value, too"

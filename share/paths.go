@@ -91,7 +91,7 @@ func keysBelow(dir string) Write { return Write{Key: dir + "/", End: dir + "0", 
 func invalidInV2(key, value string) string {
 	switch {
 	case path.Clean(key) != key || !utf8.ValidString(key):
-		return fmt.Sprintf("%.100q is no path that v2 programs can name", key)
+		return fmt.Sprintf("%.100q is not a path that v2 programs can name", key)
 	case strings.Count(key, "/") > store.MaxElements:
 		return fmt.Sprintf("%.100s... has more than %d elements, which v2 programs cannot name", key, store.MaxElements)
 	case !utf8.ValidString(value):

@@ -93,7 +93,7 @@ func Newest(f fsys.FS, dir string, ok func(index, term uint64) bool, log *zap.Lo
 	for _, name := range names {
 		m, _ := ParseName(name)
 		if !ok(m.Index, m.Term) {
-			log.Warn("left a snapshot out: the log does not know it", zap.String("file", name))
+			log.Warn("ignored a snapshot that the log does not know", zap.String("file", name))
 			continue
 		}
 		path := filepath.Join(dir, name)

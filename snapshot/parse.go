@@ -38,7 +38,7 @@ func parse(r io.Reader, size int64, use func(payload io.Reader) error) (place, e
 	}
 	num, length, err := p.field()
 	if err == nil && (num != -2 || int64(length) != size-p.pos) {
-		err = broken("its length is not the one that it says")
+		err = broken("its length differs from the stated one")
 	}
 	if err != nil {
 		return at, err

@@ -77,7 +77,7 @@ func Verify(r io.Reader, size int64, use func(payload io.Reader) error) (Found, 
 		return Found{}, err
 	}
 	if frame > size {
-		return Found{}, broken("its length is not the one that it says")
+		return Found{}, broken("its length differs from the stated one")
 	}
 	var misused error
 	at, err := parse(io.LimitReader(in, frame), frame, func(payload io.Reader) error {
@@ -92,7 +92,7 @@ func Verify(r io.Reader, size int64, use func(payload io.Reader) error) (Found, 
 		_, err = readDatabase(in, nil)
 	}
 	if _, more := in.Peek(1); err == nil && more == nil {
-		err = broken("there is more behind its end")
+		err = broken("there is data after its end")
 	}
 	return found, cmp.Or(err, misused)
 }

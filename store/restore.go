@@ -73,7 +73,7 @@ func (d *decoder) checkImage(state *restored, version uint64) {
 	case !knownVersion(version):
 		d.fail("CurrentVersion is %d, want %d", version, storeVersion)
 	case state.root == nil || !state.root.Dir():
-		d.fail("Root is no directory")
+		d.fail("Root is not a directory")
 	default:
 		for _, path := range []string{clusterPrefix, keysPrefix} {
 			if n := state.root.Child(path[1:]); n == nil || !n.Dir() {
@@ -149,7 +149,7 @@ func (d *decoder) children(parent *tree.Draft) {
 // checkName refuses names that no path leads to.
 func (d *decoder) checkName(name []byte) {
 	if len(name) == 0 || bytes.IndexByte(name, '/') >= 0 {
-		d.fail("%.40q is no name of a node", name)
+		d.fail("%.40q is not a node name", name)
 	}
 }
 

@@ -67,7 +67,7 @@ func (d *decoder) action() string {
 			return a
 		}
 	}
-	d.fail("%.40q is no action", d.token)
+	d.fail("%.40q is not an action", d.token)
 	return ""
 }
 

@@ -85,7 +85,7 @@ func (d *decoder) peek() byte {
 // end checks that nothing comes behind the document.
 func (d *decoder) end() {
 	if d.peek(); d.err == nil && d.at < len(d.buf) {
-		d.fail("there is something behind the end")
+		d.fail("there is data after the end")
 	}
 }
 
@@ -218,7 +218,7 @@ func (d *decoder) int() int64 {
 func (d *decoder) checkNumber(err error) {
 	digits := bytes.TrimPrefix(d.token, []byte("-"))
 	if err != nil || digits[0] == '+' || digits[0] == '0' && len(digits) > 1 { // strconv lets "+1" and "01" pass
-		d.fail("%.40q is no number of 64 bits", d.token)
+		d.fail("%.40q is not a 64-bit number", d.token)
 	}
 }
 
@@ -230,7 +230,7 @@ func (d *decoder) time() int64 {
 	}
 	t, err := time.Parse(time.RFC3339Nano, string(d.token))
 	if err != nil {
-		d.fail("%.40q is no time", d.token)
+		d.fail("%.40q is not a time", d.token)
 		return 0
 	}
 	if t.Before(time.Unix(0, math.MinInt64)) || t.After(time.Unix(0, math.MaxInt64)) {
@@ -263,7 +263,7 @@ func (d *decoder) skip() {
 		d.word("null")
 	default:
 		if d.number(); !json.Valid(d.token) {
-			d.fail("%.40q is no value", d.token)
+			d.fail("%.40q is not a value", d.token)
 		}
 	}
 }

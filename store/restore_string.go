@@ -136,7 +136,7 @@ func (d *decoder) hex() (r rune) {
 		case c >= 'A' && c <= 'F':
 			r = r<<4 | rune(c-'A'+10)
 		default:
-			d.fail("%q is no hexadecimal digit", c)
+			d.fail("%q is not a hexadecimal digit", c)
 		}
 	}
 	return r

@@ -16,12 +16,12 @@ const supportedKeys = "the key of its certificate has to be RSA, Ed25519 or ECDS
 var said = []struct{ part, peer, client string }{
 	{"didn't provide a certificate",
 		"it needs --peer-cert-file and --peer-key-file: this member has --peer-client-cert-auth",
-		"it has to show a certificate, because this server has --client-cert-auth (curl: --cert and --key, etcdctl: --cert-file and --key-file)"},
+		"it has to present a certificate, because this server has --client-cert-auth (curl: --cert and --key, etcdctl: --cert-file and --key-file)"},
 	{"negative serial number",
-		"its certificate has a negative serial number, which is not valid: make it anew", ""},
+		"its certificate has a negative serial number, which is not valid: reissue it", ""},
 	{"unsupported elliptic curve", supportedKeys, ""},
 	{"failed to parse",
-		"its certificate is malformed: make it anew", ""},
+		"its certificate is malformed: reissue it", ""},
 	{"-bit keys are insecure",
 		"its certificate has an RSA key of less than 1024 bits, which is refused: it needs another key, of 2048 or more", ""},
 	{"RSA key larger than",
@@ -44,13 +44,13 @@ var alerts = []struct{ part, peer, client string }{
 	{"protocol version", "the two have no TLS version in common: see --tls-min-version and --tls-max-version", ""},
 	{"handshake failure", "the two may have no cipher suite in common: see --cipher-suites", ""},
 	{"unknown certificate authority",
-		"it does not accept this member's certificate: it trusts no authority that has signed it. Compare --peer-trusted-ca-file",
-		"it does not trust the authority that has signed this server's certificate: it needs that one's (curl: --cacert, etcdctl: --ca-file)"},
+		"it does not accept this member's certificate: it does not trust the CA that signed it. Compare --peer-trusted-ca-file",
+		"it does not trust the CA that signed this server's certificate: it needs the CA's certificate (curl: --cacert, etcdctl: --ca-file)"},
 	{"expired certificate", "it does not accept this member's certificate, which has expired by its clock", ""},
 	{"",
-		"it does not accept this member's certificate; its log says why. It has to be signed by an authority that it trusts, " +
+		"it does not accept this member's certificate; its log says why. It has to be signed by a CA that it trusts, " +
 			"name this member's host, and be for serverAuth and clientAuth",
-		"it does not accept this server's certificate, which has to be signed by an authority that it trusts and to name the host " +
+		"it does not accept this server's certificate, which has to be signed by a CA that it trusts and to name the host " +
 			"that it connects to in subjectAltName"},
 }
 
@@ -99,19 +99,19 @@ func (s *Source) adviseCertificate(err error, sent []*x509.Certificate) advice {
 		return advisef("there is no --%s, and %s", s.flag("trusted-ca-file"), NoSystemAuthorities())
 	}
 	if _, ok := errors.AsType[x509.UnhandledCriticalExtension](err); ok {
-		return advisef("a certificate has a critical extension that is not understood: make it anew without")
+		return advisef("a certificate has a critical extension that is not understood: reissue it without the extension")
 	}
 	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)
 	if !ok {
 		a := t.explain(sent)
 		if a.text == "" {
-			return advisef("no authority %s vouches for its certificate", t.where)
+			return advisef("its certificate is not signed by a CA %s", t.where)
 		}
 		return a
 	}
 	what := "its certificate"
 	if len(sent) > 0 && invalid.Cert != sent[0] {
-		what = "the certificate of the authority " + name(invalid.Cert) + " above it"
+		what = "the certificate of the CA " + name(invalid.Cert) + " above it"
 	}
 	switch invalid.Reason {
 	case x509.Expired:
@@ -119,11 +119,11 @@ func (s *Source) adviseCertificate(err error, sent []*x509.Certificate) advice {
 	case x509.IncompatibleUsage:
 		return s.adviseUsage(sent)
 	case x509.NotAuthorizedToSign:
-		return advisef("%s lacks basicConstraints CA:TRUE and so may not sign: make it anew from the same key", what)
+		return advisef("%s lacks basicConstraints CA:TRUE and so may not sign: reissue it from the same key", what)
 	case x509.TooManyIntermediates:
-		return advisef("%s allows fewer authorities below it (pathlen) than there are", what)
+		return advisef("%s allows fewer CAs below it (pathlen) than there are", what)
 	case x509.CANotAuthorizedForThisName, x509.UnconstrainedName, x509.NameConstraintsWithoutSANs:
-		return advisef("an authority above its certificate may not sign for the names in it (nameConstraints)")
+		return advisef("a CA above its certificate may not sign for the names in it (nameConstraints)")
 	}
 	return advisef("it needs another certificate")
 }
@@ -144,7 +144,7 @@ func (s *Source) adviseUsage(sent []*x509.Certificate) advice {
 		if i := slices.IndexFunc(sent[1:], func(c *x509.Certificate) bool {
 			return !isFor(c, x509.ExtKeyUsageServerAuth) || !isFor(c, x509.ExtKeyUsageClientAuth)
 		}); i >= 0 {
-			return advisef("the authority %s above its certificate has an extended key usage without serverAuth or clientAuth, and "+
+			return advisef("the CA %s above its certificate has an extended key usage without serverAuth or clientAuth, and "+
 				"so cannot sign for it", name(sent[i+1]))
 		}
 	}
@@ -159,7 +159,7 @@ func (s *Source) adviseUsage(sent []*x509.Certificate) advice {
 func (s *Source) trust() trust {
 	t := trust{flag: "--" + s.flag("trusted-ca-file")}
 	if s.pool == nil {
-		t.where = "among the system's authorities"
+		t.where = "among the system's CAs"
 		return t
 	}
 	if s.o.TrustedCAFile == "" {

@@ -41,7 +41,7 @@ func refused(t *testing.T) []refusal {
 	}
 	return []refusal{
 		{"SHA-1", root, leaf(certs.Odd{By: root, Digest: "sha1"}).Shown(), `its certificate is signed with SHA-1`},
-		{"SHA-1 above", root, leaf(certs.Odd{By: old}).Shown(old), `the certificate of the authority "CN=old" above it is signed with SHA-1`},
+		{"SHA-1 above", root, leaf(certs.Odd{By: old}).Shown(old), `the certificate of the CA "CN=old" above it is signed with SHA-1`},
 		{"SHA-1 by a stranger", twin, leaf(certs.Odd{By: bare, Digest: "sha1"}).Shown(), `SHA-1`},
 		{"MD5", root, leaf(certs.Odd{By: root, Digest: "md5"}).Shown(), `signed with MD5`},
 		{"small key of the authority", tiny, leaf(certs.Odd{By: tiny}).Shown(), `"CN=tiny" with an RSA key of 768 bits`},

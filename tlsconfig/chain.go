@@ -37,7 +37,7 @@ func (t trust) explain(sent []*x509.Certificate) advice {
 	at, what := sent[0], "its certificate"
 	for range maxChain {
 		if algorithm, weak := weakSignature(at); weak && !isRoot(at) {
-			return advisef("%s is signed with %s, which is broken and refused: have it signed anew with SHA-256 "+
+			return advisef("%s is signed with %s, which is broken and refused: have it reissued with SHA-256 "+
 				"(openssl: -sha256)", what, algorithm)
 		}
 		if parent, a := t.above(at, t.authorities, what); parent != nil || a.text != "" {
@@ -50,7 +50,7 @@ func (t trust) explain(sent []*x509.Certificate) advice {
 			}
 			return t.unknown(at, what)
 		}
-		at, what = parent, "the certificate of the authority "+name(parent)+" above it"
+		at, what = parent, "the certificate of the CA "+name(parent)+" above it"
 	}
 	return advice{}
 }
@@ -80,12 +80,12 @@ func (t trust) unfit(ca, child *x509.Certificate, what string) advice {
 		return advisef("%s is signed by %s, whose own certificate has a keyUsage without keyCertSign and so may not sign: make "+
 			"that one anew from the same key", what, name(ca))
 	case isRSA && key.N.BitLen() < minRSA:
-		return advisef("%s is signed by %s with an RSA key of %d bits; below %d they are refused: that authority needs another key",
+		return advisef("%s is signed by %s with an RSA key of %d bits; below %d they are refused: that CA needs another key",
 			what, name(ca), key.N.BitLen(), minRSA)
 	case child.CheckSignatureFrom(ca) != nil:
 		return advisef("%s is signed by another %s than the one %s: the names are the same, the keys are not", what, name(ca), t.where)
 	case time.Now().After(ca.NotAfter):
-		return advisef("the certificate of the authority %s has expired on %s: renew it in %s", name(ca), ca.NotAfter.Format(time.DateOnly), t.flag)
+		return advisef("the certificate of the CA %s expired on %s: renew it in %s", name(ca), ca.NotAfter.Format(time.DateOnly), t.flag)
 	}
 	return advice{}
 }
@@ -95,9 +95,9 @@ const minRSA = 1024
 
 func (t trust) unknown(at *x509.Certificate, what string) advice {
 	if isRoot(at) {
-		return advisef("%s is signed by itself alone: add it to %s, or use one that an authority there has signed", what, t.flag)
+		return advisef("%s is self-signed: add it to %s, or use one that a CA there has signed", what, t.flag)
 	}
-	return advisef("%s is signed by %s, which is not %s: add that authority to %s or, if it is an intermediate one, append its "+
+	return advisef("%s is signed by %s, which is not %s: add that CA to %s or, if it is an intermediate one, append its "+
 		"certificate to the file that has the one below it", what, issuer(at), t.where, t.flag)
 }
 

@@ -18,16 +18,16 @@ type container struct {
 
 // containers are those that people have. The first that fits counts.
 var containers = []container{
-	{"ENCRYPTED PRIVATE KEY", oid(0x05, 0x0d), "is encrypted, and nobody could be asked for its password", "openssl pkey -in IN -out OUT"},
+	{"ENCRYPTED PRIVATE KEY", oid(0x05, 0x0d), "is encrypted, and the server cannot ask for its password", "openssl pkey -in IN -out OUT"},
 	{"PKCS7", oid(0x07, 0x02), "is PKCS #7", "openssl pkcs7 -in IN -print_certs -out OUT"},
 	{"CMS", nil, "is PKCS #7", "openssl pkcs7 -in IN -print_certs -out OUT"},
 	{"", oid(0x07, 0x01), "is PKCS #12, with the certificate and its key", "openssl pkcs12 -in IN -nodes -out OUT"},
 	{"", []byte("\xfe\xed\xfe\xed"), "is a Java key store", "keytool -importkeystore -srckeystore IN -destkeystore IN.p12 -deststoretype PKCS12 && " +
 		"openssl pkcs12 -in IN.p12 -nodes -out OUT"},
-	{"OPENSSH PRIVATE KEY", nil, "is in the form of OpenSSH", `cp IN OUT && ssh-keygen -p -N "" -m PEM -f OUT`},
-	{"CERTIFICATE REQUEST", nil, "is a request for a certificate: what the authority has made of it belongs here", ""},
-	{"NEW CERTIFICATE REQUEST", nil, "is a request for a certificate: what the authority has made of it belongs here", ""},
-	{"PUBLIC KEY", nil, "holds the public half of a key only", ""},
+	{"OPENSSH PRIVATE KEY", nil, "is in OpenSSH's format", `cp IN OUT && ssh-keygen -p -N "" -m PEM -f OUT`},
+	{"CERTIFICATE REQUEST", nil, "is a certificate signing request: give the certificate that the CA issued for it", ""},
+	{"NEW CERTIFICATE REQUEST", nil, "is a certificate signing request: give the certificate that the CA issued for it", ""},
+	{"PUBLIC KEY", nil, "holds only a public key", ""},
 }
 
 // oid is an object identifier of PKCS (1.2.840.113549.1...) in DER.

@@ -31,7 +31,7 @@ type MadeUp struct {
 }
 
 // ErrMakeUp is that no certificate could be made up, or not be written.
-var ErrMakeUp = errors.New("cannot make up a certificate")
+var ErrMakeUp = errors.New("cannot generate a self-signed certificate")
 
 func (m *MadeUp) cert() string { return filepath.Join(m.Dir, "cert.pem") }
 func (m *MadeUp) key() string  { return filepath.Join(m.Dir, "key.pem") }
@@ -53,7 +53,7 @@ func (s *Source) prepare() error {
 	case errors.Is(err, fs.ErrPermission):
 		return nil
 	case err == nil && !m.due(pair.Leaf, time.Now()):
-		s.log.Warn("the certificate of the "+s.o.Port+" port is made up: the traffic is encrypted, and nobody is authenticated by it",
+		s.log.Warn("the certificate of the "+s.o.Port+" port is self-signed: the traffic is encrypted, and nobody is authenticated by it",
 			zap.String("file", m.cert()), zap.String("sha256", fingerprint(pair.Leaf)), zap.Time("expires", pair.Leaf.NotAfter))
 		return nil
 	}
@@ -73,7 +73,7 @@ func (s *Source) makeUp() error {
 	if err != nil {
 		return fmt.Errorf("%w for --%s: %w", ErrMakeUp, s.flag("auto-tls"), err)
 	}
-	s.log.Warn("made up a certificate for the "+s.o.Port+" port: the traffic is encrypted, and nobody is authenticated by it",
+	s.log.Warn("generated a self-signed certificate for the "+s.o.Port+" port: the traffic is encrypted, and nobody is authenticated by it",
 		zap.String("file", m.cert()), zap.String("sha256", fingerprint(leaf)), zap.Time("expires", leaf.NotAfter))
 	return nil
 }

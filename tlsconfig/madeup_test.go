@@ -35,7 +35,7 @@ func TestRenewsMadeUp(t *testing.T) {
 		t.Errorf("serial numbers %s, %s, %s: not renewed", first, old, next)
 	}
 	served(t, s)
-	if n := logs.FilterMessageSnippet("made up a certificate").Len(); n != 1 {
+	if n := logs.FilterMessageSnippet("generated a self-signed certificate").Len(); n != 1 {
 		t.Errorf("made up %d times: %v", n, logs.All())
 	}
 }
@@ -47,7 +47,7 @@ func TestCannotMakeUp(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := Load(Options{Port: "peer", MadeUp: &MadeUp{Dir: filepath.Join(file, "fixtures"), Years: 1}})
-	if want := "cannot make up a certificate for --peer-auto-tls: mkdir " + file + ": not a directory"; err == nil || err.Error() != want {
+	if want := "cannot generate a self-signed certificate for --peer-auto-tls: mkdir " + file + ": not a directory"; err == nil || err.Error() != want {
 		t.Errorf("%v, want %s", err, want)
 	}
 }

@@ -23,7 +23,7 @@ func revocation(issuer []byte, serial fmt.Stringer) string { return string(issue
 type narrowedError struct{ advice }
 
 func (e *narrowedError) Error() string {
-	return "tls: the authorities vouch for the certificate, and it is not let in"
+	return "tls: the certificate is valid, but not allowed"
 }
 
 // parseRevoked reads revocation lists: any number of PEM blocks, or one in DER, as authorities publish them.
@@ -102,7 +102,7 @@ func (s *Source) watchRevoked() *watched[revoked] {
 				s.log.Warn("the new revocation list of the "+s.o.Port+" port cannot be used, the old one stays", zap.Error(err))
 				return
 			}
-			s.log.Info("a new revocation list of the "+s.o.Port+" port counts from now on", zap.String("file", f.path), zap.Int("revoked", len(*r)))
+			s.log.Info("a new revocation list of the "+s.o.Port+" port is in use from now on", zap.String("file", f.path), zap.Int("revoked", len(*r)))
 		},
 	}
 }
@@ -111,12 +111,12 @@ func (s *Source) watchRevoked() *watched[revoked] {
 func (s *Source) remarkList(f file, list *x509.RevocationList) {
 	issuer := zap.Stringer("issuer", list.Issuer)
 	if !list.NextUpdate.IsZero() && time.Now().After(list.NextUpdate) {
-		s.log.Warn("the revocation list of the "+s.o.Port+" port is out of date, and is used all the same: fetch a new one",
+		s.log.Warn("the revocation list of the "+s.o.Port+" port is out of date, and is used anyway: fetch a new one",
 			zap.String("file", f.path), issuer, zap.Time("next_update", list.NextUpdate))
 	}
 	t := s.trust()
 	if t.authorities != nil && !slices.ContainsFunc(t.authorities, func(c *x509.Certificate) bool { return bytes.Equal(c.RawSubject, list.RawIssuer) }) {
-		s.log.Warn("the revocation list of the "+s.o.Port+" port is by no authority in "+t.flag+": unless it is by an intermediate one, it revokes nothing",
+		s.log.Warn("the revocation list of the "+s.o.Port+" port was not issued by a CA in "+t.flag+": unless it is by an intermediate one, it revokes nothing",
 			zap.String("file", f.path), issuer)
 	}
 }
@@ -132,11 +132,11 @@ func (s *Source) narrow(c *tls.Config) {
 // certificate at its beginning.
 func (s *Source) checkPeer(state tls.ConnectionState) error {
 	if len(state.VerifiedChains) == 0 {
-		return &narrowedError{advisef("nobody vouches for its certificate")}
+		return &narrowedError{advisef("its certificate is not signed by a trusted CA")}
 	}
 	leaf := state.VerifiedChains[0][0]
 	if names := s.o.AllowedCNs; len(names) > 0 && !slices.Contains(names, leaf.Subject.CommonName) {
-		return &narrowedError{advisef("its certificate is for %s, and --%s-cert-allowed-cn lets in others only", name(leaf), s.o.Port)}
+		return &narrowedError{advisef("its certificate is for %s, and --%s-cert-allowed-cn allows only other names", name(leaf), s.o.Port)}
 	}
 	if hosts := s.o.AllowedHostnames; len(hosts) > 0 && !slices.ContainsFunc(hosts, func(h string) bool { return leaf.VerifyHostname(h) == nil }) {
 		return &narrowedError{advisef("its certificate, for %s, names none of the hosts of --%s-cert-allowed-hostname", name(leaf), s.o.Port)}

@@ -73,7 +73,7 @@ func parseAll(f file, blocks []*pem.Block) ([]*x509.Certificate, error) {
 		c, err := x509.ParseCertificate(b.Bytes)
 		switch {
 		case err != nil && strings.Contains(err.Error(), "negative serial number"):
-			return nil, f.wrong("certificate %d of %d: %w, which is not valid: make it anew; until then the environment variable "+
+			return nil, f.wrong("certificate %d of %d: %w, which is not valid: reissue it; until then the environment variable "+
 				"GODEBUG=x509negativeserial=1 lets it pass", i+1, len(blocks), err)
 		case err != nil:
 			return nil, f.wrong("certificate %d of %d: %w", i+1, len(blocks), err)

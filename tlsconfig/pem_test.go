@@ -174,8 +174,8 @@ func TestWrongFiles(t *testing.T) {
 	certs.Write(t, filepath.Join(dir, "keystore"), []byte("\xfe\xed\xfe\xed\x00\x00\x00\x02"))
 	certs.Write(t, filepath.Join(dir, "text"), []byte("see the wiki"))
 	for _, c := range []struct{ cert, key, says string }{
-		{filepath.Join(dir, "request"), pair.Key, "is a request for a certificate"},
-		{pair.Cert, filepath.Join(dir, "public"), "holds the public half of a key only"},
+		{filepath.Join(dir, "request"), pair.Key, "is a certificate signing request"},
+		{pair.Cert, filepath.Join(dir, "public"), "holds only a public key"},
 		{filepath.Join(dir, "keystore"), pair.Key, "is a Java key store: convert it with `keytool -importkeystore -srckeystore "},
 		{filepath.Join(dir, "text"), pair.Key, "holds neither PEM nor DER"},
 		{pair.Key, pair.Key, "holds no PEM block of a certificate, only PRIVATE KEY"},

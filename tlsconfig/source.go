@@ -94,7 +94,7 @@ func Load(o Options) (*Source, error) {
 	}
 	if s.pair != nil && s.pool == nil && o.MadeUp == nil && (o.ClientCertAuth || o.Port == "peer") {
 		if missing := NoSystemAuthorities(); missing != "" {
-			s.log.Warn("nobody's certificate will be accepted on the " + o.Port + " port: there is no --" + s.flag("trusted-ca-file") + ", and " + missing)
+			s.log.Warn("no certificate will be accepted on the " + o.Port + " port: there is no --" + s.flag("trusted-ca-file") + ", and " + missing)
 		}
 	}
 	return s, nil
@@ -177,10 +177,10 @@ func (s *Source) watchPool() *watched[pool] {
 		parse: func(contents [][]byte) (*pool, error) { return parsePool(files, contents) },
 		changed: func(_ *pool, err error) {
 			if err != nil {
-				s.log.Warn("the new authorities of the "+s.o.Port+" port cannot be used, the old ones stay", zap.Error(err))
+				s.log.Warn("the new CAs of the "+s.o.Port+" port cannot be used, the old ones stay", zap.Error(err))
 				return
 			}
-			s.log.Info("new authorities of the "+s.o.Port+" port are trusted from now on", zap.Strings("files", paths))
+			s.log.Info("new CAs of the "+s.o.Port+" port are trusted from now on", zap.Strings("files", paths))
 		},
 	}
 }
@@ -198,10 +198,10 @@ func (s *Source) remark(pair *tls.Certificate) {
 		warn("is not valid yet: wait, or set the clock", zap.Time("valid_from", leaf.NotBefore))
 	}
 	if algorithm, weak := weakSignature(leaf); weak && !isRoot(leaf) {
-		warn("is signed with " + algorithm + ", which is broken: who checks it refuses it. Have it signed anew with SHA-256")
+		warn("is signed with " + algorithm + ", which is broken: clients that verify it refuse it. Have it reissued with SHA-256")
 	}
 	if !isFor(leaf, x509.ExtKeyUsageServerAuth) {
-		warn("is not for servers: its extended key usage lacks serverAuth, and who checks it refuses it")
+		warn("is not for servers: its extended key usage lacks serverAuth, and clients that verify it refuse it")
 	}
 	for _, host := range s.o.Hosts {
 		if err := leaf.VerifyHostname(host); err != nil {

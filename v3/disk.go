@@ -55,7 +55,7 @@ func (d *Database) awaitRoom(need cost) error {
 			return nil
 		}
 		if !told {
-			d.log.Error("the disk is full: this member stands still until there is room", zap.String("database", d.path))
+			d.log.Error("the disk is full: this member is paused until there is room", zap.String("database", d.path))
 		}
 		select {
 		case <-time.After(lookEvery):

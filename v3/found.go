@@ -20,7 +20,7 @@ import (
 // damaged is the error for a file that is not as it was written.
 func damaged(file string, why any) error {
 	return fmt.Errorf("the database of the v3 API is damaged: %s: %v. "+
-		"Restore a backup, or, if the other members of its cluster are well, remove this one and add it again", file, why)
+		"Restore a backup, or, if the other members of its cluster are healthy, remove this one and add it again", file, why)
 }
 
 // notOpened is the error for a file that bbolt does not open.

@@ -123,7 +123,7 @@ func (c *Call) reserveOutcome(n int64) error {
 
 func asStatus(err error) error {
 	if errors.Is(err, net.ErrClosed) {
-		return status.Error(codes.Canceled, "the client has gone")
+		return status.Error(codes.Canceled, "the client has disconnected")
 	}
 	return status.Error(codes.ResourceExhausted, err.Error())
 }

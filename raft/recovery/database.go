@@ -25,7 +25,7 @@ func (s *etcd3) findDatabase(cfg Config, o *Opened, sm StateMachine) error {
 			at, err = cfg.DatabaseIndex(file)
 		}
 		if err != nil {
-			return fmt.Errorf("%w: %w. To go on with the keys of the v2 API alone, move it away", ErrDataDir, err)
+			return fmt.Errorf("%w: %w. To continue with only the v2 keys, move it away", ErrDataDir, err)
 		}
 		if there {
 			s.database = file
@@ -43,7 +43,7 @@ func (s *etcd3) findDatabase(cfg Config, o *Opened, sm StateMachine) error {
 			return err // Pando's snapshots say whether a database belongs to them: the trial decides
 		}
 		return fmt.Errorf("%w: %s, with the keys of the v3 API, is older than the newest snapshot beside it (log index %d, not %d or later). "+
-			"Put the right file back; to go on with the keys of the v2 API alone, move it away", ErrDataDir, s.database, at, o.Snapshot.Meta.Index)
+			"Put the right file back; to continue with only the v2 keys, move it away", ErrDataDir, s.database, at, o.Snapshot.Meta.Index)
 	case at > last:
 		if gap, err := o.etcdctlGap(cfg, sm, s.replay); gap > 0 || err != nil {
 			return err

@@ -48,7 +48,7 @@ func adoptOldLayout(cfg Config, l layout) (layout, error) {
 			ErrDataDir, cfg.DataDir, filepath.Dir(absolute(cfg.DataDir)))
 	}
 	if l.wal != l.usual {
-		return l, fmt.Errorf("%w: %s holds a log of etcd 2.0, which --wal-dir would leave aside. Start without --wal-dir, or move the log to %s first",
+		return l, fmt.Errorf("%w: %s holds a log of etcd 2.0, which --wal-dir would ignore. Start without --wal-dir, or move the log to %s first",
 			ErrDataDir, old.wal, l.wal)
 	}
 	var err error
@@ -97,7 +97,7 @@ func adopt(cfg Config, from, to string) (string, error) {
 	if err := errors.Join(cfg.FS.SyncDir(cfg.DataDir), cfg.FS.SyncDir(member)); err != nil {
 		return "", err
 	}
-	cfg.Logger.Info("moved a directory of etcd 2.0 to its later place", zap.String("from", from), zap.String("to", to))
+	cfg.Logger.Info("moved a directory of etcd 2.0 to the current layout", zap.String("from", from), zap.String("to", to))
 	return to, nil
 }
 

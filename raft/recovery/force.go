@@ -58,7 +58,7 @@ func (o *Opened) force(cfg Config, last, gap uint64) error {
 	if err := o.WAL.Append(wal.Batch{State: &state, Entries: ents, Sync: true}); err != nil {
 		return err
 	}
-	cfg.Logger.Warn("forced a new cluster: this member goes on alone with all that is in its log",
+	cfg.Logger.Warn("forced a new cluster: this member continues alone with everything in its log",
 		zap.Strings("removed", m.others(o.Metadata.NodeID)), zap.Uint64("entries not known to be committed", uncommitted))
 	o.State, o.Entries = state, append(o.Entries, packed(ents)...)
 	return nil

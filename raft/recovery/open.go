@@ -168,7 +168,7 @@ func joinAgain(cfg Config, md wal.Metadata) error {
 		return err
 	}
 	if b.MemberID != md.NodeID || b.ClusterID != md.ClusterID || len(b.Members) > 0 {
-		return fmt.Errorf("%w: it belongs to member %s of cluster %s, which was stopped before it had got anything from that. "+
+		return fmt.Errorf("%w: it belongs to member %s of cluster %s, which was stopped before it had received anything from it. "+
 			"Start it with the flags it joined with, --initial-cluster-state existing among them; to give it up, remove the directory",
 			ErrDataDir, hex(md.NodeID), hex(md.ClusterID))
 	}
@@ -246,7 +246,7 @@ func (o *Opened) fill(replay *wal.Replay) error {
 	o.State.Term = max(o.State.Term, o.Snapshot.Meta.Term)
 	if o.State.Commit > last {
 		return fmt.Errorf("%w: the log says that entries up to %d are committed but ends at %d; acknowledged writes are missing from it. "+
-			"Restore a backup, or replace this member if the others of its cluster are well", wal.ErrDamaged, o.State.Commit, last)
+			"Restore a backup, or replace this member if the others of its cluster are healthy", wal.ErrDamaged, o.State.Commit, last)
 	}
 	return nil
 }

@@ -122,7 +122,7 @@ func part(f fsys.FS, dir, what string) *stray {
 	s := &stray{path: dir, what: what}
 	switch {
 	case name != "wal" && name != "snap":
-		s.do = "Log files belong into member/wal below --data-dir, or straight into --wal-dir, and snapshots into member/snap"
+		s.do = "Log files belong in member/wal below --data-dir, or straight into --wal-dir, and snapshots into member/snap"
 	case filepath.Base(parent) == "member":
 		s.do = "Start with --data-dir " + filepath.Dir(parent)
 	case isMember(f, parent):
@@ -177,7 +177,7 @@ func checkNew(cfg Config, l layout) error {
 	}
 	for _, dir := range roots {
 		if fsys.System(dir) {
-			cfg.Logger.Warn("a new member begins in a directory that the whole system uses: better give it one of its own, such as /var/lib/pando",
+			cfg.Logger.Warn("a new member begins in a directory that the whole system uses: give it one of its own, such as /var/lib/pando",
 				zap.String("directory", dir))
 		}
 	}

@@ -61,7 +61,7 @@ func checkLog(cfg Config, l layout, s *survey) error {
 	switch {
 	case n == nil && !s.snapDir:
 		return fmt.Errorf("%w: %s holds the log of %s, and %s holds nothing of that member. Is its disk mounted, and --data-dir right? "+
-			"To serve what the log alone has, create %s; to begin anew, give --wal-dir an empty directory", ErrDataDir, l.wal, whose(owner), cfg.DataDir, l.snap)
+			"To serve what the log alone has, create %s; to start afresh, give --wal-dir an empty directory", ErrDataDir, l.wal, whose(owner), cfg.DataDir, l.snap)
 	case n == nil:
 		return checkOther(cfg, l, owner, written, l.usual)
 	case owner != (wal.Metadata{}) && (n.Member != hex(owner.NodeID) || n.Cluster != hex(owner.ClusterID)):
@@ -153,7 +153,7 @@ func checkNoLog(cfg Config, l layout, s *survey) error {
 // whose names the member that a log belongs to.
 func whose(md wal.Metadata) string {
 	if md == (wal.Metadata{}) {
-		return "a member that cannot be told"
+		return "an unknown member"
 	}
 	return fmt.Sprintf("member %s of cluster %s", hex(md.NodeID), hex(md.ClusterID))
 }

@@ -87,7 +87,7 @@ func (t *Transport) ask(ctx context.Context, client *http.Transport, to uint64, 
 	defer resp.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAsked))
 	if err != nil {
-		return 0, nil, fmt.Errorf("the answer of %s broke off: %w", url, err)
+		return 0, nil, fmt.Errorf("the answer of %s was cut short: %w", url, err)
 	}
 	return resp.StatusCode, text, nil
 }

@@ -124,7 +124,7 @@ func checkSnapshot(s *raftpb.Snapshot) error {
 	case len(cs.GetVoters()) == 0:
 		return errors.New("a snapshot without voters")
 	case len(cs.GetVotersOutgoing()) > 0 || len(cs.GetLearnersNext()) > 0 || cs.GetAutoLeave():
-		return errors.New("a snapshot amidst a joint change")
+		return errors.New("a snapshot during a joint change")
 	}
 	all := slices.Sorted(slices.Values(slices.Concat(cs.GetVoters(), cs.GetLearners())))
 	if all[0] == 0 || len(slices.Compact(all)) != len(cs.GetVoters())+len(cs.GetLearners()) {

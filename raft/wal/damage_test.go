@@ -109,7 +109,7 @@ func TestDamageInFrontOfWholeBatch(t *testing.T) {
 	name, file, _, last := smallLog(t)
 	bad := bytes.Clone(file)
 	clear(bad[last/sector*sector-sector : last/sector*sector])
-	if _, err := reopen(t, name, bad); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "written later") {
+	if _, err := reopen(t, name, bad); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "the later write") {
 		t.Errorf("%v", err)
 	}
 }

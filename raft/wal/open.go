@@ -317,5 +317,5 @@ func (w *WAL) wholeBehind(end *scanner) error {
 	if at < 0 {
 		return nil
 	}
-	return damaged(s, &badRecord{off: end.off, why: fmt.Sprintf("it is not as it was written, but what was written later, at byte %d, is", at)})
+	return damaged(s, &badRecord{off: end.off, why: fmt.Sprintf("it is corrupt, but the later write at byte %d is intact", at)})
 }

@@ -24,7 +24,7 @@ type Repair struct {
 }
 
 // whatToDo ends the message of each ErrDamaged.
-const whatToDo = "Acknowledged writes may be lost. Restore a backup, or, if the other members of its cluster are well, remove this one and add it again"
+const whatToDo = "Acknowledged writes may be lost. Restore a backup, or, if the other members of its cluster are healthy, remove this one and add it again"
 
 func damaged(s *segment, b *badRecord) error {
 	return fmt.Errorf("%w: %s, at byte %d: %s. %s", ErrDamaged, s.file.Name(), b.off, b.why, whatToDo)
@@ -113,7 +113,7 @@ func (r *replayer) add(n int, off int64, rec record) error {
 func (r *replayer) entry(e Entry) string {
 	if o := r.orphan; o != nil {
 		if e.Index > o.Index {
-			return fmt.Sprintf("the log goes on behind the snapshot at index %d, which cannot be read", o.Index)
+			return fmt.Sprintf("the log continues after the snapshot at index %d, which cannot be read", o.Index)
 		}
 		r.orphan = nil
 	}

@@ -88,7 +88,7 @@ func (s *scanner) bad(torn bool, format string, args ...any) *badRecord {
 func (s *scanner) link(r record) *badRecord {
 	if r.typ == typeCRC && len(r.data) == 0 {
 		if s.crc != 0 && s.crc != r.crc {
-			return s.bad(false, "it does not follow what is in front of it (crc mismatch)")
+			return s.bad(false, "it does not follow the record before it (crc mismatch)")
 		}
 		s.crc = r.crc
 		return nil
@@ -143,7 +143,7 @@ func (s *scanner) zeroFrame() error {
 		return err
 	}
 	if end > s.off {
-		return s.bad(false, "there are zeros instead of a record, and data behind them")
+		return s.bad(false, "there are zeros instead of a record, and data after them")
 	}
 	return io.EOF
 }
@@ -159,7 +159,7 @@ func (s *scanner) openBatch(left int64) error {
 	}
 	m, ok := parseMark(head, s.seg.seq, s.off)
 	if !ok {
-		return s.bad(false, "the beginning of a batch is not as it was written")
+		return s.bad(false, "the header of a batch is corrupt")
 	}
 	if m.length > left {
 		return s.bad(true, "the file ends inside a batch")
@@ -173,7 +173,7 @@ func (s *scanner) openBatch(left int64) error {
 		if err != nil {
 			return err
 		}
-		return s.bad(torn, "a batch of %d bytes is not as it was written", m.length)
+		return s.bad(torn, "a batch of %d bytes is corrupt", m.length)
 	}
 	s.batchAt, s.batchEnd = s.off, s.off+m.length
 	return nil

@@ -54,7 +54,7 @@ func TestTLS(t *testing.T) {
 	// One that does not trust the members' authority knows no member.
 	stranger := before(append(both(ca.File), "--peer-trusted-ca-file", other.File)...)
 	server.Eventually(t, "a look at the members", func() error {
-		if strings.Contains(stranger.Log(), "no member tells who the members are") {
+		if strings.Contains(stranger.Log(), "cannot refresh the member list") {
 			return nil
 		}
 		return io.EOF

@@ -78,7 +78,7 @@ func TestFailedFsyncStopsOneMember(t *testing.T) {
 		if err := m.Wait(cluster.Patience); !errors.As(err, &exit) || exit.ExitCode() != 1 {
 			t.Errorf("%v ended with %v, not with status 1", m, err)
 		}
-		if log := m.Log(); !strings.Contains(log, "going on could lose acknowledged writes") || !strings.Contains(log, "input/output error") {
+		if log := m.Log(); !strings.Contains(log, "continuing could lose acknowledged writes") || !strings.Contains(log, "input/output error") {
 			t.Errorf("%v does not say why:\n%s", m, log)
 		}
 		p.more(c, 20)

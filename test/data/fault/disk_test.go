@@ -122,7 +122,7 @@ func TestFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	awaitWrites(t, s, c)
-	said(t, s.Log(), "INFO", "writes are taken again")
+	said(t, s.Log(), "INFO", "writes are accepted again")
 	if a := server.Do(t, s.Endpoint, http.MethodGet, "/health"); a.Status != http.StatusOK {
 		t.Errorf("/health: %s", a)
 	}

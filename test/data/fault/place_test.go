@@ -117,7 +117,7 @@ func TestDirectoryOfTheSystem(t *testing.T) {
 	for _, args := range append(sharedPlaces, []string{"--data-dir", home + "/srv"}, []string{"--wal-dir", home + "/srv"}) {
 		s := server.Launch(t, server.Options{Binary: pando, Dir: home + "/own/data", Args: args})
 		status := exitStatus(s.Wait(server.Patience))
-		sentence(t, s.Log(), status, "ERROR", "permission denied", "is there for other things too", "choose a directory that is pando's own")
+		sentence(t, s.Log(), status, "ERROR", "permission denied", "has other uses too", "choose a directory that is pando's own")
 		if strings.Contains(s.Log(), "chown") || strings.Contains(s.Log(), "chmod") {
 			t.Errorf("%q: it advises to take it:\n%s", args, s.Log())
 		}
@@ -142,7 +142,7 @@ func TestRootInADirectoryOfTheSystem(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := server.Start(t, server.Options{Binary: script, Dir: "/opt", Client: server.FreeAddr(t)})
-	said(t, s.Log(), "WARN", "better give it one of its own", "/opt")
+	said(t, s.Log(), "WARN", "give it one of its own", "/opt")
 }
 
 // What comes with the image of a container lies on an overlay, which renames no directory of it.

@@ -58,7 +58,7 @@ func TestAuthGoesOn(t *testing.T) {
 					t.Error(a)
 				}
 			}
-			if !strings.Contains(s.Log(), "the role guest allows something to whoever sends no credentials") {
+			if !strings.Contains(s.Log(), "the role guest grants access to clients without credentials") {
 				t.Error("the log says nothing about guests")
 			}
 			if err := s.Stop(); err != nil {

@@ -47,7 +47,7 @@ func TestNotReady(t *testing.T) {
 	at := filepath.Join(t.TempDir(), "notify")
 	manager := listenForNotes(t, at)
 	first := server.Start(t, server.Options{Env: []string{"NOTIFY_SOCKET=" + at + "-of-nobody"}})
-	first.AwaitLog(t, "the service manager was not told")
+	first.AwaitLog(t, "cannot notify the service manager")
 	second := server.Launch(t, server.Options{Dir: first.Dir, Env: []string{"NOTIFY_SOCKET=" + at}}) // it is in use
 	ended(t, second, 1, 0)
 	third := server.Launch(t, server.Options{Env: []string{"NOTIFY_SOCKET=" + at}})

@@ -28,7 +28,7 @@ func TestClientPort(t *testing.T) {
 		{"authorities alone", []string{"--trusted-ca-file", a.ca.File}, false, "200", "200", "200", "200", "https only", ""},
 		{"demanded", []string{"--client-cert-auth", "--trusted-ca-file", a.ca.File}, false, "alert", "200", "alert", "alert", "https only", ""},
 		{"old flag", []string{"--ca-file", a.ca.File}, false, "alert", "200", "alert", "alert", "https only", ""},
-		{"demanded, the system's authorities", []string{"--client-cert-auth"}, false, "alert", "alert", "alert", "alert", "https only", ""},
+		{"demanded, the system's CAs", []string{"--client-cert-auth"}, false, "alert", "alert", "alert", "alert", "https only", ""},
 		{"http", nil, true, "http only", "http only", "http only", "http only", "200",
 			"is http while client key/cert files are presented. Ignored client key/cert files."},
 	} {

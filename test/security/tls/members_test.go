@@ -101,11 +101,11 @@ func TestPeerPort(t *testing.T) {
 			t.Errorf("/members without a certificate: %s", got)
 		}
 	})
-	t.Run("the system's authorities", func(t *testing.T) {
+	t.Run("the system's CAs", func(t *testing.T) {
 		t.Parallel()
 		c := newCluster(t, func(int) []string { return peerFlags(a.server) })
 		for i, m := range c.members {
-			m.AwaitLog(t, "which is not among the system's authorities")
+			m.AwaitLog(t, "which is not among the system's CAs")
 			if got := c.answer(i, "/health"); !strings.HasPrefix(got, "503") {
 				t.Errorf("m%d: /health says %s", i, got)
 			}

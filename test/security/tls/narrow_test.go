@@ -84,7 +84,7 @@ func TestRevokedMember(t *testing.T) {
 	full := a.ca.Revoke(t, pairs[0])
 	for i := 1; i < 3; i++ {
 		certs.Copy(t, lists[i], full)
-		c.handshakes(i, "a new revocation list of the peer port counts from now on", trusting(a.ca, pairs[i]))
+		c.handshakes(i, "a new revocation list of the peer port is in use from now on", trusting(a.ca, pairs[i]))
 	}
 	c.members[1].AwaitLog(t, "a connection of the peer port was closed")
 	c.members[1].AwaitLog(t, "a connection to the peer port was refused", `the certificate \"CN=m0\" was revoked: it is in --peer-crl-file`)

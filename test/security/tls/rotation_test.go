@@ -99,9 +99,9 @@ func TestExchange(t *testing.T) {
 		t.Errorf("a stranger: %s", got)
 	}
 	certs.Write(t, bundle, nil)
-	until("the new authorities of the client port cannot be used, the old ones stay")
+	until("the new CAs of the client port cannot be used, the old ones stay")
 	certs.Copy(t, bundle, a.other.File)
-	server.Eventually(t, "the new authorities", func() error {
+	server.Eventually(t, "the new CAs", func() error {
 		if got := outcome(t, s.Endpoint+"/version", trusting(a.ca, a.stranger)); got != "200" {
 			return fmt.Errorf("%s", got)
 		}
@@ -165,7 +165,7 @@ func TestExchangeInCluster(t *testing.T) {
 	both := append(read(t, a.ca.File), read(t, a.other.File)...)
 	for i := range 3 {
 		certs.Write(t, bundles[i], both)
-		c.handshakes(i, "new authorities of the peer port are trusted from now on", trusting(a.ca, pairs[i]))
+		c.handshakes(i, "new CAs of the peer port are trusted from now on", trusting(a.ca, pairs[i]))
 	}
 	for i := range 3 {
 		fresh := a.other.Sign(t, certs.Leaf{Name: fmt.Sprintf("new%d", i)})
