@@ -260,6 +260,7 @@ func (d *defragmentation) replace(next *generation, anyway bool) (replaced bool,
 	d.reading.Lock()
 	old := d.current.Swap(next)
 	d.reading.Unlock()
+	old.endHooks()
 	d.disk.Replaced()
 	closed := make(chan struct{})
 	d.previous = closed

@@ -33,7 +33,7 @@ type File struct {
 // generation is the backend of one file on disk.
 type generation struct {
 	backend.Backend
-	hooks   backend.Hooks
+	hooks   backend.Hooks   // guarded by the lock of its BatchTx
 	revoked map[string]bool // keys of leases; guarded by the lock of its BatchTx
 	hashing sync.WaitGroup
 }
@@ -64,6 +64,18 @@ func (g *generation) OnPreCommitUnsafe(tx backend.UnsafeReadWriter) {
 	clear(g.revoked)
 	if g.hooks != nil {
 		g.hooks.OnPreCommitUnsafe(tx)
+	}
+}
+
+// endHooks runs the hooks for the last time, when writes begin to go elsewhere. Otherwise the last
+// commit would save the index of entries that this file lacks, and a backup may still be reading it.
+func (g *generation) endHooks() {
+	tx := g.BatchTx()
+	tx.LockOutsideApply()
+	defer tx.Unlock()
+	if g.hooks != nil {
+		g.hooks.OnPreCommitUnsafe(tx)
+		g.hooks = nil
 	}
 }
 

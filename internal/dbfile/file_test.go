@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -272,5 +273,46 @@ func TestNoEarlierReaderKeepsALeaseVisible(t *testing.T) {
 	g.ForceCommit()
 	if g.CommitDeletions(); visible() {
 		t.Error("the lease is still there")
+	}
+}
+
+// indexHook saves the index of the last entry with each commit, as a server does.
+type indexHook struct {
+	anyDisk
+	index atomic.Uint32
+}
+
+func (h *indexHook) OnPreCommitUnsafe(tx backend.UnsafeReadWriter) {
+	tx.UnsafePut(schema.Meta, []byte("index"), fmt.Append(nil, h.index.Load()))
+}
+
+// Replaced stands for the first entry that goes into the new file.
+func (h *indexHook) Replaced() { h.index.Add(1) }
+
+// TestTheReplacedFileClaimsNoLaterEntry: a backup beside the server may still be reading that file.
+func TestTheReplacedFileClaimsNoLaterEntry(t *testing.T) {
+	hook, path := &indexHook{}, filepath.Join(t.TempDir(), "db")
+	f := Open(backend.BackendConfig{
+		Path: path, BatchInterval: time.Hour, BatchLimit: 1 << 30, MmapSize: 1 << 20, Hooks: hook,
+	})
+	schema.CreateMetaBucket(f.BatchTx())
+	hook.index.Store(7)
+	if err := errors.Join(os.Link(path, path+".old"), f.Defragment(t.Context(), hook), f.Close()); err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]string{path + ".old": "7", path: "8"} {
+		db, err := bolt.Open(name, 0o600, &bolt.Options{ReadOnly: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = db.View(func(tx *bolt.Tx) error {
+			if got := tx.Bucket(schema.Meta.Name()).Get([]byte("index")); string(got) != want {
+				return fmt.Errorf("%s has the index %s, want %s", filepath.Base(name), got, want)
+			}
+			return nil
+		})
+		if err = errors.Join(err, db.Close()); err != nil {
+			t.Error(err)
+		}
 	}
 }
