@@ -141,16 +141,21 @@ func (r *jsonReader) token() (json.Token, error) {
 	end := int(r.tokens.InputOffset())
 	written := r.text[r.offset:end]
 	r.offset, r.line = end, r.line+bytes.Count(written, []byte("\n"))
-	if s, ok := token.(string); ok && hasHalfCharacter(s, written) {
-		return nil, at(r.line, `a \u escape is half of a surrogate pair, which UTF-8 cannot hold`)
+	if s, ok := token.(string); ok {
+		if err := CheckEscapes(s, written); err != nil {
+			return nil, at(r.line, "%v", err)
+		}
 	}
 	return token, err
 }
 
-// hasHalfCharacter reports whether the library has put U+FFFD in the place of an escape.
-func hasHalfCharacter(decoded string, written []byte) bool {
+// CheckEscapes refuses a string in which package json has put U+FFFD in the place of an escape.
+func CheckEscapes(decoded string, written []byte) error {
 	n := strings.Count(decoded, "\ufffd")
-	return n > 0 && n > bytes.Count(written, []byte("\ufffd"))+bytes.Count(bytes.ToLower(written), []byte(`\ufffd`))
+	if n > 0 && n > bytes.Count(written, []byte("\ufffd"))+bytes.Count(bytes.ToLower(written), []byte(`\ufffd`)) {
+		return errors.New(`a \u escape is half of a surrogate pair, which UTF-8 cannot hold`)
+	}
+	return nil
 }
 
 func (r *jsonReader) value() (*value, error) {

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"pando/client"
+	"pando/internal/keyfile"
 )
 
 // entry is an element of a list as a file has it.
@@ -44,7 +45,9 @@ func (f *field) UnmarshalJSON(raw []byte) (err error) {
 	case bytes.IndexByte(raw, '\\') < 0:
 		f.text = string(raw[1 : len(raw)-1])
 	default:
-		err = json.Unmarshal(raw, &f.text)
+		if err = json.Unmarshal(raw, &f.text); err == nil {
+			err = keyfile.CheckEscapes(f.text, raw)
+		}
 	}
 	f.set = true
 	return err

@@ -73,7 +73,7 @@ var mayImport = map[string][]string{
 
 	"internal/keyspace": {"client", "internal/v3conn"},
 	"internal/v3conn":   {"client", "urls"},
-	"internal/v3file":   {"client", "internal/keyspace"},
+	"internal/v3file":   {"client", "internal/keyspace", "internal/keyfile"},
 
 	"packaging/inventory": {},
 }
