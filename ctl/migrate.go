@@ -6,7 +6,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -79,6 +82,9 @@ func (s *session) askCluster(ctx context.Context) (migrate.Facts, error) {
 func (s *session) readDirectory(facts *migrate.Facts, dir *backups.Directory) {
 	found, err := dir.Inspect(backups.Visitor{})
 	if err != nil {
+		if _, missing := os.Stat(filepath.Join(dir.DataDir, "member")); errors.Is(missing, fs.ErrNotExist) {
+			err = errors.New("there is no folder member in it: give the directory of etcd's --data-dir")
+		}
 		facts.Obstacles = append(facts.Obstacles, fmt.Sprintf("%s: %v", dir.DataDir, err))
 		return
 	}

@@ -1,11 +1,8 @@
 package server
 
 import (
-	"context"
 	"errors"
 	"net/http"
-	"slices"
-	"sync"
 
 	"go.uber.org/zap"
 
@@ -106,43 +103,12 @@ func (b *beginning) join(cfg *config.Config) (raft.Bootstrap, error) {
 	if err != nil {
 		return raft.Bootstrap{}, err
 	}
-	return raft.Bootstrap{MemberID: self, ClusterID: c.id}, b.meet(c, self)
-}
-
-// meet notes the other members of the cluster that this one joins, and asks what they run.
-func (b *beginning) meet(c *remoteCluster, self uint64) error {
 	for _, m := range c.members {
 		if m.ID != self {
 			b.joined = append(b.joined, m)
 		}
 	}
-	return b.beside.Survey(noContext, beside.Start{Others: b.joined, Joins: true})
-}
-
-// resume goes on with a join that was interrupted, if the first member to answer says that this one
-// has never been published. Its log may name no member yet.
-func (b *beginning) resume(cluster, self uint64) error {
-	ctx, cancel := context.WithCancel(noContext)
-	var askers sync.WaitGroup
-	defer askers.Wait()
-	defer cancel()
-	urls := othersURLs(b.cfg)
-	answers := make(chan *remoteCluster, len(urls))
-	for _, url := range urls {
-		askers.Go(func() {
-			c, _ := askMember(ctx, b.client, url, probeTimeout) // nil without an answer
-			answers <- c
-		})
-	}
-	for range urls {
-		if c := <-answers; c != nil && c.id == cluster {
-			if !slices.ContainsFunc(c.members, func(m store.Member) bool { return m.ID == self && m.Name == "" }) {
-				return nil
-			}
-			return b.meet(c, self)
-		}
-	}
-	return nil
+	return raft.Bootstrap{MemberID: self, ClusterID: c.id}, b.beside.Survey(noContext, beside.Start{Others: b.joined, Joins: true})
 }
 
 // forceNewCluster is what raft.Config asks for to go on alone, nil if nobody

@@ -206,10 +206,6 @@ func (s *server) startNode() error {
 	}
 	if cfg.ForceNewCluster {
 		s.peers.alone = node.Ready()
-	} else if !s.first && cfg.JoinExisting && !s.isPublished() {
-		if err := begin.resume(s.ClusterID(), s.MemberID()); err != nil {
-			return errors.Join(err, node.Close())
-		}
 	}
 	if s.transport, err = s.peers.start(node, cfg.AdvertisePeer, cfg.Election, begin.joined); err != nil {
 		return errors.Join(err, node.Close())

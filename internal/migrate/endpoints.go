@@ -140,7 +140,9 @@ func (a asker) askV3(ctx context.Context, endpoint string) (members []listed, au
 		defer user.Close()
 		list, err = user.MemberList(ctx)
 	}
-	if err != nil {
+	if errors.Is(err, rpctypes.ErrUserEmpty) {
+		return nil, auth, errors.New("authentication is on: give --username")
+	} else if err != nil {
 		return nil, auth, err
 	}
 	for _, m := range list.Members {

@@ -22,7 +22,8 @@ const (
 
 // Judge says how the cluster can move.
 func Judge(f Facts) Report {
-	r := Report{ClusterVersion: f.ClusterVersion, Members: f.Members, Reasons: []string{}, Differences: differences(f)}
+	r := Report{ClusterVersion: f.ClusterVersion, Reasons: []string{}, Differences: differences(f)}
+	r.Members = append([]Member{}, f.Members...) // a list in JSON, never null
 	obstacles := f.Obstacles
 	if f.Config != nil && f.Config.APIs.V2InV3 != "" && !f.Config.APIs.V2Off {
 		obstacles = append(obstacles, "Pando does not serve v2 keys from v3's key space (--experimental-enable-v2v3)")
@@ -39,12 +40,9 @@ func Judge(f Facts) Report {
 	case version == "":
 		r.Move, r.Next = Stopped, nextStop
 		r.Reasons = append(r.Reasons, "the cluster has no version yet")
-	case strings.HasPrefix(version, "3."):
-		r.Move, r.Next = Stopped, nextStop
-		r.Reasons = append(r.Reasons, beside.Refusal(version, version).Error())
 	default:
 		r.Move, r.Next = Stopped, nextStop
-		r.Reasons = append(r.Reasons, "Pando runs beside etcd 2.3, and not beside earlier versions")
+		r.Reasons = append(r.Reasons, "Pando runs in one cluster with etcd 2.3, 3.4 and 3.5, and with no other version")
 	}
 	return r
 }
@@ -90,11 +88,11 @@ func differences(f Facts) []string {
 	all := []string{}
 	etcd3 := strings.HasPrefix(f.ClusterVersion, "3.")
 	if etcd3 && (f.Config == nil || f.Config.V3.KeepByDefault) {
-		all = append(all, "once no etcd is left, v3's history is compacted after an hour, unless --auto-compaction-retention says otherwise")
+		all = append(all, "after the move, v3's history is compacted after an hour, unless --auto-compaction-retention says otherwise")
 	}
 	decided := f.Config != nil && (f.Config.APIs.V2On || f.Config.APIs.V2Off)
 	if etcd3 && !decided && (!f.V3Auth || f.V2Keys) {
-		all = append(all, "once no etcd is left, the v2 API is served, and v3's passwords do not guard its keys; --enable-v2=false turns it off")
+		all = append(all, "after the move, the v2 API is served, and v3's passwords do not guard its keys; --enable-v2=false turns it off")
 	}
 	if f.Config == nil {
 		return all

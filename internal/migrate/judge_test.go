@@ -29,11 +29,11 @@ func TestJudge(t *testing.T) {
 		says  string
 	}{
 		"2.3":               {running("2.3.0", false, "2.3.8"), Live, ""},
-		"3.3":               {running("3.3.0", false, "3.3.15"), Stopped, "3.4.4"},
+		"3.3":               {running("3.3.0", false, "3.3.15"), Stopped, "no other version"},
 		"3.4":               {running("3.4.0", false, "3.4.4", "3.4.23"), Live, ""},
 		"early 3.4":         {running("3.4.0", false, "3.4.3"), Stopped, "3.4.4"},
 		"early 3.5":         {running("3.5.0", false, "3.5.33", "3.5.2"), Stopped, "3.5.2"},
-		"3.6":               {running("3.6.0", false, "3.6.4"), Stopped, "3.6 and later"},
+		"3.6":               {running("3.6.0", false, "3.6.4"), Stopped, "no other version"},
 		"an upgrade":        {running("3.4.0", false, "3.4.23", "3.5.33"), Stopped, "upgrade"},
 		"old rights":        {running("3.4.0", true, "3.4.23"), Stopped, "learner may join"},
 		"new rights":        {running("3.5.0", true, "3.5.30"), Live, ""},

@@ -67,6 +67,7 @@ func TestCommands(t *testing.T) {
 	if sum(t, a.Dir) != before {
 		t.Error("the check has changed the directory")
 	}
+	run(t, 1, "migrate check -o json --data-dir "+a.Dir+"/member", `"members":[]`, "no folder member")
 	a.Become(g.pando)
 	a.Start()
 	run(t, 0, "migrate check"+all, "member "+a.Name+": Pando", "runs Pando already")

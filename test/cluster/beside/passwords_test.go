@@ -99,6 +99,10 @@ func TestPasswords(t *testing.T) {
 			s.start(learner, runsPando)
 			s.keepsStrangersOut(learner)
 			s.honoursTokens(a, learner)
+			all := " --endpoints " + a.Endpoint + "," + learner.Endpoint
+			run(t, 0, "migrate check -u root:secret"+all, learner.options.Name+": Pando")
+			run(t, 0, "migrate status -u root:secret"+all, "learner", "last agreed")
+			run(t, 4, "migrate status"+all, "credentials")
 			if strict {
 				s.votesWithPasswords(a, b, learner)
 			} else if name == "simple" {

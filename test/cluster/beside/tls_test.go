@@ -109,24 +109,3 @@ func TestCAAlone(t *testing.T) {
 	s.exchange(b, runsPando)
 	s.demandsCertificates(b)
 }
-
-// TestInterruptedJoin: a Pando that is started again before it has got anything still knows whom it
-// has joined.
-func TestInterruptedJoin(t *testing.T) {
-	t.Parallel()
-	s := newSite(t)
-	s.secure()
-	etcds := s.begin(2)
-	a, b := etcds[0], etcds[1]
-	learner := s.add(a, true)
-	b.Kill()
-	server.Until(t, "no leader", func() bool { return s.status(a).Leader == 0 })
-	s.launch(learner, runsPando)
-	learner.AwaitLog(t, "serving peer requests")
-	learner.Kill()
-	s.launch(learner, runsPando)
-	s.demandsCertificates(learner)
-	s.start(b, s.etcd)
-	learner.AwaitLog(t, "ready to serve client requests")
-	s.demandsCertificates(learner)
-}
