@@ -50,7 +50,9 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 		response.marks = newBookmarks(a, wake)
 	}
 	stream := c.Stream || response.marks.filters() // an event that is left out must not end the watch
-	response.watcher, err = h.server.Watch(targets, stream, c.Since, wake)
+	if err = h.closedHistory(targets, c.Since); err == nil {
+		response.watcher, err = h.server.Watch(targets, stream, c.Since, wake)
+	}
 	if cleared := response.marks.goesOnAfter(err); cleared != nil {
 		response.watcher, err = h.server.Watch(targets, stream, cleared.Index+1, wake)
 	}
@@ -68,6 +70,20 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 	}
 	defer response.close()
 	response.waitAndWrite(w, r)
+	return nil
+}
+
+// closedHistory refuses a watch that begins where the history has the protected keys of a share
+// that has ended. To the client that history is cleared, so it reads again.
+func (h *handler) closedHistory(targets []eventhistory.Target, waitIndex uint64) error {
+	v := h.server.View()
+	now := h.guard.At(v)
+	for _, t := range targets {
+		if closed := now.ClosedInV2(clientKey(t.Path), t.Recursive); waitIndex != 0 && waitIndex <= closed {
+			why := eventhistory.ClearedError{Oldest: closed + 1, Asked: waitIndex}
+			return store.NewError(store.CodeIndexCleared, why.Error(), v.Index)
+		}
+	}
 	return nil
 }
 

@@ -27,7 +27,7 @@
 // beside.go has the mark of a cluster in which etcd 3 may be a member.
 // errors.go has the v2 error codes, stats.go the counters.
 // share.go has what package share needs, and pendingshare.go the progress of a share that is being copied.
-// sharerecord.go remembers shares beyond a run of etcd.
+// sharerecord.go remembers shares beyond a run of etcd, and the copies that their ends have removed.
 // digest.go hashes the state, so that members can compare it.
 //
 // image*.go writes the state into a snapshot. restore*.go reads one, and install.go puts it in the place of

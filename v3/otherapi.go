@@ -85,10 +85,13 @@ func (s *Server) allowRootV2(ctx context.Context) (err error) {
 // caller is v2's root.
 func (s *Server) guardShares(ctx context.Context, message any) error {
 	now := s.options.Guard.Now()
-	if len(now.Shares) == 0 || now.Need(access.V3, access.Shared) != access.RootV2 || !now.ReachedBy(message, s.keysOfLease) {
+	if now.Need(access.V3, access.Shared) != access.RootV2 {
 		return nil
 	}
-	return s.allowRootV2(ctx)
+	if len(now.Shares) > 0 && now.ReachedBy(message, s.keysOfLease) || now.Removed.ReadBy(message) {
+		return s.allowRootV2(ctx)
+	}
+	return nil
 }
 
 func (s *Server) keysOfLease(id int64) []string {
@@ -106,9 +109,9 @@ type watchPermit struct {
 	user string // "" if no user of this API has logged in
 }
 
-// mayWatch checks that the caller may read all keys of a watch. A user's token counts only the first
-// time, because it may expire while the watch lasts.
-func (s *Server) mayWatch(ctx context.Context, w *watcher) error {
+// mayWatch checks that the caller may read all keys of a watch, from a revision on. A user's token
+// counts only the first time, because it may expire while the watch lasts.
+func (s *Server) mayWatch(ctx context.Context, w *watcher, from int64) error {
 	at, user := s.options.Guard.Index(), w.permit.user
 	err := auth.ErrAuthOldRevision
 	if users := s.users(); user != "" && users.IsAuthEnabled() {
@@ -122,7 +125,8 @@ func (s *Server) mayWatch(ctx context.Context, w *watcher) error {
 		}
 	}
 	if err == nil {
-		err = s.guardShares(ctx, &pb.WatchCreateRequest{Key: w.key, RangeEnd: w.end})
+		err = s.guardShares(ctx, &pb.WatchCreateRequest{Key: w.key, RangeEnd: w.end, StartRevision: from})
+		s.db.awaitShown() // the end of a share is published before v3 deletes its copy
 	}
 	w.permit = watchPermit{at, user}
 	return asStatus(err)
@@ -133,7 +137,7 @@ func (s *Server) maySee(ctx context.Context, w *watcher, events []*mvccpb.Event)
 	if len(events) == 0 || !s.options.Guard.Outdated(w.permit.at) {
 		return nil
 	}
-	return s.mayWatch(ctx, w)
+	return s.mayWatch(ctx, w, events[0].Kv.ModRevision)
 }
 
 // Users returns the users of the database as the guard sees them. Any goroutine may use them.

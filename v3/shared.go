@@ -88,6 +88,15 @@ func (d *Database) begin(index, term uint64, c store.Command) (store.Result, []s
 	return d.sharing.Begin(index, term, c, share.Side{Keys: keys, Auth: d.auth.IsAuthEnabled()})
 }
 
+// RevisionWithout is the revision that there will be once the keys of a directory have been deleted.
+// Only the apply goroutine calls it.
+func (d *Database) RevisionWithout(dir string) int64 {
+	for range d.keys(dir+"/", dir+"0") {
+		return d.kv.Rev() + 1
+	}
+	return d.kv.Rev()
+}
+
 // Large reports whether a directory should be shared in steps. Any goroutine may call it.
 func (d *Database) Large(dir string) bool {
 	return d.IsOpen() && d.sharing.Published().Large(dir, d.keys)

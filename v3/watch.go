@@ -174,7 +174,7 @@ func (w *watches) permit(watch *watcher) error {
 	if w.feed.source == nil {
 		return nil
 	}
-	return w.s.mayWatch(w.stream.Context(), watch)
+	return w.s.mayWatch(w.stream.Context(), watch, watch.from)
 }
 
 // toLast reports whether a range goes to the last key.

@@ -73,6 +73,7 @@ func New(o Options) *Guard { return &Guard{o: o, tokens: tokens{byUser: map[stri
 type State struct {
 	Passwords
 	Shares
+	Removed Removed
 }
 
 // Now returns the current state. It means nothing until the log has been replayed.
@@ -90,7 +91,8 @@ func (g *Guard) At(v *store.View) State {
 	if p.V2 && p.V3 && !g.Serves(v, WithV2) {
 		p.V2 = false
 	}
-	return State{p, g.recordedIn(v).shares}
+	recorded := g.recordedIn(v)
+	return State{p, recorded.shares, recorded.removed}
 }
 
 func (g *Guard) passwordsV3() bool { return g.o.V3 != nil && g.o.V3.Enabled() }

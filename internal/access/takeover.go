@@ -33,9 +33,10 @@ const records = "/0"
 
 // recorded is what one state of that directory says.
 type recorded struct {
-	in     *store.Node
-	all    []Restriction
-	shares Shares // with those that etcd has ended
+	in      *store.Node
+	all     []Restriction
+	shares  Shares // with those that etcd has ended
+	removed Removed
 }
 
 // recordedIn reads the directory once for each change, because every v2 request asks.
@@ -48,7 +49,7 @@ func (g *Guard) recordedIn(v *store.View) *recorded {
 		_, missing := v.Lookup(string(r))
 		return missing != nil
 	})
-	now := &recorded{dir, all, v.RecordedShares()}
+	now := &recorded{dir, all, v.RecordedShares(), v.RemovedCopies()}
 	g.recorded.Store(now)
 	return now
 }

@@ -23,9 +23,23 @@ func (m *Machine) applySharing(index, term uint64, c store.Command) (store.Resul
 	}
 	if share.EndsSharing(&c) {
 		result, writes := m.share.EndKeeping(index, term, c)
+		if result.Err == nil {
+			m.noteRemoved(c.Path, c.PrevValue)
+		}
 		return result, m.v3.Mirror(index, term, writes, nil)
 	}
 	return m.v3.Share(index, term, c)
+}
+
+// noteRemoved records how far the history has the copy that the end of a share does not keep. A
+// replay after a crash would find a later revision and guard more, so a snapshot follows.
+func (m *Machine) noteRemoved(dir, keep string) {
+	if keep != share.KeepV2 {
+		m.store.NoteRemovedInV2(dir)
+		return
+	}
+	m.store.NoteRemovedInV3(dir, m.v3.RevisionWithout(dir))
+	m.snapshotWanted = true
 }
 
 // applyShared applies a v2 command while directories are shared.

@@ -149,11 +149,38 @@ func TestEndOfAProtectedShare(t *testing.T) {
 				if found, err := g.v3(c.root).Get(g.ctx, "/top/s/a"); err != nil || found.Count != inV3 {
 					t.Errorf("v3 has %v, %v", found, err)
 				}
+				g.closedHistory(c.open)
 				g.Kill()
-				g = start(t, server.Options{Dir: g.Dir})
+				g = start(t, server.Options{Dir: g.Dir}, "--self")
 			}
 		})
 	}
+}
+
+// closedHistory checks that a stranger does not find a removed copy in the history of its API.
+func (g *rig) closedHistory(api string) {
+	if api == "v2" {
+		for _, path := range []string{"keys/top/s/a?", "keys/?recursive=true&", "keys/?only=/top/s/a&", "self/m/s/a?"} {
+			g.want(400, stranger, "GET /v2/"+path+"wait=true&waitIndex=1")
+		}
+		g.want(200, stranger, "GET /v2/keys/_self/127.0.0.1/m?wait=true&waitIndex=1")
+		return
+	}
+	c, ctx := g.v3(stranger), g.ctx
+	now, err := c.Get(ctx, "/top/s/a")
+	g.ok(nil, err)
+	gone := now.Header.Revision
+	g.denied(c.Get(ctx, "/top/s/a", clientv3.WithRev(gone-1)))
+	g.denied(c.Txn(ctx).Then(clientv3.OpGet("/", clientv3.WithPrefix(), clientv3.WithRev(gone-1))).Commit())
+	g.denied(nil, g.call(c, "/etcdserverpb.Maintenance/Snapshot"))
+	first := <-c.Watch(ctx, "/top/s/a", clientv3.WithRev(gone), clientv3.WithPrevKV())
+	g.denied(first, first.Err())
+
+	g.ok(c.Get(ctx, "/top/s/a", clientv3.WithRev(gone)))
+	g.ok(c.Get(ctx, "/top/side", clientv3.WithRev(gone-1)))
+	later := <-c.Watch(ctx, "/top/s/a", clientv3.WithRev(gone+1), clientv3.WithCreatedNotify())
+	g.ok(nil, later.Err())
+	g.ok(g.v3(root2).Get(ctx, "/top/s/a", clientv3.WithRev(gone-1)))
 }
 
 func TestEndOfAShareThatBothProtect(t *testing.T) {
