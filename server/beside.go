@@ -170,6 +170,12 @@ func (s *server) keepComparing() {
 	}
 }
 
+// errNotUTF8 refuses a v2 write after which an etcd that restarts would differ from the other members.
+var errNotUTF8 = &httpapi.Failure{
+	Status: http.StatusBadRequest,
+	Cause:  "while etcd is a member, keys and values have to be UTF-8: its snapshots change other bytes",
+}
+
 // snapshotToEtcd3 sends a snapshot in etcd's format. whole is Pando's.
 func snapshotToEtcd3(ctx context.Context, t *transport.Transport, to uint64, m *raftpb.Message, whole func() (io.ReadCloser, int64, error)) error {
 	var payload []byte

@@ -10,9 +10,12 @@ import (
 	"pando/store"
 )
 
-// reserveShared refuses a v2 command for whose copy the v3 database has no room. The caller calls
-// release when the proposal has ended.
+// reserveShared refuses a v2 command for whose copy the v3 database has no room, and one that an
+// etcd would not carry out alike. The caller calls release when the proposal has ended.
 func (s *server) reserveShared(c *store.Command) (release func(), err error) {
+	if s.beside.Version() != "" && !c.SurvivesJSON() {
+		return nil, errNotUTF8
+	}
 	if release, err = s.machine.Database().Reserve(c); err != nil {
 		return nil, &httpapi.Failure{Status: http.StatusServiceUnavailable, Cause: err.Error()}
 	}

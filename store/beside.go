@@ -3,6 +3,7 @@ package store
 import (
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // besideName is the record below /0 that marks a cluster in which etcd 3 and Pando have run together.
@@ -41,6 +42,11 @@ func (c *cluster) besideEtcd3() bool {
 	etcd := func(m Member) bool { return m.Name != "" && m.Pando == LevelEtcd }
 	earlier := func(m Member) bool { return m.Pando > LevelEtcd && m.Pando < LevelChecked }
 	return c.marked || slices.ContainsFunc(c.members, etcd) && !slices.ContainsFunc(c.members, earlier)
+}
+
+// SurvivesJSON reports whether etcd's snapshots keep the bytes that a command writes or compares.
+func (c *Command) SurvivesJSON() bool {
+	return c.Method == MethodQGet || utf8.ValidString(c.Path) && utf8.ValidString(c.Val) && utf8.ValidString(c.PrevValue)
 }
 
 // KeepAttributes returns the command that has etcd store a member's attributes as they are. Of a plain

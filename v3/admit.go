@@ -7,7 +7,6 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/pkg/v3/traceutil"
-	"go.etcd.io/etcd/server/v3/auth"
 	"go.etcd.io/etcd/server/v3/etcdserver/apply"
 	"go.etcd.io/etcd/server/v3/etcdserver/txn"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
@@ -97,8 +96,7 @@ func anyOp(t *pb.TxnRequest, matches func(*pb.RequestOp) bool) bool {
 
 // permits reports whether the caller has the rights for a request that asTxn knows.
 func (d *Database) permits(r *pb.InternalRaftRequest) bool {
-	who := &auth.AuthInfo{Username: r.GetHeader().GetUsername(), Revision: r.GetHeader().GetAuthRevision()}
-	return apply.CheckTxnAuth(d.auth, who, d.lessor, asTxn(r)) == nil
+	return apply.CheckTxnAuth(d.auth, callerOf(r), d.lessor, asTxn(r)) == nil
 }
 
 // appendWrites adds what a transaction will write. Nested comparisons, too, see the keys as they

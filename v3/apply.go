@@ -60,8 +60,8 @@ func (d *Database) execute(r *pb.InternalRaftRequest, wanted bool) *apply.Result
 		d.entry.answer.comparisons = comparisons(nil).with(r.Txn)
 		request.SkipRangeExecution = !wanted || !asked
 	}
-	unread := d.writeDespiteRanges(r.Txn)
-	done := d.applier.Apply(request, membership.ApplyBoth)
+	unread := d.writeDespiteRanges(r)
+	done := d.applierFor(r).Apply(request, membership.ApplyBoth)
 	if unread != nil && done.Err == nil {
 		return &apply.Result{Err: unread}
 	}

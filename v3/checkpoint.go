@@ -18,6 +18,7 @@ import (
 // there instead of from the whole TTL. So a renewal is answered only after another entry has cleared
 // the checkpoint. Every leader does that; Options.LeaseCheckpoints only says whether it writes new
 // ones. Pando 1.0 renews without clearing, so there are none while it is a member.
+// Nor are there any while an etcd may be one, which clears them only if it has the flag.
 
 const (
 	// shortestCheckpointPause and longestCheckpointPause bound the time between two rounds of
@@ -121,7 +122,7 @@ func (s *Server) keepCheckpoints(leading context.Context, term uint64, c *checkp
 			}
 		case <-next.C:
 			leases := s.db.lessor.Leases()
-			if !s.besideFirstRelease() {
+			if !s.besideFirstRelease() && s.etcd3() == "" {
 				s.writeCheckpoints(leading, term, c.due(leases, pause))
 			}
 			pause = time.Duration(len(leases)) * checkpointPausePerLease

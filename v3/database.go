@@ -39,13 +39,14 @@ type Database struct {
 	tokens  auth.TokenProvider
 	opened  chan struct{} // closed when what follows is there
 
-	file    atomic.Pointer[dbfile.File] // another one after Install
-	replace sync.RWMutex                // held by Install, and for reading in withFile
-	index   cindex.ConsistentIndexer    // of the last entry whose effect is in the database
-	lessor  lease.Lessor
-	kv      mvcc.WatchableKV
-	auth    *userStore
-	applier apply.UberApplier
+	file      atomic.Pointer[dbfile.File] // another one after Install
+	replace   sync.RWMutex                // held by Install, and for reading in withFile
+	index     cindex.ConsistentIndexer    // of the last entry whose effect is in the database
+	lessor    lease.Lessor
+	kv        mvcc.WatchableKV
+	auth      *userStore
+	applier   apply.UberApplier
+	unalarmed apply.UberApplier // see applierFor
 
 	raised      raisedAlarms
 	etcdVersion atomic.Value // a string; see EtcdVersion
@@ -242,11 +243,14 @@ func (d *Database) prepareToApply() error {
 	d.readEtcdVersion()
 	d.entry.WatchableKV = d.kv
 	d.trimRecords(0)
-	d.applier = apply.NewUberApplier(apply.ApplierOptions{
+	options := apply.ApplierOptions{
 		Logger: d.log, KV: &d.entry, AlarmStore: alarms, AuthStore: d.auth, Lessor: d.lessor, Cluster: membership.NewCluster(d.log),
 		RaftStatus: nobody{}, ConsistentIndex: d.index, TxnModeWriteWithSharedBuffer: true, Backend: d.backend(),
 		QuotaBackendBytesCfg: noQuota, WarningApplyDuration: slowApply,
-	})
+	}
+	d.applier = apply.NewUberApplier(options)
+	options.AlarmStore = &v3alarm.AlarmStore{}
+	d.unalarmed = apply.NewUberApplier(options)
 	return nil
 }
 

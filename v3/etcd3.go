@@ -2,11 +2,16 @@ package v3
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
+	"math"
+	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/auth"
+	"go.etcd.io/etcd/server/v3/etcdserver/apply"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -49,15 +54,40 @@ func (s *Server) alikeInEtcd3(ctx context.Context, r *pb.InternalRaftRequest) er
 		}
 	case grant != nil && (len(grant.Key) == 0 || endsBeforeItBegins(grant.Key, grant.RangeEnd)):
 		return auth.ErrInvalidAuthMgmt // etcd 3.4.23 would grant it
+	case r.GetLeaseGrant().GetID() < 0, r.GetLeaseGrant().GetID() == math.MaxInt64:
+		return notBesideEtcd("etcd may forget a lease with a negative ID, or with the highest, when it starts")
 	case r.Txn != nil && recreates(r.Txn):
 		return notBesideEtcd("a transaction that deletes all keys from one on and puts one of them ends etcd 3.5 at a later compaction")
-	case anyOp(r.Txn, readsAtRevision):
+	case slices.ContainsFunc(outerOps(r.Txn), readsAtRevision), hidesPuts(r.Txn):
 		if err := s.member.BarrierV3(ctx); err != nil {
 			return err
 		}
-		return s.db.unreadable(r.Txn, func(*pb.RangeRequest) {})
+		if hidesPuts(r.Txn) && s.db.raised.has(pb.AlarmType_NOSPACE) {
+			return rpctypes.ErrGRPCNoSpace
+		}
+		return s.db.failingRange(r)
+	case r.LeaseRevoke != nil && r.Header.Username != "": // under an alarm, etcd checks no rights
+		return s.mayRevoke(r)
 	}
 	return nil
+}
+
+// mayRevoke checks that the caller may write all keys of a lease.
+func (s *Server) mayRevoke(r *pb.InternalRaftRequest) error {
+	found, who := s.findLease(r.LeaseRevoke.ID), callerOf(r)
+	if found == nil || s.users().IsAdminPermitted(who) == nil {
+		return nil
+	}
+	for _, key := range found.Keys() {
+		if err := s.users().IsPutPermitted(who, []byte(key)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func callerOf(r *pb.InternalRaftRequest) *auth.AuthInfo {
+	return &auth.AuthInfo{Username: r.GetHeader().GetUsername(), Revision: r.GetHeader().GetAuthRevision()}
 }
 
 func endsBeforeItBegins(key, end []byte) bool {
@@ -80,38 +110,68 @@ func recreates(t *pb.TxnRequest) bool {
 	})
 }
 
+// outerOps are the operations of both branches, without those inside nested transactions.
+func outerOps(t *pb.TxnRequest) []*pb.RequestOp { return slices.Concat(t.GetSuccess(), t.GetFailure()) }
+
+func reads(op *pb.RequestOp) bool { return op.GetRequestRange() != nil }
+
 func readsAtRevision(op *pb.RequestOp) bool { return op.GetRequestRange().GetRevision() != 0 }
 
-// unreadable calls found for each range of a transaction whose revision is compacted or in the
-// future, and returns mvcc's error for one of them.
-func (d *Database) unreadable(t *pb.TxnRequest, found func(*pb.RangeRequest)) (err error) {
-	first, latest := d.kv.FirstRev(), d.kv.Rev()
-	anyOp(t, func(op *pb.RequestOp) bool {
-		switch r := op.GetRequestRange(); {
-		case r.GetRevision() > latest:
-			err = mvcc.ErrFutureRev
-			found(r)
-		case r.GetRevision() != 0 && r.GetRevision() < first:
-			err = mvcc.ErrCompacted
-			found(r)
-		}
-		return false
-	})
+// unreadable returns mvcc's error for a range whose revision is compacted or in the future.
+func (d *Database) unreadable(r *pb.RangeRequest) error {
+	switch revision := r.GetRevision(); {
+	case revision == 0:
+		return nil
+	case revision > d.kv.Rev():
+		return mvcc.ErrFutureRev
+	case revision < d.kv.FirstRev():
+		return mvcc.ErrCompacted
+	}
+	return nil
+}
+
+// failingRange returns why a range of a transaction would fail: the caller lacks rights, or its
+// revision cannot be read. It leaves out the revisions in nested transactions.
+func (d *Database) failingRange(r *pb.InternalRaftRequest) error {
+	err := apply.CheckTxnAuth(d.auth, callerOf(r), d.lessor, r.Txn)
+	for _, op := range outerOps(r.Txn) {
+		err = cmp.Or(err, d.unreadable(op.GetRequestRange()))
+	}
 	return err
 }
 
 // writeDespiteRanges prepares a transaction from the log for etcd's rule: the members that were not
-// asked drop its ranges, so they write even if a range would fail. It returns the error for the
-// proposer, if a range would.
-func (d *Database) writeDespiteRanges(t *pb.TxnRequest) error {
-	if d.options.EtcdRules == nil || !anyOp(t, readsAtRevision) || !d.options.EtcdRules() {
+// asked drop its ranges before they check anything, so they write even if a range would fail. Ranges
+// in nested transactions stay. It returns the error for the proposer, if a dropped range would fail.
+func (d *Database) writeDespiteRanges(r *pb.InternalRaftRequest) error {
+	if r.Txn == nil || d.options.EtcdRules == nil || !d.options.EtcdRules() || !slices.ContainsFunc(outerOps(r.Txn), reads) {
 		return nil
 	}
-	err := d.unreadable(t, func(r *pb.RangeRequest) { r.Revision = 0 })
+	err := d.failingRange(r)
+	if err == nil {
+		return nil
+	}
+	r.Txn.Success, r.Txn.Failure = slices.DeleteFunc(r.Txn.Success, reads), slices.DeleteFunc(r.Txn.Failure, reads)
 	if errors.Is(err, mvcc.ErrCompacted) {
 		return status.Error(codes.Unknown, "etcdserver: the transaction was carried out, but a compaction has overtaken one of its ranges")
 	}
 	return err
+}
+
+// hidesPuts reports whether a transaction has puts, and only in nested transactions. etcd 3.4, and
+// 3.5 before 3.5.33, do not see those, and carry it out in spite of NOSPACE.
+func hidesPuts(t *pb.TxnRequest) bool {
+	puts := func(op *pb.RequestOp) bool { return op.GetRequestPut() != nil }
+	return !slices.ContainsFunc(outerOps(t), puts) && anyOp(t, puts)
+}
+
+// applierFor returns the applier that ignores alarms for an entry in which etcd 3.4 ignores NOSPACE.
+func (d *Database) applierFor(r *pb.InternalRaftRequest) apply.UberApplier {
+	if d.raised.has(pb.AlarmType_NOSPACE) && !d.raised.has(pb.AlarmType_CORRUPT) && hidesPuts(r.Txn) &&
+		d.options.EtcdRules != nil && d.options.EtcdRules() && d.auth.before35() {
+		return d.unalarmed
+	}
+	return d.applier
 }
 
 // loggedPassword returns what the log has beside the hash of a new password. etcd 3.4 reads no hash,
