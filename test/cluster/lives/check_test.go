@@ -35,6 +35,10 @@ func (l *life) check() {
 		}
 	}
 	l.await("the members to agree with each other", l.compareDetails)
+	if l.stage.program == beside {
+		l.awaitWatches()
+		l.company.odd.sent = nil
+	}
 	for _, w := range l.writers {
 		w.checked = names(l.model.dirs[w.path].keys[:]...)
 	}
@@ -99,7 +103,7 @@ func (l *life) checkAlarms(m *member) {
 }
 
 // alarming matches the log lines of an alarm or a panic, even one that the member got over.
-var alarming = regexp.MustCompile(`CORRUPT|panic`)
+var alarming = regexp.MustCompile(`CORRUPT|panic|etcd members differ`)
 
 func (l *life) checkLog(m *member) {
 	if m.program != current {
@@ -160,8 +164,9 @@ func (l *life) compareMembers(m *member) error {
 
 func (l *life) compareLeases(m *member) error {
 	r, err := m.LeaseLeases(l.ctx, &pb.LeaseLeasesRequest{})
-	if err == nil && (len(r.Leases) != 1 || r.Leases[0].ID != l.model.lease) {
-		return fmt.Errorf("the leases are %v, want %d", r.Leases, l.model.lease)
+	leases := slices.DeleteFunc(r.GetLeases(), func(s *pb.LeaseStatus) bool { return isOddLease(s.ID) })
+	if err == nil && (len(leases) != 1 || leases[0].ID != l.model.lease) {
+		return fmt.Errorf("the leases are %v, want %d", leases, l.model.lease)
 	}
 	return err
 }
@@ -186,6 +191,12 @@ func (l *life) compareShares(m *member) error {
 
 // compareCompaction expects the history to begin exactly at the last compaction.
 func (l *life) compareCompaction(m *member) error {
+	if l.company != nil { // the outcome of an odd compaction may be in doubt
+		r, _ := m.HashKV(l.ctx, &pb.HashKVRequest{})
+		if at := r.GetCompactRevision(); at <= l.company.odd.mayCompact.Load() {
+			l.model.compacted = max(l.model.compacted, at)
+		}
+	}
 	request := &pb.RangeRequest{Key: []byte(dirV3), Revision: max(l.model.compacted, 1)}
 	if _, err := m.Range(l.ctx, request); err != nil || request.Revision == 1 {
 		return err
@@ -232,7 +243,11 @@ func refused(err error) bool {
 func (l *life) compareDetails() error {
 	first := l.readable()[0]
 	for _, m := range l.readable() {
-		if err := m.readCounters(); err != nil {
+		err := m.readCounters()
+		if err == nil && l.company != nil {
+			err = m.readOdd()
+		}
+		if err != nil {
 			return fmt.Errorf("%s: %w", m.Name, err)
 		}
 		for _, what := range names(first.details, m.details) {

@@ -17,6 +17,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials/insecure"
@@ -42,6 +43,8 @@ type client struct {
 	pb.AuthClient
 	pb.ClusterClient
 	pb.MaintenanceClient
+	pb.WatchClient
+	v3lockpb.LockClient
 
 	ctx      context.Context
 	endpoint string
@@ -70,7 +73,8 @@ func newClient(t *testing.T, endpoint string, m *model) *client {
 	})
 	c.KVClient, c.LeaseClient = pb.NewKVClient(conn), pb.NewLeaseClient(conn)
 	c.AuthClient, c.ClusterClient = pb.NewAuthClient(conn), pb.NewClusterClient(conn)
-	c.MaintenanceClient = pb.NewMaintenanceClient(conn)
+	c.MaintenanceClient, c.WatchClient = pb.NewMaintenanceClient(conn), pb.NewWatchClient(conn)
+	c.LockClient = v3lockpb.NewLockClient(conn)
 	return c
 }
 
@@ -140,7 +144,11 @@ func (c *client) request(method, target, body string) (*cluster.Reply, error) {
 
 // requestWith sends an HTTP request with a password for root, or as a stranger.
 func (c *client) requestWith(password, method, target, body string) (*cluster.Reply, error) {
-	req, err := http.NewRequestWithContext(c.ctx, method, c.endpoint+target, strings.NewReader(body))
+	return c.requestIn(c.ctx, password, method, target, body)
+}
+
+func (c *client) requestIn(ctx context.Context, password, method, target, body string) (*cluster.Reply, error) {
+	req, err := http.NewRequestWithContext(ctx, method, c.endpoint+target, strings.NewReader(body))
 	if err != nil {
 		return nil, err
 	}

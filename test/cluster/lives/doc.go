@@ -14,5 +14,8 @@
 //	writer_test.go   the clients that write during the steps
 //	check_test.go    the checks after each step
 //	client_test.go   single requests to one member
+//	mixed_test.go    lives in which etcd and Pando run together, and their steps
+//	company_test.go  the watches and the short lease of those lives
+//	odd*_test.go     their random requests of every kind
 //	steps_*_test.go  the steps: data, passwords, members, faults, programs
 package lives

@@ -36,6 +36,7 @@ type life struct {
 	targets atomic.Pointer[[]*member] // where the writers send their requests
 
 	writers    []*writer
+	company    *company // nil unless the life is mixed
 	goroutines sync.WaitGroup
 	ctx        context.Context
 	abort      context.CancelCauseFunc // any goroutine may fail the life with it
@@ -44,9 +45,10 @@ type life struct {
 type member struct {
 	*cluster.Member
 	*client
-	program program
-	up      bool              // its process has to be running
-	details map[string]string // what the last check read, to compare with other members
+	program  program
+	runsEtcd atomic.Bool       // program, for other goroutines
+	up       bool              // its process has to be running
+	details  map[string]string // what the last check read, to compare with other members
 }
 
 // live runs a plan.
@@ -61,6 +63,9 @@ func live(t *testing.T, p plan) {
 	}
 	t.Log(p)
 	l.newCluster()
+	if p.begin.program == beside {
+		l.company = l.newCompany()
+	}
 	l.start(l.members...)
 	l.grantLease()
 	began := time.Now()
@@ -90,8 +95,13 @@ func (l *life) newCluster() {
 
 func (l *life) newMember(m *cluster.Member) *member {
 	p := l.stage.program
-	if p == mixed {
+	switch {
+	case p == mixed:
 		p = pick(l.random, []program{release, current})
+	case p == beside && l.company == nil: // a founder
+		p = etcd
+	case p == beside:
+		p = pick(l.random, []program{etcd, current, current})
 	}
 	return &member{Member: m, client: newClient(l.t, m.Endpoint, &l.model), program: p}
 }
@@ -122,6 +132,7 @@ func (l *life) launch(members ...*member) {
 			args = append(args, "--corrupt-check-time=500ms")
 		}
 		m.Become(l.binary(m.program))
+		m.runsEtcd.Store(m.program == etcd)
 		m.token.Store(nil)
 		m.Launch(args...)
 		m.up = true

@@ -7,7 +7,9 @@ import (
 	"math/rand/v2"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 )
@@ -15,10 +17,13 @@ import (
 // ciSeeds run unless a variable asks for others. TestSeedsCover says what they are chosen for.
 var ciSeeds = []uint64{992, 3101, 3469, 17163}
 
+// mixedSeeds run after them: two short lives in which etcd and Pando are members together.
+var mixedSeeds = []uint64{firstMixedSeed + 7660, firstMixedSeed + 27575}
+
 // TestLives runs the seeds of CI, or PANDO_LIVES_SEED. With PANDO_LIVES_TIME it runs one seed after
 // the other, from that seed or a random one, until the time is up or a life fails.
 func TestLives(t *testing.T) {
-	seeds, next := ciSeeds, uint64(rand.Uint32())
+	seeds, next := slices.Concat(ciSeeds, mixedSeeds), uint64(rand.Uint32())
 	if text := os.Getenv("PANDO_LIVES_SEED"); text != "" {
 		seed, err := strconv.ParseUint(text, 10, 64)
 		if err != nil {
@@ -60,6 +65,21 @@ func TestSeedsCover(t *testing.T) {
 			t.Errorf("no life of CI matches %q:\n%s", pattern, stories)
 		}
 	}
+}
+
+// TestMixedSeedsCover is the same for the mixed lives.
+func TestMixedSeedsCover(t *testing.T) {
+	stories := fmt.Sprint(planOf(mixedSeeds[0]), planOf(mixedSeeds[1]))
+	for _, name := range mixedEssentials {
+		if !strings.Contains(stories, " "+name+";") {
+			t.Errorf("no mixed life of CI has the step %q: %s", name, stories)
+		}
+	}
+}
+
+var mixedEssentials = []string{
+	"exchange one", "add a learner", "promote", "hand over", "split", "rush", "raise an alarm",
+	"catch up from the other program", "all there and back", "finish",
 }
 
 // situations are patterns for plan.String: every beginning, every step, and the sequences in

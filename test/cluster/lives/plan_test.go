@@ -14,7 +14,8 @@ const (
 	etcd    program = "etcd"
 	release program = "the last release"
 	current program = "this version"
-	mixed   program = "both versions" // of a cluster during its upgrade
+	mixed   program = "both versions"            // of a cluster during its upgrade
+	beside  program = "etcd beside this version" // of a cluster until its move is finished
 )
 
 // stage is the part of a life's state that decides which steps can come next.
@@ -106,6 +107,9 @@ type plan struct {
 }
 
 func planOf(seed uint64) plan {
+	if seed >= firstMixedSeed {
+		return mixedPlanOf(seed)
+	}
 	r := rand.New(rand.NewPCG(seed, 0))
 	now := stage{
 		program:   pick(r, []program{etcd, release, current}),
@@ -114,16 +118,20 @@ func planOf(seed uint64) plan {
 	}
 	p := plan{seed: seed, begin: now}
 	for range stepsPerLife {
-		var choices []step
-		for _, s := range steps {
-			if s.possible == nil || s.possible(now) {
-				choices = append(choices, slices.Repeat([]step{s}, s.weight)...)
-			}
-		}
-		next := pick(r, choices)
+		next := choose(r, steps, now)
 		p.steps, now = append(p.steps, next), next.after(now)
 	}
 	return p
+}
+
+func choose(r *rand.Rand, among []step, now stage) step {
+	var choices []step
+	for _, s := range among {
+		if s.possible == nil || s.possible(now) {
+			choices = append(choices, slices.Repeat([]step{s}, s.weight)...)
+		}
+	}
+	return pick(r, choices)
 }
 
 func (p plan) String() string {

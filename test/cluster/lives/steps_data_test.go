@@ -80,6 +80,7 @@ func (l *life) compact() {
 		l.model.compacted = r.GetHeader().GetRevision()
 		return err
 	})
+	l.awaitWatchAt(l.model.compacted)
 	l.ask("to compact", func(m *member) error {
 		_, err := m.Compact(l.ctx, &pb.CompactionRequest{Revision: l.model.compacted})
 		return ignore(err, rpctypes.ErrGRPCCompacted)

@@ -24,7 +24,7 @@ func (l *life) addLearner() { l.learner = l.join(v3, true) }
 
 // membersAPI chooses the API for a membership change. With v3 passwords, etcd takes none through v2.
 func (l *life) membersAPI() api {
-	if l.stage.program == etcd && l.model.protected[v3] {
+	if runs(etcd, beside)(l.stage) && l.model.protected[v3] {
 		return v3
 	}
 	return pick(l.random, apis)

@@ -47,6 +47,7 @@ func (l *life) startWriters(paths ...string) {
 			l.goroutines.Go(w.run)
 		}
 	}
+	l.startCompany()
 }
 
 // stopWriters returns when every writer has settled its last write, which takes a quorum.
@@ -57,6 +58,7 @@ func (l *life) stopWriters() {
 	for _, w := range l.writers {
 		w.await(func() bool { return !w.running.Load() })
 	}
+	l.company.stop()
 }
 
 // awaitWrites waits until every running writer has made n more writes.
