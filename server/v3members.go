@@ -52,7 +52,7 @@ func (s v3Adapter) addMember(ctx context.Context, peerURLs []string, standby boo
 	if err := s.changeMembership(ctx, c); err != nil {
 		return 0, v3MemberFailure(err)
 	}
-	if standby && s.View().Level() < store.LevelChecked {
+	if standby && s.View().Level() < store.LevelChecked && s.beside.Version() == "" {
 		s.log.Warn("a member may run pando 1.0, which promotes every learner while it leads: upgrade it",
 			zap.String("learner", raft.FormatID(c.ID)))
 	}

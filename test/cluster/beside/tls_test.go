@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"strings"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -78,6 +79,9 @@ func TestMutualTLS(t *testing.T) {
 	c := s.add(b, true)
 	s.start(c, s.etcd)
 	b.AwaitLog(t, "sending a snapshot")
+	if strings.Contains(b.Log(), "may run pando 1.0") {
+		t.Error("Pando has taken etcd for its own earlier release")
+	}
 	s.promote(c, a)
 	s.agree()
 
