@@ -2,6 +2,7 @@
 // configuration: it bootstraps, switches over, goes on when users and roles are enabled, and survives the loss of a
 // database's machine and of Pando's leader, each without anybody's help. All processes are real, and die as by kill -9.
 // In a shared directory, members of both kinds keep one database, and move from etcd: to etcd3: while it runs.
+// A database also stays writable while the members of a running etcd are exchanged for Pandos.
 //
 // The test needs root, to give each PostgreSQL a process namespace that can be killed as a whole.
 package patroni
