@@ -79,7 +79,7 @@ type cause struct{ pattern, text string }
 // causes come from web pages and word processors.
 var causes = []cause{
 	{"^(?:```|~~~)", "a fence of Markdown; remove it and the text outside"},
-	{`^\s*\x{a0}|[:=-] ?\x{a0}|\x{a0}[:=]`, "a no-break space; replace it by a blank"},
+	{`^\s*\x{a0}|[:=-] ?\x{a0}|\x{a0}[:=]`, "a no-break space; replace it with a space"},
 	{`(?:^|[\s:=,{[])[“”„‘’]`, `a typographic quotation mark; replace it by "`},
 	{`[\x01-\x08\x0b\x0c\x0e-\x1f\x7f-\x{84}\x{86}-\x{9f}\x{fffe}\x{ffff}\x{200b}-\x{200f}\x{2060}\x{feff}]`, "an invisible character; remove it"},
 }

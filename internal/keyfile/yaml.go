@@ -21,7 +21,7 @@ func readYAML(text []byte) (*value, error) {
 		case err == io.EOF && only == nil:
 			return nil, errors.New("nothing in it")
 		case err == io.EOF:
-			r := yamlReader{room: len(text) + maxRepeated, open: map[*yaml.Node]bool{}}
+			r := yamlReader{room: len(text) + maxRepeated, bytes: 2*len(text) + maxRepeatedBytes, open: map[*yaml.Node]bool{}}
 			return r.value(only)
 		case err != nil:
 			return nil, explainYAML(err, text)
@@ -39,20 +39,27 @@ func explainYAML(err error, text []byte) error {
 		anchor, _, _ := strings.Cut(rest, "'")
 		return explain(err, text, cause{`\*` + regexp.QuoteMeta(anchor), "a * before a name that no & has defined; put the value into quotes"})
 	}
-	return explain(err, text, cause{`^ *\t`, "a tab; YAML is indented with blanks"})
+	return explain(err, text, cause{`^ *\t`, "a tab; YAML is indented with spaces"})
 }
 
-// maxRepeated bounds the values that aliases add to a file: a few lines of them can stand for billions.
-const maxRepeated = 1 << 20
+// What aliases add to a file is bounded: a few lines of them can stand for billions of values.
+const (
+	maxRepeated      = 1 << 20
+	maxRepeatedBytes = 256 << 20
+)
 
 type yamlReader struct {
-	room int                 // for further values
-	open map[*yaml.Node]bool // the anchors whose aliases are being read
+	room  int                 // for further values
+	bytes int                 // for their text
+	open  map[*yaml.Node]bool // the anchors whose aliases are being read
 }
 
 func (r *yamlReader) value(n *yaml.Node) (*value, error) {
 	if r.room--; r.room < 0 {
 		return nil, at(n.Line, "aliases repeat more than %d values", maxRepeated)
+	}
+	if r.bytes -= len(n.Value); r.bytes < 0 {
+		return nil, at(n.Line, "aliases repeat more than %d MiB", maxRepeatedBytes>>20)
 	}
 	if n.Kind == yaml.AliasNode {
 		if r.open[n.Alias] {
@@ -87,7 +94,7 @@ func (r *yamlReader) value(n *yaml.Node) (*value, error) {
 	case tag == "!!int", tag == "!!float", tag == "!!bool":
 		v.kind = literal
 	case n.Style == unquoted && swallowedPair().MatchString(n.Value):
-		return nil, at(n.Line, "there is a no-break space after a colon or a dash; replace it by a blank, or use quotes")
+		return nil, at(n.Line, "there is a no-break space after a colon or a dash; replace it with a space, or use quotes")
 	}
 	return v, nil
 }
