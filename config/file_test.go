@@ -157,7 +157,7 @@ func TestFilesFromElsewhere(t *testing.T) {
 		"# [member]\nETCD_NAME=one\nETCD_DATA_DIR=\"/d\"\n": ":2: this is a variable; in YAML it is a key",
 		"export ETCD_LISTEN_PEER_URLS=http://127.0.0.1:1\n": ":1: this is a variable",
 		"name: one\ndata-dir: /d\xe4ta\n":                   ":2: this line is not in UTF-8",
-		"client-transport-security:\n\tauto-tls: false\n":   "line 2: found character that cannot start any token; YAML is indented with blanks",
+		"client-transport-security:\n\tauto-tls: false\n":   "line 2: found character that cannot start any token; YAML is indented with spaces, not with tabs",
 	} {
 		_, err := parse([]string{"--config-file", writeFile(t, text)}, nil)
 		ended(t, err, 1, want)

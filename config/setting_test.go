@@ -175,7 +175,7 @@ func TestUnexpanded(t *testing.T) {
 	}
 	for _, text := range []string{"$(hostname)", "${HOSTNAME}", "`hostname`", "$HOSTNAME", "%H", "{{.Name}}"} {
 		c := must(t, []string{"ETCD_NAME=" + text})
-		if c.Name != text || !strings.Contains(warnings(c), "ETCD_NAME: the value holds") {
+		if c.Name != text || !strings.Contains(warnings(c), "ETCD_NAME: the value contains") {
 			t.Errorf("%q: %q, %q", text, c.Name, warnings(c))
 		}
 	}

@@ -88,7 +88,7 @@ func TestMadeUp(t *testing.T) {
 		{[]string{"--self-signed-cert-validity", "5"}, 5, ""},
 		{[]string{"--client-cert-auth", "--trusted-ca-file", "a"}, 1, ""},
 		{[]string{"--self-signed-cert-validity", "0"}, 0, "-self-signed-cert-validity[0] must be from 1 to 100 years"},
-		{[]string{"--peer-client-cert-auth"}, 0, "with --peer-auto-tls members show certificates that nobody has signed"},
+		{[]string{"--peer-client-cert-auth"}, 0, "with --peer-auto-tls members present self-signed certificates"},
 		{[]string{"--peer-trusted-ca-file", "a"}, 0, "with --peer-auto-tls"},
 		{[]string{"--peer-crl-file", "a"}, 0, "with --peer-auto-tls"},
 	} {
