@@ -77,7 +77,7 @@ func (h *handler) mayEndShare(v *store.View, dir, keep string) error {
 		return store.NewError(store.CodeKeyNotFound, dir+" is not shared", v.Index)
 	}
 	if keep != "" && v.Level() < store.LevelChecked {
-		return &Failure{Status: http.StatusServiceUnavailable, Cause: "etcdserver: not capable: keep needs all members upgraded from 1.0"}
+		return &Failure{Status: http.StatusServiceUnavailable, Cause: "etcdserver: not capable: keep needs every member to have started with 1.1 or later"}
 	}
 	for side, api := range map[string]access.API{share.KeepV2: access.V2, share.KeepV3: access.V3} {
 		if why := h.guard.Exposes(v, dir, api); why != "" && (keep == "" || keep == side) {

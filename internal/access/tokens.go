@@ -19,7 +19,7 @@ import (
 // A root of the v2 API logs in to the v3 API with a random token. The cluster records its hash with
 // a TTL, so every member knows it and no file has it.
 const (
-	tokenPrefix  = "v2-"
+	tokenPrefix  = "v2." // a WebSocket subprotocol counts as a token only with a dot
 	tokenRecords = records + "/tokens/"
 	tokenLife    = 24 * time.Hour
 	// tokenReuse is how long a member hands out the same token, which bounds the records.
