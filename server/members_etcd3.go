@@ -25,6 +25,8 @@ func (s *server) proposeAsEtcd3(ctx context.Context, c memberChange) error {
 	node, learners := s.node.AsOf(c.AsOf), s.node.Learners()
 	member := config.MemberContext(c.ID, "", c.PeerURLs)
 	switch {
+	case c.Method == http.MethodDelete && slices.Equal(s.node.Voters(), []uint64{c.ID}):
+		return raft.ErrLastMember // an etcd that leads would take it, and end
 	case c.Method == http.MethodDelete:
 		return node.ChangeMembership(ctx, raft.RemoveMember, c.ID, nil)
 	case c.Method == http.MethodPut && slices.Contains(learners, c.ID):

@@ -60,6 +60,7 @@ func (d *Database) execute(r *pb.InternalRaftRequest, wanted bool) *apply.Result
 		d.entry.answer.comparisons = comparisons(nil).with(r.Txn)
 		request.SkipRangeExecution = !wanted || !asked
 	}
+	d.lengthenLease(r.LeaseGrant)
 	unread := d.writeDespiteRanges(r)
 	done := d.applierFor(r).Apply(request, membership.ApplyBoth)
 	if unread != nil && done.Err == nil {

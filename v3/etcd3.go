@@ -158,6 +158,14 @@ func (d *Database) writeDespiteRanges(r *pb.InternalRaftRequest) error {
 	return err
 }
 
+// lengthenLease gives a new lease this member's shortest TTL, as each etcd does. An etcd logs the TTL
+// that was asked for and answers with the longer one, by which its client then renews.
+func (d *Database) lengthenLease(r *pb.LeaseGrantRequest) {
+	if r != nil && d.options.EtcdRules != nil && d.options.EtcdRules() {
+		r.TTL = max(r.TTL, d.options.shortestLease())
+	}
+}
+
 // hidesPuts reports whether a transaction has puts, and only in nested transactions. etcd 3.4, and
 // 3.5 before 3.5.33, do not see those, and carry it out in spite of NOSPACE.
 func hidesPuts(t *pb.TxnRequest) bool {

@@ -21,7 +21,7 @@ func (l *leaseServer) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (
 		r.ID = int64(l.s.member.NextID() & math.MaxInt64)
 	}
 	// The entry carries the minimum, so that members with other settings grant the same.
-	r.TTL = max(r.TTL, int64(math.Ceil(l.s.options.MinTTL.Seconds())))
+	r.TTL = max(r.TTL, l.s.options.shortestLease())
 	done, err := l.s.write(ctx, &pb.InternalRaftRequest{LeaseGrant: r})
 	if err != nil {
 		return nil, asStatus(err)

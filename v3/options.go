@@ -80,6 +80,9 @@ type Options struct {
 // overhead is what a gRPC message may have around a request, in bytes.
 const overhead = 512 << 10
 
+// shortestLease is MinTTL in whole seconds.
+func (o *Options) shortestLease() int64 { return int64(math.Ceil(o.MinTTL.Seconds())) }
+
 // messageBytes bounds a gRPC message of a client.
 func (o *Options) messageBytes() int { return o.RequestBytes + overhead }
 

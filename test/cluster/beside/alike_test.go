@@ -3,15 +3,18 @@
 package beside
 
 import (
+	"context"
 	"errors"
 	"math"
 	"net/http"
+	"strings"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"pando/test/harness/cluster"
@@ -64,4 +67,76 @@ func TestNestedPutWithoutSpace(t *testing.T) {
 		t.Fatal(err)
 	}
 	g.agree()
+}
+
+// TestShortestLease: an etcd with a long election timeout grants more than its entry says.
+func TestShortestLease(t *testing.T) {
+	t.Parallel()
+	g := startEtcds(t, 2, "--election-timeout", "2000")
+	etcd, pando := g.Members()[0], g.Members()[1]
+	g.exchange(pando, g.pando)
+	g.lead(pando)
+	g.eventually("a lease that is renewed in time", func(ctx context.Context) error {
+		granted, err := g.at(etcd).Grant(ctx, 1)
+		if err != nil {
+			return err
+		}
+		renewed, err := g.at(pando).KeepAliveOnce(ctx, granted.ID)
+		if err == nil && (granted.TTL != 3 || renewed.TTL != 3) {
+			t.Errorf("granted for %d s, renewed for %d s", granted.TTL, renewed.TTL)
+		}
+		return err
+	})
+}
+
+// TestLastVoter: etcd ends at the entry that removes it, so a learner does not pass that on.
+func TestLastVoter(t *testing.T) {
+	t.Parallel()
+	g := startEtcds(t, 1, "--strict-reconfig-check=false")
+	etcd := g.Members()[0]
+	pando := g.addLearner(etcd, g.pando)
+	pando.AwaitLog("ready to serve client requests")
+	reply, err := pando.Request(2*cluster.Request, http.MethodDelete, "/v2/members/"+etcd.ID(etcd), "")
+	if err != nil || !strings.Contains(reply.String(), "last member") {
+		t.Errorf("%v, %v", reply, err)
+	}
+	g.put(etcd, "after", "1")
+}
+
+// TestRevokeUnderAlarm: etcd checks no rights then, so Pando does before it proposes.
+func TestRevokeUnderAlarm(t *testing.T) {
+	t.Parallel()
+	g := startEtcds(t, 2, "--bcrypt-cost=4")
+	etcd, pando := g.Members()[0], g.Members()[1]
+	g.exchange(pando, g.pando)
+	g.agree()
+	must := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	as := func(m *cluster.Member, user string) context.Context {
+		login, err := pb.NewAuthClient(g.at(m).ActiveConnection()).
+			Authenticate(g.ctx, &pb.AuthenticateRequest{Name: user, Password: "secret"})
+		must(nil, err)
+		return metadata.AppendToOutgoingContext(g.ctx, rpctypes.TokenFieldNameGRPC, login.Token)
+	}
+	client := g.at(etcd)
+	lease, err := client.Grant(g.ctx, 600)
+	must(nil, err)
+	g.put(etcd, "leased", "1", clientv3.WithLease(lease.ID))
+	must(client.UserAdd(g.ctx, "ann", "secret"))
+	must(client.UserAdd(g.ctx, "root", "secret"))
+	must(client.UserGrantRole(g.ctx, "root", "root"))
+	must(client.AuthEnable(g.ctx))
+	root := as(etcd, "root")
+	alarm := &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, MemberID: 1, Alarm: pb.AlarmType_NOSPACE}
+	must(pb.NewMaintenanceClient(client.ActiveConnection()).Alarm(root, alarm))
+	if _, err := g.at(pando).Revoke(as(pando, "ann"), lease.ID); !errors.Is(err, rpctypes.ErrPermissionDenied) {
+		t.Errorf("ann revokes the lease: %v", err)
+	}
+	if got, err := client.Get(root, "leased"); err != nil || got.Count != 1 {
+		t.Errorf("etcd has %v, %v", got, err)
+	}
 }
