@@ -245,7 +245,7 @@ func (l *life) compareDetails() error {
 	for _, m := range l.readable() {
 		err := m.readCounters()
 		if err == nil && l.company != nil {
-			err = m.readOdd()
+			err = m.readOdd(l.stage.program != beside || l.company.checksRights)
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", m.Name, err)

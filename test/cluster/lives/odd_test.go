@@ -14,6 +14,8 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"pando/test/harness/keys"
 )
@@ -117,8 +119,16 @@ func (o *oddClient) userRequestV2() (method, target, body string) {
 		oneOf(o, "permissions", "grant", "revoke"), oneOf(o, "read", "write"), oneOf(o, "/odd/*", "/odd/a"))
 }
 
-// readOdd adds all that odd requests can change to a member's details.
-func (m *member) readOdd() error {
+// readOdd adds all that odd requests can change to a member's details. etcd 3.4 does not tell the
+// revision of its users, so beside it no member's is read.
+func (m *member) readOdd(usersRevision bool) error {
+	if usersRevision {
+		r, err := m.AuthStatus(m.ctx, &pb.AuthStatusRequest{})
+		if err != nil && status.Code(err) != codes.Unimplemented {
+			return err
+		}
+		m.details["revision of the v3 users"] = fmt.Sprint(r.GetAuthRevision())
+	}
 	for _, root := range oddRoots {
 		n, err := m.node(http.MethodGet, root, "recursive", "true", "sorted", "true", "quorum", "true")
 		if ignore(err, errNotFound) != nil {
