@@ -92,7 +92,7 @@ func (s *session) printShares(shared []string, counts map[string]client.Director
 	for _, name := range names {
 		var which []string
 		for _, dir := range shared {
-			if dir == name || strings.HasPrefix(dir, name+"/") {
+			if dir == name || name != "" && strings.HasPrefix(dir, name+"/") {
 				which = append(which, keyspace.Printable(dir))
 			}
 		}

@@ -21,6 +21,9 @@ const root = "../../.."
 // moments are what differs from run to run: times, IDs, and how much of a TTL is left.
 var moments = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z|"ttl":\d+|"(cluster_id|member_id|raft_term)":"\d+"`)
 
+// readiness is the row of `pando share` that counts the harness's reads of the root, with no share in it.
+var readiness = regexp.MustCompile(`(?m)^\(no name\) +\d+ +0 *\n`)
+
 // example is a command of a page and what it prints there.
 type example struct{ command, output string }
 
@@ -63,7 +66,9 @@ func (e example) run(t *testing.T, s *server.Server, dir string) {
 	if err != nil {
 		t.Errorf("$ %s\n%v", e.command, err)
 	}
-	same := func(text string) string { return strings.TrimSpace(moments.ReplaceAllString(text, "MOMENT")) }
+	same := func(text string) string {
+		return strings.TrimSpace(moments.ReplaceAllString(readiness.ReplaceAllString(text, ""), "MOMENT"))
+	}
 	if same(string(got)) != same(e.output) {
 		t.Errorf("$ %s\ngot  %s\nwant %s", e.command, got, e.output)
 	}
