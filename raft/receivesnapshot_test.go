@@ -153,9 +153,9 @@ func TestSnapshotsThatAreRefused(t *testing.T) {
 		r    io.Reader
 		want string
 	}{
-		{"what it has", m, bytes.NewReader(file), "not taken"},
-		{"of an earlier term", past, bytes.NewReader(good), "not taken"},
-		{"without this member", without, bytes.NewReader(noMember), "not taken"},
+		{"what it has", m, bytes.NewReader(file), "is refused"},
+		{"of an earlier term", past, bytes.NewReader(good), "is refused"},
+		{"without this member", without, bytes.NewReader(noMember), "is refused"},
 		{"another than announced", other, bytes.NewReader(good), "covers index 2000"},
 		{"with other members than announced", next, bytes.NewReader(twice), "other members"},
 		{"damaged", next, bytes.NewReader(flipped), "not a whole snapshot"},

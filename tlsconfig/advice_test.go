@@ -51,7 +51,7 @@ func refused(t *testing.T) []refusal {
 		{"negative serial number", root, leaf(certs.Odd{By: root, Serial: "-7"}).Shown(), `negative serial number`},
 		{"missing between", root, leaf(certs.Odd{By: between}).Shown(), `"CN=between", which is not in this member's --`},
 		{"stranger", root, leaf(certs.Odd{By: bare}).Shown(), `"CN=bare", which is not in this member's --`},
-		{"itself", root, leaf(certs.Odd{}).Shown(), `signed by itself alone`},
+		{"itself", root, leaf(certs.Odd{}).Shown(), `self-signed`},
 		{"another of that name", twin, leaf(certs.Odd{By: root}).Shown(), `signed by another "CN=root"`},
 		{"too deep", shallow, leaf(certs.Odd{By: below}).Shown(below), `pathlen`},
 	}
@@ -162,7 +162,7 @@ func TestUsages(t *testing.T) {
 			says string
 		}{
 			{certs.Make(t, certs.Odd{Name: "leaf", By: root, Extensions: "extendedKeyUsage=serverAuth"}).Shown(), want},
-			{certs.Make(t, certs.Odd{Name: "leaf", By: narrow, Extensions: forBoth}).Shown(narrow), `the authority "CN=narrow" above its certificate`},
+			{certs.Make(t, certs.Odd{Name: "leaf", By: narrow, Extensions: forBoth}).Shown(narrow), `the CA "CN=narrow" above its certificate`},
 		} {
 			s, logs := load(t, Options{Port: port, CertFile: ours.Cert, KeyFile: ours.Key, ClientCertAuth: true, TrustedCAFile: root.Cert})
 			logs.TakeAll()

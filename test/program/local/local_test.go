@@ -96,7 +96,7 @@ func TestLongLine(t *testing.T) {
 func TestLocalAddresses(t *testing.T) {
 	for _, c := range []struct{ clients, peers, says string }{
 		{"127.0.0.1:2379,127.0.0.1", "127.0.0.1:2380", `--clients: "127.0.0.1" is not an address like 127.0.0.1:2379`},
-		{"127.0.0.1:2379", "https://127.0.0.1:2380", `--peers: "https://127.0.0.1:2380" is no address`},
+		{"127.0.0.1:2379", "https://127.0.0.1:2380", `--peers: "https://127.0.0.1:2380" is not an address`},
 		{" , ", "127.0.0.1:2380", "--clients: want addresses like"},
 		{"127.0.0.1:1,127.0.0.1:2", "127.0.0.1:3", "2 client addresses but 1 peer addresses"},
 	} {
