@@ -50,7 +50,10 @@ func (s *Service) login(ctx context.Context, t *table, c Credentials) (*account,
 	if a != nil {
 		memory = a.Memory
 	}
-	if err := s.Check(ctx, c, memory, func(password string) bool { return s.hasPassword(a, password) }); err != nil {
+	if s.recalls(&c, memory) { // Check would allocate its function for every request
+		return a, nil
+	}
+	if err := s.checkInTurn(ctx, c, memory, func(password string) bool { return s.hasPassword(a, password) }); err != nil {
 		return nil, err
 	}
 	return a, nil

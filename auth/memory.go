@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -46,9 +47,13 @@ type proof struct {
 	hash uint64
 }
 
-func (p *proven) of(m *Memory, origin string) proof {
-	hash := maphash.String(p.seed, origin) ^ maphash.Comparable(p.seed, m)
-	return proof{&p.slots[hash%provenSlots], hash}
+func (p *proven) ofClient(m *Memory, c *Credentials) (address, connection proof) {
+	password := maphash.Comparable(p.seed, m)
+	of := func(origin string) proof {
+		hash := maphash.String(p.seed, origin) ^ password
+		return proof{&p.slots[hash%provenSlots], hash}
+	}
+	return of(c.From), of(cmp.Or(c.Connection, c.From))
 }
 
 func (p proof) holds() bool { return p.slot.Load() == p.hash }
@@ -63,38 +68,53 @@ func (p proof) grant() {
 // Check verifies a password: from memory if it can, and otherwise by calling isRight when it is the
 // client's turn. The error is ErrDenied, ErrBusy, ErrUnverified or that of ctx.
 func (s *Service) Check(ctx context.Context, c Credentials, m *Memory, isRight func(password string) bool) error {
-	if c.Malformed {
-		return ErrDenied
+	if s.recalls(&c, m) {
+		return nil
 	}
-	password := c.Password[:min(len(c.Password), maxPassword)]
-	sum := s.keyed.of(password)
-	address, connection := s.proven.of(m, c.From), s.proven.of(m, c.Connection)
-	if c.Connection == "" {
-		connection = address
+	return s.checkInTurn(ctx, c, m, isRight)
+}
+
+// recalls reports whether a password is known to be right, and the client may hear that at once.
+func (s *Service) recalls(c *Credentials, m *Memory) bool {
+	if c.Malformed || m.verified.Load() == nil {
+		return false
 	}
-	switch known := m.verified.Load() != nil; {
-	case !known:
+	sum := s.keyed.of(c.significant())
+	address, connection := s.proven.ofClient(m, c)
+	switch {
 	case !m.holds(&sum):
 		m.guessed.Store(new(time.Now()))
 		address.revoke()
 		connection.revoke()
+		return false
 	case !m.underAttack():
 		address.grant()
-		connection.grant()
-		return nil
-	case connection.holds(), address.holds():
-		connection.grant()
-		return nil
+	case !connection.holds() && !address.holds():
+		return false
 	}
-	if c.NoWait {
+	connection.grant()
+	return true
+}
+
+// checkInTurn is Check for a password that recalls has not accepted.
+func (s *Service) checkInTurn(ctx context.Context, c Credentials, m *Memory, isRight func(password string) bool) error {
+	switch {
+	case c.Malformed:
+		return ErrDenied
+	case c.NoWait:
 		return ErrUnverified
 	}
-	escaping := sum // so that only this path allocates
-	if err := s.Verify(ctx, c, func() bool { return m.holds(&escaping) || isRight(password) }); err != nil {
+	password := c.significant()
+	sum := s.keyed.of(password)
+	if err := s.Verify(ctx, c, func() bool { return m.holds(&sum) || isRight(password) }); err != nil {
 		return err
 	}
-	m.verified.Store(&escaping)
+	m.verified.Store(&sum)
+	address, connection := s.proven.ofClient(m, &c)
 	address.grant()
 	connection.grant()
 	return nil
 }
+
+// significant is the part of the password that bcrypt looks at.
+func (c *Credentials) significant() string { return c.Password[:min(len(c.Password), maxPassword)] }

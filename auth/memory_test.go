@@ -40,7 +40,8 @@ func TestARightGuessDoesNotStandOut(t *testing.T) {
 func apart(s *Service, m *Memory, origins ...string) bool {
 	slots := map[any]bool{}
 	for _, origin := range origins {
-		slots[s.proven.of(m, origin).slot] = true
+		address, _ := s.proven.ofClient(m, &Credentials{From: origin})
+		slots[address.slot] = true
 	}
 	return len(slots) == len(origins)
 }
