@@ -117,7 +117,12 @@ func TestAlarmOfEtcdHolds(t *testing.T) {
 	c := etcdCluster(t, 1)
 	m := c.Members()[0]
 	alarm := &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, MemberID: 1, Alarm: pb.AlarmType_NOSPACE}
-	if _, err := pb.NewMaintenanceClient(content.Connect(t, m.Endpoint).ActiveConnection()).Alarm(t.Context(), alarm); err != nil {
+	maintenance := pb.NewMaintenanceClient(content.Connect(t, m.Endpoint).ActiveConnection())
+	if _, err := maintenance.Alarm(t.Context(), alarm); err != nil {
+		t.Fatal(err)
+	}
+	// Hash commits the database. etcd is too young to have written its version there otherwise.
+	if _, err := maintenance.Hash(t.Context(), &pb.HashRequest{}); err != nil {
 		t.Fatal(err)
 	}
 	exchange(t, c, "")
