@@ -41,7 +41,7 @@ func (c *client) putV3(lease int64) (uint64, error) {
 	}
 	revision := r.GetHeader().GetRevision()
 	if revision <= c.revision {
-		return 0, errors.New("Put: the revision has not risen")
+		return 0, errors.New("put: the revision has not risen")
 	}
 	c.revision = revision
 	return uint64(revision), nil
@@ -63,11 +63,11 @@ func (c *client) read(first, end int, r *pb.RangeRequest) (*pb.RangeResponse, er
 		want = 0
 	}
 	if answer.Count != int64(end-first) || len(answer.Kvs) != want || answer.More != (want < end-first && !r.CountOnly) {
-		return nil, errors.New("Range: keys are missing, or there are too many")
+		return nil, errors.New("range: keys are missing, or there are too many")
 	}
 	for i, kv := range answer.Kvs {
 		if !bytes.Equal(kv.Key, c.run.keyV3("keys", first+i)) || len(kv.Value) != c.run.ValueSize && !c.run.Prepared {
-			return nil, errors.New("Range: a key or its value is not what was written")
+			return nil, errors.New("range: a key or its value is not what was written")
 		}
 	}
 	return answer, nil
@@ -120,7 +120,7 @@ func update(c *client, _ int64) error {
 		Failure: []*pb.RequestOp{{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: key}}}},
 	}, &r)
 	if *known = 0; err == nil && !r.Succeeded {
-		err = errors.New("Txn: the key has another revision than its last write was given")
+		err = errors.New("txn: the key has another revision than its last write was given")
 	}
 	if err == nil {
 		*known = uint64(r.GetHeader().GetRevision())

@@ -137,5 +137,3 @@ func (n names) cover(space keyspace.Space, file *v3file.File, key string) bool {
 	}
 	return (space.Flat() || n.hidden || !strings.Contains(key, "/_")) && (n.top == nil || n.top[keyspace.Top(key)])
 }
-
-func isSpace(text []byte) bool { return strings.TrimSpace(string(text)) == "" }

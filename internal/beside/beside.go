@@ -167,7 +167,7 @@ func (e *Etcd3) approve(m store.Member, p Program) error {
 var (
 	errOnlyPando = errors.New("this cluster admits only Pando. Start Pando in its place; to go back to etcd, stop all members first")
 	// ErrCheckpoints refuses the flags for lease checkpoints.
-	ErrCheckpoints = errors.New("Pando and etcd do not agree on lease checkpoints, so leases could end early: " +
+	ErrCheckpoints = errors.New("etcd and Pando do not agree on lease checkpoints, so leases could end early: " +
 		"remove --experimental-enable-lease-checkpoint and its companions from all members")
 )
 

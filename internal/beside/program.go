@@ -55,7 +55,7 @@ func Refusal(version, cluster string) error {
 		return errors.New("etcd 3.6 and later do not survive Pando's entries, so all members have to change " +
 			"together: stop them all, then start Pando on each. To go back here, start etcd again")
 	case !atLeast(version, 4, 3):
-		return errors.New("Pando runs beside etcd 3.4.4 and 3.5.3 or their later patches only: " +
+		return errors.New("only etcd 3.4.4, 3.5.3 and their later patches can run beside Pando: " +
 			"upgrade etcd, or stop all members and start Pando on each")
 	case minor(cluster) != minor(version):
 		return fmt.Errorf("the cluster's version is %.40s, so an upgrade or a downgrade is under way: complete it first", cluster)

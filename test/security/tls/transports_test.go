@@ -5,14 +5,12 @@ import (
 	"crypto/tls"
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"strings"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"golang.org/x/net/http2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
@@ -88,11 +86,11 @@ func TestCertificateNamesTheUserOnEachTransport(t *testing.T) {
 
 // onlyHTTP2 offers nothing else in its handshake, as proxies do.
 func onlyHTTP2(config *tls.Config) *http.Client {
-	return &http.Client{Timeout: server.Patience, Transport: &http2.Transport{TLSClientConfig: config,
-		DialTLSContext: func(ctx context.Context, network, addr string, _ *tls.Config) (net.Conn, error) {
-			config.NextProtos = []string{"h2"}
-			return (&tls.Dialer{Config: config}).DialContext(ctx, network, addr)
-		},
+	var protocols http.Protocols
+	protocols.SetHTTP2(true)
+	config.NextProtos = []string{"h2"}
+	return &http.Client{Timeout: server.Patience, Transport: &http.Transport{
+		Protocols: &protocols, DialTLSContext: (&tls.Dialer{Config: config}).DialContext,
 	}}
 }
 
