@@ -66,7 +66,7 @@ func TestRefusedVersions(t *testing.T) {
 	other.Stop()
 	for reason, versions := range map[string][2]string{
 		"all members have to change together": {"3.7.1", "3.7.0"},
-		"3.4.4 and 3.5.3":                     {"3.5.2", "3.5.0"},
+		"3.4.4, 3.5.3 and their":              {"3.5.2", "3.5.0"},
 		"upgrade or a downgrade":              {"3.5.33", "3.4.0"},
 	} {
 		requests, stop := g.pretend(other, versions[0], versions[1])
