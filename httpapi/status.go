@@ -87,6 +87,9 @@ const healthPatience = 3 * time.Second
 func (h *handler) whyNotServing(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, healthPatience)
 	defer cancel()
+	if h.server.Leader() != 0 {
+		_ = h.server.WaitReady(ctx) // the last moments of a start; if they last, it is not healthy
+	}
 	switch healthy := h.server.Healthy(); {
 	case !healthy && h.server.Leader() == 0:
 		return "RAFT NO LEADER"
