@@ -106,9 +106,10 @@ func (s *server) reportV3Keys() {
 }
 
 // reportStranger says so when the members in the directory are others: it is a
-// copy, and nobody will ever lead here.
+// copy, and nobody will ever lead here. A member that has just joined may not have
+// reached the entry that adds it.
 func (s *server) reportStranger() {
-	if slices.ContainsFunc(s.View().Members(), func(m store.Member) bool { return m.ID == s.MemberID() }) {
+	if s.first || slices.ContainsFunc(s.View().Members(), func(m store.Member) bool { return m.ID == s.MemberID() }) {
 		return
 	}
 	s.log.Error("this member is not among the members of its own data directory, so it can never write: " +
