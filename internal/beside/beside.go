@@ -37,15 +37,16 @@ type Etcd3 struct {
 	renewals atomic.Int32 // requests about leases that are being answered
 
 	mu       sync.Mutex
-	joined   []store.Member     // the others, before the tree lists them
-	programs map[uint64]Program // what each member ran when it last answered
-	refused  map[uint64]string  // the last refusal that was logged for each member
+	joined   []store.Member       // the others, before the tree lists them
+	programs map[uint64]Program   // what each member ran when it last answered
+	other    map[uint64]time.Time // when each last said that it is not etcd 3
+	refused  map[uint64]string    // the last refusal that was logged for each member
 	compared Comparison
 }
 
 // New returns an Etcd3 that has heard of nobody.
 func New(o Options) *Etcd3 {
-	return &Etcd3{o: o, programs: map[uint64]Program{}, refused: map[uint64]string{}}
+	return &Etcd3{o: o, programs: map[uint64]Program{}, other: map[uint64]time.Time{}, refused: map[uint64]string{}}
 }
 
 // Heard reports whether an etcd 3 takes part, and the mark is not known to be in the tree yet. The
@@ -99,14 +100,31 @@ func (e *Etcd3) Greet(ctx context.Context, peerURL string) (bool, error) {
 		return false, nil
 	}
 	m, known := e.member(func(m store.Member) bool { return slices.Contains(m.PeerURLs, peerURL) })
-	if !known {
+	if !known || e.Version() == "" && e.justAnswered(m.ID) {
 		return false, nil
 	}
 	p, err := e.ask(ctx, peerURL)
 	if err != nil {
 		return false, nil
 	}
+	if !p.IsEtcd3() {
+		e.mu.Lock()
+		e.other[m.ID] = time.Now()
+		e.mu.Unlock()
+	}
 	return p.IsEtcd3(), e.approve(m, p)
+}
+
+// trustOther is how long a member that is not etcd 3 is not asked again. A member that joins sends
+// each message in a request of its own, and would wait twice for each. An etcd 3 that has taken the
+// place meanwhile refuses what it is sent.
+const trustOther = time.Second
+
+// justAnswered reports whether a member has said lately that it is not etcd 3.
+func (e *Etcd3) justAnswered(member uint64) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return time.Since(e.other[member]) < trustOther
 }
 
 // Admit implements transport.Etcd3.
