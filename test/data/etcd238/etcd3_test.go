@@ -4,6 +4,7 @@ package etcd238
 
 import (
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -15,13 +16,16 @@ import (
 )
 
 // What Pando made of a directory of etcd 3.x, etcd 2.3.8 can go on with: the log is in its format, and the snapshot has
-// none of what only etcd 3.x knows.
+// none of what only etcd 3.x knows. The v3 database has to be given up for that, before the takeover.
 func TestFromEtcd3ToEtcd238(t *testing.T) {
 	etcd := need.Etcd238(t)
 	for _, archive := range []string{fixtures.Etcd34, fixtures.Etcd35} {
 		for _, v := range fixtures.Variants(t, fixtures.Unpack(t, archive)) {
 			t.Run(archive+" "+v.Name, func(t *testing.T) {
 				o := server.Options{Dir: v.Dir, Name: "node0"}
+				if err := os.Remove(filepath.Join(v.Dir, "member", "snap", "db")); err != nil {
+					t.Fatal(err)
+				}
 				s := server.Start(t, o)
 				writer := s.Endpoint
 				if v.Name == "authsnap" { // where guests may read

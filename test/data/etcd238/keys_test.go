@@ -194,7 +194,8 @@ func randomKeyRequest(random *rand.Rand, index uint64) keyRequest {
 	r.target = keyTarget(random, keyPath(random))
 	v := randomParameters(random, r.method, index)
 	parameters := v.Encode()
-	if r.method != "GET" && !v.Has("ttl") && !strings.Contains(parameters, "%") && random.IntN(20) == 0 {
+	// Pando refuses a body without any parameter on purpose, and one of two always stays whole.
+	if r.method != "GET" && len(v) > 1 && !v.Has("ttl") && !strings.Contains(parameters, "%") && random.IntN(20) == 0 {
 		parameters = mangled(random, parameters)
 	}
 	if r.method != "PUT" && r.method != "POST" || random.IntN(4) == 0 {
