@@ -51,10 +51,22 @@ func (w *watches) catchUp() error {
 		return err
 	}
 	if part.last == now {
-		return w.feed.handOver(watch)
+		return w.handOverCurrent(watch, now)
 	}
 	w.feed.behind = append(w.feed.behind, watch)
 	return nil
+}
+
+// handOverCurrent gives mvcc a watch that has seen everything up to a revision. mvcc reports no
+// progress of a watch that starts in the future, so it starts "now" unless a write has come between.
+func (w *watches) handOverCurrent(watch *watcher, seen int64) error {
+	watch.from = 0
+	err := w.feed.handOver(watch)
+	if watch.from = seen + 1; err != nil || w.s.db.kv.Rev() == seen {
+		return err
+	}
+	w.feed.stop(watch)
+	return w.feed.handOver(watch)
 }
 
 // historyPart is what a watch sees up to a revision.
