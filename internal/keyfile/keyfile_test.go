@@ -151,7 +151,7 @@ func TestAliasesAreBounded(t *testing.T) {
 	for i := 1; i < 40; i++ {
 		text += fmt.Sprintf("a%d: &a%d [*a%d, *a%[3]d]\n", i, i, i-1)
 	}
-	large := "a: &a " + strings.Repeat("x", 1<<20) + "\nb: [" + strings.Repeat("*a, ", 300) + "]\n"
+	large := "a: &a '" + strings.Repeat("x", 1<<20) + "'\nb: [" + strings.Repeat("*a, ", 300) + "]\n"
 	for _, text := range []string{text, large} {
 		if _, err := Parse([]byte(text)); err == nil || !strings.Contains(err.Error(), "aliases repeat") {
 			t.Error(err)
