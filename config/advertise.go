@@ -70,7 +70,11 @@ func (f *flags) reachable(urls []string, who, flagName string) []string {
 		all = append(all, u.String())
 	}
 	if said != nil {
-		f.warn("%s are told to connect to %s, the address of %s, because the URL names every interface; %s sets another",
+		note := f.warn
+		if f.enrollment.selfManaged { // for which it is the default
+			note = f.info
+		}
+		note("%s are told to connect to %s, the address of %s, because the URL names every interface; %s sets another",
 			who, strings.Join(said, ","), device, flagName)
 	}
 	slices.Sort(all)

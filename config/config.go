@@ -54,6 +54,8 @@ type Config struct {
 	V3
 	Compare Compare
 
+	Enrollment Enrollment
+
 	InitialCluster  []Member // by name; no name twice. For an empty data directory only, see CheckBootstrap
 	JoinExisting    bool     // --initial-cluster-state existing
 	Token           string   // goes into member and cluster ids
@@ -171,8 +173,12 @@ func (f *flags) config() (*Config, error) {
 	if err := f.checkBootstrapMethod(); err != nil {
 		return nil, err
 	}
+	if err := f.enroll(); err != nil {
+		return nil, err
+	}
 	f.readNoLimits()
 	c := &Config{
+		Enrollment:      f.enrollment,
 		Name:            f.name,
 		SnapshotCount:   f.snapshotCount,
 		MaxSnapshots:    int(f.maxSnapshots),
@@ -201,15 +207,7 @@ func (f *flags) config() (*Config, error) {
 		SlowRequest: f.slowRequest.duration(),
 		Limits:      f.limits.limits(),
 	}
-	if !f.given("max-concurrent-streams") {
-		c.Limits.RPCStreams = rpcStreams
-	}
-	if !f.given("ttl-grace") {
-		c.TTLGrace = c.Election
-	}
-	if f.debug {
-		c.LogLevel = zapcore.DebugLevel
-	}
+	f.derive(c)
 	f.packageLevels(c)
 	f.logOutputsTo(c)
 	rpc := f.httpURLs()
@@ -236,4 +234,17 @@ func (f *flags) config() (*Config, error) {
 	f.directories(c)
 	c.Notes = f.notes
 	return c, nil
+}
+
+// derive sets the values that follow from other flags.
+func (f *flags) derive(c *Config) {
+	if !f.given("max-concurrent-streams") {
+		c.Limits.RPCStreams = rpcStreams
+	}
+	if !f.given("ttl-grace") {
+		c.TTLGrace = c.Election
+	}
+	if f.debug {
+		c.LogLevel = zapcore.DebugLevel
+	}
 }

@@ -94,6 +94,9 @@ var assignment = regexp.MustCompile(`^\s*(export\s+)?(ETCD|PANDO)_\w+=`)
 // fence is a line that Markdown has around a block of code.
 var fence = regexp.MustCompile("^\ufeff?```+\\w*\\s*$")
 
+// tokenFile is "join: @FILE", for which YAML wants quotes.
+var tokenFile = regexp.MustCompile(`^(\s*join:\s+)(@[^'#]*?)(\s+#.*|\s*)$`)
+
 // readable is a file as YAML wants it: the blanks that web pages have are plain ones, fences are left out, and a comment may be
 // in any encoding.
 // The error begins with the line's number.
@@ -110,6 +113,7 @@ func readable(text []byte) ([]byte, error) {
 		if fence.Match(line) {
 			line = nil
 		}
+		line = tokenFile.ReplaceAll(line, []byte("$1'$2'$3"))
 		if !utf8.Valid(line) {
 			head, _, _ := bytes.Cut(line, []byte("#"))
 			if !utf8.Valid(head) {

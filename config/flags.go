@@ -71,6 +71,7 @@ type flags struct {
 	limits                          limitFlags
 	v3                              v3Flags
 	compare                         compareFlags
+	enrollment                      Enrollment
 }
 
 // group is a section of the help text.
@@ -87,6 +88,7 @@ func newFlags() *flags {
 	}
 	f.all.SetOutput(io.Discard) // parse says it all in its ExitError
 	f.all.Usage = func() {}
+	f.group("A secure cluster with one flag for each machine", f.enrollmentFlags)
 	f.group("Member", f.memberFlags)
 	f.group("Cluster", f.clusterFlags)
 	f.group("Discovery", f.discoveryFlags)

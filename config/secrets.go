@@ -9,7 +9,7 @@ import (
 const hidden = "xxxxx"
 
 // Redacted is a text as it may be logged: the password of each URL in it is hidden, also in
-// a list, in the message of an error, and in a URL that is malformed.
+// a list, in the message of an error, and in a URL that is malformed. So is a token for --join.
 func Redacted(text string) string {
 	text = eachUser(text, func(user string) string {
 		if name, _, ok := strings.Cut(user, ":"); ok {
@@ -17,8 +17,14 @@ func Redacted(text string) string {
 		}
 		return user
 	})
+	text = joinToken.ReplaceAllString(text, TokenPrefix+hidden)
 	return bareUser.ReplaceAllString(text, "$1:"+hidden+"@")
 }
+
+// TokenPrefix begins every token for --join, so that one can be recognized and hidden.
+const TokenPrefix = "pando1_"
+
+var joinToken = regexp.MustCompile(`(?i)` + TokenPrefix + `[a-z2-7]{32,}`)
 
 // bareUser is name:password@ where no scheme is in front, as --discovery-proxy may have it.
 var bareUser = regexp.MustCompile(`((?:^|[\s,"'=])[^\s,"'=/:@]+):[^\s"'/][^\s"']*@`)

@@ -64,6 +64,9 @@ func (f *flags) tls(c *Config) (err error) {
 	if err := f.checkTLSVersions(); err != nil {
 		return err
 	}
+	if c.SelfManaged() {
+		return f.enrolledTLS(c)
+	}
 	if c.PeerTLS, err = f.portTLS("peer-", "peer", c.ListenPeer, c.AdvertisePeer); err != nil {
 		return err
 	}

@@ -1,0 +1,178 @@
+package config
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// CertificateDir is the directory, below the data directory, in which a self-managed member keeps
+// the cluster's CA and its own certificates.
+const CertificateDir = "pki"
+
+const (
+	defaultCertLifetime = 90 * 24 * time.Hour
+	minCertLifetime     = 5 * time.Second
+)
+
+// Enrollment says how a self-managed member gets into its cluster. Init and Join matter to an empty
+// data directory only.
+type Enrollment struct {
+	Init bool   // --init: begin a new cluster
+	Join string // --join: a token, which is a secret, or @FILE
+	// CertLifetime is how long the certificates last that this member signs for members.
+	CertLifetime time.Duration
+
+	selfManaged bool
+}
+
+// SelfManaged reports whether this is a member of a cluster that was made with --init: it has that
+// flag or --join, or its data directory was made with one of them. Such a member has certificates
+// of the cluster's own CA. ClientTLS and PeerTLS name no files for it.
+func (c *Config) SelfManaged() bool { return c.Enrollment.selfManaged }
+
+func (f *flags) enrollmentFlags(s *flag.FlagSet) {
+	e := &f.enrollment
+	s.BoolVar(&e.Init, "init", false, "Begin a cluster with its own CA, TLS and authentication. Keep the flag at later starts.")
+	s.StringVar(&e.Join, "join", "", "Join such a cluster with a `token` from pando token, or with the one in @FILE. Keep the flag at later starts.")
+	e.CertLifetime = defaultCertLifetime
+	s.Var((*Lifetime)(&e.CertLifetime), "cert-lifetime", "`Time` for which members' certificates are valid. They are renewed after a third of it.")
+}
+
+// Lifetime is the flag.Value of a long time: a number with a unit, which may be d for days.
+type Lifetime time.Duration
+
+// String implements flag.Value.
+func (l *Lifetime) String() string {
+	const day = 24 * time.Hour
+	d := time.Duration(*l)
+	if d > day && d%day == 0 {
+		return fmt.Sprintf("%dd", d/day)
+	}
+	return strings.Replace(strings.Replace(d.String(), "m0s", "m", 1), "h0m", "h", 1)
+}
+
+// Set implements flag.Value.
+func (l *Lifetime) Set(text string) error {
+	const maxDays = 100 * 365
+	text = units.Replace(strings.ToLower(text))
+	for _, unit := range []string{"days", "day", "d"} {
+		number, isDays := strings.CutSuffix(text, unit)
+		if days, err := strconv.ParseFloat(number, 64); isDays && err == nil && days <= maxDays {
+			text = fmt.Sprintf("%fh", 24*days)
+		}
+	}
+	d, err := time.ParseDuration(text)
+	if err != nil || d <= 0 {
+		return errors.New("must be a time such as 10m, 24h or 90d")
+	}
+	*l = Lifetime(d)
+	return nil
+}
+
+// HostName is the default name of a self-managed member.
+func HostName() string {
+	if name, err := os.Hostname(); err == nil && name != "" {
+		return name
+	}
+	return defaultName
+}
+
+// notWithEnrollment are the flags that decide what --init and --join decide.
+var notWithEnrollment = []string{
+	"discovery", "discovery-srv",
+	"cert-file", "key-file", "trusted-ca-file", "ca-file", "client-crl-file",
+	"client-cert-allowed-cn", "client-cert-allowed-hostname",
+	"peer-cert-file", "peer-key-file", "peer-trusted-ca-file", "peer-ca-file", "peer-crl-file",
+	"peer-cert-allowed-cn", "peer-cert-allowed-hostname", "peer-client-cert-file", "peer-client-key-file",
+}
+
+// enroll decides whether the member is self-managed, and changes the defaults if it is.
+func (f *flags) enroll() error {
+	e := &f.enrollment
+	switch {
+	case e.Init && e.Join != "":
+		return contradiction("%s and %s exclude each other: the first member has --init, all others have --join",
+			f.from["init"], f.from["join"])
+	case e.CertLifetime < minCertLifetime:
+		return contradiction("%s must be at least %s", f.from["cert-lifetime"], minCertLifetime)
+	case f.given("join") && e.Join == "": // as from an unset shell variable
+		return contradiction("%s is empty; `pando token` on a member prints a token", f.from["join"])
+	case e.Init || e.Join != "":
+		if !f.given("name") {
+			f.name = HostName()
+		}
+	case f.value("peer-cert-file") != "" || !f.hasCertificateDir():
+		return nil
+	}
+	e.selfManaged = true
+	if other := f.againstEnrollment(); other != "" {
+		return contradiction("%s cannot be used with --init and --join, with which a cluster finds its members "+
+			"and makes its certificates by itself", other)
+	}
+	if !f.listenPeer.given && !f.given("peer-bind-addr") && !f.given("peer-addr") {
+		f.listenPeer.texts, f.listenPeer.given = []string{"https://0.0.0.0:2380"}, true
+	}
+	if !f.listenClient.given && !f.listenHTTP.given && !f.given("bind-addr") && !f.given("addr") {
+		f.listenClient.texts, f.listenClient.given = []string{"https://0.0.0.0:2379"}, true
+	}
+	return nil
+}
+
+func (f *flags) hasCertificateDir() bool {
+	dir := f.dataDir
+	if dir == "" {
+		dir = f.name + ".etcd"
+	}
+	return exists(filepath.Join(dir, CertificateDir, "member.crt"))
+}
+
+// againstEnrollment names a setting that a self-managed member cannot have, or returns "".
+func (f *flags) againstEnrollment() string {
+	for _, name := range notWithEnrollment {
+		if f.value(name) != "" {
+			return f.from[name]
+		}
+	}
+	for _, name := range []string{"auto-tls", "peer-auto-tls"} {
+		if f.value(name) == "true" {
+			return f.from[name]
+		}
+	}
+	switch {
+	case f.clusterGiven():
+		return f.from["initial-cluster"]
+	case f.clusterState.value == "existing" && f.enrollment.Init:
+		return f.from["initial-cluster-state"]
+	case f.proxy.value != "off":
+		return f.from["proxy"]
+	}
+	return ""
+}
+
+// enrolledTLS is tls for a self-managed member: everybody has to show a certificate.
+func (f *flags) enrolledTLS(c *Config) error {
+	all := slices.Concat(c.AdvertisePeer, c.AdvertiseClient)
+	for _, l := range slices.Concat(c.ListenPeer, c.ListenClient) {
+		all = append(all, l.URL)
+	}
+	for _, text := range all {
+		if !(Listen{URL: text}).Secure() {
+			return contradiction("with --init and --join both ports speak TLS only: write %s in place of %s",
+				strings.Replace(text, ":", "s:", 1), text)
+		}
+	}
+	t := TLS{
+		ClientCertAuth: true, AnyAddress: true,
+		MinVersion: uint16(f.tlsMinVersion), MaxVersion: uint16(f.tlsMaxVersion), CipherSuites: f.cipherSuites.ids,
+	}
+	c.ClientTLS, c.PeerTLS = t, t
+	c.ClientTLS.Hosts, c.PeerTLS.Hosts = httpsHosts(c.AdvertiseClient), httpsHosts(c.AdvertisePeer)
+	return nil
+}
