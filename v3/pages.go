@@ -15,10 +15,12 @@ import (
 //	header          ID 8, kind 2, elements 2, further pages 4
 //	branch element  offset of the key 4, its size 4, child page 8
 //	leaf element    flags 4, offset of the key 4, its size 4, size of the value 4
+//	bucket          root page 8, sequence 8; if the root is 0, a leaf page follows
 //
-// An offset counts from its element. The value of a bucket begins with its root page, 0 if it has none.
+// An offset counts from its element.
 const (
 	pageHeader, pageElement = 16, 16
+	bucketHeader            = 16
 	branchPage, leafPage    = 1, 2
 	bucketFlag              = 1
 	maxPageDepth            = 100
@@ -73,35 +75,62 @@ func (p *pageTree) check(id uint64, low, high []byte, depth int) error {
 	if err != nil {
 		return err
 	}
-	kind, count := binary.NativeEndian.Uint16(page[8:]), int(binary.NativeEndian.Uint16(page[10:]))
+	return p.checkPage(id, page, low, high, depth)
+}
+
+// checkPage verifies the page with that ID, or one that is embedded in it.
+func (p *pageTree) checkPage(id uint64, page, low, high []byte, depth int) (err error) {
+	kind, count := kindOf(page), int(binary.NativeEndian.Uint16(page[10:]))
 	if kind != leafPage && (kind != branchPage || count == 0) || depth > maxPageDepth {
 		return fmt.Errorf("page %d does not belong in the tree", id)
 	}
 	for i := count - 1; i >= 0 && err == nil; i-- {
-		key, child := readElement(page[pageHeader+i*pageElement:], kind)
+		e := readElement(page[pageHeader+i*pageElement:], kind)
 		switch {
-		case bytes.Compare(key, low) < 0 || high != nil && bytes.Compare(key, high) >= 0:
+		case bytes.Compare(e.key, low) < 0 || high != nil && bytes.Compare(e.key, high) >= 0:
 			err = fmt.Errorf("the keys of page %d are out of order", id)
 		case kind == branchPage:
-			err = p.check(child, key, high, depth+1)
-		case child != 0:
-			err = p.check(child, nil, nil, depth+1)
+			err = p.check(e.child, e.key, high, depth+1)
+		case e.isBucket:
+			err = p.checkBucket(id, e.value, depth+1)
 		}
-		high = key
+		high = e.key
 	}
 	return err
 }
 
-// readElement returns the key of the element that e begins with, and the page that it leads to, if any.
-func readElement(e []byte, kind uint16) (key []byte, child uint64) {
+// checkBucket verifies the bucket that a value in page id describes. bbolt follows the offsets of an
+// embedded page without a check, also on the Go heap, where no fault stops it.
+func (p *pageTree) checkBucket(id uint64, value []byte, depth int) error {
+	root, embedded := binary.NativeEndian.Uint64(value), value[bucketHeader:]
+	switch {
+	case root != 0:
+		return p.check(root, nil, nil, depth)
+	case len(embedded) < pageHeader || kindOf(embedded) != leafPage:
+		return fmt.Errorf("a bucket in page %d is neither a leaf nor has a root page", id)
+	}
+	return p.checkPage(id, embedded, nil, nil, depth)
+}
+
+func kindOf(page []byte) uint16 { return binary.NativeEndian.Uint16(page[8:]) }
+
+// element is a key with its child page in a branch, or with its value in a leaf.
+type element struct {
+	key, value []byte
+	child      uint64
+	isBucket   bool
+}
+
+// readElement returns the element that e begins with.
+func readElement(e []byte, kind uint16) element {
 	word := func(i int) uint32 { return binary.NativeEndian.Uint32(e[4*i:]) }
 	if kind == branchPage {
-		return e[word(0):][:word(1)], binary.NativeEndian.Uint64(e[8:])
+		return element{key: e[word(0):][:word(1)], child: binary.NativeEndian.Uint64(e[8:])}
 	}
 	content := e[word(1):]
-	key, value := content[:word(2)], content[word(2):][:word(3)]
-	if word(0)&bucketFlag != 0 {
-		child = binary.NativeEndian.Uint64(value)
+	return element{
+		key:      content[:word(2)],
+		value:    content[word(2):][:word(3):word(3)],
+		isBucket: word(0)&bucketFlag != 0,
 	}
-	return key, child
 }

@@ -55,3 +55,41 @@ func TestDamagedPages(t *testing.T) {
 		}
 	}
 }
+
+// TestDamagedEmbeddedPage: a small bucket lies inside its parent's page. Nothing in it may lead outside.
+func TestDamagedEmbeddedPage(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "db")
+	db, err := bolt.Open(path, 0o600, &bolt.Options{NoSync: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const name = "small bucket"
+	err = db.Update(func(tx *bolt.Tx) error {
+		b, err := tx.CreateBucket([]byte(name))
+		if err != nil {
+			return err
+		}
+		return b.Put([]byte("key"), []byte("value"))
+	})
+	whole, unread := os.ReadFile(path)
+	if err := errors.Join(err, unread, db.Close()); err != nil {
+		t.Fatal(err)
+	}
+	page := bytes.Index(whole, []byte(name)) + len(name) + bucketHeader
+	for field, at := range map[string]int{
+		"kind":              page + 8,
+		"number of keys":    page + 10,
+		"offset of the key": page + pageHeader + 4,
+		"size of the key":   page + pageHeader + 8,
+		"size of the value": page + pageHeader + 12,
+	} {
+		spoilt := bytes.Clone(whole)
+		spoilt[at] += 3
+		if err := os.WriteFile(path, spoilt, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := IndexOf(path); err == nil {
+			t.Errorf("a wrong %s is accepted", field)
+		}
+	}
+}
