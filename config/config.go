@@ -53,6 +53,7 @@ type Config struct {
 	APIs   APIs
 	V3
 	Compare Compare
+	Backups Backups
 
 	Enrollment Enrollment
 
@@ -232,6 +233,9 @@ func (f *flags) config() (*Config, error) {
 	c.unusedDiscovery = f.unusedDiscovery()
 	f.noteIgnored()
 	f.directories(c)
+	if err := f.scheduleBackups(c); err != nil {
+		return nil, err
+	}
 	c.Notes = f.notes
 	return c, nil
 }

@@ -71,6 +71,7 @@ type flags struct {
 	limits                          limitFlags
 	v3                              v3Flags
 	compare                         compareFlags
+	backups                         backupFlags
 	enrollment                      Enrollment
 }
 
@@ -92,6 +93,7 @@ func newFlags() *flags {
 	f.group("Member", f.memberFlags)
 	f.group("Cluster", f.clusterFlags)
 	f.group("Discovery", f.discoveryFlags)
+	f.group("Backups", f.backupFlags)
 	f.group("Logging and profiling", f.logFlags)
 	f.group("TLS", f.tlsFlags)
 	f.group("Limits", f.limitFlags)

@@ -34,6 +34,13 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has found that the members' data differs. Its log says what to do: look for CORRUPT."
+      # A round that finds nothing changed is a success too, so an idle cluster does not fire this.
+      - alert: PandoBackupOld
+        expr: time() - pando_backup_last_success_timestamp_seconds{job="pando"} > 2 * (pando_backup_interval_seconds{job="pando"} > 0) + 300
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has no recent backup. Its log says why: look for 'scheduled backup'."
       - alert: PandoSlowDisk
         expr: histogram_quantile(0.99, sum by (le, instance) (rate(pando_wal_fsync_duration_seconds_bucket{job="pando"}[5m]))) > 0.1
         for: 10m

@@ -6,6 +6,7 @@ getent group pando >/dev/null || groupadd --system pando
 getent passwd pando >/dev/null ||
 	useradd --system --gid pando --home-dir /var/lib/pando --no-create-home --shell /usr/sbin/nologin pando
 [ -e /var/lib/pando ] || install -d -o pando -g pando -m 700 /var/lib/pando
+[ -e /var/backups/pando ] || install -d -o pando -g pando -m 700 /var/backups/pando
 
 # No package owns the settings, so that nobody is asked about a file that was there before the package.
 [ -e /etc/default/pando ] || install -D -m 644 /usr/share/pando/default /etc/default/pando

@@ -25,6 +25,7 @@
 //	shares.go            how a directory begins to be shared; shareroom.go has the room that shares take
 //	lastsnapshot.go      after shared writes: etcd is locked out until the snapshot at a stop
 //	backup.go            a backup on its way to a client
+//	autobackup.go        the member's own, scheduled backups
 //	restored.go          makes a member of a restored backup
 //	leaderwatch.go       who leads, and when that changes
 //	proxymode.go         a proxy

@@ -40,6 +40,8 @@ type memberStatus struct {
 	// Quarantined: it serves no keys, because its data differs.
 	Quarantined bool `json:"quarantined"`
 	HasV3       bool `json:"hasV3"` // it has a database for v3 keys
+	// Backup is left out if it has no scheduled backups.
+	Backup *backupStatus `json:"backup,omitempty"`
 	// Appends are, on the leader, the seconds that each follower took to acknowledge the last few appends, by ID. Those that got
 	// none lately are left out.
 	Appends map[string]float64 `json:"appends,omitempty"`
@@ -138,7 +140,7 @@ func (s *server) status() memberStatus {
 	st := s.node.Status()
 	now := memberStatus{
 		Version: config.Version, Applied: st.Applied, Sync: s.syncs.mean().Seconds(),
-		DiskFree: diskFree(s.cfg.DataDir, s.cfg.WALDir), DiskFull: st.DiskFull,
+		DiskFree: diskFree(s.cfg.DataDir, s.cfg.WALDir), DiskFull: st.DiskFull, Backup: s.backupStatus(),
 	}
 	now.HasV3 = s.machine.Database().IsOpen()
 	now.V3Full = s.v3.server != nil && s.v3.server.OutOfSpace()

@@ -18,6 +18,7 @@ import (
 	"pando/front"
 	"pando/httpapi"
 	"pando/internal/access"
+	"pando/internal/autobackup"
 	"pando/internal/beside"
 	"pando/internal/budget"
 	"pando/internal/equal"
@@ -47,6 +48,7 @@ type server struct {
 	first   bool // the data directory was empty
 	peers   *peers
 	equal   *equal.Checker
+	backups *autobackup.Schedule // nil without scheduled backups
 	lockout *etcdLockout
 	beside  *beside.Etcd3
 	budget  *budget.Budget
@@ -132,6 +134,7 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	peers.wrap(transport.NewListener)
 	peers.limit(peerConnections)
 	s.startGuard()
+	s.scheduleBackups()
 	api := s.api(o.SetLogLevel)
 	s.serveAPI(api)
 	s.metricsPort = s.serveMetrics(bound.metrics, api, certs)

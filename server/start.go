@@ -125,7 +125,7 @@ func roleOf(dir string, log *zap.Logger) (role, error) {
 			found[proxyRole] = true
 		case strings.HasPrefix(name, "member"), name == "wal", name == "snap":
 			found[member] = true
-		case name == madeUpDir:
+		case name == madeUpDir, name == config.DefaultBackupDir:
 		default:
 			strangers = append(strangers, name)
 		}

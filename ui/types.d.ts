@@ -141,6 +141,7 @@ interface Member {
     v3Bytes: number;
     v3Quota: number;
     quarantined: boolean;
+    backup?: { everySeconds: number; ageSeconds: number | null; failing: boolean };
     appends?: Record<string, number>;
   } | null;
 }

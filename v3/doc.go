@@ -72,6 +72,7 @@
 //	compact.go    forgetting old revisions
 //	alarm.go      alarms
 //	digest.go     the hash by which members are compared
+//	fingerprint.go  whether anything has changed since a backup
 //	quarantine.go what a member that differs still answers
 //	maintenance.go  status and hashes
 //	downgrade.go  the refusal of downgrades

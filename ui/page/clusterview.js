@@ -1,7 +1,7 @@
 // The overview: whether the cluster is well, which member is slow, and what this one does.
 import { html } from 'preact';
-import { appendTime, behind, isSlow, problems, slow } from './problems.js';
-import { brief, size } from './text.js';
+import { appendTime, backupIsLate, behind, isSlow, problems, slow } from './problems.js';
+import { brief, duration, size } from './text.js';
 import { Usage } from './usage.js';
 
 /** @param {{cluster: Cluster, api: Api, shares: string[]}} props */
@@ -37,7 +37,20 @@ function Members({ now }) {
         <th>version</th><th>address for clients</th></tr></thead>
       <tbody>${now.members.map((m) => html`<${Member} key=${m.id} now=${now} m=${m} />`)}</tbody>
     </table>
-    <p>Alarms: <span class=${alarms.length ? 'bad' : ''}>${alarms.join(', ') || 'none'}</span></p>`;
+    <p>Alarms: <span class=${alarms.length ? 'bad' : ''}>${alarms.join(', ') || 'none'}</span></p>
+    <${Backups} now=${now} />`;
+}
+
+/** @param {{now: Overview}} props */
+function Backups({ now }) {
+  const each = now.members.flatMap((m) => {
+    if (!m.status?.backup) return [];
+    const age = m.status.backup.ageSeconds;
+    const text = age === null ? `none yet on ${m.name}` : `up to date ${duration(age)} ago on ${m.name}`;
+    return [html`<span class=${backupIsLate(m) ? 'bad' : ''}>${text}</span>`];
+  });
+  const none = html`<a href="manual/backup.md#scheduled-backups">none are scheduled</a>`;
+  return html`<p>Backups: ${each.length ? each.flatMap((one, i) => (i ? [', ', one] : [one])) : none}</p>`;
 }
 
 // A narrow screen stacks the cells, and puts data-label before each.

@@ -31,6 +31,13 @@ export const nearlyFull = 0.8; // of the quota
 /** @param {Member} m */
 const quotaUsed = ({ status }) => (status?.v3Quota ? status.v3Bytes / status.v3Quota : 0);
 
+// backupIsLate allows a round to take as long as the pause before it, and five minutes more.
+/** @param {Member} m */
+export function backupIsLate({ status }) {
+  const backup = status?.backup;
+  return !!backup && (backup.failing || (backup.ageSeconds ?? 0) > 2 * backup.everySeconds + 300);
+}
+
 // running says how many members may still fail before writes have to wait.
 /** @param {Overview} now */
 function running({ members }) {
@@ -81,6 +88,11 @@ const troubles = [{
   text: (m, now) => `${m.name} is ${behind(now, m)} entries behind`,
   help: () => 'It catches up by itself if its disk and the network let it.',
   page: 'troubleshooting.md#the-disk-is-slow',
+}, {
+  has: (m, now) => now.leader && backupIsLate(m),
+  text: (m) => `The backups of ${m.name} fail`,
+  help: () => 'Its log says why. The earlier ones are kept.',
+  page: 'backup.md#scheduled-backups',
 }, {
   has: (m) => !m.name && !m.connected,
   text: () => 'A new member has not started',

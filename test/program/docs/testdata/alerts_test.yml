@@ -77,3 +77,21 @@ tests:
           - {labels: '{alertname="PandoV3LeasesExpire"}', value: 1}
           - {labels: '{alertname="PandoShareEnded"}', value: 1}
           - {labels: '{alertname="PandoV3AlarmRaised"}', value: 1}
+
+  - name: backups that go on, that have stopped, that never worked, and none
+    interval: 1m
+    input_series:
+      - {series: 'pando_backup_last_success_timestamp_seconds{job="pando",instance="well"}', values: 1x59 3600x59 7200x59}
+      - {series: 'pando_backup_interval_seconds{job="pando",instance="well"}', values: 3600x180}
+      - {series: 'pando_backup_last_success_timestamp_seconds{job="pando",instance="stopped"}', values: 1x180}
+      - {series: 'pando_backup_interval_seconds{job="pando",instance="stopped"}', values: 3600x180}
+      - {series: 'pando_backup_last_success_timestamp_seconds{job="pando",instance="never"}', values: 0x180}
+      - {series: 'pando_backup_interval_seconds{job="pando",instance="never"}', values: 3600x180}
+      - {series: 'pando_backup_last_success_timestamp_seconds{job="pando",instance="off"}', values: 0x180}
+      - {series: 'pando_backup_interval_seconds{job="pando",instance="off"}', values: 0x180}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 170m
+        exp_samples:
+          - {labels: '{alertname="PandoBackupOld",instance="stopped"}', value: 1}
+          - {labels: '{alertname="PandoBackupOld",instance="never"}', value: 1}

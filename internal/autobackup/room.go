@@ -1,0 +1,93 @@
+package autobackup
+
+import (
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"go.uber.org/zap"
+	"golang.org/x/sys/unix"
+
+	"pando/fsys"
+)
+
+const (
+	// logReserve stays free for the log, which grows by 32 MiB between snapshots, and for the 32 MiB
+	// below which the v3 API takes no keys.
+	logReserve = 64 << 20
+	// logFile is the least room that is of any use to the log.
+	logFile = 8 << 20
+	// lookEvery is how often the free room is looked at between rounds.
+	lookEvery = 2 * time.Second
+)
+
+// reserve is how many bytes backups leave free on the member's disk. The next snapshot, or a
+// defragmentation, needs about as much as a backup.
+func (s *Schedule) reserve() int64 { return logReserve + s.size }
+
+// free is the room on the backups' disk, if the member's data or log is on the same one.
+func (s *Schedule) free() (bytes int64, shared bool) {
+	o := &s.options
+	if !sameDisk(o.Dir, o.DataDir) && !sameDisk(o.Dir, o.WALDir) {
+		return 0, false
+	}
+	bytes, err := fsys.Free(o.Dir)
+	return bytes, err == nil
+}
+
+// checkRoom returns an error if so many more bytes of backups would take from the reserve.
+func (s *Schedule) checkRoom(bytes int64) error {
+	if free, shared := s.free(); shared && free < s.reserve()+bytes {
+		return fmt.Errorf("the disk has %d MiB free, and %d are kept for the log: "+
+			"make room, or name another disk with --backup-dir", free>>20, s.reserve()>>20)
+	}
+	return nil
+}
+
+// giveWay removes old backups while the member's disk lacks the reserve and room for one more. The
+// newest of each series stays, and all stay if they are too small to help.
+func (s *Schedule) giveWay() {
+	wanted := s.reserve() + s.size + s.size/8 // the data may grow
+	free, shared := s.free()
+	if !shared || free >= wanted {
+		return
+	}
+	var old []file
+	var held int64
+	for _, differs := range []bool{true, false} {
+		files, _ := s.series(differs).files() // the next round reports the error
+		for _, f := range files[:max(len(files)-1, 0)] {
+			old, held = append(old, f), held+f.size
+		}
+	}
+	if held < logFile {
+		return
+	}
+	for _, f := range old {
+		if free >= wanted {
+			return
+		}
+		if s.series(false).remove(f.name) == nil {
+			free += f.size // some file systems show it only later
+			s.log.Warn("removed an old backup to leave room for the log: name another disk with --backup-dir",
+				zap.String("file", filepath.Join(s.options.Dir, f.name)))
+		}
+	}
+}
+
+// sameDisk reports whether two directories draw on the same room. Subvolumes of btrfs and datasets
+// of ZFS do, and so may an overlay and the disk below it, although their device numbers differ. They
+// are recognized by having nearly the same number of bytes free.
+func sameDisk(a, b string) bool {
+	var fileA, fileB unix.Stat_t
+	if unix.Stat(a, &fileA) != nil || unix.Stat(b, &fileB) != nil {
+		return false
+	}
+	if fileA.Dev == fileB.Dev {
+		return true
+	}
+	freeA, errA := fsys.Free(a)
+	freeB, errB := fsys.Free(b)
+	const writtenMeanwhile = 1 << 20
+	return errA == nil && errB == nil && max(freeA-freeB, freeB-freeA) < writtenMeanwhile
+}

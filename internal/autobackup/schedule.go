@@ -1,0 +1,159 @@
+package autobackup
+
+import (
+	"context"
+	"io"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"pando/store"
+	v3 "pando/v3"
+)
+
+// Member is what a Schedule needs of the member that it runs in.
+type Member interface {
+	// Confirm returns nil when the member has applied all that is committed, and may serve it.
+	Confirm(ctx context.Context) error
+	// Differs reports whether the member's data is known to differ from another's.
+	Differs() bool
+	// Freeze returns both halves of the state. The caller closes the second, unless it is nil.
+	Freeze() (*store.View, *v3.Frozen)
+	// Image returns what `pando backup` would get now. The caller closes it.
+	Image() (Image, error)
+}
+
+// Image is a consistent state as the bytes of a backup.
+type Image interface {
+	Size() int64
+	io.WriterTo
+	io.Closer // may be called again
+	// Outgrown reports whether the image has to be given up, because it makes the database grow.
+	Outgrown() bool
+}
+
+// Options configure a Schedule.
+type Options struct {
+	Dir   string
+	Every time.Duration
+	Keep  int // 0: all
+
+	Name            string // of the member
+	DataDir, WALDir string
+	Logger          *zap.Logger
+}
+
+// Status is how the backups are going.
+type Status struct {
+	// Success is when a verified backup was last known to hold the current data; zero if never.
+	Success  time.Time
+	Failures uint64 // rounds that have failed since the start
+	Failing  bool   // the last round has
+}
+
+// Schedule makes the backups of one member.
+type Schedule struct {
+	options Options
+	member  Member
+	log     *zap.Logger
+
+	// Owned by Run.
+	record record
+	size   int64     // of the last image, or of the newest file
+	told   time.Time // when a failure was last logged
+
+	mu     sync.Mutex
+	status Status
+}
+
+// New returns a Schedule that touches no file before Run.
+func New(o Options, m Member) *Schedule { return &Schedule{options: o, member: m, log: o.Logger} }
+
+// Status may be called by any goroutine. It never waits for a disk.
+func (s *Schedule) Status() Status {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.status
+}
+
+const (
+	// firstRetry is the pause after a failure. It doubles with each further one, up to Options.Every.
+	firstRetry = time.Second
+	// tellEvery is the shortest time between two lines about failures.
+	tellEvery = time.Minute
+)
+
+// Run makes backups until ctx ends. It is called once, when the member serves keys.
+func (s *Schedule) Run(ctx context.Context) {
+	next := time.NewTimer(s.resume())
+	defer next.Stop()
+	look := time.NewTicker(lookEvery)
+	defer look.Stop()
+	retry := firstRetry
+	for {
+		select {
+		case <-next.C:
+			began := time.Now()
+			err := s.round(ctx)
+			if ctx.Err() != nil {
+				return
+			}
+			s.report(began, err)
+			// Backups that take longer than the interval still leave the disk alone half of the time.
+			took := time.Since(began)
+			if err == nil {
+				retry = firstRetry
+				next.Reset(max(s.options.Every-took, took))
+			} else {
+				retry = min(retry, s.options.Every)
+				next.Reset(max(retry, took))
+				retry *= 2
+			}
+		case <-look.C:
+			s.giveWay()
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// resume reads what earlier processes have left, and returns the time until the first round. So
+// frequent restarts neither put backups off, nor replace the old ones within minutes.
+func (s *Schedule) resume() time.Duration {
+	s.record = loadRecord(s.options.DataDir)
+	files, err := s.series(false).files()
+	if err != nil || len(files) == 0 {
+		return 0
+	}
+	newest := files[len(files)-1]
+	s.size = newest.size
+	age := time.Since(newest.written)
+	if age < 0 { // the clock was set back
+		return 0
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.status.Success = newest.written
+	return max(s.options.Every-age, 0)
+}
+
+// report publishes the outcome of a round.
+func (s *Schedule) report(began time.Time, err error) {
+	s.mu.Lock()
+	failed := s.status.Failing
+	if s.status.Failing = err != nil; err == nil {
+		s.status.Success = began
+	} else {
+		s.status.Failures++
+	}
+	s.mu.Unlock()
+	switch {
+	case err != nil && (!failed || time.Since(s.told) >= tellEvery):
+		s.told = time.Now()
+		s.log.Error("the scheduled backup failed, will retry",
+			zap.String("backup-dir", s.options.Dir), zap.Error(err))
+	case err == nil && failed:
+		s.log.Info("scheduled backups work again")
+	}
+}
