@@ -1,6 +1,8 @@
 package page
 
 import (
+	"fmt"
+
 	"pando/test/bench/record"
 )
 
@@ -39,6 +41,50 @@ func (v *view) APIs() string {
 				t.add(append(row, ratio)...)
 				name = ""
 			}
+		}
+	}
+	return t.String()
+}
+
+// shareTargets bound Pando's CPU per request, as a share of etcd's in the same round.
+var shareTargets = []struct {
+	what, measure, workload string
+	floor, goal             float64
+}{
+	{"v2 GET", "tls", "get", 0.52, 0.35},
+	{"v2 PUT", "tls", "put", 0.55, 0.35},
+	{"v3 put", "v3-tls", "put", 0.42, 0.25},
+	{"v3 linearizable get", "v3-tls", "get", 0.30, 0.15},
+	{"Kubernetes' update", "v3-tls", "txn", 0.50, 0.33},
+	{"an event", "v3-tls", "watch-one", 0.50, 0.33},
+	{"renewal of a lease", "v3-tls", "renew", 0.60, 0.33},
+	{"grant, put and revoke", "v3-tls", "lease", 0.35, 0.20},
+	{"three nodes: put", "v3-three", "put", 0.65, 0.40},
+	{"three nodes: renewal", "v3-three", "renew", 0.50, 0.33},
+	{"page of 500", "v3-large", "page", 0.25, 0},
+	{"count", "v3-large", "count", 0.05, 0},
+}
+
+// ShareTargets is the table of what has to hold over TLS. The ratios themselves are in APIs.
+func (v *view) ShareTargets() string {
+	t := newTable("", "beside", "floor", "goal", "reached")
+	for _, q := range shareTargets {
+		for _, s := range v.subjects {
+			share := v.Ratio(record.Pando, s, record.Figure{Measure: q.measure, Value: q.workload + "-cpu-us"})
+			if s == record.Pando || share.Rounds == 0 {
+				continue
+			}
+			goal, reached := "", "**no**"
+			if q.goal > 0 {
+				goal = fmt.Sprintf("%.2f", q.goal)
+			}
+			switch {
+			case share.Median <= q.goal:
+				reached = "goal"
+			case share.Median <= q.floor:
+				reached = "floor"
+			}
+			t.add(q.what, s, fmt.Sprintf("%.2f", q.floor), goal, reached)
 		}
 	}
 	return t.String()
