@@ -15,6 +15,8 @@ type Member struct {
 	Name       string   `json:"name"` // "": it has not been started yet
 	PeerURLs   []string `json:"peerURLs"`
 	ClientURLs []string `json:"clientURLs"`
+	// Role is "replica" or "standby" for a member that does not vote, and otherwise "".
+	Role string `json:"role,omitempty"`
 }
 
 // Members lists the cluster, by ID.

@@ -56,6 +56,7 @@ type Config struct {
 	Backups Backups
 
 	Enrollment Enrollment
+	Voting     Voting
 
 	InitialCluster  []Member // by name; no name twice. For an empty data directory only, see CheckBootstrap
 	JoinExisting    bool     // --initial-cluster-state existing
@@ -177,9 +178,13 @@ func (f *flags) config() (*Config, error) {
 	if err := f.enroll(); err != nil {
 		return nil, err
 	}
+	if err := f.checkVoting(); err != nil {
+		return nil, err
+	}
 	f.readNoLimits()
 	c := &Config{
 		Enrollment:      f.enrollment,
+		Voting:          f.voting,
 		Name:            f.name,
 		SnapshotCount:   f.snapshotCount,
 		MaxSnapshots:    int(f.maxSnapshots),

@@ -73,6 +73,7 @@ type flags struct {
 	compare                         compareFlags
 	backups                         backupFlags
 	enrollment                      Enrollment
+	voting                          Voting
 }
 
 // group is a section of the help text.
@@ -90,6 +91,7 @@ func newFlags() *flags {
 	f.all.SetOutput(io.Discard) // parse says it all in its ExitError
 	f.all.Usage = func() {}
 	f.group("A secure cluster with one flag for each machine", f.enrollmentFlags)
+	f.group("Voters and read replicas, with --init and --join", f.votingFlags)
 	f.group("Member", f.memberFlags)
 	f.group("Cluster", f.clusterFlags)
 	f.group("Discovery", f.discoveryFlags)

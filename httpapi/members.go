@@ -26,6 +26,14 @@ type clientMember struct {
 	Name       string   `json:"name"`
 	PeerURLs   []string `json:"peerURLs"`
 	ClientURLs []string `json:"clientURLs"`
+	Role       string   `json:"role,omitempty"` // in the list: see Roles
+}
+
+// Roles is implemented by a Server that can have members without a vote.
+type Roles interface {
+	// MemberRole is "replica" or "standby" for a member that does not vote, and otherwise "". It is
+	// also "" for one that is about to vote, as etcd 2.3 shows every new member.
+	MemberRole(id uint64) string
 }
 
 func newClientMember(m store.Member) clientMember {
@@ -88,7 +96,11 @@ func (h *handler) getMembers(w http.ResponseWriter, rest string) {
 	case "":
 		list := make([]clientMember, 0, len(members))
 		for _, m := range members {
-			list = append(list, newClientMember(m))
+			shown := newClientMember(m)
+			if roles, ok := h.server.(Roles); ok {
+				shown.Role = roles.MemberRole(m.ID)
+			}
+			list = append(list, shown)
 		}
 		writeJSON(w, http.StatusOK, struct {
 			Members []clientMember `json:"members"`

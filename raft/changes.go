@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"errors"
 	"slices"
 
 	etcdraft "go.etcd.io/raft/v3"
@@ -21,7 +22,11 @@ type change struct {
 	index uint64 // at which it was applied, 0 before
 	err   error  // its outcome, once it was applied
 
-	standby bool // it adds a learner, and never a voter in its place
+	queued uint64 // the tick at which the loop got it
+
+	standby  bool // it adds a learner, and never a voter in its place
+	ifSilent bool // it removes a member only if that does not answer
+	byKeeper bool // see keeper.go
 	// promotesAsEtcd3: it is a promotion, although it has a context.
 	promotesAsEtcd3 bool
 	forwarded       bool // to an etcd that leads: what becomes of it shows in the log, or never
@@ -42,6 +47,9 @@ func (c *change) member() uint64 { return c.entry.GetNodeId() }
 
 // isPromotion reports whether the change is meant to make a voter of a learner.
 func (c *change) isPromotion() bool { return c.kind() == AddVoter && len(c.entry.GetContext()) == 0 }
+
+// isDemotion reports whether the change is meant to make a learner of a voter.
+func (c *change) isDemotion() bool { return c.kind() == AddLearner && len(c.entry.GetContext()) == 0 }
 
 // abandoned reports whether nobody waits for the outcome any more.
 func (c *change) abandoned() bool {
@@ -94,6 +102,7 @@ func (l *loop) queueChange(c *change) {
 		c.done <- ErrTooManyRequests
 		return
 	}
+	c.queued = l.liveness.ticks
 	l.membership.waiting = append(l.membership.waiting, c)
 }
 
@@ -102,11 +111,12 @@ func (l *loop) advanceChanges() {
 	m := &l.membership
 	l.settleChange()
 	switch {
-	case len(m.waiting) == 0 || m.current != nil:
+	case len(m.waiting) == 0 && !l.keeper.due || m.current != nil:
 	case !l.leading:
 		l.redirectChanges()
 	case l.compat.switching:
 	case l.leadership.ownTerm && l.applied >= m.applied: // else the library would refuse it
+		l.keepVoters() // first, so that no crowd of joiners keeps the number of voters even
 		for len(m.waiting) > 0 && m.current == nil && l.tryChange(m.waiting[0]) {
 			m.waiting = slices.Delete(m.waiting, 0, 1)
 		}
@@ -123,10 +133,13 @@ func (l *loop) settleChange() {
 		m.current = nil
 	case c.index > 0 && l.applied >= c.index && m.durable >= c.index:
 		m.current = nil
+		l.keeper.due = l.leading && l.keeps()
 		c.done <- c.err
 	case c.index == 0 && l.appliedTerm > c.term && !c.forwarded:
 		m.current = nil
-		m.waiting = slices.Insert(m.waiting, 0, c)
+		if !c.byKeeper {
+			m.waiting = slices.Insert(m.waiting, 0, c)
+		}
 	}
 }
 
@@ -165,17 +178,26 @@ func (l *loop) tryChange(c *change) bool {
 		c.done <- err
 		return true
 	}
+	if c.ifSilent && l.answersSince(c.member(), c.queued) {
+		c.done <- ErrMemberAnswers
+		return true
+	}
+	if c.ifSilent && !(l.liveness.silent(c.member()) && l.heardEverybody()) {
+		return false // one or the other is true within an election timeout
+	}
 	if c.kind() == AddLearner && !l.compat.learners() {
 		c.entry.Type = AddVoter.Enum()
 	}
 	after, err := l.votersAfter(c)
 	if err == nil {
 		err = l.liveness.checkQuorum(after)
-		if err != nil && l.liveness.ticks-l.leadership.since <= l.liveness.timeout {
-			return false // a new leader has not heard from everybody yet
+		if err != nil && !l.heardEverybody() {
+			return false
 		}
 	}
 	switch {
+	case errors.Is(err, ErrLastMember) && l.promoteHeir():
+		return false
 	case err != nil:
 		c.done <- err
 		return true
@@ -186,6 +208,15 @@ func (l *loop) tryChange(c *change) bool {
 	return l.proposeChange(c)
 }
 
+// heardEverybody reports whether this member has led for long enough to know who is silent.
+func (l *loop) heardEverybody() bool { return l.liveness.ticks-l.leadership.since > l.liveness.timeout }
+
+// answersSince reports whether a member was alive after a tick. What it sent just before may have
+// been on its way.
+func (l *loop) answersSince(id, tick uint64) bool {
+	return id == l.n.meta.NodeID || l.liveness.heard[id] > tick+freshTicks
+}
+
 // checkLearner refuses what cannot be done with a learner now. No other program could apply the
 // promotion of a member that is no learner, so that never enters the log.
 func (l *loop) checkLearner(c *change) error {
@@ -193,6 +224,8 @@ func (l *loop) checkLearner(c *change) error {
 	case promotion && !slices.Contains(l.conf.GetLearners(), c.member()):
 		return ErrChangeInvalid
 	case (c.standby || promotion) && !l.compat.learners(), c.isPromotion() && l.compat.etcd3:
+		return ErrNoLearners
+	case c.kind() == AddLearner && l.keeps() && !l.compat.learners(), c.isDemotion() && !l.compat.demotions():
 		return ErrNoLearners
 	case promotion && !slices.Contains(l.readyLearners(), c.member()):
 		return ErrLearnerBehind
@@ -204,10 +237,10 @@ func (l *loop) checkLearner(c *change) error {
 func (l *loop) votersAfter(c *change) ([]uint64, error) {
 	now, member := l.conf.GetVoters(), c.member()
 	votes := slices.Contains(now, member)
-	switch {
-	case c.kind() == RemoveMember && votes && len(now) == 1:
+	switch leaves := votes && (c.kind() == RemoveMember || c.isDemotion()); {
+	case leaves && len(now) == 1:
 		return nil, ErrLastMember
-	case c.kind() == RemoveMember && votes:
+	case leaves:
 		return slices.DeleteFunc(slices.Clone(now), func(id uint64) bool { return id == member }), nil
 	case c.kind() == AddVoter && len(now) == 1 && !slices.Contains(l.conf.GetLearners(), member):
 		return now, nil // it cannot be started before it was added: etcd 2.3's way to two members
@@ -256,7 +289,10 @@ func (l *loop) leaveIfRemoved() {
 // promoteLearner queues the promotion of a learner that is ready and no standby. Each tick calls it.
 func (l *loop) promoteLearner() {
 	m := &l.membership
-	if !l.leading || !l.compat.learners() || l.compat.etcd3 || len(l.conf.GetLearners()) == 0 || m.current != nil || len(m.waiting) > 0 {
+	if !l.leading || l.keeps() || !l.compat.learners() || l.compat.etcd3 {
+		return
+	}
+	if len(l.conf.GetLearners()) == 0 || m.current != nil || len(m.waiting) > 0 {
 		return
 	}
 	if ready := slices.DeleteFunc(l.readyLearners(), l.n.hooks.Standby); len(ready) > 0 {

@@ -95,6 +95,16 @@ func (c *compat) takesOver(id uint64) bool { return c.levels[id] != 0 }
 // learners reports whether members can be added without a vote. An etcd panics over that log entry.
 func (c *compat) learners() bool { return c.level > 0 }
 
+// demotions reports whether a voter can become a learner. Pando 1.0 would ignore that entry.
+func (c *compat) demotions() bool {
+	for _, level := range c.levels {
+		if level < levelDemotion {
+			return false
+		}
+	}
+	return c.learners()
+}
+
 // readIndex reports whether a read can ask the leader what is committed. Otherwise it goes through
 // the log.
 func (c *compat) readIndex() bool { return c.level > 0 }
@@ -327,7 +337,7 @@ func (l *loop) receiveChange(e *raftpb.Entry) {
 // forwardChange sends a membership change to an etcd that leads. If the etcd drops it, the caller
 // times out. The change of another member is only passed on.
 func (l *loop) forwardChange(c *change) {
-	if c.standby && !l.compat.learners() || c.isPromotion() {
+	if c.standby && !l.compat.learners() || c.isPromotion() || c.ifSilent {
 		c.done <- ErrNoLearners
 		return
 	}

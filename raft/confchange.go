@@ -15,6 +15,7 @@ func (a *applier) applyConfChange(e *raftpb.Entry) error {
 	if err := proto.Unmarshal(e.GetData(), &cc); err != nil {
 		return fmt.Errorf("log entry %d holds no readable membership change: %w", e.GetIndex(), err)
 	}
+	demotion := demotes(a.conf, &cc)
 	a.applyOrIgnore(&cc)
 	learners := len(a.conf.GetLearners())
 	q := confRequest{cc: &cc, index: e.GetIndex(), answer: make(chan *raftpb.ConfState, 1)}
@@ -24,8 +25,8 @@ func (a *applier) applyConfChange(e *raftpb.Entry) error {
 	a.conf = <-q.answer
 	a.selfAdded = a.selfAdded && cc.GetNodeId() != a.n.meta.NodeID
 	a.n.hooks.MembersAre(e.GetIndex(), e.GetTerm(), a.members())
-	if len(a.conf.GetLearners()) < learners {
-		a.n.RequestSnapshot() // etcd 2.3 cannot read a log with learners, nor etcd 3 our promotions
+	if len(a.conf.GetLearners()) < learners || demotion {
+		a.n.RequestSnapshot() // etcd 2.3 cannot read a log with learners, nor etcd 3 our changes of their votes
 	}
 	a.voterless = cc.GetType() == raftpb.ConfChangeRemoveNode && slices.Contains(a.conf.GetVoters(), cc.GetNodeId())
 	return nil
@@ -33,7 +34,7 @@ func (a *applier) applyConfChange(e *raftpb.Entry) error {
 
 // applyOrIgnore asks the state machine whether a membership change is valid.
 func (a *applier) applyOrIgnore(cc *raftpb.ConfChange) {
-	if !promotes(a.conf, cc) && !a.n.sm.ApplyConfChange(cc) {
+	if !promotes(a.conf, cc) && !demotes(a.conf, cc) && !a.n.sm.ApplyConfChange(cc) {
 		cc.NodeId = proto.Uint64(0) // the library's word for "changes nothing"
 	}
 }
@@ -42,6 +43,12 @@ func (a *applier) applyOrIgnore(cc *raftpb.ConfChange) {
 // already and is not asked.
 func promotes(conf *raftpb.ConfState, cc *raftpb.ConfChange) bool {
 	return cc.GetType() == raftpb.ConfChangeAddNode && len(cc.GetContext()) == 0 && slices.Contains(conf.GetLearners(), cc.GetNodeId())
+}
+
+// demotes reports whether a change makes a voter a learner. The state machine is not asked either.
+func demotes(conf *raftpb.ConfState, cc *raftpb.ConfChange) bool {
+	v := conf.GetVoters()
+	return cc.GetType() == AddLearner && len(cc.GetContext()) == 0 && len(v) > 1 && slices.Contains(v, cc.GetNodeId())
 }
 
 // confRequest asks the loop to make a committed membership change. The applier sends it and waits for the

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
+	"pando/internal/voters"
 	"pando/raft/recovery"
 	"pando/raft/wal"
 )
@@ -54,6 +55,10 @@ type Config struct {
 	// Barred is optional, and reports whether a member must not lead (see barred.go). Any goroutine
 	// may call it, and it must not wait.
 	Barred func(member uint64) bool
+
+	// Voting is optional. With it a leader chooses the voters by the policy that it returns, and the
+	// other members stay learners (see keeper.go). Any goroutine may call it, and it must not wait.
+	Voting func() voters.Policy
 
 	Logger *zap.Logger
 

@@ -30,6 +30,7 @@ type loop struct {
 	leadership leadership // of this member
 	failover   failover   // when the connection to the leader broke
 	membership membership // changes of the members
+	keeper     keeper     // who should vote
 	compat     compat     // living with etcd 2.3 members
 	forwarding forwarding // proposals to the leader, and from others
 	fences     fences     // entries that overtake conditional proposals

@@ -26,6 +26,8 @@ const (
 	// AddLearner adds a member that gets the log and counts for nothing. The leader makes
 	// it a voter by itself as soon as it has caught up and has published that it is Pando,
 	// unless it is a standby. With etcd members, which know no learners, it means AddVoter.
+	// With Config.Voting it votes only when it is needed. In the log, an AddLearner that says
+	// nothing about the member demotes a voter.
 	AddLearner = raftpb.ConfChangeAddLearnerNode
 	// UpdateMember gives a member other peer URLs.
 	UpdateMember = raftpb.ConfChangeUpdateNode
@@ -63,6 +65,14 @@ func (c Conditional) PromoteAsEtcd3(ctx context.Context, id uint64, context []by
 	return c.n.change(ctx, asked)
 }
 
+// RemoveIfSilent removes a member that has not answered the leader for an election timeout, and
+// waits for that. It returns ErrMemberAnswers as soon as the member answers.
+func (c Conditional) RemoveIfSilent(ctx context.Context, id uint64) error {
+	asked := newChange(confChange(RemoveMember, id, nil), ctx.Done())
+	asked.asOf, asked.ifSilent = c.asOf, true
+	return c.n.change(ctx, asked)
+}
+
 // change hands a change to the loop and waits for its outcome.
 func (n *Node) change(ctx context.Context, asked *change) error {
 	select {
@@ -89,6 +99,8 @@ var (
 	ErrLearnerBehind = errors.New("the learner has not caught up with the leader")
 	// ErrNoLearners refuses to add or promote a standby while a voter may be an etcd 2.3.
 	ErrNoLearners = errors.New("learners need every voter to have started as Pando: start the others, or remove them")
+	// ErrMemberAnswers is the refusal of RemoveIfSilent.
+	ErrMemberAnswers = errors.New("the member still answers")
 	// ErrLastMember refuses to remove the only member that votes.
 	ErrLastMember = errors.New("the last member of a cluster cannot be removed: its data would be lost. " +
 		"To give the data up, stop the member and remove its data directory")
@@ -128,7 +140,7 @@ func (e *UnsafeError) Error() string {
 // Voters are the members that vote, as of what has been applied here.
 func (n *Node) Voters() []uint64 { return n.conf.Load().GetVoters() }
 
-// Learners are the members that do not vote yet.
+// Learners are the members that do not vote.
 func (n *Node) Learners() []uint64 { return n.conf.Load().GetLearners() }
 
 // Expelled stops the node because others say that this member was removed: its own

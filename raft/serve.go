@@ -92,6 +92,7 @@ func (l *loop) tick() {
 	l.feedDiskNow()
 	l.resend()
 	l.promoteLearner()
+	l.measurePaces()
 	l.leaveIfRemoved()
 	l.checkTransfers()
 	l.reads.asked = false // ask again: the library may have dropped the question

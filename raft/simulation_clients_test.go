@@ -106,6 +106,9 @@ func (s *simulation) propose(m *simMember, id uint64, data []byte, patience time
 // what an earlier life has published may come true later.
 func (m *simMember) publish() {
 	level := 1
+	if m.s.plan.voting != nil {
+		level = levelDemotion
+	}
 	if m.etcd {
 		level = 0
 	}

@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"pando/fsys/fsystest"
+	"pando/internal/voters"
 )
 
 // simMember is one machine of a simulation: its disk, and the process on it while that runs.
@@ -73,6 +74,9 @@ func (m *simMember) simConfig() Config {
 	}
 	if m.sm.half != nil {
 		cfg.Restored = func(index, last uint64) error { return m.sm.half.open(m, index, last) }
+	}
+	if p.voting != nil {
+		cfg.Voting = func() voters.Policy { return *p.voting }
 	}
 	if m.force {
 		cfg.ForceNewCluster = func(id uint64) []byte { return contextOf(AddVoter, id) }
@@ -244,6 +248,7 @@ func (m *simMember) settle() {
 		return
 	}
 	m.s.check.leaders(m)
+	m.s.steps.look(m)
 	select {
 	case w := <-n.disk.work:
 		m.write(w)

@@ -3,6 +3,8 @@ package raft
 import (
 	"math/rand/v2"
 	"time"
+
+	"pando/internal/voters"
 )
 
 // simPlan is what the world of a seed is like.
@@ -12,6 +14,8 @@ type simPlan struct {
 	callers bool // they run the loop, as in a server
 
 	halves bool // a database has half of the state
+
+	voting *voters.Policy // nil unless the cluster is self-managed
 
 	members  int
 	clients  int

@@ -27,6 +27,7 @@ type simulation struct {
 	check   checker
 	net     simNetwork
 	members []*simMember  // by ID, from 1 on
+	steps   *stepWatch    // optional
 	lastID  uint64        // of a command
 	rescued bool          // see rescue
 	closing bool          // no more faults, and no new requests
@@ -155,7 +156,7 @@ func (s *simulation) current() (all []*simMember) {
 	return all
 }
 
-// comeToRest goes on until all members are ready, vote, and have applied the same.
+// comeToRest goes on until all members are ready and have applied the same, and those vote that should.
 func (s *simulation) comeToRest(when string) {
 	why := "nothing happened"
 	looked := time.Duration(0)
@@ -193,7 +194,7 @@ func (s *simulation) unrest() string {
 			m.startAgain()
 		}
 	}
-	if n := len(s.check.lastConf.GetLearners()); n > 0 || len(all) == 0 {
+	if n := len(s.check.lastConf.GetLearners()); len(all) == 0 || len(all)-n != s.plan.wantedVoters(len(all)) {
 		return fmt.Sprintf("%d members, of which %d do not vote", len(all), n)
 	}
 	for _, m := range all {

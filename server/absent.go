@@ -17,6 +17,9 @@ import (
 // Whatever starts in that place cannot diverge in silence. Pando 1.0 is what the placeholder says,
 // so the cluster keeps to its rules. A Pando without the v3 API stops at the opening entry. An
 // etcd is sent no entries (see peers.kind).
+//
+// In a self-managed cluster the placeholder has this release's level and holds nothing back. The
+// peer port asks for a certificate that only --join gets, and Pando 1.0 has no such flag.
 
 // started reports whether a member has published its own record.
 func started(m store.Member) bool { return m.Name != "" || len(m.ClientURLs) > 0 }
@@ -24,6 +27,10 @@ func started(m store.Member) bool { return m.Name != "" || len(m.ClientURLs) > 0
 // reserveAbsent writes placeholders for the members that have no record and are not connected. A
 // connected one may be an etcd, and is about to say so. What fails is left to the next call.
 func (s *server) reserveAbsent(ctx context.Context) {
+	level := store.LevelV3
+	if s.cfg.SelfManaged() {
+		level = store.LevelChecked
+	}
 	for _, m := range s.View().Members() {
 		if started(m) || m.Pando > 0 || m.ID == s.MemberID() || !s.transport.ActiveSince(m.ID).IsZero() {
 			continue
@@ -31,7 +38,7 @@ func (s *server) reserveAbsent(ctx context.Context) {
 		dir := "/0/members/" + raft.FormatID(m.ID)
 		result, err := s.Do(ctx, store.Command{
 			Method: store.MethodPut, Path: dir + "/attributes", PrevExist: new(false),
-			Val: `{"pando":` + strconv.Itoa(store.LevelV3) + `}`,
+			Val: `{"pando":` + strconv.Itoa(level) + `}`,
 		})
 		switch {
 		case err != nil || result.Err != nil:

@@ -6,6 +6,7 @@
 //	members.go           changes of the membership, proposed by this member if it leads
 //	members_handover.go  the same changes, handed to the member that leads
 //	members_refusal.go   why one is refused, and how each API says so
+//	members_voting.go    voters and read replicas of a self-managed cluster
 //	peers.go             connections to the other members, as the tree lists them
 //	bootstrap.go join.go how a member without data begins, alone or by what others say
 //	housekeeping.go      what a member writes by itself, and the clock that keys expire by

@@ -137,7 +137,7 @@ func (s *server) alone() bool {
 // start does. It repeats what fails until it succeeds or the server stops; on a
 // full disk it gives up, and expire tries again when there is room.
 func (s *server) publish() {
-	if !s.recordInherited() {
+	if !s.recordInherited() || !s.storeVoting() {
 		return
 	}
 	id := raft.FormatID(s.MemberID())

@@ -22,8 +22,9 @@ type memberChange struct {
 	Method   string   `json:"method"` // POST, PUT or DELETE, as on /v2/members, or methodPromote
 	ID       uint64   `json:"id"`
 	PeerURLs []string `json:"peerURLs,omitempty"`
-	AsOf     uint64   `json:"asOf,omitempty"`    // see access.Admission.At
-	Standby  bool     `json:"standby,omitempty"` // of a POST; a leader of version 1.0 ignores it
+	AsOf     uint64   `json:"asOf,omitempty"`     // see access.Admission.At
+	Standby  bool     `json:"standby,omitempty"`  // of a POST; a leader of version 1.0 ignores it
+	IfSilent bool     `json:"ifSilent,omitempty"` // of a DELETE in a self-managed cluster: see errMemberAnswers
 }
 
 // methodPromote makes a voter of a learner. A leader of version 1.0 does not know it.
@@ -70,6 +71,7 @@ func (s *server) isStandby(id uint64) bool {
 // role is what this member publishes about its promotion.
 func (s *server) role() store.Role {
 	switch id := s.MemberID(); {
+	case s.cfg.SelfManaged(): // a published role would outlast a promotion, and count again after a demotion
 	case s.isStandby(id):
 		return store.RoleStandby
 	case slices.Contains(s.node.Learners(), id):
@@ -81,13 +83,14 @@ func (s *server) role() store.Role {
 // errNotStrict refuses what --strict-reconfig-check refuses in the reference.
 var errNotStrict = errors.New("re-configuration failed due to not enough started members (--strict-reconfig-check)")
 
-// isStrict reports whether --strict-reconfig-check would let a change through.
+// isStrict reports whether --strict-reconfig-check would let a change through. In a self-managed
+// cluster it lets all through, because only members that have started vote.
 func (s *server) isStrict(c memberChange) bool {
 	switch c.Method {
 	case http.MethodPost:
-		return c.Standby || s.startedAreQuorum(0, 1)
+		return c.Standby || s.cfg.SelfManaged() || s.startedAreQuorum(0, 1)
 	case http.MethodDelete:
-		return s.isStandby(c.ID) || s.startedAreQuorum(c.ID, 0)
+		return s.isStandby(c.ID) || s.cfg.SelfManaged() || s.startedAreQuorum(c.ID, 0)
 	}
 	return true
 }
@@ -125,6 +128,8 @@ func (s *server) changeHere(ctx context.Context, c memberChange) error {
 		return errLearnerBehind
 	case errors.Is(err, raft.ErrNoLearners):
 		return errNoLearners
+	case errors.Is(err, raft.ErrMemberAnswers):
+		return errMemberAnswers
 	case errors.As(err, &unsafe):
 		return &refusal{losesQuorum, err.Error()}
 	case errors.Is(err, raft.ErrTooManyRequests):
@@ -147,7 +152,12 @@ func (s *server) propose(ctx context.Context, c memberChange) error {
 		member = store.StandbyContext(c.ID, c.PeerURLs)
 	}
 	node := s.node.AsOf(c.AsOf)
+	_, known := s.View().Member(c.ID)
 	switch {
+	case c.Method == http.MethodPost && !known && s.cfg.SelfManaged() && len(s.View().Members()) >= maxMembers:
+		return errTooManyMembers
+	case c.Method == http.MethodDelete && c.IfSilent:
+		return node.RemoveIfSilent(ctx, c.ID)
 	case c.Method == http.MethodDelete:
 		return node.ChangeMembership(ctx, raft.RemoveMember, c.ID, nil)
 	case c.Method == http.MethodPut:

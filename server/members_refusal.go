@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"net/http"
+	"strconv"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
@@ -35,6 +36,7 @@ const (
 	learnerBehind                 // it has not caught up
 	noLearners                    // a voter may be an etcd 2.3
 	tooManyLearners               // etcd 3 has one at a time
+	selfManaged                   // it goes against the rules of a self-managed cluster
 )
 
 // The refusals whose message is always the same.
@@ -46,6 +48,9 @@ var (
 	errNotLearner     = &refusal{notLearner, "the member is no learner"}
 	errLearnerBehind  = &refusal{learnerBehind, raft.ErrLearnerBehind.Error()}
 	errNoLearners     = &refusal{noLearners, raft.ErrNoLearners.Error()}
+	errMemberAnswers  = &refusal{selfManaged, raft.ErrMemberAnswers.Error()}
+	errTooManyMembers = &refusal{selfManaged, "the cluster has " + strconv.Itoa(maxMembers) + " members, which is the limit: remove one first"}
+	errChosenVoters   = &refusal{selfManaged, "the member is a read replica, and this cluster chooses its voters itself: see --voters"}
 )
 
 // status is the HTTP status of a refusal, for clients of the v2 API and for other members.
@@ -63,7 +68,10 @@ func (r reason) status() int {
 
 // decodeRefusal reads the answer of a leader. Every release sends a status and a message.
 func decodeRefusal(status int, message string) *refusal {
-	for _, r := range []*refusal{errIDExists, errPeerURLExists, errLastMember, errNotLearner, errLearnerBehind, errNoLearners, errSecondLearner} {
+	for _, r := range []*refusal{
+		errIDExists, errPeerURLExists, errLastMember, errNotLearner, errLearnerBehind, errNoLearners, errSecondLearner,
+		errMemberAnswers, errTooManyMembers,
+	} {
 		if r.message == message {
 			return r
 		}

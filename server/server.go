@@ -193,7 +193,7 @@ func (s *server) startNode() error {
 		Restored: s.openDatabase(collect), DatabaseIndex: v3.IndexOf, BeforeTakeOver: s.beforeTakeOver,
 		Heartbeat: cfg.Heartbeat, Election: cfg.Election,
 		Transport: s.peers, Snapshots: s.peers,
-		Barrier: barrier, Barred: s.equal.Barred, IsFence: machine.ChangesRules,
+		Barrier: barrier, Barred: s.equal.Barred, IsFence: machine.ChangesRules, Voting: s.voting(),
 		SnapshotCount: cfg.SnapshotCount, MaxSnapshots: cfg.MaxSnapshots, MaxWALs: cfg.MaxWALs,
 		Logger: s.logs.Named(logEngine), Observer: engineObserver{s.metrics, s.elected, &s.syncs, &s.v3.leader},
 	}, s.machine)

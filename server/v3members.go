@@ -71,6 +71,9 @@ func (s v3Adapter) PromoteMemberV3(ctx context.Context, id uint64) error {
 	if err := s.BarrierV3(ctx); err != nil {
 		return err
 	}
+	if s.isReplica(id) {
+		return v3MemberFailure(errChosenVoters)
+	}
 	expected := slices.Contains(s.node.Learners(), id) || s.promotesItself(id)
 	for deadline := time.Now().Add(promotionPatience); ; {
 		err := s.changeMembership(ctx, memberChange{Method: methodPromote, ID: id})

@@ -68,6 +68,7 @@ type cluster struct {
 	removed map[uint64]bool
 	version string
 	marked  bool // see View.MarkedBesideEtcd3
+	voting  Voting
 	// learners has the peer URLs of the members that are marked as learners.
 	learners map[uint64][]string
 
@@ -114,6 +115,7 @@ func readCluster(records *tree.Node) *cluster {
 			c.removed[id] = true
 		}
 	}
+	c.voting = readVoting(records)
 	c.marked = records.Child(besideName) != nil
 	if n := records.Child(versionName); n != nil {
 		c.version = n.Value()

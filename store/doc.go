@@ -24,7 +24,7 @@
 //
 // members.go applies membership changes, which it writes into the tree as etcd does, and cluster.go reads
 // them back. level.go says by which rules the members apply entries, and etcd3.go where etcd 3 differs.
-// beside.go has the mark of a cluster in which etcd 3 may be a member.
+// beside.go has the mark of a cluster in which etcd 3 may be a member, voting.go the settings of a self-managed one.
 // errors.go has the v2 error codes, stats.go the counters.
 // share.go has what package share needs, and pendingshare.go the progress of a share that is being copied.
 // sharerecord.go remembers shares beyond a run of etcd, and the copies that their ends have removed.

@@ -98,8 +98,9 @@ func (m *roster) change(cc *raftpb.ConfChange) {
 	case t == raftpb.ConfChangeAddNode:
 		m.voters[id] = true
 		delete(m.learners, id)
-	case t == raftpb.ConfChangeAddLearnerNode && !m.voters[id]:
-		m.learners[id] = true
+	case t == raftpb.ConfChangeAddLearnerNode && (!m.voters[id] || len(cc.GetContext()) == 0):
+		m.learners[id] = true // without a context it demotes a voter
+		delete(m.voters, id)
 	case t == raftpb.ConfChangeRemoveNode:
 		m.removed[id] = true
 		delete(m.voters, id)

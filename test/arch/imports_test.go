@@ -30,7 +30,7 @@ var mayImport = map[string][]string{
 	"tlsconfig":      {},
 	"raft/transport": {"tlsconfig", "socket", "etcdversion"},
 	"raft/recovery":  {"internal/livecopy", "raft/wal", "snapshot", "fsys"},
-	"raft":           {"raft/recovery", "raft/wal", "snapshot", "fsys"},
+	"raft":           {"internal/voters", "raft/recovery", "raft/wal", "snapshot", "fsys"},
 	"auth":           {"store"},
 	"v3":             {"internal/budget", "internal/dbfile", "internal/keycount", "internal/rpcmeter", "internal/access", "auth", "fsys", "snapshot", "slowlog", "share", "store"},
 	"share":          {"store", "eventhistory"},
@@ -46,7 +46,7 @@ var mayImport = map[string][]string{
 	"client":         {"urls"},
 	"backup":         {"internal/access", "internal/equal/verdict", "config", "fsys", "internal/machine", "raft", "raft/recovery", "raft/wal", "snapshot", "store", "v3"},
 	"ctl":            {"internal/migrate", "internal/keyspace", "internal/v3file", "client", "config", "backup", "internal/keyfile"},
-	"server":         {"internal/autobackup", "internal/sniff", "socket", "internal/beside", "internal/budget", "internal/access", "internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/recovery", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui"},
+	"server":         {"internal/voters", "internal/autobackup", "internal/sniff", "socket", "internal/beside", "internal/budget", "internal/access", "internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/recovery", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui"},
 	"process":        {"config"},
 	"command":        {"config", "etcdversion", "raft", "server", "bench", "process", "ctl", "internal/etcdctl3"},
 	"":               {"command"}, // main
@@ -62,6 +62,7 @@ var mayImport = map[string][]string{
 	"internal/migrate": {"client", "config", "internal/beside"},
 
 	"internal/access": {"auth", "store"},
+	"internal/voters": {},
 
 	"internal/budget":   {},
 	"internal/rpcmeter": {"internal/budget"},
@@ -111,7 +112,7 @@ func TestEngineAlias(t *testing.T) {
 }
 
 // deterministic are the packages that have to do the same on every member: time reaches them inside commands.
-var deterministic = []string{"tree", "ttl", "store"}
+var deterministic = []string{"tree", "ttl", "store", "internal/voters"}
 
 // TestStateMachineIsDeterministic: no clock, no goroutine, no chance, no I/O in the state machine.
 func TestStateMachineIsDeterministic(t *testing.T) {

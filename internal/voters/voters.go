@@ -1,0 +1,133 @@
+// Package voters decides which members of a self-managed cluster vote. The others are read replicas.
+//
+// Next is a pure function from what the leader sees to one step: a promotion, a demotion, or
+// nothing. The caller carries the step out and asks again, so that two memberships in a row differ
+// by one voter and their majorities overlap. Next remembers nothing, and a new leader can go on
+// wherever the last one stopped.
+//
+// The steps lead to an odd number of voters, as large as the policy and the members allow:
+//
+//   - Voters are added in pairs, because a fourth voter alone raises the quorum and survives no
+//     more failures than three.
+//   - A dead voter is demoted before its successor is promoted. In the other order the quorum would
+//     depend on the successor for a moment.
+//   - Nothing changes without a quorum, and the voters that answer are a quorum after each step.
+package voters
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// Policy is what the operator has asked for.
+type Policy struct {
+	Voters       int           // the most voters; an odd number
+	ReplaceAfter time.Duration // the silence after which a replica takes a voter's place
+}
+
+// Member is a member as the leader sees it. Learners that must never vote are left out.
+type Member struct {
+	ID    uint64
+	Votes bool
+	// Silence is how long the member has not answered this leader; 0 if it answers.
+	Silence time.Duration
+	// Ready: a replica that keeps up with the log, or a voter that could lead.
+	Ready bool
+}
+
+// Cluster is what the leader sees. The leader is one of the voters.
+type Cluster struct {
+	Leader  uint64
+	Members []Member
+	// Unchanged is the time since the voters last changed, or since the leader's election.
+	Unchanged time.Duration
+	// Grace is how long an even number of voters stays, in case another member is about to join.
+	Grace time.Duration
+}
+
+// Action is what a step does to a member.
+type Action int
+
+const (
+	// Nothing leaves the voters as they are.
+	Nothing Action = iota
+	// Promote makes a replica a voter.
+	Promote
+	// Demote makes a voter a replica.
+	Demote
+)
+
+// Step is one change of the voters.
+type Step struct {
+	Action Action
+	Member uint64
+	Reason string // for the log
+}
+
+// Next returns the next step. The order of the members does not matter.
+func Next(p Policy, c Cluster) Step {
+	t := count(c)
+	if t.answering <= t.voters/2 {
+		return Step{}
+	}
+	even := t.voters%2 == 0
+	switch {
+	case t.voters > max(p.Voters, 1):
+		return Step{Demote, t.weakest.ID, "there are more voters than asked for"}
+	case even && len(t.ready) > 0: // the quorum stays the same
+		return Step{Promote, t.ready[0], "the number of voters becomes odd"}
+	case even && c.Unchanged >= c.Grace && (!t.catchingUp || c.Unchanged >= p.ReplaceAfter):
+		return Step{Demote, t.weakest.ID, "the number of voters is even, and no replica is ready"}
+	case even:
+		return Step{}
+	case t.weakest.Silence > 0 && t.weakest.Silence >= p.ReplaceAfter && len(t.ready) > 0:
+		return Step{Demote, t.weakest.ID, "it is silent, and a replica can take its place"}
+	case t.voters+2 <= p.Voters && len(t.ready) >= 2 && t.mayGrow():
+		return Step{Promote, t.ready[0], "two replicas are ready to vote"}
+	}
+	return Step{}
+}
+
+// tally sums up the members.
+type tally struct {
+	voters     int
+	answering  int      // of the voters
+	weakest    Member   // the voter that would be missed least; never the leader
+	ready      []uint64 // replicas, in ascending order
+	catchingUp bool     // a replica answers and is not ready
+}
+
+func count(c Cluster) (t tally) {
+	for _, m := range c.Members {
+		switch {
+		case m.Votes:
+			t.voters++
+			if m.Silence == 0 {
+				t.answering++
+			}
+			if m.ID != c.Leader && (t.weakest.ID == 0 || weaker(m, t.weakest)) {
+				t.weakest = m
+			}
+		case m.Silence > 0:
+		case m.Ready:
+			t.ready = append(t.ready, m.ID)
+		default:
+			t.catchingUp = true
+		}
+	}
+	slices.Sort(t.ready)
+	return t
+}
+
+// weaker reports whether a should lose its vote before b.
+func weaker(a, b Member) bool {
+	if a.Silence == b.Silence && a.Ready != b.Ready {
+		return b.Ready
+	}
+	return cmp.Or(cmp.Compare(a.Silence, b.Silence), cmp.Compare(a.ID, b.ID)) > 0
+}
+
+// mayGrow reports whether the quorum may rise by one: the present voters must reach it without the
+// new one. A lone voter cannot, and has no other way to become three.
+func (t tally) mayGrow() bool { return t.voters == 1 || t.answering > (t.voters+1)/2 }

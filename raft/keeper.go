@@ -1,0 +1,150 @@
+package raft
+
+import (
+	"slices"
+	"time"
+
+	etcdraft "go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/tracker"
+	"go.uber.org/zap"
+
+	"pando/internal/voters"
+)
+
+// With Config.Voting the leader chooses who votes. It tells package voters what it sees, and
+// proposes the step that comes back like any other membership change, with the same checks. A step
+// never waits in the queue and is not repeated after an election: it may be wrong by then.
+
+const (
+	// levelDemotion is the level from which a member can apply the demotion of a voter.
+	levelDemotion = 3
+	// freshTicks is how old the last answer of a replica may be when it is promoted. An election
+	// timeout would be long enough to promote one that has died meanwhile.
+	freshTicks = 2
+	// graceTimeouts is voters.Cluster.Grace, in election timeouts.
+	graceTimeouts = 5
+)
+
+// keeper is what a leader remembers to choose the voters.
+type keeper struct {
+	due     bool             // a tick has passed, or a change has ended
+	changed uint64           // the tick at which the voters last changed
+	voters  int              // their number since then
+	paces   map[uint64]*pace // of the learners
+}
+
+// pace says whether a learner keeps up: it has to reach each goal within half an election timeout.
+type pace struct {
+	goal   uint64 // the commit index at the tick set
+	set    uint64
+	missed uint64 // the last tick at which it was late or silent
+}
+
+// keeps reports whether the leader chooses the voters.
+func (l *loop) keeps() bool { return l.n.cfg.Voting != nil }
+
+// measurePaces notes which learners keep up. Each tick calls it.
+func (l *loop) measurePaces() {
+	k, now := &l.keeper, l.liveness.ticks
+	if k.due = l.leading && l.keeps(); !k.due {
+		k.paces = nil
+		return
+	}
+	before, commit := k.paces, l.rn.BasicStatus().GetCommit()
+	k.paces = map[uint64]*pace{}
+	l.rn.WithProgress(func(id uint64, typ etcdraft.ProgressType, pr tracker.Progress) {
+		if typ != etcdraft.ProgressTypeLearner {
+			return
+		}
+		p := before[id]
+		if p == nil {
+			p = &pace{missed: now}
+		}
+		if pr.Match >= p.goal {
+			p.goal, p.set = commit, now
+		}
+		if now-p.set > l.liveness.timeout/2 || l.liveness.silent(id) {
+			p.missed = now
+		}
+		k.paces[id] = p
+	})
+}
+
+// readyReplicas are the learners that have kept up for an election timeout, and may lead.
+func (l *loop) readyReplicas() []uint64 {
+	now := l.liveness.ticks
+	return slices.DeleteFunc(l.readyLearners(), func(id uint64) bool {
+		p := l.keeper.paces[id]
+		steady := p != nil && now-p.missed >= l.liveness.timeout && now-l.liveness.heard[id] <= freshTicks
+		return !steady || l.n.cfg.Barred(id) || l.n.hooks.Standby(id)
+	})
+}
+
+// keepVoters proposes the next step, if one is due. No other change is under way.
+func (l *loop) keepVoters() {
+	k := &l.keeper
+	if !k.due {
+		return
+	}
+	k.due = false
+	if n := len(l.conf.GetVoters()); n != k.voters {
+		k.voters, k.changed = n, l.liveness.ticks
+	}
+	if !slices.Contains(l.conf.GetVoters(), l.n.meta.NodeID) {
+		l.offerLeadership() // it was elected while its own demotion was in the log
+		return
+	}
+	if l.heardEverybody() {
+		l.takeStep(voters.Next(l.n.cfg.Voting(), l.seenCluster()))
+	}
+}
+
+// seenCluster describes the members for package voters.
+func (l *loop) seenCluster() voters.Cluster {
+	since := func(tick uint64) time.Duration {
+		return time.Duration(l.liveness.ticks-max(tick, l.leadership.since)) * l.n.cfg.Heartbeat
+	}
+	c := voters.Cluster{Leader: l.n.meta.NodeID, Unchanged: since(l.keeper.changed), Grace: graceTimeouts * l.n.cfg.Election}
+	add := func(id uint64, votes, ready bool) {
+		m := voters.Member{ID: id, Votes: votes, Ready: ready}
+		if l.liveness.silent(id) {
+			m.Silence = since(l.liveness.heard[id])
+		}
+		c.Members = append(c.Members, m)
+	}
+	for _, id := range l.conf.GetVoters() {
+		add(id, true, l.canTakeOver(id))
+	}
+	ready := l.readyReplicas()
+	for _, id := range l.conf.GetLearners() {
+		if !l.n.hooks.Standby(id) {
+			add(id, false, slices.Contains(ready, id))
+		}
+	}
+	return c
+}
+
+// takeStep proposes a step, unless the rules of safe membership refuse it.
+func (l *loop) takeStep(step voters.Step) {
+	kind, text := AddVoter, "promoting a read replica to voter"
+	switch step.Action {
+	case voters.Nothing:
+		return
+	case voters.Demote:
+		kind, text = AddLearner, "demoting a voter to read replica"
+	}
+	c := newChange(confChange(kind, step.Member, nil), nil)
+	c.byKeeper = true
+	if l.tryChange(c); l.membership.current == c {
+		l.n.log.Info(text, zap.String("member", FormatID(step.Member)), zap.String("reason", step.Reason))
+	}
+}
+
+// promoteHeir promotes a replica so that the only voter can be removed. It reports whether there is one.
+func (l *loop) promoteHeir() bool {
+	ready := l.readyReplicas()
+	if len(ready) > 0 {
+		l.takeStep(voters.Step{Action: voters.Promote, Member: slices.Min(ready), Reason: "the only voter is to be removed"})
+	}
+	return len(ready) > 0
+}
