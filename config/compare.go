@@ -69,9 +69,9 @@ func (f *flags) compareConfig() Compare {
 func (f *flags) leaseCheckpoints() bool { return f.compare.checkpoints || f.compare.persist }
 
 // tolerated reports whether a wrong value for a flag is only a warning, and notes that. Version 1.0
-// took any value for the flags here, and what started then has to start now.
+// took any value for the flags here and for those of traces, and what started then has to start now.
 func (f *flags) tolerated(name string) bool {
-	if f.compare.set.Lookup(name) == nil {
+	if f.compare.set.Lookup(name) == nil && f.tracing.set.Lookup(name) == nil {
 		return false
 	}
 	f.remark(name, "the value is not understood, and is ignored")

@@ -54,6 +54,7 @@ type Config struct {
 	V3
 	Compare Compare
 	Backups Backups
+	Tracing Tracing
 
 	Enrollment Enrollment
 	Voting     Voting
@@ -225,7 +226,7 @@ func (f *flags) config() (*Config, error) {
 		return nil, err
 	}
 	var err error
-	c.Compare = f.compareConfig()
+	c.Compare, c.Tracing = f.compareConfig(), f.tracingConfig()
 	if c.V3, err = f.v3Config(); err != nil {
 		return nil, err
 	}

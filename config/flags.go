@@ -72,6 +72,7 @@ type flags struct {
 	v3                              v3Flags
 	compare                         compareFlags
 	backups                         backupFlags
+	tracing                         tracingFlags
 	enrollment                      Enrollment
 	voting                          Voting
 }
@@ -97,6 +98,7 @@ func newFlags() *flags {
 	f.group("Discovery", f.discoveryFlags)
 	f.group("Backups", f.backupFlags)
 	f.group("Logging and profiling", f.logFlags)
+	f.group("Traces", f.tracingFlags)
 	f.group("TLS", f.tlsFlags)
 	f.group("Limits", f.limitFlags)
 	f.group("etcd's v3 API", f.v3Flags)

@@ -18,25 +18,21 @@ var (
 	foreignSwitches = []string{
 		"initial-election-tick-advance", "next-cluster-version-compatible", "pre-vote",
 		"unsafe-no-fsync",
-		"experimental-enable-distributed-tracing",
 		"experimental-memory-mlock", "experimental-stop-grpc-service-on-defrag",
 		"experimental-txn-mode-write-with-shared-buffer", "experimental-v3demo",
-		"enable-distributed-tracing", "memory-mlock",
+		"memory-mlock",
 	}
 	foreignFlags = []string{
 		"backend-batch-interval", "backend-batch-limit", "backend-bbolt-freelist-type",
 		"experimental-backend-bbolt-freelist-type", "experimental-bootstrap-defrag-threshold-megabytes",
 		"experimental-compaction-batch-limit",
 		"experimental-compaction-sleep-interval",
-		"experimental-distributed-tracing-address", "experimental-distributed-tracing-instance-id",
-		"experimental-distributed-tracing-sampling-rate", "experimental-distributed-tracing-service-name",
 		"experimental-downgrade-check-time", "experimental-gRPC-addr",
 		"experimental-snapshot-catch-up-entries", "experimental-snapshot-catchup-entries",
 		"experimental-warning-apply-duration", "client-cert-file", "client-key-file", "logger",
 		"raft-read-timeout", "raft-write-timeout", "self-signed-cert-validity",
 		"bootstrap-defrag-threshold-megabytes", "compaction-batch-limit", "compaction-sleep-interval",
-		"distributed-tracing-address", "distributed-tracing-instance-id", "distributed-tracing-sampling-rate",
-		"distributed-tracing-service-name", "downgrade-check-time", "max-learners", "snapshot-catchup-entries",
+		"downgrade-check-time", "max-learners", "snapshot-catchup-entries",
 		"warning-apply-duration", "warning-unary-request-duration",
 	}
 	foreignPrefixes = []string{"experimental-", "feature-gate"}

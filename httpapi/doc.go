@@ -18,6 +18,7 @@
 //	headers.go   the X-Etcd and X-Raft headers of an answer
 //	errors.go    makes an answer of an error; nothing else does
 //	observe.go   metrics, and the log of slow requests
+//	trace.go     spans of requests
 //
 // server.go says what this package needs of a member, and what can be configured; limits.go has the bounds.
 // additions.go, shape.go and bookmark.go are parameters that etcd does not have. members.go, authapi.go,

@@ -13,6 +13,7 @@ import (
 	"pando/auth"
 	"pando/internal/access"
 	"pando/internal/budget"
+	"pando/internal/tracing"
 	"pando/slowlog"
 )
 
@@ -35,6 +36,7 @@ type handler struct {
 	observer     Observer
 	keysAnswered func(method string, status int, took time.Duration)
 	slow         *slowlog.Log
+	tracer       *tracing.Tracer // nil without traces
 
 	stats        Statistics // may be nil, as what follows
 	metrics      http.Handler

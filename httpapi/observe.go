@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/go-chi/chi/v5"
 	"go.uber.org/zap"
 
 	"pando/slowlog"
@@ -88,6 +89,9 @@ func (h *handler) observe(r *http.Request, p *progress, quorum bool) {
 	}
 	took := h.now().Sub(p.started)
 	h.keysAnswered(method, p.status, took)
+	if h.tracer != nil {
+		h.trace(r, keysRoute, p, took)
+	}
 	if h.slow.Is(took) {
 		h.observer.Slow()
 		h.slow.Write(func() []zap.Field { return slowRequest(r, p, took) })
@@ -118,6 +122,9 @@ func (h *handler) observed(route string, f http.HandlerFunc) http.HandlerFunc {
 		s := &statusWriter{ResponseWriter: w, status: http.StatusOK}
 		f(s, r)
 		answered(method, s.status, time.Since(began))
+		if h.tracer != nil {
+			h.trace(r, chi.RouteContext(r.Context()).RoutePattern(), &progress{started: began, status: s.status}, time.Since(began))
+		}
 	}
 }
 

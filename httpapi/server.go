@@ -13,6 +13,7 @@ import (
 	"pando/eventhistory"
 	"pando/internal/access"
 	"pando/internal/budget"
+	"pando/internal/tracing"
 	"pando/slowlog"
 	"pando/store"
 )
@@ -85,6 +86,8 @@ type Options struct {
 	Observer Observer
 	// Slow is how long a request may take before the log tells where its time went; 0 is for ever.
 	Slow time.Duration
+	// Tracer sends spans of requests; nil: none are made.
+	Tracer *tracing.Tracer
 	// Statistics is what /v2/stats tells of; nil: it is not served.
 	Statistics Statistics
 	// Directories is what /v2/stats/directories answers: how often each directory at the top was asked for, by API; nil: it is not served.
@@ -153,6 +156,7 @@ func New(s Server, o Options) http.Handler {
 		guard:     o.Guard,
 		observer:  o.Observer,
 		slow:      slowlog.New(o.Slow, o.Logger),
+		tracer:    o.Tracer,
 		stats:     o.Statistics,
 		metrics:   o.Metrics,
 		now:       o.Now,

@@ -22,6 +22,7 @@
 //	mixed.go             members that are etcd 2.3
 //	beside.go            members that are etcd 3; members_etcd3.go has changes of the membership there
 //	observe.go           metrics and statistics; overview.go has those of the page
+//	tracing.go           OpenTelemetry's traces
 //	v3*.go               etcd's v3 API (package v3), and the adapter through which it uses the member
 //	shares.go            how a directory begins to be shared; shareroom.go has the room that shares take
 //	lastsnapshot.go      after shared writes: etcd is locked out until the snapshot at a stop

@@ -47,7 +47,7 @@ func (s *server) api(setLogLevel func(name string) bool) http.Handler {
 		V3: s.v3Version, OpenV3: s.prepareSharing, Directories: func() any { return s.metrics.Directories() },
 		CORS: s.cfg.CORS, Auth: s.auth, Guard: s.guard, Logger: s.logs.Named(logAPI), Slow: s.cfg.SlowRequest, Pprof: s.cfg.EnablePprof,
 		Now: hostTime, Limits: portLimits(s.cfg), Budget: s.budget,
-		Observer: s.metrics, Metrics: s.metrics, Statistics: &statistics{s, time.Now()},
+		Observer: s.metrics, Tracer: s.tracer, Metrics: s.metrics, Statistics: &statistics{s, time.Now()},
 		EngineStatus: s.engineStatus, SetLogLevel: setLogLevel, Alarms: s.alarms, Migration: migration{s},
 		Backup: s.backup, RemoteBackups: s.cfg.RemoteBackups, Self: self, Page: s.page(),
 	})

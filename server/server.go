@@ -23,6 +23,7 @@ import (
 	"pando/internal/budget"
 	"pando/internal/equal"
 	"pando/internal/machine"
+	"pando/internal/tracing"
 	"pando/metrics"
 	"pando/raft"
 	"pando/raft/transport"
@@ -53,6 +54,7 @@ type server struct {
 	beside  *beside.Etcd3
 	budget  *budget.Budget
 	metrics *metrics.Metrics
+	tracer  *tracing.Tracer // nil without traces
 	syncs   syncTimes
 
 	keySurvey keySurvey
@@ -135,6 +137,7 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	peers.limit(peerConnections)
 	s.startGuard()
 	s.scheduleBackups()
+	s.startTracing()
 	api := s.api(o.SetLogLevel)
 	s.serveAPI(api)
 	s.metricsPort = s.serveMetrics(bound.metrics, api, certs)
@@ -272,6 +275,7 @@ func (s *server) Close() error {
 	s.settleLockout(covered)
 	s.front.Wait()
 	s.wg.Wait()
+	s.stopTracing()
 	if err = s.why(err); err == nil {
 		s.log.Info("stopped: everything that was acknowledged is on disk")
 	}

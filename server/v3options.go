@@ -28,6 +28,6 @@ func (s *server) v3Options() v3.Options {
 			return s.auth.Verify(ctx, auth.Credentials{User: user, From: address}, check)
 		},
 		Etcd3: s.beside, Learners: v3Adapter{s}, LeaseCheckpoints: c.LeaseCheckpoints,
-		Store: s.store, Budget: s.budget, Guard: s.guard, Logger: s.logs.Named(logV3),
+		Store: s.store, Budget: s.budget, Guard: s.guard, Tracer: s.tracer, Logger: s.logs.Named(logV3),
 	}
 }

@@ -89,6 +89,7 @@
 //	websocket.go  its calls over WebSocket
 //	health.go     gRPC's health check
 //	observe.go    what is counted, and which calls are logged
+//	trace.go      spans of calls
 //	usage.go      size, quota and leases, for the metrics and the page
 //	errors.go     errors as clients know them
 package v3

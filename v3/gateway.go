@@ -69,6 +69,7 @@ func (s *Server) Gateway() http.Handler {
 			http.Error(w, http.StatusText(code), code)
 		}),
 	)}
+	s.traceGateway(g.mux)
 	for _, register := range []func(context.Context, *runtime.ServeMux, *grpc.ClientConn) error{
 		gw.RegisterKVHandler, gw.RegisterWatchHandler, gw.RegisterLeaseHandler, gw.RegisterClusterHandler, gw.RegisterMaintenanceHandler,
 		gw.RegisterAuthHandler, lock.RegisterLockHandler, election.RegisterElectionHandler,

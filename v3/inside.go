@@ -35,6 +35,7 @@ const certifiedKey = "pando-certified-bin"
 // contexts whose metadata differ, so nobody gets another one's rights.
 func (s *Server) passOn(ctx context.Context) context.Context {
 	out := metadata.MD{}
+	passSpanOn(ctx, out)
 	for _, key := range []string{rpctypes.TokenFieldNameGRPC, rpctypes.TokenFieldNameSwagger} {
 		if token := metadata.ValueFromIncomingContext(ctx, key); len(token) > 0 {
 			out[key] = token

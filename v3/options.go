@@ -15,6 +15,7 @@ import (
 	"pando/internal/access"
 	"pando/internal/budget"
 	"pando/internal/rpcmeter"
+	"pando/internal/tracing"
 	"pando/store"
 )
 
@@ -73,7 +74,8 @@ type Options struct {
 	Budget *budget.Budget
 
 	Observer Observer
-	Slow     time.Duration // after which a call is logged; 0: none is
+	Slow     time.Duration   // after which a call is logged; 0: none is
+	Tracer   *tracing.Tracer // nil: no spans are made
 	Logger   *zap.Logger
 }
 

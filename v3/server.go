@@ -101,9 +101,7 @@ func NewServer(m Member, d *Database, o Options) *Server {
 	s.renewals, s.questions = make(chan *renewal, maxRenewals), make(chan struct{}, maxQuestions)
 	s.life, s.cancel = context.WithCancel(context.WithValue(context.Background(), ownKey{}, true))
 	s.readers = newReaders()
-	s.rpc = rpcmeter.New(o.meter(), append(o.grpc(),
-		grpc.ChainUnaryInterceptor(s.observeUnary, s.quarantineUnary, s.admitUnary, s.standbyUnary),
-		grpc.ChainStreamInterceptor(s.observeStream, s.quarantineStream, s.admitStream, s.standbyStream))...)
+	s.rpc = rpcmeter.New(o.meter(), append(o.grpc(), s.interceptors()...)...)
 	pb.RegisterKVServer(s.rpc, s)
 	pb.RegisterWatchServer(s.rpc, &watchServer{s: s})
 	pb.RegisterLeaseServer(s.rpc, &leaseServer{s: s})
@@ -124,6 +122,19 @@ func NewServer(m Member, d *Database, o Options) *Server {
 	s.wg.Go(s.compactAlone)
 	s.wg.Go(s.defragmentAlone)
 	return s
+}
+
+// interceptors are the chains around every call. Without a Tracer they have nothing for traces.
+func (s *Server) interceptors() []grpc.ServerOption {
+	unary := []grpc.UnaryServerInterceptor{s.observeUnary}
+	streams := []grpc.StreamServerInterceptor{s.observeStream}
+	if s.options.Tracer != nil {
+		unary, streams = append(unary, s.traceUnary), append(streams, s.traceStream)
+	}
+	return []grpc.ServerOption{
+		grpc.ChainUnaryInterceptor(append(unary, s.quarantineUnary, s.admitUnary, s.standbyUnary)...),
+		grpc.ChainStreamInterceptor(append(streams, s.quarantineStream, s.admitStream, s.standbyStream)...),
+	}
 }
 
 // Serve answers on the connections of a listener until Close.

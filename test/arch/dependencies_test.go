@@ -37,11 +37,11 @@ func TestDependenciesAreExplained(t *testing.T) {
 	}
 }
 
-// markUsed finds the module that a package belongs to.
-func markUsed(modules map[string]bool, path string) bool {
-	for name := range modules {
-		if path == name || strings.HasPrefix(path, name+"/") {
-			modules[name] = true
+// markUsed finds the module that a package belongs to: the innermost, where one lies in another.
+func markUsed(used map[string]bool, path string) bool {
+	for end := len(path); end > 0; end = strings.LastIndexByte(path[:end], '/') {
+		if _, listed := used[path[:end]]; listed {
+			used[path[:end]] = true
 			return true
 		}
 	}

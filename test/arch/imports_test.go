@@ -32,12 +32,12 @@ var mayImport = map[string][]string{
 	"raft/recovery":  {"internal/livecopy", "raft/wal", "snapshot", "fsys"},
 	"raft":           {"internal/voters", "raft/recovery", "raft/wal", "snapshot", "fsys"},
 	"auth":           {"store"},
-	"v3":             {"internal/budget", "internal/dbfile", "internal/keycount", "internal/rpcmeter", "internal/access", "auth", "fsys", "snapshot", "slowlog", "share", "store"},
+	"v3":             {"internal/tracing", "internal/budget", "internal/dbfile", "internal/keycount", "internal/rpcmeter", "internal/access", "auth", "fsys", "snapshot", "slowlog", "share", "store"},
 	"share":          {"store", "eventhistory"},
 	"slowlog":        {},
 	"socket":         {},
 	"front":          {"socket"},
-	"httpapi":        {"internal/budget", "internal/access", "share", "slowlog", "store", "eventhistory", "auth", "peerstats", "jsonstring", "urls", "etcdversion"},
+	"httpapi":        {"internal/tracing", "internal/budget", "internal/access", "share", "slowlog", "store", "eventhistory", "auth", "peerstats", "jsonstring", "urls", "etcdversion"},
 	"peerstats":      {},
 	"docs":           {}, // the manual, built in
 	"ui":             {"docs"},
@@ -46,7 +46,7 @@ var mayImport = map[string][]string{
 	"client":         {"urls"},
 	"backup":         {"internal/access", "internal/equal/verdict", "config", "fsys", "internal/machine", "raft", "raft/recovery", "raft/wal", "snapshot", "store", "v3"},
 	"ctl":            {"internal/migrate", "internal/keyspace", "internal/v3file", "client", "config", "backup", "internal/keyfile"},
-	"server":         {"internal/voters", "internal/autobackup", "internal/sniff", "socket", "internal/beside", "internal/budget", "internal/access", "internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/recovery", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui"},
+	"server":         {"internal/tracing", "internal/voters", "internal/autobackup", "internal/sniff", "socket", "internal/beside", "internal/budget", "internal/access", "internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/recovery", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui"},
 	"process":        {"config"},
 	"command":        {"config", "etcdversion", "raft", "server", "bench", "process", "ctl", "internal/etcdctl3"},
 	"":               {"command"}, // main
@@ -69,6 +69,7 @@ var mayImport = map[string][]string{
 	"internal/keycount": {},
 	"internal/dbfile":   {"fsys"},
 	"internal/sniff":    {},
+	"internal/tracing":  {},
 
 	"internal/etcdctl3": {"backup"},
 	"internal/keyfile":  {},

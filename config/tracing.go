@@ -1,0 +1,96 @@
+package config
+
+import (
+	"flag"
+	"net"
+	"strings"
+)
+
+// Tracing says where OpenTelemetry spans go.
+type Tracing struct {
+	On                bool
+	Address           string // host:port of a collector
+	TLS               bool
+	Service, Instance string // Instance may be empty
+	PerMillion        int    // of the requests without a traceparent
+}
+
+const (
+	tracingPort = "4317"
+	million     = 1_000_000
+)
+
+// tracingFlags are etcd's flags for traces in both spellings, as given.
+type tracingFlags struct {
+	set      *flag.FlagSet
+	new, old Tracing
+}
+
+func (f *flags) tracingFlags(s *flag.FlagSet) {
+	f.tracing.set = s
+	for prefix, t := range map[string]*Tracing{"": &f.tracing.new, "experimental-": &f.tracing.old} {
+		usage := func(name, text string) (string, string) {
+			if prefix != "" {
+				text = "The old name of --" + name + "."
+			}
+			return prefix + name, text
+		}
+		name, text := usage("enable-distributed-tracing", "Send OpenTelemetry spans for the requests of both APIs.")
+		s.BoolVar(&t.On, name, false, text)
+		name, text = usage("distributed-tracing-address", "`Host:port` of a collector that takes OTLP over gRPC; https://HOST:PORT for TLS.")
+		s.StringVar(&t.Address, name, "localhost:"+tracingPort, text)
+		name, text = usage("distributed-tracing-service-name", "`Name` of the service in spans, the same for all members.")
+		s.StringVar(&t.Service, name, "etcd", text)
+		name, text = usage("distributed-tracing-instance-id", "`Name` of this member in spans. Default: --name.")
+		s.StringVar(&t.Instance, name, "", text)
+		name, text = usage("distributed-tracing-sampling-rate", "`Requests` in a million that are traced although their caller sends no traceparent.")
+		s.IntVar(&t.PerMillion, name, 0, text)
+	}
+}
+
+// tracingConfig reads the flags. The newer spelling of a setting wins. Version 1.0 took any value
+// for them, so a wrong one is only a warning.
+func (f *flags) tracingConfig() Tracing {
+	spelling := func(name string) *Tracing {
+		if f.given(name) {
+			return &f.tracing.new
+		}
+		return &f.tracing.old
+	}
+	t := Tracing{
+		On:         spelling("enable-distributed-tracing").On,
+		Service:    spelling("distributed-tracing-service-name").Service,
+		Instance:   spelling("distributed-tracing-instance-id").Instance,
+		PerMillion: spelling("distributed-tracing-sampling-rate").PerMillion,
+	}
+	t.Address, t.TLS = collectorAddress(spelling("distributed-tracing-address").Address)
+	if t.Service == "" {
+		t.Service = "etcd"
+	}
+	if rate := min(max(t.PerMillion, 0), million); rate != t.PerMillion {
+		f.warn("the sampling rate of traces goes from 0 to %d: using %d in place of %d", million, rate, t.PerMillion)
+		t.PerMillion = rate
+	}
+	if t.On && f.proxy.value != "off" {
+		f.warn("a proxy sends no traces")
+	}
+	return t
+}
+
+// collectorAddress understands a URL, and a host or a port alone. gRPC's own forms, such as
+// unix:///run/otel.sock, stay as they are.
+func collectorAddress(text string) (address string, secure bool) {
+	text, secure = strings.CutPrefix(text, "https://")
+	text = strings.TrimSuffix(strings.TrimPrefix(text, "http://"), "/")
+	if strings.Contains(text, "/") {
+		return text, secure
+	}
+	host, port, err := net.SplitHostPort(text)
+	if err != nil {
+		host, port = strings.Trim(text, "[]"), tracingPort
+	}
+	if host == "" {
+		host = "localhost"
+	}
+	return net.JoinHostPort(host, port), secure
+}
