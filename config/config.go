@@ -236,14 +236,17 @@ func (f *flags) config() (*Config, error) {
 	if err := f.certificates(c); err != nil {
 		return nil, err
 	}
+	return c, f.finish(c)
+}
+
+// finish decides where the member's files go, and collects the notes.
+func (f *flags) finish(c *Config) error {
 	c.unusedDiscovery = f.unusedDiscovery()
 	f.noteIgnored()
 	f.directories(c)
-	if err := f.scheduleBackups(c); err != nil {
-		return nil, err
-	}
+	err := f.scheduleBackups(c)
 	c.Notes = f.notes
-	return c, nil
+	return err
 }
 
 // derive sets the values that follow from other flags.
