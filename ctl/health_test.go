@@ -46,5 +46,6 @@ func TestListWithoutQuorum(t *testing.T) {
 	c.Without(left)[0].Kill()
 	server.Until(t, "no leader", func() bool { return server.Do(t, left.Endpoint, "GET", "/v2/members/leader").Status != 200 })
 	says(t, 1, []string{"member", "list", "--timeout=1m", "--total-timeout=0", "--endpoints", left.Endpoint},
-		"isLeader=false", "Only 1 of 2 members can be reached, and the cluster needs 2")
+		"isLeader=false", "Only 1 of 2 members can be reached, and the cluster needs 2",
+		"Missing: "+c.Without(left)[0].Name, "--force-new-cluster")
 }

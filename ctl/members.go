@@ -38,12 +38,16 @@ func memberList(*flags) action {
 			}
 		}
 		for _, m := range members {
+			role := ""
+			if m.Role == "replica" || m.Role != "" && !s.etcdctl { // scripts for etcd's client know a standby without it
+				role = " role=" + m.Role
+			}
 			if m.Name == "" {
-				fmt.Fprintf(s.out, "%s[unstarted]: peerURLs=%s\n", m.ID, strings.Join(m.PeerURLs, ","))
+				fmt.Fprintf(s.out, "%s[unstarted]: peerURLs=%s%s\n", m.ID, strings.Join(m.PeerURLs, ","), role)
 				continue
 			}
-			fmt.Fprintf(s.out, "%s: name=%s peerURLs=%s clientURLs=%s isLeader=%t\n", m.ID, m.Name,
-				strings.Join(m.PeerURLs, ","), strings.Join(m.ClientURLs, ","), m.ID == leader.ID)
+			fmt.Fprintf(s.out, "%s: name=%s peerURLs=%s clientURLs=%s isLeader=%t%s\n", m.ID, m.Name,
+				strings.Join(m.PeerURLs, ","), strings.Join(m.ClientURLs, ","), m.ID == leader.ID, role)
 		}
 		return err // without a leader, the list is needed most
 	}

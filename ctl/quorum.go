@@ -1,12 +1,14 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
+	"strings"
 	"sync"
-	"sync/atomic"
 
 	"pando/client"
 )
@@ -17,7 +19,7 @@ func mayLackQuorum(err error) bool {
 	return errors.Is(err, client.ErrUnknownOutcome) || errors.As(err, &refused) && refused.Status >= http.StatusInternalServerError
 }
 
-// explainQuorum says so if fewer than a majority of the members answer, and is silent otherwise.
+// explainQuorum says who is missing if fewer than a majority of the voters answer, and is silent otherwise.
 func (s *session) explainQuorum(ctx context.Context) {
 	endpoints, err := s.findEndpoints()
 	if err != nil {
@@ -27,21 +29,41 @@ func (s *session) explainQuorum(ctx context.Context) {
 	if err != nil {
 		return
 	}
-	var answering atomic.Int64
+	answers := make([]bool, len(members))
 	var asking sync.WaitGroup
-	for _, m := range members {
+	for i, m := range members {
 		asking.Go(func() {
-			if _, err := s.membersAt(ctx, m.ClientURLs); err == nil {
-				answering.Add(1)
-			}
+			_, err := s.membersAt(ctx, m.ClientURLs)
+			answers[i] = err == nil
 		})
 	}
 	asking.Wait()
-	// With none, it is more likely that the advertised URLs cannot be reached from here.
-	if n, majority := int(answering.Load()), len(members)/2+1; n > 0 && n < majority {
-		fmt.Fprintf(s.err, "Only %d of %d members can be reached, and the cluster needs %d. Start the others; `pando cluster-health` names them.\n"+
-			"If they are lost for good, see \"When most members are lost\" in docs/clustering.md.\n", n, len(members), majority)
+	if slices.Contains(answers, true) { // else it is more likely that the advertised URLs cannot be reached from here
+		fmt.Fprint(s.err, whoIsMissing(members, answers))
 	}
+}
+
+// whoIsMissing returns "" if most voters answer.
+func whoIsMissing(members []client.Member, answers []bool) string {
+	voters, what := 0, "members"
+	var missing []string
+	for i, m := range members {
+		if m.Role != "" {
+			what = "voting members"
+			continue
+		}
+		if voters++; !answers[i] {
+			missing = append(missing, fmt.Sprintf("%s (%s)", cmp.Or(m.Name, strings.Join(m.PeerURLs, ",")), m.ID))
+		}
+	}
+	there, needed := voters-len(missing), voters/2+1
+	if there >= needed {
+		return ""
+	}
+	slices.Sort(missing)
+	return fmt.Sprintf("Only %d of %d %s can be reached, and the cluster needs %d. Missing: %s.\n"+
+		"Start them. If they are lost for good, start one survivor with --force-new-cluster: "+
+		"see \"When most members are lost\" in docs/clustering.md.\n", there, voters, what, needed, strings.Join(missing, ", "))
 }
 
 // membersAt needs no leader and no password, so nobody is asked for one again.

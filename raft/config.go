@@ -25,6 +25,7 @@ type Config struct {
 	// How a member begins or is rescued: see recovery.Config. All but Bootstrap are optional.
 	Bootstrap       func() (Bootstrap, error)
 	ForceNewCluster func(memberID uint64) []byte
+	BeforeForce     func(recovery.Abandoned) error
 	TakeOver        func() (trial StateMachine)
 	// BeforeTakeOver, if it is not nil, is called with the name of the database when etcd 3.x has
 	// written in the log. Its error refuses the directory, which is as it was.

@@ -27,7 +27,7 @@ type opened struct {
 func open(cfg Config, sm StateMachine) (*opened, error) {
 	rc := recovery.Config{
 		FS: cfg.FS, DataDir: cfg.DataDir, WALDir: cfg.WALDir,
-		Bootstrap: cfg.Bootstrap, ForceNewCluster: cfg.ForceNewCluster,
+		Bootstrap: cfg.Bootstrap, ForceNewCluster: cfg.ForceNewCluster, BeforeForce: cfg.BeforeForce,
 		DatabaseIndex: cfg.DatabaseIndex, BeforeTakeOver: cfg.BeforeTakeOver,
 		Log: cfg.walOptions(), Both: cfg.env.both, Logger: cfg.Logger,
 	}

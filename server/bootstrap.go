@@ -42,7 +42,11 @@ func (b *beginning) bootstrap() (raft.Bootstrap, error) {
 		return b.discover(cfg)
 	}
 	boot := newCluster(cfg)
-	return boot, refuseSecondLife(noContext, b.client, cfg, boot.MemberID)
+	if err = refuseSecondLife(noContext, b.client, cfg, boot); err == errAddedAgain {
+		b.log.Info(err.Error() + ": joining as with --initial-cluster-state existing")
+		return b.join(cfg)
+	}
+	return boot, err
 }
 
 // lookUp asks DNS for the members, if it is to be asked.
@@ -99,7 +103,7 @@ func explainDiscovery(cfg *config.Config, log *zap.Logger, err error) {
 
 // join finds the cluster that this member was added to.
 func (b *beginning) join(cfg *config.Config) (raft.Bootstrap, error) {
-	c, self, err := findCluster(noContext, b.client, cfg)
+	c, self, err := findCluster(noContext, b.client, cfg, b.log)
 	if err != nil {
 		return raft.Bootstrap{}, err
 	}

@@ -9,6 +9,8 @@
 //	members_voting.go    voters and read replicas of a self-managed cluster
 //	peers.go             connections to the other members, as the tree lists them
 //	bootstrap.go join.go how a member without data begins, alone or by what others say
+//	force.go             --force-new-cluster acts once, and not against a quorum
+//	leaderless.go        without a leader: who is missing, and who has joined meanwhile
 //	housekeeping.go      what a member writes by itself, and the clock that keys expire by
 //	equal.go             comparing this member with the others, and its quarantine
 //	missingkeys.go       a member without etcd's database asks whether the others have it

@@ -12,8 +12,11 @@ import (
 	"strings"
 	"time"
 
+	"go.uber.org/zap"
+
 	"pando/config"
 	"pando/internal/beside"
+	"pando/raft"
 	"pando/store"
 	v3 "pando/v3"
 )
@@ -119,51 +122,85 @@ func othersURLs(cfg *config.Config) []string {
 	return urls
 }
 
+// errAddedAgain says that the cluster has replaced this member by a new one at the same peer URLs,
+// and waits for that one.
+var errAddedAgain = errors.New("this member was removed and added again")
+
 // refuseSecondLife asks the others whether this member has lived before: then its
 // data is lost, and beginning again under the same ID could lose what it has
 // acknowledged. The others are asked at the same time.
-func refuseSecondLife(ctx context.Context, client *http.Client, cfg *config.Config, id uint64) error {
+func refuseSecondLife(ctx context.Context, client *http.Client, cfg *config.Config, boot raft.Bootstrap) error {
 	urls := othersURLs(cfg)
-	lived := make(chan bool, len(urls))
+	verdicts := make(chan error, len(urls))
 	for _, url := range urls {
 		go func() {
 			c, err := askMember(ctx, client, url, probeTimeout)
-			lived <- err == nil && slices.ContainsFunc(c.members, func(m store.Member) bool {
-				return m.ID == id && len(m.ClientURLs) > 0
-			})
+			if err != nil {
+				verdicts <- nil
+				return
+			}
+			verdicts <- c.earlierLife(boot, sorted(cfg.AdvertisePeer))
 		}()
 	}
+	var lived error
 	for range urls {
-		if <-lived {
+		switch err := <-verdicts; {
+		case err == errAddedAgain: // a member that lags behind may still list the old one
+			return err
+		case err != nil:
+			lived = err
+		}
+	}
+	return lived
+}
+
+// earlierLife returns nil unless the cluster has known the member that is about to begin.
+func (c *remoteCluster) earlierLife(boot raft.Bootstrap, peerURLs []string) error {
+	for _, m := range c.members {
+		switch {
+		case m.ID == boot.MemberID && len(m.ClientURLs) > 0:
 			return fmt.Errorf("member %x has already been bootstrapped: its data directory is gone, but the others know it. "+
-				"Remove it from the cluster, add it again, and start it with --initial-cluster-state existing", id)
+				"Remove it from the cluster, add it again, and start it with --initial-cluster-state existing", m.ID)
+		case m.ID != boot.MemberID && c.id == boot.ClusterID && !started(m) && slices.Equal(sorted(m.PeerURLs), peerURLs):
+			return errAddedAgain
 		}
 	}
 	return nil
 }
 
-// findCluster asks the listed members for the cluster to join and checks the list
-// against it. Members are matched by their peer URLs.
-func findCluster(ctx context.Context, client *http.Client, cfg *config.Config) (*remoteCluster, uint64, error) {
+// findCluster asks the listed members for the cluster to join, and finds this member in it by its
+// peer URLs. The list may be out of date if the cluster expects this member: it has been added, and
+// has never started.
+func findCluster(ctx context.Context, client *http.Client, cfg *config.Config, log *zap.Logger) (*remoteCluster, uint64, error) {
 	c, err := askMembers(ctx, client, othersURLs(cfg), joinTimeout)
 	if err != nil {
 		return nil, 0, fmt.Errorf("cannot fetch cluster info from peer urls: could not retrieve cluster information from the given urls: %w", err)
 	}
+	var self store.Member
+	var differs error
+	for _, m := range cfg.InitialCluster {
+		switch i := findByURLs(ctx, c.members, m.PeerURLs); {
+		case i < 0 && (differs == nil || m.Name == cfg.Name):
+			differs = fmt.Errorf("unmatched member while checking PeerURLs: no member of the cluster has %s", strings.Join(m.PeerURLs, ","))
+		case i >= 0 && m.Name == cfg.Name:
+			self = c.members[i]
+		}
+	}
 	if len(c.members) != len(cfg.InitialCluster) {
-		return nil, 0, fmt.Errorf("error validating peerURLs: member count is unequal: the cluster has %d members, --initial-cluster has %d",
+		differs = fmt.Errorf("member count is unequal: the cluster has %d members, --initial-cluster has %d",
 			len(c.members), len(cfg.InitialCluster))
 	}
-	var self uint64
-	for _, m := range cfg.InitialCluster {
-		i := findByURLs(ctx, c.members, m.PeerURLs)
-		if i < 0 {
-			return nil, 0, fmt.Errorf("error validating peerURLs: unmatched member while checking PeerURLs: no member of the cluster has %s", strings.Join(m.PeerURLs, ","))
-		}
-		if m.Name == cfg.Name {
-			self = c.members[i].ID
-		}
+	switch {
+	case differs == nil:
+	case self.ID == 0:
+		return nil, 0, fmt.Errorf("error validating peerURLs: %w. Add this member first, with the peer URLs that it advertises", differs)
+	case started(self):
+		return nil, 0, fmt.Errorf("error validating peerURLs: %w. Member %x has run at these peer URLs before: "+
+			"remove it from the cluster and add it again", differs, self.ID)
+	default:
+		log.Info("--initial-cluster is out of date: taking the list of members from the cluster", zap.Int("members", len(c.members)))
 	}
-	return c, self, nil
+	return c, self.ID, nil
 }
 
 // findByURLs returns the index of the member that has the peer URLs, which are sorted, or -1. Names are resolved only if

@@ -17,6 +17,23 @@ import (
 // maxMembers bounds a self-managed cluster, in which each member is connected to every other.
 const maxMembers = 32
 
+// moreConnections is what the peer port of a self-managed member takes beyond peerConnections: for
+// each other member two streams, a presence, a probe and two questions.
+func moreConnections(cfg *config.Config) int {
+	if !cfg.SelfManaged() {
+		return 0
+	}
+	return 6 * maxMembers
+}
+
+// clientConnections is the limit of the client port. It leaves descriptors for moreConnections in
+// both directions, unless that would take more than half of them.
+func clientConnections(cfg *config.Config) (int, error) {
+	n, err := config.CheckFDLimit(0)
+	n = max(n-2*moreConnections(cfg), (n+1)/2)
+	return min(n, cmp.Or(cfg.Limits.Connections, n)), err
+}
+
 // voting is raft.Config.Voting: nil unless the cluster is self-managed. The stored settings count,
 // so that the number of voters does not change with the leader.
 func (s *server) voting() func() voters.Policy {

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -57,7 +58,8 @@ type server struct {
 	tracer  *tracing.Tracer // nil without traces
 	syncs   syncTimes
 
-	keySurvey keySurvey
+	keySurvey  keySurvey
+	lostQuorum atomic.Pointer[string] // who is missing, while there is no leader
 	// transport is the way to the other members; peers decides who they are.
 	transport *transport.Transport
 
@@ -86,7 +88,7 @@ type server struct {
 // start binds the ports, opens the data directory and begins to serve. Keys wait
 // until the log has been replayed; version, health and members answer at once.
 func start(cfg *config.Config, o Options) (*server, error) {
-	connections, err := config.CheckFDLimit(cfg.Limits.Connections)
+	connections, err := clientConnections(cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -134,7 +136,7 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	o.opening()
 	clients.limit(connections)
 	peers.wrap(transport.NewListener)
-	peers.limit(peerConnections)
+	peers.limit(peerConnections + moreConnections(cfg))
 	s.startGuard()
 	s.scheduleBackups()
 	s.startTracing()
@@ -150,6 +152,7 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	s.shareWork.Go(s.reclaimRoom)
 	s.shareWork.Go(s.resumeShares)
 	s.shareWork.Go(s.keepComparing)
+	s.wg.Go(s.watchLeaderless)
 	return s, nil
 }
 
@@ -194,7 +197,7 @@ func (s *server) startNode() error {
 		FS: hostFS(), DataDir: cfg.DataDir, WALDir: cfg.WALDir,
 		Bootstrap: begin.bootstrap, ForceNewCluster: forceNewCluster(cfg), TakeOver: machine.NewChecker,
 		Restored: s.openDatabase(collect), DatabaseIndex: v3.IndexOf, BeforeTakeOver: s.beforeTakeOver,
-		Heartbeat: cfg.Heartbeat, Election: cfg.Election,
+		Heartbeat: cfg.Heartbeat, Election: cfg.Election, BeforeForce: s.refuseForce,
 		Transport: s.peers, Snapshots: s.peers,
 		Barrier: barrier, Barred: s.equal.Barred, IsFence: machine.ChangesRules, Voting: s.voting(),
 		SnapshotCount: cfg.SnapshotCount, MaxSnapshots: cfg.MaxSnapshots, MaxWALs: cfg.MaxWALs,
@@ -432,7 +435,7 @@ func (s *server) failure(err error, began time.Time) error {
 	case errors.Is(err, context.DeadlineExceeded):
 		st := s.node.Status()
 		if st.Leader == 0 || st.LeaderSince.After(began.Add(-s.cfg.Election)) {
-			return &httpapi.Failure{Status: http.StatusInternalServerError, Cause: timedOut + ", possibly due to previous leader failure"}
+			return &httpapi.Failure{Status: http.StatusInternalServerError, Cause: timedOut + ", possibly due to previous leader failure" + s.whyNoLeader()}
 		}
 		if st.OutOfTouch {
 			return &httpapi.Failure{Status: http.StatusInternalServerError, Cause: timedOut + ", possibly due to connection lost"}

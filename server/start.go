@@ -88,8 +88,9 @@ func Start(cfg *config.Config, o Options) (Process, error) {
 	if err := refuseV2InV3(cfg); err != nil {
 		return nil, err
 	}
-	s, err := start(cfg, o)
+	s, err := start(forceOnce(cfg, log), o)
 	if err == nil {
+		noteForce(cfg, log)
 		return s, nil
 	}
 	if errors.Is(err, discovery.ErrFull) && cfg.Discovery.FallBackToProxy {

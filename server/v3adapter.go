@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -149,7 +150,8 @@ func v3Failure(err error) error {
 	case errors.Is(err, raft.ErrDiskFull):
 		return status.Error(codes.ResourceExhausted, fmt.Sprintf("etcdserver: %v: writes are refused, reads go on", err))
 	case errors.As(err, &failure):
-		return status.Error(codes.Unavailable, failure.Cause)
+		cause, _, _ := strings.Cut(failure.Cause, noQuorum) // etcd's clients know an error by its whole text
+		return status.Error(codes.Unavailable, cause)
 	}
 	return err
 }

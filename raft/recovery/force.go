@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"sort"
 
@@ -32,6 +33,11 @@ func (o *Opened) force(cfg Config, last, gap uint64) error {
 	changes := m.reduce(o.Metadata.NodeID, cfg.ForceNewCluster)
 	if len(changes) == 0 && o.State.Commit == last {
 		return nil
+	}
+	if len(changes) > 0 && cfg.BeforeForce != nil {
+		if err := cfg.BeforeForce(m.abandoned(o.Metadata)); err != nil {
+			return err
+		}
 	}
 	uncommitted := last - o.State.Commit
 	state, ents := o.State, []wal.Entry(nil)
@@ -65,13 +71,28 @@ func (o *Opened) force(cfg Config, last, gap uint64) error {
 }
 
 // roster is who is a member, as far as raft knows without the tree.
-type roster struct{ voters, learners, removed map[uint64]bool }
+type roster struct {
+	voters, learners, removed map[uint64]bool
+	contexts                  map[uint64][]byte
+}
+
+// Abandoned is the cluster that Config.ForceNewCluster is about to leave, as of the end of the log.
+type Abandoned struct {
+	MemberID, ClusterID uint64
+	Voters, Learners    []uint64
+	// Contexts has the last Member.Context of each member that was added or updated after the snapshot.
+	Contexts map[uint64][]byte
+}
+
+func (m *roster) abandoned(md wal.Metadata) Abandoned {
+	return Abandoned{md.NodeID, md.ClusterID, slices.Sorted(maps.Keys(m.voters)), slices.Sorted(maps.Keys(m.learners)), m.contexts}
+}
 
 // membersAtTheEnd follows the membership from the snapshot through the whole log.
 // A change that the tree will refuse counts here too; the removal that follows
 // from it will be refused as well.
 func (o *Opened) membersAtTheEnd() (*roster, error) {
-	m := &roster{voters: map[uint64]bool{}, learners: map[uint64]bool{}, removed: map[uint64]bool{}}
+	m := &roster{voters: map[uint64]bool{}, learners: map[uint64]bool{}, removed: map[uint64]bool{}, contexts: map[uint64][]byte{}}
 	for _, id := range o.Members.GetVoters() {
 		m.voters[id] = true
 	}
@@ -93,6 +114,9 @@ func (o *Opened) membersAtTheEnd() (*roster, error) {
 
 func (m *roster) change(cc *raftpb.ConfChange) {
 	id := cc.GetNodeId()
+	if len(cc.GetContext()) > 0 {
+		m.contexts[id] = cc.GetContext()
+	}
 	switch t := cc.GetType(); {
 	case m.removed[id]: // it cannot come back
 	case t == raftpb.ConfChangeAddNode:

@@ -62,6 +62,9 @@ type Config struct {
 	// one of its cluster, with everything that is in its log. Where the log does not
 	// list this member, it is added; the function returns its Member.Context then.
 	ForceNewCluster func(memberID uint64) []byte
+	// BeforeForce, if it is not nil, is called before the members are changed for that. The snapshot
+	// has been restored by then. Its error ends Open, and the log has the same entries as before.
+	BeforeForce func(Abandoned) error
 
 	// TakeOver, if it is not nil, has a directory that etcd 3.x wrote in replaced by
 	// one of our own, beside which it is kept; otherwise its log is continued where it
