@@ -69,6 +69,8 @@ type Credentials struct {
 	Connection string
 	// Certified is the common name of a verified certificate. It names the user of an Anonymous request.
 	Certified string
+	// Generation is the serial number in that certificate's subject.
+	Generation string
 }
 
 // AllowKey says whether a request may do what it wants with a key, by the state of a View in which authentication is enabled:

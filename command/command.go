@@ -36,6 +36,9 @@ type command struct {
 func commands() []command {
 	return []command{
 		{"serve", []string{"server", "start", "run"}, "[flags]", "start a member; `pando [flags]` is the same", serve},
+		{"token", []string{"tokens"}, "[list|revoke ID]", "after `pando --init`: print a token for `pando --join` on another machine", runToken},
+		{"env", nil, "", "after --init or --join: print root's variables for the clients", runEnv},
+		{"cert", []string{"certs"}, "NAME --out DIR", "after --init or --join: make a certificate and a user for a program", runCert},
 		{"local", nil, "[flags]", "run a cluster of three on this machine, to try it", runLocal},
 		{"bench", nil, "WORKLOAD [flags]", "put load on a server and measure it", runBench},
 		{"health", nil, "[flags]", "ask whether the server with these flags is healthy", runHealth},

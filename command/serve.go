@@ -24,6 +24,9 @@ func serve(p *program, args []string) int {
 	if err != nil {
 		return p.refuse(err)
 	}
+	if join := &cfg.Enrollment.Join; !strings.HasPrefix(*join, "@") {
+		*join = process.HideArgument(*join)
+	}
 	limits := process.ReadLimits()
 	process.LimitMemory(cfg.Limits.Memory, limits)
 	process.SeparateCollector(limits)

@@ -25,6 +25,10 @@ func welcome(cfg *config.Config, urls []string) string {
 	switch {
 	case err != nil:
 		return "ready"
+	case cfg.SelfManaged():
+		dir := " --data-dir " + quote(cfg.DataDir)
+		return "ready: clients connect to " + strings.Join(cfg.AdvertiseClient, ",") + `; try: eval "$(pando env` + dir +
+			`)"; pando set /greeting hello; pando token` + dir
 	case at.Scheme == "unix" && !cfg.APIs.V2Off:
 		return "ready: clients connect to " + at.String() + "; try: curl --unix-socket " + quote(at.Host+at.Path) +
 			" http://localhost/v2/keys/greeting -XPUT -d value=hello"

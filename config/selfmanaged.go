@@ -45,7 +45,7 @@ func (f *flags) enrollmentFlags(s *flag.FlagSet) {
 	s.Var((*Lifetime)(&e.CertLifetime), "cert-lifetime", "`Time` for which members' certificates are valid. They are renewed after a third of it.")
 }
 
-// Lifetime is the flag.Value of a long time: a number with a unit, which may be d for days.
+// Lifetime is the flag.Value of a long time: seconds, or a number with a unit, such as d for days.
 type Lifetime time.Duration
 
 // String implements flag.Value.
@@ -67,6 +67,9 @@ func (l *Lifetime) Set(text string) error {
 		if days, err := strconv.ParseFloat(number, 64); isDays && err == nil && days <= maxDays {
 			text = fmt.Sprintf("%fh", 24*days)
 		}
+	}
+	if _, err := strconv.ParseUint(text, 10, 32); err == nil { // as the client's --ttl
+		text += "s"
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil || d <= 0 {
@@ -150,6 +153,8 @@ func (f *flags) againstEnrollment() string {
 		return f.from["initial-cluster"]
 	case f.clusterState.value == "existing" && f.enrollment.Init:
 		return f.from["initial-cluster-state"]
+	case !f.v3.enable: // its authentication could not be switched on
+		return f.from["enable-v3"] + "=false"
 	case f.proxy.value != "off":
 		return f.from["proxy"]
 	}
@@ -175,4 +180,26 @@ func (f *flags) enrolledTLS(c *Config) error {
 	c.ClientTLS, c.PeerTLS = t, t
 	c.ClientTLS.Hosts, c.PeerTLS.Hosts = httpsHosts(c.AdvertiseClient), httpsHosts(c.AdvertisePeer)
 	return nil
+}
+
+// FindDataDir returns the data directory and the name that a server would have with these values of
+// its flags, the environment and its configuration file. What none of them sets is "".
+func FindDataDir(dataDir, name, configFile string) (string, string, error) {
+	if dataDir != "" {
+		return dataDir, name, nil
+	}
+	var args []string
+	for flagName, value := range map[string]string{"name": name, "config-file": configFile} {
+		if value != "" {
+			args = append(args, "--"+flagName+"="+value)
+		}
+	}
+	f := newFlags()
+	if err := f.parse(args, os.Environ()); err != nil {
+		return "", "", err
+	}
+	if !f.given("name") {
+		return f.dataDir, "", nil
+	}
+	return f.dataDir, f.name, nil
 }

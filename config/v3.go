@@ -89,7 +89,7 @@ func (f *flags) v3Config() (V3, error) {
 	v := &f.v3
 	c := V3{
 		EnableV3:         v.enable,
-		V3ByDefault:      v.enable && !f.given("enable-v3"),
+		V3ByDefault:      v.enable && !f.given("enable-v3") && !f.enrollment.selfManaged,
 		RequestBytes:     int(min(cmp.Or(v.requestBytes, defaultRequest), largeRequest)),
 		TxnOps:           int(min(cmp.Or(v.txnOps, defaultTxnOps), math.MaxInt32)),
 		QuotaBytes:       max(cmp.Or(v.quota, defaultQuota), 0),

@@ -42,7 +42,7 @@ func Shared(f FS, dir string, others ...string) (shared, known bool) {
 // ours reports whether a file or directory of that name belongs to a server, or to nobody.
 func ours(name string) bool {
 	switch name {
-	case "proxy", "wal", "snap", "db", "lost+found", ".snapshot", ".zfs", ".keep", ".gitkeep":
+	case "proxy", "pki", "wal", "snap", "db", "lost+found", ".snapshot", ".zfs", ".keep", ".gitkeep":
 		return true
 	}
 	switch filepath.Ext(name) {

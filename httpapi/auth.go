@@ -22,7 +22,9 @@ func credentialsOf(r *http.Request) auth.Credentials {
 	c := auth.Credentials{From: clientOf(r), Connection: r.RemoteAddr}
 	header := r.Header["Authorization"]
 	if len(header) == 0 || header[0] == "" {
-		c.Anonymous, c.Certified = true, certifiedName(r)
+		if c.Anonymous, c.Certified = true, certifiedName(r); c.Certified != "" {
+			c.Generation = r.TLS.VerifiedChains[0][0].Subject.SerialNumber
+		}
 		return c
 	}
 	var ok bool

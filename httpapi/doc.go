@@ -21,7 +21,7 @@
 //	trace.go     spans of requests
 //
 // server.go says what this package needs of a member, and what can be configured; limits.go has the bounds.
-// additions.go, shape.go and bookmark.go are parameters that etcd does not have. members.go, authapi.go,
+// additions.go, shape.go and bookmark.go are parameters that etcd does not have. members.go, authapi.go, enrollment.go,
 // stats.go, status.go, probes.go (checkcount.go counts them),
 // shares.go, migration.go, backup.go, self.go and debug.go serve the other routes,
 // and peer.go the peer port.

@@ -94,6 +94,20 @@ func (h *handler) logPanic(r *http.Request) {
 	}
 }
 
+// userRoutes registers the routes of users, roles, tokens and certificates.
+func (h *handler) userRoutes(o Options, handle func(path, route string, f http.HandlerFunc, checks ...precheck)) {
+	handle(enableRoute, "auth", h.orMessage(h.serveEnable), h.capable, recordMethods)
+	handle(usersRoute, "auth", h.orMessage(h.serveUsers), h.capable, records(usersRoute))
+	handle(usersRoute+"/*", "auth", h.orMessage(h.serveUsers), h.capable, records(usersRoute))
+	handle(rolesRoute, "auth", h.orMessage(h.serveRoles), h.capable, records(rolesRoute))
+	handle(rolesRoute+"/*", "auth", h.orMessage(h.serveRoles), h.capable, records(rolesRoute))
+	if o.Enrollment != nil {
+		for _, path := range enrollmentRoutes {
+			handle(path, "auth", h.serveEnrollment(o.Enrollment))
+		}
+	}
+}
+
 // routes registers every route behind the check of its class, which package access declares.
 func (h *handler) routes(o Options) http.Handler {
 	mux := chi.NewMux()
@@ -111,11 +125,7 @@ func (h *handler) routes(o Options) http.Handler {
 	handle("/v2/members", "members", h.serveMembers, membersMethods, h.countChange)
 	handle("/v2/members/*", "members", h.serveMembers, membersMethods, h.countChange)
 	handle("/v2/machines", "machines", allow(h.serveMachines, http.MethodGet, http.MethodHead))
-	handle(enableRoute, "auth", h.orMessage(h.serveEnable), h.capable, recordMethods)
-	handle(usersRoute, "auth", h.orMessage(h.serveUsers), h.capable, records(usersRoute))
-	handle(usersRoute+"/*", "auth", h.orMessage(h.serveUsers), h.capable, records(usersRoute))
-	handle(rolesRoute, "auth", h.orMessage(h.serveRoles), h.capable, records(rolesRoute))
-	handle(rolesRoute+"/*", "auth", h.orMessage(h.serveRoles), h.capable, records(rolesRoute))
+	h.userRoutes(o, handle)
 	handle("/health", "health", allow(countHealth(o.Observer, h.serveHealth), http.MethodGet))
 	for root, checks := range map[string][]probe{"/livez": h.live(), "/readyz": h.ready()} {
 		countProbes(o.Observer, root, checks)

@@ -111,6 +111,8 @@ type Options struct {
 	V3 func() string
 	// OpenV3 makes the v3 API ready, so that directories can be shared with it; the error is a *Failure. nil: /v2/shares is not served.
 	OpenV3 func(ctx context.Context) error
+	// Enrollment answers /v2/tokens and /v2/certificates with a value for JSON; nil: they are not served.
+	Enrollment func(*http.Request) (any, error)
 	// Migration is for /v2/migration; nil: it is not served.
 	Migration Migration
 	// Alarms is asked by /health and /readyz; nil: there are none.

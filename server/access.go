@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"crypto/x509"
 	"slices"
 	"time"
 
@@ -15,12 +16,13 @@ func (s *server) startGuard() {
 	s.auth = auth.NewService(s, s.log)
 	s.guard = access.New(access.Options{
 		Member: s, V2: s.auth, V3: s.machine.Database().Users(), LastChange: s.node.LastFence, Do: s.Do,
-		BesideEtcd3: s.beside.Live,
-		V2On:        cfg.APIs.V2On, V2Off: cfg.APIs.V2Off, IgnoreCertificates: !cfg.ClientTLS.ClientCertAuth,
+		BesideEtcd3: s.beside.Live, Vouches: s.vouches(),
+		V2On: cfg.APIs.V2On, V2Off: cfg.APIs.V2Off, IgnoreCertificates: !cfg.ClientTLS.ClientCertAuth,
 		ClientCAAlone: cfg.ClientTLS.CAAlone(), PeerCAAlone: cfg.PeerTLS.CAAlone(), PeerAddresses: cfg.PeerTLS.ComparesAddresses(),
 	})
 	s.metrics.HideDirectories(func() bool { return !s.knowsRestrictions() || s.guard.Now().Any() })
 	s.metrics.CountShares(func() []string { return s.store.View().Shares })
+	s.startEnrollment()
 	s.enforce(s.life, s.certs)
 }
 
@@ -96,6 +98,17 @@ func (s *server) recordInherited() bool {
 	}
 	s.inheriting = false
 	return true
+}
+
+// demandsOf asks the server that is in s by the time of the first handshake.
+func demandsOf(s **server) demands {
+	return demands{
+		clients:      func(ctx context.Context) bool { return (*s).demandsOfClients(ctx) },
+		peers:        func(context.Context) bool { return (*s).holdsForPeers(access.PeerCertificates) },
+		addresses:    func(context.Context) bool { return (*s).holdsForPeers(access.PeerAddresses) },
+		acceptClient: func(c *x509.Certificate) error { return (*s).acceptClient(c) },
+		catchUp:      func(ctx context.Context, c *x509.Certificate) { (*s).catchUpFor(ctx, c) },
+	}
 }
 
 // demandsOfClients is tlsconfig.Options.Demand. A handshake waits until the answer is known.

@@ -9,6 +9,7 @@ import (
 	"pando/config"
 	"pando/discovery"
 	"pando/internal/beside"
+	"pando/internal/enroll"
 	"pando/raft"
 	"pando/store"
 )
@@ -23,11 +24,16 @@ type beginning struct {
 	beside *beside.Etcd3
 	empty  bool // there was no data
 	joined []store.Member
+
+	identity *enroll.Identity // nil unless the member is self-managed
 }
 
 // bootstrap implements raft.Config.Bootstrap.
 func (b *beginning) bootstrap() (raft.Bootstrap, error) {
 	b.empty = true
+	if b.identity != nil {
+		return b.enrolled()
+	}
 	cfg, err := b.lookUp()
 	if err != nil {
 		return raft.Bootstrap{}, err

@@ -58,13 +58,14 @@ func (s *server) housekeeping() {
 		s.settleVersion()
 		close(s.open)
 	}
+	s.secure()
 	s.reportSettled()
 	s.expire()
 }
 
 // reportSettled tells the process, once, when this member is known to its cluster and the cluster's version is set.
 func (s *server) reportSettled() {
-	if s.settled != nil && s.published && !s.versionDue() {
+	if s.settled != nil && s.published && !s.versionDue() && s.secured() {
 		s.settled()
 		s.settled = nil
 	}
@@ -266,6 +267,7 @@ func (s *server) expire() {
 				s.reportRights()
 			}
 			s.settleVersion()
+			s.secure()
 			s.reportSettled()
 			s.sync(now)
 			s.reportMixed(now)

@@ -45,7 +45,8 @@ func (s *server) api(setLogLevel func(name string) bool) http.Handler {
 	}
 	return httpapi.New(s, httpapi.Options{
 		V3: s.v3Version, OpenV3: s.prepareSharing, Directories: func() any { return s.metrics.Directories() },
-		CORS: s.cfg.CORS, Auth: s.auth, Guard: s.guard, Logger: s.logs.Named(logAPI), Slow: s.cfg.SlowRequest, Pprof: s.cfg.EnablePprof,
+		Enrollment: s.enrollmentAPI(),
+		CORS:       s.cfg.CORS, Auth: s.auth, Guard: s.guard, Logger: s.logs.Named(logAPI), Slow: s.cfg.SlowRequest, Pprof: s.cfg.EnablePprof,
 		Now: hostTime, Limits: portLimits(s.cfg), Budget: s.budget,
 		Observer: s.metrics, Tracer: s.tracer, Metrics: s.metrics, Statistics: &statistics{s, time.Now()},
 		EngineStatus: s.engineStatus, SetLogLevel: setLogLevel, Alarms: s.alarms, Migration: migration{s},

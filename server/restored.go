@@ -27,7 +27,7 @@ func becomeRestored(cfg *config.Config, log *zap.Logger) error {
 		if err := cfg.CheckBootstrap(noContext); err != nil {
 			return err
 		}
-		r := backup.Restore{File: file, DataDir: cfg.DataDir, WALDir: cfg.WALDir, Name: cfg.Name, Members: cfg.InitialCluster}
+		r := backup.Restore{File: file, DataDir: cfg.DataDir, WALDir: cfg.WALDir, Name: cfg.Name, Members: cfg.InitialCluster, Token: clusterToken(cfg)}
 		if err := r.Run(); err != nil {
 			return errors.Join(raft.ErrDataDir, err)
 		}

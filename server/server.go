@@ -22,6 +22,7 @@ import (
 	"pando/internal/autobackup"
 	"pando/internal/beside"
 	"pando/internal/budget"
+	"pando/internal/enroll"
 	"pando/internal/equal"
 	"pando/internal/machine"
 	"pando/internal/tracing"
@@ -60,6 +61,11 @@ type server struct {
 
 	keySurvey  keySurvey
 	lostQuorum atomic.Pointer[string] // who is missing, while there is no leader
+
+	// Both are nil unless the member is self-managed.
+	identity   *enroll.Identity
+	enrollment *enroll.Service
+
 	// transport is the way to the other members; peers decides who they are.
 	transport *transport.Transport
 
@@ -94,11 +100,7 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	}
 	parts := newService(o.Logger)
 	var s *server // is there before the first handshake
-	certs, err := loadCertificates(cfg, parts.log, demands{
-		clients:   func(ctx context.Context) bool { return s.demandsOfClients(ctx) },
-		peers:     func(context.Context) bool { return s.holdsForPeers(access.PeerCertificates) },
-		addresses: func(context.Context) bool { return s.holdsForPeers(access.PeerAddresses) },
-	})
+	certs, err := loadCertificates(cfg, parts.log, demandsOf(&s))
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +110,7 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	}
 	clients, peers := bound.clients, bound.peers
 	s = &server{
-		service: parts, cfg: cfg, certs: certs, clients: clients,
+		service: parts, cfg: cfg, certs: certs, clients: clients, identity: o.identity,
 		store: store.New(store.Options{HistorySize: cfg.EventHistory, Now: hostTime}),
 		open:  make(chan struct{}), restricted: make(chan struct{}), elected: make(chan struct{}, 1),
 	}
@@ -143,7 +145,7 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	api := s.api(o.SetLogLevel)
 	s.serveAPI(api)
 	s.metricsPort = s.serveMetrics(bound.metrics, api, certs)
-	s.membersPort = httpapi.NewHTTPServer(s.peerHandler(), s.log, peerLimits())
+	s.membersPort = httpapi.NewHTTPServer(s.guardPeerPort(s.peerHandler()), s.log, peerLimits())
 	reportRefused(s.membersPort, s.certs.peers)
 	s.serve(peers, s.membersPort, "peer", s.certs.peers.Server()) // HTTP/1.1 only, as rafthttp speaks it
 	s.settled = func() { o.settled(clients, s.first) }
@@ -192,7 +194,7 @@ func (s *server) startNode() error {
 	cfg := s.cfg
 	collect := pauseCollector() // what v2 reads from the disk stays: there is nothing to collect
 	defer collect()
-	begin := &beginning{cfg: cfg, log: s.log, client: s.certs.peerClient(joinTimeout), beside: s.beside}
+	begin := &beginning{cfg: cfg, log: s.log, client: s.certs.peerClient(joinTimeout), beside: s.beside, identity: s.identity}
 	node, err := raft.Start(raft.Config{
 		FS: hostFS(), DataDir: cfg.DataDir, WALDir: cfg.WALDir,
 		Bootstrap: begin.bootstrap, ForceNewCluster: forceNewCluster(cfg), TakeOver: machine.NewChecker,
@@ -205,6 +207,9 @@ func (s *server) startNode() error {
 	}, s.machine)
 	if err != nil {
 		return err
+	}
+	if err := begin.begun(s.clients); err != nil {
+		return errors.Join(err, node.Close())
 	}
 	s.node = node
 	if s.first = begin.empty; !s.first {

@@ -11,6 +11,8 @@ import (
 
 	"pando/config"
 	"pando/discovery"
+	"pando/internal/ca"
+	"pando/internal/enroll"
 	"pando/raft"
 )
 
@@ -35,6 +37,8 @@ type Options struct {
 	// Settled is called once, when the server answers for its cluster and has nothing more to write by itself. It gets the URLs
 	// of the client port, as they are bound, and whether the data directory was empty. nil: nobody wants to know.
 	Settled func(clientURLs []string, first bool)
+
+	identity *enroll.Identity // of a self-managed member; Start sets it
 }
 
 func (o Options) opening() {
@@ -69,6 +73,10 @@ type Process interface {
 // What could not be started has let go of everything.
 func Start(cfg *config.Config, o Options) (Process, error) {
 	log := o.Logger.Named(logServer)
+	var err error
+	if o.identity, err = prepareEnrollment(cfg, log); err != nil {
+		return nil, err
+	}
 	if err := becomeRestored(cfg, log); err != nil {
 		return nil, err
 	}
@@ -126,6 +134,7 @@ func roleOf(dir string, log *zap.Logger) (role, error) {
 			found[proxyRole] = true
 		case strings.HasPrefix(name, "member"), name == "wal", name == "snap":
 			found[member] = true
+		case strings.TrimSuffix(name, ca.StagingSuffix) == config.CertificateDir:
 		case name == madeUpDir, name == config.DefaultBackupDir:
 		default:
 			strangers = append(strangers, name)

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"net"
 	"net/http"
@@ -14,6 +15,8 @@ import (
 
 	"pando/config"
 	"pando/fsys"
+	"pando/internal/ca"
+	"pando/internal/enroll"
 	"pando/tlsconfig"
 	"pando/urls"
 )
@@ -23,7 +26,12 @@ type certificates struct{ clients, peers *tlsconfig.Source }
 
 // demands say whether a port that has only a CA demands certificates; nil: it does not.
 // addresses says whether a peer's certificate has to name the address that it connects from.
-type demands struct{ clients, peers, addresses func(context.Context) bool }
+type demands struct {
+	clients, peers, addresses func(context.Context) bool
+	// These are Accept and CatchUp of tlsconfig.Options, for the client port of a self-managed member.
+	acceptClient func(*x509.Certificate) error
+	catchUp      func(context.Context, *x509.Certificate)
+}
 
 // enforce closes connections whose certificate stops being enough, until ctx ends.
 func (s *service) enforce(ctx context.Context, c certificates) {
@@ -34,21 +42,26 @@ func (s *service) enforce(ctx context.Context, c certificates) {
 // loadCertificates reads the files that the flags name. Nothing is bound before they are found good, and no data touched; a
 // certificate that is made up is written below the data directory.
 func loadCertificates(cfg *config.Config, log *zap.Logger, d demands) (c certificates, err error) {
-	if c.peers, err = loadPort(cfg, "peer", cfg.PeerTLS, cfg.ListenPeer, d.peers, d.addresses, log); err != nil {
+	if c.peers, err = loadPort(cfg, "peer", cfg.PeerTLS, cfg.ListenPeer, d, log); err != nil {
 		return c, err
 	}
-	c.clients, err = loadPort(cfg, "client", cfg.ClientTLS, cfg.ListenClient, d.clients, nil, log)
+	c.clients, err = loadPort(cfg, "client", cfg.ClientTLS, cfg.ListenClient, d, log)
 	return c, err
 }
 
-func loadPort(cfg *config.Config, port string, t config.TLS, listen []config.Listen,
-	demand, addresses func(context.Context) bool, log *zap.Logger,
-) (*tlsconfig.Source, error) {
+func loadPort(cfg *config.Config, port string, t config.TLS, listen []config.Listen, d demands, log *zap.Logger) (*tlsconfig.Source, error) {
+	demand, addresses := d.peers, d.addresses
+	if port == "client" {
+		demand, addresses = d.clients, nil
+	}
 	o := tlsconfig.Options{
 		Port: port, CertFile: t.CertFile, KeyFile: t.KeyFile, TrustedCAFile: t.TrustedCAFile, CAFile: t.CAFile,
 		ClientCertAuth: t.ClientCertAuth, ClientCertFile: t.ClientCertFile, ClientKeyFile: t.ClientKeyFile,
 		CRLFile: t.CRLFile, AllowedCNs: t.AllowedCNs, AllowedHostnames: t.AllowedHostnames,
 		MinVersion: t.MinVersion, MaxVersion: t.MaxVersion, CipherSuites: t.CipherSuites, Hosts: t.Hosts, Logger: log,
+	}
+	if cfg.SelfManaged() {
+		useOwnCertificates(&o, cfg, d)
 	}
 	if t.CAAlone() {
 		o.Demand = demand
@@ -118,6 +131,9 @@ func OwnClient(cfg *config.Config, at config.Listen) (*http.Client, error) {
 	if t.MadeUp > 0 {
 		dir := madeUpFor(cfg, "client")
 		t.CertFile, t.KeyFile = filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
+	}
+	if dir := enroll.DirOf(cfg.DataDir); cfg.SelfManaged() { // whose server certificate is no client's
+		t.CertFile, t.KeyFile = dir.CertFile(ca.RootPair), dir.KeyFile(ca.RootPair)
 	}
 	certs, err := tlsconfig.Load(tlsconfig.Options{
 		Port: "client", CertFile: t.CertFile, KeyFile: t.KeyFile, MinVersion: t.MinVersion, MaxVersion: t.MaxVersion, CipherSuites: t.CipherSuites,

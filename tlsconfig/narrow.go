@@ -123,7 +123,7 @@ func (s *Source) remarkList(f file, list *x509.RevocationList) {
 
 // narrow has a configuration let in only some of those whom the authorities vouch for. It counts for either end.
 func (s *Source) narrow(c *tls.Config) {
-	if s.revoked != nil || len(s.o.AllowedCNs)+len(s.o.AllowedHostnames) > 0 {
+	if s.revoked != nil || s.o.Accept != nil || len(s.o.AllowedCNs)+len(s.o.AllowedHostnames) > 0 {
 		c.VerifyConnection = s.checkPeer
 	}
 }
@@ -135,6 +135,11 @@ func (s *Source) checkPeer(state tls.ConnectionState) error {
 		return &narrowedError{advisef("its certificate is not signed by a trusted CA")}
 	}
 	leaf := state.VerifiedChains[0][0]
+	if s.o.Accept != nil {
+		if err := s.o.Accept(leaf); err != nil {
+			return &narrowedError{advisef("%v", err)}
+		}
+	}
 	if names := s.o.AllowedCNs; len(names) > 0 && !slices.Contains(names, leaf.Subject.CommonName) {
 		return &narrowedError{advisef("its certificate is for %s, and --%s-cert-allowed-cn allows only other names", name(leaf), s.o.Port)}
 	}

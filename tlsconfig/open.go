@@ -49,7 +49,7 @@ func (c *connections) remove(conn net.Conn) {
 }
 
 // rechecks reports whether an open connection may have to be closed later.
-func (s *Source) rechecks() bool { return s.revoked != nil || s.o.Demand != nil }
+func (s *Source) rechecks() bool { return s.revoked != nil || s.o.Demand != nil || s.o.CatchUp != nil }
 
 // noting returns a configuration that notes what the handshake of one connection verifies, and
 // compares the certificate with the connection's address.
@@ -59,6 +59,9 @@ func (s *Source) noting(shared *tls.Config, hello *tls.ClientHelloInfo) *tls.Con
 	}
 	c := shared.Clone()
 	c.VerifyConnection = func(state tls.ConnectionState) error {
+		if s.o.CatchUp != nil && len(state.VerifiedChains) > 0 {
+			s.o.CatchUp(hello.Context(), state.VerifiedChains[0][0])
+		}
 		if shared.VerifyConnection != nil {
 			if err := shared.VerifyConnection(state); err != nil {
 				return err
@@ -111,7 +114,7 @@ func (s *Source) takeRefused(demanded bool) map[net.Conn]error {
 			delete(s.connections.open, conn)
 			continue
 		}
-		if a == nil || len(a.chains) == 0 && !demanded || len(a.chains) > 0 && a.checked == list {
+		if a == nil || len(a.chains) == 0 && !demanded || len(a.chains) > 0 && a.checked == list && s.o.CatchUp == nil {
 			continue
 		}
 		a.checked = list

@@ -16,6 +16,11 @@ func (s *Source) Server(protocols ...string) *tls.Config {
 	outer.SessionTicketsDisabled = s.o.ClientCertAuth
 	outer.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		demanded, pair, pool := s.demands(hello.Context()), s.certificate(), s.authorities()
+		if s.o.Anonymous != "" && slices.Contains(hello.SupportedProtos, s.o.Anonymous) {
+			anonymous := s.newServing(pair, pool, false, []string{"http/1.1"}).all
+			anonymous.SessionTicketsDisabled = true
+			return anonymous, nil
+		}
 		c := s.serving.Load()
 		if c == nil || c.pair != pair || c.pool != pool || c.demanded != demanded {
 			c = s.newServing(pair, pool, demanded, protocols)

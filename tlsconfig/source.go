@@ -36,6 +36,15 @@ type Options struct {
 	CRLFile                      string
 	AllowedCNs, AllowedHostnames []string
 
+	// Accept says why a certificate that the authorities vouch for is refused, at either end; nil: none is.
+	Accept func(*x509.Certificate) error
+	// CatchUp is for an Accept whose verdict changes. It may hold up the handshake of somebody who connects until the
+	// verdict is known, and Enforce asks Accept again about open connections.
+	CatchUp func(context.Context, *x509.Certificate)
+	// Anonymous is a protocol of ALPN. Somebody who offers it is not asked for a certificate, and speaks HTTP/1.1: the
+	// port's handler has to look at the verified chains of each request. "": there is none.
+	Anonymous string
+
 	MinVersion   uint16   // tls.VersionTLS10 and so on; 0: Go's choice
 	MaxVersion   uint16   // 0: the newest
 	CipherSuites []uint16 // of TLS up to 1.2; empty: Go's choice, and what old clients need if MinVersion lets them in
@@ -129,6 +138,13 @@ func (s *Source) loadPairs() error {
 		s.remarkOwn(s.own.value.Load().Leaf)
 	}
 	return nil
+}
+
+// Reload reads the port's certificate now. Otherwise a handshake may use the old one while another reads the new.
+func (s *Source) Reload() {
+	s.pair.mu.Lock()
+	defer s.pair.mu.Unlock()
+	s.pair.look(time.Now())
 }
 
 // flag is the name of one of the port's flags.

@@ -57,6 +57,7 @@
 //	question.go   what members ask the leader about leases
 //	leaderless.go calls that end when there is no leader
 //	auth.go       users and roles: changes and questions
+//	ownusers.go   those that the member makes itself
 //	login.go      passwords and tokens
 //	userstore.go  logins and passwords as etcd 3.4, 3.5 and Pando 1.0 apply them
 //	owners.go     the users of tokens that were checked a moment ago

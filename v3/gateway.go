@@ -62,6 +62,7 @@ type gateway struct {
 // Gateway answers requests in JSON, also over WebSocket. Its caller keeps pages of other sites away.
 func (s *Server) Gateway() http.Handler {
 	g := &gateway{Server: s, mux: runtime.NewServeMux(
+		runtime.WithMetadata(s.passOnJSON),
 		runtime.WithMarshalerOption(runtime.MIMEWildcard, &asEtcd35{runtime.JSONPb{
 			MarshalOptions: protojson.MarshalOptions{UseProtoNames: true},
 		}}),

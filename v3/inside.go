@@ -3,6 +3,7 @@ package v3
 import (
 	"context"
 	"crypto/subtle"
+	"net/http"
 	"strings"
 	"time"
 
@@ -50,6 +51,14 @@ func (s *Server) passOn(ctx context.Context) context.Context {
 	return metadata.NewOutgoingContext(ctx, out)
 }
 
+// passOnJSON is the metadata by which the gateway speaks for the holder of a certificate.
+func (s *Server) passOnJSON(_ context.Context, r *http.Request) metadata.MD {
+	if name := s.options.Guard.UserOfJSON(r); name != "" {
+		return metadata.Pairs(certifiedKey, s.secret+name)
+	}
+	return nil
+}
+
 // certified returns the user that the caller's certificate names, also if the inner client speaks
 // for the caller. It is empty if there is none.
 func (s *Server) certified(ctx context.Context) string {
@@ -61,7 +70,7 @@ func (s *Server) certified(ctx context.Context) string {
 		if len(metadata.ValueFromIncomingContext(ctx, "grpcgateway-accept")) > 0 {
 			return "" // a JSON gateway in front shows its own certificate for all of its clients
 		}
-		return info.State.VerifiedChains[0][0].Subject.CommonName
+		return s.options.Guard.UserOf(info.State.VerifiedChains[0][0])
 	}
 	said := metadata.ValueFromIncomingContext(ctx, certifiedKey)
 	if len(said) != 1 || len(said[0]) < len(s.secret) {

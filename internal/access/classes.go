@@ -40,6 +40,9 @@ var routes = map[string]Route{
 	"/v2/auth/users":  {Users, Users, WithV2Users},
 	"/v2/auth/roles":  {Users, Users, WithV2Users},
 
+	"/v2/tokens":       {Server, Server, Always},
+	"/v2/certificates": {Server, Server, Always},
+
 	"/v2/members":           {Public, Server, Always},
 	"/v2/migration":         {Server, Server, Always},
 	"/v2/shares":            {Server, Server, Always},

@@ -45,6 +45,9 @@ type Options struct {
 	V2On, V2Off bool
 	// IgnoreCertificates keeps the common name of a client's certificate from naming a user.
 	IgnoreCertificates bool
+	// Vouches reports whether the certificates of a user's generation count. It is nil unless the
+	// cluster is self-managed.
+	Vouches func(v *store.View, name, generation string) bool
 	// ClientCAAlone and PeerCAAlone say that a port has a CA, and no flag that demands certificates.
 	ClientCAAlone, PeerCAAlone bool
 	// PeerAddresses says that etcd 3, with this member's flags, compares a peer's certificate with
@@ -60,7 +63,8 @@ type Guard struct {
 	inherited atomic.Pointer[[]Restriction]
 	recorded  atomic.Pointer[recorded]
 
-	tokens tokens
+	tokens  tokens
+	guesses guesses
 
 	mu    sync.Mutex
 	roots roots // guarded by mu
@@ -130,7 +134,7 @@ func (g *Guard) CatchUp(ctx context.Context) error {
 // Allow decides about a client that shows a password or a certificate. want is what the request
 // asks of a v2 key; it counts for User and UserOrGuest. The errors are those of package auth.
 func (g *Guard) Allow(ctx context.Context, v *store.View, need Need, c auth.Credentials, want auth.Want) error {
-	if g.o.IgnoreCertificates {
+	if g.o.IgnoreCertificates || g.revoked(v, c) {
 		c.Certified = ""
 	}
 	switch need {
@@ -138,7 +142,7 @@ func (g *Guard) Allow(ctx context.Context, v *store.View, need Need, c auth.Cred
 		return nil
 	case UserOrGuest, User:
 		want.NoGuest = need == User
-		return g.o.V2.AllowKey(ctx, v, c, want)
+		return g.allowKey(ctx, v, c, want)
 	case RootV2:
 		return g.o.V2.AllowRoot(ctx, v, c)
 	case RootV3, EitherRoot:

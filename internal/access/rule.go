@@ -45,6 +45,10 @@ const (
 	RootV3
 	// EitherRoot is RootV2 or RootV3.
 	EitherRoot
+	// AMember has a member's certificate. It is for the peer port, as TokenHolder is: see NeedOfPeer.
+	AMember
+	// TokenHolder has a valid token for joining.
+	TokenHolder
 )
 
 // Login reports whether every client without a login is refused.

@@ -53,6 +53,12 @@ func Main() int {
 	// removed from the environment: `lock` and `watch` may run a script that calls etcdctl again.
 	pflag.String("api", "3", "the version of the API, from ETCDCTL_API")
 	pflag.Lookup("api").Hidden = true
+	for _, name := range []string{"ca-file", "cert-file", "key-file"} { // `pando env` sets them for the v2 client
+		if os.Getenv("ETCDCTL_"+strings.ToUpper(strings.ReplaceAll(name, "-", "_"))) != "" {
+			pflag.String(name, "", "not used with the v3 API")
+			pflag.Lookup(name).Hidden = true
+		}
+	}
 	restoreVersion()
 	ctlv3.MustStart()
 	return cobrautl.ExitSuccess

@@ -46,9 +46,9 @@ var mayImport = map[string][]string{
 	"client":         {"urls"},
 	"backup":         {"internal/access", "internal/equal/verdict", "config", "fsys", "internal/machine", "raft", "raft/recovery", "raft/wal", "snapshot", "store", "v3"},
 	"ctl":            {"internal/migrate", "internal/keyspace", "internal/v3file", "client", "config", "backup", "internal/keyfile"},
-	"server":         {"internal/equal/verdict", "internal/tracing", "internal/voters", "internal/autobackup", "internal/sniff", "socket", "internal/beside", "internal/budget", "internal/access", "internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/recovery", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui"},
+	"server":         {"internal/ca", "internal/enroll", "internal/equal/verdict", "internal/tracing", "internal/voters", "internal/autobackup", "internal/sniff", "socket", "internal/beside", "internal/budget", "internal/access", "internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/recovery", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui"},
 	"process":        {"config"},
-	"command":        {"config", "etcdversion", "raft", "server", "bench", "process", "ctl", "internal/etcdctl3"},
+	"command":        {"internal/ca", "internal/enroll", "auth", "fsys", "config", "etcdversion", "raft", "server", "bench", "process", "ctl", "internal/etcdctl3"},
 	"":               {"command"}, // main
 
 	"internal/machine": {"raft", "share", "snapshot", "store", "v3"},
@@ -62,6 +62,9 @@ var mayImport = map[string][]string{
 	"internal/migrate": {"client", "config", "internal/beside"},
 
 	"internal/access": {"auth", "store"},
+
+	"internal/ca":     {"fsys"},
+	"internal/enroll": {"internal/access", "internal/ca", "auth", "config", "fsys", "store", "urls"},
 	"internal/voters": {},
 
 	"internal/budget":   {},

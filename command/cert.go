@@ -1,0 +1,178 @@
+package command
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+	"unicode/utf8"
+
+	"pando/auth"
+	"pando/config"
+	"pando/fsys"
+	"pando/internal/ca"
+	"pando/internal/enroll"
+)
+
+const certHelp = `Usage: pando cert NAME --out DIR [--allow PREFIX]...
+       pando cert list
+       pando cert revoke NAME
+
+Writes ca.crt, NAME.crt and NAME.key for a program, and makes NAME a user of both APIs who reads and
+writes the keys with those prefixes. Run it on any member of a cluster that began with --init.
+
+Run it again for a new certificate: earlier ones stay valid, and --allow replaces the prefixes for
+all of them. revoke ends all certificates of the name and removes the user. The name root gives a
+certificate that may do everything.
+
+`
+
+// certRequest is `pando cert NAME`.
+type certRequest struct {
+	out   string
+	allow []string
+	ttl   config.Lifetime
+}
+
+// runCert is `pando cert`.
+func runCert(p *program, args []string) int {
+	c := newOnMember(p, "cert", certHelp)
+	r := certRequest{ttl: config.Lifetime(5 * 365 * 24 * time.Hour)}
+	c.StringVar(&r.out, "out", "", "`directory` for the files, created if missing")
+	c.Func("allow", "`prefix` of the keys that it may read and write, such as /service/; may be repeated", r.addPrefix)
+	c.Var(&r.ttl, "ttl", "`time` after which the certificate expires")
+	return c.run(args, func(words []string) error {
+		var do func(*enroll.Local) error
+		switch issues := r.out != "" || len(r.allow) > 0; {
+		case len(words) == 1 && r.out != "":
+			do = func(m *enroll.Local) error { return r.issue(p, m, words[0]) }
+		case len(words) == 1 && !issues && slices.Contains(listWords, words[0]):
+			do = func(m *enroll.Local) error { return listHolders(p, m) }
+		case len(words) == 2 && !issues && slices.Contains(revokeWords, words[0]):
+			do = func(m *enroll.Local) error { return revokeHolder(p, m, words[1]) }
+		default:
+			return fmt.Errorf("%w: pando cert NAME --out DIR [--allow PREFIX]..., pando cert list, or pando cert revoke NAME", errUsage)
+		}
+		m, err := c.member()
+		if err != nil {
+			return err
+		}
+		return do(m)
+	})
+}
+
+// addPrefix takes a star at the end for what v2's patterns mean by it.
+func (r *certRequest) addPrefix(text string) error {
+	switch {
+	case text == "": // as from an unset shell variable
+		return errors.New("it is empty; write '*' for all keys")
+	case !utf8.ValidString(text):
+		return errors.New("it has to be UTF-8")
+	case strings.Contains(text, ",/"):
+		return errors.New("give --allow once for each prefix")
+	}
+	r.allow = append(r.allow, strings.TrimSuffix(text, "*"))
+	return nil
+}
+
+// issue makes the key here, so that it never travels. The directory is checked first: a failure
+// there should leave no user behind.
+func (r *certRequest) issue(p *program, m *enroll.Local, name string) error {
+	if err := enroll.CheckName(name); err != nil {
+		return err
+	}
+	if err := r.prepareDir(m); err != nil {
+		return err
+	}
+	key, err := ca.NewKey()
+	if err != nil {
+		return err
+	}
+	public, err := x509.MarshalPKIXPublicKey(key.Public())
+	private, unwritable := ca.EncodeKey(key)
+	if err := errors.Join(err, unwritable); err != nil {
+		return err
+	}
+	c, err := m.Issue(context.Background(), name, enroll.CertificateRequest{PublicKey: public, Allow: r.allow, TTL: enroll.Seconds(time.Duration(r.ttl))})
+	if err != nil {
+		return err
+	}
+	out, pair := ca.Dir(r.out), ca.Pair(name)
+	if err := errors.Join(
+		ca.WriteFile(out.CertFile(ca.CAPair), []byte(c.CA), 0o644),
+		ca.WriteFile(out.KeyFile(pair), private, 0o600),
+		ca.WriteFile(out.CertFile(pair), []byte(c.Certificate), 0o644),
+	); err != nil {
+		return err
+	}
+	fmt.Fprintf(p.out, "wrote %s, %s and %s\n%s reads and writes %s; the certificate expires %s\n",
+		out.CertFile(ca.CAPair), out.CertFile(pair), out.KeyFile(pair), name, rights(c.Holder), c.Expires.Format(time.RFC3339))
+	for _, prefix := range r.allow {
+		if strings.HasPrefix(prefix, "/") && !strings.HasSuffix(prefix, "/") {
+			fmt.Fprintf(p.errOut, "note: the prefix %[1]s also covers %[1]s2; %[1]s/ would be the directory alone\n", prefix)
+		}
+	}
+	return nil
+}
+
+func (r *certRequest) prepareDir(m *enroll.Local) error {
+	if err := os.MkdirAll(r.out, 0o755); err != nil {
+		return err
+	}
+	if _, err := os.Stat(ca.Dir(r.out).KeyFile(ca.CAPair)); err == nil || filepath.Clean(r.out) == string(m.Dir) {
+		return fmt.Errorf("%s has a CA, whose files would be overwritten: choose another --out", r.out)
+	}
+	return fsys.Writable(r.out)
+}
+
+// rights says which keys a holder reaches.
+func rights(h enroll.Holder) string {
+	var all []string
+	for _, prefix := range h.Allow {
+		all = append(all, prefix+"*")
+	}
+	if h.Adopted {
+		all = append(all, "what its other roles allow")
+	}
+	switch {
+	case h.Name == auth.RootName:
+		return "everything"
+	case all == nil:
+		return "nothing (see --allow)"
+	}
+	return strings.Join(all, ", ")
+}
+
+func listHolders(p *program, m *enroll.Local) error {
+	all, err := m.Holders(context.Background())
+	if err != nil {
+		return err
+	}
+	table := tabwriter.NewWriter(p.out, 0, 0, 2, ' ', 0)
+	for _, h := range all {
+		fmt.Fprintf(table, "%s\texpires %s\t%s\n", h.Name, h.Expires.Format(time.RFC3339), rights(h))
+	}
+	return table.Flush()
+}
+
+func revokeHolder(p *program, m *enroll.Local, name string) error {
+	if err := enroll.CheckName(name); err != nil {
+		return err
+	}
+	h, err := m.RevokeHolder(context.Background(), name)
+	switch {
+	case err != nil:
+		return err
+	case h.Adopted:
+		fmt.Fprintf(p.out, "revoked the certificates of %s; the user stays, because it was there before\n", name)
+	default:
+		fmt.Fprintf(p.out, "revoked the certificates of %s, and removed the user\n", name)
+	}
+	return nil
+}

@@ -1,0 +1,111 @@
+package command
+
+import (
+	"cmp"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+
+	"pando/config"
+	"pando/internal/ca"
+	"pando/internal/enroll"
+)
+
+// packageDataDir is where the package's unit has the data.
+const packageDataDir = "/var/lib/pando"
+
+// onMember is what env, token and cert have in common: flags, and the member that they name.
+type onMember struct {
+	*program
+	*flag.FlagSet
+	help                      string
+	dataDir, name, configFile string
+}
+
+// errUsage marks a command line that cannot be understood.
+var errUsage = errors.New("usage")
+
+func newOnMember(p *program, command, help string) *onMember {
+	c := &onMember{program: p, FlagSet: flag.NewFlagSet("pando "+command, flag.ContinueOnError), help: help}
+	c.SetOutput(io.Discard) // run prints the error
+	c.StringVar(&c.dataDir, "data-dir", "", "the member's data `directory`; default: as for the server, or "+packageDataDir)
+	c.StringVar(&c.name, "name", "", "the member's `name`, if it has the default data directory")
+	c.StringVar(&c.configFile, "config-file", "", "the member's configuration `file`")
+	return c
+}
+
+// run reads the flags, wherever they stand, gives the other words to do, and returns the exit code.
+func (c *onMember) run(args []string, do func(words []string) error) int {
+	var words []string
+	err := c.Parse(args)
+	for ; err == nil && c.NArg() > 0; err = c.Parse(c.Args()[1:]) {
+		words = append(words, c.Arg(0))
+	}
+	code := badFlag
+	if errors.Is(err, flag.ErrHelp) {
+		fmt.Fprint(c.out, c.help)
+		c.SetOutput(c.out)
+		c.PrintDefaults()
+		return 0
+	}
+	if err == nil {
+		if err = do(words); err == nil {
+			return 0
+		}
+		if !errors.Is(err, errUsage) {
+			code = 1
+		}
+	}
+	fmt.Fprintf(c.errOut, "%s: %s\n", c.Name(), config.Redacted(err.Error()))
+	if code == badFlag {
+		fmt.Fprintf(c.errOut, "See '%s --help'.\n", c.Name())
+	}
+	return code
+}
+
+// member finds the member by the settings that the server would go by.
+func (c *onMember) member() (*enroll.Local, error) {
+	dir, name, err := config.FindDataDir(c.dataDir, c.name, c.configFile)
+	switch {
+	case err != nil:
+		return nil, err
+	case dir != "":
+		return enroll.FindLocal([]string{dir})
+	}
+	return enroll.FindLocal([]string{cmp.Or(name, config.HostName()) + ".etcd", packageDataDir})
+}
+
+const envHelp = `Usage: eval "$(pando env [flags])"
+
+Prints the variables with which pando and etcdctl talk to the member on this machine as root.
+The member has to be one that was started with --init or --join.
+
+`
+
+// runEnv is `pando env`.
+func runEnv(p *program, args []string) int {
+	c := newOnMember(p, "env", envHelp)
+	return c.run(args, func(words []string) error {
+		if len(words) > 0 {
+			return fmt.Errorf("%w: it takes flags only", errUsage)
+		}
+		m, err := c.member()
+		if err != nil {
+			return err
+		}
+		issuer, certificate, key := m.Dir.CertFile(ca.CAPair), m.Dir.CertFile(ca.RootPair), m.Dir.KeyFile(ca.RootPair)
+		if _, err := os.Stat(key); err != nil {
+			return err
+		}
+		for _, v := range [][2]string{
+			{"ENDPOINTS", m.Endpoint},
+			{"CA_FILE", issuer}, {"CERT_FILE", certificate}, {"KEY_FILE", key}, // ours, and etcd's v2 client
+			{"CACERT", issuer}, {"CERT", certificate}, {"KEY", key}, // etcd's v3 client
+		} {
+			fmt.Fprintf(p.out, "export ETCDCTL_%s=%s\n", v[0], quote(v[1]))
+		}
+		return nil
+	})
+}

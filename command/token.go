@@ -1,0 +1,89 @@
+package command
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"pando/config"
+	"pando/internal/enroll"
+)
+
+const tokenHelp = `Usage: pando token [flags]               print a new token for pando --join
+       pando token list                  list the tokens that are valid
+       pando token revoke ID|TOKEN|@FILE
+
+Run it on any member of a cluster that began with --init. Any number of machines can join with
+one token until it expires. Whoever has it can become a member, so keep it like root's password.
+
+`
+
+var (
+	listWords   = []string{"list", "ls"}
+	revokeWords = []string{"revoke", "remove", "rm", "delete"}
+)
+
+// runToken is `pando token`.
+func runToken(p *program, args []string) int {
+	c := newOnMember(p, "token", tokenHelp)
+	ttl := config.Lifetime(24 * time.Hour)
+	c.Var(&ttl, "ttl", "`time` after which a new token expires, such as 10m or 7d")
+	return c.run(args, func(words []string) error {
+		var do func(*enroll.Local) error
+		switch {
+		case len(words) == 0, len(words) == 1 && words[0] == "create":
+			do = func(m *enroll.Local) error { return printToken(p, m, time.Duration(ttl)) }
+		case len(words) == 1 && slices.Contains(listWords, words[0]):
+			do = func(m *enroll.Local) error { return listTokens(p, m) }
+		case len(words) == 2 && slices.Contains(revokeWords, words[0]) && words[1] != "":
+			do = func(m *enroll.Local) error { return revokeToken(p, m, words[1]) }
+		default:
+			return fmt.Errorf("%w: pando token, pando token list, or pando token revoke ID", errUsage)
+		}
+		m, err := c.member()
+		if err != nil {
+			return err
+		}
+		return do(m)
+	})
+}
+
+func printToken(p *program, m *enroll.Local, ttl time.Duration) error {
+	t, err := m.NewToken(context.Background(), ttl)
+	if err == nil {
+		_, err = fmt.Fprintln(p.out, t.Token)
+	}
+	return err
+}
+
+func listTokens(p *program, m *enroll.Local) error {
+	all, err := m.Tokens(context.Background())
+	if err != nil {
+		return err
+	}
+	table := tabwriter.NewWriter(p.out, 0, 0, 2, ' ', 0)
+	for _, t := range all {
+		fmt.Fprintf(table, "%s\tcreated %s\texpires %s\n", t.ID, t.Created.Format(time.RFC3339), t.Expires.Format(time.RFC3339))
+	}
+	return table.Flush()
+}
+
+// revokeToken sends the ID only, also if it was given the token.
+func revokeToken(p *program, m *enroll.Local, which string) error {
+	id := strings.TrimSpace(which)
+	if strings.Trim(id, "0123456789abcdef") != "" {
+		t, err := enroll.ReadToken(id)
+		if err != nil {
+			return fmt.Errorf("%w. `pando token list` shows the IDs", err)
+		}
+		id = t.ID()
+	}
+	if err := m.RevokeToken(context.Background(), id); err != nil {
+		return err
+	}
+	fmt.Fprintf(p.out, "revoked token %s; members that joined with it stay\n", id)
+	return nil
+}

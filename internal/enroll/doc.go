@@ -1,0 +1,35 @@
+// Package enroll lets members and programs into a self-managed cluster: one that began with --init.
+//
+// Before a member starts:
+//
+//	prepare.go  decides from the data directory and the flags how it begins
+//	state.go    what it remembers of that
+//	token.go    the word that --join takes
+//	joiner.go   asks a member for admission
+//
+// While it runs:
+//
+//	service.go  the Service, and its records in the tree
+//	secure.go   switches authentication on in both APIs, once in the life of a cluster
+//	door.go     answers those who want to join
+//	admit.go    adds a member, in the place of a silent one of the same name
+//	tokens.go   makes, lists and revokes tokens
+//	holders.go  signs and revokes the certificates of users
+//	users.go    their users and roles in both APIs
+//	routes.go   the requests of `pando token` and `pando cert`
+//	renewal.go  keeps the member's own certificates valid
+//
+// On a member's machine:
+//
+//	local.go    finds the member by its data directory, and sends those requests as root
+//
+// It promises
+//   - that a joiner sends its secret only to a member of the cluster that made the token;
+//   - that the log and the tree hold neither a token nor a private key;
+//   - that a refused token changes neither the cluster nor the joiner's directory;
+//   - that a member's ID is used with one log only, whatever crashes or is lost;
+//   - that a revoked certificate stays revoked when its name is issued again.
+//
+// Its records are ordinary keys below /0 of the v2 tree, which no client reaches and which etcd and
+// earlier releases ignore.
+package enroll

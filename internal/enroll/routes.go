@@ -1,0 +1,60 @@
+package enroll
+
+import (
+	"net/http"
+	"strings"
+)
+
+// The routes of the client port. Package access says who may use them.
+const (
+	tokensRoute       = "/v2/tokens"
+	certificatesRoute = "/v2/certificates"
+)
+
+type tokenList struct {
+	Tokens []TokenRecord `json:"tokens"`
+}
+
+type holderList struct {
+	Holders []Holder `json:"certificates"`
+}
+
+// Answer carries out a request that the guard has admitted, and returns the answer as a value for
+// JSON. A *Refusal is the client's fault.
+//
+//	GET    /v2/tokens             the valid tokens
+//	POST   /v2/tokens             a TokenRequest
+//	DELETE /v2/tokens/ID
+//	GET    /v2/certificates       the holders
+//	PUT    /v2/certificates/NAME  a CertificateRequest
+//	DELETE /v2/certificates/NAME
+func (s *Service) Answer(r *http.Request) (any, error) {
+	ctx := r.Context()
+	rest, isTokens := strings.CutPrefix(r.URL.Path, tokensRoute)
+	name := strings.Trim(strings.TrimPrefix(rest, certificatesRoute), "/")
+	switch {
+	case r.Method == http.MethodGet && name == "":
+		v, err := s.current(ctx)
+		if isTokens {
+			return tokenList{validTokens(v)}, err
+		}
+		return holderList{s.Holders(v)}, err
+	case r.Method == http.MethodPost && name == "" && isTokens:
+		var asked TokenRequest
+		if err := decodeRequest(r, &asked); err != nil {
+			return nil, err
+		}
+		return s.newToken(ctx, asked)
+	case r.Method == http.MethodPut && name != "" && !isTokens:
+		var asked CertificateRequest
+		if err := decodeRequest(r, &asked); err != nil {
+			return nil, err
+		}
+		return s.issue(ctx, name, asked)
+	case r.Method == http.MethodDelete && name != "" && isTokens:
+		return s.revokeToken(ctx, name)
+	case r.Method == http.MethodDelete && name != "":
+		return s.revokeHolder(ctx, name)
+	}
+	return nil, refuse(http.StatusMethodNotAllowed, "Method Not Allowed")
+}

@@ -1,0 +1,247 @@
+package server
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+
+	"pando/backup"
+	"pando/config"
+	"pando/httpapi"
+	"pando/internal/ca"
+	"pando/internal/enroll"
+	"pando/metrics"
+	"pando/raft"
+	"pando/store"
+	"pando/tlsconfig"
+)
+
+// prepareEnrollment gives a self-managed member its certificates and its place. For any other it
+// returns nil.
+func prepareEnrollment(cfg *config.Config, log *zap.Logger) (*enroll.Identity, error) {
+	if !cfg.SelfManaged() {
+		return nil, nil
+	}
+	return enroll.Prepare(noContext, enroll.Start{
+		Config: cfg, Contents: contentsOf(cfg), Logger: log,
+		Hosts: func() []string { return ownHosts(cfg) },
+		CanServe: func() error {
+			bound, err := bindPorts(cfg, true, zap.NewNop())
+			if err == nil {
+				bound.close()
+			}
+			return err
+		},
+	})
+}
+
+// contentsOf takes a directory for empty if a crash has left only directories without files in it.
+func contentsOf(cfg *config.Config) enroll.Contents {
+	hasFiles := func(dir string) bool {
+		entries, _ := os.ReadDir(dir)
+		return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return !e.IsDir() })
+	}
+	who, err := roleOf(cfg.DataDir, zap.NewNop())
+	_, noCA := enroll.DirOf(cfg.DataDir).Certificate(ca.CAPair)
+	if hasFiles(cfg.WALDir) || hasFiles(cfg.SnapDir) || err != nil || who == proxyRole || who == member && noCA != nil {
+		return enroll.Data
+	}
+	if _, there := backup.Pending(cfg.DataDir); there {
+		return enroll.Backup
+	}
+	return enroll.Empty
+}
+
+// enrolled is bootstrap for a self-managed member.
+func (b *beginning) enrolled() (raft.Bootstrap, error) {
+	place, err := b.identity.FirstPlace()
+	if err != nil {
+		return raft.Bootstrap{}, err
+	}
+	if place != nil {
+		return raft.Bootstrap{MemberID: place.MemberID, ClusterID: place.ClusterID}, nil
+	}
+	cfg := *b.cfg
+	cfg.Token = clusterToken(b.cfg)
+	return newCluster(&cfg), nil
+}
+
+// clusterToken makes the IDs of a self-managed cluster differ from those of every other, also of one
+// that was at the same address. It is "" for other clusters, whose members have to agree on it.
+func clusterToken(cfg *config.Config) string {
+	if !cfg.SelfManaged() {
+		return ""
+	}
+	return rand.Text()
+}
+
+// begun records that the member has a log. A joiner listens to the members that it was told of, at
+// each start until it has caught up.
+func (b *beginning) begun(clients listeners) error {
+	if b.identity == nil {
+		return nil
+	}
+	if place := b.identity.Place(); place != nil {
+		for _, m := range place.Others {
+			b.joined = append(b.joined, store.Member{ID: m.ID, PeerURLs: m.URLs})
+		}
+	}
+	return b.identity.Begin(localEndpoint(b.cfg, clients))
+}
+
+// useOwnCertificates points a port of a self-managed member to its files.
+func useOwnCertificates(o *tlsconfig.Options, cfg *config.Config, d demands) {
+	dir, pair := enroll.DirOf(cfg.DataDir), ca.ServerPair
+	o.Accept, o.CatchUp = d.acceptClient, d.catchUp
+	if o.Port == "peer" {
+		pair, o.Accept, o.CatchUp, o.Anonymous = ca.MemberPair, enroll.AcceptPeer, nil, enroll.Protocol
+	}
+	o.CertFile, o.KeyFile, o.TrustedCAFile = dir.CertFile(pair), dir.KeyFile(pair), dir.CertFile(ca.CAPair)
+}
+
+// startEnrollment begins what a self-managed member does beyond others. It comes after the guard and
+// before any port is served.
+func (s *server) startEnrollment() {
+	if s.identity == nil {
+		return
+	}
+	s.enrollment = enroll.NewService(enroll.Options{
+		Member: enrolling{s}, Dir: s.identity.Dir, Guard: s.guard, V2: s.auth, Logger: s.log,
+		V3: func() enroll.UsersV3 { return s.v3.server.OwnUsers() },
+	})
+	s.metrics.ShowCertificates(s.certificateEnds)
+	s.wg.Go(func() {
+		s.identity.KeepRenewing(s.life, func() {
+			s.certs.clients.Reload()
+			s.certs.peers.Reload()
+		})
+	})
+}
+
+// secure is housekeeping's step that switches authentication on in a new self-managed cluster.
+func (s *server) secure() {
+	switch {
+	case s.enrollment == nil || !s.published:
+	case s.secured():
+		s.identity.CaughtUp()
+	case s.Healthy() && s.Leader() == s.MemberID():
+		if err := s.enrollment.Secure(s.life); err != nil && s.life.Err() == nil {
+			s.log.Warn("cannot switch authentication on, will retry; clients are refused meanwhile", zap.Error(err))
+		}
+	}
+}
+
+func (s *server) secured() bool { return s.enrollment == nil || s.enrollment.Secured(s.View()) }
+
+// vouches is access.Options.Vouches.
+func (s *server) vouches() func(v *store.View, name, generation string) bool {
+	if s.identity == nil {
+		return nil
+	}
+	return func(v *store.View, name, generation string) bool { return s.enrollment.Vouches(v, name, generation) }
+}
+
+// acceptClient is tlsconfig.Options.Accept for the client port.
+func (s *server) acceptClient(c *x509.Certificate) error {
+	if !s.knowsRestrictions() {
+		return errors.New("this member is still reading its log")
+	}
+	return s.enrollment.AcceptClient(s.View(), c)
+}
+
+// catchUpFor holds up a handshake while the member starts, and if another member may have signed the
+// certificate a moment ago.
+func (s *server) catchUpFor(ctx context.Context, c *x509.Certificate) {
+	const pause = 20 * time.Millisecond
+	if !ca.Client.Marks(c) || s.acceptClient(c) == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.requestTimeout())
+	defer cancel()
+	for !s.knowsRestrictions() || !s.secured() {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(pause):
+		}
+	}
+	if s.acceptClient(c) != nil && s.Healthy() {
+		_ = s.ReadBarrier(ctx) // without it the certificate is refused
+	}
+}
+
+// guardPeerPort lets those who have no certificate join, and do nothing else.
+func (s *server) guardPeerPort(members http.Handler) http.Handler {
+	if s.enrollment == nil {
+		return members
+	}
+	return s.enrollment.GuardPeerPort(members)
+}
+
+// enrollmentAPI is httpapi.Options.Enrollment.
+func (s *server) enrollmentAPI() func(*http.Request) (any, error) {
+	if s.enrollment == nil {
+		return nil
+	}
+	return func(r *http.Request) (any, error) {
+		answer, err := s.enrollment.Answer(r)
+		if refused, ok := errors.AsType[*enroll.Refusal](err); ok {
+			return nil, &httpapi.MemberError{Status: refused.Status, Message: refused.Message}
+		}
+		if failure, ok := errors.AsType[*httpapi.Failure](err); ok { // each of these requests can be repeated
+			return nil, &httpapi.MemberError{Status: http.StatusServiceUnavailable, Message: failure.Cause}
+		}
+		return answer, err
+	}
+}
+
+func (s *server) certificateEnds() (all []metrics.Certificate) {
+	for pair, end := range s.identity.Ends() {
+		all = append(all, metrics.Certificate{Kind: string(pair), Expires: end})
+	}
+	for _, h := range s.enrollment.Holders(s.View()) {
+		all = append(all, metrics.Certificate{Kind: "client", User: h.Name, Expires: h.Expires})
+	}
+	return all
+}
+
+// enrolling is the server as package enroll sees it.
+type enrolling struct{ *server }
+
+// NewID implements enroll.Member, as Add and RemoveIfSilent do.
+func (s enrolling) NewID(peerURLs []string) uint64 {
+	return config.MemberID(peerURLs, rand.Text())
+}
+
+// Add adds a learner.
+func (s enrolling) Add(ctx context.Context, id uint64, peerURLs []string) error {
+	err := s.changeMembership(ctx, memberChange{Method: http.MethodPost, ID: id, PeerURLs: peerURLs})
+	if hasReason(err, selfManaged) {
+		return &enroll.Refusal{Status: http.StatusConflict, Message: err.Error()}
+	}
+	return err
+}
+
+// RemoveIfSilent takes a member that is gone already for removed.
+func (s enrolling) RemoveIfSilent(ctx context.Context, id uint64) error {
+	switch err := s.changeMembership(ctx, memberChange{Method: http.MethodDelete, ID: id, IfSilent: true}); {
+	case errors.Is(err, errMemberAnswers), errors.Is(err, errLastMember): // the last one leads
+		return enroll.ErrAnswers
+	case err != nil && !hasReason(err, removedMember):
+		return fmt.Errorf("removing member %s: %w", raft.FormatID(id), err)
+	}
+	return nil
+}
+
+func hasReason(err error, why reason) bool {
+	refused, ok := errors.AsType[*refusal](err)
+	return ok && refused.reason == why
+}

@@ -1,0 +1,62 @@
+package server
+
+import (
+	"net"
+	"net/url"
+	"path/filepath"
+	"slices"
+
+	"pando/config"
+)
+
+// ownHosts are the names and addresses under which a member may be reached.
+func ownHosts(cfg *config.Config) []string {
+	listen := slices.Concat(cfg.ListenPeer, cfg.ListenClient, cfg.ListenMetrics)
+	hosts := slices.Concat(cfg.PeerTLS.Hosts, namesOf(cfg.ClientTLS, listen))
+	if slices.ContainsFunc(listen, func(l config.Listen) bool { return isEverywhere(l.Address) }) {
+		hosts = append(hosts, interfaceAddresses()...)
+	}
+	return hosts
+}
+
+func isEverywhere(address string) bool {
+	host, _, _ := net.SplitHostPort(address)
+	return net.ParseIP(host).IsUnspecified()
+}
+
+// interfaceAddresses are those at which other machines may reach this one.
+func interfaceAddresses() (all []string) {
+	addresses, _ := net.InterfaceAddrs() // if they cannot be listed, the advertised ones have to do
+	for _, a := range addresses {
+		if n, ok := a.(*net.IPNet); ok && n.IP.IsGlobalUnicast() {
+			all = append(all, n.IP.String())
+		}
+	}
+	return all
+}
+
+// localEndpoint is the client URL for programs on this machine. It is the advertised one where that
+// surely leads here, because it works elsewhere too.
+func localEndpoint(cfg *config.Config, bound listeners) string {
+	i := slices.IndexFunc(bound, func(l listener) bool { return !l.onlyRPC && l.Addr().Network() != "unix" })
+	if i < 0 {
+		file, _ := filepath.Abs(bound[0].Addr().String())
+		return "unixs://" + file
+	}
+	address := bound[i].Addr().String()
+	_, port, _ := net.SplitHostPort(address)
+	if !isEverywhere(address) {
+		if host, _, _ := net.SplitHostPort(address); slices.Contains(ownHosts(cfg), host) {
+			return bound[i].url()
+		}
+		j := slices.IndexFunc(cfg.ListenClient, func(l config.Listen) bool { return !l.OnlyRPC && l.File == "" })
+		name, _, _ := net.SplitHostPort(cfg.ListenClient[j].Address) // which is what the certificate has
+		return "https://" + net.JoinHostPort(name, port)
+	}
+	for _, text := range cfg.AdvertiseClient {
+		if u, err := url.Parse(text); err == nil && u.Port() == port && slices.Contains(interfaceAddresses(), u.Hostname()) {
+			return text
+		}
+	}
+	return "https://127.0.0.1:" + port
+}

@@ -1,0 +1,3 @@
+// Package join tests clusters that are made with --init and --join: who gets in and who does not,
+// certificates and their renewal, lost disks, crashes while joining, and restores.
+package join

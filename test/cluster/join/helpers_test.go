@@ -1,0 +1,136 @@
+package join
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"pando/test/harness/managed"
+	"pando/test/harness/server"
+)
+
+// send returns the status and the body of the answer. The status is 0 if there is none.
+func send(c *http.Client, method, url, body string, header ...string) (int, string) {
+	r, err := http.NewRequest(method, url, strings.NewReader(body))
+	if err != nil {
+		return 0, err.Error()
+	}
+	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	for pair := range slices.Chunk(header, 2) {
+		r.Header.Set(pair[0], pair[1])
+	}
+	resp, err := c.Do(r)
+	if err != nil {
+		return 0, err.Error()
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	if err != nil {
+		return 0, err.Error()
+	}
+	return resp.StatusCode, string(text)
+}
+
+// expect sends a request whose answer has to have a status; 0 stands for a refused connection.
+func expect(t *testing.T, want int, c *http.Client, method, url, body string, header ...string) string {
+	t.Helper()
+	status, text := send(c, method, url, body, header...)
+	if status != want {
+		t.Errorf("%s %s %s: %d, not %d: %s", method, url, body, status, want, text)
+	}
+	return text
+}
+
+// putV3 is the body of /v3/kv/put.
+func putV3(key string) string {
+	return fmt.Sprintf(`{"key":%q,"value":"MQ=="}`, base64.StdEncoding.EncodeToString([]byte(key)))
+}
+
+// certify runs `pando cert`, and returns the directory of the files.
+func certify(t *testing.T, m *managed.Member, name string, flags ...string) string {
+	t.Helper()
+	dir := filepath.Join(t.TempDir(), "certs")
+	m.Pando(t, append([]string{"cert", name, "--out", dir}, flags...)...)
+	return dir
+}
+
+func clientOf(t *testing.T, dir, name string) *http.Client {
+	t.Helper()
+	return managed.HTTP(t, managed.TLS(t, dir, name))
+}
+
+// fails runs a command that has to fail, and to say the text.
+func fails(t *testing.T, m *managed.Member, text string, args ...string) {
+	t.Helper()
+	if out, err := m.Command(t, args...).CombinedOutput(); err == nil || !strings.Contains(string(out), text) {
+		t.Errorf("pando %s: %v, without %q:\n%s", strings.Join(args, " "), err, text, out)
+	}
+}
+
+type listed struct {
+	ID, Name  string
+	IsLearner bool
+}
+
+// list returns the members as one of them sees them.
+func list(t *testing.T, m *managed.Member) []listed {
+	t.Helper()
+	var answer struct{ Members []listed }
+	text := expect(t, http.StatusOK, managed.HTTP(t, m.Root(t)), http.MethodPost, m.Endpoint+"/v3/cluster/member/list", "{}")
+	if err := json.Unmarshal([]byte(text), &answer); err != nil {
+		t.Fatal(err)
+	}
+	return answer.Members
+}
+
+// awaitVoters waits until a member knows of so many members, and so many of them vote.
+func awaitVoters(t *testing.T, m *managed.Member, voters, all int) {
+	t.Helper()
+	server.Eventually(t, fmt.Sprintf("%d of %d members vote", voters, all), func() error {
+		members := list(t, m)
+		voting := slices.DeleteFunc(slices.Clone(members), func(l listed) bool { return l.IsLearner })
+		if len(members) != all || len(voting) != voters {
+			return fmt.Errorf("the members are %+v", members)
+		}
+		return nil
+	})
+}
+
+// filesWith returns the files below a directory that contain a text.
+func filesWith(t *testing.T, dir, text string) (found []string) {
+	t.Helper()
+	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return err
+		}
+		f, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		head, err := io.ReadAll(io.LimitReader(f, 1<<20)) // a segment of the log is mostly unused
+		if strings.Contains(string(head), text) {
+			found = append(found, strings.TrimPrefix(path, dir+"/"))
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return found
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

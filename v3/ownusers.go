@@ -1,0 +1,118 @@
+package v3
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"slices"
+
+	"go.etcd.io/etcd/api/v3/authpb"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/server/v3/auth"
+)
+
+// OwnUsers changes users and roles in the member's own name, which is root's: its caller decides who
+// may ask for that. A change that has been made already is no error.
+type OwnUsers struct{ s *Server }
+
+// OwnUsers returns the way to do so.
+func (s *Server) OwnUsers() OwnUsers { return OwnUsers{s} }
+
+// change takes a request through the log. The error done means that it has no effect.
+func (o OwnUsers) change(ctx context.Context, r *pb.InternalRaftRequest, done error) error {
+	for {
+		_, err := o.s.write(context.WithValue(ctx, ownKey{}, true), r)
+		switch {
+		case errors.Is(err, auth.ErrAuthOldRevision) && ctx.Err() == nil: // another change came first
+		case errors.Is(err, done):
+			return nil
+		default:
+			return err
+		}
+	}
+}
+
+// HasUser reports whether this member knows a user.
+func (o OwnUsers) HasUser(name string) bool {
+	_, err := o.s.users().UserGet(&pb.AuthUserGetRequest{Name: name})
+	return err == nil
+}
+
+// GrantRole makes the user and the role where they are missing. A new user cannot log in with a
+// password until it is given one.
+func (o OwnUsers) GrantRole(ctx context.Context, user, role string) error {
+	if _, missing := o.s.users().RoleGet(&pb.AuthRoleGetRequest{Role: role}); missing != nil {
+		add := &pb.AuthRoleAddRequest{Name: role}
+		if err := o.change(ctx, &pb.InternalRaftRequest{AuthRoleAdd: add}, auth.ErrRoleAlreadyExist); err != nil {
+			return err
+		}
+	}
+	has, missing := o.s.users().UserGet(&pb.AuthUserGetRequest{Name: user})
+	if missing != nil {
+		add := &pb.AuthUserAddRequest{Name: user, Password: rand.Text(), HashedPassword: noHash}
+		if err := o.change(ctx, &pb.InternalRaftRequest{AuthUserAdd: add}, auth.ErrUserAlreadyExist); err != nil {
+			return err
+		}
+	}
+	if slices.Contains(has.GetRoles(), role) {
+		return nil
+	}
+	return o.change(ctx, &pb.InternalRaftRequest{AuthUserGrantRole: &pb.AuthUserGrantRoleRequest{User: user, Role: role}}, nil)
+}
+
+// SetPrefixes lets a role read and write the keys with these prefixes, and no others.
+func (o OwnUsers) SetPrefixes(ctx context.Context, role string, prefixes []string) error {
+	has, err := o.s.users().RoleGet(&pb.AuthRoleGetRequest{Role: role})
+	if err != nil {
+		return err
+	}
+	var wanted []*authpb.Permission
+	for _, prefix := range prefixes {
+		p := &authpb.Permission{PermType: authpb.Permission_READWRITE, Key: []byte(prefix), RangeEnd: []byte(clientv3.GetPrefixRangeEnd(prefix))}
+		if prefix == "" {
+			p.Key = []byte{0}
+		}
+		wanted = append(wanted, p)
+	}
+	for _, p := range missingFrom(wanted, has.Perm) {
+		revoke := &pb.AuthRoleRevokePermissionRequest{Role: role, Key: p.Key, RangeEnd: p.RangeEnd}
+		if err := o.change(ctx, &pb.InternalRaftRequest{AuthRoleRevokePermission: revoke}, auth.ErrPermissionNotGranted); err != nil {
+			return err
+		}
+	}
+	for _, p := range missingFrom(has.Perm, wanted) {
+		grant := &pb.AuthRoleGrantPermissionRequest{Name: role, Perm: p}
+		if err := o.change(ctx, &pb.InternalRaftRequest{AuthRoleGrantPermission: grant}, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// missingFrom returns those of some that a list does not have.
+func missingFrom(list, some []*authpb.Permission) []*authpb.Permission {
+	return slices.DeleteFunc(slices.Clone(some), func(p *authpb.Permission) bool {
+		return slices.ContainsFunc(list, func(q *authpb.Permission) bool {
+			return p.PermType == q.PermType && string(p.Key) == string(q.Key) && string(p.RangeEnd) == string(q.RangeEnd)
+		})
+	})
+}
+
+// RemoveRole removes a role, also from its users.
+func (o OwnUsers) RemoveRole(ctx context.Context, name string) error {
+	return o.change(ctx, &pb.InternalRaftRequest{AuthRoleDelete: &pb.AuthRoleDeleteRequest{Role: name}}, auth.ErrRoleNotFound)
+}
+
+// RemoveUser removes a user.
+func (o OwnUsers) RemoveUser(ctx context.Context, name string) error {
+	return o.change(ctx, &pb.InternalRaftRequest{AuthUserDelete: &pb.AuthUserDeleteRequest{Name: name}}, auth.ErrUserNotFound)
+}
+
+// Enable switches authentication on.
+func (o OwnUsers) Enable(ctx context.Context) error {
+	if o.s.users().IsAuthEnabled() {
+		return nil
+	}
+	return o.change(ctx, &pb.InternalRaftRequest{AuthEnable: &pb.AuthEnableRequest{}}, nil)
+}
