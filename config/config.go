@@ -34,6 +34,7 @@ type Config struct {
 	MaxSnapshots  int // .snap files kept; 0: all
 	MaxWALs       int // .wal files kept; 0: all
 	EventHistory  int // events that a watcher may look back on, at least MinEventHistory
+	Undo          Undo
 
 	// TTLGrace is how long after an election or a start nothing expires.
 	TTLGrace  time.Duration
@@ -226,7 +227,7 @@ func (f *flags) config() (*Config, error) {
 		return nil, err
 	}
 	var err error
-	c.Compare, c.Tracing = f.compareConfig(), f.tracingConfig()
+	c.Compare, c.Tracing, c.Undo = f.compareConfig(), f.tracingConfig(), f.undoConfig()
 	if c.V3, err = f.v3Config(); err != nil {
 		return nil, err
 	}

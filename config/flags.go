@@ -26,6 +26,8 @@ const (
 // flags is the whole flag table of etcd 2.3.8 with 3.4's additions and ours, and where the values go that anybody reads.
 // A flag whose value only matters as "set" or "not set" has no field; value and given tell.
 type flags struct {
+	undo undoFlags
+
 	all    *flag.FlagSet
 	groups []group
 	from   map[string]string // flag → the text that names where its value came from: "--name" or "ETCD_NAME"
@@ -100,6 +102,7 @@ func newFlags() *flags {
 	f.group("Logging and profiling", f.logFlags)
 	f.group("Traces", f.tracingFlags)
 	f.group("TLS", f.tlsFlags)
+	f.group("Undo", f.undoFlags)
 	f.group("Limits", f.limitFlags)
 	f.group("etcd's v3 API", f.v3Flags)
 	f.group("Comparing the members' data", f.compareFlags)
@@ -132,8 +135,8 @@ func (f *flags) memberFlags(s *flag.FlagSet) {
 	s.StringVar(&f.dataDir, "data-dir", "", "Data `directory`, created if missing. Default: NAME.etcd in the working directory.")
 	s.StringVar(&f.walDir, "wal-dir", "", "`Directory` for the write-ahead log alone. Default: member/wal in the data directory.")
 	s.Uint64Var(&f.snapshotCount, "snapshot-count", 0, "Applied `entries` between snapshots. 0: decide by the size of the log.")
-	s.UintVar(&f.maxSnapshots, "max-snapshots", 5, "Snapshot `files` kept. 0: all.")
-	s.UintVar(&f.maxWALs, "max-wals", 5, "Write-ahead log `files` kept. 0: all.")
+	s.UintVar(&f.maxSnapshots, "max-snapshots", keptFiles, "Snapshot `files` kept. 0: all.")
+	s.UintVar(&f.maxWALs, "max-wals", keptFiles, "Write-ahead log `files` kept. 0: all.")
 	s.IntVar(&f.eventHistory, "event-history", MinEventHistory, "`Events` that are kept for watchers; at least 1000.")
 	s.Var(&f.ttlGrace, "ttl-grace", "`Milliseconds` after an election or a start in which no key expires. Default: the election timeout.")
 	f.heartbeat, f.election = 100, 1000

@@ -13,6 +13,7 @@ import (
 	"pando/auth"
 	"pando/internal/access"
 	"pando/internal/budget"
+	"pando/internal/past"
 	"pando/internal/tracing"
 	"pando/slowlog"
 )
@@ -47,6 +48,7 @@ type handler struct {
 	backup        func() (Backup, error)
 	remoteBackups bool
 	self          *Self
+	past          *past.Past
 }
 
 // ServeHTTP does what comes before routing, and routes the hot path itself: chi costs as much as
@@ -153,10 +155,8 @@ func (h *handler) routes(o Options) http.Handler {
 	if h.backup != nil {
 		handle(snapshotRoute, "snapshot", h.serveSnapshot, only(http.MethodGet, http.MethodHead))
 	}
-	if h.self != nil {
-		handle(selfRoute, "self", h.serveSelf)
-		handle(selfRoute+"/*", "self", h.serveSelf)
-	}
+	h.pastRoutes(handle)
+	h.selfRoutes(handle)
 	if o.Page != nil {
 		handle("/ui/*", "ui", allow(o.Page.ServeHTTP, http.MethodGet, http.MethodHead))
 		unobserved("/ui", http.RedirectHandler("/ui/", http.StatusMovedPermanently).ServeHTTP)
@@ -174,6 +174,16 @@ func (h *handler) routes(o Options) http.Handler {
 	}
 	mux.NotFound(http.NotFound)
 	return mux
+}
+
+// register adds a route to the router, under the name by which it is counted.
+type register = func(path, route string, f http.HandlerFunc, checks ...precheck)
+
+func (h *handler) selfRoutes(handle register) {
+	if h.self != nil {
+		handle(selfRoute, "self", h.serveSelf)
+		handle(selfRoute+"/*", "self", h.serveSelf)
+	}
 }
 
 // prepareForChi makes chi match the decoded path, and unknown methods. chi would answer an unknown

@@ -13,6 +13,7 @@ import (
 	"pando/eventhistory"
 	"pando/internal/access"
 	"pando/internal/budget"
+	"pando/internal/past"
 	"pando/internal/tracing"
 	"pando/slowlog"
 	"pando/store"
@@ -103,6 +104,8 @@ type Options struct {
 	Backup func() (Backup, error)
 	// RemoteBackups sends it to any machine while authentication is off.
 	RemoteBackups bool
+	// Past is for /v2/past; nil: it is not served.
+	Past *past.Past
 	// Self is for /v2/self; nil: it is not served.
 	Self *Self
 	// Page is served below /ui/; nil: nothing is.
@@ -174,6 +177,7 @@ func New(s Server, o Options) http.Handler {
 		backup:        o.Backup,
 		remoteBackups: o.RemoteBackups,
 		self:          o.Self,
+		past:          o.Past,
 
 		alarms:       o.Alarms,
 		engineStatus: o.EngineStatus,

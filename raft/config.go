@@ -45,6 +45,9 @@ type Config struct {
 	SnapshotCount uint64 // optional: entries between snapshots; 0 = by log bytes
 	MaxSnapshots  int    // snapshot files kept; 0 = all
 	MaxWALs       int    // log files kept; 0 = all
+	// Retire, if it is not nil, takes a file beyond those numbers out of its directory, in place of
+	// FS.Remove. The log waits for it.
+	Retire func(file string) error
 
 	// Barrier makes a command with that ID which changes nothing, for reads in a cluster
 	// with etcd members, where they go through the log. Without it they do not.

@@ -261,7 +261,7 @@ func (d *disk) release(index uint64) error {
 	if d.n.cfg.MaxWALs == 0 {
 		return nil
 	}
-	removed, err := d.wal.Purge(index, d.n.cfg.MaxWALs)
+	removed, err := d.wal.PurgeWith(index, d.n.cfg.MaxWALs, d.n.retire)
 	for _, name := range removed {
 		d.n.log.Info("removed a log file that no snapshot needs", zap.String("file", name))
 	}

@@ -341,7 +341,7 @@ func (s *snapshotter) tidy() {
 	keep := slices.Clone(s.keep)
 	s.mu.Unlock()
 	if n := s.n.cfg.MaxSnapshots; n > 0 {
-		if err := snapshot.Purge(s.n.cfg.FS, s.dir, max(n, 2)); err != nil {
+		if err := snapshot.PurgeWith(s.n.cfg.FS, s.dir, max(n, 2), s.n.retire); err != nil {
 			s.n.log.Warn("old snapshots not removed", zap.Error(err))
 		}
 	}
@@ -351,6 +351,14 @@ func (s *snapshotter) tidy() {
 	if err := s.n.cfg.env.askDisk(s.n.disk, snapshotRecord{at: wal.Position{Index: keep[0]}, release: true}); err != nil && !errors.Is(err, ErrStopped) {
 		s.n.log.Warn("old log files not removed", zap.Error(err))
 	}
+}
+
+// retire takes away a snapshot or a log segment that no start needs any more.
+func (n *Node) retire(file string) error {
+	if n.cfg.Retire != nil {
+		return n.cfg.Retire(file)
+	}
+	return n.cfg.FS.Remove(file)
 }
 
 func snapshotMeta(index, term uint64, cs *raftpb.ConfState) snapshot.Meta {

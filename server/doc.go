@@ -31,6 +31,7 @@
 //	lastsnapshot.go      after shared writes: etcd is locked out until the snapshot at a stop
 //	backup.go            a backup on its way to a client
 //	autobackup.go        the member's own, scheduled backups
+//	past.go              earlier states, and what members ask each other about them
 //	restored.go          makes a member of a restored backup
 //	leaderwatch.go       who leads, and when that changes
 //	proxymode.go         a proxy

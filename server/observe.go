@@ -50,7 +50,7 @@ func (s *server) api(setLogLevel func(name string) bool) http.Handler {
 		Now: hostTime, Limits: portLimits(s.cfg), Budget: s.budget,
 		Observer: s.metrics, Tracer: s.tracer, Metrics: s.metrics, Statistics: &statistics{s, time.Now()},
 		EngineStatus: s.engineStatus, SetLogLevel: setLogLevel, Alarms: s.alarms, Migration: migration{s},
-		Backup: s.backup, RemoteBackups: s.cfg.RemoteBackups, Self: self, Page: s.page(),
+		Backup: s.backup, RemoteBackups: s.cfg.RemoteBackups, Past: s.past, Self: self, Page: s.page(),
 	})
 }
 

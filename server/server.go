@@ -25,6 +25,7 @@ import (
 	"pando/internal/enroll"
 	"pando/internal/equal"
 	"pando/internal/machine"
+	"pando/internal/past"
 	"pando/internal/tracing"
 	"pando/metrics"
 	"pando/raft"
@@ -55,6 +56,7 @@ type server struct {
 	lockout *etcdLockout
 	beside  *beside.Etcd3
 	budget  *budget.Budget
+	past    *past.Past
 	metrics *metrics.Metrics
 	tracer  *tracing.Tracer // nil without traces
 	syncs   syncTimes
@@ -124,9 +126,10 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	s.peers.equal, s.peers.maySend = s.equal, s.maySendSnapshot
 	s.peers.certs, s.peers.transportLog = certs.peers, s.logs.Named(logTransport)
 	s.lockout = &etcdLockout{snapDir: cfg.SnapDir, log: s.log}
+	s.past = s.newPast()
 	s.machine = machine.New(machine.Options{
 		Store: s.store, Database: filepath.Join(cfg.SnapDir, "db"), V3: s.v3Options(),
-		Logger: s.log, Published: s.peers.updateConnections, Checkpoint: s.equal.Checkpoint, Lockout: s.lockout,
+		Logger: s.log, Published: s.afterBatch, Checkpoint: s.equal.Checkpoint, Lockout: s.lockout,
 		BesideEtcd3: s.beside.Live,
 	})
 	s.peers.database = s.machine.Database()
@@ -136,6 +139,8 @@ func start(cfg *config.Config, o Options) (*server, error) {
 		return nil, errors.Join(err, s.machine.Database().Close())
 	}
 	o.opening()
+	s.past.Open(s.machine.LastAtStart())
+	s.shareWork.Go(func() { s.past.Run(s.life) })
 	clients.limit(connections)
 	peers.wrap(transport.NewListener)
 	peers.limit(peerConnections + moreConnections(cfg))
@@ -168,7 +173,7 @@ func (s *server) serveAPI(api http.Handler) {
 		HeaderBytes: limits.HeaderBytes, Logger: s.logs.Named(logAPI),
 		Brief: s.isBrief, Held: func() { s.node.Drive() },
 		Elsewhere: func(path string) bool { // what lasts as long as asked for: profiles, backups, and watches of the v3 API
-			return strings.HasPrefix(path, "/debug/") || path == "/v2/snapshot" || v3.InJSON(path)
+			return strings.HasPrefix(path, "/debug/") || path == "/v2/snapshot" || httpapi.IsPast(path) || v3.InJSON(path)
 		},
 	})
 	s.serveClients(api, limits)
@@ -202,7 +207,7 @@ func (s *server) startNode() error {
 		Heartbeat: cfg.Heartbeat, Election: cfg.Election, BeforeForce: s.refuseForce,
 		Transport: s.peers, Snapshots: s.peers,
 		Barrier: barrier, Barred: s.equal.Barred, IsFence: machine.ChangesRules, Voting: s.voting(),
-		SnapshotCount: cfg.SnapshotCount, MaxSnapshots: cfg.MaxSnapshots, MaxWALs: cfg.MaxWALs,
+		SnapshotCount: cfg.SnapshotCount, MaxSnapshots: cfg.MaxSnapshots, MaxWALs: cfg.MaxWALs, Retire: s.past.Retire,
 		Logger: s.logs.Named(logEngine), Observer: engineObserver{s.metrics, s.elected, &s.syncs, &s.v3.leader},
 	}, s.machine)
 	if err != nil {
@@ -240,6 +245,7 @@ func (s *server) peerHandler() http.Handler {
 	mux.Handle("/raft/", messages)
 	mux.Handle(membersPath, s.transport.Questions(s.answerChange))
 	mux.Handle(statusPath, s.transport.Questions(s.answerStatus))
+	mux.Handle(pastPath, s.transport.Questions(s.answerPast))
 	mux.Handle(v3Path, s.transport.Questions(s.answerV3))
 	mux.Handle(equal.Path, s.transport.Questions(s.equal.Answer))
 	mux.Handle("/version", s.versionForPeers(others))
@@ -278,6 +284,7 @@ func (s *server) Close() error {
 	s.transport.Stop()
 	shutdown(ctx, s.membersPort)
 	covered := s.writeLastSnapshot()
+	s.past.Close()
 	s.machine.Database().Stop()
 	err := errors.Join(s.node.Close(), s.machine.Database().Close())
 	s.settleLockout(covered)

@@ -27,7 +27,7 @@ func (s *server) v3Options() v3.Options {
 		Verify: func(ctx context.Context, user, address string, check func() bool) error {
 			return s.auth.Verify(ctx, auth.Credentials{User: user, From: address}, check)
 		},
-		Etcd3: s.beside, Learners: v3Adapter{s}, LeaseCheckpoints: c.LeaseCheckpoints,
+		Etcd3: s.beside, Learners: v3Adapter{s}, LeaseCheckpoints: c.LeaseCheckpoints, RecordsCopied: s.past.RecordsCopied,
 		Store: s.store, Budget: s.budget, Guard: s.guard, Tracer: s.tracer, Logger: s.logs.Named(logV3),
 	}
 }

@@ -141,13 +141,16 @@ func open(f fsys.FS, name string, m Meta, use func(payload io.Reader) error) (_ 
 }
 
 // Purge removes all snapshots in dir but the keep newest; 0 removes none.
-func Purge(f fsys.FS, dir string, keep int) error {
+func Purge(f fsys.FS, dir string, keep int) error { return PurgeWith(f, dir, keep, f.Remove) }
+
+// PurgeWith is Purge with a function that takes each file out of the directory.
+func PurgeWith(f fsys.FS, dir string, keep int, remove func(file string) error) error {
 	names, err := Names(f, dir)
 	if err != nil || keep <= 0 || len(names) <= keep {
 		return err
 	}
 	for _, name := range names[keep:] {
-		if err := f.Remove(filepath.Join(dir, name)); err != nil {
+		if err := remove(filepath.Join(dir, name)); err != nil {
 			return err
 		}
 	}

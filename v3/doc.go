@@ -28,6 +28,7 @@
 //	admit.go      which requests a shared directory refuses
 //	shared.go     what v2 commands write into shared directories
 //	records.go    what is kept to replay the v2 side of shared writes
+//	past.go       what undo needs: copies of those records, and the keys that had leases
 //	cost.go       how much an entry writes
 //	pages.go      finding damage at which bbolt would end the process
 //	offline.go    reading and editing a file that no server has open

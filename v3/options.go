@@ -21,12 +21,14 @@ import (
 
 // Options configure a Database and its Server. 0 is a value only where it is explained.
 type Options struct {
-	Streams      int           // bounds the requests under way on one connection
-	Grace        time.Duration // by which leases last longer after a start
-	Leaderless   time.Duration // after which calls end that require a leader
-	RequestBytes int           // bounds one request
-	TxnOps       int           // bounds the comparisons and the operations of a transaction, and of what is nested in it, together
-	QuotaBytes   int64         // bounds how much of the database is in use; 0: nothing does
+	// RecordsCopied, if it is not nil, is the log index up to which CopyRecords need find nothing more.
+	RecordsCopied func() uint64
+	Streams       int           // bounds the requests under way on one connection
+	Grace         time.Duration // by which leases last longer after a start
+	Leaderless    time.Duration // after which calls end that require a leader
+	RequestBytes  int           // bounds one request
+	TxnOps        int           // bounds the comparisons and the operations of a transaction, and of what is nested in it, together
+	QuotaBytes    int64         // bounds how much of the database is in use; 0: nothing does
 
 	// MinTTL is the shortest lease that this member grants. No lease is shorter than two seconds.
 	MinTTL time.Duration

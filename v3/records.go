@@ -25,6 +25,8 @@ func (records) IsSafeRangeBucket() bool { return true }
 
 func recordKey(index uint64) []byte { return binary.BigEndian.AppendUint64(nil, index) }
 
+func recordIndex(key []byte) uint64 { return binary.BigEndian.Uint64(key) }
+
 // recordOverhead is the size of a record's key and of bbolt's header for it.
 const recordOverhead = 8 + 16
 
@@ -59,7 +61,7 @@ func (d *Database) forgetRecords() {
 		}
 	}
 	if len(usable) >= 2 {
-		d.trimRecords(usable[1])
+		d.trimRecords(min(usable[1], d.recordsCopied()))
 	}
 }
 

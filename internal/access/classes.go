@@ -31,6 +31,7 @@ func RouteOf(pattern string) Route { return routes[strings.TrimSuffix(pattern, "
 var routes = map[string]Route{
 	"/v2/keys":         {Keys, Keys, WithV2},
 	"/v2/self":         {Keys, Keys, WithV2},
+	"/v2/past/keys":    {Keys, Keys, WithV2},
 	"/v2/machines":     {Public, Public, WithV2},
 	"/v2/stats/self":   {Public, Public, WithV2},
 	"/v2/stats/leader": {Public, Public, WithV2},
@@ -45,6 +46,7 @@ var routes = map[string]Route{
 
 	"/v2/members":           {Public, Server, Always},
 	"/v2/migration":         {Server, Server, Always},
+	"/v2/past":              {Public, Public, Always},
 	"/v2/shares":            {Server, Server, Always},
 	"/v2/snapshot":          {Server, Server, Always},
 	"/v2/stats/directories": {Server, Server, Always},

@@ -28,6 +28,9 @@ func (m *Machine) Restored(snapshot, last uint64) error {
 	return m.joinEtcd3(0, 0)
 }
 
+// LastAtStart is the index at which the log ended when Restored was called.
+func (m *Machine) LastAtStart() uint64 { return m.lastAtStart }
+
 // joinEtcd3 creates the database of a member that begins empty beside a live etcd 3. etcd's log has
 // no opening entry, and it is applied by etcd's rules.
 func (m *Machine) joinEtcd3(applied, term uint64) error {
@@ -36,7 +39,7 @@ func (m *Machine) joinEtcd3(applied, term uint64) error {
 	}
 	m.fromStart = false
 	m.adopt()
-	return m.v3.Open(applied, term)
+	return m.half.Open(applied, term)
 }
 
 // adopt makes a database part of the state although no entry has opened it.
@@ -52,7 +55,7 @@ func (m *Machine) openV3(index, term uint64, c store.Command) (store.Result, err
 		return store.Result{Err: store.NewError(store.CodeRaftInternal, "etcdserver: not capable: "+why, 0)}, nil
 	}
 	result := m.store.Apply(index, term, c)
-	if err := m.v3.Open(index, term); err != nil {
+	if err := m.half.Open(index, term); err != nil {
 		return result, err
 	}
 	m.saveMembers(index, term)
@@ -81,13 +84,13 @@ var errNoDatabase = errors.New("it needs the keys of the v3 API, and this member
 // a member that is sent all of it creates the database here.
 func (m *Machine) requireDatabase(index, term uint64) error {
 	switch {
-	case m.v3.IsOpen():
+	case m.half.IsOpen():
 		return nil
 	case !m.fromStart:
 		return errNoDatabase
 	}
 	m.adopt()
-	return m.v3.Open(index-1, term)
+	return m.half.Open(index-1, term)
 }
 
 // JoinBySnapshot implements raft.Hooks. The log does not say whether etcd's database was adopted or

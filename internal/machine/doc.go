@@ -38,5 +38,6 @@
 //	wayback.go   entries that etcd must not replay
 //	image.go     snapshots and backups
 //	renumbered.go  logs that `etcdctl backup` has rewritten
+//	past.go      replaying the v2 half alone, to an earlier state
 //	check.go     reading a log without applying it
 package machine

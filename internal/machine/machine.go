@@ -36,6 +36,7 @@ type Options struct {
 type Machine struct {
 	store     *store.Store
 	v3        *v3.Database
+	half      half // v3, unless the past is replayed
 	share     *share.Sharing
 	log       *zap.Logger
 	published func()
@@ -75,6 +76,7 @@ func New(o Options) *Machine {
 	}
 	o.V3.EtcdRules = m.besideEtcd3
 	m.v3 = v3.New(o.Database, sharing, o.V3)
+	m.half = m.v3
 	return m
 }
 
@@ -163,7 +165,7 @@ func (m *Machine) applyV3(index, term uint64, name string, data []byte, wanted b
 			return 0, nil, err
 		}
 	}
-	return m.v3.Apply(index, term, data, wanted)
+	return m.half.Apply(index, term, data, wanted)
 }
 
 // Light reports whether data writes one key.

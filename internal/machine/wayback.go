@@ -34,12 +34,12 @@ func (m *Machine) noteUnportable(index uint64, e *Entry) {
 	m.updatedDirectory = m.updatedDirectory || updates
 	opens := e.Kind == OpenV3
 	// Without a database nothing is done: etcd 3.4 could not start from a snapshot at all.
-	if e.Kind == Sharing || m.share.Active() || updates && m.v3.IsOpen() || opens && m.updatedDirectory {
+	if e.Kind == Sharing || m.share.Active() || updates && m.half.IsOpen() || opens && m.updatedDirectory {
 		m.lockout.Begin()
 		m.lastUnportable.Store(index)
 	}
 	// etcd 3.5 serves no v3 if the first cluster version that it reads is 2.3. That loses nothing.
-	if opens || e.Command.Path == "/0/version" && m.v3.IsOpen() {
+	if opens || e.Command.Path == "/0/version" && m.half.IsOpen() {
 		m.lastUnportable.Store(index)
 	}
 }
@@ -74,7 +74,7 @@ func (m *Machine) MayBeUnportable(logged *raftpb.Entry) bool {
 	case c.Method == store.MethodSync:
 		return c.Time != 0 && m.share.Any() // shared keys may expire
 	}
-	return m.v3.IsOpen() && m.mayUpdateDirectory(&c) || m.share.Any() && m.share.Published().MayChange(&c)
+	return m.half.IsOpen() && m.mayUpdateDirectory(&c) || m.share.Any() && m.share.Published().MayChange(&c)
 }
 
 func (m *Machine) mayUpdateDirectory(c *store.Command) bool {

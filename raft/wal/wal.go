@@ -149,6 +149,11 @@ func (w *WAL) Release(index uint64) error {
 // Purge removes segments that hold nothing behind index, but leaves the keep newest files; 0 removes none. It returns
 // the names of those that it removed. Oldest first, so that a crash leaves no gap.
 func (w *WAL) Purge(index uint64, keep int) (removed []string, err error) {
+	return w.PurgeWith(index, keep, w.fs.Remove)
+}
+
+// PurgeWith is Purge with a function that takes each file out of the directory.
+func (w *WAL) PurgeWith(index uint64, keep int, remove func(file string) error) (removed []string, err error) {
 	if keep <= 0 {
 		return nil, nil
 	}
@@ -160,7 +165,7 @@ func (w *WAL) Purge(index uint64, keep int) (removed []string, err error) {
 		return nil, err
 	}
 	for _, s := range all[:max(0, min(startFor(all, index), len(all)-keep))] {
-		if err := w.fs.Remove(filepath.Join(w.dir, s.name)); err != nil {
+		if err := remove(filepath.Join(w.dir, s.name)); err != nil {
 			return removed, err
 		}
 		removed = append(removed, s.name)

@@ -37,7 +37,7 @@ var mayImport = map[string][]string{
 	"slowlog":        {},
 	"socket":         {},
 	"front":          {"socket"},
-	"httpapi":        {"internal/tracing", "internal/budget", "internal/access", "share", "slowlog", "store", "eventhistory", "auth", "peerstats", "jsonstring", "urls", "etcdversion"},
+	"httpapi":        {"internal/past", "internal/tracing", "internal/budget", "internal/access", "share", "slowlog", "store", "eventhistory", "auth", "peerstats", "jsonstring", "urls", "etcdversion"},
 	"peerstats":      {},
 	"docs":           {}, // the manual, built in
 	"ui":             {"docs"},
@@ -46,7 +46,7 @@ var mayImport = map[string][]string{
 	"client":         {"urls"},
 	"backup":         {"internal/access", "internal/equal/verdict", "config", "fsys", "internal/machine", "raft", "raft/recovery", "raft/wal", "snapshot", "store", "v3"},
 	"ctl":            {"internal/migrate", "internal/keyspace", "internal/v3file", "client", "config", "backup", "internal/keyfile"},
-	"server":         {"internal/ca", "internal/enroll", "internal/equal/verdict", "internal/tracing", "internal/voters", "internal/autobackup", "internal/sniff", "socket", "internal/beside", "internal/budget", "internal/access", "internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/recovery", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui"},
+	"server":         {"internal/past", "internal/ca", "internal/enroll", "internal/equal/verdict", "internal/tracing", "internal/voters", "internal/autobackup", "internal/sniff", "socket", "internal/beside", "internal/budget", "internal/access", "internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/recovery", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui"},
 	"process":        {"config"},
 	"command":        {"internal/ca", "internal/enroll", "auth", "fsys", "config", "etcdversion", "raft", "server", "bench", "process", "ctl", "internal/etcdctl3"},
 	"":               {"command"}, // main
@@ -54,6 +54,7 @@ var mayImport = map[string][]string{
 	"internal/machine": {"raft", "share", "snapshot", "store", "v3"},
 
 	"internal/autobackup": {"backup", "fsys", "snapshot", "store", "v3"},
+	"internal/past":       {"fsys", "internal/budget", "internal/machine", "raft/wal", "snapshot", "store", "v3"},
 
 	"internal/equal":         {"internal/equal/verdict", "store", "v3"},
 	"internal/equal/verdict": {"fsys"},
@@ -79,6 +80,7 @@ var mayImport = map[string][]string{
 	"internal/livecopy": {},
 
 	"internal/keyspace": {"client", "internal/v3conn"},
+	"internal/undo":     {"client", "internal/keyspace"},
 	"internal/v3conn":   {"client", "urls"},
 	"internal/v3file":   {"client", "internal/keyspace", "internal/keyfile"},
 

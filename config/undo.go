@@ -1,0 +1,37 @@
+package config
+
+import (
+	"flag"
+	"math"
+	"time"
+)
+
+// Undo says how much of its past a member keeps beyond the files that a start needs.
+type Undo struct {
+	Time  time.Duration
+	Bytes int64
+}
+
+// undoFlags are the values of the flags, as given.
+type undoFlags struct {
+	time time.Duration
+	size uint // MiB
+}
+
+// keptFiles is the default of --max-snapshots and --max-wals.
+const keptFiles = 5
+
+func (f *flags) undoFlags(s *flag.FlagSet) {
+	s.DurationVar(&f.undo.time, "undo-time", time.Hour, "`Time` for which old snapshots and log files are kept for 'pando undo' and --at.")
+	s.UintVar(&f.undo.size, "undo-size", 1024,
+		"`MiB` that they may take; less if the disk fills up. 0: none, which is the default where --max-snapshots or --max-wals is below 5.")
+}
+
+// undoConfig takes fewer files than usual for a sign that the disk is small.
+func (f *flags) undoConfig() Undo {
+	fewer := func(n uint) bool { return n > 0 && n < keptFiles }
+	if f.undo.time <= 0 || !f.given("undo-size") && !f.given("undo-time") && (fewer(f.maxSnapshots) || fewer(f.maxWALs)) {
+		return Undo{Time: time.Hour}
+	}
+	return Undo{Time: f.undo.time, Bytes: int64(min(f.undo.size, math.MaxInt32)) << 20}
+}

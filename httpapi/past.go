@@ -1,0 +1,287 @@
+package httpapi
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"path"
+	"strconv"
+	"strings"
+	"time"
+
+	"pando/internal/access"
+	"pando/internal/budget"
+	"pando/internal/past"
+	"pando/store"
+)
+
+// The past has routes of its own. A server that does not know them answers 404, whereas it would
+// ignore a parameter and show its present.
+const (
+	pastRoute     = "/v2/past"
+	pastKeysRoute = "/v2/past/keys"
+)
+
+// IsPast reports whether a path is one of the routes of the past, whose answers may take long.
+func IsPast(path string) bool { return strings.HasPrefix(path, pastRoute) }
+
+func (h *handler) pastRoutes(handle register) {
+	if h.past != nil {
+		handle(pastRoute, "past", h.serveMoment, onlyGet)
+		handle(pastKeysRoute, "past", h.servePastKeys, onlyGet)
+		handle(pastKeysRoute+"/*", "past", h.servePastKeys, onlyGet)
+	}
+}
+
+// moment is when a request wants to look. At most one field is set; without any it is now.
+type moment struct {
+	index, revision *uint64
+	time            time.Time
+}
+
+// clockSlack is how far a client's clock may be ahead.
+const clockSlack = 5 * time.Second
+
+func momentOf(query url.Values, now time.Time) (m moment, err error) {
+	given := 0
+	for _, name := range []string{"index", "revision", "time", "ago"} {
+		text := query.Get(name)
+		if !query.Has(name) {
+			continue
+		}
+		var n uint64
+		var ago time.Duration
+		switch given += len(query[name]); name {
+		case "index":
+			n, err = strconv.ParseUint(text, 10, 64)
+			m.index = &n
+		case "revision":
+			n, err = strconv.ParseUint(text, 10, 63)
+			m.revision = &n
+		case "time":
+			m.time, err = time.Parse(time.RFC3339Nano, strings.ReplaceAll(text, " ", "+"))
+		case "ago":
+			ago, err = time.ParseDuration(text)
+			m.time = now.Add(-ago)
+		}
+		switch {
+		case err != nil || m == moment{}:
+			return m, store.NewError(store.CodeInvalidField, `invalid value for "`+name+`"`, 0)
+		case given > 1:
+			return m, store.NewError(store.CodeInvalidField, `give only one of "index", "revision", "time" and "ago"`, 0)
+		case m.time.After(now.Add(clockSlack)):
+			return m, store.NewError(store.CodeInvalidField, "that time is in the future: it is "+now.UTC().Format(time.RFC3339), 0)
+		}
+	}
+	return m, nil
+}
+
+// serveMoment says which index and revision were current at a time, and how far the past reaches.
+func (h *handler) serveMoment(w http.ResponseWriter, r *http.Request) {
+	var answer struct {
+		past.Moment
+		Oldest past.Moment `json:"oldest"`
+		Shared bool        `json:"shared,omitempty"`
+	}
+	query := r.URL.Query()
+	m, err := momentOf(query, h.now())
+	if err == nil && (m.index != nil || m.revision != nil) {
+		err = store.NewError(store.CodeInvalidField, `this route takes "time" or "ago"`, 0)
+	}
+	if err == nil {
+		err = h.server.WaitReady(r.Context())
+	}
+	if err == nil && m.time.IsZero() {
+		answer.Moment, _ = h.past.Local(h.now())
+	} else if err == nil {
+		answer.Moment, err = h.past.When(r.Context(), m.time)
+	}
+	if err != nil {
+		h.fail(w, r, pastFailure(w, err))
+		return
+	}
+	answer.Oldest = h.past.Oldest()
+	if query.Has("dir") {
+		answer.Shared = h.guard.Now().ClassOfPath(path.Clean("/"+query.Get("dir")), true) == access.Shared
+	}
+	writeJSON(w, http.StatusOK, answer)
+}
+
+// servePastKeys answers a GET of the keys API from an earlier state.
+func (h *handler) servePastKeys(w http.ResponseWriter, r *http.Request) {
+	hold := budget.Hold{Account: h.budget.Account(r.Context())}
+	defer hold.Close()
+	r = r.Clone(r.Context()) // roles are matched against the path
+	r.URL.Path = keysRoute + strings.TrimPrefix(r.URL.Path, pastKeysRoute)
+	if err := h.readPast(w, r, &hold); err != nil {
+		h.fail(w, r, pastFailure(w, err))
+	}
+}
+
+func (h *handler) readPast(w http.ResponseWriter, r *http.Request, hold *budget.Hold) error {
+	key, _ := keyFromPath(r.URL.Path)
+	c, refused := parse(r.Method, key, r.URL.RawQuery, &form{}, h.now())
+	if refused != nil {
+		return refused
+	}
+	a, refused := additionsOf(r, &c)
+	if refused != nil {
+		return refused
+	}
+	if c.Wait {
+		return store.NewError(store.CodeInvalidField, "the past cannot be watched", 0)
+	}
+	m, err := momentOf(r.URL.Query(), h.now())
+	if err == nil {
+		_, err = h.admit(w, r, &c, a)
+	}
+	if err != nil {
+		return err
+	}
+	state, err := h.stateAt(r.Context(), m, c.Quorum, hold)
+	if err == nil {
+		err = h.authorizePast(r, &c, a, state.View)
+	}
+	if err != nil {
+		return err
+	}
+	return h.writePast(w, r, &c, cmp.Or(a, &additions{}), state)
+}
+
+// stateAt finds the state at a moment. A member that is behind catches up first.
+func (h *handler) stateAt(ctx context.Context, m moment, quorum bool, hold *budget.Hold) (*past.State, error) {
+	if !m.time.IsZero() {
+		then, err := h.past.When(ctx, m.time)
+		if err != nil {
+			return nil, err
+		}
+		m.index = &then.Index
+	}
+	if quorum || m.revision != nil || m.index != nil && *m.index > h.server.View().Index {
+		if err := h.server.ReadBarrier(ctx); err != nil {
+			return nil, err
+		}
+	}
+	switch v := h.server.View(); {
+	case m.revision != nil:
+		return h.past.AtRevision(ctx, hold, *m.revision)
+	case m.index == nil || *m.index == v.Index:
+		return h.past.Present(v), nil
+	case *m.index > v.Index:
+		cause := fmt.Sprintf("index %d is in the future: the cluster is at %d", *m.index, v.Index)
+		return nil, store.NewError(store.CodeInvalidField, cause, v.Index)
+	}
+	return h.past.AtIndex(ctx, hold, *m.index)
+}
+
+// authorizePast decides once more, by today's rights: they may have changed during the replay. What
+// was shared then is guarded as what is shared now.
+func (h *handler) authorizePast(r *http.Request, c *store.Command, a *additions, then *store.View) error {
+	_, err := h.authorize(access.WithV2, func(v *store.View, now access.State) error {
+		asked := claimOf(r, c, a)
+		if err := asked.check(r.Context(), h.guard, v, now); err != nil {
+			return err
+		}
+		key := clientKey(c.Path)
+		wasShared := access.Shares(then.RecordedShares()).ClassOfPath(key, asked.subtree) == access.Shared
+		if wasShared || then.Index < now.ClosedInV2(key, asked.subtree) {
+			return h.guard.Allow(r.Context(), v, now.Need(access.V2, access.Shared), asked.who, asked.want)
+		}
+		return nil
+	})
+	return err
+}
+
+// pastFacts is the field "past" of an answer: what an undo has to know besides the nodes.
+type pastFacts struct {
+	Index        uint64    `json:"index"`
+	Time         time.Time `json:"time,omitzero"`
+	ExpiresAbove bool      `json:"expiresAbove,omitempty"`
+	Shares       []string  `json:"shares,omitempty"`
+	Timed        []string  `json:"timed,omitempty"` // shared keys that expire, although their nodes do not say so
+}
+
+func (h *handler) factsOf(ctx context.Context, s *past.State, c *store.Command, a *additions) (pastFacts, error) {
+	key := clientKey(c.Path)
+	facts := pastFacts{Index: s.View.Index, Time: s.Time.UTC(), ExpiresAbove: s.ExpiresAbove(key)}
+	if !c.Recursive { // the client need not have the right to the names below
+		return facts, nil
+	}
+	leased, err := h.past.Leased(ctx, s, key)
+	facts.Timed = shownTo(a, key, append(leased, s.Expiring(key)...))
+	facts.Shares = shownTo(a, key, past.SharesAt(s.View, key))
+	return facts, err
+}
+
+// writePast answers as read does, and adds the facts. They count for a missing key, too.
+func (h *handler) writePast(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, s *past.State) error {
+	facts, err := h.factsOf(r.Context(), s, c, a)
+	if err != nil {
+		return err
+	}
+	h.setHeaders(w, s.View.Index, h.server.View())
+	n, missing := s.View.Lookup(c.Path)
+	if missing != nil {
+		writeJSON(w, missing.Status(), map[string]any{
+			"errorCode": missing.Code, "message": missing.Message, "cause": clientKey(missing.Cause), "index": missing.Index, "past": facts,
+		})
+		return nil
+	}
+	enc := newEncoder(w)
+	defer enc.free()
+	if enc.exact, enc.now = a.exact, s.Time; s.Time.IsZero() {
+		enc.now = h.now()
+	}
+	text, _ := json.Marshal(facts) // numbers, strings and a time of this era
+	enc.raw(`{"action":"get","past":` + string(text) + `,"node":{`)
+	enc.pastNode(n, clientKey(c.Path), c.Recursive, a)
+	enc.raw("}\n")
+	enc.end()
+	return nil
+}
+
+// shownTo leaves out the hidden names below a key, unless they were asked for.
+func shownTo(a *additions, key string, keys []string) (shown []string) {
+	for _, k := range keys {
+		if a.hidden || !strings.Contains(strings.TrimPrefix(k, key), "/_") {
+			shown = append(shown, k)
+		}
+	}
+	return shown
+}
+
+// pastNode appends the node of an answer as get or shape does.
+func (e *encoder) pastNode(n *store.Node, key string, recursive bool, a *additions) {
+	e.beginAt(key)
+	switch {
+	case a.shaped() && recursive:
+		e.shapedNode(n, a.depth, a, true)
+	case a.shaped():
+		e.shapedNode(n, 1, a, true)
+	default:
+		if key != "" {
+			e.key()
+			e.raw(",")
+		}
+		e.node(n, true, recursive)
+	}
+}
+
+// pastFailure gives an error of package past the form that fail knows.
+func pastFailure(w http.ResponseWriter, err error) error {
+	var beyond *past.BeyondReach
+	var refusal *budget.Refusal
+	switch {
+	case errors.As(err, &beyond):
+		return store.NewError(store.CodeIndexCleared, beyond.Error(), beyond.Oldest.Index)
+	case errors.As(err, &refusal):
+		return overBudget(w, refusal, refusal.Error())
+	case errors.Is(err, past.ErrBusy):
+		return &Failure{Status: http.StatusServiceUnavailable, Cause: "etcdserver: " + err.Error()}
+	}
+	return err
+}

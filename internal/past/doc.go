@@ -1,0 +1,29 @@
+// Package past gives a member its earlier states. It stores no keys of its own: an earlier tree of
+// the v2 API is a snapshot with the log after it, replayed through package machine. The v3 API has
+// its revisions, and needs only to learn which one was current at a time.
+//
+// It keeps three things in the directory member/past, all of which can be lost without harm:
+//
+//	*.snap, *.wal  files that a start no longer needs, moved here in place of being removed
+//	*.marks        when the member reached which index and revision
+//	*.records      what v3 requests did to shared directories, which the log alone does not say
+//
+// It promises
+//   - that a state is one that a reader could have seen. Each replay is checked against a mark, and
+//     one that does not arrive there is refused;
+//   - that a write waits for nothing but a mark in memory and the renaming of a file;
+//   - that the files stay within Options.Bytes, and give way when the disk fills up;
+//   - that one replay runs at a time, and is charged to its request.
+//
+// It leaves the check of rights to its caller.
+//
+// # Files
+//
+//	past.go     Past, and the goroutine that writes and removes its files
+//	journal.go  the format of marks and records
+//	marks.go    from a time to an index and a revision
+//	files.go    the snapshots and log segments, wherever they are
+//	prune.go    which files stay
+//	replay.go   the tree at an index
+//	timed.go    shared keys that expire through the other API
+package past

@@ -1,0 +1,172 @@
+package past
+
+import (
+	"context"
+	"encoding/binary"
+	"iter"
+	"slices"
+	"time"
+
+	"pando/store"
+)
+
+// mark says that the member has published a state.
+type mark struct {
+	raftIndex, term uint64
+	index           uint64 // of the v2 API
+	revision        uint64 // of the v3 API
+	time            int64  // nanoseconds since 1970
+	led             bool   // the member was the leader of that term, so it was not behind
+}
+
+// Each batch gets a mark of its own until exactMarks have come in quick succession. From then on
+// there are one or two in each markEvery, which bounds the error of a time.
+const (
+	exactMarks = 1000
+	markEvery  = 100 * time.Millisecond
+	maxPending = 2 * exactMarks
+)
+
+func (m mark) item() item {
+	data, _ := binary.Append(nil, binary.LittleEndian, []uint64{m.term, m.index, m.revision, uint64(m.time)}) // numbers
+	if m.led {
+		return item{m.raftIndex, append(data, 1)}
+	}
+	return item{m.raftIndex, append(data, 0)}
+}
+
+// markBytes is the size of a mark's data. A later release may add to it.
+const markBytes = 4*8 + 1
+
+func markOf(it item) mark {
+	number := func(i int) uint64 { return binary.LittleEndian.Uint64(it.data[8*i:]) }
+	return mark{it.index, number(0), number(1), number(2), int64(number(3)), it.data[markBytes-1] == 1}
+}
+
+func (p *Past) markOf(v *store.View) mark {
+	return mark{raftIndex: v.RaftIndex, term: v.RaftTerm, index: v.Index, revision: uint64(p.member.Database().Revision())}
+}
+
+// Published is called after each batch by whoever applies, before the writers get their answers.
+func (p *Past) Published() {
+	m := p.markOf(p.member.View())
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if m.index == p.latest.index && m.revision == p.latest.revision && m.term == p.latest.term {
+		return
+	}
+	now := p.o.Now()
+	m.time, p.latest = now.UnixNano(), m
+	if n := len(p.pending); n > 0 && (n >= maxPending || !p.exact.AllowN(now, 1)) {
+		p.pending[n-1] = m
+		return
+	}
+	p.pending = append(p.pending, m)
+	signal(p.marked)
+}
+
+// writeMarks is called with p.writing held.
+func (p *Past) writeMarks() error {
+	p.mu.Lock()
+	taken := p.pending
+	p.pending = nil
+	p.mu.Unlock()
+	term, items := p.member.LeadsIn(), make([]item, len(taken))
+	for i := range taken {
+		taken[i].led = taken[i].led || taken[i].term == term
+		items[i] = taken[i].item()
+	}
+	err := p.marks.add(items)
+	if err != nil {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.pending = append(taken[:min(len(taken), max(0, maxPending-len(p.pending)))], p.pending...)
+	}
+	return err
+}
+
+// allMarks has the marks up to now, oldest first.
+func (p *Past) allMarks() iter.Seq[mark] {
+	return func(yield func(mark) bool) {
+		p.looking.Lock() // anybody may ask for a time, and so gets one processor at most
+		defer p.looking.Unlock()
+		p.flush()
+		p.mu.Lock()
+		unwritten := slices.Clone(p.pending)
+		p.mu.Unlock()
+		var last uint64
+		for it := range p.marks.from(0) {
+			if last = it.index; len(it.data) >= markBytes && !yield(markOf(it)) {
+				return
+			}
+		}
+		for _, m := range unwritten {
+			if m.raftIndex > last && !yield(m) {
+				return
+			}
+		}
+	}
+}
+
+// around returns the last mark that is early enough, and the one after it. Either is zero if there
+// is none.
+func (p *Past) around(early func(mark) bool) (lower, upper mark) {
+	for m := range p.allMarks() {
+		if early(m) {
+			lower, upper = m, mark{}
+		} else if upper == (mark{}) {
+			upper = m
+		}
+	}
+	return lower, upper
+}
+
+// Moment is a state of both APIs.
+type Moment struct {
+	Index    uint64    `json:"index"`
+	Revision uint64    `json:"revision,omitempty"`
+	Time     time.Time `json:"time,omitzero"` // when the state was reached, if that is known
+	// Exact says that a member has led from then until the time that was asked for. Another one may
+	// have learned of later changes only afterwards.
+	Exact bool `json:"exact,omitempty"`
+}
+
+func (m mark) moment() Moment {
+	if m == (mark{}) {
+		return Moment{}
+	}
+	return Moment{Index: m.index, Revision: m.revision, Time: time.Unix(0, m.time).UTC()}
+}
+
+// Local returns the state that this member had at a time. ok is false if its marks begin later.
+func (p *Past) Local(at time.Time) (m Moment, ok bool) {
+	lower, upper := p.around(func(m mark) bool { return !time.Unix(0, m.time).After(at) })
+	m = lower.moment()
+	if upper == (mark{}) {
+		m.Exact = lower.led && lower.term == p.member.LeadsIn()
+	} else {
+		m.Exact = lower.led && upper.led && lower.term == upper.term
+	}
+	return m, lower != mark{}
+}
+
+// When returns the state that the cluster had at a time. The leader of that time knows it; without
+// its answer, the member that was furthest ahead counts. The error is a *BeyondReach.
+func (p *Past) When(ctx context.Context, at time.Time) (Moment, error) {
+	best, found := p.Local(at)
+	if best.Exact {
+		return best, nil
+	}
+	for _, m := range p.member.AskOthers(ctx, at) {
+		if m.Exact {
+			return m, nil
+		}
+		if !found || m.Index > best.Index || m.Revision > best.Revision {
+			best, found = m, true
+		}
+	}
+	if !found {
+		return Moment{}, &BeyondReach{Oldest: p.Oldest(), ByTime: true}
+	}
+	return best, nil
+}

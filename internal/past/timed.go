@@ -1,0 +1,92 @@
+package past
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"pando/store"
+	v3 "pando/v3"
+)
+
+// A key of a shared directory shows its lease only in v3, and its TTL only in v2. An undo through
+// the other API would bring it back for ever.
+
+// noteLeases follows a v3 entry that has changed the tree.
+func (r *replay) noteLeases(entry []byte) {
+	for _, put := range v3.Puts(entry) {
+		key := string(put.Key)
+		n, _ := r.View.Lookup(store.KeysPrefix + key)
+		_, had := r.leased[key]
+		if n != nil && (put.Lease != 0 || put.IgnoreLease && had) {
+			r.leased[key] = n.Modified()
+		}
+	}
+}
+
+// noteTTL follows an entry between the wanted state and the next mark.
+func (r *replay) noteTTL(entry []byte) {
+	c, err := store.Unmarshal(entry)
+	if err != nil || c.Expiration == 0 || !r.machine.Sharing().Published().MayChange(&c) {
+		return
+	}
+	key := strings.TrimPrefix(path.Clean(c.Path), store.KeysPrefix)
+	if c.Method == store.MethodPost {
+		key = fmt.Sprintf("%s/%020d", key, r.store.View().Index)
+	}
+	r.expiring = append(r.expiring, key)
+}
+
+// Leased returns the keys at and below a clean key that have a lease in v3, sorted.
+func (p *Past) Leased(ctx context.Context, s *State, key string) ([]string, error) {
+	var timed []string
+	modified := func(key string) uint64 {
+		if n, _ := s.View.Lookup(store.KeysPrefix + key); n != nil {
+			return n.Modified()
+		}
+		return 0
+	}
+	for _, dir := range SharesAt(s.View, key) {
+		leased, err := p.member.Database().Leased(ctx, dir, int64(s.revision))
+		if err != nil {
+			return nil, err
+		}
+		// What was written after that revision, the replay has seen.
+		timed = append(timed, slices.DeleteFunc(leased, func(k string) bool { return modified(k) > s.marked && s.marked > 0 })...)
+	}
+	for k, index := range s.leased {
+		if modified(k) == index {
+			timed = append(timed, k)
+		}
+	}
+	timed = slices.DeleteFunc(timed, func(k string) bool { return !within(k, key) })
+	slices.Sort(timed)
+	return slices.Compact(timed), nil
+}
+
+// ExpiresAbove reports whether a directory above a clean key has a TTL.
+func (s *State) ExpiresAbove(key string) bool {
+	for dir := path.Dir(key); len(dir) > 1; dir = path.Dir(dir) {
+		if n, _ := s.View.Lookup(store.KeysPrefix + dir); n != nil && n.Expiration() != 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// Expiring returns the shared keys at and below a clean key that got a TTL between a State of
+// AtRevision and the first one that is known to be no earlier than the revision.
+func (s *State) Expiring(key string) []string {
+	return slices.DeleteFunc(slices.Clone(s.expiring), func(k string) bool { return !within(k, key) })
+}
+
+// SharesAt returns the shared directories that a clean key lies in or has below it.
+func SharesAt(v *store.View, key string) []string {
+	return slices.DeleteFunc(slices.Clone(v.Shares), func(dir string) bool { return !within(dir, key) && !within(key, dir) })
+}
+
+func within(key, dir string) bool {
+	return key == dir || strings.HasPrefix(key, strings.TrimSuffix(dir, "/")+"/")
+}

@@ -1,0 +1,94 @@
+package v3
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/pkg/v3/traceutil"
+	"go.etcd.io/etcd/server/v3/storage/backend"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
+)
+
+// Revision is the latest revision, which is the first one until the database is opened. It never
+// waits.
+func (d *Database) Revision() int64 { return max(d.revision.Load(), firstRevision) }
+
+// Record says what an entry of the log did to the v2 side: see share.Sharing.Again.
+type Record struct {
+	Index uint64
+	Data  []byte
+}
+
+// CopyRecords returns the first records after one log index and up to another, until they have
+// about so many bytes. Any goroutine may call it.
+func (d *Database) CopyRecords(after, upTo uint64, bytes int) (copies []Record) {
+	if !d.IsOpen() || after >= upTo || d.recordBytes.Load() == 0 {
+		return nil
+	}
+	d.withFile(func(b backend.Backend) {
+		tx := b.ReadTx()
+		tx.RLock()
+		defer tx.RUnlock() // the records are parts of the mapped file
+		// With a limit, the range would prefer the records that are not committed yet.
+		keys, found := tx.UnsafeRange(records{}, recordKey(after+1), recordKey(upTo+1), 0)
+		for i := 0; i < len(keys) && bytes > 0; i++ {
+			copies = append(copies, Record{recordIndex(keys[i]), slices.Clone(found[i])})
+			bytes -= len(found[i])
+		}
+	})
+	return copies
+}
+
+func (d *Database) recordsCopied() uint64 {
+	if d.options.RecordsCopied == nil {
+		return math.MaxUint64
+	}
+	return d.options.RecordsCopied()
+}
+
+// Leased returns the keys below a directory that had a lease at a revision or, if that is
+// compacted, at the oldest one there is. Any goroutine may call it.
+func (d *Database) Leased(ctx context.Context, dir string, revision int64) (keys []string, err error) {
+	for next := dir + "/"; d.IsOpen(); {
+		read := d.kv.Read(mvcc.ConcurrentReadTxMode, traceutil.TODO())
+		at := min(max(revision, read.FirstRev(), firstRevision), read.Rev())
+		page, err := read.Range(ctx, []byte(next), []byte(dir+"0"), mvcc.RangeOptions{Rev: at, Limit: maxPage})
+		read.End()
+		if errors.Is(err, mvcc.ErrCompacted) {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		for _, kv := range page.KVs {
+			if next = string(kv.Key) + "\x00"; kv.Lease != 0 {
+				keys = append(keys, string(kv.Key))
+			}
+		}
+		if len(page.KVs) < maxPage {
+			break
+		}
+	}
+	return keys, nil
+}
+
+// Puts returns the puts of a log entry. Of a transaction it has those of both branches.
+func Puts(data []byte) (puts []*pb.PutRequest) {
+	r, _ := Decode(data) // what cannot be decoded was not applied
+	var add func(*pb.TxnRequest)
+	add = func(t *pb.TxnRequest) {
+		for _, op := range slices.Concat(t.GetSuccess(), t.GetFailure()) {
+			if put := op.GetRequestPut(); put != nil {
+				puts = append(puts, put)
+			}
+			add(op.GetRequestTxn())
+		}
+	}
+	if add(r.GetTxn()); r.GetPut() != nil {
+		puts = append(puts, r.Put)
+	}
+	return puts
+}
