@@ -30,6 +30,8 @@ type keeper struct {
 	due     bool             // a tick has passed, or a change has ended
 	changed uint64           // the tick at which the voters last changed
 	voters  int              // their number since then
+	wasLone bool             // before that, this leader was the only voter
+	early   uint64           // the learner that the RawNode counts as a voter already: see countEarly
 	paces   map[uint64]*pace // of the learners
 }
 
@@ -47,7 +49,6 @@ func (l *loop) keeps() bool { return l.n.cfg.Voting != nil }
 func (l *loop) measurePaces() {
 	k, now := &l.keeper, l.liveness.ticks
 	if k.due = l.leading && l.keeps(); !k.due {
-		k.paces = nil
 		return
 	}
 	before, commit := k.paces, l.rn.BasicStatus().GetCommit()
@@ -88,7 +89,7 @@ func (l *loop) keepVoters() {
 	}
 	k.due = false
 	if n := len(l.conf.GetVoters()); n != k.voters {
-		k.voters, k.changed = n, l.liveness.ticks
+		k.voters, k.changed, k.wasLone = n, l.liveness.ticks, k.voters == 1
 	}
 	if !slices.Contains(l.conf.GetVoters(), l.n.meta.NodeID) {
 		l.offerLeadership() // it was elected while its own demotion was in the log
@@ -135,8 +136,33 @@ func (l *loop) takeStep(step voters.Step) {
 	}
 	c := newChange(confChange(kind, step.Member, nil), nil)
 	c.byKeeper = true
-	if l.tryChange(c); l.membership.current == c {
-		l.n.log.Info(text, zap.String("member", FormatID(step.Member)), zap.String("reason", step.Reason))
+	if l.tryChange(c); l.membership.current != c {
+		return
+	}
+	l.n.log.Info(text, zap.String("member", FormatID(step.Member)), zap.String("reason", step.Reason))
+	if step.Action == voters.Promote && l.keeper.wasLone {
+		l.countEarly(step.Member)
+	}
+}
+
+// countEarly lets the third voter count from the moment its promotion is proposed. The way from one
+// voter to three leads through two, and otherwise the death of the second would end it there,
+// without a quorum.
+//
+// Two of the three overlap with both of the two, so nothing is committed that a leader of either
+// membership could lack. That would not do for other promotions: a member may still believe in the
+// membership before the last. Here that had this leader as its only voter, and elects nobody else.
+func (l *loop) countEarly(id uint64) {
+	l.keeper.early = id
+	l.rn.ApplyConfChange(confChange(AddVoter, id, nil))
+}
+
+// undoEarly takes that back, because another leader may drop the promotion from the log. It comes
+// before the RawNode campaigns or takes a snapshot.
+func (l *loop) undoEarly() {
+	if id := l.keeper.early; id != 0 {
+		l.keeper.early = 0
+		l.rn.ApplyConfChange(confChange(AddLearner, id, nil))
 	}
 }
 

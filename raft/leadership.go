@@ -36,6 +36,8 @@ func (l *loop) leaderChanged(s *etcdraft.SoftState) {
 	l.outbox.held, l.outbox.awaited, l.forwarding.othersStepped = nil, nil, false
 	if !l.leading {
 		l.endTransfers()
+		l.undoEarly()
+		l.keeper = keeper{}
 	}
 	l.publishStatus()
 }

@@ -222,6 +222,7 @@ func (l *loop) stepSnapshot() {
 	if in == nil || in.taken || l.toApplier.busy || len(l.toApplier.waiting) > 0 {
 		return
 	}
+	l.undoEarly()
 	if err := l.rn.Step(in.message); err != nil {
 		l.n.log.Debug("snapshot not taken", zap.Error(err))
 	}

@@ -194,8 +194,8 @@ func (s *simulation) loseOneAt(moment int, fault string) {
 		s.check.fail("only %d moments were reached", reached)
 		return
 	}
-	// Until the others know that there are three voters, none of the voters can be missed.
-	if needed := moment < 2 || moment < 4 && lost.id == 1; !needed {
+	// The first member is needed until the others know that there are three voters.
+	if moment >= 4 || lost.id != 1 {
 		for _, m := range s.members {
 			if m != lost && m.node != nil {
 				s.writeThrough(m)
@@ -207,6 +207,22 @@ func (s *simulation) loseOneAt(moment int, fault string) {
 	s.comeToRest("after the fault")
 	s.writeThrough(lost)
 	s.check.end()
+}
+
+// The leader counts the third voter early, and loses its office before anybody has heard of that.
+func TestKeeperForgetsAPromotionThatWasNotCommitted(t *testing.T) {
+	s := keptCluster(t, 3, 2)
+	first := s.member(1)
+	s.guarded(t, func() {
+		s.until(10*time.Second, func() bool { return first.node.loop.keeper.early != 0 })
+		s.isolate([]uint64{1})
+		s.pass(5 * time.Second)
+		if counted := first.node.loop.rn.Status().Config.Voters.IDs(); len(counted) != 2 {
+			s.check.fail("the former leader counts the votes of %v", counted)
+		}
+		s.heal()
+		s.comeToRest("after the cut")
+	})
 }
 
 func TestKeeperReplacesASilentVoterOnlyWithAQuorum(t *testing.T) {
