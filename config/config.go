@@ -54,6 +54,7 @@ type Config struct {
 	APIs   APIs
 	V3
 	Compare Compare
+	Audit   Audit
 	Backups Backups
 	Tracing Tracing
 
@@ -229,6 +230,9 @@ func (f *flags) config() (*Config, error) {
 	var err error
 	c.Compare, c.Tracing, c.Undo = f.compareConfig(), f.tracingConfig(), f.undoConfig()
 	if c.V3, err = f.v3Config(); err != nil {
+		return nil, err
+	}
+	if c.Audit, err = f.auditConfig(); err != nil {
 		return nil, err
 	}
 	if err := f.cluster(c); err != nil {

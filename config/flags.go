@@ -73,6 +73,7 @@ type flags struct {
 	limits                          limitFlags
 	v3                              v3Flags
 	compare                         compareFlags
+	audit                           Audit
 	backups                         backupFlags
 	tracing                         tracingFlags
 	enrollment                      Enrollment
@@ -101,6 +102,7 @@ func newFlags() *flags {
 	f.group("Backups", f.backupFlags)
 	f.group("Logging and profiling", f.logFlags)
 	f.group("Traces", f.tracingFlags)
+	f.group("Who changed what", f.auditFlags)
 	f.group("TLS", f.tlsFlags)
 	f.group("Undo", f.undoFlags)
 	f.group("Limits", f.limitFlags)

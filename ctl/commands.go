@@ -96,6 +96,10 @@ func treeCommands() []*command {
 func adminCommands() []*command {
 	return []*command{
 		{name: "cluster-health", about: "ask each member whether it is healthy", define: clusterHealth, long: true, endless: true},
+		{name: "history", words: "[KEY]", about: "show who changed a key; without one, all changes and refusals", define: history, v3: true, long: true,
+			example: "pando history /config/name\npando history -r --since 1h /config\npando history --v3 -o json greeting"},
+		{name: "top", about: "show which clients cause load now", define: top, v3: true, long: true, endless: true,
+			example: "pando top\npando top --once -o json"},
 		{name: "migrate check", words: "[-- ETCD-FLAG ...]", about: "say how a cluster of etcd can move to Pando; changes nothing", define: migrateCheck, long: true,
 			example: "pando migrate check --endpoints http://10.0.0.1:2379\npando migrate check --data-dir /var/lib/etcd/default --config-file /etc/etcd.yaml"},
 		{name: "migrate status", about: "show which members run etcd, and when their keys last agreed", define: migrateStatus, long: true},

@@ -14,6 +14,7 @@
 //	members.go    members; health.go asks them how they are, quorum.go how many are left
 //	users.go      users, roles, authentication
 //	share.go      directories that both APIs have
+//	history.go    who changed what; top.go shows who causes load
 //	migrate.go    the move from etcd: check, status, finish
 //	browse.go     tree, du, diff
 //	rename.go     cp, mv, prune

@@ -11,6 +11,7 @@ import (
 	"pando/auth"
 	"pando/eventhistory"
 	"pando/internal/access"
+	"pando/internal/traffic"
 	"pando/store"
 )
 
@@ -108,8 +109,9 @@ func (h *handler) guarded(route access.Route, f http.HandlerFunc, checks []prech
 				return
 			}
 		}
-		at, err := h.authorizeRoute(w, r, route)
+		at, user, err := h.authorizeRoute(w, r, route)
 		if err != nil {
+			h.recordRefusal(r, h.count(r, ""), nil, err)
 			h.failMessage(w, r, err)
 			return
 		}
@@ -117,33 +119,39 @@ func (h *handler) guarded(route access.Route, f http.HandlerFunc, checks []prech
 			f(w, r)
 			return
 		}
-		f(w, r.WithContext(&access.Admission{Context: r.Context(), At: at, Decide: func() error {
-			_, err := h.authorizeRoute(w, r, route)
+		ctx := traffic.WithClient(r.Context(), h.count(r, user))
+		f(w, r.WithContext(&access.Admission{Context: ctx, At: at, Decide: func() error {
+			_, _, err := h.authorizeRoute(w, r, route)
 			return err
 		}}))
 	}
 }
 
 // authorizeRoute returns the log index of the state that has admitted a request, 0 if none was
-// asked. It leaves the class Keys to the handler, which knows the key.
-func (h *handler) authorizeRoute(w http.ResponseWriter, r *http.Request, route access.Route) (at uint64, err error) {
+// asked, and the user whose password it has checked. It leaves the class Keys to the handler, which
+// knows the key.
+func (h *handler) authorizeRoute(w http.ResponseWriter, r *http.Request, route access.Route) (at uint64, user string, err error) {
 	class := route.Change
 	if isRead(r) {
 		class = route.Read
 	}
 	if class == access.Public || class == access.Keys {
-		return 0, nil
+		return 0, "", nil
 	}
 	if err := h.awaitState(w, r); err != nil {
-		return 0, err
+		return 0, "", err
 	}
 	v, err := h.authorize(route.Served, func(v *store.View, now access.State) error {
-		return h.guard.Allow(detachedContext(r), v, now.Need(access.V2, class), credentialsOf(r), auth.Want{})
+		need, who := now.Need(access.V2, class), credentialsOf(r)
+		if user = ""; need != access.Anybody {
+			user = who.User
+		}
+		return h.guard.Allow(detachedContext(r), v, need, who, auth.Want{})
 	})
 	if err != nil {
-		return 0, err
+		return 0, "", err
 	}
-	return v.RaftIndex, nil
+	return v.RaftIndex, user, nil
 }
 
 // awaitState waits until the member knows whether there are passwords.
@@ -159,16 +167,21 @@ func (h *handler) awaitState(w http.ResponseWriter, r *http.Request) error {
 
 // authorizeKey checks that a client may do what it asks for on the keys API. It returns the View by
 // which that was decided, and a read has to be answered from that View: in a newer one the client
-// may have lost its rights.
-func (h *handler) authorizeKey(r *http.Request, c *store.Command, a *additions, mayWait bool) (*store.View, error) {
-	return h.authorize(access.WithV2, func(v *store.View, now access.State) error {
-		if !now.Any() {
+// may have lost its rights. user is the one whose password was right, if one was checked.
+func (h *handler) authorizeKey(r *http.Request, c *store.Command, a *additions, mayWait bool) (v *store.View, user string, err error) {
+	v, err = h.authorize(access.WithV2, func(v *store.View, now access.State) error {
+		if user = ""; !now.Any() {
 			return nil
 		}
 		asked := claimOf(r, c, a)
 		asked.who.NoWait = !mayWait
-		return asked.check(detachedContext(r), h.guard, v, now)
+		err := asked.check(detachedContext(r), h.guard, v, now)
+		if err == nil && (now.V2 || len(asked.targets) == 0 && now.ClassOfPath(clientKey(asked.path), asked.subtree) == access.Shared) {
+			user = asked.who.User
+		}
+		return err
 	})
+	return v, user, err
 }
 
 // claim is all of a request on the keys API that counts for its rights.

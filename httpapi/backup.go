@@ -53,7 +53,7 @@ func (h *handler) serveSnapshot(w http.ResponseWriter, r *http.Request) {
 		}
 	}()
 	// Passwords may have been switched on since the request was admitted.
-	if _, err := h.authorizeRoute(w, r, access.RouteOf(snapshotRoute)); err != nil {
+	if _, _, err := h.authorizeRoute(w, r, access.RouteOf(snapshotRoute)); err != nil {
 		h.failMessage(w, r, err)
 		return
 	}

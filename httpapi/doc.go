@@ -18,6 +18,7 @@
 //	watch.go     a watch: waits for events, without a goroutine if package front serves the request
 //	headers.go   the X-Etcd and X-Raft headers of an answer
 //	errors.go    makes an answer of an error; nothing else does
+//	audit.go     whose request it is, and whether it was refused; /v2/history and /v2/top
 //	observe.go   metrics, and the log of slow requests
 //	trace.go     spans of requests
 //

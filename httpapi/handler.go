@@ -12,9 +12,11 @@ import (
 
 	"pando/auth"
 	"pando/internal/access"
+	"pando/internal/audit"
 	"pando/internal/budget"
 	"pando/internal/past"
 	"pando/internal/tracing"
+	"pando/internal/traffic"
 	"pando/slowlog"
 )
 
@@ -38,6 +40,10 @@ type handler struct {
 	keysAnswered func(method string, status int, took time.Duration)
 	slow         *slowlog.Log
 	tracer       *tracing.Tracer // nil without traces
+
+	clients *traffic.Table
+	audit   *audit.Log
+	cluster *audit.Cluster
 
 	stats        Statistics // may be nil, as what follows
 	metrics      http.Handler
@@ -110,6 +116,24 @@ func (h *handler) userRoutes(o Options, handle func(path, route string, f http.H
 	}
 }
 
+// reportRoutes registers the routes that tell what clients and members have done.
+func (h *handler) reportRoutes(o Options, handle func(path, route string, f http.HandlerFunc, checks ...precheck)) {
+	if h.stats != nil {
+		handle("/v2/stats/self", "stats", allow(h.serveSelfStats, http.MethodGet))
+		handle("/v2/stats/leader", "stats", allow(h.serveLeaderStats, http.MethodGet))
+		handle("/v2/stats/store", "stats", allow(h.serveStoreStats, http.MethodGet))
+	}
+	if o.Directories != nil {
+		handle("/v2/stats/directories", "stats", func(w http.ResponseWriter, _ *http.Request) {
+			writeJSON(w, http.StatusOK, map[string]any{"directories": o.Directories()})
+		}, onlyGet)
+	}
+	if h.cluster != nil {
+		handle(historyRoute, "history", h.orMessage(h.serveHistory), onlyGet)
+		handle(topRoute, "history", h.orMessage(h.serveTop), onlyGet)
+	}
+}
+
 // routes registers every route behind the check of its class, which package access declares.
 func (h *handler) routes(o Options) http.Handler {
 	mux := chi.NewMux()
@@ -142,16 +166,7 @@ func (h *handler) routes(o Options) http.Handler {
 	if o.Migration != nil {
 		handle(migrationRoute, "members", h.serveMigration(o.Migration), only(http.MethodGet, http.MethodDelete))
 	}
-	if h.stats != nil {
-		handle("/v2/stats/self", "stats", allow(h.serveSelfStats, http.MethodGet))
-		handle("/v2/stats/leader", "stats", allow(h.serveLeaderStats, http.MethodGet))
-		handle("/v2/stats/store", "stats", allow(h.serveStoreStats, http.MethodGet))
-	}
-	if o.Directories != nil {
-		handle("/v2/stats/directories", "stats", func(w http.ResponseWriter, _ *http.Request) {
-			writeJSON(w, http.StatusOK, map[string]any{"directories": o.Directories()})
-		}, onlyGet)
-	}
+	h.reportRoutes(o, handle)
 	if h.backup != nil {
 		handle(snapshotRoute, "snapshot", h.serveSnapshot, only(http.MethodGet, http.MethodHead))
 	}

@@ -35,6 +35,8 @@ func (h *handler) serveKey(w http.ResponseWriter, r *http.Request, key string) {
 		err = h.execute(w, r, &c, a, &p)
 	} else if !h.guard.Serves(h.server.View(), access.WithV2) {
 		err = errNotServed
+	} else {
+		p.client = h.count(r, "")
 	}
 	if errors.Is(err, auth.ErrUnverified) {
 		w.(holdingWriter).Decline()
@@ -66,7 +68,7 @@ func (h *handler) parseRequest(w http.ResponseWriter, r *http.Request, key strin
 // execute checks that the client may do what it asks for, does it and answers. If it returns an
 // error, nothing has been answered yet.
 func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, p *progress) error {
-	v, err := h.admit(w, r, c, a)
+	v, err := h.admit(w, r, c, a, p)
 	if err != nil {
 		return err
 	}
@@ -75,28 +77,35 @@ func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Comma
 		if err := h.server.ReadBarrier(detachedContext(r)); err != nil {
 			return err
 		}
-		if v, err = h.authorizeKey(r, c, a, true); err != nil { // by what is known now
+		if v, _, err = h.authorizeKey(r, c, a, true); err != nil { // by what is known now
 			return err
 		}
 		p.executed = h.now().Sub(p.started)
 		return h.read(w, r, c, a, v, p)
 	case c.Wait:
-		return h.watch(w, r, c, a, permitFor(r, c, a, v))
+		return h.watch(w, r, c, a, permitFor(r, c, a, v), p.client)
 	case c.Method == http.MethodGet, c.Method == http.MethodHead:
 		return h.read(w, r, c, a, v, p)
 	}
-	c.AsOf = v.RaftIndex
+	c.AsOf, c.Caller = v.RaftIndex, p.client
 	return h.write(w, r, c, p)
 }
 
 // admit waits until keys are served, authorizes a request and counts it. After auth.ErrUnverified
 // nothing has been counted, because the request comes again.
-func (h *handler) admit(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions) (*store.View, error) {
+func (h *handler) admit(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, p *progress) (*store.View, error) {
 	if err := h.awaitState(w, r); err != nil {
 		return nil, err
 	}
-	v, err := h.authorizeKey(r, c, a, mayWait(w))
+	v, user, err := h.authorizeKey(r, c, a, false)
+	if errors.Is(err, auth.ErrUnverified) && mayWait(w) { // a remembered password needs no look at the clock
+		began := h.now()
+		v, user, err = h.authorizeKey(r, c, a, true)
+		p.password = h.now().Sub(began)
+	}
 	if !errors.Is(err, auth.ErrUnverified) {
+		p.client = h.count(r, user)
+		h.recordRefusal(r, p.client, c, err)
 		h.observer.KeyV2(clientKey(c.Path))
 		h.server.View().CountAuthLookup()
 	}

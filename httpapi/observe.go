@@ -8,6 +8,7 @@ import (
 	"github.com/go-chi/chi/v5"
 	"go.uber.org/zap"
 
+	"pando/internal/traffic"
 	"pando/slowlog"
 )
 
@@ -76,10 +77,14 @@ type progress struct {
 	executed time.Duration // until the log or the quorum had answered; 0 if neither was asked
 	timing   Timing        // of a write
 	status   int           // 0 for a watch
+	password time.Duration // that the check of one took, after read; 0 if it was remembered
+	client   *traffic.Client
+	sent     int64 // bytes of the answer
 }
 
 // observe reports an answered request to the observer, and to the log if it was slow.
 func (h *handler) observe(r *http.Request, p *progress, quorum bool) {
+	p.client.Transferred(requestBytes(r) + int(p.sent))
 	if p.status == 0 {
 		return
 	}
@@ -105,13 +110,19 @@ func slowRequest(r *http.Request, p *progress, took time.Duration) []zap.Field {
 		zap.String("remote", r.RemoteAddr), zap.Int("status", p.status),
 		zap.Duration("took", took), zap.Duration("request", p.read),
 	}
+	if p.client != nil && p.client.User != "" {
+		fields = append(fields, zap.String("user", p.client.User))
+	}
+	if p.password > 0 {
+		fields = append(fields, zap.Duration("password", p.password))
+	}
 	if p.timing != (Timing{}) {
 		fields = append(fields, zap.Duration("queue", p.timing.Queue), zap.Duration("fsync", p.timing.Commit), zap.Duration("apply", p.timing.Apply))
 	}
 	if p.executed > 0 {
-		fields = append(fields, zap.Duration("log", p.executed-p.read))
+		fields = append(fields, zap.Duration("log", p.executed-p.read-p.password))
 	}
-	return append(fields, zap.Duration("encode", took-max(p.read, p.executed)))
+	return append(fields, zap.Duration("encode", took-max(p.read+p.password, p.executed)))
 }
 
 // observed tells the observer of a route that is not the keys'.

@@ -137,7 +137,7 @@ func (h *handler) readPast(w http.ResponseWriter, r *http.Request, hold *budget.
 	}
 	m, err := momentOf(r.URL.Query(), h.now())
 	if err == nil {
-		_, err = h.admit(w, r, &c, a)
+		_, err = h.admit(w, r, &c, a, new(progress))
 	}
 	if err != nil {
 		return err

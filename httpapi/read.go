@@ -40,7 +40,7 @@ func (h *handler) read(w http.ResponseWriter, r *http.Request, c *store.Command,
 		enc.get(n, key, c.Recursive)
 	}
 	enc.end()
-	p.status = enc.status
+	p.status, p.sent = enc.status, enc.sent
 	return nil
 }
 

@@ -41,10 +41,12 @@ func (h *handler) serveSelf(w http.ResponseWriter, r *http.Request) {
 		notAllowed(w, []string{"GET,HEAD"})
 		return
 	}
-	p := progress{started: h.now()}
+	p := progress{started: h.now(), client: h.count(r, "")}
 	if err := h.answerSelf(w, r, &p); err != nil {
+		h.recordRefusal(r, p.client, nil, err)
 		h.fail(w, r, err)
 	}
+	p.client.Transferred(requestBytes(r) + int(p.sent))
 }
 
 func (h *handler) answerSelf(w http.ResponseWriter, r *http.Request, p *progress) error {
@@ -85,7 +87,7 @@ func (h *handler) answerSelf(w http.ResponseWriter, r *http.Request, p *progress
 	switch {
 	case c.Wait:
 		a.only = who.targets(name, below, c.Recursive)
-		return h.watch(w, r, &c, a, nil)
+		return h.watch(w, r, &c, a, nil, p.client)
 	case asText:
 		return h.tellSelf(w, v, who, name, below)
 	case name == "":

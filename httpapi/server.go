@@ -12,9 +12,11 @@ import (
 	"pando/auth"
 	"pando/eventhistory"
 	"pando/internal/access"
+	"pando/internal/audit"
 	"pando/internal/budget"
 	"pando/internal/past"
 	"pando/internal/tracing"
+	"pando/internal/traffic"
 	"pando/slowlog"
 	"pando/store"
 )
@@ -122,6 +124,11 @@ type Options struct {
 	Alarms func() Alarms
 	// Budget is shared with the v3 API, and replaces Limits.Watchers; nil: the handler has its own.
 	Budget *budget.Budget
+	// Clients counts requests, and Audit records those that are refused. Each may be nil.
+	Clients *traffic.Table
+	Audit   *audit.Log
+	// Cluster answers /v2/history and /v2/top; nil: they are not served.
+	Cluster *audit.Cluster
 	// Pprof serves the profiles of the process below /debug/pprof.
 	Pprof bool
 	// Now is the clock that a TTL begins at and that remaining TTLs are shown by; nil is time.Now.
@@ -172,6 +179,8 @@ func New(s Server, o Options) http.Handler {
 		bodies:    allowance{limit: bodyBudget},
 		budget:    o.Budget,
 		backups:   allowance{limit: maxBackups},
+
+		clients: o.Clients, audit: o.Audit, cluster: o.Cluster,
 
 		openV3:        o.OpenV3,
 		backup:        o.Backup,

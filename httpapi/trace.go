@@ -23,13 +23,17 @@ func (h *handler) trace(r *http.Request, route string, p *progress, took time.Du
 	}
 	if route == keysRoute {
 		span.Stage("request", 0, p.read)
+		admitted := p.read + p.password
+		if p.password > 0 {
+			span.Stage("password", p.read, admitted)
+		}
 		if p.executed > 0 {
-			span.Stage("log", p.read, p.executed)
+			span.Stage("log", admitted, p.executed)
 		}
 		if t := p.timing; t != (Timing{}) {
 			span.WriteStages(t.Queue, t.Commit, t.Apply, p.executed)
 		}
-		span.Stage("encode", max(p.read, p.executed), took)
+		span.Stage("encode", max(admitted, p.executed), took)
 	}
 	span.Set(tracing.Text("http.request.method", r.Method), tracing.Text("http.route", route), tracing.Text("url.path", r.URL.Path),
 		tracing.Text("client.address", clientOf(r)), tracing.Number("http.response.status_code", p.status))

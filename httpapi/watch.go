@@ -9,6 +9,7 @@ import (
 	"pando/auth"
 	"pando/eventhistory"
 	"pando/internal/budget"
+	"pando/internal/traffic"
 	"pando/store"
 )
 
@@ -28,7 +29,7 @@ type parkingWriter interface {
 // watch answers with the next event, or with one after the other: docs/spec/keys.md, section 15. The
 // headers go out at once: they tell the client that no event from now on is missed. A watch without a
 // permit is one of /v2/self.
-func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, allowed *permit) error {
+func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, allowed *permit, client *traffic.Client) error {
 	if err := discardBody(w, r); err != nil {
 		return err
 	}
@@ -40,7 +41,7 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 	if err != nil {
 		return overBudget(w, budget.ErrWatchers, causeTooManyWatchers)
 	}
-	response := &watchResponse{handler: h, cost: cost, path: c.Path, stream: c.Stream, permit: allowed}
+	response := &watchResponse{handler: h, cost: cost, path: c.Path, stream: c.Stream, permit: allowed, client: client}
 	parking, canPark := w.(parkingWriter)
 	var wake func()
 	if canPark {
@@ -61,6 +62,7 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 		response.budget.CloseWatch(response.cost)
 		return err
 	}
+	client.Watching(1)
 	h.setHeaders(w, response.watcher.StartIndex(), h.server.View())
 	response.marks.setHeaders(w)
 	w.WriteHeader(http.StatusOK)
@@ -97,6 +99,7 @@ type watchResponse struct {
 	stream  bool
 	marks   *bookmarks // nil for a watch as etcd has them
 	permit  *permit
+	client  *traffic.Client
 }
 
 // withholds reports whether the client has lost the right to see an event since the watch began.
@@ -112,6 +115,7 @@ func (wr *watchResponse) withholds(e *eventhistory.Event) bool {
 }
 
 func (wr *watchResponse) close() {
+	wr.client.Watching(-1)
 	wr.watcher.Close()
 	wr.marks.stop()
 	wr.budget.CloseWatch(wr.cost)
@@ -197,6 +201,7 @@ func (wr *watchResponse) next(ctx context.Context) (e *eventhistory.Event, reach
 
 // send writes an event. Some streams get some events twice, as from etcd.
 func (wr *watchResponse) send(w http.ResponseWriter, e *eventhistory.Event) error {
+	wr.client.Transferred(e.Size())
 	if wr.marks != nil {
 		return wr.marks.send(w, e)
 	}

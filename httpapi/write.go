@@ -6,6 +6,7 @@ import (
 
 	"pando/eventhistory"
 	"pando/internal/access"
+	"pando/internal/traffic"
 	"pando/store"
 )
 
@@ -30,7 +31,9 @@ func (h *handler) write(w http.ResponseWriter, r *http.Request, c *store.Command
 // writeAgain carries out a write that a change of the rules has overtaken, if the new ones allow it.
 func (h *handler) writeAgain(r *http.Request, c store.Command) (store.Result, error) {
 	return h.server.Do(&access.Admission{Context: detachedContext(r), At: c.AsOf, Decide: func() error {
-		_, err := h.authorizeKey(r, &c, nil, true)
+		_, _, err := h.authorizeKey(r, &c, nil, true)
+		client, _ := c.Caller.(*traffic.Client)
+		h.recordRefusal(r, client, &c, err)
 		return err
 	}}, c)
 }
@@ -46,7 +49,7 @@ func (h *handler) answerWrite(w http.ResponseWriter, result *store.Result, p *pr
 	enc.status = statusOf(result.Event)
 	enc.event(result.Event)
 	enc.end()
-	p.status = enc.status
+	p.status, p.sent = enc.status, enc.sent
 	return nil
 }
 

@@ -17,6 +17,7 @@
 //	missingkeys.go       a member without etcd's database asks whether the others have it
 //	access.go            the guard, and the restrictions that a takeover inherits from etcd 3
 //	admission.go         proposing a request only under the rules that admitted it
+//	audit.go             who changes keys and who causes load
 //	budget.go            what the clients of both APIs may hold together
 //	health.go            what /health and /readyz report
 //	absent.go            members that have never been started when the v3 API opens

@@ -30,8 +30,8 @@ type memberChange struct {
 // methodPromote makes a voter of a learner. A leader of version 1.0 does not know it.
 const methodPromote = "PROMOTE"
 
-// The way of a change: changeMembership (members_handover.go) calls changeHere, which proposes the change if
-// this member leads. If another one leads, changeMembership hands it to that one, whose answerChange calls
+// The way of a change: changeAtLeader (members_handover.go) calls changeHere, which proposes the change if
+// this member leads. If another one leads, changeAtLeader hands it to that one, whose answerChange calls
 // changeHere there.
 
 // AddMember implements httpapi.Server.

@@ -27,9 +27,9 @@ var (
 // askAgain is how long to wait before a leader is looked for again.
 const askAgain = 20 * time.Millisecond
 
-// changeMembership proposes a change here or hands it to the leader. It tries again until
+// changeAtLeader proposes a change here or hands it to the leader. It tries again until
 // the outcome is known or the request timeout ends.
-func (s *server) changeMembership(ctx context.Context, c memberChange) error {
+func (s *server) changeAtLeader(ctx context.Context, c memberChange) error {
 	if s.cfg.StrictReconfig && !s.isStrict(c) {
 		return errNotStrict
 	}

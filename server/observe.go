@@ -49,6 +49,7 @@ func (s *server) api(setLogLevel func(name string) bool) http.Handler {
 		CORS:       s.cfg.CORS, Auth: s.auth, Guard: s.guard, Logger: s.logs.Named(logAPI), Slow: s.cfg.SlowRequest, Pprof: s.cfg.EnablePprof,
 		Now: hostTime, Limits: portLimits(s.cfg), Budget: s.budget,
 		Observer: s.metrics, Tracer: s.tracer, Metrics: s.metrics, Statistics: &statistics{s, time.Now()},
+		Clients: s.audit.clients, Audit: s.audit.log, Cluster: s.audit.cluster,
 		EngineStatus: s.engineStatus, SetLogLevel: setLogLevel, Alarms: s.alarms, Migration: migration{s},
 		Backup: s.backup, RemoteBackups: s.cfg.RemoteBackups, Past: s.past, Self: self, Page: s.page(),
 	})

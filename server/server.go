@@ -19,6 +19,7 @@ import (
 	"pando/front"
 	"pando/httpapi"
 	"pando/internal/access"
+	"pando/internal/audit"
 	"pando/internal/autobackup"
 	"pando/internal/beside"
 	"pando/internal/budget"
@@ -63,6 +64,7 @@ type server struct {
 
 	keySurvey  keySurvey
 	lostQuorum atomic.Pointer[string] // who is missing, while there is no leader
+	audit      auditing
 
 	// Both are nil unless the member is self-managed.
 	identity   *enroll.Identity
@@ -116,25 +118,25 @@ func start(cfg *config.Config, o Options) (*server, error) {
 		store: store.New(store.Options{HistorySize: cfg.EventHistory, Now: hostTime}),
 		open:  make(chan struct{}), restricted: make(chan struct{}), elected: make(chan struct{}, 1),
 	}
+	if err := s.openAudit(); err != nil {
+		bound.close()
+		return nil, err
+	}
 	s.metrics = metrics.New(config.Version, s.store.Hub().Span, s.state)
 	s.budget = s.newBudget()
 	s.life, s.cancel = context.WithCancel(noContext)
-	s.peers = newPeers(s.store, s.log)
-	s.equal, s.beside = s.newChecker(), s.newBeside()
-	s.peers.beside = s.beside
-	s.peers.metrics, s.peers.heartbeat = s.metrics, cfg.Heartbeat
-	s.peers.equal, s.peers.maySend = s.equal, s.maySendSnapshot
-	s.peers.certs, s.peers.transportLog = certs.peers, s.logs.Named(logTransport)
+	s.preparePeers()
 	s.lockout = &etcdLockout{snapDir: cfg.SnapDir, log: s.log}
 	s.past = s.newPast()
 	s.machine = machine.New(machine.Options{
 		Store: s.store, Database: filepath.Join(cfg.SnapDir, "db"), V3: s.v3Options(),
 		Logger: s.log, Published: s.afterBatch, Checkpoint: s.equal.Checkpoint, Lockout: s.lockout,
-		BesideEtcd3: s.beside.Live,
+		BesideEtcd3: s.beside.Live, Audit: s.audit.log,
 	})
 	s.peers.database = s.machine.Database()
 	if err := s.startNode(); err != nil {
 		s.equal.Close()
+		s.audit.log.Close()
 		bound.close()
 		return nil, errors.Join(err, s.machine.Database().Close())
 	}
@@ -145,6 +147,7 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	peers.wrap(transport.NewListener)
 	peers.limit(peerConnections + moreConnections(cfg))
 	s.startGuard()
+	s.startAudit()
 	s.scheduleBackups()
 	s.startTracing()
 	api := s.api(o.SetLogLevel)
@@ -161,6 +164,16 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	s.shareWork.Go(s.keepComparing)
 	s.wg.Go(s.watchLeaderless)
 	return s, nil
+}
+
+// preparePeers makes what deals with the other members. Nothing is connected yet.
+func (s *server) preparePeers() {
+	s.peers = newPeers(s.store, s.log)
+	s.equal, s.beside = s.newChecker(), s.newBeside()
+	s.peers.beside = s.beside
+	s.peers.metrics, s.peers.heartbeat = s.metrics, s.cfg.Heartbeat
+	s.peers.equal, s.peers.maySend = s.equal, s.maySendSnapshot
+	s.peers.certs, s.peers.transportLog = s.certs.peers, s.logs.Named(logTransport)
 }
 
 // serveAPI begins to answer clients.
@@ -248,6 +261,7 @@ func (s *server) peerHandler() http.Handler {
 	mux.Handle(pastPath, s.transport.Questions(s.answerPast))
 	mux.Handle(v3Path, s.transport.Questions(s.answerV3))
 	mux.Handle(equal.Path, s.transport.Questions(s.equal.Answer))
+	mux.Handle(audit.Path, s.transport.Questions(s.audit.cluster.Answer))
 	mux.Handle("/version", s.versionForPeers(others))
 	mux.Handle("/raft/probing", others) // which tells the host's clock
 	mux.Handle("/", others)
@@ -288,6 +302,7 @@ func (s *server) Close() error {
 	s.machine.Database().Stop()
 	err := errors.Join(s.node.Close(), s.machine.Database().Close())
 	s.settleLockout(covered)
+	s.audit.log.Close()
 	s.front.Wait()
 	s.wg.Wait()
 	s.stopTracing()
@@ -343,6 +358,7 @@ func (s *server) doOnce(ctx context.Context, c store.Command) (store.Result, err
 	}
 	defer release()
 	c.ID = s.node.NextID()
+	s.expect(ctx, c.ID, c.Caller)
 	began := time.Now()
 	var t raft.Timing
 	r, err := s.proposeAdmitted(ctx, c.AsOf, c.ID, c.Marshal(), &t)
@@ -373,8 +389,9 @@ func (s *server) DoThen(c store.Command, then func(store.Result, httpapi.Timing,
 		return err
 	}
 	c.ID = s.node.NextID()
+	s.expect(noContext, c.ID, c.Caller)
 	began := time.Now()
-	data, asOf := c.Marshal(), c.AsOf
+	data, asOf, caller := c.Marshal(), c.AsOf, c.Caller
 	err = s.node.AsOf(asOf).ProposeThen(c.ID, data, s.requestTimeout(), func(r any, t raft.Timing, err error) {
 		release()
 		if errors.Is(err, raft.ErrOvertaken) {
@@ -396,7 +413,7 @@ func (s *server) DoThen(c store.Command, then func(store.Result, httpapi.Timing,
 		if r.(store.Result).Err == share.ErrBusy {
 			s.wg.Go(func() {
 				again, _ := store.Unmarshal(data) // keeping c would cost each write an allocation
-				again.AsOf = asOf
+				again.AsOf, again.Caller = asOf, caller
 				result, err := s.doAfterShare(noContext, again)
 				then(result, httpapi.Timing(t), err)
 			})

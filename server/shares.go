@@ -14,6 +14,7 @@ import (
 	"pando/auth"
 	"pando/httpapi"
 	"pando/internal/machine"
+	"pando/internal/traffic"
 	"pando/share"
 	"pando/store"
 )
@@ -52,7 +53,7 @@ func (s *server) beginShare(ctx context.Context, c store.Command) (store.Result,
 	if err != nil || result.Err != nil {
 		return result, err
 	}
-	if result, err = s.completeShare(c.Path); err != nil {
+	if result, err = s.completeShare(c.Path, traffic.ClientOf(ctx)); err != nil {
 		cause := fmt.Sprintf("%v. Sharing %s has begun, and goes on as soon as it can", err, c.Path)
 		return result, &httpapi.Failure{Status: http.StatusInternalServerError, Cause: cause}
 	}
@@ -60,9 +61,10 @@ func (s *server) beginShare(ctx context.Context, c store.Command) (store.Result,
 }
 
 // completeShare proposes one step after the other until a directory is shared or refused.
-func (s *server) completeShare(dir string) (store.Result, error) {
+func (s *server) completeShare(dir string, client *traffic.Client) (store.Result, error) {
+	ctx := traffic.WithClient(s.life, client)
 	for s.life.Err() == nil {
-		result, err := s.doOnce(s.life, share.Steps(dir))
+		result, err := s.doOnce(ctx, share.Steps(dir))
 		if err != nil || result.Err != nil || slices.Contains(s.View().CompleteShares(), dir) {
 			return result, err
 		}
@@ -77,7 +79,7 @@ func (s *server) resumeShares() {
 	for s.pauseShares(time.Second) {
 		p := s.View().Pending
 		if p != nil && p == before && s.Leader() == s.MemberID() {
-			if result, _ := s.completeShare(p.Dir); result.Err != nil { // after an error it is tried again
+			if result, _ := s.completeShare(p.Dir, traffic.Nobody); result.Err != nil { // after an error it is tried again
 				s.log.Warn("the directory is not shared", zap.String("directory", p.Dir), zap.Error(result.Err))
 			}
 		}

@@ -29,5 +29,6 @@ func (s *server) v3Options() v3.Options {
 		},
 		Etcd3: s.beside, Learners: v3Adapter{s}, LeaseCheckpoints: c.LeaseCheckpoints, RecordsCopied: s.past.RecordsCopied,
 		Store: s.store, Budget: s.budget, Guard: s.guard, Tracer: s.tracer, Logger: s.logs.Named(logV3),
+		Clients: s.audit.clients, Audit: s.audit.log,
 	}
 }

@@ -37,6 +37,8 @@ type Command struct {
 	// AsOf is not part of the entry. It is the log index of the state that admitted a client's
 	// command, which is proposed only while the rules of that state hold. 0 stands for no condition.
 	AsOf uint64
+	// Caller is not part of the entry either. It tells the proposer whose command this is; nil if unknown.
+	Caller any
 }
 
 // The methods of a Command, as they stand in the log.

@@ -90,6 +90,9 @@ func RemainingTTL(expiration int64, now time.Time) int64 {
 // nil if there is none.
 func (s *Store) commit(r *record, removed *tree.Node) *eventhistory.Event {
 	s.index++
+	if s.witness != nil {
+		s.witness(&r.Event)
+	}
 	change := eventhistory.Change{Event: &r.Event}
 	if removed != nil && removed.Dir() {
 		change.Removed = subtree{removed}

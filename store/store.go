@@ -45,6 +45,7 @@ type Store struct {
 	pendingShare *PendingShare
 	// replaying: nobody will ever see the result of the command at hand.
 	replaying bool
+	witness   func(*eventhistory.Event) // see Witness; may be nil
 
 	// Safe for all.
 	hub   *eventhistory.Hub
@@ -78,6 +79,10 @@ func (s *Store) Publish(raftIndex, raftTerm uint64) {
 	clear(s.records)
 	s.records, s.spare = s.records[:0], nil
 }
+
+// Witness has a function called with the event of each change, as it is applied. The function must not
+// keep or change the event. It is set before anything is applied.
+func (s *Store) Witness(changed func(*eventhistory.Event)) { s.witness = changed }
 
 // HasV3 is View.V3 of the applied state. Only the apply goroutine calls it.
 func (s *Store) HasV3() bool { return s.v3 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"maps"
 	"slices"
 
 	"pando/tree"
@@ -99,6 +100,9 @@ func (v *View) Member(id uint64) (m Member, found bool) {
 
 // Removed says whether a member of that ID was removed. Its ID cannot be used again.
 func (v *View) Removed(id uint64) bool { return v.cluster.removed[id] }
+
+// RemovedMembers lists the IDs for which Removed is true.
+func (v *View) RemovedMembers() []uint64 { return slices.Sorted(maps.Keys(v.cluster.removed)) }
 
 // ClusterVersion is the version that the cluster agreed on, "2.3.0"; "" until it has.
 func (v *View) ClusterVersion() string { return v.cluster.version }

@@ -29,7 +29,11 @@ func (d *Database) Apply(index, term uint64, data []byte, wanted bool) (id uint6
 		return id, nil, nil
 	case done:
 		return id, nil, d.replayRecord(index, term)
-	case sharing:
+	}
+	if d.options.Witness != nil {
+		d.options.Witness.Executing(index, r)
+	}
+	if sharing {
 		shares = d.sharing.Applied()
 		if err := d.admitShared(r, shares, lockingKV{d.kv}); err != nil {
 			return id, &apply.Result{Err: err}, nil

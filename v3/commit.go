@@ -17,6 +17,8 @@ type entryKV struct {
 	mvcc.WatchableKV
 	tx     mvcc.TxnWrite // of the entry at hand, once it writes; it holds the file's lock
 	answer *answerBudget // of the entry at hand; nil between entries
+	// witnessed wraps tx if there is a Witness. It is used again, so that it costs no allocation.
+	witnessed witnessedTxn
 }
 
 // Write implements mvcc.KV.
@@ -26,6 +28,9 @@ func (k *entryKV) Write(trace *traceutil.Trace) mvcc.TxnWrite {
 		return tx
 	}
 	k.tx = tx
+	if k.witnessed.witness != nil {
+		k.witnessed.TxnWrite, tx = tx, &k.witnessed
+	}
 	return openTxn{boundedTxn{leasedTxn{tx}, k.answer}}
 }
 

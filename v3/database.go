@@ -241,7 +241,7 @@ func (d *Database) prepareToApply() error {
 	}
 	d.raised.follow(alarms, d.options.Logger)
 	d.readEtcdVersion()
-	d.entry.WatchableKV = d.kv
+	d.entry.WatchableKV, d.entry.witnessed.witness = d.kv, d.options.Witness
 	d.trimRecords(0)
 	options := apply.ApplierOptions{
 		Logger: d.log, KV: &d.entry, AlarmStore: alarms, AuthStore: d.auth, Lessor: d.lessor, Cluster: membership.NewCluster(d.log),

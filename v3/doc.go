@@ -92,6 +92,7 @@
 //	health.go     gRPC's health check
 //	observe.go    what is counted, and which calls are logged
 //	trace.go      spans of calls
+//	audit.go      who calls, who is refused, and what entries write
 //	usage.go      size, quota and leases, for the metrics and the page
 //	errors.go     errors as clients know them
 package v3

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/subtle"
 	"net/http"
-	"strings"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -45,9 +44,7 @@ func (s *Server) passOn(ctx context.Context) context.Context {
 	if name := s.certified(ctx); name != "" {
 		out.Set(certifiedKey, s.secret+name)
 	}
-	if token := tokenOf(ctx); strings.HasPrefix(token, basicPrefix) {
-		out.Set("x-forwarded-for", from(ctx)) // guesses count against the caller's address
-	}
+	out.Set(forwardedFor, from(ctx)) // records name the caller's address, and guesses count against it
 	return metadata.NewOutgoingContext(ctx, out)
 }
 

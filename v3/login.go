@@ -6,8 +6,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"net"
-	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -22,6 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"pando/internal/rpcmeter"
+	"pando/internal/traffic"
 )
 
 const (
@@ -113,6 +112,7 @@ func (a *authServer) alignFirstRelease(ctx context.Context, secret string) error
 
 // checkPassword returns the revision of the users at which the password was right. An unknown user takes as long as a known one.
 func (a *authServer) checkPassword(ctx context.Context, users auth.AuthStore, r *pb.AuthenticateRequest) (revision uint64, err error) {
+	defer timePassword(ctx, time.Now())
 	turn := a.s.options.Verify(ctx, r.Name, from(ctx), func() bool {
 		if _, err = users.UserGet(&pb.AuthUserGetRequest{Name: r.Name}); err != nil {
 			_ = bcrypt.CompareHashAndPassword(decoy(users.BcryptCost()), []byte(r.Password))
@@ -178,14 +178,9 @@ func from(ctx context.Context) string {
 		return ""
 	}
 	if client.Addr.Network() == rpcmeter.InsideNetwork {
-		if all := metadata.ValueFromIncomingContext(ctx, "x-forwarded-for"); len(all) > 0 {
-			last := all[len(all)-1]
-			return strings.TrimSpace(last[strings.LastIndex(last, ",")+1:])
+		if all := metadata.ValueFromIncomingContext(ctx, forwardedFor); len(all) > 0 {
+			return traffic.LastForwarded(all)
 		}
 	}
-	host, _, err := net.SplitHostPort(client.Addr.String())
-	if err != nil {
-		return client.Addr.String()
-	}
-	return host
+	return hostOf(client.Addr.String())
 }

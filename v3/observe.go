@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pando/internal/rpcmeter"
+	"pando/internal/traffic"
 	"pando/slowlog"
 )
 
@@ -94,15 +95,25 @@ func (s *Server) observeMethods() {
 // timedContext is the context of a call, with the Timing of its last write.
 type timedContext struct {
 	context.Context
-	timing Timing
+	timing   Timing
+	client   *traffic.Client // nil if clients are not counted
+	password time.Duration   // that the check of one took
 }
 
-type timingKey struct{}
+type (
+	timingKey struct{}
+	timedKey  struct{}
+)
 
-// Value finds the Timing.
+// Value finds the Timing, the client, and the timedContext itself.
 func (t *timedContext) Value(key any) any {
-	if key == (timingKey{}) {
+	switch key.(type) {
+	case timingKey:
 		return &t.timing
+	case timedKey:
+		return t
+	case traffic.ContextKey:
+		return t.client
 	}
 	return t.Context.Value(key)
 }
@@ -115,10 +126,13 @@ func (s *Server) observeUnary(ctx context.Context, request any, info *grpc.Unary
 	if key := keyOf(request); key != nil && !isProbe(ctx, request) {
 		s.options.Observer.KeyV3(string(key))
 	}
-	timed := &timedContext{Context: ctx}
+	timed := &timedContext{Context: ctx, client: s.count(ctx)}
 	answer, err := next(timed, request)
 	took := time.Since(began)
 	m.ended(status.Code(err), took)
+	if err != nil {
+		s.recordRefusal(timed.client, info.FullMethod, request, err)
+	}
 	if s.slow.Is(took) && strings.HasPrefix(info.FullMethod, ownServices) {
 		s.options.Observer.Slow()
 		s.slow.Write(func() []zap.Field { return slowCall(timed, info.FullMethod, request, answer, err, took) })
@@ -131,7 +145,9 @@ func (s *Server) observeStream(server any, stream grpc.ServerStream, info *grpc.
 	m, began := s.methods[info.FullMethod], time.Now()
 	m.began()
 	s.details().Called(true, clientVersion(stream.Context()))
-	err := next(server, countedStream{stream, m})
+	client := s.count(stream.Context())
+	err := next(server, countedStream{streamWith{stream, traffic.WithClient(stream.Context(), client)}, m, client})
+	s.recordRefusal(client, info.FullMethod, nil, err)
 	m.ended(status.Code(err), time.Since(began))
 	return err
 }
@@ -140,6 +156,7 @@ func (s *Server) observeStream(server any, stream grpc.ServerStream, info *grpc.
 type countedStream struct {
 	grpc.ServerStream
 	method method
+	client *traffic.Client
 }
 
 // RecvMsg implements grpc.ServerStream.
@@ -147,6 +164,7 @@ func (s countedStream) RecvMsg(m any) error {
 	err := s.ServerStream.RecvMsg(m)
 	if err == nil {
 		s.method.received()
+		s.client.Requested()
 	}
 	return err
 }
@@ -211,6 +229,12 @@ func slowCall(ctx *timedContext, method string, request, answer any, err error, 
 		fields = append(fields, zap.ByteString("key", key[:min(len(key), slowlog.MaxName)]))
 	}
 	fields = append(fields, zap.String("remote", from(ctx)), zap.Stringer("code", status.Code(err)), zap.Duration("took", took))
+	if c := ctx.client; c != nil && c.User != "" {
+		fields = append(fields, zap.String("user", c.User))
+	}
+	if ctx.password > 0 {
+		fields = append(fields, zap.Duration("password", ctx.password))
+	}
 	if t := ctx.timing; t != (Timing{}) {
 		fields = append(fields, zap.Duration("queue", t.Queue), zap.Duration("fsync", t.Commit), zap.Duration("apply", t.Apply))
 	}

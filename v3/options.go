@@ -13,9 +13,11 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"pando/internal/access"
+	"pando/internal/audit"
 	"pando/internal/budget"
 	"pando/internal/rpcmeter"
 	"pando/internal/tracing"
+	"pando/internal/traffic"
 	"pando/store"
 )
 
@@ -74,6 +76,12 @@ type Options struct {
 
 	// Budget bounds what clients hold, together with those of the v2 API. nil: one with the defaults.
 	Budget *budget.Budget
+
+	// Clients counts calls, Audit learns who writes and who is refused, and Witness what entries do.
+	// Each may be nil.
+	Clients *traffic.Table
+	Audit   *audit.Log
+	Witness Witness
 
 	Observer Observer
 	Slow     time.Duration   // after which a call is logged; 0: none is

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math"
 	"strings"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -66,7 +67,11 @@ func (s *Server) allowRootV2(ctx context.Context) (err error) {
 		pair, malformed := base64.StdEncoding.DecodeString(encoded)
 		who.User, who.Password, _ = strings.Cut(string(pair), ":")
 		who.Malformed = malformed != nil
-		err = s.options.Guard.AllowRootV2(ctx, who)
+		began := time.Now()
+		if err = s.options.Guard.AllowRootV2(ctx, who); err == nil {
+			s.callAs(ctx, who.User)
+		}
+		timePassword(ctx, began)
 	} else {
 		err = s.options.Guard.AllowTokenOfRootV2(ctx, token)
 	}

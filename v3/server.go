@@ -238,6 +238,9 @@ func (s *Server) entry(ctx context.Context, r *pb.InternalRaftRequest) ([]byte, 
 	if err := s.identify(ctx, r); err != nil {
 		return nil, err
 	}
+	if s.options.Audit != nil {
+		s.options.Audit.Expect(r.Header.ID, s.callAs(ctx, r.Header.Username))
+	}
 	if err := s.alikeInEtcd3(ctx, r); err != nil {
 		return nil, err
 	}

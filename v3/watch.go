@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
 	"pando/internal/rpcmeter"
+	"pando/internal/traffic"
 )
 
 // noWatcher is the ID in answers that are about none, or about all.
@@ -29,6 +30,7 @@ type watches struct {
 	requests chan *pb.WatchRequest
 
 	call   *rpcmeter.Call
+	client *traffic.Client
 	feed   *feed
 	byID   map[int64]*watcher
 	nextID int64 // from which one is chosen for a client that names none
@@ -62,6 +64,7 @@ func (w *watchServer) Watch(stream pb.Watch_WatchServer) error {
 	all := &watches{
 		s: w.s, stream: stream, requests: make(chan *pb.WatchRequest),
 		call: call, feed: newFeed(call.Account(), w.s.historyTooLarge), byID: map[int64]*watcher{},
+		client: traffic.ClientOf(stream.Context()),
 	}
 	defer all.close()
 	broken := make(chan error, 1)
@@ -75,6 +78,7 @@ func (w *watchServer) Watch(stream pb.Watch_WatchServer) error {
 
 func (w *watches) close() {
 	w.feed.close()
+	w.client.Watching(-len(w.byID))
 	for _, watch := range w.byID {
 		w.s.options.Budget.CloseWatch(watch.cost)
 	}
@@ -211,6 +215,7 @@ func (w *watches) remove(watch *watcher) {
 	w.feed.stop(watch)
 	w.feed.behind = slices.DeleteFunc(w.feed.behind, func(other *watcher) bool { return other == watch })
 	delete(w.byID, watch.id)
+	w.client.Watching(-1)
 	w.s.options.Budget.CloseWatch(watch.cost)
 }
 
@@ -238,6 +243,7 @@ func (w *watches) begin(r *pb.WatchCreateRequest) (id int64, err error) {
 	case r.StartRevision < 0:
 		return 0, rpctypes.ErrCompacted
 	case denied != nil:
+		w.s.recordRefusal(w.client, pb.Watch_Watch_FullMethodName, r, denied)
 		return 0, denied
 	case len(r.RangeEnd) > 0 && !toLast(r.RangeEnd) && string(r.Key) >= string(r.RangeEnd):
 		return 0, mvcc.ErrEmptyWatcherRange
@@ -252,6 +258,7 @@ func (w *watches) begin(r *pb.WatchCreateRequest) (id int64, err error) {
 		w.nextID++
 	}
 	w.byID[watch.id] = watch
+	w.client.Watching(1)
 	if w.feed.source != nil {
 		if err = w.feed.start(watch); err != nil {
 			w.remove(watch)

@@ -45,6 +45,8 @@ var routes = map[string]Route{
 	"/v2/certificates": {Server, Server, Always},
 
 	"/v2/members":           {Public, Server, Always},
+	"/v2/history":           {Server, Server, Always},
+	"/v2/top":               {Server, Server, Always},
 	"/v2/migration":         {Server, Server, Always},
 	"/v2/past":              {Public, Public, Always},
 	"/v2/shares":            {Server, Server, Always},

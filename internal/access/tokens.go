@@ -99,17 +99,31 @@ func (g *Guard) AllowTokenOfRootV2(ctx context.Context, token string) error {
 	return err
 }
 
+// OwnerOfToken returns the root for whom a token of LoginRootV2 holds now, and "" for any other token.
+func (g *Guard) OwnerOfToken(token string) string {
+	if !strings.HasPrefix(token, tokenPrefix) {
+		return ""
+	}
+	user, _ := g.checkToken(g.o.Member.View(), token)
+	return user
+}
+
 func (g *Guard) allowToken(v *store.View, token string) error {
+	_, err := g.checkToken(v, token)
+	return err
+}
+
+func (g *Guard) checkToken(v *store.View, token string) (root string, err error) {
 	var owner tokenOwner
 	record, missing := v.Lookup(tokenRecords + digest(token))
 	if missing != nil || json.Unmarshal([]byte(record.Value()), &owner) != nil {
-		return ErrToken
+		return "", ErrToken
 	}
 	switch user, err := g.o.V2.User(v, owner.User); {
 	case err != nil || digest(user.Password) != owner.Password:
-		return ErrToken
+		return "", ErrToken
 	case !slices.Contains(user.Roles, auth.RootName):
-		return auth.ErrDenied
+		return "", auth.ErrDenied
 	}
-	return nil
+	return owner.User, nil
 }

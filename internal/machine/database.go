@@ -13,6 +13,7 @@ import (
 // etcd 3 does not say so in its snapshots; there a database belongs to it if it reaches as far.
 func (m *Machine) Restored(snapshot, last uint64) error {
 	m.lastAtStart, m.fromStart = last, last == 0
+	m.witness.restored(snapshot, last)
 	if !m.store.View().V3 {
 		found, err := m.v3.Found(snapshot)
 		if err != nil {

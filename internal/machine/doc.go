@@ -39,5 +39,6 @@
 //	image.go     snapshots and backups
 //	renumbered.go  logs that `etcdctl backup` has rewritten
 //	past.go      replaying the v2 half alone, to an earlier state
+//	witness.go   audit records of what entries do; witness_admin.go has users, shares and members
 //	check.go     reading a log without applying it
 package machine

@@ -47,6 +47,7 @@ func (m *Machine) Prepare(r io.Reader) (install func(), err error) { return m.st
 // InstallDatabase implements raft.StateMachine.
 func (m *Machine) InstallDatabase(file string) error {
 	m.fromStart, m.oldRulesUntil = false, 0
+	m.witness.install()
 	if file != "" && !m.store.HasV3() { // etcd does not mark its snapshots
 		m.adopt()
 	}

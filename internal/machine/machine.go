@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
+	"pando/internal/audit"
 	"pando/raft"
 	"pando/share"
 	"pando/store"
@@ -30,6 +31,8 @@ type Options struct {
 	// BesideEtcd3 reports whether a live etcd 3 takes part, which the log of a member that joins does
 	// not say yet. It may be nil.
 	BesideEtcd3 func() bool
+	// Audit gets a record of each change. It may be nil.
+	Audit *audit.Log
 }
 
 // Machine implements raft.StateMachine and raft.Hooks, which say how its methods are called.
@@ -44,6 +47,7 @@ type Machine struct {
 	lockout   Lockout
 	live      func() bool // see Options.BesideEtcd3
 	skipped   skipped
+	witness   *witness // nil without Options.Audit
 
 	lastUnportable atomic.Uint64 // see LastUnportable
 
@@ -73,6 +77,11 @@ func New(o Options) *Machine {
 	m := &Machine{
 		store: o.Store, share: sharing, log: o.Logger, published: o.Published, check: o.Checkpoint,
 		lockout: cmp.Or[Lockout](o.Lockout, noLockout{}), live: o.BesideEtcd3,
+	}
+	if o.Audit != nil {
+		m.witness = &witness{log: o.Audit}
+		o.V3.Witness = m.witness
+		o.Store.Witness(m.witness.changedV2)
 	}
 	o.V3.EtcdRules = m.besideEtcd3
 	m.v3 = v3.New(o.Database, sharing, o.V3)
@@ -112,6 +121,7 @@ func (m *Machine) apply(index, term uint64, data []byte, wanted bool) (id uint64
 	}
 	m.noteUnportable(index, &e)
 	id = e.Command.ID
+	m.witness.begin(index, &e)
 	switch e.Kind {
 	case V2:
 		result, err = m.applyV2(index, term, &e, wanted)
@@ -127,6 +137,7 @@ func (m *Machine) apply(index, term uint64, data []byte, wanted bool) (id uint64
 	case V3:
 		id, result, err = m.applyV3(index, term, e.Name, data, wanted)
 	}
+	m.witness.end(index, &e, result)
 	if errors.Is(err, v3.ErrStopped) {
 		err = raft.ErrStopped
 	}
@@ -173,6 +184,7 @@ func (m *Machine) Light(data []byte) bool { return store.Light(data) && !m.share
 
 // Publish makes a batch visible.
 func (m *Machine) Publish(index, term uint64) {
+	m.witness.published(index)
 	m.store.Publish(index, term)
 	if m.published != nil {
 		m.published()

@@ -13,6 +13,14 @@ import (
 // ApplyConfChange writes a membership change into the tree, if it is valid there.
 func (m *Machine) ApplyConfChange(cc *raftpb.ConfChange) bool {
 	c := store.MemberChange{Kind: store.MemberChangeKind(cc.GetType()), ID: cc.GetNodeId(), Context: cc.GetContext()}
+	valid := m.applyMember(c)
+	if valid {
+		m.witness.memberChanged(c)
+	}
+	return valid
+}
+
+func (m *Machine) applyMember(c store.MemberChange) bool {
 	if c.OfStandby() {
 		m.snapshotWanted = true // etcd 3 would refuse a second learner in the log
 		return m.store.ApplyStandby(c)
@@ -28,6 +36,7 @@ func (m *Machine) ApplyConfChange(cc *raftpb.ConfChange) bool {
 
 // MembersAre implements raft.Hooks.
 func (m *Machine) MembersAre(index, term uint64, conf *raftpb.ConfState) {
+	m.witness.membersAre(index, term, m.conf, conf)
 	m.conf = conf
 	m.store.MarkVoters(conf.GetVoters())
 	m.saveMembers(index, term)

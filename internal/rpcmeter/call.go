@@ -35,6 +35,10 @@ const (
 type Call struct {
 	context.Context
 	options *Options
+	remote  net.Addr
+	address string  // remote as text, if the connection has that already
+	counter Counter // nil until CountFor
+	early   int     // bytes that came before that
 
 	// These belong to the goroutine that receives.
 	request  budget.Hold
@@ -66,6 +70,30 @@ func (c *Call) Value(key any) any {
 		return c
 	}
 	return c.Context.Value(key)
+}
+
+// Remote returns the address of the client with its port. inside is true for the inner client.
+func (c *Call) Remote() (address string, inside bool) {
+	if c.address != "" {
+		return c.address, false
+	}
+	return c.remote.String(), c.remote.Network() == InsideNetwork
+}
+
+// Counter counts the bytes of a client's messages. Any goroutine may call it.
+type Counter interface{ Transferred(bytes int) }
+
+// CountFor has the messages of the call counted, also a request that has come already. It is called
+// before the handler runs.
+func (c *Call) CountFor(counter Counter) {
+	c.counter = counter
+	counter.Transferred(c.early)
+}
+
+func (c *Call) count(bytes int) {
+	if c.counter != nil {
+		c.counter.Transferred(bytes)
+	}
 }
 
 // Account is that of the client. Any goroutine may call it.
@@ -149,6 +177,8 @@ func (c *Call) receive(m any, read func(any) error) error {
 func (c *Call) decode(data mem.BufferSlice) error {
 	size := data.Len()
 	c.options.Received(size)
+	c.early = size
+	c.count(size)
 	switch {
 	case size == 1 && data.Materialize()[0] == refusedMessage[prefixBytes]:
 		c.refusal = asStatus(budget.ErrMemory)
@@ -193,6 +223,7 @@ func (c *Call) encode(answer any, reserve func(int64) error) error {
 		return status.Errorf(codes.Internal, "cannot encode the answer: %v", err)
 	}
 	c.options.Sent(size)
+	c.count(size + c.tail.size)
 	c.reserved -= charged
 	switch {
 	case c.relay != nil:

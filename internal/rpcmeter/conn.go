@@ -43,6 +43,7 @@ func (l listener) Accept() (net.Conn, error) {
 func (s *Server) newConn(raw net.Conn) *conn {
 	o := &s.options
 	c := &conn{Conn: raw, account: o.Budget.Open(raw), maxBytes: o.MessageBytes, streams: map[uint32]inbound{}}
+	c.remote = raw.RemoteAddr().String()
 	c.release = sync.OnceFunc(o.Budget.CloseConnection)
 	c.in = frames{began: c.clientFrame, data: c.clientData, skip: len(http2.ClientPreface)}
 	c.out = frames{began: c.serverFrame, data: func(_ uint32, p []byte) { c.account.Moved(len(p)) }}
@@ -55,6 +56,7 @@ func (s *Server) newConn(raw net.Conn) *conn {
 // before and after its handler, and which requests are arriving.
 type conn struct {
 	net.Conn
+	remote   string // RemoteAddr, which each call asks for
 	account  *budget.Account
 	maxBytes int // of a message
 	forget   func() bool

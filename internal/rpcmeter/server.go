@@ -159,8 +159,9 @@ func (s *Server) newCall(ctx context.Context) *Call {
 	c := &Call{Context: ctx, options: &s.options, copies: rpcCopies}
 	c.answers = &c.own
 	client, _ := peer.FromContext(ctx) // gRPC always names it
+	c.remote = client.Addr
 	if plain, ok := client.LocalAddr.(connAddr); ok {
-		c.own.Account = plain.conn.account
+		c.own.Account, c.address = plain.conn.account, plain.conn.remote
 	} else if c.relay = s.relayOf(ctx, client); c.relay != nil {
 		c.answers, c.copies = &c.relay.hold, jsonCopies
 	} else {

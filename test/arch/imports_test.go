@@ -32,12 +32,12 @@ var mayImport = map[string][]string{
 	"raft/recovery":  {"internal/livecopy", "raft/wal", "snapshot", "fsys"},
 	"raft":           {"internal/voters", "raft/recovery", "raft/wal", "snapshot", "fsys"},
 	"auth":           {"store"},
-	"v3":             {"internal/tracing", "internal/budget", "internal/dbfile", "internal/keycount", "internal/rpcmeter", "internal/access", "auth", "fsys", "snapshot", "slowlog", "share", "store"},
+	"v3":             {"internal/tracing", "internal/budget", "internal/dbfile", "internal/keycount", "internal/rpcmeter", "internal/access", "auth", "fsys", "snapshot", "slowlog", "share", "store", "internal/audit", "internal/traffic"},
 	"share":          {"store", "eventhistory"},
 	"slowlog":        {},
 	"socket":         {},
 	"front":          {"socket"},
-	"httpapi":        {"internal/past", "internal/tracing", "internal/budget", "internal/access", "share", "slowlog", "store", "eventhistory", "auth", "peerstats", "jsonstring", "urls", "etcdversion"},
+	"httpapi":        {"internal/past", "internal/tracing", "internal/budget", "internal/access", "share", "slowlog", "store", "eventhistory", "auth", "peerstats", "jsonstring", "urls", "etcdversion", "internal/audit", "internal/traffic"},
 	"peerstats":      {},
 	"docs":           {}, // the manual, built in
 	"ui":             {"docs"},
@@ -45,13 +45,16 @@ var mayImport = map[string][]string{
 	"bench":          {"config"},
 	"client":         {"urls"},
 	"backup":         {"internal/access", "internal/equal/verdict", "config", "fsys", "internal/machine", "raft", "raft/recovery", "raft/wal", "snapshot", "store", "v3"},
-	"ctl":            {"internal/migrate", "internal/keyspace", "internal/v3file", "client", "config", "backup", "internal/keyfile"},
-	"server":         {"internal/past", "internal/ca", "internal/enroll", "internal/equal/verdict", "internal/tracing", "internal/voters", "internal/autobackup", "internal/sniff", "socket", "internal/beside", "internal/budget", "internal/access", "internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/recovery", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui"},
+	"ctl":            {"internal/migrate", "internal/keyspace", "internal/v3file", "client", "config", "backup", "internal/keyfile", "internal/audit"},
+	"server":         {"internal/past", "internal/ca", "internal/enroll", "internal/equal/verdict", "internal/tracing", "internal/voters", "internal/autobackup", "internal/sniff", "socket", "internal/beside", "internal/budget", "internal/access", "internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/recovery", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui", "internal/audit", "internal/traffic"},
 	"process":        {"config"},
 	"command":        {"internal/ca", "internal/enroll", "auth", "fsys", "config", "etcdversion", "raft", "server", "bench", "process", "ctl", "internal/etcdctl3"},
 	"":               {"command"}, // main
 
-	"internal/machine": {"raft", "share", "snapshot", "store", "v3"},
+	"internal/audit":   {"internal/traffic", "fsys"},
+	"internal/traffic": {},
+
+	"internal/machine": {"internal/audit", "internal/traffic", "eventhistory", "raft", "share", "snapshot", "store", "v3"},
 
 	"internal/autobackup": {"backup", "fsys", "snapshot", "store", "v3"},
 	"internal/past":       {"fsys", "internal/budget", "internal/machine", "raft/wal", "snapshot", "store", "v3"},

@@ -1,0 +1,28 @@
+package config
+
+import "flag"
+
+// Audit says how a member records who changed what.
+type Audit struct {
+	Size int64  // bytes on disk for `pando history`; 0: it keeps none
+	Log  string // a file for lines of JSON, "stdout" or "stderr"; "": none
+}
+
+// defaultAuditSize holds most of a million changes.
+const defaultAuditSize = 64 << 20
+
+func (f *flags) auditFlags(s *flag.FlagSet) {
+	s.Int64Var(&f.audit.Size, "audit-size", defaultAuditSize, "`Bytes` on disk for the records that the command history shows; the oldest go first. 0: keep none.")
+	s.StringVar(&f.audit.Log, "audit-log", "", "Also append each change and refused request to this `file` as a line of JSON; or stdout, or stderr.")
+}
+
+// auditConfig reads the flags. The files are always bounded, so a negative size cannot mean no limit.
+func (f *flags) auditConfig() (Audit, error) {
+	if f.audit.Size < 0 {
+		return Audit{}, refuse("%s must not be negative: give a size such as 256M, or 0 to keep no history", f.from["audit-size"])
+	}
+	if f.audit.Log == "-" {
+		f.audit.Log = Stdout
+	}
+	return f.audit, nil
+}

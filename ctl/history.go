@@ -1,0 +1,187 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"pando/client"
+	"pando/internal/audit"
+	"pando/internal/keyspace"
+)
+
+// tableRows is how many rows of a long history are aligned with each other.
+const tableRows = 1000
+
+func history(f *flags) action {
+	recursive := f.Bool("recursive", false, "Also show the keys below KEY.")
+	f.alias("recursive", "r")
+	var since string
+	f.Func("since", "Show only what happened since a `time`: 1h, 2d, 15:04, 2026-01-31 or 2026-01-31T15:04:05Z.", func(text string) (err error) {
+		since, err = sinceParameter(text, time.Now())
+		return err
+	})
+	return func(ctx context.Context, s *session, words []string) error {
+		if len(words) > 1 {
+			return usage("Error:  history takes one key")
+		}
+		o := client.HistoryOptions{V3: s.v3, Recursive: *recursive, Since: since}
+		if len(words) == 1 {
+			o.Key = cmp.Or(words[0], keyspace.Root)
+		}
+		c, err := s.connect(ctx)
+		if err != nil {
+			return err
+		}
+		table, rows := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0), 0
+		gaps, err := c.History(ctx, o, func(r client.Record) error {
+			if rows++; s.output == "json" {
+				return s.printJSONLine(r)
+			}
+			return s.printRecord(table, rows, &r)
+		})
+		if err := cmp.Or(table.Flush(), s.flush(), explainMissingRoute(err)); err != nil {
+			return err
+		}
+		if rows == 0 && s.output != "json" {
+			s.noteNoRecords(ctx, c, o)
+		}
+		s.warnOfGaps(gaps)
+		return nil
+	}
+}
+
+// sinceParameter turns what people write for a time into HistoryOptions.Since. A duration stays one,
+// so that the clock of this machine does not count.
+func sinceParameter(text string, now time.Time) (string, error) {
+	text = strings.TrimSuffix(strings.TrimSpace(text), " ago")
+	for unit, length := range map[string]time.Duration{"d": 24 * time.Hour, "w": 7 * 24 * time.Hour} {
+		if number, ok := strings.CutSuffix(text, unit); ok {
+			if n, err := strconv.ParseFloat(number, 64); err == nil && n >= 0 && n < 10_000 {
+				return time.Duration(n * float64(length)).String(), nil
+			}
+		}
+	}
+	var ago duration
+	if ago.Set(text) == nil {
+		return ago.String(), nil
+	}
+	day := now.Format(time.DateOnly) + " "
+	for _, layout := range []string{time.RFC3339, time.DateTime, "2006-01-02 15:04", time.DateOnly} {
+		for _, spelled := range []string{text, strings.Replace(text, "T", " ", 1), day + text} {
+			if t, err := time.ParseInLocation(layout, spelled, now.Location()); err == nil {
+				return t.Format(time.RFC3339Nano), nil
+			}
+		}
+	}
+	return "", errors.New("give a duration such as 1h or 2d, or a time such as 15:04 or 2026-01-31T15:04:05Z")
+}
+
+func (s *session) printJSONLine(value any) error {
+	_, err := s.out.Write(append(audit.AppendJSON(nil, value), '\n'))
+	return err
+}
+
+// printRecord prints a row of a history, the first one after the heading.
+func (s *session) printRecord(table *tabwriter.Writer, row int, r *client.Record) error {
+	if row == 1 {
+		heading := "INDEX"
+		if s.v3 {
+			heading = "REVISION"
+		}
+		fmt.Fprintf(table, "TIME\t%s\tAPI\tUSER\tADDRESS\tMEMBER\tACTION\tKEY\n", heading)
+	}
+	index, none := "-", "-"
+	if r.Index > 0 {
+		index = strconv.FormatUint(r.Index, 10)
+	}
+	if r.UnknownClient {
+		none = "?"
+	}
+	fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", r.Time.Local().Format(time.RFC3339), index, cell(r.API, "-"),
+		cell(r.User, none), cell(addressOf(r.Address, r.ForwardedFor), none), cell(r.Member, "-"),
+		cell(strings.TrimSpace(r.Action+" "+r.Request), "-"), subjectOf(r))
+	if row%tableRows == 0 {
+		return table.Flush()
+	}
+	return nil
+}
+
+// cell is text that a client may have chosen, fit for a table.
+func cell(text, ifEmpty string) string { return cmp.Or(keyspace.Printable(text), ifEmpty) }
+
+func addressOf(address, forwardedFor string) string {
+	if forwardedFor != "" {
+		return address + " for " + forwardedFor
+	}
+	return address
+}
+
+// subjectOf is the key of a record, and whatever else it is about.
+func subjectOf(r *client.Record) string {
+	text, end := cmp.Or(string(r.Key64), r.Key), cmp.Or(string(r.RangeEnd64), r.RangeEnd)
+	if r.Truncated {
+		text += "..."
+	}
+	var notes []string
+	switch {
+	case r.Recursive:
+		notes = append(notes, "and all below")
+	case end == "\x00":
+		notes = append(notes, "to the last key")
+	case end != "":
+		notes = append(notes, "up to "+end)
+	}
+	if r.Count > 0 {
+		notes = append(notes, fmt.Sprintf("%d deleted", r.Count))
+	}
+	if r.Detail != "" {
+		notes = append(notes, r.Detail)
+	}
+	if len(notes) > 0 {
+		text += " (" + strings.Join(notes, ", ") + ")"
+	}
+	return cell(text, "-")
+}
+
+// noteNoRecords says that there are none, and where there are some: people forget --v3 and -r.
+func (s *session) noteNoRecords(ctx context.Context, c *client.Client, o client.HistoryOptions) {
+	has := func(v3, recursive bool) (found bool) {
+		o.V3, o.Recursive = v3, recursive
+		_, _ = c.History(ctx, o, func(client.Record) error { // without an answer there is no hint
+			found = true
+			return context.Canceled
+		})
+		return found
+	}
+	hint := ""
+	switch v3, recursive := o.V3, o.Recursive; {
+	case o.Key == "":
+	case !recursive && has(v3, true):
+		hint = "; keys below it have some: add -r"
+	case has(!v3, recursive):
+		hint = map[bool]string{false: "; the v3 API has some: add --v3", true: "; the v2 API has some: omit --v3"}[v3]
+	}
+	fmt.Fprintf(s.err, "no records%s\n", hint)
+}
+
+func (s *session) warnOfGaps(gaps []client.Gap) {
+	for _, gap := range gaps {
+		fmt.Fprintln(s.err, "warning:", keyspace.Printable(gap.Message))
+	}
+}
+
+// explainMissingRoute replaces the 404 of a server that does not know history and top.
+func explainMissingRoute(err error) error {
+	var refused *client.Error
+	if errors.As(err, &refused) && refused.Status == http.StatusNotFound && refused.Message == "404 page not found" {
+		return errors.New("this member keeps no records: it runs etcd or Pando 1.0. Ask a later one with --endpoints and --no-sync")
+	}
+	return err
+}

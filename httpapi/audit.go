@@ -1,0 +1,181 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"path"
+	"strings"
+	"time"
+
+	"pando/auth"
+	"pando/internal/access"
+	"pando/internal/audit"
+	"pando/internal/traffic"
+	"pando/store"
+)
+
+const (
+	historyRoute = "/v2/history"
+	topRoute     = "/v2/top"
+	// maxLast bounds the parameter last, whose records are kept in memory.
+	maxLast = 1000
+	// barrierPatience is how long a history waits for the leader. Without one it is still worth having.
+	barrierPatience = 2 * time.Second
+)
+
+// count finds the client of a request and counts the request for it. user is the name that its
+// password has proved, if any.
+func (h *handler) count(r *http.Request, user string) *traffic.Client {
+	if user == "" && r.TLS != nil && h.guard.CertificatesNameUsers() {
+		user = certifiedName(r)
+	}
+	client := h.clients.Client(traffic.Identity{
+		API: traffic.V2, Address: clientOf(r), User: user, ForwardedFor: traffic.LastForwarded(r.Header["X-Forwarded-For"]),
+	})
+	client.Requested()
+	return client
+}
+
+// requestBytes is about how long a request is without its header fields.
+func requestBytes(r *http.Request) int { return len(r.RequestURI) + int(max(r.ContentLength, 0)) }
+
+// recordRefusal records a request that has ended with an error, if that is a refusal. c is nil on
+// other routes than that of keys.
+func (h *handler) recordRefusal(r *http.Request, client *traffic.Client, c *store.Command, err error) {
+	if h.audit == nil || !errors.Is(err, auth.ErrDenied) {
+		return
+	}
+	record := audit.Record{Action: r.Method, Key: r.URL.Path, User: credentialsOf(r).User}
+	if c != nil {
+		record.Flags, record.Key = audit.KeyV2, path.Join("/", clientKey(c.Path))
+		if c.Recursive && r.Method == http.MethodDelete {
+			record.Flags |= audit.Subtree
+		}
+	}
+	h.audit.Refused(record, client)
+}
+
+// serveTop lists the busiest clients of all members.
+func (h *handler) serveTop(w http.ResponseWriter, r *http.Request) error {
+	loads, gaps, err := h.cluster.Top(r.Context())
+	if err != nil {
+		return &Failure{Status: http.StatusServiceUnavailable, Cause: causeTooMany}
+	}
+	w.Header()["Content-Type"] = typeJSON
+	text := audit.AppendJSON([]byte(`{"clients":`), loads)
+	_, _ = w.Write(append(appendGaps(text, gaps), "}\n"...)) // a client that has gone needs nothing
+	return nil
+}
+
+func appendGaps(text []byte, gaps []audit.Gap) []byte {
+	return audit.AppendJSON(append(text, `,"gaps":`...), append([]audit.Gap{}, gaps...))
+}
+
+// serveHistory sends the records of all members that match a query, in bounded memory.
+func (h *handler) serveHistory(w http.ResponseWriter, r *http.Request) error {
+	query, last, err := historyQuery(r.URL.RawQuery, h.now())
+	if err != nil {
+		return &Failure{Status: http.StatusBadRequest, Cause: err.Error()}
+	}
+	if query.Keys == audit.KeyV2 && !h.guard.Serves(h.server.View(), access.WithV2) {
+		return errNotServed
+	}
+	var gaps []audit.Gap
+	ctx, cancel := context.WithTimeout(r.Context(), barrierPatience)
+	defer cancel()
+	if h.server.ReadBarrier(ctx) != nil {
+		gaps = append(gaps, audit.Gap{Message: "the member that was asked reaches no leader: the latest changes may be missing"})
+	}
+	if _, _, err := h.authorizeRoute(w, r, access.RouteOf(historyRoute)); err != nil { // by what is known now
+		return err
+	}
+	list := &lineList{out: &paced{w, http.NewResponseController(w)}, last: last, text: []byte(`{"records":[`)}
+	w.Header()["Content-Type"] = typeJSON
+	more, err := h.cluster.History(r.Context(), query, list.add)
+	if errors.Is(err, audit.ErrBusy) {
+		return &Failure{Status: http.StatusServiceUnavailable, Cause: causeTooMany}
+	}
+	if err != nil || list.end(append(gaps, more...)) != nil {
+		panic(http.ErrAbortHandler) // it must not look whole
+	}
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
+	return nil
+}
+
+// historyQuery reads the parameters of a history. last is 0 if all records are wanted.
+func historyQuery(raw string, now time.Time) (q audit.Query, last int, err error) {
+	values, err := url.ParseQuery(raw)
+	if err != nil {
+		return q, 0, err
+	}
+	switch api := values.Get("api"); {
+	case api != "" && api != traffic.V2 && api != traffic.V3:
+		return q, 0, errors.New(`api has to be "v2" or "v3"`)
+	case !values.Has("key"):
+	case api == traffic.V3:
+		q.Keys, q.Key = audit.KeyV3, values.Get("key")
+	default:
+		q.Keys, q.Key = audit.KeyV2, path.Join("/", values.Get("key"))
+	}
+	if text := values.Get("recursive"); text != "" && !parseFlag(text, &q.Recursive) {
+		return q, 0, errors.New("recursive has to be true or false")
+	}
+	if text := values.Get("last"); text != "" && (!parseCount(text, &last) || last > maxLast) {
+		return q, 0, errors.New("last has to be a number from 1 to 1000")
+	}
+	if text := values.Get("since"); text != "" {
+		if ago, notDuration := time.ParseDuration(text); notDuration == nil {
+			q.Since = now.Add(-ago.Abs())
+		} else if q.Since, err = time.Parse(time.RFC3339, strings.ReplaceAll(text, " ", "+")); err != nil {
+			return q, 0, errors.New("since has to be a duration such as 90m, or a time such as 2026-01-31T15:04:05Z")
+		}
+	}
+	return q, last, nil
+}
+
+// lineList writes the records of an answer, or only the last ones.
+type lineList struct {
+	out     io.Writer
+	last    int          // 0: all
+	kept    []audit.Line // candidates for the last ones
+	text    []byte       // that has yet to be sent
+	begun   bool
+	omitted int // records before those that are kept
+}
+
+func (l *lineList) add(line audit.Line) error {
+	if l.last == 0 {
+		return l.write(line)
+	}
+	if len(l.kept) == l.last {
+		l.kept, l.omitted = l.kept[1:], l.omitted+1
+	}
+	l.kept = append(l.kept, line)
+	return nil
+}
+
+func (l *lineList) write(line audit.Line) (err error) {
+	if l.begun {
+		l.text = append(l.text, ',')
+	}
+	l.text, l.begun = audit.AppendJSON(append(l.text, '\n'), line), true
+	if len(l.text) >= chunkSize {
+		_, err = l.out.Write(l.text)
+		l.text = l.text[:0]
+	}
+	return err
+}
+
+func (l *lineList) end(gaps []audit.Gap) error {
+	for _, line := range l.kept {
+		if err := l.write(line); err != nil {
+			return err
+		}
+	}
+	_, err := l.out.Write(fmt.Appendf(appendGaps(append(l.text, ']'), gaps), `,"omitted":%d}`+"\n", l.omitted))
+	return err
+}

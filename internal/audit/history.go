@@ -1,0 +1,199 @@
+package audit
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+)
+
+// maxHoles is how many parts of the log without records are listed one by one.
+const maxHoles = 20
+
+var errOff = errors.New("keeps no history (--audit-size is 0)")
+
+// History calls emit for the records of all members that match a query, oldest first, up to what this
+// member has applied. It holds one page of each member in memory. The error is ErrBusy, or that of
+// emit or ctx.
+func (c *Cluster) History(ctx context.Context, query Query, emit func(Line) error) ([]Gap, error) {
+	q, end, err := c.begin()
+	if err != nil {
+		return nil, err
+	}
+	defer end()
+	q.Filter = &filter{Keys: query.Keys, Key: []byte(cut(query.Key, maxKey)), Recursive: query.Recursive}
+	if query.Since.After(time.Unix(0, 0)) {
+		q.Filter.Since = int64(query.Since.Sub(time.Unix(0, 0))) // which does not overflow
+	}
+	q.After, q.UpTo = endOf(0), endOf(c.applied())
+	m := &merge{since: q.Filter.Since, covered: q.After, silent: map[uint64]bool{}, lossy: map[uint64]bool{}, unknown: map[uint64]int{}}
+	m.names, m.removed = c.member.Names()
+	for members := c.everybody(m.names); len(members) > 0 && q.After.before(q.UpTo); {
+		replies := m.usable(c.askAll(ctx, members, q), q.After)
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		members, q.After = nil, q.UpTo
+		for _, r := range replies {
+			members, q.After = append(members, r.member), earlier(q.After, r.Page.Reached)
+		}
+		m.cover(replies, q.After)
+		if err := m.emit(replies, q.After, emit); err != nil {
+			return nil, err
+		}
+	}
+	return m.finish(q.UpTo), nil
+}
+
+// merge is what History remembers from page to page.
+type merge struct {
+	since   int64
+	names   map[uint64]string
+	removed []uint64
+
+	old     Position // some member passed it before since
+	covered Position // holes up to here have been reported
+	ended   int64    // when a member was at covered
+	holes   int
+
+	gaps          []Gap
+	silent, lossy map[uint64]bool // members that gaps has already
+	unknown       map[uint64]int  // changes without a client, by the member that took them; 0 for any other
+}
+
+func (m *merge) name(id uint64) string { return nameOf(m.names[id], id) }
+
+func (m *merge) report(member uint64, format string, args ...any) {
+	m.gaps = append(m.gaps, Gap{m.name(member), "member " + m.name(member) + " " + fmt.Sprintf(format, args...)})
+}
+
+// usable returns the replies that have a page, and reports the others.
+func (m *merge) usable(replies []reply, after Position) (usable []reply) {
+	for _, r := range replies {
+		if r.err != nil || r.Page == nil || !after.before(r.Page.Reached) {
+			m.silent[r.member] = true
+			m.report(r.member, "%v: who sent the requests that it took is unknown", cmp.Or(r.err, errOff))
+			continue
+		}
+		if r.Page.Lossy && !m.lossy[r.member] {
+			m.lossy[r.member] = true
+			m.report(r.member, "has lost records of refused requests, renewals, or changes of users, members and shares")
+		}
+		usable, m.old = append(usable, r), later(m.old, r.Page.Old)
+	}
+	return usable
+}
+
+// cover reports the parts of the log before a position for which no member has records.
+func (m *merge) cover(replies []reply, reached Position) {
+	var spans []span
+	for _, r := range replies {
+		spans = append(spans, r.Page.Spans...)
+	}
+	slices.SortFunc(spans, func(a, b span) int { return cmp.Or(a.From.compare(b.From), cmp.Compare(a.Began, b.Began)) })
+	for _, s := range spans {
+		if !s.From.before(reached) {
+			break
+		}
+		if m.covered.before(s.From) && s.Began >= m.since && m.old.before(s.From) {
+			m.hole(s.Began)
+		}
+		if m.covered.before(s.To) {
+			m.covered, m.ended = s.To, s.Ended
+		}
+	}
+}
+
+// hole reports that there are no records from covered until a time, 0 for now.
+func (m *merge) hole(until int64) {
+	format := func(t int64) string { return time.Unix(0, t).UTC().Format(time.RFC3339) }
+	var when string
+	switch m.holes++; {
+	case m.holes > maxHoles+1:
+		return
+	case m.holes > maxHoles:
+		when = " at further times"
+	case m.ended != 0 && until != 0:
+		when = " between " + format(m.ended) + " and " + format(until)
+	case m.ended != 0:
+		when = " after " + format(m.ended)
+	case until != 0:
+		when = " before " + format(until)
+	}
+	m.gaps = append(m.gaps, Gap{Message: "the history has a gap: changes" + when + " may be missing"})
+}
+
+// held is one member's copy of a record.
+type held struct {
+	Record
+	by uint64
+}
+
+// emit passes on the best copy of each record up to a position: the one that knows the client, or else
+// the earliest, because a member that catches up records changes late.
+func (m *merge) emit(replies []reply, reached Position, emit func(Line) error) error {
+	var all []held
+	for _, from := range replies {
+		eachRecord(string(from.Page.Records), func(r *Record, _ string) bool {
+			if !reached.before(r.Position) && (r.is(Known) || m.old.before(r.Position)) {
+				all = append(all, held{*r, from.member})
+			}
+			return true
+		})
+	}
+	slices.SortFunc(all, func(a, b held) int {
+		return cmp.Or(a.compare(b.Position), cmp.Compare(b.Flags&Known, a.Flags&Known), cmp.Compare(a.Time, b.Time))
+	})
+	for _, r := range slices.CompactFunc(all, func(a, b held) bool { return a.Position == b.Position }) {
+		origin, name := m.origin(&r), ""
+		if origin != 0 {
+			name = m.name(origin)
+		}
+		line := r.line(name)
+		if line.UnknownClient {
+			m.unknown[origin]++
+		}
+		if err := emit(line); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// origin is the member that took the request of a record, 0 if that is unknown.
+func (m *merge) origin(r *held) uint64 {
+	switch {
+	case r.is(Known) && (r.is(Refusal|OfMember) || uint16(r.by) == r.Origin):
+		return r.by
+	case r.is(OfMember):
+		return 0
+	}
+	for _, id := range slices.Concat(slices.Sorted(maps.Keys(m.names)), m.removed) {
+		if uint16(id) == r.Origin {
+			return id
+		}
+	}
+	return 0
+}
+
+// finish returns all gaps of a history that was to reach a position.
+func (m *merge) finish(upTo Position) []Gap {
+	if m.covered.before(upTo) {
+		m.hole(0)
+	}
+	for _, id := range slices.Sorted(maps.Keys(m.unknown)) {
+		switch n := m.unknown[id]; {
+		case m.silent[id]:
+		case id == 0:
+			m.gaps = append(m.gaps, Gap{Message: fmt.Sprintf("who made %d of these changes is unknown: they came through a former member", n)})
+		case slices.Contains(m.removed, id):
+			m.report(id, "has been removed: who made %d of these changes is unknown", n)
+		default:
+			m.report(id, "has a gap in its records: who made %d of these changes is unknown", n)
+		}
+	}
+	return m.gaps
+}

@@ -1,0 +1,153 @@
+package v3
+
+import (
+	"context"
+	"errors"
+	"net"
+	"path"
+	"strings"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"go.etcd.io/etcd/server/v3/lease"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"pando/internal/audit"
+	"pando/internal/rpcmeter"
+	"pando/internal/traffic"
+)
+
+// Witness is told what entries do, by the apply goroutine. It must not keep or change a key.
+type Witness interface {
+	// Executing comes before a request is carried out. Writes that a share repeats come without it.
+	Executing(index uint64, r *pb.InternalRaftRequest)
+	Put(revision int64, key []byte)
+	// Deleted is called if keys were there. end is nil for one key, and empty for all from key on.
+	Deleted(revision int64, key, end []byte, count int64)
+}
+
+// witnessedTxn tells a Witness of its writes.
+type witnessedTxn struct {
+	mvcc.TxnWrite
+	witness Witness
+}
+
+// Put implements mvcc.WriteView.
+func (t *witnessedTxn) Put(key, value []byte, id lease.LeaseID) (revision int64) {
+	revision = t.TxnWrite.Put(key, value, id)
+	t.witness.Put(revision, key)
+	return revision
+}
+
+// DeleteRange implements mvcc.WriteView.
+func (t *witnessedTxn) DeleteRange(key, end []byte) (count, revision int64) {
+	if count, revision = t.TxnWrite.DeleteRange(key, end); count > 0 {
+		t.witness.Deleted(revision, key, end, count)
+	}
+	return count, revision
+}
+
+const forwardedFor = "x-forwarded-for"
+
+// count finds the client of a call, and has the call and its bytes counted for it.
+func (s *Server) count(ctx context.Context) *traffic.Client {
+	call := rpcmeter.CallOf(ctx)
+	if call == nil || s.options.Clients == nil {
+		return nil
+	}
+	id := traffic.Identity{API: traffic.V3, User: s.userOf(ctx)}
+	forwarded := metadata.ValueFromIncomingContext(ctx, forwardedFor)
+	if remote, inside := call.Remote(); inside { // the gateway or a lock has added its own client
+		id.Address = traffic.LastForwarded(forwarded)
+		if all := strings.Join(forwarded, ","); strings.Contains(all, ",") {
+			id.ForwardedFor = traffic.LastForwarded([]string{all[:strings.LastIndexByte(all, ',')]})
+		}
+	} else {
+		id.Address, id.ForwardedFor = hostOf(remote), traffic.LastForwarded(forwarded)
+	}
+	client := s.options.Clients.Client(id)
+	client.Requested()
+	call.CountFor(client)
+	return client
+}
+
+func hostOf(address string) string {
+	if host, _, err := net.SplitHostPort(address); err == nil {
+		return host
+	}
+	return address
+}
+
+// userOf is the user that the token or the certificate of a call names, as far as this member knows
+// at once. See callAs for the others.
+func (s *Server) userOf(ctx context.Context) string {
+	if users := s.users(); users.IsAuthEnabled() {
+		if who, err := users.AuthInfoFromCtx(ctx); err != nil {
+			return ""
+		} else if who != nil {
+			return who.Username
+		}
+	} else if s.options.Guard.Now().V2 {
+		if token := tokenOf(ctx); token != "" {
+			return s.options.Guard.OwnerOfToken(token)
+		}
+	}
+	if !s.options.Guard.CertificatesNameUsers() {
+		return ""
+	}
+	return s.certified(ctx)
+}
+
+// callAs names the user of a unary call, once that is proved. It returns the client of the call.
+func (s *Server) callAs(ctx context.Context, user string) *traffic.Client {
+	call, ok := ctx.Value(timedKey{}).(*timedContext)
+	if !ok || call.client == nil {
+		return traffic.Nobody
+	}
+	if user != "" && user != call.client.User {
+		id := call.client.Identity
+		id.User = user
+		call.client = s.options.Clients.Client(id)
+	}
+	return call.client
+}
+
+// timePassword notes for the line about a slow call how long the check of a password has taken.
+func timePassword(ctx context.Context, began time.Time) {
+	if call, ok := ctx.Value(timedKey{}).(*timedContext); ok {
+		call.password += time.Since(began)
+	}
+}
+
+// isRefusal reports whether an error says that the caller is not known or not allowed.
+func isRefusal(err error) bool {
+	code := status.Code(err)
+	return code == codes.PermissionDenied || code == codes.Unauthenticated ||
+		errors.Is(err, rpctypes.ErrGRPCAuthFailed) || errors.Is(err, rpctypes.ErrGRPCUserEmpty)
+}
+
+// recordRefusal records a call that has ended with an error, if that is a refusal. The request is nil
+// for a stream.
+func (s *Server) recordRefusal(client *traffic.Client, method string, request any, err error) {
+	if s.options.Audit == nil || !isRefusal(err) {
+		return
+	}
+	r := audit.Record{Action: path.Base(method)}
+	if key := keyOf(request); key != nil {
+		r.Flags, r.Key = audit.KeyV3, string(key)
+	}
+	if ranged, ok := request.(interface{ GetRangeEnd() []byte }); ok {
+		r.End = string(ranged.GetRangeEnd())
+	}
+	if _, deletes := request.(*pb.DeleteRangeRequest); deletes && r.End != "" {
+		r.Flags |= audit.Subtree
+	}
+	if login, ok := request.(*pb.AuthenticateRequest); ok {
+		r.User = login.Name
+	}
+	s.options.Audit.Refused(r, client)
+}
