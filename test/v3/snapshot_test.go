@@ -16,7 +16,8 @@ import (
 func etcdctl(t *testing.T, args ...string) string {
 	t.Helper()
 	c := exec.CommandContext(t.Context(), "etcdctl", args...)
-	c.Env = append(c.Environ(), "ETCDCTL_API=3")
+	c.Env = append(c.Environ(), "ETCDCTL_API=3",
+		"ETCDCTL_DIAL_TIMEOUT="+server.Patience.String(), "ETCDCTL_COMMAND_TIMEOUT="+server.Patience.String())
 	text, err := c.CombinedOutput()
 	if err != nil {
 		t.Fatalf("etcdctl %v: %v\n%s", args, err, text)

@@ -116,6 +116,9 @@ func (r *run) client(bare bool, args []string) *exec.Cmd {
 	}
 	cmd := exec.Command(r.suite.ctl, argv...)
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + r.suite.dir, "ETCDCTL_API=2"}
+	if !r.impatient { // on a busy machine, bcrypt alone takes longer than the client waits by default
+		cmd.Env = append(cmd.Env, "PANDO_TIMEOUT="+cliTime.String(), "PANDO_TOTAL_TIMEOUT="+cliTime.String())
+	}
 	cmd.Dir = r.suite.dir
 	return cmd
 }

@@ -2,8 +2,10 @@ package misc_test
 
 import (
 	"os"
+	"os/signal"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"pando/test/conformance"
@@ -14,6 +16,15 @@ import (
 
 // installed is Debian's client.
 const installed = "/usr/bin/etcdctl"
+
+// TestMain keeps servers from inheriting ignored signals, as they would below nohup. A signal that
+// is handled here has its default action in a child.
+func TestMain(m *testing.M) {
+	if signal.Ignored(syscall.SIGHUP) {
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+	}
+	os.Exit(m.Run())
+}
 
 // TestMisc runs the cases on Pando, with Pando itself as the client.
 func TestMisc(t *testing.T) {

@@ -38,7 +38,7 @@ func (s *Suite) Run(cases []*Case, strict bool, done func(c *Case, wrong []strin
 			done(c, []string{err.Error()})
 			continue
 		}
-		r := &run{p.meaning(), s, p}
+		r := &run{meaning: p.meaning(), suite: s, server: p}
 		r.shared = c.Shared
 		done(c, r.play(c, strict))
 	}
@@ -49,10 +49,13 @@ type run struct {
 	*meaning
 	suite  *Suite
 	server *process
+	// impatient is set in a case that waits for the client to give up.
+	impatient bool
 }
 
 // play plays a case and compares: first with what 2.3.8 answered, then with what 3.4 did.
 func (r *run) play(c *Case, strict bool) []string {
+	r.impatient = slices.Contains(c.Tags, "slow")
 	var outcomes []outcome
 	for n, st := range c.Steps {
 		o, err := r.step(st)
