@@ -10,6 +10,7 @@
 //	restore.go       a backup becomes a member
 //	etcdsnapshot.go  files of `etcdctl snapshot save`
 //	inspect.go       what a backup or a directory holds
+//	keys.go          the keys of a backup, for an undo
 //	directory.go     copying and loading a data directory
 //	replay.go        applying its log with the server's state machine
 //	log.go           the log as text; logv3.go has the v3 requests, logfilter.go finds a key's writes

@@ -70,7 +70,7 @@ func New(cfg Config) (*Client, error) {
 	c.http = &http.Client{Transport: &http.Transport{
 		Proxy: http.ProxyFromEnvironment, DialContext: urls.Dialer(dialer.DialContext),
 		TLSClientConfig: cfg.TLS, TLSHandshakeTimeout: cfg.Timeout,
-		MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Minute,
+		MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Minute,
 	}}
 	return c, nil
 }
@@ -148,8 +148,9 @@ type request struct {
 	query        url.Values
 	body         string
 	contentType  string
-	watch        bool // the answer may take for ever
-	final        bool // whatever the first one says that answers counts
+	watch        bool          // the answer may take for ever
+	patience     time.Duration // for the answer, if that is longer than Config.Timeout
+	final        bool          // whatever the first one says that answers counts
 }
 
 func (r *request) safe() bool { return r.method == http.MethodGet || r.method == http.MethodHead }
@@ -232,13 +233,13 @@ func (c *Client) try(ctx context.Context, endpoint string, r request) (_ *reply,
 		c.cfg.Trace(r.method, target, r.body)
 	}
 	if !r.watch {
-		late := time.AfterFunc(c.cfg.Timeout, func() { cancel(errNoAnswer) })
+		late := time.AfterFunc(max(c.cfg.Timeout, r.patience), func() { cancel(errNoAnswer) })
 		defer late.Stop()
 	}
 	resp, err := c.http.Do(req)
 	if err != nil {
 		if context.Cause(ctx) == errNoAnswer {
-			err = fmt.Errorf("%s: %w (%s)", endpoint, errNoAnswer, c.cfg.Timeout)
+			err = fmt.Errorf("%s: %w (%s)", endpoint, errNoAnswer, max(c.cfg.Timeout, r.patience))
 		}
 		cancel(nil)
 		return nil, written.Load(), err

@@ -14,6 +14,7 @@ const (
 	CodeKeyNotFound  = 100
 	CodeTestFailed   = 101
 	CodeNotFile      = 102
+	CodeNotDir       = 104
 	CodeNodeExists   = 105
 	CodeNotEmpty     = 108
 	CodeUnauthorized = 110

@@ -85,6 +85,10 @@ const exactValues = "base64"
 
 // Get reads a key or a directory.
 func (c *Client) Get(ctx context.Context, key string, o GetOptions) (*Response, error) {
+	return c.key(ctx, request{method: http.MethodGet, path: keyPath(key), query: o.query()})
+}
+
+func (o GetOptions) query() url.Values {
 	query := url.Values{
 		"recursive": {strconv.FormatBool(o.Recursive)}, "sorted": {strconv.FormatBool(o.Sorted)},
 		"quorum": {strconv.FormatBool(o.Quorum)}, "encoding": {exactValues},
@@ -92,7 +96,7 @@ func (c *Client) Get(ctx context.Context, key string, o GetOptions) (*Response, 
 	if o.Hidden {
 		query.Set("hidden", "true")
 	}
-	return c.key(ctx, request{method: http.MethodGet, path: keyPath(key), query: query})
+	return query
 }
 
 // Exist says what has to be true of a key before it is written.

@@ -202,6 +202,9 @@ const (
 
 func diff(*flags) action {
 	return func(ctx context.Context, s *session, words []string) error {
+		if len(words) == 1 && s.at != nil {
+			return s.diffSince(ctx, cmp.Or(s.cleanName(words[0]), keyspace.Root))
+		}
 		if len(words) != 2 {
 			return &failure{statusNoDiff, "Error:  two things to compare are required: DIR and FILE, or DIR and http://HOST:PORT/DIR"}
 		}
@@ -216,14 +219,18 @@ func diff(*flags) action {
 				return err
 			})
 		})
-		switch {
-		case err != nil:
-			return &failure{statusNoDiff, errorText(err)}
-		case different:
-			return &failure{status: statusDifferent}
-		}
-		return nil
+		return diffStatus(different, err)
 	}
+}
+
+func diffStatus(different bool, err error) error {
+	switch {
+	case err != nil:
+		return &failure{statusNoDiff, errorText(err)}
+	case different:
+		return &failure{status: statusDifferent}
+	}
+	return nil
 }
 
 // withOther calls do with a file, or with http://HOST:PORT/DIR, as if it were dir. Without a DIR it is

@@ -100,7 +100,7 @@ func (s *session) printChanges(changes iter.Seq2[change, error]) (found bool, er
 		if ch.Dir {
 			fmt.Fprint(s.out, "/")
 		} else if ch.sign != '-' {
-			fmt.Fprintf(s.out, "\t%s", oneLine.Replace(ch.Value))
+			fmt.Fprintf(s.out, "\t%s", s.shownValue(ch.Value))
 		}
 		if _, err := fmt.Fprintln(s.out); err != nil {
 			return found, err

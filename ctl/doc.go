@@ -24,6 +24,7 @@
 //	files.go      the files that import and diff take
 //	export.go     export; exportv3.go has its ways from and to the v3 API
 //	import.go     import
+//	undo.go       undo; at.go has --at
 //	mirror.go     mirror
 //	backup.go     backup, restore, dump-log; retention.go says which backups stay
 //	inspect.go    inspect

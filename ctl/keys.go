@@ -71,11 +71,11 @@ func (s *session) getBelow(ctx context.Context, space keyspace.Space, dir string
 	case !l.Node.Dir || s.output != "simple":
 		return s.printListing(l, l.Sorted)
 	case l.Self != nil:
-		fmt.Fprintf(s.out, "%s\t%s\n", s.shown(l.Self.Key), oneLine.Replace(l.Self.Value))
+		fmt.Fprintf(s.out, "%s\t%s\n", s.shown(l.Self.Key), s.shownValue(l.Self.Value))
 	}
 	for e, err := range l.Below {
 		if err == nil && !e.Dir {
-			_, err = fmt.Fprintf(s.out, "%s\t%s\n", s.shown(e.Key), oneLine.Replace(e.Value))
+			_, err = fmt.Fprintf(s.out, "%s\t%s\n", s.shown(e.Key), s.shownValue(e.Value))
 		}
 		if err != nil {
 			return err

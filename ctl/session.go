@@ -22,6 +22,7 @@ import (
 
 	"pando/client"
 	"pando/config"
+	"pando/internal/undo"
 )
 
 // session is one call of the client: who called, what every command is told, and where it writes.
@@ -33,6 +34,8 @@ type session struct {
 	// warned is the last warning. foundNothing: the directory that the command read was empty.
 	warned       atomic.Pointer[string]
 	foundNothing bool
+	at           *undo.Moment // that --at names, or nil
+	escaped      bool         // keys and values are shown as keyspace.Printable writes them
 	in           io.Reader
 	out          *bufio.Writer // flushed when the command ends, and before it waits
 	err          io.Writer
@@ -242,7 +245,7 @@ func (s *session) tls() (*tls.Config, error) {
 
 // limited bounds a command by --total-timeout. With --v3 any command may read many pages.
 func (s *session) limited(ctx context.Context) (context.Context, context.CancelFunc) {
-	if s.totalTimeout <= 0 || (s.long || s.v3) && !s.given["total-timeout"] {
+	if s.totalTimeout <= 0 || (s.long || s.v3 || s.given["at"]) && !s.given["total-timeout"] {
 		return context.WithCancel(ctx)
 	}
 	return context.WithTimeoutCause(ctx, s.totalTimeout, fmt.Errorf("the command took longer than --total-timeout (%s)", s.totalTimeout))

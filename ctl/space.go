@@ -29,7 +29,7 @@ func (s *session) on(ctx context.Context, at target, do func(keyspace.Space) err
 	if err != nil {
 		return err
 	}
-	return s.through(ctx, c, true, at, do)
+	return s.through(ctx, c, true, at, s.atMoment(ctx, c, do))
 }
 
 // through is on for any cluster. With sync it asks for the members, unless --no-sync was given.
@@ -131,10 +131,18 @@ func (s *session) oneDir(words []string) string {
 
 // shown is a key as it is printed.
 func (s *session) shown(key string) string {
-	if s.v3 {
+	if s.v3 || s.escaped {
 		return keyspace.Printable(key)
 	}
 	return key
+}
+
+// shownValue is a value as it is printed beside its key.
+func (s *session) shownValue(value string) string {
+	if s.escaped {
+		return keyspace.Printable(value)
+	}
+	return oneLine.Replace(value)
 }
 
 // remote reads http://A:2379,http://B:2379/DIR. The directory is "" if there is none. A v3 directory

@@ -45,7 +45,9 @@ func Survey(file string, visit func(key string, size int)) (s Summary, err error
 		if keys == nil {
 			return errors.New("it is a bbolt file, but not one of etcd")
 		}
-		return errors.Join(s.hashRecords(tx), visitPresent(keys.Cursor(), visit))
+		return errors.Join(s.hashRecords(tx), visitPresent(keys.Cursor(), func(kv *mvccpb.KeyValue) {
+			visit(string(kv.Key), len(kv.Value))
+		}))
 	})
 	return s, err
 }
@@ -64,8 +66,22 @@ func (s *Summary) hashRecords(tx *bolt.Tx) error {
 	})
 }
 
+// VisitKeys verifies a database, and calls visit for each present key, in no particular order.
+func VisitKeys(file string, visit func(key, value string, leased bool)) error {
+	if _, err := IndexOf(file); err != nil {
+		return err
+	}
+	return transactFile(file, false, func(tx *bolt.Tx) error {
+		keys := tx.Bucket(schema.Key.Name())
+		if keys == nil {
+			return errors.New("it is a bbolt file, but not one of etcd")
+		}
+		return visitPresent(keys.Cursor(), func(kv *mvccpb.KeyValue) { visit(string(kv.Key), string(kv.Value), kv.Lease != 0) })
+	})
+}
+
 // visitPresent goes back through the revisions: the first one that it meets of a key is the latest.
-func visitPresent(c *bolt.Cursor, visit func(key string, size int)) error {
+func visitPresent(c *bolt.Cursor, visit func(*mvccpb.KeyValue)) error {
 	seen := map[string]bool{}
 	for revision, record := c.Last(); revision != nil; revision, record = c.Prev() {
 		var kv mvccpb.KeyValue
@@ -74,7 +90,7 @@ func visitPresent(c *bolt.Cursor, visit func(key string, size int)) error {
 		}
 		key := string(kv.Key)
 		if !seen[key] && kv.CreateRevision != 0 { // a tombstone has the key alone
-			visit(key, len(kv.Value))
+			visit(&kv)
 		}
 		seen[key] = true
 	}

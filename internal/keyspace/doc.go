@@ -17,6 +17,7 @@
 //	v2.go          the v2 side; v2replica.go has its end of a mirror
 //	v3.go          single keys of the v3 side; v3delete.go removes them, and directories
 //	v3read.go      its directories; v3pages.go reads ranges
+//	v3past.go      its earlier revisions
 //	v3write.go     its batches
 //	v3watch.go     its watches
 //	v3lease.go     leases for TTLs; v3replica.go keeps those of a mirror alive

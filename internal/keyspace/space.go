@@ -86,12 +86,17 @@ type WriteOptions struct {
 	Failed func(Write, error) error
 	// Done, if any, is called for each write, from any goroutine.
 	Done func()
+	// Outcome, if any, is Done with the write and its error.
+	Outcome func(Write, error)
 }
 
 // finish reports the outcome of one write.
 func (o WriteOptions) finish(w Write, err error) error {
 	if o.Done != nil {
 		o.Done()
+	}
+	if o.Outcome != nil {
+		o.Outcome(w, err)
 	}
 	switch {
 	case err == nil, w.Remove && client.IsCode(err, client.CodeKeyNotFound):

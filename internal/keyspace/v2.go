@@ -15,6 +15,7 @@ import (
 type V2 struct {
 	*client.Client
 	Warn func(text string) // is told what a read leaves out
+	At   client.At         // the moment that is read
 }
 
 // Flat implements Space, as the other exported methods do.
@@ -25,6 +26,15 @@ func (v *V2) Accounts() Accounts { return v.Client }
 
 // Close implements Space.
 func (*V2) Close() error { return nil }
+
+// Get implements Space.
+func (v *V2) Get(ctx context.Context, key string, o client.GetOptions) (*client.Response, error) {
+	if v.At == (client.At{}) {
+		return v.Client.Get(ctx, key, o)
+	}
+	r, _, err := v.GetAt(ctx, key, v.At, o)
+	return r, err
+}
 
 // Read implements Space. Hidden names are for the role root alone: others get what they may read,
 // and a warning.
@@ -39,6 +49,11 @@ func (v *V2) Read(ctx context.Context, dir string, o ReadOptions) (*Listing, err
 	if err != nil {
 		return nil, err
 	}
+	return ListingOf(r), nil
+}
+
+// ListingOf is the listing of an answer of the v2 API.
+func ListingOf(r *client.Response) *Listing {
 	var all []*client.Node
 	r.Node.Walk(func(n *client.Node) { all = append(all, n) })
 	if r.Node.Key == "" { // the root has no name in an answer
@@ -49,7 +64,7 @@ func (v *V2) Read(ctx context.Context, dir string, o ReadOptions) (*Listing, err
 	if !r.Node.Dir {
 		l.Self = r.Node
 	}
-	return l, nil
+	return l
 }
 
 func walk(dir *client.Node, depth int, yield func(Entry, error) bool) bool {

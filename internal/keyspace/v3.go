@@ -25,6 +25,7 @@ type V3 struct {
 	kv     pb.KVClient
 	leases pb.LeaseClient
 	warn   func(text string)
+	at     int64 // the revision that is read; 0: the latest
 }
 
 // NewV3 sends nothing yet. warn is told of what is left out or cannot be kept, from any goroutine.
@@ -33,7 +34,7 @@ func NewV3(cfg client.Config, warn func(text string)) (*V3, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &V3{conn, pb.NewKVClient(conn), pb.NewLeaseClient(conn), warn}, nil
+	return &V3{Conn: conn, kv: pb.NewKVClient(conn), leases: pb.NewLeaseClient(conn), warn: warn}, nil
 }
 
 // Flat implements Space.
@@ -82,7 +83,7 @@ func denied(err error) bool { return errors.Is(err, rpctypes.ErrPermissionDenied
 
 // Get implements Space.
 func (v *V3) Get(ctx context.Context, key string, o client.GetOptions) (*client.Response, error) {
-	r := reader{v: v, o: ReadOptions{GetOptions: o, TTLs: true}}
+	r := reader{v: v, o: ReadOptions{GetOptions: o, TTLs: true}, revision: v.at}
 	n, err := r.key(ctx, key)
 	if err != nil {
 		return nil, err

@@ -57,6 +57,8 @@ func (r *reader) get(ctx context.Context, s span, limit int, keysOnly bool) (*pb
 		r.stale = true
 		r.v.warn("the cluster has no leader; the answer may be out of date")
 		return r.get(ctx, s, limit, keysOnly)
+	case errors.Is(err, rpctypes.ErrCompacted) && r.v.at != 0, errors.Is(err, rpctypes.ErrFutureRev) && r.v.at != 0:
+		return nil, r.v.outOfReach(ctx, s.from)
 	case errors.Is(err, rpctypes.ErrCompacted):
 		return nil, fmt.Errorf("revision %d %w", r.revision, ErrCompacted)
 	case err == nil && r.revision == 0:

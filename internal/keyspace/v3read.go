@@ -13,7 +13,7 @@ import (
 
 // Read implements Space.
 func (v *V3) Read(ctx context.Context, dir string, o ReadOptions) (*Listing, error) {
-	d := &directory{reader: reader{v: v, o: o}, prefix: Prefix(dir)}
+	d := &directory{reader: reader{v: v, o: o, revision: v.at}, prefix: Prefix(dir)}
 	if err := d.open(ctx, dir); err != nil {
 		return nil, err
 	}

@@ -1,0 +1,84 @@
+package backup
+
+import (
+	"errors"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"pando/store"
+	v3 "pando/v3"
+)
+
+// Key is a key or a directory of a backup.
+type Key struct {
+	Name, Value string
+	Dir         bool
+	// Timed says that it has a TTL or a lease, or lies in a directory with a TTL. For a shared key
+	// both APIs count.
+	Timed bool
+}
+
+// ReadKeys verifies a backup and returns the wanted keys of one API, in no particular order. It
+// refuses a backup that lacks this API, which would pass for one without keys.
+func ReadKeys(file string, ofV3 bool, wanted func(key string) bool) (keys []Key, err error) {
+	if isEtcdSnapshot(file) && !ofV3 {
+		return nil, errors.New("it is a snapshot of the v3 API, and has no v2 keys: use --v3")
+	}
+	s := store.New(store.Options{HistorySize: historySize})
+	found, err := (&Restore{File: file}).read(s)
+	if err != nil {
+		return nil, err
+	}
+	if found.database == nil && ofV3 {
+		return nil, errors.New("it has no keys of the v3 API")
+	}
+	v := s.View()
+	shared := func(key string) bool {
+		return slices.ContainsFunc(v.Shares, func(dir string) bool { return strings.HasPrefix(key, dir+"/") })
+	}
+	timed := map[string]bool{} // shared keys
+	if ofV3 || len(v.Shares) > 0 && found.database != nil {
+		err = visitDatabase(file, found, func(key, value string, leased bool) {
+			if ofV3 && wanted(key) {
+				keys = append(keys, Key{Name: key, Value: value, Timed: leased})
+			} else if leased && shared(key) {
+				timed[key] = true
+			}
+		})
+	}
+	walkKeys(store.Keys(v.Root(), ""), "/", false, func(k Key) {
+		if !ofV3 && wanted(k.Name) {
+			keys = append(keys, k)
+		} else if k.Timed && shared(k.Name) {
+			timed[k.Name] = true
+		}
+	})
+	for i, k := range keys {
+		keys[i].Timed = k.Timed || timed[k.Name]
+	}
+	return keys, err
+}
+
+func visitDatabase(file string, found source, visit func(key, value string, leased bool)) error {
+	return withScratch(filepath.Dir(file), func(dir string) error {
+		database := filepath.Join(dir, "db")
+		if err := found.database(database); err != nil {
+			return err
+		}
+		return v3.VisitKeys(database, visit)
+	})
+}
+
+func walkKeys(n *store.Node, key string, timed bool, visit func(Key)) {
+	timed = timed || n.Expiration() != 0
+	if !n.Dir() {
+		visit(Key{Name: key, Value: n.Value(), Timed: timed})
+		return
+	}
+	visit(Key{Name: key, Dir: true, Timed: timed})
+	for child := range n.Children() {
+		walkKeys(child, path.Join(key, child.Name()), timed, visit)
+	}
+}

@@ -1,0 +1,243 @@
+package ctl
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"golang.org/x/term"
+
+	backups "pando/backup"
+	"pando/client"
+	"pando/internal/keyspace"
+	"pando/internal/undo"
+)
+
+// undoing is one call of `undo`.
+type undoing struct {
+	*session
+	before, to  *undo.Moment
+	from        string
+	yes, dryRun bool
+
+	dir       string
+	now, then *undo.Side
+}
+
+func undoTree(f *flags) action {
+	var u undoing
+	f.moment(&u.before, "before", "Go back to just before the change with this `index` (with --v3: revision), which history prints.")
+	f.moment(&u.to, "to", "Go back to a `time` such as 21:30, or by a while, such as 10m.")
+	f.StringVar(&u.from, "from", "", "Go back to what a backup `file` has.")
+	f.BoolVar(&u.yes, "yes", false, "Do not ask.")
+	f.alias("yes", "y")
+	f.BoolVar(&u.dryRun, "dry-run", false, "Print all that would change (+ ~ -) and write nothing.")
+	return func(ctx context.Context, s *session, words []string) error {
+		u.session, s.escaped = s, true
+		if err := u.check(words); err != nil {
+			return err
+		}
+		c, err := s.newClient()
+		if err != nil {
+			return err
+		}
+		return s.through(ctx, c, true, target{key: u.dir, whole: true, first: true}, func(space keyspace.Space) error {
+			return u.run(ctx, undo.Reader{Space: space, Client: c, Dir: u.dir, Warn: s.warn})
+		})
+	}
+}
+
+func (u *undoing) check(words []string) error {
+	named := 0
+	for _, given := range []bool{u.before != nil, u.to != nil, u.from != ""} {
+		if given {
+			named++
+		}
+	}
+	switch {
+	case len(words) != 1 || words[0] == "":
+		return usage("Error:  one directory is required; / stands for all keys")
+	case named != 1:
+		return usage("Error:  say how far to go back, with one of --before INDEX, --to TIME and --from BACKUP")
+	case u.to != nil && u.to.Index != nil:
+		return usage(fmt.Sprintf("Error:  --to takes a time, or a while such as %dm. For an index, use --before", *u.to.Index))
+	case u.before != nil && u.before.Index != nil && *u.before.Index == 0:
+		return usage("Error:  --before: the first change has the index 1")
+	case u.before != nil && u.before.Index != nil:
+		*u.before.Index--
+	}
+	u.dir = u.cleanName(words[0])
+	return nil
+}
+
+func (u *undoing) run(ctx context.Context, r undo.Reader) (err error) {
+	if u.from != "" {
+		u.then, err = u.readBackup()
+	} else {
+		u.then, err = r.Read(ctx, cmp.Or(u.before, u.to))
+	}
+	if err != nil {
+		return err
+	}
+	if u.now, err = r.Read(ctx, nil); err != nil {
+		return err
+	}
+	if u.before != nil && u.before.Index != nil && *u.before.Index >= u.now.Index {
+		return fmt.Errorf("there is no change with the %s %d yet: the cluster is at %d", u.unit(), *u.before.Index+1, u.now.Index)
+	}
+	plan, err := undo.NewPlan(u.dir, u.now, u.then)
+	if err != nil {
+		return err
+	}
+	steps := u.preview(plan)
+	if steps == 0 || u.dryRun {
+		return nil
+	}
+	if err := u.confirm(ctx); err != nil {
+		return err
+	}
+	return u.apply(ctx, plan, r.Space, steps)
+}
+
+func (u *undoing) readBackup() (*undo.Side, error) {
+	keys, err := backups.ReadKeys(u.from, u.v3, func(key string) bool { return keyspace.Within(key, u.dir) })
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", u.from, err)
+	}
+	side := &undo.Side{Timed: map[string]bool{}}
+	nodes := make([]*client.Node, len(keys))
+	for i, k := range keys {
+		if nodes[i] = (&client.Node{Key: k.Name, Value: k.Value, Dir: k.Dir}); k.Timed {
+			side.Timed[k.Name] = true
+		}
+	}
+	side.Nodes = keyspace.Each(keyspace.Sort(nodes))
+	return side, nil
+}
+
+func (u *undoing) unit() string {
+	if u.v3 {
+		return "revision"
+	}
+	return "index"
+}
+
+// previewLines is how many changes are shown, except by --dry-run.
+const previewLines = 100
+
+// preview prints a plan, and returns how many changes it has.
+func (u *undoing) preview(plan *undo.Plan) (steps int) {
+	count := map[byte]int{}
+	for _, c := range plan.Changes {
+		if c.Implied {
+			continue
+		}
+		count[c.Sign()]++
+		if steps++; steps <= previewLines || u.dryRun {
+			_, _ = u.printChanges(keyspace.Each([]change{{sign: c.Sign(), Node: c.Node()}})) // flush reports the error
+		}
+	}
+	if steps > previewLines && !u.dryRun {
+		fmt.Fprintf(u.out, "... and %d more, which --dry-run shows\n", steps-previewLines)
+	}
+	goal := fmt.Sprintf("%s %d", u.unit(), u.then.Index)
+	if u.from != "" {
+		goal = keyspace.Printable(u.from)
+	} else if !u.then.Time.IsZero() {
+		goal += " of " + u.then.Time.Local().Format(time.DateTime)
+	}
+	summary := fmt.Sprintf("%d to create, %d to change, %d to remove", count['+'], count['~'], count['-'])
+	if steps == 0 {
+		summary = "nothing to do"
+	}
+	fmt.Fprintf(u.out, "%s back to %s: %s\n", u.shown(u.dir), goal, summary)
+	if plan.LeftAlone == 1 {
+		fmt.Fprintln(u.out, "1 key with a TTL or a lease is left alone")
+	} else if plan.LeftAlone > 1 {
+		fmt.Fprintf(u.out, "%d keys with a TTL or a lease are left alone\n", plan.LeftAlone)
+	}
+	return steps
+}
+
+// confirm asks, unless --yes was given. Either way the preview is shown before anything is written.
+func (u *undoing) confirm(ctx context.Context) error {
+	if err := u.flush(); err != nil || u.yes {
+		return err
+	}
+	fmt.Fprint(u.err, "Go ahead? [y/N] ")
+	answer := make(chan string, 1)
+	go func() { // a read cannot be interrupted: after a signal it ends with the process
+		line, _ := bufio.NewReader(u.in).ReadString('\n')
+		answer <- line
+	}()
+	select {
+	case line := <-answer:
+		if !strings.HasSuffix(line, "\n") {
+			fmt.Fprintln(u.err)
+		}
+		if word := strings.ToLower(strings.TrimSpace(line)); word == "y" || word == "yes" {
+			return nil
+		}
+		return usage("Nothing was changed. With --yes there is no question.")
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+func (u *undoing) apply(ctx context.Context, plan *undo.Plan, space keyspace.Space, steps int) error {
+	count, overtaken, step := map[byte]int{}, []string(nil), u.undoProgress(steps)
+	err := plan.Apply(ctx, space, func(c undo.Change, made bool) {
+		if step(); made {
+			count[c.Sign()]++
+		} else {
+			overtaken = append(overtaken, c.Node().Key)
+		}
+	})
+	for _, key := range overtaken[:min(len(overtaken), previewLines)] {
+		fmt.Fprintf(u.out, "! %s\n", u.shown(key))
+	}
+	fmt.Fprintf(u.out, "%s: %d created, %d changed, %d removed\n", u.shown(u.dir), count['+'], count['~'], count['-'])
+	fmt.Fprintf(u.out, "To take this back: %s --before %d\n", u.command(), u.now.Index+1)
+	switch {
+	case err != nil && u.from != "":
+		fmt.Fprintln(u.out, "The undo is not complete. Run it again to go on.")
+	case err != nil: // a while ago would be another moment by then
+		fmt.Fprintf(u.out, "The undo is not complete. To go on: %s --before %d\n", u.command(), u.then.Index+1)
+	case len(overtaken) > 0:
+		text := fmt.Sprintf("Error:  %d of the keys changed after the preview, and are left as they are (marked with !)", len(overtaken))
+		return &failure{status: statusRefused, text: text}
+	}
+	return err
+}
+
+// command is how the command line of another undo begins.
+func (u *undoing) command() string {
+	dir := u.dir
+	if shown := keyspace.Printable(dir); shown != dir {
+		dir = "$'" + strings.ReplaceAll(shown, "'", `\'`) + "'"
+	} else if strings.ContainsAny(dir, " !\"#$&'()*;<>?[]`{|}~") {
+		dir = "'" + strings.ReplaceAll(dir, "'", `'\''`) + "'"
+	}
+	if u.v3 {
+		return u.name() + " undo --v3 " + dir
+	}
+	return u.name() + " undo " + dir
+}
+
+// undoProgress is progress, which writes a line for each tenth of a long undo where there is no
+// terminal: somebody waits for it.
+func (u *undoing) undoProgress(steps int) func() {
+	if f, ok := u.err.(*os.File); ok && term.IsTerminal(int(f.Fd())) || steps < 1000 {
+		return u.progress("undoing", steps)
+	}
+	done := 0
+	return func() {
+		if done++; done*10/steps > (done-1)*10/steps {
+			fmt.Fprintf(u.err, "undoing: %d%% (%d/%d)\n", done*100/steps, done, steps)
+		}
+	}
+}
