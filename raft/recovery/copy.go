@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"pando/fsys"
@@ -170,6 +171,10 @@ func removeAttempt(f fsys.FS, dir string, md wal.Metadata) error {
 	return err
 }
 
+// besideMember may be in a directory in which a member is made: among them the certificates of
+// --init, which are there before the member, and the scheduled backups of the one before it.
+var besideMember = []string{"lost+found", restoring, "pki", "backups"}
+
 // CheckAbsent refuses to write where something is. What an attempt before this one has left is removed.
 func CheckAbsent(f fsys.FS, dir string) error {
 	if there, err := present(f, dir); err != nil || !there {
@@ -180,7 +185,7 @@ func CheckAbsent(f fsys.FS, dir string) error {
 		return err
 	}
 	for _, e := range entries {
-		if e.Name() == "lost+found" || e.Name() == restoring {
+		if slices.Contains(besideMember, e.Name()) {
 			continue
 		}
 		if e.Name() != "member"+newSuffix {
