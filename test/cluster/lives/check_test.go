@@ -29,7 +29,7 @@ func (l *life) check() {
 		l.checkLog(m)
 		l.await("the health of "+m.Name, m.healthy)
 		for _, compare := range []func(*member) error{
-			l.compareMembers, l.compareLeases, l.compareShares, l.compareCompaction, l.compareAccess,
+			l.compareMembers, l.compareLeases, l.compareShares, l.compareCompaction, l.compareAccess, l.compareManaged,
 		} {
 			l.await(m.Name+" to agree with the model", func() error { return compare(m) })
 		}
@@ -152,7 +152,7 @@ func (l *life) compareMembers(m *member) error {
 	var got, want []string
 	for _, listed := range r.Members {
 		got = append(got, fmt.Sprint(listed.Name, listed.PeerURLs))
-		if listed.IsLearner && (l.learner == nil || listed.Name != l.learner.Name) {
+		if listed.IsLearner && !l.stage.managed && (l.learner == nil || listed.Name != l.learner.Name) {
 			return fmt.Errorf("%s is a learner", listed.Name)
 		}
 	}

@@ -4,6 +4,7 @@ package lives
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,6 +21,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
@@ -53,12 +55,18 @@ type client struct {
 	token    atomic.Pointer[string]
 }
 
-func newClient(t *testing.T, endpoint string, m *model) *client {
+// newClient uses TLS unless secure is nil.
+func newClient(t *testing.T, endpoint string, secure *tls.Config, m *model) *client {
 	c := &client{ctx: t.Context(), endpoint: endpoint, model: m}
-	c.http = &http.Client{Timeout: attempt, Transport: &http.Transport{MaxIdleConnsPerHost: 4}}
+	c.http = &http.Client{Timeout: attempt, Transport: &http.Transport{MaxIdleConnsPerHost: 4, TLSClientConfig: secure}}
+	security := insecure.NewCredentials()
+	if secure != nil {
+		security = credentials.NewTLS(secure)
+	}
+	_, address, _ := strings.Cut(endpoint, "://")
 	const redial = 100 * time.Millisecond
-	conn, err := grpc.NewClient("passthrough:///"+strings.TrimPrefix(endpoint, "http://"),
-		grpc.WithTransportCredentials(insecure.NewCredentials()),
+	conn, err := grpc.NewClient("passthrough:///"+address,
+		grpc.WithTransportCredentials(security),
 		grpc.WithUnaryInterceptor(c.intercept),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: redial, Multiplier: 1, MaxDelay: redial},

@@ -5,6 +5,8 @@ package lives
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -31,7 +33,8 @@ type life struct {
 	backup *backup
 
 	cluster *cluster.Cluster
-	members []*member // with the learner
+	ca      *x509.CertPool // of a self-managed cluster
+	members []*member      // with the learner
 	learner *member
 	targets atomic.Pointer[[]*member] // where the writers send their requests
 
@@ -45,10 +48,11 @@ type life struct {
 type member struct {
 	*cluster.Member
 	*client
-	program  program
-	runsEtcd atomic.Bool       // program, for other goroutines
-	up       bool              // its process has to be running
-	details  map[string]string // what the last check read, to compare with other members
+	program    program
+	runsEtcd   atomic.Bool       // program, for other goroutines
+	up         bool              // its process has to be running
+	details    map[string]string // what the last check read, to compare with other members
+	enrollment string            // --init or --join=TOKEN, in a self-managed cluster
 }
 
 // live runs a plan.
@@ -66,7 +70,11 @@ func live(t *testing.T, p plan) {
 	if p.begin.program == beside {
 		l.company = l.newCompany()
 	}
-	l.start(l.members...)
+	if p.begin.managed {
+		l.found()
+	} else {
+		l.start(l.members...)
+	}
 	l.grantLease()
 	began := time.Now()
 	for _, s := range p.steps {
@@ -85,7 +93,8 @@ func live(t *testing.T, p plan) {
 
 // newCluster prepares the members of the current stage, with empty directories.
 func (l *life) newCluster() {
-	l.cluster = cluster.New(l.t, cluster.Options{Size: l.stage.voters})
+	l.cluster = cluster.New(l.t, cluster.Options{Size: l.stage.voters, SelfManaged: l.stage.managed})
+	l.ca = x509.NewCertPool()
 	l.members, l.learner = nil, nil
 	for _, m := range l.cluster.Members() {
 		l.members = append(l.members, l.newMember(m))
@@ -103,7 +112,11 @@ func (l *life) newMember(m *cluster.Member) *member {
 	case p == beside:
 		p = pick(l.random, []program{etcd, current, current})
 	}
-	return &member{Member: m, client: newClient(l.t, m.Endpoint, &l.model), program: p}
+	var secure *tls.Config
+	if l.stage.managed {
+		secure = l.asRoot(m)
+	}
+	return &member{Member: m, client: newClient(l.t, m.Endpoint, secure, &l.model), program: p}
 }
 
 func (l *life) binary(p program) cluster.Binary {
@@ -130,6 +143,9 @@ func (l *life) launch(members ...*member) {
 			args = append(args, "--strict-reconfig-check=false")
 		case current:
 			args = append(args, "--corrupt-check-time=500ms")
+		}
+		if l.stage.managed {
+			args = append(append(args, managedFlags...), m.enrollment)
 		}
 		m.Become(l.binary(m.program))
 		m.runsEtcd.Store(m.program == etcd)

@@ -20,10 +20,13 @@ var ciSeeds = []uint64{992, 3101, 3469, 17163}
 // mixedSeeds run after them: two short lives in which etcd and Pando are members together.
 var mixedSeeds = []uint64{firstMixedSeed + 7660, firstMixedSeed + 27575}
 
+// managedSeed runs last: a cluster that is made with --init and --join.
+const managedSeed = firstManagedSeed + 3038
+
 // TestLives runs the seeds of CI, or PANDO_LIVES_SEED. With PANDO_LIVES_TIME it runs one seed after
 // the other, from that seed or a random one, until the time is up or a life fails.
 func TestLives(t *testing.T) {
-	seeds, next := slices.Concat(ciSeeds, mixedSeeds), uint64(rand.Uint32())
+	seeds, next := slices.Concat(ciSeeds, mixedSeeds, []uint64{managedSeed}), uint64(rand.Uint32())
 	if text := os.Getenv("PANDO_LIVES_SEED"); text != "" {
 		seed, err := strconv.ParseUint(text, 10, 64)
 		if err != nil {
@@ -75,6 +78,20 @@ func TestMixedSeedsCover(t *testing.T) {
 			t.Errorf("no mixed life of CI has the step %q: %s", name, stories)
 		}
 	}
+}
+
+// TestManagedSeedCovers is the same for the self-managed life.
+func TestManagedSeedCovers(t *testing.T) {
+	if story := planOf(managedSeed).String(); !coversManaged(story) {
+		t.Errorf("the self-managed life of CI lacks a step: %s", story)
+	}
+}
+
+func coversManaged(story string) bool {
+	return !slices.ContainsFunc([]string{
+		"join", "lose a disk", "replace a dead voter", "renew certificates", "switch the share", "kill all",
+		"restore with a new CA", "restore with the old CA",
+	}, func(name string) bool { return !strings.Contains(story, " "+name+";") })
 }
 
 var mixedEssentials = []string{

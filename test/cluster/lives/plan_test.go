@@ -26,6 +26,7 @@ type stage struct {
 	learner   bool // there is one, beside the voters
 	snapshots bool // members take one every snapshotCount entries; otherwise hardly ever
 	backup    bool // there is one
+	managed   bool // the cluster was made with --init
 }
 
 type step struct {
@@ -68,8 +69,7 @@ var steps = []step{
 		func(s stage) bool { return s.canLoseOne() && s.snapshots }, nil},
 
 	{"back up", 3, (*life).backUp, stage.pando, func(s *stage) { s.backup = true }},
-	{"restore", 4, (*life).restore,
-		func(s stage) bool { return s.backup },
+	{"restore", 4, (*life).restore, stage.hasBackup,
 		func(s *stage) { s.program, s.learner = current, false }},
 	{"take over", 8, (*life).takeOver, runs(etcd), becomes(current)},
 	{"take over with one behind", 6, (*life).takeOverWithOneBehind,
@@ -107,6 +107,9 @@ type plan struct {
 }
 
 func planOf(seed uint64) plan {
+	if seed >= firstManagedSeed {
+		return managedPlanOf(seed)
+	}
 	if seed >= firstMixedSeed {
 		return mixedPlanOf(seed)
 	}
@@ -116,9 +119,13 @@ func planOf(seed uint64) plan {
 		voters:    pick(r, []int{1, 3, 3}),
 		snapshots: r.IntN(2) == 0,
 	}
+	return randomPlan(seed, r, steps, now)
+}
+
+func randomPlan(seed uint64, r *rand.Rand, among []step, now stage) plan {
 	p := plan{seed: seed, begin: now}
 	for range stepsPerLife {
-		next := choose(r, steps, now)
+		next := choose(r, among, now)
 		p.steps, now = append(p.steps, next), next.after(now)
 	}
 	return p
@@ -136,6 +143,9 @@ func choose(r *rand.Rand, among []step, now stage) step {
 
 func (p plan) String() string {
 	story := fmt.Sprintf("%v, size %d, snapshots %t:", p.begin.program, p.begin.voters, p.begin.snapshots)
+	if p.begin.managed {
+		story = "self-managed, " + story
+	}
 	for _, s := range p.steps {
 		story += " " + s.name + ";"
 	}

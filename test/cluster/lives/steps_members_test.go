@@ -96,7 +96,7 @@ func (l *life) id(of *member) (id uint64) {
 
 // idOf looks another member up in this member's list. That needs neither a login nor a quorum.
 func (m *member) idOf(other *member) (uint64, error) {
-	r, err := m.Request(attempt, http.MethodGet, "/v2/members", "")
+	r, err := m.requestWith("", http.MethodGet, "/v2/members", "")
 	if err != nil {
 		return 0, err
 	}

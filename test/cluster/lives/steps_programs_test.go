@@ -127,20 +127,26 @@ type backup struct {
 }
 
 func (l *life) backUp() {
+	l.backUpBy(func(to string) {
+		l.ask("a backup", func(m *member) error {
+			args := []string{"backup", to, "--no-sync", "--endpoints", m.Endpoint}
+			if password := l.model.rootPassword(v2); password != "" {
+				args = append(args, "--username", "root:"+password)
+			}
+			return l.command(m.program, args...)
+		})
+	})
+}
+
+// backUpBy notes what the writers do while save makes a file.
+func (l *life) backUpBy(save func(to string)) {
 	l.stopWriters()
-	b := &backup{model: l.model, states: map[string][]*directory{}}
+	b := &backup{file: filepath.Join(l.t.TempDir(), "backup.snap"), model: l.model, states: map[string][]*directory{}}
 	for _, w := range l.writers {
 		w.trail = []*directory{l.model.dirs[w.path].clone()}
 	}
 	l.startWriters()
-	l.ask("a backup", func(m *member) error {
-		b.file = filepath.Join(l.t.TempDir(), "backup.snap")
-		args := []string{"backup", b.file, "--no-sync", "--endpoints", m.Endpoint}
-		if password := l.model.rootPassword(v2); password != "" {
-			args = append(args, "--username", "root:"+password)
-		}
-		return l.command(m.program, args...)
-	})
+	save(b.file)
 	l.stopWriters()
 	for _, w := range l.writers {
 		b.states[w.path], w.trail = w.trail, nil
@@ -162,6 +168,11 @@ func (l *life) restore() {
 	}
 	l.model = l.backup.model
 	l.start(l.members...)
+	l.adoptRestored()
+}
+
+// adoptRestored finds out which of the possible states the backup had, and goes on from it.
+func (l *life) adoptRestored() {
 	for path, states := range l.backup.states {
 		l.model.dirs[path] = l.restoredState(states, l.read(l.members[0], path)).clone()
 	}
@@ -184,13 +195,21 @@ func (l *life) restoredState(states []*directory, found map[api]listing) *direct
 }
 
 func (l *life) command(p program, args ...string) error {
+	_, err := l.output(p, args...)
+	return err
+}
+
+// output runs a command, and returns its standard output.
+func (l *life) output(p program, args ...string) (string, error) {
 	path := l.binary(p).Path
 	ctx, cancel := context.WithTimeout(l.t.Context(), server.Patience)
 	defer cancel()
+	var complaints strings.Builder
 	cmd := exec.CommandContext(ctx, path, args...)
-	cmd.Env = []string{}
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("%s: %w\n%s", cmd, err, out)
+	cmd.Env, cmd.Stderr = []string{}, &complaints
+	out, err := cmd.Output()
+	if err != nil {
+		err = fmt.Errorf("%s: %w\n%s%s", cmd, err, out, &complaints)
 	}
-	return nil
+	return string(out), err
 }

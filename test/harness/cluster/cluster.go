@@ -38,6 +38,9 @@ type Options struct {
 	Args   []string
 	Faults bool // the members are Pandos whose disk and clock Member.Suffer can change
 	Insist bool // a membership change that is refused is asked for again, as by an operator, also of Pando
+	// SelfManaged members have https URLs, and get --init or --join from whoever launches them. The methods
+	// that ask a member have no certificate for them.
+	SelfManaged bool
 }
 
 // Cluster is some members that belong together.
@@ -100,9 +103,13 @@ func (c *Cluster) member() *Member {
 	m := &Member{cluster: c, number: len(c.all), Name: fmt.Sprintf("m%d", len(c.all)), binary: c.options.Binary}
 	m.client, m.peer = server.FreeAddr(c.t), server.FreeAddr(c.t)
 	m.socket = server.NewFaultSocket()
-	m.Endpoint, m.Dir = "http://"+m.client, c.t.TempDir()+"/data"
+	scheme := "http://"
+	if c.options.SelfManaged {
+		scheme = "https://"
+	}
+	m.Endpoint, m.Dir = scheme+m.client, c.t.TempDir()+"/data"
 	proxied := server.FreeAddr(c.t)
-	m.PeerURL = "http://" + proxied
+	m.PeerURL = scheme + proxied
 	if err := c.network.listen(m.number, proxied, m.peer); err != nil {
 		c.t.Fatal(err)
 	}

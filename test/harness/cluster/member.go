@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"crypto/tls"
 	"fmt"
 	"net"
 	"os"
@@ -50,12 +51,15 @@ func (m *Member) Launch(args ...string) {
 	c.t.Helper()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	all := []string{
-		"--initial-advertise-peer-urls", m.PeerURL,
-		"--initial-cluster", m.initial, "--initial-cluster-state", m.state, "--initial-cluster-token", "pando-test",
+	all := []string{"--initial-advertise-peer-urls", m.PeerURL}
+	if !c.options.SelfManaged {
+		all = append(all, "--initial-cluster", m.initial, "--initial-cluster-state", m.state, "--initial-cluster-token", "pando-test")
 	}
 	all = append(append(append(all, m.binary.args()...), c.options.Args...), args...)
 	o := server.Options{Binary: m.binary.Path, Dir: m.Dir, Name: m.Name, Client: m.client, Peer: m.peer, Args: all}
+	if c.options.SelfManaged {
+		o.Bootstrap, o.TLS, o.PeerTLS = []string{}, &tls.Config{}, true
+	}
 	if c.options.Faults {
 		o.Binary, o.Env = server.BuildFaults(c.t), []string{m.socket.Env(m.faults)}
 	}
