@@ -1,9 +1,23 @@
-# A cluster of three containers: docker compose up --build
+# A cluster of three containers, without TLS or passwords:
+#
+#   docker compose up --build
+#
+# Or one with TLS, authentication and backups, which makes its own certificates (docs/install.md):
+#
+#   docker compose up --build --detach --wait first
+#   PANDO_JOIN=$(docker compose exec -T first /pando token) docker compose up --build --detach second third
 x-member: &member
   build: .
   environment: &cluster
     PANDO_INITIAL_CLUSTER: node1=http://node1:2380,node2=http://node2:2380,node3=http://node3:2380
     PANDO_LISTEN_PEER_URLS: http://0.0.0.0:2380
+
+x-secure-member: &secure-member
+  build: .
+  profiles: [secure] # started only by name
+  environment: &secure
+    PANDO_LISTEN_CLIENT_URLS: https://0.0.0.0:2379
+    PANDO_LISTEN_PEER_URLS: https://0.0.0.0:2380
 
 services:
   node1:
@@ -34,7 +48,41 @@ services:
     ports: ["32379:2379"]
     volumes: ["node3:/data"]
 
+  first:
+    <<: *secure-member
+    environment:
+      <<: *secure
+      PANDO_INIT: "true"
+      PANDO_NAME: first
+      PANDO_ADVERTISE_CLIENT_URLS: https://first:2379
+      PANDO_INITIAL_ADVERTISE_PEER_URLS: https://first:2380
+    ports: ["2379:2379"]
+    volumes: ["first:/data"]
+  second:
+    <<: *secure-member
+    environment:
+      <<: *secure
+      PANDO_JOIN: ${PANDO_JOIN:-}
+      PANDO_NAME: second
+      PANDO_ADVERTISE_CLIENT_URLS: https://second:2379
+      PANDO_INITIAL_ADVERTISE_PEER_URLS: https://second:2380
+    ports: ["22379:2379"]
+    volumes: ["second:/data"]
+  third:
+    <<: *secure-member
+    environment:
+      <<: *secure
+      PANDO_JOIN: ${PANDO_JOIN:-}
+      PANDO_NAME: third
+      PANDO_ADVERTISE_CLIENT_URLS: https://third:2379
+      PANDO_INITIAL_ADVERTISE_PEER_URLS: https://third:2380
+    ports: ["32379:2379"]
+    volumes: ["third:/data"]
+
 volumes:
   node1:
   node2:
   node3:
+  first:
+  second:
+  third:

@@ -9,7 +9,8 @@ getent passwd pando >/dev/null ||
 [ -e /var/backups/pando ] || install -d -o pando -g pando -m 700 /var/backups/pando
 
 # No package owns the settings, so that nobody is asked about a file that was there before the package.
-[ -e /etc/default/pando ] || install -D -m 644 /usr/share/pando/default /etc/default/pando
+# They may hold a token, so other users cannot read them.
+[ -e /etc/default/pando ] || install -D -g pando -m 640 /usr/share/pando/default /etc/default/pando
 
 # An etcdctl that is a file of another package stays.
 if command -v update-alternatives >/dev/null && { [ -L /usr/bin/etcdctl ] || ! [ -e /usr/bin/etcdctl ]; }; then

@@ -11,9 +11,13 @@ purge) rm -f /etc/default/pando ;;
 remove | 0) ;;
 *) exit 0 ;;
 esac
-rmdir /var/lib/pando 2>/dev/null || true # only if nothing is in it
-if [ -d /var/lib/pando ]; then
-	echo "pando: the data in /var/lib/pando is still there. To delete it: rm -r /var/lib/pando && userdel pando"
+kept=
+for dir in /var/lib/pando /var/backups/pando; do
+	rmdir $dir 2>/dev/null || true # only if nothing is in it
+	[ ! -d $dir ] || kept="$kept $dir"
+done
+if [ -n "$kept" ]; then
+	echo "pando: the data in$kept is still there. To delete it: rm -r$kept && userdel pando"
 elif [ "$1" = purge ] && getent passwd pando >/dev/null; then
 	userdel pando
 fi

@@ -75,12 +75,7 @@ func environment() []string {
 // has to advertise.
 func checkCluster(t *testing.T, dir string, all []process, clients []string) {
 	t.Helper()
-	if err := os.MkdirAll(filepath.Join(dir, "bin"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Symlink(server.Build(t), filepath.Join(dir, "bin", "pando")); err != nil {
-		t.Fatal(err)
-	}
+	linkProgram(t, dir)
 	for _, round := range []string{"first", "second"} {
 		stop := runAll(t, dir, all)
 		for _, c := range clients {
@@ -98,6 +93,17 @@ func checkCluster(t *testing.T, dir string, all []process, clients []string) {
 			}
 		}
 		stop()
+	}
+}
+
+// linkProgram makes bin/pando in a directory.
+func linkProgram(t *testing.T, dir string) {
+	t.Helper()
+	if err := os.MkdirAll(filepath.Join(dir, "bin"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Symlink(server.Build(t), filepath.Join(dir, "bin", "pando")); err != nil {
+		t.Fatal(err)
 	}
 }
 
@@ -148,14 +154,15 @@ func TestProcfile(t *testing.T) {
 type service struct {
 	Build       string
 	Command     []string
+	Profiles    []string
 	Environment map[string]string
 	Ports       []string
 	Volumes     []string
 }
 
-// TestCompose runs what docker-compose.yml asks for without Docker: each container is a process on a loopback address of
-// its own, which stands for the container's name and for all its interfaces.
-func TestCompose(t *testing.T) {
+// compose returns what docker-compose.yml asks for, without Docker: each container of a profile is a process on a loopback
+// address of its own, which stands for the container's name and for all its interfaces. The volumes are in dir.
+func compose(t *testing.T, dir string, profiles ...string) (all []process, addresses []string) {
 	var file struct {
 		Services map[string]service
 		Volumes  map[string]any
@@ -163,15 +170,13 @@ func TestCompose(t *testing.T) {
 	if err := yaml.Unmarshal([]byte(read(t, "docker-compose.yml")), &file); err != nil {
 		t.Fatal(err)
 	}
+	maps.DeleteFunc(file.Services, func(_ string, s service) bool { return !slices.Equal(s.Profiles, profiles) })
 	names := slices.Sorted(maps.Keys(file.Services))
-	var addresses []string // pairs for a Replacer
+	var hosts []string // pairs for a Replacer
 	for i, name := range names {
-		addresses = append(addresses, "//"+name+":", fmt.Sprintf("//127.0.0.%d:", 11+i))
+		hosts = append(hosts, "//"+name+":", fmt.Sprintf("//127.0.0.%d:", 11+i))
 	}
-	dir := t.TempDir()
 	image := imageOf(t)
-	var all []process
-	var clients []string
 	for i, name := range names {
 		s := file.Services[name]
 		if s.Build != "." || len(s.Command) > 0 || len(s.Ports) != 1 || len(s.Volumes) != 1 {
@@ -185,15 +190,23 @@ func TestCompose(t *testing.T) {
 			t.Errorf("%s publishes %q", name, s.Ports)
 		}
 		own := fmt.Sprintf("//127.0.0.%d:", 11+i)
-		here := strings.NewReplacer(append(addresses, "//0.0.0.0:", own, image.env["PANDO_DATA_DIR"], filepath.Join(dir, volume))...)
+		here := strings.NewReplacer(append(hosts, "//0.0.0.0:", own, image.env["PANDO_DATA_DIR"], filepath.Join(dir, volume))...)
 		p := process{name: name, command: here.Replace("bin/pando " + strings.Join(image.args, " "))}
 		env := maps.Clone(image.env)
 		maps.Copy(env, s.Environment)
 		for k, v := range env {
 			p.env = append(p.env, k+"="+here.Replace(v))
 		}
-		all = append(all, p)
-		clients = append(clients, "http:"+own+"2379")
+		all, addresses = append(all, p), append(addresses, own+"2379")
+	}
+	return all, addresses
+}
+
+func TestCompose(t *testing.T) {
+	dir := t.TempDir()
+	all, clients := compose(t, dir)
+	for i := range clients {
+		clients[i] = "http:" + clients[i]
 	}
 	checkCluster(t, dir, all, clients)
 }
