@@ -8,6 +8,7 @@
 // # Files
 //
 //	restore.go       a backup becomes a member
+//	selfmanaged.go   what follows if it is of a cluster made with --init
 //	etcdsnapshot.go  files of `etcdctl snapshot save`
 //	inspect.go       what a backup or a directory holds
 //	keys.go          the keys of a backup, for an undo

@@ -83,10 +83,20 @@ func (r *Restore) Run() error {
 		return fmt.Errorf("%s: %w", r.File, err)
 	}
 	found.database = r.bumped(s, found)
-	m := found.meta
 	if len(r.Members) == 0 {
-		return r.wait(s, found)
+		err = r.wait(s, found)
+	} else {
+		err = r.create(s, found)
 	}
+	if err != nil {
+		return err
+	}
+	return r.markSelfManaged(s.View())
+}
+
+// create writes the member.
+func (r *Restore) create(s *store.Store, found source) error {
+	m := found.meta
 	token := r.Token
 	if token == "" {
 		token = fmt.Sprintf("restored-%d-%d", m.Term, m.Index)

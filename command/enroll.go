@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"pando/config"
 	"pando/internal/ca"
@@ -108,4 +109,9 @@ func runEnv(p *program, args []string) int {
 		}
 		return nil
 	})
+}
+
+// hasRootEnv reports whether the environment has what `pando env` prints.
+func hasRootEnv() bool {
+	return strings.HasSuffix(os.Getenv("ETCDCTL_CERT_FILE"), enroll.DirOf("/").CertFile(ca.RootPair))
 }

@@ -26,6 +26,7 @@ healthy: exit code 0 if it is and 1 if it is not. The flags are those of the ser
 see pando --help; without any it is the one at http://localhost:2379.
 
 With --endpoints URL,... it takes the client's flags instead, and asks each of those.
+After eval "$(pando env)" it asks that member.
 `
 
 // runHealth is `pando health`, the health check of an image that holds nothing but
@@ -36,7 +37,7 @@ func runHealth(p *program, args []string) int {
 		fmt.Fprint(p.out, healthUsage)
 		return 0
 	}
-	if ctl.NamesEndpoints(args) {
+	if ctl.NamesEndpoints(args) || len(args) == 0 && hasRootEnv() {
 		return ctl.Main(p.name, append([]string{"health"}, args...))
 	}
 	cfg, err := config.Parse(args)

@@ -36,6 +36,11 @@ func (f *flags) parseEnvironment(environ []string) error {
 		if fl.Name == "version" {
 			return // images set ETCD_VERSION=v2.3.8 for their own use; etcd trips over it
 		}
+		if name := etcdPrefix + variable(fl.Name); (fl.Name == "init" || fl.Name == "join") && values[name] != "" {
+			// Start scripts for etcd have variables of these names for their own use.
+			f.warn("environment variable %s is ignored; the setting is %s%s", name, ownPrefix, variable(fl.Name))
+			delete(values, name)
+		}
 		for _, prefix := range []string{ownPrefix, etcdPrefix} {
 			name := prefix + variable(fl.Name)
 			if value, set := values[name]; set && failed == nil {

@@ -16,6 +16,10 @@ import (
 // the cluster's CA and its own certificates.
 const CertificateDir = "pki"
 
+// RestoredMark is an empty file in CertificateDir. It says that the member was restored from the
+// backup of a self-managed cluster, and may make a new CA.
+const RestoredMark = "restored"
+
 const (
 	defaultCertLifetime = 90 * 24 * time.Hour
 	minCertLifetime     = 5 * time.Second

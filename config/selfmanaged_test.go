@@ -34,6 +34,12 @@ func TestInitChangesTheDefaults(t *testing.T) {
 	}
 }
 
+func TestScriptsForEtcdKeepTheirVariables(t *testing.T) {
+	if c := must(t, []string{"ETCD_INIT=yes", "ETCD_JOIN=10.0.0.1"}); c.SelfManaged() || !strings.Contains(warnings(c), "PANDO_JOIN") {
+		t.Errorf("%+v\n%s", c.Enrollment, warnings(c))
+	}
+}
+
 func TestJoinInTheFile(t *testing.T) {
 	for _, line := range []string{"join: @/etc/a b", "join: @/etc/a b # why\r", `join: "@/etc/a b"`} {
 		if got := must(t, nil, "--config-file", writeFile(t, line+"\n")).Enrollment.Join; got != "@/etc/a b" {

@@ -41,6 +41,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has no recent backup. Its log says why: look for 'scheduled backup'."
+      # With the default --cert-lifetime a member renews its own certificates 60 days before they expire.
+      - alert: PandoCertificateExpires
+        expr: pando_certificate_expiration_timestamp_seconds{job="pando"} - time() < 14 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.certificate }} certificate {{ $labels.user }} expires within 14 days. For a client, run `pando cert` again; otherwise the log of {{ $labels.instance }} says why."
       - alert: PandoSlowDisk
         expr: histogram_quantile(0.99, sum by (le, instance) (rate(pando_wal_fsync_duration_seconds_bucket{job="pando"}[5m]))) > 0.1
         for: 10m

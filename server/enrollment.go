@@ -101,7 +101,10 @@ func (b *beginning) begun(clients listeners) error {
 func useOwnCertificates(o *tlsconfig.Options, cfg *config.Config, d demands) {
 	dir, pair := enroll.DirOf(cfg.DataDir), ca.ServerPair
 	o.Accept, o.CatchUp = d.acceptClient, d.catchUp
+	o.Hint = "a client needs the CA's certificate and one of its own: `pando env` names root's, and `pando cert` makes others"
 	if o.Port == "peer" {
+		o.Hint = "only members with this cluster's CA belong on this port. If this machine or the other has lost its data and " +
+			"begun a new cluster with --init, empty that directory and start it with --join"
 		pair, o.Accept, o.CatchUp, o.Anonymous = ca.MemberPair, enroll.AcceptPeer, nil, enroll.Protocol
 	}
 	o.CertFile, o.KeyFile, o.TrustedCAFile = dir.CertFile(pair), dir.KeyFile(pair), dir.CertFile(ca.CAPair)

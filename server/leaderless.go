@@ -69,6 +69,11 @@ func (s *server) lookForLeader() {
 	}
 	view, self := s.View(), s.MemberID()
 	others := slices.DeleteFunc(slices.Clone(view.Members()), func(m store.Member) bool { return m.ID == self })
+	for _, m := range s.joined { // a joiner's log may name nobody yet, or only members that are long gone
+		if _, known := view.Member(m.ID); !known && !view.Removed(m.ID) {
+			others = append(others, m)
+		}
+	}
 	lists := rollCall(s.life, s.certs.peerClient(probeTimeout), s.ClusterID(), others)
 	if s.life.Err() != nil {
 		return

@@ -66,6 +66,7 @@ type server struct {
 	lostQuorum atomic.Pointer[string] // who is missing, while there is no leader
 	audit      auditing
 
+	joined []store.Member // the others, as this member was told when it joined
 	// Both are nil unless the member is self-managed.
 	identity   *enroll.Identity
 	enrollment *enroll.Service
@@ -229,7 +230,7 @@ func (s *server) startNode() error {
 	if err := begin.begun(s.clients); err != nil {
 		return errors.Join(err, node.Close())
 	}
-	s.node = node
+	s.node, s.joined = node, begin.joined
 	if s.first = begin.empty; !s.first {
 		notFirst(member, s.log)
 	}

@@ -22,6 +22,9 @@ const (
 	removedPath = clusterPrefix + "/" + removedName
 )
 
+// EnrollmentPath has the tokens and client certificates of a cluster that was made with --init.
+const EnrollmentPath = clusterPrefix + "/enrollment"
+
 // Member is what the tree knows of a member.
 type Member struct {
 	ID uint64

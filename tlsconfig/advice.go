@@ -57,6 +57,9 @@ var alerts = []struct{ part, peer, client string }{
 // advise says what to do about a handshake that failed; nothing if it is nothing that an operator has to know, such as a
 // connection that was closed.
 func (s *Source) advise(err error) advice {
+	if s.o.Hint != "" && isAboutTrust(err) {
+		return advice{s.o.Hint, s.o.Hint}
+	}
 	if refused, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return s.adviseCertificate(refused.Err, refused.UnverifiedCertificates)
 	}
@@ -86,6 +89,12 @@ func (s *Source) advise(err error) advice {
 		return advice{k.part + k.peer, k.peer}
 	}
 	return advice{}
+}
+
+// isAboutTrust reports whether one side lacks a certificate of a CA that the other trusts.
+func isAboutTrust(err error) bool {
+	_, unknown := errors.AsType[x509.UnknownAuthorityError](err)
+	return unknown || strings.Contains(err.Error(), "didn't provide a certificate") || isAlert(err) && strings.Contains(err.Error(), "certificate")
 }
 
 // adviseCertificate is advise for a certificate that package x509 refuses. sent are it and the others that came along.

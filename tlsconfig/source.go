@@ -41,6 +41,9 @@ type Options struct {
 	// CatchUp is for an Accept whose verdict changes. It may hold up the handshake of somebody who connects until the
 	// verdict is known, and Enforce asks Accept again about open connections.
 	CatchUp func(context.Context, *x509.Certificate)
+	// Hint takes the place of all advice about a certificate that is missing or of an unknown CA, for a port whose files
+	// no flag names; "": there is none.
+	Hint string
 	// Anonymous is a protocol of ALPN. Somebody who offers it is not asked for a certificate, and speaks HTTP/1.1: the
 	// port's handler has to look at the verified chains of each request. "": there is none.
 	Anonymous string

@@ -5,7 +5,9 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -36,7 +38,8 @@ const (
 	maxPeerURLs = 16
 )
 
-func (a *application) check() (err error) {
+// check also brings the peer URLs into their usual form. from is the applicant's address.
+func (a *application) check(from string) (err error) {
 	if a.Name == "" || len(a.Name) > maxName {
 		return refuse(http.StatusBadRequest, "a member's name has 1 to %d bytes", maxName)
 	}
@@ -47,7 +50,18 @@ func (a *application) check() (err error) {
 	if len(a.PeerURLs) == 0 || len(a.PeerURLs) > maxPeerURLs || slices.ContainsFunc(a.PeerURLs, unusable) {
 		return refuse(http.StatusBadRequest, "a member has 1 to %d peer URLs, each with https and a port", maxPeerURLs)
 	}
+	if !isLoopback(from) && !slices.ContainsFunc(a.PeerURLs, leavesMachine) {
+		return refuse(http.StatusBadRequest, "the members cannot reach this machine at %s: give --initial-advertise-peer-urls, "+
+			"or a --listen-peer-urls with an address such as %s", strings.Join(a.PeerURLs, ","), from)
+	}
 	return nil
+}
+
+func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
+
+func leavesMachine(peerURL string) bool {
+	u, err := url.Parse(peerURL)
+	return err == nil && !isLoopback(u.Hostname())
 }
 
 func (a *application) key() string { return hex.EncodeToString([]byte(a.Name)) }
@@ -58,8 +72,8 @@ func (a *application) sharesURL(with []string) bool {
 
 // admit adds a member under a new ID. The steps are entries of their own. Whichever was the last
 // before a crash, the next application of the same machine removes what is left and begins again.
-func (s *Service) admit(ctx context.Context, a application) (*Place, error) {
-	if err := a.check(); err != nil {
+func (s *Service) admit(ctx context.Context, a application, from string) (*Place, error) {
+	if err := a.check(from); err != nil {
 		return nil, err
 	}
 	v := s.o.Member.View()

@@ -84,7 +84,7 @@ func (s *Service) receive(w http.ResponseWriter, r *http.Request) (*welcome, err
 	if err != nil {
 		return nil, err
 	}
-	place, err := s.admit(ctx, asks)
+	place, err := s.admit(ctx, asks, from)
 	if err != nil {
 		return nil, err
 	}

@@ -26,15 +26,17 @@ type Local struct {
 }
 
 const (
-	// startPatience is how long a member that was started a moment ago may take to listen.
-	startPatience = 5 * time.Second
-	startPause    = 50 * time.Millisecond
+	// A script may ask right after it has started the member. That may take launchPatience to make its
+	// directory, and startPatience to listen.
+	launchPatience = 2 * time.Second
+	startPatience  = 5 * time.Second
+	startPause     = 50 * time.Millisecond
 )
 
 // FindLocal returns the member of the first data directory that has one. It need not be running.
 func FindLocal(dataDirs []string) (*Local, error) {
-	for end := time.Now().Add(startPatience); ; time.Sleep(startPause) {
-		starting := false
+	for began := time.Now(); ; time.Sleep(startPause) {
+		patience := launchPatience
 		for _, dataDir := range dataDirs {
 			full, err := filepath.Abs(dataDir)
 			if err != nil {
@@ -51,10 +53,11 @@ func FindLocal(dataDirs []string) (*Local, error) {
 			case s.Endpoint != "":
 				return &Local{dir, s.Endpoint}, nil
 			}
-			_, missing := os.Stat(string(dir))
-			starting = starting || missing == nil
+			if _, missing := os.Stat(string(dir)); missing == nil {
+				patience = startPatience
+			}
 		}
-		if !starting || time.Now().After(end) {
+		if time.Since(began) > patience {
 			return nil, fmt.Errorf("no member that was started with --init or --join is in %s: name its directory with --data-dir",
 				strings.Join(dataDirs, " or "))
 		}

@@ -79,6 +79,9 @@ func (id *Identity) checkOwnData() error {
 	cfg := id.start.Config
 	issuer, err := id.Dir.Certificate(ca.CAPair)
 	if errors.Is(err, fs.ErrNotExist) {
+		if _, missing := os.Stat(id.restoredMark()); missing == nil && cfg.Enrollment.Init {
+			return id.makeCA()
+		}
 		return fmt.Errorf("%s has the data of a cluster that was not made with --init or --join, so these flags are refused. "+
 			"Start it as before, or give an empty --data-dir. To move its keys, `pando restore` a backup into an empty directory "+
 			"and start that with --init. If only %s is lost, copy ca.crt and ca.key there from another member", cfg.DataDir, id.Dir)
@@ -111,6 +114,12 @@ func (id *Identity) found() error {
 		id.start.Logger.Info("the cluster keeps the CA that was found", zap.String("dir", string(id.Dir)))
 		return nil
 	}
+	return id.makeCA()
+}
+
+func (id *Identity) restoredMark() string { return filepath.Join(string(id.Dir), config.RestoredMark) }
+
+func (id *Identity) makeCA() error {
 	a, err := ca.New(time.Now())
 	if err != nil {
 		return err
@@ -181,6 +190,7 @@ func (id *Identity) Begin(endpoint string) error {
 	if id.state == before {
 		return nil
 	}
+	_ = os.Remove(id.restoredMark()) // it is still there if the old CA was given
 	err := id.state.write(id.Dir)
 	if err != nil && before.Begun { // a member starts on a full disk, too
 		id.start.Logger.Warn("cannot record the member's new address for `pando env`", zap.Error(err))

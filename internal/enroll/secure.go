@@ -14,8 +14,12 @@ const securedKey = "secured"
 // Secured reports whether this cluster has completed Secure. Until then no client may connect. A
 // restored backup has the record of another cluster.
 func (s *Service) Secured(v *store.View) bool {
-	cluster, _ := read[uint64](v, clusterTable, securedKey)
-	return cluster == s.o.Member.ClusterID()
+	if !s.secured.Load() {
+		if cluster, _ := read[uint64](v, clusterTable, securedKey); cluster == s.o.Member.ClusterID() {
+			s.secured.Store(true)
+		}
+	}
+	return s.secured.Load()
 }
 
 // Secure makes a root in both APIs and switches their authentication on, without a guest. It drops

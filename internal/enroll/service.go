@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -49,6 +50,7 @@ type Options struct {
 type Service struct {
 	o       Options
 	log     *zap.Logger
+	secured atomic.Bool // it never ends
 	holders atomic.Pointer[generations]
 	// changing is held while the users and roles of a holder change, which takes several entries.
 	changing sync.Mutex
@@ -90,21 +92,19 @@ const (
 	tokenTable   table = "tokens"
 	holderTable  table = "holders"
 	claimTable   table = "claims"
-
-	recordsName = "enrollment"
 )
 
-func (t table) path() string { return "/0/" + recordsName + "/" + string(t) }
+func (t table) path() string { return store.EnrollmentPath + "/" + string(t) }
 
-// in returns the table's directory, or nil.
+// in returns the table's directory, or nil. It allocates nothing, because every request asks.
 func (t table) in(v *store.View) *store.Node {
 	n := v.Root()
-	for _, name := range [...]string{"0", recordsName, string(t)} {
+	for name := range strings.SplitSeq(store.EnrollmentPath[1:], "/") {
 		if n = n.Child(name); n == nil {
-			break
+			return nil
 		}
 	}
-	return n
+	return n.Child(string(t))
 }
 
 // read returns a record and the index that wrote it, which is 0 if there is none.

@@ -8,7 +8,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"pando/internal/ca"
 	"pando/internal/enroll"
 	"pando/test/harness/managed"
 	"pando/test/harness/server"
@@ -25,6 +27,7 @@ func TestThreeMachines(t *testing.T) {
 		t.Errorf("read %q", got)
 	}
 	awaitVoters(t, a, 3, 3)
+	c.Pando(t, "health")
 
 	commandLine, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", b.PID()))
 	check(t, err)
@@ -104,6 +107,28 @@ func TestOtherDirectoriesAreRefused(t *testing.T) {
 	}
 	if _, err := os.Stat(filepath.Join(plain.Dir, "pki")); err == nil {
 		t.Error("the directory was changed")
+	}
+}
+
+// TestNobodyComesBeforeAuthentication knocks with a good certificate from before the start.
+func TestNobodyComesBeforeAuthentication(t *testing.T) {
+	t.Parallel()
+	dataDir := t.TempDir()
+	authority, err := ca.New(time.Now())
+	check(t, err)
+	dir := enroll.DirOf(dataDir)
+	check(t, dir.Create(authority, nil))
+	_, err = dir.Renew(ca.Own{Name: "a", Lifetime: time.Hour}, time.Now())
+	check(t, err)
+	root := clientOf(t, string(dir), "root")
+	a := managed.Launch(t, server.Options{Name: "a", Dir: dataDir, Bootstrap: []string{"--init"}})
+	server.Until(t, "root is let in", func() bool {
+		status, _ := send(root, http.MethodGet, a.Endpoint+"/version", "")
+		return status != 0
+	})
+	v2, v3 := expect(t, http.StatusOK, root, http.MethodGet, a.Endpoint+"/v2/auth/enable", ""), a.Etcdctl(t, "auth", "status")
+	if !strings.Contains(v2, "true") || !strings.Contains(v3, "true") {
+		t.Errorf("v2: %s, v3: %s", v2, v3)
 	}
 }
 

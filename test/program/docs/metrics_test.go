@@ -17,6 +17,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"pando/test/harness/managed"
 	"pando/test/harness/server"
 )
 
@@ -67,15 +68,15 @@ func scrape(t *testing.T) families {
 	// A member that never starts is a peer as well.
 	request("POST", "/v2/members", `{"peerURLs":["http://127.0.0.1:1"]}`, "application/json")
 	for deadline := time.Now().Add(time.Minute); ; {
-		f := read(t, s.Endpoint)
+		f := read(t, http.DefaultClient, s.Endpoint)
 		if f["pando_peer_active"] != nil || time.Now().After(deadline) {
 			return f
 		}
 	}
 }
 
-func read(t *testing.T, endpoint string) families {
-	answer, err := http.Get(endpoint + "/metrics")
+func read(t *testing.T, c *http.Client, endpoint string) families {
+	answer, err := c.Get(endpoint + "/metrics")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -140,6 +141,12 @@ func selectors(expression string) string {
 // TestDashboardAndAlerts: every metric and label that they ask for is served.
 func TestDashboardAndAlerts(t *testing.T) {
 	served := scrape(t)
+	first := managed.Start(t, 1)[0]
+	for name, labels := range read(t, managed.HTTP(t, first.Root(t)), first.Endpoint) {
+		if served[name] == nil { // only a member with --init or --join has it
+			served[name] = labels
+		}
+	}
 	for _, file := range []struct {
 		name string
 		read func([]byte, any) error

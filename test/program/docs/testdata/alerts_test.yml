@@ -95,3 +95,14 @@ tests:
         exp_samples:
           - {labels: '{alertname="PandoBackupOld",instance="stopped"}', value: 1}
           - {labels: '{alertname="PandoBackupOld",instance="never"}', value: 1}
+
+  - name: a certificate that is renewed, and one that is about to expire
+    interval: 1m
+    input_series:
+      - {series: 'pando_certificate_expiration_timestamp_seconds{job="pando",instance="a",certificate="member"}', values: 7776000x30}
+      - {series: 'pando_certificate_expiration_timestamp_seconds{job="pando",instance="b",certificate="client",user="app"}', values: 86400x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="PandoCertificateExpires",instance="b"}', value: 1}

@@ -1,0 +1,43 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"pando/config"
+	"pando/fsys"
+	"pando/store"
+)
+
+// markSelfManaged follows the restore of a backup that a cluster made with --init has written. Its
+// root has no password, so only --init lets anybody in. That flag refuses a member without a CA,
+// unless it is marked as restored.
+func (r *Restore) markSelfManaged(v *store.View) error {
+	if _, missing := v.Lookup(store.EnrollmentPath); missing != nil {
+		return nil
+	}
+	plain := func(url string) bool { return !strings.HasPrefix(url, "https:") }
+	dir, note := filepath.Join(r.DataDir, config.CertificateDir), func(string, ...any) {}
+	if r.Warnings != nil {
+		note = func(format string, args ...any) { fmt.Fprintf(r.Warnings, format+"\n", args...) }
+	}
+	if len(r.Members) > 1 || len(r.Members) == 1 && slices.ContainsFunc(r.Members[0].PeerURLs, plain) {
+		note("warning: this backup is of a cluster made with --init, whose users log in with certificates. " +
+			"To go on that way, restore it with --data-dir alone on one machine, and start that with --init")
+		return nil
+	}
+	note("note: start this member with --init. It makes a new CA, unless the old ca.crt and ca.key are in %s", dir)
+	if len(r.Members) == 0 {
+		return nil
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	err := WriteDurably(filepath.Join(dir, config.RestoredMark), func(io.Writer) error { return nil })
+	return errors.Join(err, fsys.OS.SyncDir(r.DataDir))
+}

@@ -1,0 +1,250 @@
+//go:build long
+
+package join
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"pando/internal/ca"
+	"pando/test/harness/managed"
+	"pando/test/harness/server"
+	"pando/test/harness/timing"
+)
+
+// slowElections keep a busy machine from making a live member look silent.
+var slowElections = []string{"--election-timeout", "2500"}
+
+func idOf(t *testing.T, m *managed.Member, name string) string {
+	t.Helper()
+	members := list(t, m)
+	i := slices.IndexFunc(members, func(l listed) bool { return l.Name == name })
+	if i < 0 {
+		t.Fatalf("%s is not among %+v", name, members)
+	}
+	return members[i].ID
+}
+
+// write puts a key, and tries again while the cluster elects a leader.
+func write(t *testing.T, m *managed.Member, key string) {
+	t.Helper()
+	c := managed.HTTP(t, m.Root(t))
+	server.Eventually(t, "a write succeeds", func() error {
+		if status, text := send(c, http.MethodPut, m.Endpoint+"/v2/keys"+key, "value=1"); status/100 != 2 {
+			return fmt.Errorf("%d: %s", status, text)
+		}
+		return nil
+	})
+}
+
+func TestTheFirstMemberLosesItsDisk(t *testing.T) {
+	t.Parallel()
+	members := managed.Start(t, 3, slowElections...)
+	a, b, c := members[0], members[1], members[2]
+	awaitVoters(t, b, 3, 3)
+	write(t, a, "/before")
+	token, old := c.Token(t), idOf(t, b, a.Name)
+	managed.Join(t, b.Name, token).Exits(t, 1, "is running and answers")
+
+	a.Kill()
+	lost := filepath.Join(t.TempDir(), "lost")
+	check(t, os.CopyFS(lost, os.DirFS(a.Dir)))
+	check(t, os.RemoveAll(filepath.Join(a.Dir, "member")))
+	a.Restart(t)
+	a.Exits(t, 1, "its data is gone", "--join TOKEN")
+
+	a.Options.Bootstrap = []string{"--join", token}
+	other := a.Options
+	other.Name = "other"
+	managed.Launch(t, other).Exits(t, 1, "start with --name "+a.Name)
+	a.Restart(t)
+	a.Await(t)
+	awaitVoters(t, b, 3, 3)
+	if id := idOf(t, a, a.Name); id == old {
+		t.Errorf("the ID is still %s", id)
+	}
+	expect(t, http.StatusOK, managed.HTTP(t, a.Root(t)), http.MethodGet, a.Endpoint+"/v2/keys/before", "")
+
+	// The old disk does not come back as a second member of that name.
+	managed.Launch(t, server.Options{Name: a.Name, Dir: lost, Bootstrap: []string{"--init"}}).Exits(t, 0, "removed")
+}
+
+func TestManyJoinAtOnce(t *testing.T) {
+	t.Parallel()
+	a := managed.Start(t, 1, slowElections...)[0]
+	file := filepath.Join(t.TempDir(), "token")
+	check(t, os.WriteFile(file, []byte(a.Token(t)+"\r\n"), 0o600))
+	var joiners []*managed.Member
+	for _, name := range []string{"b", "c", "d", "e", "twin", "twin"} {
+		joiners = append(joiners, managed.Join(t, name, "@"+file, slowElections...))
+	}
+	server.Until(t, "one of the twins is refused", func() bool { return !joiners[4].Running() || !joiners[5].Running() })
+	joiners = slices.DeleteFunc(joiners, func(m *managed.Member) bool { return !m.Running() })
+	if len(joiners) != 5 {
+		t.Fatalf("%d have joined", len(joiners))
+	}
+	app := certify(t, a, "app", "--allow", "*")
+	for _, m := range joiners {
+		m.Await(t)
+		expect(t, http.StatusOK, clientOf(t, app, "app"), http.MethodPost, m.Endpoint+"/v3/kv/put", putV3(m.Name))
+	}
+	awaitVoters(t, a, 5, 6)
+}
+
+// crashAt kills a member as soon as a file exists.
+func crashAt(t *testing.T, m *managed.Member, file string) {
+	t.Helper()
+	server.Until(t, file+" exists", func() bool {
+		_, err := os.Stat(filepath.Join(m.Dir, file))
+		return err == nil
+	})
+	m.Kill()
+}
+
+func TestCrashesWhileStarting(t *testing.T) {
+	t.Parallel()
+	a := managed.Launch(t, server.Options{Name: "a", Bootstrap: []string{"--init"}})
+	steps := []string{"pki", "pki/root.crt", "member", "member/wal", "member/snap/db"}
+	for _, file := range steps {
+		crashAt(t, a, file)
+		a.Restart(t)
+	}
+	a.Await(t)
+	token := a.Token(t)
+	b := managed.Join(t, "b", token)
+	for _, file := range steps {
+		crashAt(t, b, file)
+		b.Restart(t)
+	}
+	b.Await(t)
+	awaitVoters(t, b, 1, 2)
+	expect(t, http.StatusUnauthorized, clientOf(t, certify(t, b, "x"), "x"), http.MethodGet, b.Endpoint+"/v2/keys/", "")
+}
+
+// halfJoin leaves a member that has been admitted and has no log: the log's directory is a file.
+func halfJoin(t *testing.T, name, token string) *managed.Member {
+	t.Helper()
+	obstacle := filepath.Join(t.TempDir(), "wal")
+	check(t, os.WriteFile(obstacle, nil, 0o600))
+	m := managed.Join(t, name, token, "--wal-dir", obstacle)
+	m.Exits(t, 1, "admitted to the cluster")
+	check(t, os.Remove(obstacle))
+	return m
+}
+
+func TestHalfAddedMembersBlockNothing(t *testing.T) {
+	t.Parallel()
+	a := managed.Start(t, 1)[0]
+	token := a.Token(t)
+	kept, wiped := halfJoin(t, "kept", token), halfJoin(t, "wiped", token)
+	b, c := managed.Join(t, "b", token), managed.Join(t, "c", token)
+	awaitVoters(t, a, 3, 5)
+
+	check(t, os.RemoveAll(wiped.Dir))
+	wiped.Restart(t)
+	wiped.Await(t)
+
+	// It goes on without a token, although it was never told of b and c, and one of them leads.
+	b.Await(t)
+	c.Await(t)
+	a.Pando(t, "token", "revoke", token)
+	id, err := strconv.ParseUint(idOf(t, a, "b"), 10, 64)
+	check(t, err)
+	server.Eventually(t, "b leads", func() error {
+		body := fmt.Sprintf(`{"targetID":"%d"}`, id)
+		send(managed.HTTP(t, a.Root(t)), http.MethodPost, a.Endpoint+"/v3/maintenance/transfer-leadership", body)
+		if _, text := send(managed.HTTP(t, a.Root(t)), http.MethodGet, a.Endpoint+"/v2/stats/self", ""); strings.Contains(text, "StateLeader") {
+			return fmt.Errorf("a still leads")
+		}
+		return nil
+	})
+	kept.Restart(t)
+	kept.Await(t)
+	awaitVoters(t, kept, 5, 5)
+}
+
+func TestRevocationClosesConnections(t *testing.T) {
+	t.Parallel()
+	members := managed.Start(t, 2)
+	a, b := members[0], members[1]
+	me := clientOf(t, certify(t, a, "root"), "root")
+	me.Timeout = 0
+	watch, err := me.Get(b.Endpoint + "/v2/keys/x?wait=true")
+	check(t, err)
+	defer watch.Body.Close()
+	a.Pando(t, "cert", "revoke", "root")
+	if _, err := io.ReadAll(watch.Body); err == nil {
+		t.Error("the watch has ended as if it were complete")
+	}
+	b.Pando(t, "set", "/x", "1")
+}
+
+var memberEnd = regexp.MustCompile(`pando_certificate_expiration_timestamp_seconds\{certificate="member",user=""\} (\S+)`)
+
+func endOf(t *testing.T, m *managed.Member) time.Time {
+	t.Helper()
+	found := memberEnd.FindStringSubmatch(expect(t, http.StatusOK, managed.HTTP(t, m.Root(t)), http.MethodGet, m.Endpoint+"/metrics", ""))
+	if found == nil {
+		t.Fatal("no metric says when the certificate expires")
+	}
+	seconds, err := strconv.ParseFloat(found[1], 64)
+	check(t, err)
+	return time.Unix(int64(seconds), 0)
+}
+
+func TestRenewal(t *testing.T) {
+	t.Parallel()
+	const lifetime = 12 * time.Second // a member may stall for two thirds of it
+	members := managed.Start(t, 3, "--cert-lifetime", lifetime.String(), "--voters", "1")
+	a, b, c := members[0], members[1], members[2]
+	b.Kill()
+	c.Kill()
+	check(t, os.Remove(filepath.Join(c.CertificateDir(), "ca.key")))
+	last, kept, fresh := endOf(t, a), managed.HTTP(t, a.Root(t)), managed.HTTP(t, a.Root(t))
+	fresh.Transport.(*http.Transport).DisableKeepAlives = true
+	for _, m := range members[1:] {
+		old, err := ca.Dir(m.CertificateDir()).Certificate(ca.MemberPair)
+		check(t, err)
+		last = slices.MaxFunc([]time.Time{last, old.NotAfter}, time.Time.Compare)
+	}
+	watch, err := managed.HTTP(t, a.Root(t)).Get(a.Endpoint + "/v2/keys/done?wait=true")
+	check(t, err)
+	defer watch.Body.Close()
+
+	var load sync.WaitGroup
+	end := last.Add(time.Second)
+	for _, client := range []*http.Client{kept, fresh} {
+		load.Go(func() {
+			for time.Now().Before(end) && !t.Failed() {
+				expect(t, http.StatusOK, client, http.MethodPost, a.Endpoint+"/v3/kv/put", putV3("x"))
+				timing.Hold(20 * time.Millisecond)
+			}
+		})
+	}
+	load.Wait()
+	if now := endOf(t, a); !now.After(last) {
+		t.Errorf("the certificate still expires at %s", now)
+	}
+	write(t, a, "/done")
+	if text, err := io.ReadAll(watch.Body); !strings.Contains(string(text), "/done") {
+		t.Errorf("the watch did not last: %s, %v", text, err)
+	}
+
+	b.Restart(t)
+	b.AwaitLog(t, "expired while it was off", "ready to serve")
+	c.Restart(t)
+	c.Exits(t, 1, "has expired", "copy ca.key from another member", "--join TOKEN")
+	copyCA(t, a, c.Dir)
+	c.Restart(t)
+	c.Await(t)
+}

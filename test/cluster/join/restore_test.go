@@ -1,0 +1,92 @@
+//go:build long
+
+package join
+
+import (
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"pando/test/harness/managed"
+	"pando/test/harness/server"
+)
+
+func copyCA(t *testing.T, from *managed.Member, dataDir string) {
+	t.Helper()
+	check(t, os.MkdirAll(filepath.Join(dataDir, "pki"), 0o700))
+	for _, name := range []string{"ca.crt", "ca.key"} {
+		text, err := os.ReadFile(filepath.Join(from.CertificateDir(), name))
+		check(t, err)
+		check(t, os.WriteFile(filepath.Join(dataDir, "pki", name), text, 0o644))
+	}
+}
+
+func TestRestore(t *testing.T) {
+	t.Parallel()
+	a := managed.Start(t, 1)[0]
+	a.Pando(t, "set", "/app/x", "1")
+	token, app, file := a.Token(t), certify(t, a, "app", "--allow", "/app/"), filepath.Join(t.TempDir(), "backup")
+	a.Pando(t, "backup", file)
+	a.Kill()
+	if found := filesWith(t, filepath.Dir(file), "PRIVATE KEY"); found != nil {
+		t.Errorf("the backup has a key")
+	}
+	for _, c := range []struct {
+		name   string
+		flags  []string
+		oldCA  bool
+		status int // of the old certificate
+		cause  string
+	}{
+		{"a new CA", nil, false, 0, "fingerprint"},
+		{"the old CA", nil, true, http.StatusOK, "unknown to the cluster"},
+		{"with the member's flags", []string{"--name", a.Name, "--initial-advertise-peer-urls", a.Peer}, false, 0, "fingerprint"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			o := a.Options
+			o.Dir = filepath.Join(t.TempDir(), "data")
+			if c.oldCA {
+				copyCA(t, a, o.Dir)
+			}
+			a.Pando(t, append([]string{"restore", file, "--data-dir", o.Dir}, c.flags...)...)
+			m := managed.Launch(t, o)
+			m.Await(t)
+			expect(t, c.status, clientOf(t, app, "app"), http.MethodGet, m.Endpoint+"/v2/keys/app/x", "")
+			expect(t, http.StatusOK, clientOf(t, certify(t, m, "app"), "app"), http.MethodGet, m.Endpoint+"/v2/keys/app/x", "")
+			managed.Join(t, "b", token).Exits(t, 1, c.cause)
+			if info, err := os.Stat(filepath.Join(m.CertificateDir(), "ca.key")); err != nil || info.Mode().Perm() != 0o600 {
+				t.Errorf("ca.key: %v, %v", info, err)
+			}
+		})
+	}
+}
+
+func TestRestoreOfAnOpenCluster(t *testing.T) {
+	t.Parallel()
+	plain, file, dir := server.Start(t, server.Options{}), filepath.Join(t.TempDir(), "backup"), t.TempDir()
+	server.Put(t, plain.Endpoint, "/x", "1")
+	expect(t, http.StatusCreated, http.DefaultClient, http.MethodPut, plain.Endpoint+"/v2/auth/users/root", `{"user":"root","password":"p"}`)
+	expect(t, http.StatusOK, http.DefaultClient, http.MethodPut, plain.Endpoint+"/v2/auth/enable", "")
+	run(t, "--no-sync", "--endpoints", plain.Endpoint, "-u", "root:p", "backup", file)
+	run(t, "restore", file, "--data-dir", dir)
+	managed.Launch(t, server.Options{Dir: dir, Bootstrap: []string{"--join", "hello"}}).Exits(t, 1, "start this member with --init")
+	m := managed.Launch(t, server.Options{Dir: dir, Bootstrap: []string{"--init"}})
+	m.Await(t)
+	nobody := clientOf(t, certify(t, m, "nobody"), "nobody")
+	expect(t, http.StatusOK, managed.HTTP(t, m.Root(t)), http.MethodGet, m.Endpoint+"/v2/keys/x", "")
+	expect(t, http.StatusUnauthorized, nobody, http.MethodGet, m.Endpoint+"/v2/keys/x", "")
+	expect(t, http.StatusForbidden, nobody, http.MethodPost, m.Endpoint+"/v3/kv/put", putV3("x"))
+}
+
+// run runs pando without the variables of a member.
+func run(t *testing.T, args ...string) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), server.Build(t), args...)
+	cmd.Env = server.PatientClient
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("pando %s: %v\n%s", strings.Join(args, " "), err, out)
+	}
+}
