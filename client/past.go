@@ -87,7 +87,7 @@ func (c *Client) Moment(ctx context.Context, at At, dir string) (m Moment, err e
 }
 
 // replayTime is how long a member may take to begin an answer about the past.
-const replayTime = 2 * time.Minute
+const replayTime = time.Minute
 
 // askPast asks one endpoint after the other, because each member has a past of its own. It decodes
 // the answer that counts, also if that is an error.
@@ -95,10 +95,7 @@ func (c *Client) askPast(ctx context.Context, path string, at At, query url.Valu
 	if at.name != "" {
 		query.Set(at.name, at.value)
 	}
-	r := request{method: http.MethodGet, path: path, query: query}
-	if at.name != "" && path != "/v2/past" {
-		r.patience = replayTime
-	}
+	r := request{method: http.MethodGet, path: path, query: query, patience: replayTime}
 	var furthest *Error
 	var unable error
 	var failures []error

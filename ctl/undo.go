@@ -148,7 +148,7 @@ func (u *undoing) preview(plan *undo.Plan) (steps int) {
 	if u.from != "" {
 		goal = keyspace.Printable(u.from)
 	} else if !u.then.Time.IsZero() {
-		goal += " of " + u.then.Time.Local().Format(time.DateTime)
+		goal += " of " + u.then.Time.UTC().Format(time.RFC3339)
 	}
 	summary := fmt.Sprintf("%d to create, %d to change, %d to remove", count['+'], count['~'], count['-'])
 	if steps == 0 {

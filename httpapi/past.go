@@ -101,7 +101,7 @@ func (h *handler) serveMoment(w http.ResponseWriter, r *http.Request) {
 		answer.Moment, err = h.past.When(r.Context(), m.time)
 	}
 	if err != nil {
-		h.fail(w, r, pastFailure(w, err))
+		h.fail(w, r, h.pastFailure(w, err))
 		return
 	}
 	answer.Oldest = h.past.Oldest()
@@ -118,7 +118,7 @@ func (h *handler) servePastKeys(w http.ResponseWriter, r *http.Request) {
 	r = r.Clone(r.Context()) // roles are matched against the path
 	r.URL.Path = keysRoute + strings.TrimPrefix(r.URL.Path, pastKeysRoute)
 	if err := h.readPast(w, r, &hold); err != nil {
-		h.fail(w, r, pastFailure(w, err))
+		h.fail(w, r, h.pastFailure(w, err))
 	}
 }
 
@@ -272,12 +272,16 @@ func (e *encoder) pastNode(n *store.Node, key string, recursive bool, a *additio
 }
 
 // pastFailure gives an error of package past the form that fail knows.
-func pastFailure(w http.ResponseWriter, err error) error {
+func (h *handler) pastFailure(w http.ResponseWriter, err error) error {
 	var beyond *past.BeyondReach
 	var refusal *budget.Refusal
 	switch {
 	case errors.As(err, &beyond):
-		return store.NewError(store.CodeIndexCleared, beyond.Error(), beyond.Oldest.Index)
+		cause, v := beyond.Error(), h.server.View()
+		if self, _ := v.Member(h.server.MemberID()); len(v.Members()) > 1 {
+			cause += ", on the member " + self.Name + "; each member keeps its own"
+		}
+		return store.NewError(store.CodeIndexCleared, cause, beyond.Oldest.Index)
 	case errors.As(err, &refusal):
 		return overBudget(w, refusal, refusal.Error())
 	case errors.Is(err, past.ErrBusy):

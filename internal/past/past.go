@@ -54,6 +54,7 @@ type Past struct {
 
 	writing        sync.Mutex // held by whoever adds to a journal
 	marks, records journal
+	closed         bool
 	copied         atomic.Uint64 // see RecordsCopied
 
 	marked, added chan struct{} // capacity 1: there is a mark, or a retired file
@@ -151,6 +152,7 @@ func (p *Past) Close() {
 	p.flush()
 	p.writing.Lock()
 	defer p.writing.Unlock()
+	p.closed = true
 	p.warn(errors.Join(p.marks.close(), p.records.close()))
 }
 
@@ -162,6 +164,9 @@ const copyBytes = 1 << 20
 func (p *Past) flush() {
 	p.writing.Lock()
 	defer p.writing.Unlock()
+	if p.closed { // a request has outlived the server
+		return
+	}
 	p.warn(p.writeMarks())
 	upTo := p.member.View().RaftIndex
 	for after := p.copied.Load(); after < upTo; p.copied.Store(after) {

@@ -32,7 +32,7 @@ func ParseMoment(text string, now time.Time) (Moment, error) {
 	if ago, ok := parseAgo(strings.ToLower(text)); ok {
 		return Moment{Ago: ago}, nil
 	}
-	if t, ok := parseTime(strings.ToUpper(text), now); ok {
+	if t, ok := parseTime(strings.ToUpper(text), now); ok && !t.IsZero() {
 		return Moment{Time: t}, nil
 	}
 	return Moment{}, errMoment

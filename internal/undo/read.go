@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -87,6 +88,7 @@ func (r Reader) get(ctx context.Context, dir string, at client.At, o client.GetO
 	if !errors.Is(err, client.ErrNoPast) || at != (client.At{}) {
 		return found, past, err
 	}
+	r.warnOfOldShares(ctx)
 	past = &client.Past{}
 	for above := path.Dir(dir); above != keyspace.Root; above = path.Dir(above) {
 		if parent, err := r.Client.Get(ctx, above, client.GetOptions{}); err == nil && parent.Node.Expiration != nil {
@@ -131,8 +133,14 @@ func (r Reader) addSharedTTLs(ctx context.Context, side *Side, at client.At) err
 		return nil
 	}
 	dir := path.Clean(r.Dir)
-	if now, err := r.Client.Moment(ctx, client.At{}, dir); err != nil || !now.Shared {
-		return context.Cause(ctx) // etcd shares nothing, and a port may speak gRPC alone
+	now, err := r.Client.Moment(ctx, client.At{}, dir)
+	if errors.Is(err, client.ErrNoPast) {
+		r.warnOfOldShares(ctx)
+	} else if err != nil && ctx.Err() == nil { // the port may speak gRPC alone
+		r.Warn("cannot ask over HTTP whether these keys are shared, and so may have a TTL in the v2 API: " + err.Error())
+	}
+	if err != nil || !now.Shared {
+		return context.Cause(ctx)
 	}
 	v2, past, err := r.readV2(ctx, dir, at)
 	if refused, _ := errors.AsType[*client.Error](err); refused != nil && refused.Status == http.StatusNotFound {
@@ -152,6 +160,14 @@ func (r Reader) addSharedTTLs(ctx context.Context, side *Side, at client.At) err
 		}
 	}
 	return nil
+}
+
+// warnOfOldShares is for a server without a past. etcd has no shares, but Pando 1.0 has.
+func (r Reader) warnOfOldShares(ctx context.Context) {
+	shares, _ := r.Client.Shares(ctx)
+	if slices.ContainsFunc(shares, func(dir string) bool { return keyspace.Within(dir, r.Dir) || keyspace.Within(r.Dir, dir) }) {
+		r.Warn("this server cannot tell which shared keys expire through the other API: they are taken for permanent ones")
+	}
 }
 
 // expires reports whether a key has a TTL or a lease that its node need not show.

@@ -78,7 +78,7 @@ func (e example) run(t *testing.T, s *server.Server, dir string) {
 func TestExamples(t *testing.T) {
 	for page, atLeast := range map[string]int{
 		"docs/users.md": 13, "docs/client.md": 9, "docs/additions.md": 9, "docs/scripts.md": 10, "docs/monitoring.md": 1, "docs/install.md": 3,
-		"docs/v3.md": 3, "docs/sharing.md": 4, "docs/security.md": 9,
+		"docs/v3.md": 3, "docs/sharing.md": 4, "docs/undo.md": 17, "docs/security.md": 9,
 	} {
 		t.Run(filepath.Base(page), func(t *testing.T) {
 			all := examples(t, page)

@@ -1,0 +1,35 @@
+package undo
+
+import (
+	"testing"
+	"time"
+)
+
+func TestParseMoment(t *testing.T) {
+	now := time.Date(2026, 12, 25, 22, 0, 0, 0, time.FixedZone("", 3600))
+	for text, want := range map[string]time.Duration{
+		"10m": 10 * time.Minute, "-10m": 10 * time.Minute, "1h30m ago": 90 * time.Minute, "1.5H": 90 * time.Minute,
+		" 10 minutes  ago": 10 * time.Minute, "1 hour, 5 min ago": 65 * time.Minute, "2d": 48 * time.Hour, "0s": 0,
+		"250ms": 250 * time.Millisecond, "21:30": 30 * time.Minute, "9:00": 13 * time.Hour, "21:59:58.5": 1500 * time.Millisecond,
+		"22:30": 23*time.Hour + 30*time.Minute, "20:30 utc": 30 * time.Minute, "20:30Z": 30 * time.Minute,
+		"yesterday 21:00": 25 * time.Hour, "2026-12-25": 22 * time.Hour, "2026-12-25 21:30": 30 * time.Minute,
+		"2026-12-25T20:30:00Z": 30 * time.Minute, "2026-12-25t22:30:00.000+02:00": 30 * time.Minute,
+		"2026-12-25 20:30:00 +0000": 30 * time.Minute, "2026-12-25T21:30": 30 * time.Minute,
+	} {
+		m, err := ParseMoment(text, now)
+		if !m.Time.IsZero() {
+			m.Ago = now.Sub(m.Time)
+		}
+		if err != nil || m.Index != nil || m.Ago != want {
+			t.Errorf("%q is %+v, %v; want %v ago", text, m, err, want)
+		}
+	}
+	if m, err := ParseMoment("0010", now); err != nil || m.Index == nil || *m.Index != 10 {
+		t.Errorf("an index is %+v, %v", m, err)
+	}
+	for _, text := range []string{"", "ago", "-5", "1.5", "10 parsecs", "25:00", "2026-13-01", "999999999d", "10m later", "0001-01-01T00:00:00Z"} {
+		if m, err := ParseMoment(text, now); err == nil {
+			t.Errorf("%q is taken for %+v", text, m)
+		}
+	}
+}

@@ -1,0 +1,146 @@
+//go:build long
+
+package past
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"pando/client"
+	"pando/test/harness/cluster"
+	"pando/test/harness/server"
+	"pando/test/harness/timing"
+)
+
+// churn writes so many MiB of log, in a state that stays small.
+func (u *user) churn(mib int) {
+	for range mib {
+		u.set("/churn", strings.Repeat("x", 1<<20))
+		u.set("/churn", "")
+	}
+}
+
+func retiredBytes(dir string) (bytes int64) {
+	entries, _ := os.ReadDir(filepath.Join(dir, "member", "past"))
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil {
+			bytes += info.Size()
+		}
+	}
+	return bytes
+}
+
+func TestThePastOutlivesThePurge(t *testing.T) {
+	t.Parallel()
+	o := server.Options{Client: server.FreeAddr(t), Args: []string{"--snapshot-count=10", "--wal-dir", t.TempDir()}}
+	s := server.Start(t, o)
+	u := connect(t, s.Endpoint)
+	u.set("/d/a", "old")
+	u.ok(u.v3.Put(u.ctx, "a", "old"))
+	then := time.Now().Format(time.RFC3339Nano)
+	accident := u.removeAll("/d")
+	u.ok(u.v3.Delete(u.ctx, "a"))
+	u.churn(64)
+	restart := func(args ...string) {
+		u.ok(nil, s.Stop())
+		o.Dir, o.Args = s.Dir, append(o.Args, args...)
+		s = server.Start(t, o)
+	}
+	restart()
+	if retiredBytes(s.Dir) < 16<<20 {
+		t.Fatalf("only %d bytes are retired", retiredBytes(s.Dir))
+	}
+	u.pando(0, "old\n", "get", "/d/a", "--at", then)
+	u.pando(0, "old\n", "get", "--v3", "a", "--at", then)
+
+	restart("--undo-size=9")
+	server.Until(t, "the bound holds", func() bool { return retiredBytes(s.Dir) <= 9<<20 })
+	s.AwaitLog(t, "undo reaches back less far")
+	out := u.pando(4, "the past reaches back to index", "undo", "/d", "--before", accident, "--yes")
+	u.pando(4, "Key not found", "ls", "/d")
+	u.pando(0, "/churn", "ls", "/", "--at", regexp.MustCompile(`back to index (\d+)`).FindStringSubmatch(out)[1])
+}
+
+func TestAMemberThatWasAway(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Size: 3, Args: []string{"--snapshot-count=100"}})
+	leader := c.AwaitLeader()
+	away := c.Without(leader)[0]
+	u := connect(t, leader.Endpoint)
+	u.set("/a", "first")
+	away.Stop()
+	index := u.set("/a", "second")
+	u.fill("/filler", 10_100) // more than the leader keeps in memory
+	then := time.Now().Format(time.RFC3339Nano)
+	u.set("/a", "third")
+	away.Start()
+	c.SameTree(c.Members()...)
+
+	alone := connect(t, away.Endpoint)
+	alone.pando(4, "the past reaches back to index", "get", "/a", "--at", index)
+	connect(t, away.Endpoint, leader.Endpoint).pando(0, "second\n", "get", "/a", "--at", index)
+	connect(t, away.Endpoint, leader.Endpoint).pando(0, "second\n", "get", "/a", "--at", then)
+
+	// Its past goes on after the snapshot, also through changes of the members and without a quorum.
+	index = u.set("/a", "fourth")
+	late := c.Add(leader)
+	c.Remove(late, leader)
+	last := u.set("/a", "fifth")
+	u.set("/a", "sixth")
+	c.SameTree(c.Members()...)
+	for _, m := range c.Without(away) {
+		m.Kill()
+	}
+	alone.pando(0, "fourth\n", "get", "/a", "--at", index)
+	alone.pando(0, "fourth\n", "get", "/a", "--at", last-1)
+	alone.pando(0, "fifth\n", "get", "/a", "--at", last)
+}
+
+func TestUndoOfALargeDirectory(t *testing.T) {
+	const keys = 100_000
+	c := cluster.Start(t, cluster.Options{Size: 3})
+	u := connect(t, cluster.Endpoints(c.Members())...)
+	u.fill("/big", keys)
+	before, accident := u.content("/big"), u.removeAll("/big")
+	for _, m := range c.Members() {
+		m.Kill()
+	}
+	for _, m := range c.Members() {
+		m.Launch()
+	}
+	c.AwaitReady(c.Members()...)
+	other := connect(t, c.AwaitLeader().Endpoint)
+	other.set("/other", "")
+
+	var slowest time.Duration
+	var writer sync.WaitGroup
+	done := make(chan struct{})
+	writer.Go(func() {
+		for tick := time.Tick(10 * time.Millisecond); ; {
+			select {
+			case <-done:
+				return
+			case <-tick:
+				began := time.Now()
+				_, _ = other.v2.Set(u.ctx, "/other", "", client.SetOptions{}) // a failure takes long
+				slowest = max(slowest, time.Since(began))
+			}
+		}
+	})
+	stop := sync.OnceFunc(func() { close(done); writer.Wait() })
+	defer stop()
+	began := time.Now()
+	out := u.pando(0, fmt.Sprint(keys, " created"), "undo", "/big", "--before", accident, "--yes")
+	timing.AtMost(t, "the undo", time.Since(began), time.Minute)
+	stop()
+	timing.AtMost(t, "the slowest other write", slowest, 100*time.Millisecond)
+	if !strings.Contains(out, "undoing: 50%") || u.content("/big") != before {
+		t.Errorf("no progress was shown, or the directory is not as it was:\n%s", out)
+	}
+}
