@@ -32,6 +32,9 @@ func memberList(*flags) action {
 			return err
 		}
 		leader, err := c.Leader(ctx)
+		if !s.etcdctl && mayLackQuorum(err) { // a line for each endpoint would bury the explanation that follows
+			err = &client.Error{Status: http.StatusServiceUnavailable, Message: "the cluster has no leader"}
+		}
 		if err != nil {
 			if err = fmt.Errorf("Failed to get leader:  %w", err); s.etcdctl {
 				return err

@@ -18,12 +18,12 @@ import (
 const maxMembers = 32
 
 // moreConnections is what the peer port of a self-managed member takes beyond peerConnections: for
-// each other member two streams, a presence, a probe and two questions.
+// each other member two streams, a presence, questions, and what rafthttp leaves idle after a join.
 func moreConnections(cfg *config.Config) int {
 	if !cfg.SelfManaged() {
 		return 0
 	}
-	return 6 * maxMembers
+	return 16 * maxMembers
 }
 
 // clientConnections is the limit of the client port. It leaves descriptors for moreConnections in

@@ -51,6 +51,7 @@
 //	decode.go        decodes a message; check.go refuses those that would harm raft
 //	etcd3.go         peers that run etcd 3
 //	version.go       which versions may talk to each other
+//	quiet.go         keeps rafthttp from warning about members that are joining
 //	meter.go         counts bytes, and times round trips
 //	clocks.go        compares the clocks of the peers with this one
 package transport

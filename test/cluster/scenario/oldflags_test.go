@@ -94,8 +94,8 @@ func TestReplacedMemberStartsWithItsOldList(t *testing.T) {
 		replaced.Start("--initial-cluster", old, "--initial-cluster-state", state)
 		replaced.MustPut("/a", state)
 		expectMembers(t, replaced, 3)
-		if strings.Contains(replaced.Log(), "failed to find remote peer") {
-			t.Errorf("a member that joins warns:\n%s", replaced.Log())
+		if log := replaced.Log() + stays.Log(); strings.Contains(log, "failed to find") {
+			t.Errorf("joining causes warnings:\n%s", log)
 		}
 	}
 

@@ -1,0 +1,3 @@
+// Package replicas tests who votes in a cluster that was made with --init, and what its read
+// replicas serve. Its benchmark measures what a replica costs the leader.
+package replicas
