@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -14,7 +13,6 @@ import (
 	"unicode/utf8"
 
 	"pando/auth"
-	"pando/config"
 	"pando/fsys"
 	"pando/internal/ca"
 	"pando/internal/enroll"
@@ -37,13 +35,13 @@ certificate that may do everything.
 type certRequest struct {
 	out   string
 	allow []string
-	ttl   config.Lifetime
+	ttl   ttl
 }
 
 // runCert is `pando cert`.
 func runCert(p *program, args []string) int {
 	c := newOnMember(p, "cert", certHelp)
-	r := certRequest{ttl: config.Lifetime(5 * 365 * 24 * time.Hour)}
+	r := certRequest{ttl: ttlOf(5 * 365 * 24 * time.Hour)}
 	c.StringVar(&r.out, "out", "", "`directory` for the files, created if missing")
 	c.Func("allow", "`prefix` of the keys that it may read and write, such as /service/; may be repeated", r.addPrefix)
 	c.Var(&r.ttl, "ttl", "`time` after which the certificate expires")
@@ -87,7 +85,7 @@ func (r *certRequest) issue(p *program, m *enroll.Local, name string) error {
 	if err := enroll.CheckName(name); err != nil {
 		return err
 	}
-	if err := r.prepareDir(m); err != nil {
+	if err := r.prepareDir(); err != nil {
 		return err
 	}
 	key, err := ca.NewKey()
@@ -99,7 +97,8 @@ func (r *certRequest) issue(p *program, m *enroll.Local, name string) error {
 	if err := errors.Join(err, unwritable); err != nil {
 		return err
 	}
-	c, err := m.Issue(context.Background(), name, enroll.CertificateRequest{PublicKey: public, Allow: r.allow, TTL: enroll.Seconds(time.Duration(r.ttl))})
+	asked := enroll.CertificateRequest{PublicKey: public, Allow: r.allow, TTL: enroll.Seconds(r.ttl.duration())}
+	c, err := m.Issue(context.Background(), name, asked)
 	if err != nil {
 		return err
 	}
@@ -121,11 +120,11 @@ func (r *certRequest) issue(p *program, m *enroll.Local, name string) error {
 	return nil
 }
 
-func (r *certRequest) prepareDir(m *enroll.Local) error {
+func (r *certRequest) prepareDir() error {
 	if err := os.MkdirAll(r.out, 0o755); err != nil {
 		return err
 	}
-	if _, err := os.Stat(ca.Dir(r.out).KeyFile(ca.CAPair)); err == nil || filepath.Clean(r.out) == string(m.Dir) {
+	if _, err := os.Stat(ca.Dir(r.out).KeyFile(ca.CAPair)); err == nil {
 		return fmt.Errorf("%s has a CA, whose files would be overwritten: choose another --out", r.out)
 	}
 	return fsys.Writable(r.out)

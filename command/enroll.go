@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strconv"
 	"strings"
+	"time"
 
 	"pando/config"
 	"pando/internal/ca"
@@ -115,3 +117,18 @@ func runEnv(p *program, args []string) int {
 func hasRootEnv() bool {
 	return strings.HasSuffix(os.Getenv("ETCDCTL_CERT_FILE"), enroll.DirOf("/").CertFile(ca.RootPair))
 }
+
+// ttl is the flag.Value of --ttl. A plain number is seconds, as for the client's --ttl.
+type ttl struct{ config.Lifetime }
+
+// Set implements flag.Value.
+func (t *ttl) Set(text string) error {
+	if _, err := strconv.ParseFloat(text, 64); err == nil {
+		text += "s"
+	}
+	return t.Lifetime.Set(text)
+}
+
+func ttlOf(d time.Duration) ttl { return ttl{config.Lifetime(d)} }
+
+func (t *ttl) duration() time.Duration { return time.Duration(t.Lifetime) }

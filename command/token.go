@@ -8,7 +8,6 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"pando/config"
 	"pando/internal/enroll"
 )
 
@@ -29,13 +28,13 @@ var (
 // runToken is `pando token`.
 func runToken(p *program, args []string) int {
 	c := newOnMember(p, "token", tokenHelp)
-	ttl := config.Lifetime(24 * time.Hour)
-	c.Var(&ttl, "ttl", "`time` after which a new token expires, such as 10m or 7d")
+	lasts := ttlOf(24 * time.Hour)
+	c.Var(&lasts, "ttl", "`time` after which a new token expires, such as 10m or 7d")
 	return c.run(args, func(words []string) error {
 		var do func(*enroll.Local) error
 		switch {
 		case len(words) == 0, len(words) == 1 && words[0] == "create":
-			do = func(m *enroll.Local) error { return printToken(p, m, time.Duration(ttl)) }
+			do = func(m *enroll.Local) error { return printToken(p, m, lasts.duration()) }
 		case len(words) == 1 && slices.Contains(listWords, words[0]):
 			do = func(m *enroll.Local) error { return listTokens(p, m) }
 		case len(words) == 2 && slices.Contains(revokeWords, words[0]) && words[1] != "":

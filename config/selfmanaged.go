@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 )
 
 // CertificateDir is the directory, below the data directory, in which a self-managed member keeps
@@ -49,7 +50,7 @@ func (f *flags) enrollmentFlags(s *flag.FlagSet) {
 	s.Var((*Lifetime)(&e.CertLifetime), "cert-lifetime", "`Time` for which members' certificates are valid. They are renewed after a third of it.")
 }
 
-// Lifetime is the flag.Value of a long time: seconds, or a number with a unit, such as d for days.
+// Lifetime is the flag.Value of a long time: milliseconds, or a number with a unit up to years.
 type Lifetime time.Duration
 
 // String implements flag.Value.
@@ -64,16 +65,17 @@ func (l *Lifetime) String() string {
 
 // Set implements flag.Value.
 func (l *Lifetime) Set(text string) error {
-	const maxDays = 100 * 365
 	text = units.Replace(strings.ToLower(text))
-	for _, unit := range []string{"days", "day", "d"} {
-		number, isDays := strings.CutSuffix(text, unit)
-		if days, err := strconv.ParseFloat(number, 64); isDays && err == nil && days <= maxDays {
-			text = fmt.Sprintf("%fh", 24*days)
+	number := strings.TrimRightFunc(text, unicode.IsLetter)
+	if n, err := strconv.ParseFloat(number, 64); err == nil {
+		switch text[len(number):] {
+		case "":
+			text += "ms"
+		case "d", "day", "days":
+			text = fmt.Sprintf("%fh", n*24)
+		case "y", "year", "years":
+			text = fmt.Sprintf("%fh", n*24*365)
 		}
-	}
-	if _, err := strconv.ParseUint(text, 10, 32); err == nil { // as the client's --ttl
-		text += "s"
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil || d <= 0 {
@@ -123,6 +125,7 @@ func (f *flags) enroll() error {
 		return contradiction("%s cannot be used with --init and --join, with which a cluster finds its members "+
 			"and makes its certificates by itself", other)
 	}
+	f.dropImageURLs()
 	if !f.listenPeer.given && !f.given("peer-bind-addr") && !f.given("peer-addr") {
 		f.listenPeer.texts, f.listenPeer.given = []string{"https://0.0.0.0:2380"}, true
 	}
@@ -130,6 +133,22 @@ func (f *flags) enroll() error {
 		f.listenClient.texts, f.listenClient.given = []string{"https://0.0.0.0:2379"}, true
 	}
 	return nil
+}
+
+// dropImageURLs forgets the http URLs that the Dockerfile sets as the image's defaults.
+func (f *flags) dropImageURLs() {
+	for _, image := range []struct {
+		flag, url string
+		list      *urlList
+	}{
+		{"listen-client-urls", "http://0.0.0.0:2379", &f.listenClient},
+		{"advertise-client-urls", "http://localhost:2379", &f.advertiseClient},
+	} {
+		if name := ownPrefix + variable(image.flag); f.from[image.flag] == name && image.list.String() == image.url {
+			f.info("%s=%s, the default of the container image, is not used: this member speaks TLS only", name, image.url)
+			image.list.given = false
+		}
+	}
 }
 
 func (f *flags) hasCertificateDir() bool {

@@ -3,6 +3,7 @@ package config
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -37,6 +38,30 @@ func TestInitChangesTheDefaults(t *testing.T) {
 func TestScriptsForEtcdKeepTheirVariables(t *testing.T) {
 	if c := must(t, []string{"ETCD_INIT=yes", "ETCD_JOIN=10.0.0.1"}); c.SelfManaged() || !strings.Contains(warnings(c), "PANDO_JOIN") {
 		t.Errorf("%+v\n%s", c.Enrollment, warnings(c))
+	}
+}
+
+func TestInitInTheImage(t *testing.T) {
+	text, err := os.ReadFile("../Dockerfile")
+	if err != nil {
+		t.Fatal(err)
+	}
+	variables := regexp.MustCompile(`PANDO_\w+=\S+`).FindAllString(string(text), -1)
+	c := must(t, variables, "--init")
+	if len(variables) < 3 || !c.ListenClient[0].Secure() || !strings.HasPrefix(c.AdvertiseClient[0], "https://") {
+		t.Errorf("with %s it listens on %v and advertises %s", variables, c.ListenClient, c.AdvertiseClient)
+	}
+}
+
+func TestLifetimes(t *testing.T) {
+	for text, want := range map[string]string{
+		"90d": "90d", "1 Year": "365d", "1.5 days": "36h", "1h30m": "1h30m", "10 min": "10m", "6000": "6s",
+		"0": "", "-1d": "", "1000y": "", "d": "", "soon": "",
+	} {
+		var l Lifetime
+		if err := l.Set(text); (err != nil) != (want == "") || err == nil && l.String() != want {
+			t.Errorf("%q: %s, %v", text, &l, err)
+		}
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+	"google.golang.org/grpc/status"
 
 	"pando/backup"
 	"pando/config"
@@ -201,6 +202,9 @@ func (s *server) enrollmentAPI() func(*http.Request) (any, error) {
 		}
 		if failure, ok := errors.AsType[*httpapi.Failure](err); ok { // each of these requests can be repeated
 			return nil, &httpapi.MemberError{Status: http.StatusServiceUnavailable, Message: failure.Cause}
+		}
+		if failure, isV3 := status.FromError(err); isV3 && err != nil {
+			return nil, &httpapi.MemberError{Status: http.StatusServiceUnavailable, Message: failure.Message()}
 		}
 		return answer, err
 	}

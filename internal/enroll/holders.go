@@ -110,7 +110,8 @@ func (s *Service) issue(ctx context.Context, name string, r CertificateRequest) 
 	if len(r.Allow) > 0 {
 		h.Allow = slices.Compact(slices.Sorted(slices.Values(r.Allow)))
 	}
-	c, err := a.Sign(ca.Request{Kind: ca.Client, Name: name, Generation: h.Generation, Lifetime: time.Duration(r.TTL) * time.Second}, key, time.Now())
+	lifetime := time.Duration(r.TTL) * time.Second
+	c, err := a.Sign(ca.Request{Kind: ca.Client, Name: name, Generation: h.Generation, Lifetime: lifetime}, key, time.Now())
 	if err != nil {
 		return nil, refuse(http.StatusBadRequest, "cannot sign: %v", err)
 	}

@@ -64,7 +64,7 @@ func TestThreeMachines(t *testing.T) {
 func TestRefusedTokensChangeNothing(t *testing.T) {
 	t.Parallel()
 	a, other := managed.Start(t, 1)[0], managed.Start(t, 1)[0]
-	expired, revoked, good := a.Token(t, "--ttl", "1s"), a.Token(t), a.Token(t)
+	expired, revoked, good := a.Token(t, "--ttl", "1"), a.Token(t), a.Token(t)
 	edit := func(text string, change func(*enroll.Token)) string {
 		token, err := enroll.ReadToken(text)
 		check(t, err)
