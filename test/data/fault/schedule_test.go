@@ -33,7 +33,7 @@ func TestBackupsLeaveRoomForTheLog(t *testing.T) {
 	}
 	server.Until(t, "old backups are removed", func() bool {
 		server.Put(t, s.Endpoint, "/k", "v")
-		if free, _ := fsys.Free(disk); free < 64<<20 {
+		if free, _ := fsys.Free(disk); free < 56<<20 { // the log may take a file of the 64 MiB
 			t.Fatalf("%d bytes are left", free)
 		}
 		return strings.Contains(s.Log(), "removed an old backup to leave room for the log")
