@@ -11,7 +11,7 @@
 //	bootstrap.go join.go how a member without data begins, alone or by what others say
 //	force.go             --force-new-cluster acts once, and not against a quorum
 //	leaderless.go        without a leader: who is missing, and who has joined meanwhile
-//	enrollment.go        the same with --init and --join; ownhosts.go has the addresses for its certificates
+//	enrollment.go        the same with --init and --join; ownhosts.go has such a member's addresses
 //	housekeeping.go      what a member writes by itself, and the clock that keys expire by
 //	equal.go             comparing this member with the others, and its quarantine
 //	missingkeys.go       a member without etcd's database asks whether the others have it

@@ -130,12 +130,14 @@ func (s *server) startEnrollment() {
 	})
 }
 
-// secure is housekeeping's step that switches authentication on in a new self-managed cluster.
+// secure is housekeeping's step for a self-managed member. In a new cluster it switches
+// authentication on.
 func (s *server) secure() {
 	switch {
 	case s.enrollment == nil || !s.published:
 	case s.secured():
 		s.identity.CaughtUp()
+		s.followAddress()
 	case s.Healthy() && s.Leader() == s.MemberID():
 		if err := s.enrollment.Secure(s.life); err != nil && s.life.Err() == nil {
 			s.log.Warn("cannot switch authentication on, will retry; clients are refused meanwhile", zap.Error(err))

@@ -1,10 +1,14 @@
 package server
 
 import (
+	"errors"
 	"net"
+	"net/http"
 	"net/url"
 	"path/filepath"
 	"slices"
+
+	"go.uber.org/zap"
 
 	"pando/config"
 )
@@ -44,9 +48,9 @@ func localEndpoint(cfg *config.Config, bound listeners) string {
 		return "unixs://" + file
 	}
 	address := bound[i].Addr().String()
-	_, port, _ := net.SplitHostPort(address)
+	host, port, _ := net.SplitHostPort(address)
 	if !isEverywhere(address) {
-		if host, _, _ := net.SplitHostPort(address); slices.Contains(ownHosts(cfg), host) {
+		if slices.Contains(ownHosts(cfg), host) {
 			return bound[i].url()
 		}
 		j := slices.IndexFunc(cfg.ListenClient, func(l config.Listen) bool { return !l.OnlyRPC && l.File == "" })
@@ -59,4 +63,39 @@ func localEndpoint(cfg *config.Config, bound listeners) string {
 		}
 	}
 	return "https://127.0.0.1:" + port
+}
+
+// followAddress gives the cluster this member's peer URLs if those that it has lead here no more, as
+// when DHCP or a container's runtime has chosen another address. The member dials the others, so it
+// reaches the leader meanwhile.
+func (s *server) followAddress() {
+	if s.addressKnown || !s.Healthy() {
+		return
+	}
+	self, _ := s.View().Member(s.MemberID())
+	advertised := s.cfg.AdvertisePeer
+	if s.addressKnown = slices.ContainsFunc(self.PeerURLs, s.mayLeadHere); s.addressKnown {
+		return
+	}
+	err := s.changeMembership(s.life, memberChange{Method: http.MethodPut, ID: self.ID, PeerURLs: advertised})
+	urls := []zap.Field{zap.Strings("from", self.PeerURLs), zap.Strings("to", advertised)}
+	s.addressKnown = err == nil || errors.Is(err, errPeerURLExists)
+	if err == nil {
+		s.log.Info("this member has moved, and the cluster has its new peer URLs", urls...)
+	} else if s.life.Err() == nil {
+		s.log.Warn("this member has moved, and cannot give the cluster its new peer URLs", append(urls, zap.Error(err))...)
+	}
+}
+
+// mayLeadHere is true of every name with the right port: it may stand for any address.
+func (s *server) mayLeadHere(peerURL string) bool {
+	u, err := url.Parse(peerURL)
+	if err != nil || slices.Contains(s.cfg.AdvertisePeer, peerURL) {
+		return true
+	}
+	return slices.ContainsFunc(s.cfg.ListenPeer, func(l config.Listen) bool {
+		host, port, _ := net.SplitHostPort(l.Address)
+		here := host == u.Hostname() || isEverywhere(l.Address) && slices.Contains(interfaceAddresses(), u.Hostname())
+		return port == u.Port() && (here || net.ParseIP(u.Hostname()) == nil)
+	})
 }

@@ -70,6 +70,8 @@ type server struct {
 	// Both are nil unless the member is self-managed.
 	identity   *enroll.Identity
 	enrollment *enroll.Service
+	// addressKnown: the cluster has this member's peer URLs. Housekeeping's own.
+	addressKnown bool
 
 	// transport is the way to the other members; peers decides who they are.
 	transport *transport.Transport

@@ -66,12 +66,15 @@ func Prepare(ctx context.Context, s Start) (*Identity, error) {
 		err = id.found()
 	}
 	if err == nil {
-		err = id.Dir.Protect()
-	}
-	if err == nil {
 		err = id.renewAtStart()
 	}
-	return id, fsys.Advise(fsys.OS, err, cfg.DataDir)
+	if err != nil {
+		return nil, fsys.Advise(fsys.OS, err, cfg.DataDir)
+	}
+	if err := id.Dir.Protect(); err != nil {
+		s.Logger.Warn("others can read a private key", zap.Error(err))
+	}
+	return id, nil
 }
 
 // checkOwnData refuses the data of another kind of cluster.

@@ -79,6 +79,26 @@ func TestTheFirstMemberLosesItsDisk(t *testing.T) {
 	managed.Launch(t, server.Options{Name: a.Name, Dir: lost, Bootstrap: []string{"--init"}}).Exits(t, 0, "removed")
 }
 
+func TestMembersMove(t *testing.T) {
+	t.Parallel()
+	move := func(m *managed.Member) *managed.Member {
+		m.Kill()
+		o := m.Options
+		o.Client, o.Peer = "", ""
+		m = managed.Launch(t, o)
+		m.AwaitLog(t, "the cluster has its new peer URLs", "ready to serve")
+		return m
+	}
+	a := move(managed.Start(t, 1)[0])
+	b := managed.Join(t, "b", a.Token(t))
+	b.Await(t)
+	b = move(b)
+	if members := a.Pando(t, "member", "list"); !strings.Contains(members, a.Peer) || !strings.Contains(members, b.Peer) {
+		t.Errorf("the members are\n%s", members)
+	}
+	write(t, b, "/x")
+}
+
 func TestManyJoinAtOnce(t *testing.T) {
 	t.Parallel()
 	a := managed.Start(t, 1, slowElections...)[0]
