@@ -8,8 +8,10 @@ type Audit struct {
 	Log  string // a file for lines of JSON, "stdout" or "stderr"; "": none
 }
 
-// defaultAuditSize holds most of a million changes.
-const defaultAuditSize = 64 << 20
+const (
+	defaultAuditSize = 64 << 20 // holds most of a million changes
+	smallAuditSize   = 4 << 10  // anything less lacks its unit
+)
 
 func (f *flags) auditFlags(s *flag.FlagSet) {
 	s.Int64Var(&f.audit.Size, "audit-size", defaultAuditSize, "`Bytes` on disk for the records that the command history shows; the oldest go first. 0: keep none.")
@@ -20,6 +22,9 @@ func (f *flags) auditFlags(s *flag.FlagSet) {
 func (f *flags) auditConfig() (Audit, error) {
 	if f.audit.Size < 0 {
 		return Audit{}, refuse("%s must not be negative: give a size such as 256M, or 0 to keep no history", f.from["audit-size"])
+	}
+	if size := f.audit.Size; size > 0 && size < smallAuditSize {
+		f.warn("%s is only %d bytes, which hold next to no history: did you mean %dM?", f.from["audit-size"], size, size)
 	}
 	if f.audit.Log == "-" {
 		f.audit.Log = Stdout

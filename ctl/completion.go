@@ -88,7 +88,7 @@ func complete(*flags) action {
 
 // takesKey reports whether the first word behind the command is a key.
 func (c *command) takesKey() bool {
-	for _, word := range []string{"KEY", "DIR", "[DIR", "FROM"} {
+	for _, word := range []string{"KEY", "[KEY", "DIR", "[DIR", "FROM"} {
 		if strings.HasPrefix(c.words, word) {
 			return true
 		}

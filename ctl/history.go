@@ -10,10 +10,12 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
+	"unicode"
 
 	"pando/client"
 	"pando/internal/audit"
 	"pando/internal/keyspace"
+	"pando/internal/undo"
 )
 
 // tableRows is how many rows of a long history are aligned with each other.
@@ -60,27 +62,14 @@ func history(f *flags) action {
 // sinceParameter turns what people write for a time into HistoryOptions.Since. A duration stays one,
 // so that the clock of this machine does not count.
 func sinceParameter(text string, now time.Time) (string, error) {
-	text = strings.TrimSuffix(strings.TrimSpace(text), " ago")
-	for unit, length := range map[string]time.Duration{"d": 24 * time.Hour, "w": 7 * 24 * time.Hour} {
-		if number, ok := strings.CutSuffix(text, unit); ok {
-			if n, err := strconv.ParseFloat(number, 64); err == nil && n >= 0 && n < 10_000 {
-				return time.Duration(n * float64(length)).String(), nil
-			}
-		}
+	switch m, err := undo.ParseMoment(text, now); {
+	case err != nil || m.Index != nil:
+		return "", errors.New(`must be a while such as 1h or 2d, or a time such as 21:30 or "2026-12-25 21:30"`)
+	case !m.Time.IsZero():
+		return m.Time.Format(time.RFC3339Nano), nil
+	default:
+		return m.Ago.String(), nil
 	}
-	var ago duration
-	if ago.Set(text) == nil {
-		return ago.String(), nil
-	}
-	day := now.Format(time.DateOnly) + " "
-	for _, layout := range []string{time.RFC3339, time.DateTime, "2006-01-02 15:04", time.DateOnly} {
-		for _, spelled := range []string{text, strings.Replace(text, "T", " ", 1), day + text} {
-			if t, err := time.ParseInLocation(layout, spelled, now.Location()); err == nil {
-				return t.Format(time.RFC3339Nano), nil
-			}
-		}
-	}
-	return "", errors.New("give a duration such as 1h or 2d, or a time such as 15:04 or 2026-01-31T15:04:05Z")
 }
 
 func (s *session) printJSONLine(value any) error {
@@ -113,8 +102,19 @@ func (s *session) printRecord(table *tabwriter.Writer, row int, r *client.Record
 	return nil
 }
 
-// cell is text that a client may have chosen, fit for a table.
-func cell(text, ifEmpty string) string { return cmp.Or(keyspace.Printable(text), ifEmpty) }
+// cell is text that a client may have chosen, fit for a table. Invisible characters are escaped too,
+// because some of them reverse what follows, and so make one name look like another.
+func cell(text, ifEmpty string) string {
+	var b strings.Builder
+	for _, c := range keyspace.Printable(text) {
+		if unicode.IsGraphic(c) {
+			b.WriteRune(c)
+		} else {
+			b.WriteString(strings.Trim(strconv.QuoteRuneToASCII(c), "'"))
+		}
+	}
+	return cmp.Or(b.String(), ifEmpty)
+}
 
 func addressOf(address, forwardedFor string) string {
 	if forwardedFor != "" {
@@ -173,7 +173,7 @@ func (s *session) noteNoRecords(ctx context.Context, c *client.Client, o client.
 
 func (s *session) warnOfGaps(gaps []client.Gap) {
 	for _, gap := range gaps {
-		fmt.Fprintln(s.err, "warning:", keyspace.Printable(gap.Message))
+		fmt.Fprintln(s.err, "warning:", cell(gap.Message, ""))
 	}
 }
 

@@ -3,6 +3,7 @@ package audit
 import (
 	"errors"
 	"hash/maphash"
+	"math/bits"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -180,10 +181,10 @@ func (l *Log) Add(r *Record) {
 	l.mu.Unlock()
 }
 
-// Repeats reports whether a client has renewed a key with the same TTL a moment ago, so that this
+// Repeats reports whether a client has renewed a key with a similar TTL a moment ago, so that this
 // renewal need not be recorded. Only the apply goroutine calls it.
 func (l *Log) Repeats(key string, ttl int64, client *traffic.Client, now int64) bool {
-	hash := maphash.String(l.seed, key) ^ maphash.Comparable(l.seed, client) + uint64(ttl)
+	hash := maphash.String(l.seed, key) ^ maphash.Comparable(l.seed, client) + uint64(bits.Len64(uint64(ttl)))
 	last := &l.renewed[hash%renewalSlots]
 	if last.hash == hash && time.Duration(now-last.time).Abs() < renewalPause {
 		return true

@@ -163,6 +163,7 @@ func (w *witness) changedV2(e *eventhistory.Event) {
 	key, isKey := strings.CutPrefix(e.Node.Key, store.KeysPrefix)
 	if !isKey {
 		w.recordUsersV2(e)
+		w.recordEnrollment(e)
 		return
 	}
 	action, flags := e.Action, audit.KeyV2

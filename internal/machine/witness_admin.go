@@ -46,6 +46,25 @@ func (w *witness) recordUsersV2(e *eventhistory.Event) {
 	}
 }
 
+// recordEnrollment records an event of the tree if it is about a token or a certificate of package
+// enroll. A token is named by its ID, which is no secret.
+func (w *witness) recordEnrollment(e *eventhistory.Event) {
+	token, isToken := strings.CutPrefix(e.Node.Key, "/0/enrollment/tokens/")
+	holder, isHolder := strings.CutPrefix(e.Node.Key, "/0/enrollment/holders/")
+	switch removed := e.Node.Value == nil; {
+	case isToken && e.PrevNode == nil:
+		w.manage("token-add", token, "")
+	case isToken && !removed: // a token is removed some time after its end
+		w.manage("token-revoke", token, "")
+	case isHolder && e.PrevNode == nil:
+		w.manage("cert-add", holder, "")
+	case isHolder && removed:
+		w.manage("cert-revoke", holder, "")
+	case isHolder:
+		w.manage("cert-change", holder, "")
+	}
+}
+
 func valueOf(n *eventhistory.Node) string {
 	if n == nil || n.Value == nil {
 		return ""
