@@ -111,10 +111,8 @@ func (m *merge) cover(replies []reply, reached Position) {
 func (m *merge) hole(until int64) {
 	format := func(t int64) string { return time.Unix(0, t).UTC().Format(time.RFC3339) }
 	var when string
-	switch m.holes++; {
-	case m.holes > maxHoles+1:
-		return
-	case m.holes > maxHoles:
+	switch {
+	case m.holes >= maxHoles:
 		when = " at further times"
 	case m.ended != 0 && until != 0:
 		when = " between " + format(m.ended) + " and " + format(until)
@@ -123,7 +121,9 @@ func (m *merge) hole(until int64) {
 	case until != 0:
 		when = " before " + format(until)
 	}
-	m.gaps = append(m.gaps, Gap{Message: "the history has a gap: changes" + when + " may be missing"})
+	if gap := (Gap{Message: "the history has a gap: changes" + when + " may be missing"}); !slices.Contains(m.gaps, gap) {
+		m.gaps, m.holes = append(m.gaps, gap), m.holes+1
+	}
 }
 
 // held is one member's copy of a record.

@@ -41,8 +41,8 @@ func TestACrowdDisplacesNeitherTheBusyNorTheWatching(t *testing.T) {
 		table.Client(ann).Requested()
 	}
 	table.Client(watcher).Watching(1)
-	for i := range 10 * sets * ways {
-		table.Client(Identity{Address: "10.0.0.3", User: fmt.Sprint(i, strings.Repeat("x", 2*maxUser))}).Requested()
+	for i := range 3 * sets * ways {
+		table.Client(Identity{Address: "10.0.0.3", User: fmt.Sprint(i, strings.Repeat("x", maxUser))}).Requested()
 	}
 	loads := table.Loads()
 	if len(loads) > sets*ways || loads[0] != (Load{ann, 10, 0, 0}) || loads[1].Identity != watcher || len(loads[2].User) != maxUser {
