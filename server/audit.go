@@ -79,6 +79,10 @@ func (a audited) Names() (names map[uint64]string, removed []uint64) {
 func (a audited) Published() uint64  { return a.View().RaftIndex }
 func (a audited) HasPasswords() bool { return a.guard.Now().Any() }
 
+// Ask keeps its connections, because a long history has thousands of pages. One may have died.
 func (a audited) Ask(ctx context.Context, member uint64, question []byte) (int, []byte, error) {
+	if status, answer, err := a.transport.AskOften(ctx, member, audit.Path, question); err == nil || ctx.Err() != nil {
+		return status, answer, err
+	}
 	return a.transport.Ask(ctx, member, audit.Path, question)
 }
