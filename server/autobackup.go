@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"pando/internal/autobackup"
@@ -35,8 +36,8 @@ type backedUp struct{ *server }
 
 // Confirm implements autobackup.Member.
 func (b backedUp) Confirm(ctx context.Context) error {
-	if err := b.equal.Refusal(); err != nil {
-		return err
+	if own := b.equal.Verdict().Own(); own.Quarantined() {
+		return errors.New("it " + own.Advice())
 	}
 	return b.ReadBarrier(ctx)
 }

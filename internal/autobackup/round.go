@@ -17,10 +17,11 @@ import (
 )
 
 var errDiffers = errors.New("this member's data differs from another's: " +
-	"it is saved in files with -differs in their names, and earlier backups are kept")
+	"earlier backups are kept, and while it serves, new ones get -differs in their names")
 
 // round returns nil if a verified backup holds the data that the cluster had when it was called.
 func (s *Schedule) round(ctx context.Context) error {
+	differs := s.member.Differs() // first: if that is a quarantine, Confirm then refuses
 	if err := s.member.Confirm(ctx); err != nil {
 		return fmt.Errorf("this member cannot confirm that it has the cluster's data: %w", err)
 	}
@@ -29,7 +30,6 @@ func (s *Schedule) round(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	differs := s.member.Differs()
 	series := s.series(differs)
 	if !s.isSaved(ctx, series, data) {
 		if err := s.save(ctx, series, data); err != nil {
@@ -39,7 +39,7 @@ func (s *Schedule) round(ctx context.Context) error {
 	switch {
 	case differs:
 		return errors.Join(errDiffers, series.removeOld(s.options.Keep))
-	case s.member.Differs(): // found while the file was written
+	case s.member.Differs(): // found during this round
 		return errDiffers
 	}
 	return series.removeOld(s.options.Keep)

@@ -33,7 +33,14 @@ func TestBackupsOfAQuarantinedMember(t *testing.T) {
 		t.Fatalf("while idle, %q became %q", before, of(m))
 	}
 	alter(t, m, good, bad)
-	m.AwaitLog("cannot confirm that it has the cluster's data: etcdserver: corrupt cluster")
+	m.AwaitLog("CORRUPT")
+	failures := map[string]bool{}
+	server.Until(t, "a backup of the quarantined member has failed", func() bool {
+		if r, err := m.Request(cluster.Patience, "GET", "/metrics", ""); err == nil {
+			failures[string(backupFailures.Find(r.Body))] = true
+		}
+		return len(failures) > 2
+	})
 	others := of(other)
 	other.MustPut("/k", "later")
 	backedUp(t, other)
@@ -56,4 +63,7 @@ func backedUp(t *testing.T, members ...*cluster.Member) {
 	}
 }
 
-var backedUpAt = regexp.MustCompile(`\npando_backup_last_success_timestamp_seconds .*`)
+var (
+	backedUpAt     = regexp.MustCompile(`\npando_backup_last_success_timestamp_seconds .*`)
+	backupFailures = regexp.MustCompile(`\npando_backup_failures_total .*`)
+)
