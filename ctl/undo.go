@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -189,27 +190,33 @@ func (u *undoing) confirm(ctx context.Context) error {
 }
 
 func (u *undoing) apply(ctx context.Context, plan *undo.Plan, space keyspace.Space, steps int) error {
-	count, overtaken, step := map[byte]int{}, []string(nil), u.undoProgress(steps)
-	err := plan.Apply(ctx, space, func(c undo.Change, made bool) {
-		if step(); made {
+	count, step := map[byte]int{}, u.undoProgress(steps)
+	var left []string
+	err := plan.Apply(ctx, space, func(c undo.Change, why error) {
+		if !c.Implied {
+			step()
+		}
+		if why != nil {
+			left = append(left, fmt.Sprintf("! %s\t%s", u.shown(c.Node().Key), keyspace.Printable(why.Error())))
+		} else if !c.Implied {
 			count[c.Sign()]++
-		} else {
-			overtaken = append(overtaken, c.Node().Key)
 		}
 	})
-	for _, key := range overtaken[:min(len(overtaken), previewLines)] {
-		fmt.Fprintf(u.out, "! %s\n", u.shown(key))
+	slices.Sort(left)
+	for _, line := range left[:min(len(left), previewLines)] {
+		fmt.Fprintln(u.out, line)
 	}
 	fmt.Fprintf(u.out, "%s: %d created, %d changed, %d removed\n", u.shown(u.dir), count['+'], count['~'], count['-'])
-	fmt.Fprintf(u.out, "To take this back: %s --before %d\n", u.command(), u.now.Index+1)
+	if len(count) > 0 {
+		fmt.Fprintf(u.out, "To take this back: %s --before %d\n", u.command(), u.now.Index+1)
+	}
 	switch {
 	case err != nil && u.from != "":
 		fmt.Fprintln(u.out, "The undo is not complete. Run it again to go on.")
 	case err != nil: // a while ago would be another moment by then
 		fmt.Fprintf(u.out, "The undo is not complete. To go on: %s --before %d\n", u.command(), u.then.Index+1)
-	case len(overtaken) > 0:
-		text := fmt.Sprintf("Error:  %d of the keys changed after the preview, and are left as they are (marked with !)", len(overtaken))
-		return &failure{status: statusRefused, text: text}
+	case len(left) > 0:
+		return fmt.Errorf("%d of the changes were not made: the lines with ! say why", len(left))
 	}
 	return err
 }

@@ -86,8 +86,8 @@ type WriteOptions struct {
 	Failed func(Write, error) error
 	// Done, if any, is called for each write, from any goroutine.
 	Done func()
-	// Outcome, if any, is Done with the write and its error.
-	Outcome func(Write, error)
+	// Made, if any, is called like Done for each write that has not failed.
+	Made func(Write)
 }
 
 // finish reports the outcome of one write.
@@ -95,11 +95,11 @@ func (o WriteOptions) finish(w Write, err error) error {
 	if o.Done != nil {
 		o.Done()
 	}
-	if o.Outcome != nil {
-		o.Outcome(w, err)
-	}
 	switch {
 	case err == nil, w.Remove && client.IsCode(err, client.CodeKeyNotFound):
+		if o.Made != nil {
+			o.Made(w)
+		}
 		return nil
 	case o.Failed != nil:
 		return o.Failed(w, err)

@@ -17,6 +17,7 @@ type mark struct {
 	revision        uint64 // of the v3 API
 	time            int64  // nanoseconds since 1970
 	led             bool   // the member was the leader of that term, so it was not behind
+	late            bool   // another program has written the log since the mark before, at unknown times
 }
 
 // Each batch gets a mark of its own until exactMarks have come in quick succession. From then on
@@ -29,18 +30,29 @@ const (
 
 func (m mark) item() item {
 	data, _ := binary.Append(nil, binary.LittleEndian, []uint64{m.term, m.index, m.revision, uint64(m.time)}) // numbers
+	var flags byte
 	if m.led {
-		return item{m.raftIndex, append(data, 1)}
+		flags |= flagLed
 	}
-	return item{m.raftIndex, append(data, 0)}
+	if m.late {
+		flags |= flagLate
+	}
+	return item{m.raftIndex, append(data, flags)}
 }
 
 // markBytes is the size of a mark's data. A later release may add to it.
 const markBytes = 4*8 + 1
 
+// The bits of its last byte.
+const (
+	flagLed = 1 << iota
+	flagLate
+)
+
 func markOf(it item) mark {
 	number := func(i int) uint64 { return binary.LittleEndian.Uint64(it.data[8*i:]) }
-	return mark{it.index, number(0), number(1), number(2), int64(number(3)), it.data[markBytes-1] == 1}
+	flags := it.data[markBytes-1]
+	return mark{it.index, number(0), number(1), number(2), int64(number(3)), flags&flagLed != 0, flags&flagLate != 0}
 }
 
 func (p *Past) markOf(v *store.View) mark {
@@ -74,6 +86,7 @@ func (p *Past) writeMarks() error {
 	term, items := p.member.LeadsIn(), make([]item, len(taken))
 	for i := range taken {
 		taken[i].led = taken[i].led || taken[i].term == term
+		taken[i].late = p.marks.last < p.unmarked && (i == 0 || taken[i-1].raftIndex < p.unmarked)
 		items[i] = taken[i].item()
 	}
 	err := p.marks.add(items)
@@ -138,7 +151,7 @@ func (m mark) moment() Moment {
 	return Moment{Index: m.index, Revision: m.revision, Time: time.Unix(0, m.time).UTC()}
 }
 
-// Local returns the state that this member had at a time. ok is false if its marks begin later.
+// Local returns the state that this member had at a time. ok is false if it has no marks of then.
 func (p *Past) Local(at time.Time) (m Moment, ok bool) {
 	lower, upper := p.around(func(m mark) bool { return !time.Unix(0, m.time).After(at) })
 	m = lower.moment()
@@ -147,14 +160,15 @@ func (p *Past) Local(at time.Time) (m Moment, ok bool) {
 	} else {
 		m.Exact = lower.led && upper.led && lower.term == upper.term
 	}
-	return m, lower != mark{}
+	unknown := upper.late && (upper.index != lower.index || upper.revision != lower.revision)
+	return m, lower != mark{} && !unknown
 }
 
 // When returns the state that the cluster had at a time. The leader of that time knows it; without
 // its answer, the member that was furthest ahead counts. The error is a *BeyondReach.
 func (p *Past) When(ctx context.Context, at time.Time) (Moment, error) {
 	best, found := p.Local(at)
-	if best.Exact {
+	if found && best.Exact {
 		return best, nil
 	}
 	for _, m := range p.member.AskOthers(ctx, at) {
@@ -166,7 +180,11 @@ func (p *Past) When(ctx context.Context, at time.Time) (Moment, error) {
 		}
 	}
 	if !found {
-		return Moment{}, &BeyondReach{Oldest: p.Oldest(), ByTime: true}
+		oldest := p.Oldest()
+		if _, next := p.around(func(m mark) bool { return !time.Unix(0, m.time).After(at) }); next.late {
+			oldest.Time = next.moment().Time
+		}
+		return Moment{}, &BeyondReach{Oldest: oldest, ByTime: true}
 	}
 	return best, nil
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -54,6 +56,8 @@ type Past struct {
 
 	writing        sync.Mutex // held by whoever adds to a journal
 	marks, records journal
+	foreign        bool   // another program has written the log since the last mark
+	unmarked       uint64 // where the log ended then
 	closed         bool
 	copied         atomic.Uint64 // see RecordsCopied
 
@@ -68,10 +72,10 @@ type Past struct {
 	indexes   map[string]uint64
 }
 
-// New touches no file. The caller calls Open and then Run.
+// New writes no file, and comes before the log is opened. The caller calls Open and then Run.
 func New(m Member, o Options) *Past {
 	dir := filepath.Join(filepath.Dir(o.SnapDir), "past")
-	return &Past{
+	p := &Past{
 		o: o, member: m, dir: dir, logDir: filepath.Join(o.WALDir, "past"),
 		exact: rate.NewLimiter(rate.Every(markEvery), exactMarks),
 		marks: journal{fs: o.FS, dir: dir, suffix: ".marks"}, records: journal{fs: o.FS, dir: dir, suffix: ".records"},
@@ -79,6 +83,27 @@ func New(m Member, o Options) *Past {
 		indexes: map[string]uint64{},
 		warning: rate.Sometimes{Interval: time.Hour}, shortened: rate.Sometimes{Interval: time.Hour},
 	}
+	marked := lastWritten(o.FS, dir, ".marks")
+	p.foreign = !marked.IsZero() && lastWritten(o.FS, o.WALDir, ".wal").Sub(marked) > markSlack
+	return p
+}
+
+// markSlack is how long before the end of the log a crash may have left the last mark. If it is
+// older, etcd or an earlier release has run on the directory.
+const markSlack = time.Minute
+
+// lastWritten is when the newest file of a kind was changed; zero if there is none.
+func lastWritten(from fsys.FS, dir, suffix string) time.Time {
+	entries, _ := from.ReadDir(dir)
+	for _, e := range slices.Backward(entries) {
+		if !strings.HasSuffix(e.Name(), suffix) {
+			continue
+		}
+		if info, err := e.Info(); err == nil {
+			return info.ModTime()
+		}
+	}
+	return time.Time{}
 }
 
 // Open is called when the start can no longer fail, with the index at which the log ended. Files
@@ -92,7 +117,9 @@ func (p *Past) Open(last uint64) {
 		p.warn(errors.Join(p.marks.close(), p.records.close(), p.o.FS.RemoveAll(p.dir), p.o.FS.RemoveAll(p.logDir)))
 		p.marks.last, p.records.last = 0, 0
 	}
-	p.copied.Store(p.records.last)
+	if p.copied.Store(p.records.last); p.foreign {
+		p.unmarked = last
+	}
 }
 
 // Retire implements raft.Config.Retire. The file is durable in its new place when the journal is

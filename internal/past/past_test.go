@@ -99,6 +99,25 @@ func TestTimesLeadToIndexes(t *testing.T) {
 	}
 }
 
+func TestTimesOfAnotherProgramAreUnknown(t *testing.T) {
+	g := newRig(t)
+	g.write(0, 1, "")
+	g.Close()
+	began, segment := g.now, filepath.Join(g.o.WALDir, "0.wal")
+	g.ok(errors.Join(os.MkdirAll(g.o.WALDir, 0o700), os.WriteFile(segment, nil, 0o600), os.Chtimes(g.marks.files()[0].path(), began, began)))
+	g.Past = New(g, g.o)
+	g.Open(50)
+	g.write(time.Hour, 50, "replayed")
+	g.write(time.Hour, 51, "")
+	_, err := g.When(t.Context(), began.Add(time.Minute))
+	if beyond, _ := errors.AsType[*BeyondReach](err); beyond == nil || !beyond.Oldest.Time.Equal(began.Add(time.Hour)) {
+		t.Errorf("while the other program ran: %v", err)
+	}
+	if m, err := g.When(t.Context(), g.now.Add(-time.Minute)); err != nil || m.Index != 2 {
+		t.Errorf("afterwards: %+v, %v", m, err)
+	}
+}
+
 func TestAFollowerAsksWhatWasCurrent(t *testing.T) {
 	g := newRig(t)
 	g.leadsIn = 0

@@ -15,14 +15,46 @@ import (
 	"pando/internal/keyspace"
 )
 
-// Report is told of each change that is not Implied, by one goroutine at a time. made is false if
-// its key has changed since the plan was made, and is left as it is.
-type Report func(c Change, made bool)
+// ErrChanged says that a key has changed since the plan was made.
+var ErrChanged = errors.New("it has changed since the preview")
 
-// Apply makes the changes, the removals first. It stops at the first failure.
+// Report is told of each change, by one goroutine at a time. Unless the change was made, why is
+// ErrChanged or the server's refusal.
+type Report func(c Change, why error)
+
+// maxRefusals is after how many an undo gives up. One value that is too large must not keep the
+// others away, but without rights or room there is no point in going on.
+const maxRefusals = 20
+
+// tally returns what follows each write. Its error ends the undo.
+func tally(report Report) func(Change, error) error {
+	refusals := 0
+	return func(c Change, err error) error {
+		switch {
+		case overtaken(err):
+			err = ErrChanged
+		case err == nil, err == ErrChanged:
+		case refused(err) && refusals < maxRefusals:
+			refusals++
+		default:
+			return fmt.Errorf("%s: %w", keyspace.Printable(c.Node().Key), err)
+		}
+		report(c, err)
+		return nil
+	}
+}
+
+// refused reports whether the cluster has answered that it will not make a change.
+func refused(err error) bool {
+	answer, ok := errors.AsType[*client.Error](err)
+	return ok && answer.Status < http.StatusInternalServerError
+}
+
+// Apply makes the changes, the removals first. It stops when the cluster fails.
 func (p *Plan) Apply(ctx context.Context, space keyspace.Space, report Report) error {
+	done := tally(report)
 	if v2, ok := space.(*keyspace.V2); ok {
-		return p.applyV2(ctx, v2.Client, report)
+		return p.applyV2(ctx, v2.Client, done)
 	}
 	var writes []keyspace.Write
 	changes := map[string]Change{}
@@ -35,17 +67,8 @@ func (p *Plan) Apply(ctx context.Context, space keyspace.Space, report Report) e
 	}
 	return space.Write(ctx, keyspace.Each(writes), keyspace.WriteOptions{
 		Foreign: true, // and so without a lease
-		Outcome: func(w keyspace.Write, err error) {
-			if gone := w.Remove && client.IsCode(err, client.CodeKeyNotFound); err == nil || gone || overtaken(err) {
-				report(changes[w.Key], err == nil || gone)
-			}
-		},
-		Failed: func(w keyspace.Write, err error) error {
-			if overtaken(err) {
-				return nil
-			}
-			return fmt.Errorf("%s: %w", keyspace.Printable(w.Key), err)
-		},
+		Made:    func(w keyspace.Write) { report(changes[w.Key], nil) },
+		Failed:  func(w keyspace.Write, err error) error { return done(changes[w.Key], err) },
 	})
 }
 
@@ -66,7 +89,7 @@ func overtaken(err error) bool {
 
 // applyV2 goes in rounds, within which the order does not matter: the keys that are removed, the
 // directories from the deepest level up, and what is written.
-func (p *Plan) applyV2(ctx context.Context, c *client.Client, report Report) error {
+func (p *Plan) applyV2(ctx context.Context, c *client.Client, done func(Change, error) error) error {
 	levels := map[int][]Change{}
 	for _, ch := range p.only(func(ch Change) bool { return ch.Then == nil && ch.Now.Dir }) {
 		depth := strings.Count(ch.Now.Key, "/")
@@ -77,7 +100,7 @@ func (p *Plan) applyV2(ctx context.Context, c *client.Client, report Report) err
 		rounds = append(rounds, levels[level])
 	}
 	for _, round := range append(rounds, p.only(writesKey)) {
-		if err := applyRound(ctx, c, round, report); err != nil {
+		if err := applyRound(ctx, c, round, done); err != nil {
 			return err
 		}
 	}
@@ -88,10 +111,10 @@ func (p *Plan) applyV2(ctx context.Context, c *client.Client, report Report) err
 // the writes of other clients to get into the next one.
 const writers = 64
 
-func applyRound(ctx context.Context, c *client.Client, round []Change, report Report) error {
+func applyRound(ctx context.Context, c *client.Client, round []Change, done func(Change, error) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	var mu sync.Mutex // guards round and report
+	var mu sync.Mutex // guards round and done
 	next := func() (ch Change, ok bool) {
 		mu.Lock()
 		defer mu.Unlock()
@@ -104,14 +127,12 @@ func applyRound(ctx context.Context, c *client.Client, round []Change, report Re
 	for range min(writers, len(round)) {
 		running.Go(func() {
 			for ch, ok := next(); ok; ch, ok = next() {
-				made, err := applyPatiently(ctx, c, ch)
-				if err != nil {
-					cancel(fmt.Errorf("%s: %w", keyspace.Printable(ch.Node().Key), err))
-				} else if !ch.Implied {
-					mu.Lock()
-					report(ch, made)
-					mu.Unlock()
+				err := applyPatiently(ctx, c, ch)
+				mu.Lock()
+				if err := done(ch, err); err != nil {
+					cancel(err)
 				}
+				mu.Unlock()
 			}
 		})
 	}
@@ -126,22 +147,19 @@ const (
 )
 
 // applyPatiently repeats a write whose outcome is unknown, which its condition makes safe.
-func applyPatiently(ctx context.Context, c *client.Client, ch Change) (made bool, err error) {
+func applyPatiently(ctx context.Context, c *client.Client, ch Change) error {
 	for attempt := 1; ; attempt++ {
-		err = applyOne(ctx, c, ch)
+		err := applyOne(ctx, c, ch)
 		if overtaken(err) {
-			made, err = isDone(ctx, c, ch)
-		} else {
-			made = err == nil
+			err = checkDone(ctx, c, ch)
 		}
-		refused, _ := errors.AsType[*client.Error](err)
-		if err == nil || attempt == attempts || refused != nil && refused.Status < http.StatusInternalServerError {
-			return made, err
+		if err == nil || err == ErrChanged || refused(err) || attempt == attempts {
+			return err
 		}
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
-			return false, context.Cause(ctx)
+			return context.Cause(ctx)
 		}
 	}
 }
@@ -163,13 +181,12 @@ func applyOne(ctx context.Context, c *client.Client, ch Change) (err error) {
 // removeDirectory removes one that is empty. The API has no condition for that, and would remove a
 // file of the same name. So it looks first, and puts back a file that has come in between.
 func removeDirectory(ctx context.Context, c *client.Client, dir *client.Node) error {
-	changed := &client.Error{Code: client.CodeTestFailed}
 	there, err := c.Get(ctx, dir.Key, client.GetOptions{Quorum: true})
 	if err != nil {
 		return err
 	}
 	if n := there.Node; !n.Dir || n.CreatedIndex != dir.CreatedIndex || n.Expiration != nil {
-		return changed
+		return ErrChanged
 	}
 	removed, err := c.Delete(ctx, dir.Key, client.DeleteOptions{Dir: true})
 	if err != nil || removed.PrevNode == nil || removed.PrevNode.Dir {
@@ -180,19 +197,23 @@ func removeDirectory(ctx context.Context, c *client.Client, dir *client.Node) er
 	if err != nil {
 		return err
 	}
-	return changed
+	return ErrChanged
 }
 
-// isDone reports whether a key is as a change would leave it, after an earlier attempt or somebody
-// else's undo.
-func isDone(ctx context.Context, c *client.Client, ch Change) (bool, error) {
+// checkDone returns ErrChanged unless a key is as a change would leave it, after an earlier attempt
+// or somebody else's undo.
+func checkDone(ctx context.Context, c *client.Client, ch Change) error {
 	there, err := c.Get(ctx, ch.Node().Key, client.GetOptions{Quorum: true})
 	switch {
-	case overtaken(err):
-		return ch.Then == nil, nil
-	case err != nil:
-		return false, err
+	case overtaken(err) && ch.Then == nil:
+		return nil
+	case err != nil && !overtaken(err):
+		return err
+	case err != nil, ch.Then == nil:
+		return ErrChanged
 	}
-	n := there.Node
-	return ch.Then != nil && n.Dir == ch.Then.Dir && n.Value == ch.Then.Value && n.Expiration == nil, nil
+	if n := there.Node; n.Dir != ch.Then.Dir || n.Value != ch.Then.Value || n.Expiration != nil {
+		return ErrChanged
+	}
+	return nil
 }

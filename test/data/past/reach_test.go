@@ -14,6 +14,7 @@ import (
 
 	"pando/client"
 	"pando/test/harness/cluster"
+	"pando/test/harness/managed"
 	"pando/test/harness/server"
 	"pando/test/harness/timing"
 )
@@ -62,9 +63,11 @@ func TestThePastOutlivesThePurge(t *testing.T) {
 	restart("--undo-size=9")
 	server.Until(t, "the bound holds", func() bool { return retiredBytes(s.Dir) <= 9<<20 })
 	s.AwaitLog(t, "undo reaches back less far")
-	out := u.pando(4, "the past reaches back to index", "undo", "/d", "--before", accident, "--yes")
+	server.Eventually(t, "the index that is named is within reach", func() error { // a snapshot may move it
+		out := u.pando(4, "the past reaches back to index", "undo", "/d", "--before", accident, "--yes")
+		return u.command("get", "/churn", "--at", regexp.MustCompile(`back to index (\d+)`).FindStringSubmatch(out)[1]).Run()
+	})
 	u.pando(4, "Key not found", "ls", "/d")
-	u.pando(0, "/churn", "ls", "/", "--at", regexp.MustCompile(`back to index (\d+)`).FindStringSubmatch(out)[1])
 }
 
 func TestAMemberThatWasAway(t *testing.T) {
@@ -142,5 +145,21 @@ func TestUndoOfALargeDirectory(t *testing.T) {
 	timing.AtMost(t, "the slowest other write", slowest, 100*time.Millisecond)
 	if !strings.Contains(out, "undoing: 50%") || u.content("/big") != before {
 		t.Errorf("no progress was shown, or the directory is not as it was:\n%s", out)
+	}
+}
+
+// The second member is a read replica, which does not vote and never leads.
+func TestUndoInASecureCluster(t *testing.T) {
+	t.Parallel()
+	members := managed.Start(t, 2)
+	members[0].Pando(t, "share", "/d")
+	members[0].Pando(t, "set", "/d/_a", "old")
+	then := time.Now().Format(time.RFC3339Nano)
+	for _, api := range []string{"--v3=false", "--v3"} {
+		members[0].Pando(t, "rm", "-r", "/d")
+		members[1].Pando(t, "undo", api, "--no-sync", "/d", "--to", then, "--yes")
+		if got := members[0].Pando(t, "get", "--quorum", "/d/_a"); strings.TrimSpace(got) != "old" {
+			t.Errorf("%s has brought back %q", api, got)
+		}
 	}
 }

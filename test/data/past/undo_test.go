@@ -67,11 +67,32 @@ func TestChangesAfterThePreviewStay(t *testing.T) {
 			run("set", "/d/"+key, "newer")
 			want += "/d/" + key + "\tnewer\n"
 		}
-		if out, status := finish(); status != 4 || !strings.Contains(out, "! /d/changed\n") {
+		if out, status := finish(); status != 4 || !strings.Contains(out, "! /d/changed\tit has changed since the preview") {
 			t.Errorf("%s: status %d:\n%s", api, status, out)
 		}
 		if got, _ := u.command("get", "-r", "/d", api).Output(); string(got) != want+"/d/quiet\told\n" {
 			t.Errorf("%s: the undo has left:\n%s", api, got)
+		}
+	}
+}
+
+func TestOneRefusedKeyDoesNotKeepTheOthersAway(t *testing.T) {
+	t.Parallel()
+	o := server.Options{Client: server.FreeAddr(t)}
+	s := server.Start(t, o)
+	u := connect(t, s.Endpoint)
+	for key, size := range map[string]int{"/d/large": 5000, "/d/small": 1} {
+		u.set(key, strings.Repeat("x", size))
+		u.ok(u.v3.Put(u.ctx, key, strings.Repeat("x", size)))
+	}
+	accident := u.removeAll("/d")
+	u.ok(u.v3.Delete(u.ctx, "/d/", clientv3.WithPrefix()))
+	u.ok(nil, s.Stop())
+	o.Dir, o.Args = s.Dir, []string{"--max-body-bytes=2000", "--max-request-bytes=2000"}
+	server.Start(t, o)
+	for _, args := range [][]any{{"--before", accident}, {"--v3", "--before", 4}} {
+		if out := u.pando(4, "! /d/large\t", append([]any{"undo", "/d", "--yes"}, args...)...); !strings.Contains(out, "1 created") {
+			t.Errorf("%v:\n%s", args, out)
 		}
 	}
 }
