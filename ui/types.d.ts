@@ -7,6 +7,7 @@ interface KeyNode {
   nodes?: KeyNode[];
   value?: string;
   value64?: string;
+  key64?: string;
   modifiedIndex: number;
   createdIndex?: number;
   expiration?: string;
@@ -51,13 +52,14 @@ type Rename = (name: string) => string;
 interface Place { key?: string; search?: string; cluster?: boolean }
 
 /** An error, with the fields of an ApiError if the server has refused. */
-type Failure = Error & { code?: number; denied?: boolean; stranger?: boolean };
+type Failure = Error & { status?: number; code?: number; denied?: boolean; stranger?: boolean };
 
 type Conditions = { prevIndex?: number; prevExist?: boolean };
 type Query = Record<string, string | number | boolean | undefined>;
 
 /** What the views ask of an API. Both APIs are checked against it in app.js. */
 interface Api {
+  version: string;
   word: string;
   newKeyHelp: string;
   session: { user: string; roots: string[] };
@@ -76,7 +78,9 @@ interface Api {
   write(key: string, value: string | Uint8Array, conditions: Conditions, ttl?: number | string): Promise<KeyNode>;
   remove(node: Entry): Promise<void>;
   shares(): Promise<string[]>;
+  request(url: string, options?: RequestInit): Promise<Response>; // for Pando's own routes
   loadBulk(): Promise<Bulk>;
+  loadUndo(): Promise<Undo>;
   makeDir?(key: string, ttl?: number | string): Promise<KeyNode>; // v2 only
   Lease?: Function; // v3 only
   RemoveAll?: Function;
@@ -98,6 +102,60 @@ interface Bulk {
   fromFile(json: any, to: string): Items;
   existing(dir: string, items: Item[]): Promise<(KeyNode & Content)[]>;
   writeAll(changes: Write[]): AsyncGenerator<{ written?: number; stale?: string }, void, void>;
+}
+
+/**
+ * What an undo is about. key has one character for each byte. In v2 it is a key or a directory; in
+ * v3 a key, or with prefix all keys that begin with it.
+ */
+interface Scope { key: string; prefix?: boolean }
+
+/** Keys at one index or revision. expires reports whether a key has a TTL or a lease. */
+interface Snapshot { index: number; nodes: KeyNode[]; expires(key: string): boolean }
+
+/** One write of an undo. It creates a key that only then has, and removes one that only now has. */
+interface Step { key: string; then?: KeyNode; now?: KeyNode }
+
+/** How an API reads the past and puts it back; page/undo/v2.js describes the functions. */
+interface Undo {
+  read(scope: Scope, index: number, signal: AbortSignal): Promise<{ then: Snapshot; now: Snapshot }>;
+  apply(steps: Step[]): AsyncGenerator<{ step: Step; done: boolean }[]>;
+}
+
+/** A line of the history; internal/audit/line.go has its fields. */
+interface Line {
+  time: string;
+  api: string;
+  action: string;
+  key: string;
+  index: number;
+  user: string;
+  address: string;
+  member: string;
+  request?: string;
+  recursive?: boolean;
+  rangeEnd?: string;
+  count?: number;
+  detail?: string;
+  forwardedFor?: string;
+  unknownClient?: boolean;
+  truncated?: boolean;
+  key64?: string;
+  rangeEnd64?: string;
+}
+
+/** What an answer about all members lacks. */
+interface Gap { member?: string; message: string }
+
+/** What a client has asked for lately. */
+interface Load {
+  address: string;
+  user: string;
+  api: string;
+  forwardedFor?: string;
+  requests: number;
+  bytes: number;
+  watches: number;
 }
 
 /** A key in the JSON of the v3 API: bytes are base64, and numbers are text. */
@@ -130,6 +188,7 @@ interface Member {
   peerURLs: string[];
   connected: boolean;
   learner: boolean;
+  replica?: boolean;
   differs?: string;
   status: {
     version: string;
@@ -142,6 +201,7 @@ interface Member {
     v3Quota: number;
     quarantined: boolean;
     backup?: { everySeconds: number; ageSeconds: number | null; failing: boolean };
+    certificate?: { leftSeconds: number; lifeSeconds: number };
     appends?: Record<string, number>;
   } | null;
 }

@@ -24,7 +24,8 @@ import (
 	"sync"
 )
 
-//go:embed page/*.html page/*.js page/*.css page/*.svg page/v3/*.js page/vendor/*.js page/vendor/smol-toml/*.js page/vendor/*.LICENSE
+//go:embed page/*.html page/*.js page/*.css page/*.svg page/audit/*.js page/undo/*.js page/v3/*.js
+//go:embed page/vendor/*.js page/vendor/smol-toml/*.js page/vendor/*.LICENSE
 var files embed.FS
 
 // Route is the path that everything of the page lies below.

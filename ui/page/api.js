@@ -1,6 +1,7 @@
 // What the page asks of the v2 API: the same routes that every other client uses. v3/api.js has functions of the same names.
 import { base, inside } from './names.js';
 
+export const version = 'v2';
 export const word = 'index'; // what a change is counted by
 export const newKeyHelp = 'In seconds. Directories above it are made where they are missing.';
 
@@ -20,6 +21,7 @@ export class ApiError extends Error {
     const text = cause && errorCode !== 300 ? `${message} (${cause})` : cause || message;
     super(text?.replace(/^etcdserver: (corrupt cluster: )?/, '') || `the server answered with ${status}`);
     this.status = status;
+    this.body = body;
     this.code = errorCode || 0;
     this.cause = cause || '';
   }
@@ -71,7 +73,7 @@ export const now = () => Date.now() + ahead;
 export async function request(url, options = {}, login = authorization) {
   const headers = new Headers(options.headers);
   if (login) headers.set('Authorization', login);
-  const response = await fetch(url, { ...options, headers, credentials: 'omit', cache: 'no-store' });
+  const response = await fetch(url, { ...options, headers, cache: 'no-store' });
   setClock(response.headers.get('Date'));
   if (response.ok) return response;
   const text = await response.text();
@@ -141,7 +143,7 @@ export async function read(key) {
 }
 
 // shares lists the directories that belong to both APIs.
-export const shares = async (login = authorization) => (await (await request('/v2/shares', {}, login)).json()).shares;
+export const shares = async (ask = request) => (await (await ask('/v2/shares')).json()).shares;
 
 // put sends a form. A value may be bytes, which URLSearchParams cannot encode.
 /** @type {(key: string, conditions: Query, fields: object) => Promise<KeyNode>} */

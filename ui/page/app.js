@@ -11,18 +11,20 @@ const v3Keys = setting('pando-v3'); // "only", "used", "unused" or "off"
 
 // What the page shows are the keys of one API. Nothing of v3's is loaded before somebody wants to see them.
 /** @type {Api} */
-const v2 = { ...requests, names, Tree, loadBulk: () => import('./bulk.js') };
+const v2 = {
+  ...requests, names, Tree, loadBulk: () => import('./bulk.js'), loadUndo: () => import('./undo/v2.js'),
+};
 const loadV3 = () => import('./v3/index.js');
 
 // The page begins with v3's keys if there are no others, unless the address says what to show.
-let mayBeginWithV3 = v3Keys === 'used' && !location.hash;
+let mayBeginWithV3 = v3Keys === 'used';
 
 // Where the v2 API is off, its addresses lead to v3's keys.
 const shownHash = () => (v3Keys === 'only' && !/^#(v3|cluster$)/.test(location.hash) ? '#v3' : location.hash);
 
 /** @param {boolean} empty */
 function begun(empty) {
-  if (mayBeginWithV3 && empty) location.replace('#v3');
+  if (mayBeginWithV3 && empty && !location.hash) location.replace('#v3');
   mayBeginWithV3 = false;
 }
 

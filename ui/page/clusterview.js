@@ -1,8 +1,11 @@
 // The overview: whether the cluster is well, which member is slow, and what this one does.
 import { html } from 'preact';
+import { Folded, Later } from './later.js';
 import { appendTime, backupIsLate, behind, isSlow, problems, slow } from './problems.js';
 import { brief, duration, size } from './text.js';
-import { Usage } from './usage.js';
+
+const loadUsage = async () => (await import('./usage.js')).Usage;
+const loadClients = async () => (await import('./audit/clients.js')).Clients;
 
 /** @param {{cluster: Cluster, api: Api, shares: string[]}} props */
 export function ClusterView({ cluster, api, shares }) {
@@ -12,8 +15,9 @@ export function ClusterView({ cluster, api, shares }) {
       <${Problems} all=${problems(cluster)} />
       <h2>Members</h2>
       ${now ? html`<${Members} now=${now} />` : html`<p>Asking the members…</p>`}
+      <${Folded} summary="Busiest clients" load=${loadClients} api=${api} user=${api.session.user} />
       ${now && looks.length > 0 && html`
-        <${Usage} now=${now} looks=${looks} names=${api.names} shares=${shares} />`}
+        <${Later} load=${loadUsage} now=${now} looks=${looks} names=${api.names} shares=${shares} />`}
       <p><a href="manual/">Manual</a></p>
     </section>`;
 }
@@ -29,7 +33,7 @@ function Members({ now }) {
     [m.status?.v3Full && 'NOSPACE', m.differs && 'CORRUPT'].filter(Boolean).map((a) => `${a} on ${m.name}`)));
   alarms.push(...now.raised ?? []);
   return html`
-    <table class="members">
+    <table class="members stacks">
       <thead><tr><th>member</th><th>state</th>
         <th title="How long a sync of its log takes: mean of the last few">disk</th>
         <th title="How long it takes to acknowledge what the leader sends: mean of the last few writes">replication</th>
@@ -77,7 +81,8 @@ function state(now, m) {
   if (!m.connected) return html`<span class="bad">cannot be reached</span>`;
   if (m.status?.quarantined) return html`<span class="bad">quarantined</span>`;
   if (m.status?.diskFull) return html`<span class="bad">disk full</span>`;
-  const part = m.id === now.leader ? 'leads' : m.learner ? 'learner, without a vote' : 'follows';
+  const role = m.replica ? 'read replica' : m.learner ? 'learner, without a vote' : 'follows';
+  const part = m.id === now.leader ? 'leads' : role;
   const flaw = m.differs ? 'differs' : isSlow(now, m) && 'slow';
   return flaw ? html`${part}, <strong class="bad">${flaw}</strong>` : part;
 }

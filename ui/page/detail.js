@@ -1,8 +1,9 @@
 import { html, useEffect, useState } from 'preact';
 import { codes } from './api.js';
-import { DirView } from './dirview.js';
+import { DirView, Events } from './dirview.js';
 import { editingOf } from './editing.js';
 import { KeyView } from './keyview.js';
+import { Folded } from './later.js';
 import { listen } from './live.js';
 import { Shared } from './shares.js';
 
@@ -12,6 +13,8 @@ import { Shared } from './shares.js';
 /** @param {{names: Names, name: string}} props */
 const Crumbs = ({ names, name }) => names.crumbs(name).map(({ text, key }) => html`
   <a key=${key} href=${names.link(key)}><bdi>${text}</bdi></a><wbr />`);
+
+const loadChanges = async () => (await import('./audit/changes.js')).Changes;
 
 // Detail finds out what a key is, and shows it. known is what the tree knows of it.
 /** @param {DetailProps & {known?: Entry, shares: string[]}} props */
@@ -58,5 +61,8 @@ export function Detail({ name, known, shares, ...rest }) {
           <button onClick=${() => rest.make(false, api.names.parent(name), name)}>Create it</button>
         </div>`}
       ${now.wrong && !now.missing && html`<p class="bad" role="status">${now.wrong}</p>`}
+      <${Folded} key="changes" summary="Who changed it" load=${loadChanges}
+        api=${api} name=${name} missing=${!!now.missing} canWrite=${rest.canWrite} />
+      ${now.dir && html`<${Events} key=${'events ' + name} api=${api} name=${name} />`}
     </section>`;
 }

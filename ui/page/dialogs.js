@@ -2,8 +2,12 @@ import { html, useEffect, useRef, useState } from 'preact';
 import { codes } from './api.js';
 
 // Dialog asks for something. submit gets the form's fields by name; what it throws is shown.
-/** @param {{title: string, action: string, children: unknown, close(): void, submit(fields: object): unknown}} props */
-export function Dialog({ title, close, submit, action, children }) {
+// action and cancel are the names of its buttons. Without an action it can only be closed.
+/**
+ * @param {{title: string, action: string, cancel?: string, children: unknown, close(): void,
+ *   submit(fields: object): unknown}} props
+ */
+export function Dialog({ title, close, submit, action, cancel = 'Cancel', children }) {
   /** @type {Ref<HTMLDialogElement>} */
   const box = useRef();
   const [wrong, setWrong] = useState('');
@@ -34,8 +38,8 @@ export function Dialog({ title, close, submit, action, children }) {
         ${children}
         ${wrong && html`<p class="bad" role="alert">${wrong}</p>`}
         <div class="buttons">
-          <button class="primary" aria-disabled=${busy}>${action}</button>
-          <button type="button" onClick=${() => box.current.close()}>Cancel</button>
+          ${action && html`<button key="action" class="primary" aria-disabled=${busy}>${action}</button>`}
+          <button key="cancel" type="button" onClick=${() => box.current.close()}>${cancel}</button>
         </div>
       </form>
     </dialog>`;

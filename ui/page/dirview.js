@@ -8,7 +8,7 @@ import { drawDelay } from './tree.js';
 
 const maxEvents = 100;
 
-// DirView shows what happens below a directory, and what can be done with all of it.
+// DirView shows what can be done with a whole directory.
 /** @param {DetailProps} props */
 export function DirView({ api, name, canWrite, denied, gone }) {
   const [note, setNote] = useState('');
@@ -42,14 +42,13 @@ export function DirView({ api, name, canWrite, denied, gone }) {
     </div>
     <p role="status">${note}</p>
     ${asked && html`<${asked.Form} api=${api} kind=${asked.kind} name=${name} report=${setNote}
-      close=${() => setAsked(null)} done=${() => gone(name)} />`}
-    <${Events} api=${api} name=${name} />`;
+      close=${() => setAsked(null)} done=${() => gone(name)} />`}`;
 }
 
 // Events lists the changes below a directory, the last one first: those that the server remembers, and
 // then each as it happens.
 /** @param {{api: Api, name: string}} props */
-function Events({ api, name }) {
+export function Events({ api, name }) {
   const [events, setEvents] = useState(/** @type {Change[]} */ ([]));
   const [wrong, setWrong] = useState('');
   useEffect(() => {

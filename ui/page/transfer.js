@@ -1,6 +1,7 @@
 // The dialog that copies a directory or imports a file, for both APIs. It is loaded on first use.
 import { html, useLayoutEffect, useRef, useState } from 'preact';
 import { Dialog } from './dialogs.js';
+import { visible } from './escapes.js';
 import { keyCount } from './text.js';
 
 /** @param {string} text */
@@ -106,7 +107,7 @@ const maxNew = 1000; // new keys that a preview lists
 function listOf(names, changes) {
   const added = changes.filter((change) => !change.prevIndex);
   const lines = [...changes.filter((change) => change.prevIndex), ...added.slice(0, maxNew)].map(
-    ({ key, dir, prevIndex }) => `${prevIndex ? '~' : '+'} ${names.title(key)}${dir ? '/' : ''}`);
+    ({ key, dir, prevIndex }) => `${prevIndex ? '~' : '+'} ${visible(names.title(key))}${dir ? '/' : ''}`);
   if (added.length > maxNew) lines.push(`+ ${added.length - maxNew} more`);
   return lines.join('\n');
 }

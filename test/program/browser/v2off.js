@@ -1,6 +1,7 @@
 // Where the v2 API is off, the page begins with v3's login and offers no v2 keys.
 const assert = require('node:assert/strict');
 const { fact, journey } = require('./page.js');
+const { userOf } = require('./past.js');
 
 journey({}, async (page, url) => {
   const dialog = page.getByRole('dialog');
@@ -13,4 +14,11 @@ journey({}, async (page, url) => {
   await page.goto(url + '/ui/#cluster');
   await fact(page, 'v3 API', 'Keys', /^1$/);
   assert.equal(await page.getByRole('group', { name: 'v2 API' }).count(), 0);
+
+  const { unfold, undo, confirm } = userOf(page, url);
+  await page.goto(url + '/ui/#v3=*');
+  await unfold();
+  await undo('greeting');
+  await dialog.getByLabel('all keys').check();
+  await confirm('1 change was made.');
 });

@@ -1,8 +1,9 @@
 // What the page asks of the v3 API, in JSON. It has the functions of ../api.js, so that the same views show both.
-import { ApiError, basic, codes, lines, shares as sharesFor } from '../api.js';
+import { ApiError, basic, codes, lines, request as requestAs, shares as sharesFor } from '../api.js';
 import { dirOf, end, fromText, isDir, prefixOf, textOf, title } from './names.js';
 
 export { codes };
+export const version = 'v3';
 export const word = 'revision'; // what a change is counted by
 export const newKeyHelp = 'In seconds. The key gets a lease of its own, which nobody renews.';
 
@@ -11,7 +12,7 @@ export const session = { user: '', roots: [] };
 
 // A token stays in this page's memory, and so do the rights of who has it.
 let token = '';
-let login = ''; // for the list of shares, which takes no token
+let login = ''; // for Pando's own routes, which take no token
 
 // strange are the refusals of those whom the server does not know, which it calls bad requests.
 const strange = /user name is empty|authentication failed|invalid auth token|revision of auth store is old/;
@@ -37,7 +38,7 @@ async function post(path, body, signal) {
   const headers = { 'Content-Type': 'application/json' };
   if (token && path !== 'auth/authenticate') headers.Authorization = token;
   /** @type {RequestInit} */
-  const options = { method: 'POST', headers, body, signal, credentials: 'omit', cache: 'no-store' };
+  const options = { method: 'POST', headers, body, signal, cache: 'no-store' };
   const response = await fetch('/v3/' + path, options);
   if (response.ok) return response;
   const text = await response.text();
@@ -106,7 +107,10 @@ export async function read(key) {
   return decode(nodeOf(kvs[0]));
 }
 
-export const shares = () => sharesFor(login);
+/** @type {Api['request']} */
+export const request = (url, options) => requestAs(url, options, login);
+
+export const shares = () => sharesFor(request);
 
 // base64 encodes a value, text or bytes.
 /** @param {string | Uint8Array} value */

@@ -8,14 +8,18 @@ const pageSize = 250; // keys in one answer: with values of 1.5 MiB it still fit
 const batchSize = 128; // keys in one transaction: the default of --max-txn-ops
 const batchBytes = 512 << 10; // a third of the default of --max-request-bytes
 
-// readAll returns all keys with a prefix, as they were at the revision of the first answer.
-/** @param {string} prefix */
-async function readAll(prefix) {
-  const { header, kvs = [], count = 0 } = await range(prefix, { limit: pageSize });
+// readAll returns all keys with a prefix, as they were at a revision or else at that of the first
+// answer. check sees each answer, and throws to end the reading.
+/** @param {string} prefix @param {number} [revision] @param {(answer: RangeAnswer) => void} check */
+export async function readAll(prefix, revision, check = () => {}) {
+  const first = await range(prefix, { limit: pageSize, revision });
+  check(first);
+  const { header, kvs = [], count = 0 } = first;
   while (kvs.length < Number(count)) {
     const from = atob(kvs[kvs.length - 1].key) + '\0';
-    const page = await range(prefix, { from, limit: pageSize, revision: header.revision });
+    const page = await range(prefix, { from, limit: pageSize, revision: revision ?? header.revision });
     if (!page.kvs) throw new Error('The server has sent fewer keys than it has counted.');
+    check(page);
     kvs.push(...page.kvs);
   }
   return { header, kvs };
@@ -103,16 +107,25 @@ export async function existing(dir, items) {
   return items.length ? (await readAll(commonDirectory(items))).kvs.map(itemOf) : [];
 }
 
-// writeAll writes a transaction at a time, and halves its size if the server has lower limits.
 /** @type {Bulk['writeAll']} */
 export async function* writeAll(changes) {
+  for await (const { batch, result: stale } of inBatches(changes, commit)) {
+    if (stale) return yield { stale };
+    yield { written: batch.length };
+  }
+}
+
+// inBatches has send write a transaction at a time, and halves its size if the server has lower limits.
+/**
+ * @template {Item} T @template R
+ * @param {T[]} changes @param {(batch: T[]) => Promise<R>} send
+ */
+export async function* inBatches(changes, send) {
   for (let at = 0, most = batchSize; at < changes.length;) {
     const batch = fitting(changes.slice(at, at + most));
     try {
-      const stale = await commit(batch);
-      if (stale) return yield { stale };
+      yield { batch, result: await send(batch) };
       at += batch.length;
-      yield { written: batch.length };
     } catch (error) {
       if (batch.length === 1 || !/too many operations|too large/.test(error.message)) throw error;
       most = batch.length >> 1;
@@ -121,7 +134,7 @@ export async function* writeAll(changes) {
 }
 
 // fitting returns the first changes up to batchBytes, and at least one.
-/** @param {Write[]} changes */
+/** @template {Item} T @param {T[]} changes */
 function fitting(changes) {
   let size = 0;
   return changes.filter(({ key, bytes = '' }, i) => {

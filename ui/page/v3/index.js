@@ -5,3 +5,4 @@ export { Tree } from './tree.js';
 export { Lease, RemoveAll } from './views.js';
 
 export const loadBulk = () => import('./bulk.js');
+export const loadUndo = () => import('../undo/v3.js');

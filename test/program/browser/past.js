@@ -1,0 +1,53 @@
+// What the journeys through the history and the undo share.
+const assert = require('node:assert/strict');
+const { leave } = require('./page.js');
+
+// userOf returns what a person does with "Who changed it".
+/** @param {import('playwright-core').Page} page @param {string} url */
+function userOf(page, url) {
+  const dialog = page.getByRole('dialog');
+  const rows = page.getByRole('table', { name: 'Who changed it' }).locator('tbody tr');
+  /** @param {string | RegExp} name */
+  const click = (name) => page.getByRole('button', { name }).first().click();
+  /** @param {string | RegExp} text */
+  const sees = (text) => page.getByText(text).first().waitFor();
+  const unfold = () => page.locator('summary', { hasText: 'Who changed it' }).click();
+  /** @param {string} hash */
+  async function open(hash) {
+    await leave(page, url);
+    await page.goto(`${url}/ui/#${hash}`);
+    await unfold();
+  }
+  // undo begins the undo of the newest line that has a text.
+  /** @param {string | RegExp} text */
+  const undo = (text) => rows.filter({ hasText: text }).first().getByRole('button').click();
+  // previews checks the whole list of a preview, less the marks that isolate its names.
+  /** @param {string} summary @param {string[]} lines */
+  async function previews(summary, lines) {
+    await dialog.getByText(summary).waitFor();
+    const list = await dialog.getByRole('group', { name: 'Changes' }).textContent();
+    assert.deepEqual(list?.replace(/[\u2068\u2069]/g, '').split('\n'), lines);
+  }
+  // confirm makes the changes of a preview, and waits for the sentence about them.
+  /** @param {string | RegExp} outcome */
+  async function confirm(outcome) {
+    await click(/^Make \d+ change/);
+    await dialog.waitFor({ state: 'detached' });
+    await sees(outcome);
+  }
+  return { page, url, dialog, rows, click, sees, unfold, open, undo, previews, confirm };
+}
+
+// remove deletes a key of the v2 API and all below it, as another client would.
+/** @param {string} url @param {string} key @param {Record<string, string>} [headers] */
+async function remove(url, key, headers) {
+  const response = await fetch(`${url}/v2/keys${key}?recursive=true`, { method: 'DELETE', headers });
+  assert.ok(response.ok, `DELETE ${key}: ${response.status}`);
+  return (await response.json()).node;
+}
+
+// fits checks that nothing makes a phone scroll sideways.
+/** @param {import('playwright-core').Locator} element */
+const fits = async (element) => assert.ok(await element.evaluate((e) => e.scrollWidth <= e.clientWidth));
+
+module.exports = { userOf, remove, fits };

@@ -1,0 +1,59 @@
+// Clients choose the names of keys and users. Here they are written so that they cannot pass for
+// something else. Bytes are a string with one character for each, as in v3/names.js.
+
+// unprintable are the characters that break a line, turn the text around, or do not show.
+const unprintable = /[\p{C}\p{Zl}\p{Zp}]/gu;
+
+/** @type {Record<string, string>} */
+const short = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
+
+/** @param {string} character */
+function escape(character) {
+  const code = character.codePointAt(0) ?? 0;
+  const digits = code.toString(16);
+  return short[character] ?? (code < 0x80 ? `\\x${digits.padStart(2, '0')}` : `\\u{${digits}}`);
+}
+
+// visible writes the unprintable characters of a text as escapes.
+/** @type {Rename} */
+export const visible = (text) => text.replace(unprintable, escape);
+
+// toBytes returns the bytes of a name in JSON. base64 is there for one that is not UTF-8.
+/** @param {string} text @param {string} [base64] */
+export const toBytes = (text, base64) => (
+  base64 ? atob(base64) : Array.from(new TextEncoder().encode(text), (b) => String.fromCharCode(b)).join(''));
+
+// toText returns null if the bytes are not UTF-8.
+/** @param {string} bytes */
+export function toText(bytes) {
+  try {
+    const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+    return decoder.decode(Uint8Array.from(bytes, (c) => c.charCodeAt(0)));
+  } catch {
+    return null;
+  }
+}
+
+/** @type {(bytes: string, odd: RegExp, mark: string, radix: number, width: number) => string} */
+const numbered = (bytes, odd, mark, radix, width) => (
+  bytes.replace(odd, (c) => mark + c.charCodeAt(0).toString(radix).padStart(width, '0')));
+
+// readable is visible for bytes.
+/** @type {Rename} */
+export const readable = (bytes) => visible(toText(bytes) ?? numbered(bytes, /[\x80-\xff]/g, '\\x', 16, 2));
+
+// forURL encodes bytes for a path, a query or a form. Slashes stay.
+/** @type {Rename} */
+export const forURL = (bytes) => numbered(bytes, /[^\w./-]/g, '%', 16, 2);
+
+// forShell makes one word of bytes, which must not include 0. Its $'…' has no quote inside, so a
+// shell that does not know that form still runs nothing.
+/** @type {Rename} */
+export function forShell(bytes) {
+  if (/^[\w./:@-]+$/.test(bytes)) return bytes;
+  const text = toText(bytes);
+  if (text !== null && visible(text) === text && !text.includes('\\')) {
+    return `'${text.replaceAll("'", "'\\''")}'`;
+  }
+  return `$'${numbered(bytes, /[^\w./:@-]/g, '\\', 8, 3)}'`;
+}

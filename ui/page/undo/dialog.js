@@ -1,0 +1,126 @@
+// The dialogs of an undo, for both APIs.
+import { html, useEffect, useLayoutEffect, useRef, useState } from 'preact';
+import { now } from '../api.js';
+import { Dialog } from '../dialogs.js';
+import { visible } from '../escapes.js';
+import { TooLarge } from './limits.js';
+import { moment } from './past.js';
+import { planOf } from './plan.js';
+import { Preview, changeCount, outcomeOf } from './preview.js';
+import { commandFor, titleOf } from './scopes.js';
+
+/**
+ * @typedef {{scopes: Scope[], before: number, when: string}} Target when is before in words
+ * @typedef {{steps: Step[], kept: number, index: number}} Planned index is that of the present
+ * @typedef {{text: string, complete: boolean, back: Target | null}} Outcome back undoes the undo
+ */
+
+// usePlan compares a scope before an index or revision with how it is now.
+/** @param {Api} api @param {Scope} scope @param {number} before */
+function usePlan(api, scope, before) {
+  const [found, setFound] = useState(/** @type {{scope?: Scope, plan?: Planned, error?: Failure}} */ ({}));
+  useEffect(() => {
+    const abort = new AbortController();
+    api.loadUndo()
+      .then((undo) => undo.read(scope, before - 1, abort.signal))
+      .then(({ then, now }) => ({ plan: { ...planOf(then, now), index: now.index } }))
+      .catch((error) => ({ error }))
+      .then((result) => abort.signal.aborted || setFound({ scope, ...result }));
+    return () => {
+      abort.abort();
+      setFound({});
+    };
+  }, [scope]);
+  return found.scope === scope ? found : {};
+}
+
+// Undo shows what it would change, and then writes that. Closing the dialog stops the writes.
+// report is called when the last one has ended.
+/** @param {Target & {api: Api, close(): void, report(outcome: Outcome): void}} props */
+export function Undo({ api, scopes, before, when, close, report }) {
+  const [scope, setScope] = useState(scopes[0]);
+  const { plan, error } = usePlan(api, scope, before);
+  const [progress, setProgress] = useState(-1); // steps behind it, once it has begun
+  const closed = useRef(false);
+  useLayoutEffect(() => () => { closed.current = true; }, []);
+  const count = plan?.steps.length ?? 0;
+
+  async function write() {
+    if (!plan || !count) return;
+    let made = 0;
+    let stopped = '';
+    /** @type {string[]} */
+    const stale = [];
+    setProgress(0);
+    try {
+      for await (const results of (await api.loadUndo()).apply(plan.steps)) {
+        made += results.filter(({ done }) => done).length;
+        stale.push(...results.filter(({ done }) => !done).map(({ step }) => step.key));
+        if (closed.current) break;
+        setProgress(made + stale.length);
+      }
+      if (made + stale.length < count) stopped = 'Stopped. ';
+    } catch (failure) {
+      stopped = `Stopped: ${visible(failure.message)}. `;
+    }
+    const back = made ? { scopes: [scope], before: plan.index + 1, when: 'before the undo' } : null;
+    report({ text: stopped + outcomeOf(made, count, stale), complete: made === count, back });
+    if (!closed.current) close();
+  }
+
+  const writing = progress >= 0;
+  // The focus begins on the sentence, so that a second Enter confirms nothing unseen.
+  return html`
+    <${Dialog} title="Undo" action=${count ? `Make ${changeCount(count)}` : ''} close=${close} submit=${write}
+      cancel=${writing ? 'Stop' : count || !plan && !error ? 'Cancel' : 'Close'}>
+      <p tabindex="-1" autofocus>Put <strong><bdi>${titleOf(scope)}</bdi></strong> back as it was ${when}.
+        ${' '}That also undoes all later changes there.</p>
+      ${scopes.length > 1 && html`<${Choice} scopes=${scopes} chosen=${scope} choose=${setScope} disabled=${writing} />`}
+      ${!plan && !error && html`<p role="status">Comparing…</p>`}
+      ${error && html`<${Refusal} error=${error} ...${commandFor(api, scope, before)} />`}
+      ${plan && html`<${Preview} api=${api} ...${plan} />`}
+      ${writing && html`<label>${progress} of ${count} <progress value=${progress} max=${count}></progress></label>`}
+    <//>`;
+}
+
+/** @param {{scopes: Scope[], chosen: Scope, disabled: boolean, choose(scope: Scope): void}} props */
+const Choice = ({ scopes, chosen, disabled, choose }) => html`
+  <fieldset aria-label="What to put back" disabled=${disabled}>${scopes.map((scope) => html`
+    <label><input type="radio" name="scope" checked=${scope === chosen} onChange=${() => choose(scope)} />
+      ${' '}<bdi>${titleOf(scope)}</bdi></label>`)}</fieldset>`;
+
+/** @param {{error: Failure, command: string, wider: boolean}} props */
+function Refusal({ error, command, wider }) {
+  if (error.denied) return html`<p class="bad" role="alert">With passwords, only root may undo changes here.</p>`;
+  if (!(error instanceof TooLarge)) return html`<p class="bad" role="alert">${visible(error.message)}</p>`;
+  return html`
+    <p role="alert">${error.message} Run this instead:</p>
+    <pre class="command" tabindex="0" role="group" aria-label="Command">${command}</pre>
+    <p>${wider && 'It may cover more keys than you chose here. '}It shows what would change, and asks.${' '}
+      <a href="manual/undo.md">More</a></p>`;
+}
+
+const proposed = 10 * 60 * 1000; // ms ago
+
+// localTime writes a time as an input of the type datetime-local has it.
+/** @param {number} ms */
+const localTime = (ms) => new Date(ms - new Date(ms).getTimezoneOffset() * 60000).toISOString().slice(0, 19);
+
+// AskTime asks for the time to go back to, for when the history has no line to begin with.
+/** @param {{api: Api, scope: Scope, close(): void, chosen(target: Target): void}} props */
+export function AskTime({ api, scope, close, chosen }) {
+  const [first] = useState(() => localTime(now() - proposed));
+  /** @param {Fields} fields */
+  async function find({ time }) {
+    const date = new Date(time);
+    const { index, revision } = await moment(api.request, 'time=' + date.toISOString());
+    const before = (api.version === 'v2' ? index : revision) + 1;
+    if (before === 1 && api.version === 'v3') throw new Error('There were no v3 keys yet at that time.');
+    chosen({ scopes: [scope], before, when: `on ${date.toLocaleString()}` });
+  }
+  return html`
+    <${Dialog} title="Go back to a time" action="Show what would change" close=${close} submit=${find}>
+      <label>Time, in your time zone
+        <input name="time" type="datetime-local" step="1" defaultValue=${first} required autofocus /></label>
+    <//>`;
+}

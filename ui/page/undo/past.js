@@ -1,0 +1,73 @@
+// What the page asks of /v2/past, for the undo of both APIs. Keys are bytes (see ../escapes.js).
+import { codes } from '../api.js';
+import { forURL, toBytes } from '../escapes.js';
+import { flatten } from '../items.js';
+import { checkSize } from './limits.js';
+
+const notADirectory = 104; // a key above it had a value
+
+/** @typedef {{index: number, expiresAbove?: boolean, shares?: string[], timed?: string[]}} Facts */
+
+/** @param {Failure} error */
+function explained(error) {
+  if (error.status === 404 && !error.code) return new Error('This member cannot show the past.');
+  if (error.code !== codes.historyCleared) return error;
+  return new Error(`That is too long ago: ${error.cause}. Another member may reach further.`);
+}
+
+// moment returns the index and the revision at a time, and whether a directory is shared.
+/**
+ * @param {Api['request']} request @param {string} query
+ * @returns {Promise<{index: number, revision: number, shared?: boolean}>}
+ */
+export const moment = (request, query) => request('/v2/past?' + query).then(
+  (response) => response.json(), (error) => { throw explained(error); });
+
+// boundedJSON gives up on an answer that is too large, without reading the rest.
+/** @param {Response} response */
+function boundedJSON(response) {
+  let bytes = 0;
+  /** @type {unknown} */
+  let refusal;
+  const counting = new TransformStream({
+    transform(part, next) {
+      try {
+        checkSize({ bytes: bytes += part.length });
+        next.enqueue(part);
+      } catch (error) {
+        next.error(refusal = error);
+      }
+    },
+  });
+  // json() hides what the stream has failed with.
+  return new Response(response.body?.pipeThrough(counting)).json().catch((error) => { throw refusal ?? error; });
+}
+
+// above lists the directories above a key, without the root.
+/** @param {string} key */
+export const above = (key) => [...key.matchAll(/(?!^)\//g)].map((slash) => key.slice(0, slash.index));
+
+// treeAt reads a key of the v2 API and all below it. query says when.
+/**
+ * @param {Api['request']} request @param {string} key @param {string} query @param {AbortSignal} signal
+ * @returns {Promise<Snapshot & {shares: string[]}>}
+ */
+export async function treeAt(request, key, query, signal) {
+  const url = `/v2/past/keys${forURL(key)}?recursive=true&hidden=true&encoding=base64&${query}`;
+  /** @type {{node?: KeyNode, past: Facts}} */
+  const { node, past } = await request(url, { signal }).then(boundedJSON, (error) => {
+    if ([codes.notFound, notADirectory].includes(error.code)) return error.body;
+    throw explained(error);
+  });
+  const nodes = (node ? flatten(node) : [])
+    .map((one) => ({ ...one, key: toBytes(one.key ?? '/', one.key64), nodes: undefined }))
+    .filter((one) => one.key !== '/');
+  const timed = new Set((past.timed ?? []).map((name) => toBytes(name)));
+  for (const one of nodes) if (one.expiration) timed.add(one.key);
+  return {
+    index: past.index,
+    nodes,
+    shares: (past.shares ?? []).map((name) => toBytes(name)),
+    expires: (name) => !!past.expiresAbove || [name, ...above(name)].some((part) => timed.has(part)),
+  };
+}

@@ -1,0 +1,60 @@
+// What an undo can be about, and how that is written for people and for the command line.
+import { forShell, readable, toBytes, toText } from '../escapes.js';
+import { dirOf, end, isDir, prefixOf } from '../v3/names.js';
+
+// scopeOf is the scope of a key or directory that the page shows.
+/** @type {(api: Api, name: string) => Scope} */
+export function scopeOf(api, name) {
+  if (api.version === 'v2') return { key: toBytes(name) };
+  return isDir(name) ? { key: prefixOf(name), prefix: true } : { key: name };
+}
+
+// nameOf is the reverse of scopeOf. It is null for a v2 key that is not UTF-8.
+/** @type {(api: Api, scope: Scope) => string | null} */
+export const nameOf = (api, { key, prefix }) => (api.version === 'v2' ? toText(key) : prefix ? dirOf(key) : key);
+
+// changedBy is what a line of the history has changed. It is null for a range that is no prefix,
+// and for a key of which only the beginning was recorded.
+/** @type {(line: Line) => Scope | null} */
+export function changedBy(line) {
+  const key = toBytes(line.key, line.key64);
+  if (line.truncated) return null;
+  if (!line.rangeEnd) return { key };
+  const prefix = key === '\0' ? '' : key;
+  return toBytes(line.rangeEnd, line.rangeEnd64) === end(prefix) ? { key: prefix, prefix: true } : null;
+}
+
+/** @type {(api: Api, outer: Scope, inner: Scope) => boolean} */
+export function covers(api, outer, inner) {
+  if (api.version === 'v2') return (inner.key + '/').startsWith(outer.key.replace(/\/?$/, '/'));
+  return outer.prefix ? inner.key.startsWith(outer.key) : !inner.prefix && inner.key === outer.key;
+}
+
+// choices are the scopes in which a line can be undone while another is shown, the narrower first.
+/** @type {(api: Api, line: Line, shown: Scope) => Scope[]} */
+export function choices(api, line, shown) {
+  const changed = changedBy(line);
+  if (!changed) return [shown];
+  if (!covers(api, changed, shown)) return [changed, shown];
+  return covers(api, shown, changed) ? [shown] : [shown, changed];
+}
+
+/** @param {Scope} scope */
+export function titleOf({ key, prefix }) {
+  if (!prefix) return readable(key);
+  return key ? readable(key) + '*' : 'all keys';
+}
+
+// commandFor returns the command that undoes a scope. The command line knows only directories, takes
+// "/" for all keys and cannot have a byte of 0, so for v3 keys it may be wider than the scope.
+/** @type {(api: Api, scope: Scope, before: number) => {command: string, wider: boolean}} */
+export function commandFor(api, { key, prefix }, before) {
+  const v3 = api.version === 'v3';
+  const cut = prefix || key.includes('\0');
+  const dir = (cut ? key.split('\0')[0].replace(/[^/]*$/, '') : key) || '/';
+  const words = ['pando', 'undo', '--endpoints', toBytes(location.origin), '--before', String(before)];
+  if (v3) words.push('--v3');
+  if (dir.startsWith('-')) words.push('--');
+  const covered = v3 && dir === '/' ? '' : dir;
+  return { command: [...words, dir].map(forShell).join(' '), wider: covered !== key || v3 && !prefix };
+}

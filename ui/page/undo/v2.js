@@ -1,0 +1,71 @@
+// Undo for the v2 API. v3.js has functions of the same names.
+import { codes, request } from '../api.js';
+import { forURL, toBytes } from '../escapes.js';
+import { checkSize } from './limits.js';
+import { treeAt } from './past.js';
+
+const atOnce = 4; // requests: a browser allows six connections, and the page's watch has one
+
+// conflicts are the refusals that mean that a key is not as the preview found it. The numbers are
+// "not a file", "not a directory" and "directory not empty".
+const conflicts = [codes.notFound, codes.compareFailed, codes.exists, 102, 104, 108];
+
+// read returns the keys of a scope at an index, and now.
+/** @type {Undo['read']} */
+export async function read({ key }, index, signal) {
+  const then = await treeAt(request, key, `index=${index}`, signal);
+  checkSize({ keys: then.nodes.filter((node) => !node.dir).length });
+  const now = await treeAt(request, key, 'quorum=true', signal);
+  checkSize({ keys: now.nodes.filter((node) => !node.dir).length });
+  return { then, now };
+}
+
+// removeDirectory removes an empty directory. The API has no condition for that and would take a
+// key of the same name too, so it looks first.
+/** @param {string} url @param {KeyNode} seen */
+async function removeDirectory(url, seen) {
+  const { node } = await (await request(`${url}?quorum=true&values=false&limit=1`)).json();
+  if (!node.dir || node.modifiedIndex !== seen.modifiedIndex) return false;
+  await request(`${url}?dir=true`, { method: 'DELETE' });
+  return true;
+}
+
+// take makes a step, unless its key has changed since the preview.
+/** @param {Step} step */
+async function take({ key, then, now }) {
+  const url = '/v2/keys' + forURL(key);
+  const conditional = url + (now ? `?prevIndex=${now.modifiedIndex}` : '?prevExist=false');
+  try {
+    if (now?.dir) return await removeDirectory(url, now);
+    if (!then) await request(conditional, { method: 'DELETE' });
+    else {
+      const body = then.dir ? 'dir=true' : 'value=' + forURL(toBytes(then.value ?? '', then.value64));
+      const headers = { 'Content-Type': 'application/x-www-form-urlencoded' };
+      await request(conditional, { method: 'PUT', body, headers });
+    }
+    return true;
+  } catch (error) {
+    if (conflicts.includes(error.code)) return false;
+    throw error;
+  }
+}
+
+// independent returns the first steps that need no order among them, and at least one.
+/** @param {Step[]} steps */
+function independent(steps) {
+  const other = steps.findIndex((step) => step.now?.dir || !step.then !== !steps[0].then);
+  return other < 0 ? steps : steps.slice(0, Math.max(1, other));
+}
+
+// apply makes steps in their order, and yields a few at a time. done is false for a step whose key
+// has changed since the preview. No request is under way while it yields.
+/** @type {Undo['apply']} */
+export async function* apply(steps) {
+  for (let at = 0; at < steps.length;) {
+    const batch = independent(steps.slice(at, at + atOnce));
+    const results = await Promise.allSettled(batch.map(take));
+    yield results.flatMap((r, i) => (r.status === 'fulfilled' ? [{ step: batch[i], done: r.value }] : []));
+    for (const result of results) if (result.status === 'rejected') throw result.reason;
+    at += batch.length;
+  }
+}

@@ -1,0 +1,80 @@
+// Undo for the v3 API. v2.js describes the exported functions.
+import { forURL } from '../escapes.js';
+import { ask, decode, nodeOf, request } from '../v3/api.js';
+import { inBatches, readAll } from '../v3/bulk.js';
+import { checkSize } from './limits.js';
+import { moment, treeAt } from './past.js';
+
+// keysAt reads a scope at a revision, or now.
+/** @type {(scope: Scope, revision: number | undefined, signal: AbortSignal) => Promise<Snapshot>} */
+async function keysAt({ key, prefix }, revision, signal) {
+  let bytes = 0;
+  /** @param {RangeAnswer} answer */
+  const check = ({ count, kvs = [] }) => {
+    signal.throwIfAborted();
+    for (const kv of kvs) bytes += kv.key.length + (kv.value?.length ?? 0);
+    checkSize({ keys: Number(count), bytes });
+  };
+  /** @type {RangeAnswer} */
+  const { header, kvs = [] } = await (prefix ? readAll(key, revision, check) : ask('kv/range', { key: btoa(key), revision }));
+  const nodes = kvs.map(nodeOf);
+  const leased = new Set(nodes.filter((node) => node.lease).map((node) => node.key));
+  return { index: revision ?? Number(header.revision), nodes, expires: (name) => leased.has(name) };
+}
+
+// sharedPath returns the path in v2 that covers a scope, if some of it is shared.
+/** @param {Scope} scope */
+async function sharedPath({ key, prefix }) {
+  const path = prefix ? key.replace(/\/[^/]*$/, '') || '/' : key;
+  // What is no clean path cannot be shared.
+  if (!path.startsWith('/') || /\/\.\.?(\/|$)|\/\/|.\/$/s.test(path)) return '';
+  return (await moment(request, 'dir=' + forURL(path))).shared ? path : '';
+}
+
+// withTTLs adds the TTLs that shared keys have in v2, which v3 does not show.
+/** @type {(keys: Snapshot, path: string, query: string, signal: AbortSignal) => Promise<Snapshot>} */
+async function withTTLs(keys, path, query, signal) {
+  const tree = await treeAt(request, path, query + '&values=false', signal);
+  /** @param {string} key */
+  const isShared = (key) => tree.shares.some((dir) => (key + '/').startsWith(dir.replace(/\/?$/, '/')));
+  return { ...keys, expires: (key) => keys.expires(key) || isShared(key) && tree.expires(key) };
+}
+
+/** @type {Undo['read']} */
+export async function read(scope, revision, signal) {
+  const then = await keysAt(scope, revision, signal).catch((error) => {
+    if (!/compacted/.test(error.message)) throw error;
+    throw new Error(`That is too long ago: revision ${revision} has been compacted.`);
+  });
+  const now = await keysAt(scope, undefined, signal);
+  const path = await sharedPath(scope);
+  if (!path) return { then, now };
+  return {
+    then: await withTTLs(then, path, `revision=${revision}`, signal),
+    now: await withTTLs(now, path, 'quorum=true', signal),
+  };
+}
+
+// commit gives each step a transaction of its own within one request, so that a key that has
+// changed holds up no other.
+/** @param {Step[]} steps */
+async function commit(steps) {
+  const success = steps.map(({ key: bytes, then, now }) => {
+    const key = btoa(bytes);
+    const compare = [{ key, target: 'MOD', result: 'EQUAL', mod_revision: now?.modifiedIndex ?? 0 }];
+    const write = then ? { request_put: { key, value: then.value64 } } : { request_delete_range: { key } };
+    return { request_txn: { compare, success: [write] } };
+  });
+  const { responses } = await ask('kv/txn', { success });
+  return steps.map((step, i) => ({ step, done: !!responses[i].response_txn.succeeded }));
+}
+
+/** @type {Undo['apply']} */
+export async function* apply(steps) {
+  // In a shared directory, a key that is to go may be in the way of one that is to come.
+  const removals = steps.filter((step) => !step.then);
+  const writes = steps.flatMap((step) => (step.then ? [{ ...step, bytes: decode(step.then).bytes }] : []));
+  for (const part of [removals, writes]) {
+    for await (const { result } of inBatches(part, commit)) yield result;
+  }
+}
