@@ -13,6 +13,7 @@ import (
 	"pando/config"
 	"pando/fsys"
 	"pando/internal/access"
+	"pando/internal/ca"
 	"pando/metrics"
 	"pando/raft"
 	"pando/store"
@@ -42,9 +43,18 @@ type memberStatus struct {
 	HasV3       bool `json:"hasV3"` // it has a database for v3 keys
 	// Backup is left out if it has no scheduled backups.
 	Backup *backupStatus `json:"backup,omitempty"`
+	// Certificate is left out unless it is self-managed.
+	Certificate *certificateStatus `json:"certificate,omitempty"`
 	// Appends are, on the leader, the seconds that each follower took to acknowledge the last few appends, by ID. Those that got
 	// none lately are left out.
 	Appends map[string]float64 `json:"appends,omitempty"`
+}
+
+// certificateStatus is about the first to end of the certificates that a member shows to peers and
+// to clients.
+type certificateStatus struct {
+	Left float64 `json:"leftSeconds"` // negative once it has expired
+	Life float64 `json:"lifeSeconds"` // of a new one
 }
 
 // memberOverview is a member as another one sees it.
@@ -54,7 +64,8 @@ type memberOverview struct {
 	ClientURLs []string      `json:"clientURLs"`
 	PeerURLs   []string      `json:"peerURLs"`
 	Connected  bool          `json:"connected"`
-	Learner    bool          `json:"learner"` // has no vote yet
+	Learner    bool          `json:"learner"` // has no vote
+	Replica    bool          `json:"replica"` // a learner that serves clients and waits for no promotion
 	Status     *memberStatus `json:"status"`  // null: it did not answer, or is an etcd
 	// Differs says how its data differs from the others', and what to do.
 	Differs string `json:"differs,omitempty"`
@@ -114,7 +125,7 @@ func (o *overview) look() clusterOverview {
 
 func (o *overview) lookAt(ctx context.Context, m store.Member, self bool) memberOverview {
 	seen := memberOverview{ID: raft.FormatID(m.ID), Name: m.Name, ClientURLs: m.ClientURLs, PeerURLs: m.PeerURLs}
-	seen.Learner = slices.Contains(o.node.Learners(), m.ID)
+	seen.Learner, seen.Replica = slices.Contains(o.node.Learners(), m.ID), o.isReplica(m.ID)
 	if found, ok := o.equal.Verdict().Findings[m.ID]; ok {
 		seen.Differs = found.Kind.Advice()
 	}
@@ -142,6 +153,7 @@ func (s *server) status() memberStatus {
 		Version: config.Version, Applied: st.Applied, Sync: s.syncs.mean().Seconds(),
 		DiskFree: diskFree(s.cfg.DataDir, s.cfg.WALDir), DiskFull: st.DiskFull, Backup: s.backupStatus(),
 	}
+	now.Certificate = s.certificateStatus()
 	now.HasV3 = s.machine.Database().IsOpen()
 	now.V3Full = s.v3.server != nil && s.v3.server.OutOfSpace()
 	usage := s.machine.Database().Usage()
@@ -155,6 +167,20 @@ func (s *server) status() memberStatus {
 		}
 	}
 	return now
+}
+
+// certificateStatus leaves out a file that cannot be read: the member serves with what it has loaded.
+func (s *server) certificateStatus() (first *certificateStatus) {
+	if s.identity == nil {
+		return nil
+	}
+	for pair, end := range s.identity.Ends() {
+		left := time.Until(end).Seconds()
+		if (pair == ca.MemberPair || pair == ca.ServerPair) && (first == nil || left < first.Left) {
+			first = &certificateStatus{Left: left, Life: s.cfg.Enrollment.CertLifetime.Seconds()}
+		}
+	}
+	return first
 }
 
 // v3State is what a scrape reads of the v3 API.

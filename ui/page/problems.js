@@ -1,5 +1,5 @@
 // What is wrong with a cluster, and what to do. now is an answer that cluster.js got, and m one of its members.
-import { brief, size } from './text.js';
+import { brief, duration, size } from './text.js';
 
 /** @typedef {(now: Overview, m: Member) => number} Measure */
 /** @template T @typedef {(m: Member, now: Overview) => T} Judge */
@@ -38,12 +38,22 @@ export function backupIsLate({ status }) {
   return !!backup && (backup.failing || (backup.ageSeconds ?? 0) > 2 * backup.everySeconds + 300);
 }
 
+// certificateIsOld: a member renews its certificates when two thirds of their time are left.
+/** @param {Member} m */
+function certificateIsOld({ status }) {
+  const own = status?.certificate;
+  return !!own && own.leftSeconds < own.lifeSeconds / 3;
+}
+
+const ends = (seconds = 0) => (seconds > 0 ? `expires in ${duration(seconds)}` : 'has expired');
+
 // running says how many members may still fail before writes have to wait.
 /** @param {Overview} now */
 function running({ members }) {
   const voters = members.filter((m) => !m.learner);
   const reached = voters.filter((m) => m.connected).length;
-  return `${reached} of ${voters.length} members can be reached, and writes need ${Math.floor(voters.length / 2) + 1}.`;
+  const kind = members.some((m) => m.replica) ? 'voters' : 'members';
+  return `${reached} of ${voters.length} ${kind} can be reached, and writes need ${Math.floor(voters.length / 2) + 1}.`;
 }
 
 // troubles are what a member may have, the worst first.
@@ -56,7 +66,8 @@ const troubles = [{
 }, {
   has: (m) => m.name && !m.connected,
   text: (m) => `${m.name} cannot be reached`,
-  help: (m, now) => `${running(now)} Is it running? Is the way to its peer URL open?`,
+  help: (m, now) => (m.replica ? 'It is a read replica, so no write waits for it.' : running(now))
+    + ' Is it running? Is the way to its peer URL open?',
   page: 'clustering.md#replacing-a-member',
 }, {
   has: (m) => m.status?.diskFull,
@@ -79,6 +90,11 @@ const troubles = [{
   help: (m) => `${size(m.status?.diskFree ?? 0)} are free. Without any, this member takes no writes.`,
   page: 'troubleshooting.md#the-disk-is-full',
 }, {
+  has: (m) => certificateIsOld(m),
+  text: (m) => `The certificate of ${m.name} ${ends(m.status?.certificate?.leftSeconds)}`,
+  help: () => 'It should have been renewed. Its log says why it was not.',
+  page: 'clustering.md#members-certificates',
+}, {
   has: (m, now) => isSlow(now, m),
   text: (m) => `${m.name} is slow`,
   help: (m, now) => `It takes ${brief(delay(now, m))} to store a write. Look at its disk, and at the network.`,
@@ -94,7 +110,12 @@ const troubles = [{
   help: () => 'Its log says why. The earlier ones are kept.',
   page: 'backup.md#scheduled-backups',
 }, {
-  has: (m) => !m.name && !m.connected,
+  has: (m) => !m.name && !m.connected && m.replica,
+  text: () => 'A new member has not finished joining',
+  help: (m) => `It is at ${m.peerURLs.join(', ')}. Start it again with the same --join, or remove it.`,
+  page: 'clustering.md#a-secure-cluster',
+}, {
+  has: (m) => !m.name && !m.connected && !m.replica,
   text: () => 'A new member has not started',
   help: (m) => `It was added for ${m.peerURLs.join(', ')}. Start it with --initial-cluster-state existing, or remove it.`,
   page: 'clustering.md#adding-a-member',

@@ -1,0 +1,30 @@
+//go:build long
+
+package browser
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"pando/test/harness/managed"
+)
+
+func TestSelfManaged(t *testing.T) {
+	t.Parallel()
+	members := managed.Start(t, 2, "--cert-lifetime", "20d")
+	first, replica := members[0], members[1]
+
+	// Its certificate is due by the longer lifetime, and it cannot sign another.
+	replica.Kill()
+	if err := os.Remove(filepath.Join(replica.CertificateDir(), "ca.key")); err != nil {
+		t.Fatal(err)
+	}
+	replica.Options.Args = []string{"--cert-lifetime", "90d"}
+	replica.Restart(t)
+	replica.Await(t)
+
+	dir := t.TempDir()
+	first.Pando(t, "cert", "root", "--out", dir, "--ttl", "90d")
+	walk(t, "managed.js", "https://"+first.Options.Client, dir, replica.Name)
+}
