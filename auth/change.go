@@ -2,6 +2,7 @@ package auth
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"net/http"
 
@@ -83,6 +84,21 @@ func (s *Service) createUser(ctx context.Context, from string, in User) (User, e
 	if in.Password, err = s.hash(ctx, from, in.Password); err != nil {
 		return User{}, err
 	}
+	return s.addUser(ctx, from, in)
+}
+
+// AddCertifiedUser makes a user who is known by a certificate, and cannot log in with a password until it is given one. The
+// errors are an *Error or those of Member.
+func (s *Service) AddCertifiedUser(ctx context.Context, from, name string, roles ...string) error {
+	// Random letters in the form of a hash match no password, and a guess at them takes as long as any other.
+	const saltAndSum = 53
+	hash := s.decoy[:len(s.decoy)-saltAndSum] + (rand.Text() + rand.Text() + rand.Text())[:saltAndSum]
+	_, err := s.addUser(ctx, from, User{User: name, Password: hash, Roles: roles}.withRoot())
+	return err
+}
+
+// addUser stores a new user, whose password has been hashed.
+func (s *Service) addUser(ctx context.Context, from string, in User) (User, error) {
 	c, err := put(usersPath+in.User, in, 0)
 	if err == nil {
 		err = s.change(ctx, c)

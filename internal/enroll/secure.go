@@ -2,7 +2,6 @@ package enroll
 
 import (
 	"context"
-	"crypto/rand"
 	"fmt"
 
 	"pando/auth"
@@ -61,7 +60,7 @@ func (s *Service) secureV3(ctx context.Context) error {
 
 func (s *Service) secureV2(ctx context.Context) error {
 	if _, missing := s.o.V2.User(s.o.Member.View(), auth.RootName); missing != nil {
-		if _, _, err := s.o.V2.PutUser(ctx, itself, auth.User{User: auth.RootName, Password: rand.Text()}); err != nil {
+		if err := s.o.V2.AddCertifiedUser(ctx, itself, auth.RootName); err != nil {
 			return err
 		}
 	}

@@ -2,7 +2,6 @@ package enroll
 
 import (
 	"context"
-	"crypto/rand"
 	"slices"
 	"strings"
 
@@ -46,13 +45,13 @@ func (s *Service) grant(ctx context.Context, name string, prefixes []string) err
 	if err := s.setRoleV2(ctx, role, patternsOf(prefixes)); err != nil {
 		return err
 	}
-	change := auth.User{User: name, Grant: []string{role}}
-	if user, missing := s.o.V2.User(s.o.Member.View(), name); missing != nil {
-		change = auth.User{User: name, Password: rand.Text(), Roles: []string{role}}
-	} else if slices.Contains(user.Roles, role) {
+	switch user, missing := s.o.V2.User(s.o.Member.View(), name); {
+	case missing != nil:
+		return s.o.V2.AddCertifiedUser(ctx, itself, name, role)
+	case slices.Contains(user.Roles, role):
 		return nil
 	}
-	_, _, err := s.o.V2.PutUser(ctx, itself, change)
+	_, _, err := s.o.V2.PutUser(ctx, itself, auth.User{User: name, Grant: []string{role}})
 	return err
 }
 

@@ -268,3 +268,16 @@ func TestRenewal(t *testing.T) {
 	c.Restart(t)
 	c.Await(t)
 }
+
+func TestAUserThatWasThereBeforeStays(t *testing.T) {
+	t.Parallel()
+	a := managed.Start(t, 1)[0]
+	a.Etcdctl(t, "user", "add", "ann", "--no-password")
+	ann := clientOf(t, certify(t, a, "ann", "--allow", "a/"), "ann")
+	expect(t, http.StatusOK, ann, http.MethodPost, a.Endpoint+"/v3/kv/put", putV3("a/1"))
+	expect(t, http.StatusCreated, ann, http.MethodPut, a.Endpoint+"/v2/keys/a/1", "value=1")
+	a.Pando(t, "cert", "revoke", "ann")
+	if got := a.Etcdctl(t, "user", "get", "ann") + a.Pando(t, "user", "get", "ann"); strings.Contains(got, "cert-ann") {
+		t.Errorf("the role is left:\n%s", got)
+	}
+}

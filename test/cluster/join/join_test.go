@@ -151,6 +151,10 @@ func TestWhoGetsIn(t *testing.T) {
 	expect(t, http.StatusUnauthorized, app, http.MethodDelete, a.Endpoint+"/v2/certificates/app", "")
 	expect(t, http.StatusForbidden, app, http.MethodPost, put, putV3("/apple"))
 
+	// Root has no password, not even an empty one.
+	expect(t, http.StatusUnauthorized, app, http.MethodGet, keys+"/", "", "Authorization", "Basic cm9vdDo=")
+	expect(t, http.StatusBadRequest, app, http.MethodPost, a.Endpoint+"/v3/auth/authenticate", `{"name":"root","password":""}`)
+
 	// A proxy's certificate names nobody, and there is no guest.
 	expect(t, http.StatusUnauthorized, root, http.MethodGet, keys+"/app/x", "", "X-Forwarded-For", "10.0.0.1")
 	expect(t, http.StatusBadRequest, root, http.MethodPost, put, putV3("x"), "X-Forwarded-For", "10.0.0.1")
