@@ -14,8 +14,10 @@ const (
 )
 
 func (f *flags) auditFlags(s *flag.FlagSet) {
-	s.Int64Var(&f.audit.Size, "audit-size", defaultAuditSize, "`Bytes` on disk for the records that the command history shows; the oldest go first. 0: keep none.")
-	s.StringVar(&f.audit.Log, "audit-log", "", "Also append each change and refused request to this `file` as a line of JSON; or stdout, or stderr.")
+	s.Int64Var(&f.audit.Size, "audit-size", defaultAuditSize,
+		"`Bytes` on disk for the records that the command history shows; the oldest go first. 0: keep none.")
+	s.StringVar(&f.audit.Log, "audit-log", "",
+		"Also append each change and refused request to this `file` as a line of JSON; or stdout, or stderr.")
 }
 
 // auditConfig reads the flags. The files are always bounded, so a negative size cannot mean no limit.

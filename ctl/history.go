@@ -25,7 +25,8 @@ func history(f *flags) action {
 	recursive := f.Bool("recursive", false, "Also show the keys below KEY.")
 	f.alias("recursive", "r")
 	var since string
-	f.Func("since", "Show only what happened since a `time`: 1h, 2d, 15:04, 2026-01-31 or 2026-01-31T15:04:05Z.", func(text string) (err error) {
+	const aboutSince = "Show only what happened since a `time`: 1h, 2d, 15:04, 2026-01-31 or 2026-01-31T15:04:05Z."
+	f.Func("since", aboutSince, func(text string) (err error) {
 		since, err = sinceParameter(text, time.Now())
 		return err
 	})

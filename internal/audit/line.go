@@ -13,6 +13,7 @@ import (
 )
 
 // Line is a record as people and collectors get it. docs/monitoring.md explains its fields.
+// client.Record mirrors it, because that library imports nothing of the server.
 type Line struct {
 	Time    time.Time `json:"time"`
 	API     string    `json:"api"`

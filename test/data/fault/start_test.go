@@ -56,7 +56,7 @@ func TestOldLayout(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := os.Remove(member); err != nil {
+	if err := os.RemoveAll(member); err != nil { // with what etcd 2.0 did not have
 		t.Fatal(err)
 	}
 	again := restart(t, s)
