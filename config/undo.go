@@ -22,9 +22,11 @@ type undoFlags struct {
 const keptFiles = 5
 
 func (f *flags) undoFlags(s *flag.FlagSet) {
-	s.DurationVar(&f.undo.time, "undo-time", time.Hour, "`Time` for which old snapshots and log files are kept for 'pando undo' and --at.")
+	s.DurationVar(&f.undo.time, "undo-time", time.Hour,
+		"`Time` for which old snapshots and log files are kept for 'pando undo' and --at.")
 	s.UintVar(&f.undo.size, "undo-size", 1024,
-		"`MiB` that they may take; less if the disk fills up. 0: none, which is the default where --max-snapshots or --max-wals is below 5.")
+		"`MiB` that they may take; less if the disk fills up. 0: none, "+
+			"which is the default where --max-snapshots or --max-wals is below 5.")
 }
 
 // undoConfig takes fewer files than usual for a sign that the disk is small.

@@ -25,7 +25,8 @@ func (f *flags) moment(to **undo.Moment, name, usage string) {
 func withAt(define func(*flags) action) func(*flags) action {
 	return func(f *flags) action {
 		var at *undo.Moment
-		f.moment(&at, "at", "Read the past: at an `index` (with --v3 a revision), at a time such as 21:30, or a while ago, such as 10m.")
+		f.moment(&at, "at",
+			"Read the past: at an `index` (with --v3 a revision), at a time such as 21:30, or a while ago, such as 10m.")
 		do := define(f)
 		return func(ctx context.Context, s *session, words []string) error {
 			// A pipe gets the bytes that it got at that moment.

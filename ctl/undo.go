@@ -31,7 +31,8 @@ type undoing struct {
 
 func undoTree(f *flags) action {
 	var u undoing
-	f.moment(&u.before, "before", "Go back to just before the change with this `index` (with --v3: revision), which history prints.")
+	f.moment(&u.before, "before",
+		"Go back to just before the change with this `index` (with --v3: revision), which history prints.")
 	f.moment(&u.to, "to", "Go back to a `time` such as 21:30, or by a while, such as 10m.")
 	f.StringVar(&u.from, "from", "", "Go back to what a backup `file` has.")
 	f.BoolVar(&u.yes, "yes", false, "Do not ask.")
@@ -88,7 +89,8 @@ func (u *undoing) run(ctx context.Context, r undo.Reader) (err error) {
 		return err
 	}
 	if u.before != nil && u.before.Index != nil && *u.before.Index >= u.now.Index {
-		return fmt.Errorf("there is no change with the %s %d yet: the cluster is at %d", u.unit(), *u.before.Index+1, u.now.Index)
+		return fmt.Errorf("there is no change with the %s %d yet: the cluster is at %d",
+			u.unit(), *u.before.Index+1, u.now.Index)
 	}
 	plan, err := undo.NewPlan(u.dir, u.now, u.then)
 	if err != nil {

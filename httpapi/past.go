@@ -74,7 +74,8 @@ func momentOf(query url.Values, now time.Time) (m moment, err error) {
 		case given > 1:
 			return m, store.NewError(store.CodeInvalidField, `give only one of "index", "revision", "time" and "ago"`, 0)
 		case m.time.After(now.Add(clockSlack)):
-			return m, store.NewError(store.CodeInvalidField, "that time is in the future: it is "+now.UTC().Format(time.RFC3339), 0)
+			cause := "that time is in the future: it is " + now.UTC().Format(time.RFC3339)
+			return m, store.NewError(store.CodeInvalidField, cause, 0)
 		}
 	}
 	return m, nil
@@ -227,7 +228,8 @@ func (h *handler) writePast(w http.ResponseWriter, r *http.Request, c *store.Com
 	n, missing := s.View.Lookup(c.Path)
 	if missing != nil {
 		writeJSON(w, missing.Status(), map[string]any{
-			"errorCode": missing.Code, "message": missing.Message, "cause": clientKey(missing.Cause), "index": missing.Index, "past": facts,
+			"errorCode": missing.Code, "message": missing.Message, "cause": clientKey(missing.Cause),
+			"index": missing.Index, "past": facts,
 		})
 		return nil
 	}

@@ -28,6 +28,7 @@ func (d *Database) CopyRecords(after, upTo uint64, bytes int) (copies []Record) 
 	if !d.IsOpen() || after >= upTo || d.recordBytes.Load() == 0 {
 		return nil
 	}
+	d.awaitShown() // v2 shows an entry before its transaction, with the record, has ended
 	d.withFile(func(b backend.Backend) {
 		tx := b.ReadTx()
 		tx.RLock()
@@ -52,6 +53,7 @@ func (d *Database) recordsCopied() uint64 {
 // Leased returns the keys below a directory that had a lease at a revision or, if that is
 // compacted, at the oldest one there is. Any goroutine may call it.
 func (d *Database) Leased(ctx context.Context, dir string, revision int64) (keys []string, err error) {
+	d.awaitShown()
 	for next := dir + "/"; d.IsOpen(); {
 		read := d.kv.Read(mvcc.ConcurrentReadTxMode, traceutil.TODO())
 		at := min(max(revision, read.FirstRev(), firstRevision), read.Rev())

@@ -54,7 +54,8 @@ func (p *Past) Leased(ctx context.Context, s *State, key string) ([]string, erro
 			return nil, err
 		}
 		// What was written after that revision, the replay has seen.
-		timed = append(timed, slices.DeleteFunc(leased, func(k string) bool { return modified(k) > s.marked && s.marked > 0 })...)
+		rewritten := func(k string) bool { return s.marked > 0 && modified(k) > s.marked }
+		timed = append(timed, slices.DeleteFunc(leased, rewritten)...)
 	}
 	for k, index := range s.leased {
 		if modified(k) == index {

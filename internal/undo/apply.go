@@ -59,7 +59,8 @@ func (p *Plan) Apply(ctx context.Context, space keyspace.Space, report Report) e
 	var writes []keyspace.Write
 	changes := map[string]Change{}
 	for _, c := range slices.Concat(p.only(removes), p.only(writesKey)) {
-		w := keyspace.Write{Node: &client.Node{Key: c.Node().Key, Value: c.Node().Value}, Remove: c.Then == nil, Exist: client.Absent}
+		n := &client.Node{Key: c.Node().Key, Value: c.Node().Value}
+		w := keyspace.Write{Node: n, Remove: c.Then == nil, Exist: client.Absent}
 		if c.Now != nil {
 			w.Exist, w.PrevIndex = client.Whatever, c.Now.ModifiedIndex
 		}
@@ -83,7 +84,8 @@ func (p *Plan) only(keep func(Change) bool) []Change {
 func overtaken(err error) bool {
 	refused, ok := errors.AsType[*client.Error](err)
 	return ok && slices.Contains([]int{
-		client.CodeKeyNotFound, client.CodeTestFailed, client.CodeNotFile, client.CodeNotDir, client.CodeNodeExists, client.CodeNotEmpty,
+		client.CodeKeyNotFound, client.CodeTestFailed, client.CodeNotFile,
+		client.CodeNotDir, client.CodeNodeExists, client.CodeNotEmpty,
 	}, refused.Code)
 }
 
@@ -193,8 +195,8 @@ func removeDirectory(ctx context.Context, c *client.Client, dir *client.Node) er
 		return err
 	}
 	file := removed.PrevNode
-	_, err = c.Set(ctx, dir.Key, file.Value, client.SetOptions{Exist: client.Absent, TTL: time.Duration(file.TTL) * time.Second})
-	if err != nil {
+	again := client.SetOptions{Exist: client.Absent, TTL: time.Duration(file.TTL) * time.Second}
+	if _, err = c.Set(ctx, dir.Key, file.Value, again); err != nil {
 		return err
 	}
 	return ErrChanged

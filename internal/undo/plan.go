@@ -52,8 +52,9 @@ func NewPlan(dir string, now, then *Side) (*Plan, error) {
 		}
 		a, b := pair.A, pair.B
 		key := Change{Now: a, Then: b}.Node().Key
+		hidden := strings.Contains(strings.TrimPrefix(key, strings.TrimSuffix(dir, "/")), "/_")
 		switch {
-		case (now.noHidden || then.noHidden) && strings.Contains(strings.TrimPrefix(key, strings.TrimSuffix(dir, "/")), "/_"):
+		case hidden && (now.noHidden || then.noHidden): // one side cannot tell
 		case leased(a) || leased(b) || now.expires(key) || then.expires(key):
 			if a != nil {
 				markAbove(staying, key)

@@ -60,7 +60,8 @@ func (r Reader) readV2(ctx context.Context, dir string, at client.At) (*Side, *c
 		o.Hidden, side.noHidden = false, true
 		found, past, err = r.get(ctx, dir, at, o)
 	}
-	missing := client.IsCode(err, client.CodeKeyNotFound) || client.IsCode(err, client.CodeNotDir) && (!present || r.Space.Flat())
+	missing := client.IsCode(err, client.CodeKeyNotFound) ||
+		client.IsCode(err, client.CodeNotDir) && (!present || r.Space.Flat())
 	if err != nil && (!missing || past == nil) {
 		return nil, nil, err
 	}
@@ -83,7 +84,8 @@ func (r Reader) readV2(ctx context.Context, dir string, at client.At) (*Side, *c
 }
 
 // get reads the present also of a server that has no past, for an undo from a backup.
-func (r Reader) get(ctx context.Context, dir string, at client.At, o client.GetOptions) (*client.Response, *client.Past, error) {
+func (r Reader) get(ctx context.Context, dir string, at client.At,
+	o client.GetOptions) (*client.Response, *client.Past, error) {
 	found, past, err := r.Client.GetAt(ctx, dir, at, o)
 	if !errors.Is(err, client.ErrNoPast) || at != (client.At{}) {
 		return found, past, err
@@ -165,7 +167,8 @@ func (r Reader) addSharedTTLs(ctx context.Context, side *Side, at client.At) err
 // warnOfOldShares is for a server without a past. etcd has no shares, but Pando 1.0 has.
 func (r Reader) warnOfOldShares(ctx context.Context) {
 	shares, _ := r.Client.Shares(ctx)
-	if slices.ContainsFunc(shares, func(dir string) bool { return keyspace.Within(dir, r.Dir) || keyspace.Within(r.Dir, dir) }) {
+	overlaps := func(dir string) bool { return keyspace.Within(dir, r.Dir) || keyspace.Within(r.Dir, dir) }
+	if slices.ContainsFunc(shares, overlaps) {
 		r.Warn("this server cannot tell which shared keys expire through the other API: they are taken for permanent ones")
 	}
 }

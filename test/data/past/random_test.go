@@ -3,10 +3,12 @@
 package past
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -138,4 +140,31 @@ func TestUndoOfRandomHistories(t *testing.T) {
 			t.Fatalf("round %d:\n%s\nwant:\n%s", round, after, before)
 		}
 	}
+}
+
+// Each question about the past has the records of shared writes copied, here while they are written.
+func TestThePastOfABusyShare(t *testing.T) {
+	t.Parallel()
+	u := connect(t, server.Start(t, server.Options{}).Endpoint)
+	u.pando(0, "", "share", "/s")
+	var writers, asker sync.WaitGroup
+	for w := range 8 {
+		writers.Go(func() {
+			for i := range 300 {
+				if _, err := u.v3.Put(u.ctx, fmt.Sprint("/s/", w, "/", i), "v"); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+	}
+	asking, stop := context.WithCancel(u.ctx)
+	asker.Go(func() {
+		for asking.Err() == nil {
+			_, _ = u.v2.Moment(asking, client.At{}, "")
+		}
+	})
+	writers.Wait()
+	stop()
+	asker.Wait()
+	u.pando(0, "2400 to create", "undo", "/s", "--dry-run", "--before", u.removeAll("/s"))
 }
