@@ -55,7 +55,8 @@ export function SignIn({ api, why, done, close }) {
       <label>Name <input name="user" autocomplete="username" autofocus /></label>
       <label>Password <input name="password" type="password" autocomplete="current-password" /></label>
       <label>Only these directories <input name="paths" placeholder="/app/" aria-describedby="paths" /></label>
-      <p id="paths" class="dim">Leave it empty if you may read everything.</p>
+      <p id="paths" class="dim">Leave it empty if you may read everything.
+        ${location.protocol === 'https:' && ' If your certificate names you, leave name and password empty.'}</p>
     <//>`;
 }
 

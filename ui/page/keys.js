@@ -61,8 +61,9 @@ export function Keys({ api, at, cluster, looked, canWrite, v3, begun }) {
     } catch (error) {
       undo?.();
       if (!error.denied) throw error;
-      throw new Error(roots.length ? `Wrong name or password, or ${name} may not read ${roots.map(names.title).join(', ')}.`
-        : `Wrong name or password, or ${name} may not read everything. Then say below which directories.`);
+      const who = name ? `Wrong name or password, or ${name}` : 'Without a name you';
+      throw new Error(roots.length ? `${who} may not read ${roots.map(names.title).join(', ')}.`
+        : `${who} may not read everything. Then say below which directories.`);
     }
     Object.assign(api.session, { user: name, roots });
     setAsking(null);
