@@ -9,7 +9,7 @@ const [origin, dir] = process.argv.slice(2);
 const clientCertificates = [{ origin, certPath: path.join(dir, 'root.crt'), keyPath: path.join(dir, 'root.key') }];
 
 journey({ clientCertificates, ignoreHTTPSErrors: true }, async (page, url, _, replica) => {
-  const { rows, click, sees, open, undo, confirm } = userOf(page, url);
+  const { rows, click, open, undo, confirm } = userOf(page, url);
   await page.goto(url + '/ui/#cluster');
   await page.getByRole('row', { name: replica }).getByText('read replica').waitFor();
   await page.getByRole('alert').getByText(`The certificate of ${replica} expires in 19 d`).waitFor();
@@ -26,6 +26,6 @@ journey({ clientCertificates, ignoreHTTPSErrors: true }, async (page, url, _, re
     await rows.first().getByText('root').waitFor();
     await undo('/x');
     await confirm('1 change was made.');
-    await sees('live');
+    await page.getByText('This key was removed.').waitFor(); // which the watch has told
   }
 });

@@ -71,7 +71,7 @@ async function removedDirectory({ page, url, dialog, rows, click, sees, open, un
 }
 
 /** @param {User} user */
-async function changesAfterThePreview({ url, dialog, click, sees, open, undo, previews, confirm }) {
+async function changesAfterThePreview({ url, dialog, rows, click, sees, open, undo, previews, confirm }) {
   for (const name of ['changed', 'gone', 'quiet', 'file', 'dir/a']) await put(url, '/c/' + name, { value: 'old' });
   await put(url, '/c/changed', { value: 'first' });
   await put(url, '/c/quiet', { value: 'new' });
@@ -95,6 +95,7 @@ async function changesAfterThePreview({ url, dialog, click, sees, open, undo, pr
     '/c/added=late', '/c/changed=late', '/c/dir/a=old', '/c/file=old', '/c/fills/a=late', '/c/gone=late',
     '/c/held/lock=me', '/c/quiet=old', '/c/turns=late']);
 
+  await rows.filter({ hasText: 'created/c/dir/a' }).waitFor(); // the list after the undo
   await put(url, '/c/newest', { value: '1' });
   await click('Show newer changes');
   await sees(/^\/c\/newest$/);

@@ -1,5 +1,5 @@
 // The lines of a history as a table.
-import { html } from 'preact';
+import { html, useRef } from 'preact';
 import { readable, toBytes, visible } from '../escapes.js';
 import { keyCount } from '../text.js';
 import { changedBy, nameOf, titleOf } from '../undo/scopes.js';
@@ -37,8 +37,18 @@ function timeOf(time) {
   return date.toDateString() === new Date().toDateString() ? date.toLocaleTimeString() : date.toLocaleString();
 }
 
-/** @param {{api: Api, lines: Line[], undo: false | ((line: Line) => void)}} props */
-export const Lines = ({ api, lines, undo }) => html`
+/** @typedef {{api: Api, lines: Line[], undo: false | ((line: Line) => void)}} Props */
+
+// Lines draws its table once for each list, although the page is drawn again with every change of a key.
+/** @param {Props} props */
+export function Lines(props) {
+  const drawn = useRef(/** @type {{lines?: Line[], table?: object}} */ ({}));
+  if (drawn.current.lines !== props.lines) drawn.current = { lines: props.lines, table: tableOf(props) };
+  return drawn.current.table;
+}
+
+/** @param {Props} props */
+const tableOf = ({ api, lines, undo }) => html`
   <table class="stacks changes" aria-label="Who changed it">
     <thead><tr><th>when</th><th>change</th><th>key</th><th>who</th><th>through</th>${undo && html`<td></td>`}</tr></thead>
     <tbody>${lines.map((line) => html`
