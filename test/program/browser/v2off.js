@@ -19,6 +19,6 @@ journey({}, async (page, url) => {
   await page.goto(url + '/ui/#v3=*');
   await unfold();
   await undo('greeting');
-  await dialog.getByLabel('all keys').check();
+  await dialog.getByLabel('everything').check();
   await confirm('1 change was made.');
 });

@@ -42,7 +42,7 @@ export function choices(api, line, shown) {
 /** @param {Scope} scope */
 export function titleOf({ key, prefix }) {
   if (!prefix) return readable(key);
-  return key ? readable(key) + '*' : 'all keys';
+  return key ? readable(key) + '*' : 'everything';
 }
 
 // commandFor returns the command that undoes a scope. The command line knows only directories, takes
