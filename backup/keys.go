@@ -20,19 +20,20 @@ type Key struct {
 	Timed bool
 }
 
-// ReadKeys verifies a backup and returns the wanted keys of one API, in no particular order. It
-// refuses a backup that lacks this API, which would pass for one without keys.
-func ReadKeys(file string, ofV3 bool, wanted func(key string) bool) (keys []Key, err error) {
+// ReadKeys verifies a backup and returns the wanted keys of one API, in no particular order, and the
+// directories that were completely shared. It refuses a backup that lacks this API, which would pass
+// for one without keys.
+func ReadKeys(file string, ofV3 bool, wanted func(key string) bool) (keys []Key, shares []string, err error) {
 	if isEtcdSnapshot(file) && !ofV3 {
-		return nil, errors.New("it is a snapshot of the v3 API, and has no v2 keys: use --v3")
+		return nil, nil, errors.New("it is a snapshot of the v3 API, and has no v2 keys: use --v3")
 	}
 	s := store.New(store.Options{HistorySize: historySize})
 	found, err := (&Restore{File: file}).read(s)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if found.database == nil && ofV3 {
-		return nil, errors.New("it has no keys of the v3 API")
+		return nil, nil, errors.New("it has no keys of the v3 API")
 	}
 	v := s.View()
 	shared := func(key string) bool {
@@ -58,7 +59,7 @@ func ReadKeys(file string, ofV3 bool, wanted func(key string) bool) (keys []Key,
 	for i, k := range keys {
 		keys[i].Timed = k.Timed || timed[k.Name]
 	}
-	return keys, err
+	return keys, v.CompleteShares(), err
 }
 
 func visitDatabase(file string, found source, visit func(key, value string, leased bool)) error {

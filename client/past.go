@@ -74,6 +74,8 @@ type Moment struct {
 	Time     time.Time `json:"time"` // when it was reached
 	// Shared says that the directory which was asked about is shared now, or has a shared one below it.
 	Shared bool `json:"shared"`
+	// EverShared says that the member remembers a share of any directory, which may have ended.
+	EverShared bool `json:"everShared"`
 }
 
 // Moment finds the state at a time, or the present one. It needs no login, and works where the v2

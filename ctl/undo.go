@@ -107,11 +107,11 @@ func (u *undoing) run(ctx context.Context, r undo.Reader) (err error) {
 }
 
 func (u *undoing) readBackup() (*undo.Side, error) {
-	keys, err := backups.ReadKeys(u.from, u.v3, func(key string) bool { return keyspace.Within(key, u.dir) })
+	keys, shares, err := backups.ReadKeys(u.from, u.v3, func(key string) bool { return keyspace.Within(key, u.dir) })
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", u.from, err)
 	}
-	side := &undo.Side{Timed: map[string]bool{}}
+	side := &undo.Side{Timed: map[string]bool{}, Shares: shares}
 	nodes := make([]*client.Node, len(keys))
 	for i, k := range keys {
 		if nodes[i] = (&client.Node{Key: k.Name, Value: k.Value, Dir: k.Dir}); k.Timed {
@@ -162,6 +162,9 @@ func (u *undoing) preview(plan *undo.Plan) (steps int) {
 		fmt.Fprintln(u.out, "1 key with a TTL or a lease is left alone")
 	} else if plan.LeftAlone > 1 {
 		fmt.Fprintf(u.out, "%d keys with a TTL or a lease are left alone\n", plan.LeftAlone)
+	}
+	if plan.SharedSince > 0 {
+		fmt.Fprintf(u.out, "%d not removed, which a later share may have copied from the other API\n", plan.SharedSince)
 	}
 	return steps
 }

@@ -85,8 +85,9 @@ func momentOf(query url.Values, now time.Time) (m moment, err error) {
 func (h *handler) serveMoment(w http.ResponseWriter, r *http.Request) {
 	var answer struct {
 		past.Moment
-		Oldest past.Moment `json:"oldest"`
-		Shared bool        `json:"shared,omitempty"`
+		Oldest     past.Moment `json:"oldest"`
+		Shared     bool        `json:"shared,omitempty"`
+		EverShared bool        `json:"everShared,omitempty"`
 	}
 	query := r.URL.Query()
 	m, err := momentOf(query, h.now())
@@ -108,6 +109,7 @@ func (h *handler) serveMoment(w http.ResponseWriter, r *http.Request) {
 	answer.Oldest = h.past.Oldest()
 	if query.Has("dir") {
 		answer.Shared = h.guard.Now().ClassOfPath(path.Clean("/"+query.Get("dir")), true) == access.Shared
+		answer.EverShared = h.past.EverShared()
 	}
 	writeJSON(w, http.StatusOK, answer)
 }

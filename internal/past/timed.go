@@ -83,6 +83,10 @@ func (s *State) Expiring(key string) []string {
 	return slices.DeleteFunc(slices.Clone(s.expiring), func(k string) bool { return !within(k, key) })
 }
 
+// EverShared reports whether a directory may have been shared in a state that is within reach. The
+// beginning and the end of a share have a record, and the newest file of records is always kept.
+func (p *Past) EverShared() bool { return len(p.records.files()) > 0 }
+
 // SharesAt returns the shared directories that a clean key lies in or has below it.
 func SharesAt(v *store.View, key string) []string {
 	return slices.DeleteFunc(slices.Clone(v.Shares), func(dir string) bool { return !within(dir, key) && !within(key, dir) })

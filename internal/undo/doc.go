@@ -5,6 +5,7 @@
 // It promises
 //   - that a key which changes after the plan was made is left as it is;
 //   - that a key with a TTL or a lease, then or now and in either API, is left alone;
+//   - that no key is removed from a directory which has been shared since;
 //   - that a plan which was carried out in part leaves a directory for which another plan can be made.
 //
 // A plan is in memory: both sides for v2, and their difference for v3.

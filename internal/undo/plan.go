@@ -40,6 +40,9 @@ type Plan struct {
 	Changes []Change // in the order of the keys
 	// LeftAlone counts the keys that have a TTL or a lease, or whose place is taken by one.
 	LeftAlone int
+	// SharedSince counts the keys that stay because their directory has been shared since. They may
+	// have been in the other API all along, and a removal would take them from there, too.
+	SharedSince int
 }
 
 // NewPlan compares two sides of a directory.
@@ -66,6 +69,9 @@ func NewPlan(dir string, now, then *Side) (*Plan, error) {
 			if a.Value != b.Value {
 				p.Changes = append(p.Changes, Change{Now: a, Then: b})
 			}
+		case a != nil && !a.Dir && now.shares(key) && !then.shares(key):
+			markAbove(staying, key)
+			p.SharedSince++
 		default:
 			if a != nil {
 				markAbove(emptied, key)

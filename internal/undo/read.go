@@ -21,6 +21,8 @@ type Side struct {
 	Nodes keyspace.Nodes
 	// Timed has keys that expire although their nodes do not say so.
 	Timed map[string]bool
+	// Shares has the directories that both APIs shared, as far as they overlap this one.
+	Shares []string
 
 	timedDirs map[string]bool // everything at and below them expires
 	noHidden  bool            // the client may not list hidden names
@@ -65,7 +67,7 @@ func (r Reader) readV2(ctx context.Context, dir string, at client.At) (*Side, *c
 	if err != nil && (!missing || past == nil) {
 		return nil, nil, err
 	}
-	side.Index, side.Time = past.Index, past.Time
+	side.Index, side.Time, side.Shares = past.Index, past.Time, past.Shares
 	if past.ExpiresAbove {
 		side.timedDirs[dir] = true
 	}
@@ -90,8 +92,7 @@ func (r Reader) get(ctx context.Context, dir string, at client.At,
 	if !errors.Is(err, client.ErrNoPast) || at != (client.At{}) {
 		return found, past, err
 	}
-	r.warnOfOldShares(ctx)
-	past = &client.Past{}
+	past = &client.Past{Shares: r.oldShares(ctx)}
 	for above := path.Dir(dir); above != keyspace.Root; above = path.Dir(above) {
 		if parent, err := r.Client.Get(ctx, above, client.GetOptions{}); err == nil && parent.Node.Expiration != nil {
 			past.ExpiresAbove = true
@@ -137,11 +138,11 @@ func (r Reader) addSharedTTLs(ctx context.Context, side *Side, at client.At) err
 	dir := path.Clean(r.Dir)
 	now, err := r.Client.Moment(ctx, client.At{}, dir)
 	if errors.Is(err, client.ErrNoPast) {
-		r.warnOfOldShares(ctx)
+		side.Shares = r.oldShares(ctx)
 	} else if err != nil && ctx.Err() == nil { // the port may speak gRPC alone
 		r.Warn("cannot ask over HTTP whether these keys are shared, and so may have a TTL in the v2 API: " + err.Error())
 	}
-	if err != nil || !now.Shared {
+	if mayHaveEnded := now.EverShared && at != (client.At{}); err != nil || !now.Shared && !mayHaveEnded {
 		return context.Cause(ctx)
 	}
 	v2, past, err := r.readV2(ctx, dir, at)
@@ -149,9 +150,14 @@ func (r Reader) addSharedTTLs(ctx context.Context, side *Side, at client.At) err
 		r.Warn("the v2 API is off, so TTLs that it has given to shared keys are not known")
 		return nil
 	}
+	if err != nil && !now.Shared && ctx.Err() == nil {
+		r.Warn("cannot tell whether these keys were shared then, and had a TTL in the v2 API: " + err.Error())
+		return nil
+	}
 	if err != nil {
 		return fmt.Errorf("cannot tell which shared keys have a TTL in the v2 API: %w", err)
 	}
+	side.Shares = past.Shares
 	for _, share := range past.Shares {
 		for key := range v2.timedDirs {
 			if keyspace.Within(key, share) {
@@ -164,13 +170,20 @@ func (r Reader) addSharedTTLs(ctx context.Context, side *Side, at client.At) err
 	return nil
 }
 
-// warnOfOldShares is for a server without a past. etcd has no shares, but Pando 1.0 has.
-func (r Reader) warnOfOldShares(ctx context.Context) {
+// oldShares asks a server without a past for the shares that overlap the directory. etcd has none,
+// but Pando 1.0 may.
+func (r Reader) oldShares(ctx context.Context) []string {
 	shares, _ := r.Client.Shares(ctx)
-	overlaps := func(dir string) bool { return keyspace.Within(dir, r.Dir) || keyspace.Within(r.Dir, dir) }
-	if slices.ContainsFunc(shares, overlaps) {
+	apart := func(dir string) bool { return !keyspace.Within(dir, r.Dir) && !keyspace.Within(r.Dir, dir) }
+	if shares = slices.DeleteFunc(shares, apart); len(shares) > 0 {
 		r.Warn("this server cannot tell which shared keys expire through the other API: they are taken for permanent ones")
 	}
+	return shares
+}
+
+// shares reports whether a key belongs to both APIs.
+func (s *Side) shares(key string) bool {
+	return slices.ContainsFunc(s.Shares, func(dir string) bool { return strings.HasPrefix(key, dir+"/") })
 }
 
 // expires reports whether a key has a TTL or a lease that its node need not show.
