@@ -89,8 +89,9 @@ func New(m Member, o Options) *Past {
 }
 
 // markSlack is how long before the end of the log a crash may have left the last mark. If it is
-// older, etcd or an earlier release has run on the directory.
-const markSlack = time.Minute
+// older, etcd or an earlier release has run on the directory. A shorter run is not noticed, so this
+// also bounds the error of a time.
+const markSlack = 5 * markEvery
 
 // lastWritten is when the newest file of a kind was changed; zero if there is none.
 func lastWritten(from fsys.FS, dir, suffix string) time.Time {

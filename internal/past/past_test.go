@@ -105,6 +105,7 @@ func TestTimesOfAnotherProgramAreUnknown(t *testing.T) {
 	g.Close()
 	began, segment := g.now, filepath.Join(g.o.WALDir, "0.wal")
 	g.ok(errors.Join(os.MkdirAll(g.o.WALDir, 0o700), os.WriteFile(segment, nil, 0o600), os.Chtimes(g.marks.files()[0].path(), began, began)))
+	g.ok(os.Chtimes(segment, began, began.Add(time.Second))) // it has not run for long
 	g.Past = New(g, g.o)
 	g.Open(50)
 	g.write(time.Hour, 50, "replayed")
