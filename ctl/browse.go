@@ -202,8 +202,8 @@ const (
 
 func diff(*flags) action {
 	return func(ctx context.Context, s *session, words []string) error {
-		if len(words) == 1 && s.at != nil {
-			return s.diffSince(ctx, cmp.Or(s.cleanName(words[0]), keyspace.Root))
+		if len(words) < 2 && s.at != nil {
+			return s.diffSince(ctx, s.cleanName(s.oneDir(words)))
 		}
 		if len(words) != 2 {
 			return &failure{statusNoDiff, "Error:  two things to compare are required: DIR and FILE, or DIR and http://HOST:PORT/DIR"}
