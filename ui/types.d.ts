@@ -111,7 +111,7 @@ interface Bulk {
 interface Scope { key: string; prefix?: boolean }
 
 /** Keys at one index or revision. expires reports whether a key has a TTL or a lease. */
-interface Snapshot { index: number; nodes: KeyNode[]; expires(key: string): boolean }
+interface Snapshot { index: number; nodes: KeyNode[]; shares: string[]; expires(key: string): boolean }
 
 /** One write of an undo. It creates a key that only then has, and removes one that only now has. */
 interface Step { key: string; then?: KeyNode; now?: KeyNode }

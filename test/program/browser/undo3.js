@@ -66,6 +66,21 @@ async function shared({ url, dialog, open, undo, previews, confirm }) {
   }
 }
 
+// A share copies keys from the other API, where an undo to before it must not remove them.
+/** @param {User} user */
+async function sharedLater({ url, dialog, open, undo, previews, confirm }) {
+  await put3(url, '/later/of3', '1');
+  await put(url, '/later/of2', { value: '1' });
+  await remove(url, '/later');
+  assert.ok((await fetch(url + '/v2/shares/later', { method: 'PUT' })).ok);
+  await open('/later');
+  await undo('removed');
+  await previews('1 to bring back (+).', ['+ /later/of2  “1”']);
+  assert.match(await dialog.textContent() ?? '', /Not removed: 1 key that a later share/);
+  await confirm('1 change was made.');
+  assert.equal((await get3(url, '/later/of3')).text, '1');
+}
+
 // The page's command, pasted into a shell, does what the page would not.
 /** @param {User} user @param {string} program */
 async function tooLarge({ url, dialog, sees, open, undo }, program) {
@@ -85,5 +100,5 @@ async function tooLarge({ url, dialog, sees, open, undo }, program) {
 }
 
 journey({}, async (page, url, program) => {
-  for (const part of [removedRange, shared, tooLarge]) await part(userOf(page, url), program);
+  for (const part of [removedRange, shared, sharedLater, tooLarge]) await part(userOf(page, url), program);
 });

@@ -11,7 +11,7 @@ import { commandFor, titleOf } from './scopes.js';
 
 /**
  * @typedef {{scopes: Scope[], before: number, when: string}} Target when is before in words
- * @typedef {{steps: Step[], kept: number, index: number}} Planned index is that of the present
+ * @typedef {{steps: Step[], kept: number, sharedSince: number, index: number}} Planned index is that of the present
  * @typedef {{text: string, complete: boolean, back: Target | null}} Outcome back undoes the undo
  */
 

@@ -18,7 +18,7 @@ function explained(error) {
 // moment returns the index and the revision at a time, and whether a directory is shared.
 /**
  * @param {Api['request']} request @param {string} query
- * @returns {Promise<{index: number, revision: number, shared?: boolean}>}
+ * @returns {Promise<{index: number, revision: number, shared?: boolean, everShared?: boolean}>}
  */
 export const moment = (request, query) => request('/v2/past?' + query).then(
   (response) => response.json(), (error) => { throw explained(error); });
@@ -47,10 +47,14 @@ function boundedJSON(response) {
 /** @param {string} key */
 export const above = (key) => [...key.matchAll(/(?!^)\//g)].map((slash) => key.slice(0, slash.index));
 
+// shares says whether a key belongs to both APIs.
+/** @type {(state: Snapshot, key: string) => boolean} */
+export const shares = (state, key) => state.shares.some((dir) => key.startsWith(dir + '/'));
+
 // treeAt reads a key of the v2 API and all below it. query says when.
 /**
  * @param {Api['request']} request @param {string} key @param {string} query @param {AbortSignal} signal
- * @returns {Promise<Snapshot & {shares: string[]}>}
+ * @returns {Promise<Snapshot>}
  */
 export async function treeAt(request, key, query, signal) {
   const url = `/v2/past/keys${forURL(key)}?recursive=true&hidden=true&encoding=base64&${query}`;

@@ -1,5 +1,5 @@
 // From two states to the writes that lead from one to the other, for both APIs.
-import { above } from './past.js';
+import { above, shares } from './past.js';
 
 /** @param {KeyNode[]} nodes */
 const byKey = (nodes) => new Map(nodes.map((node) => [node.key, node]));
@@ -15,19 +15,24 @@ const inOrder = (a, b) => (a.key < b.key ? -1 : 1);
 
 // planOf returns the steps from now back to then: first the removal of keys, then that of
 // directories, the deepest first, and then the rest. kept counts the keys that expire in either
-// state. They get no step, because an old lock must not come back.
-/** @type {(then: Snapshot, now: Snapshot) => {steps: Step[], kept: number}} */
+// state. They get no step, because an old lock must not come back. sharedSince counts the
+// keys that stay because their directory has been shared since: the other API may have had them.
+/** @type {(then: Snapshot, now: Snapshot) => {steps: Step[], kept: number, sharedSince: number}} */
 export function planOf(then, now) {
   const [was, is] = [byKey(then.nodes), byKey(now.nodes)];
   /** @param {KeyNode} node */
   const expires = ({ key }) => then.expires(key) || now.expires(key);
-  const staying = new Set(now.nodes.filter(expires).flatMap(({ key }) => above(key)).filter((key) => is.get(key)?.dir));
+  const copies = new Set(now.nodes.filter((node) => !node.dir && !expires(node) && !sameKind(node, was.get(node.key)) &&
+    shares(now, node.key) && !shares(then, node.key)));
+  /** @param {KeyNode} node */
+  const stays = (node) => expires(node) || copies.has(node);
+  const staying = new Set(now.nodes.filter(stays).flatMap(({ key }) => above(key)).filter((key) => is.get(key)?.dir));
   /** @param {KeyNode} node */
   const blocked = (node) => !node.dir && staying.has(node.key);
   const kept = [...then.nodes, ...now.nodes].filter((node) => !node.dir && expires(node) || blocked(node));
 
   const removals = now.nodes
-    .filter((node) => !expires(node) && !staying.has(node.key) && !sameKind(node, was.get(node.key)))
+    .filter((node) => !stays(node) && !staying.has(node.key) && !sameKind(node, was.get(node.key)))
     .map((node) => ({ key: node.key, now: node }));
   const wanted = then.nodes.filter((node) => !expires(node) && !blocked(node));
   const filled = new Set(wanted.flatMap(({ key }) => above(key))); // writing a key makes its directories
@@ -41,5 +46,5 @@ export function planOf(then, now) {
     ...removals.filter((step) => step.now.dir).sort(inOrder).reverse(),
     ...writes.sort(inOrder),
   ];
-  return { steps, kept: byKey(kept).size };
+  return { steps, kept: byKey(kept).size, sharedSince: copies.size };
 }

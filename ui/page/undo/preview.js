@@ -41,12 +41,13 @@ function summaryOf(steps) {
   return parts.length ? parts.join(', ') + '.' : 'Nothing would change.';
 }
 
-/** @param {{api: Api, steps: Step[], kept: number}} props */
-export function Preview({ api, steps, kept }) {
+/** @param {{api: Api, steps: Step[], kept: number, sharedSince: number}} props */
+export function Preview({ api, steps, kept, sharedSince }) {
   const [[summary, list]] = useState(() => [summaryOf(steps), steps.map((step) => lineOf(api, step)).join('\n')]);
   return html`
     <p role="status">${summary}
-      ${kept > 0 && ` ${keyCount(kept)} with a TTL or a lease ${kept === 1 ? 'is' : 'are'} left alone.`}</p>
+      ${kept > 0 && ` ${keyCount(kept)} with a TTL or a lease ${kept === 1 ? 'is' : 'are'} left alone.`}
+      ${sharedSince > 0 && ` Not removed: ${keyCount(sharedSince)} that a later share may have copied from the other API.`}</p>
     ${list && html`<pre tabindex="0" role="group" aria-label="Changes">${list}</pre>`}`;
 }
 

@@ -3,7 +3,7 @@ import { forURL } from '../escapes.js';
 import { ask, decode, nodeOf, request } from '../v3/api.js';
 import { inBatches, readAll } from '../v3/bulk.js';
 import { checkSize } from './limits.js';
-import { moment, treeAt } from './past.js';
+import { moment, shares, treeAt } from './past.js';
 
 // keysAt reads a scope at a revision, or now.
 /** @type {(scope: Scope, revision: number | undefined, signal: AbortSignal) => Promise<Snapshot>} */
@@ -19,25 +19,23 @@ async function keysAt({ key, prefix }, revision, signal) {
   const { header, kvs = [] } = await (prefix ? readAll(key, revision, check) : ask('kv/range', { key: btoa(key), revision }));
   const nodes = kvs.map(nodeOf);
   const leased = new Set(nodes.filter((node) => node.lease).map((node) => node.key));
-  return { index: revision ?? Number(header.revision), nodes, expires: (name) => leased.has(name) };
+  return { index: revision ?? Number(header.revision), nodes, shares: [], expires: (name) => leased.has(name) };
 }
 
-// sharedPath returns the path in v2 that covers a scope, if some of it is shared.
+// pathInV2 returns the path in v2 that covers a scope, if there is one.
 /** @param {Scope} scope */
-async function sharedPath({ key, prefix }) {
+function pathInV2({ key, prefix }) {
   const path = prefix ? key.replace(/\/[^/]*$/, '') || '/' : key;
   // What is no clean path cannot be shared.
   if (!path.startsWith('/') || /\/\.\.?(\/|$)|\/\/|.\/$/s.test(path)) return '';
-  return (await moment(request, 'dir=' + forURL(path))).shared ? path : '';
+  return path;
 }
 
 // withTTLs adds the TTLs that shared keys have in v2, which v3 does not show.
 /** @type {(keys: Snapshot, path: string, query: string, signal: AbortSignal) => Promise<Snapshot>} */
 async function withTTLs(keys, path, query, signal) {
   const tree = await treeAt(request, path, query + '&values=false', signal);
-  /** @param {string} key */
-  const isShared = (key) => tree.shares.some((dir) => (key + '/').startsWith(dir.replace(/\/?$/, '/')));
-  return { ...keys, expires: (key) => keys.expires(key) || isShared(key) && tree.expires(key) };
+  return { ...keys, shares: tree.shares, expires: (key) => keys.expires(key) || shares(tree, key) && tree.expires(key) };
 }
 
 /** @type {Undo['read']} */
@@ -47,8 +45,12 @@ export async function read(scope, revision, signal) {
     throw new Error(`That is too long ago: revision ${revision} has been compacted.`);
   });
   const now = await keysAt(scope, undefined, signal);
-  const path = await sharedPath(scope);
+  const path = pathInV2(scope);
   if (!path) return { then, now };
+  const { shared, everShared } = await moment(request, 'dir=' + forURL(path));
+  if (!shared) { // it may have been then, but most keys never were: v2 may be off, or too large to read
+    return { then: everShared ? await withTTLs(then, path, `revision=${revision}`, signal).catch(() => then) : then, now };
+  }
   return {
     then: await withTTLs(then, path, `revision=${revision}`, signal),
     now: await withTTLs(now, path, 'quorum=true', signal),
