@@ -53,12 +53,12 @@ func (j *journal) files() []file {
 
 func (j *journal) name(first uint64) string { return fmt.Sprintf("%016x%s", first, j.suffix) }
 
-// open finds the last item, and cuts off what a crash has left after it. After a failure the next
-// item begins a new file.
-func (j *journal) open() {
+// open finds the last item, and cuts off what a crash or damage has left after it. It reports whether
+// there was any. After a failure the next item begins a new file.
+func (j *journal) open() (cut bool) {
 	all := j.files()
 	if len(all) == 0 {
-		return
+		return false
 	}
 	newest := all[len(all)-1]
 	j.size, j.last = 0, newest.index-1
@@ -70,6 +70,7 @@ func (j *journal) open() {
 	} else if err == nil {
 		_ = f.Close() // nothing was written
 	}
+	return j.size < newest.size
 }
 
 // add appends the items that come after the last one.

@@ -17,7 +17,7 @@ type mark struct {
 	revision        uint64 // of the v3 API
 	time            int64  // nanoseconds since 1970
 	led             bool   // the member was the leader of that term, so it was not behind
-	late            bool   // another program has written the log since the mark before, at unknown times
+	late            bool   // the times since the mark before are unknown: another program ran, or marks are lost
 }
 
 // Each batch gets a mark of its own until exactMarks have come in quick succession. From then on
@@ -108,9 +108,18 @@ func (p *Past) allMarks() iter.Seq[mark] {
 		unwritten := slices.Clone(p.pending)
 		p.mu.Unlock()
 		var last uint64
-		for it := range p.marks.from(0) {
-			if last = it.index; len(it.data) >= markBytes && !yield(markOf(it)) {
-				return
+		var unread int64 // of a file that is damaged
+		for _, f := range p.marks.files() {
+			lost := unread > 0
+			unread = f.size
+			for it := range p.marks.read(f) {
+				if last, unread = it.index, unread-frameHead-int64(len(it.data)); len(it.data) < markBytes {
+					continue
+				}
+				m := markOf(it)
+				if m.late, lost = m.late || lost, false; !yield(m) {
+					return
+				}
 			}
 		}
 		for _, m := range unwritten {

@@ -57,7 +57,7 @@ type Past struct {
 	writing        sync.Mutex // held by whoever adds to a journal
 	marks, records journal
 	foreign        bool   // another program has written the log since the last mark
-	unmarked       uint64 // where the log ended then
+	unmarked       uint64 // where the log ended then, or when marks were found to be lost
 	closed         bool
 	copied         atomic.Uint64 // see RecordsCopied
 
@@ -112,13 +112,13 @@ func lastWritten(from fsys.FS, dir, suffix string) time.Time {
 func (p *Past) Open(last uint64) {
 	p.writing.Lock()
 	defer p.writing.Unlock()
-	p.marks.open()
+	cut := p.marks.open()
 	p.records.open()
 	if p.marks.last == 0 || max(p.marks.last, p.records.last) > last {
 		p.warn(errors.Join(p.marks.close(), p.records.close(), p.o.FS.RemoveAll(p.dir), p.o.FS.RemoveAll(p.logDir)))
-		p.marks.last, p.records.last = 0, 0
+		p.marks.last, p.records.last, cut = 0, 0, false
 	}
-	if p.copied.Store(p.records.last); p.foreign {
+	if p.copied.Store(p.records.last); p.foreign || cut {
 		p.unmarked = last
 	}
 }

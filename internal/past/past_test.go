@@ -119,6 +119,35 @@ func TestTimesOfAnotherProgramAreUnknown(t *testing.T) {
 	}
 }
 
+func TestTimesOfDamagedMarksAreUnknown(t *testing.T) {
+	for _, inNewest := range []bool{true, false} {
+		g := newRig(t)
+		began := g.now
+		for i := range uint64(3) {
+			g.write(time.Minute, i+1, "")
+		}
+		g.flush()
+		last := uint64(3)
+		if !inNewest {
+			g.ok(g.marks.close())
+			last++
+			g.write(time.Minute, last, "")
+		}
+		g.Close()
+		name := g.marks.files()[0].path()
+		data, err := os.ReadFile(name)
+		g.ok(err)
+		data[frameHead+markBytes] ^= 1 // in the second mark
+		g.ok(os.WriteFile(name, data, 0o600))
+		g.Past = New(g, g.o)
+		g.Open(last)
+		g.write(time.Hour, last+1, "")
+		if m, err := g.When(t.Context(), began.Add(3*time.Minute)); !errors.As(err, new(*BeyondReach)) {
+			t.Errorf("in the newest file %v: %+v, %v", inNewest, m, err)
+		}
+	}
+}
+
 func TestAFollowerAsksWhatWasCurrent(t *testing.T) {
 	g := newRig(t)
 	g.leadsIn = 0
