@@ -38,7 +38,28 @@ func (c compared) Learners() []uint64 { return c.node.Learners() }
 
 // Ask implements equal.Member.
 func (c compared) Ask(ctx context.Context, member uint64, question []byte) (int, []byte, error) {
-	return c.transport.Ask(ctx, member, equal.Path, question)
+	if !c.cfg.SelfManaged() {
+		return c.transport.Ask(ctx, member, equal.Path, question)
+	}
+	// Each start has every member ask every other. With many that start together, a TLS handshake
+	// for each question would take longer than all the rest. So connections are kept, and a question
+	// that nobody waits for any more is not cancelled, which would close its connection.
+	var status int
+	var answer []byte
+	ended := make(chan error, 1)
+	c.wg.Go(func() {
+		own, cancel := context.WithTimeout(c.life, c.requestTimeout())
+		defer cancel()
+		var err error
+		status, answer, err = c.transport.AskAround(own, member, equal.Path, question)
+		ended <- err
+	})
+	select {
+	case err := <-ended:
+		return status, answer, err
+	case <-ctx.Done():
+		return 0, nil, ctx.Err()
+	}
 }
 
 // Quarantine ends the v2 watches, and gives the leadership away if this member has it. The engine

@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -23,7 +24,16 @@ func moreConnections(cfg *config.Config) int {
 	if !cfg.SelfManaged() {
 		return 0
 	}
-	return 16 * maxMembers
+	return 24 * maxMembers
+}
+
+// awaitMembers is transport.Config.AwaitMembers. Only where the peer port demands the cluster's own
+// certificates is every stranger a member that the log will name soon.
+func awaitMembers(cfg *config.Config) time.Duration {
+	if !cfg.SelfManaged() {
+		return 0
+	}
+	return 3 * time.Second
 }
 
 // clientConnections is the limit of the client port. It leaves descriptors for moreConnections in

@@ -33,6 +33,7 @@ type peers struct {
 	stats        *peerstats.Stats
 	metrics      *metrics.Metrics
 	heartbeat    time.Duration // the interval
+	awaitMembers time.Duration // see transport.Config
 	node         *raft.Node
 	certs        *tlsconfig.Source // for https peer URLs; set before start, as is the transport's logger
 	transportLog *zap.Logger
@@ -65,6 +66,7 @@ func (p *peers) start(node *raft.Node, own []string, election time.Duration, joi
 		MemberID: st.MemberID, ClusterID: st.ClusterID, PeerURLs: own,
 		Handler: p, Logger: p.transportLog.WithOptions(zap.IncreaseLevel(zap.WarnLevel)), Broken: node.ConnectionLost, TLS: p.certs, Etcd3: p.beside,
 		Silence:         election / 2,
+		AwaitMembers:    p.awaitMembers,
 		ReceiveSnapshot: p.takeSnapshot, RoundTrip: p.metrics.RoundTrip, Connected: p.connected,
 		Expelled: func(error) { node.Expelled() },
 	})

@@ -173,7 +173,7 @@ func start(cfg *config.Config, o Options) (*server, error) {
 func (s *server) preparePeers() {
 	s.peers = newPeers(s.store, s.log)
 	s.equal, s.beside = s.newChecker(), s.newBeside()
-	s.peers.beside = s.beside
+	s.peers.beside, s.peers.awaitMembers = s.beside, awaitMembers(s.cfg)
 	s.peers.metrics, s.peers.heartbeat = s.metrics, s.cfg.Heartbeat
 	s.peers.equal, s.peers.maySend = s.equal, s.maySendSnapshot
 	s.peers.certs, s.peers.transportLog = s.certs.peers, s.logs.Named(logTransport)

@@ -62,6 +62,16 @@ func (t *Transport) AskOften(ctx context.Context, to uint64, path string, body [
 	return status, answer, err
 }
 
+// AskAround is AskOften for a question that goes to all peers. An error costs only its own
+// connection, because some of many peers are always slow or away.
+func (t *Transport) AskAround(ctx context.Context, to uint64, path string, body []byte) (status int, answer []byte, err error) {
+	status, answer, err = t.askWith(ctx, t.kept, to, path, body)
+	if t.ctx.Err() != nil {
+		t.kept.CloseIdleConnections()
+	}
+	return status, answer, err
+}
+
 func (t *Transport) askWith(ctx context.Context, client *http.Transport, to uint64, path string, body []byte) (status int, answer []byte, err error) {
 	urls := t.urlsOf(to)
 	if len(urls) == 0 {

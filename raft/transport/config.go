@@ -44,6 +44,10 @@ type Config struct {
 	// Silence is how long a peer may say nothing before it gets messages both ways; 0 = 500 ms. Of two that have to do with
 	// each other both speak at each heartbeat, and one that hears nothing for an election timeout gives the other up.
 	Silence time.Duration
+	// AwaitMembers is how long a request for a stream is held if its sender is not known here yet. A refused
+	// sender dials again at once, and the TLS handshakes of many that join together would starve them all.
+	// It has to be well below the 5 s for which the sender waits.
+	AwaitMembers time.Duration
 
 	// ReceiveSnapshot takes a snapshot that a Pando streams: m is the MsgSnap without data, r the bytes of the .snap file. The
 	// sender sees success when it returns nil: the snapshot is on disk and m stepped by then. A stream that breaks makes a

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"path"
 	"strconv"
+	"time"
 
 	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
 	"go.uber.org/zap"
@@ -61,7 +62,7 @@ func (t *Transport) newRoutes() http.Handler {
 	mux.Handle("GET "+presencePath, t.guarded(senderOf, errGone, t.holdPresence))
 	mux.Handle("GET "+rafthttp.RaftStreamPrefix+"/", t.holdingEarly(t.guarded(senderOfStream, errGone,
 		func(w http.ResponseWriter, r *http.Request, from uint64) *refusal {
-			if !t.isProven(from) {
+			if !t.await(r, func() bool { return t.isProven(from) }) {
 				return errNotYet
 			}
 			if path.Dir(r.URL.Path) == rafthttp.RaftStreamPrefix+"/message" {
@@ -120,7 +121,7 @@ func (t *Transport) admit(r *http.Request, sender func(*http.Request) (uint64, *
 		return 0, refused
 	case t.cfg.Handler.Removed(from):
 		return 0, removed
-	case from == t.cfg.MemberID || !t.cfg.Handler.Member(from):
+	case from == t.cfg.MemberID || !t.await(r, func() bool { return t.cfg.Handler.Member(from) }):
 		return 0, errUnknown
 	case t.isStranger(from):
 		return 0, errStranger
@@ -128,6 +129,27 @@ func (t *Transport) admit(r *http.Request, sender func(*http.Request) (uint64, *
 		return from, t.admitEtcd3(r, from)
 	}
 	return from, nil
+}
+
+// awaitPause is the time between two looks of await.
+const awaitPause = 50 * time.Millisecond
+
+// await reports whether a condition holds. A request for a stream or a presence waits for it, up to
+// Config.AwaitMembers.
+func (t *Transport) await(r *http.Request, holds func() bool) bool {
+	for waited := time.Duration(0); !holds(); waited += awaitPause {
+		if r.Method != http.MethodGet || waited >= t.cfg.AwaitMembers {
+			return false
+		}
+		select {
+		case <-time.After(awaitPause):
+		case <-r.Context().Done():
+			return false
+		case <-t.ctx.Done():
+			return false
+		}
+	}
+	return true
 }
 
 func senderOf(r *http.Request) (uint64, *refusal) { return parseID(r.Header.Get("X-Server-From")) }

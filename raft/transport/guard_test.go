@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -231,4 +232,17 @@ func TestMembersCannotInventRemotes(t *testing.T) {
 		answered(t, ask(t, n, http.MethodGet, "/raft/stream/msgapp/1", nil, nil))
 	}
 	check()
+}
+
+func TestStreamOfAJoinerWaitsUntilItIsKnown(t *testing.T) {
+	n := startNode(t, 2, "127.0.0.1:0")
+	n.cfg.AwaitMembers = time.Minute // nobody has connected yet
+	n.h.mu.Lock()
+	n.h.admits = func() { n.h.admit(9) } // after the first look
+	n.h.mu.Unlock()
+	answer := ask(t, n, "GET", presencePath, map[string]string{"X-Server-From": "9"}, nil)
+	defer answer.Body.Close()
+	if answer.StatusCode != http.StatusOK {
+		t.Errorf("status %d", answer.StatusCode)
+	}
 }

@@ -3,6 +3,7 @@
 package replicas
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -21,7 +22,19 @@ import (
 )
 
 func TestTwelveJoinAtOnce(t *testing.T) {
-	all := managed.Start(t, 12)
+	all := managed.Start(t, 1)
+	token := all[0].Token(t)
+	for i := 2; i <= 12; i++ {
+		all = append(all, managed.Join(t, fmt.Sprint("m", i), token))
+	}
+	for _, m := range all { // twelve processes need more than the usual patience on a busy machine
+		server.Await(t, m.Name+" serves", 4*server.Patience, func() error {
+			if !strings.Contains(m.Log(), "ready to serve client requests") {
+				return errors.New("not yet")
+			}
+			return nil
+		})
+	}
 	r := awaitRoles(t, all[0], all, 5)
 	replica := r.replicas[0]
 	awaitRoles(t, replica, all, 5)
