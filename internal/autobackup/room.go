@@ -31,23 +31,34 @@ func (s *Schedule) free() (bytes int64, shared bool) {
 	if !sameDisk(o.Dir, o.DataDir) && !sameDisk(o.Dir, o.WALDir) {
 		return 0, false
 	}
-	bytes, err := fsys.Free(o.Dir)
+	bytes, err := s.freeIn(o.Dir)
 	return bytes, err == nil
 }
 
-// checkRoom returns an error if so many more bytes of backups would take from the reserve.
+// roomForNext is how many bytes have to be free before a series gets another file. That file may
+// borrow from the reserve until it is verified, if removing the earlier ones then gives it back.
+func (s *Schedule) roomForNext(in series) int64 {
+	files, _ := in.files() // without them, nothing is borrowed
+	owed := s.size
+	for _, f := range files {
+		owed -= f.size
+	}
+	return s.reserve() + max(owed, 0)
+}
+
+// checkRoom returns an error if the member's disk has less than so many bytes free.
 func (s *Schedule) checkRoom(bytes int64) error {
-	if free, shared := s.free(); shared && free < s.reserve()+bytes {
+	if free, shared := s.free(); shared && free < bytes {
 		return fmt.Errorf("the disk has %d MiB free, and %d are kept for the log: "+
 			"make room, or name another disk with --backup-dir", free>>20, s.reserve()>>20)
 	}
 	return nil
 }
 
-// giveWay removes old backups while the member's disk lacks the reserve and room for one more. The
+// giveWay removes old backups while the member's disk lacks the reserve and so many more bytes. The
 // newest of each series stays, and all stay if they are too small to help.
-func (s *Schedule) giveWay() {
-	wanted := s.reserve() + s.size + s.size/8 // the data may grow
+func (s *Schedule) giveWay(more int64) {
+	wanted := s.reserve() + more
 	free, shared := s.free()
 	if !shared || free >= wanted {
 		return

@@ -21,12 +21,7 @@ var errDiffers = errors.New("this member's data differs from another's: " +
 
 // round returns nil if a verified backup holds the data that the cluster had when it was called.
 func (s *Schedule) round(ctx context.Context) error {
-	differs := s.member.Differs() // first: if that is a quarantine, Confirm then refuses
-	if err := s.member.Confirm(ctx); err != nil {
-		return fmt.Errorf("this member cannot confirm that it has the cluster's data: %w", err)
-	}
-	// The image is taken later. A write in between costs one backup too many, never one too few.
-	data, err := fingerprint(ctx, s.member)
+	data, differs, err := s.inspect(ctx)
 	if err != nil {
 		return err
 	}
@@ -36,13 +31,30 @@ func (s *Schedule) round(ctx context.Context) error {
 			return err
 		}
 	}
-	switch {
-	case differs:
-		return errors.Join(errDiffers, series.removeOld(s.options.Keep))
-	case s.member.Differs(): // found during this round
+	if !differs && s.member.Differs() { // found during this round
 		return errDiffers
 	}
-	return series.removeOld(s.options.Keep)
+	err = series.removeOld(s.options.Keep)
+	s.giveWay(s.size / 8) // now, so that the data may grow and the next round still verifies first
+	if differs {
+		return errors.Join(errDiffers, err)
+	}
+	return err
+}
+
+// inspect returns the fingerprint of the cluster's data, and whether this member's is known to differ.
+func (s *Schedule) inspect(ctx context.Context) (data uint64, differs bool, err error) {
+	if err := s.holdMember(ctx); err != nil {
+		return 0, false, err
+	}
+	defer s.using.Unlock()
+	differs = s.member.Differs() // first: if that is a quarantine, Confirm then refuses
+	if err := s.member.Confirm(ctx); err != nil {
+		return 0, false, fmt.Errorf("this member cannot confirm that it has the cluster's data: %w", err)
+	}
+	// The image is taken later. A write in between costs one backup too many, never one too few.
+	data, err = fingerprint(ctx, s.member)
+	return data, differs, err
 }
 
 // isSaved reports whether the newest file of a series has data with that fingerprint, and is whole.
@@ -81,7 +93,7 @@ func (s *Schedule) save(ctx context.Context, in series, data uint64) error {
 		return err
 	}
 	path := filepath.Join(in.dir, name)
-	found, err := s.write(ctx, path)
+	found, err := s.write(ctx, in, path)
 	if err != nil {
 		return explain(err)
 	}
@@ -95,25 +107,19 @@ func (s *Schedule) save(ctx context.Context, in series, data uint64) error {
 }
 
 // write gives the file its name only after it has been read back.
-func (s *Schedule) write(ctx context.Context, path string) (found *backup.Contents, err error) {
-	image, err := s.member.Image()
+func (s *Schedule) write(ctx context.Context, in series, path string) (found *backup.Contents, err error) {
+	image, size, err := s.openImage(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer image.Close()
-	s.size = image.Size()
-	s.giveWay()
-	if err := s.checkRoom(s.size); err != nil {
+	s.size = size
+	s.giveWay(0)
+	if err := s.checkRoom(s.roomForNext(in)); err != nil {
 		return nil, err
 	}
 	err = backup.WriteDurably(path, func(w io.Writer) error {
-		_, err := image.WriteTo(&writer{to: w, check: func() error {
-			if image.Outgrown() {
-				return errors.New("the disk is too slow: the v3 database grows while it is being saved")
-			}
-			return errors.Join(ctx.Err(), s.checkRoom(0))
-		}})
-		if err := errors.Join(err, image.Close()); err != nil {
+		if _, err := io.Copy(&writer{to: w, check: func() error { return s.checkRoom(logReserve) }}, image); err != nil {
 			return err
 		}
 		file := w.(io.ReadSeeker)

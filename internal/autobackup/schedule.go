@@ -8,6 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/fsys"
 	"pando/store"
 	v3 "pando/v3"
 )
@@ -28,8 +29,9 @@ type Member interface {
 type Image interface {
 	Size() int64
 	io.WriterTo
-	io.Closer // may be called again
+	io.Closer
 	// Outgrown reports whether the image has to be given up, because it makes the database grow.
+	// It is called while another goroutine writes or closes the image.
 	Outgrown() bool
 }
 
@@ -57,8 +59,11 @@ type Schedule struct {
 	options Options
 	member  Member
 	log     *zap.Logger
+	freeIn  func(dir string) (int64, error) // fsys.Free
 
-	// Owned by Run.
+	using sync.Mutex // see holdMember
+
+	// Owned by rounds.
 	record record
 	size   int64     // of the last image, or of the newest file
 	told   time.Time // when a failure was last logged
@@ -68,7 +73,9 @@ type Schedule struct {
 }
 
 // New returns a Schedule that touches no file before Run.
-func New(o Options, m Member) *Schedule { return &Schedule{options: o, member: m, log: o.Logger} }
+func New(o Options, m Member) *Schedule {
+	return &Schedule{options: o, member: m, log: o.Logger, freeIn: fsys.Free}
+}
 
 // Status may be called by any goroutine. It never waits for a disk.
 func (s *Schedule) Status() Status {
@@ -82,10 +89,30 @@ const (
 	firstRetry = time.Second
 	// tellEvery is the shortest time between two lines about failures.
 	tellEvery = time.Minute
+	// stopPatience is how long a stop waits for the backups' disk.
+	stopPatience = 2 * time.Second
 )
 
-// Run makes backups until ctx ends. It is called once, when the member serves keys.
+// Run makes backups until ctx ends. It is called once, when the member serves keys. Nothing can
+// interrupt a call to a disk that hangs, so Run may leave a goroutine behind. That holds no image,
+// and takes no other.
 func (s *Schedule) Run(ctx context.Context) {
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		s.rounds(ctx)
+	}()
+	<-ctx.Done()
+	select {
+	case <-ended:
+	case <-time.After(stopPatience):
+		s.log.Warn("the backups' disk does not answer, stopping without it", zap.String("backup-dir", s.options.Dir))
+	}
+	_ = s.holdMember(ctx) // it waits for whoever holds the member, and fails
+}
+
+// rounds returns when ctx ends, unless a disk holds it up.
+func (s *Schedule) rounds(ctx context.Context) {
 	next := time.NewTimer(s.resume())
 	defer next.Stop()
 	look := time.NewTicker(lookEvery)
@@ -111,7 +138,7 @@ func (s *Schedule) Run(ctx context.Context) {
 				retry *= 2
 			}
 		case <-look.C:
-			s.giveWay()
+			s.giveWay(0)
 		case <-ctx.Done():
 			return
 		}

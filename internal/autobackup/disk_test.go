@@ -1,0 +1,124 @@
+package autobackup
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"pando/store"
+)
+
+// Old backups go before the new one is verified only if the reserve itself is lacking.
+func TestATightDiskVerifiesFirst(t *testing.T) {
+	o, m := options(t), newMember()
+	o.Keep = 0
+	m.store.Apply(1, 1, store.Command{Method: store.MethodPut, Path: "/1/large", Val: strings.Repeat("x", logFile)})
+	s := started(o, m)
+	changeAndSave(t, s, 2)
+	good := names(t, o.Dir)
+	disk := s.reserve() + 2*s.size + s.size/2
+	s.freeIn = func(dir string) (int64, error) {
+		free := disk
+		for _, name := range names(t, dir) {
+			info, err := os.Stat(filepath.Join(dir, name))
+			must(t, err)
+			free -= info.Size()
+		}
+		return free, nil
+	}
+
+	m.garbles = true
+	if m.put("/1/k"); s.round(t.Context()) == nil {
+		t.Error("a damaged backup has passed")
+	}
+	if all := names(t, o.Dir); !slices.Equal(all, good) {
+		t.Fatalf("without a new backup, %q became %q", good, all)
+	}
+	m.garbles = false
+	changeAndSave(t, s, 1)
+	if good = names(t, o.Dir); len(good) != 2 || !strings.HasSuffix(good[1], "-000003.snap") {
+		t.Fatalf("after a new backup: %q", good)
+	}
+
+	disk -= 2 * s.size // the log has grown
+	if m.put("/1/k"); s.round(t.Context()) == nil {
+		t.Error("a backup has taken the log's room")
+	}
+	if all := names(t, o.Dir); !slices.Equal(all, good[1:]) {
+		t.Errorf("without room for the log, %q became %q", good, all)
+	}
+}
+
+// watched is a member that counts its open images.
+type watched struct {
+	*member
+	open     atomic.Int32
+	outgrown atomic.Bool
+}
+
+type watchedImage struct {
+	Image
+	of *watched
+}
+
+func (w *watched) Image() (Image, error) {
+	w.open.Add(1)
+	image, err := w.member.Image()
+	return watchedImage{image, w}, err
+}
+
+func (i watchedImage) Outgrown() bool { return i.of.outgrown.Load() }
+
+func (i watchedImage) Close() error {
+	i.of.open.Add(-1)
+	return nil
+}
+
+func TestADiskThatHangsHoldsUpNoStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &watched{member: newMember()}
+		s := New(options(t), m)
+		mount := make(chan struct{})
+		defer close(mount)
+		s.freeIn = func(string) (int64, error) {
+			<-mount
+			return 0, io.ErrUnexpectedEOF
+		}
+		ctx, stop := context.WithCancel(t.Context())
+		go func() {
+			defer stop()
+			if synctest.Wait(); m.open.Load() != 1 {
+				t.Error("the disk does not hang during a backup")
+			}
+		}()
+		if s.Run(ctx); m.open.Load() != 0 {
+			t.Error("the image is still open")
+		}
+	})
+}
+
+func TestAnImageThatIsNotReadIsGivenUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &watched{member: newMember()}
+		s := New(options(t), m)
+		image, _, err := s.openImage(t.Context())
+		must(t, err)
+		defer image.Close()
+		m.outgrown.Store(true)
+		<-time.After(watchEvery)
+		if synctest.Wait(); m.open.Load() != 0 {
+			t.Error("the image is still open")
+		}
+		if _, err := io.ReadAll(image); !errors.Is(err, errOutgrown) {
+			t.Errorf("reading it: %v", err)
+		}
+	})
+}
