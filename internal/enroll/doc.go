@@ -4,6 +4,7 @@
 //
 //	prepare.go  decides from the data directory and the flags how it begins
 //	state.go    what it remembers of that
+//	original.go refuses a copy of a member that is running
 //	token.go    the word that --join takes
 //	joiner.go   asks a member for admission
 //

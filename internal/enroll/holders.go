@@ -198,6 +198,8 @@ func (s *Service) AcceptClient(v *store.View, c *x509.Certificate) error {
 	switch name := c.Subject.CommonName; {
 	case !ca.Client.Marks(c):
 		return errors.New("its certificate is not a client's: `pando cert` makes one")
+	case time.Now().After(c.NotAfter): // the connection is older than that
+		return fmt.Errorf("its certificate for %q has expired: `pando cert` makes a new one", name)
 	case !s.Secured(v):
 		return errors.New("this member does not know the cluster's users yet: it has to catch up first")
 	case !s.Vouches(v, name, c.Subject.SerialNumber):

@@ -47,7 +47,7 @@ const (
 	connectTimeout = 3 * time.Second
 	answerTimeout  = time.Minute
 	retryPause     = 500 * time.Millisecond // at least, and at most twice that
-	maxAnswer      = 1 << 20
+	maxAnswer      = 64 << 20               // the list of all holders is the longest
 )
 
 var errOtherCA = errors.New("the token is wrong for this cluster: the fingerprint of its CA is not the one in the token, " +

@@ -55,7 +55,9 @@ func Prepare(ctx context.Context, s Start) (*Identity, error) {
 	id.state, err = readState(id.Dir)
 	switch {
 	case s.Contents == Data: // it needs no state, and writes it anew
-		err = id.checkOwnData()
+		if err = id.checkOwnData(); err == nil {
+			err = id.refuseCopy(ctx)
+		}
 	case err != nil:
 	case s.Contents == Backup && cfg.Enrollment.Join != "":
 		err = fmt.Errorf("%s has a restored backup, which becomes a new cluster: start this member with --init, "+
@@ -70,6 +72,10 @@ func Prepare(ctx context.Context, s Start) (*Identity, error) {
 	}
 	if err != nil {
 		return nil, fsys.Advise(fsys.OS, err, cfg.DataDir)
+	}
+	if _, err := id.Dir.Authority(); err != nil { // or nobody would know until a renewal is due
+		s.Logger.Warn("this member can neither renew its certificates nor admit a member: copy ca.key from another member",
+			zap.Error(err))
 	}
 	if err := id.Dir.Protect(); err != nil {
 		s.Logger.Warn("others can read a private key", zap.Error(err))
@@ -89,8 +95,8 @@ func (id *Identity) checkOwnData() error {
 			"Start it as before, or give an empty --data-dir. To move its keys, `pando restore` a backup into an empty directory "+
 			"and start that with --init. If only %s is lost, copy ca.crt and ca.key there from another member", cfg.DataDir, id.Dir)
 	}
-	if err != nil || cfg.Enrollment.Join == "" {
-		return err
+	if err != nil {
+		return fmt.Errorf("%w. Every member has the same ca.crt: copy it from another one", err)
 	}
 	if t, err := parseToken(cfg.Enrollment.Join); err == nil && t.CA != ca.FingerprintOf(issuer) {
 		id.start.Logger.Warn("the token of --join is for another cluster, and is ignored: this member stays in the cluster of its data")
@@ -189,7 +195,7 @@ func (id *Identity) FirstPlace() (*Place, error) {
 // comes before the member talks to others.
 func (id *Identity) Begin(endpoint string) error {
 	before := id.state
-	id.state.Begun, id.state.Endpoint = true, endpoint
+	id.state.Begun, id.state.Endpoint, id.state.PeerURLs = true, endpoint, id.peerURLs()
 	if id.state == before {
 		return nil
 	}

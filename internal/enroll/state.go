@@ -23,6 +23,8 @@ type state struct {
 	Place *Place `json:"place,omitempty"`
 	// Endpoint is the client URL for programs on this machine.
 	Endpoint string `json:"endpoint,omitempty"`
+	// PeerURLs are those of the last start, separated by commas.
+	PeerURLs string `json:"peerURLs,omitempty"`
 }
 
 // Place is a new member's place in its cluster.

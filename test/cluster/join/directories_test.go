@@ -1,0 +1,81 @@
+//go:build long
+
+package join
+
+import (
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"pando/test/harness/managed"
+	"pando/test/harness/server"
+)
+
+func TestACopyDoesNotStartBesideItsOriginal(t *testing.T) {
+	t.Parallel()
+	a := managed.Start(t, 1)[0]
+	a.Kill()
+	clone := server.Options{Name: a.Name, Dir: filepath.Join(t.TempDir(), "data"), Bootstrap: []string{"--init"}}
+	check(t, os.CopyFS(clone.Dir, os.DirFS(a.Dir)))
+	a.Restart(t)
+	a.Await(t)
+	second := managed.Launch(t, clone)
+	second.AwaitLog(t, "a member that is running at https://"+a.Options.Peer)
+	second.Exits(t, 1)
+
+	a.Kill()
+	managed.Launch(t, clone).Await(t)
+}
+
+func TestADamagedCAIsReportedAtTheStart(t *testing.T) {
+	t.Parallel()
+	a := managed.Start(t, 1)[0]
+	for _, damaged := range []struct{ file, advice string }{
+		{"ca.key", "copy ca.key from another member"},
+		{"ca.crt", "copy it from another one"},
+	} {
+		a.Kill()
+		check(t, os.Truncate(filepath.Join(a.CertificateDir(), damaged.file), 0))
+		a.Restart(t)
+		a.AwaitLog(t, damaged.advice)
+	}
+	a.Exits(t, 1)
+}
+
+func TestCommandsFindTheMember(t *testing.T) {
+	t.Parallel()
+	home := t.TempDir()
+	a := managed.Launch(t, server.Options{Name: "a", Dir: filepath.Join(home, "a.etcd"), Bootstrap: []string{"--init"}})
+	a.Await(t)
+	for _, args := range []string{"env", "env --name a", "--name a env", "--data-dir=a.etcd env", "--data-dir a.etcd env --name b"} {
+		cmd := exec.CommandContext(t.Context(), server.Build(t), strings.Fields(args)...)
+		cmd.Dir, cmd.Env = home, []string{}
+		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), a.Endpoint) {
+			t.Errorf("pando %s: %v\n%s", args, err, out)
+		}
+	}
+}
+
+func TestConnectionsEndWithTheirCertificate(t *testing.T) {
+	t.Parallel()
+	a := managed.Start(t, 1)[0]
+	for ttl := 2; ; ttl *= 2 { // on a busy machine it may expire before it is used
+		me := clientOf(t, certify(t, a, "root", "--ttl", strconv.Itoa(ttl)), "root")
+		me.Timeout += time.Duration(ttl) * time.Second
+		watch, err := me.Get(a.Endpoint + "/v2/keys/x?wait=true")
+		if err != nil && ttl < 60 {
+			continue
+		}
+		check(t, err)
+		defer watch.Body.Close()
+		if _, err := io.ReadAll(watch.Body); err == nil || os.IsTimeout(err) {
+			t.Errorf("the connection was not closed: %v", err)
+		}
+		return
+	}
+}
