@@ -76,6 +76,7 @@ func Main(argv []string) int {
 	if len(args) == 0 {
 		return serve(p, nil)
 	}
+	args = commandFirst(args)
 	word := args[0]
 	if c := find(word); c != nil {
 		return c.run(p, args[1:])

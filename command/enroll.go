@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -77,7 +79,27 @@ func (c *onMember) member() (*enroll.Local, error) {
 	case dir != "":
 		return enroll.FindLocal([]string{dir})
 	}
-	return enroll.FindLocal([]string{cmp.Or(name, config.HostName()) + ".etcd", packageDataDir})
+	dirs := []string{cmp.Or(name, config.HostName()) + ".etcd", packageDataDir}
+	// A member with --name has another default directory. If it is the only one here, it is meant.
+	here, _ := filepath.Glob(string(enroll.DirOf("*.etcd"))) // the pattern is valid
+	if name == "" && len(here) == 1 && filepath.Dir(here[0]) != dirs[0] {
+		dirs = append(dirs, filepath.Dir(here[0]))
+	}
+	return enroll.FindLocal(dirs)
+}
+
+// commandFirst turns `--data-dir DIR token` into `token --data-dir DIR`, and likewise for env, cert
+// and the other flags that name a member. It leaves all other command lines as they are.
+func commandFirst(args []string) []string {
+	c := newOnMember(nil, "", "")
+	if c.Parse(args) != nil {
+		return args
+	}
+	if found := find(c.Arg(0)); found == nil || !slices.Contains([]string{"token", "env", "cert"}, found.name) {
+		return args
+	}
+	at := len(args) - c.NArg()
+	return slices.Concat(args[at:at+1], args[:at], args[at+1:])
 }
 
 const envHelp = `Usage: eval "$(pando env [flags])"
