@@ -119,6 +119,8 @@ func (f *flags) enroll() error {
 		}
 	case f.value("peer-cert-file") != "" || !f.hasCertificateDir():
 		return nil
+	case f.dataDir != "" && !f.given("name"): // it keeps its name when its flag is dropped
+		f.name = HostName()
 	}
 	e.selfManaged = true
 	if other := f.againstEnrollment(); other != "" {

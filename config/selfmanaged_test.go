@@ -88,6 +88,9 @@ func TestTheDirectoryRemembersInit(t *testing.T) {
 	if !must(t, nil, "--data-dir", dir).SelfManaged() {
 		t.Error("without its flag the member would start without TLS")
 	}
+	if name := must(t, nil, "--data-dir", dir).Name; name != HostName() {
+		t.Errorf("without its flag the member is called %q", name)
+	}
 }
 
 func TestWhatInitRefuses(t *testing.T) {
