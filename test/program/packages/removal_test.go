@@ -1,0 +1,32 @@
+//go:build long
+
+package packages
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestRemoval purges the package three times: unused, with data, and after the data has been deleted.
+func TestRemoval(t *testing.T) {
+	a := startMachines(t, sharedWithPackage(t), "a")["a"]
+	const (
+		purge       = "dpkg --purge pando"
+		nothingLeft = "! getent passwd pando && ! test -e /etc/default/pando -o -e /var/lib/pando -o -e /var/backups/pando"
+	)
+	a.must(install + " && " + purge + " && " + nothingLeft)
+
+	a.must(install + " && echo PANDO_INIT=true >>/etc/default/pando && systemctl enable --now pando")
+	a.await(asRoot+"pando set /x kept", "kept")
+	if out := a.must("dpkg --remove pando && test -e /etc/default/pando && " + purge); !strings.Contains(out, "/var/lib/pando is still there") {
+		t.Errorf("the purge says: %s", out)
+	}
+	a.must("getent passwd pando && ! test -e /etc/default/pando")
+
+	// The setting is gone, and the member comes back as it was.
+	a.must(install + " && systemctl enable --now pando")
+	a.await(asRoot+"pando get /x", "kept")
+	a.await(asRoot+"pando member list", "name=a ")
+
+	a.must("dpkg --remove pando && rm -r /var/lib/pando && " + purge + " && " + nothingLeft)
+}
