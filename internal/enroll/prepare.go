@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"go.uber.org/zap"
@@ -181,14 +183,23 @@ func canCreate(dir string) error {
 // member has caught up.
 func (id *Identity) Place() *Place { return id.state.Place }
 
-// FirstPlace is Place for a member that is about to begin its log. It refuses one that has had a log,
-// and so may have promised what it no longer knows.
+// FirstPlace is Place for a member that is about to begin its log. It refuses one that has lost a log,
+// and so may have promised what it no longer knows. A log that a crash has left without entries is
+// not lost.
 func (id *Identity) FirstPlace() (*Place, error) {
 	cfg := id.start.Config
-	if id.state.Begun || id.state.Place == nil && cfg.Enrollment.Join != "" {
+	// A joiner may have parts of its first snapshot. Any other member with such files has had entries.
+	cutShort := hasFile(cfg.WALDir, ".wal") && (id.state.Place != nil || !hasFile(cfg.SnapDir, ""))
+	if id.state.Begun && !cutShort || id.state.Place == nil && cfg.Enrollment.Join != "" {
 		return nil, fmt.Errorf("this member's log is missing from %s. If it is lost, empty %s and start with --join TOKEN", cfg.WALDir, cfg.DataDir)
 	}
 	return id.state.Place, nil
+}
+
+// hasFile reports whether a directory has an entry whose name ends with the suffix.
+func hasFile(dir, suffix string) bool {
+	entries, _ := os.ReadDir(dir) // one that is missing has none
+	return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return strings.HasSuffix(e.Name(), suffix) })
 }
 
 // Begin records durably that the member has a log, and where clients on this machine reach it. It

@@ -32,6 +32,24 @@ func TestACopyDoesNotStartBesideItsOriginal(t *testing.T) {
 	managed.Launch(t, clone).Await(t)
 }
 
+func TestACrashBeforeTheFirstEntry(t *testing.T) {
+	t.Parallel()
+	a := managed.Start(t, 1)[0]
+	token := filepath.Join(t.TempDir(), "token")
+	check(t, os.WriteFile(token, []byte(a.Token(t)), 0o600))
+	b := halfJoin(t, "b", "@"+token)
+	check(t, os.Remove(token)) // so that b goes on with its admission, and makes a log that nobody fills
+	a.Kill()
+	b.Restart(t)
+	b.AwaitLog(t, "serving peer requests")
+	b.Kill()
+
+	a.Restart(t)
+	b.Restart(t)
+	b.Await(t)
+	awaitVoters(t, b, 1, 2)
+}
+
 func TestADamagedCAIsReportedAtTheStart(t *testing.T) {
 	t.Parallel()
 	a := managed.Start(t, 1)[0]
