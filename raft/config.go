@@ -35,6 +35,9 @@ type Config struct {
 	// Restored, if it is not nil, is called once the snapshot has been restored, with its index and that of the last entry
 	// behind it, before any of those is applied. An error refuses the directory.
 	Restored func(snapshot, last uint64) error
+	// DatabaseReaches, if it is not nil, is called after Restored. It returns the last entry that the
+	// other half of the state has applied, which was committed even if the log does not say so yet.
+	DatabaseReaches func() uint64
 
 	Heartbeat time.Duration // between a leader's heartbeats; one tick
 	Election  time.Duration // a follower's patience; at least five heartbeats

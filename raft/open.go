@@ -43,13 +43,21 @@ func open(cfg Config, sm StateMachine) (*opened, error) {
 	if err == nil && cfg.Restored != nil {
 		err = o.restored(cfg)
 	}
+	if err == nil && cfg.DatabaseReaches != nil {
+		o.State.Commit = max(o.State.Commit, cfg.DatabaseReaches())
+	}
+	if err == nil {
+		err = o.storage.SetHardState(&raftpb.HardState{
+			Term: proto.Uint64(o.State.Term), Vote: proto.Uint64(o.State.Vote), Commit: proto.Uint64(o.State.Commit),
+		})
+	}
 	if err != nil {
 		return nil, errors.Join(err, o.WAL.Close())
 	}
 	return o, nil
 }
 
-// remember puts what is on disk into memory.
+// remember puts the log on disk into memory.
 func (o *opened) remember() error {
 	var err error
 	if at := o.Snapshot.Meta; at.Index > 0 {
@@ -57,9 +65,7 @@ func (o *opened) remember() error {
 			ConfState: o.Members, Index: proto.Uint64(at.Index), Term: proto.Uint64(at.Term),
 		}})
 	}
-	return errors.Join(err, o.storage.SetHardState(&raftpb.HardState{
-		Term: proto.Uint64(o.State.Term), Vote: proto.Uint64(o.State.Vote), Commit: proto.Uint64(o.State.Commit),
-	}), o.storage.append(o.Entries))
+	return errors.Join(err, o.storage.append(o.Entries))
 }
 
 // restored tells the caller what the log covers.

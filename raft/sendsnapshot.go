@@ -71,7 +71,7 @@ func (l *loop) beginTransfer(m *raftpb.Message) {
 	to := m.GetTo()
 	ctx, cancel := context.WithCancel(context.Background())
 	t := &transfer{to: to, index: l.applied, cancel: cancel, reported: make(chan bool, 1), done: make(chan struct{})}
-	s := &sender{n: l.n, transfer: t, message: m}
+	s := &sender{n: l.n, transfer: t, message: m, replayed: l.startup.replayTo}
 	if before := l.snapshots.transfers[to]; before != nil {
 		before.cancel()
 		s.after = before.done
@@ -192,6 +192,7 @@ type sender struct {
 	transfer *transfer
 	message  *raftpb.Message
 	least    uint64        // index that the snapshot must reach
+	replayed uint64        // below this index the database may be ahead of a snapshot
 	after    chan struct{} // optional: the sender before this one
 	pause    time.Duration // before anything is sent
 }
@@ -253,7 +254,7 @@ func (s *sender) send(ctx context.Context) error {
 
 // good reports whether a snapshot is recent enough and knows the receiver as a member.
 func (s *sender) good(f *snapshot.File) bool {
-	return f != nil && f.Meta.Index >= s.least && (!f.Paired || f.Database) &&
+	return f != nil && f.Meta.Index >= s.least && (!f.Paired || f.Database && f.Meta.Index >= s.replayed) &&
 		(slices.Contains(f.Meta.Voters, s.transfer.to) || slices.Contains(f.Meta.Learners, s.transfer.to))
 }
 

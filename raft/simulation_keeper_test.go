@@ -99,7 +99,13 @@ func (s *simulation) guarded(t *testing.T, run func()) {
 
 func TestSimulationOfKeeper(t *testing.T) {
 	first, seeds := fromEnvironment(t, "PANDO_SIMULATION_SEED", 1), fromEnvironment(t, "PANDO_SIMULATION_SEEDS", 6)
+	// In this one a leader that has just restarted sends a snapshot, while its database is ahead of
+	// the commit index in its log.
+	all := []uint64{328}
 	for seed := first; seed < first+seeds; seed++ {
+		all = append(all, seed)
+	}
+	for _, seed := range all {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			cryptotest.SetGlobalRandom(t, seed)
 			rng := rand.New(rand.NewPCG(seed, 1))

@@ -74,6 +74,7 @@ func (m *simMember) simConfig() Config {
 	}
 	if m.sm.half != nil {
 		cfg.Restored = func(index, last uint64) error { return m.sm.half.open(m, index, last) }
+		cfg.DatabaseReaches = func() uint64 { return m.sm.half.At }
 	}
 	if p.voting != nil {
 		cfg.Voting = func() voters.Policy { return *p.voting }

@@ -193,6 +193,14 @@ func (d *Database) look() (index uint64, err error) {
 	})
 }
 
+// Applied is the last entry that the database has, 0 if it is not open.
+func (d *Database) Applied() uint64 {
+	if !d.IsOpen() {
+		return 0
+	}
+	return d.index.ConsistentIndex()
+}
+
 // Exists reports whether the file is there, whether or not it is open.
 func (d *Database) Exists() bool { return exists(d.path) }
 
