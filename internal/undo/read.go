@@ -148,6 +148,9 @@ func (r Reader) addSharedTTLs(ctx context.Context, side *Side, at client.At) err
 	v2, past, err := r.readV2(ctx, dir, at)
 	if refused, _ := errors.AsType[*client.Error](err); refused != nil && refused.Status == http.StatusNotFound {
 		r.Warn("the v2 API is off, so TTLs that it has given to shared keys are not known")
+		if at == (client.At{}) { // earlier shares are unknown, so keys in today's are not removed
+			side.Shares = r.sharesWithoutV2(ctx, dir)
+		}
 		return nil
 	}
 	if err != nil && !now.Shared && ctx.Err() == nil {
@@ -168,6 +171,15 @@ func (r Reader) addSharedTTLs(ctx context.Context, side *Side, at client.At) err
 		}
 	}
 	return nil
+}
+
+// sharesWithoutV2 returns today's shares. Only root may list them; for others all of dir counts.
+func (r Reader) sharesWithoutV2(ctx context.Context, dir string) []string {
+	shares, err := r.Client.Shares(ctx)
+	if err != nil {
+		return []string{strings.TrimSuffix(path.Dir(dir), "/")}
+	}
+	return shares
 }
 
 // oldShares asks a server without a past for the shares that overlap the directory. etcd has none,

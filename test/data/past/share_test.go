@@ -45,3 +45,17 @@ func TestALockOfAShareThatHasEndedDoesNotComeBack(t *testing.T) {
 	u.pando(0, "1 created", "undo", "--v3", "/s", "--yes", "--before", put.Header.Revision+1)
 	u.pando(4, "Key not found", "get", "--v3", "/s/lock")
 }
+
+func TestAnUndoToBeforeAShareWhileV2IsOff(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	u := connect(t, s.Endpoint)
+	u.pando(0, "", "set", "/s/old", "1")
+	u.pando(0, "", "set", "--v3", "/other/kept", "1") // revision 2
+	u.pando(0, "", "share", "/s")
+	u.pando(0, "", "set", "--v3", "/other/new", "1")
+	s.Kill()
+	u = connect(t, server.Start(t, server.Options{Dir: s.Dir, Args: []string{"--enable-v2=false"}}).Endpoint)
+	u.pando(0, "0 created, 0 changed, 1 removed", "undo", "--v3", "/", "--before", 3, "--yes")
+	u.pando(0, "1\n", "get", "--v3", "/s/old")
+}

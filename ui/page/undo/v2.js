@@ -20,14 +20,26 @@ export async function read({ key }, index, signal) {
   return { then, now };
 }
 
+/** @param {KeyNode} node */
+function formOf(node) {
+  return node.dir ? 'dir=true' : 'value=' + forURL(toBytes(node.value ?? '', node.value64));
+}
+
+/** @param {string} url @param {string} body */
+function put(url, body) {
+  return request(url, { method: 'PUT', body, headers: { 'Content-Type': 'application/x-www-form-urlencoded' } });
+}
+
 // removeDirectory removes an empty directory. The API has no condition for that and would take a
-// key of the same name too, so it looks first.
+// key of the same name too. So it looks first, and puts back a key that has come in between.
 /** @param {string} url @param {KeyNode} seen */
 async function removeDirectory(url, seen) {
   const { node } = await (await request(`${url}?quorum=true&values=false&limit=1`)).json();
   if (!node.dir || node.modifiedIndex !== seen.modifiedIndex) return false;
-  await request(`${url}?dir=true`, { method: 'DELETE' });
-  return true;
+  const { prevNode } = await (await request(`${url}?dir=true`, { method: 'DELETE' })).json();
+  if (prevNode.dir) return true;
+  await put(`${url}?prevExist=false`, formOf(prevNode) + (prevNode.ttl ? `&ttl=${prevNode.ttl}` : ''));
+  return false;
 }
 
 // take makes a step, unless its key has changed since the preview.
@@ -38,11 +50,7 @@ async function take({ key, then, now }) {
   try {
     if (now?.dir) return await removeDirectory(url, now);
     if (!then) await request(conditional, { method: 'DELETE' });
-    else {
-      const body = then.dir ? 'dir=true' : 'value=' + forURL(toBytes(then.value ?? '', then.value64));
-      const headers = { 'Content-Type': 'application/x-www-form-urlencoded' };
-      await request(conditional, { method: 'PUT', body, headers });
-    }
+    else await put(conditional, formOf(then));
     return true;
   } catch (error) {
     if (conflicts.includes(error.code)) return false;
