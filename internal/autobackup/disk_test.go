@@ -57,6 +57,22 @@ func TestATightDiskVerifiesFirst(t *testing.T) {
 	}
 }
 
+func TestATightDiskKeepsTheLastWholeBackup(t *testing.T) {
+	o, m := options(t), newMember()
+	m.store.Apply(1, 1, store.Command{Method: store.MethodPut, Path: "/1/large", Val: strings.Repeat("x", logFile)})
+	s := started(o, m)
+	changeAndSave(t, s, 2)
+	both := names(t, o.Dir)
+	must(t, os.Truncate(filepath.Join(o.Dir, both[1]), 100))
+	s.freeIn = func(string) (int64, error) { return 0, nil }
+	if s.round(t.Context()) == nil {
+		t.Error("a backup was written to a full disk")
+	}
+	if left := names(t, o.Dir); !slices.Contains(left, both[0]) {
+		t.Errorf("of %q, only the damaged one is left: %q", both, left)
+	}
+}
+
 // watched is a member that counts its open images.
 type watched struct {
 	*member

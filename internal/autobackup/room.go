@@ -3,6 +3,7 @@ package autobackup
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -56,7 +57,7 @@ func (s *Schedule) checkRoom(bytes int64) error {
 }
 
 // giveWay removes old backups while the member's disk lacks the reserve and so many more bytes. The
-// newest of each series stays, and all stay if they are too small to help.
+// newest whole one of each series stays, and all stay if they are too small to help.
 func (s *Schedule) giveWay(more int64) {
 	wanted := s.reserve() + more
 	free, shared := s.free()
@@ -67,6 +68,7 @@ func (s *Schedule) giveWay(more int64) {
 	var held int64
 	for _, differs := range []bool{true, false} {
 		files, _ := s.series(differs).files() // the next round reports the error
+		files = slices.DeleteFunc(files, func(f file) bool { return f.name == s.damaged })
 		for _, f := range files[:max(len(files)-1, 0)] {
 			old, held = append(old, f), held+f.size
 		}

@@ -74,6 +74,7 @@ func (s *Schedule) isSaved(ctx context.Context, in series, data uint64) bool {
 		_, err = snapshot.Verify(reader{ctx, file}, newest.size, nil)
 	}
 	if err != nil && ctx.Err() == nil {
+		s.damaged = newest.name
 		s.log.Warn("the newest backup is damaged, writing another", zap.String("file", path), zap.Error(err))
 	}
 	return err == nil

@@ -64,9 +64,10 @@ type Schedule struct {
 	using sync.Mutex // see holdMember
 
 	// Owned by rounds.
-	record record
-	size   int64     // of the last image, or of the newest file
-	told   time.Time // when a failure was last logged
+	record  record
+	size    int64     // of the last image, or of the newest file
+	damaged string    // the file that last failed a check
+	told    time.Time // when a failure was last logged
 
 	mu     sync.Mutex
 	status Status
