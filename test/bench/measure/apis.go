@@ -107,6 +107,8 @@ func (s setup) start(t *turn) (at target) {
 		at.flags = append(at.flags, "--keys", fmt.Sprint(min(largeKeys, slices.Max(t.bench.Form.Keys))))
 		t.loadAt(fillPatience, at.endpoints, at.pids, "fill",
 			slices.Concat(at.flags, []string{"--clients", fmt.Sprint(busy), "--value-size", largeValue})...)
+		// etcd maps its whole file at once. Without a first read, only Pando would wait for the disk.
+		t.loadAt(fillPatience, at.endpoints, at.pids, "list", slices.Concat(at.flags, []string{"--prepared", "--count", "1"})...)
 	}
 	return at
 }
