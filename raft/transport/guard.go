@@ -60,7 +60,7 @@ func (t *Transport) newRoutes() http.Handler {
 	mux.Handle("POST "+rafthttp.RaftPrefix, t.guarded(senderOf, errRemoved, t.post))
 	mux.Handle("POST "+rafthttp.RaftSnapshotPrefix, t.guarded(senderOf, errRemoved, t.receiveSnapshot))
 	mux.Handle("GET "+presencePath, t.guarded(senderOf, errGone, t.holdPresence))
-	mux.Handle("GET "+rafthttp.RaftStreamPrefix+"/", t.holdingEarly(t.guarded(senderOfStream, errGone,
+	mux.Handle("GET "+rafthttp.RaftStreamPrefix+"/", t.guarded(senderOfStream, errGone,
 		func(w http.ResponseWriter, r *http.Request, from uint64) *refusal {
 			if !t.await(r, func() bool { return t.isProven(from) }) {
 				return errNotYet
@@ -71,7 +71,7 @@ func (t *Transport) newRoutes() http.Handler {
 			defer t.streams.open(from, http.NewResponseController(w))()
 			behind.ServeHTTP(w, r)
 			return nil
-		})))
+		}))
 	mux.Handle(rafthttp.ProbingPrefix, behind)
 	return mux
 }
