@@ -94,7 +94,8 @@ func (e *Etcd3) byID(id uint64) store.Member {
 	return m
 }
 
-// Greet implements transport.Etcd3. A peer that does not say what it runs is not taken for etcd 3.
+// Greet implements transport.Etcd3. Beside etcd 3, a peer that does not say what it runs is sent
+// nothing: any version may be starting there. Otherwise it is not taken for etcd 3.
 func (e *Etcd3) Greet(ctx context.Context, peerURL string) (bool, error) {
 	if !e.possible() {
 		return false, nil
@@ -104,6 +105,9 @@ func (e *Etcd3) Greet(ctx context.Context, peerURL string) (bool, error) {
 		return false, nil
 	}
 	p, err := e.ask(ctx, peerURL)
+	if err != nil && e.Version() != "" {
+		return false, err
+	}
 	if err != nil {
 		return false, nil
 	}

@@ -4,6 +4,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -50,4 +51,28 @@ func TestGreetWhileJoining(t *testing.T) {
 		time.Sleep(trustOther)
 		greet(true, 4)
 	})
+}
+
+// nobodyListens fails every request.
+type nobodyListens struct{}
+
+func (nobodyListens) RoundTrip(*http.Request) (*http.Response, error) {
+	return nil, syscall.ECONNREFUSED
+}
+
+// TestGreetWithoutAnswer: once an etcd 3 takes part, a peer that says nothing is sent nothing.
+func TestGreetWithoutAnswer(t *testing.T) {
+	const url = "http://peer:2380"
+	e := New(Options{
+		Store: store.New(store.Options{}), Client: &http.Client{Transport: nobodyListens{}}, Joining: true,
+		Replayed: func() bool { return true }, Logger: zap.NewNop(),
+	})
+	e.joined = []store.Member{{ID: 1, PeerURLs: []string{url}}}
+	if _, err := e.Greet(t.Context(), url); err != nil {
+		t.Errorf("before any etcd 3 was heard: %v", err)
+	}
+	e.heard.Store(new("3.4"))
+	if _, err := e.Greet(t.Context(), url); err == nil {
+		t.Error("a message may go to whatever takes the port")
+	}
 }

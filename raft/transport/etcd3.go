@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"net"
 	"net/http"
 	"net/url"
 
@@ -44,6 +45,31 @@ func (t *Transport) greetBefore(client *http.Transport) {
 			return nil, nil
 		}
 		return proxy(r)
+	}
+	if t.cfg.Etcd3 != nil {
+		client.DialContext = t.greetAfter("http://", client.DialContext)
+		client.DialTLSContext = t.greetAfter("https://", client.DialTLSContext)
+	}
+}
+
+type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
+
+// greetAfter asks again once a new connection stands. The process that has answered before it may
+// have ended, and another have taken its port.
+func (t *Transport) greetAfter(scheme string, dial dialFunc) dialFunc {
+	if dial == nil {
+		return nil
+	}
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := dial(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		if _, err := t.cfg.Etcd3.Greet(ctx, scheme+address); err != nil {
+			conn.Close()
+			return nil, err
+		}
+		return conn, nil
 	}
 }
 

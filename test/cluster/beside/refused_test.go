@@ -14,14 +14,11 @@ import (
 	"pando/test/harness/server"
 )
 
-// raftRequests counts streams and messages. etcd 3 refuses those that announce etcd 2, unread.
-type raftRequests struct{ all, acceptable atomic.Int32 }
-
 // pretend answers on a stopped member's peer URL as an etcd of another version would at /version.
 // It counts the raft requests that it gets.
-func (g *rig) pretend(m *cluster.Member, version, clusterVersion string) (requests *raftRequests, stop func()) {
+func (g *rig) pretend(m *cluster.Member, version, clusterVersion string) (raftRequests *atomic.Int32, stop func()) {
 	g.t.Helper()
-	requests = new(raftRequests)
+	raftRequests = new(atomic.Int32)
 	l, err := net.Listen("tcp", m.PeerAddress())
 	if err != nil {
 		g.t.Fatal(err)
@@ -32,10 +29,7 @@ func (g *rig) pretend(m *cluster.Member, version, clusterVersion string) (reques
 			fmt.Fprintf(w, `{"etcdserver":%q,"etcdcluster":%q}`, version, clusterVersion)
 			return
 		case r.URL.Path == "/raft" || strings.HasPrefix(r.URL.Path, "/raft/s"):
-			requests.all.Add(1)
-			if !strings.HasPrefix(r.Header.Get("X-Server-Version"), "2.") {
-				requests.acceptable.Add(1)
-			}
+			raftRequests.Add(1)
 		}
 		http.NotFound(w, r)
 	})}
@@ -44,7 +38,7 @@ func (g *rig) pretend(m *cluster.Member, version, clusterVersion string) (reques
 		defer close(served)
 		_ = s.Serve(l) // until Close
 	}()
-	return requests, func() { s.Close(); <-served }
+	return raftRequests, func() { s.Close(); <-served }
 }
 
 // refusedStart starts a member that has to end with a reason, and leave its directory as it is.
@@ -77,7 +71,7 @@ func TestRefusedVersions(t *testing.T) {
 	} {
 		requests, stop := g.pretend(other, versions[0], versions[1])
 		g.refusedStart(pando, reason)
-		if stop(); requests.all.Load() > 0 {
+		if stop(); requests.Load() > 0 {
 			t.Errorf("%v got raft messages", versions)
 		}
 	}
@@ -89,8 +83,7 @@ func TestRefusedVersions(t *testing.T) {
 	if _, err := pando.Put("/k", "1"); err == nil {
 		t.Error("a write without a quorum")
 	}
-	// A request may have set out while nobody listened there, and so nobody said what it runs.
-	if stop(); requests.acceptable.Load() > 0 {
+	if stop(); requests.Load() > 0 {
 		t.Error("etcd 3.6 got raft messages")
 	}
 }
