@@ -276,6 +276,9 @@ func (s *server) expire() {
 			next.Reset(expiryInterval) // perhaps it is this member
 		case <-s.node.Done():
 			err := s.node.Err()
+			if err == nil && s.life.Err() != nil { // both ended before this loop came to wait
+				return
+			}
 			if err == nil {
 				err = errors.New("the replication engine stopped")
 			}
