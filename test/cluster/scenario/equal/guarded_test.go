@@ -102,6 +102,12 @@ func TestQuarantineWithTLSPasswordsAndAShare(t *testing.T) {
 	must(t)(sound.AuthEnable(ctx))
 	g.awaits(0, "PUT", "/v2/auth/enable", "", "200 ")
 	g.awaits(0, "PUT", "/v2/shares/s", "", `"/s"`)
+	// A clean stop puts the v2 copy into a snapshot. Otherwise a restart would take it from the
+	// damaged database, and a repair of that file alone could not help.
+	g.awaits(2, "GET", "/v2/keys/s/k", "", good)
+	must(t)(nil, g.members[2].Stop())
+	g.members[2] = server.Launch(t, g.options[2])
+	g.awaits(2, "GET", "/v2/keys/s/k", "", good)
 
 	damaged := &cluster.Member{Dir: g.options[2].Dir}
 	alter(t, damaged, good, bad)
