@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
+	"sync"
+	"sync/atomic"
 	"testing"
 
 	"pando/fsys"
@@ -78,4 +81,36 @@ func TestEveryLogOfAClusterSaysWhatIsCommitted(t *testing.T) {
 			c.until("the commit index of the others", func() bool { return storedCommit(t, c.dirs[other]) >= at })
 		}
 	}
+}
+
+// A tick has the disk write a commit index. The applier must not skip its own, later one meanwhile.
+func TestACommitIndexIsStoredWhileAnotherIsBeingWritten(t *testing.T) {
+	var hold atomic.Bool
+	held, release := make(chan struct{}), make(chan struct{})
+	log, err := wal.Create(fsystest.Hook(fsys.OS, func(c fsystest.Call) error {
+		if c.Kind == fsystest.Write && hold.CompareAndSwap(true, false) {
+			close(held)
+			<-release
+		}
+		return nil
+	}), filepath.Join(t.TempDir(), "wal"), wal.Metadata{NodeID: 1}, wal.Options{SegmentSize: 64 << 10, Inline: true})
+	must(t, err)
+	defer log.Close()
+	d := newDisk(&Node{}, log, wal.HardState{})
+
+	hold.Store(true)
+	var writers sync.WaitGroup
+	writers.Go(func() { d.take(diskWork{note: 1}) })
+	<-held
+	writers.Go(func() {
+		for range 100 {
+			runtime.Gosched() // storeCommit has time to give up, if it does
+		}
+		close(release)
+	})
+	d.storeCommit(2)
+	if got := d.commit.Load(); got != 2 {
+		t.Errorf("the log says that %d is committed, want 2", got)
+	}
+	writers.Wait()
 }

@@ -17,9 +17,10 @@ import (
 // disk owns the write-ahead log. One append is in flight at a time. Its goroutine writes, unless a
 // caller does so in its place (see loop.runAs).
 type disk struct {
-	mu  sync.Mutex // held by whoever writes
-	n   *Node
-	wal *wal.WAL
+	mu     sync.Mutex // held by whoever writes
+	noting sync.Mutex // held, before mu, by whoever writes only a commit index
+	n      *Node
+	wal    *wal.WAL
 
 	work    chan diskWork       // capacity 1; closed by the loop when it ends
 	done    chan bool           // capacity 1; for each batch of work, whether it is durable
@@ -39,6 +40,7 @@ type diskWork struct {
 	install  *incoming // the snapshot of the only message, if it has one
 	syncAll  bool      // everything written is to be durable, a commit index too
 	commits  uint64    // up to here entries are committed as soon as this is durable; 0 if nobody can know yet
+	note     uint64    // the commit index, if the batch has nothing else; otherwise 0
 }
 
 // snapshotRecord asks for a durable record of a snapshot in the log. With release it asks to remove
@@ -68,10 +70,7 @@ func (d *disk) run() {
 			if !ok {
 				return
 			}
-			d.mu.Lock()
-			durable := d.carryOut(w)
-			d.mu.Unlock()
-			d.done <- durable
+			d.done <- d.take(w)
 			d.n.loop.runAs(diskSide)
 		case r := <-d.records:
 			d.mu.Lock()
@@ -80,6 +79,17 @@ func (d *disk) run() {
 			r.answer <- err
 		}
 	}
+}
+
+// take writes a batch on the disk's own goroutine. It returns false if that failed.
+func (d *disk) take(w diskWork) bool {
+	if w.note > 0 {
+		d.storeCommit(w.note)
+		return d.n.healthy()
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.carryOut(w)
 }
 
 // writeAndUnlock writes a batch in place of the goroutine. If there is no room, the goroutine takes over
@@ -217,10 +227,15 @@ func (d *disk) write(b wal.Batch) error {
 
 // storeCommit notes in the log that the entries up to index are committed, before anybody sees
 // their effect: etcd 2.3 and tools that copy the log of a running member rely on the stored commit
-// index. The note is not synced. If a batch is being written, that one or the next has it. Any
-// goroutine may call it.
+// index. The note is not synced. It waits for another note, but not for a batch that is being
+// synced: that one or the next has the index. Any goroutine may call it.
 func (d *disk) storeCommit(index uint64) {
-	if index <= d.commit.Load() || !d.mu.TryLock() {
+	if index <= d.commit.Load() {
+		return
+	}
+	d.noting.Lock()
+	defer d.noting.Unlock()
+	if !d.mu.TryLock() {
 		return
 	}
 	defer d.mu.Unlock()

@@ -95,8 +95,9 @@
 //
 // A member directory holds wal/ (package raft/wal) and snap/ (package snapshot) in the format of
 // etcd 2.3. A batch is durable when its fdatasync has returned, and only then are the responses
-// sent that depend on it. The commit index is written before anybody sees what it commits, but not
-// synced by itself: after a power cut it may be behind, never ahead.
+// sent that depend on it. The commit index is written before anybody sees what it commits, or with
+// the next batch if one is being synced. It is not synced by itself: after a power cut it may be
+// behind, never ahead.
 //
 // # Why it is so
 //

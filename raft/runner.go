@@ -137,7 +137,7 @@ func (l *loop) nextWrite(wanted bool) *diskWork {
 	if w == nil || l.runner.ended {
 		return nil
 	}
-	if !wanted || w.install != nil || !l.lone() || !l.n.disk.mu.TryLock() {
+	if !wanted || w.install != nil || w.note > 0 || !l.lone() || !l.n.disk.mu.TryLock() {
 		l.n.disk.work <- *w
 		return nil
 	}

@@ -298,7 +298,7 @@ func (m *simMember) write(w diskWork) {
 	m.writing = &w
 	m.after(time.Duration(float64(m.s.plan.disk())*m.slow), func() {
 		m.writing = nil
-		ok := m.node.disk.carryOut(w)
+		ok := m.node.disk.take(w)
 		if ok {
 			m.s.check.stored(m, w)
 		}

@@ -57,6 +57,9 @@ func (l *loop) feedDiskNow() {
 		l.membership.syncing = l.membership.applied
 	}
 	w.commits = l.commitsAlone(w.messages)
+	if !w.syncAll {
+		w.note = l.onlyCommit(w.messages)
+	}
 	l.toDisk.writing, l.toDisk.waiting = w.messages, slices.Clone(l.toDisk.waiting[n:])
 	l.toDisk.busy, l.toDisk.busySince, l.toDisk.bytes = true, l.liveness.ticks, entryBytes(l.toDisk.waiting...)
 	if l.runner.shared {
@@ -74,6 +77,20 @@ func anyResponse(ms []*raftpb.Message) bool {
 		}
 	}
 	return false
+}
+
+// onlyCommit returns the commit index in a batch that has nothing else, and 0 for any other batch.
+func (l *loop) onlyCommit(batch []*raftpb.Message) (index uint64) {
+	if anyResponse(batch) {
+		return 0
+	}
+	for _, m := range batch {
+		if hasSnapshot(m) || m.Term != nil && l.toDisk.ballot != (ballot{m.GetTerm(), m.GetVote()}) {
+			return 0
+		}
+		index = max(index, m.GetCommit())
+	}
+	return index
 }
 
 // entryBytes is the size of the entries in messages.
