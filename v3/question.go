@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"go.etcd.io/etcd/server/v3/lease"
 )
@@ -79,7 +80,8 @@ func (s *Server) askToRenew(ctx context.Context, leader uint64, ids []int64) (re
 	return answer, err
 }
 
-// askToRenewEach is askToRenew for a leader that knows no batches.
+// askToRenewEach is askToRenew for a leader that knows no batches. Such a leader may need longer for
+// a burst than one renewal may take, so none times out while it keeps answering.
 func (s *Server) askToRenewEach(ctx context.Context, leader uint64, ids []int64) renewed {
 	ttls := slices.Repeat([]int64{leaseUndecided}, len(ids))
 	var taken atomic.Int64
@@ -99,6 +101,9 @@ func (s *Server) askToRenewEach(ctx context.Context, leader uint64, ids []int64)
 		})
 	}
 	askers.Wait()
+	if slices.Max(ttls) > leaseUndecided {
+		s.reprieve = time.Now().Add(s.leaderPatience())
+	}
 	return renewed{ttls}
 }
 

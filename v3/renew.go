@@ -65,7 +65,7 @@ func (s *Server) renewLeases() {
 
 // renewBatch makes one attempt, and returns the renewals that need another.
 func (s *Server) renewBatch(batch []*renewal) (again []*renewal) {
-	ctx, cancel := context.WithDeadline(s.life, batch[0].deadline)
+	ctx, cancel := context.WithDeadline(s.life, s.deadlineOf(batch[0]))
 	defer cancel()
 	ids := make([]int64, len(batch))
 	for i, r := range batch {
@@ -76,7 +76,7 @@ func (s *Server) renewBatch(batch []*renewal) (again []*renewal) {
 		switch {
 		case err == nil && answer.TTLs[i] >= leaseGone:
 			r.ttl = answer.TTLs[i]
-		case time.Now().After(r.deadline):
+		case time.Now().After(s.deadlineOf(r)):
 			r.err = context.DeadlineExceeded
 		default:
 			again = append(again, r)
@@ -85,6 +85,14 @@ func (s *Server) renewBatch(batch []*renewal) (again []*renewal) {
 		close(r.done)
 	}
 	return again
+}
+
+// deadlineOf says when a renewal times out.
+func (s *Server) deadlineOf(r *renewal) time.Time {
+	if s.reprieve.After(r.deadline) {
+		return s.reprieve
+	}
+	return r.deadline
 }
 
 func (s *Server) renewAtLeader(ctx context.Context, ids []int64) (renewed, error) {

@@ -1,12 +1,15 @@
 package v3
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"net/http"
 	"path/filepath"
 	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/lease"
@@ -101,5 +104,45 @@ func TestRefusedQuestionEndsNoLease(t *testing.T) {
 	s := &Server{member: &stalled{}, questions: make(chan struct{}, 1)}
 	if got, err := s.askToRenew(t.Context(), 2, []int64{1}); !errors.Is(err, lease.ErrNotPrimary) {
 		t.Errorf("%v, %v", got, err)
+	}
+}
+
+// besideOldLeader is a member whose leader knows no batches, takes its time, and fails at some moment.
+type besideOldLeader struct {
+	Member
+	fails time.Time
+}
+
+func (*besideOldLeader) StatusV3() Status { return Status{MemberID: 1, Leader: 2} }
+
+func (m *besideOldLeader) AskV3(_ context.Context, _ uint64, question []byte) (int, []byte, error) {
+	time.Sleep(200 * time.Millisecond)
+	switch {
+	case time.Now().After(m.fails):
+		return 0, nil, context.DeadlineExceeded
+	case bytes.Contains(question, []byte("batch")):
+		return http.StatusNotFound, nil, nil
+	}
+	return http.StatusOK, []byte(`{"seconds":600}`), nil
+}
+
+// TestBurstAtASlowLeader: renewals time out when the leader is silent, not while they wait their turn.
+func TestBurstAtASlowLeader(t *testing.T) {
+	for lasts, want := range map[time.Duration]error{time.Hour: nil, 7 * time.Second: context.DeadlineExceeded} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &Server{
+				member: &besideOldLeader{fails: time.Now().Add(lasts)}, life: t.Context(),
+				renewals: make(chan *renewal, maxRenewals), questions: make(chan struct{}, maxQuestions),
+			}
+			var last *renewal
+			for range readAhead { // 13 seconds of work
+				last = &renewal{id: 1, deadline: time.Now().Add(s.leaderPatience()), done: make(chan struct{})}
+				s.renewals <- last
+			}
+			go s.renewLeases()
+			if <-last.done; !errors.Is(last.err, want) {
+				t.Errorf("with a leader that lasts %v: %v, want %v", lasts, last.err, want)
+			}
+		})
 	}
 }

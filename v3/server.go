@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -84,6 +85,7 @@ type Server struct {
 
 	renewals  chan *renewal // for renewLeases; never closed
 	questions chan struct{} // holds one for each askAboutOne under way
+	reprieve  time.Time     // no renewal times out before it; owned by renewLeases
 
 	pb.UnimplementedKVServer
 }

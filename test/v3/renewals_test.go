@@ -52,7 +52,7 @@ func handLeadTo(t *testing.T, c *cluster.Cluster, m *cluster.Member) {
 
 // TestRenewalsInABurst: each member answers a burst whole and in order, whichever version leads.
 func TestRenewalsInABurst(t *testing.T) {
-	// Not parallel: the release has to answer hundreds of renewals within their five seconds.
+	t.Parallel()
 	c := besideRelease(t)
 	client := connectTo(t, c.Members()[1].Endpoint)
 	leases := []*clientv3.LeaseGrantResponse{grantFor(t, client, 600), {ID: 1}, grantFor(t, client, 700)}
