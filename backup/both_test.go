@@ -47,7 +47,7 @@ func refused(t *testing.T, text string, args ...string) {
 func etcdctl(t *testing.T, api string, args ...string) {
 	t.Helper()
 	cmd := exec.Command("etcdctl", args...)
-	cmd.Env = append(cmd.Environ(), "ETCDCTL_API="+api)
+	cmd.Env = append(append(cmd.Environ(), "ETCDCTL_API="+api), server.PatientEtcdctl...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("etcdctl %s: %v\n%s", args, err, out)
 	}

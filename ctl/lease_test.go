@@ -2,10 +2,12 @@ package ctl_test
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"os"
 	"os/exec"
 	"strings"
 	"sync/atomic"
@@ -39,6 +41,40 @@ func TestSignals(t *testing.T) {
 		if held() == nil {
 			t.Errorf("%v: the lock is still held", sig)
 		}
+	}
+}
+
+// TestLostLease: whoever loses a lock or the leadership does not go on, and it is no success.
+func TestLostLease(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		command, script string
+		status          int
+		says, leader    string
+	}{
+		"lock":    {"lock a", `$PANDO rm -r /_locks/a; sleep 60`, 143, "lease is in danger", ""},
+		"trapped": {"lock a", `trap "exit 0" TERM; $PANDO rm -r /_locks/a; sleep 60 & wait`, 1, "lease is lost", ""},
+		"elect":   {"elect /leader me", `$PANDO set /leader usurper; sleep 60`, 143, "", "usurper"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := server.Start(t, server.Options{Client: server.FreeAddr(t)})
+			// The timer is the third of the TTL that a request may take.
+			timing.Outrun(t, time.Second, func(timer *timing.Timer) error {
+				args := strings.Fields(fmt.Sprint(c.command, " --ttl ", 3*timer.Seconds(), " -- sh -c"))
+				cmd := exec.CommandContext(t.Context(), server.Build(t), append(args, c.script)...)
+				cmd.Env = append(os.Environ(), "PANDO="+cmd.Path, "PANDO_ENDPOINTS="+s.Endpoint)
+				out, err := cmd.CombinedOutput()
+				left := server.Do(t, s.Endpoint, http.MethodDelete, "/v2/keys/leader")
+				if cmd.ProcessState.ExitCode() != c.status || !strings.Contains(string(out), c.says) {
+					return fmt.Errorf("%v, want status %d and %q:\n%s", err, c.status, c.says, out)
+				}
+				if c.leader != "" && (!left.OK() || left.PrevNode.Value != c.leader) {
+					return fmt.Errorf("the leader was %v, want %s", left, c.leader)
+				}
+				return nil
+			})
+		})
 	}
 }
 

@@ -95,7 +95,7 @@ func (l *lasting) miss(meanwhile func()) {
 func compactAll(t *testing.T, s *server.Server) {
 	t.Helper()
 	revision := regexp.MustCompile(`\nIndex: (\d+)`).FindStringSubmatch(run(t, s, "set --v3 -o extended other x"))[1]
-	compact := server.Etcdctl(t, "--endpoints", s.Endpoint, "--command-timeout", "1m", "compaction", revision)
+	compact := server.Etcdctl(t, "--endpoints", s.Endpoint, "compaction", revision)
 	if said, err := compact.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, said)
 	}

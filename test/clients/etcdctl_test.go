@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -24,7 +25,7 @@ type ctl struct {
 // run returns what etcdctl prints, and its status.
 func (c ctl) run(args ...string) (string, int) {
 	c.t.Helper()
-	cmd := exec.Command("etcdctl", args...)
+	cmd := exec.Command("etcdctl", slices.Concat(server.PatientFlags, args)...)
 	cmd.Env = append(os.Environ(), "ETCDCTL_API=2", "ETCDCTL_ENDPOINTS="+c.endpoints)
 	out, err := cmd.CombinedOutput()
 	var exit *exec.ExitError

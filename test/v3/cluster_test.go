@@ -28,7 +28,7 @@ func three(t *testing.T, args ...string) *cluster.Cluster {
 func sameKeys(t *testing.T, c *cluster.Cluster) {
 	t.Helper()
 	c.Await("to have the same keys", cluster.Patience, func() error {
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), cluster.Request)
 		defer cancel()
 		seen := map[string]string{}
 		for _, m := range c.Members() {

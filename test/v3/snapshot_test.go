@@ -16,8 +16,7 @@ import (
 func etcdctl(t *testing.T, args ...string) string {
 	t.Helper()
 	c := exec.CommandContext(t.Context(), "etcdctl", args...)
-	c.Env = append(c.Environ(), "ETCDCTL_API=3",
-		"ETCDCTL_DIAL_TIMEOUT="+server.Patience.String(), "ETCDCTL_COMMAND_TIMEOUT="+server.Patience.String())
+	c.Env = append(append(c.Environ(), "ETCDCTL_API=3"), server.PatientEtcdctl...)
 	text, err := c.CombinedOutput()
 	if err != nil {
 		t.Fatalf("etcdctl %v: %v\n%s", args, err, text)

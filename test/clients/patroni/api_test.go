@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/server"
 )
 
 const (
@@ -42,8 +44,13 @@ type api interface {
 func etcdctl(t *testing.T, pandos *cluster.Cluster, version string, commands ...string) {
 	t.Helper()
 	for _, command := range commands {
-		cmd := exec.Command("etcdctl", strings.Fields(command)...)
+		args := strings.Fields(command)
+		if version == "2" {
+			args = slices.Concat(server.PatientFlags, args)
+		}
+		cmd := exec.Command("etcdctl", args...)
 		cmd.Env = append(os.Environ(), "ETCDCTL_API="+version, "ETCDCTL_ENDPOINTS="+strings.Join(cluster.Endpoints(pandos.Members()), ","))
+		cmd.Env = append(cmd.Env, server.PatientEtcdctl...)
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("etcdctl %s: %v\n%s", command, err, out)
 		}

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -49,6 +50,7 @@ func (r *run) cli(st *Step) (outcome, error) {
 		cmd.Env = append(cmd.Env, name+"="+r.expand(value))
 	}
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(st.Stdin), &stdout, &stderr
+	began := time.Now()
 	if err := cmd.Start(); err != nil {
 		return outcome{}, err
 	}
@@ -73,7 +75,7 @@ func (r *run) cli(st *Step) (outcome, error) {
 	if what == nil {
 		what = []string{"stdout", "stderr"}
 	}
-	out := stdout.String()
+	out := st.withFullTTL(stdout.String(), time.Since(began))
 	for _, name := range what {
 		switch name {
 		case "stdout":
@@ -97,6 +99,20 @@ func (r *run) cli(st *Step) (outcome, error) {
 	return o, nil
 }
 
+// withFullTTL gives a printed TTL back the whole seconds that it may have lost while the command ran.
+func (st *Step) withFullTTL(out string, took time.Duration) string {
+	i := slices.Index(st.CLI, "--ttl")
+	if i < 0 || i+1 == len(st.CLI) {
+		return out
+	}
+	ttl, _ := strconv.Atoi(st.CLI[i+1]) // some cases give no number
+	line := func(ttl int) string { return fmt.Sprintf("\nTTL: %d\n", ttl) }
+	for lost := 1; lost <= int(took.Seconds()) && lost < ttl; lost++ {
+		out = strings.Replace(out, line(ttl-lost), line(ttl), 1)
+	}
+	return out
+}
+
 func sortedLines(s string) []any {
 	var lines []any
 	for _, l := range slices.Sorted(strings.Lines(s)) {
@@ -108,6 +124,9 @@ func sortedLines(s string) []any {
 // client is the client as a command that is yet to run.
 func (r *run) client(bare bool, args []string) *exec.Cmd {
 	var argv []string
+	if !r.impatient { // on a busy machine, bcrypt alone takes longer than the client waits by default
+		argv = append(argv, "--timeout", cliTime.String(), "--total-timeout", cliTime.String())
+	}
 	if !bare {
 		argv = append(argv, "--endpoints", "http://"+r.server.client)
 	}
@@ -116,9 +135,6 @@ func (r *run) client(bare bool, args []string) *exec.Cmd {
 	}
 	cmd := exec.Command(r.suite.ctl, argv...)
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + r.suite.dir, "ETCDCTL_API=2"}
-	if !r.impatient { // on a busy machine, bcrypt alone takes longer than the client waits by default
-		cmd.Env = append(cmd.Env, "PANDO_TIMEOUT="+cliTime.String(), "PANDO_TOTAL_TIMEOUT="+cliTime.String())
-	}
 	cmd.Dir = r.suite.dir
 	return cmd
 }

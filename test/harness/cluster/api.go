@@ -123,7 +123,7 @@ func (m *Member) Leader() string {
 // List is what this member answers to /v2/members.
 func (m *Member) List() []Info {
 	m.cluster.t.Helper()
-	r, err := m.Request(short, http.MethodGet, "/v2/members", "")
+	r, err := m.Request(Patience, http.MethodGet, "/v2/members", "")
 	if err != nil {
 		m.cluster.t.Fatal(err)
 	}

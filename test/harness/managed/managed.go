@@ -119,8 +119,7 @@ func (m *Member) Pando(t testing.TB, args ...string) string {
 // Etcdctl is Pando for etcd's v3 client.
 func (m *Member) Etcdctl(t testing.TB, args ...string) string {
 	t.Helper()
-	patience := server.Patience.String()
-	cmd := server.Etcdctl(t, append([]string{"--dial-timeout", patience, "--command-timeout", patience}, args...)...)
+	cmd := server.Etcdctl(t, args...)
 	cmd.Env = slices.Concat(cmd.Env, m.Env(t))
 	return must(t, cmd)
 }

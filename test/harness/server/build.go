@@ -24,7 +24,7 @@ func Build(t testing.TB) string {
 func Etcdctl(t testing.TB, args ...string) *exec.Cmd {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), Build(t), args...)
-	cmd.Args[0], cmd.Env = "etcdctl", []string{"ETCDCTL_API=3", "PATH=" + os.Getenv("PATH")}
+	cmd.Args[0], cmd.Env = "etcdctl", append([]string{"ETCDCTL_API=3", "PATH=" + os.Getenv("PATH")}, PatientEtcdctl...)
 	return cmd
 }
 

@@ -20,7 +20,13 @@ const Patience = 60 * time.Second
 // PatientClient is the environment that gives the command-line client that patience.
 var PatientClient = []string{"PANDO_TIMEOUT=" + Patience.String(), "PANDO_TOTAL_TIMEOUT=" + Patience.String()}
 
-// Every client that a test starts inherits it.
+// PatientEtcdctl does the same for etcd's v3 client, which then refuses the flags of these variables.
+var PatientEtcdctl = []string{"ETCDCTL_DIAL_TIMEOUT=" + Patience.String(), "ETCDCTL_COMMAND_TIMEOUT=" + Patience.String()}
+
+// PatientFlags do the same for etcd's own v2 client, which has no variables for them.
+var PatientFlags = []string{"--timeout", Patience.String(), "--total-timeout", Patience.String()}
+
+// Every client that a test starts inherits PatientClient.
 func init() {
 	for _, variable := range PatientClient {
 		name, value, _ := strings.Cut(variable, "=")

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -26,7 +27,7 @@ func Run(t *testing.T, names []string, prepare func(set func(name, value string)
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata",
 		Setup: func(e *testscript.Env) error {
-			for _, variable := range server.PatientClient {
+			for _, variable := range slices.Concat(server.PatientClient, server.PatientEtcdctl) {
 				name, value, _ := strings.Cut(variable, "=")
 				e.Setenv(name, value)
 			}

@@ -62,6 +62,7 @@ func (e example) run(t *testing.T, s *server.Server, dir string) {
 		}
 	}
 	cmd.Env = append(os.Environ(), "PANDO_ENDPOINTS="+s.Endpoint, "ETCDCTL_ENDPOINTS="+s.Endpoint, "PATH="+bin+":"+os.Getenv("PATH"))
+	cmd.Env = append(cmd.Env, server.PatientEtcdctl...)
 	got, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Errorf("$ %s\n%v", e.command, err)

@@ -50,6 +50,7 @@ func TestSecureCluster(t *testing.T) {
 			cmd := exec.Command("bash", "-ec", shell+command)
 			cmd.Dir = work
 			cmd.Env = append([]string{"PATH=" + bin + ":" + os.Getenv("PATH"), "PANDO_DATA_DIR=" + machines[name].Dir}, server.PatientClient...)
+			cmd.Env = append(cmd.Env, server.PatientEtcdctl...)
 			out, err := cmd.CombinedOutput()
 			if want == "TOKEN\n" {
 				token = strings.TrimSpace(string(out))

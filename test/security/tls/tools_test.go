@@ -3,6 +3,7 @@ package tls
 import (
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,8 +20,8 @@ func TestTools(t *testing.T) {
 		"--cert-file", a.server.Cert, "--key-file", a.server.Key, "--trusted-ca-file", a.ca.File, "--client-cert-auth"}})
 	curl := []string{"curl", "-sS", "--cacert", a.ca.File}
 	shown := append(curl[:4:4], "--cert", a.good.Cert, "--key", a.good.Key)
-	etcdctl := []string{"etcdctl", "--endpoints", s.Endpoint, "--ca-file", a.ca.File}
-	identified := append(etcdctl[:5:5], "--cert-file", a.good.Cert, "--key-file", a.good.Key)
+	etcdctl := append([]string{"etcdctl", "--endpoints", s.Endpoint, "--ca-file", a.ca.File}, server.PatientFlags...)
+	identified := append(slices.Clip(etcdctl), "--cert-file", a.good.Cert, "--key-file", a.good.Key)
 	for _, c := range []struct {
 		command []string
 		more    string
