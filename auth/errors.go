@@ -27,6 +27,8 @@ func refused(status int, format string, args ...any) *Error {
 var (
 	// ErrDenied says that the credentials do not allow what was asked for.
 	ErrDenied = errors.New("insufficient credentials")
+	// ErrWrongPassword is the ErrDenied of a password that was checked. The name may be unknown.
+	ErrWrongPassword = fmt.Errorf("%w", ErrDenied)
 	// ErrBusy says that too many passwords wait to be checked. Nothing was decided.
 	ErrBusy = errors.New("too many passwords are waiting to be checked")
 	// ErrUnverified says that a password has to be checked, and Credentials.NoWait forbids that.

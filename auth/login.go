@@ -86,7 +86,7 @@ func (s *Service) Verify(ctx context.Context, c Credentials, check func() bool) 
 	})
 	if err == nil && !right {
 		s.reportWrong(c)
-		return ErrDenied
+		return ErrWrongPassword
 	}
 	return err
 }

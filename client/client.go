@@ -190,7 +190,7 @@ func (c *Client) do(ctx context.Context, r request) (*reply, error) {
 			return nil, context.Cause(ctx)
 		}
 		if sent && !r.safe() {
-			return nil, fmt.Errorf("%w: %s: %w", ErrUnknownOutcome, endpoint, err)
+			return nil, fmt.Errorf("%w: %w", ErrUnknownOutcome, err) // which names the endpoint
 		}
 		failures = append(failures, err)
 	}
@@ -203,6 +203,12 @@ func (c *Client) elsewhere(r request, resp *reply) bool {
 	return !r.final && (resp.StatusCode == http.StatusServiceUnavailable ||
 		r.safe() && resp.StatusCode >= http.StatusInternalServerError)
 }
+
+type probeKey struct{}
+
+// Probing marks the reads of a context as ones that the caller can do without. Pando keeps their
+// refusal out of its history, if they ask for shares, for hidden names or for names only.
+func Probing(ctx context.Context) context.Context { return context.WithValue(ctx, probeKey{}, true) }
 
 // errNoAnswer is why an attempt is given up that takes longer than Config.Timeout.
 var errNoAnswer = errors.New("no answer in time")
@@ -229,6 +235,9 @@ func (c *Client) try(ctx context.Context, endpoint string, r request) (_ *reply,
 	if c.cfg.Username != "" {
 		req.SetBasicAuth(c.cfg.Username, c.cfg.Password)
 	}
+	if ctx.Value(probeKey{}) != nil {
+		req.Header.Set("Pando-Probe", "true")
+	}
 	if c.cfg.Trace != nil {
 		c.cfg.Trace(r.method, target, r.body)
 	}
@@ -239,12 +248,20 @@ func (c *Client) try(ctx context.Context, endpoint string, r request) (_ *reply,
 	resp, err := c.http.Do(req)
 	if err != nil {
 		if context.Cause(ctx) == errNoAnswer {
-			err = fmt.Errorf("%s: %w (%s)", endpoint, errNoAnswer, max(c.cfg.Timeout, r.patience))
+			err = fmt.Errorf("%s: %w (%s)", withoutPassword(endpoint), errNoAnswer, max(c.cfg.Timeout, r.patience))
 		}
 		cancel(nil)
 		return nil, written.Load(), err
 	}
 	return &reply{resp, endpoint, cancel}, true, nil
+}
+
+// withoutPassword is an endpoint as an error may name it.
+func withoutPassword(endpoint string) string {
+	if u, err := url.Parse(endpoint); err == nil {
+		return u.Redacted()
+	}
+	return endpoint
 }
 
 // readAll reads an answer to its end.

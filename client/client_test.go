@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -117,6 +118,26 @@ func TestSilentEndpoint(t *testing.T) {
 		}
 		return err
 	})
+}
+
+// The endpoint never answers, so the timeout comes however slow the machine is. Whether the write
+// has been sent by then decides only which error it is.
+func TestATimeoutNamesTheEndpointOnce(t *testing.T) {
+	t.Parallel()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	address := l.Addr().String()
+	cl, err := client.New(client.Config{Endpoints: []string{"http://ann:secret@" + address}, Timeout: 50 * time.Millisecond})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = cl.Set(t.Context(), "/k", "v", client.SetOptions{})
+	if err == nil || strings.Count(err.Error(), address) != 1 || strings.Contains(err.Error(), "secret") {
+		t.Errorf("the error is %v", err)
+	}
 }
 
 func TestEndpointSpellings(t *testing.T) {

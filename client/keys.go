@@ -78,6 +78,8 @@ type GetOptions struct {
 	// Hidden asks for names that begin with "_", too. Needs the role root where authentication is on. etcd
 	// leaves them out all the same.
 	Hidden bool
+	// NamesOnly leaves the values out. etcd sends them all the same.
+	NamesOnly bool
 }
 
 // exactValues has Pando send values that are no UTF-8 byte for byte. etcd ignores it, and has U+FFFD in them.
@@ -95,6 +97,9 @@ func (o GetOptions) query() url.Values {
 	}
 	if o.Hidden {
 		query.Set("hidden", "true")
+	}
+	if o.NamesOnly {
+		query.Set("values", "false")
 	}
 	return query
 }

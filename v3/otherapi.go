@@ -49,6 +49,9 @@ func (s *Server) loginRootV2(ctx context.Context, r *pb.AuthenticateRequest) (*p
 	}
 	switch token, err := s.options.Guard.LoginRootV2(ctx, who); {
 	case errors.Is(err, v2auth.ErrDenied):
+		if s.options.Guard.WasGuess(r.Name, err) { // the answer does not look like a refusal
+			s.recordRefusal(s.callAs(ctx, ""), pb.Auth_Authenticate_FullMethodName, r, rpctypes.ErrGRPCAuthFailed)
+		}
 		return nil, rpctypes.ErrGRPCAuthNotEnabled
 	case errors.Is(err, v2auth.ErrBusy):
 		return nil, asStatus(busy(ctx))

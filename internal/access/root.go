@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"errors"
 
 	"pando/auth"
 	"pando/store"
@@ -50,6 +51,16 @@ func (g *Guard) allowRootV3(ctx context.Context, v *store.View, c auth.Credentia
 		return auth.ErrDenied
 	}
 	return err
+}
+
+// WasGuess reports whether a refusal was that of a wrong password for a name that can log in over
+// HTTP: a user of the v2 API, or a root of v3.
+func (g *Guard) WasGuess(name string, refusal error) bool {
+	if !errors.Is(refusal, auth.ErrWrongPassword) {
+		return false
+	}
+	_, unknown := g.o.V2.User(g.o.Member.View(), name)
+	return unknown == nil || g.passwordsV3() && g.o.V3.IsRoot(name)
 }
 
 func (g *Guard) memoryOf(key rootKey, v2 *store.Node, v3 uint64) *auth.Memory {

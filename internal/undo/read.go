@@ -57,7 +57,7 @@ func (r Reader) readV2(ctx context.Context, dir string, at client.At) (*Side, *c
 	present := at == client.At{}
 	side := &Side{Nodes: keyspace.Each[*client.Node](nil), Timed: map[string]bool{}, timedDirs: map[string]bool{}}
 	o := client.GetOptions{Recursive: true, Sorted: true, Quorum: present, Hidden: true}
-	found, past, err := r.get(ctx, dir, at, o)
+	found, past, err := r.get(client.Probing(ctx), dir, at, o)
 	if client.IsCode(err, client.CodeUnauthorized) {
 		o.Hidden, side.noHidden = false, true
 		found, past, err = r.get(ctx, dir, at, o)
@@ -175,7 +175,7 @@ func (r Reader) addSharedTTLs(ctx context.Context, side *Side, at client.At) err
 
 // sharesWithoutV2 returns today's shares. Only root may list them; for others all of dir counts.
 func (r Reader) sharesWithoutV2(ctx context.Context, dir string) []string {
-	shares, err := r.Client.Shares(ctx)
+	shares, err := r.Client.Shares(client.Probing(ctx))
 	if err != nil {
 		return []string{strings.TrimSuffix(path.Dir(dir), "/")}
 	}
