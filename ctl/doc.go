@@ -24,7 +24,8 @@
 //	files.go      the files that import and diff take
 //	export.go     export; exportv3.go has its ways from and to the v3 API
 //	import.go     import
-//	undo.go       undo; at.go has --at
+//	undo.go       undo; undoreport.go has its JSON, at.go has --at
+//	suggest.go    command lines that are printed for people to paste
 //	mirror.go     mirror
 //	backup.go     backup, restore, dump-log; retention.go says which backups stay
 //	inspect.go    inspect

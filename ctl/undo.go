@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -27,6 +28,7 @@ type undoing struct {
 
 	dir       string
 	now, then *undo.Side
+	result    undoReport
 }
 
 func undoTree(f *flags) action {
@@ -96,6 +98,14 @@ func (u *undoing) run(ctx context.Context, r undo.Reader) (err error) {
 	if err != nil {
 		return err
 	}
+	if u.output == "json" {
+		return u.withReport(plan, func() error { return u.carryOut(ctx, plan, r.Space) })
+	}
+	return u.carryOut(ctx, plan, r.Space)
+}
+
+// carryOut shows a plan, asks, and applies it.
+func (u *undoing) carryOut(ctx context.Context, plan *undo.Plan, space keyspace.Space) error {
 	steps := u.preview(plan)
 	if steps == 0 || u.dryRun {
 		return nil
@@ -103,7 +113,7 @@ func (u *undoing) run(ctx context.Context, r undo.Reader) (err error) {
 	if err := u.confirm(ctx); err != nil {
 		return err
 	}
-	return u.apply(ctx, plan, r.Space, steps)
+	return u.apply(ctx, plan, space, steps)
 }
 
 func (u *undoing) readBackup() (*undo.Side, error) {
@@ -203,6 +213,7 @@ func (u *undoing) apply(ctx context.Context, plan *undo.Plan, space keyspace.Spa
 		}
 		if why != nil {
 			left = append(left, fmt.Sprintf("! %s\t%s", u.shown(c.Node().Key), keyspace.Printable(why.Error())))
+			u.result.Failed = append(u.result.Failed, reportedChange(c, why))
 		} else if !c.Implied {
 			count[c.Sign()]++
 		}
@@ -212,32 +223,34 @@ func (u *undoing) apply(ctx context.Context, plan *undo.Plan, space keyspace.Spa
 		fmt.Fprintln(u.out, line)
 	}
 	fmt.Fprintf(u.out, "%s: %d created, %d changed, %d removed\n", u.shown(u.dir), count['+'], count['~'], count['-'])
+	u.result.Created, u.result.Changed, u.result.Removed = count['+'], count['~'], count['-']
 	if len(count) > 0 {
-		fmt.Fprintf(u.out, "To take this back: %s --before %d\n", u.command(), u.now.Index+1)
+		u.result.TakeBack = u.command(u.now.Index + 1)
+		fmt.Fprintln(u.out, "To take this back:", u.result.TakeBack)
 	}
 	switch {
 	case err != nil && u.from != "":
 		fmt.Fprintln(u.out, "The undo is not complete. Run it again to go on.")
 	case err != nil: // a while ago would be another moment by then
-		fmt.Fprintf(u.out, "The undo is not complete. To go on: %s --before %d\n", u.command(), u.then.Index+1)
+		u.result.Resume = u.command(u.then.Index + 1)
+		fmt.Fprintln(u.out, "The undo is not complete. To go on:", u.result.Resume)
 	case len(left) > 0:
 		return fmt.Errorf("%d of the changes were not made: the lines with ! say why", len(left))
 	}
 	return err
 }
 
-// command is how the command line of another undo begins.
-func (u *undoing) command() string {
-	dir := u.dir
-	if shown := keyspace.Printable(dir); shown != dir {
-		dir = "$'" + strings.ReplaceAll(shown, "'", `\'`) + "'"
-	} else if strings.ContainsAny(dir, " !\"#$&'()*;<>?[]`{|}~") {
-		dir = "'" + strings.ReplaceAll(dir, "'", `'\''`) + "'"
-	}
+// command is the command line that undoes the directory's changes from an index on.
+func (u *undoing) command(before uint64) string {
+	words, dir := []string{u.name(), "undo"}, []string{u.dir}
 	if u.v3 {
-		return u.name() + " undo --v3 " + dir
+		words = append(words, "--v3")
 	}
-	return u.name() + " undo " + dir
+	options := append([]string{"--before", strconv.FormatUint(before, 10)}, u.connectionFlags()...)
+	if strings.HasPrefix(u.dir, "-") {
+		return commandLine(slices.Concat(words, options, []string{"--"}, dir))
+	}
+	return commandLine(slices.Concat(words, dir, options))
 }
 
 // undoProgress is progress, which writes a line for each tenth of a long undo where there is no
