@@ -101,6 +101,23 @@ async function changesAfterThePreview({ url, dialog, rows, click, sees, open, un
   await sees(/^\/c\/newest$/);
 }
 
+// A key takes the place of an empty directory after the page has looked at it, and before it removes it.
+/** @param {User} user */
+async function keyInPlaceOfADirectory({ page, url, dialog, click, sees, open, undo, previews }) {
+  await put(url, '/swap', { dir: 'true' });
+  await open('/swap');
+  await undo('/swap');
+  await previews('1 to remove', ['- /swap/']);
+  await hold(page, '**/v2/keys/swap?dir=true', () => click(/^Make 1 change/), async () => {
+    await remove(url, '/swap');
+    await put(url, '/swap', { value: 'a+b&c', ttl: '3600' });
+  });
+  await dialog.waitFor({ state: 'detached' });
+  await sees('Changed since the preview, and so left alone: /swap.');
+  const { value, ttl } = await get(url, '/swap');
+  assert.deepEqual({ value, expires: ttl > 0 }, { value: 'a+b&c', expires: true });
+}
+
 /** @param {User} user */
 async function stops({ page, url, dialog, rows, click, sees, open, undo, confirm }) {
   for (let i = 100; i < 220; i++) await put(url, '/many/' + i, { value: '1' });
@@ -185,7 +202,8 @@ async function withoutRoutes({ page, url, sees, open, undo }) {
 }
 
 journey({ timezoneId: 'Asia/Tokyo' }, async (page, url) => {
-  for (const part of [loadsOnDemand, removedDirectory, changesAfterThePreview, stops, oddNames, byTime, withoutRoutes]) {
+  for (const part of [loadsOnDemand, removedDirectory, changesAfterThePreview, keyInPlaceOfADirectory, stops, oddNames,
+    byTime, withoutRoutes]) {
     await part(userOf(page, url));
   }
 });
