@@ -33,6 +33,7 @@ func (s *server) openAudit() (err error) {
 // startAudit comes when the member knows who it is, before any port is served.
 func (s *server) startAudit() {
 	s.audit.log.Start(s.MemberID())
+	s.metrics.ShowAudit(s.audit.log.Dropped)
 	s.wg.Go(func() { s.audit.clients.Run(s.life) })
 }
 

@@ -35,6 +35,9 @@ func startProxy(cfg *config.Config, o Options) (Process, error) {
 	}
 	parts := newService(o.Logger)
 	log := parts.log
+	if cfg.Audit.Log != "" {
+		log.Warn("a proxy writes no audit log: give --audit-log to the members, which record the requests that it passes on")
+	}
 	certs, err := loadCertificates(cfg, log, demands{})
 	if err != nil {
 		return nil, err

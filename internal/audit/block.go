@@ -36,6 +36,17 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func (b *block) size() int { return blockOverhead + len(b.records) }
 
+// count returns how many of the records a function accepts; nil accepts all.
+func (b *block) count(accept func(*Record) bool) (n uint64) {
+	eachRecord(b.records, func(r *Record, _ string) bool {
+		if accept == nil || accept(r) {
+			n++
+		}
+		return true
+	})
+	return n
+}
+
 func (b *block) appendTo(data []byte) []byte {
 	start := len(data)
 	data = append(data, 0, 0, 0, 0, 0, 0, 0, 0, blockFormat)

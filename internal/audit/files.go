@@ -98,23 +98,24 @@ func (f *files) read(from file) (blocks []block, damaged bool) {
 	return blocks, damaged || err != nil
 }
 
-// append writes blocks, without a sync. After an error the rest of them is lost.
-func (f *files) append(blocks []block) error {
+// append writes blocks, without a sync. After an error it returns those that are lost.
+func (f *files) append(blocks []block) (lost []block, err error) {
 	for len(blocks) > 0 {
 		if f.current == nil || f.all[len(f.all)-1].size >= f.maxFile {
 			if err := f.begin(blocks[0].From); err != nil {
-				return err
+				return blocks, err
 			}
 		}
+		lost = blocks
 		room := min(f.maxFile-f.all[len(f.all)-1].size, 4*maxBlock)
 		for f.buffer = f.buffer[:0]; len(blocks) > 0 && (len(f.buffer) == 0 || int64(len(f.buffer)) < room); blocks = blocks[1:] {
 			f.buffer = blocks[0].appendTo(f.buffer)
 		}
 		if err := f.write(f.buffer); err != nil {
-			return errors.Join(err, f.leave())
+			return lost, errors.Join(err, f.leave())
 		}
 	}
-	return nil
+	return nil, nil
 }
 
 var errTooSmall = errors.New("--audit-size is too small for a record")

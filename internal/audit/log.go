@@ -61,7 +61,7 @@ type Options struct {
 }
 
 // Log takes the records of one member. A nil Log is one that is off: its callers may use Expect,
-// ExpectMember, Refused, Start and Close.
+// ExpectMember, Refused, Dropped, Start and Close.
 type Log struct {
 	o       Options
 	callers callers
@@ -88,8 +88,8 @@ type lane struct {
 	records  []byte  // of that block
 	queue    []block // full ones, until they are written
 	queued   int     // their size
-	dropped  bool    // a block did not fit into the queue, or could not be written
-	overflow bool    // one did not fit, and the writer has yet to report that
+	dropped  uint64  // records that did not fit into the queue, or could not be written
+	overflow bool    // a block did not fit, and the writer has yet to report that
 }
 
 type renewal struct {
@@ -161,6 +161,23 @@ func (l *Log) Close() {
 	if l.stream != nil {
 		l.stream.close()
 	}
+}
+
+// Dropped returns how many records the files, and how many lines the stream, have lost since the
+// start because they were full or too slow. Records that give way to newer ones are not counted.
+func (l *Log) Dropped() (files, stream uint64) {
+	if l == nil {
+		return 0, 0
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i := range l.lanes {
+		files += l.lanes[i].dropped
+	}
+	if l.stream != nil {
+		stream = l.stream.dropped
+	}
+	return files, stream
 }
 
 // Now is the time for a record.
@@ -283,7 +300,7 @@ func (l *Log) seal(lane int, to Position) {
 	switch {
 	case ln.files == nil:
 	case ln.queued+b.size() > layout[lane].queue:
-		ln.dropped, ln.overflow = true, true
+		ln.dropped, ln.overflow = ln.dropped+b.count(nil), true
 	default:
 		ln.queue = append(ln.queue, b)
 		ln.queued += b.size()
@@ -360,12 +377,16 @@ func (l *Log) flush() {
 			continue
 		}
 		ln := &l.lanes[i]
-		err := ln.files.append(queue)
+		unwritten, err := ln.files.append(queue)
+		var lost uint64
+		for _, b := range unwritten {
+			lost += b.count(nil)
+		}
 		l.mu.Lock()
 		for _, b := range queue {
 			ln.queued -= b.size()
 		}
-		ln.queue, ln.dropped = slices.Clone(ln.queue[len(queue):]), ln.dropped || err != nil
+		ln.queue, ln.dropped = slices.Clone(ln.queue[len(queue):]), ln.dropped+lost
 		if err == nil && ln.overflow {
 			err, ln.overflow = errOverflow, false
 		}

@@ -84,6 +84,9 @@ func TestAFullDiskLeavesAGap(t *testing.T) {
 		m.settle()
 	}
 	m.want(allV2, "/before ann m1, /after ann m1", "gap: changes between")
+	if files, stream := m.log.Dropped(); files != 1 || stream != 0 {
+		t.Errorf("%d records and %d lines count as dropped", files, stream)
+	}
 }
 
 func TestAStuckDiskHoldsUpNothing(t *testing.T) {
@@ -103,6 +106,10 @@ func TestAStuckDiskHoldsUpNothing(t *testing.T) {
 	m.settle()
 	if _, size := m.files(); size > int64(layout[changes].queue+2*maxBlock) {
 		t.Errorf("%d bytes have waited in memory", size)
+	}
+	kept, _ := m.history(allV2)
+	if dropped, _ := m.log.Dropped(); len(kept)+int(dropped) != 1+2*layout[changes].queue/maxKey {
+		t.Errorf("%d records are kept, and %d count as dropped", len(kept), dropped)
 	}
 }
 
@@ -208,7 +215,7 @@ func TestABlockedStreamMarksItsGap(t *testing.T) {
 		}
 		gap, change = gap || l.Action == "gap", change || l.Key == "/change"
 	}
-	if !gap || !change {
-		t.Errorf("gap %v, change %v", gap, change)
+	if _, dropped := m.log.Dropped(); !gap || !change || dropped == 0 {
+		t.Errorf("gap %v, change %v, %d lines count as dropped", gap, change, dropped)
 	}
 }

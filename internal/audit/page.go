@@ -112,7 +112,7 @@ func (l *Log) unwritten(lane int) (blocks []block, dropped bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	ln := &l.lanes[lane]
-	return append(slices.Clone(ln.queue), ln.openBlock(l.end(lane))), ln.dropped
+	return append(slices.Clone(ln.queue), ln.openBlock(l.end(lane))), ln.dropped > 0
 }
 
 // lane searches the files of a lane and then its other blocks, until the page is full.

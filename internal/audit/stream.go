@@ -28,10 +28,11 @@ type stream struct {
 	wake       chan struct{} // capacity 1
 	stop, done chan struct{} // closed by close; by the goroutine. done is nil before start
 
-	mu     *sync.Mutex // the Log's, so that blocks which it seals together are taken together
-	queue  []queued
-	bytes  [lanes]int // of the queue
-	missed bool       // a block was left out since the last one in the queue
+	mu      *sync.Mutex // the Log's, so that blocks which it seals together are taken together
+	queue   []queued
+	bytes   [lanes]int // of the queue
+	missed  bool       // a block was left out since the last one in the queue
+	dropped uint64     // lines of all such blocks
 
 	// The goroutine's own.
 	out     *os.File // nil while it cannot be opened
@@ -84,6 +85,8 @@ func (s *stream) closeFile() {
 }
 
 func (s *stream) start(member uint64) {
+	s.mu.Lock() // offer reads the origin
+	defer s.mu.Unlock()
 	s.name, s.origin, s.done = nameOf(s.name, member), uint16(member), make(chan struct{})
 	go s.run()
 }
@@ -105,7 +108,7 @@ func (s *stream) close() {
 // offer queues a block if its lane has room. The caller holds the mutex.
 func (s *stream) offer(lane int, b block) {
 	if s.bytes[lane]+b.size() > layout[lane].queue {
-		s.missed = true
+		s.missed, s.dropped = true, s.dropped+b.count(s.writes)
 		return
 	}
 	s.queue, s.missed = append(s.queue, queued{lane, b, s.missed}), false
@@ -170,8 +173,13 @@ func (s *stream) drain() error {
 	}
 }
 
-// lines appends the records of the requests that this member has taken, in order. A membership change
+// writes reports whether a record is of a request that this member has taken. A membership change
 // may have come through any member or none, so each writes it.
+func (s *stream) writes(r *Record) bool {
+	return !r.is(Copy) && (r.Origin == s.origin || r.is(Refusal|OfMember))
+}
+
+// lines appends the records that this member writes, in order.
 func (s *stream) lines(text []byte, blocks []block, gap bool) []byte {
 	if gap {
 		notice := Line{Time: time.Now().UTC(), Action: "gap", Member: s.name, Detail: "lines were left out: this file was blocked"}
@@ -180,7 +188,7 @@ func (s *stream) lines(text []byte, blocks []block, gap bool) []byte {
 	var own []Record
 	for _, b := range blocks {
 		eachRecord(b.records, func(r *Record, _ string) bool {
-			if !r.is(Copy) && (r.Origin == s.origin || r.is(Refusal|OfMember)) {
+			if s.writes(r) {
 				own = append(own, *r)
 			}
 			return true
