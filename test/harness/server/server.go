@@ -56,6 +56,7 @@ type Server struct {
 
 	tls   *tls.Config
 	cmd   *exec.Cmd
+	pipe  *pipe // to log
 	log   *log
 	ended chan struct{} // closed once the process is gone and its output read
 	err   error         // how it ended; valid after ended
@@ -132,13 +133,19 @@ func (s *Server) launch(o Options) error {
 	}
 	s.cmd = exec.Command(o.Binary, append(flags, o.Args...)...)
 	s.cmd.Env = append(environment(), o.Env...)
-	s.cmd.Stdout, s.cmd.Stderr = s.log, s.log
+	var err error
+	if s.pipe, err = newPipe(s.log); err != nil {
+		return err
+	}
+	s.cmd.Stdout, s.cmd.Stderr = s.pipe.in, s.pipe.in
 	// A test process that is killed takes its servers with it.
 	s.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := s.cmd.Start(); err != nil {
+		s.pipe.follow()
 		return err
 	}
 	go func() {
+		s.pipe.follow()
 		s.err = s.cmd.Wait()
 		close(s.ended)
 	}()
@@ -202,7 +209,10 @@ func (s *Server) Wait(timeout time.Duration) error {
 }
 
 // Log is what the process has written so far, the latest megabyte of it.
-func (s *Server) Log() string { return s.log.String() }
+func (s *Server) Log() string {
+	s.pipe.flush()
+	return s.log.String()
+}
 
 // PID is the process id.
 func (s *Server) PID() int { return s.cmd.Process.Pid }

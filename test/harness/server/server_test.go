@@ -1,6 +1,7 @@
 package server
 
 import (
+	"fmt"
 	"testing"
 
 	"pando/test/harness/need"
@@ -36,6 +37,24 @@ func TestLogKeepsTheEnd(t *testing.T) {
 	}
 	if got := <-l.bound; got != "http://127.0.0.1:1" {
 		t.Errorf("bound to %q", got)
+	}
+}
+
+func TestFlushMissesNoLine(t *testing.T) {
+	l := newLog()
+	p, err := newPipe(l)
+	if err != nil {
+		t.Fatal(err)
+	}
+	fmt.Fprint(p.in, "before ")
+	if p.flush(); l.String() != "before " {
+		t.Errorf("flushed %q", l)
+	}
+	p.flush() // it does not wait for more
+	fmt.Fprint(p.in, "after")
+	p.follow()
+	if p.flush(); l.String() != "before after" {
+		t.Errorf("read %q", l)
 	}
 }
 
