@@ -44,6 +44,7 @@ func TestStopInTheMiddle(t *testing.T) {
 		for events.Load() < 300 {
 			select {
 			case <-next.C:
+				put(t, addr, "/v2/keys/k", "value=x") // by chance all clients may be watching
 			case <-late:
 				t.Fatalf("%d events in %v", events.Load(), patience)
 			}

@@ -115,7 +115,7 @@ func TestWritesAreNeverDoubled(t *testing.T) {
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 0))
 	c := cluster.Start(t, cluster.Options{Size: 3})
-	p, client := start(t, "", initial(c.Members()...), "--proxy-failure-wait", "300")
+	_, client := start(t, "", initial(c.Members()...), "--proxy-failure-wait", "300")
 
 	const writers = 8
 	var all sync.WaitGroup
@@ -155,6 +155,11 @@ func TestWritesAreNeverDoubled(t *testing.T) {
 		})
 		m.Start()
 	}
+	server.Until(t, "a hundred writes", func() bool {
+		mu.Lock()
+		defer mu.Unlock()
+		return len(answered) >= 100
+	})
 	close(stop)
 	all.Wait()
 
@@ -181,9 +186,6 @@ func TestWritesAreNeverDoubled(t *testing.T) {
 		t.Errorf("%d answered writes are lost", lost)
 	}
 	t.Logf("%d writes, %d without an answer", len(answered), unknown)
-	if len(answered) < 100 {
-		t.Errorf("only %d writes\n%s", len(answered), p.Log())
-	}
 }
 
 // Nobody is there yet, and then somebody is.
@@ -191,7 +193,7 @@ func TestMembersComeLate(t *testing.T) {
 	t.Parallel()
 	c := cluster.New(t, cluster.Options{Size: 1})
 	m := c.Members()[0]
-	p := launch(t, "", initial(m), "--proxy-refresh-interval", "30000")
+	p := launch(t, "", initial(m), "--proxy-refresh-interval", "3600000")
 	if err := p.Ready(10 * time.Millisecond); err == nil { // it also finds the endpoint
 		t.Fatal("nobody is there, and it is ready")
 	}
@@ -208,7 +210,7 @@ func TestMembersComeLate(t *testing.T) {
 		t.Errorf("metrics: status %d", got)
 	}
 	m.Start()
-	if err := p.Ready(5 * time.Second); err != nil {
+	if err := p.Ready(server.Patience); err != nil { // long before the next refresh
 		t.Error(err)
 	}
 }

@@ -104,6 +104,25 @@ func (r *rig) expiring(ctx context.Context) {
 // ttls is the directory of the keys that expire.
 func (r *rig) ttls() string { return r.dir + "/ttl" }
 
+// awaitWatchers waits until each watcher has reached an index or failed. One that asks event by event
+// may be far behind on a busy machine, so the patience is for each step.
+func (r *rig) awaitWatchers(index uint64) {
+	for n, w := range r.watchers {
+		done := func() bool {
+			_, err := w.Events()
+			return err != nil || w.Last() >= index
+		}
+		for at := w.Last(); !done(); at = w.Last() {
+			r.c.Await("the watchers", cluster.Patience, func() error {
+				if w.Last() == at && !done() {
+					return fmt.Errorf("watcher %d is at %d of %d", n, at, index)
+				}
+				return nil
+			})
+		}
+	}
+}
+
 // stop ends the load, reads every key once more and waits until the watchers have been told everything.
 func (r *rig) stop() {
 	r.quit()
@@ -115,14 +134,7 @@ func (r *rig) stop() {
 	}
 	last := &history.Op{Client: clients, Kind: history.Put, Key: r.dir + "/end", Value: "end"}
 	r.wrong = errors.Join(r.wrong, history.Do(reader, rt, r.history, last))
-	r.c.Await("the watchers", cluster.Patience, func() error {
-		for n, w := range r.watchers {
-			if _, err := w.Events(); err == nil && w.Last() < last.Index {
-				return fmt.Errorf("watcher %d is at %d of %d", n, w.Last(), last.Index)
-			}
-		}
-		return nil
-	})
+	r.awaitWatchers(last.Index)
 	r.end()
 	if !r.pando {
 		return

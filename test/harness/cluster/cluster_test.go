@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"sync"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"pando/test/harness/cluster/history"
 	"pando/test/harness/keys"
 	"pando/test/harness/need"
+	"pando/test/harness/timing"
 )
 
 // etcd is Debian's, which the tests of the kit itself are run against.
@@ -41,6 +43,7 @@ func TestNetwork(t *testing.T) {
 	c.SameTree()
 
 	// One way is enough to lose the leader, and that it is this way is seen by the other: answers come through.
+	next = c.AwaitLeader() // the old one may have come back with a higher term, and caused an election
 	quiet := c.Without(next)[0]
 	c.Cut(next, quiet)
 	next.MustPut("/a", "2")
@@ -150,7 +153,7 @@ func TestHistory(t *testing.T) {
 	}
 	c.SameTree()
 	t.Log(h)
-	if r, err := c.Members()[0].Request(short, http.MethodGet, "/v2/stats/self", ""); err != nil || r.Status != http.StatusOK {
+	if r, err := c.Members()[0].Request(Patience, http.MethodGet, "/v2/stats/self", ""); err != nil || r.Status != http.StatusOK {
 		t.Error(r, err)
 	}
 }
@@ -220,20 +223,24 @@ func TestStaleReadsAreSeen(t *testing.T) {
 	late := c.Without(leader)[0]
 	leader.MustPut("/a", "before")
 	c.SameTree()
-	c.Delay(leader, late, 200*time.Millisecond)
-	h := history.New()
 	writer, reader := keys.New(leader.Endpoint, 1), keys.New(late.Endpoint, 1)
-	put := &history.Op{Kind: history.Put, Key: "/b", Value: "1"}
-	get := &history.Op{Client: 1, Kind: history.Get, Key: "/b"}
-	stale := &history.Op{Client: 2, Kind: history.Get, Key: "/b", Outcome: history.Refused}
-	if err := history.Do(writer, Patience, h, put); err != nil {
-		t.Fatal(err)
-	}
-	stale.Call = h.Now()
-	if v := late.Value("/b"); v != "" {
-		t.Fatalf("it heard at once: %q", v)
-	}
-	stale.Return = h.Now()
+	var h *history.History
+	var stale *history.Op
+	timing.Outrun(t, 200*time.Millisecond, func(delay *timing.Timer) error {
+		c.Delay(leader, late, delay.Length)
+		h = history.New()
+		put := &history.Op{Kind: history.Put, Key: "/b" + delay.Length.String(), Value: "1"}
+		if err := history.Do(writer, Patience, h, put); err != nil {
+			return err
+		}
+		stale = &history.Op{Client: 2, Kind: history.Get, Key: put.Key, Outcome: history.Refused, Call: h.Now()}
+		if v := late.Value(put.Key); v != "" {
+			return fmt.Errorf("it heard at once: %q", v)
+		}
+		stale.Return = h.Now()
+		return nil
+	})
+	get := &history.Op{Client: 1, Kind: history.Get, Key: stale.Key}
 	if err := history.Do(reader, Patience, h, get); err != nil {
 		t.Fatal(err)
 	}

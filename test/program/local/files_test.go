@@ -15,7 +15,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"go.yaml.in/yaml/v3"
 
@@ -258,7 +257,7 @@ func TestImage(t *testing.T) {
 	await(t, "http://localhost:2379/health", `"true"`)
 	await(t, "http://localhost:2379/v2/members", `"clientURLs":["http://localhost:2379"]`)
 	// A loopback address that a server would not have by listening on localhost: that of another interface, as it were.
-	conn, err := net.DialTimeout("tcp", "127.0.0.99:2379", time.Second)
+	conn, err := net.DialTimeout("tcp", "127.0.0.99:2379", server.Patience)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -16,6 +17,9 @@ import (
 
 	"pando/test/harness/server"
 )
+
+// warning is a line that a member may write at any time on a busy machine.
+var warning = regexp.MustCompile(`.* WARN .*\n`)
 
 func TestLocalCluster(t *testing.T) {
 	var clients, peers []string
@@ -42,7 +46,8 @@ func TestLocalCluster(t *testing.T) {
 		go func() { ended <- cmd.Wait() }()
 		server.Eventually(t, "the line that says where to connect", func() error {
 			text, err := os.ReadFile(log.Name())
-			if err == nil && !strings.HasSuffix(string(text), "; try: curl http://"+clients[0]+"/v2/keys/greeting -XPUT -d value=hello\n") {
+			_, rest, found := strings.Cut(string(text), "; try: curl http://"+clients[0]+"/v2/keys/greeting -XPUT -d value=hello\n")
+			if err == nil && (!found || warning.ReplaceAllString(rest, "") != "") {
 				err = fmt.Errorf("%s", text)
 			}
 			return err
