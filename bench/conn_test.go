@@ -43,12 +43,16 @@ func TestAServerThatDoesNotAnswer(t *testing.T) {
 func TestPatienceIsForEachRequest(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer s.Close()
-	c := &conn{target: target{host: s.Listener.Addr().String()}, patience: 2 * renewPatience}
-	defer c.close()
-	for began := time.Now(); time.Since(began) < 2*c.patience; {
-		if _, _, err := c.do(t.Context(), &request{method: http.MethodGet}); err != nil {
-			t.Fatal(err)
+	timing.Outrun(t, renewPatience, func(least *timing.Timer) error { // that a request gets
+		c := &conn{target: target{host: s.Listener.Addr().String()}, patience: least.Length + renewPatience}
+		defer c.close()
+		for began := time.Now(); time.Since(began) < 2*c.patience; {
+			_ = least.Restart(func() error { return nil })
+			if _, _, err := c.do(t.Context(), &request{method: http.MethodGet}); err != nil {
+				return err
+			}
+			timing.Hold(renewPatience / 10)
 		}
-		timing.Hold(renewPatience / 10)
-	}
+		return nil
+	})
 }

@@ -159,14 +159,11 @@ func TestFollowRepeatsNothing(t *testing.T) {
 		})
 	})
 	defer cancel()
-	for begun := false; !begun; { // until the follower has begun
-		set("/a/begin", "1")
-		select {
-		case <-events:
-			begun = true
-		case <-time.After(50 * time.Millisecond):
-		}
-	}
+	server.Until(t, "the follower watches", func() bool {
+		return strings.Contains(string(server.Do(t, s.Endpoint, "GET", "/v2/stats/store").Body), `"watchers":1`)
+	})
+	set("/a/begin", "1")
+	<-events
 	set("/a/same", "1")
 	set("/a/changed", "2")
 	set("/a/new", "1")

@@ -163,13 +163,19 @@ func TestOneWatchOverManyKeys(t *testing.T) {
 
 func TestHeartbeats(t *testing.T) {
 	g := newRig(t, Options{})
-	r := subscribe(t, g, "/v2/keys/k?wait=true&stream=true&heartbeat=1", "")
+	const before, after = `{"action":"bookmark","index":3}` + "\n", `{"action":"bookmark","index":4}` + "\n"
 	began := time.Now()
-	if got := line(t, r); got != `{"action":"bookmark","index":3}`+"\n" || time.Since(began) < 900*time.Millisecond {
+	r := subscribe(t, g, "/v2/keys/k?wait=true&stream=true&heartbeat=1", "")
+	if got := line(t, r); got != before || time.Since(began) < 900*time.Millisecond {
 		t.Errorf("%s after %v", got, time.Since(began))
 	}
 	g.do("PUT", "/v2/keys/other", "value=1")
-	if got := line(t, r); got != `{"action":"bookmark","index":4}`+"\n" {
+	earlier := time.Since(began)/time.Second - 1
+	got := line(t, r)
+	for ; earlier > 0 && got == before; earlier-- {
+		got = line(t, r) // on a busy machine more were due before the write
+	}
+	if got != after {
 		t.Error(got)
 	}
 }

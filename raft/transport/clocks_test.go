@@ -10,6 +10,8 @@ import (
 
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.uber.org/zap"
+
+	"pando/test/harness/timing"
 )
 
 // TestComparesClocks: of a clock that differs there is a warning, and of a peer that does not answer none.
@@ -31,13 +33,17 @@ func TestComparesClocks(t *testing.T) {
 			}
 			fmt.Fprint(w, test.answer())
 		}))
-		n.compareClock(2, append(freeURLs(t, 1), peer.URL))
+		// A difference is known up to half a round trip, so that has to be shorter than the timer.
+		timing.Outrun(t, 2*maxClockDifference, func(*timing.Timer) error {
+			defer n.logs.TakeAll()
+			n.compareClock(2, append(freeURLs(t, 1), peer.URL))
+			warnings := n.logs.FilterMessage("the clock of a peer differs from this member's").FilterLevelExact(zap.WarnLevel)
+			if warned := warnings.Len() > 0; warned != (test.warns != "") || warned && warnings.FilterFieldKey(test.warns).Len() == 0 {
+				return fmt.Errorf("%s: %v", test.answer(), warnings.All())
+			}
+			return nil
+		})
 		peer.Close()
-		warnings := n.logs.FilterMessage("the clock of a peer differs from this member's").FilterLevelExact(zap.WarnLevel)
-		if warned := warnings.Len() > 0; warned != (test.warns != "") || warned && warnings.FilterFieldKey(test.warns).Len() == 0 {
-			t.Errorf("%s: %v", test.answer(), warnings.All())
-		}
-		n.logs.TakeAll()
 	}
 }
 

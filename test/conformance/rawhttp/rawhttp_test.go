@@ -173,6 +173,7 @@ func TestHold(t *testing.T) {
 	if !<-stuck {
 		t.Error("the server could write everything")
 	}
+	x.Wait(patience, func(r Reply) bool { return r.Status != 0 })
 	if r := x.Reply(); r.Status != 200 || len(r.Body) != 0 {
 		t.Errorf("held, but read %d bytes", len(r.Body))
 	}

@@ -242,26 +242,51 @@ func TestLongHeadsAndBodies(t *testing.T) {
 
 // Heads that are not whole in time, and connections that are silent for too long, are cut. A watch is neither.
 func TestSlowAndSilentConnectionsAreCut(t *testing.T) {
-	g := newRig(t, "--header-timeout", "300", "--idle-timeout", "600")
-	waiting := g.dial()
-	if status, _ := waiting.watch("k"); status != 200 {
-		t.Fatal(status)
+	timing.Outrun(t, 300*time.Millisecond, func(head *timing.Timer) error {
+		g := newRig(t, "--header-timeout", head.Length.String(), "--idle-timeout", (2 * head.Length).String())
+		waiting, err := g.inTime(head, "GET /v2/keys/k?wait=true"+host+"\r\n", 200)
+		if err != nil {
+			return err
+		}
+		g.dial().isClosed()
+		drip, err := g.inTime(head, "GET /v2/keys/"+host+"X: ", 0)
+		if err != nil {
+			return err
+		}
+		if n, err := io.Copy(io.Discard, drip.r); n > 0 || err != nil { // a reset, if it was sent late
+			return fmt.Errorf("half a head: %d bytes and %v, want the end", n, err)
+		}
+		idle, err := g.inTime(head, "GET /version"+host+"\r\n", 200)
+		if err != nil {
+			return err
+		}
+		idle.isClosed()
+		if _, err := g.inTime(head, "PUT /v2/keys/k"+host+form+"Content-Length: 7\r\n\r\nvalue=x", 201); err != nil {
+			return err
+		}
+		if line, err := waiting.r.ReadString('\n'); err != nil { // the length of the chunk
+			t.Error("the watch was cut:", line, err)
+		}
+		return nil
+	})
+}
+
+// inTime sends a request on a new connection, which has to happen within the header timeout. Unless the
+// status is 0 it reads the answer, of a watch only the head.
+func (g *rig) inTime(head *timing.Timer, request string, status int) (c *client, err error) {
+	_ = head.Restart(func() error { c = g.dial(); return nil })
+	c.send(request)
+	if status == 0 {
+		return c, nil
 	}
-	g.dial().isClosed()
-	drip := g.dial()
-	drip.send("GET /v2/keys/" + host + "X: ")
-	drip.isClosed()
-	idle := g.dial()
-	if status, _ := idle.get("/version"); status != 200 {
-		t.Fatal(status)
+	resp, err := http.ReadResponse(c.r, nil)
+	if err == nil && resp.StatusCode != status {
+		err = fmt.Errorf("%q: status %d, want %d", request, resp.StatusCode, status)
 	}
-	idle.isClosed()
-	if status := g.ask("PUT /v2/keys/k" + host + form + "Content-Length: 7\r\n\r\nvalue=x"); status != 201 {
-		t.Fatal(status)
+	if err == nil && resp.ContentLength >= 0 {
+		_, err = io.Copy(io.Discard, resp.Body)
 	}
-	if line, err := waiting.r.ReadString('\n'); err != nil { // the length of the chunk
-		t.Error("the watch was cut:", line, err)
-	}
+	return c, err
 }
 
 // A write that cannot be carried out is given up after --request-timeout.
