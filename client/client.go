@@ -151,6 +151,7 @@ type request struct {
 	watch        bool          // the answer may take for ever
 	patience     time.Duration // for the answer, if that is longer than Config.Timeout
 	final        bool          // whatever the first one says that answers counts
+	recent       bool          // earlier releases and etcd lack the route, so a 404 counts only from the last one
 }
 
 func (r *request) safe() bool { return r.method == http.MethodGet || r.method == http.MethodHead }
@@ -173,10 +174,12 @@ func (r *reply) Close() error {
 // which a server says that another one should be asked.
 func (c *Client) do(ctx context.Context, r request) (*reply, error) {
 	var failures []error
-	for _, endpoint := range c.Endpoints() {
+	endpoints := c.Endpoints()
+	for i, endpoint := range endpoints {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
+		r.recent = r.recent && i < len(endpoints)-1
 		resp, sent, err := c.try(ctx, endpoint, r)
 		if err == nil && !c.elsewhere(r, resp) {
 			c.answered(endpoint)
@@ -201,6 +204,7 @@ func (c *Client) do(ctx context.Context, r request) (*reply, error) {
 // read can be repeated after any failure of the server.
 func (c *Client) elsewhere(r request, resp *reply) bool {
 	return !r.final && (resp.StatusCode == http.StatusServiceUnavailable ||
+		r.recent && resp.StatusCode == http.StatusNotFound ||
 		r.safe() && resp.StatusCode >= http.StatusInternalServerError)
 }
 

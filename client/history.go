@@ -65,7 +65,7 @@ func (c *Client) History(ctx context.Context, o HistoryOptions, take func(Record
 	if o.Last > 0 {
 		query.Set("last", strconv.Itoa(o.Last))
 	}
-	resp, err := c.do(ctx, request{method: http.MethodGet, path: "/v2/history", query: query, watch: true})
+	resp, err := c.do(ctx, request{method: http.MethodGet, path: "/v2/history", query: query, watch: true, recent: true})
 	if err != nil {
 		return nil, err
 	}
@@ -123,6 +123,6 @@ func (c *Client) Top(ctx context.Context) (loads []Load, gaps []Gap, err error) 
 		Clients []Load `json:"clients"`
 		Gaps    []Gap  `json:"gaps"`
 	}
-	err = c.exchange(ctx, request{method: http.MethodGet, path: "/v2/top", watch: true}, &answer)
+	err = c.exchange(ctx, request{method: http.MethodGet, path: "/v2/top", watch: true, recent: true}, &answer)
 	return answer.Clients, answer.Gaps, err
 }

@@ -180,9 +180,9 @@ func (s *session) warnOfGaps(gaps []client.Gap) {
 
 // explainMissingRoute replaces the 404 of a server that does not know history and top.
 func explainMissingRoute(err error) error {
-	var refused *client.Error
-	if errors.As(err, &refused) && refused.Status == http.StatusNotFound && refused.Message == "404 page not found" {
-		return errors.New("this member keeps no records: it runs etcd or Pando 1.0. Ask a later one with --endpoints and --no-sync")
+	refused, ok := errors.AsType[*client.Error](err)
+	if ok && !isUnavailable(err) && refused.Status == http.StatusNotFound && refused.Message == "404 page not found" {
+		return errors.New("no member that was asked keeps records: etcd and Pando 1.0 do not")
 	}
 	return err
 }

@@ -21,6 +21,7 @@ type target struct {
 	whole bool   // the command takes everything below the key
 	// first makes the hint come before the command, which will take over the terminal.
 	first bool
+	past  bool // the command reads the past, even without --at
 }
 
 // on calls do with the keys of the cluster, in the API that --v3 chooses.
@@ -54,6 +55,9 @@ func (s *session) through(ctx context.Context, c *client.Client, sync bool, at t
 			return &failure{status: statusUnreachable, text: errorText(err)}
 		} else if err != nil {
 			return err
+		}
+		if s.at != nil || at.past {
+			findPast(ctx, c)
 		}
 	}
 	return do(space)

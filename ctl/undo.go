@@ -49,7 +49,8 @@ func undoTree(f *flags) action {
 		if err != nil {
 			return err
 		}
-		return s.through(ctx, c, true, target{key: u.dir, whole: true, first: true}, func(space keyspace.Space) error {
+		about := target{key: u.dir, whole: true, first: true, past: true}
+		return s.through(ctx, c, true, about, func(space keyspace.Space) error {
 			return u.run(ctx, undo.Reader{Space: space, Client: c, Dir: u.dir, Warn: s.warn})
 		})
 	}
@@ -68,7 +69,8 @@ func (u *undoing) check(words []string) error {
 	case named != 1:
 		return usage("Error:  say how far to go back, with one of --before INDEX, --to TIME and --from BACKUP")
 	case u.to != nil && u.to.Index != nil:
-		return usage(fmt.Sprintf("Error:  --to takes a time, or a while such as %dm. For an index, use --before", *u.to.Index))
+		return usage(fmt.Sprintf("Error:  --to takes a time, a while such as 10m, or a Unix time such as @%d. "+
+			"For an index, use --before", time.Now().Unix()))
 	case u.before != nil && u.before.Index != nil && *u.before.Index == 0:
 		return usage("Error:  --before: the first change has the index 1")
 	case u.before != nil && u.before.Index != nil:

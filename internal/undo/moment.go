@@ -29,6 +29,11 @@ func ParseMoment(text string, now time.Time) (Moment, error) {
 	if index, err := strconv.ParseUint(text, 10, 64); err == nil {
 		return Moment{Index: &index}, nil
 	}
+	if seconds, ok := strings.CutPrefix(text, "@"); ok { // as date and journalctl take a Unix time
+		if since, err := time.ParseDuration(seconds + "s"); err == nil && unixTime.MatchString(seconds) {
+			return Moment{Time: time.Unix(0, 0).Add(since)}, nil
+		}
+	}
 	if ago, ok := parseAgo(strings.ToLower(text)); ok {
 		return Moment{Ago: ago}, nil
 	}
@@ -39,12 +44,16 @@ func ParseMoment(text string, now time.Time) (Moment, error) {
 }
 
 var (
-	amount = regexp.MustCompile(`^(\d+(?:\.\d+)?) ?([a-z]+),? ?`)
-	units  = map[string]time.Duration{
+	unixTime = regexp.MustCompile(`^\d+(\.\d+)?$`)
+	article  = regexp.MustCompile(`^an? `)
+	weekday  = regexp.MustCompile(`^(MON|TUE|WED|THU|FRI|SAT|SUN),? `)
+	amount   = regexp.MustCompile(`^(\d+(?:\.\d+)?) ?([a-z]+),? ?`)
+	units    = map[string]time.Duration{
 		"s": time.Second, "sec": time.Second, "second": time.Second,
 		"m": time.Minute, "min": time.Minute, "minute": time.Minute,
 		"h": time.Hour, "hr": time.Hour, "hour": time.Hour,
 		"d": 24 * time.Hour, "day": 24 * time.Hour, "ms": time.Millisecond,
+		"w": 7 * 24 * time.Hour, "week": 7 * 24 * time.Hour,
 	}
 )
 
@@ -52,7 +61,10 @@ var (
 const longestAgo = 100 * 365 * 24 * time.Hour
 
 func parseAgo(text string) (ago time.Duration, ok bool) {
-	text = strings.TrimPrefix(strings.TrimSuffix(text, "ago"), "-")
+	if text == "now" {
+		return 0, true
+	}
+	text = article.ReplaceAllString(strings.TrimPrefix(strings.TrimSuffix(text, "ago"), "-"), "1 ")
 	for ok = text != ""; text != ""; {
 		m := amount.FindStringSubmatch(text)
 		if m == nil {
@@ -79,7 +91,7 @@ func parseTime(text string, now time.Time) (time.Time, bool) {
 	today := now.In(in)
 	yesterday := today.AddDate(0, 0, -1).Format(time.DateOnly)
 	text = strings.NewReplacer("TODAY", today.Format(time.DateOnly), "YESTERDAY", yesterday).Replace(text)
-	if t, ok := parseDated(text, in); ok {
+	if t, ok := parseDated(weekday.ReplaceAllString(text, ""), in); ok {
 		return t, true
 	}
 	t, ok := parseDated(today.Format(time.DateOnly)+" "+text, in)
@@ -89,19 +101,32 @@ func parseTime(text string, now time.Time) (time.Time, bool) {
 	return t, ok
 }
 
-func parseDated(text string, in *time.Location) (time.Time, bool) {
-	layouts := []string{time.DateOnly}
-	for _, between := range []string{"T", " "} {
-		for _, clock := range []string{"15:04:05", "15:04"} { // seconds may have a fraction
-			for _, zone := range []string{"", "Z07:00", " Z07:00", "Z0700", " Z0700", "Z07"} {
-				layouts = append(layouts, time.DateOnly+between+clock+zone)
+// layouts are the spellings of a time with a date: those of ISO 8601, and what date, mail and logs
+// print. None has the day and the month as two numbers before the year, which nations read differently.
+func layouts() []string {
+	all := []string{time.DateOnly, "2006/01/02", "20060102T150405Z0700"}
+	clocks := []string{"15:04:05", "15:04", "3:04:05PM", "3:04:05 PM", "3:04PM", "3:04 PM", "3PM", "3 PM"}
+	for _, clock := range clocks { // seconds may have a fraction
+		for _, zone := range []string{"", "Z07:00", " Z07:00", "Z0700", " Z0700", "Z07", " Z07", " -0700 MST", " MST"} {
+			for _, date := range []string{"2006-01-02T", "2006-01-02 ", "2006/01/02 ", "2 Jan 2006 "} {
+				all = append(all, date+clock+zone)
 			}
+			all = append(all, "Jan 2 "+clock+zone+" 2006")
 		}
 	}
-	for _, layout := range layouts {
-		if t, err := time.ParseInLocation(layout, text, in); err == nil {
-			return t, true
+	return all
+}
+
+func parseDated(text string, in *time.Location) (time.Time, bool) {
+	for _, layout := range layouts() {
+		t, err := time.ParseInLocation(layout, text, in)
+		if err != nil {
+			continue
 		}
+		// Package time takes the name of a zone that it does not know for UTC.
+		onlyName := strings.Contains(layout, "MST") && !strings.Contains(layout, "-0700")
+		name, _ := t.Zone()
+		return t, !onlyName || t.Location() == in || name == "UTC" || name == "GMT"
 	}
 	return time.Time{}, false
 }

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -108,6 +109,16 @@ func TestBesideTheLastRelease(t *testing.T) {
 	ours.MustPut("/a", "1")
 	old.MustPut("/a", "2")
 	at(t, ours).wantGap("/a", "v2 set /a; v2 set /a (nobody)", "member m1 keeps no records")
+	// The client goes on to a member that has records and a past.
+	for _, words := range [][]string{{"history", "/a"}, {"top", "--once"}, {"ls", "--v3", "--at=0s"}} {
+		server.Eventually(t, words[0]+" at the old member", func() error {
+			args := append([]string{"--endpoints", old.Endpoint}, words...)
+			if out, err := exec.CommandContext(t.Context(), server.Build(t), args...).CombinedOutput(); err != nil {
+				return fmt.Errorf("%w: %s", err, out)
+			}
+			return nil
+		})
+	}
 
 	ours.Stop()
 	ours.Become(release) // on a directory with our files
