@@ -35,7 +35,7 @@ type session struct {
 	warned       atomic.Pointer[string]
 	foundNothing bool
 	at           *undo.Moment // that --at names, or nil
-	escaped      bool         // keys and values are shown as keyspace.Printable writes them
+	escaped      bool         // keys and values are shown as cell writes them
 	in           io.Reader
 	out          *bufio.Writer // flushed when the command ends, and before it waits
 	err          io.Writer

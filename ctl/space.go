@@ -135,7 +135,10 @@ func (s *session) oneDir(words []string) string {
 
 // shown is a key as it is printed.
 func (s *session) shown(key string) string {
-	if s.v3 || s.escaped {
+	switch {
+	case s.escaped:
+		return cell(key, "")
+	case s.v3:
 		return keyspace.Printable(key)
 	}
 	return key
@@ -144,7 +147,7 @@ func (s *session) shown(key string) string {
 // shownValue is a value as it is printed beside its key.
 func (s *session) shownValue(value string) string {
 	if s.escaped {
-		return keyspace.Printable(value)
+		return cell(value, "")
 	}
 	return oneLine.Replace(value)
 }

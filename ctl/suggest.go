@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"net/url"
 	"strings"
-
-	"pando/internal/keyspace"
 )
 
 // connectionFlags returns the flags by which another command reaches the same cluster as the same
@@ -68,7 +66,7 @@ func cutLogin(text string) (rest, name string) {
 func commandLine(words []string) string {
 	quoted := make([]string, len(words))
 	for i, word := range words {
-		if shown := keyspace.Printable(word); shown != word {
+		if shown := cell(word, ""); shown != word {
 			word = "$'" + strings.ReplaceAll(shown, "'", `\'`) + "'"
 		} else if strings.ContainsAny(word, " !\"#$&'()*;<>?[]`{|}~") {
 			word = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"

@@ -57,6 +57,7 @@ func (r Reader) readV2(ctx context.Context, dir string, at client.At) (*Side, *c
 	present := at == client.At{}
 	side := &Side{Nodes: keyspace.Each[*client.Node](nil), Timed: map[string]bool{}, timedDirs: map[string]bool{}}
 	o := client.GetOptions{Recursive: true, Sorted: true, Quorum: present, Hidden: true}
+	o.NamesOnly = r.Space.Flat() // an undo through v3 asks only for the TTLs
 	found, past, err := r.get(client.Probing(ctx), dir, at, o)
 	if client.IsCode(err, client.CodeUnauthorized) {
 		o.Hidden, side.noHidden = false, true
@@ -144,6 +145,9 @@ func (r Reader) addSharedTTLs(ctx context.Context, side *Side, at client.At) err
 	}
 	if mayHaveEnded := now.EverShared && at != (client.At{}); err != nil || !now.Shared && !mayHaveEnded {
 		return context.Cause(ctx)
+	}
+	if !now.Shared {
+		ctx = client.Probing(ctx)
 	}
 	v2, past, err := r.readV2(ctx, dir, at)
 	if refused, _ := errors.AsType[*client.Error](err); refused != nil && refused.Status == http.StatusNotFound {

@@ -46,6 +46,7 @@ func TestTheClientsProbesAreNoRefusals(t *testing.T) {
 	_, u := start(t, "")
 	ctx, c, root := t.Context(), u.v3(), u.as("root:r")
 	u.must(c.Put(ctx, "/app/v3", ""))
+	u.do(2, "PUT /v2/shares/s") // from now on an undo through v3 asks v2 whether its keys were shared
 	u.do(2, "PUT /v2/keys/app/a", "PUT /v2/keys/other/a", `PUT /v2/auth/users/root {"user":"root","password":"r"}`,
 		`PUT /v2/auth/roles/app {"role":"app","permissions":{"kv":{"read":["/app*"],"write":["/app*"]}}}`,
 		`PUT /v2/auth/users/ann {"user":"ann","password":"a","roles":["app"]}`, "PUT /v2/auth/enable")
@@ -56,7 +57,7 @@ func TestTheClientsProbesAreNoRefusals(t *testing.T) {
 		}
 	}
 	work()
-	u.pando("ls", "--v3", "/")
+	u.pando("undo", "--v3", "/app", "--before=2", "--dry-run")
 	_ = exec.Command(server.Build(t), "--endpoints", u.endpoint, "get", "--v3", "/other/a").Run() // it is not there
 	root.wantRefusals("")
 

@@ -104,17 +104,17 @@ async function changesAfterThePreview({ url, dialog, rows, click, sees, open, un
 // A key takes the place of an empty directory after the page has looked at it, and before it removes it.
 /** @param {User} user */
 async function keyInPlaceOfADirectory({ page, url, dialog, click, sees, open, undo, previews }) {
-  await put(url, '/swap', { dir: 'true' });
-  await open('/swap');
-  await undo('/swap');
-  await previews('1 to remove', ['- /swap/']);
-  await hold(page, '**/v2/keys/swap?dir=true', () => click(/^Make 1 change/), async () => {
-    await remove(url, '/swap');
-    await put(url, '/swap', { value: 'a+b&c', ttl: '3600' });
+  await put(url, '/p/swap', { dir: 'true' });
+  await open('/p');
+  await undo('/p/swap');
+  await previews('1 to remove', ['- /p/swap/']);
+  await hold(page, '**/v2/keys/p/swap?dir=true', () => click(/^Make 1 change/), async () => {
+    await remove(url, '/p/swap');
+    await put(url, '/p/swap', { value: 'a+b&c', ttl: '3600' });
   });
   await dialog.waitFor({ state: 'detached' });
-  await sees('Changed since the preview, and so left alone: /swap.');
-  const { value, ttl } = await get(url, '/swap');
+  await sees('Changed since the preview, and so left alone: /p/swap.');
+  const { value, ttl } = await get(url, '/p/swap');
   assert.deepEqual({ value, expires: ttl > 0 }, { value: 'a+b&c', expires: true });
 }
 
