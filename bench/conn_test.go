@@ -47,7 +47,7 @@ func TestPatienceIsForEachRequest(t *testing.T) {
 		c := &conn{target: target{host: s.Listener.Addr().String()}, patience: least.Length + renewPatience}
 		defer c.close()
 		for began := time.Now(); time.Since(began) < 2*c.patience; {
-			_ = least.Restart(func() error { return nil })
+			least.Begin()
 			if _, _, err := c.do(t.Context(), &request{method: http.MethodGet}); err != nil {
 				return err
 			}

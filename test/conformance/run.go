@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"strconv"
@@ -26,7 +27,7 @@ type recording struct {
 	c       *Case
 	scope   *scope
 	answers []*answer
-	lag     time.Duration // spent on plain requests, and on pauses beyond their length
+	lag     time.Duration // spent on plain requests, on pauses beyond their length, and on late expiry
 }
 
 // run is a case being played.
@@ -136,6 +137,9 @@ func (r *run) await(st *Step) *answer {
 	}
 	a := r.answer(st, p.st, p.x, r.scope.base)
 	a.early = &p.early
+	if bytes.Contains(p.x.Reply().Body, []byte(`"ttl":-`)) { // a key has expired a second late or more
+		r.lag += time.Second
+	}
 	p.x.Close()
 	return a
 }

@@ -40,14 +40,21 @@ func brief(t *testing.T, c *cluster.Cluster, m *cluster.Member, key string, ttl 
 // shows fails the test unless a member shows a TTL for a key, less the time since began.
 func shows(t *testing.T, m *cluster.Member, key string, want int64, began time.Time) {
 	t.Helper()
+	if err := checkTTL(m, key, want, began); err != nil {
+		t.Error(err)
+	}
+}
+
+// checkTTL is shows for a key that may have expired on a busy machine.
+func checkTTL(m *cluster.Member, key string, want int64, began time.Time) error {
 	a, err := m.Get(key)
 	if err != nil {
-		t.Errorf("%s: %v", key, err)
-		return
+		return fmt.Errorf("%s: %w", key, err)
 	}
 	if got := a.Node.TTL; !countedDown(got, want, began) {
-		t.Errorf("%v shows a TTL of %d for %s, not %d", m, got, key, want)
+		return fmt.Errorf("%v shows a TTL of %d for %s, not %d", m, got, key, want)
 	}
+	return nil
 }
 
 // countedDown reports whether a TTL can have gone from want to got since began.
@@ -124,11 +131,15 @@ func TestScenario34LeaderBehind(t *testing.T) {
 	t.Parallel()
 	c, leader, followers := startClocks(t)
 	jumpTo(leader, -time.Minute)
-	_, began := brief(t, c, leader, "/ttl", 2)
-	holds(c, followers[0], "/ttl", "1", short)
-	shows(t, followers[0], "/ttl", -58, began)
-	shows(t, leader, "/ttl", 2, began)
-	remains(t, followers[0], "/ttl", began, 2*time.Second)
+	timing.Outrun(t, 2*time.Second, func(ttl *timing.Timer) error {
+		_, began := brief(t, c, leader, "/ttl", int(ttl.Seconds()))
+		err := errors.Join(awaitEverywhere(followers[:1]),
+			checkTTL(followers[0], "/ttl", ttl.Seconds()-60, began), checkTTL(leader, "/ttl", ttl.Seconds(), began))
+		if err == nil {
+			remains(t, followers[0], "/ttl", began, ttl.Length)
+		}
+		return err
+	})
 	gone(c, followers[0], "/ttl", settle)
 	jumpTo(leader, 0)
 	c.SameTree()
@@ -170,7 +181,11 @@ func TestScenario35And36FollowerTakesTheWrite(t *testing.T) {
 // grace after the election is over, so that owners who are alive can refresh them; then they go.
 func TestScenario37SurvivorsAhead(t *testing.T) {
 	t.Parallel()
-	const grace = 2 * et
+	timing.Outrun(t, 2*et, func(timer *timing.Timer) error { return survivorsAhead(t, timer) })
+}
+
+func survivorsAhead(t *testing.T, timer *timing.Timer) error {
+	grace := timer.Length
 	c := startFaulty(t, 3, "--ttl-grace", fmt.Sprint(grace.Milliseconds()))
 	leader := c.AwaitLeader()
 	followers := c.Without(leader)
@@ -183,10 +198,14 @@ func TestScenario37SurvivorsAhead(t *testing.T) {
 	}
 	w := open(t, followers[0], "/")
 	killed := time.Now()
+	timer.Begin()
 	leader.Kill()
 	next := c.AwaitLeader(followers...)
 	elected := time.Now()
 	brief(t, c, next, "/alive", 60)
+	if err := timer.Late(); err != nil {
+		return err
+	}
 	if e := w.next(t, short); e.Node.Key != "/alive" || e.Action != "set" {
 		t.Errorf("told of %+v", e)
 	}
@@ -206,6 +225,7 @@ func TestScenario37SurvivorsAhead(t *testing.T) {
 	leader.Start()
 	next.MustPut("/alive", "without a TTL") // which each member would show by its own clock
 	c.SameTree()
+	return nil
 }
 
 // A clock that is wrong when a member starts changes nothing but TTLs, and another member says so when it is behind.

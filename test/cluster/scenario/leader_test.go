@@ -3,6 +3,8 @@
 package scenario
 
 import (
+	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -143,19 +145,23 @@ func TestScenario06EverybodyAlone(t *testing.T) {
 	c := start(t, 3)
 	leader := c.AwaitLeader()
 	leader.MustPut("/a", "1")
-	send(leader, "PUT", keys.Path("/ttl"), "value", "1", "ttl", "2").ok(t)
-	for _, m := range c.Members() {
-		holds(c, m, "/ttl", "1", short)
-	}
-	c.Partition()
+	var ttl time.Duration
+	timing.Outrun(t, 2*time.Second, func(timer *timing.Timer) error {
+		c.Heal()
+		leader, ttl = c.AwaitLeader(), timer.Length
+		send(leader, "PUT", keys.Path("/ttl"), "value", "1", "ttl", fmt.Sprint(timer.Seconds())).ok(t)
+		err := awaitEverywhere(c.Members())
+		c.Partition()
+		return errors.Join(err, timer.Late())
+	})
 	for _, m := range c.Members() {
 		if m != leader || c.Kind() != cluster.Etcd2 {
 			leads(c, m, nil, 2*elected)
 		}
 	}
-	timing.Hold(2 * et)
+	timing.Hold(ttl)
 	for _, m := range c.Members() {
-		if m.Value("/ttl") == "" || m.Value("/a") != "1" {
+		if m.Value("/ttl") != "1" || m.Value("/a") != "1" {
 			t.Errorf("without a quorum, %v lost a key", m)
 		}
 	}

@@ -185,6 +185,15 @@ func holds(c *cluster.Cluster, m *cluster.Member, key, value string, within time
 	})
 }
 
+// awaitEverywhere returns when the members have applied all writes so far, or have failed to.
+func awaitEverywhere(members []*cluster.Member) (err error) {
+	for _, m := range members {
+		_, failed := m.Get("/", "quorum", "true")
+		err = errors.Join(err, failed)
+	}
+	return err
+}
+
 var errStill = errors.New("it is still there")
 
 // gone waits until a member knows a key no longer.

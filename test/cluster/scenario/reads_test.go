@@ -95,15 +95,22 @@ func TestScenario28TTLAcrossLeaders(t *testing.T) {
 
 func TestScenario29TTLWithoutQuorum(t *testing.T) {
 	t.Parallel()
-	c := start(t, 3)
-	leader := c.AwaitLeader()
-	left := c.Without(leader)[0]
-	w := open(t, left, "/ttl")
-	send(leader, "PUT", keys.Path("/ttl"), "value", "1", "ttl", "2").ok(t)
-	w.next(t, short)
-	for _, m := range c.Without(left) {
-		m.Kill()
-	}
+	var c *cluster.Cluster
+	var left *cluster.Member
+	var w *watch
+	timing.Outrun(t, 2*time.Second, func(timer *timing.Timer) error {
+		c = start(t, 3)
+		leader := c.AwaitLeader()
+		left = c.Without(leader)[0]
+		w = open(t, left, "/ttl")
+		timer.Begin()
+		send(leader, "PUT", keys.Path("/ttl"), "value", "1", "ttl", fmt.Sprint(timer.Seconds())).ok(t)
+		w.next(t, short)
+		for _, m := range c.Without(left) {
+			m.Kill()
+		}
+		return timer.Late()
+	})
 	c.Await("a TTL that is overdue", cluster.Patience, func() error {
 		a, err := left.Get("/ttl")
 		if err != nil {

@@ -17,6 +17,7 @@ import (
 	"pando/test/harness/cluster"
 	"pando/test/harness/cluster/history"
 	"pando/test/harness/server/content"
+	"pando/test/harness/timing"
 )
 
 // TestKillPauseRestartWithV3 is TestKillPauseRestart with clients of both APIs. What holds for the keys of one holds for those of the
@@ -127,13 +128,14 @@ func (r *rigV3) holdLeases(t *testing.T, renewing context.Context) {
 	}
 	for _, l := range r.leases {
 		l.key = fmt.Sprintf("lease%d/%s", r.number, l.key)
-		granted, err := r.client.Grant(t.Context(), int64(l.ttl/time.Second))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := r.client.Put(t.Context(), l.key, "", clientv3.WithLease(granted.ID)); err != nil {
-			t.Fatal(err)
-		}
+		var granted *clientv3.LeaseGrantResponse
+		timing.Outrun(t, l.ttl, func(timer *timing.Timer) (err error) {
+			l.ttl = timer.Length
+			if granted, err = r.client.Grant(t.Context(), timer.Seconds()); err == nil {
+				_, err = r.client.Put(t.Context(), l.key, "", clientv3.WithLease(granted.ID))
+			}
+			return err
+		})
 		if !l.renew {
 			continue
 		}

@@ -1,6 +1,7 @@
 package timing
 
 import (
+	"errors"
 	"testing"
 	"time"
 )
@@ -15,6 +16,9 @@ type Timer struct {
 // Seconds returns the length as a TTL.
 func (m *Timer) Seconds() int64 { return int64(m.Length / time.Second) }
 
+// Begin says that the timer does not start before now.
+func (m *Timer) Begin() { m.started = time.Now() }
+
 // Restart runs a request that starts the timer anew if it succeeds, such as a renewal.
 func (m *Timer) Restart(request func() error) error {
 	asked := time.Now()
@@ -23,6 +27,14 @@ func (m *Timer) Restart(request func() error) error {
 		m.started = asked
 	}
 	return err
+}
+
+// Late returns an error if the timer may have fired. It ends a part that cannot see that otherwise.
+func (m *Timer) Late() error {
+	if time.Since(m.started) >= m.Length {
+		return errors.New("the timer may have fired")
+	}
+	return nil
 }
 
 // Outrun runs the part of a test that has to finish, or call Restart, before a timer fires.

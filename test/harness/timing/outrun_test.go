@@ -32,6 +32,10 @@ func TestOutrun(t *testing.T) {
 			}
 			return nil
 		}, []int64{4, 8, 16}, false},
+		"Late asks for a longer timer": {func(m *Timer) error {
+			time.Sleep(5 * time.Second)
+			return m.Late()
+		}, []int64{4, 8}, false},
 		"an error soon after a restart counts": {func(m *Timer) error {
 			time.Sleep(10 * time.Second)
 			return errors.Join(m.Restart(func() error { return nil }), expired)

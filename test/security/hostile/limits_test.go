@@ -273,8 +273,9 @@ func TestSlowAndSilentConnectionsAreCut(t *testing.T) {
 
 // inTime sends a request on a new connection, which has to happen within the header timeout. Unless the
 // status is 0 it reads the answer, of a watch only the head.
-func (g *rig) inTime(head *timing.Timer, request string, status int) (c *client, err error) {
-	_ = head.Restart(func() error { c = g.dial(); return nil })
+func (g *rig) inTime(head *timing.Timer, request string, status int) (*client, error) {
+	head.Begin()
+	c := g.dial()
 	c.send(request)
 	if status == 0 {
 		return c, nil
