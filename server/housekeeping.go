@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/etcdversion"
+	"pando/internal/machine"
 	"pando/raft"
 	"pando/store"
 )
@@ -165,13 +166,18 @@ func (s *server) publish() {
 // settleVersion lets the leader write the cluster's version where it is missing,
 // or where a lone member took over a directory of another. It also corrects a first version
 // that was proposed before the v3 API was opened and applied after: etcd 3.5 serves no v3 with it.
+// The correction opens the API, because this may be the only member with a database.
 func (s *server) settleVersion() {
 	v := s.View()
 	outdated := v.V3 && !keepsVersion(v.ClusterVersion())
 	if s.Leader() != s.MemberID() || !s.versionDue() && !outdated {
 		return
 	}
-	if s.write(store.Command{Method: "PUT", Path: "/0/version", Val: s.clusterVersion()}) {
+	opens := v.V3 && !s.openEverywhere()
+	if why, _ := machine.NotCapable(v.Members()); opens && why != "" {
+		return
+	}
+	if s.write(store.Command{Method: "PUT", Path: "/0/version", Val: s.clusterVersion(), OpensV3: opens}) {
 		s.log.Info("set the cluster version to " + s.clusterVersion())
 	}
 }

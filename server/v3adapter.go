@@ -29,7 +29,7 @@ func (s v3Adapter) OpenV3(ctx context.Context) error {
 	if err := s.AwaitV3(ctx); err != nil {
 		return err
 	}
-	if s.machine.Database().IsOpen() {
+	if s.openEverywhere() {
 		return nil
 	}
 	if err := s.awaitCapable(ctx); err != nil {
@@ -37,7 +37,7 @@ func (s v3Adapter) OpenV3(ctx context.Context) error {
 	}
 	s.v3.opening.Lock()
 	defer s.v3.opening.Unlock()
-	if s.machine.Database().IsOpen() {
+	if s.openEverywhere() {
 		return nil
 	}
 	capable := access.Require(ctx, func() error { return s.awaitCapable(ctx) })
@@ -51,6 +51,12 @@ func (s v3Adapter) OpenV3(ctx context.Context) error {
 	s.log.Warn("this directory now holds keys of the v3 API: etcd 2.3 and earlier versions of pando do not start on it any more",
 		zap.String("database", filepath.Join(s.cfg.SnapDir, "db")))
 	return nil
+}
+
+// openEverywhere reports whether all members have a database for the next entry. An etcd 3 that
+// was only tried on this directory leaves one here alone, and the cluster's version as it was.
+func (s *server) openEverywhere() bool {
+	return s.machine.Database().IsOpen() && !strings.HasPrefix(s.View().ClusterVersion(), "2.")
 }
 
 // capablePause is the time between two looks at the members.
