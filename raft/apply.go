@@ -246,6 +246,7 @@ func (a *applier) applyEntry(e *raftpb.Entry) error {
 // publish shows what was applied, in the order that readers rely on: first the history and the
 // View, then the writers and the watchers.
 func (a *applier) publish(p *published, entries int) {
+	a.n.disk.barNow()
 	a.levels = a.n.sm.Levels()
 	a.level = levelOf(a.conf, a.levels, a.n.meta.NodeID)
 	p.level, p.levels, p.fence = a.level, a.levels, a.n.fence.Load()

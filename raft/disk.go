@@ -18,7 +18,7 @@ import (
 // caller does so in its place (see loop.runAs).
 type disk struct {
 	mu     sync.Mutex // held by whoever writes
-	noting sync.Mutex // held, before mu, by whoever writes only a commit index
+	noting sync.Mutex // held, before mu, in unlessBusy
 	n      *Node
 	wal    *wal.WAL
 
@@ -30,6 +30,7 @@ type disk struct {
 	entries  []wal.Entry           // room for those of a batch
 	state    wal.HardState         // as last written to the WAL
 	commit   atomic.Uint64         // that of state
+	barred   atomic.Bool           // Hooks.BarsEtcd35 has been heeded
 	written  atomic.Int64          // bytes written since start, for the snapshot trigger
 	noRoom   atomic.Pointer[error] // why the batch under way cannot be written yet; nil if it can
 }
@@ -214,6 +215,9 @@ func (d *disk) write(b wal.Batch) error {
 	if b.State != nil {
 		b.State.Commit = max(b.State.Commit, d.state.Commit)
 	}
+	if err := d.bar(); err != nil {
+		return err
+	}
 	err := d.wal.Append(b)
 	if err == nil && b.State != nil {
 		d.state = *b.State
@@ -233,18 +237,46 @@ func (d *disk) storeCommit(index uint64) {
 	if index <= d.commit.Load() {
 		return
 	}
+	d.unlessBusy("writing the commit index to the log", func() error {
+		if index <= d.state.Commit {
+			return nil
+		}
+		return d.write(wal.Batch{State: &wal.HardState{Term: d.state.Term, Vote: d.state.Vote, Commit: index}})
+	})
+}
+
+func (d *disk) owesBar() bool { return !d.barred.Load() && d.n.hooks.BarsEtcd35() }
+
+// bar keeps etcd 3.5 from the log, if the state machine asks for that.
+func (d *disk) bar() error {
+	if !d.owesBar() {
+		return nil
+	}
+	err := d.wal.BarEtcd35()
+	d.barred.Store(err == nil)
+	return err
+}
+
+// barNow is bar for an entry that is in the log already. It waits as storeCommit does.
+func (d *disk) barNow() {
+	if d.owesBar() {
+		d.unlessBusy("keeping etcd 3.5 from the log", d.bar)
+	}
+}
+
+// unlessBusy runs a small write that the next batch makes up for, if the log is busy or full.
+func (d *disk) unlessBusy(what string, write func() error) {
 	d.noting.Lock()
 	defer d.noting.Unlock()
 	if !d.mu.TryLock() {
 		return
 	}
 	defer d.mu.Unlock()
-	if index <= d.state.Commit || !d.n.healthy() {
+	if !d.n.healthy() {
 		return
 	}
-	err := d.write(wal.Batch{State: &wal.HardState{Term: d.state.Term, Vote: d.state.Vote, Commit: index}})
-	if err != nil && !errors.Is(err, wal.ErrNoSpace) {
-		d.n.fail(fmt.Errorf("writing the commit index to the log: %w", err))
+	if err := write(); err != nil && !errors.Is(err, wal.ErrNoSpace) {
+		d.n.fail(fmt.Errorf("%s: %w", what, err))
 	}
 }
 

@@ -18,6 +18,9 @@ type Hooks interface {
 	Standby(learner uint64) bool
 	// WillLog is called before an entry is written to the log, by whoever writes it.
 	WillLog(e *raftpb.Entry)
+	// BarsEtcd35 reports whether the log must keep etcd 3.5 from starting, because of an entry that
+	// was given to WillLog or applied. Any goroutine may call it.
+	BarsEtcd35() bool
 }
 
 // noHooks stands in for a StateMachine that has none.
@@ -28,6 +31,7 @@ func (noHooks) SnapshotWanted() bool                         { return false }
 func (noHooks) MembersAre(uint64, uint64, *raftpb.ConfState) {}
 func (noHooks) Standby(uint64) bool                          { return false }
 func (noHooks) WillLog(*raftpb.Entry)                        {}
+func (noHooks) BarsEtcd35() bool                             { return false }
 
 func hooksOf(sm StateMachine) Hooks {
 	if h, ok := sm.(Hooks); ok {

@@ -13,6 +13,7 @@ import (
 
 	"pando/raft"
 	"pando/raft/recovery"
+	"pando/raft/wal"
 )
 
 // etcdLockout implements machine.Lockout.
@@ -77,7 +78,11 @@ func (s *server) settleLockout(covered uint64) {
 		s.log.Warn("etcd will not start on this directory, because it cannot replay the end of the log. " +
 			"To go back to etcd, start all members, end the writes to shared directories, and stop them again")
 	default:
-		if err := recovery.AdmitEtcd(hostFS(), s.cfg.SnapDir); err != nil {
+		var err error
+		if s.machine.Database().IsOpen() {
+			err = wal.AdmitEtcd35(hostFS(), s.cfg.WALDir)
+		}
+		if err = errors.Join(err, recovery.AdmitEtcd(hostFS(), s.cfg.SnapDir)); err != nil {
 			s.log.Warn("etcd will not start on this directory", zap.Error(err))
 		}
 	}

@@ -50,6 +50,7 @@ type Machine struct {
 	witness   *witness // nil without Options.Audit
 
 	lastUnportable atomic.Uint64 // see LastUnportable
+	loggedUpdate   atomic.Bool   // the log may have the update of a directory; see BarsEtcd35
 
 	joinBySnapshot atomic.Bool // a new member would not replay the log as this one did
 

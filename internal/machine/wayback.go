@@ -12,6 +12,9 @@ import (
 // refuses the update of a directory. Its v2 index then falls behind, and every later write with a
 // prevIndex fails, in any directory. So etcd is locked out before such an entry reaches the log,
 // until a snapshot at a clean stop covers it.
+//
+// Without a database no etcd 3 can start from a snapshot, and 3.4 has to stay able to start from
+// the log. There the log itself keeps out 3.5 alone, until the database is made.
 
 // Lockout keeps etcd from starting on the data directory. Any goroutine may call its methods.
 type Lockout interface {
@@ -31,9 +34,11 @@ func (noLockout) Holds() bool { return true }
 // entries that an earlier release has logged.
 func (m *Machine) noteUnportable(index uint64, e *Entry) {
 	updates := m.store.UpdatesDirectory(&e.Command) && !m.besideEtcd3() // there it is applied as etcd does
-	m.updatedDirectory = m.updatedDirectory || updates
+	if updates {
+		m.updatedDirectory = true
+		m.loggedUpdate.Store(true)
+	}
 	opens := e.Kind == OpenV3
-	// Without a database nothing is done: etcd 3.4 could not start from a snapshot at all.
 	if e.Kind == Sharing || m.share.Active() || updates && m.half.IsOpen() || opens && m.updatedDirectory {
 		m.lockout.Begin()
 		m.lastUnportable.Store(index)
@@ -55,26 +60,41 @@ func (m *Machine) LastUnportable() uint64 {
 
 // WillLog implements raft.Hooks. Other members may apply an entry that this one has only logged.
 func (m *Machine) WillLog(e *raftpb.Entry) {
-	if !m.lockout.Holds() && m.MayBeUnportable(e) {
+	if m.lockout.Holds() {
+		return
+	}
+	switch shares, updates := m.foresee(e); {
+	case shares || updates && m.half.IsOpen():
 		m.lockout.Begin()
+	case updates:
+		m.loggedUpdate.Store(true)
 	}
 }
+
+// BarsEtcd35 implements raft.Hooks.
+func (m *Machine) BarsEtcd35() bool { return m.loggedUpdate.Load() && !m.half.IsOpen() }
 
 // MayBeUnportable judges an entry that is not applied yet, by the published state. Any goroutine
 // may call it.
 func (m *Machine) MayBeUnportable(logged *raftpb.Entry) bool {
+	shares, updates := m.foresee(logged)
+	return shares || updates && m.half.IsOpen()
+}
+
+// foresee reports whether an entry may concern a share, and whether it may update a directory.
+func (m *Machine) foresee(logged *raftpb.Entry) (shares, updates bool) {
 	c, err := store.UnmarshalShared(logged.GetData())
 	switch {
 	case logged.GetType() != raftpb.EntryNormal:
-		return false
+		return false, false
 	case err != nil:
-		return m.share.Any() && m.v3.MayWriteShared(logged.GetData())
+		return m.share.Any() && m.v3.MayWriteShared(logged.GetData()), false
 	case c.Method == store.MethodPando, c.Method == store.MethodShareStep:
-		return true
+		return true, false
 	case c.Method == store.MethodSync:
-		return c.Time != 0 && m.share.Any() // shared keys may expire
+		return c.Time != 0 && m.share.Any(), false // shared keys may expire
 	}
-	return m.half.IsOpen() && m.mayUpdateDirectory(&c) || m.share.Any() && m.share.Published().MayChange(&c)
+	return m.share.Any() && m.share.Published().MayChange(&c), m.mayUpdateDirectory(&c)
 }
 
 func (m *Machine) mayUpdateDirectory(c *store.Command) bool {

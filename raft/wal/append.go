@@ -192,6 +192,9 @@ func (w *WAL) begin(s *segment, crc uint32) (off int64, _ uint32, err error) {
 	e.reset(crc)
 	e.record(typeCRC, nil, nil)
 	e.record(typeMetadata, w.metadata, nil)
+	if w.barring {
+		e.record(typeSnapshot, barData, nil)
+	}
 	if s.seq == 0 {
 		e.snapshot(Position{})
 	} else if w.state != (HardState{}) {

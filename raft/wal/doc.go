@@ -9,6 +9,7 @@
 //	batch.go     the mark in front of them
 //	prepare.go   the next segment, made in advance
 //	full.go      what is done when there is no room
+//	etcd35.go    a record that keeps etcd 3.5 from reading the log
 //
 // At the start, open.go finds the segments, replay.go puts their records together, scan.go reads them one by
 // one (record.go, window.go), and torn.go tells a torn end from a damaged one. owner.go and etcd3.go look at a

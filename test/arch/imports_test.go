@@ -46,7 +46,7 @@ var mayImport = map[string][]string{
 	"client":         {"urls"},
 	"backup":         {"internal/access", "internal/equal/verdict", "config", "fsys", "internal/machine", "raft", "raft/recovery", "raft/wal", "snapshot", "store", "v3"},
 	"ctl":            {"internal/undo", "internal/migrate", "internal/keyspace", "internal/v3file", "client", "config", "backup", "internal/keyfile", "internal/audit"},
-	"server":         {"internal/past", "internal/ca", "internal/enroll", "internal/equal/verdict", "internal/tracing", "internal/voters", "internal/autobackup", "internal/sniff", "socket", "internal/beside", "internal/budget", "internal/access", "internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/recovery", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui", "internal/audit", "internal/traffic"},
+	"server":         {"internal/past", "internal/ca", "internal/enroll", "internal/equal/verdict", "internal/tracing", "internal/voters", "internal/autobackup", "internal/sniff", "socket", "internal/beside", "internal/budget", "internal/access", "internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/recovery", "raft/wal", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui", "internal/audit", "internal/traffic"},
 	"process":        {"config"},
 	"command":        {"internal/ca", "internal/enroll", "auth", "fsys", "config", "etcdversion", "raft", "server", "bench", "process", "ctl", "internal/etcdctl3"},
 	"":               {"command"}, // main

@@ -1,0 +1,115 @@
+//go:build long
+
+package etcd34
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"pando/test/harness/cluster"
+	"pando/test/harness/server"
+	"pando/test/harness/server/content"
+)
+
+// barred reports whether a segment's header has the snapshot record at which etcd 3.5 ends
+// (docs/spec/data-directory.md, section 1).
+func barred(t *testing.T, dir string) bool {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(dir, "member", "wal", "*.wal"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range files {
+		b, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		before, _, found := bytes.Cut(b[:512], []byte("\x1a\x06\x08\x00\x10\x00\x18\x00"))
+		if found && bytes.Contains(before[len(before)-8:], []byte("\x08\x05\x10")) {
+			return true
+		}
+	}
+	return false
+}
+
+// TestOnlyEtcd35IsLockedOutWithoutADatabase: 3.5 would skip the directory's new TTL, count one
+// index less, and so lose the last write. PANDO_TEST_ETCD35 adds a real one to the test.
+func TestOnlyEtcd35IsLockedOutWithoutADatabase(t *testing.T) {
+	t.Parallel()
+	etcd35 := os.Getenv("PANDO_TEST_ETCD35")
+	s := server.Start(t, server.Options{})
+	put := func(key string, form ...string) {
+		t.Helper()
+		if a := server.Do(t, s.Endpoint, http.MethodPut, "/v2/keys"+key, form...); !a.OK() {
+			t.Fatal(a)
+		}
+	}
+	whole := func(binary string) *server.Server {
+		t.Helper()
+		there := server.Start(t, server.Options{Binary: binary, Dir: s.Dir, Args: v2})
+		if a := server.Do(t, there.Endpoint, http.MethodGet, "/v2/keys/k"); !a.OK() || a.Node.Value != "last" {
+			t.Errorf("%q serves %v", binary, a)
+		}
+		return there
+	}
+	put("/d", "dir", "true", "ttl", "5000")
+	if barred(t, s.Dir) {
+		t.Fatal("etcd 3.5 is locked out of a log that it can replay")
+	}
+	put("/d", "prevExist", "true", "ttl", "9000")
+	put("/k", "value", "last", "prevIndex", fmt.Sprint(server.Put(t, s.Endpoint, "/k", "first").Node.ModifiedIndex))
+	s.Kill()
+	if !barred(t, s.Dir) {
+		t.Fatal("etcd 3.5 is not locked out")
+	}
+	stop(t, whole(server.Release(t)))
+	stop(t, whole(etcd))
+	if etcd35 != "" {
+		server.Launch(t, server.Options{Binary: etcd35, Dir: s.Dir, Args: v2}).Exits(t, 2, "for field ConfState")
+	}
+
+	again := whole("")
+	if _, err := content.Connect(t, again.Endpoint).Put(t.Context(), "x", "1"); err != nil {
+		t.Fatal(err)
+	}
+	stop(t, again)
+	if barred(t, s.Dir) {
+		t.Error("etcd 3.5 is still locked out")
+	}
+	stop(t, whole(cmp.Or(etcd35, etcd)))
+}
+
+// TestEtcdTriedOnOneMember: it leaves an empty database there, which the others do not have.
+func TestEtcdTriedOnOneMember(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Size: 3})
+	tried := c.Members()[0]
+	tried.MustPut("/k", "v")
+	for _, m := range c.Members() {
+		m.Kill()
+	}
+	there := server.Launch(t, server.Options{Binary: etcd, Dir: tried.Dir, Args: v2})
+	there.AwaitLog(t, "is starting a new election")
+	there.Kill()
+	for _, m := range c.Members() {
+		m.Launch()
+	}
+	c.AwaitReady(c.Members()...)
+	if _, err := content.Connect(t, tried.Endpoint).Put(t.Context(), "x", "1"); err != nil {
+		t.Fatal(err)
+	}
+	for _, m := range c.Members() {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if r, err := content.Connect(t, m.Endpoint).Get(ctx, "x"); err != nil || len(r.Kvs) != 1 {
+			c.Fatalf("%s: %v, %v", m.Name, r, err)
+		}
+	}
+}
