@@ -18,6 +18,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
+	"pando/test/harness/server"
 )
 
 // backend is a member's client port on a real socket that behaves as a test wants.
@@ -98,12 +99,7 @@ func hangUp(net.Conn, *http.Request) bool { return false }
 // nobody is a URL that nobody listens on.
 func nobody(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return "http://" + l.Addr().String()
+	return "http://" + server.FreeAddr(t)
 }
 
 // cluster says who the members are.

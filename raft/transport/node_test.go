@@ -17,6 +17,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
+	"pando/test/harness/server"
 	"pando/tlsconfig"
 )
 
@@ -199,7 +200,7 @@ func startNodes(t testing.TB, count uint64) []*node {
 	t.Helper()
 	var all []*node
 	for id := uint64(1); id <= count; id++ {
-		all = append(all, startNode(t, id, "127.0.0.1:0"))
+		all = append(all, startNode(t, id, server.FreeAddr(t))) // nobody takes it before a restart
 	}
 	for _, n := range all {
 		for _, other := range all {
@@ -295,12 +296,7 @@ func freeURLs(t testing.TB, count int) []string {
 	t.Helper()
 	var urls []string
 	for range count {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer listener.Close()
-		urls = append(urls, "http://"+listener.Addr().String())
+		urls = append(urls, "http://"+server.FreeAddr(t))
 	}
 	return urls
 }
