@@ -251,8 +251,12 @@ func TestAppendsDroppedWhileTheLoopRuns(t *testing.T) {
 	}
 	writers.Wait()
 	c.equal(40 * len(c.rigs))
-	if way := ways[c.leader()]; way.count.Load() < 40 {
-		t.Errorf("only %d appends were sent", way.count.Load())
+	var sent int64
+	for _, way := range ways { // on a busy machine more than one may have led
+		sent += way.count.Load()
+	}
+	if sent < 40 {
+		t.Errorf("only %d appends were sent", sent)
 	}
 }
 

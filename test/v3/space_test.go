@@ -167,7 +167,9 @@ func TestForgetsByItself(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), patience)
 			defer cancel()
 			var latest int64
-			for i := range 201 {
+			// Revision 200 is the first that is worth a compaction. With more writes one could come before
+			// the last of them, and no other after it.
+			for i := range 199 {
 				r, err := client.Put(ctx, "k", fmt.Sprint(i))
 				if err != nil {
 					t.Fatal(err)
