@@ -67,9 +67,7 @@ func startAt4001(t *testing.T, inside []string) {
 	// The server is started by a script that enters the namespace first.
 	script := filepath.Join(t.TempDir(), "server")
 	text := fmt.Sprintf("#!/bin/sh\nexec %s '%s' \"$@\"\n", strings.Join(inside, " "), server.Build(t))
-	if err := os.WriteFile(script, []byte(text), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	server.WriteProgram(t, script, text)
 	server.Launch(t, server.Options{Binary: script, Client: "127.0.0.1:4001"})
 	run(t, "", append(inside, "curl", "--silent", "--show-error", "--fail",
 		"--retry", "20", "--retry-connrefused", "--retry-max-time", "20",

@@ -1,9 +1,7 @@
 package v3
 
 import (
-	"os"
 	"path/filepath"
-	"syscall"
 	"testing"
 
 	"pando/test/harness/server"
@@ -14,7 +12,7 @@ func TestMapFits(t *testing.T) {
 	t.Parallel()
 	limited := filepath.Join(t.TempDir(), "limited")
 	script := "#!/bin/sh\nulimit -v 8388608 && exec '" + server.Build(t) + "' \"$@\"\n"
-	writeScript(t, limited, script)
+	server.WriteProgram(t, limited, script)
 	for name, o := range map[string]server.Options{
 		"8 GiB of address space": {Binary: limited},
 		"the largest quota":      {Args: []string{"--quota-backend-bytes", "9223372036854775807"}},
@@ -33,16 +31,5 @@ func TestMapFits(t *testing.T) {
 				o.Dir = s.Dir
 			}
 		})
-	}
-}
-
-// writeScript lets no process start while the file is open: its copy of the descriptor would make
-// the script busy.
-func writeScript(t *testing.T, name, text string) {
-	t.Helper()
-	syscall.ForkLock.RLock()
-	defer syscall.ForkLock.RUnlock()
-	if err := os.WriteFile(name, []byte(text), 0o700); err != nil {
-		t.Fatal(err)
 	}
 }

@@ -25,14 +25,8 @@ func nobodysPando(t *testing.T) string {
 	dir := openDir(t)
 	binary, script := filepath.Join(dir, "pando"), filepath.Join(dir, "as-nobody")
 	text := fmt.Sprintf("#!/bin/sh\nexec setpriv --reuid %d --regid %[1]d --clear-groups %s \"$@\"\n", nobody, binary)
-	for name, data := range map[string][]byte{binary: read(t, server.Build(t)), script: []byte(text)} {
-		if err := os.WriteFile(name, data, 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Chmod(name, 0o755); err != nil { // past the umask
-			t.Fatal(err)
-		}
-	}
+	server.WriteProgram(t, binary, string(read(t, server.Build(t))))
+	server.WriteProgram(t, script, text)
 	return script
 }
 

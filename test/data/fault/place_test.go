@@ -135,12 +135,8 @@ func TestRootInADirectoryOfTheSystem(t *testing.T) {
 	need.Test(t, need.Root())
 	script := filepath.Join(t.TempDir(), "pando")
 	text := "#!/bin/sh\nmount -t tmpfs -o size=64m pando /opt && exec " + server.Build(t) + " \"$@\"\n" // seen by this process only
-	if err := os.WriteFile(script, []byte("#!/bin/sh\nexec unshare --mount "+script+".inner \"$@\"\n"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(script+".inner", []byte(text), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	server.WriteProgram(t, script, "#!/bin/sh\nexec unshare --mount "+script+".inner \"$@\"\n")
+	server.WriteProgram(t, script+".inner", text)
 	s := server.Start(t, server.Options{Binary: script, Dir: "/opt", Client: server.FreeAddr(t)})
 	said(t, s.Log(), "WARN", "give it one of its own", "/opt")
 }

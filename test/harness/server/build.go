@@ -2,11 +2,13 @@ package server
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"sync"
+	"syscall"
 	"testing"
 )
 
@@ -33,6 +35,17 @@ func Etcdctl(t testing.TB, args ...string) *exec.Cmd {
 func BuildFaults(t testing.TB) string {
 	t.Helper()
 	return built(t, buildFaults)
+}
+
+// WriteProgram writes a file that anybody may run, such as a script around the binary. No process
+// starts meanwhile: its copy of the descriptor would make the file busy.
+func WriteProgram(t testing.TB, name, content string) {
+	t.Helper()
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	if err := errors.Join(os.WriteFile(name, []byte(content), 0o700), os.Chmod(name, 0o755)); err != nil {
+		t.Fatal(err)
+	}
 }
 
 func built(t testing.TB, build func() (string, error)) string {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"path/filepath"
 	"regexp"
 	"runtime"
@@ -64,9 +63,7 @@ func TestFewerProcessors(t *testing.T) {
 	need.Test(t, need.Program("taskset"))
 	script := filepath.Join(t.TempDir(), "pando")
 	text := "#!/bin/sh\nexec taskset --cpu-list 0 " + server.Build(t) + " \"$@\"\n"
-	if err := os.WriteFile(script, []byte(text), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	server.WriteProgram(t, script, text)
 	s := server.Start(t, server.Options{Binary: script})
 	machine, want := runtime.NumCPU(), 2.0
 	if machine == 1 {
