@@ -101,7 +101,10 @@ func TestAStuckDiskHoldsUpNothing(t *testing.T) {
 	for range 2 * layout[changes].queue / maxKey {
 		m.apply(set(strings.Repeat("x", maxKey)))
 	}
-	m.want(Query{Keys: KeyV2, Key: "/queued"}, "/queued ann m1", "gap")
+	// There may be several gaps: a block that is sealed before it is full may still fit into the queue.
+	if lines, gaps := m.history(Query{Keys: KeyV2, Key: "/queued"}); len(lines) != 1 || !strings.Contains(gaps, "gap") {
+		t.Errorf("got %+v with gaps %q", lines, gaps)
+	}
 	close(unstuck)
 	m.settle()
 	if _, size := m.files(); size > int64(layout[changes].queue+2*maxBlock) {
