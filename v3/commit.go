@@ -19,14 +19,23 @@ type entryKV struct {
 	answer *answerBudget // of the entry at hand; nil between entries
 	// witnessed wraps tx if there is a Witness. It is used again, so that it costs no allocation.
 	witnessed witnessedTxn
+	trace     traceutil.Trace // of tx
 }
+
+// noSteps is a trace that records nothing. Nobody reads the steps that mvcc notes for each write.
+var noSteps = func() (off traceutil.Trace) {
+	t := traceutil.TODO()
+	t.StepWithFunction(func() { off = *t }, "") // only there are they switched off
+	return off
+}()
 
 // Write implements mvcc.KV.
 func (k *entryKV) Write(trace *traceutil.Trace) mvcc.TxnWrite {
-	tx := k.WatchableKV.Write(trace)
 	if k.answer == nil {
-		return tx
+		return k.WatchableKV.Write(trace)
 	}
+	k.trace = noSteps
+	tx := k.WatchableKV.Write(&k.trace)
 	k.tx = tx
 	if k.witnessed.witness != nil {
 		k.witnessed.TxnWrite, tx = tx, &k.witnessed

@@ -128,15 +128,27 @@ func NewServer(m Member, d *Database, o Options) *Server {
 
 // interceptors are the chains around every call. Without a Tracer they have nothing for traces.
 func (s *Server) interceptors() []grpc.ServerOption {
-	unary := []grpc.UnaryServerInterceptor{s.observeUnary}
 	streams := []grpc.StreamServerInterceptor{s.observeStream}
 	if s.options.Tracer != nil {
-		unary, streams = append(unary, s.traceUnary), append(streams, s.traceStream)
+		streams = append(streams, s.traceStream)
 	}
 	return []grpc.ServerOption{
-		grpc.ChainUnaryInterceptor(append(unary, s.quarantineUnary, s.admitUnary, s.standbyUnary)...),
+		grpc.UnaryInterceptor(s.interceptUnary),
 		grpc.ChainStreamInterceptor(append(streams, s.quarantineStream, s.admitStream, s.standbyStream)...),
 	}
+}
+
+// interceptUnary is the chain for unary calls, innermost first. gRPC's own would allocate each link
+// for each call.
+func (s *Server) interceptUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo, method grpc.UnaryHandler) (any, error) {
+	standby := func(ctx context.Context, r any) (any, error) { return s.standbyUnary(ctx, r, info, method) }
+	admit := func(ctx context.Context, r any) (any, error) { return s.admitUnary(ctx, r, info, standby) }
+	quarantine := func(ctx context.Context, r any) (any, error) { return s.quarantineUnary(ctx, r, info, admit) }
+	if s.options.Tracer == nil {
+		return s.observeUnary(ctx, request, info, quarantine)
+	}
+	trace := func(ctx context.Context, r any) (any, error) { return s.traceUnary(ctx, r, info, quarantine) }
+	return s.observeUnary(ctx, request, info, trace)
 }
 
 // Serve answers on the connections of a listener until Close.
