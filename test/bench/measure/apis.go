@@ -17,6 +17,7 @@ import (
 type setup struct {
 	v3, tls bool
 	members int
+	ports   bool // the only member has a port for HTTP beside that for gRPC
 	large   bool // they are filled with largeKeys values of largeValue bytes first
 	loads   []namedLoad
 }
@@ -41,6 +42,7 @@ var (
 		{"watch-one", 1, []string{"--watchers", "500", "--connections", "8", "--value-size", largeValue}},
 		{"renew", busy, nil}, {"lease", busy, nil},
 	}
+	putLoads     = []namedLoad{{"put", busy, nil}}
 	clusterLoads = []namedLoad{{"put", busy, nil}, {"renew", busy, nil}}
 	largeLoads   = []namedLoad{{"page", 1, []string{"--prepared"}}, {"count", 1, []string{"--prepared"}}}
 )
@@ -99,7 +101,7 @@ func (s setup) start(t *turn) (at target) {
 		at.flags = slices.Concat(at.flags, files, []string{"--ca-file", ca.File})
 	}
 	var endpoints, pids []string
-	for _, m := range t.startMembers(o, cmp.Or(s.members, 1)) {
+	for _, m := range s.launch(t, o) {
 		endpoints, pids = append(endpoints, m.Endpoint), append(pids, fmt.Sprint(m.PID()))
 	}
 	at.endpoints, at.pids = strings.Join(endpoints, ","), strings.Join(pids, ",")
@@ -111,4 +113,18 @@ func (s setup) start(t *turn) (at target) {
 		t.loadAt(fillPatience, at.endpoints, at.pids, "list", slices.Concat(at.flags, []string{"--prepared", "--count", "1"})...)
 	}
 	return at
+}
+
+func (s setup) launch(t *turn, o server.Options) []*server.Server {
+	if !s.ports {
+		return t.startMembers(o, cmp.Or(s.members, 1))
+	}
+	web := "https://" + server.FreeAddr(t)
+	o.Client, o.Args = server.FreeAddr(t), append(o.Args, "--listen-client-http-urls", web)
+	m := server.Launch(t, o)
+	rpc := m.Endpoint
+	m.Endpoint = web // where it says that it is ready
+	t.ready(m)
+	m.Endpoint = rpc
+	return []*server.Server{m}
 }

@@ -75,6 +75,7 @@ var measures = []struct {
 	{"tls", setup{tls: true, loads: v2Loads}.take},
 	{"v3", setup{v3: true, loads: v3Loads}.take},
 	{"v3-tls", setup{v3: true, tls: true, loads: v3Loads}.take},
+	{"v3-ports", setup{v3: true, tls: true, ports: true, loads: putLoads}.take},
 	{"v3-three", setup{v3: true, tls: true, members: 3, loads: clusterLoads}.take},
 	{"v3-large", setup{v3: true, tls: true, large: true, loads: largeLoads}.take},
 }

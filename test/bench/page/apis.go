@@ -9,7 +9,8 @@ import (
 // apiMeasures and apiLoads name the rows of APIs for readers.
 var (
 	apiMeasures = []struct{ measure, name string }{
-		{"tls", "v2, TLS"}, {"v3", "v3"}, {"v3-tls", "v3, TLS"}, {"v3-large", "v3, TLS"}, {"v3-three", "v3, TLS, three nodes"},
+		{"tls", "v2, TLS"}, {"v3", "v3"}, {"v3-tls", "v3, TLS"}, {"v3-large", "v3, TLS"},
+		{"v3-ports", "v3, TLS, `--listen-client-http-urls`"}, {"v3-three", "v3, TLS, three nodes"},
 	}
 	apiLoads = []struct{ workload, name string }{
 		{"put", "put"}, {"get", "get"}, {"txn", "Kubernetes' update of 2 KB"}, {"watch-one", "an event of 2 KB, 500 streams"},
@@ -54,6 +55,7 @@ var shareTargets = []struct {
 	{"v2 GET", "tls", "get", 0.52, 0.35},
 	{"v2 PUT", "tls", "put", 0.55, 0.35},
 	{"v3 put", "v3-tls", "put", 0.42, 0.25},
+	{"v3 put, with a port for HTTP", "v3-ports", "put", 0.80, 0.50},
 	{"v3 linearizable get", "v3-tls", "get", 0.30, 0.15},
 	{"Kubernetes' update", "v3-tls", "txn", 0.50, 0.33},
 	{"an event", "v3-tls", "watch-one", 0.50, 0.33},
