@@ -117,7 +117,7 @@ func member(t *testing.T) string {
 func TestRemovedStaysDown(t *testing.T) {
 	out := runManaged(t, "/bin/sh -c 'systemd-notify --ready; exit 0'", `
 ctl start pando.service || true
-while [ "$(ctl show pando.service -p ActiveState --value)" = activating ]; do sleep 0.02; done
+until ctl show pando.service -p NRestarts -p ActiveState | grep -qE '=(inactive|failed|[1-9][0-9]*)$'; do sleep 0.02; done
 ctl show pando.service -p NRestarts -p ActiveState
 `)
 	if want := "NRestarts=0\nActiveState=inactive\n"; !strings.HasSuffix(out, want) {
