@@ -208,12 +208,6 @@ func (c *Client) elsewhere(r request, resp *reply) bool {
 		r.safe() && resp.StatusCode >= http.StatusInternalServerError)
 }
 
-type probeKey struct{}
-
-// Probing marks the reads of a context as ones that the caller can do without. Pando keeps their
-// refusal out of its history, if they ask for shares, for hidden names or for names only.
-func Probing(ctx context.Context) context.Context { return context.WithValue(ctx, probeKey{}, true) }
-
 // errNoAnswer is why an attempt is given up that takes longer than Config.Timeout.
 var errNoAnswer = errors.New("no answer in time")
 
@@ -238,9 +232,6 @@ func (c *Client) try(ctx context.Context, endpoint string, r request) (_ *reply,
 	}
 	if c.cfg.Username != "" {
 		req.SetBasicAuth(c.cfg.Username, c.cfg.Password)
-	}
-	if ctx.Value(probeKey{}) != nil {
-		req.Header.Set("Pando-Probe", "true")
 	}
 	if c.cfg.Trace != nil {
 		c.cfg.Trace(r.method, target, r.body)

@@ -86,11 +86,9 @@ func hasOwnV3Keys(ctx context.Context, v3, v2 client.Config, dir string) (bool, 
 	if err != nil {
 		return false, err
 	}
-	ctx = client.Probing(ctx)
 	shares, err := c.Shares(ctx)
 	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Status != http.StatusNotFound {
-		// Only root may list shares. A shared key is in both APIs.
-		_, err := c.Get(ctx, key, client.GetOptions{NamesOnly: true})
+		_, err := c.Get(ctx, key, client.GetOptions{NamesOnly: true}) // only root may list shares; a shared key is in both APIs
 		return client.IsCode(err, client.CodeKeyNotFound), nil
 	}
 	if len(shares) > 0 {
@@ -106,7 +104,7 @@ func (s *session) hintAtV2(ctx context.Context, cfg client.Config, key string) {
 	if err != nil {
 		return
 	}
-	r, err := c.Get(client.Probing(ctx), key, client.GetOptions{NamesOnly: true})
+	r, err := c.Get(ctx, key, client.GetOptions{NamesOnly: true})
 	if err == nil && (!r.Node.Dir || len(r.Node.Nodes) > 0) {
 		fmt.Fprintf(s.err, "note: the v2 API has keys at %s; this command works on them without --v3\n",
 			s.shown(slashed(key)))

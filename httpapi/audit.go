@@ -50,9 +50,6 @@ func (h *handler) recordRefusal(r *http.Request, client *traffic.Client, c *stor
 		return
 	}
 	record := audit.Record{Action: r.Method, Key: r.URL.Path, User: credentialsOf(r).User}
-	if isProbe(r, c) && !h.guard.WasGuess(record.User, err) {
-		return
-	}
 	if c != nil {
 		record.Flags, record.Key = audit.KeyV2, path.Join("/", clientKey(c.Path))
 		if c.Recursive && r.Method == http.MethodDelete {
@@ -60,20 +57,6 @@ func (h *handler) recordRefusal(r *http.Request, client *traffic.Client, c *stor
 		}
 	}
 	h.audit.Refused(record, client)
-}
-
-// isProbe reports whether Pando's client asks for something that its user has not, and can do
-// without. Any client can say so. It is therefore believed only of reads that ask for no values, or
-// that only root may make.
-func isProbe(r *http.Request, c *store.Command) bool {
-	if r.Method != http.MethodGet || r.Header["Pando-Probe"] == nil {
-		return false
-	}
-	if c == nil {
-		return r.URL.Path == sharesRoute
-	}
-	a, _ := additionsOf(r, c) // it has accepted them before
-	return !c.Wait && a != nil && (a.names || a.hidden)
 }
 
 // serveTop lists the busiest clients of all members.

@@ -10,7 +10,6 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"go.etcd.io/etcd/server/v3/auth"
 	"go.etcd.io/etcd/server/v3/lease"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"google.golang.org/grpc/codes"
@@ -129,17 +128,6 @@ func isRefusal(err error) bool {
 	code := status.Code(err)
 	return code == codes.PermissionDenied || code == codes.Unauthenticated ||
 		errors.Is(err, rpctypes.ErrGRPCAuthFailed) || errors.Is(err, rpctypes.ErrGRPCUserEmpty)
-}
-
-// isRefusedProbe reports whether a refusal stays out of the history, because nobody has typed the
-// request: see isProbe. Any client can mark a call, so a guess at a password or a token never counts.
-func (s *Server) isRefusedProbe(ctx context.Context, request any, err error) bool {
-	if login, ok := request.(*pb.AuthenticateRequest); ok && markedAsProbe(ctx) {
-		_, err := s.users().UserGet(&pb.AuthUserGetRequest{Name: login.Name})
-		return errors.Is(err, auth.ErrUserNotFound)
-	}
-	return isProbe(ctx, request) && status.Code(err) != codes.Unauthenticated &&
-		!strings.HasPrefix(tokenOf(ctx), basicPrefix)
 }
 
 // recordRefusal records a call that has ended with an error, if that is a refusal. The request is nil

@@ -130,7 +130,7 @@ func (s *Server) observeUnary(ctx context.Context, request any, info *grpc.Unary
 	answer, err := next(timed, request)
 	took := time.Since(began)
 	m.ended(status.Code(err), took)
-	if err != nil && !s.isRefusedProbe(ctx, request, err) {
+	if err != nil {
 		s.recordRefusal(timed.client, info.FullMethod, request, err)
 	}
 	if s.slow.Is(took) && strings.HasPrefix(info.FullMethod, ownServices) {
@@ -206,11 +206,7 @@ func keyOf(request any) []byte {
 // Counting that would show a v3 program in `pando share` where there is none.
 func isProbe(ctx context.Context, request any) bool {
 	r, ok := request.(*pb.RangeRequest)
-	return ok && r.KeysOnly && markedAsProbe(ctx)
-}
-
-func markedAsProbe(ctx context.Context) bool {
-	return metadata.ValueFromIncomingContext(ctx, "pando-probe") != nil
+	return ok && r.KeysOnly && metadata.ValueFromIncomingContext(ctx, "pando-probe") != nil
 }
 
 // operation is what stands in a part of a transaction.

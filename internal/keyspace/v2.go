@@ -39,11 +39,7 @@ func (v *V2) Get(ctx context.Context, key string, o client.GetOptions) (*client.
 // Read implements Space. Hidden names are for the role root alone: others get what they may read,
 // and a warning.
 func (v *V2) Read(ctx context.Context, dir string, o ReadOptions) (*Listing, error) {
-	first := ctx
-	if o.Hidden {
-		first = client.Probing(ctx)
-	}
-	r, err := v.Get(first, dir, o.GetOptions)
+	r, err := v.Get(ctx, dir, o.GetOptions)
 	if o.Hidden && client.IsCode(err, client.CodeUnauthorized) {
 		o.Hidden = false
 		if r, err = v.Get(ctx, dir, o.GetOptions); err == nil && r.Node.Dir {

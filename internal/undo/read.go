@@ -58,7 +58,7 @@ func (r Reader) readV2(ctx context.Context, dir string, at client.At) (*Side, *c
 	side := &Side{Nodes: keyspace.Each[*client.Node](nil), Timed: map[string]bool{}, timedDirs: map[string]bool{}}
 	o := client.GetOptions{Recursive: true, Sorted: true, Quorum: present, Hidden: true}
 	o.NamesOnly = r.Space.Flat() // an undo through v3 asks only for the TTLs
-	found, past, err := r.get(client.Probing(ctx), dir, at, o)
+	found, past, err := r.get(ctx, dir, at, o)
 	if client.IsCode(err, client.CodeUnauthorized) {
 		o.Hidden, side.noHidden = false, true
 		found, past, err = r.get(ctx, dir, at, o)
@@ -146,9 +146,6 @@ func (r Reader) addSharedTTLs(ctx context.Context, side *Side, at client.At) err
 	if mayHaveEnded := now.EverShared && at != (client.At{}); err != nil || !now.Shared && !mayHaveEnded {
 		return context.Cause(ctx)
 	}
-	if !now.Shared {
-		ctx = client.Probing(ctx)
-	}
 	v2, past, err := r.readV2(ctx, dir, at)
 	if refused, _ := errors.AsType[*client.Error](err); refused != nil && refused.Status == http.StatusNotFound {
 		r.Warn("the v2 API is off, so TTLs that it has given to shared keys are not known")
@@ -179,7 +176,7 @@ func (r Reader) addSharedTTLs(ctx context.Context, side *Side, at client.At) err
 
 // sharesWithoutV2 returns today's shares. Only root may list them; for others all of dir counts.
 func (r Reader) sharesWithoutV2(ctx context.Context, dir string) []string {
-	shares, err := r.Client.Shares(client.Probing(ctx))
+	shares, err := r.Client.Shares(ctx)
 	if err != nil {
 		return []string{strings.TrimSuffix(path.Dir(dir), "/")}
 	}

@@ -4,15 +4,12 @@ import { codes, decode, keyURL, makeDir, request, write } from './api.js';
 import { flatten, isV3Export, itemsBelow, itemsIn } from './items.js';
 import { fromText, inside } from './names.js';
 
-// probe keeps a refusal out of the history, because the page can do without the answer.
-const probe = { headers: { 'Pando-Probe': 'true' } };
-
 // readAll asks for a directory and everything below it, with hidden keys if the user may list them.
 /** @param {string} dir */
 async function readAll(dir) {
   const query = { recursive: true, sorted: true, encoding: 'base64' };
   /** @param {boolean} hidden */
-  const ask = (hidden) => request(keyURL(inside(dir), { ...query, hidden }), hidden ? probe : {});
+  const ask = (hidden) => request(keyURL(inside(dir), { ...query, hidden }));
   try {
     return { response: await ask(true), note: '' };
   } catch (error) {
