@@ -54,7 +54,7 @@ func mvccEnd(end []byte) []byte {
 // have been appended to the call.
 func (s *Server) list(ctx context.Context, call *rpcmeter.Call, r *pb.RangeRequest) (*pb.RangeResponse, error) {
 	began := time.Now()
-	l := listing{db: s.db, kv: s.chargedKV(), request: r, end: mvccEnd(r.RangeEnd), add: call.Append}
+	l := listing{db: s.db, kv: s.chargedKV(), request: r, end: mvccEnd(r.RangeEnd), add: call.Append, pace: call.Pace}
 	err := l.run(ctx)
 	if errors.Is(err, mvcc.ErrCompacted) && r.Revision <= 0 { // one transaction cannot be overtaken
 		call.DropAppended()
@@ -84,6 +84,7 @@ type listing struct {
 	request *pb.RangeRequest
 	end     []byte
 	add     func(fields ...[]byte) error
+	pace    func() // may wait, between two pages
 
 	latest   int64 // the store's revision at the first page
 	revision int64 // that is read; 0 before the first page, if it is the latest
@@ -137,6 +138,7 @@ func (l *listing) addKeys(ctx context.Context) (listed int64, err error) {
 			return listed, err
 		}
 		key = keyAfter(page.KVs[n-1].Key)
+		l.pace()
 	}
 }
 

@@ -105,7 +105,7 @@ func (g *rangeRig) compare(t *rapid.T) {
 
 func (g *rangeRig) stored(t *rapid.T, kv chargedKV, r *pb.RangeRequest) (*pb.RangeResponse, error) {
 	var encoded []byte
-	l := listing{db: g.member, kv: kv, request: r, end: mvccEnd(r.RangeEnd), add: func(fields ...[]byte) error {
+	l := listing{db: g.member, kv: kv, request: r, end: mvccEnd(r.RangeEnd), pace: func() {}, add: func(fields ...[]byte) error {
 		encoded = append(encoded, bytes.Join(fields, nil)...)
 		return nil
 	}}

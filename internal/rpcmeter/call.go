@@ -54,6 +54,9 @@ type Call struct {
 	sending  int64        // charged for the message whose encoding is being sent
 	encoded  mem.BufferSlice
 	tail     tail
+
+	turns          chan struct{} // the server's; see Pace
+	paced, hasTurn bool
 }
 
 type callKey struct{}
@@ -162,6 +165,7 @@ func (c *Call) end() {
 	c.Unreserve(c.reserved)
 	c.DropAppended()
 	c.sent()
+	c.endTurn()
 }
 
 // receive has gRPC read the next request, which stays charged until the one after it is asked for.

@@ -14,6 +14,7 @@
 //	server.go   the server, and the wrappers around each method
 //	call.go     the decoded request and the answers of one call
 //	tail.go     the part of an answer that its handler encodes itself
+//	pace.go     large answers take turns
 //	arrival.go  a request that is still arriving
 //	conn.go     connections of Serve
 //	secure.go   the certificates of their clients

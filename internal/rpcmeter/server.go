@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"net"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -56,6 +57,7 @@ type Server struct {
 	inside       *grpc.ClientConn
 	relays       sync.Map // *Relay by ID
 	lastRelay    atomic.Uint64
+	turns        chan struct{}   // holds a token for each call that has its turn; see Call.Pace
 	life         context.Context // ends when Stop begins
 	cancel       context.CancelFunc
 	wg           sync.WaitGroup
@@ -64,6 +66,7 @@ type Server struct {
 // New returns a server with further options, such as chains of interceptors.
 func New(o Options, more ...grpc.ServerOption) *Server {
 	s := &Server{options: o, pipe: bufconn.Listen(streamWindow)}
+	s.turns = make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))
 	s.life, s.cancel = context.WithCancel(context.Background())
 	both := append([]grpc.ServerOption{
 		grpc.MaxRecvMsgSize(o.MessageBytes), grpc.MaxSendMsgSize(math.MaxInt32),
@@ -156,7 +159,7 @@ func (s *Server) streaming(impl any, from grpc.ServerStream, _ *grpc.StreamServe
 
 // newCall finds out who pays for a call.
 func (s *Server) newCall(ctx context.Context) *Call {
-	c := &Call{Context: ctx, options: &s.options, copies: rpcCopies}
+	c := &Call{Context: ctx, options: &s.options, copies: rpcCopies, turns: s.turns}
 	c.answers = &c.own
 	client, _ := peer.FromContext(ctx) // gRPC always names it
 	c.remote = client.Addr

@@ -1,0 +1,56 @@
+package rpcmeter
+
+import (
+	"context"
+	"time"
+)
+
+// Answers are built faster than they are sent. Many large ones at once would all be in memory
+// whole, and none would arrive any sooner. So they take turns while clients hold much.
+const (
+	// pacedFrom is the size from which an answer takes turns, and crowded what clients hold by then.
+	pacedFrom = 4 << 20
+	crowded   = 96 << 20
+	// Waiting pays while at least minDrained bytes leave in each drainStep.
+	drainStep  = 20 * time.Millisecond
+	minDrained = 512 << 10
+	// maxPace bounds the wait of one call.
+	maxPace = 2 * time.Second
+)
+
+// Pace may wait for other large answers to be built and sent. A handler calls it between the parts
+// that it appends, with no lock held. It waits at most once, and not for a client that has stalled.
+func (c *Call) Pace() {
+	if c.paced || c.tail.size < pacedFrom || c.held() < crowded {
+		return
+	}
+	c.paced = true
+	ctx, cancel := context.WithTimeout(c.Context, maxPace)
+	defer cancel()
+	select {
+	case c.turns <- struct{}{}:
+		c.hasTurn = true
+	case <-ctx.Done():
+		return
+	}
+	for before := c.held(); before >= crowded; {
+		select {
+		case <-time.After(drainStep):
+		case <-ctx.Done():
+			return
+		}
+		now := c.held()
+		if before-now < minDrained {
+			return
+		}
+		before = now
+	}
+}
+
+func (c *Call) held() int64 { return c.options.Budget.Usage().Used.Memory }
+
+func (c *Call) endTurn() {
+	if c.hasTurn {
+		<-c.turns
+	}
+}
