@@ -30,24 +30,6 @@ func (c *client) get(target string) (int, string) {
 	return resp.StatusCode, string(body)
 }
 
-// watch begins a watch and returns its status and, unless that is 200, the body.
-func (c *client) watch(key string) (int, string) {
-	c.t.Helper()
-	c.send("GET /v2/keys/" + key + "?wait=true" + host + "\r\n")
-	resp, err := http.ReadResponse(c.r, nil)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	if resp.StatusCode == http.StatusOK {
-		return resp.StatusCode, ""
-	}
-	body, err := io.ReadAll(resp.Body)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	return resp.StatusCode, string(body)
-}
-
 // isClosed waits for the end of a connection on which nothing comes.
 func (c *client) isClosed() {
 	c.t.Helper()

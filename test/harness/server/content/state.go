@@ -42,6 +42,9 @@ func Read(t testing.TB, endpoint string, last uint64) State {
 	s := State{Oldest: 1, Last: last}
 	for _, root := range roots {
 		r := do(t, "GET", endpoint, root+"?recursive=true&sorted=true", nil)
+		if r.status == 404 && root != "/" { // a short Fill may write no hidden key
+			continue
+		}
 		if r.status != 200 {
 			t.Fatalf("GET %s: %d %s", root, r.status, r.body)
 		}
