@@ -13,6 +13,8 @@ const (
 	maxRenewals = 8192
 	// renewalBatch bounds the leases in one question, which may have 64 KiB.
 	renewalBatch = 2048
+	// maxGather bounds how long renewals wait for others to share their question.
+	maxGather = 2 * time.Millisecond
 	// applyPatience is how long renewals wait for the leader to apply what is committed.
 	applyPatience = 100 * time.Millisecond
 )
@@ -41,6 +43,7 @@ const (
 // the leader share the next one.
 func (s *Server) renewLeases() {
 	var waiting []*renewal // the oldest first
+	var last round
 	for {
 		if len(waiting) == 0 {
 			select {
@@ -52,15 +55,45 @@ func (s *Server) renewLeases() {
 		} else if s.pause(s.life) != nil {
 			return
 		}
-		for len(s.renewals) > 0 && len(waiting) < maxRenewals {
-			waiting = append(waiting, <-s.renewals)
-		}
+		waiting = s.gather(waiting, last)
+		began := time.Now()
 		var again []*renewal
 		for batch := range slices.Chunk(waiting, renewalBatch) {
 			again = append(again, s.renewBatch(batch)...)
 		}
+		last = round{len(waiting) + len(s.renewals), time.Now(), time.Since(began)}
 		waiting = again
 	}
+}
+
+// round is what one pass of renewLeases has seen.
+type round struct {
+	renewals int // that it worked on, or that came meanwhile
+	ended    time.Time
+	took     time.Duration
+}
+
+// gather adds the renewals that have arrived. A question to the leader costs as much as dozens of
+// renewals, so right after a round it waits for as many as that one has seen, but no longer than
+// that one took.
+func (s *Server) gather(waiting []*renewal, last round) []*renewal {
+	if wait := min(2*last.took, maxGather) - time.Since(last.ended); wait > 0 && len(waiting)+len(s.renewals) < last.renewals {
+		late := time.NewTimer(wait)
+		defer late.Stop()
+		for enough := false; !enough; {
+			select {
+			case r := <-s.renewals:
+				waiting = append(waiting, r)
+				enough = len(waiting) >= min(last.renewals, maxRenewals)
+			case <-late.C:
+				enough = true
+			}
+		}
+	}
+	for len(s.renewals) > 0 && len(waiting) < maxRenewals {
+		waiting = append(waiting, <-s.renewals)
+	}
+	return waiting
 }
 
 // renewBatch makes one attempt, and returns the renewals that need another.
