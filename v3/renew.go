@@ -13,7 +13,8 @@ const (
 	maxRenewals = 8192
 	// renewalBatch bounds the leases in one question, which may have 64 KiB.
 	renewalBatch = 2048
-	// maxGather bounds how long renewals wait for others to share their question.
+	// minGather and maxGather bound how long renewals wait for others to share their question.
+	minGather = 100 * time.Microsecond
 	maxGather = 2 * time.Millisecond
 	// applyPatience is how long renewals wait for the leader to apply what is committed.
 	applyPatience = 100 * time.Millisecond
@@ -74,10 +75,11 @@ type round struct {
 }
 
 // gather adds the renewals that have arrived. A question to the leader costs as much as dozens of
-// renewals, so right after a round it waits for as many as that one has seen, but no longer than
-// that one took.
+// renewals. So right after a round it waits for as many as that one has seen, up to twice as long
+// as that one took.
 func (s *Server) gather(waiting []*renewal, last round) []*renewal {
-	if wait := min(2*last.took, maxGather) - time.Since(last.ended); wait > 0 && len(waiting)+len(s.renewals) < last.renewals {
+	wait := min(2*last.took, maxGather) - time.Since(last.ended)
+	if wait > minGather && len(waiting)+len(s.renewals) < last.renewals {
 		late := time.NewTimer(wait)
 		defer late.Stop()
 		for enough := false; !enough; {

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -142,6 +143,36 @@ func TestBurstAtASlowLeader(t *testing.T) {
 			go s.renewLeases()
 			if <-last.done; !errors.Is(last.err, want) {
 				t.Errorf("with a leader that lasts %v: %v, want %v", lasts, last.err, want)
+			}
+		})
+	}
+}
+
+func TestRenewalsGatherOnlyRightAfterARound(t *testing.T) {
+	const step = maxGather / 10 // between two renewals
+	for name, c := range map[string]struct {
+		last round
+		ago  time.Duration
+		want int
+	}{
+		"as many as last time":    {round{renewals: 4, took: time.Second}, 0, 4},
+		"but not for ever":        {round{renewals: 99, took: time.Second}, step / 2, 10},
+		"not after a pause":       {round{renewals: 4, took: time.Second}, maxGather, 1},
+		"not after a cheap round": {round{renewals: 4, took: minGather / 2}, 0, 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &Server{renewals: make(chan *renewal, 20)}
+			var client sync.WaitGroup
+			defer client.Wait()
+			client.Go(func() {
+				for range cap(s.renewals) {
+					time.Sleep(step)
+					s.renewals <- &renewal{}
+				}
+			})
+			c.last.ended = time.Now().Add(-c.ago)
+			if got := len(s.gather([]*renewal{{}}, c.last)); got != c.want {
+				t.Errorf("%s: %d renewals, want %d", name, got, c.want)
 			}
 		})
 	}
