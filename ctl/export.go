@@ -38,7 +38,7 @@ func export(f *flags) action {
 		case s.given["to-etcd3"] && s.given["format"]:
 			return usage("Error:  --to-etcd3 writes no file, so it has no --format")
 		}
-		at := target{key: s.oneDir(words), whole: true}
+		at := target{key: s.oneDir(words), whole: true, both: s.given["to-etcd3"]}
 		return s.on(ctx, at, func(space keyspace.Space) error {
 			o := everything()
 			o.TTLs = *format != "yaml"

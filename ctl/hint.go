@@ -21,7 +21,7 @@ const hintPatience = 500 * time.Millisecond
 // rights, and is silent about every failure. The caller runs the returned function with the
 // command's outcome.
 func (s *session) hint(ctx context.Context, c *client.Client, at target) (finish func(*error)) {
-	if s.etcdctl || at.key == "" {
+	if s.etcdctl || at.key == "" || at.both {
 		return func(*error) {}
 	}
 	cfg := c.Config()

@@ -22,6 +22,7 @@ type target struct {
 	// first makes the hint come before the command, which will take over the terminal.
 	first bool
 	past  bool // the command reads the past, even without --at
+	both  bool // the command uses both APIs, so a hint would be about its own writes
 }
 
 // on calls do with the keys of the cluster, in the API that --v3 chooses.
