@@ -54,8 +54,8 @@ func TestCompare(t *testing.T) {
 	}
 	for _, m := range measure.Names() {
 		for _, name := range names {
-			if m == "limits" && name != record.Pando {
-				continue // others are not beside them
+			if (m == "limits" || m == "v3-ports") && name != record.Pando {
+				continue // others are not beside the limits, and Debian's etcd has only one port
 			}
 			if !slices.ContainsFunc(kept.Samples, func(s record.Sample) bool { return s.Measure == m && s.Subject == name }) {
 				t.Errorf("no %s of %s", m, name)

@@ -59,6 +59,9 @@ func (s setup) take(b *Bench, ctx context.Context, name string) {
 	defer owner.close()
 	up.Subjects = nil
 	for _, subject := range b.Subjects {
+		if s.ports && !subject.hasFlag(httpPortFlag) {
+			continue
+		}
 		t := &turn{owner: owner, ctx: ctx, bench: b, subject: subject}
 		if failed := attempt(func() { targets[subject.Name] = s.start(t) }); failed == "" {
 			up.Subjects = append(up.Subjects, subject)
@@ -115,12 +118,15 @@ func (s setup) start(t *turn) (at target) {
 	return at
 }
 
+// httpPortFlag came late to etcd 3.4 and 3.5.
+const httpPortFlag = "--listen-client-http-urls"
+
 func (s setup) launch(t *turn, o server.Options) []*server.Server {
 	if !s.ports {
 		return t.startMembers(o, cmp.Or(s.members, 1))
 	}
 	web := "https://" + server.FreeAddr(t)
-	o.Client, o.Args = server.FreeAddr(t), append(o.Args, "--listen-client-http-urls", web)
+	o.Client, o.Args = server.FreeAddr(t), append(o.Args, httpPortFlag, web)
 	m := server.Launch(t, o)
 	rpc := m.Endpoint
 	m.Endpoint = web // where it says that it is ready

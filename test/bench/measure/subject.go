@@ -35,6 +35,12 @@ func serving(all []Subject, v3 bool) []Subject {
 	})
 }
 
+// hasFlag reports whether the subject's help names a flag.
+func (s Subject) hasFlag(flag string) bool {
+	help, _ := exec.Command(s.path, "--help").CombinedOutput() // some end with a status
+	return strings.Contains(string(help), flag)
+}
+
 // NewSubject asks a binary what it is. The name is that of the product with the first two numbers of the version; of Pando,
 // only the one from the checkout goes without its version.
 func NewSubject(path string, checkout bool) (Subject, error) {
