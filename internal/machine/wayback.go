@@ -14,7 +14,7 @@ import (
 // until a snapshot at a clean stop covers it.
 //
 // Without a database no etcd 3 can start from a snapshot, and 3.4 has to stay able to start from
-// the log. There the log itself keeps out 3.5 alone, until the database is made.
+// the log. There the log itself keeps out 3.5 alone, until a clean stop with a database.
 
 // Lockout keeps etcd from starting on the data directory. Any goroutine may call its methods.
 type Lockout interface {

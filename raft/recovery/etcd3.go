@@ -173,6 +173,11 @@ func (s *etcd3) build(cfg Config, from, to layout) error {
 	if err != nil {
 		return err
 	}
+	if s.database == "" { // etcd 3.5 would replay the copy as wrongly as the original
+		if err := w.BarLike(from.wal); err != nil {
+			return errors.Join(err, w.Close())
+		}
+	}
 	return errors.Join(s.writeLog(w), w.Close())
 }
 

@@ -39,6 +39,23 @@ func (w *WAL) BarEtcd35() error {
 	return w.cut(0)
 }
 
+// BarLike calls BarEtcd35 if the log in dir has a bar. A server may be writing there.
+func (w *WAL) BarLike(dir string) error {
+	all, err := list(w.fs, dir)
+	if err != nil {
+		return err
+	}
+	for _, s := range all {
+		switch _, at, err := s.readBar(w.fs, dir); {
+		case err != nil:
+			return err
+		case at > 0:
+			return w.BarEtcd35()
+		}
+	}
+	return nil
+}
+
 // AdmitEtcd35 durably lifts the bars of the log in dir, which no process may have open. Each takes
 // a write within one sector.
 func AdmitEtcd35(f fsys.FS, dir string) error {
@@ -56,11 +73,8 @@ func AdmitEtcd35(f fsys.FS, dir string) error {
 
 // liftBar opens a segment for writing only if it has a bar: an overlay file system would copy it.
 func (s *segment) liftBar(f fsys.FS, dir string) (err error) {
-	if err := s.open(f, dir, os.O_RDONLY, false); err != nil {
-		return err
-	}
-	header, at, err := s.findBar()
-	if err = errors.Join(err, closeAll([]*segment{s})); at == 0 || err != nil {
+	header, at, err := s.readBar(f, dir)
+	if at == 0 || err != nil {
 		return err
 	}
 	if err := s.open(f, dir, os.O_RDWR, true); err != nil {
@@ -73,6 +87,15 @@ func (s *segment) liftBar(f fsys.FS, dir string) (err error) {
 		return orShort(err)
 	}
 	return s.file.Datasync()
+}
+
+// readBar is findBar for a segment of a listing.
+func (s *segment) readBar(f fsys.FS, dir string) (header []byte, at int, err error) {
+	if err := s.open(f, dir, os.O_RDONLY, false); err != nil {
+		return nil, 0, err
+	}
+	header, at, err = s.findBar()
+	return header, at, errors.Join(err, closeAll([]*segment{s}))
 }
 
 // findBar returns the header of a segment, and where in it the type of a bar is; 0 if it has none.

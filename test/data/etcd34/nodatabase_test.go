@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -68,6 +69,13 @@ func TestOnlyEtcd35IsLockedOutWithoutADatabase(t *testing.T) {
 	s.Kill()
 	if !barred(t, s.Dir) {
 		t.Fatal("etcd 3.5 is not locked out")
+	}
+	copied := filepath.Join(t.TempDir(), "copy")
+	if out, err := exec.Command(server.Build(t), "backup", "--data-dir", s.Dir, "--backup-dir", copied).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	if !barred(t, copied) {
+		t.Error("etcd 3.5 is not locked out of a copy")
 	}
 	stop(t, whole(server.Release(t)))
 	stop(t, whole(etcd))
