@@ -44,38 +44,59 @@ func TestSignals(t *testing.T) {
 	}
 }
 
+// leaseLoss is a command whose script takes the lease away from it, and how the command has to end.
+type leaseLoss struct {
+	command, script string
+	status          int
+	says, leader    string
+}
+
 // TestLostLease: whoever loses a lock or the leadership does not go on, and it is no success.
 func TestLostLease(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		command, script string
-		status          int
-		says, leader    string
-	}{
-		"lock":    {"lock a", `$PANDO rm -r /_locks/a; sleep 60`, 143, "lease is in danger", ""},
-		"trapped": {"lock a", `trap "exit 0" TERM; $PANDO rm -r /_locks/a; sleep 60 & wait`, 1, "lease is lost", ""},
-		"elect":   {"elect /leader me", `$PANDO set /leader usurper; sleep 60`, 143, "", "usurper"},
+	const unlock, usurp = `$PANDO rm -r /_locks/a && echo TAKEN; `, `$PANDO set /leader usurper && echo TAKEN; `
+	for name, c := range map[string]leaseLoss{
+		"lock":    {"lock a", unlock + `exec sleep 60`, 143, "lease is in danger", ""},
+		"trapped": {"lock a", `trap "exit 0" TERM; ` + unlock + `sleep 60 & wait`, 1, "lease is lost", ""},
+		"elect":   {"elect /leader me", usurp + `exec sleep 60`, 143, "", "usurper"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := server.Start(t, server.Options{Client: server.FreeAddr(t)})
-			// The timer is the third of the TTL that a request may take.
-			timing.Outrun(t, time.Second, func(timer *timing.Timer) error {
-				args := strings.Fields(fmt.Sprint(c.command, " --ttl ", 3*timer.Seconds(), " -- sh -c"))
-				cmd := exec.CommandContext(t.Context(), server.Build(t), append(args, c.script)...)
-				cmd.Env = append(os.Environ(), "PANDO="+cmd.Path, "PANDO_ENDPOINTS="+s.Endpoint)
-				out, err := cmd.CombinedOutput()
-				left := server.Do(t, s.Endpoint, http.MethodDelete, "/v2/keys/leader")
-				if cmd.ProcessState.ExitCode() != c.status || !strings.Contains(string(out), c.says) {
-					return fmt.Errorf("%v, want status %d and %q:\n%s", err, c.status, c.says, out)
-				}
-				if c.leader != "" && (!left.OK() || left.PrevNode.Value != c.leader) {
-					return fmt.Errorf("the leader was %v, want %s", left, c.leader)
-				}
-				return nil
-			})
+			timing.Outrun(t, time.Second, func(timer *timing.Timer) error { return c.run(t, timer) })
 		})
 	}
+}
+
+// run returns an error only if the script was too slow. Any other wrong end fails the test at once.
+// The timer is the third of the TTL that a request may take.
+func (c leaseLoss) run(t *testing.T, timer *timing.Timer) error {
+	s := server.Start(t, server.Options{Client: server.FreeAddr(t)})
+	ttl := 3 * timer.Length
+	args := strings.Fields(fmt.Sprint(c.command, " --ttl ", ttl.Seconds(), " -- sh -c"))
+	cmd := exec.CommandContext(t.Context(), server.Build(t), append(args, c.script)...)
+	cmd.Env = append(os.Environ(), "PANDO="+cmd.Path, "PANDO_ENDPOINTS="+s.Endpoint)
+	timer.Begin()
+	began := time.Now()
+	out, err := cmd.CombinedOutput()
+	took, status := time.Since(began), cmd.ProcessState.ExitCode()
+	left := server.Do(t, s.Endpoint, http.MethodGet, "/v2/keys/leader")
+
+	var wrong error
+	switch {
+	case status != c.status || !strings.Contains(string(out), c.says):
+		wrong = fmt.Errorf("%v, want status %d and %q:\n%s", err, c.status, c.says, out)
+	case c.leader != "" && (!left.OK() || left.Node.Value != c.leader):
+		wrong = fmt.Errorf("the leader is %v, want %s", left, c.leader)
+	}
+	if wrong == nil || !strings.Contains(string(out), "TAKEN") {
+		return wrong
+	}
+	// The loss shows at the first refresh. A trap then has a tenth of the TTL before SIGKILL.
+	if strings.HasPrefix(c.script, "trap") && status == 128+int(syscall.SIGKILL) && took >= ttl/3+ttl/10 {
+		return wrong
+	}
+	t.Fatalf("after %v with a TTL of %v: %v", took, ttl, wrong)
+	return nil
 }
 
 // lateAnswer is a proxy that is slow to pass on the answer to the nth write. The channel is closed
