@@ -62,9 +62,10 @@ func countedDown(got, want int64, began time.Time) bool {
 	return got <= want && got >= want-int64(time.Since(began)/time.Second)
 }
 
+// startClocks starts members that keep their leader on a busy machine, because its clock decides.
 func startClocks(t *testing.T) (c *cluster.Cluster, leader *cluster.Member, followers []*cluster.Member) {
 	t.Helper()
-	c = startFaulty(t, 3, "--ttl-grace", "0")
+	c = startFaulty(t, 3, "--ttl-grace", "0", "--election-timeout", fmt.Sprint(longElection.Milliseconds()))
 	leader = c.AwaitLeader()
 	return c, leader, c.Without(leader)
 }
@@ -78,6 +79,25 @@ func remains(t *testing.T, m *cluster.Member, key string, began time.Time, until
 			return
 		}
 		timing.Hold(50 * time.Millisecond)
+	}
+}
+
+// livesAnHourLonger checks that a key outlasts its TTL, and expires an hour after that. The clocks
+// skip most of the hour, and are right afterwards.
+func livesAnHourLonger(t *testing.T, c *cluster.Cluster, m *cluster.Member, key string, began time.Time, ttl time.Duration) {
+	t.Helper()
+	const waited = 4 * time.Second // of the hour: half before the clocks jump, half after
+	timing.Hold(ttl + waited/2)
+	if _, err := m.Get(key, "quorum", "true"); err != nil {
+		t.Errorf("%s after its TTL: %v", key, err)
+	}
+	for _, each := range c.Members() {
+		jumpTo(each, time.Hour-waited)
+	}
+	remains(t, m, key, began, ttl+waited)
+	gone(c, m, key, settle)
+	for _, each := range c.Members() {
+		jumpTo(each, 0)
 	}
 }
 
@@ -112,17 +132,23 @@ func TestScenario31And32LeaderAhead(t *testing.T) {
 func TestScenario33LeaderBack(t *testing.T) {
 	t.Parallel()
 	c, leader, followers := startClocks(t)
-	const ahead = 4 * time.Second
-	jumpTo(leader, ahead)
-	shown, began := brief(t, c, leader, "/ttl", 2)
-	if !countedDown(shown, 2, began) {
+	var ttl, shown int64
+	var began time.Time
+	timing.Outrun(t, 2*time.Second, func(timer *timing.Timer) error {
+		jumpTo(leader, time.Hour)
+		ttl = timer.Seconds()
+		shown, began = brief(t, c, leader, "/ttl", int(ttl))
+		jumpTo(leader, 0)
+		return timer.Late() // only a write that came too late is repeated, never a check
+	})
+	if !countedDown(shown, ttl, began) {
 		t.Errorf("the answer shows a TTL of %d", shown)
 	}
-	jumpTo(leader, 0)
-	holds(c, followers[0], "/ttl", "1", short)
-	shows(t, followers[0], "/ttl", 6, began)
-	remains(t, followers[0], "/ttl", began, 2*time.Second+ahead)
-	gone(c, followers[0], "/ttl", settle)
+	if err := awaitEverywhere(followers); err != nil {
+		t.Fatal(err)
+	}
+	shows(t, followers[0], "/ttl", 3600+ttl, began)
+	livesAnHourLonger(t, c, followers[0], "/ttl", began, time.Duration(ttl)*time.Second)
 	c.SameTree()
 }
 
@@ -149,18 +175,16 @@ func TestScenario34LeaderBehind(t *testing.T) {
 func TestScenario35And36FollowerTakesTheWrite(t *testing.T) {
 	t.Parallel()
 	c, leader, followers := startClocks(t)
-	const ahead = 5 * time.Second
-	jumpTo(followers[0], ahead)
+	jumpTo(followers[0], time.Hour)
 	shown, began := brief(t, c, followers[0], "/ahead", 2)
 	if !countedDown(shown, 2, began) {
 		t.Errorf("the answer shows a TTL of %d", shown)
 	}
 	holds(c, followers[1], "/ahead", "1", short)
 	holds(c, leader, "/ahead", "1", short)
-	shows(t, followers[1], "/ahead", 7, began)
-	shows(t, leader, "/ahead", 7, began)
-	remains(t, leader, "/ahead", began, 2*time.Second+ahead)
-	gone(c, leader, "/ahead", settle)
+	shows(t, followers[1], "/ahead", 3602, began)
+	shows(t, leader, "/ahead", 3602, began)
+	livesAnHourLonger(t, c, leader, "/ahead", began, 2*time.Second)
 
 	w := open(t, leader, "/behind")
 	jumpTo(followers[0], -195*time.Second)

@@ -74,11 +74,15 @@ func TestScenario28TTLAcrossLeaders(t *testing.T) {
 	c := start(t, 3)
 	leader := c.AwaitLeader()
 	others := c.Without(leader)
+	// A watch shows that a member has had the key, even if it has expired since.
+	watches := []*watch{open(t, others[0], "/later"), open(t, others[1], "/later")}
 	began := time.Now()
 	send(leader, "PUT", keys.Path("/due"), "value", "1", "ttl", "1").ok(t) // in the time without a leader
 	send(leader, "PUT", keys.Path("/later"), "value", "1", "ttl", "5").ok(t)
-	for _, m := range others {
-		holds(c, m, "/later", "1", short)
+	for _, w := range watches {
+		if e := w.next(t, short); e.Action != "set" || e.Node.Value != "1" {
+			t.Errorf("told of %+v", e)
+		}
 	}
 	leader.Kill()
 	gone(c, others[0], "/due", 2*elected)

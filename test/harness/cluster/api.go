@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"pando/test/harness/keys"
+	"pando/test/harness/timing"
 )
 
 // short bounds questions that a member answers by itself.
@@ -149,7 +150,7 @@ func (m *Member) ID(according *Member) string {
 
 // Healthy reports what /health says; a member that does not answer is not healthy. Any goroutine may call it.
 func (m *Member) Healthy() bool {
-	r, err := m.Request(short, http.MethodGet, "/health", "")
+	r, err := m.Request(timing.Limit(short), http.MethodGet, "/health", "")
 	return err == nil && r.Status == http.StatusOK && bytes.Contains(r.Body, []byte("true"))
 }
 
