@@ -3,6 +3,7 @@
 package join
 
 import (
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net/http"
@@ -12,7 +13,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -211,9 +211,9 @@ func TestRevocationClosesConnections(t *testing.T) {
 
 var memberEnd = regexp.MustCompile(`pando_certificate_expiration_timestamp_seconds\{certificate="member",user=""\} (\S+)`)
 
-func endOf(t *testing.T, m *managed.Member) time.Time {
+func endOf(t *testing.T, m *managed.Member, root *tls.Config) time.Time {
 	t.Helper()
-	found := memberEnd.FindStringSubmatch(expect(t, http.StatusOK, managed.HTTP(t, m.Root(t)), http.MethodGet, m.Endpoint+"/metrics", ""))
+	found := memberEnd.FindStringSubmatch(expect(t, http.StatusOK, managed.HTTP(t, root), http.MethodGet, m.Endpoint+"/metrics", ""))
 	if found == nil {
 		t.Fatal("no metric says when the certificate expires")
 	}
@@ -222,37 +222,61 @@ func endOf(t *testing.T, m *managed.Member) time.Time {
 	return time.Unix(int64(seconds), 0)
 }
 
+// writeAcrossRenewals writes on a kept connection and on fresh ones, until a moment has passed and
+// the member serves a certificate that outlasts it. The served one may be one renewal behind the
+// file, no more; internal/enroll tests when the file is renewed.
+func writeAcrossRenewals(t *testing.T, m *managed.Member, root *tls.Config, moment time.Time) {
+	t.Helper()
+	var previous, newest, served time.Time // when certificates expire
+	noting := root.Clone()
+	noting.VerifyConnection = func(s tls.ConnectionState) error {
+		served = s.PeerCertificates[0].NotAfter
+		return nil
+	}
+	kept, fresh := managed.HTTP(t, root), managed.HTTP(t, noting)
+	fresh.Transport.(*http.Transport).DisableKeepAlives = true
+	server.Until(t, "the first certificates have expired and are replaced", func() bool {
+		timing.Hold(20 * time.Millisecond)
+		file, err := ca.Dir(m.CertificateDir()).Certificate(ca.ServerPair)
+		check(t, err)
+		if file.NotAfter.After(newest) {
+			previous, newest = newest, file.NotAfter
+		}
+		passed := time.Now().After(moment.Add(time.Second))
+		for _, client := range []*http.Client{kept, fresh} {
+			expect(t, http.StatusOK, client, http.MethodPost, m.Endpoint+"/v3/kv/put", putV3("x"))
+		}
+		if served.Before(previous) {
+			t.Errorf("the served certificate expires at %s, the last two in the file at %s and %s", served, previous, newest)
+		}
+		return t.Failed() || passed && served.After(moment)
+	})
+}
+
 func TestRenewal(t *testing.T) {
 	t.Parallel()
-	const lifetime = 12 * time.Second // a member may stall for two thirds of it
+	// Only the joins need the clock: a member may stall for two thirds of this time.
+	const lifetime = 12 * time.Second
+	began := time.Now()
 	members := managed.Start(t, 3, "--cert-lifetime", lifetime.String(), "--voters", "1")
 	a, b, c := members[0], members[1], members[2]
 	b.Kill()
 	c.Kill()
 	check(t, os.Remove(filepath.Join(c.CertificateDir(), "ca.key")))
-	last, kept, fresh := endOf(t, a), managed.HTTP(t, a.Root(t)), managed.HTTP(t, a.Root(t))
-	fresh.Transport.(*http.Transport).DisableKeepAlives = true
+	root := a.Root(t)
+	root.Time = func() time.Time { return began } // a member that stalls renews late
+	last := endOf(t, a, root)
 	for _, m := range members[1:] {
 		old, err := ca.Dir(m.CertificateDir()).Certificate(ca.MemberPair)
 		check(t, err)
 		last = slices.MaxFunc([]time.Time{last, old.NotAfter}, time.Time.Compare)
 	}
-	watch, err := managed.HTTP(t, a.Root(t)).Get(a.Endpoint + "/v2/keys/done?wait=true")
+	watch, err := managed.HTTP(t, root).Get(a.Endpoint + "/v2/keys/done?wait=true")
 	check(t, err)
 	defer watch.Body.Close()
 
-	var load sync.WaitGroup
-	end := last.Add(time.Second)
-	for _, client := range []*http.Client{kept, fresh} {
-		load.Go(func() {
-			for time.Now().Before(end) && !t.Failed() {
-				expect(t, http.StatusOK, client, http.MethodPost, a.Endpoint+"/v3/kv/put", putV3("x"))
-				timing.Hold(20 * time.Millisecond)
-			}
-		})
-	}
-	load.Wait()
-	if now := endOf(t, a); !now.After(last) {
+	writeAcrossRenewals(t, a, root, last)
+	if now := endOf(t, a, root); !now.After(last) {
 		t.Errorf("the certificate still expires at %s", now)
 	}
 	write(t, a, "/done")
