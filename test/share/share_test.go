@@ -310,10 +310,18 @@ func TestClocks(t *testing.T) {
 	watch := c.Watch(ctx, "/s/ttl", clientv3.WithCreatedNotify())
 	<-watch
 	server.Do(t, s.Endpoint, http.MethodPut, "/v2/keys/s/ttl", "value", "1", "ttl", "1")
-	for _, want := range []string{"PUT", "DELETE"} {
-		if r := <-watch; len(r.Events) != 1 || r.Events[0].Type.String() != want {
-			t.Errorf("v3 is told %v, want %s", r.Events, want)
+	var told []string
+	for len(told) < 2 { // both events may come in one answer
+		r := <-watch
+		if len(r.Events) == 0 {
+			t.Fatalf("v3 is told %v and then %+v", told, r)
 		}
+		for _, e := range r.Events {
+			told = append(told, e.Type.String())
+		}
+	}
+	if fmt.Sprint(told) != "[PUT DELETE]" {
+		t.Errorf("v3 is told %v, want PUT and DELETE", told)
 	}
 	expired := server.Do(t, s.Endpoint, http.MethodGet, keys.Path("/s/lease", "wait", "true", "waitIndex", fmt.Sprint(created+1)))
 	if expired.Action != "expire" || expired.PrevNode.Value != "1" {
