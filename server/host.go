@@ -18,3 +18,6 @@ func hostFS() fsys.FS { return fsys.OS }
 // hostTime is the wall clock: what keys expire by and remaining TTLs are shown
 // by. Nothing else depends on it; intervals are measured by the monotonic clock.
 func hostTime() time.Time { return time.Now() }
+
+// hostDrain is how long a stop waits for the requests under way.
+func hostDrain() time.Duration { return drain }

@@ -29,6 +29,7 @@ type faults struct {
 	Full     bool          // no file can become longer
 	FailSync bool          // syncs fail with EIO
 	Clock    time.Duration // the wall clock is so much ahead
+	Drain    time.Duration // a stop waits so much longer for the requests under way
 }
 
 var suffering atomic.Pointer[faults]
@@ -81,3 +82,6 @@ func hostFS() fsys.FS {
 
 // hostTime jumps as a clock that is set: the monotonic clock knows nothing of it.
 func hostTime() time.Time { return time.Now().Round(0).Add(suffering.Load().Clock) }
+
+// hostDrain can be made so long that no test races against it.
+func hostDrain() time.Duration { return drain + suffering.Load().Drain }

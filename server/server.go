@@ -287,7 +287,7 @@ const drain = 3 * time.Second
 func (s *server) Close() error {
 	s.cancel()
 	s.equal.Close()
-	ctx, cancel := context.WithTimeout(noContext, drain)
+	ctx, cancel := context.WithTimeout(noContext, hostDrain())
 	defer cancel()
 	defer context.AfterFunc(ctx, s.budget.CutStreams)() // closing TLS would wait for each client
 	s.handOver(ctx)

@@ -16,6 +16,7 @@ type Faults struct {
 	Full     bool          // no file can become longer
 	FailSync bool          // syncs fail with EIO
 	Clock    time.Duration // the wall clock is so much ahead
+	Drain    time.Duration // a stop waits so much longer for the requests under way
 }
 
 // FaultSocket is where one server of BuildFaults takes its faults. It outlives the server's process.

@@ -14,13 +14,22 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"pando/test/harness/server"
 )
 
+// patientStop returns options for a server whose stop waits for the requests under way as long as
+// any test lasts. TestDeadline shows how long the real one waits.
+func patientStop(t *testing.T) server.Options {
+	t.Helper()
+	faults := server.NewFaultSocket().Env(server.Faults{Drain: time.Hour})
+	return server.Options{Binary: server.BuildFaults(t), Env: []string{faults}}
+}
+
 // A server that is told to stop takes nobody new, answers who is under way, and ends watches so that their clients notice.
 func TestDrain(t *testing.T) {
-	s := server.Start(t, server.Options{})
+	s := server.Start(t, patientStop(t))
 	poll := ask(t, s, "GET /v2/keys/x?wait=true HTTP/1.1\r\nHost: x\r\n\r\n")
 	stream := ask(t, s, "GET /v2/keys/y?wait=true&stream=true HTTP/1.1\r\nHost: x\r\n\r\n")
 	poll.head(t)
@@ -65,8 +74,12 @@ func TestDeadline(t *testing.T) {
 	for range 10 {
 		halfRequest(t, s)
 	}
+	began := time.Now()
 	s.Signal(syscall.SIGTERM)
 	ended(t, s, -1, syscall.SIGTERM)
+	if took := time.Since(began); took < 3*time.Second {
+		t.Errorf("it waited only %v for the requests under way", took)
+	}
 	if !strings.Contains(s.Log(), stopped) {
 		t.Errorf("no good end:\n%s", s.Log())
 	}

@@ -64,7 +64,7 @@ func TestIgnoredSignals(t *testing.T) {
 
 // A second signal ends a stop that somebody finds too long.
 func TestSecondSignal(t *testing.T) {
-	s := server.Start(t, server.Options{})
+	s := server.Start(t, patientStop(t))
 	halfRequest(t, s) // which the stop waits for
 	s.Signal(syscall.SIGTERM)
 	s.AwaitLog(t, stopping)

@@ -26,17 +26,20 @@ func TestReadiness(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			manager := listenForNotes(t, at)
-			s := server.Launch(t, server.Options{Env: []string{"NOTIFY_SOCKET=" + at}})
+			o := patientStop(t)
+			o.Env = append(o.Env, "NOTIFY_SOCKET="+at)
+			s := server.Launch(t, o)
 			manager.hears(t, "READY=1")
 			if err := s.Ready(server.Patience); err != nil {
 				t.Fatal(err)
 			}
-			halfRequest(t, s) // so that it is there for a while
+			write := halfRequest(t, s) // which the stop waits for
 			s.Signal(syscall.SIGTERM)
 			manager.hears(t, "STOPPING=1")
 			if strings.Contains(s.Log(), stopped) {
 				t.Error("told after the end")
 			}
+			write.send(t, restOfRequest)
 			ended(t, s, -1, syscall.SIGTERM)
 		})
 	}
