@@ -106,7 +106,8 @@ func (s *Server) transact(ctx context.Context, r *pb.TxnRequest) (answer *pb.Txn
 
 // Compact forgets old revisions. A physical compaction is answered when their space is free.
 func (s *Server) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.CompactionResponse, error) {
-	if err := s.member.AwaitV3(ctx); err != nil {
+	// Another member may have opened the database a moment ago.
+	if err := s.read(ctx, s.db.IsOpen()); err != nil {
 		return nil, asStatus(err)
 	}
 	if !s.db.IsOpen() { // there is nothing to compact, so nothing is written for it
