@@ -215,7 +215,8 @@ func (d *disk) write(b wal.Batch) error {
 	if b.State != nil {
 		b.State.Commit = max(b.State.Commit, d.state.Commit)
 	}
-	if err := d.bar(); err != nil {
+	// Only entries need the bar. A vote or a snapshot's record may still fit on a full disk.
+	if err := d.bar(); err != nil && (len(b.Entries) > 0 || !errors.Is(err, wal.ErrNoSpace)) {
 		return err
 	}
 	err := d.wal.Append(b)
