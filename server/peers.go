@@ -128,7 +128,7 @@ func (p *peers) kind(m store.Member) transport.Kind {
 	switch {
 	case m.Pando > 0 && started(m), p.beside.Version() != "": // beside etcd 3, each is asked what it runs
 		return transport.Pando
-	case p.node.Level() > 0, p.store.View().V3:
+	case p.node.Level() > 0, clusterHasV3(p.store.View()):
 		return transport.Newcomer
 	}
 	return transport.Etcd

@@ -11,10 +11,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
@@ -120,4 +122,27 @@ func TestEtcdTriedOnOneMember(t *testing.T) {
 			c.Fatalf("%s: %v, %v", m.Name, r, err)
 		}
 	}
+}
+
+// TestEtcdTriedBesideEtcd2: that database is no reason to open the v3 API, which would end etcd 2.3.
+func TestEtcdTriedBesideEtcd2(t *testing.T) {
+	t.Parallel()
+	c := cluster.New(t, cluster.Options{Size: 3, Binary: cluster.Chosen(t)})
+	tried, old := c.Members()[0], c.Members()[1]
+	old.Become(cluster.At(t, need.Etcd238(t)))
+	for _, m := range c.Members() {
+		m.Launch()
+	}
+	c.AwaitReady(c.Members()...)
+	tried.MustPut("/k", "v")
+	tried.Kill()
+	there := server.Launch(t, server.Options{Binary: etcd, Dir: tried.Dir, Args: v2})
+	there.AwaitLog(t, "is starting a new election")
+	there.Kill()
+	tried.Start()
+	if _, err := content.Connect(t, tried.Endpoint).Put(t.Context(), "x", "1"); err == nil || !strings.Contains(err.Error(), "not capable") {
+		t.Errorf("a v3 put: %v", err)
+	}
+	c.Members()[2].Kill() // the quorum needs both of the others
+	c.Await("to write", cluster.Patience, func() error { _, err := old.Put("/k", "later"); return err })
 }
