@@ -146,10 +146,18 @@ func (s *Service) updateUser(ctx context.Context, from string, in User) (User, e
 	}
 }
 
-// DeleteUser removes a user. The errors are an *Error or those of Member.
-func (s *Service) DeleteUser(ctx context.Context, from, name string) error {
+// CanDeleteUser returns an *Error if a user has to stay, and otherwise nil.
+func (s *Service) CanDeleteUser(name string) error {
 	if name == RootName && s.member.View().AuthEnabled() {
 		return refused(http.StatusForbidden, "Cannot delete root user while auth is enabled.")
+	}
+	return nil
+}
+
+// DeleteUser removes a user. The errors are an *Error or those of Member.
+func (s *Service) DeleteUser(ctx context.Context, from, name string) error {
+	if err := s.CanDeleteUser(name); err != nil {
+		return err
 	}
 	err := s.change(ctx, store.Command{Method: store.MethodDelete, Path: usersPath + name, PrevExist: &yes})
 	if isCode(err, store.CodeKeyNotFound) {

@@ -14,15 +14,10 @@ import (
 // Enable makes requests need credentials from now on. As in the reference it needs a user root, and makes a role guest
 // that may do everything unless there is one. The errors are an *Error or those of Member.
 func (s *Service) Enable(ctx context.Context, from string) error {
-	v := s.member.View()
-	if v.AuthEnabled() {
-		return refused(http.StatusConflict, "already enabled")
+	if err := s.CanEnable(); err != nil {
+		return err
 	}
-	t := s.table(v)
-	if t.users[RootName] == nil {
-		return refused(http.StatusConflict, "No root user available, please create one")
-	}
-	if t.role(GuestName) == nil {
+	if s.table(s.member.View()).role(GuestName) == nil {
 		var exists *Error // somebody else was faster
 		if err := s.createRole(ctx, from, *everything(GuestName)); err != nil && !errors.As(err, &exists) {
 			return err
@@ -33,6 +28,17 @@ func (s *Service) Enable(ctx context.Context, from string) error {
 	}
 	s.log.Info("enabled authentication", zap.String("from", from))
 	s.WarnOfGuest()
+	return nil
+}
+
+// CanEnable returns the *Error with which Enable would refuse now, or nil.
+func (s *Service) CanEnable() error {
+	switch v := s.member.View(); {
+	case v.AuthEnabled():
+		return refused(http.StatusConflict, "already enabled")
+	case s.table(v).users[RootName] == nil:
+		return refused(http.StatusConflict, "No root user available, please create one")
+	}
 	return nil
 }
 

@@ -119,6 +119,9 @@ func (h *handler) guarded(route access.Route, f http.HandlerFunc, checks []prech
 			f(w, r)
 			return
 		}
+		if route.Change == access.Users {
+			h.catchUpWithRecords(r)
+		}
 		ctx := traffic.WithClient(r.Context(), h.count(r, user))
 		f(w, r.WithContext(&access.Admission{Context: ctx, At: at, Decide: func() error {
 			_, _, err := h.authorizeRoute(w, r, route)

@@ -2,11 +2,14 @@ package httpapi
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"net/http"
 	"strings"
+	"time"
 
 	"pando/auth"
+	"pando/internal/access"
 	"pando/store"
 )
 
@@ -33,6 +36,20 @@ func (h *handler) capable(w http.ResponseWriter, _ *http.Request) bool {
 	return ok
 }
 
+// recordsPatience is how long a change of users or roles waits for the member to catch up.
+const recordsPatience = 2 * time.Second
+
+// catchUpWithRecords lets a change of users or roles see those that another member has acknowledged.
+// Without a quorum it is judged by what this member knows, as in etcd 2.3.
+func (h *handler) catchUpWithRecords(r *http.Request) {
+	if h.server.Leader() == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(detachedContext(r), recordsPatience)
+	defer cancel()
+	_ = h.server.ReadBarrier(ctx)
+}
+
 // orMessage answers with the error that serve returns, if any.
 func (h *handler) orMessage(serve func(w http.ResponseWriter, r *http.Request) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
@@ -50,7 +67,7 @@ func (h *handler) serveEnable(w http.ResponseWriter, r *http.Request) error {
 	h.setAuthHeaders(w)
 	switch r.Method {
 	case http.MethodPut:
-		return h.auth.Enable(detachedContext(r), clientOf(r))
+		return h.auth.Enable(access.Require(detachedContext(r), h.auth.CanEnable), clientOf(r))
 	case http.MethodDelete:
 		return h.auth.Disable(detachedContext(r), clientOf(r))
 	}
@@ -73,7 +90,8 @@ func (h *handler) serveUsers(w http.ResponseWriter, r *http.Request) error {
 	case r.Method == http.MethodPut:
 		return h.putUser(w, r, name)
 	case r.Method == http.MethodDelete:
-		return h.auth.DeleteUser(detachedContext(r), clientOf(r), name)
+		ctx := access.Require(detachedContext(r), func() error { return h.auth.CanDeleteUser(name) })
+		return h.auth.DeleteUser(ctx, clientOf(r), name)
 	}
 	return h.getUser(w, r, name)
 }

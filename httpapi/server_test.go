@@ -29,7 +29,7 @@ type lone struct {
 	// What a test may set before it serves.
 	fail  error // of Do and ReadBarrier
 	ready error // of WaitReady
-	// barrier, if it is not nil, is called by ReadBarrier.
+	// barrier, if it is not nil, is called by the next ReadBarrier.
 	barrier func()
 	leader  uint64
 	crowded bool
@@ -88,8 +88,9 @@ func (s *lone) DoThen(c store.Command, then func(store.Result, Timing, error)) e
 func (s *lone) Crowded() bool { return s.crowded }
 
 func (s *lone) ReadBarrier(context.Context) error {
-	if s.barrier != nil {
-		s.barrier()
+	if barrier := s.barrier; barrier != nil {
+		s.barrier = nil
+		barrier()
 	}
 	return s.fail
 }

@@ -167,7 +167,8 @@ func (s *server) acceptClient(c *x509.Certificate) error {
 // certificate a moment ago.
 func (s *server) catchUpFor(ctx context.Context, c *x509.Certificate) {
 	const pause = 20 * time.Millisecond
-	if !ca.Client.Marks(c) || s.acceptClient(c) == nil {
+	known := func() bool { return s.acceptClient(c) == nil && s.enrollment.KnowsUser(s.View(), c.Subject.CommonName) }
+	if !ca.Client.Marks(c) || known() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.requestTimeout())
@@ -179,7 +180,7 @@ func (s *server) catchUpFor(ctx context.Context, c *x509.Certificate) {
 		case <-time.After(pause):
 		}
 	}
-	if s.acceptClient(c) != nil && s.Healthy() {
+	if !known() && s.Healthy() {
 		_ = s.ReadBarrier(ctx) // without it the certificate is refused
 	}
 }

@@ -452,6 +452,17 @@ func (s *server) ReadBarrier(ctx context.Context) error {
 	return nil
 }
 
+// catchUp is ReadBarrier for a decision that can be made without a quorum, too. It gives up after
+// an election timeout.
+func (s *server) catchUp(ctx context.Context) {
+	if s.Leader() == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.Election)
+	defer cancel()
+	_ = s.node.ReadIndex(ctx)
+}
+
 // failure turns an error of the engine into the reference's answer (docs/spec/keys.md, sections 13 and 17). A
 // request that never entered the log is 503: it may be repeated anywhere. An unknown outcome is 500.
 func (s *server) failure(err error, began time.Time) error {

@@ -33,6 +33,7 @@ func (s *server) prepareSharing(ctx context.Context) error {
 	} else if err != nil {
 		return &httpapi.Failure{Status: http.StatusServiceUnavailable, Cause: status.Convert(err).Message()}
 	}
+	s.catchUp(ctx)
 	// The next start of any member would end the share while one still counts as an etcd.
 	if why, starting := machine.NotCapable(s.View().Members()); why != "" && !starting {
 		return &httpapi.Failure{Status: http.StatusServiceUnavailable, Cause: "etcdserver: not capable: " + why}

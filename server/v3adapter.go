@@ -46,6 +46,9 @@ func (s v3Adapter) OpenV3(ctx context.Context) error {
 		return v3Failure(err)
 	}
 	if result.Err != nil {
+		if s.openEverywhere() { // another member was faster
+			return nil
+		}
 		return status.Error(codes.FailedPrecondition, result.Err.Cause)
 	}
 	s.log.Warn("this directory now holds keys of the v3 API: etcd 2.3 and earlier versions of pando do not start on it any more",
@@ -53,8 +56,7 @@ func (s v3Adapter) OpenV3(ctx context.Context) error {
 	return nil
 }
 
-// openEverywhere reports whether all members have a database for the next entry. An etcd 3 that
-// was only tried on this directory leaves one here alone, and the cluster's version as it was.
+// openEverywhere reports whether all members have a database for the next entry; see clusterHasV3.
 func (s *server) openEverywhere() bool {
 	return s.machine.Database().IsOpen() && !strings.HasPrefix(s.View().ClusterVersion(), "2.")
 }
@@ -67,10 +69,15 @@ const capablePause = 50 * time.Millisecond
 func (s v3Adapter) awaitCapable(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, s.requestTimeout())
 	defer cancel()
-	for {
+	for caughtUp := false; ; {
 		why, starting := s.whyClosed()
 		if why == "" {
 			return nil
+		}
+		if !starting && !caughtUp { // the last etcd may have left a moment ago
+			s.catchUp(ctx)
+			caughtUp = true
+			continue
 		}
 		if starting {
 			s.reserveAbsent(ctx)

@@ -121,7 +121,7 @@ func (s *Server) OutOfSpace() bool { return s.db.IsOpen() && s.shortage(1) != ""
 
 // Alarm lists alarms, raises one or ends one. Without a quorum it lists what this member knows.
 func (m *maintenanceServer) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmResponse, error) {
-	m.s.catchUp(ctx)
+	current := m.s.catchUp(ctx)
 	var alarms []*pb.AlarmMember
 	var err error
 	switch a := (&pb.AlarmMember{MemberID: r.MemberID, Alarm: r.Alarm}); r.Action {
@@ -132,7 +132,7 @@ func (m *maintenanceServer) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.
 	case pb.AlarmRequest_ACTIVATE:
 		alarms, err = m.s.raise(ctx, a)
 	case pb.AlarmRequest_DEACTIVATE:
-		alarms, err = m.s.disarm(ctx, a)
+		alarms, err = m.s.disarm(ctx, a, current)
 	default:
 		err = status.Errorf(codes.InvalidArgument, "etcdserver: unknown alarm action %d", r.Action)
 	}
@@ -158,8 +158,14 @@ func (s *Server) raise(ctx context.Context, a *pb.AlarmMember) ([]*pb.AlarmMembe
 	return s.writeAlarm(ctx, pb.AlarmRequest_ACTIVATE, a)
 }
 
-// disarm ends an alarm, and returns it if it has ended.
-func (s *Server) disarm(ctx context.Context, a *pb.AlarmMember) (ended []*pb.AlarmMember, err error) {
+// disarm ends an alarm, and returns it if it has ended. A member that is not current may not know of
+// the alarm yet, and must not report that there is none.
+func (s *Server) disarm(ctx context.Context, a *pb.AlarmMember, current bool) (ended []*pb.AlarmMember, err error) {
+	if !current && !hasAlarm(s.alarms(), a) {
+		if err := s.member.BarrierV3(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if hasAlarm(s.db.raised.all(), a) {
 		if ended, err = s.writeAlarm(ctx, pb.AlarmRequest_DEACTIVATE, a); err != nil {
 			return nil, err

@@ -208,6 +208,12 @@ func (s *Service) AcceptClient(v *store.View, c *x509.Certificate) error {
 	return nil
 }
 
+// KnowsUser reports whether the last write for a name's first certificate has been applied.
+func (s *Service) KnowsUser(v *store.View, name string) bool {
+	_, missing := s.o.V2.User(v, name)
+	return missing == nil
+}
+
 // AcceptPeer says why a certificate of the cluster's CA is refused between members.
 func AcceptPeer(c *x509.Certificate) error {
 	if !ca.Member.Marks(c) {

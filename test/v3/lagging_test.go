@@ -37,9 +37,11 @@ func TestLaggingMemberKnowsOfTheFirstWrites(t *testing.T) {
 	for name, ask := range map[string]func() (any, error){
 		"compact": func() (any, error) { return kv.Compact(ctx, &pb.CompactionRequest{Revision: revision}) },
 		"range":   func() (any, error) { return behind.Get(ctx, "k", clientv3.WithRev(revision)) },
-		"put":     func() (any, error) { return behind.Put(ctx, "k", "", clientv3.WithIgnoreValue(), clientv3.WithLease(lease.ID)) },
-		"renew":   func() (any, error) { return behind.KeepAliveOnce(ctx, lease.ID) },
-		"role":    func() (any, error) { return behind.RoleGet(ctx, "role") },
+		"put": func() (any, error) {
+			return behind.Put(ctx, "k", "", clientv3.WithIgnoreValue(), clientv3.WithLease(lease.ID))
+		},
+		"renew": func() (any, error) { return behind.KeepAliveOnce(ctx, lease.ID) },
+		"role":  func() (any, error) { return behind.RoleGet(ctx, "role") },
 	} {
 		asking.Go(func() {
 			if _, err := ask(); err != nil {

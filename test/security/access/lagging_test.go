@@ -8,9 +8,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/server"
+	"pando/test/harness/timing"
 )
 
 // Requests for /s/k in JSON.
@@ -101,4 +103,41 @@ func (g *rig) awaitProposals(n int) {
 		_, err := fmt.Sscan(rest, &pending)
 		return err == nil && pending >= n
 	})
+}
+
+// A member that lags judges a change of v2's users by those that the cluster has.
+func TestUsersThatALaggingMemberDoesNotKnow(t *testing.T) {
+	members := cluster.Start(t, cluster.Options{
+		Size: 3, Binary: cluster.Chosen(t), Args: []string{"--bcrypt-cost=4", "--request-timeout=2m"},
+	})
+	at := func(m *cluster.Member) *rig { return &rig{&server.Server{Endpoint: m.Endpoint}, t, t.Context(), nil} }
+	lead := members.AwaitLeader()
+	out := members.Without(lead)[0]
+	g, lagging := at(lead), at(out)
+	g.want(201, stranger, `PUT /v2/auth/roles/guest {"role":"guest"}`)
+
+	timing.Outrun(t, 2*time.Second, func(patience *timing.Timer) error {
+		members.Delay(lead, out, 100*time.Millisecond)
+		defer members.Heal()
+		name := fmt.Sprint("role", patience.Seconds())
+		g.want(201, stranger, fmt.Sprintf(`PUT /v2/auth/roles/%s {"role":%[1]q}`, name))
+		patience.Begin()
+		grant := fmt.Sprintf(`{"role":%q,"grant":{"kv":{"read":["/a"]}}}`, name)
+		reply, err := out.Request(time.Minute, "PUT", "/v2/auth/roles/"+name, grant)
+		if err == nil && reply.Status != 200 {
+			err = fmt.Errorf("a grant to a new role: %v", reply)
+		}
+		return err
+	})
+
+	// Passwords without a root would lock everybody out.
+	lagging.want(201, stranger, `PUT /v2/auth/users/root {"user":"root","password":"r2"}`)
+	members.Isolate(out)
+	g.want(200, stranger, "DELETE /v2/auth/users/root")
+	var wg sync.WaitGroup
+	wg.Go(func() { lagging.want(409, stranger, "PUT /v2/auth/enable") })
+	lagging.awaitProposals(1)
+	members.Heal()
+	wg.Wait()
+	lagging.want(200, stranger, "GET /v2/keys/?quorum=true")
 }
