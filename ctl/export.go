@@ -154,7 +154,7 @@ func (s *session) exportYAML(root *client.Node) error {
 	}
 	lost := 0
 	root.Walk(func(n *client.Node) {
-		if n.TTL > 0 {
+		if keyspace.TTLOfCopy(n) > 0 {
 			lost++
 		}
 	})

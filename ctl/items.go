@@ -5,6 +5,7 @@ import (
 	"unicode/utf8"
 
 	"pando/client"
+	"pando/internal/keyspace"
 )
 
 // item is a key, or a directory, as the files of the v2 API have it.
@@ -23,7 +24,7 @@ func itemsOf(root *client.Node) []item {
 		if key == "" {
 			key = "/" // the root has no name in an answer
 		}
-		all = append(all, item{Key: key, Value: n.Value, Dir: n.Dir, TTL: n.TTL})
+		all = append(all, item{Key: key, Value: n.Value, Dir: n.Dir, TTL: keyspace.TTLOfCopy(n)})
 	})
 	return all
 }

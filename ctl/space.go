@@ -225,6 +225,7 @@ func (s *session) moved(nodes keyspace.Nodes, from, to string) keyspace.Nodes {
 func (s *session) movedNode(n *client.Node, from, to string) *client.Node {
 	moved := *n
 	moved.Key, moved.Nodes = s.cleanName(keyspace.Move(n.Key, from, to)), nil
+	moved.TTL = keyspace.TTLOfCopy(n)
 	return &moved
 }
 

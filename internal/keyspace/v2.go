@@ -52,6 +52,15 @@ func (v *V2) Read(ctx context.Context, dir string, o ReadOptions) (*Listing, err
 	return ListingOf(r), nil
 }
 
+// TTLOfCopy is the TTL that a copy of a node gets. A key of the v2 API that is overdue shows none
+// or a negative one, yet its copy must expire too.
+func TTLOfCopy(n *client.Node) int64 {
+	if n.Expiration != nil {
+		return max(n.TTL, 1)
+	}
+	return n.TTL
+}
+
 // ListingOf is the listing of an answer of the v2 API.
 func ListingOf(r *client.Response) *Listing {
 	var all []*client.Node

@@ -56,7 +56,7 @@ func (r *v2Replica) repeat(ctx context.Context, w Write) error {
 		r.ttls[w.Key] = expiryOf(w.TTL)
 	}
 	there, err := r.Get(ctx, w.Key, client.GetOptions{})
-	if err == nil && there.Node.Dir == w.Dir && there.Node.Value == w.Value && (there.Node.TTL > 0) == (w.TTL > 0) {
+	if err == nil && there.Node.Dir == w.Dir && there.Node.Value == w.Value && (TTLOfCopy(there.Node) > 0) == (w.TTL > 0) {
 		return r.prolong(ctx, w.Node)
 	}
 	return r.write(ctx, w)
@@ -69,14 +69,14 @@ func (r *v2Replica) Refresh(ctx context.Context) error {
 			continue
 		}
 		source, err := r.Source.Get(ctx, Move(key, r.To, r.From), client.GetOptions{})
-		if client.IsCode(err, client.CodeKeyNotFound) || err == nil && source.Node.TTL == 0 {
+		if client.IsCode(err, client.CodeKeyNotFound) || err == nil && TTLOfCopy(source.Node) == 0 {
 			delete(r.ttls, key) // an event says so, too
 			continue
 		}
 		if err != nil {
 			return err
 		}
-		source.Node.Key = key
+		source.Node.Key, source.Node.TTL = key, TTLOfCopy(source.Node)
 		if err := r.prolong(ctx, source.Node); err != nil {
 			return err
 		}
