@@ -158,8 +158,9 @@ func startSecured(t testing.TB, id, cluster uint64, address string, certificates
 	}
 	n.Transport, err = New(Config{
 		MemberID: id, ClusterID: cluster, PeerURLs: []string{n.url}, Handler: n.h, Logger: zap.New(core), TLS: certificates,
-		Broken:   func(id uint64) { n.broken <- id },
-		Expelled: func(err error) { n.expelled <- err },
+		DialTimeout: testTimeout,
+		Broken:      func(id uint64) { n.broken <- id },
+		Expelled:    func(err error) { n.expelled <- err },
 		ReceiveSnapshot: func(ctx context.Context, m *raftpb.Message, r io.Reader) error {
 			return (*n.receiver.Load())(ctx, m, r)
 		},
