@@ -50,10 +50,17 @@ func examples(t *testing.T, page string) []example {
 	return all
 }
 
+// awaitWatcher replaces the second that an example gives a watch to begin, which a busy machine may
+// exceed.
+const awaitWatcher = `for i in {1..1200}; do
+	curl -s http://127.0.0.1:2379/v2/stats/store | grep -q '"watchers":[1-9]' && break; sleep 0.05
+done`
+
 // run runs the command against a server, in a folder of the test's, and compares what it prints.
 func (e example) run(t *testing.T, s *server.Server, dir string) {
 	t.Helper()
-	cmd := exec.Command("bash", "-c", strings.ReplaceAll(e.command, "http://127.0.0.1:2379", s.Endpoint))
+	command := strings.ReplaceAll(e.command, "& sleep 1;", "& "+awaitWatcher+";")
+	cmd := exec.Command("bash", "-c", strings.ReplaceAll(command, "http://127.0.0.1:2379", s.Endpoint))
 	cmd.Dir = dir
 	bin := t.TempDir()
 	for _, name := range []string{"pando", "etcdctl"} {
