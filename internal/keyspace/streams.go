@@ -134,14 +134,14 @@ func Flatten(nodes Nodes) Nodes {
 	return func(yield func(*client.Node, error) bool) {
 		ttls := map[string]int64{}
 		Map(nodes, func(n *client.Node) (*client.Node, bool) {
-			if n.Dir && n.TTL > 0 {
-				ttls[n.Key] = n.TTL
+			if ttl := TTLOfCopy(n); n.Dir && ttl > 0 {
+				ttls[n.Key] = ttl
 			}
 			for i := len(n.Key) - 1; len(ttls) > 0 && i > 0; i-- {
 				if n.Key[i] != '/' {
 					continue
 				}
-				if ttl := ttls[n.Key[:i]]; ttl > 0 && (n.TTL == 0 || ttl < n.TTL) {
+				if ttl := ttls[n.Key[:i]]; ttl > 0 && (TTLOfCopy(n) == 0 || ttl < n.TTL) {
 					limited := *n
 					limited.TTL, n = ttl, &limited
 				}
