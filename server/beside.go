@@ -254,7 +254,7 @@ func (m migration) Finish(ctx context.Context) error {
 	if err := m.ReadBarrier(ctx); err != nil || !m.beside.Live() {
 		return err
 	}
-	if err := m.beside.MayFinish(ctx, m.roles()); err != nil {
+	if err := m.beside.MayFinish(ctx, m.roles(), m.requestTimeout()/2); err != nil {
 		return &httpapi.MemberError{Status: http.StatusConflict, Message: err.Error()}
 	}
 	result, err := m.Do(ctx, store.UnmarkBesideEtcd3())

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"pando/store"
 )
@@ -81,10 +82,28 @@ func (p Program) identify(m store.Member) (name, version string) {
 }
 
 // MayFinish returns why the mark cannot end yet: every member has to answer as Pando, and to have
-// said so in the log.
-func (e *Etcd3) MayFinish(ctx context.Context, r Roles) error {
+// said so in the log. It waits for members that are starting, as long as patience lasts.
+func (e *Etcd3) MayFinish(ctx context.Context, r Roles, patience time.Duration) error {
+	const pause = 50 * time.Millisecond
+	for deadline := time.Now().Add(patience); ; {
+		reasons, starting := e.obstacles(ctx, r)
+		if len(reasons) == 0 {
+			return nil
+		}
+		if starting < len(reasons) || time.Now().After(deadline) {
+			return fmt.Errorf("%s: every member has to run Pando, or be removed", strings.Join(reasons, "; "))
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// obstacles describes the members that keep the mark from ending, and counts those that are starting.
+func (e *Etcd3) obstacles(ctx context.Context, r Roles) (reasons []string, starting int) {
 	members := e.o.Store.View().Members()
-	var reasons []string
 	for _, s := range e.Status(ctx, r).Members {
 		i := slices.IndexFunc(members, func(m store.Member) bool { return strconv.FormatUint(m.ID, 16) == s.ID })
 		switch {
@@ -96,10 +115,8 @@ func (e *Etcd3) MayFinish(ctx context.Context, r Roles) error {
 			reasons = append(reasons, "member "+describe(members[i])+" runs etcd "+s.Version)
 		case members[i].Pando == store.LevelEtcd:
 			reasons = append(reasons, "member "+describe(members[i])+" is still starting")
+			starting++
 		}
 	}
-	if len(reasons) > 0 {
-		return fmt.Errorf("%s: every member has to run Pando, or be removed", strings.Join(reasons, "; "))
-	}
-	return nil
+	return reasons, starting
 }
