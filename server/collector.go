@@ -21,10 +21,13 @@ func (s *server) openDatabase(resumeCollector func()) func(snapshot, last uint64
 		if s.machine.Database().Exists() {
 			resumeCollector()
 		}
-		err := s.machine.Restored(snapshot, last)
-		if err == nil && s.machine.Database().Size() >= largeDatabase {
-			s.wg.Go(debug.FreeOSMemory)
-		}
-		return err
+		return s.machine.Restored(snapshot, last)
+	}
+}
+
+// releaseGarbage gives back the memory that opening a large database and replaying the log took.
+func (s *server) releaseGarbage() {
+	if s.machine.Database().Size() >= largeDatabase {
+		s.wg.Go(debug.FreeOSMemory)
 	}
 }

@@ -39,6 +39,7 @@ func (s *server) housekeeping() {
 		s.fail(err)
 		return
 	}
+	s.releaseGarbage()
 	// A lone member opens after its own writes, so that the first key of a fresh
 	// one has index 4 as in the reference. A member of a cluster cannot know how
 	// long they take.

@@ -19,8 +19,8 @@ import (
 
 const (
 	// spanKeys is how many keys a span has when it is counted. It is forgotten above twice and below
-	// a quarter of that.
-	spanKeys = 256
+	// a quarter of that. A step reads one key more, and the store's slices double at 256.
+	spanKeys = 255
 	// logBytes bounds the log. A change takes changeBytes beside its key.
 	logBytes    = 2 << 20
 	changeBytes = 32

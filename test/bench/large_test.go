@@ -46,7 +46,7 @@ func BenchmarkLargeValues(b *testing.B) {
 			b.ReportMetric(megabytes(most-before), "MB-for-8-ranges")
 			longest := longestPut(b, c, func() { must(b, errorOf(c.Defragment(b.Context(), s.Endpoint))) })
 			b.ReportMetric(longest.Seconds()*1000, "ms-put-beside-defrag")
-			b.ReportMetric(megabytes(restart(b, s, o).Memory("RssAnon")), "MB-restarted")
+			restart(b, s, o)
 		}
 	})
 }
@@ -58,7 +58,7 @@ func BenchmarkMillionKeys(b *testing.B) {
 			s := server.Start(b, o)
 			most := peakMemory(s, func() { generate(b, s, "fill", "--keys", "1000000", "--clients", "64") })
 			b.ReportMetric(megabytes(most), "MB-under-load")
-			b.ReportMetric(megabytes(restart(b, s, o).Memory("RssAnon")), "MB-restarted")
+			restart(b, s, o)
 		}
 	})
 }
@@ -71,13 +71,18 @@ func generate(b *testing.B, s *server.Server, workload string, flags ...string) 
 	}
 }
 
-// restart returns the next process on the directory, once it has counted its keys.
-func restart(b *testing.B, s *server.Server, o server.Options) *server.Server {
+// restart reports the memory of the next process on the directory: a second after it has served a
+// key, and when it has counted all keys.
+func restart(b *testing.B, s *server.Server, o server.Options) {
 	_ = s.Stop() // etcd ends by the signal
 	o.Dir = s.Dir
 	s = server.Start(b, o)
-	must(b, errorOf(content.Connect(b, s.Endpoint).Get(b.Context(), "\x00", clientv3.WithFromKey(), clientv3.WithCountOnly())))
-	return s
+	c := content.Connect(b, s.Endpoint)
+	must(b, errorOf(c.Get(b.Context(), "/beside")))
+	<-time.After(time.Second)
+	b.ReportMetric(megabytes(s.Memory("RssAnon")), "MB-restarted")
+	must(b, errorOf(c.Get(b.Context(), "\x00", clientv3.WithFromKey(), clientv3.WithCountOnly())))
+	b.ReportMetric(megabytes(s.Memory("RssAnon")), "MB-counted")
 }
 
 // repeatDuring calls step again and again until work returns.
