@@ -12,6 +12,7 @@ import (
 
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
+	"pando/test/harness/timing"
 )
 
 // eachProgram runs a benchmark with Pando, and with the etcd that PANDO_BENCH_ETCD names.
@@ -79,7 +80,7 @@ func restart(b *testing.B, s *server.Server, o server.Options) {
 	s = server.Start(b, o)
 	c := content.Connect(b, s.Endpoint)
 	must(b, errorOf(c.Get(b.Context(), "/beside")))
-	<-time.After(time.Second)
+	timing.Hold(time.Second)
 	b.ReportMetric(megabytes(s.Memory("RssAnon")), "MB-restarted")
 	must(b, errorOf(c.Get(b.Context(), "\x00", clientv3.WithFromKey(), clientv3.WithCountOnly())))
 	b.ReportMetric(megabytes(s.Memory("RssAnon")), "MB-counted")
