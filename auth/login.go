@@ -50,11 +50,16 @@ func (s *Service) login(ctx context.Context, t *table, c Credentials) (*account,
 	if a != nil {
 		memory = a.Memory
 	}
-	if s.recalls(&c, memory) { // Check would allocate its function for every request
+	if c.Proof != nil && c.Proof.of == memory {
 		return a, nil
 	}
-	if err := s.checkInTurn(ctx, c, memory, func(password string) bool { return s.hasPassword(a, password) }); err != nil {
-		return nil, err
+	if !s.recalls(&c, memory) { // Check would allocate its function for every request
+		if err := s.checkInTurn(ctx, c, memory, func(password string) bool { return s.hasPassword(a, password) }); err != nil {
+			return nil, err
+		}
+	}
+	if c.Proof != nil {
+		c.Proof.of = memory
 	}
 	return a, nil
 }

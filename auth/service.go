@@ -71,7 +71,13 @@ type Credentials struct {
 	Certified string
 	// Generation is the serial number in that certificate's subject.
 	Generation string
+	// Proof, if it is not nil, notes that User and Password were right, and spares the next check.
+	Proof *Proof
 }
+
+// Proof belongs to one name and password, and holds until the user gets another password. Only one
+// goroutine at a time may use it. The zero Proof proves nothing.
+type Proof struct{ of *Memory }
 
 // AllowKey says whether a request may do what it wants with a key, by the state of a View in which authentication is enabled:
 // docs/spec/cluster.md, section 9.2. The error is ErrDenied, ErrBusy, ErrUnverified or that of ctx.

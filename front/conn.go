@@ -46,6 +46,7 @@ type conn struct {
 	tlsState   *tls.ConnectionState
 	remoteAddr string
 	state      atomic.Int32
+	note       any // the handler's; see response.Note
 
 	pooled *[readBufferSize]byte // from bufferPool; nil while parked
 	buf    []byte                // pooled, or a larger one for a long body

@@ -2,6 +2,9 @@ package front
 
 import "net/http"
 
+// Note returns a place in which the handler can keep something for the connection's next request.
+func (w *response) Note() *any { return &w.conn.note }
+
 // MayWait reports whether the handler has a goroutine of its own, and may wait for something.
 // Otherwise the poller has called it: it answers at once, or calls Hold or Decline.
 func (w *response) MayWait() bool { return !w.inPoller }

@@ -171,12 +171,12 @@ func (h *handler) awaitState(w http.ResponseWriter, r *http.Request) error {
 // authorizeKey checks that a client may do what it asks for on the keys API. It returns the View by
 // which that was decided, and a read has to be answered from that View: in a newer one the client
 // may have lost its rights. user is the one whose password was right, if one was checked.
-func (h *handler) authorizeKey(r *http.Request, c *store.Command, a *additions, mayWait bool) (v *store.View, user string, err error) {
+func (h *handler) authorizeKey(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, mayWait bool) (v *store.View, user string, err error) {
 	v, err = h.authorize(access.WithV2, func(v *store.View, now access.State) error {
 		if user = ""; !now.Any() {
 			return nil
 		}
-		asked := claimOf(r, c, a)
+		asked := claimOf(credentialsOn(w, r), r, c, a)
 		asked.who.NoWait = !mayWait
 		err := asked.check(detachedContext(r), h.guard, v, now)
 		if err == nil && (now.V2 || len(asked.targets) == 0 && now.ClassOfPath(clientKey(asked.path), asked.subtree) == access.Shared) {
@@ -197,9 +197,9 @@ type claim struct {
 	targets []eventhistory.Target
 }
 
-func claimOf(r *http.Request, c *store.Command, a *additions) claim {
+func claimOf(who auth.Credentials, r *http.Request, c *store.Command, a *additions) claim {
 	return claim{
-		who:  credentialsOf(r),
+		who:  who,
 		want: auth.Want{Key: strings.TrimPrefix(r.URL.Path, keysRoute), Write: !isRead(r), Recursive: c.Recursive},
 		path: c.Path, targets: a.targets(),
 		// A PUT can give a directory a TTL, which removes all that is below it.
@@ -236,7 +236,7 @@ type permit struct {
 
 // permitFor keeps nothing of the request's own memory.
 func permitFor(r *http.Request, c *store.Command, a *additions, admitted *store.View) *permit {
-	p := &permit{claimOf(r, c, a), admitted.RaftIndex}
+	p := &permit{claimOf(credentialsOf(r), r, c, a), admitted.RaftIndex}
 	p.want.Key = strings.Clone(p.want.Key)
 	p.who.NoWait = true // a password that is not remembered ends the watch
 	return p

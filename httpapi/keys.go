@@ -77,7 +77,7 @@ func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Comma
 		if err := h.server.ReadBarrier(detachedContext(r)); err != nil {
 			return err
 		}
-		if v, _, err = h.authorizeKey(r, c, a, true); err != nil { // by what is known now
+		if v, _, err = h.authorizeKey(w, r, c, a, true); err != nil { // by what is known now
 			return err
 		}
 		p.executed = h.now().Sub(p.started)
@@ -97,10 +97,10 @@ func (h *handler) admit(w http.ResponseWriter, r *http.Request, c *store.Command
 	if err := h.awaitState(w, r); err != nil {
 		return nil, err
 	}
-	v, user, err := h.authorizeKey(r, c, a, false)
+	v, user, err := h.authorizeKey(w, r, c, a, false)
 	if errors.Is(err, auth.ErrUnverified) && mayWait(w) { // a remembered password needs no look at the clock
 		began := h.now()
-		v, user, err = h.authorizeKey(r, c, a, true)
+		v, user, err = h.authorizeKey(w, r, c, a, true)
 		p.password = h.now().Sub(began)
 	}
 	if !errors.Is(err, auth.ErrUnverified) {

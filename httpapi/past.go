@@ -185,7 +185,7 @@ func (h *handler) stateAt(ctx context.Context, m moment, quorum bool, hold *budg
 // was shared then is guarded as what is shared now.
 func (h *handler) authorizePast(r *http.Request, c *store.Command, a *additions, then *store.View) error {
 	_, err := h.authorize(access.WithV2, func(v *store.View, now access.State) error {
-		asked := claimOf(r, c, a)
+		asked := claimOf(credentialsOf(r), r, c, a)
 		if err := asked.check(r.Context(), h.guard, v, now); err != nil {
 			return err
 		}

@@ -31,7 +31,7 @@ func (h *handler) write(w http.ResponseWriter, r *http.Request, c *store.Command
 // writeAgain carries out a write that a change of the rules has overtaken, if the new ones allow it.
 func (h *handler) writeAgain(r *http.Request, c store.Command) (store.Result, error) {
 	return h.server.Do(&access.Admission{Context: detachedContext(r), At: c.AsOf, Decide: func() error {
-		_, _, err := h.authorizeKey(r, &c, nil, true)
+		_, _, err := h.authorizeKey(nil, r, &c, nil, true)
 		client, _ := c.Caller.(*traffic.Client)
 		h.recordRefusal(r, client, &c, err)
 		return err

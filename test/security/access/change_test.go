@@ -1,8 +1,12 @@
 package access
 
 import (
+	"bufio"
 	"fmt"
 	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
@@ -100,5 +104,47 @@ func TestV3WatchEndsWithItsRight(t *testing.T) {
 	}
 	if seen := <-roots; len(seen.Events) != 1 {
 		t.Errorf("root sees %+v", seen)
+	}
+}
+
+// A connection remembers its last login, but not beyond a change of that user.
+func TestLoginsOnOneConnection(t *testing.T) {
+	t.Parallel()
+	g := start(t, server.Options{})
+	g.protect("v2")
+	g.want(200, root2, "DELETE /v2/auth/roles/guest")
+	g.want(201, root2, "PUT /v2/keys/k value=1")
+	conn, err := net.Dial("tcp", strings.TrimPrefix(g.Endpoint, "http://"))
+	g.ok(nil, err)
+	defer conn.Close()
+	in := bufio.NewReader(conn)
+	twice := func(status int, login string) {
+		t.Helper()
+		for range 2 {
+			r := httptest.NewRequest("GET", "/v2/keys/k", nil)
+			if name, password, ok := strings.Cut(login, ":"); ok {
+				r.SetBasicAuth(name, password)
+			}
+			g.ok(nil, r.Write(conn))
+			answer, err := http.ReadResponse(in, r)
+			g.ok(nil, err)
+			if body, _ := io.ReadAll(answer.Body); answer.StatusCode != status {
+				t.Fatalf("%q: %d %s, want %d", login, answer.StatusCode, body, status)
+			}
+		}
+	}
+	for _, other := range []string{stranger, "ann:a3", "bob:a2"} {
+		twice(200, ann2)
+		twice(401, other)
+	}
+	for _, c := range [][2]string{
+		{`PUT /v2/auth/users/ann {"user":"ann","password":"new"}`, `{"user":"ann","password":"a2"}`},
+		{`PUT /v2/auth/users/ann {"user":"ann","revoke":["app"]}`, `{"user":"ann","grant":["app"]}`},
+		{`DELETE /v2/auth/users/ann`, `{"user":"ann","password":"a2","roles":["app"]}`},
+	} {
+		twice(200, ann2)
+		g.want(200, root2, c[0])
+		twice(401, ann2)
+		g.want(200, root2, "PUT /v2/auth/users/ann "+c[1])
 	}
 }

@@ -1,0 +1,47 @@
+package httpapi
+
+import (
+	"crypto/subtle"
+	"net/http"
+
+	"pando/auth"
+)
+
+// maxLastLogin bounds the Authorization header that a connection remembers, in bytes.
+const maxLastLogin = 256
+
+// lastLogin is the Authorization header of a connection's last request. Most clients repeat it with
+// every request, and decoding and hashing it again would be a tenth of a GET.
+type lastLogin struct {
+	header []byte
+	who    auth.Credentials
+	proof  auth.Proof
+}
+
+// notingWriter is a response of package front, whose connections serve one request at a time.
+type notingWriter interface {
+	// Note returns a place that lasts as long as the connection.
+	Note() *any
+}
+
+// credentialsOn is credentialsOf for the request that w answers. Any other header ends what the
+// connection has proved, so a client that shares it through a proxy cannot guess on. w may be nil.
+func credentialsOn(w http.ResponseWriter, r *http.Request) auth.Credentials {
+	conn, notes := w.(notingWriter)
+	header := r.Header["Authorization"]
+	if !notes || len(header) == 0 {
+		return credentialsOf(r)
+	}
+	note := conn.Note()
+	if last, ok := (*note).(*lastLogin); ok && subtle.ConstantTimeCompare(last.header, []byte(header[0])) == 1 {
+		return last.who
+	}
+	*note = nil
+	who := credentialsOf(r)
+	if !who.Anonymous && len(header[0]) <= maxLastLogin {
+		last := &lastLogin{header: []byte(header[0]), who: who}
+		last.who.Proof, *note = &last.proof, last
+		return last.who
+	}
+	return who
+}
