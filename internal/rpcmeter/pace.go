@@ -11,8 +11,10 @@ const (
 	// pacedFrom is the size from which an answer takes turns, and crowded what clients hold by then.
 	pacedFrom = 4 << 20
 	crowded   = 96 << 20
-	// Waiting pays while at least minDrained bytes leave in each drainStep.
+	// Waiting pays while at least minDrained bytes leave in each stall. A client pauses for a good
+	// part of that to decode an answer.
 	drainStep  = 20 * time.Millisecond
+	stall      = 10 * drainStep
 	minDrained = 512 << 10
 	// maxPace bounds the wait of one call.
 	maxPace = 2 * time.Second
@@ -33,15 +35,15 @@ func (c *Call) Pace() {
 	case <-ctx.Done():
 		return
 	}
-	for before := c.held(); before >= crowded; {
+	for before, drained := c.held(), time.Now(); before >= crowded && time.Since(drained) < stall; {
 		select {
 		case <-time.After(drainStep):
 		case <-ctx.Done():
 			return
 		}
 		now := c.held()
-		if before-now < minDrained {
-			return
+		if before-now >= minDrained {
+			drained = time.Now()
 		}
 		before = now
 	}

@@ -32,7 +32,7 @@ func TestLargeAnswersTakeTurns(t *testing.T) {
 		}
 		waits(call(pacedFrom-1), 0)
 		first := call(pacedFrom)
-		waits(first, drainStep) // the client has stalled
+		waits(first, stall) // the client has stalled
 		waits(first, 0)
 		waits(call(pacedFrom), maxPace) // first has the turn
 		first.end()
