@@ -61,9 +61,19 @@ func AdaptCollector() {
 func (c *collector) afterCollection() {
 	// The object is garbage at once. Its size keeps it out of the blocks that the runtime packs small ones into.
 	runtime.AddCleanup(new([4]*int), func(c *collector) {
-		c.adapt(readHeap(), time.Now())
+		if percent := currentPercent(); percent >= 0 { // a start turns the collector off, and on again
+			c.percent = percent
+			c.adapt(readHeap(), time.Now())
+		}
 		c.afterCollection()
 	}, c)
+}
+
+// currentPercent is negative while the collector is off.
+func currentPercent() int {
+	s := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+	metrics.Read(s)
+	return int(int64(s[0].Value.Uint64()))
 }
 
 // heap is what the runtime tells about memory.

@@ -3,6 +3,7 @@ package server
 import (
 	"runtime/debug"
 	"sync"
+	"time"
 )
 
 // largeDatabase is from how many bytes in use on the garbage of a start is worth a collection.
@@ -11,7 +12,25 @@ const largeDatabase = 16 << 20
 // pauseCollector turns the garbage collector off until resume is first called.
 func pauseCollector() (resume func()) {
 	percent := debug.SetGCPercent(-1)
+	if percent < 0 { // whoever turned it off turns it on
+		return func() {}
+	}
 	return sync.OnceFunc(func() { debug.SetGCPercent(percent) })
+}
+
+// startPause is how long after the data directory is open the collector stays off. A small server is
+// ready by then, and collects once instead of three times.
+const startPause = 50 * time.Millisecond
+
+// resumeSoon calls resume after startPause, or at Close.
+func (s *server) resumeSoon(resume func()) {
+	s.wg.Go(func() {
+		defer resume()
+		select {
+		case <-time.After(startPause):
+		case <-s.life.Done():
+		}
+	})
 }
 
 // openDatabase returns raft.Config.Restored. mvcc decodes every value of the v3 database and keeps

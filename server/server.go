@@ -214,7 +214,7 @@ const bodyTimeout = 30 * time.Second
 func (s *server) startNode() error {
 	cfg := s.cfg
 	collect := pauseCollector() // what v2 reads from the disk stays: there is nothing to collect
-	defer collect()
+	defer s.resumeSoon(collect)
 	begin := &beginning{cfg: cfg, log: s.log, client: s.certs.peerClient(joinTimeout), beside: s.beside, identity: s.identity}
 	node, err := raft.Start(raft.Config{
 		FS: hostFS(), DataDir: cfg.DataDir, WALDir: cfg.WALDir,

@@ -42,7 +42,7 @@ func TestImports(t *testing.T) {
 	if found := circle(t, files, []string{"page/app.js"}, reached); found != nil {
 		t.Fatalf("a circle: %s", strings.Join(found, " → "))
 	}
-	for name := range page(false).(*handler).files {
+	for name := range load(Options{}, nil).files {
 		if path.Ext(name) == ".js" && !strings.HasPrefix(name, "vendor/") && !reached["page/"+name] {
 			t.Errorf("nothing imports %s", name)
 		}

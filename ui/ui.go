@@ -68,6 +68,12 @@ const (
 
 // Handler serves the page. cluster answers the page's question how the members are.
 func Handler(o Options, cluster http.Handler) http.Handler {
+	loaded := sync.OnceValue(func() *handler { return load(o, cluster) }) // most servers never show it
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { loaded().ServeHTTP(w, r) })
+}
+
+// load prepares the files that are built in.
+func load(o Options, cluster http.Handler) *handler {
 	h := &handler{files: map[string]*file{}, pages: map[V3]*file{}, v3: o.V3, cluster: cluster}
 	err := fs.WalkDir(files, "page", func(name string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() {

@@ -53,7 +53,7 @@ func TestFirstView(t *testing.T) {
 	}
 	needed := map[string]bool{}
 	modules(t, h, "app.js", needed)
-	for name := range h.(*handler).files {
+	for name := range load(Options{}, nil).files {
 		if strings.HasSuffix(name, ".js") && named[name] != needed[name] {
 			t.Errorf("index.html preloads %s: %v, and app.js needs it at once: %v", name, named[name], needed[name])
 		}
@@ -81,7 +81,7 @@ func modules(t *testing.T, h http.Handler, name string, found map[string]bool) {
 func TestJSDocIsNotServed(t *testing.T) {
 	jsdoc := regexp.MustCompile(`(?s) */\*\*\s+(\* )?@.*?\*/`)
 	lineBreaks := func(comment string) string { return strings.Repeat("\n", strings.Count(comment, "\n")) }
-	for name, served := range page(false).(*handler).files {
+	for name, served := range load(Options{}, nil).files {
 		source, err := files.ReadFile("page/" + name)
 		if err != nil {
 			t.Fatal(err)

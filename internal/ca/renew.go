@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -127,7 +128,9 @@ func hostsOf(c *x509.Certificate) []string {
 	return hosts
 }
 
-var dnsName = regexp.MustCompile(`^[a-z0-9_-]{1,63}(\.[a-z0-9_-]{1,63})*$`)
+var dnsName = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[a-z0-9_-]{1,63}(\.[a-z0-9_-]{1,63})*$`)
+})
 
 // certifiable returns the first maxHosts hosts that a certificate can name, as hostsOf spells them.
 func certifiable(hosts []string) []string {
@@ -138,7 +141,7 @@ func certifiable(hosts []string) []string {
 		if err == nil {
 			host = ip.WithZone("").Unmap().String()
 		}
-		valid := err == nil && !ip.IsUnspecified() || err != nil && dnsName.MatchString(host)
+		valid := err == nil && !ip.IsUnspecified() || err != nil && dnsName().MatchString(host)
 		if valid && len(all) < maxHosts && !slices.Contains(all, host) {
 			all = append(all, host)
 		}

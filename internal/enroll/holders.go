@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
@@ -50,12 +51,14 @@ const (
 	maxTTL      = int64(100 * 365 * 24 * time.Hour / time.Second)
 )
 
-var holderName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._@:-]{0,63}$`)
+var holderName = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._@:-]{0,63}$`)
+})
 
 // CheckName says why a holder cannot have a name. It becomes the name of a user and of two files.
 func CheckName(name string) error {
 	switch {
-	case !holderName.MatchString(name):
+	case !holderName().MatchString(name):
 		return refuse(http.StatusBadRequest, "a name has up to 64 letters, digits and . _ @ : -, and begins with a letter or a digit")
 	case name == string(ca.CAPair), name == auth.GuestName:
 		return refuse(http.StatusBadRequest, "the name %s is reserved: choose another", name)
