@@ -50,7 +50,7 @@ func (s *Service) login(ctx context.Context, t *table, c Credentials) (*account,
 	if a != nil {
 		memory = a.Memory
 	}
-	if c.Proof != nil && c.Proof.of == memory {
+	if c.Proof.use(memory) {
 		return a, nil
 	}
 	if !s.recalls(&c, memory) { // Check would allocate its function for every request
@@ -58,9 +58,7 @@ func (s *Service) login(ctx context.Context, t *table, c Credentials) (*account,
 			return nil, err
 		}
 	}
-	if c.Proof != nil {
-		c.Proof.of = memory
-	}
+	c.Proof.renew(memory)
 	return a, nil
 }
 

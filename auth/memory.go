@@ -31,6 +31,34 @@ func (m *Memory) underAttack() bool {
 	return at != nil && time.Since(*at) < patience
 }
 
+// Proof says that one name and password were right. It lapses when the user gets another password,
+// when somebody tries a wrong one, and after proofUses requests. Only one goroutine at a time may use
+// it. The zero Proof proves nothing.
+type Proof struct {
+	of      *Memory
+	guessed *time.Time // that of the Memory
+	uses    int
+}
+
+// proofUses is how seldom a client with a Proof renews its place among the proven.
+const proofUses = 16
+
+// use reports whether a Proof, which may be nil, holds for one more request.
+func (p *Proof) use(m *Memory) bool {
+	if p == nil || p.of != m || p.guessed != m.guessed.Load() {
+		return false
+	}
+	p.uses++
+	return p.uses <= proofUses
+}
+
+// renew is called after the right password.
+func (p *Proof) renew(m *Memory) {
+	if guessed := m.guessed.Load(); p != nil && !m.underAttack() {
+		*p = Proof{of: m, guessed: guessed}
+	}
+}
+
 // provenSlots is how many connections and addresses are remembered. One that loses its slot to
 // another waits for one turn, and only while somebody guesses.
 const provenSlots = 1 << 15

@@ -45,3 +45,28 @@ func apart(s *Service, m *Memory, origins ...string) bool {
 	}
 	return len(slots) == len(origins)
 }
+
+// A client that shares a connection through a proxy gets no quick answers from its Proof.
+func TestAGuessEndsAProof(t *testing.T) {
+	s, m, _ := service(t)
+	role(t, s, "r", []string{"/*"}, nil)
+	weak(t, s, m, "u", "right", "r")
+	right := Credentials{User: "u", Password: "right", From: "a", Connection: "a:1", Proof: new(Proof)}
+	try := func(c Credentials, noWait bool, want error) {
+		t.Helper()
+		c.NoWait = noWait
+		if err := s.AllowKey(t.Context(), m.View(), c, Want{Key: "/k"}); !errors.Is(err, want) {
+			t.Fatalf("the %s password: %v, want %v", c.Password, err, want)
+		}
+	}
+	try(right, false, nil)
+	for range 3 * proofUses {
+		try(right, true, nil)
+	}
+	wrong := right
+	wrong.Password, wrong.Proof = "wrong", new(Proof)
+	try(wrong, true, ErrUnverified)
+	try(right, true, ErrUnverified)
+	try(wrong, false, ErrDenied)
+	try(right, false, nil)
+}

@@ -75,10 +75,6 @@ type Credentials struct {
 	Proof *Proof
 }
 
-// Proof belongs to one name and password, and holds until the user gets another password. Only one
-// goroutine at a time may use it. The zero Proof proves nothing.
-type Proof struct{ of *Memory }
-
 // AllowKey says whether a request may do what it wants with a key, by the state of a View in which authentication is enabled:
 // docs/spec/cluster.md, section 9.2. The error is ErrDenied, ErrBusy, ErrUnverified or that of ctx.
 func (s *Service) AllowKey(ctx context.Context, v *store.View, c Credentials, w Want) error {

@@ -11,7 +11,8 @@ import (
 const maxLastLogin = 256
 
 // lastLogin is the Authorization header of a connection's last request. Most clients repeat it with
-// every request, and decoding and hashing it again would be a tenth of a GET.
+// every request, and decoding and hashing it again would be a tenth of a GET. It has the password in
+// the clear, as the connection's buffer does.
 type lastLogin struct {
 	header []byte
 	who    auth.Credentials
@@ -24,8 +25,7 @@ type notingWriter interface {
 	Note() *any
 }
 
-// credentialsOn is credentialsOf for the request that w answers. Any other header ends what the
-// connection has proved, so a client that shares it through a proxy cannot guess on. w may be nil.
+// credentialsOn is credentialsOf for the request that w answers. w may be nil.
 func credentialsOn(w http.ResponseWriter, r *http.Request) auth.Credentials {
 	conn, notes := w.(notingWriter)
 	header := r.Header["Authorization"]
