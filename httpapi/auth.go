@@ -110,6 +110,10 @@ func (h *handler) guarded(route access.Route, f http.HandlerFunc, checks []prech
 			}
 		}
 		at, user, err := h.authorizeRoute(w, r, route)
+		if err == nil && route.Change == access.Users && !isRead(r) {
+			h.catchUpWithRecords(r)
+			at, user, err = h.authorizeRoute(w, r, route) // by what is known now
+		}
 		if err != nil {
 			h.recordRefusal(r, h.count(r, ""), nil, err)
 			h.failMessage(w, r, err)
@@ -118,9 +122,6 @@ func (h *handler) guarded(route access.Route, f http.HandlerFunc, checks []prech
 		if at == 0 || isRead(r) {
 			f(w, r)
 			return
-		}
-		if route.Change == access.Users {
-			h.catchUpWithRecords(r)
 		}
 		ctx := traffic.WithClient(r.Context(), h.count(r, user))
 		f(w, r.WithContext(&access.Admission{Context: ctx, At: at, Decide: func() error {

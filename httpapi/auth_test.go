@@ -246,3 +246,21 @@ func FuzzRoleBody(f *testing.F) {
 		}
 	})
 }
+
+// A change of users or roles is judged by what the cluster has, not by what a lagging member knows.
+func TestChangeOfRecordsCatchesUp(t *testing.T) {
+	g := newRig(t, Options{})
+	put := func(want int, target, body string) {
+		t.Helper()
+		if w := g.as("", "PUT", "/v2/auth/"+target, body); w.Code != want {
+			t.Errorf("%s %s: %d %s, want %d", target, body, w.Code, w.Body, want)
+		}
+	}
+	const grant = `{"role":"r","grant":{"kv":{"read":["/a"]}}}`
+	g.barrier = func() { put(201, "roles/r", `{"role":"r"}`) }
+	put(200, "roles/r", grant)
+
+	put(201, "users/root", `{"user":"root","password":"rpw"}`)
+	g.barrier = func() { put(200, "enable", "") }
+	put(401, "roles/r", grant) // and not that it has been granted
+}

@@ -8,11 +8,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/server"
-	"pando/test/harness/timing"
 )
 
 // Requests for /s/k in JSON.
@@ -105,8 +103,8 @@ func (g *rig) awaitProposals(n int) {
 	})
 }
 
-// A member that lags judges a change of v2's users by those that the cluster has.
-func TestUsersThatALaggingMemberDoesNotKnow(t *testing.T) {
+// A member that still knows a deleted root does not switch passwords on: they would lock everybody out.
+func TestPasswordsThroughALaggingMember(t *testing.T) {
 	members := cluster.Start(t, cluster.Options{
 		Size: 3, Binary: cluster.Chosen(t), Args: []string{"--bcrypt-cost=4", "--request-timeout=2m"},
 	})
@@ -115,22 +113,6 @@ func TestUsersThatALaggingMemberDoesNotKnow(t *testing.T) {
 	out := members.Without(lead)[0]
 	g, lagging := at(lead), at(out)
 	g.want(201, stranger, `PUT /v2/auth/roles/guest {"role":"guest"}`)
-
-	timing.Outrun(t, 2*time.Second, func(patience *timing.Timer) error {
-		members.Delay(lead, out, 100*time.Millisecond)
-		defer members.Heal()
-		name := fmt.Sprint("role", patience.Seconds())
-		g.want(201, stranger, fmt.Sprintf(`PUT /v2/auth/roles/%s {"role":%[1]q}`, name))
-		patience.Begin()
-		grant := fmt.Sprintf(`{"role":%q,"grant":{"kv":{"read":["/a"]}}}`, name)
-		reply, err := out.Request(time.Minute, "PUT", "/v2/auth/roles/"+name, grant)
-		if err == nil && reply.Status != 200 {
-			err = fmt.Errorf("a grant to a new role: %v", reply)
-		}
-		return err
-	})
-
-	// Passwords without a root would lock everybody out.
 	lagging.want(201, stranger, `PUT /v2/auth/users/root {"user":"root","password":"r2"}`)
 	members.Isolate(out)
 	g.want(200, stranger, "DELETE /v2/auth/users/root")
