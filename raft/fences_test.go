@@ -52,6 +52,7 @@ func TestALaggingMemberIsOvertaken(t *testing.T) {
 			if err := <-ended; !errors.Is(err, want) {
 				t.Errorf("level %d: %v, want %v", level, err, want)
 			}
+			synctest.Wait() // a proposer is woken before Status shows its entry
 			must(t, r.proposeAsOf(r.node.Status().Applied, "fresh"))
 			if applied := slices.Contains(r.sm.texts(), "stale"); applied != (want == nil) {
 				t.Errorf("level %d: the log has %v", level, r.sm.texts())
