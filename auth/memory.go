@@ -40,7 +40,8 @@ type Proof struct {
 	uses    int
 }
 
-// proofUses is how seldom a client with a Proof renews its place among the proven.
+// proofUses is how many requests a Proof covers. The full check after them keeps the client's
+// connection and address in the proven set.
 const proofUses = 16
 
 // use reports whether a Proof, which may be nil, holds for one more request.

@@ -11,7 +11,7 @@
 //	form.go      finds the parameters in it, in whatever form a client sends them
 //	request.go   makes a store.Command of method, key, query and form (params.go), or an error
 //	auth.go      asks package access whether the client may do that, on all routes
-//	lastlogin.go spares that check its work when a connection repeats a login
+//	lastlogin.go remembers the login that a connection repeats
 //	write.go     a write: through the log, and back with its event; held.go does so without a goroutine
 //	read.go      a read: a key or a listing of a View, written in bounded memory (encode.go, encoder.go)
 //	find.go      a search for keys by a part of their name

@@ -11,8 +11,8 @@ const (
 	// pacedFrom is the size from which an answer takes turns, and crowded what clients hold by then.
 	pacedFrom = 4 << 20
 	crowded   = 96 << 20
-	// Waiting pays while at least minDrained bytes leave in each stall. A client pauses for a good
-	// part of that to decode an answer.
+	// A call waits until no drainStep has seen minDrained bytes leave for as long as stall. A client
+	// that only pauses to decode an answer is back sooner.
 	drainStep  = 20 * time.Millisecond
 	stall      = 10 * drainStep
 	minDrained = 512 << 10
