@@ -110,7 +110,7 @@ func (s *server) openBesideEtcd3() error {
 		return err
 	}
 	if s.life.Err() == nil {
-		close(s.open)
+		s.openKeys()
 	}
 	if !s.published {
 		s.publish()

@@ -18,30 +18,26 @@ func pauseCollector() (resume func()) {
 	return sync.OnceFunc(func() { debug.SetGCPercent(percent) })
 }
 
-// startPause is how long after the data directory is open the collector stays off. A small server is
-// ready by then, and collects once instead of three times.
+// startPause is the longest time for which the collector stays off after the data directory is open.
+// A small server serves keys by then, and has collected once instead of three times.
 const startPause = 50 * time.Millisecond
 
-// resumeSoon calls resume after startPause, or at Close.
-func (s *server) resumeSoon(resume func()) {
-	s.wg.Go(func() {
-		defer resume()
-		select {
-		case <-time.After(startPause):
-		case <-s.life.Done():
-		}
-	})
+// resumeCollectorSoon ends the pause of a server that is slow to serve keys, or never does.
+func (s *server) resumeCollectorSoon() {
+	defer s.resumeCollector()
+	select {
+	case <-time.After(startPause):
+	case <-s.life.Done():
+	}
 }
 
-// openDatabase returns raft.Config.Restored. mvcc decodes every value of the v3 database and keeps
-// none, so the collector has to run by then.
-func (s *server) openDatabase(resumeCollector func()) func(snapshot, last uint64) error {
-	return func(snapshot, last uint64) error {
-		if s.machine.Database().Exists() {
-			resumeCollector()
-		}
-		return s.machine.Restored(snapshot, last)
+// openDatabase is raft.Config.Restored. mvcc decodes every value of the v3 database and keeps none,
+// so the collector has to run by then.
+func (s *server) openDatabase(snapshot, last uint64) error {
+	if s.machine.Database().Exists() {
+		s.resumeCollector()
 	}
+	return s.machine.Restored(snapshot, last)
 }
 
 // releaseGarbage gives back the memory that opening a large database and replaying the log took.

@@ -53,16 +53,22 @@ func (s *server) housekeeping() {
 		if s.equal.FirstCheck(); s.life.Err() != nil {
 			return
 		}
-		close(s.open)
+		s.openKeys()
 		s.publish()
 	} else {
 		s.publish()
 		s.settleVersion()
-		close(s.open)
+		s.openKeys()
 	}
 	s.secure()
 	s.reportSettled()
 	s.expire()
+}
+
+// openKeys ends the start: from now on keys are served, and the garbage collector runs.
+func (s *server) openKeys() {
+	s.resumeCollector()
+	close(s.open)
 }
 
 // reportSettled tells the process, once, when this member is known to its cluster and the cluster's version is set.

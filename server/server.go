@@ -62,6 +62,8 @@ type server struct {
 	tracer  *tracing.Tracer // nil without traces
 	syncs   syncTimes
 
+	resumeCollector func() // ends the garbage collector's pause at the start; later calls do nothing
+
 	keySurvey  keySurvey
 	lostQuorum atomic.Pointer[string] // who is missing, while there is no leader
 	audit      auditing
@@ -213,13 +215,13 @@ const bodyTimeout = 30 * time.Second
 // other members.
 func (s *server) startNode() error {
 	cfg := s.cfg
-	collect := pauseCollector() // what v2 reads from the disk stays: there is nothing to collect
-	defer s.resumeSoon(collect)
+	s.resumeCollector = pauseCollector() // what v2 reads from the disk stays: there is nothing to collect
+	defer s.wg.Go(s.resumeCollectorSoon)
 	begin := &beginning{cfg: cfg, log: s.log, client: s.certs.peerClient(joinTimeout), beside: s.beside, identity: s.identity}
 	node, err := raft.Start(raft.Config{
 		FS: hostFS(), DataDir: cfg.DataDir, WALDir: cfg.WALDir,
 		Bootstrap: begin.bootstrap, ForceNewCluster: forceNewCluster(cfg), TakeOver: machine.NewChecker,
-		Restored: s.openDatabase(collect), DatabaseIndex: v3.IndexOf, BeforeTakeOver: s.beforeTakeOver,
+		Restored: s.openDatabase, DatabaseIndex: v3.IndexOf, BeforeTakeOver: s.beforeTakeOver,
 		DatabaseReaches: s.machine.Database().Applied,
 		Heartbeat:       cfg.Heartbeat, Election: cfg.Election, BeforeForce: s.refuseForce,
 		Transport: s.peers, Snapshots: s.peers,
