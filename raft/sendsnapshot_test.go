@@ -202,6 +202,11 @@ func TestLogIsKeptForASnapshotOnItsWay(t *testing.T) {
 	if n := senders[lead].sent.Load(); n != 1 {
 		t.Errorf("%d snapshots were sent", n)
 	}
+	c.until("a tick ends the transfer", func() (ended bool) {
+		l := c.rigs[lead].node.loop
+		l.handle(func() { ended = len(l.snapshots.transfers) == 0 })
+		return ended
+	})
 	c.rigs[lead].write("afterwards", 1000)
 	if held := c.held(lead); held > 1000 {
 		t.Errorf("%d entries are held after the receiver has caught up", held)
