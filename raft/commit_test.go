@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,6 +15,19 @@ import (
 	"pando/raft/wal"
 )
 
+// readBetweenWrites reads a file until two reads agree. On ext4 a read can return half of a
+// concurrent write, even within a sector.
+func readBetweenWrites(name string) ([]byte, error) {
+	var last []byte
+	for {
+		b, err := os.ReadFile(name)
+		if err != nil || bytes.Equal(b, last) {
+			return b, err
+		}
+		last = b
+	}
+}
+
 // storedCommit is what a copy of a member's directory, made now, says to be committed.
 func storedCommit(t *testing.T, dir string) uint64 {
 	t.Helper()
@@ -23,7 +37,7 @@ func storedCommit(t *testing.T, dir string) uint64 {
 		t.Fatal(err)
 	}
 	for _, name := range files {
-		b, err := os.ReadFile(name)
+		b, err := readBetweenWrites(name)
 		if err == nil {
 			err = os.WriteFile(filepath.Join(logDir, filepath.Base(name)), b, 0o600)
 		}
