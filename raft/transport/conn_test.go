@@ -53,24 +53,15 @@ func standstill(t *testing.T) (n *node, answer *http.Response) {
 			Entries: []*raftpb.Entry{{Index: new(index + 1), Term: new(uint64(1)), Data: make([]byte, size)}},
 		}})
 	}
-	begun := make(chan error)
-	go func() {
-		_, err := answer.Body.Read(make([]byte, 1))
-		begun <- err
-	}()
-	await(t, "the stream", func() bool {
-		send(1, 1)
-		select {
-		case err := <-begun:
-			return err == nil
-		default:
-			return false
-		}
-	})
+	// Before that a message would be posted, and its loss be reported at any later time.
+	await(t, "the stream's writer", func() bool { return n.streamWriters() > 0 })
+	send(1, 1)
+	if _, err := answer.Body.Read(make([]byte, 1)); err != nil {
+		t.Fatal(err)
+	}
 	for i := range uint64(100) {
 		send(i+2, 256<<10)
 	}
-	drain(n.h.unreachable)
 	return n, answer
 }
 

@@ -227,6 +227,11 @@ func (n *node) awaitActive(ids ...uint64) {
 	}
 }
 
+// streamWriters is how many streams rafthttp has begun to write to.
+func (n *node) streamWriters() int {
+	return n.logs.FilterMessageSnippet("established").FilterFieldKey("stream-writer-type").Len()
+}
+
 // awaitPresence waits until a presence connection to that peer is up for the nth time.
 func (n *node) awaitPresence(id uint64, nth int) {
 	n.t.Helper()

@@ -57,7 +57,7 @@ func TestAppendsKeepTheirOrder(t *testing.T) {
 	nodes := startNodes(t, 2)
 	a, b := nodes[0], nodes[1]
 	await(t, "both streams to the peer", func() bool { // before that, messages go in requests that overtake each other
-		return a.logs.FilterMessageSnippet("established").FilterFieldKey("stream-writer-type").Len() >= 2
+		return a.streamWriters() >= 2
 	})
 	const count = 1000
 	for i := range uint64(count) {
