@@ -188,6 +188,7 @@ func TestWhoPostsIsHeard(t *testing.T) {
 	if err := n.AddPeer(1, []string{"http://127.0.0.1:1"}); err != nil {
 		t.Fatal(err)
 	}
+	n.cfg.Silence = time.Minute // longer than the request can take
 	peer := n.peers[1]
 	peer.heard.Store(-int64(time.Hour))
 	answer := ask(t, n, http.MethodPost, "/raft", nil, bytes.NewReader(marshal(t, heartbeat(1, 2, 3))))
