@@ -21,6 +21,7 @@ func TestEntriesWaitForRoom(t *testing.T) {
 		t.Errorf("%d bytes are held", d.disk.held)
 	}
 	full()
+	d.disk.looked = d.disk.looked.Add(time.Hour) // no look comes, however long the commits take
 	d.Stop()
 	if _, _, err := d.Apply(7, 1, entry(t, 7, "k"), true); !errors.Is(err, ErrStopped) {
 		t.Errorf("after Stop: %v", err)
