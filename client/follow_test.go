@@ -57,6 +57,14 @@ func listing(ctx context.Context, c *client.Client) (map[string]string, error) {
 	return all, nil
 }
 
+// awaitFollower waits until Follow watches. It does not tell what was written before that.
+func awaitFollower(t *testing.T, s *server.Server) {
+	t.Helper()
+	server.Until(t, "the follower watches", func() bool {
+		return strings.Contains(string(server.Do(t, s.Endpoint, "GET", "/v2/stats/store").Body), `"watchers":1`)
+	})
+}
+
 // TestFollowLosesNothing: random writes, restarts, and pauses in which the history moves on. In the end the
 // copy is the same as the original.
 func TestFollowLosesNothing(t *testing.T) {
@@ -66,7 +74,7 @@ func TestFollowLosesNothing(t *testing.T) {
 	addr := server.FreeAddr(t)
 	s := server.Start(t, server.Options{Client: addr})
 	options := server.Options{Client: addr, Dir: s.Dir, Peer: strings.TrimPrefix(s.Peer, "http://")}
-	c, err := client.New(client.Config{Endpoints: []string{addr}})
+	c, err := client.New(client.Config{Endpoints: []string{addr}, Timeout: server.Patience})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,6 +88,7 @@ func TestFollowLosesNothing(t *testing.T) {
 	})
 	defer following.Wait()
 	defer cancel()
+	awaitFollower(t, s)
 	write := func() {
 		key := fmt.Sprintf("/a/%d/%d", random.IntN(5), random.IntN(5))
 		var err error
@@ -159,9 +168,7 @@ func TestFollowRepeatsNothing(t *testing.T) {
 		})
 	})
 	defer cancel()
-	server.Until(t, "the follower watches", func() bool {
-		return strings.Contains(string(server.Do(t, s.Endpoint, "GET", "/v2/stats/store").Body), `"watchers":1`)
-	})
+	awaitFollower(t, s)
 	set("/a/begin", "1")
 	<-events
 	set("/a/same", "1")
