@@ -347,11 +347,13 @@ func TestInterrupt(t *testing.T) {
 // TestServerDies: requests fail, are counted with an example, and what was measured before is told.
 func TestServerDies(t *testing.T) {
 	t.Parallel()
-	s := server.Start(t, server.Options{})
+	s := server.Start(t, server.Options{Client: server.FreeAddr(t)}) // nobody else gets its port
 	_, before := look(t, s.Endpoint, "/")
 	const clients = 50 // each has at most one write that is carried out and not answered yet
 	var out bytes.Buffer
-	cmd := exec.Command(server.Build(t), "bench", "put", "--endpoints", s.Endpoint, "--count", "20000", "--clients", strconv.Itoa(clients), "--json")
+	// The rate keeps a fast server from answering all of them before the kill.
+	cmd := exec.Command(server.Build(t), "bench", "put", "--endpoints", s.Endpoint,
+		"--count", "20000", "--rate", "4000", "--clients", strconv.Itoa(clients), "--json")
 	cmd.Stdout = &out
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
