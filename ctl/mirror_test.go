@@ -121,20 +121,41 @@ func TestMirror(t *testing.T) {
 }
 
 // staysRefreshed refreshes a key at the source for longer than its TTL. Refreshes are no events, yet
-// the copy has to stay.
+// the copy has to stay. It returns an error only if the key has expired because this test or the
+// mirror was late. Anything else fails the test at once.
 func staysRefreshed(t *testing.T, source, destination *client.Client, ttl *timing.Timer) error {
 	key := fmt.Sprint("/refreshed", ttl.Seconds())
-	o := client.SetOptions{TTL: ttl.Length}
-	if _, err := source.Set(t.Context(), "/a"+key, "held", o); err != nil {
+	original, o := timing.Timer{Length: ttl.Length}, client.SetOptions{TTL: ttl.Length}
+	set := func(value string) error {
+		err := original.Restart(func() error {
+			_, err := source.Set(t.Context(), "/a"+key, value, o)
+			return err
+		})
+		if err != nil && (!client.IsCode(err, client.CodeKeyNotFound) || original.Late() == nil) {
+			t.Fatalf("at the source: %v", err)
+		}
+		return err
+	}
+	copied := func() error {
+		_, err := destination.Get(t.Context(), "/b"+key, client.GetOptions{})
+		if err != nil && !client.IsCode(err, client.CodeKeyNotFound) {
+			t.Fatalf("at the destination: %v", err)
+		}
+		return err
+	}
+	if err := set("held"); err != nil {
 		return err
 	}
 	o.Refresh, o.Exist = true, client.Present
 	for range 12 {
 		timing.Hold(ttl.Length / 8)
-		if _, err := source.Set(t.Context(), "/a"+key, "", o); err != nil {
+		if err := set(""); err != nil {
 			return err
 		}
 	}
-	_, err := destination.Get(t.Context(), "/b"+key, client.GetOptions{})
+	err := copied()
+	if err != nil { // a mirror that was only late writes the copy again while the original lives
+		server.Until(t, "the copy is back", func() bool { return copied() == nil || set("") != nil })
+	}
 	return err
 }
