@@ -144,11 +144,18 @@ func (p *Proxy) try(r *http.Request, e *endpoint) (resp *http.Response, sent boo
 type passedBody struct {
 	io.Reader
 	broken atomic.Pointer[bodyError]
+	ended  bool
 }
 
+// Read leaves the client's body alone after its end. net/http reads once more after it has sent the
+// last byte, and an error there would cut the answer: the server closes the body when that begins.
 func (b *passedBody) Read(p []byte) (int, error) {
+	if b.ended {
+		return 0, io.EOF
+	}
 	n, err := b.Reader.Read(p)
-	if err != nil && err != io.EOF {
+	b.ended = err == io.EOF
+	if err != nil && !b.ended {
 		b.broken.Store(&bodyError{err})
 	}
 	return n, err

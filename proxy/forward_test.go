@@ -2,6 +2,8 @@ package proxy
 
 import (
 	"bufio"
+	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"net"
@@ -198,6 +200,50 @@ func TestBytesComeAtOnce(t *testing.T) {
 	close(next)
 	if _, err := in.ReadString('\n'); err != io.ErrUnexpectedEOF {
 		t.Errorf("the member broke off, and the client saw %v", err)
+	}
+}
+
+// lateWriter returns from the write that ends with a text only when resume is closed.
+type lateWriter struct {
+	net.Conn
+	text   string
+	resume <-chan struct{}
+}
+
+func (c lateWriter) Write(b []byte) (int, error) {
+	n, err := c.Conn.Write(b)
+	if bytes.HasSuffix(b, []byte(c.text)) {
+		<-c.resume
+	}
+	return n, err
+}
+
+// A long answer to a write comes whole, even if it begins before net/http has seen the end of the
+// request's body.
+func TestAnswerOvertakesTheEndOfTheBody(t *testing.T) {
+	const body = "value=1"
+	long := strings.Repeat("x", 16<<20) // more than the sockets hold
+	b := newBackend(t, func(c net.Conn, _ *http.Request) bool {
+		_, err := fmt.Fprintf(c, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(long), long)
+		return err == nil
+	})
+	resume := make(chan struct{})
+	_, port := start(t, func(c *Config) {
+		c.Transport = func(connect Connect) *http.Transport {
+			return &http.Transport{DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+				conn, err := connect(ctx, network, address)
+				return lateWriter{conn, body, resume}, err
+			}}
+		}
+	}, b.url)
+	resp, err := http.Post(port+"/v2/keys/a", "text/plain", strings.NewReader(body))
+	close(resume)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	if n, err := io.Copy(io.Discard, resp.Body); err != nil || n != int64(len(long)) {
+		t.Errorf("%d of %d bytes, %v", n, len(long), err)
 	}
 }
 
