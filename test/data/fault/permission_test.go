@@ -98,7 +98,8 @@ func TestDirectoryOfAnotherUser(t *testing.T) {
 			o := server.Options{Dir: p.data, Args: []string{"--snapshot-count", "20", "--wal-dir", p.logs}}
 			s, c := server.Start(t, o), content{}
 			index := c.fill(t, s, 60)
-			if err := s.Stop(); err != nil { // the snapshots are written
+			s.AwaitLog(t, "snapshot written") // a stop gives up one that is under way
+			if err := s.Stop(); err != nil {
 				t.Fatal(err)
 			}
 			run(t, "chown", "-R", "65534:65534", p.data, p.logs)

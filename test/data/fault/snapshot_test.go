@@ -17,15 +17,13 @@ import (
 func withSnapshots(t *testing.T) (s *server.Server, c content, index uint64) {
 	t.Helper()
 	s, c = server.Start(t, server.Options{Args: []string{"--snapshot-count", "10"}}), content{}
-	for range 30 {
+	server.Until(t, "there are three snapshots", func() bool {
 		index = c.fill(t, s, 10)
-		if list, _ := filepath.Glob(filepath.Join(s.Dir, "member", "snap", "*.snap")); len(list) >= 3 {
-			s.Kill()
-			return s, c, index
-		}
-	}
-	t.Fatalf("300 keys and --snapshot-count=10 have not made three snapshots")
-	return nil, nil, 0
+		list, _ := filepath.Glob(filepath.Join(s.Dir, "member", "snap", "*.snap"))
+		return len(list) >= 3
+	})
+	s.Kill()
+	return s, c, index
 }
 
 // damages are the ways in which a file can be unreadable.

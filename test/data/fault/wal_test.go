@@ -14,9 +14,9 @@ import (
 )
 
 // written starts a fresh server, writes n keys and kills it.
-func written(t *testing.T, n int, args ...string) (s *server.Server, c content, index uint64) {
+func written(t *testing.T, n int) (s *server.Server, c content, index uint64) {
 	t.Helper()
-	s, c = server.Start(t, server.Options{Args: args}), content{}
+	s, c = server.Start(t, server.Options{}), content{}
 	index = c.fill(t, s, n)
 	s.Kill()
 	return s, c, index
@@ -103,7 +103,7 @@ func TestGarbageBehindTheLastRecord(t *testing.T) {
 
 // A log that is gone is never taken for a fresh start.
 func TestLogGone(t *testing.T) {
-	s, _, _ := written(t, 40, "--snapshot-count", "10")
+	s, _, _ := withSnapshots(t)
 	for name, remove := range map[string]func(dir string) error{
 		"its files":  func(dir string) error { return os.Remove(files(t, dir, "wal")[0]) },
 		"its folder": func(dir string) error { return os.RemoveAll(filepath.Join(dir, "member", "wal")) },
