@@ -33,21 +33,26 @@ func TestCopyRightAfterTheLastAnswer(t *testing.T) {
 func TestCopyOfAMemberRightAfterTheLastAnswer(t *testing.T) {
 	t.Parallel()
 	c := newThree(t)
+	const perSnapshot = 60
 	for i := range c.options {
-		c.options[i].Args = append(c.options[i].Args, "--snapshot-count=10")
+		c.options[i].Args = append(c.options[i].Args, fmt.Sprint("--snapshot-count=", perSnapshot))
 	}
 	c.start(t, "")
-	for i := range 12 {
+	for i := range perSnapshot {
 		write(t, c.members[i%3].Endpoint, i)
 	}
-	last := write(t, c.members[1].Endpoint, 12)
+	// A log that is busy with a snapshot's record gets the commit index only at the next tick.
+	for _, m := range c.members {
+		m.AwaitLog(t, "snapshot written")
+	}
+	last := write(t, c.members[1].Endpoint, perSnapshot)
 	copies := [3]string{1: copied(t, c.options[1].Dir)}
 	for _, i := range []int{0, 2} {
 		content.WaitFor(t, c.members[i].Endpoint, last)
 		copies[i] = copied(t, c.options[i].Dir)
 	}
 	for i, dir := range copies {
-		t.Run(c.options[i].Name, func(t *testing.T) { newest(t, dir, 12) })
+		t.Run(c.options[i].Name, func(t *testing.T) { newest(t, dir, perSnapshot) })
 	}
 }
 
