@@ -14,9 +14,9 @@ import (
 	"pando/test/harness/server"
 )
 
-// pretend answers on a stopped member's peer URL as an etcd of another version would at /version.
-// It counts the raft requests that it gets.
-func (g *rig) pretend(m *cluster.Member, version, clusterVersion string) (raftRequests *atomic.Int32, stop func()) {
+// pretend answers on a stopped member's peer URL as another etcd would at /version: with its own
+// version and the cluster's. It counts the raft requests that it gets.
+func (g *rig) pretend(m *cluster.Member, versions *atomic.Pointer[[2]string]) (raftRequests *atomic.Int32, stop func()) {
 	g.t.Helper()
 	raftRequests = new(atomic.Int32)
 	l, err := net.Listen("tcp", m.PeerAddress())
@@ -26,7 +26,8 @@ func (g *rig) pretend(m *cluster.Member, version, clusterVersion string) (raftRe
 	s := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case r.URL.Path == "/version":
-			fmt.Fprintf(w, `{"etcdserver":%q,"etcdcluster":%q}`, version, clusterVersion)
+			now := versions.Load()
+			fmt.Fprintf(w, `{"etcdserver":%q,"etcdcluster":%q}`, now[0], now[1])
 			return
 		case r.URL.Path == "/raft" || strings.HasPrefix(r.URL.Path, "/raft/s"):
 			raftRequests.Add(1)
@@ -64,21 +65,28 @@ func TestRefusedVersions(t *testing.T) {
 	pando.Become(g.pando)
 	g.refusedStart(pando, "lease checkpoints", "--experimental-enable-lease-checkpoint")
 	other.Stop()
+	// One listener serves all versions: a child that another test forks keeps a closed one open
+	// until its exec.
+	var pretended atomic.Pointer[[2]string]
+	pretended.Store(new([2]string))
+	requests, stop := g.pretend(other, &pretended)
 	for reason, versions := range map[string][2]string{
 		"all members have to change together": {"3.7.1", "3.7.0"},
 		"3.4.4, 3.5.3 and their":              {"3.5.2", "3.5.0"},
 		"upgrade or a downgrade":              {"3.5.33", "3.4.0"},
 	} {
-		requests, stop := g.pretend(other, versions[0], versions[1])
+		pretended.Store(&versions)
 		g.refusedStart(pando, reason)
-		if stop(); requests.Load() > 0 {
+		if requests.Swap(0) > 0 {
 			t.Errorf("%v got raft messages", versions)
 		}
 	}
+	stop()
 	other.Launch()
 	pando.Start()
 	other.Stop()
-	requests, stop := g.pretend(other, "3.6.4", "3.5.0")
+	pretended.Store(&[2]string{"3.6.4", "3.5.0"})
+	requests, stop = g.pretend(other, &pretended)
 	pando.AwaitLog("runs etcd 3.6.4 and is kept out")
 	if _, err := pando.Put("/k", "1"); err == nil {
 		t.Error("a write without a quorum")
