@@ -119,6 +119,11 @@ func (g *rig) addLearner(through *cluster.Member, program cluster.Binary) *clust
 		_, err := g.at(through).MemberAddAsLearner(ctx, []string{m.PeerURL})
 		return err
 	})
+	for _, other := range g.Members() {
+		if other.Running() {
+			awaitListed(g.t, nil, other.PeerURL, m.PeerURL)
+		}
+	}
 	g.Added(m)
 	m.Become(program)
 	m.Launch()
@@ -134,11 +139,12 @@ func (g *rig) promote(m, through *cluster.Member) {
 }
 
 // outrunLog writes more entries than etcd or Pando keep in memory for a member that is behind.
+// etcd keeps 5000 before its last snapshot, which may be more than 1000 old.
 func outrunLog(ctx context.Context, client *clientv3.Client) {
 	var writers sync.WaitGroup
 	for w := range 40 {
 		writers.Go(func() {
-			for done := 0; done < 140 && ctx.Err() == nil; {
+			for done := 0; done < 165 && ctx.Err() == nil; {
 				if _, err := client.Put(ctx, fmt.Sprint("many/", w), fmt.Sprint(done)); err == nil {
 					done++
 				}

@@ -140,8 +140,26 @@ func (s *site) add(through *node, learner bool) *node {
 		}
 		return err
 	})
+	for _, other := range s.nodes {
+		if other != n && other.Running() {
+			awaitListed(s.t, s.tls, other.Peer, s.url(n.options.Peer))
+		}
+	}
 	n.options.Bootstrap = []string{"--initial-cluster", s.initialCluster(), "--initial-cluster-state", "existing"}
 	return n
+}
+
+// awaitListed waits until the member at one peer URL lists another. A member that joins asks any
+// of the others, and ends if that one does not know it yet.
+func awaitListed(t *testing.T, config *tls.Config, at, added string) {
+	t.Helper()
+	server.Eventually(t, at+" to list "+added, func() error {
+		_, body, err := get(config, at+"/members")
+		if err == nil && !strings.Contains(body, added) {
+			err = fmt.Errorf("it lists %s", body)
+		}
+		return err
+	})
 }
 
 func (s *site) promote(n, through *node) {
