@@ -6,14 +6,17 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/internal/beside"
@@ -132,10 +135,23 @@ func (g *rig) addLearner(through *cluster.Member, program cluster.Binary) *clust
 
 func (g *rig) promote(m, through *cluster.Member) {
 	g.t.Helper()
-	g.eventually("the promotion", func(ctx context.Context) error {
-		_, err := g.at(through).MemberPromote(ctx, g.id(m))
+	promote := promotion(g.id(m)) // id waits for the member's start, which is no part of a request's time
+	g.eventually("the promotion", func(ctx context.Context) error { return promote(ctx, g.at(through)) })
+}
+
+// promotion returns a request that can be repeated. An attempt that has timed out may have been
+// carried out, and only then is it a success that the member is no learner.
+func promotion(learner uint64) func(context.Context, *clientv3.Client) error {
+	timedOut := false
+	return func(ctx context.Context, c *clientv3.Client) error {
+		_, err := c.MemberPromote(ctx, learner)
+		if timedOut && errors.Is(err, rpctypes.ErrMemberNotLearner) {
+			return nil
+		}
+		text := fmt.Sprint(err) // of the client, of gRPC or of the member
+		timedOut = timedOut || strings.Contains(text, "deadline exceeded") || strings.Contains(text, "timed out")
 		return err
-	})
+	}
 }
 
 // outrunLog writes more entries than etcd or Pando keep in memory for a member that is behind.

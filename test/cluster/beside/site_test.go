@@ -164,10 +164,7 @@ func awaitListed(t *testing.T, config *tls.Config, at, added string) {
 
 func (s *site) promote(n, through *node) {
 	s.t.Helper()
-	s.ask(through, "the promotion", func(ctx context.Context, c *clientv3.Client) error {
-		_, err := c.MemberPromote(ctx, n.id)
-		return err
-	})
+	s.ask(through, "the promotion", promotion(n.id))
 }
 
 func (s *site) remove(n, through *node) {
