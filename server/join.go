@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -33,9 +34,11 @@ type remoteCluster struct {
 	members []store.Member
 }
 
+var errNoOthers = errors.New("no other member is listed")
+
 // askMembers reads /members from the first of the URLs that answers.
 func askMembers(ctx context.Context, client *http.Client, urls []string, timeout time.Duration) (*remoteCluster, error) {
-	failed := errors.New("no other member is listed")
+	failed := errNoOthers
 	if len(urls) > 0 {
 		failed = nil
 	}
@@ -169,15 +172,48 @@ func (c *remoteCluster) earlierLife(boot raft.Bootstrap, peerURLs []string) erro
 }
 
 // findCluster asks the listed members for the cluster to join, and finds this member in it by its
-// peer URLs. The list may be out of date if the cluster expects this member: it has been added, and
-// has never started.
+// peer URLs. A member that lags may not have applied the addition yet. So they are asked in turn
+// until one expects this member: it has been added, and has never started. If none does, the first
+// answer counts. --initial-cluster may be out of date if the cluster expects this member.
 func findCluster(ctx context.Context, client *http.Client, cfg *config.Config, log *zap.Logger) (*remoteCluster, uint64, error) {
-	c, err := askMembers(ctx, client, othersURLs(cfg), joinTimeout)
-	if err != nil {
-		return nil, 0, fmt.Errorf("cannot fetch cluster info from peer urls: could not retrieve cluster information from the given urls: %w", err)
-	}
+	var c *remoteCluster
 	var self store.Member
-	var differs error
+	var differs, unanswered error
+	for _, url := range othersURLs(cfg) {
+		answer, err := askMember(ctx, client, url, joinTimeout)
+		if err != nil {
+			unanswered = errors.Join(unanswered, err)
+			continue
+		}
+		found, err := answer.match(ctx, cfg)
+		// If the first answer has that ID too, it has seen the member start, and this one lags.
+		expected := found.ID != 0 && found.ID != self.ID && !started(found)
+		if c == nil || expected {
+			c, self, differs = answer, found, err
+		}
+		if expected {
+			break
+		}
+	}
+	switch {
+	case c == nil:
+		return nil, 0, fmt.Errorf("cannot fetch cluster info from peer urls: could not retrieve cluster information from the given urls: %w",
+			cmp.Or(unanswered, errNoOthers))
+	case differs == nil:
+	case self.ID == 0:
+		return nil, 0, fmt.Errorf("error validating peerURLs: %w. Add this member first, with the peer URLs that it advertises", differs)
+	case started(self):
+		return nil, 0, fmt.Errorf("error validating peerURLs: %w. Member %x has run at these peer URLs before: "+
+			"remove it from the cluster and add it again", differs, self.ID)
+	default:
+		log.Info("--initial-cluster is out of date: taking the list of members from the cluster", zap.Int("members", len(c.members)))
+	}
+	return c, self.ID, nil
+}
+
+// match finds this member in the cluster; its ID is 0 if it is missing. The error says how
+// --initial-cluster differs from the cluster.
+func (c *remoteCluster) match(ctx context.Context, cfg *config.Config) (self store.Member, differs error) {
 	for _, m := range cfg.InitialCluster {
 		switch i := findByURLs(ctx, c.members, m.PeerURLs); {
 		case i < 0 && (differs == nil || m.Name == cfg.Name):
@@ -190,17 +226,7 @@ func findCluster(ctx context.Context, client *http.Client, cfg *config.Config, l
 		differs = fmt.Errorf("member count is unequal: the cluster has %d members, --initial-cluster has %d",
 			len(c.members), len(cfg.InitialCluster))
 	}
-	switch {
-	case differs == nil:
-	case self.ID == 0:
-		return nil, 0, fmt.Errorf("error validating peerURLs: %w. Add this member first, with the peer URLs that it advertises", differs)
-	case started(self):
-		return nil, 0, fmt.Errorf("error validating peerURLs: %w. Member %x has run at these peer URLs before: "+
-			"remove it from the cluster and add it again", differs, self.ID)
-	default:
-		log.Info("--initial-cluster is out of date: taking the list of members from the cluster", zap.Int("members", len(c.members)))
-	}
-	return c, self.ID, nil
+	return self, differs
 }
 
 // findByURLs returns the index of the member that has the peer URLs, which are sorted, or -1. Names are resolved only if

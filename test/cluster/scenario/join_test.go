@@ -6,7 +6,9 @@ import (
 	"encoding/json"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"pando/fsys"
@@ -58,5 +60,17 @@ func TestJoinerKilledBeforeItsFirstEntry(t *testing.T) {
 	}
 	m.Start()
 	m.MustPut("/a", "2")
+	c.SameTree()
+}
+
+// A new member joins although the first one that it asks has not heard of its addition.
+func TestJoinerAsksBeyondALaggingMember(t *testing.T) {
+	c := pandos(t, 3)
+	lagging := slices.MinFunc(c.Members(), func(a, b *cluster.Member) int { return strings.Compare(a.PeerURL, b.PeerURL) })
+	c.Isolate(lagging) // from the members that there are now
+	m := c.Add(c.AwaitLeader(c.Without(lagging)...))
+	m.Start()
+	m.MustPut("/a", "1")
+	c.Heal()
 	c.SameTree()
 }
