@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"pando/test/harness/cluster"
@@ -33,20 +34,35 @@ func TestBackupsOfAQuarantinedMember(t *testing.T) {
 		t.Fatalf("while idle, %q became %q", before, of(m))
 	}
 	alter(t, m, good, bad)
-	m.AwaitLog("CORRUPT")
+	m.AwaitLog("serves no keys")
+	notBackedUp(t, m)
+	// A comparison that only one other member has answered ends in a dispute. If that came before
+	// the quarantine, the member may have begun the series for differing data.
+	quarantined, others := of(m), of(other)
+	sound := slices.DeleteFunc(slices.Clone(quarantined), func(file string) bool {
+		return strings.Contains(filepath.Base(file), "-differs-")
+	})
+	other.MustPut("/k", "later")
+	backedUp(t, other)
+	notBackedUp(t, m)
+	if !slices.Equal(before, sound) || !slices.Equal(quarantined, of(m)) {
+		t.Errorf("%q became %q, and in quarantine %q", before, quarantined, of(m))
+	}
+	if slices.Equal(others, of(other)) {
+		t.Errorf("the sound member still has %q", others)
+	}
+}
+
+// notBackedUp waits until a round of backups has failed that began after the call.
+func notBackedUp(t *testing.T, m *cluster.Member) {
+	t.Helper()
 	failures := map[string]bool{}
-	server.Until(t, "a backup of the quarantined member has failed", func() bool {
+	server.Until(t, "a backup of "+m.Name+" has failed", func() bool {
 		if r, err := m.Request(cluster.Patience, "GET", "/metrics", ""); err == nil {
 			failures[string(backupFailures.Find(r.Body))] = true
 		}
 		return len(failures) > 2
 	})
-	others := of(other)
-	other.MustPut("/k", "later")
-	backedUp(t, other)
-	if !slices.Equal(before, of(m)) || slices.Equal(others, of(other)) {
-		t.Errorf("%q became %q, and %q became %q", before, of(m), others, of(other))
-	}
 }
 
 // backedUp waits until each member has completed a round of backups that began after the call.
