@@ -188,6 +188,7 @@ func TestQuarantinedMemberNeverLeads(t *testing.T) {
 	behind, id := c.Without(leader, damaged)[0], damaged.ID(leader)
 	damaged.Launch()
 	neverServes(t, damaged)
+	damaged.AwaitLog("serves no keys") // it refuses first, then saves the verdict, then logs it
 	behind.Kill()
 	leader.MustPut("/missed", "acknowledged")
 	leader.Kill()
