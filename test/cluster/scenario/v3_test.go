@@ -35,6 +35,7 @@ func TestKillPauseRestartWithV3(t *testing.T) {
 		playRound(t, c, n, min(round, left), random)
 		r.stop(t)
 		r.judge(t)
+		r.end() // only now, so that the renewed lease does not end while members are compared
 	}
 }
 
@@ -175,7 +176,6 @@ func (r *rigV3) stop(t *testing.T) {
 			return err
 		})
 	}
-	r.end()
 }
 
 // end ends whatever still runs.
