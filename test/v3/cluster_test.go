@@ -70,6 +70,14 @@ func TestClusterTakesWrites(t *testing.T) {
 // beyondMemory is more writes than a leader keeps in memory for members that lag.
 const beyondMemory = 10_500
 
+// disconnect cuts a member off until Heal, and keeps no message for it. After Isolate or Pause it
+// would get the appends that were under way, which can hold more entries than the leader forgets.
+func disconnect(c *cluster.Cluster, m *cluster.Member) {
+	for _, other := range c.Without(m) {
+		c.Drop(m, other)
+	}
+}
+
 // writeMany writes to a hundred keys, from several clients at once.
 func writeMany(t *testing.T, client *clientv3.Client, writes int) {
 	t.Helper()
@@ -125,7 +133,7 @@ func TestWatchOverSnapshot(t *testing.T) {
 	sameKeys(t, c)
 	watch := connectTo(t, cut.Endpoint).Watch(ctx, "k", clientv3.WithCreatedNotify())
 	<-watch
-	cut.Pause()
+	disconnect(c, cut)
 	const writes = 100
 	for i := range writes {
 		writeMany(t, client, beyondMemory/writes)
@@ -133,7 +141,7 @@ func TestWatchOverSnapshot(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	cut.Resume()
+	c.Heal()
 	for next := 1; next <= writes; {
 		r, ok := <-watch
 		if !ok || r.Err() != nil {

@@ -77,9 +77,9 @@ func TestNewPasswordInSnapshot(t *testing.T) {
 	late := c.Without(leader)[0]
 	protect(t, connectTo(t, leader.Endpoint))
 	token := tokenOf(t, late)
-	c.Isolate(late)
+	disconnect(c, late)
 	root := connectWith(t, clientv3.Config{Endpoints: []string{leader.Endpoint}, Username: "root", Password: "rootpw"})
-	writeMany(t, root, beyondMemory) // some of these may still be on their way when the network heals
+	writeMany(t, root, beyondMemory)
 	if _, err := root.UserChangePassword(t.Context(), "ann", "annpw"); err != nil {
 		t.Fatal(err)
 	}
