@@ -110,11 +110,11 @@ func TestCutOffLeaderRenewsNothing(t *testing.T) {
 // TestLeaseOutlastsAnElection: the minimum is in the entry, so other settings do not change it later.
 func TestLeaseOutlastsAnElection(t *testing.T) {
 	t.Parallel()
-	s := start(t, "", "--election-timeout", "5000")
+	s := start(t, "", "--election-timeout", "50000") // the lease outlasts the test's patience
 	granted := grantFor(t, connect(t, s), 1)
 	s.Kill()
 	got, err := connect(t, start(t, s.Dir)).TimeToLive(t.Context(), granted.ID)
-	if err != nil || granted.TTL != 8 || got.GrantedTTL != 8 {
+	if err != nil || granted.TTL != 75 || got.GrantedTTL != 75 {
 		t.Errorf("granted for %d s, and after a restart %v, %v", granted.TTL, got, err)
 	}
 }

@@ -17,6 +17,7 @@ import (
 
 	"pando/test/harness/need"
 	"pando/test/harness/server"
+	"pando/test/harness/timing"
 )
 
 // fillQuota puts a key again and again until there is no space, and returns the refusal.
@@ -244,25 +245,28 @@ func TestProgressInterval(t *testing.T) {
 // TestPings: a client that says nothing is sent a ping, and loses its connection if it does not answer.
 func TestPings(t *testing.T) {
 	t.Parallel()
-	s := start(t, "", "--grpc-keepalive-interval=1s", "--grpc-keepalive-timeout=500ms")
-	conn, err := net.Dial("tcp", strings.TrimPrefix(s.Endpoint, "http://"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
-	begun := time.Now()
-	if err := conn.SetDeadline(begun.Add(patience)); err != nil {
-		t.Fatal(err)
-	}
-	// HTTP/2's preface, and an empty frame of settings.
-	if _, err := conn.Write([]byte("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00")); err != nil {
-		t.Fatal(err)
-	}
-	var got bytes.Buffer
-	if _, err := got.ReadFrom(conn); err != nil {
-		t.Fatal(err)
-	}
-	if ping := []byte("\x00\x00\x08\x06\x00\x00\x00\x00\x00"); !bytes.Contains(got.Bytes(), ping) || time.Since(begun) < time.Second {
-		t.Errorf("after %v: %q", time.Since(begun), got.Bytes())
-	}
+	timing.Outrun(t, 500*time.Millisecond, func(timeout *timing.Timer) error { // it runs while the ping is being sent, too
+		s := start(t, "", "--grpc-keepalive-interval=1s", "--grpc-keepalive-timeout="+timeout.Length.String())
+		conn, err := net.Dial("tcp", strings.TrimPrefix(s.Endpoint, "http://"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		begun := time.Now()
+		if err := conn.SetDeadline(begun.Add(patience)); err != nil {
+			t.Fatal(err)
+		}
+		// HTTP/2's preface, and an empty frame of settings.
+		if _, err := conn.Write([]byte("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00")); err != nil {
+			t.Fatal(err)
+		}
+		var got bytes.Buffer
+		if _, err := got.ReadFrom(conn); err != nil || time.Since(begun) < time.Second {
+			t.Fatalf("after %v: %q, %v", time.Since(begun), got.Bytes(), err)
+		}
+		if ping := []byte("\x00\x00\x08\x06\x00\x00\x00\x00\x00"); !bytes.Contains(got.Bytes(), ping) {
+			return fmt.Errorf("no ping in %q", got.Bytes())
+		}
+		return nil
+	})
 }
