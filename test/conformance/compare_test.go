@@ -22,7 +22,7 @@ const (
 	keyBody    = `{"action":"set","node":{"key":"/DIR/a","value":"x","expiration":"EXP","ttl":100,"modifiedIndex":107,"createdIndex":105}}` + "\n"
 	keyGolden  = `"headers":{"content-type":"application/json","x-etcd-cluster-id":"id","x-etcd-index":"=modifiedIndex","x-raft-index":"n","x-raft-term":"n"},
 		"json":{"action":"set","node":{"key":"/{dir}/a","value":"x","expiration":"<rfc3339>","ttl":100,"modifiedIndex":"#2","createdIndex":"#1"}},"newline":true`
-	keyCase = `{"name":"a/b","steps":[{"method":"PUT","path":"/v2/keys/{dir}/a","timeout_ms":300,"expect":{"status":201,` + keyGolden + `}}]}`
+	keyCase = `{"name":"a/b","steps":[{"method":"PUT","path":"/v2/keys/{dir}/a","expect":{"status":201,` + keyGolden + `}}]}`
 )
 
 func inSeconds(n int) string {
