@@ -34,6 +34,17 @@ func TestSuspendedClientsDoNotHoldUpAShutdown(t *testing.T) {
 	})
 }
 
+// outgrowReader writes until the reader of a 20 MiB database is disconnected. That is due at half the
+// way to the quota of 100 MB, but the server polls for it. So the writes end soon after that mark.
+func (g *rig) outgrowReader() {
+	g.t.Helper()
+	disconnected := func() bool { return g.metric("pando_budget_disconnected_total") > 0 }
+	for written := 0; written < 45 && !disconnected(); written++ {
+		g.fill(1)
+	}
+	server.Until(g.t, "the reader is disconnected", disconnected)
+}
+
 func TestAnUnreadSnapshotDoesNotHoldUpWrites(t *testing.T) {
 	eachWay(t, func(t *testing.T, w way) {
 		g := newRig(t, w, small, "--quota-backend-bytes=100000000")
@@ -42,9 +53,7 @@ func TestAnUnreadSnapshotDoesNotHoldUpWrites(t *testing.T) {
 			g.flood(ctx, 1, 1, snapshotMethod, g.encode(&pb.SnapshotRequest{}))
 			_, err := g.good.Defragment(ctx, g.Endpoint)
 			g.mustName("a snapshot of the database is being sent", fmt.Sprint(err))
-			for g.metric("pando_budget_disconnected_total") == 0 { // before the quota is reached
-				g.fill(1)
-			}
+			g.outgrowReader()
 			server.Eventually(t, "the database is defragmented", func() error {
 				_, err := g.good.Defragment(ctx, g.Endpoint)
 				return err
@@ -63,9 +72,7 @@ func TestAnUnreadBackupDoesNotHoldUpWrites(t *testing.T) {
 		defer backup.Body.Close()
 		_, err = g.good.Defragment(ctx, g.Endpoint)
 		g.mustName("a snapshot of the database is being sent", fmt.Sprint(err))
-		for g.metric("pando_budget_disconnected_total") == 0 {
-			g.fill(1)
-		}
+		g.outgrowReader()
 	})
 }
 
