@@ -1,4 +1,4 @@
-import { html, render, useEffect, useRef, useState } from 'preact';
+import { html, render, useEffect, useLayoutEffect, useRef, useState } from 'preact';
 import * as requests from './api.js';
 import { Keys } from './keys.js';
 import * as names from './names.js';
@@ -31,7 +31,7 @@ function begun(empty) {
 // useHash follows the address, which says what is shown: #cluster, or what the names of an API make of it.
 function useHash() {
   const [hash, setHash] = useState(shownHash);
-  useEffect(() => {
+  useLayoutEffect(() => { // at once: the address may change before the first frame
     const moved = () => setHash(shownHash());
     addEventListener('hashchange', moved);
     return () => removeEventListener('hashchange', moved);

@@ -11,6 +11,15 @@ const fill = (url, prefix) => ask3(url, 'kv/txn', {
   success: Array.from({ length: 101 }, (_, i) => ({ request_put: { key: btoa(prefix + i) } })),
 });
 
+// The address changes right after the first render, before the browser has drawn anything.
+async function addressChangesAtOnce(page, url) {
+  await page.addInitScript(() => document.addEventListener('DOMContentLoaded', () => {
+    if (document.location.search) document.location.hash = '#cluster';
+  }));
+  await page.goto(`${url}/ui/?at-once`);
+  await page.getByRole('heading', { name: 'Members' }).waitFor();
+}
+
 async function createMissingKey(page, url) {
   for (const [hash, read] of [['#', get], ['#v3=', get3]]) {
     await page.goto(`${url}/ui/${hash}/missing`);
@@ -112,7 +121,7 @@ journey({}, async (page, url) => {
   for (const corner of [
     createMissingKey, typeDuringSave, conflictIsTakenBack, serviceRegistersAgain, letterWrapsAround,
     loadingIsNotEmpty, unknownCountStaysBlank, burstIsDrawnTogether, phoneReachesImport,
-    overviewAtFirstLook,
+    overviewAtFirstLook, addressChangesAtOnce,
   ]) {
     await leave(page, url);
     await corner(page, url).catch((error) => failures.push(`${corner.name}: ${error.message}`));
