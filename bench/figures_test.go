@@ -97,6 +97,16 @@ func TestPace(t *testing.T) {
 	}
 }
 
+// A run that is over before its clients get a processor still has a request to report.
+func TestFirstRequestIsMadeHoweverLate(t *testing.T) {
+	p := &pace{start: time.Now().Add(-2 * time.Second), end: time.Now().Add(-time.Second)}
+	for i := range 2 {
+		if _, _, ok := p.take(t.Context(), nil); ok != (i == 0) {
+			t.Errorf("request %d: %v", i, ok)
+		}
+	}
+}
+
 // TestTimerIsStopped: a client that waits for its next request ends with the run.
 func TestTimerIsStopped(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())

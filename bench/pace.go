@@ -33,7 +33,8 @@ func (p *pace) begin() {
 
 // take waits until the next request is due and returns its number and when that was; ok is false if
 // there is none any more. A request that was due before the end is made, however late: left out, it
-// would hide that the server kept it waiting. ctx ends the wait, t is the caller's own.
+// would hide that the server kept it waiting. The first one is due at the start. ctx ends the wait, t
+// is the caller's own.
 func (p *pace) take(ctx context.Context, t *timer) (n int64, due time.Time, ok bool) {
 	n = p.next.Add(1) - 1
 	if p.count > 0 && n >= p.count {
@@ -44,7 +45,7 @@ func (p *pace) take(ctx context.Context, t *timer) (n int64, due time.Time, ok b
 	if p.rate > 0 {
 		due = p.start.Add(time.Duration(min(float64(n)/p.rate*float64(time.Second), latest)))
 	}
-	if !p.end.IsZero() && !due.Before(p.end) || ctx.Err() != nil {
+	if n > 0 && !p.end.IsZero() && !due.Before(p.end) || ctx.Err() != nil {
 		return 0, due, false
 	}
 	if wait := due.Sub(now); wait > 0 && !t.sleep(wait) {
