@@ -131,7 +131,9 @@ func TestUsersAndSecrets(t *testing.T) {
 
 func TestASlowRequestNamesItsUserAndThePasswordCheck(t *testing.T) {
 	t.Parallel()
-	s, u := start(t, "", "--slow-request=1ms")
+	// At the least cost, a fast machine checks a password within the millisecond.
+	s := server.Start(t, server.Options{Args: []string{"--slow-request=1ms", "--bcrypt-cost=9"}})
+	u := user{t: t, endpoint: s.Endpoint}
 	u.do(2, `PUT /v2/auth/users/root {"user":"root","password":"r"}`, "PUT /v2/auth/enable")
 	u.as("root:r").do(2, "PUT /v2/keys/a")
 	s.AwaitLog(t, `"user": "root", "password": "`)
