@@ -25,7 +25,7 @@ func TestSignals(t *testing.T) {
 	s := server.Start(t, server.Options{})
 	c := clientOf(t, s)
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
-		lock := exec.Command(server.Build(t), "--endpoints", s.Endpoint, "lock", "held", "--", "sleep", "60")
+		lock := exec.Command(server.Build(t), "--endpoints", s.Endpoint, "lock", "--ttl", "600", "held", "--", "sleep", "60")
 		if err := lock.Start(); err != nil {
 			t.Fatal(err)
 		}
@@ -37,7 +37,9 @@ func TestSignals(t *testing.T) {
 			return err
 		}
 		server.Await(t, "the lock is held", server.Patience, held)
-		endBy(t, lock, sig)
+		if err := endBy(lock, sig); err != nil {
+			t.Error(err)
+		}
 		if held() == nil {
 			t.Errorf("%v: the lock is still held", sig)
 		}
@@ -99,8 +101,8 @@ func (c leaseLoss) run(t *testing.T, timer *timing.Timer) error {
 	return nil
 }
 
-// lateAnswer is a proxy that is slow to pass on the answer to the nth write. The channel is closed
-// when the server has carried that write out.
+// lateAnswer is a proxy that is slow to pass on the answer to the nth write. The channel receives
+// when the server has carried out a write, up to that one.
 func lateAnswer(t *testing.T, s *server.Server, nth int32) (endpoint string, written <-chan struct{}) {
 	t.Helper()
 	target, err := url.Parse(s.Endpoint)
@@ -108,11 +110,17 @@ func lateAnswer(t *testing.T, s *server.Server, nth int32) (endpoint string, wri
 		t.Fatal(err)
 	}
 	var writes atomic.Int32
-	done := make(chan struct{})
+	done := make(chan struct{}, nth)
 	proxy := httputil.NewSingleHostReverseProxy(target)
 	proxy.ModifyResponse = func(r *http.Response) error {
-		if r.Request.Method != http.MethodGet && writes.Add(1) == nth {
-			close(done)
+		if r.Request.Method == http.MethodGet {
+			return nil
+		}
+		n := writes.Add(1)
+		if n <= nth {
+			done <- struct{}{}
+		}
+		if n == nth {
 			timing.Hold(200 * time.Millisecond)
 		}
 		return nil
@@ -122,44 +130,68 @@ func lateAnswer(t *testing.T, s *server.Server, nth int32) (endpoint string, wri
 	return front.URL, done
 }
 
+// interruption is a command that gets a signal during its nth write, and the directory of its key.
+type interruption struct {
+	command, dir string
+	write        int32
+}
+
 // A signal between a write and its answer leaves no key that others would have to wait for.
 func TestSignalBeforeTheAnswer(t *testing.T) {
-	for name, c := range map[string]struct {
-		command, dir string
-		write        int32
-	}{
-		"lock":    {"lock a -- sleep 60", "/_locks/a", 1},
-		"elect":   {"elect /office/a me -- sleep 60", "/office", 1},
-		"refresh": {"elect --ttl 6 /office/a me -- sleep 60", "/office", 2},
+	const lingers = 2 * time.Second // how long a command waits for that answer
+	for name, c := range map[string]interruption{
+		"lock":    {"lock a", "/_locks/a", 1},
+		"elect":   {"elect /office/a me", "/office", 1},
+		"refresh": {"elect /office/a me", "/office", 2},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := server.Start(t, server.Options{})
-			endpoint, written := lateAnswer(t, s, c.write)
-			cmd := exec.CommandContext(t.Context(), server.Build(t), strings.Fields("--no-sync --endpoints "+endpoint+" "+c.command)...)
-			if err := cmd.Start(); err != nil {
-				t.Fatal(err)
-			}
-			select {
-			case <-written:
-			case <-time.After(30 * time.Second):
-				t.Error("nothing is written")
-			}
-			endBy(t, cmd, syscall.SIGTERM)
-			if left, err := below(t, clientOf(t, s), c.dir); err != nil || len(left) > 0 {
-				t.Errorf("left behind: %v, %v", left, err)
-			}
+			timing.Outrun(t, lingers, func(timer *timing.Timer) error { return c.run(t, timer) })
 		})
 	}
 }
 
-// endBy sends a signal to a command, which has to end by it.
-func endBy(t *testing.T, cmd *exec.Cmd, sig syscall.Signal) {
-	t.Helper()
-	if err := cmd.Process.Signal(sig); err != nil {
+// run returns what went wrong. The timer is the third of the TTL that a request may take.
+func (c interruption) run(t *testing.T, timer *timing.Timer) error {
+	s := server.Start(t, server.Options{})
+	endpoint, written := lateAnswer(t, s, c.write)
+	awaitWrite := func() error {
+		select {
+		case <-written:
+			return nil
+		case <-time.After(server.Patience):
+			return errors.New("nothing is written")
+		}
+	}
+	args := fmt.Sprintf("--no-sync --endpoints %s %s --ttl %d -- sleep 60", endpoint, c.command, 3*timer.Seconds())
+	cmd := exec.CommandContext(t.Context(), server.Build(t), strings.Fields(args)...)
+	timer.Begin()
+	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
+	}
+	err := awaitWrite()
+	if c.write > 1 {
+		if err = errors.Join(err, timer.Late()); err == nil {
+			err = awaitWrite()
+			timer.Begin() // the pause before the refresh is no request
+		}
+	}
+	if err = errors.Join(err, endBy(cmd, syscall.SIGTERM)); err != nil {
+		return err
+	}
+	if left, err := below(t, clientOf(t, s), c.dir); err != nil || len(left) > 0 {
+		return fmt.Errorf("left behind: %v, %v", left, err)
+	}
+	return nil
+}
+
+// endBy sends a signal to a command, which has to end by it.
+func endBy(cmd *exec.Cmd, sig syscall.Signal) error {
+	if err := cmd.Process.Signal(sig); err != nil {
+		return err
 	}
 	var exit *exec.ExitError
 	if err := cmd.Wait(); !errors.As(err, &exit) || exit.Sys().(syscall.WaitStatus).Signal() != sig {
-		t.Errorf("%v: ended with %v", sig, err)
+		return fmt.Errorf("%v: ended with %v", sig, err)
 	}
+	return nil
 }
