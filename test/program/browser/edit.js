@@ -33,6 +33,7 @@ journey({}, async (page, url) => {
   await value.fill('node2');
   await put(url, '/service/leader', { value: 'node1', ttl: 600 }); // as a service does that stays: no conflict
   const before = await get(url, '/service/leader');
+  await page.getByText(`changed at index ${before.modifiedIndex},`).waitFor(); // which the watch has told
   await saved();
   const after = await get(url, '/service/leader');
   assert.equal(after.value, 'node2');
@@ -192,7 +193,8 @@ journey({}, async (page, url) => {
   await page.getByLabel('Name').fill('/config/new');
   await page.getByRole('dialog').getByLabel('Value').fill('fresh');
   await page.getByRole('button', { name: 'Create' }).click();
-  await page.waitForFunction(() => document.querySelector('textarea')?.value === 'fresh');
+  await page.waitForFunction(() => document.querySelector('main textarea')?.value === 'fresh'); // not the dialog's
+  await row('new').waitFor();
   await page.getByRole('button', { name: 'Remove' }).click();
   await row('new').waitFor({ state: 'detached' });
   assert.equal(await get(url, '/config/new'), undefined);

@@ -11,7 +11,11 @@ function userOf(page, url) {
   const click = (name) => page.getByRole('button', { name }).first().click();
   /** @param {string | RegExp} text */
   const sees = (text) => page.getByText(text).first().waitFor();
-  const unfold = () => page.locator('summary', { hasText: 'Who changed it' }).click();
+  // unfold waits for what is loaded above the line: a click is lost if the line moves during it.
+  async function unfold() {
+    await page.locator('.detail > .buttons').waitFor();
+    await page.locator('summary', { hasText: 'Who changed it' }).click();
+  }
   /** @param {string} hash */
   async function open(hash) {
     await leave(page, url);

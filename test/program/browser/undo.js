@@ -131,7 +131,8 @@ async function stops({ page, url, dialog, rows, click, sees, open, undo, confirm
   await hold(page, '**/many/140?*', () => click('Make 120 changes'), async () => {
     await dialog.getByText('40 of 120').waitFor();
     await click('Stop');
-    await dialog.waitFor({ state: 'detached' });
+    // It loses its role at once, but tells the page only with the next frame.
+    await page.locator('dialog').waitFor({ state: 'detached' });
   });
   await sees('Stopped. 44 of 120 changes were made.');
   assert.equal((await get(url, '/many')).nodes.length, 44);

@@ -107,6 +107,7 @@ journey({}, async (page, url) => {
   await dialog.getByRole('button', { name: 'Create' }).click();
   await shows('fresh');
   await page.getByText(/expires in (15|14) min/).waitFor();
+  await row('newer').waitFor();
   page.once('dialog', (question) => question.accept());
   await page.getByRole('button', { name: 'Remove' }).click();
   await row('newer').waitFor({ state: 'detached' });
