@@ -60,7 +60,7 @@ lost() {
 }
 
 hold 0
-await 20 "node 0 has the lock" said 0 0
+await 20 "node 0 has the lock" said 0 '00*'
 lost 1
 # Six looks take ten seconds: without being refreshed the key would be gone, as that of node 1 is, whose helper has ended.
 await 30 "node 0 still has the lock" said 0 '0000000*'
@@ -71,7 +71,7 @@ wait "$holder" 2>/dev/null
 lost 1
 await 20 "the keys of the killed and of the refused node expire" queue ''
 hold 1
-await 20 "node 1 has the lock" said 1 0
+await 20 "node 1 has the lock" said 1 '00*'
 lost 0
 kill "$holder"
 wait "$holder" || fail "told to end, node 1 failed: $(cat "$scratch/log")"
