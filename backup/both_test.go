@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -245,6 +246,49 @@ func TestCopyByEtcdctl(t *testing.T) {
 	server.Launch(t, server.Options{Dir: to, Args: force}).Exits(t, 1, "shared directories cannot be replayed")
 	s = server.Start(t, server.Options{Dir: s.Dir})
 	want.servedBy(t, server.Options{Dir: copyOf(s), Args: force})
+}
+
+// TestSharesInACopyByEtcdctl: without --with-v3 the copy has only v2's side, and its shares end. A
+// write that the dropped entries have spoiled is named.
+func TestSharesInACopyByEtcdctl(t *testing.T) {
+	need.Test(t, need.Program("etcd", "etcdctl"))
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	must(t, connect(t, s).Share(t.Context(), "/s", ""))
+	server.Put(t, s.Endpoint, "/s/a", "1")
+	must(t, s.Stop()) // which takes a snapshot
+	s = server.Start(t, server.Options{Dir: s.Dir})
+	must(t, errOf(content.Connect(t, s.Endpoint).Put(t.Context(), "/s/b", "2")))
+	first := server.Put(t, s.Endpoint, "/k", "first").Node.ModifiedIndex
+	for _, key := range []string{"/k", "/stale"} {
+		server.Put(t, s.Endpoint, "/stale", "x")
+		server.Do(t, s.Endpoint, http.MethodPut, "/v2/keys"+key, "value", "last", "prevIndex", fmt.Sprint(first))
+	}
+	s.Kill()
+
+	withV3, without, rescued := newPath(t), newPath(t), newPath(t)
+	etcdctl(t, "2", "backup", "--data-dir", s.Dir, "--backup-dir", without)
+	etcdctl(t, "2", "backup", "--with-v3", "--data-dir", s.Dir, "--backup-dir", withV3)
+	server.Launch(t, server.Options{Dir: withV3, Args: force}).Exits(t, 1, "shared directories cannot be replayed")
+	etcdctl(t, "2", "backup", "--data-dir", withV3, "--backup-dir", rescued)
+	server.Launch(t, server.Options{Dir: without}).Exits(t, 1, "start it once with --force-new-cluster")
+	for _, dir := range []string{without, rescued} {
+		s := server.Start(t, server.Options{Dir: dir, Args: force})
+		s.AwaitLog(t, "no longer shared")
+		s.AwaitLog(t, `"key": "/k"`)
+		must(t, s.Stop())
+		if strings.Contains(s.Log(), "/stale") {
+			t.Errorf("it names a write that the original has refused too:\n%s", s.Log())
+		}
+		s = server.Start(t, server.Options{Dir: dir})
+		if shares, err := connect(t, s).Shares(t.Context()); err != nil || len(shares) > 0 {
+			t.Errorf("shared: %q, %v", shares, err)
+		}
+		must(t, connect(t, s).Share(t.Context(), "/s", ""))
+		if r, err := content.Connect(t, s.Endpoint).Get(t.Context(), "/s/a"); err != nil || len(r.Kvs) != 1 {
+			t.Errorf("shared again, v3 has %v, %v", r, err)
+		}
+	}
 }
 
 // TestEtcdSnapshot: a file of `etcdctl snapshot save` is inspected and restored, if it is whole.

@@ -73,6 +73,30 @@ func IndexOf(file string) (index uint64, err error) {
 	return index, errors.Join(err, db.Close())
 }
 
+// maxPlaceholder is more than the pages of a placeholder take.
+const maxPlaceholder = 1 << 20
+
+// IsPlaceholder reports whether the file, which is not open yet, is what `etcdctl backup` writes
+// without --with-v3: it has a log index, and no bucket for keys.
+func (d *Database) IsPlaceholder() (placeholder bool) {
+	db, err := bolt.Open(d.path, 0o600, &bolt.Options{ReadOnly: true, Timeout: time.Second})
+	if err != nil {
+		return false
+	}
+	defer db.Close()                      // it was only read
+	_ = withDamage(d.path, func() error { // Begin reports damage
+		return db.View(func(tx *bolt.Tx) error {
+			if tx.Size() > maxPlaceholder || checkPages(d.path, tx) != nil {
+				return nil
+			}
+			meta := tx.Bucket(schema.Meta.Name())
+			placeholder = tx.Bucket(schema.Key.Name()) == nil && meta != nil && meta.Get(schema.MetaConsistentIndexKeyName) != nil
+			return nil
+		})
+	})
+	return placeholder
+}
+
 // readAll reads every key and value of a database.
 func readAll(tx *bolt.Tx) error {
 	sum := crc32.NewIEEE() // nobody asks for it

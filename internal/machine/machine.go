@@ -61,6 +61,7 @@ type Machine struct {
 	snapshotWanted   bool              // see SnapshotWanted
 	adopted          bool              // no snapshot says yet that the database belongs to the state
 	updatedDirectory bool              // some entry since the start has; see noteUnportable
+	doubtful         map[string]bool   // see reportLostWrite; nil unless etcdctl has copied the log
 	conf             *raftpb.ConfState // see MembersAre
 	members          *store.Node       // the records that levels was read from
 	levels           raft.Levels
@@ -146,6 +147,9 @@ func (m *Machine) apply(index, term uint64, data []byte, wanted bool) (id uint64
 }
 
 func (m *Machine) applyV2(index, term uint64, e *Entry, wanted bool) (result any, err error) {
+	if m.doubtful != nil {
+		m.reportLostWrite(index, &e.Command)
+	}
 	switch {
 	case m.store.Etcd35Refuses(&e.Command):
 		e.detach()

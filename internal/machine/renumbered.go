@@ -2,20 +2,89 @@ package machine
 
 import (
 	"errors"
+	"path"
 	"slices"
+	"strings"
 
 	"go.etcd.io/raft/v3/raftpb"
+	"go.uber.org/zap"
+
+	"pando/share"
+	"pando/store"
 )
 
 // CheckRenumbered implements recovery.RenumberChecker. The database records shared writes by their
 // log index, so a renumbered log would replay the wrong ones into the tree.
 func (m *Machine) CheckRenumbered(entries []*raftpb.Entry) error {
-	aboutShares := func(e *raftpb.Entry) bool {
-		decoded, _ := Decode(e.GetData()) // Apply reports what cannot be decoded
-		return decoded.Kind == Sharing
-	}
-	if len(m.store.View().Shares) > 0 || slices.ContainsFunc(entries, aboutShares) {
-		return errors.New("shared directories cannot be replayed from it. Copy the original with `pando backup --data-dir`")
+	if len(m.sharedDirectories(entries)) > 0 {
+		return errors.New("shared directories cannot be replayed from it. Copy the original with `pando backup --data-dir`; " +
+			"if it is lost, `etcdctl backup` without --with-v3 saves the v2 keys from this copy")
 	}
 	return nil
+}
+
+// MendCopy implements recovery.CopyMender. Without --with-v3 the copy has only v2's side of a shared
+// directory, so the share ends.
+func (m *Machine) MendCopy(entries []*raftpb.Entry, renumbered bool) (mend [][]byte, err error) {
+	if renumbered || slices.ContainsFunc(m.store.View().Members(), isFromEtcdutl) {
+		m.doubtful = map[string]bool{}
+	}
+	if !m.v3.IsPlaceholder() {
+		hasData := func(e *raftpb.Entry) bool { return len(e.GetData()) > 0 }
+		if renumbered && slices.ContainsFunc(entries, hasData) { // they may hide a gap
+			return nil, m.CheckRenumbered(entries)
+		}
+		return nil, nil
+	}
+	dirs := m.sharedDirectories(entries)
+	if len(dirs) == 0 {
+		return nil, nil
+	}
+	m.log.Warn("this copy by `etcdctl backup` has no v3 keys, so its directories are no longer shared. "+
+		"They lack what was written through v3 after the last snapshot", zap.Strings("shared before", dirs))
+	for _, dir := range dirs {
+		end := share.Ends(dir)
+		mend = append(mend, end.Marshal())
+	}
+	return mend, nil
+}
+
+// isFromEtcdutl recognizes the member that the backup command of 3.5 puts into a snapshot. That
+// command drops the snapshot's shares, so v3 writes to them take no v2 index either.
+func isFromEtcdutl(m store.Member) bool { return m.Name == "etcdctl-v2-backup" }
+
+// sharedDirectories returns those that are shared in the restored snapshot or that entries name.
+func (m *Machine) sharedDirectories(entries []*raftpb.Entry) []string {
+	dirs := slices.Clone(m.store.View().Shares)
+	for _, e := range entries {
+		if decoded, _ := Decode(e.GetData()); decoded.Kind == Sharing { // Apply reports what cannot be decoded
+			dirs = append(dirs, decoded.Command.Path)
+		}
+	}
+	slices.Sort(dirs)
+	return slices.Compact(dirs)
+}
+
+// maxDoubtful bounds the keys that reportLostWrite names.
+const maxDoubtful = 100
+
+// reportLostWrite comes before a command of a renumbered log is replayed. The dropped entries have
+// taken v2 indexes with them, so a write may compare with an index that its key no longer reaches.
+// The copy does not say whether the original had accepted that write.
+func (m *Machine) reportLostWrite(index uint64, c *store.Command) {
+	if c.PrevIndex == 0 || index > m.lastAtStart || len(m.doubtful) >= maxDoubtful {
+		return
+	}
+	key := path.Clean(c.Path)
+	root, _ := m.store.Applied()
+	n, reached := root.Lookup(key)
+	if reached < len(key) || n.Dir() || n.Modified() >= c.PrevIndex || m.doubtful[key] {
+		return
+	}
+	m.doubtful[strings.Clone(key)] = true
+	m.log.Error("a write with prevIndex may be lost, because `etcdctl backup` has lowered the indexes. "+
+		"`pando dump-log --key` shows it", zap.String("key", strings.TrimPrefix(key, store.KeysPrefix)), zap.Uint64("entry", index))
+	if len(m.doubtful) == maxDoubtful {
+		m.log.Error("further keys may have lost such writes, and are not named")
+	}
 }

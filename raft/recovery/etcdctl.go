@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -23,12 +24,35 @@ type RenumberChecker interface {
 	CheckRenumbered(entries []*raftpb.Entry) error
 }
 
+// CopyMender is a StateMachine whose state depends on what etcdctl leaves out of a copy.
+type CopyMender interface {
+	// MendCopy gets the entries that follow the restored snapshot of any log, and whether etcdctl may
+	// have dropped some. It returns the data of entries that have to follow them.
+	MendCopy(entries []*raftpb.Entry, renumbered bool) (mend [][]byte, err error)
+}
+
 // isEtcdctlCopy reports whether the log is such a copy, and has not become a cluster yet. etcdctl
 // takes both IDs from one counter.
 func (o *Opened) isEtcdctlCopy(md wal.Metadata) bool {
 	aboutMembers := func(e *raftpb.Entry) bool { return e.GetType() != raftpb.EntryNormal }
 	return md.ClusterID == md.NodeID+1 && !slices.Contains(o.Members.GetVoters(), md.NodeID) &&
 		!slices.ContainsFunc(o.Entries, aboutMembers)
+}
+
+// mendCopy returns the data of the entries that a copy by etcdctl needs, and nothing for any other log.
+func (o *Opened) mendCopy(cfg Config, sm StateMachine, md wal.Metadata) ([][]byte, error) {
+	mender, ok := sm.(CopyMender)
+	if !ok {
+		return nil, nil
+	}
+	mend, err := mender.MendCopy(o.Entries, o.isEtcdctlCopy(md))
+	if err == nil && len(mend) > 0 && cfg.ForceNewCluster == nil {
+		err = errors.New("start it once with --force-new-cluster")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: it is a copy by `etcdctl backup`: %w", ErrDataDir, err)
+	}
+	return mend, nil
 }
 
 // etcdctlGap returns by how many entries the database of such a copy is ahead, and 0 for any other log.
@@ -45,8 +69,7 @@ func (o *Opened) etcdctlGap(cfg Config, sm StateMachine, replay *wal.Replay) (ui
 	if err != nil || gap > maxGap {
 		return 0, err
 	}
-	renumbered := gap > 0 || o.Snapshot.Meta.Index == 0 // every log begins with entries about members
-	if checker, ok := sm.(RenumberChecker); ok && renumbered {
+	if checker, ok := sm.(RenumberChecker); ok && gap > 0 {
 		if err := checker.CheckRenumbered(o.Entries); err != nil {
 			return 0, fmt.Errorf("%w: `etcdctl backup` has renumbered the log: %w", ErrDataDir, err)
 		}

@@ -17,8 +17,8 @@ import (
 // was asked for: everything in the log is committed, also what no leader had told
 // this member to be, and all others are removed. All of it is one batch of the log,
 // which is there after a crash as a whole or not at all, and doing it again changes
-// nothing. gap is how many empty entries come first (see etcdctlGap).
-func (o *Opened) force(cfg Config, last, gap uint64) error {
+// nothing. first is the data of entries that come before the removals (see etcdctl.go).
+func (o *Opened) force(cfg Config, last uint64, first [][]byte) error {
 	if cfg.ForceNewCluster == nil {
 		return nil
 	}
@@ -31,7 +31,7 @@ func (o *Opened) force(cfg Config, last, gap uint64) error {
 			"Force a new cluster on a member that was in it to the end", ErrDataDir)
 	}
 	changes := m.reduce(o.Metadata.NodeID, cfg.ForceNewCluster)
-	if len(changes) == 0 && o.State.Commit == last {
+	if len(changes) == 0 && len(first) == 0 && o.State.Commit == last {
 		return nil
 	}
 	if len(changes) > 0 && cfg.BeforeForce != nil {
@@ -46,19 +46,15 @@ func (o *Opened) force(cfg Config, last, gap uint64) error {
 		// own at the same indexes.
 		state.Term, state.Vote = state.Term+1, o.Metadata.NodeID
 	}
-	for i := range gap {
-		ents = append(ents, wal.Entry{Term: state.Term, Index: last + 1 + i})
+	for _, data := range first {
+		ents = append(ents, wal.Entry{Term: state.Term, Index: last + 1 + uint64(len(ents)), Data: data})
 	}
-	if gap > 0 {
-		cfg.Logger.Warn("this is a copy by `etcdctl backup --with-v3`: if the original had crashed, " +
-			"its last v3 writes are missing. `pando backup --data-dir` keeps them")
-	}
-	for i, cc := range changes {
+	for _, cc := range changes {
 		data, err := proto.Marshal(cc)
 		if err != nil {
 			return err
 		}
-		ents = append(ents, wal.Entry{Type: uint8(raftpb.EntryConfChange), Term: state.Term, Index: last + gap + 1 + uint64(i), Data: data})
+		ents = append(ents, wal.Entry{Type: uint8(raftpb.EntryConfChange), Term: state.Term, Index: last + 1 + uint64(len(ents)), Data: data})
 	}
 	state.Commit = last + uint64(len(ents))
 	if err := o.WAL.Append(wal.Batch{State: &state, Entries: ents, Sync: true}); err != nil {

@@ -117,6 +117,10 @@ func restore(cfg Config, l layout, sm StateMachine) (*Opened, error) {
 	if err == nil {
 		gap, err = o.etcdctlGap(cfg, sm, replay)
 	}
+	var mend [][]byte
+	if err == nil {
+		mend, err = o.mendCopy(cfg, sm, replay.Metadata)
+	}
 	if err == nil {
 		err = updateNote(cfg, l, replay.Metadata)
 	}
@@ -140,7 +144,11 @@ func restore(cfg Config, l layout, sm StateMachine) (*Opened, error) {
 		cfg.Logger.Warn("cut a torn write from the end of the log; it was never acknowledged",
 			zap.String("file", r.File), zap.Int64("offset", r.Offset), zap.Int64("bytes", r.Bytes), zap.String("why", r.Why))
 	}
-	if err := o.force(cfg, o.last(replay), gap); err != nil {
+	if gap > 0 {
+		cfg.Logger.Warn("this is a copy by `etcdctl backup --with-v3`: if the original had crashed, " +
+			"its last v3 writes are missing. `pando backup --data-dir` keeps them")
+	}
+	if err := o.force(cfg, o.last(replay), append(make([][]byte, gap), mend...)); err != nil {
 		return nil, errors.Join(err, w.Close())
 	}
 	return o, nil
