@@ -17,6 +17,8 @@ const (
 	mirrorPatience = time.Minute
 	// reportEvery is how often `mirror` says how far it is, if anything has changed.
 	reportEvery = 10 * time.Second
+	// lookEvery leaves time to refresh the copy of a key with the shortest TTL, one second.
+	lookEvery = 250 * time.Millisecond
 	// waitingEvents is how many events wait while others are written. They are then written together.
 	waitingEvents = 64
 )
@@ -184,7 +186,7 @@ func (m *mirroring) follow(ctx context.Context, copied *client.Response) error {
 
 // repeat writes events until there are no more, and refreshes keys with a TTL between them.
 func (m *mirroring) repeat(ctx context.Context, events <-chan *client.Response) error {
-	look := time.NewTicker(time.Second)
+	look := time.NewTicker(lookEvery)
 	defer look.Stop()
 	for {
 		var err error
