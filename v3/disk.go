@@ -107,6 +107,20 @@ func (u *unsaved) save(b backend.Backend) {
 	b.ForceCommit() // the pages that one commit frees count as free after the next
 }
 
+// settle saves again, until the size in use is small enough or counts no freed pages. The backend
+// ends its read transaction on another goroutine, and pages stay in use until that has run. A
+// client may read for long, so settle gives up after about 30 ms.
+func (u *unsaved) settle(b backend.Backend, enough func() bool) {
+	for pause := time.Millisecond; pause <= 16*time.Millisecond && !enough(); pause *= 2 {
+		if b.OpenReadTxN() <= 1 { // the backend's newest
+			u.save(b)
+			return
+		}
+		time.Sleep(pause)
+		u.save(b)
+	}
+}
+
 // lookEvery is how often the system is asked, unless the file has grown.
 const lookEvery = time.Second
 

@@ -2,9 +2,13 @@ package v3
 
 import (
 	"errors"
+	"math"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"go.etcd.io/etcd/server/v3/storage/backend"
 )
 
 // TestEntriesWaitForRoom: without room on the disk an entry waits until there is some, or until Stop.
@@ -28,5 +32,36 @@ func TestEntriesWaitForRoom(t *testing.T) {
 	}
 	if at := d.index.ConsistentIndex(); at != 6 {
 		t.Errorf("the database is at %d: an entry that was not carried out is never tried again", at)
+	}
+}
+
+// pinned is a file whose old read transaction ends after some commits. Its pages count as free two
+// commits after that.
+type pinned struct {
+	backend.Backend
+	readerEnds, commits int
+}
+
+func (p *pinned) ForceCommit() { p.commits++ }
+
+func (p *pinned) OpenReadTxN() int64 {
+	if p.commits < p.readerEnds {
+		return 2
+	}
+	return 1
+}
+
+// TestSettle: pages that a late reader has kept do not count against the quota, and a reader that
+// stays holds up no refusal.
+func TestSettle(t *testing.T) {
+	for readerEnds, want := range map[int]bool{0: true, 1: true, 6: true, math.MaxInt32: false} {
+		synctest.Test(t, func(t *testing.T) {
+			file := &pinned{readerEnds: readerEnds}
+			freed := func() bool { return file.commits >= readerEnds+2 }
+			new(unsaved).settle(file, freed)
+			if freed() != want || file.commits > 10 {
+				t.Errorf("a reader for %d commits: freed is %v after %d", readerEnds, freed(), file.commits)
+			}
+		})
 	}
 }

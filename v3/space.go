@@ -151,6 +151,9 @@ func (p *space) reserved(more cost) cost {
 
 func (p *space) release(c cost) { p.reserved(cost{-c.values, -c.records, -c.other}) }
 
+// sizeJitter is more than the few pages by which commits without a write change the size in use.
+const sizeJitter = 32 << 10
+
 // exceed returns how much is in use if so many bytes more would be beyond the quota, or 0. Records
 // do not count: clients cannot delete them, and Reclaim bounds them.
 func (d *Database) exceed(b backend.Backend, quota, more int64) int64 {
@@ -164,13 +167,16 @@ func (d *Database) exceed(b backend.Backend, quota, more int64) int64 {
 	used := inUse()
 	if used > enough && (p.wanted == 0 || time.Since(p.forced) >= lookEvery) {
 		d.withFile(d.unsaved.save) // no other commit may come while nobody can put anything
+		if p.wanted == 0 {
+			d.withFile(func(b backend.Backend) { d.unsaved.settle(b, func() bool { return inUse() <= enough }) })
+		}
 		p.forced, used = time.Now(), inUse()
 	}
 	if used <= enough {
 		p.wanted = 0
 		return 0
 	}
-	p.wanted = max(p.wanted, min(more, quota/8)) // one that is too large for the quota itself must not stop all others for ever
+	p.wanted = max(p.wanted, min(more+sizeJitter, quota/8)) // one that is too large for the quota itself must not stop all others for ever
 	return used
 }
 
