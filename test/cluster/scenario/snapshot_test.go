@@ -38,6 +38,17 @@ func fill(t *testing.T, m *cluster.Member, key string, n int64) {
 	all.Wait()
 }
 
+// outwrite is fill while a follower is paused. The follower still gets the 256 appends that may be
+// in flight, so those have one entry each.
+func outwrite(t *testing.T, leader *cluster.Member, key string, n int64) {
+	t.Helper()
+	const single = 256
+	for i := range single {
+		leader.MustPut(key+"/0", strconv.Itoa(i))
+	}
+	fill(t, leader, key, n-single)
+}
+
 // Watches on a follower that gets a snapshot go on without a gap where the history that comes with it reaches back to them.
 func TestScenario15WatchesGoOnBehindASnapshot(t *testing.T) {
 	c := startFaulty(t, 3, longHistory...)
@@ -49,7 +60,7 @@ func TestScenario15WatchesGoOnBehindASnapshot(t *testing.T) {
 	follower.Pause()
 	missed := leader.MustPut("/w", "missed").Node.ModifiedIndex
 	const writes = 12_000 // more than the others hold of the log, fewer than they tell of
-	fill(t, leader, "/n", writes)
+	outwrite(t, leader, "/n", writes)
 	follower.Resume()
 	if e := one.next(t, cluster.Patience); e.Node.ModifiedIndex != missed || e.Node.Value != "missed" {
 		t.Errorf("told of %+v instead of %d", e.Node, missed)
@@ -79,7 +90,7 @@ func TestScenario15WatchesOnAFrozenFollower(t *testing.T) {
 	holds(c, follower, "/n/0", "1", cluster.Patience)
 	w := open(t, follower, "/n")
 	follower.Pause()
-	fill(t, leader, "/n", 12_000) // more than the others hold of the log
+	outwrite(t, leader, "/n", 12_000) // more than the others hold of the log
 	p := probing(c.Without(follower))
 	follower.Resume()
 	resumed := time.Now()
