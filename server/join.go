@@ -187,7 +187,7 @@ func findCluster(ctx context.Context, client *http.Client, cfg *config.Config, l
 		}
 		found, err := answer.match(ctx, cfg)
 		// If the first answer has that ID too, it has seen the member start, and this one lags.
-		expected := found.ID != 0 && found.ID != self.ID && !started(found)
+		expected := found.ID != 0 && found.ID != self.ID && !started(found) && (c == nil || c.id == answer.id)
 		if c == nil || expected {
 			c, self, differs = answer, found, err
 		}
