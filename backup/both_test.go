@@ -270,11 +270,12 @@ func TestSharesInACopyByEtcdctl(t *testing.T) {
 	etcdctl(t, "2", "backup", "--data-dir", s.Dir, "--backup-dir", without)
 	etcdctl(t, "2", "backup", "--with-v3", "--data-dir", s.Dir, "--backup-dir", withV3)
 	server.Launch(t, server.Options{Dir: withV3, Args: force}).Exits(t, 1, "shared directories cannot be replayed")
+	refused(t, "shared directories cannot be replayed", "backup", "--data-dir", withV3, "--backup-dir", newPath(t))
 	etcdctl(t, "2", "backup", "--data-dir", withV3, "--backup-dir", rescued)
 	server.Launch(t, server.Options{Dir: without}).Exits(t, 1, "start it once with --force-new-cluster")
 	for _, dir := range []string{without, rescued} {
 		s := server.Start(t, server.Options{Dir: dir, Args: force})
-		s.AwaitLog(t, "no longer shared")
+		s.AwaitLog(t, "its shares cannot go on")
 		s.AwaitLog(t, `"key": "/k"`)
 		must(t, s.Stop())
 		if strings.Contains(s.Log(), "/stale") {

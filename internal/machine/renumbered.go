@@ -26,12 +26,14 @@ func (m *Machine) CheckRenumbered(entries []*raftpb.Entry) error {
 // MendCopy implements recovery.CopyMender. Without --with-v3 the copy has only v2's side of a shared
 // directory, so the share ends.
 func (m *Machine) MendCopy(entries []*raftpb.Entry, renumbered bool) (mend [][]byte, err error) {
-	if renumbered || slices.ContainsFunc(m.store.View().Members(), isFromEtcdutl) {
+	replays := slices.ContainsFunc(entries, func(e *raftpb.Entry) bool { return len(e.GetData()) > 0 })
+	if replays && (renumbered || slices.ContainsFunc(m.store.View().Members(), isFromEtcdutl)) {
 		m.doubtful = map[string]bool{}
+		m.log.Warn("this is a copy by `etcdctl backup`, which may leave out log entries. After its snapshot, " +
+			"writes with prevIndex may have another result, and POST may name keys differently")
 	}
 	if !m.v3.IsPlaceholder() {
-		hasData := func(e *raftpb.Entry) bool { return len(e.GetData()) > 0 }
-		if renumbered && slices.ContainsFunc(entries, hasData) { // they may hide a gap
+		if renumbered && replays { // the last entries may hide a gap
 			return nil, m.CheckRenumbered(entries)
 		}
 		return nil, nil
@@ -40,8 +42,8 @@ func (m *Machine) MendCopy(entries []*raftpb.Entry, renumbered bool) (mend [][]b
 	if len(dirs) == 0 {
 		return nil, nil
 	}
-	m.log.Warn("this copy by `etcdctl backup` has no v3 keys, so its directories are no longer shared. "+
-		"They lack what was written through v3 after the last snapshot", zap.Strings("shared before", dirs))
+	m.log.Warn("this copy by `etcdctl backup` has no v3 keys, so its shares cannot go on. "+
+		"Their directories lack what was written through v3 after the last snapshot", zap.Strings("shared before", dirs))
 	for _, dir := range dirs {
 		end := share.Ends(dir)
 		mend = append(mend, end.Marshal())

@@ -46,6 +46,9 @@ func readEtcd3(cfg Config, l layout) (*etcd3, error) {
 	if err == nil {
 		err = src.findDatabase(cfg, trial, sm)
 	}
+	if mender, ok := sm.(CopyMender); ok && err == nil && cfg.Restored != nil { // a tool refuses what a server would
+		_, err = mender.MendCopy(trial.Entries, trial.isEtcdctlCopy(behind.Metadata))
+	}
 	if err != nil {
 		return nil, errors.Join(err, src.log.Close())
 	}

@@ -35,7 +35,8 @@ type CopyMender interface {
 // takes both IDs from one counter.
 func (o *Opened) isEtcdctlCopy(md wal.Metadata) bool {
 	aboutMembers := func(e *raftpb.Entry) bool { return e.GetType() != raftpb.EntryNormal }
-	return md.ClusterID == md.NodeID+1 && !slices.Contains(o.Members.GetVoters(), md.NodeID) &&
+	members := slices.Concat(o.Members.GetVoters(), o.Members.GetLearners())
+	return md.ClusterID == md.NodeID+1 && !slices.Contains(members, md.NodeID) &&
 		!slices.ContainsFunc(o.Entries, aboutMembers)
 }
 
