@@ -154,6 +154,9 @@ func (d *Database) Open(index, term uint64) error {
 	if err == nil && at > 0 && at < index { // an earlier version found it, passed over what the log had for it, and went on
 		err = fmt.Errorf("%s has keys that etcd 3 left behind, and not all that was written since. To begin without them, move it away", d.path)
 	}
+	if err == nil && !d.Exists() {
+		err = d.create()
+	}
 	if err == nil {
 		err = d.openAtStart(at)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"hash/crc32"
 	"io"
 	"os"
@@ -14,6 +15,8 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/schema"
+
+	"pando/fsys"
 )
 
 // firstRevision is that of a store in which nothing was ever written.
@@ -48,6 +51,10 @@ func (noKeysRead) Range(_ context.Context, _, _ []byte, o mvcc.RangeOptions) (*m
 	return &mvcc.RangeResult{Rev: firstRevision}, nil
 }
 
+// scratchInfix follows the database's name in that of a scratch file. Begin removes such files, and
+// nothing does so while the server runs.
+const scratchInfix = ".tmp."
+
 // image is the database as it is now, for a client to keep. One that is not there yet is empty.
 func (d *Database) image() (pages backend.Snapshot, err error) {
 	if d.IsOpen() {
@@ -56,7 +63,7 @@ func (d *Database) image() (pages backend.Snapshot, err error) {
 			return pages
 		}), nil
 	}
-	file, err := os.CreateTemp(filepath.Dir(d.path), "empty-*.snap.tmp") // a start removes what ends so
+	file, err := os.CreateTemp(filepath.Dir(d.path), filepath.Base(d.path)+scratchInfix+"*")
 	if err != nil {
 		return nil, err
 	}
@@ -67,6 +74,26 @@ func (d *Database) image() (pages backend.Snapshot, err error) {
 	}
 	all, err := io.ReadAll(file)
 	return pagesInMemory{bytes.NewReader(all)}, err
+}
+
+// create makes the database's file. It is whole and durable before it has its name, because a start
+// refuses one that a crash has cut off.
+func (d *Database) create() error {
+	scratch := d.path + scratchInfix + "new"
+	if err := os.RemoveAll(scratch); err != nil {
+		return err
+	}
+	if err := createEmpty(scratch); err != nil {
+		return fmt.Errorf("creating the database of the v3 API: %w", err)
+	}
+	file, err := fsys.OS.OpenFile(scratch, os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(file.Sync(), file.Close()); err != nil {
+		return err
+	}
+	return d.take(scratch)
 }
 
 // createEmpty makes a database in which etcd finds what it needs to start.

@@ -46,6 +46,9 @@ func withDamage(file string, use func() error) (err error) {
 // IndexOf returns the log index in a database, 0 if it has none. It reads all of it, because damage that comes to light later ends the
 // process. The file stays as it is.
 func IndexOf(file string) (index uint64, err error) {
+	if info, err := os.Stat(file); err == nil && info.Size() == 0 {
+		return 0, damaged(file, "it is empty. If the server crashed at its first v3 write, removing the file is enough")
+	}
 	db, err := bolt.Open(file, 0o600, &bolt.Options{ReadOnly: true, Timeout: time.Second})
 	if err != nil {
 		return 0, notOpened(file, err)
