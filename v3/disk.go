@@ -112,7 +112,7 @@ func (u *unsaved) save(b backend.Backend) {
 // client may read for long, so settle gives up after about 30 ms.
 func (u *unsaved) settle(b backend.Backend, enough func() bool) {
 	for pause := time.Millisecond; pause <= 16*time.Millisecond && !enough(); pause *= 2 {
-		if b.OpenReadTxN() <= 1 { // the backend's newest
+		if b.OpenReadTxN() <= 1 { // only the backend's current read transaction is open
 			u.save(b)
 			return
 		}

@@ -51,8 +51,8 @@ func (noKeysRead) Range(_ context.Context, _, _ []byte, o mvcc.RangeOptions) (*m
 	return &mvcc.RangeResult{Rev: firstRevision}, nil
 }
 
-// scratchInfix follows the database's name in that of a scratch file. Begin removes such files, and
-// nothing does so while the server runs.
+// scratchInfix follows the database's name in that of a scratch file. A start with a database removes
+// such files, and nothing does so while the server runs.
 const scratchInfix = ".tmp."
 
 // image is the database as it is now, for a client to keep. One that is not there yet is empty.

@@ -37,7 +37,7 @@
 //	etcd3.go     entries whose result depends on the program that wrote them
 //	wayback.go   entries that etcd must not replay
 //	image.go     snapshots and backups
-//	renumbered.go  logs that `etcdctl backup` has rewritten
+//	renumbered.go  copies by `etcdctl backup`: refusing them, ending their shares, naming lost writes
 //	past.go      replaying the v2 half alone, to an earlier state
 //	witness.go   audit records of what entries do; witness_admin.go has users, shares and members
 //	check.go     reading a log without applying it
