@@ -14,7 +14,6 @@ import (
 	"go.uber.org/zap"
 
 	"pando/etcdversion"
-	"pando/internal/machine"
 	"pando/raft"
 	"pando/store"
 )
@@ -181,7 +180,7 @@ func (s *server) settleVersion() {
 		return
 	}
 	opens := v.V3 && !s.openEverywhere()
-	if why, _ := machine.NotCapable(v.Members()); opens && why != "" {
+	if why, _ := s.whyClosed(); opens && why != "" {
 		return
 	}
 	if s.write(store.Command{Method: "PUT", Path: "/0/version", Val: s.clusterVersion(), OpensV3: opens}) {

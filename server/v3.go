@@ -61,15 +61,15 @@ func (s *server) v3Version() string {
 	return v3.Version
 }
 
-// clusterHasV3 reports whether the v3 API is open on all members. An etcd 3 that was only tried on
-// this directory leaves a database here alone, and the cluster's version as it was.
+// clusterHasV3 reports whether the cluster's version shows that the v3 API is open on all members. An
+// etcd 3 that was only tried on this directory leaves a database here alone, and the version as it was.
 func clusterHasV3(v *store.View) bool { return v.V3 && !strings.HasPrefix(v.ClusterVersion(), "2.") }
 
 // whyClosed says why the v3 API cannot be opened, "" if it is open or can be. starting means that this may change by itself soon.
 func (s *server) whyClosed() (why string, starting bool) {
 	v := s.View()
 	switch {
-	case clusterHasV3(v):
+	case clusterHasV3(v), s.openEverywhere():
 		return "", false
 	case s.cfg.V3ByDefault && v.AuthEnabled(): // an upgrade opens nothing to people without a password
 		return "the v2 API asks for passwords here, and the v3 API has no users yet. To open it, start the members with --enable-v3", false

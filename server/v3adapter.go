@@ -57,8 +57,10 @@ func (s v3Adapter) OpenV3(ctx context.Context) error {
 }
 
 // openEverywhere reports whether all members have a database for the next entry; see clusterHasV3.
+// Pando 1.0.0 can leave the version at 2.3 for good, so a database that the log has filled counts too.
 func (s *server) openEverywhere() bool {
-	return s.machine.Database().IsOpen() && !strings.HasPrefix(s.View().ClusterVersion(), "2.")
+	db := s.machine.Database()
+	return db.IsOpen() && !strings.HasPrefix(s.View().ClusterVersion(), "2.") || db.IsUsed()
 }
 
 // capablePause is the time between two looks at the members.

@@ -30,6 +30,13 @@ func (d *Database) Usage() Usage {
 	return u
 }
 
+// IsUsed reports whether the database is open and has a lease, or ever had a key, a user or a role.
+// Any goroutine may call it.
+func (d *Database) IsUsed() bool {
+	const firstAuthRevision = 1
+	return d.IsOpen() && (d.Revision() > firstRevision || d.leases.Load() > 0 || d.Users().Revision() > firstAuthRevision)
+}
+
 // RefusesWrites reports whether a write was refused for lack of room, and there still is none.
 // Unlike OutOfSpace, it takes no lock as long as all is well.
 func (s *Server) RefusesWrites() bool {

@@ -3,6 +3,8 @@
 package etcd34
 
 import (
+	"net/http"
+	"net/url"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -12,6 +14,7 @@ import (
 	"pando/store"
 	"pando/test/harness/cluster"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 // appendEntry adds a command to the log of a member that was killed before its first snapshot.
@@ -53,4 +56,78 @@ func TestLateVersionIsCorrected(t *testing.T) {
 	server.Until(t, "the leader corrects the version", func() bool {
 		return strings.Contains(all[0].Log()+all[1].Log(), "set the cluster version to 3.4.0")
 	})
+}
+
+// protectV2 switches v2's passwords on. Guests keep their rights.
+func protectV2(t *testing.T, m *cluster.Member) {
+	t.Helper()
+	for _, put := range [][2]string{{"/v2/auth/users/root", `{"user":"root","password":"secret"}`}, {"/v2/auth/enable", ""}} {
+		if r, err := m.Request(cluster.Patience, http.MethodPut, put[0], put[1]); err != nil || r.Status >= 300 {
+			t.Fatalf("%s: %v, %v", put[0], r, err)
+		}
+	}
+}
+
+// killAhead kills both members of a cluster, and makes the log of the first the longer one, so that
+// only it can be elected. The log ends with the cluster version 2.3.
+func killAhead(t *testing.T, c *cluster.Cluster) {
+	t.Helper()
+	all := c.Members()
+	for _, m := range all {
+		m.MustPut("/logs", "are alike")
+	}
+	for _, m := range all {
+		m.Pause()
+	}
+	for _, m := range all {
+		m.Kill()
+	}
+	for id := range uint64(10) { // the other may have an entry or two more
+		appendEntry(t, all[0].Dir, store.Command{ID: id + 1, Method: store.MethodPut, Path: "/0/version", Val: "2.3.0"})
+	}
+}
+
+// TestLateVersionOfTheRelease: 1.0.0 never corrects that version. While it leads, an upgraded
+// follower must not take the v3 API for one that has yet to be opened.
+func TestLateVersionOfTheRelease(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Size: 2, Binary: cluster.At(t, server.Release(t))})
+	old, upgraded := c.Members()[0], c.Members()[1]
+	putV3(t, old, "k", 1)
+	protectV2(t, old)
+	killAhead(t, c)
+	upgraded.Become(cluster.At(t, ""))
+	old.Launch()
+	upgraded.Launch()
+	c.AwaitReady(old, upgraded)
+	putV3(t, upgraded, "later", 1)
+	countV3(t, c, 2)
+}
+
+// TestTriedEtcdOpensNothingToStrangers: the leader has a database that etcd 3 left, and v2 has passwords.
+func TestTriedEtcdOpensNothingToStrangers(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Size: 2})
+	tried, other := c.Members()[0], c.Members()[1]
+	protectV2(t, tried)
+	killAhead(t, c)
+	there := server.Launch(t, server.Options{Binary: etcd, Dir: tried.Dir, Args: v2})
+	there.AwaitLog(t, "is starting a new election")
+	there.Kill()
+	tried.Launch()
+	other.Launch()
+	c.AwaitReady(tried, other)
+	// The leader looks at the version before it expires keys.
+	if _, err := tried.Do(cluster.Patience, http.MethodPut, "/v2/keys/brief", url.Values{"ttl": {"1"}}); err != nil {
+		t.Fatal(err)
+	}
+	server.Until(t, "the key expires", func() bool {
+		a, err := tried.Do(cluster.Patience, http.MethodGet, "/v2/keys/brief", nil)
+		return err == nil && a.Status == http.StatusNotFound
+	})
+	for _, m := range c.Members() {
+		if _, err := content.Connect(t, m.Endpoint).Put(t.Context(), "x", "1"); err == nil || !strings.Contains(err.Error(), "has no users yet") {
+			t.Errorf("a stranger's v3 put at %s: %v", m.Name, err)
+		}
+	}
 }
