@@ -47,7 +47,7 @@ LONG     = $(TEST) -tags long
 
 .PHONY: build
 build: ## bin/pando, a static binary
-	CGO_ENABLED=0 go build -trimpath -tags timetzdata -ldflags '-s -w -X pando/config.commit=$(COMMIT)' -o $(OUT) .
+	CGO_ENABLED=0 go build -trimpath -ldflags '-s -w -X pando/config.commit=$(COMMIT)' -o $(OUT) .
 
 # The same commit and the same Go give the same bytes, wherever this runs.
 .PHONY: release
@@ -81,8 +81,8 @@ test-rest: ## lint, the race detector, the long suites, real clients, packages a
 
 .PHONY: lint
 lint: lint-js ## go vet, staticcheck and gofmt, on what build tags leave out, too; and lint-js
-	go vet ./...
-	go vet -tags long,faults ./...
+	go vet -tags long ./...
+	go vet -tags long,faults ./server ./fsys/...
 	go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags long ./...
 	go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags long,faults ./server ./fsys/...
 	@unformatted=$$(gofmt -l $(GO_FILES)); test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }

@@ -3,6 +3,7 @@ package main
 
 import (
 	"os"
+	_ "time/tzdata" // TZ works in a container without zone files
 
 	"pando/command"
 )
