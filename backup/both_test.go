@@ -248,8 +248,9 @@ func TestCopyByEtcdctl(t *testing.T) {
 	want.servedBy(t, server.Options{Dir: copyOf(s), Args: force})
 }
 
-// TestSharesInACopyByEtcdctl: without --with-v3 the copy has only v2's side, and its shares end. A
-// write that the dropped entries have spoiled is named.
+// TestSharesInACopyByEtcdctl: without --with-v3 the copy has only v2's side, and its shares end.
+// It is served only on request, because v3's passwords are gone. A write that the dropped entries have
+// spoiled is named.
 func TestSharesInACopyByEtcdctl(t *testing.T) {
 	need.Test(t, need.Program("etcd", "etcdctl"))
 	t.Parallel()
@@ -272,9 +273,10 @@ func TestSharesInACopyByEtcdctl(t *testing.T) {
 	server.Launch(t, server.Options{Dir: withV3, Args: force}).Exits(t, 1, "shared directories cannot be replayed")
 	refused(t, "shared directories cannot be replayed", "backup", "--data-dir", withV3, "--backup-dir", newPath(t))
 	etcdctl(t, "2", "backup", "--data-dir", withV3, "--backup-dir", rescued)
-	server.Launch(t, server.Options{Dir: without}).Exits(t, 1, "start it once with --force-new-cluster")
+	server.Launch(t, server.Options{Dir: without, Args: []string{"--enable-v2"}}).Exits(t, 1, "start it once with --force-new-cluster")
 	for _, dir := range []string{without, rescued} {
-		s := server.Start(t, server.Options{Dir: dir, Args: force})
+		server.Launch(t, server.Options{Dir: dir, Args: force}).Exits(t, 1, "may have guarded the shared /s")
+		s := server.Start(t, server.Options{Dir: dir, Args: append([]string{"--enable-v2"}, force...)})
 		s.AwaitLog(t, "its shares cannot go on")
 		s.AwaitLog(t, `"key": "/k"`)
 		must(t, s.Stop())

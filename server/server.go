@@ -136,7 +136,7 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	s.machine = machine.New(machine.Options{
 		Store: s.store, Database: filepath.Join(cfg.SnapDir, "db"), V3: s.v3Options(),
 		Logger: s.log, Published: s.afterBatch, Checkpoint: s.equal.Checkpoint, Lockout: s.lockout,
-		BesideEtcd3: s.beside.Live, Audit: s.audit.log,
+		BesideEtcd3: s.beside.Live, Audit: s.audit.log, V2ByDefault: !cfg.APIs.V2On,
 	})
 	s.peers.database = s.machine.Database()
 	if err := s.startNode(); err != nil {

@@ -33,6 +33,8 @@ type Options struct {
 	BesideEtcd3 func() bool
 	// Audit gets a record of each change. It may be nil.
 	Audit *audit.Log
+	// V2ByDefault says that a server would serve v2 although nobody has asked for it; see MendCopy.
+	V2ByDefault bool
 }
 
 // Machine implements raft.StateMachine and raft.Hooks, which say how its methods are called.
@@ -48,6 +50,8 @@ type Machine struct {
 	live      func() bool // see Options.BesideEtcd3
 	skipped   skipped
 	witness   *witness // nil without Options.Audit
+
+	v2ByDefault bool // see Options.V2ByDefault
 
 	lastUnportable atomic.Uint64 // see LastUnportable
 	loggedUpdate   atomic.Bool   // the log may have the update of a directory; see BarsEtcd35
@@ -78,7 +82,7 @@ func New(o Options) *Machine {
 	o.V3.Store = o.Store
 	m := &Machine{
 		store: o.Store, share: sharing, log: o.Logger, published: o.Published, check: o.Checkpoint,
-		lockout: cmp.Or[Lockout](o.Lockout, noLockout{}), live: o.BesideEtcd3,
+		lockout: cmp.Or[Lockout](o.Lockout, noLockout{}), live: o.BesideEtcd3, v2ByDefault: o.V2ByDefault,
 	}
 	if o.Audit != nil {
 		m.witness = &witness{log: o.Audit}

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"errors"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -24,7 +25,8 @@ func (m *Machine) CheckRenumbered(entries []*raftpb.Entry) error {
 }
 
 // MendCopy implements recovery.CopyMender. Without --with-v3 the copy has only v2's side of a shared
-// directory, so the share ends.
+// directory, so the share ends. It does not say whether v3's passwords guarded that side, so the
+// operator has to ask for it to be served.
 func (m *Machine) MendCopy(entries []*raftpb.Entry, renumbered bool) (mend [][]byte, err error) {
 	replays := slices.ContainsFunc(entries, func(e *raftpb.Entry) bool { return len(e.GetData()) > 0 })
 	if replays && (renumbered || slices.ContainsFunc(m.store.View().Members(), isFromEtcdutl)) {
@@ -38,7 +40,17 @@ func (m *Machine) MendCopy(entries []*raftpb.Entry, renumbered bool) (mend [][]b
 		}
 		return nil, nil
 	}
-	dirs := m.sharedDirectories(entries)
+	dirs := sortedSet(m.sharedDirectories(entries), m.store.View().RecordedShares())
+	guarded := dirs
+	for _, c := range m.store.View().RemovedCopies() {
+		if renumbered && !c.InV3 { // v2's event history has its keys
+			guarded = sortedSet(guarded, []string{c.Dir})
+		}
+	}
+	if m.v2ByDefault && len(guarded) > 0 {
+		return nil, fmt.Errorf("it has no v3 passwords, which may have guarded the shared %s. To serve these keys "+
+			"under v2's rules alone, start it once with --force-new-cluster --enable-v2", strings.Join(guarded, ", "))
+	}
 	if len(dirs) == 0 {
 		return nil, nil
 	}
@@ -57,14 +69,17 @@ func isFromEtcdutl(m store.Member) bool { return m.Name == "etcdctl-v2-backup" }
 
 // sharedDirectories returns those that are shared in the restored snapshot or that entries name.
 func (m *Machine) sharedDirectories(entries []*raftpb.Entry) []string {
-	dirs := slices.Clone(m.store.View().Shares)
+	var dirs []string
 	for _, e := range entries {
 		if decoded, _ := Decode(e.GetData()); decoded.Kind == Sharing { // Apply reports what cannot be decoded
 			dirs = append(dirs, decoded.Command.Path)
 		}
 	}
-	slices.Sort(dirs)
-	return slices.Compact(dirs)
+	return sortedSet(dirs, m.store.View().Shares)
+}
+
+func sortedSet(a, b []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }
 
 // maxDoubtful bounds the keys that reportLostWrite names.
