@@ -65,11 +65,16 @@ func (s *server) v3Version() string {
 // etcd 3 that was only tried on this directory leaves a database here alone, and the version as it was.
 func clusterHasV3(v *store.View) bool { return v.V3 && !strings.HasPrefix(v.ClusterVersion(), "2.") }
 
+// v3InUse tells an open API from such a database, where Pando 1.0.0 has left the version at 2.3.
+func (s *server) v3InUse(v *store.View) bool {
+	return v.V3 && (len(v.Shares) > 0 || s.machine.Database().IsUsed())
+}
+
 // whyClosed says why the v3 API cannot be opened, "" if it is open or can be. starting means that this may change by itself soon.
 func (s *server) whyClosed() (why string, starting bool) {
 	v := s.View()
 	switch {
-	case clusterHasV3(v), s.openEverywhere():
+	case clusterHasV3(v), s.v3InUse(v):
 		return "", false
 	case s.cfg.V3ByDefault && v.AuthEnabled(): // an upgrade opens nothing to people without a password
 		return "the v2 API asks for passwords here, and the v3 API has no users yet. To open it, start the members with --enable-v3", false

@@ -15,6 +15,7 @@ import (
 
 	"pando/httpapi"
 	"pando/internal/access"
+	"pando/internal/machine"
 	"pando/raft"
 	"pando/store"
 	v3 "pando/v3"
@@ -57,10 +58,14 @@ func (s v3Adapter) OpenV3(ctx context.Context) error {
 }
 
 // openEverywhere reports whether all members have a database for the next entry; see clusterHasV3.
-// Pando 1.0.0 can leave the version at 2.3 for good, so a database that the log has filled counts too.
+// Where the version is in doubt the opening entry is sent again, unless it would be refused.
 func (s *server) openEverywhere() bool {
-	db := s.machine.Database()
-	return db.IsOpen() && !strings.HasPrefix(s.View().ClusterVersion(), "2.") || db.IsUsed()
+	v := s.View()
+	if !strings.HasPrefix(v.ClusterVersion(), "2.") {
+		return s.machine.Database().IsOpen()
+	}
+	why, _ := machine.NotCapable(v.Members())
+	return why != "" && s.v3InUse(v)
 }
 
 // capablePause is the time between two looks at the members.

@@ -160,6 +160,9 @@ func (u guardUsers) Enabled() bool { return u.d.IsOpen() && u.d.auth.IsAuthEnabl
 // password could be remembered under it.
 func (u guardUsers) Revision() (revision uint64) {
 	u.d.withFile(func(file backend.Backend) {
+		if file == nil { // closed
+			return
+		}
 		tx := schema.NewAuthBackend(u.d.log, file).ReadTx()
 		tx.RLock()
 		defer tx.RUnlock()
