@@ -16,6 +16,7 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -184,19 +185,39 @@ func (s *summary) end(e event, p *pkg) {
 	}
 }
 
-// reminderLines is how many of the first lines of a long failure are repeated at its end.
+// reminderLines is how many lines of a long failure are repeated at its end.
 const reminderLines = 8
 
 // printFailures prints what failed tests wrote. The logs of a test's servers come after the reason
-// for its failure, so the beginning of a long output is repeated beside the verdict.
+// for its failure, so the lines before those logs are repeated beside the verdict.
 func printFailures(to io.Writer, output []event) {
 	written := map[string][]string{}
 	for _, o := range output {
 		lines := written[o.Test]
 		if strings.HasPrefix(o.Output, "--- FAIL") && len(lines) > 2*reminderLines {
-			fmt.Fprintf(to, "    %s began with:\n%s", o.Test, strings.Join(lines[:reminderLines], ""))
+			fmt.Fprintf(to, "    %s said:\n%s", o.Test, strings.Join(reminder(lines), ""))
 		}
 		fmt.Fprint(to, o.Output)
 		written[o.Test] = append(lines, o.Output)
 	}
+}
+
+// message matches the first line of what one call of t.Log or t.Fatal prints.
+var message = regexp.MustCompile(`^ {4}\S+\.go:\d+: `)
+
+// reminder returns the first lines of the last messages before a server's log.
+func reminder(lines []string) []string {
+	var messages []string
+	for _, line := range lines {
+		if strings.HasSuffix(line, " wrote:\n") && len(messages) > 0 {
+			break
+		}
+		if message.MatchString(line) {
+			messages = append(messages, line)
+		}
+	}
+	if messages == nil { // a panic, or a report of the race detector
+		return lines[:reminderLines]
+	}
+	return messages[max(0, len(messages)-reminderLines):]
 }

@@ -46,12 +46,19 @@ FAIL	p/bad
 }
 
 func TestReasonIsRepeatedAfterALongLog(t *testing.T) {
-	const reason, log, verdict = "wrong answer\n", "a line of the log\n", "--- FAIL: TestA (1.00s)\n"
-	for lines, reminder := range map[int]string{
-		3:   "",
-		100: "    TestA began with:\n" + reason + strings.Repeat(log, 7),
+	const (
+		step, reason = "    a_test.go:1: a step\n", "    a_test.go:2: wrong answer\n"
+		server, log  = "    server.go:3: pando on /data wrote:\n", "        a line of the log\n"
+		said         = "    TestA said:\n"
+		verdict      = "--- FAIL: TestA (1.00s)\n"
+	)
+	repeat := strings.Repeat
+	for written, reminder := range map[string]string{
+		reason + server + repeat(log, 3):                      "",
+		reason + repeat(log, 20) + server + repeat(log, 100):  said + reason,
+		repeat(step, 20) + reason + server + repeat(log, 100): said + repeat(step, 7) + reason,
+		"panic: wrong\n" + repeat(log, 100):                   said + "panic: wrong\n" + repeat(log, 7),
 	} {
-		written := reason + strings.Repeat(log, lines)
 		var output []event
 		for line := range strings.Lines(written + verdict) {
 			output = append(output, event{Test: "TestA", Output: line})
