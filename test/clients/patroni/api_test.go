@@ -109,8 +109,11 @@ func (a v2) enableAuth() {
 		"user grant patroni --roles patroni",
 		"auth enable",
 		"-u root:secret role remove guest")
-	if answer, err := a.pandos.Members()[0].Get(leaderKey); err == nil {
-		a.t.Fatalf("without a password: %v", answer)
+	for _, p := range a.pandos.Members() { // a follower learns of it a moment later
+		server.Until(a.t, p.Name+" refuses a read without a password", func() bool {
+			answer, err := p.Do(cluster.Request, http.MethodGet, "/v2/keys"+leaderKey, nil)
+			return err == nil && answer.Status == http.StatusUnauthorized
+		})
 	}
 }
 

@@ -168,7 +168,7 @@ func (d *database) record(step string) {
 // sql asks the member's own PostgreSQL.
 func (m *member) sql(statement string) (string, error) {
 	host, port, _ := strings.Cut(m.Postgres, ":")
-	cmd := exec.Command("psql", "--no-psqlrc", "--tuples-only", "--no-align", "--quiet", "--username", "postgres",
+	cmd := exec.Command(m.Bin()+"/psql", "--no-psqlrc", "--tuples-only", "--no-align", "--quiet", "--username", "postgres",
 		"--dbname", "postgres", "--host", host, "--port", port, "--command", statement)
 	cmd.Env = append(os.Environ(), "PGCONNECT_TIMEOUT=5")
 	out, err := cmd.CombinedOutput()
