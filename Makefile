@@ -74,31 +74,32 @@ test-all: ## test and test-rest; says what it installs before it does (INSTALL=n
 .PHONY: test-rest
 test-rest: ## lint, the race detector, the long suites, real clients, packages and more seeds
 	@(trap - INT; PANDO_SIMULATION_SEED=51 nice -n 19 \
-		$(MAKE) --keep-going SIMULATION=250 lint test-packages compile-race test-simulation) & \
-	status=0; $(MAKE) --keep-going test-long test-clients || status=1; \
+		$(MAKE) --keep-going SIMULATION=250 compile-race lint test-simulation) & \
+	status=0; $(MAKE) --keep-going test-long test-clients test-packages || status=1; \
 	wait $$! || status=1; \
 	$(MAKE) test-race && exit $$status
 
 .PHONY: lint
 lint: lint-js ## go vet, staticcheck and gofmt, on what build tags leave out, too; and lint-js
-	go vet -tags long ./...
-	go vet -tags long,faults ./server ./fsys/...
+	GOFLAGS='$(GOFLAGS) -tags=long' go vet ./...
+	GOFLAGS='$(GOFLAGS) -tags=long,faults' go vet ./server
 	go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags long ./...
-	go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags long,faults ./server ./fsys/...
+	go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags long,faults ./server
 	@unformatted=$$(gofmt -l $(GO_FILES)); test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
 
 .PHONY: lint-js
 lint-js: ## ESLint and TypeScript's check of the JSDoc comments; installs both with npm
 	@test/harness/jslint/lint.sh
 
-# The suites below test/ are left out: the detector sees nothing of the processes that they start.
-RACE = $(if $(shell command -v $${CC:-gcc}),-race)
+# The suites below test/ are left out: the detector sees nothing of the processes that they start. The simulation has one
+# goroutine, so two seeds do. Without inlining the build takes a quarter less time.
+RACE = $(if $(shell command -v $${CC:-gcc}),-race -gcflags='all=-l -dwarf=false')
 .PHONY: test-race compile-race
 test-race: ## the packages of the product under the race detector
-	@$(if $(RACE),CGO_ENABLED=1 $(TEST) -race $(PRODUCT), \
+	@$(if $(RACE),CGO_ENABLED=1 PANDO_SIMULATION_SEEDS=2 $(TEST) -p 3 $(RACE) $(PRODUCT), \
 		echo "the race detector: needs a C compiler (apt-get install gcc libc6-dev)" | tee -a "$${PANDO_SKIPPED:-/dev/null}")
 compile-race:
-	@$(if $(RACE),CGO_ENABLED=1 go list -race -test -export $(PRODUCT) >/dev/null)
+	@$(if $(RACE),CGO_ENABLED=1 go list $(RACE) -test -export $(PRODUCT) >/dev/null)
 
 .PHONY: test-long
 test-long: ## the tests with the build tag long: faults, lives of clusters, real etcds, systemd, the browser

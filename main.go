@@ -3,9 +3,12 @@ package main
 
 import (
 	"os"
-	_ "time/tzdata" // TZ works in a container without zone files
 
 	"pando/command"
+	"pando/process"
 )
 
-func main() { os.Exit(command.Main(os.Args)) }
+func main() {
+	process.UseZone()
+	os.Exit(command.Main(os.Args))
+}

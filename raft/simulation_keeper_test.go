@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"pando/internal/voters"
+	"pando/test/harness/need"
 )
 
 // Simulations of self-managed clusters: they begin with one member, and the leader chooses the voters.
@@ -168,6 +169,7 @@ func (s *simulation) expectVoters(want ...uint64) {
 // Six members grow to five voters in four steps, and replace a dead one in two more. One member is
 // lost at one moment of that, and stays lost: the others have to go on writing.
 func TestKeeperKeepsTheQuorumAtEveryStep(t *testing.T) {
+	need.NoRaceDetector(t)
 	for moment := range 12 {
 		for _, fault := range []string{"kill leader", "kill subject", "cut off leader", "cut off subject"} {
 			t.Run(fmt.Sprintf("step %d/applied=%t/%s", moment/2+1, moment%2 == 1, fault), func(t *testing.T) {

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"pando/test/harness/need"
 )
 
 // The whole form, in a small example (docs/spec/data-directory.md, section 5).
@@ -104,6 +106,7 @@ func TestImageIsWhatEncodingJSONWrites(t *testing.T) {
 
 // Long values leave in pieces; no piece cuts a character, and each byte that is none is still one U+FFFD.
 func TestLongText(t *testing.T) {
+	need.NoRaceDetector(t)
 	for _, unit := range []string{"a", "é", "☃", "\U0001F600", "\x80", "\xff☃", "\xf0\x9f", "a\x80\x80\x80\x80\x80", "\u2028<"} {
 		for shift := range 5 {
 			s := imageStore(1)

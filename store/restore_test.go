@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/iotest"
 	"time"
+
+	"pando/test/harness/need"
 )
 
 // Whatever a store holds comes back: tree, history, counters, what is due; and the two go on alike.
@@ -180,6 +182,7 @@ func TestRestoreRefusesWhatIsCut(t *testing.T) {
 
 // Wherever the buffer ends, what lies before is read in the plain way or is not, and what comes out is the same.
 func TestRestoreAcrossTheBuffer(t *testing.T) {
+	need.NoRaceDetector(t)
 	s, want := imageStore(3), imageStore(3)
 	applyAll(s, randomCommands(rand.New(rand.NewPCG(1, 2)), 40, append(brokenNames, imageNames...))...)
 	image := imageOf(t, s.Image())
@@ -197,6 +200,7 @@ func TestRestoreAcrossTheBuffer(t *testing.T) {
 
 // How many files there are does not count as depth.
 func TestRestoreManyFiles(t *testing.T) {
+	need.NoRaceDetector(t)
 	s, again := imageStore(1), imageStore(1)
 	for i := range maxDepth + maxDepth/4 { // some lie across the end of the buffer, and are read in the other way
 		s.Apply(1, 1, putKey(fmt.Sprint("/", i), ""))

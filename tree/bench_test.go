@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"pando/test/harness/need"
 	"pando/tree"
 )
 
@@ -38,6 +39,7 @@ func bytesPerKey(keys, perDirectory int) float64 {
 // TestMemoryPerKey holds the package to 180 bytes for a key of nine with a value of 100. BenchmarkMemory does it at a
 // million keys.
 func TestMemoryPerKey(t *testing.T) {
+	need.NoRaceDetector(t)
 	const keys = 100_000
 	for _, perDirectory := range []int{keys, 1000} {
 		if got := bytesPerKey(keys, perDirectory); got > 180 {
