@@ -42,10 +42,12 @@ func TestWhoGetsMemory(t *testing.T) {
 		expect(t, "one outside the limit", list.Take(300*mib), nil)
 		expect(t, "more than the process bears", list.Take(1), ErrMemory)
 		expect(t, "the last quarter, for the greedy", greedy.Take(mib), ErrMemory)
-		for range 2 {
-			expect(t, "the last quarter, for the modest", client(b).Take(8*mib), nil)
+		expect(t, "the last quarter, for the modest", client(b).Take(8*mib), nil)
+		expect(t, "the last eighth, for the modest", client(b).Take(little+1), ErrMemory)
+		for range 8 * mib / little {
+			expect(t, "the last eighth, for those that hold little", client(b).Take(little), nil)
 		}
-		expect(t, "beyond the limit", client(b).Take(mib), ErrMemory)
+		expect(t, "beyond the limit", client(b).Take(Free+1), ErrMemory)
 		expect(t, "a small request", client(b).Take(Free), nil)
 		list.Close()
 		expect(t, "a closed hold", list.Take(1), net.ErrClosed)
@@ -56,6 +58,21 @@ func TestWhoGetsMemory(t *testing.T) {
 			t.Error(used, "bytes are used")
 		}
 	})
+}
+
+// Lists grow piece by piece, so many of them would fill the budget to the last byte.
+func TestManyListsLeaveRoomForASmallAnswer(t *testing.T) {
+	b := New(Options{Memory: 64 * mib, Process: 400 * mib})
+	var lists []*Hold
+	for range 60 {
+		lists = append(lists, client(b))
+	}
+	for range 2 * mib / Free {
+		for _, list := range lists {
+			_ = list.Take(Free) // most are refused in the end
+		}
+	}
+	expect(t, "a small answer in JSON", client(b).Take(7*Free), nil)
 }
 
 func TestOnlyStalledClientsAreCutAndOnlyForOthers(t *testing.T) {

@@ -10,6 +10,10 @@ import (
 // Free is how many bytes each hold is granted even if the budget is used up.
 const Free = 32 << 10
 
+// little is the most that a connection may hold of the last eighth. It pays for an answer of Free
+// bytes in JSON.
+const little = 8 * Free
+
 // Hold is the memory of one request. It must not be copied once it is used.
 type Hold struct {
 	Account *Account
@@ -74,7 +78,8 @@ func (b *Budget) counted() int64 {
 func (h *Hold) admit(n, limit int64) error {
 	a, b := h.Account, h.Account.budget
 	all, own := b.counted()+n, h.memory+n
-	fits := all <= common(limit) || all <= limit && a.memory.Load()+n <= limit/8
+	held := a.memory.Load() + n
+	fits := all <= common(limit) || all <= limit-limit/8 && held <= limit/8 || all <= limit && held <= little
 	switch {
 	case a.closed || h.closed.Load():
 		return net.ErrClosed
