@@ -79,6 +79,7 @@ test-rest: ## lint, the race detector, the long suites, real clients, packages a
 	wait $$! || status=1; \
 	$(MAKE) test-race && exit $$status
 
+# With the tags in GOFLAGS, the second go vet reuses what the first has found out about the dependencies.
 .PHONY: lint
 lint: lint-js ## go vet, staticcheck and gofmt, on what build tags leave out, too; and lint-js
 	GOFLAGS='$(GOFLAGS) -tags=long' go vet ./...

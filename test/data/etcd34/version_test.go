@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"pando/fsys"
@@ -20,6 +21,8 @@ import (
 // appendEntry adds a command to the log of a member that was killed before its first snapshot.
 func appendEntry(t *testing.T, dir string, c store.Command) {
 	t.Helper()
+	syscall.ForkLock.RLock() // a process that started meanwhile would keep the log locked
+	defer syscall.ForkLock.RUnlock()
 	found, err := wal.Look(fsys.OS, filepath.Join(dir, "member", "wal"), wal.Position{}, wal.Options{})
 	if err != nil {
 		t.Fatal(err)
