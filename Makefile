@@ -93,11 +93,11 @@ lint-js: ## ESLint and TypeScript's check of the JSDoc comments; installs both w
 	@test/harness/jslint/lint.sh
 
 # The suites below test/ are left out: the detector sees nothing of the processes that they start. The simulation has one
-# goroutine, so two seeds do. Without inlining the build takes a quarter less time.
+# goroutine, so two seeds do. Without inlining the build takes a quarter less time. The longest package starts first.
 RACE = $(if $(shell command -v $${CC:-gcc}),-race -gcflags='all=-l -dwarf=false')
 .PHONY: test-race compile-race
 test-race: ## the packages of the product under the race detector
-	@$(if $(RACE),CGO_ENABLED=1 PANDO_SIMULATION_SEEDS=2 $(TEST) -p 3 $(RACE) $(PRODUCT), \
+	@$(if $(RACE),CGO_ENABLED=1 PANDO_SIMULATION_SEEDS=2 $(TEST) -p 3 $(RACE) ./raft $(PRODUCT), \
 		echo "the race detector: needs a C compiler (apt-get install gcc libc6-dev)" | tee -a "$${PANDO_SKIPPED:-/dev/null}")
 compile-race:
 	@$(if $(RACE),CGO_ENABLED=1 go list $(RACE) -test -export $(PRODUCT) >/dev/null)

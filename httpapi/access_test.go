@@ -12,6 +12,7 @@ import (
 
 	"pando/internal/access"
 	"pando/store"
+	"pando/test/harness/need"
 )
 
 // usersV3 are root:v3 and u:v3.
@@ -65,6 +66,7 @@ func withAllRoutes(t *testing.T, p access.Passwords) *rig {
 }
 
 func TestEveryRouteHasItsGuard(t *testing.T) {
+	need.NoRaceDetector(t)
 	for _, p := range []access.Passwords{{}, {V2: true}, {V3: true}, {V2: true, V3: true}} {
 		g := withAllRoutes(t, p)
 		for _, route := range g.handler.(*handler).router.(chi.Routes).Routes() {

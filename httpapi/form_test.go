@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"pando/test/harness/need"
 )
 
 // sent is a request with a body, and its fields by name.
@@ -225,6 +227,7 @@ func TestBodiesThatMayGiveNoValue(t *testing.T) {
 
 // TestPackedAndMultipartFormsAreBounded: the limits of bodies hold for what they become, and the memory for that is the budget's.
 func TestPackedAndMultipartFormsAreBounded(t *testing.T) {
+	need.NoRaceDetector(t)
 	longest := int(DefaultLimits().BodyBytes)
 	form := func(n int) string { return "value=" + strings.Repeat("v", n-len("value=")) }
 	coded := map[string]string{"Content-Type": formType, "Content-Encoding": "gzip"}
