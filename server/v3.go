@@ -65,7 +65,8 @@ func (s *server) v3Version() string {
 // etcd 3 that was only tried on this directory leaves a database here alone, and the version as it was.
 func clusterHasV3(v *store.View) bool { return v.V3 && !strings.HasPrefix(v.ClusterVersion(), "2.") }
 
-// v3InUse tells an open API from such a database, where Pando 1.0.0 has left the version at 2.3.
+// v3InUse reports whether the v3 API has been used, which a database that etcd 3 left behind has not.
+// Pando 1.0.0 can leave the version at 2.3 although the API is open.
 func (s *server) v3InUse(v *store.View) bool {
 	return v.V3 && (len(v.Shares) > 0 || s.machine.Database().IsUsed())
 }

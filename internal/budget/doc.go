@@ -8,8 +8,8 @@
 // Four rules keep a greedy or suspended client from locking the others out:
 //
 //   - A request's first Free bytes and a connection's first few streams are always granted.
-//   - The last quarter of the memory and of the streams is kept for connections that hold little, and
-//     half of that memory for those that hold next to nothing.
+//   - The last quarter of the memory and of the streams is kept for modest connections, and the last
+//     eighth of the memory for those that hold little.
 //   - One hold at a time may lie outside the limit, so a list larger than the budget is answered.
 //   - When memory is short, connections that hold some and have stalled are cut.
 //

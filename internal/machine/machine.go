@@ -33,7 +33,7 @@ type Options struct {
 	BesideEtcd3 func() bool
 	// Audit gets a record of each change. It may be nil.
 	Audit *audit.Log
-	// V2ByDefault says that a server would serve v2 although nobody has asked for it; see MendCopy.
+	// V2ByDefault is true in a server that was not given --enable-v2=true; see MendCopy.
 	V2ByDefault bool
 }
 

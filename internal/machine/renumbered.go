@@ -25,8 +25,8 @@ func (m *Machine) CheckRenumbered(entries []*raftpb.Entry) error {
 }
 
 // MendCopy implements recovery.CopyMender. Without --with-v3 the copy has only v2's side of a shared
-// directory, so the share ends. It does not say whether v3's passwords guarded that side, so the
-// operator has to ask for it to be served.
+// directory, so the share ends. The copy does not show whether v3's passwords guarded that side,
+// so it is served only with --enable-v2.
 func (m *Machine) MendCopy(entries []*raftpb.Entry, renumbered bool) (mend [][]byte, err error) {
 	replays := slices.ContainsFunc(entries, func(e *raftpb.Entry) bool { return len(e.GetData()) > 0 })
 	if replays && (renumbered || slices.ContainsFunc(m.store.View().Members(), isFromEtcdutl)) {
