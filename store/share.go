@@ -2,6 +2,7 @@ package store
 
 import (
 	"slices"
+	"strings"
 
 	"pando/eventhistory"
 	"pando/tree"
@@ -23,6 +24,16 @@ func (s *Store) Shares() []string { return s.shares }
 
 // Applied returns the root as it is now, which is not published yet, and how many changes wait to be.
 func (s *Store) Applied() (root *Node, changes int) { return s.tree.Root(), len(s.pending) }
+
+// ShowsKeys reports whether clients can read any key, in the tree or in the event history.
+func (s *Store) ShowsKeys() bool {
+	for range childrenOf(s.tree.Root(), keysPrefix[1:]) {
+		return true
+	}
+	return slices.ContainsFunc(s.hub.Events(), func(e *eventhistory.Event) bool {
+		return strings.HasPrefix(e.Node.Key, keysPrefix+"/")
+	})
+}
 
 // AuthEnabled is View.AuthEnabled of what was applied.
 func (s *Store) AuthEnabled() bool {

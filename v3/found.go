@@ -81,23 +81,37 @@ const maxPlaceholder = 1 << 20
 
 // IsPlaceholder reports whether the file, which is not open yet, is what `etcdctl backup` writes
 // without --with-v3: it has a log index, and no bucket for keys.
-func (d *Database) IsPlaceholder() (placeholder bool) {
+func (d *Database) IsPlaceholder() bool {
+	return d.peek(func(tx *bolt.Tx) bool {
+		if tx.Size() > maxPlaceholder || checkPages(d.path, tx) != nil {
+			return false
+		}
+		meta := tx.Bucket(schema.Meta.Name())
+		return tx.Bucket(schema.Key.Name()) == nil && meta != nil && meta.Get(schema.MetaConsistentIndexKeyName) != nil
+	})
+}
+
+// EverShared reports whether a share was ever attempted with the file, which is not open yet.
+func (d *Database) EverShared() bool {
+	return d.peek(func(tx *bolt.Tx) bool {
+		return checkPages(d.path, tx) == nil && tx.Bucket(records{}.Name()) != nil
+	})
+}
+
+// peek asks a question of the file. The answer is false if it is missing or damaged, which Begin reports.
+func (d *Database) peek(ask func(*bolt.Tx) bool) (answer bool) {
 	db, err := bolt.Open(d.path, 0o600, &bolt.Options{ReadOnly: true, Timeout: time.Second})
 	if err != nil {
 		return false
 	}
-	defer db.Close()                      // it was only read
-	_ = withDamage(d.path, func() error { // Begin reports damage
+	defer db.Close() // it was only read
+	_ = withDamage(d.path, func() error {
 		return db.View(func(tx *bolt.Tx) error {
-			if tx.Size() > maxPlaceholder || checkPages(d.path, tx) != nil {
-				return nil
-			}
-			meta := tx.Bucket(schema.Meta.Name())
-			placeholder = tx.Bucket(schema.Key.Name()) == nil && meta != nil && meta.Get(schema.MetaConsistentIndexKeyName) != nil
+			answer = ask(tx)
 			return nil
 		})
 	})
-	return placeholder
+	return answer
 }
 
 // readAll reads every key and value of a database.

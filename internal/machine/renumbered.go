@@ -26,7 +26,7 @@ func (m *Machine) CheckRenumbered(entries []*raftpb.Entry) error {
 
 // MendCopy implements recovery.CopyMender. Without --with-v3 the copy has only v2's side of a shared
 // directory, so the share ends. The copy does not show whether v3's passwords guarded that side,
-// so it is served only with --enable-v2.
+// so it is served only with --enable-v2. So is a copy that may have had shares and cannot name them.
 func (m *Machine) MendCopy(entries []*raftpb.Entry, renumbered bool) (mend [][]byte, err error) {
 	replays := slices.ContainsFunc(entries, func(e *raftpb.Entry) bool { return len(e.GetData()) > 0 })
 	if replays && (renumbered || slices.ContainsFunc(m.store.View().Members(), isFromEtcdutl)) {
@@ -38,18 +38,24 @@ func (m *Machine) MendCopy(entries []*raftpb.Entry, renumbered bool) (mend [][]b
 		if renumbered && replays { // the last entries may hide a gap
 			return nil, m.CheckRenumbered(entries)
 		}
+		if m.v2ByDefault && m.lostShareList(entries) && m.v3.EverShared() {
+			return nil, errUnnamedShares
+		}
 		return nil, nil
 	}
 	dirs := sortedSet(m.sharedDirectories(entries), m.store.View().RecordedShares())
 	guarded := dirs
 	for _, c := range m.store.View().RemovedCopies() {
-		if renumbered && !c.InV3 { // v2's event history has its keys
+		if !c.InV3 { // v2's event history has its keys
 			guarded = sortedSet(guarded, []string{c.Dir})
 		}
 	}
 	if m.v2ByDefault && len(guarded) > 0 {
 		return nil, fmt.Errorf("it has no v3 passwords, which may have guarded the shared %s. To serve these keys "+
 			"under v2's rules alone, start it once with --force-new-cluster --enable-v2", strings.Join(guarded, ", "))
+	}
+	if m.v2ByDefault && m.lostShareList(entries) && (m.store.ShowsKeys() || slices.ContainsFunc(entries, namesV2Key)) {
+		return nil, errUnnamedShares
 	}
 	if len(dirs) == 0 {
 		return nil, nil
@@ -63,9 +69,30 @@ func (m *Machine) MendCopy(entries []*raftpb.Entry, renumbered bool) (mend [][]b
 	return mend, nil
 }
 
+var errUnnamedShares = errors.New("etcd 3.5 has dropped its list of shares, so one API's passwords may no longer guard " +
+	"keys that the other API has too. To serve them under each API's own rules, " +
+	"start it once with --force-new-cluster --enable-v2")
+
+// lostShareList reports whether the backup command of 3.5 has rewritten a snapshot that could have
+// shares, and the copy has not become a cluster yet. The command keeps View.V3, which every share
+// needs. It also keeps View.RecordedShares, but Pando 1.0 adds nothing to those, and the copy does
+// not say which version wrote the snapshot.
+func (m *Machine) lostShareList(entries []*raftpb.Entry) bool {
+	v := m.store.View()
+	forced := slices.ContainsFunc(entries, func(e *raftpb.Entry) bool { return e.GetType() != raftpb.EntryNormal })
+	return v.V3 && !forced && slices.ContainsFunc(v.Members(), isFromEtcdutl)
+}
+
+func namesV2Key(e *raftpb.Entry) bool {
+	decoded, _ := Decode(e.GetData()) // Apply reports what cannot be decoded
+	return decoded.Kind == V2 && strings.HasPrefix(decoded.Command.Path, store.KeysPrefix+"/")
+}
+
 // isFromEtcdutl recognizes the member that the backup command of 3.5 puts into a snapshot. That
 // command drops the snapshot's shares, so v3 writes to them take no v2 index either.
-func isFromEtcdutl(m store.Member) bool { return m.Name == "etcdctl-v2-backup" }
+func isFromEtcdutl(m store.Member) bool {
+	return slices.Contains(m.PeerURLs, "http://use-flag--force-new-cluster:2080") // it has no name there
+}
 
 // sharedDirectories returns those that are shared in the restored snapshot or that entries name.
 func (m *Machine) sharedDirectories(entries []*raftpb.Entry) []string {
