@@ -65,7 +65,7 @@ func (m *Member) Do(timeout time.Duration, method, target string, form url.Value
 
 // Put sets a key within the time of a request. It is an error if it is not set. Any goroutine may call it.
 func (m *Member) Put(key, value string) (*keys.Answer, error) {
-	return m.carriedOut(m.Do(Request+short, http.MethodPut, keys.Path(key), keys.Form("value", value)))
+	return m.carriedOut(m.Do(timing.Limit(Request+short), http.MethodPut, keys.Path(key), keys.Form("value", value)))
 }
 
 // MustPut sets a key or fails the test.
@@ -80,7 +80,7 @@ func (m *Member) MustPut(key, value string) *keys.Answer {
 
 // Get reads a key as this member knows it. It is an error if it knows no such key. Any goroutine may call it.
 func (m *Member) Get(key string, query ...string) (*keys.Answer, error) {
-	return m.carriedOut(m.Do(Request+short, http.MethodGet, keys.Path(key, query...), nil))
+	return m.carriedOut(m.Do(timing.Limit(Request+short), http.MethodGet, keys.Path(key, query...), nil))
 }
 
 func (m *Member) carriedOut(a *keys.Answer, err error) (*keys.Answer, error) {
@@ -157,7 +157,7 @@ func (m *Member) Healthy() bool {
 // Mixed is what /health of a Pando says of the members that are not Pando; "" if the cluster lives by Pando's own rules.
 // Any goroutine may call it.
 func (m *Member) Mixed() (string, error) {
-	r, err := m.Request(short, http.MethodGet, "/health", "")
+	r, err := m.Request(timing.Limit(short), http.MethodGet, "/health", "")
 	if err != nil {
 		return "", err
 	}

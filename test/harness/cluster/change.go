@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"pando/test/harness/timing"
 )
 
 // Add asks a member to add one more, and prepares it to be started. An etcd 3 refuses as long as not all members have been
@@ -28,7 +30,7 @@ func (c *Cluster) AddAgain(m, through *Member) {
 func (c *Cluster) add(m, through *Member) {
 	c.t.Helper()
 	c.Await("to add "+m.Name, c.changePatience(), func() error {
-		r, err := through.PostMember(Request+short, m.PeerURL)
+		r, err := through.PostMember(timing.Limit(Request+short), m.PeerURL)
 		if err == nil && r.Status != http.StatusCreated && !(c.options.Insist && through.lists(m)) {
 			err = fmt.Errorf("%v", r)
 		}
@@ -76,7 +78,7 @@ func (c *Cluster) Remove(m, through *Member) {
 	c.t.Helper()
 	id := m.ID(through)
 	c.Await("to remove "+m.Name, c.changePatience(), func() error {
-		r, err := through.Request(Request+short, http.MethodDelete, "/v2/members/"+id, "")
+		r, err := through.Request(timing.Limit(Request+short), http.MethodDelete, "/v2/members/"+id, "")
 		if err == nil && r.Status != http.StatusNoContent && !(c.options.Insist && r.Status == http.StatusGone) {
 			err = fmt.Errorf("%v", r)
 		}

@@ -14,6 +14,8 @@ package cluster
 
 import (
 	"fmt"
+	"net/http"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -29,6 +31,9 @@ const (
 	Request = 5*time.Second + 2*Election
 	// Patience bounds every wait for something that should come soon.
 	Patience = 30 * time.Second
+
+	// steadyElection is an election timeout that outlasts the pauses of a busy machine.
+	steadyElection = Patience
 )
 
 // Options say what cluster to start.
@@ -41,6 +46,10 @@ type Options struct {
 	// SelfManaged members have https URLs, and get --init or --join from whoever launches them. The methods
 	// that ask a member have no certificate for them.
 	SelfManaged bool
+	// Steady makes Start return Pandos whose leader stays, however busy the machine is. Only the first
+	// member has the usual election timeout. It follows, and cannot win an election while the others
+	// wait for theirs. So a test must not kill or isolate the leader. An etcd ignores this option.
+	Steady bool
 }
 
 // Cluster is some members that belong together.
@@ -78,7 +87,28 @@ func Start(t testing.TB, o Options) *Cluster {
 	}
 	c.AwaitReady(c.all...)
 	c.awaitOwnRules()
+	if o.Steady && c.Kind() == Pando {
+		c.MoveLeader(c.all[1])
+	}
 	return c
+}
+
+// MoveLeader asks the leader to hand over to a member, until all members name that one.
+func (c *Cluster) MoveLeader(to *Member) {
+	c.t.Helper()
+	id, err := strconv.ParseUint(to.ID(to), 16, 64)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	body := fmt.Sprintf(`{"targetID":"%d"}`, id)
+	c.Await(to.Name+" to lead", Patience, func() error {
+		leader := c.AwaitLeader()
+		if leader == to {
+			return nil
+		}
+		r, err := leader.Request(Patience, http.MethodPost, "/v3/maintenance/transfer-leadership", body)
+		return fmt.Errorf("%v led, and answered %v, %v", leader, r, err)
+	})
 }
 
 // awaitOwnRules waits until Pandos that have begun as strangers know each other: the leader changes once more then.

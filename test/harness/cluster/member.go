@@ -55,6 +55,9 @@ func (m *Member) Launch(args ...string) {
 	if !c.options.SelfManaged {
 		all = append(all, "--initial-cluster", m.initial, "--initial-cluster-state", m.state, "--initial-cluster-token", "pando-test")
 	}
+	if c.options.Steady && m.Kind() == Pando && m.number > 0 {
+		all = append(all, "--election-timeout", fmt.Sprint(steadyElection.Milliseconds()))
+	}
 	all = append(append(append(all, m.binary.args()...), c.options.Args...), args...)
 	o := server.Options{Binary: m.binary.Path, Dir: m.Dir, Name: m.Name, Client: m.client, Peer: m.peer, Args: all}
 	if c.options.SelfManaged {

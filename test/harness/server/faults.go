@@ -41,7 +41,6 @@ func (s FaultSocket) Env(f Faults) string {
 // Set replaces the faults of the running process; when it returns they have come about. An error: it does not run, or is
 // frozen. Any goroutine may call it.
 func (s FaultSocket) Set(f Faults) error {
-	const patience = 5 * time.Second
 	c, err := net.DialTimeout("unix", string(s), patience)
 	if err != nil {
 		return err

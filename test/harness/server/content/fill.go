@@ -17,7 +17,7 @@ import (
 )
 
 // requestTime bounds each request, also one that waits for an expiry.
-const requestTime = 20 * time.Second
+const requestTime = time.Minute
 
 var client = &http.Client{Timeout: requestTime}
 
