@@ -50,7 +50,7 @@ func TestAnyMemberAnswersForAll(t *testing.T) {
 	id, _ := strconv.ParseUint(m[0].ID(m[0]), 16, 64)
 	body := fmt.Sprintf(`{"from":%d,"ticket":"made up","filter":{},"upTo":{"e":999}}`, id)
 	question, _ := http.NewRequest("POST", "http://"+m[1].PeerAddress()+audit.Path, strings.NewReader(body))
-	list, err := m[0].Request(cluster.Request, "GET", "/v2/members", "")
+	list, err := m[0].Request(cluster.Patience, "GET", "/v2/members", "")
 	root(0).must(err)
 	question.Header = http.Header{
 		"X-Etcd-Cluster-Id": list.Header["X-Etcd-Cluster-Id"], "X-Server-From": {m[0].ID(m[0])},

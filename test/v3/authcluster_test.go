@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -60,7 +59,7 @@ func TestNewMemberKnowsUsers(t *testing.T) {
 	added.Start()
 	client := connectTo(t, added.Endpoint)
 	server.Eventually(t, "the new member to refuse strangers", func() error {
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		defer cancel()
 		switch got, err := client.Get(ctx, "a/1"); {
 		case errors.Is(err, rpctypes.ErrUserEmpty):

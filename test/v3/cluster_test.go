@@ -24,6 +24,12 @@ func three(t *testing.T, args ...string) *cluster.Cluster {
 	return cluster.Start(t, cluster.Options{Size: 3, Binary: cluster.Chosen(t), Args: append([]string{"--enable-v3"}, args...)})
 }
 
+// steadyThree is three for a test that needs the leader to stay.
+func steadyThree(t *testing.T) *cluster.Cluster {
+	t.Helper()
+	return cluster.Start(t, cluster.Options{Size: 3, Binary: cluster.Chosen(t), Args: []string{"--enable-v3"}, Steady: true})
+}
+
 // sameKeys waits until all members have the same keys, with the same revisions.
 func sameKeys(t *testing.T, c *cluster.Cluster) {
 	t.Helper()

@@ -59,7 +59,7 @@ func fill(t *testing.T, dir string) string {
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	dir := smallDisk(t, "100m")
-	s := start(t, filepath.Join(dir, "data"), "--auto-compaction-retention=0")
+	s := start(t, filepath.Join(dir, "data"), "--auto-compaction-retention=0", unhurried)
 	c := connect(t, s)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
 	defer cancel()

@@ -108,7 +108,8 @@ func nestEmpty(t *testing.T, s *server.Server) error {
 // TestDeepTransactions: an entry that 1.0.0 cannot read is not proposed, but one in its log is read.
 func TestDeepTransactions(t *testing.T) {
 	t.Parallel()
-	args := []string{"--max-txn-ops", "10000"}
+	// The release has no --request-timeout. It gives a request two election timeouts and 5 s.
+	args := []string{"--max-txn-ops", "10000", "--election-timeout", "30000"}
 	old := server.Start(t, server.Options{Binary: server.Release(t), Args: args})
 	if err := putNested(t, old, 4998); err != nil {
 		t.Fatal(err)

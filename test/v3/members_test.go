@@ -4,22 +4,19 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-
-	"pando/test/harness/cluster"
 )
 
 // TestMembersByV3: members are added, promoted, moved and removed by the v3 API as by /v2/members, and the leadership is moved.
 func TestMembersByV3(t *testing.T) {
 	t.Parallel()
-	c := three(t)
+	c := steadyThree(t)
 	leader := c.AwaitLeader()
-	ctx, cancel := context.WithTimeout(t.Context(), cluster.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
 	defer cancel()
 	client := connectTo(t, leader.Endpoint)
 	if _, err := client.Put(ctx, "a", "1"); err != nil {
@@ -98,25 +95,19 @@ func TestLastMember(t *testing.T) {
 // TestLeaderWithoutV3: while a member leads that serves no v3 API, nobody is told that his lease has ended.
 func TestLeaderWithoutV3(t *testing.T) {
 	t.Parallel()
-	c := three(t)
+	c := steadyThree(t)
 	closed := c.AwaitLeader()
 	open := c.Without(closed)[0]
-	ctx, cancel := context.WithTimeout(t.Context(), cluster.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
 	defer cancel()
 	client := connectTo(t, open.Endpoint)
 	granted, err := client.Grant(ctx, 600)
 	if err != nil {
 		t.Fatal(err)
 	}
-	id, err := strconv.ParseUint(closed.ID(open), 16, 64)
-	if err != nil {
-		t.Fatal(err)
-	}
 	closed.Stop()
 	closed.Start("--enable-v3=false")
-	if _, err := connectTo(t, c.AwaitLeader().Endpoint).MoveLeader(ctx, id); err != nil {
-		t.Fatal(err)
-	}
+	c.MoveLeader(closed)
 	soon, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	if r, err := client.KeepAliveOnce(soon, granted.ID); err == nil || errors.Is(err, rpctypes.ErrLeaseNotFound) {

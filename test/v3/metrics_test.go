@@ -50,7 +50,7 @@ func awaitMetrics(t *testing.T, endpoint string, least map[string]float64) {
 // TestMetricsOfEtcd3: what etcd's alerts, its dashboard and Zabbix ask for counts what happens.
 func TestMetricsOfEtcd3(t *testing.T) {
 	t.Parallel()
-	c := three(t)
+	c := steadyThree(t)
 	leader := c.AwaitLeader(c.Members()...)
 	client := connectTo(t, leader.Endpoint)
 	events := client.Watch(t.Context(), "k", clientCreated)

@@ -1,7 +1,6 @@
 package v3
 
 import (
-	"context"
 	"crypto/tls"
 	"net/http"
 	"testing"
@@ -20,14 +19,13 @@ func TestPortForGRPC(t *testing.T) {
 			web, peer, rpc := server.FreeAddr(t), server.FreeAddr(t), scheme+"://"+server.FreeAddr(t)
 			server.Start(t, server.Options{Client: web, Peer: peer, Own: []string{
 				"--listen-client-http-urls", "http://" + web, "--listen-client-urls", rpc, "--auto-tls", "--listen-peer-urls", "http://" + peer,
+				unhurried,
 			}})
 			c := clientv3.Config{Endpoints: []string{rpc}, DialTimeout: patience, Logger: zap.NewNop()}
 			if scheme == "https" {
 				c.TLS = &tls.Config{InsecureSkipVerify: true}
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
-			defer cancel()
-			watchAndPut(ctx, t, connectWith(t, c))
+			watchAndPut(t, connectWith(t, c))
 			browser := http.Client{Transport: &http.Transport{TLSClientConfig: c.TLS, DisableKeepAlives: true}}
 			resp, err := browser.Get(rpc + "/v2/keys/")
 			if err != nil {

@@ -11,6 +11,9 @@ import (
 
 const patience = server.Patience
 
+// unhurried keeps a server from giving up a request that is much work on a busy machine.
+var unhurried = "--request-timeout=" + patience.String()
+
 var clientCreated = clientv3.WithCreatedNotify()
 
 // start starts a Pando that serves the v3 API.

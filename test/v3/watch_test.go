@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -143,14 +144,16 @@ func TestProgressAfterCompaction(t *testing.T) {
 // TestManyStreams: clients in some languages open a stream for each watch, all of them on one connection, and never another one.
 func TestManyStreams(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	watchAndPut(ctx, t, connect(t, start(t, "")))
+	watchAndPut(t, connect(t, start(t, "", unhurried)))
 }
 
 // watchAndPut opens many streams on one connection, and puts a key beside them.
-func watchAndPut(ctx context.Context, t *testing.T, c *clientv3.Client) {
+func watchAndPut(t *testing.T, c *clientv3.Client) {
 	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	stuck := time.AfterFunc(patience, cancel) // bounds each step, not their sum
+	defer stuck.Stop()
 	for i := range 1000 {
 		w, err := pb.NewWatchClient(c.ActiveConnection()).Watch(ctx)
 		if err == nil {
@@ -162,6 +165,7 @@ func watchAndPut(ctx context.Context, t *testing.T, c *clientv3.Client) {
 		if err != nil {
 			t.Fatalf("watch %d: %v", i, err)
 		}
+		stuck.Reset(patience)
 	}
 	if _, err := c.Put(ctx, "a", "1"); err != nil {
 		t.Error(err)

@@ -38,7 +38,7 @@ func TestWhatEtcdForgets(t *testing.T) {
 	for _, target := range []string{
 		keys.Path("/\xff", "value", "v"), keys.Path("/k", "value", "\xff"), keys.Path("/last", "prevValue", "\xff"),
 	} {
-		reply, err := pando.Request(cluster.Request, http.MethodPut, target, "")
+		reply, err := pando.Request(cluster.Patience, http.MethodPut, target, "")
 		if err != nil || reply.Status != http.StatusBadRequest {
 			t.Errorf("%s: %v, %v", target, reply, err)
 		}

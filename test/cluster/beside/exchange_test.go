@@ -126,7 +126,7 @@ func TestFinish(t *testing.T) {
 	g := startEtcds(t, 3)
 	a, last := g.Members()[0], g.Members()[2]
 	share := func() int {
-		reply, err := a.Request(cluster.Request, http.MethodPut, "/v2/shares/s", "")
+		reply, err := a.Request(cluster.Patience, http.MethodPut, "/v2/shares/s", "")
 		if err != nil {
 			t.Fatal(err)
 		}

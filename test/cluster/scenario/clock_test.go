@@ -30,7 +30,7 @@ func jumpTo(m *cluster.Member, ahead time.Duration) { m.Suffer(server.Faults{Clo
 func brief(t *testing.T, c *cluster.Cluster, m *cluster.Member, key string, ttl int) (shown int64, began time.Time) {
 	t.Helper()
 	began = time.Now()
-	a, err := m.Do(rt, http.MethodPut, keys.Path(key), keys.Form("value", "1", "ttl", fmt.Sprint(ttl)))
+	a, err := m.Do(timing.Limit(rt), http.MethodPut, keys.Path(key), keys.Form("value", "1", "ttl", fmt.Sprint(ttl)))
 	if err != nil || !a.OK() {
 		t.Fatalf("%v: %v, %v", m, a, err)
 	}

@@ -97,7 +97,7 @@ func bulky(t *testing.T, c *cluster.Cluster, m *cluster.Member, until func() boo
 		if until() {
 			return
 		}
-		a, err := m.Do(rt+short, http.MethodPut, keys.Path(fmt.Sprintf("/bulk/%d", n%4)), keys.Form("value", value))
+		a, err := m.Do(timing.Limit(rt+short), http.MethodPut, keys.Path(fmt.Sprintf("/bulk/%d", n%4)), keys.Form("value", value))
 		if err != nil || !a.OK() {
 			t.Fatalf("write %d through %v: %v, %v", n, m, a, err)
 		}
@@ -109,7 +109,7 @@ func bulky(t *testing.T, c *cluster.Cluster, m *cluster.Member, until func() boo
 func refuses(t *testing.T, m *cluster.Member) {
 	t.Helper()
 	for _, target := range []string{keys.Path("/a"), keys.Path("/a", "quorum", "true")} {
-		if a, err := m.Do(rt+short, http.MethodGet, target, nil); err != nil || !a.OK() {
+		if a, err := m.Do(timing.Limit(rt+short), http.MethodGet, target, nil); err != nil || !a.OK() {
 			t.Errorf("%v: GET %s: %v, %v", m, target, a, err)
 		}
 	}

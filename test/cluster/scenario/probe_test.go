@@ -86,7 +86,7 @@ func probingEvery(interval time.Duration, members []*cluster.Member) *probe {
 
 func (p *probe) write(m *cluster.Member, key string) {
 	w := write{to: m, began: time.Now()}
-	a, err := m.Do(2*rt, http.MethodPut, keys.Path(key), keys.Form("value", "x"))
+	a, err := m.Do(timing.Limit(2*rt), http.MethodPut, keys.Path(key), keys.Form("value", "x"))
 	w.took, w.err = time.Since(w.began), err
 	if err == nil && !a.OK() {
 		w.err = errors.New(a.String())

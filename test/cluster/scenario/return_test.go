@@ -33,9 +33,9 @@ func TestScenario22WipedDisk(t *testing.T) {
 }
 
 func TestScenario30AFollowerComesBack(t *testing.T) {
-	c := start(t, 3)
+	c := cluster.Start(t, cluster.Options{Size: 3, Binary: cluster.Chosen(t), Steady: true})
 	leader := c.AwaitLeader()
-	follower := c.Without(leader)[0]
+	follower := c.Without(leader)[0] // it has the usual election timeout, so it campaigns
 	before := leader.MustPut("/a", "1")
 	p := probing(c.Without(follower))
 	c.Isolate(follower)

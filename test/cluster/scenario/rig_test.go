@@ -16,6 +16,7 @@ import (
 	"pando/test/harness/cluster"
 	"pando/test/harness/cluster/history"
 	"pando/test/harness/keys"
+	"pando/test/harness/timing"
 )
 
 const (
@@ -187,7 +188,7 @@ func (r *rig) told(events []history.Event) []history.Event {
 // clear removes what the round has written.
 func (r *rig) clear(t *testing.T) {
 	t.Helper()
-	a, err := r.c.AwaitLeader().Do(rt, http.MethodDelete, keys.Path(r.dir, "recursive", "true"), nil)
+	a, err := r.c.AwaitLeader().Do(timing.Limit(rt), http.MethodDelete, keys.Path(r.dir, "recursive", "true"), nil)
 	if err != nil || !a.OK() {
 		t.Errorf("%v, %v", a, err)
 	}

@@ -25,11 +25,18 @@ func TestSafeChanges(t *testing.T) {
 	dead, alive := followers[0], followers[1]
 	deadID, aliveID := dead.ID(leader), alive.ID(leader)
 	dead.Kill()
-	timing.Hold(2 * et)
+	// The leader counts silence in heartbeats, and skips those that fall into a pause of the machine.
+	// So it has to answer after each heartbeat of two election timeouts.
+	for range 20 {
+		timing.Hold(et / 10)
+		if _, err := alive.Get("/", "quorum", "true"); err != nil {
+			t.Fatal(err)
+		}
+	}
 
 	ask := func(method, path, body string, status int, answer string) {
 		t.Helper()
-		r, err := alive.Request(rt, method, "/v2/members"+path, body)
+		r, err := alive.Request(timing.Limit(rt), method, "/v2/members"+path, body)
 		if err != nil || r.Status != status || !strings.Contains(string(r.Body), answer) {
 			t.Fatalf("%s %s: %v, %v; want %d %s", method, path, r, err, status, answer)
 		}

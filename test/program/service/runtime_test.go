@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"path/filepath"
 	"regexp"
 	"runtime"
@@ -62,10 +63,11 @@ func TestRuntime(t *testing.T) {
 func TestFewerProcessors(t *testing.T) {
 	need.Test(t, need.Program("taskset"))
 	script := filepath.Join(t.TempDir(), "pando")
-	text := "#!/bin/sh\nexec taskset --cpu-list 0 " + server.Build(t) + " \"$@\"\n"
+	allowed := matches(t, "/proc/self/status", `Cpus_allowed_list:\s*(\d+)`)[0][1]
+	text := "#!/bin/sh\nexec taskset --cpu-list " + allowed + " " + server.Build(t) + " \"$@\"\n"
 	server.WriteProgram(t, script, text)
 	s := server.Start(t, server.Options{Binary: script})
-	machine, want := runtime.NumCPU(), 2.0
+	machine, want := len(matches(t, "/proc/stat", `(?m)^cpu\d+ `)), 2.0
 	if machine == 1 {
 		want = 4
 	} else if said := fmt.Sprintf("this process may use 1 of %d processors", machine); !strings.Contains(s.Log(), said) {
@@ -74,6 +76,17 @@ func TestFewerProcessors(t *testing.T) {
 	if got := metric(t, s, "go_sched_gomaxprocs_threads"); got != want {
 		t.Errorf("%v processors, want %v", got, want)
 	}
+}
+
+// matches returns the matches of a pattern in a file, which must have one.
+func matches(t *testing.T, file, pattern string) [][]string {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	found := regexp.MustCompile(pattern).FindAllStringSubmatch(string(text), -1)
+	if len(found) == 0 {
+		t.Fatalf("%s has no %s (%v)", file, pattern, err)
+	}
+	return found
 }
 
 // Where little is in use, garbage may gather; with more in use, and if the environment says so, as much as there is in use.
