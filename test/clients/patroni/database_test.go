@@ -16,8 +16,12 @@ import (
 	"pando/test/harness/server"
 )
 
-// patience bounds each wait: the leader's key lives for 20 seconds, and a copy of the database takes a few.
-const patience = 90 * time.Second
+const (
+	// patience bounds each wait.
+	patience = 2 * time.Minute
+	// longTTL is the TTL of Patroni's keys, and shortTTL that of a leader that is about to be killed.
+	longTTL, shortTTL = 70 * time.Second, 6 * time.Second
+)
 
 // database is some PostgreSQLs of which Patroni makes one that lasts.
 type database struct {
@@ -89,10 +93,24 @@ func (d *database) without(out *member) []*member {
 	return in
 }
 
+// await tries until there is no error. It pauses between tries, because each one costs a query
+// in PostgreSQL or a password check in Pando.
+func (d *database) await(what string, try func() error) {
+	d.t.Helper()
+	pause := time.Tick(200 * time.Millisecond)
+	d.pandos.Await(what, patience, func() error {
+		err := try()
+		if err != nil {
+			<-pause
+		}
+		return err
+	})
+}
+
 // awaitLeader waits until, by what each of the members says of itself, one leads and the others follow it in its timeline.
 func (d *database) awaitLeader(among ...*member) {
 	d.t.Helper()
-	d.pandos.Await("a leader of the database", patience, func() error {
+	d.await("a leader of the database", func() error {
 		said := map[*member]status{}
 		var leader *member
 		for _, m := range among {
@@ -120,7 +138,7 @@ func (d *database) awaitRefreshed() {
 	d.t.Helper()
 	var last time.Time
 	for range 3 {
-		d.pandos.Await("the leader's key is refreshed", patience, func() error {
+		d.await("the leader's key is refreshed", func() error {
 			name, ends, err := d.api.leader()
 			if err != nil {
 				return err
@@ -135,6 +153,25 @@ func (d *database) awaitRefreshed() {
 			return nil
 		})
 	}
+}
+
+// killLeader kills the leader at a time when its key is about to expire. The others go on with the long TTL.
+func (d *database) killLeader() {
+	d.t.Helper()
+	own := d.api
+	if own.name() != d.leader.API { // in a shared directory, v2 does not show when a lease ends
+		own = newV3(d.t, d.pandos)
+	}
+	d.await("the short TTL is set", func() error { return d.leader.setTTL(shortTTL) })
+	d.await("the leader's key has the short TTL", func() error {
+		_, ends, err := own.leader()
+		if err == nil && time.Until(ends) > shortTTL {
+			return fmt.Errorf("still ends at %v", ends)
+		}
+		return err
+	})
+	d.leader.kill()
+	d.await("the long TTL is set", func() error { return d.without(d.leader)[0].setTTL(longTTL) })
 }
 
 // write runs a statement on the leader.
@@ -156,7 +193,7 @@ func (d *database) record(step string) {
 		if m.process == nil {
 			continue
 		}
-		d.pandos.Await(fmt.Sprintf("%v knows step %s", m, step), patience, func() error {
+		d.await(fmt.Sprintf("%v knows step %s", m, step), func() error {
 			if got, err := m.sql("SELECT step FROM steps"); err != nil || got != want {
 				return fmt.Errorf("%v\n%s", err, got)
 			}
@@ -170,7 +207,7 @@ func (m *member) sql(statement string) (string, error) {
 	host, port, _ := strings.Cut(m.Postgres, ":")
 	cmd := exec.Command(m.Bin()+"/psql", "--no-psqlrc", "--tuples-only", "--no-align", "--quiet", "--username", "postgres",
 		"--dbname", "postgres", "--host", host, "--port", port, "--command", statement)
-	cmd.Env = append(os.Environ(), "PGCONNECT_TIMEOUT=5")
+	cmd.Env = append(os.Environ(), fmt.Sprint("PGCONNECT_TIMEOUT=", patience.Seconds()))
 	out, err := cmd.CombinedOutput()
 	return strings.TrimSpace(string(out)), err
 }

@@ -5,9 +5,12 @@ package patroni
 import (
 	_ "embed"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
+	"strings"
 	"syscall"
 	"testing"
 	"text/template"
@@ -37,6 +40,9 @@ func (m *member) Name() string { return m.name }
 
 // Bin is where Debian keeps the programs of PostgreSQL 15.
 func (m *member) Bin() string { return "/usr/lib/postgresql/15/bin" }
+
+// TTL is how many seconds the member's keys live.
+func (m *member) TTL() float64 { return longTTL.Seconds() }
 
 func (m *member) String() string { return m.name }
 
@@ -119,6 +125,24 @@ func (s status) follows(timeline int) bool {
 }
 
 var client = &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+
+// setTTL changes the TTL in the configuration that all members share.
+func (m *member) setTTL(ttl time.Duration) error {
+	change := strings.NewReader(fmt.Sprintf(`{"ttl":%v}`, ttl.Seconds()))
+	req, err := http.NewRequest(http.MethodPatch, "http://"+m.REST+"/config", change)
+	if err != nil {
+		return err
+	}
+	resp, err := client.Do(req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return errors.New(resp.Status)
+	}
+	return nil
+}
 
 // status asks the member's Patroni.
 func (m *member) status() (status, error) {

@@ -3,6 +3,7 @@
 package patroni
 
 import (
+	"fmt"
 	"os"
 	"testing"
 	"time"
@@ -63,6 +64,14 @@ func (d *database) switchover() {
 	d.t.Helper()
 	old, next := d.leader, d.without(d.leader)[0]
 	old.ctl("switchover", "--force", "--leader", old.name, "--candidate", next.name, "pando")
+	// patronictl does not wait for a slow switchover.
+	d.await(next.name+" leads", func() error {
+		s, err := next.status()
+		if err == nil && !s.leads() {
+			return fmt.Errorf("it says %v", s)
+		}
+		return err
+	})
 	d.awaitLeader(d.members...)
 	if d.leader != next {
 		d.t.Fatalf("%v was to lead, and %v does", next, d.leader)
@@ -84,7 +93,7 @@ func (d *database) enableAuth() {
 func (d *database) loseLeader() {
 	d.t.Helper()
 	lost := d.leader
-	lost.kill()
+	d.killLeader()
 	d.awaitLeader(d.without(lost)...)
 	d.record("loss")
 	next := d.leader

@@ -87,14 +87,17 @@ func (d *database) watchForTwoLeaders() {
 	looks, leaders, ended := 0, 0, make(chan struct{})
 	go func() {
 		defer close(ended)
+		one, two := &probe{addr: d.members[0].Postgres}, &probe{addr: d.members[1].Postgres}
+		defer one.close()
+		defer two.close()
 		for tick := time.Tick(50 * time.Millisecond); d.t.Context().Err() == nil; looks++ {
 			<-tick
-			first := d.members[0].leadsSince()
-			if first != "" || d.members[1].leadsSince() != "" {
+			first := one.leadsSince()
+			if first != "" || two.leadsSince() != "" {
 				leaders++
 			}
 			// A PostgreSQL that leads does so until it ends: if the first one still does, both did when the second was asked.
-			if first != "" && d.members[1].leadsSince() != "" && d.members[0].leadsSince() == first {
+			if first != "" && two.leadsSince() != "" && one.leadsSince() == first {
 				d.t.Errorf("%v and %v can both be written to", d.members[0], d.members[1])
 				return
 			}
@@ -106,13 +109,4 @@ func (d *database) watchForTwoLeaders() {
 			d.t.Error("no look for two leaders saw any")
 		}
 	})
-}
-
-// leadsSince is when the member's PostgreSQL was started, if it can be written to, and "" otherwise.
-func (m *member) leadsSince() string {
-	since, err := m.sql("SELECT pg_postmaster_start_time() WHERE NOT pg_is_in_recovery()")
-	if err != nil {
-		return ""
-	}
-	return since
 }
