@@ -6,7 +6,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"testing"
+	"time"
 )
 
 func TestMain(m *testing.M) {
@@ -26,64 +29,75 @@ func runAll(m *testing.M) int {
 	return m.Run()
 }
 
+// These two mostly wait for keys to expire.
+func TestCtdb(t *testing.T) {
+	parallel(t)
+	outrun(t, 9*time.Second, "bash", "ctdb/program.sh")
+}
+
+func TestTooz(t *testing.T) {
+	parallel(t)
+	outrun(t, 2*time.Second, "/usr/bin/python3", "tooz/program.py")
+}
+
 func TestCurl(t *testing.T) {
+	parallel(t)
 	run(t, "", "bash", "curl/program.sh", endpoint(t))
 }
 
 func TestCurlForms(t *testing.T) {
+	parallel(t)
 	run(t, "", "bash", "curl/forms.sh", endpoint(t))
 }
 
 func TestEtcdctl(t *testing.T) {
+	parallel(t)
 	run(t, "", "bash", "etcdctl/program.sh", endpoint(t))
 }
 
 func TestEtcdctlAuth(t *testing.T) {
+	parallel(t)
 	run(t, "", "bash", "etcdctl/auth.sh", endpoint(t))
 }
 
 // The interpreter is named in full: python3-etcd is a Debian package, which
 // another Python earlier in PATH would not find.
 func TestPythonEtcd(t *testing.T) {
+	parallel(t)
 	run(t, "", "/usr/bin/python3", "python/program.py", endpoint(t))
 }
 
 func TestPythonEtcd3(t *testing.T) {
+	parallel(t)
 	run(t, "", "/usr/bin/python3", "python/v3.py", endpoint(t))
 }
 
-// What these two wait for is mostly the end of keys that expire.
-func TestTooz(t *testing.T) {
-	t.Parallel()
-	run(t, "", "/usr/bin/python3", "tooz/program.py", endpoint(t))
-}
-
-func TestCtdb(t *testing.T) {
-	t.Parallel()
-	run(t, "", "bash", "ctdb/program.sh", endpoint(t))
-}
-
 func TestCrypt(t *testing.T) {
+	parallel(t)
 	run(t, "", "bash", "crypt/program.sh", endpoint(t))
 }
 
 // TestVipManager has a network namespace to itself, in which an address may be put on an interface.
 func TestVipManager(t *testing.T) {
+	parallel(t)
 	inside := namespace(t)
 	startAt4001(t, inside)
 	run(t, "", append(inside, "bash", "vipmanager/program.sh", "http://127.0.0.1:4001")...)
 }
 
 func TestNodeEtcd(t *testing.T) {
+	parallel(t)
 	run(t, "", "node", "node/program.js", endpoint(t))
 }
 
 func TestGoClientV2(t *testing.T) {
+	parallel(t)
 	run(t, "", goProgram(t, "clientv2"), endpoint(t))
 }
 
 // TestGoEtcd covers what TestGoEtcdOwnSuite leaves out.
 func TestGoEtcd(t *testing.T) {
+	parallel(t)
 	run(t, "", goProgram(t, "goetcd"), endpoint(t))
 }
 
@@ -93,9 +107,29 @@ func TestGoEtcd(t *testing.T) {
 // too: TestSync wants three machines, TestSetCurlChan reads lines that it does
 // not order, TestWatch and TestWatchAll count goroutines.
 func TestGoEtcdOwnSuite(t *testing.T) {
+	parallel(t)
 	suite := goEtcdSuite(t)
-	inside := namespace(t)
-	startAt4001(t, inside)
-	run(t, filepath.Dir(suite), append(inside, suite, "-test.v", "-test.timeout=50s",
-		"-test.skip=^(TestSync|TestSetCurlChan|TestWatch|TestWatchAll)$")...)
+	for again := 4; ; again-- {
+		inside := namespace(t)
+		startAt4001(t, inside)
+		err := try(t, filepath.Dir(suite), append(inside, suite, "-test.v", "-test.timeout=4m",
+			"-test.skip=^(TestSync|TestSetCurlChan|TestWatch|TestWatchAll)$")...)
+		if err == nil {
+			return
+		}
+		if again == 0 || !onlySlowTestsFailed(err.Error()) {
+			t.Fatal(err)
+		}
+		t.Logf("too slow for the suite's exact TTLs: %v", err)
+	}
+}
+
+// failedTest matches a failure in the output of Go tests, with its whole seconds.
+var failedTest = regexp.MustCompile(`--- FAIL: \S+ \((\d+)\.\d+s\)`)
+
+// onlySlowTestsFailed reports whether each failed test took a second or more. go-etcd's tests set a
+// TTL of 5 and expect to read 5, which is only true within the first second.
+func onlySlowTestsFailed(output string) bool {
+	failed := failedTest.FindAllStringSubmatch(output, -1)
+	return len(failed) > 0 && !slices.ContainsFunc(failed, func(m []string) bool { return m[1] == "0" })
 }

@@ -5,17 +5,22 @@ package clients
 import (
 	"bytes"
 	"context"
+	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"pando/test/harness/timing"
 )
 
-// programTimeout is how long one client program may take, start to end.
-const programTimeout = 55 * time.Second
+// programTimeout ends a client program that hangs.
+const programTimeout = 5 * time.Minute
 
 // buildDir holds what is built once and shared by the tests; TestMain owns it.
 var buildDir string
@@ -24,19 +29,56 @@ var buildDir string
 // fails the test with all that it printed unless it exits 0 in time.
 func run(t *testing.T, dir string, command ...string) {
 	t.Helper()
+	if err := try(t, dir, command...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// speed is how a program states a bound on time, which counts only in `make bench-timing`.
+var speed = regexp.MustCompile(`timing: (.+) took (\S+), at most (\S+)`)
+
+// try is run, but returns the failure.
+func try(t *testing.T, dir string, command ...string) error {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), programTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Dir = dir
-	cmd.WaitDelay = time.Second
+	cmd.WaitDelay = 10 * time.Second
 	out, err := cmd.CombinedOutput()
 	if ctx.Err() != nil {
 		err = ctx.Err()
 	}
 	if err != nil {
-		t.Fatalf("%s: %v\n%s", strings.Join(command, " "), err, out)
+		return fmt.Errorf("%s: %w\n%s", strings.Join(command, " "), err, out)
 	}
 	t.Logf("%s", bytes.TrimSpace(out))
+	for _, m := range speed.FindAllStringSubmatch(string(out), -1) {
+		took, err1 := time.ParseDuration(m[2])
+		bound, err2 := time.ParseDuration(m[3])
+		if err := errors.Join(err1, err2); err != nil {
+			return err
+		}
+		timing.AtMost(t, m[1], took, bound)
+	}
+	return nil
+}
+
+// statusLate is the exit status of a program that failed when a key of its own may have expired.
+const statusLate = 75
+
+// outrun runs a program that has to act before a key expires. Its arguments are an endpoint and the
+// key's TTL. If it was too slow, it runs again with a longer TTL.
+func outrun(t *testing.T, ttl time.Duration, command ...string) {
+	t.Helper()
+	timing.Outrun(t, ttl, func(timer *timing.Timer) error {
+		err := try(t, "", append(command, endpoint(t), fmt.Sprint(timer.Seconds()))...)
+		var exit *exec.ExitError
+		if err != nil && (!errors.As(err, &exit) || exit.ExitCode() != statusLate) {
+			t.Fatal(err)
+		}
+		return err
+	})
 }
 
 // goTool runs the go command in dir and returns what it printed on standard

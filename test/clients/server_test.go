@@ -26,6 +26,13 @@ func endpoint(t *testing.T) string {
 	return server.Start(t, server.Options{Client: server.FreeAddr(t)}).Endpoint
 }
 
+// parallel lets a test run beside others, unless they all share one server.
+func parallel(t *testing.T) {
+	if os.Getenv("PANDO_TEST_ENDPOINT") == "" {
+		t.Parallel()
+	}
+}
+
 // namespace makes a network namespace with a loopback interface and nothing
 // else, which ends with the test, and returns the words that run a command in
 // it. A process that waits for the end of its input holds the namespace. Who
@@ -70,6 +77,6 @@ func startAt4001(t *testing.T, inside []string) {
 	server.WriteProgram(t, script, text)
 	server.Launch(t, server.Options{Binary: script, Client: "127.0.0.1:4001"})
 	run(t, "", append(inside, "curl", "--silent", "--show-error", "--fail",
-		"--retry", "20", "--retry-connrefused", "--retry-max-time", "20",
+		"--retry", "20", "--retry-connrefused", "--retry-max-time", "60",
 		"http://127.0.0.1:4001/v2/keys/?quorum=true")...)
 }

@@ -15,24 +15,24 @@ fail() {
     exit 1
 }
 
-put() { curl --silent --show-error --max-time 20 -XPUT "$key" "$@"; }
+put() { curl --silent --show-error --max-time 60 -XPUT "$key" "$@"; }
 
 # stores VALUE ARGS... sends a value and compares what a reader gets.
 stores() {
     local want="\"value\":\"$1\"" got
     shift
     put "$@" >/dev/null || fail "$*: status $?"
-    got=$(curl --silent --max-time 20 "$key")
+    got=$(curl --silent --max-time 60 "$key")
     [[ $got == *"$want"* ]] || fail "$*: got $got"
 }
 
 # refuses ARGS... expects error 210 and a key that is as it was.
 refuses() {
     local before got
-    before=$(curl --silent --max-time 20 "$key")
+    before=$(curl --silent --max-time 60 "$key")
     got=$(put "$@")
     [[ $got == *'"errorCode":210,'*'--data-urlencode value@file'* ]] || fail "$*: got $got"
-    [ "$(curl --silent --max-time 20 "$key")" = "$before" ] || fail "$*: the key has changed"
+    [ "$(curl --silent --max-time 60 "$key")" = "$before" ] || fail "$*: the key has changed"
 }
 
 printf 'one & "two"; 100%%\n' >"$scratch/file"
@@ -42,7 +42,7 @@ printf 'value=packed' | gzip >"$scratch/form.gz"
 stores new -d value=new
 stores multi -F value=multi
 stores "$file" -F "value=<$scratch/file"
-stores "$file" -F "value=@$scratch/file" -F ttl=60
+stores "$file" -F "value=@$scratch/file" -F ttl=600
 stores "$file" --data-urlencode "value@$scratch/file"
 stores untyped -H 'Content-Type:' -d value=untyped
 stores json -H 'Content-Type: application/json' -d value=json

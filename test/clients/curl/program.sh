@@ -30,14 +30,24 @@ masked() {
 # header NAME prints a header of the last answer.
 header() { tr -d '\r' <"$scratch/head" | sed -n "s/^$1: //Ip"; }
 
+# ask ARGS... runs curl and keeps the answer.
+ask() {
+    asked=$*
+    status=$(curl --silent --show-error --max-time 60 --dump-header "$scratch/head" --output "$scratch/body" \
+        --write-out '%{http_code}' "$@" 2>&1) || fail "$*: $status"
+}
+
+# answered STATUS BODY compares both with the last answer.
+answered() {
+    local want="$1 $2" got
+    got="$status $(masked <"$scratch/body"; echo .)"
+    [ "${got%.}" = "$want" ] || fail "$asked:"$'\nwant: '"$want"$'\ngot:  '"${got%.}"
+}
+
 # answers STATUS BODY ARGS... runs curl with ARGS and compares both.
 answers() {
-    local want="$1 $2" got
-    shift 2
-    got=$(curl --silent --show-error --max-time 20 --dump-header "$scratch/head" --output "$scratch/body" \
-        --write-out '%{http_code}' "$@" 2>&1) || fail "$*: $got"
-    got="$got $(masked <"$scratch/body"; echo .)"
-    [ "${got%.}" = "$want" ] || fail "$*:"$'\nwant: '"$want"$'\ngot:  '"${got%.}"
+    ask "${@:3}"
+    answered "$1" "$2"
 }
 
 # line is answers for a body that ends with a newline, as those of keys do.
@@ -97,36 +107,55 @@ directories() {
 watch() {
     local file=$1 try
     shift
-    curl --silent --show-error --no-buffer --max-time 20 --dump-header "$file.head" --output "$file" "$@" &
+    curl --silent --show-error --no-buffer --max-time 60 --dump-header "$file.head" --output "$file" "$@" &
     watcher=$!
-    for ((try = 0; try < 100; try++)); do
+    for ((try = 0; try < 600; try++)); do
         [ "$(tail -c 4 "$file.head" 2>/dev/null | od -An -tx1)" = ' 0d 0a 0d 0a' ] && return
         sleep 0.1
     done
-    fail "no headers within ten seconds: $*"
+    fail "no headers within a minute: $*"
 }
 
-# watched WHAT FILE BODY waits for the watch to end and compares what it got.
-watched() {
-    wait "$watcher" || fail "$1: curl ended with status $?"
+# ended waits for the watch to end.
+ended() {
+    wait "$watcher" || fail "a watch: curl ended with status $?"
     watcher=
+}
+
+# remaining FILE SINCE MOST checks the TTL in an answer about a key that was given one second after
+# SINCE (in nanoseconds). Each whole second since then may have taken one off. It leaves the field
+# in ttl; answers have none for 0.
+remaining() {
+    local least=$((1 - ($(date +%s%N) - $2) / 1000000000)) got
+    got=$(sed -nE 's/.*"ttl":(-?[1-9][0-9]*).*/\1/p' "$1")
+    ((least <= ${got:-0} && ${got:-0} <= $3)) || fail "want a TTL from $least to $3: $(cat "$1")"
+    ttl=${got:+,\"ttl\":$got}
+}
+
+# watched WHAT FILE BODY compares what a watch got.
+watched() {
     [ "$(masked <"$2")" = "$3" ] || fail "$1:"$'\nwant: '"$3"$'\ngot:  '"$(masked <"$2")"
 }
 
 watches() {
-    local set index
+    local set index since ttl
     set="{\"action\":\"set\",\"node\":$(node /w/k ',"value":"x"')}"
     watch "$scratch/live" "$keys/w?wait=true&recursive=true"
     line 201 "$set" "$keys/w/k" -XPUT -d value=x
     index=$(header X-Etcd-Index)
+    ended
     watched 'a watch' "$scratch/live" "$set"
     line 200 "$set" "$keys/w/k?wait=true&waitIndex=$index"
 
     watch "$scratch/expiry" "$keys/w/k?wait=true&waitIndex=$((index + 2))"
-    line 200 "{\"action\":\"update\",\"node\":$(node /w/k ',"value":"x","expiration":"T","ttl":1'),\"prevNode\":$(node /w/k ',"value":"x"')}" \
-        "$keys/w/k" -XPUT -d prevExist=true -d refresh=true -d ttl=1
+    since=$(date +%s%N)
+    ask "$keys/w/k" -XPUT -d prevExist=true -d refresh=true -d ttl=1
+    remaining "$scratch/body" "$since" 1
+    answered 200 "{\"action\":\"update\",\"node\":$(node /w/k ',"value":"x","expiration":"T"'"$ttl"),\"prevNode\":$(node /w/k ',"value":"x"')}"$'\n'
+    ended
+    remaining "$scratch/expiry" "$since" 0
     watched 'an expiry' "$scratch/expiry" \
-        "{\"action\":\"expire\",\"node\":$(node /w/k ''),\"prevNode\":$(node /w/k ',"value":"x","expiration":"T"')}"
+        "{\"action\":\"expire\",\"node\":$(node /w/k ''),\"prevNode\":$(node /w/k ',"value":"x","expiration":"T"'"$ttl")}"
 }
 
 # streams reads two events from one answer that goes on until curl is told to stop.
@@ -137,7 +166,7 @@ streams() {
     watch "$scratch/stream" "$keys/s?wait=true&stream=true"
     line 201 "$one" "$keys/s" -XPUT -d value=1
     line 200 "$two" "$keys/s" -XPUT -d value=2
-    for ((try = 0; try < 100; try++)); do
+    for ((try = 0; try < 600; try++)); do
         [ "$(wc -l <"$scratch/stream")" -ge 2 ] && break
         sleep 0.1
     done

@@ -17,14 +17,14 @@ login=
 # run ARGS... runs etcdctl as $login and keeps what it printed, and its status.
 run() {
     command=$*
-    output=$(etcdctl ${login:+-u "$login"} "$@" 2>&1)
+    output=$("${etcdctl[@]}" ${login:+-u "$login"} "$@" 2>&1)
     status=$?
     output=$(sed -E 's/ \[[0-9]+\]$/ [N]/; s/^Roles: +/Roles: /' <<<"$output")
 }
 
 # passwd USER PASSWORD answers the prompt.
 passwd() {
-    output=$(printf '%s\n' "$2" | etcdctl ${login:+-u "$login"} user passwd "$1" 2>&1)
+    output=$(printf '%s\n' "$2" | "${etcdctl[@]}" ${login:+-u "$login"} user passwd "$1" 2>&1)
     [[ $output == *'Password updated' ]] || fail "user passwd $1: $output"
 }
 

@@ -1,6 +1,8 @@
 # What the programs for etcdctl share; they source it. Each has a function run, which
 # runs etcdctl and leaves command, output and status.
 export ETCDCTL_API=2 ETCDCTL_ENDPOINTS=$endpoint
+# Its own timeouts, of 2 and 5 seconds, are too short for a busy machine.
+etcdctl=(etcdctl --timeout 60s --total-timeout 60s)
 
 fail() {
     printf 'etcdctl: %s\n' "$*" >&2

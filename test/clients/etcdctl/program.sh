@@ -18,23 +18,23 @@ trap 'if [ -n "$watcher" ]; then kill "$watcher"; fi; rm -rf "$scratch"' EXIT
 # run ARGS... runs etcdctl and keeps what it printed, and its status.
 run() {
     command=$*
-    output=$(etcdctl "$@" 2>&1)
+    output=$("${etcdctl[@]}" "$@" 2>&1)
     status=$?
     output=$(sed -E 's/(Index"?: ?)[0-9]+/\1N/g; s/ \[[0-9]+\]$/ [N]/' <<<"$output")
 }
 
 # index KEY prints the index at which a key was last written.
-index() { etcdctl -o extended get "$1" | sed -n 's/^Modified-Index: //p'; }
+index() { "${etcdctl[@]}" -o extended get "$1" | sed -n 's/^Modified-Index: //p'; }
 
-# await WHAT COMMAND... waits until the command succeeds, for ten seconds.
+# await WHAT COMMAND... waits until the command succeeds, for a minute.
 await() {
     local what=$1 try
     shift
-    for ((try = 0; try < 100; try++)); do
+    for ((try = 0; try < 600; try++)); do
         "$@" && return
         sleep 0.1
     done
-    fail "not within ten seconds: $what"
+    fail "not within a minute: $what"
 }
 
 values() {
@@ -56,7 +56,7 @@ one" -o extended get $dir/a
     fails 4 "Error:  100: Key not found ($dir/none) [N]" get $dir/none
     prints new mk $dir/b new
     fails 4 "Error:  105: Key already exists ($dir/b) [N]" mk $dir/b again
-    output=$(echo piped | etcdctl set $dir/b) || fail "set from standard input: $output"
+    output=$(echo piped | "${etcdctl[@]}" set $dir/b) || fail "set from standard input: $output"
     [ "$output" = piped ] || fail "set from standard input: got $output"
     prints 'PrevNode.Value: two' rm $dir/a
     fails 4 "Error:  100: Key not found ($dir/a) [N]" rm $dir/a
@@ -89,7 +89,7 @@ $dir/tree/b" ls --sort --recursive -p $dir/tree
     fails 4 "Error:  108: Directory not empty ($dir/tree) [N]" rmdir $dir/tree
     prints '' setdir $dir/tree/b
     prints '' rmdir $dir/tree/b
-    prints '' updatedir --ttl 100 $dir/tree/a
+    prints '' updatedir --ttl 600 $dir/tree/a
     prints '' rm --recursive $dir/tree
     fails 4 "Error:  100: Key not found ($dir/tree) [N]" ls $dir/tree
 }
@@ -98,17 +98,17 @@ inOrder() {
     prints first mk --in-order $dir/queue first
     prints second mk --in-order $dir/queue second
     local names
-    names=$(etcdctl ls --sort $dir/queue)
+    names=$("${etcdctl[@]}" ls --sort $dir/queue)
     [[ $names =~ ^$dir/queue/[0-9]{20}$'\n'$dir/queue/[0-9]{20}$ ]] || fail "in-order keys: $names"
     prints first get "$(head -1 <<<"$names")"
 }
 
-gone() { ! etcdctl get "$1" >"$scratch/gone" 2>&1 && grep -q '100: Key not found' "$scratch/gone"; }
+gone() { ! "${etcdctl[@]}" get "$1" >"$scratch/gone" 2>&1 && grep -q '100: Key not found' "$scratch/gone"; }
 
 ttl() {
     prints brief set --ttl 600 $dir/brief brief
     prints brief get $dir/brief
-    prints brief set --ttl 2 $dir/brief brief
+    prints brief set --ttl 1 $dir/brief brief
     await "$dir/brief expires" gone $dir/brief
 }
 
@@ -127,7 +127,7 @@ watches() {
     prints "[set] $dir/w/k
 1" watch --recursive --after-index "$start" $dir/w
 
-    etcdctl watch --forever --after-index "$start" $dir/w/k >"$scratch/forever" 2>&1 &
+    "${etcdctl[@]}" watch --forever --after-index "$start" $dir/w/k >"$scratch/forever" 2>&1 &
     watcher=$!
     await "watch --forever shows what is past" written "$scratch/forever" $'1\n2\n3'
     prints 'PrevNode.Value: 3' rm $dir/w/k
@@ -135,7 +135,7 @@ watches() {
     kill $watcher
 
     # This etcdctl takes the command apart unless --recursive stands last.
-    etcdctl exec-watch --after-index "$start" --recursive $dir/w -- sh -c \
+    "${etcdctl[@]}" exec-watch --after-index "$start" --recursive $dir/w -- sh -c \
         'echo "$ETCD_WATCH_ACTION $ETCD_WATCH_KEY $ETCD_WATCH_VALUE"' >"$scratch/exec" 2>&1 &
     watcher=$!
     await "exec-watch runs its command" ran "delete $dir/w/k 
@@ -161,4 +161,4 @@ for step in values conditions directories inOrder ttl watches cluster; do
     $step
     echo "ok $step"
 done
-etcdctl rm --recursive $dir || fail "remove the program's keys"
+"${etcdctl[@]}" rm --recursive $dir || fail "remove the program's keys"

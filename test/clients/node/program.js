@@ -95,9 +95,10 @@ const steps = {
     const watcher = client.watcher(key, node.modifiedIndex);
     assert.equal((await emitted(watcher, 'change')).node.value, 'first');
     const set = emitted(watcher, 'set');
+    const expire = emitted(watcher, 'expire');
     await call('set', key, 'second', { ttl: 1 });
     assert.equal((await set).node.value, 'second');
-    assert.equal((await emitted(watcher, 'expire')).prevNode.value, 'second');
+    assert.equal((await expire).prevNode.value, 'second');
     watcher.stop();
   },
 
@@ -119,9 +120,9 @@ const steps = {
 async function main() {
   for (const [name, step] of Object.entries(steps)) {
     const late = setTimeout(() => {
-      console.error(`${name}: not done within 15 seconds`);
+      console.error(`${name}: not done within a minute`);
       process.exit(1);
-    }, 15e3);
+    }, 60e3);
     try {
       await step();
       clearTimeout(late);

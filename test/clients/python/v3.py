@@ -5,13 +5,15 @@
 import io
 import os
 import sys
+import time
 import unittest
 from urllib.parse import urlparse
 
 import etcd3
+import grpc
 
 ENDPOINT = urlparse(sys.argv.pop(1))
-WAIT = 20  # seconds that anything awaited here may take
+WAIT = 60  # seconds that anything awaited here may take
 
 
 class Program(unittest.TestCase):
@@ -73,19 +75,30 @@ class Program(unittest.TestCase):
         cancel()
 
     def test_leases(self):
-        lease = self.client.lease(60)
+        lease = self.client.lease(600)
         self.client.put(self.key, 'held', lease=lease)
         self.assertEqual(lease.keys, [self.key.encode()])
-        self.assertEqual(lease.granted_ttl, 60)
-        self.assertEqual(lease.refresh()[0].TTL, 60)
+        self.assertEqual(lease.granted_ttl, 600)
+        self.assertEqual(lease.refresh()[0].TTL, 600)
         lease.revoke()
         self.assertEqual(self.client.get(self.key), (None, None))
-        self.client.put(self.key, 'short', lease=self.client.lease(2))
-        self.assertIsInstance(self.client.watch_once(self.key, timeout=WAIT), etcd3.events.DeleteEvent)
+        after = self.put_briefly().header.revision + 1
+        event = self.client.watch_once(self.key, timeout=WAIT, start_revision=after)
+        self.assertIsInstance(event, etcd3.events.DeleteEvent)
+
+    def put_briefly(self, ttl=2):
+        """Puts the key with a short lease, or with a longer one if that has expired before the put."""
+        asked = time.monotonic()
+        try:
+            return self.client.put(self.key, 'short', lease=self.client.lease(ttl))
+        except grpc.RpcError as error:
+            if error.code() != grpc.StatusCode.NOT_FOUND or time.monotonic() - asked < ttl:
+                raise
+        return self.put_briefly(2 * ttl)
 
     def test_lock(self):
-        other = self.client.lock(self.dir, ttl=WAIT)
-        with self.client.lock(self.dir, ttl=WAIT) as held:
+        other = self.client.lock(self.dir, ttl=600)
+        with self.client.lock(self.dir, ttl=600) as held:
             self.assertTrue(held.is_acquired())
             self.assertFalse(other.is_acquired())
         self.assertTrue(other.acquire())

@@ -20,7 +20,7 @@ fail() {
 }
 
 # write METHOD ARGS... changes the key.
-write() { curl --silent --show-error --fail --max-time 20 --output /dev/null "$endpoint/v2/keys$key" -X"$@" || fail "$*"; }
+write() { curl --silent --show-error --fail --max-time 60 --output /dev/null "$endpoint/v2/keys$key" -X"$@" || fail "$*"; }
 
 # manage NODE starts the vip-manager of a node, whose interface has its name.
 manage() {
@@ -35,7 +35,7 @@ where() { ip -oneline -4 address show to $address/32 | awk '{ printf "%s", $2 }'
 # stands NODE waits until the node has the address and no other has; "" is nobody.
 stands() {
     local try
-    for ((try = 0; try < 200; try++)); do
+    for ((try = 0; try < 600; try++)); do
         [ "$(where)" = "$1" ] && return
         sleep 0.1
     done
@@ -52,8 +52,9 @@ manage vip-b
 stands vip-a
 write PUT -d value=vip-b
 stands vip-b
-write PUT -d value=vip-b -d prevValue=vip-b -d ttl=2 # as Patroni refreshes it; then the leader is lost
+write PUT -d value=vip-b -d prevValue=vip-b -d ttl=600 # as Patroni refreshes it
 stands vip-b
+write PUT -d value=vip-b -d prevValue=vip-b -d ttl=1 # for the last time: the leader is lost
 stands ''
 write PUT -d value=vip-a
 stands vip-a

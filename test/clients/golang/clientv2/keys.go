@@ -98,7 +98,7 @@ func (r *run) conditions() {
 func (r *run) inOrder() {
 	queue := r.dir + "/queue"
 	for _, value := range []string{"first", "second"} {
-		res, err := r.keys.CreateInOrder(r.ctx, queue, value, &client.CreateInOrderOptions{TTL: time.Minute})
+		res, err := r.keys.CreateInOrder(r.ctx, queue, value, &client.CreateInOrderOptions{TTL: time.Hour})
 		check(err, "create in order")
 		equal("name of an in-order key", res.Node.Key, fmt.Sprintf("%s/%020d", queue, res.Node.CreatedIndex))
 	}

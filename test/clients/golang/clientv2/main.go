@@ -29,9 +29,9 @@ func main() {
 	if len(os.Args) != 2 {
 		log.Fatal("usage: clientv2 ENDPOINT")
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 50*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), 4*time.Minute)
 	defer cancel()
-	c, err := client.New(client.Config{Endpoints: os.Args[1:], HeaderTimeoutPerRequest: 5 * time.Second})
+	c, err := client.New(client.Config{Endpoints: os.Args[1:], HeaderTimeoutPerRequest: time.Minute})
 	check(err, "client")
 	r := &run{ctx: ctx, endpoint: os.Args[1], client: c, keys: client.NewKeysAPI(c), dir: fmt.Sprintf("/clientv2-%d", os.Getpid())}
 	for _, step := range []struct {

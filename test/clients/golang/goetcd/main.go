@@ -25,8 +25,9 @@ func main() {
 		log.Fatal("usage: goetcd ENDPOINT")
 	}
 	// The client takes no deadline for a watch, so the program has one.
-	time.AfterFunc(50*time.Second, func() { log.Fatal("not done within 50 seconds") })
+	time.AfterFunc(4*time.Minute, func() { log.Fatal("not done within 4 minutes") })
 	c := etcd.NewClient(os.Args[1:])
+	c.SetDialTimeout(time.Minute)
 	dir := fmt.Sprintf("goetcd-%d", os.Getpid())
 	for _, step := range []struct {
 		name string
@@ -75,13 +76,13 @@ func syncCluster(c *etcd.Client, _ string) {
 func curlLines(c *etcd.Client, dir string) {
 	key := dir + "/curl"
 	c.OpenCURL()
-	_, err := c.Set(key, "bar", 5)
+	_, err := c.Set(key, "bar", 600)
 	check(err, "set")
 	// The client prints a form's fields in any order.
 	line := c.RecvCURL()
 	head := fmt.Sprintf("curl -X PUT %s/v2/keys/%s", os.Args[1], key)
-	if !strings.HasPrefix(line, head+" ") || len(line) != len(head+" -d value=bar -d ttl=5") ||
-		!strings.Contains(line, " -d value=bar") || !strings.Contains(line, " -d ttl=5") {
+	if !strings.HasPrefix(line, head+" ") || len(line) != len(head+" -d value=bar -d ttl=600") ||
+		!strings.Contains(line, " -d value=bar") || !strings.Contains(line, " -d ttl=600") {
 		log.Fatalf("curl line of set: %q", line)
 	}
 	check(c.SetConsistency(etcd.STRONG_CONSISTENCY), "consistency")
@@ -99,7 +100,7 @@ func watch(c *etcd.Client, dir string) {
 	res := watchLive(c, key, key, false)
 	event("live watch", res, "set", "/"+key)
 
-	set, err := c.Set(key, "later", 100)
+	set, err := c.Set(key, "later", 600)
 	check(err, "set")
 	res, err = c.Watch(key, set.Node.ModifiedIndex, false, nil, nil)
 	check(err, "watch from an index")
@@ -113,9 +114,9 @@ func watchAll(c *etcd.Client, dir string) {
 	res := watchLive(c, tree, key, true)
 	event("live recursive watch", res, "set", "/"+key)
 
-	set, err := c.Set(key, "one", 100)
+	set, err := c.Set(key, "one", 600)
 	check(err, "set")
-	_, err = c.CompareAndSwap(key, "two", 100, "one", 0)
+	_, err = c.CompareAndSwap(key, "two", 600, "one", 0)
 	check(err, "swap")
 	res, err = c.Watch(tree, set.Node.ModifiedIndex+1, true, nil, nil)
 	check(err, "recursive watch from an index")
@@ -135,7 +136,7 @@ func watchLive(c *etcd.Client, path, key string, recursive bool) *etcd.Response 
 			case <-done:
 				return
 			case <-tick.C:
-				_, err := c.Set(key, "live", 100)
+				_, err := c.Set(key, "live", 600)
 				check(err, "set")
 			}
 		}
