@@ -2,6 +2,9 @@
 const assert = require('node:assert/strict');
 const { downloaded, journey, picture, put, get, watchers } = require('./page.js');
 
+/** @param {number} moment of performance.now() */
+const secondsSince = (moment) => Math.floor((performance.now() - moment) / 1000);
+
 journey({}, async (page, url) => {
   const value = page.getByLabel('Value', { exact: true });
   const row = (name) => page.getByRole('treeitem', { name, exact: true });
@@ -25,6 +28,7 @@ journey({}, async (page, url) => {
   await row('app.json').click();
   assert.equal(await value.inputValue(), '{"big":12345678901234567890,"port":80}');
   await page.getByLabel('Find a key').fill('/service/leader');
+  const opened = performance.now();
   await page.keyboard.press('Enter');
   await value.and(page.locator(':not(:empty)')).or(value).waitFor();
   await page.waitForFunction(() => document.querySelector('textarea')?.value === 'node1');
@@ -37,7 +41,9 @@ journey({}, async (page, url) => {
   await saved();
   const after = await get(url, '/service/leader');
   assert.equal(after.value, 'node2');
-  assert.ok(after.ttl > 500 && after.ttl <= before.ttl + 1, `ttl ${before.ttl}, then ${after.ttl}`);
+  // The page knows the server's clock to a second, plus the time that an answer took.
+  const slack = 1 + secondsSince(opened);
+  assert.ok(Math.abs(after.ttl - before.ttl) <= slack, `ttl ${before.ttl}, then ${after.ttl}, within ${slack} s`);
 
   // Formatting keeps every digit, and lines that end with \r\n go on to.
   await page.goto(`${url}/ui/#/config/app.json`);
@@ -133,9 +139,13 @@ journey({}, async (page, url) => {
   // A service registers and leaves: its directory tells.
   await page.goto(`${url}/ui/#/service`);
   await page.getByRole('row', { name: /leader changed/ }).waitFor();
-  await put(url, '/service/web1', { value: '10.0.0.1:80', ttl: 1 });
-  await page.getByRole('row', { name: /web1 set for 1 s 10.0.0.1:80 \d+:\d+/ }).waitFor();
+  const asked = performance.now();
+  await put(url, '/service/web1', { value: '10.0.0.1:80', ttl: '59' });
+  const registered = await page.getByRole('row', { name: /web1 set for \d+ s 10.0.0.1:80 \d+:\d+/ }).innerText();
+  const shown = Number(registered.match(/for (\d+) s/)?.[1]);
+  assert.ok(shown <= 59 && shown >= 59 - secondsSince(asked), registered);
   await picture(page, 'ui');
+  await put(url, '/service/web1', { refresh: 'true', prevExist: 'true', ttl: '1' });
   await page.getByRole('row', { name: /web1 expired/ }).waitFor();
 
   // A tab in the background costs the server nothing. It catches up, even where the server has forgotten what happened.

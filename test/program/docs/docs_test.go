@@ -3,16 +3,19 @@ package docs
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"pando/test/harness/server"
+	"pando/test/harness/timing"
 )
 
 // root is the repository, seen from this folder.
@@ -56,10 +59,57 @@ const awaitWatcher = `for i in {1..1200}; do
 	curl -s http://127.0.0.1:2379/v2/stats/store | grep -q '"watchers":[1-9]' && break; sleep 0.05
 done`
 
+// cutOff is how an example ends a stream after a second.
+const cutOff = "--max-time 1 "
+
 // run runs the command against a server, in a folder of the test's, and compares what it prints.
+// A stream that was cut off before all had come is read again, for longer.
 func (e example) run(t *testing.T, s *server.Server, dir string) {
 	t.Helper()
-	command := strings.ReplaceAll(e.command, "& sleep 1;", "& "+awaitWatcher+";")
+	timing.Outrun(t, time.Second, func(timer *timing.Timer) error {
+		command := strings.ReplaceAll(e.command, cutOff, fmt.Sprintf("--max-time %d ", timer.Seconds()))
+		began := time.Now()
+		got := shell(t, s, dir, command)
+		if e.prints(got, time.Since(began)) {
+			return nil
+		}
+		err := fmt.Errorf("$ %s\ngot  %s\nwant %s", command, got, e.output)
+		if strings.Contains(e.command, cutOff) && strings.HasPrefix(masked(e.output), masked(got)) {
+			return err
+		}
+		t.Error(err)
+		return nil
+	})
+}
+
+// setsTTL finds the TTL that a command sets.
+var setsTTL = regexp.MustCompile(`-d ttl=(\d+)`)
+
+// prints reports whether an output is the page's. Each whole second that the command took may have
+// taken one off the TTL that it has set.
+func (e example) prints(got string, took time.Duration) bool {
+	got, want := masked(got), masked(e.output)
+	if set := setsTTL.FindStringSubmatch(e.command); set != nil {
+		ttl, _ := strconv.Atoi(set[1]) // it is digits
+		shown := regexp.MustCompile(`\b` + set[1] + `\b`)
+		for passed := range int(took / time.Second) {
+			if got == shown.ReplaceAllString(want, strconv.Itoa(ttl-passed-1)) {
+				return true
+			}
+		}
+	}
+	return got == want
+}
+
+// masked hides what differs from run to run.
+func masked(output string) string {
+	return strings.TrimSpace(moments.ReplaceAllString(readiness.ReplaceAllString(output, ""), "MOMENT"))
+}
+
+// shell runs a command of a page, which must succeed, and returns what it prints.
+func shell(t *testing.T, s *server.Server, dir, command string) string {
+	t.Helper()
+	command = strings.ReplaceAll(command, "& sleep 1;", "& "+awaitWatcher+";")
 	cmd := exec.Command("bash", "-c", strings.ReplaceAll(command, "http://127.0.0.1:2379", s.Endpoint))
 	cmd.Dir = dir
 	bin := t.TempDir()
@@ -72,14 +122,9 @@ func (e example) run(t *testing.T, s *server.Server, dir string) {
 	cmd.Env = append(cmd.Env, server.PatientEtcdctl...)
 	got, err := cmd.CombinedOutput()
 	if err != nil {
-		t.Errorf("$ %s\n%v", e.command, err)
+		t.Errorf("$ %s\n%v", command, err)
 	}
-	same := func(text string) string {
-		return strings.TrimSpace(moments.ReplaceAllString(readiness.ReplaceAllString(text, ""), "MOMENT"))
-	}
-	if same(string(got)) != same(e.output) {
-		t.Errorf("$ %s\ngot  %s\nwant %s", e.command, got, e.output)
-	}
+	return string(got)
 }
 
 // TestExamples runs the commands of each page in order, against a fresh server for each page.
