@@ -20,7 +20,7 @@ has mkfs.ext4 || packages+=(e2fsprogs)
 has mkfs.xfs || packages+=(xfsprogs)
 has mkfs.btrfs || packages+=(btrfs-progs)
 has promtool || packages+=(prometheus)
-has chromium || packages+=(chromium)
+has chromium-headless-shell || packages+=(chromium-headless-shell)
 
 sh "$here/../../clients/install.sh" "${packages[@]}" # which brings npm, too
 for dir in "$here/../../program/browser" "$here/../jslint"; do

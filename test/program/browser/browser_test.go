@@ -22,7 +22,10 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	lacks := need.Program("chromium", "node")
+	lacks := need.Program("node")
+	if lacks == "" && need.Program("chromium") != "" {
+		lacks = need.Program("chromium-headless-shell")
+	}
 	if _, err := os.Stat("node_modules/playwright-core"); err != nil && lacks == "" {
 		lacks = "needs playwright-core (npm ci in test/program/browser)"
 	}

@@ -6,10 +6,10 @@ const { chromium } = require('playwright-core');
 
 /** @typedef {import('playwright-core').Page} Page */
 
-// browser is the first Chromium in PATH.
+// browser is the first Chromium in PATH. The headless shell takes less processor time.
 function browser() {
   for (const dir of process.env.PATH?.split(':') ?? []) {
-    for (const name of ['chromium', 'chromium-browser', 'google-chrome']) {
+    for (const name of ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome']) {
       if (fs.existsSync(path.join(dir, name))) return path.join(dir, name);
     }
   }
