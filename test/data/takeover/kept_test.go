@@ -1,7 +1,7 @@
 package takeover
 
 import (
-	"crypto/sha256"
+	"hash/crc32"
 	"io"
 	"io/fs"
 	"maps"
@@ -87,9 +87,9 @@ func awaitDirectory(t *testing.T, s *server.Server, dir string) {
 }
 
 // sums are the checksums of all files of a directory.
-func sums(t *testing.T, dir string) map[string][sha256.Size]byte {
+func sums(t *testing.T, dir string) map[string]uint32 {
 	t.Helper()
-	files := map[string][sha256.Size]byte{}
+	files := map[string]uint32{}
 	err := filepath.WalkDir(dir, func(name string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() {
 			return err
@@ -99,12 +99,12 @@ func sums(t *testing.T, dir string) map[string][sha256.Size]byte {
 			return err
 		}
 		defer f.Close()
-		h := sha256.New()
+		h := crc32.NewIEEE()
 		if _, err := io.Copy(h, f); err != nil {
 			return err
 		}
 		rest, err := filepath.Rel(dir, name)
-		files[rest] = [sha256.Size]byte(h.Sum(nil))
+		files[rest] = h.Sum32()
 		return err
 	})
 	if err != nil {
