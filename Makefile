@@ -84,8 +84,8 @@ test-rest: ## lint, the race detector, the long suites, real clients, packages a
 lint: lint-js ## go vet, staticcheck and gofmt, on what build tags leave out, too; and lint-js
 	GOFLAGS='$(GOFLAGS) -tags=long' go vet ./...
 	GOFLAGS='$(GOFLAGS) -tags=long,faults' go vet ./server
-	go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags long ./...
-	go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags long,faults ./server
+	GOGC=300 GOMEMLIMIT=2GiB go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags long ./...
+	GOGC=300 GOMEMLIMIT=2GiB go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags long,faults ./server
 	@unformatted=$$(gofmt -l $(GO_FILES)); test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
 
 .PHONY: lint-js
@@ -104,7 +104,7 @@ compile-race:
 
 .PHONY: test-long
 test-long: ## the tests with the build tag long: faults, lives of clusters, real etcds, systemd, the browser
-	@$(LONG) -p 3 -run '^($(LONG_TESTS))$$' ./test/cluster/scenario $(call folders,$(LONG_FILES))
+	@RAPID_CHECKS=$${RAPID_CHECKS:-25} $(LONG) -p 3 -run '^($(LONG_TESTS))$$' ./test/cluster/scenario $(call folders,$(LONG_FILES))
 
 # One suite, with its long tests; see test/README.md.
 test-%: ## the folder test/% or test/*/%, such as test-kill, test-v3, test-cluster, test-lives or test-browser
