@@ -83,7 +83,7 @@ func (v *view) Through(measure, what string) string {
 	}
 	t := newTable(append([]string{what, ""}, heads(columns)...)...)
 	for _, at := range v.Ats(measure) {
-		if what == "clients" && at == loadClients {
+		if what == "clients" && at == loadClients || measure == "clients-put" && at == 1 {
 			continue // Loads has it
 		}
 		v.addRows(t, number.short(float64(at)), record.Figure{Measure: measure, At: at}, columns)
