@@ -100,7 +100,7 @@ func expectTokens(d *json.Decoder, tokens ...json.Token) error {
 			return fmt.Errorf("client: the history is incomplete: %w", err)
 		}
 		if got != want {
-			return fmt.Errorf("client: the answer is no history: it has %q in place of %q", fmt.Sprint(got), fmt.Sprint(want))
+			return fmt.Errorf("client: the answer is not a history: it has %q in place of %q", fmt.Sprint(got), fmt.Sprint(want))
 		}
 	}
 	return nil

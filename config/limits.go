@@ -44,7 +44,7 @@ func (f *flags) limitFlags(s *flag.FlagSet) {
 	s.Var(&l.headerTimeout, "header-timeout", "`Milliseconds` that a request line and its headers may take.")
 	s.Var(&l.idleTimeout, "idle-timeout", "`Milliseconds` that a connection may wait for its next request.")
 	s.Var(&l.requestTimeout, "request-timeout", "`Milliseconds` that a write or quorum read may take. 0: 5000 and two election timeouts.")
-	s.UintVar(&l.memory, "memory-limit", 0, "`MiB` of memory near which the garbage collector does all it can to stay below. 0: no limit but GOMEMLIMIT.")
+	s.UintVar(&l.memory, "memory-limit", 0, "`MiB` of memory near which the garbage collector does all it can to stay below. 0: GOMEMLIMIT, or else most of the machine's or container's memory.")
 }
 
 // rpcStreams is how many requests an unattended server lets one connection of gRPC have under way. Some clients open a stream

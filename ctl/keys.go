@@ -104,7 +104,7 @@ func mk(f *flags) action {
 			return s.write(ctx, words, client.SetOptions{TTL: time.Duration(*ttl), Exist: client.Absent})
 		}
 		if s.v3 {
-			return notWithV3("--in-order", "the server makes up no names")
+			return notWithV3("--in-order", "the server does not generate key names")
 		}
 		return s.writeWith(ctx, words, func(space keyspace.Space, key, value string) (*client.Response, error) {
 			return space.(*keyspace.V2).CreateInOrder(ctx, key, value, time.Duration(*ttl))

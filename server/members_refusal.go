@@ -45,7 +45,7 @@ var (
 	errPeerURLExists  = &refusal{peerURLExists, "etcdserver: peerURL exists"}
 	errLastMember     = &refusal{lastMember, raft.ErrLastMember.Error()}
 	errTooManyChanges = &refusal{tooManyChanges, "too many membership changes are waiting"}
-	errNotLearner     = &refusal{notLearner, "the member is no learner"}
+	errNotLearner     = &refusal{notLearner, "the member is not a learner"}
 	errLearnerBehind  = &refusal{learnerBehind, raft.ErrLearnerBehind.Error()}
 	errNoLearners     = &refusal{noLearners, raft.ErrNoLearners.Error()}
 	errMemberAnswers  = &refusal{selfManaged, raft.ErrMemberAnswers.Error()}

@@ -32,7 +32,7 @@ func newJSONDecoder(r io.Reader) jsonDecoder { return jsonDecoder{json.NewDecode
 func (d jsonDecoder) Decode(request any) error {
 	m, ok := request.(proto.Message)
 	if !ok {
-		return fmt.Errorf("%T is no request", request)
+		return fmt.Errorf("%T is not a request", request)
 	}
 	present, err := d.open('{', "the request", "an object")
 	if !present {

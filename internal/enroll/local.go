@@ -115,7 +115,7 @@ func (l *Local) call(ctx context.Context, method, path string, request, answer a
 			return err
 		}
 		if !errors.Is(err, syscall.ECONNREFUSED) || time.Now().After(end) {
-			return fmt.Errorf("the member at %s does not answer; is it running, and has it a quorum? %w", l.Endpoint, err)
+			return fmt.Errorf("the member at %s does not answer; is it running, and does it have a quorum? %w", l.Endpoint, err)
 		}
 	}
 }

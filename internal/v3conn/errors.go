@@ -45,7 +45,7 @@ func (r *refusal) Error() string {
 	case r.message == rpctypes.ErrUserEmpty.Error():
 		return r.message + ": the v3 API asks for --username"
 	case r.code == codes.Unavailable && strings.Contains(r.message, "HTTP/1.1 header"):
-		return "the answer is no gRPC: the server has no v3 API, or a proxy passes only HTTP/1"
+		return "the answer is not gRPC: the server has no v3 API, or a proxy passes only HTTP/1"
 	}
 	return r.message
 }

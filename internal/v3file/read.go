@@ -76,7 +76,7 @@ func Read(content *io.SectionReader) (*File, error) {
 	lowest, highest := "", ""
 	err := scan(content, kind, f, func(n *client.Node) error {
 		if outside = outside || !keyspace.Within(n.Key, f.Dir); outside && f.Whole {
-			return fmt.Errorf("%s is not in %s, which the file is of",
+			return fmt.Errorf("%s is not in %s, the directory that the file covers",
 				keyspace.Printable(n.Key), keyspace.Printable(f.Dir))
 		}
 		sorted = sorted && n.Key > highest

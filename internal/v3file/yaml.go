@@ -149,7 +149,7 @@ func (t *yamlTree) addKey(key string, value *yaml.Node) error {
 		return fmt.Errorf("line %d: the key is empty", value.Line)
 	}
 	if first := t.lines[key]; first != 0 {
-		return fmt.Errorf("line %d: %s stands in line %d, too", value.Line, keyspace.Printable(key), first)
+		return fmt.Errorf("line %d: %s is also on line %d", value.Line, keyspace.Printable(key), first)
 	}
 	text, err := yamlText(value)
 	t.nodes, t.lines[key] = append(t.nodes, &client.Node{Key: key, Value: text}), value.Line
