@@ -15,6 +15,7 @@ import (
 	"pando/fsys/fsystest"
 	"pando/raft/wal"
 	"pando/snapshot"
+	"pando/test/harness/nosync"
 )
 
 func exists(t *testing.T, path ...string) bool {
@@ -155,7 +156,7 @@ func TestStrayDirectoriesAreLeftAlone(t *testing.T) {
 // A power cut must not take a parent directory away with all that is below.
 func TestNewDirectoriesAreDurable(t *testing.T) {
 	root := t.TempDir()
-	disk, err := fsystest.NewFaulty(fsys.OS, root)
+	disk, err := fsystest.NewFaulty(nosync.FS, root)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -180,7 +181,7 @@ func TestUnreadableLogDirectoryIsRefused(t *testing.T) {
 	dir := t.TempDir()
 	cfg := testConfig(t, fsys.OS, dir)
 	begun(t, cfg)
-	disk, err := fsystest.NewFaulty(fsys.OS, dir)
+	disk, err := fsystest.NewFaulty(nosync.FS, dir)
 	if err != nil {
 		t.Fatal(err)
 	}

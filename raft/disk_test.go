@@ -11,6 +11,7 @@ import (
 	"pando/fsys"
 	"pando/fsys/fsystest"
 	"pando/raft/wal"
+	"pando/test/harness/nosync"
 )
 
 // withoutTicks is a configuration in which the clock does nothing during a test.
@@ -24,7 +25,7 @@ func withoutTicks(t *testing.T, f fsys.FS, dir string) Config {
 // from, so the log must not say that at any moment.
 func TestSnapshotRecordSaysThatItIsCommitted(t *testing.T) {
 	dir, image := t.TempDir(), t.TempDir()
-	disk, err := fsystest.NewFaulty(fsys.OS, dir)
+	disk, err := fsystest.NewFaulty(nosync.FS, dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +60,7 @@ func TestSnapshotRecordSaysThatItIsCommitted(t *testing.T) {
 // what is removed behind the snapshot may be the room that is missing.
 func TestFullDiskStillTakesSnapshotRecords(t *testing.T) {
 	dir := t.TempDir()
-	disk, err := fsystest.NewFaulty(fsys.OS, dir)
+	disk, err := fsystest.NewFaulty(nosync.FS, dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -114,7 +115,7 @@ func TestFullDiskStillTakesSnapshotRecords(t *testing.T) {
 		}
 	}
 	r.close()
-	cfg.FS = fsys.OS
+	cfg.FS = nosync.FS
 	if got := len(launch(t, cfg).ready().sm.texts()); got != 4 {
 		t.Errorf("%d writes after a restart, want 4", got)
 	}

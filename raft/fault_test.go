@@ -14,6 +14,7 @@ import (
 
 	"pando/fsys"
 	"pando/fsys/fsystest"
+	"pando/test/harness/nosync"
 )
 
 // acked remembers what was acknowledged, in order, for each writer.
@@ -89,7 +90,7 @@ func TestPowerCutLosesNothing(t *testing.T) {
 			t.Parallel()
 			rng := rand.New(rand.NewPCG(seed, 0))
 			dir := t.TempDir()
-			disk, err := fsystest.NewFaulty(fsys.OS, dir)
+			disk, err := fsystest.NewFaulty(nosync.FS, dir)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -111,7 +112,7 @@ func TestPowerCutLosesNothing(t *testing.T) {
 			}
 			r.close()
 			wg.Wait()
-			cfg.FS, cfg.DataDir = fsys.OS, image
+			cfg.FS, cfg.DataDir = nosync.FS, image
 			again := launch(t, cfg).ready()
 			check(t, again.sm.texts(), want)
 			again.mustPropose("after")
@@ -146,7 +147,7 @@ func TestAnyFailingCallLosesNothing(t *testing.T) {
 func tryWithFault(t *testing.T, n int) (calls []fsystest.Call) {
 	t.Helper()
 	dir := t.TempDir()
-	disk, err := fsystest.NewFaulty(fsys.OS, dir)
+	disk, err := fsystest.NewFaulty(nosync.FS, dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -167,7 +168,7 @@ func tryWithFault(t *testing.T, n int) (calls []fsystest.Call) {
 		node.Close()
 	}
 	disk.OnCall(nil)
-	cfg.FS = fsys.OS
+	cfg.FS = nosync.FS
 	again := &list{}
 	node, err := Start(cfg, again)
 	if err != nil {
@@ -204,7 +205,7 @@ func TestFailedSyncStopsTheNode(t *testing.T) {
 	for _, kind := range []fsystest.Kind{fsystest.Datasync, fsystest.Write} {
 		t.Run(string(kind), func(t *testing.T) {
 			dir := t.TempDir()
-			disk, err := fsystest.NewFaulty(fsys.OS, dir)
+			disk, err := fsystest.NewFaulty(nosync.FS, dir)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -232,7 +233,7 @@ func TestFailedSyncStopsTheNode(t *testing.T) {
 			if err := r.node.Err(); !errors.Is(err, syscall.EIO) {
 				t.Errorf("the node stopped because of %v", err)
 			}
-			cfg.FS = fsys.OS
+			cfg.FS = nosync.FS
 			again := launch(t, cfg).ready()
 			check(t, again.sm.texts(), map[int][]string{0: {"a", "b"}})
 		})
@@ -243,7 +244,7 @@ func TestFailedSyncStopsTheNode(t *testing.T) {
 // log is full, reads go on, and writes are taken again when there is room.
 func TestFullDiskRefusesWritesUntilThereIsRoom(t *testing.T) {
 	dir := t.TempDir()
-	disk, err := fsystest.NewFaulty(fsys.OS, dir)
+	disk, err := fsystest.NewFaulty(nosync.FS, dir)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,6 +16,7 @@ import (
 	"pando/fsys/fsystest"
 	"pando/raft/wal"
 	"pando/snapshot"
+	"pando/test/harness/nosync"
 )
 
 // story is a data directory that a member of a cluster left behind.
@@ -156,7 +157,7 @@ func TestForceNewClusterThatIsCutOff(t *testing.T) {
 	s := stories(t)["survivor"]
 	for at := 1; ; at++ {
 		cfg := testConfig(t, nil, s.write(t))
-		disk, err := fsystest.NewFaulty(fsys.OS, cfg.DataDir)
+		disk, err := fsystest.NewFaulty(nosync.FS, cfg.DataDir)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -174,7 +175,7 @@ func TestForceNewClusterThatIsCutOff(t *testing.T) {
 		for _, keep := range []func() bool{
 			func() bool { return true }, func() bool { return false }, func() bool { return rng.IntN(2) == 0 },
 		} {
-			again := testConfig(t, fsys.OS, t.TempDir())
+			again := testConfig(t, nosync.FS, t.TempDir())
 			if err := disk.Crash(again.DataDir, keep); err != nil {
 				t.Fatal(err)
 			}

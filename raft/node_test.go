@@ -34,6 +34,8 @@ func testConfig(t testing.TB, f fsys.FS, dir string) Config {
 		Heartbeat: 10 * time.Millisecond, Election: 100 * time.Millisecond,
 		MaxSnapshots: 5, MaxWALs: 5,
 		Logger: zap.NewNop(),
+		// Each start fills segments with zeros.
+		segmentSize: 512 << 10,
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"pando/fsys"
 	"pando/fsys/fsystest"
 	"pando/test/harness/need"
+	"pando/test/harness/nosync"
 )
 
 // fixed refuses to rename the directories that came with an image, as an overlay does.
@@ -32,7 +33,7 @@ func TestTakeoverInPlaceThatIsCutOff(t *testing.T) {
 	d := twoSnapshots()
 	for at := 1; ; at += 1 + rng.IntN(10) {
 		cfg := d.put(t)
-		disk, err := fsystest.NewFaulty(fsys.OS, cfg.DataDir)
+		disk, err := fsystest.NewFaulty(nosync.FS, cfg.DataDir)
 		if err != nil {
 			t.Fatal(err)
 		}

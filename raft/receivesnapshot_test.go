@@ -22,6 +22,7 @@ import (
 	"pando/fsys"
 	"pando/fsys/fsystest"
 	"pando/snapshot"
+	"pando/test/harness/nosync"
 )
 
 // followerConfig is that of member 2, whose leader is played by the test.
@@ -256,7 +257,7 @@ func startsAgain(t *testing.T, dir string, installed bool) {
 func TestAnyFailingCallOfAnInstallation(t *testing.T) {
 	try := func(n int) int {
 		dir := t.TempDir()
-		disk, err := fsystest.NewFaulty(fsys.OS, dir)
+		disk, err := fsystest.NewFaulty(nosync.FS, dir)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -287,7 +288,7 @@ func TestPowerCutDuringAnInstallation(t *testing.T) {
 	for i := 0; i < 2*(n+2); i++ {
 		at := 1 + i%(n+2) // behind the last call nothing fails
 		dir, image := t.TempDir(), t.TempDir()
-		disk, err := fsystest.NewFaulty(fsys.OS, dir)
+		disk, err := fsystest.NewFaulty(nosync.FS, dir)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -304,7 +305,7 @@ func TestPowerCutDuringAnInstallation(t *testing.T) {
 // The old log goes on behind it, over several segments.
 func TestLogGoesOnBehindARecordWithoutASnapshot(t *testing.T) {
 	dir := t.TempDir()
-	disk, err := fsystest.NewFaulty(fsys.OS, dir)
+	disk, err := fsystest.NewFaulty(nosync.FS, dir)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,6 +21,7 @@ import (
 	"pando/fsys/fsystest"
 	"pando/raft/wal"
 	"pando/snapshot"
+	"pando/test/harness/nosync"
 )
 
 // What a takeover leaves beside member.
@@ -252,7 +253,7 @@ func TestTakeoverThatIsCutOff(t *testing.T) {
 	for at := 1; ; at++ {
 		cfg := d.put(t)
 		original := content(t, filepath.Join(cfg.DataDir, "member"))
-		disk, err := fsystest.NewFaulty(fsys.OS, cfg.DataDir)
+		disk, err := fsystest.NewFaulty(nosync.FS, cfg.DataDir)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -274,7 +275,7 @@ func TestTakeoverThatIsCutOff(t *testing.T) {
 			func() bool { return true }, func() bool { return false }, func() bool { return rng.IntN(2) == 0 },
 		} {
 			again := cfg
-			again.FS, again.DataDir = fsys.OS, t.TempDir()
+			again.FS, again.DataDir = nosync.FS, t.TempDir()
 			if err := disk.Crash(again.DataDir, keep); err != nil {
 				t.Fatal(err)
 			}
