@@ -126,7 +126,7 @@ test-clients: ## programs with real client libraries
 
 .PHONY: conformance conformance-etcd34
 conformance: ## the recorded cases against Pando
-	@$(TEST) ./test/conformance/...
+	@$(LONG) ./test/conformance/...
 conformance-etcd34: ## the same cases against Debian's etcd 3.4: they have to hold there too
 	@test/harness/install/with.sh "the cases against etcd 3.4" test/harness/install/etcd34.sh go run ./test/conformance/cmd/conformance
 

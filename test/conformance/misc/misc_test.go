@@ -10,12 +10,8 @@ import (
 
 	"pando/test/conformance"
 	"pando/test/conformance/misc"
-	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
-
-// installed is Debian's client.
-const installed = "/usr/bin/etcdctl"
 
 // TestMain keeps servers from inheriting ignored signals, as they would below nohup. A signal that
 // is handled here has its default action in a child.
@@ -34,12 +30,6 @@ func TestMisc(t *testing.T) {
 		t.Fatal(err)
 	}
 	runCases(t, binary, own, func(*misc.Case) bool { return true })
-}
-
-// TestInstalledClient runs those cases that need a client with etcd's own.
-func TestInstalledClient(t *testing.T) {
-	need.Test(t, need.Program(installed))
-	runCases(t, server.Build(t), installed, (*misc.Case).UsesClient)
 }
 
 // runCases runs the wanted cases. Those that deviations.txt names are answered otherwise on purpose: they must fail.

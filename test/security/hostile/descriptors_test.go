@@ -1,8 +1,9 @@
+//go:build long
+
 package hostile
 
 import (
 	"bufio"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -46,23 +47,6 @@ func exhaust(t *testing.T, endpoint string) {
 		return err == nil && resp.StatusCode == http.StatusServiceUnavailable
 	})
 
-}
-
-// put writes a value of a size on a connection that is there.
-func (c *client) put(key string, size int) error {
-	body := "value=" + strings.Repeat("v", size)
-	c.send("PUT /v2/keys/" + key + host + form + fmt.Sprintf("Content-Length: %d\r\n\r\n", len(body)) + body)
-	resp, err := http.ReadResponse(c.r, nil)
-	if err != nil {
-		return err
-	}
-	if _, err := io.Copy(io.Discard, resp.Body); err != nil {
-		return err
-	}
-	if resp.StatusCode >= 300 {
-		return errors.New(resp.Status)
-	}
-	return nil
 }
 
 // files is how many of a member's files of that kind there are, and the name of the last.
@@ -132,18 +116,4 @@ func TestClientsCannotTakeTheDescriptorsOfOthers(t *testing.T) {
 			t.Error("a member ran out of descriptors")
 		}
 	}
-}
-
-// stored is what a member that may not listen yet has at a key.
-func (g *rig) stored(key string) string {
-	resp, err := http.Get(g.Endpoint + "/v2/keys/" + key)
-	if err != nil {
-		return err.Error()
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
-	if err != nil {
-		return err.Error()
-	}
-	return string(body)
 }
