@@ -19,7 +19,7 @@ var clientCreated = clientv3.WithCreatedNotify()
 // start starts a Pando that serves the v3 API.
 func start(t *testing.T, dir string, args ...string) *server.Server {
 	t.Helper()
-	return server.Start(t, server.Options{Dir: dir, Args: append([]string{"--enable-v3", "--bcrypt-cost=4"}, args...)})
+	return server.Start(t, server.Options{Dir: dir, Args: append([]string{"--enable-v3"}, args...)})
 }
 
 func connect(t *testing.T, s *server.Server) *clientv3.Client {
