@@ -1,6 +1,6 @@
 #!/bin/bash
 # Installs what the tests need and is not there yet: a C compiler for the race detector, etcd 3.4 to compare with,
-# etcd-discovery, openssl, systemd (to read unit files), file systems to fill up, a browser with the library that steers it,
+# etcd-discovery, jq, openssl, systemd (to read unit files), file systems to fill up, a browser with the library that steers it,
 # promtool, the checks of JavaScript, Kubernetes, and what test/clients/install.sh brings.
 # Idempotent, and quick when nothing is missing.
 #
@@ -14,6 +14,7 @@ packages=()
 has gcc || packages+=(gcc libc6-dev)
 has etcd || packages+=(etcd-server)
 has discovery.etcd.io || packages+=(etcd-discovery)
+has jq || packages+=(jq)
 has openssl || packages+=(openssl)
 has systemd-analyze || packages+=(systemd)
 has mkfs.ext4 || packages+=(e2fsprogs)

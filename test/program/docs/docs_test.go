@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/timing"
 )
@@ -59,6 +60,9 @@ const awaitWatcher = `for i in {1..1200}; do
 	curl -s http://127.0.0.1:2379/v2/stats/store | grep -q '"watchers":[1-9]' && break; sleep 0.05
 done`
 
+// tools are the programs in examples that a machine may lack.
+var tools = regexp.MustCompile(`\b(curl|jq)\b`)
+
 // cutOff is how an example ends a stream after a second.
 const cutOff = "--max-time 1 "
 
@@ -66,6 +70,7 @@ const cutOff = "--max-time 1 "
 // A stream that was cut off before all had come is read again, for longer.
 func (e example) run(t *testing.T, s *server.Server, dir string) {
 	t.Helper()
+	need.Test(t, need.Program(tools.FindAllString(e.command, -1)...))
 	timing.Outrun(t, time.Second, func(timer *timing.Timer) error {
 		command := strings.ReplaceAll(e.command, cutOff, fmt.Sprintf("--max-time %d ", timer.Seconds()))
 		began := time.Now()
