@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"pando/test/harness/need"
 )
 
 // Odd is a certificate that package x509 would not make, or not take, and that people have. openssl makes it.
@@ -31,9 +33,10 @@ type Made struct {
 	Signer    crypto.Signer // its key; nil if package x509 does not take it
 }
 
-// OpenSSL runs openssl in a directory.
+// OpenSSL runs openssl in a directory. Without that program it skips the test.
 func OpenSSL(t testing.TB, dir string, args ...string) {
 	t.Helper()
+	need.Test(t, need.Program("openssl"))
 	cmd := exec.Command("openssl", args...)
 	cmd.Dir = dir
 	if out, err := cmd.CombinedOutput(); err != nil {

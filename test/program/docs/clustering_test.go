@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -230,6 +231,7 @@ var prompt = regexp.MustCompile(`(?m)^(node\d)\$ `)
 
 // TestClustering follows docs/clustering.md from the beginning to the end.
 func TestClustering(t *testing.T) {
+	need.Test(t, need.Program("curl"))
 	page, err := os.ReadFile("../../../docs/clustering.md")
 	if err != nil {
 		t.Fatal(err)

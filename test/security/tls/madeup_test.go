@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"pando/test/harness/certs"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -21,6 +22,7 @@ func blind() *tls.Config { return &tls.Config{InsecureSkipVerify: true} }
 // does not fit, and says what it is worth.
 func TestMadeUp(t *testing.T) {
 	t.Parallel()
+	need.Test(t, need.Program("curl"))
 	a := newAuthorities(t)
 	o := server.Options{Client: server.FreeAddr(t), TLS: blind(), Dir: t.TempDir() + "/data", Args: []string{"--auto-tls"}}
 	cert, key := o.Dir+"/fixtures/client/cert.pem", o.Dir+"/fixtures/client/key.pem"
@@ -75,6 +77,7 @@ func TestMadeUp(t *testing.T) {
 // TestMadeUpByEtcd: the certificates that etcd 3.4 has made up stay.
 func TestMadeUpByEtcd(t *testing.T) {
 	t.Parallel()
+	need.Test(t, need.Program("etcd"))
 	dir, client, peer := t.TempDir()+"/data", server.FreeAddr(t), server.FreeAddr(t)
 	etcd := exec.Command("etcd", "--data-dir", dir, "--enable-v2", "--auto-tls", "--peer-auto-tls",
 		"--listen-client-urls", "https://"+client, "--advertise-client-urls", "https://"+client,

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"pando/test/harness/certs"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -39,6 +40,7 @@ var old = []struct {
 
 // TestOldClients: who may not speak HTTP/2 gets HTTP/1.1, and --tls-min-version 1.0 lets in whoever has nothing newer.
 func TestOldClients(t *testing.T) {
+	need.Test(t, need.Program("curl", "openssl"))
 	t.Parallel()
 	root := certs.Make(t, certs.Odd{Name: "root", Bits: 2048, Extensions: "basicConstraints=critical,CA:TRUE"})
 	pair := certs.Make(t, certs.Odd{Name: "old", Bits: 2048, By: root, Extensions: "subjectAltName=IP:127.0.0.1"})
