@@ -59,7 +59,7 @@ func TestRecreatedKeyOutlivesCompaction(t *testing.T) {
 // TestCompactionSparesTheRelease: no compaction is proposed that would end a member of 1.0.0.
 func TestCompactionSparesTheRelease(t *testing.T) {
 	t.Parallel()
-	members := besideRelease(t).Members()
+	members := besideRelease(t, cluster.Options{}).Members()
 	old := connectTo(t, members[0].Endpoint)
 	revision := recreate(t, old)
 	compactAndRead(t, revision, members[1].Endpoint, members[0].Endpoint)
@@ -71,7 +71,7 @@ func TestCompactionSparesTheRelease(t *testing.T) {
 // TestCompactionByTheRelease: a leader of this version keeps it out of the log.
 func TestCompactionByTheRelease(t *testing.T) {
 	t.Parallel()
-	c := besideRelease(t)
+	c := besideRelease(t, cluster.Options{Steady: true}) // only this leader may drop the compaction
 	old, leader := connectTo(t, c.Members()[0].Endpoint), c.Members()[1]
 	revision := recreate(t, connectTo(t, leader.Endpoint))
 	handLeadTo(t, c, leader)

@@ -26,9 +26,10 @@ func grantFor(t *testing.T, c *clientv3.Client, ttl int64) *clientv3.LeaseGrantR
 }
 
 // besideRelease starts three members, of which the first runs the last release.
-func besideRelease(t *testing.T) *cluster.Cluster {
+func besideRelease(t *testing.T, o cluster.Options) *cluster.Cluster {
 	t.Helper()
-	c := cluster.New(t, cluster.Options{Size: 3, Binary: cluster.Chosen(t)})
+	o.Size, o.Binary = 3, cluster.Chosen(t)
+	c := cluster.New(t, o)
 	c.Members()[0].Become(cluster.At(t, server.Release(t)))
 	for _, m := range c.Members() {
 		m.Launch()
@@ -53,7 +54,7 @@ func handLeadTo(t *testing.T, c *cluster.Cluster, m *cluster.Member) {
 // TestRenewalsInABurst: each member answers a burst whole and in order, whichever version leads.
 func TestRenewalsInABurst(t *testing.T) {
 	t.Parallel()
-	c := besideRelease(t)
+	c := besideRelease(t, cluster.Options{})
 	client := connectTo(t, c.Members()[1].Endpoint)
 	leases := []*clientv3.LeaseGrantResponse{grantFor(t, client, 600), {ID: 1}, grantFor(t, client, 700)}
 	for _, leader := range c.Members()[:2] {
