@@ -1,3 +1,5 @@
+//go:build long
+
 package takeover
 
 import (
@@ -5,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,7 +15,6 @@ import (
 	"time"
 
 	"pando/test/harness/fixtures"
-	"pando/test/harness/keys"
 	"pando/test/harness/server"
 )
 
@@ -53,16 +53,6 @@ func TestEtcd3DirectoriesAreKept(t *testing.T) {
 				}
 			})
 		})
-	}
-}
-
-// checkValues compares the tree, at whatever index.
-func checkValues(t *testing.T, s *server.Server, v fixtures.Variant) {
-	t.Helper()
-	a := server.Do(t, s.Endpoint, http.MethodGet, keys.Path("/", "recursive", "true", "sorted", "true", "quorum", "true"))
-	got, want := counting.ReplaceAllString(string(a.Body), ""), counting.ReplaceAllString(string(v.Answer(t, fixtures.Tree)), "")
-	if strings.TrimSpace(got) != strings.TrimSpace(want) {
-		t.Errorf("the tree is\n%s\nrecorded was\n%s", got, want)
 	}
 }
 

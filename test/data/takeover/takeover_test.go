@@ -144,3 +144,13 @@ func checkMember(t *testing.T, s *server.Server, v fixtures.Variant) {
 		t.Errorf("members %s, recorded were %s", got, v.Answer(t, fixtures.Members))
 	}
 }
+
+// checkValues compares the tree, at whatever index.
+func checkValues(t *testing.T, s *server.Server, v fixtures.Variant) {
+	t.Helper()
+	a := server.Do(t, s.Endpoint, http.MethodGet, keys.Path("/", "recursive", "true", "sorted", "true", "quorum", "true"))
+	got, want := counting.ReplaceAllString(string(a.Body), ""), counting.ReplaceAllString(string(v.Answer(t, fixtures.Tree)), "")
+	if strings.TrimSpace(got) != strings.TrimSpace(want) {
+		t.Errorf("the tree is\n%s\nrecorded was\n%s", got, want)
+	}
+}

@@ -1,3 +1,5 @@
+//go:build long
+
 package hostile
 
 import (
@@ -6,11 +8,6 @@ import (
 	"testing"
 
 	"pando/test/harness/server"
-)
-
-const (
-	host = " HTTP/1.1\r\nHost: h\r\n"
-	form = "Content-Type: application/x-www-form-urlencoded\r\n"
 )
 
 // Bodies that are announced, that never end or that are too long take no memory to speak of.

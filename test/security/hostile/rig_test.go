@@ -15,6 +15,11 @@ import (
 	"pando/test/harness/server"
 )
 
+const (
+	host = " HTTP/1.1\r\nHost: h\r\n"
+	form = "Content-Type: application/x-www-form-urlencoded\r\n"
+)
+
 // rig is a server that is under attack.
 type rig struct {
 	*server.Server

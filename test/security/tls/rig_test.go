@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -102,4 +103,38 @@ func put(c *http.Client, endpoint, key, value string) error {
 		return fmt.Errorf("PUT %s: %s %s", key, resp.Status, body)
 	}
 	return nil
+}
+
+// handshakes makes connections to a member's peer port until it has logged a text. None of them may fail.
+func (c *cluster) handshakes(i int, text string, config *tls.Config) {
+	c.t.Helper()
+	server.Eventually(c.t, text, func() error {
+		if _, err := shows(c.options[i].Peer, config); err != nil {
+			c.t.Fatalf("a handshake with m%d failed: %v", i, err)
+		}
+		if !strings.Contains(c.members[i].Log(), text) {
+			return fmt.Errorf("not logged by m%d", i)
+		}
+		return nil
+	})
+
+}
+
+func read(t *testing.T, path string) []byte {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return text
+}
+
+// shows returns the serial number of the certificate that a new connection is shown.
+func shows(address string, config *tls.Config) (string, error) {
+	conn, err := tls.Dial("tcp", address, config)
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close()
+	return conn.ConnectionState().PeerCertificates[0].SerialNumber.String(), nil
 }

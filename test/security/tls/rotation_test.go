@@ -1,3 +1,5 @@
+//go:build long
+
 package tls
 
 import (
@@ -13,16 +15,6 @@ import (
 	"pando/test/harness/certs"
 	"pando/test/harness/server"
 )
-
-// shows returns the serial number of the certificate that a new connection is shown.
-func shows(address string, config *tls.Config) (string, error) {
-	conn, err := tls.Dial("tcp", address, config)
-	if err != nil {
-		return "", err
-	}
-	defer conn.Close()
-	return conn.ConnectionState().PeerCertificates[0].SerialNumber.String(), nil
-}
 
 // TestExchange replaces a server's certificate, key and authorities while a watch is open: piece by piece, by broken files and
 // by good ones. No handshake fails meanwhile, and the watch goes on.
@@ -197,28 +189,4 @@ func TestExchangeInCluster(t *testing.T) {
 			t.Errorf("m%d: a client of the old authority: %s", i, got)
 		}
 	}
-}
-
-// handshakes makes connections to a member's peer port until it has logged a text. None of them may fail.
-func (c *cluster) handshakes(i int, text string, config *tls.Config) {
-	c.t.Helper()
-	server.Eventually(c.t, text, func() error {
-		if _, err := shows(c.options[i].Peer, config); err != nil {
-			c.t.Fatalf("a handshake with m%d failed: %v", i, err)
-		}
-		if !strings.Contains(c.members[i].Log(), text) {
-			return fmt.Errorf("not logged by m%d", i)
-		}
-		return nil
-	})
-
-}
-
-func read(t *testing.T, path string) []byte {
-	t.Helper()
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return text
 }
