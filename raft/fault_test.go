@@ -248,7 +248,11 @@ func TestFullDiskRefusesWritesUntilThereIsRoom(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := launch(t, testConfig(t, disk, dir)).ready()
+	cfg := testConfig(t, disk, dir)
+	cfg.segmentSize = 0 // the real size, which holds many writes
+	r := launch(t, cfg).ready()
+	logDir := filepath.Join(dir, "member", "wal")
+	waitForFiles(t, filepath.Join(logDir, "[0-9]*.tmp")) // the second segment; the third will fail
 	disk.OnCall(func(c fsystest.Call) fsystest.Fault {
 		if c.Kind == fsystest.OpenFile && filepath.Ext(c.Name) == ".tmp" {
 			return fsystest.Fault{Err: syscall.ENOSPC}
@@ -257,15 +261,13 @@ func TestFullDiskRefusesWritesUntilThereIsRoom(t *testing.T) {
 	})
 	big := strings.Repeat("x", 1<<20)
 	var want []string
-	refused := error(nil)
-	for i := 0; refused == nil && i < 100; i++ {
+	for i := 0; i < 100 && len(waitForFiles(t, filepath.Join(logDir, "*.wal"))) < 2; i++ {
 		text := fmt.Sprintf("%d %s", i, big)
-		if refused = r.propose(text); refused == nil {
+		if err := r.propose(text); err == nil {
 			want = append(want, text)
+		} else if !errors.Is(err, ErrDiskFull) {
+			t.Fatalf("after %d writes of 1 MiB: %v", len(want), err)
 		}
-	}
-	if !errors.Is(refused, ErrDiskFull) || !errors.Is(refused, syscall.ENOSPC) {
-		t.Fatalf("after %d writes of 1 MiB: %v", len(want), refused)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -274,6 +276,9 @@ func TestFullDiskRefusesWritesUntilThereIsRoom(t *testing.T) {
 			t.Fatalf("the status does not tell: %+v", s)
 		}
 		<-time.After(time.Millisecond)
+	}
+	if err := r.propose(big); !errors.Is(err, ErrDiskFull) || !errors.Is(err, syscall.ENOSPC) {
+		t.Fatalf("after %d writes of 1 MiB: %v", len(want), err)
 	}
 	if err := r.node.ReadIndex(ctx); err != nil {
 		t.Errorf("reading with a full disk: %v", err)
