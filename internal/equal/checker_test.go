@@ -137,6 +137,29 @@ func TestMembersStartTogether(t *testing.T) {
 	})
 }
 
+// hashing is a peer that always answers at once that it is not done.
+type hashing struct {
+	*member
+	asked int
+}
+
+func (h *hashing) Ask(context.Context, uint64, []byte) (int, []byte, error) {
+	if h.asked++; h.asked > 100 {
+		return 0, nil, context.Canceled
+	}
+	return statusHashing, nil, nil
+}
+
+func TestFetchEndsWithItsRound(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	peer := &hashing{}
+	c := &Checker{member: peer}
+	if c.fetch(ctx, 2, 1); peer.asked > 1 {
+		t.Errorf("the peer was asked %d times", peer.asked)
+	}
+}
+
 func TestFirstCheckIsMadeUpFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, began := newRig(t, "a", "b", "b"), time.Now()

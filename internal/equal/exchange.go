@@ -88,7 +88,7 @@ func (c *Checker) gather(ctx context.Context, index uint64, t *tally, added func
 	return missed
 }
 
-// fetch asks a member for its report for as long as that member is hashing.
+// fetch asks a member for its report for as long as that member is hashing and ctx lasts.
 func (c *Checker) fetch(ctx context.Context, member, index uint64) reply {
 	for {
 		try, cancel := context.WithTimeout(ctx, 2*c.options.Election)
@@ -98,7 +98,7 @@ func (c *Checker) fetch(ctx context.Context, member, index uint64) reply {
 		if err != nil || status == http.StatusOK && json.Unmarshal(answer, &r.report) != nil {
 			return reply{member: member}
 		}
-		if status != statusHashing {
+		if status != statusHashing || ctx.Err() != nil {
 			return r
 		}
 	}
