@@ -103,15 +103,24 @@ func reserve(port int) net.Listener {
 	return l
 }
 
+// isFree reports whether a server could listen on a port. It only binds: a child that is forked
+// meanwhile keeps a copy of the socket for a moment, and a listening one would block the port.
+func isFree(port int) bool {
+	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return false
+	}
+	defer syscall.Close(fd)
+	return syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1) == nil &&
+		syscall.Bind(fd, &syscall.SockaddrInet4{Port: port, Addr: [4]byte{127, 0, 0, 1}}) == nil
+}
+
 // FreeAddr returns a host:port of the loopback interface that nobody listens on. Each is given only once, to all the test
 // processes that run at a time.
 func FreeAddr(t testing.TB) string {
 	t.Helper()
 	handedOut.Lock()
 	defer handedOut.Unlock()
-	// A child that is forked meanwhile would keep the probing listener open until its exec.
-	syscall.ForkLock.RLock()
-	defer syscall.ForkLock.RUnlock()
 	for range 1000 {
 		port := lowPort + rand.IntN(highPort-lowPort)
 		if handedOut.ports[port] != nil {
@@ -121,17 +130,12 @@ func FreeAddr(t testing.TB) string {
 		if lock == nil {
 			continue
 		}
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
-		if err != nil {
+		if !isFree(port) {
 			lock.Close()
 			continue
 		}
-		addr := l.Addr().String()
-		if err := l.Close(); err != nil {
-			t.Fatal(err)
-		}
 		handedOut.ports[port] = lock
-		return addr
+		return fmt.Sprintf("127.0.0.1:%d", port)
 	}
 	t.Fatal("no free port on the loopback interface")
 	return ""
