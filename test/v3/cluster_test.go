@@ -227,7 +227,7 @@ func TestLeasesOutliveTwoLeaders(t *testing.T) {
 		for _, step := range []func(){
 			func() { c.AwaitLeader(c.Without(first)...) },
 			func() { c.Heal(); c.AwaitLeader() },
-			func() { handLeadTo(t, c, first) },
+			func() { c.MoveLeader(first) },
 			pause, pause, pause, pause, // all could have ended meanwhile
 		} {
 			step()

@@ -74,7 +74,7 @@ func TestCompactionByTheRelease(t *testing.T) {
 	c := besideRelease(t, cluster.Options{Steady: true}) // only this leader may drop the compaction
 	old, leader := connectTo(t, c.Members()[0].Endpoint), c.Members()[1]
 	revision := recreate(t, connectTo(t, leader.Endpoint))
-	handLeadTo(t, c, leader)
+	c.MoveLeader(leader)
 	var asking sync.WaitGroup
 	t.Cleanup(asking.Wait)
 	asking.Go(func() { _, _ = old.Compact(t.Context(), revision) }) // it gets no answer

@@ -44,7 +44,7 @@ func TestStandbyOutlastsTheRelease(t *testing.T) {
 	old.Stop()
 	old.Become(cluster.At(t, ""))
 	old.Start()
-	handLeadTo(t, c, old)
+	c.MoveLeader(old)
 	overtake(t, c, old, id)
 	promote(t, c, leader, id)
 }
@@ -97,7 +97,7 @@ func TestLeaseCheckpoints(t *testing.T) {
 		}
 		c.AwaitReady(c.Members()...)
 	}
-	handLeadTo(t, c, next)
+	c.MoveLeader(next)
 	if left := timeLeft(t, next, id); left > ttl+grace-lost {
 		t.Errorf("at the next leader it has %d s", left)
 	}
@@ -108,7 +108,7 @@ func TestLeaseCheckpoints(t *testing.T) {
 	began := time.Now()
 	follower := c.Without(c.AwaitLeader())[0]
 	renew(t, connectTo(t, follower.Endpoint), id)
-	handLeadTo(t, c, follower)
+	c.MoveLeader(follower)
 	left := timeLeft(t, follower, id)
 	if earliest := began.Add((ttl + grace - 1) * time.Second); time.Now().Add(time.Duration(left) * time.Second).Before(earliest) {
 		t.Errorf("after a renewal it has %d s", left)

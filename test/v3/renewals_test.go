@@ -38,19 +38,6 @@ func besideRelease(t *testing.T, o cluster.Options) *cluster.Cluster {
 	return c
 }
 
-// handLeadTo makes a member the leader.
-func handLeadTo(t *testing.T, c *cluster.Cluster, m *cluster.Member) {
-	t.Helper()
-	c.Await("to move the leader", cluster.Patience, func() error {
-		client := connectTo(t, c.AwaitLeader().Endpoint)
-		status, err := client.Status(t.Context(), m.Endpoint)
-		if err == nil {
-			_, err = client.MoveLeader(t.Context(), status.Header.MemberId)
-		}
-		return err
-	})
-}
-
 // TestRenewalsInABurst: each member answers a burst whole and in order, whichever version leads.
 func TestRenewalsInABurst(t *testing.T) {
 	t.Parallel()
@@ -58,7 +45,7 @@ func TestRenewalsInABurst(t *testing.T) {
 	client := connectTo(t, c.Members()[1].Endpoint)
 	leases := []*clientv3.LeaseGrantResponse{grantFor(t, client, 600), {ID: 1}, grantFor(t, client, 700)}
 	for _, leader := range c.Members()[:2] {
-		handLeadTo(t, c, leader)
+		c.MoveLeader(leader)
 		for i, count := range []int{10, 600, 600} { // the release is slow at it
 			renewInABurst(t, connectTo(t, c.Members()[i].Endpoint), leases, count)
 		}
