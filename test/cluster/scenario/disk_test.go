@@ -17,15 +17,6 @@ import (
 	"pando/test/harness/timing"
 )
 
-// unmoved fails the test if anybody but this leader has led since the term.
-func unmoved(t *testing.T, c *cluster.Cluster, leader *cluster.Member, term uint64) {
-	t.Helper()
-	now := c.AwaitLeader()
-	if a := now.MustPut("/unmoved", "1"); now != leader || a.Term != term {
-		t.Errorf("%v leads in term %d, it was %v in term %d", now, a.Term, leader, term)
-	}
-}
-
 // A leader whose disk is slow goes on leading, and the others go on committing: they have the entries before they are on
 // the leader's own disk.
 func TestSlowDiskOfTheLeader(t *testing.T) {
@@ -33,17 +24,16 @@ func TestSlowDiskOfTheLeader(t *testing.T) {
 	for _, slow := range []time.Duration{300 * time.Millisecond, 3 * et} {
 		t.Run(slow.String(), func(t *testing.T) {
 			c := startFaulty(t, 3)
-			leader := c.AwaitLeader()
-			term := leader.MustPut("/a", "1").Term
-			leader.Suffer(server.Faults{Slow: slow})
-			p := probing(c.Without(leader))
-			p.more(c, 40)
-			p.end(t, limits{gap: 3 * et / 2, slowest: 3 * et / 2})
-			began := time.Now()
-			leader.MustPut("/b", "1")
-			t.Logf("a write through the leader itself took %v", time.Since(began))
-			leader.Suffer(server.Faults{})
-			unmoved(t, c, leader, term)
+			leaderStays(c, func(leader *cluster.Member) {
+				leader.Suffer(server.Faults{Slow: slow})
+				p := probing(c.Without(leader))
+				p.more(c, 40)
+				p.end(t, limits{gap: 3 * et / 2, slowest: 3 * et / 2})
+				began := time.Now()
+				leader.MustPut("/b", "1")
+				t.Logf("a write through the leader itself took %v", time.Since(began))
+				leader.Suffer(server.Faults{})
+			})
 			c.SameTree()
 		})
 	}
@@ -53,16 +43,15 @@ func TestSlowDiskOfTheLeader(t *testing.T) {
 func TestSlowDiskOfAFollower(t *testing.T) {
 	t.Parallel()
 	c := startFaulty(t, 3)
-	leader := c.AwaitLeader()
-	slow := c.Without(leader)[0]
-	term := leader.MustPut("/a", "1").Term
-	slow.Suffer(server.Faults{Slow: 3 * et})
-	p := probing(c.Without(slow))
-	p.more(c, 40)
-	p.end(t, limits{gap: et, slowest: et})
-	send(slow, http.MethodPut, keys.Path("/slow"), "value", "1").ok(t)
-	slow.Suffer(server.Faults{})
-	unmoved(t, c, leader, term)
+	leaderStays(c, func(leader *cluster.Member) {
+		slow := c.Without(leader)[0]
+		slow.Suffer(server.Faults{Slow: 3 * et})
+		p := probing(c.Without(slow))
+		p.more(c, 40)
+		p.end(t, limits{gap: et, slowest: et})
+		send(slow, http.MethodPut, keys.Path("/slow"), "value", "1").ok(t)
+		slow.Suffer(server.Faults{})
+	})
 	c.SameTree()
 }
 
@@ -136,35 +125,36 @@ func takes(t *testing.T, c *cluster.Cluster, m *cluster.Member) {
 func TestFullDiskOfOneMember(t *testing.T) {
 	t.Parallel()
 	c := startFaulty(t, 3)
-	leader := c.AwaitLeader()
-	term := leader.MustPut("/a", "1").Term
-	follower := c.Without(leader)[0]
-	follower.Suffer(server.Faults{Full: true})
-	bulky(t, c, leader, func() bool { return !follower.Healthy() })
-	p := probing(c.Without(follower))
-	refuses(t, follower)
-	p.more(c, 20)
-	p.end(t, limits{gap: et, slowest: et})
-	follower.Suffer(server.Faults{})
-	takes(t, c, follower)
-	unmoved(t, c, leader, term)
-
-	leader.Suffer(server.Faults{Full: true})
-	p = probing(c.Without(leader))
-	bulky(t, c, follower, func() bool { return !leader.Healthy() })
-	next := c.AwaitLeader(c.Without(leader)...)
-	if next == leader {
-		t.Error("it goes on leading")
-	}
-	holds(c, leader, "/a", "1", short)
-	refuses(t, leader)
-	p.more(c, 20)
-	p.end(t, limits{gap: et, slowest: et})
-	leader.Suffer(server.Faults{})
-	takes(t, c, leader)
-	if now := c.AwaitLeader(); now != next {
-		t.Errorf("%v leads instead of %v", now, next)
-	}
+	leaderStays(c, func(leader *cluster.Member) {
+		follower := c.Without(leader)[0]
+		follower.Suffer(server.Faults{Full: true})
+		bulky(t, c, leader, func() bool { return !follower.Healthy() })
+		p := probing(c.Without(follower))
+		refuses(t, follower)
+		p.more(c, 20)
+		p.end(t, limits{gap: et, slowest: et})
+		follower.Suffer(server.Faults{})
+		takes(t, c, follower)
+	})
+	c.Undisturbed(func(leader *cluster.Member) error {
+		leader.Suffer(server.Faults{Full: true})
+		p := probing(c.Without(leader))
+		bulky(t, c, c.Without(leader)[0], func() bool { return !leader.Healthy() })
+		next := c.AwaitLeader(c.Without(leader)...)
+		if next == leader {
+			t.Error("it goes on leading")
+		}
+		holds(c, leader, "/a", "1", short)
+		refuses(t, leader)
+		p.more(c, 20)
+		p.end(t, limits{gap: et, slowest: et})
+		leader.Suffer(server.Faults{})
+		takes(t, c, leader)
+		if now := c.AwaitLeader(); now != next {
+			return fmt.Errorf("%v leads instead of %v", now, next)
+		}
+		return nil
+	})
 	c.SameTree()
 }
 

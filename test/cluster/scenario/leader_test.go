@@ -62,82 +62,90 @@ func TestScenario02TerminateTheLeader(t *testing.T) {
 
 func TestScenario03FreezeTheLeader(t *testing.T) {
 	c := start(t, 3)
-	leader := c.AwaitLeader()
-	others := c.Without(leader)
-	leader.MustPut("/a", "old")
-	p := probing(others)
-	p.more(c, 5)
-	leader.Pause()
-	p.more(c, 5)
-	next := c.AwaitLeader(others...)
-	next.MustPut("/a", "new")
-	late := send(leader, "PUT", keys.Path("/late"), "value", "1")
-	quorum := send(leader, "GET", keys.Path("/a", "quorum", "true"))
-	leader.Resume()
-	leads(c, leader, next, elected)
-	late.ok(t)
-	quorum.ok(t)
-	if quorum.answer.Node.Value != "new" {
-		t.Errorf("a quorum read on the old leader: %v", quorum.answer)
-	}
-	etcd := limits{gap: elected, slowest: rt + time.Second, failing: true}
-	p.end(t, by(c, limits{gap: 2*et + et/2, slowest: 3 * time.Second}, etcd, etcd))
+	c.Undisturbed(func(leader *cluster.Member) error {
+		others := c.Without(leader)
+		leader.MustPut("/a", "old")
+		p := probing(others)
+		p.more(c, 5)
+		leader.Pause()
+		p.more(c, 5)
+		next := c.AwaitLeader(others...)
+		next.MustPut("/a", "new")
+		late := send(leader, "PUT", keys.Path("/late"), "value", "1")
+		quorum := send(leader, "GET", keys.Path("/a", "quorum", "true"))
+		leader.Resume()
+		resumed := time.Now()
+		now := c.AwaitLeader()
+		timing.AtMost(t, "finding the new leader", time.Since(resumed), elected)
+		late.ok(t)
+		quorum.ok(t)
+		if quorum.answer.Node.Value != "new" {
+			t.Errorf("a quorum read on the old leader: %v", quorum.answer)
+		}
+		etcd := limits{gap: elected, slowest: rt + time.Second, failing: true}
+		p.end(t, by(c, limits{gap: 2*et + et/2, slowest: 3 * time.Second}, etcd, etcd))
+		if now != next {
+			return fmt.Errorf("that it went on made %v the leader, not %v", now, next)
+		}
+		return nil
+	})
 	c.SameTree()
 }
 
 func TestScenario04IsolateTheLeader(t *testing.T) {
 	c := start(t, 3)
-	leader := c.AwaitLeader()
-	others := c.Without(leader)
-	leader.MustPut("/a", "old")
-	c.SameTree()
-	w := open(t, leader, "/a")
-	c.Isolate(leader)
-	unheard := []*pending{send(leader, "PUT", keys.Path("/a"), "value", "unheard"), send(leader, "GET", keys.Path("/a", "quorum", "true"))}
-	next := c.AwaitLeader(others...)
-	next.MustPut("/a", "new")
-	if c.Kind() == cluster.Etcd2 {
-		leads(c, leader, leader, short) // for ever
-	} else {
-		leads(c, leader, nil, elected)
-	}
-	if v := leader.Value("/a"); v != "old" {
-		t.Errorf("the old leader reads %q", v)
-	}
-	if leader.Healthy() {
-		t.Error("isolated, the old leader is healthy")
-	}
-	for _, p := range unheard {
-		p.fails(t, c)
-	}
-	c.Heal()
-	holds(c, leader, "/a", "new", 2*elected)
-	if now := c.AwaitLeader(); now != next && c.Kind() == cluster.Pando { // etcd 3 comes back with a higher term
-		t.Errorf("that it came back made %v the leader, not %v", now, next)
-	}
-	if e := w.next(t, short); e.Node.Value != "new" {
-		t.Errorf("the watch on the old leader: %+v", e.Node)
-	}
-	next.MustPut("/a", "last")
-	if e := w.next(t, short); e.Node.Value != "last" {
-		t.Errorf("the watch on the old leader: %+v", e.Node)
-	}
+	c.Undisturbed(func(leader *cluster.Member) error {
+		others := c.Without(leader)
+		leader.MustPut("/a", "old")
+		c.SameTree()
+		w := open(t, leader, "/a")
+		c.Isolate(leader)
+		unheard := []*pending{send(leader, "PUT", keys.Path("/a"), "value", "unheard"), send(leader, "GET", keys.Path("/a", "quorum", "true"))}
+		next := c.AwaitLeader(others...)
+		next.MustPut("/a", "new")
+		if c.Kind() == cluster.Etcd2 {
+			leads(c, leader, leader, short) // for ever
+		} else {
+			leads(c, leader, nil, elected)
+		}
+		if v := leader.Value("/a"); v != "old" {
+			t.Errorf("the old leader reads %q", v)
+		}
+		if leader.Healthy() {
+			t.Error("isolated, the old leader is healthy")
+		}
+		for _, p := range unheard {
+			p.fails(t, c)
+		}
+		c.Heal()
+		holds(c, leader, "/a", "new", 2*elected)
+		now := c.AwaitLeader()
+		if e := w.next(t, short); e.Node.Value != "new" {
+			t.Errorf("the watch on the old leader: %+v", e.Node)
+		}
+		next.MustPut("/a", "last")
+		if e := w.next(t, short); e.Node.Value != "last" {
+			t.Errorf("the watch on the old leader: %+v", e.Node)
+		}
+		if now != next && c.Kind() == cluster.Pando { // etcd 3 comes back with a higher term
+			return fmt.Errorf("that it came back made %v the leader, not %v", now, next)
+		}
+		return nil
+	})
 	c.SameTree()
 }
 
 func TestScenario05IsolateTheLeaderForAMoment(t *testing.T) {
 	c := startUnhurried(t)
-	leader := c.AwaitLeader()
-	p := probing(c.Members())
-	p.more(c, 5)
-	c.Isolate(leader)
-	timing.Hold(longElection * 6 / 10)
-	c.Heal()
-	p.more(c, 10)
-	p.end(t, limits{gap: longElection, slowest: longElection})
-	if next := c.AwaitLeader(); next != leader {
-		t.Errorf("%v leads instead of %v", next, leader)
-	}
+	leaderStays(c, func(leader *cluster.Member) {
+		p := probing(c.Members())
+		p.more(c, 5)
+		c.Isolate(leader)
+		timing.Hold(longElection * 6 / 10)
+		c.Heal()
+		p.more(c, 10)
+		p.end(t, limits{gap: longElection, slowest: longElection})
+	})
 	c.SameTree()
 }
 

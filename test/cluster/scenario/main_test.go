@@ -175,6 +175,19 @@ func leads(c *cluster.Cluster, m, leader *cluster.Member, within time.Duration) 
 	})
 }
 
+// leaderStays fails the test if there is an election while a fault lasts or after it is undone.
+func leaderStays(c *cluster.Cluster, fault func(leader *cluster.Member)) {
+	c.Undisturbed(func(leader *cluster.Member) error {
+		term := leader.MustPut("/a", "1").Term
+		fault(leader)
+		now := c.AwaitLeader()
+		if a := now.MustPut("/unmoved", "1"); now != leader || a.Term != term {
+			return fmt.Errorf("%v leads in term %d, it was %v in term %d", now, a.Term, leader, term)
+		}
+		return nil
+	})
+}
+
 // holds waits until a member knows a value for a key.
 func holds(c *cluster.Cluster, m *cluster.Member, key, value string, within time.Duration) {
 	c.Await(fmt.Sprintf("%v to hold %s=%s", m, key, value), timing.Limit(within), func() error {

@@ -4,6 +4,7 @@ package scenario
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -56,32 +57,48 @@ func TestScenario07OnlyTheLeaderIsLeft(t *testing.T) {
 	c.SameTree()
 }
 
+var termMetric = regexp.MustCompile(`\npando_raft_term (\d+)`)
+
+// currentTerm returns the term of a Pando, and nothing for an etcd. X-Raft-Term would not do: it is
+// the term of the last applied entry.
+func currentTerm(t *testing.T, m *cluster.Member) string {
+	t.Helper()
+	if m.Kind() != cluster.Pando {
+		return ""
+	}
+	r, err := m.Request(cluster.Patience, "GET", "/metrics", "")
+	if err != nil || !termMetric.Match(r.Body) {
+		t.Fatalf("no term in the metrics of %v: %v, %v", m, r, err)
+	}
+	return string(termMetric.FindSubmatch(r.Body)[1])
+}
+
 func TestScenario08OnlyAFollowerIsLeft(t *testing.T) {
 	t.Parallel()
 	c := start(t, 3)
 	leader := c.AwaitLeader()
 	left := c.Without(leader)[0]
-	before := leader.MustPut("/a", "old")
+	leader.MustPut("/a", "old")
 	c.SameTree()
-	for _, m := range c.Without(left) {
-		m.Kill()
-	}
+	c.Without(leader, left)[0].Kill() // first, or it could vote for the one that is left
+	leader.Kill()
 	leads(c, left, nil, elected)
+	before := currentTerm(t, left)
 	p := send(left, "PUT", keys.Path("/a"), "value", "zombie")
 	p.fails(t, c)
 	if v := left.Value("/a"); v != "old" || left.Healthy() {
 		t.Errorf("it reads %q, healthy %v", v, left.Healthy())
 	}
+	if after := currentTerm(t, left); after != before {
+		t.Errorf("it campaigned alone: term %s, then %s", before, after)
+	}
 	for _, m := range c.Without(left) {
 		m.Launch()
 	}
 	c.AwaitReady(c.Members()...)
-	after := left.MustPut("/last", "1")
+	left.MustPut("/last", "1")
 	if got, want := left.Value("/a"), "old"; got != want {
 		t.Errorf("/a is %q, want %q", got, want)
-	}
-	if terms := after.Term - before.Term; terms > 3 && c.Kind() == cluster.Pando {
-		t.Errorf("it campaigned alone: %d terms later", terms)
 	}
 	c.SameTree()
 }

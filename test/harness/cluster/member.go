@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -29,6 +30,7 @@ type Member struct {
 	socket         server.FaultSocket // of Options.Faults
 	faults         server.Faults      // that were set last
 	process        *server.Server     // the latest
+	paused         atomic.Bool
 }
 
 // Become has the member started from another binary from now on.
@@ -67,6 +69,7 @@ func (m *Member) Launch(args ...string) {
 		o.Binary, o.Env = server.BuildFaults(c.t), []string{m.socket.Env(m.faults)}
 	}
 	m.process = server.Launch(c.t, o)
+	m.paused.Store(false)
 	c.pids[m.number] = m.process.PID()
 }
 
@@ -95,10 +98,16 @@ func (m *Member) Stop() {
 func (m *Member) Terminate() { m.process.Signal(syscall.SIGTERM) }
 
 // Pause freezes the process, with its connections open.
-func (m *Member) Pause() { m.process.Signal(syscall.SIGSTOP) }
+func (m *Member) Pause() {
+	m.paused.Store(true)
+	m.process.Signal(syscall.SIGSTOP)
+}
 
 // Resume lets a frozen process go on.
-func (m *Member) Resume() { m.process.Signal(syscall.SIGCONT) }
+func (m *Member) Resume() {
+	m.process.Signal(syscall.SIGCONT)
+	m.paused.Store(false)
+}
 
 // Suffer gives the member's disk and clock faults in place of those that it had, in a cluster with Options.Faults. They stay
 // over restarts; a member that does not run begins with them.

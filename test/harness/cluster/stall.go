@@ -1,0 +1,79 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	// stall is the shortest standstill of a member, or of the network in the test's own process,
+	// that can explain an election.
+	stall = Election / 2
+	// stalledRuns is how many runs of a part a stall can excuse.
+	stalledRuns = 4
+)
+
+// Undisturbed runs the part of a test whose verdict assumes that the machine lets every member run,
+// such as "the leader stays". The part gets the current leader and returns that verdict.
+//
+// An error fails the test unless a member was seen to stall, because raft then has to elect. In
+// that case the part runs again, so it must undo its faults. Member.Pause is no stall.
+func (c *Cluster) Undisturbed(part func(leader *Member) error) {
+	c.t.Helper()
+	for run := 0; ; run++ {
+		var err error
+		longest := c.longestStall(func() { err = part(c.AwaitLeader(c.running()...)) })
+		if err == nil {
+			return
+		}
+		if longest < stall || run == stalledRuns {
+			c.t.Errorf("%v; the longest stall was %v", err, longest)
+			return
+		}
+		c.t.Logf("no verdict after a stall of %v: %v", longest, err)
+	}
+}
+
+// running returns the members that have a process.
+func (c *Cluster) running() []*Member {
+	return slices.DeleteFunc(c.Members(), func(m *Member) bool { return !m.Running() })
+}
+
+// longestStall runs f and returns the longest time for which a member did not respond meanwhile.
+func (c *Cluster) longestStall(f func()) (longest time.Duration) {
+	ctx, stop := context.WithCancel(context.Background())
+	members := c.running()
+	gaps := make([]time.Duration, len(members))
+	var polls sync.WaitGroup
+	for i, m := range members {
+		polls.Go(func() { gaps[i] = m.longestGap(ctx) })
+	}
+	defer func() { // f may end the goroutine
+		stop()
+		polls.Wait()
+		longest = slices.Max(gaps).Round(time.Millisecond)
+	}()
+	f()
+	return
+}
+
+// longestGap polls the member until ctx ends, and returns the longest time between two responses.
+// The request needs neither raft nor the disk, so a fault in those does not count as a stall. A
+// refused connection is a response.
+func (m *Member) longestGap(ctx context.Context) (longest time.Duration) {
+	next := time.NewTicker(stall / 10)
+	defer next.Stop()
+	for last := time.Now(); ctx.Err() == nil; <-next.C {
+		excused := m.paused.Load()
+		_, err := m.Request(stall/2, http.MethodGet, "/version", "")
+		longest = max(longest, time.Since(last))
+		if excused || m.paused.Load() || !errors.Is(err, context.DeadlineExceeded) {
+			last = time.Now()
+		}
+	}
+	return longest
+}
