@@ -104,7 +104,7 @@ compile-race:
 
 .PHONY: test-long
 test-long: ## the tests with the build tag long: faults, lives of clusters, real etcds, systemd, the browser
-	@RAPID_CHECKS=$${RAPID_CHECKS:-25} $(LONG) -p 3 -run '^($(LONG_TESTS))$$' ./test/cluster/scenario $(call folders,$(LONG_FILES))
+	@$(LONG) -p 3 -run '^($(LONG_TESTS))$$' ./test/cluster/scenario $(call folders,$(LONG_FILES))
 
 # One suite, with its long tests; see test/README.md.
 test-%: ## the folder test/% or test/*/%, such as test-kill, test-v3, test-cluster, test-lives or test-browser

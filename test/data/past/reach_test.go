@@ -106,7 +106,7 @@ func TestAMemberThatWasAway(t *testing.T) {
 }
 
 func TestUndoOfALargeDirectory(t *testing.T) {
-	keys := timing.Size(100_000, 20_000)
+	const keys = 100_000
 	c := cluster.Start(t, cluster.Options{Size: 3})
 	u := connect(t, cluster.Endpoints(c.Members())...)
 	u.fill("/big", keys)

@@ -25,14 +25,6 @@ func Limit(d time.Duration) time.Duration {
 	return d + patience
 }
 
-// Size returns how large a load is: as stated with its bounds in the benchmark, and smaller in a test.
-func Size(stated, tested int) int {
-	if measuring() {
-		return stated
-	}
-	return tested
-}
-
 // AtMost logs how long something took, and fails the benchmark if that exceeds the bound.
 func AtMost(t testing.TB, what string, took, bound time.Duration) {
 	t.Helper()
