@@ -23,9 +23,7 @@ func TestScenario01KillTheLeader(t *testing.T) {
 	p.more(c, 5)
 	leader.Kill()
 	p.more(c, 5)
-	if next := c.AwaitLeader(c.Without(leader)...); next == leader {
-		t.Errorf("%v still leads", next)
-	}
+	c.AwaitLeader(c.Without(leader)...)
 	etcd := limits{gap: elected, slowest: rt + time.Second, failing: true}
 	p.end(t, by(c, limits{gap: 3 * et / 2, slowest: 3 * time.Second}, etcd, etcd))
 	leader.Start()
@@ -85,7 +83,7 @@ func TestScenario03FreezeTheLeader(t *testing.T) {
 		etcd := limits{gap: elected, slowest: rt + time.Second, failing: true}
 		p.end(t, by(c, limits{gap: 2*et + et/2, slowest: 3 * time.Second}, etcd, etcd))
 		if now != next {
-			return fmt.Errorf("that it went on made %v the leader, not %v", now, next)
+			return fmt.Errorf("after the old leader resumed, %v leads instead of %v", now, next)
 		}
 		return nil
 	})
@@ -128,7 +126,7 @@ func TestScenario04IsolateTheLeader(t *testing.T) {
 			t.Errorf("the watch on the old leader: %+v", e.Node)
 		}
 		if now != next && c.Kind() == cluster.Pando { // etcd 3 comes back with a higher term
-			return fmt.Errorf("that it came back made %v the leader, not %v", now, next)
+			return fmt.Errorf("after the old leader returned, %v leads instead of %v", now, next)
 		}
 		return nil
 	})
@@ -137,7 +135,7 @@ func TestScenario04IsolateTheLeader(t *testing.T) {
 
 func TestScenario05IsolateTheLeaderForAMoment(t *testing.T) {
 	c := startUnhurried(t)
-	leaderStays(c, func(leader *cluster.Member) {
+	leaderStays(c, func(leader *cluster.Member) error {
 		p := probing(c.Members())
 		p.more(c, 5)
 		c.Isolate(leader)
@@ -145,6 +143,7 @@ func TestScenario05IsolateTheLeaderForAMoment(t *testing.T) {
 		c.Heal()
 		p.more(c, 10)
 		p.end(t, limits{gap: longElection, slowest: longElection})
+		return nil
 	})
 	c.SameTree()
 }

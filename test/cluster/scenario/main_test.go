@@ -176,10 +176,13 @@ func leads(c *cluster.Cluster, m, leader *cluster.Member, within time.Duration) 
 }
 
 // leaderStays fails the test if there is an election while a fault lasts or after it is undone.
-func leaderStays(c *cluster.Cluster, fault func(leader *cluster.Member)) {
+// The fault returns any other error that a stall could explain.
+func leaderStays(c *cluster.Cluster, fault func(leader *cluster.Member) error) {
 	c.Undisturbed(func(leader *cluster.Member) error {
 		term := leader.MustPut("/a", "1").Term
-		fault(leader)
+		if err := fault(leader); err != nil {
+			return err
+		}
 		now := c.AwaitLeader()
 		if a := now.MustPut("/unmoved", "1"); now != leader || a.Term != term {
 			return fmt.Errorf("%v leads in term %d, it was %v in term %d", now, a.Term, leader, term)

@@ -14,29 +14,31 @@ import (
 func TestOneWayCuts(t *testing.T) {
 	t.Parallel()
 	c := start(t, 3)
-	cuts := func(leader *cluster.Member) {
-		followers := c.Without(leader)
-		for name, cut := range map[string][2]*cluster.Member{
-			"from the leader":   {leader, followers[0]},
-			"to the leader":     {followers[0], leader},
-			"between the other": {followers[0], followers[1]},
-		} {
-			t.Run(name, func(t *testing.T) {
-				p := probing([]*cluster.Member{leader, followers[1]})
-				c.Cut(cut[0], cut[1])
+	const theLeader, unprobed, probed = 0, 1, 2
+	for name, way := range map[string]struct{ from, to int }{
+		"from the leader":   {theLeader, unprobed},
+		"to the leader":     {unprobed, theLeader},
+		"between the other": {unprobed, probed},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cut := func(leader *cluster.Member) error {
+				members := append([]*cluster.Member{leader}, c.Without(leader)...)
+				p := probing(c.Without(members[unprobed]))
+				c.Cut(members[way.from], members[way.to])
 				timing.Hold(4 * et)
 				c.Heal()
 				p.more(c, 5)
 				etcd := limits{gap: elected, slowest: rt + short, failing: true}
 				p.end(t, by(c, limits{gap: 3 * et / 2, slowest: 3 * et / 2}, etcd, etcd))
-				followers[0].MustPut("/b", name)
+				_, err := members[unprobed].Put("/b", name)
 				c.SameTree()
-			})
-		}
-	}
-	if c.Kind() == cluster.Pando {
-		leaderStays(c, cuts)
-	} else {
-		cuts(c.AwaitLeader())
+				return err
+			}
+			if c.Kind() == cluster.Pando {
+				leaderStays(c, cut)
+			} else if err := cut(c.AwaitLeader()); err != nil {
+				t.Error(err)
+			}
+		})
 	}
 }

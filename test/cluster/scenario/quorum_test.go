@@ -78,7 +78,7 @@ func TestScenario08OnlyAFollowerIsLeft(t *testing.T) {
 	c := start(t, 3)
 	leader := c.AwaitLeader()
 	left := c.Without(leader)[0]
-	leader.MustPut("/a", "old")
+	first := leader.MustPut("/a", "old")
 	c.SameTree()
 	c.Without(leader, left)[0].Kill() // first, or it could vote for the one that is left
 	leader.Kill()
@@ -96,9 +96,12 @@ func TestScenario08OnlyAFollowerIsLeft(t *testing.T) {
 		m.Launch()
 	}
 	c.AwaitReady(c.Members()...)
-	left.MustPut("/last", "1")
+	last := left.MustPut("/last", "1")
 	if got, want := left.Value("/a"), "old"; got != want {
 		t.Errorf("/a is %q, want %q", got, want)
+	}
+	if terms := last.Term - first.Term; terms > 3 && c.Kind() == cluster.Pando {
+		t.Errorf("the return of the others took %d terms", terms)
 	}
 	c.SameTree()
 }

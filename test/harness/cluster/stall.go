@@ -11,7 +11,7 @@ import (
 
 const (
 	// stall is the shortest standstill of a member, or of the network in the test's own process,
-	// that can explain an election.
+	// that may have contributed to an election.
 	stall = Election / 2
 	// stalledRuns is how many runs of a part a stall can excuse.
 	stalledRuns = 4
@@ -20,8 +20,9 @@ const (
 // Undisturbed runs the part of a test whose verdict assumes that the machine lets every member run,
 // such as "the leader stays". The part gets the current leader and returns that verdict.
 //
-// An error fails the test unless a member was seen to stall, because raft then has to elect. In
-// that case the part runs again, so it must undo its faults. Member.Pause is no stall.
+// An error fails the test unless a member was seen to stall, because raft may then elect. In that
+// case the part runs again, so it must undo its faults. The fifth run counts in any case.
+// Member.Pause does not count as a stall.
 func (c *Cluster) Undisturbed(part func(leader *Member) error) {
 	c.t.Helper()
 	for run := 0; ; run++ {
@@ -49,8 +50,9 @@ func (c *Cluster) longestStall(f func()) (longest time.Duration) {
 	members := c.running()
 	gaps := make([]time.Duration, len(members))
 	var polls sync.WaitGroup
+	began := time.Now()
 	for i, m := range members {
-		polls.Go(func() { gaps[i] = m.longestGap(ctx) })
+		polls.Go(func() { gaps[i] = m.longestGap(ctx, began) })
 	}
 	defer func() { // f may end the goroutine
 		stop()
@@ -61,19 +63,22 @@ func (c *Cluster) longestStall(f func()) (longest time.Duration) {
 	return
 }
 
-// longestGap polls the member until ctx ends, and returns the longest time between two responses.
-// The request needs neither raft nor the disk, so a fault in those does not count as a stall. A
-// refused connection is a response.
-func (m *Member) longestGap(ctx context.Context) (longest time.Duration) {
+// longestGap polls the member until ctx ends, and returns the longest time without a response, from
+// last on. The request needs neither raft nor the disk, so a fault in those does not count as a
+// stall. A refused connection is a response.
+func (m *Member) longestGap(ctx context.Context, last time.Time) (longest time.Duration) {
 	next := time.NewTicker(stall / 10)
 	defer next.Stop()
-	for last := time.Now(); ctx.Err() == nil; <-next.C {
+	for {
 		excused := m.paused.Load()
 		_, err := m.Request(stall/2, http.MethodGet, "/version", "")
 		longest = max(longest, time.Since(last))
 		if excused || m.paused.Load() || !errors.Is(err, context.DeadlineExceeded) {
 			last = time.Now()
 		}
+		if ctx.Err() != nil {
+			return longest
+		}
+		<-next.C
 	}
-	return longest
 }

@@ -24,7 +24,7 @@ func TestUndisturbed(t *testing.T) {
 	c := Start(v, Options{Size: 1, Binary: At(t, "")})
 	freeze := func(m *Member) {
 		m.process.Signal(syscall.SIGSTOP)
-		timing.Hold(stall + stall/5)
+		timing.Hold(2 * stall)
 		m.process.Signal(syscall.SIGCONT)
 	}
 	moved, runs := errors.New("the leader moved"), 0
@@ -44,7 +44,7 @@ func TestUndisturbed(t *testing.T) {
 		t.Error("stalls excuse an error in every run")
 	}
 
-	// A busy machine may stall the member in earnest, so one calm try is enough.
+	// A busy machine may really stall the member, so one run without a stall is enough.
 	c.Await("an error to count at once despite a pause", Patience, func() error {
 		v.failed, runs = false, 0
 		c.Undisturbed(func(m *Member) error {
