@@ -76,7 +76,9 @@ type Server struct {
 	conns        map[*conn]struct{}
 	stopped      chan struct{} // closed by Shutdown at its end
 	noConns      chan struct{} // closed when Shutdown has begun and the last connection is gone
-	wg           sync.WaitGroup
+	// wg counts the goroutines and the connections: a waker owns its connection for a moment, and
+	// is none of these goroutines.
+	wg sync.WaitGroup
 }
 
 // New returns a Server. The caller has to call Shutdown once, even if the Server never served.
@@ -168,11 +170,13 @@ func (s *Server) accept(c net.Conn) {
 		revocable.OnClose(n.onClosed)
 	}
 	s.conns[n] = struct{}{}
+	s.wg.Add(1)
 	s.wg.Go(n.serve)
 }
 
-// forget removes a connection that has been closed or handed over.
+// forget removes a connection that has been closed or handed over. Its last owner calls it.
 func (s *Server) forget(c *conn) {
+	defer s.wg.Done()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.conns, c)
@@ -242,7 +246,7 @@ func (s *Server) closeIdleConns() {
 	}
 }
 
-// Wait waits for the goroutines of all connections, after Shutdown.
+// Wait waits until all connections are closed and their goroutines have ended, after Shutdown.
 func (s *Server) Wait() { s.wg.Wait() }
 
 // openConns returns all connections. The caller holds the mutex.

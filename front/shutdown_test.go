@@ -239,3 +239,24 @@ func idleConnections(t *testing.T, idle *timing.Timer) error {
 	}
 	return nil
 }
+
+// A waker is any goroutine, and owns its connection until the workers have it. Wait outlasts that.
+func TestWaitOutlastsAWaker(t *testing.T) {
+	g := newRig(t, nil, Options{})
+	c := g.dial()
+	c.send(get("/wait"))
+	c.head()
+	var woken *conn
+	g.eventually("the first half of wake", func() bool {
+		g.front.mu.Lock()
+		defer g.front.mu.Unlock()
+		woken = g.front.openConns()[0]
+		return woken.state.CompareAndSwap(parked, busy)
+	})
+	stopped := make(chan struct{})
+	go func() { defer close(stopped); g.stop(0) }() // it checks that no connection is left
+	<-g.front.stopped
+	timing.Hold(50 * time.Millisecond) // the waker is not scheduled
+	woken.enqueue()
+	<-stopped
+}
