@@ -76,8 +76,8 @@ type Server struct {
 	conns        map[*conn]struct{}
 	stopped      chan struct{} // closed by Shutdown at its end
 	noConns      chan struct{} // closed when Shutdown has begun and the last connection is gone
-	// wg counts the goroutines and the connections: a waker owns its connection for a moment, and
-	// is none of these goroutines.
+	// wg counts the server's goroutines and its connections. The connections count because any
+	// goroutine may call wake, which owns the connection for a moment.
 	wg sync.WaitGroup
 }
 

@@ -240,7 +240,7 @@ func idleConnections(t *testing.T, idle *timing.Timer) error {
 	return nil
 }
 
-// A waker is any goroutine, and owns its connection until the workers have it. Wait outlasts that.
+// Wait does not return while wake has taken a connection and not yet given it to the workers.
 func TestWaitOutlastsAWaker(t *testing.T) {
 	g := newRig(t, nil, Options{})
 	c := g.dial()

@@ -27,7 +27,7 @@ func (c *Cluster) Undisturbed(part func(leader *Member) error) {
 	c.t.Helper()
 	for run := 0; ; run++ {
 		var err error
-		longest := c.longestStall(func() { err = part(c.AwaitLeader(c.running()...)) })
+		longest := c.longestStall(func() { err = part(c.AwaitLeader()) })
 		if err == nil {
 			return
 		}
@@ -39,15 +39,10 @@ func (c *Cluster) Undisturbed(part func(leader *Member) error) {
 	}
 }
 
-// running returns the members that have a process.
-func (c *Cluster) running() []*Member {
-	return slices.DeleteFunc(c.Members(), func(m *Member) bool { return !m.Running() })
-}
-
 // longestStall runs f and returns the longest time for which a member did not respond meanwhile.
 func (c *Cluster) longestStall(f func()) (longest time.Duration) {
 	ctx, stop := context.WithCancel(context.Background())
-	members := c.running()
+	members := c.Members()
 	gaps := make([]time.Duration, len(members))
 	var polls sync.WaitGroup
 	began := time.Now()
@@ -63,9 +58,9 @@ func (c *Cluster) longestStall(f func()) (longest time.Duration) {
 	return
 }
 
-// longestGap polls the member until ctx ends, and returns the longest time without a response, from
-// last on. The request needs neither raft nor the disk, so a fault in those does not count as a
-// stall. A refused connection is a response.
+// longestGap polls the member until ctx ends, and returns the longest time without a response. The
+// first gap begins at last. The request needs neither raft nor the disk, so a fault in those does
+// not count as a stall. A refused connection is a response.
 func (m *Member) longestGap(ctx context.Context, last time.Time) (longest time.Duration) {
 	next := time.NewTicker(stall / 10)
 	defer next.Stop()
