@@ -10,11 +10,12 @@ import (
 
 	"pando/config"
 	"pando/fsys"
+	"pando/internal/datadir"
 	"pando/raft/recovery"
 	"pando/raft/wal"
 	"pando/snapshot"
 	"pando/store"
-	"pando/v3"
+	v3 "pando/v3"
 )
 
 // Restore says what becomes of a backup.
@@ -51,7 +52,7 @@ type source struct {
 const historySize = config.MinEventHistory
 
 // pendingName is a backup in a data directory that becomes a member with the flags of the first start.
-const pendingName = "restore.snap"
+const pendingName = datadir.PendingBackup
 
 // Pending finds such a backup.
 func Pending(dataDir string) (file string, there bool) {

@@ -4,10 +4,12 @@ import (
 	"flag"
 	"path/filepath"
 	"time"
+
+	"pando/internal/datadir"
 )
 
 // DefaultBackupDir is where a self-managed member keeps its backups, below the data directory.
-const DefaultBackupDir = "backups"
+const DefaultBackupDir = datadir.Backups
 
 // Backups says where and when a member backs itself up.
 type Backups struct {
@@ -49,7 +51,7 @@ func (f *flags) scheduleBackups(c *Config) error {
 		}
 		return nil
 	}
-	if b.Dir == c.DataDir || b.Dir == c.WALDir || within(filepath.Join(c.DataDir, "member"), b.Dir) {
+	if b.Dir == c.DataDir || b.Dir == c.WALDir || within(datadir.InMember(c.DataDir), b.Dir) {
 		return contradiction("--backup-dir %s has the member's own files: give backups a directory of their own", b.Dir)
 	}
 	if c.ProxyMode { // which a directory with a member's data overrules

@@ -1,6 +1,10 @@
 package config
 
-import "path/filepath"
+import (
+	"path/filepath"
+
+	"pando/internal/datadir"
+)
 
 // directories says where the data is, with full paths: whoever reads about them in a message finds them from anywhere.
 func (f *flags) directories(c *Config) {
@@ -10,9 +14,9 @@ func (f *flags) directories(c *Config) {
 		f.warn("no data-dir provided, using default data-dir ./%s", c.DataDir)
 	}
 	c.DataDir = fullPath(c.DataDir)
-	c.SnapDir = filepath.Join(c.DataDir, "member", "snap")
+	c.SnapDir = datadir.InMember(c.DataDir, datadir.Snap)
 	if f.walDir == "" {
-		c.WALDir = filepath.Join(c.DataDir, "member", "wal")
+		c.WALDir = datadir.InMember(c.DataDir, datadir.WAL)
 		f.info("the data is in %s", c.DataDir)
 		return
 	}

@@ -11,11 +11,13 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"pando/internal/datadir"
 )
 
 // CertificateDir is the directory, below the data directory, in which a self-managed member keeps
 // the cluster's CA and its own certificates.
-const CertificateDir = "pki"
+const CertificateDir = datadir.PKI
 
 // RestoredMark is an empty file in CertificateDir. It says that the member was restored from the
 // backup of a self-managed cluster, and may make a new CA.

@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"net/http"
 	"os"
-	"path/filepath"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -17,6 +16,7 @@ import (
 	backups "pando/backup"
 	"pando/client"
 	"pando/config"
+	"pando/internal/datadir"
 	"pando/internal/migrate"
 )
 
@@ -82,7 +82,7 @@ func (s *session) askCluster(ctx context.Context) (migrate.Facts, error) {
 func (s *session) readDirectory(facts *migrate.Facts, dir *backups.Directory) {
 	found, err := dir.Inspect(backups.Visitor{})
 	if err != nil {
-		if _, missing := os.Stat(filepath.Join(dir.DataDir, "member")); errors.Is(missing, fs.ErrNotExist) {
+		if _, missing := os.Stat(datadir.InMember(dir.DataDir)); errors.Is(missing, fs.ErrNotExist) {
 			err = errors.New("there is no folder member in it: give the directory of etcd's --data-dir")
 		}
 		facts.Obstacles = append(facts.Obstacles, fmt.Sprintf("%s: %v", dir.DataDir, err))

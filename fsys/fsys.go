@@ -7,8 +7,6 @@
 //	FS.SyncDir                 the names in a directory: creations, renames, removals
 //
 // A file that was synced under a name which was not is lost with the power, so a new file needs both.
-//
-// The package imports nothing of ours.
 package fsys
 
 import (

@@ -10,6 +10,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"pando/internal/datadir"
 )
 
 // Advise adds to err what the operator can do, if it is that the system does not let this process
@@ -24,7 +26,7 @@ func Advise(f FS, err error, dir string, others ...string) error {
 	dir, at := barred(f, err, dir, others)
 	uid, gid := os.Geteuid(), os.Getegid()
 	shared, known := Shared(f, dir, others...)
-	if member := filepath.Join(dir, "member"); shared && within(member, at) {
+	if member := datadir.InMember(dir); shared && within(member, at) {
 		dir, shared, known = member, false, true
 	}
 	condition := ""

@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"pando/internal/datadir"
 )
 
 // system are directories that every program of a machine uses, empty or not, and homes.
@@ -39,15 +41,12 @@ func Shared(f FS, dir string, others ...string) (shared, known bool) {
 	return false, err == nil
 }
 
-// ours reports whether a file or directory of that name belongs to a server, or to nobody.
+// ours reports whether a name belongs in a data directory, or in one of the log or the snapshots.
 func ours(name string) bool {
-	switch name {
-	case "proxy", "pki", "wal", "snap", "db", "lost+found", ".snapshot", ".zfs", ".keep", ".gitkeep":
-		return true
-	}
 	switch filepath.Ext(name) {
 	case ".wal", ".snap", ".tmp", ".broken":
 		return true
 	}
-	return strings.HasPrefix(name, "member") || strings.HasPrefix(name, "README")
+	return datadir.KindOf(name) != datadir.Foreign || name == datadir.Database || name == datadir.Past ||
+		strings.HasPrefix(name, "README")
 }

@@ -40,3 +40,15 @@ func TestAdviceSparesWhatIsForeign(t *testing.T) {
 		}
 	}
 }
+
+func TestAllThatAServerWritesIsItsOwn(t *testing.T) {
+	dir := t.TempDir()
+	for _, name := range []string{"member", "pki", "pki.new", "backups", "fixtures", "past", "photos"} {
+		if err := os.Mkdir(filepath.Join(dir, name), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if shared, _ := Shared(OS, dir); shared != (name == "photos") {
+			t.Errorf("with %s the directory has other uses: %t", name, shared)
+		}
+	}
+}

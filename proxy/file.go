@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"pando/fsys"
+	"pando/internal/datadir"
+	"pando/internal/datadir/durable"
 	"pando/urls"
 )
 
@@ -25,7 +27,7 @@ type clusterFile struct {
 }
 
 func newClusterFile(f fsys.FS, dataDir string) clusterFile {
-	dir := filepath.Join(dataDir, "proxy")
+	dir := filepath.Join(dataDir, datadir.Proxy)
 	return clusterFile{fs: f, dir: dir, name: filepath.Join(dir, "cluster")}
 }
 
@@ -87,19 +89,5 @@ func (c clusterFile) save(urls []string) error {
 	if err != nil {
 		return err
 	}
-	scratch := c.name + ".tmp"
-	file, err := c.fs.OpenFile(scratch, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	if _, err = file.Write(text); err == nil {
-		err = file.Sync()
-	}
-	if err = errors.Join(err, file.Close()); err != nil {
-		return err
-	}
-	if err := c.fs.Rename(scratch, c.name); err != nil {
-		return err
-	}
-	return c.fs.SyncDir(c.dir)
+	return durable.WriteFile(c.fs, c.name, text, 0o600)
 }

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"path/filepath"
 
 	"pando/internal/audit"
+	"pando/internal/datadir"
 	"pando/internal/traffic"
 )
 
@@ -23,7 +23,7 @@ func (s *server) openAudit() (err error) {
 	a := &s.audit
 	a.clients = traffic.NewTable()
 	a.log, err = audit.New(audit.Options{
-		FS: hostFS(), Dir: filepath.Join(s.cfg.DataDir, "member", "audit"), Size: s.cfg.Audit.Size,
+		FS: hostFS(), Dir: datadir.InMember(s.cfg.DataDir, datadir.Audit), Size: s.cfg.Audit.Size,
 		Stream: s.cfg.Audit.Log, Member: s.cfg.Name, Now: hostTime, Logger: s.log,
 	})
 	a.cluster = audit.NewCluster(audited{s}, a.log, a.clients)

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
+	"pando/internal/datadir"
 	"pando/internal/equal/verdict"
 	"pando/raft"
 	"pando/raft/recovery"
@@ -23,7 +24,7 @@ import (
 // flag, too. That also holds after a power cut, when no other member answers yet. And it is refused
 // while the cluster has a quorum.
 
-func forcedFile(cfg *config.Config) string { return filepath.Join(cfg.DataDir, "member", "forced") }
+func forcedFile(cfg *config.Config) string { return datadir.InMember(cfg.DataDir, datadir.Forced) }
 
 // forceOnce returns the configuration without --force-new-cluster if the last start had that flag.
 func forceOnce(cfg *config.Config, log *zap.Logger) *config.Config {

@@ -4,12 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 
 	"go.uber.org/zap"
 
 	"pando/backup"
 	"pando/config"
+	"pando/internal/datadir"
 	"pando/raft"
 )
 
@@ -20,7 +20,7 @@ func becomeRestored(cfg *config.Config, log *zap.Logger) error {
 	if !there {
 		return nil
 	}
-	if _, err := os.Stat(filepath.Join(cfg.DataDir, "member")); err != nil {
+	if _, err := os.Stat(datadir.InMember(cfg.DataDir)); err != nil {
 		if cfg.JoinExisting || cfg.Discovery.URL+cfg.Discovery.SRV != "" {
 			return fmt.Errorf("%w: %s waits to become a new cluster, whose members --initial-cluster has to name: remove it to join another one", raft.ErrDataDir, file)
 		}

@@ -23,6 +23,7 @@ import (
 	"pando/internal/autobackup"
 	"pando/internal/beside"
 	"pando/internal/budget"
+	"pando/internal/datadir"
 	"pando/internal/enroll"
 	"pando/internal/equal"
 	"pando/internal/machine"
@@ -134,7 +135,7 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	s.lockout = &etcdLockout{snapDir: cfg.SnapDir, log: s.log}
 	s.past = s.newPast()
 	s.machine = machine.New(machine.Options{
-		Store: s.store, Database: filepath.Join(cfg.SnapDir, "db"), V3: s.v3Options(),
+		Store: s.store, Database: filepath.Join(cfg.SnapDir, datadir.Database), V3: s.v3Options(),
 		Logger: s.log, Published: s.afterBatch, Checkpoint: s.equal.Checkpoint, Lockout: s.lockout,
 		BesideEtcd3: s.beside.Live, Audit: s.audit.log, V2ByDefault: !cfg.APIs.V2On,
 	})

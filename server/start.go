@@ -5,13 +5,12 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"strings"
 
 	"go.uber.org/zap"
 
 	"pando/config"
 	"pando/discovery"
-	"pando/internal/ca"
+	"pando/internal/datadir"
 	"pando/internal/enroll"
 	"pando/raft"
 )
@@ -129,15 +128,13 @@ func roleOf(dir string, log *zap.Logger) (role, error) {
 	}
 	found, strangers := map[role]bool{}, []string(nil)
 	for _, e := range entries {
-		switch name := e.Name(); {
-		case name == "proxy":
+		switch datadir.KindOf(e.Name()) {
+		case datadir.ProxyData:
 			found[proxyRole] = true
-		case strings.HasPrefix(name, "member"), name == "wal", name == "snap":
+		case datadir.MemberData:
 			found[member] = true
-		case strings.TrimSuffix(name, ca.StagingSuffix) == config.CertificateDir:
-		case name == madeUpDir, name == config.DefaultBackupDir:
-		default:
-			strangers = append(strangers, name)
+		case datadir.Foreign:
+			strangers = append(strangers, e.Name())
 		}
 	}
 	if n := len(strangers); n > 0 {

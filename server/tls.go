@@ -16,6 +16,7 @@ import (
 	"pando/config"
 	"pando/fsys"
 	"pando/internal/ca"
+	"pando/internal/datadir"
 	"pando/internal/enroll"
 	"pando/tlsconfig"
 	"pando/urls"
@@ -164,9 +165,6 @@ func dialOwn(ctx context.Context, network, address string) (net.Conn, error) {
 	return d.DialContext(ctx, network, net.JoinHostPort(ips[0], port))
 }
 
-// madeUpDir is where certificates that were made up are kept in the data directory, as by etcd 3.
-const madeUpDir = "fixtures"
-
 func madeUpFor(cfg *config.Config, port string) string {
-	return filepath.Join(cfg.DataDir, madeUpDir, port)
+	return filepath.Join(cfg.DataDir, datadir.SelfSigned, port)
 }

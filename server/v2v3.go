@@ -7,6 +7,7 @@ import (
 	"regexp"
 
 	"pando/config"
+	"pando/internal/datadir"
 	"pando/raft"
 	v3 "pando/v3"
 )
@@ -20,7 +21,7 @@ func refuseV2InV3(cfg *config.Config) error {
 	}
 	emulated, found := regexp.MustCompile(`^/\d{3,}/k/`), 0
 	// A database that is missing has no keys, and one that is damaged is reported by the start.
-	_, _ = v3.Survey(filepath.Join(cfg.SnapDir, "db"), func(key string, _ int) {
+	_, _ = v3.Survey(filepath.Join(cfg.SnapDir, datadir.Database), func(key string, _ int) {
 		if len(key) > len(prefix) && key[:len(prefix)] == prefix && emulated.MatchString(key[len(prefix):]) {
 			found++
 		}
@@ -35,6 +36,6 @@ func refuseV2InV3(cfg *config.Config) error {
 
 // wasTakenOver reports whether a Pando has put a directory of etcd 3 aside here.
 func wasTakenOver(cfg *config.Config) bool {
-	_, err := os.Stat(filepath.Join(cfg.DataDir, "member.before-pando"))
+	_, err := os.Stat(filepath.Join(cfg.DataDir, datadir.Member+datadir.KeptSuffix))
 	return err == nil
 }

@@ -15,6 +15,7 @@ import (
 
 	"pando/httpapi"
 	"pando/internal/access"
+	"pando/internal/datadir"
 	"pando/internal/machine"
 	"pando/raft"
 	"pando/store"
@@ -53,7 +54,7 @@ func (s v3Adapter) OpenV3(ctx context.Context) error {
 		return status.Error(codes.FailedPrecondition, result.Err.Cause)
 	}
 	s.log.Warn("this directory now holds keys of the v3 API: etcd 2.3 and earlier versions of pando do not start on it any more",
-		zap.String("database", filepath.Join(s.cfg.SnapDir, "db")))
+		zap.String("database", filepath.Join(s.cfg.SnapDir, datadir.Database)))
 	return nil
 }
 

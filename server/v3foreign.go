@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"pando/internal/datadir"
 )
 
 // keepsVersion reports whether a cluster with v3 keys goes on with the version it has. etcd 3.x set it, and goes on from no lower one.
@@ -25,5 +27,5 @@ func (s *server) etcd3Databases() []string {
 	if s.machine.Database().IsOpen() {
 		return nil
 	}
-	return []string{filepath.Join(s.cfg.DataDir, "member.before-pando", "snap", "db")}
+	return []string{filepath.Join(s.cfg.DataDir, datadir.Member+datadir.KeptSuffix, datadir.Snap, datadir.Database)}
 }

@@ -20,6 +20,9 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"pando/fsys"
+	"pando/internal/datadir/durable"
 )
 
 // MadeUp says that a port makes up its certificate, and where it keeps it: in cert.pem and key.pem of a directory, as etcd 3 does.
@@ -68,7 +71,7 @@ func (s *Source) makeUp() error {
 		err = os.MkdirAll(m.Dir, 0o700)
 	}
 	if err == nil {
-		err = errors.Join(replaceFile(m.key(), key, 0o600), replaceFile(m.cert(), cert, 0o644))
+		err = errors.Join(durable.WriteFile(fsys.OS, m.key(), key, 0o600), durable.WriteFile(fsys.OS, m.cert(), cert, 0o644))
 	}
 	if err != nil {
 		return fmt.Errorf("%w for --%s: %w", ErrMakeUp, s.flag("auto-tls"), err)
@@ -134,31 +137,6 @@ func (s *Source) certificate() *tls.Certificate {
 		s.log.Warn("the certificate of the "+s.o.Port+" port stays, which expires soon", zap.Error(err))
 	}
 	return pair
-}
-
-// replaceFile writes a file in one step. It is durable when it returns.
-func replaceFile(path string, text []byte, mode fs.FileMode) (err error) {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*")
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if err != nil {
-			_ = os.Remove(f.Name())
-		}
-	}()
-	_, err = f.Write(text)
-	if err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err = os.Rename(f.Name(), path); err != nil {
-		return err
-	}
-	dir, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
 }
 
 // fingerprint identifies a certificate. People compare it to make sure that they talk to the right server.

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"pando/backup"
+	"pando/internal/datadir"
 )
 
 // record is what the data directory knows about its backups. Without it, a new series begins.
@@ -34,11 +35,11 @@ const seriesBytes = 6
 
 // recordFile is beside the log and the snapshots, so that it is lost when they are.
 func recordFile(dataDir string) string {
-	dir := filepath.Join(dataDir, "member")
+	dir := datadir.InMember(dataDir)
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) { // etcd 2.0's layout
 		dir = dataDir
 	}
-	return filepath.Join(dir, "backups.json")
+	return filepath.Join(dir, datadir.BackupSeries)
 }
 
 // loadRecord returns the stored record, or that of a new series.

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 
 	"pando/fsys"
+	"pando/internal/datadir"
+	"pando/internal/datadir/durable"
 )
 
 // Pair names a certificate and its key: the files NAME.crt and NAME.key.
@@ -89,9 +91,6 @@ func (d Dir) Authority() (*Authority, error) {
 	return a, nil
 }
 
-// StagingSuffix ends the name under which a file or directory is written, before it is renamed.
-const StagingSuffix = ".new"
-
 // Create replaces the directory by one with a CA and the further files, which are given by name.
 // It is durable when Create returns. A crash leaves the old directory, the new one, or none.
 func (d Dir) Create(a *Authority, further map[string][]byte) error {
@@ -99,7 +98,7 @@ func (d Dir) Create(a *Authority, further map[string][]byte) error {
 	if err != nil {
 		return err
 	}
-	staging, parent := d+StagingSuffix, filepath.Dir(string(d))
+	staging, parent := d+datadir.StagingSuffix, filepath.Dir(string(d))
 	if err := errors.Join(os.RemoveAll(string(staging)), os.MkdirAll(string(staging), 0o700)); err != nil {
 		return err
 	}
@@ -134,19 +133,5 @@ func (d Dir) Protect() error {
 
 // WriteFile replaces a file in one step. It is durable when WriteFile returns.
 func WriteFile(name string, text []byte, mode os.FileMode) error {
-	staging := name + StagingSuffix
-	_ = os.Remove(staging) // what a crash left may have another mode; the next call reports a failure
-	f, err := os.OpenFile(staging, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(text)
-	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
-		err = os.Rename(staging, name)
-	}
-	if err != nil {
-		_ = os.Remove(staging)
-		return err
-	}
-	return fsys.OS.SyncDir(filepath.Dir(name))
+	return durable.WriteFile(fsys.OS, name, text, mode)
 }

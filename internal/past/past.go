@@ -14,6 +14,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"pando/fsys"
+	"pando/internal/datadir"
 	"pando/store"
 	v3 "pando/v3"
 )
@@ -74,9 +75,9 @@ type Past struct {
 
 // New writes no file, and comes before the log is opened. The caller calls Open and then Run.
 func New(m Member, o Options) *Past {
-	dir := filepath.Join(filepath.Dir(o.SnapDir), "past")
+	dir := filepath.Join(filepath.Dir(o.SnapDir), datadir.Past)
 	p := &Past{
-		o: o, member: m, dir: dir, logDir: filepath.Join(o.WALDir, "past"),
+		o: o, member: m, dir: dir, logDir: filepath.Join(o.WALDir, datadir.Past),
 		exact: rate.NewLimiter(rate.Every(markEvery), exactMarks),
 		marks: journal{fs: o.FS, dir: dir, suffix: ".marks"}, records: journal{fs: o.FS, dir: dir, suffix: ".records"},
 		marked: make(chan struct{}, 1), added: make(chan struct{}, 1), replaying: make(chan struct{}, 1),

@@ -5,16 +5,16 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"pando/fsys"
+	"pando/internal/datadir"
 	"pando/raft/wal"
 	"pando/snapshot"
 )
 
 // Staging is the place in a data directory where a member is prepared. CheckAbsent removes it.
-func Staging(dataDir string) string { return filepath.Join(dataDir, "member"+newSuffix) }
+func Staging(dataDir string) string { return filepath.Join(dataDir, datadir.Member+newSuffix) }
 
 // Copy writes what a member has into a directory that is missing or empty, as the member and the
 // cluster that md names: the newest snapshot, the log after it and, with cfg.DatabaseIndex, the
@@ -25,7 +25,7 @@ func Copy(cfg Config, to string, md wal.Metadata) error {
 		return err
 	}
 	defer cfg.FS.RemoveAll(Staging(to))
-	building := layoutIn(filepath.Join(Staging(to), "member"))
+	building := layoutIn(filepath.Join(Staging(to), datadir.Member))
 	lockedOut := etcdLockedOut(cfg.FS, layoutOf(cfg).snap) // a server may stop during the copy
 	err := readBeside(cfg, func(src *etcd3) error {
 		src.replay.Metadata = md
@@ -40,7 +40,7 @@ func Copy(cfg Config, to string, md wal.Metadata) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(cfg.FS.Rename(building.member, filepath.Join(to, "member")), cfg.FS.SyncDir(to))
+	return errors.Join(cfg.FS.Rename(building.member, filepath.Join(to, datadir.Member)), cfg.FS.SyncDir(to))
 }
 
 // Read brings the state machine that cfg.TakeOver returns to the state that a member has on disk, and changes
@@ -107,9 +107,6 @@ func ReadLog(cfg Config) (*wal.Replay, error) {
 	return nil, err
 }
 
-// restoring is a backup that waits in the data directory for the first start, which calls Create.
-const restoring = "restore.snap"
-
 // Create writes a member that begins with a snapshot and has an empty log behind it. It comes into being
 // with its last step, a rename. The data directory has to be missing or empty, and cfg.WALDir must hold no log
 // but that of an attempt that a crash has ended. Of cfg only the places count. database, if it is not nil, writes the database that
@@ -131,7 +128,7 @@ func Create(cfg Config, md wal.Metadata, m snapshot.Meta, payload snapshot.Paylo
 		return err
 	}
 	if database != nil {
-		if err := database(filepath.Join(building.snap, "db")); err != nil {
+		if err := database(filepath.Join(building.snap, datadir.Database)); err != nil {
 			return err
 		}
 	}
@@ -171,10 +168,6 @@ func removeAttempt(f fsys.FS, dir string, md wal.Metadata) error {
 	return err
 }
 
-// besideMember may be in a directory in which a member is made: among them the certificates of
-// --init, which are there before the member, and the scheduled backups of the one before it.
-var besideMember = []string{"lost+found", restoring, "pki", "backups"}
-
 // CheckAbsent refuses to write where something is. What an attempt before this one has left is removed.
 func CheckAbsent(f fsys.FS, dir string) error {
 	if there, err := present(f, dir); err != nil || !there {
@@ -185,10 +178,10 @@ func CheckAbsent(f fsys.FS, dir string) error {
 		return err
 	}
 	for _, e := range entries {
-		if slices.Contains(besideMember, e.Name()) {
+		if datadir.KindOf(e.Name()) == datadir.Accessory {
 			continue
 		}
-		if e.Name() != "member"+newSuffix {
+		if e.Name() != datadir.Member+newSuffix {
 			return fmt.Errorf("%s exists and is not empty: it has %s", dir, e.Name())
 		}
 		if err := f.RemoveAll(filepath.Join(dir, e.Name())); err != nil {

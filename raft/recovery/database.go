@@ -4,10 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"path/filepath"
-)
 
-// databaseName is the file beside the snapshots in which etcd 3.x has the keys of its v3 API. The name is that of ours, too.
-const databaseName = "db"
+	"pando/internal/datadir"
+)
 
 // findDatabase finds the database that belongs to the snapshot that was restored, and the log behind that. etcd writes
 // both halves of its state at different times: the database is never behind the newest snapshot, and what it has was
@@ -17,7 +16,7 @@ func (s *etcd3) findDatabase(cfg Config, o *Opened, sm StateMachine) error {
 		return nil
 	}
 	// One that came with a snapshot keeps a name of its own until it is installed.
-	names, at := []string{databaseName, fmt.Sprintf("%016x.snap.db", o.Snapshot.Meta.Index)}, uint64(0)
+	names, at := []string{datadir.Database, fmt.Sprintf("%016x.snap.db", o.Snapshot.Meta.Index)}, uint64(0)
 	for _, name := range names {
 		file := filepath.Join(cmp.Or(cfg.Scratch, o.SnapshotDir), name)
 		there, err := present(cfg.FS, file)

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
+	"pando/internal/datadir"
 	"pando/raft/wal"
 )
 
@@ -21,7 +22,7 @@ type layout struct {
 }
 
 func layoutOf(cfg Config) layout {
-	l := layoutIn(filepath.Join(cfg.DataDir, "member"))
+	l := layoutIn(filepath.Join(cfg.DataDir, datadir.Member))
 	if cfg.WALDir != "" && !samePlace(cfg.FS, cfg.WALDir, l.usual) {
 		l.wal = cfg.WALDir
 	}
@@ -29,8 +30,8 @@ func layoutOf(cfg Config) layout {
 }
 
 func layoutIn(member string) layout {
-	log := filepath.Join(member, "wal")
-	return layout{member: member, wal: log, usual: log, snap: filepath.Join(member, "snap")}
+	log := filepath.Join(member, datadir.WAL)
+	return layout{member: member, wal: log, usual: log, snap: filepath.Join(member, datadir.Snap)}
 }
 
 // adoptOldLayout moves the directories of etcd 2.0, which lay straight in the

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pando/fsys"
+	"pando/internal/datadir"
 	"pando/raft/wal"
 	"pando/snapshot"
 )
@@ -163,7 +164,7 @@ func (s *etcd3) build(cfg Config, from, to layout) error {
 	for _, file := range s.files(from) {
 		name := filepath.Base(file)
 		if file == s.database {
-			name = databaseName
+			name = datadir.Database
 		}
 		if err := copyFile(cfg.FS, file, filepath.Join(to.snap, name)); err != nil {
 			return err

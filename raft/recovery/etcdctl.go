@@ -8,6 +8,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"pando/internal/datadir"
 	"pando/raft/wal"
 )
 
@@ -61,7 +62,7 @@ func (o *Opened) etcdctlGap(cfg Config, sm StateMachine, replay *wal.Replay) (ui
 	if cfg.DatabaseIndex == nil || !o.isEtcdctlCopy(replay.Metadata) {
 		return 0, nil
 	}
-	file := filepath.Join(o.SnapshotDir, databaseName)
+	file := filepath.Join(o.SnapshotDir, datadir.Database)
 	if there, err := present(cfg.FS, file); !there {
 		return 0, err
 	}

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"pando/fsys"
+	"pando/internal/datadir"
 	"pando/internal/livecopy"
 	"pando/snapshot"
 )
@@ -24,7 +25,7 @@ func copyDatabases(cfg Config, l layout) error {
 	if err != nil {
 		return err
 	}
-	files := []string{filepath.Join(l.snap, databaseName)}
+	files := []string{filepath.Join(l.snap, datadir.Database)}
 	if len(snapshots) > 0 {
 		newest, _ := snapshot.ParseName(snapshots[0])
 		files = append(files, snapshot.DatabaseName(l.snap, newest.Index))

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
+	"pando/internal/datadir"
 	"pando/raft/wal"
 )
 
@@ -26,9 +27,7 @@ type note struct {
 	Since   time.Time `json:"since"` // the log has been written to after that
 }
 
-const noteName = "wal-dir"
-
-func noteFile(l layout) string { return filepath.Join(l.member, noteName) }
+func noteFile(l layout) string { return filepath.Join(l.member, datadir.WALNote) }
 
 // readNote returns nil if there is none, or none that can be understood.
 func readNote(cfg Config, l layout) (*note, error) {

@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
+	"pando/internal/datadir"
 	"pando/raft/wal"
 	"pando/snapshot"
 )
@@ -97,11 +98,11 @@ func recognize(f fsys.FS, dir string, entries []fs.DirEntry, top bool) *stray {
 		_, snap := snapshot.ParseName(name)
 		switch {
 		case e.IsDir():
-		case snap, name == "db" && filepath.Base(dir) == "snap":
+		case snap, name == datadir.Database && filepath.Base(dir) == datadir.Snap:
 			return part(f, dir, "holds snapshots of a member")
 		case wal.IsSegment(name):
 			return part(f, dir, "holds the log of a member")
-		case name == noteName && filepath.Base(dir) == "member": // before the first snapshot there is nothing else
+		case name == datadir.WALNote && filepath.Base(dir) == datadir.Member: // before the first snapshot there is nothing else
 			return &stray{filepath.Join(dir, name), "says where the log of a member is",
 				"Start with --data-dir " + filepath.Dir(dir) + " and the --wal-dir that it names"}
 		case name == "conf", name == "log":
@@ -121,9 +122,9 @@ func part(f fsys.FS, dir, what string) *stray {
 	parent, name := filepath.Dir(dir), filepath.Base(dir)
 	s := &stray{path: dir, what: what}
 	switch {
-	case name != "wal" && name != "snap":
+	case name != datadir.WAL && name != datadir.Snap:
 		s.do = "Log files belong in member/wal below --data-dir, or straight into --wal-dir, and snapshots into member/snap"
-	case filepath.Base(parent) == "member":
+	case filepath.Base(parent) == datadir.Member:
 		s.do = "Start with --data-dir " + filepath.Dir(parent)
 	case isMember(f, parent):
 		s.do = "Rename " + parent + " to member, below the directory that --data-dir names"
@@ -136,8 +137,8 @@ func part(f fsys.FS, dir, what string) *stray {
 // isMember reports whether a directory with wal and snap is what has to be named member, and not a
 // data directory of etcd 2.0, which has them in the same place.
 func isMember(f fsys.FS, dir string) bool {
-	etcd3, err := present(f, filepath.Join(dir, "snap", "db"))
-	rest, named := strings.CutPrefix(filepath.Base(absolute(dir)), "member")
+	etcd3, err := present(f, filepath.Join(dir, datadir.Snap, datadir.Database))
+	rest, named := strings.CutPrefix(filepath.Base(absolute(dir)), datadir.Member)
 	return etcd3 && err == nil || named && (rest == "" || strings.ContainsAny(rest[:1], ".-_ ")) // member.old
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"pando/fsys"
+	"pando/internal/datadir"
 	"pando/raft/wal"
 	"pando/snapshot"
 )
@@ -128,7 +129,7 @@ func checkNoLog(cfg Config, l layout, s *survey) error {
 	if !s.lived {
 		return nil
 	}
-	if db := filepath.Join(l.snap, databaseName); s.note == nil && !s.snapshots && isBolt(cfg.FS, db) {
+	if db := filepath.Join(l.snap, datadir.Database); s.note == nil && !s.snapshots && isBolt(cfg.FS, db) {
 		return fmt.Errorf("%w: %s is there but %s holds no log. If there was one, put it back (is --wal-dir missing, or a disk not mounted?): "+
 			"starting without it would forget acknowledged writes. If the file is all that you have, such as one of `etcdctl snapshot save`, "+
 			"run: pando restore %s --skip-hash-check --data-dir EMPTY-DIRECTORY", ErrDataDir, db, l.wal, db)

@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
+	"pando/internal/datadir"
 	"pando/raft/wal"
 )
 
@@ -24,8 +25,8 @@ import (
 // next start builds again. Between the two there is no member, and the next start
 // makes the second one (finishTakeover).
 const (
-	newSuffix  = ".pando-new"
-	keptSuffix = ".before-pando"
+	newSuffix  = datadir.BuildingSuffix
+	keptSuffix = datadir.KeptSuffix
 )
 
 // finishTakeover does what a takeover left undone. A member that is missing for
@@ -65,7 +66,7 @@ func takeOver(cfg Config, l layout) error {
 		return err
 	}
 	if cfg.BeforeTakeOver != nil {
-		if err := cfg.BeforeTakeOver(filepath.Join(l.snap, databaseName)); err != nil {
+		if err := cfg.BeforeTakeOver(filepath.Join(l.snap, datadir.Database)); err != nil {
 			return err
 		}
 	}
@@ -148,7 +149,7 @@ func keptName(cfg Config, l layout) (string, error) {
 // usual place. A log that --wal-dir, a symbolic link or a mounted file system has
 // put elsewhere stays there.
 func ownDirectories(cfg Config, l layout) (bool, error) {
-	if l.wal != filepath.Join(l.member, "wal") {
+	if l.wal != filepath.Join(l.member, datadir.WAL) {
 		return false, nil
 	}
 	root, err := cfg.FS.Stat(cfg.DataDir)

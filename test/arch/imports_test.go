@@ -15,21 +15,21 @@ var mayImport = map[string][]string{
 	"tree":           {},
 	"ttl":            {},
 	"eventhistory":   {},
-	"fsys":           {},
+	"fsys":           {"internal/datadir"},
 	"fsys/fsystest":  {"fsys"}, // for tests
 	"urls":           {},
 	"protofields":    {},
 	"etcdversion":    {},
-	"config":         {"urls", "etcdversion"},
+	"config":         {"internal/datadir", "urls", "etcdversion"},
 	"discovery":      {"config", "urls"},
-	"proxy":          {"fsys", "urls"},
+	"proxy":          {"internal/datadir", "internal/datadir/durable", "fsys", "urls"},
 	"jsonstring":     {},
 	"store":          {"tree", "ttl", "eventhistory", "jsonstring"},
 	"snapshot":       {"fsys", "protofields"},
 	"raft/wal":       {"fsys", "protofields"},
-	"tlsconfig":      {},
+	"tlsconfig":      {"internal/datadir/durable", "fsys"},
 	"raft/transport": {"tlsconfig", "socket", "etcdversion"},
-	"raft/recovery":  {"internal/livecopy", "raft/wal", "snapshot", "fsys"},
+	"raft/recovery":  {"internal/datadir", "internal/livecopy", "raft/wal", "snapshot", "fsys"},
 	"raft":           {"internal/voters", "raft/recovery", "raft/wal", "snapshot", "fsys"},
 	"auth":           {"store"},
 	"v3":             {"internal/tracing", "internal/budget", "internal/dbfile", "internal/keycount", "internal/rpcmeter", "internal/access", "auth", "fsys", "snapshot", "slowlog", "share", "store", "internal/audit", "internal/traffic"},
@@ -44,9 +44,9 @@ var mayImport = map[string][]string{
 	"metrics":        {"internal/budget", "store", "peerstats"},
 	"bench":          {"config"},
 	"client":         {"urls"},
-	"backup":         {"internal/access", "internal/equal/verdict", "config", "fsys", "internal/machine", "raft", "raft/recovery", "raft/wal", "snapshot", "store", "v3"},
-	"ctl":            {"internal/undo", "internal/migrate", "internal/keyspace", "internal/v3file", "client", "config", "backup", "internal/keyfile", "internal/audit"},
-	"server":         {"internal/past", "internal/ca", "internal/enroll", "internal/equal/verdict", "internal/tracing", "internal/voters", "internal/autobackup", "internal/sniff", "socket", "internal/beside", "internal/budget", "internal/access", "internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/recovery", "raft/wal", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui", "internal/audit", "internal/traffic"},
+	"backup":         {"internal/datadir", "internal/access", "internal/equal/verdict", "config", "fsys", "internal/machine", "raft", "raft/recovery", "raft/wal", "snapshot", "store", "v3"},
+	"ctl":            {"internal/datadir", "internal/undo", "internal/migrate", "internal/keyspace", "internal/v3file", "client", "config", "backup", "internal/keyfile", "internal/audit"},
+	"server":         {"internal/datadir", "internal/past", "internal/ca", "internal/enroll", "internal/equal/verdict", "internal/tracing", "internal/voters", "internal/autobackup", "internal/sniff", "socket", "internal/beside", "internal/budget", "internal/access", "internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/recovery", "raft/wal", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui", "internal/audit", "internal/traffic"},
 	"process":        {"config"},
 	"command":        {"internal/ca", "internal/enroll", "auth", "fsys", "config", "etcdversion", "raft", "server", "bench", "process", "ctl", "internal/etcdctl3"},
 	"":               {"command", "process"}, // main
@@ -56,18 +56,18 @@ var mayImport = map[string][]string{
 
 	"internal/machine": {"internal/audit", "internal/traffic", "eventhistory", "raft", "share", "snapshot", "store", "v3"},
 
-	"internal/autobackup": {"backup", "fsys", "snapshot", "store", "v3"},
-	"internal/past":       {"fsys", "internal/budget", "internal/machine", "raft/wal", "snapshot", "store", "v3"},
+	"internal/autobackup": {"internal/datadir", "backup", "fsys", "snapshot", "store", "v3"},
+	"internal/past":       {"internal/datadir", "fsys", "internal/budget", "internal/machine", "raft/wal", "snapshot", "store", "v3"},
 
 	"internal/equal":         {"internal/equal/verdict", "store", "v3"},
-	"internal/equal/verdict": {"fsys"},
+	"internal/equal/verdict": {"internal/datadir", "internal/datadir/durable", "fsys"},
 
 	"internal/beside":  {"store", "v3"},
 	"internal/migrate": {"client", "config", "internal/beside"},
 
 	"internal/access": {"auth", "store"},
 
-	"internal/ca":     {"fsys"},
+	"internal/ca":     {"internal/datadir", "internal/datadir/durable", "fsys"},
 	"internal/enroll": {"internal/access", "internal/ca", "auth", "config", "fsys", "store", "urls"},
 	"internal/voters": {},
 
@@ -87,7 +87,9 @@ var mayImport = map[string][]string{
 	"internal/v3conn":   {"client", "urls"},
 	"internal/v3file":   {"client", "internal/keyspace", "internal/keyfile"},
 
-	"packaging/inventory": {},
+	"internal/datadir":         {},
+	"internal/datadir/durable": {"internal/datadir", "fsys"},
+	"packaging/inventory":      {},
 }
 
 // TestImportGraph holds the product's packages to mayImport. Tests may import more, the tests' packages anything; but the

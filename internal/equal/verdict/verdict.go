@@ -8,10 +8,11 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"syscall"
 
 	"pando/fsys"
+	"pando/internal/datadir"
+	"pando/internal/datadir/durable"
 )
 
 // Kind says how a member differs. The values are stored, and the page reads them.
@@ -72,7 +73,7 @@ type Verdict struct {
 // Own is how the member itself differs, "" if it does not.
 func (v *Verdict) Own() Kind { return v.Findings[v.Member].Kind }
 
-func fileIn(dataDir string) string { return filepath.Join(dataDir, "member", "comparison.json") }
+func fileIn(dataDir string) string { return datadir.InMember(dataDir, datadir.Comparison) }
 
 // Load reads the verdict of a data directory. It is empty if none was saved.
 func Load(dataDir string) (*Verdict, error) {
@@ -93,16 +94,6 @@ func Load(dataDir string) (*Verdict, error) {
 
 // Save replaces the verdict of a data directory in one step. It is durable when Save returns nil.
 func (v *Verdict) Save(dataDir string) error {
-	name := fileIn(dataDir)
-	file, err := os.OpenFile(name+".tmp", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(json.NewEncoder(file).Encode(v), file.Sync(), file.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(file.Name(), name); err != nil {
-		return err
-	}
-	return fsys.OS.SyncDir(filepath.Dir(name))
+	text, _ := json.Marshal(v) // numbers and strings
+	return durable.WriteFile(fsys.OS, fileIn(dataDir), append(text, '\n'), 0o600)
 }

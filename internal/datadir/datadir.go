@@ -1,0 +1,93 @@
+// Package datadir has every name in a data directory. Package durable, below it, writes the small
+// files among them.
+//
+//	member/                  a member's data; only wal/ and snap/ mean anything to etcd
+//	    wal/                 the log, unless --wal-dir puts it elsewhere
+//	    snap/                snapshots, and the v3 database db
+//	    past/, audit/        what undo and history read
+//	    wal-dir              where the log is, if it is elsewhere
+//	    forced               the last start had --force-new-cluster
+//	    comparison.json      how the members differ
+//	    backups.json         the series of the scheduled backups
+//	member.pando-new/        a member that a takeover or a restore is building
+//	member.before-pando/     what etcd 3 left, after a takeover
+//	restore.snap             a backup that becomes a member at the next start
+//	proxy/                   a proxy's list of members
+//	pki/                     the CA and the certificates of --init and --join
+//	fixtures/                the self-signed certificates of --auto-tls
+//	backups/                 scheduled backups, unless --backup-dir puts them elsewhere
+//
+// etcd 2.0 had wal/ and snap/ at the top. The package imports nothing of ours.
+package datadir
+
+import (
+	"path/filepath"
+	"strings"
+)
+
+// The names at the top of a data directory.
+const (
+	Member        = "member"
+	PendingBackup = "restore.snap"
+	Proxy         = "proxy"
+	PKI           = "pki"
+	SelfSigned    = "fixtures"
+	Backups       = "backups"
+)
+
+// The suffixes of those names.
+const (
+	BuildingSuffix = ".pando-new"    // of Member
+	KeptSuffix     = ".before-pando" // of Member
+	StagingSuffix  = ".new"          // of anything that is written and then renamed
+)
+
+// The names below Member.
+const (
+	WAL          = "wal"
+	Snap         = "snap"
+	Database     = "db" // in Snap
+	Past         = "past"
+	Audit        = "audit"
+	WALNote      = "wal-dir"
+	Forced       = "forced"
+	Comparison   = "comparison.json"
+	BackupSeries = "backups.json"
+)
+
+// InMember is the path of something below Member.
+func InMember(dataDir string, names ...string) string {
+	return filepath.Join(dataDir, Member, filepath.Join(names...))
+}
+
+// Kind is what a name at the top of a data directory stands for.
+type Kind int
+
+const (
+	// Foreign belongs to another program.
+	Foreign Kind = iota
+	// MemberData is a member's, or was put aside from one.
+	MemberData
+	// ProxyData is a proxy's.
+	ProxyData
+	// Accessory may be there before a member is, and may outlive one.
+	Accessory
+)
+
+// KindOf classifies a name at the top of a data directory.
+func KindOf(name string) Kind {
+	switch name {
+	case Proxy:
+		return ProxyData
+	case WAL, Snap:
+		return MemberData
+	case PendingBackup, PKI, PKI + StagingSuffix, SelfSigned, Backups:
+		return Accessory
+	case "lost+found", ".snapshot", ".zfs", ".keep", ".gitkeep": // they come with a volume
+		return Accessory
+	}
+	if strings.HasPrefix(name, Member) {
+		return MemberData
+	}
+	return Foreign
+}
