@@ -9,6 +9,7 @@
 package server
 
 import (
+	"cmp"
 	"crypto/tls"
 	"fmt"
 	"os"
@@ -87,22 +88,32 @@ func Launch(t testing.TB, o Options) *Server {
 	if o.Peer == "" {
 		o.Peer = FreeAddr(t)
 	}
-	s := &Server{Peer: scheme(o.PeerTLS) + o.Peer, Dir: o.Dir, tls: o.TLS, log: newLog(), ended: make(chan struct{})}
+	var endpoint string
 	if o.Client == "" && pando {
 		o.Client = "127.0.0.1:0"
 	} else {
 		if o.Client == "" {
 			o.Client = FreeAddr(t)
 		}
-		s.Endpoint = scheme(o.TLS != nil) + o.Client
+		endpoint = scheme(o.TLS != nil) + o.Client
 	}
-	if err := s.launch(o); err != nil {
+	s := LaunchCommand(t, o.Binary+" on "+o.Dir, o.command())
+	s.Endpoint, s.Peer, s.Dir, s.tls = endpoint, scheme(o.PeerTLS)+o.Peer, o.Dir, o.TLS
+	return s
+}
+
+// LaunchCommand is Launch for a command as it is. The server's URLs and directory stay unknown. If
+// the test fails, the log is shown under the title.
+func LaunchCommand(t testing.TB, title string, cmd *exec.Cmd) *Server {
+	t.Helper()
+	s := &Server{cmd: cmd, log: newLog(), ended: make(chan struct{})}
+	if err := s.launch(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
 		s.Kill()
 		if t.Failed() {
-			t.Logf("%s on %s wrote:\n%s", o.Binary, o.Dir, s.Log())
+			t.Logf("%s wrote:\n%s", title, s.Log())
 		}
 	})
 	return s
@@ -115,31 +126,36 @@ func scheme(secure bool) string {
 	return "http://"
 }
 
-func (s *Server) launch(o Options) error {
-	client := scheme(o.TLS != nil) + o.Client
+func (o Options) command() *exec.Cmd {
+	client, peer := scheme(o.TLS != nil)+o.Client, scheme(o.PeerTLS)+o.Peer
 	if o.Name == "" {
 		o.Name = "default"
 	}
 	if o.Bootstrap == nil {
-		o.Bootstrap = []string{"--initial-cluster", o.Name + "=" + s.Peer}
+		o.Bootstrap = []string{"--initial-cluster", o.Name + "=" + peer}
 	}
 	flags := append([]string{
 		"--name", o.Name, "--data-dir", o.Dir,
 		"--listen-client-urls", client, "--advertise-client-urls", client,
-		"--listen-peer-urls", s.Peer, "--initial-advertise-peer-urls", s.Peer,
+		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
 	}, o.Bootstrap...)
 	if o.Own != nil {
 		flags = append([]string{"--data-dir", o.Dir}, o.Own...)
 	}
-	s.cmd = exec.Command(o.Binary, append(flags, o.Args...)...)
-	s.cmd.Env = append(environment(), o.Env...)
+	cmd := exec.Command(o.Binary, append(flags, o.Args...)...)
+	cmd.Env = append(environment(), o.Env...)
+	return cmd
+}
+
+func (s *Server) launch() error {
 	var err error
 	if s.pipe, err = newPipe(s.log); err != nil {
 		return err
 	}
 	s.cmd.Stdout, s.cmd.Stderr = s.pipe.in, s.pipe.in
 	// A test process that is killed takes its servers with it.
-	s.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	s.cmd.SysProcAttr = cmp.Or(s.cmd.SysProcAttr, new(syscall.SysProcAttr))
+	s.cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
 	if err := s.cmd.Start(); err != nil {
 		s.pipe.follow()
 		return err

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"pando/config"
+	"pando/test/harness/hosts"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -51,11 +52,11 @@ func example(t *testing.T, page, heading, language string) string {
 var prompted = regexp.MustCompile(`(?m)^([a-c])[#$] (.*)\n(?:(TOKEN|\d+)\n)?`)
 
 // follow types the commands of an example. What stands for TOKEN replaces it in later commands.
-func follow(t *testing.T, machines map[string]*machine, example string) {
+func follow(t *testing.T, machines map[string]*hosts.Host, example string) {
 	t.Helper()
 	var token string
 	for _, line := range prompted.FindAllStringSubmatch(example, -1) {
-		got := machines[line[1]].must(strings.ReplaceAll(line[2], "TOKEN", token))
+		got := machines[line[1]].Run(strings.ReplaceAll(line[2], "TOKEN", token))
 		if want := line[3]; want == "TOKEN" {
 			token = got
 		} else if want != "" && got != want {
@@ -76,31 +77,31 @@ func TestThreeMachines(t *testing.T) {
 	machines := startMachines(t, sharedWithPackage(t), "a", "b", "c")
 	a, b, c := machines["a"], machines["b"], machines["c"]
 	for _, m := range machines {
-		m.must(install)
+		m.Run(install)
 	}
 	follow(t, machines, example(t, "install.md", "### Three machines", ""))
-	b.must("! runuser -u nobody -- cat /etc/default/pando")
-	b.await("ls /var/lib/pando/backups", ".snap")
+	b.Run("! runuser -u nobody -- cat /etc/default/pando")
+	b.Await("ls /var/lib/pando/backups", ".snap")
 
 	follow(t, machines, example(t, "clustering.md", "### Certificates for programs", "console"))
 	section := example(t, "clustering.md", "### Certificates for programs", "yaml")
 	startPatroni(b, "two", section)
 	startPatroni(c, "three", strings.Replace(section, "etcd:", "etcd3:", 1))
 	const leaderV2, leaderV3 = "pando get /service/two/leader", "ETCDCTL_API=3 etcdctl get /service/three/leader"
-	b.await(asRoot+leaderV2, "db-b")
-	b.await(asRoot+leaderV3, "db-c")
+	b.Await(asRoot+leaderV2, "db-b")
+	b.Await(asRoot+leaderV3, "db-c")
 
-	c.must("echo PANDO_BACKUP_DIR=/var/backups/pando >>/etc/default/pando")
-	if out := c.must(install); !strings.Contains(out, "restarted, and healthy") {
+	c.Run("echo PANDO_BACKUP_DIR=/var/backups/pando >>/etc/default/pando")
+	if out := c.Run(install); !strings.Contains(out, "restarted, and healthy") {
 		t.Errorf("the upgrade says: %s", out)
 	}
-	c.await("ls /var/backups/pando", ".snap")
+	c.Await("ls /var/backups/pando", ".snap")
 
-	b.await(asRoot+"ETCDCTL_API=3 etcdctl member list | grep -c 'false$'", "3") // all vote
-	end(a.first)
-	for m, scope := range map[*machine]string{b: "two", c: "three"} {
-		m.await("patronictl -c /etc/patroni/test.yml edit-config --force --pg work_mem=7MB "+scope, "")
-		m.await("psql -h /tmp -U postgres -Atc 'SHOW work_mem'", "7MB")
+	b.Await(asRoot+"ETCDCTL_API=3 etcdctl member list | grep -c 'false$'", "3") // all vote
+	a.PowerOff()
+	for m, scope := range map[*hosts.Host]string{b: "two", c: "three"} {
+		m.Await("patronictl -c /etc/patroni/test.yml edit-config --force --pg work_mem=7MB "+scope, "")
+		m.Await("psql -h /tmp -U postgres -Atc 'SHOW work_mem'", "7MB")
 	}
 }
 
@@ -123,9 +124,8 @@ postgresql:
 %[3]s`
 
 // startPatroni copies the files of `pando cert` to a machine, and starts Patroni there.
-func startPatroni(m *machine, scope, etcd string) {
-	m.t.Helper()
-	m.must("install -D -o postgres -m 600 -t /etc/patroni patroni/*\n" +
-		"cat >/etc/patroni/test.yml <<'END'\n" + fmt.Sprintf(patroni, scope, m.name, etcd) + "END\n" +
-		"runuser -u postgres -- patroni /etc/patroni/test.yml >" + m.name + "-patroni.log 2>&1 &")
+func startPatroni(m *hosts.Host, scope, etcd string) {
+	m.Run("install -D -o postgres -m 600 -t /etc/patroni patroni/*\n" +
+		"cat >/etc/patroni/test.yml <<'END'\n" + fmt.Sprintf(patroni, scope, m.Name, etcd) + "END\n" +
+		"runuser -u postgres -- patroni /etc/patroni/test.yml >" + m.Name + "-patroni.log 2>&1 &")
 }

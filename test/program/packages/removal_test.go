@@ -14,19 +14,19 @@ func TestRemoval(t *testing.T) {
 		purge       = "dpkg --purge pando"
 		nothingLeft = "! getent passwd pando && ! test -e /etc/default/pando -o -e /var/lib/pando -o -e /var/backups/pando"
 	)
-	a.must(install + " && " + purge + " && " + nothingLeft)
+	a.Run(install + " && " + purge + " && " + nothingLeft)
 
-	a.must(install + " && echo PANDO_INIT=true >>/etc/default/pando && systemctl enable --now pando")
-	a.await(asRoot+"pando set /x kept", "kept")
-	if out := a.must("dpkg --remove pando && test -e /etc/default/pando && " + purge); !strings.Contains(out, "/var/lib/pando is still there") {
+	a.Run(install + " && echo PANDO_INIT=true >>/etc/default/pando && systemctl enable --now pando")
+	a.Await(asRoot+"pando set /x kept", "kept")
+	if out := a.Run("dpkg --remove pando && test -e /etc/default/pando && " + purge); !strings.Contains(out, "/var/lib/pando is still there") {
 		t.Errorf("the purge says: %s", out)
 	}
-	a.must("getent passwd pando && ! test -e /etc/default/pando")
+	a.Run("getent passwd pando && ! test -e /etc/default/pando")
 
 	// The setting is gone, and the member comes back as it was.
-	a.must(install + " && systemctl enable --now pando")
-	a.await(asRoot+"pando get /x", "kept")
-	a.await(asRoot+"pando member list", "name=a ")
+	a.Run(install + " && systemctl enable --now pando")
+	a.Await(asRoot+"pando get /x", "kept")
+	a.Await(asRoot+"pando member list", "name=a ")
 
-	a.must("dpkg --remove pando && rm -r /var/lib/pando && " + purge + " && " + nothingLeft)
+	a.Run("dpkg --remove pando && rm -r /var/lib/pando && " + purge + " && " + nothingLeft)
 }
