@@ -1,0 +1,108 @@
+//go:build long
+
+package machines
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"pando/test/harness/server"
+	"pando/test/harness/timing"
+)
+
+// clone copies a machine whose member is stopped.
+func (m *machine) clone() *machine {
+	return &machine{Host: m.Clone(), t: m.t, dir: m.dir, args: m.args}
+}
+
+// survivorOf writes to two processes with one ID until one of them ends. That one has to name the
+// other's address, and the other has to have every acknowledged write.
+func survivorOf(one, other *machine) *machine {
+	t := one.t
+	t.Helper()
+	var acknowledged []string
+	server.Until(t, "one of the twins to end", func() bool {
+		for _, m := range []*machine{one, other} {
+			if key := fmt.Sprintf("/%s/%d", m.Address, len(acknowledged)); m.putV2(key) == nil {
+				acknowledged = append(acknowledged, key)
+			}
+		}
+		timing.Hold(100 * time.Millisecond)
+		return !one.Running() || !other.Running()
+	})
+	if one.Running() {
+		one, other = other, one
+	}
+	one.refuses(other.Address)
+	if one.logged("emptied or exchanged") {
+		t.Errorf("the twin at %s blames its disk", one.Address)
+	}
+	for _, key := range acknowledged {
+		other.holdsV2(key)
+	}
+	return other
+}
+
+// TestCloneOfOnlyVoter starts the clone first. Each twin is a quorum by itself.
+func TestCloneOfOnlyVoter(t *testing.T) {
+	_, a, b, _ := threeMachines(t)
+	found(a, b)
+	stop(a)
+	twin := a.clone()
+	restart(twin)
+	twin.write("/second")
+	restart(a)
+	awaitCluster(survivorOf(a, twin), b)
+	b.holds("/second")
+}
+
+// TestTwinsStartTogether lets the clone pass its start while the original is still off.
+func TestTwinsStartTogether(t *testing.T) {
+	_, a, b, c := threeMachines(t)
+	found(a, b, c)
+	stop(a, b, c)
+	twin := c.clone()
+	restart(twin)
+	timing.Hold(time.Second)
+	restart(c, a, b)
+	awaitCluster(survivorOf(c, twin), a, b)
+}
+
+// TestTwinsMeetLater lets both pass their start: the clone's network comes up afterwards.
+func TestTwinsMeetLater(t *testing.T) {
+	_, a, b, c := threeMachines(t)
+	found(a, b, c)
+	stop(c)
+	twin := c.clone()
+	twin.Isolate()
+	restart(twin, c)
+	c.write("/second")
+	timing.Hold(8 * time.Second)
+	twin.Reconnect()
+	awaitCluster(survivorOf(c, twin), a, b)
+}
+
+// TestSecondTwinEnds starts one twin while the other is a working member.
+func TestSecondTwinEnds(t *testing.T) {
+	t.Parallel()
+	for _, late := range []string{"original", "clone"} {
+		t.Run(late, func(t *testing.T) {
+			_, a, b, c := threeMachines(t)
+			found(a, b, c)
+			stop(c)
+			first, second := c, c.clone()
+			if late == "original" {
+				first, second = second, first
+			}
+			restart(first)
+			awaitCluster(a, b, first)
+			first.write("/second")
+			restart(second)
+			if survivorOf(first, second) != first {
+				t.Fatal("the twin with the older log has displaced the member")
+			}
+			awaitCluster(a, b, first)
+		})
+	}
+}
