@@ -245,7 +245,7 @@ func (l *life) restoreManaged(oldCA bool) {
 	first := l.members[0]
 	err := l.command(current, "restore", l.backup.file, "--data-dir", first.Dir)
 	if oldCA {
-		err = errors.Join(err, os.Mkdir(first.pki(""), 0o700),
+		err = errors.Join(err, os.MkdirAll(first.pki(""), 0o700),
 			os.Link(old.pki("ca.crt"), first.pki("ca.crt")), os.Link(old.pki("ca.key"), first.pki("ca.key")))
 	}
 	if err != nil {

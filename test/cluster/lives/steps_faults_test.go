@@ -70,7 +70,10 @@ func (l *life) catchUpBySnapshot() {
 	m := l.leaveBehind()
 	changes := []func(){l.replaceLease, l.compact}
 	if l.stage.program == current {
-		changes = append(changes, l.switchShare, l.switchPasswordsV2, l.switchPasswordsV3)
+		changes = append(changes, l.switchShare)
+		if !l.stage.managed { // there authentication is always on, and root has a certificate
+			changes = append(changes, l.switchPasswordsV2, l.switchPasswordsV3)
+		}
 	}
 	pick(l.random, changes)()
 	l.startWriters()
