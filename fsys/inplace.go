@@ -24,7 +24,8 @@ func (f osFile) InPlace() bool {
 			return nil
 		}
 		flags, err := unix.IoctlGetUint32(fd, unix.FS_IOC_GETFLAGS)
-		if err == nil && flags&noCopyOnWrite == 0 {
+		var st unix.Stat_t
+		if err == nil && flags&noCopyOnWrite == 0 && unix.Fstat(fd, &st) == nil && st.Size == 0 {
 			if err = unix.IoctlSetPointerInt(fd, unix.FS_IOC_SETFLAGS, int(flags|noCopyOnWrite)); err == nil {
 				flags, err = unix.IoctlGetUint32(fd, unix.FS_IOC_GETFLAGS)
 			}

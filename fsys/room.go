@@ -1,17 +1,32 @@
 package fsys
 
 import (
+	"cmp"
 	"errors"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 )
 
-// Free is how many bytes this user can still write to the disk that dir is on.
+// unlimited is more than any disk has, and little enough to add to.
+const unlimited = 1 << 61
+
+// Free is how many bytes this user can still write to the disk that dir is on. A file system that
+// reports no size, such as ramfs, has more than any caller needs.
 func Free(dir string) (int64, error) {
 	var fs unix.Statfs_t
-	err := unix.Statfs(dir, &fs)
-	return int64(fs.Bavail) * fs.Bsize, err
+	if err := unix.Statfs(dir, &fs); err != nil {
+		return 0, err
+	}
+	return freeOf(&fs), nil
+}
+
+func freeOf(fs *unix.Statfs_t) int64 {
+	unit := uint64(cmp.Or(fs.Frsize, fs.Bsize)) // Bsize is the best size of a write, and may be larger
+	if fs.Blocks == 0 && fs.Bavail == 0 || unit == 0 || fs.Bavail > unlimited/unit {
+		return unlimited
+	}
+	return int64(fs.Bavail * unit)
 }
 
 // NoRoom reports whether a call failed for want of room and nothing else: the disk is full, a quota is used up, or files

@@ -327,11 +327,18 @@ func (d *disk) ask(r snapshotRecord) error {
 	}
 }
 
-// room says why the log cannot grow, or returns nil. There may still be room in the current
-// segment. Any goroutine may call it.
+// pausable is implemented by Hooks whose own files may have to wait for room.
+type pausable interface{ Paused() error }
+
+// room says why the log or the state machine cannot grow, or returns nil. There may still be room
+// in the current segment. Any goroutine may call it.
 func (d *disk) room() error {
 	if err := d.noRoom.Load(); err != nil {
 		return *err
 	}
-	return d.wal.PrepareErr()
+	err := d.wal.PrepareErr()
+	if machine, ok := d.n.hooks.(pausable); ok && err == nil {
+		return machine.Paused()
+	}
+	return err
 }

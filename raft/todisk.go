@@ -1,10 +1,13 @@
 package raft
 
 import (
+	"errors"
 	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
+
+	"pando/raft/wal"
 )
 
 // toDisk is what the loop has for the disk, and what it knows about the disk.
@@ -15,7 +18,7 @@ type toDisk struct {
 	busy      bool
 	busySince uint64 // a tick
 	ballot    ballot // as of what the disk has carried out
-	noSpace   error  // why the log cannot grow
+	noSpace   error  // see disk.room
 }
 
 // ballot is the part of a hard state that must be durable before anything is sent that depends on
@@ -203,16 +206,17 @@ func (l *loop) written() {
 }
 
 // noteSpace refuses proposals while the next log segment cannot be prepared, which is long before
-// the current one is full. It logs each change. It is called after each batch and at each tick.
+// the current one is full, and while the state machine waits for room. It logs each change of the
+// log's own room. It is called after each batch and at each tick.
 func (l *loop) noteSpace() {
 	was := l.toDisk.noSpace
 	l.toDisk.noSpace = l.n.disk.room()
-	switch {
+	switch full, wasFull := errors.Is(l.toDisk.noSpace, wal.ErrNoSpace), errors.Is(was, wal.ErrNoSpace); {
 	case l.toDisk.noSpace == nil && was == nil:
 		return
-	case l.toDisk.noSpace != nil && was == nil:
+	case full && !wasFull:
 		l.n.log.Error("the next log segment cannot be prepared: writes are refused until there is room", zap.Error(l.toDisk.noSpace))
-	case l.toDisk.noSpace == nil && was != nil:
+	case l.toDisk.noSpace == nil && wasFull:
 		l.n.log.Info("the next log segment could be prepared: writes are accepted again")
 	}
 	l.n.queue.setFull(l.toDisk.noSpace)

@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"encoding/json"
-	"math"
 	"net/http"
 	"slices"
 	"sync"
@@ -11,9 +10,9 @@ import (
 	"time"
 
 	"pando/config"
-	"pando/fsys"
 	"pando/internal/access"
 	"pando/internal/ca"
+	"pando/internal/room"
 	"pando/metrics"
 	"pando/raft"
 	"pando/store"
@@ -151,7 +150,7 @@ func (s *server) status() memberStatus {
 	st := s.node.Status()
 	now := memberStatus{
 		Version: config.Version, Applied: st.Applied, Sync: s.syncs.mean().Seconds(),
-		DiskFree: diskFree(s.cfg.DataDir, s.cfg.WALDir), DiskFull: st.DiskFull, Backup: s.backupStatus(),
+		DiskFree: room.Free(s.cfg.DataDir, s.cfg.WALDir), DiskFull: st.DiskFull, Backup: s.backupStatus(),
 	}
 	now.Certificate = s.certificateStatus()
 	now.HasV3 = s.machine.Database().IsOpen()
@@ -190,17 +189,6 @@ func (s *server) v3State() metrics.V3State {
 		Leases: usage.Leases, Alarms: len(usage.Alarms), Shares: len(s.View().CompleteShares()),
 		NoSpace: s.v3.server != nil && s.v3.server.RefusesWrites(),
 	}
-}
-
-// diskFree is the least room on the disks of some directories. Those that cannot be looked at, or are "", do not count.
-func diskFree(dirs ...string) int64 {
-	least := int64(math.MaxInt64)
-	for _, dir := range dirs {
-		if free, err := fsys.Free(dir); err == nil {
-			least = min(least, free)
-		}
-	}
-	return least
 }
 
 // answerStatus answers another member.

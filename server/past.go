@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pando/internal/past"
+	"pando/internal/room"
 	"pando/store"
 	v3 "pando/v3"
 )
@@ -27,7 +28,7 @@ func (s *server) newPast() *past.Past {
 			if s.node.Status().DiskFull { // a quota does not show in the free bytes
 				return 0
 			}
-			return diskFree(s.cfg.DataDir, s.cfg.WALDir)
+			return room.Free(s.cfg.DataDir, s.cfg.WALDir)
 		},
 	})
 }

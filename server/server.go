@@ -289,6 +289,7 @@ const drain = 3 * time.Second
 // of the data directory.
 func (s *server) Close() error {
 	s.cancel()
+	s.machine.Database().Stop() // or a full disk would hold up the steps below
 	s.equal.Close()
 	ctx, cancel := context.WithTimeout(noContext, hostDrain())
 	defer cancel()
@@ -306,7 +307,6 @@ func (s *server) Close() error {
 	shutdown(ctx, s.membersPort)
 	covered := s.writeLastSnapshot()
 	s.past.Close()
-	s.machine.Database().Stop()
 	err := errors.Join(s.node.Close(), s.machine.Database().Close())
 	s.settleLockout(covered)
 	s.audit.log.Close()

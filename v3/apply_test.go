@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/auth"
@@ -14,6 +13,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"google.golang.org/protobuf/proto"
 
+	"pando/internal/room"
 	"pando/share"
 )
 
@@ -123,8 +123,8 @@ func TestEntriesWaitByWhatTheyWrite(t *testing.T) {
 	leased.Put.Lease = 1
 	mustApply(t, d, inOneTxn(putting("/d/k", large), leased))
 	d.unsaved.save(d.backend())
-	d.disk.looked, d.disk.scarce = time.Now().Add(time.Hour), true
-	d.disk.held = d.backend().SizeInUse() + leastSpare + 1<<20
+	left := room.Forecast{Limit: d.backend().SizeInUse() + leastSpare + 1<<20, InPlace: true}
+	d.forecast = func(int64, int64) room.Forecast { return left }
 	d.Stop() // so waiting shows as ErrStopped
 	mustApply(t, d, putting("small", "1"))
 	got := map[string]error{}

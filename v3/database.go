@@ -25,6 +25,7 @@ import (
 	"pando/fsys"
 	"pando/internal/dbfile"
 	"pando/internal/keycount"
+	"pando/internal/room"
 	"pando/share"
 	"pando/snapshot"
 )
@@ -70,8 +71,13 @@ type Database struct {
 
 	images  images
 	closing sync.WaitGroup // files that were replaced, and are still read
-	disk    disk
-	stop    chan struct{} // closed by Stop
+
+	margin   *room.Margin
+	forecast func(size, more int64) room.Forecast // margin.Look
+	waiting  atomic.Int32                         // entries and commits that wait for room
+	retrying atomic.Int32                         // commits that have found none
+	starting atomic.Bool                          // Begin runs; it waits for no room, because nobody could call Stop
+	stop     chan struct{}                        // closed by Stop
 }
 
 // New returns a Database for the file at path, which need not exist. Of what etcd's packages log
@@ -79,10 +85,11 @@ type Database struct {
 func New(path string, sharing *share.Sharing, o Options) *Database {
 	var mapSize uint64
 	mapSize, o.QuotaBytes = fitMap(o.QuotaBytes, o.Logger)
+	margin := room.NewMargin(fsys.OS, path)
 	return &Database{
 		path: path, mapSize: mapSize, sharing: sharing, options: o, log: o.Logger.WithOptions(zap.IncreaseLevel(zap.ErrorLevel)),
 		opened: make(chan struct{}), stop: make(chan struct{}), counts: keycount.New(),
-		defragTurn: make(chan struct{}, 1),
+		defragTurn: make(chan struct{}, 1), margin: margin, forecast: margin.Look,
 	}
 }
 
@@ -119,6 +126,8 @@ func (d *Database) withFile(use func(backend.Backend)) {
 // a database belongs to that.
 func (d *Database) Begin(index, last uint64, belongs bool) error {
 	d.last = last
+	d.starting.Store(true)
+	defer d.starting.Store(false)
 	if err := d.openTokens(); err != nil || !belongs {
 		return err
 	}
@@ -155,7 +164,7 @@ func (d *Database) Open(index, term uint64) error {
 		err = fmt.Errorf("%s has keys that etcd 3 left behind, and not all that was written since. To begin without them, move it away", d.path)
 	}
 	if err == nil && !d.Exists() {
-		err = d.create()
+		err = d.untilRoom(d.create)
 	}
 	if err == nil {
 		err = d.openAtStart(at)
@@ -189,6 +198,9 @@ func (d *Database) look() (index uint64, err error) {
 	}
 	return index, withDamage(d.path, func() error {
 		file, err := bolt.Open(d.path, 0o600, &bolt.Options{Timeout: time.Second})
+		if err != nil { // a full disk has no room for the list of free pages, which only saves time
+			file, err = bolt.Open(d.path, 0o600, &bolt.Options{Timeout: time.Second, NoFreelistSync: true})
+		}
 		if err != nil {
 			return notOpened(d.path, err)
 		}
@@ -221,7 +233,9 @@ func (d *Database) openFile() backend.Backend {
 	config := backend.DefaultBackendConfig(d.log)
 	config.Path, config.Hooks = d.path, saveIndex{d.index}
 	config.MmapSize = d.mapSize
-	b := dbfile.Open(config)
+	config.BackendFreelistType = bolt.FreelistMapType // an array is slow in a file with many gaps
+	d.margin.Replaced()
+	b := dbfile.Open(config, d.retryCommit)
 	schema.CreateMetaBucket(b.BatchTx())
 	d.index.SetBackend(b)
 	d.file.Store(b)
@@ -302,6 +316,7 @@ func (d *Database) Cover(index, term uint64) (settle func()) {
 
 // Close writes what is not durable yet, and closes the file, if it is open. Nobody may use the Database any more.
 func (d *Database) Close() error {
+	d.margin.Close() // the last commit may need the room
 	if d.abandoned != nil {
 		d.abandoned.Stop()
 		return nil

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"pando/internal/dbfile"
+	"pando/internal/room"
 )
 
 // Defragment makes the file as small as what is in it, beside reads and writes. It is refused while
@@ -42,7 +43,7 @@ func (s *Server) defragment(ctx context.Context) error {
 	}
 	file := d.file.Load()
 	before, began := file.Size(), time.Now()
-	switch err := file.Defragment(s.life, copyDisk{&d.disk}); {
+	switch err := file.Defragment(s.life, copyDisk{d}); {
 	case errors.Is(err, dbfile.ErrRetired):
 		return status.Error(codes.Aborted, "etcdserver: a snapshot from the leader has replaced the database: defragment again")
 	case errors.Is(err, context.Canceled):
@@ -55,19 +56,22 @@ func (s *Server) defragment(ctx context.Context) error {
 	return nil
 }
 
-// copyDisk gives the copy the spare room that the database has.
-type copyDisk struct{ database *disk }
+// copyDisk ends a defragmentation before its copy has taken the room for the copy's own margin.
+type copyDisk struct{ d *Database }
 
-// Reserve implements dbfile.Disk.
-func (copyDisk) Reserve(path string, size, more int64) error {
-	if _, held := new(disk).room(path, size, pageFactor*more); held < size+pageFactor*more+fewSpare {
-		return status.Errorf(codes.ResourceExhausted, "etcdserver: the disk has no more room for the copy %s", path)
+// Admit implements dbfile.Disk.
+func (c copyDisk) Admit(bytes int64) error {
+	if room.Free(c.d.path) < pageFactor*bytes+fewSpare {
+		return status.Errorf(codes.ResourceExhausted, "etcdserver: the disk has no more room for the copy of %s", c.d.path)
 	}
 	return nil
 }
 
 // Replaced implements dbfile.Disk.
-func (c copyDisk) Replaced() { c.database.forget() }
+func (c copyDisk) Replaced() {
+	c.d.margin.Replaced()
+	c.d.margin.Look(c.d.backend().Size(), 0)
+}
 
 const (
 	// defragLook is how often the file's size is looked at, and defragRetry the pause after a failure.
@@ -83,7 +87,7 @@ const (
 // worthDefragmenting reports whether most of a file is free, no compaction is still freeing more,
 // and the disk has room for the copy twice over. inUseBefore is from the last look.
 func worthDefragmenting(size, inUse, inUseBefore, freeOnDisk int64) bool {
-	return size-inUse > max(inUse, leastWaste) && inUse >= inUseBefore && freeOnDisk >= 2*(inUse+spare+diskReserve)
+	return size-inUse > max(inUse, leastWaste) && inUse >= inUseBefore && freeOnDisk >= 2*(inUse+room.Spare+room.LeftByPuts)
 }
 
 // defragmentAlone gives free pages back to the disk, until Close. A copy costs less than the writes
@@ -108,8 +112,7 @@ func (s *Server) defragmentAlone() {
 			s.db.withFile(s.db.unsaved.save)
 		}
 		size, inUse := s.db.backend().Size(), s.db.Size()
-		free, _ := new(disk).room(s.db.path, 0, 0)
-		if pause = defragLook; worthDefragmenting(size, inUse, before, free) {
+		if pause = defragLook; worthDefragmenting(size, inUse, before, room.Free(s.db.path)) {
 			if err := s.defragment(s.life); err != nil && err != errImageOpen && s.life.Err() == nil {
 				s.log.Warn("cannot defragment the v3 database, will retry", zap.Error(err))
 				pause = defragRetry

@@ -2,30 +2,28 @@ package v3
 
 import (
 	"errors"
-	"math"
-	"os"
-	"path/filepath"
+	"fmt"
 	"sync"
 	"syscall"
 	"time"
 
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.uber.org/zap"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"pando/fsys"
+	"pando/internal/room"
 )
 
-// A commit of the database that finds no room on the disk ends the process. So puts end before the disk is full, and the file
-// has room that it does not need yet, for what goes on then: deletions, the ends of leases, compaction. Entries may also come
-// from members that have room. When the spare room is used up, they wait, as they do when the log has none.
+// A disk that fills up stops the database in steps:
+//
+//  1. Puts are refused. The file's margin is for deletions, the ends of leases and compaction.
+//  2. With fewSpare bytes left, deletions are refused, too.
+//  3. With leastSpare left, entries wait: they may come from members that have room. The rest is
+//     for the pages that a commit copies. A compaction goes on: it needs a few pages at a time.
+//  4. If a commit finds no room all the same, it waits, and keys cannot be read meanwhile.
 const (
-	// diskReserve stays free on the disk, in bytes. The log takes its segments from it, and the file its spare room.
-	diskReserve = 32 << 20
-	// spare is how much room the file has beyond its last page; it gets spareStep more at a time.
-	spare     = 20 << 20
-	spareStep = 4 << 20
-	// fewSpare is how much is left when deletions are refused, too, and leastSpare when entries wait. That is for the pages
-	// that a commit copies. A compaction goes on: it needs a few pages at a time.
 	fewSpare   = 12 << 20
 	leastSpare = 8 << 20
 )
@@ -33,8 +31,55 @@ const (
 // ErrStopped is the end of an entry that waited for room until Stop.
 var ErrStopped = errors.New("the database is closed")
 
-// Stop ends the wait for room on the disk. Whoever applies the log stops then, too.
+var errPaused = fmt.Errorf("the v3 database waits for room: %w", syscall.ENOSPC)
+
+// errUnreadable has the code at which clients try another member.
+var errUnreadable = status.Error(codes.Unavailable, "etcdserver: this member is paused until its disk has room")
+
+// Stop ends the wait for room on the disk. Whoever applies the log stops then, too. A commit that
+// waits cannot be undone, so it ends the process.
 func (d *Database) Stop() { close(d.stop) }
+
+// Paused returns an error while an entry or a commit waits for room. Any goroutine may call it, and
+// it never waits.
+func (d *Database) Paused() error {
+	if d.waiting.Load() > 0 {
+		return errPaused
+	}
+	return nil
+}
+
+// untilRoom calls try until it no longer fails for lack of room. The member is paused meanwhile.
+func (d *Database) untilRoom(try func() error) error {
+	err := try()
+	if !fsys.NoRoom(err) || d.starting.Load() {
+		return err
+	}
+	d.waiting.Add(1)
+	defer d.waiting.Add(-1)
+	d.log.Error("the disk is full: this member is paused until there is room", zap.String("database", d.path))
+	for ; fsys.NoRoom(err); err = try() {
+		select {
+		case <-time.After(room.LookEvery):
+		case <-d.stop:
+			return fmt.Errorf("%w: %w", ErrStopped, err)
+		}
+	}
+	if err == nil {
+		d.options.Logger.Info("the disk has room for the v3 database again")
+	}
+	return err
+}
+
+// retryCommit implements dbfile.Retry.
+func (d *Database) retryCommit(commit func() error) error {
+	d.retrying.Add(1)
+	defer d.retrying.Add(-1)
+	return d.margin.Spend(func() error { return d.untilRoom(commit) })
+}
+
+// commitWaits reports whether readers of the file would wait until the disk has room.
+func (d *Database) commitWaits() bool { return d.retrying.Load() > 0 && d.Paused() != nil }
 
 // awaitRoom returns when the file has room for an entry.
 func (d *Database) awaitRoom(need cost) error {
@@ -42,36 +87,42 @@ func (d *Database) awaitRoom(need cost) error {
 		return nil
 	}
 	b := d.backend()
+	var disk room.Forecast
 	enough := func() bool {
 		all := need.plus(d.unsaved.get(b))
-		_, held := d.disk.room(d.path, b.Size(), pageFactor*all.total())
-		return fits(b, held, all)
+		disk = d.forecast(b.Size(), pageFactor*all.total())
+		return fits(b, disk, all)
 	}
 	if d.unsaved.get(b).total() < maxUnsaved && enough() {
 		return nil
 	}
-	for told := false; ; told = true {
-		if d.unsaved.save(b); enough() {
-			return nil
+	return d.untilRoom(func() error {
+		if disk.InPlace || d.unsaved.get(b).total() > 0 { // otherwise a commit only takes room
+			d.unsaved.save(b)
 		}
-		if !told {
-			d.log.Error("the disk is full: this member is paused until there is room", zap.String("database", d.path))
+		if !enough() {
+			return syscall.ENOSPC
 		}
-		select {
-		case <-time.After(lookEvery):
-		case <-d.stop:
-			return ErrStopped
-		}
-	}
+		return nil
+	})
 }
 
 // pageFactor allows for pages that are half empty.
 const pageFactor = 2
 
-// fits reports whether a file that holds so many bytes of the disk has room for a cost. Values and
-// records may need adjacent pages, which only the end of the file is sure to have.
-func fits(b backend.Backend, held int64, c cost) bool {
-	return held-b.SizeInUse() >= leastSpare+pageFactor*c.total() && held-b.Size() >= pageFactor*(c.values+c.records)
+// spareOf is how many bytes of pages a file can still write.
+func spareOf(b backend.Backend, disk room.Forecast) int64 {
+	if disk.InPlace {
+		return disk.Limit - b.SizeInUse()
+	}
+	return disk.Limit - b.Size()
+}
+
+// fits reports whether a file has room for a cost. Values and records may need adjacent pages,
+// which only the end of the file is sure to have.
+func fits(b backend.Backend, disk room.Forecast, c cost) bool {
+	return spareOf(b, disk) >= leastSpare+pageFactor*c.total() &&
+		disk.Limit-b.Size() >= pageFactor*(c.values+c.records)
 }
 
 // maxUnsaved is how many bytes entries may write before the file is made to commit.
@@ -119,74 +170,4 @@ func (u *unsaved) settle(b backend.Backend, enough func() bool) {
 		time.Sleep(pause)
 		u.save(b)
 	}
-}
-
-// lookEvery is how often the system is asked, unless the file has grown.
-const lookEvery = time.Second
-
-// disk is what is known about the disk of the database. Any goroutine may ask it.
-type disk struct {
-	mu     sync.Mutex
-	looked time.Time
-	free   int64 // bytes that others may take
-	held   int64 // bytes that the database's file has for itself, used or not
-	scarce bool  // it could not get as many as it should have
-}
-
-// room sees to it that the file at path has spare room, and room for an entry. It returns how much of the disk is free,
-// and how much the file has for itself. size is up to where the file has pages; 0 if there is none.
-func (d *disk) room(path string, size, entry int64) (free, held int64) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if time.Since(d.looked) >= lookEvery || size > 0 && size+entry+spare > d.held && !d.scarce {
-		d.looked = time.Now()
-		d.free = math.MaxInt64 / 2 // if nobody knows, nothing is refused
-		var fs syscall.Statfs_t
-		if syscall.Statfs(filepath.Dir(path), &fs) == nil {
-			d.free = int64(fs.Bavail) * fs.Bsize
-		}
-		if size > 0 {
-			d.hold(path, size, entry+spare)
-		}
-	}
-	return d.free, d.held
-}
-
-// forget is called when another file has taken the name.
-func (d *disk) forget() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.looked = time.Time{}
-}
-
-// hold gives the file as much room beyond size as it wants. bbolt makes it longer without taking the room for that. Where the file
-// system cannot keep room for a file, the file has what is free.
-func (d *disk) hold(path string, size, want int64) {
-	d.scarce, d.held = true, size+d.free
-	f, err := os.OpenFile(path, os.O_RDWR, 0)
-	if err != nil {
-		return
-	}
-	defer f.Close()
-	if info, err := f.Stat(); err == nil {
-		size = min(size, info.Size()) // the caller may have measured the file before a defragmentation
-	}
-	held, err := blocks(f)
-	if err == nil && held < size+want {
-		if err = syscall.Fallocate(int(f.Fd()), 0, 0, size+want+spareStep); err == nil || fsys.NoRoom(err) {
-			before := held
-			held, err = blocks(f)
-			d.free -= held - before
-		}
-	}
-	if err == nil {
-		d.scarce, d.held = held < size+want, held
-	}
-}
-
-// blocks is how much of the disk a file has, in bytes.
-func blocks(f *os.File) (int64, error) {
-	var st syscall.Stat_t
-	err := syscall.Fstat(int(f.Fd()), &st)
-	return st.Blocks * 512, err // whatever the file system's blocks are
 }

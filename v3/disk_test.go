@@ -6,26 +6,28 @@ import (
 	"path/filepath"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"go.etcd.io/etcd/server/v3/storage/backend"
+
+	"pando/internal/room"
 )
 
 // TestEntriesWaitForRoom: without room on the disk an entry waits until there is some, or until Stop.
 func TestEntriesWaitForRoom(t *testing.T) {
 	d := opened(t, filepath.Join(t.TempDir(), "db"), 4)
-	full := func() { // as after a look at a full disk
-		d.disk.looked, d.disk.held, d.disk.scarce = time.Now(), 0, true
+	d.forecast = func(size, more int64) room.Forecast { // the disk is full until the member has paused
+		if d.Paused() == nil {
+			return room.Forecast{}
+		}
+		return d.margin.Look(size, more)
 	}
-	full()
-	if _, _, err := d.Apply(6, 1, entry(t, 6, "k"), true); err != nil { // the next look finds the room that there is
-		t.Error(err)
+	if _, _, err := d.Apply(6, 1, entry(t, 6, "k"), true); err != nil || d.Paused() != nil {
+		t.Error(err, d.Paused())
 	}
-	if d.disk.held < spare {
-		t.Errorf("%d bytes are held", d.disk.held)
+	if disk := d.margin.Look(d.backend().Size(), 0); disk.Limit-disk.Free < room.Spare {
+		t.Errorf("the file has no margin: %+v", disk)
 	}
-	full()
-	d.disk.looked = d.disk.looked.Add(time.Hour) // no look comes, however long the commits take
+	d.forecast = func(int64, int64) room.Forecast { return room.Forecast{} }
 	d.Stop()
 	if _, _, err := d.Apply(7, 1, entry(t, 7, "k"), true); !errors.Is(err, ErrStopped) {
 		t.Errorf("after Stop: %v", err)

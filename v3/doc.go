@@ -69,7 +69,7 @@
 //	caller.go     who asks, and what he may do
 //	nousers.go    users and roles before anything was written
 //	space.go      how large requests and the database may be
-//	disk.go       room on the disk, without which the process would end
+//	disk.go       waiting for room on the disk
 //	addressspace.go  a memory map that fits
 //	compact.go    forgetting old revisions
 //	alarm.go      alarms

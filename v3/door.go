@@ -36,8 +36,15 @@ func (s *Server) admitCall(ctx context.Context, method string, request any) (con
 	}
 }
 
-// awaitState waits until the member knows whether there are passwords.
+// awaitState waits until the member knows whether there are passwords. It refuses calls for keys
+// that would wait until the disk has room.
 func (s *Server) awaitState(ctx context.Context, method string, request any) error {
+	if s.db.commitWaits() && strings.HasPrefix(method, "/etcdserverpb.KV/") {
+		if changesKeys(request) {
+			return rpctypes.ErrGRPCNoSpace
+		}
+		return errUnreadable
+	}
 	if method == pb.Maintenance_MoveLeader_FullMethodName && s.member.Healthy() {
 		return s.member.BarrierV3(ctx) // it has no entry that a change of the rules could overtake
 	}

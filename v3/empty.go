@@ -98,7 +98,7 @@ func (d *Database) create() error {
 
 // createEmpty makes a database in which etcd finds what it needs to start.
 func createEmpty(file string) error {
-	db, err := bolt.Open(file, 0o600, &bolt.Options{NoSync: true})
+	db, err := bolt.Open(file, 0o600, &bolt.Options{NoSync: true, NoGrowSync: true})
 	if err != nil {
 		return err
 	}

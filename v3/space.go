@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"pando/internal/room"
 	"pando/share"
 	"pando/store"
 )
@@ -80,6 +81,9 @@ func (d *Database) NearQuota() bool {
 // reserve keeps room for an entry, or says why there is none. Entries that make room go on for as
 // long as possible.
 func (d *Database) reserve(need cost) (why string) {
+	if err := d.Paused(); err != nil {
+		return err.Error()
+	}
 	p := &d.space
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -98,6 +102,9 @@ func (d *Database) reserve(need cost) (why string) {
 
 // shortage says why so many bytes cannot be put, and what to do; "" if they can.
 func (s *Server) shortage(bytes int64) string {
+	if err := s.db.Paused(); err != nil { // a commit that waits may hold the lock
+		return err.Error()
+	}
 	s.space.mu.Lock()
 	defer s.space.mu.Unlock()
 	return s.db.shortage(cost{values: bytes})
@@ -117,15 +124,15 @@ func (d *Database) shortage(need cost) string {
 		}
 	}
 	all := need.plus(d.space.reserved(cost{}))
-	free, held := d.disk.room(d.path, size, 0)
-	wanted := diskReserve + pageFactor*all.total()
-	if free >= wanted {
+	disk := d.forecast(size, 0)
+	wanted := room.LeftByPuts + pageFactor*all.total()
+	if disk.Free >= wanted {
 		return ""
 	}
-	if need.values == 0 && size > 0 && held-b.SizeInUse() >= fewSpare && fits(b, held, all.plus(d.unsaved.get(b))) {
+	if need.values == 0 && size > 0 && spareOf(b, disk) >= fewSpare && fits(b, disk, all.plus(d.unsaved.get(b))) {
 		return ""
 	}
-	return fmt.Sprintf("the disk of %s has %d MiB free, and %d are needed: make room there", d.path, max(free, 0)>>20, wanted>>20)
+	return fmt.Sprintf("the disk of %s has %d MiB free, and %d are needed: make room there", d.path, disk.Free>>20, wanted>>20)
 }
 
 // space is what is known about the room for writes.
@@ -165,7 +172,7 @@ func (d *Database) exceed(b backend.Backend, quota, more int64) int64 {
 	}
 	enough := quota - max(more, p.wanted)
 	used := inUse()
-	if used > enough && (p.wanted == 0 || time.Since(p.forced) >= lookEvery) {
+	if used > enough && (p.wanted == 0 || time.Since(p.forced) >= room.LookEvery) {
 		d.withFile(d.unsaved.save) // no other commit may come while nobody can put anything
 		if p.wanted == 0 {
 			d.withFile(func(b backend.Backend) { d.unsaved.settle(b, func() bool { return inUse() <= enough }) })
@@ -198,8 +205,8 @@ func (p *space) tell(log *zap.Logger, why string) {
 
 // roomForCopy refuses a defragmentation that would fill the disk: it writes what is in use into a new file.
 func (s *Server) roomForCopy() error {
-	free, _ := s.db.disk.room(s.db.path, s.db.backend().Size(), 0)
-	if need := s.db.backend().SizeInUse() + diskReserve; free < need {
+	free := room.Free(s.db.path)
+	if need := s.db.backend().SizeInUse() + room.LeftByPuts; free < need {
 		return status.Errorf(codes.ResourceExhausted, "etcdserver: a defragmentation needs %d MiB on the disk of %s, where %d are free", need>>20, s.db.path, free>>20)
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"pando/fsys"
+	"pando/internal/room"
 )
 
 const (
@@ -19,8 +20,6 @@ const (
 	maxFile = 1 << 20
 	// diskBlock is what a file counts as at least.
 	diskBlock = 4096
-	// spareRoom is left to the write-ahead log: on a disk with less, a lane that has two files gets no more.
-	spareRoom = 128 << 20
 	// nameFormat has the lane, a serial number, and the position after which the file begins.
 	nameFormat = "%s-%08d-%d-%d.audit"
 )
@@ -147,7 +146,7 @@ func (f *files) begin(from Position) error {
 		return err
 	}
 	err := f.fs.MkdirAll(f.dir, 0o700)
-	if free, unknown := fsys.Free(f.dir); err == nil && unknown == nil && free < spareRoom && len(f.all) > 1 {
+	if err == nil && room.Free(f.dir) < room.LeftByAudit && len(f.all) > 1 {
 		err = f.remove(0)
 	}
 	if err != nil {

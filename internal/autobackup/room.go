@@ -7,15 +7,11 @@ import (
 	"time"
 
 	"go.uber.org/zap"
-	"golang.org/x/sys/unix"
 
-	"pando/fsys"
+	"pando/internal/room"
 )
 
 const (
-	// logReserve stays free for the log, which grows by 32 MiB between snapshots, and for the 32 MiB
-	// below which the v3 API takes no keys.
-	logReserve = 64 << 20
 	// logFile is the least room that is of any use to the log.
 	logFile = 8 << 20
 	// lookEvery is how often the free room is looked at between rounds.
@@ -24,12 +20,12 @@ const (
 
 // reserve is how many bytes backups leave free on the member's disk. The next snapshot, or a
 // defragmentation, needs about as much as a backup.
-func (s *Schedule) reserve() int64 { return logReserve + s.size }
+func (s *Schedule) reserve() int64 { return room.LeftByBackups + s.size }
 
 // free is the room on the backups' disk, if the member's data or log is on the same one.
 func (s *Schedule) free() (bytes int64, shared bool) {
 	o := &s.options
-	if !sameDisk(o.Dir, o.DataDir) && !sameDisk(o.Dir, o.WALDir) {
+	if !room.SameDisk(o.Dir, o.DataDir) && !room.SameDisk(o.Dir, o.WALDir) {
 		return 0, false
 	}
 	bytes, err := s.freeIn(o.Dir)
@@ -86,21 +82,4 @@ func (s *Schedule) giveWay(more int64) {
 				zap.String("file", filepath.Join(s.options.Dir, f.name)))
 		}
 	}
-}
-
-// sameDisk reports whether two directories draw on the same room. Subvolumes of btrfs and datasets
-// of ZFS do, and so may an overlay and the disk below it, although their device numbers differ. They
-// are recognized by having nearly the same number of bytes free.
-func sameDisk(a, b string) bool {
-	var fileA, fileB unix.Stat_t
-	if unix.Stat(a, &fileA) != nil || unix.Stat(b, &fileB) != nil {
-		return false
-	}
-	if fileA.Dev == fileB.Dev {
-		return true
-	}
-	freeA, errA := fsys.Free(a)
-	freeB, errB := fsys.Free(b)
-	const writtenMeanwhile = 1 << 20
-	return errA == nil && errB == nil && max(freeA-freeB, freeB-freeA) < writtenMeanwhile
 }

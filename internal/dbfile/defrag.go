@@ -17,19 +17,19 @@ import (
 // ErrRetired ends a defragmentation at Retire.
 var ErrRetired = errors.New("the database has been replaced or closed")
 
-// Disk keeps room for the copy that a defragmentation makes.
+// Disk watches the room for the copy that a defragmentation makes.
 type Disk interface {
-	// Reserve sees to it that a file whose pages end at size can take so many more bytes.
-	Reserve(path string, size, more int64) error
+	// Admit returns an error if the copy must not grow by so many bytes.
+	Admit(bytes int64) error
 	// Replaced is called when the copy has become the database, before the next write.
 	Replaced()
 }
 
 type anyDisk struct{}
 
-// Reserve implements Disk, as Replaced does.
-func (anyDisk) Reserve(string, int64, int64) error { return nil }
-func (anyDisk) Replaced()                          {}
+// Admit implements Disk, as Replaced does.
+func (anyDisk) Admit(int64) error { return nil }
+func (anyDisk) Replaced()         {}
 
 const (
 	// syncBytes is how much is copied between two syncs. One large sync would hold up those of the log.
@@ -110,20 +110,16 @@ func (d *defragmentation) run() error {
 func (d *defragmentation) begin() error {
 	d.writing.Lock()
 	defer d.writing.Unlock()
-	c, image := &copying{}, d.current.Load().Snapshot()
-	// A backend cannot list its buckets, but its snapshot is bbolt's transaction.
-	tx, ok := image.(interface {
-		ForEach(func([]byte, *bolt.Bucket) error) error
+	c, g := &copying{}, d.current.Load()
+	g.ForceCommit()
+	err := g.redo.db.View(func(tx *bolt.Tx) error {
+		return tx.ForEach(func(name []byte, _ *bolt.Bucket) error {
+			c.todo = append(c.todo, string(name))
+			c.note(write{kind: createBucket, bucket: namedBucket(name)})
+			return nil
+		})
 	})
-	if !ok {
-		return errors.Join(fmt.Errorf("%T does not list buckets", image), image.Close())
-	}
-	err := tx.ForEach(func(name []byte, _ *bolt.Bucket) error {
-		c.todo = append(c.todo, string(name))
-		c.note(write{kind: createBucket, bucket: namedBucket(name)})
-		return nil
-	})
-	if err = errors.Join(err, image.Close()); err == nil {
+	if err == nil {
 		d.copy = c
 	}
 	return err
@@ -172,7 +168,7 @@ func (d *defragmentation) copyAll() (err error) {
 			done = len(d.copy.todo) == 0
 		})
 		err = db.Update(func(tx *bolt.Tx) error {
-			if err := d.prepare(tx.Size(), writes); err != nil {
+			if err := d.prepare(writes); err != nil {
 				return err
 			}
 			return store(tx, writes)
@@ -185,11 +181,11 @@ func (d *defragmentation) copyAll() (err error) {
 }
 
 // prepare is called before the copy is written to.
-func (d *defragmentation) prepare(size int64, writes []write) error {
+func (d *defragmentation) prepare(writes []write) error {
 	if d.ctx.Err() != nil {
 		return context.Cause(d.ctx)
 	}
-	return d.disk.Reserve(d.path, size, sizeOf(writes))
+	return d.disk.Admit(sizeOf(writes))
 }
 
 func store(tx *bolt.Tx, writes []write) (err error) {
@@ -209,7 +205,7 @@ func store(tx *bolt.Tx, writes []write) (err error) {
 			err = b.Put(w.key, w.value)
 		}
 		if err != nil {
-			return fmt.Errorf("copying bucket %s: %w", w.bucket, err)
+			return fmt.Errorf("writing bucket %s: %w", w.bucket, err)
 		}
 	}
 	return nil
@@ -221,12 +217,12 @@ func (d *defragmentation) openCopy() (g *generation, err error) {
 			err = fmt.Errorf("%s: %v", d.path, reason)
 		}
 	}()
-	return openGeneration(d.config, d.path), nil
+	return d.openGeneration(d.path), nil
 }
 
 // repeat makes writes durable in the copy.
 func (d *defragmentation) repeat(next *generation, writes []write) error {
-	if err := d.prepare(next.Size(), writes); err != nil {
+	if err := d.prepare(writes); err != nil {
 		return err
 	}
 	tx := next.BatchTx()
@@ -236,7 +232,7 @@ func (d *defragmentation) repeat(next *generation, writes []write) error {
 	}
 	tx.Unlock()
 	next.ForceCommit()
-	return nil
+	return next.lost
 }
 
 // replace is the last step. It does nothing if writers would have to wait for much, unless it is
@@ -257,6 +253,7 @@ func (d *defragmentation) replace(next *generation, anyway bool) (replaced bool,
 		// As after a failed commit: nobody knows which file a crash would leave.
 		d.config.Logger.Fatal("cannot make the defragmented database durable", zap.Error(err))
 	}
+	next.serving.Store(true)
 	d.reading.Lock()
 	old := d.current.Swap(next)
 	d.reading.Unlock()

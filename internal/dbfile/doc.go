@@ -1,5 +1,8 @@
-// Package dbfile is etcd's backend on a bbolt file, with two changes that take work out of the way
-// of writes. The format of the file is etcd's.
+// Package dbfile is etcd's backend on a bbolt file, with three changes. The format of the file is
+// etcd's.
+//
+// A commit that finds no room on the disk is repeated until it succeeds. Readers and writers wait
+// meanwhile. etcd's backend would end the process.
 //
 // A File is defragmented beside reads and writes. Its users keep one File, behind which the
 // backend is exchanged. See File.Defragment for the steps, and for what a crash leaves.
@@ -11,6 +14,7 @@
 // # Files
 //
 //	file.go     the File, and its transactions
+//	full.go     repeating a commit
 //	defrag.go   the steps of a defragmentation
 //	copy.go     how far a copy has come, and the writes behind that point
 //	metrics.go  etcd's metrics of defragmentation

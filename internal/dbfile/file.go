@@ -3,9 +3,11 @@ package dbfile
 import (
 	"bytes"
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 
+	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 )
@@ -13,6 +15,7 @@ import (
 // File implements backend.Backend.
 type File struct {
 	config backend.BackendConfig
+	retry  Retry
 	// current changes only while both locks are held. Each is taken before the backend's own lock for
 	// the same purpose, so they add no order that the backend does not have.
 	current atomic.Pointer[generation]
@@ -36,35 +39,58 @@ type generation struct {
 	hooks   backend.Hooks   // guarded by the lock of its BatchTx
 	revoked map[string]bool // keys of leases; guarded by the lock of its BatchTx
 	hashing sync.WaitGroup
+
+	redo redo
+	// serving is set while users depend on the generation. Before and after, a commit that finds no
+	// room is lost. Nothing is written after it, so the file stays as a crash would leave it.
+	serving atomic.Bool
+	lost    error // guarded by the lock of its BatchTx
 }
 
 // Open opens a file as backend.New does, and panics where that does.
-func Open(config backend.BackendConfig) *File {
+func Open(config backend.BackendConfig, retry Retry) *File {
 	none := make(chan struct{})
 	close(none)
-	f := &File{config: config, previous: none}
+	f := &File{config: config, retry: retry, previous: none}
 	f.drained.L = &f.writing
 	f.life, f.retire = context.WithCancel(context.Background())
-	f.current.Store(openGeneration(config, config.Path))
+	g := f.openGeneration(config.Path)
+	g.serving.Store(true)
+	f.current.Store(g)
 	return f
 }
 
-func openGeneration(config backend.BackendConfig, path string) *generation {
+func (f *File) openGeneration(path string) *generation {
+	config := f.config
 	g := &generation{hooks: config.Hooks, revoked: map[string]bool{}}
-	config.Path, config.Hooks = path, g
+	config.Path, config.Hooks, config.Logger = path, g, rescue{g, f.retry, config.Logger}.logger()
 	g.Backend = backend.New(config)
+	image := g.Snapshot() // a backend hides its database, but its snapshot is bbolt's transaction
+	defer image.Close()
+	g.redo.db = image.(interface{ DB() *bolt.DB }).DB()
 	return g
 }
 
 // OnPreCommitUnsafe implements backend.Hooks. So a lease goes in the same commit as its keys.
 func (g *generation) OnPreCommitUnsafe(tx backend.UnsafeReadWriter) {
+	if g.redo.db == nil { // it is being opened, and has no writes
+		return
+	}
 	for key := range g.revoked {
-		tx.UnsafeDelete(schema.Lease, []byte(key))
+		g.write(write{deleteKey, schema.Lease, []byte(key), nil})
 	}
 	clear(g.revoked)
 	if g.hooks != nil {
-		g.hooks.OnPreCommitUnsafe(tx)
+		g.hooks.OnPreCommitUnsafe(hookTx{tx, g})
 	}
+	g.redo.beginCommit()
+}
+
+// Close implements backend.Backend. It does not wait for room.
+func (g *generation) Close() error {
+	g.serving.Store(false)
+	err := g.Backend.Close()
+	return errors.Join(err, g.lost)
 }
 
 // endHooks runs the hooks for the last time, when writes begin to go elsewhere. Otherwise the last
@@ -74,7 +100,7 @@ func (g *generation) endHooks() {
 	tx.LockOutsideApply()
 	defer tx.Unlock()
 	if g.hooks != nil {
-		g.hooks.OnPreCommitUnsafe(tx)
+		g.hooks.OnPreCommitUnsafe(hookTx{tx, g})
 		g.hooks = nil
 	}
 }
@@ -271,26 +297,36 @@ const (
 
 // apply is called with the lock of the generation's BatchTx.
 func (g *generation) apply(w write) {
-	tx, isLease := g.BatchTx(), w.bucket.ID() == schema.Lease.ID()
-	if isLease {
-		delete(g.revoked, string(w.key)) // its ID may be granted again
+	if w.bucket.ID() == schema.Lease.ID() {
+		switch w.kind {
+		case deleteKey:
+			g.revoked[string(w.key)] = true
+			return
+		case deleteBucket:
+			clear(g.revoked)
+		default:
+			delete(g.revoked, string(w.key)) // its ID may be granted again
+		}
 	}
-	switch w.kind {
+	g.write(w)
+}
+
+// write is the only way into the backend's transaction.
+func (g *generation) write(w write) {
+	if g.lost != nil {
+		return
+	}
+	g.redo.note(w)
+	switch tx := g.BatchTx(); w.kind {
 	case put:
 		tx.UnsafePut(w.bucket, w.key, w.value)
 	case putLast:
 		tx.UnsafeSeqPut(w.bucket, w.key, w.value)
 	case deleteKey:
-		if isLease {
-			g.revoked[string(w.key)] = true
-		} else {
-			tx.UnsafeDelete(w.bucket, w.key)
-		}
+		tx.UnsafeDelete(w.bucket, w.key)
 	case createBucket:
 		tx.UnsafeCreateBucket(w.bucket)
 	case deleteBucket:
-		if tx.UnsafeDeleteBucket(w.bucket); isLease {
-			clear(g.revoked)
-		}
+		tx.UnsafeDeleteBucket(w.bucket)
 	}
 }

@@ -32,6 +32,7 @@ type rig struct {
 	model   map[string]string // by bucket/key
 	durable map[string]string // the model at the last commit of the file that has the name
 	last    int
+	onFull  Retry
 	step    func() error // is called before each write to a copy
 }
 
@@ -40,8 +41,8 @@ func newRig(t *testing.T) *rig {
 	g := &rig{t: t, random: rand.New(rand.NewPCG(*seed, 0)), model: map[string]string{}}
 	g.File = Open(backend.BackendConfig{
 		Path: filepath.Join(t.TempDir(), "db"), BatchInterval: time.Hour, BatchLimit: 1 << 30, MmapSize: 1 << 28,
-		Logger: zap.NewNop(), UnsafeNoFsync: true,
-	})
+		Logger: zap.NewNop(), UnsafeNoFsync: true, BackendFreelistType: bolt.FreelistMapType,
+	}, func(commit func() error) error { return g.onFull(commit) })
 	t.Cleanup(func() { g.Close() })
 	g.locked(func(tx backend.BatchTx) {
 		for _, b := range []backend.Bucket{schema.Auth, schema.Key, schema.Lease, schema.Members, schema.Meta} {
@@ -91,8 +92,8 @@ func (g *rig) writeSome() {
 	})
 }
 
-func (g *rig) Reserve(string, int64, int64) error { return g.step() }
-func (g *rig) Replaced()                          { g.durable = maps.Clone(g.model); g.crash() }
+func (g *rig) Admit(int64) error { return g.step() }
+func (g *rig) Replaced()         { g.durable = maps.Clone(g.model); g.crash() }
 
 func (g *rig) commit() {
 	g.ForceCommit()
@@ -294,7 +295,7 @@ func TestTheReplacedFileClaimsNoLaterEntry(t *testing.T) {
 	hook, path := &indexHook{}, filepath.Join(t.TempDir(), "db")
 	f := Open(backend.BackendConfig{
 		Path: path, BatchInterval: time.Hour, BatchLimit: 1 << 30, MmapSize: 1 << 20, Hooks: hook,
-	})
+	}, nil)
 	schema.CreateMetaBucket(f.BatchTx())
 	hook.index.Store(7)
 	if err := errors.Join(os.Link(path, path+".old"), f.Defragment(t.Context(), hook), f.Close()); err != nil {

@@ -202,3 +202,6 @@ func (m *Machine) Publish(index, term uint64) {
 
 // Notify wakes watchers.
 func (m *Machine) Notify() { m.store.Notify() }
+
+// Paused tells raft why entries wait for room on the disk, if they do. Any goroutine may call it.
+func (m *Machine) Paused() error { return m.v3.Paused() }

@@ -16,6 +16,7 @@ import (
 	"pando/fsys"
 	"pando/internal/budget"
 	"pando/internal/machine"
+	"pando/internal/room"
 	"pando/raft/wal"
 	"pando/store"
 	v3 "pando/v3"
@@ -195,7 +196,7 @@ func TestPrune(t *testing.T) {
 	}{
 		"an hour, with few snapshots": {1 << 30, 1 << 40, "snap 500 700 900, wal 500 600 700 800 900"},
 		"the bound":                   {50 << 20, 1 << 40, "snap 700 900, wal 700 800 900"},
-		"a disk that fills up":        {1 << 30, logRoom - 120<<20, "snap 900, wal 900"},
+		"a disk that fills up":        {1 << 30, room.LeftByPast - 120<<20, "snap 900, wal 900"},
 		"a full disk":                 {1 << 30, 0, "snap, wal"},
 		"none":                        {0, 1 << 40, "snap, wal"},
 	} {

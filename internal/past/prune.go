@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"pando/internal/room"
 )
 
 const (
 	// journalFloor is how much each journal may take even if no files are kept.
 	journalFloor = 4 << 20
-	// logRoom is left free on the disk, besides the room for two snapshots.
-	logRoom = 256 << 20
 	// minStretch is the least log between two retired snapshots. More of them would take room from
 	// the log to save little of a replay.
 	minStretch = 32 << 20
@@ -77,7 +77,7 @@ func (r *pruner) prune(p *Past) (left bool) {
 // room is how many bytes the past may take, if it takes so many now. It leaves half of what it could
 // get, so that a disk which fills up is noticed in time.
 func (p *Past) room(s stock, used int64) int64 {
-	reserve := int64(logRoom)
+	reserve := int64(room.LeftByPast)
 	if n := len(s.snapshots); n > 0 {
 		reserve += 2 * s.snapshots[n-1].size
 	}

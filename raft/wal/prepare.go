@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"pando/fsys"
+	"pando/internal/room"
 )
 
 const (
@@ -21,16 +22,16 @@ const (
 	reserveSize = 1 << 20
 )
 
-// preparer has the next segment ready: a file of zeros, durable but for its name, and locked. Besides it keeps a reserve,
-// in a file that has no name, so that no copy of the directory shares its blocks. While either is missing, writes are
-// refused. Its goroutine lives from newPreparer to stop; an inline one has none, and only one goroutine may use it.
+// preparer has the next segment ready: a file of zeros, durable but for its name, and locked. Besides it keeps a reserve.
+// While either is missing, writes are refused. Its goroutine lives from newPreparer to stop; an inline one has none, and
+// only one goroutine may use it.
 type preparer struct {
 	fs    fsys.FS
 	dir   string
 	size  int64
 	retry time.Duration
 
-	reserve fsys.File      // nil if there is none
+	reserve room.Reserve
 	ready   chan fsys.File // hands over one file; never closed
 	failed  chan struct{}  // capacity 1: err was set
 	need    chan chan bool // the room of the file is wanted; answered with whether there was one
@@ -99,40 +100,10 @@ func (p *preparer) giveBack() bool {
 }
 
 func (p *preparer) giveUp(next fsys.File) {
-	for _, f := range []fsys.File{next, p.reserve} {
-		_ = f.Truncate(0) // some file systems give back later what is removed
-	}
+	_ = next.Truncate(0) // some file systems give back later what is removed
 	discard(p.fs, next)
-	p.release()
+	p.reserve.Release()
 	p.fail(errGivenBack)
-}
-
-// release closes the reserve, which is the end of it.
-func (p *preparer) release() {
-	if p.reserve != nil {
-		p.reserve.Close()
-		p.reserve = nil
-	}
-}
-
-// makeReserve puts room aside, if there is none.
-func (p *preparer) makeReserve() error {
-	if p.reserve != nil {
-		return nil
-	}
-	f, err := p.fs.OpenFile(filepath.Join(p.dir, "reserve"+scratchSuffix), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	p.reserve = f
-	f.InPlace()
-	if err = p.fs.Remove(f.Name()); err == nil {
-		err = fillZeros(f, 0, min(reserveSize, p.size), p.quit)
-	}
-	if err != nil {
-		p.release()
-	}
-	return err
 }
 
 // fail says why there is no next segment.
@@ -186,7 +157,7 @@ var errQuit = errors.New("the log is being closed")
 
 // make creates the file. What it could not finish it removes, so that a full disk gets the room back.
 func (p *preparer) make(name string) (fsys.File, error) {
-	if err := p.makeReserve(); err != nil {
+	if err := p.reserve.Keep(p.fs, filepath.Join(p.dir, "reserve"+scratchSuffix), min(reserveSize, p.size)); err != nil {
 		return nil, err
 	}
 	f, err := p.fs.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
@@ -308,5 +279,5 @@ func (p *preparer) stop() {
 	if p.next != nil {
 		discard(p.fs, p.next)
 	}
-	p.release()
+	p.reserve.Release()
 }

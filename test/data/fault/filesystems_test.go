@@ -32,13 +32,13 @@ var fileSystems = map[string]struct {
 }
 
 // image gives the test a file system of a kind, in a file. Without the means it skips the test.
-func image(t *testing.T, kind string) (dir string) {
+func image(t *testing.T, kind string, mebibytes int64) (dir string) {
 	t.Helper()
 	mkfs := fileSystems[kind].make
 	need.Test(t, need.Root(), need.Program(mkfs[0]))
 	file, dir := filepath.Join(t.TempDir(), kind), t.TempDir()
 	create(t, file, nil)
-	if err := os.Truncate(file, fileSystems[kind].size<<20); err != nil {
+	if err := os.Truncate(file, mebibytes<<20); err != nil {
 		t.Fatal(err)
 	}
 	if out, err := exec.Command(mkfs[0], append(mkfs[1:len(mkfs):len(mkfs)], file)...).CombinedOutput(); err != nil {
@@ -118,7 +118,7 @@ func TestFullDiskOfEveryKind(t *testing.T) {
 			}
 			t.Run(kind+"/"+log, func(t *testing.T) {
 				t.Parallel()
-				fullToTheLastBlock(t, image(t, kind), log)
+				fullToTheLastBlock(t, image(t, kind, fileSystems[kind].size), log)
 			})
 		}
 	}
