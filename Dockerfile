@@ -3,7 +3,7 @@
 #   docker build -t pando .
 #   docker run -p 2379:2379 -v pando-data:/data pando
 #
-# Variables (-e PANDO_NAME=n) and flags, which come after the image's name, replace the ones below one by one.
+# Flags, PANDO_ and ETCD_ variables and a configuration file all outrank the defaults below.
 # `make image` gives the version of Go and the commit, so that the binary is the release's, byte for byte.
 ARG GO=1.26
 FROM golang:${GO}-bookworm AS build
@@ -24,9 +24,10 @@ VOLUME /data
 # Clients, then other members. 4001 and 7001 are etcd's old ports, which Pando takes too when it listens by default.
 EXPOSE 2379 2380 4001 7001
 # A container's localhost is nobody's; the advertised URL has to be what clients can reach.
-ENV PANDO_DATA_DIR=/data \
-    PANDO_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 \
-    PANDO_ADVERTISE_CLIENT_URLS=http://localhost:2379
+# Both URLs become https when a certificate is given.
+ENV PANDO_DEFAULT_DATA_DIR=/data \
+    PANDO_DEFAULT_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 \
+    PANDO_DEFAULT_ADVERTISE_CLIENT_URLS=http://localhost:2379
 # There is no shell and no curl in here. It asks where the variables say; flags behind the image's name it does not see.
 HEALTHCHECK --interval=10s --timeout=6s --start-period=30s CMD ["/pando", "health"]
 ENTRYPOINT ["/pando"]

@@ -55,14 +55,14 @@ func runHealth(p *program, args []string) int {
 	return 0
 }
 
-// askHealth returns what GET /health says, or why that is not 200. An http URL goes
-// before https: --client-cert-auth may not let the server's own certificate in.
+// askHealth returns what GET /health says, or why that is not 200. An http URL, also one for
+// metrics, goes before https: --client-cert-auth may not let the server's own certificate in.
 func askHealth(ctx context.Context, cfg *config.Config) (string, error) {
 	if len(cfg.ListenClient) == 0 {
 		return "", errors.New("there is no client URL")
 	}
 	at := cfg.ListenClient[0]
-	for _, l := range cfg.ListenClient {
+	for _, l := range slices.Concat(cfg.ListenClient, cfg.ListenMetrics) {
 		if !l.Secure() && !l.OnlyRPC {
 			at = l
 			break

@@ -3,8 +3,8 @@
 // It promises etcd 2.3.8's rules (docs/spec/server.md, sections 1 to 4): the same flags under the same names,
 // types and defaults, `-name x`, `--name x` and `--name=x` alike, the same exit codes and, where a script may
 // look for them, the same words. A flag beats PANDO_MY_FLAG, which beats ETCD_MY_FLAG, which beats the
-// configuration file. Nothing is dropped in silence: a flag that has no meaning here earns a
-// warning (ignored.go).
+// configuration file, which beats the defaults of an image or a package (packaged.go). Nothing is
+// dropped in silence: a flag that has no meaning here earns a warning (ignored.go).
 //
 // It asks of its caller: print Config.Notes once there is a logger; call CheckBootstrap when the data directory is empty (the
 // initial-* flags are ignored once data exists) and CheckFDLimit before listening. Nothing here logs, exits, listens or
@@ -178,7 +178,7 @@ func (f *flags) config() (*Config, error) {
 	if err := f.checkBootstrapMethod(); err != nil {
 		return nil, err
 	}
-	if err := f.enroll(); err != nil {
+	if err := f.chooseDefaults(); err != nil {
 		return nil, err
 	}
 	if err := f.checkVoting(); err != nil {
@@ -242,6 +242,15 @@ func (f *flags) config() (*Config, error) {
 		return nil, err
 	}
 	return c, f.finish(c)
+}
+
+// chooseDefaults takes those of a self-managed member, or else those of the image.
+func (f *flags) chooseDefaults() error {
+	f.dropPlainURLs()
+	if err := f.enroll(); err != nil {
+		return err
+	}
+	return f.packagedURLs()
 }
 
 // finish decides where the member's files go, and collects the notes.

@@ -31,6 +31,7 @@ func (f *flags) parseEnvironment(environ []string) error {
 		}
 	}
 	f.leaveServices(values)
+	f.takePackaged(values)
 	var failed error
 	f.all.VisitAll(func(fl *flag.Flag) {
 		if fl.Name == "version" {

@@ -36,6 +36,8 @@ type flags struct {
 	remarks []remark // about values, until it is known where each came from
 	empty   []string // variables
 
+	packaged map[string]string // flag → the default that the image or the unit brings
+
 	name, dataDir, walDir           string
 	snapshotCount                   uint64
 	maxSnapshots, maxWALs           uint
@@ -90,7 +92,7 @@ type group struct {
 func newFlags() *flags {
 	f := &flags{
 		all:  flag.NewFlagSet("pando", flag.ContinueOnError),
-		from: map[string]string{},
+		from: map[string]string{}, packaged: map[string]string{},
 	}
 	f.all.SetOutput(io.Discard) // parse says it all in its ExitError
 	f.all.Usage = func() {}
@@ -242,7 +244,10 @@ func (f *flags) parse(args, environ []string) error {
 	if err := f.parseEnvironment(environ); err != nil {
 		return err
 	}
-	return f.parseFile()
+	if err := f.parseFile(); err != nil {
+		return err
+	}
+	return f.packagedDataDir()
 }
 
 // oneWord joins a flag and its value by = where they came as one word with a blank in it, as in the list of arguments of a

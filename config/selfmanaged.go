@@ -139,7 +139,7 @@ func (f *flags) enroll() error {
 	return nil
 }
 
-// dropImageURLs forgets the http URLs that the Dockerfile sets as the image's defaults.
+// dropImageURLs forgets the http URLs that the image of 1.1.0 sets, and that users have copied.
 func (f *flags) dropImageURLs() {
 	for _, image := range []struct {
 		flag, url string

@@ -29,12 +29,16 @@ if ! systemctl --quiet is-active pando; then
 	exit 0
 fi
 
-# The member hands over its leadership and stops in good order. It is waited for, so that machines that are upgraded one after
-# the other never lack two members.
+# The check needs the settings of the service. They may hold a token, and every user can read a command line, so they go
+# through a pipe, quoted for the shell.
 healthy() {
 	process=$(systemctl show --property MainPID --value pando)
-	xargs -0 -a "/proc/$process/environ" sh -c 'exec env -i "$@" /usr/bin/pando health' sh >/dev/null 2>&1
-}
+	settings=$(LC_ALL=C sed -znE "/^(PANDO|ETCD)_\w+=/ { s/'/'\\\\''/g; s/.*/export '&';/p }" "/proc/$process/environ" | tr -d '\0')
+	[ "$process" != 0 ] && printf '%s exec /usr/bin/pando health' "$settings" | env -i sh
+} >/dev/null 2>&1
+
+# The member hands over its leadership and stops in good order. It is waited for, so that machines that are upgraded one after
+# the other never lack two members.
 systemctl restart pando || true
 for _ in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23 24 25 26 27 28 29 30; do
 	if healthy; then

@@ -182,14 +182,14 @@ func compose(t *testing.T, dir string, profiles ...string) (all []process, addre
 			t.Errorf("%s is not what this test knows: %+v", name, s)
 		}
 		volume, at, _ := strings.Cut(s.Volumes[0], ":")
-		if _, declared := file.Volumes[volume]; !declared || at != image.env["PANDO_DATA_DIR"] {
+		if _, declared := file.Volumes[volume]; !declared || at != image.env["PANDO_DEFAULT_DATA_DIR"] {
 			t.Errorf("%s: volume %q at %q", name, volume, at)
 		}
 		if _, port, _ := strings.Cut(s.Ports[0], ":"); port != "2379" {
 			t.Errorf("%s publishes %q", name, s.Ports)
 		}
 		own := fmt.Sprintf("//127.0.0.%d:", 11+i)
-		here := strings.NewReplacer(append(hosts, "//0.0.0.0:", own, image.env["PANDO_DATA_DIR"], filepath.Join(dir, volume))...)
+		here := strings.NewReplacer(append(hosts, "//0.0.0.0:", own, image.env["PANDO_DEFAULT_DATA_DIR"], filepath.Join(dir, volume))...)
 		p := process{name: name, command: here.Replace("bin/pando " + strings.Join(image.args, " "))}
 		env := maps.Clone(image.env)
 		maps.Copy(env, s.Environment)
@@ -248,7 +248,7 @@ func TestImage(t *testing.T) {
 	dir, image := t.TempDir(), imageOf(t)
 	p := process{name: "pando", command: server.Build(t) + " " + strings.Join(image.args, " ")}
 	for k, v := range image.env {
-		if k == "PANDO_DATA_DIR" {
+		if k == "PANDO_DEFAULT_DATA_DIR" {
 			v = filepath.Join(dir, "data")
 		}
 		p.env = append(p.env, k+"="+v)

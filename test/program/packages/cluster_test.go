@@ -70,6 +70,14 @@ const (
 	asRoot  = `eval "$(pando env)"; `
 )
 
+// recordArguments has the programs by which a script hands on variables log their command lines.
+const recordArguments = `mkdir /tmp/bin
+for p in sh env xargs sed printf; do
+	printf '#!/bin/sh\necho "$@" >>/tmp/arguments\nexec %s "$@"\n' "$(which $p)" >/tmp/bin/$p
+done
+chmod +x /tmp/bin/*; PATH=/tmp/bin:$PATH
+`
+
 // TestThreeMachines installs the package, and does what the manual says for a cluster and for Patroni
 // on it. The cluster is then upgraded, and loses its first machine.
 func TestThreeMachines(t *testing.T) {
@@ -92,8 +100,12 @@ func TestThreeMachines(t *testing.T) {
 	b.Await(asRoot+leaderV3, "db-c")
 
 	c.Run("echo PANDO_BACKUP_DIR=/var/backups/pando >>/etc/default/pando")
-	if out := c.Run(install); !strings.Contains(out, "restarted, and healthy") {
+	c.Run(`echo "ETCD_REMARK=\"it's; exit 1\"" >>/etc/default/pando`)
+	if out := c.Run(recordArguments + install); !strings.Contains(out, "restarted, and healthy") {
 		t.Errorf("the upgrade says: %s", out)
+	}
+	if seen := c.Run("cat /tmp/arguments"); strings.Contains(seen, config.TokenPrefix) {
+		t.Errorf("the token was in a command line: %s", seen)
 	}
 	c.Await("ls /var/backups/pando", ".snap")
 

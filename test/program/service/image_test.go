@@ -5,9 +5,12 @@ package service
 import (
 	"bytes"
 	"crypto/tls"
+	"crypto/x509"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -17,6 +20,7 @@ import (
 	"time"
 
 	"pando/test/harness/certs"
+	"pando/test/harness/managed"
 	"pando/test/harness/server"
 
 	"pando/test/harness/need"
@@ -73,6 +77,44 @@ func TestImageDiscovers(t *testing.T) {
 	i.discover(t, service.URL, nil, func(log string) bool {
 		return strings.Contains(log, "the discovery service cannot be asked by https: this system has no certificate authorities: install")
 	})
+}
+
+// TestImageInPlaceOfEtcd: the variables of an etcd container count, and the health check follows them.
+func TestImageInPlaceOfEtcd(t *testing.T) {
+	need.Test(t, need.Root())
+	i, volume, ca := buildImage(t), t.TempDir(), certs.NewAuthority(t, "etcd CA")
+	before := server.Start(t, server.Options{Dir: filepath.Join(volume, "etcd")})
+	server.Put(t, before.Endpoint, "/kept", "v")
+	before.Kill()
+	own := ca.Sign(t, certs.Leaf{Usages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}})
+	for name, file := range map[string]string{"CERT_FILE": own.Cert, "KEY_FILE": own.Key, "TRUSTED_CA_FILE": ca.File} {
+		certs.Copy(t, filepath.Join(volume, name), file)
+		i.env = append(i.env, "ETCD_"+name+"=/data/"+name)
+	}
+	i.env = append(i.env, "ETCD_DATA_DIR=/data/etcd", "ETCD_CLIENT_CERT_AUTH=true", "ETCD_LISTEN_METRICS_URLS=http://127.0.0.1:2381")
+	cmd := i.command(volume, "/pando")
+	cmd.Stderr = t.Output()
+	if err := errors.Join(exec.Command("chown", "-R", i.user, volume).Run(), cmd.Start()); err != nil {
+		t.Fatal(err)
+	}
+	defer func() {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait()
+	}()
+	server.Until(t, "healthy", func() bool {
+		_, status := i.healthy(t, volume)
+		return status == 0
+	})
+	reads := func(scheme string, shown ...tls.Certificate) bool {
+		resp, err := managed.HTTP(t, &tls.Config{RootCAs: ca.Pool(), Certificates: shown}).Get(scheme + "://127.0.0.1:2379/v2/keys/kept")
+		return err == nil && resp.Body.Close() == nil && resp.StatusCode == http.StatusOK
+	}
+	if !reads("https", ca.Sign(t, certs.Leaf{}).TLS) {
+		t.Error("a client with a certificate does not get the key")
+	}
+	if reads("http") || reads("https") {
+		t.Error("a client without a certificate gets the key")
+	}
 }
 
 // discover runs the image with these authorities until something has come about, and returns its log.
