@@ -124,12 +124,16 @@ func TestBothAPIsOffline(t *testing.T) {
 				pando(t, "restore", file, "--data-dir", restored)
 				want.servedBy(t, server.Options{Dir: restored})
 			}
+			refused(t, "its member is running", "restore", s.Dir, "--data-dir", newPath(t))
 			s.Kill()
 			database := filepath.Join(s.Dir, "member", "snap", "db")
 			before, err := os.ReadFile(database)
 			must(t, err)
 			want.inspectedIn(t, s.Dir)
 			pando(t, "backup", "--with-v3", "--data-dir", s.Dir, "--backup-dir", killed)
+			restored := newPath(t)
+			pando(t, "restore", s.Dir, "--data-dir", restored)
+			want.servedBy(t, server.Options{Dir: restored})
 			if after, _ := os.ReadFile(database); string(after) != string(before) {
 				t.Error("the original database has changed")
 			}
@@ -139,6 +143,7 @@ func TestBothAPIsOffline(t *testing.T) {
 			must(t, os.Truncate(database, 3*int64(os.Getpagesize())))
 			to := newPath(t)
 			refused(t, "damaged: "+database, "backup", "--data-dir", s.Dir, "--backup-dir", to)
+			refused(t, "damaged: "+database, "restore", s.Dir, "--data-dir", to)
 			if left, _ := os.ReadDir(to); len(left) > 0 {
 				t.Errorf("a failed copy has left %v", left)
 			}

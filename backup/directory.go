@@ -28,12 +28,8 @@ func (d Directory) Copy(to Directory) error {
 	if to.WALDir != "" {
 		return errors.New("a copy contains its log: omit --backup-wal-dir, and move member/wal afterwards")
 	}
-	found, err := verdict.Load(d.DataDir)
-	if err != nil {
+	if err := d.refuseQuarantined(); err != nil {
 		return err
-	}
-	if found.Own().Quarantined() {
-		return fmt.Errorf("back up another member: the one in %s %s", d.DataDir, found.Own().Advice())
 	}
 	var id [16]byte
 	if _, err := rand.Read(id[:]); err != nil {
@@ -41,9 +37,17 @@ func (d Directory) Copy(to Directory) error {
 	}
 	md := wal.Metadata{NodeID: binary.LittleEndian.Uint64(id[:8]), ClusterID: binary.LittleEndian.Uint64(id[8:])}
 	r := replay{from: d, scratch: filepath.Join(recovery.Staging(to.DataDir), "scratch")}
-	err = r.end(recovery.Copy(r.config(), to.DataDir, md))
+	err := r.end(recovery.Copy(r.config(), to.DataDir, md))
 	if r.machine != nil { // it had the file open, which some file systems do not let Copy remove
 		err = errors.Join(err, os.RemoveAll(recovery.Staging(to.DataDir)))
+	}
+	return err
+}
+
+func (d Directory) refuseQuarantined() error {
+	found, err := verdict.Load(d.DataDir)
+	if err == nil && found.Own().Quarantined() {
+		err = fmt.Errorf("back up another member: the one in %s %s", d.DataDir, found.Own().Advice())
 	}
 	return err
 }

@@ -8,6 +8,8 @@
 // # Files
 //
 //	restore.go       a backup becomes a member
+//	stopped.go       the directory of a stopped member becomes a backup
+//	unpack.go        backups that are packed, or come through a pipe
 //	selfmanaged.go   what follows if it is of a cluster made with --init
 //	etcdsnapshot.go  files of `etcdctl snapshot save`
 //	inspect.go       what a backup or a directory holds

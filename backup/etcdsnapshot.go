@@ -24,15 +24,10 @@ const (
 )
 
 // isEtcdSnapshot reports whether a file begins as a database.
-func isEtcdSnapshot(name string) bool {
-	file, err := os.Open(name)
-	if err != nil {
-		return false // the next reader reports it
-	}
-	defer file.Close()
-	var magic [4]byte
-	_, err = file.ReadAt(magic[:], boltMagicOffset)
-	return err == nil && binary.NativeEndian.Uint32(magic[:]) == boltMagic
+func isEtcdSnapshot(name string) bool { return beginsAsDatabase(headOf(name)) }
+
+func beginsAsDatabase(head []byte) bool {
+	return len(head) >= boltMagicOffset+4 && binary.NativeEndian.Uint32(head[boltMagicOffset:]) == boltMagic
 }
 
 // readEtcdSnapshot copies the database out of such a file and returns its size. A hash has to be right
@@ -43,7 +38,7 @@ func readEtcdSnapshot(to io.Writer, r io.Reader, size int64, hashOptional bool) 
 		return io.CopyN(to, r, size)
 	case rest != sha256.Size:
 		return 0, errors.New("not a whole snapshot: it has no hash at its end. " +
-			"If it is the file member/snap/db of a stopped server, restore it with --skip-hash-check")
+			"If it is the file member/snap/db of a stopped server, restore the whole data directory, or the file with --skip-hash-check")
 	}
 	sum, want := sha256.New(), make([]byte, sha256.Size)
 	n, err := io.CopyN(io.MultiWriter(to, sum), r, size-sha256.Size)
@@ -87,9 +82,9 @@ func opensV3(clusterVersion string) store.Command {
 }
 
 // readEtcds verifies such a file, and makes s the empty v2 half that belongs to it.
-func (r *Restore) readEtcds(s *store.Store) (source, error) {
+func (r *Restore) readEtcds(name string, s *store.Store) (source, error) {
 	extract := func(to io.Writer) error {
-		return withFile(r.File, func(file *os.File, size int64) error {
+		return withFile(name, func(file *os.File, size int64) error {
 			_, err := readEtcdSnapshot(to, file, size, r.SkipHashCheck)
 			return err
 		})
@@ -97,13 +92,13 @@ func (r *Restore) readEtcds(s *store.Store) (source, error) {
 	if err := extract(io.Discard); err != nil {
 		return source{}, err
 	}
-	found, err := v3.Survey(r.File, func(string, int) {})
+	found, err := v3.Survey(name, func(string, int) {})
 	if err != nil {
 		return source{}, err
 	}
 	m := snapshot.Meta{Index: max(found.Index, 1), Term: 1}
 	s.Apply(m.Index, m.Term, opensV3(found.ClusterVersion))
-	for _, restriction := range restrictionsOf(found) {
+	for _, restriction := range restrictions(found.AuthEnabled, found.ClusterVersion != "") { // only etcd stores one
 		s.Apply(m.Index, m.Term, restriction.Command())
 	}
 	if r.Warnings != nil {
@@ -121,13 +116,13 @@ func (r *Restore) readEtcds(s *store.Store) (source, error) {
 	}}, nil
 }
 
-// restrictionsOf returns what a takeover of the snapshot's cluster would keep in force. Those about
+// restrictions returns what a takeover of the cluster would keep in force. Those about
 // certificates matter only on a port that has a CA.
-func restrictionsOf(found v3.Summary) (all []access.Restriction) {
-	if found.AuthEnabled {
+func restrictions(onlyV3WithPasswords, ofEtcd bool) (all []access.Restriction) {
+	if onlyV3WithPasswords {
 		all = append(all, access.NoV2)
 	}
-	if found.ClusterVersion != "" { // only etcd stores one
+	if ofEtcd {
 		all = append(all, access.ClientCertificates, access.PeerCertificates, access.PeerAddresses)
 	}
 	return all

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"pando/fsys"
+	"pando/raft/wal"
 	"pando/snapshot"
 	"pando/store"
 	v3 "pando/v3"
@@ -23,9 +24,10 @@ type Contents struct {
 	V3      *v3.Summary   // nil if there is no database, or if it was not opened
 	NoHash  bool          // a bare database, whose values nothing vouches for
 
-	// ClusterVersion and Members are known for a data directory only.
+	// ClusterVersion, Members and LogEnd are known for a data directory only.
 	ClusterVersion string
 	Members        []store.Member
+	LogEnd         wal.Position // with the entries that are not known to be committed
 }
 
 // Visitor gets the keys of each API with the sizes of their values. Its functions may be nil.
@@ -64,6 +66,9 @@ func (v Visitor) survey(c *Contents, database string) error {
 // InspectFile describes a file of `pando backup` or `etcdctl snapshot save`. It reads the size bytes
 // of the file from r, and opens it again by name for the database.
 func InspectFile(name string, r io.Reader, size int64, v Visitor) (*Contents, error) {
+	if packingOf(headOf(name)) != nil {
+		return InspectNamed(name, v)
+	}
 	if isEtcdSnapshot(name) {
 		return v.inspectEtcds(name, r, size)
 	}
@@ -80,11 +85,14 @@ func InspectFile(name string, r io.Reader, size int64, v Visitor) (*Contents, er
 	})
 }
 
-// InspectNamed is InspectFile for a caller that does not follow the progress.
+// InspectNamed is InspectFile for a caller that does not follow the progress. It also takes a pipe,
+// and "-" for standard input.
 func InspectNamed(name string, v Visitor) (c *Contents, err error) {
-	err = withFile(name, func(file *os.File, size int64) error {
-		c, err = InspectFile(name, file, size, v)
-		return err
+	err = withPlainFile(name, func(plain string) error {
+		return withFile(plain, func(file *os.File, size int64) error {
+			c, err = InspectFile(plain, file, size, v)
+			return err
+		})
 	})
 	return c, err
 }
@@ -101,6 +109,7 @@ func (d Directory) Inspect(v Visitor) (c *Contents, err error) {
 		if err != nil {
 			return err
 		}
+		c.LogEnd = r.logEnd
 		c.ClusterVersion, c.Members = r.store.View().ClusterVersion(), r.store.View().Members()
 		if !r.store.View().V3 {
 			return nil

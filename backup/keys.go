@@ -24,11 +24,19 @@ type Key struct {
 // directories that were completely shared. It refuses a backup that lacks this API, which would pass
 // for one without keys.
 func ReadKeys(file string, ofV3 bool, wanted func(key string) bool) (keys []Key, shares []string, err error) {
+	err = withPlainFile(file, func(plain string) error {
+		keys, shares, err = readKeys(plain, ofV3, wanted)
+		return err
+	})
+	return keys, shares, err
+}
+
+func readKeys(file string, ofV3 bool, wanted func(key string) bool) (keys []Key, shares []string, err error) {
 	if isEtcdSnapshot(file) && !ofV3 {
 		return nil, nil, errors.New("it is a snapshot of the v3 API, and has no v2 keys: use --v3")
 	}
 	s := store.New(store.Options{HistorySize: historySize})
-	found, err := (&Restore{File: file}).read(s)
+	found, err := new(Restore).read(file, s)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -24,6 +24,9 @@ type replay struct {
 	scratch string // the directory of that copy; the caller removes it
 	store   *store.Store
 	machine *machine.Machine
+
+	toBeServed bool         // refuse a copy by etcdctl that a server takes only with --enable-v2
+	logEnd     wal.Position // set by load
 }
 
 func (r *replay) config() recovery.Config {
@@ -43,7 +46,7 @@ func (r *replay) begin() recovery.Trial {
 	}
 	r.store = store.New(store.Options{HistorySize: historySize})
 	r.machine = machine.New(machine.Options{
-		Store: r.store, Database: r.database(), Logger: zap.NewNop(),
+		Store: r.store, Database: r.database(), Logger: zap.NewNop(), V2ByDefault: r.toBeServed,
 		V3: v3.Options{Store: r.store, Logger: zap.NewNop().WithOptions(zap.WithFatalHook(zapcore.WriteThenPanic))},
 	})
 	r.machine.Database().Stop() // so that it fails on a full disk, where a server would wait
@@ -82,6 +85,7 @@ func (r *replay) load() (wal.Position, error) {
 	if err = r.end(err); err != nil {
 		return wal.Position{}, err
 	}
+	r.logEnd = r.from.endOf(log)
 	v := r.store.View()
 	return wal.Position{Index: max(v.RaftIndex, log.State.Commit), Term: cmp.Or(v.RaftTerm, log.State.Term)}, nil
 }

@@ -20,8 +20,12 @@ import (
 
 // Restore says what becomes of a backup.
 type Restore struct {
-	File, DataDir string
-	WALDir        string // where the log is, if it is not within DataDir
+	// File is a backup, which may be packed or a pipe; "-" for standard input; or the data directory of a
+	// stopped member.
+	File       string
+	FromWALDir string // where that member's log is, if its directory does not say
+	DataDir    string
+	WALDir     string // where the log is, if it is not within DataDir
 	// Name is this member's among Members, which are those of the new cluster.
 	Name    string
 	Members []config.Member
@@ -78,10 +82,57 @@ func (r *Restore) Prepare(cluster, peerURLs string) (err error) {
 
 // Run writes the data directory, durably. Without Members, the member comes into being with the first start.
 func (r *Restore) Run() error {
+	write := func(to io.Writer) error { return unpack(to, r.File) }
+	scratch := filepath.Join(r.DataDir, datadir.Restoring) // on the disk that has room for the data
+	from, isDir := r.directory()
+	switch {
+	case isDir:
+		write = func(to io.Writer) error { return from.writeBackup(to, filepath.Join(scratch, "replay")) }
+	case r.FromWALDir != "":
+		return fmt.Errorf("--from-wal-dir goes with a data directory, and %s is none", r.File)
+	case !isStream(r.File):
+		return r.restore(r.File)
+	}
+	if err := recovery.CheckAbsent(fsys.OS, r.DataDir); err != nil {
+		return err
+	}
+	if _, missing := os.Stat(r.DataDir); missing != nil {
+		defer os.Remove(r.DataDir) // if it is still empty
+	}
+	if err := errors.Join(os.RemoveAll(scratch), MakeDirDurably(scratch)); err != nil {
+		return err
+	}
+	defer os.RemoveAll(scratch)
+	return withCopy(scratch, func(to io.Writer) error { return r.about(write(to)) }, r.restore)
+}
+
+// directory returns the data directory that File names, also by its directory member.
+func (r *Restore) directory() (Directory, bool) {
+	d := Directory{DataDir: filepath.Clean(r.File), WALDir: r.FromWALDir, Warnings: r.Warnings}
+	if _, missing := os.Stat(datadir.InMember(r.File)); missing != nil && filepath.Base(d.DataDir) == datadir.Member {
+		d.DataDir = filepath.Dir(d.DataDir)
+	}
+	info, err := os.Stat(r.File)
+	return d, r.File != standardInput && err == nil && info.IsDir()
+}
+
+// about puts the name of the source before an error.
+func (r *Restore) about(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case r.File == standardInput:
+		return fmt.Errorf("standard input: %w", err)
+	}
+	return fmt.Errorf("%s: %w", r.File, err)
+}
+
+// restore is Run for a regular, unpacked file.
+func (r *Restore) restore(file string) error {
 	s := store.New(store.Options{HistorySize: historySize})
-	found, err := r.read(s)
+	found, err := r.read(file, s)
 	if err != nil {
-		return fmt.Errorf("%s: %w", r.File, err)
+		return r.about(err)
 	}
 	found.database = r.bumped(s, found)
 	if len(r.Members) == 0 {
@@ -99,8 +150,9 @@ func (r *Restore) Run() error {
 func (r *Restore) create(s *store.Store, found source) error {
 	m := found.meta
 	token := r.Token
-	if token == "" {
-		token = fmt.Sprintf("restored-%d-%d", m.Term, m.Index)
+	// Members that were restored from directories in different states must not form one cluster.
+	if _, isDir := r.directory(); token == "" || isDir {
+		token += fmt.Sprintf("restored-%d-%d", m.Term, m.Index)
 	}
 	m.Voters, m.Learners = nil, nil
 	md := wal.Metadata{}
@@ -159,7 +211,7 @@ func (r *Restore) wait(s *store.Store, found source) error {
 	if err := recovery.CheckAbsent(fsys.OS, r.DataDir); err != nil {
 		return err
 	}
-	if err := os.MkdirAll(r.DataDir, 0o700); err != nil {
+	if err := MakeDirDurably(r.DataDir); err != nil {
 		return err
 	}
 	stream, err := snapshot.NewStream(found.meta, r.image(s, found.meta))
@@ -196,11 +248,11 @@ type sizedFile struct {
 func (f sizedFile) Size() int64 { return f.size }
 
 // read verifies the backup and loads its v2 half.
-func (r *Restore) read(s *store.Store) (src source, err error) {
-	if isEtcdSnapshot(r.File) {
-		return r.readEtcds(s)
+func (r *Restore) read(name string, s *store.Store) (src source, err error) {
+	if isEtcdSnapshot(name) {
+		return r.readEtcds(name, s)
 	}
-	err = withFile(r.File, func(file *os.File, size int64) error {
+	err = withFile(name, func(file *os.File, size int64) error {
 		var install func()
 		found, err := snapshot.Verify(file, size, func(payload io.Reader) (err error) {
 			install, err = s.Prepare(payload)
@@ -212,7 +264,7 @@ func (r *Restore) read(s *store.Store) (src source, err error) {
 		install()
 		src.meta = found.Meta
 		if found.Database > 0 {
-			src.database = func(to string) error { return snapshot.ExtractDatabase(fsys.OS, r.File, to) }
+			src.database = func(to string) error { return snapshot.ExtractDatabase(fsys.OS, name, to) }
 		}
 		return nil
 	})

@@ -1,16 +1,13 @@
 package backup
 
 import (
-	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"pando/config"
-	"pando/fsys"
 	"pando/store"
 )
 
@@ -32,12 +29,8 @@ func (r *Restore) markSelfManaged(v *store.View) error {
 		return nil
 	}
 	note("note: start this member with --init. It makes a new CA, unless the old ca.crt and ca.key are in %s", dir)
-	if len(r.Members) == 0 {
-		return nil
-	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := MakeDirDurably(dir); err != nil || len(r.Members) == 0 {
 		return err
 	}
-	err := WriteDurably(filepath.Join(dir, config.RestoredMark), func(io.Writer) error { return nil })
-	return errors.Join(err, fsys.OS.SyncDir(r.DataDir))
+	return WriteDurably(filepath.Join(dir, config.RestoredMark), func(io.Writer) error { return nil })
 }

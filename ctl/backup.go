@@ -195,6 +195,7 @@ func restore(f *flags) action {
 	var r backups.Restore
 	f.StringVar(&r.DataDir, "data-dir", "", "`Directory` that the member is made in. It has to be missing or empty.")
 	f.StringVar(&r.WALDir, "wal-dir", "", "`Directory` of the log, if the server will have --wal-dir.")
+	f.StringVar(&r.FromWALDir, "from-wal-dir", "", "`Directory` of the stopped member's log, if it was moved or etcd had --wal-dir.")
 	f.StringVar(&r.Name, "name", "", "`Name` of this member in --initial-cluster.")
 	cluster := f.String("initial-cluster", "", "All `members` of the new cluster, as name=URL,name=URL.")
 	peers := f.String("initial-advertise-peer-urls", "", "`URLs` of this member; for a cluster of one they are enough.")
@@ -205,7 +206,7 @@ func restore(f *flags) action {
 	f.BoolVar(&r.MarkCompacted, "mark-compacted", false, "Count all revisions before the jump as compacted: watches from there read again.")
 	return func(ctx context.Context, s *session, words []string) error {
 		if len(words) != 1 || r.DataDir == "" {
-			return usage("Error:  a file of `pando backup` or `etcdctl snapshot save`, and --data-dir, are required")
+			return usage("Error:  a file of `pando backup` or `etcdctl snapshot save` or a stopped member's directory, and --data-dir, are required")
 		}
 		r.File, r.Warnings = words[0], s.err
 		if r.Name == "" {
@@ -215,7 +216,8 @@ func restore(f *flags) action {
 			return usage(errorText(err))
 		}
 		if len(r.Members) == 0 && (s.given["name"] || r.Token+r.WALDir != "") {
-			return usage("Error:  --initial-cluster is required with --name, --wal-dir and --initial-cluster-token; without all of them, the first start decides")
+			return usage("Error:  --initial-cluster is required with --name, --wal-dir and --initial-cluster-token; without all of them, the first start decides. " +
+				"The log of a stopped member is named with --from-wal-dir")
 		}
 		if err := r.Run(); err != nil {
 			return &failure{status: statusUsage, text: errorText(err)}

@@ -50,24 +50,27 @@ func inspect(f *flags) action {
 				d.Revision, v3Keys, d.Leases, d.Users, d.Roles, d.AuthEnabled)
 			s.printSizes(slices.Collect(maps.Values(v3)), 0)
 		}
+		if end := found.LogEnd; end.Index > 0 {
+			fmt.Fprintf(s.out, "the log ends at term %d, entry %d\n", end.Term, end.Index)
+		}
 		return nil
 	}
 }
 
 // look reads what dir.DataDir names: a backup, or a data directory that a server may be using.
 func (s *session) look(dir *backups.Directory, v backups.Visitor) (*backups.Contents, error) {
+	info, err := os.Stat(dir.DataDir)
+	switch {
+	case err == nil && info.IsDir():
+		return dir.Inspect(v)
+	case err != nil || !info.Mode().IsRegular():
+		return backups.InspectNamed(dir.DataDir, v)
+	}
 	file, err := os.Open(dir.DataDir)
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
-	info, err := file.Stat()
-	if err != nil {
-		return nil, err
-	}
-	if info.IsDir() {
-		return dir.Inspect(v)
-	}
 	return backups.InspectFile(file.Name(), s.watchBytes("reading", file, info.Size()), info.Size(), v)
 }
 

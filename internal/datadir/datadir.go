@@ -12,6 +12,7 @@
 //	member.pando-new/        a member that a takeover or a restore is building
 //	member.before-pando/     what etcd 3 left, after a takeover
 //	restore.snap             a backup that becomes a member at the next start
+//	restore.tmp/             the working copies of a restore
 //	proxy/                   a proxy's list of members
 //	pki/                     the CA and the certificates of --init and --join
 //	fixtures/                the self-signed certificates of --auto-tls
@@ -29,6 +30,7 @@ import (
 const (
 	Member        = "member"
 	PendingBackup = "restore.snap"
+	Restoring     = "restore.tmp"
 	Proxy         = "proxy"
 	PKI           = "pki"
 	SelfSigned    = "fixtures"
@@ -81,7 +83,7 @@ func KindOf(name string) Kind {
 		return ProxyData
 	case WAL, Snap:
 		return MemberData
-	case PendingBackup, PKI, PKI + StagingSuffix, SelfSigned, Backups:
+	case PendingBackup, Restoring, PKI, PKI + StagingSuffix, SelfSigned, Backups:
 		return Accessory
 	case "lost+found", ".snapshot", ".zfs", ".keep", ".gitkeep": // they come with a volume
 		return Accessory

@@ -83,6 +83,7 @@ func readOnce(cfg Config, l layout, use func(*etcd3) error) error {
 			return err
 		}
 	}
+	cfg.FS = unchanged{cfg.FS}
 	src, err := readEtcd3(cfg, l)
 	if err != nil {
 		return err
@@ -90,6 +91,16 @@ func readOnce(cfg Config, l layout, use func(*etcd3) error) error {
 	defer src.log.Close() // it was only read
 	return use(src)
 }
+
+// unchanged leaves out what a start does to a directory while it reads it: a damaged snapshot keeps
+// its name, and nothing is synced.
+type unchanged struct{ fsys.FS }
+
+// Rename implements fsys.FS.
+func (unchanged) Rename(_, _ string) error { return nil }
+
+// SyncDir implements fsys.FS.
+func (unchanged) SyncDir(string) error { return nil }
 
 // ReadLog returns all entries that a member still has, and changes nothing. A server may be running.
 func ReadLog(cfg Config) (*wal.Replay, error) {

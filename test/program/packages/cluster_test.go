@@ -141,3 +141,22 @@ func startPatroni(m *hosts.Host, scope, etcd string) {
 		"cat >/etc/patroni/test.yml <<'END'\n" + fmt.Sprintf(patroni, scope, m.Name, etcd) + "END\n" +
 		"runuser -u postgres -- patroni /etc/patroni/test.yml >" + m.Name + "-patroni.log 2>&1 &")
 }
+
+// TestRestoreByTheManual: a write that no backup has, and a program's certificate, outlast the recipe.
+func TestRestoreByTheManual(t *testing.T) {
+	machines := startMachines(t, sharedWithPackage(t), "a", "b")
+	a, b := machines["a"], machines["b"]
+	a.Run(install + " && echo PANDO_INIT=true >>/etc/default/pando && systemctl start pando")
+	b.Run(install + " && echo PANDO_JOIN=" + a.Run("pando token") + " >>/etc/default/pando && systemctl start pando")
+	a.Await("ls /var/lib/pando/backups", ".snap")
+	b.Await(asRoot+"pando set /x kept && pando cert app --out app --allow /", "kept")
+
+	text, err := os.ReadFile(filepath.Join(root, "docs", "clustering.md"))
+	_, section, found := strings.Cut(string(text), "### Restore, or a new CA\n")
+	if !found {
+		t.Fatalf("the manual has no such section: %v", err)
+	}
+	section, _, _ = strings.Cut(section, "\n##")
+	follow(t, machines, section)
+	b.Await("pando --endpoints https://10.0.0.2:2379 --cacert app/ca.crt --cert app/app.crt --key app/app.key get /x", "kept")
+}
