@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"pando/internal/identity"
 	"pando/urls"
 )
 
@@ -34,7 +35,8 @@ type Config struct {
 	// Endpoints are client URLs of members, or of proxies. None: DefaultEndpoints. "host:port" stands
 	// for http://host:port.
 	Endpoints []string
-	// Username and Password are sent with each request if there is a name.
+	// Username and Password are sent with each request if there is a name. An endpoint with its own,
+	// as in http://NAME:PASSWORD@HOST:PORT, is sent only those.
 	Username, Password string
 	// TLS is for https endpoints. nil: the authorities of the system, no certificate.
 	TLS *tls.Config
@@ -52,6 +54,32 @@ type Client struct {
 
 	mu        sync.Mutex
 	endpoints []string // the one that answered last comes first
+	// spares are the endpoints that Sync has added.
+	spares map[string]target
+}
+
+// target is an endpoint with what a request to it needs.
+type target struct {
+	url   string
+	login *url.Userinfo   // without a name: none
+	spare *identity.Spare // nil if the caller has named the endpoint
+}
+
+// targets returns the endpoints in the order in which they are tried.
+func (c *Client) targets() []target {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	all := make([]target, len(c.endpoints))
+	for i, endpoint := range c.endpoints {
+		if all[i] = c.spares[endpoint]; all[i].spare != nil {
+			continue
+		}
+		all[i] = target{url: endpoint, login: url.UserPassword(c.cfg.Username, c.cfg.Password)}
+		if u, err := url.Parse(endpoint); err == nil && u.User != nil {
+			all[i].login = u.User
+		}
+	}
+	return all
 }
 
 // New checks the configuration. Nothing is asked of the cluster yet.
@@ -75,10 +103,16 @@ func New(cfg Config) (*Client, error) {
 	return c, nil
 }
 
-// Config returns the configuration with its defaults, and the endpoints as they are now.
+// Config returns the configuration with its defaults, and the endpoints as they are now. Those that
+// Sync has added are left out, because another client would not check them.
 func (c *Client) Config() Config {
 	cfg := c.cfg
-	cfg.Endpoints = c.Endpoints()
+	cfg.Endpoints = nil
+	for _, t := range c.targets() {
+		if t.spare == nil {
+			cfg.Endpoints = append(cfg.Endpoints, t.url)
+		}
+	}
 	return cfg
 }
 
@@ -106,7 +140,7 @@ func (c *Client) SetEndpoints(endpoints []string) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.endpoints = all
+	c.endpoints, c.spares = all, nil
 	return nil
 }
 
@@ -160,6 +194,7 @@ func (r *request) safe() bool { return r.method == http.MethodGet || r.method ==
 type reply struct {
 	*http.Response
 	endpoint string
+	login    *url.Userinfo
 	cancel   context.CancelCauseFunc
 }
 
@@ -174,7 +209,7 @@ func (r *reply) Close() error {
 // which a server says that another one should be asked.
 func (c *Client) do(ctx context.Context, r request) (*reply, error) {
 	var failures []error
-	endpoints := c.Endpoints()
+	endpoints := c.targets()
 	for i, endpoint := range endpoints {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
@@ -182,7 +217,7 @@ func (c *Client) do(ctx context.Context, r request) (*reply, error) {
 		r.recent = r.recent && i < len(endpoints)-1
 		resp, sent, err := c.try(ctx, endpoint, r)
 		if err == nil && !c.elsewhere(r, resp) {
-			c.answered(endpoint)
+			c.answered(endpoint.url)
 			return resp, nil
 		}
 		if err == nil {
@@ -212,17 +247,20 @@ func (c *Client) elsewhere(r request, resp *reply) bool {
 var errNoAnswer = errors.New("no answer in time")
 
 // try sends the request to one endpoint. sent says whether any of it may have arrived.
-func (c *Client) try(ctx context.Context, endpoint string, r request) (_ *reply, sent bool, err error) {
-	target := endpoint + r.path
+func (c *Client) try(ctx context.Context, to target, r request) (_ *reply, sent bool, err error) {
+	if err := to.spare.Admit(ctx); err != nil {
+		return nil, false, err
+	}
+	address := to.url + r.path
 	if len(r.query) > 0 {
-		target += "?" + r.query.Encode()
+		address += "?" + r.query.Encode()
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	var written atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		WroteHeaderField: func(string, []string) { written.Store(true) },
 	})
-	req, err := http.NewRequestWithContext(ctx, r.method, target, strings.NewReader(r.body))
+	req, err := http.NewRequestWithContext(ctx, r.method, address, strings.NewReader(r.body))
 	if err != nil {
 		cancel(nil)
 		return nil, false, err
@@ -230,11 +268,11 @@ func (c *Client) try(ctx context.Context, endpoint string, r request) (_ *reply,
 	if r.contentType != "" {
 		req.Header.Set("Content-Type", r.contentType)
 	}
-	if c.cfg.Username != "" {
-		req.SetBasicAuth(c.cfg.Username, c.cfg.Password)
+	if password, _ := to.login.Password(); to.login.Username() != "" {
+		req.SetBasicAuth(to.login.Username(), password)
 	}
 	if c.cfg.Trace != nil {
-		c.cfg.Trace(r.method, target, r.body)
+		c.cfg.Trace(r.method, address, r.body)
 	}
 	if !r.watch {
 		late := time.AfterFunc(max(c.cfg.Timeout, r.patience), func() { cancel(errNoAnswer) })
@@ -243,12 +281,13 @@ func (c *Client) try(ctx context.Context, endpoint string, r request) (_ *reply,
 	resp, err := c.http.Do(req)
 	if err != nil {
 		if context.Cause(ctx) == errNoAnswer {
-			err = fmt.Errorf("%s: %w (%s)", withoutPassword(endpoint), errNoAnswer, max(c.cfg.Timeout, r.patience))
+			err = fmt.Errorf("%s: %w (%s)", withoutPassword(to.url), errNoAnswer, max(c.cfg.Timeout, r.patience))
 		}
 		cancel(nil)
+		to.spare.Failed()
 		return nil, written.Load(), err
 	}
-	return &reply{resp, endpoint, cancel}, true, nil
+	return &reply{resp, to.url, to.login, cancel}, true, nil
 }
 
 // withoutPassword is an endpoint as an error may name it.

@@ -11,6 +11,8 @@
 // the connection or the server. A write whose outcome is unknown is not: it fails with ErrUnknownOutcome,
 // and the caller decides. Where no endpoint gave an answer, the error is an *UnavailableError.
 //
+// Sync adds the other members as endpoints. Each is asked which cluster it is in before it gets a request.
+//
 // # Errors
 //
 // What the server refuses is an *Error with its code, such as 100 for a key that does not exist;

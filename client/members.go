@@ -5,6 +5,9 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/url"
+	"slices"
+
+	"pando/internal/identity"
 )
 
 const membersPath = "/v2/members"
@@ -34,7 +37,7 @@ func (c *Client) ClusterID(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return resp.Header.Get("X-Etcd-Cluster-Id"), resp.Close()
+	return resp.Header.Get(identity.ClusterHeader), resp.Close()
 }
 
 // Leader is the member that leads. It fails with status 503 during an election.
@@ -65,34 +68,47 @@ func (c *Client) RemoveMember(ctx context.Context, id string) error {
 	return c.document(ctx, http.MethodDelete, membersPath+"/"+url.PathEscape(id), nil, nil)
 }
 
-// Sync replaces the endpoints by the URLs that the members advertise. If none of these answers and one of
-// those before did, as behind a port mapping, the old ones stay, and advertised is what was left aside.
+// Sync adds the URLs that the members advertise, in place of those that it has added before. The client
+// stays with the endpoint that answers. It turns to an advertised URL only when that fails, and only if
+// the same cluster answers there.
+//
+// Loopback URLs are left aside unless the list was read from one of them, and http URLs if it was read
+// with TLS. If there are only such loopback URLs, as behind a port mapping, advertised has them.
 func (c *Client) Sync(ctx context.Context) (advertised []string, err error) {
-	members, err := c.Members(ctx)
+	resp, err := c.do(ctx, request{method: http.MethodGet, path: membersPath})
 	if err != nil {
 		return nil, err
 	}
-	for _, m := range members {
-		advertised = append(advertised, m.ClientURLs...)
+	var answer struct{ Members []Member }
+	if err := resp.decode(&answer); err != nil {
+		return nil, err
 	}
-	if len(advertised) == 0 {
-		return nil, nil
+	list := identity.List{
+		From: resp.endpoint, Cluster: resp.Header.Get(identity.ClusterHeader), Members: len(answer.Members),
 	}
-	known := c.Endpoints()
-	if err := c.SetEndpoints(advertised); err != nil {
-		return advertised, nil
+	for _, m := range answer.Members {
+		list.URLs = append(list.URLs, m.ClientURLs...)
 	}
-	for _, endpoint := range c.Endpoints() {
-		if endpoint == known[0] { // which has just answered
-			c.answered(endpoint)
-			return nil, nil
-		}
-	}
-	var version json.RawMessage
-	if err := c.document(ctx, http.MethodGet, "/version", nil, &version); err != nil {
-		return advertised, c.SetEndpoints(known)
+	ask := identity.OverHTTP(&http.Client{Transport: c.http.Transport, Timeout: c.cfg.Timeout}, resp.login)
+	c.setSpares(list.Spares(ctx, c.Config().Endpoints, ask), resp.login)
+	c.answered(resp.endpoint)
+	if len(identity.Usable(list.From, list.URLs)) == 0 {
+		return list.URLs, nil
 	}
 	return nil, nil
+}
+
+// setSpares puts spares behind the endpoints that the caller has named.
+func (c *Client) setSpares(spares []*identity.Spare, login *url.Userinfo) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.endpoints = slices.DeleteFunc(c.endpoints, func(e string) bool { return c.spares[e].spare != nil })
+	c.spares = map[string]target{}
+	for _, s := range spares {
+		if !slices.Contains(c.endpoints, s.URL) { // SetEndpoints may have come between
+			c.endpoints, c.spares[s.URL] = append(c.endpoints, s.URL), target{s.URL, login, s}
+		}
+	}
 }
 
 // document sends one JSON document and reads another. Either may be nil.
@@ -114,12 +130,17 @@ func (c *Client) exchange(ctx context.Context, r request, receive any) error {
 	if err != nil {
 		return err
 	}
-	if !succeeded(resp.StatusCode) {
-		return readError(resp)
+	return resp.decode(receive)
+}
+
+// decode reads an answer into receive unless that is nil, and closes it.
+func (r *reply) decode(receive any) error {
+	if !succeeded(r.StatusCode) {
+		return readError(r)
 	}
-	defer resp.Close()
+	defer r.Close()
 	if receive == nil {
 		return nil
 	}
-	return json.NewDecoder(resp.Body).Decode(receive)
+	return json.NewDecoder(r.Body).Decode(receive)
 }

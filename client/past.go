@@ -101,7 +101,7 @@ func (c *Client) askPast(ctx context.Context, path string, at At, query url.Valu
 	var furthest *Error
 	var unable error
 	var failures []error
-	for _, endpoint := range c.Endpoints() {
+	for _, endpoint := range c.targets() {
 		resp, _, err := c.try(ctx, endpoint, r)
 		if err == nil {
 			err = decodePast(resp, answer)
@@ -112,7 +112,7 @@ func (c *Client) askPast(ctx context.Context, path string, at At, query url.Valu
 		case errors.Is(err, ErrNoPast):
 			unable = err
 		case err == nil, refused != nil && refused.Code != CodeCleared && refused.Status < http.StatusInternalServerError:
-			c.answered(endpoint)
+			c.answered(endpoint.url)
 			return err
 		case refused == nil || refused.Code != CodeCleared:
 			failures = append(failures, err)

@@ -2,7 +2,6 @@ package ctl
 
 import (
 	"context"
-	"errors"
 	"os"
 	"time"
 
@@ -48,14 +47,6 @@ func (s *session) atMoment(ctx context.Context, c *client.Client, do func(keyspa
 			return err
 		}
 		return do(then)
-	}
-}
-
-// findPast gives a client all members if the one that was named has no past, as during an upgrade.
-// Commands of the v3 API ask over HTTP for times, and for the TTLs of shared keys.
-func findPast(ctx context.Context, c *client.Client) {
-	if _, err := c.Moment(ctx, client.At{}, ""); errors.Is(err, client.ErrNoPast) {
-		_, _ = c.Sync(ctx) // without the others, the command says what it cannot do
 	}
 }
 

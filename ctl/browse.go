@@ -244,13 +244,13 @@ func (s *session) withOther(ctx context.Context, other, dir string, do func(keys
 		from, err = url.PathUnescape(from)
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %w", other, err)
+		return fmt.Errorf("%s: %w", withoutPasswords(other), err)
 	}
 	from = cmp.Or(from, dir)
 	return s.through(ctx, c, false, target{key: from, whole: true}, func(space keyspace.Space) error {
 		l, err := space.Read(ctx, from, everything())
 		if err != nil {
-			return fmt.Errorf("%s: %w", other, err)
+			return fmt.Errorf("%s: %w", withoutPasswords(other), err)
 		}
 		return do(s.moved(l.Sorted, from, dir))
 	})

@@ -12,6 +12,7 @@
 //	keys.go       set, get, rm, ls and their kin; print.go has the output formats
 //	watch.go      watch and exec-watch
 //	members.go    members; health.go asks them how they are, quorum.go how many are left
+//	roster.go     the way to each member, for commands that ask them all
 //	users.go      users, roles, authentication
 //	share.go      directories that both APIs have
 //	history.go    who changed what; top.go shows who causes load
@@ -26,7 +27,7 @@
 //	import.go     import
 //	undo.go       undo; undoreport.go has its JSON, at.go has --at
 //	suggest.go    command lines that are printed for people to paste
-//	mirror.go     mirror
+//	mirror.go     mirror; sides.go has its two ends, and tells whether they are one cluster
 //	backup.go     backup, restore, dump-log; retention.go says which backups stay
 //	inspect.go    inspect
 //	completion.go completion for shells; names.go lists the commands for other packages

@@ -127,7 +127,7 @@ func newGlobals() (*globals, *flags) {
 	f.StringVar(&g.output, "output", "simple", "`Format`: simple, extended or json.")
 	f.alias("output", "o")
 	f.BoolVar(&g.v3, "v3", false, "Work on the keys, users and roles of the v3 API, not those of v2.")
-	f.BoolVar(&g.noSync, "no-sync", false, "Ask the endpoints as given, not those that members advertise.")
+	f.BoolVar(&g.noSync, "no-sync", false, "Ask only the given endpoints, even if they fail and other members run.")
 	f.BoolVar(&g.debug, "debug", false, "Show each request as a curl command.")
 	f.StringVar(&g.certFile, "cert-file", "", "PEM `file`: the certificate to show.")
 	f.alias("cert-file", "cert")

@@ -41,19 +41,19 @@ func (s *session) checkHealth(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	members, err := c.Members(ctx)
+	r, err := readRoster(ctx, c)
 	if err != nil {
 		fmt.Fprintln(s.out, "cluster may be unhealthy: failed to list members")
 		return err
 	}
 	healthy := 0
-	for _, m := range members {
-		if s.memberHealth(ctx, m) {
+	for _, m := range r.members {
+		if s.memberHealth(ctx, r, m) {
 			healthy++
 		}
 	}
 	switch healthy {
-	case len(members):
+	case len(r.members):
 		fmt.Fprintln(s.out, "cluster is healthy")
 		return nil
 	case 0:
@@ -65,13 +65,13 @@ func (s *session) checkHealth(ctx context.Context) error {
 }
 
 // memberHealth prints a line about a member.
-func (s *session) memberHealth(ctx context.Context, m client.Member) bool {
+func (s *session) memberHealth(ctx context.Context, r roster, m client.Member) bool {
 	if len(m.ClientURLs) == 0 {
 		fmt.Fprintf(s.out, "member %s is unreachable: no available published client urls\n", m.ID)
 		return false
 	}
 	for _, url := range m.ClientURLs {
-		h, err := s.healthAt(ctx, url)
+		h, err := r.health(ctx, m, url)
 		if err != nil {
 			fmt.Fprintf(s.out, "failed to check the health of member %s on %s: %v\n", m.ID, url, err)
 			continue
@@ -85,6 +85,19 @@ func (s *session) memberHealth(ctx context.Context, m client.Member) bool {
 	}
 	fmt.Fprintf(s.out, "member %s is unreachable: %v are all unreachable\n", m.ID, m.ClientURLs)
 	return false
+}
+
+// health asks a member at one of its URLs. The answer of another server there does not count.
+func (r roster) health(ctx context.Context, m client.Member, url string) (client.Health, error) {
+	if err := r.ask.Confirm(ctx, url, r.origin.Peer(m.ID)); err != nil {
+		return client.Health{}, err
+	}
+	c, err := r.at(url)
+	if err != nil {
+		return client.Health{}, err
+	}
+	h, err := c.Health(ctx)
+	return h, reason(err)
 }
 
 // explainHealth is what follows the line of an unhealthy member. Scripts for etcd's client know that

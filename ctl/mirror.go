@@ -37,32 +37,6 @@ func mirror(f *flags) action {
 	}
 }
 
-// side is one end of a mirror.
-type side struct {
-	keyspace.Space
-	cluster, dir string
-}
-
-// withSide fills in a side from http://A:2379,http://B:2379/DIR, and calls do while it is connected.
-func (s *session) withSide(ctx context.Context, text string, source bool, end *side, do func() error) error {
-	c, dir, err := s.remote(text)
-	if err != nil {
-		return fmt.Errorf("%s: %w", text, err)
-	}
-	end.dir = cmp.Or(dir, keyspace.Root)
-	var at target
-	if source {
-		at = target{key: end.dir, whole: true}
-	}
-	return s.through(ctx, c, false, at, func(space keyspace.Space) (err error) {
-		end.Space = space
-		if end.cluster, err = space.ClusterID(ctx); err != nil {
-			return fmt.Errorf("%s: %w", text, err)
-		}
-		return do()
-	})
-}
-
 // mirroring is a mirror that runs. Its one goroutine owns it.
 type mirroring struct {
 	s        *session
@@ -78,7 +52,7 @@ type mirroring struct {
 // run copies and follows, and begins again when changes were missed.
 func (m *mirroring) run(ctx context.Context) error {
 	nested := keyspace.Within(m.from.dir, m.to.dir) || keyspace.Within(m.to.dir, m.from.dir)
-	if nested && m.from.cluster == m.to.cluster {
+	if nested && !apart(ctx, m.from, m.to) {
 		return usage("Error:  the source and the destination are the same cluster, and one directory contains the other: that would never end")
 	}
 	m.replica = m.to.Replica(keyspace.Mirror{

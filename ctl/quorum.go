@@ -21,19 +21,16 @@ func mayLackQuorum(err error) bool {
 
 // explainQuorum says who is missing if fewer than a majority of the voters answer, and is silent otherwise.
 func (s *session) explainQuorum(ctx context.Context) {
-	endpoints, err := s.findEndpoints()
+	r, err := s.anonymousRoster(ctx)
 	if err != nil {
 		return
 	}
-	members, err := s.membersAt(ctx, endpoints)
-	if err != nil {
-		return
-	}
+	members := r.members
 	answers := make([]bool, len(members))
 	var asking sync.WaitGroup
 	for i, m := range members {
 		asking.Go(func() {
-			_, err := s.membersAt(ctx, m.ClientURLs)
+			_, err := r.ask.Find(ctx, m.ClientURLs, r.origin.Peer(m.ID))
 			answers[i] = err == nil
 		})
 	}
@@ -66,18 +63,19 @@ func whoIsMissing(members []client.Member, answers []bool) string {
 		"see \"When most members are lost\" in docs/clustering.md.\n", there, voters, what, needed, strings.Join(missing, ", "))
 }
 
-// membersAt needs no leader and no password, so nobody is asked for one again.
-func (s *session) membersAt(ctx context.Context, endpoints []string) ([]client.Member, error) {
-	if len(endpoints) == 0 {
-		return nil, errors.New("the member has never started")
+// anonymousRoster needs no password, so nobody is asked for one again.
+func (s *session) anonymousRoster(ctx context.Context) (roster, error) {
+	endpoints, err := s.findEndpoints()
+	if err != nil {
+		return roster{}, err
 	}
 	certificates, err := s.tls()
 	if err != nil {
-		return nil, err
+		return roster{}, err
 	}
 	c, err := client.New(client.Config{Endpoints: endpoints, TLS: certificates, Timeout: s.timeout})
 	if err != nil {
-		return nil, err
+		return roster{}, err
 	}
-	return c.Members(ctx)
+	return readRoster(ctx, c)
 }

@@ -81,15 +81,12 @@ func (s *session) synced(ctx context.Context, c *client.Client) (*client.Client,
 	if s.debug {
 		fmt.Fprintf(s.err, "start to sync cluster using endpoints(%s)\n", strings.Join(c.Endpoints(), ","))
 	}
-	unreachable, err := c.Sync(ctx)
+	_, err := c.Sync(ctx)
 	switch {
 	case err != nil && isUnavailable(err):
 		return nil, &failure{status: statusUnreachable, text: errorText(err)}
 	case err != nil:
 		return nil, err
-	case unreachable != nil:
-		fmt.Fprintf(s.err, "warning: none of the URLs that the members advertise answers (%s); going on with %s\n",
-			strings.Join(unreachable, ", "), c.Endpoints()[0])
 	}
 	if s.debug {
 		fmt.Fprintf(s.err, "got endpoints(%s) after sync\nCluster-Endpoints: %s\n",

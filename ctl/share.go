@@ -46,20 +46,19 @@ func (s *session) listShares(ctx context.Context, c *client.Client) error {
 	if err != nil {
 		return err
 	}
-	members, err := c.Members(ctx)
+	r, err := readRoster(ctx, c)
 	if err != nil {
 		return err
 	}
 	counts := map[string]client.Directory{}
-	known := c.Endpoints()
-	for _, m := range members {
+	for _, m := range r.members {
 		if len(m.ClientURLs) == 0 {
 			continue
 		}
-		err := c.SetEndpoints(m.ClientURLs)
+		member, err := r.reach(ctx, m)
 		var list []client.Directory
 		if err == nil {
-			list, err = c.Directories(ctx)
+			list, err = member.Directories(ctx)
 		}
 		if err != nil {
 			fmt.Fprintf(s.err, "the requests to %s are not counted: %v\n", m.Name, err)
@@ -68,9 +67,6 @@ func (s *session) listShares(ctx context.Context, c *client.Client) error {
 			sum := counts[d.Directory]
 			counts[d.Directory] = client.Directory{Directory: d.Directory, V2: sum.V2 + d.V2, V3: sum.V3 + d.V3}
 		}
-	}
-	if err := c.SetEndpoints(known); err != nil {
-		return err
 	}
 	return s.printShares(shared, counts)
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/url"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -58,7 +59,8 @@ func (s *session) through(ctx context.Context, c *client.Client, sync bool, at t
 			return err
 		}
 		if s.at != nil || at.past {
-			findPast(ctx, c)
+			// Times and the TTLs of shared keys are asked for over HTTP, and each member has its own past.
+			_, _ = c.Sync(ctx) // without the others, the command says what it cannot do
 		}
 	}
 	return do(space)
@@ -173,6 +175,11 @@ func (s *session) remote(text string) (c *client.Client, dir string, err error) 
 	}
 	c, err = s.clientOf(endpoints)
 	return c, cmp.Or(named, dir), err
+}
+
+// withoutPasswords is a list of URLs as a message may repeat it.
+func withoutPasswords(urls string) string {
+	return regexp.MustCompile(`((?:^|,|//)[^:/,@]*):[^/]*@`).ReplaceAllString(urls, "$1:xxxxx@")
 }
 
 // cutPath splits a list of URLs at the slash that begins the path of the last one.

@@ -19,6 +19,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -44,6 +45,8 @@ type Config struct {
 	Admit func(context.Context) (done func(), err error)
 	// CORS says that the caller adds CORS headers: those of the members are dropped, since browsers take no two.
 	CORS bool
+	// CheckCluster has a client URL asked which cluster answers there, before requests are sent to it.
+	CheckCluster bool
 
 	FailureWait, RefreshInterval           time.Duration // as config.Proxy has them
 	DialTimeout, WriteTimeout, ReadTimeout time.Duration
@@ -79,6 +82,7 @@ type Proxy struct {
 	peers, written []string
 	id             uint64
 	silent         bool
+	cluster        atomic.Uint64 // id, for any goroutine
 
 	looked  chan struct{} // closed when the members have been asked once
 	hurry   chan struct{} // holds one wish to ask them soon

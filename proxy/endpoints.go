@@ -13,6 +13,7 @@ type endpoint struct {
 	url    *url.URL
 	text   string
 	failed time.Time // until when it is left alone
+	check  check
 }
 
 // endpoints are the client URLs in the order in which they are tried. The order is a random one, and stays while the members

@@ -123,6 +123,9 @@ func repeatable(r *http.Request) bool {
 
 // try sends a request to one member. sent is false if nothing of it can have arrived there.
 func (p *Proxy) try(r *http.Request, e *endpoint) (resp *http.Response, sent bool, err error) {
+	if err := p.admit(e); err != nil {
+		return nil, false, err
+	}
 	var s sending
 	out := s.trace(r)
 	target := *r.URL

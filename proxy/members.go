@@ -89,7 +89,12 @@ func (p *Proxy) refresh() {
 		p.silent = false
 		p.log.Info("proxy: the member list can be refreshed again", zap.Strings("peer urls", c.PeerURLs))
 	}
+	if p.id != 0 && p.id != c.ID {
+		p.log.Warn("proxy: another cluster answers at the peer urls, as after a restore; requests go there now",
+			zap.String("from", fmt.Sprintf("%x", p.id)), zap.String("to", fmt.Sprintf("%x", c.ID)))
+	}
 	p.id, p.peers = c.ID, c.PeerURLs
+	p.cluster.Store(c.ID)
 	if len(c.ClientURLs) > 0 { // members that have just been started have none yet
 		p.endpoints.replace(c.ClientURLs)
 		p.rpcEndpoints.replace(c.ClientURLs)
@@ -124,7 +129,7 @@ func (p *Proxy) askAll() []reply {
 	replies := make(chan reply, len(peers))
 	for _, url := range peers {
 		go func() { // ends with ctx, and is waited for below
-			c, err := p.cfg.Ask(ctx, url)
+			c, err := p.askPeer(ctx, url)
 			if err == nil && (len(c.PeerURLs) == 0 || len(c.PeerURLs) > maxPeers) {
 				err = fmt.Errorf("%s lists %d peer URLs", url, len(c.PeerURLs))
 			}

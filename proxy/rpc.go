@@ -137,6 +137,9 @@ func (p *Proxy) sendRPC(r *http.Request) (*http.Response, *endpoint, error) {
 }
 
 func (p *Proxy) tryRPC(r *http.Request, e *endpoint, body *rpcBody) (*http.Response, error) {
+	if err := p.admit(e); err != nil {
+		return nil, err
+	}
 	conn, err := linksOf(r.Context()).to(r.Context(), p.rpcTransport, e)
 	if err != nil {
 		return nil, err

@@ -29,6 +29,7 @@ const (
 
 // memberStatus is how a member is, in its own words.
 type memberStatus struct {
+	ID       string  `json:"id,omitempty"` // 1.1.0 does not send it
 	Version  string  `json:"version"`
 	Applied  uint64  `json:"applied"`     // index of the last applied entry
 	Sync     float64 `json:"syncSeconds"` // a sync of its log, mean of the last few; 0 if none was lately
@@ -139,7 +140,11 @@ func (o *overview) lookAt(ctx context.Context, m store.Member, self bool) member
 	}
 	code, answer, err := o.transport.Ask(ctx, m.ID, statusPath, nil)
 	var now memberStatus
-	if err == nil && code == http.StatusOK && json.Unmarshal(answer, &now) == nil {
+	if err != nil || code != http.StatusOK || json.Unmarshal(answer, &now) != nil {
+		return seen
+	}
+	// Another member may have its address by now. Streams are connected only with the right one.
+	if now.ID == seen.ID || now.ID == "" && seen.Connected {
 		seen.Status = &now
 	}
 	return seen
@@ -152,7 +157,7 @@ func (s *server) status() memberStatus {
 		Version: config.Version, Applied: st.Applied, Sync: s.syncs.mean().Seconds(),
 		DiskFree: room.Free(s.cfg.DataDir, s.cfg.WALDir), DiskFull: st.DiskFull, Backup: s.backupStatus(),
 	}
-	now.Certificate = s.certificateStatus()
+	now.ID, now.Certificate = raft.FormatID(st.MemberID), s.certificateStatus()
 	now.HasV3 = s.machine.Database().IsOpen()
 	now.V3Full = s.v3.server != nil && s.v3.server.OutOfSpace()
 	usage := s.machine.Database().Usage()

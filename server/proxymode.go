@@ -51,7 +51,7 @@ func startProxy(cfg *config.Config, o Options) (Process, error) {
 	streams := budget.New(budget.Options{Process: debug.SetMemoryLimit(-1), Streams: cfg.Limits.AllStreams, Logger: log})
 	asking, first := certs.peerClient(joinTimeout), false
 	s.proxy, err = proxy.New(noContext, proxy.Config{
-		FS: hostFS(), DataDir: cfg.DataDir,
+		FS: hostFS(), DataDir: cfg.DataDir, CheckCluster: true,
 		Bootstrap: func(ctx context.Context) ([]string, error) {
 			first = true
 			return firstPeers(ctx, cfg, log)

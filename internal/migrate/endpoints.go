@@ -17,6 +17,7 @@ import (
 
 	"pando/client"
 	"pando/internal/beside"
+	"pando/internal/v3conn"
 )
 
 // maxAnswer bounds what is read of an answer, in bytes.
@@ -58,8 +59,20 @@ func Ask(ctx context.Context, cfg client.Config) (Facts, error) {
 	var root struct{ Node struct{ Nodes []struct{} } }
 	status, _ := a.get(ctx, endpoint+"/v2/keys/", &root) // the API may be off
 	f.V2Keys = len(root.Node.Nodes) > 0 || status == http.StatusUnauthorized
+	ask := v3conn.Identify(cfg)
+	origin, err := ask(ctx, endpoint)
+	if err != nil {
+		return f, err
+	}
 	for _, m := range v2.Members {
-		f.Members = append(f.Members, a.identify(ctx, m))
+		if len(v2.Members) == 1 { // its URL may lead to another single server, which has the same IDs
+			m.ClientURLs = []string{endpoint}
+		}
+		found := Member{Name: cmp.Or(m.Name, m.ID)}
+		if at, err := ask.Find(ctx, m.ClientURLs, origin.Peer(m.ID)); err == nil {
+			found = a.identify(ctx, found, at)
+		}
+		f.Members = append(f.Members, found)
 	}
 	slices.SortFunc(f.Members, func(a, b Member) int { return cmp.Compare(a.Name, b.Name) })
 	return f, nil
@@ -78,9 +91,8 @@ func (a asker) version(ctx context.Context, endpoints []string) (endpoint string
 }
 
 // identify asks a member what it runs. Only Pando has /v2/snapshot, and refuses a POST there.
-func (a asker) identify(ctx context.Context, m listed) Member {
-	found := Member{Name: cmp.Or(m.Name, m.ID)}
-	endpoint, p, err := a.version(ctx, m.ClientURLs)
+func (a asker) identify(ctx context.Context, found Member, endpoint string) Member {
+	_, p, err := a.version(ctx, []string{endpoint})
 	if err != nil {
 		return found
 	}

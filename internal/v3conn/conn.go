@@ -22,6 +22,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"pando/client"
+	"pando/internal/identity"
 )
 
 const (
@@ -43,18 +44,19 @@ type Conn struct {
 func New(cfg client.Config) (*Conn, error) {
 	c := &Conn{cfg: cfg}
 	for _, url := range cfg.Endpoints {
-		if err := c.add(url); err != nil {
+		if err := c.add(cfg, url, nil); err != nil {
 			return nil, errors.Join(err, c.Close())
 		}
 	}
 	return c, nil
 }
 
-func (c *Conn) add(url string) error {
-	e, err := newEndpoint(c.cfg, url)
+func (c *Conn) add(cfg client.Config, url string, spare *identity.Spare) error {
+	e, err := newEndpoint(cfg, url)
 	if err != nil {
 		return err
 	}
+	e.spare = spare
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.endpoints = append(slices.Clip(c.endpoints), e)
@@ -87,8 +89,8 @@ func (c *Conn) Close() (err error) {
 	return err
 }
 
-// Sync adds the URLs that the members advertise, behind the given ones. It adds none unless the
-// endpoint that answered is among them: behind a port mapping they may lead to another cluster.
+// Sync adds the URLs that the members advertise, behind the given ones. It is called once, and
+// keeps the rules of client.Client.Sync.
 func (c *Conn) Sync(ctx context.Context) error {
 	members, err := pb.NewClusterClient(c).MemberList(ctx, &pb.MemberListRequest{})
 	if Refused(err) && !errors.Is(err, rpctypes.ErrAuthFailed) {
@@ -97,19 +99,13 @@ func (c *Conn) Sync(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var advertised []string
-	for _, m := range members.Members {
-		advertised = append(advertised, m.ClientURLs...)
-	}
 	first := c.list()[0]
-	if !slices.Contains(advertised, first.url) {
-		return nil
+	list := identity.List{From: first.url, Cluster: hex(members.Header.GetClusterId()), Members: len(members.Members)}
+	for _, m := range members.Members {
+		list.URLs = append(list.URLs, m.ClientURLs...)
 	}
-	for _, url := range advertised {
-		known := slices.ContainsFunc(c.list(), func(e *endpoint) bool { return e.url == url })
-		if !known && first.sameScheme(url) { // a password never leaves TLS
-			_ = c.add(url) // the others serve without an unusable one
-		}
+	for _, spare := range list.Spares(ctx, c.cfg.Endpoints, Identify(first.cfg)) {
+		_ = c.add(first.cfg, spare.URL, spare) // the others serve without an unusable one
 	}
 	return nil
 }
@@ -186,16 +182,23 @@ func (c *Conn) NewStream(ctx context.Context, desc *grpc.StreamDesc, method stri
 func (c *Conn) each(ctx context.Context, try func(*endpoint) error) error {
 	var failures []error
 	for _, e := range c.list() {
+		if err := e.spare.Admit(ctx); err != nil && ctx.Err() != nil {
+			return context.Cause(ctx)
+		} else if err != nil {
+			failures = append(failures, err)
+			continue
+		}
 		err := try(e)
 		if err != nil && ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 		failed, ok := errors.AsType[*failure](err)
-		switch {
-		case !ok:
+		if !ok {
 			c.prefer(e)
 			return err
-		case failed.final:
+		}
+		e.spare.Failed()
+		if failed.final {
 			return fmt.Errorf("%w: %w", client.ErrUnknownOutcome, err)
 		}
 		failures = append(failures, err)

@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -26,6 +25,7 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"pando/client"
+	"pando/internal/identity"
 	"pando/urls"
 )
 
@@ -37,6 +37,7 @@ const pingEvery = 10 * time.Second
 type endpoint struct {
 	url   string // without a name and password
 	cfg   client.Config
+	spare *identity.Spare // nil if the user has named the endpoint
 	conn  *grpc.ClientConn
 	token atomic.Pointer[string]    // nil: not logged in; "": the cluster asks for no passwords
 	led   atomic.Pointer[time.Time] // when checkLeader last succeeded
@@ -77,11 +78,6 @@ func newEndpoint(cfg client.Config, address string) (*endpoint, error) {
 	}
 	conn, err := grpc.NewClient("passthrough:///"+net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), port)), options...)
 	return &endpoint{url: u.String(), cfg: cfg, conn: conn}, err
-}
-
-func (e *endpoint) sameScheme(other string) bool {
-	scheme, _, _ := strings.Cut(e.url, "://")
-	return strings.HasPrefix(other, scheme+"://")
 }
 
 // connect waits until the connection stands or has failed. The next call says why it failed.

@@ -17,8 +17,6 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
-
-	"pando/urls"
 )
 
 // maxGatewayAnswer is far more than the answer to a batch of puts has.
@@ -38,10 +36,7 @@ func gatewayPath(method string) string {
 // takes them. Then only puts, transactions of puts and new leases work. It comes before other calls,
 // and fails if gRPC does not work either.
 func (c *Conn) PreferGateway(ctx context.Context) error {
-	transport := &http.Transport{
-		Proxy: http.ProxyFromEnvironment, DialContext: urls.Dialer(new(net.Dialer).DialContext),
-		TLSClientConfig: c.cfg.TLS.Clone(),
-	}
+	transport := newTransport(c.cfg)
 	for _, e := range c.list() {
 		e.gateway = transport
 	}

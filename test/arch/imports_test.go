@@ -22,7 +22,7 @@ var mayImport = map[string][]string{
 	"etcdversion":    {},
 	"config":         {"internal/datadir", "urls", "etcdversion"},
 	"discovery":      {"config", "urls"},
-	"proxy":          {"internal/datadir", "internal/datadir/durable", "fsys", "urls"},
+	"proxy":          {"internal/identity", "internal/datadir", "internal/datadir/durable", "fsys", "urls"},
 	"jsonstring":     {},
 	"store":          {"tree", "ttl", "eventhistory", "jsonstring"},
 	"snapshot":       {"fsys", "protofields"},
@@ -43,9 +43,9 @@ var mayImport = map[string][]string{
 	"ui":             {"docs"},
 	"metrics":        {"internal/budget", "store", "peerstats"},
 	"bench":          {"config"},
-	"client":         {"urls"},
+	"client":         {"internal/identity", "urls"},
 	"backup":         {"internal/datadir", "internal/access", "internal/equal/verdict", "config", "fsys", "internal/machine", "raft", "raft/recovery", "raft/wal", "snapshot", "store", "v3"},
-	"ctl":            {"internal/datadir", "internal/undo", "internal/migrate", "internal/keyspace", "internal/v3file", "client", "config", "backup", "internal/keyfile", "internal/audit"},
+	"ctl":            {"internal/identity", "internal/v3conn", "internal/datadir", "internal/undo", "internal/migrate", "internal/keyspace", "internal/v3file", "client", "config", "backup", "internal/keyfile", "internal/audit"},
 	"server":         {"internal/room", "internal/datadir", "internal/past", "internal/ca", "internal/enroll", "internal/equal/verdict", "internal/tracing", "internal/voters", "internal/autobackup", "internal/sniff", "socket", "internal/beside", "internal/budget", "internal/access", "internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/recovery", "raft/wal", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui", "internal/audit", "internal/traffic"},
 	"process":        {"config"},
 	"command":        {"internal/ca", "internal/enroll", "auth", "fsys", "config", "etcdversion", "raft", "server", "bench", "process", "ctl", "internal/etcdctl3"},
@@ -63,7 +63,7 @@ var mayImport = map[string][]string{
 	"internal/equal/verdict": {"internal/datadir", "internal/datadir/durable", "fsys"},
 
 	"internal/beside":  {"store", "v3"},
-	"internal/migrate": {"client", "config", "internal/beside"},
+	"internal/migrate": {"internal/v3conn", "client", "config", "internal/beside"},
 
 	"internal/access": {"auth", "store"},
 
@@ -85,7 +85,8 @@ var mayImport = map[string][]string{
 
 	"internal/keyspace": {"client", "internal/v3conn"},
 	"internal/undo":     {"client", "internal/keyspace"},
-	"internal/v3conn":   {"client", "urls"},
+	"internal/identity": {},
+	"internal/v3conn":   {"internal/identity", "client", "urls"},
 	"internal/v3file":   {"client", "internal/keyspace", "internal/keyfile"},
 
 	"internal/datadir":         {},

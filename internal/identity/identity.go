@@ -1,0 +1,117 @@
+// Package identity tells who answers at a URL that a member advertises.
+//
+// Such a URL is a claim from the member's point of view. For a client it may lead to the client's own
+// machine, to a member that has got the address since, or to another cluster. So it is sent nothing
+// but the question who is there, until the right server has answered.
+//
+// Equal IDs prove little: they are made from the peer URLs, so all servers with default settings have
+// the same. The time of their start tells them apart.
+package identity
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+)
+
+// Server is who has answered. A field is "" if it is not known.
+type Server struct {
+	Cluster, Member string // in hexadecimal, as the v2 API has them
+	Started         string // when the process began, in its own words
+}
+
+// ErrOther is part of the error of a URL at which the wrong server answers.
+var ErrOther = errors.New("another server answers there")
+
+// Check fails with ErrOther if got differs from s in anything that is known of both.
+func (s Server) Check(got Server) error {
+	differ := func(a, b string) bool { return a != "" && b != "" && a != b }
+	switch {
+	case differ(s.Cluster, got.Cluster):
+		return fmt.Errorf("%w: it belongs to cluster %s, not to %s", ErrOther, got.Cluster, s.Cluster)
+	case differ(s.Member, got.Member):
+		return fmt.Errorf("%w: member %s", ErrOther, got.Member)
+	case differ(s.Started, got.Started):
+		return fmt.Errorf("%w: it has the same IDs, but was started at another time", ErrOther)
+	}
+	return nil
+}
+
+// Peer is what is known of a member of s's cluster, which may be s itself.
+func (s Server) Peer(id string) Server {
+	if id == s.Member {
+		return s
+	}
+	return Server{Cluster: s.Cluster, Member: id}
+}
+
+// Ask finds out who answers at an endpoint. It needs no leader, and fails only if nobody answers.
+type Ask func(ctx context.Context, endpoint string) (Server, error)
+
+// Confirm fails if nobody answers at an endpoint, or another server than want.
+func (ask Ask) Confirm(ctx context.Context, endpoint string, want Server) error {
+	got, err := ask(ctx, endpoint)
+	if err != nil {
+		return err
+	}
+	return want.Check(got)
+}
+
+// Find returns the first of the endpoints that Confirm accepts, or the failure of the first one.
+func (ask Ask) Find(ctx context.Context, endpoints []string, want Server) (string, error) {
+	failure := errors.New("it has no client URL")
+	for i, endpoint := range endpoints {
+		if err := ask.Confirm(ctx, endpoint, want); err == nil {
+			return endpoint, nil
+		} else if i == 0 {
+			failure = fmt.Errorf("%s: %w", endpoint, err)
+		}
+	}
+	return "", failure
+}
+
+// ClusterHeader names the cluster in answers of the v2 API.
+const ClusterHeader = "X-Etcd-Cluster-Id"
+
+// maxAnswer bounds what is read of an answer, in bytes.
+const maxAnswer = 1 << 20
+
+// OverHTTP asks with the routes of the v2 API that are open to all. login may be nil. It is sent only
+// to a reverse proxy that demands it: no server does so for these routes. An endpoint with its own
+// login gets no other.
+func OverHTTP(c *http.Client, login *url.Userinfo) Ask {
+	return func(ctx context.Context, endpoint string) (Server, error) {
+		header, _, err := get(ctx, c, endpoint+"/v2/members", login)
+		if err != nil {
+			return Server{}, err
+		}
+		_, body, err := get(ctx, c, endpoint+"/v2/stats/self", login)
+		var self struct{ ID, StartTime string }
+		_ = json.Unmarshal(body, &self) // any other answer leaves both unknown
+		return Server{header.Get(ClusterHeader), self.ID, self.StartTime}, err
+	}
+}
+
+func get(ctx context.Context, c *http.Client, target string, login *url.Userinfo) (http.Header, []byte, error) {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, target, nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	resp, err := c.Do(r)
+	if err == nil && resp.StatusCode == http.StatusUnauthorized && r.URL.User == nil && login.Username() != "" {
+		resp.Body.Close()
+		r = r.Clone(ctx)
+		r.URL.User = login
+		resp, err = c.Do(r)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
+	return resp.Header, body, err
+}
