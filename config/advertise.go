@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"go.etcd.io/etcd/pkg/v3/netutil"
+	"pando/internal/netaddr"
 )
 
 // advertiseClients decides what clients are told to connect to. A proxy tells them nothing.
@@ -19,7 +19,7 @@ func (f *flags) advertiseClients(c *Config, listen, advertise urlSet) error {
 	if urls == nil {
 		return contradiction("--advertise-client-urls is required when --listen-client-urls leaves the choice of the port to the system")
 	}
-	c.AdvertiseClient = f.reachable(urls, "clients", "--advertise-client-urls")
+	c.clientPatterns, c.AdvertiseClient = urls, f.reachable(urls, "clients", "--advertise-client-urls")
 	return nil
 }
 
@@ -36,7 +36,7 @@ func advertised(listen, advertise urlSet) []string {
 		case isFile(u):
 			files = append(files, text)
 		case u.Port() == "0":
-		case isLoopback(u.Hostname()):
+		case netaddr.IsLoopback(u.Hostname()):
 			here = append(here, text)
 		default:
 			everywhere = append(everywhere, text)
@@ -51,69 +51,40 @@ func advertised(listen, advertise urlSet) []string {
 	return files
 }
 
-// reachable puts this machine's own address in the place of 0.0.0.0 and [::], to which nobody can connect from elsewhere, and
-// says so.
+// AdvertisePatterns returns the advertised URLs before this machine's address took the place of
+// 0.0.0.0 and [::]. peersGiven says that a setting names the peer URLs to advertise.
+func (c *Config) AdvertisePatterns() (clients, peers []string, peersGiven bool) {
+	return c.clientPatterns, c.peerPatterns, !c.defaultPeerURLs
+}
+
+// reachable puts this machine's own address in the place of 0.0.0.0 and [::], to which nobody can
+// connect from elsewhere. It says so, unless the member is self-managed and chooses again later.
 func (f *flags) reachable(urls []string, who, flagName string) []string {
-	var all, said []string
-	host, device := "", ""
+	host, device := ownAddress()
+	var replaced []string
 	for _, text := range urls {
-		u := mustParse(text)
-		if isEveryInterface(u.Hostname()) && !isFile(u) {
-			if host == "" {
-				host, device = ownAddress()
-			}
-			u.Host = net.JoinHostPort(host, u.Port())
-			if own := u.Redacted(); !slices.Contains(said, own) {
-				said = append(said, own)
-			}
+		if u := mustParse(text); netaddr.IsWildcard(u.Hostname()) && !isFile(u) {
+			replaced = append(replaced, u.Redacted())
 		}
-		all = append(all, u.String())
 	}
-	if said != nil {
-		note := f.warn
-		if f.enrollment.selfManaged { // for which it is the default
-			note = f.info
-		}
-		note("%s are told to connect to %s, the address of %s, because the URL names every interface; %s sets another",
-			who, strings.Join(said, ","), device, flagName)
+	if replaced != nil && !f.enrollment.selfManaged {
+		f.warn("%s are told to connect to %s, the address of %s, because the URL names every interface; %s sets another",
+			who, strings.Join(netaddr.Fill(replaced, host), ","), device, flagName)
 	}
-	slices.Sort(all)
-	return slices.Compact(all)
+	return netaddr.Fill(urls, host)
 }
 
-func isEveryInterface(host string) bool {
-	ip := net.ParseIP(host)
-	return host == "" || ip != nil && ip.IsUnspecified()
-}
-
-func isLoopback(host string) bool {
-	ip := net.ParseIP(host)
-	return strings.EqualFold(host, "localhost") || ip != nil && ip.IsLoopback()
-}
-
-// ownAddress is the address under which others probably reach this machine, and the name of its interface: that of the default
-// route, as in etcd 3, or else the first that leads anywhere, or else the loopback interface's.
+// ownAddress is the address under which others probably reach this machine, and the name of its
+// interface.
 func ownAddress() (host, device string) {
-	route, _ := netutil.GetDefaultHost() // without a default route it is ""
-	host, device = "127.0.0.1", "the loopback interface (there is no other)"
-	interfaces, err := net.Interfaces()
+	machine, err := netaddr.Read()
 	if err != nil {
-		return host, "the loopback interface (the others cannot be listed: " + err.Error() + "; a systemd unit has to allow AF_NETLINK)"
+		return "127.0.0.1", "the loopback interface (the others cannot be listed: " + err.Error() + "; a systemd unit has to allow AF_NETLINK)"
 	}
-	for _, i := range slices.Backward(interfaces) {
-		addresses, _ := i.Addrs()
-		for _, a := range slices.Backward(addresses) {
-			n, ok := a.(*net.IPNet)
-			if !ok || i.Flags&net.FlagUp == 0 || !n.IP.IsGlobalUnicast() {
-				continue
-			}
-			if n.IP.String() == route {
-				return route, i.Name
-			}
-			host, device = n.IP.String(), i.Name
-		}
+	if a, ok := machine.Best(); ok {
+		return a.Host(), a.Device
 	}
-	return host, device
+	return "127.0.0.1", "the loopback interface (there is no other)"
 }
 
 // leadTo reports whether what is advertised, or else listened on, is what --initial-cluster lists for this member, so that the
@@ -138,8 +109,8 @@ func leadsTo(from, to *url.URL, listening bool) bool {
 	switch {
 	case from.Scheme != to.Scheme || from.Port() != to.Port():
 		return false
-	case isEveryInterface(a) || strings.EqualFold(a, b) || isLoopback(a) && isLoopback(b):
+	case netaddr.IsWildcard(a) || strings.EqualFold(a, b) || netaddr.IsLoopback(a) && netaddr.IsLoopback(b):
 		return true
 	}
-	return listening && !isLoopback(a) && net.ParseIP(b) == nil
+	return listening && !netaddr.IsLoopback(a) && net.ParseIP(b) == nil
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"pando/internal/netaddr"
 	"pando/urls"
 )
 
@@ -96,7 +97,7 @@ func (f *flags) cluster(c *Config) error {
 	if peers == nil { // the system chooses the port, and there is nobody to tell
 		peers = advertise.urls
 	}
-	c.AdvertisePeer = f.reachablePeer(peers)
+	c.peerPatterns, c.AdvertisePeer = peers, f.reachablePeer(peers)
 	if c.InitialCluster == nil {
 		c.defaultCluster = true
 		c.InitialCluster = []Member{{Name: c.Name, PeerURLs: c.AdvertisePeer}}
@@ -113,7 +114,7 @@ func (f *flags) cluster(c *Config) error {
 func (f *flags) warnOfLocalMembers(members []Member) {
 	for _, m := range members {
 		for _, peer := range m.PeerURLs {
-			if len(members) > 1 && isEveryInterface(mustParse(peer).Hostname()) {
+			if len(members) > 1 && netaddr.IsWildcard(mustParse(peer).Hostname()) {
 				f.warn("--initial-cluster has %s=%s: members on other machines cannot connect to that", m.Name, peer)
 			}
 		}

@@ -93,6 +93,9 @@ type Config struct {
 	// For the hints of CheckBootstrap: which of its flags were left alone.
 	defaultCluster, defaultPeerURLs bool
 	unusedDiscovery                 string // see CheckDiscovery
+
+	clientPatterns, peerPatterns []string // see AdvertisePatterns
+	defaultDataDir               bool
 }
 
 // Discovery says where a member without data, or a proxy, finds the members of its cluster, if not in --initial-cluster. At

@@ -10,7 +10,7 @@ import (
 func (f *flags) directories(c *Config) {
 	c.DataDir = f.dataDir
 	if c.DataDir == "" {
-		c.DataDir = c.Name + ".etcd"
+		c.DataDir, c.defaultDataDir = f.defaultDataDir(), true
 		f.warn("no data-dir provided, using default data-dir ./%s", c.DataDir)
 	}
 	c.DataDir = fullPath(c.DataDir)
@@ -23,6 +23,23 @@ func (f *flags) directories(c *Config) {
 	c.WALDir = fullPath(f.walDir)
 	f.info("the data is in %s, its log in %s", c.DataDir, c.WALDir)
 }
+
+// defaultDataDir is NAME.etcd. A member that is named after its host keeps its directory when the
+// host gets another name.
+func (f *flags) defaultDataDir() string {
+	dir := f.name + datadir.DefaultSuffix
+	if !f.enrollment.selfManaged || f.given("name") {
+		return dir
+	}
+	if former := datadir.OfRenamedHost(dir); former != "" {
+		f.warn("this host has a new name, %s: the member goes on with its data in ./%s", f.name, former)
+		return former
+	}
+	return dir
+}
+
+// DataDirIsDefault reports whether no setting names the data directory.
+func (c *Config) DataDirIsDefault() bool { return c.defaultDataDir }
 
 func fullPath(name string) string {
 	if full, err := filepath.Abs(name); err == nil {

@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -158,9 +157,9 @@ func (f *flags) dropImageURLs() {
 func (f *flags) hasCertificateDir() bool {
 	dir := f.dataDir
 	if dir == "" {
-		dir = f.name + ".etcd"
+		dir = f.name + datadir.DefaultSuffix
 	}
-	return exists(filepath.Join(dir, CertificateDir, "member.crt"))
+	return datadir.IsSelfManaged(dir)
 }
 
 // againstEnrollment names a setting that a self-managed member cannot have, or returns "".

@@ -3,6 +3,8 @@ package config
 import (
 	"net/url"
 	"strings"
+
+	"pando/internal/netaddr"
 )
 
 // urlSet is what one of the four lists of URLs comes to.
@@ -65,7 +67,7 @@ func (f *flags) checkPorts(c *Config) error {
 				continue
 			}
 			a, b := mustParse(peer.URL), mustParse(client.URL)
-			same := strings.EqualFold(a.Hostname(), b.Hostname()) || isEveryInterface(a.Hostname()) || isEveryInterface(b.Hostname())
+			same := strings.EqualFold(a.Hostname(), b.Hostname()) || netaddr.IsWildcard(a.Hostname()) || netaddr.IsWildcard(b.Hostname())
 			if same && a.Port() == b.Port() && a.Port() != "0" && !peer.Optional && !client.Optional && f.proxy.value == "off" {
 				return contradiction("--listen-peer-urls has %s and --listen-client-urls has %s: clients and members need a port each", peer.URL, client.URL)
 			}

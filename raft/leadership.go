@@ -225,6 +225,7 @@ type startup struct {
 	campaign  bool       // a lone member has yet to campaign at once
 	deadline  time.Time  // when it is no longer waited for a leader
 	firstRead chan error // answered when what a leader has committed was applied here
+	replayed  bool
 	ready     bool
 }
 
@@ -247,7 +248,7 @@ func (l *loop) campaignIfLone() {
 	}
 }
 
-// checkReady closes Ready when the log has been replayed (see Node.Ready).
+// checkReady closes Node.Replayed and Node.Ready when their time has come.
 func (l *loop) checkReady() {
 	if l.startup.ready || l.replaying() {
 		return
@@ -255,6 +256,10 @@ func (l *loop) checkReady() {
 	if l.leadership.ownTerm || !l.lone() && l.caughtUp() || (!l.lone() || l.toDisk.noSpace != nil) && l.patienceEnds() {
 		l.startup.ready = true
 		close(l.n.ready)
+	}
+	if !l.startup.replayed && (l.startup.ready || !l.lone()) {
+		l.startup.replayed = true
+		close(l.n.replayed)
 	}
 }
 

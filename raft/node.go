@@ -62,13 +62,14 @@ type Node struct {
 
 	leaving atomic.Bool // its removal has been published: it stops soon
 
-	status  atomic.Pointer[Status]
-	ready   chan struct{} // closed by the loop when the log has been replayed
-	stop    chan struct{} // closed by Close or by the first failure
-	done    chan struct{} // closed when every goroutine has ended
-	failure atomic.Pointer[error]
-	halt    sync.Once
-	wg      sync.WaitGroup
+	status   atomic.Pointer[Status]
+	replayed chan struct{} // closed by the loop, as ready is
+	ready    chan struct{}
+	stop     chan struct{} // closed by Close or by the first failure
+	done     chan struct{} // closed when every goroutine has ended
+	failure  atomic.Pointer[error]
+	halt     sync.Once
+	wg       sync.WaitGroup
 
 	disk  *disk
 	apply *applier
@@ -125,9 +126,9 @@ func newNode(cfg Config, sm StateMachine) (*Node, error) {
 		transferred: make(chan *transfer),
 		oneMessage:  make(chan struct{}, 1),
 
-		ready: make(chan struct{}),
-		stop:  make(chan struct{}),
-		done:  make(chan struct{}),
+		replayed: make(chan struct{}), ready: make(chan struct{}),
+		stop: make(chan struct{}),
+		done: make(chan struct{}),
 	}
 	if n.transport == nil {
 		n.transport = noTransport{}
@@ -229,6 +230,10 @@ func (n *Node) healthy() bool {
 // committed. If there is no leader for three election timeouts, or if a lone member has no room to
 // write, the stored commit index counts.
 func (n *Node) Ready() <-chan struct{} { return n.ready }
+
+// Replayed is closed once the member has applied all that it can without the others. For a lone
+// voter that is when Ready is closed.
+func (n *Node) Replayed() <-chan struct{} { return n.replayed }
 
 // Status is the latest status.
 func (n *Node) Status() Status { return *n.status.Load() }

@@ -21,9 +21,6 @@ import (
 // In a self-managed cluster the placeholder has this release's level and holds nothing back. The
 // peer port asks for a certificate that only --join gets, and Pando 1.0 has no such flag.
 
-// started reports whether a member has published its own record.
-func started(m store.Member) bool { return m.Name != "" || len(m.ClientURLs) > 0 }
-
 // reserveAbsent writes placeholders for the members that have no record and are not connected. A
 // connected one may be an etcd, and is about to say so. What fails is left to the next call.
 func (s *server) reserveAbsent(ctx context.Context) {
@@ -32,7 +29,7 @@ func (s *server) reserveAbsent(ctx context.Context) {
 		level = store.LevelChecked
 	}
 	for _, m := range s.View().Members() {
-		if started(m) || m.Pando > 0 || m.ID == s.MemberID() || !s.transport.ActiveSince(m.ID).IsZero() {
+		if m.Started() || m.Pando > 0 || m.ID == s.MemberID() || !s.transport.ActiveSince(m.ID).IsZero() {
 			continue
 		}
 		dir := "/0/members/" + raft.FormatID(m.ID)

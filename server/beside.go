@@ -15,6 +15,7 @@ import (
 	"pando/config"
 	"pando/httpapi"
 	"pando/internal/beside"
+	"pando/internal/member/bootstrap"
 	"pando/raft/transport"
 	"pando/snapshot"
 	"pando/store"
@@ -41,7 +42,7 @@ func (s *server) beforeTakeOver(database string) error {
 	if err != nil || s.cfg.ForceNewCluster {
 		return nil
 	}
-	self := findByURLs(s.life, members, s.cfg.AdvertisePeer)
+	self := bootstrap.FindByURLs(s.life, members, s.cfg.AdvertisePeer)
 	if self < 0 {
 		self = slices.IndexFunc(members, func(m store.Member) bool { return m.Name == s.cfg.Name })
 	}

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
+	"pando/internal/netaddr"
 	"pando/urls"
 )
 
@@ -81,6 +82,10 @@ func distinct(addrs []config.Listen, log *zap.Logger) ([]socketAddr, error) {
 		s, err := resolve(a)
 		if err != nil {
 			return nil, err
+		}
+		if host, _, _ := net.SplitHostPort(a.Address); s.at.Addr().IsLoopback() && !netaddr.IsLoopback(host) {
+			log.Warn(fmt.Sprintf("no other machine can connect to %s: here %s is the loopback address %s (see /etc/hosts). "+
+				"Listen on an address of this machine, or on 0.0.0.0", a.URL, host, s.at.Addr()))
 		}
 		all = append(all, s)
 	}

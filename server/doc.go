@@ -1,5 +1,5 @@
-// Package server runs a member of a cluster, or a proxy. It puts the other packages together, decides who this member is and
-// which cluster it belongs to, writes what a member has to write by itself, and starts and stops everything in order.
+// Package server runs a member of a cluster, or a proxy. It puts the other packages together,
+// writes what a member has to write by itself, and starts and stops everything in order.
 //
 //	start.go             starts a member or a proxy, as the data directory says
 //	server.go            a member: its start, its end, and what httpapi.Server asks for (Do, Watch, View)
@@ -8,10 +8,10 @@
 //	members_refusal.go   why one is refused, and how each API says so
 //	members_voting.go    voters and read replicas of a self-managed cluster
 //	peers.go             connections to the other members, as the tree lists them
-//	bootstrap.go join.go how a member without data begins, alone or by what others say
-//	force.go             --force-new-cluster acts once, and not against a quorum
-//	leaderless.go        without a leader: who is missing, and who has joined meanwhile
-//	enrollment.go        the same with --init and --join; ownhosts.go has such a member's addresses
+//	routes.go            where each of them is dialled; peerport.go has what they may ask
+//	rollcall.go          runs packages rollcall and founding
+//	discovery.go         what the log says about a discovery service
+//	enrollment.go        members of --init and --join; ownhosts.go has their names and addresses
 //	housekeeping.go      what a member writes by itself, and the clock that keys expire by
 //	equal.go             comparing this member with the others, and its quarantine
 //	missingkeys.go       a member without etcd's database asks whether the others have it
@@ -33,7 +33,6 @@
 //	backup.go            a backup on its way to a client
 //	autobackup.go        the member's own, scheduled backups
 //	past.go              earlier states, and what members ask each other about them
-//	restored.go          makes a member of a restored backup
 //	leaderwatch.go       who leads, and when that changes
 //	proxymode.go         a proxy
 //	ports.go             the sockets of a server; bind.go and unixsocket.go bind them

@@ -7,14 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
-	"slices"
 	"time"
 
 	"go.uber.org/zap"
 	"google.golang.org/grpc/status"
 
-	"pando/backup"
 	"pando/config"
 	"pando/httpapi"
 	"pando/internal/ca"
@@ -25,79 +22,6 @@ import (
 	"pando/tlsconfig"
 )
 
-// prepareEnrollment gives a self-managed member its certificates and its place. For any other it
-// returns nil.
-func prepareEnrollment(cfg *config.Config, log *zap.Logger) (*enroll.Identity, error) {
-	if !cfg.SelfManaged() {
-		return nil, nil
-	}
-	return enroll.Prepare(noContext, enroll.Start{
-		Config: cfg, Contents: contentsOf(cfg), Logger: log,
-		Hosts: func() []string { return ownHosts(cfg) },
-		CanServe: func() error {
-			bound, err := bindPorts(cfg, true, zap.NewNop())
-			if err == nil {
-				bound.close()
-			}
-			return err
-		},
-	})
-}
-
-// contentsOf takes a directory for empty if a crash has left only directories without files in it.
-func contentsOf(cfg *config.Config) enroll.Contents {
-	hasFiles := func(dir string) bool {
-		entries, _ := os.ReadDir(dir)
-		return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return !e.IsDir() })
-	}
-	who, err := roleOf(cfg.DataDir, zap.NewNop())
-	_, noCA := enroll.DirOf(cfg.DataDir).Certificate(ca.CAPair)
-	if hasFiles(cfg.WALDir) || hasFiles(cfg.SnapDir) || err != nil || who == proxyRole || who == member && noCA != nil {
-		return enroll.Data
-	}
-	if _, there := backup.Pending(cfg.DataDir); there {
-		return enroll.Backup
-	}
-	return enroll.Empty
-}
-
-// enrolled is bootstrap for a self-managed member.
-func (b *beginning) enrolled() (raft.Bootstrap, error) {
-	place, err := b.identity.FirstPlace()
-	if err != nil {
-		return raft.Bootstrap{}, err
-	}
-	if place != nil {
-		return raft.Bootstrap{MemberID: place.MemberID, ClusterID: place.ClusterID}, nil
-	}
-	cfg := *b.cfg
-	cfg.Token = clusterToken(b.cfg)
-	return newCluster(&cfg), nil
-}
-
-// clusterToken makes the IDs of a self-managed cluster differ from those of every other, also of one
-// that was at the same address. It is "" for other clusters, whose members have to agree on it.
-func clusterToken(cfg *config.Config) string {
-	if !cfg.SelfManaged() {
-		return ""
-	}
-	return rand.Text()
-}
-
-// begun records that the member has a log. A joiner listens to the members that it was told of, at
-// each start until it has caught up.
-func (b *beginning) begun(clients listeners) error {
-	if b.identity == nil {
-		return nil
-	}
-	if place := b.identity.Place(); place != nil {
-		for _, m := range place.Others {
-			b.joined = append(b.joined, store.Member{ID: m.ID, PeerURLs: m.URLs})
-		}
-	}
-	return b.identity.Begin(localEndpoint(b.cfg, clients))
-}
-
 // useOwnCertificates points a port of a self-managed member to its files.
 func useOwnCertificates(o *tlsconfig.Options, cfg *config.Config, d demands) {
 	dir, pair := enroll.DirOf(cfg.DataDir), ca.ServerPair
@@ -105,7 +29,7 @@ func useOwnCertificates(o *tlsconfig.Options, cfg *config.Config, d demands) {
 	o.Hint = "a client needs the CA's certificate and one of its own: `pando env` names root's, and `pando cert` makes others"
 	if o.Port == "peer" {
 		o.Hint = "only members with this cluster's CA belong on this port. If this machine or the other has lost its data and " +
-			"begun a new cluster with --init, empty that directory and start it with --join"
+			"begun a new cluster with --init, the earlier keys are on the one that has not: move the new directory aside and start with --join"
 		pair, o.Accept, o.CatchUp, o.Anonymous = ca.MemberPair, enroll.AcceptPeer, nil, enroll.Protocol
 	}
 	o.CertFile, o.KeyFile, o.TrustedCAFile = dir.CertFile(pair), dir.KeyFile(pair), dir.CertFile(ca.CAPair)
@@ -122,12 +46,7 @@ func (s *server) startEnrollment() {
 		V3: func() enroll.UsersV3 { return s.v3.server.OwnUsers() },
 	})
 	s.metrics.ShowCertificates(s.certificateEnds)
-	s.wg.Go(func() {
-		s.identity.KeepRenewing(s.life, func() {
-			s.certs.clients.Reload()
-			s.certs.peers.Reload()
-		})
-	})
+	s.wg.Go(func() { s.identity.KeepRenewing(s.life) })
 }
 
 // secure is housekeeping's step for a self-managed member. In a new cluster it switches
@@ -137,7 +56,6 @@ func (s *server) secure() {
 	case s.enrollment == nil || !s.published:
 	case s.secured():
 		s.identity.CaughtUp()
-		s.followAddress()
 	case s.Healthy() && s.Leader() == s.MemberID():
 		if err := s.enrollment.Secure(s.life); err != nil && s.life.Err() == nil {
 			s.log.Warn("cannot switch authentication on, will retry; clients are refused meanwhile", zap.Error(err))

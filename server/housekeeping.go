@@ -26,12 +26,7 @@ const clusterVersion = etcdversion.Cluster
 // clock that expires keys.
 func (s *server) housekeeping() {
 	defer s.wg.Done()
-	select {
-	case <-s.node.Ready():
-	case <-s.node.Done():
-		s.fail(s.node.Err())
-		return
-	case <-s.life.Done():
+	if !s.await(s.node.Ready()) || s.cfg.SelfManaged() && !s.await(s.rollCall.Checked()) {
 		return
 	}
 	if err := s.admit(); err != nil {
@@ -72,7 +67,7 @@ func (s *server) openKeys() {
 
 // reportSettled tells the process, once, when this member is known to its cluster and the cluster's version is set.
 func (s *server) reportSettled() {
-	if s.settled != nil && s.published && !s.versionDue() && s.secured() {
+	if s.settled != nil && s.published && !s.versionDue() && s.secured() && !(s.alone() && s.rollCall.Moving()) {
 		s.settled()
 		s.settled = nil
 	}
@@ -148,14 +143,14 @@ func (s *server) publish() {
 	if !s.recordInherited() || !s.storeVoting() {
 		return
 	}
-	id := raft.FormatID(s.MemberID())
+	id, urls := raft.FormatID(s.MemberID()), s.clientURLs()
 	attributes, err := json.Marshal(struct {
 		Name       string     `json:"name,omitempty"`
 		ClientURLs []string   `json:"clientURLs,omitempty"`
 		Pando      int        `json:"pando"`                // the level
 		AlignIndex bool       `json:"alignIndex,omitempty"` // see store.Store.AlignIndex
 		Role       store.Role `json:"role,omitempty"`
-	}{s.cfg.Name, s.cfg.AdvertiseClient, store.LevelChecked, store.WithoutV2(s.machine.Database().EtcdVersion()), s.role()})
+	}{s.cfg.Name, urls, store.LevelChecked, store.WithoutV2(s.machine.Database().EtcdVersion()), s.role()})
 	if err != nil {
 		s.fail(err)
 		return
@@ -163,7 +158,7 @@ func (s *server) publish() {
 	if !s.write(store.Command{Method: "PUT", Path: "/0/members/" + id + "/attributes", Val: string(attributes)}) {
 		return
 	}
-	s.log.Info("published {Name:" + s.cfg.Name + " ClientURLs:[" + strings.Join(s.cfg.AdvertiseClient, " ") + "]} to cluster " +
+	s.log.Info("published {Name:" + s.cfg.Name + " ClientURLs:[" + strings.Join(urls, " ") + "]} to cluster " +
 		raft.FormatID(s.ClusterID()))
 	s.guard.SetCaughtUp()
 	s.published = true
@@ -255,10 +250,11 @@ const (
 // etcdPulse is how often a leader lets etcd members apply something, as etcd's leader does.
 const etcdPulse = 500 * time.Millisecond
 
-// overwritten reports whether what this member has published is gone: an etcd that was
-// in its place before has had its own word carried out late.
-func (s *server) overwritten() bool {
-	return slices.ContainsFunc(s.View().Members(), func(m store.Member) bool { return m.ID == s.MemberID() && m.Pando == 0 })
+// outdated reports whether this member has to publish again. Either its address has changed, or the
+// entry of an etcd that was in its place before has been applied late.
+func (s *server) outdated() bool {
+	m, known := s.View().Member(s.MemberID())
+	return known && (m.Pando == 0 || s.cfg.SelfManaged() && !slices.Equal(m.ClientURLs, s.clientURLs()))
 }
 
 // expire runs until the server stops. Keys expire through the log only: the
@@ -271,7 +267,7 @@ func (s *server) expire() {
 		select {
 		case <-next.C:
 			now := time.Now()
-			if (!s.published || s.overwritten()) && s.Healthy() {
+			if (!s.published || s.outdated()) && s.Healthy() {
 				s.publish()
 			}
 			if s.published && s.Healthy() {
@@ -305,7 +301,7 @@ func (s *server) expire() {
 // rest is how long housekeeping may sleep after a look at the clock: until the first
 // key is due if this member leads, within the limits above, but not beside members that are etcd.
 func (s *server) rest() time.Duration {
-	if !s.published || s.versionDue() || s.node.Level() == 0 {
+	if s.settled != nil || s.versionDue() || s.node.Level() == 0 {
 		return expiryInterval
 	}
 	if st := s.node.Status(); st.Leader != st.MemberID {

@@ -15,6 +15,7 @@ import (
 
 	"pando/internal/beside"
 	"pando/internal/equal"
+	"pando/internal/member/founding"
 	"pando/metrics"
 	"pando/peerstats"
 	"pando/raft"
@@ -44,19 +45,28 @@ type peers struct {
 
 	transport atomic.Pointer[transport.Transport]
 
-	// alone, if it is not nil, is closed when the members that --force-new-cluster
-	// drops are gone from the list. Until then they are not heard.
-	alone <-chan struct{}
+	mark *founding.Mark
+	// joined is closed by Connect. Until then the member neither hears the others nor speaks to them:
+	// it may be a twin, or --force-new-cluster may be about to drop them.
+	joined  chan struct{}
+	joining sync.Once
 
-	mu    sync.Mutex
-	known map[uint64][]string // peer URLs of the members connected to
-	given map[uint64]bool     // members that this one listens to before it has a member list
+	mu      sync.Mutex
+	known   map[uint64][]string // peer URLs of the members connected to
+	given   map[uint64][]string // members that this one listens to before its log names them
+	detours map[uint64]detour
 }
 
 // newPeers returns peers without connections.
-func newPeers(s *store.Store, log *zap.Logger) *peers {
-	return &peers{log: log, store: s, stats: peerstats.New(nil), known: map[uint64][]string{}, given: map[uint64]bool{}}
+func newPeers(s *store.Store, mark *founding.Mark, log *zap.Logger) *peers {
+	return &peers{
+		log: log, store: s, mark: mark, stats: peerstats.New(nil), joined: make(chan struct{}),
+		known: map[uint64][]string{}, given: map[uint64][]string{}, detours: map[uint64]detour{},
+	}
 }
+
+// FoundingMark is what the transport compares with each peer's.
+func (p *peers) FoundingMark() string { return p.mark.String() }
 
 // start connects to the members, whose election timeout is that long. From then on updateConnections keeps up with the list.
 func (p *peers) start(node *raft.Node, own []string, election time.Duration, joining []store.Member) (*transport.Transport, error) {
@@ -76,7 +86,7 @@ func (p *peers) start(node *raft.Node, own []string, election time.Duration, joi
 	t.Start()
 	p.mu.Lock()
 	for _, m := range joining {
-		p.given[m.ID] = true
+		p.given[m.ID] = m.PeerURLs
 		if err := t.AddRemote(m.ID, m.PeerURLs); err != nil {
 			p.log.Warn("a member of the cluster cannot be answered yet", zap.String("id", raft.FormatID(m.ID)), zap.Error(err))
 		}
@@ -103,7 +113,7 @@ func (p *peers) updateConnections() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	listed := map[uint64]bool{}
-	for _, m := range p.store.View().Members() {
+	for _, m := range p.routed() {
 		if m.ID == self {
 			continue
 		}
@@ -126,7 +136,7 @@ func (p *peers) updateConnections() {
 // was taken over may need a snapshot before it can publish its level.
 func (p *peers) kind(m store.Member) transport.Kind {
 	switch {
-	case m.Pando > 0 && started(m), p.beside.Version() != "": // beside etcd 3, each is asked what it runs
+	case m.Pando > 0 && m.Started(), p.beside.Version() != "": // beside etcd 3, each is asked what it runs
 		return transport.Pando
 	case p.node.Level() > 0, clusterHasV3(p.store.View()):
 		return transport.Newcomer
@@ -239,19 +249,6 @@ func (p *peers) ReportSnapshot(id uint64, ok bool) { p.node.ReportSnapshot(id, o
 // Removed implements transport.Handler.
 func (p *peers) Removed(id uint64) bool { return p.store.View().Removed(id) }
 
-// isolated reports whether this member ignores all others: it drops the members of the cluster it was in (see alone).
-func (p *peers) isolated() bool {
-	if p.alone == nil {
-		return false
-	}
-	select {
-	case <-p.alone:
-		return false
-	default:
-		return true
-	}
-}
-
 // Member implements transport.Handler.
 func (p *peers) Member(id uint64) bool {
 	if p.isolated() {
@@ -263,5 +260,5 @@ func (p *peers) Member(id uint64) bool {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.given[id]
+	return p.given[id] != nil
 }

@@ -13,6 +13,7 @@ import (
 	"pando/fsys"
 	"pando/httpapi"
 	"pando/internal/budget"
+	"pando/internal/peer"
 	"pando/proxy"
 	"pando/tlsconfig"
 )
@@ -142,12 +143,14 @@ func firstPeers(ctx context.Context, cfg *config.Config, log *zap.Logger) ([]str
 
 // askCluster is proxy.Config.Ask.
 func askCluster(ctx context.Context, client *http.Client, peerURL string) (proxy.Cluster, error) {
-	c, err := askMember(ctx, client, peerURL, joinTimeout)
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
+	defer cancel()
+	c, err := peer.Client{HTTP: client}.Members(ctx, peerURL)
 	if err != nil {
 		return proxy.Cluster{}, err
 	}
-	all := proxy.Cluster{ID: c.id}
-	for _, m := range c.members {
+	all := proxy.Cluster{ID: c.Cluster}
+	for _, m := range c.Members {
 		all.PeerURLs = append(all.PeerURLs, m.PeerURLs...)
 		all.ClientURLs = append(all.ClientURLs, m.ClientURLs...)
 	}

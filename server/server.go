@@ -8,18 +8,17 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
 
 	"pando/auth"
 	"pando/config"
+	"pando/discovery"
 	"pando/eventhistory"
 	"pando/front"
 	"pando/httpapi"
 	"pando/internal/access"
-	"pando/internal/audit"
 	"pando/internal/autobackup"
 	"pando/internal/beside"
 	"pando/internal/budget"
@@ -27,10 +26,15 @@ import (
 	"pando/internal/enroll"
 	"pando/internal/equal"
 	"pando/internal/machine"
+	"pando/internal/member/bootstrap"
+	"pando/internal/member/founding"
+	"pando/internal/member/rollcall"
 	"pando/internal/past"
+	"pando/internal/peer"
 	"pando/internal/tracing"
 	"pando/metrics"
 	"pando/raft"
+	"pando/raft/recovery"
 	"pando/raft/transport"
 	"pando/share"
 	"pando/store"
@@ -65,16 +69,13 @@ type server struct {
 
 	resumeCollector func() // ends the garbage collector's pause at the start; later calls do nothing
 
-	keySurvey  keySurvey
-	lostQuorum atomic.Pointer[string] // who is missing, while there is no leader
-	audit      auditing
+	keySurvey keySurvey
+	audit     auditing
 
-	joined []store.Member // the others, as this member was told when it joined
+	rollCall *rollcall.Monitor
 	// Both are nil unless the member is self-managed.
 	identity   *enroll.Identity
 	enrollment *enroll.Service
-	// addressKnown: the cluster has this member's peer URLs. Housekeeping's own.
-	addressKnown bool
 
 	// transport is the way to the other members; peers decides who they are.
 	transport *transport.Transport
@@ -103,7 +104,8 @@ type server struct {
 
 // start binds the ports, opens the data directory and begins to serve. Keys wait
 // until the log has been replayed; version, health and members answer at once.
-func start(cfg *config.Config, o Options) (*server, error) {
+func start(begin *bootstrap.Start, o Options) (*server, error) {
+	cfg := begin.Config
 	connections, err := clientConnections(cfg)
 	if err != nil {
 		return nil, err
@@ -120,7 +122,7 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	}
 	clients, peers := bound.clients, bound.peers
 	s = &server{
-		service: parts, cfg: cfg, certs: certs, clients: clients, identity: o.identity,
+		service: parts, cfg: cfg, certs: certs, clients: clients, identity: begin.Identity,
 		store: store.New(store.Options{HistorySize: cfg.EventHistory, Now: hostTime}),
 		open:  make(chan struct{}), restricted: make(chan struct{}), elected: make(chan struct{}, 1),
 	}
@@ -131,16 +133,16 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	s.metrics = metrics.New(config.Version, s.store.Hub().Span, s.state)
 	s.budget = s.newBudget()
 	s.life, s.cancel = context.WithCancel(noContext)
-	s.preparePeers()
+	s.preparePeers(begin.Mark)
 	s.lockout = &etcdLockout{snapDir: cfg.SnapDir, log: s.log}
 	s.past = s.newPast()
 	s.machine = machine.New(machine.Options{
 		Store: s.store, Database: filepath.Join(cfg.SnapDir, datadir.Database), V3: s.v3Options(),
 		Logger: s.log, Published: s.afterBatch, Checkpoint: s.equal.Checkpoint, Lockout: s.lockout,
-		BesideEtcd3: s.beside.Live, Audit: s.audit.log, V2ByDefault: !cfg.APIs.V2On,
+		BesideEtcd3: s.beside.Live, Synced: begin.Mark.Applied, Audit: s.audit.log, V2ByDefault: !cfg.APIs.V2On,
 	})
 	s.peers.database = s.machine.Database()
-	if err := s.startNode(); err != nil {
+	if err := s.startNode(begin); err != nil {
 		s.equal.Close()
 		s.audit.log.Close()
 		bound.close()
@@ -168,13 +170,13 @@ func start(cfg *config.Config, o Options) (*server, error) {
 	s.shareWork.Go(s.reclaimRoom)
 	s.shareWork.Go(s.resumeShares)
 	s.shareWork.Go(s.keepComparing)
-	s.wg.Go(s.watchLeaderless)
+	s.wg.Go(s.callRoll)
 	return s, nil
 }
 
 // preparePeers makes what deals with the other members. Nothing is connected yet.
-func (s *server) preparePeers() {
-	s.peers = newPeers(s.store, s.log)
+func (s *server) preparePeers(mark *founding.Mark) {
+	s.peers = newPeers(s.store, mark, s.log)
 	s.equal, s.beside = s.newChecker(), s.newBeside()
 	s.peers.beside, s.peers.awaitMembers = s.beside, awaitMembers(s.cfg)
 	s.peers.metrics, s.peers.heartbeat = s.metrics, s.cfg.Heartbeat
@@ -214,17 +216,25 @@ const bodyTimeout = 30 * time.Second
 
 // startNode opens the data directory, starts the engine and connects it to the
 // other members.
-func (s *server) startNode() error {
+func (s *server) startNode(begin *bootstrap.Start) error {
 	cfg := s.cfg
 	s.resumeCollector = pauseCollector() // what v2 reads from the disk stays: there is nothing to collect
 	defer s.wg.Go(s.resumeCollectorSoon)
-	begin := &beginning{cfg: cfg, log: s.log, client: s.certs.peerClient(joinTimeout), beside: s.beside, identity: s.identity}
+	network := bootstrap.Network{
+		Peers: peer.Client{HTTP: s.certs.peerClient(joinTimeout)}, Etcd3: s.beside,
+		Discovery: func() discovery.Service { return tokenOf(cfg, s.log) },
+	}
 	node, err := raft.Start(raft.Config{
 		FS: hostFS(), DataDir: cfg.DataDir, WALDir: cfg.WALDir,
-		Bootstrap: begin.bootstrap, ForceNewCluster: forceNewCluster(cfg), TakeOver: machine.NewChecker,
+		Bootstrap: func() (raft.Bootstrap, error) { return begin.First(s.life, network) },
+		BeforeForce: func(c recovery.Abandoned) error {
+			_, restored := s.store.Members()
+			return begin.CheckForce(s.life, network.Peers, c, restored())
+		},
+		ForceNewCluster: begin.ForceNewCluster(), TakeOver: machine.NewChecker,
 		Restored: s.openDatabase, DatabaseIndex: v3.IndexOf, BeforeTakeOver: s.beforeTakeOver,
 		DatabaseReaches: s.machine.Database().Applied,
-		Heartbeat:       cfg.Heartbeat, Election: cfg.Election, BeforeForce: s.refuseForce,
+		Heartbeat:       cfg.Heartbeat, Election: cfg.Election,
 		Transport: s.peers, Snapshots: s.peers,
 		Barrier: barrier, Barred: s.equal.Barred, IsFence: machine.ChangesRules, Voting: s.voting(),
 		SnapshotCount: cfg.SnapshotCount, MaxSnapshots: cfg.MaxSnapshots, MaxWALs: cfg.MaxWALs, Retire: s.past.Retire,
@@ -233,20 +243,21 @@ func (s *server) startNode() error {
 	if err != nil {
 		return err
 	}
-	if err := begin.begun(s.clients); err != nil {
+	if err := begin.Begun(ownPorts{cfg, s.clients, s.certs}); err != nil {
 		return errors.Join(err, node.Close())
 	}
-	s.node, s.joined = node, begin.joined
-	if s.first = begin.empty; !s.first {
-		notFirst(member, s.log)
+	s.node = node
+	s.rollCall = rollcall.New(begin, s, s.peers, s.greeter(), s.log)
+	if s.first = begin.Empty; !s.first {
+		notFirst("member", s.log)
 	}
 	if cfg.Discovery.URL != "" && !s.first {
 		s.log.Warn(fmt.Sprintf("discovery token ignored since a cluster has already been initialized. Valid log found at %q", cfg.WALDir))
 	}
-	if cfg.ForceNewCluster {
-		s.peers.alone = node.Ready()
+	if !cfg.ForceNewCluster && (!cfg.SelfManaged() || s.first) {
+		s.peers.Connect()
 	}
-	if s.transport, err = s.peers.start(node, cfg.AdvertisePeer, cfg.Election, begin.joined); err != nil {
+	if s.transport, err = s.peers.start(node, cfg.AdvertisePeer, cfg.Election, begin.Joined); err != nil {
 		return errors.Join(err, node.Close())
 	}
 	if err := s.equal.Start(compared{s}); err != nil {
@@ -254,25 +265,6 @@ func (s *server) startNode() error {
 		return errors.Join(err, node.Close())
 	}
 	return nil
-}
-
-// peerHandler serves the other members: the engine's messages, and what etcd's
-// members and proxies ask.
-func (s *server) peerHandler() http.Handler {
-	mux := http.NewServeMux()
-	messages, others := s.transport.HTTP(), httpapi.NewPeer(s, hostTime)
-	mux.Handle("/raft", messages)
-	mux.Handle("/raft/", messages)
-	mux.Handle(membersPath, s.transport.Questions(s.answerChange))
-	mux.Handle(statusPath, s.transport.Questions(s.answerStatus))
-	mux.Handle(pastPath, s.transport.Questions(s.answerPast))
-	mux.Handle(v3Path, s.transport.Questions(s.answerV3))
-	mux.Handle(equal.Path, s.transport.Questions(s.equal.Answer))
-	mux.Handle(audit.Path, s.transport.Questions(s.audit.cluster.Answer))
-	mux.Handle("/version", s.versionForPeers(others))
-	mux.Handle("/raft/probing", others) // which tells the host's clock
-	mux.Handle("/", others)
-	return s.beside.Routes(etcd3Routes{s, s.machine.Database()}, config.Version, mux)
 }
 
 // peerConnections bounds the connections to the peer port, out of the descriptors

@@ -2,26 +2,13 @@ package server
 
 import (
 	"errors"
-	"fmt"
-	"io/fs"
-	"os"
 
 	"go.uber.org/zap"
 
 	"pando/config"
 	"pando/discovery"
 	"pando/internal/datadir"
-	"pando/internal/enroll"
-	"pando/raft"
-)
-
-// role is what a data directory belongs to.
-type role string
-
-const (
-	nobody    role = ""
-	member    role = "member"
-	proxyRole role = "proxy"
+	"pando/internal/member/bootstrap"
 )
 
 // Options are what the process gives a server.
@@ -36,8 +23,6 @@ type Options struct {
 	// Settled is called once, when the server answers for its cluster and has nothing more to write by itself. It gets the URLs
 	// of the client port, as they are bound, and whether the data directory was empty. nil: nobody wants to know.
 	Settled func(clientURLs []string, first bool)
-
-	identity *enroll.Identity // of a self-managed member; Start sets it
 }
 
 func (o Options) opening() {
@@ -72,32 +57,25 @@ type Process interface {
 // What could not be started has let go of everything.
 func Start(cfg *config.Config, o Options) (Process, error) {
 	log := o.Logger.Named(logServer)
-	var err error
-	if o.identity, err = prepareEnrollment(cfg, log); err != nil {
-		return nil, err
-	}
-	if err := becomeRestored(cfg, log); err != nil {
-		return nil, err
-	}
-	who, err := roleOf(cfg.DataDir, log)
+	begin, err := bootstrap.Prepare(noContext, cfg, machineOf(cfg), log)
 	if err != nil {
 		return nil, err
 	}
-	if who == proxyRole {
-		notFirst(who, log)
+	wasProxy := begin.Owner == datadir.ProxyData
+	if wasProxy {
+		notFirst("proxy", log)
 	}
-	if d := cfg.Discovery; who == proxyRole && d.URL+d.SRV != "" {
+	if d := cfg.Discovery; wasProxy && d.URL+d.SRV != "" {
 		log.Warn("discovery ignored since the proxy has already been initialized", zap.String("token", config.Redacted(d.URL)), zap.String("domain", d.SRV))
 	}
-	if who == proxyRole || who == nobody && cfg.ProxyMode {
+	if wasProxy || begin.Owner != datadir.MemberData && cfg.ProxyMode {
 		return startProxy(cfg, o)
 	}
 	if err := refuseV2InV3(cfg); err != nil {
 		return nil, err
 	}
-	s, err := start(forceOnce(cfg, log), o)
+	s, err := start(begin, o)
 	if err == nil {
-		noteForce(cfg, log)
 		return s, nil
 	}
 	if errors.Is(err, discovery.ErrFull) && cfg.Discovery.FallBackToProxy {
@@ -112,43 +90,20 @@ func Start(cfg *config.Config, o Options) (Process, error) {
 }
 
 // notFirst says, in etcd's words, that the data directory had data of a member or a proxy.
-func notFirst(who role, log *zap.Logger) {
-	log.Info("the server is already initialized as " + string(who) + " before, starting as etcd " + string(who) + "...")
+func notFirst(who string, log *zap.Logger) {
+	log.Info("the server is already initialized as " + who + " before, starting as etcd " + who + "...")
 }
 
-// roleOf looks at the names in a data directory: those of etcd 2, of etcd 2.0 (wal and snap without a directory
-// around them), and those that a takeover leaves.
-func roleOf(dir string, log *zap.Logger) (role, error) {
-	entries, err := os.ReadDir(dir)
-	switch {
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission):
-		return nobody, nil // who opens it will say what to do
-	case err != nil:
-		return nobody, fmt.Errorf("%w: %w", raft.ErrDataDir, err)
+func machineOf(cfg *config.Config) bootstrap.Machine {
+	return bootstrap.Machine{
+		Disk:  hostFS(),
+		Hosts: func() []string { return ownHosts(cfg) },
+		CanServe: func() error {
+			bound, err := bindPorts(cfg, true, zap.NewNop())
+			if err == nil {
+				bound.close()
+			}
+			return err
+		},
 	}
-	found, strangers := map[role]bool{}, []string(nil)
-	for _, e := range entries {
-		switch datadir.KindOf(e.Name()) {
-		case datadir.ProxyData:
-			found[proxyRole] = true
-		case datadir.MemberData:
-			found[member] = true
-		case datadir.Foreign:
-			strangers = append(strangers, e.Name())
-		}
-	}
-	if n := len(strangers); n > 0 {
-		log.Warn("ignoring what does not belong in the data directory",
-			zap.String("data-dir", dir), zap.Int("number", n), zap.Strings("names", strangers[:min(n, 10)]))
-	}
-	switch {
-	case found[member] && found[proxyRole]:
-		return nobody, fmt.Errorf("%w: invalid datadir. Both member and proxy directories exist in %s: "+
-			"move away the one that is not to be started", raft.ErrDataDir, dir)
-	case found[proxyRole]:
-		return proxyRole, nil
-	case found[member]:
-		return member, nil
-	}
-	return nobody, nil
 }

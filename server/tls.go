@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"go.uber.org/zap"
@@ -100,15 +99,6 @@ func reportRefused(port *http.Server, certs *tlsconfig.Source) {
 	port.ConnState = func(c net.Conn, state http.ConnState) {
 		follow(c, state)
 		certs.ConnState(c, state)
-	}
-}
-
-// warnOfAuthorities says why a discovery service cannot be reached by https from a system that trusts nobody.
-func warnOfAuthorities(cfg *config.Config, log *zap.Logger) {
-	if strings.HasPrefix(strings.ToLower(cfg.Discovery.URL), "https:") {
-		if missing := tlsconfig.NoSystemAuthorities(); missing != "" {
-			log.Error("the discovery service cannot be asked by https: " + missing)
-		}
 	}
 }
 

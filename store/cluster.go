@@ -39,6 +39,9 @@ type Member struct {
 	Role Role
 }
 
+// Started reports whether the member has ever published its own record.
+func (m Member) Started() bool { return m.Name != "" || len(m.ClientURLs) > 0 }
+
 // Role says who promotes a member that was added as a learner.
 type Role string
 

@@ -102,8 +102,12 @@ func (d *dialled) Close() error {
 // Transport returns an HTTP client's transport for requests to members, http or https. The caller may set its other fields
 // before it is used, and closes its idle connections.
 func (s *Source) Transport(connect Dial) *http.Transport {
+	proxy := http.ProxyFromEnvironment
+	if s.o.Anonymous != "" { // members that join by a token do so without a proxy, and go on that way
+		proxy = nil
+	}
 	return &http.Transport{
-		Proxy:          http.ProxyFromEnvironment,
+		Proxy:          proxy,
 		DialContext:    connect,
 		DialTLSContext: s.DialTLS(connect),
 		// Through a proxy, which net/http dials itself:

@@ -127,9 +127,29 @@ func (s series) nextName(member string, now time.Time) (string, error) {
 	if len(files) > 0 {
 		number += files[len(files)-1].number
 	}
-	member = regexp.MustCompile(`[^\w.-]`).ReplaceAllString(member, "_")
-	return fmt.Sprintf("pando-%s-%.*s-%s-%06d.snap",
-		now.UTC().Format("20060102T150405Z"), maxName, member, s.id, number), err
+	return fmt.Sprintf("pando-%s-%s-%s-%06d.snap", now.UTC().Format("20060102T150405Z"), inFileName(member), s.id, number), err
+}
+
+func inFileName(member string) string {
+	return fmt.Sprintf("%.*s", maxName, regexp.MustCompile(`[^\w.-]`).ReplaceAllString(member, "_"))
+}
+
+// Newest returns the paths of the newest backups in dir, of any series: that of the member, and that
+// of all others. Each is "" if there is none.
+func Newest(dir, member string) (own, other string) {
+	entries, _ := os.ReadDir(dir) // by name, and so by time; the first backup reports an error
+	scheduled := regexp.MustCompile(`^pando-\d{8}T\d{6}Z-(.*)-[0-9a-f]{12}(-differs)?-\d+\.snap$`)
+	member = inFileName(member)
+	for _, e := range entries {
+		switch match := scheduled.FindStringSubmatch(e.Name()); {
+		case match == nil:
+		case match[1] == member:
+			own = filepath.Join(dir, e.Name())
+		default:
+			other = filepath.Join(dir, e.Name())
+		}
+	}
+	return own, other
 }
 
 // removeOld removes all but the newest files; none if keep is 0. Removals are not synced: a file

@@ -6,6 +6,7 @@
 //	    snap/                snapshots, and the v3 database db
 //	    past/, audit/        what undo and history read
 //	    wal-dir              where the log is, if it is elsewhere
+//	    founding             the mark of the cluster's founding
 //	    forced               the last start had --force-new-cluster
 //	    comparison.json      how the members differ
 //	    backups.json         the series of the scheduled backups
@@ -52,6 +53,7 @@ const (
 	Past         = "past"
 	Audit        = "audit"
 	WALNote      = "wal-dir"
+	Founding     = "founding"
 	Forced       = "forced"
 	Comparison   = "comparison.json"
 	BackupSeries = "backups.json"

@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -14,6 +13,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/internal/netaddr"
 	"pando/store"
 	"pando/urls"
 )
@@ -50,18 +50,16 @@ func (a *application) check(from string) (err error) {
 	if len(a.PeerURLs) == 0 || len(a.PeerURLs) > maxPeerURLs || slices.ContainsFunc(a.PeerURLs, unusable) {
 		return refuse(http.StatusBadRequest, "a member has 1 to %d peer URLs, each with https and a port", maxPeerURLs)
 	}
-	if !isLoopback(from) && !slices.ContainsFunc(a.PeerURLs, leavesMachine) {
+	if !netaddr.IsLoopback(from) && !slices.ContainsFunc(a.PeerURLs, leavesMachine) {
 		return refuse(http.StatusBadRequest, "the members cannot reach this machine at %s: give --initial-advertise-peer-urls, "+
 			"or a --listen-peer-urls with an address such as %s", strings.Join(a.PeerURLs, ","), from)
 	}
 	return nil
 }
 
-func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
-
 func leavesMachine(peerURL string) bool {
 	u, err := url.Parse(peerURL)
-	return err == nil && !isLoopback(u.Hostname())
+	return err == nil && !netaddr.IsLoopback(u.Hostname())
 }
 
 func (a *application) key() string { return hex.EncodeToString([]byte(a.Name)) }

@@ -2,9 +2,8 @@
 //
 // Before a member starts:
 //
-//	prepare.go  decides from the data directory and the flags how it begins
+//	prepare.go  makes the CA or joins, as package bootstrap has decided
 //	state.go    what it remembers of that
-//	original.go refuses a copy of a member that is running
 //	token.go    the word that --join takes
 //	joiner.go   asks a member for admission
 //
@@ -19,6 +18,8 @@
 //	users.go    their users and roles in both APIs
 //	routes.go   the requests of `pando token` and `pando cert`
 //	renewal.go  keeps the member's own certificates valid
+//	location.go keeps them and the state in step with the machine's addresses
+//	othercluster.go asks whether the token of a member with data is another cluster's
 //
 // On a member's machine:
 //

@@ -21,6 +21,8 @@ import (
 	"pando/config"
 	"pando/internal/access"
 	"pando/internal/ca"
+	"pando/internal/member/address"
+	"pando/internal/netaddr"
 )
 
 // Protocol is offered by ALPN, beside HTTP/1.1, by a machine that has no certificate yet.
@@ -39,6 +41,8 @@ type welcome struct {
 	// Certificate and Key are the CA's, in PEM.
 	Certificate []byte `json:"certificate"`
 	Key         []byte `json:"key"`
+
+	peerURLs []string // of the application
 }
 
 const (
@@ -56,13 +60,12 @@ var errOtherCA = errors.New("the token is wrong for this cluster: the fingerprin
 // joiner asks the members that a token names.
 type joiner struct {
 	token  *Token
-	asks   application
 	client *http.Client
 	log    *zap.Logger
 }
 
-func newJoiner(t *Token, cfg *config.Config, log *zap.Logger) *joiner {
-	j := &joiner{token: t, log: log, asks: application{t.Secret[:], cfg.Name, cfg.AdvertisePeer}}
+func newJoiner(t *Token, log *zap.Logger) *joiner {
+	j := &joiner{token: t, log: log}
 	j.client = &http.Client{
 		Timeout:       answerTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -99,18 +102,20 @@ func (j *joiner) verify(state tls.ConnectionState) error {
 }
 
 // join asks until it is admitted or refused, or its patience ends.
-func (j *joiner) join(ctx context.Context) (*welcome, error) {
+func (j *joiner) join(ctx context.Context, cfg *config.Config) (*welcome, error) {
 	j.log.Info("asking to join", zap.Strings("members", j.token.Addresses), zap.String("token-id", j.token.ID()))
 	seldom := rate.Sometimes{Interval: 10 * time.Second}
 	for end := time.Now().Add(joinPatience); ; {
-		w, final, err := j.askEach(ctx)
+		w, final, err := j.askEach(ctx, cfg)
 		if final {
 			return w, err
 		}
 		if time.Now().After(end) {
 			return nil, fmt.Errorf("no member has admitted this one within %s: %w", joinPatience, err)
 		}
-		seldom.Do(func() { j.log.Warn("cannot join yet, will retry", zap.Error(err)) })
+		seldom.Do(func() {
+			j.log.Warn("cannot join yet, will retry. If those members have moved or are gone, get a new token at one that runs", zap.Error(err))
+		})
 		select {
 		case <-ctx.Done():
 			return nil, ctx.Err()
@@ -121,26 +126,35 @@ func (j *joiner) join(ctx context.Context) (*welcome, error) {
 
 // askEach tries each address once. Another cluster at one of them is final only if no member of the
 // right one answers: an address may have been given to another machine.
-func (j *joiner) askEach(ctx context.Context) (w *welcome, final bool, failures error) {
+func (j *joiner) askEach(ctx context.Context, cfg *config.Config) (w *welcome, final bool, failures error) {
+	machine, unlisted := netaddr.Read()
+	own := address.Choose(cfg, machine, address.URLs{}, j.token.urls()).Peer
+	if own == nil {
+		return nil, false, errors.Join(errors.New("this machine has no address yet"), unlisted)
+	}
+	others := slices.DeleteFunc(j.token.urls(), func(url string) bool { return slices.Contains(own, url) })
+	if len(others) == 0 {
+		return nil, true, fmt.Errorf("the token names only this machine, %s: get a new token with `pando token` on another member", own[0])
+	}
 	answered := false
-	for _, address := range j.token.Addresses {
-		w, err := j.ask(ctx, address)
+	for _, url := range others {
+		w, err := j.ask(ctx, url, application{j.token.Secret[:], cfg.Name, own})
 		refusal, isAnswer := errors.AsType[*Refusal](err)
 		if err == nil || isAnswer && refusal.final() {
 			return w, true, err
 		}
 		answered = answered || isAnswer
-		failures = errors.Join(failures, fmt.Errorf("%s: %w", address, err))
+		failures = errors.Join(failures, fmt.Errorf("%s: %w", url, err))
 	}
 	return nil, !answered && errors.Is(failures, errOtherCA), failures
 }
 
-func (j *joiner) ask(ctx context.Context, address string) (*welcome, error) {
-	var w welcome
-	if err := call(ctx, j.client, http.MethodPost, "https://"+address+access.JoinPath, j.asks, &w); err != nil {
+func (j *joiner) ask(ctx context.Context, url string, asks application) (*welcome, error) {
+	w := welcome{peerURLs: asks.PeerURLs}
+	if err := call(ctx, j.client, http.MethodPost, url+access.JoinPath, asks, &w); err != nil {
 		return nil, err
 	}
-	j.log.Info("admitted to the cluster", zap.String("by", address), zap.String("id", fmt.Sprintf("%x", w.MemberID)))
+	j.log.Info("admitted to the cluster", zap.String("by", url), zap.String("id", fmt.Sprintf("%x", w.MemberID)))
 	return &w, nil
 }
 

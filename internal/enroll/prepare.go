@@ -7,8 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
@@ -16,24 +15,13 @@ import (
 	"pando/config"
 	"pando/fsys"
 	"pando/internal/ca"
-)
-
-// Contents is what a data directory holds, apart from certificates.
-type Contents int
-
-const (
-	// Empty has no log.
-	Empty Contents = iota
-	// Backup has a backup that waits to become a new cluster.
-	Backup
-	// Data has the log of a member, or belongs to a proxy.
-	Data
+	"pando/internal/member/address"
+	"pando/internal/netaddr"
 )
 
 // Start describes a self-managed member that is about to start.
 type Start struct {
-	Config   *config.Config
-	Contents Contents
+	Config *config.Config
 	// Hosts returns the names and addresses under which the member may be reached now.
 	Hosts func() []string
 	// CanServe says what would keep the member from serving. It is asked before the cluster is.
@@ -41,86 +29,75 @@ type Start struct {
 	Logger   *zap.Logger
 }
 
-// Identity is a member's certificates, and its place in the cluster.
+// Identity is a member's certificates, and its place in the cluster. A start calls one of Resume,
+// Found and Join, then Certify, and then Begin. After that any goroutine may call the other methods.
 type Identity struct {
-	Dir   ca.Dir
-	start Start
-	state state
+	Dir     ca.Dir
+	start   Start
+	damaged error // why the state could not be read
+	ports   Ports
+
+	mu      sync.Mutex // held while files in Dir are written, too
+	state   state
+	machine netaddr.Machine // as of the last call of Locate
+	urls    address.URLs    // likewise
 }
 
-// Prepare makes the CA or joins a cluster if the member is new, and sees to it that the member has
-// valid certificates. It may wait minutes for the cluster.
-func Prepare(ctx context.Context, s Start) (*Identity, error) {
-	cfg := s.Config
-	id := &Identity{Dir: DirOf(cfg.DataDir), start: s}
-	var err error
-	id.state, err = readState(id.Dir)
-	switch {
-	case s.Contents == Data: // it needs no state, and writes it anew
-		if err = id.checkOwnData(); err == nil {
-			err = id.refuseCopy(ctx)
-		}
-	case err != nil:
-	case s.Contents == Backup && cfg.Enrollment.Join != "":
-		err = fmt.Errorf("%s has a restored backup, which becomes a new cluster: start this member with --init, "+
-			"and the others with --join on empty directories", cfg.DataDir)
-	case cfg.Enrollment.Join != "":
-		err = id.join(ctx)
-	default:
-		err = id.found()
-	}
-	if err == nil {
-		err = id.renewAtStart()
-	}
-	if err != nil {
-		return nil, fsys.Advise(fsys.OS, err, cfg.DataDir)
-	}
-	if _, err := id.Dir.Authority(); err != nil { // or nobody would know until a renewal is due
-		s.Logger.Warn("this member can neither renew its certificates nor admit a member: copy ca.key from another member",
-			zap.Error(err))
-	}
-	if err := id.Dir.Protect(); err != nil {
-		s.Logger.Warn("others can read a private key", zap.Error(err))
+// Open reads what earlier starts have left, and changes nothing.
+func Open(s Start) (*Identity, error) {
+	id := &Identity{Dir: DirOf(s.Config.DataDir), start: s}
+	id.state, id.damaged = readState(id.Dir)
+	if _, err := id.Dir.Certificate(ca.CAPair); errors.Is(err, fs.ErrPermission) {
+		return nil, err
 	}
 	return id, nil
 }
 
-// checkOwnData refuses the data of another kind of cluster.
-func (id *Identity) checkOwnData() error {
-	cfg := id.start.Config
+// Traces are what earlier starts have left beside the log.
+type Traces struct {
+	HasCA    bool
+	Restored bool  // the log was made from a backup, so the member may make a new CA
+	Begun    bool  // the member has had a log
+	Admitted bool  // a cluster has given it a place, and it has not caught up
+	Damaged  error // Begun and Admitted are not known
+}
+
+// Traces returns them as they are now.
+func (id *Identity) Traces() Traces {
+	id.mu.Lock()
+	defer id.mu.Unlock()
+	return Traces{
+		HasCA: exists(id.Dir.CertFile(ca.CAPair)), Restored: exists(id.restoredMark()),
+		Begun: id.state.Begun, Admitted: id.state.Place != nil, Damaged: id.damaged,
+	}
+}
+
+func exists(file string) bool {
+	_, err := os.Stat(file)
+	return err == nil
+}
+
+// Resume prepares a member that has data. One that was restored without a CA gets a new one.
+func (id *Identity) Resume() error {
 	issuer, err := id.Dir.Certificate(ca.CAPair)
 	if errors.Is(err, fs.ErrNotExist) {
-		if _, missing := os.Stat(id.restoredMark()); missing == nil && cfg.Enrollment.Init {
-			return id.makeCA()
-		}
-		return fmt.Errorf("%s has the data of a cluster that was not made with --init or --join, so these flags are refused. "+
-			"Start it as before, or give an empty --data-dir. To move its keys, `pando restore` a backup into an empty directory "+
-			"and start that with --init. If only %s is lost, copy ca.crt and ca.key there from another member", cfg.DataDir, id.Dir)
+		return id.makeCA()
 	}
 	if err != nil {
 		return fmt.Errorf("%w. Every member has the same ca.crt: copy it from another one", err)
 	}
-	if t, err := parseToken(cfg.Enrollment.Join); err == nil && t.CA != ca.FingerprintOf(issuer) {
-		id.start.Logger.Warn("the token of --join is for another cluster, and is ignored: this member stays in the cluster of its data")
+	if t, err := parseToken(id.start.Config.Enrollment.Join); err == nil && t.CA != ca.FingerprintOf(issuer) {
+		id.start.Logger.Warn("the token of --join is for another cluster than this member's data, and is ignored unless that cluster accepts it")
 	}
 	return nil
 }
 
-// found prepares the first member of a cluster. A CA that is there already is kept.
-func (id *Identity) found() error {
-	cfg := id.start.Config
-	switch {
-	case id.start.Contents == Backup:
-		id.state = state{}
-	case id.state.Begun:
-		return fmt.Errorf("%s has a member's certificates, but its data is gone. To come back into its cluster, start it with "+
-			"--join TOKEN in place of --init. To begin a new, empty cluster, remove %s", cfg.DataDir, id.Dir)
-	case id.state.Place != nil && cfg.Enrollment.Init:
-		return fmt.Errorf("this member has begun to join a cluster: start it with --join, or remove %s to begin a new one", id.Dir)
-	}
+// Found prepares the first member of a cluster. A CA that is there already is kept.
+func (id *Identity) Found() error {
+	id.state = state{}
 	if given, _ := os.ReadDir(string(id.Dir)); len(given) > 0 {
 		if _, err := id.Dir.Authority(); err != nil {
-			return fmt.Errorf("%w. Give both ca.crt and ca.key, or remove %s to get a new CA", err, id.Dir)
+			return fmt.Errorf("%w. Give both ca.crt and ca.key, or move %s away to get a new CA", err, id.Dir)
 		}
 		id.start.Logger.Info("the cluster keeps the CA that was found", zap.String("dir", string(id.Dir)))
 		return nil
@@ -142,9 +119,9 @@ func (id *Identity) makeCA() error {
 	return nil
 }
 
-// join asks for a place, also if a start that crashed got one: that place may have been removed
+// Join asks for a place, also if a start that crashed got one: that place may have been removed
 // since, and asking again replaces it. It is used only if the token has become useless meanwhile.
-func (id *Identity) join(ctx context.Context) error {
+func (id *Identity) Join(ctx context.Context) error {
 	cfg := id.start.Config
 	if err := errors.Join(id.start.CanServe(), canCreate(cfg.DataDir)); err != nil {
 		return err
@@ -152,7 +129,7 @@ func (id *Identity) join(ctx context.Context) error {
 	token, err := ReadToken(cfg.Enrollment.Join)
 	var w *welcome
 	if err == nil {
-		w, err = newJoiner(token, cfg, id.start.Logger).join(ctx)
+		w, err = newJoiner(token, id.start.Logger).join(ctx, cfg)
 	}
 	if err != nil && id.state.Place != nil && !id.state.Begun && (token == nil || refusesToken(err)) {
 		id.start.Logger.Info("joining with the admission of an earlier start", zap.NamedError("token", err))
@@ -165,7 +142,7 @@ func (id *Identity) join(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("cannot join: the CA that the cluster sent: %w", err)
 	}
-	id.state = state{Place: &w.Place}
+	id.state, id.urls.Peer = state{Place: &w.Place}, w.peerURLs
 	return id.Dir.Create(a, map[string][]byte{stateName: id.state.encode()})
 }
 
@@ -179,53 +156,67 @@ func canCreate(dir string) error {
 	}
 }
 
-// Place is what the member was told when it joined. It is nil for the first member, and once the
-// member has caught up.
-func (id *Identity) Place() *Place { return id.state.Place }
-
-// FirstPlace is Place for a member that is about to begin its log. It refuses one that has lost a log,
-// and so may have promised what it no longer knows. A log that a crash has left without entries is
-// not lost.
-func (id *Identity) FirstPlace() (*Place, error) {
-	cfg := id.start.Config
-	// A joiner may have parts of its first snapshot. Any other member with such files has had entries.
-	cutShort := hasFile(cfg.WALDir, ".wal") && (id.state.Place != nil || !hasFile(cfg.SnapDir, ""))
-	if id.state.Begun && !cutShort || id.state.Place == nil && cfg.Enrollment.Join != "" {
-		return nil, fmt.Errorf("this member's log is missing from %s. If it is lost, empty %s and start with --join TOKEN", cfg.WALDir, cfg.DataDir)
+// Certify sees to it that the member has valid certificates.
+func (id *Identity) Certify() error {
+	if err := id.renewAtStart(); err != nil {
+		return err
 	}
-	return id.state.Place, nil
+	if _, err := id.Dir.Authority(); err != nil { // or nobody would know until a renewal is due
+		id.start.Logger.Warn("this member can neither renew its certificates nor admit a member: copy ca.key from another member",
+			zap.Error(err))
+	}
+	if err := id.Dir.Protect(); err != nil {
+		id.start.Logger.Warn("others can read a private key", zap.Error(err))
+	}
+	return nil
 }
 
-// hasFile reports whether a directory has an entry whose name ends with the suffix.
-func hasFile(dir, suffix string) bool {
-	entries, _ := os.ReadDir(dir) // one that is missing has none
-	return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return strings.HasSuffix(e.Name(), suffix) })
+// Place is what the member was told when it joined. It is nil for the first member, and once the
+// member has caught up.
+func (id *Identity) Place() *Place {
+	id.mu.Lock()
+	defer id.mu.Unlock()
+	return id.state.Place
+}
+
+// Ports are the bound ports of a member.
+type Ports interface {
+	// LocalEndpoint is the client URL for programs on this machine.
+	LocalEndpoint(advertised []string) string
+	ReloadCertificates()
 }
 
 // Begin records durably that the member has a log, and where clients on this machine reach it. It
 // comes before the member talks to others.
-func (id *Identity) Begin(endpoint string) error {
-	before := id.state
-	id.state.Begun, id.state.Endpoint, id.state.PeerURLs = true, endpoint, id.peerURLs()
-	if id.state == before {
-		return nil
-	}
+func (id *Identity) Begin(ports Ports) error {
+	id.ports = ports
+	next := id.state
+	next.Begun, next.Endpoint = true, ports.LocalEndpoint(id.start.Config.AdvertiseClient)
 	_ = os.Remove(id.restoredMark()) // it is still there if the old CA was given
-	err := id.state.write(id.Dir)
-	if err != nil && before.Begun { // a member starts on a full disk, too
-		id.start.Logger.Warn("cannot record the member's new address for `pando env`", zap.Error(err))
+	if id.state.Begun {              // a member starts on a full disk, too
+		id.remember(next)
 		return nil
 	}
-	return err
+	id.state = next
+	return next.write(id.Dir)
+}
+
+// remember replaces the state. It is durable unless the log has a warning.
+func (id *Identity) remember(next state) {
+	if next == id.state {
+		return
+	}
+	id.state = next
+	if err := next.write(id.Dir); err != nil {
+		id.start.Logger.Warn("cannot record the member's place and address, by which `pando env` goes", zap.Error(err))
+	}
 }
 
 // CaughtUp drops the Place: the log knows the members now.
 func (id *Identity) CaughtUp() {
-	if id.state.Place == nil {
-		return
-	}
-	id.state.Place = nil
-	if err := id.state.write(id.Dir); err != nil {
-		id.start.Logger.Warn("cannot record that joining is complete", zap.Error(err))
-	}
+	id.mu.Lock()
+	defer id.mu.Unlock()
+	next := id.state
+	next.Place = nil
+	id.remember(next)
 }

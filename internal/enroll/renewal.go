@@ -16,6 +16,15 @@ func (id *Identity) renew() ([]ca.Pair, error) {
 	return id.Dir.Renew(ca.Own{Name: cfg.Name, Hosts: id.start.Hosts(), Lifetime: cfg.Enrollment.CertLifetime}, time.Now())
 }
 
+// renewPorts is renew for a member that serves. It needs the lock.
+func (id *Identity) renewPorts() error {
+	pairs, err := id.renew()
+	if len(pairs) > 0 {
+		id.ports.ReloadCertificates()
+	}
+	return err
+}
+
 // renewAtStart fails only if the member has no valid certificates to start with.
 func (id *Identity) renewAtStart() error {
 	before, expired := id.Ends()[ca.MemberPair]
@@ -47,9 +56,9 @@ func (id *Identity) warnOfRenewal(err error) {
 		zap.Time("expires", id.Ends()[ca.MemberPair]))
 }
 
-// KeepRenewing renews the member's certificates when they are due or its addresses change, and calls
-// renewed each time. It returns when ctx ends.
-func (id *Identity) KeepRenewing(ctx context.Context, renewed func()) {
+// KeepRenewing renews the member's certificates when they are due or its host gets another name.
+// It returns when ctx ends.
+func (id *Identity) KeepRenewing(ctx context.Context) {
 	tick := time.NewTicker(min(id.start.Config.Enrollment.CertLifetime/20, time.Minute))
 	defer tick.Stop()
 	seldom := rate.Sometimes{Interval: time.Hour}
@@ -59,10 +68,9 @@ func (id *Identity) KeepRenewing(ctx context.Context, renewed func()) {
 			return
 		case <-tick.C:
 		}
-		pairs, err := id.renew()
-		if len(pairs) > 0 {
-			renewed()
-		}
+		id.mu.Lock()
+		err := id.renewPorts()
+		id.mu.Unlock()
 		if err != nil {
 			seldom.Do(func() { id.warnOfRenewal(err) })
 		}

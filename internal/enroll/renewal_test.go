@@ -13,6 +13,12 @@ import (
 	"pando/internal/ca"
 )
 
+// reloading are ports that report each reload.
+type reloading func()
+
+func (r reloading) ReloadCertificates()         { r() }
+func (reloading) LocalEndpoint([]string) string { return "" }
+
 // A running member renews its certificates long before they expire, and reports each renewal.
 func TestCertificatesAreRenewedInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -36,11 +42,12 @@ func TestCertificatesAreRenewedInTime(t *testing.T) {
 		reported := id.Ends()
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop() // the bubble waits for the goroutine
-		go id.KeepRenewing(ctx, func() {
+		id.ports = reloading(func() {
 			mu.Lock()
 			defer mu.Unlock()
 			reported = id.Ends()
 		})
+		go id.KeepRenewing(ctx)
 		for range 2 * lifetime / time.Second {
 			time.Sleep(time.Second)
 			synctest.Wait()

@@ -23,8 +23,10 @@ type state struct {
 	Place *Place `json:"place,omitempty"`
 	// Endpoint is the client URL for programs on this machine.
 	Endpoint string `json:"endpoint,omitempty"`
-	// PeerURLs are those of the last start, separated by commas.
+	// PeerURLs are those in the member list, separated by commas. Pando 1.1 reads them.
 	PeerURLs string `json:"peerURLs,omitempty"`
+	// Former are earlier peer URLs, newest first and separated by commas.
+	Former string `json:"former,omitempty"`
 }
 
 // Place is a new member's place in its cluster.

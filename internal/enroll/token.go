@@ -44,6 +44,14 @@ func (t *Token) hash() string {
 	return hex.EncodeToString(sum[:])
 }
 
+// urls are the peer URLs of its addresses.
+func (t *Token) urls() (urls []string) {
+	for _, address := range t.Addresses {
+		urls = append(urls, "https://"+address)
+	}
+	return urls
+}
+
 const idLength = 12
 
 // ID names the token in lists and logs. It gives nothing away.

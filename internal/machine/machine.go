@@ -26,6 +26,8 @@ type Options struct {
 	// Checkpoint is called with both halves at each store.Checkpoint that is not replayed. It may
 	// be nil.
 	Checkpoint func(*store.View, *v3.Database)
+	// Synced is called with each SYNC that carries a value. It may be nil.
+	Synced func(term uint64, path, value string)
 	// Lockout may be nil.
 	Lockout Lockout
 	// BesideEtcd3 reports whether a live etcd 3 takes part, which the log of a member that joins does
@@ -46,6 +48,7 @@ type Machine struct {
 	log       *zap.Logger
 	published func()
 	check     func(*store.View, *v3.Database)
+	synced    func(term uint64, path, value string)
 	lockout   Lockout
 	live      func() bool // see Options.BesideEtcd3
 	skipped   skipped
@@ -81,7 +84,7 @@ func New(o Options) *Machine {
 	sharing := share.New(o.Store)
 	o.V3.Store = o.Store
 	m := &Machine{
-		store: o.Store, share: sharing, log: o.Logger, published: o.Published, check: o.Checkpoint,
+		store: o.Store, share: sharing, log: o.Logger, published: o.Published, check: o.Checkpoint, synced: o.Synced,
 		lockout: cmp.Or[Lockout](o.Lockout, noLockout{}), live: o.BesideEtcd3, v2ByDefault: o.V2ByDefault,
 	}
 	if o.Audit != nil {
@@ -133,6 +136,9 @@ func (m *Machine) apply(index, term uint64, data []byte, wanted bool) (id uint64
 		result, err = m.applyV2(index, term, &e, wanted)
 		if wanted && e.Command.IsCheckpoint() && m.check != nil {
 			m.check(m.store.AppliedView(index, term), m.v3)
+		}
+		if c := &e.Command; c.Method == store.MethodSync && c.Val != "" && m.synced != nil {
+			m.synced(term, c.Path, c.Val)
 		}
 	case Attributes:
 		result = m.applyAttributes(index, term, e.Command)

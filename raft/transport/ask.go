@@ -30,6 +30,9 @@ func (t *Transport) Questions(answer Answer) http.Handler {
 		if r.Method != http.MethodPost {
 			return &refusal{status: http.StatusMethodNotAllowed, body: "Method Not Allowed"}
 		}
+		if to := r.Header.Get("X-Raft-To"); to != "" && to != hex(t.cfg.MemberID) {
+			return errReceiver // the member that was meant has had this address
+		}
 		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyTimeout))
 		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxAsked))
 		if err != nil {

@@ -68,6 +68,7 @@ func secure(r *rafthttp.Transport, certs *tlsconfig.Source, prepare func(*http.T
 		}
 		client.DialTLSContext = certs.DialTLS(client.DialContext)
 		client.TLSClientConfig = certs.Client() // through a proxy
+		client.Proxy = certs.Transport(nil).Proxy
 		prepare(client)
 	}
 	return pipelines, nil
@@ -85,5 +86,6 @@ func (t *Transport) newRequest(ctx context.Context, method, url string, body io.
 	r.Header.Set("X-Etcd-Cluster-ID", hex(t.cfg.ClusterID))
 	r.Header.Set("X-Raft-To", hex(to))
 	r.Header.Set("X-PeerURLs", strings.Join(t.cfg.PeerURLs, ","))
+	t.addMark(r)
 	return r, nil
 }

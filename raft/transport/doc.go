@@ -51,7 +51,8 @@
 //	decode.go        decodes a message; check.go refuses those that would harm raft
 //	etcd3.go         peers that run etcd 3
 //	version.go       which versions may talk to each other
-//	quiet.go         keeps rafthttp from warning about members that are joining
+//	quiet.go         keeps rafthttp from flooding the log
+//	mark.go          refuses a cluster that was founded again under the same IDs
 //	meter.go         counts bytes, and times round trips
 //	clocks.go        compares the clocks of the peers with this one
 package transport

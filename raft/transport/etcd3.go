@@ -27,11 +27,12 @@ type Etcd3 interface {
 	Admit(ctx context.Context, member uint64, version string) error
 }
 
-// greetBefore has a client of rafthttp ask Config.Etcd3 about each request. The choice of a proxy is
-// the only hook that sees requests.
+// greetBefore has a client of rafthttp mark each request and ask Config.Etcd3 about it. The choice
+// of a proxy is the only hook that sees requests.
 func (t *Transport) greetBefore(client *http.Transport) {
 	proxy := client.Proxy
 	client.Proxy = func(r *http.Request) (*url.URL, error) {
+		t.addMark(r)
 		if t.cfg.Etcd3 != nil && r.URL.Path != rafthttp.ProbingPrefix {
 			etcd3, err := t.cfg.Etcd3.Greet(r.Context(), r.URL.Scheme+"://"+r.URL.Host)
 			if err != nil {

@@ -115,6 +115,9 @@ func (t *Transport) admit(r *http.Request, sender func(*http.Request) (uint64, *
 	if r.Header.Get("X-Etcd-Cluster-ID") != hex(t.cfg.ClusterID) {
 		return 0, errCluster
 	}
+	if t.hasOtherMark(r) {
+		return 0, errFounding
+	}
 	from, refused := sender(r)
 	switch {
 	case refused != nil:

@@ -72,7 +72,7 @@ func New(cfg Config) (*Transport, error) {
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	id := types.ID(cfg.MemberID)
 	t.raft = &rafthttp.Transport{
-		Logger:      quietWhileJoining(cfg.Logger),
+		Logger:      quiet(cfg.Logger),
 		DialTimeout: cfg.DialTimeout,
 		ID:          id,
 		URLs:        urls,

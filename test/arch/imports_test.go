@@ -20,7 +20,7 @@ var mayImport = map[string][]string{
 	"urls":           {},
 	"protofields":    {},
 	"etcdversion":    {},
-	"config":         {"internal/datadir", "urls", "etcdversion"},
+	"config":         {"internal/netaddr", "internal/datadir", "urls", "etcdversion"},
 	"discovery":      {"config", "urls"},
 	"proxy":          {"internal/identity", "internal/datadir", "internal/datadir/durable", "fsys", "urls"},
 	"jsonstring":     {},
@@ -46,7 +46,7 @@ var mayImport = map[string][]string{
 	"client":         {"internal/identity", "urls"},
 	"backup":         {"internal/datadir", "internal/access", "internal/equal/verdict", "config", "fsys", "internal/machine", "raft", "raft/recovery", "raft/wal", "snapshot", "store", "v3"},
 	"ctl":            {"internal/identity", "internal/v3conn", "internal/datadir", "internal/undo", "internal/migrate", "internal/keyspace", "internal/v3file", "client", "config", "backup", "internal/keyfile", "internal/audit"},
-	"server":         {"internal/room", "internal/datadir", "internal/past", "internal/ca", "internal/enroll", "internal/equal/verdict", "internal/tracing", "internal/voters", "internal/autobackup", "internal/sniff", "socket", "internal/beside", "internal/budget", "internal/access", "internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/recovery", "raft/wal", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui", "internal/audit", "internal/traffic"},
+	"server":         {"internal/room", "internal/datadir", "internal/past", "internal/ca", "internal/enroll", "internal/equal/verdict", "internal/tracing", "internal/voters", "internal/autobackup", "internal/sniff", "socket", "internal/beside", "internal/budget", "internal/access", "internal/equal", "internal/machine", "share", "backup", "store", "eventhistory", "auth", "v3", "fsys", "config", "snapshot", "raft", "raft/recovery", "raft/wal", "raft/transport", "tlsconfig", "httpapi", "front", "peerstats", "metrics", "discovery", "proxy", "urls", "etcdversion", "ui", "internal/audit", "internal/traffic", "internal/peer", "internal/netaddr", "internal/member/address", "internal/member/bootstrap", "internal/member/founding", "internal/member/rollcall"},
 	"process":        {"config"},
 	"command":        {"internal/ca", "internal/enroll", "auth", "fsys", "config", "etcdversion", "raft", "server", "bench", "process", "ctl", "internal/etcdctl3"},
 	"":               {"command", "process"}, // main
@@ -68,7 +68,7 @@ var mayImport = map[string][]string{
 	"internal/access": {"auth", "store"},
 
 	"internal/ca":     {"internal/datadir", "internal/datadir/durable", "fsys"},
-	"internal/enroll": {"internal/access", "internal/ca", "auth", "config", "fsys", "store", "urls"},
+	"internal/enroll": {"internal/peer", "internal/netaddr", "internal/member/address", "internal/access", "internal/ca", "auth", "config", "fsys", "store", "urls"},
 	"internal/voters": {},
 
 	"internal/budget":   {},
@@ -89,9 +89,15 @@ var mayImport = map[string][]string{
 	"internal/v3conn":   {"internal/identity", "client", "urls"},
 	"internal/v3file":   {"client", "internal/keyspace", "internal/keyfile"},
 
-	"internal/datadir":         {},
-	"internal/datadir/durable": {"internal/datadir", "fsys"},
-	"packaging/inventory":      {},
+	"internal/datadir":          {},
+	"internal/datadir/durable":  {"internal/datadir", "fsys"},
+	"internal/netaddr":          {},
+	"internal/peer":             {},
+	"internal/member/address":   {"config", "store", "internal/netaddr"},
+	"internal/member/founding":  {"fsys", "raft", "store", "internal/peer", "internal/datadir", "internal/datadir/durable"},
+	"internal/member/bootstrap": {"backup", "config", "discovery", "fsys", "raft", "raft/recovery", "store", "internal/autobackup", "internal/beside", "internal/datadir", "internal/datadir/durable", "internal/enroll", "internal/equal/verdict", "internal/member/founding", "internal/peer"},
+	"internal/member/rollcall":  {"raft", "store", "internal/enroll", "internal/peer", "internal/member/address", "internal/member/bootstrap"},
+	"packaging/inventory":       {},
 }
 
 // TestImportGraph holds the product's packages to mayImport. Tests may import more, the tests' packages anything; but the
