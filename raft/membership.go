@@ -103,7 +103,7 @@ var (
 	ErrMemberAnswers = errors.New("the member still answers")
 	// ErrLastMember refuses to remove the only member that votes.
 	ErrLastMember = errors.New("the last member of a cluster cannot be removed: its data would be lost. " +
-		"To give the data up, stop the member and remove its data directory")
+		"To end the cluster, stop the member")
 )
 
 // ErrInDoubt means that a change may have been carried out: a snapshot took this

@@ -70,7 +70,7 @@ func (s *server) askAboutKeys(members []store.Member) (settled bool, finding err
 		}
 		if answer.HasV3 {
 			return false, fmt.Errorf("%w, and member %s has them. Remove this member from the cluster, "+
-				"add it again, and start it on an empty data directory", errKeysElsewhere, members[i].Name)
+				"add it again, and move its data directory aside", errKeysElsewhere, members[i].Name)
 		}
 		answered++
 		settled = settled && members[i].Pando >= store.LevelChecked

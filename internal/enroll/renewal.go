@@ -44,7 +44,7 @@ func (id *Identity) renewAtStart() error {
 	for _, p := range []ca.Pair{ca.MemberPair, ca.ServerPair} {
 		if c := id.Dir.Usable(p, issuer); c == nil || time.Now().After(c.NotAfter) {
 			return fmt.Errorf("%s is missing or has expired, and cannot be renewed: %w. To come back, copy ca.key from another "+
-				"member into %s, or start with the same --name and --join TOKEN on an empty directory", id.Dir.CertFile(p), err, id.Dir)
+				"member into %s, or move the data directory aside and start with the same --name and --join TOKEN", id.Dir.CertFile(p), err, id.Dir)
 		}
 	}
 	id.warnOfRenewal(err)

@@ -177,7 +177,7 @@ func joinAgain(cfg Config, md wal.Metadata) error {
 	}
 	if b.MemberID != md.NodeID || b.ClusterID != md.ClusterID || len(b.Members) > 0 {
 		return fmt.Errorf("%w: it belongs to member %s of cluster %s, which was stopped before it had received anything from it. "+
-			"Start it with the flags it joined with, --initial-cluster-state existing among them; to give it up, remove the directory",
+			"Start it with the flags it joined with, --initial-cluster-state existing among them; to give it up, move the directory aside",
 			ErrDataDir, hex(md.NodeID), hex(md.ClusterID))
 	}
 	return nil

@@ -147,7 +147,7 @@ func checkNoLog(cfg Config, l layout, s *survey) error {
 		holds = "holds snapshots"
 	}
 	return fmt.Errorf("%w: %s %s but %s holds no log.%s Starting without it would forget acknowledged writes. "+
-		"Put the log back (is --wal-dir missing, or a disk not mounted?), or restore a backup; to give the data up, or if there never was any, remove %s",
+		"Put the log back (is --wal-dir missing, or a disk not mounted?), or restore a backup; to begin without the data, or if there never was any, move %s out of the data directory",
 		ErrDataDir, l.snap, holds, l.wal, where, l.member)
 }
 

@@ -44,7 +44,7 @@ func finishTakeover(cfg Config, l layout) error {
 		return err
 	}
 	if !built {
-		return fmt.Errorf("%w: there is %s and no %s. Rename it to go back to what etcd 3 left behind, or remove the whole directory to give the data up",
+		return fmt.Errorf("%w: there is %s and no %s. Rename it to go back to what etcd 3 left behind, or move the whole directory aside to begin without the data",
 			ErrDataDir, l.member+keptSuffix, l.member)
 	}
 	return errors.Join(cfg.FS.Rename(l.member+newSuffix, l.member), cfg.FS.SyncDir(cfg.DataDir))

@@ -37,7 +37,7 @@ func (k Kind) Undecided() bool { return k == Disputed || k == Keeper }
 
 // Advice says what is wrong with such a member, and what to do.
 func (k Kind) Advice() string {
-	const replace = "Remove it from the cluster, add it again, and start it on an empty data directory"
+	const replace = "Remove it from the cluster, add it again, and move its data directory aside: it may have keys that the others lack"
 	switch k {
 	case Outvoted:
 		return "differs from the majority and serves no keys. " + replace
