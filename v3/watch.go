@@ -45,6 +45,7 @@ type watcher struct {
 	key, end []byte
 	filters  []mvcc.FilterFunc
 	from     int64        // the revision at which the feed starts it
+	created  int64        // the revision in the header of its creation
 	inner    mvcc.WatchID // see feed.running
 	cost     int64        // in the budget
 	permit   watchPermit
@@ -158,19 +159,31 @@ func (w *watches) resume() error {
 	return err
 }
 
-// open starts the watches that were created before there was a database. They have seen the first revision.
+// open starts the watches that were created before there was a database.
 func (w *watches) open() error {
 	w.feed.source = w.s.db.kv.NewWatchStream()
 	for _, watch := range w.byID {
-		watch.from = max(watch.from, firstRevision+1)
 		if err := w.permit(watch); err != nil {
 			return err
 		}
-		if err := w.feed.start(watch); err != nil {
+		if err := w.start(watch); err != nil {
 			return asStatus(err)
 		}
 	}
 	return nil
+}
+
+// start serves a new watch. One without a revision gets every event after that of its creation.
+// mvcc reports no progress while a watch begins at a future revision. So the watch is given its
+// revision only if that has been written meanwhile.
+func (w *watches) start(watch *watcher) error {
+	err := w.feed.start(watch)
+	if err != nil || watch.from != 0 || w.s.kv().Rev() == watch.created {
+		return err
+	}
+	w.feed.stop(watch)
+	watch.from = watch.created + 1
+	return w.feed.start(watch)
 }
 
 // permit checks that the client may read all keys of a watch.
@@ -225,7 +238,7 @@ func (w *watches) create(r *pb.WatchCreateRequest) error {
 		r.Key = []byte{0} // the first key there can be
 	}
 	header := w.s.header(0) // a client that loses its connection begins again there, so the watch must not be ahead of it
-	id, err := w.begin(r)
+	id, err := w.begin(r, header.Revision)
 	if err != nil {
 		return w.send(&pb.WatchResponse{
 			Header: header, WatchId: noWatcher, Created: true, Canceled: true, CancelReason: err.Error(),
@@ -234,9 +247,9 @@ func (w *watches) create(r *pb.WatchCreateRequest) error {
 	return w.send(&pb.WatchResponse{Header: header, WatchId: id, Created: true})
 }
 
-func (w *watches) begin(r *pb.WatchCreateRequest) (id int64, err error) {
+func (w *watches) begin(r *pb.WatchCreateRequest, revision int64) (id int64, err error) {
 	watch := &watcher{
-		id: r.WatchId, key: r.Key, end: r.RangeEnd, filters: filters(r), from: r.StartRevision,
+		id: r.WatchId, key: r.Key, end: r.RangeEnd, filters: filters(r), from: r.StartRevision, created: revision,
 		previous: r.PrevKv, fragments: r.Fragment, progress: r.ProgressNotify, quiet: true,
 	}
 	switch denied := w.permit(watch); {
@@ -260,7 +273,7 @@ func (w *watches) begin(r *pb.WatchCreateRequest) (id int64, err error) {
 	w.byID[watch.id] = watch
 	w.client.Watching(1)
 	if w.feed.source != nil {
-		if err = w.feed.start(watch); err != nil {
+		if err = w.start(watch); err != nil {
 			w.remove(watch)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -202,5 +203,45 @@ func TestWatchersOfOneWrite(t *testing.T) {
 			}
 		}
 		was = value
+	}
+}
+
+// TestWatchBeginsAfterItsHeader: a watch without a revision lacks no event, although its key is
+// written while it is created.
+func TestWatchBeginsAfterItsHeader(t *testing.T) {
+	t.Parallel()
+	c := connect(t, start(t, ""))
+	var writers sync.WaitGroup
+	defer writers.Wait()
+	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
+	defer cancel()
+	for range 16 {
+		writers.Go(func() {
+			for ctx.Err() == nil {
+				_, _ = c.Put(ctx, "k", "") // without puts, the watches time out
+			}
+		})
+	}
+	must := func(err error) {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	// The server takes a while for so many filters, after it has read the header's revision.
+	create := &pb.WatchCreateRequest{Key: []byte("k"),
+		Filters: slices.Repeat([]pb.WatchCreateRequest_FilterType{pb.WatchCreateRequest_NODELETE}, 500_000)}
+	for range 10 {
+		ctx, cancel := context.WithCancel(ctx)
+		stream, err := pb.NewWatchClient(c.ActiveConnection()).Watch(ctx)
+		must(err)
+		must(stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}}))
+		created, err := stream.Recv()
+		must(err)
+		first, err := stream.Recv()
+		must(err)
+		cancel()
+		if at, got := created.Header.Revision, first.Events[0].Kv.ModRevision; got != at+1 {
+			t.Fatalf("a watch is created at revision %d, and its first event has %d", at, got)
+		}
 	}
 }
