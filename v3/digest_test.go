@@ -99,3 +99,36 @@ func TestDigestSeesEachChange(t *testing.T) {
 		}
 	}
 }
+
+// TestHashesDuringACompactionWithoutKeys: neither hash depends on how far the compaction has come.
+func TestHashesDuringACompactionWithoutKeys(t *testing.T) {
+	d := opened(t, filepath.Join(t.TempDir(), "db"), 4)
+	for range 4000 {
+		mustApply(t, d, putting("k", ""))
+	}
+	mustApply(t, d, deleting("k", ""))
+	compaction, err := applyNext(t, d, &pb.InternalRaftRequest{Compaction: &pb.CompactionRequest{Revision: d.kv.Rev() - 1}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	hashes, digests := map[KeyHash]bool{}, map[Digest]bool{}
+	for ended := false; !ended; {
+		select {
+		case <-compaction.Physc:
+			ended = true
+		default:
+		}
+		if hash, err := d.HashKeys(0); err == nil {
+			hashes[hash] = true
+		}
+		frozen := d.Freeze(d.Applied())
+		digest, _, err := frozen.Digest(func(int) error { return nil })
+		if frozen.Close(); err != nil {
+			t.Fatal(err)
+		}
+		digests[digest] = true
+	}
+	if len(hashes) != 1 || len(digests) != 1 {
+		t.Errorf("etcd's hashes: %v; digests: %v", hashes, digests)
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/auth"
 	"go.etcd.io/etcd/server/v3/etcdserver/apply"
+	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -202,11 +203,27 @@ type KeyHash struct {
 }
 
 // HashKeys hashes the keys up to a revision, or up to the latest if that is 0. Any goroutine may call it.
+//
+// If no key is alive, mvcc's hash covers whatever a compaction has not removed yet. Such a hash cannot
+// be compared. The error is then mvcc.ErrFutureRev, which etcd takes for a member that is slow.
 func (d *Database) HashKeys(revision int64) (KeyHash, error) {
 	if !d.IsOpen() {
 		return KeyHash{}, mvcc.ErrFutureRev
 	}
+	var finished int64
+	d.withFile(func(b backend.Backend) {
+		tx := b.BatchTx()
+		tx.LockOutsideApply()
+		defer tx.Unlock()
+		finished, _ = mvcc.UnsafeReadFinishedCompact(tx)
+	})
 	found, latest, err := d.kv.HashStorage().HashByRev(revision)
+	if err == nil && finished < found.CompactRevision {
+		alive, err := d.kv.Range(context.Background(), []byte{0}, []byte{}, mvcc.RangeOptions{Rev: found.Revision, Limit: 1})
+		if err != nil || len(alive.KVs) == 0 {
+			return KeyHash{}, mvcc.ErrFutureRev
+		}
+	}
 	return KeyHash{Hash: found.Hash, Compacted: found.CompactRevision, Revision: found.Revision, Latest: latest}, err
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"time"
@@ -74,9 +75,9 @@ func (e *Etcd3) Compare(ctx context.Context, h Hasher, self uint64, voters []uin
 	}
 	own, err := h.HashKeys(0)
 	if err != nil {
-		return nil // the revision was compacted just now, or there is no database yet
+		return nil // a compaction is in the way, or there is no database yet
 	}
-	hashes := e.hashesAt(ctx, etcds, own)
+	hashes := steady(ctx, own.Hash, func() map[uint64]uint32 { return e.hashesAt(ctx, etcds, own) })
 	var differing []string
 	distinct, votes := map[uint32]bool{}, 0
 	for _, m := range etcds {
@@ -98,6 +99,24 @@ func (e *Etcd3) Compare(ctx context.Context, h Hasher, self uint64, voters []uin
 		return fmt.Errorf("%w (revision %d, members %v)", ErrDiffers, own.Revision, differing)
 	}
 	return nil
+}
+
+// confirmAfter is the pause before a difference is looked for again.
+const confirmAfter = 3 * time.Second
+
+// steady returns the hashes that ask gives, without those that differ from own and do not come a
+// second time. The hash of an etcd without keys changes for as long as it compacts.
+func steady(ctx context.Context, own uint32, ask func() map[uint64]uint32) map[uint64]uint32 {
+	first := ask()
+	if !slices.ContainsFunc(slices.Collect(maps.Values(first)), func(hash uint32) bool { return hash != own }) {
+		return first
+	}
+	if !pause(ctx, confirmAfter) {
+		return nil
+	}
+	second := ask()
+	maps.DeleteFunc(second, func(id uint64, hash uint32) bool { return hash != own && hash != first[id] })
+	return second
 }
 
 // etcds asks the other members what they run, and returns the approved etcds.

@@ -71,6 +71,40 @@ func TestCorruption(t *testing.T) {
 	s.put(a, "k", "later")
 }
 
+// TestCompactionWithoutKeys: a member that still compacts an empty store does not differ.
+func TestCompactionWithoutKeys(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	etcds := s.begin(3)
+	a, c := etcds[0], etcds[2]
+	do := func(ops ...clientv3.Op) {
+		s.ask(a, "a transaction", func(ctx context.Context, client *clientv3.Client) error {
+			_, err := client.Txn(ctx).Then(ops...).Commit()
+			return err
+		})
+	}
+	var puts []clientv3.Op
+	for i := range 125 {
+		puts = append(puts, clientv3.OpPut(fmt.Sprint(i), ""))
+	}
+	for range 800 {
+		do(puts...)
+	}
+	deleteAll := clientv3.OpDelete("", clientv3.WithPrefix())
+	do(deleteAll)
+	s.exchange(c, runsPando)
+	s.stop(c)
+	if _, err := s.stranger(a).Compact(s.ctx, s.put(a, "k", ""), clientv3.WithCompactPhysical()); err != nil {
+		t.Fatal(err)
+	}
+	do(deleteAll)
+	s.start(c, runsPando)
+	s.agree()
+	if strings.Contains(c.Log(), "members differ") {
+		t.Error("a false alarm")
+	}
+}
+
 // replaceValue changes a value in a database to another of the same length.
 func replaceValue(t *testing.T, file, old, changed string) {
 	t.Helper()
