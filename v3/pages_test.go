@@ -75,6 +75,7 @@ func TestDamagedEmbeddedPage(t *testing.T) {
 	if err := errors.Join(err, unread, db.Close()); err != nil {
 		t.Fatal(err)
 	}
+	const bucketHeader, pageHeader = 16, 16
 	page := bytes.Index(whole, []byte(name)) + len(name) + bucketHeader
 	for field, at := range map[string]int{
 		"kind":              page + 8,

@@ -6,8 +6,6 @@
 // removes any. So the revisions are copied in pieces, each between two commits, and the last piece
 // together with all other buckets. The copy is the database as of that last moment, provided that no
 // compaction has run meanwhile.
-//
-// livecopy.go has that procedure, and pages.go reads the file.
 package livecopy
 
 import (
@@ -19,10 +17,12 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/storage/schema"
+
+	"pando/internal/boltpage"
 )
 
 // ErrBusy means that commits or compactions have spoiled every attempt.
-var ErrBusy = errors.New("it changes faster than it can be copied")
+var ErrBusy = boltpage.ErrBusy
 
 var errCompaction = errors.New("a compaction is running")
 
@@ -57,7 +57,7 @@ func copyOnce(from io.ReaderAt, to string) (err error) {
 	var after, compacted []byte
 	for first := true; ; first = false {
 		var p piece
-		if err := betweenCommits(from, func(t *tree) error { return p.read(t, after) }); err != nil {
+		if err := boltpage.BetweenCommits(from, func(t *boltpage.Tree) error { return p.read(t, after) }); err != nil {
 			return err
 		}
 		if !bytes.Equal(p.scheduled, p.finished) || !first && !bytes.Equal(p.finished, compacted) {
@@ -81,13 +81,13 @@ type piece struct {
 type record struct{ bucket, key, value []byte }
 
 // read replaces p by the revisions that follow a key.
-func (p *piece) read(t *tree, after []byte) error {
+func (p *piece) read(t *boltpage.Tree, after []byte) error {
 	*p = piece{last: true}
-	buckets, err := t.buckets()
+	buckets, err := t.Buckets()
 	if err != nil {
 		return err
 	}
-	err = t.scan(buckets[schema.Meta.String()], nil, func(key, value []byte) bool {
+	err = t.Scan(buckets[schema.Meta.String()], nil, func(key, value []byte) bool {
 		if bytes.Equal(key, schema.ScheduledCompactKeyName) {
 			p.scheduled = value
 		} else if bytes.Equal(key, schema.FinishedCompactKeyName) {
@@ -96,7 +96,7 @@ func (p *piece) read(t *tree, after []byte) error {
 		return true
 	})
 	size := 0
-	err = errors.Join(err, t.scan(buckets[schema.Key.String()], after, func(key, value []byte) bool {
+	err = errors.Join(err, t.Scan(buckets[schema.Key.String()], after, func(key, value []byte) bool {
 		if p.last = size < pieceBytes; p.last {
 			p.records, size = append(p.records, record{schema.Key.Name(), key, value}), size+len(key)+len(value)
 		}
@@ -109,7 +109,7 @@ func (p *piece) read(t *tree, after []byte) error {
 		id := []byte(name)
 		p.records = append(p.records, record{bucket: id})
 		if name != schema.Key.String() {
-			err = errors.Join(err, t.scan(bucket, nil, func(key, value []byte) bool {
+			err = errors.Join(err, t.Scan(bucket, nil, func(key, value []byte) bool {
 				p.records = append(p.records, record{id, key, value})
 				return true
 			}))

@@ -27,12 +27,14 @@ type writer struct {
 	onRead   func()
 }
 
-func newWriter(t *testing.T) *writer {
+func newWriter(t *testing.T) *writer { return writerWithPages(t, os.Getpagesize()) }
+
+func writerWithPages(t *testing.T, size int) *writer {
 	seed := rand.Uint64()
 	t.Log("seed", seed)
 	w := &writer{T: t, random: rand.New(rand.NewPCG(seed, 0)), states: map[uint32]bool{}}
 	var err error
-	w.db, err = bolt.Open(filepath.Join(t.TempDir(), "db"), 0o600, &bolt.Options{NoSync: true})
+	w.db, err = bolt.Open(filepath.Join(t.TempDir(), "db"), 0o600, &bolt.Options{NoSync: true, PageSize: size})
 	w.must(err)
 	w.file, err = os.Open(w.db.Path())
 	w.must(err)
@@ -166,4 +168,15 @@ func TestCopyGivesUp(t *testing.T) {
 			t.Errorf("beside a compaction that never ends: %v", err)
 		}
 	})
+}
+
+// TestPagesOfAnotherMachine: the copy has the last commit, whichever meta page holds it.
+func TestPagesOfAnotherMachine(t *testing.T) {
+	w := writerWithPages(t, 4*os.Getpagesize())
+	w.onRead = func() {}
+	for range 2 {
+		clear(w.states)
+		w.put(1)
+		w.copyIsAState()
+	}
 }

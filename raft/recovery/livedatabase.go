@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"pando/fsys"
+	"pando/internal/boltpage"
 	"pando/internal/datadir"
 	"pando/internal/livecopy"
 	"pando/snapshot"
@@ -72,7 +73,8 @@ func copyLive(f fsys.FS, from, to string) error {
 // writes only to pages that the last committed one does not use, and commits by changing one of the
 // first two pages. So a copy is whole if those have not changed while it was made.
 func copyBetweenCommits(out io.Writer, in io.ReaderAt) (whole bool, err error) {
-	before, now := make([]byte, 2*os.Getpagesize()), make([]byte, 2*os.Getpagesize())
+	metaPages := 2 * boltpage.Size(in)
+	before, now := make([]byte, metaPages), make([]byte, metaPages)
 	if _, err := in.ReadAt(before, 0); err != nil && err != io.EOF {
 		return false, err
 	}

@@ -29,10 +29,10 @@ var mayImport = map[string][]string{
 	"raft/wal":       {"internal/room", "fsys", "protofields"},
 	"tlsconfig":      {"internal/datadir/durable", "fsys"},
 	"raft/transport": {"tlsconfig", "socket", "etcdversion"},
-	"raft/recovery":  {"internal/datadir", "internal/livecopy", "raft/wal", "snapshot", "fsys"},
+	"raft/recovery":  {"internal/boltpage", "internal/datadir", "internal/livecopy", "raft/wal", "snapshot", "fsys"},
 	"raft":           {"internal/voters", "raft/recovery", "raft/wal", "snapshot", "fsys"},
 	"auth":           {"store"},
-	"v3":             {"internal/room", "internal/tracing", "internal/budget", "internal/dbfile", "internal/keycount", "internal/rpcmeter", "internal/access", "auth", "fsys", "snapshot", "slowlog", "share", "store", "internal/audit", "internal/traffic"},
+	"v3":             {"internal/boltpage", "internal/room", "internal/tracing", "internal/budget", "internal/dbfile", "internal/keycount", "internal/rpcmeter", "internal/access", "auth", "fsys", "snapshot", "slowlog", "share", "store", "internal/audit", "internal/traffic"},
 	"share":          {"store", "eventhistory"},
 	"slowlog":        {},
 	"socket":         {},
@@ -81,7 +81,8 @@ var mayImport = map[string][]string{
 
 	"internal/etcdctl3": {"backup"},
 	"internal/keyfile":  {},
-	"internal/livecopy": {},
+	"internal/livecopy": {"internal/boltpage"},
+	"internal/boltpage": {},
 
 	"internal/keyspace": {"client", "internal/v3conn"},
 	"internal/undo":     {"client", "internal/keyspace"},
