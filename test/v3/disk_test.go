@@ -190,3 +190,45 @@ func TestSmallRequestsThatWriteMuch(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// TestPausedLeaderHandsOver: a leader whose log has room, and whose database has none, is not healthy
+// and lets another member lead. It stops in order, and catches up after a start on the full disk.
+func TestPausedLeaderHandsOver(t *testing.T) {
+	t.Parallel()
+	c := cluster.New(t, cluster.Options{Size: 3, Binary: cluster.Chosen(t), Args: []string{"--enable-v3"}})
+	full, others := c.Members()[0], c.Members()[1:]
+	dir, log := smallDisk(t, "100m"), "--wal-dir="+filepath.Join(t.TempDir(), "wal")
+	full.Dir = filepath.Join(dir, "data")
+	full.Launch(log)
+	for _, m := range others {
+		m.Launch()
+	}
+	c.AwaitReady(c.Members()...)
+	client, own := connectTo(t, cluster.Endpoints(others)...), connectTo(t, full.Endpoint)
+	put := func(through *clientv3.Client) {
+		server.Eventually(t, "a put", func() error {
+			_, err := through.Put(t.Context(), "k", strings.Repeat("x", 1<<20))
+			return err
+		})
+	}
+	put(own)
+	c.MoveLeader(full)
+	filler := fill(t, dir)
+	for range 30 {
+		put(client)
+	}
+	full.AwaitLog("paused until there is room")
+	server.Until(t, "another member leads", func() bool { return c.AwaitLeader(c.Members()...) != full })
+	server.Until(t, "it is not healthy", func() bool { return !full.Healthy() })
+	if _, err := own.Get(t.Context(), "k", clientv3.WithSerializable()); err != nil {
+		t.Error(err)
+	}
+	full.Stop()
+	full.Launch(log)
+	full.AwaitLog("paused until there is room")
+	if err := os.Remove(filler); err != nil {
+		t.Fatal(err)
+	}
+	c.AwaitReady(full)
+	sameKeys(t, c)
+}

@@ -199,7 +199,9 @@ func TestCompactionOutgrowsTheReserve(t *testing.T) {
 	c.must(c.Defragment(c.ctx, s.Endpoint))
 	makeRoom := ballast(t, disk)
 	revision := c.has("a/", 400)
-	_, _ = c.Compact(c.ctx, revision) // the pause may begin before the answer
+	var compaction sync.WaitGroup // the pause may begin before its answer
+	compaction.Go(func() { _, _ = c.Compact(c.ctx, revision) })
+	defer compaction.Wait()
 	checkPaused(t, s, c)
 	makeRoom()
 	c.putUntil(nil)
@@ -213,15 +215,15 @@ func TestStopWhileACommitWaits(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{})
 	c := connect(t, s)
-	c.must(c.Put(c.ctx, "large", strings.Repeat("v", 1<<20)))
-	for range 10 { // the database becomes longer than a segment of the log
-		c.must(c.Put(c.ctx, "large", "", clientv3.WithIgnoreValue()))
-	}
-	c.must(c.Defragment(c.ctx, s.Endpoint))
-	if err := unix.Prlimit(s.PID(), unix.RLIMIT_FSIZE, &unix.Rlimit{Cur: 8 << 20, Max: 8 << 20}, nil); err != nil {
+	const limit = 400 << 10 // the log has the value once, and the database will need it twice
+	c.must(c.Put(c.ctx, "large", strings.Repeat("v", limit*2/3)))
+	c.must(c.Compact(c.ctx, c.has("large", 1), clientv3.WithCompactPhysical())) // it commits
+	awaitNextSegment(t, s.Dir)
+	if err := unix.Prlimit(s.PID(), unix.RLIMIT_FSIZE, &unix.Rlimit{Cur: limit, Max: limit}, nil); err != nil {
 		t.Fatal(err)
 	}
-	c.must(c.Put(c.ctx, "acknowledged", strings.Repeat("v", 100<<10)))
+	again := clientv3.OpPut("large", "", clientv3.WithIgnoreValue())
+	c.must(c.Txn(c.ctx).Then(again, clientv3.OpPut("acknowledged", "")).Commit())
 	checkPaused(t, s, c)
 	if a := server.Do(t, s.Endpoint, http.MethodPut, keys.Path("/k"), "value", "1"); a.Status != http.StatusServiceUnavailable {
 		t.Errorf("a v2 write: %s", a)
