@@ -67,7 +67,7 @@ function Member({ now, m }) {
   return html`<tr>
     <td><strong>${m.name || 'new'}</strong> <small>${m.id}</small></td>
     <td data-label="state">${state(now, m)}</td>
-    <td data-label="disk">${status && html`${time(status.syncSeconds)} <small>${size(status.diskFree)} free</small>`}</td>
+    <td data-label="disk">${status && html`${time(status.syncSeconds)} <small>${status.diskFree >= 2 ** 60 ? 'no limit' : `${size(status.diskFree)} free`}</small>`}</td>
     <td data-label="replication">${status && m.id !== now.leader && time(appendTime(now, m))}</td>
     <td data-label="index">${status && html`${status.applied} ${late > 0 && html`<small>${late} behind</small>`}`}</td>
     <td data-label="version">${status?.version}</td>
