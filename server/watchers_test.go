@@ -33,9 +33,11 @@ func startHere(t testing.TB, args ...string) (s *server, addr string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s, err = start(cfg, Options{Logger: zap.NewNop()}); err != nil {
+	p, err := Start(cfg, Options{Logger: zap.NewNop()})
+	if err != nil {
 		t.Fatal(err)
 	}
+	s = p.(*server)
 	t.Cleanup(func() {
 		if err := s.Close(); err != nil {
 			t.Errorf("closing the server: %v", err)

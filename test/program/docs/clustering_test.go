@@ -173,7 +173,7 @@ func (s *session) do(name, command, want string) {
 		text := strings.Split(strings.TrimSpace(s.logged(h, "")), "\n")
 		got = strings.Join(text[max(0, len(text)-2):], "\n")
 	default:
-		if verb == "rm" && h.run != nil {
+		if verb == "mv" && h.run != nil {
 			h.ended(h.stop(nil), "") // it was removed
 		}
 		if strings.Contains(command, "PANDO_FORCE_NEW_CLUSTER=true") {
