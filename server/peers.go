@@ -45,7 +45,8 @@ type peers struct {
 
 	transport atomic.Pointer[transport.Transport]
 
-	mark *founding.Mark
+	mark       *founding.Mark
+	markedPeer atomic.Uint64 // see MetMarked
 	// joined is closed by Connect. Until then the member neither hears the others nor speaks to them:
 	// it may be a twin, or --force-new-cluster may be about to drop them.
 	joined  chan struct{}
@@ -67,6 +68,18 @@ func newPeers(s *store.Store, mark *founding.Mark, log *zap.Logger) *peers {
 
 // FoundingMark is what the transport compares with each peer's.
 func (p *peers) FoundingMark() string { return p.mark.String() }
+
+// MetMarked remembers the last member that has shown a mark while this one had none.
+func (p *peers) MetMarked(id uint64) { p.markedPeer.Store(id) }
+
+// barred is raft.Config.Barred. Besides the quarantined, it bars this member if it has never followed
+// a leader while a connected peer has a mark. A quorum has stored that mark, so only members that have
+// lost their disks could elect this one. They have to elect the peer that has the data.
+func (p *peers) barred(id uint64) bool {
+	t := p.transport.Load()
+	blank := t != nil && p.store.View().RaftTerm <= 1 && id == p.node.Status().MemberID
+	return blank && !t.ActiveSince(p.markedPeer.Load()).IsZero() || p.equal.Barred(id)
+}
 
 // start connects to the members, whose election timeout is that long. From then on updateConnections keeps up with the list.
 func (p *peers) start(node *raft.Node, own []string, election time.Duration, joining []store.Member) (*transport.Transport, error) {

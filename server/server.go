@@ -236,7 +236,7 @@ func (s *server) startNode(begin *bootstrap.Start) error {
 		DatabaseReaches: s.machine.Database().Applied,
 		Heartbeat:       cfg.Heartbeat, Election: cfg.Election,
 		Transport: s.peers, Snapshots: s.peers,
-		Barrier: barrier, Barred: s.equal.Barred, IsFence: machine.ChangesRules, Voting: s.voting(),
+		Barrier: barrier, Barred: s.peers.barred, IsFence: machine.ChangesRules, Voting: s.voting(),
 		SnapshotCount: cfg.SnapshotCount, MaxSnapshots: cfg.MaxSnapshots, MaxWALs: cfg.MaxWALs, Retire: s.past.Retire,
 		Logger: s.logs.Named(logEngine), Observer: engineObserver{s.metrics, s.elected, &s.syncs, &s.v3.leader},
 	}, s.machine)

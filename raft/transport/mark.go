@@ -6,7 +6,11 @@ import "net/http"
 // mark of its sender's founding, and is refused before anything else if the receiver has another.
 
 // marked is a Handler that knows the mark of its cluster's founding. "" differs from no mark.
-type marked interface{ FoundingMark() string }
+type marked interface {
+	FoundingMark() string
+	// MetMarked says that a member has shown a mark, while this one has none.
+	MetMarked(id uint64)
+}
 
 const markHeader = "X-Pando-Founding"
 
@@ -31,5 +35,9 @@ func (t *Transport) addMark(r *http.Request) {
 
 func (t *Transport) hasOtherMark(r *http.Request) bool {
 	ours, theirs := t.mark(), r.Header.Get(markHeader)
+	if h, ok := t.cfg.Handler.(marked); ok && ours == "" && theirs != "" {
+		from, _ := senderOf(r)
+		h.MetMarked(from)
+	}
 	return ours != theirs && ours != "" && theirs != ""
 }
