@@ -67,6 +67,7 @@ const (
 	MemberAdd     = "member-add"
 	MemberUpdate  = "member-update"
 	MemberPromote = "member-promote"
+	MemberDemote  = "member-demote"
 	MemberRemove  = "member-remove"
 )
 

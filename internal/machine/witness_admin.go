@@ -186,6 +186,11 @@ func (w *witness) membersAre(index, term uint64, before, now *raftpb.ConfState) 
 			c = memberChange{action: audit.MemberPromote, id: id}
 		}
 	}
+	for _, id := range before.GetVoters() {
+		if c.action == "" && slices.Contains(now.GetLearners(), id) {
+			c = memberChange{action: audit.MemberDemote, id: id}
+		}
+	}
 	if c.action == "" || index <= w.replayTo || term <= 1 || w.installed {
 		return
 	}

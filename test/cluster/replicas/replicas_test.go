@@ -180,6 +180,10 @@ func TestReplicaReplacesADeadVoter(t *testing.T) {
 	demoted := func(r roles) bool { return slices.Contains(r.replicas, first) }
 	awaitRoles(t, all[1], all, 3, demoted)
 	all[1].Pando(t, "set", "/shared/k", "2")
+	server.Until(t, "the history has the lost vote", func() bool {
+		out, _ := all[1].Command(t, "history").Output() // one member does not answer
+		return strings.Contains(string(out), "member-demote")
+	})
 	first.Restart(t)
 	first.Await(t)
 	awaitRoles(t, first, all, 3) // on a busy machine it may have replaced another one already
