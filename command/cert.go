@@ -26,8 +26,8 @@ Writes ca.crt, NAME.crt and NAME.key for a program, and makes NAME a user of bot
 writes the keys with those prefixes. Run it on any member of a cluster that began with --init.
 
 Run it again for a new certificate: earlier ones stay valid, and --allow replaces the prefixes for
-all of them. revoke ends all certificates of the name and removes the user. The name root gives a
-certificate that may do everything.
+all of them. revoke ends all certificates of the name, and the tokens and certificates that were made
+with them, and removes the user. The name root gives a certificate that may do everything.
 
 `
 
@@ -155,7 +155,11 @@ func listHolders(p *program, m *enroll.Local) error {
 	}
 	table := tabwriter.NewWriter(p.out, 0, 0, 2, ' ', 0)
 	for _, h := range all {
-		fmt.Fprintf(table, "%s\texpires %s\t%s\n", h.Name, h.Expires.Format(time.RFC3339), rights(h))
+		state := "expires " + h.Expires.Format(time.RFC3339)
+		if h.Ended {
+			state = "needs a new certificate"
+		}
+		fmt.Fprintf(table, "%s\t%s\t%s\n", h.Name, state, rights(h))
 	}
 	return table.Flush()
 }
@@ -172,6 +176,20 @@ func revokeHolder(p *program, m *enroll.Local, name string) error {
 		fmt.Fprintf(p.out, "revoked the certificates of %s; the user stays, because it was there before\n", name)
 	default:
 		fmt.Fprintf(p.out, "revoked the certificates of %s, and removed the user\n", name)
+	}
+	for _, id := range h.EndedTokens {
+		fmt.Fprintf(p.out, "revoked token %s, which may have been made with them\n", id)
+	}
+	for _, other := range h.EndedHolders {
+		fmt.Fprintf(p.out, "revoked the certificates of %s, because one was made with them; the user stays\n", other)
+	}
+	if len(h.Unchecked) > 0 {
+		fmt.Fprintf(p.errOut, "note: these stay valid, and Pando 1.1.0 has not recorded who made them. "+
+			"Check them if %s had root's rights: %s\n", name, strings.Join(h.Unchecked, ", "))
+	}
+	if name == auth.RootName || len(h.EndedTokens)+len(h.EndedHolders) > 0 {
+		fmt.Fprintln(p.errOut, "note: if a certificate was stolen, check the changes of users, roles and members in `pando history`. "+
+			"A machine that has joined has the CA's key, and only a new CA locks it out")
 	}
 	return nil
 }

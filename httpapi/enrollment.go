@@ -1,9 +1,17 @@
 package httpapi
 
-import "net/http"
+import (
+	"net/http"
+	"slices"
+	"strings"
+)
 
 // enrollmentRoutes are those of `pando token` and `pando cert`.
 var enrollmentRoutes = []string{"/v2/tokens", "/v2/tokens/*", "/v2/certificates", "/v2/certificates/*"}
+
+func isEnrollment(r *http.Request) bool {
+	return slices.ContainsFunc(enrollmentRoutes, func(route string) bool { return strings.HasPrefix(r.URL.Path, route) })
+}
 
 // serveEnrollment answers with what Options.Enrollment returns.
 func (h *handler) serveEnrollment(answer func(*http.Request) (any, error)) http.HandlerFunc {

@@ -70,6 +70,8 @@ func (h *handler) failMessage(w http.ResponseWriter, r *http.Request, err error)
 		writeMessage(w, http.StatusServiceUnavailable, causeTooMany)
 	case errors.As(err, &failure) && failure.Status != http.StatusInternalServerError:
 		writeMessage(w, failure.Status, failure.Cause)
+	case failure != nil && isEnrollment(r): // etcd has no such routes, and their requests can be repeated
+		writeMessage(w, http.StatusServiceUnavailable, failure.Cause)
 	case mustCutConnection(err):
 		panic(http.ErrAbortHandler)
 	default:

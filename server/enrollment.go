@@ -121,9 +121,6 @@ func (s *server) enrollmentAPI() func(*http.Request) (any, error) {
 		if refused, ok := errors.AsType[*enroll.Refusal](err); ok {
 			return nil, &httpapi.MemberError{Status: refused.Status, Message: refused.Message}
 		}
-		if failure, ok := errors.AsType[*httpapi.Failure](err); ok { // each of these requests can be repeated
-			return nil, &httpapi.MemberError{Status: http.StatusServiceUnavailable, Message: failure.Cause}
-		}
 		if failure, isV3 := status.FromError(err); isV3 && err != nil {
 			return nil, &httpapi.MemberError{Status: http.StatusServiceUnavailable, Message: failure.Message()}
 		}
@@ -136,7 +133,9 @@ func (s *server) certificateEnds() (all []metrics.Certificate) {
 		all = append(all, metrics.Certificate{Kind: string(pair), Expires: end})
 	}
 	for _, h := range s.enrollment.Holders(s.View()) {
-		all = append(all, metrics.Certificate{Kind: "client", User: h.Name, Expires: h.Expires})
+		if !h.Ended {
+			all = append(all, metrics.Certificate{Kind: "client", User: h.Name, Expires: h.Expires})
+		}
 	}
 	return all
 }

@@ -138,6 +138,9 @@ func create(template, parent *x509.Certificate, key crypto.PublicKey, signer cry
 	return x509.ParseCertificate(der)
 }
 
+// Made is when this package made a certificate.
+func Made(c *x509.Certificate) time.Time { return c.NotBefore.Add(backdating) }
+
 // Fingerprint identifies a CA.
 type Fingerprint [sha256.Size]byte
 

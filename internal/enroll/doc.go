@@ -14,7 +14,8 @@
 //	door.go     answers those who want to join
 //	admit.go    adds a member, in the place of a silent one of the same name
 //	tokens.go   makes, lists and revokes tokens
-//	holders.go  signs and revokes the certificates of users
+//	holders.go  signs the certificates of users
+//	revoke.go   revokes them, and what was made with them
 //	users.go    their users and roles in both APIs
 //	routes.go   the requests of `pando token` and `pando cert`
 //	renewal.go  keeps the member's own certificates valid

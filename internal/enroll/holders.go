@@ -1,6 +1,7 @@
 package enroll
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/x509"
@@ -28,6 +29,13 @@ type Holder struct {
 	Expires    time.Time `json:"expires"` // of the newest certificate
 	// Adopted says that the user existed before, and may have further roles.
 	Adopted bool `json:"adopted,omitempty"`
+
+	// A member of 1.1.0 drops the fields below when it issues a certificate.
+
+	By     []string `json:"by,omitempty"`     // the callers who have asked for this generation's certificates
+	Issuer string   `json:"issuer,omitempty"` // the fingerprint of the CA that signed the newest
+	// Ended says that the user needs a new certificate: the CA is new, or a caller's were revoked.
+	Ended bool `json:"ended,omitempty"`
 }
 
 // CertificateRequest asks for a certificate.
@@ -85,7 +93,7 @@ func (r *CertificateRequest) check(name string) error {
 
 // issue signs a certificate. Earlier ones of that name stay valid, so that a program can be given
 // a new one without a gap.
-func (s *Service) issue(ctx context.Context, name string, r CertificateRequest) (*Certificate, error) {
+func (s *Service) issue(ctx context.Context, by caller, name string, r CertificateRequest) (*Certificate, error) {
 	if err := r.check(name); err != nil {
 		return nil, err
 	}
@@ -100,7 +108,7 @@ func (s *Service) issue(ctx context.Context, name string, r CertificateRequest) 
 	s.changing.Lock()
 	defer s.changing.Unlock()
 	v, err := s.current(ctx)
-	if err != nil {
+	if err = cmp.Or(err, s.checkCaller(by)); err != nil {
 		return nil, err
 	}
 	h, index := read[Holder](v, holderTable, name)
@@ -108,8 +116,12 @@ func (s *Service) issue(ctx context.Context, name string, r CertificateRequest) 
 		return nil, refuse(http.StatusConflict, "%d names have certificates, which is the limit: revoke some", maxHolders)
 	}
 	if index == 0 {
-		h = Holder{Name: name, Generation: rand.Text(), Adopted: s.hasUser(name)}
+		h = Holder{Name: name, Adopted: s.hasUser(name)}
 	}
+	if index == 0 || h.Ended {
+		h.Generation, h.By, h.Ended = rand.Text(), []string{}, false
+	}
+	h.By = slices.Compact(slices.Sorted(slices.Values(append(h.callers(), by.recorded()))))
 	if len(r.Allow) > 0 {
 		h.Allow = slices.Compact(slices.Sorted(slices.Values(r.Allow)))
 	}
@@ -118,9 +130,9 @@ func (s *Service) issue(ctx context.Context, name string, r CertificateRequest) 
 	if err != nil {
 		return nil, refuse(http.StatusBadRequest, "cannot sign: %v", err)
 	}
-	h.Expires = c.NotAfter
+	h.Expires, h.Issuer = c.NotAfter, issuerID(a.Certificate)
 	// The record comes first: it says whose the user is, whatever fails afterwards.
-	if err := s.write(ctx, holderTable, name, h, index); err != nil {
+	if err := cmp.Or(s.write(ctx, holderTable, name, h, index), s.checkCaller(by)); err != nil {
 		return nil, err
 	}
 	if name != auth.RootName {
@@ -132,30 +144,7 @@ func (s *Service) issue(ctx context.Context, name string, r CertificateRequest) 
 	return &Certificate{h, string(ca.Encode(c)), string(ca.Encode(a.Certificate))}, nil
 }
 
-// revokeHolder ends all certificates of a name with its first entry. The record goes last, so that
-// a second call finishes what an interrupted one began.
-func (s *Service) revokeHolder(ctx context.Context, name string) (*Holder, error) {
-	s.changing.Lock()
-	defer s.changing.Unlock()
-	v, err := s.current(ctx)
-	if err != nil {
-		return nil, err
-	}
-	h, index := read[Holder](v, holderTable, name)
-	if index == 0 {
-		return nil, refuse(http.StatusNotFound, "%q has no certificate; `pando cert list` shows who has", name)
-	}
-	if err := s.write(ctx, holderTable, name, Holder{Name: name, Generation: rand.Text(), Adopted: h.Adopted}, index); err != nil {
-		return nil, err
-	}
-	s.log.Info("revoked the certificates of a user", zap.String("user", name))
-	if name != auth.RootName {
-		if err := s.withdraw(ctx, name, h.Adopted); err != nil {
-			return nil, err
-		}
-	}
-	return &h, s.remove(ctx, holderTable, name)
-}
+func issuerID(c *x509.Certificate) string { return fmt.Sprintf("%x", ca.FingerprintOf(c)) }
 
 // Holders lists them by name.
 func (s *Service) Holders(v *store.View) []Holder {

@@ -96,7 +96,7 @@ func (l *Local) Holders(ctx context.Context) ([]Holder, error) {
 }
 
 // RevokeHolder ends all certificates of a name.
-func (l *Local) RevokeHolder(ctx context.Context, name string) (h Holder, err error) {
+func (l *Local) RevokeHolder(ctx context.Context, name string) (h Revocation, err error) {
 	err = l.call(ctx, http.MethodDelete, certificatesRoute+"/"+url.PathEscape(name), nil, &h)
 	return h, err
 }

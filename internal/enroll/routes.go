@@ -44,13 +44,13 @@ func (s *Service) Answer(r *http.Request) (any, error) {
 		if err := decodeRequest(r, &asked); err != nil {
 			return nil, err
 		}
-		return s.newToken(ctx, asked)
+		return s.newToken(ctx, callerOf(r), asked)
 	case r.Method == http.MethodPut && name != "" && !isTokens:
 		var asked CertificateRequest
 		if err := decodeRequest(r, &asked); err != nil {
 			return nil, err
 		}
-		return s.issue(ctx, name, asked)
+		return s.issue(ctx, callerOf(r), name, asked)
 	case r.Method == http.MethodDelete && name != "" && isTokens:
 		return s.revokeToken(ctx, name)
 	case r.Method == http.MethodDelete && name != "":

@@ -3,8 +3,10 @@ package enroll
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"pando/auth"
+	"pando/internal/ca"
 	"pando/store"
 )
 
@@ -37,6 +39,9 @@ func (s *Service) Secure(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := s.markOldCertificates(ctx, v); err != nil {
+		return err
+	}
 	if err := s.secureV3(ctx); err != nil {
 		return fmt.Errorf("v3: %w", err)
 	}
@@ -48,6 +53,29 @@ func (s *Service) Secure(ctx context.Context) error {
 		return err
 	}
 	s.log.Info("authentication is on in both APIs: clients need a certificate of the cluster's CA")
+	return nil
+}
+
+// processStart is in whole seconds, as the times in a certificate are.
+var processStart = time.Now().Truncate(time.Second)
+
+// markOldCertificates marks the holders of a restored backup whose certificates another CA has signed.
+// The records of 1.1.0 name no CA: theirs was another one if this start has made the present one.
+func (s *Service) markOldCertificates(ctx context.Context, v *store.View) error {
+	issuer, err := s.o.Dir.Certificate(ca.CAPair)
+	if err != nil {
+		return err
+	}
+	for name, h := range each[Holder](v, holderTable) {
+		if h.Ended || h.Issuer == issuerID(issuer) || h.Issuer == "" && ca.Made(issuer).Before(processStart) {
+			continue
+		}
+		_, index := read[Holder](v, holderTable, name)
+		h.Ended = true
+		if err := s.write(ctx, holderTable, name, h, index); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package enroll
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
@@ -23,6 +24,7 @@ type TokenRecord struct {
 	Created time.Time `json:"created"`
 	Expires time.Time `json:"expires"`
 	Revoked bool      `json:"revoked,omitempty"`
+	By      string    `json:"by,omitempty"` // the caller who asked for it
 }
 
 func (r TokenRecord) valid(now time.Time) bool { return !r.Revoked && now.Before(r.Expires) }
@@ -44,7 +46,7 @@ const (
 	maxAddresses   = 7   // in a token
 )
 
-func (s *Service) newToken(ctx context.Context, r TokenRequest) (*NewToken, error) {
+func (s *Service) newToken(ctx context.Context, by caller, r TokenRequest) (*NewToken, error) {
 	if err := checkTTL(r.TTL); err != nil {
 		return nil, err
 	}
@@ -53,7 +55,7 @@ func (s *Service) newToken(ctx context.Context, r TokenRequest) (*NewToken, erro
 		return nil, err
 	}
 	v, err := s.current(ctx)
-	if err != nil {
+	if err = cmp.Or(err, s.checkCaller(by)); err != nil {
 		return nil, err
 	}
 	if err := s.makeRoomForToken(ctx, v); err != nil {
@@ -63,7 +65,8 @@ func (s *Service) newToken(ctx context.Context, r TokenRequest) (*NewToken, erro
 	_, _ = rand.Read(t.Secret[:]) // never fails: it ends the process instead
 	now := time.Now().UTC()
 	record := TokenRecord{ID: t.ID(), Hash: t.hash(), Created: now, Expires: now.Add(time.Duration(r.TTL) * time.Second)}
-	if err := s.write(ctx, tokenTable, record.ID, record, 0); err != nil {
+	record.By = by.recorded()
+	if err := cmp.Or(s.write(ctx, tokenTable, record.ID, record, 0), s.checkCaller(by)); err != nil {
 		return nil, err
 	}
 	s.log.Info("made a token for joining", zap.String("token-id", record.ID), zap.Time("expires", record.Expires))

@@ -55,7 +55,13 @@ func TestRestore(t *testing.T) {
 			m := managed.Launch(t, o)
 			m.Await(t)
 			expect(t, c.status, clientOf(t, app, "app"), http.MethodGet, m.Endpoint+"/v2/keys/app/x", "")
+			if got := m.Pando(t, "cert", "list"); strings.Contains(got, "needs a new certificate") == c.oldCA {
+				t.Errorf("cert list: %s", got)
+			}
 			expect(t, http.StatusOK, clientOf(t, certify(t, m, "app"), "app"), http.MethodGet, m.Endpoint+"/v2/keys/app/x", "")
+			if got := m.Pando(t, "cert", "list"); !strings.Contains(got, "expires") {
+				t.Errorf("cert list after a new certificate: %s", got)
+			}
 			managed.Join(t, "b", token).Exits(t, 1, c.cause)
 			if info, err := os.Stat(filepath.Join(m.CertificateDir(), "ca.key")); err != nil || info.Mode().Perm() != 0o600 {
 				t.Errorf("ca.key: %v, %v", info, err)
