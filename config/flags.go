@@ -129,7 +129,7 @@ func (f *flags) group(title string, define func(*flag.FlagSet)) {
 	set := flag.NewFlagSet(title, flag.ContinueOnError)
 	define(set)
 	set.VisitAll(func(fl *flag.Flag) {
-		f.all.Var(&setting{Value: fl.Value, name: fl.Name, counts: counts(fl), flags: f}, fl.Name, fl.Usage)
+		f.all.Var(&setting{Value: fl.Value, name: fl.Name, flags: f}, fl.Name, fl.Usage)
 	})
 	f.groups = append(f.groups, group{title: title, set: set})
 }

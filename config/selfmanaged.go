@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
-	"unicode"
 
 	"pando/internal/datadir"
+	"pando/internal/duration"
 )
 
 // CertificateDir is the directory, below the data directory, in which a self-managed member keeps
@@ -66,19 +65,7 @@ func (l *Lifetime) String() string {
 
 // Set implements flag.Value.
 func (l *Lifetime) Set(text string) error {
-	text = units.Replace(strings.ToLower(text))
-	number := strings.TrimRightFunc(text, unicode.IsLetter)
-	if n, err := strconv.ParseFloat(number, 64); err == nil {
-		switch text[len(number):] {
-		case "":
-			text += "ms"
-		case "d", "day", "days":
-			text = fmt.Sprintf("%fh", n*24)
-		case "y", "year", "years":
-			text = fmt.Sprintf("%fh", n*24*365)
-		}
-	}
-	d, err := time.ParseDuration(text)
+	d, err := duration.Parse(text, time.Millisecond)
 	if err != nil || d <= 0 {
 		return errors.New("must be a time such as 10m, 24h or 90d")
 	}

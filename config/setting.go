@@ -17,7 +17,6 @@ import (
 type setting struct {
 	flag.Value // as it was defined
 	name       string
-	counts     string // what its help calls the value, such as "bytes"
 	flags      *flags
 	taken      bool // it was given a value
 }

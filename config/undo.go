@@ -4,6 +4,8 @@ import (
 	"flag"
 	"math"
 	"time"
+
+	"pando/internal/duration"
 )
 
 // Undo says how much of its past a member keeps beyond the files that a start needs.
@@ -22,8 +24,8 @@ type undoFlags struct {
 const keptFiles = 5
 
 func (f *flags) undoFlags(s *flag.FlagSet) {
-	s.DurationVar(&f.undo.time, "undo-time", time.Hour,
-		"`Time` for which old snapshots and log files are kept for 'pando undo' and --at.")
+	duration.Var(s, &f.undo.time, "undo-time", time.Hour,
+		"`Time`, with a unit, for which old snapshots and log files are kept for 'pando undo' and --at.")
 	s.UintVar(&f.undo.size, "undo-size", 1024,
 		"`MiB` that they may take; less if the disk fills up. 0: none, "+
 			"which is the default where --max-snapshots or --max-wals is below 5.")

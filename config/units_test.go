@@ -22,6 +22,7 @@ func TestUnits(t *testing.T) {
 		{"quota-backend-bytes", "8gb", "8589934592"}, {"quota-backend-bytes", "0.5Gi", "536870912"},
 		{"quota-backend-bytes", "-1G", "-1"}, {"quota-backend-bytes", "0x1B", "27"}, {"quota-backend-bytes", "1e9", "1000000000"},
 		{"max-request-bytes", "10M", "10485760"}, {"max-header-bytes", "64k", "65536"}, {"max-body-bytes", "100 bytes", "100"},
+		{"undo-time", "7d", "168h"}, {"cert-lifetime", "2w", "14d"}, {"cert-lifetime", "1d12h", "36h"}, {"auth-token-ttl", "1y", "365d"},
 		{"memory-limit", "2G", "2048"}, {"max-client-memory", "1K", "1"},
 		{"auto-compaction-retention", "1d", "24"}, {"auto-compaction-retention", "1d12h", "36"},
 		{"auto-compaction-retention", "2 Weeks", "336"}, {"auto-compaction-retention", "-1", "0"},
@@ -51,6 +52,15 @@ func TestUnits(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestTheHelpNamesTheUnitOfEachSize(t *testing.T) {
+	newFlags().all.VisitAll(func(fl *flag.Flag) {
+		word, _ := flag.UnquoteUsage(fl)
+		if said := map[string]float64{"Bytes": 1, "MiB": 1 << 20}[word]; said != sizeUnits[fl.Name] {
+			t.Errorf("--%s counts %v bytes, and its help says %q", fl.Name, sizeUnits[fl.Name], word)
+		}
+	})
 }
 
 // TestEmptyValues: no setting keeps the server from starting by being empty, and its variable counts then.

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"pando/internal/duration"
 )
 
 // V3 are the settings of etcd's v3 API. Without EnableV3 they mean nothing.
@@ -80,7 +82,8 @@ func (f *flags) v3Flags(s *flag.FlagSet) {
 	s.Var(&v.pingInterval, "grpc-keepalive-interval", "`Time` after which a quiet client is sent a ping. 0: never.")
 	s.Var(&v.pingTimeout, "grpc-keepalive-timeout", "`Time` to answer it, before the connection is closed. 0: no pings.")
 	s.StringVar(&v.token, "auth-token", "simple", "`Kind` of the tokens that users get: simple, or jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=10m.")
-	s.UintVar(&v.tokenTTL, "auth-token-ttl", 300, "`Seconds` for which an unused simple token stays valid.")
+	v.tokenTTL = 300
+	s.Var((*seconds)(&v.tokenTTL), "auth-token-ttl", "`Seconds` for which an unused simple token stays valid.")
 	s.UintVar(&v.bcrypt, "bcrypt-cost", defaultBcrypt, "`Cost` of a password's hash, from 4 to 31; each step doubles the time.")
 }
 
@@ -160,7 +163,7 @@ func (r *retention) String() string { return string(*r) }
 func (r *retention) Set(text string) error {
 	text = numberText(text)
 	_, notNumber := strconv.ParseUint(text, 10, 63)
-	d, notTime := time.ParseDuration(units.Replace(strings.ToLower(text)))
+	d, notTime := duration.Parse(text, duration.NoUnit)
 	if notNumber != nil && (notTime != nil || d < 0) {
 		return errors.New("must be a time such as 1h or 30m, or a number: of hours, or of revisions with --auto-compaction-mode=revision")
 	}
@@ -173,7 +176,7 @@ func (r retention) read() (int64, time.Duration) {
 	if n, err := strconv.ParseInt(string(r), 10, 64); err == nil {
 		return n, 0
 	}
-	d, _ := time.ParseDuration(units.Replace(strings.ToLower(string(r))))
+	d, _ := duration.Parse(string(r), duration.NoUnit)
 	return 0, d
 }
 

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	durations "pando/internal/duration"
 )
 
 // flags are those of one command, with a second name for some of them.
@@ -33,7 +35,7 @@ func (f *flags) alias(name, other string) {
 // ttl defines --ttl.
 func (f *flags) ttl() *duration {
 	var d duration
-	f.Var(&d, "ttl", "`Seconds` until the key expires, or 30s, 5m. 0: never.")
+	f.Var(&d, "ttl", "`Seconds` until the key expires, or 30s, 5m, 7d. 0: never.")
 	return &d
 }
 
@@ -43,9 +45,9 @@ type duration time.Duration
 func (d *duration) String() string { return time.Duration(*d).String() }
 
 func (d *duration) Set(text string) error {
-	value, err := time.ParseDuration(text)
+	value, err := durations.Parse(text, time.Second)
 	if err != nil {
-		value, err = time.ParseDuration(text + "s")
+		value, err = durations.Parse(text+"s", time.Second) // 1m30
 	}
 	if err != nil {
 		return errors.New("parse error") // the words of package flag, which scripts have seen
@@ -138,9 +140,9 @@ func newGlobals() (*globals, *flags) {
 	f.StringVar(&g.username, "username", "", "`NAME:PASSWORD`, or NAME to be asked for the password.")
 	f.alias("username", "u")
 	f.StringVar(&g.passwordFile, "password-file", "", "`File` with the password: other users can see a command's arguments.")
-	f.DurationVar(&g.timeout, "timeout", defaultTimeout, "How long a member may take to begin its answer.")
-	f.DurationVar(&g.totalTimeout, "total-timeout", defaultTotalTimeout,
-		"How long the command may take. Long-running commands have no limit unless it is given.")
+	durations.Var(f.FlagSet, &g.timeout, "timeout", defaultTimeout, "`Duration` that a member may take to begin its answer.")
+	durations.Var(f.FlagSet, &g.totalTimeout, "total-timeout", defaultTotalTimeout,
+		"`Duration` that the command may take. Long-running commands have no limit unless it is given.")
 	f.BoolVar(&g.help, "help", false, "Explain the command.")
 	f.alias("help", "h")
 	f.BoolVar(&g.version, "version", false, "Print the version.")

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"pando/eventhistory"
+	"pando/internal/duration"
 	"pando/store"
 )
 
@@ -123,7 +124,7 @@ func setterOf(name string) func(a *additions, value string) bool {
 			return parseSeconds(v, 0, &a.timeout)
 		}
 	case "heartbeat":
-		return func(a *additions, v string) bool { return parseSeconds(v, 1, &a.heartbeat) }
+		return func(a *additions, v string) bool { return parseSeconds(v, time.Second, &a.heartbeat) }
 	case "only":
 		return (*additions).addTarget
 	}
@@ -142,10 +143,12 @@ func parseCount(text string, to *int) bool {
 	return err == nil && n > 0
 }
 
-func parseSeconds(text string, least uint64, to *time.Duration) bool {
+func parseSeconds(text string, least time.Duration, to *time.Duration) bool {
 	n, err := strconv.ParseUint(text, 10, 64)
-	*to = time.Duration(min(n, math.MaxInt32)) * time.Second
-	return err == nil && n >= least
+	if *to = time.Duration(min(n, math.MaxInt32)) * time.Second; err != nil {
+		*to, err = duration.Parse(text, duration.NoUnit)
+	}
+	return err == nil && *to >= least
 }
 
 // addTarget takes one of the paths that a watch is narrowed to. A slash at the end stands for all that is below.

@@ -14,6 +14,7 @@ import (
 	"pando/auth"
 	"pando/internal/access"
 	"pando/internal/audit"
+	"pando/internal/duration"
 	"pando/internal/traffic"
 	"pando/store"
 )
@@ -128,7 +129,7 @@ func historyQuery(raw string, now time.Time) (q audit.Query, last int, err error
 		return q, 0, errors.New("last has to be a number from 1 to 1000")
 	}
 	if text := values.Get("since"); text != "" {
-		if ago, notDuration := time.ParseDuration(text); notDuration == nil {
+		if ago, notDuration := duration.Parse(text, duration.NoUnit); notDuration == nil {
 			q.Since = now.Add(-ago.Abs())
 		} else if q.Since, err = time.Parse(time.RFC3339, strings.ReplaceAll(text, " ", "+")); err != nil {
 			return q, 0, errors.New("since has to be a duration such as 90m, or a time such as 2026-01-31T15:04:05Z")

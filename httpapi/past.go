@@ -15,6 +15,7 @@ import (
 
 	"pando/internal/access"
 	"pando/internal/budget"
+	"pando/internal/duration"
 	"pando/internal/past"
 	"pando/store"
 )
@@ -65,7 +66,7 @@ func momentOf(query url.Values, now time.Time) (m moment, err error) {
 		case "time":
 			m.time, err = time.Parse(time.RFC3339Nano, strings.ReplaceAll(text, " ", "+"))
 		case "ago":
-			ago, err = time.ParseDuration(text)
+			ago, err = duration.Parse(text, duration.NoUnit)
 			m.time = now.Add(-ago)
 		}
 		switch {

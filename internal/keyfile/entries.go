@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"pando/internal/duration"
 )
 
 // isAnswer tells an answer of the API from a file of somebody's own that has an action and a node.
@@ -232,7 +234,7 @@ func seconds(text string) (int64, error) {
 	n, err := strconv.ParseFloat(text, 64)
 	if err != nil {
 		var d time.Duration
-		d, err = time.ParseDuration(text)
+		d, err = duration.Parse(text, duration.NoUnit)
 		n = d.Seconds()
 	}
 	if err != nil || n != math.Trunc(n) || math.Abs(n) > math.MaxInt64/float64(time.Second) {

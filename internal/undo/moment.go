@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"pando/client"
+	"pando/internal/duration"
 	"pando/internal/keyspace"
 )
 
@@ -47,17 +48,8 @@ var (
 	unixTime = regexp.MustCompile(`^\d+(\.\d+)?$`)
 	article  = regexp.MustCompile(`^an? `)
 	weekday  = regexp.MustCompile(`^(MON|TUE|WED|THU|FRI|SAT|SUN),? `)
-	amount   = regexp.MustCompile(`^(\d+(?:\.\d+)?) ?([a-z]+),? ?`)
-	units    = map[string]time.Duration{
-		"s": time.Second, "sec": time.Second, "second": time.Second,
-		"m": time.Minute, "min": time.Minute, "minute": time.Minute,
-		"h": time.Hour, "hr": time.Hour, "hour": time.Hour,
-		"d": 24 * time.Hour, "day": 24 * time.Hour, "ms": time.Millisecond,
-		"w": 7 * 24 * time.Hour, "week": 7 * 24 * time.Hour,
-	}
 )
 
-// longestAgo keeps a sum of amounts within a time.Duration.
 const longestAgo = 100 * 365 * 24 * time.Hour
 
 func parseAgo(text string) (ago time.Duration, ok bool) {
@@ -65,22 +57,8 @@ func parseAgo(text string) (ago time.Duration, ok bool) {
 		return 0, true
 	}
 	text = article.ReplaceAllString(strings.TrimPrefix(strings.TrimSuffix(text, "ago"), "-"), "1 ")
-	for ok = text != ""; text != ""; {
-		m := amount.FindStringSubmatch(text)
-		if m == nil {
-			return 0, false
-		}
-		unit, known := units[m[2]]
-		if !known {
-			unit, known = units[strings.TrimSuffix(m[2], "s")]
-		}
-		n, _ := strconv.ParseFloat(m[1], 64) // the pattern has checked it
-		if !known || n*float64(unit) > float64(longestAgo-ago) {
-			return 0, false
-		}
-		ago, text = ago+time.Duration(n*float64(unit)), text[len(m[0]):]
-	}
-	return ago, ok
+	ago, err := duration.Parse(text, duration.NoUnit)
+	return ago, err == nil && ago <= longestAgo && !strings.ContainsAny(text, "+-")
 }
 
 func parseTime(text string, now time.Time) (time.Time, bool) {
