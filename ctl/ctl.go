@@ -171,6 +171,9 @@ func (s *session) run(ctx context.Context, args []string) int {
 	if !s.etcdctl && ctx.Err() == nil && mayLackQuorum(err) {
 		s.explainQuorum(ctx)
 	}
+	if !s.etcdctl && ctx.Err() == nil && err != nil {
+		s.hintAtTLS(ctx, err)
+	}
 	return status
 }
 

@@ -2,6 +2,7 @@ package ctl_test
 
 import (
 	"errors"
+	"net/http/httptest"
 	"os/exec"
 	"strings"
 	"testing"
@@ -48,4 +49,12 @@ func TestListWithoutQuorum(t *testing.T) {
 	says(t, 1, []string{"member", "list", "--timeout=1m", "--total-timeout=0", "--endpoints", left.Endpoint},
 		"isLeader=false", "Only 1 of 2 members can be reached, and the cluster needs 2",
 		"Missing: "+c.Without(left)[0].Name, "--force-new-cluster")
+}
+
+func TestAServerWithTLSIsExplained(t *testing.T) {
+	t.Parallel()
+	s := httptest.NewTLSServer(nil)
+	defer s.Close()
+	says(t, 1, at(s.Listener.Addr().String(), "member list"), "pando env")
+	says(t, 2, at(s.Listener.Addr().String(), "get --v3 /a"), "pando env")
 }

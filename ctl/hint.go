@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"path"
+	"strings"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -108,5 +109,22 @@ func (s *session) hintAtV2(ctx context.Context, cfg client.Config, key string) {
 	if err == nil && (!r.Node.Dir || len(r.Node.Nodes) > 0) {
 		fmt.Fprintf(s.err, "note: the v2 API has keys at %s; this command works on them without --v3\n",
 			s.shown(slashed(key)))
+	}
+}
+
+// hintAtTLS says how to get at a server that speaks TLS, after a command has failed without certificates.
+func (s *session) hintAtTLS(ctx context.Context, failed error) {
+	if certificates, err := s.tls(); certificates != nil || err != nil {
+		return
+	}
+	if s.v3 && strings.Contains(failed.Error(), "cluster is unavailable") { // only HTTP is told why
+		ctx, cancel := context.WithTimeout(ctx, s.timeout)
+		defer cancel()
+		_, failed = s.anonymousRoster(ctx)
+	}
+	text := fmt.Sprint(failed)
+	if strings.Contains(text, "HTTP request to an HTTPS server") || strings.Contains(text, "signed by unknown authority") {
+		fmt.Fprintln(s.err, `note: the server speaks TLS. On a member that was started with --init or --join, `+
+			`run eval "$(pando env)" first. Elsewhere give --endpoints https://HOST:PORT and --ca-file`)
 	}
 }

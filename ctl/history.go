@@ -47,7 +47,7 @@ func history(f *flags) action {
 			if rows++; s.output == "json" {
 				return s.printJSONLine(r)
 			}
-			return s.printRecord(table, rows, &r)
+			return s.printRecord(table, rows, &r, o.Key == "")
 		})
 		if err := cmp.Or(table.Flush(), s.flush(), explainMissingRoute(err)); err != nil {
 			return err
@@ -63,14 +63,18 @@ func history(f *flags) action {
 // sinceParameter turns what people write for a time into HistoryOptions.Since. A duration stays one,
 // so that the clock of this machine does not count.
 func sinceParameter(text string, now time.Time) (string, error) {
-	switch m, err := undo.ParseMoment(text, now); {
-	case err != nil || m.Index != nil:
+	m, err := undo.ParseMoment(text, now)
+	if err != nil || m.Index != nil {
 		return "", errors.New(`must be a while such as 1h or 2d, or a time such as 21:30 or "2026-12-25 21:30"`)
-	case !m.Time.IsZero():
-		return m.Time.Format(time.RFC3339Nano), nil
-	default:
-		return m.Ago.String(), nil
 	}
+	return sinceOf(m), nil
+}
+
+func sinceOf(m undo.Moment) string {
+	if m.Time.IsZero() {
+		return m.Ago.String()
+	}
+	return m.Time.Format(time.RFC3339Nano)
 }
 
 func (s *session) printJSONLine(value any) error {
@@ -78,8 +82,9 @@ func (s *session) printJSONLine(value any) error {
 	return err
 }
 
-// printRecord prints a row of a history, the first one after the heading.
-func (s *session) printRecord(table *tabwriter.Writer, row int, r *client.Record) error {
+// printRecord prints a row of a history, the first one after the heading. In one of both APIs, a
+// number that is not what the heading says has its unit, so that undo does not take it for the other.
+func (s *session) printRecord(table *tabwriter.Writer, row int, r *client.Record, bothAPIs bool) error {
 	if row == 1 {
 		heading := "INDEX"
 		if s.v3 {
@@ -90,6 +95,11 @@ func (s *session) printRecord(table *tabwriter.Writer, row int, r *client.Record
 	index, none := "-", "-"
 	if r.Index > 0 {
 		index = strconv.FormatUint(r.Index, 10)
+		if bothAPIs && r.API == "v3" && !s.v3 {
+			index = "revision:" + index
+		} else if bothAPIs && r.API == "v2" && s.v3 {
+			index = "index:" + index
+		}
 	}
 	if r.UnknownClient {
 		none = "?"
@@ -155,10 +165,7 @@ func subjectOf(r *client.Record) string {
 func (s *session) noteNoRecords(ctx context.Context, c *client.Client, o client.HistoryOptions) {
 	has := func(v3, recursive bool) (found bool) {
 		o.V3, o.Recursive = v3, recursive
-		_, _ = c.History(ctx, o, func(client.Record) error { // without an answer there is no hint
-			found = true
-			return context.Canceled
-		})
+		found, _ = hasRecords(ctx, c, o) // without an answer there is no hint
 		return found
 	}
 	hint := ""
@@ -170,6 +177,14 @@ func (s *session) noteNoRecords(ctx context.Context, c *client.Client, o client.
 		hint = map[bool]string{false: "; the v3 API has some: add --v3", true: "; the v2 API has some: omit --v3"}[v3]
 	}
 	fmt.Fprintf(s.err, "no records%s\n", hint)
+}
+
+func hasRecords(ctx context.Context, c *client.Client, o client.HistoryOptions) (found bool, err error) {
+	_, err = c.History(ctx, o, func(client.Record) error {
+		found = true
+		return context.Canceled
+	})
+	return found, err
 }
 
 func (s *session) warnOfGaps(gaps []client.Gap) {

@@ -100,10 +100,57 @@ func (u *undoing) run(ctx context.Context, r undo.Reader) (err error) {
 	if err != nil {
 		return err
 	}
+	u.warnOfUnknownTTLs(plan)
+	if len(plan.Changes) == 0 {
+		defer u.noteOtherAPI(ctx, r.Client)
+	}
 	if u.output == "json" {
 		return u.withReport(plan, func() error { return u.carryOut(ctx, plan, r.Space) })
 	}
 	return u.carryOut(ctx, plan, r.Space)
+}
+
+// warnOfUnknownTTLs names the shared keys that a file without the v2 API would write for good.
+func (u *undoing) warnOfUnknownTTLs(plan *undo.Plan) {
+	if u.from == "" || !u.v3 || len(u.then.Shares) > 0 {
+		return
+	}
+	var keys []string
+	for _, c := range plan.Changes {
+		if c.Then != nil && u.now.IsShared(c.Then.Key) {
+			keys = append(keys, c.Then.Key)
+		}
+	}
+	if len(keys) == 0 {
+		return
+	}
+	if _, _, noV2 := backups.ReadKeys(u.from, false, func(string) bool { return false }); noV2 != nil {
+		u.warn(fmt.Sprintf("a snapshot of the v3 API cannot tell which shared keys had a TTL in the v2 API. "+
+			"An old lock would never expire. Shared keys to write: %d, such as %s. A file of pando backup has the TTLs",
+			len(keys), u.shown(keys[0])))
+	}
+}
+
+// noteOtherAPI says if the other API has changes in the directory: people forget --v3.
+func (u *undoing) noteOtherAPI(ctx context.Context, c *client.Client) {
+	if u.now.IsShared(u.dir + "/") {
+		return
+	}
+	o := client.HistoryOptions{Key: u.dir, V3: !u.v3, Recursive: true, Last: 1}
+	if m := cmp.Or(u.to, u.before); m != nil && m.Index == nil {
+		o.Since = sinceOf(*m)
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.Config().Timeout)
+	defer cancel()
+	api, advice := "v3", "add"
+	if u.v3 {
+		api, advice = "v2", "omit"
+	}
+	if found, err := hasRecords(ctx, c, o); found {
+		fmt.Fprintf(u.err, "note: the %s API has changes at %s: %s --v3\n", api, u.shown(u.dir), advice)
+	} else if err != nil { // only root may ask
+		fmt.Fprintf(u.err, "note: for keys of the %s API, %s --v3\n", api, advice)
+	}
 }
 
 // carryOut shows a plan, asks, and applies it.

@@ -30,6 +30,12 @@ func ParseMoment(text string, now time.Time) (Moment, error) {
 	if index, err := strconv.ParseUint(text, 10, 64); err == nil {
 		return Moment{Index: &index}, nil
 	}
+	if number, ok := strings.CutPrefix(text, "revision:"); ok { // as history prints it among indexes
+		return Moment{}, fmt.Errorf("that is of the v3 API: write %s, with --v3", number)
+	}
+	if number, ok := strings.CutPrefix(text, "index:"); ok {
+		return Moment{}, fmt.Errorf("that is of the v2 API: write %s, without --v3", number)
+	}
 	if seconds, ok := strings.CutPrefix(text, "@"); ok { // as date and journalctl take a Unix time
 		if since, err := time.ParseDuration(seconds + "s"); err == nil && unixTime.MatchString(seconds) {
 			return Moment{Time: time.Unix(0, 0).Add(since)}, nil

@@ -69,7 +69,7 @@ func NewPlan(dir string, now, then *Side) (*Plan, error) {
 			if a.Value != b.Value {
 				p.Changes = append(p.Changes, Change{Now: a, Then: b})
 			}
-		case a != nil && !a.Dir && now.shares(key) && !then.shares(key):
+		case a != nil && !a.Dir && now.IsShared(key) && !then.IsShared(key):
 			markAbove(staying, key)
 			p.SharedSince++
 		default:

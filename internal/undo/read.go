@@ -194,8 +194,8 @@ func (r Reader) oldShares(ctx context.Context) []string {
 	return shares
 }
 
-// shares reports whether a key belongs to both APIs.
-func (s *Side) shares(key string) bool {
+// IsShared reports whether a key belongs to both APIs.
+func (s *Side) IsShared(key string) bool {
 	return slices.ContainsFunc(s.Shares, func(dir string) bool { return strings.HasPrefix(key, dir+"/") })
 }
 

@@ -77,7 +77,11 @@ func TestAMemberThatWasAway(t *testing.T) {
 	away := c.Without(leader)[0]
 	u := connect(t, leader.Endpoint)
 	u.set("/a", "first")
+	u.pando(0, "", "share", "/s")
 	away.Stop()
+	put, err := u.v3.Put(u.ctx, "/s/k", "1")
+	u.ok(nil, err)
+	u.removeAll("/s")
 	index := u.set("/a", "second")
 	u.fill("/filler", 10_100) // more than the leader keeps in memory
 	then := time.Now().Format(time.RFC3339Nano)
@@ -89,6 +93,7 @@ func TestAMemberThatWasAway(t *testing.T) {
 	alone.pando(4, "the past reaches back to index", "get", "/a", "--at", index)
 	connect(t, away.Endpoint, leader.Endpoint).pando(0, "second\n", "get", "/a", "--at", index)
 	connect(t, away.Endpoint, leader.Endpoint).pando(0, "second\n", "get", "/a", "--at", then)
+	alone.pando(0, "1 to create", "undo", "--no-sync=false", "--v3", "/s", "--dry-run", "--before", put.Header.Revision+1)
 
 	// Its past goes on after the snapshot, also through changes of the members and without a quorum.
 	index = u.set("/a", "fourth")
