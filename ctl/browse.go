@@ -237,7 +237,10 @@ func diffStatus(different bool, err error) error {
 // the same one there.
 func (s *session) withOther(ctx context.Context, other, dir string, do func(keyspace.Nodes) error) error {
 	if !strings.Contains(other, "://") {
-		return s.withKeyFile(other, func(f *v3file.File) error { return do(s.moved(f.Nodes, f.Dir, dir)) })
+		return s.withKeyFile(other, func(f *v3file.File) error {
+			s.warnOfMissingKeys(other, f)
+			return do(s.moved(f.Nodes, f.Dir, dir))
+		})
 	}
 	c, from, err := s.remote(other)
 	if err == nil && !strings.Contains(other, "?dir=") {

@@ -69,7 +69,7 @@ type wireNode struct {
 	Dir           bool        `json:"dir,omitempty"`
 	Expiration    string      `json:"expiration,omitempty"`
 	TTL           int64       `json:"ttl,omitempty"`
-	Nodes         []*wireNode `json:"nodes,omitempty"`
+	Nodes         []*wireNode `json:"nodes,omitzero"`
 	ModifiedIndex uint64      `json:"modifiedIndex,omitempty"`
 	CreatedIndex  uint64      `json:"createdIndex,omitempty"`
 }
@@ -101,12 +101,20 @@ func unlessUTF8(key string) []byte {
 }
 
 func (s *session) exportJSON(r *client.Response) error {
+	top := newWireNode(r.Node)
+	if !slices.ContainsFunc(top.Nodes, func(n *wireNode) bool { return n.Nodes != nil }) {
+		for _, n := range top.Nodes {
+			if n.Dir { // or the file would look like a listing that is not recursive
+				n.Nodes = []*wireNode{}
+			}
+		}
+	}
 	to := json.NewEncoder(s.out)
 	to.SetEscapeHTML(false)
 	return to.Encode(struct {
 		Action string    `json:"action"`
 		Node   *wireNode `json:"node"`
-	}{r.Action, newWireNode(r.Node)})
+	}{r.Action, top})
 }
 
 // flatEntry is an element of the list that --format flat writes.

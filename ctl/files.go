@@ -34,18 +34,22 @@ func (s *session) withKeyFile(name string, do func(*v3file.File) error) error {
 	return do(file)
 }
 
+func (s *session) warnOfMissingKeys(name string, file *v3file.File) {
+	if file.Partial != "" {
+		s.warn(name + " " + file.Partial)
+	} else if len(file.Unopened) > 0 {
+		s.warn(name + " has nothing in any subdirectory: it may have been saved without recursive=true")
+	}
+}
+
+// maxEdited is the size up to which a faulty file of the v3 API is read again, as one that was edited.
+const maxEdited = 64 << 20
+
 // readKeys chooses between the two readers. v3file needs little memory, and keyfile understands what
 // people write by hand.
 func (s *session) readKeys(name string, content *io.SectionReader) (*v3file.File, error) {
-	var strict error
-	kind := v3file.KindOf(content)
-	if kind == v3file.List && s.v3 {
-		file, err := v3file.Read(content)
-		if strict = err; err == nil {
-			return file, nil
-		}
-	}
-	if !s.isV3File(kind) {
+	file, kind, strict := s.readV3File(content)
+	if file == nil && (!s.isV3File(kind) || content.Size() <= maxEdited) {
 		text, err := io.ReadAll(content)
 		if err == nil {
 			text, err = keyfile.PlainText(text)
@@ -53,20 +57,34 @@ func (s *session) readKeys(name string, content *io.SectionReader) (*v3file.File
 		if err != nil {
 			return nil, err
 		}
-		if content = inMemory(text); !s.isV3File(v3file.KindOf(content)) {
-			file, err := s.parseFile(text)
-			if err != nil {
+		if content = inMemory(text); v3file.KindOf(content) != v3file.YAML {
+			content = inMemory(keyfile.StrictJSON(text))
+		}
+		if file, kind, strict = s.readV3File(content); file == nil && !s.isV3File(kind) {
+			if file, err = s.parseFile(text); err != nil {
 				return nil, cmp.Or(strict, err)
 			}
 			return file, nil
 		}
 	}
-	file, err := v3file.Read(content)
-	if err != nil || s.v3 {
-		return file, err
+	if strict != nil || s.v3 {
+		return file, strict
 	}
 	s.warn(name + " was exported with --v3, and is now taken for keys of the v2 API")
 	return file, fitForV2(file)
+}
+
+// readV3File returns neither a file nor an error if the content is not for package v3file.
+func (s *session) readV3File(content *io.SectionReader) (*v3file.File, v3file.Kind, error) {
+	kind := v3file.KindOf(content)
+	if !s.isV3File(kind) && !(kind == v3file.List && s.v3) {
+		return nil, kind, nil
+	}
+	file, err := v3file.Read(content)
+	if err != nil {
+		return nil, kind, err
+	}
+	return file, kind, nil
 }
 
 func (s *session) isV3File(kind v3file.Kind) bool {
@@ -89,7 +107,7 @@ func (s *session) parseFile(text []byte) (*v3file.File, error) {
 	for _, name := range read.Ignored {
 		s.warn(fmt.Sprintf("the field %q is ignored", name))
 	}
-	file := &v3file.File{Dir: read.Dir, Count: len(read.Keys)}
+	file := &v3file.File{Dir: read.Dir, Count: len(read.Keys), Partial: read.Partial, Unopened: read.Unopened}
 	nodes := make([]*client.Node, len(read.Keys))
 	for i, k := range read.Keys {
 		nodes[i] = &client.Node{Key: k.Name, Value: k.Value, Dir: k.Dir, TTL: k.TTL}

@@ -150,6 +150,13 @@ func TestAnotherMemberAtAMembersAddress(t *testing.T) {
 	})
 	m.Kill()
 	says(t, 5, at(leader.Endpoint, "cluster-health"), "another server answers there: member "+leader.ID(leader))
+
+	third := c.Without(leader, m)[0]
+	says(t, 0, at(leader.Endpoint, "member update "+m.ID(leader)+" http://"+third.PeerAddress()), "Updated")
+	r, err := leader.Request(server.Patience, "GET", "/ui/cluster.json", "")
+	if err != nil || !strings.Contains(string(r.Body), `"status":null`) {
+		t.Errorf("the page shows a status of the stopped member: %v, %v", r, err)
+	}
 }
 
 func TestAProxySendsNothingToAnotherCluster(t *testing.T) {

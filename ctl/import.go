@@ -35,13 +35,14 @@ func importTree(f *flags) action {
 			name = words[0]
 		}
 		return s.withKeyFile(name, func(file *v3file.File) error {
-			if file.Partial && i.prune {
-				return usage("Error:  " + name +
-					" has only the first keys of a range, so --prune would remove the others")
-			} else if file.Partial {
-				s.warn(name + " has only the first keys of a range")
+			if file.Partial != "" && i.prune {
+				return usage("Error:  " + name + " " + file.Partial + ", so --prune would remove the others")
 			}
+			s.warnOfMissingKeys(name, file)
 			if i.to != "" {
+				for n, dir := range file.Unopened {
+					file.Unopened[n] = s.cleanName(keyspace.Move(dir, file.Dir, s.keyName(i.to)))
+				}
 				file.Nodes, file.Dir = s.moved(file.Nodes, file.Dir, s.keyName(i.to)), s.keyName(i.to)
 			}
 			named, err := namesIn(file)
@@ -89,6 +90,11 @@ func (i *importFlags) write(ctx context.Context, s *session, space keyspace.Spac
 		return ch.sign == '+' || ch.sign == '~' && !i.ifAbsent ||
 			ch.sign == '-' && i.prune && named.cover(space, file, ch.Key)
 	}}
+	if i.prune && len(file.Unopened) > 0 {
+		if err := s.checkUnopened(c, file.Unopened); err != nil {
+			return err
+		}
+	}
 	if i.dryRun {
 		_, err := s.printChanges(c.changes())
 		return err
@@ -102,6 +108,26 @@ func (i *importFlags) write(ctx context.Context, s *session, space keyspace.Spac
 		fmt.Fprintf(s.out, "%s: %s\n", s.shown(file.Dir), summary)
 	}
 	return err
+}
+
+// checkUnopened refuses to remove keys from directories that a listing may not have looked into.
+func (s *session) checkUnopened(c comparison, dirs []string) error {
+	unopened := map[string]bool{}
+	for _, dir := range dirs {
+		unopened[dir] = true
+	}
+	for ch, err := range c.changes() {
+		if err != nil {
+			return err
+		}
+		for i := range ch.Key {
+			if ch.sign == '-' && ch.Key[i] == '/' && unopened[ch.Key[:i]] {
+				return usage("Error:  --prune would empty " + s.shown(ch.Key[:i]) +
+					`. Use pando export, or give that directory "nodes": [] if it is to be empty`)
+			}
+		}
+	}
+	return nil
 }
 
 // names is what the keys of a file have to say about those that are not in it.

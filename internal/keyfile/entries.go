@@ -28,20 +28,10 @@ func isAnswer(v *value) bool {
 // isNode reports whether v is the node of an answer by itself, as `jq .node` prints it.
 func isNode(v *value) bool {
 	if key := v.field("key"); key != nil {
-		return strings.HasPrefix(key.text, "/") && cmp.Or(v.field("value"), v.field("value64"), v.field("dir")) != nil
+		return strings.HasPrefix(key.text, "/") &&
+			cmp.Or(v.field("value"), v.field("value64"), v.field("dir"), v.field("modifiedIndex")) != nil
 	}
 	return v.field("dir") != nil && v.field("dir").text == "true" && v.field("nodes") != nil
-}
-
-// checkOtherAnswers refuses what a server has sent and is no v2 keys.
-func checkOtherAnswers(v *value) error {
-	if code, message := v.field("errorCode"), v.field("message"); code != nil && message != nil && code.kind == literal {
-		return fmt.Errorf("it has an error of the server, no keys: %s: %s", code, message)
-	}
-	if h := v.field("header"); h != nil && h.field("revision") != nil && cmp.Or(h.field("cluster_id"), v.field("kvs")) != nil {
-		return errors.New("it has keys of the v3 API, as `etcdctl get -w json` prints them: use --v3")
-	}
-	return nil
 }
 
 func fromAnswer(v *value) (*File, error) {
@@ -54,15 +44,19 @@ func fromAnswer(v *value) (*File, error) {
 	if action := v.field("action"); action != nil && isOneOf(action.text, "delete", "compareAndDelete", "expire") {
 		return nil, at(action.line, "the action is %q: this is about a key that is gone", action.text)
 	}
-	return fromNode(v.field("node"))
+	f, err := fromNode(v.field("node"), true)
+	if action := v.field("action"); err == nil && action != nil && !isOneOf(action.text, "get") && len(f.Keys) == 1 && f.Keys[0].Dir {
+		f.Partial = "is about a change of a directory, and does not list what is in it"
+	}
+	return f, err
 }
 
 func isOneOf(name string, names ...string) bool {
 	return slices.ContainsFunc(names, func(other string) bool { return strings.EqualFold(name, other) })
 }
 
-func fromNode(node *value) (*File, error) {
-	f := &File{}
+func fromNode(node *value, answer bool) (*File, error) {
+	f := &File{tree: true, answer: answer}
 	if err := f.addEntry(node, "/"); err != nil { // the root has no name in an answer
 		return nil, err
 	}
@@ -112,6 +106,9 @@ func (f *File) addEntry(entry *value, name string) error {
 		if first := entry.field(e.name); first != e {
 			return at(e.line, "%q is given twice%s", e.name, alsoAt(first.line))
 		}
+		if isOneOf(e.name, "next", "count") && entry.field("dir") != nil {
+			continue // see noteGaps
+		}
 		if !isOneOf(e.name, entryFields...) {
 			if err := f.ignore(e, entry); err != nil {
 				return err
@@ -132,6 +129,7 @@ func (f *File) addEntry(entry *value, name string) error {
 		return at(k.line, "%q cannot be both a directory and a key with a value", k.Name)
 	}
 	k.Name, k.written = path.Join("/", k.Name), k.Name
+	f.noteGaps(k, entry)
 	f.Keys = append(f.Keys, k)
 	for _, node := range below {
 		index := len(f.Keys)

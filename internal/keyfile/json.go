@@ -28,7 +28,9 @@ func fromJSON(text []byte) (*File, error) {
 	case isAnswer(first):
 		return fromAnswer(first)
 	case isNode(first):
-		return fromNode(first)
+		return fromNode(first, false)
+	case hasRevision(first):
+		return fromEntries(values)
 	}
 	if err := checkOtherAnswers(first); err != nil {
 		return nil, err
@@ -38,7 +40,7 @@ func fromJSON(text []byte) (*File, error) {
 
 // readJSON returns at least one value.
 func readJSON(original []byte) (values []*value, err error) {
-	text := strictJSON(original)
+	text := StrictJSON(original)
 	for whole := json.NewDecoder(bytes.NewReader(text)); err == nil; {
 		begin := int(whole.InputOffset())
 		if err = whole.Decode(new(json.RawMessage)); err != nil && (err != io.EOF || begin == 0) {
@@ -70,9 +72,9 @@ func syntaxError(text []byte, begin int) error {
 	return at(lineOf(text, end), "%v", fault)
 }
 
-// strictJSON overwrites with blanks what people add to JSON and what has only one meaning: comments, a
+// StrictJSON overwrites with blanks what people add to JSON and what has only one meaning: comments, a
 // comma before a closing bracket, and no-break spaces between tokens.
-func strictJSON(original []byte) []byte {
+func StrictJSON(original []byte) []byte {
 	text := bytes.Clone(original)
 	comma, last := -1, byte(0) // comma is the offset of the last token, if that is one after a value
 	for i := 0; i < len(text); i++ {

@@ -13,6 +13,7 @@
 //	yaml.go     YAML
 //	toml.go     TOML
 //	entries.go  keys from answers of the API and from lists
+//	answers.go  answers that are errors, or lack keys or values
 //	nested.go   keys from names within names
 package keyfile
 
@@ -34,6 +35,14 @@ type File struct {
 	Keys []Key  // sorted, so a directory comes before what is in it
 	// Ignored names the first few fields of entries that mean nothing here. The user has to be told.
 	Ignored []string
+	// Partial says which keys the server has left out, as the end of a sentence about the file; or "".
+	Partial string
+	// Unopened are the directories of a listing that may not be recursive. They look like empty ones.
+	Unopened []string
+
+	tree, answer bool // it is one node with those in it; that node is in an answer
+	recursive    bool // a subdirectory has nodes
+	survey       Survey
 }
 
 // Key is a key or a directory.
@@ -74,8 +83,14 @@ func parse(text []byte, flat bool) (*File, error) {
 		origin, _ = strconv.Unquote(string(found[1])) // otherwise it is a comment like any other
 	}
 	f, err := read(text, origin)
+	if err == nil {
+		err = f.survey.Err()
+	}
 	if err != nil {
 		return nil, err
+	}
+	if f.recursive {
+		f.Unopened = nil
 	}
 	for i, k := range f.Keys {
 		if flat && k.written != "" && k.written != k.Name {
@@ -121,6 +136,13 @@ func read(text []byte, origin string) (*File, error) {
 		return nil, err
 	case tree.kind == list:
 		return fromEntries(tree.elements)
+	case origin != "":
+	case tree.field("action") != nil && isAnswer(tree): // converted from JSON
+		return fromAnswer(tree)
+	default:
+		if err := checkOtherAnswers(tree); err != nil {
+			return nil, err
+		}
 	}
 	return fromNested(tree, path.Join("/", origin))
 }

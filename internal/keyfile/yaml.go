@@ -24,7 +24,7 @@ func readYAML(text []byte) (*value, error) {
 			r := yamlReader{room: len(text) + maxRepeated, bytes: 2*len(text) + maxRepeatedBytes, open: map[*yaml.Node]bool{}}
 			return r.value(only)
 		case err != nil:
-			return nil, explainYAML(err, text)
+			return nil, ExplainYAML(err, text)
 		case document.Content[0].ShortTag() == "!!null":
 		case only != nil:
 			return nil, at(document.Line, "a second document begins; a file may have only one")
@@ -34,7 +34,8 @@ func readYAML(text []byte) (*value, error) {
 	}
 }
 
-func explainYAML(err error, text []byte) error {
+// ExplainYAML adds the likely cause to an error of the YAML library.
+func ExplainYAML(err error, text []byte) error {
 	if rest, is := strings.CutPrefix(err.Error(), "yaml: unknown anchor '"); is { // this error has no line
 		anchor, _, _ := strings.Cut(rest, "'")
 		return explain(err, text, cause{`\*` + regexp.QuoteMeta(anchor), "a * before a name that no & has defined; put the value into quotes"})

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 
 	"pando/client"
@@ -54,7 +55,7 @@ func (f *field) UnmarshalJSON(raw []byte) (err error) {
 }
 
 func (f field) number(name string) (int64, error) {
-	n, err := strconv.ParseInt(cmp.Or(f.text, "0"), 10, 64)
+	n, err := strconv.ParseInt(cmp.Or(strings.TrimSuffix(f.text, ".0"), "0"), 10, 64)
 	if err != nil || n < 0 && name != "lease" {
 		return 0, fmt.Errorf("%q cannot be %.40q: it should be a whole number", name, f.text)
 	}

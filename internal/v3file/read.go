@@ -7,54 +7,29 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 
 	"pando/client"
+	"pando/internal/keyfile"
 	"pando/internal/keyspace"
 )
 
 // File is a file that has been read to its end once, without a fault.
 type File struct {
-	Dir     string // the directory that it is of
-	Whole   bool   // it says so itself; otherwise Dir is what its keys have in common
-	Partial bool   // it says that the server had more keys
-	Count   int
-	Nodes   keyspace.Nodes // sorted; may read the file again
+	Dir   string // the directory that it is of
+	Whole bool   // it says so itself; otherwise Dir is what its keys have in common
+	Count int
+	Nodes keyspace.Nodes // sorted; may read the file again
+	// Partial and Unopened are those of keyfile.File.
+	Partial  string
+	Unopened []string
+
+	counted  int64 // how many keys the server had
+	prefixed bool  // the web page has exported it, with all values
+	survey   keyfile.Survey
 }
-
-// Kind is what the beginning of a file says about it.
-type Kind int
-
-// The kinds of files.
-const (
-	Other   Kind = iota // not for this package
-	List                // a list of keys, which may be of either API
-	Etcdctl             // what `etcdctl get -w json` prints
-	Export              // what WriteJSON writes
-	YAML                // what WriteYAML writes
-)
 
 const byteOrderMark = "\xef\xbb\xbf"
-
-// KindOf looks at the beginning of a file.
-func KindOf(content *io.SectionReader) Kind {
-	head, _ := io.ReadAll(io.LimitReader(rewound(content), 4096)) // whoever reads the file gets the error
-	if regexp.MustCompile(`^(\s|#.*\n|---)*` + yamlHead).Match(head) {
-		return YAML
-	}
-	head = bytes.Join(bytes.Fields(head), nil)
-	for kind, pattern := range map[Kind]string{
-		List:    `^\[[{\]]`,
-		Export:  `^\{("action":"\w*",)?"api":"v3"`,
-		Etcdctl: `^\{("count":"?\d+"?,)?"header":\{"(cluster_id|revision)":`,
-	} {
-		if regexp.MustCompile(pattern).Match(head) {
-			return kind
-		}
-	}
-	return Other
-}
 
 // rewound reads a file from its beginning, after a byte order mark.
 func rewound(content *io.SectionReader) *io.SectionReader {
@@ -72,24 +47,23 @@ func Read(content *io.SectionReader) (*File, error) {
 	if kind == YAML {
 		return readYAML(content)
 	}
-	f, sorted, valued, outside := &File{}, true, false, false
+	f, sorted, outside, dirFirst := &File{}, true, false, false
 	lowest, highest := "", ""
 	err := scan(content, kind, f, func(n *client.Node) error {
-		if outside = outside || !keyspace.Within(n.Key, f.Dir); outside && f.Whole {
-			return fmt.Errorf("%s is not in %s, the directory that the file covers",
-				keyspace.Printable(n.Key), keyspace.Printable(f.Dir))
+		dirFirst = f.Dir != ""
+		if outside = outside || dirFirst && !keyspace.Within(n.Key, f.Dir); outside && f.Whole {
+			return f.errOutside(n.Key)
 		}
 		sorted = sorted && n.Key > highest
-		lowest, highest, valued = min(cmp.Or(lowest, n.Key), n.Key), max(highest, n.Key), valued || n.Value != ""
+		lowest, highest = min(cmp.Or(lowest, n.Key), n.Key), max(highest, n.Key)
 		f.Count++
 		return nil
 	})
+	if err == nil {
+		err = f.checkAnswer(kind)
+	}
 	if err != nil {
 		return nil, err
-	}
-	if kind == Etcdctl && f.Count > 0 && !valued {
-		return nil, errors.New("no key has a value, as after etcdctl's --keys-only; " +
-			"pando export --v3 keeps empty values")
 	}
 	if f.Dir == "" || outside {
 		f.Dir = CommonDir(lowest, highest)
@@ -105,10 +79,42 @@ func Read(content *io.SectionReader) (*File, error) {
 			yield(nil, err)
 		}
 	}
+	if f.Whole && !dirFirst { // its keys came before its name
+		for n, err := range f.Nodes {
+			if err == nil && !keyspace.Within(n.Key, f.Dir) {
+				err = f.errOutside(n.Key)
+			}
+			if err != nil {
+				return nil, err
+			}
+		}
+	}
 	if sorted {
 		return f, nil
 	}
 	return f, f.sort()
+}
+
+func (f *File) errOutside(key string) error {
+	return fmt.Errorf("%s is not in %s, the directory that the file covers",
+		keyspace.Printable(key), keyspace.Printable(f.Dir))
+}
+
+// checkAnswer refuses an answer without keys or values, and notes if it lacks some keys.
+func (f *File) checkAnswer(kind Kind) error {
+	switch {
+	case f.Whole && f.Dir == "":
+		return errors.New(`the directory has no "key"`)
+	case f.prefixed:
+		return nil
+	case f.counted > 0 && f.Count == 0:
+		return errors.New("it has only the number of keys, as after etcdctl's --count-only")
+	case f.counted > int64(f.Count):
+		f.Partial = cmp.Or(f.Partial, fmt.Sprintf("has only %d of the %d keys that it counts", f.Count, f.counted))
+	case kind == Etcdctl && f.Count == 0:
+		f.Partial = "has no keys, and does not say which were asked for"
+	}
+	return f.survey.Err()
 }
 
 func (f *File) sort() error {
@@ -214,15 +220,31 @@ func (s *scanner) object(field func(name string) error) error {
 	return s.expect('}')
 }
 
-func (s *scanner) topField(name string) error {
+func (s *scanner) topField(name string) (err error) {
 	switch name {
 	case "node":
 		return s.object(s.dirField)
 	case "kvs":
 		return s.list()
 	case "more":
-		return s.Decode(&s.file.Partial)
-	case "action", "api", "revision", "header", "count":
+		var more bool
+		if err = s.Decode(&more); more {
+			s.file.Partial = keyfile.FirstKeys
+		}
+		return err
+	case "count":
+		var count field
+		if err = s.Decode(&count); err == nil {
+			s.file.counted, err = count.number(name)
+		}
+		return err
+	case "prefix":
+		var prefix []byte
+		err = s.Decode(&prefix)
+		s.file.Dir, s.file.prefixed = cmp.Or(string(prefix), keyspace.Root), true
+		s.file.Whole = string(prefix) != "/" // the root also has the keys without a slash
+		return err
+	case "action", "api", "revision", "header":
 		return s.Decode(new(json.RawMessage))
 	}
 	return fmt.Errorf("unknown field %q", name)
@@ -231,9 +253,7 @@ func (s *scanner) topField(name string) error {
 func (s *scanner) dirField(name string) error {
 	switch name {
 	case "nodes":
-		if s.file.Whole = true; s.file.Dir == "" {
-			return errors.New(`the directory's "key" has to come before its "nodes"`)
-		}
+		s.file.Whole = true
 		return s.list()
 	case "dir":
 		return s.Decode(new(bool))
@@ -272,9 +292,20 @@ func (s *scanner) list() error {
 }
 
 func (s *scanner) node(raw *entry, first bool) error {
+	ofV3 := raw.CreateRevision.set || raw.ModRevision.set
+	listed := s.kind != List || ofV3 || raw.ModifiedIndex.set || raw.CreatedIndex.set
+	valued := raw.Value.text != "" || raw.Value64.set || raw.Value.set && s.kind != Etcdctl
 	n, err := raw.node(s.kind == Etcdctl)
-	if err != nil {
+	switch {
+	case err != nil:
 		return err
+	case listed && n.Dir:
+		s.file.Partial = "is a listing with directories, not an export"
+	case listed:
+		s.file.survey.Value(valued)
+	}
+	if ofV3 && s.kind == List {
+		s.file.survey.V3Key(n.Key)
 	}
 	if first && raw.Level.text != "" && s.kind == List {
 		level, err := raw.Level.number("level")

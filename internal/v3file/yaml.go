@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"pando/client"
+	"pando/internal/keyfile"
 	"pando/internal/keyspace"
 )
 
@@ -102,7 +103,8 @@ func readYAML(content *io.SectionReader) (*File, error) {
 	decoder := yaml.NewDecoder(bufio.NewReader(rewound(content)))
 	var document, next yaml.Node
 	if err := decoder.Decode(&document); err != nil {
-		return nil, err
+		text, _ := io.ReadAll(rewound(content)) // without it the cause is not named
+		return nil, keyfile.ExplainYAML(err, text)
 	}
 	if err := decoder.Decode(&next); err == nil {
 		return nil, fmt.Errorf("line %d: a second document begins; a file may have only one", next.Line)

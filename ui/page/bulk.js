@@ -1,7 +1,8 @@
 // Reads and writes whole directories of the v2 API, for export, copy and import. v3/bulk.js has
 // functions of the same names. A note is a sentence for the user, or empty.
+import { isV3Export } from './answers.js';
 import { codes, decode, keyURL, makeDir, request, write } from './api.js';
-import { flatten, isV3Export, itemsBelow, itemsIn } from './items.js';
+import { flatten, itemsBelow, itemsIn } from './items.js';
 import { fromText, inside } from './names.js';
 
 // readAll asks for a directory and everything below it, with hidden keys if the user may list them.

@@ -1,5 +1,6 @@
 // Items are the keys that a copy or an import writes: {name, bytes, ttl} or {name, dir, ttl}.
 // The name is relative to the directory that the item comes from, and begins with a slash.
+import { nodeIn } from './answers.js';
 import { decode } from './api.js';
 import { left } from './text.js';
 
@@ -24,17 +25,13 @@ export function itemsBelow(root) {
     .map((node) => itemOf(node.key.slice(top.length), node, left(node)));
 }
 
-// isV3Export recognizes the answer to a range request, which has no kvs if it found no keys.
-/** @param {any} json */
-export const isV3Export = (json) => !!json?.header?.cluster_id && Array.isArray(json.kvs ?? []);
-
 // itemsIn reads a file: what `pando export` or curl saved, a list of {key, value}, or nested names.
 /** @type {(json: any) => Named[]} */
 export function itemsIn(json) {
   if (!json || typeof json !== 'object') {
     throw new Error('There should be names with values, or a list of keys with values.');
   }
-  if (json.node && json.action) return itemsBelow(json.node);
+  if (nodeIn(json)) return itemsBelow(nodeIn(json));
   if (!Array.isArray(json)) return nested('', json);
   return json.map((entry, i) => {
     if (!entry?.key) throw new Error(`Entry ${i + 1} of the list has no key.`);

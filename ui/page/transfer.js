@@ -1,5 +1,6 @@
 // The dialog that copies a directory or imports a file, for both APIs. It is loaded on first use.
 import { html, useLayoutEffect, useRef, useState } from 'preact';
+import { checkAnswer } from './answers.js';
 import { Dialog } from './dialogs.js';
 import { visible } from './escapes.js';
 import { keyCount } from './text.js';
@@ -39,10 +40,10 @@ async function planOf({ names, loadBulk }, dir, fields) {
   if (!fields.file && names.isBelow(names.inside(to), dir)) {
     throw new Error('A directory cannot be copied into itself.');
   }
-  const { items, note } = fields.file
-    ? bulk.fromFile(parse(await fields.file.text()), to)
-    : await bulk.fromDirectory(dir, to);
-  return { changes: changesOf(items, await bulk.existing(to, items)), note };
+  const json = fields.file && parse(await fields.file.text());
+  const { items, note } = fields.file ? bulk.fromFile(json, to) : await bulk.fromDirectory(dir, to);
+  const missing = checkAnswer(json);
+  return { changes: changesOf(items, await bulk.existing(to, items)), note: missing + note };
 }
 
 /** @param {number} count */

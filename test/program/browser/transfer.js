@@ -57,6 +57,10 @@ async function v3BytesAndLeases({ page, url, sees, open, upload, write, tries })
   await tries(JSON.stringify(etcdctl), '+ /to/digits');
   await tries(JSON.stringify({ ...etcdctl, kvs: [{ key: '?' }] }), 'Entry 1 of kvs needs a key');
   await tries('{"db": {"größe": 1}}', '+ /to/db/größe');
+  await tries(JSON.stringify({ kvs: etcdctl.kvs, more: true }), 'only a part of the keys');
+  await tries(JSON.stringify(etcdctl.kvs), 'Import the whole answer.');
+  await tries('{"kvs":[{"key":"L2E="}]}', 'No key in this file has a value');
+  await tries('{"error":"no","code":3,"message":"no"}', 'an error of the server');
   await tries('a: 1', 'This is not JSON');
   await upload(JSON.stringify({ a: 'a'.repeat(150000), b: 'b'.repeat(150000) }));
   await write(2);
@@ -113,6 +117,7 @@ async function v2Keys({ page, url, click, sees, open, copy, write, tries }) {
   await open('/app');
   assert.ok((await downloaded(page, 'Export')).includes('/app/_lock'));
   await tries('{"../outside": 1}', 'a name cannot be . or ..');
+  await tries(await (await fetch(`${url}/v2/keys/app/brief?values=false`)).text(), 'No key in this file');
   await tries('{"brief": 1}', '/app/brief is a directory');
 
   // Cancel stops the writes, and another copy does the rest.

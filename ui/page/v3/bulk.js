@@ -1,5 +1,6 @@
 // Reads and writes whole directories of the v3 API. ../bulk.js describes the exported functions.
-import { isV3Export, itemsIn } from '../items.js';
+import { isV3Export } from '../answers.js';
+import { itemsIn } from '../items.js';
 import { keyCount } from '../text.js';
 import { ask, base64, nodeOf, range } from './api.js';
 import { bytesOf, dirOf, fromText, prefixOf } from './names.js';

@@ -1,0 +1,108 @@
+package ctl_test
+
+import (
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"pando/test/harness/server"
+)
+
+func saved(t *testing.T, text string) string {
+	t.Helper()
+	name := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return name
+}
+
+func TestAPartialAnswerRemovesNothing(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	keys := saved(t, `{"app":{"a":1,"b":2,"sub":{"c":3}}}`)
+	run(t, s, "import "+keys, "import --v3 "+keys)
+	state := func() string { return run(t, s, "export /") + run(t, s, "export --v3 /") }
+	before := state()
+	body := func(r *http.Response, err error) string {
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer r.Body.Close()
+		text, _ := io.ReadAll(r.Body) // a part gets another refusal
+		return string(text)
+	}
+	refused := func(flags, text, why string) {
+		t.Helper()
+		if _, said, err := try(t, s.Endpoint, "import --prune "+flags+saved(t, text)); err == nil || !strings.Contains(said, why) {
+			t.Errorf("%s%s: %v; want %q", flags, text, err, why)
+		}
+	}
+	for query, why := range map[string]string{
+		"?recursive=true&values=false": "no key has a value",
+		"/a?values=false":              "no key has a value",
+		"?recursive=true&limit=1":      "only the first keys",
+		"?recursive=true&depth=1":      `what is in "/app/sub"`,
+		"?recursive=true&find=c":       "a search",
+		"?recursive=true&find=none":    "a search",
+		"":                             "would empty /app/sub",
+		"/none":                        "an error of the server",
+	} {
+		text := body(http.Get(s.Endpoint + "/v2/keys/app" + query))
+		refused("", text, why)
+		refused("--v3 ", text, why)
+	}
+	for option, why := range map[string]string{
+		`"limit":1`: "only the first keys", `"keys_only":true`: "no key has a value", `"count_only":true`: "only the number",
+		`"revision":99`: "an error of the server",
+	} {
+		request := strings.NewReader(`{"key":"AA==","range_end":"AA==",` + option + "}")
+		refused("--v3 ", body(http.Post(s.Endpoint+"/v3/kv/range", "application/json", request)), why)
+	}
+	refused("--v3 ", run(t, s, "ls --v3 -o json /app"), "not an export")
+	refused("--v3 ", `{"kvs":[`+v3Key+`],"count":3}`, "only 1 of the 3")
+	for text, why := range map[string]string{
+		"[" + v3Key + "]": "base64", v3Key: "base64", v3Key + "\n" + v3Key: "base64",
+		`[{"key":"/app/a","modifiedIndex":4}]`:                 "no key has a value",
+		`{"action":"update","node":{"key":"/app","dir":true}}`: "does not list",
+		`{"message":"Insufficient credentials"}`:               "an error of the server",
+		"action: get\nnode: {key: /app/a}":                     "no key has a value",
+	} {
+		refused("", text, why)
+		refused("--v3 ", text, why)
+	}
+	if after := state(); after != before {
+		t.Errorf("before:\n%s\nafter:\n%s", before, after)
+	}
+
+	empty := saved(t, run(t, s, "rm /app/sub/c", "export /app"))
+	run(t, s, "set /app/sub/new 1")
+	says(t, 0, at(s.Endpoint, "import --prune "+empty), "1 removed")
+}
+
+// v3Key is /a with the value 1.
+const v3Key = `{"key":"L2E=","create_revision":2,"mod_revision":2,"version":1,"value":"MQ=="}`
+
+func TestTheFieldsSayWhatAFileIs(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	for _, text := range []string{
+		`{"kvs":[` + v3Key + `]}`,
+		`{"kvs":[` + v3Key + `,],"header":{"member_id":1,"revision":2}} // saved`,
+		`{"header":{"cluster_id":1,"revision":2},"prefix":"Lw==","kvs":[` + v3Key + `],"count":1.0}`,
+		"// text\n" + `{"action":"get","api":"v3","node":{"key":"/","dir":true,"nodes":[{"key":"/a","value":"1"},]}}`,
+		`{"node":{"nodes":[{"value":"1","key":"/a"}],"dir":true,"key":"/"},"api":"v3"}`,
+		`[{"key":"/a","mod_revision":2,"value":"1"}]`,
+	} {
+		if got := run(t, s, "import --v3 --dry-run "+saved(t, text)); got != "+ /a\t1\n" {
+			t.Errorf("%s: %q", text, got)
+		}
+	}
+	says(t, 0, at(s.Endpoint, "import --v3 --dry-run "+saved(t, `{"api":"v3","code":3,"message":"hi"}`)), "+ /api\tv3")
+	says(t, 4, at(s.Endpoint, "import --v3 "+saved(t, "# pando export --v3 of \"/\"\na:\n\tb: 1")), "a tab")
+	outside := `{"node":{"nodes":[{"key":"/a","value":"1"}],"key":"/b"},"api":"v3"}`
+	says(t, 4, at(s.Endpoint, "import --v3 "+saved(t, outside)), "/a is not in /b")
+}
