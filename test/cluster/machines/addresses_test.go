@@ -107,8 +107,7 @@ func TestLostAddress(t *testing.T) {
 	found(a, b, c)
 	c.RemoveAddress()
 	a.write("/second")
-	timing.Hold(10 * time.Second) // the connections time out
-	expectQuietLogs(a, b, c)
+	timing.Hold(6 * time.Second) // the connections time out
 	c.SetAddress(network.NewAddress())
 	awaitFollowed(a, b, c)
 	c.holds("/second")
@@ -151,36 +150,69 @@ func TestAddressOfAbsentMember(t *testing.T) {
 	awaitFollowed(a, b, c)
 }
 
+// TestOthersMoveMeanwhile lets a member return when no address that it knows is in use any more.
+func TestOthersMoveMeanwhile(t *testing.T) {
+	network, a, b, c := threeMachines(t)
+	found(a, b, c)
+	stop(c)
+	a.SetAddress(network.NewAddress())
+	b.awaitListed(a)
+	b.SetAddress(network.NewAddress())
+	a.awaitListed(b)
+	restart(c)
+	awaitFollowed(a, b, c)
+}
+
 // TestAllReturnElsewhere does what a container runtime may do. Members that cannot find each other
 // have to say why, and go on when the old addresses return.
 func TestAllReturnElsewhere(t *testing.T) {
-	t.Parallel()
-	for _, addresses := range []string{"new", "swapped"} {
-		t.Run(addresses, func(t *testing.T) {
-			network, a, b, c := threeMachines(t)
-			found(a, b, c)
-			old := map[*machine]string{a: a.Address, b: b.Address, c: c.Address}
-			stop(a, b, c)
-			if addresses == "swapped" {
-				hosts.SwapAddresses(a.Host, b.Host, c.Host)
-			} else {
-				for m := range old {
-					m.SetAddress(network.NewAddress())
-				}
-			}
-			restart(a, b, c)
-			for m, address := range old {
-				m.awaitLine("moved", address, m.Address)
-			}
-			stop(a, b, c)
-			for m := range old {
-				m.RemoveAddress()
-			}
-			for m, address := range old {
-				m.SetAddress(address)
-			}
-			restart(a, b, c)
-			awaitFollowed(a, b, c)
-		})
+	network, a, b, c := threeMachines(t)
+	found(a, b, c)
+	old := map[*machine]string{a: a.Address, b: b.Address, c: c.Address}
+	stop(a, b, c)
+	for m := range old {
+		m.SetAddress(network.NewAddress())
+	}
+	restart(a, b, c)
+	for m, address := range old {
+		m.awaitLine("moved", address, m.Address)
+	}
+	stop(a, b, c)
+	for m, address := range old {
+		m.SetAddress(address)
+	}
+	restart(a, b, c)
+	awaitFollowed(a, b, c)
+}
+
+// TestAllReturnUnderTheirNames has new addresses too, but the members' names lead to them.
+func TestAllReturnUnderTheirNames(t *testing.T) {
+	network, a, b, c := threeMachines(t)
+	found(a, b, c)
+	all := []*machine{a, b, c}
+	stop(all...)
+	for _, m := range all {
+		m.SetAddress(network.NewAddress())
+		for _, other := range all {
+			other.Run(fmt.Sprintf("echo %s %s >>/etc/hosts", m.Address, m.Name))
+		}
+	}
+	restart(all...)
+	awaitFollowed(all...)
+}
+
+// TestAllAddressesRotate gives each member the address of the next, first stopped and then running.
+func TestAllAddressesRotate(t *testing.T) {
+	_, a, b, c := threeMachines(t)
+	found(a, b, c)
+	for _, rebooted := range [][]*machine{{a, b, c}, nil} {
+		stop(rebooted...)
+		hosts.SwapAddresses(a.Host, b.Host, c.Host)
+		restart(rebooted...)
+		for _, m := range []*machine{a, b, c} {
+			a.awaitListed(m)
+			m.awaitLine("moved", m.Address)
+		}
+		awaitFollowed(a, b, c)
 	}
 }

@@ -13,7 +13,7 @@ import (
 
 // clone copies a machine whose member is stopped.
 func (m *machine) clone() *machine {
-	return &machine{Host: m.Clone(), t: m.t, dir: m.dir, args: m.args}
+	return &machine{Host: m.Clone(), t: m.t, dir: m.dir, plain: m.plain, args: m.args}
 }
 
 // survivorOf writes to two processes with one ID until one of them ends. That one has to name the
@@ -103,6 +103,69 @@ func TestSecondTwinEnds(t *testing.T) {
 				t.Fatal("the twin with the older log has displaced the member")
 			}
 			awaitCluster(a, b, first)
+		})
+	}
+}
+
+// TestOldCopyOfOnlyVoter starts the original after its clone has taken writes and stopped.
+func TestOldCopyOfOnlyVoter(t *testing.T) {
+	_, a, b, _ := threeMachines(t)
+	found(a, b)
+	stop(a)
+	twin := a.clone()
+	restart(twin)
+	twin.write("/second")
+	b.holds("/second")
+	stop(twin)
+	for range 3 { // the service starts it again
+		restart(a)
+		a.refuses("old copy", a.dir, b.Address)
+	}
+	restart(twin)
+	awaitCluster(twin, b)
+	b.holds("/second")
+}
+
+// TestCloneOfLoneServer has no other member that could tell the original of its clone.
+func TestCloneOfLoneServer(t *testing.T) {
+	_, a, _, _ := threeMachines(t)
+	found(a)
+	stop(a)
+	twin := a.clone()
+	restart(twin)
+	twin.write("/second")
+	restart(a)
+	a.refuses(twin.Address)
+	awaitCluster(twin)
+	twin.holds("/second")
+}
+
+// TestCloneOfPlainMember has a clone whose flags advertise the original's address.
+func TestCloneOfPlainMember(t *testing.T) {
+	t.Parallel()
+	for _, early := range []string{"original", "clone"} {
+		t.Run(early+" first", func(t *testing.T) {
+			_, a, b, c := threeMachines(t)
+			foundPlain(a, b, c)
+			stop(c)
+			twin := c.clone()
+			if early == "original" {
+				restart(c)
+				c.write("/second")
+				restart(twin)
+			} else {
+				restart(twin)
+				twin.awaitLine(complaint, "reach", c.url("2380"))
+				restart(c)
+			}
+			server.Until(t, "one of the twins to end", func() bool { return !c.Running() || !twin.Running() })
+			if early == "clone" && !c.Running() { // the clone has the longer log
+				timing.Hold(5 * time.Second)
+				twin.holds("/first")
+				return
+			}
+			twin.refuses(c.Address)
+			awaitCluster(a, b, c)
 		})
 	}
 }

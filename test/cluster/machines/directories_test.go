@@ -5,6 +5,8 @@ package machines
 import (
 	"regexp"
 	"testing"
+
+	"pando/test/harness/need"
 )
 
 func TestRenamedHosts(t *testing.T) {
@@ -82,4 +84,22 @@ func TestCopiedDirectory(t *testing.T) {
 	awaitCluster(a)
 	a.admit(b)
 	awaitCluster(a, b)
+}
+
+// TestWrongUser must not take a directory that it cannot read for an empty one.
+func TestWrongUser(t *testing.T) {
+	need.Test(t, need.Program("setpriv"))
+	_, a, _, _ := threeMachines(t)
+	found(a)
+	a.Await("ls a.etcd/backups", ".snap")
+	stop(a)
+	a.Run(`cp "$(command -v pando)" .; chmod 755 .. . pando`)
+	for _, readable := range []string{".", "a.etcd a.etcd/backups"} {
+		a.Run("chmod 755 " + readable)
+		a.Server = a.Launch("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "./pando", "--init")
+		a.refuses("chown", a.dir)
+		if a.logged("restore|--join|--force-new-cluster") {
+			t.Error("the member gives other advice than chown")
+		}
+	}
 }

@@ -6,10 +6,9 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
+	"pando/internal/datadir"
 	"pando/test/harness/keys"
-	"pando/test/harness/timing"
 )
 
 const initialCluster = "a=http://10.0.0.1:2380,b=http://10.0.0.2:2380,c=http://10.0.0.3:2380"
@@ -19,13 +18,19 @@ func startPlain(all ...*machine) {
 	for _, m := range all {
 		m.plain = true
 		m.start("--name", m.Name, "--initial-cluster", initialCluster,
-			"--listen-peer-urls", m.url("2380"), "--initial-advertise-peer-urls", m.url("2380"),
+			"--listen-peer-urls", "http://0.0.0.0:2380", "--initial-advertise-peer-urls", m.url("2380"),
 			"--listen-client-urls", "http://0.0.0.0:2379", "--advertise-client-urls", m.url("2379"))
 	}
 	for _, m := range all {
 		m.AwaitLog(m.t, "ready to serve client requests")
+		m.mark()
 	}
-	timing.Hold(5 * time.Second)
+}
+
+// mark waits until the member has stored the mark of its cluster's founding.
+func (m *machine) mark() string {
+	m.t.Helper()
+	return m.Await("cat "+datadir.InMember(m.dir, datadir.Founding), "")
 }
 
 // foundPlain is found with etcd's flags.
@@ -130,5 +135,23 @@ func TestMarkTakesNoIndex(t *testing.T) {
 	})
 	if e.Node.CreatedIndex != 8 {
 		t.Errorf("the first key has the index %d, want 8", e.Node.CreatedIndex)
+	}
+}
+
+// TestMarkAfterSnapshot lets a member join when the entry with the mark is no longer in the log.
+func TestMarkAfterSnapshot(t *testing.T) {
+	_, a, b, _ := threeMachines(t)
+	a.start("--init", "--snapshot-count", "2")
+	want := a.mark()
+	for range 3 {
+		a.write("/first")
+	}
+	stop(a)
+	restart(a)
+	a.admit(b)
+	awaitCluster(a, b)
+	b.awaitLine("snapshot")
+	if got := b.mark(); got != want {
+		t.Errorf("b has the mark %q, and a has %q", got, want)
 	}
 }
