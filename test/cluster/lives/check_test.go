@@ -44,7 +44,7 @@ func (l *life) check() {
 	}
 }
 
-// readable leaves out a learner, which refuses linearizable reads. The last release promotes it.
+// readable leaves out a learner, which refuses linearizable reads. 1.0.0 promotes it.
 func (l *life) readable() []*member {
 	if l.stage.program == release {
 		return l.members
@@ -106,7 +106,7 @@ func (l *life) checkAlarms(m *member) {
 var alarming = regexp.MustCompile(`CORRUPT|panic|etcd members differ`)
 
 func (l *life) checkLog(m *member) {
-	if m.program != current {
+	if m.program != current && m.program != release11 {
 		return
 	}
 	for line := range strings.Lines(m.Log()) {
@@ -152,12 +152,20 @@ func (l *life) compareMembers(m *member) error {
 	var got, want []string
 	for _, listed := range r.Members {
 		got = append(got, fmt.Sprint(listed.Name, listed.PeerURLs))
+		if here := strings.Replace(listed.PeerURLs[0], ":2380", ":2379", 1); l.stage.hosts &&
+			!slices.Equal(listed.ClientURLs, []string{here}) {
+			return fmt.Errorf("%s has the client URLs %v, want %s", listed.Name, listed.ClientURLs, here)
+		}
 		if listed.IsLearner && !l.stage.managed && (l.learner == nil || listed.Name != l.learner.Name) {
 			return fmt.Errorf("%s is a learner", listed.Name)
 		}
 	}
 	for _, o := range l.members {
-		want = append(want, fmt.Sprint(o.Name, []string{o.PeerURL}))
+		name := o.Name
+		if o.Host != nil {
+			name = o.Host.Name
+		}
+		want = append(want, fmt.Sprint(name, []string{o.PeerURL}))
 	}
 	return sameSet("members", got, want)
 }
@@ -211,7 +219,7 @@ func (l *life) compareCompaction(m *member) error {
 // compareAccess expects a stranger to be refused wherever passwords protect the keys.
 func (l *life) compareAccess(m *member) error {
 	for _, a := range apis {
-		// The last release lets strangers into a share through the API without passwords.
+		// 1.0.0 lets strangers into a share through the API without passwords.
 		byOther := m.program == current && l.model.dirs[dirBoth].shared && l.model.protected[a.other()]
 		if !l.model.protected[a] && !byOther {
 			continue

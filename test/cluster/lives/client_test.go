@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -56,17 +57,18 @@ type client struct {
 }
 
 // newClient uses TLS unless secure is nil.
-func newClient(t *testing.T, endpoint string, secure *tls.Config, m *model) *client {
-	c := &client{ctx: t.Context(), endpoint: endpoint, model: m}
-	c.http = &http.Client{Timeout: attempt, Transport: &http.Transport{MaxIdleConnsPerHost: 4, TLSClientConfig: secure}}
+func newClient(t *testing.T, to *cluster.Member, secure *tls.Config, m *model) *client {
+	c := &client{ctx: t.Context(), endpoint: to.Endpoint, model: m}
+	c.http = &http.Client{Timeout: attempt, Transport: transportTo(to, secure)}
 	security := insecure.NewCredentials()
 	if secure != nil {
 		security = credentials.NewTLS(secure)
 	}
-	_, address, _ := strings.Cut(endpoint, "://")
+	_, address, _ := strings.Cut(to.Endpoint, "://")
 	const redial = 100 * time.Millisecond
 	conn, err := grpc.NewClient("passthrough:///"+address,
 		grpc.WithTransportCredentials(security),
+		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return to.Dial(ctx) }),
 		grpc.WithUnaryInterceptor(c.intercept),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: redial, Multiplier: 1, MaxDelay: redial},
@@ -84,6 +86,14 @@ func newClient(t *testing.T, endpoint string, secure *tls.Config, m *model) *cli
 	c.MaintenanceClient, c.WatchClient = pb.NewMaintenanceClient(conn), pb.NewWatchClient(conn)
 	c.LockClient = v3lockpb.NewLockClient(conn)
 	return c
+}
+
+func transportTo(m *cluster.Member, secure *tls.Config) *http.Transport {
+	return &http.Transport{
+		DialContext:         func(ctx context.Context, _, _ string) (net.Conn, error) { return m.Dial(ctx) },
+		TLSClientConfig:     secure,
+		MaxIdleConnsPerHost: 4,
+	}
 }
 
 // anonymous is the option of a call without a login.

@@ -1,6 +1,6 @@
 // Package lives tests whole lives of clusters, because data gets lost where features meet.
 //
-// A seed decides how a cluster begins (empty, with --init, as a real etcd 3, or as the last release)
+// A seed decides how a cluster begins (empty, with --init, as a real etcd 3, or as 1.0.0)
 // and which steps it then takes. Clients write through both APIs during the steps. After each step every
 // member is read by itself, and compared with the model and with the other members. A lost write,
 // a difference, an alarm or an exit that no step asked for fails the test.
@@ -16,7 +16,9 @@
 //	client_test.go   single requests to one member
 //	mixed_test.go    lives in which etcd and Pando run together, and their steps
 //	company_test.go  the watches and the short lease of those lives
-//	managed_test.go  lives of clusters that are made with --init and --join, and their steps
 //	odd*_test.go     their random requests of every kind
-//	steps_*_test.go  the steps: data, passwords, members, faults, programs
+//	managed_test.go  lives of clusters that are made with --init and --join, and their steps
+//	machines_test.go lives whose addresses, host names and disks change
+//	upgrade_test.go  upgrades from each release, and the way back
+//	steps_*_test.go  the steps: data, passwords, members, faults, programs, hosts, disks
 package lives

@@ -10,13 +10,16 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"pando/config"
 	"pando/test/harness/cluster"
+	"pando/test/harness/hosts"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -33,6 +36,7 @@ type life struct {
 	backup *backup
 
 	cluster *cluster.Cluster
+	network *hosts.Network // nil unless the members have hosts
 	ca      *x509.CertPool // of a self-managed cluster
 	members []*member      // with the learner
 	learner *member
@@ -53,6 +57,8 @@ type member struct {
 	up         bool              // its process has to be running
 	details    map[string]string // what the last check read, to compare with other members
 	enrollment string            // --init or --join=TOKEN, in a self-managed cluster
+	backups    string            // the directory of its scheduled backups, likewise
+	forced     bool              // it starts with --force-new-cluster
 }
 
 // live runs a plan.
@@ -89,11 +95,17 @@ func live(t *testing.T, p plan) {
 		l.check()
 	}
 	l.awaitOwnComparison()
+	if l.stage.program == current {
+		l.awaitMarks(l.members)
+	}
 }
 
 // newCluster prepares the members of the current stage, with empty directories.
 func (l *life) newCluster() {
-	l.cluster = cluster.New(l.t, cluster.Options{Size: l.stage.voters, SelfManaged: l.stage.managed})
+	if l.stage.hosts {
+		l.network = hosts.NewNetwork(l.t)
+	}
+	l.cluster = cluster.New(l.t, cluster.Options{Size: l.stage.voters, SelfManaged: l.stage.managed, Hosts: l.network})
 	l.ca = x509.NewCertPool()
 	l.members, l.learner = nil, nil
 	for _, m := range l.cluster.Members() {
@@ -116,7 +128,11 @@ func (l *life) newMember(m *cluster.Member) *member {
 	if l.stage.managed {
 		secure = l.asRoot(m)
 	}
-	return &member{Member: m, client: newClient(l.t, m.Endpoint, secure, &l.model), program: p}
+	backups := filepath.Join(m.Dir, config.DefaultBackupDir)
+	if m.Host != nil { // on a second disk
+		backups = l.t.TempDir()
+	}
+	return &member{Member: m, client: newClient(l.t, m, secure, &l.model), program: p, backups: backups}
 }
 
 func (l *life) binary(p program) cluster.Binary {
@@ -127,6 +143,8 @@ func (l *life) binary(p program) cluster.Binary {
 		return cluster.Binary{Path: path, Kind: cluster.Etcd3}
 	case release:
 		return cluster.Binary{Path: server.Release(l.t)}
+	case release11:
+		return cluster.Binary{Path: server.Release11(l.t)}
 	}
 	return cluster.Binary{Path: server.Build(l.t)}
 }
@@ -141,11 +159,17 @@ func (l *life) launch(members ...*member) {
 		switch m.program {
 		case etcd: // by default it refuses membership changes for 5 s after a start
 			args = append(args, "--strict-reconfig-check=false")
-		case current:
+		case current, release11:
 			args = append(args, "--corrupt-check-time=500ms")
 		}
 		if l.stage.managed {
 			args = append(append(args, managedFlags...), m.enrollment)
+		}
+		if m.Host != nil {
+			args = append(args, "--backup-dir="+m.backups)
+		}
+		if m.forced {
+			args = append(args, "--force-new-cluster")
 		}
 		m.Become(l.binary(m.program))
 		m.runsEtcd.Store(m.program == etcd)

@@ -20,19 +20,24 @@ var ciSeeds = []uint64{992, 3101, 3469, 17163}
 // mixedSeeds run after them: two short lives in which etcd and Pando are members together.
 var mixedSeeds = []uint64{firstMixedSeed + 7660, firstMixedSeed + 27575}
 
-// managedSeed runs last: a cluster that is made with --init and --join.
+// managedSeed is a cluster that is made with --init and --join.
 const managedSeed = firstManagedSeed + 3038
 
-// TestLives runs the seeds of CI, or PANDO_LIVES_SEED. With PANDO_LIVES_TIME it runs one seed after
-// the other, from that seed or a random one, until the time is up or a life fails.
+// machineSeeds run last: a self-managed life on hosts that change, and a plain one that loses disks.
+var machineSeeds = []uint64{firstMachineSeed + 4280, firstMachineSeed + 10}
+
+// TestLives runs the seeds of CI, or PANDO_LIVES_SEED. With PANDO_LIVES_TIME it runs lives until the
+// time is up or one fails: the seeds from PANDO_LIVES_SEED on, or else random ones of each kind in turn.
 func TestLives(t *testing.T) {
-	seeds, next := slices.Concat(ciSeeds, mixedSeeds, []uint64{managedSeed}), uint64(rand.Uint32())
+	seeds := slices.Concat(ciSeeds, mixedSeeds, []uint64{managedSeed}, machineSeeds)
+	kinds := []uint64{firstMachineSeed, firstManagedSeed, firstMixedSeed, 0}
+	next := func(i int) uint64 { return kinds[i%len(kinds)] + uint64(rand.Uint32()) }
 	if text := os.Getenv("PANDO_LIVES_SEED"); text != "" {
 		seed, err := strconv.ParseUint(text, 10, 64)
 		if err != nil {
 			t.Fatalf("PANDO_LIVES_SEED: %v", err)
 		}
-		seeds, next = []uint64{seed}, seed
+		seeds, next = []uint64{seed}, func(i int) uint64 { return seed + uint64(i) }
 	}
 	text := os.Getenv("PANDO_LIVES_TIME")
 	if text == "" {
@@ -45,8 +50,8 @@ func TestLives(t *testing.T) {
 	if err != nil {
 		t.Fatalf("PANDO_LIVES_TIME: %v", err)
 	}
-	for end := time.Now().Add(duration); time.Now().Before(end) && !t.Failed(); next++ {
-		runSeed(t, next)
+	for i, end := 0, time.Now().Add(duration); time.Now().Before(end) && !t.Failed(); i++ {
+		runSeed(t, next(i))
 	}
 }
 
@@ -87,6 +92,16 @@ func TestManagedSeedCovers(t *testing.T) {
 	}
 }
 
+// TestMachineSeedsCover is the same for the lives whose machines change.
+func TestMachineSeedsCover(t *testing.T) {
+	stories := fmt.Sprint(planOf(machineSeeds[0]), planOf(machineSeeds[1]))
+	for _, s := range slices.Concat(hostSteps, founderSteps) {
+		if !strings.Contains(stories, " "+s.name+";") {
+			t.Errorf("no life of CI has the step %q: %s", s.name, stories)
+		}
+	}
+}
+
 func coversManaged(story string) bool {
 	return !slices.ContainsFunc([]string{
 		"join", "lose a disk", "replace a dead voter", "renew certificates", "switch the share", "kill all",
@@ -104,7 +119,7 @@ var mixedEssentials = []string{
 func situations() []string {
 	const harmless = `((write|compact|expire|replace the lease|lag|add a learner|promote); )*`
 	all := []string{
-		`^the last release`, `^this version`,
+		`^1\.0\.0`, `^this version`,
 		// The new member gets the log from its first entry on.
 		`^etcd, size \d, snapshots false: ` + harmless + `take over; add a`,
 		// Pando replays etcd's promotion.
@@ -119,17 +134,4 @@ func situations() []string {
 		all = append(all, s.name+";")
 	}
 	return all
-}
-
-// TestUpgrade upgrades a cluster of the last release member by member, under load on both APIs, with
-// a share, leases and passwords. A backup of the release is restored at the end.
-func TestUpgrade(t *testing.T) {
-	live(t, plan{
-		begin: stage{program: release, voters: 3, snapshots: true},
-		steps: named(
-			"switch v3 passwords", "switch v2 passwords", "switch the share", "write", "back up",
-			"upgrade one", "expire", "upgrade one", "compact", "upgrade all",
-			"replace the lease", "kill all", "restore",
-		),
-	})
 }

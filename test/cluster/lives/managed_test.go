@@ -3,6 +3,7 @@
 package lives
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -59,8 +60,11 @@ func (m *member) pki(name string) string { return filepath.Join(m.Dir, config.Ce
 
 // asRoot is how a client connects that has root's certificate from the member's own directory.
 func (l *life) asRoot(m *cluster.Member) *tls.Config {
-	dir := filepath.Join(m.Dir, config.CertificateDir)
+	// The data directory is alone in its parent, and its name may change with the host's.
+	pattern := filepath.Join(filepath.Dir(m.Dir), "*", config.CertificateDir)
 	return &tls.Config{RootCAs: l.ca, GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		found, _ := filepath.Glob(pattern)
+		dir := append(found, pattern)[0]
 		pair, err := tls.LoadX509KeyPair(filepath.Join(dir, "root.crt"), filepath.Join(dir, "root.key"))
 		return &pair, err
 	}}
@@ -84,20 +88,29 @@ func (l *life) found() {
 
 // enroll starts members with a new token, and waits until the cluster has chosen its voters.
 func (l *life) enroll(members ...*member) {
+	l.giveToken(members...)
+	l.start(members...)
+	l.ask("the voters to be chosen", l.compareManaged)
+}
+
+func (l *life) giveToken(members ...*member) {
 	var token string
 	l.ask("a token", func(m *member) (err error) {
-		token, err = l.output(current, "token", "--data-dir", m.Dir)
+		if m.Host != nil {
+			token, err = m.Host.Try(l.binary(m.program).Path + " token")
+		} else {
+			token, err = l.output(m.program, "token", "--data-dir", m.Dir)
+		}
 		return err
 	})
 	for _, m := range members {
 		m.enrollment = "--join=" + strings.TrimSpace(token)
 	}
-	l.start(members...)
-	l.ask("the voters to be chosen", l.compareManaged)
 }
 
-func (l *life) joinOne() {
-	m := l.newMember(l.cluster.Spare())
+func (l *life) joinOne() { l.admit(l.newMember(l.cluster.Spare())) }
+
+func (l *life) admit(m *member) {
 	l.cluster.Added(m.Member)
 	l.members = append(l.members, m)
 	l.enroll(m)
@@ -172,9 +185,8 @@ func (l *life) compareManaged(m *member) error {
 	if want := min((len(l.members)-1)|1, managedVoters); err == nil && len(voting) != want {
 		err = fmt.Errorf("%d of %d members vote, want %d", len(voting), len(l.members), want)
 	}
-	stranger := &http.Client{Timeout: attempt, Transport: &http.Transport{
-		TLSClientConfig: &tls.Config{RootCAs: l.ca}, DisableKeepAlives: true,
-	}}
+	stranger := &http.Client{Timeout: attempt, Transport: transportTo(m.Member, &tls.Config{RootCAs: l.ca})}
+	defer stranger.CloseIdleConnections()
 	if r, failed := stranger.Get(m.Endpoint + "/v2/keys/"); failed == nil {
 		if r.Body.Close(); r.StatusCode == http.StatusOK {
 			l.t.Fatalf("%s shows its keys to a client without a certificate", m.Name)
@@ -188,14 +200,11 @@ func (l *life) renewCertificates() {
 	first := map[*member]*x509.Certificate{}
 	l.await("new certificates", func() (pending error) {
 		for _, m := range l.members {
-			conn, err := tls.Dial("tcp", strings.TrimPrefix(m.Endpoint, "https://"), l.asRoot(m.Member))
+			shown, err := l.certificateOf(m)
 			if err != nil {
 				return err
 			}
-			shown := conn.ConnectionState().PeerCertificates[0]
-			if conn.Close(); first[m] == nil {
-				first[m] = shown
-			}
+			first[m] = cmp.Or(first[m], shown)
 			if shown.Equal(first[m]) {
 				pending = fmt.Errorf("%s keeps the one that ends at %v", m.Name, shown.NotAfter)
 			}
@@ -206,7 +215,24 @@ func (l *life) renewCertificates() {
 	l.crash(pick(l.random, l.members)) // the others have to connect to it anew
 }
 
+// certificateOf returns what a member presents on a new connection.
+func (l *life) certificateOf(m *member) (*x509.Certificate, error) {
+	c := &http.Client{Timeout: attempt, Transport: transportTo(m.Member, l.asRoot(m.Member))}
+	defer c.CloseIdleConnections()
+	r, err := c.Get(m.Endpoint + "/version")
+	if err != nil {
+		return nil, err
+	}
+	return r.TLS.PeerCertificates[0], r.Body.Close()
+}
+
 var backedUp = regexp.MustCompile(`\npando_backup_last_success_timestamp_seconds .*`)
+
+// newestBackup returns "" if there is none.
+func (m *member) newestBackup() string {
+	files, _ := filepath.Glob(filepath.Join(m.backups, "pando-*.snap"))
+	return slices.Max(append(files, ""))
+}
 
 // keepScheduledBackup copies a backup that a member, which may be a replica, has begun under load.
 func (l *life) keepScheduledBackup() {
@@ -222,8 +248,7 @@ func (l *life) keepScheduledBackup() {
 			if rounds[string(backedUp.Find(r.Body))] = true; len(rounds) < 3 {
 				return errors.New("no round has begun and ended yet")
 			}
-			files, _ := filepath.Glob(filepath.Join(m.Dir, config.DefaultBackupDir, "pando-*.snap"))
-			return os.Link(slices.Max(append(files, "")), to)
+			return os.Link(m.newestBackup(), to)
 		})
 	})
 	key, errKey := os.ReadFile(m.pki("ca.key"))
@@ -242,6 +267,11 @@ func (l *life) restoreManaged(oldCA bool) {
 	l.kill(l.members...)
 	old, trusted := l.members[0], l.ca
 	l.newCluster()
+	l.foundRestored(old, trusted, oldCA)
+}
+
+// foundRestored is found from the backup. The old cluster's CA is trusted, and in old's directory.
+func (l *life) foundRestored(old *member, trusted *x509.CertPool, oldCA bool) {
 	first := l.members[0]
 	err := l.command(current, "restore", l.backup.file, "--data-dir", first.Dir)
 	if oldCA {

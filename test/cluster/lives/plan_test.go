@@ -11,11 +11,12 @@ import (
 type program string
 
 const (
-	etcd    program = "etcd"
-	release program = "the last release"
-	current program = "this version"
-	mixed   program = "both versions"            // of a cluster during its upgrade
-	beside  program = "etcd beside this version" // of a cluster until its move is finished
+	etcd      program = "etcd"
+	release   program = "1.0.0"
+	release11 program = "1.1.0"
+	current   program = "this version"
+	mixed     program = "both versions"            // of a cluster during its upgrade from 1.0.0
+	beside    program = "etcd beside this version" // of a cluster until its move is finished
 )
 
 // stage is the part of a life's state that decides which steps can come next.
@@ -27,6 +28,8 @@ type stage struct {
 	snapshots bool // members take one every snapshotCount entries; otherwise hardly ever
 	backup    bool // there is one
 	managed   bool // the cluster was made with --init
+	hosts     bool // each member has a host, with default addresses and directories
+	forced    bool // a survivor has gone on alone, so the founders are gone
 }
 
 type step struct {
@@ -77,7 +80,7 @@ var steps = []step{
 	{"go back to etcd", 4, (*life).backToEtcd, runs(current), becomes(etcd)},
 	{"upgrade one", 8, (*life).upgradeOne, runs(release), becomes(mixed)},
 	{"upgrade all", 8, (*life).upgradeAll, runs(release, mixed), becomes(current)},
-	{"downgrade one", 2, (*life).downgradeOne, // the last release loses data after a takeover
+	{"downgrade one", 2, (*life).downgradeOne, // 1.0.0 loses data after a takeover
 		func(s stage) bool { return s.program == current && !s.wasEtcd }, becomes(mixed)},
 }
 
@@ -107,6 +110,9 @@ type plan struct {
 }
 
 func planOf(seed uint64) plan {
+	if seed >= firstMachineSeed {
+		return machinePlanOf(seed)
+	}
 	if seed >= firstManagedSeed {
 		return managedPlanOf(seed)
 	}
@@ -146,6 +152,9 @@ func (p plan) String() string {
 	if p.begin.managed {
 		story = "self-managed, " + story
 	}
+	if p.begin.hosts {
+		story = "on hosts, " + story
+	}
 	for _, s := range p.steps {
 		story += " " + s.name + ";"
 	}
@@ -153,9 +162,11 @@ func (p plan) String() string {
 }
 
 // named returns the steps of a plan that no seed makes.
-func named(names ...string) (found []step) {
+func named(names ...string) []step { return namedIn(steps, names...) }
+
+func namedIn(table []step, names ...string) (found []step) {
 	for _, name := range names {
-		found = append(found, steps[slices.IndexFunc(steps, func(s step) bool { return s.name == name })])
+		found = append(found, table[slices.IndexFunc(table, func(s step) bool { return s.name == name })])
 	}
 	return found
 }

@@ -38,12 +38,16 @@ func (l *life) maybeInterruptStart(members []*member) {
 // lag lets a member, which may be the leader, miss writes.
 func (l *life) lag() {
 	m := pick(l.random, l.voters())
+	isolate, heal := func() { l.cluster.Isolate(m.Member) }, l.cluster.Heal
+	if m.Host != nil {
+		isolate, heal = m.Host.Isolate, m.Host.Reconnect
+	}
 	fault := pick(l.random, []struct {
 		name       string
 		begin, end func()
 	}{
 		{"frozen", m.Pause, m.Resume},
-		{"cut off", func() { l.cluster.Isolate(m.Member) }, l.cluster.Heal},
+		{"cut off", isolate, heal},
 		{"stopped", func() { l.stop(m) }, func() { l.start(m) }},
 	})
 	l.note("%s is %s", m.Name, fault.name)

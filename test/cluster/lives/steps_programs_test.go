@@ -95,7 +95,7 @@ func (l *life) stopAll(next program) {
 	}
 }
 
-// upgradeOne upgrades the first member that still runs the last release.
+// upgradeOne upgrades the first member that still runs 1.0.0.
 func (l *life) upgradeOne() {
 	i := slices.IndexFunc(l.members, func(m *member) bool { return m.program == release })
 	if i >= 0 {

@@ -21,6 +21,7 @@ import (
 	"testing"
 	"time"
 
+	"pando/test/harness/hosts"
 	"pando/test/harness/server"
 )
 
@@ -46,6 +47,9 @@ type Options struct {
 	// SelfManaged members have https URLs, and get --init or --join from whoever launches them. The methods
 	// that ask a member have no certificate for them.
 	SelfManaged bool
+	// Hosts, unless nil, is where each self-managed member gets a host. It then has no flags but those
+	// of Launch. Its host cuts it off, not the cluster.
+	Hosts *hosts.Network
 	// Steady makes Start return Pandos whose leader stays, however busy the machine is. Only the first
 	// member has the usual election timeout. It follows, and cannot win an election while the others
 	// wait for theirs. So a test must not kill or isolate the leader. An etcd ignores this option.
@@ -131,6 +135,10 @@ func (c *Cluster) awaitOwnRules() {
 func (c *Cluster) member() *Member {
 	c.t.Helper()
 	m := &Member{cluster: c, number: len(c.all), Name: fmt.Sprintf("m%d", len(c.all)), binary: c.options.Binary}
+	if c.options.Hosts != nil {
+		m.placeOn(c.options.Hosts.Add(m.Name))
+		return c.register(m)
+	}
 	m.client, m.peer = server.FreeAddr(c.t), server.FreeAddr(c.t)
 	m.socket = server.NewFaultSocket()
 	scheme := "http://"
@@ -143,8 +151,13 @@ func (c *Cluster) member() *Member {
 	if err := c.network.listen(m.number, proxied, m.peer); err != nil {
 		c.t.Fatal(err)
 	}
+	return c.register(m)
+}
+
+func (c *Cluster) register(m *Member) *Member {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	m.number = len(c.all)
 	c.all = append(c.all, m)
 	c.pids = append(c.pids, 0)
 	return m

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"crypto/tls"
 	"fmt"
 	"net"
@@ -11,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"pando/test/harness/hosts"
 	"pando/test/harness/server"
 )
 
@@ -20,6 +22,8 @@ type Member struct {
 	Endpoint string // http://host:port for clients, which reach it whatever the network is told
 	PeerURL  string // that the others know, with our proxy behind it
 	Dir      string // data directory
+
+	Host *hosts.Host // nil without Options.Hosts
 
 	cluster        *Cluster
 	number         int
@@ -51,6 +55,11 @@ func (c *Cluster) owner(conn net.Conn) int {
 func (m *Member) Launch(args ...string) {
 	c := m.cluster
 	c.t.Helper()
+	m.paused.Store(false)
+	if m.Host != nil {
+		m.process = m.Host.Launch(cmp.Or(m.binary.Path, "pando"), args...)
+		return
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	all := []string{"--initial-advertise-peer-urls", m.PeerURL}
@@ -69,7 +78,6 @@ func (m *Member) Launch(args ...string) {
 		o.Binary, o.Env = server.BuildFaults(c.t), []string{m.socket.Env(m.faults)}
 	}
 	m.process = server.Launch(c.t, o)
-	m.paused.Store(false)
 	c.pids[m.number] = m.process.PID()
 }
 
@@ -136,9 +144,14 @@ func (m *Member) AwaitLog(text string) {
 	})
 }
 
-// Wipe loses the disk of a member that does not run.
+// Wipe loses the disk of a member that does not run. On a host, Dir then follows the host name.
 func (m *Member) Wipe() {
 	m.cluster.t.Helper()
+	if m.Host != nil {
+		m.Host.EmptyDisk()
+		m.Dir = defaultDir(m.Host)
+		return
+	}
 	entries, err := filepath.Glob(filepath.Join(m.Dir, "*"))
 	if err != nil {
 		m.cluster.t.Fatal(err)

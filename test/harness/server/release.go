@@ -20,6 +20,12 @@ func Release(t testing.TB) string {
 	return released(t, "9a633d600b65a801a85f07c75a06e415a945b123", "PANDO_TEST_RELEASE")
 }
 
+// Release11 is Release for Pando 1.1.0, which PANDO_TEST_RELEASE_1_1 names.
+func Release11(t testing.TB) string {
+	t.Helper()
+	return released(t, "6f52ae98c406c21ac567db1b00e858aaba522746", "PANDO_TEST_RELEASE_1_1")
+}
+
 // ReleaseBeforeV3 is Release for the Pando without the v3 API, which PANDO_TEST_BEFORE_V3 names.
 func ReleaseBeforeV3(t testing.TB) string {
 	t.Helper()
