@@ -95,6 +95,11 @@ func (i *importFlags) write(ctx context.Context, s *session, space keyspace.Spac
 			return err
 		}
 	}
+	if i.prune && i.to == "" && file.Range.Revision > 0 {
+		if err := s.checkRange(c, file, named); err != nil {
+			return err
+		}
+	}
 	if i.dryRun {
 		_, err := s.printChanges(c.changes())
 		return err
@@ -126,6 +131,26 @@ func (s *session) checkUnopened(c comparison, dirs []string) error {
 					`. Use pando export, or give that directory "nodes": [] if it is to be empty`)
 			}
 		}
+	}
+	return nil
+}
+
+// checkRange refuses to prune by an answer of this cluster that lacks keys which it had then.
+func (s *session) checkRange(c comparison, file *v3file.File, named names) error {
+	unasked, fromHere := "", false
+	for n, err := range c.have {
+		if err != nil {
+			return err
+		}
+		fromHere = fromHere || n.Key == file.Range.Key && n.CreatedIndex == file.Range.Created
+		outside := n.Key < named.first || n.Key > named.last
+		if outside && n.CreatedIndex <= file.Range.Revision && c.allowed(change{sign: '-', Node: n}) {
+			unasked = n.Key
+		}
+	}
+	if fromHere && unasked != "" {
+		return usage("Error:  the file has only a part of " + s.shown(file.Dir) + ", so --prune would remove " +
+			s.shown(unasked) + ". Use pando export --v3")
 	}
 	return nil
 }

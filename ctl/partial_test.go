@@ -49,6 +49,8 @@ func TestAPartialAnswerRemovesNothing(t *testing.T) {
 		"?recursive=true&find=c":       "a search",
 		"?recursive=true&find=none":    "a search",
 		"":                             "would empty /app/sub",
+		"?recursive=true&after=a":      "a later page",
+		"?recursive=true&find=a":       "a search",
 		"/none":                        "an error of the server",
 	} {
 		text := body(http.Get(s.Endpoint + "/v2/keys/app" + query))
@@ -62,6 +64,8 @@ func TestAPartialAnswerRemovesNothing(t *testing.T) {
 		request := strings.NewReader(`{"key":"AA==","range_end":"AA==",` + option + "}")
 		refused("--v3 ", body(http.Post(s.Endpoint+"/v3/kv/range", "application/json", request)), why)
 	}
+	justA := strings.NewReader(`{"key":"L2FwcC9h"}`)
+	refused("--v3 ", body(http.Post(s.Endpoint+"/v3/kv/range", "application/json", justA)), "only a part of /app")
 	refused("--v3 ", run(t, s, "ls --v3 -o json /app"), "not an export")
 	refused("--v3 ", `{"kvs":[`+v3Key+`],"count":3}`, "only 1 of the 3")
 	for text, why := range map[string]string{

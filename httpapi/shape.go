@@ -54,6 +54,9 @@ func (e *encoder) shapedNode(n *store.Node, levels int, a *additions, top bool) 
 	default:
 		e.shapedChildren(n, levels, a, top)
 	}
+	if top && n.Dir() && (a.after != "" || a.find != "") { // or import would take it for the whole directory
+		e.raw(`,"partial":true`)
+	}
 	e.indexes(n.Modified(), n.Created())
 	e.raw("}")
 	e.spill()

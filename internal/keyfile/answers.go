@@ -105,6 +105,8 @@ func (f *File) noteGaps(k Key, entry *value) {
 	switch {
 	case k.Dir && entry.field("next") != nil:
 		f.Partial = FirstKeys
+	case k.Dir && entry.field("partial") != nil:
+		f.Partial = "has only a later page, or the keys that a search has found"
 	case k.Dir && count != nil && count.text != "0":
 		f.Partial = fmt.Sprintf("does not list what is in %q", k.Name)
 	case !listed:
@@ -120,7 +122,8 @@ func (f *File) noteGaps(k Key, entry *value) {
 	}
 }
 
-// isSearch recognizes an answer to find=. No other has an empty list, or one with keys of lower levels.
+// isSearch recognizes an earlier release's answer to find=. No other has an empty list, or one with
+// keys of lower levels.
 func isSearch(dir Key, nodes, entry *value) bool {
 	if len(nodes.elements) == 0 {
 		return entry.field("modifiedIndex") != nil || dir.Name == "/"

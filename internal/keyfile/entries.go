@@ -106,7 +106,7 @@ func (f *File) addEntry(entry *value, name string) error {
 		if first := entry.field(e.name); first != e {
 			return at(e.line, "%q is given twice%s", e.name, alsoAt(first.line))
 		}
-		if isOneOf(e.name, "next", "count") && entry.field("dir") != nil {
+		if isOneOf(e.name, "next", "count", "partial") && entry.field("dir") != nil {
 			continue // see noteGaps
 		}
 		if !isOneOf(e.name, entryFields...) {

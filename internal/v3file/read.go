@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 
 	"pando/client"
@@ -23,6 +24,13 @@ type File struct {
 	// Partial and Unopened are those of keyfile.File.
 	Partial  string
 	Unopened []string
+
+	// Range is set for an answer of the v3 API, which does not say what range was asked for.
+	Range struct {
+		Revision uint64
+		Key      string // one of its keys, and the revision that created it
+		Created  uint64
+	}
 
 	counted  int64 // how many keys the server had
 	prefixed bool  // the web page has exported it, with all values
@@ -244,7 +252,12 @@ func (s *scanner) topField(name string) (err error) {
 		s.file.Dir, s.file.prefixed = cmp.Or(string(prefix), keyspace.Root), true
 		s.file.Whole = string(prefix) != "/" // the root also has the keys without a slash
 		return err
-	case "action", "api", "revision", "header":
+	case "header":
+		var header map[string]json.RawMessage
+		err = s.Decode(&header)
+		s.file.Range.Revision, _ = strconv.ParseUint(strings.Trim(string(header["revision"]), `"`), 10, 64)
+		return err
+	case "action", "api", "revision":
 		return s.Decode(new(json.RawMessage))
 	}
 	return fmt.Errorf("unknown field %q", name)
@@ -303,6 +316,9 @@ func (s *scanner) node(raw *entry, first bool) error {
 		s.file.Partial = "is a listing with directories, not an export"
 	case listed:
 		s.file.survey.Value(valued)
+	}
+	if created, _ := raw.CreateRevision.number("create_revision"); first {
+		s.file.Range.Key, s.file.Range.Created = n.Key, uint64(created)
 	}
 	if ofV3 && s.kind == List {
 		s.file.survey.V3Key(n.Key)

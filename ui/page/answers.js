@@ -47,6 +47,7 @@ export function checkAnswer(json) {
     throw new Error('No key in this file has a value, as after values=false or --keys-only.');
   }
   if (v3 && !nodes.length && json.count > 0) throw new Error('This file has only the number of keys.');
-  const partial = v3 ? json.more || json.count > nodes.length : nodes.some((node) => node.next || node.count > 0);
+  const partial = v3 ? json.more || json.count > nodes.length
+    : nodes.some((node) => node.next || node.partial || node.count > 0);
   return partial ? 'This file has only a part of the keys that the server had. ' : '';
 }
