@@ -51,13 +51,13 @@ func (f *flags) packagedDataDir() error {
 		return err
 	case !holdsData(packaged) || sameFile(packaged, f.dataDir):
 		return nil
-	case holdsData(f.dataDir):
+	case holdsData(f.dataDir) && !exists(datadir.InMember(packaged)+datadir.KeptSuffix): // else etcd's data was copied over
 		return refuse("two directories hold data: %[1]s, which %[2]s names, and %[3]s, which Pando up to 1.1.0 used "+
 			"in spite of that setting. `pando inspect DIR` shows what each has. "+
 			"Choose one with PANDO_DATA_DIR=%[1]s or PANDO_DATA_DIR=%[3]s", f.dataDir, f.from["data-dir"], packaged)
 	}
-	f.warn("%[2]s is not used: no data is found in %[1]s, and this member's is in %[3]s, which Pando up to 1.1.0 used "+
-		"in spite of that setting. Stop the member and move everything from %[3]s to %[1]s, or set PANDO_DATA_DIR=%[3]s",
+	f.warn("%[2]s is not used: this member's data is in %[3]s, which Pando up to 1.1.0 used "+
+		"in spite of that setting. Set PANDO_DATA_DIR=%[3]s, or stop the member and move everything from there to an empty %[1]s",
 		f.dataDir, f.from["data-dir"], packaged)
 	f.dataDir = packaged
 	return nil

@@ -86,6 +86,7 @@ func TestTheUserOutranksThePackagedDirectory(t *testing.T) {
 	if err := os.Symlink(old, link); err != nil {
 		t.Fatal(err)
 	}
+	copied := dirWith(t, log, "member.before-pando/snap/db")
 	inFile := func(dir string) string { return "ETCD_CONFIG_FILE=" + writeFile(t, "data-dir: "+dir) }
 	for _, file := range []string{"Dockerfile", "docs/pando.service"} {
 		for _, c := range []struct {
@@ -102,6 +103,7 @@ func TestTheUserOutranksThePackagedDirectory(t *testing.T) {
 			{old, "PANDO_DATA_DIR=" + old + " ETCD_DATA_DIR=" + etcds, old, false},
 			{old, "ETCD_DATA_DIR=" + fresh, old, true},
 			{old, "ETCD_DATA_DIR=" + old + "/below", old, true},
+			{copied, "ETCD_DATA_DIR=" + etcds, copied, true},
 			{restored, inFile(fresh), restored, true},
 			{old, "ETCD_DATA_DIR=" + etcds, "", false},
 			{old, inFile(restored), "", false},
