@@ -30,7 +30,7 @@ const maxInbox = 256
 // ErrLogTooShort stops a member that a leader knows to have held more than it
 // holds: its disk was wiped or exchanged under its old identity. Letting it vote
 // could lose acknowledged writes.
-var ErrLogTooShort = errors.New("this member's log is shorter than what it has acknowledged to the cluster before: its disk was emptied or exchanged. " +
+var ErrLogTooShort = errors.New("this member's log is shorter than what it has acknowledged to the cluster before: its disk was emptied or exchanged, or a copy of it has run elsewhere. " +
 	"Remove the member from the cluster, add it again, and move its data directory aside")
 
 // Process takes a message from another member. It waits until there is room in the inbox or ctx

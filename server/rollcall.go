@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"time"
 
 	"pando/internal/peer"
@@ -45,7 +46,15 @@ func (s *server) await(c <-chan struct{}) bool {
 	case <-c:
 		return true
 	case <-s.node.Done():
-		if err := s.node.Err(); err != nil {
+		err := s.node.Err()
+		if errors.Is(err, raft.ErrLogTooShort) { // the first roll call may be about to name a twin as the cause
+			select {
+			case <-s.rollCall.Checked():
+			case <-s.life.Done():
+			case <-time.After(2 * greetTimeout):
+			}
+		}
+		if err != nil {
 			s.fail(err)
 		}
 	case <-s.life.Done():

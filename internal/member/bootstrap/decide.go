@@ -53,6 +53,8 @@ func Decide(f Facts) Decision {
 		return withData(f)
 	case f.Holds == Backup:
 		return withBackup(f)
+	case f.HalfRestored && !f.Token && !f.Existing:
+		return Refuse.because("a restore into %s has not finished, so the cluster would be empty: run `pando restore` again", f.Path)
 	case f.SelfManaged && f.Holds == NoEntries:
 		return enrolledWithoutEntries(f)
 	case f.SelfManaged:
@@ -85,7 +87,7 @@ func withData(f Facts) Decision {
 			"To join, move that directory aside and start on an empty one. To stay in its cluster, drop --join and give --data-dir",
 			f.TokenAcceptedAt, f.Path)
 	case len(twins) > 0:
-		return Wait.because("a copy of this member runs at %s, and is told to end", twins[0].At)
+		return Wait.because("a copy of this member runs at %s, and has to end", twins[0].At)
 	case !f.SelfManaged || f.Self.Resumed:
 	case f.unheard():
 		return Wait.because("no other member answers yet")

@@ -61,6 +61,7 @@ func TestDecide(t *testing.T) {
 		"another cluster's token":      {data, joinFlag, Answers{TokenAcceptedAt: "there"}, Refuse, "cluster at there"},
 
 		"a backup":              {Directory{Holds: Backup, Traces: begun, OwnBackup: "b.snap"}, initFlag, none, Found, ""},
+		"half a restore":        {Directory{HalfRestored: true}, Flags{}, none, Refuse, "has not finished"},
 		"a backup and a token":  {Directory{Holds: Backup}, joinFlag, none, Refuse, "--init"},
 		"a backup and existing": {Directory{Holds: Backup}, Flags{Existing: true}, none, Refuse, "restore.snap"},
 

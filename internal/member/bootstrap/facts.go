@@ -34,6 +34,8 @@ type Directory struct {
 	Holds         Contents
 	// LogFiles and SnapFiles say that the directories of the log and of the snapshots have files.
 	LogFiles, SnapFiles bool
+	// HalfRestored says that a restore into it is running, or was killed.
+	HalfRestored bool
 	enroll.Traces
 	// Neighbours are the default directories of other members next to a default directory.
 	Neighbours, SelfManagedNeighbours []string
@@ -86,8 +88,10 @@ func (a Answers) Twins() (twins []peer.Sighting) {
 // and Self was read after the twin had answered. So two twins never both yield on these grounds.
 func (a Answers) yieldsTo(twin peer.Sighting) bool {
 	switch self := a.Self; {
-	case twin.Process == "", slices.Contains(self.URLs, twin.At): // it cannot find this process
+	case twin.Process == "": // an earlier release never yields
 		return true
+	case slices.Contains(self.URLs, twin.At): // it cannot find this process, but raft ends it if its log is short
+		return !self.Resumed || twin.Applied >= self.Applied
 	case twin.Resumed != self.Resumed:
 		return twin.Resumed
 	case twin.Index != self.Index && !self.Resumed:

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -68,6 +69,8 @@ func (s *Start) Facts() Facts {
 	if _, there := backup.Pending(cfg.DataDir); there {
 		f.Holds = Backup
 	}
+	_, missing := os.Stat(filepath.Join(cfg.DataDir, datadir.Restoring))
+	f.HalfRestored = missing == nil
 	if cfg.DataDirIsDefault() {
 		f.Neighbours = datadir.Neighbours(cfg.DataDir)
 		f.SelfManagedNeighbours = slices.DeleteFunc(slices.Clone(f.Neighbours), func(dir string) bool { return !datadir.IsSelfManaged(dir) })
