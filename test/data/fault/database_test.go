@@ -127,7 +127,7 @@ func TestFallocateKeepsNothing(t *testing.T) {
 	if _, err := c.Put(c.ctx, "waiting", "1"); err == nil {
 		t.Fatal("the release has not paused")
 	}
-	stuck.AwaitLog(t, "paused until there is room")
+	stuck.AwaitLog(t, "the disk is full: this member")
 	stuck.Kill()
 	o := server.Options{Binary: asOnZFS(server.Build(t)), Dir: stuck.Dir}
 	s := server.Start(t, o)
