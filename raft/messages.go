@@ -31,7 +31,7 @@ const maxInbox = 256
 // holds: its disk was wiped or exchanged under its old identity. Letting it vote
 // could lose acknowledged writes.
 var ErrLogTooShort = errors.New("this member's log is shorter than what it has acknowledged to the cluster before: its disk was emptied or exchanged, or a copy of it has run elsewhere. " +
-	"Remove the member from the cluster, add it again, and move its data directory aside")
+	"Start that copy, if there is one. Remove the member from the cluster otherwise, move its data directory aside, and add it again or let it --join")
 
 // Process takes a message from another member. It waits until there is room in the inbox or ctx
 // ends, and with a snapshot inside the message until that is installed. The caller has checked that

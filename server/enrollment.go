@@ -28,7 +28,8 @@ func useOwnCertificates(o *tlsconfig.Options, cfg *config.Config, d demands) {
 	o.Accept, o.CatchUp = d.acceptClient, d.catchUp
 	o.Hint = "a client needs the CA's certificate and one of its own: `pando env` names root's, and `pando cert` makes others"
 	if o.Port == "peer" {
-		o.Hint = "only members with this cluster's CA belong on this port. If this machine or the other has lost its data and " +
+		o.Hint = "only members with this cluster's CA belong on this port. After a change of addresses this ends within seconds. " +
+			"If this machine or the other has lost its data and " +
 			"begun a new cluster with --init, the earlier keys are on the one that has not: move the new directory aside and start with --join"
 		pair, o.Accept, o.CatchUp, o.Anonymous = ca.MemberPair, enroll.AcceptPeer, nil, enroll.Protocol
 	}

@@ -7,6 +7,7 @@
 //	    past/, audit/        what undo and history read
 //	    wal-dir              where the log is, if it is elsewhere
 //	    founding             the mark of the cluster's founding
+//	    unreplicated         since when the only voter has not reached a replica
 //	    forced               the last start had --force-new-cluster
 //	    comparison.json      how the members differ
 //	    backups.json         the series of the scheduled backups
@@ -54,6 +55,7 @@ const (
 	Audit        = "audit"
 	WALNote      = "wal-dir"
 	Founding     = "founding"
+	Unreplicated = "unreplicated"
 	Forced       = "forced"
 	Comparison   = "comparison.json"
 	BackupSeries = "backups.json"

@@ -45,7 +45,7 @@ func (c Client) Greet(ctx context.Context, url string, g Greeting) (r Reply, err
 	}
 	r, err = c.Members(ctx, url)
 	if resp.StatusCode == http.StatusNotFound && c.hasOwnKey(resp.TLS) {
-		r.Member, r.Resumed = g.Member, true
+		r.Member, r.Active = g.Member, true
 	}
 	return r, err
 }

@@ -21,8 +21,8 @@ type Identity struct {
 	// URLs are where the peer port is now, and Listed says that the member list has them.
 	URLs   []string `json:"urls"`
 	Listed bool     `json:"listed"`
-	// Resumed says that the process has passed the checks of its start, and takes part in raft.
-	Resumed bool `json:"resumed"`
+	// Active says that the process has passed the checks of its start, and may have taken writes.
+	Active bool `json:"resumed"`
 	// Index is the v2 index, and Applied that of the log. A refused start may raise only the latter.
 	Index   uint64 `json:"index"`
 	Applied uint64 `json:"applied"`

@@ -80,6 +80,7 @@ func withData(f Facts) Decision {
 			"start this one with --force-new-cluster, and add them again (docs/troubleshooting.md)", strings.Join(refounded, ", "), f.Path)
 	case stronger >= 0:
 		return Refuse.because("%s has the data of a member that is running at %s: one of the two is a copy, so this one ends. "+
+			"Keep its data if both have taken writes. "+
 			"To move that member, stop it first. To make this machine a further member, move the directory aside "+
 			"and join under another name", f.Path, twins[stronger].At)
 	case f.TokenAcceptedAt != "":
@@ -88,7 +89,7 @@ func withData(f Facts) Decision {
 			f.TokenAcceptedAt, f.Path)
 	case len(twins) > 0:
 		return Wait.because("a copy of this member runs at %s, and has to end", twins[0].At)
-	case !f.SelfManaged || f.Self.Resumed:
+	case !f.SelfManaged || f.Connected:
 	case f.unheard():
 		return Wait.because("no other member answers yet")
 	case f.ahead() != "":

@@ -18,7 +18,7 @@ func TestDecide(t *testing.T) {
 		begun, admitted    = enroll.Traces{Begun: true}, enroll.Traces{Begun: true, Admitted: true}
 		self               = peer.Identity{Cluster: 9, Member: 1, Mark: "A", Process: "p", URLs: []string{"url1"}, Index: 5}
 		three, lone        = []uint64{1, 2, 3}, []uint64{1}
-		twin               = peer.Sighting{At: "there", Identity: peer.Identity{Cluster: 9, Member: 1, Process: "q", Resumed: true}}
+		twin               = peer.Sighting{At: "there", Identity: peer.Identity{Cluster: 9, Member: 1, Process: "q", Active: true}}
 		startingTwin       = peer.Sighting{At: "there", Identity: peer.Identity{Cluster: 9, Member: 1, Process: "q"}}
 		ran                = peer.Member{ID: 1, ClientURLs: []string{"c"}}
 		differs            = errors.New("count is unequal")
@@ -31,7 +31,7 @@ func TestDecide(t *testing.T) {
 		return peer.Reply{Sighting: peer.Sighting{Identity: peer.Identity{Cluster: 9}}, Members: []peer.Member{m}}
 	}
 	heard := func(voters []uint64, replies ...peer.Reply) Answers {
-		return Answers{Self: self, Voters: voters, Replies: replies}
+		return Answers{Self: self, Voters: voters, Others: len(voters) - 1, Replies: replies}
 	}
 	none := Answers{}
 	for name, c := range map[string]struct {
@@ -41,24 +41,24 @@ func TestDecide(t *testing.T) {
 		want      Action
 		says      string // in the reason or the warning
 	}{
-		"data and silent peers":        {data, Flags{}, heard(three), Resume, ""},
-		"one voter of another mark":    {data, Flags{}, heard(three, from(2, "B", 0), from(2, "B", 0)), Resume, ""},
-		"most voters of another mark":  {data, Flags{}, heard(three, from(2, "B", 0), from(3, "B", 0)), Refuse, "only copy"},
-		"learners of another mark":     {data, Flags{}, heard(three, from(4, "B", 0), from(5, "B", 0)), Resume, ""},
-		"most voters without a mark":   {data, Flags{}, heard(three, from(2, "", 0), from(3, "", 0)), Resume, ""},
-		"forced against another mark":  {data, Flags{Force: true}, heard(three, from(2, "B", 0), from(3, "B", 0)), Resume, ""},
-		"--init on plain data":         {Directory{Holds: Data}, initFlag, none, Refuse, "not made with --init"},
-		"--init on restored data":      {Directory{Holds: Data, Traces: enroll.Traces{Restored: true}}, initFlag, heard(lone), Resume, ""},
-		"nobody could tell of a twin":  {data, joinFlag, heard(three), Wait, ""},
-		"a member has dialled":         {data, joinFlag, Answers{Self: self, Voters: three, Dialled: true}, Resume, ""},
-		"a lone voter without network": {data, initFlag, Answers{Self: self, Voters: lone, Offline: true}, Wait, ""},
-		"a twin answers":               {data, joinFlag, heard(three, peer.Reply{Sighting: twin}), Refuse, "running at there"},
-		"a peer finds a twin":          {data, joinFlag, heard(three, from(2, "A", 0, twin)), Refuse, "running at there"},
-		"an older twin is starting":    {data, joinFlag, heard(three, peer.Reply{Sighting: startingTwin}), Wait, "there"},
-		"a peer finds this process":    {data, joinFlag, heard(three, from(2, "A", 9, peer.Sighting{Identity: self})), Resume, ""},
-		"a replica is ahead":           {data, initFlag, heard(lone, from(2, "A", 6)), Refuse, "old copy"},
-		"a replica is level":           {data, initFlag, heard(lone, from(2, "A", 5)), Resume, ""},
-		"another cluster's token":      {data, joinFlag, Answers{TokenAcceptedAt: "there"}, Refuse, "cluster at there"},
+		"data and silent peers":       {data, Flags{}, heard(three), Resume, ""},
+		"one voter of another mark":   {data, Flags{}, heard(three, from(2, "B", 0), from(2, "B", 0)), Resume, ""},
+		"most voters of another mark": {data, Flags{}, heard(three, from(2, "B", 0), from(3, "B", 0)), Refuse, "only copy"},
+		"learners of another mark":    {data, Flags{}, heard(three, from(4, "B", 0), from(5, "B", 0)), Resume, ""},
+		"most voters without a mark":  {data, Flags{}, heard(three, from(2, "", 0), from(3, "", 0)), Resume, ""},
+		"forced against another mark": {data, Flags{Force: true}, heard(three, from(2, "B", 0), from(3, "B", 0)), Resume, ""},
+		"--init on plain data":        {Directory{Holds: Data}, initFlag, none, Refuse, "not made with --init"},
+		"--init on restored data":     {Directory{Holds: Data, Traces: enroll.Traces{Restored: true}}, initFlag, heard(lone), Resume, ""},
+		"nobody could tell of a twin": {data, joinFlag, heard(three), Wait, ""},
+		"a member has dialled":        {data, joinFlag, Answers{Self: self, Others: 2, Dialled: true}, Resume, ""},
+		"a silent replica":            {data, initFlag, Answers{Self: self, Voters: lone, Others: 1}, Wait, ""},
+		"a twin answers":              {data, joinFlag, heard(three, peer.Reply{Sighting: twin}), Refuse, "running at there"},
+		"a peer finds a twin":         {data, joinFlag, heard(three, from(2, "A", 0, twin)), Refuse, "running at there"},
+		"an older twin is starting":   {data, joinFlag, heard(three, peer.Reply{Sighting: startingTwin}), Wait, "there"},
+		"a peer finds this process":   {data, joinFlag, heard(three, from(2, "A", 9, peer.Sighting{Identity: self})), Resume, ""},
+		"a replica is ahead":          {data, initFlag, Answers{Self: self, Unreplicated: 3, Replies: []peer.Reply{from(2, "A", 4)}}, Refuse, "old copy"},
+		"a replica is level":          {data, initFlag, Answers{Self: self, Unreplicated: 3, Replies: []peer.Reply{from(2, "A", 3)}}, Resume, ""},
+		"another cluster's token":     {data, joinFlag, Answers{TokenAcceptedAt: "there"}, Refuse, "cluster at there"},
 
 		"a backup":              {Directory{Holds: Backup, Traces: begun, OwnBackup: "b.snap"}, initFlag, none, Found, ""},
 		"half a restore":        {Directory{HalfRestored: true}, Flags{}, none, Refuse, "has not finished"},
@@ -102,7 +102,7 @@ func TestDecide(t *testing.T) {
 func TestExactlyOneTwinYields(t *testing.T) {
 	twin := func(process string, bits uint64) peer.Sighting {
 		return peer.Sighting{At: process, Identity: peer.Identity{
-			Process: process, URLs: []string{process}, Resumed: bits&1 != 0, Listed: bits&2 != 0, Index: bits & 4, Applied: bits & 8,
+			Process: process, URLs: []string{process}, Active: bits&1 != 0, Listed: bits&2 != 0, Index: bits & 4, Applied: bits & 8,
 		}}
 	}
 	for bits := range uint64(256) {

@@ -16,4 +16,5 @@
 //	prepare.go   step 1; restored.go makes a member of a backup
 //	first.go     step 2; join.go finds this member in the cluster of --initial-cluster
 //	force.go     --force-new-cluster acts once, and not against a quorum
+//	unreplicated.go  how an only voter knows later that it is an old copy
 package bootstrap

@@ -61,8 +61,12 @@ type Answers struct {
 	Replies []peer.Reply
 	// Dialled says that a member has connected to this process under its ID.
 	Dialled bool
-	// Offline says that the machine does not have the member's address now.
-	Offline bool
+	// Connected says that the member takes part in raft already.
+	Connected bool
+	// Others is the number of the other members.
+	Others int
+	// Unreplicated is the result of Start.Unreplicated for the only voter, and otherwise 0.
+	Unreplicated uint64
 	// Listing is the answer for Flags.Existing.
 	Listing *Listing
 	// TokenAcceptedAt is the address of another cluster that accepts the token of --join.
@@ -84,17 +88,17 @@ func (a Answers) Twins() (twins []peer.Sighting) {
 	return slices.DeleteFunc(twins, func(s peer.Sighting) bool { return !a.Self.IsTwin(s.Identity) })
 }
 
-// yieldsTo reports whether this process has to end for a twin. Resumed and the indexes only grow,
+// yieldsTo reports whether this process has to end for a twin. Active and the indexes only grow,
 // and Self was read after the twin had answered. So two twins never both yield on these grounds.
 func (a Answers) yieldsTo(twin peer.Sighting) bool {
 	switch self := a.Self; {
 	case twin.Process == "": // an earlier release never yields
 		return true
 	case slices.Contains(self.URLs, twin.At): // it cannot find this process, but raft ends it if its log is short
-		return !self.Resumed || twin.Applied >= self.Applied
-	case twin.Resumed != self.Resumed:
-		return twin.Resumed
-	case twin.Index != self.Index && !self.Resumed:
+		return !self.Active || twin.Applied >= self.Applied
+	case twin.Active != self.Active:
+		return twin.Active
+	case twin.Index != self.Index && !self.Active:
 		return twin.Index > self.Index
 	case twin.Applied != self.Applied:
 		return twin.Applied > self.Applied
@@ -117,18 +121,16 @@ func (a Answers) refounded() (urls []string) {
 	return urls
 }
 
-func (a Answers) votesAlone() bool { return slices.Equal(a.Voters, []uint64{a.Self.Member}) }
-
-// unheard reports whether no member could have told of a twin. A lone voter cannot wait for one.
+// unheard reports whether no member could have told of a twin or of later writes.
 func (a Answers) unheard() bool {
 	other := func(r peer.Reply) bool { return r.Member != a.Self.Member && a.Self.SameCluster(r.Identity) }
-	return !a.Dialled && !slices.ContainsFunc(a.Replies, other) && (a.Offline || !a.votesAlone())
+	return !a.Dialled && !slices.ContainsFunc(a.Replies, other) && a.Others > 0
 }
 
-// ahead returns the URL of a member that has applied more than the only voter, which this member is.
+// ahead returns the URL of a member that has applied more than this one, the only voter, gave it.
 func (a Answers) ahead() string {
 	for _, r := range a.Replies {
-		if a.votesAlone() && a.Self.SameCluster(r.Identity) && r.Index > a.Self.Index {
+		if a.Unreplicated > 0 && r.Member != a.Self.Member && a.Self.SameCluster(r.Identity) && r.Index > a.Unreplicated {
 			return r.At
 		}
 	}

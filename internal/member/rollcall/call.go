@@ -48,7 +48,7 @@ func (m *Monitor) plan(self peer.Identity, leaderless bool, tips []string) *call
 	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
 	switch {
 	case len(others) == 0 && !m.facts.SelfManaged: // a copy of a single server is another server
-	case !self.Resumed || leaderless || !self.Listed || tips != nil || m.report.doubtsReach():
+	case !m.connected || !self.Active || leaderless || !self.Listed || tips != nil || m.report.doubtsReach():
 		for i, id := range others {
 			if slices.Contains(voters, id) || i <= minWitnesses-len(voters) {
 				c.witnesses = append(c.witnesses, c.routes[id]...)
@@ -64,10 +64,10 @@ func (m *Monitor) plan(self peer.Identity, leaderless bool, tips []string) *call
 		c.urls, c.witnesses = c.routes[others[0]], c.routes[others[0]]
 	}
 	// The twin of a lone voter would lead too, and perhaps no other member could tell.
-	if slices.Equal(voters, []uint64{self.Member}) {
+	if m.votesAlone() {
 		c.urls = slices.Concat(c.urls, m.location.Former)
 	}
-	if len(c.urls) == 0 && self.Resumed && m.tokenSettled {
+	if len(c.urls) == 0 && m.connected && m.tokenSettled {
 		return nil
 	}
 	return c
@@ -89,6 +89,7 @@ func (m *Monitor) guesses(self peer.Identity) (urls []string) {
 
 // call greets the URLs, and then those that the replies point to.
 func (m *Monitor) call(ctx context.Context, c *call) (a bootstrap.Answers) {
+	a = bootstrap.Answers{Dialled: m.dialled.Load(), Connected: m.connected, Others: len(c.routes), Unreplicated: m.unreplicated}
 	var inquiry sync.WaitGroup
 	if !m.tokenSettled {
 		inquiry.Go(func() {
@@ -100,7 +101,7 @@ func (m *Monitor) call(ctx context.Context, c *call) (a bootstrap.Answers) {
 		a.Replies = append(a.Replies, m.greet(ctx, c, c.leads(a.Replies))...)
 	}
 	inquiry.Wait()
-	a.Voters, a.Dialled, a.Offline = m.member.Voters(), m.dialled.Load(), m.location.Missing != ""
+	a.Voters = m.member.Voters()
 	a.Self, _ = m.identity()
 	return a
 }
@@ -109,7 +110,7 @@ func (m *Monitor) call(ctx context.Context, c *call) (a bootstrap.Answers) {
 // has looked for this member's ID.
 func (m *Monitor) greet(ctx context.Context, c *call, urls []string) (replies []peer.Reply) {
 	timeout := greetTimeout
-	if !c.self.Resumed && !c.leaderless {
+	if !c.self.Active && !c.leaderless {
 		timeout *= 2
 	}
 	urls = slices.DeleteFunc(slices.Clone(urls), address.IsUnknown)
@@ -117,7 +118,7 @@ func (m *Monitor) greet(ctx context.Context, c *call, urls []string) (replies []
 		callBack := slices.Contains(c.witnesses, url) || !c.self.Listed
 		return m.client.Greet(ctx, url, peer.Greeting{Identity: c.self, CallBack: callBack})
 	}) {
-		if replies = append(replies, r); !c.self.Resumed && c.self.Listed && r.CalledBack && r.Leader == r.Member {
+		if replies = append(replies, r); !m.connected && c.self.Listed && r.CalledBack && r.Leader == r.Member {
 			break
 		}
 	}

@@ -58,17 +58,19 @@ type Monitor struct {
 	client peer.Client
 	log    *zap.Logger
 
-	process          atomic.Pointer[process] // nil while Run does not run
-	checked          chan struct{}           // Run closes it
-	resumed, dialled atomic.Bool             // see peer.Identity and bootstrap.Answers
-	tips             chan []string           // URLs that Run should greet soon; full means that they are dropped
-	calling          sync.Map                // by member ID, a channel that is full during a call back
-	report           report
+	process         atomic.Pointer[process] // nil while Run does not run
+	checked         chan struct{}           // Run closes it
+	active, dialled atomic.Bool             // see peer.Identity and bootstrap.Answers
+	tips            chan []string           // URLs that Run should greet soon; full means that they are dropped
+	calling         sync.Map                // by member ID, a channel that is full during a call back
+	report          report
 
 	// Run owns the rest.
 	location     enroll.Location
 	spotChecked  time.Time
 	tokenSettled bool
+	connected    bool   // see bootstrap.Answers
+	unreplicated uint64 // likewise
 }
 
 // process is the part of a peer.Identity that the member's state does not have.
@@ -102,6 +104,9 @@ func (m *Monitor) Dialled() {
 func (m *Monitor) Run(ctx context.Context) error {
 	defer m.process.Store(nil)
 	patience := leaderPatience * m.start.Config.Election
+	if m.facts.SelfManaged && m.votesAlone() && len(m.links.Routes()) > 0 {
+		m.unreplicated = m.start.Unreplicated(m.member.View().Index, m.member.Status().Term)
+	}
 	var tips []string
 	for led := time.Now(); ctx.Err() == nil; {
 		leader, changed := m.member.WatchLeader()
@@ -165,14 +170,23 @@ func (m *Monitor) identity() (self peer.Identity, ok bool) {
 	listed, known := view.Member(st.MemberID)
 	return peer.Identity{
 		Cluster: st.ClusterID, Member: st.MemberID, Mark: m.start.Mark.String(), Process: p.id, Index: view.Index,
-		URLs: p.urls, Listed: !known || slices.Equal(listed.PeerURLs, p.urls), Resumed: m.resumed.Load(), Applied: view.RaftIndex,
+		URLs: p.urls, Listed: !known || slices.Equal(listed.PeerURLs, p.urls), Active: m.active.Load(), Applied: view.RaftIndex,
 	}, true
+}
+
+func (m *Monitor) votesAlone() bool {
+	return slices.Equal(m.member.Voters(), []uint64{m.member.Status().MemberID})
 }
 
 // pass lets the start go on.
 func (m *Monitor) pass(action bootstrap.Action) {
-	if action == bootstrap.Resume && !m.resumed.Swap(true) {
+	if action == bootstrap.Resume && !m.connected {
+		m.connected = true
+		m.start.Replicating()
 		m.links.Connect()
+	}
+	if (m.connected || m.votesAlone()) && m.location.Missing == "" {
+		m.active.Store(true)
 	}
 	select {
 	case <-m.checked:

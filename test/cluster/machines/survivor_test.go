@@ -23,3 +23,26 @@ func TestSurvivorComesBeforeTheElection(t *testing.T) {
 		m.holds("/first")
 	}
 }
+
+// TestOldCopyStartsBeforeTheReplica lets an old copy of the only voter write more than it lacks.
+func TestOldCopyStartsBeforeTheReplica(t *testing.T) {
+	_, a, b, _ := threeMachines(t)
+	found(a, b)
+	stop(a)
+	old := a.clone()
+	restart(a)
+	a.write("/late")
+	b.holds("/late")
+	stop(a, b)
+	restart(old)
+	for _, key := range []string{"/1", "/2", "/3", "/4", "/5"} {
+		old.write(key)
+	}
+	restart(b)
+	old.refuses("old copy", b.Address)
+	restart(old) // as the service does
+	old.refuses("old copy", b.Address)
+	restart(a)
+	awaitCluster(a, b)
+	b.holds("/late")
+}
