@@ -104,7 +104,9 @@ func (l *loop) step(m *raftpb.Message) {
 	case raftpb.MsgHeartbeat:
 		// The library panics on a commit index beyond the log.
 		if last, err := l.storage.LastIndex(); err == nil && m.GetCommit() > last && m.GetTerm() >= l.term {
-			l.n.fail(fmt.Errorf("%w (the leader knows of entry %d, the last one here is %d)", ErrLogTooShort, m.GetCommit(), last))
+			if l.startup.replayed { // the caller needs the members in the log to look for the cause
+				l.n.fail(fmt.Errorf("%w (the leader knows of entry %d, the last one here is %d)", ErrLogTooShort, m.GetCommit(), last))
+			}
 			return
 		}
 	}

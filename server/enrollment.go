@@ -28,9 +28,9 @@ func useOwnCertificates(o *tlsconfig.Options, cfg *config.Config, d demands) {
 	o.Accept, o.CatchUp = d.acceptClient, d.catchUp
 	o.Hint = "a client needs the CA's certificate and one of its own: `pando env` names root's, and `pando cert` makes others"
 	if o.Port == "peer" {
-		o.Hint = "only members with this cluster's CA belong on this port. After a change of addresses this ends within seconds. " +
-			"If this machine or the other has lost its data and " +
-			"begun a new cluster with --init, the earlier keys are on the one that has not: move the new directory aside and start with --join"
+		o.Hint = "only members with this cluster's CA belong on this port. If this goes on, there are two clusters: one machine " +
+			"has lost its data and begun a new cluster with --init, or was left out of a restore. Find out which has your keys; " +
+			"move the other's directory aside, and start it with --join"
 		pair, o.Accept, o.CatchUp, o.Anonymous = ca.MemberPair, enroll.AcceptPeer, nil, enroll.Protocol
 	}
 	o.CertFile, o.KeyFile, o.TrustedCAFile = dir.CertFile(pair), dir.KeyFile(pair), dir.CertFile(ca.CAPair)

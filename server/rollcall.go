@@ -25,7 +25,9 @@ func (s *server) greeter() peer.Client {
 
 // callRoll runs until the server stops, or has to.
 func (s *server) callRoll() {
-	if !s.await(s.node.Replayed()) {
+	select {
+	case <-s.node.Replayed():
+	case <-s.life.Done():
 		return
 	}
 	s.wg.Go(func() {

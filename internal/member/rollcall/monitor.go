@@ -156,6 +156,11 @@ func (m *Monitor) locate() peer.Identity {
 	// A new address makes a new process ID, because a machine may be cloned with its memory.
 	if p := m.process.Load(); p == nil || !slices.Equal(p.urls, m.location.Peer) {
 		m.process.Store(&process{rand.Text(), m.location.Peer})
+		if p != nil && m.facts.SelfManaged && !slices.Equal(listed.PeerURLs, m.location.Peer) {
+			for id := range m.links.Routes() {
+				m.links.Reconnect(id) // connections of a lost address swallow messages for minutes
+			}
+		}
 	}
 	self, _ := m.identity()
 	return self

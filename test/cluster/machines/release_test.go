@@ -1,0 +1,26 @@
+//go:build long
+
+package machines
+
+import (
+	"testing"
+
+	"pando/test/harness/server"
+)
+
+// TestMoveAmongTheLastRelease moves the only upgraded member. The others answer no greeting.
+func TestMoveAmongTheLastRelease(t *testing.T) {
+	release := server.Release11(t)
+	network, a, b, c := threeMachines(t)
+	found(a, b, c)
+	stop(a, b, c)
+	for _, m := range []*machine{a, b} {
+		m.Server = m.Launch(release, m.args...)
+	}
+	a.write("/second")
+	restart(c)
+	c.write("/third")
+	c.SetAddress(network.NewAddress())
+	awaitFollowed(a, b, c)
+	c.write("/moved")
+}
