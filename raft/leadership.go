@@ -226,6 +226,7 @@ type startup struct {
 	deadline  time.Time  // when it is no longer waited for a leader
 	firstRead chan error // answered when what a leader has committed was applied here
 	replayed  bool
+	tooShort  error // see failIfTooShort
 	ready     bool
 }
 
@@ -260,6 +261,7 @@ func (l *loop) checkReady() {
 	if !l.startup.replayed && (l.startup.ready || !l.lone()) {
 		l.startup.replayed = true
 		close(l.n.replayed)
+		l.failIfTooShort()
 	}
 }
 

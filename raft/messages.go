@@ -76,7 +76,18 @@ func (l *loop) receive(m *raftpb.Message) {
 	}
 }
 
+// failIfTooShort waits for the end of the replay: the caller needs the members in the log to look
+// for the cause. Until then the member takes no message.
+func (l *loop) failIfTooShort() {
+	if l.startup.tooShort != nil && l.startup.replayed {
+		l.n.fail(l.startup.tooShort)
+	}
+}
+
 func (l *loop) step(m *raftpb.Message) {
+	if l.startup.tooShort != nil {
+		return
+	}
 	l.liveness.heard[m.GetFrom()] = l.liveness.ticks
 	l.followElection(m)
 	if l.aheadOfLeader(m) {
@@ -104,9 +115,8 @@ func (l *loop) step(m *raftpb.Message) {
 	case raftpb.MsgHeartbeat:
 		// The library panics on a commit index beyond the log.
 		if last, err := l.storage.LastIndex(); err == nil && m.GetCommit() > last && m.GetTerm() >= l.term {
-			if l.startup.replayed { // the caller needs the members in the log to look for the cause
-				l.n.fail(fmt.Errorf("%w (the leader knows of entry %d, the last one here is %d)", ErrLogTooShort, m.GetCommit(), last))
-			}
+			l.startup.tooShort = fmt.Errorf("%w (the leader knows of entry %d, the last one here is %d)", ErrLogTooShort, m.GetCommit(), last)
+			l.failIfTooShort()
 			return
 		}
 	}
