@@ -45,8 +45,9 @@ type peers struct {
 
 	transport atomic.Pointer[transport.Transport]
 
-	mark       *founding.Mark
-	markedPeer atomic.Uint64 // see MetMarked
+	mark         *founding.Mark
+	markedPeer   atomic.Uint64 // see MetMarked
+	votesAllowed atomic.Bool   // see AllowVotes
 	// joined is closed by Connect. Until then the member neither hears the others nor speaks to them:
 	// it may be a twin, or --force-new-cluster may be about to drop them.
 	joined  chan struct{}
@@ -64,21 +65,6 @@ func newPeers(s *store.Store, mark *founding.Mark, log *zap.Logger) *peers {
 		log: log, store: s, mark: mark, stats: peerstats.New(nil), joined: make(chan struct{}),
 		known: map[uint64][]string{}, given: map[uint64][]string{}, detours: map[uint64]detour{},
 	}
-}
-
-// FoundingMark is what the transport compares with each peer's.
-func (p *peers) FoundingMark() string { return p.mark.String() }
-
-// MetMarked remembers the last member that has shown a mark while this one had none.
-func (p *peers) MetMarked(id uint64) { p.markedPeer.Store(id) }
-
-// barred is raft.Config.Barred. Besides the quarantined, it bars this member if it has never followed
-// a leader while a connected peer has a mark. A quorum has stored that mark, so only members that have
-// lost their disks could elect this one. They have to elect the peer that has the data.
-func (p *peers) barred(id uint64) bool {
-	t := p.transport.Load()
-	blank := t != nil && p.store.View().RaftTerm <= 1 && id == p.node.Status().MemberID
-	return blank && !t.ActiveSince(p.markedPeer.Load()).IsZero() || p.equal.Barred(id)
 }
 
 // start connects to the members, whose election timeout is that long. From then on updateConnections keeps up with the list.
@@ -234,6 +220,9 @@ var (
 // Process implements transport.Handler.
 func (p *peers) Process(ctx context.Context, m *raftpb.Message) error {
 	countReceived(p.stats, m)
+	if p.withholdsVote(m) {
+		return nil
+	}
 	if m.GetType() == raftpb.MsgProp && p.store.View().Level() == store.LevelV3 {
 		m.Entries = slices.DeleteFunc(m.Entries, p.endsFirstRelease)
 	}

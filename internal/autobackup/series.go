@@ -138,13 +138,13 @@ func inFileName(member string) string {
 // of all others. Each is "" if there is none.
 func Newest(dir, member string) (own, other string) {
 	entries, _ := os.ReadDir(dir) // by name, and so by time; the first backup reports an error
-	scheduled := regexp.MustCompile(`^pando-\d{8}T\d{6}Z-(.*)-[0-9a-f]{12}(-differs)?-\d+\.snap$`)
-	member = inFileName(member)
+	scheduled := regexp.MustCompile(`^pando-\d{8}T\d{6}Z-(.*)-([0-9a-f]{12})(-differs)?-\d+\.snap$`)
+	member, series := inFileName(member), "" // a series goes on when its member is renamed
 	for _, e := range entries {
 		switch match := scheduled.FindStringSubmatch(e.Name()); {
 		case match == nil:
-		case match[1] == member:
-			own = filepath.Join(dir, e.Name())
+		case match[1] == member, match[2] == series:
+			own, series = filepath.Join(dir, e.Name()), match[2]
 		default:
 			other = filepath.Join(dir, e.Name())
 		}

@@ -21,11 +21,20 @@ func IsSelfManaged(dir string) bool {
 }
 
 // Neighbours returns the other default directories next to dir that may have a member.
-func Neighbours(dir string) (found []string) {
+func Neighbours(dir string) []string {
+	return membersNextTo(dir, func(other string) bool { return strings.HasSuffix(other, DefaultSuffix) })
+}
+
+// MovedAside returns the directories such as DIR.old that may have a member.
+func MovedAside(dir string) []string {
+	return membersNextTo(dir, func(other string) bool { return strings.HasPrefix(other, dir+".") })
+}
+
+func membersNextTo(dir string, named func(path string) bool) (found []string) {
 	entries, _ := os.ReadDir(filepath.Dir(dir)) // whoever makes dir reports the error
 	for _, e := range entries {
 		other := filepath.Join(filepath.Dir(dir), e.Name())
-		if other == dir || !strings.HasSuffix(other, DefaultSuffix) {
+		if other == dir || !named(other) {
 			continue
 		}
 		if _, err := os.Stat(InMember(other)); err == nil || os.IsPermission(err) || IsSelfManaged(other) {

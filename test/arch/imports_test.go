@@ -98,7 +98,7 @@ var mayImport = map[string][]string{
 	"internal/member/address":   {"config", "store", "internal/netaddr"},
 	"internal/member/founding":  {"fsys", "raft", "store", "internal/peer", "internal/datadir", "internal/datadir/durable"},
 	"internal/member/bootstrap": {"backup", "config", "discovery", "fsys", "raft", "raft/recovery", "store", "internal/autobackup", "internal/beside", "internal/datadir", "internal/datadir/durable", "internal/enroll", "internal/equal/verdict", "internal/member/founding", "internal/peer"},
-	"internal/member/rollcall":  {"raft", "store", "internal/enroll", "internal/peer", "internal/member/address", "internal/member/bootstrap"},
+	"internal/member/rollcall":  {"internal/member/founding", "raft", "store", "internal/enroll", "internal/peer", "internal/member/address", "internal/member/bootstrap"},
 	"packaging/inventory":       {},
 }
 

@@ -68,6 +68,9 @@ func Decide(f Facts) Decision {
 func withData(f Facts) Decision {
 	twins, refounded := f.Twins(), f.refounded()
 	switch stronger := slices.IndexFunc(twins, f.yieldsTo); {
+	case f.Token && !f.HasCA:
+		return Refuse.because("%s has the data of a cluster that was not made with --init or --join. To join, move it aside "+
+			"and start again. If only %s is lost, copy ca.crt and ca.key there from another member", f.Path, enroll.DirOf(f.Path))
 	case f.SelfManaged && !f.HasCA && !(f.Restored && f.Init):
 		return Refuse.because("%s has the data of a cluster that was not made with --init or --join, so these flags are refused. "+
 			"Start it as before, or give an empty --data-dir. To move its keys, `pando restore` it into an empty directory "+
@@ -75,7 +78,7 @@ func withData(f Facts) Decision {
 	case f.Force:
 		return Resume.because("--force-new-cluster overrules the other members")
 	case len(refounded) > len(f.Voters)/2:
-		return Refuse.because("most members have lost their data and founded this cluster again without it: %s. "+
+		return Refuse.because("most members have founded this cluster again, on empty disks or from a backup: %s. "+
 			"%s may have the only copy of the earlier keys, and is kept as it is. To bring them back, stop those members, "+
 			"start this one with --force-new-cluster, and add them again (docs/troubleshooting.md)", strings.Join(refounded, ", "), f.Path)
 	case stronger >= 0:
@@ -89,6 +92,9 @@ func withData(f Facts) Decision {
 			f.TokenAcceptedAt, f.Path)
 	case len(twins) > 0:
 		return Wait.because("a copy of this member runs at %s, and has to end", twins[0].At)
+	case !f.SelfManaged && f.Forgetful():
+		return Wait.because("this member has run before, and its data is gone: it does not vote, because that could lose " +
+			"acknowledged writes. Start the other members. If too few have data, start the newest with --force-new-cluster")
 	case !f.SelfManaged || f.Connected:
 	case f.unheard():
 		return Wait.because("no other member answers yet")

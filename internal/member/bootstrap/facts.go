@@ -37,7 +37,8 @@ type Directory struct {
 	// HalfRestored says that a restore into it is running, or was killed.
 	HalfRestored bool
 	enroll.Traces
-	// Neighbours are the default directories of other members next to a default directory.
+	// Neighbours are the default directories of other members next to a default directory, and
+	// what has been moved aside from any. SelfManagedNeighbours are some of the former.
 	Neighbours, SelfManagedNeighbours []string
 	// OwnBackup and OtherBackup are the newest files in --backup-dir with and without this member's name.
 	OwnBackup, OtherBackup string
@@ -63,6 +64,8 @@ type Answers struct {
 	Dialled bool
 	// Connected says that the member takes part in raft already.
 	Connected bool
+	// Blank says that the member has applied no entry of any leader.
+	Blank bool
 	// Others is the number of the other members.
 	Others int
 	// Unreplicated is the result of Start.Unreplicated for the only voter, and otherwise 0.
@@ -135,6 +138,23 @@ func (a Answers) ahead() string {
 		}
 	}
 	return ""
+}
+
+// Forgetful reports whether this member is blank although its cluster has seen it run. It may have
+// acknowledged writes that only one other member has, so its vote could elect a member without them.
+// That does not matter if all others answer, and only one of them has data.
+func (a Answers) Forgetful() bool {
+	ran, answered, marked := false, map[uint64]bool{}, map[uint64]bool{}
+	for _, r := range a.Replies {
+		if r.Member == 0 || r.Member == a.Self.Member || !a.Self.SameCluster(r.Identity) {
+			continue
+		}
+		if answered[r.Member] = true; r.Mark != "" {
+			marked[r.Member] = true
+			ran = ran || slices.ContainsFunc(r.Members, func(m peer.Member) bool { return m.ID == a.Self.Member && m.Started() })
+		}
+	}
+	return a.Blank && ran && (len(answered) < a.Others || len(marked) > 1)
 }
 
 // earlierLife looks in the peers' lists for a member that is about to found a cluster. ran is the ID

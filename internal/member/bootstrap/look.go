@@ -75,6 +75,7 @@ func (s *Start) Facts() Facts {
 		f.Neighbours = datadir.Neighbours(cfg.DataDir)
 		f.SelfManagedNeighbours = slices.DeleteFunc(slices.Clone(f.Neighbours), func(dir string) bool { return !datadir.IsSelfManaged(dir) })
 	}
+	f.Neighbours = append(f.Neighbours, datadir.MovedAside(cfg.DataDir)...)
 	f.OwnBackup, f.OtherBackup = autobackup.Newest(cfg.Backups.Dir, cfg.Name)
 	return f
 }

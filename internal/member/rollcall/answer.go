@@ -47,7 +47,7 @@ func (m *Monitor) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if route := routes[listed.ID]; route != nil {
 			listed.PeerURLs = route
 		}
-		reply.Members = append(reply.Members, peer.Member{ID: listed.ID, PeerURLs: listed.PeerURLs})
+		reply.Members = append(reply.Members, peer.Member{ID: listed.ID, Name: listed.Name, ClientURLs: listed.ClientURLs, PeerURLs: listed.PeerURLs})
 	}
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(reply) // the asker may have left

@@ -12,6 +12,7 @@ import (
 
 	"pando/internal/member/address"
 	"pando/internal/member/bootstrap"
+	"pando/internal/member/founding"
 	"pando/internal/peer"
 )
 
@@ -101,7 +102,7 @@ func (m *Monitor) call(ctx context.Context, c *call) (a bootstrap.Answers) {
 		a.Replies = append(a.Replies, m.greet(ctx, c, c.leads(a.Replies))...)
 	}
 	inquiry.Wait()
-	a.Voters = m.member.Voters()
+	a.Voters, a.Blank = m.member.Voters(), founding.Blank(m.member.View())
 	a.Self, _ = m.identity()
 	return a
 }

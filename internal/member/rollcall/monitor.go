@@ -30,6 +30,8 @@ type Member interface {
 type Links interface {
 	// Connect lets a self-managed member take part in its cluster. Further calls do nothing.
 	Connect()
+	// AllowVotes says whether a blank member may vote in a cluster that has a mark.
+	AllowVotes(allowed bool)
 	// Routes returns the URLs at which each other member is dialled.
 	Routes() map[uint64][]string
 	// Reroute has a member dialled elsewhere, until its URLs in the member list change.
@@ -214,6 +216,12 @@ func (m *Monitor) conclude(ctx context.Context, c *call, a bootstrap.Answers) er
 	}
 	behind := m.follow(c, a)
 	m.pass(d.Action)
+	if slices.ContainsFunc(a.Replies, func(r peer.Reply) bool { return r.Mark != "" }) {
+		m.links.AllowVotes(d.Action == bootstrap.Resume)
+	}
+	if c.leaderless && d.Action == bootstrap.Wait && a.Forgetful() {
+		m.report.warn(d.Reason)
+	}
 	answeredAt, unreachable := reach(a)
 	if unreachable || len(answeredAt) > 0 {
 		m.report.reachable(!unreachable, a.Self.URLs)

@@ -2,7 +2,12 @@
 
 package machines
 
-import "testing"
+import (
+	"testing"
+	"time"
+
+	"pando/test/harness/timing"
+)
 
 // TestSurvivorComesBeforeTheElection lets two emptied members begin while the third is down. They meet
 // each other only when it is back, and are much quicker to campaign.
@@ -45,4 +50,36 @@ func TestOldCopyStartsBeforeTheReplica(t *testing.T) {
 	restart(a)
 	awaitCluster(a, b)
 	b.holds("/late")
+}
+
+// TestEmptiedMemberDoesNotVote loses one of the two disks that have a write. The member that lacks it
+// returns first, and the emptied one would be enough to elect it.
+func TestEmptiedMemberDoesNotVote(t *testing.T) {
+	t.Parallel()
+	for _, state := range []string{"new", "existing"} {
+		t.Run(state, func(t *testing.T) {
+			_, a, b, c := threeMachines(t)
+			foundPlain(a, b, c)
+			stop(c)
+			a.write("/acknowledged")
+			stop(a, b)
+			a.EmptyDisk()
+			a.args = append(a.args, "--initial-cluster-state", state)
+			if state == "new" { // which is refused once c answers
+				restart(a)
+				a.AwaitLog(t, "no quorum")
+				restart(c)
+			} else {
+				restart(c)
+				c.AwaitLog(t, "no quorum")
+				restart(a)
+			}
+			a.AwaitLog(t, "it does not vote")
+			timing.Hold(3 * time.Second)
+			restart(b)
+			for _, m := range []*machine{a, b, c} {
+				m.holds("/acknowledged")
+			}
+		})
+	}
 }
