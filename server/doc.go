@@ -9,7 +9,6 @@
 //	members_voting.go    voters and read replicas of a self-managed cluster
 //	peers.go             connections to the other members, as the tree lists them
 //	routes.go            where each of them is dialled; peerport.go has what they may ask
-//	blank.go             keeps a member that may have lost its disk out of elections
 //	rollcall.go          runs packages rollcall and founding
 //	discovery.go         what the log says about a discovery service
 //	enrollment.go        members of --init and --join; ownhosts.go has their names and addresses

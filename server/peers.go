@@ -45,9 +45,8 @@ type peers struct {
 
 	transport atomic.Pointer[transport.Transport]
 
-	mark         *founding.Mark
-	markedPeer   atomic.Uint64 // see MetMarked
-	votesAllowed atomic.Bool   // see AllowVotes
+	founding.Guard // which the transport and the roll call inform
+
 	// joined is closed by Connect. Until then the member neither hears the others nor speaks to them:
 	// it may be a twin, or --force-new-cluster may be about to drop them.
 	joined  chan struct{}
@@ -62,9 +61,16 @@ type peers struct {
 // newPeers returns peers without connections.
 func newPeers(s *store.Store, mark *founding.Mark, log *zap.Logger) *peers {
 	return &peers{
-		log: log, store: s, mark: mark, stats: peerstats.New(nil), joined: make(chan struct{}),
+		log: log, store: s, Guard: founding.Guard{Mark: mark, Store: s},
+		stats: peerstats.New(nil), joined: make(chan struct{}),
 		known: map[uint64][]string{}, given: map[uint64][]string{}, detours: map[uint64]detour{},
 	}
+}
+
+// barred is raft.Config.Barred: a quarantined member, or this one while it has a senior.
+func (p *peers) barred(id uint64) bool {
+	t, senior := p.transport.Load(), p.Senior()
+	return senior != 0 && t != nil && id == p.node.Status().MemberID && !t.ActiveSince(senior).IsZero() || p.equal.Barred(id)
 }
 
 // start connects to the members, whose election timeout is that long. From then on updateConnections keeps up with the list.
@@ -220,7 +226,7 @@ var (
 // Process implements transport.Handler.
 func (p *peers) Process(ctx context.Context, m *raftpb.Message) error {
 	countReceived(p.stats, m)
-	if p.withholdsVote(m) {
+	if p.WithholdsVote(m) {
 		return nil
 	}
 	if m.GetType() == raftpb.MsgProp && p.store.View().Level() == store.LevelV3 {

@@ -30,15 +30,21 @@ func (s *server) callRoll() {
 	case <-s.life.Done():
 		return
 	}
-	s.wg.Go(func() {
-		if had := s.peers.mark.String() != ""; s.await(s.peers.joined) {
-			if s.peers.mark.Settle(s.life, s, s.greeter()); !had && !s.cfg.SelfManaged() {
-				s.rollCall.Prompt() // a member of an earlier founding may have connected meanwhile
-			}
-		}
-	})
+	s.wg.Go(s.settleMark)
 	if err := s.rollCall.Run(s.life); err != nil {
 		s.fail(err)
+	}
+}
+
+// settleMark returns when this member has the mark of its cluster's founding.
+func (s *server) settleMark() {
+	hadNone := s.peers.FoundingMark() == ""
+	if !s.await(s.peers.joined) {
+		return
+	}
+	s.peers.Mark.Settle(s.life, s, s.greeter())
+	if hadNone && !s.cfg.SelfManaged() {
+		s.rollCall.Prompt() // a member of an earlier founding may have connected meanwhile
 	}
 }
 

@@ -44,6 +44,7 @@ func (c Client) Greet(ctx context.Context, url string, g Greeting) (r Reply, err
 		return r, err
 	}
 	r, err = c.Members(ctx, url)
+	r.Starting = resp.StatusCode == http.StatusServiceUnavailable
 	if resp.StatusCode == http.StatusNotFound && c.hasOwnKey(resp.TLS) {
 		r.Member, r.Active = g.Member, true
 	}

@@ -57,6 +57,8 @@ type Reply struct {
 	Sighting
 	Leader  uint64   `json:"leader,omitempty"`
 	Members []Member `json:"members,omitempty"`
+	// Starting says that the other will answer greetings once its log is replayed.
+	Starting bool `json:"-"`
 	// CalledBack says that the other has looked for the asker's member ID. Found is what it saw.
 	CalledBack bool       `json:"calledBack,omitempty"`
 	Found      []Sighting `json:"found,omitempty"`

@@ -59,6 +59,7 @@ func TestDecide(t *testing.T) {
 		"--init on plain data":         {Directory{Holds: Data}, initFlag, none, Refuse, "not made with --init"},
 		"--init on restored data":      {Directory{Holds: Data, Traces: enroll.Traces{Restored: true}}, initFlag, heard(lone), Resume, ""},
 		"nobody could tell of a twin":  {data, joinFlag, heard(three), Wait, ""},
+		"a peer is still replaying":    {data, joinFlag, heard(three, peer.Reply{Sighting: listing(ran).Sighting, Starting: true}), Wait, ""},
 		"a member has dialled":         {data, joinFlag, Answers{Self: self, Others: 2, Dialled: true}, Resume, ""},
 		"a silent replica":             {data, initFlag, Answers{Self: self, Voters: lone, Others: 1}, Wait, ""},
 		"a twin answers":               {data, joinFlag, heard(three, peer.Reply{Sighting: twin}), Refuse, "running at there"},

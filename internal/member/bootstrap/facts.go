@@ -126,7 +126,9 @@ func (a Answers) refounded() (urls []string) {
 
 // unheard reports whether no member could have told of a twin or of later writes.
 func (a Answers) unheard() bool {
-	other := func(r peer.Reply) bool { return r.Member != a.Self.Member && a.Self.SameCluster(r.Identity) }
+	other := func(r peer.Reply) bool {
+		return !r.Starting && r.Member != a.Self.Member && a.Self.SameCluster(r.Identity)
+	}
 	return !a.Dialled && !slices.ContainsFunc(a.Replies, other) && a.Others > 0
 }
 

@@ -21,7 +21,6 @@ import (
 	"pando/fsys"
 	"pando/internal/datadir"
 	"pando/internal/datadir/durable"
-	"pando/store"
 )
 
 // Mark is a member's copy of the mark. It never changes once it is set. Any goroutine may call its
@@ -84,10 +83,6 @@ func (m *Mark) save() error {
 	}
 	return durable.WriteFile(m.disk, m.file, []byte(encode(m.String())), 0o600)
 }
-
-// Blank reports whether a member has applied no entry of any leader. The first members are added in
-// term 1, and the first leader has a later one.
-func Blank(v *store.View) bool { return v.RaftTerm <= 1 }
 
 // entryPath names the term in which the leader has asked the members. The entry counts only if it
 // was logged in that term: a later leader may have made a mark of its own.
