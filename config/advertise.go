@@ -60,14 +60,17 @@ func (c *Config) AdvertisePatterns() (clients, peers []string, peersGiven bool) 
 // reachable puts this machine's own address in the place of 0.0.0.0 and [::], to which nobody can
 // connect from elsewhere. It says so, unless the member is self-managed and chooses again later.
 func (f *flags) reachable(urls []string, who, flagName string) []string {
-	host, device := ownAddress()
 	var replaced []string
 	for _, text := range urls {
 		if u := mustParse(text); netaddr.IsWildcard(u.Hostname()) && !isFile(u) {
 			replaced = append(replaced, u.Redacted())
 		}
 	}
-	if replaced != nil && !f.enrollment.selfManaged {
+	if replaced == nil {
+		return slices.Compact(slices.Sorted(slices.Values(urls)))
+	}
+	host, device := ownAddress()
+	if !f.enrollment.selfManaged {
 		f.warn("%s are told to connect to %s, the address of %s, because the URL names every interface; %s sets another",
 			who, strings.Join(netaddr.Fill(replaced, host), ","), device, flagName)
 	}
