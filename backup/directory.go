@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"pando/internal/equal/verdict"
+	"pando/internal/cluster/consistency/verdict"
 	"pando/raft/recovery"
 	"pando/raft/wal"
 	"pando/store"

@@ -10,7 +10,7 @@ import (
 	"io"
 	"os"
 
-	"pando/internal/access"
+	"pando/internal/guard/access"
 	"pando/snapshot"
 	"pando/store"
 	"pando/v3"

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pando/fsys"
-	"pando/internal/machine"
+	"pando/internal/member/machine"
 	"pando/raft/recovery"
 	"pando/raft/wal"
 	"pando/store"

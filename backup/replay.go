@@ -10,7 +10,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"pando/fsys"
-	"pando/internal/machine"
+	"pando/internal/member/machine"
 	"pando/raft"
 	"pando/raft/recovery"
 	"pando/raft/wal"

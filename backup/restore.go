@@ -10,7 +10,7 @@ import (
 
 	"pando/config"
 	"pando/fsys"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/raft/recovery"
 	"pando/raft/wal"
 	"pando/snapshot"

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"pando/config"
-	"pando/internal/duration"
+	"pando/internal/host/duration"
 )
 
 const usage = `Usage: pando bench WORKLOAD [flags]

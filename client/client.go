@@ -16,7 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"pando/internal/identity"
+	"pando/internal/cluster/identity"
 	"pando/urls"
 )
 

@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"slices"
 
-	"pando/internal/identity"
+	"pando/internal/cluster/identity"
 )
 
 const membersPath = "/v2/members"

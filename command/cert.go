@@ -14,8 +14,8 @@ import (
 
 	"pando/auth"
 	"pando/fsys"
-	"pando/internal/ca"
-	"pando/internal/enroll"
+	"pando/internal/cluster/ca"
+	"pando/internal/cluster/enroll"
 )
 
 const certHelp = `Usage: pando cert NAME --out DIR [--allow PREFIX]...

@@ -13,7 +13,7 @@ import (
 
 	"pando/config"
 	"pando/ctl"
-	"pando/internal/etcdctl3"
+	"pando/internal/cli/etcdctl3"
 )
 
 // program is what a sub-command may use of the process.

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"pando/config"
-	"pando/internal/ca"
-	"pando/internal/enroll"
+	"pando/internal/cluster/ca"
+	"pando/internal/cluster/enroll"
 )
 
 // packageDataDir is where the package's unit has the data.

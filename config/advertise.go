@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"pando/internal/netaddr"
+	"pando/internal/host/netaddr"
 )
 
 // advertiseClients decides what clients are told to connect to. A proxy tells them nothing.

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 )
 
 // DefaultBackupDir is where a self-managed member keeps its backups, below the data directory.

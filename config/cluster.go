@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"pando/internal/netaddr"
+	"pando/internal/host/netaddr"
 	"pando/urls"
 )
 

@@ -3,7 +3,7 @@ package config
 import (
 	"path/filepath"
 
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 )
 
 // directories says where the data is, with full paths: whoever reads about them in a message finds them from anywhere.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 )
 
 // packagedPrefix begins the variables in which the container image and the systemd unit bring their

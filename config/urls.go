@@ -4,7 +4,7 @@ import (
 	"net/url"
 	"strings"
 
-	"pando/internal/netaddr"
+	"pando/internal/host/netaddr"
 )
 
 // urlSet is what one of the four lists of URLs comes to.

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/term"
 
 	"pando/client"
-	"pando/internal/keyspace"
-	"pando/internal/undo"
+	"pando/internal/cli/keyspace"
+	"pando/internal/cli/undo"
 )
 
 // moment defines a flag that sets a moment.

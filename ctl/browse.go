@@ -13,8 +13,8 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"pando/client"
-	"pando/internal/keyspace"
-	"pando/internal/v3file"
+	"pando/internal/cli/keyspace"
+	"pando/internal/cli/v3file"
 )
 
 func tree(f *flags) action {

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"pando/client"
-	"pando/internal/keyspace"
+	"pando/internal/cli/keyspace"
 )
 
 // change is a line of a difference: + for what is only in the second tree, ~ for another value, - for

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"pando/client"
-	"pando/internal/keyspace"
+	"pando/internal/cli/keyspace"
 )
 
 // completions are what shells load. Each asks the program itself for the words that may come next.

@@ -18,7 +18,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"pando/client"
-	"pando/internal/keyspace"
+	"pando/internal/cli/keyspace"
 )
 
 func edit(f *flags) action {

@@ -15,8 +15,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"pando/client"
-	"pando/internal/keyfile"
-	"pando/internal/keyspace"
+	"pando/internal/cli/keyfile"
+	"pando/internal/cli/keyspace"
 )
 
 // exportFormats are the values of `export --format`.

@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"pando/client"
-	"pando/internal/keyfile"
+	"pando/internal/cli/keyfile"
 )
 
 // awkward draws text from pieces that mean something in one of the formats.

@@ -5,8 +5,8 @@ import (
 	"context"
 	"fmt"
 
-	"pando/internal/keyspace"
-	"pando/internal/v3file"
+	"pando/internal/cli/keyspace"
+	"pando/internal/cli/v3file"
 )
 
 // exportV3 prints v3 keys as they arrive.

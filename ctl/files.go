@@ -11,9 +11,9 @@ import (
 	"unicode/utf8"
 
 	"pando/client"
-	"pando/internal/keyfile"
-	"pando/internal/keyspace"
-	"pando/internal/v3file"
+	"pando/internal/cli/keyfile"
+	"pando/internal/cli/keyspace"
+	"pando/internal/cli/v3file"
 )
 
 // withKeyFile calls do with the keys of a file, or of standard input if its name is "-". The file

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	durations "pando/internal/duration"
+	durations "pando/internal/host/duration"
 )
 
 // flags are those of one command, with a second name for some of them.

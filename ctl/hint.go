@@ -12,7 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"pando/client"
-	"pando/internal/keyspace"
+	"pando/internal/cli/keyspace"
 )
 
 // hintPatience is how long a command that is done waits for the other API.

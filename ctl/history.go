@@ -13,9 +13,9 @@ import (
 	"unicode"
 
 	"pando/client"
-	"pando/internal/audit"
-	"pando/internal/keyspace"
-	"pando/internal/undo"
+	"pando/internal/cli/keyspace"
+	"pando/internal/cli/undo"
+	"pando/internal/history/audit"
 )
 
 // tableRows is how many rows of a long history are aligned with each other.

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"pando/client"
-	"pando/internal/identity"
-	"pando/internal/keyspace"
+	"pando/internal/cli/keyspace"
+	"pando/internal/cluster/identity"
 	"pando/test/harness/cluster"
 	"pando/test/harness/server"
 )

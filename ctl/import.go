@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"pando/client"
-	"pando/internal/keyspace"
-	"pando/internal/v3file"
+	"pando/internal/cli/keyspace"
+	"pando/internal/cli/v3file"
 )
 
 // importFlags are those of `import`.

@@ -5,7 +5,7 @@ import (
 	"unicode/utf8"
 
 	"pando/client"
-	"pando/internal/keyspace"
+	"pando/internal/cli/keyspace"
 )
 
 // item is a key, or a directory, as the files of the v2 API have it.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"pando/client"
-	"pando/internal/keyspace"
+	"pando/internal/cli/keyspace"
 )
 
 // onKey is an action about one key or, if recursive is set by then, about everything below it.

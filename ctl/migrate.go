@@ -16,8 +16,8 @@ import (
 	backups "pando/backup"
 	"pando/client"
 	"pando/config"
-	"pando/internal/datadir"
-	"pando/internal/migrate"
+	"pando/internal/cli/migrate"
+	"pando/internal/host/datadir"
 )
 
 // migrateTimeout bounds the questions to a cluster, some of whose members may be silent.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"pando/client"
-	"pando/internal/keyspace"
+	"pando/internal/cli/keyspace"
 )
 
 const (

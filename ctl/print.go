@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"pando/client"
-	"pando/internal/keyspace"
-	"pando/internal/v3file"
+	"pando/internal/cli/keyspace"
+	"pando/internal/cli/v3file"
 )
 
 // print writes an event or a key in the format that --output asks for.

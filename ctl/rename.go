@@ -7,7 +7,7 @@ import (
 	"path"
 
 	"pando/client"
-	"pando/internal/keyspace"
+	"pando/internal/cli/keyspace"
 )
 
 func copyTree(f *flags) action { return transfer(f, false) }

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"pando/client"
-	"pando/internal/identity"
-	"pando/internal/v3conn"
+	"pando/internal/cli/v3conn"
+	"pando/internal/cluster/identity"
 )
 
 // roster is the member list, for commands that ask each member.

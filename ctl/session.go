@@ -22,7 +22,7 @@ import (
 
 	"pando/client"
 	"pando/config"
-	"pando/internal/undo"
+	"pando/internal/cli/undo"
 )
 
 // session is one call of the client: who called, what every command is told, and where it writes.

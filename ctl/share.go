@@ -10,7 +10,7 @@ import (
 	"text/tabwriter"
 
 	"pando/client"
-	"pando/internal/keyspace"
+	"pando/internal/cli/keyspace"
 )
 
 func shareDir(f *flags) action {

@@ -6,9 +6,9 @@ import (
 	"fmt"
 
 	"pando/client"
-	"pando/internal/identity"
-	"pando/internal/keyspace"
-	"pando/internal/v3conn"
+	"pando/internal/cli/keyspace"
+	"pando/internal/cli/v3conn"
+	"pando/internal/cluster/identity"
 )
 
 // side is one end of a mirror.

@@ -13,7 +13,7 @@ import (
 
 	"pando/client"
 	"pando/config"
-	"pando/internal/keyspace"
+	"pando/internal/cli/keyspace"
 )
 
 // target is what a command is about. It decides what the other API is asked for a hint.

@@ -15,8 +15,8 @@ import (
 
 	backups "pando/backup"
 	"pando/client"
-	"pando/internal/keyspace"
-	"pando/internal/undo"
+	"pando/internal/cli/keyspace"
+	"pando/internal/cli/undo"
 )
 
 // undoing is one call of `undo`.

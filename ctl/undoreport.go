@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"pando/internal/undo"
-	"pando/internal/v3file"
+	"pando/internal/cli/undo"
+	"pando/internal/cli/v3file"
 )
 
 // undoReport is what `undo -o json` prints. docs/undo.md explains the fields.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"pando/client"
-	"pando/internal/keyspace"
+	"pando/internal/cli/keyspace"
 )
 
 // named is an action about one user or role.

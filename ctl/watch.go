@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"pando/client"
-	"pando/internal/keyspace"
+	"pando/internal/cli/keyspace"
 )
 
 // watchFlags are those of both commands that wait.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/go-chi/chi/v5"
 
-	"pando/internal/access"
+	"pando/internal/guard/access"
 	"pando/store"
 	"pando/test/harness/need"
 )

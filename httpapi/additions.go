@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"pando/eventhistory"
-	"pando/internal/duration"
+	"pando/internal/host/duration"
 	"pando/store"
 )
 

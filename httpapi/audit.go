@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"pando/auth"
-	"pando/internal/access"
-	"pando/internal/audit"
-	"pando/internal/duration"
-	"pando/internal/traffic"
+	"pando/internal/guard/access"
+	"pando/internal/history/audit"
+	"pando/internal/history/traffic"
+	"pando/internal/host/duration"
 	"pando/store"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"pando/auth"
 	"pando/eventhistory"
-	"pando/internal/access"
-	"pando/internal/traffic"
+	"pando/internal/guard/access"
+	"pando/internal/history/traffic"
 	"pando/store"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"pando/auth"
-	"pando/internal/access"
+	"pando/internal/guard/access"
 	"pando/store"
 )
 

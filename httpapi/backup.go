@@ -9,7 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/access"
+	"pando/internal/guard/access"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"pando/internal/budget"
+	"pando/internal/guard/budget"
 	"pando/store"
 )
 

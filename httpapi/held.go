@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"pando/internal/access"
+	"pando/internal/guard/access"
 	"pando/store"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/budget"
+	"pando/internal/guard/budget"
 	"pando/test/harness/server"
 )
 

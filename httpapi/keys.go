@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"pando/auth"
-	"pando/internal/access"
+	"pando/internal/guard/access"
 	"pando/store"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/budget"
+	"pando/internal/guard/budget"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"github.com/go-chi/chi/v5"
 	"go.uber.org/zap"
 
-	"pando/internal/traffic"
+	"pando/internal/history/traffic"
 	"pando/slowlog"
 )
 

@@ -13,10 +13,10 @@ import (
 	"strings"
 	"time"
 
-	"pando/internal/access"
-	"pando/internal/budget"
-	"pando/internal/duration"
-	"pando/internal/past"
+	"pando/internal/guard/access"
+	"pando/internal/guard/budget"
+	"pando/internal/history/past"
+	"pando/internal/host/duration"
 	"pando/store"
 )
 

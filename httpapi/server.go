@@ -11,12 +11,12 @@ import (
 
 	"pando/auth"
 	"pando/eventhistory"
-	"pando/internal/access"
-	"pando/internal/audit"
-	"pando/internal/budget"
-	"pando/internal/past"
-	"pando/internal/tracing"
-	"pando/internal/traffic"
+	"pando/internal/guard/access"
+	"pando/internal/guard/budget"
+	"pando/internal/history/audit"
+	"pando/internal/history/past"
+	"pando/internal/history/tracing"
+	"pando/internal/history/traffic"
 	"pando/slowlog"
 	"pando/store"
 )

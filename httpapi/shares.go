@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"pando/internal/access"
+	"pando/internal/guard/access"
 	"pando/share"
 	"pando/store"
 )

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"time"
 
-	"pando/internal/tracing"
+	"pando/internal/history/tracing"
 )
 
 // trace sends the span of an answered request, if it is sampled. route names it without keys, names

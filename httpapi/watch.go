@@ -8,8 +8,8 @@ import (
 
 	"pando/auth"
 	"pando/eventhistory"
-	"pando/internal/budget"
-	"pando/internal/traffic"
+	"pando/internal/guard/budget"
+	"pando/internal/history/traffic"
 	"pando/store"
 )
 

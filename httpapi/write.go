@@ -5,8 +5,8 @@ import (
 	"net/http"
 
 	"pando/eventhistory"
-	"pando/internal/access"
-	"pando/internal/traffic"
+	"pando/internal/guard/access"
+	"pando/internal/history/traffic"
 	"pando/store"
 )
 

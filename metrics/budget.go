@@ -3,7 +3,7 @@ package metrics
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"pando/internal/budget"
+	"pando/internal/guard/budget"
 )
 
 // ShowBudget adds what clients hold and may hold. It is called once.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"pando/internal/identity"
+	"pando/internal/cluster/identity"
 )
 
 // checkTimeout is how long a member may take to say who it is.

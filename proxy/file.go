@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"pando/fsys"
-	"pando/internal/datadir"
-	"pando/internal/datadir/durable"
+	"pando/internal/host/datadir"
+	"pando/internal/host/durable"
 	"pando/urls"
 )
 

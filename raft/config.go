@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
-	"pando/internal/voters"
+	"pando/internal/cluster/voters"
 	"pando/raft/recovery"
 	"pando/raft/wal"
 )

@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 	"go.uber.org/zap"
 
-	"pando/internal/voters"
+	"pando/internal/cluster/voters"
 )
 
 // With Config.Voting the leader chooses who votes. It tells package voters what it sees, and

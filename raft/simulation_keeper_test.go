@@ -9,7 +9,7 @@ import (
 	"testing/cryptotest"
 	"time"
 
-	"pando/internal/voters"
+	"pando/internal/cluster/voters"
 	"pando/test/harness/need"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"pando/auth"
-	"pando/internal/access"
+	"pando/internal/guard/access"
 )
 
 // startGuard makes what decides about requests. It comes before any port is served.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"pando/internal/access"
+	"pando/internal/guard/access"
 	"pando/raft"
 )
 

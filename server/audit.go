@@ -5,9 +5,9 @@ import (
 	"errors"
 	"net/http"
 
-	"pando/internal/audit"
-	"pando/internal/datadir"
-	"pando/internal/traffic"
+	"pando/internal/history/audit"
+	"pando/internal/history/traffic"
+	"pando/internal/host/datadir"
 )
 
 // auditing is what knows who changes keys and who causes load.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"pando/internal/autobackup"
+	"pando/internal/history/autobackup"
 	"pando/metrics"
 	"pando/store"
 	v3 "pando/v3"

@@ -14,22 +14,22 @@ import (
 
 	"pando/config"
 	"pando/httpapi"
-	"pando/internal/beside"
-	"pando/internal/member/bootstrap"
+	"pando/internal/cluster/bootstrap"
+	"pando/internal/cluster/etcd3"
 	"pando/raft/transport"
 	"pando/snapshot"
 	"pando/store"
 	v3 "pando/v3"
 )
 
-// This file connects a member to package beside, for clusters in which etcd 3.4 or 3.5 takes part.
+// This file connects a member to package etcd3, for clusters in which etcd 3.4 or 3.5 takes part.
 
-func (s *server) newBeside() *beside.Etcd3 {
+func (s *server) newBeside() *etcd3.Etcd3 {
 	client := s.certs.peerClient(time.Second)
 	kept := client.Transport.(*http.Transport)
 	kept.DisableKeepAlives, kept.MaxIdleConnsPerHost, kept.IdleConnTimeout = false, 8, 3*time.Second
 	context.AfterFunc(s.life, kept.CloseIdleConnections)
-	return beside.New(beside.Options{
+	return etcd3.New(etcd3.Options{
 		Store: s.store, Client: client, Joining: s.cfg.JoinExisting, LeaseCheckpoints: s.cfg.V3.LeaseCheckpoints,
 		Replayed: s.knowsRestrictions, Logger: s.log,
 	})
@@ -46,7 +46,7 @@ func (s *server) beforeTakeOver(database string) error {
 	if self < 0 {
 		self = slices.IndexFunc(members, func(m store.Member) bool { return m.Name == s.cfg.Name })
 	}
-	start := beside.Start{Others: members, NeedsRights: auth}
+	start := etcd3.Start{Others: members, NeedsRights: auth}
 	if self >= 0 {
 		start.NeedsRights = auth && members[self].Role != store.RoleStandby
 		start.Others = slices.Delete(members, self, self+1)
@@ -203,13 +203,13 @@ func snapshotToEtcd3(ctx context.Context, t *transport.Transport, to uint64, m *
 	return errors.Join(t.SendSnapshot(ctx, to, m, database), first.Close())
 }
 
-// etcd3Routes is a member as etcd 3 asks it on the peer port (beside.Member).
+// etcd3Routes is a member as etcd 3 asks it on the peer port (etcd3.Member).
 type etcd3Routes struct {
 	*server
 	*v3.Database
 }
 
-// AnswerLease implements beside.Member.
+// AnswerLease implements etcd3.Member.
 func (r etcd3Routes) AnswerLease(ctx context.Context, path string, body []byte) (int, []byte) {
 	if r.v3.server == nil {
 		return http.StatusServiceUnavailable, nil
@@ -219,7 +219,7 @@ func (r etcd3Routes) AnswerLease(ctx context.Context, path string, body []byte) 
 	return r.v3.server.AnswerEtcd3(ctx, path, body)
 }
 
-// PromoteHere implements beside.Member.
+// PromoteHere implements etcd3.Member.
 func (r etcd3Routes) PromoteHere(ctx context.Context, learner uint64) error {
 	if r.Leader() != r.MemberID() {
 		return errMisdirected
@@ -230,18 +230,18 @@ func (r etcd3Routes) PromoteHere(ctx context.Context, learner uint64) error {
 	if refused, ok := errors.AsType[*refusal](err); ok {
 		switch refused.reason {
 		case unknownMember, removedMember:
-			return beside.ErrNoMember
+			return etcd3.ErrNoMember
 		case notLearner:
-			return beside.ErrNotLearner
+			return etcd3.ErrNotLearner
 		case learnerBehind:
-			return beside.ErrLearnerBehind
+			return etcd3.ErrLearnerBehind
 		}
 	}
 	return err
 }
 
-func (s *server) roles() beside.Roles {
-	return beside.Roles{Self: s.MemberID(), Leader: s.Leader(), Learners: s.node.Learners(), Pando: config.Version}
+func (s *server) roles() etcd3.Roles {
+	return etcd3.Roles{Self: s.MemberID(), Leader: s.Leader(), Learners: s.node.Learners(), Pando: config.Version}
 }
 
 // migration implements httpapi.Migration.

@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/netaddr"
+	"pando/internal/host/netaddr"
 	"pando/urls"
 )
 

@@ -7,7 +7,7 @@ import (
 	"runtime/debug"
 
 	"pando/httpapi"
-	"pando/internal/budget"
+	"pando/internal/guard/budget"
 )
 
 // newBudget returns what the clients of both APIs may hold together.

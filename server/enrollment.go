@@ -14,8 +14,8 @@ import (
 
 	"pando/config"
 	"pando/httpapi"
-	"pando/internal/ca"
-	"pando/internal/enroll"
+	"pando/internal/cluster/ca"
+	"pando/internal/cluster/enroll"
 	"pando/metrics"
 	"pando/raft"
 	"pando/store"

@@ -8,12 +8,12 @@ import (
 	"go.uber.org/zap"
 
 	"pando/httpapi"
-	"pando/internal/equal"
+	"pando/internal/cluster/consistency"
 )
 
 // newChecker returns what compares this member's data with the others'.
-func (s *server) newChecker() *equal.Checker {
-	return equal.New(equal.Options{
+func (s *server) newChecker() *consistency.Checker {
+	return consistency.New(consistency.Options{
 		AtStart: s.cfg.Compare.AtStart, Every: s.cfg.Compare.Every, Election: s.cfg.Election,
 		DataDir: s.cfg.DataDir, Forget: s.cfg.ForceNewCluster, Logger: s.log,
 	})
@@ -30,16 +30,16 @@ func (s *server) WaitReady(ctx context.Context) error {
 	return nil
 }
 
-// compared is a server as package equal sees it (equal.Member).
+// compared is a server as package consistency sees it (consistency.Member).
 type compared struct{ *server }
 
-// Learners implements equal.Member.
+// Learners implements consistency.Member.
 func (c compared) Learners() []uint64 { return c.node.Learners() }
 
-// Ask implements equal.Member.
+// Ask implements consistency.Member.
 func (c compared) Ask(ctx context.Context, member uint64, question []byte) (int, []byte, error) {
 	if !c.cfg.SelfManaged() {
-		return c.transport.Ask(ctx, member, equal.Path, question)
+		return c.transport.Ask(ctx, member, consistency.Path, question)
 	}
 	// Each start has every member ask every other. With many that start together, a TLS handshake
 	// for each question would take longer than all the rest. So connections are kept, and a question
@@ -51,7 +51,7 @@ func (c compared) Ask(ctx context.Context, member uint64, question []byte) (int,
 		own, cancel := context.WithTimeout(c.life, c.requestTimeout())
 		defer cancel()
 		var err error
-		status, answer, err = c.transport.AskAround(own, member, equal.Path, question)
+		status, answer, err = c.transport.AskAround(own, member, consistency.Path, question)
 		ended <- err
 	})
 	select {

@@ -9,7 +9,7 @@ import (
 
 	"pando/config"
 	"pando/httpapi"
-	"pando/internal/budget"
+	"pando/internal/guard/budget"
 	"pando/socket"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"pando/config"
-	"pando/internal/beside"
+	"pando/internal/cluster/etcd3"
 	"pando/raft"
 	"pando/store"
 	v3 "pando/v3"
@@ -55,9 +55,9 @@ func (s *server) askToPromote(ctx context.Context, c memberChange) error {
 	case err == nil:
 		s.showChange(ctx)
 		return nil
-	case errors.Is(err, beside.ErrLearnerBehind):
+	case errors.Is(err, etcd3.ErrLearnerBehind):
 		return raft.ErrLearnerBehind
-	case errors.Is(err, beside.ErrNoMember), errors.Is(err, beside.ErrNotLearner):
+	case errors.Is(err, etcd3.ErrNoMember), errors.Is(err, etcd3.ErrNotLearner):
 		return raft.ErrChangeInvalid
 	case s.Leader() != leader:
 		return errors.Join(errNoAnswer, err)

@@ -8,7 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/voters"
+	"pando/internal/cluster/voters"
 	"pando/store"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"pando/etcdversion"
 	"pando/httpapi"
-	"pando/internal/access"
+	"pando/internal/guard/access"
 	"pando/metrics"
 	"pando/peerstats"
 	"pando/raft"

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"pando/config"
-	"pando/internal/access"
-	"pando/internal/ca"
-	"pando/internal/room"
+	"pando/internal/cluster/ca"
+	"pando/internal/guard/access"
+	"pando/internal/host/room"
 	"pando/metrics"
 	"pando/raft"
 	"pando/store"

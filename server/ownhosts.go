@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"pando/config"
-	"pando/internal/netaddr"
+	"pando/internal/host/netaddr"
 )
 
 // ownHosts are the names and addresses under which a member may be reached.

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"pando/internal/past"
-	"pando/internal/room"
+	"pando/internal/history/past"
+	"pando/internal/host/room"
 	"pando/store"
 	v3 "pando/v3"
 )

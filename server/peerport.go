@@ -7,10 +7,10 @@ import (
 
 	"pando/config"
 	"pando/httpapi"
-	"pando/internal/audit"
-	"pando/internal/beside"
-	"pando/internal/equal"
-	"pando/internal/peer"
+	"pando/internal/cluster/consistency"
+	"pando/internal/cluster/etcd3"
+	"pando/internal/cluster/peer"
+	"pando/internal/history/audit"
 	"pando/raft"
 	"pando/raft/transport"
 	v3 "pando/v3"
@@ -29,7 +29,7 @@ func (s *server) peerHandler() http.Handler {
 	mux.Handle(statusPath, questions(s.answerStatus))
 	mux.Handle(pastPath, questions(s.answerPast))
 	mux.Handle(v3Path, questions(s.answerV3))
-	mux.Handle(equal.Path, questions(s.equal.Answer))
+	mux.Handle(consistency.Path, questions(s.equal.Answer))
 	mux.Handle(audit.Path, questions(s.audit.cluster.Answer))
 	mux.Handle("/version", s.versionForPeers(others))
 	mux.Handle("/raft/probing", others) // which tells the host's clock
@@ -70,7 +70,7 @@ func (s *server) versionForPeers(without http.Handler) http.Handler {
 		}
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(map[string]string{
-			"etcdserver":  v3.Version + " (" + beside.InFactPando + config.Version + ": start that version here, or a later one)",
+			"etcdserver":  v3.Version + " (" + etcd3.InFactPando + config.Version + ": start that version here, or a later one)",
 			"etcdcluster": view.ClusterVersion(),
 		})
 	})

@@ -13,9 +13,9 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
-	"pando/internal/beside"
-	"pando/internal/equal"
-	"pando/internal/member/founding"
+	"pando/internal/cluster/consistency"
+	"pando/internal/cluster/etcd3"
+	"pando/internal/cluster/founding"
 	"pando/metrics"
 	"pando/peerstats"
 	"pando/raft"
@@ -38,8 +38,8 @@ type peers struct {
 	node         *raft.Node
 	certs        *tlsconfig.Source // for https peer URLs; set before start, as is the transport's logger
 	transportLog *zap.Logger
-	beside       *beside.Etcd3
-	equal        *equal.Checker
+	beside       *etcd3.Etcd3
+	equal        *consistency.Checker
 	database     *v3.Database
 	maySend      func(to uint64) error // a snapshot
 
@@ -186,7 +186,7 @@ func (p *peers) SendSnapshot(ctx context.Context, to uint64, m *raftpb.Message, 
 		return err
 	}
 	if p.beside.Differs() {
-		return beside.ErrDiffers
+		return etcd3.ErrDiffers
 	}
 	if etcd3, err := p.beside.RunsEtcd3(ctx, to); err != nil {
 		return err

@@ -12,8 +12,8 @@ import (
 	"pando/discovery"
 	"pando/fsys"
 	"pando/httpapi"
-	"pando/internal/budget"
-	"pando/internal/peer"
+	"pando/internal/cluster/peer"
+	"pando/internal/guard/budget"
 	"pando/proxy"
 	"pando/tlsconfig"
 )

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"pando/internal/peer"
+	"pando/internal/cluster/peer"
 	"pando/raft"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/member/address"
+	"pando/internal/cluster/address"
 	"pando/raft"
 	"pando/store"
 )

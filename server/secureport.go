@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"pando/httpapi"
-	"pando/internal/sniff"
+	"pando/internal/ports/sniff"
 	"pando/socket"
 )
 

@@ -18,20 +18,20 @@ import (
 	"pando/eventhistory"
 	"pando/front"
 	"pando/httpapi"
-	"pando/internal/access"
-	"pando/internal/autobackup"
-	"pando/internal/beside"
-	"pando/internal/budget"
-	"pando/internal/datadir"
-	"pando/internal/enroll"
-	"pando/internal/equal"
-	"pando/internal/machine"
-	"pando/internal/member/bootstrap"
-	"pando/internal/member/founding"
-	"pando/internal/member/rollcall"
-	"pando/internal/past"
-	"pando/internal/peer"
-	"pando/internal/tracing"
+	"pando/internal/cluster/bootstrap"
+	"pando/internal/cluster/consistency"
+	"pando/internal/cluster/enroll"
+	"pando/internal/cluster/etcd3"
+	"pando/internal/cluster/founding"
+	"pando/internal/cluster/peer"
+	"pando/internal/cluster/rollcall"
+	"pando/internal/guard/access"
+	"pando/internal/guard/budget"
+	"pando/internal/history/autobackup"
+	"pando/internal/history/past"
+	"pando/internal/history/tracing"
+	"pando/internal/host/datadir"
+	"pando/internal/member/machine"
 	"pando/metrics"
 	"pando/raft"
 	"pando/raft/recovery"
@@ -57,10 +57,10 @@ type server struct {
 	node    *raft.Node
 	first   bool // the data directory was empty
 	peers   *peers
-	equal   *equal.Checker
+	equal   *consistency.Checker
 	backups *autobackup.Schedule // nil without scheduled backups
 	lockout *etcdLockout
-	beside  *beside.Etcd3
+	beside  *etcd3.Etcd3
 	budget  *budget.Budget
 	past    *past.Past
 	metrics *metrics.Metrics

@@ -13,8 +13,8 @@ import (
 
 	"pando/auth"
 	"pando/httpapi"
-	"pando/internal/machine"
-	"pando/internal/traffic"
+	"pando/internal/history/traffic"
+	"pando/internal/member/machine"
 	"pando/share"
 	"pando/store"
 )

@@ -7,8 +7,8 @@ import (
 
 	"pando/config"
 	"pando/discovery"
-	"pando/internal/datadir"
-	"pando/internal/member/bootstrap"
+	"pando/internal/cluster/bootstrap"
+	"pando/internal/host/datadir"
 )
 
 // Options are what the process gives a server.

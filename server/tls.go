@@ -14,9 +14,9 @@ import (
 
 	"pando/config"
 	"pando/fsys"
-	"pando/internal/ca"
-	"pando/internal/datadir"
-	"pando/internal/enroll"
+	"pando/internal/cluster/ca"
+	"pando/internal/cluster/enroll"
+	"pando/internal/host/datadir"
 	"pando/tlsconfig"
 	"pando/urls"
 )

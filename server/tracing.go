@@ -6,7 +6,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/tracing"
+	"pando/internal/history/tracing"
 )
 
 // startTracing comes before the APIs are put together. It leaves s.tracer nil unless traces are

@@ -7,7 +7,7 @@ import (
 	"regexp"
 
 	"pando/config"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/raft"
 	v3 "pando/v3"
 )

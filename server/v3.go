@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"pando/httpapi"
-	"pando/internal/machine"
+	"pando/internal/member/machine"
 	"pando/store"
 	v3 "pando/v3"
 )

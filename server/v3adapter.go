@@ -14,9 +14,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"pando/httpapi"
-	"pando/internal/access"
-	"pando/internal/datadir"
-	"pando/internal/machine"
+	"pando/internal/guard/access"
+	"pando/internal/host/datadir"
+	"pando/internal/member/machine"
 	"pando/raft"
 	"pando/store"
 	v3 "pando/v3"

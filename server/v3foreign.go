@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 )
 
 // keepsVersion reports whether a cluster with v3 keys goes on with the version it has. etcd 3.x set it, and goes on from no lower one.

@@ -22,7 +22,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
-	"pando/internal/datadir/durable"
+	"pando/internal/host/durable"
 )
 
 // MadeUp says that a port makes up its certificate, and where it keeps it: in cert.pem and key.pem of a directory, as etcd 3 does.

@@ -122,7 +122,7 @@ interface Undo {
   apply(steps: Step[]): AsyncGenerator<{ step: Step; done: boolean }[]>;
 }
 
-/** A line of the history; internal/audit/line.go has its fields. */
+/** A line of the history; internal/history/audit/line.go has its fields. */
 interface Line {
   time: string;
   api: string;

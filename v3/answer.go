@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/budget"
+	"pando/internal/guard/budget"
 )
 
 // The ranges of a transaction may read every key once and answerMargin more, but no more than

@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 	"go.etcd.io/etcd/server/v3/etcdserver/apply"
 
-	"pando/internal/budget"
+	"pando/internal/guard/budget"
 	"pando/share"
 )
 

@@ -13,7 +13,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/room"
+	"pando/internal/host/room"
 	"pando/share"
 )
 

@@ -16,9 +16,9 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/audit"
-	"pando/internal/rpcmeter"
-	"pando/internal/traffic"
+	"pando/internal/guard/rpcmeter"
+	"pando/internal/history/audit"
+	"pando/internal/history/traffic"
 )
 
 // Witness is told what entries do, by the apply goroutine. It must not keep or change a key.

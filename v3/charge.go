@@ -12,9 +12,9 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"pando/internal/budget"
-	"pando/internal/keycount"
-	"pando/internal/rpcmeter"
+	"pando/internal/guard/budget"
+	"pando/internal/guard/rpcmeter"
+	"pando/internal/v3db/keycount"
 )
 
 const (

@@ -23,9 +23,9 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
-	"pando/internal/dbfile"
-	"pando/internal/keycount"
-	"pando/internal/room"
+	"pando/internal/host/room"
+	"pando/internal/v3db/dbfile"
+	"pando/internal/v3db/keycount"
 	"pando/share"
 	"pando/snapshot"
 )

@@ -15,7 +15,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/dbfile"
+	"pando/internal/v3db/dbfile"
 	"pando/share"
 	"pando/store"
 )

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/dbfile"
-	"pando/internal/room"
+	"pando/internal/host/room"
+	"pando/internal/v3db/dbfile"
 )
 
 // Defragment makes the file as small as what is in it, beside reads and writes. It is refused while

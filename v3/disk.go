@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"pando/fsys"
-	"pando/internal/room"
+	"pando/internal/host/room"
 )
 
 // A disk that fills up stops the database in steps:

@@ -9,7 +9,7 @@ import (
 
 	"go.etcd.io/etcd/server/v3/storage/backend"
 
-	"pando/internal/room"
+	"pando/internal/host/room"
 )
 
 // TestEntriesWaitForRoom: without room on the disk an entry waits until there is some, or until Stop.

@@ -14,7 +14,7 @@ import (
 	"go.etcd.io/etcd/server/v3/lease"
 	"google.golang.org/grpc"
 
-	"pando/internal/access"
+	"pando/internal/guard/access"
 )
 
 // admitCall refuses a call that its caller may not make, before any work is done for it. It returns

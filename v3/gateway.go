@@ -23,8 +23,8 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/budget"
-	"pando/internal/rpcmeter"
+	"pando/internal/guard/budget"
+	"pando/internal/guard/rpcmeter"
 )
 
 const (

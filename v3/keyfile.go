@@ -12,7 +12,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/keycount"
+	"pando/internal/v3db/keycount"
 )
 
 // openKeys has mvcc read the keys of a file. If it had another file before, its watches go on.

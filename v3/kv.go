@@ -10,7 +10,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
-	"pando/internal/rpcmeter"
+	"pando/internal/guard/rpcmeter"
 )
 
 // Range implements pb.KVServer, as the other methods do.

@@ -16,7 +16,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/rpcmeter"
+	"pando/internal/guard/rpcmeter"
 )
 
 // The numbers of the fields of mvccpb.KeyValue and pb.RangeResponse that are handled without them.

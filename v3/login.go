@@ -19,8 +19,8 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/rpcmeter"
-	"pando/internal/traffic"
+	"pando/internal/guard/rpcmeter"
+	"pando/internal/history/traffic"
 )
 
 const (

@@ -14,8 +14,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/rpcmeter"
-	"pando/internal/traffic"
+	"pando/internal/guard/rpcmeter"
+	"pando/internal/history/traffic"
 	"pando/slowlog"
 )
 

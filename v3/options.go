@@ -12,12 +12,12 @@ import (
 	"google.golang.org/grpc/encoding/proto"
 	"google.golang.org/grpc/keepalive"
 
-	"pando/internal/access"
-	"pando/internal/audit"
-	"pando/internal/budget"
-	"pando/internal/rpcmeter"
-	"pando/internal/tracing"
-	"pando/internal/traffic"
+	"pando/internal/guard/access"
+	"pando/internal/guard/budget"
+	"pando/internal/guard/rpcmeter"
+	"pando/internal/history/audit"
+	"pando/internal/history/tracing"
+	"pando/internal/history/traffic"
 	"pando/store"
 )
 

@@ -21,7 +21,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	v2auth "pando/auth"
-	"pando/internal/access"
+	"pando/internal/guard/access"
 )
 
 // basicPrefix begins the header of Basic authentication, which v2's root may send in place of a token.

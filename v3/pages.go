@@ -7,7 +7,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 	"golang.org/x/sys/unix"
 
-	"pando/internal/boltpage"
+	"pando/internal/v3db/boltpage"
 )
 
 // checkPages verifies that the pages of a file form a sorted tree. bbolt checks that when it opens

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/rpcmeter"
+	"pando/internal/guard/rpcmeter"
 )
 
 // chunkBytes is the size at which a part of a streamed range is complete.

@@ -23,9 +23,9 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/health/grpc_health_v1"
 
-	"pando/internal/access"
-	"pando/internal/budget"
-	"pando/internal/rpcmeter"
+	"pando/internal/guard/access"
+	"pando/internal/guard/budget"
+	"pando/internal/guard/rpcmeter"
 	"pando/slowlog"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"pando/internal/rpcmeter"
+	"pando/internal/guard/rpcmeter"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/room"
+	"pando/internal/host/room"
 	"pando/share"
 	"pando/store"
 )

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/tracing"
+	"pando/internal/history/tracing"
 	"pando/slowlog"
 )
 

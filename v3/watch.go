@@ -11,8 +11,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
-	"pando/internal/rpcmeter"
-	"pando/internal/traffic"
+	"pando/internal/guard/rpcmeter"
+	"pando/internal/history/traffic"
 )
 
 // noWatcher is the ID in answers that are about none, or about all.

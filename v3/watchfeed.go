@@ -7,7 +7,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
-	"pando/internal/budget"
+	"pando/internal/guard/budget"
 )
 
 const (

@@ -19,8 +19,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/budget"
-	"pando/internal/rpcmeter"
+	"pando/internal/guard/budget"
+	"pando/internal/guard/rpcmeter"
 )
 
 // closePatience is how long a client has to read the end of its call, and to answer the close.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"pando/fsys"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/raft/wal"
 	"pando/snapshot"
 )

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 )
 
 // findDatabase finds the database that belongs to the snapshot that was restored, and the log behind that. etcd writes

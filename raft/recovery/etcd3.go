@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pando/fsys"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/raft/wal"
 	"pando/snapshot"
 )

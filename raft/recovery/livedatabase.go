@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 
 	"pando/fsys"
-	"pando/internal/boltpage"
-	"pando/internal/datadir"
-	"pando/internal/livecopy"
+	"pando/internal/host/datadir"
+	"pando/internal/v3db/boltpage"
+	"pando/internal/v3db/livecopy"
 	"pando/snapshot"
 )
 

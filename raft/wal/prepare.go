@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"pando/fsys"
-	"pando/internal/room"
+	"pando/internal/host/room"
 )
 
 const (

@@ -17,7 +17,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"pando/internal/audit"
+	"pando/internal/history/audit"
 	"pando/test/harness/cluster"
 	"pando/test/harness/server"
 )

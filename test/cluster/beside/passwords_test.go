@@ -1,6 +1,6 @@
 //go:build long
 
-package beside
+package etcd3
 
 import (
 	"context"
@@ -17,7 +17,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/metadata"
 
-	"pando/internal/beside"
+	"pando/internal/cluster/etcd3"
 	"pando/test/harness/certs"
 )
 
@@ -91,7 +91,7 @@ func TestPasswords(t *testing.T) {
 			s := newSite(t, "--auth-token", tokens, "--bcrypt-cost", "4")
 			etcds := s.begin(2)
 			a, b := etcds[0], etcds[1]
-			strict := beside.ChecksRights(s.status(a).Version)
+			strict := etcd3.ChecksRights(s.status(a).Version)
 			s.put(a, "k", "1")
 			s.addRoot(a)
 			s.enableAuth(a)
@@ -166,7 +166,7 @@ func TestEnablingPasswords(t *testing.T) {
 	s := newSite(t, "--bcrypt-cost", "4")
 	etcds := s.begin(2)
 	a, b := etcds[0], etcds[1]
-	strict := beside.ChecksRights(s.status(a).Version)
+	strict := etcd3.ChecksRights(s.status(a).Version)
 	s.exchange(b, runsPando)
 	s.addRoot(b)
 	if strict {

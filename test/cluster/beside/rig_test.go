@@ -1,6 +1,6 @@
 //go:build long
 
-package beside
+package etcd3
 
 import (
 	"cmp"
@@ -19,7 +19,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"pando/internal/beside"
+	"pando/internal/cluster/etcd3"
 	"pando/test/harness/cluster"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
@@ -198,7 +198,7 @@ func (g *rig) agree() {
 }
 
 // migration sends a request to /v2/migration.
-func (g *rig) migration(m *cluster.Member, method string) (s beside.Status, err error) {
+func (g *rig) migration(m *cluster.Member, method string) (s etcd3.Status, err error) {
 	reply, err := m.Request(cluster.Request, method, "/v2/migration", "")
 	if err != nil {
 		return s, err

@@ -1,6 +1,6 @@
 //go:build long
 
-package beside
+package etcd3
 
 import (
 	"cmp"

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/ca"
-	"pando/internal/enroll"
+	"pando/internal/cluster/ca"
+	"pando/internal/cluster/enroll"
 	"pando/test/harness/managed"
 	"pando/test/harness/server"
 )

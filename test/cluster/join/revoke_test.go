@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"pando/internal/enroll"
+	"pando/internal/cluster/enroll"
 	"pando/test/harness/managed"
 	"pando/test/harness/server"
 )

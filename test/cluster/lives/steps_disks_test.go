@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 )
 
 // cloneDisk runs a member and its clone until one of them ends. The writers use both, so the model

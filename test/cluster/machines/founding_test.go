@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/test/harness/keys"
 )
 

@@ -1,6 +1,6 @@
 //go:build long
 
-package equal
+package consistency
 
 import (
 	"crypto/tls"

@@ -1,0 +1,84 @@
+package keyspace
+
+import (
+	"context"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"pando/client"
+	"pando/internal/cli/v3conn"
+)
+
+// Delete implements Space.
+func (v *V3) Delete(ctx context.Context, key string, o client.DeleteOptions) (*client.Response, error) {
+	c := condition{key: key, value: o.PrevValue, index: o.PrevIndex}
+	if o.Recursive {
+		if event, err := v.deleteBelow(ctx, key); event != nil || err != nil {
+			return event, err
+		}
+	}
+	event, err := v.change(ctx, c, deleteOp(span{from: key}))
+	if client.IsCode(err, client.CodeKeyNotFound) && !o.Recursive {
+		if found, err := v.Get(ctx, key, client.GetOptions{Quorum: true}); err == nil && found.Node.Dir {
+			return nil, keyError(client.CodeNotFile, key, int64(found.Index))
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	event.Action = "delete"
+	if c.swaps() {
+		event.Action = "compareAndDelete"
+	}
+	return event, nil
+}
+
+// maxDeleted is how many keys one transaction removes. All other writes wait for it, and a million
+// would take longer than the server lets a request last.
+const maxDeleted = 10_000
+
+// deleteMost removes a range in steps, and returns where the rest begins.
+func (r *reader) deleteMost(ctx context.Context, s span) (rest string, err error) {
+	rest, passed := s.from, 0
+	err = r.scan(ctx, s, func(n *client.Node) (_ string, err error) {
+		if passed++; passed%maxDeleted == 0 {
+			step := &pb.DeleteRangeRequest{Key: []byte(rest), RangeEnd: []byte(n.Key)}
+			_, err = r.v.kv.DeleteRange(ctx, step, v3conn.Slow{})
+			rest = n.Key
+		}
+		return "", err
+	})
+	return rest, err
+}
+
+// deleteBelow removes a directory with the key of its name. It returns nil if no key is below it.
+func (v *V3) deleteBelow(ctx context.Context, dir string) (*client.Response, error) {
+	if dir == Root {
+		return nil, keyError(codeRootReadOnly, Root, 0)
+	}
+	below := prefixSpan(Prefix(dir))
+	r := reader{v: v, o: ReadOptions{GetOptions: client.GetOptions{Quorum: true}, NoValues: true, Live: true}}
+	count, err := r.count(ctx, below)
+	if err != nil && !denied(err) || err == nil && count == 0 {
+		return nil, err
+	}
+	if count > maxDeleted {
+		if below.from, err = r.deleteMost(ctx, below); err != nil {
+			return nil, err
+		}
+	}
+	txn := &pb.TxnRequest{Success: []*pb.RequestOp{deleteOp(below), deleteOp(span{from: dir})}}
+	done, err := v.transact(ctx, txn, v3conn.Slow{})
+	if denied(err) { // the rights may cover only the prefix
+		if self, _ := r.key(ctx, dir); self == nil {
+			txn.Success = txn.Success[:1]
+			done, err = v.transact(ctx, txn, v3conn.Slow{})
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	index := uint64(done.Header.GetRevision())
+	n := &client.Node{Key: dir, Dir: true, ModifiedIndex: index}
+	return &client.Response{Action: "delete", Node: n, Index: index}, nil
+}

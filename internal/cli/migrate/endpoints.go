@@ -1,0 +1,164 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+
+	"pando/client"
+	"pando/internal/cli/v3conn"
+	"pando/internal/cluster/etcd3"
+)
+
+// maxAnswer bounds what is read of an answer, in bytes.
+const maxAnswer = 1 << 20
+
+// asker reads from the client ports of a cluster.
+type asker struct {
+	cfg  client.Config
+	http *http.Client
+}
+
+// listed is a member as either API lists it.
+type listed struct {
+	ID, Name   string
+	ClientURLs []string
+}
+
+// Ask gathers the facts from a running cluster, through the first of the endpoints that answers.
+func Ask(ctx context.Context, cfg client.Config) (Facts, error) {
+	transport := &http.Transport{TLSClientConfig: cfg.TLS, DisableKeepAlives: true}
+	a := asker{cfg, &http.Client{Transport: transport, Timeout: cfg.Timeout}}
+	endpoint, version, err := a.version(ctx, cfg.Endpoints)
+	if err != nil {
+		return Facts{}, err
+	}
+	f := Facts{Running: true}
+	if version.Cluster != "not_decided" {
+		f.ClusterVersion = version.Cluster
+	}
+	var v2 struct{ Members []listed }
+	if strings.HasPrefix(version.Server, "2.") {
+		_, err = a.get(ctx, endpoint+"/v2/members", &v2)
+	} else {
+		v2.Members, f.V3Auth, err = a.askV3(ctx, endpoint)
+	}
+	if err != nil {
+		return f, fmt.Errorf("cannot list the members: %w", err)
+	}
+	var root struct{ Node struct{ Nodes []struct{} } }
+	status, _ := a.get(ctx, endpoint+"/v2/keys/", &root) // the API may be off
+	f.V2Keys = len(root.Node.Nodes) > 0 || status == http.StatusUnauthorized
+	ask := v3conn.Identify(cfg)
+	origin, err := ask(ctx, endpoint)
+	if err != nil {
+		return f, err
+	}
+	for _, m := range v2.Members {
+		if len(v2.Members) == 1 { // its URL may lead to another single server, which has the same IDs
+			m.ClientURLs = []string{endpoint}
+		}
+		found := Member{Name: cmp.Or(m.Name, m.ID)}
+		if at, err := ask.Find(ctx, m.ClientURLs, origin.Peer(m.ID)); err == nil {
+			found = a.identify(ctx, found, at)
+		}
+		f.Members = append(f.Members, found)
+	}
+	slices.SortFunc(f.Members, func(a, b Member) int { return cmp.Compare(a.Name, b.Name) })
+	return f, nil
+}
+
+// version reads /version from the first endpoint that answers.
+func (a asker) version(ctx context.Context, endpoints []string) (endpoint string, p etcd3.Program, err error) {
+	failed := &client.UnavailableError{}
+	for _, endpoint := range endpoints {
+		if _, err = a.get(ctx, endpoint+"/version", &p); err == nil {
+			return endpoint, p, nil
+		}
+		failed.Failures = append(failed.Failures, err)
+	}
+	return "", p, failed
+}
+
+// identify asks a member what it runs. Only Pando has /v2/snapshot, and refuses a POST there.
+func (a asker) identify(ctx context.Context, found Member, endpoint string) Member {
+	_, p, err := a.version(ctx, []string{endpoint})
+	if err != nil {
+		return found
+	}
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, endpoint+"/v2/snapshot", nil)
+	if err != nil {
+		return found
+	}
+	if status, _ := a.do(r, new(any)); status == http.StatusMethodNotAllowed {
+		found.Pando = true
+	} else {
+		found.Version = p.Server
+	}
+	return found
+}
+
+func (a asker) get(ctx context.Context, url string, into any) (status int, err error) {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return 0, err
+	}
+	return a.do(r, into)
+}
+
+func (a asker) do(r *http.Request, into any) (status int, err error) {
+	resp, err := a.http.Do(r)
+	if err != nil {
+		return 0, err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return resp.StatusCode, fmt.Errorf("%s: %s", r.URL, resp.Status)
+	}
+	return resp.StatusCode, json.NewDecoder(io.LimitReader(resp.Body, maxAnswer)).Decode(into)
+}
+
+// askV3 lists the members by gRPC, and finds out whether a stranger may read. It logs in only if the
+// list is not to be had otherwise, because a login is an entry in the log.
+func (a asker) askV3(ctx context.Context, endpoint string) (members []listed, auth bool, err error) {
+	cfg := clientv3.Config{Endpoints: []string{endpoint}, TLS: a.cfg.TLS, Context: ctx, Logger: zap.NewNop()}
+	stranger, err := clientv3.New(cfg)
+	if err != nil {
+		return nil, false, err
+	}
+	defer stranger.Close()
+	// With authentication off this fails as such. It needs no rights, and is right with a certificate too.
+	_, err = stranger.Authenticate(ctx, "", "")
+	if auth = errors.Is(err, rpctypes.ErrAuthFailed); !auth && !errors.Is(err, rpctypes.ErrAuthNotEnabled) {
+		return nil, false, fmt.Errorf("cannot tell whether authentication is on: %w", err)
+	}
+	list, err := stranger.MemberList(ctx)
+	if err != nil && auth && a.cfg.Username != "" {
+		cfg.Username, cfg.Password = a.cfg.Username, a.cfg.Password
+		user, failed := clientv3.New(cfg)
+		if failed != nil {
+			return nil, auth, failed
+		}
+		defer user.Close()
+		list, err = user.MemberList(ctx)
+	}
+	if errors.Is(err, rpctypes.ErrUserEmpty) {
+		return nil, auth, errors.New("authentication is on: give --username")
+	} else if err != nil {
+		return nil, auth, err
+	}
+	for _, m := range list.Members {
+		members = append(members, listed{fmt.Sprintf("%x", m.ID), m.Name, m.ClientURLs})
+	}
+	return members, auth, nil
+}

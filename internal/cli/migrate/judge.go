@@ -1,0 +1,106 @@
+package migrate
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.uber.org/zap/zapcore"
+
+	"pando/internal/cluster/etcd3"
+)
+
+// The next steps.
+const (
+	nextFix      = "remove the obstacles above, and run `pando migrate check` again"
+	nextStatus   = "pando migrate status"
+	nextAsk      = "pando migrate check --endpoints URL    # while etcd runs, to learn the patch levels"
+	nextLearner  = "ETCDCTL_API=3 etcdctl member add pando1 --learner --peer-urls=PEER-URL    # then start pando with the variables that it prints"
+	nextExchange = "systemctl stop etcd    # on one member; start pando with the same flags, wait for /health, and go on to the next"
+	nextStop     = "systemctl stop etcd    # on all members; copy their data directories, then start pando on each with the same flags"
+)
+
+// Judge says how the cluster can move.
+func Judge(f Facts) Report {
+	r := Report{ClusterVersion: f.ClusterVersion, Reasons: []string{}, Differences: differences(f)}
+	r.Members = append([]Member{}, f.Members...) // a list in JSON, never null
+	obstacles := f.Obstacles
+	if f.Config != nil && f.Config.APIs.V2InV3 != "" && !f.Config.APIs.V2Off {
+		obstacles = append(obstacles, "Pando does not serve v2 keys from v3's key space (--experimental-enable-v2v3)")
+	}
+	switch version := f.ClusterVersion; {
+	case len(obstacles) > 0:
+		r.Move, r.Reasons, r.Next = Impossible, obstacles, nextFix
+	case slices.ContainsFunc(f.Members, func(m Member) bool { return m.Pando }):
+		r.Move, r.Next = Begun, nextStatus
+	case strings.HasPrefix(version, "2.3."):
+		r.Move, r.Next = Live, nextExchange
+	case strings.HasPrefix(version, "3.4."), strings.HasPrefix(version, "3.5."):
+		judgeEtcd3(f, &r)
+	case version == "":
+		r.Move, r.Next = Stopped, nextStop
+		r.Reasons = append(r.Reasons, "the cluster has no version yet")
+	default:
+		r.Move, r.Next = Stopped, nextStop
+		r.Reasons = append(r.Reasons, "Pando runs in one cluster with etcd 2.3, 3.4 and 3.5, and with no other version")
+	}
+	return r
+}
+
+// judgeEtcd3 is Judge for the versions that Pando can run beside.
+func judgeEtcd3(f Facts, r *Report) {
+	if f.Config != nil && f.Config.V3.LeaseCheckpoints {
+		r.Reasons = append(r.Reasons, etcd3.ErrCheckpoints.Error())
+	}
+	for _, m := range f.Members {
+		var err error
+		switch {
+		case !f.Running:
+		case m.Version == "":
+			r.Reasons = append(r.Reasons, "member "+m.Name+" does not answer: start it or remove it first")
+		case etcd3.Refusal(m.Version, f.ClusterVersion) != nil:
+			err = etcd3.Refusal(m.Version, f.ClusterVersion)
+		case f.V3Auth && !etcd3.ChecksRights(m.Version):
+			err = fmt.Errorf("%w. A learner may join to try Pando", etcd3.ErrRights)
+		}
+		if err != nil {
+			r.Reasons = append(r.Reasons, fmt.Sprintf("member %s runs etcd %s: %v", m.Name, m.Version, err))
+		}
+	}
+	switch {
+	case len(r.Reasons) > 0:
+		r.Move, r.Next = Stopped, nextStop
+		return
+	case f.Running:
+		r.Move, r.Next = Live, nextLearner
+	case f.V3Auth:
+		r.Move, r.Next = Live, nextAsk
+		r.Reasons = append(r.Reasons, "only if every member runs at least etcd 3.4.44 or 3.5.30, because v3 authentication is on")
+	default:
+		r.Move, r.Next = Live, nextAsk
+		r.Reasons = append(r.Reasons, "only if every member runs at least etcd 3.4.4 or 3.5.3")
+	}
+	r.Differences = append(r.Differences, "until `pando migrate finish`, Pando serves the v2 API only with --enable-v2, and shares no directory")
+}
+
+// differences lists what Pando would do differently with this configuration and data.
+func differences(f Facts) []string {
+	all := []string{}
+	etcd3 := strings.HasPrefix(f.ClusterVersion, "3.")
+	if etcd3 && (f.Config == nil || f.Config.V3.KeepByDefault) {
+		all = append(all, "after the move, v3's history is compacted after an hour, unless --auto-compaction-retention says otherwise")
+	}
+	decided := f.Config != nil && (f.Config.APIs.V2On || f.Config.APIs.V2Off)
+	if etcd3 && !decided && (!f.V3Auth || f.V2Keys) {
+		all = append(all, "after the move, the v2 API is served, and v3's passwords do not guard its keys; --enable-v2=false turns it off")
+	}
+	if f.Config == nil {
+		return all
+	}
+	for _, note := range f.Config.Notes {
+		if note.Level >= zapcore.WarnLevel && !strings.HasPrefix(note.Text, "no data-dir") {
+			all = append(all, note.Text)
+		}
+	}
+	return all
+}

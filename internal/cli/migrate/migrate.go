@@ -1,0 +1,50 @@
+// Package migrate says how a cluster of etcd can move to Pando: live, stopped or not at all. It only
+// reads, and judges by the rules that a starting member applies (package etcd3).
+//
+//	migrate.go    the facts about a cluster, and the report
+//	judge.go      from the facts to the report
+//	endpoints.go  the facts, from running members
+package migrate
+
+import "pando/config"
+
+// Facts are what is known about a cluster.
+type Facts struct {
+	ClusterVersion string // such as "3.4.0"; "" if it has none
+	Members        []Member
+	Running        bool // the members were asked; otherwise a directory was read
+	V3Auth         bool
+	V2Keys         bool
+	// Config is etcd's configuration as Pando reads it, nil if none was given or it is refused.
+	Config *config.Config
+	// Obstacles are errors that would keep Pando from starting.
+	Obstacles []string
+}
+
+// Member is one member of the cluster.
+type Member struct {
+	Name    string `json:"name"`
+	Version string `json:"version,omitempty"` // of etcd; "" if it is unknown, or if the member runs Pando
+	Pando   bool   `json:"pando,omitempty"`
+}
+
+// Way is how a cluster can move.
+type Way string
+
+// The ways. A cluster that can move live can also move stopped.
+const (
+	Live       Way = "live"
+	Stopped    Way = "stopped"
+	Impossible Way = "not at all"
+	Begun      Way = "begun" // a member runs Pando already
+)
+
+// Report is the answer of `pando migrate check`.
+type Report struct {
+	Move           Way      `json:"move"`
+	ClusterVersion string   `json:"clusterVersion"`
+	Members        []Member `json:"members"`
+	Reasons        []string `json:"reasons"`     // for that way, and its conditions
+	Differences    []string `json:"differences"` // what would behave differently
+	Next           string   `json:"next"`
+}

@@ -1,0 +1,221 @@
+package undo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"pando/client"
+	"pando/internal/cli/keyspace"
+)
+
+// ErrChanged says that a key has changed since the plan was made.
+var ErrChanged = errors.New("it has changed since the preview")
+
+// Report is told of each change, by one goroutine at a time. Unless the change was made, why is
+// ErrChanged or the server's refusal.
+type Report func(c Change, why error)
+
+// maxRefusals is after how many an undo gives up. One value that is too large must not keep the
+// others away, but without rights or room there is no point in going on.
+const maxRefusals = 20
+
+// tally returns what follows each write. Its error ends the undo.
+func tally(report Report) func(Change, error) error {
+	refusals := 0
+	return func(c Change, err error) error {
+		switch {
+		case overtaken(err):
+			err = ErrChanged
+		case err == nil, err == ErrChanged:
+		case refused(err) && refusals < maxRefusals:
+			refusals++
+		default:
+			return fmt.Errorf("%s: %w", keyspace.Printable(c.Node().Key), err)
+		}
+		report(c, err)
+		return nil
+	}
+}
+
+// refused reports whether the cluster has answered that it will not make a change.
+func refused(err error) bool {
+	answer, ok := errors.AsType[*client.Error](err)
+	return ok && answer.Status < http.StatusInternalServerError
+}
+
+// Apply makes the changes, the removals first. It stops when the cluster fails.
+func (p *Plan) Apply(ctx context.Context, space keyspace.Space, report Report) error {
+	done := tally(report)
+	if v2, ok := space.(*keyspace.V2); ok {
+		return p.applyV2(ctx, v2.Client, done)
+	}
+	var writes []keyspace.Write
+	changes := map[string]Change{}
+	for _, c := range slices.Concat(p.only(removes), p.only(writesKey)) {
+		n := &client.Node{Key: c.Node().Key, Value: c.Node().Value}
+		w := keyspace.Write{Node: n, Remove: c.Then == nil, Exist: client.Absent}
+		if c.Now != nil {
+			w.Exist, w.PrevIndex = client.Whatever, c.Now.ModifiedIndex
+		}
+		writes, changes[w.Key] = append(writes, w), c
+	}
+	return space.Write(ctx, keyspace.Each(writes), keyspace.WriteOptions{
+		Foreign: true, // and so without a lease
+		Made:    func(w keyspace.Write) { report(changes[w.Key], nil) },
+		Failed:  func(w keyspace.Write, err error) error { return done(changes[w.Key], err) },
+	})
+}
+
+func removes(c Change) bool   { return c.Then == nil && !c.Now.Dir }
+func writesKey(c Change) bool { return c.Then != nil && !c.Implied }
+
+func (p *Plan) only(keep func(Change) bool) []Change {
+	return slices.DeleteFunc(slices.Clone(p.Changes), func(c Change) bool { return !keep(c) })
+}
+
+// overtaken reports whether a write has failed because its key is not what the plan has seen.
+func overtaken(err error) bool {
+	refused, ok := errors.AsType[*client.Error](err)
+	return ok && slices.Contains([]int{
+		client.CodeKeyNotFound, client.CodeTestFailed, client.CodeNotFile,
+		client.CodeNotDir, client.CodeNodeExists, client.CodeNotEmpty,
+	}, refused.Code)
+}
+
+// applyV2 goes in rounds, within which the order does not matter: the keys that are removed, the
+// directories from the deepest level up, and what is written.
+func (p *Plan) applyV2(ctx context.Context, c *client.Client, done func(Change, error) error) error {
+	levels := map[int][]Change{}
+	for _, ch := range p.only(func(ch Change) bool { return ch.Then == nil && ch.Now.Dir }) {
+		depth := strings.Count(ch.Now.Key, "/")
+		levels[-depth] = append(levels[-depth], ch)
+	}
+	rounds := [][]Change{p.only(removes)}
+	for _, level := range slices.Sorted(maps.Keys(levels)) {
+		rounds = append(rounds, levels[level])
+	}
+	for _, round := range append(rounds, p.only(writesKey)) {
+		if err := applyRound(ctx, c, round, done); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writers is how many writes are under way. They share a sync of the log, and are few enough for
+// the writes of other clients to get into the next one.
+const writers = 64
+
+func applyRound(ctx context.Context, c *client.Client, round []Change, done func(Change, error) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	var mu sync.Mutex // guards round and done
+	next := func() (ch Change, ok bool) {
+		mu.Lock()
+		defer mu.Unlock()
+		if ok = len(round) > 0 && ctx.Err() == nil; ok {
+			ch, round = round[0], round[1:]
+		}
+		return ch, ok
+	}
+	var running sync.WaitGroup
+	for range min(writers, len(round)) {
+		running.Go(func() {
+			for ch, ok := next(); ok; ch, ok = next() {
+				err := applyPatiently(ctx, c, ch)
+				mu.Lock()
+				if err := done(ch, err); err != nil {
+					cancel(err)
+				}
+				mu.Unlock()
+			}
+		})
+	}
+	running.Wait()
+	return context.Cause(ctx)
+}
+
+// A write outlasts an election with so many attempts, a pause apart.
+const (
+	attempts = 5
+	pause    = time.Second
+)
+
+// applyPatiently repeats a write whose outcome is unknown, which its condition makes safe.
+func applyPatiently(ctx context.Context, c *client.Client, ch Change) error {
+	for attempt := 1; ; attempt++ {
+		err := applyOne(ctx, c, ch)
+		if overtaken(err) {
+			err = checkDone(ctx, c, ch)
+		}
+		if err == nil || err == ErrChanged || refused(err) || attempt == attempts {
+			return err
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+func applyOne(ctx context.Context, c *client.Client, ch Change) (err error) {
+	switch n := ch.Node(); {
+	case ch.Now == nil:
+		_, err = c.Set(ctx, n.Key, n.Value, client.SetOptions{Dir: n.Dir, Exist: client.Absent})
+	case ch.Then != nil:
+		_, err = c.Set(ctx, n.Key, n.Value, client.SetOptions{PrevIndex: ch.Now.ModifiedIndex})
+	case !n.Dir:
+		_, err = c.Delete(ctx, n.Key, client.DeleteOptions{PrevIndex: n.ModifiedIndex})
+	default:
+		err = removeDirectory(ctx, c, n)
+	}
+	return err
+}
+
+// removeDirectory removes one that is empty. The API has no condition for that, and would remove a
+// file of the same name. So it looks first, and puts back a file that has come in between.
+func removeDirectory(ctx context.Context, c *client.Client, dir *client.Node) error {
+	there, err := c.Get(ctx, dir.Key, client.GetOptions{Quorum: true})
+	if err != nil {
+		return err
+	}
+	if n := there.Node; !n.Dir || n.CreatedIndex != dir.CreatedIndex || n.Expiration != nil {
+		return ErrChanged
+	}
+	removed, err := c.Delete(ctx, dir.Key, client.DeleteOptions{Dir: true})
+	if err != nil || removed.PrevNode == nil || removed.PrevNode.Dir {
+		return err
+	}
+	file := removed.PrevNode
+	again := client.SetOptions{Exist: client.Absent, TTL: time.Duration(file.TTL) * time.Second}
+	if _, err = c.Set(ctx, dir.Key, file.Value, again); err != nil {
+		return err
+	}
+	return ErrChanged
+}
+
+// checkDone returns ErrChanged unless a key is as a change would leave it, after an earlier attempt
+// or somebody else's undo.
+func checkDone(ctx context.Context, c *client.Client, ch Change) error {
+	there, err := c.Get(ctx, ch.Node().Key, client.GetOptions{Quorum: true})
+	switch {
+	case overtaken(err) && ch.Then == nil:
+		return nil
+	case err != nil && !overtaken(err):
+		return err
+	case err != nil, ch.Then == nil:
+		return ErrChanged
+	}
+	if n := there.Node; n.Dir != ch.Then.Dir || n.Value != ch.Then.Value || n.Expiration != nil {
+		return ErrChanged
+	}
+	return nil
+}

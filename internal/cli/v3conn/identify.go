@@ -1,0 +1,65 @@
+package v3conn
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"net/url"
+	"strconv"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"pando/client"
+	"pando/internal/cluster/identity"
+	"pando/urls"
+)
+
+// Identify asks who answers at an endpoint, in whichever API is served there. It keeps no connection.
+func Identify(cfg client.Config) identity.Ask {
+	transport := newTransport(cfg)
+	transport.DisableKeepAlives = true
+	overHTTP := identity.OverHTTP(&http.Client{Transport: transport, Timeout: cfg.Timeout},
+		url.UserPassword(cfg.Username, cfg.Password))
+	return func(ctx context.Context, endpoint string) (identity.Server, error) {
+		found, err := overHTTP(ctx, endpoint)
+		if found.Cluster != "" && found.Member != "" || errors.Is(err, context.DeadlineExceeded) {
+			return found, err
+		}
+		if h := anonymousHeader(ctx, cfg, endpoint); h.GetClusterId() != 0 {
+			found.Cluster, found.Member, err = hex(h.ClusterId), hex(h.MemberId), nil
+		}
+		return found, err
+	}
+}
+
+func hex(id uint64) string { return strconv.FormatUint(id, 16) }
+
+func newTransport(cfg client.Config) *http.Transport {
+	return &http.Transport{
+		Proxy: http.ProxyFromEnvironment, DialContext: urls.Dialer(new(net.Dialer).DialContext),
+		TLSClientConfig: cfg.TLS.Clone(),
+	}
+}
+
+// anonymousHeader returns the header of some answer of gRPC, or nil. It does not log in.
+func anonymousHeader(ctx context.Context, cfg client.Config, address string) *pb.ResponseHeader {
+	e, err := newEndpoint(cfg, address)
+	if err != nil {
+		return nil
+	}
+	defer e.conn.Close()
+	ctx, cancel := context.WithTimeout(ctx, cfg.Timeout)
+	defer cancel()
+	if list, err := pb.NewClusterClient(e.conn).MemberList(ctx, &pb.MemberListRequest{}); err == nil {
+		return list.Header
+	}
+	// The list may need a login. A watch is answered with a header even if it is refused.
+	watch, err := pb.NewWatchClient(e.conn).Watch(ctx)
+	create := &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: []byte{0}}}
+	if err != nil || watch.Send(&pb.WatchRequest{RequestUnion: create}) != nil {
+		return nil
+	}
+	answer, _ := watch.Recv() // nil after an error
+	return answer.GetHeader()
+}

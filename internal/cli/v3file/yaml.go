@@ -1,0 +1,175 @@
+package v3file
+
+import (
+	"bufio"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"go.yaml.in/yaml/v3"
+
+	"pando/client"
+	"pando/internal/cli/keyfile"
+	"pando/internal/cli/keyspace"
+)
+
+const (
+	// yamlHead begins the comment at the top, which ends with the quoted name of the directory.
+	yamlHead = "# pando export --v3 of "
+	// yamlSelf is the name of the key that has the name of the exported directory.
+	yamlSelf = "/"
+	// maxYAMLDepth is how far names are nested. Deeper ones keep their slashes.
+	maxYAMLDepth = 50
+	// maxSimpleKey is below the 1,024 characters from which YAML wants "? " in front of a name.
+	maxSimpleKey = 1000
+)
+
+// WriteYAML writes a recursive listing as nested mappings, and returns how many keys lose their
+// lease. The name of a directory ends with a slash where it is also the name of a key.
+func WriteYAML(w *bufio.Writer, l *keyspace.Listing) (leased int, err error) {
+	fmt.Fprintf(w, "%s%q\n", yamlHead, l.Node.Key)
+	if l.Count == 0 {
+		fmt.Fprintln(w, "{}")
+	}
+	write := func(depth int, name string, n *client.Node) error {
+		if n.Lease != 0 {
+			leased++
+		}
+		indent, text := strings.Repeat("    ", depth-1), yamlScalar(name)
+		if len(text) > maxSimpleKey {
+			text = "? " + text + "\n" + indent
+		}
+		if n.Dir {
+			_, err := fmt.Fprintf(w, "%s%s:\n", indent, text)
+			return err
+		}
+		_, err := fmt.Fprintf(w, "%s%s: %s\n", indent, text, yamlScalar(n.Value))
+		return err
+	}
+	if l.Self != nil {
+		err = write(1, yamlSelf, l.Self)
+	}
+	deepest := 0 // the length of the prefix of the deepest mapping
+	for e, failed := range l.Below {
+		switch {
+		case failed != nil:
+			fmt.Fprintln(w, "] the export has failed here") // is no YAML, so nobody imports the part
+			return leased, failed
+		case e.Depth >= maxYAMLDepth && !e.Dir:
+			err = write(maxYAMLDepth, e.Key[deepest:], e.Node)
+		case e.Depth < maxYAMLDepth:
+			if e.Dir && (e.Twin || e.Name == "/") {
+				e.Name += "/"
+			}
+			err, deepest = write(e.Depth, e.Name, e.Node), len(e.Key)+1
+		}
+		if err != nil {
+			break
+		}
+	}
+	return leased, err
+}
+
+// yamlScalar writes any bytes on one line, and as a string for every version of YAML.
+func yamlScalar(text string) string {
+	const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_/"
+	words := []string{"y", "n", "yes", "no", "on", "off", "true", "false", "null"}
+	switch {
+	case !utf8.ValidString(text):
+		return "!!binary " + base64.StdEncoding.EncodeToString([]byte(text))
+	case text != "" && strings.Contains(letters, text[:1]) && strings.Trim(text, letters+"0123456789.-") == "" &&
+		!slices.ContainsFunc(words, func(word string) bool { return strings.EqualFold(word, text) }):
+		return text
+	}
+	return strconv.Quote(text) // YAML has all of Go's escapes
+}
+
+// readYAML reads what WriteYAML has written, also after somebody has edited it.
+func readYAML(content *io.SectionReader) (*File, error) {
+	lines, head, found := bufio.NewReader(rewound(content)), "", false
+	for err := error(nil); !found && err == nil; { // an error shows below
+		head, err = lines.ReadString('\n')
+		head, found = strings.CutPrefix(strings.TrimSpace(head), yamlHead)
+	}
+	dir, err := strconv.Unquote(head)
+	if err != nil || dir == "" {
+		return nil, errors.New("the name of the exported directory has to be in quotes")
+	}
+	decoder := yaml.NewDecoder(bufio.NewReader(rewound(content)))
+	var document, next yaml.Node
+	if err := decoder.Decode(&document); err != nil {
+		text, _ := io.ReadAll(rewound(content)) // without it the cause is not named
+		return nil, keyfile.ExplainYAML(err, text)
+	}
+	if err := decoder.Decode(&next); err == nil {
+		return nil, fmt.Errorf("line %d: a second document begins; a file may have only one", next.Line)
+	} else if err != io.EOF {
+		return nil, err
+	}
+	t := yamlTree{dir: dir, lines: map[string]int{}}
+	if err := t.add(keyspace.Prefix(dir), document.Content[0]); err != nil {
+		return nil, err
+	}
+	return &File{Dir: dir, Whole: true, Count: len(t.nodes), Nodes: keyspace.Each(keyspace.Sort(t.nodes))}, nil
+}
+
+type yamlTree struct {
+	dir   string
+	nodes []*client.Node
+	lines map[string]int // where each key stands
+}
+
+func (t *yamlTree) add(prefix string, mapping *yaml.Node) error {
+	if mapping.Kind != yaml.MappingNode {
+		return fmt.Errorf("line %d: there should be names with values", mapping.Line)
+	}
+	for pair := range slices.Chunk(mapping.Content, 2) {
+		name, err := yamlText(pair[0])
+		switch {
+		case err != nil:
+		case pair[1].Kind == yaml.MappingNode:
+			err = t.add(prefix+strings.TrimSuffix(name, "/")+"/", pair[1])
+		case name == yamlSelf && prefix == t.dir+"/":
+			err = t.addKey(t.dir, pair[1])
+		default:
+			err = t.addKey(prefix+name, pair[1])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *yamlTree) addKey(key string, value *yaml.Node) error {
+	if key == "" {
+		return fmt.Errorf("line %d: the key is empty", value.Line)
+	}
+	if first := t.lines[key]; first != 0 {
+		return fmt.Errorf("line %d: %s is also on line %d", value.Line, keyspace.Printable(key), first)
+	}
+	text, err := yamlText(value)
+	t.nodes, t.lines[key] = append(t.nodes, &client.Node{Key: key, Value: text}), value.Line
+	return err
+}
+
+// yamlText is a scalar as it is written: 1.10 is a version, not 1.1.
+func yamlText(n *yaml.Node) (text string, err error) {
+	if n.Kind == yaml.AliasNode {
+		n = n.Alias
+	}
+	switch {
+	case n.Kind != yaml.ScalarNode:
+		return "", fmt.Errorf("line %d: an export of v3 has only text as names and values", n.Line)
+	case n.ShortTag() == "!!binary":
+		err = n.Decode(&text)
+	case n.ShortTag() != "!!null":
+		text = n.Value
+	}
+	return text, err
+}

@@ -1,0 +1,107 @@
+package bootstrap
+
+import (
+	"context"
+
+	"go.uber.org/zap"
+
+	"pando/config"
+	"pando/fsys"
+	"pando/internal/cluster/enroll"
+	"pando/internal/cluster/founding"
+	"pando/internal/host/datadir"
+	"pando/store"
+)
+
+// Machine is what a start needs of the machine that it runs on.
+type Machine struct {
+	Disk fsys.FS
+	// Hosts and CanServe are those of enroll.Start.
+	Hosts    func() []string
+	CanServe func() error
+}
+
+// Start is a member or a proxy that is starting. The goroutine that starts it owns the Start, which
+// is read only after Begun.
+type Start struct {
+	// Config lacks --force-new-cluster if that has acted before.
+	Config *config.Config
+	// Owner is datadir.MemberData or datadir.ProxyData, or datadir.Foreign if the directory has neither.
+	Owner    datadir.Kind
+	Identity *enroll.Identity // nil unless the member is self-managed
+	Mark     *founding.Mark
+	// Empty says that the log had no entry.
+	Empty bool
+	// Joined are the other members, as a member that has not caught up was told.
+	Joined []store.Member
+
+	disk      fsys.FS
+	log       *zap.Logger
+	forceFlag bool // the settings have --force-new-cluster
+}
+
+// Prepare does what has to come before ports are bound and the log is opened. It may wait minutes
+// for the cluster of a token.
+func Prepare(ctx context.Context, cfg *config.Config, m Machine, log *zap.Logger) (s *Start, err error) {
+	s = &Start{Config: forceOnce(cfg, log), disk: m.Disk, log: log, forceFlag: cfg.ForceNewCluster}
+	if s.Owner, err = owner(cfg.DataDir, log); err != nil {
+		return nil, err
+	}
+	if cfg.SelfManaged() {
+		err = s.enroll(ctx, enroll.Start{Config: s.Config, Hosts: m.Hosts, CanServe: m.CanServe, Logger: log})
+	}
+	if err == nil {
+		err = s.becomeRestored(ctx)
+	}
+	s.Mark = founding.Load(m.Disk, cfg.DataDir, log)
+	return s, err
+}
+
+// enroll gives a self-managed member its CA, its place and its certificates.
+func (s *Start) enroll(ctx context.Context, o enroll.Start) (err error) {
+	defer func() { err = fsys.Advise(s.disk, err, s.Config.DataDir) }()
+	if s.Identity, err = enroll.Open(o); err != nil {
+		return err
+	}
+	f := s.Facts()
+	switch d := s.decide(f); {
+	case f.Holds != Data && f.Damaged != nil: // a member with data writes its state anew
+		err = f.Damaged
+	case d.Action == Refuse:
+		err = d.Err()
+	case d.Action == Resume, d.Action == Wait: // for the peers, which it can ask once its log is open
+		err = s.Identity.Resume()
+	case d.Action == Join:
+		err = s.Identity.Join(ctx)
+	default:
+		err = s.Identity.Found()
+	}
+	if err != nil {
+		return err
+	}
+	return s.Identity.Certify()
+}
+
+// decide is Decide, and logs the warning.
+func (s *Start) decide(f Facts) Decision {
+	d := Decide(f)
+	if d.Warning != "" {
+		s.log.Warn(d.Warning)
+	}
+	return d
+}
+
+// Begun records that the member has an open log. It comes before the member talks to others. A
+// joiner listens to the members that it was told of, at each start until it has caught up.
+func (s *Start) Begun(ports enroll.Ports) error {
+	s.noteForce()
+	if s.Identity == nil {
+		return nil
+	}
+	if place := s.Identity.Place(); place != nil {
+		for _, m := range place.Others {
+			s.Joined = append(s.Joined, store.Member{ID: m.ID, PeerURLs: m.URLs})
+		}
+	}
+	return s.Identity.Begin(ports)
+}

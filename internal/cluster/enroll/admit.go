@@ -1,0 +1,154 @@
+package enroll
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"go.uber.org/zap"
+
+	"pando/internal/host/netaddr"
+	"pando/store"
+	"pando/urls"
+)
+
+// ErrAnswers says that a member was not removed, because it answers.
+var ErrAnswers = errors.New("the member answers")
+
+// claim reserves a name for a new member, which publishes it only once it has caught up.
+type claim struct {
+	ID       uint64    `json:"id"`
+	PeerURLs []string  `json:"peerURLs"`
+	At       time.Time `json:"at"`
+}
+
+const (
+	// startTime is how long a member may be silent after its admission without losing its place to
+	// another machine.
+	startTime = 10 * time.Second
+	// claimTime is how long a claim is kept whose member was never added.
+	claimTime   = time.Hour
+	maxName     = 255
+	maxPeerURLs = 16
+)
+
+// check also brings the peer URLs into their usual form. from is the applicant's address.
+func (a *application) check(from string) (err error) {
+	if a.Name == "" || len(a.Name) > maxName {
+		return refuse(http.StatusBadRequest, "a member's name has 1 to %d bytes", maxName)
+	}
+	if a.PeerURLs, err = (urls.Place{}).ParseList(a.PeerURLs); err != nil {
+		return refuse(http.StatusBadRequest, "the peer URLs: %v", err)
+	}
+	unusable := func(url string) bool { return !strings.HasPrefix(url, "https://") || strings.HasSuffix(url, ":0") }
+	if len(a.PeerURLs) == 0 || len(a.PeerURLs) > maxPeerURLs || slices.ContainsFunc(a.PeerURLs, unusable) {
+		return refuse(http.StatusBadRequest, "a member has 1 to %d peer URLs, each with https and a port", maxPeerURLs)
+	}
+	if !netaddr.IsLoopback(from) && !slices.ContainsFunc(a.PeerURLs, leavesMachine) {
+		return refuse(http.StatusBadRequest, "the members cannot reach this machine at %s: give --initial-advertise-peer-urls, "+
+			"or a --listen-peer-urls with an address such as %s", strings.Join(a.PeerURLs, ","), from)
+	}
+	return nil
+}
+
+func leavesMachine(peerURL string) bool {
+	u, err := url.Parse(peerURL)
+	return err == nil && !netaddr.IsLoopback(u.Hostname())
+}
+
+func (a *application) key() string { return hex.EncodeToString([]byte(a.Name)) }
+
+func (a *application) sharesURL(with []string) bool {
+	return slices.ContainsFunc(a.PeerURLs, func(url string) bool { return slices.Contains(with, url) })
+}
+
+// admit adds a member under a new ID. The steps are entries of their own. Whichever was the last
+// before a crash, the next application of the same machine removes what is left and begins again.
+func (s *Service) admit(ctx context.Context, a application, from string) (*Place, error) {
+	if err := a.check(from); err != nil {
+		return nil, err
+	}
+	v := s.o.Member.View()
+	replaced, err := predecessors(v, a, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range replaced {
+		if err := s.removePredecessor(ctx, m, a); err != nil {
+			return nil, err
+		}
+	}
+	id := s.o.Member.NewID(a.PeerURLs)
+	_, index := read[claim](v, claimTable, a.key())
+	if err := s.write(ctx, claimTable, a.key(), claim{id, a.PeerURLs, time.Now().UTC()}, index); err != nil {
+		return nil, err
+	}
+	if err := s.o.Member.Add(ctx, id, a.PeerURLs); err != nil {
+		return nil, err
+	}
+	s.forgetClaims(ctx)
+	place := &Place{ClusterID: s.o.Member.ClusterID(), MemberID: id}
+	for _, m := range s.o.Member.View().Members() {
+		if m.ID != id {
+			place.Others = append(place.Others, Peer{m.ID, m.PeerURLs})
+		}
+	}
+	return place, nil
+}
+
+// predecessors returns the members whose place an applicant wants: the one with its name, and one
+// that never started at its address.
+func predecessors(v *store.View, a application, now time.Time) (found []store.Member, err error) {
+	var claimed uint64 // the member that has the name, and may not have published it
+	for key, c := range each[claim](v, claimTable) {
+		sameName, sameURL := key == a.key(), a.sharesURL(c.PeerURLs)
+		if m, _ := v.Member(c.ID); m.Name != "" || v.Removed(c.ID) {
+			continue
+		}
+		if sameName != sameURL && now.Sub(c.At).Abs() < startTime {
+			return nil, refuse(http.StatusServiceUnavailable, "another machine with this name or address is joining")
+		}
+		if sameName {
+			claimed = c.ID
+		}
+	}
+	for _, m := range v.Members() {
+		switch sameURL := a.sharesURL(m.PeerURLs); {
+		case m.Name == a.Name, m.ID == claimed, sameURL && m.Name == "":
+			found = append(found, m)
+		case sameURL:
+			return nil, refuse(http.StatusConflict, "the member %q has the peer URL %s. To take its place, start with --name %s; "+
+				"or remove it with `pando member remove %x`", m.Name, strings.Join(m.PeerURLs, ","), m.Name, m.ID)
+		}
+	}
+	return found, nil
+}
+
+func (s *Service) removePredecessor(ctx context.Context, m store.Member, a application) error {
+	err := s.o.Member.RemoveIfSilent(ctx, m.ID)
+	if errors.Is(err, ErrAnswers) {
+		return refuse(http.StatusConflict, "the name %q or its address is in use: member %x at %s is running and answers. "+
+			"Give this machine another --name, or stop that member to replace it", a.Name, m.ID, strings.Join(m.PeerURLs, ","))
+	}
+	if err == nil {
+		s.log.Warn("removed a silent member, whose place a new one takes", zap.String("name", a.Name), zap.String("id", fmt.Sprintf("%x", m.ID)))
+	}
+	return err
+}
+
+// forgetClaims removes the claims of members that are gone. What fails is left to the next call.
+func (s *Service) forgetClaims(ctx context.Context) {
+	v := s.o.Member.View()
+	for key, c := range each[claim](v, claimTable) {
+		if _, isMember := v.Member(c.ID); !isMember && time.Since(c.At) > claimTime {
+			_, index := read[claim](v, claimTable, key)
+			_, _ = s.o.Member.Do(ctx, store.Command{Method: store.MethodDelete, Path: claimTable.path() + "/" + key, PrevIndex: index})
+		}
+	}
+}

@@ -1,0 +1,195 @@
+package enroll
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+	"golang.org/x/time/rate"
+
+	"pando/config"
+	"pando/internal/cluster/address"
+	"pando/internal/cluster/ca"
+	"pando/internal/guard/access"
+	"pando/internal/host/netaddr"
+)
+
+// Protocol is offered by ALPN, beside HTTP/1.1, by a machine that has no certificate yet.
+const Protocol = "pando-join"
+
+// application is what a joiner sends.
+type application struct {
+	Secret   []byte   `json:"secret"`
+	Name     string   `json:"name"`
+	PeerURLs []string `json:"peerURLs"`
+}
+
+// welcome is the answer to an application that was accepted.
+type welcome struct {
+	Place
+	// Certificate and Key are the CA's, in PEM.
+	Certificate []byte `json:"certificate"`
+	Key         []byte `json:"key"`
+
+	peerURLs []string // of the application
+}
+
+const (
+	// joinPatience is how long a joiner waits for a cluster that cannot admit it yet.
+	joinPatience   = 5 * time.Minute
+	connectTimeout = 3 * time.Second
+	answerTimeout  = time.Minute
+	retryPause     = 500 * time.Millisecond // at least, and at most twice that
+	maxAnswer      = 64 << 20               // the list of all holders is the longest
+)
+
+var errOtherCA = errors.New("the token is wrong for this cluster: the fingerprint of its CA is not the one in the token, " +
+	"so the secret was not sent. Get a new token with `pando token`")
+
+// joiner asks the members that a token names.
+type joiner struct {
+	token  *Token
+	client *http.Client
+	log    *zap.Logger
+}
+
+func newJoiner(t *Token, log *zap.Logger) *joiner {
+	j := &joiner{token: t, log: log}
+	j.client = &http.Client{
+		Timeout:       answerTimeout,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		Transport: &http.Transport{
+			DialContext: (&net.Dialer{Timeout: connectTimeout}).DialContext, TLSHandshakeTimeout: connectTimeout,
+			DisableKeepAlives: true,
+			TLSClientConfig: &tls.Config{
+				NextProtos:         []string{Protocol, "http/1.1"},
+				InsecureSkipVerify: true, // the token says whom to trust, not the system
+				VerifyConnection:   j.verify,
+			},
+		},
+	}
+	return j
+}
+
+// verify ends the handshake, and so comes before the secret, unless the other side is a member of
+// the token's cluster.
+func (j *joiner) verify(state tls.ConnectionState) error {
+	chain := state.PeerCertificates
+	i := slices.IndexFunc(chain, func(c *x509.Certificate) bool { return ca.FingerprintOf(c) == j.token.CA })
+	if i < 0 {
+		return errOtherCA
+	}
+	roots := x509.NewCertPool()
+	roots.AddCert(chain[i])
+	if _, err := chain[0].Verify(x509.VerifyOptions{Roots: roots}); err != nil {
+		return err
+	}
+	if !ca.Member.Marks(chain[0]) {
+		return errors.New("its certificate is not a member's")
+	}
+	return nil
+}
+
+// join asks until it is admitted or refused, or its patience ends.
+func (j *joiner) join(ctx context.Context, cfg *config.Config) (*welcome, error) {
+	j.log.Info("asking to join", zap.Strings("members", j.token.Addresses), zap.String("token-id", j.token.ID()))
+	seldom := rate.Sometimes{Interval: 10 * time.Second}
+	for end := time.Now().Add(joinPatience); ; {
+		w, final, err := j.askEach(ctx, cfg)
+		if final {
+			return w, err
+		}
+		if time.Now().After(end) {
+			return nil, fmt.Errorf("no member has admitted this one within %s: %w", joinPatience, err)
+		}
+		seldom.Do(func() {
+			j.log.Warn("cannot join yet, will retry. If those members have moved or are gone, get a new token at one that runs", zap.Error(err))
+		})
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(retryPause + rand.N(retryPause)):
+		}
+	}
+}
+
+// askEach tries each address once. Another cluster at one of them is final only if no member of the
+// right one answers: an address may have been given to another machine.
+func (j *joiner) askEach(ctx context.Context, cfg *config.Config) (w *welcome, final bool, failures error) {
+	machine, unlisted := netaddr.Read()
+	own := address.Choose(cfg, machine, address.URLs{}, j.token.urls()).Peer
+	if own == nil {
+		return nil, false, errors.Join(errors.New("this machine has no address yet"), unlisted)
+	}
+	others := slices.DeleteFunc(j.token.urls(), func(url string) bool { return slices.Contains(own, url) })
+	if len(others) == 0 {
+		return nil, true, fmt.Errorf("the token names only this machine, %s: get a new token with `pando token` on another member", own[0])
+	}
+	answered := false
+	for _, url := range others {
+		w, err := j.ask(ctx, url, application{j.token.Secret[:], cfg.Name, own})
+		refusal, isAnswer := errors.AsType[*Refusal](err)
+		if err == nil || isAnswer && refusal.final() {
+			return w, true, err
+		}
+		answered = answered || isAnswer
+		failures = errors.Join(failures, fmt.Errorf("%s: %w", url, err))
+	}
+	return nil, !answered && errors.Is(failures, errOtherCA), failures
+}
+
+func (j *joiner) ask(ctx context.Context, url string, asks application) (*welcome, error) {
+	w := welcome{peerURLs: asks.PeerURLs}
+	if err := call(ctx, j.client, http.MethodPost, url+access.JoinPath, asks, &w); err != nil {
+		return nil, err
+	}
+	j.log.Info("admitted to the cluster", zap.String("by", url), zap.String("id", fmt.Sprintf("%x", w.MemberID)))
+	return &w, nil
+}
+
+// refusesToken reports whether an error of join says that the token is wrong, expired or revoked.
+func refusesToken(err error) bool {
+	refusal, ok := errors.AsType[*Refusal](err)
+	return ok && refusal.Status == http.StatusForbidden
+}
+
+// call sends a request in JSON and reads the answer. One that is not 200 is a *Refusal.
+func call(ctx context.Context, client *http.Client, method, url string, request, answer any) error {
+	var body bytes.Buffer
+	if request != nil {
+		if err := json.NewEncoder(&body).Encode(request); err != nil {
+			return err
+		}
+	}
+	r, err := http.NewRequestWithContext(ctx, method, url, &body)
+	if err != nil {
+		return err
+	}
+	r.Header.Set("Content-Type", "application/json")
+	resp, err := client.Do(r)
+	if err != nil {
+		if cause := errors.Unwrap(err); cause != nil { // without the method and the URL
+			return cause
+		}
+		return err
+	}
+	defer resp.Body.Close()
+	text := json.NewDecoder(io.LimitReader(resp.Body, maxAnswer))
+	if resp.StatusCode == http.StatusOK {
+		return text.Decode(answer)
+	}
+	refusal := &Refusal{Status: resp.StatusCode, Message: resp.Status}
+	_ = text.Decode(refusal) // without a message the status has to do
+	return refusal
+}

@@ -1,0 +1,24 @@
+// Package etcd3 has what is special while Pando runs in one cluster with etcd 3.4 or 3.5.
+//
+// The protocol between members is etcd's anyway. The danger is an entry that two members carry out
+// differently, so a cluster that may have such members is "beside etcd 3" (store.View.BesideEtcd3),
+// and Pando proposes there only what etcd carries out alike. The first Pando that hears a live
+// etcd 3 writes a mark into the tree. The mark outlives the last etcd, which may come back and
+// replay the log, until an administrator removes it.
+//
+// It promises
+//   - that no raft message goes to or comes from an etcd 3 whose version it has not approved;
+//   - that a start beside one that it refuses ends before the data directory is touched;
+//   - that a member whose v3 keys differ from those of the etcds stops.
+//
+// The engine's rules for this state are in raft/compat.go, those for v3 entries in v3/etcd3.go.
+//
+// # Files
+//
+//	etcd3.go    Etcd3: the state, and which peers take part
+//	program.go  what a member runs, and which versions are refused
+//	survey.go   asking the others before a takeover or a join
+//	routes.go   what etcd asks on the peer port, and what Pando asks there
+//	hashes.go   comparing the keys with those of the etcds
+//	status.go   who runs what, and when the mark may end
+package etcd3

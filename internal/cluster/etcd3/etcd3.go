@@ -1,0 +1,264 @@
+package etcd3
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"go.uber.org/zap"
+
+	"pando/store"
+)
+
+// Options are what New needs.
+type Options struct {
+	Store  *store.Store
+	Client *http.Client // for peer ports; it should keep its connections
+	// Joining is true with --initial-cluster-state existing, and LeaseCheckpoints with those flags.
+	Joining, LeaseCheckpoints bool
+	// Replayed reports whether the member has applied its own log. Until then it logs no refusal.
+	Replayed func() bool
+	Logger   *zap.Logger
+}
+
+// Etcd3 is one member's knowledge of the etcds beside it. It implements transport.Etcd3. Any
+// goroutine may call its methods.
+type Etcd3 struct {
+	o Options
+	// heard is the cluster's version from when an etcd 3 was approved until the mark is in the tree.
+	heard    atomic.Pointer[string]
+	differs  atomic.Bool
+	renewals atomic.Int32 // requests about leases that are being answered
+
+	mu       sync.Mutex
+	joined   []store.Member       // the others, before the tree lists them
+	programs map[uint64]Program   // what each member ran when it last answered
+	other    map[uint64]time.Time // when each last said that it is not etcd 3
+	refused  map[uint64]string    // the last refusal that was logged for each member
+	compared Comparison
+}
+
+// New returns an Etcd3 that has heard of nobody.
+func New(o Options) *Etcd3 {
+	return &Etcd3{o: o, programs: map[uint64]Program{}, other: map[uint64]time.Time{}, refused: map[uint64]string{}}
+}
+
+// Heard reports whether an etcd 3 takes part, and the mark is not known to be in the tree yet. The
+// caller then writes it, and calls Marked.
+func (e *Etcd3) Heard() bool { return e.heard.Load() != nil }
+
+// Marked says that the tree knows better than Heard: this member has caught up.
+func (e *Etcd3) Marked() { e.heard.Store(nil) }
+
+// Live reports whether the cluster has the mark or is about to get it.
+func (e *Etcd3) Live() bool { return e.Heard() || e.o.Store.View().MarkedBesideEtcd3() }
+
+// Version returns "3.4" or "3.5" if an etcd of that version may apply what is proposed now, and
+// otherwise "".
+func (e *Etcd3) Version() string {
+	if heard := e.heard.Load(); heard != nil {
+		return *heard
+	}
+	if v := e.o.Store.View(); v.BesideEtcd3() {
+		return minor(v.ClusterVersion())
+	}
+	return ""
+}
+
+// possible reports whether a peer may be an etcd 3. A member that joins cannot tell before it has
+// applied the cluster's version.
+func (e *Etcd3) possible() bool {
+	version := minor(e.o.Store.View().ClusterVersion())
+	return e.Version() != "" || e.o.Joining && (version == "" || version == "3.0")
+}
+
+// member finds a member in the tree, or among those that this one has joined.
+func (e *Etcd3) member(is func(store.Member) bool) (store.Member, bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	all := slices.Concat(e.o.Store.View().Members(), e.joined)
+	if i := slices.IndexFunc(all, is); i >= 0 {
+		return all[i], true
+	}
+	return store.Member{}, false
+}
+
+func (e *Etcd3) byID(id uint64) store.Member {
+	m, _ := e.member(func(m store.Member) bool { return m.ID == id })
+	return m
+}
+
+// Greet implements transport.Etcd3. Beside etcd 3, a peer that does not say what it runs is sent
+// nothing: any version may be starting there. Otherwise it is not taken for etcd 3.
+func (e *Etcd3) Greet(ctx context.Context, peerURL string) (bool, error) {
+	if !e.possible() {
+		return false, nil
+	}
+	m, known := e.member(func(m store.Member) bool { return slices.Contains(m.PeerURLs, peerURL) })
+	if !known || e.Version() == "" && e.justAnswered(m.ID) {
+		return false, nil
+	}
+	p, err := e.ask(ctx, peerURL)
+	if err != nil && e.Version() != "" {
+		return false, err
+	}
+	if err != nil {
+		return false, nil
+	}
+	if !p.IsEtcd3() {
+		e.mu.Lock()
+		e.other[m.ID] = time.Now()
+		e.mu.Unlock()
+	}
+	return p.IsEtcd3(), e.approve(m, p)
+}
+
+// trustOther is how long a member that is not etcd 3 is not asked again. A member that joins sends
+// each message in a request of its own, and would wait twice for each. An etcd 3 that has taken the
+// place meanwhile refuses what it is sent.
+const trustOther = time.Second
+
+// justAnswered reports whether a member has said lately that it is not etcd 3.
+func (e *Etcd3) justAnswered(member uint64) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return time.Since(e.other[member]) < trustOther
+}
+
+// Admit implements transport.Etcd3.
+func (e *Etcd3) Admit(ctx context.Context, member uint64, version string) (err error) {
+	m := e.byID(member)
+	e.mu.Lock()
+	p := e.programs[member]
+	e.mu.Unlock()
+	switch {
+	case !e.possible():
+		p = Program{Server: version}
+	case !p.IsEtcd3() || p.Server != version || p.Cluster != minor(version)+".0":
+		if p, err = e.ask(ctx, m.PeerURLs...); err != nil {
+			return err
+		}
+	}
+	if !p.IsEtcd3() || p.Server != version {
+		return fmt.Errorf("the member announces %.40q and runs %.40q", version, p.Server)
+	}
+	return e.approve(m, p)
+}
+
+// RunsEtcd3 asks a member what it runs now, and reports whether that is an approved etcd 3.
+func (e *Etcd3) RunsEtcd3(ctx context.Context, member uint64) (bool, error) {
+	if e.Version() == "" {
+		return false, nil
+	}
+	m := e.byID(member)
+	p, err := e.ask(ctx, m.PeerURLs...)
+	if err != nil {
+		return false, err
+	}
+	return p.IsEtcd3(), e.approve(m, p)
+}
+
+// approve notes what a member runs, and returns why it must not take part. Each reason is logged once.
+func (e *Etcd3) approve(m store.Member, p Program) error {
+	var err error
+	if p.IsEtcd3() {
+		err = e.refusal(m, p)
+	}
+	if err == nil && p.IsEtcd3() && !e.Live() {
+		e.heard.Store(new(minor(p.Server)))
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.programs[m.ID] = p
+	switch {
+	case err == nil:
+		delete(e.refused, m.ID)
+	case e.refused[m.ID] != err.Error() && e.o.Replayed():
+		e.refused[m.ID] = err.Error()
+		e.o.Logger.Error("a member runs etcd "+p.Server+" and is kept out: "+err.Error(), zap.String("member", describe(m)))
+	}
+	return err
+}
+
+var (
+	errOnlyPando = errors.New("this cluster admits only Pando. Start Pando in its place; to go back to etcd, stop all members first")
+	// ErrCheckpoints refuses the flags for lease checkpoints.
+	ErrCheckpoints = errors.New("etcd and Pando do not agree on lease checkpoints, so leases could end early: " +
+		"remove --experimental-enable-lease-checkpoint and its companions from all members")
+)
+
+// refusal says why an etcd 3 must not take part.
+func (e *Etcd3) refusal(m store.Member, p Program) error {
+	v := e.o.Store.View()
+	cluster := e.Version()
+	if cluster == "" {
+		cluster = p.Cluster
+	}
+	if !e.possible() || !e.Live() && m.Pando != store.LevelEtcd {
+		return errOnlyPando
+	}
+	if err := Refusal(p.Server, cluster); err != nil {
+		return err
+	}
+	switch {
+	case e.o.LeaseCheckpoints:
+		return ErrCheckpoints
+	case !v.V3 && e.Version() != "" && !e.Heard():
+		return errors.New("this member lacks etcd's database, member/snap/db: remove the member, and add it again")
+	}
+	return nil
+}
+
+// lax returns the members that run, or may run, an etcd that fails ChecksRights.
+func (e *Etcd3) lax() (names []string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, m := range e.o.Store.View().Members() {
+		p, answered := e.programs[m.ID]
+		if answered && p.IsEtcd3() && !ChecksRights(p.Server) || !answered && m.Pando == store.LevelEtcd && m.Name != "" {
+			names = append(names, describe(m))
+		}
+	}
+	return names
+}
+
+// RightsDiffer returns ErrRights if v3 authentication is not safe with the present members.
+func (e *Etcd3) RightsDiffer() error {
+	if names := e.lax(); e.Version() != "" && len(names) > 0 {
+		return fmt.Errorf("%w (members %v)", ErrRights, names)
+	}
+	return nil
+}
+
+// describe names a member for people.
+func describe(m store.Member) string {
+	id := strconv.FormatUint(m.ID, 16)
+	if m.Name == "" {
+		return id
+	}
+	return id + " (" + m.Name + ")"
+}
+
+// each calls f for every member at once, and waits.
+func each(members []store.Member, f func(i int, m store.Member)) {
+	var all sync.WaitGroup
+	for i, m := range members {
+		all.Go(func() { f(i, m) })
+	}
+	all.Wait()
+}
+
+// pause waits, and reports whether ctx is still alive.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}

@@ -1,0 +1,71 @@
+package founding
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"testing"
+
+	"go.uber.org/zap"
+
+	"pando/fsys"
+	"pando/internal/cluster/peer"
+	"pando/internal/host/datadir"
+	"pando/raft"
+	"pando/store"
+)
+
+func newMark(t *testing.T) (*Mark, func() string) {
+	dir := t.TempDir()
+	if err := os.Mkdir(datadir.InMember(dir), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	return Load(fsys.OS, dir, zap.NewNop()), func() string { return Load(fsys.OS, dir, zap.NewNop()).String() }
+}
+
+func TestTheFirstMarkOfItsOwnTermStays(t *testing.T) {
+	m, reload := newMark(t)
+	m.Applied(3, entryPath(2), "FORWARDED")
+	m.Applied(3, entryPath(3), "no\nheader")
+	m.Applied(3, entryPath(3), "FIRST")
+	m.Applied(4, entryPath(4), "SECOND")
+	if got := reload(); got != "FIRST" {
+		t.Errorf("the mark is %q", got)
+	}
+	if err := m.Drop(); err != nil || reload() != "" {
+		t.Errorf("after Drop the mark is %q: %v", reload(), err)
+	}
+}
+
+func TestADamagedMarkIsNone(t *testing.T) {
+	m, reload := newMark(t)
+	for i := range len(encode("MARK")) {
+		text := []byte(encode("MARK"))
+		text[i] ^= 1
+		if err := os.WriteFile(m.file, text, 0o600); err != nil || reload() != "" {
+			t.Errorf("%q gives the mark %q: %v", text, reload(), err)
+		}
+	}
+}
+
+func TestOnlyTheMemberItselfAnswers(t *testing.T) {
+	for name, c := range map[string]struct {
+		who      peer.Identity
+		answered bool
+		mark     string
+	}{
+		"without a mark":  {peer.Identity{Cluster: 9, Member: 2}, true, ""},
+		"with a mark":     {peer.Identity{Cluster: 9, Member: 2, Mark: "A"}, true, "A"},
+		"another member":  {peer.Identity{Cluster: 9, Member: 3, Mark: "A"}, false, ""},
+		"another cluster": {peer.Identity{Cluster: 8, Member: 2, Mark: "A"}, false, ""},
+	} {
+		port := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(c.who) }))
+		t.Cleanup(port.Close)
+		m, _ := newMark(t)
+		members := []store.Member{{ID: 2, Pando: store.LevelChecked, PeerURLs: []string{port.URL}}}
+		if got := m.ask(t.Context(), peer.Client{HTTP: port.Client()}, raft.Status{ClusterID: 9}, members); got != c.answered || m.String() != c.mark {
+			t.Errorf("%s: answered is %t, and the mark %q", name, got, m)
+		}
+	}
+}

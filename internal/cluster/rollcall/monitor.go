@@ -1,0 +1,317 @@
+package rollcall
+
+import (
+	"context"
+	"crypto/rand"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"go.uber.org/zap"
+
+	"pando/internal/cluster/address"
+	"pando/internal/cluster/bootstrap"
+	"pando/internal/cluster/enroll"
+	"pando/internal/cluster/peer"
+	"pando/raft"
+)
+
+// Member is the member that a Monitor runs in. Any goroutine may call its methods.
+type Member interface {
+	address.Cluster
+	Status() raft.Status
+	Voters() []uint64
+	// WatchLeader returns the leader, and a channel that is closed when that changes.
+	WatchLeader() (uint64, <-chan struct{})
+}
+
+// Links are the member's connections to the others. Any goroutine may call its methods.
+type Links interface {
+	// Connect lets a self-managed member take part in its cluster. Further calls do nothing.
+	Connect()
+	// AllowVotes says whether a blank member may vote in a cluster that has a mark.
+	AllowVotes(allowed bool)
+	// Routes returns the URLs at which each other member is dialled.
+	Routes() map[uint64][]string
+	// Reroute has a member dialled elsewhere, until its URLs in the member list change.
+	Reroute(id uint64, urls []string)
+	// Introduce lets in a member that the log does not name yet.
+	Introduce(id uint64, urls []string)
+	// Reconnect ends the connections with a member, so that new ones are checked.
+	Reconnect(id uint64)
+}
+
+const (
+	// longestPause is how late a new address is noticed.
+	longestPause = 2 * time.Second
+	// spotCheckEvery is the time between two greetings of a self-managed member while all is well.
+	spotCheckEvery = 8 * time.Second
+	// leaderPatience is how many election timeouts without a leader lead to a roll call.
+	leaderPatience = 2
+)
+
+// Monitor calls the roll for one member, and answers the greetings of others.
+type Monitor struct {
+	start  *bootstrap.Start
+	facts  bootstrap.Facts // without answers
+	member Member
+	links  Links
+	client peer.Client
+	log    *zap.Logger
+
+	process         atomic.Pointer[process] // nil while Run does not run
+	checked         chan struct{}           // Run closes it
+	active, dialled atomic.Bool             // see peer.Identity and bootstrap.Answers
+	tips            chan []string           // URLs that Run should greet soon; full means that they are dropped
+	calling         sync.Map                // by member ID, a channel that is full during a call back
+	report          report
+
+	// Run owns the rest.
+	location     enroll.Location
+	spotChecked  time.Time
+	tokenSettled bool
+	connected    bool   // see bootstrap.Answers
+	unreplicated uint64 // likewise
+}
+
+// process is the part of a peer.Identity that the member's state does not have.
+type process struct {
+	id   string
+	urls []string
+}
+
+// New returns the Monitor of a member whose log is open.
+func New(start *bootstrap.Start, member Member, links Links, client peer.Client, log *zap.Logger) *Monitor {
+	m := &Monitor{
+		start: start, facts: start.Facts(), member: member, links: links, client: client, log: log,
+		checked: make(chan struct{}), tips: make(chan []string, 1), report: report{log: log},
+	}
+	m.facts.Holds, m.tokenSettled = bootstrap.Data, !m.facts.Token || start.Empty
+	return m
+}
+
+// Checked is closed when a roll call has found nothing against this process. It may serve clients
+// then, although it takes no part in raft until another member has answered.
+func (m *Monitor) Checked() <-chan struct{} { return m.checked }
+
+// Dialled says that a member has connected to this one, which is waiting for a sign of the others.
+func (m *Monitor) Dialled() {
+	if !m.dialled.Swap(true) {
+		m.Prompt()
+	}
+}
+
+// Run begins once the log is replayed. It returns nil when ctx ends, or why the member has to end.
+func (m *Monitor) Run(ctx context.Context) error {
+	defer m.process.Store(nil)
+	patience := leaderPatience * m.start.Config.Election
+	if m.facts.SelfManaged && m.votesAlone() && len(m.links.Routes()) > 0 {
+		m.unreplicated = m.start.Unreplicated(m.member.View().Index, m.member.Status().Term)
+	}
+	var tips []string
+	for led := time.Now(); ctx.Err() == nil; {
+		leader, changed := m.member.WatchLeader()
+		self := m.locate()
+		if m.start.Empty { // its ID is new
+			m.pass(bootstrap.Resume)
+		}
+		leaderless := leader == 0 && time.Since(led) >= patience
+		if c := m.plan(self, leaderless, tips); c != nil {
+			if err := m.conclude(ctx, c, m.call(ctx, c)); err != nil && ctx.Err() == nil {
+				return err
+			}
+		}
+		tips = nil
+		select {
+		case tips = <-m.tips:
+		case <-changed:
+		case <-time.After(min(patience, longestPause)):
+		case <-ctx.Done():
+		}
+		if leader != 0 {
+			led = time.Now()
+			m.report.noQuorum.Store(nil)
+		}
+	}
+	return nil
+}
+
+// Prompt has the roll called soon, also at further URLs.
+func (m *Monitor) Prompt(urls ...string) {
+	select {
+	case m.tips <- append([]string{}, urls...):
+	default:
+	}
+}
+
+// locate finds out where this member is now.
+func (m *Monitor) locate() peer.Identity {
+	listed, _ := m.member.View().Member(m.member.Status().MemberID)
+	if m.location.Peer = listed.PeerURLs; listed.ID == 0 {
+		m.location.Peer = m.start.Config.AdvertisePeer
+	}
+	if id := m.start.Identity; id != nil {
+		m.location = id.Locate(address.URLs{Peer: listed.PeerURLs, Client: listed.ClientURLs}, urlsOf(m.links.Routes()))
+		m.report.missingAddress(m.location.Missing)
+	}
+	// A new address makes a new process ID, because a machine may be cloned with its memory.
+	if p := m.process.Load(); p == nil || !slices.Equal(p.urls, m.location.Peer) {
+		m.process.Store(&process{rand.Text(), m.location.Peer})
+		if p != nil && m.facts.SelfManaged && !slices.Equal(listed.PeerURLs, m.location.Peer) {
+			for id := range m.links.Routes() {
+				m.links.Reconnect(id) // connections of a lost address swallow messages for minutes
+			}
+		}
+	}
+	self, _ := m.identity()
+	return self
+}
+
+// identity is not ok while Run does not run.
+func (m *Monitor) identity() (self peer.Identity, ok bool) {
+	p, st, view := m.process.Load(), m.member.Status(), m.member.View()
+	if p == nil {
+		return self, false
+	}
+	listed, known := view.Member(st.MemberID)
+	return peer.Identity{
+		Cluster: st.ClusterID, Member: st.MemberID, Mark: m.start.Mark.String(), Process: p.id, Index: view.Index,
+		URLs: p.urls, Listed: !known || slices.Equal(listed.PeerURLs, p.urls), Active: m.active.Load(), Applied: view.RaftIndex,
+	}, true
+}
+
+func (m *Monitor) votesAlone() bool {
+	return slices.Equal(m.member.Voters(), []uint64{m.member.Status().MemberID})
+}
+
+// pass lets the start go on.
+func (m *Monitor) pass(action bootstrap.Action) {
+	if action == bootstrap.Resume && !m.connected {
+		m.connected = true
+		m.start.Replicating()
+		m.links.Connect()
+	}
+	if (m.connected || m.votesAlone()) && m.location.Missing == "" {
+		m.active.Store(true)
+	}
+	select {
+	case <-m.checked:
+	default:
+		close(m.checked)
+	}
+}
+
+// conclude acts on the answers to a roll call. Its error ends the member.
+func (m *Monitor) conclude(ctx context.Context, c *call, a bootstrap.Answers) error {
+	facts := m.facts
+	facts.Answers = a
+	d := bootstrap.Decide(facts)
+	if d.Action == bootstrap.Refuse || ctx.Err() != nil {
+		return d.Err()
+	}
+	if d.Action == bootstrap.Wait && len(a.Twins()) > 0 {
+		m.report.warn(d.Reason)
+		return nil
+	}
+	behind := m.follow(c, a)
+	m.pass(d.Action)
+	if slices.ContainsFunc(a.Replies, func(r peer.Reply) bool { return r.Mark != "" }) {
+		m.links.AllowVotes(d.Action == bootstrap.Resume)
+	}
+	if c.leaderless && d.Action == bootstrap.Wait && a.Forgetful() {
+		m.report.warn(d.Reason)
+	}
+	answeredAt, unreachable := reach(a)
+	if unreachable || len(answeredAt) > 0 {
+		m.report.reachable(!unreachable, a.Self.URLs)
+	}
+	if c.leaderless {
+		m.report.quorum(m.member.View(), c.routes, a, m.location.Missing, behind)
+	}
+	if !a.Self.Listed && len(a.Self.URLs) > 0 && !unreachable && m.facts.SelfManaged && m.member.Status().Leader != 0 {
+		m.move(ctx, a, answeredAt)
+	}
+	return nil
+}
+
+// follow brings the connections in line with the replies. It reports whether others know members
+// that this one's log lacks: the peer port refuses strangers, and the leader may be among them.
+func (m *Monitor) follow(c *call, a bootstrap.Answers) (behind bool) {
+	view, sightings := m.member.View(), map[uint64][]peer.Sighting{}
+	for _, r := range a.Replies {
+		if !a.Self.SameCluster(r.Identity) {
+			expected := slices.Contains(urlsOf(c.routes), r.At)
+			if expected && m.report.otherCluster(r, a.Self, m.facts.Path) && r.Cluster == a.Self.Cluster {
+				m.links.Reconnect(r.Member) // a connection may be older than one of the marks
+			}
+			continue
+		}
+		sightings[r.Member] = append(sightings[r.Member], r.Sighting)
+		for _, other := range r.Members {
+			if _, known := view.Member(other.ID); c.leaderless && !known && other.ID != a.Self.Member && !view.Removed(other.ID) {
+				behind = true
+				m.links.Introduce(other.ID, other.PeerURLs)
+			}
+		}
+	}
+	for id, route := range c.routes {
+		if c.asked(route) {
+			m.reroute(id, route, sightings[id])
+		}
+	}
+	return behind
+}
+
+// reroute has a member dialled where it has answered, unless it has answered on its route.
+func (m *Monitor) reroute(id uint64, route []string, seen []peer.Sighting) {
+	onRoute := func(s peer.Sighting) bool { return slices.Contains(route, s.At) }
+	if m.facts.SelfManaged && len(seen) > 0 && !slices.ContainsFunc(seen, onRoute) {
+		m.log.Info("a member answers at another address", zap.String("id", raft.FormatID(id)), zap.String("url", seen[0].At))
+		m.links.Reroute(id, []string{seen[0].At})
+	}
+}
+
+// reach returns the member's own URLs at which others have reached it. It is unreachable if some
+// have tried, and all have failed.
+func reach(a bootstrap.Answers) (answeredAt []string, unreachable bool) {
+	for _, r := range a.Replies {
+		unreachable = unreachable || r.CalledBack
+		for _, s := range r.Found {
+			if s.Process == a.Self.Process && (a.Self.Listed || slices.Contains(a.Self.URLs, s.At)) {
+				answeredAt = append(answeredAt, s.At)
+			}
+		}
+	}
+	return answeredAt, unreachable && len(answeredAt) == 0
+}
+
+// move puts this member's peer URLs into the member list. What fails is left to the next roll call.
+func (m *Monitor) move(ctx context.Context, a bootstrap.Answers, answeredAt []string) {
+	for _, r := range a.Replies {
+		if r.Process == a.Self.Process {
+			answeredAt = append(answeredAt, r.At)
+		}
+	}
+	listed, _ := m.member.View().Member(a.Self.Member)
+	from, to := zap.Strings("from", listed.PeerURLs), zap.Strings("to", a.Self.URLs)
+	if err := address.Move(ctx, m.member, a.Self.Member, a.Self.URLs, answeredAt); err == nil {
+		m.log.Info("this member has moved, and the cluster has its new peer URLs", from, to)
+	} else if ctx.Err() == nil {
+		m.report.warn("this member has moved, and cannot give the cluster its new peer URLs yet", from, to, zap.Error(err))
+	}
+}
+
+// Moving reports whether the member list has other peer URLs for this member than its own.
+func (m *Monitor) Moving() bool {
+	self, ok := m.identity()
+	return ok && !self.Listed && m.facts.SelfManaged
+}
+
+// NoQuorum says who is missing, or is "" unless the member has lacked a quorum for a while.
+func (m *Monitor) NoQuorum() string {
+	if text := m.report.noQuorum.Load(); text != nil && m.member.Status().Leader == 0 {
+		return *text
+	}
+	return ""
+}

@@ -1,0 +1,108 @@
+package rollcall
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"go.uber.org/zap"
+
+	"pando/internal/cluster/bootstrap"
+	"pando/internal/cluster/peer"
+	"pando/raft"
+	"pando/store"
+)
+
+const (
+	// repeatAfter is the time between two equal warnings.
+	repeatAfter = time.Minute
+	// unreachableAfter is how long calls back have to fail before the log says so.
+	unreachableAfter = 4 * time.Second
+)
+
+// report writes the findings of roll calls into the log. Monitor.Run owns all but noQuorum.
+type report struct {
+	log         *zap.Logger
+	said        map[string]time.Time // the warnings of the last repeatAfter
+	unreachable time.Time            // since when; zero if the last call back has succeeded
+	noQuorum    atomic.Pointer[string]
+}
+
+// warn reports whether the warning was due.
+func (r *report) warn(text string, fields ...zap.Field) bool {
+	maps.DeleteFunc(r.said, func(_ string, at time.Time) bool { return time.Since(at) >= repeatAfter })
+	if _, said := r.said[text]; said {
+		return false
+	}
+	if r.said == nil {
+		r.said = map[string]time.Time{}
+	}
+	r.said[text] = time.Now()
+	r.log.Warn(text, fields...)
+	return true
+}
+
+func (r *report) missingAddress(host string) {
+	if host != "" {
+		r.warn("this machine has neither the member's address " + host + " nor a default route: the member keeps " +
+			"that address until it has one of the two. --initial-advertise-peer-urls sets another")
+	}
+}
+
+func (r *report) doubtsReach() bool { return !r.unreachable.IsZero() }
+
+func (r *report) reachable(reached bool, urls []string) {
+	switch {
+	case reached:
+		r.unreachable = time.Time{}
+	case r.unreachable.IsZero():
+		r.unreachable = time.Now()
+	case time.Since(r.unreachable) >= unreachableAfter:
+		r.warn("the other members cannot reach this one at " + strings.Join(urls, ",") + ", although it reaches them: " +
+			"open that port in the firewall, or advertise a peer URL that leads here")
+	}
+}
+
+// otherCluster reports whether the warning was due.
+func (r *report) otherCluster(other peer.Reply, self peer.Identity, dataDir string) bool {
+	what := "cluster " + raft.FormatID(other.Cluster)
+	if other.Cluster == self.Cluster {
+		what = "another founding of this cluster, with another mark"
+	}
+	return r.warn(fmt.Sprintf("%s answers as a member of %s, and is ignored: its data is not that in %s (docs/troubleshooting.md)",
+		other.At, what, dataDir))
+}
+
+// quorum explains why there is no leader, unless most voters have answered. If this member is behind,
+// the voters may be others by now.
+func (r *report) quorum(view *store.View, routes map[uint64][]string, a bootstrap.Answers, missingAddress string, behind bool) {
+	var missing []string
+	for _, id := range a.Voters {
+		answers := func(r peer.Reply) bool { return r.From(id, routes[id]) && a.Self.SameCluster(r.Identity) }
+		if m, _ := view.Member(id); id != a.Self.Member && !slices.ContainsFunc(a.Replies, answers) {
+			missing = append(missing, fmt.Sprintf("%s (%s)", cmp.Or(m.Name, strings.Join(m.PeerURLs, ",")), raft.FormatID(id)))
+		}
+	}
+	there, needed := len(a.Voters)-len(missing), len(a.Voters)/2+1
+	if len(missing) == 0 || there >= needed || behind {
+		r.noQuorum.Store(nil)
+		return
+	}
+	advice := "Start them; if they are lost for good, start one survivor with --force-new-cluster"
+	if listed, _ := view.Member(a.Self.Member); !a.Self.Listed {
+		advice = fmt.Sprintf("Start them. This member has moved from %s to %s; if they have moved too, give one member its "+
+			"old address back, or make their names resolve here", strings.Join(listed.PeerURLs, ","), strings.Join(a.Self.URLs, ","))
+	} else if missingAddress != "" {
+		advice = "This machine waits for its address " + missingAddress
+	}
+	slices.Sort(missing)
+	text := fmt.Sprintf("only %d of %d voting members can be reached, and the cluster needs %d. Missing: %s. %s (docs/clustering.md)",
+		there, len(a.Voters), needed, strings.Join(missing, ", "), advice)
+	if before := r.noQuorum.Swap(&text); before == nil || *before != text {
+		r.log.Warn("no quorum: " + text)
+	}
+}

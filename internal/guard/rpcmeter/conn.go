@@ -1,0 +1,219 @@
+package rpcmeter
+
+import (
+	"context"
+	"net"
+	"sync"
+
+	"golang.org/x/net/http2"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/tap"
+
+	"pando/internal/guard/budget"
+)
+
+const (
+	// maxUnadmitted bounds the streams of a connection whose refusal the client has not read.
+	maxUnadmitted = 20_000
+	// freeMetadata is how many bytes of a call's headers are not charged. A header counts for
+	// headerOverhead more than its text, as in HTTP/2.
+	freeMetadata   = 8 << 10
+	headerOverhead = 32
+)
+
+type listener struct {
+	net.Listener
+	server *Server
+}
+
+// Accept implements net.Listener. It closes the connections that the budget has no room for.
+func (l listener) Accept() (net.Conn, error) {
+	for {
+		raw, err := l.Listener.Accept()
+		if err != nil {
+			return nil, err
+		}
+		if l.server.options.Budget.OpenConnection() == nil {
+			return l.server.newConn(raw), nil
+		}
+		_ = raw.Close() // it was never used
+	}
+}
+
+func (s *Server) newConn(raw net.Conn) *conn {
+	o := &s.options
+	c := &conn{Conn: raw, account: o.Budget.Open(raw), maxBytes: o.MessageBytes, streams: map[uint32]inbound{}}
+	c.remote = raw.RemoteAddr().String()
+	c.release = sync.OnceFunc(o.Budget.CloseConnection)
+	c.in = frames{began: c.clientFrame, data: c.clientData, skip: len(http2.ClientPreface)}
+	c.out = frames{began: c.serverFrame, data: func(_ uint32, p []byte) { c.account.Moved(len(p)) }}
+	// gRPC's Stop would wait for a client that is silent in the middle of its preface.
+	c.forget = context.AfterFunc(s.life, func() { _ = raw.Close() })
+	return c
+}
+
+// conn is a connection of Serve. Its frames show what gRPC does not tell: how long a stream lasts
+// before and after its handler, and which requests are arriving.
+type conn struct {
+	net.Conn
+	remote   string // RemoteAddr, which each call asks for
+	account  *budget.Account
+	maxBytes int // of a message
+	forget   func() bool
+	release  func()
+
+	mu       sync.Mutex
+	in, out  frames
+	streams  map[uint32]inbound // the open ones; nil once the connection is closed
+	newest   uint32
+	admitted int   // streams that the account counts
+	overrun  error // why the connection has to be cut
+}
+
+// inbound is what the client is sending on one stream.
+type inbound struct {
+	arrival
+	inPrefix int // bytes of the prefix that have come
+	refused  bool
+	excess   int // bytes since the refusal
+}
+
+// connAddr leads from the context of a call to its connection.
+type connAddr struct {
+	net.Addr
+	conn *conn
+}
+
+// LocalAddr implements net.Conn.
+func (c *conn) LocalAddr() net.Addr { return connAddr{c.Conn.LocalAddr(), c} }
+
+// Read implements net.Conn.
+func (c *conn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	c.mu.Lock()
+	c.in.scan(p[:n])
+	overrun := c.overrun
+	c.mu.Unlock()
+	if overrun != nil {
+		c.account.Cut(overrun.Error())
+		return 0, overrun
+	}
+	return n, err
+}
+
+// Write implements net.Conn. A stream stops counting before the client learns of its end.
+func (c *conn) Write(p []byte) (int, error) {
+	c.mu.Lock()
+	c.out.scan(p)
+	c.mu.Unlock()
+	return c.Conn.Write(p)
+}
+
+// Close implements net.Conn.
+func (c *conn) Close() error {
+	c.forget()
+	c.release()
+	c.account.Close()
+	c.mu.Lock()
+	for id := range c.streams {
+		c.closeStream(id)
+	}
+	c.streams = nil
+	c.mu.Unlock()
+	return c.Conn.Close()
+}
+
+func (c *conn) clientFrame(kind http2.FrameType, _ http2.Flags, id uint32) {
+	switch {
+	case kind == http2.FrameRSTStream:
+		c.closeStream(id)
+	case kind != http2.FrameHeaders || c.streams == nil:
+	case id <= c.newest:
+		// gRPC forgets the ID of a malformed stream, and would serve a lower one unmetered.
+		c.overrun = http2.ConnectionError(http2.ErrCodeProtocol)
+	case len(c.streams) >= c.admitted+maxUnadmitted:
+		c.overrun = budget.ErrStreams
+	default:
+		c.newest, c.streams[id] = id, inbound{}
+	}
+}
+
+func (c *conn) serverFrame(kind http2.FrameType, flags http2.Flags, id uint32) {
+	if kind == http2.FrameRSTStream || kind == http2.FrameHeaders && flags.Has(http2.FlagHeadersEndStream) {
+		c.closeStream(id)
+	}
+}
+
+func (c *conn) closeStream(id uint32) {
+	s := c.streams[id]
+	s.end()
+	delete(c.streams, id)
+	if c.admitted > len(c.streams) {
+		c.admitted--
+		c.account.CloseStream()
+	}
+}
+
+// clientData charges the messages that begin in p, which gRPC has not seen yet.
+func (c *conn) clientData(id uint32, p []byte) {
+	s, open := c.streams[id]
+	if !open {
+		return
+	}
+	for len(p) > 0 && !s.refused {
+		if s.missing > 0 {
+			n := int(min(int64(len(p)), s.missing))
+			s.advance(n)
+			p = p[n:]
+			continue
+		}
+		n := copy(s.prefix[s.inPrefix:], p)
+		s.inPrefix = (s.inPrefix + n) % prefixBytes
+		s.refused = s.inPrefix == 0 && !s.begin(c.account, c.maxBytes)
+		if s.refused && (n < prefixBytes || copy(p, refusedMessage[:]) < len(refusedMessage)) {
+			c.overrun = budget.ErrMemory // the start came in pieces, and cannot be replaced
+		}
+		p = p[n:]
+	}
+	if s.excess += len(p); s.excess > 2*streamWindow {
+		c.overrun = budget.ErrMemory
+	}
+	c.streams[id] = s
+}
+
+// admitStream is called by gRPC for each new stream of a connection of Serve.
+func admitStream(ctx context.Context, info *tap.Info) (context.Context, error) {
+	client, _ := peer.FromContext(ctx)
+	c := client.LocalAddr.(connAddr).conn
+	if err := c.admit(); err != nil {
+		return ctx, asStatus(err)
+	}
+	size := len(info.FullMethodName)
+	for name, values := range info.Header {
+		for _, value := range values {
+			size += len(name) + len(value) + headerOverhead
+		}
+	}
+	if size > freeMetadata {
+		hold := &budget.Hold{Account: c.account}
+		if err := hold.Take(int64(size)); err != nil {
+			return ctx, asStatus(err)
+		}
+		context.AfterFunc(ctx, hold.Close)
+	}
+	return ctx, nil
+}
+
+// admit counts one more stream. gRPC does not say which, and it may have been reset already.
+func (c *conn) admit() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.admitted == len(c.streams) {
+		return nil
+	}
+	err := c.account.OpenStream()
+	if err == nil {
+		c.admitted++
+	}
+	return err
+}

@@ -1,0 +1,245 @@
+package audit
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"pando/internal/history/traffic"
+)
+
+// Path is where members ask each other, on the peer port. etcd and Pando 1.0 answer 404.
+//
+// Without certificates, anybody who reaches that port can claim to be a member. So a question carries
+// a random ticket, and the member that is asked calls the alleged sender back at its own peer URL. The
+// sender confirms only the tickets of queries that it has admitted and is still answering.
+const Path = "/pando/audit/1"
+
+const (
+	// patience is how long a member may take for an answer, and catchUp how much of that it may wait
+	// for entries that the asker has applied.
+	patience = 4 * time.Second
+	catchUp  = time.Second
+	// maxQueries bounds the queries that one member answers for clients at a time.
+	maxQueries = 16
+	// maxLoads bounds the clients that Top lists, and loadBytes the list that one member sends.
+	maxLoads  = 1000
+	loadBytes = 60 << 10
+)
+
+// ErrBusy says that too many queries are under way.
+var ErrBusy = errors.New("too many queries of the history are under way")
+
+// Member is the member that a Cluster works for. Any goroutine may call its methods.
+type Member interface {
+	// MemberID never changes.
+	MemberID() uint64
+	// Names returns the names of all members by their IDs, and the IDs of those that were removed.
+	Names() (names map[uint64]string, removed []uint64)
+	// Published is the log index of the published state.
+	Published() uint64
+	// HasPasswords reports whether either API asks for them.
+	HasPasswords() bool
+	// Ask has Cluster.Answer called on another member.
+	Ask(ctx context.Context, member uint64, question []byte) (status int, answer []byte, err error)
+}
+
+// Cluster answers queries with what all members know. Any goroutine may call its methods. Its caller
+// decides who may ask.
+type Cluster struct {
+	member  Member
+	log     *Log
+	clients *traffic.Table
+
+	mu      sync.Mutex
+	tickets map[string]bool // of the queries under way: whether there were passwords when each began
+}
+
+// NewCluster returns the Cluster of a member. log may be nil. Nothing has to be closed.
+func NewCluster(m Member, log *Log, clients *traffic.Table) *Cluster {
+	return &Cluster{member: m, log: log, clients: clients, tickets: map[string]bool{}}
+}
+
+// Gap says what an answer lacks.
+type Gap struct {
+	Member  string `json:"member,omitempty"` // if it is about one
+	Message string `json:"message"`
+}
+
+// question asks for a page if it has a filter, for loads if Top is set, and otherwise whether the
+// ticket is the receiver's.
+type question struct {
+	From   uint64   `json:"from"`
+	Ticket string   `json:"ticket"`
+	Top    bool     `json:"top,omitempty"`
+	Filter *filter  `json:"filter,omitempty"`
+	After  Position `json:"after"`
+	UpTo   Position `json:"upTo"`
+}
+
+// answer has the field that its question asks for.
+type answer struct {
+	Passwords bool           `json:"passwords,omitempty"`
+	Loads     []traffic.Load `json:"loads,omitempty"`
+	Page      *page          `json:"page,omitempty"` // nil if the member keeps no history
+}
+
+// begin returns the question of a new query, whose ticket is good until end is called.
+func (c *Cluster) begin() (q question, end func(), err error) {
+	q = question{From: c.member.MemberID(), Ticket: rand.Text()}
+	passwords := c.member.HasPasswords()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.tickets) >= maxQueries {
+		return q, nil, ErrBusy
+	}
+	c.tickets[q.Ticket] = passwords
+	return q, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.tickets, q.Ticket)
+	}, nil
+}
+
+// Answer answers another member, or whoever claims to be one.
+func (c *Cluster) Answer(ctx context.Context, text []byte) (status int, reply []byte) {
+	var q question
+	if json.Unmarshal(text, &q) != nil {
+		return http.StatusBadRequest, nil
+	}
+	var a answer
+	if q.Top || q.Filter != nil {
+		// A sender that lags behind may have admitted a client who needs a password by now.
+		confirmed, err := c.ask(ctx, q.From, question{Ticket: q.Ticket})
+		if err != nil || c.member.HasPasswords() && !confirmed.Passwords {
+			return http.StatusForbidden, nil
+		}
+		a = c.answer(ctx, q)
+	} else {
+		c.mu.Lock()
+		passwords, ours := c.tickets[q.Ticket]
+		c.mu.Unlock()
+		if a.Passwords = passwords; !ours {
+			return http.StatusForbidden, nil
+		}
+	}
+	reply, _ = json.Marshal(a) // strings and numbers
+	return http.StatusOK, reply
+}
+
+// answer is this member's own.
+func (c *Cluster) answer(ctx context.Context, q question) (a answer) {
+	switch {
+	case q.Top:
+		size := 0
+		for _, load := range c.clients.Loads() {
+			if size += len(AppendJSON(nil, load)) + 1; size > loadBytes {
+				break
+			}
+			a.Loads = append(a.Loads, load)
+		}
+	case c.log != nil && c.log.o.Size > 0:
+		if q.After == endOf(0) { // only the first page waits
+			c.await(ctx, q.UpTo.Entry)
+		}
+		a.Page = new(c.log.page(*q.Filter, q.After, q.UpTo))
+	}
+	return a
+}
+
+// applied is the last entry whose records are complete. A shared write is published a moment earlier.
+func (c *Cluster) applied() uint64 {
+	if c.log == nil {
+		return c.member.Published()
+	}
+	return c.log.applied.Load()
+}
+
+// await waits a moment for an entry to be applied.
+func (c *Cluster) await(ctx context.Context, entry uint64) {
+	ctx, cancel := context.WithTimeout(ctx, catchUp)
+	defer cancel()
+	for c.applied() < entry && ctx.Err() == nil {
+		select {
+		case <-time.After(catchUp / 100):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// ask asks another member. The error completes a sentence that begins with the member's name.
+func (c *Cluster) ask(ctx context.Context, member uint64, q question) (a answer, err error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	text, _ := json.Marshal(q) // strings and numbers
+	status, reply, err := c.member.Ask(ctx, member, text)
+	switch {
+	case err != nil:
+		return a, errors.New("did not answer")
+	case status == http.StatusNotFound:
+		return a, errors.New("keeps no records (it runs etcd or an earlier Pando)")
+	case status != http.StatusOK || json.Unmarshal(reply, &a) != nil:
+		return answer{}, fmt.Errorf("did not answer (status %d)", status)
+	}
+	return a, nil
+}
+
+// reply is what came of asking one member.
+type reply struct {
+	member uint64
+	answer
+	err error
+}
+
+// askAll asks members at the same time, this one included.
+func (c *Cluster) askAll(ctx context.Context, members []uint64, q question) []reply {
+	replies := make([]reply, len(members))
+	var asking sync.WaitGroup
+	for i, id := range members {
+		r := &replies[i]
+		asking.Go(func() {
+			if r.member = id; id == q.From {
+				r.answer = c.answer(ctx, q)
+			} else {
+				r.answer, r.err = c.ask(ctx, id, q)
+			}
+		})
+	}
+	asking.Wait()
+	return replies
+}
+
+// everybody returns the IDs of all members, and of this one even if it is not listed yet.
+func (c *Cluster) everybody(names map[uint64]string) []uint64 {
+	ids := []uint64{c.member.MemberID()}
+	for id := range names {
+		ids = append(ids, id)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// Top returns the busiest clients of all members. The error is ErrBusy.
+func (c *Cluster) Top(ctx context.Context) (loads []traffic.Load, gaps []Gap, err error) {
+	q, end, err := c.begin()
+	if err != nil {
+		return nil, nil, err
+	}
+	defer end()
+	q.Top = true
+	names, _ := c.member.Names()
+	for _, r := range c.askAll(ctx, c.everybody(names), q) {
+		if name := nameOf(names[r.member], r.member); r.err != nil {
+			gaps = append(gaps, Gap{name, fmt.Sprintf("member %s %v: its clients are not counted", name, r.err)})
+		}
+		loads = append(loads, r.Loads...)
+	}
+	loads = traffic.Sum(loads)
+	return loads[:min(len(loads), maxLoads)], gaps, nil
+}

@@ -1,0 +1,290 @@
+package past
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"maps"
+	"runtime"
+	"slices"
+	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
+	"go.uber.org/zap"
+
+	"pando/internal/guard/budget"
+	"pando/internal/member/machine"
+	"pando/raft/wal"
+	"pando/store"
+)
+
+// BeyondReach says that a member does not have a state any more, or never had it.
+type BeyondReach struct {
+	Oldest Moment // the states from here on are within reach
+	ByTime bool   // a time was asked for
+}
+
+// Error implements error.
+func (e *BeyondReach) Error() string {
+	text := fmt.Sprintf("the past reaches back to index %d", e.Oldest.Index)
+	switch when := e.Oldest.Time.Format(time.RFC3339Nano); {
+	case e.Oldest.Time.IsZero():
+		return text
+	case e.ByTime:
+		return text + ", and by time to " + when
+	default:
+		return text + ", at or before " + when
+	}
+}
+
+// ErrBusy refuses a request that would wait for too many replays.
+var ErrBusy = errors.New("too many requests for the past")
+
+const (
+	maxWaiting = 16
+	// replayMemory is what a replay is charged besides its tree, and nodeMemory what a node is
+	// besides its name and value.
+	replayMemory = 1 << 20
+	nodeMemory   = 100
+	// publishEvery is after how many entries a replay drops its events and lets other goroutines run.
+	publishEvery = 256
+)
+
+// State is the tree at an earlier moment.
+type State struct {
+	View *store.View
+	// Time is when it was reached, or a little before; zero if that is not known.
+	Time time.Time
+
+	revision uint64            // at or a little before that moment
+	marked   uint64            // the index at that revision
+	leased   map[string]uint64 // shared keys, and the index at which v3 wrote them with a lease
+	expiring []string          // shared keys that v2 wrote with a TTL, until the next mark
+}
+
+// Present returns the State of the latest View.
+func (p *Past) Present(v *store.View) *State {
+	return &State{View: v, Time: p.o.Now(), revision: uint64(p.member.Database().Revision()), marked: v.Index}
+}
+
+// AtIndex returns the last state whose index is not after the given one, which the member has
+// reached. Its memory is charged to hold. The error is a *BeyondReach, ErrBusy, or that of hold or ctx.
+func (p *Past) AtIndex(ctx context.Context, hold *budget.Hold, index uint64) (*State, error) {
+	now := p.markOf(p.member.View())
+	lower, upper := p.around(func(m mark) bool { return m.index <= index })
+	switch {
+	case lower != mark{} && lower.index == index:
+		upper = lower
+	case upper == mark{}:
+		upper = now
+	}
+	s, err := p.replay(ctx, &replay{hold: hold, index: index, lower: lower, upper: upper})
+	if err == nil {
+		s.expiring = nil // they are not of this state
+	}
+	return s, err
+}
+
+// AtRevision is AtIndex for the last state that is known to be no later than a revision of v3.
+func (p *Past) AtRevision(ctx context.Context, hold *budget.Hold, revision uint64) (*State, error) {
+	lower, upper := p.around(func(m mark) bool { return m.revision <= revision })
+	switch {
+	case lower == mark{}:
+		return nil, &BeyondReach{Oldest: p.Oldest(), ByTime: true}
+	case lower.revision == revision, upper == mark{}:
+		upper = lower
+	}
+	return p.replay(ctx, &replay{hold: hold, index: lower.index, lower: lower, upper: upper})
+}
+
+// replay is the way to one state.
+type replay struct {
+	hold         *budget.Hold
+	index        uint64 // that is wanted
+	lower, upper mark   // around it; lower may be zero
+
+	State
+	store   *store.Store
+	machine *machine.Machine
+	charged int64
+}
+
+func (p *Past) replay(ctx context.Context, r *replay) (*State, error) {
+	defer p.waiting.Add(-1)
+	if p.waiting.Add(1) > maxWaiting {
+		return nil, ErrBusy
+	}
+	select {
+	case p.replaying <- struct{}{}:
+		defer func() { <-p.replaying }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	s := p.stock()
+	bases := s.bases()
+	for i := lastUpTo(bases, r.upper.raftIndex); i >= 0; i-- {
+		if bases[i].index > r.lower.raftIndex {
+			if index, ok := p.indexOf(s, bases[i]); !ok || index > r.index {
+				continue
+			}
+		}
+		if err := r.charge(bases[i].size); err != nil {
+			return nil, err
+		}
+		if err := r.load(p, bases[i]); err != nil {
+			p.o.Logger.Warn("a snapshot of the past cannot be read", zap.String("file", bases[i].name), zap.Error(err))
+			continue
+		}
+		err := r.run(ctx, p, s, bases[i])
+		var refusal *budget.Refusal
+		if err == nil || ctx.Err() != nil || errors.As(err, &refusal) {
+			return &r.State, err
+		}
+		p.o.Logger.Info("a state of the past cannot be replayed", zap.Uint64("index", r.index), zap.Error(err))
+		bases = bases[i+1:]
+		break
+	}
+	return nil, &BeyondReach{Oldest: p.oldest(s, bases, r.index+1)}
+}
+
+// charge makes the hold as large as a tree of so many bytes needs.
+func (r *replay) charge(bytes int64) error {
+	more := replayMemory + bytes - r.charged
+	if more <= 0 {
+		return nil
+	}
+	err := r.hold.Take(more)
+	if err == nil {
+		r.charged += more
+	}
+	return err
+}
+
+func (r *replay) load(p *Past, base file) error {
+	r.store = store.New(store.Options{HistorySize: 1})
+	if base.name == "" {
+		return nil
+	}
+	var install func()
+	err := p.loadSnapshot(base, func(payload io.Reader) (err error) {
+		install, err = r.store.Prepare(payload)
+		return err
+	})
+	if err == nil {
+		install()
+		r.store.Publish(base.index, base.term)
+	}
+	return err
+}
+
+// run applies the log from a base to the upper mark, and checks that it has arrived there.
+func (r *replay) run(ctx context.Context, p *Past, s stock, base file) error {
+	next, stop := iter.Pull(p.records.from(base.index))
+	defer stop()
+	var record item
+	var entry []byte // the last one that had a record
+	r.machine = machine.NewPast(r.store, p.member.View().V3, func(index uint64, data []byte) ([]byte, error) {
+		for more := true; more && record.index < index; {
+			record, more = next()
+		}
+		if record.index != index {
+			return nil, nil
+		}
+		entry = data
+		return record.data, nil
+	})
+	r.State = State{
+		View: r.store.View(), Time: r.lower.moment().Time,
+		revision: r.lower.revision, marked: r.lower.index, leased: map[string]uint64{},
+	}
+	err := p.readLog(s, base, wal.Position{Index: r.upper.raftIndex, Term: r.upper.term}, func(e wal.Entry) error {
+		entry = nil
+		if err := r.machine.ReplayEntry(e.Index, e.Term, raftpb.EntryType(e.Type), e.Data); err != nil {
+			return err
+		}
+		return r.applied(ctx, e, entry != nil)
+	})
+	if arrived := r.store.View().Index; err == nil && arrived != r.upper.index {
+		return fmt.Errorf("the replay ends at index %d, where the member was at %d", arrived, r.upper.index)
+	}
+	return err
+}
+
+// applied follows each entry. From the lower mark on, each state may be the one that is wanted.
+func (r *replay) applied(ctx context.Context, e wal.Entry, fromV3 bool) error {
+	candidate, pause := e.Index >= r.lower.raftIndex, e.Index%publishEvery == 0
+	if !candidate && !pause && !fromV3 && len(e.Data) < replayMemory/publishEvery {
+		return nil
+	}
+	r.store.Publish(e.Index, e.Term)
+	v := r.store.View()
+	if v.Index <= r.index {
+		if r.View = v; fromV3 {
+			r.noteLeases(e.Data)
+		}
+	} else {
+		r.noteTTL(e.Data)
+	}
+	if pause {
+		runtime.Gosched()
+	}
+	size := v.KeySpace()
+	if err := r.charge(size.Bytes + (size.Nodes+int64(len(r.leased)+len(r.expiring)))*nodeMemory); err != nil {
+		return err
+	}
+	return ctx.Err()
+}
+
+// Oldest returns the earliest state that the member has files for. Its time and revision are those
+// of the first mark that is not before it.
+func (p *Past) Oldest() Moment {
+	s := p.stock()
+	return p.oldest(s, s.bases(), 0)
+}
+
+// oldest is Oldest among some bases, from an index on. Without any there is only the present.
+func (p *Past) oldest(s stock, bases []file, from uint64) Moment {
+	index := p.member.View().Index
+	for _, base := range bases {
+		if at, ok := p.indexOf(s, base); ok && at >= from {
+			index = at
+			break
+		}
+	}
+	_, first := p.around(func(m mark) bool { return m.index < index })
+	m := first.moment()
+	m.Index = index
+	return m
+}
+
+var errFound = errors.New("found")
+
+// indexOf returns the v2 index of a base. It remembers it, because the whole snapshot is read for it.
+func (p *Past) indexOf(s stock, base file) (index uint64, ok bool) {
+	p.indexing.Lock()
+	defer p.indexing.Unlock()
+	if index, ok = p.indexes[base.name]; ok {
+		return index, true
+	}
+	var err error
+	if base.name == "" { // the log of a member that was restored or sent a snapshot begins later
+		v := p.member.View()
+		to := wal.Position{Index: v.RaftIndex, Term: v.RaftTerm}
+		ok = errors.Is(p.readLog(s, base, to, func(wal.Entry) error { return errFound }), errFound)
+	} else {
+		err = p.loadSnapshot(base, func(payload io.Reader) (err error) {
+			index, err = store.Scan(payload, func(store.Entry) {})
+			return err
+		})
+		ok = err == nil
+	}
+	maps.DeleteFunc(p.indexes, func(name string, _ uint64) bool {
+		return name != "" && !slices.ContainsFunc(s.snapshots, func(f file) bool { return f.name == name })
+	})
+	if ok {
+		p.indexes[base.name] = index
+	}
+	return index, ok
+}

@@ -1,0 +1,213 @@
+package machine
+
+import (
+	"cmp"
+	"errors"
+	"sync/atomic"
+
+	"go.etcd.io/raft/v3/raftpb"
+	"go.uber.org/zap"
+
+	"pando/internal/history/audit"
+	"pando/raft"
+	"pando/share"
+	"pando/store"
+	v3 "pando/v3"
+)
+
+// Options say what a Machine is made of.
+type Options struct {
+	Store    *store.Store // the v2 half, as store.New returned it
+	Database string       // the file of the v3 half, which need not exist
+	V3       v3.Options
+	Logger   *zap.Logger
+	// Published is called after each batch has become visible. It may be nil.
+	Published func()
+	// Checkpoint is called with both halves at each store.Checkpoint that is not replayed. It may
+	// be nil.
+	Checkpoint func(*store.View, *v3.Database)
+	// Synced is called with each SYNC that carries a value. It may be nil.
+	Synced func(term uint64, path, value string)
+	// Lockout may be nil.
+	Lockout Lockout
+	// BesideEtcd3 reports whether a live etcd 3 takes part, which the log of a member that joins does
+	// not say yet. It may be nil.
+	BesideEtcd3 func() bool
+	// Audit gets a record of each change. It may be nil.
+	Audit *audit.Log
+	// V2ByDefault is true in a server that was not given --enable-v2=true; see MendCopy.
+	V2ByDefault bool
+}
+
+// Machine implements raft.StateMachine and raft.Hooks, which say how its methods are called.
+type Machine struct {
+	store     *store.Store
+	v3        *v3.Database
+	half      half // v3, unless the past is replayed
+	share     *share.Sharing
+	log       *zap.Logger
+	published func()
+	check     func(*store.View, *v3.Database)
+	synced    func(term uint64, path, value string)
+	lockout   Lockout
+	live      func() bool // see Options.BesideEtcd3
+	skipped   skipped
+	witness   *witness // nil without Options.Audit
+
+	v2ByDefault bool // see Options.V2ByDefault
+
+	lastUnportable atomic.Uint64 // see LastUnportable
+	loggedUpdate   atomic.Bool   // the log may have the update of a directory; see BarsEtcd35
+
+	joinBySnapshot atomic.Bool // a new member would not replay the log as this one did
+
+	// Owned by whoever applies.
+	lastAtStart      uint64            // the end of the log when the process began
+	fromStart        bool              // the member began empty and has applied every entry since the first
+	oldRulesUntil    uint64            // see Preview; 0 once that index is reached
+	snapshotWanted   bool              // see SnapshotWanted
+	adopted          bool              // no snapshot says yet that the database belongs to the state
+	updatedDirectory bool              // some entry since the start has; see noteUnportable
+	doubtful         map[string]bool   // see reportLostWrite; nil unless etcdctl has copied the log
+	conf             *raftpb.ConfState // see MembersAre
+	members          *store.Node       // the records that levels was read from
+	levels           raft.Levels
+}
+
+var (
+	_ raft.StateMachine = (*Machine)(nil)
+	_ raft.Hooks        = (*Machine)(nil)
+)
+
+// New returns an empty Machine. It touches no file before Restored.
+func New(o Options) *Machine {
+	sharing := share.New(o.Store)
+	o.V3.Store = o.Store
+	m := &Machine{
+		store: o.Store, share: sharing, log: o.Logger, published: o.Published, check: o.Checkpoint, synced: o.Synced,
+		lockout: cmp.Or[Lockout](o.Lockout, noLockout{}), live: o.BesideEtcd3, v2ByDefault: o.V2ByDefault,
+	}
+	if o.Audit != nil {
+		m.witness = &witness{log: o.Audit}
+		o.V3.Witness = m.witness
+		o.Store.Witness(m.witness.changedV2)
+	}
+	o.V3.EtcdRules = m.besideEtcd3
+	m.v3 = v3.New(o.Database, sharing, o.V3)
+	m.half = m.v3
+	return m
+}
+
+// Database is the v3 half.
+func (m *Machine) Database() *v3.Database { return m.v3 }
+
+// Apply carries out an entry. The result of a v2 command is a store.Result or a Provisional; that of
+// a v3 request is what v3.Database.Apply returns.
+func (m *Machine) Apply(index, term uint64, data []byte) (id uint64, result any, err error) {
+	return m.apply(index, term, data, true)
+}
+
+// Replay is Apply for an entry whose result nobody waits for, and whose data never changes.
+func (m *Machine) Replay(index, term uint64, data []byte) error {
+	_, _, err := m.apply(index, term, data, false)
+	return err
+}
+
+// apply carries out an entry. wanted says whether somebody may wait for its result.
+func (m *Machine) apply(index, term uint64, data []byte, wanted bool) (id uint64, result any, err error) {
+	e, err := Decode(data)
+	if err != nil {
+		return 0, nil, err
+	}
+	if wanted || e.Kind != V2 || m.share.Active() { // only store.Replay can use the entry's own memory
+		e.detach()
+	}
+	if err := m.joinEtcd3(index-1, term); err != nil {
+		return 0, nil, err
+	}
+	if index >= m.oldRulesUntil {
+		m.oldRulesUntil = 0
+	}
+	m.noteUnportable(index, &e)
+	id = e.Command.ID
+	m.witness.begin(index, &e)
+	switch e.Kind {
+	case V2:
+		result, err = m.applyV2(index, term, &e, wanted)
+		if wanted && e.Command.IsCheckpoint() && m.check != nil {
+			m.check(m.store.AppliedView(index, term), m.v3)
+		}
+		if c := &e.Command; c.Method == store.MethodSync && c.Val != "" && m.synced != nil {
+			m.synced(term, c.Path, c.Val)
+		}
+	case Attributes:
+		result = m.applyAttributes(index, term, e.Command)
+	case OpenV3:
+		result, err = m.openV3(index, term, e.Command)
+	case Sharing:
+		result, err = m.applySharing(index, term, e.Command)
+	case V3:
+		id, result, err = m.applyV3(index, term, e.Name, data, wanted)
+	}
+	m.witness.end(index, &e, result)
+	if errors.Is(err, v3.ErrStopped) {
+		err = raft.ErrStopped
+	}
+	return id, result, err
+}
+
+func (m *Machine) applyV2(index, term uint64, e *Entry, wanted bool) (result any, err error) {
+	if m.doubtful != nil {
+		m.reportLostWrite(index, &e.Command)
+	}
+	switch {
+	case m.store.Etcd35Refuses(&e.Command):
+		e.detach()
+		return m.updateDirectory(index, term, e.Command), nil
+	case m.share.Active():
+		return m.applyShared(index, term, e.Command)
+	case wanted:
+		return m.store.Apply(index, term, e.Command), nil
+	}
+	m.store.Replay(index, term, e.Command)
+	return nil, nil
+}
+
+func (m *Machine) applyV3(index, term uint64, name string, data []byte, wanted bool) (uint64, any, error) {
+	err := m.requireDatabase(index, term)
+	if errors.Is(err, errNoDatabase) && m.store.WrittenByEtcd() {
+		m.skipped.add(name)
+		m.joinBySnapshot.Store(true)
+		return 0, nil, nil
+	}
+	if err != nil {
+		return 0, nil, err
+	}
+	if name == etcdPublishes {
+		m.endShares()
+	}
+	if name == etcdPublishes || name == etcdSetsVersion {
+		if err := m.applyClusterRequest(index, term, data); err != nil {
+			return 0, nil, err
+		}
+	}
+	return m.half.Apply(index, term, data, wanted)
+}
+
+// Light reports whether data writes one key.
+func (m *Machine) Light(data []byte) bool { return store.Light(data) && !m.share.Any() }
+
+// Publish makes a batch visible.
+func (m *Machine) Publish(index, term uint64) {
+	m.witness.published(index)
+	m.store.Publish(index, term)
+	if m.published != nil {
+		m.published()
+	}
+}
+
+// Notify wakes watchers.
+func (m *Machine) Notify() { m.store.Notify() }
+
+// Paused tells raft why entries wait for room on the disk, if they do. Any goroutine may call it.
+func (m *Machine) Paused() error { return m.v3.Paused() }
