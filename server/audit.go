@@ -7,6 +7,7 @@ import (
 
 	"pando/internal/history/audit"
 	"pando/internal/history/traffic"
+	"pando/internal/host"
 	"pando/internal/host/datadir"
 )
 
@@ -23,8 +24,8 @@ func (s *server) openAudit() (err error) {
 	a := &s.audit
 	a.clients = traffic.NewTable()
 	a.log, err = audit.New(audit.Options{
-		FS: hostFS(), Dir: datadir.InMember(s.cfg.DataDir, datadir.Audit), Size: s.cfg.Audit.Size,
-		Stream: s.cfg.Audit.Log, Member: s.cfg.Name, Now: hostTime, Logger: s.log,
+		FS: host.FS(), Dir: datadir.InMember(s.cfg.DataDir, datadir.Audit), Size: s.cfg.Audit.Size,
+		Stream: s.cfg.Audit.Log, Member: s.cfg.Name, Now: host.Now, Logger: s.log,
 	})
 	a.cluster = audit.NewCluster(audited{s}, a.log, a.clients)
 	return err

@@ -39,6 +39,4 @@
 //	tls.go               the certificates of both ports
 //	secureport.go        which server gets a client's TLS connection
 //	service.go listen.go what both have in common: ports, their limits, an end
-//	host.go              disk and clock of the machine
-//	host_faults.go       a disk and a clock that tests control (build tag faults)
 package server

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/etcdversion"
+	"pando/internal/host"
 	"pando/raft"
 	"pando/store"
 )
@@ -311,7 +312,7 @@ func (s *server) rest() time.Duration {
 	if !ok {
 		return idleInterval
 	}
-	return min(max(time.Unix(0, due).Sub(hostTime()), expiryInterval), idleInterval)
+	return min(max(time.Unix(0, due).Sub(host.Now()), expiryInterval), idleInterval)
 }
 
 // sync proposes the clock if this member leads and a key is due. For a while after
@@ -323,7 +324,7 @@ func (s *server) sync(now time.Time) {
 	if st.Leader != st.MemberID || st.OutOfTouch {
 		return
 	}
-	clock := hostTime().UnixNano()
+	clock := host.Now().UnixNano()
 	due, ok := s.store.NextExpiration()
 	if !ok || due > clock || now.Sub(st.LeaderSince) < s.cfg.TTLGrace {
 		if s.node.Level() > 0 || now.Sub(s.synced) < etcdPulse {

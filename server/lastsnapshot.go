@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
+	"pando/internal/host"
 	"pando/raft"
 	"pando/raft/recovery"
 	"pando/raft/wal"
@@ -37,7 +38,7 @@ func (l *etcdLockout) Begin() {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	err := recovery.LockOutEtcd(hostFS(), l.snapDir)
+	err := recovery.LockOutEtcd(host.FS(), l.snapDir)
 	if err != nil && !l.failed {
 		l.log.Error("cannot keep etcd from starting on this directory, where it would lose writes; will retry", zap.Error(err))
 	}
@@ -80,9 +81,9 @@ func (s *server) settleLockout(covered uint64) {
 	default:
 		var err error
 		if s.machine.Database().IsOpen() {
-			err = wal.AdmitEtcd35(hostFS(), s.cfg.WALDir)
+			err = wal.AdmitEtcd35(host.FS(), s.cfg.WALDir)
 		}
-		if err = errors.Join(err, recovery.AdmitEtcd(hostFS(), s.cfg.SnapDir)); err != nil {
+		if err = errors.Join(err, recovery.AdmitEtcd(host.FS(), s.cfg.SnapDir)); err != nil {
 			s.log.Warn("etcd will not start on this directory", zap.Error(err))
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"pando/config"
 	"pando/httpapi"
+	"pando/internal/host"
 	"pando/raft"
 	"pando/store"
 )
@@ -36,7 +37,7 @@ const methodPromote = "PROMOTE"
 
 // AddMember implements httpapi.Server.
 func (s *server) AddMember(ctx context.Context, peerURLs []string) (store.Member, error) {
-	m := store.Member{ID: s.newMemberID(peerURLs, hostTime()), PeerURLs: peerURLs}
+	m := store.Member{ID: s.newMemberID(peerURLs, host.Now()), PeerURLs: peerURLs}
 	return m, v2MemberFailure(s.changeMembership(ctx, memberChange{Method: http.MethodPost, ID: m.ID, PeerURLs: peerURLs}))
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pando/internal/history/past"
+	"pando/internal/host"
 	"pando/internal/host/room"
 	"pando/store"
 	v3 "pando/v3"
@@ -22,8 +23,8 @@ type pastMember struct{ *server }
 
 func (s *server) newPast() *past.Past {
 	return past.New(pastMember{s}, past.Options{
-		FS: hostFS(), SnapDir: s.cfg.SnapDir, WALDir: s.cfg.WALDir, Keep: s.cfg.Undo.Time, Bytes: s.cfg.Undo.Bytes,
-		Now: hostTime, Logger: s.log,
+		FS: host.FS(), SnapDir: s.cfg.SnapDir, WALDir: s.cfg.WALDir, Keep: s.cfg.Undo.Time, Bytes: s.cfg.Undo.Bytes,
+		Now: host.Now, Logger: s.log,
 		Free: func() int64 {
 			if s.node.Status().DiskFull { // a quota does not show in the free bytes
 				return 0

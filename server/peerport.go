@@ -11,6 +11,7 @@ import (
 	"pando/internal/cluster/etcd3"
 	"pando/internal/cluster/peer"
 	"pando/internal/history/audit"
+	"pando/internal/host"
 	"pando/raft"
 	"pando/raft/transport"
 	v3 "pando/v3"
@@ -20,7 +21,7 @@ import (
 // members and proxies ask.
 func (s *server) peerHandler() http.Handler {
 	mux := http.NewServeMux()
-	messages, others := s.onceConnected(s.transport.HTTP()), httpapi.NewPeer(s, hostTime)
+	messages, others := s.onceConnected(s.transport.HTTP()), httpapi.NewPeer(s, host.Now)
 	questions := func(a transport.Answer) http.Handler { return s.onceConnected(s.transport.Questions(a)) }
 	mux.Handle(peer.GreetingPath, s.rollCall)
 	mux.Handle("/raft", messages)

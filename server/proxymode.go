@@ -14,6 +14,7 @@ import (
 	"pando/httpapi"
 	"pando/internal/cluster/peer"
 	"pando/internal/guard/budget"
+	"pando/internal/host"
 	"pando/proxy"
 	"pando/tlsconfig"
 )
@@ -52,7 +53,7 @@ func startProxy(cfg *config.Config, o Options) (Process, error) {
 	streams := budget.New(budget.Options{Process: debug.SetMemoryLimit(-1), Streams: cfg.Limits.AllStreams, Logger: log})
 	asking, first := certs.peerClient(joinTimeout), false
 	s.proxy, err = proxy.New(noContext, proxy.Config{
-		FS: hostFS(), DataDir: cfg.DataDir, CheckCluster: true,
+		FS: host.FS(), DataDir: cfg.DataDir, CheckCluster: true,
 		Bootstrap: func(ctx context.Context) ([]string, error) {
 			first = true
 			return firstPeers(ctx, cfg, log)
@@ -71,7 +72,7 @@ func startProxy(cfg *config.Config, o Options) (Process, error) {
 	})
 	if err != nil {
 		bound.close()
-		return nil, fsys.Advise(hostFS(), err, cfg.DataDir)
+		return nil, fsys.Advise(host.FS(), err, cfg.DataDir)
 	}
 	o.opening()
 	var life context.Context

@@ -30,6 +30,7 @@ import (
 	"pando/internal/history/autobackup"
 	"pando/internal/history/past"
 	"pando/internal/history/tracing"
+	"pando/internal/host"
 	"pando/internal/host/datadir"
 	"pando/internal/member/machine"
 	"pando/metrics"
@@ -123,7 +124,7 @@ func start(begin *bootstrap.Start, o Options) (*server, error) {
 	clients, peers := bound.clients, bound.peers
 	s = &server{
 		service: parts, cfg: cfg, certs: certs, clients: clients, identity: begin.Identity,
-		store: store.New(store.Options{HistorySize: cfg.EventHistory, Now: hostTime}),
+		store: store.New(store.Options{HistorySize: cfg.EventHistory, Now: host.Now}),
 		open:  make(chan struct{}), restricted: make(chan struct{}), elected: make(chan struct{}, 1),
 	}
 	if err := s.openAudit(); err != nil {
@@ -225,7 +226,7 @@ func (s *server) startNode(begin *bootstrap.Start) error {
 		Discovery: func() discovery.Service { return tokenOf(cfg, s.log) },
 	}
 	node, err := raft.Start(raft.Config{
-		FS: hostFS(), DataDir: cfg.DataDir, WALDir: cfg.WALDir,
+		FS: host.FS(), DataDir: cfg.DataDir, WALDir: cfg.WALDir,
 		Bootstrap: func() (raft.Bootstrap, error) { return begin.First(s.life, network) },
 		BeforeForce: func(c recovery.Abandoned) error {
 			_, restored := s.store.Members()
@@ -283,7 +284,7 @@ func (s *server) Close() error {
 	s.cancel()
 	s.machine.Database().Stop() // or a full disk would hold up the steps below
 	s.equal.Close()
-	ctx, cancel := context.WithTimeout(noContext, hostDrain())
+	ctx, cancel := context.WithTimeout(noContext, drain+host.ExtraDrain())
 	defer cancel()
 	defer context.AfterFunc(ctx, s.budget.CutStreams)() // closing TLS would wait for each client
 	s.handOver(ctx)

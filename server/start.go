@@ -8,6 +8,7 @@ import (
 	"pando/config"
 	"pando/discovery"
 	"pando/internal/cluster/bootstrap"
+	"pando/internal/host"
 	"pando/internal/host/datadir"
 )
 
@@ -96,7 +97,7 @@ func notFirst(who string, log *zap.Logger) {
 
 func machineOf(cfg *config.Config) bootstrap.Machine {
 	return bootstrap.Machine{
-		Disk:  hostFS(),
+		Disk:  host.FS(),
 		Hosts: func() []string { return ownHosts(cfg) },
 		CanServe: func() error {
 			bound, err := bindPorts(cfg, true, zap.NewNop())

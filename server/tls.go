@@ -16,6 +16,7 @@ import (
 	"pando/fsys"
 	"pando/internal/cluster/ca"
 	"pando/internal/cluster/enroll"
+	"pando/internal/host"
 	"pando/internal/host/datadir"
 	"pando/tlsconfig"
 	"pando/urls"
@@ -74,7 +75,7 @@ func loadPort(cfg *config.Config, port string, t config.TLS, listen []config.Lis
 	}
 	s, err := tlsconfig.Load(o)
 	if errors.Is(err, tlsconfig.ErrMakeUp) {
-		err = fsys.Advise(hostFS(), err, cfg.DataDir)
+		err = fsys.Advise(host.FS(), err, cfg.DataDir)
 	}
 	return s, err
 }

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"pando/internal/host"
 	"pando/raft"
 	"pando/store"
 	"pando/urls"
@@ -48,7 +49,7 @@ func (s v3Adapter) addMember(ctx context.Context, peerURLs []string, standby boo
 	if err != nil {
 		return 0, badURLs(err)
 	}
-	c := memberChange{Method: http.MethodPost, ID: s.newMemberID(all, hostTime()), PeerURLs: all, Standby: standby}
+	c := memberChange{Method: http.MethodPost, ID: s.newMemberID(all, host.Now()), PeerURLs: all, Standby: standby}
 	if err := s.changeMembership(ctx, c); err != nil {
 		return 0, v3MemberFailure(err)
 	}

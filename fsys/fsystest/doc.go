@@ -2,5 +2,5 @@
 // servers. Faulty does that too and knows what a power cut would leave. Memory has the same faults
 // without a disk, for simulations.
 //
-// Only tests import it, and server/host_faults.go, which is not in a release.
+// Only tests import it, and internal/host/faults.go, which is not in a release.
 package fsystest

@@ -1,6 +1,6 @@
 //go:build faults
 
-package server
+package host
 
 import (
 	"encoding/json"
@@ -64,7 +64,8 @@ func steer(l net.Listener) {
 	}
 }
 
-func hostFS() fsys.FS {
+// FS fails and delays calls as the test says.
+func FS() fsys.FS {
 	return fsystest.Hook(fsys.OS, func(c fsystest.Call) error {
 		f := suffering.Load()
 		switch {
@@ -80,8 +81,8 @@ func hostFS() fsys.FS {
 	})
 }
 
-// hostTime jumps as a clock that is set: the monotonic clock knows nothing of it.
-func hostTime() time.Time { return time.Now().Round(0).Add(suffering.Load().Clock) }
+// Now jumps as a clock that is set: the monotonic clock knows nothing of it.
+func Now() time.Time { return time.Now().Round(0).Add(suffering.Load().Clock) }
 
-// hostDrain can be made so long that no test races against it.
-func hostDrain() time.Duration { return drain + suffering.Load().Drain }
+// ExtraDrain can be made so long that no test races against it.
+func ExtraDrain() time.Duration { return suffering.Load().Drain }

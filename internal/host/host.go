@@ -1,0 +1,20 @@
+//go:build !faults
+
+// Package host is the disk and the clock of the machine. With the build tag faults it has
+// faults.go instead, where a test can make the disk slow, full or broken, and set the clock.
+package host
+
+import (
+	"time"
+
+	"pando/fsys"
+)
+
+// FS is the file system that the data directory is on.
+func FS() fsys.FS { return fsys.OS }
+
+// Now is the wall clock, by which keys expire. Intervals are measured by the monotonic clock.
+func Now() time.Time { return time.Now() }
+
+// ExtraDrain is how much longer a stop waits for the requests under way.
+func ExtraDrain() time.Duration { return 0 }

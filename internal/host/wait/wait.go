@@ -1,0 +1,43 @@
+// Package wait has the waits that end early with a context.
+package wait
+
+import (
+	"context"
+	"iter"
+	"time"
+)
+
+// Sleep waits for a time. It returns false if ctx ends first.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	return ctx.Err() == nil && For(ctx, time.After(d))
+}
+
+// For waits until it receives from c, or c is closed. It returns false if ctx ends first.
+func For[T any](ctx context.Context, c <-chan T) bool {
+	select {
+	case <-c:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// Ticks yields once in each period, until ctx ends. A slow loop misses ticks.
+func Ticks(ctx context.Context, period time.Duration) iter.Seq[time.Time] {
+	return func(yield func(time.Time) bool) {
+		ticker := time.NewTicker(period)
+		defer ticker.Stop()
+		for For(ctx, ticker.C) && yield(time.Now()) {
+		}
+	}
+}
+
+// Closed reports whether c, on which nothing is ever sent, has been closed. It does not wait.
+func Closed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
