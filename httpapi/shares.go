@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"pando/internal/cluster/compat"
 	"pando/internal/guard/access"
 	"pando/share"
 	"pando/store"
@@ -76,7 +77,7 @@ func (h *handler) mayEndShare(v *store.View, dir, keep string) error {
 	if !slices.Contains(v.RecordedShares(), dir) {
 		return store.NewError(store.CodeKeyNotFound, dir+" is not shared", v.Index)
 	}
-	if keep != "" && v.Level() < store.LevelChecked {
+	if keep != "" && !compat.Published(v).FullShares() {
 		return &Failure{Status: http.StatusServiceUnavailable, Cause: "etcdserver: not capable: keep needs every member to have started with 1.1 or later"}
 	}
 	for side, api := range map[string]access.API{share.KeepV2: access.V2, share.KeepV3: access.V3} {

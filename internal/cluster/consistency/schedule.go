@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"pando/internal/cluster/compat"
+	"pando/internal/host/wait"
 	"pando/store"
 )
 
@@ -39,7 +41,7 @@ func (c *Checker) FirstCheck() {
 		if p.settled > before.seen {
 			return
 		}
-		c.sleep(c.options.Election / 4)
+		wait.Sleep(c.life, c.options.Election/4)
 	}
 	c.Request()
 }
@@ -96,7 +98,7 @@ func (c *Checker) interval(requested bool) time.Duration {
 
 // begin starts a round, if one is of any use. It returns false if that has to be tried again.
 func (c *Checker) begin(requested bool) bool {
-	canReport := func(m store.Member) bool { return m.ID != c.member.MemberID() && m.Pando >= store.LevelChecked }
+	canReport := func(m store.Member) bool { return m.ID != c.member.MemberID() && compat.Reports(m) }
 	v := c.Verdict()
 	useful := requested || len(v.Findings) > 0 || slices.ContainsFunc(c.member.View().Members(), canReport)
 	if c.alone() { // one last round drops the findings about those who have left
@@ -113,11 +115,4 @@ func (c *Checker) propose() error {
 	defer cancel()
 	_, err := c.member.Do(ctx, store.Checkpoint())
 	return err
-}
-
-func (c *Checker) sleep(d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-c.life.Done():
-	}
 }

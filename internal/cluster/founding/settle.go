@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"pando/internal/cluster/compat"
 	"pando/internal/cluster/peer"
 	"pando/raft"
 	"pando/store"
@@ -76,7 +77,7 @@ func (m *Mark) ask(ctx context.Context, client peer.Client, st raft.Status, memb
 	var urls []string
 	silent := map[uint64]bool{}
 	for _, other := range members {
-		if silent[other.ID] = true; other.Pando >= store.LevelChecked { // no other answers a greeting
+		if silent[other.ID] = true; compat.Reports(other) { // no other answers a greeting
 			urls = append(urls, other.PeerURLs...)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"pando/internal/cluster/compat"
 	"pando/store"
 )
 
@@ -95,10 +96,10 @@ func (g *Guard) besideEtcd3() bool { return g.o.BesideEtcd3 != nil && g.o.Beside
 func LastRunByEtcd34(v *store.View, member uint64) bool {
 	var major, minor int
 	if _, err := fmt.Sscanf(v.ClusterVersion(), "%d.%d", &major, &minor); err != nil {
-		return v.V3 && v.Level() == store.LevelEtcd
+		return v.V3 && !compat.Published(v).AllPando()
 	}
 	return major == 3 && minor >= 4 && slices.ContainsFunc(v.Members(), func(m store.Member) bool {
-		return m.ID == member && m.Name != "" && m.Pando == store.LevelEtcd
+		return m.ID == member && compat.IsEtcd(m)
 	})
 }
 

@@ -18,7 +18,7 @@ func TestReleaseHasNoFaults(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, trace := range []string{"PANDO_FAULTS", "host_faults.go", "fsystest.hooked", "fsystest.Hook", "pando/server.steer"} {
+		for _, trace := range []string{"PANDO_FAULTS", "host/faults.go", "fsystest.hooked", "fsystest.Hook", "pando/internal/host.steer"} {
 			if has := bytes.Contains(binary, []byte(trace)); has != want {
 				t.Errorf("%s has %q: %v", name, trace, has)
 			}

@@ -1,0 +1,49 @@
+package compat
+
+import (
+	"strings"
+	"sync/atomic"
+
+	"pando/store"
+)
+
+// Cluster is what one member knows of the etcds beside it, from the log and from their answers. Any
+// goroutine may call its methods.
+type Cluster struct {
+	Store *store.Store
+	heard atomic.Pointer[string]
+}
+
+// Hear notes that an etcd 3 of a version takes part, before the log has the mark that says so.
+func (c *Cluster) Hear(version string) { c.heard.Store(new(Minor(version))) }
+
+// Heard reports whether Hear was called, and TrustLog has not been since.
+func (c *Cluster) Heard() bool { return c.heard.Load() != nil }
+
+// TrustLog forgets what was heard: this member has caught up, and its log knows better.
+func (c *Cluster) TrustLog() { c.heard.Store(nil) }
+
+// Migrating reports whether the cluster is moving live from etcd 3: it has the mark, or is about
+// to get it. A nil Cluster is not.
+func (c *Cluster) Migrating() bool {
+	return c != nil && (c.Heard() || c.Store.View().MarkedBesideEtcd3())
+}
+
+// Etcd3 returns "3.4" or "3.5" if such an etcd may apply what is proposed now, and otherwise "".
+func (c *Cluster) Etcd3() string {
+	if heard := c.heard.Load(); heard != nil {
+		return *heard
+	}
+	if v := c.Store.View(); v.BesideEtcd3() {
+		return Minor(v.ClusterVersion())
+	}
+	return ""
+}
+
+// Minor returns "3.4" for "3.4.23", and other text as it is.
+func Minor(version string) string {
+	if parts := strings.SplitN(version, ".", 3); len(parts) == 3 {
+		return parts[0] + "." + parts[1]
+	}
+	return version
+}

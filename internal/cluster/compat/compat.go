@@ -1,0 +1,105 @@
+// Package compat says what a cluster may do, given the programs that its members run. Each member
+// publishes a level in its record, and no package but this one and store compares levels.
+//
+// There are two sources, which must be kept apart:
+//
+//   - Abilities follow from the log alone, so all members find the same at the same index. Whoever
+//     applies an entry may ask only Applied.
+//   - A Cluster also knows what peers have said, which the log may not show yet. Only whoever
+//     proposes or serves may ask it.
+package compat
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"pando/store"
+)
+
+// Own is the level that this release publishes.
+const Own = store.LevelChecked
+
+// IsPando reports whether Pando has written a member's record.
+func IsPando(m store.Member) bool { return m.Pando > store.LevelEtcd }
+
+// IsEtcd reports whether an etcd was the last to start as a member.
+func IsEtcd(m store.Member) bool { return m.Name != "" && m.Pando == store.LevelEtcd }
+
+// Reports is true of a member that tells others about its data, as Pando does since 1.1.
+func Reports(m store.Member) bool { return m.Pando >= store.LevelChecked }
+
+// Placeholder is the level that stands for a member which has never started. Pando 1.0 may start in
+// that place, unless the cluster is self-managed: it has no --join to get a certificate with.
+func Placeholder(selfManaged bool) int {
+	if selfManaged {
+		return store.LevelChecked
+	}
+	return store.LevelV3
+}
+
+// Abilities are what the member records allow.
+type Abilities struct {
+	records interface {
+		Level() int
+		ClusterVersion() string
+	}
+}
+
+// Applied returns the abilities at the entry at hand. Only whoever applies may use them.
+func Applied(s *store.Store) Abilities { return Abilities{s} }
+
+// Published returns the abilities in a published state.
+func Published(v *store.View) Abilities { return Abilities{v} }
+
+func (a Abilities) members() []store.Member {
+	if v, ok := a.records.(*store.View); ok {
+		return v.Members()
+	}
+	_, members := a.records.(*store.Store).Members()
+	return members()
+}
+
+// AllPando reports whether some members have started, and all of them as Pando.
+func (a Abilities) AllPando() bool { return a.records.Level() > store.LevelEtcd }
+
+// FullShares reports whether all members have the shares of 1.1: they check writes strictly, copy a
+// large directory in steps, and can end a share with the keys in one API only.
+func (a Abilities) FullShares() bool { return a.records.Level() >= store.LevelChecked }
+
+// Standbys reports whether every leader leaves it to a client to promote a standby.
+func (a Abilities) Standbys() bool { return a.records.Level() >= store.LevelChecked }
+
+// AtFirstRelease reports whether Pando 1.0 is the oldest program among the members.
+func (a Abilities) AtFirstRelease() bool { return a.records.Level() == store.LevelV3 }
+
+// HasFirstRelease reports whether any member may run Pando 1.0.
+func (a Abilities) HasFirstRelease() bool {
+	return slices.ContainsFunc(a.members(), func(m store.Member) bool { return m.Pando == store.LevelV3 })
+}
+
+// Version2 reports whether the cluster's version is that of etcd 2.
+func (a Abilities) Version2() bool { return strings.HasPrefix(a.records.ClusterVersion(), "2.") }
+
+// Version3 reports whether it is a later one. etcd 3 goes on from no lower version than it has set.
+func (a Abilities) Version3() bool { return a.records.ClusterVersion() != "" && !a.Version2() }
+
+// WhyNoV3 says why the members cannot serve the v3 API, "" if they can. starting means that one has
+// yet to say what it runs.
+func (a Abilities) WhyNoV3() (why string, starting bool) {
+	members := a.members()
+	for _, m := range members {
+		switch {
+		case m.Pando >= store.LevelV3 || len(members) == 1:
+		case !m.Started():
+			why, starting = fmt.Sprintf("member %x has never been started", m.ID), true
+		default:
+			return "member " + m.Name + " runs etcd 2.3, or a pando that knows no v3 API: upgrade it first", false
+		}
+	}
+	return why, starting
+}
+
+// V3Everywhere reports whether the v3 API is open on all members. An etcd 3 that was only tried on
+// one directory leaves a database there alone, and the cluster's version as it was.
+func V3Everywhere(v *store.View) bool { return v.V3 && !Published(v).Version2() }
