@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"crypto/x509"
 	"slices"
 	"time"
 
@@ -23,7 +22,7 @@ func (s *server) startGuard() {
 	s.metrics.HideDirectories(func() bool { return !s.knowsRestrictions() || s.guard.Now().Any() })
 	s.metrics.CountShares(func() []string { return s.store.View().Shares })
 	s.startEnrollment()
-	s.enforce(s.life, s.certs)
+	s.ports.Enforce(s)
 }
 
 // knowsRestrictions reports whether inherit has seen the replayed state.
@@ -100,26 +99,17 @@ func (s *server) recordInherited() bool {
 	return true
 }
 
-// demandsOf asks the server that is in s by the time of the first handshake.
-func demandsOf(s **server) demands {
-	return demands{
-		clients:      func(ctx context.Context) bool { return (*s).demandsOfClients(ctx) },
-		peers:        func(context.Context) bool { return (*s).holdsForPeers(access.PeerCertificates) },
-		addresses:    func(context.Context) bool { return (*s).holdsForPeers(access.PeerAddresses) },
-		acceptClient: func(c *x509.Certificate) error { return (*s).acceptClient(c) },
-		catchUp:      func(ctx context.Context, c *x509.Certificate) { (*s).catchUpFor(ctx, c) },
+// Restricts implements ports.Policy. A client's handshake waits until the answer is known.
+func (s *server) Restricts(ctx context.Context, r access.Restriction) bool {
+	if r != access.ClientCertificates {
+		return s.holdsForPeers(r)
 	}
-}
-
-// demandsOfClients is tlsconfig.Options.Demand. A handshake waits until the answer is known.
-func (s *server) demandsOfClients(ctx context.Context) bool {
 	select {
 	case <-s.restricted:
-		return s.guard.Restricts(s.View(), access.ClientCertificates)
 	case <-ctx.Done():
 	case <-s.life.Done():
 	}
-	return !s.knowsRestrictions() || s.guard.Restricts(s.View(), access.ClientCertificates)
+	return !s.knowsRestrictions() || s.guard.Restricts(s.View(), r)
 }
 
 // holdsForPeers reports whether a restriction of the peer port is in force. It cannot wait, because

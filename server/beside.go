@@ -25,7 +25,7 @@ import (
 // This file connects a member to package etcd3, for clusters in which etcd 3.4 or 3.5 takes part.
 
 func (s *server) newBeside() *etcd3.Etcd3 {
-	client := s.certs.peerClient(time.Second)
+	client := s.ports.PeerClient(time.Second)
 	kept := client.Transport.(*http.Transport)
 	kept.DisableKeepAlives, kept.MaxIdleConnsPerHost, kept.IdleConnTimeout = false, 8, 3*time.Second
 	context.AfterFunc(s.life, kept.CloseIdleConnections)

@@ -11,7 +11,7 @@
 //	routes.go            where each of them is dialled; peerport.go has what they may ask
 //	rollcall.go          runs packages rollcall and founding
 //	discovery.go         what the log says about a discovery service
-//	enrollment.go        members of --init and --join; ownhosts.go has their names and addresses
+//	enrollment.go        members of --init and --join
 //	housekeeping.go      what a member writes by itself, and the clock that keys expire by
 //	equal.go             comparing this member with the others, and its quarantine
 //	missingkeys.go       a member without etcd's database asks whether the others have it
@@ -35,8 +35,5 @@
 //	past.go              earlier states, and what members ask each other about them
 //	leaderwatch.go       who leads, and when that changes
 //	proxymode.go         a proxy
-//	ports.go             the sockets of a server; bind.go and unixsocket.go bind them
-//	tls.go               the certificates of both ports
-//	secureport.go        which server gets a client's TLS connection
-//	service.go listen.go what both have in common: ports, their limits, an end
+//	service.go           what both have in common: ports and an end
 package server

@@ -19,22 +19,7 @@ import (
 	"pando/metrics"
 	"pando/raft"
 	"pando/store"
-	"pando/tlsconfig"
 )
-
-// useOwnCertificates points a port of a self-managed member to its files.
-func useOwnCertificates(o *tlsconfig.Options, cfg *config.Config, d demands) {
-	dir, pair := enroll.DirOf(cfg.DataDir), ca.ServerPair
-	o.Accept, o.CatchUp = d.acceptClient, d.catchUp
-	o.Hint = "a client needs the CA's certificate and one of its own: `pando env` names root's, and `pando cert` makes others"
-	if o.Port == "peer" {
-		o.Hint = "only members with this cluster's CA belong on this port. If this goes on, there are two clusters: one machine " +
-			"has lost its data and begun a new cluster with --init, or was left out of a restore. Find out which has your keys; " +
-			"move the other's directory aside, and start it with --join"
-		pair, o.Accept, o.CatchUp, o.Anonymous = ca.MemberPair, enroll.AcceptPeer, nil, enroll.Protocol
-	}
-	o.CertFile, o.KeyFile, o.TrustedCAFile = dir.CertFile(pair), dir.KeyFile(pair), dir.CertFile(ca.CAPair)
-}
 
 // startEnrollment begins what a self-managed member does beyond others. It comes after the guard and
 // before any port is served.
@@ -74,19 +59,19 @@ func (s *server) vouches() func(v *store.View, name, generation string) bool {
 	return func(v *store.View, name, generation string) bool { return s.enrollment.Vouches(v, name, generation) }
 }
 
-// acceptClient is tlsconfig.Options.Accept for the client port.
-func (s *server) acceptClient(c *x509.Certificate) error {
+// AcceptClient implements ports.Policy.
+func (s *server) AcceptClient(c *x509.Certificate) error {
 	if !s.knowsRestrictions() {
 		return errors.New("this member is still reading its log")
 	}
 	return s.enrollment.AcceptClient(s.View(), c)
 }
 
-// catchUpFor holds up a handshake while the member starts, and if another member may have signed the
+// AwaitClient holds up a handshake while the member starts, and if another member may have signed the
 // certificate a moment ago.
-func (s *server) catchUpFor(ctx context.Context, c *x509.Certificate) {
+func (s *server) AwaitClient(ctx context.Context, c *x509.Certificate) {
 	const pause = 20 * time.Millisecond
-	known := func() bool { return s.acceptClient(c) == nil && s.enrollment.KnowsUser(s.View(), c.Subject.CommonName) }
+	known := func() bool { return s.AcceptClient(c) == nil && s.enrollment.KnowsUser(s.View(), c.Subject.CommonName) }
 	if !ca.Client.Marks(c) || known() {
 		return
 	}

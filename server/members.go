@@ -13,6 +13,7 @@ import (
 	"pando/config"
 	"pando/httpapi"
 	"pando/internal/host"
+	"pando/internal/ports"
 	"pando/raft"
 	"pando/store"
 )
@@ -155,7 +156,7 @@ func (s *server) propose(ctx context.Context, c memberChange) error {
 	node := s.node.AsOf(c.AsOf)
 	_, known := s.View().Member(c.ID)
 	switch {
-	case c.Method == http.MethodPost && !known && s.cfg.SelfManaged() && len(s.View().Members()) >= maxMembers:
+	case c.Method == http.MethodPost && !known && s.cfg.SelfManaged() && len(s.View().Members()) >= ports.MaxMembers:
 		return errTooManyMembers
 	case c.Method == http.MethodDelete && c.IfSilent:
 		return node.RemoveIfSilent(ctx, c.ID)

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"pando/httpapi"
+	"pando/internal/ports"
 	"pando/raft"
 )
 
@@ -49,7 +50,7 @@ var (
 	errLearnerBehind  = &refusal{learnerBehind, raft.ErrLearnerBehind.Error()}
 	errNoLearners     = &refusal{noLearners, raft.ErrNoLearners.Error()}
 	errMemberAnswers  = &refusal{selfManaged, raft.ErrMemberAnswers.Error()}
-	errTooManyMembers = &refusal{selfManaged, "the cluster has " + strconv.Itoa(maxMembers) + " members, which is the limit: remove one first"}
+	errTooManyMembers = &refusal{selfManaged, "the cluster has " + strconv.Itoa(ports.MaxMembers) + " members, which is the limit: remove one first"}
 	errChosenVoters   = &refusal{selfManaged, "the member is a read replica, and this cluster chooses its voters itself: see --voters"}
 )
 

@@ -15,18 +15,6 @@ import (
 // In a self-managed cluster every member joins as a learner, and the leader chooses the voters
 // (raft.Config.Voting). The learners are read replicas: they serve clients like any follower.
 
-// maxMembers bounds a self-managed cluster, in which each member is connected to every other.
-const maxMembers = 32
-
-// moreConnections is what the peer port of a self-managed member takes beyond peerConnections: for
-// each other member two streams, a presence, questions, and what rafthttp leaves idle after a join.
-func moreConnections(cfg *config.Config) int {
-	if !cfg.SelfManaged() {
-		return 0
-	}
-	return 24 * maxMembers
-}
-
 // awaitMembers is transport.Config.AwaitMembers. Only where the peer port demands the cluster's own
 // certificates is every stranger a member that the log will name soon.
 func awaitMembers(cfg *config.Config) time.Duration {
@@ -34,14 +22,6 @@ func awaitMembers(cfg *config.Config) time.Duration {
 		return 0
 	}
 	return 3 * time.Second
-}
-
-// clientConnections is the limit of the client port. It leaves descriptors for moreConnections in
-// both directions, unless that would take more than half of them.
-func clientConnections(cfg *config.Config) (int, error) {
-	n, err := config.CheckFDLimit(0)
-	n = max(n-2*moreConnections(cfg), (n+1)/2)
-	return min(n, cmp.Or(cfg.Limits.Connections, n)), err
 }
 
 // voting is raft.Config.Voting: nil unless the cluster is self-managed. The stored settings count,

@@ -15,6 +15,7 @@ import (
 	"pando/httpapi"
 	"pando/internal/guard/access"
 	"pando/internal/host"
+	"pando/internal/ports"
 	"pando/metrics"
 	"pando/peerstats"
 	"pando/raft"
@@ -48,7 +49,7 @@ func (s *server) api(setLogLevel func(name string) bool) http.Handler {
 		V3: s.v3Version, OpenV3: s.prepareSharing, Directories: func() any { return s.metrics.Directories() },
 		Enrollment: s.enrollmentAPI(),
 		CORS:       s.cfg.CORS, Auth: s.auth, Guard: s.guard, Logger: s.logs.Named(logAPI), Slow: s.cfg.SlowRequest, Pprof: s.cfg.EnablePprof,
-		Now: host.Now, Limits: portLimits(s.cfg), Budget: s.budget,
+		Now: host.Now, Limits: ports.ClientLimits(s.cfg), Budget: s.budget,
 		Observer: s.metrics, Tracer: s.tracer, Metrics: s.metrics, Statistics: &statistics{s, time.Now()},
 		Clients: s.audit.clients, Audit: s.audit.log, Cluster: s.audit.cluster,
 		EngineStatus: s.engineStatus, SetLogLevel: setLogLevel, Alarms: s.alarms, Migration: migration{s},

@@ -11,10 +11,10 @@ import (
 	"pando/config"
 	"pando/discovery"
 	"pando/fsys"
-	"pando/httpapi"
 	"pando/internal/cluster/peer"
 	"pando/internal/guard/budget"
 	"pando/internal/host"
+	"pando/internal/ports"
 	"pando/proxy"
 	"pando/tlsconfig"
 )
@@ -23,35 +23,21 @@ import (
 type proxyServer struct {
 	service
 	proxy *proxy.Proxy
-	port  *http.Server
-	// metricsPort is nil without --listen-metrics-urls.
-	metricsPort *http.Server
-	cancel      context.CancelFunc // ends enforce
 }
 
 // startProxy binds the ports, finds members to begin with and serves.
 func startProxy(cfg *config.Config, o Options) (Process, error) {
-	connections, err := config.CheckFDLimit(2 * cfg.Limits.Connections)
+	s := new(proxyServer)
+	err := s.openPorts(noContext, cfg, ports.Proxy, o.Logger)
 	if err != nil {
 		return nil, err
 	}
-	parts := newService(o.Logger)
-	log := parts.log
+	log, certs := s.log, s.ports.PeerTLS()
 	if cfg.Audit.Log != "" {
 		log.Warn("a proxy writes no audit log: give --audit-log to the members, which record the requests that it passes on")
 	}
-	certs, err := loadCertificates(cfg, log, demands{})
-	if err != nil {
-		return nil, err
-	}
-	bound, err := bindPorts(cfg, false, log)
-	if err != nil {
-		return nil, err
-	}
-	clients := bound.clients
-	s := &proxyServer{service: parts}
 	streams := budget.New(budget.Options{Process: debug.SetMemoryLimit(-1), Streams: cfg.Limits.AllStreams, Logger: log})
-	asking, first := certs.peerClient(joinTimeout), false
+	asking, first := s.ports.PeerClient(joinTimeout), false
 	s.proxy, err = proxy.New(noContext, proxy.Config{
 		FS: host.FS(), DataDir: cfg.DataDir, CheckCluster: true,
 		Bootstrap: func(ctx context.Context) ([]string, error) {
@@ -59,8 +45,8 @@ func startProxy(cfg *config.Config, o Options) (Process, error) {
 			return firstPeers(ctx, cfg, log)
 		},
 		Ask:         func(ctx context.Context, url string) (proxy.Cluster, error) { return askCluster(ctx, asking, url) },
-		Transport:   func(connect proxy.Connect) *http.Transport { return certs.peers.Transport(tlsconfig.Dial(connect)) },
-		SecureRPC:   func(connect proxy.Connect) proxy.Connect { return certs.peers.DialHTTP2(connect) },
+		Transport:   func(connect proxy.Connect) *http.Transport { return certs.Transport(tlsconfig.Dial(connect)) },
+		SecureRPC:   func(connect proxy.Connect) proxy.Connect { return certs.DialHTTP2(connect) },
 		CORS:        len(cfg.CORS) > 0,
 		FailureWait: cfg.Proxy.FailureWait, RefreshInterval: cfg.Proxy.RefreshInterval,
 		DialTimeout: cfg.Proxy.DialTimeout, WriteTimeout: cfg.Proxy.WriteTimeout, ReadTimeout: cfg.Proxy.ReadTimeout,
@@ -71,53 +57,27 @@ func startProxy(cfg *config.Config, o Options) (Process, error) {
 		Logger: log,
 	})
 	if err != nil {
-		bound.close()
+		s.ports.Close()
 		return nil, fsys.Advise(host.FS(), err, cfg.DataDir)
 	}
 	o.opening()
-	var life context.Context
-	life, s.cancel = context.WithCancel(noContext)
-	s.enforce(life, certs)
+	s.ports.Enforce(nil)
 	if cfg.ClientTLS.CAAlone() {
 		s.reportCAAlone("", false)
 	}
-	// Each client may need a connection to a member.
-	clients.limit(max(1, connections/2))
-	for _, l := range cfg.ListenClient {
-		log.Info("proxy: listening for client requests on " + l.URL)
-	}
-	s.port = s.newPort(cfg)
-	openAccounts(s.port, streams)
-	reportRefused(s.port, certs.clients)
-	s.serve(clients, s.port, "client", certs.clients.Server(clientProtocols...))
-	s.metricsPort = s.serveMetrics(bound.metrics, s.proxy, certs)
-	o.settled(clients, first)
+	s.ports.ServeProxy(s.proxy, streams)
+	o.settled(s.ports.ClientURLs(), first)
 	return s, nil
-}
-
-// newPort returns the server of the client port.
-func (s *proxyServer) newPort(cfg *config.Config) *http.Server {
-	h := httpapi.WithCORS(cfg.CORS, s.proxy)
-	if cfg.Proxy.ReadOnly {
-		h = proxy.ReadOnly(h)
-	}
-	limits := portLimits(cfg)
-	limits.Streams = cfg.Limits.RPCStreams // a connection learns its limit before it shows whether it speaks gRPC
-	port := httpapi.NewHTTPServer(httpapi.WithHosts(cfg.Hosts, h), s.log, limits)
-	s.proxy.Attach(port)
-	return port
 }
 
 // Close implements Process: watches are cut, because nothing else would end them; other requests get their answers.
 func (s *proxyServer) Close() error {
 	ctx, cancel := context.WithTimeout(noContext, drain)
 	defer cancel()
-	s.cancel()
 	s.proxy.StopWatches()
-	shutdown(ctx, s.port)
-	shutdown(ctx, s.metricsPort)
+	s.ports.ShutdownClients(ctx)
 	s.proxy.Close()
-	s.wg.Wait()
+	s.ports.Close()
 	err := s.why(nil)
 	if err == nil {
 		s.log.Info("stopped: no more requests are forwarded")

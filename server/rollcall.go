@@ -16,7 +16,7 @@ const (
 
 // greeter returns the client for roll calls.
 func (s *server) greeter() peer.Client {
-	c := peer.Client{HTTP: s.certs.peerClient(greetTimeout)}
+	c := peer.Client{HTTP: s.ports.PeerClient(greetTimeout)}
 	if s.identity != nil {
 		c.OwnKey = s.identity.PeerKey()
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
-	"strings"
 	"sync"
 	"time"
 
@@ -16,7 +15,6 @@ import (
 	"pando/config"
 	"pando/discovery"
 	"pando/eventhistory"
-	"pando/front"
 	"pando/httpapi"
 	"pando/internal/cluster/bootstrap"
 	"pando/internal/cluster/consistency"
@@ -33,6 +31,7 @@ import (
 	"pando/internal/host"
 	"pando/internal/host/datadir"
 	"pando/internal/member/machine"
+	"pando/internal/ports"
 	"pando/metrics"
 	"pando/raft"
 	"pando/raft/recovery"
@@ -50,7 +49,6 @@ var noContext = context.Background()
 type server struct {
 	service
 	cfg     *config.Config
-	certs   certificates
 	store   *store.Store
 	auth    *auth.Service
 	guard   *access.Guard
@@ -81,12 +79,7 @@ type server struct {
 	// transport is the way to the other members; peers decides who they are.
 	transport *transport.Transport
 
-	clients                 listeners // bound sockets of the client port
-	front                   *front.Server
-	clientPort, membersPort *http.Server
-	rpcPort                 *http.Server // where only gRPC is spoken; nil if there is no such port
-	metricsPort             *http.Server // nil without --listen-metrics-urls
-
+	wg         sync.WaitGroup  // its goroutines
 	life       context.Context // ends when the server begins to stop
 	cancel     context.CancelFunc
 	open       chan struct{} // closed when keys may be served
@@ -107,33 +100,21 @@ type server struct {
 // until the log has been replayed; version, health and members answer at once.
 func start(begin *bootstrap.Start, o Options) (*server, error) {
 	cfg := begin.Config
-	connections, err := clientConnections(cfg)
-	if err != nil {
-		return nil, err
-	}
-	parts := newService(o.Logger)
-	var s *server // is there before the first handshake
-	certs, err := loadCertificates(cfg, parts.log, demandsOf(&s))
-	if err != nil {
-		return nil, err
-	}
-	bound, err := bindPorts(cfg, true, parts.log)
-	if err != nil {
-		return nil, err
-	}
-	clients, peers := bound.clients, bound.peers
-	s = &server{
-		service: parts, cfg: cfg, certs: certs, clients: clients, identity: begin.Identity,
+	s := &server{
+		cfg: cfg, identity: begin.Identity,
 		store: store.New(store.Options{HistorySize: cfg.EventHistory, Now: host.Now}),
 		open:  make(chan struct{}), restricted: make(chan struct{}), elected: make(chan struct{}, 1),
 	}
+	s.life, s.cancel = context.WithCancel(noContext)
+	if err := s.openPorts(s.life, cfg, ports.Member, o.Logger); err != nil {
+		return nil, err
+	}
 	if err := s.openAudit(); err != nil {
-		bound.close()
+		s.ports.Close()
 		return nil, err
 	}
 	s.metrics = metrics.New(config.Version, s.store.Hub().Span, s.state)
 	s.budget = s.newBudget()
-	s.life, s.cancel = context.WithCancel(noContext)
 	s.preparePeers(begin.Mark)
 	s.lockout = &etcdLockout{snapDir: cfg.SnapDir, log: s.log}
 	s.past = s.newPast()
@@ -146,26 +127,20 @@ func start(begin *bootstrap.Start, o Options) (*server, error) {
 	if err := s.startNode(begin); err != nil {
 		s.equal.Close()
 		s.audit.log.Close()
-		bound.close()
+		s.ports.Close()
 		return nil, errors.Join(err, s.machine.Database().Close())
 	}
 	o.opening()
 	s.past.Open(s.machine.LastAtStart())
 	s.shareWork.Go(func() { s.past.Run(s.life) })
-	clients.limit(connections)
-	peers.wrap(transport.NewListener)
-	peers.limit(peerConnections + moreConnections(cfg))
 	s.startGuard()
 	s.startAudit()
 	s.scheduleBackups()
 	s.startTracing()
 	api := s.api(o.SetLogLevel)
-	s.serveAPI(api)
-	s.metricsPort = s.serveMetrics(bound.metrics, api, certs)
-	s.membersPort = httpapi.NewHTTPServer(s.guardPeerPort(s.peerHandler()), s.log, peerLimits())
-	reportRefused(s.membersPort, s.certs.peers)
-	s.serve(peers, s.membersPort, "peer", s.certs.peers.Server()) // HTTP/1.1 only, as rafthttp speaks it
-	s.settled = func() { o.settled(clients, s.first) }
+	s.ports.ServeClients(api, s.startV3(), s, s.budget, s.logs.Named(logAPI))
+	s.ports.ServePeers(s.guardPeerPort(s.peerHandler()))
+	s.settled = func() { o.settled(s.ports.ClientURLs(), s.first) }
 	s.wg.Add(1)
 	go s.housekeeping()
 	s.shareWork.Go(s.reclaimRoom)
@@ -182,28 +157,14 @@ func (s *server) preparePeers(mark *founding.Mark) {
 	s.peers.beside, s.peers.awaitMembers = s.beside, awaitMembers(s.cfg)
 	s.peers.metrics, s.peers.heartbeat = s.metrics, s.cfg.Heartbeat
 	s.peers.equal, s.peers.maySend = s.equal, s.maySendSnapshot
-	s.peers.certs, s.peers.transportLog = s.certs.peers, s.logs.Named(logTransport)
+	s.peers.certs, s.peers.transportLog = s.ports.PeerTLS(), s.logs.Named(logTransport)
 }
 
-// serveAPI begins to answer clients.
-func (s *server) serveAPI(api http.Handler) {
-	limits := portLimits(s.cfg)
-	api = httpapi.WithHosts(s.cfg.Hosts, s.serveV3(api))
-	s.clientPort = s.newClientPort(api, limits)
-	s.front = front.New(api, front.Options{
-		HeaderTimeout: limits.HeaderTimeout, IdleTimeout: limits.IdleTimeout, BodyTimeout: bodyTimeout,
-		HeaderBytes: limits.HeaderBytes, Logger: s.logs.Named(logAPI),
-		Brief: s.isBrief, Held: func() { s.node.Drive() },
-		Elsewhere: func(path string) bool { // what lasts as long as asked for: profiles, backups, and watches of the v3 API
-			return strings.HasPrefix(path, "/debug/") || path == "/v2/snapshot" || httpapi.IsPast(path) || v3.InJSON(path)
-		},
-	})
-	s.serveClients(api, limits)
-	s.serveRPC(limits)
-}
+// Drive implements ports.Batcher.
+func (s *server) Drive() { s.node.Drive() }
 
-// isBrief reports whether the handler of a request does not wait: it writes while others do, and keys are served.
-func (s *server) isBrief(r *http.Request) bool {
+// Brief reports whether the handler of a request does not wait: it writes while others do, and keys are served.
+func (s *server) Brief(r *http.Request) bool {
 	select {
 	case <-s.open:
 		return s.Crowded() && httpapi.IsWrite(r) && !s.slowToReserve(r)
@@ -212,9 +173,6 @@ func (s *server) isBrief(r *http.Request) bool {
 	}
 }
 
-// bodyTimeout is how long the body of a plain request may take: it is no longer than a chunk of those that httpapi reads.
-const bodyTimeout = 30 * time.Second
-
 // startNode opens the data directory, starts the engine and connects it to the
 // other members.
 func (s *server) startNode(begin *bootstrap.Start) error {
@@ -222,7 +180,7 @@ func (s *server) startNode(begin *bootstrap.Start) error {
 	s.resumeCollector = pauseCollector() // what v2 reads from the disk stays: there is nothing to collect
 	defer s.wg.Go(s.resumeCollectorSoon)
 	network := bootstrap.Network{
-		Peers: peer.Client{HTTP: s.certs.peerClient(joinTimeout)}, Etcd3: s.beside,
+		Peers: peer.Client{HTTP: s.ports.PeerClient(joinTimeout)}, Etcd3: s.beside,
 		Discovery: func() discovery.Service { return tokenOf(cfg, s.log) },
 	}
 	node, err := raft.Start(raft.Config{
@@ -244,7 +202,7 @@ func (s *server) startNode(begin *bootstrap.Start) error {
 	if err != nil {
 		return err
 	}
-	if err := begin.Begun(ownPorts{cfg, s.clients, s.certs}); err != nil {
+	if err := begin.Begun(s.ports); err != nil {
 		return errors.Join(err, node.Close())
 	}
 	s.node = node
@@ -268,10 +226,6 @@ func (s *server) startNode(begin *bootstrap.Start) error {
 	return nil
 }
 
-// peerConnections bounds the connections to the peer port, out of the descriptors
-// that are kept for files and peers.
-const peerConnections = 100
-
 // drain is how long requests that are under way may take when the server stops.
 const drain = 3 * time.Second
 
@@ -290,33 +244,22 @@ func (s *server) Close() error {
 	s.handOver(ctx)
 	s.store.StopWatches()
 	s.v3.close()
-	s.front.Shutdown(ctx)
-	shutdown(ctx, s.clientPort)
-	shutdown(ctx, s.rpcPort)
-	shutdown(ctx, s.v3.sniffedPort)
-	shutdown(ctx, s.metricsPort)
+	s.ports.ShutdownClients(ctx)
 	s.shareWork.Wait()
 	s.transport.Stop()
-	shutdown(ctx, s.membersPort)
+	s.ports.ShutdownPeers(ctx)
 	covered := s.writeLastSnapshot()
 	s.past.Close()
 	err := errors.Join(s.node.Close(), s.machine.Database().Close())
 	s.settleLockout(covered)
 	s.audit.log.Close()
-	s.front.Wait()
+	s.ports.Close()
 	s.wg.Wait()
 	s.stopTracing()
 	if err = s.why(err); err == nil {
 		s.log.Info("stopped: everything that was acknowledged is on disk")
 	}
 	return err
-}
-
-// shutdown ends a port, if there is one, and waits for its requests, but not longer than ctx.
-func shutdown(ctx context.Context, port *http.Server) {
-	if port != nil && port.Shutdown(ctx) != nil {
-		port.Close()
-	}
 }
 
 // handOver gives the leadership away before a planned stop, so that the others

@@ -1,13 +1,13 @@
 package server
 
 import (
-	"crypto/tls"
-	"errors"
-	"net"
-	"net/http"
+	"context"
 	"sync"
 
 	"go.uber.org/zap"
+
+	"pando/config"
+	"pando/internal/ports"
 )
 
 // The loggers' names.
@@ -21,34 +21,20 @@ const (
 
 // service is what a member and a proxy have in common: ports that are served, and an end.
 type service struct {
-	logs *zap.Logger     // of which each package gets one with its name
-	log  *zap.Logger     // the server's own
-	wg   *sync.WaitGroup // its goroutines
+	logs  *zap.Logger // of which each package gets one with its name
+	log   *zap.Logger // the server's own
+	ports *ports.Ports
 
 	fatal   chan struct{} // closed at the first fatal error
 	reason  error         // it; read after fatal is closed
-	failing *sync.Once
+	failing sync.Once
 }
 
-func newService(logs *zap.Logger) service {
-	return service{logs: logs, log: logs.Named(logServer), wg: new(sync.WaitGroup), fatal: make(chan struct{}), failing: new(sync.Once)}
-}
-
-// serve answers on the listeners until the port is shut down.
-func (s *service) serve(ls listeners, port *http.Server, kind string, secured *tls.Config) {
-	for _, l := range ls {
-		s.log.Info("serving " + kind + " requests on " + l.url())
-		s.accept(port.Serve, l.accepting(secured))
-	}
-}
-
-// accept runs what accepts from a listener. If that fails before the port is shut down, the service does.
-func (s *service) accept(serve func(net.Listener) error, from net.Listener) {
-	s.wg.Go(func() {
-		if err := serve(from); err != nil && !errors.Is(err, http.ErrServerClosed) {
-			s.fail(err)
-		}
-	})
+// openPorts begins a service.
+func (s *service) openPorts(ctx context.Context, cfg *config.Config, kind ports.Kind, logs *zap.Logger) (err error) {
+	s.logs, s.log, s.fatal = logs, logs.Named(logServer), make(chan struct{})
+	s.ports, err = ports.Open(ctx, cfg, kind, s.log, s.fail)
+	return err
 }
 
 // fail ends the service because of err; only the first one counts.

@@ -2,6 +2,7 @@ package server
 
 import (
 	"errors"
+	"net/http"
 
 	"go.uber.org/zap"
 
@@ -10,6 +11,7 @@ import (
 	"pando/internal/cluster/bootstrap"
 	"pando/internal/host"
 	"pando/internal/host/datadir"
+	"pando/internal/ports"
 )
 
 // Options are what the process gives a server.
@@ -32,18 +34,10 @@ func (o Options) opening() {
 	}
 }
 
-// settled hands on the URLs of the listeners. first: the data directory was empty.
-func (o Options) settled(clients listeners, first bool) {
-	if o.Settled == nil {
-		return
+func (o Options) settled(clientURLs []string, first bool) {
+	if o.Settled != nil {
+		o.Settled(clientURLs, first)
 	}
-	var urls []string
-	for _, l := range clients {
-		if !l.onlyRPC {
-			urls = append(urls, l.url())
-		}
-	}
-	o.Settled(urls, first)
 }
 
 // Process is what runs until it is told to stop: a member or a proxy.
@@ -97,14 +91,15 @@ func notFirst(who string, log *zap.Logger) {
 
 func machineOf(cfg *config.Config) bootstrap.Machine {
 	return bootstrap.Machine{
-		Disk:  host.FS(),
-		Hosts: func() []string { return ownHosts(cfg) },
-		CanServe: func() error {
-			bound, err := bindPorts(cfg, true, zap.NewNop())
-			if err == nil {
-				bound.close()
-			}
-			return err
-		},
+		Disk:     host.FS(),
+		Hosts:    func() []string { return ports.Hosts(cfg) },
+		CanServe: func() error { return ports.Check(cfg) },
 	}
+}
+
+// OwnClient makes an HTTP client for requests to the server on this machine that has the same configuration: whoever answers there
+// is taken for it, whatever name its certificate is for, and is shown that certificate. at is one of the addresses that are
+// listened on.
+func OwnClient(cfg *config.Config, at config.Listen) (*http.Client, error) {
+	return ports.OwnClient(cfg, at)
 }

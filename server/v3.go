@@ -6,8 +6,8 @@ import (
 	"strings"
 	"sync"
 
-	"pando/httpapi"
 	"pando/internal/member/machine"
+	"pando/internal/ports"
 	"pando/store"
 	v3 "pando/v3"
 )
@@ -15,10 +15,6 @@ import (
 // v3Gate is the way to etcd's v3 API. It has a server only with --enable-v3.
 type v3Gate struct {
 	server *v3.Server
-	conns  *inbox
-	// sniffed has the connections of HTTP/2 over TLS that turned out not to be gRPC's.
-	sniffed     *inbox
-	sniffedPort *http.Server
 
 	leader leaderWatch
 
@@ -28,26 +24,13 @@ type v3Gate struct {
 // v3ClusterVersion is what /0/version says once the log holds v3 requests: etcd 3.4 and 3.5 go on from it.
 const v3ClusterVersion = "3.4.0"
 
-// serveV3 begins to answer clients of the v3 API. It returns api with what HTTP clients have of it: JSON, and gRPC over TLS.
-func (s *server) serveV3(api http.Handler) http.Handler {
+// startV3 makes the server of the v3 API, if that is on.
+func (s *server) startV3() ports.RPC {
 	if !s.cfg.EnableV3 {
-		return api
+		return nil
 	}
 	s.v3.server = v3.NewServer(v3Adapter{s}, s.machine.Database(), s.v3Options())
-	s.v3.conns = newInbox()
-	s.accept(s.v3.server.Serve, s.v3.conns)
-	gateway := httpapi.WithCORS(s.cfg.CORS, ownPages(s.cfg.CORS, s.v3.server.Gateway()))
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if isRPC(r) {
-			s.v3.server.ServeHTTP(w, r)
-			return
-		}
-		if v3.InJSON(r.URL.Path) && !s.cfg.APIs.GatewayOff {
-			gateway.ServeHTTP(w, r)
-			return
-		}
-		api.ServeHTTP(w, r)
-	})
+	return s.v3.server
 }
 
 // v3Version is the version of etcd whose v3 API is served, "" while none is: programs ask before they speak it.

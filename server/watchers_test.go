@@ -43,7 +43,7 @@ func startHere(t testing.TB, args ...string) (s *server, addr string) {
 			t.Errorf("closing the server: %v", err)
 		}
 	})
-	return s, s.clients[0].Addr().String()
+	return s, strings.TrimPrefix(s.ports.ClientURLs()[0], "http://")
 }
 
 const (

@@ -1,6 +1,7 @@
-package server
+package ports
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -9,6 +10,8 @@ import (
 	"syscall"
 
 	"go.uber.org/zap"
+
+	"golang.org/x/sys/unix"
 
 	"pando/config"
 	"pando/internal/host/netaddr"
@@ -36,7 +39,7 @@ func listen(addrs []config.Listen, log *zap.Logger) (ls listeners, err error) {
 	}
 	for _, s := range sockets {
 		lc := net.ListenConfig{KeepAlive: keepAlive, Control: options(s.ReusePort)}
-		l, err := lc.Listen(noContext, "tcp", s.address())
+		l, err := lc.Listen(context.Background(), "tcp", s.address())
 		switch {
 		case err == nil:
 			ls = append(ls, listener{l, s.Secure(), s.OnlyRPC})
@@ -119,7 +122,7 @@ func resolve(a config.Listen) (socketAddr, error) {
 	if host == "" {
 		host = "::"
 	}
-	ips, err := urls.Resolve(noContext, host)
+	ips, err := urls.Resolve(context.Background(), host)
 	if err != nil {
 		return socketAddr{}, fmt.Errorf("cannot listen on %s: %w; write an address of this machine, or http://0.0.0.0:%s for all", a.URL, err, port)
 	}
@@ -148,4 +151,17 @@ func bindAdvice(err error, s socketAddr) string {
 		return "; ports below 1024 need root: choose another or give the process CAP_NET_BIND_SERVICE"
 	}
 	return ""
+}
+
+// options sets the options of a socket before it is bound. SO_REUSEADDR is package net's.
+func options(reusePort bool) func(network, address string, c syscall.RawConn) error {
+	if !reusePort {
+		return nil
+	}
+	return func(_, _ string, c syscall.RawConn) (err error) {
+		refused := c.Control(func(fd uintptr) {
+			err = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEPORT, 1)
+		})
+		return errors.Join(refused, err)
+	}
 }

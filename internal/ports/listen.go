@@ -1,13 +1,11 @@
-package server
+package ports
 
 import (
-	"crypto/tls"
 	"net"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"pando/config"
 	"pando/httpapi"
 	"pando/internal/guard/budget"
 	"pando/socket"
@@ -33,13 +31,6 @@ const (
 	turnedAway  = 20
 	refusalTime = time.Second
 )
-
-// wrap has the listeners accept what those that with makes of them accept.
-func (ls listeners) wrap(with func(net.Listener) net.Listener) {
-	for i, l := range ls {
-		ls[i].Listener = with(l.Listener)
-	}
-}
 
 // limit lets at most n connections be open over all the listeners together.
 // turnedAway more are accepted for refusalTime and get no answer but that there
@@ -71,14 +62,14 @@ func (l *limited) Accept() (net.Conn, error) {
 	}
 	select {
 	case l.slots <- struct{}{}:
-		return l.admit(c, l.slots), nil
+		return l.newConn(c, l.slots), nil
 	default:
 	}
 	select {
 	case l.slots <- struct{}{}:
-		return l.admit(c, l.slots), nil
+		return l.newConn(c, l.slots), nil
 	case l.refusals <- struct{}{}:
-		refused := l.admit(c, l.refusals)
+		refused := l.newConn(c, l.refusals)
 		refused.end = time.AfterFunc(refusalTime, func() { _ = c.Close() })
 		return refused, nil
 	case <-l.closed:
@@ -87,14 +78,14 @@ func (l *limited) Accept() (net.Conn, error) {
 	}
 }
 
-func (l *limited) admit(c net.Conn, slot chan struct{}) *limitedConn {
-	admitted := &limitedConn{Conn: c, slot: slot, heads: l.heads, head: l.heads.New()}
+func (l *limited) newConn(c net.Conn, slot chan struct{}) *limitedConn {
+	conn := &limitedConn{Conn: c, slot: slot, heads: l.heads, head: l.heads.New()}
 	if l.secure {
-		if admitted.wire = socket.NewWire(c); admitted.wire != nil {
-			admitted.Conn = admitted.wire
+		if conn.wire = socket.NewWire(c); conn.wire != nil {
+			conn.Conn = conn.wire
 		}
 	}
-	return admitted
+	return conn
 }
 
 // Close ends a waiting Accept as well.
@@ -143,18 +134,17 @@ func (c *limitedConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// speaksHTTP2 reports whether the connection has begun as HTTP/2 without TLS, which a proxy serves.
+// speaksHTTP2 reports whether the connection has begun as HTTP/2 without TLS.
 func (c *limitedConn) speaksHTTP2(read []byte) bool {
-	const whole = http2Preface + "\r\nSM\r\n\r\n"
-	if c.preface >= 0 && c.preface < len(whole) {
-		n := min(len(read), len(whole)-c.preface)
-		if string(read[:n]) != whole[c.preface:c.preface+n] {
+	if c.preface >= 0 && c.preface < len(http2Preface) {
+		n := min(len(read), len(http2Preface)-c.preface)
+		if string(read[:n]) != http2Preface[c.preface:c.preface+n] {
 			c.preface = -1
 			return false
 		}
 		c.preface += n
 	}
-	return c.preface == len(whole)
+	return c.preface == len(http2Preface)
 }
 
 // Head implements httpapi.Conn.
@@ -207,32 +197,8 @@ func (l listener) url() string {
 	return scheme + "://" + l.Addr().String()
 }
 
-// accepting is what an HTTP server accepts from. It gets *tls.Conn from a secure one: net/http then does the handshake.
-func (l listener) accepting(config *tls.Config) net.Listener {
-	if l.secure {
-		return tls.NewListener(l.Listener, config)
-	}
-	return l.Listener
-}
-
 func (ls listeners) close() {
 	for _, l := range ls {
 		l.Close()
 	}
-}
-
-// portLimits are the limits of the client port, or of a proxy.
-func portLimits(cfg *config.Config) httpapi.Limits {
-	l := cfg.Limits
-	return httpapi.Limits{
-		HeaderBytes: l.HeaderBytes, HeaderTimeout: l.HeaderTimeout, IdleTimeout: l.IdleTimeout,
-		BodyBytes: l.BodyBytes, Streams: l.Streams, Watchers: l.Watchers,
-	}
-}
-
-// peerLimits are those of the peer port, where nobody has a use for more.
-func peerLimits() httpapi.Limits {
-	l := httpapi.DefaultLimits()
-	l.HeaderBytes = 64 << 10
-	return l
 }

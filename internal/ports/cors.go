@@ -1,4 +1,4 @@
-package server
+package ports
 
 import (
 	"io"
@@ -6,9 +6,9 @@ import (
 	"slices"
 )
 
-// ownPages keeps pages of other sites away from h, but for the origins of --cors. Every request of the v3 API is a POST, and a
+// refuseCrossOrigin keeps pages of other sites away from h, but for the origins of --cors. Every request of the v3 API is a POST, and a
 // browser sends those for any page without asking the server first.
-func ownPages(origins []string, h http.Handler) http.Handler {
+func refuseCrossOrigin(origins []string, h http.Handler) http.Handler {
 	if slices.Contains(origins, "*") {
 		return h
 	}

@@ -1,8 +1,9 @@
-package server
+package ports
 
 import (
 	"net"
 	"net/url"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -10,8 +11,8 @@ import (
 	"pando/internal/host/netaddr"
 )
 
-// ownHosts are the names and addresses under which a member may be reached.
-func ownHosts(cfg *config.Config) []string {
+// Hosts are the names and addresses under which a member may be reached.
+func Hosts(cfg *config.Config) []string {
 	listen := slices.Concat(cfg.ListenPeer, cfg.ListenClient, cfg.ListenMetrics)
 	hosts := slices.Concat(cfg.PeerTLS.Hosts, namesOf(cfg.ClientTLS, listen))
 	if slices.ContainsFunc(listen, func(l config.Listen) bool { return isEverywhere(l.Address) }) {
@@ -34,23 +35,34 @@ func interfaceAddresses() (all []string) {
 	return all
 }
 
-// ownPorts implements enroll.Ports.
-type ownPorts struct {
-	cfg     *config.Config
-	clients listeners
-	certs   certificates
+// namesOf are the names under which a port can be reached, as far as the flags tell.
+func namesOf(t config.TLS, listen []config.Listen) []string {
+	names := append([]string{"localhost", "127.0.0.1", "::1"}, t.Hosts...)
+	for _, l := range listen {
+		if host, _, err := net.SplitHostPort(l.Address); err == nil {
+			names = append(names, host)
+		}
+	}
+	if name, err := os.Hostname(); err == nil {
+		names = append(names, name)
+	}
+	return names
 }
 
-// ReloadCertificates has both ports read their files.
-func (p ownPorts) ReloadCertificates() {
-	p.certs.clients.Reload()
-	p.certs.peers.Reload()
+// ClientURLs are the URLs at which HTTP is served to clients, as they are bound.
+func (p *Ports) ClientURLs() (urls []string) {
+	for _, l := range p.clients.listeners {
+		if !l.onlyRPC {
+			urls = append(urls, l.url())
+		}
+	}
+	return urls
 }
 
 // LocalEndpoint is the client URL for programs on this machine. It is the advertised one where that
 // surely leads here, because it works elsewhere too.
-func (p ownPorts) LocalEndpoint(advertised []string) string {
-	cfg, bound := p.cfg, p.clients
+func (p *Ports) LocalEndpoint(advertised []string) string {
+	cfg, bound := p.cfg, p.clients.listeners
 	i := slices.IndexFunc(bound, func(l listener) bool { return !l.onlyRPC && l.Addr().Network() != "unix" })
 	if i < 0 {
 		file, _ := filepath.Abs(bound[0].Addr().String())
@@ -59,7 +71,7 @@ func (p ownPorts) LocalEndpoint(advertised []string) string {
 	address := bound[i].Addr().String()
 	host, port, _ := net.SplitHostPort(address)
 	if !isEverywhere(address) {
-		if slices.Contains(ownHosts(cfg), host) {
+		if slices.Contains(Hosts(cfg), host) {
 			return bound[i].url()
 		}
 		j := slices.IndexFunc(cfg.ListenClient, func(l config.Listen) bool { return !l.OnlyRPC && l.File == "" })

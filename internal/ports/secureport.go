@@ -1,4 +1,4 @@
-package server
+package ports
 
 import (
 	"context"
@@ -19,67 +19,60 @@ import (
 //	HTTP/1.1                     package front, which passes what is unusual on to net/http
 //	HTTP/2 from a gRPC library   gRPC's own transport
 //	other HTTP/2, and failures   net/http
+//
+// As a listener it returns only the connections beyond the limit, for net/http to say so. net/http
+// also closes it, and waits when there are no descriptors.
 type securePort struct {
-	s       *server
-	config  *tls.Config
-	timeout time.Duration // for the handshake, and again for the first request of HTTP/2
-	onlyRPC bool
+	listener
+	port   *clientPort
+	config *tls.Config
 	// Connections on their way to package front, and to net/http as they are.
 	toFront, toHTTP *inbox
 }
 
-// serveSecure begins to serve a TLS listener. port is the net/http that belongs to it.
-func (s *server) serveSecure(l listener, port *http.Server) {
-	p := &securePort{
-		s: s, config: s.certs.clients.Server(clientProtocols...), timeout: port.ReadHeaderTimeout,
-		onlyRPC: l.onlyRPC, toFront: newInbox(), toHTTP: newInbox(),
-	}
-	choose := p.config.GetConfigForClient
-	p.config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+// serveSecure begins to serve a TLS listener. server is the net/http that belongs to it.
+func (p *clientPort) serveSecure(l listener, server *http.Server) {
+	config := p.clients.certs.Server(clientProtocols...)
+	choose := config.GetConfigForClient
+	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		hello.Conn.(*limitedConn).offersHTTP1 = slices.Contains(hello.SupportedProtos, "http/1.1")
 		return choose(hello)
 	}
-	s.accept(s.front.Serve, p.toFront)
-	s.accept(port.Serve, handshaking{l.Listener, p})
-	s.accept(port.Serve, p.toHTTP)
-}
-
-// handshaking is a listener that returns only the connections beyond the limit, for net/http to say
-// so. net/http also closes it, and waits when there are no descriptors.
-type handshaking struct {
-	net.Listener
-	port *securePort
+	s := &securePort{listener: l, port: p, config: config, toFront: newInbox(), toHTTP: newInbox()}
+	p.accept(p.front.Serve, s.toFront)
+	p.accept(server.Serve, s)
+	p.accept(server.Serve, s.toHTTP)
 }
 
 // Accept implements net.Listener.
-func (l handshaking) Accept() (net.Conn, error) {
+func (p *securePort) Accept() (net.Conn, error) {
 	for {
-		c, err := l.Listener.Accept()
+		c, err := p.Listener.Accept()
 		if err != nil {
 			return nil, err
 		}
 		below := c.(*limitedConn)
-		conn := tls.Server(below, l.port.config)
-		l.port.s.certs.clients.ConnState(conn, http.StateNew)
+		conn := tls.Server(below, p.config)
+		p.port.clients.certs.ConnState(conn, http.StateNew)
 		if below.Refused() {
 			return conn, nil
 		}
-		l.port.s.wg.Go(func() { l.port.route(conn, below) })
+		p.port.wg.Go(func() { p.route(conn, below) })
 	}
 }
 
 // route ends when the connection has been handed over, at the latest when the server stops.
 func (p *securePort) route(conn *tls.Conn, below *limitedConn) {
 	socketOnly := below.Conn
-	defer context.AfterFunc(p.s.life, func() { _ = socketOnly.Close() })()
-	_ = conn.SetDeadline(time.Now().Add(p.timeout))
-	err := conn.HandshakeContext(p.s.life)
+	defer context.AfterFunc(p.port.life, func() { _ = socketOnly.Close() })()
+	_ = conn.SetDeadline(time.Now().Add(p.port.limits.HeaderTimeout))
+	err := conn.HandshakeContext(p.port.life)
 	_ = conn.SetDeadline(time.Time{})
 	isHTTP2 := conn.ConnectionState().NegotiatedProtocol == "h2"
 	switch {
 	case err != nil: // net/http meets the same error, answers a client without TLS, and has it logged
 		p.toHTTP.handOver(conn)
-	case isHTTP2 && !below.offersHTTP1 && p.s.v3.conns != nil:
+	case isHTTP2 && !below.offersHTTP1 && p.port.toRPC != nil:
 		p.routeHTTP2(&secureConn{Conn: conn, below: below})
 	case isHTTP2 || p.onlyRPC || below.wire == nil:
 		p.toHTTP.handOver(conn)
@@ -92,15 +85,15 @@ func (p *securePort) route(conn *tls.Conn, below *limitedConn) {
 func (p *securePort) routeHTTP2(c *secureConn) {
 	isRPC := p.onlyRPC
 	if !isRPC {
-		_ = c.SetDeadline(time.Now().Add(p.timeout))
-		isRPC, c.unread = sniff.GRPC(c.Conn, uint32(p.s.cfg.Limits.RPCStreams))
+		_ = c.SetDeadline(time.Now().Add(p.port.limits.HeaderTimeout))
+		isRPC, c.unread = sniff.GRPC(c.Conn, uint32(p.port.limits.Streams))
 		_ = c.SetDeadline(time.Time{})
 	}
 	c.below.head.Close() // the heads of HTTP/2 are counted one by one
 	if isRPC {
-		p.s.v3.conns.handOver(secureRPCConn{c})
+		p.port.toRPC.handOver(secureRPCConn{c})
 	} else {
-		p.s.v3.sniffed.handOver(c)
+		p.port.sniffed.handOver(c)
 	}
 }
 
@@ -150,12 +143,12 @@ func (c secureRPCConn) ConnectionState() tls.ConnectionState {
 type tlsStateKey struct{}
 
 // serveSniffed has net/http serve the secureConns that are not gRPC's.
-func (s *server) serveSniffed(h http.Handler, limits httpapi.Limits) {
-	port := s.newClientPort(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+func (p *clientPort) serveSniffed(h http.Handler) {
+	port := p.newServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		secure := *r
 		secure.TLS = r.Context().Value(tlsStateKey{}).(*tls.ConnectionState)
 		h.ServeHTTP(w, &secure)
-	}), limits)
+	}))
 	port.Protocols = new(http.Protocols)
 	port.Protocols.SetUnencryptedHTTP2(true)
 	charge := port.ConnContext
@@ -163,8 +156,7 @@ func (s *server) serveSniffed(h http.Handler, limits httpapi.Limits) {
 		state := secureRPCConn{c.(*secureConn)}.ConnectionState()
 		return context.WithValue(charge(ctx, c), tlsStateKey{}, &state)
 	}
-	s.v3.sniffed, s.v3.sniffedPort = newInbox(), port
-	s.accept(port.Serve, s.v3.sniffed)
+	p.accept(port.Serve, p.sniffed)
 }
 
 // frontConn is HTTP/1.1 over TLS, as package front takes it. Its own methods are for net/http.

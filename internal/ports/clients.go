@@ -1,0 +1,171 @@
+package ports
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	"go.uber.org/zap"
+
+	"pando/front"
+	"pando/httpapi"
+	"pando/internal/guard/budget"
+	"pando/proxy"
+	v3 "pando/v3"
+)
+
+// RPC is the server of the v3 API. Serve returns when its owner closes it.
+type RPC interface {
+	Serve(net.Listener) error
+	http.Handler           // gRPC that net/http has read
+	Gateway() http.Handler // JSON
+}
+
+// Batcher lets many writes go through the log without a goroutine for each.
+type Batcher interface {
+	// Brief reports whether the handler of a request will return without waiting.
+	Brief(*http.Request) bool
+	// Drive is called once after the handlers of requests that came together.
+	Drive()
+}
+
+// bodyTimeout is how long the body of a plain request may take: it is no longer than a chunk of those that httpapi reads.
+const bodyTimeout = 30 * time.Second
+
+// clientPort spreads the connections of a member's clients over package front, gRPC and net/http.
+type clientPort struct {
+	*Ports
+	limits httpapi.Limits
+	budget *budget.Budget
+	// Both are nil without the v3 API. sniffed gets HTTP/2 over TLS that turned out not to be gRPC.
+	toRPC, sniffed *inbox
+}
+
+// ServeClients begins to answer a member's clients, and its monitoring. rpc is nil without the v3
+// API. Each connection gets an account in b. apiLog gets the panics of handlers.
+func (p *Ports) ServeClients(api http.Handler, rpc RPC, writes Batcher, b *budget.Budget, apiLog *zap.Logger) {
+	c := &clientPort{Ports: p, limits: ClientLimits(p.cfg), budget: b}
+	h := httpapi.WithHosts(p.cfg.Hosts, p.withV3(api, rpc))
+	p.front = front.New(h, front.Options{
+		HeaderTimeout: c.limits.HeaderTimeout, IdleTimeout: c.limits.IdleTimeout, BodyTimeout: bodyTimeout,
+		HeaderBytes: c.limits.HeaderBytes, Logger: apiLog,
+		Brief: writes.Brief, Held: writes.Drive, Elsewhere: lastsLong,
+	})
+	others := p.front.Others()
+	if rpc != nil {
+		c.limits.Streams = p.cfg.Limits.RPCStreams // a connection learns its limit before it shows whether it speaks gRPC
+		c.toRPC, c.sniffed = newInbox(), newInbox()
+		others = sorter{others, c.toRPC, false}
+	}
+	forHTTP, forRPC := c.newServer(h), c.newServer(onlyRPC(rpc))
+	p.accept(forHTTP.Serve, others)
+	if rpc != nil {
+		p.accept(rpc.Serve, c.toRPC)
+		c.serveSniffed(h)
+	}
+	for _, l := range p.clients.listeners {
+		server, name := forHTTP, "client"
+		if l.onlyRPC {
+			server, name = forRPC, "gRPC"
+		}
+		p.log.Info("serving " + name + " requests on " + l.url())
+		switch {
+		case l.secure:
+			c.serveSecure(l, server)
+		case l.onlyRPC:
+			p.accept(server.Serve, sorter{l.Listener, c.toRPC, true})
+		default:
+			p.accept(p.front.Serve, l.Listener)
+		}
+	}
+	p.serveMetrics(api)
+}
+
+// lastsLong recognizes what lasts as long as asked for: profiles, backups, and watches of the v3 API.
+func lastsLong(path string) bool {
+	return strings.HasPrefix(path, "/debug/") || path == "/v2/snapshot" || httpapi.IsPast(path) || v3.InJSON(path)
+}
+
+// withV3 adds to api what HTTP clients have of the v3 API: JSON, and gRPC over TLS.
+func (p *Ports) withV3(api http.Handler, rpc RPC) http.Handler {
+	if rpc == nil {
+		return api
+	}
+	gateway := httpapi.WithCORS(p.cfg.CORS, refuseCrossOrigin(p.cfg.CORS, rpc.Gateway()))
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case isRPC(r):
+			rpc.ServeHTTP(w, r)
+		case v3.InJSON(r.URL.Path) && !p.cfg.APIs.GatewayOff:
+			gateway.ServeHTTP(w, r)
+		default:
+			api.ServeHTTP(w, r)
+		}
+	})
+}
+
+// onlyRPC answers, on a port for gRPC alone, the clients that offer HTTP/1.1 in their TLS handshake.
+func onlyRPC(rpc RPC) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if isRPC(r) {
+			rpc.ServeHTTP(w, r)
+			return
+		}
+		http.Error(w, "only gRPC is spoken here: HTTP is served on --listen-client-http-urls", http.StatusNotFound)
+	}
+}
+
+func isRPC(r *http.Request) bool {
+	return r.ProtoMajor == 2 && strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc")
+}
+
+// newServer returns an HTTP server that ShutdownClients ends.
+func (p *clientPort) newServer(h http.Handler) *http.Server {
+	server := httpapi.NewHTTPServer(h, p.log, p.limits)
+	follow := server.ConnState
+	server.ConnState = func(c net.Conn, state http.ConnState) {
+		if follow(c, state); state != http.StateNew { // a securePort has reported that before the handshake
+			p.clients.certs.ConnState(c, state)
+		}
+	}
+	openAccounts(server, p.budget)
+	p.clients.servers = append(p.clients.servers, server)
+	return server
+}
+
+// ServeProxy begins to answer a proxy's clients, and its monitoring.
+func (p *Ports) ServeProxy(to *proxy.Proxy, b *budget.Budget) {
+	cfg := p.cfg
+	for _, l := range cfg.ListenClient {
+		p.log.Info("proxy: listening for client requests on " + l.URL)
+	}
+	h := httpapi.WithCORS(cfg.CORS, to)
+	if cfg.Proxy.ReadOnly {
+		h = proxy.ReadOnly(h)
+	}
+	limits := ClientLimits(cfg)
+	limits.Streams = cfg.Limits.RPCStreams // as for a member
+	server := httpapi.NewHTTPServer(httpapi.WithHosts(cfg.Hosts, h), p.log, limits)
+	to.Attach(server)
+	openAccounts(server, b)
+	p.serve(&p.clients, "client", server, clientProtocols...)
+	p.serveMetrics(to)
+}
+
+// openAccounts gives each connection of a port an account in a budget.
+func openAccounts(port *http.Server, b *budget.Budget) {
+	remember := port.ConnContext
+	port.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
+		ctx = remember(ctx, c)
+		if ours, ok := socketOf(c); ok {
+			account := b.Open(ours.Conn)
+			if ours.account.Store(account); ours.Closed() { // its certificate has just been revoked
+				account.Close()
+			}
+			ctx = budget.NewContext(ctx, account)
+		}
+		return ctx
+	}
+}

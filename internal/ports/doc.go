@@ -1,0 +1,18 @@
+// Package ports has the client, peer and metrics ports of a member or a proxy. It loads their
+// certificates, binds them, bounds their connections, and gives each connection to the server that
+// costs least for it. The caller's handlers make the answers.
+//
+// One goroutine calls Open, Enforce, the Serve methods, ShutdownClients, ShutdownPeers and Close, in
+// this order. Close alone is enough while nothing is served.
+//
+//	ports.go       Open, the peer and metrics ports, and the shutdown
+//	bind.go        binds addresses; unixsocket.go binds files
+//	listen.go      counts connections, and the bytes of their requests' heads
+//	limits.go      how many connections each port takes
+//	tls.go         the certificates of both ports
+//	hosts.go       the names and addresses under which the ports are reached
+//	clients.go     the client port: which handler gets a request
+//	secureport.go  which server gets a client's TLS connection
+//	grpc.go        hands connections without TLS to the gRPC server
+//	cors.go        keeps pages of other sites away from the v3 API
+package ports

@@ -1,0 +1,165 @@
+package ports
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"net"
+	"net/http"
+	"path/filepath"
+	"time"
+
+	"pando/config"
+	"pando/fsys"
+	"pando/internal/cluster/ca"
+	"pando/internal/cluster/enroll"
+	"pando/internal/guard/access"
+	"pando/internal/host"
+	"pando/internal/host/datadir"
+	"pando/tlsconfig"
+	"pando/urls"
+)
+
+// Policy is what a member's state says about certificates, beyond its flags. Handshakes ask it.
+type Policy interface {
+	// Restricts reports whether a restriction that a takeover may inherit from etcd 3 is in force.
+	Restricts(context.Context, access.Restriction) bool
+	// AcceptClient and AwaitClient are Accept and CatchUp of tlsconfig.Options. Only a self-managed
+	// member is asked.
+	AcceptClient(*x509.Certificate) error
+	AwaitClient(context.Context, *x509.Certificate)
+}
+
+// Enforce hands over the policy, nil for a proxy. From now on a connection is closed when its
+// certificate stops being enough.
+func (p *Ports) Enforce(policy Policy) {
+	p.policy = policy
+	p.wg.Go(func() { p.clients.certs.Enforce(p.life) })
+	p.wg.Go(func() { p.peers.certs.Enforce(p.life) })
+}
+
+func (p *Ports) loadCertificates(kind Kind) (err error) {
+	cfg := p.cfg
+	client := p.tlsOptions("client", cfg.ClientTLS, cfg.ListenClient)
+	peer := p.tlsOptions("peer", cfg.PeerTLS, cfg.ListenPeer)
+	if cfg.SelfManaged() {
+		useOwnCertificates(&client, &peer, enroll.DirOf(cfg.DataDir))
+	}
+	if kind == Member {
+		p.askPolicy(&client, &peer)
+	}
+	if p.peers.certs, err = tlsconfig.Load(peer); err == nil {
+		p.clients.certs, err = tlsconfig.Load(client)
+	}
+	p.metrics.certs = p.clients.certs
+	if errors.Is(err, tlsconfig.ErrMakeUp) {
+		err = fsys.Advise(host.FS(), err, cfg.DataDir)
+	}
+	return err
+}
+
+func (p *Ports) tlsOptions(port string, t config.TLS, listen []config.Listen) tlsconfig.Options {
+	o := tlsconfig.Options{
+		Port: port, CertFile: t.CertFile, KeyFile: t.KeyFile, TrustedCAFile: t.TrustedCAFile, CAFile: t.CAFile,
+		ClientCertAuth: t.ClientCertAuth, ClientCertFile: t.ClientCertFile, ClientKeyFile: t.ClientKeyFile,
+		CRLFile: t.CRLFile, AllowedCNs: t.AllowedCNs, AllowedHostnames: t.AllowedHostnames,
+		MinVersion: t.MinVersion, MaxVersion: t.MaxVersion, CipherSuites: t.CipherSuites, Hosts: t.Hosts, Logger: p.log,
+	}
+	if t.MadeUp > 0 {
+		o.MadeUp = &tlsconfig.MadeUp{Dir: selfSignedDir(p.cfg, port), Hosts: namesOf(t, listen), Years: t.MadeUp}
+	}
+	return o
+}
+
+// useOwnCertificates points the ports of a self-managed member to its files.
+func useOwnCertificates(client, peer *tlsconfig.Options, dir ca.Dir) {
+	client.CertFile, client.KeyFile = dir.CertFile(ca.ServerPair), dir.KeyFile(ca.ServerPair)
+	peer.CertFile, peer.KeyFile = dir.CertFile(ca.MemberPair), dir.KeyFile(ca.MemberPair)
+	client.TrustedCAFile, peer.TrustedCAFile = dir.CertFile(ca.CAPair), dir.CertFile(ca.CAPair)
+	peer.Accept, peer.Anonymous = enroll.AcceptPeer, enroll.Protocol
+	client.Hint = "a client needs the CA's certificate and one of its own: `pando env` names root's, and `pando cert` makes others"
+	peer.Hint = "only members with this cluster's CA belong on this port. If this goes on, there are two clusters: one machine " +
+		"has lost its data and begun a new cluster with --init, or was left out of a restore. Find out which has your keys; " +
+		"move the other's directory aside, and start it with --join"
+}
+
+// askPolicy has handshakes ask the policy where the flags leave a question open.
+func (p *Ports) askPolicy(client, peer *tlsconfig.Options) {
+	if p.cfg.ClientTLS.CAAlone() {
+		client.Demand = func(ctx context.Context) bool { return p.policy.Restricts(ctx, access.ClientCertificates) }
+	}
+	if p.cfg.PeerTLS.CAAlone() {
+		peer.Demand = func(ctx context.Context) bool { return p.policy.Restricts(ctx, access.PeerCertificates) }
+	}
+	if p.cfg.PeerTLS.ComparesAddresses() {
+		peer.CheckAddress = func(ctx context.Context) bool { return p.policy.Restricts(ctx, access.PeerAddresses) }
+	}
+	if p.cfg.SelfManaged() {
+		client.Accept = func(c *x509.Certificate) error { return p.policy.AcceptClient(c) }
+		client.CatchUp = func(ctx context.Context, c *x509.Certificate) { p.policy.AwaitClient(ctx, c) }
+	}
+}
+
+// ReloadCertificates has both ports read their files.
+func (p *Ports) ReloadCertificates() {
+	p.clients.certs.Reload()
+	p.peers.certs.Reload()
+}
+
+// PeerTLS has the certificates for connections to members.
+func (p *Ports) PeerTLS() *tlsconfig.Source { return p.peers.certs }
+
+// clientProtocols are those that clients may choose by ALPN, the best first.
+var clientProtocols = []string{"h2", "http/1.1"}
+
+// PeerClient makes the HTTP client for what is asked of members outside of the transport: before there is one, or by a
+// program that is not a member.
+func (p *Ports) PeerClient(dialTimeout time.Duration) *http.Client {
+	dialer := &net.Dialer{Timeout: dialTimeout}
+	transport := p.peers.certs.Transport(dialer.DialContext)
+	transport.DisableKeepAlives = true
+	return &http.Client{Transport: transport}
+}
+
+// OwnClient makes an HTTP client that trusts whoever answers at one of the addresses of cfg.
+func OwnClient(cfg *config.Config, at config.Listen) (*http.Client, error) {
+	t := cfg.ClientTLS
+	if t.MadeUp > 0 {
+		dir := selfSignedDir(cfg, "client")
+		t.CertFile, t.KeyFile = filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
+	}
+	if dir := enroll.DirOf(cfg.DataDir); cfg.SelfManaged() { // whose server certificate is no client's
+		t.CertFile, t.KeyFile = dir.CertFile(ca.RootPair), dir.KeyFile(ca.RootPair)
+	}
+	certs, err := tlsconfig.Load(tlsconfig.Options{
+		Port: "client", CertFile: t.CertFile, KeyFile: t.KeyFile, MinVersion: t.MinVersion, MaxVersion: t.MaxVersion, CipherSuites: t.CipherSuites,
+	})
+	if err != nil {
+		return nil, err
+	}
+	c := certs.Client()
+	c.InsecureSkipVerify = true
+	dial := dialOwn
+	if at.File != "" {
+		dial = dialFile(at.File)
+	}
+	return &http.Client{Transport: &http.Transport{TLSClientConfig: c, DisableKeepAlives: true, DialContext: dial}}, nil
+}
+
+// dialOwn connects to where the server listens for the address: see resolve.
+func dialOwn(ctx context.Context, network, address string) (net.Conn, error) {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, err
+	}
+	ips, err := urls.Resolve(ctx, host)
+	if err != nil {
+		return nil, err
+	}
+	var d net.Dialer
+	return d.DialContext(ctx, network, net.JoinHostPort(ips[0], port))
+}
+
+func selfSignedDir(cfg *config.Config, port string) string {
+	return filepath.Join(cfg.DataDir, datadir.SelfSigned, port)
+}
