@@ -55,7 +55,7 @@ func withAllRoutes(t *testing.T, p access.Passwords) *rig {
 	}
 	s := unchanging{g.lone}
 	g.handler = New(s, Options{
-		Guard:      access.New(access.Options{Member: s, V2: g.handler.(*handler).auth, V3: &usersV3{p.V3}}),
+		Guard:      access.New(access.Options{Member: s, V2: g.handler.(*handler).Auth, V3: &usersV3{p.V3}}),
 		Statistics: &known{store: g.store}, Directories: func() any { return nil }, Self: &Self{}, Pprof: true,
 		Metrics: http.NotFoundHandler(), Page: http.NotFoundHandler(),
 		SetLogLevel: func(string) bool { return true },

@@ -31,10 +31,10 @@ const (
 // count finds the client of a request and counts the request for it. user is the name that its
 // password has proved, if any.
 func (h *handler) count(r *http.Request, user string) *traffic.Client {
-	if user == "" && r.TLS != nil && h.guard.CertificatesNameUsers() {
+	if user == "" && r.TLS != nil && h.Guard.CertificatesNameUsers() {
 		user = certifiedName(r)
 	}
-	client := h.clients.Client(traffic.Identity{
+	client := h.Clients.Client(traffic.Identity{
 		API: traffic.V2, Address: clientOf(r), User: user, ForwardedFor: traffic.LastForwarded(r.Header["X-Forwarded-For"]),
 	})
 	client.Requested()
@@ -47,7 +47,7 @@ func requestBytes(r *http.Request) int { return len(r.RequestURI) + int(max(r.Co
 // recordRefusal records a request that has ended with an error, if that is a refusal. c is nil on
 // other routes than that of keys.
 func (h *handler) recordRefusal(r *http.Request, client *traffic.Client, c *store.Command, err error) {
-	if h.audit == nil || !errors.Is(err, auth.ErrDenied) {
+	if h.Audit == nil || !errors.Is(err, auth.ErrDenied) {
 		return
 	}
 	record := audit.Record{Action: r.Method, Key: r.URL.Path, User: credentialsOf(r).User}
@@ -57,12 +57,12 @@ func (h *handler) recordRefusal(r *http.Request, client *traffic.Client, c *stor
 			record.Flags |= audit.Subtree
 		}
 	}
-	h.audit.Refused(record, client)
+	h.Audit.Refused(record, client)
 }
 
 // serveTop lists the busiest clients of all members.
 func (h *handler) serveTop(w http.ResponseWriter, r *http.Request) error {
-	loads, gaps, err := h.cluster.Top(r.Context())
+	loads, gaps, err := h.Cluster.Top(r.Context())
 	if err != nil {
 		return &Failure{Status: http.StatusServiceUnavailable, Cause: causeTooMany}
 	}
@@ -78,11 +78,11 @@ func appendGaps(text []byte, gaps []audit.Gap) []byte {
 
 // serveHistory sends the records of all members that match a query, in bounded memory.
 func (h *handler) serveHistory(w http.ResponseWriter, r *http.Request) error {
-	query, last, err := historyQuery(r.URL.RawQuery, h.now())
+	query, last, err := historyQuery(r.URL.RawQuery, h.Now())
 	if err != nil {
 		return &Failure{Status: http.StatusBadRequest, Cause: err.Error()}
 	}
-	if query.Keys == audit.KeyV2 && !h.guard.Serves(h.server.View(), access.WithV2) {
+	if query.Keys == audit.KeyV2 && !h.Guard.Serves(h.server.View(), access.WithV2) {
 		return errNotServed
 	}
 	var gaps []audit.Gap
@@ -96,7 +96,7 @@ func (h *handler) serveHistory(w http.ResponseWriter, r *http.Request) error {
 	}
 	list := &lineList{out: &paced{w, http.NewResponseController(w)}, last: last, text: []byte(`{"records":[`)}
 	w.Header()["Content-Type"] = typeJSON
-	more, err := h.cluster.History(r.Context(), query, list.add)
+	more, err := h.Cluster.History(r.Context(), query, list.add)
 	if errors.Is(err, audit.ErrBusy) {
 		return &Failure{Status: http.StatusServiceUnavailable, Cause: causeTooMany}
 	}

@@ -100,7 +100,7 @@ func only(methods ...string) precheck {
 // guarded calls f for the clients that the class of a route admits.
 func (h *handler) guarded(route access.Route, f http.HandlerFunc, checks []precheck) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if !h.guard.Serves(h.server.View(), route.Served) {
+		if !h.Guard.Serves(h.server.View(), route.Served) {
 			h.failMessage(w, r, errNotServed)
 			return
 		}
@@ -150,7 +150,7 @@ func (h *handler) authorizeRoute(w http.ResponseWriter, r *http.Request, route a
 		if user = ""; need != access.Anybody {
 			user = who.User
 		}
-		return h.guard.Allow(detachedContext(r), v, need, who, auth.Want{})
+		return h.Guard.Allow(detachedContext(r), v, need, who, auth.Want{})
 	})
 	if err != nil {
 		return 0, "", err
@@ -160,13 +160,13 @@ func (h *handler) authorizeRoute(w http.ResponseWriter, r *http.Request, route a
 
 // awaitState waits until the member knows whether there are passwords.
 func (h *handler) awaitState(w http.ResponseWriter, r *http.Request) error {
-	if err := h.server.WaitReady(detachedContext(r)); err != nil || h.guard.CaughtUp() || isRead(r) {
+	if err := h.server.WaitReady(detachedContext(r)); err != nil || h.Guard.CaughtUp() || isRead(r) {
 		return err
 	}
 	if !mayWait(w) {
 		return auth.ErrUnverified
 	}
-	return h.guard.CatchUp(detachedContext(r))
+	return h.Guard.CatchUp(detachedContext(r))
 }
 
 // authorizeKey checks that a client may do what it asks for on the keys API. It returns the View by
@@ -179,7 +179,7 @@ func (h *handler) authorizeKey(w http.ResponseWriter, r *http.Request, c *store.
 		}
 		asked := claimOf(credentialsOn(w, r), r, c, a)
 		asked.who.NoWait = !mayWait
-		err := asked.check(detachedContext(r), h.guard, v, now)
+		err := asked.check(detachedContext(r), h.Guard, v, now)
 		if err == nil && (now.V2 || len(asked.targets) == 0 && now.ClassOfPath(clientKey(asked.path), asked.subtree) == access.Shared) {
 			user = asked.who.User
 		}
@@ -253,11 +253,11 @@ func (p *permit) memory() int {
 
 // holds reports whether the watch may show what has been published so far. It never waits.
 func (p *permit) holds(h *handler) bool {
-	if !h.guard.Outdated(p.at) {
+	if !h.Guard.Outdated(p.at) {
 		return true
 	}
 	v, err := h.authorize(access.WithV2, func(v *store.View, now access.State) error {
-		return p.check(context.Background(), h.guard, v, now)
+		return p.check(context.Background(), h.Guard, v, now)
 	})
 	if err == nil {
 		p.at = v.RaftIndex
@@ -268,8 +268,8 @@ func (p *permit) holds(h *handler) bool {
 // authorize returns the View by which allow has accepted a request. If users or roles change while
 // a password is being checked, it decides again.
 func (h *handler) authorize(served access.Served, allow func(*store.View, access.State) error) (*store.View, error) {
-	for v := h.server.View(); h.guard.Serves(v, served); {
-		if err := allow(v, h.guard.At(v)); err != nil {
+	for v := h.server.View(); h.Guard.Serves(v, served); {
+		if err := allow(v, h.Guard.At(v)); err != nil {
 			return nil, err
 		}
 		now := h.server.View()

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"net/http"
 	"strings"
 	"time"
@@ -67,9 +66,9 @@ func (h *handler) serveEnable(w http.ResponseWriter, r *http.Request) error {
 	h.setAuthHeaders(w)
 	switch r.Method {
 	case http.MethodPut:
-		return h.auth.Enable(access.Require(detachedContext(r), h.auth.CanEnable), clientOf(r))
+		return h.Auth.Enable(access.Require(detachedContext(r), h.Auth.CanEnable), clientOf(r))
 	case http.MethodDelete:
-		return h.auth.Disable(detachedContext(r), clientOf(r))
+		return h.Auth.Disable(detachedContext(r), clientOf(r))
 	}
 	v := h.server.View()
 	v.CountAuthLookup()
@@ -90,8 +89,8 @@ func (h *handler) serveUsers(w http.ResponseWriter, r *http.Request) error {
 	case r.Method == http.MethodPut:
 		return h.putUser(w, r, name)
 	case r.Method == http.MethodDelete:
-		ctx := access.Require(detachedContext(r), func() error { return h.auth.CanDeleteUser(name) })
-		return h.auth.DeleteUser(ctx, clientOf(r), name)
+		ctx := access.Require(detachedContext(r), func() error { return h.Auth.CanDeleteUser(name) })
+		return h.Auth.DeleteUser(ctx, clientOf(r), name)
 	}
 	return h.getUser(w, r, name)
 }
@@ -104,14 +103,14 @@ func (h *handler) serveRoles(w http.ResponseWriter, r *http.Request) error {
 	case name == "":
 		writeJSON(w, http.StatusOK, struct {
 			Roles []auth.Role `json:"roles"`
-		}{h.auth.Roles(h.server.View())})
+		}{h.Auth.Roles(h.server.View())})
 		return nil
 	case r.Method == http.MethodPut:
 		return h.putRole(w, r, name)
 	case r.Method == http.MethodDelete:
-		return h.auth.DeleteRole(detachedContext(r), clientOf(r), name)
+		return h.Auth.DeleteRole(detachedContext(r), clientOf(r), name)
 	}
-	role, err := h.auth.Role(h.server.View(), name)
+	role, err := h.Auth.Role(h.server.View(), name)
 	if err == nil {
 		writeJSON(w, http.StatusOK, role)
 	}
@@ -152,7 +151,7 @@ type userDocument struct {
 func (h *handler) userDocument(v *store.View, u auth.User) (shown userDocument, missing error) {
 	shown.User = u.User
 	for _, name := range u.Roles {
-		role, err := h.auth.Role(v, name)
+		role, err := h.Auth.Role(v, name)
 		if err == nil {
 			shown.Roles = append(shown.Roles, role)
 		} else if missing == nil {
@@ -166,7 +165,7 @@ func (h *handler) userDocument(v *store.View, u auth.User) (shown userDocument, 
 func (h *handler) listUsers(w http.ResponseWriter) {
 	v := h.server.View()
 	var list []userDocument // null if there is none
-	for _, u := range h.auth.Users(v) {
+	for _, u := range h.Auth.Users(v) {
 		shown, _ := h.userDocument(v, u)
 		list = append(list, shown)
 	}
@@ -179,7 +178,7 @@ func (h *handler) listUsers(w http.ResponseWriter) {
 // exist or not; without it, a user with a role that does not exist is not shown.
 func (h *handler) getUser(w http.ResponseWriter, r *http.Request, name string) error {
 	v := h.server.View()
-	u, err := h.auth.User(v, name)
+	u, err := h.Auth.User(v, name)
 	if err != nil {
 		return err
 	}
@@ -202,7 +201,7 @@ func (h *handler) putUser(w http.ResponseWriter, r *http.Request, name string) e
 	if in.User != name {
 		return &auth.Error{Status: http.StatusBadRequest, Message: "User JSON name does not match the name in the URL"}
 	}
-	out, created, err := h.auth.PutUser(detachedContext(r), clientOf(r), in)
+	out, created, err := h.Auth.PutUser(detachedContext(r), clientOf(r), in)
 	if err == nil {
 		writeJSON(w, statusIf(created), out)
 	}
@@ -217,7 +216,7 @@ func (h *handler) putRole(w http.ResponseWriter, r *http.Request, name string) e
 	if in.Role != name {
 		return &auth.Error{Status: http.StatusBadRequest, Message: "Role JSON name does not match the name in the URL"}
 	}
-	out, created, err := h.auth.PutRole(detachedContext(r), clientOf(r), in)
+	out, created, err := h.Auth.PutRole(detachedContext(r), clientOf(r), in)
 	if err == nil {
 		writeJSON(w, statusIf(created), out)
 	}
@@ -225,13 +224,13 @@ func (h *handler) putRole(w http.ResponseWriter, r *http.Request, name string) e
 }
 
 // readDocument reads a body, of whatever content type. What follows the first document in it does not count.
-func readDocument(w http.ResponseWriter, r *http.Request, into any) error {
+func readDocument[T any](w http.ResponseWriter, r *http.Request, into *T) error {
 	text, err := smallBody(w, r)
 	if err == errTooLong {
 		return &auth.Error{Status: http.StatusRequestEntityTooLarge, Message: causeTooLarge}
 	}
 	if err == nil {
-		err = json.NewDecoder(bytes.NewReader(text)).Decode(into)
+		err = decodeFirstJSON(bytes.NewReader(text), into)
 	}
 	if err != nil {
 		return &auth.Error{Status: http.StatusBadRequest, Message: "Invalid JSON in request body."}

@@ -31,31 +31,28 @@ type Backup interface {
 
 // serveSnapshot sends all keys, hidden ones too, with users, roles and the hashes of their passwords: to the role root alone
 // or, where authentication is off, to this machine alone, unless RemoteBackups opens it.
-func (h *handler) serveSnapshot(w http.ResponseWriter, r *http.Request) {
-	if !h.guard.Now().Any() && !h.remoteBackups && !fromThisMachine(r) {
+func (h *handler) serveSnapshot(w http.ResponseWriter, r *http.Request) error {
+	if !h.Guard.Now().Any() && !h.RemoteBackups && !fromThisMachine(r) {
 		writeMessage(w, http.StatusForbidden, "while authentication is off, a snapshot is only sent to the machine of the server; "+
 			"--remote-backups opens it to everybody who can reach this port")
-		return
+		return nil
 	}
 	if !h.backups.take(1) {
-		h.failMessage(w, r, &Failure{Status: http.StatusServiceUnavailable, Cause: causeTooMany})
-		return
+		return &Failure{Status: http.StatusServiceUnavailable, Cause: causeTooMany}
 	}
 	defer h.backups.give(1)
-	b, err := h.backup()
+	b, err := h.Backup()
 	if err != nil {
-		h.failMessage(w, r, err)
-		return
+		return err
 	}
 	defer func() {
 		if err := b.Close(); err != nil {
-			h.log.Warn("cannot release a snapshot", zap.Error(err))
+			h.Logger.Warn("cannot release a snapshot", zap.Error(err))
 		}
 	}()
 	// Passwords may have been switched on since the request was admitted.
 	if _, _, err := h.authorizeRoute(w, r, access.RouteOf(snapshotRoute)); err != nil {
-		h.failMessage(w, r, err)
-		return
+		return err
 	}
 	header, index := w.Header(), decimal(b.Index())
 	header["Content-Type"] = []string{"application/octet-stream"}
@@ -64,16 +61,17 @@ func (h *handler) serveSnapshot(w http.ResponseWriter, r *http.Request) {
 	header["X-Etcd-Index"] = []string{index}
 	header["X-Etcd-Cluster-Id"] = h.clusterID
 	if r.Method == http.MethodHead {
-		return
+		return nil
 	}
 	if b, ok := b.(interface{ Outgrown() bool }); ok { // it keeps the v3 database from reusing space
-		defer h.budget.Account(r.Context()).CutWhen("it reads a backup too slowly", b.Outgrown)()
+		defer h.Budget.Account(r.Context()).CutWhen("it reads a backup too slowly", b.Outgrown)()
 	}
 	if _, err := b.WriteTo(&paced{w, http.NewResponseController(w)}); err != nil {
-		h.log.Info("a client did not read the whole snapshot", zap.String("remote", r.RemoteAddr), zap.Error(err))
+		h.Logger.Info("a client did not read the whole snapshot", zap.String("remote", r.RemoteAddr), zap.Error(err))
 		panic(http.ErrAbortHandler) // it must not look whole
 	}
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
+	return nil
 }
 
 // fromThisMachine reports whether nobody else can have asked. A proxy on this machine may speak for anybody.

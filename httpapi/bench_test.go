@@ -97,7 +97,7 @@ func BenchmarkEncode(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
 			e.buf = e.buf[:0]
-			e.get(dir, "/d0", true)
+			e.topNode(dir, "/d0", true, nil)
 		}
 		b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/keys, "ns/key")
 	})

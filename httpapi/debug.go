@@ -18,17 +18,17 @@ import (
 func (h *handler) serveLogLevel(w http.ResponseWriter, r *http.Request) {
 	const longest = 4 << 10 // of a body, in bytes
 	var in struct{ Level string }
-	err := json.NewDecoder(io.LimitReader(r.Body, longest)).Decode(&in)
+	err := decodeFirstJSON(io.LimitReader(r.Body, longest), &in)
 	if err != nil {
 		abortIfTimedOut(err)
 		writeMessage(w, http.StatusBadRequest, "Invalid json body")
 		return
 	}
-	if !h.setLogLevel(in.Level) {
+	if !h.SetLogLevel(in.Level) {
 		writeMessage(w, http.StatusBadRequest, "Invalid log level "+in.Level)
 		return
 	}
-	h.log.Info("log level changed", zap.String("level", in.Level), zap.String("remote", r.RemoteAddr))
+	h.Logger.Info("log level changed", zap.String("level", in.Level), zap.String("remote", r.RemoteAddr))
 	w.WriteHeader(http.StatusNoContent)
 }
 
@@ -37,13 +37,13 @@ func (h *handler) serveLogLevel(w http.ResponseWriter, r *http.Request) {
 func (h *handler) serveVars(w http.ResponseWriter, r *http.Request) {
 	var files syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
-		h.log.Debug("cannot read the limit of open files", zap.Error(err))
+		h.Logger.Debug("cannot read the limit of open files", zap.Error(err))
 	}
 	var memory runtime.MemStats
 	runtime.ReadMemStats(&memory)
 	engine, err := h.engine(r)
 	if err != nil && !errors.Is(err, r.Context().Err()) {
-		h.log.Debug("raft status unavailable", zap.Error(err))
+		h.Logger.Debug("raft status unavailable", zap.Error(err))
 	}
 	w.Header()["Content-Type"] = []string{"application/json; charset=utf-8"}
 	separator := "{\n"
@@ -53,7 +53,7 @@ func (h *handler) serveVars(w http.ResponseWriter, r *http.Request) {
 	}{{"cmdline", os.Args}, {"file_descriptor_limit", files.Cur}, {"memstats", memory}, {"raft.status", engine}} {
 		text, err := json.Marshal(v.value)
 		if err != nil {
-			h.log.Error("cannot encode a variable of /debug/vars", zap.String("name", v.name), zap.Error(err))
+			h.Logger.Error("cannot encode a variable of /debug/vars", zap.String("name", v.name), zap.Error(err))
 			text = []byte("null")
 		}
 		_, _ = io.WriteString(w, separator+`"`+v.name+`": `+string(text))
@@ -64,10 +64,10 @@ func (h *handler) serveVars(w http.ResponseWriter, r *http.Request) {
 
 // engine is the state of the replication engine as JSON, null if it cannot be had.
 func (h *handler) engine(r *http.Request) (json.RawMessage, error) {
-	if h.engineStatus == nil {
+	if h.EngineStatus == nil {
 		return nil, nil
 	}
-	return h.engineStatus(r.Context())
+	return h.EngineStatus(r.Context())
 }
 
 const pprofPath = "/debug/pprof"

@@ -14,15 +14,12 @@ func isEnrollment(r *http.Request) bool {
 }
 
 // serveEnrollment answers with what Options.Enrollment returns.
-func (h *handler) serveEnrollment(answer func(*http.Request) (any, error)) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		w.Header()["X-Etcd-Cluster-Id"] = h.clusterID
-		w.Header().Set("Cache-Control", "no-store")
-		body, err := answer(r)
-		if err != nil {
-			h.failMessage(w, r, err)
-			return
-		}
+func (h *handler) serveEnrollment(w http.ResponseWriter, r *http.Request) error {
+	w.Header()["X-Etcd-Cluster-Id"] = h.clusterID
+	w.Header().Set("Cache-Control", "no-store")
+	body, err := h.Enrollment(r)
+	if err == nil {
 		writeJSON(w, http.StatusOK, body)
 	}
+	return err
 }

@@ -38,7 +38,7 @@ func (h *handler) fail(w http.ResponseWriter, r *http.Request, err error) int {
 	case mustCutConnection(err):
 		panic(http.ErrAbortHandler)
 	default:
-		h.log.Error("request failed", zap.String("method", r.Method), zap.Error(err))
+		h.Logger.Error("request failed", zap.String("method", r.Method), zap.Error(err))
 		v2 = store.NewError(store.CodeRaftInternal, err.Error(), 0)
 	}
 	h.writeError(w, r, v2, status)
@@ -75,7 +75,7 @@ func (h *handler) failMessage(w http.ResponseWriter, r *http.Request, err error)
 	case mustCutConnection(err):
 		panic(http.ErrAbortHandler)
 	default:
-		h.log.Error("request failed: the change was not made, or its outcome is unknown", zap.String("method", r.Method), zap.String("path", r.URL.Path), zap.Error(err))
+		h.Logger.Error("request failed: the change was not made, or its outcome is unknown", zap.String("method", r.Method), zap.String("path", r.URL.Path), zap.Error(err))
 		writeMessage(w, http.StatusInternalServerError, "Internal Server Error")
 	}
 }

@@ -47,16 +47,16 @@ func (h *handler) readForm(w http.ResponseWriter, r *http.Request, f *form) erro
 	if err != nil {
 		return err
 	}
-	text, err := f.read(w, r, h.limits.BodyBytes)
+	text, err := f.read(w, r, h.Limits.BodyBytes)
 	if codings := r.Header["Content-Encoding"]; len(codings) > 0 && err == nil {
-		text, err = f.decode(text, codings, h.limits.BodyBytes)
+		text, err = f.decode(text, codings, h.Limits.BodyBytes)
 	}
 	if err != nil || text == "" {
 		return err
 	}
 	switch boundary := boundaryOf(text); {
 	case boundary != "":
-		return f.readParts(text, boundary, h.limits.BodyBytes)
+		return f.readParts(text, boundary, h.Limits.BodyBytes)
 	case declared:
 		f.pairs = text
 	case onlyParameters(text):

@@ -282,7 +282,7 @@ func FuzzForm(f *testing.F) {
 	f.Fuzz(func(t *testing.T, contentType, coding, query, text string) {
 		r, _ := http.NewRequest("PUT", "/v2/keys/k", strings.NewReader(text))
 		r.Header = http.Header{"Content-Type": {contentType}, "Content-Encoding": {coding}}
-		sent := form{body: body{budget: &h.bodies, shared: h.budget}}
+		sent := form{body: body{budget: &h.bodies, shared: h.Budget}}
 		err := h.readForm(newRecorder(), r, &sent)
 		c, refused := parse("PUT", "/k", query, &sent, testTime)
 		if sent.release(); h.bodies.used.Load() != 0 {

@@ -43,7 +43,14 @@ func guardConnections(h http.Handler) http.Handler {
 			w.Header()["Connection"] = closing
 			refuse(w, r, causeTooManyConnections)
 		case r.ProtoMajor > 1:
-			c.Head().of.withHead(r, func() { h.ServeHTTP(w, r) }, func() { refuse(w, r, causeTooMany) })
+			if heads, more := &c.Head().of.budget, headSize(r)-freeHead; more > 0 {
+				if !heads.take(more) {
+					refuse(w, r, causeTooMany)
+					return
+				}
+				defer heads.give(more)
+			}
+			h.ServeHTTP(w, r)
 		default:
 			c.Head().complete()
 			h.ServeHTTP(w, r)

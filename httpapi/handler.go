@@ -1,8 +1,6 @@
 package httpapi
 
 import (
-	"context"
-	"encoding/json"
 	"net/http"
 	"runtime/debug"
 	"time"
@@ -10,51 +8,23 @@ import (
 	"github.com/go-chi/chi/v5"
 	"go.uber.org/zap"
 
-	"pando/auth"
 	"pando/internal/guard/access"
 	"pando/internal/guard/budget"
-	"pando/internal/history/audit"
-	"pando/internal/history/past"
-	"pando/internal/history/tracing"
-	"pando/internal/history/traffic"
 	"pando/slowlog"
 )
 
 // handler serves the client port.
 type handler struct {
-	server    Server
-	auth      *auth.Service
-	guard     *access.Guard
-	now       func() time.Time
-	log       *zap.Logger
-	cors      cors
-	router    http.Handler
-	clusterID []string // the header's value
-	limits    Limits
-	bodies    allowance
-	budget    *budget.Budget
-	backups   allowance
-	alarms    func() Alarms
+	Options // with the defaults filled in
 
-	observer     Observer
-	keysAnswered func(method string, status int, took time.Duration)
+	server       Server
+	cors         cors
+	router       http.Handler
+	clusterID    []string // the header's value
+	bodies       allowance
+	backups      allowance
 	slow         *slowlog.Log
-	tracer       *tracing.Tracer // nil without traces
-
-	clients *traffic.Table
-	audit   *audit.Log
-	cluster *audit.Cluster
-
-	stats        Statistics // may be nil, as what follows
-	metrics      http.Handler
-	engineStatus func(context.Context) (json.RawMessage, error)
-	setLogLevel  func(name string) bool
-
-	openV3        func(context.Context) error
-	backup        func() (Backup, error)
-	remoteBackups bool
-	self          *Self
-	past          *past.Past
+	keysAnswered func(method string, status int, took time.Duration)
 }
 
 // ServeHTTP does what comes before routing, and routes the hot path itself: chi costs as much as
@@ -67,7 +37,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	h.cors.set(w.Header(), r)
 	if r.ProtoMajor > 1 {
-		account := h.budget.Account(r.Context())
+		account := h.Budget.Account(r.Context())
 		if account.OpenStream() != nil {
 			h.fail(w, r, overBudget(w, budget.ErrStreams, causeTooMany))
 			return
@@ -95,7 +65,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (h *handler) logPanic(r *http.Request) {
 	if p := recover(); p != nil {
 		if p != http.ErrAbortHandler {
-			h.log.Error("panic while serving a request", zap.String("method", r.Method), zap.Any("panic", p),
+			h.Logger.Error("panic while serving a request", zap.String("method", r.Method), zap.Any("panic", p),
 				zap.ByteString("stack", debug.Stack()))
 		}
 		panic(http.ErrAbortHandler)
@@ -103,39 +73,39 @@ func (h *handler) logPanic(r *http.Request) {
 }
 
 // userRoutes registers the routes of users, roles, tokens and certificates.
-func (h *handler) userRoutes(o Options, handle func(path, route string, f http.HandlerFunc, checks ...precheck)) {
+func (h *handler) userRoutes(handle register) {
 	handle(enableRoute, "auth", h.orMessage(h.serveEnable), h.capable, recordMethods)
 	handle(usersRoute, "auth", h.orMessage(h.serveUsers), h.capable, records(usersRoute))
 	handle(usersRoute+"/*", "auth", h.orMessage(h.serveUsers), h.capable, records(usersRoute))
 	handle(rolesRoute, "auth", h.orMessage(h.serveRoles), h.capable, records(rolesRoute))
 	handle(rolesRoute+"/*", "auth", h.orMessage(h.serveRoles), h.capable, records(rolesRoute))
-	if o.Enrollment != nil {
+	if h.Enrollment != nil {
 		for _, path := range enrollmentRoutes {
-			handle(path, "auth", h.serveEnrollment(o.Enrollment))
+			handle(path, "auth", h.orMessage(h.serveEnrollment))
 		}
 	}
 }
 
 // reportRoutes registers the routes that tell what clients and members have done.
-func (h *handler) reportRoutes(o Options, handle func(path, route string, f http.HandlerFunc, checks ...precheck)) {
-	if h.stats != nil {
+func (h *handler) reportRoutes(handle register) {
+	if h.Statistics != nil {
 		handle("/v2/stats/self", "stats", allow(h.serveSelfStats, http.MethodGet))
 		handle("/v2/stats/leader", "stats", allow(h.serveLeaderStats, http.MethodGet))
 		handle("/v2/stats/store", "stats", allow(h.serveStoreStats, http.MethodGet))
 	}
-	if o.Directories != nil {
+	if h.Directories != nil {
 		handle("/v2/stats/directories", "stats", func(w http.ResponseWriter, _ *http.Request) {
-			writeJSON(w, http.StatusOK, map[string]any{"directories": o.Directories()})
+			writeJSON(w, http.StatusOK, map[string]any{"directories": h.Directories()})
 		}, onlyGet)
 	}
-	if h.cluster != nil {
+	if h.Cluster != nil {
 		handle(historyRoute, "history", h.orMessage(h.serveHistory), onlyGet)
 		handle(topRoute, "history", h.orMessage(h.serveTop), onlyGet)
 	}
 }
 
 // routes registers every route behind the check of its class, which package access declares.
-func (h *handler) routes(o Options) http.Handler {
+func (h *handler) routes() http.Handler {
 	mux := chi.NewMux()
 	unobserved := func(path string, f http.HandlerFunc) { mux.HandleFunc(path, h.guarded(access.RouteOf(path), f, nil)) }
 	handle := func(path, route string, f http.HandlerFunc, checks ...precheck) {
@@ -148,42 +118,41 @@ func (h *handler) routes(o Options) http.Handler {
 	}
 	unobserved("/v2/keys", keys)
 	unobserved("/v2/keys/*", keys)
-	handle("/v2/members", "members", h.serveMembers, membersMethods, h.countChange)
-	handle("/v2/members/*", "members", h.serveMembers, membersMethods, h.countChange)
+	handle("/v2/members", "members", h.orMessage(h.serveMembers), membersMethods, h.countChange)
+	handle("/v2/members/*", "members", h.orMessage(h.serveMembers), membersMethods, h.countChange)
 	handle("/v2/machines", "machines", allow(h.serveMachines, http.MethodGet, http.MethodHead))
-	h.userRoutes(o, handle)
-	handle("/health", "health", allow(countHealth(o.Observer, h.serveHealth), http.MethodGet))
-	for root, checks := range map[string][]probe{"/livez": h.live(), "/readyz": h.ready()} {
-		countProbes(o.Observer, root, checks)
-		handle(root, "health", allow(serveProbes(root, checks), http.MethodGet))
-		handle(root+"/*", "health", allow(serveProbes(root, checks), http.MethodGet))
+	h.userRoutes(handle)
+	handle("/health", "health", allow(h.serveHealth, http.MethodGet))
+	for root := range probes {
+		handle(root, "health", allow(h.serveProbes, http.MethodGet))
+		handle(root+"/*", "health", allow(h.serveProbes, http.MethodGet))
 	}
-	handle("/version", "version", allow(serveVersion(h.server, o.V3), http.MethodGet))
-	if h.openV3 != nil {
+	handle("/version", "version", allow(serveVersion(h.server, h.V3), http.MethodGet))
+	if h.OpenV3 != nil {
 		handle(sharesRoute, "shares", h.serveShares)
 		handle(sharesRoute+"/*", "shares", h.serveShares)
 	}
-	if o.Migration != nil {
-		handle(migrationRoute, "members", h.serveMigration(o.Migration), only(http.MethodGet, http.MethodDelete))
+	if h.Migration != nil {
+		handle(migrationRoute, "members", h.orMessage(h.serveMigration), only(http.MethodGet, http.MethodDelete))
 	}
-	h.reportRoutes(o, handle)
-	if h.backup != nil {
-		handle(snapshotRoute, "snapshot", h.serveSnapshot, only(http.MethodGet, http.MethodHead))
+	h.reportRoutes(handle)
+	if h.Backup != nil {
+		handle(snapshotRoute, "snapshot", h.orMessage(h.serveSnapshot), only(http.MethodGet, http.MethodHead))
 	}
 	h.pastRoutes(handle)
 	h.selfRoutes(handle)
-	if o.Page != nil {
-		handle("/ui/*", "ui", allow(o.Page.ServeHTTP, http.MethodGet, http.MethodHead))
+	if h.Page != nil {
+		handle("/ui/*", "ui", allow(h.Page.ServeHTTP, http.MethodGet, http.MethodHead))
 		unobserved("/ui", http.RedirectHandler("/ui/", http.StatusMovedPermanently).ServeHTTP)
 	}
-	if h.metrics != nil {
-		handle("/metrics", "metrics", h.metrics.ServeHTTP)
+	if h.Metrics != nil {
+		handle("/metrics", "metrics", h.Metrics.ServeHTTP)
 	}
-	if h.setLogLevel != nil {
+	if h.SetLogLevel != nil {
 		handle("/config/local/log", "log", allow(h.serveLogLevel, http.MethodPut))
 	}
 	unobserved("/debug/vars", allow(h.serveVars, http.MethodGet))
-	if o.Pprof {
+	if h.Pprof {
 		unobserved(pprofPath, serveProfile)
 		unobserved(pprofPath+"/*", serveProfile)
 	}
@@ -195,9 +164,9 @@ func (h *handler) routes(o Options) http.Handler {
 type register = func(path, route string, f http.HandlerFunc, checks ...precheck)
 
 func (h *handler) selfRoutes(handle register) {
-	if h.self != nil {
-		handle(selfRoute, "self", h.serveSelf)
-		handle(selfRoute+"/*", "self", h.serveSelf)
+	if h.Self != nil {
+		handle(selfRoute, "self", allow(h.serveSelf, http.MethodGet, http.MethodHead))
+		handle(selfRoute+"/*", "self", allow(h.serveSelf, http.MethodGet, http.MethodHead))
 	}
 }
 

@@ -97,7 +97,7 @@ func (h *Head) next() {
 	h.release()
 }
 
-// exempt stops counting for a connection of HTTP/2. withHead counts its requests one by one.
+// exempt stops counting for a connection of HTTP/2. guardConnections counts its requests one by one.
 func (h *Head) exempt() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -148,18 +148,4 @@ func headSize(r *http.Request) int64 {
 		}
 	}
 	return int64(n)
-}
-
-// withHead calls serve if the budget has room for the head of an HTTP/2 request, else refuse.
-func (h *Heads) withHead(r *http.Request, serve func(), refuse func()) {
-	more := headSize(r) - freeHead
-	switch {
-	case more <= 0:
-		serve()
-	case !h.budget.take(more):
-		refuse()
-	default:
-		defer h.budget.give(more)
-		serve()
-	}
 }

@@ -99,7 +99,7 @@ func (hw *heldWrite) respond(w http.ResponseWriter) (done bool) {
 		w.(holdingWriter).WillWait()
 		hw.result, err = hw.writeAgain(hw.request, hw.command)
 	}
-	p.executed = hw.now().Sub(p.started)
+	p.executed = hw.Now().Sub(p.started)
 	if hw.slow.Is(p.executed) {
 		w.(holdingWriter).WillWait() // for the line in the log
 	}

@@ -20,8 +20,8 @@ func (h *handler) serveKey(w http.ResponseWriter, r *http.Request, key string) {
 		notAllowed(w, keysMethods)
 		return
 	}
-	p := progress{started: h.now()}
-	f := form{body: body{budget: &h.bodies, shared: h.budget}}
+	p := progress{started: h.Now()}
+	f := form{body: body{budget: &h.bodies, shared: h.Budget}}
 	defer f.release()
 	c, err := h.parseRequest(w, r, key, &f, &p)
 	var a *additions
@@ -33,7 +33,7 @@ func (h *handler) serveKey(w http.ResponseWriter, r *http.Request, key string) {
 	}
 	if err == nil {
 		err = h.execute(w, r, &c, a, &p)
-	} else if !h.guard.Serves(h.server.View(), access.WithV2) {
+	} else if !h.Guard.Serves(h.server.View(), access.WithV2) {
 		err = errNotServed
 	} else {
 		p.client = h.count(r, "")
@@ -55,7 +55,7 @@ func (h *handler) parseRequest(w http.ResponseWriter, r *http.Request, key strin
 		return store.Command{}, err
 	}
 	if awaitsBody(r) {
-		now = h.now() // a TTL begins when the request has come
+		now = h.Now() // a TTL begins when the request has come
 		p.read = now.Sub(p.started)
 	}
 	c, refused := parse(r.Method, key, r.URL.RawQuery, f, now)
@@ -68,7 +68,7 @@ func (h *handler) parseRequest(w http.ResponseWriter, r *http.Request, key strin
 // execute checks that the client may do what it asks for, does it and answers. If it returns an
 // error, nothing has been answered yet.
 func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, p *progress) error {
-	v, err := h.admit(w, r, c, a, p)
+	v, err := h.authorizeAndCount(w, r, c, a, p)
 	if err != nil {
 		return err
 	}
@@ -80,7 +80,7 @@ func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Comma
 		if v, _, err = h.authorizeKey(w, r, c, a, true); err != nil { // by what is known now
 			return err
 		}
-		p.executed = h.now().Sub(p.started)
+		p.executed = h.Now().Sub(p.started)
 		return h.read(w, r, c, a, v, p)
 	case c.Wait:
 		return h.watch(w, r, c, a, permitFor(r, c, a, v), p.client)
@@ -91,22 +91,22 @@ func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Comma
 	return h.write(w, r, c, p)
 }
 
-// admit waits until keys are served, authorizes a request and counts it. After auth.ErrUnverified
-// nothing has been counted, because the request comes again.
-func (h *handler) admit(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, p *progress) (*store.View, error) {
+// authorizeAndCount first waits until keys are served. After auth.ErrUnverified nothing has been
+// counted, because the request comes again.
+func (h *handler) authorizeAndCount(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, p *progress) (*store.View, error) {
 	if err := h.awaitState(w, r); err != nil {
 		return nil, err
 	}
 	v, user, err := h.authorizeKey(w, r, c, a, false)
 	if errors.Is(err, auth.ErrUnverified) && mayWait(w) { // a remembered password needs no look at the clock
-		began := h.now()
+		began := h.Now()
 		v, user, err = h.authorizeKey(w, r, c, a, true)
-		p.password = h.now().Sub(began)
+		p.password = h.Now().Sub(began)
 	}
 	if !errors.Is(err, auth.ErrUnverified) {
 		p.client = h.count(r, user)
 		h.recordRefusal(r, p.client, c, err)
-		h.observer.KeyV2(clientKey(c.Path))
+		h.Observer.KeyV2(clientKey(c.Path))
 		h.server.View().CountAuthLookup()
 	}
 	return v, err

@@ -1,16 +1,11 @@
 package httpapi
 
 import (
-	"encoding/json"
-	"io"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 
-	jsoniter "github.com/json-iterator/go"
-
-	"pando/jsonstring"
 	"pando/store"
 	"pando/urls"
 )
@@ -71,23 +66,20 @@ func (h *handler) countChange(_ http.ResponseWriter, r *http.Request) bool {
 }
 
 // serveMembers tells who the members are, at any time and anybody, and changes them.
-func (h *handler) serveMembers(w http.ResponseWriter, r *http.Request) {
+func (h *handler) serveMembers(w http.ResponseWriter, r *http.Request) error {
 	rest := strings.TrimPrefix(strings.TrimPrefix(r.URL.Path, membersRoute), "/")
 	w.Header()["X-Etcd-Cluster-Id"] = h.clusterID
-	var err error
 	switch {
 	case r.Method == http.MethodGet:
 		h.getMembers(w, rest)
 	case r.Method == http.MethodPost:
-		err = h.addMember(w, r)
+		return h.addMember(w, r)
 	case rest == "":
 		notAllowed(w, nil)
 	default:
-		err = h.changeMember(w, r, rest)
+		return h.changeMember(w, r, rest)
 	}
-	if err != nil {
-		h.failMessage(w, r, err)
-	}
+	return nil
 }
 
 func (h *handler) getMembers(w http.ResponseWriter, rest string) {
@@ -168,7 +160,7 @@ func peerURLsOf(w http.ResponseWriter, r *http.Request) ([]string, error) {
 	var body struct {
 		PeerURLs []string `json:"peerURLs"`
 	}
-	if err := json.Unmarshal(text, &body); err != nil {
+	if err := decodeJSON(text, &body); err != nil {
 		if mediaType(r) != "application/json" {
 			return nil, badContentType(r)
 		}
@@ -204,20 +196,4 @@ func mediaType(r *http.Request) string {
 
 func badContentType(r *http.Request) *MemberError {
 	return &MemberError{http.StatusUnsupportedMediaType, "Bad Content-Type " + r.Header.Get("Content-Type") + ", accept application/json"}
-}
-
-// writeMessage sends the error form of everything but the keys API: no newline at the end
-// (docs/spec/cluster.md, section 1).
-func writeMessage(w http.ResponseWriter, status int, message string) {
-	w.Header()["Content-Type"] = typeJSON
-	w.WriteHeader(status)
-	_, _ = io.WriteString(w, `{"message":"`+string(jsonstring.Append(nil, message))+`"}`)
-}
-
-// writeJSON sends a small document and a newline.
-func writeJSON(w http.ResponseWriter, status int, document any) {
-	w.Header()["Content-Type"] = typeJSON
-	w.WriteHeader(status)
-	// Nothing here can fail to be encoded; a client that has gone needs nothing.
-	_ = jsoniter.ConfigCompatibleWithStandardLibrary.NewEncoder(w).Encode(document)
 }

@@ -16,15 +16,13 @@ type Migration interface {
 }
 
 // serveMigration answers with the status, after a DELETE has finished the move.
-func (h *handler) serveMigration(m Migration) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		w.Header()["X-Etcd-Cluster-Id"] = h.clusterID
-		if r.Method == http.MethodDelete {
-			if err := m.Finish(r.Context()); err != nil {
-				h.failMessage(w, r, err)
-				return
-			}
+func (h *handler) serveMigration(w http.ResponseWriter, r *http.Request) error {
+	w.Header()["X-Etcd-Cluster-Id"] = h.clusterID
+	if r.Method == http.MethodDelete {
+		if err := h.Migration.Finish(r.Context()); err != nil {
+			return err
 		}
-		writeJSON(w, http.StatusOK, m.Status(r.Context()))
 	}
+	writeJSON(w, http.StatusOK, h.Migration.Status(r.Context()))
+	return nil
 }

@@ -92,13 +92,13 @@ func (h *handler) observe(r *http.Request, p *progress, quorum bool) {
 	if quorum && method == http.MethodGet {
 		method = quorumGet
 	}
-	took := h.now().Sub(p.started)
+	took := h.Now().Sub(p.started)
 	h.keysAnswered(method, p.status, took)
-	if h.tracer != nil {
+	if h.Tracer != nil {
 		h.trace(r, keysRoute, p, took)
 	}
 	if h.slow.Is(took) {
-		h.observer.Slow()
+		h.Observer.Slow()
 		h.slow.Write(func() []zap.Field { return slowRequest(r, p, took) })
 	}
 }
@@ -127,13 +127,13 @@ func slowRequest(r *http.Request, p *progress, took time.Duration) []zap.Field {
 
 // observed tells the observer of a route that is not the keys'.
 func (h *handler) observed(route string, f http.HandlerFunc) http.HandlerFunc {
-	answered := h.observer.Route(route)
+	answered := h.Observer.Route(route)
 	return func(w http.ResponseWriter, r *http.Request) {
 		method, began := r.Method, time.Now()
 		s := &statusWriter{ResponseWriter: w, status: http.StatusOK}
 		f(s, r)
 		answered(method, s.status, time.Since(began))
-		if h.tracer != nil {
+		if h.Tracer != nil {
 			h.trace(r, chi.RouteContext(r.Context()).RoutePattern(), &progress{started: began, status: s.status}, time.Since(began))
 		}
 	}

@@ -31,7 +31,7 @@ const (
 func IsPast(path string) bool { return strings.HasPrefix(path, pastRoute) }
 
 func (h *handler) pastRoutes(handle register) {
-	if h.past != nil {
+	if h.Past != nil {
 		handle(pastRoute, "past", h.serveMoment, onlyGet)
 		handle(pastKeysRoute, "past", h.servePastKeys, onlyGet)
 		handle(pastKeysRoute+"/*", "past", h.servePastKeys, onlyGet)
@@ -91,7 +91,7 @@ func (h *handler) serveMoment(w http.ResponseWriter, r *http.Request) {
 		EverShared bool        `json:"everShared,omitempty"`
 	}
 	query := r.URL.Query()
-	m, err := momentOf(query, h.now())
+	m, err := momentOf(query, h.Now())
 	if err == nil && (m.index != nil || m.revision != nil) {
 		err = store.NewError(store.CodeInvalidField, `this route takes "time" or "ago"`, 0)
 	}
@@ -99,25 +99,25 @@ func (h *handler) serveMoment(w http.ResponseWriter, r *http.Request) {
 		err = h.server.WaitReady(r.Context())
 	}
 	if err == nil && m.time.IsZero() {
-		answer.Moment, _ = h.past.Local(h.now())
+		answer.Moment, _ = h.Past.Local(h.Now())
 	} else if err == nil {
-		answer.Moment, err = h.past.When(r.Context(), m.time)
+		answer.Moment, err = h.Past.When(r.Context(), m.time)
 	}
 	if err != nil {
 		h.fail(w, r, h.pastFailure(w, err))
 		return
 	}
-	answer.Oldest = h.past.Oldest()
+	answer.Oldest = h.Past.Oldest()
 	if query.Has("dir") {
-		answer.Shared = h.guard.Now().ClassOfPath(path.Clean("/"+query.Get("dir")), true) == access.Shared
-		answer.EverShared = h.past.EverShared()
+		answer.Shared = h.Guard.Now().ClassOfPath(path.Clean("/"+query.Get("dir")), true) == access.Shared
+		answer.EverShared = h.Past.EverShared()
 	}
 	writeJSON(w, http.StatusOK, answer)
 }
 
 // servePastKeys answers a GET of the keys API from an earlier state.
 func (h *handler) servePastKeys(w http.ResponseWriter, r *http.Request) {
-	hold := budget.Hold{Account: h.budget.Account(r.Context())}
+	hold := budget.Hold{Account: h.Budget.Account(r.Context())}
 	defer hold.Close()
 	r = r.Clone(r.Context()) // roles are matched against the path
 	r.URL.Path = keysRoute + strings.TrimPrefix(r.URL.Path, pastKeysRoute)
@@ -128,7 +128,7 @@ func (h *handler) servePastKeys(w http.ResponseWriter, r *http.Request) {
 
 func (h *handler) readPast(w http.ResponseWriter, r *http.Request, hold *budget.Hold) error {
 	key, _ := keyFromPath(r.URL.Path)
-	c, refused := parse(r.Method, key, r.URL.RawQuery, &form{}, h.now())
+	c, refused := parse(r.Method, key, r.URL.RawQuery, &form{}, h.Now())
 	if refused != nil {
 		return refused
 	}
@@ -139,9 +139,9 @@ func (h *handler) readPast(w http.ResponseWriter, r *http.Request, hold *budget.
 	if c.Wait {
 		return store.NewError(store.CodeInvalidField, "the past cannot be watched", 0)
 	}
-	m, err := momentOf(r.URL.Query(), h.now())
+	m, err := momentOf(r.URL.Query(), h.Now())
 	if err == nil {
-		_, err = h.admit(w, r, &c, a, new(progress))
+		_, err = h.authorizeAndCount(w, r, &c, a, new(progress))
 	}
 	if err != nil {
 		return err
@@ -159,7 +159,7 @@ func (h *handler) readPast(w http.ResponseWriter, r *http.Request, hold *budget.
 // stateAt finds the state at a moment. A member that is behind catches up first.
 func (h *handler) stateAt(ctx context.Context, m moment, quorum bool, hold *budget.Hold) (*past.State, error) {
 	if !m.time.IsZero() {
-		then, err := h.past.When(ctx, m.time)
+		then, err := h.Past.When(ctx, m.time)
 		if err != nil {
 			return nil, err
 		}
@@ -172,14 +172,14 @@ func (h *handler) stateAt(ctx context.Context, m moment, quorum bool, hold *budg
 	}
 	switch v := h.server.View(); {
 	case m.revision != nil:
-		return h.past.AtRevision(ctx, hold, *m.revision)
+		return h.Past.AtRevision(ctx, hold, *m.revision)
 	case m.index == nil || *m.index == v.Index:
-		return h.past.Present(v), nil
+		return h.Past.Present(v), nil
 	case *m.index > v.Index:
 		cause := fmt.Sprintf("index %d is in the future: the cluster is at %d", *m.index, v.Index)
 		return nil, store.NewError(store.CodeInvalidField, cause, v.Index)
 	}
-	return h.past.AtIndex(ctx, hold, *m.index)
+	return h.Past.AtIndex(ctx, hold, *m.index)
 }
 
 // authorizePast decides once more, by today's rights: they may have changed during the replay. What
@@ -187,13 +187,13 @@ func (h *handler) stateAt(ctx context.Context, m moment, quorum bool, hold *budg
 func (h *handler) authorizePast(r *http.Request, c *store.Command, a *additions, then *store.View) error {
 	_, err := h.authorize(access.WithV2, func(v *store.View, now access.State) error {
 		asked := claimOf(credentialsOf(r), r, c, a)
-		if err := asked.check(r.Context(), h.guard, v, now); err != nil {
+		if err := asked.check(r.Context(), h.Guard, v, now); err != nil {
 			return err
 		}
 		key := clientKey(c.Path)
 		wasShared := access.Shares(then.RecordedShares()).ClassOfPath(key, asked.subtree) == access.Shared
 		if wasShared || then.Index < now.ClosedInV2(key, asked.subtree) {
-			return h.guard.Allow(r.Context(), v, now.Need(access.V2, access.Shared), asked.who, asked.want)
+			return h.Guard.Allow(r.Context(), v, now.Need(access.V2, access.Shared), asked.who, asked.want)
 		}
 		return nil
 	})
@@ -215,7 +215,7 @@ func (h *handler) factsOf(ctx context.Context, s *past.State, c *store.Command, 
 	if !c.Recursive { // the client need not have the right to the names below
 		return facts, nil
 	}
-	leased, err := h.past.Leased(ctx, s, key)
+	leased, err := h.Past.Leased(ctx, s, key)
 	facts.Timed = shownTo(a, key, append(leased, s.Expiring(key)...))
 	facts.Shares = shownTo(a, key, past.SharesAt(s.View, key))
 	return facts, err
@@ -239,11 +239,11 @@ func (h *handler) writePast(w http.ResponseWriter, r *http.Request, c *store.Com
 	enc := newEncoder(w)
 	defer enc.free()
 	if enc.exact, enc.now = a.exact, s.Time; s.Time.IsZero() {
-		enc.now = h.now()
+		enc.now = h.Now()
 	}
 	text, _ := json.Marshal(facts) // numbers, strings and a time of this era
 	enc.raw(`{"action":"get","past":` + string(text) + `,"node":{`)
-	enc.pastNode(n, clientKey(c.Path), c.Recursive, a)
+	enc.topNode(n, clientKey(c.Path), c.Recursive, a)
 	enc.raw("}\n")
 	enc.end()
 	return nil
@@ -257,23 +257,6 @@ func shownTo(a *additions, key string, keys []string) (shown []string) {
 		}
 	}
 	return shown
-}
-
-// pastNode appends the node of an answer as get or shape does.
-func (e *encoder) pastNode(n *store.Node, key string, recursive bool, a *additions) {
-	e.beginAt(key)
-	switch {
-	case a.shaped() && recursive:
-		e.shapedNode(n, a.depth, a, true)
-	case a.shaped():
-		e.shapedNode(n, 1, a, true)
-	default:
-		if key != "" {
-			e.key()
-			e.raw(",")
-		}
-		e.node(n, true, recursive)
-	}
 }
 
 // pastFailure gives an error of package past the form that fail knows.

@@ -11,81 +11,80 @@ import (
 	"time"
 )
 
-// probe is one of the checks behind etcd 3.5's /livez and /readyz, under its name there.
-type probe struct {
-	name  string
-	check func(context.Context) error
+// HealthObserver is what an Observer implements to count health checks, too.
+type HealthObserver interface {
+	// Health is called for each answer of /health.
+	Health(ok bool)
+	// Probed is called for each check of a kind: livez or readyz.
+	Probed(kind, name string, ok bool)
+}
+
+// probes are the checks behind etcd 3.5's /livez and /readyz, under their names there.
+var probes = map[string][]string{
+	"/livez":  {"serializable_read"},
+	"/readyz": {"data_corruption", "serializable_read", "linearizable_read", "non_learner"},
 }
 
 // probePatience is how long a probe waits for what may come at any moment.
 const probePatience = time.Second
 
-// live are the checks of /livez. Kubernetes restarts a member that fails one, so a member that still reads its log fails none.
-func (h *handler) live() []probe {
-	return []probe{{"serializable_read", passed}}
+// probe runs one check. Clients are kept away from a member that fails one of readyz.
+func (h *handler) probe(ctx context.Context, kind, name string) error {
+	switch {
+	case kind == "livez": // Kubernetes would restart a member that still reads its log
+	case name == "data_corruption":
+		alarms := h.Alarms()
+		if alarms.Corrupt {
+			return errors.New("alarm activated: CORRUPT")
+		}
+		return alarms.Quarantine
+	case name == "serializable_read":
+		ctx, cancel := context.WithTimeout(ctx, probePatience)
+		defer cancel()
+		return h.server.WaitReady(ctx)
+	case name == "linearizable_read":
+		if !h.server.Healthy() { // it would take the request timeout to notice
+			return errors.New("writes cannot succeed now")
+		}
+		return h.server.ReadBarrier(ctx)
+	case name == "non_learner" && h.Alarms().Standby:
+		return errors.New("not supported for learner")
+	}
+	return nil
 }
 
-// ready are the checks of /readyz. Clients are kept away from a member that fails one.
-func (h *handler) ready() []probe {
-	return []probe{
-		{"data_corruption", func(context.Context) error {
-			alarms := h.alarms()
-			if alarms.Corrupt {
-				return errors.New("alarm activated: CORRUPT")
-			}
-			return alarms.Quarantine
-		}},
-		{"serializable_read", func(ctx context.Context) error {
-			ctx, cancel := context.WithTimeout(ctx, probePatience)
-			defer cancel()
-			return h.server.WaitReady(ctx)
-		}},
-		{"linearizable_read", func(ctx context.Context) error {
-			if !h.server.Healthy() { // it would take the request timeout to notice
-				return errors.New("writes cannot succeed now")
-			}
-			return h.server.ReadBarrier(ctx)
-		}},
-		{"non_learner", func(context.Context) error {
-			if h.alarms().Standby {
-				return errors.New("not supported for learner")
-			}
-			return nil
-		}},
-	}
-}
-
-func passed(context.Context) error { return nil }
-
-// serveProbes answers root with all checks but those in the parameter exclude, and root/NAME with one.
-func serveProbes(root string, all []probe) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		query, one := r.URL.Query(), strings.Trim(strings.TrimPrefix(r.URL.Path, root), "/")
-		var said strings.Builder
-		found, failed := one == "", false
-		for _, p := range all {
-			if one != "" && p.name != one || one == "" && slices.Contains(query["exclude"], p.name) {
-				continue
-			}
-			found = true
-			if err := p.check(r.Context()); err != nil {
-				failed = true
-				fmt.Fprintf(&said, "[-]%s failed: %v\n", p.name, err)
-			} else {
-				fmt.Fprintf(&said, "[+]%s ok\n", p.name)
-			}
+// serveProbes answers /KIND with all checks but those in the parameter exclude, and /KIND/NAME with one.
+func (h *handler) serveProbes(w http.ResponseWriter, r *http.Request) {
+	kind, one, _ := strings.Cut(strings.Trim(r.URL.Path, "/"), "/")
+	query := r.URL.Query()
+	var said strings.Builder
+	found, failed := one == "", false
+	for _, name := range probes["/"+kind] {
+		if one != "" && name != one || one == "" && slices.Contains(query["exclude"], name) {
+			continue
 		}
-		switch {
-		case !found:
-			http.NotFound(w, r)
-			return
-		case failed:
-			http.Error(w, said.String(), http.StatusServiceUnavailable)
-			return
-		case !query.Has("verbose"):
-			said.Reset()
+		found = true
+		err := h.probe(r.Context(), kind, name)
+		if counter, ok := h.Observer.(HealthObserver); ok {
+			counter.Probed(kind, name, err == nil)
 		}
-		w.Header()["Content-Type"] = typeText
-		_, _ = io.WriteString(w, said.String()+"ok\n")
+		if err != nil {
+			failed = true
+			fmt.Fprintf(&said, "[-]%s failed: %v\n", name, err)
+		} else {
+			fmt.Fprintf(&said, "[+]%s ok\n", name)
+		}
 	}
+	switch {
+	case !found:
+		http.NotFound(w, r)
+		return
+	case failed:
+		http.Error(w, said.String(), http.StatusServiceUnavailable)
+		return
+	case !query.Has("verbose"):
+		said.Reset()
+	}
+	w.Header()["Content-Type"] = typeText
+	_, _ = io.WriteString(w, said.String()+"ok\n")
 }

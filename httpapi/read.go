@@ -25,7 +25,7 @@ func (h *handler) read(w http.ResponseWriter, r *http.Request, c *store.Command,
 	defer enc.free()
 	enc.head = c.Method == http.MethodHead
 	if n.Dir() || n.Expiration() != 0 {
-		enc.now = h.now()
+		enc.now = h.Now()
 	}
 	key := clientKey(c.Path)
 	if a != nil {
@@ -34,11 +34,9 @@ func (h *handler) read(w http.ResponseWriter, r *http.Request, c *store.Command,
 			key = a.self.shown(key)
 		}
 	}
-	if a != nil && a.shaped() {
-		enc.shape(n, key, c.Recursive, a)
-	} else {
-		enc.get(n, key, c.Recursive)
-	}
+	enc.raw(`{"action":"get","node":{`)
+	enc.topNode(n, key, c.Recursive, a)
+	enc.raw("}\n")
 	enc.end()
 	p.status, p.sent = enc.status, enc.sent
 	return nil
@@ -59,16 +57,21 @@ func unchanged(w http.ResponseWriter, known []string, modified uint64) bool {
 	return false
 }
 
-// get appends the answer to a GET of the node at a key.
-func (e *encoder) get(n *store.Node, key string, recursive bool) {
-	e.raw(`{"action":"get","node":{`)
+// topNode appends the node that a GET has asked for, after its opening brace. a may be nil.
+func (e *encoder) topNode(n *store.Node, key string, recursive bool, a *additions) {
 	e.beginAt(key)
-	if key != "" {
-		e.key()
-		e.raw(",")
+	switch {
+	case a == nil || !a.shaped():
+		if key != "" {
+			e.key()
+			e.raw(",")
+		}
+		e.node(n, true, recursive)
+	case recursive:
+		e.shapedNode(n, a.depth, a, true)
+	default:
+		e.shapedNode(n, 1, a, true)
 	}
-	e.node(n, true, recursive)
-	e.raw("}\n")
 }
 
 // node appends a node after its key, with the closing brace. The children of a directory are always

@@ -156,7 +156,7 @@ func TestPeerPort(t *testing.T) {
 
 func TestAPanicIsNotTheEndOfTheServer(t *testing.T) {
 	g := newRig(t, Options{})
-	g.handler.(*handler).now = func() time.Time { panic("a bug") }
+	g.handler.(*handler).Now = func() time.Time { panic("a bug") }
 	addr := g.listen(t)
 	broken := dial(t, addr)
 	broken.send("GET /v2/keys HTTP/1.1\r\nHost: h\r\n\r\n")

@@ -12,7 +12,6 @@ import (
 
 	"pando/auth"
 	"pando/eventhistory"
-	"pando/jsonstring"
 	"pando/store"
 )
 
@@ -37,11 +36,7 @@ type self struct {
 
 // serveSelf answers as the keys API does for the keys that are mapped to the client's address. Keys begin with the NAME there.
 func (h *handler) serveSelf(w http.ResponseWriter, r *http.Request) {
-	if r.Method != http.MethodGet && r.Method != http.MethodHead {
-		notAllowed(w, []string{"GET,HEAD"})
-		return
-	}
-	p := progress{started: h.now(), client: h.count(r, "")}
+	p := progress{started: h.Now(), client: h.count(r, "")}
 	if err := h.answerSelf(w, r, &p); err != nil {
 		h.recordRefusal(r, p.client, nil, err)
 		h.fail(w, r, err)
@@ -68,14 +63,14 @@ func (h *handler) answerSelf(w http.ResponseWriter, r *http.Request, p *progress
 		}
 	}
 	v := h.server.View()
-	who := whoIs(v, h.self.clientOf(r))
+	who := whoIs(v, h.Self.clientOf(r))
 	name, below, _ := strings.Cut(strings.TrimPrefix(asked, "/"), "/")
 	if _, mapped := who.names[name]; name != "" && !mapped {
 		return store.NewError(store.CodeKeyNotFound, "/"+name, v.Index)
 	}
 	asText := strings.Contains(r.Header.Get("Accept"), "text/plain")
 	// An address is no login, so it gives no right to shared keys that v3 protects.
-	if now := h.guard.At(v); name == "" {
+	if now := h.Guard.At(v); name == "" {
 		maps.DeleteFunc(who.names, func(_, key string) bool { return now.HidesFromV2(key, true) })
 	} else if now.HidesFromV2(path.Join(who.names[name], below), c.Recursive || asText) {
 		return auth.ErrDenied
@@ -199,17 +194,11 @@ func (s *self) shown(key string) string {
 
 // sorted are the NAMEs that lead to something.
 func (s *self) sorted(v *store.View) (names []string, nodes []*store.Node) {
-	for name := range s.names {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	names = slices.DeleteFunc(names, func(name string) bool {
-		n, err := v.Lookup(path.Join(keysPrefix, s.names[name]))
-		if err == nil {
-			nodes = append(nodes, n)
+	for _, name := range slices.Sorted(maps.Keys(s.names)) {
+		if n, err := v.Lookup(path.Join(keysPrefix, s.names[name])); err == nil {
+			names, nodes = append(names, name), append(nodes, n)
 		}
-		return err != nil
-	})
+	}
 	return names, nodes
 }
 
@@ -218,17 +207,17 @@ func (h *handler) listSelf(w http.ResponseWriter, r *http.Request, v *store.View
 	h.setHeaders(w, v.Index, v)
 	enc := newEncoder(w)
 	defer enc.free()
-	enc.head, enc.now = r.Method == http.MethodHead, h.now()
+	enc.head, enc.now = r.Method == http.MethodHead, h.Now()
 	enc.raw(`{"action":"get","node":{"dir":true`)
 	names, nodes := who.sorted(v)
 	separator := `,"nodes":[`
 	for i, n := range nodes {
 		enc.raw(separator)
 		separator = ","
-		enc.path = jsonstring.Append(append(enc.path[:0], '/'), names[i])
-		enc.raw(`{"key":"`)
-		enc.buf = append(enc.buf, enc.path...)
-		enc.raw(`",`)
+		enc.beginAt("/" + names[i])
+		enc.raw("{")
+		enc.key()
+		enc.raw(",")
 		enc.node(n, recursive, recursive)
 	}
 	if len(nodes) > 0 {

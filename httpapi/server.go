@@ -163,37 +163,16 @@ func New(s Server, o Options) http.Handler {
 		o.Budget = budget.New(budget.Options{Watchers: o.Limits.Watchers, Logger: o.Logger})
 	}
 	h := &handler{
-		server:    s,
-		auth:      o.Auth,
-		guard:     o.Guard,
-		observer:  o.Observer,
-		slow:      slowlog.New(o.Slow, o.Logger),
-		tracer:    o.Tracer,
-		stats:     o.Statistics,
-		metrics:   o.Metrics,
-		now:       o.Now,
-		log:       o.Logger,
-		cors:      newCORS(o.CORS),
-		clusterID: []string{hexID(s.ClusterID())},
-		limits:    o.Limits,
-		bodies:    allowance{limit: bodyBudget},
-		budget:    o.Budget,
-		backups:   allowance{limit: maxBackups},
-
-		clients: o.Clients, audit: o.Audit, cluster: o.Cluster,
-
-		openV3:        o.OpenV3,
-		backup:        o.Backup,
-		remoteBackups: o.RemoteBackups,
-		self:          o.Self,
-		past:          o.Past,
-
-		alarms:       o.Alarms,
-		engineStatus: o.EngineStatus,
-		setLogLevel:  o.SetLogLevel,
+		Options:      o,
+		server:       s,
+		slow:         slowlog.New(o.Slow, o.Logger),
+		cors:         newCORS(o.CORS),
+		clusterID:    []string{hexID(s.ClusterID())},
+		bodies:       allowance{limit: bodyBudget},
+		backups:      allowance{limit: maxBackups},
 		keysAnswered: o.Observer.Route("keys"),
 	}
 	s.View().CountAuthLookup() // as the reference's API does when it begins
-	h.router = h.routes(o)
+	h.router = h.routes()
 	return h
 }

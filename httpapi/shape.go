@@ -9,18 +9,8 @@ import (
 	"pando/store"
 )
 
-// shape appends the answer to a GET that shows another part of the tree than etcd would. A directory that is not opened
-// says how many children it has.
-func (e *encoder) shape(n *store.Node, key string, recursive bool, a *additions) {
-	levels := 1
-	if recursive {
-		levels = a.depth
-	}
-	e.raw(`{"action":"get","node":{`)
-	e.beginAt(key)
-	e.shapedNode(n, levels, a, true)
-	e.raw("}\n")
-}
+// An answer is shaped if it shows another part of the tree than etcd would. A directory that is not
+// opened then says how many children it has.
 
 // shapedNode appends a node whose key is in e.path. levels is how many levels below it are shown: 0 for all, less than 0
 // for none. top is the node that was asked for, the only one whose children come in pages.

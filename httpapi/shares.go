@@ -44,14 +44,14 @@ func (h *handler) serveShares(w http.ResponseWriter, r *http.Request) {
 		h.fail(w, r, err)
 		return
 	}
-	h.listShares(w, http.StatusOK)
+	writeJSON(w, http.StatusOK, shares{listed(h.server.View().CompleteShares())})
 }
 
 func (h *handler) beginShare(ctx context.Context, dir, keep string) error {
 	if dir == "/" || !utf8.ValidString(dir) {
 		return store.NewError(store.CodeRootReadOnly, "only directories below / can be shared, with names in UTF-8", 0)
 	}
-	if err := h.openV3(ctx); err != nil {
+	if err := h.OpenV3(ctx); err != nil {
 		return err
 	}
 	return h.changeShares(ctx, share.Begins(dir, keep))
@@ -81,7 +81,7 @@ func (h *handler) mayEndShare(v *store.View, dir, keep string) error {
 		return &Failure{Status: http.StatusServiceUnavailable, Cause: "etcdserver: not capable: keep needs every member to have started with 1.1 or later"}
 	}
 	for side, api := range map[string]access.API{share.KeepV2: access.V2, share.KeepV3: access.V3} {
-		if why := h.guard.Exposes(v, dir, api); why != "" && (keep == "" || keep == side) {
+		if why := h.Guard.Exposes(v, dir, api); why != "" && (keep == "" || keep == side) {
 			return store.NewError(store.CodeUnauthorized, why, v.Index)
 		}
 	}
@@ -94,8 +94,4 @@ func (h *handler) changeShares(ctx context.Context, c store.Command) error {
 		return result.Err
 	}
 	return err
-}
-
-func (h *handler) listShares(w http.ResponseWriter, status int) {
-	writeJSON(w, status, shares{listed(h.server.View().CompleteShares())})
 }

@@ -45,7 +45,8 @@ type selfStats struct {
 // serveSelfStats says what this member does, as it sees it.
 func (h *handler) serveSelfStats(w http.ResponseWriter, r *http.Request) {
 	id, leader := h.server.MemberID(), h.server.Leader()
-	s := selfStats{Name: h.name(id), ID: hexID(id), State: "StateFollower", StartTime: h.stats.Started().Format(time.RFC3339Nano)}
+	self, _ := h.server.View().Member(id)
+	s := selfStats{Name: self.Name, ID: hexID(id), State: "StateFollower", StartTime: h.Statistics.Started().Format(time.RFC3339Nano)}
 	if leader == id {
 		s.State = "StateLeader"
 	}
@@ -53,23 +54,14 @@ func (h *handler) serveSelfStats(w http.ResponseWriter, r *http.Request) {
 	uptime := time.Duration(0)
 	if leader != 0 {
 		s.LeaderInfo.Leader = hexID(leader)
-		since = h.stats.LeaderSince()
+		since = h.Statistics.LeaderSince()
 		uptime = time.Since(since)
 	}
 	s.LeaderInfo.Uptime, s.LeaderInfo.StartTime = uptime.String(), since.Format(time.RFC3339Nano)
-	sent, received := h.stats.Appends()
+	sent, received := h.Statistics.Appends()
 	s.RecvCount, s.RecvRate, s.RecvBandwidth = received.Count, received.Rate.Packages, received.Rate.Bytes
 	s.SendCount, s.SendRate, s.SendBandwidth = sent.Count, sent.Rate.Packages, sent.Rate.Bytes
 	writeStats(w, s)
-}
-
-func (h *handler) name(id uint64) string {
-	for _, m := range h.server.View().Members() {
-		if m.ID == id {
-			return m.Name
-		}
-	}
-	return ""
 }
 
 // followerStats is a member in the document of /v2/stats/leader; times are in milliseconds.
@@ -100,7 +92,7 @@ func (h *handler) serveLeaderStats(w http.ResponseWriter, r *http.Request) {
 			continue
 		}
 		var f followerStats
-		known := h.stats.Follower(m.ID)
+		known := h.Statistics.Follower(m.ID)
 		f.Latency.Current, f.Latency.Average, f.Latency.StandardDeviation = known.Current, known.Average, known.StandardDeviation
 		f.Latency.Minimum, f.Latency.Maximum = known.Minimum, known.Maximum
 		f.Counts.Fail, f.Counts.Success = known.Fail, known.Success
@@ -114,7 +106,7 @@ func (h *handler) serveLeaderStats(w http.ResponseWriter, r *http.Request) {
 
 // serveStoreStats shows the store's counters.
 func (h *handler) serveStoreStats(w http.ResponseWriter, r *http.Request) {
-	writeStats(w, h.stats.Operations())
+	writeStats(w, h.Statistics.Operations())
 }
 
 // writeStats sends a document without a newline.

@@ -29,11 +29,8 @@ func serveVersion(s Server, v3 func() string) http.HandlerFunc {
 				cluster = server[:strings.LastIndex(server, ".")+1] + "0" // it has no patch level
 			}
 		}
-		if cluster == "" {
-			cluster = notDecided
-		}
 		w.Header()["Content-Type"] = typeJSON
-		_, _ = io.WriteString(w, `{"etcdserver":"`+server+`","etcdcluster":"`+cluster+`"}`)
+		_, _ = io.WriteString(w, `{"etcdserver":"`+server+`","etcdcluster":"`+cmp.Or(cluster, notDecided)+`"}`)
 	}
 }
 
@@ -54,7 +51,7 @@ func (h *handler) serveHealth(w http.ResponseWriter, r *http.Request) {
 	if others := h.server.NotPando(); others != nil {
 		w.Header()["X-Pando-Mixed-With"] = []string{cmp.Or(strings.Join(others, ", "), "nobody any more")}
 	}
-	query, alarms := r.URL.Query(), h.alarms()
+	query, alarms := r.URL.Query(), h.Alarms()
 	if alarms.MembersDiffer {
 		w.Header()["X-Pando-Alarm"] = []string{"CORRUPT"}
 	}
@@ -62,6 +59,9 @@ func (h *handler) serveHealth(w http.ResponseWriter, r *http.Request) {
 	alarmed := reason != ""
 	if !alarmed && query.Get("serializable") != "true" {
 		reason = h.whyNotServing(r.Context())
+	}
+	if counter, ok := h.Observer.(HealthObserver); ok {
+		counter.Health(reason == "")
 	}
 	healthy := strconv.FormatBool(reason == "")
 	body := `{"health": "` + healthy + `"}` // etcd 2.3's, which scripts compare byte for byte
@@ -126,12 +126,10 @@ func (h *handler) serveMachines(w http.ResponseWriter, r *http.Request) {
 
 // allow refuses other methods than those given.
 func allow(f http.HandlerFunc, methods ...string) http.HandlerFunc {
-	list := []string{strings.Join(methods, ",")}
+	allowed := only(methods...)
 	return func(w http.ResponseWriter, r *http.Request) {
-		if !slices.Contains(methods, r.Method) {
-			notAllowed(w, list)
-			return
+		if allowed(w, r) {
+			f(w, r)
 		}
-		f(w, r)
 	}
 }

@@ -17,7 +17,7 @@ func (h *handler) trace(r *http.Request, route string, p *progress, took time.Du
 		}
 	}
 	parent := tracing.Parent{Traceparent: r.Header.Get("Traceparent"), Tracestate: r.Header.Get("Tracestate")}
-	span := h.tracer.Start(method+" "+route, parent, p.started)
+	span := h.Tracer.Start(method+" "+route, parent, p.started)
 	if span == nil {
 		return
 	}

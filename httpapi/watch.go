@@ -37,7 +37,7 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 	if len(targets) == 0 {
 		targets = []eventhistory.Target{{Path: c.Path, Recursive: c.Recursive}}
 	}
-	cost, err := h.budget.OpenWatch(pathMemory(targets) + allowed.memory())
+	cost, err := h.Budget.OpenWatch(pathMemory(targets) + allowed.memory())
 	if err != nil {
 		return overBudget(w, budget.ErrWatchers, causeTooManyWatchers)
 	}
@@ -59,7 +59,7 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 	}
 	if err != nil {
 		response.marks.stop()
-		response.budget.CloseWatch(response.cost)
+		response.Budget.CloseWatch(response.cost)
 		return err
 	}
 	client.Watching(1)
@@ -79,7 +79,7 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 // that has ended. To the client that history is cleared, so it reads again.
 func (h *handler) closedHistory(targets []eventhistory.Target, waitIndex uint64) error {
 	v := h.server.View()
-	now := h.guard.At(v)
+	now := h.Guard.At(v)
 	for _, t := range targets {
 		if closed := now.ClosedInV2(clientKey(t.Path), t.Recursive); waitIndex != 0 && waitIndex <= closed {
 			why := eventhistory.ClearedError{Oldest: closed + 1, Asked: waitIndex}
@@ -109,7 +109,7 @@ func (wr *watchResponse) withholds(e *eventhistory.Event) bool {
 	case e == nil:
 		return false
 	case wr.permit == nil:
-		return wr.guard.Now().HidesFromV2(clientKey(e.Node.Key), false)
+		return wr.Guard.Now().HidesFromV2(clientKey(e.Node.Key), false)
 	}
 	return !wr.permit.holds(wr.handler)
 }
@@ -118,7 +118,7 @@ func (wr *watchResponse) close() {
 	wr.client.Watching(-1)
 	wr.watcher.Close()
 	wr.marks.stop()
-	wr.budget.CloseWatch(wr.cost)
+	wr.Budget.CloseWatch(wr.cost)
 }
 
 // pointMemory is how many bytes package eventhistory takes for each element of a watched path that

@@ -21,7 +21,7 @@ func (h *handler) write(w http.ResponseWriter, r *http.Request, c *store.Command
 		result, err = h.writeAgain(r, *c)
 	}
 	p.timing = t.timing
-	p.executed = h.now().Sub(p.started)
+	p.executed = h.Now().Sub(p.started)
 	if err != nil {
 		return err
 	}
