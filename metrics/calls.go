@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc/codes"
 )
 
@@ -31,7 +30,7 @@ func (c *call) ended(code codes.Code, took time.Duration) {
 	c.took.observe(took)
 }
 
-// calls are all methods. It is their Collector.
+// calls are all methods.
 type calls struct {
 	mu             sync.Mutex
 	all            []*call
@@ -91,72 +90,56 @@ var (
 	byClient     = describe("etcd_server_client_requests_total", "Calls by the version of the API that their client names.", "type", "client_api_version")
 	promoted     = describe("etcd_server_learner_promote_successes", "Requests to promote a learner that succeeded here.")
 	notPromoted  = describe("etcd_server_learner_promote_failures", "Requests to promote a learner that failed here.", "Reason")
-	callFamilies = []*prometheus.Desc{
-		callsStarted, callsHandled, callsTook, grpcSent, grpcReceived, messagesIn, messagesOut, byClient, promoted, notPromoted,
-	}
 )
 
-// Describe implements prometheus.Collector.
-func (s *calls) Describe(c chan<- *prometheus.Desc) {
-	for _, d := range callFamilies {
-		c <- d
-	}
-}
-
-// Collect implements prometheus.Collector. A method shows from the beginning, a failure once there was one.
-func (s *calls) Collect(c chan<- prometheus.Metric) {
+// collect shows a method from the beginning, a failure once there was one.
+func (s *calls) collect(to samples) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c <- prometheus.MustNewConstMetric(grpcSent, prometheus.CounterValue, float64(s.sent.Load()))
-	c <- prometheus.MustNewConstMetric(grpcReceived, prometheus.CounterValue, float64(s.received.Load()))
+	to.counter(grpcSent, s.sent.Load())
+	to.counter(grpcReceived, s.received.Load())
 	for _, m := range s.all {
 		labels := m.labels[:]
-		c <- prometheus.MustNewConstMetric(callsStarted, prometheus.CounterValue, float64(m.started.Load()), labels...)
+		to.counter(callsStarted, m.started.Load(), labels...)
 		for code := range m.codes {
 			if n := m.codes[code].Load(); n > 0 || code == int(codes.OK) {
-				c <- prometheus.MustNewConstMetric(callsHandled, prometheus.CounterValue, float64(n), append([]string{codes.Code(code).String()}, labels...)...)
+				to.counter(callsHandled, n, append([]string{codes.Code(code).String()}, labels...)...)
 			}
 		}
-		if buckets, count, sum := m.took.read(0); count > 0 {
-			c <- prometheus.MustNewConstHistogram(callsTook, count, sum, buckets, labels...)
-		}
-		m.collectMessages(c)
+		to.latency(callsTook, &m.took, 0, labels...)
+		m.collectMessages(to)
 		if m.labels[2] == "MemberPromote" {
-			m.collectPromotions(c)
+			m.collectPromotions(to)
 		}
 	}
-	s.collectClients(c)
+	s.collectClients(to)
 }
 
 // collectMessages counts nothing twice: a unary call is one request, and one answer if it succeeds.
-func (c *call) collectMessages(to chan<- prometheus.Metric) {
+func (c *call) collectMessages(to samples) {
 	received, sent := c.received.Load(), c.sent.Load()
 	if c.labels[0] == "unary" {
 		received, sent = c.started.Load(), c.codes[codes.OK].Load()
 	}
-	to <- prometheus.MustNewConstMetric(messagesIn, prometheus.CounterValue, float64(received), c.labels[:]...)
-	to <- prometheus.MustNewConstMetric(messagesOut, prometheus.CounterValue, float64(sent), c.labels[:]...)
+	to.counter(messagesIn, received, c.labels[:]...)
+	to.counter(messagesOut, sent, c.labels[:]...)
 }
 
-func (c *call) collectPromotions(to chan<- prometheus.Metric) {
-	to <- prometheus.MustNewConstMetric(promoted, prometheus.CounterValue, float64(c.codes[codes.OK].Load()))
+func (c *call) collectPromotions(to samples) {
+	to.counter(promoted, c.codes[codes.OK].Load())
 	for code := codes.OK + 1; int(code) < len(c.codes); code++ {
-		if n := c.codes[code].Load(); n > 0 {
-			to <- prometheus.MustNewConstMetric(notPromoted, prometheus.CounterValue, float64(n), code.String())
-		}
+		to.counterIfUsed(notPromoted, c.codes[code].Load(), code.String())
 	}
 }
 
-func (s *calls) collectClients(to chan<- prometheus.Metric) {
+func (s *calls) collectClients(to samples) {
 	for i, kind := range []string{"unary", "stream"} {
 		for minor := range s.clients[i] {
 			version := "3." + strconv.Itoa(minor)
 			if minor == minors {
 				version = "unknown"
 			}
-			if n := s.clients[i][minor].Load(); n > 0 {
-				to <- prometheus.MustNewConstMetric(byClient, prometheus.CounterValue, float64(n), kind, version)
-			}
+			to.counterIfUsed(byClient, s.clients[i][minor].Load(), kind, version)
 		}
 	}
 }

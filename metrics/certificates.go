@@ -1,10 +1,6 @@
 package metrics
 
-import (
-	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
-)
+import "time"
 
 // Certificate is one of a self-managed cluster.
 type Certificate struct {
@@ -15,20 +11,12 @@ type Certificate struct {
 
 // ShowCertificates adds when certificates expire. It is called once at most.
 func (m *Metrics) ShowCertificates(list func() []Certificate) {
-	m.registry.MustRegister(certificates(list))
+	m.onScrape(func(to samples) {
+		for _, c := range list() {
+			to.gauge(certificateEnds, float64(c.Expires.Unix()), c.Kind, c.User)
+		}
+	})
 }
 
 var certificateEnds = describe("pando_certificate_expiration_timestamp_seconds",
 	"When a certificate expires: the CA's, this member's, and the newest of each user.", "certificate", "user")
-
-type certificates func() []Certificate
-
-// Describe implements prometheus.Collector.
-func (certificates) Describe(to chan<- *prometheus.Desc) { to <- certificateEnds }
-
-// Collect implements prometheus.Collector.
-func (list certificates) Collect(to chan<- prometheus.Metric) {
-	for _, c := range list() {
-		to <- prometheus.MustNewConstMetric(certificateEnds, prometheus.GaugeValue, float64(c.Expires.Unix()), c.Kind, c.User)
-	}
-}

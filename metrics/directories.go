@@ -8,8 +8,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"unicode/utf8"
-
-	"github.com/prometheus/client_golang/prometheus"
 )
 
 // Directory is how often the keys of a directory at the top were asked for here, by API.
@@ -119,11 +117,7 @@ func (d *directories) list() []Directory {
 
 var directoryRequests = describe("pando_directory_requests_total", "Requests about the keys of a directory at the top.", "api", "directory")
 
-// Describe implements prometheus.Collector.
-func (d *directories) Describe(c chan<- *prometheus.Desc) { c <- directoryRequests }
-
-// Collect implements prometheus.Collector.
-func (d *directories) Collect(c chan<- prometheus.Metric) {
+func (d *directories) collect(to samples) {
 	list := d.list()
 	if d.secret != nil && d.secret() {
 		sum := Directory{Directory: otherDirectory}
@@ -134,11 +128,7 @@ func (d *directories) Collect(c chan<- prometheus.Metric) {
 		list = []Directory{sum}
 	}
 	for _, d := range list {
-		if d.V2 > 0 {
-			c <- prometheus.MustNewConstMetric(directoryRequests, prometheus.CounterValue, float64(d.V2), "v2", d.Directory)
-		}
-		if d.V3 > 0 {
-			c <- prometheus.MustNewConstMetric(directoryRequests, prometheus.CounterValue, float64(d.V3), "v3", d.Directory)
-		}
+		to.counterIfUsed(directoryRequests, d.V2, "v2", d.Directory)
+		to.counterIfUsed(directoryRequests, d.V3, "v3", d.Directory)
 	}
 }

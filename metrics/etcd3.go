@@ -99,33 +99,28 @@ var (
 	peerReceived   = describe("etcd_network_peer_received_bytes_total", "Bytes of messages from a member.", "From")
 )
 
-var etcd3State = []*prometheus.Desc{
-	committed, appliedTotal, pendingNow, isLearner, quota, serverID, serverVersion, clusterVersion,
-	goVersion, filesUsed, filesLimit, knownPeers, peerSent, peerReceived,
-}
-
 // collectEtcd3 gives what a State has of them.
-func collectEtcd3(now State, gauge func(*prometheus.Desc, float64, ...string), counter func(*prometheus.Desc, uint64, ...string)) {
+func collectEtcd3(to samples, now State) {
 	self := hex(now.Member)
-	gauge(committed, float64(max(now.Committed, now.Applied)))
-	gauge(appliedTotal, float64(now.Applied))
-	gauge(pendingNow, float64(now.Pending))
-	gauge(isLearner, number(now.Learner))
-	gauge(quota, float64(now.Quota))
-	gauge(serverID, 1, self)
-	gauge(serverVersion, 1, now.Version)
+	to.gauge(committed, float64(max(now.Committed, now.Applied)))
+	to.gauge(appliedTotal, float64(now.Applied))
+	to.gauge(pendingNow, float64(now.Pending))
+	to.gauge(isLearner, number(now.Learner))
+	to.gauge(quota, float64(now.Quota))
+	to.gauge(serverID, 1, self)
+	to.gauge(serverVersion, 1, now.Version)
 	if i := strings.LastIndexByte(now.ClusterVersion, '.'); i > 0 {
-		gauge(clusterVersion, 1, now.ClusterVersion[:i])
+		to.gauge(clusterVersion, 1, now.ClusterVersion[:i])
 	}
-	gauge(goVersion, 1, runtime.Version())
+	to.gauge(goVersion, 1, runtime.Version())
 	var files syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) == nil {
-		gauge(filesLimit, float64(files.Cur))
+		to.gauge(filesLimit, float64(files.Cur))
 	}
 	for _, p := range now.Peers {
-		gauge(knownPeers, 1, self, hex(p.ID))
-		counter(peerSent, p.Sent, hex(p.ID))
-		counter(peerReceived, p.Received, hex(p.ID))
+		to.gauge(knownPeers, 1, self, hex(p.ID))
+		to.counter(peerSent, p.Sent, hex(p.ID))
+		to.counter(peerReceived, p.Received, hex(p.ID))
 	}
 }
 

@@ -26,12 +26,12 @@ type events struct {
 type transfers struct{ succeeded, failed *prometheus.CounterVec }
 
 func (f factory) events() events {
-	e := events{
-		roundTrips: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+	return events{
+		roundTrips: f.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "etcd_network_peer_round_trip_time_seconds", Help: "Round trips to a member, without its disk.",
 			Buckets: prometheus.ExponentialBuckets(0.0001, 2, 16),
 		}, []string{"To"}),
-		lastProbe: prometheus.NewGaugeVec(prometheus.GaugeOpts{
+		lastProbe: f.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "etcd_server_healthcheck", Help: "1 if a check of /livez or /readyz passed the last time, else 0.",
 		}, []string{"type", "name"}),
 		probes:         f.counters("etcd_server_healthchecks_total", "Checks of /livez and /readyz.", "type", "name", "status"),
@@ -51,8 +51,6 @@ func (f factory) events() events {
 			f.counters("etcd_network_snapshot_receive_failures", "Snapshots from a member that were not taken.", "From"),
 		},
 	}
-	f.registry.MustRegister(e.roundTrips, e.lastProbe)
-	return e
 }
 
 func (t transfers) count(member uint64, err error) {

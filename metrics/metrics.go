@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
@@ -52,7 +53,7 @@ var countBuckets = prometheus.ExponentialBuckets(1, 2, 13)
 // event history, version is the server's own.
 func New(version string, span func() (oldest, last uint64), read func() State) *Metrics {
 	registry := prometheus.NewRegistry()
-	f := factory{registry}
+	f := factory{promauto.With(registry)}
 	m := &Metrics{
 		slow: f.counter("pando_http_slow_requests_total", "Requests that took longer than --slow-request."),
 
@@ -77,8 +78,8 @@ func New(version string, span func() (oldest, last uint64), read func() State) *
 	f.unused()
 	m.events = f.events()
 	registry.MustRegister(
-		&m.requests, &m.calls, &m.directories,
-		&state{read: read, history: &m.history, version: version},
+		collector(m.requests.collect), collector(m.calls.collect), collector(m.directories.collect),
+		collector(func(to samples) { m.collectState(to, read(), version) }),
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
@@ -155,28 +156,20 @@ func (m *Metrics) LeaderChanged(leader uint64) {
 }
 
 // factory makes metrics and registers them.
-type factory struct{ registry *prometheus.Registry }
+type factory struct{ promauto.Factory }
 
 func (f factory) counter(name, help string) prometheus.Counter {
-	c := prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
-	f.registry.MustRegister(c)
-	return c
+	return f.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
 }
 
 func (f factory) counters(name, help string, labels ...string) *prometheus.CounterVec {
-	c := prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, labels)
-	f.registry.MustRegister(c)
-	return c
+	return f.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, labels)
 }
 
 func (f factory) gauge(name, help string) prometheus.Gauge {
-	g := prometheus.NewGauge(prometheus.GaugeOpts{Name: name, Help: help})
-	f.registry.MustRegister(g)
-	return g
+	return f.NewGauge(prometheus.GaugeOpts{Name: name, Help: help})
 }
 
 func (f factory) histogram(name, help string, buckets []float64) prometheus.Histogram {
-	h := prometheus.NewHistogram(prometheus.HistogramOpts{Name: name, Help: help, Buckets: buckets})
-	f.registry.MustRegister(h)
-	return h
+	return f.NewHistogram(prometheus.HistogramOpts{Name: name, Help: help, Buckets: buckets})
 }

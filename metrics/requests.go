@@ -3,12 +3,11 @@ package metrics
 import (
 	"math"
 	"math/bits"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
 )
 
 const (
@@ -85,16 +84,10 @@ func (r *route) answered(name string, status int, took time.Duration) {
 		return
 	}
 	m.failed.observe(took)
-	for i, s := range statuses {
-		if s == status {
-			m.byStatus[i].Add(1)
-			return
-		}
-	}
-	m.byStatus[0].Add(1)
+	m.byStatus[max(0, slices.Index(statuses[:], status))].Add(1)
 }
 
-// requests are all routes. It is their Collector.
+// requests are all routes.
 type requests struct {
 	mu    sync.Mutex
 	slots map[string]*route
@@ -115,51 +108,31 @@ func (m *Metrics) Route(name string) func(method string, status int, took time.D
 const keysRoute = "keys"
 
 var (
-	received = prometheus.NewDesc("etcd_http_received_total", "Requests on the keys API that were answered, watches excepted.", []string{"method"}, nil)
-	refused  = prometheus.NewDesc("etcd_http_failed_total", "Requests on the keys API that were answered with an error.", []string{"method", "code"}, nil)
-	handled  = prometheus.NewDesc("etcd_http_successful_duration_second", "Time of requests on the keys API that succeeded, watches excepted.", []string{"method"}, nil)
-	answered = prometheus.NewDesc("pando_http_request_duration_seconds", "Time to answer a request, watches excepted.", []string{"route", "method", "result"}, nil)
+	received = describe("etcd_http_received_total", "Requests on the keys API that were answered, watches excepted.", "method")
+	refused  = describe("etcd_http_failed_total", "Requests on the keys API that were answered with an error.", "method", "code")
+	handled  = describe("etcd_http_successful_duration_second", "Time of requests on the keys API that succeeded, watches excepted.", "method")
+	answered = describe("pando_http_request_duration_seconds", "Time to answer a request, watches excepted.", "route", "method", "result")
 )
 
-// Describe implements prometheus.Collector.
-func (q *requests) Describe(c chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{received, refused, handled, answered} {
-		c <- d
-	}
-}
-
-// Collect implements prometheus.Collector. A method shows once it was used.
-func (q *requests) Collect(c chan<- prometheus.Metric) {
+// collect shows a method once it was used.
+func (q *requests) collect(to samples) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for name, r := range q.slots {
 		for i := range r {
 			m, method := &r[i], methods[i]
-			collectLatency(c, &m.succeeded, name, method, "success")
-			collectLatency(c, &m.failed, name, method, "failure")
+			to.latency(answered, &m.succeeded, 0, name, method, "success")
+			to.latency(answered, &m.failed, 0, name, method, "failure")
 			if name != keysRoute {
 				continue
 			}
-			buckets, ok, sum := m.succeeded.read(etcdFrom)
-			failed := uint64(0)
+			all := to.latency(handled, &m.succeeded, etcdFrom, method)
 			for j, status := range statuses {
-				if n := m.byStatus[j].Load(); n > 0 {
-					failed += n
-					c <- prometheus.MustNewConstMetric(refused, prometheus.CounterValue, float64(n), method, strconv.Itoa(status))
-				}
+				n := m.byStatus[j].Load()
+				all += n
+				to.counterIfUsed(refused, n, method, strconv.Itoa(status))
 			}
-			if ok > 0 {
-				c <- prometheus.MustNewConstHistogram(handled, ok, sum, buckets, method)
-			}
-			if ok+failed > 0 {
-				c <- prometheus.MustNewConstMetric(received, prometheus.CounterValue, float64(ok+failed), method)
-			}
+			to.counterIfUsed(received, all, method)
 		}
-	}
-}
-
-func collectLatency(c chan<- prometheus.Metric, l *latency, route, method, result string) {
-	if buckets, count, sum := l.read(0); count > 0 {
-		c <- prometheus.MustNewConstHistogram(answered, count, sum, buckets, route, method, result)
 	}
 }

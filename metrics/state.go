@@ -44,13 +44,6 @@ type Peer struct {
 	Sent, Received uint64
 }
 
-// state turns a State into metrics. It is their Collector.
-type state struct {
-	read    func() State
-	history *history
-	version string
-}
-
 func describe(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc(name, help, labels, nil)
 }
@@ -85,68 +78,46 @@ var (
 	build         = describe("pando_build_info", "Always 1.", "version", "go")
 )
 
-// Describe implements prometheus.Collector.
-func (s *state) Describe(c chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{
-		hasLeader, isLeader, pending, descriptors, reads, readsFailed, writes, writesFailed, expires, watchRequests, etcdWatchers,
-		watchers, term, applied, diskFull, historyEvents, historyWindow, treeKeys, treeBytes, peerActive, peerLatency, peerAppends, build,
-		quarantined, differing, agreed,
-	} {
-		c <- d
-	}
-	for _, d := range etcd3State {
-		c <- d
-	}
-}
-
-// Collect implements prometheus.Collector.
-func (s *state) Collect(c chan<- prometheus.Metric) {
-	now := s.read()
-	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
-		c <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
-	}
-	counter := func(d *prometheus.Desc, v uint64, labels ...string) {
-		c <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(v), labels...)
-	}
-	gauge(hasLeader, number(now.Leader != 0))
-	gauge(isLeader, number(now.Leader != 0 && now.Leader == now.Member))
-	gauge(pending, float64(now.Pending))
+func (m *Metrics) collectState(to samples, now State, version string) {
+	to.gauge(hasLeader, number(now.Leader != 0))
+	to.gauge(isLeader, number(now.Leader != 0 && now.Leader == now.Member))
+	to.gauge(pending, float64(now.Pending))
 	files := float64(openFiles())
-	gauge(descriptors, files)
-	gauge(filesUsed, files)
-	gauge(watchers, float64(now.Watchers))
-	gauge(etcdWatchers, float64(now.Watchers))
-	gauge(term, float64(now.Term))
-	gauge(applied, float64(now.Applied))
-	gauge(diskFull, number(now.DiskFull))
-	gauge(quarantined, number(now.Quarantined))
-	gauge(differing, float64(now.Differing))
-	gauge(agreed, float64(max(now.Agreed.UnixMilli(), 0))/1000)
-	gauge(historyEvents, float64(now.HistoryEvents))
-	gauge(historyWindow, s.history.window(time.Now()).Seconds())
-	gauge(treeKeys, float64(now.KeyNodes))
-	gauge(treeBytes, float64(now.KeyData))
-	gauge(build, 1, s.version, runtime.Version())
-	collectEtcd3(now, gauge, counter)
-	counter(watchRequests, now.Watches)
+	to.gauge(descriptors, files)
+	to.gauge(filesUsed, files)
+	to.gauge(watchers, float64(now.Watchers))
+	to.gauge(etcdWatchers, float64(now.Watchers))
+	to.gauge(term, float64(now.Term))
+	to.gauge(applied, float64(now.Applied))
+	to.gauge(diskFull, number(now.DiskFull))
+	to.gauge(quarantined, number(now.Quarantined))
+	to.gauge(differing, float64(now.Differing))
+	to.gauge(agreed, float64(max(now.Agreed.UnixMilli(), 0))/1000)
+	to.gauge(historyEvents, float64(now.HistoryEvents))
+	to.gauge(historyWindow, m.history.window(time.Now()).Seconds())
+	to.gauge(treeKeys, float64(now.KeyNodes))
+	to.gauge(treeBytes, float64(now.KeyData))
+	to.gauge(build, 1, version, runtime.Version())
+	collectEtcd3(to, now)
+	to.counter(watchRequests, now.Watches)
 	for action, n := range now.Operations {
 		all, failed := writes, writesFailed
 		switch action {
 		case "expire":
-			counter(expires, n.Success)
+			to.counter(expires, n.Success)
 			continue
 		case "get", "getRecursive":
 			all, failed = reads, readsFailed
 		}
-		counter(all, n.Success+n.Fail, action)
-		counter(failed, n.Fail, action)
+		to.counter(all, n.Success+n.Fail, action)
+		to.counter(failed, n.Fail, action)
 	}
 	for _, p := range now.Peers {
 		id := hex(p.ID)
-		gauge(peerActive, number(p.Active), id)
-		gauge(peerLatency, p.Appends.Current/1000, id)
-		counter(peerAppends, p.Appends.Success, id, "success")
-		counter(peerAppends, p.Appends.Fail, id, "failure")
+		to.gauge(peerActive, number(p.Active), id)
+		to.gauge(peerLatency, p.Appends.Current/1000, id)
+		to.counter(peerAppends, p.Appends.Success, id, "success")
+		to.counter(peerAppends, p.Appends.Fail, id, "failure")
 	}
 }
 

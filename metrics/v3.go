@@ -1,7 +1,5 @@
 package metrics
 
-import "github.com/prometheus/client_golang/prometheus"
-
 // V3State is what a scrape reads of the v3 API and etcd has no metric for.
 type V3State struct {
 	Leases  int64
@@ -11,7 +9,15 @@ type V3State struct {
 }
 
 // ShowV3 adds what read returns at each scrape. It is called once.
-func (m *Metrics) ShowV3(read func() V3State) { m.registry.MustRegister(v3State(read)) }
+func (m *Metrics) ShowV3(read func() V3State) {
+	m.onScrape(func(to samples) {
+		now := read()
+		to.gauge(v3Leases, float64(now.Leases))
+		to.gauge(v3NoSpace, number(now.NoSpace))
+		to.gauge(v3Alarms, float64(now.Alarms))
+		to.gauge(shares, float64(now.Shares))
+	})
+}
 
 var (
 	v3Leases  = describe("pando_v3_leases", "Leases of the v3 API.")
@@ -19,21 +25,3 @@ var (
 	v3Alarms  = describe("pando_v3_raised_alarms", "Kinds of alarms that a client or an etcd has raised, and nobody has disarmed.")
 	shares    = describe("pando_shares", "Directories that belong to both APIs.")
 )
-
-type v3State func() V3State
-
-// Describe implements prometheus.Collector.
-func (v3State) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{v3Leases, v3NoSpace, v3Alarms, shares} {
-		to <- d
-	}
-}
-
-// Collect implements prometheus.Collector.
-func (read v3State) Collect(to chan<- prometheus.Metric) {
-	now := read()
-	to <- prometheus.MustNewConstMetric(v3Leases, prometheus.GaugeValue, float64(now.Leases))
-	to <- prometheus.MustNewConstMetric(v3NoSpace, prometheus.GaugeValue, number(now.NoSpace))
-	to <- prometheus.MustNewConstMetric(v3Alarms, prometheus.GaugeValue, float64(now.Alarms))
-	to <- prometheus.MustNewConstMetric(shares, prometheus.GaugeValue, float64(now.Shares))
-}
