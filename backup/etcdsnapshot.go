@@ -11,9 +11,9 @@ import (
 	"os"
 
 	"pando/internal/guard/access"
+	"pando/internal/v3db"
 	"pando/snapshot"
 	"pando/store"
-	"pando/v3"
 )
 
 // A file of `etcdctl snapshot save` is a bbolt database and its SHA-256. It has no v2 half.
@@ -92,7 +92,7 @@ func (r *Restore) readEtcds(name string, s *store.Store) (source, error) {
 	if err := extract(io.Discard); err != nil {
 		return source{}, err
 	}
-	found, err := v3.Survey(name, func(string, int) {})
+	found, err := v3db.Survey(name, func(string, int) {})
 	if err != nil {
 		return source{}, err
 	}
@@ -112,7 +112,7 @@ func (r *Restore) readEtcds(name string, s *store.Store) (source, error) {
 		if err := WriteDurably(file, extract); err != nil {
 			return err
 		}
-		return v3.Detach(file, m.Index, m.Term)
+		return v3db.Detach(file, m.Index, m.Term)
 	}}, nil
 }
 

@@ -8,10 +8,10 @@ import (
 	"sync"
 
 	"pando/fsys"
+	"pando/internal/v3db"
 	"pando/raft/wal"
 	"pando/snapshot"
 	"pando/store"
-	v3 "pando/v3"
 )
 
 // Contents describes a backup or a data directory.
@@ -21,7 +21,7 @@ type Contents struct {
 	Keys    int64         // of the v2 API, without directories
 	Bytes   int64         // of the backup
 	V3Bytes int64         // of the v3 database; 0 if there is none
-	V3      *v3.Summary   // nil if there is no database, or if it was not opened
+	V3      *v3db.Summary // nil if there is no database, or if it was not opened
 	NoHash  bool          // a bare database, whose values nothing vouches for
 
 	// ClusterVersion, Members and LogEnd are known for a data directory only.
@@ -58,7 +58,7 @@ func (v Visitor) survey(c *Contents, database string) error {
 	if v.V3 == nil {
 		v.V3 = func(string, int) {}
 	}
-	summary, err := v3.Survey(database, v.V3)
+	summary, err := v3db.Survey(database, v.V3)
 	c.V3 = &summary
 	return err
 }

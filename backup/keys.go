@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"pando/internal/v3db"
 	"pando/store"
-	v3 "pando/v3"
 )
 
 // Key is a key or a directory of a backup.
@@ -76,7 +76,7 @@ func visitDatabase(file string, found source, visit func(key, value string, leas
 		if err := found.database(database); err != nil {
 			return err
 		}
-		return v3.VisitKeys(database, visit)
+		return v3db.VisitKeys(database, visit)
 	})
 }
 

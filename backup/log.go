@@ -12,10 +12,10 @@ import (
 
 	"pando/fsys"
 	"pando/internal/member/machine"
+	"pando/internal/v3db"
 	"pando/raft/recovery"
 	"pando/raft/wal"
 	"pando/store"
-	"pando/v3"
 )
 
 // Dump says which entries of a log are shown.
@@ -81,7 +81,7 @@ func describe(e wal.Entry, filter *keyFilter) (l line, matches bool) {
 	entry, err := machine.Decode(e.Data)
 	var request *pb.InternalRaftRequest
 	if entry.Kind == machine.V3 {
-		request, err = v3.Decode(e.Data)
+		request, err = v3db.Decode(e.Data)
 	}
 	switch {
 	case err != nil:

@@ -11,11 +11,11 @@ import (
 
 	"pando/fsys"
 	"pando/internal/member/machine"
+	"pando/internal/v3db"
 	"pando/raft"
 	"pando/raft/recovery"
 	"pando/raft/wal"
 	"pando/store"
-	"pando/v3"
 )
 
 // replay runs the server's state machine over a directory's log, on a copy of its database.
@@ -32,7 +32,7 @@ type replay struct {
 func (r *replay) config() recovery.Config {
 	return recovery.Config{
 		FS: fsys.OS, DataDir: r.from.DataDir, WALDir: r.from.WALDir, Logger: zap.NewNop(),
-		Scratch: r.scratch, DatabaseIndex: v3.IndexOf, TakeOver: r.begin,
+		Scratch: r.scratch, DatabaseIndex: v3db.IndexOf, TakeOver: r.begin,
 		Restored: r.restored,
 	}
 }
@@ -47,7 +47,7 @@ func (r *replay) begin() recovery.Trial {
 	r.store = store.New(store.Options{HistorySize: historySize})
 	r.machine = machine.New(machine.Options{
 		Store: r.store, Database: r.database(), Logger: zap.NewNop(), V2ByDefault: r.toBeServed,
-		V3: v3.Options{Store: r.store, Logger: zap.NewNop().WithOptions(zap.WithFatalHook(zapcore.WriteThenPanic))},
+		V3: v3db.Options{Store: r.store, Logger: zap.NewNop().WithOptions(zap.WithFatalHook(zapcore.WriteThenPanic))},
 	})
 	r.machine.Database().Stop() // so that it fails on a full disk, where a server would wait
 	return r.machine

@@ -11,11 +11,11 @@ import (
 	"pando/config"
 	"pando/fsys"
 	"pando/internal/host/datadir"
+	"pando/internal/v3db"
 	"pando/raft/recovery"
 	"pando/raft/wal"
 	"pando/snapshot"
 	"pando/store"
-	v3 "pando/v3"
 )
 
 // Restore says what becomes of a backup.
@@ -182,7 +182,7 @@ func (r *Restore) bumped(s *store.Store, found source) func(file string) error {
 	if extract == nil && r.BumpRevision > 0 {
 		s.Publish(m.Index, m.Term)
 		s.Apply(m.Index, m.Term, opensV3(s.View().ClusterVersion()))
-		extract = func(file string) error { return v3.CreateEmpty(file, m.Index, m.Term) }
+		extract = func(file string) error { return v3db.CreateEmpty(file, m.Index, m.Term) }
 	}
 	by := cmp.Or(r.BumpRevision, r.Bump)
 	if extract == nil || by == 0 {
@@ -192,7 +192,7 @@ func (r *Restore) bumped(s *store.Store, found source) func(file string) error {
 		if err := extract(file); err != nil {
 			return err
 		}
-		return v3.BumpRevision(file, by)
+		return v3db.BumpRevision(file, by)
 	}
 }
 

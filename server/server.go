@@ -119,7 +119,7 @@ func start(begin *bootstrap.Start, o Options) (*server, error) {
 	s.lockout = &etcdLockout{snapDir: cfg.SnapDir, log: s.log}
 	s.past = s.newPast()
 	s.machine = machine.New(machine.Options{
-		Store: s.store, Database: filepath.Join(cfg.SnapDir, datadir.Database), V3: s.v3Options(),
+		Store: s.store, Database: filepath.Join(cfg.SnapDir, datadir.Database), V3: s.databaseOptions(),
 		Logger: s.log, Published: s.afterBatch, Checkpoint: s.equal.Checkpoint, Lockout: s.lockout,
 		BesideEtcd3: s.beside.Live, Synced: begin.Mark.Applied, Audit: s.audit.log, V2ByDefault: !cfg.APIs.V2On,
 	})

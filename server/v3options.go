@@ -6,6 +6,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"pando/auth"
+	"pando/internal/v3db"
 	v3 "pando/v3"
 )
 
@@ -17,9 +18,9 @@ func (s *server) v3Options() v3.Options {
 	c := &s.cfg.V3
 	return v3.Options{
 		Streams: s.cfg.Limits.RPCStreams, Grace: s.cfg.TTLGrace, Leaderless: leaderless * s.cfg.Election, Observer: s.metrics, Slow: s.cfg.SlowRequest, RequestBytes: c.RequestBytes, TxnOps: c.TxnOps,
-		QuotaBytes: c.QuotaBytes, KeepTime: c.KeepTime, KeepRevisions: c.KeepRevisions, KeepByDefault: c.KeepByDefault,
+		KeepTime: c.KeepTime, KeepRevisions: c.KeepRevisions, KeepByDefault: c.KeepByDefault,
 		ProgressInterval: c.ProgressInterval, MinPing: c.MinPing, PingInterval: c.PingInterval, PingTimeout: c.PingTimeout,
-		AuthToken: c.AuthToken, AnyToken: c.V3ByDefault, AuthTokenTTL: c.AuthTokenTTL, BcryptCost: c.BcryptCost,
+		BcryptCost:    c.BcryptCost,
 		MinTTL:        s.cfg.Election * 3 / 2, // a lease outlasts an election
 		ConfirmLeader: func(ctx context.Context) error { return s.node.ConfirmLeader(ctx) },
 		Unapplied:     func() []*raftpb.Entry { return s.node.Unapplied() },
@@ -27,8 +28,17 @@ func (s *server) v3Options() v3.Options {
 		Verify: func(ctx context.Context, user, address string, check func() bool) error {
 			return s.auth.Verify(ctx, auth.Credentials{User: user, From: address}, check)
 		},
-		Etcd3: s.beside, Learners: v3Adapter{s}, LeaseCheckpoints: c.LeaseCheckpoints, RecordsCopied: s.past.RecordsCopied,
-		Store: s.store, Budget: s.budget, Guard: s.guard, Tracer: s.tracer, Logger: s.logs.Named(logV3),
+		Etcd3: s.beside, Learners: v3Adapter{s}, LeaseCheckpoints: c.LeaseCheckpoints,
+		Budget: s.budget, Guard: s.guard, Tracer: s.tracer, Logger: s.logs.Named(logV3),
 		Clients: s.audit.clients, Audit: s.audit.log,
+	}
+}
+
+// databaseOptions are the settings of the v3 database.
+func (s *server) databaseOptions() v3db.Options {
+	c := &s.cfg.V3
+	return v3db.Options{
+		QuotaBytes: c.QuotaBytes, MinTTL: s.cfg.Election * 3 / 2, RecordsCopied: s.past.RecordsCopied, Logger: s.logs.Named(logV3),
+		AuthToken: c.AuthToken, AnyToken: c.V3ByDefault, AuthTokenTTL: c.AuthTokenTTL, BcryptCost: c.BcryptCost,
 	}
 }

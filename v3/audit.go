@@ -10,8 +10,6 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"go.etcd.io/etcd/server/v3/lease"
-	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
@@ -20,36 +18,6 @@ import (
 	"pando/internal/history/audit"
 	"pando/internal/history/traffic"
 )
-
-// Witness is told what entries do, by the apply goroutine. It must not keep or change a key.
-type Witness interface {
-	// Executing comes before a request is carried out. Writes that a share repeats come without it.
-	Executing(index uint64, r *pb.InternalRaftRequest)
-	Put(revision int64, key []byte)
-	// Deleted is called if keys were there. end is nil for one key, and empty for all from key on.
-	Deleted(revision int64, key, end []byte, count int64)
-}
-
-// witnessedTxn tells a Witness of its writes.
-type witnessedTxn struct {
-	mvcc.TxnWrite
-	witness Witness
-}
-
-// Put implements mvcc.WriteView.
-func (t *witnessedTxn) Put(key, value []byte, id lease.LeaseID) (revision int64) {
-	revision = t.TxnWrite.Put(key, value, id)
-	t.witness.Put(revision, key)
-	return revision
-}
-
-// DeleteRange implements mvcc.WriteView.
-func (t *witnessedTxn) DeleteRange(key, end []byte) (count, revision int64) {
-	if count, revision = t.TxnWrite.DeleteRange(key, end); count > 0 {
-		t.witness.Deleted(revision, key, end, count)
-	}
-	return count, revision
-}
 
 const forwardedFor = "x-forwarded-for"
 
@@ -85,14 +53,14 @@ func hostOf(address string) string {
 // userOf is the user that the token or the certificate of a call names, as far as this member knows
 // at once. See callAs for the others.
 func (s *Server) userOf(ctx context.Context) string {
-	if users := s.users(); users.IsAuthEnabled() {
+	if users := s.db.Auth(); users.IsAuthEnabled() {
 		if who, err := users.AuthInfoFromCtx(ctx); err != nil {
 			return ""
 		} else if who != nil {
 			return who.Username
 		}
 	} else if s.options.Guard.Now().V2 {
-		if token := tokenOf(ctx); token != "" {
+		if token := TokenOf(ctx); token != "" {
 			return s.options.Guard.OwnerOfToken(token)
 		}
 	}

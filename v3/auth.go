@@ -133,7 +133,7 @@ func (a *authServer) AuthStatus(ctx context.Context, _ *pb.AuthStatusRequest) (*
 	if err := a.s.read(ctx, false); err != nil {
 		return nil, asStatus(err)
 	}
-	users := a.s.users()
+	users := a.s.db.Auth()
 	return &pb.AuthStatusResponse{Header: a.s.header(0), Enabled: users.IsAuthEnabled(), AuthRevision: users.Revision()}, nil
 }
 
@@ -143,7 +143,7 @@ func look[Q, A any](ctx context.Context, a *authServer, may rule, ask func(auth.
 		return found, asStatus(err)
 	}
 	err = a.s.permitted(ctx, may, func() (err error) {
-		found, err = ask(a.s.users(), r)
+		found, err = ask(a.s.db.Auth(), r)
 		return err
 	})
 	return found, asStatus(err)
@@ -190,4 +190,22 @@ func (a *authServer) RoleList(ctx context.Context, r *pb.AuthRoleListRequest) (*
 	}
 	found.Header = a.s.header(0)
 	return found, nil
+}
+
+// refuseWithoutUsers is etcd's answer to a change that comes to nothing where there are neither users nor roles, so that no
+// database is made for it. It is nil for a new user or role.
+func refuseWithoutUsers(r *pb.InternalRaftRequest) error {
+	switch {
+	case r.AuthUserAdd != nil && r.AuthUserAdd.Name == "":
+		return auth.ErrUserEmpty
+	case r.AuthRoleAdd != nil && r.AuthRoleAdd.Name == "":
+		return auth.ErrRoleEmpty
+	case r.AuthUserAdd != nil, r.AuthRoleAdd != nil:
+		return nil
+	case r.AuthEnable != nil:
+		return auth.ErrRootUserNotExist
+	case r.AuthRoleGrantPermission != nil, r.AuthRoleRevokePermission != nil, r.AuthRoleDelete != nil:
+		return auth.ErrRoleNotFound
+	}
+	return auth.ErrUserNotFound
 }

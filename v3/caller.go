@@ -11,29 +11,21 @@ import (
 // rootName is the user that a member passes for when it writes something by itself.
 const rootName = "root"
 
-// users is the store of users and roles: none before the first write.
-func (s *Server) users() auth.AuthStore {
-	if s.db.IsOpen() {
-		return s.db.auth
-	}
-	return noUsers{}
-}
-
 // ownKey marks the context of what the member does by itself.
 type ownKey struct{}
 
-// callerKey finds the user as whom a call was admitted.
+// callerKey finds the user as whom a call was authorized.
 type callerKey struct{}
 
 // identify writes the caller into the header of a request for the log. When the entry is applied, his rights are checked.
 func (s *Server) identify(ctx context.Context, r *pb.InternalRaftRequest) error {
-	users := s.users()
+	users := s.db.Auth()
 	if r.Authenticate != nil || !users.IsAuthEnabled() {
 		return nil
 	}
 	who := &auth.AuthInfo{Username: rootName, Revision: users.Revision()}
-	if admitted, ok := ctx.Value(callerKey{}).(*auth.AuthInfo); ok && admitted.Revision == who.Revision {
-		who = admitted
+	if authorized, ok := ctx.Value(callerKey{}).(*auth.AuthInfo); ok && authorized.Revision == who.Revision {
+		who = authorized
 	} else if ctx.Value(ownKey{}) == nil {
 		var err error
 		if who, err = s.caller(ctx, users); err != nil {
@@ -96,7 +88,7 @@ func isKnown(users auth.AuthStore, who *auth.AuthInfo) error {
 // permitted reads something if the caller may see it. The result is refused if users or roles changed meanwhile: he may have lost
 // that right before.
 func (s *Server) permitted(ctx context.Context, may rule, read func() error) error {
-	users := s.users()
+	users := s.db.Auth()
 	since, enabled := users.Revision(), users.IsAuthEnabled()
 	who, err := s.caller(ctx, users)
 	if err != nil {
@@ -108,7 +100,7 @@ func (s *Server) permitted(ctx context.Context, may rule, read func() error) err
 	if err := read(); err != nil {
 		return err
 	}
-	if now := s.users(); now.IsAuthEnabled() && (now.Revision() != since || !enabled) {
+	if now := s.db.Auth(); now.IsAuthEnabled() && (now.Revision() != since || !enabled) {
 		return auth.ErrAuthOldRevision
 	}
 	return nil

@@ -9,8 +9,6 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/lease"
-	"go.etcd.io/etcd/server/v3/storage/backend"
-	"go.etcd.io/etcd/server/v3/storage/schema"
 	"go.uber.org/zap"
 )
 
@@ -121,8 +119,8 @@ func (s *Server) keepCheckpoints(leading context.Context, term uint64, c *checkp
 				c.cleared(all)
 			}
 		case <-next.C:
-			leases := s.db.lessor.Leases()
-			if !s.besideFirstRelease() && s.etcd3() == "" {
+			leases := s.db.Lessor().Leases()
+			if !s.preflight.BesideFirstRelease() && s.etcd3() == "" {
 				s.writeCheckpoints(leading, term, c.due(leases, pause))
 			}
 			pause = time.Duration(len(leases)) * checkpointPausePerLease
@@ -145,31 +143,4 @@ func (s *Server) writeCheckpoints(leading context.Context, term uint64, all []*p
 		}
 	}
 	return true
-}
-
-// checkpointed lists the leases that have a checkpoint.
-func (d *Database) checkpointed() (ids []lease.LeaseID) {
-	d.withFile(func(b backend.Backend) {
-		tx := b.BatchTx() // which sees what is not committed yet
-		tx.LockOutsideApply()
-		defer tx.Unlock()
-		for _, l := range schema.MustUnsafeGetAllLeases(tx) {
-			if l.RemainingTTL > 0 {
-				ids = append(ids, lease.LeaseID(l.ID))
-			}
-		}
-	})
-	return ids
-}
-
-// ForgetCheckpoints gives all leases their whole TTL at the next change of leader, unless the
-// database is closed or further ahead. Whoever applies the log calls it for the entry by which a
-// member says that it runs Pando 1.0.
-func (d *Database) ForgetCheckpoints(index uint64) {
-	if !d.IsOpen() || index <= d.index.ConsistentIndex() {
-		return
-	}
-	for _, id := range d.checkpointed() {
-		_ = d.lessor.Checkpoint(id, 0) // it never fails
-	}
 }

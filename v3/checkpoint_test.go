@@ -9,8 +9,23 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/lease"
+	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
+
+	"pando/share"
+	"pando/store"
 )
+
+// opened is a database that the entry at index 5 has opened.
+func opened(t *testing.T, path string, last uint64) *Database {
+	t.Helper()
+	d := New(path, share.New(store.New(store.Options{})), Options{Logger: zap.NewNop()})
+	t.Cleanup(func() { d.Close() })
+	if err := errors.Join(d.Begin(0, last, false), d.Open(5, 1)); err != nil {
+		t.Fatal(err)
+	}
+	return d
+}
 
 func applyAt(t *testing.T, d *Database, index uint64, r *pb.InternalRaftRequest) {
 	t.Helper()
@@ -35,30 +50,32 @@ func withCheckpoint(t *testing.T) *Database {
 	applyAt(t, d, 6, &pb.InternalRaftRequest{LeaseGrant: &pb.LeaseGrantRequest{ID: 1, TTL: 1000}})
 	applyAt(t, d, 7, &pb.InternalRaftRequest{LeaseGrant: &pb.LeaseGrantRequest{ID: 2, TTL: 1000}})
 	applyAt(t, d, 8, checkpointsOf(&pb.LeaseCheckpoint{ID: 1, Remaining_TTL: 500}))
-	closed(t, d)
+	if err := d.Close(); err != nil {
+		t.Fatal(err)
+	}
 	d = opened(t, path, 9)
-	d.lessor.Promote(0)
+	d.Lessor().Promote(0)
 	return d
 }
 
 func TestRenewalWaitsForItsCheckpointToBeCleared(t *testing.T) {
 	d := withCheckpoint(t)
-	if left := d.lessor.Lookup(1).Remaining(); left > 500*time.Second {
+	if left := d.Lessor().Lookup(1).Remaining(); left > 500*time.Second {
 		t.Errorf("after the restart it has %v", left)
 	}
-	c := newCheckpoints(d.checkpointed())
-	if _, err := c.renew(d.lessor, 2); err != nil {
+	c := newCheckpoints(d.Lessor().Checkpointed())
+	if _, err := c.renew(d.Lessor(), 2); err != nil {
 		t.Errorf("without a checkpoint: %v", err)
 	}
-	if _, err := c.renew(d.lessor, 1); !errors.Is(err, lease.ErrNotPrimary) {
+	if _, err := c.renew(d.Lessor(), 1); !errors.Is(err, lease.ErrNotPrimary) {
 		t.Errorf("with a checkpoint: %v", err)
 	}
 	clearing := c.awaited()
 	applyAt(t, d, 9, checkpointsOf(clearing...))
 	c.cleared(clearing)
-	_, err := c.renew(d.lessor, 1)
-	if left := d.lessor.Lookup(1).Remaining(); err != nil || left <= 500*time.Second || len(d.checkpointed()) > 0 {
-		t.Errorf("it has %v, %v; checkpoints of %v", left, err, d.checkpointed())
+	_, err := c.renew(d.Lessor(), 1)
+	if left := d.Lessor().Lookup(1).Remaining(); err != nil || left <= 500*time.Second || len(d.Lessor().Checkpointed()) > 0 {
+		t.Errorf("it has %v, %v; checkpoints of %v", left, err, d.Lessor().Checkpointed())
 	}
 }
 
@@ -66,20 +83,20 @@ func TestRenewalWaitsForItsCheckpointToBeCleared(t *testing.T) {
 func TestRenewalWaitsForACheckpointUnderWay(t *testing.T) {
 	d := withCheckpoint(t)
 	c := newCheckpoints(nil)
-	if due := c.due(d.lessor.Leases(), 400*time.Second); len(due) != 1 || due[0].ID != 1 || due[0].Remaining_TTL > 500 {
+	if due := c.due(d.Lessor().Leases(), 400*time.Second); len(due) != 1 || due[0].ID != 1 || due[0].Remaining_TTL > 500 {
 		t.Fatalf("due are %v", due)
 	}
-	if _, err := c.renew(d.lessor, 1); !errors.Is(err, lease.ErrNotPrimary) {
+	if _, err := c.renew(d.Lessor(), 1); !errors.Is(err, lease.ErrNotPrimary) {
 		t.Errorf("the renewal: %v", err)
 	}
 }
 
 func TestForgetCheckpoints(t *testing.T) {
 	d := withCheckpoint(t)
-	if d.ForgetCheckpoints(7); !slices.Equal(d.checkpointed(), []lease.LeaseID{1}) {
+	if d.ForgetCheckpoints(7); !slices.Equal(d.Lessor().Checkpointed(), []lease.LeaseID{1}) {
 		t.Error("a replayed entry has cleared a later checkpoint")
 	}
-	if d.ForgetCheckpoints(9); len(d.checkpointed()) > 0 {
+	if d.ForgetCheckpoints(9); len(d.Lessor().Checkpointed()) > 0 {
 		t.Error("the checkpoint is still there")
 	}
 }

@@ -25,7 +25,7 @@ func (s *Server) compactAlone() {
 	for {
 		select {
 		case <-ticker.C:
-			if revision := h.look(s.kv().FirstRev(), s.kv().Rev(), s.shortage(1) != ""); revision > 0 {
+			if revision := h.look(s.db.KV().FirstRev(), s.db.KV().Rev(), s.db.Space().Exhausted()); revision > 0 {
 				s.forget(revision)
 			}
 		case <-s.life.Done():

@@ -1,25 +1,18 @@
 package v3
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"errors"
-	"math"
-	"slices"
+	"net/http"
+	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"go.etcd.io/etcd/server/v3/auth"
-	"go.etcd.io/etcd/server/v3/etcdserver/apply"
-	"go.etcd.io/etcd/server/v3/storage/backend"
-	"go.etcd.io/etcd/server/v3/storage/mvcc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-)
+	"go.etcd.io/etcd/server/v3/lease"
+	"go.etcd.io/etcd/server/v3/lease/leasepb"
+	"google.golang.org/protobuf/proto"
 
-// Beside etcd 3.4 or 3.5, nothing is proposed that those would carry out differently. Where they
-// propose such an entry themselves, it is carried out as most of their members do.
+	"pando/internal/v3db"
+)
 
 // Etcd3 says what runs beside this member. Any goroutine may call its methods.
 type Etcd3 interface {
@@ -39,150 +32,6 @@ func (s *Server) etcd3() string {
 	return s.options.Etcd3.Version()
 }
 
-func notBesideEtcd(what string) error {
-	return status.Error(codes.FailedPrecondition, "etcdserver: not capable while etcd is a member: "+what)
-}
-
-// alikeInEtcd3 refuses a request that an etcd beside this member would carry out differently.
-func (s *Server) alikeInEtcd3(ctx context.Context, r *pb.InternalRaftRequest) error {
-	if s.etcd3() == "" {
-		return nil
-	}
-	switch grant := r.GetAuthRoleGrantPermission().GetPerm(); {
-	case r.AuthEnable != nil:
-		if err := s.options.Etcd3.RightsDiffer(); err != nil {
-			return notBesideEtcd(err.Error())
-		}
-	case grant != nil && (len(grant.Key) == 0 || endsBeforeItBegins(grant.Key, grant.RangeEnd)):
-		return auth.ErrInvalidAuthMgmt // etcd 3.4.23 would grant it
-	case r.GetLeaseGrant().GetID() < 0, r.GetLeaseGrant().GetID() == math.MaxInt64:
-		return notBesideEtcd("etcd may forget a lease with a negative ID, or with the highest, when it starts")
-	case r.Txn != nil && recreates(r.Txn):
-		return notBesideEtcd("a transaction that deletes all keys from one on and puts one of them ends etcd 3.5 at a later compaction")
-	case slices.ContainsFunc(outerOps(r.Txn), readsAtRevision), hidesPuts(r.Txn):
-		if err := s.member.BarrierV3(ctx); err != nil {
-			return err
-		}
-		if hidesPuts(r.Txn) && s.db.raised.has(pb.AlarmType_NOSPACE) {
-			return rpctypes.ErrGRPCNoSpace
-		}
-		return s.db.failingRange(r)
-	case r.LeaseRevoke != nil && r.Header.Username != "": // under an alarm, etcd checks no rights
-		return s.mayRevoke(r)
-	}
-	return nil
-}
-
-// mayRevoke checks that the caller may write all keys of a lease.
-func (s *Server) mayRevoke(r *pb.InternalRaftRequest) error {
-	found, who := s.findLease(r.LeaseRevoke.ID), callerOf(r)
-	if found == nil || s.users().IsAdminPermitted(who) == nil {
-		return nil
-	}
-	for _, key := range found.Keys() {
-		if err := s.users().IsPutPermitted(who, []byte(key)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func callerOf(r *pb.InternalRaftRequest) *auth.AuthInfo {
-	return &auth.AuthInfo{Username: r.GetHeader().GetUsername(), Revision: r.GetHeader().GetAuthRevision()}
-}
-
-func endsBeforeItBegins(key, end []byte) bool {
-	return len(end) > 0 && string(end) != "\x00" && bytes.Compare(key, end) >= 0
-}
-
-// recreates reports whether a transaction has a deletion without an end, and a put within it. All
-// other ways to delete and put one key are refused anyway.
-func recreates(t *pb.TxnRequest) bool {
-	var from []byte
-	anyOp(t, func(op *pb.RequestOp) bool {
-		if d := op.GetRequestDeleteRange(); string(d.GetRangeEnd()) == "\x00" && (from == nil || bytes.Compare(d.Key, from) < 0) {
-			from = d.Key
-		}
-		return false
-	})
-	return from != nil && anyOp(t, func(op *pb.RequestOp) bool {
-		put := op.GetRequestPut()
-		return put != nil && bytes.Compare(put.Key, from) >= 0
-	})
-}
-
-// outerOps are the operations of both branches, without those inside nested transactions.
-func outerOps(t *pb.TxnRequest) []*pb.RequestOp { return slices.Concat(t.GetSuccess(), t.GetFailure()) }
-
-func reads(op *pb.RequestOp) bool { return op.GetRequestRange() != nil }
-
-func readsAtRevision(op *pb.RequestOp) bool { return op.GetRequestRange().GetRevision() != 0 }
-
-// unreadable returns mvcc's error for a range whose revision is compacted or in the future.
-func (d *Database) unreadable(r *pb.RangeRequest) error {
-	switch revision := r.GetRevision(); {
-	case revision == 0:
-		return nil
-	case revision > d.kv.Rev():
-		return mvcc.ErrFutureRev
-	case revision < d.kv.FirstRev():
-		return mvcc.ErrCompacted
-	}
-	return nil
-}
-
-// failingRange returns why a range of a transaction would fail: the caller lacks rights, or its
-// revision cannot be read. It leaves out the revisions in nested transactions.
-func (d *Database) failingRange(r *pb.InternalRaftRequest) error {
-	err := apply.CheckTxnAuth(d.auth, callerOf(r), d.lessor, r.Txn)
-	for _, op := range outerOps(r.Txn) {
-		err = cmp.Or(err, d.unreadable(op.GetRequestRange()))
-	}
-	return err
-}
-
-// writeDespiteRanges prepares a transaction from the log for etcd's rule: the members that were not
-// asked drop its ranges before they check anything, so they write even if a range would fail. Ranges
-// in nested transactions stay. It returns the error for the proposer, if a dropped range would fail.
-func (d *Database) writeDespiteRanges(r *pb.InternalRaftRequest) error {
-	if r.Txn == nil || d.options.EtcdRules == nil || !d.options.EtcdRules() || !slices.ContainsFunc(outerOps(r.Txn), reads) {
-		return nil
-	}
-	err := d.failingRange(r)
-	if err == nil {
-		return nil
-	}
-	r.Txn.Success, r.Txn.Failure = slices.DeleteFunc(r.Txn.Success, reads), slices.DeleteFunc(r.Txn.Failure, reads)
-	if errors.Is(err, mvcc.ErrCompacted) {
-		return status.Error(codes.Unknown, "etcdserver: the transaction was carried out, but a compaction has overtaken one of its ranges")
-	}
-	return err
-}
-
-// lengthenLease gives a new lease this member's shortest TTL, as each etcd does. An etcd logs the TTL
-// that was asked for and answers with the longer one, by which its client then renews.
-func (d *Database) lengthenLease(r *pb.LeaseGrantRequest) {
-	if r != nil && d.options.EtcdRules != nil && d.options.EtcdRules() {
-		r.TTL = max(r.TTL, d.options.shortestLease())
-	}
-}
-
-// hidesPuts reports whether a transaction has puts, and only in nested transactions. etcd 3.4, and
-// 3.5 before 3.5.33, do not see those, and carry it out in spite of NOSPACE.
-func hidesPuts(t *pb.TxnRequest) bool {
-	puts := func(op *pb.RequestOp) bool { return op.GetRequestPut() != nil }
-	return !slices.ContainsFunc(outerOps(t), puts) && anyOp(t, puts)
-}
-
-// applierFor returns the applier that ignores alarms for an entry in which etcd 3.4 ignores NOSPACE.
-func (d *Database) applierFor(r *pb.InternalRaftRequest) apply.UberApplier {
-	if d.raised.has(pb.AlarmType_NOSPACE) && !d.raised.has(pb.AlarmType_CORRUPT) && hidesPuts(r.Txn) &&
-		d.options.EtcdRules != nil && d.options.EtcdRules() && d.auth.before35() {
-		return d.unalarmed
-	}
-	return d.applier
-}
-
 // loggedPassword returns what the log has beside the hash of a new password. etcd 3.4 reads no hash,
 // so beside it that is the password itself, as in its own entries.
 func (s *Server) loggedPassword(password, random string) (string, error) {
@@ -190,42 +39,113 @@ func (s *Server) loggedPassword(password, random string) (string, error) {
 	case s.etcd3() != "3.4":
 		return random, nil
 	case password == "":
-		return "", notBesideEtcd("etcd 3.4 takes neither a hashed password nor an empty one")
+		return "", v3db.NotBesideEtcd("etcd 3.4 takes neither a hashed password nor an empty one")
 	}
-	return password[:min(len(password), maxPassword)], nil
+	return password[:min(len(password), v3db.MaxPassword)], nil
 }
 
-// KeyHash is etcd's hash of the keys from one revision up to another.
-type KeyHash struct {
-	Hash                uint32
-	Compacted, Revision int64
-	Latest              int64 // the revision of the database
-}
-
-// HashKeys hashes the keys up to a revision, or up to the latest if that is 0. Any goroutine may call it.
-//
-// If no key is alive, mvcc's hash covers whatever a compaction has not removed yet. Such a hash cannot
-// be compared. The error is then mvcc.ErrFutureRev, which etcd takes for a member that is slow.
-func (d *Database) HashKeys(revision int64) (KeyHash, error) {
-	if !d.IsOpen() {
-		return KeyHash{}, mvcc.ErrFutureRev
+// alikeInEtcd3 refuses a request that an etcd beside this member would carry out differently.
+func (s *Server) alikeInEtcd3(ctx context.Context, r *pb.InternalRaftRequest) error {
+	if s.etcd3() == "" {
+		return nil
 	}
-	var finished int64
-	d.withFile(func(b backend.Backend) {
-		tx := b.BatchTx()
-		tx.LockOutsideApply()
-		defer tx.Unlock()
-		finished, _ = mvcc.UnsafeReadFinishedCompact(tx)
-	})
-	found, latest, err := d.kv.HashStorage().HashByRev(revision)
-	if err == nil && finished < found.CompactRevision {
-		alive, err := d.kv.Range(context.Background(), []byte{0}, []byte{}, mvcc.RangeOptions{Rev: found.Revision, Limit: 1})
-		if err != nil || len(alive.KVs) == 0 {
-			return KeyHash{}, mvcc.ErrFutureRev
+	if r.AuthEnable != nil {
+		if err := s.options.Etcd3.RightsDiffer(); err != nil {
+			return v3db.NotBesideEtcd(err.Error())
 		}
 	}
-	return KeyHash{Hash: found.Hash, Compacted: found.CompactRevision, Revision: found.Revision, Latest: latest}, err
+	return s.preflight.AlikeInEtcd3(ctx, r)
 }
 
-// TokenOf returns the token of a call, "" if it has none.
-func TokenOf(ctx context.Context) string { return tokenOf(ctx) }
+// The paths on which members of etcd 3 ask their leader about one lease, in protobuf.
+const (
+	etcdRenewPath     = "/leases"
+	etcdRemainingPath = "/leases/internal"
+)
+
+// askEtcd3 is askPrimary for a leader that has turned out to be an etcd. Like Pando 1.0 it knows no
+// batches.
+func (s *Server) askEtcd3(ctx context.Context, leader uint64, q leaseQuestion, answer any) error {
+	one, single := answer.(*leaseAnswer)
+	if !single {
+		return lease.ErrLeaseNotFound
+	}
+	renewed, remaining := &pb.LeaseKeepAliveResponse{}, &leasepb.LeaseInternalResponse{}
+	path, reply := etcdRenewPath, proto.Message(renewed)
+	var request proto.Message = &pb.LeaseKeepAliveRequest{ID: q.ID}
+	if !q.Renew {
+		path, reply = etcdRemainingPath, remaining
+		request = &leasepb.LeaseInternalRequest{LeaseTimeToLiveRequest: &pb.LeaseTimeToLiveRequest{ID: q.ID}}
+	}
+	body, err := proto.Marshal(request)
+	if err != nil {
+		return err
+	}
+	status, text, err := s.options.Etcd3.AskAboutLease(ctx, leader, path, body)
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case err == nil && status == http.StatusNotFound && strings.Contains(string(text), lease.ErrLeaseNotFound.Error()):
+		return lease.ErrLeaseNotFound
+	case err != nil, status != http.StatusOK, proto.Unmarshal(text, reply) != nil:
+		return lease.ErrNotPrimary
+	}
+	one.Seconds = renewed.GetTTL() + max(remaining.GetLeaseTimeToLiveResponse().GetTTL(), 0) // one of them is 0
+	return nil
+}
+
+// AnswerEtcd3 answers what an etcd 3 has posted to /leases or /leases/internal.
+func (s *Server) AnswerEtcd3(ctx context.Context, path string, body []byte) (status int, answer []byte) {
+	var reply proto.Message
+	var err error
+	if path == etcdRenewPath {
+		reply, err = s.renewForEtcd3(ctx, body)
+	} else {
+		reply, err = s.remainingForEtcd3(ctx, body)
+	}
+	if err == nil {
+		answer, err = proto.Marshal(reply)
+	}
+	switch {
+	case errors.Is(err, lease.ErrLeaseNotFound):
+		return http.StatusNotFound, []byte(err.Error())
+	case err != nil:
+		return http.StatusInternalServerError, []byte(err.Error()) // it asks again
+	}
+	return http.StatusOK, answer
+}
+
+func (s *Server) renewForEtcd3(ctx context.Context, body []byte) (proto.Message, error) {
+	var r pb.LeaseKeepAliveRequest
+	if err := proto.Unmarshal(body, &r); err != nil {
+		return nil, err
+	}
+	left, err := s.answerHere(ctx, leaseQuestion{ID: r.ID, Renew: true})
+	if err != nil {
+		return nil, err
+	}
+	return &pb.LeaseKeepAliveResponse{ID: r.ID, TTL: left.(leaseAnswer).Seconds}, nil
+}
+
+func (s *Server) remainingForEtcd3(ctx context.Context, body []byte) (proto.Message, error) {
+	var r leasepb.LeaseInternalRequest
+	if err := proto.Unmarshal(body, &r); err != nil {
+		return nil, err
+	}
+	asked := r.GetLeaseTimeToLiveRequest()
+	left, err := s.answerHere(ctx, leaseQuestion{ID: asked.GetID()})
+	if err != nil {
+		return nil, err
+	}
+	found := s.db.Lessor().Find(asked.GetID())
+	if found == nil {
+		return nil, lease.ErrLeaseNotFound
+	}
+	reply := &pb.LeaseTimeToLiveResponse{Header: &pb.ResponseHeader{}, ID: asked.GetID(), TTL: left.(leaseAnswer).Seconds, GrantedTTL: found.TTL()}
+	if asked.GetKeys() {
+		for _, key := range found.Keys() {
+			reply.Keys = append(reply.Keys, []byte(key))
+		}
+	}
+	return &leasepb.LeaseInternalResponse{LeaseTimeToLiveResponse: reply}, nil
+}

@@ -66,7 +66,7 @@ func (l *leaseServer) readRenewals(stream pb.Lease_LeaseKeepAliveServer, begun c
 		}
 		err = l.mayRenew(ctx, &rights, request.ID)
 		r := &renewal{
-			id: request.ID, revision: l.s.db.revision.Load(),
+			id: request.ID, revision: l.s.db.Revision(),
 			deadline: time.Now().Add(l.s.leaderPatience()), done: make(chan struct{}),
 		}
 		switch {
@@ -100,16 +100,16 @@ func (l *leaseServer) mayRenew(ctx context.Context, rights *renewalRights, id in
 	if err := l.s.member.AwaitV3(ctx); err != nil {
 		return err
 	}
-	found := l.s.findLease(id)
+	found := l.s.db.Lessor().Find(id)
 	may := func(users auth.AuthStore, who *auth.AuthInfo) error { return rights.check(users, who, found) }
-	unguarded := l.s.db.IsOpen() && !l.s.users().IsAuthEnabled()
+	unguarded := l.s.db.IsOpen() && !l.s.db.Auth().IsAuthEnabled()
 	if (found != nil || unguarded) && l.s.permitted(ctx, may, nothing) == nil {
 		return nil
 	}
 	if err := l.open(ctx); err != nil {
 		return err
 	}
-	found = l.s.findLease(id)
+	found = l.s.db.Lessor().Find(id)
 	return l.s.permitted(ctx, may, nothing)
 }
 

@@ -7,10 +7,10 @@ import (
 	"go.etcd.io/etcd/server/v3/auth"
 	"go.etcd.io/etcd/server/v3/etcdserver/apply"
 	"go.etcd.io/etcd/server/v3/etcdserver/txn"
-	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
 	"pando/internal/guard/rpcmeter"
+	"pando/internal/v3db"
 )
 
 // Range implements pb.KVServer, as the other methods do.
@@ -23,11 +23,7 @@ func (s *Server) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRespon
 	}
 	var found *pb.RangeResponse
 	err := s.permitted(ctx, mayRead(r), func() (err error) {
-		if call := rpcmeter.CallOf(ctx); call != nil && s.db.IsOpen() && isListing(r) {
-			found, err = s.list(ctx, call, r)
-		} else {
-			found, _, err = txn.Range(ctx, s.log, s.chargedKV(), r, true)
-		}
+		found, err = s.reader.Range(ctx, callOf(ctx), r)
 		return err
 	})
 	if err != nil {
@@ -35,6 +31,14 @@ func (s *Server) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRespon
 	}
 	found.Header = s.header(found.Header.Revision)
 	return found, nil
+}
+
+// callOf returns nil if a Go program has called the method directly.
+func callOf(ctx context.Context) v3db.Call {
+	if call := rpcmeter.CallOf(ctx); call != nil {
+		return call
+	}
+	return nil
 }
 
 func mayRead(r *pb.RangeRequest) rule {
@@ -98,7 +102,7 @@ func (s *Server) transact(ctx context.Context, r *pb.TxnRequest) (answer *pb.Txn
 	err = s.permitted(ctx, func(users auth.AuthStore, who *auth.AuthInfo) error {
 		return apply.CheckTxnAuth(users, who, nil, r)
 	}, func() error {
-		answer, err = s.readTxn(ctx, r)
+		answer, err = s.reader.Txn(ctx, callOf(ctx), r)
 		return err
 	})
 	return answer, err
@@ -111,12 +115,12 @@ func (s *Server) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.Comp
 		return nil, asStatus(err)
 	}
 	if !s.db.IsOpen() { // there is nothing to compact, so nothing is written for it
-		if r.Revision > firstRevision {
+		if r.Revision > v3db.FirstRevision {
 			return nil, asStatus(mvcc.ErrFutureRev)
 		}
 		return &pb.CompactionResponse{Header: s.header(0)}, nil
 	}
-	r, err := s.safeForAll(ctx, r)
+	r, err := s.preflight.SafeCompaction(ctx, r)
 	if err != nil {
 		return nil, asStatus(err)
 	}
@@ -130,7 +134,7 @@ func (s *Server) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.Comp
 	if r.Physical && done.Physc != nil {
 		select {
 		case <-done.Physc:
-			s.db.withFile(backend.Backend.ForceCommit) // or it would begin again after a crash
+			s.db.Commit() // or it would begin again after a crash
 		case <-ctx.Done():
 			return nil, asStatus(ctx.Err())
 		case <-s.life.Done():
@@ -140,26 +144,4 @@ func (s *Server) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.Comp
 	answer := done.Resp.(*pb.CompactionResponse)
 	answer.Header = s.header(answer.Header.Revision)
 	return answer, nil
-}
-
-// safeForAll returns a compaction that every member survives, or nil if none is left to do. Pando
-// 1.0.0 does not protect recreated keys (see keyFile), so a compaction stops short of them for it.
-func (s *Server) safeForAll(ctx context.Context, r *pb.CompactionRequest) (*pb.CompactionRequest, error) {
-	if !s.besideFirstRelease() {
-		return r, nil
-	}
-	if err := s.member.BarrierV3(ctx); err != nil {
-		return nil, err
-	}
-	first := s.kv().FirstRev()
-	switch {
-	case r.Revision <= first:
-		return r, nil // every member refuses it
-	case r.Revision > s.kv().Rev():
-		return nil, mvcc.ErrFutureRev
-	}
-	if safe := s.db.lastWithoutRecreated(r.Revision); safe > first {
-		return &pb.CompactionRequest{Revision: safe, Physical: r.Physical}, nil
-	}
-	return nil, nil
 }

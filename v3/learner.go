@@ -66,7 +66,7 @@ func (s *Server) refuseAtStandby(method string, request any) error {
 	return rpctypes.ErrGRPCNotSupportedForLearner
 }
 
-// standbyUnary comes after admitUnary, which waits until the member has replayed its log and knows
+// standbyUnary comes after authorizeUnary, which waits until the member has replayed its log and knows
 // what it is.
 func (s *Server) standbyUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo, method grpc.UnaryHandler) (any, error) {
 	if err := s.refuseAtStandby(info.FullMethod, request); err != nil {

@@ -93,7 +93,7 @@ func (l *leaseServer) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLive
 	if err != nil {
 		return nil, asStatus(err)
 	}
-	found := l.s.db.lessor.Lookup(lease.LeaseID(r.ID))
+	found := l.s.db.Lessor().Lookup(lease.LeaseID(r.ID))
 	may := rule(isKnown)
 	if r.Keys {
 		may = mayReadKeys(found)
@@ -121,7 +121,7 @@ func (l *leaseServer) LeaseLeases(ctx context.Context, _ *pb.LeaseLeasesRequest)
 		return nil, asStatus(err)
 	}
 	if err == nil {
-		all := l.s.db.lessor.Leases()
+		all := l.s.db.Lessor().Leases()
 		if err := l.s.permitted(ctx, mayReadKeys(all...), nothing); err != nil {
 			return nil, asStatus(err)
 		}

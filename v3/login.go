@@ -5,14 +5,12 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"errors"
-	"fmt"
 	"time"
 	"unicode/utf8"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/auth"
-	"go.uber.org/zap"
 	"golang.org/x/crypto/bcrypt"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
@@ -21,39 +19,18 @@ import (
 
 	"pando/internal/guard/rpcmeter"
 	"pando/internal/history/traffic"
+	"pando/internal/v3db"
 )
 
 const (
 	// maxName bounds the names of users and roles, in bytes. The database ends the process at a key of more than 32 KiB.
 	maxName = 1024
-	// maxPassword is how much of a password bcrypt looks at. The rest is passed over in silence, as in the v2 API.
-	maxPassword = 72
 	// maxCost bounds that of a hash which a client sends, so that no check takes more than some seconds.
 	maxCost = 16
 	// noHash locks a user out. It is base64 for no bytes, and unlike "" it takes precedence over the
 	// password beside it.
 	noHash = "\n"
 )
-
-// passed is closed. A token that is not known is looked up again after a barrier (see caller), so none waits for its index.
-var passed = func() chan struct{} { c := make(chan struct{}); close(c); return c }()
-
-// openTokens reads the keys that tokens are signed with, if they are.
-func (d *Database) openTokens() (err error) {
-	d.tokens, err = newTokens(d.log, d.options.AuthToken, d.options.AuthTokenTTL)
-	if err != nil && d.options.AnyToken {
-		d.log.Error("--auth-token cannot be used: users of the v3 API get simple tokens", zap.Error(err))
-		d.tokens, err = newTokens(d.log, "simple", d.options.AuthTokenTTL)
-	}
-	if err != nil {
-		return fmt.Errorf("--auth-token cannot be used: %w", err) // it may have a secret by mistake
-	}
-	return nil
-}
-
-func newTokens(log *zap.Logger, kind string, ttl time.Duration) (auth.TokenProvider, error) {
-	return auth.NewTokenProvider(log, kind, func(uint64) <-chan struct{} { return passed }, ttl)
-}
 
 // checkName judges the name of a new user or role.
 func checkName(name string) error {
@@ -71,7 +48,7 @@ func (a *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 	if err := a.s.read(ctx, false); err != nil {
 		return nil, asStatus(err)
 	}
-	users := a.s.users()
+	users := a.s.db.Auth()
 	if !users.IsAuthEnabled() {
 		return nil, asStatus(auth.ErrAuthNotEnabled)
 	}
@@ -100,7 +77,7 @@ func (a *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 // token in the index of their database, which each one's snapshots and backups move. A login of nobody
 // fails, and sets that index to one that all members know.
 func (a *authServer) alignFirstRelease(ctx context.Context, secret string) error {
-	if secret == "" || !a.s.besideFirstRelease() { // signed tokens have no secret, and no index
+	if secret == "" || !a.s.preflight.BesideFirstRelease() { // signed tokens have no secret, and no index
 		return nil
 	}
 	_, err := a.s.write(ctx, &pb.InternalRaftRequest{Authenticate: &pb.InternalAuthenticateRequest{}})
@@ -114,11 +91,6 @@ func (a *authServer) alignFirstRelease(ctx context.Context, secret string) error
 func (a *authServer) checkPassword(ctx context.Context, users auth.AuthStore, r *pb.AuthenticateRequest) (revision uint64, err error) {
 	defer timePassword(ctx, time.Now())
 	turn := a.s.options.Verify(ctx, r.Name, from(ctx), func() bool {
-		if _, err = users.UserGet(&pb.AuthUserGetRequest{Name: r.Name}); err != nil {
-			_ = bcrypt.CompareHashAndPassword(decoy(users.BcryptCost()), []byte(r.Password))
-			err = auth.ErrAuthFailed
-			return false
-		}
 		revision, err = users.CheckPassword(r.Name, r.Password)
 		return err == nil
 	})
@@ -126,11 +98,6 @@ func (a *authServer) checkPassword(ctx context.Context, users auth.AuthStore, r 
 		err = busy(ctx)
 	}
 	return revision, err
-}
-
-// decoy is a hash of that cost. Nothing depends on what it is of.
-func decoy(cost int) []byte {
-	return fmt.Appendf(nil, "$2a$%02d$N9qo8uLOickgx2ZMRZoMyeIjZAgcfl7p92ldGxad68LJZdL17lhWy", cost)
 }
 
 // busy is the error for a client that did not get its turn.
@@ -162,7 +129,7 @@ func (a *authServer) hashed(ctx context.Context, password, hash string) (logged,
 		return logged, hash, nil
 	}
 	turn := a.s.options.Verify(ctx, "", from(ctx), func() bool {
-		hashed, err = hashOf(password, a.s.options.BcryptCost)
+		hashed, err = v3db.HashPassword(password, a.s.options.BcryptCost)
 		return true
 	})
 	if err == nil && turn != nil {

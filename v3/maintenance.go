@@ -5,9 +5,11 @@ import (
 	"fmt"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
-	"go.etcd.io/etcd/server/v3/storage/schema"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"pando/internal/v3db"
 )
 
 // Version is that of etcd whose API this is. Kubernetes wants no earlier one.
@@ -32,10 +34,7 @@ func (m *maintenanceServer) Status(context.Context, *pb.StatusRequest) (*pb.Stat
 	if st.Leader == 0 {
 		answer.Errors = []string{"etcdserver: no leader"}
 	}
-	answer.DbSize, answer.DbSizeInUse = emptySize, emptySize
-	if m.s.db.IsOpen() {
-		answer.DbSize, answer.DbSizeInUse = m.s.db.backend().Size(), m.s.db.backend().SizeInUse()
-	}
+	answer.DbSize, answer.DbSizeInUse = m.s.reader.Sizes()
 	if answer.DbSizeQuota = m.s.options.QuotaBytes; answer.DbSizeQuota == 0 {
 		answer.DbSizeQuota = -1 // as it is given for none
 	}
@@ -47,15 +46,7 @@ func (m *maintenanceServer) Status(context.Context, *pb.StatusRequest) (*pb.Stat
 
 // Hash is a hash of the whole database, which differs between members of different versions.
 func (m *maintenanceServer) Hash(context.Context, *pb.HashRequest) (*pb.HashResponse, error) {
-	if !m.s.db.IsOpen() {
-		return &pb.HashResponse{Header: m.s.header(0), Hash: hashOfNone}, nil
-	}
-	var sum uint32
-	var err error
-	m.s.db.withFile(func(b backend.Backend) {
-		b.ForceCommit() // the hash covers only what is committed
-		sum, err = b.Hash(schema.DefaultIgnores)
-	})
+	sum, err := m.s.reader.Hash()
 	if err != nil {
 		return nil, asStatus(err)
 	}
@@ -65,14 +56,31 @@ func (m *maintenanceServer) Hash(context.Context, *pb.HashRequest) (*pb.HashResp
 // HashKV is a hash of the keys up to a revision, which is the same on all members.
 func (m *maintenanceServer) HashKV(_ context.Context, r *pb.HashKVRequest) (*pb.HashKVResponse, error) {
 	if !m.s.db.IsOpen() {
-		if r.Revision > firstRevision {
+		if r.Revision > v3db.FirstRevision {
 			return nil, asStatus(mvcc.ErrFutureRev)
 		}
-		return &pb.HashKVResponse{Header: m.s.header(0), Hash: hashOfNone, CompactRevision: -1, HashRevision: firstRevision}, nil
+		return &pb.HashKVResponse{Header: m.s.header(0), Hash: v3db.HashOfNone, CompactRevision: -1, HashRevision: v3db.FirstRevision}, nil
 	}
-	found, _, err := m.s.db.kv.HashStorage().HashByRev(r.Revision)
+	found, _, err := m.s.db.KV().HashStorage().HashByRev(r.Revision)
 	if err != nil {
 		return nil, asStatus(err)
 	}
 	return &pb.HashKVResponse{Header: m.s.header(0), Hash: found.Hash, CompactRevision: found.CompactRevision, HashRevision: found.Revision}, nil
+}
+
+// Downgrade implements pb.MaintenanceServer. Pando has no versions of etcd to choose between.
+func (*maintenanceServer) Downgrade(context.Context, *pb.DowngradeRequest) (*pb.DowngradeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "etcdserver: downgrades are not supported: "+
+		"docs/migration.md says how to go back to etcd")
+}
+
+// Defragment makes the file as small as what is in it, beside reads and writes. It is refused while
+// a snapshot is being sent.
+func (m *maintenanceServer) Defragment(ctx context.Context, _ *pb.DefragmentRequest) (*pb.DefragmentResponse, error) {
+	if m.s.db.IsOpen() {
+		if err := m.s.defragmenter.Defragment(ctx); err != nil {
+			return nil, asStatus(err)
+		}
+	}
+	return &pb.DefragmentResponse{}, nil // without a header, as from etcd
 }

@@ -12,10 +12,6 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/auth"
-	"go.etcd.io/etcd/server/v3/lease"
-	"go.etcd.io/etcd/server/v3/storage/backend"
-	"go.etcd.io/etcd/server/v3/storage/schema"
-	"golang.org/x/crypto/bcrypt"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
@@ -30,8 +26,8 @@ const basicPrefix = "Basic "
 var errNeedsRootV2 = status.Error(codes.PermissionDenied,
 	"etcdserver: permission denied: only the v2 API has passwords here, so this needs the name and password of its root")
 
-// tokenOf returns the token of a call, "" if it has none.
-func tokenOf(ctx context.Context) string {
+// TokenOf returns the token of a call, "" if it has none.
+func TokenOf(ctx context.Context) string {
 	for _, key := range []string{rpctypes.TokenFieldNameGRPC, rpctypes.TokenFieldNameSwagger} {
 		if all := metadata.ValueFromIncomingContext(ctx, key); len(all) > 0 {
 			return strings.TrimPrefix(all[0], "Bearer ")
@@ -64,7 +60,7 @@ func (s *Server) loginRootV2(ctx context.Context, r *pb.AuthenticateRequest) (*p
 
 // allowRootV2 refuses a caller that is not v2's root.
 func (s *Server) allowRootV2(ctx context.Context) (err error) {
-	token := tokenOf(ctx)
+	token := TokenOf(ctx)
 	if encoded, basic := strings.CutPrefix(token, basicPrefix); basic || token == "" {
 		who := v2auth.Credentials{Anonymous: !basic, Certified: s.certified(ctx), From: from(ctx)}
 		pair, malformed := base64.StdEncoding.DecodeString(encoded)
@@ -96,22 +92,13 @@ func (s *Server) guardShares(ctx context.Context, message any) error {
 	if now.Need(access.V3, access.Shared) != access.RootV2 {
 		return nil
 	}
-	if len(now.Shares) > 0 && now.ReachedBy(message, s.keysOfLease) || now.Removed.ReadBy(message) {
+	if len(now.Shares) > 0 && now.ReachedBy(message, s.db.Lessor().Keys) || now.Removed.ReadBy(message) {
 		return s.allowRootV2(ctx)
 	}
 	return nil
 }
 
-func (s *Server) keysOfLease(id int64) []string {
-	if s.db.IsOpen() {
-		if found := s.db.lessor.Lookup(lease.LeaseID(id)); found != nil {
-			return found.Keys()
-		}
-	}
-	return nil
-}
-
-// watchPermit says by which state, and as whom, a watch was last admitted.
+// watchPermit says by which state, and as whom, a watch was last authorized.
 type watchPermit struct {
 	at   uint64
 	user string // "" if no user of this API has logged in
@@ -122,7 +109,7 @@ type watchPermit struct {
 func (s *Server) mayWatch(ctx context.Context, w *watcher, from int64) error {
 	at, user := s.options.Guard.Index(), w.permit.user
 	err := auth.ErrAuthOldRevision
-	if users := s.users(); user != "" && users.IsAuthEnabled() {
+	if users := s.db.Auth(); user != "" && users.IsAuthEnabled() {
 		err = users.IsRangePermitted(&auth.AuthInfo{Username: user, Revision: math.MaxUint64}, w.key, w.end)
 	} else {
 		for tries := 0; tries < 3 && errors.Is(err, auth.ErrAuthOldRevision); tries++ {
@@ -134,7 +121,7 @@ func (s *Server) mayWatch(ctx context.Context, w *watcher, from int64) error {
 	}
 	if err == nil {
 		err = s.guardShares(ctx, &pb.WatchCreateRequest{Key: w.key, RangeEnd: w.end, StartRevision: from})
-		s.db.awaitShown() // the end of a share is published before v3 deletes its copy
+		s.db.AwaitShown() // the end of a share is published before v3 deletes its copy
 	}
 	w.permit = watchPermit{at, user}
 	return asStatus(err)
@@ -146,41 +133,4 @@ func (s *Server) maySee(ctx context.Context, w *watcher, events []*mvccpb.Event)
 		return nil
 	}
 	return s.mayWatch(ctx, w, events[0].Kv.ModRevision)
-}
-
-// Users returns the users of the database as the guard sees them. Any goroutine may use them.
-func (d *Database) Users() access.UsersV3 { return guardUsers{d} }
-
-type guardUsers struct{ d *Database }
-
-// Enabled implements access.UsersV3, as the other methods do. They are called once it has been true.
-func (u guardUsers) Enabled() bool { return u.d.IsOpen() && u.d.auth.IsAuthEnabled() }
-
-// Revision is the stored one. The store's own rises before readers see the change, so an old
-// password could be remembered under it.
-func (u guardUsers) Revision() (revision uint64) {
-	u.d.withFile(func(file backend.Backend) {
-		if file == nil { // closed
-			return
-		}
-		tx := schema.NewAuthBackend(u.d.log, file).ReadTx()
-		tx.RLock()
-		defer tx.RUnlock()
-		revision = tx.UnsafeReadAuthRevision()
-	})
-	return revision
-}
-
-func (u guardUsers) IsRoot(name string) bool {
-	// IsAdminPermitted allows everybody while authentication is off.
-	return u.d.auth.IsAdminPermitted(&auth.AuthInfo{Username: name}) == nil && u.Enabled()
-}
-
-func (u guardUsers) HasPassword(name, password string) bool {
-	if errors.Is(u.d.auth.IsAdminPermitted(&auth.AuthInfo{Username: name}), auth.ErrUserNotFound) {
-		_ = bcrypt.CompareHashAndPassword(decoy(u.d.auth.BcryptCost()), []byte(password))
-		return false
-	}
-	_, err := u.d.auth.CheckPassword(name, password)
-	return err == nil
 }

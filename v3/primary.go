@@ -67,7 +67,7 @@ func (s *Server) remainingHere(ctx context.Context, id int64) (int64, error) {
 	case s.primary.Load() == 0:
 		return 0, lease.ErrNotPrimary
 	}
-	found := s.db.lessor.Lookup(lease.LeaseID(id))
+	found := s.db.Lessor().Lookup(lease.LeaseID(id))
 	if found == nil {
 		return 0, lease.ErrLeaseNotFound
 	}
@@ -121,7 +121,7 @@ func (s *Server) countTime(term uint64, changed <-chan struct{}) {
 		case <-leading.Done():
 		}
 	})
-	lessor, noted := s.db.lessor, newCheckpoints(s.db.checkpointed())
+	lessor, noted := s.db.Lessor(), newCheckpoints(s.db.Lessor().Checkpointed())
 	s.checkpoints.Store(noted)
 	s.wg.Go(func() { s.keepCheckpoints(leading, term, noted) })
 	lessor.Promote(s.options.Grace)
@@ -149,7 +149,7 @@ func (s *Server) endDue(leading context.Context, term uint64, due []*lease.Lease
 	var ends sync.WaitGroup
 	for _, l := range due {
 		// It may have been due when this member led before, and was renewed at another one since.
-		if now := s.db.lessor.Lookup(l.ID); now != nil && now.Remaining() <= 0 {
+		if now := s.db.Lessor().Lookup(l.ID); now != nil && now.Remaining() <= 0 {
 			ends.Go(func() { s.endLease(leading, term, l.ID) })
 		}
 	}

@@ -2,21 +2,16 @@ package v3
 
 import (
 	"cmp"
-	"context"
 	"math"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/server/v3/etcdserver/txn"
-	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"pando/internal/guard/rpcmeter"
+	"pando/internal/v3db"
 )
-
-// chunkBytes is the size at which a part of a streamed range is complete.
-const chunkBytes = 1 << 20
 
 // RangeStream sends a range in parts that all belong to one revision. Only the last part has the
 // header and the count. No transaction is open while the client reads, so a compaction beyond that
@@ -30,23 +25,26 @@ func (s *Server) RangeStream(r *pb.RangeRequest, stream pb.KV_RangeStreamServer)
 		return status.Error(codes.Unimplemented, "RangeStream does not support custom sort orders")
 	case txn.HasRevisionFilters(r):
 		return status.Error(codes.Unimplemented, "RangeStream does not support revision filters")
-	case !inKeyOrder(r):
+	case !v3db.InKeyOrder(r):
 		return s.streamSorted(r, stream)
 	}
 	ctx := stream.Context()
 	if err := s.read(ctx, r.Serializable); err != nil {
 		return asStatus(err)
 	}
-	parts := rangeParts{s: s, request: r, next: r.Key}
+	parts := s.reader.Parts(callOf(ctx), r)
 	for {
 		var part *pb.RangeResponse
 		// The caller may lose his right, or the keys may become shared, while the stream lasts.
 		err := s.permitted(ctx, mayRead(r), func() (err error) {
-			part, err = parts.read(ctx)
+			part, err = parts.Next(ctx)
 			return err
 		})
 		if err = cmp.Or(err, s.guardShares(ctx, r)); err != nil {
 			return asStatus(err)
+		}
+		if part.Header != nil {
+			part.Header = s.header(part.Header.Revision)
 		}
 		if err := stream.Send(&pb.RangeStreamResponse{RangeResponse: part}); err != nil || part.Header != nil {
 			return err
@@ -63,58 +61,4 @@ func (s *Server) streamSorted(r *pb.RangeRequest, stream pb.KV_RangeStreamServer
 		return asStatus(err)
 	}
 	return stream.Send(&pb.RangeStreamResponse{RangeResponse: found})
-}
-
-// rangeParts is how far a streamed range has come.
-type rangeParts struct {
-	s       *Server
-	request *pb.RangeRequest // the first part fixes its revision
-	latest  int64            // the store's revision at the first part
-	next    []byte
-	listed  int64
-}
-
-// read returns the next part, which has a header if it is the last.
-func (p *rangeParts) read(ctx context.Context) (*pb.RangeResponse, error) {
-	tx, r := p.s.chargedKV().begin(), p.request
-	defer tx.End()
-	if p.latest = cmp.Or(p.latest, tx.Rev()); r.Revision <= 0 {
-		r.Revision = p.latest
-	}
-	keys, full, err := p.readKeys(ctx, tx)
-	if err != nil || full {
-		return &pb.RangeResponse{Kvs: keys}, err
-	}
-	last, err := tx.summary(ctx, r, r.Revision, p.listed)
-	last.Header, last.Kvs = p.s.header(p.latest), keys
-	return last, err
-}
-
-// readKeys reads until the part is full, or the range or its limit ends.
-func (p *rangeParts) readKeys(ctx context.Context, tx *chargedRead) (keys []*mvccpb.KeyValue, full bool, err error) {
-	r := p.request
-	if r.CountOnly {
-		return nil, false, nil
-	}
-	o := mvcc.RangeOptions{Rev: r.Revision, Limit: max(r.Limit, 0) - p.listed, FastKeysOnly: r.KeysOnly}
-	var size int64
-	for page, err := range tx.pages(ctx, p.next, mvccEnd(r.RangeEnd), o) {
-		if err != nil {
-			return nil, false, err
-		}
-		for i, kv := range page {
-			if size += keyBytes(kv); size >= chunkBytes {
-				page = page[:i+1]
-				break
-			}
-		}
-		if err := tx.charge(ctx, page); err != nil {
-			return nil, false, err
-		}
-		keys, p.next = append(keys, page...), keyAfter(page[len(page)-1].Key)
-		if p.listed += int64(len(page)); size >= chunkBytes {
-			return keys, len(r.RangeEnd) > 0 && p.listed != r.Limit, nil
-		}
-	}
-	return keys, false, nil
 }

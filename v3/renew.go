@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/server/v3/lease"
+
+	"pando/internal/v3db"
 )
 
 const (
@@ -155,10 +157,12 @@ func (s *Server) renewHere(ctx context.Context, ids []int64) (renewed, error) {
 	}
 	var ending map[int64]bool
 	if !current && s.options.Unapplied != nil {
-		ending = s.endingLeases() // before the look below, so that an end is seen in one of them
+		// A faster member may have acknowledged a revocation already. This comes before the look
+		// below, so that an end is seen in one of them.
+		ending = v3db.RevokedBy(s.options.Unapplied())
 	}
 	for i, id := range ids {
-		switch missing := s.findLease(id) == nil; {
+		switch missing := s.db.Lessor().Find(id) == nil; {
 		case ending[id]:
 			ttls[i] = leaseUndecided
 		case missing && current:
@@ -170,23 +174,11 @@ func (s *Server) renewHere(ctx context.Context, ids []int64) (renewed, error) {
 	return renewed{ttls}, nil
 }
 
-// endingLeases finds the leases whose revocation is in the log and not applied here. A faster member
-// may have acknowledged it already.
-func (s *Server) endingLeases() map[int64]bool {
-	ending := map[int64]bool{}
-	for _, e := range s.options.Unapplied() {
-		if r := requestIn(e, fieldLeaseRevoke); r != nil {
-			ending[r.LeaseRevoke.GetID()] = true
-		}
-	}
-	return ending
-}
-
 // extend gives a lease its full time again. It leaves out one that is due, because the lessor would
 // wait for its end and hold up the batch.
 func (s *Server) extend(id int64) (ttl int64) {
-	if found := s.findLease(id); found != nil && found.Remaining() > time.Millisecond {
-		if ttl, err := s.checkpoints.Load().renew(s.db.lessor, found.ID); err == nil {
+	if found := s.db.Lessor().Find(id); found != nil && found.Remaining() > time.Millisecond {
+		if ttl, err := s.checkpoints.Load().renew(s.db.Lessor(), found.ID); err == nil {
 			return ttl
 		}
 	}
@@ -211,12 +203,4 @@ func (s *Server) confirmLead(ctx context.Context, term uint64) (current bool, er
 		return false, lease.ErrNotPrimary
 	}
 	return current, nil
-}
-
-// findLease returns nil if this member knows of no such lease.
-func (s *Server) findLease(id int64) *lease.Lease {
-	if !s.db.IsOpen() {
-		return nil
-	}
-	return s.db.lessor.Lookup(lease.LeaseID(id))
 }

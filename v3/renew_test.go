@@ -13,6 +13,7 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/pkg/v3/traceutil"
 	"go.etcd.io/etcd/server/v3/lease"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -42,12 +43,11 @@ func (*stalled) AskV3(context.Context, uint64, []byte) (int, []byte, error) {
 // nor the file.
 func TestRenewalsDuringASlowEntry(t *testing.T) {
 	d := opened(t, filepath.Join(t.TempDir(), "db"), 4)
-	d.lessor.Promote(0)
-	if _, err := d.lessor.Grant(1, 600); err != nil {
+	d.Lessor().Promote(0)
+	if _, err := d.Lessor().Grant(1, 600); err != nil {
 		t.Fatal(err)
 	}
-	d.backend().BatchTx().LockOutsideApply()
-	defer d.backend().BatchTx().Unlock()
+	defer d.KV().Write(traceutil.TODO()).End() // it holds the file's lock
 	leading := Status{MemberID: 1, Leader: 1, Term: 7}
 	for name, c := range map[string]struct {
 		then   Status
@@ -77,9 +77,9 @@ func TestRenewalsDuringASlowEntry(t *testing.T) {
 // has not applied yet.
 func TestRenewalBehindARevocation(t *testing.T) {
 	d := opened(t, filepath.Join(t.TempDir(), "db"), 4)
-	d.lessor.Promote(0)
+	d.Lessor().Promote(0)
 	for _, id := range []lease.LeaseID{1, 2} {
-		if _, err := d.lessor.Grant(id, 600); err != nil {
+		if _, err := d.Lessor().Grant(id, 600); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -18,7 +18,6 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 	"go.etcd.io/etcd/server/v3/etcdserver/apply"
-	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/health/grpc_health_v1"
@@ -26,6 +25,7 @@ import (
 	"pando/internal/guard/access"
 	"pando/internal/guard/budget"
 	"pando/internal/guard/rpcmeter"
+	"pando/internal/v3db"
 	"pando/slowlog"
 )
 
@@ -64,22 +64,23 @@ type Status struct {
 
 // Server answers clients. It owns the goroutines that renew and end leases.
 type Server struct {
-	member  Member
-	db      *Database
-	options Options
-	log     *zap.Logger
-	rpc     *rpcmeter.Server
-	secret  string          // by which its inner client is known
-	life    context.Context // of what the member does by itself; ends when Close begins
-	cancel  context.CancelFunc
-	primary atomic.Uint64                   // the term in which this member counts the time of leases, or 0
-	led     atomic.Pointer[context.Context] // ends when there is no leader; see whileLed
-	readers *readers
-	client  *clientv3.Client // on the inner connection
-	space   *space           // the database's
-	methods map[string]method
-	slow    *slowlog.Log
-	wg      sync.WaitGroup
+	member       Member
+	db           *Database
+	options      Options
+	log          *zap.Logger
+	rpc          *rpcmeter.Server
+	secret       string          // by which its inner client is known
+	life         context.Context // of what the member does by itself; ends when Close begins
+	cancel       context.CancelFunc
+	primary      atomic.Uint64                   // the term in which this member counts the time of leases, or 0
+	led          atomic.Pointer[context.Context] // ends when there is no leader; see whileLed
+	reader       *v3db.Reader
+	preflight    v3db.Preflight
+	defragmenter *v3db.Defragmenter
+	client       *clientv3.Client // on the inner connection
+	methods      map[string]method
+	slow         *slowlog.Log
+	wg           sync.WaitGroup
 
 	checkpoints atomic.Pointer[checkpoints] // of the last term in which this member led
 
@@ -92,17 +93,17 @@ type Server struct {
 
 // NewServer begins to serve a Database.
 func NewServer(m Member, d *Database, o Options) *Server {
-	o.QuotaBytes = d.options.QuotaBytes // see fitMap
+	o.QuotaBytes, o.Store = d.Options().QuotaBytes, d.Options().Store
 	if o.Guard == nil {
 		o.Guard = access.New(access.Options{V3: d.Users()})
 	}
 	if o.Budget == nil {
 		o.Budget = budget.New(budget.Options{Data: d.Size, Logger: o.Logger})
 	}
-	s := &Server{member: m, db: d, space: &d.space, options: o, log: o.Logger, secret: rand.Text(), slow: slowlog.New(o.Slow, o.Logger)}
+	s := &Server{member: m, db: d, options: o, log: o.Logger, secret: rand.Text(), slow: slowlog.New(o.Slow, o.Logger)}
 	s.renewals, s.questions = make(chan *renewal, maxRenewals), make(chan struct{}, maxQuestions)
 	s.life, s.cancel = context.WithCancel(context.WithValue(context.Background(), ownKey{}, true))
-	s.readers = newReaders()
+	s.reader, s.preflight, s.defragmenter = v3db.NewReader(d), v3db.NewPreflight(d, m), v3db.NewDefragmenter(s.life, d)
 	s.rpc = rpcmeter.New(o.meter(), append(o.grpc(), s.interceptors()...)...)
 	pb.RegisterKVServer(s.rpc, s)
 	pb.RegisterWatchServer(s.rpc, &watchServer{s: s})
@@ -122,7 +123,7 @@ func NewServer(m Member, d *Database, o Options) *Server {
 	s.wg.Go(s.endLeases)
 	s.wg.Go(s.renewLeases)
 	s.wg.Go(s.compactAlone)
-	s.wg.Go(s.defragmentAlone)
+	s.wg.Go(s.defragmenter.Run)
 	return s
 }
 
@@ -134,7 +135,7 @@ func (s *Server) interceptors() []grpc.ServerOption {
 	}
 	return []grpc.ServerOption{
 		grpc.UnaryInterceptor(s.interceptUnary),
-		grpc.ChainStreamInterceptor(append(streams, s.quarantineStream, s.admitStream, s.standbyStream)...),
+		grpc.ChainStreamInterceptor(append(streams, s.quarantineStream, s.authorizeStream, s.standbyStream)...),
 	}
 }
 
@@ -142,8 +143,8 @@ func (s *Server) interceptors() []grpc.ServerOption {
 // for each call.
 func (s *Server) interceptUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo, method grpc.UnaryHandler) (any, error) {
 	standby := func(ctx context.Context, r any) (any, error) { return s.standbyUnary(ctx, r, info, method) }
-	admit := func(ctx context.Context, r any) (any, error) { return s.admitUnary(ctx, r, info, standby) }
-	quarantine := func(ctx context.Context, r any) (any, error) { return s.quarantineUnary(ctx, r, info, admit) }
+	authorize := func(ctx context.Context, r any) (any, error) { return s.authorizeUnary(ctx, r, info, standby) }
+	quarantine := func(ctx context.Context, r any) (any, error) { return s.quarantineUnary(ctx, r, info, authorize) }
 	if s.options.Tracer == nil {
 		return s.observeUnary(ctx, request, info, quarantine)
 	}
@@ -165,18 +166,10 @@ func (s *Server) Close() {
 	s.wg.Wait()
 }
 
-// kv is the keys as they are: none before the first write.
-func (s *Server) kv() mvcc.KV {
-	if s.db.IsOpen() {
-		return s.db.kv
-	}
-	return noKeys{}
-}
-
 // header is that of an answer as of a revision; 0 is the latest.
 func (s *Server) header(revision int64) *pb.ResponseHeader {
 	if revision == 0 {
-		revision = s.kv().Rev()
+		revision = s.db.KV().Rev()
 	}
 	st := s.member.StatusV3()
 	return &pb.ResponseHeader{ClusterId: st.ClusterID, MemberId: st.MemberID, RaftTerm: st.Term, Revision: revision}
@@ -185,7 +178,7 @@ func (s *Server) header(revision int64) *pb.ResponseHeader {
 // read waits until a read shows what it has to.
 func (s *Server) read(ctx context.Context, serializable bool) error {
 	if err := s.member.AwaitV3(ctx); err != nil || serializable {
-		s.db.awaitShown()
+		s.db.AwaitShown()
 		return err
 	}
 	return s.member.BarrierV3(ctx)
@@ -193,7 +186,7 @@ func (s *Server) read(ctx context.Context, serializable bool) error {
 
 // write takes a request through the log.
 func (s *Server) write(ctx context.Context, r *pb.InternalRaftRequest) (*apply.Result, error) {
-	if !s.db.IsOpen() && s.db.reserve(cost{}) != "" { // the file itself needs room
+	if !s.preflight.RoomToOpen() {
 		return nil, rpctypes.ErrGRPCNoSpace
 	}
 	if err := s.member.OpenV3(ctx); err != nil {
@@ -203,26 +196,23 @@ func (s *Server) write(ctx context.Context, r *pb.InternalRaftRequest) (*apply.R
 	if err != nil {
 		return nil, err
 	}
-	if err := s.admitEarly(ctx, r); err != nil {
-		return nil, err
+	var memory v3db.Memory
+	if v3db.HasRanges(r.Txn) {
+		hold := s.newHold(ctx) // until the call takes the answer over
+		defer hold.Close()
+		memory = hold
 	}
-	room, err := s.reserveRoom(r)
+	proposal, err := s.preflight.Begin(ctx, r, memory)
 	if err != nil {
 		return nil, err
 	}
-	if anyOp(r.Txn, isRange) {
-		hold := s.newHold(ctx) // until the call takes the answer over
-		defer hold.Close()
-		s.db.asked.Store(r.Header.ID, hold)
-		defer s.db.asked.Delete(r.Header.ID)
-	}
 	done, took, err := s.member.ProposeV3(ctx, r.Header.ID, data)
-	s.space.release(room)
+	proposal.End()
 	if t, ok := ctx.Value(timingKey{}).(*Timing); ok {
 		*t = took
 	}
 	result, err := resultOf(done, err)
-	if errors.Is(err, errShareBusy) && s.db.AwaitShare(ctx) {
+	if errors.Is(err, v3db.ErrShareBusy) && s.db.AwaitShare(ctx) {
 		return s.write(ctx, r)
 	}
 	return result, err
@@ -230,11 +220,11 @@ func (s *Server) write(ctx context.Context, r *pb.InternalRaftRequest) (*apply.R
 
 // writeInTerm is write for what only the leader of that term may say.
 func (s *Server) writeInTerm(ctx context.Context, term uint64, r *pb.InternalRaftRequest) error {
-	room, err := s.reserveRoom(r)
+	proposal, err := s.preflight.Begin(ctx, r, nil)
 	if err != nil {
 		return err
 	}
-	defer s.space.release(room)
+	defer proposal.End()
 	data, err := s.entry(ctx, r)
 	if err != nil {
 		return err
@@ -258,11 +248,11 @@ func (s *Server) entry(ctx context.Context, r *pb.InternalRaftRequest) ([]byte, 
 	if err := s.alikeInEtcd3(ctx, r); err != nil {
 		return nil, err
 	}
-	data, err := s.encode(r)
-	if err != nil {
-		return nil, err
+	data, err := s.preflight.Encode(r)
+	if len(data) > s.options.RequestBytes {
+		return nil, rpctypes.ErrGRPCRequestTooLarge
 	}
-	return data, s.admit(r, len(data))
+	return data, err
 }
 
 func resultOf(done any, err error) (*apply.Result, error) {
@@ -274,4 +264,12 @@ func resultOf(done any, err error) (*apply.Result, error) {
 		return nil, errors.New("the entry was not carried out here")
 	}
 	return result, result.Err
+}
+
+// newHold returns a hold for what another goroutine reads for the call of ctx.
+func (s *Server) newHold(ctx context.Context) *budget.Hold {
+	if call := rpcmeter.CallOf(ctx); call != nil {
+		return &budget.Hold{Account: call.Account()}
+	}
+	return &budget.Hold{Account: s.options.Budget.Account(ctx)}
 }

@@ -30,10 +30,10 @@ func (m *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenanc
 	if !m.s.catchUp(ctx) && ctx.Err() == nil {
 		m.s.log.Warn("sending a snapshot that no quorum has confirmed: it may lack the latest writes")
 	}
-	if v2 := m.s.db.options.Store; v2 != nil && v2.View().KeySpace().Nodes > 0 {
+	if m.s.options.Store.View().KeySpace().Nodes > 0 {
 		m.s.log.Warn("the keys of the v2 API are not in a snapshot of the v3 API: pando backup FILE saves both")
 	}
-	image, err := m.s.db.image()
+	image, err := m.s.reader.Image()
 	if err != nil {
 		return asStatus(err)
 	}

@@ -13,13 +13,15 @@ import (
 
 	"pando/internal/guard/rpcmeter"
 	"pando/internal/history/traffic"
+	"pando/internal/v3db"
 )
 
 // noWatcher is the ID in answers that are about none, or about all.
 const noWatcher = -1
 
 type watchServer struct {
-	s *Server
+	s      *Server
+	events eventCache
 	pb.UnimplementedWatchServer
 }
 
@@ -32,6 +34,7 @@ type watches struct {
 	call   *rpcmeter.Call
 	client *traffic.Client
 	feed   *feed
+	events *eventCache
 	byID   map[int64]*watcher
 	nextID int64 // from which one is chosen for a client that names none
 
@@ -63,7 +66,7 @@ func (w *watchServer) Watch(stream pb.Watch_WatchServer) error {
 	}
 	call := rpcmeter.CallOf(stream.Context())
 	all := &watches{
-		s: w.s, stream: stream, requests: make(chan *pb.WatchRequest),
+		s: w.s, events: &w.events, stream: stream, requests: make(chan *pb.WatchRequest),
 		call: call, feed: newFeed(call.Account(), w.s.historyTooLarge), byID: map[int64]*watcher{},
 		client: traffic.ClientOf(stream.Context()),
 	}
@@ -161,7 +164,7 @@ func (w *watches) resume() error {
 
 // open starts the watches that were created before there was a database.
 func (w *watches) open() error {
-	w.feed.source = w.s.db.kv.NewWatchStream()
+	w.feed.source = w.s.db.KV().NewWatchStream()
 	for _, watch := range w.byID {
 		if err := w.permit(watch); err != nil {
 			return err
@@ -178,7 +181,7 @@ func (w *watches) open() error {
 // revision only if that has been written meanwhile.
 func (w *watches) start(watch *watcher) error {
 	err := w.feed.start(watch)
-	if err != nil || watch.from != 0 || w.s.kv().Rev() == watch.created {
+	if err != nil || watch.from != 0 || w.s.db.KV().Rev() == watch.created {
 		return err
 	}
 	w.feed.stop(watch)
@@ -320,8 +323,8 @@ func (w *watches) tellProgress() error {
 		case !watch.progress || !watch.quiet:
 		case w.feed.runs(watch):
 			w.feed.source.RequestProgress(watch.inner)
-		case w.feed.source == nil && watch.from <= firstRevision:
-			if err := w.send(&pb.WatchResponse{Header: w.s.header(firstRevision), WatchId: id}); err != nil {
+		case w.feed.source == nil && watch.from <= v3db.FirstRevision:
+			if err := w.send(&pb.WatchResponse{Header: w.s.header(v3db.FirstRevision), WatchId: id}); err != nil {
 				return err
 			}
 		}

@@ -6,6 +6,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
+
+	"pando/internal/v3db"
 )
 
 // The cache has the last cachedEvents revisions, with and without previous values. It is not charged
@@ -31,12 +33,12 @@ type encodedEvent struct {
 // encoded returns the field that has the one event of an update. It returns nil if there are more
 // events, or the watch wants fragments, or the event is large.
 func (w *watches) encoded(u update) []byte {
-	if len(u.Events) != 1 || u.watch.fragments || keyBytes(u.Events[0].Kv) > maxCachedEvent {
+	if len(u.Events) != 1 || u.watch.fragments || v3db.KeyBytes(u.Events[0].Kv) > maxCachedEvent {
 		return nil
 	}
-	e, slots := u.Events[0], &w.s.db.events.plain
+	e, slots := u.Events[0], &w.events.plain
 	if u.watch.previous {
-		slots = &w.s.db.events.withPrevious
+		slots = &w.events.withPrevious
 	}
 	slot := &slots[e.Kv.ModRevision%cachedEvents]
 	if cached := slot.Load(); cached != nil && cached.of == e.Kv {
@@ -46,7 +48,7 @@ func (w *watches) encoded(u update) []byte {
 	if u.watch.previous {
 		whole.PrevKv = w.previous(e)
 	}
-	if keyBytes(whole.PrevKv) <= maxCachedEvent {
+	if v3db.KeyBytes(whole.PrevKv) <= maxCachedEvent {
 		// After an error the field is nil, and the ordinary way reports it.
 		cached.field, _ = proto.Marshal(&pb.WatchResponse{Events: []*mvccpb.Event{whole}})
 	}

@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
 	"pando/internal/guard/budget"
+	"pando/internal/v3db"
 )
 
 const (
@@ -90,7 +91,7 @@ func (f *feed) historyDue() <-chan struct{} {
 
 // handOver has mvcc serve a watch from its revision on.
 func (f *feed) handOver(w *watcher) (err error) {
-	end := mvccEnd(w.end)
+	end := v3db.RangeEnd(w.end)
 	if w.inner, err = f.source.Watch(context.Background(), 0, w.key, end, w.from, w.filters...); err == nil {
 		f.running[w.inner] = w
 	}
@@ -214,7 +215,7 @@ func (f *feed) keep(r mvcc.WatchResponse) {
 // eventBytes is about how much memory events take.
 func eventBytes(events []*mvccpb.Event) (n int64) {
 	for _, e := range events {
-		n += keyBytes(e.Kv) + keyOverhead
+		n += v3db.KeyBytes(e.Kv) + v3db.KeyOverhead
 	}
 	return n
 }

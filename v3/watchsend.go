@@ -8,10 +8,9 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"google.golang.org/protobuf/proto"
-)
 
-// shortBatch is about how many bytes of history a watch is sent at a time while memory is short.
-const shortBatch = 1 << 20
+	"pando/internal/v3db"
+)
 
 func (w *watches) send(r *pb.WatchResponse) error {
 	return w.feed.blocking(func() error { return w.stream.Send(r) })
@@ -24,7 +23,7 @@ func (w *watches) tellFresh(r mvcc.WatchResponse) error {
 	if !wanted {
 		return nil
 	}
-	if n := wholeRevisions(u.Events, shortBatch); n < len(u.Events) && !w.hasRoom(eventBytes(u.Events)) {
+	if n := wholeRevisions(u.Events, v3db.ShortBatch); n < len(u.Events) && !w.hasRoom(eventBytes(u.Events)) {
 		w.feed.pause(u.watch, u.Events[n].Kv.ModRevision)
 		clear(u.Events[n:]) // each watch has its own slice
 		u.Events, u.Revision = u.Events[:n], u.Events[n-1].Kv.ModRevision
@@ -43,7 +42,7 @@ func wholeRevisions(events []*mvccpb.Event, bytes int64) int {
 		if bytes <= 0 && e.Kv.ModRevision != events[i-1].Kv.ModRevision {
 			return i
 		}
-		bytes -= keyBytes(e.Kv)
+		bytes -= v3db.KeyBytes(e.Kv)
 	}
 	return len(events)
 }
@@ -90,7 +89,7 @@ func (w *watches) tell(u update) error {
 func (w *watches) load(r *pb.WatchResponse, u update, need *int64) bool {
 	size, paid := eventBytes(u.Events), int64(0)
 	afford := func() bool {
-		if *need = max(*need, size); *need <= paid+unpaidBytes {
+		if *need = max(*need, size); *need <= paid+v3db.UnpaidBytes {
 			return true
 		}
 		if !w.call.TryReserve(*need - paid) {
@@ -110,7 +109,7 @@ func (w *watches) load(r *pb.WatchResponse, u update, need *int64) bool {
 	events := make([]*mvccpb.Event, len(u.Events))
 	for i, e := range u.Events {
 		events[i] = &mvccpb.Event{Type: e.Type, Kv: e.Kv, PrevKv: w.previous(e)}
-		if size += keyBytes(events[i].PrevKv); !afford() {
+		if size += v3db.KeyBytes(events[i].PrevKv); !afford() {
 			return false
 		}
 	}
@@ -124,7 +123,7 @@ func (w *watches) previous(e *mvccpb.Event) *mvccpb.KeyValue {
 		return nil
 	}
 	before := mvcc.RangeOptions{Rev: e.Kv.ModRevision - 1}
-	was, err := w.s.db.kv.Range(context.Background(), e.Kv.Key, nil, before)
+	was, err := w.s.db.KV().Range(context.Background(), e.Kv.Key, nil, before)
 	if err != nil || len(was.KVs) == 0 {
 		return nil
 	}

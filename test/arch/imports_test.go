@@ -16,8 +16,8 @@ var mayImport = map[string][]string{
 	"auth": {"store"},
 	"backup": {
 		"config", "fsys", "internal/cluster/consistency/verdict", "internal/guard/access",
-		"internal/host/datadir", "internal/member/machine", "raft", "raft/recovery", "raft/wal",
-		"snapshot", "store", "v3",
+		"internal/host/datadir", "internal/member/machine", "internal/v3db", "raft", "raft/recovery",
+		"raft/wal", "snapshot", "store",
 	},
 	"bench":  {"config", "internal/host/duration"},
 	"client": {"internal/cluster/identity", "urls"},
@@ -66,14 +66,14 @@ var mayImport = map[string][]string{
 	"internal/cluster/compat": {"store"},
 	"internal/cluster/consistency": {
 		"internal/cluster/compat", "internal/cluster/consistency/verdict", "internal/host/wait",
-		"store", "v3",
+		"internal/v3db", "store",
 	},
 	"internal/cluster/consistency/verdict": {"fsys", "internal/host/datadir", "internal/host/durable"},
 	"internal/cluster/enroll": {
 		"auth", "config", "fsys", "internal/cluster/address", "internal/cluster/ca",
 		"internal/cluster/peer", "internal/guard/access", "internal/host/netaddr", "store", "urls",
 	},
-	"internal/cluster/etcd3": {"store", "v3"},
+	"internal/cluster/etcd3": {"internal/v3db", "store"},
 	"internal/cluster/founding": {
 		"fsys", "internal/cluster/compat", "internal/cluster/peer", "internal/host/datadir",
 		"internal/host/durable", "raft", "store",
@@ -90,11 +90,12 @@ var mayImport = map[string][]string{
 	"internal/guard/rpcmeter": {"internal/guard/budget"},
 	"internal/history/audit":  {"fsys", "internal/history/traffic", "internal/host/room"},
 	"internal/history/autobackup": {
-		"backup", "fsys", "internal/host/datadir", "internal/host/room", "snapshot", "store", "v3",
+		"backup", "fsys", "internal/host/datadir", "internal/host/room", "internal/v3db", "snapshot",
+		"store",
 	},
 	"internal/history/past": {
 		"fsys", "internal/guard/budget", "internal/host/datadir", "internal/host/room",
-		"internal/member/machine", "raft/wal", "snapshot", "store", "v3",
+		"internal/member/machine", "internal/v3db", "raft/wal", "snapshot", "store",
 	},
 	"internal/history/tracing": {},
 	"internal/history/traffic": {},
@@ -106,8 +107,8 @@ var mayImport = map[string][]string{
 	"internal/host/room":       {"fsys"},
 	"internal/host/wait":       {},
 	"internal/member/machine": {
-		"eventhistory", "internal/history/audit", "internal/history/traffic", "raft", "share",
-		"snapshot", "store", "v3",
+		"eventhistory", "internal/history/audit", "internal/history/traffic", "internal/v3db", "raft",
+		"share", "snapshot", "store",
 	},
 	"internal/ports": {
 		"config", "front", "fsys", "httpapi", "internal/cluster/ca", "internal/cluster/enroll",
@@ -115,7 +116,11 @@ var mayImport = map[string][]string{
 		"internal/host/netaddr", "internal/ports/sniff", "proxy", "raft/transport", "socket",
 		"tlsconfig", "urls", "v3",
 	},
-	"internal/ports/sniff":   {},
+	"internal/ports/sniff": {},
+	"internal/v3db": {
+		"fsys", "internal/host/room", "internal/host/wait", "internal/v3db/boltpage",
+		"internal/v3db/dbfile", "internal/v3db/keycount", "share", "snapshot", "store",
+	},
 	"internal/v3db/boltpage": {},
 	"internal/v3db/dbfile":   {"fsys"},
 	"internal/v3db/keycount": {},
@@ -147,8 +152,8 @@ var mayImport = map[string][]string{
 		"internal/history/audit", "internal/history/autobackup", "internal/history/past",
 		"internal/history/tracing", "internal/history/traffic", "internal/host",
 		"internal/host/datadir", "internal/host/room", "internal/member/machine", "internal/ports",
-		"metrics", "peerstats", "proxy", "raft", "raft/recovery", "raft/transport", "raft/wal", "share",
-		"snapshot", "store", "tlsconfig", "ui", "urls", "v3",
+		"internal/v3db", "metrics", "peerstats", "proxy", "raft", "raft/recovery", "raft/transport",
+		"raft/wal", "share", "snapshot", "store", "tlsconfig", "ui", "urls", "v3",
 	},
 	"share":     {"eventhistory", "store"},
 	"slowlog":   {},
@@ -161,10 +166,9 @@ var mayImport = map[string][]string{
 	"ui":        {"docs"},
 	"urls":      {},
 	"v3": {
-		"auth", "fsys", "internal/guard/access", "internal/guard/budget", "internal/guard/rpcmeter",
+		"auth", "internal/guard/access", "internal/guard/budget", "internal/guard/rpcmeter",
 		"internal/history/audit", "internal/history/tracing", "internal/history/traffic",
-		"internal/host/room", "internal/v3db/boltpage", "internal/v3db/dbfile",
-		"internal/v3db/keycount", "share", "slowlog", "snapshot", "store",
+		"internal/v3db", "share", "slowlog", "store",
 	},
 }
 

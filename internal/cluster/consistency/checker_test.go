@@ -13,8 +13,8 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/internal/v3db"
 	"pando/store"
-	"pando/v3"
 )
 
 // rig is members whose log is a function call, so that time can be simulated.
@@ -82,7 +82,7 @@ func (r *rig) Do(context.Context, store.Command) (store.Result, error) {
 	r.locked(func() {
 		r.entries++
 		for _, m := range r.members {
-			m.Checkpoint(m.store.AppliedView(r.entries, 1), &v3.Database{})
+			m.Checkpoint(m.store.AppliedView(r.entries, 1), &v3db.Database{})
 		}
 	})
 	return store.Result{}, nil

@@ -5,15 +5,15 @@ import (
 	"strings"
 
 	"pando/internal/cluster/consistency/verdict"
+	"pando/internal/v3db"
 	"pando/store"
-	"pando/v3"
 )
 
 // report is what a member says of its state at a checkpoint. It travels as JSON. A version that
 // changes these names, or what is hashed, has to change Path.
 type report struct {
 	V2       store.Digest
-	V3       v3.Digest
+	V3       v3db.Digest
 	FromEtcd bool // etcd has run on its database
 	Spread   bool // see verdict.Verdict
 	Copied   bool // its state came in a snapshot: see verdict.Verdict.CopiedAt
@@ -23,7 +23,7 @@ type report struct {
 
 func (r report) equals(o report) bool { return r.V2 == o.V2 && r.V3 == o.V3 }
 
-func (r report) hasV3() bool { return r.V3 != v3.Digest{} }
+func (r report) hasV3() bool { return r.V3 != v3db.Digest{} }
 
 // mayKeep reports whether r may have v3 data that o never got. Pando 1.0.0 gave no database to
 // members that joined soon after a takeover. They may have begun one since, and may even be at

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"pando/internal/cluster/consistency/verdict"
+	"pando/internal/v3db"
 	"pando/store"
-	"pando/v3"
 )
 
 // states are what members report in TestJudge. Capitals have a database from etcd. A prime marks a
@@ -15,15 +15,15 @@ import (
 var states = map[string]report{
 	"0":  {},
 	"v":  {V2: store.Digest{Keys: 1}},
-	"a":  {V3: v3.Digest{Writes: 1, Keys: 1}},
-	"b":  {V3: v3.Digest{Writes: 1, Keys: 2}},
-	"c":  {V3: v3.Digest{Writes: 9, Keys: 3}},
-	"A":  {V3: v3.Digest{Writes: 1, Keys: 1}, FromEtcd: true},
-	"B":  {V3: v3.Digest{Writes: 1, Keys: 2}, FromEtcd: true},
-	"C":  {V3: v3.Digest{Writes: 9, Keys: 3}, FromEtcd: true},
-	"B+": {V3: v3.Digest{Writes: 1, Keys: 2}, FromEtcd: true, Spread: true},
-	"a'": {V3: v3.Digest{Writes: 1, Keys: 1}, Copied: true},
-	"b!": {V3: v3.Digest{Writes: 1, Keys: 2}, Finding: verdict.Outvoted},
+	"a":  {V3: v3db.Digest{Writes: 1, Keys: 1}},
+	"b":  {V3: v3db.Digest{Writes: 1, Keys: 2}},
+	"c":  {V3: v3db.Digest{Writes: 9, Keys: 3}},
+	"A":  {V3: v3db.Digest{Writes: 1, Keys: 1}, FromEtcd: true},
+	"B":  {V3: v3db.Digest{Writes: 1, Keys: 2}, FromEtcd: true},
+	"C":  {V3: v3db.Digest{Writes: 9, Keys: 3}, FromEtcd: true},
+	"B+": {V3: v3db.Digest{Writes: 1, Keys: 2}, FromEtcd: true, Spread: true},
+	"a'": {V3: v3db.Digest{Writes: 1, Keys: 1}, Copied: true},
+	"b!": {V3: v3db.Digest{Writes: 1, Keys: 2}, Finding: verdict.Outvoted},
 }
 
 // tallyOf reads one word for each member: a state, in parentheses for a learner, "?" for silence,

@@ -11,19 +11,19 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/cluster/consistency/verdict"
+	"pando/internal/v3db"
 	"pando/store"
-	"pando/v3"
 )
 
 // checkpoint is both halves of the state at one log index.
 type checkpoint struct {
 	v2    *store.View
-	v3    *v3.Frozen
+	v3    *v3db.Frozen
 	round context.Context // ends at the next checkpoint
 }
 
 // Checkpoint is called by whoever applies a checkpoint, with the state at it. It does not wait.
-func (c *Checker) Checkpoint(view *store.View, db *v3.Database) {
+func (c *Checker) Checkpoint(view *store.View, db *v3db.Database) {
 	frozen := db.Freeze(view.RaftIndex)
 	c.update(func() {
 		c.abandon()

@@ -11,7 +11,7 @@
 //   - that a start beside one that it refuses ends before the data directory is touched;
 //   - that a member whose v3 keys differ from those of the etcds stops.
 //
-// The engine's rules for this state are in raft/compat.go, those for v3 entries in v3/etcd3.go.
+// The engine's rules for this state are in raft/compat.go, those for v3 entries in internal/v3db/etcd3.go.
 //
 // # Files
 //

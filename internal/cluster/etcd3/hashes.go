@@ -12,13 +12,13 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/internal/v3db"
 	"pando/store"
-	v3 "pando/v3"
 )
 
 // Hasher hashes this member's v3 keys up to a revision, or up to the latest if that is 0.
 type Hasher interface {
-	HashKeys(revision int64) (v3.KeyHash, error)
+	HashKeys(revision int64) (v3db.KeyHash, error)
 }
 
 // hashRequest and hashAnswer are the JSON of hashPath.
@@ -35,7 +35,7 @@ type (
 
 func serveHash(w http.ResponseWriter, h Hasher, body []byte) {
 	var asked hashRequest
-	var found v3.KeyHash
+	var found v3db.KeyHash
 	err := json.Unmarshal(body, &asked)
 	if err == nil {
 		found, err = h.HashKeys(asked.Revision)
@@ -133,7 +133,7 @@ func (e *Etcd3) etcds(ctx context.Context, self uint64) []store.Member {
 }
 
 // hashesAt returns the hashes that can be compared with own: those over the same revisions.
-func (e *Etcd3) hashesAt(ctx context.Context, etcds []store.Member, own v3.KeyHash) map[uint64]uint32 {
+func (e *Etcd3) hashesAt(ctx context.Context, etcds []store.Member, own v3db.KeyHash) map[uint64]uint32 {
 	ctx, cancel := context.WithTimeout(ctx, hashTimeout)
 	defer cancel()
 	question, _ := json.Marshal(hashRequest{own.Revision}) // a number

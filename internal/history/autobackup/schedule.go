@@ -9,8 +9,8 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
+	"pando/internal/v3db"
 	"pando/store"
-	v3 "pando/v3"
 )
 
 // Member is what a Schedule needs of the member that it runs in.
@@ -20,7 +20,7 @@ type Member interface {
 	// Differs reports whether the member's data is known to differ from another's.
 	Differs() bool
 	// Freeze returns both halves of the state. The caller closes the second, unless it is nil.
-	Freeze() (*store.View, *v3.Frozen)
+	Freeze() (*store.View, *v3db.Frozen)
 	// Image returns what `pando backup` would get now. The caller closes it.
 	Image() (Image, error)
 }

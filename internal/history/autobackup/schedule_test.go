@@ -15,9 +15,9 @@ import (
 
 	"go.uber.org/zap/zaptest"
 
+	"pando/internal/v3db"
 	"pando/snapshot"
 	"pando/store"
-	v3 "pando/v3"
 )
 
 // member has a real store, and no log.
@@ -58,8 +58,8 @@ func (m *member) Confirm(context.Context) (err error) {
 	return err
 }
 
-func (m *member) Differs() bool                     { return m.differs }
-func (m *member) Freeze() (*store.View, *v3.Frozen) { return m.store.View(), &v3.Frozen{} }
+func (m *member) Differs() bool                       { return m.differs }
+func (m *member) Freeze() (*store.View, *v3db.Frozen) { return m.store.View(), &v3db.Frozen{} }
 
 func (m *member) Image() (Image, error) {
 	stream, err := snapshot.NewStream(snapshot.Meta{Index: 1, Term: 1}, m.store.Image())

@@ -15,8 +15,8 @@ import (
 
 	"pando/fsys"
 	"pando/internal/host/datadir"
+	"pando/internal/v3db"
 	"pando/store"
-	v3 "pando/v3"
 )
 
 // Member is the member whose past is kept. Any goroutine may call its methods.
@@ -24,7 +24,7 @@ type Member interface {
 	// View is the state as last published.
 	View() *store.View
 	// Database is the v3 half.
-	Database() *v3.Database
+	Database() *v3db.Database
 	// LeadsIn returns the term in which the member leads, or 0. It is not called before Run.
 	LeadsIn() uint64
 	// AskOthers returns what Past.Local says on the other members that answer soon.
@@ -144,7 +144,7 @@ func signal(c chan<- struct{}) {
 	}
 }
 
-// RecordsCopied implements v3.Options.RecordsCopied.
+// RecordsCopied implements v3db.Options.RecordsCopied.
 func (p *Past) RecordsCopied() uint64 { return p.copied.Load() }
 
 // pruneEvery is how often the free room is looked at while files are kept.

@@ -17,9 +17,9 @@ import (
 	"pando/internal/guard/budget"
 	"pando/internal/host/room"
 	"pando/internal/member/machine"
+	"pando/internal/v3db"
 	"pando/raft/wal"
 	"pando/store"
-	v3 "pando/v3"
 )
 
 // rig is a member without raft, with a clock and a disk whose room the test sets.
@@ -35,7 +35,7 @@ type rig struct {
 }
 
 func (g *rig) View() *store.View                             { return g.store.View() }
-func (g *rig) Database() *v3.Database                        { return g.machine.Database() }
+func (g *rig) Database() *v3db.Database                      { return g.machine.Database() }
 func (g *rig) LeadsIn() uint64                               { return g.leadsIn }
 func (g *rig) AskOthers(context.Context, time.Time) []Moment { return g.others }
 

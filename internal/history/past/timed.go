@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"pando/internal/v3db"
 	"pando/store"
-	v3 "pando/v3"
 )
 
 // A key of a shared directory shows its lease only in v3, and its TTL only in v2. An undo through
@@ -16,7 +16,7 @@ import (
 
 // noteLeases follows a v3 entry that has changed the tree.
 func (r *replay) noteLeases(entry []byte) {
-	for _, put := range v3.Puts(entry) {
+	for _, put := range v3db.Puts(entry) {
 		key := string(put.Key)
 		n, _ := r.View.Lookup(store.KeysPrefix + key)
 		_, had := r.leased[key]

@@ -1,9 +1,9 @@
 package machine
 
 import (
+	"pando/internal/v3db"
 	"pando/raft"
 	"pando/store"
-	v3 "pando/v3"
 )
 
 // NewChecker returns a trial for raft.Config.TakeOver. It finds out whether a Machine can read a
@@ -19,7 +19,7 @@ type checker struct{ *Machine }
 func (checker) Apply(_, _ uint64, data []byte) (uint64, any, error) {
 	e, err := Decode(data)
 	if e.Kind == V3 {
-		_, err = v3.Decode(data)
+		_, err = v3db.Decode(data)
 	}
 	return 0, nil, err
 }

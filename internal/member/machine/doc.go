@@ -1,5 +1,5 @@
 // Package machine is the one state machine of a member. It applies the log to both halves of the
-// state: the tree of the v2 API (package store) and the database of the v3 API (package v3). The
+// state: the tree of the v2 API (package store) and the database of the v3 API (package v3db). The
 // server, a takeover and the tools that read a data directory all decode and apply entries here.
 //
 // # What it promises
@@ -21,7 +21,7 @@
 // its transaction ends.
 //
 // An entry that changes both halves is first applied to both, unseen: the tree is not published and
-// the transaction is still open. Then one function, commit in v3/commit.go, publishes the tree and
+// the transaction is still open. Then one function, commit in internal/v3db/commit.go, publishes the tree and
 // ends the transaction. v3's readers wait between the two steps, so nobody sees the entry in one
 // API and then misses it in the other. Sharing publishes nowhere else: it decides by the applied
 // state, and the end of a share or a replayed entry shows with its batch.

@@ -4,13 +4,12 @@ import (
 	"bytes"
 	"encoding/json"
 
+	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
-
+	"pando/internal/v3db"
 	"pando/raft"
 	"pando/store"
-	v3 "pando/v3"
 )
 
 // Preview implements recovery.Previewer. Releases up to 1.0 replayed etcd 3's entries by the rules
@@ -48,7 +47,7 @@ const etcdSetsVersion = "cluster_version_set"
 // applyClusterRequest writes the version or the attributes that etcd 3.6 has set into the tree. A
 // member whose snapshot covers the entry has them there, too.
 func (m *Machine) applyClusterRequest(index, term uint64, data []byte) error {
-	r, err := v3.Decode(data)
+	r, err := v3db.Decode(data)
 	if err != nil || m.oldRules() {
 		return err
 	}

@@ -9,23 +9,23 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/history/audit"
+	"pando/internal/v3db"
 	"pando/raft"
 	"pando/share"
 	"pando/store"
-	v3 "pando/v3"
 )
 
 // Options say what a Machine is made of.
 type Options struct {
 	Store    *store.Store // the v2 half, as store.New returned it
 	Database string       // the file of the v3 half, which need not exist
-	V3       v3.Options
+	V3       v3db.Options
 	Logger   *zap.Logger
 	// Published is called after each batch has become visible. It may be nil.
 	Published func()
 	// Checkpoint is called with both halves at each store.Checkpoint that is not replayed. It may
 	// be nil.
-	Checkpoint func(*store.View, *v3.Database)
+	Checkpoint func(*store.View, *v3db.Database)
 	// Synced is called with each SYNC that carries a value. It may be nil.
 	Synced func(term uint64, path, value string)
 	// Lockout may be nil.
@@ -42,12 +42,12 @@ type Options struct {
 // Machine implements raft.StateMachine and raft.Hooks, which say how its methods are called.
 type Machine struct {
 	store     *store.Store
-	v3        *v3.Database
+	v3        *v3db.Database
 	half      half // v3, unless the past is replayed
 	share     *share.Sharing
 	log       *zap.Logger
 	published func()
-	check     func(*store.View, *v3.Database)
+	check     func(*store.View, *v3db.Database)
 	synced    func(term uint64, path, value string)
 	lockout   Lockout
 	live      func() bool // see Options.BesideEtcd3
@@ -93,16 +93,16 @@ func New(o Options) *Machine {
 		o.Store.Witness(m.witness.changedV2)
 	}
 	o.V3.EtcdRules = m.besideEtcd3
-	m.v3 = v3.New(o.Database, sharing, o.V3)
+	m.v3 = v3db.New(o.Database, sharing, o.V3)
 	m.half = m.v3
 	return m
 }
 
 // Database is the v3 half.
-func (m *Machine) Database() *v3.Database { return m.v3 }
+func (m *Machine) Database() *v3db.Database { return m.v3 }
 
 // Apply carries out an entry. The result of a v2 command is a store.Result or a Provisional; that of
-// a v3 request is what v3.Database.Apply returns.
+// a v3 request is what v3db.Database.Apply returns.
 func (m *Machine) Apply(index, term uint64, data []byte) (id uint64, result any, err error) {
 	return m.apply(index, term, data, true)
 }
@@ -150,7 +150,7 @@ func (m *Machine) apply(index, term uint64, data []byte, wanted bool) (id uint64
 		id, result, err = m.applyV3(index, term, e.Name, data, wanted)
 	}
 	m.witness.end(index, &e, result)
-	if errors.Is(err, v3.ErrStopped) {
+	if errors.Is(err, v3db.ErrStopped) {
 		err = raft.ErrStopped
 	}
 	return id, result, err

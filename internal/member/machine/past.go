@@ -7,12 +7,12 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
+	"pando/internal/v3db"
 	"pando/share"
 	"pando/store"
-	v3 "pando/v3"
 )
 
-// half is the v3 half as far as the v2 half depends on it. v3.Database documents the methods.
+// half is the v3 half as far as the v2 half depends on it. v3db.Database documents the methods.
 type half interface {
 	IsOpen() bool
 	Open(index, term uint64) error
@@ -22,7 +22,7 @@ type half interface {
 	RevisionWithout(dir string) int64
 }
 
-// Records returns the v3.Record of an entry, or nil if the entry has left the v2 half alone. It is
+// Records returns the v3db.Record of an entry, or nil if the entry has left the v2 half alone. It is
 // asked in the order of the log.
 type Records func(index uint64, entry []byte) (record []byte, err error)
 
@@ -30,7 +30,7 @@ type Records func(index uint64, entry []byte) (record []byte, err error)
 // It touches no file: as at a start whose database is ahead, records say what v3 did to shared
 // directories. hasV3 says whether the member has a database.
 func NewPast(s *store.Store, hasV3 bool, records Records) *Machine {
-	m := New(Options{Store: s, Logger: zap.NewNop(), V3: v3.Options{Logger: zap.NewNop()}})
+	m := New(Options{Store: s, Logger: zap.NewNop(), V3: v3db.Options{Logger: zap.NewNop()}})
 	m.half = &recorded{sharing: m.share, records: records, open: hasV3}
 	return m
 }

@@ -14,9 +14,9 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
+	"pando/internal/v3db"
 	"pando/share"
 	"pando/store"
-	v3 "pando/v3"
 )
 
 var (
@@ -78,7 +78,7 @@ func (d disk) checkFirstStart(t *testing.T, entries testLog, renumbered bool, re
 	file, s := filepath.Join(t.TempDir(), "db"), store.New(store.Options{})
 	must(t, os.WriteFile(file, d.database, 0o600))
 	must(t, s.Restore(bytes.NewReader(d.snapshot)))
-	o := Options{Store: s, Database: file, V3: v3.Options{Logger: zap.NewNop()}, Logger: zap.NewNop()}
+	o := Options{Store: s, Database: file, V3: v3db.Options{Logger: zap.NewNop()}, Logger: zap.NewNop()}
 	mend, err := New(o).MendCopy(entries, renumbered)
 	must(t, err)
 	isEnd := func(data []byte, dir string) bool {

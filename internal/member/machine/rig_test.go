@@ -14,8 +14,8 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
+	"pando/internal/v3db"
 	"pando/store"
-	v3 "pando/v3"
 )
 
 // testLog is a log that begins at index 1, all in term 1.
@@ -81,7 +81,7 @@ func must(t *testing.T, err error) {
 func boot(t *testing.T, log *testLog, d disk) *replica {
 	t.Helper()
 	file, s := filepath.Join(t.TempDir(), "db"), store.New(store.Options{})
-	m := New(Options{Store: s, Database: file, V3: v3.Options{Logger: zap.NewNop()}, Logger: zap.NewNop()})
+	m := New(Options{Store: s, Database: file, V3: v3db.Options{Logger: zap.NewNop()}, Logger: zap.NewNop()})
 	t.Cleanup(func() { must(t, m.Database().Close()) })
 	if d.database != nil {
 		must(t, os.WriteFile(file, d.database, 0o600))

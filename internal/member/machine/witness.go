@@ -200,7 +200,7 @@ func isRenewal(e *eventhistory.Event) bool {
 // text is a key as a string, without a copy. The log keeps no string of a record.
 func text(key []byte) string { return unsafe.String(unsafe.SliceData(key), len(key)) }
 
-// Executing implements v3.Witness, as Put and Deleted do.
+// Executing implements v3db.Witness, as Put and Deleted do.
 func (w *witness) Executing(index uint64, r *pb.InternalRaftRequest) {
 	if index > w.replayTo {
 		w.recording, w.request, w.id = true, r, r.GetHeader().GetID()

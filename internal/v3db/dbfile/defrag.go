@@ -19,17 +19,17 @@ var ErrRetired = errors.New("the database has been replaced or closed")
 
 // Disk watches the room for the copy that a defragmentation makes.
 type Disk interface {
-	// Admit returns an error if the copy must not grow by so many bytes.
-	Admit(bytes int64) error
+	// CheckRoom returns an error if the copy must not grow by so many bytes.
+	CheckRoom(bytes int64) error
 	// Replaced is called when the copy has become the database, before the next write.
 	Replaced()
 }
 
 type anyDisk struct{}
 
-// Admit implements Disk, as Replaced does.
-func (anyDisk) Admit(int64) error { return nil }
-func (anyDisk) Replaced()         {}
+// CheckRoom implements Disk, as Replaced does.
+func (anyDisk) CheckRoom(int64) error { return nil }
+func (anyDisk) Replaced()             {}
 
 const (
 	// syncBytes is how much is copied between two syncs. One large sync would hold up those of the log.
@@ -185,7 +185,7 @@ func (d *defragmentation) prepare(writes []write) error {
 	if d.ctx.Err() != nil {
 		return context.Cause(d.ctx)
 	}
-	return d.disk.Admit(sizeOf(writes))
+	return d.disk.CheckRoom(sizeOf(writes))
 }
 
 func store(tx *bolt.Tx, writes []write) (err error) {

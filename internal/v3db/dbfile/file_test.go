@@ -92,8 +92,8 @@ func (g *rig) writeSome() {
 	})
 }
 
-func (g *rig) Admit(int64) error { return g.step() }
-func (g *rig) Replaced()         { g.durable = maps.Clone(g.model); g.crash() }
+func (g *rig) CheckRoom(int64) error { return g.step() }
+func (g *rig) Replaced()             { g.durable = maps.Clone(g.model); g.crash() }
 
 func (g *rig) commit() {
 	g.ForceCommit()

@@ -1,0 +1,306 @@
+package v3db
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	bolt "go.etcd.io/bbolt"
+	"go.etcd.io/etcd/pkg/v3/traceutil"
+	"go.etcd.io/etcd/server/v3/auth"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3alarm"
+	"go.etcd.io/etcd/server/v3/etcdserver/apply"
+	"go.etcd.io/etcd/server/v3/etcdserver/cindex"
+	"go.etcd.io/etcd/server/v3/lease"
+	"go.etcd.io/etcd/server/v3/storage/backend"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
+	"go.etcd.io/etcd/server/v3/storage/schema"
+	"go.uber.org/zap"
+
+	"pando/fsys"
+	"pando/internal/host/room"
+	"pando/internal/v3db/dbfile"
+	"pando/internal/v3db/keycount"
+	"pando/share"
+	"pando/snapshot"
+	"pando/store"
+)
+
+// Options configure a Database. The fields are those of v3.Options, which explains them. Only
+// Logger is required.
+type Options struct {
+	QuotaBytes    int64
+	MinTTL        time.Duration
+	AuthToken     string
+	AnyToken      bool
+	AuthTokenTTL  time.Duration
+	BcryptCost    int
+	Store         *store.Store
+	EtcdRules     func() bool
+	RecordsCopied func() uint64
+	Witness       Witness
+	Logger        *zap.Logger
+}
+
+// Database is the state machine. Whoever applies the log calls Begin, Open, Apply and Cover, one at
+// a time. The embedded parts do not know it, and some of their methods are those of v3.Database.
+type Database struct {
+	liveFile
+	diskRoom
+	raisedAlarms
+	space   Space
+	records recordLog
+
+	mapSize uint64 // see fitMap
+	options Options
+	log     *zap.Logger // for etcd's packages
+	last    uint64      // the end of the log when this process began
+	tokens  auth.TokenProvider
+
+	lessor    *Leases
+	kv        mvcc.WatchableKV
+	auth      *userStore
+	applier   apply.UberApplier
+	unalarmed apply.UberApplier // see applierFor
+
+	etcdVersion atomic.Value // a string; see EtcdVersion
+	revision    atomic.Int64 // the latest, for callers that must not wait; see mvccBackend
+	counts      *keycount.Index
+
+	sharing   *share.Sharing
+	entry     entryKV      // kv, for carrying out entries
+	asked     sync.Map     // the Memory of the transactions whose answers this member waits for, by ID
+	showing   sync.RWMutex // held while v2 shows an entry that v3 does not show yet
+	abandoned *time.Timer  // see abandon
+}
+
+// New returns a Database for the file at path, which need not exist. Of what etcd's packages log
+// only errors are shown: they warn of each request that a client got wrong.
+func New(path string, sharing *share.Sharing, o Options) *Database {
+	if o.Store == nil {
+		o.Store = store.New(store.Options{})
+	}
+	if o.EtcdRules == nil {
+		o.EtcdRules = func() bool { return false }
+	}
+	if o.RecordsCopied == nil {
+		o.RecordsCopied = func() uint64 { return math.MaxUint64 }
+	}
+	d := &Database{
+		liveFile: liveFile{path: path, opened: make(chan struct{})}, sharing: sharing, options: o,
+		log: o.Logger.WithOptions(zap.IncreaseLevel(zap.ErrorLevel)), counts: keycount.New(),
+	}
+	d.mapSize, d.options.QuotaBytes = fitMap(o.QuotaBytes, o.Logger)
+	file, margin := &d.liveFile, room.NewMargin(fsys.OS, path)
+	d.lessor = &Leases{file: file}
+	d.records = recordLog{file: file, sharing: sharing, options: &d.options}
+	d.diskRoom = diskRoom{file: file, log: o.Logger, margin: margin, forecast: margin.Look, stop: make(chan struct{})}
+	d.space = Space{file: file, disk: &d.diskRoom, records: &d.records, quota: d.options.QuotaBytes, log: o.Logger}
+	return d
+}
+
+// Options returns those that are in force. The quota may be lower than the one that was asked for.
+func (d *Database) Options() Options { return d.options }
+
+// KV is the keys, for reading: none before the database is open.
+func (d *Database) KV() mvcc.WatchableKV {
+	if d.IsOpen() {
+		return d.kv
+	}
+	return noKeys{}
+}
+
+// Auth is the users and roles, for reading: none before the database is open.
+func (d *Database) Auth() auth.AuthStore {
+	if d.IsOpen() {
+		return d.auth
+	}
+	return noUsers{}
+}
+
+// Lessor has the leases.
+func (d *Database) Lessor() *Leases { return d.lessor }
+
+// Space knows the room for writes.
+func (d *Database) Space() *Space { return &d.space }
+
+// Begin says where the log begins and ends. index is that of the v2 snapshot that was restored, and belongs says whether
+// a database belongs to that.
+func (d *Database) Begin(index, last uint64, belongs bool) error {
+	d.last = last
+	d.starting.Store(true)
+	defer d.starting.Store(false)
+	if err := d.openTokens(); err != nil || !belongs {
+		return err
+	}
+	at, err := d.look()
+	received := snapshot.DatabaseName(filepath.Dir(d.path), index)
+	if err == nil && at < index && exists(received) { // the process ended before it was installed
+		if err := d.take(received); err != nil {
+			return err
+		}
+		at, err = d.look()
+	}
+	switch {
+	case err != nil:
+		return err
+	case !exists(d.path):
+		return fmt.Errorf("%s is missing: it has the keys of the v3 API that belong to this directory. Put it back, or restore a copy of the whole directory", d.path)
+	case at < index:
+		return fmt.Errorf("%s is older than the snapshot beside it (log index %d, not %d or later), so acknowledged writes of the v3 API are missing. "+
+			"Put the right file back, or restore a copy of the whole directory", d.path, at, index)
+	}
+	if err := d.openAtStart(at); err != nil {
+		return err
+	}
+	return snapshot.RemoveDatabases(fsys.OS, filepath.Dir(d.path))
+}
+
+// Open is called by the entry that opens the API. When the log is replayed, the database may be there and further ahead.
+func (d *Database) Open(index, term uint64) error {
+	if d.IsOpen() {
+		return nil
+	}
+	at, err := d.look()
+	if err == nil && at > 0 && at < index { // an earlier version found it, passed over what the log had for it, and went on
+		err = fmt.Errorf("%s has keys that etcd 3 left behind, and not all that was written since. To begin without them, move it away", d.path)
+	}
+	if err == nil && !d.Exists() {
+		err = d.untilRoom(d.create)
+	}
+	if err == nil {
+		err = d.openAtStart(at)
+	}
+	if err == nil && at < index {
+		d.index.SetConsistentIndex(index, term)
+	}
+	return err
+}
+
+func (d *Database) openAtStart(at uint64) error {
+	if at > d.last {
+		return fmt.Errorf("%s is ahead of the log (index %d, and the log ends at %d), so log files are missing, with acknowledged writes in them. "+
+			"Put them back, or restore a copy of the whole directory", d.path, at, d.last)
+	}
+	if err := d.open(); err != nil {
+		return errors.Join(err, d.Close())
+	}
+	close(d.opened)
+	return nil
+}
+
+// noVerify turns off etcd's own assertions, which look for the names of etcd's functions on the stack.
+var noVerify = sync.OnceValue(func() error { return os.Unsetenv("ETCD_VERIFY") })
+
+// openFile opens what look has looked at.
+func (d *Database) openFile() backend.Backend {
+	d.index = cindex.NewConsistentIndex(nil) // the one before goes on saving that of the file before
+	config := backend.DefaultBackendConfig(d.log)
+	config.Path, config.Hooks = d.path, saveIndex{d.index}
+	config.MmapSize = d.mapSize
+	config.BackendFreelistType = bolt.FreelistMapType // an array is slow in a file with many gaps
+	d.margin.Replaced()
+	b := dbfile.Open(config, d.retryCommit)
+	schema.CreateMetaBucket(b.BatchTx())
+	d.index.SetBackend(b)
+	d.current.Store(b)
+	return b
+}
+
+func (d *Database) open() error {
+	if err := noVerify(); err != nil {
+		return err
+	}
+	b := d.openFile()
+	b.SetTxPostLockInsideApplyHook(d.advance)
+	d.lessor.Lessor = lease.NewLessor(d.log, b, membership.NewCluster(d.log), lease.LessorConfig{MinLeaseTTL: minTTL, CheckpointPersist: true})
+	if err := d.openKeys(b); err != nil {
+		return err
+	}
+	d.lessor.SetRangeDeleter(d.deleter)
+	d.openAuth()
+	return d.prepareToApply()
+}
+
+// prepareToApply makes what carries out entries. It knows the file, so a new one needs a new one.
+func (d *Database) prepareToApply() error {
+	alarms, err := v3alarm.NewAlarmStore(d.log, schema.NewAlarmBackend(d.log, d.backend()))
+	if err != nil {
+		return err
+	}
+	d.raisedAlarms.store = alarms
+	d.raisedAlarms.update(d.options.Logger)
+	d.lessor.count.Store(int64(len(d.lessor.Leases())))
+	d.readEtcdVersion()
+	d.entry.WatchableKV, d.entry.witnessed.witness = d.kv, d.options.Witness
+	d.records.trim(0)
+	options := apply.ApplierOptions{
+		Logger: d.log, KV: &d.entry, AlarmStore: alarms, AuthStore: d.auth, Lessor: d.lessor, Cluster: membership.NewCluster(d.log),
+		RaftStatus: nobody{}, ConsistentIndex: d.index, TxnModeWriteWithSharedBuffer: true, Backend: d.backend(),
+		QuotaBackendBytesCfg: noQuota, WarningApplyDuration: slowApply,
+	}
+	d.applier = apply.NewUberApplier(options)
+	options.AlarmStore = &v3alarm.AlarmStore{}
+	d.unalarmed = apply.NewUberApplier(options)
+	return nil
+}
+
+// deleter is how leases delete their keys.
+func (d *Database) deleter() lease.TxnDelete { return d.entry.Write(traceutil.TODO()) }
+
+const (
+	minTTL    = 2 // seconds, the same on all members; Options.MinTTL may ask for more
+	noQuota   = -1
+	slowApply = time.Second // to apply one entry: it is logged
+)
+
+// saveIndex puts the index into each transaction of the database.
+type saveIndex struct{ index cindex.ConsistentIndexer }
+
+// OnPreCommitUnsafe implements backend.Hooks.
+func (s saveIndex) OnPreCommitUnsafe(tx backend.UnsafeReadWriter) { s.index.UnsafeSave(tx) }
+
+// Cover is called in the step in which a snapshot of the v2 state at index is taken. The snapshot may get its name when the
+// returned function has returned, which any goroutine may call: by then the database durably has all entries up to index.
+func (d *Database) Cover(index, term uint64) (settle func()) {
+	if !d.IsOpen() {
+		return func() {}
+	}
+	d.records.forget()
+	if d.index.ConsistentIndex() < index { // the last entries were v2's, which do not touch the database
+		d.index.SetConsistentIndex(index, term)
+	}
+	return d.Commit
+}
+
+// Close writes what is not durable yet, and closes the file, if it is open. Nobody may use the Database any more.
+func (d *Database) Close() error {
+	d.margin.Close() // the last commit may need the room
+	if d.abandoned != nil {
+		d.abandoned.Stop()
+		return nil
+	}
+	d.closing.Wait()
+	file := d.backend()
+	if file == nil {
+		return nil
+	}
+	d.current.Store(nil)
+	var err error
+	if d.lessor.Lessor != nil {
+		d.lessor.Stop()
+	}
+	if d.auth != nil {
+		err = d.auth.Close()
+	}
+	if d.kv != nil {
+		err = errors.Join(err, d.kv.Close())
+	}
+	return errors.Join(err, file.Close())
+}

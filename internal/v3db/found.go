@@ -1,0 +1,163 @@
+package v3db
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"syscall"
+	"time"
+
+	bolt "go.etcd.io/bbolt"
+	bolterrors "go.etcd.io/bbolt/errors"
+	"go.etcd.io/etcd/server/v3/storage/schema"
+	"golang.org/x/sys/unix"
+
+	"pando/internal/v3db/boltpage"
+)
+
+// damaged is the error for a file that is not as it was written.
+func damaged(file string, why any) error {
+	return fmt.Errorf("the database of the v3 API is damaged: %s: %v. "+
+		"Restore a backup, or, if the other members of its cluster are healthy, remove this one and add it again", file, why)
+}
+
+// notOpened is the error for a file that bbolt does not open.
+func notOpened(file string, err error) error {
+	var system *fs.PathError
+	if errors.As(err, &system) || errors.Is(err, syscall.ENOMEM) || errors.Is(err, bolterrors.ErrTimeout) { // another process has it
+		return fmt.Errorf("the database of the v3 API, %s, cannot be opened: %w", file, err)
+	}
+	return damaged(file, err)
+}
+
+// withDamage calls use, which opens a file. bbolt panics over pages that are damaged; here that is an error.
+func withDamage(file string, use func() error) (err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if damage := recover(); damage != nil {
+			err = damaged(file, damage)
+		}
+	}()
+	return use()
+}
+
+// IndexOf returns the log index in a database, 0 if it has none. It reads all of it, because damage that comes to light later ends the
+// process. The file stays as it is.
+func IndexOf(file string) (index uint64, err error) {
+	if info, err := os.Stat(file); err == nil && info.Size() == 0 {
+		return 0, damaged(file, "it is empty. If the server crashed at its first v3 write, removing the file is enough")
+	}
+	db, err := bolt.Open(file, 0o600, &bolt.Options{ReadOnly: true, Timeout: time.Second})
+	if err != nil {
+		return 0, notOpened(file, err)
+	}
+	err = withDamage(file, func() error {
+		return db.View(func(tx *bolt.Tx) error {
+			info, err := os.Stat(file)
+			if err != nil {
+				return err
+			}
+			if info.Size() < tx.Size() {
+				return damaged(file, fmt.Sprintf("it is cut off at %d of %d bytes", info.Size(), tx.Size()))
+			}
+			if err := checkPages(file, tx); err != nil {
+				return err
+			}
+			if meta := tx.Bucket(schema.Meta.Name()); meta != nil {
+				if at := meta.Get(schema.MetaConsistentIndexKeyName); len(at) == 8 {
+					index = binary.BigEndian.Uint64(at)
+				}
+			}
+			return readAll(tx)
+		})
+	})
+	return index, errors.Join(err, db.Close())
+}
+
+// maxPlaceholder is more than the pages of a placeholder take.
+const maxPlaceholder = 1 << 20
+
+// IsPlaceholder reports whether the file, which is not open yet, is what `etcdctl backup` writes
+// without --with-v3: it has a log index, and no bucket for keys.
+func (f *liveFile) IsPlaceholder() bool {
+	return f.peek(func(tx *bolt.Tx) bool {
+		if tx.Size() > maxPlaceholder || checkPages(f.path, tx) != nil {
+			return false
+		}
+		meta := tx.Bucket(schema.Meta.Name())
+		return tx.Bucket(schema.Key.Name()) == nil && meta != nil && meta.Get(schema.MetaConsistentIndexKeyName) != nil
+	})
+}
+
+// EverShared reports whether a share was ever attempted with the file, which is not open yet.
+func (f *liveFile) EverShared() bool {
+	return f.peek(func(tx *bolt.Tx) bool {
+		return checkPages(f.path, tx) == nil && tx.Bucket(records{}.Name()) != nil
+	})
+}
+
+// peek asks a question of the file. The answer is false if it is missing or damaged, which Begin reports.
+func (f *liveFile) peek(ask func(*bolt.Tx) bool) (answer bool) {
+	db, err := bolt.Open(f.path, 0o600, &bolt.Options{ReadOnly: true, Timeout: time.Second})
+	if err != nil {
+		return false
+	}
+	defer db.Close() // it was only read
+	_ = withDamage(f.path, func() error {
+		return db.View(func(tx *bolt.Tx) error {
+			answer = ask(tx)
+			return nil
+		})
+	})
+	return answer
+}
+
+// readAll reads every key and value of a database.
+func readAll(tx *bolt.Tx) error {
+	sum := crc32.NewIEEE() // nobody asks for it
+	return tx.ForEach(func(_ []byte, b *bolt.Bucket) error {
+		return b.ForEach(func(key, value []byte) error {
+			_, _ = sum.Write(key)
+			_, _ = sum.Write(value)
+			return nil
+		})
+	})
+}
+
+// Found reports whether there is a database that reaches the restored snapshot, whatever that says: etcd 3.x marks none of
+// its snapshots. Begin then gets to know that it belongs to it.
+func (f *liveFile) Found(snapshot uint64) (bool, error) {
+	if _, err := os.Stat(f.path); !errors.Is(err, fs.ErrNotExist) {
+		if at, err := IndexOf(f.path); err != nil || at >= snapshot {
+			return err == nil, err
+		}
+	}
+	// One that came with the snapshot has a name of its own until it was installed.
+	_, err := os.Stat(filepath.Join(filepath.Dir(f.path), fmt.Sprintf("%016x.snap.db", snapshot)))
+	return err == nil, nil
+}
+
+// checkPages verifies that the pages of a file form a sorted tree. bbolt checks that when it opens
+// a file for writing, but panics on a goroutine of its own, where nobody can recover. The caller uses
+// withDamage, because the mapped file may not be readable.
+func checkPages(file string, tx *bolt.Tx) error {
+	f, err := os.Open(file)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	data, err := unix.Mmap(int(f.Fd()), 0, int(tx.Size()), unix.PROT_READ, unix.MAP_SHARED)
+	if err != nil {
+		return fmt.Errorf("%s cannot be mapped: %w", file, err)
+	}
+	defer unix.Munmap(data)
+	if err := boltpage.Check(data, tx.DB().Info().PageSize, uint64(tx.Cursor().Bucket().Root())); err != nil {
+		return damaged(file, err)
+	}
+	return nil
+}

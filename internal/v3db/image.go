@@ -1,0 +1,109 @@
+package v3db
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"go.etcd.io/etcd/server/v3/storage/backend"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"pando/snapshot"
+)
+
+// images counts the readers of the whole file. A defragmentation does not begin beside one, which
+// would keep the old file on the disk and in the address space for as long as it likes.
+type images struct{ open atomic.Int64 }
+
+// take returns the image that open returns. It counts as open until it is closed.
+func (i *images) take(open func() backend.Snapshot) backend.Snapshot {
+	i.open.Add(1)
+	image := open()
+	return openImage{image, sync.OnceValue(func() error {
+		defer i.open.Add(-1)
+		return image.Close()
+	})}
+}
+
+type openImage struct {
+	backend.Snapshot
+	close func() error
+}
+
+// Close implements backend.Snapshot. It may be called again.
+func (i openImage) Close() error { return i.close() }
+
+// Defragmentation looks imageLooks times whether the images are closed.
+const (
+	imageLooks = 40
+	imagePause = 50 * time.Millisecond
+)
+
+var errImageOpen = status.Error(codes.FailedPrecondition,
+	"etcdserver: a snapshot of the database is being sent: defragment when it is done")
+
+// awaitClosed returns when no image is open, or soon refuses.
+func (i *images) awaitClosed(ctx context.Context) error {
+	for range imageLooks {
+		if i.open.Load() == 0 {
+			return nil
+		}
+		select {
+		case <-time.After(imagePause):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return errImageOpen
+}
+
+// Outgrown returns a function that reports whether an image that is taken now has to be given up.
+// No page is reused while an image is open, so a slow reader would run the database into its quota.
+func (d *Database) Outgrown() func() bool {
+	room := int64(d.mapSize)
+	if quota := d.options.QuotaBytes; quota > 0 {
+		room = quota
+	}
+	size := d.Size()
+	most := size + max((room-size)/2, minImageGrowth)
+	return func() bool { return d.Size() > most }
+}
+
+// minImageGrowth lets a database be saved that is full, or nearly so.
+const minImageGrowth = 16 << 20
+
+// Pages returns the database as it is now. It has to be closed before the Database is.
+func (f *liveFile) Pages() snapshot.Database { return f.images.take(f.backend().Snapshot) }
+
+// Image is the database as it is now, for a client to keep. One that is not there yet is empty.
+func (rd *Reader) Image() (pages backend.Snapshot, err error) {
+	d := rd.db
+	if d.IsOpen() {
+		return d.images.take(func() backend.Snapshot {
+			d.withFile(func(b backend.Backend) { pages = b.Snapshot() })
+			return pages
+		}), nil
+	}
+	file, err := os.CreateTemp(filepath.Dir(d.path), filepath.Base(d.path)+scratchInfix+"*")
+	if err != nil {
+		return nil, err
+	}
+	defer os.Remove(file.Name())
+	defer file.Close()
+	if err := createEmpty(file.Name()); err != nil {
+		return nil, err
+	}
+	all, err := io.ReadAll(file)
+	return pagesInMemory{bytes.NewReader(all)}, err
+}
+
+type pagesInMemory struct{ *bytes.Reader }
+
+// Close implements backend.Snapshot.
+func (pagesInMemory) Close() error { return nil }

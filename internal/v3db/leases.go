@@ -1,0 +1,90 @@
+package v3db
+
+import (
+	"sync/atomic"
+
+	"go.etcd.io/etcd/server/v3/lease"
+	"go.etcd.io/etcd/server/v3/storage/backend"
+	"go.etcd.io/etcd/server/v3/storage/schema"
+	"go.etcd.io/raft/v3/raftpb"
+)
+
+// Leases is etcd's lessor, with the number of its leases. The lessor itself can only list them,
+// under a lock that it holds while it writes. Until the database is open, only Find and Keys work.
+type Leases struct {
+	lease.Lessor
+	file  *liveFile
+	count atomic.Int64
+}
+
+// Find returns nil if this member knows of no such lease.
+func (l *Leases) Find(id int64) *lease.Lease {
+	if !l.file.IsOpen() {
+		return nil
+	}
+	return l.Lookup(lease.LeaseID(id))
+}
+
+// Keys returns the keys of a lease, which need not exist.
+func (l *Leases) Keys(id int64) []string {
+	if found := l.Find(id); found != nil {
+		return found.Keys()
+	}
+	return nil
+}
+
+// Grant implements lease.Lessor.
+func (l *Leases) Grant(id lease.LeaseID, ttl int64) (*lease.Lease, error) {
+	granted, err := l.Lessor.Grant(id, ttl)
+	if err == nil {
+		l.count.Add(1)
+	}
+	return granted, err
+}
+
+// Revoke implements lease.Lessor.
+func (l *Leases) Revoke(id lease.LeaseID) error {
+	err := l.Lessor.Revoke(id)
+	if err == nil {
+		l.count.Add(-1)
+	}
+	return err
+}
+
+// Checkpointed lists the leases that have a checkpoint.
+func (l *Leases) Checkpointed() (ids []lease.LeaseID) {
+	l.file.withFile(func(b backend.Backend) {
+		tx := b.BatchTx() // which sees what is not committed yet
+		tx.LockOutsideApply()
+		defer tx.Unlock()
+		for _, stored := range schema.MustUnsafeGetAllLeases(tx) {
+			if stored.RemainingTTL > 0 {
+				ids = append(ids, lease.LeaseID(stored.ID))
+			}
+		}
+	})
+	return ids
+}
+
+// ForgetCheckpoints gives all leases their whole TTL at the next change of leader, unless the
+// database is closed or further ahead. Whoever applies the log calls it for the entry by which a
+// member says that it runs Pando 1.0.
+func (d *Database) ForgetCheckpoints(index uint64) {
+	if !d.IsOpen() || index <= d.index.ConsistentIndex() {
+		return
+	}
+	for _, id := range d.lessor.Checkpointed() {
+		_ = d.lessor.Checkpoint(id, 0) // it never fails
+	}
+}
+
+// RevokedBy finds the leases that entries of the log revoke.
+func RevokedBy(entries []*raftpb.Entry) map[int64]bool {
+	ending := map[int64]bool{}
+	for _, e := range entries {
+		if r := requestIn(e, fieldLeaseRevoke); r != nil {
+			ending[r.LeaseRevoke.GetID()] = true
+		}
+	}
+	return ending
+}

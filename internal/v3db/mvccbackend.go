@@ -1,0 +1,154 @@
+package v3db
+
+import (
+	"bytes"
+	"encoding/binary"
+	"sync/atomic"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/server/v3/storage/backend"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
+	"go.etcd.io/etcd/server/v3/storage/schema"
+	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+
+	"pando/internal/v3db/keycount"
+)
+
+// openKeys has mvcc read the keys of a file. If it had another file before, its watches go on.
+func (d *Database) openKeys(b backend.Backend) error {
+	file := mvccBackend{b, &mvccTx{BatchTx: b.BatchTx(), latest: &d.revision, counts: d.counts}}
+	d.counts.Suspend()
+	if d.kv == nil {
+		d.kv = mvcc.New(d.log, file, d.lessor, mvcc.StoreConfig{})
+	} else if err := d.kv.Restore(file); err != nil {
+		return err
+	}
+	d.revision.Store(d.kv.Rev())
+	d.counts.Resume(d.kv.Rev())
+	return nil
+}
+
+// mvccBackend is the database file as mvcc sees it. It adds three things.
+//
+// It protects recreated keys. One revision may delete a key and put it again. A compaction at
+// exactly that revision takes the deletion for the key's last change and removes the put from the
+// file, but not from the index: the next read would end the process, and the key would be lost.
+// The protection also covers compactions that are replayed from a log or resumed at a start.
+//
+// It publishes the latest revision. mvcc's own Rev waits for commits.
+//
+// It reports each creation and deletion of a key to the index that counts keys.
+type mvccBackend struct {
+	backend.Backend
+	tx *mvccTx
+}
+
+// BatchTx implements backend.Backend.
+func (f mvccBackend) BatchTx() backend.BatchTx { return f.tx }
+
+// mvccTx is the write transaction of a mvccBackend. The transaction's lock guards its fields.
+type mvccTx struct {
+	backend.BatchTx
+	latest     *atomic.Int64
+	counts     *keycount.Index
+	writing    int64                  // the revision that Unlock publishes, or 0
+	compacting int64                  // the revision of the last compaction that began
+	spared     map[mvcc.Revision]bool // its recreated keys; nil until they are needed
+}
+
+// UnsafeSeqPut implements backend.BatchTx. mvcc records each change of a key with it.
+func (t *mvccTx) UnsafeSeqPut(bucket backend.Bucket, key, value []byte) {
+	if bucket.ID() == schema.Key.ID() {
+		t.writing = mvcc.BytesToRev(key).Main
+		if name := recordField(value, keyField); mvcc.IsTombstone(key) {
+			t.counts.Change(t.writing, name, -1)
+		} else if bytes.Equal(recordField(value, versionField), []byte{1}) {
+			t.counts.Change(t.writing, name, 1)
+		}
+	}
+	t.BatchTx.UnsafeSeqPut(bucket, key, value)
+}
+
+// Unlock implements backend.BatchTx. mvcc holds new readers back until it returns.
+func (t *mvccTx) Unlock() {
+	if t.writing != 0 {
+		t.latest.Store(t.writing)
+		t.writing = 0
+	}
+	t.BatchTx.Unlock()
+}
+
+// UnsafeRange implements backend.BatchTx. Only a compaction scans up to a bare revision number,
+// the one after its own. The file cannot tell which compaction runs: a later one may be scheduled.
+func (t *mvccTx) UnsafeRange(bucket backend.Bucket, key, end []byte, limit int64) (keys, values [][]byte) {
+	if len(end) == 8 && bucket.ID() == schema.Key.ID() {
+		if revision := int64(binary.BigEndian.Uint64(end)) - 1; revision != t.compacting {
+			t.compacting, t.spared = revision, nil
+		}
+	}
+	return t.BatchTx.UnsafeRange(bucket, key, end, limit)
+}
+
+// UnsafeDelete implements backend.BatchTx.
+func (t *mvccTx) UnsafeDelete(bucket backend.Bucket, key []byte) {
+	if bucket.ID() == schema.Key.ID() && mvcc.BytesToRev(key).Main == t.compacting {
+		if t.spared == nil {
+			t.spared = recreated(t.BatchTx, t.compacting)
+		}
+		if t.spared[mvcc.BytesToRev(key)] {
+			return
+		}
+	}
+	t.BatchTx.UnsafeDelete(bucket, key)
+}
+
+// recreated finds the keys that a revision deletes and that exist after it. It returns their puts.
+func recreated(tx backend.UnsafeReader, revision int64) map[mvcc.Revision]bool {
+	from := mvcc.RevToBytes(mvcc.Revision{Main: revision}, mvcc.NewRevBytes())
+	to := mvcc.RevToBytes(mvcc.Revision{Main: revision + 1}, mvcc.NewRevBytes())
+	changes, values := tx.UnsafeRange(schema.Key, from, to, 0)
+	puts := map[mvcc.Revision]bool{}
+	deleted := map[string]mvcc.Revision{} // with the last change of each
+	for i, change := range changes {
+		var kv mvccpb.KeyValue
+		if proto.Unmarshal(values[i], &kv) != nil {
+			continue // it names no key to protect
+		}
+		at, isPut := mvcc.BytesToRev(change), kv.ModRevision != 0
+		before, wasDeleted := deleted[string(kv.Key)]
+		if isPut && !wasDeleted {
+			continue
+		}
+		delete(puts, before)
+		deleted[string(kv.Key)] = at
+		if isPut {
+			puts[at] = true
+		}
+	}
+	return puts
+}
+
+// EndsFirstRelease reports whether a proposal is a compaction that a member of Pando 1.0.0 would
+// not survive. Any goroutine may call it.
+func (d *Database) EndsFirstRelease(e *raftpb.Entry) bool {
+	r := requestIn(e, fieldCompaction)
+	if r == nil || !d.IsOpen() {
+		return false
+	}
+	revision := r.Compaction.GetRevision()
+	return revision > d.kv.FirstRev() && revision <= d.kv.Rev() && d.lastWithoutRecreated(revision) < revision
+}
+
+// lastWithoutRecreated returns the latest revision, up to the given one, that recreates no key.
+func (d *Database) lastWithoutRecreated(revision int64) int64 {
+	d.withFile(func(b backend.Backend) {
+		tx := b.ConcurrentReadTx()
+		tx.RLock()
+		defer tx.RUnlock()
+		for revision > 0 && len(recreated(tx, revision)) > 0 {
+			revision--
+		}
+	})
+	return revision
+}

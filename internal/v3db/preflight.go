@@ -1,0 +1,119 @@
+package v3db
+
+import (
+	"context"
+	"slices"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+)
+
+// Member is the member that a database belongs to.
+type Member interface {
+	// BarrierV3 returns when all that was acknowledged before the call has been applied here.
+	BarrierV3(context.Context) error
+}
+
+// Preflight judges requests before they are proposed. Any goroutine may use it.
+type Preflight struct {
+	db     *Database
+	member Member
+}
+
+// NewPreflight returns that of a database.
+func NewPreflight(d *Database, m Member) Preflight { return Preflight{d, m} }
+
+// RoomToOpen reports whether the database is open, or the disk has room for its file.
+func (p Preflight) RoomToOpen() bool { return p.db.IsOpen() || p.db.space.reserve(cost{}) }
+
+// Memory pays for the answer of a transaction.
+type Memory interface{ Take(bytes int64) error }
+
+// Proposal is what the database keeps for a request on its way through the log.
+type Proposal struct {
+	db    *Database
+	room  cost
+	asked *pb.RequestHeader // if its ranges are to be read
+}
+
+// Begin reserves room for a request. The refusal has etcd's text and nothing more, because clients
+// compare it, so the log says what to do. Without memory, the ranges of a transaction are not read.
+func (p Preflight) Begin(ctx context.Context, r *pb.InternalRaftRequest, memory Memory) (Proposal, error) {
+	if err := p.checkShared(ctx, r); err != nil {
+		return Proposal{}, err
+	}
+	d := p.db
+	begun := Proposal{db: d, room: d.costOf(r, d.sharing.Published())}
+	if r.Compaction == nil && !d.space.reserve(begun.room) {
+		return Proposal{}, rpctypes.ErrGRPCNoSpace
+	}
+	if memory != nil {
+		begun.asked = r.Header
+		d.asked.Store(r.Header.ID, memory)
+	}
+	return begun, nil
+}
+
+// End is called when the request has been applied, or nobody waits for that any more.
+func (p Proposal) End() {
+	p.db.space.release(p.room)
+	if p.asked != nil {
+		p.db.asked.Delete(p.asked.ID)
+	}
+}
+
+// BesideFirstRelease reports whether a member runs Pando 1.0.
+func (p Preflight) BesideFirstRelease() bool {
+	return slices.ContainsFunc(p.db.options.Store.View().Members(), isFirstRelease)
+}
+
+// checkShared is Database.checkShared before the proposal, for the transactions that Pando 1.0 judges
+// wrongly. While it is in the cluster, all members have to apply them as it does.
+func (p Preflight) checkShared(ctx context.Context, r *pb.InternalRaftRequest) error {
+	d := p.db
+	if !d.sharing.Lax() || !d.sharing.Any() || !anyOp(r.Txn, deletesEmptyRange) {
+		return nil
+	}
+	if err := p.member.BarrierV3(ctx); err != nil {
+		return err
+	}
+	return d.checkShared(r, d.sharing.Published(), d.kv)
+}
+
+// Encode is the inverse of Decode. It refuses an entry that would stop a member.
+func (p Preflight) Encode(r *pb.InternalRaftRequest) ([]byte, error) {
+	if data, err := proto.Marshal(r); err == nil {
+		return data, nil
+	}
+	if p.BesideFirstRelease() {
+		return nil, status.Error(codes.FailedPrecondition,
+			"etcdserver: not capable: a name is not UTF-8, and a member runs pando 1.0: upgrade it first")
+	}
+	return appendFields(nil, r.ProtoReflect())
+}
+
+// SafeCompaction returns a compaction that every member survives, or nil if none is left to do. Pando
+// 1.0.0 does not protect recreated keys (see mvccBackend), so a compaction stops short of them for it.
+func (p Preflight) SafeCompaction(ctx context.Context, r *pb.CompactionRequest) (*pb.CompactionRequest, error) {
+	if !p.BesideFirstRelease() {
+		return r, nil
+	}
+	if err := p.member.BarrierV3(ctx); err != nil {
+		return nil, err
+	}
+	first := p.db.kv.FirstRev()
+	switch {
+	case r.Revision <= first:
+		return r, nil // every member refuses it
+	case r.Revision > p.db.kv.Rev():
+		return nil, mvcc.ErrFutureRev
+	}
+	if safe := p.db.lastWithoutRecreated(r.Revision); safe > first {
+		return &pb.CompactionRequest{Revision: safe, Physical: r.Physical}, nil
+	}
+	return nil, nil
+}

@@ -1,0 +1,218 @@
+package v3db
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/coreos/go-semver/semver"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"go.etcd.io/etcd/server/v3/auth"
+	"go.etcd.io/etcd/server/v3/storage/backend"
+	"go.uber.org/zap"
+	"golang.org/x/crypto/bcrypt"
+	"google.golang.org/grpc/metadata"
+
+	"pando/store"
+)
+
+// userStore is etcd's store of users, roles and tokens, made to agree with the other programs that
+// write and apply the log: etcd 3.4, etcd 3.5 and Pando 1.0.
+//
+// A simple token is SECRET.INDEX. The secret is in the login's entry, but each of those programs
+// derives another index from it. This store files tokens under index 0, accepts them with any index,
+// and hands them out with the one that the other members expect.
+type userStore struct {
+	auth.AuthStore
+	cluster *store.Store
+	log     *zap.Logger
+	owners  owners
+
+	// The entry at hand, and the last one before it that reached the database. The apply goroutine
+	// owns both.
+	entry, previous uint64
+}
+
+// openTokens reads the keys that tokens are signed with, if they are.
+func (d *Database) openTokens() (err error) {
+	d.tokens, err = newTokens(d.log, d.options.AuthToken, d.options.AuthTokenTTL)
+	if err != nil && d.options.AnyToken {
+		d.log.Error("--auth-token cannot be used: users of the v3 API get simple tokens", zap.Error(err))
+		d.tokens, err = newTokens(d.log, "simple", d.options.AuthTokenTTL)
+	}
+	if err != nil {
+		return fmt.Errorf("--auth-token cannot be used: %w", err) // it may have a secret by mistake
+	}
+	return nil
+}
+
+func newTokens(log *zap.Logger, kind string, ttl time.Duration) (auth.TokenProvider, error) {
+	// No token waits for its index: the services look an unknown one up again after a barrier.
+	passed := make(chan struct{})
+	close(passed)
+	return auth.NewTokenProvider(log, kind, func(uint64) <-chan struct{} { return passed }, ttl)
+}
+
+// openAuth reads the users and roles from the database. etcd's store gets no logger, because what it
+// takes for errors are requests that clients got wrong.
+func (d *Database) openAuth() {
+	records := newUserRecords(d.log, d.backend())
+	d.auth = &userStore{
+		AuthStore: auth.NewAuthStore(zap.NewNop(), records, d.tokens, d.options.BcryptCost),
+		cluster:   d.options.Store, log: d.log,
+	}
+}
+
+// applying is called for each v3 request and each shared write before it is carried out.
+func (u *userStore) applying(index uint64) {
+	if index != u.entry {
+		u.previous, u.entry = u.entry, index
+	}
+}
+
+// install switches to the database of a snapshot. If users or roles have changed, all simple tokens
+// end: the snapshot does not tell which of them the entries that it replaces would have ended.
+func (u *userStore) install(file backend.Backend) {
+	records := newUserRecords(u.log, file)
+	tx := records.ReadTx()
+	tx.RLock()
+	revision := tx.UnsafeReadAuthRevision()
+	tx.RUnlock()
+	if revision != u.Revision() {
+		_ = u.Close() // it only drops the tokens, and never fails
+	}
+	u.Recover(records)
+	u.owners.forget()
+}
+
+// Authenticate applies a login.
+func (u *userStore) Authenticate(ctx context.Context, name, password string) (*pb.AuthenticateResponse, error) {
+	secret, _ := ctx.Value(auth.AuthenticateParamSimpleTokenPrefix{}).(string)
+	if who, _ := u.ownerOf(ctx, secret); who != nil { // the library panics at a repeated entry
+		return nil, auth.ErrAuthFailed
+	}
+	ctx = context.WithValue(ctx, auth.AuthenticateParamIndex{}, uint64(0))
+	if secret == "" { // from a member that signs its tokens; a simple one could be guessed
+		ctx = context.WithValue(ctx, auth.AuthenticateParamSimpleTokenPrefix{}, rand.Text())
+	}
+	answer, err := u.AuthStore.Authenticate(ctx, name, password)
+	if err == nil && answer.Token == secret+".0" {
+		answer.Token = secret + "." + strconv.FormatUint(u.tokenIndex(), 10)
+	}
+	return answer, err
+}
+
+// tokenIndex is the index that other members expect in the token of the entry at hand.
+func (u *userStore) tokenIndex() uint64 {
+	switch {
+	case slices.ContainsFunc(u.members(), isFirstRelease):
+		return u.previous // see alignFirstRelease in package v3
+	case u.before35():
+		return u.entry
+	}
+	return u.entry - 1
+}
+
+// AuthInfoFromCtx returns the user of a request's token, nil if it has none.
+func (u *userStore) AuthInfoFromCtx(ctx context.Context) (*auth.AuthInfo, error) {
+	tokens := metadata.ValueFromIncomingContext(ctx, rpctypes.TokenFieldNameGRPC)
+	if len(tokens) == 0 {
+		tokens = metadata.ValueFromIncomingContext(ctx, rpctypes.TokenFieldNameSwagger)
+	}
+	if len(tokens) == 0 {
+		return nil, nil
+	}
+	return u.owners.of(tokens[0], u.Revision(), func() (*auth.AuthInfo, error) {
+		secret, index, _ := strings.Cut(tokens[0], ".")
+		if _, err := strconv.ParseUint(index, 10, 64); err != nil { // it is not a simple token
+			return u.AuthStore.AuthInfoFromCtx(ctx)
+		}
+		return u.ownerOf(ctx, secret)
+	})
+}
+
+// AuthDisable ends all tokens.
+func (u *userStore) AuthDisable() {
+	defer u.owners.forget()
+	u.AuthStore.AuthDisable()
+}
+
+// UserDelete ends the tokens of a user.
+func (u *userStore) UserDelete(r *pb.AuthUserDeleteRequest) (*pb.AuthUserDeleteResponse, error) {
+	defer u.owners.forget()
+	return u.AuthStore.UserDelete(r)
+}
+
+func (u *userStore) ownerOf(ctx context.Context, secret string) (*auth.AuthInfo, error) {
+	token := metadata.MD{rpctypes.TokenFieldNameGRPC: {secret + ".0"}}
+	return u.AuthStore.AuthInfoFromCtx(metadata.NewIncomingContext(ctx, token))
+}
+
+// UserAdd applies a new user. Only etcd 3.4 and earlier log one without a hash.
+func (u *userStore) UserAdd(r *pb.AuthUserAddRequest) (_ *pb.AuthUserAddResponse, err error) {
+	if r.HashedPassword == "" && !r.GetOptions().GetNoPassword() {
+		if r.HashedPassword, err = HashPassword(r.Password, u.BcryptCost()); err != nil {
+			return nil, err
+		}
+	}
+	return u.AuthStore.UserAdd(r)
+}
+
+// UserChangePassword applies a new password. An entry with neither a password nor a hash sets the
+// empty password if etcd 3.4 wrote it. From etcd 3.5 or Pando 1.0 it locks the user out.
+func (u *userStore) UserChangePassword(r *pb.AuthUserChangePasswordRequest) (_ *pb.AuthUserChangePasswordResponse, err error) {
+	isPando := func(m store.Member) bool { return m.Pando != store.LevelEtcd }
+	fromEtcd34 := r.Password != "" || u.before35() && (u.besideEtcd3() || !slices.ContainsFunc(u.members(), isPando))
+	if r.HashedPassword == "" && fromEtcd34 {
+		if r.HashedPassword, err = HashPassword(r.Password, u.BcryptCost()); err != nil {
+			return nil, err
+		}
+	}
+	defer u.owners.forget()
+	return u.AuthStore.UserChangePassword(r)
+}
+
+// CheckPassword takes as long for an unknown user as for a known one.
+func (u *userStore) CheckPassword(name, password string) (revision uint64, err error) {
+	if _, err := u.UserGet(&pb.AuthUserGetRequest{Name: name}); err == nil {
+		return u.AuthStore.CheckPassword(name, password)
+	}
+	const decoy = "$2a$%02d$N9qo8uLOickgx2ZMRZoMyeIjZAgcfl7p92ldGxad68LJZdL17lhWy" // any hash will do
+	_ = bcrypt.CompareHashAndPassword(fmt.Appendf(nil, decoy, u.BcryptCost()), []byte(password))
+	return 0, auth.ErrAuthFailed
+}
+
+// MaxPassword is how much of a password bcrypt looks at. The rest is ignored, as in the v2 API.
+const MaxPassword = 72
+
+// HashPassword returns a password's hash as entries hold it.
+func HashPassword(password string, cost int) (string, error) {
+	hash, err := bcrypt.GenerateFromPassword([]byte(password[:min(len(password), MaxPassword)]), cost)
+	return base64.StdEncoding.EncodeToString(hash), err
+}
+
+// members are those of the applied state.
+func (u *userStore) members() []store.Member {
+	_, members := u.cluster.Members()
+	return members()
+}
+
+// besideEtcd3 is that of the applied state.
+func (u *userStore) besideEtcd3() bool {
+	beside, _ := u.cluster.BesideEtcd3()
+	return beside
+}
+
+// before35 reports whether the applied state has a cluster version below 3.5.
+func (u *userStore) before35() bool {
+	v, err := semver.NewVersion(u.cluster.ClusterVersion())
+	return err == nil && v.LessThan(semver.Version{Major: 3, Minor: 5})
+}
+
+func isFirstRelease(m store.Member) bool { return m.Pando == store.LevelV3 }
