@@ -24,9 +24,9 @@ type change struct {
 
 	queued uint64 // the tick at which the loop got it
 
-	standby  bool // it adds a learner, and never a voter in its place
-	ifSilent bool // it removes a member only if that does not answer
-	byKeeper bool // see keeper.go
+	standby     bool // it adds a learner, and never a voter in its place
+	ifSilent    bool // it removes a member only if that does not answer
+	bySelection bool // see selection.go
 	// promotesAsEtcd3: it is a promotion, although it has a context.
 	promotesAsEtcd3 bool
 	forwarded       bool // to an etcd that leads: what becomes of it shows in the log, or never
@@ -111,12 +111,12 @@ func (l *loop) advanceChanges() {
 	m := &l.membership
 	l.settleChange()
 	switch {
-	case len(m.waiting) == 0 && !l.keeper.due || m.current != nil:
+	case len(m.waiting) == 0 && !l.selection.due || m.current != nil:
 	case !l.leading:
 		l.redirectChanges()
 	case l.compat.switching:
 	case l.leadership.ownTerm && l.applied >= m.applied: // else the library would refuse it
-		l.keepVoters() // first, so that no crowd of joiners keeps the number of voters even
+		l.selectVoters() // first, so that no crowd of joiners keeps the number of voters even
 		for len(m.waiting) > 0 && m.current == nil && l.tryChange(m.waiting[0]) {
 			m.waiting = slices.Delete(m.waiting, 0, 1)
 		}
@@ -133,11 +133,11 @@ func (l *loop) settleChange() {
 		m.current = nil
 	case c.index > 0 && l.applied >= c.index && m.durable >= c.index:
 		m.current = nil
-		l.keeper.due = l.leading && l.keeps()
+		l.selection.due = l.leading && l.selectsVoters()
 		c.done <- c.err
 	case c.index == 0 && l.appliedTerm > c.term && !c.forwarded:
 		m.current = nil
-		if !c.byKeeper {
+		if !c.bySelection {
 			m.waiting = slices.Insert(m.waiting, 0, c)
 		}
 	}
@@ -225,7 +225,7 @@ func (l *loop) checkLearner(c *change) error {
 		return ErrChangeInvalid
 	case (c.standby || promotion) && !l.compat.learners(), c.isPromotion() && l.compat.etcd3:
 		return ErrNoLearners
-	case c.kind() == AddLearner && l.keeps() && !l.compat.learners(), c.isDemotion() && !l.compat.demotions():
+	case c.kind() == AddLearner && l.selectsVoters() && !l.compat.learners(), c.isDemotion() && !l.compat.demotions():
 		return ErrNoLearners
 	case promotion && !slices.Contains(l.readyLearners(), c.member()):
 		return ErrLearnerBehind
@@ -289,7 +289,7 @@ func (l *loop) leaveIfRemoved() {
 // promoteLearner queues the promotion of a learner that is ready and no standby. Each tick calls it.
 func (l *loop) promoteLearner() {
 	m := &l.membership
-	if !l.leading || l.keeps() || !l.compat.learners() || l.compat.etcd3 {
+	if !l.leading || l.selectsVoters() || !l.compat.learners() || l.compat.etcd3 {
 		return
 	}
 	if len(l.conf.GetLearners()) == 0 || m.current != nil || len(m.waiting) > 0 {

@@ -98,7 +98,7 @@ func (l *loop) removesLast(cc *raftpb.ConfChange) bool {
 // changeApplied notes the outcome of a membership change.
 func (l *loop) changeApplied(q confRequest) {
 	m := &l.membership
-	m.applied, l.keeper.early = q.index, 0
+	m.applied, l.selection.early = q.index, 0
 	if l.replaying() {
 		m.durable = q.index
 	}

@@ -59,12 +59,12 @@ type Config struct {
 	// Node.AsOf. It depends on nothing but data, and is called for every entry.
 	IsFence func(data []byte) bool
 
-	// Barred is optional, and reports whether a member must not lead (see barred.go). Any goroutine
+	// Barred is optional, and reports whether a member must not lead (see quarantine.go). Any goroutine
 	// may call it, and it must not wait.
 	Barred func(member uint64) bool
 
 	// Voting is optional. With it a leader chooses the voters by the policy that it returns, and the
-	// other members stay learners (see keeper.go). Any goroutine may call it, and it must not wait.
+	// other members stay learners (see selection.go). Any goroutine may call it, and it must not wait.
 	Voting func() voters.Policy
 
 	Logger *zap.Logger

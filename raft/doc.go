@@ -65,10 +65,10 @@
 //	membership.go       changes of the members, for those who ask for them
 //	changes.go          how they queue, are proposed and answered
 //	confchange.go       how they are applied
-//	keeper.go           the leader of a self-managed cluster chooses who votes
+//	selection.go        the leader of a self-managed cluster chooses who votes
 //	leadership.go       who leads, which members answer, handing over, becoming ready
 //	failover.go         elections that begin when the connection to the leader breaks
-//	barred.go           members that vote but must not lead
+//	quarantine.go       members that vote but must not lead
 //	compat.go           living with etcd members
 //	messages.go         messages from and to other members
 //	writesnapshot.go    snapshots written to disk

@@ -37,7 +37,7 @@ func (l *loop) leaderChanged(s *etcdraft.SoftState) {
 	if !l.leading {
 		l.endTransfers()
 		l.undoEarly()
-		l.keeper = keeper{}
+		l.selection = voterSelection{}
 	}
 	l.publishStatus()
 }

@@ -22,23 +22,23 @@ type loop struct {
 	applied     uint64            // index of the last published entry
 	appliedTerm uint64            // the highest term of an applied entry: see proposeAgain
 
-	runner     runner     // which goroutine runs the loop
-	clock      *clock     // when a tick is due
-	timers     timers     // of the loop's own goroutine
-	startup    startup    // until Ready
-	liveness   liveness   // which members answer
-	leadership leadership // of this member
-	failover   failover   // when the connection to the leader broke
-	membership membership // changes of the members
-	keeper     keeper     // who should vote
-	compat     compat     // living with etcd 2.3 members
-	forwarding forwarding // proposals to the leader, and from others
-	fences     fences     // entries that overtake conditional proposals
-	reads      reads      // questions to the leader, for linearizable reads
-	snapshots  snapshots  // from and to other members
-	outbox     outbox     // messages to other members
-	toDisk     toDisk     // what waits for the disk
-	toApplier  toApplier  // what waits for the state machine
+	runner     runner         // which goroutine runs the loop
+	clock      *clock         // when a tick is due
+	timers     timers         // of the loop's own goroutine
+	startup    startup        // until Ready
+	liveness   liveness       // which members answer
+	leadership leadership     // of this member
+	failover   failover       // when the connection to the leader broke
+	membership membership     // changes of the members
+	selection  voterSelection // who should vote
+	compat     compat         // living with etcd 2.3 members
+	forwarding forwarding     // proposals to the leader, and from others
+	fences     fences         // entries that overtake conditional proposals
+	reads      reads          // questions to the leader, for linearizable reads
+	snapshots  snapshots      // from and to other members
+	outbox     outbox         // messages to other members
+	toDisk     toDisk         // what waits for the disk
+	toApplier  toApplier      // what waits for the state machine
 }
 
 func newLoop(n *Node, rn *etcdraft.RawNode, st *opened) *loop {

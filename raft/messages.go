@@ -123,7 +123,7 @@ func (l *loop) step(m *raftpb.Message) {
 	if l.ignoresCandidate(m) {
 		return
 	}
-	if err := l.stepUnlessBarred(m); err != nil {
+	if err := l.stepUnlessQuarantined(m); err != nil {
 		l.n.log.Debug("message not taken", zap.Stringer("type", m.GetType()), zap.String("from", FormatID(m.GetFrom())), zap.Error(err))
 	}
 }

@@ -80,8 +80,8 @@ func fromEtcd3(h http.Header) bool {
 	return ok && v.Major >= 3
 }
 
-// admitEtcd3 judges a request of etcd 3, and makes one that passes acceptable to rafthttp.
-func (t *Transport) admitEtcd3(r *http.Request, from uint64) *refusal {
+// checkEtcd3 judges a request of etcd 3, and makes one that passes acceptable to rafthttp.
+func (t *Transport) checkEtcd3(r *http.Request, from uint64) *refusal {
 	if t.cfg.Etcd3.Admit(r.Context(), from, r.Header.Get("X-Server-Version")) != nil {
 		return errVersion
 	}

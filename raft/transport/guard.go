@@ -91,7 +91,7 @@ func (t *Transport) guarded(sender func(*http.Request) (uint64, *refusal), remov
 		w.Header().Set("X-Server-Version", ServerVersion)
 		w.Header().Set("X-Etcd-Cluster-ID", hex(t.cfg.ClusterID))
 		r.Header.Del("X-PeerURLs")
-		from, refused := t.admit(r, sender, removed)
+		from, refused := t.checkSender(r, sender, removed)
 		if refused == nil {
 			refused = next(w, r, from)
 		}
@@ -107,7 +107,7 @@ func (t *Transport) guarded(sender func(*http.Request) (uint64, *refusal), remov
 	})
 }
 
-func (t *Transport) admit(r *http.Request, sender func(*http.Request) (uint64, *refusal), removed *refusal) (uint64, *refusal) {
+func (t *Transport) checkSender(r *http.Request, sender func(*http.Request) (uint64, *refusal), removed *refusal) (uint64, *refusal) {
 	etcd3 := t.cfg.Etcd3 != nil && fromEtcd3(r.Header)
 	if !etcd3 && !compatible(r.Header) {
 		return 0, errVersion
@@ -129,7 +129,7 @@ func (t *Transport) admit(r *http.Request, sender func(*http.Request) (uint64, *
 	case t.isStranger(from):
 		return 0, errStranger
 	case etcd3:
-		return from, t.admitEtcd3(r, from)
+		return from, t.checkEtcd3(r, from)
 	}
 	return from, nil
 }

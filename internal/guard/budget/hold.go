@@ -42,7 +42,7 @@ func (h *Hold) Try(n int64) error {
 	if b.outsized != h && b.counted()+n > common(limit) {
 		stalled = b.closeStalled()
 	}
-	err := h.admit(n, limit)
+	err := h.checkGrowth(n, limit)
 	if err == nil {
 		h.add(n)
 	}
@@ -74,8 +74,8 @@ func (b *Budget) counted() int64 {
 	return b.memory - b.outsized.memory
 }
 
-// admit decides whether the hold may grow by n bytes. It may make it the outsized one.
-func (h *Hold) admit(n, limit int64) error {
+// checkGrowth decides whether the hold may grow by n bytes. It may make it the outsized one.
+func (h *Hold) checkGrowth(n, limit int64) error {
 	a, b := h.Account, h.Account.budget
 	all, own := b.counted()+n, h.memory+n
 	held := a.memory.Load() + n

@@ -181,11 +181,11 @@ func (c *conn) clientData(id uint32, p []byte) {
 	c.streams[id] = s
 }
 
-// admitStream is called by gRPC for each new stream of a connection of Serve.
-func admitStream(ctx context.Context, info *tap.Info) (context.Context, error) {
+// chargeStream is called by gRPC for each new stream of a connection of Serve.
+func chargeStream(ctx context.Context, info *tap.Info) (context.Context, error) {
 	client, _ := peer.FromContext(ctx)
 	c := client.LocalAddr.(connAddr).conn
-	if err := c.admit(); err != nil {
+	if err := c.countStream(); err != nil {
 		return ctx, asStatus(err)
 	}
 	size := len(info.FullMethodName)
@@ -204,8 +204,8 @@ func admitStream(ctx context.Context, info *tap.Info) (context.Context, error) {
 	return ctx, nil
 }
 
-// admit counts one more stream. gRPC does not say which, and it may have been reset already.
-func (c *conn) admit() error {
+// countStream counts one more stream. gRPC does not say which, and it may have been reset already.
+func (c *conn) countStream() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.admitted == len(c.streams) {

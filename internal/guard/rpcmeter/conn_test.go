@@ -78,7 +78,7 @@ func FuzzFrames(f *testing.F) {
 	f.Fuzz(func(t *testing.T, frames []byte, piece uint8) {
 		b := budget.New(budget.Options{Memory: 200_000})
 		c, _ := replay(t, b, frames, 1+int(piece))
-		_ = c.admit()
+		_ = c.countStream()
 		c.Close()
 		if used := b.Usage().Used; used != (budget.Amounts{}) {
 			t.Errorf("%+v", used)

@@ -74,7 +74,7 @@ func New(o Options, more ...grpc.ServerOption) *Server {
 		grpc.WaitForHandlers(true), grpc.ForceServerCodecV2(codec{}), grpc.StreamInterceptor(s.streaming),
 	}, more...)
 	s.inner = grpc.NewServer(append(both, grpc.NumStreamWorkers(workers/4))...)
-	s.outer = grpc.NewServer(append(both, grpc.NumStreamWorkers(workers), grpc.InTapHandle(admitStream),
+	s.outer = grpc.NewServer(append(both, grpc.NumStreamWorkers(workers), grpc.InTapHandle(chargeStream),
 		grpc.Creds(handshaken{insecure.NewCredentials()}),
 		grpc.MaxConcurrentStreams(uint32(o.Streams)), grpc.MaxHeaderListSize(maxMetadata))...)
 	dial := func(ctx context.Context, _ string) (net.Conn, error) { return s.pipe.DialContext(ctx) }

@@ -25,8 +25,8 @@ const (
 	graceTimeouts = 5
 )
 
-// keeper is what a leader remembers to choose the voters.
-type keeper struct {
+// voterSelection is what a leader remembers to choose the voters.
+type voterSelection struct {
 	due     bool             // a tick has passed, or a change has ended
 	changed uint64           // the tick at which the voters last changed
 	voters  int              // their number since then
@@ -42,17 +42,17 @@ type pace struct {
 	missed uint64 // the last tick at which it was late or silent
 }
 
-// keeps reports whether the leader chooses the voters.
-func (l *loop) keeps() bool { return l.n.cfg.Voting != nil }
+// selectsVoters reports whether the leader chooses the voters.
+func (l *loop) selectsVoters() bool { return l.n.cfg.Voting != nil }
 
 // measurePaces notes which learners keep up. Each tick calls it.
 func (l *loop) measurePaces() {
-	k, now := &l.keeper, l.liveness.ticks
-	if k.due = l.leading && l.keeps(); !k.due {
+	s, now := &l.selection, l.liveness.ticks
+	if s.due = l.leading && l.selectsVoters(); !s.due {
 		return
 	}
-	before, commit := k.paces, l.rn.BasicStatus().GetCommit()
-	k.paces = map[uint64]*pace{}
+	before, commit := s.paces, l.rn.BasicStatus().GetCommit()
+	s.paces = map[uint64]*pace{}
 	l.rn.WithProgress(func(id uint64, typ etcdraft.ProgressType, pr tracker.Progress) {
 		if typ != etcdraft.ProgressTypeLearner {
 			return
@@ -67,7 +67,7 @@ func (l *loop) measurePaces() {
 		if now-p.set > l.liveness.timeout/2 || l.liveness.silent(id) {
 			p.missed = now
 		}
-		k.paces[id] = p
+		s.paces[id] = p
 	})
 }
 
@@ -75,21 +75,21 @@ func (l *loop) measurePaces() {
 func (l *loop) readyReplicas() []uint64 {
 	now := l.liveness.ticks
 	return slices.DeleteFunc(l.readyLearners(), func(id uint64) bool {
-		p := l.keeper.paces[id]
+		p := l.selection.paces[id]
 		steady := p != nil && now-p.missed >= l.liveness.timeout && now-l.liveness.heard[id] <= freshTicks
 		return !steady || l.n.cfg.Barred(id) || l.n.hooks.Standby(id)
 	})
 }
 
-// keepVoters proposes the next step, if one is due. No other change is under way.
-func (l *loop) keepVoters() {
-	k := &l.keeper
-	if !k.due {
+// selectVoters proposes the next step, if one is due. No other change is under way.
+func (l *loop) selectVoters() {
+	s := &l.selection
+	if !s.due {
 		return
 	}
-	k.due = false
-	if n := len(l.conf.GetVoters()); n != k.voters {
-		k.voters, k.changed, k.wasLone = n, l.liveness.ticks, k.voters == 1
+	s.due = false
+	if n := len(l.conf.GetVoters()); n != s.voters {
+		s.voters, s.changed, s.wasLone = n, l.liveness.ticks, s.voters == 1
 	}
 	if !slices.Contains(l.conf.GetVoters(), l.n.meta.NodeID) {
 		l.offerLeadership() // it was elected while its own demotion was in the log
@@ -105,7 +105,7 @@ func (l *loop) seenCluster() voters.Cluster {
 	since := func(tick uint64) time.Duration {
 		return time.Duration(l.liveness.ticks-max(tick, l.leadership.since)) * l.n.cfg.Heartbeat
 	}
-	c := voters.Cluster{Leader: l.n.meta.NodeID, Unchanged: since(l.keeper.changed), Grace: graceTimeouts * l.n.cfg.Election}
+	c := voters.Cluster{Leader: l.n.meta.NodeID, Unchanged: since(l.selection.changed), Grace: graceTimeouts * l.n.cfg.Election}
 	add := func(id uint64, votes, ready bool) {
 		m := voters.Member{ID: id, Votes: votes, Ready: ready}
 		if l.liveness.silent(id) {
@@ -135,12 +135,12 @@ func (l *loop) takeStep(step voters.Step) {
 		kind, text = AddLearner, "demoting a voter to read replica"
 	}
 	c := newChange(confChange(kind, step.Member, nil), nil)
-	c.byKeeper = true
+	c.bySelection = true
 	if l.tryChange(c); l.membership.current != c {
 		return
 	}
 	l.n.log.Info(text, zap.String("member", FormatID(step.Member)), zap.String("reason", step.Reason))
-	if step.Action == voters.Promote && l.keeper.wasLone {
+	if step.Action == voters.Promote && l.selection.wasLone {
 		l.countEarly(step.Member)
 	}
 }
@@ -153,15 +153,15 @@ func (l *loop) takeStep(step voters.Step) {
 // membership could lack. That would not do for other promotions: a member may still believe in the
 // membership before the last. Here that had this leader as its only voter, and elects nobody else.
 func (l *loop) countEarly(id uint64) {
-	l.keeper.early = id
+	l.selection.early = id
 	l.rn.ApplyConfChange(confChange(AddVoter, id, nil))
 }
 
 // undoEarly takes that back, because another leader may drop the promotion from the log. It comes
 // before the RawNode campaigns or takes a snapshot.
 func (l *loop) undoEarly() {
-	if id := l.keeper.early; id != 0 {
-		l.keeper.early = 0
+	if id := l.selection.early; id != 0 {
+		l.selection.early = 0
 		l.rn.ApplyConfChange(confChange(AddLearner, id, nil))
 	}
 }

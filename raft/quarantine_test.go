@@ -10,16 +10,16 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// startWithBarred returns the leader of a cluster, a sound follower and a barred one.
-func startWithBarred(t *testing.T) (c *cluster, lead, sound, barred uint64) {
+// startWithQuarantined returns the leader of a cluster, a sound follower and a quarantined one.
+func startWithQuarantined(t *testing.T) (c *cluster, lead, sound, quarantined uint64) {
 	var id atomic.Uint64
 	c = startTuned(t, func(_ uint64, cfg *Config) {
 		cfg.Barred = func(member uint64) bool { return member == id.Load() }
 	})
 	lead = c.leader()
-	sound, barred = lead%3+1, (lead+1)%3+1
-	id.Store(barred)
-	return c, lead, sound, barred
+	sound, quarantined = lead%3+1, (lead+1)%3+1
+	id.Store(quarantined)
+	return c, lead, sound, quarantined
 }
 
 // refuseCampaigns fails the test if a member asks for a vote.
@@ -32,49 +32,49 @@ func (c *cluster) refuseCampaigns(id uint64) {
 	})
 }
 
-// TestBarredMemberPassesItsLogOn: the leader dies after writes that only the barred member has.
-func TestBarredMemberPassesItsLogOn(t *testing.T) {
+// TestQuarantinedMemberPassesItsLogOn: the leader dies after writes that only the quarantined member has.
+func TestQuarantinedMemberPassesItsLogOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, lead, sound, barred := startWithBarred(t)
-		c.refuseCampaigns(barred)
+		c, lead, sound, quarantined := startWithQuarantined(t)
+		c.refuseCampaigns(quarantined)
 		c.rigs[lead].mustPropose("for all")
 		c.equal(1)
 		c.cutOff(sound)
 		c.rigs[lead].write("missed", 20)
 		c.cutOff(lead)
-		c.rigs[barred].node.ConnectionLost(lead)
+		c.rigs[quarantined].node.ConnectionLost(lead)
 		<-time.After(time.Minute)
-		c.rigs[barred].close()
-		c.start(barred)
+		c.rigs[quarantined].close()
+		c.start(quarantined)
 		<-time.After(time.Minute)
 
 		c.net.set(sound, c.rigs[sound].node, false)
 		if next := c.leaderOtherThan(lead); next != sound {
 			t.Fatalf("member %d leads", next)
 		}
-		c.rigs[sound].mustPropose("with the barred member's acknowledgement")
+		c.rigs[sound].mustPropose("with the quarantined member's acknowledgement")
 		c.net.set(lead, c.rigs[lead].node, false)
 		c.equal(22)
 	})
 }
 
-func TestBarredMemberTakesNoLeadership(t *testing.T) {
+func TestQuarantinedMemberTakesNoLeadership(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, lead, sound, barred := startWithBarred(t)
-		c.refuseCampaigns(barred)
+		c, lead, sound, quarantined := startWithQuarantined(t)
+		c.refuseCampaigns(quarantined)
 		old := c.rigs[lead].node
-		old.loop.handle(func() { old.loop.rn.TransferLeader(barred) }) // as a leader that does not know
+		old.loop.handle(func() { old.loop.rn.TransferLeader(quarantined) }) // as a leader that does not know
 		<-time.After(time.Minute)
 
 		c.net.drop(func(m *raftpb.Message) bool {
-			if m.GetType() == raftpb.MsgTimeoutNow && m.GetTo() == barred {
-				t.Error("the barred member is offered the leadership")
+			if m.GetType() == raftpb.MsgTimeoutNow && m.GetTo() == quarantined {
+				t.Error("the quarantined member is offered the leadership")
 			}
 			return false
 		})
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		defer cancel()
-		must(t, old.HandOverTo(ctx, barred))
+		must(t, old.HandOverTo(ctx, quarantined))
 		must(t, old.HandOver(ctx))
 		if next := c.leader(); next != sound {
 			t.Errorf("member %d leads", next)

@@ -15,8 +15,8 @@ import (
 
 // Simulations of self-managed clusters: they begin with one member, and the leader chooses the voters.
 
-// keeperFaults are those of such a cluster. No etcd gets in, and nobody asks for a voter.
-var keeperFaults = []fault{
+// selectionFaults are those of such a cluster. No etcd gets in, and nobody asks for a voter.
+var selectionFaults = []fault{
 	crashOne, crashAll, pauseOne, cutOneWay, partition, slowDisk, fullDisk, falseAlarm, handOver, restartCleanly,
 	awaitInstall, join, join, removeMember, longOutage, longOutage, replaceIfSilent,
 }
@@ -64,7 +64,7 @@ func (p *simPlan) wantedVoters(members int) int {
 	return min(p.voting.Voters, members-(members+1)%2)
 }
 
-// stepWatch reports each step of a keeper twice: when it is proposed, and when the leader has applied it.
+// stepWatch reports each step of the voter selection twice: when it is proposed, and when the leader has applied it.
 type stepWatch struct {
 	seen map[*change]uint64 // its index when it was last reported
 	tell func(leader, subject *simMember)
@@ -72,7 +72,7 @@ type stepWatch struct {
 
 func (w *stepWatch) look(m *simMember) {
 	c := m.node.loop.membership.current
-	if w == nil || c == nil || !c.byKeeper {
+	if w == nil || c == nil || !c.bySelection {
 		return
 	}
 	if index, seen := w.seen[c]; !seen || index != c.index {
@@ -98,7 +98,7 @@ func (s *simulation) guarded(t *testing.T, run func()) {
 	run()
 }
 
-func TestSimulationOfKeeper(t *testing.T) {
+func TestSimulationOfSelection(t *testing.T) {
 	first, seeds := fromEnvironment(t, "PANDO_SIMULATION_SEED", 1), fromEnvironment(t, "PANDO_SIMULATION_SEEDS", 6)
 	// In this one a leader that has just restarted sends a snapshot, while its database is ahead of
 	// the commit index in its log.
@@ -113,7 +113,7 @@ func TestSimulationOfKeeper(t *testing.T) {
 			plan := newPlan(rng)
 			plan.voting = &voters.Policy{Voters: 3 + 2*rng.IntN(2), ReplaceAfter: 1500 * time.Millisecond}
 			plan.members, plan.clients, plan.callers = 1, 1+rng.IntN(2), seed%2 == 0
-			plan.faults, plan.duration, plan.pace = keeperFaults, 2*plan.duration, 2*plan.pace
+			plan.faults, plan.duration, plan.pace = selectionFaults, 2*plan.duration, 2*plan.pace
 			plan.loss /= 4 // or no replica ever keeps up
 			s := newSimulation(rng, plan)
 			s.atEachStep(func(leader, subject *simMember) { s.strike([]*simMember{leader, subject}[rng.IntN(2)]) })
@@ -168,7 +168,7 @@ func (s *simulation) expectVoters(want ...uint64) {
 
 // Six members grow to five voters in four steps, and replace a dead one in two more. One member is
 // lost at one moment of that, and stays lost: the others have to go on writing.
-func TestKeeperKeepsTheQuorumAtEveryStep(t *testing.T) {
+func TestSelectionKeepsTheQuorumAtEveryStep(t *testing.T) {
 	need.NoRaceDetector(t)
 	for moment := range 12 {
 		for _, fault := range []string{"kill leader", "kill subject", "cut off leader", "cut off subject"} {
@@ -218,11 +218,11 @@ func (s *simulation) loseOneAt(moment int, fault string) {
 }
 
 // The leader counts the third voter early, and loses its office before anybody has heard of that.
-func TestKeeperForgetsAPromotionThatWasNotCommitted(t *testing.T) {
+func TestSelectionForgetsAPromotionThatWasNotCommitted(t *testing.T) {
 	s := keptCluster(t, 3, 2)
 	first := s.member(1)
 	s.guarded(t, func() {
-		s.until(10*time.Second, func() bool { return first.node.loop.keeper.early != 0 })
+		s.until(10*time.Second, func() bool { return first.node.loop.selection.early != 0 })
 		s.isolate([]uint64{1})
 		s.pass(5 * time.Second)
 		if counted := first.node.loop.rn.Status().Config.Voters.IDs(); len(counted) != 2 {
@@ -233,7 +233,7 @@ func TestKeeperForgetsAPromotionThatWasNotCommitted(t *testing.T) {
 	})
 }
 
-func TestKeeperReplacesASilentVoterOnlyWithAQuorum(t *testing.T) {
+func TestSelectionReplacesASilentVoterOnlyWithAQuorum(t *testing.T) {
 	s := keptCluster(t, 3, 4)
 	s.guarded(t, func() {
 		s.pass(4 * time.Second)
@@ -257,7 +257,7 @@ func TestKeeperReplacesASilentVoterOnlyWithAQuorum(t *testing.T) {
 	})
 }
 
-func TestKeeperPromotesNoReplicaThatHasJustDied(t *testing.T) {
+func TestSelectionPromotesNoReplicaThatHasJustDied(t *testing.T) {
 	for wait := time.Duration(0); wait < 1100*time.Millisecond; wait += 200 * time.Millisecond {
 		s := keptCluster(t, 5, 1)
 		s.guarded(t, func() {
@@ -271,7 +271,7 @@ func TestKeeperPromotesNoReplicaThatHasJustDied(t *testing.T) {
 	}
 }
 
-func TestKeeperEvensOutRemovals(t *testing.T) {
+func TestSelectionEvensOutRemovals(t *testing.T) {
 	s := keptCluster(t, 5, 2)
 	remove := func(id uint64) {
 		ended := false

@@ -5,7 +5,7 @@ import (
 	"go.uber.org/zap"
 )
 
-// A barred member (Config.Barred) has a sound log and a state that is not to be trusted. It never
+// A quarantined member (Config.Barred) has a sound log and a state that is not to be trusted. It never
 // campaigns. It still votes and acknowledges entries, because the quorum may need it.
 //
 // So it may hold committed entries that no other living member has, and then it refuses all of them
@@ -27,13 +27,13 @@ func (l *loop) campaign() error {
 	return l.rn.Campaign()
 }
 
-// stepUnlessBarred is RawNode.Step with the rules for barred members.
-func (l *loop) stepUnlessBarred(m *raftpb.Message) error {
+// stepUnlessQuarantined is RawNode.Step with the rules for quarantined members.
+func (l *loop) stepUnlessQuarantined(m *raftpb.Message) error {
 	switch m.GetType() {
 	case raftpb.MsgVote, raftpb.MsgPreVote:
 		defer l.passLogOn(m)
 	case raftpb.MsgTimeoutNow, raftpb.MsgVoteResp, raftpb.MsgPreVoteResp:
-		if l.abstains() { // it may have been barred in the middle of a campaign
+		if l.abstains() { // it may have been quarantined in the middle of a campaign
 			return nil
 		}
 	}
