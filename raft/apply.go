@@ -10,6 +10,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"pando/internal/host/wait"
 	"pando/raft/wal"
 	"pando/snapshot"
 )
@@ -102,7 +103,6 @@ func newApplier(n *Node, st *opened) *applier {
 }
 
 func (a *applier) run() {
-	defer a.n.wg.Done()
 	for {
 		select {
 		case w, ok := <-a.work:
@@ -175,7 +175,7 @@ func (a *applier) applyAll(ms []*raftpb.Message) (published, error) {
 	if a.n.failure.Load() != nil {
 		return p, ErrStopped
 	}
-	a.n.disk.storeCommit(lastIndex(ms))
+	a.n.disk.storeCommit(lastEntry(ms).GetIndex())
 	unpublished := 0
 	a.begun = time.Now()
 	a.unattended = a.replays(ms) && a.n.waiters.none() // a caller begins to wait before its entry is proposed
@@ -203,14 +203,14 @@ func (a *applier) applyAll(ms []*raftpb.Message) (published, error) {
 	return p, nil
 }
 
-// lastIndex is the index of the last entry in messages; 0 if there is none.
-func lastIndex(ms []*raftpb.Message) uint64 {
+// lastEntry is the last entry in messages; nil if there is none.
+func lastEntry(ms []*raftpb.Message) *raftpb.Entry {
 	for _, m := range slices.Backward(ms) {
 		if ents := m.GetEntries(); len(ents) > 0 {
-			return ents[len(ents)-1].GetIndex()
+			return ents[len(ents)-1]
 		}
 	}
-	return 0
+	return nil
 }
 
 func (a *applier) applyEntry(e *raftpb.Entry) error {
@@ -281,14 +281,7 @@ func (a *applier) announce() {
 
 // watched reports whether somebody may see what is published. Nobody does while the log is
 // replayed, and one large batch copies less of the state then.
-func (a *applier) watched() bool {
-	select {
-	case <-a.n.ready:
-		return true
-	default:
-		return false
-	}
-}
+func (a *applier) watched() bool { return wait.Closed(a.n.ready) }
 
 // replays reports whether a batch begins with entries that were committed when this member was
 // started. Ready is not closed before such a batch has been published. Of entries that came from a
@@ -303,12 +296,7 @@ func (a *applier) replays(ms []*raftpb.Message) bool {
 }
 
 // nudge has the applier check whether a snapshot is due. Any goroutine may call it.
-func (a *applier) nudge() {
-	select {
-	case a.image <- struct{}{}:
-	default:
-	}
-}
+func (a *applier) nudge() { wake(a.image) }
 
 func (a *applier) nudged() {
 	if a.n.failure.Load() == nil && a.at.Index > 0 {
@@ -369,18 +357,14 @@ func (l *loop) publishedTo(p published) {
 	if p.installed != nil {
 		l.installed(p)
 	}
-	for _, m := range p.messages {
-		for _, r := range m.GetResponses() {
-			l.route(r)
-		}
-	}
+	l.respond(p.messages)
 	if l.leading && p.term == l.term {
 		l.leadership.ownTerm = true
 	}
 	l.proposeAgain(p.term)
 	l.passFence(p)
-	l.compact()
-	l.releaseReads()
+	l.snapshots.compact(l.applied)
+	l.reads.release(l.applied)
 	l.passBarrier()
 	l.checkReady()
 	l.publishStatus()

@@ -8,6 +8,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
 	"go.uber.org/zap"
+
+	"pando/internal/host/wait"
 )
 
 // change is a change of the membership whose outcome somebody waits for. It is sent once, to a
@@ -52,14 +54,7 @@ func (c *change) isPromotion() bool { return c.kind() == AddVoter && len(c.entry
 func (c *change) isDemotion() bool { return c.kind() == AddLearner && len(c.entry.GetContext()) == 0 }
 
 // abandoned reports whether nobody waits for the outcome any more.
-func (c *change) abandoned() bool {
-	select {
-	case <-c.gone:
-		return true
-	default:
-		return false
-	}
-}
+func (c *change) abandoned() bool { return wait.Closed(c.gone) }
 
 // maxChanges bounds the membership changes in the queue.
 const maxChanges = 64
@@ -312,12 +307,12 @@ func (l *loop) readyLearners() (ready []uint64) {
 	return ready
 }
 
-// failChanges answers everybody when the loop ends.
-func (l *loop) failChanges() {
-	if c := l.membership.current; c != nil {
-		l.membership.waiting = append(l.membership.waiting, c)
+// fail answers everybody when the loop ends.
+func (m *membership) fail() {
+	if c := m.current; c != nil {
+		m.waiting = append(m.waiting, c)
 	}
-	for _, c := range l.membership.waiting {
+	for _, c := range m.waiting {
 		c.done <- ErrStopped
 	}
 }

@@ -16,13 +16,13 @@ type clock struct {
 	heard   time.Time // when the last message came
 	patient bool      // the timer waits for more than the next tick
 
-	now   func() time.Time
-	reset func(time.Duration) bool // of the timer
+	env   environment
+	timer timer
 }
 
 // newClock begins now. The caller sets the timer to the first interval.
-func newClock(interval, election time.Duration, now func() time.Time, reset func(time.Duration) bool) *clock {
-	return &clock{interval: interval, late: max(int(election/interval/2), 1), counted: now(), now: now, reset: reset}
+func newClock(interval, election time.Duration, env environment, t timer) *clock {
+	return &clock{interval: interval, late: max(int(election/interval/2), 1), counted: env.now(), env: env, timer: t}
 }
 
 // due is the number of ticks since the last call.
@@ -34,13 +34,13 @@ func (c *clock) due(now time.Time) int {
 
 // message is called when a message has come. It returns the ticks that are due before it.
 func (c *clock) message() int {
-	c.heard = c.now()
+	c.heard = c.env.now()
 	return c.due(c.heard)
 }
 
 // ranOut is called when the timer has run out. It returns the ticks that are due.
 func (c *clock) ranOut(follows bool) int {
-	now := c.now()
+	now := c.env.now()
 	n := c.due(now)
 	c.arm(now, follows && now.Sub(c.heard) < c.interval+c.interval/2)
 	return n
@@ -49,7 +49,7 @@ func (c *clock) ranOut(follows bool) int {
 // onTime is called while there is no leader. Ticks come on time from then on.
 func (c *clock) onTime() {
 	if c.patient {
-		now := c.now()
+		now := c.env.now()
 		c.due(now)
 		c.arm(now, false)
 	}
@@ -63,6 +63,6 @@ func (c *clock) arm(now time.Time, patient bool) {
 	if patient {
 		next = c.counted.Add(time.Duration(c.late)*c.interval + c.interval/2)
 	}
-	c.reset(next.Sub(now))
+	c.timer.Reset(next.Sub(now))
 	c.patient = patient
 }

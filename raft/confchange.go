@@ -79,16 +79,6 @@ func (l *loop) applyConf(q confRequest) {
 	q.answer <- l.conf
 }
 
-// ask hands a change to the loop. It returns ErrStopped if the node ends.
-func (l *loop) ask(q confRequest) error {
-	select {
-	case l.toApplier.confRequests <- q:
-		return nil
-	case <-l.n.stop:
-		return ErrStopped
-	}
-}
-
 // removesLast reports whether cc takes away the only voter.
 func (l *loop) removesLast(cc *raftpb.ConfChange) bool {
 	v := l.conf.GetVoters()

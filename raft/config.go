@@ -1,11 +1,8 @@
 package raft
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"sync"
 	"time"
 
 	"go.uber.org/zap"
@@ -75,11 +72,11 @@ type Config struct {
 	keepEntries uint64        // in place of the constant; 0 but in tests
 	keepPinned  int           // in place of maxPinned; 0 but in tests
 	retry       time.Duration // between attempts to find room on a full disk; 0 but in tests
-	env         *environment  // nil but in the simulation
+	env         environment   // nil but in the simulation
 }
 
 func (c *Config) walOptions() wal.Options {
-	o := wal.Options{SegmentSize: c.segmentSize, Retry: c.retry, Inline: c.env != nil && c.env.inline, Logger: c.Logger}
+	o := wal.Options{SegmentSize: c.segmentSize, Retry: c.retry, Inline: c.env != nil && c.env.inline(), Logger: c.Logger}
 	if c.Observer != nil {
 		o.Synced = c.Observer.Synced
 	}
@@ -170,38 +167,6 @@ func (noObserver) Saved(int, uint64)                    {}
 func (noObserver) Applied(int, time.Duration)           {}
 func (noObserver) SnapshotWritten(int64, time.Duration) {}
 func (noObserver) LeaderChanged(uint64)                 {}
-
-// environment is what a node needs besides files and transport: time, random numbers, and
-// goroutines that wait for one another. The simulation has one goroutine and a clock of its own,
-// and puts plain calls in their place.
-type environment struct {
-	now    func() time.Time
-	random func() uint64 // of all values alike
-
-	askLoop     func(*loop, confRequest) error    // nil when the question is answered
-	askDisk     func(*disk, snapshotRecord) error // the record's outcome, or ErrStopped
-	waitForRoom func(*disk) error                 // nil when it is time to try again
-	send        func(*sender, context.Context)    // begins it
-
-	both    func(a, b func()) // does both
-	onPanic func()            // deferred by who runs the loop: what becomes of a panic
-	inline  bool              // the next log segment is prepared by whoever needs it, not by a goroutine
-}
-
-var realEnvironment = environment{
-	now: time.Now, random: rand.Uint64,
-	both:    atOnce,
-	onPanic: endProcess,
-	askLoop: (*loop).ask, askDisk: (*disk).ask, waitForRoom: (*disk).waitForRoom, send: (*sender).start,
-}
-
-// atOnce runs two functions at the same time and waits for both.
-func atOnce(a, b func()) {
-	var first sync.WaitGroup
-	first.Go(a)
-	b()
-	first.Wait()
-}
 
 // raftLogger lets the engine library write to our log. What the library calls
 // Fatal and Panic are violated invariants: they end the process, because going

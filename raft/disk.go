@@ -1,12 +1,10 @@
 package raft
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
@@ -64,7 +62,6 @@ func newDisk(n *Node, w *wal.WAL, st wal.HardState) *disk {
 }
 
 func (d *disk) run() {
-	defer d.n.wg.Done()
 	for {
 		select {
 		case w, ok := <-d.work:
@@ -196,20 +193,6 @@ func (d *disk) appendWithRoom(b wal.Batch) error {
 	}
 }
 
-// waitForRoom returns nil when there may be room again, or ErrStopped.
-func (d *disk) waitForRoom() error {
-	again := time.NewTimer(cmp.Or(d.n.cfg.retry, time.Second))
-	defer again.Stop()
-	select {
-	case <-again.C:
-	case r := <-d.records:
-		r.answer <- d.record(r)
-	case <-d.n.stop:
-		return ErrStopped
-	}
-	return nil
-}
-
 // write hands a batch to the log. The stored commit index never goes back.
 func (d *disk) write(b wal.Batch) error {
 	if b.State != nil {
@@ -314,17 +297,6 @@ func (d *disk) release(index uint64) error {
 		d.n.log.Info("removed a log file that no snapshot needs", zap.String("file", name))
 	}
 	return err
-}
-
-// ask hands r to the disk goroutine and waits. It returns ErrStopped if the node ends first.
-func (d *disk) ask(r snapshotRecord) error {
-	r.answer = make(chan error, 1)
-	select {
-	case d.records <- r:
-		return <-r.answer
-	case <-d.n.stop:
-		return ErrStopped
-	}
 }
 
 // pausable is implemented by Hooks whose own files may have to wait for room.

@@ -97,7 +97,7 @@ func TestFullDiskStillTakesSnapshotRecords(t *testing.T) {
 		}
 	}
 	s := r.node.Status()
-	if err := r.node.disk.ask(snapshotRecord{at: wal.Position{Index: s.Applied, Term: s.Term}}); err != nil {
+	if err := r.node.cfg.env.askDisk(r.node.disk, snapshotRecord{at: wal.Position{Index: s.Applied, Term: s.Term}}); err != nil {
 		t.Errorf("a snapshot record: %v", err)
 	}
 	disk.OnCall(nil)

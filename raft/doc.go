@@ -44,6 +44,7 @@
 //
 //	node.go             Node: starting, stopping, status
 //	config.go           Config, what a node needs from outside, bounds, errors
+//	environment.go      the clock and the waits that the simulation replaces
 //	open.go             from a data directory (package raft/recovery) to a node
 //	loop.go             the loop: what it knows, and what it does in a round
 //	runner.go           who runs it
@@ -59,7 +60,6 @@
 //	queue.go            proposals that the loop has not taken yet
 //	waiters.go          proposals whose callers want to know what came of them
 //	forwarding.go       proposals to the leader, across elections and lost messages
-//	committed.go        the commit index, for those who watch
 //	fences.go           proposals that must not follow a change of the rules
 //	reads.go            linearizable reads
 //	membership.go       changes of the members, for those who ask for them

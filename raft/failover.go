@@ -36,7 +36,7 @@ type failover struct {
 	failed    uint64 // the last term of which no leader is expected
 	campaigns int    // since the break
 
-	campaignIn func(time.Duration) bool // calls campaignEarly after that time; the last call counts
+	timer timer // calls campaignEarly
 }
 
 // connectionLost plans an early campaign if the connection was that to the leader.
@@ -44,8 +44,8 @@ func (l *loop) connectionLost(id uint64) {
 	if id != l.leader || l.leading || !l.compat.preVote() || !slices.Contains(l.conf.GetVoters(), l.n.meta.NodeID) {
 		return
 	}
-	l.failover = failover{doubts: true, term: l.term, since: l.liveness.ticks, failed: l.term, campaignIn: l.failover.campaignIn}
-	l.failover.campaignIn(l.upTo(earlyCampaign))
+	l.failover = failover{doubts: true, term: l.term, since: l.liveness.ticks, failed: l.term, timer: l.failover.timer}
+	l.failover.timer.Reset(l.upTo(earlyCampaign))
 }
 
 // failingOver reports whether the leader is in doubt and no new one is known. After an election
@@ -70,7 +70,7 @@ func (l *loop) followElection(m *raftpb.Message) {
 	case l.liveness.ticks-f.since > lastWords:
 		f.doubts = false
 	case f.campaigns > 0: // the first campaign is never put off
-		f.campaignIn(lastWords*l.n.cfg.Heartbeat + l.upTo(earlyCampaign))
+		f.timer.Reset(lastWords*l.n.cfg.Heartbeat + l.upTo(earlyCampaign))
 	}
 }
 
@@ -99,7 +99,7 @@ func (l *loop) campaignEarly() {
 	if !l.failingOver() || l.failover.campaigns == earlyCampaigns || !l.compat.preVote() || l.replaying() {
 		return
 	}
-	l.failover.campaignIn(l.n.cfg.Election/10 + l.upTo(l.n.cfg.Election/5))
+	l.failover.timer.Reset(l.n.cfg.Election/10 + l.upTo(l.n.cfg.Election/5))
 	if l.awaitsVotes() {
 		return
 	}

@@ -56,8 +56,8 @@ type received struct{ process, number uint64 }
 const maxProcesses = 16
 
 // receivedFrom is what this leader has taken from the sender of a forwarded batch.
-func (l *loop) receivedFrom(m *raftpb.Message) *received {
-	known := l.forwarding.received[m.GetFrom()]
+func (f *forwarding) receivedFrom(m *raftpb.Message) *received {
+	known := f.received[m.GetFrom()]
 	for i := range known {
 		if known[i].process == m.GetLogTerm() {
 			return &known[i]
@@ -67,7 +67,7 @@ func (l *loop) receivedFrom(m *raftpb.Message) *received {
 		known = slices.Delete(known, 0, 1)
 	}
 	known = append(known, received{process: m.GetLogTerm()})
-	l.forwarding.received[m.GetFrom()] = known
+	f.received[m.GetFrom()] = known
 	return &known[len(known)-1]
 }
 
@@ -235,7 +235,7 @@ func (l *loop) receiveForwarded(m *raftpb.Message) {
 	if !l.leading || l.leadership.outOfTouch || m.GetTerm() != l.term-1 {
 		return
 	}
-	last := l.receivedFrom(m)
+	last := l.forwarding.receivedFrom(m)
 	// Nobody waits for what is older than that: it was applied, or was lost and is given up.
 	next := max(last.number+1, m.GetCommit())
 	if m.GetIndex() != next {

@@ -35,7 +35,7 @@ func (l *loop) leaderChanged(s *etcdraft.SoftState) {
 	l.leadership.outOfTouch = l.leadership.outOfTouch && l.leading
 	l.outbox.held, l.outbox.awaited, l.forwarding.othersStepped = nil, nil, false
 	if !l.leading {
-		l.endTransfers()
+		l.snapshots.endTransfers()
 		l.undoEarly()
 		l.selection = voterSelection{}
 	}
@@ -114,12 +114,8 @@ func (n *Node) HandOverTo(ctx context.Context, to uint64) error {
 	leads := func(id uint64) bool { return n.Status().Leader == id }
 	for led := false; leads(n.meta.NodeID) || led && leads(0); led = true {
 		asked := handOverRequest{to: to, begun: make(chan bool, 1)}
-		select {
-		case n.handOver <- asked:
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-n.stop:
-			return ErrStopped
+		if err := tellLoop(ctx, n, n.handOver, asked); err != nil {
+			return err
 		}
 		if !<-asked.begun && leads(n.meta.NodeID) {
 			return nil // there is nobody to hand it to

@@ -69,9 +69,7 @@ func (s *logStorage) append(ents []*raftpb.Entry) error {
 	if first := ents[0].GetIndex(); first <= last {
 		s.bytes -= s.size(first, last+1)
 	}
-	for _, e := range ents {
-		s.bytes += len(e.GetData())
-	}
+	s.bytes += dataBytes(ents)
 	return s.Append(ents)
 }
 
@@ -87,7 +85,10 @@ func (s *logStorage) size(lo, hi uint64) int {
 	if err != nil {
 		return 0
 	}
-	n := 0
+	return dataBytes(ents)
+}
+
+func dataBytes(ents []*raftpb.Entry) (n int) {
 	for _, e := range ents {
 		n += len(e.GetData())
 	}

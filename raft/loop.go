@@ -67,8 +67,9 @@ func newLoop(n *Node, rn *etcdraft.RawNode, st *opened) *loop {
 		compat:     compat{level: n.Level(), levels: n.sm.Levels(), etcd3: n.sm.Levels().besideEtcd3(), engine: n.Level(), built: n.Level()},
 		forwarding: forwarding{process: process},
 		fences:     fences{applied: st.Snapshot.Meta.Index},
-		reads:      reads{question: firstQuestion(process)},
-		snapshots:  snapshots{transfers: map[uint64]*transfer{}, overflows: map[uint64]int{}},
+		reads:      reads{n: n, first: firstQuestion(process), question: firstQuestion(process)},
+		snapshots:  snapshots{n: n, storage: st.storage, transfers: map[uint64]*transfer{}, overflows: map[uint64]int{}},
+		outbox:     outbox{n: n},
 		toDisk:     toDisk{ballot: ballot{st.State.Term, st.State.Vote}},
 		toApplier:  toApplier{confRequests: make(chan confRequest)},
 	}
@@ -97,7 +98,7 @@ func (l *loop) handleReadies() {
 			l.route(m)
 		}
 		for _, rs := range rd.ReadStates {
-			l.readAnswered(rs.RequestCtx, rs.Index)
+			l.reads.takeAnswer(rs.RequestCtx, rs.Index, l.applied)
 		}
 		if !etcdraft.IsEmptyHardState(rd.HardState) {
 			l.term = rd.HardState.GetTerm()
@@ -125,7 +126,7 @@ func (l *loop) route(m *raftpb.Message) {
 			l.fences.logEnd = ents[len(ents)-1].GetIndex()
 		}
 		if l.forwarding.othersStepped && len(m.GetEntries()) > 0 {
-			l.hurryCommit(m.GetEntries())
+			l.outbox.hurryCommit(m.GetEntries())
 			l.forwarding.othersStepped = false
 		}
 	case etcdraft.LocalApplyThread:
@@ -136,11 +137,20 @@ func (l *loop) route(m *raftpb.Message) {
 		}
 	default:
 		if m.GetType() == raftpb.MsgSnap {
-			l.beginTransfer(m)
+			l.snapshots.beginTransfer(m, l.applied, l.startup.replayTo)
 			return
 		}
 		if !l.repeats(m) {
 			l.outbox.add(m)
+		}
+	}
+}
+
+// respond routes the responses to messages that the disk or the applier has carried out.
+func (l *loop) respond(done []*raftpb.Message) {
+	for _, m := range done {
+		for _, r := range m.GetResponses() {
+			l.route(r)
 		}
 	}
 }

@@ -75,12 +75,8 @@ func (c Conditional) RemoveIfSilent(ctx context.Context, id uint64) error {
 
 // change hands a change to the loop and waits for its outcome.
 func (n *Node) change(ctx context.Context, asked *change) error {
-	select {
-	case n.changes <- asked:
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-n.stop:
-		return ErrStopped
+	if err := tellLoop(ctx, n, n.changes, asked); err != nil {
+		return err
 	}
 	select {
 	case err := <-asked.done:

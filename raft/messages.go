@@ -40,25 +40,18 @@ func (n *Node) Process(ctx context.Context, m *raftpb.Message) error {
 	if m.GetType() == raftpb.MsgSnap && len(m.GetSnapshot().GetData()) > 0 {
 		return n.receiveWhole(ctx, m)
 	}
-	select {
-	case n.inbox <- m:
+	err := tellLoop(ctx, n, n.inbox, m)
+	if err == nil {
 		n.loop.run()
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-n.stop:
-		return ErrStopped
 	}
+	return err
 }
 
 // ConnectionLost says that the connection to a member broke. If that member leads, an election
 // begins soon instead of after a timeout. If it is alive after all, it stays the leader as long
 // as a majority follows it.
 func (n *Node) ConnectionLost(id uint64) {
-	select {
-	case n.lost <- id:
-	case <-n.stop:
-	}
+	_ = tellLoop(context.Background(), n, n.lost, id) // a stopped node elects nobody
 }
 
 // receive steps a message and those that wait behind it, up to the size of the inbox.
@@ -150,14 +143,15 @@ const commitDelay = 2 * time.Millisecond
 
 // outbox holds messages to other members until the end of a round.
 type outbox struct {
+	n        *Node
 	messages []*raftpb.Message // sent at the end of a round
 	held     []*raftpb.Message // a leader's that only tell what is committed, the last one for each follower
 	since    time.Time         // when the first of them was held
 	awaited  []uint64          // the last entries of batches that came from followers, until they are told
 
-	later func(time.Duration) bool // calls sendDelayed after that time
-	armed bool                     // it will
-	now   bool                     // nothing is held any longer
+	timer timer // calls sendDelayed
+	armed bool  // it will
+	now   bool  // nothing is held any longer
 
 	lastAck ack // of this follower
 }
@@ -188,7 +182,7 @@ func (l *loop) sendOutbox() {
 	}
 	if len(o.held) > 0 && !o.armed {
 		o.armed = true
-		o.later(commitDelay)
+		o.timer.Reset(commitDelay)
 	}
 	if len(out) > 0 {
 		l.n.transport.Send(out)
@@ -225,15 +219,14 @@ func (l *loop) mayDelay(all []*raftpb.Message) bool {
 }
 
 // sendDelayed has the delayed messages sent once they have waited long enough.
-func (l *loop) sendDelayed() {
-	o := &l.outbox
+func (o *outbox) sendDelayed() {
 	o.armed = false
 	if len(o.held) == 0 {
 		return
 	}
-	if left := commitDelay - l.n.cfg.env.now().Sub(o.since); left > 0 {
+	if left := commitDelay - o.n.cfg.env.now().Sub(o.since); left > 0 {
 		o.armed = true
-		o.later(left)
+		o.timer.Reset(left)
 		return
 	}
 	o.now = true
@@ -241,9 +234,9 @@ func (l *loop) sendDelayed() {
 
 // hurryCommit notes that clients of a follower wait for these entries: the news that they are committed
 // is not delayed.
-func (l *loop) hurryCommit(entries []*raftpb.Entry) {
+func (o *outbox) hurryCommit(entries []*raftpb.Entry) {
 	if n := len(entries); n > 0 {
-		l.outbox.awaited = append(l.outbox.awaited, entries[n-1].GetIndex())
+		o.awaited = append(o.awaited, entries[n-1].GetIndex())
 	}
 }
 
@@ -260,32 +253,22 @@ type reports struct {
 
 // ReportUnreachable says that a message to a member was lost. It never blocks, and
 // Transport.Send may call it.
-func (n *Node) ReportUnreachable(id uint64) {
-	r := &n.reports
-	r.mu.Lock()
-	if r.unreachable == nil {
-		r.unreachable = map[uint64]bool{}
-	}
-	if len(r.unreachable) < maxReports {
-		r.unreachable[id] = true
-	}
-	r.mu.Unlock()
-	n.nudge()
-}
+func (n *Node) ReportUnreachable(id uint64) { n.report(&n.reports.unreachable, id, true) }
 
 // ReportSnapshot says whether a snapshot within a message, given to Transport.Send,
 // has reached a member. For one that was streamed the answer of SendSnapshot
 // counts, and this changes nothing. It never blocks, and Transport.Send may call it.
-func (n *Node) ReportSnapshot(id uint64, ok bool) {
-	r := &n.reports
-	r.mu.Lock()
-	if r.snapshots == nil {
-		r.snapshots = map[uint64]bool{}
+func (n *Node) ReportSnapshot(id uint64, ok bool) { n.report(&n.reports.snapshots, id, ok) }
+
+func (n *Node) report(in *map[uint64]bool, id uint64, value bool) {
+	n.reports.mu.Lock()
+	if *in == nil {
+		*in = map[uint64]bool{}
 	}
-	if len(r.snapshots) < maxReports {
-		r.snapshots[id] = ok
+	if len(*in) < maxReports {
+		(*in)[id] = value
 	}
-	r.mu.Unlock()
+	n.reports.mu.Unlock()
 	n.nudge()
 }
 

@@ -86,21 +86,18 @@ func Start(cfg Config, sm StateMachine) (*Node, error) {
 		return nil, err
 	}
 	n.loop.share()
-	n.wg.Add(4)
-	go n.disk.run()
-	go n.snaps.run()
-	go n.apply.run()
-	go n.loop.serve()
+	n.wg.Go(n.disk.run)
+	n.wg.Go(n.snaps.run)
+	n.wg.Go(n.apply.run)
+	n.wg.Go(n.loop.serve)
 	go n.finish()
 	return n, nil
 }
 
 // newNode is Start without the goroutines.
 func newNode(cfg Config, sm StateMachine) (*Node, error) {
-	cfg.env = cmp.Or(cfg.env, &realEnvironment)
-	if cfg.Observer == nil {
-		cfg.Observer = noObserver{}
-	}
+	cfg.env = cmp.Or[environment](cfg.env, realEnvironment{})
+	cfg.Observer = cmp.Or[Observer](cfg.Observer, noObserver{})
 	if cfg.Barred == nil {
 		cfg.Barred = func(uint64) bool { return false }
 	}
@@ -114,7 +111,7 @@ func newNode(cfg Config, sm StateMachine) (*Node, error) {
 		waiters: newWaiters(),
 		wake:    make(chan struct{}, 1),
 
-		transport: cfg.Transport,
+		transport: cmp.Or[Transport](cfg.Transport, noTransport{}),
 		inbox:     make(chan *raftpb.Message, maxInbox),
 		lost:      make(chan uint64),
 		handOver:  make(chan handOverRequest),
@@ -129,9 +126,6 @@ func newNode(cfg Config, sm StateMachine) (*Node, error) {
 		replayed: make(chan struct{}), ready: make(chan struct{}),
 		stop: make(chan struct{}),
 		done: make(chan struct{}),
-	}
-	if n.transport == nil {
-		n.transport = noTransport{}
 	}
 	n.status.Store(&Status{MemberID: st.Metadata.NodeID, ClusterID: st.Metadata.ClusterID, Applied: st.Snapshot.Meta.Index, Term: st.State.Term})
 	n.conf.Store(st.Members)
@@ -238,6 +232,9 @@ func (n *Node) Replayed() <-chan struct{} { return n.replayed }
 // Status is the latest status.
 func (n *Node) Status() Status { return *n.status.Load() }
 
+// Committed returns the index of the last entry that this member knows to be committed.
+func (n *Node) Committed() uint64 { return max(n.disk.commit.Load(), n.Status().Applied) }
+
 // WhileStill calls do when everything that was applied is published, and lets nothing be applied meanwhile.
 func (n *Node) WhileStill(do func()) {
 	n.apply.mu.Lock()
@@ -249,23 +246,34 @@ func (n *Node) WhileStill(do func()) {
 func (n *Node) NextID() uint64 { return n.ids.Next() }
 
 // nudge has the loop run soon, on its own goroutine.
-func (n *Node) nudge() {
-	select {
-	case n.wake <- struct{}{}:
-	default:
-	}
-}
+func (n *Node) nudge() { wake(n.wake) }
 
 // Engine returns the library's view of the cluster. Only a leader knows the progress of others. It
 // waits for the loop until ctx ends or the node stops.
 func (n *Node) Engine(ctx context.Context) (etcdraft.Status, error) {
 	answer := make(chan etcdraft.Status, 1)
+	if err := tellLoop(ctx, n, n.inspections, answer); err != nil {
+		return etcdraft.Status{}, err
+	}
+	return <-answer, nil
+}
+
+// tellLoop sends an event to the loop. Its error is that of ctx, or ErrStopped.
+func tellLoop[T any](ctx context.Context, n *Node, to chan<- T, event T) error {
 	select {
-	case n.inspections <- answer:
-		return <-answer, nil
+	case to <- event:
+		return nil
 	case <-ctx.Done():
-		return etcdraft.Status{}, ctx.Err()
+		return ctx.Err()
 	case <-n.stop:
-		return etcdraft.Status{}, ErrStopped
+		return ErrStopped
+	}
+}
+
+// wake leaves a signal in a channel of capacity 1, unless there is one already.
+func wake(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
 	}
 }

@@ -21,14 +21,23 @@ func (s *sent) take() (commits []uint64) {
 	return commits
 }
 
+// setClock is an environment whose time the test sets.
+type setClock struct {
+	environment
+	at *time.Time
+}
+
+func (c setClock) now() time.Time { return *c.at }
+
 // leaderOf is a leader's loop that does nothing but send. tick lets time pass.
 func leaderOf(t *testing.T) (l *loop, out *sent, pass func(time.Duration), armed *[]time.Duration) {
 	now := time.Now()
 	out, armed = &sent{}, &[]time.Duration{}
 	n := &Node{cfg: testConfig(t, nil, ""), transport: out}
-	n.cfg.env = &environment{now: func() time.Time { return now }}
+	n.cfg.env = setClock{at: &now}
 	l = &loop{n: n, leading: true, compat: compat{engine: 1}}
-	l.outbox.later = func(d time.Duration) bool { *armed = append(*armed, d); return true }
+	l.outbox.n = n
+	l.outbox.timer = timerFunc(func(d time.Duration) bool { *armed = append(*armed, d); return true })
 	return l, out, func(d time.Duration) { now = now.Add(d) }, armed
 }
 
@@ -68,18 +77,18 @@ func TestCommitIsToldInTime(t *testing.T) {
 	l.sendOutbox()
 	out.take()
 	pass(commitDelay / 2)
-	l.sendDelayed()
+	l.outbox.sendDelayed()
 	l.sendOutbox()
 	if got := out.take(); len(got) > 0 || len(*armed) != 2 {
 		t.Fatalf("after half of the time %v is told; the timer was set to %v", got, *armed)
 	}
 	pass((*armed)[1])
-	l.sendDelayed()
+	l.outbox.sendDelayed()
 	l.sendOutbox()
 	if got := out.take(); !slices.Equal(got, []uint64{2}) {
 		t.Errorf("in the end %v is told", got)
 	}
-	l.sendDelayed()
+	l.outbox.sendDelayed()
 	l.sendOutbox()
 	if got := out.take(); len(got) > 0 || len(*armed) != 2 {
 		t.Errorf("with nothing to tell %v is told; the timer was set to %v", got, *armed)
@@ -90,8 +99,8 @@ func TestCommitIsToldInTime(t *testing.T) {
 // each of its batches.
 func TestCommitIsToldAtOnceToWhoWaits(t *testing.T) {
 	l, out, _, _ := leaderOf(t)
-	l.hurryCommit(tell(0, 5).Entries)
-	l.hurryCommit(tell(0, 9).Entries)
+	l.outbox.hurryCommit(tell(0, 5).Entries)
+	l.outbox.hurryCommit(tell(0, 9).Entries)
 	for _, c := range []struct {
 		commit uint64
 		told   bool

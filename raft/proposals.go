@@ -76,11 +76,7 @@ func (n *Node) await(ctx context.Context, p *proposal, patience time.Duration, t
 }
 
 // proposalTimers are those of proposals. One that is stopped delivers nothing any more.
-var proposalTimers = sync.Pool{New: func() any {
-	t := time.NewTimer(time.Hour)
-	t.Stop()
-	return t
-}}
+var proposalTimers = sync.Pool{New: func() any { return stoppedTimer() }}
 
 // enqueue gives a proposal to the loop. After an error it was never proposed.
 func (n *Node) enqueue(p *proposal) error {

@@ -74,7 +74,7 @@ func (l *loop) passLogOn(request *raftpb.Message) {
 func (l *loop) extendLog(m *raftpb.Message) error {
 	l.handleReadies()
 	last, _ := l.storage.LastIndex() // never fails
-	unwritten := l.snapshots.incoming != nil || len(l.unwritten()) > 0
+	unwritten := l.snapshots.incoming != nil || len(l.toDisk.unwritten()) > 0
 	if l.leader != 0 || unwritten || last != m.GetIndex() || l.term < m.GetTerm() || l.replaying() {
 		return nil
 	}

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"sync"
 	"sync/atomic"
+
+	"pando/internal/host/wait"
 )
 
 // maxWaitingReads bounds the reads that wait for an index, a count.
@@ -94,14 +96,7 @@ func (q *readQueue) fail(err error) {
 }
 
 // Current reports whether a read of the state machine is linearizable without a ReadIndex. Any goroutine may call it.
-func (n *Node) Current() bool {
-	select {
-	case <-n.stop:
-		return false
-	default:
-		return n.reads.sole.Load()
-	}
-}
+func (n *Node) Current() bool { return !wait.Closed(n.stop) && n.reads.sole.Load() }
 
 // ReadIndex waits until everything that was committed when it was called has
 // been applied here. A read of the state machine after it is linearizable.
@@ -128,6 +123,8 @@ func (n *Node) awaitRead(ctx context.Context, early bool) error {
 
 // reads is what the loop knows of the questions.
 type reads struct {
+	n        *Node
+	first    uint64         // see firstQuestion
 	question uint64         // the number of the last question
 	asked    bool           // it may still be answered
 	answered []answeredRead // whose index is not applied yet
@@ -146,10 +143,10 @@ type answeredRead struct {
 func (l *loop) askReads() {
 	if !l.compat.readIndex() && l.n.cfg.Barrier != nil {
 		l.reads.asked = false
-		l.askByBarrier()
+		l.reads.askByBarrier(l.liveness.ticks)
 		return
 	}
-	l.forgetBarrier()
+	l.reads.forgetBarrier()
 	if l.reads.asked || !l.servesReads() || !l.n.reads.ask(l.reads.question+1) {
 		return
 	}
@@ -180,17 +177,17 @@ func (l *loop) servesReads() bool {
 // processes do not meet, because answers to an earlier process may still be on their way.
 func firstQuestion(process uint64) uint64 { return process >> 1 }
 
-// readAnswered takes the index for a question.
-func (l *loop) readAnswered(ctx []byte, index uint64) {
+// takeAnswer takes the index for a question.
+func (rs *reads) takeAnswer(ctx []byte, index, applied uint64) {
 	if len(ctx) != 8 {
 		return
 	}
 	question := binary.BigEndian.Uint64(ctx)
-	if question <= firstQuestion(l.forwarding.process) || question > l.reads.question {
+	if question <= rs.first || question > rs.question {
 		return
 	}
-	l.reads.asked = l.reads.asked && question < l.reads.question
-	all := l.n.reads.answered(question)
+	rs.asked = rs.asked && question < rs.question
+	all := rs.n.reads.answered(question)
 	later := all[:0]
 	for _, r := range all {
 		if r.early {
@@ -200,29 +197,29 @@ func (l *loop) readAnswered(ctx []byte, index uint64) {
 		}
 	}
 	if len(later) > 0 {
-		l.reads.answered = append(l.reads.answered, answeredRead{index: index, reads: later})
+		rs.answered = append(rs.answered, answeredRead{index: index, reads: later})
 	}
-	l.releaseReads()
+	rs.release(applied)
 }
 
-// releaseReads answers the reads whose index has been published.
-func (l *loop) releaseReads() {
-	for len(l.reads.answered) > 0 && l.reads.answered[0].index <= l.applied {
-		for _, r := range l.reads.answered[0].reads {
+// release answers the reads whose index has been published.
+func (rs *reads) release(applied uint64) {
+	for len(rs.answered) > 0 && rs.answered[0].index <= applied {
+		for _, r := range rs.answered[0].reads {
 			r.done <- nil
 		}
-		l.reads.answered = l.reads.answered[1:]
+		rs.answered = rs.answered[1:]
 	}
 }
 
-// failReads answers the reads whose index will not be published any more.
-func (l *loop) failReads() {
-	for _, p := range l.reads.answered {
+// fail answers the reads whose index will not be published any more.
+func (rs *reads) fail() {
+	for _, p := range rs.answered {
 		for _, r := range p.reads {
 			r.done <- ErrStopped
 		}
 	}
-	l.reads.answered = nil
+	rs.answered = nil
 }
 
 // barrier is a command that changes nothing. In a cluster with etcd members linearizable reads wait
@@ -234,19 +231,19 @@ type barrier struct {
 }
 
 // askByBarrier proposes a barrier for the reads that wait, unless one is under way.
-func (l *loop) askByBarrier() {
-	if l.reads.barrier.p != nil || !l.n.reads.ask(l.reads.question+1) {
+func (rs *reads) askByBarrier(tick uint64) {
+	if rs.barrier.p != nil || !rs.n.reads.ask(rs.question+1) {
 		return
 	}
-	l.reads.question++
-	id := l.n.NextID()
-	p := &proposal{id: id, data: l.n.cfg.Barrier(id), done: make(chan outcome, 1)}
-	if !l.n.waiters.add(p) || l.n.queue.put(p) != nil {
-		l.n.waiters.remove(p)
+	rs.question++
+	id := rs.n.NextID()
+	p := &proposal{id: id, data: rs.n.cfg.Barrier(id), done: make(chan outcome, 1)}
+	if !rs.n.waiters.add(p) || rs.n.queue.put(p) != nil {
+		rs.n.waiters.remove(p)
 		return // the next tick tries again
 	}
-	l.reads.barrier = barrier{p: p, question: l.reads.question, since: l.liveness.ticks}
-	l.n.nudge()
+	rs.barrier = barrier{p: p, question: rs.question, since: tick}
+	rs.n.nudge()
 }
 
 // passBarrier answers the reads of a barrier that has been applied here.
@@ -266,19 +263,19 @@ func (l *loop) passBarrier() {
 }
 
 // forgetBarrier leaves the reads of a barrier to the next question.
-func (l *loop) forgetBarrier() {
-	if l.reads.barrier.p != nil {
-		l.n.abandon(l.reads.barrier.p)
-		l.reads.barrier.p = nil
+func (rs *reads) forgetBarrier() {
+	if rs.barrier.p != nil {
+		rs.n.abandon(rs.barrier.p)
+		rs.barrier.p = nil
 	}
 }
 
 // checkBarrier gives up a barrier that was lost in an election, so that another one is proposed.
 // Each tick calls it.
-func (l *loop) checkBarrier() {
-	b := &l.reads.barrier
-	if b.p == nil || b.p.stamp == 0 || l.liveness.ticks-b.since < l.liveness.timeout/2 {
+func (rs *reads) checkBarrier(now *liveness) {
+	b := &rs.barrier
+	if b.p == nil || b.p.stamp == 0 || now.ticks-b.since < now.timeout/2 {
 		return
 	}
-	l.forgetBarrier()
+	rs.forgetBarrier()
 }

@@ -41,7 +41,7 @@ func TestAnswersToOtherQuestions(t *testing.T) {
 		return c
 	}
 	answer := func(question uint64) {
-		l.readAnswered(binary.BigEndian.AppendUint64(nil, question), l.applied)
+		l.reads.takeAnswer(binary.BigEndian.AppendUint64(nil, question), l.applied, l.applied)
 	}
 	first := ask()
 	asked := l.reads.question
@@ -125,7 +125,7 @@ func TestConfirmationBeforeApply(t *testing.T) {
 	if len(confirmed) > 0 {
 		t.Fatal("the leader is confirmed without a quorum")
 	}
-	l.readAnswered(binary.BigEndian.AppendUint64(nil, l.reads.question), l.applied+1)
+	l.reads.takeAnswer(binary.BigEndian.AppendUint64(nil, l.reads.question), l.applied+1, l.applied)
 	if len(confirmed) != 1 || len(readable) != 0 {
 		t.Errorf("%d confirmations and %d reads are answered", len(confirmed), len(readable))
 	}

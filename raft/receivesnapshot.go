@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
+	"pando/internal/host/wait"
 	"pando/raft/wal"
 	"pando/snapshot"
 )
@@ -160,12 +161,8 @@ func (n *Node) decode(m *raftpb.Message, file *snapshot.Received) (*incoming, er
 
 // awaitInstall gives a snapshot to the loop and waits until it is installed or refused.
 func (n *Node) awaitInstall(ctx context.Context, in *incoming) error {
-	select {
-	case n.incoming <- in:
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-n.stop:
-		return ErrStopped
+	if err := tellLoop(ctx, n, n.incoming, in); err != nil {
+		return err
 	}
 	select {
 	case err := <-in.answer:
@@ -204,10 +201,8 @@ type interruptible struct {
 }
 
 func (i *interruptible) Read(b []byte) (int, error) {
-	select {
-	case <-i.stop:
+	if wait.Closed(i.stop) {
 		return 0, ErrStopped
-	default:
 	}
 	if err := i.ctx.Err(); err != nil {
 		return 0, err
@@ -304,11 +299,7 @@ func (l *loop) installed(p published) {
 		l.membership.current = nil
 		c.done <- ErrInDoubt
 	}
-	for _, m := range done {
-		for _, r := range m.GetResponses() {
-			l.route(r)
-		}
-	}
+	l.respond(done)
 	l.n.snaps.adopt(in.file.File())
 	l.n.log.Info("installed a snapshot", zap.String("from", FormatID(in.message.GetFrom())),
 		zap.Uint64("index", p.index), zap.Uint64("term", p.term), zap.Int64("bytes", in.file.Size))

@@ -1,8 +1,6 @@
 package raft
 
 import (
-	"fmt"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 )
@@ -157,15 +155,4 @@ func (l *loop) nextApply(busy bool) *applyWork {
 		return nil
 	}
 	return w
-}
-
-// endProcess makes a panic in the loop, or in what follows from it, the end of the process, whoever
-// runs the loop: callers that answer requests recover from panics, and the engine would stand still
-// in the middle of something.
-func endProcess() {
-	if p := recover(); p != nil {
-		why := fmt.Sprintf("%v\n\n%s", p, debug.Stack())
-		go func() { panic(why) }()
-		select {} // nothing more happens here
-	}
 }

@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 	"go.uber.org/zap"
 
+	"pando/internal/host/wait"
 	"pando/snapshot"
 )
 
@@ -47,6 +48,8 @@ const (
 
 // snapshots are on their way from or to other members.
 type snapshots struct {
+	n         *Node
+	storage   *logStorage          // keeps the entries that follow a snapshot on its way
 	incoming  *incoming            // from the leader
 	transfers map[uint64]*transfer // to other members
 	overflows map[uint64]int       // how often the log outgrew a member's transfer, see compact
@@ -67,36 +70,36 @@ type transfer struct {
 }
 
 // beginTransfer starts a sender for a snapshot that the library wants to send.
-func (l *loop) beginTransfer(m *raftpb.Message) {
+func (s *snapshots) beginTransfer(m *raftpb.Message, applied, replayed uint64) {
 	to := m.GetTo()
 	ctx, cancel := context.WithCancel(context.Background())
-	t := &transfer{to: to, index: l.applied, cancel: cancel, reported: make(chan bool, 1), done: make(chan struct{})}
-	s := &sender{n: l.n, transfer: t, message: m, replayed: l.startup.replayTo}
-	if before := l.snapshots.transfers[to]; before != nil {
+	t := &transfer{to: to, index: applied, cancel: cancel, reported: make(chan bool, 1), done: make(chan struct{})}
+	next := &sender{n: s.n, transfer: t, message: m, replayed: replayed}
+	if before := s.transfers[to]; before != nil {
 		before.cancel()
-		s.after = before.done
+		next.after = before.done
 	}
-	first, _ := l.storage.FirstIndex() // never fails
-	s.least = first - 1
-	if f := l.n.snaps.newest.Load(); s.good(f) {
+	first, _ := s.storage.FirstIndex() // never fails
+	next.least = first - 1
+	if f := s.n.snaps.newest.Load(); next.good(f) {
 		t.index = f.Meta.Index
 	} else {
-		s.least = l.applied
+		next.least = applied
 	}
-	if l.snapshots.overflows[to] > 1 {
-		s.pause = lagPause
-		l.n.log.Error("a member cannot catch up: while it takes a snapshot, more is written than is kept for it; the next one goes later",
+	if s.overflows[to] > 1 {
+		next.pause = lagPause
+		s.n.log.Error("a member cannot catch up: while it takes a snapshot, more is written than is kept for it; the next one goes later",
 			zap.String("member", FormatID(to)), zap.Duration("pause", lagPause))
 	}
-	l.snapshots.transfers[to] = t
-	l.pin()
-	l.n.snaps.senders.Add(1)
-	l.n.cfg.env.send(s, ctx)
+	s.transfers[to] = t
+	s.pin()
+	s.n.snaps.senders.Add(1)
+	s.n.cfg.env.startSender(ctx, next)
 }
 
 // transferEnded tells the library how a transfer ended.
-func (l *loop) transferEnded(t *transfer) {
-	if l.snapshots.transfers[t.to] != t {
+func (s *snapshots) transferEnded(rn *etcdraft.RawNode, t *transfer) {
+	if s.transfers[t.to] != t {
 		return // another one has taken its place
 	}
 	status := etcdraft.SnapshotFinish
@@ -105,83 +108,83 @@ func (l *loop) transferEnded(t *transfer) {
 	}
 	switch t.sent = t.err == nil; {
 	case t.over:
-		delete(l.snapshots.transfers, t.to)
+		delete(s.transfers, t.to)
 	case t.sent:
-		l.n.log.Info("a member has received its snapshot", zap.String("member", FormatID(t.to)))
+		s.n.log.Info("a member has received its snapshot", zap.String("member", FormatID(t.to)))
 	default:
-		delete(l.snapshots.transfers, t.to)
-		l.n.log.Warn("a snapshot did not reach its member; it is sent again if it is needed",
+		delete(s.transfers, t.to)
+		s.n.log.Warn("a snapshot did not reach its member; it is sent again if it is needed",
 			zap.String("member", FormatID(t.to)), zap.Error(t.err))
 	}
 	if !t.over {
-		l.rn.ReportSnapshot(t.to, status)
+		rn.ReportSnapshot(t.to, status)
 	}
-	l.pin()
+	s.pin()
 }
 
 // checkTransfers ends the transfers of members that follow the log again, or are gone. Each tick
 // calls it.
-func (l *loop) checkTransfers() {
-	if len(l.snapshots.transfers) == 0 {
+func (s *snapshots) checkTransfers(rn *etcdraft.RawNode, members *liveness) {
+	if len(s.transfers) == 0 {
 		return
 	}
 	needs := map[uint64]bool{}
-	l.rn.WithProgress(func(id uint64, _ etcdraft.ProgressType, pr tracker.Progress) {
-		needs[id] = !l.liveness.silent(id) && pr.State != tracker.StateReplicate
+	rn.WithProgress(func(id uint64, _ etcdraft.ProgressType, pr tracker.Progress) {
+		needs[id] = !members.silent(id) && pr.State != tracker.StateReplicate
 		if pr.State == tracker.StateReplicate {
-			delete(l.snapshots.overflows, id)
+			delete(s.overflows, id)
 		}
 	})
-	for id, t := range l.snapshots.transfers {
+	for id, t := range s.transfers {
 		if t.sent && !needs[id] {
-			delete(l.snapshots.transfers, id)
+			delete(s.transfers, id)
 		}
 	}
-	l.pin()
+	s.pin()
 }
 
 // endTransfers cancels all transfers, because this member does not lead any more.
-func (l *loop) endTransfers() {
-	for id, t := range l.snapshots.transfers {
+func (s *snapshots) endTransfers() {
+	for id, t := range s.transfers {
 		t.over = true
 		t.cancel()
 		if t.sent {
-			delete(l.snapshots.transfers, id)
+			delete(s.transfers, id)
 		}
 	}
-	clear(l.snapshots.overflows)
-	l.pin()
+	clear(s.overflows)
+	s.pin()
 }
 
 // pin has the log kept from the snapshot of the slowest transfer on.
-func (l *loop) pin() {
-	l.storage.pinned = 0
-	for _, t := range l.snapshots.transfers {
-		if i := t.index; !t.over && i > 0 && (l.storage.pinned == 0 || i < l.storage.pinned) {
-			l.storage.pinned = i
+func (s *snapshots) pin() {
+	s.storage.pinned = 0
+	for _, t := range s.transfers {
+		if i := t.index; !t.over && i > 0 && (s.storage.pinned == 0 || i < s.storage.pinned) {
+			s.storage.pinned = i
 		}
 	}
 }
 
 // compact bounds the log in memory. If it outgrows what is kept for a transfer, the member needs
 // another snapshot.
-func (l *loop) compact() {
-	lost, err := l.storage.compact(l.applied)
-	if err == nil && l.applied > 0 && l.n.hooks.JoinBySnapshot() {
-		err = l.storage.dropFirstEntry()
+func (s *snapshots) compact(applied uint64) {
+	lost, err := s.storage.compact(applied)
+	if err == nil && applied > 0 && s.n.hooks.JoinBySnapshot() {
+		err = s.storage.dropFirstEntry()
 	}
 	if err != nil {
-		l.n.fail(err)
+		s.n.fail(err)
 	}
 	if !lost {
 		return
 	}
-	for id, t := range l.snapshots.transfers {
+	for id, t := range s.transfers {
 		if t.index > 0 && !t.over {
 			t.index = 0
-			l.snapshots.overflows[id]++
-			l.n.log.Warn("more was written than is kept for a member that takes a snapshot: it will need another one",
-				zap.String("member", FormatID(id)), zap.Int("limit", l.storage.keepPinned))
+			s.overflows[id]++
+			s.n.log.Warn("more was written than is kept for a member that takes a snapshot: it will need another one",
+				zap.String("member", FormatID(id)), zap.Int("limit", s.storage.keepPinned))
 		}
 	}
 }
@@ -197,41 +200,29 @@ type sender struct {
 	pause    time.Duration // before anything is sent
 }
 
-func (s *sender) start(ctx context.Context) {
-	s.n.wg.Go(func() { s.run(ctx) })
-}
-
 func (s *sender) run(ctx context.Context) {
 	t := s.transfer
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	unregister := make(chan struct{})
 	s.n.wg.Go(func() { // the node's end is the transfer's
-		select {
-		case <-s.n.stop:
-			cancel()
-		case <-unregister:
-		}
+		wait.For(ctx, s.n.stop)
+		cancel()
 	})
-	defer close(unregister)
 	t.err = s.send(ctx)
 	s.n.snaps.senderEnded()
 	if t.err != nil {
-		_ = sleep(ctx, snapshotPause) // no matter why it ended
+		wait.Sleep(ctx, snapshotPause) // no matter why it ended
 	}
 	close(t.done)
-	select {
-	case s.n.transferred <- t:
-	case <-s.n.stop:
-	}
+	_ = tellLoop(context.Background(), s.n, s.n.transferred, t) // a stopped node needs no outcome
 }
 
 func (s *sender) send(ctx context.Context) error {
 	if s.after != nil {
 		<-s.after
 	}
-	if err := sleep(ctx, s.pause); err != nil {
-		return err
+	if !wait.Sleep(ctx, s.pause) {
+		return ctx.Err()
 	}
 	f, err := s.file(ctx)
 	if err != nil {
@@ -267,9 +258,7 @@ func (s *sender) file(ctx context.Context) (*snapshot.File, error) {
 			return f, nil
 		}
 		snaps.askForWhole()
-		select {
-		case <-changed:
-		case <-ctx.Done():
+		if !wait.For(ctx, changed) {
 			return nil, ctx.Err()
 		}
 	}
@@ -310,20 +299,5 @@ func (s *sender) sendWhole(ctx context.Context, m *raftpb.Message, f *snapshot.F
 		return nil
 	case <-ctx.Done():
 		return fmt.Errorf("waiting for the outcome: %w", ctx.Err())
-	}
-}
-
-// sleep waits; its error is that of ctx.
-func sleep(ctx context.Context, d time.Duration) error {
-	if d <= 0 {
-		return ctx.Err()
-	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }

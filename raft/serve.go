@@ -7,28 +7,29 @@ import (
 
 // timers run out on the loop's own goroutine.
 type timers struct {
-	tick     *time.Timer // what clock resets
-	commits  *time.Timer // what outbox.later resets
-	campaign *time.Timer // what failover.campaignIn resets
+	tick     *time.Timer // of the clock
+	commits  *time.Timer // of the outbox
+	campaign *time.Timer // of the failover
+}
+
+func stoppedTimer() *time.Timer {
+	t := time.NewTimer(time.Hour)
+	t.Stop()
+	return t
 }
 
 // share makes the timers, and lets callers run the loop from now on.
 func (l *loop) share() {
 	l.timers.tick = time.NewTimer(l.n.cfg.Heartbeat)
-	l.clock = newClock(l.n.cfg.Heartbeat, l.n.cfg.Election, l.n.cfg.env.now, l.timers.tick.Reset)
-	l.timers.campaign = time.NewTimer(time.Hour)
-	l.timers.campaign.Stop()
-	l.failover.campaignIn = l.timers.campaign.Reset
-	l.timers.commits = time.NewTimer(time.Hour)
-	l.timers.commits.Stop()
-	l.outbox.later = l.timers.commits.Reset
+	l.clock = newClock(l.n.cfg.Heartbeat, l.n.cfg.Election, l.n.cfg.env, l.timers.tick)
+	l.timers.campaign, l.timers.commits = stoppedTimer(), stoppedTimer()
+	l.failover.timer, l.outbox.timer = l.timers.campaign, l.timers.commits
 	l.runner.shared = true
 }
 
 // serve is the loop's own goroutine.
 func (l *loop) serve() {
-	defer l.n.wg.Done()
-	defer l.failReads()
+	defer l.reads.fail()
 	defer l.handBack()
 	defer l.timers.tick.Stop()
 	defer l.timers.campaign.Stop()
@@ -47,7 +48,7 @@ func (l *loop) serve() {
 		case <-l.timers.campaign.C:
 			l.handle(l.campaignEarly)
 		case <-l.timers.commits.C:
-			l.handle(l.sendDelayed)
+			l.handle(l.outbox.sendDelayed)
 		case answer := <-l.n.inspections:
 			l.handle(func() { answer <- l.rn.Status() })
 		case asked := <-l.n.handOver:
@@ -55,7 +56,7 @@ func (l *loop) serve() {
 		case in := <-l.n.incoming:
 			l.handle(func() { l.snapshots.incoming = in })
 		case t := <-l.n.transferred:
-			l.handle(func() { l.transferEnded(t) })
+			l.handle(func() { l.snapshots.transferEnded(l.rn, t) })
 		case q := <-l.toApplier.confRequests:
 			l.handle(func() { l.applyConf(q) })
 		case <-l.n.stop:
@@ -94,9 +95,9 @@ func (l *loop) tick() {
 	l.promoteLearner()
 	l.measurePaces()
 	l.leaveIfRemoved()
-	l.checkTransfers()
+	l.snapshots.checkTransfers(l.rn, &l.liveness)
 	l.reads.asked = false // ask again: the library may have dropped the question
-	l.checkBarrier()
+	l.reads.checkBarrier(&l.liveness)
 	l.checkReady()
 	l.noteSpace()
 	l.leaveFullDisk()
@@ -117,8 +118,8 @@ func (l *loop) handBack() {
 	l.n.apply.mu.Lock()
 	//lint:ignore SA2001 a caller that applies in the applier's place has come to an end then
 	l.n.apply.mu.Unlock()
-	l.failChanges()
-	l.endTransfers()
+	l.membership.fail()
+	l.snapshots.endTransfers()
 	if l.toDisk.busy {
 		if durable := <-l.n.disk.done; !durable {
 			l.toDisk.waiting = nil // nothing may be written over a hole

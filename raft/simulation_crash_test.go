@@ -41,8 +41,8 @@ func (m *simMember) stop() {
 			m.s.check.stored(m, *w)
 		}
 	}
-	n.loop.failChanges()
-	n.loop.endTransfers()
+	n.loop.membership.fail()
+	n.loop.snapshots.endTransfers()
 	if w := n.loop.lastWork(); len(w.messages) > 0 {
 		n.disk.carryOut(w)
 	}

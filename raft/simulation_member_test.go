@@ -63,14 +63,7 @@ func (m *simMember) simConfig() Config {
 			return b, nil
 		},
 		Barrier: func(id uint64) []byte { return simCommand(id, 0) },
-		env: &environment{
-			now: m.now, random: m.s.rng.Uint64,
-			askLoop: m.askLoop, waitForRoom: m.waitForRoom, send: m.beginSending,
-			askDisk: (*disk).record,
-			both:    func(a, b func()) { a(); b() },
-			onPanic: func() {}, // the simulation has its own
-			inline:  true,
-		},
+		env:     m,
 	}
 	if m.sm.half != nil {
 		cfg.Restored = func(index, last uint64) error { return m.sm.half.open(m, index, last) }
@@ -84,6 +77,16 @@ func (m *simMember) simConfig() Config {
 	}
 	return cfg
 }
+
+type timerFunc func(time.Duration) bool
+
+func (f timerFunc) Reset(d time.Duration) bool { return f(d) }
+
+func (m *simMember) random() uint64                        { return m.s.rng.Uint64() }
+func (*simMember) inline() bool                            { return true }
+func (*simMember) askDisk(d *disk, r snapshotRecord) error { return d.record(r) }
+func (*simMember) both(a, b func())                        { a(); b() }
+func (*simMember) onPanic()                                {} // the simulation has its own
 
 func (m *simMember) now() time.Time {
 	return time.Unix(1e9, 0).Add(time.Duration(float64(m.s.now) * m.rate))
@@ -119,9 +122,9 @@ func (m *simMember) start() {
 		return
 	}
 	m.node = n
-	n.loop.failover.campaignIn = m.hurry
-	n.loop.outbox.later = m.later
-	m.clock = newClock(n.cfg.Heartbeat, n.cfg.Election, m.now, m.resetTimer)
+	n.loop.failover.timer = timerFunc(m.hurry)
+	n.loop.outbox.timer = timerFunc(m.later)
+	m.clock = newClock(n.cfg.Heartbeat, n.cfg.Election, m, timerFunc(m.resetTimer))
 	m.resetTimer(n.cfg.Heartbeat)
 	m.told = false
 	m.publish()
@@ -159,7 +162,7 @@ func (m *simMember) hurry(d time.Duration) bool {
 
 // later stands for the timer in loop.serve.
 func (m *simMember) later(d time.Duration) bool {
-	m.after(d, func() { m.ask(m.node.loop.sendDelayed) })
+	m.after(d, func() { m.ask(m.node.loop.outbox.sendDelayed) })
 	return true
 }
 

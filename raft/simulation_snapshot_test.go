@@ -30,7 +30,7 @@ type sendingTo struct {
 	next  <-chan struct{} // of the snapshot that was asked for
 }
 
-func (m *simMember) beginSending(s *sender, ctx context.Context) {
+func (m *simMember) startSender(ctx context.Context, s *sender) {
 	x := &sendingTo{m: m, life: m.life, s: s, ctx: ctx}
 	m.after(0, x.waitForBefore)
 }
@@ -140,7 +140,7 @@ func (x *sendingTo) end(err error) {
 	}
 	x.m.after(pause, func() {
 		close(t.done)
-		x.m.ask(func() { x.m.node.loop.transferEnded(t) })
+		x.m.ask(func() { x.m.node.loop.snapshots.transferEnded(x.m.node.loop.rn, t) })
 	})
 }
 

@@ -61,7 +61,7 @@ func (l *loop) feedDiskNow() {
 	}
 	w.commits = l.commitsAlone(w.messages)
 	if !w.syncAll {
-		w.note = l.onlyCommit(w.messages)
+		w.note = l.toDisk.onlyCommit(w.messages)
 	}
 	l.toDisk.writing, l.toDisk.waiting = w.messages, slices.Clone(l.toDisk.waiting[n:])
 	l.toDisk.busy, l.toDisk.busySince, l.toDisk.bytes = true, l.liveness.ticks, entryBytes(l.toDisk.waiting...)
@@ -83,12 +83,12 @@ func anyResponse(ms []*raftpb.Message) bool {
 }
 
 // onlyCommit returns the commit index in a batch that has nothing else, and 0 for any other batch.
-func (l *loop) onlyCommit(batch []*raftpb.Message) (index uint64) {
+func (d *toDisk) onlyCommit(batch []*raftpb.Message) (index uint64) {
 	if anyResponse(batch) {
 		return 0
 	}
 	for _, m := range batch {
-		if hasSnapshot(m) || m.Term != nil && l.toDisk.ballot != (ballot{m.GetTerm(), m.GetVote()}) {
+		if hasSnapshot(m) || m.Term != nil && d.ballot != (ballot{m.GetTerm(), m.GetVote()}) {
 			return 0
 		}
 		index = max(index, m.GetCommit())
@@ -99,9 +99,7 @@ func (l *loop) onlyCommit(batch []*raftpb.Message) (index uint64) {
 // entryBytes is the size of the entries in messages.
 func entryBytes(ms ...*raftpb.Message) (n int) {
 	for _, m := range ms {
-		for _, e := range m.GetEntries() {
-			n += len(e.GetData())
-		}
+		n += dataBytes(m.GetEntries())
 	}
 	return n
 }
@@ -113,13 +111,8 @@ func (l *loop) commitsAlone(batch []*raftpb.Message) uint64 {
 	if !l.leading || !l.lone() || l.applied < l.membership.logged {
 		return 0
 	}
-	for _, m := range slices.Backward(batch) {
-		if ents := m.GetEntries(); len(ents) > 0 {
-			if last := ents[len(ents)-1]; last.GetTerm() == l.term {
-				return last.GetIndex()
-			}
-			return 0
-		}
+	if last := lastEntry(batch); last.GetTerm() == l.term {
+		return last.GetIndex()
 	}
 	return 0
 }
@@ -198,11 +191,7 @@ func (l *loop) written() {
 			return
 		}
 	}
-	for _, m := range done {
-		for _, r := range m.GetResponses() {
-			l.route(r)
-		}
-	}
+	l.respond(done)
 }
 
 // noteSpace refuses proposals while the next log segment cannot be prepared, which is long before

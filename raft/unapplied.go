@@ -19,15 +19,15 @@ func (n *Node) Unapplied() []*raftpb.Entry {
 	if from := max(l.applied+1, first); from <= last {
 		stored, _ = l.storage.Entries(from, last+1, math.MaxUint64) // the range is held
 	}
-	all := slices.Concat(stored, l.unwritten())
+	all := slices.Concat(stored, l.toDisk.unwritten())
 	l.runner.mu.Unlock()
 	n.nudge() // for those who found the loop taken meanwhile
 	return all
 }
 
 // unwritten returns the entries that are on their way to the disk.
-func (l *loop) unwritten() (entries []*raftpb.Entry) {
-	for _, m := range slices.Concat(l.toDisk.writing, l.toDisk.waiting) {
+func (d *toDisk) unwritten() (entries []*raftpb.Entry) {
+	for _, m := range slices.Concat(d.writing, d.waiting) {
 		entries = append(entries, m.GetEntries()...)
 	}
 	return entries

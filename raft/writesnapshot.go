@@ -139,7 +139,6 @@ func (s *snapshotter) dropJob() error {
 }
 
 func (s *snapshotter) run() {
-	defer s.n.wg.Done()
 	for {
 		select {
 		case j := <-s.jobs:
@@ -277,12 +276,7 @@ func (s *snapshotter) senderEnded() {
 	}
 }
 
-func (s *snapshotter) tidySoon() {
-	select {
-	case s.tidyNow <- struct{}{}:
-	default:
-	}
-}
+func (s *snapshotter) tidySoon() { wake(s.tidyNow) }
 
 // keepAlso makes f the newest snapshot, unless there is a newer one.
 func (s *snapshotter) keepAlso(f snapshot.File) {

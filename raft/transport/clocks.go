@@ -12,6 +12,8 @@ import (
 
 	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
 	"go.uber.org/zap"
+
+	"pando/internal/host/wait"
 )
 
 const (
@@ -55,18 +57,9 @@ func (t *Transport) silence() {
 
 // compareClocks warns of peers whose clock differs from this member's: keys expire by the clock of whoever leads.
 func (t *Transport) compareClocks() {
-	defer t.running.Done()
-	next := time.NewTimer(firstComparison)
-	defer next.Stop()
-	for {
-		select {
-		case <-next.C:
-			for id, urls := range t.peerURLs() {
-				t.compareClock(id, urls)
-			}
-			next.Reset(comparisonInterval)
-		case <-t.ctx.Done():
-			return
+	for pause := firstComparison; wait.Sleep(t.ctx, pause); pause = comparisonInterval {
+		for id, urls := range t.peerURLs() {
+			t.compareClock(id, urls)
 		}
 	}
 }

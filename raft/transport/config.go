@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -76,15 +77,9 @@ func (c *Config) check() error {
 	if c.Connected == nil {
 		c.Connected = func(uint64) {}
 	}
-	if c.Logger == nil {
-		c.Logger = zap.NewNop()
-	}
-	if c.DialTimeout == 0 {
-		c.DialTimeout = time.Second
-	}
-	if c.Silence == 0 {
-		c.Silence = 500 * time.Millisecond
-	}
+	c.Logger = cmp.Or(c.Logger, zap.NewNop())
+	c.DialTimeout = cmp.Or(c.DialTimeout, time.Second)
+	c.Silence = cmp.Or(c.Silence, 500*time.Millisecond)
 	if c.TLS == nil {
 		var err error
 		if c.TLS, err = tlsconfig.Load(tlsconfig.Options{Port: "peer"}); err != nil {

@@ -9,6 +9,8 @@ import (
 
 	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
 	"go.uber.org/zap"
+
+	"pando/internal/host/wait"
 )
 
 // refusal is the answer to a request that is not carried out.
@@ -140,15 +142,10 @@ const awaitPause = 50 * time.Millisecond
 // await reports whether a condition holds. A request for a stream or a presence waits for it, up to
 // Config.AwaitMembers.
 func (t *Transport) await(r *http.Request, holds func() bool) bool {
+	ctx, cancel := t.whileRunning(r.Context())
+	defer cancel()
 	for waited := time.Duration(0); !holds(); waited += awaitPause {
-		if r.Method != http.MethodGet || waited >= t.cfg.AwaitMembers {
-			return false
-		}
-		select {
-		case <-time.After(awaitPause):
-		case <-r.Context().Done():
-			return false
-		case <-t.ctx.Done():
+		if r.Method != http.MethodGet || waited >= t.cfg.AwaitMembers || !wait.Sleep(ctx, awaitPause) {
 			return false
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"pando/internal/host/wait"
 	"pando/socket"
 )
 
@@ -147,12 +148,7 @@ func (s *stream) end() {
 
 // writePending writes what could not be written at once, until ctx ends.
 func (s *stream) writePending(ctx context.Context) {
-	for {
-		select {
-		case <-s.wake:
-		case <-ctx.Done():
-			return
-		}
+	for wait.For(ctx, s.wake) {
 		for b := s.take(); len(b) > 0; b = s.take() {
 			if err := s.write(b); err != nil {
 				s.end()

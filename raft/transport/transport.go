@@ -97,14 +97,12 @@ func New(cfg Config) (*Transport, error) {
 
 // Start comes before all other methods but Stop, once.
 func (t *Transport) Start() {
-	t.running.Add(2)
-	go t.awaitExpulsion()
-	go t.compareClocks()
+	t.running.Go(t.awaitExpulsion)
+	t.running.Go(t.compareClocks)
 }
 
 // awaitExpulsion ends at the first critical error, which is always that this member was removed, or at Stop.
 func (t *Transport) awaitExpulsion() {
-	defer t.running.Done()
 	select {
 	case err := <-t.raft.ErrorC:
 		t.cfg.Expelled(err)

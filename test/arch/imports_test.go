@@ -86,8 +86,8 @@ var mayImport = map[string][]string{
 	},
 	"internal/cluster/voters": {},
 	"internal/guard/access":   {"auth", "internal/cluster/compat", "store"},
-	"internal/guard/budget":   {},
-	"internal/guard/rpcmeter": {"internal/guard/budget"},
+	"internal/guard/budget":   {"internal/host/wait"},
+	"internal/guard/rpcmeter": {"internal/guard/budget", "internal/host/wait"},
 	"internal/history/audit":  {"fsys", "internal/history/traffic", "internal/host/room"},
 	"internal/history/autobackup": {
 		"backup", "fsys", "internal/host/datadir", "internal/host/room", "internal/v3db", "snapshot",
@@ -135,13 +135,14 @@ var mayImport = map[string][]string{
 		"fsys", "internal/cluster/identity", "internal/host/datadir", "internal/host/durable", "urls",
 	},
 	"raft": {
-		"fsys", "internal/cluster/voters", "raft/recovery", "raft/wal", "snapshot",
+		"fsys", "internal/cluster/voters", "internal/host/wait", "raft/recovery", "raft/wal",
+		"snapshot",
 	},
 	"raft/recovery": {
 		"fsys", "internal/host/datadir", "internal/v3db/boltpage", "internal/v3db/livecopy", "raft/wal",
 		"snapshot",
 	},
-	"raft/transport": {"etcdversion", "socket", "tlsconfig"},
+	"raft/transport": {"etcdversion", "internal/host/wait", "socket", "tlsconfig"},
 	"raft/wal":       {"fsys", "internal/host/room", "protofields"},
 	"server": {
 		"auth", "config", "discovery", "etcdversion", "eventhistory", "fsys", "httpapi",

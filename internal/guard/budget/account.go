@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"pando/internal/host/wait"
 )
 
 const (
@@ -97,20 +99,18 @@ func (a *Account) Cut(why string) {
 
 // CutWhen cuts the connection once a condition holds. A goroutine polls it until stop is called.
 func (a *Account) CutWhen(why string, holds func() bool) (stop func()) {
-	stopped := make(chan struct{})
+	ctx, cancel := context.WithCancel(context.Background())
 	var polling sync.WaitGroup
 	polling.Go(func() {
-		for tick := time.Tick(searchEvery); !holds(); {
-			select {
-			case <-tick:
-			case <-stopped:
+		for !holds() {
+			if !wait.Sleep(ctx, searchEvery) {
 				return
 			}
 		}
 		a.Cut(why)
 	})
 	return func() {
-		close(stopped)
+		cancel()
 		polling.Wait()
 	}
 }

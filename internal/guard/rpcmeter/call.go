@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pando/internal/guard/budget"
+	"pando/internal/host/wait"
 )
 
 const (
@@ -134,9 +135,7 @@ func (c *Call) Retry(reserve func() bool) error {
 		if waited += pause; waited > retryTime {
 			return asStatus(budget.ErrMemory)
 		}
-		select {
-		case <-time.After(pause):
-		case <-c.Done():
+		if !wait.Sleep(c, pause) {
 			return status.FromContextError(c.Err()).Err()
 		}
 	}

@@ -3,6 +3,8 @@ package rpcmeter
 import (
 	"context"
 	"time"
+
+	"pando/internal/host/wait"
 )
 
 // Answers are built faster than they are sent. Many large ones at once would all be in memory
@@ -36,9 +38,7 @@ func (c *Call) Pace() {
 		return
 	}
 	for before, drained := c.held(), time.Now(); before >= crowded && time.Since(drained) < stall; {
-		select {
-		case <-time.After(drainStep):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, drainStep) {
 			return
 		}
 		now := c.held()
