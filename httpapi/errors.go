@@ -9,6 +9,8 @@ import (
 
 	"pando/auth"
 	"pando/eventhistory"
+	"pando/internal/cluster/peer"
+	"pando/internal/member/outcome"
 	"pando/store"
 )
 
@@ -17,7 +19,7 @@ import (
 // the client has gone away, it closes the connection instead.
 func (h *handler) fail(w http.ResponseWriter, r *http.Request, err error) int {
 	var v2 *store.Error
-	var failure *Failure
+	failure := failureOf(err)
 	var cleared *eventhistory.ClearedError
 	status := http.StatusInternalServerError
 	switch {
@@ -33,7 +35,7 @@ func (h *handler) fail(w http.ResponseWriter, r *http.Request, err error) int {
 	case errors.As(err, &cleared):
 		v2 = store.NewError(store.CodeIndexCleared, cleared.Error(), cleared.Index)
 		status = v2.Status()
-	case errors.As(err, &failure):
+	case failure != nil:
 		v2, status = store.NewError(store.CodeRaftInternal, failure.Cause, 0), failure.Status
 	case mustCutConnection(err):
 		panic(http.ErrAbortHandler)
@@ -43,6 +45,30 @@ func (h *handler) fail(w http.ResponseWriter, r *http.Request, err error) int {
 	}
 	h.writeError(w, r, v2, status)
 	return status
+}
+
+// failureOf returns the Failure that err is or stands for, and nil if there is none.
+func failureOf(err error) *Failure {
+	e, ok := errors.AsType[*outcome.Error](err)
+	if !ok {
+		failure, _ := errors.AsType[*Failure](err)
+		return failure
+	}
+	switch e.Kind {
+	case outcome.InDoubt, outcome.TooFewStarted:
+		return &Failure{http.StatusInternalServerError, e.Error()}
+	case outcome.Unavailable, outcome.Busy, outcome.DiskFull, outcome.NotCapable:
+		return &Failure{http.StatusServiceUnavailable, e.Error()}
+	case outcome.TooLarge:
+		return &Failure{http.StatusRequestEntityTooLarge, e.Error()}
+	case outcome.Invalid:
+		return &Failure{http.StatusBadRequest, e.Error()}
+	case outcome.UnknownMember:
+		return &Failure{http.StatusNotFound, e.Error()}
+	case outcome.RemovedMember:
+		return &Failure{http.StatusGone, e.Error()}
+	}
+	return &Failure{http.StatusConflict, e.Error()}
 }
 
 // mustCutConnection reports whether the server stops or the client has gone away.
@@ -56,19 +82,22 @@ func mustCutConnection(err error) bool {
 func (h *handler) failMessage(w http.ResponseWriter, r *http.Request, err error) {
 	var change *MemberError
 	var record *auth.Error
-	var failure *Failure
+	var refused *peer.Refusal
+	failure := failureOf(err)
 	switch {
 	case errors.Is(err, errNotServed):
 		http.Error(w, err.Error(), http.StatusNotFound)
 	case errors.As(err, &change):
 		writeMessage(w, change.Status, change.Message)
+	case errors.As(err, &refused): // by a feature that serves a route itself
+		writeMessage(w, refused.Status, refused.Message)
 	case errors.As(err, &record):
 		writeMessage(w, record.Status, record.Message)
 	case errors.Is(err, auth.ErrDenied):
 		writeMessage(w, http.StatusUnauthorized, causeCredentials)
 	case errors.Is(err, auth.ErrBusy):
 		writeMessage(w, http.StatusServiceUnavailable, causeTooMany)
-	case errors.As(err, &failure) && failure.Status != http.StatusInternalServerError:
+	case failure != nil && failure.Status != http.StatusInternalServerError:
 		writeMessage(w, failure.Status, failure.Cause)
 	case failure != nil && isEnrollment(r): // etcd has no such routes, and their requests can be repeated
 		writeMessage(w, http.StatusServiceUnavailable, failure.Cause)

@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/history/traffic"
+	"pando/internal/member/outcome"
 	"pando/slowlog"
 )
 
@@ -40,11 +41,7 @@ func (noObserver) Slow() {}
 func (noObserver) KeyV2(string) {}
 
 // Timing tells where the time of a command went. Server.Do fills in the one that TimingOf returns.
-type Timing struct {
-	Queue  time.Duration // until it was in the leader's log, or on the way there
-	Commit time.Duration // until it was committed: the sync here and that of a majority
-	Apply  time.Duration // until it was applied and could be read
-}
+type Timing = outcome.Timing
 
 // timingContext is a context with a Timing. It must not be used for a second command: a timeout
 // that passes just as Server.Do returns still reads it, from a goroutine of package context.
@@ -53,11 +50,9 @@ type timingContext struct {
 	timing Timing
 }
 
-type timingKey struct{}
-
 // Value finds the Timing.
 func (t *timingContext) Value(key any) any {
-	if key == (timingKey{}) {
+	if key == (outcome.TimingKey{}) {
 		return &t.timing
 	}
 	return t.Context.Value(key)
@@ -65,7 +60,7 @@ func (t *timingContext) Value(key any) any {
 
 // TimingOf returns the Timing to fill in for a command, nil if nobody asks for one.
 func TimingOf(ctx context.Context) *Timing {
-	t, _ := ctx.Value(timingKey{}).(*Timing)
+	t, _ := ctx.Value(outcome.TimingKey{}).(*Timing)
 	return t
 }
 

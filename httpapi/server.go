@@ -3,7 +3,6 @@ package httpapi
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"net/http"
 	"time"
 
@@ -17,6 +16,7 @@ import (
 	"pando/internal/history/past"
 	"pando/internal/history/tracing"
 	"pando/internal/history/traffic"
+	"pando/internal/member/outcome"
 	"pando/slowlog"
 	"pando/store"
 )
@@ -71,7 +71,7 @@ type Failure struct {
 func (f *Failure) Error() string { return f.Cause }
 
 // ErrStopped says that the server is going down: the connection is cut without an answer.
-var ErrStopped = errors.New("the server is stopping")
+var ErrStopped = outcome.ErrStopped
 
 // Options configure the client port.
 type Options struct {

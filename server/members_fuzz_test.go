@@ -1,8 +1,12 @@
 package server
 
 import (
+	"context"
 	"net/http"
 	"testing"
+
+	"pando/internal/cluster/peer"
+	"pando/internal/member/changes"
 )
 
 // FuzzTakeChange: what is handed over on the peer port as a change of the membership. A member that leads answers all of it,
@@ -15,18 +19,20 @@ func FuzzTakeChange(f *testing.F) {
 		f.Add([]byte(body))
 	}
 	s, _ := startHere(f)
-	if err := s.WaitReady(f.Context()); err != nil {
+	if err := s.member.WaitReady(f.Context()); err != nil {
 		f.Fatal(err)
 	}
+	var port oneRoute
+	changes.New(s.member, &port, nil)
 	f.Fuzz(func(t *testing.T, body []byte) {
-		status, _ := s.answerChange(t.Context(), body)
+		status, _ := port.answer(t.Context(), body)
 		if status < 200 || status > 599 {
 			t.Fatal(status)
 		}
 		select {
 		case <-s.Failed():
-			t.Fatal(s.reason)
-		case <-s.node.Done():
+			t.Fatal(context.Cause(s.failed))
+		case <-s.member.Done():
 			t.Fatal("the member has stopped")
 		default:
 		}
@@ -35,3 +41,11 @@ func FuzzTakeChange(f *testing.F) {
 		}
 	})
 }
+
+// oneRoute keeps the answer of the route that is added to it.
+type oneRoute struct {
+	peer.Network
+	answer peer.Answer
+}
+
+func (r *oneRoute) Handle(_ string, answer peer.Answer) { r.answer = answer }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"net/http"
 
@@ -10,7 +11,6 @@ import (
 	"pando/discovery"
 	"pando/internal/cluster/bootstrap"
 	"pando/internal/host"
-	"pando/internal/host/datadir"
 	"pando/internal/ports"
 )
 
@@ -52,49 +52,26 @@ type Process interface {
 // What could not be started has let go of everything.
 func Start(cfg *config.Config, o Options) (Process, error) {
 	log := o.Logger.Named(logServer)
-	begin, err := bootstrap.Prepare(noContext, cfg, machineOf(cfg), log)
+	begin, err := bootstrap.Prepare(context.Background(), cfg, bootstrap.Machine{
+		Disk:     host.FS(),
+		Hosts:    func() []string { return ports.Hosts(cfg) },
+		CanServe: func() error { return ports.Check(cfg) },
+	}, log)
 	if err != nil {
 		return nil, err
 	}
-	wasProxy := begin.Owner == datadir.ProxyData
-	if wasProxy {
-		notFirst("proxy", log)
-	}
-	if d := cfg.Discovery; wasProxy && d.URL+d.SRV != "" {
-		log.Warn("discovery ignored since the proxy has already been initialized", zap.String("token", config.Redacted(d.URL)), zap.String("domain", d.SRV))
-	}
-	if wasProxy || begin.Owner != datadir.MemberData && cfg.ProxyMode {
+	if begin.IsProxy() {
 		return startProxy(cfg, o)
 	}
-	if err := refuseV2InV3(cfg); err != nil {
-		return nil, err
-	}
-	s, err := start(begin, o)
-	if err == nil {
-		return s, nil
-	}
+	p, err := startMember(begin, o)
 	if errors.Is(err, discovery.ErrFull) && cfg.Discovery.FallBackToProxy {
 		log.Info("discovery cluster full, falling back to proxy")
 		return startProxy(cfg, o)
 	}
-	var failed *discovery.JoinError
-	if errors.As(err, &failed) {
-		explainDiscovery(cfg, log, err)
+	if errors.As(err, new(*discovery.JoinError)) {
+		bootstrap.ExplainDiscovery(cfg, log, err)
 	}
-	return nil, err
-}
-
-// notFirst says, in etcd's words, that the data directory had data of a member or a proxy.
-func notFirst(who string, log *zap.Logger) {
-	log.Info("the server is already initialized as " + who + " before, starting as etcd " + who + "...")
-}
-
-func machineOf(cfg *config.Config) bootstrap.Machine {
-	return bootstrap.Machine{
-		Disk:     host.FS(),
-		Hosts:    func() []string { return ports.Hosts(cfg) },
-		CanServe: func() error { return ports.Check(cfg) },
-	}
+	return p, err
 }
 
 // OwnClient makes an HTTP client for requests to the server on this machine that has the same configuration: whoever answers there

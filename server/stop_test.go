@@ -18,7 +18,7 @@ import (
 func TestStopInTheMiddle(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
-	var s *server
+	var s *parts
 	var all sync.WaitGroup
 	var events atomic.Int64
 	var stops atomic.Bool
@@ -52,7 +52,7 @@ func TestStopInTheMiddle(t *testing.T) {
 		stops.Store(true)
 	})
 	all.Wait()
-	if n := s.store.Hub().Watchers(); n != 0 {
+	if n := s.member.Store.Hub().Watchers(); n != 0 {
 		t.Errorf("%d watchers are left", n)
 	}
 }

@@ -3,83 +3,135 @@ package server
 import (
 	"context"
 	"net/http"
-	"strings"
-	"sync"
+	"slices"
+	"time"
 
-	"pando/internal/member/machine"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"pando/auth"
+	"pando/config"
+	"pando/internal/cluster/etcd3"
+	"pando/internal/cluster/peer"
+	"pando/internal/cluster/status"
+	"pando/internal/member/v3gate"
 	"pando/internal/ports"
-	"pando/store"
+	"pando/internal/v3db"
 	v3 "pando/v3"
 )
 
-// v3Gate is the way to etcd's v3 API. It has a server only with --enable-v3.
-type v3Gate struct {
-	server *v3.Server
-
-	leader leaderWatch
-
-	opening sync.Mutex // held by who opens the API
+// v3Server is a *v3.Server. As an interface it stays nil for each of its users if there is none.
+type v3Server interface {
+	ports.RPC
+	etcd3.Leases
+	status.V3
+	OwnUsers() v3.OwnUsers
+	NoSpaceAlarm() bool
+	CorruptAlarm() bool
+	Close()
 }
 
-// v3ClusterVersion is what /0/version says once the log holds v3 requests: etcd 3.4 and 3.5 go on from it.
-const v3ClusterVersion = "3.4.0"
-
-// startV3 makes the server of the v3 API, if that is on.
-func (s *server) startV3() ports.RPC {
-	if !s.cfg.EnableV3 {
-		return nil
-	}
-	s.v3.server = v3.NewServer(v3Adapter{s}, s.machine.Database(), s.v3Options())
-	return s.v3.server
-}
-
-// v3Version is the version of etcd whose v3 API is served, "" while none is: programs ask before they speak it.
-func (s *server) v3Version() string {
-	if !s.cfg.EnableV3 {
-		return ""
-	}
-	if why, starting := s.whyClosed(); why != "" && !starting {
-		return ""
-	}
-	return v3.Version
-}
-
-// clusterHasV3 reports whether the cluster's version shows that the v3 API is open on all members. An
-// etcd 3 that was only tried on this directory leaves a database here alone, and the version as it was.
-func clusterHasV3(v *store.View) bool { return v.V3 && !strings.HasPrefix(v.ClusterVersion(), "2.") }
-
-// v3InUse reports whether the v3 API has been used, which a database that etcd 3 left behind has not.
-// Pando 1.0.0 can leave the version at 2.3 although the API is open.
-func (s *server) v3InUse(v *store.View) bool {
-	return v.V3 && (len(v.Shares) > 0 || s.machine.Database().IsUsed())
-}
-
-// whyClosed says why the v3 API cannot be opened, "" if it is open or can be. starting means that this may change by itself soon.
-func (s *server) whyClosed() (why string, starting bool) {
-	v := s.View()
-	switch {
-	case clusterHasV3(v), s.v3InUse(v):
-		return "", false
-	case s.cfg.V3ByDefault && v.AuthEnabled(): // an upgrade opens nothing to people without a password
-		return "the v2 API asks for passwords here, and the v3 API has no users yet. To open it, start the members with --enable-v3", false
-	}
-	return machine.NotCapable(v.Members())
-}
-
-// close ends the requests of clients.
-func (g *v3Gate) close() {
-	if g.server != nil {
-		g.server.Close()
+// databaseOptions are the settings of the v3 half of the state.
+func (p *parts) databaseOptions() v3db.Options {
+	c := &p.cfg.V3
+	return v3db.Options{
+		AuthToken: c.AuthToken, AnyToken: c.V3ByDefault, AuthTokenTTL: c.AuthTokenTTL, BcryptCost: c.BcryptCost,
+		QuotaBytes: c.QuotaBytes, MinTTL: minLease(p.cfg), RecordsCopied: p.past.RecordsCopied, Logger: p.options.Logger.Named(logV3),
 	}
 }
 
-// v3Path is where members ask one another about the v3 API. It is Pando's own and only on the peer port.
-const v3Path = "/pando/v3"
+// minLease lets a lease outlast an election.
+func minLease(cfg *config.Config) time.Duration { return cfg.Election * 3 / 2 }
 
-// answerV3 answers AskV3. A member that serves no v3 API can tell nothing about leases, also while it leads.
-func (s *server) answerV3(ctx context.Context, question []byte) (status int, answer []byte) {
-	if s.v3.server == nil {
-		return http.StatusMisdirectedRequest, nil
+// leaderless is how many election timeouts there may be no leader before clients that require one
+// are told. An election takes less.
+const leaderless = 3
+
+// buildV3 builds the gRPC services, unless they are switched off.
+func (p *parts) buildV3() {
+	cfg, c, m := p.cfg, &p.cfg.V3, p.member
+	if !cfg.EnableV3 { // such a member can tell nothing about leases, also while it leads
+		p.peers.Handle(peer.V3Path, func(context.Context, []byte) (int, []byte) { return http.StatusMisdirectedRequest, nil })
+		return
 	}
-	return s.v3.server.Answer(ctx, question)
+	named := &v3Member{p.core, p.gate, p.peers}
+	services := v3.NewServer(named, m.Database(), v3.Options{
+		Streams: cfg.Limits.RPCStreams, RequestBytes: c.RequestBytes, TxnOps: c.TxnOps, BcryptCost: c.BcryptCost,
+		Grace: cfg.TTLGrace, MinTTL: minLease(cfg), LeaseCheckpoints: c.LeaseCheckpoints, Leaderless: leaderless * cfg.Election,
+		KeepTime: c.KeepTime, KeepRevisions: c.KeepRevisions, KeepByDefault: c.KeepByDefault,
+		ProgressInterval: c.ProgressInterval, MinPing: c.MinPing, PingInterval: c.PingInterval, PingTimeout: c.PingTimeout,
+		ConfirmLeader: m.ConfirmLeader, Unapplied: m.Unapplied, Learners: named, Comparison: p.checker, Etcd3: p.etcds,
+		Guard: p.guard, Budget: p.budget, Clients: p.clients, Audit: m.Audit,
+		Observer: m.Metrics, Slow: cfg.SlowRequest, Tracer: p.tracer, Logger: p.options.Logger.Named(logV3),
+		Verify: func(ctx context.Context, user, address string, check func() bool) error {
+			return p.auth.Verify(ctx, auth.Credentials{User: user, From: address}, check)
+		},
+	})
+	p.v3 = services
+	p.peers.Handle(peer.V3Path, services.Answer)
+}
+
+// v3Member gives the core's methods the names and types of v3.Member and v3.Learners, which are
+// released and cannot change. It decides nothing.
+type v3Member struct {
+	core
+	*v3gate.Gate
+	peers peer.Network
+}
+
+func (m *v3Member) ReadyV3() <-chan struct{}            { return m.Opened() }
+func (m *v3Member) BarrierV3(ctx context.Context) error { return m.ReadBarrier(ctx) }
+func (m *v3Member) LeaderV3() (uint64, <-chan struct{}) { return m.WatchLeader() }
+func (m *v3Member) StandbyV3() bool                     { return m.IsStandby(m.MemberID()) }
+
+func (m *v3Member) MoveLeaderV3(ctx context.Context, to uint64) error { return m.MoveLeader(ctx, to) }
+
+func (m *v3Member) ProposeV3(ctx context.Context, id uint64, data []byte) (any, v3.Timing, error) {
+	result, took, err := m.Propose(ctx, id, data)
+	return result, v3.Timing(took), err
+}
+
+func (m *v3Member) ProposeV3InTerm(ctx context.Context, term, id uint64, data []byte) (any, error) {
+	return m.ProposeAsLeader(ctx, term, id, data)
+}
+
+func (m *v3Member) AskV3(ctx context.Context, to uint64, question []byte) (int, []byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, m.Config.Election)
+	defer cancel()
+	return m.peers.Ask(ctx, to, peer.V3Path, peer.Kept, question)
+}
+
+func (m *v3Member) StatusV3() v3.Status {
+	st := m.Status()
+	return v3.Status{ClusterID: st.ClusterID, MemberID: st.MemberID, Leader: st.Leader, Term: st.Term, Applied: st.Applied}
+}
+
+func (m *v3Member) MembersV3() (list []*pb.Member) {
+	learners := m.Learners()
+	for _, o := range m.View().Members() {
+		list = append(list, &pb.Member{
+			ID: o.ID, Name: o.Name, PeerURLs: o.PeerURLs, ClientURLs: o.ClientURLs, IsLearner: slices.Contains(learners, o.ID),
+		})
+	}
+	return list
+}
+
+func (m *v3Member) AddMemberV3(ctx context.Context, peerURLs []string) (uint64, error) {
+	added, err := m.AddMember(ctx, peerURLs)
+	return added.ID, err
+}
+
+func (m *v3Member) AddStandbyV3(ctx context.Context, peerURLs []string) (uint64, error) {
+	return m.AddStandby(ctx, peerURLs)
+}
+
+func (m *v3Member) PromoteMemberV3(ctx context.Context, id uint64) error {
+	return m.Promote(ctx, id, v3.TokenOf(ctx))
+}
+
+func (m *v3Member) UpdateMemberV3(ctx context.Context, id uint64, peerURLs []string) error {
+	return m.UpdateMember(ctx, id, peerURLs)
+}
+
+func (m *v3Member) RemoveMemberV3(ctx context.Context, id uint64) error {
+	return m.RemoveMember(ctx, id)
 }

@@ -23,7 +23,7 @@ import (
 const patience = 60 * time.Second
 
 // startHere runs a whole server inside the test process, on ports of the kernel's choice.
-func startHere(t testing.TB, args ...string) (s *server, addr string) {
+func startHere(t testing.TB, args ...string) (s *parts, addr string) {
 	t.Helper()
 	cfg, err := config.Parse(append([]string{
 		"--data-dir", t.TempDir(),
@@ -37,7 +37,7 @@ func startHere(t testing.TB, args ...string) (s *server, addr string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s = p.(*server)
+	s = p.(*parts)
 	t.Cleanup(func() {
 		if err := s.Close(); err != nil {
 			t.Errorf("closing the server: %v", err)
@@ -139,7 +139,7 @@ func TestTenThousandWatchers(t *testing.T) {
 }
 
 // gather lets a crowd come, wait, be woken and leave.
-func gather(t *testing.T, s *server, addr string) (waiting usage) {
+func gather(t *testing.T, s *parts, addr string) (waiting usage) {
 	t.Helper()
 	child := exec.Command(os.Args[0])
 	child.Env = append(os.Environ(), crowdEnv+"="+addr)
@@ -162,7 +162,7 @@ func gather(t *testing.T, s *server, addr string) (waiting usage) {
 		}
 	}
 	hear("waiting")
-	if n := s.store.Hub().Watchers(); n != crowd {
+	if n := s.member.Store.Hub().Watchers(); n != crowd {
 		t.Errorf("%d watchers wait, want %d", n, crowd)
 	}
 	waiting = measure()

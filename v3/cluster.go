@@ -6,6 +6,10 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"pando/urls"
 )
 
 // Membership is what Member knows and changes of the cluster. Changes are safe in any order: a new member votes as soon as it has
@@ -13,7 +17,7 @@ import (
 type Membership interface {
 	// MembersV3 lists the members of the cluster.
 	MembersV3() []*pb.Member
-	// AddMemberV3 adds a member and returns its ID. URLs may have any spelling.
+	// AddMemberV3 adds a member and returns its ID.
 	AddMemberV3(ctx context.Context, peerURLs []string) (id uint64, err error)
 	UpdateMemberV3(ctx context.Context, id uint64, peerURLs []string) error
 	RemoveMemberV3(ctx context.Context, id uint64) error
@@ -43,7 +47,11 @@ func (c *clusterServer) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (
 	if r.IsLearner {
 		add = c.s.learners().AddStandbyV3
 	}
-	id, err := add(ctx, r.PeerURLs)
+	peerURLs, err := parsePeerURLs(r.PeerURLs)
+	if err != nil {
+		return nil, err
+	}
+	id, err := add(ctx, peerURLs)
 	if err != nil {
 		return nil, asStatus(err)
 	}
@@ -57,7 +65,11 @@ func (c *clusterServer) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (
 
 // MemberUpdate gives a member other peer URLs.
 func (c *clusterServer) MemberUpdate(ctx context.Context, r *pb.MemberUpdateRequest) (*pb.MemberUpdateResponse, error) {
-	if err := c.s.member.UpdateMemberV3(ctx, r.ID, r.PeerURLs); err != nil {
+	peerURLs, err := parsePeerURLs(r.PeerURLs)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.s.member.UpdateMemberV3(ctx, r.ID, peerURLs); err != nil {
 		return nil, asStatus(err)
 	}
 	return &pb.MemberUpdateResponse{Header: c.s.header(0), Members: c.s.member.MembersV3()}, nil
@@ -69,6 +81,15 @@ func (c *clusterServer) MemberRemove(ctx context.Context, r *pb.MemberRemoveRequ
 		return nil, asStatus(err)
 	}
 	return &pb.MemberRemoveResponse{Header: c.s.header(0), Members: c.s.member.MembersV3()}, nil
+}
+
+// parsePeerURLs takes URLs in any spelling, and returns them in the usual one.
+func parsePeerURLs(given []string) ([]string, error) {
+	all, err := urls.Place{}.ParseList(given)
+	if err != nil {
+		return nil, status.Errorf(codes.InvalidArgument, "%v: %v", rpctypes.ErrMemberBadURLs, err)
+	}
+	return all, nil
 }
 
 func indexOf(members []*pb.Member, id uint64) int {

@@ -9,14 +9,18 @@ import (
 	"go.etcd.io/etcd/server/v3/auth"
 	etcderrors "go.etcd.io/etcd/server/v3/etcdserver/errors"
 	"go.etcd.io/etcd/server/v3/lease"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"pando/internal/member/outcome"
 )
 
 var errStopped = rpctypes.ErrGRPCStopped
 
 // asStatus is err as clients get it. A gRPC status stays as it is.
 func asStatus(err error) error {
+	err = fromMember(err)
 	if _, ok := status.FromError(err); ok {
 		return err
 	}
@@ -31,6 +35,47 @@ func asStatus(err error) error {
 		}
 	}
 	return status.Error(codes.Unknown, err.Error())
+}
+
+// fromMember returns the status for an error of package outcome, and any other error as it is. It
+// leaves the hint out, because etcd's clients know an error by its whole text.
+func fromMember(err error) error {
+	e, ok := errors.AsType[*outcome.Error](err)
+	switch {
+	case errors.Is(err, outcome.ErrStopped):
+		return errStopped
+	case !ok:
+		return err
+	case byKind[e.Kind] != nil:
+		return byKind[e.Kind]
+	case e.Kind == outcome.DiskFull:
+		return status.Errorf(codes.ResourceExhausted, "etcdserver: %v: writes are refused, reads go on", e.Cause)
+	}
+	code := codes.FailedPrecondition
+	if e.Kind == outcome.InDoubt || e.Kind == outcome.Unavailable {
+		code = codes.Unavailable
+	}
+	return status.Error(code, "etcdserver: "+strings.TrimPrefix(e.Message, "etcdserver: "))
+}
+
+// outcomeStream applies fromMember to the end of a stream.
+func outcomeStream(server any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, method grpc.StreamHandler) error {
+	return fromMember(method(server, stream))
+}
+
+// byKind are the outcomes for which etcd has an error of its own.
+var byKind = map[outcome.Kind]error{
+	outcome.Busy:            rpctypes.ErrGRPCRequestTooManyRequests,
+	outcome.TooLarge:        rpctypes.ErrGRPCRequestTooLarge,
+	outcome.UnknownMember:   rpctypes.ErrGRPCMemberNotFound,
+	outcome.RemovedMember:   rpctypes.ErrGRPCMemberNotFound,
+	outcome.IDExists:        rpctypes.ErrGRPCMemberExist,
+	outcome.PeerURLExists:   rpctypes.ErrGRPCPeerURLExist,
+	outcome.LastMember:      rpctypes.ErrGRPCMemberNotEnoughStarted,
+	outcome.TooFewStarted:   rpctypes.ErrGRPCMemberNotEnoughStarted,
+	outcome.NotLearner:      rpctypes.ErrGRPCMemberNotLearner,
+	outcome.LearnerBehind:   rpctypes.ErrGRPCLearnerNotReady,
+	outcome.TooManyLearners: rpctypes.ErrGRPCTooManyLearners,
 }
 
 // statusByText asks the client library whether it knows an error of the state machine, and with

@@ -9,11 +9,12 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"pando/internal/cluster/compat"
 	"pando/internal/v3db"
 )
 
 // Version is that of etcd whose API this is. Kubernetes wants no earlier one.
-const Version = "3.5.13"
+const Version = compat.V3Version
 
 type maintenanceServer struct {
 	s *Server

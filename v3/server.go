@@ -135,7 +135,7 @@ func (s *Server) interceptors() []grpc.ServerOption {
 	}
 	return []grpc.ServerOption{
 		grpc.UnaryInterceptor(s.interceptUnary),
-		grpc.ChainStreamInterceptor(append(streams, s.quarantineStream, s.authorizeStream, s.standbyStream)...),
+		grpc.ChainStreamInterceptor(append(streams, outcomeStream, s.quarantineStream, s.authorizeStream, s.standbyStream)...),
 	}
 }
 
@@ -144,7 +144,10 @@ func (s *Server) interceptors() []grpc.ServerOption {
 func (s *Server) interceptUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo, method grpc.UnaryHandler) (any, error) {
 	standby := func(ctx context.Context, r any) (any, error) { return s.standbyUnary(ctx, r, info, method) }
 	authorize := func(ctx context.Context, r any) (any, error) { return s.authorizeUnary(ctx, r, info, standby) }
-	quarantine := func(ctx context.Context, r any) (any, error) { return s.quarantineUnary(ctx, r, info, authorize) }
+	quarantine := func(ctx context.Context, r any) (any, error) {
+		answer, err := s.quarantineUnary(ctx, r, info, authorize)
+		return answer, fromMember(err)
+	}
 	if s.options.Tracer == nil {
 		return s.observeUnary(ctx, request, info, quarantine)
 	}

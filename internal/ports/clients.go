@@ -12,6 +12,7 @@ import (
 	"pando/front"
 	"pando/httpapi"
 	"pando/internal/guard/budget"
+	"pando/internal/host/wait"
 	"pando/proxy"
 	v3 "pando/v3"
 )
@@ -25,8 +26,11 @@ type RPC interface {
 
 // Batcher lets many writes go through the log without a goroutine for each.
 type Batcher interface {
-	// Brief reports whether the handler of a request will return without waiting.
-	Brief(*http.Request) bool
+	// Opened is closed when keys are served, and Crowded reports whether writes come several at a time.
+	Opened() <-chan struct{}
+	Crowded() bool
+	// MayWait reports whether a write of a key may have to wait before it is proposed.
+	MayWait(key string, deletes bool) bool
 	// Drive is called once after the handlers of requests that came together.
 	Drive()
 }
@@ -51,7 +55,11 @@ func (p *Ports) ServeClients(api http.Handler, rpc RPC, writes Batcher, b *budge
 	p.front = front.New(h, front.Options{
 		HeaderTimeout: c.limits.HeaderTimeout, IdleTimeout: c.limits.IdleTimeout, BodyTimeout: bodyTimeout,
 		HeaderBytes: c.limits.HeaderBytes, Logger: apiLog,
-		Brief: writes.Brief, Held: writes.Drive, Elsewhere: lastsLong,
+		Held: writes.Drive, Elsewhere: lastsLong,
+		Brief: func(r *http.Request) bool {
+			return wait.Closed(writes.Opened()) && writes.Crowded() && httpapi.IsWrite(r) &&
+				!writes.MayWait(strings.TrimPrefix(r.URL.Path, "/v2/keys"), r.Method == http.MethodDelete)
+		},
 	})
 	others := p.front.Others()
 	if rpc != nil {

@@ -5,6 +5,7 @@ import (
 
 	"pando/config"
 	"pando/httpapi"
+	"pando/internal/cluster/voters"
 )
 
 // These bound the connections of two ports, out of the descriptors that are kept for files and peers.
@@ -13,16 +14,13 @@ const (
 	metricsConnections = 20
 )
 
-// MaxMembers bounds a self-managed cluster, in which each member is connected to every other.
-const MaxMembers = 32
-
 // moreConnections is what the peer port of a self-managed member takes beyond peerConnections: for
 // each other member two streams, a presence, questions, and what rafthttp leaves idle after a join.
 func moreConnections(cfg *config.Config) int {
 	if !cfg.SelfManaged() {
 		return 0
 	}
-	return 24 * MaxMembers
+	return 24 * voters.MaxMembers
 }
 
 // clientConnections is the limit of the client port. A member leaves descriptors for moreConnections

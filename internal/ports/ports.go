@@ -21,7 +21,7 @@ import (
 // Kind says whose ports they are.
 type Kind int
 
-// A proxy has no peer port and no Policy.
+// A proxy has no peer port.
 const (
 	Member Kind = iota
 	Proxy
@@ -36,10 +36,12 @@ type port struct {
 
 // Ports are the bound ports of a process.
 type Ports struct {
-	cfg    *config.Config
-	log    *zap.Logger
-	fail   func(error)
-	policy Policy // set before the first handshake
+	cfg  *config.Config
+	log  *zap.Logger
+	fail func(error)
+
+	restrictions Restrictions // set before the first handshake
+	enrollment   Enrollment   // likewise
 
 	clients, peers, metrics port
 	front                   *front.Server // nil until ServeClients

@@ -20,20 +20,21 @@ import (
 	"pando/urls"
 )
 
-// Policy is what a member's state says about certificates, beyond its flags. Handshakes ask it.
-type Policy interface {
-	// Restricts reports whether a restriction that a takeover may inherit from etcd 3 is in force.
+// Restrictions know which rules for certificates a member has inherited from etcd 3.
+type Restrictions interface {
 	Restricts(context.Context, access.Restriction) bool
-	// AcceptClient and AwaitClient are Accept and CatchUp of tlsconfig.Options. Only a self-managed
-	// member is asked.
+}
+
+// Enrollment judges the clients of a self-managed member, as Accept and CatchUp of tlsconfig.Options.
+type Enrollment interface {
 	AcceptClient(*x509.Certificate) error
 	AwaitClient(context.Context, *x509.Certificate)
 }
 
-// Enforce hands over the policy, nil for a proxy. From now on a connection is closed when its
+// Enforce hands over what the handshakes of a member ask. From now on a connection is closed when its
 // certificate stops being enough.
-func (p *Ports) Enforce(policy Policy) {
-	p.policy = policy
+func (p *Ports) Enforce(r Restrictions, e Enrollment) {
+	p.restrictions, p.enrollment = r, e
 	p.wg.Go(func() { p.clients.certs.Enforce(p.life) })
 	p.wg.Go(func() { p.peers.certs.Enforce(p.life) })
 }
@@ -46,7 +47,7 @@ func (p *Ports) loadCertificates(kind Kind) (err error) {
 		useOwnCertificates(&client, &peer, enroll.DirOf(cfg.DataDir))
 	}
 	if kind == Member {
-		p.askPolicy(&client, &peer)
+		p.askMember(&client, &peer)
 	}
 	if p.peers.certs, err = tlsconfig.Load(peer); err == nil {
 		p.clients.certs, err = tlsconfig.Load(client)
@@ -83,20 +84,20 @@ func useOwnCertificates(client, peer *tlsconfig.Options, dir ca.Dir) {
 		"move the other's directory aside, and start it with --join"
 }
 
-// askPolicy has handshakes ask the policy where the flags leave a question open.
-func (p *Ports) askPolicy(client, peer *tlsconfig.Options) {
+// askMember has handshakes ask the member's state where the flags leave a question open.
+func (p *Ports) askMember(client, peer *tlsconfig.Options) {
 	if p.cfg.ClientTLS.CAAlone() {
-		client.Demand = func(ctx context.Context) bool { return p.policy.Restricts(ctx, access.ClientCertificates) }
+		client.Demand = func(ctx context.Context) bool { return p.restrictions.Restricts(ctx, access.ClientCertificates) }
 	}
 	if p.cfg.PeerTLS.CAAlone() {
-		peer.Demand = func(ctx context.Context) bool { return p.policy.Restricts(ctx, access.PeerCertificates) }
+		peer.Demand = func(ctx context.Context) bool { return p.restrictions.Restricts(ctx, access.PeerCertificates) }
 	}
 	if p.cfg.PeerTLS.ComparesAddresses() {
-		peer.CheckAddress = func(ctx context.Context) bool { return p.policy.Restricts(ctx, access.PeerAddresses) }
+		peer.CheckAddress = func(ctx context.Context) bool { return p.restrictions.Restricts(ctx, access.PeerAddresses) }
 	}
 	if p.cfg.SelfManaged() {
-		client.Accept = func(c *x509.Certificate) error { return p.policy.AcceptClient(c) }
-		client.CatchUp = func(ctx context.Context, c *x509.Certificate) { p.policy.AwaitClient(ctx, c) }
+		client.Accept = func(c *x509.Certificate) error { return p.enrollment.AcceptClient(c) }
+		client.CatchUp = func(ctx context.Context, c *x509.Certificate) { p.enrollment.AwaitClient(ctx, c) }
 	}
 }
 

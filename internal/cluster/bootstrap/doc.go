@@ -15,6 +15,8 @@
 //	look.go      the facts of the directory
 //	prepare.go   step 1; restored.go makes a member of a backup
 //	first.go     step 2; join.go finds this member in the cluster of --initial-cluster
+//	discovery.go the service of --discovery
+//	takeover.go  what refuses a directory of etcd 3, before it is touched
 //	force.go     --force-new-cluster acts once, and not against a quorum
 //	unreplicated.go  how an only voter knows later that it is an old copy
 package bootstrap

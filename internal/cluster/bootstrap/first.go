@@ -18,8 +18,6 @@ import (
 type Network struct {
 	Peers peer.Client
 	Etcd3 *etcd3.Etcd3
-	// Discovery is called if the service of --discovery is needed.
-	Discovery func() discovery.Service
 }
 
 // First finds the IDs for a log that has no entry. It is raft.Config.Bootstrap.
@@ -93,7 +91,7 @@ func (s *Start) initialCluster(ctx context.Context, n Network) (*config.Config, 
 	if err := cfg.CheckBootstrap(ctx); err != nil || cfg.Discovery.URL == "" {
 		return cfg, err
 	}
-	members, err := n.Discovery().Join(ctx, config.MemberID(cfg.AdvertisePeer, cfg.Token), cfg.Name, cfg.AdvertisePeer)
+	members, err := Discovery(cfg, s.log).Join(ctx, config.MemberID(cfg.AdvertisePeer, cfg.Token), cfg.Name, cfg.AdvertisePeer)
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package bootstrap
 
 import (
 	"context"
+	"fmt"
 
 	"go.uber.org/zap"
 
@@ -10,6 +11,8 @@ import (
 	"pando/internal/cluster/enroll"
 	"pando/internal/cluster/founding"
 	"pando/internal/host/datadir"
+	"pando/raft"
+	"pando/raft/recovery"
 	"pando/store"
 )
 
@@ -53,8 +56,26 @@ func Prepare(ctx context.Context, cfg *config.Config, m Machine, log *zap.Logger
 	if err == nil {
 		err = s.becomeRestored(ctx)
 	}
+	if err == nil && !s.IsProxy() {
+		err = refuseV2InV3(cfg)
+	}
+	if d := cfg.Discovery; err == nil && s.Owner == datadir.ProxyData {
+		if s.logResume("proxy"); d.URL+d.SRV != "" {
+			log.Warn("discovery ignored since the proxy has already been initialized", zap.String("token", config.Redacted(d.URL)), zap.String("domain", d.SRV))
+		}
+	}
 	s.Mark = founding.Load(m.Disk, cfg.DataDir, log)
 	return s, err
+}
+
+// IsProxy reports whether the directory belongs to a proxy or, if it is empty, the flags ask for one.
+func (s *Start) IsProxy() bool {
+	return s.Owner == datadir.ProxyData || s.Owner != datadir.MemberData && s.Config.ProxyMode
+}
+
+// logResume says, in etcd's words, that the directory had data of a member or a proxy.
+func (s *Start) logResume(who string) {
+	s.log.Info("the server is already initialized as " + who + " before, starting as etcd " + who + "...")
 }
 
 // enroll gives a self-managed member its CA, its place and its certificates.
@@ -91,10 +112,34 @@ func (s *Start) decide(f Facts) Decision {
 	return d
 }
 
+// Hooks returns the engine's hooks for opening the log. tree is the state that it restores.
+func (s *Start) Hooks(ctx context.Context, n Network, tree *store.Store) raft.Config {
+	return raft.Config{
+		Bootstrap:       func() (raft.Bootstrap, error) { return s.First(ctx, n) },
+		BeforeTakeOver:  func(database string) error { return s.beforeTakeOver(ctx, n, database) },
+		ForceNewCluster: s.ForceNewCluster(),
+		BeforeForce: func(c recovery.Abandoned) error {
+			_, restored := tree.Members()
+			return s.CheckForce(ctx, n.Peers, c, restored())
+		},
+	}
+}
+
+// Isolated reports whether the member must not talk to the others before a roll call: it may be a
+// twin, or --force-new-cluster may be about to drop them.
+func (s *Start) Isolated() bool {
+	return s.Config.ForceNewCluster || s.Config.SelfManaged() && !s.Empty
+}
+
 // Begun records that the member has an open log. It comes before the member talks to others. A
 // joiner listens to the members that it was told of, at each start until it has caught up.
 func (s *Start) Begun(ports enroll.Ports) error {
 	s.noteForce()
+	if cfg := s.Config; !s.Empty {
+		if s.logResume("member"); cfg.Discovery.URL != "" {
+			s.log.Warn(fmt.Sprintf("discovery token ignored since a cluster has already been initialized. Valid log found at %q", cfg.WALDir))
+		}
+	}
 	if s.Identity == nil {
 		return nil
 	}

@@ -20,6 +20,9 @@ import (
 // Own is the level that this release publishes.
 const Own = store.LevelChecked
 
+// V3Version is the version of etcd whose v3 API this release serves.
+const V3Version = "3.5.13"
+
 // IsPando reports whether Pando has written a member's record.
 func IsPando(m store.Member) bool { return m.Pando > store.LevelEtcd }
 

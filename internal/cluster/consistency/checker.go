@@ -13,6 +13,8 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/cluster/consistency/verdict"
+	"pando/internal/cluster/peer"
+	"pando/internal/host/wait"
 	"pando/store"
 )
 
@@ -25,8 +27,6 @@ type Member interface {
 	View() *store.View
 	// Do takes a command through the log.
 	Do(ctx context.Context, c store.Command) (store.Result, error)
-	// Ask has Checker.Answer called on another member.
-	Ask(ctx context.Context, member uint64, question []byte) (status int, answer []byte, err error)
 	// Quarantine is called when a quarantine begins, and returns when ctx has ended with it.
 	Quarantine(ctx context.Context)
 }
@@ -48,6 +48,7 @@ func (o *Options) off() bool { return !o.AtStart && o.Every == 0 }
 type Checker struct {
 	options Options
 	member  Member
+	peers   peer.Network
 	life    context.Context // ends at Close
 	end     context.CancelFunc
 	wg      sync.WaitGroup
@@ -92,11 +93,12 @@ func New(o Options) *Checker {
 }
 
 // Start puts the stored verdict into effect and begins to compare.
-func (c *Checker) Start(m Member) error {
+func (c *Checker) Start(m Member, peers peer.Network) error {
 	if err := c.file.load(c.options.DataDir, m.MemberID()); err != nil {
 		return err
 	}
-	c.member = m
+	c.member, c.peers = m, peers
+	route.Handle(peers, c.answer)
 	if c.options.Forget {
 		c.save(func(stored *verdict.Verdict) { *stored = verdict.Verdict{Member: stored.Member} })
 	}
@@ -142,9 +144,9 @@ func (c *Checker) Agreed() time.Time {
 	return p.agreed
 }
 
-// Barred reports whether a member must not lead, because it is quarantined. Before Start that may
+// Quarantined reports whether a member is, so that it must not lead. Before Start that may
 // be true of any member.
-func (c *Checker) Barred(member uint64) bool {
+func (c *Checker) Quarantined(member uint64) bool {
 	return !c.started.Load() || c.Verdict().Findings[member].Kind.Quarantined()
 }
 
@@ -190,12 +192,7 @@ func (c *Checker) look() (progress, <-chan struct{}) {
 func (c *Checker) await(ctx context.Context, meets func(progress) bool) progress {
 	for {
 		p, changed := c.look()
-		if meets(p) {
-			return p
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
+		if meets(p) || !wait.For(ctx, changed) {
 			return p
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/internal/cluster/peer"
 	"pando/internal/v3db"
 	"pando/store"
 )
@@ -31,6 +32,7 @@ type member struct {
 	id    uint64
 	store *store.Store
 	value string
+	serve peer.Answer
 }
 
 // newRig starts one member for each value of a key. One with "frozen" never answers, and one with
@@ -51,10 +53,10 @@ func newRig(t *testing.T, values ...string) *rig {
 		put("/1/k", value)
 		s.Publish(0, 0)
 		c := New(Options{AtStart: true, Every: time.Minute, Election: time.Second, DataDir: dir, Logger: zap.NewNop()})
-		r.members = append(r.members, &member{r, c, uint64(i + 1), s, value})
+		r.members = append(r.members, &member{r, c, uint64(i + 1), s, value, nil})
 	}
 	for _, m := range r.members {
-		if err := m.Start(m); err != nil {
+		if err := m.Start(m, m); err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(m.Close)
@@ -88,7 +90,9 @@ func (r *rig) Do(context.Context, store.Command) (store.Result, error) {
 	return store.Result{}, nil
 }
 
-func (r *rig) Ask(ctx context.Context, id uint64, question []byte) (int, []byte, error) {
+func (m *member) Handle(_ string, answer peer.Answer) { m.serve = answer }
+
+func (r *rig) Ask(ctx context.Context, id uint64, _ string, _ peer.Reuse, question []byte) (int, []byte, error) {
 	switch r.members[id-1].value {
 	case "frozen":
 		<-ctx.Done()
@@ -96,7 +100,7 @@ func (r *rig) Ask(ctx context.Context, id uint64, question []byte) (int, []byte,
 	case "old":
 		return http.StatusNotFound, nil, nil
 	}
-	status, answer := r.members[id-1].Answer(ctx, question)
+	status, answer := r.members[id-1].serve(ctx, question)
 	return status, answer, nil
 }
 
@@ -143,7 +147,7 @@ type hashing struct {
 	asked int
 }
 
-func (h *hashing) Ask(context.Context, uint64, []byte) (int, []byte, error) {
+func (h *hashing) Ask(context.Context, uint64, string, peer.Reuse, []byte) (int, []byte, error) {
 	if h.asked++; h.asked > 100 {
 		return 0, nil, context.Canceled
 	}
@@ -154,7 +158,7 @@ func TestFetchEndsWithItsRound(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	peer := &hashing{}
-	c := &Checker{member: peer}
+	c := &Checker{peers: peer}
 	if c.fetch(ctx, 2, 1); peer.asked > 1 {
 		t.Errorf("the peer was asked %d times", peer.asked)
 	}

@@ -2,15 +2,15 @@ package consistency
 
 import (
 	"context"
-	"encoding/json"
 	"net/http"
-	"strconv"
+	"slices"
 	"time"
+
+	"pando/internal/cluster/peer"
 )
 
-// Path is where members ask for reports, on the peer port. The question is the log index of a
-// checkpoint in decimal. etcd and earlier versions answer 404.
-const Path = "/pando/digest/1"
+// route asks for the report of the checkpoint at a log index.
+var route = peer.Route[uint64, report]{Path: "/pando/digest/1", Reuse: peer.Burst}
 
 // Statuses of an answer without a report.
 const (
@@ -32,58 +32,44 @@ type ownReport struct {
 	report report
 }
 
-// Answer answers another member. It waits for the report for one election timeout at most.
-func (c *Checker) Answer(ctx context.Context, question []byte) (status int, answer []byte) {
-	index, err := strconv.ParseUint(string(question), 10, 64)
-	if err != nil {
-		return http.StatusBadRequest, nil
-	}
+// answer answers another member. It waits for the report for one election timeout at most.
+func (c *Checker) answer(ctx context.Context, index uint64) (report, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.options.Election)
 	defer cancel()
 	switch p := c.await(ctx, func(p progress) bool { return p.hashed >= index }); {
 	case p.seen < index:
-		return statusBehind, nil
+		return report{}, &peer.Refusal{Status: statusBehind}
 	case p.hashed < index:
-		return statusHashing, nil
+		return report{}, &peer.Refusal{Status: statusHashing}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, own := range c.reports {
 		if own.index == index {
-			answer, _ = json.Marshal(own.report) // nothing in it can fail
-			return http.StatusOK, answer
+			return own.report, nil
 		}
 	}
-	return statusMissed, nil
+	return report{}, &peer.Refusal{Status: statusMissed}
 }
 
-// reply is what came of asking a member. The status is 0 if no usable answer came.
+// reply is what came of asking a member.
 type reply struct {
 	member uint64
-	status int
 	report report
+	err    error
 }
 
-// gather adds the missing reports to a tally, and calls added after each. missed says that a
+// gather adds the others' reports to a tally, and calls added after each. missed says that a
 // member gave none which may give one for the next checkpoint.
 func (c *Checker) gather(ctx context.Context, index uint64, t *tally, added func()) (missed bool) {
-	ctx, cancel := context.WithTimeout(ctx, maxRound)
-	defer cancel()
-	replies, asked := make(chan reply), 0
-	for _, id := range t.members {
-		if _, ok := t.reports[id]; !ok {
-			asked++
-			go func() { replies <- c.fetch(ctx, id, index) }() // the loop below waits for it
-		}
-	}
-	for range asked {
-		switch r := <-replies; r.status {
-		case http.StatusOK:
+	missing := slices.DeleteFunc(slices.Clone(t.members), func(id uint64) bool { return id == c.member.MemberID() })
+	ask := func(ctx context.Context, id uint64) (reply, error) { return c.fetch(ctx, id, index), nil }
+	for r := range peer.All(ctx, maxRound, missing, ask) {
+		if r.err == nil {
 			t.reports[r.member] = r.report
 			added()
-		case statusBehind, statusMissed:
-			missed = true
 		}
+		missed = missed || peer.StatusOf(r.err) == statusBehind || peer.StatusOf(r.err) == statusMissed
 	}
 	return missed
 }
@@ -91,15 +77,9 @@ func (c *Checker) gather(ctx context.Context, index uint64, t *tally, added func
 // fetch asks a member for its report for as long as that member is hashing and ctx lasts.
 func (c *Checker) fetch(ctx context.Context, member, index uint64) reply {
 	for {
-		try, cancel := context.WithTimeout(ctx, 2*c.options.Election)
-		status, answer, err := c.member.Ask(try, member, strconv.AppendUint(nil, index, 10))
-		cancel()
-		r := reply{member: member, status: status}
-		if err != nil || status == http.StatusOK && json.Unmarshal(answer, &r.report) != nil {
-			return reply{member: member}
-		}
-		if status != statusHashing || ctx.Err() != nil {
-			return r
+		got, err := route.Call(ctx, c.peers, member, 2*c.options.Election, index)
+		if peer.StatusOf(err) != statusHashing || ctx.Err() != nil {
+			return reply{member, got, err}
 		}
 	}
 }

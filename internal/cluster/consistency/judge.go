@@ -10,7 +10,7 @@ import (
 )
 
 // report is what a member says of its state at a checkpoint. It travels as JSON. A version that
-// changes these names, or what is hashed, has to change Path.
+// changes these names, or what is hashed, has to change the path of route.
 type report struct {
 	V2       store.Digest
 	V3       v3db.Digest

@@ -2,6 +2,7 @@ package enroll
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -13,13 +14,12 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/config"
 	"pando/internal/host/netaddr"
+	"pando/internal/member/changes"
 	"pando/store"
 	"pando/urls"
 )
-
-// ErrAnswers says that a member was not removed, because it answers.
-var ErrAnswers = errors.New("the member answers")
 
 // claim reserves a name for a new member, which publishes it only once it has caught up.
 type claim struct {
@@ -68,9 +68,9 @@ func (a *application) sharesURL(with []string) bool {
 	return slices.ContainsFunc(a.PeerURLs, func(url string) bool { return slices.Contains(with, url) })
 }
 
-// admit adds a member under a new ID. The steps are entries of their own. Whichever was the last
+// addMember adds a member under a new ID. The steps are entries of their own. Whichever was the last
 // before a crash, the next application of the same machine removes what is left and begins again.
-func (s *Service) admit(ctx context.Context, a application, from string) (*Place, error) {
+func (s *Service) addMember(ctx context.Context, a application, from string) (*Place, error) {
 	if err := a.check(from); err != nil {
 		return nil, err
 	}
@@ -84,12 +84,14 @@ func (s *Service) admit(ctx context.Context, a application, from string) (*Place
 			return nil, err
 		}
 	}
-	id := s.o.Member.NewID(a.PeerURLs)
+	id := config.MemberID(a.PeerURLs, rand.Text())
 	_, index := read[claim](v, claimTable, a.key())
 	if err := s.write(ctx, claimTable, a.key(), claim{id, a.PeerURLs, time.Now().UTC()}, index); err != nil {
 		return nil, err
 	}
-	if err := s.o.Member.Add(ctx, id, a.PeerURLs); err != nil {
+	if err := s.o.Member.AddWithID(ctx, id, a.PeerURLs); errors.Is(err, changes.ErrTooManyMembers) {
+		return nil, refuse(http.StatusConflict, "%v", err)
+	} else if err != nil {
 		return nil, err
 	}
 	s.forgetClaims(ctx)
@@ -132,7 +134,7 @@ func predecessors(v *store.View, a application, now time.Time) (found []store.Me
 
 func (s *Service) removePredecessor(ctx context.Context, m store.Member, a application) error {
 	err := s.o.Member.RemoveIfSilent(ctx, m.ID)
-	if errors.Is(err, ErrAnswers) {
+	if errors.Is(err, changes.ErrMemberAnswers) {
 		return refuse(http.StatusConflict, "the name %q or its address is in use: member %x at %s is running and answers. "+
 			"Give this machine another --name, or stop that member to replace it", a.Name, m.ID, strings.Join(m.PeerURLs, ","))
 	}

@@ -11,10 +11,11 @@
 //
 //	service.go  the Service, and its records in the tree
 //	secure.go   switches authentication on in both APIs, once in the life of a cluster
-//	door.go     answers those who want to join
+//	peerport.go answers those who want to join
 //	admit.go    adds a member, in the place of a silent one of the same name
 //	tokens.go   makes, lists and revokes tokens
 //	holders.go  signs the certificates of users
+//	handshake.go  which certificates the ports accept
 //	revoke.go   revokes them, and what was made with them
 //	users.go    their users and roles in both APIs
 //	routes.go   the requests of `pando token` and `pando cert`

@@ -17,6 +17,7 @@ import (
 
 	"pando/auth"
 	"pando/internal/cluster/ca"
+	"pando/metrics"
 	"pando/store"
 )
 
@@ -157,59 +158,15 @@ func (s *Service) Holders(v *store.View) []Holder {
 	return all
 }
 
-// generations are those of the holders in one state of their table.
-type generations struct {
-	in     *store.Node
-	byName map[string]string
-}
-
-// generationsIn reads the table once for each change, because every request asks.
-func (s *Service) generationsIn(v *store.View) map[string]string {
-	dir := holderTable.in(v)
-	if last := s.holders.Load(); last != nil && last.in == dir {
-		return last.byName
+// CertificateEnds lists the member's own certificates and those of users, for the metrics.
+func (s *Service) CertificateEnds() (all []metrics.Certificate) {
+	for pair, end := range s.o.Identity.Ends() {
+		all = append(all, metrics.Certificate{Kind: string(pair), Expires: end})
 	}
-	now := &generations{dir, map[string]string{}}
-	for name, h := range each[Holder](v, holderTable) {
-		now.byName[name] = h.Generation
+	for _, h := range s.Holders(s.o.Member.View()) {
+		if !h.Ended {
+			all = append(all, metrics.Certificate{Kind: "client", User: h.Name, Expires: h.Expires})
+		}
 	}
-	s.holders.Store(now)
-	return now.byName
-}
-
-// Vouches reports whether the certificates of a user's generation count.
-func (s *Service) Vouches(v *store.View, name, generation string) bool {
-	if name == auth.RootName && generation == ca.OwnGeneration {
-		return true
-	}
-	return generation != "" && s.generationsIn(v)[name] == generation
-}
-
-// AcceptClient says why a certificate of the cluster's CA is refused on the client port.
-func (s *Service) AcceptClient(v *store.View, c *x509.Certificate) error {
-	switch name := c.Subject.CommonName; {
-	case !ca.Client.Marks(c):
-		return errors.New("its certificate is not a client's: `pando cert` makes one")
-	case time.Now().After(c.NotAfter): // the connection is older than that
-		return fmt.Errorf("its certificate for %q has expired: `pando cert` makes a new one", name)
-	case !s.Secured(v):
-		return errors.New("this member does not know the cluster's users yet: it has to catch up first")
-	case !s.Vouches(v, name, c.Subject.SerialNumber):
-		return fmt.Errorf("its certificate for %q has been revoked: `pando cert` makes a new one", name)
-	}
-	return nil
-}
-
-// KnowsUser reports whether the last write for a name's first certificate has been applied.
-func (s *Service) KnowsUser(v *store.View, name string) bool {
-	_, missing := s.o.V2.User(v, name)
-	return missing == nil
-}
-
-// AcceptPeer says why a certificate of the cluster's CA is refused between members.
-func AcceptPeer(c *x509.Certificate) error {
-	if !ca.Member.Marks(c) {
-		return errors.New("its certificate is not a member's: clients connect to the client port")
-	}
-	return nil
+	return all
 }

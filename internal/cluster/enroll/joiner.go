@@ -21,6 +21,7 @@ import (
 	"pando/config"
 	"pando/internal/cluster/address"
 	"pando/internal/cluster/ca"
+	"pando/internal/cluster/peer"
 	"pando/internal/guard/access"
 	"pando/internal/host/netaddr"
 )
@@ -139,8 +140,8 @@ func (j *joiner) askEach(ctx context.Context, cfg *config.Config) (w *welcome, f
 	answered := false
 	for _, url := range others {
 		w, err := j.ask(ctx, url, application{j.token.Secret[:], cfg.Name, own})
-		refusal, isAnswer := errors.AsType[*Refusal](err)
-		if err == nil || isAnswer && refusal.final() {
+		refusal, isAnswer := errors.AsType[*peer.Refusal](err)
+		if err == nil || isAnswer && isFinal(refusal) {
 			return w, true, err
 		}
 		answered = answered || isAnswer
@@ -160,11 +161,11 @@ func (j *joiner) ask(ctx context.Context, url string, asks application) (*welcom
 
 // refusesToken reports whether an error of join says that the token is wrong, expired or revoked.
 func refusesToken(err error) bool {
-	refusal, ok := errors.AsType[*Refusal](err)
+	refusal, ok := errors.AsType[*peer.Refusal](err)
 	return ok && refusal.Status == http.StatusForbidden
 }
 
-// call sends a request in JSON and reads the answer. One that is not 200 is a *Refusal.
+// call sends a request in JSON and reads the answer. One that is not 200 is a *peer.Refusal.
 func call(ctx context.Context, client *http.Client, method, url string, request, answer any) error {
 	var body bytes.Buffer
 	if request != nil {
@@ -189,7 +190,7 @@ func call(ctx context.Context, client *http.Client, method, url string, request,
 	if resp.StatusCode == http.StatusOK {
 		return text.Decode(answer)
 	}
-	refusal := &Refusal{Status: resp.StatusCode, Message: resp.Status}
+	refusal := &peer.Refusal{Status: resp.StatusCode, Message: resp.Status}
 	_ = text.Decode(refusal) // without a message the status has to do
 	return refusal
 }

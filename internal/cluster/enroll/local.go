@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"pando/internal/cluster/ca"
+	"pando/internal/cluster/peer"
 )
 
 // Local is a member on this machine, as root reaches it.
@@ -111,7 +112,7 @@ func (l *Local) call(ctx context.Context, method, path string, request, answer a
 	}
 	for end := time.Now().Add(startPatience); ; time.Sleep(startPause) {
 		err := call(ctx, client, method, base+path, request, answer)
-		if _, isAnswer := errors.AsType[*Refusal](err); isAnswer || err == nil {
+		if _, isAnswer := errors.AsType[*peer.Refusal](err); isAnswer || err == nil {
 			return err
 		}
 		if !errors.Is(err, syscall.ECONNREFUSED) || time.Now().After(end) {

@@ -46,7 +46,7 @@ func (id *Identity) AskAboutToken(ctx context.Context, v *store.View, cluster ui
 // without a name, which every release refuses with 400, and only after it has accepted the token.
 func (j *joiner) inquire(ctx context.Context, url string) (string, error) {
 	_, err := j.ask(ctx, url, application{Secret: j.token.Secret[:]})
-	if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Status == http.StatusBadRequest {
+	if refusal, ok := errors.AsType[*peer.Refusal](err); ok && refusal.Status == http.StatusBadRequest {
 		return url, nil
 	}
 	if refusesToken(err) || errors.Is(err, errOtherCA) {

@@ -3,6 +3,8 @@ package enroll
 import (
 	"net/http"
 	"strings"
+
+	"google.golang.org/grpc/status"
 )
 
 // The routes of the client port. Package access says who may use them.
@@ -20,7 +22,7 @@ type holderList struct {
 }
 
 // Answer carries out a request that the guard has admitted, and returns the answer as a value for
-// JSON. A *Refusal is the client's fault.
+// JSON. A *peer.Refusal is the client's fault.
 //
 //	GET    /v2/tokens             the valid tokens
 //	POST   /v2/tokens             a TokenRequest
@@ -29,6 +31,14 @@ type holderList struct {
 //	PUT    /v2/certificates/NAME  a CertificateRequest
 //	DELETE /v2/certificates/NAME
 func (s *Service) Answer(r *http.Request) (any, error) {
+	answer, err := s.route(r)
+	if refused, fromV3 := status.FromError(err); fromV3 && err != nil {
+		return nil, refuse(http.StatusServiceUnavailable, "%s", refused.Message())
+	}
+	return answer, err
+}
+
+func (s *Service) route(r *http.Request) (any, error) {
 	ctx := r.Context()
 	rest, isTokens := strings.CutPrefix(r.URL.Path, tokensRoute)
 	name := strings.Trim(strings.TrimPrefix(rest, certificatesRoute), "/")

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"go.uber.org/zap"
+
 	"pando/auth"
 	"pando/internal/cluster/ca"
 	"pando/store"
@@ -21,6 +23,19 @@ func (s *Service) Secured(v *store.View) bool {
 		}
 	}
 	return s.secured.Load()
+}
+
+// Tend is a duty of housekeeping: the leader of a new cluster calls Secure.
+func (s *Service) Tend(ctx context.Context) (done bool) {
+	switch m := s.o.Member; {
+	case s.Secured(m.View()):
+		s.o.Identity.CaughtUp()
+	case m.Healthy() && m.Leader() == m.MemberID():
+		if err := s.Secure(ctx); err != nil && ctx.Err() == nil {
+			s.log.Warn("cannot switch authentication on, will retry; clients are refused meanwhile", zap.Error(err))
+		}
+	}
+	return s.Secured(s.o.Member.View())
 }
 
 // Secure makes a root in both APIs and switches their authentication on, without a guest. It drops
@@ -62,7 +77,7 @@ var processStart = time.Now().Truncate(time.Second)
 // markOldCertificates marks the holders of a restored backup whose certificates another CA has signed.
 // The records of 1.1.0 name no CA: theirs was another one if this start has made the present one.
 func (s *Service) markOldCertificates(ctx context.Context, v *store.View) error {
-	issuer, err := s.o.Dir.Certificate(ca.CAPair)
+	issuer, err := s.o.Identity.Dir.Certificate(ca.CAPair)
 	if err != nil {
 		return err
 	}
@@ -80,10 +95,10 @@ func (s *Service) markOldCertificates(ctx context.Context, v *store.View) error 
 }
 
 func (s *Service) secureV3(ctx context.Context) error {
-	if err := s.o.V3().GrantRole(ctx, auth.RootName, auth.RootName); err != nil {
+	if err := s.o.V3.GrantRole(ctx, auth.RootName, auth.RootName); err != nil {
 		return err
 	}
-	return s.o.V3().Enable(ctx)
+	return s.o.V3.Enable(ctx)
 }
 
 func (s *Service) secureV2(ctx context.Context) error {

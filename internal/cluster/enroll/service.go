@@ -16,6 +16,7 @@ import (
 
 	"pando/auth"
 	"pando/internal/cluster/ca"
+	"pando/internal/cluster/peer"
 	"pando/internal/guard/access"
 	"pando/store"
 )
@@ -27,22 +28,24 @@ type Member interface {
 	Do(ctx context.Context, c store.Command) (store.Result, error)
 	ClusterID() uint64
 	MemberID() uint64
-	// NewID returns an ID that no member has had.
-	NewID(peerURLs []string) uint64
-	// Add adds a member that does not vote yet. A *Refusal says why that will never work.
-	Add(ctx context.Context, id uint64, peerURLs []string) error
-	// RemoveIfSilent removes a member, or returns ErrAnswers.
+	Leader() uint64
+	Healthy() bool
+	RequestTimeout() time.Duration
+	// Guarded is closed when the log has been replayed.
+	Guarded() <-chan struct{}
+	// AddWithID and RemoveIfSilent are those of package changes.
+	AddWithID(ctx context.Context, id uint64, peerURLs []string) error
 	RemoveIfSilent(ctx context.Context, id uint64) error
 }
 
 // Options are what a Service works with.
 type Options struct {
-	Member Member
-	Dir    ca.Dir
-	Guard  *access.Guard
-	V2     *auth.Service
-	V3     func() UsersV3 // called only once the member serves
-	Logger *zap.Logger
+	Member   Member
+	Identity *Identity
+	Guard    *access.Guard
+	V2       *auth.Service
+	V3       UsersV3
+	Logger   *zap.Logger
 }
 
 // Service keeps a cluster's tokens and client certificates, and admits members. Any goroutine may
@@ -51,7 +54,7 @@ type Service struct {
 	o       Options
 	log     *zap.Logger
 	secured atomic.Bool // it never ends
-	holders atomic.Pointer[generations]
+	Generations
 	// changing is held while the users and roles of a holder change, which takes several entries.
 	changing sync.Mutex
 	// wrongTokens keeps guesses from flooding the log.
@@ -63,20 +66,11 @@ func NewService(o Options) *Service {
 	return &Service{o: o, log: o.Logger, wrongTokens: rate.Sometimes{First: 3, Interval: 10 * time.Second}}
 }
 
-// Refusal is an answer that says why a request was not carried out.
-type Refusal struct {
-	Status  int    `json:"-"`
-	Message string `json:"message"`
-}
+// isFinal reports whether asking again would get the same answer.
+func isFinal(r *peer.Refusal) bool { return r.Status/100 == 4 && r.Status != http.StatusTooManyRequests }
 
-// Error is the message.
-func (r *Refusal) Error() string { return r.Message }
-
-// final reports whether asking again would get the same answer.
-func (r *Refusal) final() bool { return r.Status/100 == 4 && r.Status != http.StatusTooManyRequests }
-
-func refuse(status int, format string, args ...any) *Refusal {
-	return &Refusal{status, fmt.Sprintf(format, args...)}
+func refuse(status int, format string, args ...any) *peer.Refusal {
+	return &peer.Refusal{Status: status, Message: fmt.Sprintf(format, args...)}
 }
 
 // The records, each in JSON:
@@ -164,7 +158,7 @@ func (s *Service) current(ctx context.Context) (*store.View, error) {
 
 // authority reads the CA for each use, so that a key that is put back counts without a restart.
 func (s *Service) authority() (*ca.Authority, error) {
-	a, err := s.o.Dir.Authority()
+	a, err := s.o.Identity.Dir.Authority()
 	if err != nil {
 		return nil, refuse(http.StatusServiceUnavailable, "this member cannot use the CA, ask another one: %v", err)
 	}

@@ -50,7 +50,7 @@ func (s *Service) newToken(ctx context.Context, by caller, r TokenRequest) (*New
 	if err := checkTTL(r.TTL); err != nil {
 		return nil, err
 	}
-	issuer, err := s.o.Dir.Certificate(ca.CAPair)
+	issuer, err := s.o.Identity.Dir.Certificate(ca.CAPair)
 	if err != nil {
 		return nil, err
 	}

@@ -30,16 +30,16 @@ func roleOf(name string) string { return "cert-" + name }
 
 func (s *Service) hasUser(name string) bool {
 	_, missing := s.o.V2.User(s.o.Member.View(), name)
-	return missing == nil || s.o.V3().HasUser(name)
+	return missing == nil || s.o.V3.HasUser(name)
 }
 
 // grant gives a holder a user and a role in both APIs.
 func (s *Service) grant(ctx context.Context, name string, prefixes []string) error {
 	role := roleOf(name)
-	if err := s.o.V3().GrantRole(ctx, name, role); err != nil {
+	if err := s.o.V3.GrantRole(ctx, name, role); err != nil {
 		return err
 	}
-	if err := s.o.V3().SetPrefixes(ctx, role, prefixes); err != nil {
+	if err := s.o.V3.SetPrefixes(ctx, role, prefixes); err != nil {
 		return err
 	}
 	if err := s.setRoleV2(ctx, role, patternsOf(prefixes)); err != nil {
@@ -97,7 +97,7 @@ func without(all, some []string) []string {
 // withdraw undoes grant. A user that was there before the first certificate stays.
 func (s *Service) withdraw(ctx context.Context, name string, keepUser bool) error {
 	role, v := roleOf(name), s.o.Member.View()
-	if err := s.o.V3().RemoveRole(ctx, role); err != nil {
+	if err := s.o.V3.RemoveRole(ctx, role); err != nil {
 		return err
 	}
 	if _, missing := s.o.V2.Role(v, role); missing == nil {
@@ -106,7 +106,7 @@ func (s *Service) withdraw(ctx context.Context, name string, keepUser bool) erro
 		}
 	}
 	if !keepUser {
-		if err := s.o.V3().RemoveUser(ctx, name); err != nil {
+		if err := s.o.V3.RemoveUser(ctx, name); err != nil {
 			return err
 		}
 	}

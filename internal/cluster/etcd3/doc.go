@@ -20,5 +20,6 @@
 //	survey.go   asking the others before a takeover or a join
 //	routes.go   what etcd asks on the peer port, and what Pando asks there
 //	hashes.go   comparing the keys with those of the etcds
+//	migration.go  the mark, and what a member checks while it is there
 //	status.go   who runs what, and when the mark may end
 package etcd3

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strconv"
 	"sync"
@@ -13,26 +12,27 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/internal/cluster/compat"
+	"pando/internal/cluster/peer"
+	"pando/internal/host/wait"
 	"pando/store"
 )
 
 // Options are what New needs.
 type Options struct {
-	Store  *store.Store
-	Client *http.Client // for peer ports; it should keep its connections
+	Cluster *compat.Cluster // which is told of each etcd that is approved
+	Client  peer.Client     // it should keep its connections
 	// Joining is true with --initial-cluster-state existing, and LeaseCheckpoints with those flags.
 	Joining, LeaseCheckpoints bool
-	// Replayed reports whether the member has applied its own log. Until then it logs no refusal.
-	Replayed func() bool
+	// Replayed is closed when the member has applied its own log. Until then it logs no refusal.
+	Replayed <-chan struct{}
 	Logger   *zap.Logger
 }
 
 // Etcd3 is one member's knowledge of the etcds beside it. It implements transport.Etcd3. Any
 // goroutine may call its methods.
 type Etcd3 struct {
-	o Options
-	// heard is the cluster's version from when an etcd 3 was approved until the mark is in the tree.
-	heard    atomic.Pointer[string]
+	o        Options
 	differs  atomic.Bool
 	renewals atomic.Int32 // requests about leases that are being answered
 
@@ -49,32 +49,13 @@ func New(o Options) *Etcd3 {
 	return &Etcd3{o: o, programs: map[uint64]Program{}, other: map[uint64]time.Time{}, refused: map[uint64]string{}}
 }
 
-// Heard reports whether an etcd 3 takes part, and the mark is not known to be in the tree yet. The
-// caller then writes it, and calls Marked.
-func (e *Etcd3) Heard() bool { return e.heard.Load() != nil }
-
-// Marked says that the tree knows better than Heard: this member has caught up.
-func (e *Etcd3) Marked() { e.heard.Store(nil) }
-
-// Live reports whether the cluster has the mark or is about to get it.
-func (e *Etcd3) Live() bool { return e.Heard() || e.o.Store.View().MarkedBesideEtcd3() }
-
-// Version returns "3.4" or "3.5" if an etcd of that version may apply what is proposed now, and
-// otherwise "".
-func (e *Etcd3) Version() string {
-	if heard := e.heard.Load(); heard != nil {
-		return *heard
-	}
-	if v := e.o.Store.View(); v.BesideEtcd3() {
-		return minor(v.ClusterVersion())
-	}
-	return ""
-}
+// Version implements v3.Etcd3.
+func (e *Etcd3) Version() string { return e.o.Cluster.Etcd3() }
 
 // possible reports whether a peer may be an etcd 3. A member that joins cannot tell before it has
 // applied the cluster's version.
 func (e *Etcd3) possible() bool {
-	version := minor(e.o.Store.View().ClusterVersion())
+	version := compat.Minor(e.o.Cluster.Store.View().ClusterVersion())
 	return e.Version() != "" || e.o.Joining && (version == "" || version == "3.0")
 }
 
@@ -82,7 +63,7 @@ func (e *Etcd3) possible() bool {
 func (e *Etcd3) member(is func(store.Member) bool) (store.Member, bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	all := slices.Concat(e.o.Store.View().Members(), e.joined)
+	all := slices.Concat(e.o.Cluster.Store.View().Members(), e.joined)
 	if i := slices.IndexFunc(all, is); i >= 0 {
 		return all[i], true
 	}
@@ -140,7 +121,7 @@ func (e *Etcd3) Admit(ctx context.Context, member uint64, version string) (err e
 	switch {
 	case !e.possible():
 		p = Program{Server: version}
-	case !p.IsEtcd3() || p.Server != version || p.Cluster != minor(version)+".0":
+	case !p.IsEtcd3() || p.Server != version || p.Cluster != compat.Minor(version)+".0":
 		if p, err = e.ask(ctx, m.PeerURLs...); err != nil {
 			return err
 		}
@@ -170,8 +151,8 @@ func (e *Etcd3) approve(m store.Member, p Program) error {
 	if p.IsEtcd3() {
 		err = e.refusal(m, p)
 	}
-	if err == nil && p.IsEtcd3() && !e.Live() {
-		e.heard.Store(new(minor(p.Server)))
+	if err == nil && p.IsEtcd3() && !e.o.Cluster.Migrating() {
+		e.o.Cluster.Hear(p.Server)
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -179,7 +160,7 @@ func (e *Etcd3) approve(m store.Member, p Program) error {
 	switch {
 	case err == nil:
 		delete(e.refused, m.ID)
-	case e.refused[m.ID] != err.Error() && e.o.Replayed():
+	case e.refused[m.ID] != err.Error() && wait.Closed(e.o.Replayed):
 		e.refused[m.ID] = err.Error()
 		e.o.Logger.Error("a member runs etcd "+p.Server+" and is kept out: "+err.Error(), zap.String("member", describe(m)))
 	}
@@ -195,12 +176,12 @@ var (
 
 // refusal says why an etcd 3 must not take part.
 func (e *Etcd3) refusal(m store.Member, p Program) error {
-	v := e.o.Store.View()
+	v := e.o.Cluster.Store.View()
 	cluster := e.Version()
 	if cluster == "" {
 		cluster = p.Cluster
 	}
-	if !e.possible() || !e.Live() && m.Pando != store.LevelEtcd {
+	if !e.possible() || !e.o.Cluster.Migrating() && compat.IsPando(m) {
 		return errOnlyPando
 	}
 	if err := Refusal(p.Server, cluster); err != nil {
@@ -209,7 +190,7 @@ func (e *Etcd3) refusal(m store.Member, p Program) error {
 	switch {
 	case e.o.LeaseCheckpoints:
 		return ErrCheckpoints
-	case !v.V3 && e.Version() != "" && !e.Heard():
+	case !v.V3 && e.Version() != "" && !e.o.Cluster.Heard():
 		return errors.New("this member lacks etcd's database, member/snap/db: remove the member, and add it again")
 	}
 	return nil
@@ -219,9 +200,9 @@ func (e *Etcd3) refusal(m store.Member, p Program) error {
 func (e *Etcd3) lax() (names []string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for _, m := range e.o.Store.View().Members() {
+	for _, m := range e.o.Cluster.Store.View().Members() {
 		p, answered := e.programs[m.ID]
-		if answered && p.IsEtcd3() && !ChecksRights(p.Server) || !answered && m.Pando == store.LevelEtcd && m.Name != "" {
+		if answered && p.IsEtcd3() && !ChecksRights(p.Server) || !answered && compat.IsEtcd(m) {
 			names = append(names, describe(m))
 		}
 	}
@@ -243,22 +224,4 @@ func describe(m store.Member) string {
 		return id
 	}
 	return id + " (" + m.Name + ")"
-}
-
-// each calls f for every member at once, and waits.
-func each(members []store.Member, f func(i int, m store.Member)) {
-	var all sync.WaitGroup
-	for i, m := range members {
-		all.Go(func() { f(i, m) })
-	}
-	all.Wait()
-}
-
-// pause waits, and reports whether ctx is still alive.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }

@@ -11,6 +11,8 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/internal/cluster/compat"
+	"pando/internal/cluster/peer"
 	"pando/store"
 )
 
@@ -29,10 +31,10 @@ func (v *versions) RoundTrip(*http.Request) (*http.Response, error) {
 func TestGreetWhileJoining(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const url = "http://peer:2380"
-		peer := &versions{body: `{"etcdserver":"2.3.8","etcdcluster":"2.3.0"}`}
+		other := &versions{body: `{"etcdserver":"2.3.8","etcdcluster":"2.3.0"}`}
 		e := New(Options{
-			Store: store.New(store.Options{}), Client: &http.Client{Transport: peer}, Joining: true,
-			Replayed: func() bool { return true }, Logger: zap.NewNop(),
+			Cluster: &compat.Cluster{Store: store.New(store.Options{})}, Client: peer.Client{HTTP: &http.Client{Transport: other}}, Joining: true,
+			Logger: zap.NewNop(),
 		})
 		e.joined = []store.Member{{ID: 1, PeerURLs: []string{url}}}
 		greet := func(wantEtcd3 bool, wantAsked int) {
@@ -42,12 +44,12 @@ func TestGreetWhileJoining(t *testing.T) {
 					t.Fatalf("etcd 3: %v, %v", etcd3, err)
 				}
 			}
-			if peer.asked != wantAsked {
-				t.Fatalf("asked %d times, want %d", peer.asked, wantAsked)
+			if other.asked != wantAsked {
+				t.Fatalf("asked %d times, want %d", other.asked, wantAsked)
 			}
 		}
 		greet(false, 1)
-		peer.body = `{"etcdserver":"3.5.33","etcdcluster":"3.5.0"}`
+		other.body = `{"etcdserver":"3.5.33","etcdcluster":"3.5.0"}`
 		time.Sleep(trustOther)
 		greet(true, 4)
 	})
@@ -64,14 +66,14 @@ func (nobodyListens) RoundTrip(*http.Request) (*http.Response, error) {
 func TestGreetWithoutAnswer(t *testing.T) {
 	const url = "http://peer:2380"
 	e := New(Options{
-		Store: store.New(store.Options{}), Client: &http.Client{Transport: nobodyListens{}}, Joining: true,
-		Replayed: func() bool { return true }, Logger: zap.NewNop(),
+		Cluster: &compat.Cluster{Store: store.New(store.Options{})}, Client: peer.Client{HTTP: &http.Client{Transport: nobodyListens{}}}, Joining: true,
+		Logger: zap.NewNop(),
 	})
 	e.joined = []store.Member{{ID: 1, PeerURLs: []string{url}}}
 	if _, err := e.Greet(t.Context(), url); err != nil {
 		t.Errorf("before any etcd 3 was heard: %v", err)
 	}
-	e.heard.Store(new("3.4"))
+	e.o.Cluster.Hear("3.4")
 	if _, err := e.Greet(t.Context(), url); err == nil {
 		t.Error("a message may go to whatever takes the port")
 	}

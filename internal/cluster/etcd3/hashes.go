@@ -12,6 +12,8 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/internal/cluster/peer"
+	"pando/internal/host/wait"
 	"pando/internal/v3db"
 	"pando/store"
 )
@@ -60,8 +62,13 @@ type Comparison struct {
 var ErrDiffers = errors.New("this member's v3 keys differ from those of the etcd members, which agree with each other. " +
 	"Keep its data directory for a bug report, remove the member, and add it again")
 
-// Differs reports whether Compare has returned ErrDiffers. The member must send no snapshot then.
-func (e *Etcd3) Differs() bool { return e.differs.Load() }
+// MaySendSnapshot returns ErrDiffers once Compare has.
+func (e *Etcd3) MaySendSnapshot(uint64) error {
+	if e.differs.Load() {
+		return ErrDiffers
+	}
+	return nil
+}
 
 // hashTimeout bounds how long an etcd may take to hash its keys.
 const hashTimeout = time.Minute
@@ -111,7 +118,7 @@ func steady(ctx context.Context, own uint32, ask func() map[uint64]uint32) map[u
 	if !slices.ContainsFunc(slices.Collect(maps.Values(first)), func(hash uint32) bool { return hash != own }) {
 		return first
 	}
-	if !pause(ctx, confirmAfter) {
+	if !wait.Sleep(ctx, confirmAfter) {
 		return nil
 	}
 	second := ask()
@@ -121,15 +128,14 @@ func steady(ctx context.Context, own uint32, ask func() map[uint64]uint32) map[u
 
 // etcds asks the other members what they run, and returns the approved etcds.
 func (e *Etcd3) etcds(ctx context.Context, self uint64) []store.Member {
-	members := slices.Clone(e.o.Store.View().Members())
-	each(members, func(i int, m store.Member) {
-		if m.ID == self {
-			members[i].ID = 0
-		} else if is, err := e.RunsEtcd3(ctx, m.ID); !is || err != nil {
-			members[i].ID = 0
+	return slices.Concat(peer.Each(e.o.Cluster.Store.View().Members(), func(m store.Member) []store.Member {
+		if m.ID != self {
+			if is, err := e.RunsEtcd3(ctx, m.ID); is && err == nil {
+				return []store.Member{m}
+			}
 		}
-	})
-	return slices.DeleteFunc(members, func(m store.Member) bool { return m.ID == 0 })
+		return nil
+	})...)
 }
 
 // hashesAt returns the hashes that can be compared with own: those over the same revisions.
@@ -137,18 +143,18 @@ func (e *Etcd3) hashesAt(ctx context.Context, etcds []store.Member, own v3db.Key
 	ctx, cancel := context.WithTimeout(ctx, hashTimeout)
 	defer cancel()
 	question, _ := json.Marshal(hashRequest{own.Revision}) // a number
-	answers := make([]*hashAnswer, len(etcds))
-	each(etcds, func(i int, m store.Member) {
+	answers := peer.Each(etcds, func(m store.Member) *hashAnswer {
 		for range 3 { // it may not have applied that revision yet
 			var got hashAnswer
-			a, err := e.requestAny(ctx, http.MethodGet, m.PeerURLs, hashPath, question, nil)
-			if err == nil && a.decode(&got) == nil {
-				answers[i] = &got
+			a, err := e.o.Client.Send(ctx, peer.Request{Method: http.MethodGet, Path: hashPath, Body: question}, m.PeerURLs...)
+			if err == nil && a.Decode(&got) == nil {
+				return &got
 			}
-			if err != nil || answers[i] != nil || !pause(ctx, 100*time.Millisecond) {
-				return
+			if err != nil || !wait.Sleep(ctx, 100*time.Millisecond) {
+				break
 			}
 		}
+		return nil
 	})
 	hashes := map[uint64]uint32{}
 	for i, a := range answers {

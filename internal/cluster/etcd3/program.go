@@ -2,15 +2,13 @@ package etcd3
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
-	"strings"
 	"time"
 
 	"github.com/coreos/go-semver/semver"
+
+	"pando/internal/cluster/compat"
 )
 
 // Program is what a member says about itself at /version on its peer port.
@@ -18,7 +16,7 @@ type Program struct {
 	Server  string `json:"etcdserver"`
 	Cluster string `json:"etcdcluster"`
 	Pando   string `json:"pando,omitempty"`      // Pando's own version; 1.0 and etcd have none
-	Marked  bool   `json:"besideEtcd,omitempty"` // of a Pando: see Etcd3.Live
+	Marked  bool   `json:"besideEtcd,omitempty"` // of a Pando: see compat.Cluster.Migrating
 }
 
 // InFactPando is part of the version that a Pando with v3 keys reports unless it is beside etcd 3.
@@ -28,14 +26,6 @@ const InFactPando = "in fact pando "
 func (p Program) IsEtcd3() bool {
 	v, err := semver.NewVersion(p.Server)
 	return err == nil && v.Major >= 3 && p.Pando == ""
-}
-
-// minor returns "3.4" for "3.4.23", and other text as it is.
-func minor(version string) string {
-	if parts := strings.SplitN(version, ".", 3); len(parts) == 3 {
-		return parts[0] + "." + parts[1]
-	}
-	return version
 }
 
 // atLeast reports whether a version is 3.4 or 3.5 with at least that patch level.
@@ -57,7 +47,7 @@ func Refusal(version, cluster string) error {
 	case !atLeast(version, 4, 3):
 		return errors.New("only etcd 3.4.4, 3.5.3 and their later patches can run beside Pando: " +
 			"upgrade etcd, or stop all members and start Pando on each")
-	case minor(cluster) != minor(version):
+	case compat.Minor(cluster) != compat.Minor(version):
 		return fmt.Errorf("the cluster's version is %.40s, so an upgrade or a downgrade is under way: complete it first", cluster)
 	}
 	return nil
@@ -74,61 +64,16 @@ var ErrRights = errors.New("with v3 authentication, etcd before 3.4.44 and 3.5.3
 const (
 	// askTimeout bounds a question that a member answers from memory.
 	askTimeout = 2 * time.Second
-	// maxAnswer bounds an answer, in bytes. The longest lists the keys of a lease.
-	maxAnswer = 16 << 20
+	// maxLeaseAnswer bounds the list of the keys of a lease, in bytes.
+	maxLeaseAnswer = 16 << 20
 )
-
-// answer is what came back from a peer port.
-type answer struct {
-	status int
-	body   []byte
-}
-
-// request sends a request to one URL of a peer port.
-func (e *Etcd3) request(ctx context.Context, method, url string, body []byte, header http.Header) (answer, error) {
-	r, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(string(body)))
-	if err != nil {
-		return answer{}, err
-	}
-	if header != nil {
-		r.Header = header
-	}
-	resp, err := e.o.Client.Do(r)
-	if err != nil {
-		return answer{}, err
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
-	return answer{resp.StatusCode, text}, err
-}
-
-// requestAny tries the URLs of a member until one answers.
-func (e *Etcd3) requestAny(ctx context.Context, method string, urls []string, path string, body []byte, header http.Header) (a answer, err error) {
-	err = errors.New("the member has no known peer URL")
-	for _, url := range urls {
-		if a, err = e.request(ctx, method, url+path, body, header); err == nil {
-			break
-		}
-	}
-	return a, err
-}
 
 // read decodes the JSON that a member has at a path.
 func (e *Etcd3) read(ctx context.Context, urls []string, path string, into any) error {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	a, err := e.requestAny(ctx, http.MethodGet, urls, path, nil, nil)
-	if err != nil {
-		return err
-	}
-	return a.decode(into)
-}
-
-func (a answer) decode(into any) error {
-	if a.status != http.StatusOK {
-		return fmt.Errorf("status %d: %.200s", a.status, strings.TrimSpace(string(a.body)))
-	}
-	return json.Unmarshal(a.body, into)
+	_, err := e.o.Client.Get(ctx, path, into, urls...)
+	return err
 }
 
 // ask finds out what a member runs now.

@@ -3,7 +3,6 @@ package etcd3
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -13,6 +12,12 @@ import (
 
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 	etcderrors "go.etcd.io/etcd/server/v3/etcdserver/errors"
+
+	"pando/config"
+	"pando/internal/cluster/compat"
+	"pando/internal/cluster/peer"
+	"pando/internal/host/wait"
+	"pando/internal/member/outcome"
 )
 
 // The paths on which members of etcd 3 ask each other. They send none of the headers by which
@@ -24,20 +29,21 @@ const (
 	leasesPath    = "/leases"
 )
 
-// The refusals of a promotion. etcd recognizes them by their texts.
-var (
-	ErrNoMember      = membership.ErrIDNotFound
-	ErrNotLearner    = membership.ErrMemberNotLearner
-	ErrLearnerBehind = etcderrors.ErrLearnerNotReady
-)
+// promotionRefusals are how members of etcd 3 refuse a promotion. They know each by its text.
+var promotionRefusals = map[outcome.Kind]peer.Refusal{
+	outcome.UnknownMember: {Status: http.StatusNotFound, Message: membership.ErrIDNotFound.Error()},
+	outcome.NotLearner:    {Status: http.StatusPreconditionFailed, Message: membership.ErrMemberNotLearner.Error()},
+	outcome.LearnerBehind: {Status: http.StatusPreconditionFailed, Message: etcderrors.ErrLearnerNotReady.Error()},
+}
 
-// Member is the member that serves the routes.
-type Member interface {
-	Hasher
-	// PromoteHere makes a learner a voter, if this member leads.
+// Promoter makes a learner a voter, if this member leads.
+type Promoter interface {
 	PromoteHere(ctx context.Context, learner uint64) error
-	// AnswerLease answers a request to /leases or a path below it.
-	AnswerLease(ctx context.Context, path string, body []byte) (status int, answer []byte)
+}
+
+// Leases answers a request to /leases or a path below it.
+type Leases interface {
+	AnswerEtcd3(ctx context.Context, path string, body []byte) (status int, answer []byte)
 }
 
 const (
@@ -49,26 +55,32 @@ const (
 )
 
 // Routes serves what etcd 3 asks on the peer port, for as long as one may take part. Everything else
-// goes to next, which also has the member list. pando is this program's version.
-func (e *Etcd3) Routes(m Member, pando string, next http.Handler) http.Handler {
+// goes to next, which also has the member list. api is nil without the v3 API.
+func (e *Etcd3) Routes(m Member, promoter Promoter, api Leases, next http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) {
 		version := e.Version() + ".0" // told anything else, a leader would change the cluster's version
-		writeJSON(w, Program{Server: version, Cluster: version, Pando: pando, Marked: e.Live()})
+		writeJSON(w, Program{Server: version, Cluster: version, Pando: config.Version, Marked: e.o.Cluster.Migrating()})
 	})
 	mux.HandleFunc("GET "+downgradePath, func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, false) })
 	mux.HandleFunc("GET "+hashPath, withBody(func(w http.ResponseWriter, _ *http.Request, body []byte) {
-		serveHash(w, m, body)
+		serveHash(w, m.Database(), body)
 	}))
 	mux.HandleFunc("POST "+promotePath+"{id}", func(w http.ResponseWriter, r *http.Request) {
-		servePromotion(w, r, m, next)
+		servePromotion(w, r, promoter, next)
 	})
 	leases := withBody(func(w http.ResponseWriter, r *http.Request, body []byte) {
 		if e.renewals.Add(1) > keptRenewals {
 			w.Header().Set("Connection", "close")
 		}
 		defer e.renewals.Add(-1)
-		status, answer := m.AnswerLease(r.Context(), r.URL.Path, body)
+		if api == nil {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		ctx, cancel := context.WithTimeout(r.Context(), m.RequestTimeout())
+		defer cancel()
+		status, answer := api.AnswerEtcd3(ctx, r.URL.Path, body)
 		w.Header().Set("Content-Type", "application/protobuf")
 		w.WriteHeader(status)
 		_, _ = w.Write(answer) // the member asks again
@@ -80,8 +92,13 @@ func (e *Etcd3) Routes(m Member, pando string, next http.Handler) http.Handler {
 		switch {
 		case pattern != "" && e.Version() != "":
 			mux.ServeHTTP(w, r)
-		case pattern != "" && !e.o.Replayed() && r.URL.Path != "/version":
+		case pattern != "" && !wait.Closed(e.o.Replayed) && r.URL.Path != "/version":
 			http.Error(w, "starting", http.StatusServiceUnavailable) // 404 would say that a lease is gone
+		case r.Method == http.MethodGet && r.URL.Path == "/version" && m.View().V3:
+			// Versions of Pando without the v3 API take this for etcd 3, do not join, and log it.
+			server := compat.V3Version + " (" + InFactPando + config.Version + ": start that version here, or a later one)"
+			w.Header().Set("Content-Type", "application/json")
+			_ = json.NewEncoder(w).Encode(map[string]string{"etcdserver": server, "etcdcluster": m.View().ClusterVersion()})
 		default:
 			next.ServeHTTP(w, r)
 		}
@@ -110,22 +127,21 @@ func writeJSON(w http.ResponseWriter, value any) {
 }
 
 // servePromotion answers with the member list of next.
-func servePromotion(w http.ResponseWriter, r *http.Request, m Member, next http.Handler) {
+func servePromotion(w http.ResponseWriter, r *http.Request, p Promoter, next http.Handler) {
+	kind := outcome.UnknownMember
 	id, err := strconv.ParseUint(r.PathValue("id"), 10, 64)
-	if err != nil {
-		err = ErrNoMember
-	} else {
-		err = m.PromoteHere(r.Context(), id)
+	if err == nil {
+		if err = p.PromoteHere(r.Context(), id); outcome.KindOf(err) != outcome.RemovedMember {
+			kind = outcome.KindOf(err)
+		}
 	}
-	switch {
+	switch refusal, known := promotionRefusals[kind]; {
 	case err == nil:
 		list := r.Clone(r.Context())
 		list.Method, list.URL.Path = http.MethodGet, "/members"
 		next.ServeHTTP(w, list)
-	case errors.Is(err, ErrNoMember):
-		http.Error(w, err.Error(), http.StatusNotFound)
-	case errors.Is(err, ErrNotLearner), errors.Is(err, ErrLearnerBehind):
-		http.Error(w, err.Error(), http.StatusPreconditionFailed)
+	case known:
+		http.Error(w, refusal.Message, refusal.Status)
 	default:
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 	}
@@ -138,20 +154,25 @@ func (e *Etcd3) AskToPromote(ctx context.Context, leader, learner uint64, token 
 		header.Set("Authorization", token)
 	}
 	path := promotePath + strconv.FormatUint(learner, 10)
-	a, err := e.requestAny(ctx, http.MethodPost, e.byID(leader).PeerURLs, path, nil, header)
-	if err != nil || a.status == http.StatusOK {
+	a, err := e.o.Client.Send(ctx, peer.Request{Method: http.MethodPost, Path: path, Header: header}, e.byID(leader).PeerURLs...)
+	if err != nil || a.StatusCode == http.StatusOK {
 		return err
 	}
-	for _, known := range []error{ErrNoMember, ErrLearnerBehind, ErrNotLearner} {
-		if strings.Contains(string(a.body), known.Error()) {
-			return known
+	for kind, refusal := range promotionRefusals {
+		if strings.Contains(string(a.Text), refusal.Message) {
+			return outcome.New(kind, refusal.Message)
 		}
 	}
-	return fmt.Errorf("the leader did not promote the learner: status %d: %.200s", a.status, strings.TrimSpace(string(a.body)))
+	return fmt.Errorf("the leader did not promote the learner: status %d: %.200s", a.StatusCode, strings.TrimSpace(string(a.Text)))
 }
 
 // AskAboutLease sends a request to /leases, or a path below it, of the leader.
 func (e *Etcd3) AskAboutLease(ctx context.Context, leader uint64, path string, body []byte) (status int, answer []byte, err error) {
-	a, err := e.requestAny(ctx, http.MethodPost, e.byID(leader).PeerURLs, path, body, http.Header{"Content-Type": {"application/protobuf"}})
-	return a.status, a.body, err
+	header := http.Header{"Content-Type": {"application/protobuf"}}
+	request := peer.Request{Method: http.MethodPost, Path: path, Header: header, Body: body, MaxAnswer: maxLeaseAnswer}
+	a, err := e.o.Client.Send(ctx, request, e.byID(leader).PeerURLs...)
+	if err != nil {
+		return 0, nil, err
+	}
+	return a.StatusCode, a.Text, nil
 }

@@ -2,12 +2,16 @@ package etcd3
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"pando/config"
+	"pando/internal/cluster/compat"
+	"pando/internal/cluster/peer"
+	"pando/internal/host/wait"
+	"pando/internal/member/outcome"
 	"pando/store"
 )
 
@@ -31,27 +35,21 @@ type MemberStatus struct {
 	Refused string `json:"refused,omitempty"` // why this member keeps it out
 }
 
-// Roles say who is who in the cluster.
-type Roles struct {
-	Self, Leader uint64
-	Learners     []uint64
-	Pando        string // the version of this member
-}
+// Status asks all members what they run now, and returns a Status.
+func (g *Migration) Status(ctx context.Context) any { return g.status(ctx) }
 
-// Status asks all members what they run now.
-func (e *Etcd3) Status(ctx context.Context, r Roles) Status {
-	v := e.o.Store.View()
+func (g *Migration) status(ctx context.Context) Status {
+	e, v := g.etcds, g.m.View()
 	members := v.Members()
-	s := Status{BesideEtcd: e.Live(), ClusterVersion: v.ClusterVersion(), Members: make([]MemberStatus, len(members))}
-	each(members, func(i int, m store.Member) {
-		p := Program{Pando: r.Pando}
-		if m.ID != r.Self {
+	s := Status{BesideEtcd: e.o.Cluster.Migrating(), ClusterVersion: v.ClusterVersion()}
+	s.Members = peer.Each(members, func(m store.Member) MemberStatus {
+		p := Program{Pando: config.Version}
+		if m.ID != g.m.MemberID() {
 			p, _ = e.ask(ctx, m.PeerURLs...) // without an answer there is no program
 		}
-		s.Members[i] = MemberStatus{
-			ID: strconv.FormatUint(m.ID, 16), Name: m.Name, Learner: slices.Contains(r.Learners, m.ID), Leader: m.ID == r.Leader,
-		}
-		s.Members[i].Program, s.Members[i].Version = p.identify(m)
+		seen := MemberStatus{ID: strconv.FormatUint(m.ID, 16), Name: m.Name, Learner: g.m.IsLearner(m.ID), Leader: m.ID == g.m.Leader()}
+		seen.Program, seen.Version = p.identify(m)
+		return seen
 	})
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -75,36 +73,39 @@ func (p Program) identify(m store.Member) (name, version string) {
 		return "pando", version
 	case p.Server == "":
 		return "", ""
-	case m.Pando != store.LevelEtcd && !p.IsEtcd3():
+	case compat.IsPando(m) && !p.IsEtcd3():
 		return "pando", ""
 	}
 	return "etcd", p.Server
 }
 
-// MayFinish returns why the mark cannot end yet: every member has to answer as Pando, and to have
-// said so in the log. It waits for members that are starting, as long as patience lasts.
-func (e *Etcd3) MayFinish(ctx context.Context, r Roles, patience time.Duration) error {
+// Finish removes the mark, if there is one. Every member has to answer as Pando, and to have said so
+// in the log. Members that are starting are given some time.
+func (g *Migration) Finish(ctx context.Context) error {
+	if err := g.m.ReadBarrier(ctx); err != nil || !g.cluster.Migrating() {
+		return err
+	}
 	const pause = 50 * time.Millisecond
-	for deadline := time.Now().Add(patience); ; {
-		reasons, starting := e.obstacles(ctx, r)
+	for deadline := time.Now().Add(g.m.RequestTimeout() / 2); ; {
+		reasons, starting := g.obstacles(ctx)
 		if len(reasons) == 0 {
-			return nil
+			break
 		}
-		if starting < len(reasons) || time.Now().After(deadline) {
-			return fmt.Errorf("%s: every member has to run Pando, or be removed", strings.Join(reasons, "; "))
-		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return ctx.Err()
+		if starting < len(reasons) || time.Now().After(deadline) || !wait.Sleep(ctx, pause) {
+			return outcome.New(outcome.Conflict, strings.Join(reasons, "; ")+": every member has to run Pando, or be removed")
 		}
 	}
+	result, err := g.m.Do(ctx, store.UnmarkBesideEtcd3())
+	if err == nil && result.Err == nil {
+		g.log.Info("the move from etcd is finished: only Pando may be a member from now on")
+	}
+	return err
 }
 
 // obstacles describes the members that keep the mark from ending, and counts those that are starting.
-func (e *Etcd3) obstacles(ctx context.Context, r Roles) (reasons []string, starting int) {
-	members := e.o.Store.View().Members()
-	for _, s := range e.Status(ctx, r).Members {
+func (g *Migration) obstacles(ctx context.Context) (reasons []string, starting int) {
+	members := g.m.View().Members()
+	for _, s := range g.status(ctx).Members {
 		i := slices.IndexFunc(members, func(m store.Member) bool { return strconv.FormatUint(m.ID, 16) == s.ID })
 		switch {
 		case i < 0:
@@ -113,7 +114,7 @@ func (e *Etcd3) obstacles(ctx context.Context, r Roles) (reasons []string, start
 			reasons = append(reasons, "member "+describe(members[i])+" does not answer")
 		case s.Program != "pando":
 			reasons = append(reasons, "member "+describe(members[i])+" runs etcd "+s.Version)
-		case members[i].Pando == store.LevelEtcd:
+		case !compat.IsPando(members[i]):
 			reasons = append(reasons, "member "+describe(members[i])+" is still starting")
 			starting++
 		}

@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/internal/cluster/peer"
 	"pando/store"
 )
 
@@ -31,19 +32,26 @@ type Start struct {
 // Survey asks the other members what they run. It returns an error if one is an etcd 3 beside which
 // this member must not start. It comes before the data directory is touched.
 func (e *Etcd3) Survey(ctx context.Context, s Start) error {
-	programs, refusals := make([]Program, len(s.Others)), make([]error, len(s.Others))
+	type finding struct {
+		Program
+		refusal error
+	}
+	var programs []finding
 	for range joinRounds {
 		round, cancel := context.WithTimeout(ctx, surveyTimeout)
-		each(s.Others, func(i int, m store.Member) { programs[i], refusals[i] = e.surveyOne(round, m, s) })
+		programs = peer.Each(s.Others, func(m store.Member) finding {
+			p, err := e.surveyOne(round, m, s)
+			return finding{p, err}
+		})
 		late := round.Err() != nil
 		cancel()
-		if !s.Joins || !late || slices.ContainsFunc(programs, func(p Program) bool { return p.Server != "" }) {
+		if !s.Joins || !late || slices.ContainsFunc(programs, func(p finding) bool { return p.Server != "" }) {
 			break
 		}
 	}
-	if i := slices.IndexFunc(refusals, func(err error) bool { return err != nil }); i >= 0 {
+	if i := slices.IndexFunc(programs, func(p finding) bool { return p.refusal != nil }); i >= 0 {
 		return fmt.Errorf("member %s runs etcd %s, and Pando does not start beside it; nothing was changed: %w",
-			describe(s.Others[i]), programs[i].Server, refusals[i])
+			describe(s.Others[i]), programs[i].Server, programs[i].refusal)
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -52,14 +60,14 @@ func (e *Etcd3) Survey(ctx context.Context, s Start) error {
 	}
 	for i, p := range programs {
 		if p.Server != "" {
-			e.programs[s.Others[i].ID] = p
+			e.programs[s.Others[i].ID] = p.Program
 		}
 		if p.IsEtcd3() || p.Marked {
-			e.heard.Store(new(minor(p.Cluster)))
+			e.o.Cluster.Hear(p.Cluster)
 		}
 	}
-	if heard := e.heard.Load(); heard != nil {
-		e.o.Logger.Info("starting in a running cluster of etcd "+*heard, zap.Bool("joining", s.Joins))
+	if e.o.Cluster.Heard() {
+		e.o.Logger.Info("starting in a running cluster of etcd "+e.Version(), zap.Bool("joining", s.Joins))
 	}
 	return nil
 }

@@ -2,20 +2,21 @@ package peer
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
-	"iter"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 )
 
-// Client asks peer ports. Each call uses a new connection, and lasts no longer than its context.
+// Client asks peer ports. It assumes nothing about who answers. A call lasts no longer than its context.
 type Client struct {
 	HTTP *http.Client
 	// OwnKey is the public key of a member that shares its certificate with nobody, or nil. It
@@ -26,7 +27,7 @@ type Client struct {
 // Members reads /members, which every etcd and every release has.
 func (c Client) Members(ctx context.Context, url string) (Reply, error) {
 	r := Reply{Sighting: Sighting{At: url}}
-	resp, err := c.call(ctx, http.MethodGet, url+"/members", nil, &r.Members)
+	resp, err := c.Get(ctx, "/members", &r.Members, url)
 	if err != nil {
 		return r, err
 	}
@@ -39,8 +40,14 @@ func (c Client) Members(ctx context.Context, url string) (Reply, error) {
 // Greet sends a greeting. If the port answers something else, it falls back on Members.
 func (c Client) Greet(ctx context.Context, url string, g Greeting) (r Reply, err error) {
 	body, _ := json.Marshal(g) // numbers and strings
-	resp, err := c.call(ctx, http.MethodPost, url+GreetingPath, body, &r)
-	if r.At = url; resp == nil || resp.StatusCode == http.StatusOK {
+	header := http.Header{"Content-Type": {"application/json"}}
+	resp, err := c.Send(ctx, Request{Method: http.MethodPost, Path: GreetingPath, Header: header, Body: body}, url)
+	if err != nil {
+		return r, err
+	}
+	if resp.StatusCode == http.StatusOK {
+		err = resp.Decode(&r)
+		r.At = url
 		return r, err
 	}
 	r, err = c.Members(ctx, url)
@@ -56,26 +63,65 @@ func (c Client) hasOwnKey(other *tls.ConnectionState) bool {
 		bytes.Equal(other.PeerCertificates[0].RawSubjectPublicKeyInfo, c.OwnKey)
 }
 
-// call decodes the body of a 200. It returns the response, closed, whenever there was one.
-func (c Client) call(ctx context.Context, method, url string, body []byte, answer any) (*http.Response, error) {
-	req, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
+// Request is a call to a peer port.
+type Request struct {
+	Method, Path string
+	Header       http.Header
+	Body         []byte
+	MaxAnswer    int64 // in bytes; 0 is 1 MiB
+}
+
+// Response is what came back. Its Body has been read into Text, and closed.
+type Response struct {
+	*http.Response
+	Text []byte
+	url  string
+}
+
+// Decode reads the JSON of a 200. Any other status is an error.
+func (r *Response) Decode(into any) error {
+	if r.StatusCode != http.StatusOK {
+		return fmt.Errorf("%s: %s", r.url, r.Status)
+	}
+	if err := json.Unmarshal(r.Text, into); err != nil {
+		return fmt.Errorf("%s: %w", r.url, err)
+	}
+	return nil
+}
+
+// Send tries the URLs of one peer port until one answers.
+func (c Client) Send(ctx context.Context, r Request, urls ...string) (resp *Response, err error) {
+	err = errors.New("the member has no known peer URL")
+	for _, url := range urls {
+		if resp, err = c.send(ctx, r, url+r.Path); err == nil {
+			break
+		}
+	}
+	return resp, err
+}
+
+func (c Client) send(ctx context.Context, r Request, url string) (*Response, error) {
+	req, err := http.NewRequestWithContext(ctx, r.Method, url, bytes.NewReader(r.Body))
 	if err != nil {
 		return nil, err
 	}
-	req.Close = true
-	req.Header.Set("Content-Type", "application/json")
+	maps.Copy(req.Header, r.Header)
 	resp, err := c.HTTP.Do(req)
 	if err != nil {
 		return nil, err
 	}
 	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return resp, fmt.Errorf("%s: %s", url, resp.Status)
+	text, err := io.ReadAll(io.LimitReader(resp.Body, cmp.Or(r.MaxAnswer, 1<<20)))
+	return &Response{resp, text, url}, err
+}
+
+// Get decodes the JSON at a path.
+func (c Client) Get(ctx context.Context, path string, into any, urls ...string) (*Response, error) {
+	resp, err := c.Send(ctx, Request{Method: http.MethodGet, Path: path}, urls...)
+	if err != nil {
+		return nil, err
 	}
-	if err := json.NewDecoder(io.LimitReader(resp.Body, MaxBody)).Decode(answer); err != nil {
-		return resp, fmt.Errorf("%s: %w", url, err)
-	}
-	return resp, nil
+	return resp, resp.Decode(into)
 }
 
 // GreetAll sends one greeting to all the URLs, and returns the replies that come in time.
@@ -83,35 +129,4 @@ func (c Client) GreetAll(ctx context.Context, timeout time.Duration, urls []stri
 	return slices.Collect(All(ctx, timeout, urls, func(ctx context.Context, url string) (Reply, error) {
 		return c.Greet(ctx, url, g)
 	}))
-}
-
-// maxURLs bounds the URLs of one call of All.
-const maxURLs = 128
-
-// All asks each URL once, all at the same time, and yields the answers as they come. Failures are
-// left out. No question is under way any more when the loop has ended.
-func All[A any](ctx context.Context, timeout time.Duration, urls []string, ask func(context.Context, string) (A, error)) iter.Seq[A] {
-	urls = slices.Compact(slices.Sorted(slices.Values(urls)))
-	urls = urls[:min(len(urls), maxURLs)]
-	return func(yield func(A) bool) {
-		var asking sync.WaitGroup
-		defer asking.Wait()
-		ctx, cancel := context.WithTimeout(ctx, timeout)
-		defer cancel()
-		answers := make(chan *A, len(urls)) // one for each URL; nil after a failure
-		for _, url := range urls {
-			asking.Go(func() {
-				if a, err := ask(ctx, url); err == nil {
-					answers <- &a
-				} else {
-					answers <- nil
-				}
-			})
-		}
-		for range urls {
-			if a := <-answers; a != nil && !yield(*a) {
-				return
-			}
-		}
-	}
 }

@@ -13,23 +13,30 @@ import (
 	"pando/internal/cluster/address"
 	"pando/internal/cluster/bootstrap"
 	"pando/internal/cluster/enroll"
+	"pando/internal/cluster/founding"
 	"pando/internal/cluster/peer"
+	"pando/internal/host/wait"
 	"pando/raft"
 )
 
 // Member is the member that a Monitor runs in. Any goroutine may call its methods.
 type Member interface {
 	address.Cluster
-	Status() raft.Status
+	founding.Member
 	Voters() []uint64
-	// WatchLeader returns the leader, and a channel that is closed when that changes.
-	WatchLeader() (uint64, <-chan struct{})
+	Alone() bool
+	// Replayed is closed when the member has applied its own log.
+	Replayed() <-chan struct{}
+	// SetNoQuorum is told who is missing from a quorum, or "".
+	SetNoQuorum(why string)
 }
 
 // Links are the member's connections to the others. Any goroutine may call its methods.
 type Links interface {
 	// Connect lets a self-managed member take part in its cluster. Further calls do nothing.
 	Connect()
+	// Joined is closed by that.
+	Joined() <-chan struct{}
 	// AllowVotes says whether a blank member may vote in a cluster that has a mark.
 	AllowVotes(allowed bool)
 	// Routes returns the URLs at which each other member is dialled.
@@ -83,9 +90,12 @@ type process struct {
 
 // New returns the Monitor of a member whose log is open.
 func New(start *bootstrap.Start, member Member, links Links, client peer.Client, log *zap.Logger) *Monitor {
+	if start.Identity != nil {
+		client.OwnKey = start.Identity.PeerKey()
+	}
 	m := &Monitor{
 		start: start, facts: start.Facts(), member: member, links: links, client: client, log: log,
-		checked: make(chan struct{}), tips: make(chan []string, 1), report: report{log: log},
+		checked: make(chan struct{}), tips: make(chan []string, 1), report: report{member: member, log: log},
 	}
 	m.facts.Holds, m.tokenSettled = bootstrap.Data, !m.facts.Token || start.Empty
 	return m
@@ -104,6 +114,9 @@ func (m *Monitor) Dialled() {
 
 // Run begins once the log is replayed. It returns nil when ctx ends, or why the member has to end.
 func (m *Monitor) Run(ctx context.Context) error {
+	if !wait.For(ctx, m.member.Replayed()) {
+		return nil
+	}
 	defer m.process.Store(nil)
 	patience := leaderPatience * m.start.Config.Election
 	if m.facts.SelfManaged && m.votesAlone() && len(m.links.Routes()) > 0 {
@@ -131,10 +144,22 @@ func (m *Monitor) Run(ctx context.Context) error {
 		}
 		if leader != 0 {
 			led = time.Now()
-			m.report.noQuorum.Store(nil)
+			m.report.setNoQuorum("")
 		}
 	}
 	return nil
+}
+
+// SettleMark returns when the member has the mark of its cluster's founding, or ctx ends.
+func (m *Monitor) SettleMark(ctx context.Context) {
+	if !wait.For(ctx, m.member.Replayed()) {
+		return
+	}
+	if hadNone := m.start.Mark.String() == ""; wait.For(ctx, m.links.Joined()) {
+		if m.start.Mark.Settle(ctx, m.member, m.client); hadNone && !m.facts.SelfManaged {
+			m.Prompt() // a member of an earlier founding may have connected meanwhile
+		}
+	}
 }
 
 // Prompt has the roll called soon, also at further URLs.
@@ -195,9 +220,7 @@ func (m *Monitor) pass(action bootstrap.Action) {
 	if (m.connected || m.votesAlone()) && m.location.Missing == "" {
 		m.active.Store(true)
 	}
-	select {
-	case <-m.checked:
-	default:
+	if !wait.Closed(m.checked) {
 		close(m.checked)
 	}
 }
@@ -302,16 +325,9 @@ func (m *Monitor) move(ctx context.Context, a bootstrap.Answers, answeredAt []st
 	}
 }
 
-// Moving reports whether the member list has other peer URLs for this member than its own.
-func (m *Monitor) Moving() bool {
+// Tend is a duty of housekeeping: the start of a lone member is not complete while the member list
+// has other peer URLs for it than its own.
+func (m *Monitor) Tend(context.Context) (done bool) {
 	self, ok := m.identity()
-	return ok && !self.Listed && m.facts.SelfManaged
-}
-
-// NoQuorum says who is missing, or is "" unless the member has lacked a quorum for a while.
-func (m *Monitor) NoQuorum() string {
-	if text := m.report.noQuorum.Load(); text != nil && m.member.Status().Leader == 0 {
-		return *text
-	}
-	return ""
+	return !ok || self.Listed || !m.facts.SelfManaged || !m.member.Alone()
 }

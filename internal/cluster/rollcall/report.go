@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -24,12 +23,13 @@ const (
 	unreachableAfter = 4 * time.Second
 )
 
-// report writes the findings of roll calls into the log. Monitor.Run owns all but noQuorum.
+// report writes the findings of roll calls into the log. Monitor.Run owns it.
 type report struct {
 	log         *zap.Logger
 	said        map[string]time.Time // the warnings of the last repeatAfter
 	unreachable time.Time            // since when; zero if the last call back has succeeded
-	noQuorum    atomic.Pointer[string]
+	noQuorum    string
+	member      Member
 }
 
 // warn reports whether the warning was due.
@@ -89,7 +89,7 @@ func (r *report) quorum(view *store.View, routes map[uint64][]string, a bootstra
 	}
 	there, needed := len(a.Voters)-len(missing), len(a.Voters)/2+1
 	if len(missing) == 0 || there >= needed || behind {
-		r.noQuorum.Store(nil)
+		r.setNoQuorum("")
 		return
 	}
 	advice := "Start them; if they are lost for good, start one survivor with --force-new-cluster"
@@ -102,7 +102,12 @@ func (r *report) quorum(view *store.View, routes map[uint64][]string, a bootstra
 	slices.Sort(missing)
 	text := fmt.Sprintf("only %d of %d voting members can be reached, and the cluster needs %d. Missing: %s. %s (docs/clustering.md)",
 		there, len(a.Voters), needed, strings.Join(missing, ", "), advice)
-	if before := r.noQuorum.Swap(&text); before == nil || *before != text {
+	r.setNoQuorum(text)
+}
+
+func (r *report) setNoQuorum(text string) {
+	if r.member.SetNoQuorum(text); text != "" && text != r.noQuorum {
 		r.log.Warn("no quorum: " + text)
 	}
+	r.noQuorum = text
 }

@@ -20,6 +20,9 @@ import (
 	"time"
 )
 
+// MaxMembers bounds a self-managed cluster, in which each member is connected to every other.
+const MaxMembers = 32
+
 // Policy is what the operator has asked for.
 type Policy struct {
 	Voters       int           // the most voters; an odd number

@@ -61,11 +61,13 @@ func (g *Guard) Index() uint64 {
 
 // Outdated reports whether the rules may have changed since the state at an index. If it says no,
 // nothing that the caller has seen so far was written under other rules.
-func (g *Guard) Outdated(at uint64) bool { return g.o.LastChange != nil && at < g.o.LastChange() }
+func (g *Guard) Outdated(at uint64) bool { return g.o.Log != nil && at < g.o.Log.LastFence() }
 
 // Renew decides about a request by the current state.
-func (g *Guard) Renew(a *Admission) error {
-	at := g.Index()
+func (g *Guard) Renew(a *Admission) error { return a.Renew(g.Index()) }
+
+// Renew decides about the request again. at is a log index that has been applied.
+func (a *Admission) Renew(at uint64) error {
 	if err := a.Decide(); err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"pando/auth"
+	"pando/internal/cluster/compat"
 	"pando/store"
 )
 
@@ -15,6 +16,13 @@ type Member interface {
 	View() *store.View
 	// ReadBarrier returns when View shows every write that was acknowledged before the call.
 	ReadBarrier(ctx context.Context) error
+}
+
+// Log is the member's log. Any goroutine may call its methods.
+type Log interface {
+	// LastFence is the index of the last change of the rules that is, or is being, applied.
+	LastFence() uint64
+	Do(context.Context, store.Command) (store.Result, error)
 }
 
 // UsersV3 are the users of the v3 API. They count even where that API is not served.
@@ -34,13 +42,9 @@ type Options struct {
 	Member Member
 	V2     *auth.Service
 	V3     UsersV3
-	// LastChange is the log index of the last change of the rules that is, or is being, applied.
-	LastChange func() uint64
-	// Do sends a command through the log.
-	Do func(context.Context, store.Command) (store.Result, error)
-	// BesideEtcd3, if it is not nil, reports whether a live etcd 3 may be a member. The v2 API is then
-	// off unless it is asked for, as in etcd.
-	BesideEtcd3 func() bool
+	Log    Log
+	// Cluster may be nil. While it moves from etcd 3, the v2 API is off unless it is asked for, as in etcd.
+	Cluster *compat.Cluster
 	// V2On and V2Off say what --enable-v2 was set to. Without either, the cluster's state decides.
 	V2On, V2Off bool
 	// IgnoreCertificates keeps the common name of a client's certificate from naming a user.
@@ -88,6 +92,9 @@ func (g *Guard) Now() State {
 	return g.At(g.o.Member.View())
 }
 
+// HasPasswords reports whether either API asks for them.
+func (g *Guard) HasPasswords() bool { return g.Now().Any() }
+
 // At returns the state for a request that is answered from a View. Where the v2 API is off, its
 // users count only as long as v3 has no passwords.
 func (g *Guard) At(v *store.View) State {
@@ -103,7 +110,7 @@ func (g *Guard) passwordsV3() bool { return g.o.V3 != nil && g.o.V3.Enabled() }
 
 // Serves reports whether routes of a kind exist.
 func (g *Guard) Serves(v *store.View, kind Served) bool {
-	if kind == Always || g.o.V2On || !g.o.V2Off && !g.Restricts(v, NoV2) && !g.besideEtcd3() {
+	if kind == Always || g.o.V2On || !g.o.V2Off && !g.Restricts(v, NoV2) && !g.o.Cluster.Migrating() {
 		return true
 	}
 	return kind == WithV2Users && v.AuthEnabled() && !g.passwordsV3()

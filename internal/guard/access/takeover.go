@@ -68,7 +68,7 @@ func (g *Guard) Inherit(member uint64) []Restriction {
 	v := g.o.Member.View()
 	self, _ := v.Member(member)
 	joinsEtcd := self.Name == "" && v.BesideEtcd3() // it may have the keys, and reach no member
-	if !LastRunByEtcd34(v, member) && !g.besideEtcd3() && !joinsEtcd {
+	if !LastRunByEtcd34(v, member) && !g.o.Cluster.Migrating() && !joinsEtcd {
 		return nil
 	}
 	var all []Restriction
@@ -88,8 +88,6 @@ func (g *Guard) Inherit(member uint64) []Restriction {
 	g.inherited.Store(&all)
 	return all
 }
-
-func (g *Guard) besideEtcd3() bool { return g.o.BesideEtcd3 != nil && g.o.BesideEtcd3() }
 
 // LastRunByEtcd34 reports whether a member comes from etcd 3.4 or later, and Pando has not published
 // its attributes since. A directory that etcd's tools restored has a database and no version.

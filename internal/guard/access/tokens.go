@@ -70,7 +70,7 @@ func (g *Guard) LoginRootV2(ctx context.Context, c auth.Credentials) (string, er
 	}
 	next := issued{tokenPrefix + rand.Text(), time.Now()}
 	owner, _ := json.Marshal(tokenOwner{c.User, digest(user.Password)}) // strings can be encoded
-	result, err := g.o.Do(ctx, store.Command{
+	result, err := g.o.Log.Do(ctx, store.Command{
 		Method: store.MethodPut, Path: tokenRecords + digest(next.token), Val: string(owner),
 		Expiration: next.at.Add(tokenLife).UnixNano(),
 	})

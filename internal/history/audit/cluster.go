@@ -3,7 +3,6 @@ package audit
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -11,15 +10,18 @@ import (
 	"sync"
 	"time"
 
+	"pando/internal/cluster/peer"
 	"pando/internal/history/traffic"
+	"pando/internal/host/wait"
+	"pando/store"
 )
 
-// Path is where members ask each other, on the peer port. etcd and Pando 1.0 answer 404.
+// route is where members ask each other. A long history has thousands of pages.
 //
-// Without certificates, anybody who reaches that port can claim to be a member. So a question carries
+// Without certificates, anybody who reaches the peer port can claim to be a member. So a question carries
 // a random ticket, and the member that is asked calls the alleged sender back at its own peer URL. The
 // sender confirms only the tickets of queries that it has admitted and is still answering.
-const Path = "/pando/audit/1"
+var route = peer.Route[question, answer]{Path: "/pando/audit/1", Reuse: peer.Kept}
 
 const (
 	// patience is how long a member may take for an answer, and catchUp how much of that it may wait
@@ -38,22 +40,21 @@ var ErrBusy = errors.New("too many queries of the history are under way")
 
 // Member is the member that a Cluster works for. Any goroutine may call its methods.
 type Member interface {
-	// MemberID never changes.
 	MemberID() uint64
-	// Names returns the names of all members by their IDs, and the IDs of those that were removed.
-	Names() (names map[uint64]string, removed []uint64)
-	// Published is the log index of the published state.
-	Published() uint64
-	// HasPasswords reports whether either API asks for them.
+	View() *store.View
+}
+
+// Guard knows whether either API asks for passwords.
+type Guard interface {
 	HasPasswords() bool
-	// Ask has Cluster.Answer called on another member.
-	Ask(ctx context.Context, member uint64, question []byte) (status int, answer []byte, err error)
 }
 
 // Cluster answers queries with what all members know. Any goroutine may call its methods. Its caller
 // decides who may ask.
 type Cluster struct {
 	member  Member
+	guard   Guard
+	peers   peer.Network
 	log     *Log
 	clients *traffic.Table
 
@@ -62,8 +63,10 @@ type Cluster struct {
 }
 
 // NewCluster returns the Cluster of a member. log may be nil. Nothing has to be closed.
-func NewCluster(m Member, log *Log, clients *traffic.Table) *Cluster {
-	return &Cluster{member: m, log: log, clients: clients, tickets: map[string]bool{}}
+func NewCluster(m Member, guard Guard, peers peer.Network, log *Log, clients *traffic.Table) *Cluster {
+	c := &Cluster{member: m, guard: guard, peers: peers, log: log, clients: clients, tickets: map[string]bool{}}
+	route.Handle(peers, c.answerPeer)
+	return c
 }
 
 // Gap says what an answer lacks.
@@ -93,7 +96,7 @@ type answer struct {
 // begin returns the question of a new query, whose ticket is good until end is called.
 func (c *Cluster) begin() (q question, end func(), err error) {
 	q = question{From: c.member.MemberID(), Ticket: rand.Text()}
-	passwords := c.member.HasPasswords()
+	passwords := c.guard.HasPasswords()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.tickets) >= maxQueries {
@@ -107,30 +110,24 @@ func (c *Cluster) begin() (q question, end func(), err error) {
 	}, nil
 }
 
-// Answer answers another member, or whoever claims to be one.
-func (c *Cluster) Answer(ctx context.Context, text []byte) (status int, reply []byte) {
-	var q question
-	if json.Unmarshal(text, &q) != nil {
-		return http.StatusBadRequest, nil
-	}
-	var a answer
+// answerPeer answers another member, or whoever claims to be one.
+func (c *Cluster) answerPeer(ctx context.Context, q question) (answer, error) {
+	forbidden := &peer.Refusal{Status: http.StatusForbidden}
 	if q.Top || q.Filter != nil {
 		// A sender that lags behind may have admitted a client who needs a password by now.
 		confirmed, err := c.ask(ctx, q.From, question{Ticket: q.Ticket})
-		if err != nil || c.member.HasPasswords() && !confirmed.Passwords {
-			return http.StatusForbidden, nil
+		if err != nil || c.guard.HasPasswords() && !confirmed.Passwords {
+			return answer{}, forbidden
 		}
-		a = c.answer(ctx, q)
-	} else {
-		c.mu.Lock()
-		passwords, ours := c.tickets[q.Ticket]
-		c.mu.Unlock()
-		if a.Passwords = passwords; !ours {
-			return http.StatusForbidden, nil
-		}
+		return c.answer(ctx, q), nil
 	}
-	reply, _ = json.Marshal(a) // strings and numbers
-	return http.StatusOK, reply
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	passwords, ours := c.tickets[q.Ticket]
+	if !ours {
+		return answer{}, forbidden
+	}
+	return answer{Passwords: passwords}, nil
 }
 
 // answer is this member's own.
@@ -156,7 +153,7 @@ func (c *Cluster) answer(ctx context.Context, q question) (a answer) {
 // applied is the last entry whose records are complete. A shared write is published a moment earlier.
 func (c *Cluster) applied() uint64 {
 	if c.log == nil {
-		return c.member.Published()
+		return c.member.View().RaftIndex
 	}
 	return c.log.applied.Load()
 }
@@ -166,26 +163,20 @@ func (c *Cluster) await(ctx context.Context, entry uint64) {
 	ctx, cancel := context.WithTimeout(ctx, catchUp)
 	defer cancel()
 	for c.applied() < entry && ctx.Err() == nil {
-		select {
-		case <-time.After(catchUp / 100):
-		case <-ctx.Done():
-		}
+		wait.Sleep(ctx, catchUp/100)
 	}
 }
 
 // ask asks another member. The error completes a sentence that begins with the member's name.
 func (c *Cluster) ask(ctx context.Context, member uint64, q question) (a answer, err error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	text, _ := json.Marshal(q) // strings and numbers
-	status, reply, err := c.member.Ask(ctx, member, text)
-	switch {
-	case err != nil:
-		return a, errors.New("did not answer")
+	a, err = route.Call(ctx, c.peers, member, patience, q)
+	switch status := peer.StatusOf(err); {
 	case status == http.StatusNotFound:
 		return a, errors.New("keeps no records (it runs etcd or an earlier Pando)")
-	case status != http.StatusOK || json.Unmarshal(reply, &a) != nil:
-		return answer{}, fmt.Errorf("did not answer (status %d)", status)
+	case status != 0:
+		return a, fmt.Errorf("did not answer (status %d)", status)
+	case err != nil:
+		return answer{}, errors.New("did not answer")
 	}
 	return a, nil
 }
@@ -199,20 +190,21 @@ type reply struct {
 
 // askAll asks members at the same time, this one included.
 func (c *Cluster) askAll(ctx context.Context, members []uint64, q question) []reply {
-	replies := make([]reply, len(members))
-	var asking sync.WaitGroup
-	for i, id := range members {
-		r := &replies[i]
-		asking.Go(func() {
-			if r.member = id; id == q.From {
-				r.answer = c.answer(ctx, q)
-			} else {
-				r.answer, r.err = c.ask(ctx, id, q)
-			}
-		})
+	return peer.Each(members, func(id uint64) reply {
+		if id == q.From {
+			return reply{id, c.answer(ctx, q), nil}
+		}
+		a, err := c.ask(ctx, id, q)
+		return reply{id, a, err}
+	})
+}
+
+func namesIn(v *store.View) map[uint64]string {
+	names := map[uint64]string{}
+	for _, m := range v.Members() {
+		names[m.ID] = m.Name
 	}
-	asking.Wait()
-	return replies
+	return names
 }
 
 // everybody returns the IDs of all members, and of this one even if it is not listed yet.
@@ -233,7 +225,7 @@ func (c *Cluster) Top(ctx context.Context) (loads []traffic.Load, gaps []Gap, er
 	}
 	defer end()
 	q.Top = true
-	names, _ := c.member.Names()
+	names := namesIn(c.member.View())
 	for _, r := range c.askAll(ctx, c.everybody(names), q) {
 		if name := nameOf(names[r.member], r.member); r.err != nil {
 			gaps = append(gaps, Gap{name, fmt.Sprintf("member %s %v: its clients are not counted", name, r.err)})

@@ -30,7 +30,8 @@ func (c *Cluster) History(ctx context.Context, query Query, emit func(Line) erro
 	}
 	q.After, q.UpTo = endOf(0), endOf(c.applied())
 	m := &merge{since: q.Filter.Since, covered: q.After, silent: map[uint64]bool{}, lossy: map[uint64]bool{}, unknown: map[uint64]int{}}
-	m.names, m.removed = c.member.Names()
+	view := c.member.View()
+	m.names, m.removed = namesIn(view), view.RemovedMembers()
 	for members := c.everybody(m.names); len(members) > 0 && q.After.before(q.UpTo); {
 		replies := m.usable(c.askAll(ctx, members, q), q.After)
 		if err := ctx.Err(); err != nil {

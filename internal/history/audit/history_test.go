@@ -140,7 +140,7 @@ func TestOnlyAConfirmedQuestionIsAnswered(t *testing.T) {
 	want := func(status int, q question) {
 		t.Helper()
 		text, _ := json.Marshal(q)
-		if got, answer := m2.cluster.Answer(t.Context(), text); got != status || status != http.StatusOK && answer != nil {
+		if got, answer := m2.serve(t.Context(), text); got != status || status != http.StatusOK && answer != nil {
 			t.Errorf("%d %s, want %d", got, answer, status)
 		}
 	}

@@ -14,7 +14,9 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
+	"pando/internal/cluster/peer"
 	"pando/internal/history/traffic"
+	"pando/store"
 )
 
 var ann = &traffic.Client{Identity: traffic.Identity{Address: "10.0.0.1", User: "ann", API: traffic.V2}}
@@ -31,7 +33,7 @@ var beginning = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
 func (g *group) now() time.Time { return beginning.Add(time.Duration(g.clock.Load()) * time.Second) }
 
-// node implements Member.
+// node implements Member, Guard and peer.Network.
 type node struct {
 	*group
 	id        uint64
@@ -39,6 +41,7 @@ type node struct {
 	log       *Log // nil while it is down
 	cluster   *Cluster
 	passwords bool
+	serve     peer.Answer
 }
 
 func newGroup(t *testing.T, size int, o Options) *group {
@@ -66,7 +69,7 @@ func (n *node) start(lastChange uint64) {
 	n.log.Missed(lastChange)
 	n.log.Applied(n.entry)
 	n.log.Start(n.id)
-	n.cluster = NewCluster(n, n.log, traffic.NewTable())
+	n.cluster = NewCluster(n, n, n, n.log, traffic.NewTable())
 }
 
 func (n *node) stop() {
@@ -75,23 +78,26 @@ func (n *node) stop() {
 }
 
 func (n *node) MemberID() uint64   { return n.id }
-func (n *node) Published() uint64  { return n.entry }
 func (n *node) HasPasswords() bool { return n.passwords }
 
-func (n *node) Names() (names map[uint64]string, removed []uint64) {
-	names = map[uint64]string{}
+func (n *node) View() *store.View {
+	s := store.New(store.Options{})
 	for _, m := range n.members {
-		names[m.id] = fmt.Sprint("m", m.id)
+		s.Apply(0, 0, store.Command{Method: "PUT", Path: fmt.Sprintf("/0/members/%x/raftAttributes", m.id), Val: "{}"})
+		s.Apply(0, 0, store.Command{Method: "PUT", Path: fmt.Sprintf("/0/members/%x/attributes", m.id), Val: fmt.Sprintf(`{"name":"m%d"}`, m.id)})
 	}
-	return names, nil
+	s.Publish(n.entry, 1)
+	return s.View()
 }
 
-func (n *node) Ask(ctx context.Context, member uint64, question []byte) (int, []byte, error) {
+func (n *node) Handle(_ string, answer peer.Answer) { n.serve = answer }
+
+func (n *node) Ask(ctx context.Context, member uint64, _ string, _ peer.Reuse, question []byte) (int, []byte, error) {
 	i := slices.IndexFunc(n.members, func(m *node) bool { return m.id == member })
 	if i < 0 || n.members[i].log == nil {
 		return 0, nil, errors.New("down")
 	}
-	status, answer := n.members[i].cluster.Answer(ctx, question)
+	status, answer := n.members[i].serve(ctx, question)
 	return status, answer[:min(len(answer), 64<<10)], nil // as the transport does
 }
 

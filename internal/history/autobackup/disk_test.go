@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"pando/internal/member"
 	"pando/store"
 )
 
@@ -75,19 +76,19 @@ func TestATightDiskKeepsTheLastWholeBackup(t *testing.T) {
 
 // watched is a member that counts its open images.
 type watched struct {
-	*member
+	*fakeMember
 	open     atomic.Int32
 	outgrown atomic.Bool
 }
 
 type watchedImage struct {
-	Image
+	member.Image
 	of *watched
 }
 
-func (w *watched) Image() (Image, error) {
+func (w *watched) Image() (member.Image, error) {
 	w.open.Add(1)
-	image, err := w.member.Image()
+	image, err := w.fakeMember.Image()
 	return watchedImage{image, w}, err
 }
 
@@ -100,8 +101,8 @@ func (i watchedImage) Close() error {
 
 func TestADiskThatHangsHoldsUpNoStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := &watched{member: newMember()}
-		s := New(options(t), m)
+		m := &watched{fakeMember: newMember()}
+		s := New(options(t), m, m)
 		mount := make(chan struct{})
 		defer close(mount)
 		s.freeIn = func(string) (int64, error) {
@@ -123,8 +124,8 @@ func TestADiskThatHangsHoldsUpNoStop(t *testing.T) {
 
 func TestAnImageThatIsNotReadIsGivenUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := &watched{member: newMember()}
-		s := New(options(t), m)
+		m := &watched{fakeMember: newMember()}
+		s := New(options(t), m, m)
 		image, _, err := s.openImage(t.Context())
 		must(t, err)
 		defer image.Close()

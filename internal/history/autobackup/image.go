@@ -5,6 +5,8 @@ import (
 	"errors"
 	"io"
 	"time"
+
+	"pando/internal/member"
 )
 
 // watchEvery is how often an open image is asked whether the database has outgrown it.
@@ -44,7 +46,7 @@ func (s *Schedule) openImage(ctx context.Context) (io.ReadCloser, int64, error) 
 }
 
 // send writes an image to a pipe, and closes both. The first error of the pipe is the one that counts.
-func send(ctx context.Context, image Image, w *io.PipeWriter) {
+func send(ctx context.Context, image member.Image, w *io.PipeWriter) {
 	sent := make(chan struct{})
 	go func() {
 		defer close(sent)

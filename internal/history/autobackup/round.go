@@ -32,7 +32,7 @@ func (s *Schedule) round(ctx context.Context) error {
 			return err
 		}
 	}
-	if !differs && s.member.Differs() { // found during this round
+	if !differs && s.checker.Verdict().Own() != "" { // found during this round
 		return errDiffers
 	}
 	err = series.removeOld(s.options.Keep)
@@ -49,13 +49,18 @@ func (s *Schedule) inspect(ctx context.Context) (data uint64, differs bool, err 
 		return 0, false, err
 	}
 	defer s.using.Unlock()
-	differs = s.member.Differs() // first: if that is a quarantine, Confirm then refuses
-	if err := s.member.Confirm(ctx); err != nil {
+	own := s.checker.Verdict().Own()
+	if own.Quarantined() {
+		err = errors.New("it " + own.Advice())
+	} else {
+		err = s.member.ReadBarrier(ctx)
+	}
+	if err != nil {
 		return 0, false, fmt.Errorf("this member cannot confirm that it has the cluster's data: %w", err)
 	}
 	// The image is taken later. A write in between costs one backup too many, never one too few.
 	data, err = fingerprint(ctx, s.member)
-	return data, differs, err
+	return data, own != "", err
 }
 
 // isSaved reports whether the newest file of a series has data with that fingerprint, and is whole.

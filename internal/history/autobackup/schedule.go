@@ -2,37 +2,34 @@ package autobackup
 
 import (
 	"context"
-	"io"
 	"sync"
 	"time"
 
 	"go.uber.org/zap"
 
 	"pando/fsys"
+	"pando/internal/cluster/consistency/verdict"
+	"pando/internal/host/wait"
+	"pando/internal/member"
 	"pando/internal/v3db"
 	"pando/store"
 )
 
 // Member is what a Schedule needs of the member that it runs in.
 type Member interface {
-	// Confirm returns nil when the member has applied all that is committed, and may serve it.
-	Confirm(ctx context.Context) error
-	// Differs reports whether the member's data is known to differ from another's.
-	Differs() bool
+	// Opened is closed when the member serves keys.
+	Opened() <-chan struct{}
+	// ReadBarrier returns nil when it has applied all that is committed.
+	ReadBarrier(ctx context.Context) error
 	// Freeze returns both halves of the state. The caller closes the second, unless it is nil.
 	Freeze() (*store.View, *v3db.Frozen)
 	// Image returns what `pando backup` would get now. The caller closes it.
-	Image() (Image, error)
+	Image() (member.Image, error)
 }
 
-// Image is a consistent state as the bytes of a backup.
-type Image interface {
-	Size() int64
-	io.WriterTo
-	io.Closer
-	// Outgrown reports whether the image has to be given up, because it makes the database grow.
-	// It is called while another goroutine writes or closes the image.
-	Outgrown() bool
+// Checker compares the member's data with that of the others.
+type Checker interface {
+	Verdict() *verdict.Verdict
 }
 
 // Options configure a Schedule.
@@ -58,6 +55,7 @@ type Status struct {
 type Schedule struct {
 	options Options
 	member  Member
+	checker Checker
 	log     *zap.Logger
 	freeIn  func(dir string) (int64, error) // fsys.Free
 
@@ -74,8 +72,8 @@ type Schedule struct {
 }
 
 // New returns a Schedule that touches no file before Run.
-func New(o Options, m Member) *Schedule {
-	return &Schedule{options: o, member: m, log: o.Logger, freeIn: fsys.Free}
+func New(o Options, m Member, c Checker) *Schedule {
+	return &Schedule{options: o, member: m, checker: c, log: o.Logger, freeIn: fsys.Free}
 }
 
 // Status may be called by any goroutine. It never waits for a disk.
@@ -94,10 +92,13 @@ const (
 	stopPatience = 2 * time.Second
 )
 
-// Run makes backups until ctx ends. It is called once, when the member serves keys. Nothing can
+// Run makes backups until ctx ends. It waits until the member serves keys. Nothing can
 // interrupt a call to a disk that hangs, so Run may leave a goroutine behind. That holds no image,
 // and takes no other.
 func (s *Schedule) Run(ctx context.Context) {
+	if !wait.For(ctx, s.member.Opened()) {
+		return
+	}
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)

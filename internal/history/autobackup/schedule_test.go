@@ -15,13 +15,15 @@ import (
 
 	"go.uber.org/zap/zaptest"
 
+	"pando/internal/cluster/consistency/verdict"
+	"pando/internal/member"
 	"pando/internal/v3db"
 	"pando/snapshot"
 	"pando/store"
 )
 
-// member has a real store, and no log.
-type member struct {
+// fakeMember has a real store, and no log.
+type fakeMember struct {
 	mu    sync.Mutex
 	store *store.Store
 	index uint64
@@ -29,13 +31,13 @@ type member struct {
 	cutOff, differs, garbles bool
 }
 
-func newMember() *member {
-	m := &member{store: store.New(store.Options{HistorySize: 1000})}
+func newMember() *fakeMember {
+	m := &fakeMember{store: store.New(store.Options{HistorySize: 1000})}
 	m.put("/1/k")
 	return m
 }
 
-func (m *member) put(path string) {
+func (m *fakeMember) put(path string) {
 	m.change(func() {
 		m.index++
 		m.store.Apply(m.index, 1, store.Command{Method: store.MethodPut, Path: path, Val: "value"})
@@ -43,13 +45,13 @@ func (m *member) put(path string) {
 	})
 }
 
-func (m *member) change(do func()) {
+func (m *fakeMember) change(do func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	do()
 }
 
-func (m *member) Confirm(context.Context) (err error) {
+func (m *fakeMember) ReadBarrier(context.Context) (err error) {
 	m.change(func() {
 		if m.cutOff {
 			err = errors.New("no quorum")
@@ -58,10 +60,22 @@ func (m *member) Confirm(context.Context) (err error) {
 	return err
 }
 
-func (m *member) Differs() bool                       { return m.differs }
-func (m *member) Freeze() (*store.View, *v3db.Frozen) { return m.store.View(), &v3db.Frozen{} }
+func (m *fakeMember) Opened() <-chan struct{} {
+	open := make(chan struct{})
+	close(open)
+	return open
+}
 
-func (m *member) Image() (Image, error) {
+func (m *fakeMember) Verdict() *verdict.Verdict {
+	if m.differs {
+		return &verdict.Verdict{Member: 1, Findings: map[uint64]verdict.Finding{1: {Kind: verdict.Disputed}}}
+	}
+	return &verdict.Verdict{}
+}
+
+func (m *fakeMember) Freeze() (*store.View, *v3db.Frozen) { return m.store.View(), &v3db.Frozen{} }
+
+func (m *fakeMember) Image() (member.Image, error) {
 	stream, err := snapshot.NewStream(snapshot.Meta{Index: 1, Term: 1}, m.store.Image())
 	if err != nil {
 		return nil, err
@@ -76,6 +90,7 @@ func (m *member) Image() (Image, error) {
 
 type image struct{ *bytes.Reader }
 
+func (image) Index() uint64  { return 1 }
 func (image) Close() error   { return nil }
 func (image) Outgrown() bool { return false }
 
@@ -87,8 +102,8 @@ func options(t *testing.T) Options {
 }
 
 // started is a Schedule as a new process has it.
-func started(o Options, m Member) *Schedule {
-	s := New(o, m)
+func started(o Options, m *fakeMember) *Schedule {
+	s := New(o, m, m)
 	s.resume()
 	return s
 }
@@ -114,7 +129,7 @@ func must(t *testing.T, err error) {
 func changeAndSave(t *testing.T, s *Schedule, rounds int) {
 	t.Helper()
 	for range rounds {
-		s.member.(*member).put("/1/k")
+		s.member.(*fakeMember).put("/1/k")
 		must(t, s.round(t.Context()))
 	}
 }
@@ -134,7 +149,7 @@ func TestOnlyOwnFilesAreRemoved(t *testing.T) {
 	others := slices.DeleteFunc(names(t, o.Dir), func(name string) bool { return name == first })
 	must(t, os.WriteFile(filepath.Join(o.Dir, "."+first+"-123.part"), nil, 0o600))
 
-	changeAndSave(t, started(o, s.member), 3)
+	changeAndSave(t, started(o, s.member.(*fakeMember)), 3)
 	own := slices.DeleteFunc(names(t, o.Dir), func(name string) bool { return slices.Contains(others, name) })
 	if len(own) != 2 || !strings.HasSuffix(own[0], "-000003.snap") || len(names(t, o.Dir)) != 8 {
 		t.Errorf("its own are %q, of %q", own, names(t, o.Dir))
@@ -160,12 +175,12 @@ func TestUnchangedDataIsSavedOnce(t *testing.T) {
 
 func TestGoodBackupsOutliveTrouble(t *testing.T) {
 	for name, c := range map[string]struct {
-		trouble func(*member)
+		trouble func(*fakeMember)
 		more    int
 	}{
-		"no quorum":      {func(m *member) { m.cutOff = true }, 0},
-		"a damaged file": {func(m *member) { m.garbles = true }, 0},
-		"different data": {func(m *member) { m.differs = true }, 2},
+		"no quorum":      {func(m *fakeMember) { m.cutOff = true }, 0},
+		"a damaged file": {func(m *fakeMember) { m.garbles = true }, 0},
+		"different data": {func(m *fakeMember) { m.differs = true }, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o, m := options(t), newMember()
@@ -193,7 +208,7 @@ func TestRoundsComeOnTime(t *testing.T) {
 		changeAndSave(t, started(o, m), 1)
 		written := time.Now().Add(-20 * time.Second)
 		must(t, os.Chtimes(filepath.Join(o.Dir, names(t, o.Dir)[0]), written, written))
-		s := New(o, m)
+		s := New(o, m, m)
 		go s.Run(t.Context())
 		expect := func(after, success time.Duration, failures uint64) {
 			t.Helper()

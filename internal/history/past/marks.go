@@ -4,9 +4,11 @@ import (
 	"context"
 	"encoding/binary"
 	"iter"
+	"net/http"
 	"slices"
 	"time"
 
+	"pando/internal/cluster/peer"
 	"pando/store"
 )
 
@@ -173,6 +175,18 @@ func (p *Past) Local(at time.Time) (m Moment, ok bool) {
 	return m, lower != mark{} && !unknown
 }
 
+// route asks another member what Local says there, and askTimeout bounds that.
+var route = peer.Route[time.Time, Moment]{Path: "/pando/past", Reuse: peer.Kept}
+
+const askTimeout = time.Second
+
+func (p *Past) answerPeer(_ context.Context, at time.Time) (Moment, error) {
+	if m, ok := p.Local(at); ok {
+		return m, nil
+	}
+	return Moment{}, &peer.Refusal{Status: http.StatusNotFound}
+}
+
 // When returns the state that the cluster had at a time. The leader of that time knows it; without
 // its answer, the member that was furthest ahead counts. The error is a *BeyondReach.
 func (p *Past) When(ctx context.Context, at time.Time) (Moment, error) {
@@ -180,7 +194,10 @@ func (p *Past) When(ctx context.Context, at time.Time) (Moment, error) {
 	if found && best.Exact {
 		return best, nil
 	}
-	for _, m := range p.member.AskOthers(ctx, at) {
+	ask := func(ctx context.Context, id uint64) (Moment, error) {
+		return route.Call(ctx, p.o.Peers, id, askTimeout, at)
+	}
+	for m := range peer.All(ctx, askTimeout, p.member.PandoPeers(), ask) {
 		if m.Exact {
 			return m, nil
 		}

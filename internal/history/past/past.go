@@ -14,6 +14,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"pando/fsys"
+	"pando/internal/cluster/peer"
 	"pando/internal/host/datadir"
 	"pando/internal/v3db"
 	"pando/store"
@@ -27,8 +28,10 @@ type Member interface {
 	Database() *v3db.Database
 	// LeadsIn returns the term in which the member leads, or 0. It is not called before Run.
 	LeadsIn() uint64
-	// AskOthers returns what Past.Local says on the other members that answer soon.
-	AskOthers(ctx context.Context, at time.Time) []Moment
+	// PandoPeers lists the other members that may keep a past.
+	PandoPeers() []uint64
+	// FreeBytes is how much can be written to the fuller disk.
+	FreeBytes() int64
 }
 
 // Options configure a Past.
@@ -38,9 +41,8 @@ type Options struct {
 	Keep            time.Duration // how far back the retired files reach
 	Bytes           int64         // how much they may take; with 0 none are kept
 	Now             func() time.Time
-	// Free is how many bytes can be written to the fuller disk.
-	Free   func() int64
-	Logger *zap.Logger
+	Peers           peer.Network
+	Logger          *zap.Logger
 }
 
 // Past is the earlier states of one member. Any goroutine may call its methods.
@@ -86,6 +88,7 @@ func New(m Member, o Options) *Past {
 	}
 	marked := lastWritten(o.FS, dir, ".marks")
 	p.foreign = !marked.IsZero() && lastWritten(o.FS, o.WALDir, ".wal").Sub(marked) > markSlack
+	route.Handle(o.Peers, p.answerPeer)
 	return p
 }
 

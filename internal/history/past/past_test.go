@@ -2,8 +2,10 @@ package past
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,6 +16,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
+	"pando/internal/cluster/peer"
 	"pando/internal/guard/budget"
 	"pando/internal/host/room"
 	"pando/internal/member/machine"
@@ -34,10 +37,17 @@ type rig struct {
 	others  []Moment
 }
 
-func (g *rig) View() *store.View                             { return g.store.View() }
-func (g *rig) Database() *v3db.Database                      { return g.machine.Database() }
-func (g *rig) LeadsIn() uint64                               { return g.leadsIn }
-func (g *rig) AskOthers(context.Context, time.Time) []Moment { return g.others }
+func (g *rig) View() *store.View          { return g.store.View() }
+func (g *rig) Database() *v3db.Database   { return g.machine.Database() }
+func (g *rig) LeadsIn() uint64            { return g.leadsIn }
+func (g *rig) FreeBytes() int64           { return g.free }
+func (g *rig) Handle(string, peer.Answer) {}
+func (g *rig) PandoPeers() []uint64       { return []uint64{0, 1}[:len(g.others)] }
+
+func (g *rig) Ask(_ context.Context, to uint64, _ string, _ peer.Reuse, _ []byte) (int, []byte, error) {
+	text, err := json.Marshal(g.others[to])
+	return http.StatusOK, text, err
+}
 
 func newRig(t *testing.T) *rig {
 	g := &rig{t: t, store: store.New(store.Options{}), now: time.Unix(1e9, 0), free: 1 << 40, leadsIn: 1}
@@ -45,7 +55,7 @@ func newRig(t *testing.T) *rig {
 	dir := t.TempDir()
 	g.Past = New(g, Options{
 		FS: fsys.OS, SnapDir: filepath.Join(dir, "snap"), WALDir: filepath.Join(dir, "wal"), Keep: time.Hour, Bytes: 1 << 30,
-		Now: func() time.Time { return g.now }, Free: func() int64 { return g.free }, Logger: zap.NewNop(),
+		Now: func() time.Time { return g.now }, Peers: g, Logger: zap.NewNop(),
 	})
 	g.Open(0)
 	t.Cleanup(func() { g.Close() })

@@ -81,7 +81,7 @@ func (p *Past) room(s stock, used int64) int64 {
 	if n := len(s.snapshots); n > 0 {
 		reserve += 2 * s.snapshots[n-1].size
 	}
-	return max(0, min(p.o.Bytes, (p.o.Free()+used-reserve)/2))
+	return max(0, min(p.o.Bytes, (p.member.FreeBytes()+used-reserve)/2))
 }
 
 func (p *Past) reportShortened(shortened bool, room int64) {

@@ -1,0 +1,86 @@
+package status
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+
+	"pando/etcdversion"
+	"pando/metrics"
+	"pando/peerstats"
+	"pando/store"
+)
+
+// State is what a scrape reads.
+func (r *Reporter) State() metrics.State {
+	st, v, hub := r.Member.Status(), r.Member.View(), r.Member.Store.Hub()
+	size := v.KeySpace()
+	now := metrics.State{
+		Member: st.MemberID, Leader: st.Leader, Term: st.Term, Applied: st.Applied,
+		Pending: r.Member.Pending(), DiskFull: st.DiskFull, Learner: r.Member.IsLearner(st.MemberID), Quota: r.Member.Database().Usage().Quota,
+		Operations: r.Member.Store.Counted(),
+		Watches:    hub.Asked(), Watchers: hub.Watchers(), HistoryEvents: hub.Len(),
+		KeyNodes: size.Nodes, KeyData: size.Bytes,
+		Quarantined: r.Checker.Refusal() != nil, Differing: len(r.Checker.Differing()), Agreed: r.Checker.Agreed(),
+	}
+	now.Committed, now.Version, now.ClusterVersion = r.Member.Committed(), etcdversion.Server, v.ClusterVersion()
+	if version := r.V3Version(); version != "" {
+		now.Version = version
+		if now.ClusterVersion != "" {
+			now.ClusterVersion = version
+		}
+	}
+	for _, m := range v.Members() {
+		if m.ID != st.MemberID {
+			sent, received := r.Links.Bytes(m.ID)
+			now.Peers = append(now.Peers, metrics.Peer{
+				ID: m.ID, Active: r.Links.Active(m.ID), Appends: r.Links.Stats.Follower(m.ID),
+				Sent: sent, Received: received,
+			})
+		}
+	}
+	return now
+}
+
+// v3State is what a scrape reads of the v3 API.
+func (r *Reporter) v3State() metrics.V3State {
+	usage := r.Member.Database().Usage()
+	return metrics.V3State{
+		Leases: usage.Leases, Alarms: len(usage.Alarms), Shares: len(r.Member.View().CompleteShares()),
+		NoSpace: r.V3 != nil && r.V3.RefusesWrites(),
+	}
+}
+
+func (r *Reporter) backupMetrics() metrics.BackupState {
+	if r.Backups == nil {
+		return metrics.BackupState{}
+	}
+	now := r.Backups.Status()
+	return metrics.BackupState{Every: r.Member.Config.Backups.Every, Success: now.Success, Failures: now.Failures}
+}
+
+// Engine is the engine's own view, for /debug/vars.
+func (r *Reporter) Engine(ctx context.Context) (json.RawMessage, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	status, err := r.Member.Engine(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return status.MarshalJSON()
+}
+
+// Started is when this process began to serve.
+func (r *Reporter) Started() time.Time { return r.started }
+
+// LeaderSince is when it learned who leads.
+func (r *Reporter) LeaderSince() time.Time { return r.Member.Status().LeaderSince }
+
+// Appends are those that it has sent and received.
+func (r *Reporter) Appends() (sent, received peerstats.Traffic) { return r.Links.Stats.Traffic() }
+
+// Follower is what it knows of another member.
+func (r *Reporter) Follower(id uint64) peerstats.Follower { return r.Links.Stats.Follower(id) }
+
+// Operations are the store's counters.
+func (r *Reporter) Operations() store.Stats { return r.Member.Store.Stats() }

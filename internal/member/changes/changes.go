@@ -1,0 +1,151 @@
+// Package changes adds, promotes, updates and removes members. The leader carries out one change at
+// a time, and any other member hands a change over to it.
+//
+//	changes.go   what can be asked for
+//	handover.go  the way to the leader
+//	propose.go   the entry for a change, and why it is refused
+//	refusals.go  the refusals, and how they travel between members
+package changes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"go.uber.org/zap"
+
+	"pando/config"
+	"pando/internal/cluster/compat"
+	"pando/internal/cluster/peer"
+	"pando/internal/host"
+	"pando/internal/host/wait"
+	"pando/internal/member"
+	"pando/internal/member/outcome"
+	"pando/raft"
+	"pando/store"
+)
+
+// Etcd3 is the way to a leader that may be an etcd 3.
+type Etcd3 interface {
+	// AskToPromote has the leader promote a learner. Its refusals are of package outcome.
+	AskToPromote(ctx context.Context, leader, learner uint64, token string) error
+}
+
+// Changes changes the membership of a member's cluster. Any goroutine may call its methods. They
+// return when the member's View shows the change, or after its request timeout.
+type Changes struct {
+	m     *member.Member
+	peers peer.Network
+	etcd3 Etcd3
+}
+
+// New begins to answer the changes that other members hand over.
+func New(m *member.Member, peers peer.Network, etcd3 Etcd3) *Changes {
+	cs := &Changes{m, peers, etcd3}
+	route.Handle(peers, cs.answer)
+	return cs
+}
+
+// AddMember adds a member, which votes as soon as it has caught up.
+func (cs *Changes) AddMember(ctx context.Context, peerURLs []string) (store.Member, error) {
+	m := store.Member{ID: cs.newID(peerURLs), PeerURLs: peerURLs}
+	return m, cs.AddWithID(ctx, m.ID, peerURLs)
+}
+
+// AddWithID is AddMember for a caller that has chosen the ID.
+func (cs *Changes) AddWithID(ctx context.Context, id uint64, peerURLs []string) error {
+	return cs.carryOut(ctx, change{Method: http.MethodPost, ID: id, PeerURLs: peerURLs})
+}
+
+// AddStandby adds a learner that stays one until Promote.
+func (cs *Changes) AddStandby(ctx context.Context, peerURLs []string) (uint64, error) {
+	id := cs.newID(peerURLs)
+	err := cs.carryOut(ctx, change{Method: http.MethodPost, ID: id, PeerURLs: peerURLs, Standby: true})
+	if err == nil && !compat.Published(cs.m.View()).Standbys() && cs.m.Compat.Etcd3() == "" {
+		cs.m.Log.Warn("a member may run pando 1.0, which promotes every learner while it leads: upgrade it",
+			zap.String("learner", raft.FormatID(id)))
+	}
+	return id, err
+}
+
+// newID makes an ID as etcd does, of the URLs and the time in seconds. It takes a later second where
+// the ID is in use or was removed, as when a member is removed and added again at once.
+func (cs *Changes) newID(peerURLs []string) uint64 {
+	v := cs.m.View()
+	for second := host.Now().Unix(); ; second++ {
+		id := config.MemberID(peerURLs, strconv.FormatInt(second, 10))
+		if _, taken := v.Member(id); !taken && !v.Removed(id) {
+			return id
+		}
+	}
+}
+
+// UpdateMember gives a member other peer URLs.
+func (cs *Changes) UpdateMember(ctx context.Context, id uint64, peerURLs []string) error {
+	return cs.carryOut(ctx, change{Method: http.MethodPut, ID: id, PeerURLs: peerURLs})
+}
+
+// RemoveMember removes a member for good.
+func (cs *Changes) RemoveMember(ctx context.Context, id uint64) error {
+	return cs.carryOut(ctx, change{Method: http.MethodDelete, ID: id})
+}
+
+// RemoveIfSilent removes a member of a self-managed cluster, or returns ErrMemberAnswers. One that is
+// gone already counts as removed.
+func (cs *Changes) RemoveIfSilent(ctx context.Context, id uint64) error {
+	switch err := cs.carryOut(ctx, change{Method: http.MethodDelete, ID: id, IfSilent: true}); {
+	case errors.Is(err, ErrMemberAnswers), errors.Is(err, errLastMember): // the last one leads
+		return ErrMemberAnswers
+	case err != nil && outcome.KindOf(err) != outcome.RemovedMember:
+		return fmt.Errorf("removing member %x: %w", id, err)
+	}
+	return nil
+}
+
+const (
+	// promotionPause is the time between two attempts to promote a learner, and promotionPatience
+	// how long it may take to catch up before the client is told to try again.
+	promotionPause    = 50 * time.Millisecond
+	promotionPatience = 3 * time.Second
+)
+
+// Promote returns when a learner votes. token is the client's, which an etcd that leads checks again.
+func (cs *Changes) Promote(ctx context.Context, id uint64, token string) error {
+	if err := cs.m.ReadBarrier(ctx); err != nil {
+		return err
+	}
+	if cs.m.IsReplica(id) {
+		return errChosenVoters
+	}
+	// The leader may have promoted the member unasked. A script that adds, starts and promotes it
+	// must not fail because it came second.
+	record, _ := cs.m.View().Member(id)
+	expected := cs.m.IsLearner(id) || record.Role == store.RoleJoining || compat.Published(cs.m.View()).AtFirstRelease()
+	for deadline := time.Now().Add(promotionPatience); ; {
+		switch err := cs.carryOut(ctx, change{Method: methodPromote, ID: id, token: token}); {
+		case expected && errors.Is(err, errNotLearner):
+			cs.showChange(ctx)
+			return nil
+		case expected && slices.Contains(cs.m.Voters(), id):
+			return nil
+		case !errors.Is(err, errLearnerBehind), time.Now().After(deadline):
+			return err
+		case !wait.Sleep(ctx, promotionPause):
+			return ctx.Err()
+		}
+	}
+}
+
+// PromoteHere makes one attempt to promote a learner, if this member leads.
+func (cs *Changes) PromoteHere(ctx context.Context, learner uint64) error {
+	if cs.m.Leader() != cs.m.MemberID() {
+		return errMisdirected
+	}
+	ctx, cancel := context.WithTimeout(ctx, cs.m.RequestTimeout())
+	defer cancel()
+	return cs.changeHere(ctx, change{Method: methodPromote, ID: learner})
+}

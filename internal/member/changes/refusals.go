@@ -1,0 +1,66 @@
+package changes
+
+import (
+	"cmp"
+	"net/http"
+
+	"pando/internal/cluster/peer"
+	"pando/internal/member/outcome"
+	"pando/raft"
+)
+
+// A leader sends a refusal as a status and a message, and every release knows the following ones by
+// their message. So these texts are part of the protocol between members, and must not change.
+var (
+	errIDExists      = outcome.New(outcome.IDExists, "etcdserver: ID exists")
+	errPeerURLExists = outcome.New(outcome.PeerURLExists, "etcdserver: peerURL exists")
+	errNotLearner    = outcome.New(outcome.NotLearner, "the member is not a learner")
+	errLearnerBehind = outcome.New(outcome.LearnerBehind, "the learner has not caught up with the leader")
+	errSecondLearner = outcome.New(outcome.TooManyLearners, "etcdserver: too many learner members in cluster")
+	errLastMember    = outcome.New(outcome.LastMember, "the last member of a cluster cannot be removed: its data would be lost. "+
+		"To end the cluster, stop the member")
+	// ErrMemberAnswers says that a member was not removed, because it is not silent.
+	ErrMemberAnswers = outcome.New(outcome.Conflict, "the member still answers")
+	// ErrTooManyMembers says that a self-managed cluster has voters.MaxMembers.
+	ErrTooManyMembers = outcome.New(outcome.Conflict, "the cluster has 32 members, which is the limit: remove one first")
+
+	knownByMessage = []*outcome.Error{
+		errIDExists, errPeerURLExists, errNotLearner, errLearnerBehind, errSecondLearner, errLastMember,
+		ErrMemberAnswers, ErrTooManyMembers,
+	}
+)
+
+// These refusals may be reworded.
+var (
+	errNoLearners     = outcome.New(outcome.Conflict, raft.ErrNoLearners.Error())
+	errTooManyChanges = outcome.New(outcome.Unavailable, "too many membership changes are waiting")
+	errNotStrict      = outcome.New(outcome.TooFewStarted, "re-configuration failed due to not enough started members (--strict-reconfig-check)")
+	errChosenVoters   = outcome.New(outcome.Conflict, "the member is a read replica, and this cluster chooses its voters itself: see --voters")
+	// After such a change, etcd 3.4 and early 3.5 forget that a member is a learner.
+	errLearnerURLs = outcome.New(outcome.Conflict, "while etcd is a member, a learner's peer URLs cannot change: remove it, and add it again")
+)
+
+// knownByStatus are the kinds that have a status of their own. All others are sent as 409.
+var knownByStatus = map[int]outcome.Kind{
+	http.StatusNotFound:           outcome.UnknownMember,
+	http.StatusGone:               outcome.RemovedMember,
+	http.StatusServiceUnavailable: outcome.Unavailable,
+}
+
+func encodeRefusal(err error) *peer.Refusal {
+	for status, kind := range knownByStatus {
+		if kind == outcome.KindOf(err) {
+			return &peer.Refusal{Status: status, Message: err.Error()}
+		}
+	}
+	return &peer.Refusal{Status: http.StatusConflict, Message: err.Error()}
+}
+
+func decodeRefusal(r *peer.Refusal) *outcome.Error {
+	for _, known := range knownByMessage {
+		if known.Message == r.Message {
+			return known
+		}
+	}
+	return outcome.New(cmp.Or(knownByStatus[r.Status], outcome.Conflict), r.Message)
+}

@@ -1,0 +1,34 @@
+// Package member is the core of a server: it proposes writes to the log, has them applied, serves
+// reads, and knows who leads. It imports neither API and no feature. Its errors are those of
+// package outcome.
+//
+// A member passes these stages, in this order:
+//
+//  1. New touches no file. A feature may keep the Member, and use its Store.
+//  2. Start opens the data directory. From now on every method may be called, by any goroutine.
+//  3. Ready is closed when the log has been replayed.
+//  4. MarkGuarded says that the guard's rules are in force for the replayed state.
+//  5. Open lets requests for keys through.
+//  6. The context of New ends. Resign, WriteLastSnapshot and Close follow.
+//
+// # Files
+//
+//	member.go     the Member and its stages
+//	write.go      proposing an entry, and waiting for its result
+//	read.go       reading the state, or an image of it
+//	lead.go       who leads, and handing that over
+//	roster.go     what the member list says of each member
+//	observer.go   what the engine reports
+//	shares.go     writes that take several entries because of a shared directory
+//	lockout.go    keeping etcd off a log that it would replay differently
+//	collector.go  the garbage collector during a start
+//
+// # Packages
+//
+//	machine       applies entries to both halves of the state
+//	outcome       errors and timing of requests
+//	links         the connections to the other members
+//	changes       changes of the membership
+//	housekeeping  what a member writes by itself: its record, and the clock that keys expire by
+//	v3gate        whether the v3 API is open, and the entry that opens it
+package member

@@ -1,0 +1,109 @@
+package housekeeping
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"go.uber.org/zap"
+
+	"pando/internal/cluster/compat"
+	"pando/internal/member"
+	"pando/raft"
+	"pando/store"
+)
+
+// Guard has rules that hold only until the record is published, unless the log has them by then.
+type Guard interface {
+	// Persist writes them. Its result is that of member.Member.Insist.
+	Persist(ctx context.Context) bool
+	// SetCaughtUp says that an entry of this process has been applied.
+	SetCaughtUp()
+}
+
+// Record publishes a member's name, client URLs and level, as every start does. One goroutine at a
+// time uses it.
+type Record struct {
+	Member *member.Member
+	Guard  Guard
+	// Moving is nil unless the client URLs follow the machine's address.
+	Moving interface{ ClientURLs() []string }
+
+	published bool
+}
+
+// Check returns raft.ErrRemoved if the replayed log has removed the member. fresh says that the data
+// directory was empty: such a member may not have reached the entry that adds it.
+func (r *Record) Check(fresh bool) error {
+	switch m := r.Member; {
+	case m.View().Removed(m.MemberID()):
+		return raft.ErrRemoved
+	case !fresh && m.Record().ID == 0:
+		m.Log.Error("this member is not among the members of its own data directory, so it can never write: " +
+			"it was made by etcdctl backup, and has to be started once with --force-new-cluster")
+	}
+	return nil
+}
+
+// Publish writes the record if that is due, and reports whether this process has done so. It repeats
+// what fails. On a full disk it gives up, and the Loop tries again when there is room.
+func (r *Record) Publish(ctx context.Context) bool {
+	if !r.due() || !r.Guard.Persist(ctx) || !r.storeVoting() {
+		return r.published
+	}
+	m, urls := r.Member, r.clientURLs()
+	attributes, _ := json.Marshal(struct { // nothing in it can fail
+		Name       string     `json:"name,omitempty"`
+		ClientURLs []string   `json:"clientURLs,omitempty"`
+		Pando      int        `json:"pando"`                // the level
+		AlignIndex bool       `json:"alignIndex,omitempty"` // see store.Store.AlignIndex
+		Role       store.Role `json:"role,omitempty"`
+	}{m.Config.Name, urls, compat.Own, store.WithoutV2(m.Database().EtcdVersion()), r.role()})
+	path := "/0/members/" + raft.FormatID(m.MemberID()) + "/attributes"
+	if m.Insist(store.Command{Method: store.MethodPut, Path: path, Val: string(attributes)}) {
+		m.Log.Info(fmt.Sprintf("published {Name:%s ClientURLs:%v} to cluster %x", m.Config.Name, urls, m.ClusterID()))
+		r.Guard.SetCaughtUp()
+		r.published = true
+	}
+	return r.published
+}
+
+// due is true at a start, after a move, and when the entry of an etcd that was in this member's place
+// before has been applied late.
+func (r *Record) due() bool {
+	own := r.Member.Record()
+	moved := r.Moving != nil && !slices.Equal(own.ClientURLs, r.clientURLs())
+	return !r.published || own.ID != 0 && (moved || !compat.IsPando(own))
+}
+
+func (r *Record) clientURLs() []string {
+	if r.Moving != nil {
+		return r.Moving.ClientURLs()
+	}
+	return r.Member.Config.AdvertiseClient
+}
+
+// role is what the member says about its promotion.
+func (r *Record) role() store.Role {
+	switch m := r.Member; {
+	case m.Config.SelfManaged(): // a published role would outlast a promotion, and count again after a demotion
+	case m.IsStandby(m.MemberID()):
+		return store.RoleStandby
+	case m.IsLearner(m.MemberID()):
+		return store.RoleJoining
+	}
+	return ""
+}
+
+// storeVoting makes this member's --voters and --replace-after those of the cluster.
+func (r *Record) storeVoting() bool {
+	m := r.Member
+	for _, c := range m.View().SetVoting(store.Voting(m.Config.Voting)) {
+		if !m.Insist(c) {
+			return false
+		}
+		m.Log.Info("changed a setting of the cluster", zap.String("record", c.Path), zap.String("value", c.Val))
+	}
+	return true
+}

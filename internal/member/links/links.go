@@ -1,0 +1,209 @@
+// Package links keeps a member connected to the others, as the member list names them. It stands
+// between the engine, which starts first, and the transport, which has to know who the member is.
+// Messages that come before are lost, as on a network.
+//
+//	links.go     who is connected
+//	routes.go    where each member is dialled
+//	messages.go  raft's messages and snapshots
+//	port.go      the other calls between members, and the handler of the peer port
+package links
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"go.uber.org/zap"
+
+	"pando/internal/cluster/compat"
+	"pando/internal/cluster/founding"
+	"pando/internal/host/wait"
+	"pando/internal/member"
+	"pando/peerstats"
+	"pando/raft"
+	"pando/raft/transport"
+	"pando/store"
+	"pando/tlsconfig"
+)
+
+// Options are what Start needs.
+type Options struct {
+	TLS     *tlsconfig.Source // for https peer URLs
+	Joined  []store.Member    // members that the log may not name yet
+	Etcd3   Etcd3
+	Checker Checker
+	Vetoes  []Veto
+	Log     *zap.Logger // for the transport
+}
+
+// Etcd3 knows which members run etcd 3.
+type Etcd3 interface {
+	transport.Etcd3
+	RunsEtcd3(ctx context.Context, member uint64) (bool, error)
+}
+
+// Checker compares this member's data with that of the others.
+type Checker interface {
+	// Serving ends when the member is quarantined.
+	Serving() context.Context
+	// Copying comes before a snapshot at an index replaces the member's state.
+	Copying(index uint64) error
+}
+
+// Veto may know that this member's state must not replace that of another one.
+type Veto interface {
+	MaySendSnapshot(to uint64) error
+}
+
+// Links are the connections of one member. Any goroutine may call its methods.
+type Links struct {
+	founding.Guard // which the transport and the roll call inform
+	Stats          *peerstats.Stats
+
+	m         *member.Member
+	o         Options // set before transport is
+	transport atomic.Pointer[transport.Transport]
+	// joined is closed by Connect. Until then the member neither hears the others nor speaks to them:
+	// it may be a twin, or --force-new-cluster may be about to drop them.
+	joined  chan struct{}
+	joining sync.Once
+
+	mu      sync.Mutex
+	known   map[uint64][]string // peer URLs of the members connected to
+	given   map[uint64][]string // members that this one listens to before its log names them
+	detours map[uint64]detour
+}
+
+// New returns Links without connections. The member need not have started.
+func New(m *member.Member, mark *founding.Mark) *Links {
+	return &Links{
+		m: m, Guard: founding.Guard{Mark: mark, Store: m.Store}, Stats: peerstats.New(nil), joined: make(chan struct{}),
+		known: map[uint64][]string{}, given: map[uint64][]string{}, detours: map[uint64]detour{},
+	}
+}
+
+// Start starts the transport of a member that has started.
+func (l *Links) Start(o Options) error {
+	l.o = o
+	t, err := transport.New(transport.Config{
+		MemberID: l.m.MemberID(), ClusterID: l.m.ClusterID(), PeerURLs: l.m.Config.AdvertisePeer,
+		Handler: l, TLS: o.TLS, Etcd3: o.Etcd3, Logger: o.Log.WithOptions(zap.IncreaseLevel(zap.WarnLevel)),
+		Silence: l.m.Config.Election / 2, AwaitMembers: l.awaitMembers(),
+		ReceiveSnapshot: l.receiveSnapshot, RoundTrip: l.m.Metrics.RoundTrip, Broken: l.m.ConnectionLost,
+		Expelled: func(error) { l.m.Expelled() },
+		Connected: func(id uint64) { // in etcd's words, for which Bitnami's scripts wait
+			o.Log.Info("established TCP streaming connection with remote peer", zap.String("remote-peer-id", raft.FormatID(id)))
+		},
+	})
+	if err != nil {
+		return err
+	}
+	t.Start()
+	l.mu.Lock()
+	for _, m := range o.Joined {
+		l.given[m.ID] = m.PeerURLs
+		if err := t.AddRemote(m.ID, m.PeerURLs); err != nil {
+			l.m.Log.Warn("a member of the cluster cannot be answered yet", zap.String("id", raft.FormatID(m.ID)), zap.Error(err))
+		}
+	}
+	l.mu.Unlock()
+	l.transport.Store(t)
+	l.Update()
+	return nil
+}
+
+// Stop ends all connections, and waits for them.
+func (l *Links) Stop() { l.transport.Load().Stop() }
+
+// awaitMembers is how long a stranger is held before it is refused. Only where the peer port demands
+// the cluster's own certificates is every stranger a member that the log will name soon.
+func (l *Links) awaitMembers() time.Duration {
+	if l.m.Config.SelfManaged() {
+		return 3 * time.Second
+	}
+	return 0
+}
+
+// Connect ends the isolation of a start.
+func (l *Links) Connect() {
+	l.joining.Do(func() { close(l.joined) })
+	l.Update()
+}
+
+// Joined is closed by Connect.
+func (l *Links) Joined() <-chan struct{} { return l.joined }
+
+// Update makes the connections equal to the member list of the published state.
+// The apply goroutine calls it after each batch.
+func (l *Links) Update() {
+	t := l.transport.Load()
+	if t == nil || !wait.Closed(l.joined) {
+		return
+	}
+	self := l.m.MemberID()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	listed := map[uint64]bool{}
+	for _, m := range l.routed() {
+		if m.ID == self {
+			continue
+		}
+		listed[m.ID] = true
+		l.connect(t, m)
+		t.SetKind(m.ID, l.kind(m))
+	}
+	for id := range l.known {
+		if !listed[id] {
+			t.RemovePeer(id)
+			l.Stats.Forget(id)
+			l.m.Metrics.PeerRemoved(id)
+			delete(l.known, id)
+		}
+	}
+}
+
+// kind is what a member is. Where all that vote are Pando, another one is new, and may
+// have been started as anything. No etcd takes part in a cluster with v3 keys either. A member that
+// was taken over may need a snapshot before it can publish its level.
+func (l *Links) kind(m store.Member) transport.Kind {
+	switch {
+	case compat.IsPando(m) && m.Started(), l.m.Compat.Etcd3() != "": // beside etcd 3, each is asked what it runs
+		return transport.Pando
+	case !l.m.EtcdRules(), compat.V3Everywhere(l.m.View()):
+		return transport.Newcomer
+	}
+	return transport.Etcd
+}
+
+func (l *Links) connect(t *transport.Transport, m store.Member) {
+	urls, connected := l.known[m.ID]
+	var err error
+	switch {
+	case !connected:
+		l.m.Metrics.PeerAdded(m.ID)
+		err = t.AddPeer(m.ID, m.PeerURLs)
+	case !slices.Equal(urls, m.PeerURLs):
+		err = t.UpdatePeer(m.ID, m.PeerURLs)
+	}
+	if err != nil {
+		l.m.Log.Error("a member cannot be reached under its peer URLs", zap.String("id", raft.FormatID(m.ID)), zap.Strings("urls", m.PeerURLs), zap.Error(err))
+	}
+	l.known[m.ID] = m.PeerURLs
+}
+
+// Active reports whether a stream to a member is open.
+func (l *Links) Active(id uint64) bool {
+	t := l.transport.Load()
+	return t != nil && !t.ActiveSince(id).IsZero()
+}
+
+// Bytes counts what was exchanged with a member.
+func (l *Links) Bytes(id uint64) (sent, received uint64) { return l.transport.Load().Bytes(id) }
+
+// Defers reports whether id is this member, and must not lead because its senior is connected.
+func (l *Links) Defers(id uint64) bool {
+	senior := l.Senior()
+	return senior != 0 && l.Active(senior) && id == l.m.MemberID()
+}

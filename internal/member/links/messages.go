@@ -1,0 +1,184 @@
+package links
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"slices"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"pando/internal/cluster/compat"
+	"pando/internal/cluster/peer"
+	"pando/internal/host/wait"
+	"pando/raft"
+	"pando/raft/transport"
+	"pando/snapshot"
+)
+
+// Send implements raft.Transport.
+func (l *Links) Send(ms []*raftpb.Message) {
+	if t := l.transport.Load(); t != nil {
+		l.countSent(ms)
+		t.Send(ms)
+	}
+}
+
+// countSent counts the appends and the late heartbeats among messages to others.
+func (l *Links) countSent(ms []*raftpb.Message) {
+	for _, m := range ms {
+		switch m.GetType() {
+		case raftpb.MsgHeartbeat:
+			if l.Stats.Heartbeat(m.GetTo(), m.GetTerm()) > 2*l.m.Config.Heartbeat {
+				l.m.Metrics.LateHeartbeat()
+			}
+		case raftpb.MsgApp:
+			last := uint64(0)
+			if n := len(m.GetEntries()); n > 0 {
+				last = m.GetEntries()[n-1].GetIndex()
+			}
+			l.Stats.Sent(m.GetTo(), last, sizeOf(m))
+		}
+	}
+}
+
+// sizeOf is about how many bytes an append takes.
+func sizeOf(m *raftpb.Message) int {
+	const head, entryHead = 40, 12
+	size := head
+	for _, e := range m.GetEntries() {
+		size += entryHead + len(e.GetData())
+	}
+	return size
+}
+
+// Process implements transport.Handler.
+func (l *Links) Process(ctx context.Context, m *raftpb.Message) error {
+	switch {
+	case m.GetType() == raftpb.MsgApp:
+		l.Stats.Received(sizeOf(m))
+	case m.GetType() == raftpb.MsgAppResp && !m.GetReject():
+		l.Stats.Acknowledged(m.GetFrom(), m.GetIndex())
+	}
+	if l.WithholdsVote(m) {
+		return nil
+	}
+	if m.GetType() == raftpb.MsgProp && compat.Published(l.m.View()).AtFirstRelease() {
+		m.Entries = slices.DeleteFunc(m.Entries, l.endsFirstRelease)
+	}
+	return l.m.Process(ctx, m)
+}
+
+// endsFirstRelease reports whether a forwarded proposal has to be dropped. Its client times out.
+func (l *Links) endsFirstRelease(e *raftpb.Entry) bool {
+	if !l.m.Database().EndsFirstRelease(e) {
+		return false
+	}
+	l.m.Log.Warn("dropped a compaction that would end the members of pando 1.0.0: " +
+		"compact at another revision, or through an upgraded member")
+	return true
+}
+
+// ReportUnreachable implements transport.Handler.
+func (l *Links) ReportUnreachable(id uint64) {
+	l.Stats.Lost(id)
+	l.m.ReportUnreachable(id)
+}
+
+// ReportSnapshot implements transport.Handler.
+func (l *Links) ReportSnapshot(id uint64, ok bool) { l.m.ReportSnapshot(id, ok) }
+
+// Removed implements transport.Handler.
+func (l *Links) Removed(id uint64) bool { return l.m.View().Removed(id) }
+
+// Member implements transport.Handler.
+func (l *Links) Member(id uint64) bool {
+	if !wait.Closed(l.joined) {
+		return false
+	}
+	if _, listed := l.m.View().Member(id); listed {
+		return true
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.given[id] != nil
+}
+
+var (
+	errNotConnected = errors.New("this member is not connected to the others yet")
+	errBeforeV3     = errors.New("it runs a version of pando that knows no v3 API, and this cluster has v3 keys: upgrade it")
+)
+
+// SendSnapshot implements raft.SnapshotSender.
+func (l *Links) SendSnapshot(ctx context.Context, to uint64, m *raftpb.Message, open func() (io.ReadCloser, int64, error)) error {
+	t := l.transport.Load()
+	if t == nil {
+		return errNotConnected
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(l.o.Checker.Serving(), cancel)() // a quarantine ends what is under way
+	for _, veto := range l.o.Vetoes {
+		if err := veto.MaySendSnapshot(to); err != nil {
+			return err
+		}
+	}
+	if etcd3, err := l.o.Etcd3.RunsEtcd3(ctx, to); err != nil {
+		return err
+	} else if etcd3 {
+		err := snapshotToEtcd3(ctx, t, to, m, open)
+		l.m.Metrics.SnapshotSent(to, err)
+		return err
+	}
+	if l.m.View().V3 {
+		// An earlier version would read all of it before it finds that the database is more than it understands.
+		status, _, err := t.Ask(ctx, to, peer.V3Path, nil)
+		if err == nil && status == http.StatusNotFound {
+			return errBeforeV3
+		}
+	}
+	err := t.SendSnapshot(ctx, to, m, open)
+	if errors.Is(err, transport.ErrNotPando) {
+		return raft.ErrOneMessage
+	}
+	l.m.Metrics.SnapshotSent(to, err)
+	return err
+}
+
+// snapshotToEtcd3 sends a snapshot in etcd's format. whole is Pando's.
+func snapshotToEtcd3(ctx context.Context, t *transport.Transport, to uint64, m *raftpb.Message, whole func() (io.ReadCloser, int64, error)) error {
+	var payload []byte
+	database := func() (io.ReadCloser, int64, error) {
+		file, _, err := whole()
+		if err != nil {
+			return nil, 0, err
+		}
+		tree, bare, size, err := snapshot.Unpack(file)
+		if err != nil {
+			return nil, 0, errors.Join(err, file.Close())
+		}
+		payload = tree
+		return struct {
+			io.Reader
+			io.Closer
+		}{bare, file}, size, nil
+	}
+	first, _, err := database()
+	if err != nil {
+		return err
+	}
+	m.Snapshot.Data = payload
+	return errors.Join(t.SendSnapshot(ctx, to, m, database), first.Close())
+}
+
+// receiveSnapshot notes that this member becomes a copy of the leader, and hands the snapshot to the engine.
+func (l *Links) receiveSnapshot(ctx context.Context, m *raftpb.Message, r io.Reader) error {
+	if err := l.o.Checker.Copying(m.GetSnapshot().GetMetadata().GetIndex()); err != nil {
+		return err
+	}
+	done := l.m.Metrics.ReceivingSnapshot(m.GetFrom())
+	err := l.m.ReceiveSnapshot(ctx, m, r)
+	done(err)
+	return err
+}

@@ -1,0 +1,70 @@
+// Package outcome is what comes of a request to a member, in the terms of neither API. Each API
+// turns an Error into its own answer in one place: httpapi/errors.go and v3/errors.go.
+package outcome
+
+import (
+	"errors"
+	"time"
+)
+
+// Kind says why a request has failed. All kinds but InDoubt mean that nothing was changed.
+type Kind int
+
+// The kinds for any request.
+const (
+	InDoubt     Kind = iota + 1 // it may still be carried out
+	Unavailable                 // it may succeed later, or on another member
+	Busy                        // too many writes wait for the log
+	DiskFull                    // the log cannot grow
+	TooLarge                    // it does not fit into an entry
+	Invalid                     // the client has to change it
+	NotCapable                  // the members or their settings do not allow it
+
+	// The kinds for a change of the membership.
+
+	Conflict        // it goes against a rule that has no kind of its own
+	UnknownMember   // no member ever had the ID
+	RemovedMember   // the member was removed before
+	IDExists        // a member has the ID of the new one
+	PeerURLExists   // another member has one of the peer URLs
+	LastMember      // it would remove the only voter
+	TooFewStarted   // --strict-reconfig-check refuses it
+	NotLearner      // the member to promote votes already
+	LearnerBehind   // it has not caught up
+	TooManyLearners // etcd 3 has one at a time
+)
+
+// Error is a request that has failed.
+type Error struct {
+	Kind    Kind
+	Message string // for the client; programs made for etcd compare it
+	Hint    string // follows the message, in an API whose clients can take that
+	Cause   error  // of DiskFull: what the disk said
+}
+
+// New returns an Error with a message.
+func New(kind Kind, message string) *Error { return &Error{Kind: kind, Message: message} }
+
+// Error is the message with the hint.
+func (e *Error) Error() string { return e.Message + e.Hint }
+
+// KindOf returns the kind of the Error in err, and 0 if there is none.
+func KindOf(err error) Kind {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Kind
+	}
+	return 0
+}
+
+// ErrStopped says that the member is going down. The request may have been carried out.
+var ErrStopped = errors.New("the server is stopping")
+
+// Timing tells where the time of a write went.
+type Timing struct {
+	Queue  time.Duration // until it was in the leader's log, or on the way there
+	Commit time.Duration // until it was committed: the sync here and that of a majority
+	Apply  time.Duration // until it was applied and could be read
+}
+
+// TimingKey finds the *Timing in the context of a caller that wants one filled in.
+type TimingKey struct{}

@@ -1,0 +1,108 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"pando/eventhistory"
+	"pando/internal/member/outcome"
+	"pando/internal/v3db"
+	"pando/snapshot"
+	"pando/store"
+)
+
+// View is the v2 half of the state, as last published.
+func (m *Member) View() *store.View { return m.Store.View() }
+
+// Database is the v3 half.
+func (m *Member) Database() *v3db.Database { return m.Machine.Database() }
+
+// ReadBarrier waits until both halves show every write that was acknowledged before the call.
+func (m *Member) ReadBarrier(ctx context.Context) error {
+	if m.Current() {
+		return nil // and no time limit is made
+	}
+	ctx, cancel := context.WithTimeout(ctx, m.RequestTimeout())
+	defer cancel()
+	began := time.Now()
+	err := m.ReadIndex(ctx)
+	m.Metrics.ReadWaited(time.Since(began), err != nil && !errors.Is(err, context.Canceled))
+	err = m.explain(err, began)
+	if kind := outcome.KindOf(err); kind == outcome.Busy || kind == outcome.DiskFull {
+		return outcome.New(outcome.Unavailable, err.Error()) // so that a client reads from another member
+	}
+	return err
+}
+
+// CatchUp is ReadBarrier for a decision that can be made without a quorum, too. It gives up after
+// an election timeout.
+func (m *Member) CatchUp(ctx context.Context) {
+	if m.Leader() == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, m.Config.Election)
+	defer cancel()
+	_ = m.ReadIndex(ctx)
+}
+
+// barrier is what reads wait for in a cluster with etcd members: a SYNC at a time
+// before every expiration, which all of them take and which changes nothing.
+func barrier(id uint64) []byte {
+	c := store.Command{ID: id, Method: store.MethodSync}
+	return c.Marshal()
+}
+
+// Watch registers a watcher.
+func (m *Member) Watch(targets []eventhistory.Target, stream bool, waitIndex uint64, wake func()) (*eventhistory.Watcher, error) {
+	return m.Store.Watch(targets, stream, waitIndex, wake)
+}
+
+// Freeze returns both halves at one index. The caller closes the second, unless it is nil.
+func (m *Member) Freeze() (view *store.View, database *v3db.Frozen) {
+	m.WhileStill(func() {
+		view = m.View()
+		database = m.Database().Freeze(view.RaftIndex)
+	})
+	return view, database
+}
+
+// Image is a consistent state as the bytes of a backup.
+type Image interface {
+	Index() uint64 // of the v2 half
+	Size() int64
+	io.WriterTo
+	io.Closer
+	// Outgrown reports whether the image has to be given up, because it makes the database grow.
+	// It may be called while another goroutine writes or closes the image.
+	Outgrown() bool
+}
+
+type image struct {
+	snapshot.Whole
+	index    uint64
+	outgrown func() bool // nil without a database
+}
+
+func (i *image) Index() uint64  { return i.index }
+func (i *image) Outgrown() bool { return i.outgrown != nil && i.outgrown() }
+
+// Image returns the published state, and holds it until the caller closes it. Writes wait only for
+// the moment in which the database is committed.
+func (m *Member) Image() (_ Image, err error) {
+	v, whole := m.View(), &image{}
+	if v.V3 {
+		m.WhileStill(func() { v, whole.Database = m.Machine.Both() })
+		whole.outgrown = m.Database().Outgrown()
+	}
+	whole.index = v.Index
+	meta := snapshot.Meta{Index: v.RaftIndex, Term: v.RaftTerm}
+	for _, member := range v.Members() {
+		meta.Voters = append(meta.Voters, member.ID)
+	}
+	if whole.Stream, err = snapshot.NewStream(meta, m.Store.ImageOf(v)); err != nil {
+		return nil, errors.Join(err, whole.Close())
+	}
+	return whole, nil
+}

@@ -1,0 +1,317 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"runtime/debug"
+	"time"
+
+	"go.uber.org/zap"
+
+	"pando/auth"
+	"pando/config"
+	"pando/httpapi"
+	"pando/internal/cluster/bootstrap"
+	"pando/internal/cluster/consistency"
+	"pando/internal/cluster/enroll"
+	"pando/internal/cluster/etcd3"
+	"pando/internal/cluster/peer"
+	"pando/internal/cluster/rollcall"
+	"pando/internal/cluster/status"
+	"pando/internal/guard/access"
+	"pando/internal/guard/budget"
+	"pando/internal/guard/takeover"
+	"pando/internal/history/audit"
+	"pando/internal/history/autobackup"
+	"pando/internal/history/past"
+	"pando/internal/history/tracing"
+	"pando/internal/history/traffic"
+	"pando/internal/host"
+	"pando/internal/host/datadir"
+	"pando/internal/member"
+	"pando/internal/member/changes"
+	"pando/internal/member/housekeeping"
+	"pando/internal/member/links"
+	"pando/internal/member/machine"
+	"pando/internal/member/outcome"
+	"pando/internal/member/v3gate"
+	"pando/internal/ports"
+	"pando/metrics"
+	"pando/store"
+)
+
+// parts are those of a member. Each step of startMember sets its group, and uses the ones above.
+type parts struct {
+	*process
+	begin *bootstrap.Start
+	cfg   *config.Config
+
+	// Step 1.
+	tracer  *tracing.Tracer // nil without traces
+	checker *consistency.Checker
+	member  *member.Member
+	links   *links.Links
+	peers   *links.Port
+	etcds   *etcd3.Etcd3
+	past    *past.Past
+
+	// Step 3.
+	core     core
+	gate     *v3gate.Gate
+	rollCall *rollcall.Monitor
+
+	// Step 4.
+	auth         *auth.Service
+	guard        *access.Guard
+	restrictions *takeover.Restrictions
+	budget       *budget.Budget
+	clients      *traffic.Table
+
+	// Step 5.
+	v3         v3Server        // nil without the v3 API
+	enrollment *enroll.Service // nil unless the member is self-managed
+	migration  *etcd3.Migration
+	history    *audit.Cluster
+	status     *status.Reporter
+}
+
+// core is a member that can also change the membership.
+type core struct {
+	*member.Member
+	*changes.Changes
+}
+
+// startMember returns when the ports are served. Requests for keys wait for step 7; those for the
+// version, the health and the members are answered at once.
+func startMember(begin *bootstrap.Start, o Options) (Process, error) {
+	bound, err := newProcess(begin.Config, ports.Member, o)
+	if err != nil {
+		return nil, err
+	}
+	p := &parts{process: bound, begin: begin, cfg: begin.Config}
+	for _, step := range []func() error{p.prepare, p.openLog, p.connect} { // steps 1 to 3
+		if err := step(); err != nil {
+			return p.abort(err)
+		}
+	}
+	o.opening()
+	p.buildGuard()    // step 4
+	p.buildFeatures() // step 5
+	p.serve()         // step 6, and step 7 beside it
+	return p, nil
+}
+
+// prepare builds the member, and the features that its log calls. No data is touched.
+func (p *parts) prepare() error {
+	cfg := p.cfg
+	p.lastWords("stopped: everything that was acknowledged is on disk")
+	p.startTracing()
+	p.onClose(p.ports.Close) // handlers may wait for the log, so this comes after its end
+	records, err := audit.New(audit.Options{
+		FS: host.FS(), Dir: datadir.InMember(cfg.DataDir, datadir.Audit), Size: cfg.Audit.Size,
+		Stream: cfg.Audit.Log, Member: cfg.Name, Now: host.Now, Logger: p.log,
+	})
+	if err != nil {
+		return err
+	}
+	p.onClose(records.Close)
+	p.checker = consistency.New(consistency.Options{
+		AtStart: cfg.Compare.AtStart, Every: cfg.Compare.Every, Election: cfg.Election,
+		DataDir: cfg.DataDir, Forget: cfg.ForceNewCluster, Logger: p.log,
+	})
+	tree := store.New(store.Options{HistorySize: cfg.EventHistory, Now: host.Now})
+	p.member = member.New(p.life, member.Options{
+		Config: cfg, Store: tree, Audit: records, Verdict: p.checker, Log: p.log,
+		Metrics: metrics.New(config.Version, tree.Hub().Span, func() metrics.State { return p.status.State() }), // for scrapes
+	})
+	p.links = links.New(p.member, p.begin.Mark)
+	p.peers = links.NewPort(p.life, p.links)
+	p.onClose(p.peers.Wait)
+
+	client := p.ports.PeerClient(greetTimeout)
+	kept := client.Transport.(*http.Transport)
+	kept.DisableKeepAlives, kept.MaxIdleConnsPerHost, kept.IdleConnTimeout = false, 8, 3*time.Second
+	p.onClose(kept.CloseIdleConnections)
+	p.etcds = etcd3.New(etcd3.Options{
+		Cluster: p.member.Compat, Client: peer.Client{HTTP: client}, Replayed: p.member.Guarded(),
+		Joining: cfg.JoinExisting, LeaseCheckpoints: cfg.V3.LeaseCheckpoints, Logger: p.log,
+	})
+	p.past = past.New(p.member, past.Options{
+		FS: host.FS(), SnapDir: cfg.SnapDir, WALDir: cfg.WALDir, Keep: cfg.Undo.Time, Bytes: cfg.Undo.Bytes,
+		Now: host.Now, Peers: p.peers, Logger: p.log,
+	})
+	return nil
+}
+
+// startTracing starts traces if they are asked for. A member serves without them rather than not at all.
+func (p *parts) startTracing() {
+	t := p.cfg.Tracing
+	if !t.On {
+		return
+	}
+	var err error
+	p.tracer, err = tracing.New(tracing.Options{
+		Address: t.Address, TLS: t.TLS, PerMillion: t.PerMillion,
+		Service: t.Service, Instance: cmp.Or(t.Instance, p.cfg.Name), Version: config.Version, Logger: p.log,
+	})
+	if err != nil {
+		p.log.Error("no traces are sent: check --distributed-tracing-address", zap.Error(err))
+		return
+	}
+	p.onClose(p.tracer.Close)
+	p.log.Info("sending traces", zap.String("collector", t.Address), zap.Int("per million", t.PerMillion))
+}
+
+// openLog opens the data directory, and begins to replay the log. It has every hook by which the
+// core calls a feature.
+func (p *parts) openLog() error {
+	state := machine.Options{
+		V3: p.databaseOptions(), Checkpoint: p.checker.Checkpoint, Synced: p.begin.Mark.Applied,
+		Published: func() {
+			p.links.Update()
+			p.past.Published()
+		},
+	}
+	others := bootstrap.Network{Peers: peer.Client{HTTP: p.ports.PeerClient(joinTimeout)}, Etcd3: p.etcds}
+	engine := p.begin.Hooks(p.life, others, p.member.Store)
+	engine.Transport, engine.Snapshots, engine.Retire = p.links, p.links, p.past.Retire
+	engine.Barred = func(id uint64) bool { return p.links.Defers(id) || p.checker.Quarantined(id) }
+	engine.Logger = p.options.Logger.Named(logEngine)
+	if err := p.member.Start(state, engine); err != nil {
+		return err
+	}
+	p.onClose(func() {
+		p.checker.Close() // it may hold a view of the database
+		p.check(p.member.Close())
+	})
+	return p.begin.Begun(p.ports)
+}
+
+// connect starts the transport. It is the last step that can fail.
+func (p *parts) connect() error {
+	p.core = core{p.member, changes.New(p.member, p.peers, p.etcds)}
+	p.gate = v3gate.New(p.life, p.member, p.links, p.peers)
+	p.rollCall = rollcall.New(p.begin, p.core, p.links, peer.Client{HTTP: p.ports.PeerClient(greetTimeout)}, p.log)
+	if !p.begin.Isolated() {
+		p.links.Connect()
+	}
+	err := p.links.Start(links.Options{
+		TLS: p.ports.PeerTLS(), Joined: p.begin.Joined, Etcd3: p.etcds, Checker: p.checker,
+		Vetoes: []links.Veto{p.checker, p.gate, p.etcds}, Log: p.options.Logger.Named(logTransport),
+	})
+	if err != nil {
+		return err
+	}
+	if err := p.checker.Start(p.member, p.peers); err != nil {
+		p.links.Stop()
+		return err
+	}
+	p.onClose(func() { // once no more entries arrive, the last of them are recorded
+		p.links.Stop()
+		p.ports.ShutdownPeers(p.drain)
+		p.member.WriteLastSnapshot()
+		p.past.Close()
+	})
+	return nil
+}
+
+// buildGuard builds what decides who may do what, and how much.
+func (p *parts) buildGuard() {
+	cfg, m := p.cfg, p.member
+	p.auth = auth.NewService(m, p.log)
+	o := access.Options{
+		Member: m, Log: m, Cluster: m.Compat, V2: p.auth, V3: m.Database().Users(),
+		V2On: cfg.APIs.V2On, V2Off: cfg.APIs.V2Off, IgnoreCertificates: !cfg.ClientTLS.ClientCertAuth,
+		ClientCAAlone: cfg.ClientTLS.CAAlone(), PeerCAAlone: cfg.PeerTLS.CAAlone(), PeerAddresses: cfg.PeerTLS.ComparesAddresses(),
+	}
+	if cfg.SelfManaged() {
+		o.Vouches = new(enroll.Generations).Vouches
+	}
+	p.guard = access.New(o)
+	p.restrictions = &takeover.Restrictions{
+		Guard: p.guard, Member: m, Cluster: m.Compat, Config: cfg, TakenOver: bootstrap.WasTakenOver(cfg), Log: p.log,
+	}
+	p.budget = budget.New(budget.Options{
+		Process: debug.SetMemoryLimit(-1), // only reads it
+		Memory:  cfg.Limits.ClientMemory, Streams: cfg.Limits.AllStreams, Watchers: cfg.Limits.Watchers,
+		Data: m.Database().Size, Logger: p.log,
+	})
+	m.Metrics.ShowBudget(p.budget)
+	p.clients = traffic.NewTable()
+	p.run(p.clients.Run)
+}
+
+// buildFeatures builds and runs the features. Each adds its own routes to p.peers.
+func (p *parts) buildFeatures() {
+	cfg, m, identity := p.cfg, p.member, p.begin.Identity
+	p.past.Open(m.Machine.LastAtStart())
+	p.run(p.past.Run)
+
+	m.Audit.Start(m.MemberID())
+	p.history = audit.NewCluster(m, p.guard, p.peers, m.Audit, p.clients)
+
+	p.buildV3()
+	p.run(func(ctx context.Context) { housekeeping.TendShares(ctx, m) })
+
+	p.migration = etcd3.NewMigration(p.etcds, m)
+	p.run(func(ctx context.Context) { p.check(p.migration.Run(ctx, cfg.Compare.Every)) })
+
+	if identity != nil {
+		p.enrollment = enroll.NewService(enroll.Options{
+			Member: p.core, Identity: identity, Guard: p.guard, V2: p.auth, V3: p.v3.OwnUsers(), Logger: p.log,
+		})
+		m.Metrics.ShowCertificates(p.enrollment.CertificateEnds)
+		p.run(identity.KeepRenewing)
+	}
+
+	var backups *autobackup.Schedule
+	if b := cfg.Backups; b.Dir != "" {
+		backups = autobackup.New(autobackup.Options{
+			Dir: b.Dir, Every: b.Every, Keep: b.Keep, Name: cfg.Name, DataDir: cfg.DataDir, WALDir: cfg.WALDir, Logger: p.log,
+		}, m, p.checker)
+		p.run(backups.Run)
+	}
+
+	p.status = status.New(status.Sources{
+		Member: m, Links: p.links, Peers: p.peers, Gate: p.gate, Guard: p.guard, Checker: p.checker,
+		Backups: backups, Identity: identity, V3: p.v3,
+	})
+}
+
+// serve answers on the ports, and begins to open the member for keys.
+func (p *parts) serve() {
+	p.ports.Enforce(p.restrictions, p.enrollment)
+	p.ports.ServeClients(p.v2API(), p.v3, p.member, p.budget, p.options.Logger.Named(logAPI))
+
+	peers := p.peers.Handler(p.rollCall, httpapi.NewPeer(p.core, host.Now))
+	peers = p.etcds.Routes(p.member, p.core, p.v3, peers)
+	if p.enrollment != nil {
+		peers = p.enrollment.GuardPeerPort(peers)
+	}
+	p.ports.ServePeers(peers)
+
+	p.run(func(ctx context.Context) { p.check(p.rollCall.Run(ctx)) })
+	p.run(p.rollCall.SettleMark)
+	p.run(p.watchEngine)
+	p.run(func(ctx context.Context) { p.check(p.open(ctx)) })
+	p.onClose(p.stopServing)
+}
+
+// stopServing begins a stop. The leadership is handed over while this member can still vouch for it.
+// Watches are ended, because nothing else would end them. The requests under way get their answers,
+// for which the log and its connections are still there.
+func (p *parts) stopServing() {
+	context.AfterFunc(p.drain, p.budget.CutStreams) // closing TLS would wait for each client
+	p.member.Database().Stop()                      // or a full disk would hold up the steps below
+	p.checker.Close()                               // the end of a quarantine would let watches begin again
+	if err := p.member.Resign(p.drain); err != nil && !errors.Is(err, outcome.ErrStopped) {
+		p.log.Warn("the leadership was not handed over", zap.Error(err))
+	}
+	p.member.Store.StopWatches()
+	if p.v3 != nil {
+		p.v3.Close()
+	}
+	p.ports.ShutdownClients(p.drain)
+}

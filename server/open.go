@@ -1,0 +1,85 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"pando/internal/host/wait"
+	"pando/internal/member/housekeeping"
+	"pando/raft"
+)
+
+// open is step 7 of a start. It waits for the replayed log, checks it, lets requests for keys
+// through, and then keeps house until ctx ends. An error ends the member.
+func (p *parts) open(ctx context.Context) error {
+	m, fresh := p.member, p.begin.Empty
+	if !wait.For(ctx, m.Ready()) || p.cfg.SelfManaged() && !wait.For(ctx, p.rollCall.Checked()) {
+		return nil
+	}
+	record := &housekeeping.Record{Member: m, Guard: p.restrictions}
+	duties := []housekeeping.Duty{p.migration, p.rollCall}
+	if p.enrollment != nil {
+		record.Moving, duties = p.begin.Identity, append(duties, p.enrollment)
+	}
+
+	if err := record.Check(fresh); err != nil {
+		return err
+	}
+	if !fresh {
+		p.migration.Resumed()
+	}
+	p.restrictions.Inherit(fresh)
+	p.auth.WarnOfGuest()
+	p.gate.CheckReplayed()
+	if err := p.beforeKeys(ctx, record); err != nil || ctx.Err() != nil {
+		return err
+	}
+	m.Open()
+
+	record.Publish(ctx)
+	loop := housekeeping.Loop{Member: m, Record: record, Versions: p.gate, Duties: duties}
+	loop.Run(ctx, func() { p.options.settled(p.ports.ClientURLs(), fresh) })
+	return nil
+}
+
+// beforeKeys does what has to come before the first request for a key.
+func (p *parts) beforeKeys(ctx context.Context, record *housekeeping.Record) error {
+	m := p.member
+	// The first key of a new server has index 4, as in etcd. A member of a cluster does not wait for
+	// its own writes, because it cannot know how long they take.
+	if m.Alone() {
+		record.Publish(ctx)
+		p.gate.SettleVersion()
+		return nil
+	}
+	if !m.Compat.Migrating() {
+		p.checker.FirstCheck()
+		return nil
+	}
+	// Beside etcd 3, a new member that is refused stays unpublished, so its next start is refused too.
+	if m.Record().Name == "" && p.restrictions.Persist(ctx) && !m.IsStandby(m.MemberID()) {
+		if err := p.migration.MayVote(); err != nil {
+			return err
+		}
+	}
+	if m.Compat.Heard() && record.Publish(ctx) { // under an old mark there is no need for a quorum
+		p.migration.Mark(ctx)
+	}
+	p.checker.FirstCheck()
+	return p.migration.Compare(ctx)
+}
+
+// watchEngine ends the process if the log stops by itself.
+func (p *parts) watchEngine(ctx context.Context) {
+	if !wait.For(ctx, p.member.Done()) {
+		return
+	}
+	err := p.member.Err()
+	if errors.Is(err, raft.ErrLogTooShort) { // the first roll call may be about to name a twin as the cause
+		ctx, cancel := context.WithTimeout(ctx, 2*greetTimeout)
+		defer cancel()
+		wait.For(ctx, p.rollCall.Checked())
+	}
+	p.fail(cmp.Or(err, errors.New("the replication engine stopped")))
+}

@@ -1,0 +1,63 @@
+package server
+
+import (
+	"net/http"
+
+	"pando/httpapi"
+	"pando/internal/guard/access"
+	"pando/internal/host"
+	"pando/internal/ports"
+	"pando/ui"
+)
+
+// v2API is the handler of the client port, for all but the v3 API.
+func (p *parts) v2API() http.Handler {
+	cfg, m := p.cfg, p.member
+	o := httpapi.Options{
+		CORS: cfg.CORS, Slow: cfg.SlowRequest, Pprof: cfg.EnablePprof, RemoteBackups: cfg.RemoteBackups, Limits: ports.ClientLimits(cfg),
+		Now: host.Now, Logger: p.options.Logger.Named(logAPI), SetLogLevel: p.options.SetLogLevel,
+		Auth: p.auth, Guard: p.guard, Budget: p.budget,
+		Observer: m.Metrics, Metrics: m.Metrics, Tracer: p.tracer, Clients: p.clients, Audit: m.Audit,
+		Statistics: p.status, EngineStatus: p.status.Engine, V3: p.status.V3Version, Alarms: p.alarms,
+		Cluster: p.history, Past: p.past, Migration: p.migration, OpenV3: p.gate.OpenForShares,
+		Directories: func() any { return m.Metrics.Directories() },
+		Backup:      func() (httpapi.Backup, error) { return m.Image() },
+	}
+	if p.enrollment != nil {
+		o.Enrollment = p.enrollment.Answer
+	}
+	if cfg.Self.On {
+		o.Self = &httpapi.Self{TrustedProxies: cfg.Self.TrustedProxies}
+	}
+	if cfg.UI != "off" {
+		o.Page = ui.Handler(ui.Options{ReadOnly: cfg.UI == "readonly", V3: p.v3Keys}, p.status)
+	}
+	return httpapi.New(p.core, o)
+}
+
+// alarms is what /health and /readyz report. It waits for nothing, not even for a defragmentation.
+func (p *parts) alarms() httpapi.Alarms {
+	alarms := httpapi.Alarms{
+		MembersDiffer: len(p.checker.Verdict().Findings) > 0,
+		Quarantine:    p.checker.Refusal(),
+		Standby:       p.member.IsStandby(p.member.MemberID()),
+		FromEtcd3:     p.member.Database().EtcdVersion() != "",
+	}
+	if p.v3 != nil {
+		alarms.NoSpace, alarms.Corrupt = p.v3.NoSpaceAlarm(), p.v3.CorruptAlarm()
+	}
+	return alarms
+}
+
+// v3Keys is what the page shows of the v3 API.
+func (p *parts) v3Keys() ui.V3 {
+	switch {
+	case !p.gate.Serves(), p.cfg.APIs.GatewayOff:
+		return ui.V3Off
+	case !p.guard.Serves(p.member.View(), access.WithV2):
+		return ui.V3Only
+	case p.member.View().V3:
+		return ui.V3Used
+	}
+	return ui.V3Unused
+}
