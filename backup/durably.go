@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 
 	"pando/fsys"
+	"pando/internal/host/durable"
 )
 
 // WriteDurably gives a file its name when all of it is on disk: there is never half a file of that name. A link stays, and
@@ -17,67 +19,17 @@ func WriteDurably(name string, write func(io.Writer) error) (err error) {
 	if name, err = replaceable(name); err != nil {
 		return err
 	}
-	file, err := os.CreateTemp(filepath.Dir(name), "."+filepath.Base(name)+"-*.part") // mode 0600
-	var failed *fs.PathError
-	if errors.As(err, &failed) { // its text has a name that the user has never heard of
-		return fmt.Errorf("cannot write to the directory %s: %w", filepath.Dir(name), failed.Err)
+	dir := filepath.Dir(name)
+	staging := filepath.Join(dir, fmt.Sprintf(".%s-%d.part", filepath.Base(name), rand.Uint32())) // others may write there too
+	err = durable.Replace(fsys.OS, name, staging, 0o600, func(f fsys.File) error { return write(f) })
+	if failed, ok := err.(*fs.PathError); ok && failed.Op == "open" && failed.Path == staging { // a name that the user has never heard of
+		return fmt.Errorf("cannot write to the directory %s: %w", dir, failed.Err)
 	}
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if err != nil {
-			_ = os.Remove(file.Name())
-		}
-	}()
-	err = write(&synced{file: file})
-	if err == nil {
-		err = file.Sync()
-	}
-	if err = errors.Join(err, file.Close()); err != nil {
-		return err
-	}
-	if err = os.Rename(file.Name(), name); err != nil {
-		return err
-	}
-	return fsys.OS.SyncDir(filepath.Dir(name))
+	return err
 }
 
 // MakeDirDurably makes a directory that only its owner can read, with its parents, unless it exists.
-func MakeDirDurably(dir string) error {
-	dir = filepath.Clean(dir)
-	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) || dir == filepath.Dir(dir) {
-		return err
-	}
-	if err := MakeDirDurably(filepath.Dir(dir)); err != nil {
-		return err
-	}
-	if err := os.MkdirAll(dir, 0o700); err != nil { // unlike Mkdir, it lets another process be first
-		return err
-	}
-	return fsys.OS.SyncDir(filepath.Dir(dir))
-}
-
-// synced is a file that is synced after every so many bytes. One large sync at the end would let the log of a server on the
-// same disk wait for it.
-type synced struct {
-	file  *os.File
-	dirty int // bytes since the last sync
-}
-
-const syncEvery = 1 << 20
-
-func (s *synced) Write(b []byte) (int, error) {
-	n, err := s.file.Write(b)
-	if s.dirty += n; err == nil && s.dirty >= syncEvery {
-		s.dirty = 0
-		err = s.file.Sync()
-	}
-	return n, err
-}
-
-func (s *synced) Read(b []byte) (int, error)               { return s.file.Read(b) }
-func (s *synced) Seek(to int64, whence int) (int64, error) { return s.file.Seek(to, whence) }
+func MakeDirDurably(dir string) error { return durable.MakeDir(fsys.OS, filepath.Clean(dir)) }
 
 // replaceable follows links to the file that may be replaced. One that does not exist may be made.
 func replaceable(name string) (string, error) {

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"pando/fsys"
+	"pando/internal/host/datadir"
 	"pando/internal/v3db"
 	"pando/raft/wal"
 	"pando/snapshot"
@@ -77,7 +78,7 @@ func InspectFile(name string, r io.Reader, size int64, v Visitor) (*Contents, er
 		return c, err
 	}
 	return c, withScratch(filepath.Dir(name), func(dir string) error {
-		database := filepath.Join(dir, "db")
+		database := filepath.Join(dir, datadir.Database)
 		if err := snapshot.ExtractDatabase(fsys.OS, name, database); err != nil {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"pando/internal/host/datadir"
 	"pando/internal/v3db"
 	"pando/store"
 )
@@ -72,7 +73,7 @@ func readKeys(file string, ofV3 bool, wanted func(key string) bool) (keys []Key,
 
 func visitDatabase(file string, found source, visit func(key, value string, leased bool)) error {
 	return withScratch(filepath.Dir(file), func(dir string) error {
-		database := filepath.Join(dir, "db")
+		database := filepath.Join(dir, datadir.Database)
 		if err := found.database(database); err != nil {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"pando/fsys"
+	"pando/internal/host/datadir"
 	"pando/internal/member/machine"
 	"pando/internal/v3db"
 	"pando/raft"
@@ -37,7 +38,7 @@ func (r *replay) config() recovery.Config {
 	}
 }
 
-func (r *replay) database() string { return filepath.Join(r.scratch, "db") }
+func (r *replay) database() string { return filepath.Join(r.scratch, datadir.Database) }
 
 // begin returns an empty machine. It is called again if a running server has spoiled an attempt.
 func (r *replay) begin() recovery.Trial {

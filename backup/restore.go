@@ -55,12 +55,9 @@ type source struct {
 // historySize is that of the image; the server makes it what its flags say.
 const historySize = config.MinEventHistory
 
-// pendingName is a backup in a data directory that becomes a member with the flags of the first start.
-const pendingName = datadir.PendingBackup
-
-// Pending finds such a backup.
+// Pending finds a backup in a data directory that becomes a member with the flags of the first start.
 func Pending(dataDir string) (file string, there bool) {
-	file = filepath.Join(dataDir, pendingName)
+	file = filepath.Join(dataDir, datadir.PendingBackup)
 	_, err := os.Stat(file)
 	return file, err == nil
 }
@@ -219,7 +216,7 @@ func (r *Restore) wait(s *store.Store, found source) error {
 		return err
 	}
 	write := func(database snapshot.Database) error {
-		return WriteDurably(filepath.Join(r.DataDir, pendingName), func(w io.Writer) error {
+		return WriteDurably(filepath.Join(r.DataDir, datadir.PendingBackup), func(w io.Writer) error {
 			_, err := (&snapshot.Whole{Stream: stream, Database: database}).WriteTo(w)
 			return err
 		})
@@ -232,7 +229,7 @@ func (r *Restore) wait(s *store.Store, found source) error {
 		return err
 	}
 	defer os.RemoveAll(staging)
-	database := filepath.Join(staging, "db")
+	database := filepath.Join(staging, datadir.Database)
 	if err := found.database(database); err != nil {
 		return err
 	}

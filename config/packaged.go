@@ -68,7 +68,7 @@ func (f *flags) packagedDataDir() error {
 func holdsData(dir string) bool {
 	return slices.ContainsFunc([]string{
 		datadir.InMember(dir, datadir.WAL), datadir.InMember(dir, datadir.Snap), datadir.InMember(dir) + datadir.KeptSuffix,
-		filepath.Join(dir, datadir.Snap), filepath.Join(dir, datadir.Proxy, "cluster"), filepath.Join(dir, datadir.PendingBackup),
+		filepath.Join(dir, datadir.Snap), filepath.Join(dir, datadir.Proxy, datadir.ProxyMembers), filepath.Join(dir, datadir.PendingBackup),
 	}, exists)
 }
 

@@ -28,7 +28,7 @@ type clusterFile struct {
 
 func newClusterFile(f fsys.FS, dataDir string) clusterFile {
 	dir := filepath.Join(dataDir, datadir.Proxy)
-	return clusterFile{fs: f, dir: dir, name: filepath.Join(dir, "cluster")}
+	return clusterFile{fs: f, dir: dir, name: filepath.Join(dir, datadir.ProxyMembers)}
 }
 
 type clusterJSON struct{ PeerURLs []string }
@@ -75,13 +75,7 @@ func (c clusterFile) advise(err error) error {
 }
 
 // makeDir makes the directory durable, which marks a data directory as a proxy's.
-func (c clusterFile) makeDir() error {
-	data := filepath.Dir(c.dir)
-	if err := c.fs.MkdirAll(c.dir, 0o700); err != nil {
-		return err
-	}
-	return errors.Join(c.fs.SyncDir(data), c.fs.SyncDir(filepath.Dir(data)))
-}
+func (c clusterFile) makeDir() error { return durable.MakeDir(c.fs, c.dir) }
 
 // save exchanges the file for another.
 func (c clusterFile) save(urls []string) error {

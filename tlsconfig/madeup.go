@@ -22,6 +22,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
+	"pando/internal/host/datadir"
 	"pando/internal/host/durable"
 )
 
@@ -36,8 +37,8 @@ type MadeUp struct {
 // ErrMakeUp is that no certificate could be made up, or not be written.
 var ErrMakeUp = errors.New("cannot generate a self-signed certificate")
 
-func (m *MadeUp) cert() string { return filepath.Join(m.Dir, "cert.pem") }
-func (m *MadeUp) key() string  { return filepath.Join(m.Dir, "key.pem") }
+func (m *MadeUp) cert() string { return filepath.Join(m.Dir, datadir.SelfSignedCert) }
+func (m *MadeUp) key() string  { return filepath.Join(m.Dir, datadir.SelfSignedKey) }
 
 // renewAhead is how much of a made-up certificate's time is left when it is replaced: a tenth, but no more than this.
 const renewAhead = 30 * 24 * time.Hour

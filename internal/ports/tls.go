@@ -127,7 +127,7 @@ func OwnClient(cfg *config.Config, at config.Listen) (*http.Client, error) {
 	t := cfg.ClientTLS
 	if t.MadeUp > 0 {
 		dir := selfSignedDir(cfg, "client")
-		t.CertFile, t.KeyFile = filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
+		t.CertFile, t.KeyFile = filepath.Join(dir, datadir.SelfSignedCert), filepath.Join(dir, datadir.SelfSignedKey)
 	}
 	if dir := enroll.DirOf(cfg.DataDir); cfg.SelfManaged() { // whose server certificate is no client's
 		t.CertFile, t.KeyFile = dir.CertFile(ca.RootPair), dir.KeyFile(ca.RootPair)

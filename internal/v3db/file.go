@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/backend"
 
 	"pando/fsys"
+	"pando/internal/host/durable"
 	"pando/internal/host/wait"
 	"pando/internal/v3db/dbfile"
 )
@@ -129,10 +129,7 @@ func (f *liveFile) create() error {
 
 // take durably gives a file the name of the database. Who has the one before open goes on reading it.
 func (f *liveFile) take(file string) error {
-	if err := os.Rename(file, f.path); err != nil {
-		return err
-	}
-	return fsys.OS.SyncDir(filepath.Dir(f.path))
+	return durable.Rename(fsys.OS, file, f.path)
 }
 
 // Commit makes all that was applied durable. Any goroutine may call it while the database is open.

@@ -9,6 +9,7 @@ import (
 
 	"pando/fsys"
 	"pando/internal/host/datadir"
+	"pando/internal/host/durable"
 	"pando/raft/wal"
 	"pando/snapshot"
 )
@@ -40,7 +41,7 @@ func Copy(cfg Config, to string, md wal.Metadata) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(cfg.FS.Rename(building.member, filepath.Join(to, datadir.Member)), cfg.FS.SyncDir(to))
+	return durable.Rename(cfg.FS, building.member, filepath.Join(to, datadir.Member))
 }
 
 // Read brings the state machine that cfg.TakeOver returns to the state that a member has on disk, and changes
@@ -156,7 +157,7 @@ func Create(cfg Config, md wal.Metadata, m snapshot.Meta, payload snapshot.Paylo
 	if err = errors.Join(err, w.Close()); err != nil {
 		return errors.Join(err, f.RemoveAll(building.member))
 	}
-	return errors.Join(f.Rename(building.member, l.member), f.SyncDir(cfg.DataDir))
+	return durable.Rename(f, building.member, l.member)
 }
 
 // removeAttempt removes a log that Create has left without a member: it is of the same member, and has no entry.

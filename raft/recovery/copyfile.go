@@ -1,12 +1,12 @@
 package recovery
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"os"
 
 	"pando/fsys"
+	"pando/internal/host/durable"
 )
 
 // copyFile copies a file, whose bytes are durable then.
@@ -16,19 +16,10 @@ func copyFile(f fsys.FS, from, to string) error {
 		return err
 	}
 	defer in.Close()
-	out, err := f.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
+	return durable.Create(f, to, 0o600, func(out fsys.File) error {
+		_, err := io.Copy(out, in)
 		return err
-	}
-	for err == nil { // synced in pieces: a large sync holds up whoever writes to the same disk
-		if _, err = io.CopyN(struct{ io.Writer }{out}, in, copyBatch); err == nil {
-			err = out.Datasync()
-		}
-	}
-	if errors.Is(err, io.EOF) {
-		err = out.Sync()
-	}
-	return errors.Join(err, out.Close())
+	})
 }
 
 // spare is the room for the first files of the new log, in bytes.

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"pando/internal/host/datadir"
+	"pando/snapshot"
 )
 
 // findDatabase finds the database that belongs to the snapshot that was restored, and the log behind that. etcd writes
@@ -16,9 +17,8 @@ func (s *etcd3) findDatabase(cfg Config, o *Opened, sm StateMachine) error {
 		return nil
 	}
 	// One that came with a snapshot keeps a name of its own until it is installed.
-	names, at := []string{datadir.Database, fmt.Sprintf("%016x.snap.db", o.Snapshot.Meta.Index)}, uint64(0)
-	for _, name := range names {
-		file := filepath.Join(cmp.Or(cfg.Scratch, o.SnapshotDir), name)
+	dir, at := cmp.Or(cfg.Scratch, o.SnapshotDir), uint64(0)
+	for _, file := range []string{filepath.Join(dir, datadir.Database), snapshot.DatabaseName(dir, o.Snapshot.Meta.Index)} {
 		there, err := present(cfg.FS, file)
 		if err == nil && there {
 			at, err = cfg.DatabaseIndex(file)

@@ -12,6 +12,7 @@ import (
 
 	"pando/fsys"
 	"pando/internal/host/datadir"
+	"pando/internal/host/durable"
 	"pando/raft/wal"
 )
 
@@ -83,10 +84,10 @@ func adopt(cfg Config, from, to string) (string, error) {
 		return "", fmt.Errorf("%w: both %s and %s exist; keep the one that is in use and move the other away", ErrDataDir, from, to)
 	}
 	member := filepath.Dir(to)
-	if err := cfg.FS.MkdirAll(member, 0o700); err != nil {
+	if err := durable.MakeDir(cfg.FS, member); err != nil {
 		return "", err
 	}
-	err := cfg.FS.Rename(from, to)
+	err := durable.Rename(cfg.FS, from, to)
 	if errors.Is(err, syscall.EXDEV) {
 		cfg.Logger.Warn("a directory of etcd 2.0 is used where it is: the file system does not let it be renamed", zap.String("directory", from))
 		_ = cfg.FS.Remove(member) // empty, it would hide the old layout from an etcd 2.3
@@ -95,7 +96,7 @@ func adopt(cfg Config, from, to string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if err := errors.Join(cfg.FS.SyncDir(cfg.DataDir), cfg.FS.SyncDir(member)); err != nil {
+	if err := cfg.FS.SyncDir(cfg.DataDir); err != nil {
 		return "", err
 	}
 	cfg.Logger.Info("moved a directory of etcd 2.0 to the current layout", zap.String("from", from), zap.String("to", to))
@@ -105,7 +106,11 @@ func adopt(cfg Config, from, to string) (string, error) {
 // makeDirs creates what is missing, durably, readable by the owner only.
 func makeDirs(f fsys.FS, dirs ...string) error {
 	for _, dir := range dirs {
-		if err := makeDir(f, dir); err != nil {
+		err := durable.MakeDir(f, dir)
+		if failed, ok := errors.AsType[*fs.PathError](err); ok && failed.Op == "mkdir" {
+			return fmt.Errorf("%w: %s cannot be created: %w", ErrDataDir, dir, err)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -121,23 +126,6 @@ func checkWritable(l layout) error {
 		}
 	}
 	return nil
-}
-
-// makeDir creates dir and its missing parents one by one, because each name has to
-// be made durable: a power cut must not take a parent away with all that is in it.
-func makeDir(f fsys.FS, dir string) error {
-	if _, err := f.Stat(dir); err == nil {
-		return nil
-	}
-	if parent := filepath.Dir(dir); parent != dir {
-		if err := makeDir(f, parent); err != nil {
-			return err
-		}
-	}
-	if err := f.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("%w: %s cannot be created: %w", ErrDataDir, dir, err)
-	}
-	return f.SyncDir(filepath.Dir(dir))
 }
 
 // advise adds what the operator can do where the system does not let this process use a directory.

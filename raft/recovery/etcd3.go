@@ -156,10 +156,8 @@ func (s *etcd3) build(cfg Config, from, to layout) error {
 	if err := cfg.FS.RemoveAll(to.member); err != nil {
 		return err
 	}
-	for _, dir := range []string{to.member, to.snap} {
-		if err := makeDir(cfg.FS, dir); err != nil {
-			return err
-		}
+	if err := makeDirs(cfg.FS, to.snap); err != nil {
+		return err
 	}
 	for _, file := range s.files(from) {
 		name := filepath.Base(file)

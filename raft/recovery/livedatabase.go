@@ -19,7 +19,7 @@ import (
 // copyDatabases fills cfg.Scratch with the member's database, and with one that came with the newest
 // snapshot and is not installed yet. The copies are not durable.
 func copyDatabases(cfg Config, l layout) error {
-	if err := errors.Join(cfg.FS.RemoveAll(cfg.Scratch), makeDir(cfg.FS, cfg.Scratch)); err != nil {
+	if err := errors.Join(cfg.FS.RemoveAll(cfg.Scratch), makeDirs(cfg.FS, cfg.Scratch)); err != nil {
 		return err
 	}
 	snapshots, err := snapshot.Names(cfg.FS, l.snap)

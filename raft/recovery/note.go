@@ -13,6 +13,7 @@ import (
 
 	"pando/fsys"
 	"pando/internal/host/datadir"
+	"pando/internal/host/durable"
 	"pando/raft/wal"
 )
 
@@ -59,35 +60,25 @@ func updateNote(cfg Config, l layout, md wal.Metadata) error {
 		if old == nil {
 			return nil
 		}
-		return errors.Join(cfg.FS.Remove(noteFile(l)), cfg.FS.SyncDir(l.member))
+		return durable.Remove(cfg.FS, noteFile(l))
 	}
 	n := &note{WALDir: absolute(l.wal), Member: hex(md.NodeID), Cluster: hex(md.ClusterID)}
 	if old != nil && old.WALDir == n.WALDir && old.Member == n.Member && old.Cluster == n.Cluster {
 		return nil
 	}
-	return n.write(cfg.FS, noteFile(l))
+	return durable.Replace(cfg.FS, noteFile(l), noteFile(l)+".tmp", 0o600, n.write)
 }
 
-// write replaces the note as a whole. Its time is by the clock that the times of files are by.
-func (n *note) write(f fsys.FS, name string) error {
-	file, err := f.OpenFile(name+".tmp", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+// write takes the note's time from the clock that the times of files are by.
+func (n *note) write(file fsys.File) error {
+	info, err := file.Stat()
 	if err != nil {
 		return err
 	}
-	info, err := file.Stat()
-	if err == nil {
-		n.Since = info.ModTime().UTC()
-		e := json.NewEncoder(file)
-		e.SetIndent("", "  ")
-		err = e.Encode(n)
-	}
-	if err == nil {
-		err = file.Sync()
-	}
-	if err = errors.Join(err, file.Close()); err != nil {
-		return err
-	}
-	return errors.Join(f.Rename(name+".tmp", name), f.SyncDir(filepath.Dir(name)))
+	n.Since = info.ModTime().UTC()
+	e := json.NewEncoder(file)
+	e.SetIndent("", "  ")
+	return e.Encode(n)
 }
 
 // apart reports whether the log is not in member/wal, or on another file system there, which may

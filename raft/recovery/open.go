@@ -76,7 +76,7 @@ func create(cfg Config, l layout, b Bootstrap) (*Opened, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := makeDir(cfg.FS, l.snap); err != nil {
+	if err := makeDirs(cfg.FS, l.snap); err != nil {
 		return nil, errors.Join(err, w.Close())
 	}
 	initial := slices.SortedFunc(slices.Values(b.Members), func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })

@@ -11,6 +11,7 @@ import (
 
 	"pando/fsys"
 	"pando/internal/host/datadir"
+	"pando/internal/host/durable"
 	"pando/raft/wal"
 )
 
@@ -47,7 +48,7 @@ func finishTakeover(cfg Config, l layout) error {
 		return fmt.Errorf("%w: there is %s and no %s. Rename it to go back to what etcd 3 left behind, or move the whole directory aside to begin without the data",
 			ErrDataDir, l.member+keptSuffix, l.member)
 	}
-	return errors.Join(cfg.FS.Rename(l.member+newSuffix, l.member), cfg.FS.SyncDir(cfg.DataDir))
+	return durable.Rename(cfg.FS, l.member+newSuffix, l.member)
 }
 
 // present reports whether there is a file or directory of that name.
@@ -112,7 +113,7 @@ func swap(cfg Config, l layout, built string) error {
 	if err != nil {
 		return err
 	}
-	err = cfg.FS.Rename(l.member, kept)
+	err = durable.Rename(cfg.FS, l.member, kept)
 	if errors.Is(err, syscall.EBUSY) || errors.Is(err, syscall.EXDEV) {
 		cfg.Logger.Warn("the log of etcd 3.x is continued where it is, and no copy of it is kept: its directory cannot be renamed, "+
 			"because a file system is mounted there or because it comes with an image, which still has it as it was",
@@ -120,13 +121,7 @@ func swap(cfg Config, l layout, built string) error {
 		return cfg.FS.RemoveAll(built)
 	}
 	if err == nil {
-		err = cfg.FS.SyncDir(cfg.DataDir)
-	}
-	if err == nil {
-		err = cfg.FS.Rename(built, l.member)
-	}
-	if err == nil {
-		err = cfg.FS.SyncDir(cfg.DataDir)
+		err = durable.Rename(cfg.FS, built, l.member)
 	}
 	if err == nil {
 		cfg.Logger.Info("took over a directory of etcd 3.x; its files are kept", zap.String("kept", kept))

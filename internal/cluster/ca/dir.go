@@ -112,11 +112,8 @@ func (d Dir) Create(a *Authority, further map[string][]byte) error {
 	if err := os.RemoveAll(string(d)); err != nil {
 		return err
 	}
-	if err := os.Rename(string(staging), string(d)); err != nil {
-		return err
-	}
 	_ = fsys.OS.SyncDir(filepath.Dir(parent)) // it need not be readable if the parent was there before
-	return fsys.OS.SyncDir(parent)
+	return durable.Rename(fsys.OS, string(staging), string(d))
 }
 
 // Protect takes from others the right to read the keys, which a copy may have given them.

@@ -1,4 +1,4 @@
-// Package datadir has every name in a data directory. Package durable, below it, writes the small
+// Package datadir has every name in a data directory. Package durable writes the small
 // files among them.
 //
 //	member/                  a member's data; only wal/ and snap/ mean anything to etcd
@@ -59,6 +59,13 @@ const (
 	Forced       = "forced"
 	Comparison   = "comparison.json"
 	BackupSeries = "backups.json"
+)
+
+// The names below Proxy, and below each port's directory in SelfSigned.
+const (
+	ProxyMembers   = "cluster"
+	SelfSignedCert = "cert.pem"
+	SelfSignedKey  = "key.pem"
 )
 
 // InMember is the path of something below Member.

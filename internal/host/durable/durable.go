@@ -1,5 +1,5 @@
-// Package durable replaces small files in one step. After a crash a file has its old content or
-// its new one.
+// Package durable changes files and directories so that a power cut does not undo it. A file is
+// replaced in one step: after a crash it has its old content or its new one.
 package durable
 
 import (
@@ -15,23 +15,78 @@ import (
 // WriteFile replaces a file. It is durable when WriteFile returns nil. One goroutine at a time may
 // write to a name.
 func WriteFile(disk fsys.FS, name string, content []byte, mode fs.FileMode) error {
-	staging := name + datadir.StagingSuffix
-	_ = disk.Remove(staging) // what a crash left may have another mode; the next call reports a failure
-	f, err := disk.OpenFile(staging, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
-	if err != nil {
+	return Replace(disk, name, name+datadir.StagingSuffix, mode, func(f fsys.File) error {
+		_, err := f.Write(content)
 		return err
-	}
-	if _, err = f.Write(content); err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = disk.Rename(staging, name)
+	})
+}
+
+// Replace is WriteFile for content that write produces, and may read back. Until it is whole the file
+// has the name staging, in the same directory.
+func Replace(disk fsys.FS, name, staging string, mode fs.FileMode, write func(fsys.File) error) error {
+	_ = disk.Remove(staging) // what a crash left may have another mode; the next call reports a failure
+	err := Create(disk, staging, mode, write)
+	if err == nil {
+		err = Rename(disk, staging, name)
 	}
 	if err != nil {
 		_ = disk.Remove(staging)
+	}
+	return err
+}
+
+// Create writes a new file. Its bytes are durable when Create returns nil, but its name is not.
+func Create(disk fsys.FS, name string, mode fs.FileMode, write func(fsys.File) error) error {
+	f, err := disk.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, mode)
+	if err != nil {
 		return err
 	}
-	return disk.SyncDir(filepath.Dir(name))
+	if err = write(&paced{File: f}); err == nil {
+		err = f.Sync()
+	}
+	return errors.Join(err, f.Close())
+}
+
+// paced is a file that is synced after every syncEvery bytes. One large sync at the end would hold up
+// the log of a server on the same disk.
+type paced struct {
+	fsys.File
+	dirty int // bytes since the last sync
+}
+
+const syncEvery = 1 << 20
+
+func (p *paced) Write(b []byte) (int, error) {
+	n, err := p.File.Write(b)
+	if p.dirty += n; err == nil && p.dirty >= syncEvery {
+		p.dirty = 0
+		err = p.Datasync()
+	}
+	return n, err
+}
+
+// Rename moves a file or a directory. Its new name is durable when Rename returns nil.
+func Rename(disk fsys.FS, from, to string) error {
+	if err := disk.Rename(from, to); err != nil {
+		return err
+	}
+	return disk.SyncDir(filepath.Dir(to))
+}
+
+// MakeDir makes a directory that only its owner can read, unless it exists. It makes missing parents
+// one by one and syncs each name: a power cut must not take a parent away with all that is in it.
+func MakeDir(disk fsys.FS, dir string) error {
+	parent := filepath.Dir(filepath.Clean(dir))
+	if _, err := disk.Stat(dir); err == nil || parent == dir {
+		return err
+	}
+	if err := MakeDir(disk, parent); err != nil {
+		return err
+	}
+	if err := disk.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	return disk.SyncDir(parent)
 }
 
 // Remove removes a file, if it is there. The removal is durable when Remove returns nil.
