@@ -1,6 +1,7 @@
 package front
 
 import (
+	"bytes"
 	"crypto/tls"
 	"net"
 	"net/http"
@@ -250,4 +251,15 @@ func (c *conn) forceClose() {
 		return
 	}
 	c.accepted.Close() // the owner does the rest
+}
+
+// handOver gives the connection to net/http, which reads again what has been read of the request.
+func (c *conn) handOver() {
+	rest := bytes.Clone(c.buf[:c.filled])
+	c.releaseBuffer()
+	c.server.poller.remove(c)
+	c.server.forget(c)
+	_ = c.sock.SetReadDeadline(time.Time{})
+	c.accepted.Unread(rest)
+	c.server.netHTTP.HandOver(c.accepted)
 }

@@ -9,12 +9,11 @@
 // # The way of a request
 //
 //	server.go     accepts a connection and starts a goroutine for it: conn.serve
-//	conn.go       serve loops over readRequest and callHandler, until another step comes next
+//	conn.go       serve loops over readRequest and callHandler, until it parks, closes or hands over
 //	read.go       readRequest reads the bytes of one request
 //	request.go    parse makes an *http.Request of its head, or finds that it is not plain
 //	response.go   the http.ResponseWriter that the handler writes to
 //	header.go     the lines of a response's head
-//	nethttp.go    hands a connection over to net/http
 //
 // # The way of a watch
 //

@@ -19,9 +19,8 @@ import (
 // over. The kernel returns the slot's index and generation with each event, so that an event for a
 // connection that has gone is not taken for one of the next connection in its slot.
 type poller struct {
-	served func() // called after the connections of each batch of events
-	epoll  *os.File
-	raw    syscall.RawConn
+	epoll *os.File
+	raw   syscall.RawConn
 
 	mu         sync.Mutex
 	conns      []*conn  // by slot; nil if the slot is free
@@ -39,7 +38,7 @@ type slot struct {
 // maxEvents is how many events one system call returns.
 const maxEvents = 128
 
-func newPoller(served func()) (*poller, error) {
+func newPoller() (*poller, error) {
 	fd, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
 	if err != nil {
 		return nil, fmt.Errorf("front: epoll: %w", err)
@@ -48,7 +47,7 @@ func newPoller(served func()) (*poller, error) {
 		unix.Close(fd)
 		return nil, fmt.Errorf("front: epoll: %w", err)
 	}
-	p := &poller{served: served, epoll: os.NewFile(uintptr(fd), "epoll")} // Go's poller watches this one
+	p := &poller{epoll: os.NewFile(uintptr(fd), "epoll")} // Go's poller watches this one
 	if p.raw, err = p.epoll.SyscallConn(); err != nil {
 		p.epoll.Close()
 		return nil, fmt.Errorf("front: epoll: %w", err)
@@ -56,8 +55,8 @@ func newPoller(served func()) (*poller, error) {
 	return p, nil
 }
 
-// run passes events to their connections, until the poller is closed.
-func (p *poller) run() {
+// run passes events to their connections, until the poller is closed. It calls served after each batch.
+func (p *poller) run(served func()) {
 	events := make([]unix.EpollEvent, maxEvents)
 	for {
 		n, failed := 0, error(nil)
@@ -73,7 +72,7 @@ func (p *poller) run() {
 				c.onEvent(meaning(e.Events))
 			}
 		}
-		p.served()
+		served()
 	}
 }
 
@@ -133,17 +132,12 @@ func (p *poller) control(s slot, op int, events uint32) {
 	})
 }
 
-// add gives a connection a slot.
+// add gives a connection a free slot, or a new one.
 func (p *poller) add(c *conn) {
 	raw, err := c.sock.SyscallConn()
 	if err != nil {
 		panic("front: a connection without a descriptor: " + err.Error())
 	}
-	c.slot = p.allocate(c, raw)
-}
-
-// allocate takes a free slot, or a new one.
-func (p *poller) allocate(c *conn, raw syscall.RawConn) slot {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	index := uint32(len(p.conns))
@@ -155,7 +149,7 @@ func (p *poller) allocate(c *conn, raw syscall.RawConn) slot {
 	}
 	p.generation[index]++
 	p.conns[index] = c
-	return slot{raw, index, p.generation[index]}
+	c.slot = slot{raw, index, p.generation[index]}
 }
 
 // remove frees the slot of a connection, before it is closed or handed over to net/http.

@@ -88,9 +88,7 @@ func (w *response) WriteString(s string) (int, error) {
 
 // hold keeps a piece of the body back. It returns false if that is not possible any more.
 func hold[T string | []byte](w *response, p T) bool {
-	if w.status == 0 {
-		w.status = http.StatusOK
-	}
+	w.WriteHeader(http.StatusOK)
 	if w.headWritten || !hasBody(w.status) || len(w.held)+len(p) > maxHeld {
 		return false
 	}
@@ -175,9 +173,7 @@ func hasBody(status int) bool {
 
 // finish completes the response and sends the rest of it.
 func (w *response) finish() {
-	if w.status == 0 {
-		w.status = http.StatusOK
-	}
+	w.WriteHeader(http.StatusOK)
 	if !w.headWritten {
 		w.appendHead(nil, true)
 	}
@@ -199,9 +195,7 @@ func (w *response) FlushError() error {
 
 // commitHead appends the head of a response that is not complete, unless that has been done.
 func (w *response) commitHead() {
-	if w.status == 0 {
-		w.status = http.StatusOK
-	}
+	w.WriteHeader(http.StatusOK)
 	if !w.headWritten {
 		w.appendHead(nil, false)
 	}

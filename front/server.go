@@ -1,16 +1,21 @@
 package front
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
 
+	"pando/internal/host/wait"
+	"pando/internal/ports/inbox"
 	"pando/socket"
 )
 
@@ -62,7 +67,7 @@ type Options struct {
 type Server struct {
 	handler http.Handler
 	options Options
-	netHTTP *netHTTPListener
+	netHTTP *inbox.Listener
 	poller  *poller // nil: there is no epoll, and net/http serves everything
 	// The workers for responses after Park, and for those after Hold.
 	parkedWorkers, heldWorkers workers
@@ -83,12 +88,10 @@ type Server struct {
 
 // New returns a Server. The caller has to call Shutdown once, even if the Server never served.
 func New(h http.Handler, o Options) *Server {
-	if o.Logger == nil {
-		o.Logger = zap.NewNop()
-	}
+	o.Logger = cmp.Or(o.Logger, zap.NewNop())
 	s := &Server{
 		handler: h, options: o, parkAfter: parkAfter,
-		netHTTP: &netHTTPListener{conns: make(chan net.Conn), closed: make(chan struct{})},
+		netHTTP: inbox.New(),
 		conns:   map[*conn]struct{}{}, stopped: make(chan struct{}), noConns: make(chan struct{}),
 	}
 	if s.options.Held == nil {
@@ -97,10 +100,10 @@ func New(h http.Handler, o Options) *Server {
 	s.parkedWorkers = workers{server: s}
 	s.heldWorkers = workers{server: s, backlog: heldPerWorker}
 	var err error
-	if s.poller, err = newPoller(s.options.Held); err != nil {
+	if s.poller, err = newPoller(); err != nil {
 		o.Logger.Warn("epoll unavailable: net/http serves all requests, which takes more memory and time", zap.Error(err))
 	} else {
-		s.wg.Go(s.poller.run)
+		s.wg.Go(func() { s.poller.run(s.options.Held) })
 		s.wg.Go(s.closeIdleConns)
 	}
 	return s
@@ -117,24 +120,23 @@ func (s *Server) Serve(l net.Listener) error {
 		l.Close()
 		return http.ErrServerClosed
 	}
-	var wait time.Duration
+	var pause time.Duration
 	for {
 		c, err := l.Accept()
 		if err != nil {
 			if s.stopping.Load() {
 				return http.ErrServerClosed
 			}
-			var system net.Error
 			// There is no descriptor left, or the client has gone already.
 			//lint:ignore SA1019 nothing replaces it
-			if errors.As(err, &system) && system.Temporary() {
-				wait = min(max(2*wait, 5*time.Millisecond), time.Second)
-				time.Sleep(wait)
+			if system, ok := errors.AsType[net.Error](err); ok && system.Temporary() {
+				pause = min(max(2*pause, 5*time.Millisecond), time.Second)
+				time.Sleep(pause)
 				continue
 			}
 			return err
 		}
-		wait = 0
+		pause = 0
 		s.accept(c)
 	}
 }
@@ -151,12 +153,12 @@ func (s *Server) addListener(l net.Listener) bool {
 func (s *Server) accept(c net.Conn) {
 	ours, ok := c.(Conn)
 	if !ok || s.poller == nil || ours.Refused() {
-		s.netHTTP.handOver(c)
+		s.netHTTP.HandOver(c)
 		return
 	}
 	tcp, ok := ours.NetConn().(fdConn)
 	if !ok {
-		s.netHTTP.handOver(c)
+		s.netHTTP.HandOver(c)
 		return
 	}
 	s.mu.Lock()
@@ -185,12 +187,8 @@ func (s *Server) forget(c *conn) {
 
 // signalNoConns lets Shutdown go on if there is no connection left. The caller holds the mutex.
 func (s *Server) signalNoConns() {
-	if s.stopping.Load() && len(s.conns) == 0 {
-		select {
-		case <-s.noConns:
-		default:
-			close(s.noConns)
-		}
+	if s.stopping.Load() && len(s.conns) == 0 && !wait.Closed(s.noConns) {
+		close(s.noConns)
 	}
 }
 
@@ -204,19 +202,13 @@ func (s *Server) Shutdown(ctx context.Context) {
 		l.Close()
 	}
 	s.signalNoConns()
-	open := s.openConns()
 	s.mu.Unlock()
-	for _, c := range open {
+	for _, c := range s.openConns() {
 		c.closeIfIdle()
 	}
-	select {
-	case <-s.noConns:
-	case <-ctx.Done():
+	if !wait.For(ctx, s.noConns) {
 		s.forceClosing.Store(true)
-		s.mu.Lock()
-		open = s.openConns()
-		s.mu.Unlock()
-		for _, c := range open {
+		for _, c := range s.openConns() {
 			c.forceClose()
 		}
 	}
@@ -234,10 +226,7 @@ func (s *Server) closeIdleConns() {
 	for {
 		select {
 		case now := <-every.C:
-			s.mu.Lock()
-			open := s.openConns()
-			s.mu.Unlock()
-			for _, c := range open {
+			for _, c := range s.openConns() {
 				c.closeIfIdleSince(now.Add(-s.options.IdleTimeout))
 			}
 		case <-s.stopped:
@@ -249,11 +238,8 @@ func (s *Server) closeIdleConns() {
 // Wait waits until all connections are closed and their goroutines have ended, after Shutdown.
 func (s *Server) Wait() { s.wg.Wait() }
 
-// openConns returns all connections. The caller holds the mutex.
 func (s *Server) openConns() []*conn {
-	open := make([]*conn, 0, len(s.conns))
-	for c := range s.conns {
-		open = append(open, c)
-	}
-	return open
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.AppendSeq(make([]*conn, 0, len(s.conns)), maps.Keys(s.conns))
 }

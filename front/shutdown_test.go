@@ -248,8 +248,6 @@ func TestWaitOutlastsAWaker(t *testing.T) {
 	c.head()
 	var woken *conn
 	g.eventually("the first half of wake", func() bool {
-		g.front.mu.Lock()
-		defer g.front.mu.Unlock()
 		woken = g.front.openConns()[0]
 		return woken.state.CompareAndSwap(parked, busy)
 	})

@@ -13,6 +13,7 @@ import (
 	"pando/httpapi"
 	"pando/internal/guard/budget"
 	"pando/internal/host/wait"
+	"pando/internal/ports/inbox"
 	"pando/proxy"
 	v3 "pando/v3"
 )
@@ -44,7 +45,7 @@ type clientPort struct {
 	limits httpapi.Limits
 	budget *budget.Budget
 	// Both are nil without the v3 API. sniffed gets HTTP/2 over TLS that turned out not to be gRPC.
-	toRPC, sniffed *inbox
+	toRPC, sniffed *inbox.Listener
 }
 
 // ServeClients begins to answer a member's clients, and its monitoring. rpc is nil without the v3
@@ -64,7 +65,7 @@ func (p *Ports) ServeClients(api http.Handler, rpc RPC, writes Batcher, b *budge
 	others := p.front.Others()
 	if rpc != nil {
 		c.limits.Streams = p.cfg.Limits.RPCStreams // a connection learns its limit before it shows whether it speaks gRPC
-		c.toRPC, c.sniffed = newInbox(), newInbox()
+		c.toRPC, c.sniffed = inbox.New(), inbox.New()
 		others = sorter{others, c.toRPC, false}
 	}
 	forHTTP, forRPC := c.newServer(h), c.newServer(onlyRPC(rpc))
@@ -166,14 +167,11 @@ func (p *Ports) ServeProxy(to *proxy.Proxy, b *budget.Budget) {
 func openAccounts(port *http.Server, b *budget.Budget) {
 	remember := port.ConnContext
 	port.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
-		ctx = remember(ctx, c)
-		if ours, ok := socketOf(c); ok {
-			account := b.Open(ours.Conn)
-			if ours.account.Store(account); ours.Closed() { // its certificate has just been revoked
-				account.Close()
-			}
-			ctx = budget.NewContext(ctx, account)
+		ours := socketOf(c)
+		account := b.Open(ours.Conn)
+		if ours.account.Store(account); ours.Closed() { // its certificate has just been revoked
+			account.Close()
 		}
-		return ctx
+		return budget.NewContext(remember(ctx, c), account)
 	}
 }

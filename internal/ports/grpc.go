@@ -2,7 +2,8 @@ package ports
 
 import (
 	"net"
-	"sync"
+
+	"pando/internal/ports/inbox"
 )
 
 // http2Preface is how a connection begins on which HTTP/2 is spoken without TLS.
@@ -11,7 +12,7 @@ const http2Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 // sorter hands connections on that begin with HTTP/2 to the gRPC server, or all of them, and returns the others.
 type sorter struct {
 	net.Listener
-	rpc *inbox
+	rpc *inbox.Listener
 	all bool
 }
 
@@ -27,7 +28,7 @@ func (s sorter) Accept() (net.Conn, error) {
 			return c, nil
 		}
 		ours.preface = len(http2Preface) // it has no heads of HTTP/1 to count
-		s.rpc.handOver(ours)
+		s.rpc.HandOver(ours)
 	}
 }
 
@@ -37,41 +38,3 @@ func beginsHTTP2(b []byte) bool {
 	n := min(len(b), len("PRI * HTTP/2.0\r\n"))
 	return n >= len("PRI") && string(b[:n]) == http2Preface[:n]
 }
-
-// inbox is the listener by which a server gets connections that another has accepted.
-type inbox struct {
-	conns  chan net.Conn
-	closed chan struct{}
-	once   sync.Once
-}
-
-func newInbox() *inbox {
-	return &inbox{conns: make(chan net.Conn), closed: make(chan struct{})}
-}
-
-func (l *inbox) handOver(c net.Conn) {
-	select {
-	case l.conns <- c:
-	case <-l.closed:
-		c.Close()
-	}
-}
-
-// Accept implements net.Listener.
-func (l *inbox) Accept() (net.Conn, error) {
-	select {
-	case c := <-l.conns:
-		return c, nil
-	case <-l.closed:
-		return nil, net.ErrClosed
-	}
-}
-
-// Close implements net.Listener. The server calls it.
-func (l *inbox) Close() error {
-	l.once.Do(func() { close(l.closed) })
-	return nil
-}
-
-// Addr implements net.Listener. A connection has that of the listener that accepted it.
-func (l *inbox) Addr() net.Addr { return &net.TCPAddr{} }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"pando/httpapi"
+	"pando/internal/ports/inbox"
 	"pando/internal/ports/sniff"
 	"pando/socket"
 )
@@ -27,7 +28,7 @@ type securePort struct {
 	port   *clientPort
 	config *tls.Config
 	// Connections on their way to package front, and to net/http as they are.
-	toFront, toHTTP *inbox
+	toFront, toHTTP *inbox.Listener
 }
 
 // serveSecure begins to serve a TLS listener. server is the net/http that belongs to it.
@@ -38,7 +39,7 @@ func (p *clientPort) serveSecure(l listener, server *http.Server) {
 		hello.Conn.(*limitedConn).offersHTTP1 = slices.Contains(hello.SupportedProtos, "http/1.1")
 		return choose(hello)
 	}
-	s := &securePort{listener: l, port: p, config: config, toFront: newInbox(), toHTTP: newInbox()}
+	s := &securePort{listener: l, port: p, config: config, toFront: inbox.New(), toHTTP: inbox.New()}
 	p.accept(p.front.Serve, s.toFront)
 	p.accept(server.Serve, s)
 	p.accept(server.Serve, s.toHTTP)
@@ -71,14 +72,14 @@ func (p *securePort) route(conn *tls.Conn, below *limitedConn) {
 	isHTTP2 := conn.ConnectionState().NegotiatedProtocol == "h2"
 	switch {
 	case err != nil: // net/http meets the same error, answers a client without TLS, and has it logged
-		p.toHTTP.handOver(conn)
+		p.toHTTP.HandOver(conn)
 	case isHTTP2 && !below.offersHTTP1 && p.port.toRPC != nil:
 		p.routeHTTP2(&secureConn{Conn: conn, below: below})
 	case isHTTP2 || p.onlyRPC || below.wire == nil:
-		p.toHTTP.handOver(conn)
+		p.toHTTP.HandOver(conn)
 	default:
 		below.head.Close() // front bounds heads itself
-		p.toFront.handOver(&frontConn{Secured: below.wire.Secure(conn), below: below, head: below.heads.New()})
+		p.toFront.HandOver(&frontConn{Secured: below.wire.Secure(conn), below: below, head: below.heads.New()})
 	}
 }
 
@@ -91,9 +92,9 @@ func (p *securePort) routeHTTP2(c *secureConn) {
 	}
 	c.below.head.Close() // the heads of HTTP/2 are counted one by one
 	if isRPC {
-		p.port.toRPC.handOver(secureRPCConn{c})
+		p.port.toRPC.HandOver(secureRPCConn{c})
 	} else {
-		p.port.sniffed.handOver(c)
+		p.port.sniffed.HandOver(c)
 	}
 }
 
@@ -201,17 +202,14 @@ func (c *frontConn) Close() error {
 }
 
 // socketOf returns the connection that a listener of the client port has accepted.
-func socketOf(c net.Conn) (*limitedConn, bool) {
-	for {
-		switch layer := c.(type) {
-		case *limitedConn:
-			return layer, true
-		case *secureConn:
-			return layer.below, true
-		case interface{ NetConn() net.Conn }:
-			c = layer.NetConn()
-		default:
-			return nil, false
-		}
+func socketOf(c net.Conn) *limitedConn {
+	switch layer := c.(type) {
+	case *tls.Conn:
+		c = layer.NetConn()
+	case *secureConn:
+		return layer.below
+	case *frontConn:
+		return layer.below
 	}
+	return c.(*limitedConn)
 }

@@ -1,0 +1,47 @@
+// Package inbox has the listener by which a server gets connections that another has accepted.
+package inbox
+
+import (
+	"net"
+	"sync"
+)
+
+// Listener accepts what is handed over to it. Any goroutine may call its methods.
+type Listener struct {
+	conns  chan net.Conn
+	closed chan struct{}
+	once   sync.Once
+}
+
+// New returns an open Listener.
+func New() *Listener {
+	return &Listener{conns: make(chan net.Conn), closed: make(chan struct{})}
+}
+
+// HandOver waits until the server accepts the connection. After Close it closes the connection.
+func (l *Listener) HandOver(c net.Conn) {
+	select {
+	case l.conns <- c:
+	case <-l.closed:
+		c.Close()
+	}
+}
+
+// Accept implements net.Listener.
+func (l *Listener) Accept() (net.Conn, error) {
+	select {
+	case c := <-l.conns:
+		return c, nil
+	case <-l.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+// Close implements net.Listener. The server calls it.
+func (l *Listener) Close() error {
+	l.once.Do(func() { close(l.closed) })
+	return nil
+}
+
+// Addr implements net.Listener. A connection has that of the listener that accepted it.
+func (l *Listener) Addr() net.Addr { return &net.TCPAddr{} }
