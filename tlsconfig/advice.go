@@ -63,8 +63,8 @@ func (s *Source) advise(err error) advice {
 	if refused, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return s.adviseCertificate(refused.Err, refused.UnverifiedCertificates)
 	}
-	if a, ok := adviseNarrowed(err); ok {
-		return a
+	if narrowed, ok := errors.AsType[*narrowedError](err); ok {
+		return narrowed.advice
 	}
 	text := err.Error()
 	_, noTLS := errors.AsType[tls.RecordHeaderError](err)

@@ -46,8 +46,7 @@ func (f file) read() ([]byte, error) {
 }
 
 func (f file) unreadable(err error) error {
-	var path *fs.PathError
-	if errors.As(err, &path) {
+	if path, ok := errors.AsType[*fs.PathError](err); ok {
 		err = path.Err // the path stands there already
 	}
 	if errors.Is(err, fs.ErrPermission) {

@@ -3,6 +3,7 @@ package tlsconfig
 import (
 	"crypto/tls"
 	"errors"
+	"maps"
 	"net"
 	"net/http"
 	"sync"
@@ -99,11 +100,7 @@ func (s *seldom) now(what string, now time.Time) (due bool, silent int) {
 		return true, silent
 	}
 	if len(s.last) >= maxSeldom {
-		for w, l := range s.last {
-			if now.Sub(l.at) >= again {
-				delete(s.last, w)
-			}
-		}
+		maps.DeleteFunc(s.last, func(_ string, l *line) bool { return now.Sub(l.at) >= again })
 		if len(s.last) >= maxSeldom {
 			return false, 0
 		}

@@ -12,7 +12,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math/big"
 	"net"
 	"os"
 	"path/filepath"
@@ -61,11 +60,11 @@ func (s *Source) prepare() error {
 			zap.String("file", m.cert()), zap.String("sha256", fingerprint(pair.Leaf)), zap.Time("expires", pair.Leaf.NotAfter))
 		return nil
 	}
-	return s.makeUp()
+	return s.selfSign()
 }
 
-// makeUp writes a new pair. A crash between the two files leaves one that does not fit, which the next start replaces.
-func (s *Source) makeUp() error {
+// selfSign writes a new pair. A crash between the two files leaves one that does not fit, which the next start replaces.
+func (s *Source) selfSign() error {
 	m := s.o.MadeUp
 	leaf, cert, key, err := m.newPair(time.Now())
 	if err == nil {
@@ -88,12 +87,8 @@ func (m *MadeUp) newPair(now time.Time) (leaf *x509.Certificate, cert, key []byt
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
-	if err != nil {
-		return nil, nil, nil, err
-	}
 	template := &x509.Certificate{
-		SerialNumber: serial, Subject: pkix.Name{Organization: []string{"pando"}, CommonName: "made up by --auto-tls"},
+		Subject:   pkix.Name{Organization: []string{"pando"}, CommonName: "made up by --auto-tls"},
 		NotBefore: now.Add(-time.Hour), NotAfter: now.AddDate(m.Years, 0, 0),
 		KeyUsage:              x509.KeyUsageDigitalSignature,
 		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
@@ -134,7 +129,7 @@ func (s *Source) certificate() *tls.Certificate {
 		return pair // the new one is about to be read, or could not be written
 	}
 	s.renewed = now
-	if err := s.makeUp(); err != nil {
+	if err := s.selfSign(); err != nil {
 		s.log.Warn("the certificate of the "+s.o.Port+" port stays, which expires soon", zap.Error(err))
 	}
 	return pair

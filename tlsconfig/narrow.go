@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -83,12 +82,12 @@ func parseList(der []byte) (*x509.RevocationList, error) {
 	return list, nil
 }
 
-func (s *Source) watchRevoked() *watched[revoked] {
+func (s *Source) loadRevoked() error {
 	if s.o.CRLFile == "" {
 		return nil
 	}
 	f := file{s.o.Port + "-crl-file", s.o.CRLFile}
-	return &watched[revoked]{
+	s.revoked = &watched[revoked]{
 		files: []file{f},
 		parse: func(contents [][]byte) (*revoked, error) {
 			all, lists, err := parseRevoked(f, contents[0])
@@ -105,6 +104,7 @@ func (s *Source) watchRevoked() *watched[revoked] {
 			s.log.Info("a new revocation list of the "+s.o.Port+" port is in use from now on", zap.String("file", f.path), zap.Int("revoked", len(*r)))
 		},
 	}
+	return s.revoked.load()
 }
 
 // remarkList warns of a revocation list that may not do what it is there for.
@@ -159,12 +159,4 @@ func (s *Source) checkPeer(state tls.ConnectionState) error {
 		first = chain[i]
 	}
 	return &narrowedError{advisef("the certificate %s was revoked: it is in --%s-crl-file", name(first), s.o.Port)}
-}
-
-func adviseNarrowed(err error) (advice, bool) {
-	narrowed, ok := errors.AsType[*narrowedError](err)
-	if !ok {
-		return advice{}, false
-	}
-	return narrowed.advice, true
 }

@@ -6,7 +6,8 @@ import (
 	"crypto/x509"
 	"net"
 	"sync"
-	"time"
+
+	"pando/internal/host/wait"
 )
 
 // connections are the open connections of a port on which a certificate can stop being enough.
@@ -33,8 +34,8 @@ func (c *connections) add(conn net.Conn, a *admission) {
 	c.open[conn] = a
 }
 
-// admit notes the handshake of a connection that was added.
-func (c *connections) admit(conn net.Conn, chains [][]*x509.Certificate) {
+// verified notes the handshake of a connection that was added.
+func (c *connections) verified(conn net.Conn, chains [][]*x509.Certificate) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if _, added := c.open[conn]; added {
@@ -72,7 +73,7 @@ func (s *Source) noting(shared *tls.Config, hello *tls.ClientHelloInfo) *tls.Con
 				return err
 			}
 		}
-		s.connections.admit(hello.Conn, state.VerifiedChains)
+		s.connections.verified(hello.Conn, state.VerifiedChains)
 		return nil
 	}
 	return c
@@ -85,14 +86,7 @@ func (s *Source) Enforce(ctx context.Context) {
 	if !s.rechecks() {
 		return
 	}
-	tick := time.NewTicker(glance)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for range wait.Ticks(ctx, glance) {
 		for conn, why := range s.takeRefused(s.demands(ctx)) {
 			s.logFailure("a connection of the "+s.o.Port+" port was closed", "", conn.RemoteAddr().String(), why)
 			_ = conn.Close() // its owner closes it again

@@ -1,6 +1,7 @@
 package tlsconfig
 
 import (
+	"cmp"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -38,9 +39,7 @@ func parsePair(cert, key file, contents [][]byte) (*tls.Certificate, error) {
 				}
 				return &pair, checkKey(key, pair.PrivateKey)
 			}
-			if first == nil {
-				first = err
-			}
+			first = cmp.Or(first, err)
 		}
 	}
 	if strings.Contains(first.Error(), "does not match") {

@@ -1,6 +1,7 @@
 package tlsconfig
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -87,22 +88,11 @@ type serving struct {
 // Load reads the files. The error says which one is wrong, by its flag, and why. What others may find wrong with a
 // certificate is logged as a warning: that it has expired, or what it is not good for.
 func Load(o Options) (*Source, error) {
-	s := &Source{o: o, log: o.Logger}
-	if s.log == nil {
-		s.log = zap.NewNop()
-	}
-	if s.pool = s.watchPool(); s.pool != nil {
-		if err := s.pool.load(); err != nil {
+	s := &Source{o: o, log: cmp.Or(o.Logger, zap.NewNop())}
+	for _, load := range []func() error{s.loadPool, s.loadRevoked, s.loadPairs} {
+		if err := load(); err != nil {
 			return nil, err
 		}
-	}
-	if s.revoked = s.watchRevoked(); s.revoked != nil {
-		if err := s.revoked.load(); err != nil {
-			return nil, err
-		}
-	}
-	if err := s.loadPairs(); err != nil {
-		return nil, err
 	}
 	if s.pair != nil && s.pool == nil && o.MadeUp == nil && (o.ClientCertAuth || o.Port == "peer") {
 		if missing := NoSystemAuthorities(); missing != "" {
@@ -180,7 +170,7 @@ func (s *Source) watchPair(of string, cert, key file) *watched[tls.Certificate] 
 	}
 }
 
-func (s *Source) watchPool() *watched[pool] {
+func (s *Source) loadPool() error {
 	var files []file
 	var paths []string
 	for _, f := range []file{{s.flag("trusted-ca-file"), s.o.TrustedCAFile}, {s.flag("ca-file"), s.o.CAFile}} {
@@ -191,7 +181,7 @@ func (s *Source) watchPool() *watched[pool] {
 	if len(files) == 0 {
 		return nil
 	}
-	return &watched[pool]{
+	s.pool = &watched[pool]{
 		files: files,
 		parse: func(contents [][]byte) (*pool, error) { return parsePool(files, contents) },
 		changed: func(_ *pool, err error) {
@@ -202,6 +192,7 @@ func (s *Source) watchPool() *watched[pool] {
 			s.log.Info("new CAs of the "+s.o.Port+" port are trusted from now on", zap.Strings("files", paths))
 		},
 	}
+	return s.pool.load()
 }
 
 // remark warns of what somebody who connects may find wrong with a certificate.

@@ -2,9 +2,10 @@ package tlsconfig
 
 import (
 	"crypto/sha256"
-	"hash"
+	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,7 +31,7 @@ type watched[T any] struct {
 
 	mu     sync.Mutex
 	stamps []stamp // of what was read last
-	seen   string  // digest of it, or the error
+	seen   string  // digests of it, or the error
 }
 
 // stamp is what stat tells of a file.
@@ -48,10 +49,8 @@ func (s stamp) same(later stamp) bool {
 		s.at.Sub(s.info.ModTime()) > settled
 }
 
-// load makes the first value.
+// load makes the first value, before anybody else has w.
 func (w *watched[T]) load() error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
 	now := time.Now()
 	w.stamps = w.stat(now)
 	value, seen, err := w.read()
@@ -78,11 +77,7 @@ func (w *watched[T]) get() *T {
 // look wants the lock held.
 func (w *watched[T]) look(now time.Time) {
 	stamps := w.stat(now)
-	same := true
-	for i, s := range stamps {
-		same = same && w.stamps[i].same(s)
-	}
-	if same {
+	if slices.EqualFunc(w.stamps, stamps, stamp.same) {
 		return
 	}
 	w.stamps = stamps // taken before the files are read: what changes meanwhile is found the next time
@@ -111,21 +106,14 @@ func (w *watched[T]) stat(now time.Time) []stamp {
 // read returns the value, and what tells the contents, or the error, from others.
 func (w *watched[T]) read() (value *T, seen string, err error) {
 	var contents [][]byte
-	digest := sha256.New()
 	for _, f := range w.files {
 		text, err := f.read()
 		if err != nil {
 			return nil, err.Error(), err
 		}
 		contents = append(contents, text)
-		addTo(digest, text)
+		seen += fmt.Sprintf("%x", sha256.Sum256(text))
 	}
 	value, err = w.parse(contents)
-	return value, string(digest.Sum(nil)), err
-}
-
-// addTo adds a digest of the text: two contents that differ in where the first file ends differ too.
-func addTo(digest hash.Hash, text []byte) {
-	sum := sha256.Sum256(text)
-	digest.Write(sum[:])
+	return value, seen, err
 }
