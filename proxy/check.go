@@ -21,9 +21,9 @@ type check struct {
 	other error // says which other cluster has answered, or is nil
 }
 
-// admit fails if another cluster answers at an endpoint. One that does not say is admitted, because it
+// checkCluster fails if another cluster answers at an endpoint. One that does not say is admitted, because it
 // may serve gRPC alone.
-func (p *Proxy) admit(e *endpoint) error {
+func (p *Proxy) checkCluster(e *endpoint) error {
 	if !p.cfg.CheckCluster {
 		return nil
 	}

@@ -19,6 +19,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -78,19 +79,18 @@ type Proxy struct {
 	rpcEndpoints endpoints
 	rpcTransport *http.Transport
 
-	// These are the refresher's: the peer URLs as known last, whose they are, what the file holds, and that nobody answers.
+	// These are the refresher's: the peer URLs as known last, what the file holds, and that nobody answers.
 	peers, written []string
-	id             uint64
 	silent         bool
-	cluster        atomic.Uint64 // id, for any goroutine
+	cluster        atomic.Uint64 // whose they are; for any goroutine
 
-	looked  chan struct{} // closed when the members have been asked once
-	hurry   chan struct{} // holds one wish to ask them soon
-	life    context.Context
-	cancel  context.CancelFunc
-	watches context.Context // ends when watches are to end
-	stop    context.CancelFunc
-	done    chan struct{} // closed when the refresher has ended
+	looked    chan struct{} // closed when the members have been asked once
+	hurry     chan struct{} // holds one wish to ask them soon
+	life      context.Context
+	cancel    context.CancelFunc
+	watches   context.Context // ends when watches are to end
+	stop      context.CancelFunc
+	refresher sync.WaitGroup
 }
 
 // New reads the file, or asks for peer URLs to begin with, and begins to look for the members. It does not wait until one has
@@ -99,7 +99,7 @@ func New(ctx context.Context, cfg Config) (*Proxy, error) {
 	p := &Proxy{
 		cfg: cfg, log: cfg.Logger, file: newClusterFile(cfg.FS, cfg.DataDir),
 		transport: newTransport(cfg), rpcTransport: newRPCTransport(cfg), metrics: newMetrics(), pace: paceTimeout,
-		looked: make(chan struct{}), hurry: make(chan struct{}, 1), done: make(chan struct{}),
+		looked: make(chan struct{}), hurry: make(chan struct{}, 1),
 	}
 	peers, found, err := p.file.load()
 	switch {
@@ -120,8 +120,8 @@ func New(ctx context.Context, cfg Config) (*Proxy, error) {
 	p.peers = peers
 	p.forward = p.forwarder()
 	p.life, p.cancel = context.WithCancel(context.Background())
-	p.watches, p.stop = context.WithCancel(context.Background())
-	go p.keepInformed()
+	p.watches, p.stop = context.WithCancel(p.life)
+	p.refresher.Go(p.keepInformed)
 	return p, nil
 }
 
@@ -130,8 +130,7 @@ func (p *Proxy) StopWatches() { p.stop() }
 
 // Close ends the search for members and waits for it. Requests must have ended.
 func (p *Proxy) Close() {
-	p.stop()
 	p.cancel()
-	<-p.done
+	p.refresher.Wait()
 	p.transport.CloseIdleConnections()
 }

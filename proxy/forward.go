@@ -19,12 +19,8 @@ import (
 // errNoEndpoint says that no member can be sent to.
 var errNoEndpoint = errors.New("proxy: zero endpoints currently available")
 
-// noAnswerError says that so many members were tried in vain. What a client sends again then may have been carried out.
-type noAnswerError struct{ tried int }
-
-func (e noAnswerError) Error() string {
-	return fmt.Sprintf("proxy: unable to get response from %d endpoint(s)", e.tried)
-}
+// errNoAnswer says that members were tried in vain. What a client sends again then may have been carried out.
+var errNoAnswer = errors.New("proxy: unable to get response")
 
 // forwarder returns the handler that passes requests on. httputil takes the headers away that belong to one connection,
 // passes bytes on as they come, and cuts the client's connection when a member's breaks.
@@ -108,12 +104,17 @@ func (p *Proxy) RoundTrip(r *http.Request) (*http.Response, error) {
 			break
 		}
 	}
+	return nil, p.giveUp(r, tried)
+}
+
+// giveUp counts a request that no member has answered, and says why.
+func (p *Proxy) giveUp(r *http.Request, tried int) error {
 	if tried == 0 {
 		p.metrics.drop(r, noEndpoints)
-		return nil, errNoEndpoint
+		return errNoEndpoint
 	}
 	p.metrics.drop(r, noResponse)
-	return nil, noAnswerError{tried}
+	return fmt.Errorf("%w from %d endpoint(s)", errNoAnswer, tried)
 }
 
 // repeatable: sending it twice is as good as once.
@@ -123,7 +124,7 @@ func repeatable(r *http.Request) bool {
 
 // try sends a request to one member. sent is false if nothing of it can have arrived there.
 func (p *Proxy) try(r *http.Request, e *endpoint) (resp *http.Response, sent bool, err error) {
-	if err := p.admit(e); err != nil {
+	if err := p.checkCluster(e); err != nil {
 		return nil, false, err
 	}
 	var s sending
@@ -171,12 +172,11 @@ type bodyError struct{ error }
 
 // refuse answers for members that did not.
 func (p *Proxy) refuse(w http.ResponseWriter, r *http.Request, err error) {
-	var tried noAnswerError
 	var body *bodyError
 	switch {
 	case errors.Is(err, errNoEndpoint):
 		writeMessage(w, http.StatusServiceUnavailable, err)
-	case errors.As(err, &tried):
+	case errors.Is(err, errNoAnswer):
 		writeMessage(w, http.StatusBadGateway, err)
 	case errors.As(err, &body) && !errors.Is(body.error, os.ErrDeadlineExceeded):
 		writeMessage(w, http.StatusBadRequest, fmt.Errorf("proxy: failed to read request body: %w", body.error))

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"pando/internal/host/wait"
 )
 
 const (
@@ -24,34 +26,22 @@ const (
 // keepInformed looks for the members until the proxy is closed: at the interval, each second while there is none to send
 // to, and when one has failed.
 func (p *Proxy) keepInformed() {
-	defer close(p.done)
-	for first := true; ; first = false {
-		p.refresh()
-		if first {
-			close(p.looked)
-		}
-		wait := p.cfg.RefreshInterval
+	p.refresh()
+	close(p.looked)
+	for {
+		interval := p.cfg.RefreshInterval
 		if len(p.endpoints.available()) == 0 {
-			wait = min(wait, pause)
+			interval = min(interval, pause)
 		}
-		if !p.sleep(min(wait, pause), nil) || !p.sleep(wait-pause, p.hurry) {
+		due, cancel := context.WithTimeout(p.life, interval)
+		if wait.Sleep(due, pause) {
+			wait.For(due, p.hurry)
+		}
+		cancel()
+		if p.life.Err() != nil {
 			return
 		}
-	}
-}
-
-// sleep waits, for no longer than until wake has something. False: the proxy is closed.
-func (p *Proxy) sleep(d time.Duration, wake <-chan struct{}) bool {
-	if d <= 0 {
-		return p.life.Err() == nil
-	}
-	select {
-	case <-time.After(d):
-		return true
-	case <-wake:
-		return true
-	case <-p.life.Done():
-		return false
+		p.refresh()
 	}
 }
 
@@ -89,12 +79,11 @@ func (p *Proxy) refresh() {
 		p.silent = false
 		p.log.Info("proxy: the member list can be refreshed again", zap.Strings("peer urls", c.PeerURLs))
 	}
-	if p.id != 0 && p.id != c.ID {
+	if before := p.cluster.Swap(c.ID); before != 0 && before != c.ID {
 		p.log.Warn("proxy: another cluster answers at the peer urls, as after a restore; requests go there now",
-			zap.String("from", fmt.Sprintf("%x", p.id)), zap.String("to", fmt.Sprintf("%x", c.ID)))
+			zap.String("from", fmt.Sprintf("%x", before)), zap.String("to", fmt.Sprintf("%x", c.ID)))
 	}
-	p.id, p.peers = c.ID, c.PeerURLs
-	p.cluster.Store(c.ID)
+	p.peers = c.PeerURLs
 	if len(c.ClientURLs) > 0 { // members that have just been started have none yet
 		p.endpoints.replace(c.ClientURLs)
 		p.rpcEndpoints.replace(c.ClientURLs)
@@ -167,7 +156,7 @@ func (p *Proxy) mostSay(replies []reply) (*Cluster, error) {
 		ballot := fmt.Sprint(r.ID, strings.Join(r.PeerURLs, ","), strings.Join(r.ClientURLs, ","))
 		votes[ballot] += 2
 		now := votes[ballot]
-		if r.ID == p.id {
+		if r.ID == p.cluster.Load() {
 			now++
 		}
 		if now > score {

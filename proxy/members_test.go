@@ -127,7 +127,8 @@ func TestMostVotesWin(t *testing.T) {
 	real := Cluster{ID: 1, PeerURLs: []string{"b", "c"}, ClientURLs: []string{"http://b"}}
 	old := Cluster{ID: 1, PeerURLs: []string{"a", "b", "c"}, ClientURLs: []string{"http://a"}}
 	other := Cluster{ID: 2, PeerURLs: []string{"a"}, ClientURLs: []string{"http://z"}}
-	p := &Proxy{id: 1}
+	p := new(Proxy)
+	p.cluster.Store(1)
 	for name, c := range map[string]struct {
 		replies []reply
 		want    string

@@ -128,16 +128,11 @@ func (p *Proxy) sendRPC(r *http.Request) (*http.Response, *endpoint, error) {
 			break
 		}
 	}
-	if tried == 0 {
-		p.metrics.drop(r, noEndpoints)
-		return nil, nil, errNoEndpoint
-	}
-	p.metrics.drop(r, noResponse)
-	return nil, nil, noAnswerError{tried}
+	return nil, nil, p.giveUp(r, tried)
 }
 
 func (p *Proxy) tryRPC(r *http.Request, e *endpoint, body *rpcBody) (*http.Response, error) {
-	if err := p.admit(e); err != nil {
+	if err := p.checkCluster(e); err != nil {
 		return nil, err
 	}
 	conn, err := linksOf(r.Context()).to(r.Context(), p.rpcTransport, e)

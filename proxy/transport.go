@@ -21,7 +21,10 @@ const (
 
 // newTransport returns the way to the members: HTTP/1 without any retry of its own for what writes.
 func newTransport(cfg Config) *http.Transport {
-	t := around(cfg, connect(cfg))
+	t := &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: connect(cfg)}
+	if cfg.Transport != nil {
+		t = cfg.Transport(t.DialContext)
+	}
 	t.TLSHandshakeTimeout = cfg.DialTimeout
 	t.DisableCompression = true // bytes go through as they are
 	t.MaxIdleConnsPerHost = idleConnections
@@ -30,13 +33,6 @@ func newTransport(cfg Config) *http.Transport {
 	// A read that waits on an idle connection would run into its timeout just when the connection is used again.
 	t.DisableKeepAlives = cfg.ReadTimeout > 0
 	return t
-}
-
-func around(cfg Config, connect Connect) *http.Transport {
-	if cfg.Transport != nil {
-		return cfg.Transport(connect)
-	}
-	return &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: connect}
 }
 
 // connect returns a function that connects to members; its connections keep the timeouts.
