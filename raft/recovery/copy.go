@@ -33,7 +33,7 @@ func Copy(cfg Config, to string, md wal.Metadata) error {
 		if err := src.build(cfg, layoutOf(cfg), building); err != nil {
 			return err
 		}
-		return src.try() // last, because it changes the database in cfg.Scratch
+		return src.try(cfg) // last, because it changes the database in cfg.Scratch
 	})
 	if err == nil && (lockedOut || etcdLockedOut(cfg.FS, layoutOf(cfg).snap)) {
 		err = LockOutEtcd(cfg.FS, building.snap)
@@ -48,7 +48,7 @@ func Copy(cfg Config, to string, md wal.Metadata) error {
 // nothing there. A server may be running.
 func Read(cfg Config) (replay *wal.Replay, err error) {
 	err = readBeside(cfg, func(src *etcd3) error {
-		err := src.try()
+		err := src.try(cfg)
 		if err == nil {
 			replay = src.replay
 		}
@@ -171,22 +171,13 @@ func removeAttempt(f fsys.FS, dir string, md wal.Metadata) error {
 	if err := log.Close(); err != nil || !left {
 		return err
 	}
-	files, err := f.ReadDir(dir)
-	for _, file := range files {
-		if filepath.Ext(file.Name()) == ".wal" {
-			err = errors.Join(err, f.Remove(filepath.Join(dir, file.Name())))
-		}
-	}
-	return err
+	return removeLog(f, dir)
 }
 
 // CheckAbsent refuses to write where something is. What an attempt before this one has left is removed.
 func CheckAbsent(f fsys.FS, dir string) error {
-	if there, err := present(f, dir); err != nil || !there {
-		return err
-	}
 	entries, err := f.ReadDir(dir)
-	if err != nil {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	for _, e := range entries {

@@ -23,7 +23,8 @@ type etcd3 struct {
 	replay    *wal.Replay    // what follows from
 	log       *wal.Found     // which replay is of
 	database  string         // the file with the keys of the v3 API; "" if there is none
-	try       func() error   // applies the log to the trial
+	sm        Trial          // has the newest snapshot
+	trial     *Opened        // what a start would find
 }
 
 // readEtcd3 reads the directory, and its snapshot into a trial. The log stays locked.
@@ -37,32 +38,34 @@ func readEtcd3(cfg Config, l layout) (*etcd3, error) {
 	if err != nil {
 		return nil, err
 	}
-	behind := *src.replay
-	behind.Entries = behind.Entries[trial.Snapshot.Meta.Index-src.from.Index:]
-	err = trial.checkSnapshots(cfg, &behind)
+	err = trial.checkSnapshots(cfg, src.replay)
 	if err == nil {
-		trial.Entries = packed(behind.Entries)
-		err = trial.fill(&behind)
+		trial.Entries = packed(src.replay.Entries[trial.Snapshot.Meta.Index-src.from.Index:])
+		err = trial.fill(src.replay)
 	}
 	if err == nil {
 		err = src.findDatabase(cfg, trial, sm)
 	}
 	if mender, ok := sm.(CopyMender); ok && err == nil && cfg.Restored != nil { // a tool refuses what a server would
-		_, err = mender.MendCopy(trial.Entries, trial.isEtcdctlCopy(behind.Metadata))
+		_, err = mender.MendCopy(trial.Entries, trial.isEtcdctlCopy(src.replay.Metadata))
 	}
 	if err != nil {
 		return nil, errors.Join(err, src.log.Close())
 	}
-	src.try = func() error {
-		preview(sm, trial.Entries)
-		if cfg.Restored != nil {
-			if err := cfg.Restored(trial.Snapshot.Meta.Index, trial.last(&behind)); err != nil {
-				return fmt.Errorf("%w: %w", ErrDataDir, err)
-			}
-		}
-		return tryApply(sm, behind.Entries, trial.State.Commit)
-	}
+	src.sm, src.trial = sm, trial
 	return src, nil
+}
+
+// try applies the committed entries that follow the snapshot.
+func (s *etcd3) try(cfg Config) error {
+	preview(s.sm, s.trial.Entries)
+	at := s.trial.Snapshot.Meta.Index
+	if cfg.Restored != nil {
+		if err := cfg.Restored(at, s.trial.last(s.replay)); err != nil {
+			return fmt.Errorf("%w: %w", ErrDataDir, err)
+		}
+	}
+	return s.apply(at, s.trial.State.Commit)
 }
 
 // readBack reads the log from the snapshot in front of newest, if the log leads
@@ -128,25 +131,22 @@ func (s *etcd3) leadsTo(p wal.Position) bool {
 	return n > 0 && n <= uint64(len(s.replay.Entries)) && s.replay.Entries[n-1].Term == p.Term
 }
 
-// tryApply applies what is known to be committed.
-func tryApply(sm Trial, ents []wal.Entry, commit uint64) error {
-	for _, e := range ents {
-		if e.Index > commit {
-			break
-		}
+// apply applies the entries after one index, up to another.
+func (s *etcd3) apply(after, last uint64) error {
+	for _, e := range s.replay.Entries[after-s.from.Index : last-s.from.Index] {
 		switch {
 		case raftpb.EntryType(e.Type) == raftpb.EntryConfChange:
 			var cc raftpb.ConfChange
 			if err := proto.Unmarshal(e.Data, &cc); err != nil {
 				return fmt.Errorf("log entry %d holds no readable membership change: %w", e.Index, err)
 			}
-			sm.ApplyConfChange(&cc)
+			s.sm.ApplyConfChange(&cc)
 		case raftpb.EntryType(e.Type) == raftpb.EntryNormal && len(e.Data) > 0:
-			if _, _, err := sm.Apply(e.Index, e.Term, e.Data); err != nil {
+			if _, _, err := s.sm.Apply(e.Index, e.Term, e.Data); err != nil {
 				return fmt.Errorf("log entry %d cannot be applied: %w", e.Index, err)
 			}
 		}
-		sm.Publish(e.Index, e.Term)
+		s.sm.Publish(e.Index, e.Term)
 	}
 	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sort"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
@@ -60,8 +59,12 @@ func (o *Opened) force(cfg Config, last uint64, first [][]byte) error {
 	if err := o.WAL.Append(wal.Batch{State: &state, Entries: ents, Sync: true}); err != nil {
 		return err
 	}
+	var removed []string
+	for _, id := range m.others(o.Metadata.NodeID) {
+		removed = append(removed, hex(id))
+	}
 	cfg.Logger.Warn("forced a new cluster: this member continues alone with everything in its log",
-		zap.Strings("removed", m.others(o.Metadata.NodeID)), zap.Uint64("entries not known to be committed", uncommitted))
+		zap.Strings("removed", removed), zap.Uint64("entries not known to be committed", uncommitted))
 	o.State, o.Entries = state, append(o.Entries, packed(ents)...)
 	return nil
 }
@@ -132,10 +135,8 @@ func (m *roster) change(cc *raftpb.ConfChange) {
 // first: one of them may have the peer URLs that self is added with.
 func (m *roster) reduce(self uint64, context func(uint64) []byte) []*raftpb.ConfChange {
 	var changes []*raftpb.ConfChange
-	for _, id := range m.ids() {
-		if id != self {
-			changes = append(changes, &raftpb.ConfChange{Type: raftpb.ConfChangeRemoveNode.Enum(), NodeId: proto.Uint64(id)})
-		}
+	for _, id := range m.others(self) {
+		changes = append(changes, &raftpb.ConfChange{Type: raftpb.ConfChangeRemoveNode.Enum(), NodeId: proto.Uint64(id)})
 	}
 	switch {
 	case m.learners[self]: // the tree has it already; a change without a context is a promotion
@@ -146,24 +147,10 @@ func (m *roster) reduce(self uint64, context func(uint64) []byte) []*raftpb.Conf
 	return changes
 }
 
-// ids are all members, in ascending order.
-func (m *roster) ids() []uint64 {
-	var ids []uint64
-	for _, set := range []map[uint64]bool{m.voters, m.learners} {
-		for id := range set {
-			ids = append(ids, id)
-		}
-	}
-	sort.Slice(ids, func(i, j int) bool { return ids[i] < ids[j] })
-	return slices.Compact(ids)
-}
-
-func (m *roster) others(self uint64) []string {
-	var list []string
-	for _, id := range m.ids() {
-		if id != self {
-			list = append(list, hex(id))
-		}
-	}
-	return list
+// others are all members but self, in ascending order.
+func (m *roster) others(self uint64) []uint64 {
+	all := maps.Clone(m.voters)
+	maps.Copy(all, m.learners)
+	delete(all, self)
+	return slices.Sorted(maps.Keys(all))
 }

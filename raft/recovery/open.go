@@ -160,12 +160,9 @@ func neverBegan(r *wal.Replay) bool {
 	if r.State.Commit > 0 || r.State.Vote != 0 || r.State.Term > 1 {
 		return false
 	}
-	for _, e := range r.Entries {
-		if e.Term > 1 || raftpb.EntryType(e.Type) != raftpb.EntryConfChange {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(r.Entries, func(e wal.Entry) bool {
+		return e.Term > 1 || raftpb.EntryType(e.Type) != raftpb.EntryConfChange
+	})
 }
 
 // joinAgain asks for the cluster once more, for a member that was stopped while it waited for
@@ -209,11 +206,11 @@ func removeLog(f fsys.FS, dir string) error {
 	if err != nil {
 		return err
 	}
-	for i := len(list) - 1; i >= 0; i-- {
-		if filepath.Ext(list[i].Name()) != ".wal" {
+	for _, file := range slices.Backward(list) {
+		if filepath.Ext(file.Name()) != ".wal" {
 			continue
 		}
-		if err := f.Remove(filepath.Join(dir, list[i].Name())); err != nil {
+		if err := f.Remove(filepath.Join(dir, file.Name())); err != nil {
 			return err
 		}
 	}

@@ -76,12 +76,8 @@ func (o *Opened) restoreSnapshot(cfg Config, l layout, sm StateMachine) error {
 	if err != nil {
 		return err
 	}
-	known := make(map[wal.Position]bool, len(positions))
-	for _, p := range positions {
-		known[p] = true
-	}
 	r, err := snapshot.Newest(cfg.FS, l.snap, func(index, term uint64) bool {
-		return known[wal.Position{Index: index, Term: term}]
+		return slices.Contains(positions, wal.Position{Index: index, Term: term})
 	}, cfg.Logger)
 	if err != nil {
 		return err

@@ -23,20 +23,13 @@ func ReadStopped(cfg Config) (replay *wal.Replay, err error) {
 	if err := checkStopped(cfg.WALDir); err != nil {
 		return nil, err
 	}
-	var sm Trial
-	begin := cfg.TakeOver
-	cfg.TakeOver = func() Trial { sm = begin(); return sm }
 	err = readBeside(cfg, func(src *etcd3) error {
-		if err := src.try(); err != nil {
+		if err := src.try(cfg); err != nil {
 			return err
 		}
 		replay = src.replay
-		applied := replay.State.Commit
-		for _, p := range src.snapshots {
-			applied = max(applied, p.Index)
-		}
 		replay.State.Commit = src.from.Index + uint64(len(replay.Entries))
-		return tryApply(sm, replay.Entries[applied-src.from.Index:], replay.State.Commit)
+		return src.apply(src.trial.State.Commit, replay.State.Commit)
 	})
 	if err != nil {
 		return nil, err

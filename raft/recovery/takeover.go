@@ -82,7 +82,7 @@ func takeOver(cfg Config, l layout) error {
 		return err
 	}
 	defer src.log.Close() // it was only read
-	if err := src.try(); err != nil {
+	if err := src.try(cfg); err != nil {
 		return err
 	}
 	if src.from.Index == 0 && neverBegan(src.replay) {
