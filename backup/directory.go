@@ -1,11 +1,10 @@
 package backup
 
 import (
-	"crypto/rand"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 
@@ -31,11 +30,7 @@ func (d Directory) Copy(to Directory) error {
 	if err := d.refuseQuarantined(); err != nil {
 		return err
 	}
-	var id [16]byte
-	if _, err := rand.Read(id[:]); err != nil {
-		return err
-	}
-	md := wal.Metadata{NodeID: binary.LittleEndian.Uint64(id[:8]), ClusterID: binary.LittleEndian.Uint64(id[8:])}
+	md := wal.Metadata{NodeID: rand.Uint64(), ClusterID: rand.Uint64()}
 	r := replay{from: d, scratch: filepath.Join(recovery.Staging(to.DataDir), "scratch")}
 	err := r.end(recovery.Copy(r.config(), to.DataDir, md))
 	if r.machine != nil { // it had the file open, which some file systems do not let Copy remove

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -8,6 +9,7 @@ import (
 	"strings"
 
 	"pando/config"
+	"pando/internal/host/datadir"
 	"pando/store"
 )
 
@@ -19,16 +21,13 @@ func (r *Restore) markSelfManaged(v *store.View) error {
 		return nil
 	}
 	plain := func(url string) bool { return !strings.HasPrefix(url, "https:") }
-	dir, note := filepath.Join(r.DataDir, config.CertificateDir), func(string, ...any) {}
-	if r.Warnings != nil {
-		note = func(format string, args ...any) { fmt.Fprintf(r.Warnings, format+"\n", args...) }
-	}
+	dir, warnings := filepath.Join(r.DataDir, datadir.PKI), cmp.Or(r.Warnings, io.Discard)
 	if len(r.Members) > 1 || len(r.Members) == 1 && slices.ContainsFunc(r.Members[0].PeerURLs, plain) {
-		note("warning: this backup is of a cluster made with --init, whose users log in with certificates. " +
+		fmt.Fprintln(warnings, "warning: this backup is of a cluster made with --init, whose users log in with certificates. "+
 			"To go on that way, restore it with --data-dir alone on one machine, and start that with --init")
 		return nil
 	}
-	note("note: start this member with --init. It makes a new CA, unless the old ca.crt and ca.key are in %s", dir)
+	fmt.Fprintf(warnings, "note: start this member with --init. It makes a new CA, unless the old ca.crt and ca.key are in %s\n", dir)
 	if err := MakeDirDurably(dir); err != nil || len(r.Members) == 0 {
 		return err
 	}
