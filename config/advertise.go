@@ -70,7 +70,7 @@ func (f *flags) reachable(urls []string, who, flagName string) []string {
 		return slices.Compact(slices.Sorted(slices.Values(urls)))
 	}
 	host, device := ownAddress()
-	if !f.enrollment.selfManaged {
+	if !f.cfg.SelfManaged() {
 		f.warn("%s are told to connect to %s, the address of %s, because the URL names every interface; %s sets another",
 			who, strings.Join(netaddr.Fill(replaced, host), ","), device, flagName)
 	}

@@ -14,22 +14,22 @@ const (
 )
 
 func (f *flags) auditFlags(s *flag.FlagSet) {
-	s.Int64Var(&f.audit.Size, "audit-size", defaultAuditSize,
+	sizeVar(s, &f.cfg.Audit.Size, "audit-size", defaultAuditSize, inBytes,
 		"`Bytes` on disk for the records that the command history shows; the oldest go first. 0: keep none.")
-	s.StringVar(&f.audit.Log, "audit-log", "",
+	s.StringVar(&f.cfg.Audit.Log, "audit-log", "",
 		"Also append each change and refused request to this `file` as a line of JSON; or stdout, or stderr.")
 }
 
 // auditConfig reads the flags. The files are always bounded, so a negative size cannot mean no limit.
 func (f *flags) auditConfig() (Audit, error) {
-	if f.audit.Size < 0 {
+	if f.cfg.Audit.Size < 0 {
 		return Audit{}, refuse("%s must not be negative: give a size such as 256M, or 0 to keep no history", f.from["audit-size"])
 	}
-	if size := f.audit.Size; size > 0 && size < smallAuditSize {
+	if size := f.cfg.Audit.Size; size > 0 && size < smallAuditSize {
 		f.warn("%s is only %d bytes, which hold next to no history: did you mean %dM?", f.from["audit-size"], size, size)
 	}
-	if f.audit.Log == "-" {
-		f.audit.Log = Stdout
+	if f.cfg.Audit.Log == "-" {
+		f.cfg.Audit.Log = Stdout
 	}
-	return f.audit, nil
+	return f.cfg.Audit, nil
 }

@@ -20,16 +20,8 @@ func contradiction(format string, args ...any) *ExitError {
 }
 
 func (f *flags) checkBootstrapMethod() error {
-	methods := 0
-	for _, value := range []string{f.discovery, f.discoverySRV} {
-		if value != "" {
-			methods++
-		}
-	}
-	if f.clusterGiven() {
-		methods++
-	}
-	if methods > 1 {
+	service, dns := f.cfg.Discovery.URL != "", f.cfg.Discovery.SRV != ""
+	if service && dns || (service || dns) && f.clusterGiven() {
 		return contradiction("multiple discovery or bootstrap flags are set: choose one of --initial-cluster, --discovery and --discovery-srv")
 	}
 	return nil
@@ -47,8 +39,8 @@ func (f *flags) checkNumbers() error {
 		return contradiction("-max-snapshots[%d] is too large; 0 keeps all", f.maxSnapshots)
 	case f.maxWALs > math.MaxInt32:
 		return contradiction("-max-wals[%d] is too large; 0 keeps all", f.maxWALs)
-	case f.eventHistory < MinEventHistory || f.eventHistory > maxEventHistory:
-		return contradiction("-event-history[%d] must be from %d to %d", f.eventHistory, MinEventHistory, maxEventHistory)
+	case f.cfg.EventHistory < MinEventHistory || f.cfg.EventHistory > maxEventHistory:
+		return contradiction("-event-history[%d] must be from %d to %d", f.cfg.EventHistory, MinEventHistory, maxEventHistory)
 	}
 	if err := f.limits.check(); err != nil {
 		return err

@@ -53,12 +53,8 @@ func (f *flags) compareConfig() Compare {
 			f.warn(noMeaning, gate+" in "+f.from["feature-gates"])
 		}
 	}
-	if !f.given("corrupt-check-time") {
-		c.every = c.oldEvery
-	}
-	if !f.given("compact-hash-check-time") {
-		c.compactEvery = c.oldCompactEvery
-	}
+	c.every = newerSpelling(f, "corrupt-check-time", c.every, c.oldEvery)
+	c.compactEvery = newerSpelling(f, "compact-hash-check-time", c.compactEvery, c.oldCompactEvery)
 	if c.compact && c.compactEvery > 0 && (c.every == 0 || c.compactEvery < c.every) {
 		c.every = c.compactEvery
 	}

@@ -188,38 +188,7 @@ func (f *flags) config() (*Config, error) {
 		return nil, err
 	}
 	f.readNoLimits()
-	c := &Config{
-		Enrollment:      f.enrollment,
-		Voting:          f.voting,
-		Name:            f.name,
-		SnapshotCount:   f.snapshotCount,
-		MaxSnapshots:    int(f.maxSnapshots),
-		MaxWALs:         int(f.maxWALs),
-		EventHistory:    f.eventHistory,
-		TTLGrace:        f.ttlGrace.duration(),
-		Heartbeat:       f.heartbeat.duration(),
-		Election:        f.election.duration(),
-		JoinExisting:    f.clusterState.value == "existing",
-		Token:           f.token,
-		StrictReconfig:  f.strictReconfig,
-		ForceNewCluster: f.forceNewCluster,
-		ProxyMode:       f.proxy.value != "off",
-		Proxy:           f.proxyConfig(),
-		Discovery: Discovery{
-			URL: f.discovery, Proxy: f.discoveryProxy, FallBackToProxy: f.discoveryFallback.value == "proxy",
-			SRV: f.discoverySRV, SRVName: f.discoverySRVName,
-		},
-		APIs:        f.apis(),
-		CORS:        f.cors,
-		Hosts:       f.hosts,
-		EnablePprof: f.enablePprof, RemoteBackups: f.remoteBackups, Self: f.self,
-		UI:          f.ui.value,
-		LogLevel:    zapcore.Level(f.logLevel),
-		LogFormat:   f.logFormat.value,
-		SlowRequest: f.slowRequest.duration(),
-		Limits:      f.limits.limits(),
-	}
-	f.derive(c)
+	c := f.convert()
 	f.packageLevels(c)
 	f.logOutputsTo(c)
 	rpc := f.httpURLs()
@@ -266,8 +235,21 @@ func (f *flags) finish(c *Config) error {
 	return err
 }
 
-// derive sets the values that follow from other flags.
-func (f *flags) derive(c *Config) {
+// convert returns a Config with the values that follow from single flags.
+func (f *flags) convert() *Config {
+	c := new(f.cfg)
+	c.Name = f.name
+	c.MaxSnapshots, c.MaxWALs = int(f.maxSnapshots), int(f.maxWALs)
+	c.Heartbeat, c.Election = f.heartbeat.duration(), f.election.duration()
+	c.TTLGrace = f.ttlGrace.duration()
+	c.JoinExisting = f.clusterState.value == "existing"
+	c.ProxyMode, c.Proxy = f.proxy.value != "off", f.proxyConfig()
+	c.Discovery.FallBackToProxy = f.discoveryFallback.value == "proxy"
+	c.APIs = f.apis()
+	c.UI = f.ui.value
+	c.LogFormat = f.logFormat.value
+	c.SlowRequest = f.slowRequest.duration()
+	c.Limits = f.limits.limits()
 	if !f.given("max-concurrent-streams") {
 		c.Limits.RPCStreams = rpcStreams
 	}
@@ -277,4 +259,5 @@ func (f *flags) derive(c *Config) {
 	if f.debug {
 		c.LogLevel = zapcore.DebugLevel
 	}
+	return c
 }

@@ -28,7 +28,7 @@ func (f *flags) directories(c *Config) {
 // host gets another name.
 func (f *flags) defaultDataDir() string {
 	dir := f.name + datadir.DefaultSuffix
-	if !f.enrollment.selfManaged || f.given("name") {
+	if !f.cfg.SelfManaged() || f.given("name") {
 		return dir
 	}
 	if former := datadir.OfRenamedHost(dir); former != "" {

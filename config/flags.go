@@ -5,9 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"net"
 	"slices"
-	"strconv"
 	"strings"
 
 	"go.uber.org/zap/zapcore"
@@ -38,48 +36,37 @@ type flags struct {
 
 	packaged map[string]string // flag → the default that the image or the unit brings
 
-	name, dataDir, walDir           string
-	snapshotCount                   uint64
-	maxSnapshots, maxWALs           uint
-	eventHistory                    int
-	ttlGrace, slowRequest           milliseconds
-	heartbeat, election             milliseconds
-	listenPeer, listenClient        urlList
-	advertisePeer, advertiseClient  urlList
-	listenHTTP, listenMetrics       urlList
-	metrics                         choice
-	reusePort                       bool
-	initialCluster, token           string
-	clusterState                    choice
-	discovery, discoveryProxy       string
-	discoverySRV, discoverySRVName  string
-	discoveryFallback, proxy        choice
-	proxyTimes                      proxyTimes
-	strictReconfig, forceNewCluster bool
-	cors                            origins
-	hosts                           list
-	enablePprof, debug, version     bool
-	remoteBackups                   bool
-	self                            Self
-	ui                              choice
-	logLevel                        level
-	logFormat                       choice
-	logOutputs, logOutput           outputs
-	rotateLogs                      bool
-	logRotation                     rotation
-	addr, bindAddr                  hostPort
-	peerAddr, peerBindAddr          hostPort
-	tlsMinVersion, tlsMaxVersion    tlsVersion
-	validity                        uint // years
-	cipherSuites                    suites
-	limits                          limitFlags
-	v3                              v3Flags
-	compare                         compareFlags
-	audit                           Audit
-	backups                         backupFlags
-	tracing                         tracingFlags
-	enrollment                      Enrollment
-	voting                          Voting
+	cfg Config // has the values that need no conversion
+
+	name, dataDir, walDir          string
+	maxSnapshots, maxWALs          uint
+	ttlGrace, slowRequest          milliseconds
+	heartbeat, election            milliseconds
+	listenPeer, listenClient       urlList
+	advertisePeer, advertiseClient urlList
+	listenHTTP, listenMetrics      urlList
+	metrics                        choice
+	reusePort                      bool
+	initialCluster                 string
+	clusterState                   choice
+	discoveryFallback, proxy       choice
+	proxyTimes                     proxyTimes
+	debug, version                 bool
+	ui                             choice
+	logFormat                      choice
+	logOutputs, logOutput          outputs
+	rotateLogs                     bool
+	logRotation                    rotation
+	addr, bindAddr                 hostPort
+	peerAddr, peerBindAddr         hostPort
+	tlsMinVersion, tlsMaxVersion   tlsVersion
+	validity                       uint // years
+	cipherSuites                   suites
+	limits                         limitFlags
+	v3                             v3Flags
+	compare                        compareFlags
+	backups                        backupFlags
+	tracing                        tracingFlags
 }
 
 // group is a section of the help text.
@@ -112,7 +99,7 @@ func newFlags() *flags {
 	f.group("Comparing the members' data", f.compareFlags)
 	f.group("Proxy", f.proxyFlags)
 	f.group("Unsafe", func(s *flag.FlagSet) {
-		s.BoolVar(&f.forceNewCluster, "force-new-cluster", false, "Remove all other members and continue alone with this member's data.")
+		s.BoolVar(&f.cfg.ForceNewCluster, "force-new-cluster", false, "Remove all other members and continue alone with this member's data.")
 	})
 	f.group("Of etcd 0.4", f.addressFlags)
 	f.group("General", func(s *flag.FlagSet) {
@@ -138,10 +125,10 @@ func (f *flags) memberFlags(s *flag.FlagSet) {
 	s.StringVar(&f.name, "name", defaultName, "This member's `name`: its key in --initial-cluster.")
 	s.StringVar(&f.dataDir, "data-dir", "", "Data `directory`, created if missing. Default: NAME.etcd in the working directory.")
 	s.StringVar(&f.walDir, "wal-dir", "", "`Directory` for the write-ahead log alone. Default: member/wal in the data directory.")
-	s.Uint64Var(&f.snapshotCount, "snapshot-count", 0, "Applied `entries` between snapshots. 0: decide by the size of the log.")
+	s.Uint64Var(&f.cfg.SnapshotCount, "snapshot-count", 0, "Applied `entries` between snapshots. 0: decide by the size of the log.")
 	s.UintVar(&f.maxSnapshots, "max-snapshots", keptFiles, "Snapshot `files` kept. 0: all.")
 	s.UintVar(&f.maxWALs, "max-wals", keptFiles, "Write-ahead log `files` kept. 0: all.")
-	s.IntVar(&f.eventHistory, "event-history", MinEventHistory, "`Events` that are kept for watchers; at least 1000.")
+	s.IntVar(&f.cfg.EventHistory, "event-history", MinEventHistory, "`Events` that are kept for watchers; at least 1000.")
 	s.Var(&f.ttlGrace, "ttl-grace", "`Milliseconds` after an election or a start in which no key expires. Default: the election timeout.")
 	f.heartbeat, f.election = 100, 1000
 	s.Var(&f.heartbeat, "heartbeat-interval", "`Milliseconds` between two heartbeats of the leader.")
@@ -152,8 +139,8 @@ func (f *flags) memberFlags(s *flag.FlagSet) {
 	f.listenClient.files = true
 	s.Var(&f.listenClient, "listen-client-urls", "`URLs` to listen on for clients; unix://FILE is a unix socket.")
 	f.listenFlags(s)
-	s.Var(&f.cors, "cors", "`Origins` that browsers may send requests from, or *.")
-	s.Var(&f.hosts, "host-whitelist", "`Hosts` that requests over plain HTTP may be for, against DNS rebinding; others are answered with 421. Default: any.")
+	s.Var((*origins)(&f.cfg.CORS), "cors", "`Origins` that browsers may send requests from, or *.")
+	s.Var((*list)(&f.cfg.Hosts), "host-whitelist", "`Hosts` that requests over plain HTTP may be for, against DNS rebinding; others are answered with 421. Default: any.")
 }
 
 func (f *flags) clusterFlags(s *flag.FlagSet) {
@@ -165,60 +152,46 @@ func (f *flags) clusterFlags(s *flag.FlagSet) {
 	s.StringVar(&f.initialCluster, "initial-cluster", defaultCluster(defaultName), "The first `members` as name=URL,name=URL. Ignored once data exists. Default: this one alone.")
 	f.clusterState = choice{value: "new", of: []string{"new", "existing"}}
 	s.Var(&f.clusterState, "initial-cluster-state", "`State`: new to start a cluster, existing to join one. Ignored once data exists.")
-	s.StringVar(&f.token, "initial-cluster-token", "etcd-cluster", "`Text` that makes the ids of this cluster differ from those of others.")
-	s.BoolVar(&f.strictReconfig, "strict-reconfig-check", false, "Refuse membership changes that would cost the quorum.")
+	s.StringVar(&f.cfg.Token, "initial-cluster-token", "etcd-cluster", "`Text` that makes the ids of this cluster differ from those of others.")
+	s.BoolVar(&f.cfg.StrictReconfig, "strict-reconfig-check", false, "Refuse membership changes that would cost the quorum.")
 }
 
 func (f *flags) discoveryFlags(s *flag.FlagSet) {
-	s.StringVar(&f.discovery, "discovery", "", "`URL` of a token at a discovery service.")
+	s.StringVar(&f.cfg.Discovery.URL, "discovery", "", "`URL` of a token at a discovery service.")
 	f.discoveryFallback = choice{value: "proxy", of: []string{"exit", "proxy"}}
 	s.Var(&f.discoveryFallback, "discovery-fallback", "`What` to become if the token is full: proxy or exit.")
-	s.StringVar(&f.discoveryProxy, "discovery-proxy", "", "HTTP proxy `URL` for requests to the discovery service.")
-	s.StringVar(&f.discoverySRV, "discovery-srv", "", "DNS `domain` whose SRV records name the members.")
-	s.StringVar(&f.discoverySRVName, "discovery-srv-name", "", "`Suffix` of the service name in --discovery-srv queries.")
+	s.StringVar(&f.cfg.Discovery.Proxy, "discovery-proxy", "", "HTTP proxy `URL` for requests to the discovery service.")
+	s.StringVar(&f.cfg.Discovery.SRV, "discovery-srv", "", "DNS `domain` whose SRV records name the members.")
+	s.StringVar(&f.cfg.Discovery.SRVName, "discovery-srv-name", "", "`Suffix` of the service name in --discovery-srv queries.")
 }
 
 func (f *flags) logFlags(s *flag.FlagSet) {
 	s.BoolVar(&f.debug, "debug", false, "Log at level debug.")
-	s.Var(&f.logLevel, "log-level", "Lowest `level` logged: debug, info, warn, error, panic or fatal.")
+	s.Var((*level)(&f.cfg.LogLevel), "log-level", "Lowest `level` logged: debug, info, warn, error, panic or fatal.")
 	f.logFormat = choice{value: "console", of: []string{"console", "json"}}
 	s.Var(&f.logFormat, "log-format", "`Format`: console (lines for people) or json.")
 	f.outputFlags(s)
 	s.String("log-package-levels", "", "Other levels for single packages as `package=LEVEL,...`, under etcd's names: etcdserver, etcdhttp, raft, rafthttp.")
 	f.slowRequest = 1000
 	s.Var(&f.slowRequest, "slow-request", "`Milliseconds` that a request may take before the log says where they went; watches excepted. 0: never.")
-	s.BoolVar(&f.remoteBackups, "remote-backups", false, "Send /v2/snapshot, which has everything, to any machine while authentication is off.")
+	s.BoolVar(&f.cfg.RemoteBackups, "remote-backups", false, "Send /v2/snapshot, which has everything, to any machine while authentication is off.")
 	f.selfFlags(s)
 	f.ui = choice{value: "on", of: []string{"off", "readonly", "on"}}
 	s.Var(&f.ui, "ui", "`What` people see below /ui/ in a browser: on, readonly (the page offers no changes) or off.")
-	s.BoolVar(&f.enablePprof, "enable-pprof", false, "Serve profiles below /debug/pprof on the client port.")
+	s.BoolVar(&f.cfg.EnablePprof, "enable-pprof", false, "Serve profiles below /debug/pprof on the client port.")
 }
 
 func (f *flags) addressFlags(s *flag.FlagSet) {
-	s.Var(numberedPort{&f.addr}, "addr", "`IP:port`; deprecated: use --advertise-client-urls.")
-	s.Var(numberedPort{&f.bindAddr}, "bind-addr", "`IP:port`; deprecated: use --listen-client-urls.")
-	s.Var(numberedPort{&f.peerAddr}, "peer-addr", "`IP:port`; deprecated: use --initial-advertise-peer-urls.")
-	s.Var(numberedPort{&f.peerBindAddr}, "peer-bind-addr", "`IP:port`; deprecated: use --listen-peer-urls.")
+	s.Var(&f.addr, "addr", "`IP:port`; deprecated: use --advertise-client-urls.")
+	s.Var(&f.bindAddr, "bind-addr", "`IP:port`; deprecated: use --listen-client-urls.")
+	s.Var(&f.peerAddr, "peer-addr", "`IP:port`; deprecated: use --initial-advertise-peer-urls.")
+	s.Var(&f.peerBindAddr, "peer-bind-addr", "`IP:port`; deprecated: use --listen-peer-urls.")
 	for _, name := range []string{"peers", "peers-file"} {
 		s.Func(name, "No longer supported: use --initial-cluster.", func(string) error {
 			//lint:ignore ST1005 etcd's own text
 			return fmt.Errorf("flag %q is no longer supported.", "-"+name)
 		})
 	}
-}
-
-// numberedPort is a hostPort whose port is a number, as a URL needs it.
-type numberedPort struct{ *hostPort }
-
-// Set implements flag.Value.
-func (n numberedPort) Set(text string) error {
-	_, port, err := net.SplitHostPort(text)
-	if err == nil {
-		if _, err := strconv.ParseUint(port, 10, 16); err != nil {
-			return errors.New("must be IP:port, where the port is a number up to 65535")
-		}
-	}
-	return n.hostPort.Set(text)
 }
 
 // parse reads the command line, then the environment, then the configuration file. What ends the program at once is an *ExitError.
@@ -290,6 +263,14 @@ func (f *flags) strayWord(word string) error {
 
 // given reports whether the flag was set, on the command line or in the environment, to whatever value.
 func (f *flags) given(name string) bool { return f.from[name] != "" }
+
+// newerSpelling is the value of a flag if that was given, and otherwise that of its old name.
+func newerSpelling[T any](f *flags, name string, value, old T) T {
+	if f.given(name) {
+		return value
+	}
+	return old
+}
 
 func (f *flags) value(name string) string { return f.all.Lookup(name).Value.String() }
 

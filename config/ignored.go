@@ -2,6 +2,7 @@ package config
 
 import (
 	"flag"
+	"slices"
 	"strings"
 )
 
@@ -79,12 +80,7 @@ func (f *flags) acceptFuture(args []string) {
 
 // isForeign reports whether an unknown setting is one of those that etcd 3.x has on trial, of which none is about the v2 API.
 func isForeign(name string) bool {
-	for _, prefix := range foreignPrefixes {
-		if strings.HasPrefix(name, prefix) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(foreignPrefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
 // noMeaning is the warning about a setting, which it names, that is accepted and ignored.

@@ -36,15 +36,15 @@ func (f *flags) limitFlags(s *flag.FlagSet) {
 	s.UintVar(&l.connections, "max-connections", 0, "`Connections` to the client port; more are answered with 503. 0: as many as the limit of open files allows.")
 	s.UintVar(&l.watchers, "max-watchers", 100_000, "`Watches` of all clients of both APIs together; more are refused.")
 	s.UintVar(&l.allStreams, "max-streams", 0, "`Requests` of gRPC, the JSON gateway and HTTP/2 under way on all connections; more are refused. 0: eight for each MiB of the process's memory.")
-	s.UintVar(&l.clientMemory, "max-client-memory", 0, "`MiB` that large requests and unread answers of all clients may take; more are refused. 0: 256, or four times the v3 database, within a quarter of the process's memory.")
+	sizeVar(s, &l.clientMemory, "max-client-memory", 0, inMiB, "`MiB` that large requests and unread answers of all clients may take; more are refused. 0: 256, or four times the v3 database, within a quarter of the process's memory.")
 	s.UintVar(&l.streams, "max-concurrent-streams", 100, "`Requests`, watches among them, under way on one connection of HTTP/2 or gRPC; more wait. Where gRPC is served the default is 10000.")
-	s.UintVar(&l.headerBytes, "max-header-bytes", 1<<20, "`Bytes` of a request line and its headers; more are answered with 431.")
-	s.UintVar(&l.bodyBytes, "max-body-bytes", 10<<20, "`Bytes` of a form; more are answered with 400, error 210.")
+	sizeVar(s, &l.headerBytes, "max-header-bytes", 1<<20, inBytes, "`Bytes` of a request line and its headers; more are answered with 431.")
+	sizeVar(s, &l.bodyBytes, "max-body-bytes", 10<<20, inBytes, "`Bytes` of a form; more are answered with 400, error 210.")
 	l.headerTimeout, l.idleTimeout = 30_000, 3_600_000
 	s.Var(&l.headerTimeout, "header-timeout", "`Milliseconds` that a request line and its headers may take.")
 	s.Var(&l.idleTimeout, "idle-timeout", "`Milliseconds` that a connection may wait for its next request.")
 	s.Var(&l.requestTimeout, "request-timeout", "`Milliseconds` that a write or quorum read may take. 0: 5000 and two election timeouts.")
-	s.UintVar(&l.memory, "memory-limit", 0, "`MiB` of memory near which the garbage collector does all it can to stay below. 0: GOMEMLIMIT, or else most of the machine's or container's memory.")
+	sizeVar(s, &l.memory, "memory-limit", 0, inMiB, "`MiB` of memory near which the garbage collector does all it can to stay below. 0: GOMEMLIMIT, or else most of the machine's or container's memory.")
 }
 
 // rpcStreams is how many requests an unattended server lets one connection of gRPC have under way. Some clients open a stream

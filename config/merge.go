@@ -1,6 +1,10 @@
 package config
 
-import "go.yaml.in/yaml/v3"
+import (
+	"slices"
+
+	"go.yaml.in/yaml/v3"
+)
 
 // pair is a key of a mapping and its value, where an alias has been followed.
 type pair struct{ key, value *yaml.Node }
@@ -75,14 +79,4 @@ func resolved(n *yaml.Node) *yaml.Node {
 }
 
 // hasAnchor reports whether other places can refer to a value or to a part of it.
-func hasAnchor(n *yaml.Node) bool {
-	if n.Anchor != "" {
-		return true
-	}
-	for _, below := range n.Content {
-		if hasAnchor(below) {
-			return true
-		}
-	}
-	return false
-}
+func hasAnchor(n *yaml.Node) bool { return n.Anchor != "" || slices.ContainsFunc(n.Content, hasAnchor) }

@@ -100,7 +100,7 @@ func (f *flags) dropPlainURLs() {
 // packagedURLs applies the defaults of the client port as far as they agree with the user's other
 // settings. It comes after enroll: a self-managed member has defaults of its own.
 func (f *flags) packagedURLs() error {
-	if f.enrollment.selfManaged || f.given("addr") || f.given("bind-addr") {
+	if f.cfg.SelfManaged() || f.given("addr") || f.given("bind-addr") {
 		return nil
 	}
 	if err := f.fitPackaged("listen-client-urls", &f.listenClient, f.listenScheme); err != nil {

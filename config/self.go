@@ -14,8 +14,8 @@ type Self struct {
 }
 
 func (f *flags) selfFlags(s *flag.FlagSet) {
-	s.BoolVar(&f.self.On, "self", false, "Serve /v2/self: each machine reads what is mapped to its address, without a password.")
-	s.Var((*networks)(&f.self.TrustedProxies), "trusted-proxies", "`Addresses` and networks that may say in X-Forwarded-For whom they speak for.")
+	s.BoolVar(&f.cfg.Self.On, "self", false, "Serve /v2/self: each machine reads what is mapped to its address, without a password.")
+	s.Var((*networks)(&f.cfg.Self.TrustedProxies), "trusted-proxies", "`Addresses` and networks that may say in X-Forwarded-For whom they speak for.")
 }
 
 // networks is a flag.Value: addresses and networks, separated by commas.

@@ -43,7 +43,7 @@ type Enrollment struct {
 func (c *Config) SelfManaged() bool { return c.Enrollment.selfManaged }
 
 func (f *flags) enrollmentFlags(s *flag.FlagSet) {
-	e := &f.enrollment
+	e := &f.cfg.Enrollment
 	s.BoolVar(&e.Init, "init", false, "Begin a cluster with its own CA, TLS and authentication. Keep the flag at later starts.")
 	s.StringVar(&e.Join, "join", "", "Join such a cluster with a `token` from pando token, or with the one in @FILE. Keep the flag at later starts.")
 	e.CertLifetime = defaultCertLifetime
@@ -92,7 +92,7 @@ var notWithEnrollment = []string{
 
 // enroll decides whether the member is self-managed, and changes the defaults if it is.
 func (f *flags) enroll() error {
-	e := &f.enrollment
+	e := &f.cfg.Enrollment
 	switch {
 	case e.Init && e.Join != "":
 		return contradiction("%s and %s exclude each other: the first member has --init, all others have --join",
@@ -164,7 +164,7 @@ func (f *flags) againstEnrollment() string {
 	switch {
 	case f.clusterGiven():
 		return f.from["initial-cluster"]
-	case f.clusterState.value == "existing" && f.enrollment.Init:
+	case f.clusterState.value == "existing" && f.cfg.Enrollment.Init:
 		return f.from["initial-cluster-state"]
 	case !f.v3.enable: // its authentication could not be switched on
 		return f.from["enable-v3"] + "=false"

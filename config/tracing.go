@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"flag"
 	"net"
 	"strings"
@@ -51,12 +52,7 @@ func (f *flags) tracingFlags(s *flag.FlagSet) {
 // tracingConfig reads the flags. The newer spelling of a setting wins. Version 1.0 took any value
 // for them, so a wrong one is only a warning.
 func (f *flags) tracingConfig() Tracing {
-	spelling := func(name string) *Tracing {
-		if f.given(name) {
-			return &f.tracing.new
-		}
-		return &f.tracing.old
-	}
+	spelling := func(name string) Tracing { return newerSpelling(f, name, f.tracing.new, f.tracing.old) }
 	t := Tracing{
 		On:         spelling("enable-distributed-tracing").On,
 		Service:    spelling("distributed-tracing-service-name").Service,
@@ -64,9 +60,7 @@ func (f *flags) tracingConfig() Tracing {
 		PerMillion: spelling("distributed-tracing-sampling-rate").PerMillion,
 	}
 	t.Address, t.TLS = collectorAddress(spelling("distributed-tracing-address").Address)
-	if t.Service == "" {
-		t.Service = "etcd"
-	}
+	t.Service = cmp.Or(t.Service, "etcd")
 	if rate := min(max(t.PerMillion, 0), million); rate != t.PerMillion {
 		f.warn("the sampling rate of traces goes from 0 to %d: using %d in place of %d", million, rate, t.PerMillion)
 		t.PerMillion = rate
@@ -89,8 +83,6 @@ func collectorAddress(text string) (address string, secure bool) {
 	if err != nil {
 		host, port = strings.Trim(text, "[]"), tracingPort
 	}
-	if host == "" {
-		host = "localhost"
-	}
+	host = cmp.Or(host, "localhost")
 	return net.JoinHostPort(host, port), secure
 }

@@ -2,28 +2,48 @@ package config
 
 import (
 	"errors"
+	"flag"
 	"math"
 	"regexp"
 	"strconv"
 	"strings"
 )
 
-// sizeUnits are the settings that take a size, and the bytes that a bare number counts.
-var sizeUnits = map[string]float64{
-	"audit-size": 1, "max-body-bytes": 1, "max-header-bytes": 1, "max-request-bytes": 1, "quota-backend-bytes": 1,
-	"max-client-memory": 1 << 20, "memory-limit": 1 << 20, "undo-size": 1 << 20,
+// unit is the bytes that a bare number of a size counts.
+type unit float64
+
+const (
+	inBytes unit = 1
+	inMiB   unit = 1 << 20
+)
+
+// sized is the flag.Value of a number that may be written as a size.
+type sized struct {
+	flag.Getter
+	unit unit
+}
+
+// sizeVar declares a flag that takes a size.
+func sizeVar[N uint | int64](s *flag.FlagSet, to *N, name string, byDefault N, u unit, usage string) {
+	switch to := any(to).(type) {
+	case *uint:
+		s.UintVar(to, name, uint(byDefault), usage)
+	case *int64:
+		s.Int64Var(to, name, int64(byDefault), usage)
+	}
+	declared := s.Lookup(name)
+	declared.Value = sized{declared.Value.(flag.Getter), u}
 }
 
 // plain turns a size or a negative time into the form that its flag reads.
 func (s *setting) plain(text string) (string, error) {
-	switch s.Value.(type) {
+	switch v := s.Value.(type) {
 	case *milliseconds, *seconds, *goTime, *retention:
 		if isNegativeTime(text) {
 			return never(s.name)
 		}
-	}
-	if unit, isSize := sizeUnits[s.name]; isSize {
-		return sizeText(text, unit)
+	case sized:
+		return sizeText(text, float64(v.unit))
 	}
 	return text, nil
 }

@@ -57,8 +57,12 @@ func TestUnits(t *testing.T) {
 func TestTheHelpNamesTheUnitOfEachSize(t *testing.T) {
 	newFlags().all.VisitAll(func(fl *flag.Flag) {
 		word, _ := flag.UnquoteUsage(fl)
-		if said := map[string]float64{"Bytes": 1, "MiB": 1 << 20}[word]; said != sizeUnits[fl.Name] {
-			t.Errorf("--%s counts %v bytes, and its help says %q", fl.Name, sizeUnits[fl.Name], word)
+		var declared sized
+		if s, ok := fl.Value.(*setting); ok {
+			declared, _ = s.Value.(sized)
+		}
+		if said := map[string]unit{"Bytes": 1, "MiB": 1 << 20}[word]; said != declared.unit {
+			t.Errorf("--%s counts %v bytes, and its help says %q", fl.Name, declared.unit, word)
 		}
 	})
 }

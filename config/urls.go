@@ -82,7 +82,7 @@ func (f *flags) scheme(peers bool) string {
 	if peers {
 		prefix = "peer-"
 	}
-	if f.enrollment.selfManaged || f.value(prefix+"cert-file") != "" || f.value(prefix+"key-file") != "" {
+	if f.cfg.SelfManaged() || f.value(prefix+"cert-file") != "" || f.value(prefix+"key-file") != "" {
 		return "https"
 	}
 	return "http"

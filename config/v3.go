@@ -66,9 +66,9 @@ func (f *flags) v3Flags(s *flag.FlagSet) {
 	v := &f.v3
 	s.BoolVar(&v.enable, "enable-v3", true, "Serve etcd's v3 API, too. Its first write closes the way back to etcd 2.3.")
 	apiFlags(s)
-	s.UintVar(&v.requestBytes, "max-request-bytes", defaultRequest, "`Bytes` of one request; more are refused. At most 10 MiB.")
+	sizeVar(s, &v.requestBytes, "max-request-bytes", defaultRequest, inBytes, "`Bytes` of one request; more are refused. At most 10 MiB.")
 	s.UintVar(&v.txnOps, "max-txn-ops", defaultTxnOps, "`Operations` of one transaction; more are refused.")
-	s.Int64Var(&v.quota, "quota-backend-bytes", 0, "`Bytes` of the database that may be in use; beyond that nothing can be put. 0: 2 GiB; negative: no limit.")
+	sizeVar(s, &v.quota, "quota-backend-bytes", 0, inBytes, "`Bytes` of the database that may be in use; beyond that nothing can be put. 0: 2 GiB; negative: no limit.")
 	v.compaction = choice{value: "periodic", of: []string{"periodic", "revision"}}
 	s.Var(&v.compaction, "auto-compaction-mode", "`What` --auto-compaction-retention is: periodic (a time) or revision (a number of revisions).")
 	v.retention, v.oldRetention = "1h", "1h"
@@ -91,21 +91,18 @@ func (f *flags) v3Flags(s *flag.FlagSet) {
 func (f *flags) v3Config() (V3, error) {
 	v := &f.v3
 	c := V3{
-		EnableV3:         v.enable,
-		V3ByDefault:      v.enable && !f.given("enable-v3") && !f.enrollment.selfManaged,
-		RequestBytes:     int(min(cmp.Or(v.requestBytes, defaultRequest), largeRequest)),
-		TxnOps:           int(min(cmp.Or(v.txnOps, defaultTxnOps), math.MaxInt32)),
-		QuotaBytes:       max(cmp.Or(v.quota, defaultQuota), 0),
-		ProgressInterval: v.progress.duration(),
-		MinPing:          v.minPing.duration(), PingInterval: v.pingInterval.duration(), PingTimeout: v.pingTimeout.duration(),
+		EnableV3:     v.enable,
+		V3ByDefault:  v.enable && !f.given("enable-v3") && !f.cfg.SelfManaged(),
+		RequestBytes: int(min(cmp.Or(v.requestBytes, defaultRequest), largeRequest)),
+		TxnOps:       int(min(cmp.Or(v.txnOps, defaultTxnOps), math.MaxInt32)),
+		QuotaBytes:   max(cmp.Or(v.quota, defaultQuota), 0),
+		MinPing:      v.minPing.duration(), PingInterval: v.pingInterval.duration(), PingTimeout: v.pingTimeout.duration(),
 		AuthToken: v.token, AuthTokenTTL: time.Duration(min(cmp.Or(v.tokenTTL, 300), math.MaxInt32)) * time.Second,
 		LeaseCheckpoints: f.leaseCheckpoints(),
 		BcryptCost:       int(min(v.bcrypt, maxBcrypt+1)),
 	}
-	if !f.given("watch-progress-notify-interval") {
-		c.ProgressInterval = v.oldProgress.duration()
-	}
-	c.ProgressInterval = max(cmp.Or(c.ProgressInterval, defaultProgress), minProgress)
+	progress := newerSpelling(f, "watch-progress-notify-interval", v.progress, v.oldProgress)
+	c.ProgressInterval = max(cmp.Or(progress.duration(), defaultProgress), minProgress)
 	f.keep(&c)
 	if c.BcryptCost < minBcrypt || c.BcryptCost > maxBcrypt {
 		c.BcryptCost = defaultBcrypt
@@ -137,10 +134,7 @@ func (f *flags) warnV3(c *V3) {
 
 // keep says how much history there is to be.
 func (f *flags) keep(c *V3) {
-	text := f.v3.retention
-	if !f.given("auto-compaction-retention") {
-		text = f.v3.oldRetention
-	}
+	text := newerSpelling(f, "auto-compaction-retention", f.v3.retention, f.v3.oldRetention)
 	c.KeepByDefault = !f.given("auto-compaction-retention") && !f.given("experimental-auto-compaction-retention")
 	n, t := text.read()
 	switch {

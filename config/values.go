@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -174,6 +175,9 @@ func (h *hostPort) Set(text string) error {
 	host, port, err := net.SplitHostPort(text)
 	if err != nil {
 		return errors.New("must be IP:port")
+	}
+	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
+		return errors.New("must be IP:port, where the port is a number up to 65535")
 	}
 	if net.ParseIP(host) == nil {
 		return fmt.Errorf("%q is not an IP address", host)
