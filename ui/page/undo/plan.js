@@ -1,4 +1,5 @@
 // From two states to the writes that lead from one to the other, for both APIs.
+// internal/cli/undo/plan_test.go holds this planner and that of the command line to the same cases.
 import { above, shares } from './past.js';
 
 /** @param {KeyNode[]} nodes */
@@ -34,7 +35,8 @@ export function planOf(then, now) {
   const removals = now.nodes
     .filter((node) => !stays(node) && !staying.has(node.key) && !sameKind(node, was.get(node.key)))
     .map((node) => ({ key: node.key, now: node }));
-  const wanted = then.nodes.filter((node) => !expires(node) && !blocked(node));
+  const taken = byKey([...copies]); // a key that stays leaves no room for a directory
+  const wanted = then.nodes.filter((node) => !expires(node) && !blocked(node) && !taken.has(node.key));
   const filled = new Set(wanted.flatMap(({ key }) => above(key))); // writing a key makes its directories
   const writes = wanted.flatMap((node) => {
     const present = is.get(node.key);
