@@ -10,7 +10,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"golang.org/x/sys/unix"
+	"golang.org/x/term"
 
 	"pando/bench"
 )
@@ -29,7 +29,7 @@ func runBench(p *program, args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer context.AfterFunc(ctx, stop)()
 	var progress io.Writer
-	if f, ok := p.errOut.(*os.File); ok && isTerminal(f) {
+	if f, ok := p.errOut.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
 		progress = f
 	}
 	result, err := bench.Run(ctx, options, progress)
@@ -49,9 +49,4 @@ func runBench(p *program, args []string) int {
 		return 1
 	}
 	return 0
-}
-
-func isTerminal(f *os.File) bool {
-	_, err := unix.IoctlGetTermios(int(f.Fd()), unix.TCGETS)
-	return err == nil
 }

@@ -46,22 +46,15 @@ func runCert(p *program, args []string) int {
 	c.Func("allow", "`prefix` of the keys that it may read and write, such as /service/; may be repeated", r.addPrefix)
 	c.Var(&r.ttl, "ttl", "`time` after which the certificate expires")
 	return c.run(args, func(words []string) error {
-		var do func(*enroll.Local) error
 		switch issues := r.out != "" || len(r.allow) > 0; {
 		case len(words) == 1 && r.out != "":
-			do = func(m *enroll.Local) error { return r.issue(p, m, words[0]) }
+			return c.withMember(func(m *enroll.Local) error { return r.issue(p, m, words[0]) })
 		case len(words) == 1 && !issues && slices.Contains(listWords, words[0]):
-			do = func(m *enroll.Local) error { return listHolders(p, m) }
+			return c.withMember(func(m *enroll.Local) error { return listHolders(p, m) })
 		case len(words) == 2 && !issues && slices.Contains(revokeWords, words[0]):
-			do = func(m *enroll.Local) error { return revokeHolder(p, m, words[1]) }
-		default:
-			return fmt.Errorf("%w: pando cert NAME --out DIR [--allow PREFIX]..., pando cert list, or pando cert revoke NAME", errUsage)
+			return c.withMember(func(m *enroll.Local) error { return revokeHolder(p, m, words[1]) })
 		}
-		m, err := c.member()
-		if err != nil {
-			return err
-		}
-		return do(m)
+		return fmt.Errorf("%w: pando cert NAME --out DIR [--allow PREFIX]..., pando cert list, or pando cert revoke NAME", errUsage)
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"pando/config"
@@ -51,13 +52,8 @@ func commands() []command {
 func find(word string) *command {
 	word = strings.ToLower(word)
 	for _, c := range commands() {
-		if word == c.name {
+		if word == c.name || slices.Contains(c.also, word) {
 			return &c
-		}
-		for _, other := range c.also {
-			if word == other {
-				return &c
-			}
 		}
 	}
 	return nil

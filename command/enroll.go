@@ -88,6 +88,14 @@ func (c *onMember) member() (*enroll.Local, error) {
 	return enroll.FindLocal(dirs)
 }
 
+func (c *onMember) withMember(do func(*enroll.Local) error) error {
+	m, err := c.member()
+	if err != nil {
+		return err
+	}
+	return do(m)
+}
+
 // commandFirst turns `--data-dir DIR token` into `token --data-dir DIR`, and likewise for env, cert
 // and the other flags that name a member. It leaves all other command lines as they are.
 func commandFirst(args []string) []string {

@@ -2,11 +2,13 @@ package command
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
+	"log"
 	"net"
 	"net/http"
 	"os"
@@ -21,6 +23,7 @@ import (
 	"time"
 
 	"pando/config"
+	"pando/internal/host/wait"
 )
 
 // localUsage is what `pando local --help` says.
@@ -89,9 +92,7 @@ func addresses(flag, list string) ([]string, error) {
 		if n, bad := strconv.ParseUint(port, 10, 16); err != nil || bad != nil || n == 0 || strings.Contains(host, "/") {
 			return nil, fmt.Errorf("%s: %q is not an address like 127.0.0.1:2379", flag, text)
 		}
-		if host == "" {
-			host = "127.0.0.1"
-		}
+		host = cmp.Or(host, "127.0.0.1")
 		all[i] = net.JoinHostPort(host, port)
 	}
 	if len(all) == 0 {
@@ -112,7 +113,7 @@ func (c *localCluster) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	ended := make([]error, len(c.clients))
-	out := &lines{to: c.out}
+	out := log.New(c.out, "", 0) // keeps the members' lines apart
 	var members sync.WaitGroup
 	for i := range c.clients {
 		members.Go(func() {
@@ -128,18 +129,16 @@ func (c *localCluster) run(ctx context.Context) error {
 }
 
 // announce waits until all members serve, and says where to connect and what to try.
-func (c *localCluster) announce(ctx context.Context, out *lines) {
+func (c *localCluster) announce(ctx context.Context, out *log.Logger) {
 	for _, client := range c.clients {
 		for !isHealthy(ctx, "http://"+client) {
-			select {
-			case <-ctx.Done():
+			if !wait.Sleep(ctx, 50*time.Millisecond) {
 				return
-			case <-time.After(50 * time.Millisecond):
 			}
 		}
 	}
-	out.print(fmt.Sprintf("the data is in %s; Ctrl-C stops the members\nready: clients connect to http://%s; try: curl http://%s/v2/keys/greeting -XPUT -d value=hello",
-		c.dir, strings.Join(c.clients, ", http://"), c.clients[0]))
+	out.Printf("the data is in %s; Ctrl-C stops the members\nready: clients connect to http://%s; try: curl http://%s/v2/keys/greeting -XPUT -d value=hello",
+		c.dir, strings.Join(c.clients, ", http://"), c.clients[0])
 }
 
 // isHealthy reports whether a member has a leader.
@@ -157,7 +156,7 @@ func isHealthy(ctx context.Context, url string) bool {
 }
 
 // member runs one member to its end. It is asked to stop when ctx ends.
-func (c *localCluster) member(ctx context.Context, self string, i int, out *lines) error {
+func (c *localCluster) member(ctx context.Context, self string, i int, out *log.Logger) error {
 	var initial []string
 	for j, peer := range c.peers {
 		initial = append(initial, c.name(j)+"=http://"+peer)
@@ -187,7 +186,7 @@ func (c *localCluster) member(ctx context.Context, self string, i int, out *line
 		if ctx.Err() != nil && strings.Contains(line, " WARN ") {
 			return // members that stop at the same time miss each other
 		}
-		out.print(c.name(i) + " | " + line)
+		out.Print(c.name(i) + " | " + line)
 	})
 	return errors.Join(readErr, cmd.Wait())
 }
@@ -222,16 +221,4 @@ func eachLine(from io.Reader, line func(string)) error {
 		}
 		text, left = text[:0], 0
 	}
-}
-
-// lines prints whole lines of several members.
-type lines struct {
-	mu sync.Mutex
-	to io.Writer
-}
-
-func (l *lines) print(text string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	fmt.Fprintln(l.to, text)
 }

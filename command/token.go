@@ -31,22 +31,15 @@ func runToken(p *program, args []string) int {
 	lasts := ttlOf(24 * time.Hour)
 	c.Var(&lasts, "ttl", "`time` after which a new token expires, such as 10m or 7d")
 	return c.run(args, func(words []string) error {
-		var do func(*enroll.Local) error
 		switch {
 		case len(words) == 0, len(words) == 1 && words[0] == "create":
-			do = func(m *enroll.Local) error { return printToken(p, m, lasts.duration()) }
+			return c.withMember(func(m *enroll.Local) error { return printToken(p, m, lasts.duration()) })
 		case len(words) == 1 && slices.Contains(listWords, words[0]):
-			do = func(m *enroll.Local) error { return listTokens(p, m) }
+			return c.withMember(func(m *enroll.Local) error { return listTokens(p, m) })
 		case len(words) == 2 && slices.Contains(revokeWords, words[0]) && words[1] != "":
-			do = func(m *enroll.Local) error { return revokeToken(p, m, words[1]) }
-		default:
-			return fmt.Errorf("%w: pando token, pando token list, or pando token revoke ID", errUsage)
+			return c.withMember(func(m *enroll.Local) error { return revokeToken(p, m, words[1]) })
 		}
-		m, err := c.member()
-		if err != nil {
-			return err
-		}
-		return do(m)
+		return fmt.Errorf("%w: pando token, pando token list, or pando token revoke ID", errUsage)
 	})
 }
 

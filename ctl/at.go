@@ -22,7 +22,7 @@ func (f *flags) moment(to **undo.Moment, name, usage string) {
 }
 
 // withAt adds --at to a command that only reads.
-func withAt(define func(*flags) action) func(*flags) action {
+func withAt(define definition) definition {
 	return func(f *flags) action {
 		var at *undo.Moment
 		f.moment(&at, "at",

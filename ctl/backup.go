@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 
 	backups "pando/backup"
 	"pando/client"
+	"pando/internal/cli/v3conn"
 )
 
 func backup(f *flags) action {
@@ -71,9 +73,8 @@ func (s *session) askForSnapshot(ctx context.Context) (_ *client.Snapshot, curre
 	current = caughtUp(ctx, c)
 	checked := c.Endpoints()[0]
 	snap, err := c.Snapshot(ctx)
-	var refused *client.Error
-	if isUnavailable(err) && !errors.As(err, &refused) && !s.noSync {
-		err = &failure{status: statusUnreachable, text: errorText(err)} // as connect does
+	if _, answered := errors.AsType[*client.Error](err); !answered && !s.noSync {
+		err = noContact(err)
 	}
 	if err != nil {
 		return nil, false, err
@@ -95,7 +96,7 @@ func caughtUp(ctx context.Context, c *client.Client) bool {
 	if err == nil || client.IsCode(err, client.CodeKeyNotFound) {
 		return true
 	}
-	if isUnavailable(err) {
+	if v3conn.Unavailable(err) {
 		return false
 	}
 	healthy, err := c.Healthy(ctx) // the v2 keys are turned off, or closed to this user
@@ -209,9 +210,7 @@ func restore(f *flags) action {
 			return usage("Error:  a file of `pando backup` or `etcdctl snapshot save` or a stopped member's directory, and --data-dir, are required")
 		}
 		r.File, r.Warnings = words[0], s.err
-		if r.Name == "" {
-			r.Name = "default"
-		}
+		r.Name = cmp.Or(r.Name, "default")
 		if err := r.Prepare(*cluster, *peers); err != nil {
 			return usage(errorText(err))
 		}

@@ -200,27 +200,25 @@ const (
 	statusNoDiff    = 2 // what could not be compared
 )
 
-func diff(*flags) action {
-	return func(ctx context.Context, s *session, words []string) error {
-		if len(words) < 2 && s.at != nil {
-			return s.diffSince(ctx, s.cleanName(s.oneDir(words)))
-		}
-		if len(words) != 2 {
-			return &failure{statusNoDiff, "Error:  two things to compare are required: DIR and FILE, or DIR and http://HOST:PORT/DIR"}
-		}
-		dir, different := cmp.Or(s.cleanName(words[0]), keyspace.Root), false
-		err := s.on(ctx, target{key: dir, whole: true}, func(space keyspace.Space) error {
-			l, err := s.read(ctx, space, dir, everything())
-			if err != nil {
-				return err
-			}
-			return s.withOther(ctx, words[1], dir, func(other keyspace.Nodes) (err error) {
-				different, err = s.printChanges(comparison{space: space, have: l.Sorted, want: other}.changes())
-				return err
-			})
-		})
-		return diffStatus(different, err)
+func diff(ctx context.Context, s *session, words []string) error {
+	if len(words) < 2 && s.at != nil {
+		return s.diffSince(ctx, s.cleanName(s.oneDir(words)))
 	}
+	if len(words) != 2 {
+		return &failure{statusNoDiff, "Error:  two things to compare are required: DIR and FILE, or DIR and http://HOST:PORT/DIR"}
+	}
+	dir, different := cmp.Or(s.cleanName(words[0]), keyspace.Root), false
+	err := s.on(ctx, target{key: dir, whole: true}, func(space keyspace.Space) error {
+		l, err := s.read(ctx, space, dir, everything())
+		if err != nil {
+			return err
+		}
+		return s.withOther(ctx, words[1], dir, func(other keyspace.Nodes) (err error) {
+			different, err = s.printChanges(comparison{space: space, have: l.Sorted, want: other}.changes())
+			return err
+		})
+	})
+	return diffStatus(different, err)
 }
 
 func diffStatus(different bool, err error) error {

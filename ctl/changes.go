@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"iter"
-	"path"
 	"slices"
 
 	"pando/client"
@@ -58,8 +57,12 @@ func (c comparison) treeChanges(stream iter.Seq2[keyspace.Pair, error]) iter.Seq
 	}
 	wasFull, isFull := map[string]bool{}, map[string]bool{}
 	for _, p := range pairs {
-		markAbove(wasFull, p.A)
-		markAbove(isFull, p.B)
+		if p.A != nil {
+			keyspace.MarkAbove(wasFull, p.A.Key)
+		}
+		if p.B != nil {
+			keyspace.MarkAbove(isFull, p.B.Key)
+		}
 	}
 	var removals, others []change
 	for _, p := range pairs {
@@ -75,16 +78,6 @@ func (c comparison) treeChanges(stream iter.Seq2[keyspace.Pair, error]) iter.Seq
 	}
 	slices.Reverse(removals)
 	return keyspace.Each(append(removals, others...))
-}
-
-// markAbove marks the directories that a node is in.
-func markAbove(full map[string]bool, n *client.Node) {
-	if n == nil {
-		return
-	}
-	for key := n.Key; key != keyspace.Root && !full[path.Dir(key)]; key = path.Dir(key) {
-		full[path.Dir(key)] = true
-	}
 }
 
 // printChanges returns whether there were any.
@@ -116,12 +109,7 @@ type writeFunc func(context.Context, iter.Seq2[keyspace.Write, error], keyspace.
 // else has created meanwhile. It stops at the first failure.
 func (s *session) apply(ctx context.Context, verb string, c comparison, write writeFunc,
 	exist client.Exist) (summary string, err error) {
-	o := keyspace.WriteOptions{Foreign: true, Failed: func(w keyspace.Write, err error) error {
-		if exist == client.Absent && client.IsCode(err, client.CodeNodeExists) {
-			return nil
-		}
-		return fmt.Errorf("%s: %w", s.shown(w.Key), err)
-	}}
+	written := func() {}
 	if c.space.Flat() { // the changes are found while they are written
 		step := s.progress(verb, c.count)
 		c.want = keyspace.Map(c.want, func(n *client.Node) (*client.Node, bool) { step(); return n, true })
@@ -142,8 +130,19 @@ func (s *session) apply(ctx context.Context, verb string, c comparison, write wr
 		if err != nil {
 			return "", err
 		}
-		writes, o.Done = keyspace.Each(all), s.progress(verb, len(all))
+		writes, written = keyspace.Each(all), s.progress(verb, len(all))
 	}
-	err = write(ctx, writes, o)
+	err = write(ctx, writes, s.copying(written))
 	return fmt.Sprintf("%d created, %d changed, %d removed", count['+'], count['~'], count['-']), err
+}
+
+// copying are the options for keys from a file or another cluster. step is called after each write.
+func (s *session) copying(step func()) keyspace.WriteOptions {
+	return keyspace.WriteOptions{Foreign: true, Done: func(w keyspace.Write, err error) error {
+		step()
+		if err == nil || w.Exist == client.Absent && client.IsCode(err, client.CodeNodeExists) {
+			return nil
+		}
+		return fmt.Errorf("%s: %w", s.shown(w.Key), err)
+	}}
 }

@@ -9,13 +9,18 @@ import (
 // action carries a command out with the words that are no flags.
 type action func(ctx context.Context, s *session, words []string) error
 
+// definition declares the flags of a command, and returns the action that reads them.
+type definition func(*flags) action
+
+func noFlags(do action) definition { return func(*flags) action { return do } }
+
 // command is an entry of the table.
 type command struct {
 	name    string // one word, or two: "member list"
 	words   string // what follows it, as help shows it
 	about   string // one line
 	example string // lines that can be typed as they are
-	define  func(*flags) action
+	define  definition
 
 	rest    int  // flags end behind that many words: what follows is a command line of its own. 0: never
 	long    bool // may last: no --total-timeout unless it is given
@@ -79,7 +84,7 @@ func treeCommands() []*command {
 				"pando restore pando.snap --data-dir /var/lib/pando --name n1 --initial-cluster n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380"},
 		{name: "inspect", words: "FILE|DIR", about: "say what a backup or a data directory holds", define: inspect, long: true},
 		{name: "dump-log", words: "--data-dir DIR", about: "print the log of a member, entry by entry", define: dumpLog, long: true},
-		{name: "diff", words: "DIR FILE|URL", about: "compare a directory with a file or another cluster, or with its past", define: withAt(diff), v3: true, long: true,
+		{name: "diff", words: "DIR FILE|URL", about: "compare a directory with a file or another cluster, or with its past", define: withAt(noFlags(diff)), v3: true, long: true,
 			example: "pando diff /config config.json\npando diff /config http://10.0.0.2:2379/config\npando diff /config --at 10m          # what has changed since"},
 		{name: "lock", words: "NAME [-- COMMAND ...]", about: "hold a lock while a command runs, or until Ctrl-C", define: lock, rest: 1, long: true,
 			example: "pando lock backup -- ./backup.sh\npando lock --timeout 5 backup -- ./backup.sh    # exit 124: somebody else has it"},
@@ -89,9 +94,9 @@ func treeCommands() []*command {
 			example: "pando mirror --prune http://10.0.0.1:2379/config http://10.1.0.1:2379/config"},
 		{name: "share", words: "[DIR]", about: "let a directory belong to both APIs; without one, show who uses which", define: shareDir, long: true,
 			example: "pando share /service\npando share --end /service"},
-		{name: "completion", words: "bash|zsh|fish", about: "print what a shell needs to complete commands and keys", define: completion,
+		{name: "completion", words: "bash|zsh|fish", about: "print what a shell needs to complete commands and keys", define: noFlags(completion),
 			example: "source <(pando completion bash)"},
-		{name: "complete", define: complete, v3: true},
+		{name: "complete", define: noFlags(complete), v3: true},
 	}
 }
 
@@ -107,38 +112,42 @@ func adminCommands() []*command {
 			example: "pando migrate check --endpoints http://10.0.0.1:2379\npando migrate check --data-dir /var/lib/etcd/default --config-file /etc/etcd.yaml"},
 		{name: "migrate status", about: "show which members run etcd, and when their keys last agreed", define: migrateStatus, long: true},
 		{name: "migrate finish", about: "end a live move: no etcd can be a member any more", define: migrateFinish, long: true},
-		{name: "member list", about: "list the members", define: memberList, plain: true},
-		{name: "member add", words: "NAME PEER-URL", about: "make room for a new member, and say how to start it", define: memberAdd, plain: true},
-		{name: "member remove", words: "ID", about: "remove a member for good", define: memberRemove, plain: true},
-		{name: "member update", words: "ID PEER-URL,...", about: "change the peer URLs of a member", define: memberUpdate, plain: true},
+		{name: "member list", about: "list the members", define: noFlags(memberList), plain: true},
+		{name: "member add", words: "NAME PEER-URL", about: "make room for a new member, and say how to start it", define: noFlags(memberAdd), plain: true},
+		{name: "member remove", words: "ID", about: "remove a member for good", define: noFlags(memberRemove), plain: true},
+		{name: "member update", words: "ID PEER-URL,...", about: "change the peer URLs of a member", define: noFlags(memberUpdate), plain: true},
 		{name: "user list", about: "list the users", define: userList, v3: true, plain: true},
-		{name: "user get", words: "NAME", about: "show the roles of a user", define: userGet, v3: true, plain: true},
-		{name: "user add", words: "NAME[:PASSWORD]", about: "make a user", define: userAdd, v3: true, plain: true},
-		{name: "user remove", words: "NAME", about: "remove a user", define: userRemove, v3: true, plain: true},
+		{name: "user get", words: "NAME", about: "show the roles of a user", define: onUser(userGet), v3: true, plain: true},
+		{name: "user add", words: "NAME[:PASSWORD]", about: "make a user", define: onUser(userAdd), v3: true, plain: true},
+		{name: "user remove", words: "NAME", about: "remove a user", define: onUser(userRemove), v3: true, plain: true},
 		{name: "user grant", words: "NAME", about: "give a user roles", define: userGrant, v3: true, plain: true,
 			example: "pando user grant --roles reader,writer alice"},
 		{name: "user revoke", words: "NAME", about: "take roles from a user", define: userRevoke, v3: true, plain: true},
-		{name: "user passwd", words: "NAME", about: "change a password", define: userPasswd, v3: true, plain: true},
+		{name: "user passwd", words: "NAME", about: "change a password", define: onUser(userPasswd), v3: true, plain: true},
 		{name: "role list", about: "list the roles", define: roleList, v3: true, plain: true},
-		{name: "role get", words: "NAME", about: "show what a role may do", define: roleGet, v3: true, plain: true},
-		{name: "role add", words: "NAME", about: "make a role", define: roleAdd, v3: true, plain: true},
-		{name: "role remove", words: "NAME", about: "remove a role", define: roleRemove, v3: true, plain: true},
+		{name: "role get", words: "NAME", about: "show what a role may do", define: onRole(roleGet), v3: true, plain: true},
+		{name: "role add", words: "NAME", about: "make a role", define: onRole(roleAdd), v3: true, plain: true},
+		{name: "role remove", words: "NAME", about: "remove a role", define: onRole(roleRemove), v3: true, plain: true},
 		{name: "role grant", words: "NAME", about: "let a role read or write", define: roleGrant, v3: true, plain: true,
 			example: "pando role grant --path '/config/*' --read reader"},
 		{name: "role revoke", words: "NAME", about: "take rights from a role", define: roleRevoke, v3: true, plain: true},
-		{name: "auth enable", about: "turn authentication on", define: authEnable, v3: true, plain: true},
-		{name: "auth disable", about: "turn authentication off", define: authDisable, v3: true, plain: true},
+		{name: "auth enable", about: "turn authentication on", define: noFlags(authEnable), v3: true, plain: true},
+		{name: "auth disable", about: "turn authentication off", define: noFlags(authDisable), v3: true, plain: true},
+	}
+}
+
+// Commands calls show for each command, in the order of the help, with what follows its name and a line about it.
+func Commands(show func(name, words, about string)) {
+	for _, c := range commands() {
+		if c.about != "" { // the others are for shells
+			show(c.name, c.words, c.about)
+		}
 	}
 }
 
 // Names are the names of all commands, such as "get" and "member list".
-func Names() []string {
-	var names []string
-	for _, c := range commands() {
-		if c.about != "" { // the others are for shells
-			names = append(names, c.name)
-		}
-	}
+func Names() (names []string) {
+	Commands(func(name, _, _ string) { names = append(names, name) })
 	return names
 }
 

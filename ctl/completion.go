@@ -35,55 +35,51 @@ compdef _NAME NAME
 `,
 }
 
-func completion(*flags) action {
-	return func(_ context.Context, s *session, words []string) error {
-		script := ""
-		if len(words) == 1 {
-			script = completions[words[0]]
-		}
-		if script == "" {
-			return usage("Error:  the name of a shell is required: bash, zsh or fish")
-		}
-		fmt.Fprint(s.out, strings.ReplaceAll(script, "NAME", s.name()))
-		return nil
+func completion(_ context.Context, s *session, words []string) error {
+	script := ""
+	if len(words) == 1 {
+		script = completions[words[0]]
 	}
+	if script == "" {
+		return usage("Error:  the name of a shell is required: bash, zsh or fish")
+	}
+	fmt.Fprint(s.out, strings.ReplaceAll(script, "NAME", s.name()))
+	return nil
 }
 
 // completePatience is how long a shell waits for the names of keys.
 const completePatience = time.Second
 
 // complete prints what the last word may become, a line each.
-func complete(*flags) action {
-	return func(ctx context.Context, s *session, words []string) error {
-		if len(words) == 0 {
-			return nil
-		}
-		before, last := words[:len(words)-1], words[len(words)-1]
-		var global *flags
-		s.globals, global = newGlobals() // those of the line that is completed
-		cmd := (*command)(nil)
-		if global.Parse(before) == nil {
-			cmd = find(global.Args())
-		}
-		s.v3 = s.v3 || slices.Contains(before, "--v3")
-		var found []string
-		switch {
-		case strings.HasPrefix(last, "-"):
-			found = flagNames(cmd)
-		case cmd == nil:
-			found = commandWords(global.Args())
-		case cmd.takesKey():
-			ctx, cancel := context.WithTimeout(ctx, completePatience)
-			defer cancel()
-			found = s.keysBelow(ctx, last)
-		}
-		for _, word := range found {
-			if strings.HasPrefix(word, last) {
-				fmt.Fprintln(s.out, word)
-			}
-		}
+func complete(ctx context.Context, s *session, words []string) error {
+	if len(words) == 0 {
 		return nil
 	}
+	before, last := words[:len(words)-1], words[len(words)-1]
+	var global *flags
+	s.globals, global = newGlobals() // those of the line that is completed
+	cmd := (*command)(nil)
+	if global.Parse(before) == nil {
+		cmd = find(global.Args())
+	}
+	s.v3 = s.v3 || slices.Contains(before, "--v3")
+	var found []string
+	switch {
+	case strings.HasPrefix(last, "-"):
+		found = flagNames(cmd)
+	case cmd == nil:
+		found = commandWords(global.Args())
+	case cmd.takesKey():
+		ctx, cancel := context.WithTimeout(ctx, completePatience)
+		defer cancel()
+		found = s.keysBelow(ctx, last)
+	}
+	for _, word := range found {
+		if strings.HasPrefix(word, last) {
+			fmt.Fprintln(s.out, word)
+		}
+	}
+	return nil
 }
 
 // takesKey reports whether the first word behind the command is a key.

@@ -18,6 +18,7 @@ import (
 
 	"pando/client"
 	"pando/config"
+	"pando/internal/cli/v3conn"
 )
 
 // The exit statuses of etcd's client.
@@ -94,7 +95,7 @@ func NamesEndpoints(args []string) bool {
 // Main runs the client and returns its exit status. A signal that ends a command ends the process, too.
 func Main(program string, args []string) int {
 	s := &session{
-		etcdctl: CalledEtcdctl(program), in: os.Stdin, out: bufio.NewWriter(os.Stdout), err: os.Stderr, getenv: os.Getenv,
+		etcdctl: CalledEtcdctl(program), in: os.Stdin, out: bufio.NewWriter(os.Stdout), err: os.Stderr,
 	}
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
@@ -104,8 +105,7 @@ func Main(program string, args []string) int {
 		cancel(&interrupt{(<-signals).(syscall.Signal)})
 	}()
 	status := s.run(ctx, args)
-	var by *interrupt
-	if errors.As(context.Cause(ctx), &by) && status > statusSignal {
+	if by, ok := errors.AsType[*interrupt](context.Cause(ctx)); ok && status > statusSignal {
 		signal.Reset(by.signal)
 		_ = syscall.Kill(os.Getpid(), by.signal) // a shell that runs a loop looks for that
 		<-time.After(time.Second)                // it comes at once, unless the parent had it ignored
@@ -199,7 +199,7 @@ func (s *session) report(ctx context.Context, cmd *command, err error) int {
 		return statusUsage
 	}
 	fmt.Fprintln(s.err, errorText(err))
-	if isUnavailable(err) && !s.etcdctl {
+	if v3conn.Unavailable(err) && !s.etcdctl {
 		return statusUnreachable
 	}
 	return statusRefused
@@ -219,11 +219,6 @@ func detail(err error) string {
 		text += fmt.Sprintf("\nerror #%d: %v", i, why)
 	}
 	return text
-}
-
-func isUnavailable(err error) bool {
-	var none *client.UnavailableError
-	return errors.As(err, &none)
 }
 
 // wrongUsage says what is wrong with the flags. etcd's client writes that to standard output.

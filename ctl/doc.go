@@ -21,7 +21,7 @@
 //	rename.go     cp, mv, prune
 //	edit.go       a value in an editor
 //	lock.go       lock; elect.go has elect, lease.go the key that both hold
-//	items.go      trees as lists; changes.go finds and writes their differences
+//	changes.go    finds and writes the differences of two trees
 //	files.go      the files that import and diff take
 //	export.go     export; exportv3.go has its ways from and to the v3 API
 //	import.go     import
@@ -30,7 +30,7 @@
 //	mirror.go     mirror; sides.go has its two ends, and tells whether they are one cluster
 //	backup.go     backup, restore, dump-log; retention.go says which backups stay
 //	inspect.go    inspect
-//	completion.go completion for shells; names.go lists the commands for other packages
+//	completion.go completion for shells
 //	help.go       what --help says, and what was probably meant
 //
 // A command is a function that declares its flags and returns what is to be done. It writes to the session,

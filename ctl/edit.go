@@ -28,12 +28,11 @@ func edit(f *flags) action {
 		if err != nil {
 			return err
 		}
-		check, known := formats[*format]
-		if !known {
+		if formats[*format] == nil {
 			return usage("Error:  --format is json, yaml or toml")
 		}
 		return s.on(ctx, target{key: key, first: true}, func(space keyspace.Space) error {
-			e := editing{key: key, check: check}
+			e := editing{key: key, format: *format}
 			before, err := space.Get(ctx, key, client.GetOptions{Quorum: true})
 			switch {
 			case client.IsCode(err, client.CodeKeyNotFound):
@@ -44,7 +43,7 @@ func edit(f *flags) action {
 			case !space.Flat():
 				return usage(key + ": is a directory")
 			}
-			return e.run(ctx, s, space, *format)
+			return e.run(ctx, s, space)
 		})
 	}
 }
@@ -61,7 +60,7 @@ var formats = map[string]func([]byte) error{
 type editing struct {
 	key    string
 	before *client.Response // nil: there is no such key yet
-	check  func([]byte) error
+	format string
 }
 
 func (e *editing) old() string {
@@ -72,8 +71,8 @@ func (e *editing) old() string {
 }
 
 // run lets the user edit, and writes what has changed. Whatever fails then, the text stays in a file that is named.
-func (e *editing) run(ctx context.Context, s *session, space keyspace.Space, format string) error {
-	file, err := os.CreateTemp("", "pando-*-"+fileName(e.key)+extension(format)) // mode 0600
+func (e *editing) run(ctx context.Context, s *session, space keyspace.Space) error {
+	file, err := os.CreateTemp("", "pando-*-"+fileName(e.key)+strings.TrimSuffix("."+e.format, ".")) // mode 0600
 	if err != nil {
 		return err
 	}
@@ -99,16 +98,9 @@ func fileName(key string) string {
 	return strings.ToValidUTF8(name[max(0, len(name)-longest):], "")
 }
 
-func extension(format string) string {
-	if format == "" {
-		return ""
-	}
-	return "." + format
-}
-
 // ask starts the editor and returns the new text. A line break that the editor put at the end is left out.
 func (e *editing) ask(ctx context.Context, s *session, name string) (string, error) {
-	editor := cmp.Or(s.getenv("VISUAL"), s.getenv("EDITOR"), "vi")
+	editor := cmp.Or(os.Getenv("VISUAL"), os.Getenv("EDITOR"), "vi")
 	// It may have arguments of its own, as in EDITOR="code --wait".
 	cmd := exec.CommandContext(ctx, "sh", "-c", editor+` "$1"`, "sh", name)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = s.in, os.Stdout, os.Stderr
@@ -122,7 +114,7 @@ func (e *editing) ask(ctx context.Context, s *session, name string) (string, err
 	if !strings.HasSuffix(e.old(), "\n") {
 		text = bytes.TrimSuffix(text, []byte("\n"))
 	}
-	return string(text), e.check(text)
+	return string(text), formats[e.format](text)
 }
 
 // write replaces the value that was read, and no other. The TTL or lease goes on.

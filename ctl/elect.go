@@ -59,7 +59,7 @@ func (o *office) campaign(ctx context.Context) (*lease, error) {
 		r, err := o.client.Set(writing, o.key, o.value, client.SetOptions{TTL: o.ttl, Exist: client.Absent})
 		if err == nil {
 			o.created, o.index = r.Node.CreatedIndex, r.Node.ModifiedIndex
-			l := &lease{ttl: o.ttl, refresh: o.refresh, release: o.resign}
+			l := &lease{ttl: o.ttl, leasedKey: o}
 			if ctx.Err() != nil {
 				_ = l.end()
 				return nil, context.Cause(ctx)
@@ -68,12 +68,11 @@ func (o *office) campaign(ctx context.Context) (*lease, error) {
 			return l, nil
 		}
 		if !client.IsCode(err, client.CodeNodeExists) {
-			if again := pauseAfter(ctx, err); again != nil {
-				return nil, again
-			}
-			continue
+			err = pauseAfter(ctx, err)
+		} else {
+			err = o.vacancy(ctx)
 		}
-		if err := o.vacancy(ctx); err != nil {
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -88,8 +87,7 @@ func (o *office) vacancy(ctx context.Context) error {
 	if err != nil {
 		return pauseAfter(ctx, err)
 	}
-	p := place{client: o.client}
-	return p.removal(ctx, o.key, false, r.Index)
+	return awaitRemoval(ctx, o.client, o.key, false, r.Index)
 }
 
 func (o *office) refresh(ctx context.Context) error {
@@ -98,7 +96,7 @@ func (o *office) refresh(ctx context.Context) error {
 	})
 }
 
-func (o *office) resign(ctx context.Context) error {
+func (o *office) release(ctx context.Context) error {
 	return o.ifOurs(ctx, func(index uint64) (*client.Response, error) {
 		return o.client.Delete(ctx, o.key, client.DeleteOptions{PrevIndex: index})
 	})

@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -17,6 +18,7 @@ import (
 	"pando/client"
 	"pando/internal/cli/keyfile"
 	"pando/internal/cli/keyspace"
+	"pando/internal/cli/v3file"
 )
 
 // exportFormats are the values of `export --format`.
@@ -53,7 +55,7 @@ func export(f *flags) action {
 			case *format == "json":
 				return s.exportJSON(l.Response)
 			case *format == "flat":
-				return s.exportFlat(itemsOf(l.Node))
+				return s.exportFlat(l.Node)
 			}
 			return s.exportYAML(l.Node)
 		})
@@ -67,7 +69,7 @@ type wireNode struct {
 	Value         *string     `json:"value,omitempty"`
 	Value64       []byte      `json:"value64,omitempty"`
 	Dir           bool        `json:"dir,omitempty"`
-	Expiration    string      `json:"expiration,omitempty"`
+	Expiration    *time.Time  `json:"expiration,omitempty"`
 	TTL           int64       `json:"ttl,omitempty"`
 	Nodes         []*wireNode `json:"nodes,omitzero"`
 	ModifiedIndex uint64      `json:"modifiedIndex,omitempty"`
@@ -75,29 +77,18 @@ type wireNode struct {
 }
 
 func newWireNode(n *client.Node) *wireNode {
-	w := &wireNode{Key: n.Key, Key64: unlessUTF8(n.Key), Dir: n.Dir, TTL: n.TTL, ModifiedIndex: n.ModifiedIndex, CreatedIndex: n.CreatedIndex}
-	if n.Expiration != nil {
-		w.Expiration = n.Expiration.Format("2006-01-02T15:04:05.999999999Z07:00")
+	e := v3file.Encodable(n)
+	w := &wireNode{
+		Key: n.Key, Key64: e.Key64, Value64: e.Value64, Dir: n.Dir, Expiration: n.Expiration, TTL: n.TTL,
+		ModifiedIndex: n.ModifiedIndex, CreatedIndex: n.CreatedIndex,
 	}
-	switch {
-	case n.Dir:
-	case utf8.ValidString(n.Value):
+	if !n.Dir && e.Value64 == nil {
 		w.Value = &n.Value
-	default:
-		w.Value64 = []byte(n.Value)
 	}
 	for _, child := range n.Nodes {
 		w.Nodes = append(w.Nodes, newWireNode(child))
 	}
 	return w
-}
-
-// unlessUTF8 returns the bytes of a key that a string of JSON cannot hold, and otherwise nil.
-func unlessUTF8(key string) []byte {
-	if utf8.ValidString(key) {
-		return nil
-	}
-	return []byte(key)
 }
 
 func (s *session) exportJSON(r *client.Response) error {
@@ -119,33 +110,40 @@ func (s *session) exportJSON(r *client.Response) error {
 
 // flatEntry is an element of the list that --format flat writes.
 type flatEntry struct {
-	item
-	Key64 []byte `json:"key64,omitempty"`
+	Key     string `json:"key"`
+	Value   string `json:"value"`
+	Value64 []byte `json:"value64,omitempty"`
+	Dir     bool   `json:"dir,omitempty"`
+	TTL     int64  `json:"ttl,omitempty"`
+	Key64   []byte `json:"key64,omitempty"`
 	// Level is how far the first entry is below the exported directory. It is there only if that is not
 	// the lowest one that has all keys.
 	Level *int `json:"level,omitempty"`
 }
 
 // flatEntries leaves out the directories that come with what is in them.
-func flatEntries(items []item) (entries []flatEntry) {
-	full, top, common := parents(items), items[0], ""
-	for _, i := range items {
-		if !i.Dir || !full[i.Key] || i.TTL != 0 {
-			entries = append(entries, flatEntry{item: i.encodable(), Key64: unlessUTF8(i.Key)})
-			common = keyfile.Above(cmp.Or(common, path.Dir(i.Key)), i.Key)
+func flatEntries(root *client.Node) (entries []flatEntry) {
+	top, common := cmp.Or(root.Key, keyspace.Root), "" // the root has no name in an answer
+	root.Walk(func(n *client.Node) {
+		key, ttl, e := cmp.Or(n.Key, top), keyspace.TTLOfCopy(n), v3file.Encodable(n)
+		if len(n.Nodes) == 0 || ttl != 0 {
+			entries = append(entries, flatEntry{
+				Key: key, Key64: e.Key64, Value: e.Value, Value64: e.Value64, Dir: n.Dir, TTL: ttl,
+			})
+			common = keyfile.Above(cmp.Or(common, path.Dir(key)), key)
 		}
-	}
-	if top.Dir && common != top.Key {
-		entries[0].Level = new(strings.Count(strings.TrimPrefix(entries[0].Key, strings.TrimSuffix(top.Key, "/")), "/"))
+	})
+	if root.Dir && common != top {
+		entries[0].Level = new(strings.Count(strings.TrimPrefix(entries[0].Key, strings.TrimSuffix(top, "/")), "/"))
 	}
 	return entries
 }
 
-func (s *session) exportFlat(items []item) error {
+func (s *session) exportFlat(root *client.Node) error {
 	to := json.NewEncoder(s.out)
 	to.SetEscapeHTML(false)
 	separator := "["
-	for _, entry := range flatEntries(items) {
+	for _, entry := range flatEntries(root) {
 		fmt.Fprint(s.out, separator)
 		if err := to.Encode(entry); err != nil { // with a line break behind it
 			return err

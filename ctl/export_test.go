@@ -3,6 +3,7 @@ package ctl
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"io"
 	"path"
 	"slices"
@@ -13,6 +14,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/keyfile"
+	"pando/internal/cli/keyspace"
 )
 
 // awkward draws text from pieces that mean something in one of the formats.
@@ -65,7 +67,7 @@ func TestExportComesBack(t *testing.T) {
 		root := drawDirectory(t, top, 2)
 		for format, write := range map[string]func(*session) error{
 			"json": func(s *session) error { return s.exportJSON(&client.Response{Action: "get", Node: root}) },
-			"flat": func(s *session) error { return s.exportFlat(itemsOf(root)) },
+			"flat": func(s *session) error { return s.exportFlat(root) },
 			"yaml": func(s *session) error { return s.exportYAML(root) },
 		} {
 			var file bytes.Buffer
@@ -89,4 +91,25 @@ func TestExportComesBack(t *testing.T) {
 			}
 		}
 	})
+}
+
+// item is what a file says about a key or a directory.
+type item struct {
+	Key, Value string
+	Dir        bool
+	TTL        int64
+}
+
+func itemsOf(root *client.Node) (all []item) {
+	root.Walk(func(n *client.Node) { all = append(all, item{cmp.Or(n.Key, "/"), n.Value, n.Dir, n.TTL}) })
+	return all
+}
+
+// parents are the directories that have something in them.
+func parents(items []item) map[string]bool {
+	full := map[string]bool{}
+	for _, i := range items {
+		keyspace.MarkAbove(full, i.Key)
+	}
+	return full
 }

@@ -48,10 +48,7 @@ func (s *session) exportToV3(ctx context.Context, l *keyspace.Listing, address s
 		}
 		writes = append(writes, keyspace.Write{Node: s.movedNode(n, from, to)})
 	}
-	err = space.Write(ctx, keyspace.Each(writes), keyspace.WriteOptions{
-		Foreign: true, Done: s.progress("exporting", len(writes)),
-		Failed: func(w keyspace.Write, err error) error { return fmt.Errorf("%s: %w", w.Key, err) },
-	})
+	err = space.Write(ctx, keyspace.Each(writes), s.copying(s.progress("exporting", len(writes))))
 	if err == nil {
 		fmt.Fprintf(s.out, "%s: %d keys written to the v3 API\n", to, len(writes))
 	}

@@ -130,7 +130,7 @@ func fitForV2(file *v3file.File) error {
 			return fmt.Errorf("the v2 API cannot hold the key %s; use --v3", keyspace.Printable(n.Key))
 		}
 		n.Key, taken[key] = key, true
-		markAbove(dirs, n)
+		keyspace.MarkAbove(dirs, key)
 	}
 	for _, n := range nodes {
 		if dirs[n.Key] {

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -54,6 +55,12 @@ func (d *duration) Set(text string) error {
 	}
 	*d = duration(value)
 	return nil
+}
+
+// exactlyOne is for flags that exclude each other.
+func exactlyOne(given ...bool) bool {
+	first := slices.Index(given, true)
+	return first >= 0 && !slices.Contains(given[first+1:], true)
 }
 
 // negative is what looks like a flag and is a value: `set /a -5`.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"pando/client"
+	"pando/internal/host/wait"
 )
 
 // healthInterval is how often --forever looks.
@@ -26,9 +27,7 @@ func clusterHealth(f *flags) action {
 			if err := s.flush(); err != nil {
 				return err
 			}
-			select {
-			case <-time.After(healthInterval):
-			case <-ctx.Done():
+			if !wait.Sleep(ctx, healthInterval) {
 				return context.Cause(ctx)
 			}
 		}
@@ -123,7 +122,7 @@ func (s *session) healthAt(ctx context.Context, url string) (client.Health, erro
 // that command takes the server's flags, and package command runs it.
 var healthCommand = &command{
 	name: "health", about: "ask each endpoint whether it is healthy", plain: true, long: true,
-	define: func(*flags) action { return endpointHealth },
+	define: noFlags(endpointHealth),
 }
 
 func endpointHealth(ctx context.Context, s *session, words []string) (failed error) {
@@ -157,8 +156,7 @@ const healthyAnswer = `{"health": "true"}`
 
 // reason is why a single endpoint gave no answer.
 func reason(err error) error {
-	var none *client.UnavailableError
-	if errors.As(err, &none) && len(none.Failures) == 1 {
+	if none, ok := errors.AsType[*client.UnavailableError](err); ok && len(none.Failures) == 1 {
 		return none.Failures[0]
 	}
 	return err

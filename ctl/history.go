@@ -15,6 +15,7 @@ import (
 	"pando/client"
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/undo"
+	"pando/internal/cli/v3conn"
 	"pando/internal/history/audit"
 )
 
@@ -196,7 +197,7 @@ func (s *session) warnOfGaps(gaps []client.Gap) {
 // explainMissingRoute replaces the 404 of a server that does not know history and top.
 func explainMissingRoute(err error) error {
 	refused, ok := errors.AsType[*client.Error](err)
-	if ok && !isUnavailable(err) && refused.Status == http.StatusNotFound && refused.Message == "404 page not found" {
+	if ok && !v3conn.Unavailable(err) && refused.Status == http.StatusNotFound && refused.Message == "404 page not found" {
 		return errors.New("no member that was asked keeps records: etcd and Pando 1.0 do not")
 	}
 	return err

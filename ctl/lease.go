@@ -13,17 +13,23 @@ import (
 	"golang.org/x/term"
 
 	"pando/client"
+	"pando/internal/host/wait"
 )
 
 // lease is a key that goes by itself unless it is refreshed in time: a place in a queue for a lock, or a
 // leadership. While it is held a command may run.
 type lease struct {
-	ttl     time.Duration
-	refresh func(ctx context.Context) error
-	release func(ctx context.Context) error
+	leasedKey
+	ttl time.Duration
 
 	mu   sync.Mutex
 	last time.Time // when the refresh began that succeeded last: the key lasts at least ttl longer
+}
+
+// leasedKey is a place or an office.
+type leasedKey interface {
+	refresh(context.Context) error
+	release(context.Context) error
 }
 
 // errLost is why a lease ends early.
@@ -65,15 +71,7 @@ func (l *lease) left() time.Duration {
 
 // keep refreshes the key three times in each TTL until ctx ends. It fails when the key is lost.
 func (l *lease) keep(ctx context.Context) error {
-	next := time.NewTicker(l.ttl / 3)
-	defer next.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-next.C:
-		}
-		began := time.Now()
+	for began := range wait.Ticks(ctx, l.ttl/3) {
 		attempt, cancel := context.WithTimeout(ctx, l.ttl/3)
 		err := l.refresh(attempt)
 		cancel()
@@ -85,6 +83,7 @@ func (l *lease) keep(ctx context.Context) error {
 			return errLost
 		}
 	}
+	return nil
 }
 
 // hold runs a command for as long as the key is held, or waits for ctx without one. It returns errLost if the
@@ -137,14 +136,12 @@ func (l *lease) execute(ctx, keeping context.Context, words, env []string) error
 	go func() { ended <- cmd.Wait() }() // hold waits for it below
 	stopped, lost, asked := ctx.Done(), keeping.Done(), false
 	for {
-		wait := l.left() - l.ttl/3
+		safe := l.left() - l.ttl/3
 		if asked {
-			wait = l.left() - l.ttl/lastWord
+			safe = l.left() - l.ttl/lastWord
 		}
-		danger := time.NewTimer(max(wait, 0))
 		select {
 		case err := <-ended:
-			danger.Stop()
 			return l.outcome(err, asked)
 		case <-stopped:
 			stopped = nil
@@ -152,7 +149,7 @@ func (l *lease) execute(ctx, keeping context.Context, words, env []string) error
 		case <-lost:
 			lost = nil
 			l.refreshed(time.Now().Add(-l.ttl + 2*l.ttl/lastWord)) // a moment to stop by itself
-		case <-danger.C:
+		case <-time.After(safe):
 			switch {
 			case l.left() > l.ttl/3: // refreshed meanwhile
 				asked = false
@@ -165,7 +162,6 @@ func (l *lease) execute(ctx, keeping context.Context, words, env []string) error
 				return l.outcome(<-ended, true)
 			}
 		}
-		danger.Stop()
 	}
 }
 
@@ -179,8 +175,7 @@ func (l *lease) outcome(err error, asked bool) error {
 
 // signalOf is the signal that ended a context.
 func signalOf(ctx context.Context) syscall.Signal {
-	var by *interrupt
-	if errors.As(context.Cause(ctx), &by) {
+	if by, ok := errors.AsType[*interrupt](context.Cause(ctx)); ok {
 		return by.signal
 	}
 	return syscall.SIGTERM

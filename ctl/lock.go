@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,9 +9,13 @@ import (
 	"path"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"pando/client"
+	"pando/internal/cli/keyspace"
+	"pando/internal/cli/v3conn"
+	"pando/internal/host/wait"
 )
 
 // The exit statuses of `lock` and `elect` beside those of the command.
@@ -27,9 +32,9 @@ const (
 )
 
 func lock(f *flags) action {
-	ttl, wait := leaseTTL, duration(0)
+	ttl, patience := leaseTTL, duration(0)
 	f.Var(&ttl, "ttl", "`Seconds` after which the lock of a process that has died is free.")
-	f.Var(&wait, "timeout", "`Seconds` to wait for the lock, then exit 124. 0: as long as it takes.")
+	f.Var(&patience, "timeout", "`Seconds` to wait for the lock, then exit 124. 0: as long as it takes.")
 	holders := f.Int("n", 1, "`Number` that may hold it at the same time.")
 	return func(ctx context.Context, s *session, words []string) error {
 		if len(words) == 0 || *holders < 1 || time.Duration(ttl) < time.Second {
@@ -41,8 +46,8 @@ func lock(f *flags) action {
 			return unreachable(err)
 		}
 		waiting, cancel := ctx, context.CancelFunc(func() {})
-		if wait > 0 {
-			waiting, cancel = context.WithTimeoutCause(ctx, time.Duration(wait), errNotInTime)
+		if patience > 0 {
+			waiting, cancel = context.WithTimeoutCause(ctx, time.Duration(patience), errNotInTime)
 		}
 		defer cancel()
 		q := place{client: c, dir: path.Join(locksDir, words[0]), ttl: time.Duration(ttl), holders: *holders}
@@ -67,7 +72,7 @@ var errNotInTime = errors.New("the lock was not free in time")
 
 func unreachable(err error) error {
 	var known *failure
-	if isUnavailable(err) || errors.As(err, &known) && known.status == statusUnreachable {
+	if v3conn.Unavailable(err) || errors.As(err, &known) && known.status == statusUnreachable {
 		return &failure{status: statusNoServer, text: errorText(err)}
 	}
 	return err
@@ -97,19 +102,14 @@ func (p *place) wait(ctx context.Context) (*lease, error) {
 		return nil, err
 	}
 	p.key, p.index = r.Node.Key, r.Node.CreatedIndex
-	l := &lease{ttl: p.ttl, refresh: p.refresh, release: p.leave}
+	l := &lease{ttl: p.ttl, leasedKey: p}
 	l.refreshed(began)
 	waiting, stop := context.WithCancelCause(ctx)
-	kept := make(chan struct{})
-	go func() {
-		defer close(kept)
-		if err := l.keep(waiting); err != nil {
-			stop(err)
-		}
-	}()
+	var keeper sync.WaitGroup
+	keeper.Go(func() { stop(l.keep(waiting)) })
 	err = p.advance(waiting)
 	stop(nil)
-	<-kept
+	keeper.Wait()
 	if err != nil {
 		_ = l.end()
 		return nil, err
@@ -122,7 +122,7 @@ func (p *place) refresh(ctx context.Context) error {
 	return err
 }
 
-func (p *place) leave(ctx context.Context) error {
+func (p *place) release(ctx context.Context) error {
 	_, err := p.client.Delete(ctx, p.key, client.DeleteOptions{})
 	return err
 }
@@ -137,7 +137,7 @@ func (p *place) advance(ctx context.Context) error {
 			}
 			continue
 		}
-		slices.SortFunc(r.Node.Nodes, func(a, b *client.Node) int { return compareIndexes(a.CreatedIndex, b.CreatedIndex) })
+		slices.SortFunc(r.Node.Nodes, func(a, b *client.Node) int { return cmp.Compare(a.CreatedIndex, b.CreatedIndex) })
 		at := slices.IndexFunc(r.Node.Nodes, func(n *client.Node) bool { return n.Key == p.key })
 		if at < 0 {
 			return errLost
@@ -150,28 +150,21 @@ func (p *place) advance(ctx context.Context) error {
 		if p.holders > 1 {
 			key, all = p.dir, true
 		}
-		if err := p.removal(ctx, key, all, r.Index); err != nil {
+		if err := awaitRemoval(ctx, p.client, key, all, r.Index); err != nil {
 			return err
 		}
 	}
 }
 
-func compareIndexes(a, b uint64) int {
-	if a < b {
-		return -1
-	}
-	return 1
-}
-
-// removal waits until a key is gone, or one of a directory. It may return early.
-func (p *place) removal(ctx context.Context, key string, recursive bool, after uint64) error {
-	w := p.client.Watch(key, client.WatchOptions{Recursive: recursive, After: after})
+// awaitRemoval waits until a key is gone, or one of a directory. It may return early.
+func awaitRemoval(ctx context.Context, c *client.Client, key string, recursive bool, after uint64) error {
+	w := c.Watch(key, client.WatchOptions{Recursive: recursive, After: after})
 	for {
 		event, err := w.Next(ctx)
 		if err != nil {
 			return pauseAfter(ctx, err)
 		}
-		if event.Action == "delete" || event.Action == "expire" || event.Action == "compareAndDelete" {
+		if keyspace.IsRemoval(event) {
 			return nil
 		}
 	}
@@ -179,14 +172,9 @@ func (p *place) removal(ctx context.Context, key string, recursive bool, after u
 
 // pauseAfter waits a moment after a failure that may pass. An error means that trying again is of no use.
 func pauseAfter(ctx context.Context, err error) error {
-	var refused *client.Error
-	if errors.As(err, &refused) && refused.Status < 500 && refused.Code != client.CodeCleared {
+	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Status < 500 && refused.Code != client.CodeCleared {
 		return err
 	}
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(200 * time.Millisecond):
-		return nil
-	}
+	wait.Sleep(ctx, 200*time.Millisecond)
+	return context.Cause(ctx)
 }

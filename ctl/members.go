@@ -18,79 +18,75 @@ func noWords(words []string) error {
 	return nil
 }
 
-func memberList(*flags) action {
-	return func(ctx context.Context, s *session, words []string) error {
-		if err := noWords(words); err != nil {
-			return err
-		}
-		c, err := s.connect(ctx)
-		if err != nil {
-			return err
-		}
-		members, err := c.Members(ctx)
-		if err != nil {
-			return err
-		}
-		leader, err := c.Leader(ctx)
-		if !s.etcdctl && mayLackQuorum(err) { // a line for each endpoint would bury the explanation that follows
-			err = &client.Error{Status: http.StatusServiceUnavailable, Message: "the cluster has no leader"}
-		}
-		if err != nil {
-			if err = fmt.Errorf("Failed to get leader:  %w", err); s.etcdctl {
-				return err
-			}
-		}
-		for _, m := range members {
-			role := ""
-			if m.Role == "replica" || m.Role != "" && !s.etcdctl { // scripts for etcd's client know a standby without it
-				role = " role=" + m.Role
-			}
-			if m.Name == "" {
-				fmt.Fprintf(s.out, "%s[unstarted]: peerURLs=%s%s\n", m.ID, strings.Join(m.PeerURLs, ","), role)
-				continue
-			}
-			fmt.Fprintf(s.out, "%s: name=%s peerURLs=%s clientURLs=%s isLeader=%t%s\n", m.ID, m.Name,
-				strings.Join(m.PeerURLs, ","), strings.Join(m.ClientURLs, ","), m.ID == leader.ID, role)
-		}
-		return err // without a leader, the list is needed most
+func memberList(ctx context.Context, s *session, words []string) error {
+	if err := noWords(words); err != nil {
+		return err
 	}
+	c, err := s.connect(ctx)
+	if err != nil {
+		return err
+	}
+	members, err := c.Members(ctx)
+	if err != nil {
+		return err
+	}
+	leader, err := c.Leader(ctx)
+	if !s.etcdctl && mayLackQuorum(err) { // a line for each endpoint would bury the explanation that follows
+		err = &client.Error{Status: http.StatusServiceUnavailable, Message: "the cluster has no leader"}
+	}
+	if err != nil {
+		if err = fmt.Errorf("Failed to get leader:  %w", err); s.etcdctl {
+			return err
+		}
+	}
+	for _, m := range members {
+		role := ""
+		if m.Role == "replica" || m.Role != "" && !s.etcdctl { // scripts for etcd's client know a standby without it
+			role = " role=" + m.Role
+		}
+		if m.Name == "" {
+			fmt.Fprintf(s.out, "%s[unstarted]: peerURLs=%s%s\n", m.ID, strings.Join(m.PeerURLs, ","), role)
+			continue
+		}
+		fmt.Fprintf(s.out, "%s: name=%s peerURLs=%s clientURLs=%s isLeader=%t%s\n", m.ID, m.Name,
+			strings.Join(m.PeerURLs, ","), strings.Join(m.ClientURLs, ","), m.ID == leader.ID, role)
+	}
+	return err // without a leader, the list is needed most
 }
 
-func memberAdd(*flags) action {
-	return func(ctx context.Context, s *session, words []string) error {
-		if len(words) != 2 {
-			return usage("Provide a name and a single member peerURL")
-		}
-		name, peer := words[0], words[1]
-		if !strings.HasPrefix(peer, "http://") && !strings.HasPrefix(peer, "https://") {
-			return usage("URL scheme must be http or https: " + peer)
-		}
-		c, err := s.connect(ctx)
-		if err != nil {
-			return err
-		}
-		added, err := c.AddMember(ctx, []string{peer})
-		if err != nil {
-			return s.unexpected(err)
-		}
-		fmt.Fprintf(s.out, "Added member named %s with ID %s to cluster\n", name, added.ID)
-		members, err := c.Members(ctx)
-		if err != nil {
-			return err
-		}
-		var pairs []string
-		for _, m := range members {
-			if m.ID == added.ID {
-				m.Name = name
-			}
-			for _, url := range m.PeerURLs {
-				pairs = append(pairs, m.Name+"="+url)
-			}
-		}
-		fmt.Fprintf(s.out, "\nETCD_NAME=%q\nETCD_INITIAL_CLUSTER=%q\nETCD_INITIAL_CLUSTER_STATE=\"existing\"\n",
-			name, strings.Join(pairs, ","))
-		return nil
+func memberAdd(ctx context.Context, s *session, words []string) error {
+	if len(words) != 2 {
+		return usage("Provide a name and a single member peerURL")
 	}
+	name, peer := words[0], words[1]
+	if !strings.HasPrefix(peer, "http://") && !strings.HasPrefix(peer, "https://") {
+		return usage("URL scheme must be http or https: " + peer)
+	}
+	c, err := s.connect(ctx)
+	if err != nil {
+		return err
+	}
+	added, err := c.AddMember(ctx, []string{peer})
+	if err != nil {
+		return s.unexpected(err)
+	}
+	fmt.Fprintf(s.out, "Added member named %s with ID %s to cluster\n", name, added.ID)
+	members, err := c.Members(ctx)
+	if err != nil {
+		return err
+	}
+	var pairs []string
+	for _, m := range members {
+		if m.ID == added.ID {
+			m.Name = name
+		}
+		for _, url := range m.PeerURLs {
+			pairs = append(pairs, m.Name+"="+url)
+		}
+	}
+	fmt.Fprintf(s.out, "\nETCD_NAME=%q\nETCD_INITIAL_CLUSTER=%q\nETCD_INITIAL_CLUSTER_STATE=\"existing\"\n",
+		name, strings.Join(pairs, ","))
+	return nil
 }
 
 // unexpected keeps to etcd's client, which does not read what comes with some statuses.
@@ -102,54 +98,47 @@ func (s *session) unexpected(err error) error {
 	return err
 }
 
-func memberRemove(*flags) action {
-	return func(ctx context.Context, s *session, words []string) error {
-		if len(words) != 1 {
-			return usage("Provide a single member ID")
-		}
-		id := words[0]
-		c, err := s.connect(ctx)
-		if err != nil {
-			return err
-		}
-		members, err := c.Members(ctx)
-		if err != nil {
-			return fmt.Errorf("Error while verifying ID against known members: %w", err)
-		}
-		known := false
-		for _, m := range members {
-			known = known || m.ID == id
-			if m.Name == id {
-				fmt.Fprintf(s.err, "Found a member named %s; if this is correct, please use its ID, eg:\n\t%s member remove %s\n", m.Name, s.name(), m.ID)
-				if s.etcdctl {
-					fmt.Fprint(s.err, "For more details, read the documentation at https://github.com/coreos/etcd/blob/master/Documentation/runtime-configuration.md#remove-a-member\n\n")
-				}
+func memberRemove(ctx context.Context, s *session, words []string) error {
+	if len(words) != 1 {
+		return usage("Provide a single member ID")
+	}
+	id := words[0]
+	c, err := s.connect(ctx)
+	if err != nil {
+		return err
+	}
+	members, err := c.Members(ctx)
+	if err != nil {
+		return fmt.Errorf("Error while verifying ID against known members: %w", err)
+	}
+	known := false
+	for _, m := range members {
+		known = known || m.ID == id
+		if m.Name == id {
+			fmt.Fprintf(s.err, "Found a member named %s; if this is correct, please use its ID, eg:\n\t%s member remove %s\n", m.Name, s.name(), m.ID)
+			if s.etcdctl {
+				fmt.Fprint(s.err, "For more details, read the documentation at https://github.com/coreos/etcd/blob/master/Documentation/runtime-configuration.md#remove-a-member\n\n")
 			}
 		}
-		if !known {
-			return usage("Couldn't find a member in the cluster with an ID of " + id + ".")
-		}
-		if err := c.RemoveMember(ctx, id); err != nil {
-			return fmt.Errorf("Received an error trying to remove member %s: %w", id, s.unexpected(err))
-		}
-		fmt.Fprintf(s.out, "Removed member %s from cluster\n", id)
-		return nil
 	}
+	if !known {
+		return usage("Couldn't find a member in the cluster with an ID of " + id + ".")
+	}
+	if err := c.RemoveMember(ctx, id); err != nil {
+		return fmt.Errorf("Received an error trying to remove member %s: %w", id, s.unexpected(err))
+	}
+	fmt.Fprintf(s.out, "Removed member %s from cluster\n", id)
+	return nil
 }
 
-func memberUpdate(*flags) action {
-	return func(ctx context.Context, s *session, words []string) error {
-		if len(words) != 2 {
-			return usage("Provide an ID and a list of comma separated peerURL (0xabcd http://example.com,http://example1.com)")
-		}
-		c, err := s.connect(ctx)
-		if err != nil {
-			return err
-		}
-		if err := c.UpdateMember(ctx, words[0], splitURLs(words[1])); err != nil {
-			return s.unexpected(err)
-		}
-		fmt.Fprintf(s.out, "Updated member with ID %s in cluster\n", words[0])
-		return nil
+func memberUpdate(ctx context.Context, s *session, words []string) error {
+	if len(words) != 2 {
+		return usage("Provide an ID and a list of comma separated peerURL (0xabcd http://example.com,http://example1.com)")
 	}
+	c, err := s.connect(ctx)
+	if err != nil {
+		return err
+	}
+	err = c.UpdateMember(ctx, words[0], splitURLs(words[1]))
+	return s.acknowledge(s.unexpected(err), "Updated member with ID "+words[0]+" in cluster")
 }

@@ -17,6 +17,7 @@ import (
 	"pando/client"
 	"pando/config"
 	"pando/internal/cli/migrate"
+	"pando/internal/cli/v3conn"
 	"pando/internal/host/datadir"
 )
 
@@ -35,7 +36,7 @@ func migrateCheck(f *flags) action {
 		}
 		cfg, refused := config.Parse(words)
 		var facts migrate.Facts
-		asks := s.namesEndpoints() || s.variable("ENDPOINTS") != "" || len(words) == 0 && s.getenv("ETCD_DATA_DIR") == ""
+		asks := s.namesEndpoints() || s.variable("ENDPOINTS") != "" || len(words) == 0 && os.Getenv("ETCD_DATA_DIR") == ""
 		if asks {
 			var err error
 			if facts, err = s.askCluster(ctx); err != nil {
@@ -72,10 +73,7 @@ func (s *session) askCluster(ctx context.Context) (migrate.Facts, error) {
 	cfg := c.Config()
 	cfg.Endpoints = c.Endpoints()
 	facts, err := migrate.Ask(ctx, cfg)
-	if isUnavailable(err) {
-		err = &failure{status: statusUnreachable, text: errorText(err)}
-	}
-	return facts, err
+	return facts, noContact(err)
 }
 
 // readDirectory replays a data directory on a copy, as a takeover would, and adds what it says.
@@ -164,10 +162,10 @@ func migration(send func(*client.Client, context.Context) (client.Migration, err
 				return s.printMigration(state)
 			case refused != nil && refused.Status == http.StatusNotFound:
 				failed = fmt.Errorf("%s does not run Pando 1.1 or later: give --endpoints a member that does, or see `pando migrate check`", endpoint)
-			case !isUnavailable(err):
+			case !v3conn.Unavailable(err):
 				return err
 			case failed == nil:
-				failed = &failure{status: statusUnreachable, text: errorText(err)}
+				failed = noContact(err)
 			}
 		}
 		return failed

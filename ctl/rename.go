@@ -86,8 +86,11 @@ func (s *session) removeCopied(ctx context.Context, space keyspace.Space, all ke
 		}
 		return w, true
 	})
-	err = space.Write(ctx, removals, keyspace.WriteOptions{Failed: func(w keyspace.Write, err error) error {
-		if s.v3 && !client.IsCode(err, client.CodeTestFailed) {
+	err = space.Write(ctx, removals, keyspace.WriteOptions{Done: func(w keyspace.Write, err error) error {
+		switch {
+		case err == nil:
+			return nil
+		case s.v3 && !client.IsCode(err, client.CodeTestFailed):
 			return fmt.Errorf("%s was copied and stays: %w", s.shown(w.Key), err)
 		}
 		return fmt.Errorf("%s was copied and stays, because it has changed meanwhile: %w", s.shown(w.Key), err)

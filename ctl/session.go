@@ -23,6 +23,7 @@ import (
 	"pando/client"
 	"pando/config"
 	"pando/internal/cli/undo"
+	"pando/internal/cli/v3conn"
 )
 
 // session is one call of the client: who called, what every command is told, and where it writes.
@@ -39,22 +40,21 @@ type session struct {
 	in           io.Reader
 	out          *bufio.Writer // flushed when the command ends, and before it waits
 	err          io.Writer
-	getenv       func(string) string
 }
 
 // variable reads PANDO_NAME, unless that is the server's, or ETCDCTL_NAME.
 func (s *session) variable(name string) string {
 	own := ""
 	if slices.Contains(config.ClientVariables, name) {
-		own = s.getenv("PANDO_" + name)
+		own = os.Getenv("PANDO_" + name)
 	}
-	return cmp.Or(own, s.getenv("ETCDCTL_"+name))
+	return cmp.Or(own, os.Getenv("ETCDCTL_"+name))
 }
 
 // defaultTimeouts replaces the defaults of both timeouts by those of the environment.
 func (s *session) defaultTimeouts(global *flags) error {
 	for name, variable := range map[string]string{"timeout": "PANDO_TIMEOUT", "total-timeout": "PANDO_TOTAL_TIMEOUT"} {
-		if text := s.getenv(variable); text != "" && global.Lookup(name).Value.Set(text) != nil {
+		if text := os.Getenv(variable); text != "" && global.Lookup(name).Value.Set(text) != nil {
 			return fmt.Errorf("%s=%s is not a time such as 30s", variable, text)
 		}
 	}
@@ -67,32 +67,34 @@ func (s *session) connect(ctx context.Context) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.synced(ctx, c)
+	return c, s.sync(ctx, c)
 }
 
-// synced is connect for a client that exists already.
-func (s *session) synced(ctx context.Context, c *client.Client) (*client.Client, error) {
-	if s.noSync {
-		if s.debug {
-			fmt.Fprintf(s.err, "Cluster-Endpoints: %s\n", strings.Join(c.Endpoints(), ", "))
+// sync is connect for a client that exists already.
+func (s *session) sync(ctx context.Context, c *client.Client) error {
+	if !s.noSync {
+		s.debugf("start to sync cluster using endpoints(%s)\n", strings.Join(c.Endpoints(), ","))
+		if _, err := c.Sync(ctx); err != nil {
+			return noContact(err)
 		}
-		return c, nil
+		s.debugf("got endpoints(%s) after sync\n", strings.Join(c.Endpoints(), ","))
 	}
+	s.debugf("Cluster-Endpoints: %s\n", strings.Join(c.Endpoints(), ", "))
+	return nil
+}
+
+func (s *session) debugf(format string, args ...any) {
 	if s.debug {
-		fmt.Fprintf(s.err, "start to sync cluster using endpoints(%s)\n", strings.Join(c.Endpoints(), ","))
+		fmt.Fprintf(s.err, format, args...)
 	}
-	_, err := c.Sync(ctx)
-	switch {
-	case err != nil && isUnavailable(err):
-		return nil, &failure{status: statusUnreachable, text: errorText(err)}
-	case err != nil:
-		return nil, err
+}
+
+// noContact gives the error of a command's first request its exit status, if no endpoint has answered.
+func noContact(err error) error {
+	if v3conn.Unavailable(err) {
+		return &failure{status: statusUnreachable, text: errorText(err)}
 	}
-	if s.debug {
-		fmt.Fprintf(s.err, "got endpoints(%s) after sync\nCluster-Endpoints: %s\n",
-			strings.Join(c.Endpoints(), ","), strings.Join(c.Endpoints(), ", "))
-	}
-	return c, nil
+	return err
 }
 
 // newClient makes a client out of the flags and variables. Nothing is sent.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -73,10 +74,7 @@ func (s *session) listShares(ctx context.Context, c *client.Client) error {
 
 func (s *session) printShares(shared []string, counts map[string]client.Directory) error {
 	delete(counts, probeKey)
-	var names []string
-	for name := range counts {
-		names = append(names, name)
-	}
+	names := slices.Collect(maps.Keys(counts))
 	for _, dir := range shared {
 		if top := "/" + strings.SplitN(dir, "/", 3)[1]; !slices.Contains(names, top) {
 			names = append(names, top)

@@ -41,7 +41,7 @@ func (s *session) through(ctx context.Context, c *client.Client, sync bool, at t
 	defer s.hint(ctx, c, at)(&err)
 	if !s.v3 {
 		if sync {
-			if c, err = s.synced(ctx, c); err != nil {
+			if err := s.sync(ctx, c); err != nil {
 				return err
 			}
 		}
@@ -53,10 +53,8 @@ func (s *session) through(ctx context.Context, c *client.Client, sync bool, at t
 	}
 	defer space.Close()
 	if sync && !s.noSync {
-		if err := space.Sync(ctx); isUnavailable(err) {
-			return &failure{status: statusUnreachable, text: errorText(err)}
-		} else if err != nil {
-			return err
+		if err := space.Sync(ctx); err != nil {
+			return noContact(err)
 		}
 		if s.at != nil || at.past {
 			// Times and the TTLs of shared keys are asked for over HTTP, and each member has its own past.

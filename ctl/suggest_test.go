@@ -16,7 +16,11 @@ func TestConnectionFlags(t *testing.T) {
 		{globals{discoverySRV: "example.com", insecureDiscovery: true, username: "a\nn", passwordFile: "p"}, nil,
 			`--discovery-srv example.com --username $'a\nn' --password-file p --insecure-discovery`},
 	} {
-		s := session{globals: &c.given, getenv: func(name string) string { return c.variables[name] }}
+		for _, name := range []string{"ENDPOINTS", "ENDPOINT", "USERNAME"} {
+			t.Setenv("PANDO_"+name, "")
+			t.Setenv("ETCDCTL_"+name, c.variables["ETCDCTL_"+name])
+		}
+		s := session{globals: &c.given}
 		if got := commandLine(s.connectionFlags()); got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
 		}

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/term"
 
 	"pando/client"
+	"pando/internal/host/wait"
 )
 
 const (
@@ -36,9 +37,7 @@ func top(f *flags) action {
 			if err := s.showTop(ctx, c, *once); err != nil || *once {
 				return err
 			}
-			select {
-			case <-time.After(topPause):
-			case <-ctx.Done():
+			if !wait.Sleep(ctx, topPause) {
 				return context.Cause(ctx)
 			}
 		}

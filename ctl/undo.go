@@ -57,16 +57,10 @@ func undoTree(f *flags) action {
 }
 
 func (u *undoing) check(words []string) error {
-	named := 0
-	for _, given := range []bool{u.before != nil, u.to != nil, u.from != ""} {
-		if given {
-			named++
-		}
-	}
 	switch {
 	case len(words) != 1 || words[0] == "":
 		return usage("Error:  one directory is required; / stands for all keys")
-	case named != 1:
+	case !exactlyOne(u.before != nil, u.to != nil, u.from != ""):
 		return usage("Error:  say how far to go back, with one of --before INDEX, --to TIME and --from BACKUP")
 	case u.to != nil && u.to.Index != nil:
 		return usage(fmt.Sprintf("Error:  --to takes a time, a while such as 10m, or a Unix time such as @%d. "+

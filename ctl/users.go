@@ -11,14 +11,27 @@ import (
 	"pando/internal/cli/keyspace"
 )
 
-// named is an action about one user or role.
-func named(kind string, do func(ctx context.Context, s *session, c keyspace.Accounts, name string) error) action {
+// accountAction carries a command out for one user or role.
+type accountAction func(ctx context.Context, s *session, c keyspace.Accounts, name string) error
+
+func onUser(do accountAction) definition { return noFlags(named("username", do)) }
+func onRole(do accountAction) definition { return noFlags(named("role name", do)) }
+
+func named(kind string, do accountAction) action {
 	return func(ctx context.Context, s *session, words []string) error {
 		if len(words) != 1 {
 			return usage("Please provide a " + kind)
 		}
 		return s.on(ctx, target{}, func(space keyspace.Space) error { return do(ctx, s, space.Accounts(), words[0]) })
 	}
+}
+
+// acknowledge prints a line if a change has succeeded, and returns its error otherwise.
+func (s *session) acknowledge(err error, line string) error {
+	if err == nil {
+		fmt.Fprintln(s.out, line)
+	}
+	return err
 }
 
 // list prints names, a line each.
@@ -40,63 +53,43 @@ func list(names func(keyspace.Accounts, context.Context) ([]string, error)) acti
 func userList(*flags) action { return list(keyspace.Accounts.Users) }
 func roleList(*flags) action { return list(keyspace.Accounts.Roles) }
 
-func userGet(*flags) action {
-	return named("username", func(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
-		u, err := c.User(ctx, name)
-		if err != nil {
-			return err
-		}
-		// etcd's client has as many blanks more in front of the roles as there are roles.
-		fmt.Fprintf(s.out, "User: %s\nRoles: %s%s\n", u.Name, strings.Repeat(" ", len(u.Roles)), strings.Join(u.Roles, " "))
-		return nil
-	})
+func userGet(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
+	u, err := c.User(ctx, name)
+	if err != nil {
+		return err
+	}
+	// etcd's client has as many blanks more in front of the roles as there are roles.
+	fmt.Fprintf(s.out, "User: %s\nRoles: %s%s\n", u.Name, strings.Repeat(" ", len(u.Roles)), strings.Join(u.Roles, " "))
+	return nil
 }
 
-func userAdd(*flags) action {
-	return named("username", func(ctx context.Context, s *session, c keyspace.Accounts, given string) error {
-		name, password, complete := strings.Cut(given, ":")
-		if _, err := c.User(ctx, name); err == nil {
-			return usage("User " + name + " already exists")
-		}
-		if !complete {
-			var err error
-			if password, err = s.ask("New password: "); err != nil {
-				return fmt.Errorf("Error reading password: %w", err)
-			}
-		}
-		if err := c.AddUser(ctx, name, password); err != nil {
-			return err
-		}
-		fmt.Fprintf(s.out, "User %s created\n", name)
-		return nil
-	})
-}
-
-func userRemove(*flags) action {
-	return named("username", func(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
-		if err := c.RemoveUser(ctx, name); err != nil {
-			return err
-		}
-		fmt.Fprintf(s.out, "User %s removed\n", name)
-		return nil
-	})
-}
-
-func userPasswd(*flags) action {
-	return named("username", func(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
-		if _, err := c.User(ctx, name); err != nil {
-			return err
-		}
-		password, err := s.ask("New password: ")
-		if err != nil {
+func userAdd(ctx context.Context, s *session, c keyspace.Accounts, given string) error {
+	name, password, complete := strings.Cut(given, ":")
+	if _, err := c.User(ctx, name); err == nil {
+		return usage("User " + name + " already exists")
+	}
+	if !complete {
+		var err error
+		if password, err = s.ask("New password: "); err != nil {
 			return fmt.Errorf("Error reading password: %w", err)
 		}
-		if err := c.SetPassword(ctx, name, password); err != nil {
-			return err
-		}
-		fmt.Fprintln(s.out, "Password updated")
-		return nil
-	})
+	}
+	return s.acknowledge(c.AddUser(ctx, name, password), "User "+name+" created")
+}
+
+func userRemove(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
+	return s.acknowledge(c.RemoveUser(ctx, name), "User "+name+" removed")
+}
+
+func userPasswd(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
+	if _, err := c.User(ctx, name); err != nil {
+		return err
+	}
+	password, err := s.ask("New password: ")
+	if err != nil {
+		return fmt.Errorf("Error reading password: %w", err)
+	}
+	return s.acknowledge(c.SetPassword(ctx, name, password), "Password updated")
 }
 
 func userGrant(f *flags) action  { return changeRoles(f, keyspace.Accounts.GrantUser) }
@@ -113,54 +106,36 @@ func changeRoles(f *flags, change func(keyspace.Accounts, context.Context, strin
 			if _, err := c.User(ctx, name); err != nil {
 				return err
 			}
-			if err := change(c, ctx, name, names); err != nil {
-				return err
-			}
-			fmt.Fprintf(s.out, "User %s updated\n", name)
-			return nil
+			return s.acknowledge(change(c, ctx, name, names), "User "+name+" updated")
 		})(ctx, s, words)
 	}
 }
 
-func roleGet(*flags) action {
-	return named("role name", func(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
-		r, err := c.Role(ctx, name)
-		if err != nil {
-			return err
-		}
-		fmt.Fprintf(s.out, "Role: %s\nKV Read:\n", r.Role)
-		for _, pattern := range r.Permissions.KV.Read {
-			fmt.Fprintf(s.out, "\t%s\n", pattern)
-		}
-		fmt.Fprintln(s.out, "KV Write:")
-		for _, pattern := range r.Permissions.KV.Write {
-			fmt.Fprintf(s.out, "\t%s\n", pattern)
-		}
-		return nil
-	})
+func roleGet(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
+	r, err := c.Role(ctx, name)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(s.out, "Role: %s\nKV Read:\n", r.Role)
+	for _, pattern := range r.Permissions.KV.Read {
+		fmt.Fprintf(s.out, "\t%s\n", pattern)
+	}
+	fmt.Fprintln(s.out, "KV Write:")
+	for _, pattern := range r.Permissions.KV.Write {
+		fmt.Fprintf(s.out, "\t%s\n", pattern)
+	}
+	return nil
 }
 
-func roleAdd(*flags) action {
-	return named("role name", func(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
-		if _, err := c.Role(ctx, name); err == nil {
-			return usage("Role " + name + " already exists")
-		}
-		if err := c.AddRole(ctx, name); err != nil {
-			return err
-		}
-		fmt.Fprintf(s.out, "Role %s created\n", name)
-		return nil
-	})
+func roleAdd(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
+	if _, err := c.Role(ctx, name); err == nil {
+		return usage("Role " + name + " already exists")
+	}
+	return s.acknowledge(c.AddRole(ctx, name), "Role "+name+" created")
 }
 
-func roleRemove(*flags) action {
-	return named("role name", func(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
-		if err := c.RemoveRole(ctx, name); err != nil {
-			return err
-		}
-		fmt.Fprintf(s.out, "Role %s removed\n", name)
-		return nil
-	})
+func roleRemove(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
+	return s.acknowledge(c.RemoveRole(ctx, name), "Role "+name+" removed")
 }
 
 func roleGrant(f *flags) action  { return changeRights(f, keyspace.Accounts.GrantRole) }
@@ -181,11 +156,7 @@ func changeRights(f *flags, change func(keyspace.Accounts, context.Context, stri
 			if _, err := c.Role(ctx, name); err != nil {
 				return err
 			}
-			if err := change(c, ctx, name, rights); err != nil {
-				return err
-			}
-			fmt.Fprintf(s.out, "Role %s updated\n", name)
-			return nil
+			return s.acknowledge(change(c, ctx, name, rights), "Role "+name+" updated")
 		})(ctx, s, words)
 	}
 }
@@ -197,13 +168,7 @@ func (s *session) rightsOf(pattern string, read, write, both bool) (client.Grant
 	if clean := canonical(pattern); clean != pattern && !s.v3 {
 		return client.Grants{}, fmt.Errorf("Not canonical path; please use `-path=%s`", clean)
 	}
-	chosen := 0
-	for _, b := range []bool{read, write, both} {
-		if b {
-			chosen++
-		}
-	}
-	if chosen != 1 {
+	if !exactlyOne(read, write, both) {
 		return client.Grants{}, errors.New("Please specify exactly one of -read, -write or -readwrite")
 	}
 	var g client.Grants
@@ -225,10 +190,8 @@ func canonical(key string) string {
 	return clean
 }
 
-func authEnable(*flags) action {
-	return func(ctx context.Context, s *session, words []string) error {
-		return switchAuth(s.enableAuth, "Authentication Enabled")(ctx, s, words)
-	}
+func authEnable(ctx context.Context, s *session, words []string) error {
+	return s.switchAuth(ctx, words, s.enableAuth, "Authentication Enabled")
 }
 
 // enableAuth switches v2's passwords on, and says what clients without one may still do. The role
@@ -249,21 +212,16 @@ func (s *session) enableAuth(c keyspace.Accounts, ctx context.Context) error {
 	return err
 }
 
-func authDisable(*flags) action {
-	return switchAuth(keyspace.Accounts.DisableAuth, "Authentication Disabled")
+func authDisable(ctx context.Context, s *session, words []string) error {
+	return s.switchAuth(ctx, words, keyspace.Accounts.DisableAuth, "Authentication Disabled")
 }
 
-func switchAuth(change func(keyspace.Accounts, context.Context) error, done string) action {
-	return func(ctx context.Context, s *session, words []string) error {
-		if err := noWords(words); err != nil {
-			return err
-		}
-		return s.on(ctx, target{key: keyspace.Root}, func(space keyspace.Space) error {
-			if err := change(space.Accounts(), ctx); err != nil {
-				return err
-			}
-			fmt.Fprintln(s.out, done)
-			return nil
-		})
+func (s *session) switchAuth(ctx context.Context, words []string,
+	change func(keyspace.Accounts, context.Context) error, done string) error {
+	if err := noWords(words); err != nil {
+		return err
 	}
+	return s.on(ctx, target{key: keyspace.Root}, func(space keyspace.Space) error {
+		return s.acknowledge(change(space.Accounts(), ctx), done)
+	})
 }

@@ -2,9 +2,12 @@ package keyspace
 
 import (
 	"fmt"
+	"path"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
 // Root is the directory that has all keys.
@@ -22,6 +25,14 @@ func withSlash(dir string) string { return strings.TrimSuffix(dir, "/") + "/" }
 
 // Within reports whether a key is a directory, or lies in it.
 func Within(key, dir string) bool { return key == dir || strings.HasPrefix(key, Prefix(dir)) }
+
+// MarkAbove marks the directories that a key of the v2 API is in.
+func MarkAbove(dirs map[string]bool, key string) {
+	for strings.HasPrefix(key, "/") && key != Root && !dirs[path.Dir(key)] {
+		key = path.Dir(key)
+		dirs[key] = true
+	}
+}
 
 // Move returns the place in the directory to of a key that is in the directory from.
 func Move(key, from, to string) string {
@@ -54,17 +65,7 @@ func Top(key string) string {
 const noEnd = "\x00"
 
 // prefixEnd is the lowest key after all that begin with a prefix.
-func prefixEnd(prefix string) string {
-	end := []byte(prefix)
-	for len(end) > 0 && end[len(end)-1] == 0xff {
-		end = end[:len(end)-1]
-	}
-	if len(end) == 0 {
-		return noEnd
-	}
-	end[len(end)-1]++
-	return string(end)
-}
+func prefixEnd(prefix string) string { return clientv3.GetPrefixRangeEnd(prefix) }
 
 // span is a range of v3 keys. An empty end stands for the one key from.
 type span struct{ from, end string }

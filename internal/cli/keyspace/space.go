@@ -82,27 +82,18 @@ type WriteOptions struct {
 	// Foreign says that the nodes come from a file or another cluster. Their TTLs get new leases,
 	// and v2 keys are written several at a time. Otherwise a node keeps its lease.
 	Foreign bool
-	// Failed, if any, is asked about a write that failed. If it returns nil, the others go on.
-	Failed func(Write, error) error
-	// Done, if any, is called for each write, from any goroutine.
-	Done func()
-	// Made, if any, is called like Done for each write that has not failed.
-	Made func(Write)
+	// Done, if any, gets the outcome of each write, from any goroutine. It returns nil after a
+	// success. If it does so after a failure, the other writes go on.
+	Done func(Write, error) error
 }
 
 // finish reports the outcome of one write.
 func (o WriteOptions) finish(w Write, err error) error {
-	if o.Done != nil {
-		o.Done()
+	if w.Remove && client.IsCode(err, client.CodeKeyNotFound) {
+		err = nil
 	}
-	switch {
-	case err == nil, w.Remove && client.IsCode(err, client.CodeKeyNotFound):
-		if o.Made != nil {
-			o.Made(w)
-		}
-		return nil
-	case o.Failed != nil:
-		return o.Failed(w, err)
+	if o.Done != nil {
+		return o.Done(w, err)
 	}
 	return err
 }

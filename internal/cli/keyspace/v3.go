@@ -17,6 +17,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/v3conn"
+	"pando/store"
 )
 
 // V3 is the keys of the v3 API.
@@ -56,19 +57,9 @@ func nodeOf(kv *mvccpb.KeyValue) *client.Node {
 	}
 }
 
-// codeRootReadOnly is v2's refusal to remove the root.
-const codeRootReadOnly = 107
-
 // keyError is the error that the v2 API has for the same case.
 func keyError(code int, cause string, revision int64) error {
-	message := map[int]string{
-		client.CodeKeyNotFound: "Key not found",
-		client.CodeTestFailed:  "Compare failed",
-		client.CodeNotFile:     "Not a file",
-		client.CodeNodeExists:  "Key already exists",
-		codeRootReadOnly:       "Root is read only",
-		client.CodeCleared:     "The event in requested index is outdated and cleared",
-	}[code]
+	message := store.NewError(code, "", 0).Message
 	return &client.Error{
 		Code: code, Message: message, Cause: Printable(cause), Index: uint64(revision), Status: http.StatusBadRequest,
 	}

@@ -203,7 +203,10 @@ func TestLowLimits(t *testing.T) {
 		{Node: &client.Node{Key: "/1/1"}, Remove: true, PrevIndex: 1},
 		{Node: &client.Node{Key: "/huge", Value: strings.Repeat("v", 30_000)}},
 		{Node: &client.Node{Key: "/new/2"}, Exist: client.Absent},
-	}), keyspace.WriteOptions{Failed: func(w keyspace.Write, _ error) error {
+	}), keyspace.WriteOptions{Done: func(w keyspace.Write, err error) error {
+		if err == nil {
+			return nil
+		}
 		blamed = append(blamed, w.Key)
 		return nil
 	}}))

@@ -7,6 +7,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/v3conn"
+	"pando/store"
 )
 
 // Delete implements Space.
@@ -54,7 +55,7 @@ func (r *reader) deleteMost(ctx context.Context, s span) (rest string, err error
 // deleteBelow removes a directory with the key of its name. It returns nil if no key is below it.
 func (v *V3) deleteBelow(ctx context.Context, dir string) (*client.Response, error) {
 	if dir == Root {
-		return nil, keyError(codeRootReadOnly, Root, 0)
+		return nil, keyError(store.CodeRootReadOnly, Root, 0)
 	}
 	below := prefixSpan(Prefix(dir))
 	r := reader{v: v, o: ReadOptions{GetOptions: client.GetOptions{Quorum: true}, NoValues: true, Live: true}}

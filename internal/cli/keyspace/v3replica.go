@@ -67,10 +67,12 @@ func (r *v3Replica) Repeat(ctx context.Context, writes []Write) (written int, er
 			return 0, err
 		}
 	}
-	w := r.to.newWriter(r, WriteOptions{
-		Done:   func() { written++ },
-		Failed: func(w Write, err error) error { return fmt.Errorf("%s: %w", Printable(w.Key), err) },
-	})
+	w := r.to.newWriter(r, WriteOptions{Done: func(w Write, err error) error {
+		if written++; err != nil {
+			return fmt.Errorf("%s: %w", Printable(w.Key), err)
+		}
+		return nil
+	}})
 	w.skipSame = true
 	err = w.write(ctx, Each(writes))
 	return written, err

@@ -14,6 +14,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/v3conn"
+	"pando/internal/host/wait"
 )
 
 const (
@@ -75,9 +76,7 @@ func (v *V3) Follow(ctx context.Context, key string, o FollowOptions, tell func(
 		if o.Trouble != nil {
 			o.Trouble(err)
 		}
-		select { // not all who have lost a server come back at the same moment
-		case <-time.After(pause/2 + rand.N(pause)):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pause/2+rand.N(pause)) { // not all who have lost a server come back at the same moment
 			return context.Cause(ctx)
 		}
 	}

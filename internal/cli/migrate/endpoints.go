@@ -49,7 +49,7 @@ func Ask(ctx context.Context, cfg client.Config) (Facts, error) {
 	}
 	var v2 struct{ Members []listed }
 	if strings.HasPrefix(version.Server, "2.") {
-		_, err = a.get(ctx, endpoint+"/v2/members", &v2)
+		_, err = a.do(ctx, http.MethodGet, endpoint+"/v2/members", &v2)
 	} else {
 		v2.Members, f.V3Auth, err = a.askV3(ctx, endpoint)
 	}
@@ -57,7 +57,7 @@ func Ask(ctx context.Context, cfg client.Config) (Facts, error) {
 		return f, fmt.Errorf("cannot list the members: %w", err)
 	}
 	var root struct{ Node struct{ Nodes []struct{} } }
-	status, _ := a.get(ctx, endpoint+"/v2/keys/", &root) // the API may be off
+	status, _ := a.do(ctx, http.MethodGet, endpoint+"/v2/keys/", &root) // the API may be off
 	f.V2Keys = len(root.Node.Nodes) > 0 || status == http.StatusUnauthorized
 	ask := v3conn.Identify(cfg)
 	origin, err := ask(ctx, endpoint)
@@ -82,7 +82,7 @@ func Ask(ctx context.Context, cfg client.Config) (Facts, error) {
 func (a asker) version(ctx context.Context, endpoints []string) (endpoint string, p etcd3.Program, err error) {
 	failed := &client.UnavailableError{}
 	for _, endpoint := range endpoints {
-		if _, err = a.get(ctx, endpoint+"/version", &p); err == nil {
+		if _, err = a.do(ctx, http.MethodGet, endpoint+"/version", &p); err == nil {
 			return endpoint, p, nil
 		}
 		failed.Failures = append(failed.Failures, err)
@@ -96,11 +96,7 @@ func (a asker) identify(ctx context.Context, found Member, endpoint string) Memb
 	if err != nil {
 		return found
 	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, endpoint+"/v2/snapshot", nil)
-	if err != nil {
-		return found
-	}
-	if status, _ := a.do(r, new(any)); status == http.StatusMethodNotAllowed {
+	if status, _ := a.do(ctx, http.MethodPost, endpoint+"/v2/snapshot", new(any)); status == http.StatusMethodNotAllowed {
 		found.Pando = true
 	} else {
 		found.Version = p.Server
@@ -108,15 +104,11 @@ func (a asker) identify(ctx context.Context, found Member, endpoint string) Memb
 	return found
 }
 
-func (a asker) get(ctx context.Context, url string, into any) (status int, err error) {
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+func (a asker) do(ctx context.Context, method, url string, into any) (status int, err error) {
+	r, err := http.NewRequestWithContext(ctx, method, url, nil)
 	if err != nil {
 		return 0, err
 	}
-	return a.do(r, into)
-}
-
-func (a asker) do(r *http.Request, into any) (status int, err error) {
 	resp, err := a.http.Do(r)
 	if err != nil {
 		return 0, err

@@ -13,6 +13,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
+	"pando/internal/host/wait"
 )
 
 // ErrChanged says that a key has changed since the plan was made.
@@ -68,8 +69,7 @@ func (p *Plan) Apply(ctx context.Context, space keyspace.Space, report Report) e
 	}
 	return space.Write(ctx, keyspace.Each(writes), keyspace.WriteOptions{
 		Foreign: true, // and so without a lease
-		Made:    func(w keyspace.Write) { report(changes[w.Key], nil) },
-		Failed:  func(w keyspace.Write, err error) error { return done(changes[w.Key], err) },
+		Done:    func(w keyspace.Write, err error) error { return done(changes[w.Key], err) },
 	})
 }
 
@@ -116,25 +116,20 @@ const writers = 64
 func applyRound(ctx context.Context, c *client.Client, round []Change, done func(Change, error) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	var mu sync.Mutex // guards round and done
-	next := func() (ch Change, ok bool) {
-		mu.Lock()
-		defer mu.Unlock()
-		if ok = len(round) > 0 && ctx.Err() == nil; ok {
-			ch, round = round[0], round[1:]
-		}
-		return ch, ok
-	}
+	var mu sync.Mutex // guards done
 	var running sync.WaitGroup
-	for range min(writers, len(round)) {
+	slots := make(chan struct{}, writers)
+	for _, ch := range round {
+		if slots <- struct{}{}; ctx.Err() != nil {
+			break
+		}
 		running.Go(func() {
-			for ch, ok := next(); ok; ch, ok = next() {
-				err := applyPatiently(ctx, c, ch)
-				mu.Lock()
-				if err := done(ch, err); err != nil {
-					cancel(err)
-				}
-				mu.Unlock()
+			defer func() { <-slots }()
+			err := applyPatiently(ctx, c, ch)
+			mu.Lock()
+			defer mu.Unlock()
+			if err := done(ch, err); err != nil {
+				cancel(err)
 			}
 		})
 	}
@@ -158,9 +153,7 @@ func applyPatiently(ctx context.Context, c *client.Client, ch Change) error {
 		if err == nil || err == ErrChanged || refused(err) || attempt == attempts {
 			return err
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pause) {
 			return context.Cause(ctx)
 		}
 	}

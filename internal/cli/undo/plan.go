@@ -1,7 +1,7 @@
 package undo
 
 import (
-	"path"
+	"cmp"
 	"slices"
 	"strings"
 
@@ -17,12 +17,7 @@ type Change struct {
 }
 
 // Node is what the change writes, or else what it removes.
-func (c Change) Node() *client.Node {
-	if c.Then != nil {
-		return c.Then
-	}
-	return c.Now
-}
+func (c Change) Node() *client.Node { return cmp.Or(c.Then, c.Now) }
 
 // Sign is + for what is created, ~ for another value and - for what is removed.
 func (c Change) Sign() byte {
@@ -60,7 +55,7 @@ func NewPlan(dir string, now, then *Side) (*Plan, error) {
 		case hidden && (now.noHidden || then.noHidden): // one side cannot tell
 		case leased(a) || leased(b) || now.expires(key) || then.expires(key):
 			if a != nil {
-				markAbove(staying, key)
+				keyspace.MarkAbove(staying, key)
 			}
 			if a != nil && !a.Dir || b != nil && !b.Dir {
 				p.LeftAlone++
@@ -70,15 +65,15 @@ func NewPlan(dir string, now, then *Side) (*Plan, error) {
 				p.Changes = append(p.Changes, Change{Now: a, Then: b})
 			}
 		case a != nil && !a.Dir && now.IsShared(key) && !then.IsShared(key):
-			markAbove(staying, key)
+			keyspace.MarkAbove(staying, key)
 			p.SharedSince++
 		default:
 			if a != nil {
-				markAbove(emptied, key)
+				keyspace.MarkAbove(emptied, key)
 				p.Changes = append(p.Changes, Change{Now: a})
 			}
 			if b != nil {
-				markAbove(filled, key)
+				keyspace.MarkAbove(filled, key)
 				p.Changes = append(p.Changes, Change{Then: b})
 			}
 		}
@@ -88,14 +83,6 @@ func NewPlan(dir string, now, then *Side) (*Plan, error) {
 }
 
 func leased(n *client.Node) bool { return n != nil && n.Lease != 0 }
-
-// markAbove marks the directories that a key of the v2 API is in.
-func markAbove(dirs map[string]bool, key string) {
-	for strings.HasPrefix(key, "/") && key != keyspace.Root && !dirs[path.Dir(key)] {
-		key = path.Dir(key)
-		dirs[key] = true
-	}
-}
 
 // settleDirectories keeps the directories in which something stays, and finds the implied ones.
 func (p *Plan) settleDirectories(staying, filled, emptied map[string]bool) {

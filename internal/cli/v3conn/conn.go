@@ -23,6 +23,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cluster/identity"
+	"pando/internal/host/wait"
 )
 
 const (
@@ -159,9 +160,7 @@ func (c *Conn) Invoke(ctx context.Context, method string, request, reply any, o 
 		if !Unavailable(err) || !errors.Is(err, rpctypes.ErrNoLeader) || time.Now().After(end) {
 			return err
 		}
-		select {
-		case <-time.After(electionPause):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, electionPause) {
 			return context.Cause(ctx)
 		}
 	}
