@@ -20,6 +20,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,8 +67,11 @@ func Run(ctx context.Context, o *Options, progress io.Writer) (*Result, error) {
 			return nil, err
 		}
 	}
-	if r.kind.adapt != nil {
-		r.kind.adapt(r.Options)
+	switch r.Workload {
+	case "watch-one": // one write at a time
+		r.Clients, r.Connections = 1, 1
+	case "fill": // each key once
+		r.Count = min(cmp.Or(r.Count, int64(r.Keys)), int64(r.Keys))
 	}
 	if r.kind.reads || r.kind.owned {
 		if err := r.prepare(ctx); err != nil {
@@ -155,10 +159,10 @@ func (w *work) do(ctx context.Context, clients, connections int) (time.Duration,
 	defer giveUp()
 	w.hard = hard
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(interruptTime, giveUp) })()
+	defer w.disconnect()
 	if err := w.connect(ctx, connections); err != nil {
 		return 0, err
 	}
-	defer w.disconnect()
 	w.run.servers.start()
 	w.pace.begin()
 	if w.pace.length > 0 {
@@ -230,11 +234,9 @@ func (w *work) connect(ctx context.Context, connections int) error {
 		}
 		w.conns <- c
 		if ctx.Err() != nil {
-			w.disconnect()
 			return errInterrupted
 		}
 		if err := c.open(w.hard); err != nil {
-			w.disconnect()
 			return err
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"pando/internal/host/wait"
 )
 
 // client makes requests one after the other. It belongs to the goroutine of its loop.
@@ -89,12 +91,8 @@ func (c *client) fail(err error) {
 		err = errors.New("not answered in time after the end of the run")
 	}
 	c.rec.failed(err, 1)
-	var answer *answerError
-	if !errors.As(err, &answer) {
-		select {
-		case <-c.hard.Done():
-		case <-time.After(errorPause):
-		}
+	if _, answered := errors.AsType[*answerError](err); !answered {
+		wait.Sleep(c.hard, errorPause)
 	}
 }
 

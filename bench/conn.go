@@ -137,8 +137,7 @@ func (c *conn) open(ctx context.Context) error {
 // broken closes the connection and returns its error without our port, which would make each a kind of its own.
 func (c *conn) broken(err error) error {
 	c.close()
-	var op *net.OpError
-	if errors.As(err, &op) {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
 		op.Source = nil
 	}
 	return err

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"pando/internal/host/wait"
 )
 
 const (
@@ -125,10 +127,7 @@ func (c *crowd) watch(w *watcher, waits chan<- error) {
 		}
 		if err = c.register(w); err != nil && c.ctx.Err() == nil {
 			c.run.rec.failed(fmt.Errorf("watch: %w", err), 1)
-			select {
-			case <-time.After(errorPause):
-			case <-c.ctx.Done():
-			}
+			wait.Sleep(c.ctx, errorPause)
 		}
 	}
 }
@@ -171,10 +170,7 @@ func (c *crowd) event(w *watcher, err error) {
 	}
 	if c.run.Workload == "watch-one" {
 		c.arrived <- arrival{now, err} // as many as it holds
-		select {
-		case <-c.again:
-		case <-c.ctx.Done():
-		}
+		wait.For(c.ctx, c.again)
 		return
 	}
 	began := w.began.Swap(0)

@@ -63,8 +63,7 @@ func (r *recorder) done(client int, latency time.Duration) {
 // failed counts n requests that failed for the same reason.
 func (r *recorder) failed(err error, n int64) {
 	kind := err.Error()
-	var answer *answerError
-	if errors.As(err, &answer) {
+	if answer, ok := errors.AsType[*answerError](err); ok {
 		kind = fmt.Sprintf("%s: %d", answer.method, answer.status)
 	}
 	r.errMu.Lock()

@@ -23,9 +23,9 @@ var workloadsV3 = map[string]workload{
 	"list":       {about: "all keys in one answer", step: listV3, reads: true},
 	"renew":      {about: "renewals; each client has a lease and a stream", step: renew},
 	"lease":      {about: "a lease is granted, gets a key and is revoked", step: grantPutRevoke},
-	"watch-one":  {about: "writes to one key that all watchers wait for, one write at a time", step: watchOne, watches: true, adapt: oneWriter},
+	"watch-one":  {about: "writes to one key that all watchers wait for, one write at a time", step: watchOne, watches: true},
 	"watch-each": {about: "writes to keys with one watcher each", step: watchEach, watches: true},
-	"fill":       {about: "writes each key once", step: create, adapt: countKeys},
+	"fill":       {about: "writes each key once", step: create},
 }
 
 // keyV3 has a fixed length, so that keys are sorted by their numbers.

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"slices"
 	"time"
+
+	"pando/internal/host/wait"
 )
 
 // watchEach writes the key of a watcher that waits; the watcher records.
@@ -43,18 +45,13 @@ func (c *client) begun() time.Time {
 
 // drain waits for the events of writes that were made.
 func (c *crowd) drain(hard context.Context) {
-	look := time.NewTicker(errorPause)
-	defer look.Stop()
-	late := time.After(watchPatience)
+	ctx, cancel := context.WithTimeout(hard, watchPatience)
+	defer cancel()
 	for c.pending.Load() > 0 {
-		select {
-		case <-look.C:
-			continue
-		case <-late:
-		case <-hard.Done():
+		if !wait.Sleep(ctx, errorPause) {
+			c.run.rec.failed(errors.New("watch: no event came"), c.pending.Load())
+			return
 		}
-		c.run.rec.failed(errors.New("watch: no event came"), c.pending.Load())
-		return
 	}
 }
 

@@ -23,10 +23,9 @@ var errNoIndex = errors.New("cas: no modifiedIndex was found in the answer, whos
 type workload struct {
 	about   string
 	step    step
-	reads   bool           // the keys are written before
-	owned   bool           // they are, and each belongs to one client
-	watches bool           // it has watchers
-	adapt   func(*Options) // changes options that have no choice here
+	reads   bool // the keys are written before
+	owned   bool // they are, and each belongs to one client
+	watches bool // it has watchers
 }
 
 var workloads = map[string]workload{
@@ -36,11 +35,11 @@ var workloads = map[string]workload{
 	"cas":        {about: "compare-and-swap by prevIndex; each client swaps keys of its own", step: swap, owned: true},
 	"mixed":      {about: "reads and writes of random keys, see --reads", step: mixed, reads: true},
 	"post":       {about: "in-order keys, all in one directory", step: post},
-	"watch-one":  {about: "writes to one key that all watchers wait for, one write at a time", step: watchOne, watches: true, adapt: oneWriter},
+	"watch-one":  {about: "writes to one key that all watchers wait for, one write at a time", step: watchOne, watches: true},
 	"watch-each": {about: "writes to keys with one watcher each", step: watchEach, watches: true},
 	"ttl":        {about: "writes of random keys that expire after 1 to 5 s if not written again", step: putTTL},
 	"list":       {about: "recursive reads of the directory that has all keys", step: list, reads: true},
-	"fill":       {about: "writes each key once", step: create, adapt: countKeys},
+	"fill":       {about: "writes each key once", step: create},
 }
 
 // workloads are those of the chosen API.
@@ -59,14 +58,6 @@ func aboutWorkloads(workloads map[string]workload) string {
 	}
 	return b.String()
 }
-
-func countKeys(o *Options) {
-	if o.Count == 0 || o.Count > int64(o.Keys) {
-		o.Count = int64(o.Keys)
-	}
-}
-
-func oneWriter(o *Options) { o.Clients, o.Connections = 1, 1 }
 
 // anyKey chooses among all keys.
 func (c *client) anyKey() int { return c.random.IntN(c.run.Keys) }

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/http/httptrace"
@@ -198,6 +197,8 @@ type reply struct {
 	cancel   context.CancelCauseFunc
 }
 
+func (r *reply) Read(p []byte) (int, error) { return r.Body.Read(p) }
+
 // Close lets go of the connection.
 func (r *reply) Close() error {
 	err := r.Body.Close()
@@ -296,10 +297,4 @@ func withoutPassword(endpoint string) string {
 		return u.Redacted()
 	}
 	return endpoint
-}
-
-// readAll reads an answer to its end.
-func (r *reply) readAll() ([]byte, error) {
-	defer r.Close()
-	return io.ReadAll(r.Body)
 }

@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"hash/maphash"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strings"
 	"time"
+
+	"pando/internal/host/wait"
 )
 
 // FollowOptions say what is followed, and for how long.
@@ -78,8 +81,7 @@ func (f *follower) retry(ctx context.Context, step func(context.Context) error) 
 			f.reached, f.failed = time.Now(), false
 			return nil
 		}
-		var told toldError
-		if errors.As(err, &told) {
+		if told, ok := errors.AsType[toldError](err); ok {
 			return told.error
 		}
 		if ctx.Err() != nil {
@@ -93,9 +95,7 @@ func (f *follower) retry(ctx context.Context, step func(context.Context) error) 
 			f.o.Trouble(err)
 		}
 		// Not all who have lost a server come back at the same moment.
-		select {
-		case <-time.After(pause/2 + rand.N(pause)):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pause/2+rand.N(pause)) {
 			return context.Cause(ctx)
 		}
 	}
@@ -197,8 +197,7 @@ func stateOf(seed maphash.Seed, n *Node) state {
 // an empty listing.
 func (f *follower) read(ctx context.Context) (listing, uint64, error) {
 	r, err := f.client.Get(ctx, f.key, GetOptions{Recursive: f.o.Recursive, Quorum: true})
-	var refused *Error
-	if errors.As(err, &refused) && refused.Code == CodeKeyNotFound {
+	if refused, ok := errors.AsType[*Error](err); ok && refused.Code == CodeKeyNotFound {
 		return nil, refused.Index, nil
 	}
 	if err != nil {
@@ -266,11 +265,7 @@ func (f *follower) remember(event *Response) {
 		delete(f.known, n.Key)
 		if n.Dir {
 			below := strings.TrimSuffix(n.Key, "/") + "/"
-			for key := range f.known {
-				if strings.HasPrefix(key, below) {
-					delete(f.known, key)
-				}
-			}
+			maps.DeleteFunc(f.known, func(key string, _ state) bool { return strings.HasPrefix(key, below) })
 		}
 	default:
 		f.known[n.Key] = stateOf(f.seed, n)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 )
@@ -26,7 +27,8 @@ func (c *Client) Health(ctx context.Context) (Health, error) {
 	if err != nil {
 		return Health{}, err
 	}
-	body, err := resp.readAll()
+	defer resp.Close()
+	body, err := io.ReadAll(resp)
 	if err != nil {
 		return Health{}, err
 	}

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"encoding/json"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -199,17 +198,13 @@ func (c *Client) key(ctx context.Context, r request) (*Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !succeeded(resp.StatusCode) {
-		return nil, readError(resp)
-	}
-	defer resp.Close()
 	return readResponse(resp)
 }
 
-// readResponse reads one event of an answer.
+// readResponse reads the event or the refusal in an answer, and closes it.
 func readResponse(resp *reply) (*Response, error) {
 	r := &Response{}
-	if err := json.NewDecoder(resp.Body).Decode(r); err != nil {
+	if err := resp.decode(r); err != nil {
 		return nil, err
 	}
 	r.Node.Decode()

@@ -134,8 +134,7 @@ func (c *Client) askPast(ctx context.Context, path string, at At, query url.Valu
 
 func decodePast(resp *reply, answer any) error {
 	if succeeded(resp.StatusCode) {
-		defer resp.Close()
-		return json.NewDecoder(resp.Body).Decode(answer)
+		return resp.decode(answer)
 	}
 	var body bytes.Buffer
 	resp.Body = struct {

@@ -31,10 +31,5 @@ func (c *Client) Snapshot(ctx context.Context) (*Snapshot, error) {
 		return nil, readError(resp)
 	}
 	index, _ := strconv.ParseUint(resp.Header.Get("X-Etcd-Index"), 10, 64) // 0: an unknown one
-	return &Snapshot{ReadCloser: body{resp}, Size: resp.ContentLength, Index: index}, nil
+	return &Snapshot{ReadCloser: resp, Size: resp.ContentLength, Index: index}, nil
 }
-
-// body is what a reply still has to say.
-type body struct{ *reply }
-
-func (b body) Read(p []byte) (int, error) { return b.Body.Read(p) }

@@ -52,16 +52,13 @@ func (w *Watcher) Next(ctx context.Context) (*Response, error) {
 			return nil, err
 		}
 		if r.Action != actionBookmark {
-			w.next = eventIndex(r) + 1
+			w.next = r.Node.ModifiedIndex + 1
 			return r, nil
 		}
 		w.bookmarks = true
 		w.next = max(w.next, r.Index+1)
 	}
 }
-
-// eventIndex is the index of the write that made an event.
-func eventIndex(r *Response) uint64 { return r.Node.ModifiedIndex }
 
 // poll asks once.
 func (w *Watcher) poll(ctx context.Context) (*Response, error) {
@@ -83,10 +80,6 @@ func (w *Watcher) poll(ctx context.Context) (*Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !succeeded(resp.StatusCode) {
-		return nil, readError(resp)
-	}
-	defer resp.Close()
 	r, err := readResponse(resp)
 	switch {
 	case err != nil && ctx.Err() != nil:

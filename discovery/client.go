@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	v2 "pando/client"
 )
 
 const (
@@ -102,7 +104,7 @@ func (c *client) quick(ctx context.Context, method, key, query, form string) (*a
 }
 
 // do sends a request and follows redirects, with the method and the body that it has. Errors are an errUnreachable, a
-// *serviceError or ErrBadEndpoint.
+// *v2.Error or ErrBadEndpoint.
 func (c *client) do(ctx context.Context, method, key, query, form string) (*answer, error) {
 	u := c.token
 	u.Path, u.RawPath = path.Join("/", u.Path, key), ""
@@ -155,7 +157,7 @@ func read(resp *http.Response) (*answer, error) {
 		return nil, fmt.Errorf("%w: an empty answer", errUnreachable)
 	}
 	if resp.StatusCode/100 != 2 {
-		e := new(serviceError)
+		e := new(v2.Error)
 		if json.Unmarshal(text, e) != nil || e.Code == 0 {
 			return nil, ErrBadEndpoint
 		}

@@ -1,9 +1,6 @@
 package discovery
 
-import (
-	"errors"
-	"fmt"
-)
+import "errors"
 
 // What stops a member for good. The texts are those of etcd, but for ErrLost, on which etcd crashes.
 var (
@@ -22,29 +19,6 @@ var (
 	// ErrInvalidURL: somebody has registered something that is no list of NAME=URL.
 	ErrInvalidURL = errors.New("discovery: invalid URL")
 )
-
-// serviceError is an error of the v2 API, as the service reports it.
-type serviceError struct {
-	Code    int    `json:"errorCode"`
-	Message string `json:"message"`
-	Cause   string `json:"cause"`
-	Index   uint64 `json:"index"`
-}
-
-func (e *serviceError) Error() string {
-	return fmt.Sprintf("%d: %s (%s) [%d]", e.Code, e.Message, e.Cause, e.Index)
-}
-
-// The codes that the protocol knows.
-const (
-	codeNodeExists   = 105
-	codeIndexCleared = 401
-)
-
-func isCode(err error, code int) bool {
-	var e *serviceError
-	return errors.As(err, &e) && e.Code == code
-}
 
 // errUnreachable marks what another attempt may cure.
 var errUnreachable = errors.New("the discovery service cannot be reached")

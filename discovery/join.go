@@ -13,7 +13,9 @@ import (
 
 	"go.uber.org/zap"
 
+	v2 "pando/client"
 	"pando/config"
+	"pando/internal/host/wait"
 )
 
 const (
@@ -80,7 +82,7 @@ func (s Service) find(ctx context.Context, self *member) ([]config.Member, error
 		return nil, err
 	}
 	at := search{client: c, log: s.Logger, self: self}
-	for wait := firstWait; ; wait = min(2*wait, lastWait) {
+	for pause := firstWait; ; pause = min(2*pause, lastWait) {
 		began := time.Now()
 		nodes, size, err := at.attempt(ctx)
 		switch {
@@ -93,13 +95,11 @@ func (s Service) find(ctx context.Context, self *member) ([]config.Member, error
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
 		}
-		if time.Since(began) > wait { // it was there for a while
-			wait = firstWait
+		if time.Since(began) > pause { // it was there for a while
+			pause = firstWait
 		}
-		s.Logger.Error("discovery: error connecting to "+c.token.Redacted()+", retrying in "+wait.String(), zap.Error(err))
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		s.Logger.Error("discovery: error connecting to "+c.token.Redacted()+", retrying in "+pause.String(), zap.Error(err))
+		if !wait.Sleep(ctx, pause) {
 			return nil, ctx.Err()
 		}
 	}
@@ -217,13 +217,13 @@ func (s search) register(ctx context.Context, d *directory) error {
 	case err == nil:
 		s.self.done = true
 		_, err = s.watch(ctx, s.self.id, false, a.Node.CreatedIndex)
-		if isCode(err, codeIndexCleared) { // so much has happened since that it is surely there
+		if v2.IsCode(err, v2.CodeCleared) { // so much has happened since that it is surely there
 			return nil
 		}
 		return err
-	case isCode(err, codeNodeExists) && sent && d.find(s.self.id) == nil: // it came through meanwhile
+	case v2.IsCode(err, v2.CodeNodeExists) && sent && d.find(s.self.id) == nil: // it came through meanwhile
 		return fmt.Errorf("%w: %w", errUnreachable, err)
-	case isCode(err, codeNodeExists):
+	case v2.IsCode(err, v2.CodeNodeExists):
 		return ErrDuplicateID
 	}
 	return err
@@ -240,7 +240,7 @@ func (s search) next(ctx context.Context, d *directory) error {
 			d.nodes = append(d.nodes, n)
 			return nil
 		}
-	} else if !isCode(err, codeIndexCleared) {
+	} else if !v2.IsCode(err, v2.CodeCleared) {
 		return err
 	}
 	now, err := s.look(ctx)
