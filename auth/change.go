@@ -11,15 +11,13 @@ import (
 	"pando/store"
 )
 
-var yes, no = true, false
-
 // The commands that make room for the records, in the order of the reference. Each of them takes an index once in the
 // life of a cluster.
 var preparation = []store.Command{
-	{Method: store.MethodPut, Path: prefix, Dir: true, PrevExist: &no},
-	{Method: store.MethodPut, Path: usersPath, Dir: true, PrevExist: &no},
-	{Method: store.MethodPut, Path: rolesPath, Dir: true, PrevExist: &no},
-	{Method: store.MethodPut, Path: enabledPath, Val: "false", PrevExist: &no},
+	{Method: store.MethodPut, Path: prefix, Dir: true, PrevExist: new(false)},
+	{Method: store.MethodPut, Path: usersPath, Dir: true, PrevExist: new(false)},
+	{Method: store.MethodPut, Path: rolesPath, Dir: true, PrevExist: new(false)},
+	{Method: store.MethodPut, Path: enabledPath, Val: "false", PrevExist: new(false)},
 }
 
 // change sends a change of the records through the log. As in the reference the first one of a cluster prepares for it,
@@ -44,15 +42,16 @@ func (s *Service) do(ctx context.Context, c store.Command) error {
 	return err
 }
 
-// put returns the command that writes a record: a new one if index is 0, otherwise in place of what that index wrote. The
+// put writes a record: a new one if index is 0, otherwise in place of what that index wrote. The
 // reference does not compare, so that of two changes at the same time one is lost; either takes one index.
-func put(path string, record any, index uint64) (store.Command, error) {
+func (s *Service) put(ctx context.Context, path string, record any, index uint64) error {
 	text, err := json.Marshal(record)
-	c := store.Command{Method: store.MethodPut, Path: path, Val: string(text), PrevExist: &no}
-	if index != 0 {
-		c.PrevExist, c.PrevIndex = &yes, index
+	if err != nil {
+		return err
 	}
-	return c, err
+	return s.change(ctx, store.Command{
+		Method: store.MethodPut, Path: path, Val: string(text), PrevExist: new(index != 0), PrevIndex: index,
+	})
 }
 
 // PutUser does what a PUT of a user asks for, and returns the user as it is answered: docs/spec/cluster.md,
@@ -99,10 +98,7 @@ func (s *Service) AddCertifiedUser(ctx context.Context, from, name string, roles
 
 // addUser stores a new user, whose password has been hashed.
 func (s *Service) addUser(ctx context.Context, from string, in User) (User, error) {
-	c, err := put(usersPath+in.User, in, 0)
-	if err == nil {
-		err = s.change(ctx, c)
-	}
+	err := s.put(ctx, usersPath+in.User, in, 0)
 	if isCode(err, store.CodeKeyExists) {
 		return User{}, refused(http.StatusConflict, "User %s already exists.", in.User)
 	}
@@ -131,10 +127,7 @@ func (s *Service) updateUser(ctx context.Context, from string, in User) (User, e
 		if err != nil {
 			return User{}, err
 		}
-		c, err := put(usersPath+in.User, out, a.node.Modified())
-		if err == nil {
-			err = s.change(ctx, c)
-		}
+		err = s.put(ctx, usersPath+in.User, out, a.node.Modified())
 		if isCode(err, store.CodeCompareFailed, store.CodeKeyNotFound) {
 			continue
 		}
@@ -159,7 +152,7 @@ func (s *Service) DeleteUser(ctx context.Context, from, name string) error {
 	if err := s.CanDeleteUser(name); err != nil {
 		return err
 	}
-	err := s.change(ctx, store.Command{Method: store.MethodDelete, Path: usersPath + name, PrevExist: &yes})
+	err := s.change(ctx, store.Command{Method: store.MethodDelete, Path: usersPath + name, PrevExist: new(true)})
 	if isCode(err, store.CodeKeyNotFound) {
 		return refused(http.StatusNotFound, "User %s does not exist", name)
 	}
@@ -187,10 +180,7 @@ func (s *Service) PutRole(ctx context.Context, from string, in Role) (out Role, 
 }
 
 func (s *Service) createRole(ctx context.Context, from string, in Role) error {
-	c, err := put(rolesPath+in.Role, in, 0)
-	if err == nil {
-		err = s.change(ctx, c)
-	}
+	err := s.put(ctx, rolesPath+in.Role, in, 0)
 	if isCode(err, store.CodeKeyExists) {
 		return refused(http.StatusConflict, "Role %s already exists.", in.Role)
 	}
@@ -211,10 +201,7 @@ func (s *Service) updateRole(ctx context.Context, from string, in Role) (Role, e
 		if err != nil {
 			return Role{}, err
 		}
-		c, err := put(rolesPath+in.Role, out, e.node.Modified())
-		if err == nil {
-			err = s.change(ctx, c)
-		}
+		err = s.put(ctx, rolesPath+in.Role, out, e.node.Modified())
 		if isCode(err, store.CodeCompareFailed, store.CodeKeyNotFound) {
 			continue
 		}
@@ -230,7 +217,7 @@ func (s *Service) DeleteRole(ctx context.Context, from, name string) error {
 	if name == RootName {
 		return rootRoleIsFixed()
 	}
-	err := s.change(ctx, store.Command{Method: store.MethodDelete, Path: rolesPath + name, PrevExist: &yes})
+	err := s.change(ctx, store.Command{Method: store.MethodDelete, Path: rolesPath + name, PrevExist: new(true)})
 	if isCode(err, store.CodeKeyNotFound) {
 		return refused(http.StatusNotFound, "Role %s doesn't exist.", name)
 	}

@@ -55,7 +55,7 @@ func (s *Service) Disable(ctx context.Context, from string) error {
 }
 
 func (s *Service) set(ctx context.Context, enabled string) error {
-	return s.change(ctx, store.Command{Method: store.MethodPut, Path: enabledPath, Val: enabled, PrevExist: &yes})
+	return s.change(ctx, store.Command{Method: store.MethodPut, Path: enabledPath, Val: enabled, PrevExist: new(true)})
 }
 
 // WarnOfGuest tells the log if authentication is enabled and requests without credentials may do something all the same,

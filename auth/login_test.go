@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"testing"
 
+	"pando/store"
+
 	"go.uber.org/zap"
 	"golang.org/x/crypto/bcrypt"
 )
@@ -132,8 +134,7 @@ func FuzzRecords(f *testing.F) {
 	f.Fuzz(func(t *testing.T, user, roleText string) {
 		s, m, _ := service(t)
 		for path, text := range map[string]string{usersPath + "root": user, usersPath + "u": user, rolesPath + "r": roleText, rolesPath + "guest": roleText} {
-			c, _ := put(path, nil, 0)
-			c.Val = text
+			c := store.Command{Method: store.MethodPut, Path: path, Val: text, PrevExist: new(false)}
 			if err := s.change(t.Context(), c); err != nil {
 				t.Fatal(err)
 			}

@@ -2,6 +2,7 @@ package auth
 
 import (
 	"context"
+	"encoding/json"
 	"sync"
 	"testing"
 
@@ -52,10 +53,9 @@ func weak(t testing.TB, s *Service, m *lone, name, password string, roles ...str
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := put(usersPath+name, User{User: name, Password: string(hash), Roles: roles}, 0)
+	text, err := json.Marshal(User{User: name, Password: string(hash), Roles: roles})
 	if err == nil {
-		c.PrevExist = nil
-		err = s.change(t.Context(), c)
+		err = s.change(t.Context(), store.Command{Method: store.MethodPut, Path: usersPath + name, Val: string(text)})
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -129,11 +129,9 @@ func (s *Service) reportWrong(c Credentials) {
 func (s *Service) Users(v *store.View) []User {
 	t := s.table(v)
 	var list []User
-	if t.records != nil {
-		for n := range children(t.records, usersName) {
-			if a := t.users[n.Name()]; a != nil && !n.Hidden() {
-				list = append(list, a.User)
-			}
+	for n := range children(t.records, usersName) {
+		if a := t.users[n.Name()]; a != nil && !n.Hidden() {
+			list = append(list, a.User)
 		}
 	}
 	return list
@@ -151,11 +149,9 @@ func (s *Service) User(v *store.View, name string) (User, error) {
 func (s *Service) Roles(v *store.View) []Role {
 	t := s.table(v)
 	list := []Role{*rootRole}
-	if t.records != nil {
-		for n := range children(t.records, rolesName) {
-			if e := t.roles[n.Name()]; e != nil && !n.Hidden() {
-				list = append(list, e.Role)
-			}
+	for n := range children(t.records, rolesName) {
+		if e := t.roles[n.Name()]; e != nil && !n.Hidden() {
+			list = append(list, e.Role)
 		}
 	}
 	slices.SortStableFunc(list, func(a, b Role) int { return strings.Compare(a.Role, b.Role) })

@@ -54,10 +54,8 @@ func (s *Service) table(v *store.View) *table {
 		return old
 	}
 	t := &table{records: records, users: map[string]*account{}, roles: map[string]*entry{}}
-	if records != nil {
-		s.readUsers(t, old)
-		s.readRoles(t, old)
-	}
+	s.readUsers(t, old)
+	s.readRoles(t, old)
 	s.current.Store(t)
 	return t
 }
@@ -103,14 +101,13 @@ func (s *Service) unreadable(kind, name string, err error) {
 	s.log.Warn("an authentication record cannot be read and is ignored", zap.String("kind", kind), zap.String("name", name), zap.Error(err))
 }
 
-// children yields the files in a directory below /2.
+// children yields the files in a directory below /2. records may be nil.
 func children(records *store.Node, name string) func(yield func(*store.Node) bool) {
 	return func(yield func(*store.Node) bool) {
-		dir := records.Child(name)
-		if dir == nil {
+		if records == nil || records.Child(name) == nil {
 			return
 		}
-		for n := range dir.Children() {
+		for n := range records.Child(name).Children() {
 			if !n.Dir() && !yield(n) {
 				return
 			}

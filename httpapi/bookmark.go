@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -180,9 +181,7 @@ func acceptsEvents(r *http.Request) bool {
 // becomeEvents makes the answer a stream of Server-Sent Events.
 func (a *additions) becomeEvents(r *http.Request, c *store.Command) *store.Error {
 	a.events, c.Stream = true, true
-	if a.heartbeat == 0 {
-		a.heartbeat = heartbeatOfEvents
-	}
+	a.heartbeat = cmp.Or(a.heartbeat, heartbeatOfEvents)
 	last := r.Header.Get("Last-Event-ID")
 	if last == "" {
 		return nil

@@ -45,13 +45,12 @@ func (d *directories) of(key string) *use {
 	if len(key) > maxDirectoryName || !utf8.ValidString(key) {
 		key = otherDirectory
 	}
-	if known := d.known.Load(); known != nil {
-		if u := (*known)[key]; u != nil {
-			return u
-		}
-		if !d.hasRoom(len(*known), key) {
-			return (*known)[otherDirectory]
-		}
+	known := *d.known.Load()
+	if u := known[key]; u != nil {
+		return u
+	}
+	if !d.hasRoom(len(known), key) {
+		return known[otherDirectory]
 	}
 	return d.add(strings.Clone(key))
 }
@@ -70,10 +69,7 @@ func (d *directories) hasRoom(others int, name string) bool {
 func (d *directories) add(name string) *use {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	more := map[string]*use{otherDirectory: new(use)}
-	if known := d.known.Load(); known != nil {
-		more = maps.Clone(*known)
-	}
+	more := maps.Clone(*d.known.Load())
 	if more[name] == nil {
 		if !d.hasRoom(len(more), name) {
 			name = otherDirectory
@@ -104,11 +100,9 @@ func (m *Metrics) Directories() []Directory { return m.directories.list() }
 
 func (d *directories) list() []Directory {
 	list := []Directory{}
-	if known := d.known.Load(); known != nil {
-		for name, u := range *known {
-			if d := (Directory{name, u.v2.Load(), u.v3.Load()}); d.V2+d.V3 > 0 {
-				list = append(list, d)
-			}
+	for name, u := range *d.known.Load() {
+		if d := (Directory{name, u.v2.Load(), u.v3.Load()}); d.V2+d.V3 > 0 {
+			list = append(list, d)
 		}
 	}
 	slices.SortFunc(list, func(a, b Directory) int { return cmp.Compare(a.Directory, b.Directory) })

@@ -73,6 +73,7 @@ func New(version string, span func() (oldest, last uint64), read func() State) *
 		leaderChanges:  f.counter("etcd_server_leader_changes_seen_total", "Leader changes that this member has seen."),
 	}
 	m.requests.slots = map[string]*route{}
+	m.directories.known.Store(&map[string]*use{otherDirectory: {}})
 	m.registry, m.history.span = registry, span
 	f.histogram("etcd_snapshot_save_marshalling_durations_seconds", "Always empty: a snapshot is streamed, and never in memory as a whole.", etcdBuckets)
 	f.unused()

@@ -85,10 +85,7 @@ type cluster struct {
 
 // cluster reads the records as they are applied, published or not.
 func (s *Store) cluster() *cluster {
-	records, reached := s.tree.Lookup(clusterPrefix)
-	if reached < len(clusterPrefix) {
-		records = nil
-	}
+	records, _ := s.find(clusterPrefix)
 	if published := s.View().cluster; published.records == records {
 		return published
 	}
@@ -132,19 +129,12 @@ func readCluster(records *tree.Node) *cluster {
 // readMember reads the directory of a member. It is one if it has peer URLs.
 func readMember(n *tree.Node) (m Member, isLearner, ok bool) {
 	id, ok := parseID(n.Name())
-	if !ok {
-		return Member{}, false, false
-	}
-	m.ID = id
 	peer := n.Child(raftAttribute)
-	if peer == nil {
-		return Member{}, false, false
-	}
 	var ra memberRaftAttributes
-	if json.Unmarshal([]byte(peer.Value()), &ra) != nil {
+	if !ok || peer == nil || json.Unmarshal([]byte(peer.Value()), &ra) != nil {
 		return Member{}, false, false
 	}
-	m.PeerURLs = ra.PeerURLs
+	m = Member{ID: id, PeerURLs: ra.PeerURLs}
 	var a memberAttributes
 	if own := n.Child(attributes); own != nil && json.Unmarshal([]byte(own.Value()), &a) == nil {
 		m.Name, m.ClientURLs, m.Pando, m.Role = a.Name, a.ClientURLs, a.Pando, a.Role

@@ -71,7 +71,7 @@ func (s *Store) shownTTL(expiration int64) int64 {
 	if expiration == 0 {
 		return 0
 	}
-	return RemainingTTL(expiration, s.now())
+	return RemainingTTL(expiration, s.options.Now())
 }
 
 // RemainingTTL is the TTL that a node shows, in seconds: rounded up, but towards zero once the node is overdue

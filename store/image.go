@@ -82,21 +82,11 @@ func (i *Image) WriteTo(to io.Writer) (int64, error) {
 	w.history(i)
 	w.raw(`,"CurrentIndex":`)
 	w.number(i.index)
-	stats, err := json.Marshal(i.stats)
-	if err != nil {
-		return w.written, err
-	}
-	w.raw(`,"Stats":`)
-	w.raw(string(stats))
+	w.field("Stats", i.stats)
 	w.raw(`,"CurrentVersion":`)
 	w.number(i.version)
 	if len(i.shares) > 0 {
-		shares, err := json.Marshal(i.shares)
-		if err != nil {
-			return w.written, err
-		}
-		w.raw(`,"PandoShares":`)
-		w.raw(string(shares))
+		w.field("PandoShares", i.shares)
 	}
 	w.pendingShare(i.pending)
 	w.raw(`}`)
@@ -181,3 +171,9 @@ func (w *imageWriter) exact(field, s string) {
 }
 
 func (w *imageWriter) number(n uint64) { w.buf = strconv.AppendUint(w.buf, n, 10) }
+
+// field writes a further field with a small value.
+func (w *imageWriter) field(name string, value any) {
+	text, _ := json.Marshal(value) // strings and integers cannot fail
+	w.raw(`,"` + name + `":` + string(text))
+}

@@ -78,10 +78,7 @@ func (s *Store) ReplaceMembers(added []MemberChange) error {
 // Members are the members as they are now, published or not, and the directory of their records, which is another one
 // when anything in it has changed. Only the apply goroutine calls it, and what it returns.
 func (s *Store) Members() (records *Node, members func() []Member) {
-	records, reached := s.tree.Lookup(clusterPrefix)
-	if reached < len(clusterPrefix) {
-		records = nil
-	}
+	records, _ = s.find(clusterPrefix)
 	return records, func() []Member { return readCluster(records).members }
 }
 
@@ -149,8 +146,8 @@ func (s *Store) ignoresAttributes(c *Command) bool {
 
 // knows says whether there is a member whose ID is written like this.
 func (s *Store) knows(id string) bool {
-	dir, reached := s.tree.Lookup(membersPath + "/" + id)
-	if reached < len(membersPath)+1+len(id) {
+	dir, missing := s.find(membersPath + "/" + id)
+	if missing != nil {
 		return false
 	}
 	_, _, ok := readMember(dir)

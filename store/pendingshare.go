@@ -2,7 +2,6 @@ package store
 
 import (
 	"encoding/hex"
-	"encoding/json"
 	"slices"
 	"strings"
 )
@@ -45,8 +44,7 @@ func (v *View) CompleteShares() []string {
 // pendingShare writes the field of an Image. Next is in hex, because it need not be UTF-8.
 func (w *imageWriter) pendingShare(p *PendingShare) {
 	if p != nil {
-		text, _ := json.Marshal([]string{p.Dir, p.Phase, hex.EncodeToString([]byte(p.Next))}) // strings cannot fail
-		w.raw(`,"PandoPendingShare":` + string(text))
+		w.field("PandoPendingShare", []string{p.Dir, p.Phase, hex.EncodeToString([]byte(p.Next))})
 	}
 }
 

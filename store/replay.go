@@ -13,8 +13,8 @@ func (s *Store) Replay(raftIndex, term uint64, c Command) {
 
 // reuse takes back the records of events that wait to be published and that the history will have forgotten by then.
 func (s *Store) reuse() {
-	excess := len(s.pending) - s.history
-	if excess < s.history {
+	excess := len(s.pending) - s.options.HistorySize
+	if excess < s.options.HistorySize {
 		return
 	}
 	for _, r := range s.records[:excess] {

@@ -29,7 +29,7 @@ func (s *Store) Prepare(r io.Reader) (install func(), err error) {
 	if err != nil {
 		return nil, fmt.Errorf("store snapshot: %w", err)
 	}
-	if state.v3 && s.onlyV2 {
+	if state.v3 && s.options.OnlyV2 {
 		return nil, ErrHasV3
 	}
 	state.prepare()
@@ -156,12 +156,11 @@ func (d *decoder) checkName(name []byte) {
 // exact reads bytes that are not UTF-8: see Image.
 func (d *decoder) exact() string {
 	d.text()
-	decoded := make([]byte, base64.StdEncoding.DecodedLen(len(d.token)))
-	n, err := base64.StdEncoding.Decode(decoded, d.token)
+	decoded, err := base64.StdEncoding.AppendDecode(nil, d.token)
 	if err != nil {
 		d.fail("%v", err)
 	}
-	return string(decoded[:n])
+	return string(decoded)
 }
 
 func (d *decoder) stats(s *Stats) {

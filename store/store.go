@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"path"
 	"sync/atomic"
@@ -37,10 +38,8 @@ type Store struct {
 	pending []eventhistory.Change
 	records []*record // those of pending
 	spare   []*record // that can be used again, while the log is replayed
-	history int       // how many events are kept
 	v3      bool      // a command with OpensV3 was applied
 	shares  []string  // View.Shares
-	onlyV2  bool      // see Options
 	// pendingShare is View.Pending.
 	pendingShare *PendingShare
 	// replaying: nobody will ever see the result of the command at hand.
@@ -48,21 +47,19 @@ type Store struct {
 	witness   func(*eventhistory.Event) // see Witness; may be nil
 
 	// Safe for all.
-	hub   *eventhistory.Hub
-	stats counters
-	view  atomic.Pointer[View]
-	now   func() time.Time
+	hub     *eventhistory.Hub
+	stats   counters
+	view    atomic.Pointer[View]
+	options Options // with the defaults filled in
 }
 
 // New returns a store as a new cluster starts with: index 0, empty directories for the cluster and for the keys.
 func New(o Options) *Store {
-	if o.HistorySize == 0 {
-		o.HistorySize = defaultHistory
-	}
+	o.HistorySize = cmp.Or(o.HistorySize, defaultHistory)
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	s := &Store{tree: tree.New(), due: ttl.New(), hub: eventhistory.New(o.HistorySize), history: o.HistorySize, onlyV2: o.OnlyV2, now: o.Now}
+	s := &Store{tree: tree.New(), due: ttl.New(), hub: eventhistory.New(o.HistorySize), options: o}
 	s.tree.PutDir(clusterPrefix, tree.Attr{})
 	s.tree.PutDir(keysPrefix, tree.Attr{})
 	s.Publish(0, 0)

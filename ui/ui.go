@@ -46,7 +46,7 @@ type handler struct {
 	files   map[string]*file // by their paths below Route
 	pages   map[V3]*file     // index.html
 	policy  []string
-	v3      func() V3
+	options Options
 	cluster http.Handler
 }
 
@@ -74,14 +74,14 @@ func Handler(o Options, cluster http.Handler) http.Handler {
 
 // load prepares the files that are built in.
 func load(o Options, cluster http.Handler) *handler {
-	h := &handler{files: map[string]*file{}, pages: map[V3]*file{}, v3: o.V3, cluster: cluster}
+	h := &handler{files: map[string]*file{}, pages: map[V3]*file{}, options: o, cluster: cluster}
 	err := fs.WalkDir(files, "page", func(name string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() {
 			return err
 		}
 		text, err := files.ReadFile(name)
 		if err == nil {
-			h.add(strings.TrimPrefix(name, "page/"), text, o.ReadOnly)
+			h.add(strings.TrimPrefix(name, "page/"), text)
 		}
 		return err
 	})
@@ -91,7 +91,7 @@ func load(o Options, cluster http.Handler) *handler {
 	return h
 }
 
-func (h *handler) add(name string, text []byte, readOnly bool) {
+func (h *handler) add(name string, text []byte) {
 	if path.Ext(name) == ".js" && !strings.HasPrefix(name, "vendor/") {
 		text = withoutJSDoc(text)
 	}
@@ -100,7 +100,7 @@ func (h *handler) add(name string, text []byte, readOnly bool) {
 		return
 	}
 	h.policy = []string{policyFor(text)}
-	if readOnly {
+	if h.options.ReadOnly {
 		text = bytes.Replace(text, []byte(`name="pando-ui" content="on"`), []byte(`name="pando-ui" content="readonly"`), 1)
 	}
 	for _, v3 := range []V3{V3Off, V3Unused, V3Used, V3Only} {
@@ -158,7 +158,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	f := h.files[name]
 	if name == "" {
-		f = h.pages[h.v3()]
+		f = h.pages[h.options.V3()]
 	}
 	if f == nil {
 		http.NotFound(w, r)

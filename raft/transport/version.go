@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"net/http"
 
 	"github.com/coreos/go-semver/semver"
@@ -38,9 +39,7 @@ func compatible(h http.Header) bool {
 // headerVersion takes a missing header for etcd 2.0, which sent none.
 func headerVersion(h http.Header, name string) (semver.Version, bool) {
 	text := h.Get(name)
-	if text == "" {
-		text = "2.0.0"
-	}
+	text = cmp.Or(text, "2.0.0")
 	v, err := semver.NewVersion(text)
 	if err != nil {
 		return semver.Version{}, false

@@ -109,8 +109,8 @@ func (w *WAL) put(b []byte, sync bool) error {
 func (w *WAL) sync(s *segment) error {
 	begin := time.Now()
 	err := s.file.Datasync()
-	if err == nil && w.synced != nil {
-		w.synced(time.Since(begin))
+	if err == nil && w.options.Synced != nil {
+		w.options.Synced(time.Since(begin))
 	}
 	return err
 }

@@ -2,6 +2,7 @@ package wal
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -64,15 +65,12 @@ func Create(f fsys.FS, dir string, md Metadata, o Options) (*WAL, error) {
 }
 
 func newWAL(f fsys.FS, dir string, o Options) *WAL {
-	w := &WAL{fs: f, dir: dir, size: defaultSegment, retry: defaultRetry, inline: o.Inline, shared: o.Shared, log: o.Logger, synced: o.Synced}
+	w := &WAL{fs: f, dir: dir, size: defaultSegment, options: o, log: cmp.Or(o.Logger, zap.NewNop())}
 	if o.SegmentSize > 0 {
 		w.size = min(max(o.SegmentSize, minSegment), defaultSegment)
 	}
-	if o.Retry > 0 {
-		w.retry = o.Retry
-	}
-	if w.log == nil {
-		w.log = zap.NewNop()
+	if o.Retry <= 0 {
+		w.options.Retry = defaultRetry
 	}
 	return w
 }
@@ -80,7 +78,7 @@ func newWAL(f fsys.FS, dir string, o Options) *WAL {
 // start begins to prepare the next segment and, if asked to, goes on in it. A log that was read can do without at first:
 // it is tried again with the first write. On error everything is closed.
 func (w *WAL) start(cut bool) error {
-	w.prep = newPreparer(w.fs, w.dir, w.size, w.retry, w.inline)
+	w.prep = newPreparer(w.fs, w.dir, w.size, w.options.Retry, w.options.Inline)
 	if !cut {
 		return nil
 	}
@@ -238,10 +236,10 @@ func (w *WAL) look(from Position) (_ *Replay, clean bool, err error) {
 	}
 	for _, s := range w.segments {
 		access := os.O_RDWR
-		if w.shared {
+		if w.options.Shared {
 			access = os.O_RDONLY
 		}
-		if err := s.open(w.fs, w.dir, access, !w.shared); err != nil {
+		if err := s.open(w.fs, w.dir, access, !w.options.Shared); err != nil {
 			return nil, false, err
 		}
 	}
@@ -255,7 +253,7 @@ func (w *WAL) look(from Position) (_ *Replay, clean bool, err error) {
 			ErrDamaged, w.dir, from.Index, from.Term, whatToDo)
 	}
 	w.metadata, w.state, w.lastIndex = r.raw, r.State, max(r.last, from.Index)
-	if w.shared { // what comes behind is being written
+	if w.options.Shared { // what comes behind is being written
 		return &r.Replay, false, nil
 	}
 	w.off, w.crc, w.tail = end.off, end.crc, end.batchAt

@@ -117,11 +117,9 @@ func (p *preparer) fail(err error) {
 
 // rest waits until it is time for the next attempt; false when it is time to end.
 func (p *preparer) rest() bool {
-	again := time.NewTimer(p.retry)
-	defer again.Stop()
-	for {
+	for again := time.After(p.retry); ; {
 		select {
-		case <-again.C:
+		case <-again:
 			return true
 		case given := <-p.need:
 			given <- false

@@ -69,13 +69,10 @@ type WAL struct {
 	fs       fsys.FS
 	dir      string
 	size     int64 // of an ordinary segment
-	retry    time.Duration
-	inline   bool
-	shared   bool
+	options  Options
 	metadata []byte // as in the first segment; later ones must have the same bytes
 	prep     *preparer
 	log      *zap.Logger
-	synced   func(time.Duration) // may be nil
 
 	segments []*segment // held open and locked, oldest first; the last one is written to
 	off      int64      // where the next batch goes in the last segment; the filler begins there
