@@ -325,9 +325,8 @@ func (a *applier) members() *raftpb.ConfState {
 
 // toApplier is what the loop has for the applier.
 type toApplier struct {
-	waiting      []*raftpb.Message // MsgStorageApply not yet given to the applier
-	busy         bool
-	confRequests chan confRequest // from the applier, which waits for the answers
+	waiting []*raftpb.Message // MsgStorageApply not yet given to the applier
+	busy    bool
 }
 
 func (l *loop) feedApplier() {

@@ -38,7 +38,7 @@ func (realEnvironment) random() uint64 { return rand.Uint64() }
 func (realEnvironment) inline() bool   { return false }
 
 func (realEnvironment) askLoop(l *loop, q confRequest) error {
-	return tellLoop(context.Background(), l.n, l.toApplier.confRequests, q)
+	return l.n.onLoop(context.Background(), func(l *loop) { l.applyConf(q) })
 }
 
 func (realEnvironment) askDisk(d *disk, r snapshotRecord) error {

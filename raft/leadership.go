@@ -113,11 +113,11 @@ func (n *Node) HandOver(ctx context.Context) error { return n.HandOverTo(ctx, 0)
 func (n *Node) HandOverTo(ctx context.Context, to uint64) error {
 	leads := func(id uint64) bool { return n.Status().Leader == id }
 	for led := false; leads(n.meta.NodeID) || led && leads(0); led = true {
-		asked := handOverRequest{to: to, begun: make(chan bool, 1)}
-		if err := tellLoop(ctx, n, n.handOver, asked); err != nil {
+		begun := make(chan bool, 1)
+		if err := n.onLoop(ctx, func(l *loop) { begun <- l.transferTo(to) != 0 }); err != nil {
 			return err
 		}
-		if !<-asked.begun && leads(n.meta.NodeID) {
+		if !<-begun && leads(n.meta.NodeID) {
 			return nil // there is nobody to hand it to
 		}
 		select {
@@ -129,12 +129,6 @@ func (n *Node) HandOverTo(ctx context.Context, to uint64) error {
 		}
 	}
 	return nil
-}
-
-// handOverRequest asks the loop to give up the leadership, and hears whether there is somebody to take over.
-type handOverRequest struct {
-	to    uint64 // 0 for anybody
-	begun chan bool
 }
 
 // transferTo is transfer to one member, or to any if id is 0.

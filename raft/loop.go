@@ -71,7 +71,6 @@ func newLoop(n *Node, rn *etcdraft.RawNode, st *opened) *loop {
 		snapshots:  snapshots{n: n, storage: st.storage, transfers: map[uint64]*transfer{}, overflows: map[uint64]int{}},
 		outbox:     outbox{n: n},
 		toDisk:     toDisk{ballot: ballot{st.State.Term, st.State.Vote}},
-		toApplier:  toApplier{confRequests: make(chan confRequest)},
 	}
 }
 

@@ -51,7 +51,7 @@ func (n *Node) Process(ctx context.Context, m *raftpb.Message) error {
 // begins soon instead of after a timeout. If it is alive after all, it stays the leader as long
 // as a majority follows it.
 func (n *Node) ConnectionLost(id uint64) {
-	_ = tellLoop(context.Background(), n, n.lost, id) // a stopped node elects nobody
+	_ = n.onLoop(context.Background(), func(l *loop) { l.connectionLost(id) }) // a stopped node elects nobody
 }
 
 // receive steps a message and those that wait behind it, up to the size of the inbox.

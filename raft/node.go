@@ -44,17 +44,11 @@ type Node struct {
 
 	transport Transport
 	inbox     chan *raftpb.Message // from other members
-	lost      chan uint64          // members whose connection broke
-	handOver  chan handOverRequest // requests to give up the leadership
-	changes   chan *change         // of the membership
+	events    chan func(*loop)     // see onLoop
 
-	inspections chan chan etcdraft.Status // see Engine
-
-	receiving   sync.Mutex     // held while a snapshot is received
-	incoming    chan *incoming // the one that was received
-	transferred chan *transfer // snapshots to others that were sent, or not
-	reports     reports
-	oneMessage  chan struct{} // capacity 1: held while a whole snapshot is in memory
+	receiving  sync.Mutex // held while a snapshot is received
+	reports    reports
+	oneMessage chan struct{} // capacity 1: held while a whole snapshot is in memory
 
 	conf  atomic.Pointer[raftpb.ConfState] // as of the last publication
 	level atomic.Int32                     // likewise
@@ -113,15 +107,9 @@ func newNode(cfg Config, sm StateMachine) (*Node, error) {
 
 		transport: cmp.Or[Transport](cfg.Transport, noTransport{}),
 		inbox:     make(chan *raftpb.Message, maxInbox),
-		lost:      make(chan uint64),
-		handOver:  make(chan handOverRequest),
-		changes:   make(chan *change),
+		events:    make(chan func(*loop)),
 
-		inspections: make(chan chan etcdraft.Status),
-
-		incoming:    make(chan *incoming),
-		transferred: make(chan *transfer),
-		oneMessage:  make(chan struct{}, 1),
+		oneMessage: make(chan struct{}, 1),
 
 		replayed: make(chan struct{}), ready: make(chan struct{}),
 		stop: make(chan struct{}),
@@ -252,10 +240,15 @@ func (n *Node) nudge() { wake(n.wake) }
 // waits for the loop until ctx ends or the node stops.
 func (n *Node) Engine(ctx context.Context) (etcdraft.Status, error) {
 	answer := make(chan etcdraft.Status, 1)
-	if err := tellLoop(ctx, n, n.inspections, answer); err != nil {
+	if err := n.onLoop(ctx, func(l *loop) { answer <- l.rn.Status() }); err != nil {
 		return etcdraft.Status{}, err
 	}
 	return <-answer, nil
+}
+
+// onLoop has the loop's own goroutine handle a rare event. It returns nil as soon as that is certain.
+func (n *Node) onLoop(ctx context.Context, event func(*loop)) error {
+	return tellLoop(ctx, n, n.events, event)
 }
 
 // tellLoop sends an event to the loop. Its error is that of ctx, or ErrStopped.

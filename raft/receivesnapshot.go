@@ -161,7 +161,7 @@ func (n *Node) decode(m *raftpb.Message, file *snapshot.Received) (*incoming, er
 
 // awaitInstall gives a snapshot to the loop and waits until it is installed or refused.
 func (n *Node) awaitInstall(ctx context.Context, in *incoming) error {
-	if err := tellLoop(ctx, n, n.incoming, in); err != nil {
+	if err := n.onLoop(ctx, func(l *loop) { l.snapshots.incoming = in }); err != nil {
 		return err
 	}
 	select {

@@ -214,7 +214,8 @@ func (s *sender) run(ctx context.Context) {
 		wait.Sleep(ctx, snapshotPause) // no matter why it ended
 	}
 	close(t.done)
-	_ = tellLoop(context.Background(), s.n, s.n.transferred, t) // a stopped node needs no outcome
+	// A stopped node needs no outcome.
+	_ = s.n.onLoop(context.Background(), func(l *loop) { l.snapshots.transferEnded(l.rn, t) })
 }
 
 func (s *sender) send(ctx context.Context) error {

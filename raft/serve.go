@@ -41,24 +41,12 @@ func (l *loop) serve() {
 			l.runAs(urgent)
 		case <-l.timers.tick.C:
 			l.handle(func() { l.passTicks(l.clock.ranOut(l.follows())) })
-		case id := <-l.n.lost:
-			l.handle(func() { l.connectionLost(id) })
-		case c := <-l.n.changes:
-			l.handle(func() { l.queueChange(c) })
+		case event := <-l.n.events:
+			l.handle(func() { event(l) })
 		case <-l.timers.campaign.C:
 			l.handle(l.campaignEarly)
 		case <-l.timers.commits.C:
 			l.handle(l.outbox.sendDelayed)
-		case answer := <-l.n.inspections:
-			l.handle(func() { answer <- l.rn.Status() })
-		case asked := <-l.n.handOver:
-			l.handle(func() { asked.begun <- l.transferTo(asked.to) != 0 })
-		case in := <-l.n.incoming:
-			l.handle(func() { l.snapshots.incoming = in })
-		case t := <-l.n.transferred:
-			l.handle(func() { l.snapshots.transferEnded(l.rn, t) })
-		case q := <-l.toApplier.confRequests:
-			l.handle(func() { l.applyConf(q) })
 		case <-l.n.stop:
 			return
 		}
