@@ -36,6 +36,10 @@ var aliases = map[string]string{
 	"etcd_store_watch_requests_total":            "etcd_debugging_store_watch_requests_total",
 	"etcd_store_watchers":                        "etcd_debugging_store_watchers",
 	"etcd_snapshot_save_total_durations_seconds": "etcd_debugging_snap_save_total_duration_seconds",
+	"etcd_server_proposal_failed_total":          "etcd_server_proposals_failed_total",
+	"etcd_server_pending_proposal_total":         "etcd_server_proposals_pending",
+	"etcd_server_file_descriptors_used_total":    "os_fd_used",
+	"etcd_wal_fsync_durations_seconds":           "etcd_disk_wal_fsync_duration_seconds",
 }
 
 // gather returns our families and those of etcd's packages, each under all of its names.
@@ -85,14 +89,12 @@ func merge(all []*dto.MetricFamily, more *dto.MetricFamily) []*dto.MetricFamily 
 var (
 	committed      = describe("etcd_server_proposals_committed_total", "Index of the last log entry that is known to be committed.")
 	appliedTotal   = describe("etcd_server_proposals_applied_total", "Index of the last log entry that was applied.")
-	pendingNow     = describe("etcd_server_proposals_pending", "Proposals that wait for their outcome.")
 	isLearner      = describe("etcd_server_is_learner", "1 if this member does not vote, else 0.")
 	quota          = describe("etcd_server_quota_backend_bytes", "How much of the database of the v3 API may be in use; 0: there is no limit.")
 	serverID       = describe("etcd_server_id", "Always 1.", "server_id")
 	serverVersion  = describe("etcd_server_version", "Always 1. The label is the etcd that this server stands in for.", "server_version")
 	clusterVersion = describe("etcd_cluster_version", "Always 1. The label is the etcd that this cluster stands in for.", "cluster_version")
 	goVersion      = describe("etcd_server_go_version", "Always 1.", "server_go_version")
-	filesUsed      = describe("os_fd_used", "Open file descriptors.")
 	filesLimit     = describe("os_fd_limit", "How many file descriptors may be open.")
 	knownPeers     = describe("etcd_network_known_peers", "1 for each other member.", "Local", "Remote")
 	peerSent       = describe("etcd_network_peer_sent_bytes_total", "Bytes of messages to a member.", "To")
@@ -104,7 +106,6 @@ func collectEtcd3(to samples, now State) {
 	self := hex(now.Member)
 	to.gauge(committed, float64(max(now.Committed, now.Applied)))
 	to.gauge(appliedTotal, float64(now.Applied))
-	to.gauge(pendingNow, float64(now.Pending))
 	to.gauge(isLearner, number(now.Learner))
 	to.gauge(quota, float64(now.Quota))
 	to.gauge(serverID, 1, self)

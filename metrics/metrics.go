@@ -24,10 +24,8 @@ type Metrics struct {
 
 	proposals      prometheus.Histogram
 	failed         prometheus.Counter
-	etcd3Failed    prometheus.Counter
 	fsync          prometheus.Histogram
 	etcdFsync      prometheus.Histogram
-	etcd3Fsync     prometheus.Histogram
 	saved          prometheus.Gauge
 	savedEntries   prometheus.Histogram
 	applied        prometheus.Histogram
@@ -59,10 +57,8 @@ func New(version string, span func() (oldest, last uint64), read func() State) *
 
 		proposals:      f.histogram("etcd_server_proposal_durations_seconds", "Time from proposing a write until it was applied here.", etcdBuckets),
 		failed:         f.counter("etcd_server_proposal_failed_total", "Proposals that failed from the client's point of view. They may be carried out later."),
-		etcd3Failed:    f.counter("etcd_server_proposals_failed_total", "Proposals that failed from the client's point of view. They may be carried out later."),
 		fsync:          f.histogram("pando_wal_fsync_duration_seconds", "Syncs of the write-ahead log, in buckets that tell fast disks apart.", fineBuckets),
 		etcdFsync:      f.histogram("etcd_wal_fsync_durations_seconds", "Syncs of the write-ahead log.", etcdBuckets),
-		etcd3Fsync:     f.histogram("etcd_disk_wal_fsync_duration_seconds", "Syncs of the write-ahead log.", etcdBuckets),
 		saved:          f.gauge("etcd_wal_last_index_saved", "Index of the last entry in the write-ahead log."),
 		savedEntries:   f.histogram("pando_wal_batch_entries", "Entries that were written and synced together.", countBuckets),
 		applied:        f.histogram("pando_apply_duration_seconds", "Time to apply a batch of committed entries, publish it and answer its writers.", fineBuckets),
@@ -113,7 +109,6 @@ func (w *plainWriter) Write(p []byte) (int, error) {
 func (m *Metrics) Proposed(took time.Duration, err error) {
 	if err != nil {
 		m.failed.Inc()
-		m.etcd3Failed.Inc()
 		return
 	}
 	m.proposals.Observe(took.Seconds())
@@ -126,7 +121,6 @@ func (m *Metrics) Slow() { m.slow.Inc() }
 func (m *Metrics) Synced(took time.Duration) {
 	m.fsync.Observe(took.Seconds())
 	m.etcdFsync.Observe(took.Seconds())
-	m.etcd3Fsync.Observe(took.Seconds())
 }
 
 // Saved implements raft.Observer.
