@@ -4,6 +4,7 @@ import (
 	"path"
 	"slices"
 
+	"pando/internal/cluster/compat"
 	"pando/store"
 )
 
@@ -19,7 +20,7 @@ type State struct {
 // Applied is the state that the next entry meets. Only the apply goroutine calls it.
 func (s *Sharing) Applied() State {
 	root, _ := s.store.Applied()
-	return State{root: root, dirs: s.store.Shares(), pending: s.store.Pending(), lax: s.store.Level() < store.LevelChecked}
+	return State{root: root, dirs: s.store.Shares(), pending: s.store.Pending(), lax: !compat.Applied(s.store).FullShares()}
 }
 
 // Published is the state that readers see. Any goroutine may call it.
@@ -30,7 +31,7 @@ func (s *Sharing) Published() State {
 
 // Lax reports whether entries are admitted by the rules of Pando 1.0, which let too much through.
 // The proposer has to ask Published then. Any goroutine may call it.
-func (s *Sharing) Lax() bool { return s.store.View().Level() < store.LevelChecked }
+func (s *Sharing) Lax() bool { return !compat.Published(s.store.View()).FullShares() }
 
 // Has reports whether a key is in a shared directory.
 func (st State) Has(key string) bool {

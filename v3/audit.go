@@ -22,12 +22,12 @@ import (
 const forwardedFor = "x-forwarded-for"
 
 // count finds the client of a call, and has the call and its bytes counted for it.
-func (s *Server) count(ctx context.Context) *traffic.Client {
+func (c *callers) count(ctx context.Context) *traffic.Client {
 	call := rpcmeter.CallOf(ctx)
-	if call == nil || s.options.Clients == nil {
+	if call == nil || c.options.Clients == nil {
 		return nil
 	}
-	id := traffic.Identity{API: traffic.V3, User: s.userOf(ctx)}
+	id := traffic.Identity{API: traffic.V3, User: c.userOf(ctx)}
 	forwarded := metadata.ValueFromIncomingContext(ctx, forwardedFor)
 	if remote, inside := call.Remote(); inside { // the gateway or a lock has added its own client
 		id.Address = traffic.LastForwarded(forwarded)
@@ -37,7 +37,7 @@ func (s *Server) count(ctx context.Context) *traffic.Client {
 	} else {
 		id.Address, id.ForwardedFor = hostOf(remote), traffic.LastForwarded(forwarded)
 	}
-	client := s.options.Clients.Client(id)
+	client := c.options.Clients.Client(id)
 	client.Requested()
 	call.CountFor(client)
 	return client
@@ -52,26 +52,26 @@ func hostOf(address string) string {
 
 // userOf is the user that the token or the certificate of a call names, as far as this member knows
 // at once. See callAs for the others.
-func (s *Server) userOf(ctx context.Context) string {
-	if users := s.db.Auth(); users.IsAuthEnabled() {
+func (c *callers) userOf(ctx context.Context) string {
+	if users := c.db.Auth(); users.IsAuthEnabled() {
 		if who, err := users.AuthInfoFromCtx(ctx); err != nil {
 			return ""
 		} else if who != nil {
 			return who.Username
 		}
-	} else if s.options.Guard.Now().V2 {
+	} else if c.options.Guard.Now().V2 {
 		if token := TokenOf(ctx); token != "" {
-			return s.options.Guard.OwnerOfToken(token)
+			return c.options.Guard.OwnerOfToken(token)
 		}
 	}
-	if !s.options.Guard.CertificatesNameUsers() {
+	if !c.options.Guard.CertificatesNameUsers() {
 		return ""
 	}
-	return s.certified(ctx)
+	return c.certified(ctx)
 }
 
 // callAs names the user of a unary call, once that is proved. It returns the client of the call.
-func (s *Server) callAs(ctx context.Context, user string) *traffic.Client {
+func (c *callers) callAs(ctx context.Context, user string) *traffic.Client {
 	call, ok := ctx.Value(timedKey{}).(*timedContext)
 	if !ok || call.client == nil {
 		return traffic.Nobody
@@ -79,7 +79,7 @@ func (s *Server) callAs(ctx context.Context, user string) *traffic.Client {
 	if user != "" && user != call.client.User {
 		id := call.client.Identity
 		id.User = user
-		call.client = s.options.Clients.Client(id)
+		call.client = c.options.Clients.Client(id)
 	}
 	return call.client
 }
@@ -100,8 +100,8 @@ func isRefusal(err error) bool {
 
 // recordRefusal records a call that has ended with an error, if that is a refusal. The request is nil
 // for a stream.
-func (s *Server) recordRefusal(client *traffic.Client, method string, request any, err error) {
-	if s.options.Audit == nil || !isRefusal(err) {
+func (c *callers) recordRefusal(client *traffic.Client, method string, request any, err error) {
+	if c.options.Audit == nil || !isRefusal(err) {
 		return
 	}
 	r := audit.Record{Action: path.Base(method)}
@@ -117,5 +117,5 @@ func (s *Server) recordRefusal(client *traffic.Client, method string, request an
 	if login, ok := request.(*pb.AuthenticateRequest); ok {
 		r.User = login.Name
 	}
-	s.options.Audit.Refused(r, client)
+	c.options.Audit.Refused(r, client)
 }

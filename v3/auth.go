@@ -7,41 +7,28 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/auth"
-	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
 // authServer changes and shows users and roles. They are etcd's, and not those of the v2 API. Changes go through the log as etcd
 // 3.5 writes them. Whether the caller may make them is decided when they are carried out.
 type authServer struct {
-	s *Server
+	service
 	pb.UnimplementedAuthServer
-}
-
-// answer is a message with a header.
-type answer interface {
-	proto.Message
-	GetHeader() *pb.ResponseHeader
 }
 
 // change takes a request about users and roles through the log. Before anything was written by the v3 API there are none, and
 // only a new one makes a database.
 func change[A answer](ctx context.Context, a *authServer, r *pb.InternalRaftRequest) (none A, err error) {
-	if err := a.s.read(ctx, false); err != nil {
+	if err := a.read(ctx, false); err != nil {
 		return none, asStatus(err)
 	}
-	if !a.s.db.IsOpen() {
+	if !a.db.IsOpen() {
 		if err := refuseWithoutUsers(r); err != nil {
 			return none, asStatus(err)
 		}
 	}
-	done, err := a.s.write(ctx, r)
-	if err != nil {
-		return none, asStatus(err)
-	}
-	changed := done.Resp.(A)
-	h, ours := changed.GetHeader(), a.s.header(changed.GetHeader().GetRevision())
-	h.ClusterId, h.MemberId, h.RaftTerm, h.Revision = ours.ClusterId, ours.MemberId, ours.RaftTerm, ours.Revision
-	return changed, nil
+	return propose[A](ctx, a.proposer, r)
 }
 
 // AuthEnable implements pb.AuthServer, as the other methods do. It needs a user root with a role root.
@@ -51,11 +38,11 @@ func (a *authServer) AuthEnable(ctx context.Context, r *pb.AuthEnableRequest) (*
 
 // AuthDisable lets everybody do everything again.
 func (a *authServer) AuthDisable(ctx context.Context, r *pb.AuthDisableRequest) (*pb.AuthDisableResponse, error) {
-	if err := a.s.read(ctx, false); err != nil {
+	if err := a.read(ctx, false); err != nil {
 		return nil, asStatus(err)
 	}
-	if !a.s.db.IsOpen() {
-		return &pb.AuthDisableResponse{Header: a.s.header(0)}, nil
+	if !a.db.IsOpen() {
+		return &pb.AuthDisableResponse{Header: a.header(0)}, nil
 	}
 	return change[*pb.AuthDisableResponse](ctx, a, &pb.InternalRaftRequest{AuthDisable: r})
 }
@@ -130,66 +117,52 @@ func (a *authServer) RoleRevokePermission(ctx context.Context, r *pb.AuthRoleRev
 
 // AuthStatus tells everybody whether authentication is on.
 func (a *authServer) AuthStatus(ctx context.Context, _ *pb.AuthStatusRequest) (*pb.AuthStatusResponse, error) {
-	if err := a.s.read(ctx, false); err != nil {
+	if err := a.read(ctx, false); err != nil {
 		return nil, asStatus(err)
 	}
-	users := a.s.db.Auth()
-	return &pb.AuthStatusResponse{Header: a.s.header(0), Enabled: users.IsAuthEnabled(), AuthRevision: users.Revision()}, nil
+	users := a.db.Auth()
+	return &pb.AuthStatusResponse{Header: a.header(0), Enabled: users.IsAuthEnabled(), AuthRevision: users.Revision()}, nil
 }
 
 // look answers a question about users and roles without an entry in the log.
-func look[Q, A any](ctx context.Context, a *authServer, may rule, ask func(auth.AuthStore, Q) (A, error), r Q) (found A, err error) {
-	if err := a.s.read(ctx, false); err != nil {
-		return found, asStatus(err)
+func look[Q any, A answer](ctx context.Context, a *authServer, may rule, ask func(auth.AuthStore, Q) (A, error), r Q) (none A, err error) {
+	if err := a.read(ctx, false); err != nil {
+		return none, asStatus(err)
 	}
-	err = a.s.permitted(ctx, may, func() (err error) {
-		found, err = ask(a.s.db.Auth(), r)
+	var found A
+	err = a.authorizer.permitted(ctx, may, func() (err error) {
+		found, err = ask(a.db.Auth(), r)
 		return err
 	})
-	return found, asStatus(err)
+	if err != nil {
+		return none, asStatus(err)
+	}
+	m := found.ProtoReflect() // the store gives it no header
+	m.Set(m.Descriptor().Fields().ByName("header"), protoreflect.ValueOf(a.header(0).ProtoReflect()))
+	return found, nil
 }
 
 // UserGet tells the roles of a user, to root and to the user.
 func (a *authServer) UserGet(ctx context.Context, r *pb.AuthUserGetRequest) (*pb.AuthUserGetResponse, error) {
-	found, err := look(ctx, a, isRootOr(func(_ auth.AuthStore, who *auth.AuthInfo) bool { return who.Username == r.Name }), auth.AuthStore.UserGet, r)
-	if err != nil {
-		return nil, err
-	}
-	found.Header = a.s.header(0)
-	return found, nil
+	return look(ctx, a, isRootOr(func(_ auth.AuthStore, who *auth.AuthInfo) bool { return who.Username == r.Name }), auth.AuthStore.UserGet, r)
 }
 
 // RoleGet tells what a role allows, to root and to users that have it.
 func (a *authServer) RoleGet(ctx context.Context, r *pb.AuthRoleGetRequest) (*pb.AuthRoleGetResponse, error) {
-	found, err := look(ctx, a, isRootOr(func(users auth.AuthStore, who *auth.AuthInfo) bool {
+	return look(ctx, a, isRootOr(func(users auth.AuthStore, who *auth.AuthInfo) bool {
 		self, err := users.UserGet(&pb.AuthUserGetRequest{Name: who.Username})
 		return err == nil && slices.Contains(self.Roles, r.Role)
 	}), auth.AuthStore.RoleGet, r)
-	if err != nil {
-		return nil, err
-	}
-	found.Header = a.s.header(0)
-	return found, nil
 }
 
 // UserList lists the names of all users.
 func (a *authServer) UserList(ctx context.Context, r *pb.AuthUserListRequest) (*pb.AuthUserListResponse, error) {
-	found, err := look(ctx, a, isRoot, auth.AuthStore.UserList, r)
-	if err != nil {
-		return nil, err
-	}
-	found.Header = a.s.header(0)
-	return found, nil
+	return look(ctx, a, isRoot, auth.AuthStore.UserList, r)
 }
 
 // RoleList lists the names of all roles.
 func (a *authServer) RoleList(ctx context.Context, r *pb.AuthRoleListRequest) (*pb.AuthRoleListResponse, error) {
-	found, err := look(ctx, a, isRoot, auth.AuthStore.RoleList, r)
-	if err != nil {
-		return nil, err
-	}
-	found.Header = a.s.header(0)
-	return found, nil
+	return look(ctx, a, isRoot, auth.AuthStore.RoleList, r)
 }
 
 // refuseWithoutUsers is etcd's answer to a change that comes to nothing where there are neither users nor roles, so that no

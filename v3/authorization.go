@@ -19,46 +19,84 @@ import (
 	"pando/internal/guard/access"
 )
 
-// authorizeOnce refuses a call that its caller may not make, before any work is done for it. It returns
-// the context for the method. The request is nil for a stream.
-func (s *Server) authorizeOnce(ctx context.Context, method string, request any) (context.Context, error) {
-	class := access.ClassOf(method, request)
-	if !strings.HasPrefix(method, ownServices) {
-		ctx = s.passOn(ctx) // locks and elections are clients themselves
+// authorizer decides what the caller of a call may do.
+type authorizer struct {
+	*core
+	callers *callers
+	leaders *leaderWatch
+}
+
+// authorizeUnary is the interceptor that authorizes calls.
+func (a *authorizer) authorizeUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo, method grpc.UnaryHandler) (answer any, err error) {
+	err = a.leaders.whileLed(ctx, func(ctx context.Context) error {
+		admission, err := a.admission(ctx, info.FullMethod, request)
+		if err != nil {
+			return err
+		}
+		answer, err = method(admission, request)
+		if login, ok := request.(*pb.AuthenticateRequest); ok && errors.Is(err, rpctypes.ErrGRPCAuthNotEnabled) {
+			answer, err = a.loginRootV2(ctx, login)
+		}
+		if admission.Proposed || !strings.HasPrefix(info.FullMethod, ownServices) {
+			return err
+		}
+		// A read may show a later state than the one that authorized it.
+		return cmp.Or(a.stillAuthorized(admission), a.guardShares(ctx, request), err)
+	})
+	return answer, err
+}
+
+// authorizeStream is the same for streams.
+func (a *authorizer) authorizeStream(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, method grpc.StreamHandler) error {
+	return a.leaders.whileLed(stream.Context(), func(ctx context.Context) error {
+		admission, err := a.admission(ctx, info.FullMethod, nil)
+		if err != nil {
+			return err
+		}
+		return method(server, authorizedStream{streamWith{stream, admission.Context}, a, admission})
+	})
+}
+
+// admission authorizes a call, and returns the context in which it can be authorized again.
+func (a *authorizer) admission(ctx context.Context, method string, request any) (*access.Admission, error) {
+	if access.ClassOf(method, request) == access.Public {
+		return &access.Admission{Context: ctx}, nil // without a condition
 	}
-	switch need := s.options.Guard.Now().Need(access.V3, class); {
-	case need == access.Nobody:
-		return nil, rpctypes.ErrGRPCPermissionDenied
-	case need == access.RootV2:
-		return ctx, s.allowRootV2(ctx)
-	case need == access.Anybody:
-		return ctx, s.guardShares(ctx, request)
-	default:
-		return s.authorizeUser(ctx, ruleFor(need, method, request))
+	if err := a.awaitState(ctx, method, request); err != nil {
+		return nil, asStatus(err)
 	}
+	at := a.options.Guard.Index()
+	authorized, err := a.authorized(ctx, method, request)
+	return &access.Admission{Context: authorized, At: at, Decide: func() error {
+		_, err := a.authorized(ctx, method, request)
+		return err
+	}}, err
 }
 
 // awaitState waits until the member knows whether there are passwords. It refuses calls for keys
 // that would wait until the disk has room.
-func (s *Server) awaitState(ctx context.Context, method string, request any) error {
-	if s.reader.Blocked() && strings.HasPrefix(method, "/etcdserverpb.KV/") {
+func (a *authorizer) awaitState(ctx context.Context, method string, request any) error {
+	if a.reader.Blocked() && strings.HasPrefix(method, "/etcdserverpb.KV/") {
 		if changesKeys(request) {
 			return rpctypes.ErrGRPCNoSpace
 		}
 		return errUnreadable
 	}
-	if method == pb.Maintenance_MoveLeader_FullMethodName && s.member.Healthy() {
-		return s.member.BarrierV3(ctx) // it has no entry that a change of the rules could overtake
+	if method == pb.Maintenance_MoveLeader_FullMethodName && a.member.Healthy() {
+		return a.member.BarrierV3(ctx) // it has no entry that a change of the rules could overtake
 	}
-	if err := s.member.AwaitV3(ctx); err != nil || s.options.Guard.CaughtUp() {
+	if err := a.member.AwaitV3(ctx); err != nil || a.options.Guard.CaughtUp() {
 		return err
 	}
 	class := access.ClassOf(method, request)
 	if class == access.Server || class == access.Users || changesKeys(request) {
-		return s.member.BarrierV3(ctx) // see access.Guard.CatchUp
+		return a.member.BarrierV3(ctx) // see access.Guard.CatchUp
 	}
 	return nil
 }
+
+// errUnreadable has the code at which clients try another member.
+var errUnreadable = status.Error(codes.Unavailable, "etcdserver: this member is paused until its disk has room")
 
 func changesKeys(request any) bool {
 	switch r := request.(type) {
@@ -68,6 +106,37 @@ func changesKeys(request any) bool {
 		return !txn.IsTxnReadonly(r)
 	}
 	return false
+}
+
+// errSwitched says that v3's passwords were switched off during a decision. Those of v2 may count now.
+var errSwitched = errors.New("passwords were switched off")
+
+// authorized is authorizeOnce with the error that the client gets.
+func (a *authorizer) authorized(ctx context.Context, method string, request any) (context.Context, error) {
+	for {
+		if ctx, err := a.authorizeOnce(ctx, method, request); !errors.Is(err, errSwitched) {
+			return ctx, asStatus(err)
+		}
+	}
+}
+
+// authorizeOnce refuses a call that its caller may not make, before any work is done for it. It returns
+// the context for the method. The request is nil for a stream.
+func (a *authorizer) authorizeOnce(ctx context.Context, method string, request any) (context.Context, error) {
+	class := access.ClassOf(method, request)
+	if !strings.HasPrefix(method, ownServices) {
+		ctx = a.callers.passOn(ctx) // locks and elections are clients themselves
+	}
+	switch need := a.options.Guard.Now().Need(access.V3, class); {
+	case need == access.Nobody:
+		return nil, rpctypes.ErrGRPCPermissionDenied
+	case need == access.RootV2:
+		return ctx, a.allowRootV2(ctx)
+	case need == access.Anybody:
+		return ctx, a.guardShares(ctx, request)
+	default:
+		return a.authorizeUser(ctx, ruleFor(need, method, request))
+	}
 }
 
 // ruleFor returns what a user of this API has to be allowed before a request goes any further. It
@@ -88,9 +157,7 @@ func ruleFor(need access.Need, method string, request any) rule {
 		if txn.IsTxnReadonly(r) {
 			return nil
 		}
-		return func(users auth.AuthStore, who *auth.AuthInfo) error {
-			return apply.CheckTxnAuth(users, who, noLeases{}, r)
-		}
+		return mayTransact(r)
 	}
 	switch {
 	case need != access.User:
@@ -101,6 +168,18 @@ func ruleFor(need access.Need, method string, request any) rule {
 	return isKnown
 }
 
+func mayRead(r *pb.RangeRequest) rule {
+	return func(users auth.AuthStore, who *auth.AuthInfo) error {
+		return users.IsRangePermitted(who, r.Key, r.RangeEnd)
+	}
+}
+
+func mayTransact(r *pb.TxnRequest) rule {
+	return func(users auth.AuthStore, who *auth.AuthInfo) error {
+		return apply.CheckTxnAuth(users, who, noLeases{}, r)
+	}
+}
+
 // noLeases leaves the keys of leases, which may be many, to the check when the entry is applied.
 type noLeases struct{ lease.Lessor }
 
@@ -109,13 +188,13 @@ func (noLeases) Lookup(lease.LeaseID) *lease.Lease { return nil }
 
 // authorizeUser applies a rule. Before it refuses, it catches up if it can: another member may have
 // granted the right a moment ago.
-func (s *Server) authorizeUser(ctx context.Context, may rule) (context.Context, error) {
+func (a *authorizer) authorizeUser(ctx context.Context, may rule) (context.Context, error) {
 	if may == nil {
 		return ctx, nil
 	}
 	for caughtUp := false; ; caughtUp = true {
-		users := s.db.Auth()
-		who, err := s.caller(ctx, users)
+		users := a.db.Auth()
+		who, err := a.callers.caller(ctx, users)
 		if err != nil {
 			return nil, err
 		}
@@ -125,77 +204,18 @@ func (s *Server) authorizeUser(ctx context.Context, may rule) (context.Context, 
 			return ctx, errSwitched
 		case err == nil:
 			return context.WithValue(ctx, callerKey{}, who), nil
-		case caughtUp || !s.member.Healthy() || s.member.BarrierV3(ctx) != nil:
+		case caughtUp || !a.member.Healthy() || a.member.BarrierV3(ctx) != nil:
 			return nil, err
 		}
 	}
 }
 
-// errSwitched says that v3's passwords were switched off during a decision. Those of v2 may count now.
-var errSwitched = errors.New("passwords were switched off")
-
-// authorized is authorizeOnce with the error that the client gets.
-func (s *Server) authorized(ctx context.Context, method string, request any) (context.Context, error) {
-	for {
-		if ctx, err := s.authorizeOnce(ctx, method, request); !errors.Is(err, errSwitched) {
-			return ctx, asStatus(err)
-		}
-	}
-}
-
-// authorizeUnary is the interceptor that authorizes calls.
-func (s *Server) authorizeUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo, method grpc.UnaryHandler) (answer any, err error) {
-	err = s.whileLed(ctx, func(ctx context.Context) error {
-		admission, err := s.admission(ctx, info.FullMethod, request)
-		if err != nil {
-			return err
-		}
-		answer, err = method(admission, request)
-		if login, ok := request.(*pb.AuthenticateRequest); ok && errors.Is(err, rpctypes.ErrGRPCAuthNotEnabled) {
-			answer, err = s.loginRootV2(ctx, login)
-		}
-		if admission.Proposed || !strings.HasPrefix(info.FullMethod, ownServices) {
-			return err
-		}
-		// A read may show a later state than the one that authorized it.
-		return cmp.Or(s.stillAuthorized(admission), s.guardShares(ctx, request), err)
-	})
-	return answer, err
-}
-
-// authorizeStream is the same for streams.
-func (s *Server) authorizeStream(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, method grpc.StreamHandler) error {
-	return s.whileLed(stream.Context(), func(ctx context.Context) error {
-		admission, err := s.admission(ctx, info.FullMethod, nil)
-		if err != nil {
-			return err
-		}
-		return method(server, authorizedStream{streamWith{stream, admission.Context}, s, admission})
-	})
-}
-
-// admission authorizes a call, and returns the context in which it can be authorized again.
-func (s *Server) admission(ctx context.Context, method string, request any) (*access.Admission, error) {
-	if access.ClassOf(method, request) == access.Public {
-		return &access.Admission{Context: ctx}, nil // without a condition
-	}
-	if err := s.awaitState(ctx, method, request); err != nil {
-		return nil, asStatus(err)
-	}
-	at := s.options.Guard.Index()
-	authorized, err := s.authorized(ctx, method, request)
-	return &access.Admission{Context: authorized, At: at, Decide: func() error {
-		_, err := s.authorized(ctx, method, request)
-		return err
-	}}, err
-}
-
 // stillAuthorized decides about a call again if the rules have changed.
-func (s *Server) stillAuthorized(a *access.Admission) error {
-	if a.Decide == nil || !s.options.Guard.Outdated(a.At) {
+func (a *authorizer) stillAuthorized(admission *access.Admission) error {
+	if admission.Decide == nil || !a.options.Guard.Outdated(admission.At) {
 		return nil
 	}
-	return s.options.Guard.Renew(a)
+	return a.options.Guard.Renew(admission)
 }
 
 // streamWith is a stream with another context.
@@ -210,8 +230,8 @@ func (s streamWith) Context() context.Context { return s.ctx }
 // authorizedStream guards shares at each message, and sends none under rules that refuse the call.
 type authorizedStream struct {
 	streamWith
-	server    *Server
-	admission *access.Admission // the sender's
+	authorizer *authorizer
+	admission  *access.Admission // the sender's
 }
 
 // RecvMsg implements grpc.ServerStream.
@@ -219,16 +239,60 @@ func (s authorizedStream) RecvMsg(m any) error {
 	if err := s.ServerStream.RecvMsg(m); err != nil {
 		return err
 	}
-	return s.server.guardShares(s.ctx, m)
+	return s.authorizer.guardShares(s.ctx, m)
 }
 
 // SendMsg implements grpc.ServerStream.
 func (s authorizedStream) SendMsg(m any) error {
-	if err := cmp.Or(s.server.stillAuthorized(s.admission), s.server.guardShares(s.ctx, m)); err != nil {
+	if err := cmp.Or(s.authorizer.stillAuthorized(s.admission), s.authorizer.guardShares(s.ctx, m)); err != nil {
 		return err
 	}
 	return s.ServerStream.SendMsg(m)
 }
 
-// errUnreadable has the code at which clients try another member.
-var errUnreadable = status.Error(codes.Unavailable, "etcdserver: this member is paused until its disk has room")
+// rule says whether somebody may do something.
+type rule func(users auth.AuthStore, who *auth.AuthInfo) error
+
+func isRoot(users auth.AuthStore, who *auth.AuthInfo) error { return users.IsAdminPermitted(who) }
+
+func isRootOr(other func(auth.AuthStore, *auth.AuthInfo) bool) rule {
+	return func(users auth.AuthStore, who *auth.AuthInfo) error {
+		err := isRoot(users, who)
+		if err != nil && who.Username != "" && other(users, who) {
+			return nil
+		}
+		return err
+	}
+}
+
+// isKnown allows every user.
+func isKnown(users auth.AuthStore, who *auth.AuthInfo) error {
+	if users.IsAuthEnabled() && who.Username == "" {
+		return auth.ErrUserEmpty
+	}
+	return nil
+}
+
+// permitted reads something if the caller may see it. The result is refused if users or roles changed meanwhile: he may have lost
+// that right before.
+func (a *authorizer) permitted(ctx context.Context, may rule, read func() error) error {
+	users := a.db.Auth()
+	since, enabled := users.Revision(), users.IsAuthEnabled()
+	who, err := a.callers.caller(ctx, users)
+	if err != nil {
+		return err
+	}
+	if err := may(users, who); err != nil {
+		return err
+	}
+	if err := read(); err != nil {
+		return err
+	}
+	if now := a.db.Auth(); now.IsAuthEnabled() && (now.Revision() != since || !enabled) {
+		return auth.ErrAuthOldRevision
+	}
+	return nil
+}
+
+// nothing is what permitted reads where only the rule counts.
+func nothing() error { return nil }

@@ -10,6 +10,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/lease"
 	"go.uber.org/zap"
+
+	"pando/internal/cluster/compat"
 )
 
 // A checkpoint is a log entry that says how much time a lease has left. The next leader goes on from
@@ -105,23 +107,23 @@ func (c *checkpoints) cleared(all []*pb.LeaseCheckpoint) {
 
 // keepCheckpoints writes and clears checkpoints while this member leads in a term. A clearing that
 // fails is asked for again by the renewal.
-func (s *Server) keepCheckpoints(leading context.Context, term uint64, c *checkpoints) {
+func (p *primary) keepCheckpoints(leading context.Context, term uint64, c *checkpoints) {
 	pause := shortestCheckpointPause
 	next := time.NewTimer(pause)
 	defer next.Stop()
-	if !s.options.LeaseCheckpoints {
+	if !p.options.LeaseCheckpoints {
 		next.Stop()
 	}
 	for {
 		select {
 		case <-c.wake:
-			if all := c.awaited(); s.writeCheckpoints(leading, term, all) {
+			if all := c.awaited(); p.writeCheckpoints(leading, term, all) {
 				c.cleared(all)
 			}
 		case <-next.C:
-			leases := s.db.Lessor().Leases()
-			if !s.preflight.BesideFirstRelease() && s.etcd3() == "" {
-				s.writeCheckpoints(leading, term, c.due(leases, pause))
+			leases := p.db.Lessor().Leases()
+			if !compat.Published(p.options.Store.View()).HasFirstRelease() && p.etcd3() == "" {
+				p.writeCheckpoints(leading, term, c.due(leases, pause))
 			}
 			pause = time.Duration(len(leases)) * checkpointPausePerLease
 			pause = min(max(pause, shortestCheckpointPause), longestCheckpointPause)
@@ -133,12 +135,12 @@ func (s *Server) keepCheckpoints(leading context.Context, term uint64, c *checkp
 }
 
 // writeCheckpoints reports whether all of them have been applied.
-func (s *Server) writeCheckpoints(leading context.Context, term uint64, all []*pb.LeaseCheckpoint) bool {
+func (p *primary) writeCheckpoints(leading context.Context, term uint64, all []*pb.LeaseCheckpoint) bool {
 	const checkpointBytes = 32
-	for batch := range slices.Chunk(all, max(1, min(checkpointsPerEntry, s.options.RequestBytes/2/checkpointBytes))) {
+	for batch := range slices.Chunk(all, max(1, min(checkpointsPerEntry, p.options.RequestBytes/2/checkpointBytes))) {
 		r := &pb.InternalRaftRequest{LeaseCheckpoint: &pb.LeaseCheckpointRequest{Checkpoints: batch}}
-		if err := s.writeInTerm(leading, term, r); err != nil {
-			s.log.Debug("cannot write lease checkpoints, will retry", zap.Error(err))
+		if err := p.proposer.writeInTerm(leading, term, r); err != nil {
+			p.log.Debug("cannot write lease checkpoints, will retry", zap.Error(err))
 			return false
 		}
 	}

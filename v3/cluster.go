@@ -26,26 +26,26 @@ type Membership interface {
 }
 
 type clusterServer struct {
-	s *Server
+	*core
 	pb.UnimplementedClusterServer
 }
 
 // MemberList implements pb.ClusterServer, as the other methods do.
 func (c *clusterServer) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.MemberListResponse, error) {
 	if r.Linearizable {
-		if err := c.s.member.BarrierV3(ctx); err != nil {
+		if err := c.member.BarrierV3(ctx); err != nil {
 			return nil, asStatus(err)
 		}
 	}
-	return &pb.MemberListResponse{Header: c.s.header(0), Members: c.s.member.MembersV3()}, nil
+	return &pb.MemberListResponse{Header: c.header(0), Members: c.member.MembersV3()}, nil
 }
 
 // MemberAdd adds a member. Each begins as a learner. The answer says so only if the client asked for
 // one, because any other votes as soon as it has caught up.
 func (c *clusterServer) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (*pb.MemberAddResponse, error) {
-	add := c.s.member.AddMemberV3
+	add := c.member.AddMemberV3
 	if r.IsLearner {
-		add = c.s.learners().AddStandbyV3
+		add = c.options.Learners.AddStandbyV3
 	}
 	peerURLs, err := parsePeerURLs(r.PeerURLs)
 	if err != nil {
@@ -55,7 +55,7 @@ func (c *clusterServer) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (
 	if err != nil {
 		return nil, asStatus(err)
 	}
-	answer := &pb.MemberAddResponse{Header: c.s.header(0), Members: c.s.member.MembersV3()}
+	answer := &pb.MemberAddResponse{Header: c.header(0), Members: c.member.MembersV3()}
 	if i := indexOf(answer.Members, id); i >= 0 {
 		answer.Member = answer.Members[i]
 		answer.Member.IsLearner = answer.Member.IsLearner && r.IsLearner
@@ -69,18 +69,18 @@ func (c *clusterServer) MemberUpdate(ctx context.Context, r *pb.MemberUpdateRequ
 	if err != nil {
 		return nil, err
 	}
-	if err := c.s.member.UpdateMemberV3(ctx, r.ID, peerURLs); err != nil {
+	if err := c.member.UpdateMemberV3(ctx, r.ID, peerURLs); err != nil {
 		return nil, asStatus(err)
 	}
-	return &pb.MemberUpdateResponse{Header: c.s.header(0), Members: c.s.member.MembersV3()}, nil
+	return &pb.MemberUpdateResponse{Header: c.header(0), Members: c.member.MembersV3()}, nil
 }
 
 // MemberRemove removes a member for good.
 func (c *clusterServer) MemberRemove(ctx context.Context, r *pb.MemberRemoveRequest) (*pb.MemberRemoveResponse, error) {
-	if err := c.s.member.RemoveMemberV3(ctx, r.ID); err != nil {
+	if err := c.member.RemoveMemberV3(ctx, r.ID); err != nil {
 		return nil, asStatus(err)
 	}
-	return &pb.MemberRemoveResponse{Header: c.s.header(0), Members: c.s.member.MembersV3()}, nil
+	return &pb.MemberRemoveResponse{Header: c.header(0), Members: c.member.MembersV3()}, nil
 }
 
 // parsePeerURLs takes URLs in any spelling, and returns them in the usual one.
@@ -98,7 +98,7 @@ func indexOf(members []*pb.Member, id uint64) int {
 
 // MoveLeader hands the leadership to another member.
 func (m *maintenanceServer) MoveLeader(ctx context.Context, r *pb.MoveLeaderRequest) (*pb.MoveLeaderResponse, error) {
-	at, members := m.s.member.StatusV3(), m.s.member.MembersV3()
+	at, members := m.member.StatusV3(), m.member.MembersV3()
 	i := indexOf(members, r.TargetID)
 	switch {
 	case at.Leader != at.MemberID:
@@ -106,9 +106,9 @@ func (m *maintenanceServer) MoveLeader(ctx context.Context, r *pb.MoveLeaderRequ
 	case i < 0 || members[i].IsLearner:
 		return nil, rpctypes.ErrGRPCBadLeaderTransferee
 	case r.TargetID != at.MemberID:
-		if err := m.s.member.MoveLeaderV3(ctx, r.TargetID); err != nil {
+		if err := m.member.MoveLeaderV3(ctx, r.TargetID); err != nil {
 			return nil, asStatus(err)
 		}
 	}
-	return &pb.MoveLeaderResponse{Header: m.s.header(0)}, nil
+	return &pb.MoveLeaderResponse{Header: m.header(0)}, nil
 }

@@ -1,35 +1,66 @@
 package v3
 
 import (
+	"context"
 	"errors"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.uber.org/zap"
+
+	"pando/internal/host/wait"
+	"pando/internal/v3db"
 )
+
+// Compact forgets old revisions. A physical compaction is answered when their space is free.
+func (s *Server) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.CompactionResponse, error) {
+	// Another member may have opened the database a moment ago.
+	if err := s.read(ctx, s.db.IsOpen()); err != nil {
+		return nil, asStatus(err)
+	}
+	if !s.db.IsOpen() { // there is nothing to compact, so nothing is written for it
+		if r.Revision > v3db.FirstRevision {
+			return nil, asStatus(mvcc.ErrFutureRev)
+		}
+		return &pb.CompactionResponse{Header: s.header(0)}, nil
+	}
+	r, err := s.proposer.preflight.SafeCompaction(ctx, r)
+	if err != nil {
+		return nil, asStatus(err)
+	}
+	if r == nil {
+		return &pb.CompactionResponse{Header: s.header(0)}, nil
+	}
+	done, err := s.proposer.write(ctx, &pb.InternalRaftRequest{Compaction: r})
+	if err != nil {
+		return nil, asStatus(err)
+	}
+	if r.Physical && done.Physc != nil {
+		select {
+		case <-done.Physc:
+			s.db.Commit() // or it would begin again after a crash
+		case <-ctx.Done():
+			return nil, asStatus(ctx.Err())
+		case <-s.life.Done():
+			return nil, errStopped
+		}
+	}
+	answer := done.Resp.(*pb.CompactionResponse)
+	s.fill(answer.Header)
+	return answer, nil
+}
 
 // compactAlone forgets old revisions by itself, until Close. It sleeps until the database is open.
 func (s *Server) compactAlone() {
 	h, every := newHistory(s.options.KeepTime, s.options.KeepRevisions)
-	if every == 0 {
+	if every == 0 || !wait.For(s.life, s.db.Opened()) {
 		return
 	}
-	select {
-	case <-s.db.Opened():
-	case <-s.life.Done():
-		return
-	}
-	ticker := time.NewTicker(every)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-			if revision := h.look(s.db.KV().FirstRev(), s.db.KV().Rev(), s.db.Space().Exhausted()); revision > 0 {
-				s.forget(revision)
-			}
-		case <-s.life.Done():
-			return
+	for range wait.Ticks(s.life, every) {
+		if revision := h.look(s.db.KV().FirstRev(), s.db.KV().Rev(), s.db.Space().Exhausted()); revision > 0 {
+			s.forget(revision)
 		}
 	}
 }

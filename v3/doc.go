@@ -4,9 +4,11 @@
 //
 // # Files
 //
-//	server.go         the gRPC server, and what it needs of the member
+//	server.go         builds the parts, and chains the interceptors
+//	core.go           what they need of the member
 //	options.go        its options
-//	kv.go             ranges, writes, transactions, compaction
+//	kv.go             ranges, writes and transactions
+//	propose.go        the way of a write into the log
 //	rangestream.go    ranges that are sent in parts
 //	check.go          which requests are refused before they are proposed
 //	twice.go          transactions that write a key twice
@@ -26,7 +28,7 @@
 //	ownusers.go       those that the member makes itself
 //	login.go          passwords and tokens
 //	otherapi.go       v2's root and shared keys in this API, and this API's root in v2
-//	caller.go         who asks, and what he may do
+//	caller.go         who has made a call
 //	compact.go        forgetting old revisions
 //	alarm.go          alarms
 //	quarantine.go     what a member that differs still answers

@@ -25,18 +25,18 @@ type Etcd3 interface {
 }
 
 // etcd3 is Etcd3.Version.
-func (s *Server) etcd3() string {
-	if s.options.Etcd3 == nil {
+func (c *core) etcd3() string {
+	if c.options.Etcd3 == nil {
 		return ""
 	}
-	return s.options.Etcd3.Version()
+	return c.options.Etcd3.Version()
 }
 
 // loggedPassword returns what the log has beside the hash of a new password. etcd 3.4 reads no hash,
 // so beside it that is the password itself, as in its own entries.
-func (s *Server) loggedPassword(password, random string) (string, error) {
+func (a *authServer) loggedPassword(password, random string) (string, error) {
 	switch {
-	case s.etcd3() != "3.4":
+	case a.etcd3() != "3.4":
 		return random, nil
 	case password == "":
 		return "", v3db.NotBesideEtcd("etcd 3.4 takes neither a hashed password nor an empty one")
@@ -45,16 +45,16 @@ func (s *Server) loggedPassword(password, random string) (string, error) {
 }
 
 // alikeInEtcd3 refuses a request that an etcd beside this member would carry out differently.
-func (s *Server) alikeInEtcd3(ctx context.Context, r *pb.InternalRaftRequest) error {
-	if s.etcd3() == "" {
+func (p *proposer) alikeInEtcd3(ctx context.Context, r *pb.InternalRaftRequest) error {
+	if p.etcd3() == "" {
 		return nil
 	}
 	if r.AuthEnable != nil {
-		if err := s.options.Etcd3.RightsDiffer(); err != nil {
+		if err := p.options.Etcd3.RightsDiffer(); err != nil {
 			return v3db.NotBesideEtcd(err.Error())
 		}
 	}
-	return s.preflight.AlikeInEtcd3(ctx, r)
+	return p.preflight.AlikeInEtcd3(ctx, r)
 }
 
 // The paths on which members of etcd 3 ask their leader about one lease, in protobuf.
@@ -65,7 +65,7 @@ const (
 
 // askEtcd3 is askPrimary for a leader that has turned out to be an etcd. Like Pando 1.0 it knows no
 // batches.
-func (s *Server) askEtcd3(ctx context.Context, leader uint64, q leaseQuestion, answer any) error {
+func (rn *renewer) askEtcd3(ctx context.Context, leader uint64, q leaseQuestion, answer any) error {
 	one, single := answer.(*leaseAnswer)
 	if !single {
 		return lease.ErrLeaseNotFound
@@ -81,7 +81,7 @@ func (s *Server) askEtcd3(ctx context.Context, leader uint64, q leaseQuestion, a
 	if err != nil {
 		return err
 	}
-	status, text, err := s.options.Etcd3.AskAboutLease(ctx, leader, path, body)
+	status, text, err := rn.options.Etcd3.AskAboutLease(ctx, leader, path, body)
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
@@ -99,9 +99,9 @@ func (s *Server) AnswerEtcd3(ctx context.Context, path string, body []byte) (sta
 	var reply proto.Message
 	var err error
 	if path == etcdRenewPath {
-		reply, err = s.renewForEtcd3(ctx, body)
+		reply, err = s.primary.renewForEtcd3(ctx, body)
 	} else {
-		reply, err = s.remainingForEtcd3(ctx, body)
+		reply, err = s.primary.remainingForEtcd3(ctx, body)
 	}
 	if err == nil {
 		answer, err = proto.Marshal(reply)
@@ -115,29 +115,29 @@ func (s *Server) AnswerEtcd3(ctx context.Context, path string, body []byte) (sta
 	return http.StatusOK, answer
 }
 
-func (s *Server) renewForEtcd3(ctx context.Context, body []byte) (proto.Message, error) {
+func (p *primary) renewForEtcd3(ctx context.Context, body []byte) (proto.Message, error) {
 	var r pb.LeaseKeepAliveRequest
 	if err := proto.Unmarshal(body, &r); err != nil {
 		return nil, err
 	}
-	left, err := s.answerHere(ctx, leaseQuestion{ID: r.ID, Renew: true})
+	left, err := p.answerHere(ctx, leaseQuestion{ID: r.ID, Renew: true})
 	if err != nil {
 		return nil, err
 	}
 	return &pb.LeaseKeepAliveResponse{ID: r.ID, TTL: left.(leaseAnswer).Seconds}, nil
 }
 
-func (s *Server) remainingForEtcd3(ctx context.Context, body []byte) (proto.Message, error) {
+func (p *primary) remainingForEtcd3(ctx context.Context, body []byte) (proto.Message, error) {
 	var r leasepb.LeaseInternalRequest
 	if err := proto.Unmarshal(body, &r); err != nil {
 		return nil, err
 	}
 	asked := r.GetLeaseTimeToLiveRequest()
-	left, err := s.answerHere(ctx, leaseQuestion{ID: asked.GetID()})
+	left, err := p.answerHere(ctx, leaseQuestion{ID: asked.GetID()})
 	if err != nil {
 		return nil, err
 	}
-	found := s.db.Lessor().Find(asked.GetID())
+	found := p.db.Lessor().Find(asked.GetID())
 	if found == nil {
 		return nil, lease.ErrLeaseNotFound
 	}

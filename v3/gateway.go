@@ -53,7 +53,8 @@ var streams = map[string]func() proto.Message{
 
 // gateway turns requests in JSON into calls on the inner connection.
 type gateway struct {
-	*Server
+	*core
+	rpc *rpcmeter.Server
 	mux *runtime.ServeMux
 	// Each WebSocket holds a read lock, because net/http does not wait for those when it stops.
 	sockets sync.RWMutex
@@ -61,8 +62,8 @@ type gateway struct {
 
 // Gateway answers requests in JSON, also over WebSocket. Its caller keeps pages of other sites away.
 func (s *Server) Gateway() http.Handler {
-	g := &gateway{Server: s, mux: runtime.NewServeMux(
-		runtime.WithMetadata(s.passOnJSON),
+	g := &gateway{core: s.core, rpc: s.rpc, mux: runtime.NewServeMux(
+		runtime.WithMetadata(s.callers.passOnJSON),
 		runtime.WithMarshalerOption(runtime.MIMEWildcard, &asEtcd35{runtime.JSONPb{
 			MarshalOptions: protojson.MarshalOptions{UseProtoNames: true},
 		}}),
@@ -70,7 +71,7 @@ func (s *Server) Gateway() http.Handler {
 			http.Error(w, http.StatusText(code), code)
 		}),
 	)}
-	s.traceGateway(g.mux)
+	s.observer.traceGateway(g.mux)
 	for _, register := range []func(context.Context, *runtime.ServeMux, *grpc.ClientConn) error{
 		gw.RegisterKVHandler, gw.RegisterWatchHandler, gw.RegisterLeaseHandler, gw.RegisterClusterHandler, gw.RegisterMaintenanceHandler,
 		gw.RegisterAuthHandler, lock.RegisterLockHandler, election.RegisterElectionHandler,

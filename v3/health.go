@@ -8,11 +8,14 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
+
+	"pando/internal/guard/rpcmeter"
 )
 
 // healthServer is gRPC's own health check. It says what /health says.
 type healthServer struct {
-	s *Server
+	*core
+	rpc *rpcmeter.Server
 	grpc_health_v1.UnimplementedHealthServer
 }
 
@@ -21,7 +24,7 @@ const healthPause = time.Second
 
 func (h *healthServer) now() *grpc_health_v1.HealthCheckResponse {
 	state := grpc_health_v1.HealthCheckResponse_NOT_SERVING
-	if h.s.member.Healthy() {
+	if h.member.Healthy() {
 		state = grpc_health_v1.HealthCheckResponse_SERVING
 	}
 	return &grpc_health_v1.HealthCheckResponse{Status: state}
@@ -29,7 +32,7 @@ func (h *healthServer) now() *grpc_health_v1.HealthCheckResponse {
 
 // known reports whether the server has such a service; "" is the server itself.
 func (h *healthServer) known(service string) bool {
-	_, ok := h.s.rpc.GetServiceInfo()[service]
+	_, ok := h.rpc.GetServiceInfo()[service]
 	return ok || service == ""
 }
 
@@ -60,7 +63,7 @@ func (h *healthServer) Watch(r *grpc_health_v1.HealthCheckRequest, stream grpc.S
 		case <-look.C:
 		case <-stream.Context().Done():
 			return status.FromContextError(stream.Context().Err()).Err()
-		case <-h.s.life.Done():
+		case <-h.life.Done():
 			return nil
 		}
 	}

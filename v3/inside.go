@@ -33,7 +33,7 @@ const certifiedKey = "pando-certified-bin"
 
 // passOn returns a context in which the inner client speaks for the caller of ctx. It has different streams for watches in
 // contexts whose metadata differ, so nobody gets another one's rights.
-func (s *Server) passOn(ctx context.Context) context.Context {
+func (c *callers) passOn(ctx context.Context) context.Context {
 	out := metadata.MD{}
 	passSpanOn(ctx, out)
 	for _, key := range []string{rpctypes.TokenFieldNameGRPC, rpctypes.TokenFieldNameSwagger} {
@@ -41,40 +41,40 @@ func (s *Server) passOn(ctx context.Context) context.Context {
 			out[key] = token
 		}
 	}
-	if name := s.certified(ctx); name != "" {
-		out.Set(certifiedKey, s.secret+name)
+	if name := c.certified(ctx); name != "" {
+		out.Set(certifiedKey, c.secret+name)
 	}
 	out.Set(forwardedFor, from(ctx)) // records name the caller's address, and guesses count against it
 	return metadata.NewOutgoingContext(ctx, out)
 }
 
 // passOnJSON is the metadata by which the gateway speaks for the holder of a certificate.
-func (s *Server) passOnJSON(_ context.Context, r *http.Request) metadata.MD {
-	if name := s.options.Guard.UserOfJSON(r); name != "" {
-		return metadata.Pairs(certifiedKey, s.secret+name)
+func (c *callers) passOnJSON(_ context.Context, r *http.Request) metadata.MD {
+	if name := c.options.Guard.UserOfJSON(r); name != "" {
+		return metadata.Pairs(certifiedKey, c.secret+name)
 	}
 	return nil
 }
 
 // certified returns the user that the caller's certificate names, also if the inner client speaks
 // for the caller. It is empty if there is none.
-func (s *Server) certified(ctx context.Context) string {
+func (c *callers) certified(ctx context.Context) string {
 	client, ok := peer.FromContext(ctx)
-	if !ok || !s.options.Guard.CertificatesNameUsers() {
+	if !ok || !c.options.Guard.CertificatesNameUsers() {
 		return ""
 	}
 	if info, ok := client.AuthInfo.(credentials.TLSInfo); ok && len(info.State.VerifiedChains) > 0 {
 		if len(metadata.ValueFromIncomingContext(ctx, "grpcgateway-accept")) > 0 {
 			return "" // a JSON gateway in front shows its own certificate for all of its clients
 		}
-		return s.options.Guard.UserOf(info.State.VerifiedChains[0][0])
+		return c.options.Guard.UserOf(info.State.VerifiedChains[0][0])
 	}
 	said := metadata.ValueFromIncomingContext(ctx, certifiedKey)
-	if len(said) != 1 || len(said[0]) < len(s.secret) {
+	if len(said) != 1 || len(said[0]) < len(c.secret) {
 		return ""
 	}
-	secret, name := said[0][:len(s.secret)], said[0][len(s.secret):]
-	if subtle.ConstantTimeCompare([]byte(secret), []byte(s.secret)) == 0 {
+	secret, name := said[0][:len(c.secret)], said[0][len(c.secret):]
+	if subtle.ConstantTimeCompare([]byte(secret), []byte(c.secret)) == 0 {
 		return ""
 	}
 	return name

@@ -21,7 +21,7 @@ func (l *leaseServer) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error
 	ctx := stream.Context()
 	begun := make(chan *renewal, readAhead) // the reader closes it, after it has set ended
 	var ended error
-	l.s.wg.Go(func() { // the stream ends when this method returns
+	l.wg.Go(func() { // the stream ends when this method returns
 		defer close(begun)
 		ended = l.readRenewals(stream, begun)
 	})
@@ -39,13 +39,13 @@ func (l *leaseServer) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error
 		case <-r.done:
 		case <-ctx.Done():
 			return asStatus(ctx.Err())
-		case <-l.s.life.Done():
+		case <-l.life.Done():
 			return errStopped
 		}
 		if r.err != nil {
 			return asStatus(r.err)
 		}
-		answer := &pb.LeaseKeepAliveResponse{Header: l.s.header(r.revision), ID: r.id, TTL: r.ttl}
+		answer := &pb.LeaseKeepAliveResponse{Header: l.header(r.revision), ID: r.id, TTL: r.ttl}
 		if err := stream.Send(answer); err != nil {
 			return err
 		}
@@ -66,12 +66,12 @@ func (l *leaseServer) readRenewals(stream pb.Lease_LeaseKeepAliveServer, begun c
 		}
 		err = l.mayRenew(ctx, &rights, request.ID)
 		r := &renewal{
-			id: request.ID, revision: l.s.db.Revision(),
-			deadline: time.Now().Add(l.s.leaderPatience()), done: make(chan struct{}),
+			id: request.ID, revision: l.db.Revision(),
+			deadline: time.Now().Add(l.renewer.leaderPatience()), done: make(chan struct{}),
 		}
 		switch {
 		case err == nil:
-			err = r.enter(ctx, l.s.renewals)
+			err = r.enter(ctx, l.renewer.renewals)
 		case errors.Is(err, lease.ErrLeaseNotFound):
 			close(r.done)
 			err = nil
@@ -97,20 +97,20 @@ func (r *renewal) enter(ctx context.Context, queue chan<- *renewal) error {
 // mayRenew checks the caller's rights by what this member has applied. It waits for the log only
 // before a refusal, and if it does not know the lease.
 func (l *leaseServer) mayRenew(ctx context.Context, rights *renewalRights, id int64) error {
-	if err := l.s.member.AwaitV3(ctx); err != nil {
+	if err := l.member.AwaitV3(ctx); err != nil {
 		return err
 	}
-	found := l.s.db.Lessor().Find(id)
+	found := l.db.Lessor().Find(id)
 	may := func(users auth.AuthStore, who *auth.AuthInfo) error { return rights.check(users, who, found) }
-	unguarded := l.s.db.IsOpen() && !l.s.db.Auth().IsAuthEnabled()
-	if (found != nil || unguarded) && l.s.permitted(ctx, may, nothing) == nil {
+	unguarded := l.db.IsOpen() && !l.db.Auth().IsAuthEnabled()
+	if (found != nil || unguarded) && l.authorizer.permitted(ctx, may, nothing) == nil {
 		return nil
 	}
 	if err := l.open(ctx); err != nil {
 		return err
 	}
-	found = l.s.db.Lessor().Find(id)
-	return l.s.permitted(ctx, may, nothing)
+	found = l.db.Lessor().Find(id)
+	return l.authorizer.permitted(ctx, may, nothing)
 }
 
 // maxRemembered bounds the keys in a renewalRights.

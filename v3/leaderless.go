@@ -3,21 +3,29 @@ package v3
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/metadata"
+
+	"pando/internal/host/wait"
 )
 
-// A client may require a leader, as Kubernetes does for its watches. At a member that is cut off from the others its calls end
-// with an error then, and it goes to another one. Otherwise a watch would wait there for news that never comes.
+// leaderWatch serves clients that require a leader, as Kubernetes does for its watches. At a member
+// that is cut off their calls end with an error, and they go to another one. Otherwise a watch would
+// wait there for events that never come.
+type leaderWatch struct {
+	*core
+	led atomic.Pointer[context.Context] // ends when there is no leader
+}
 
 // whileLed makes a call, which ends if it requires a leader and there has been none for Options.Leaderless.
-func (s *Server) whileLed(ctx context.Context, call func(context.Context) error) error {
+func (w *leaderWatch) whileLed(ctx context.Context, call func(context.Context) error) error {
 	if !slices.Contains(metadata.ValueFromIncomingContext(ctx, rpctypes.MetadataRequireLeaderKey), rpctypes.MetadataHasLeader) {
 		return call(ctx)
 	}
-	led := *s.led.Load()
+	led := *w.led.Load()
 	if led.Err() != nil {
 		return context.Cause(led)
 	}
@@ -31,46 +39,33 @@ func (s *Server) whileLed(ctx context.Context, call func(context.Context) error)
 	return err
 }
 
-// followLeaders sees to it that Server.led ends when there is no leader any more, and that there is a new one when there is one
+// followLeaders sees to it that led ends when there is no leader any more, and that there is a new one when there is one
 // again, until Close.
-func (s *Server) followLeaders() {
-	for s.life.Err() == nil {
+func (w *leaderWatch) followLeaders() {
+	for w.life.Err() == nil {
 		led, end := context.WithCancelCause(context.Background())
-		s.led.Store(&led)
-		end(s.loseLeader())
-		s.findLeader()
+		w.led.Store(&led)
+		end(w.loseLeader())
+		for leader, changed := w.member.LeaderV3(); leader == 0 && wait.For(w.life, changed); {
+			leader, changed = w.member.LeaderV3()
+		}
 	}
 }
 
 // loseLeader returns when there has been no leader for a while, or at Close, with the error for calls that require one.
-func (s *Server) loseLeader() error {
+func (w *leaderWatch) loseLeader() error {
 	for {
-		leader, changed := s.member.LeaderV3()
+		leader, changed := w.member.LeaderV3()
 		var late <-chan time.Time
 		if leader == 0 {
-			late = time.After(s.options.Leaderless)
+			late = time.After(w.options.Leaderless)
 		}
 		select {
 		case <-changed:
 		case <-late:
 			return rpctypes.ErrGRPCNoLeader
-		case <-s.life.Done():
+		case <-w.life.Done():
 			return errStopped
-		}
-	}
-}
-
-// findLeader returns when there is a leader, or at Close.
-func (s *Server) findLeader() {
-	for {
-		leader, changed := s.member.LeaderV3()
-		if leader != 0 {
-			return
-		}
-		select {
-		case <-changed:
-		case <-s.life.Done():
-			return
 		}
 	}
 }

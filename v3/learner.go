@@ -31,19 +31,12 @@ func (noLearners) AddStandbyV3(context.Context, []string) (uint64, error) {
 
 func (noLearners) PromoteMemberV3(context.Context, uint64) error { return rpctypes.ErrGRPCNotCapable }
 
-func (s *Server) learners() Learners {
-	if s.options.Learners == nil {
-		return noLearners{}
-	}
-	return s.options.Learners
-}
-
 // MemberPromote gives a learner its vote.
 func (c *clusterServer) MemberPromote(ctx context.Context, r *pb.MemberPromoteRequest) (*pb.MemberPromoteResponse, error) {
-	if err := c.s.learners().PromoteMemberV3(ctx, r.ID); err != nil {
+	if err := c.options.Learners.PromoteMemberV3(ctx, r.ID); err != nil {
 		return nil, asStatus(err)
 	}
-	return &pb.MemberPromoteResponse{Header: c.s.header(0), Members: c.s.member.MembersV3()}, nil
+	return &pb.MemberPromoteResponse{Header: c.header(0), Members: c.member.MembersV3()}, nil
 }
 
 // servedByStandby are the calls that a standby answers, besides serializable ranges. etcd's learner
@@ -57,27 +50,18 @@ var servedByStandby = map[string]bool{
 }
 
 // refuseAtStandby returns the error at which clients go to another member. The request is nil for a
-// stream.
-func (s *Server) refuseAtStandby(method string, request any) error {
+// stream. It comes after the authorization, which waits until the member knows what it is.
+func (c *core) refuseAtStandby(method string, request any) error {
 	read, _ := request.(*pb.RangeRequest)
-	if !s.learners().StandbyV3() || servedByStandby[method] || read.GetSerializable() {
+	if !c.options.Learners.StandbyV3() || servedByStandby[method] || read.GetSerializable() {
 		return nil
 	}
 	return rpctypes.ErrGRPCNotSupportedForLearner
 }
 
-// standbyUnary comes after authorizeUnary, which waits until the member has replayed its log and knows
-// what it is.
-func (s *Server) standbyUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo, method grpc.UnaryHandler) (any, error) {
-	if err := s.refuseAtStandby(info.FullMethod, request); err != nil {
-		return nil, err
-	}
-	return method(ctx, request)
-}
-
-// standbyStream is the same for streams.
-func (s *Server) standbyStream(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, method grpc.StreamHandler) error {
-	if err := s.refuseAtStandby(info.FullMethod, nil); err != nil {
+// standbyStream is the interceptor that calls it for streams.
+func (c *core) standbyStream(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, method grpc.StreamHandler) error {
+	if err := c.refuseAtStandby(info.FullMethod, nil); err != nil {
 		return err
 	}
 	return method(server, stream)

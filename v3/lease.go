@@ -11,24 +11,19 @@ import (
 )
 
 type leaseServer struct {
-	s *Server
+	service
+	renewer *renewer
 	pb.UnimplementedLeaseServer
 }
 
 // LeaseGrant implements pb.LeaseServer, as the other methods do.
 func (l *leaseServer) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
 	for r.ID == 0 {
-		r.ID = int64(l.s.member.NextID() & math.MaxInt64)
+		r.ID = int64(l.member.NextID() & math.MaxInt64)
 	}
 	// The entry carries the minimum, so that members with other settings grant the same.
-	r.TTL = max(r.TTL, l.s.options.shortestLease())
-	done, err := l.s.write(ctx, &pb.InternalRaftRequest{LeaseGrant: r})
-	if err != nil {
-		return nil, asStatus(err)
-	}
-	answer := done.Resp.(*pb.LeaseGrantResponse)
-	answer.Header = l.s.header(answer.Header.Revision)
-	return answer, nil
+	r.TTL = max(r.TTL, l.options.shortestLease())
+	return propose[*pb.LeaseGrantResponse](ctx, l.proposer, &pb.InternalRaftRequest{LeaseGrant: r})
 }
 
 // LeaseRevoke ends a lease and deletes its keys.
@@ -36,21 +31,15 @@ func (l *leaseServer) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest)
 	if err := l.open(ctx); err != nil {
 		return nil, asStatus(err)
 	}
-	done, err := l.s.write(ctx, &pb.InternalRaftRequest{LeaseRevoke: r})
-	if err != nil {
-		return nil, asStatus(err)
-	}
-	answer := done.Resp.(*pb.LeaseRevokeResponse)
-	answer.Header = l.s.header(answer.Header.Revision)
-	return answer, nil
+	return propose[*pb.LeaseRevokeResponse](ctx, l.proposer, &pb.InternalRaftRequest{LeaseRevoke: r})
 }
 
 // open returns when leases can be asked about. Before the database is there, nobody has one.
 func (l *leaseServer) open(ctx context.Context) error {
-	if err := l.s.read(ctx, false); err != nil {
+	if err := l.read(ctx, false); err != nil {
 		return err
 	}
-	if !l.s.db.IsOpen() {
+	if !l.db.IsOpen() {
 		return lease.ErrLeaseNotFound
 	}
 	return nil
@@ -82,10 +71,10 @@ func mayReadKeys(leases ...*lease.Lease) rule {
 // LeaseTimeToLive tells how long a lease has, and which keys. A TTL of -1 says that there is no such lease.
 func (l *leaseServer) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
 	err := l.open(ctx)
-	answer := &pb.LeaseTimeToLiveResponse{Header: l.s.header(0), ID: r.ID, TTL: -1}
+	answer := &pb.LeaseTimeToLiveResponse{Header: l.header(0), ID: r.ID, TTL: -1}
 	seconds := int64(0)
 	if err == nil {
-		seconds, err = l.s.remaining(ctx, r.ID)
+		seconds, err = l.renewer.remaining(ctx, r.ID)
 	}
 	if errors.Is(err, lease.ErrLeaseNotFound) {
 		return answer, nil
@@ -93,12 +82,12 @@ func (l *leaseServer) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLive
 	if err != nil {
 		return nil, asStatus(err)
 	}
-	found := l.s.db.Lessor().Lookup(lease.LeaseID(r.ID))
+	found := l.db.Lessor().Find(r.ID)
 	may := rule(isKnown)
 	if r.Keys {
 		may = mayReadKeys(found)
 	}
-	if err := l.s.permitted(ctx, may, nothing); err != nil {
+	if err := l.authorizer.permitted(ctx, may, nothing); err != nil {
 		return nil, asStatus(err)
 	}
 	if found == nil { // it has ended just now
@@ -121,14 +110,14 @@ func (l *leaseServer) LeaseLeases(ctx context.Context, _ *pb.LeaseLeasesRequest)
 		return nil, asStatus(err)
 	}
 	if err == nil {
-		all := l.s.db.Lessor().Leases()
-		if err := l.s.permitted(ctx, mayReadKeys(all...), nothing); err != nil {
+		all := l.db.Lessor().Leases()
+		if err := l.authorizer.permitted(ctx, mayReadKeys(all...), nothing); err != nil {
 			return nil, asStatus(err)
 		}
 		for _, found := range all {
 			answer.Leases = append(answer.Leases, &pb.LeaseStatus{ID: int64(found.ID)})
 		}
 	}
-	answer.Header = l.s.header(0)
+	answer.Header = l.header(0)
 	return answer, nil
 }

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
+	"pando/internal/cluster/compat"
 	"pando/internal/guard/rpcmeter"
 	"pando/internal/history/traffic"
 	"pando/internal/v3db"
@@ -45,10 +46,10 @@ func checkName(name string) error {
 
 // Authenticate gives out a token for a password. All members learn of it from the log, which does not have the password.
 func (a *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
-	if err := a.s.read(ctx, false); err != nil {
+	if err := a.read(ctx, false); err != nil {
 		return nil, asStatus(err)
 	}
-	users := a.s.db.Auth()
+	users := a.db.Auth()
 	if !users.IsAuthEnabled() {
 		return nil, asStatus(auth.ErrAuthNotEnabled)
 	}
@@ -77,10 +78,10 @@ func (a *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 // token in the index of their database, which each one's snapshots and backups move. A login of nobody
 // fails, and sets that index to one that all members know.
 func (a *authServer) alignFirstRelease(ctx context.Context, secret string) error {
-	if secret == "" || !a.s.preflight.BesideFirstRelease() { // signed tokens have no secret, and no index
+	if secret == "" || !compat.Published(a.options.Store.View()).HasFirstRelease() { // signed tokens have no secret, and no index
 		return nil
 	}
-	_, err := a.s.write(ctx, &pb.InternalRaftRequest{Authenticate: &pb.InternalAuthenticateRequest{}})
+	_, err := a.proposer.write(ctx, &pb.InternalRaftRequest{Authenticate: &pb.InternalAuthenticateRequest{}})
 	if errors.Is(err, auth.ErrAuthFailed) {
 		return nil
 	}
@@ -90,7 +91,7 @@ func (a *authServer) alignFirstRelease(ctx context.Context, secret string) error
 // checkPassword returns the revision of the users at which the password was right. An unknown user takes as long as a known one.
 func (a *authServer) checkPassword(ctx context.Context, users auth.AuthStore, r *pb.AuthenticateRequest) (revision uint64, err error) {
 	defer timePassword(ctx, time.Now())
-	turn := a.s.options.Verify(ctx, r.Name, from(ctx), func() bool {
+	turn := a.options.Verify(ctx, r.Name, from(ctx), func() bool {
 		revision, err = users.CheckPassword(r.Name, r.Password)
 		return err == nil
 	})
@@ -112,13 +113,13 @@ func busy(ctx context.Context) error {
 // reads no hash, and would otherwise set the empty password. A client may send the hash alone. The
 // caller has to be root, so that nobody else can keep the server busy with hashing.
 func (a *authServer) hashed(ctx context.Context, password, hash string) (logged, hashed string, err error) {
-	if err := a.s.read(ctx, false); err != nil {
+	if err := a.read(ctx, false); err != nil {
 		return "", "", err
 	}
-	if err := a.s.permitted(ctx, isRoot, nothing); err != nil {
+	if err := a.authorizer.permitted(ctx, isRoot, nothing); err != nil {
 		return "", "", err
 	}
-	if logged, err = a.s.loggedPassword(password, rand.Text()); err != nil {
+	if logged, err = a.loggedPassword(password, rand.Text()); err != nil {
 		return "", "", err
 	}
 	if password == "" && hash != "" {
@@ -128,8 +129,8 @@ func (a *authServer) hashed(ctx context.Context, password, hash string) (logged,
 		}
 		return logged, hash, nil
 	}
-	turn := a.s.options.Verify(ctx, "", from(ctx), func() bool {
-		hashed, err = v3db.HashPassword(password, a.s.options.BcryptCost)
+	turn := a.options.Verify(ctx, "", from(ctx), func() bool {
+		hashed, err = v3db.HashPassword(password, a.options.BcryptCost)
 		return true
 	})
 	if err == nil && turn != nil {

@@ -17,29 +17,30 @@ import (
 const Version = compat.V3Version
 
 type maintenanceServer struct {
-	s *Server
+	service
+	defragmenter *v3db.Defragmenter
 	pb.UnimplementedMaintenanceServer
 }
 
 // Status implements pb.MaintenanceServer, as the other methods do.
 func (m *maintenanceServer) Status(context.Context, *pb.StatusRequest) (*pb.StatusResponse, error) {
-	st := m.s.member.StatusV3()
+	st := m.member.StatusV3()
 	answer := &pb.StatusResponse{
-		Header: m.s.header(0), Version: Version, Leader: st.Leader,
+		Header: m.header(0), Version: Version, Leader: st.Leader,
 		RaftIndex: st.Applied, RaftAppliedIndex: st.Applied, RaftTerm: st.Term,
 	}
-	members := m.s.member.MembersV3()
+	members := m.member.MembersV3()
 	if i := indexOf(members, st.MemberID); i >= 0 {
 		answer.IsLearner = members[i].IsLearner
 	}
 	if st.Leader == 0 {
 		answer.Errors = []string{"etcdserver: no leader"}
 	}
-	answer.DbSize, answer.DbSizeInUse = m.s.reader.Sizes()
-	if answer.DbSizeQuota = m.s.options.QuotaBytes; answer.DbSizeQuota == 0 {
+	answer.DbSize, answer.DbSizeInUse = m.reader.Sizes()
+	if answer.DbSizeQuota = m.options.QuotaBytes; answer.DbSizeQuota == 0 {
 		answer.DbSizeQuota = -1 // as it is given for none
 	}
-	for _, a := range m.s.alarms() {
+	for _, a := range m.alarms() {
 		answer.Errors = append(answer.Errors, fmt.Sprintf("memberID:%d alarm:%v ", a.MemberID, a.Alarm))
 	}
 	return answer, nil
@@ -47,26 +48,26 @@ func (m *maintenanceServer) Status(context.Context, *pb.StatusRequest) (*pb.Stat
 
 // Hash is a hash of the whole database, which differs between members of different versions.
 func (m *maintenanceServer) Hash(context.Context, *pb.HashRequest) (*pb.HashResponse, error) {
-	sum, err := m.s.reader.Hash()
+	sum, err := m.reader.Hash()
 	if err != nil {
 		return nil, asStatus(err)
 	}
-	return &pb.HashResponse{Header: m.s.header(0), Hash: sum}, nil
+	return &pb.HashResponse{Header: m.header(0), Hash: sum}, nil
 }
 
 // HashKV is a hash of the keys up to a revision, which is the same on all members.
 func (m *maintenanceServer) HashKV(_ context.Context, r *pb.HashKVRequest) (*pb.HashKVResponse, error) {
-	if !m.s.db.IsOpen() {
+	if !m.db.IsOpen() {
 		if r.Revision > v3db.FirstRevision {
 			return nil, asStatus(mvcc.ErrFutureRev)
 		}
-		return &pb.HashKVResponse{Header: m.s.header(0), Hash: v3db.HashOfNone, CompactRevision: -1, HashRevision: v3db.FirstRevision}, nil
+		return &pb.HashKVResponse{Header: m.header(0), Hash: v3db.HashOfNone, CompactRevision: -1, HashRevision: v3db.FirstRevision}, nil
 	}
-	found, _, err := m.s.db.KV().HashStorage().HashByRev(r.Revision)
+	found, _, err := m.db.KV().HashStorage().HashByRev(r.Revision)
 	if err != nil {
 		return nil, asStatus(err)
 	}
-	return &pb.HashKVResponse{Header: m.s.header(0), Hash: found.Hash, CompactRevision: found.CompactRevision, HashRevision: found.Revision}, nil
+	return &pb.HashKVResponse{Header: m.header(0), Hash: found.Hash, CompactRevision: found.CompactRevision, HashRevision: found.Revision}, nil
 }
 
 // Downgrade implements pb.MaintenanceServer. Pando has no versions of etcd to choose between.
@@ -78,8 +79,8 @@ func (*maintenanceServer) Downgrade(context.Context, *pb.DowngradeRequest) (*pb.
 // Defragment makes the file as small as what is in it, beside reads and writes. It is refused while
 // a snapshot is being sent.
 func (m *maintenanceServer) Defragment(ctx context.Context, _ *pb.DefragmentRequest) (*pb.DefragmentResponse, error) {
-	if m.s.db.IsOpen() {
-		if err := m.s.defragmenter.Defragment(ctx); err != nil {
+	if m.db.IsOpen() {
+		if err := m.defragmenter.Defragment(ctx); err != nil {
 			return nil, asStatus(err)
 		}
 	}

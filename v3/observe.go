@@ -48,13 +48,6 @@ func (noDetails) Messages(string) (received, sent func()) { return func() {}, fu
 func (noDetails) Called(bool, string)                     {}
 func (noDetails) LeaseExpired()                           {}
 
-func (s *Server) details() DetailObserver {
-	if d, ok := s.options.Observer.(DetailObserver); ok {
-		return d
-	}
-	return noDetails{}
-}
-
 // Timing says where the time of a write went.
 type Timing struct {
 	Queue  time.Duration // until it was in the leader's log, or on the way there
@@ -65,6 +58,14 @@ type Timing struct {
 // ownServices begins the names of the methods whose time is the server's. Locks and elections wait as long as others have them.
 const ownServices = "/etcdserverpb."
 
+// observer counts, times and traces calls.
+type observer struct {
+	*core
+	callers *callers
+	methods map[string]method // complete before the first call
+	slow    *slowlog.Log
+}
+
 // method is what is called for each call of it.
 type method struct {
 	began          func()
@@ -73,9 +74,8 @@ type method struct {
 }
 
 // observeMethods prepares for the calls of all methods that are registered.
-func (s *Server) observeMethods() {
-	s.methods = map[string]method{}
-	for service, info := range s.rpc.GetServiceInfo() {
+func (o *observer) observeMethods(services map[string]grpc.ServiceInfo) {
+	for service, info := range services {
 		for _, m := range info.Methods {
 			kind := "unary"
 			switch {
@@ -85,9 +85,9 @@ func (s *Server) observeMethods() {
 				kind = "server_stream"
 			}
 			name := "/" + service + "/" + m.Name
-			began, ended := s.options.Observer.Method(name, kind)
-			received, sent := s.details().Messages(name)
-			s.methods[name] = method{began, ended, received, sent}
+			began, ended := o.options.Observer.Method(name, kind)
+			received, sent := o.details.Messages(name)
+			o.methods[name] = method{began, ended, received, sent}
 		}
 	}
 }
@@ -100,16 +100,11 @@ type timedContext struct {
 	password time.Duration   // that the check of one took
 }
 
-type (
-	timingKey struct{}
-	timedKey  struct{}
-)
+type timedKey struct{}
 
-// Value finds the Timing, the client, and the timedContext itself.
+// Value finds the client, and the timedContext itself.
 func (t *timedContext) Value(key any) any {
 	switch key.(type) {
-	case timingKey:
-		return &t.timing
 	case timedKey:
 		return t
 	case traffic.ContextKey:
@@ -119,35 +114,35 @@ func (t *timedContext) Value(key any) any {
 }
 
 // observeUnary is the interceptor around all others.
-func (s *Server) observeUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
-	m, began := s.methods[info.FullMethod], time.Now()
+func (o *observer) observeUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+	m, began := o.methods[info.FullMethod], time.Now()
 	m.began()
-	s.details().Called(false, clientVersion(ctx))
+	o.details.Called(false, clientVersion(ctx))
 	if key := keyOf(request); key != nil && !isProbe(ctx, request) {
-		s.options.Observer.KeyV3(string(key))
+		o.options.Observer.KeyV3(string(key))
 	}
-	timed := &timedContext{Context: ctx, client: s.count(ctx)}
+	timed := &timedContext{Context: ctx, client: o.callers.count(ctx)}
 	answer, err := next(timed, request)
 	took := time.Since(began)
 	m.ended(status.Code(err), took)
 	if err != nil {
-		s.recordRefusal(timed.client, info.FullMethod, request, err)
+		o.callers.recordRefusal(timed.client, info.FullMethod, request, err)
 	}
-	if s.slow.Is(took) && strings.HasPrefix(info.FullMethod, ownServices) {
-		s.options.Observer.Slow()
-		s.slow.Write(func() []zap.Field { return slowCall(timed, info.FullMethod, request, answer, err, took) })
+	if o.slow.Is(took) && strings.HasPrefix(info.FullMethod, ownServices) {
+		o.options.Observer.Slow()
+		o.slow.Write(func() []zap.Field { return slowCall(timed, info.FullMethod, request, answer, err, took) })
 	}
 	return answer, err
 }
 
 // observeStream is the same for streams, whose time is that of the client.
-func (s *Server) observeStream(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
-	m, began := s.methods[info.FullMethod], time.Now()
+func (o *observer) observeStream(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
+	m, began := o.methods[info.FullMethod], time.Now()
 	m.began()
-	s.details().Called(true, clientVersion(stream.Context()))
-	client := s.count(stream.Context())
+	o.details.Called(true, clientVersion(stream.Context()))
+	client := o.callers.count(stream.Context())
 	err := next(server, countedStream{streamWith{stream, traffic.WithClient(stream.Context(), client)}, m, client})
-	s.recordRefusal(client, info.FullMethod, nil, err)
+	o.callers.recordRefusal(client, info.FullMethod, nil, err)
 	m.ended(status.Code(err), time.Since(began))
 	return err
 }
@@ -189,14 +184,17 @@ func clientVersion(ctx context.Context) string {
 // keyOf is the key that a request is about, or the first of a transaction; nil if it is about none.
 func keyOf(request any) []byte {
 	switch r := request.(type) {
-	case interface{ GetKey() []byte }:
+	case keyed:
 		return r.GetKey()
 	case *pb.TxnRequest:
 		for _, c := range r.GetCompare() {
 			return c.GetKey()
 		}
 		for _, op := range r.GetSuccess() {
-			return keyOf(operation(op))
+			if nested := op.GetRequestTxn(); nested != nil {
+				return keyOf(nested)
+			}
+			return keyOf(requestOf(op))
 		}
 	}
 	return nil
@@ -207,19 +205,6 @@ func keyOf(request any) []byte {
 func isProbe(ctx context.Context, request any) bool {
 	r, ok := request.(*pb.RangeRequest)
 	return ok && r.KeysOnly && metadata.ValueFromIncomingContext(ctx, "pando-probe") != nil
-}
-
-// operation is what stands in a part of a transaction.
-func operation(op *pb.RequestOp) any {
-	switch {
-	case op.GetRequestRange() != nil:
-		return op.GetRequestRange()
-	case op.GetRequestPut() != nil:
-		return op.GetRequestPut()
-	case op.GetRequestDeleteRange() != nil:
-		return op.GetRequestDeleteRange()
-	}
-	return op.GetRequestTxn()
 }
 
 // slowCall says where the time of a call went.

@@ -1,6 +1,7 @@
 package v3
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"time"
@@ -87,6 +88,21 @@ type Options struct {
 	Slow     time.Duration   // after which a call is logged; 0: none is
 	Tracer   *tracing.Tracer // nil: no spans are made
 	Logger   *zap.Logger
+}
+
+// complete sets the defaults, and takes over what the database has decided.
+func (o *Options) complete(m Member, d *Database) {
+	o.QuotaBytes, o.Store = d.Options().QuotaBytes, d.Options().Store
+	o.Learners = cmp.Or[Learners](o.Learners, noLearners{})
+	if o.ConfirmLeader == nil {
+		o.ConfirmLeader = m.BarrierV3
+	}
+	if o.Guard == nil {
+		o.Guard = access.New(access.Options{V3: d.Users()})
+	}
+	if o.Budget == nil {
+		o.Budget = budget.New(budget.Options{Data: d.Size, Logger: o.Logger})
+	}
 }
 
 // overhead is what a gRPC message may have around a request, in bytes.

@@ -38,15 +38,15 @@ func TokenOf(ctx context.Context) string {
 
 // loginRootV2 answers a login while this API has no passwords. v2's root gets a token. Everybody
 // else hears that authentication is off, at which clients go on without a token.
-func (s *Server) loginRootV2(ctx context.Context, r *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
+func (a *authorizer) loginRootV2(ctx context.Context, r *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
 	who := v2auth.Credentials{User: r.Name, Password: r.Password, From: from(ctx)}
-	if !s.options.Guard.Now().V2 {
+	if !a.options.Guard.Now().V2 {
 		return nil, rpctypes.ErrGRPCAuthNotEnabled
 	}
-	switch token, err := s.options.Guard.LoginRootV2(ctx, who); {
+	switch token, err := a.options.Guard.LoginRootV2(ctx, who); {
 	case errors.Is(err, v2auth.ErrDenied):
-		if s.options.Guard.WasGuess(r.Name, err) { // the answer does not look like a refusal
-			s.recordRefusal(s.callAs(ctx, ""), pb.Auth_Authenticate_FullMethodName, r, rpctypes.ErrGRPCAuthFailed)
+		if a.options.Guard.WasGuess(r.Name, err) { // the answer does not look like a refusal
+			a.callers.recordRefusal(a.callers.callAs(ctx, ""), pb.Auth_Authenticate_FullMethodName, r, rpctypes.ErrGRPCAuthFailed)
 		}
 		return nil, rpctypes.ErrGRPCAuthNotEnabled
 	case errors.Is(err, v2auth.ErrBusy):
@@ -54,25 +54,25 @@ func (s *Server) loginRootV2(ctx context.Context, r *pb.AuthenticateRequest) (*p
 	case err != nil:
 		return nil, status.Error(codes.Unavailable, err.Error())
 	default:
-		return &pb.AuthenticateResponse{Header: s.header(0), Token: token}, nil
+		return &pb.AuthenticateResponse{Header: a.header(0), Token: token}, nil
 	}
 }
 
 // allowRootV2 refuses a caller that is not v2's root.
-func (s *Server) allowRootV2(ctx context.Context) (err error) {
+func (a *authorizer) allowRootV2(ctx context.Context) (err error) {
 	token := TokenOf(ctx)
 	if encoded, basic := strings.CutPrefix(token, basicPrefix); basic || token == "" {
-		who := v2auth.Credentials{Anonymous: !basic, Certified: s.certified(ctx), From: from(ctx)}
+		who := v2auth.Credentials{Anonymous: !basic, Certified: a.callers.certified(ctx), From: from(ctx)}
 		pair, malformed := base64.StdEncoding.DecodeString(encoded)
 		who.User, who.Password, _ = strings.Cut(string(pair), ":")
 		who.Malformed = malformed != nil
 		began := time.Now()
-		if err = s.options.Guard.AllowRootV2(ctx, who); err == nil {
-			s.callAs(ctx, who.User)
+		if err = a.options.Guard.AllowRootV2(ctx, who); err == nil {
+			a.callers.callAs(ctx, who.User)
 		}
 		timePassword(ctx, began)
 	} else {
-		err = s.options.Guard.AllowTokenOfRootV2(ctx, token)
+		err = a.options.Guard.AllowTokenOfRootV2(ctx, token)
 	}
 	switch {
 	case errors.Is(err, access.ErrToken):
@@ -87,13 +87,13 @@ func (s *Server) allowRootV2(ctx context.Context) (err error) {
 
 // guardShares refuses a message about shared keys that only v2's passwords protect, unless the
 // caller is v2's root.
-func (s *Server) guardShares(ctx context.Context, message any) error {
-	now := s.options.Guard.Now()
+func (a *authorizer) guardShares(ctx context.Context, message any) error {
+	now := a.options.Guard.Now()
 	if now.Need(access.V3, access.Shared) != access.RootV2 {
 		return nil
 	}
-	if len(now.Shares) > 0 && now.ReachedBy(message, s.db.Lessor().Keys) || now.Removed.ReadBy(message) {
-		return s.allowRootV2(ctx)
+	if len(now.Shares) > 0 && now.ReachedBy(message, a.db.Lessor().Keys) || now.Removed.ReadBy(message) {
+		return a.allowRootV2(ctx)
 	}
 	return nil
 }
@@ -106,31 +106,31 @@ type watchPermit struct {
 
 // mayWatch checks that the caller may read all keys of a watch, from a revision on. A user's token
 // counts only the first time, because it may expire while the watch lasts.
-func (s *Server) mayWatch(ctx context.Context, w *watcher, from int64) error {
-	at, user := s.options.Guard.Index(), w.permit.user
+func (a *authorizer) mayWatch(ctx context.Context, w *watcher, from int64) error {
+	at, user := a.options.Guard.Index(), w.permit.user
 	err := auth.ErrAuthOldRevision
-	if users := s.db.Auth(); user != "" && users.IsAuthEnabled() {
+	if users := a.db.Auth(); user != "" && users.IsAuthEnabled() {
 		err = users.IsRangePermitted(&auth.AuthInfo{Username: user, Revision: math.MaxUint64}, w.key, w.end)
 	} else {
 		for tries := 0; tries < 3 && errors.Is(err, auth.ErrAuthOldRevision); tries++ {
-			err = s.permitted(ctx, func(users auth.AuthStore, who *auth.AuthInfo) error {
+			err = a.permitted(ctx, func(users auth.AuthStore, who *auth.AuthInfo) error {
 				user = who.Username
 				return users.IsRangePermitted(who, w.key, w.end)
 			}, nothing)
 		}
 	}
 	if err == nil {
-		err = s.guardShares(ctx, &pb.WatchCreateRequest{Key: w.key, RangeEnd: w.end, StartRevision: from})
-		s.db.AwaitShown() // the end of a share is published before v3 deletes its copy
+		err = a.guardShares(ctx, &pb.WatchCreateRequest{Key: w.key, RangeEnd: w.end, StartRevision: from})
+		a.db.AwaitShown() // the end of a share is published before v3 deletes its copy
 	}
 	w.permit = watchPermit{at, user}
 	return asStatus(err)
 }
 
 // maySee checks a watch again before it shows events, if the rules have changed.
-func (s *Server) maySee(ctx context.Context, w *watcher, events []*mvccpb.Event) error {
-	if len(events) == 0 || !s.options.Guard.Outdated(w.permit.at) {
+func (a *authorizer) maySee(ctx context.Context, w *watcher, events []*mvccpb.Event) error {
+	if len(events) == 0 || !a.options.Guard.Outdated(w.permit.at) {
 		return nil
 	}
-	return s.mayWatch(ctx, w, events[0].Kv.ModRevision)
+	return a.mayWatch(ctx, w, events[0].Kv.ModRevision)
 }

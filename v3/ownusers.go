@@ -14,15 +14,15 @@ import (
 
 // OwnUsers changes users and roles in the member's own name, which is root's: its caller decides who
 // may ask for that. A change that has been made already is no error.
-type OwnUsers struct{ s *Server }
+type OwnUsers struct{ proposer *proposer }
 
 // OwnUsers returns the way to do so.
-func (s *Server) OwnUsers() OwnUsers { return OwnUsers{s} }
+func (s *Server) OwnUsers() OwnUsers { return OwnUsers{s.proposer} }
 
 // change takes a request through the log. The error done means that it has no effect.
 func (o OwnUsers) change(ctx context.Context, r *pb.InternalRaftRequest, done error) error {
 	for {
-		_, err := o.s.write(context.WithValue(ctx, ownKey{}, true), r)
+		_, err := o.proposer.write(context.WithValue(ctx, ownKey{}, true), r)
 		switch {
 		case errors.Is(err, auth.ErrAuthOldRevision) && ctx.Err() == nil: // another change came first
 		case errors.Is(err, done):
@@ -35,20 +35,20 @@ func (o OwnUsers) change(ctx context.Context, r *pb.InternalRaftRequest, done er
 
 // HasUser reports whether this member knows a user.
 func (o OwnUsers) HasUser(name string) bool {
-	_, err := o.s.db.Auth().UserGet(&pb.AuthUserGetRequest{Name: name})
+	_, err := o.proposer.db.Auth().UserGet(&pb.AuthUserGetRequest{Name: name})
 	return err == nil
 }
 
 // GrantRole makes the user and the role where they are missing. A new user cannot log in with a
 // password until it is given one.
 func (o OwnUsers) GrantRole(ctx context.Context, user, role string) error {
-	if _, missing := o.s.db.Auth().RoleGet(&pb.AuthRoleGetRequest{Role: role}); missing != nil {
+	if _, missing := o.proposer.db.Auth().RoleGet(&pb.AuthRoleGetRequest{Role: role}); missing != nil {
 		add := &pb.AuthRoleAddRequest{Name: role}
 		if err := o.change(ctx, &pb.InternalRaftRequest{AuthRoleAdd: add}, auth.ErrRoleAlreadyExist); err != nil {
 			return err
 		}
 	}
-	has, missing := o.s.db.Auth().UserGet(&pb.AuthUserGetRequest{Name: user})
+	has, missing := o.proposer.db.Auth().UserGet(&pb.AuthUserGetRequest{Name: user})
 	if missing != nil {
 		add := &pb.AuthUserAddRequest{Name: user, Password: rand.Text(), HashedPassword: noHash}
 		if err := o.change(ctx, &pb.InternalRaftRequest{AuthUserAdd: add}, auth.ErrUserAlreadyExist); err != nil {
@@ -63,7 +63,7 @@ func (o OwnUsers) GrantRole(ctx context.Context, user, role string) error {
 
 // SetPrefixes lets a role read and write the keys with these prefixes, and no others.
 func (o OwnUsers) SetPrefixes(ctx context.Context, role string, prefixes []string) error {
-	has, err := o.s.db.Auth().RoleGet(&pb.AuthRoleGetRequest{Role: role})
+	has, err := o.proposer.db.Auth().RoleGet(&pb.AuthRoleGetRequest{Role: role})
 	if err != nil {
 		return err
 	}
@@ -111,7 +111,7 @@ func (o OwnUsers) RemoveUser(ctx context.Context, name string) error {
 
 // Enable switches authentication on.
 func (o OwnUsers) Enable(ctx context.Context) error {
-	if o.s.db.Auth().IsAuthEnabled() {
+	if o.proposer.db.Auth().IsAuthEnabled() {
 		return nil
 	}
 	return o.change(ctx, &pb.InternalRaftRequest{AuthEnable: &pb.AuthEnableRequest{}}, nil)

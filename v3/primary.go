@@ -4,70 +4,39 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/lease"
 	"go.uber.org/zap"
+
+	"pando/internal/host/wait"
+	"pando/internal/v3db"
 )
 
-// The leader alone counts the time of leases. Renewals are not in the log: the other members ask it. A new leader lets every
-// lease begin anew, because nobody could renew one meanwhile. A lease with a checkpoint goes on from that.
-
-// remaining returns how many seconds a lease has left, wherever it is counted. It tries again while
-// there is no leader.
-func (s *Server) remaining(ctx context.Context, id int64) (seconds int64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, s.leaderPatience())
-	defer cancel()
-	for {
-		at := s.member.StatusV3()
-		if at.Leader == at.MemberID {
-			seconds, err = s.remainingHere(ctx, id)
-		} else {
-			seconds, err = s.askAboutOne(ctx, at.Leader, leaseQuestion{ID: id})
-		}
-		if !errors.Is(err, lease.ErrNotPrimary) {
-			return seconds, err
-		}
-		if err := s.pause(ctx); err != nil {
-			return 0, err
-		}
-	}
+// primary counts the time of leases while this member leads. Renewals are not in the log: the other
+// members ask it. A new leader lets every lease begin anew, because nobody could renew one
+// meanwhile. A lease with a checkpoint goes on from that.
+type primary struct {
+	*core
+	proposer    *proposer
+	term        atomic.Uint64               // in which this member counts the time, or 0
+	checkpoints atomic.Pointer[checkpoints] // of the last term in which this member led
 }
 
-// pause waits before the next attempt.
-func (s *Server) pause(ctx context.Context) error {
-	select {
-	case <-time.After(primaryPause):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-s.life.Done():
-		return errStopped
-	}
-}
-
-// leaderPatience is how long a request about a lease waits for a leader's answer. It outlasts an election.
-func (s *Server) leaderPatience() time.Duration { return max(primaryTimeout, s.options.Leaderless) }
-
-const (
-	// primaryPause is how long to wait before the leader is looked for again, and primaryTimeout how long that goes on at least.
-	primaryPause   = 20 * time.Millisecond
-	primaryTimeout = 5 * time.Second
-)
-
-// remainingHere is remaining on the leader. lease.ErrNotPrimary says that this is not the leader, or not yet.
-func (s *Server) remainingHere(ctx context.Context, id int64) (int64, error) {
-	if err := s.read(ctx, false); err != nil {
+// remainingHere is renewer.remaining on the leader. lease.ErrNotPrimary says that this is not the leader, or not yet.
+func (p *primary) remainingHere(ctx context.Context, id int64) (int64, error) {
+	if err := p.read(ctx, false); err != nil {
 		return 0, err
 	}
 	switch {
-	case !s.db.IsOpen():
+	case !p.db.IsOpen():
 		return 0, lease.ErrLeaseNotFound
-	case s.primary.Load() == 0:
+	case p.term.Load() == 0:
 		return 0, lease.ErrNotPrimary
 	}
-	found := s.db.Lessor().Lookup(lease.LeaseID(id))
+	found := p.db.Lessor().Find(id)
 	if found == nil {
 		return 0, lease.ErrLeaseNotFound
 	}
@@ -82,58 +51,43 @@ func (s *Server) remainingHere(ctx context.Context, id int64) (int64, error) {
 }
 
 // endLeases ends leases whenever this member leads, until Close.
-func (s *Server) endLeases() {
-	select {
-	case <-s.db.Opened():
-	case <-s.life.Done():
+func (p *primary) endLeases() {
+	if !wait.For(p.life, p.db.Opened()) || !wait.For(p.life, p.member.ReadyV3()) {
 		return
 	}
-	select {
-	case <-s.member.ReadyV3():
-	case <-s.life.Done():
-		return
-	}
-	for s.life.Err() == nil {
-		leader, changed := s.member.LeaderV3()
-		if leader != s.member.StatusV3().MemberID {
-			select {
-			case <-changed:
-			case <-s.life.Done():
-			}
-			continue
+	for p.life.Err() == nil {
+		switch leader, changed := p.member.LeaderV3(); {
+		case leader != p.member.StatusV3().MemberID:
+			wait.For(p.life, changed)
+		case p.member.BarrierV3(p.life) == nil: // all leases are here that were granted before
+			p.countTime(p.member.StatusV3().Term, changed)
+		default:
+			wait.Sleep(p.life, primaryPause)
 		}
-		if s.member.BarrierV3(s.life) == nil { // all leases are here that were granted before
-			s.countTime(s.member.StatusV3().Term, changed)
-			continue
-		}
-		_ = s.pause(s.life) // the loop ends with the server
 	}
 }
 
 // countTime counts the time of leases until this member does not lead any more, as it does in that term.
-func (s *Server) countTime(term uint64, changed <-chan struct{}) {
-	leading, cancel := context.WithCancel(s.life)
+func (p *primary) countTime(term uint64, changed <-chan struct{}) {
+	leading, cancel := context.WithCancel(p.life)
 	defer cancel()
-	s.wg.Go(func() { // it ends with this method
-		select {
-		case <-changed:
-			cancel()
-		case <-leading.Done():
-		}
+	p.wg.Go(func() { // it ends with this method
+		wait.For(leading, changed)
+		cancel()
 	})
-	lessor, noted := s.db.Lessor(), newCheckpoints(s.db.Lessor().Checkpointed())
-	s.checkpoints.Store(noted)
-	s.wg.Go(func() { s.keepCheckpoints(leading, term, noted) })
-	lessor.Promote(s.options.Grace)
-	s.primary.Store(term)
+	lessor, noted := p.db.Lessor(), newCheckpoints(p.db.Lessor().Checkpointed())
+	p.checkpoints.Store(noted)
+	p.wg.Go(func() { p.keepCheckpoints(leading, term, noted) })
+	lessor.Promote(p.options.Grace)
+	p.term.Store(term)
 	defer func() {
-		s.primary.Store(0)
+		p.term.Store(0)
 		lessor.Demote() // ends renewals that wait for the end of a lease
 	}()
-	for s.member.StatusV3().Term == term {
+	for p.member.StatusV3().Term == term {
 		select {
 		case due := <-lessor.ExpiredLeasesC():
-			s.endDue(leading, term, due)
+			p.endDue(leading, term, due)
 		case <-leading.Done():
 			return
 		}
@@ -142,27 +96,88 @@ func (s *Server) countTime(term uint64, changed <-chan struct{}) {
 
 // endDue proposes the end of leases, all at the same time. A leader that was frozen does not know that another one has taken its
 // place, where they may have been renewed: a quorum has to confirm it first, and what it says counts only in its own term.
-func (s *Server) endDue(leading context.Context, term uint64, due []*lease.Lease) {
-	if s.CorruptAlarm() || s.member.BarrierV3(leading) != nil {
+func (p *primary) endDue(leading context.Context, term uint64, due []*lease.Lease) {
+	if p.db.Alarms().HasKind(pb.AlarmType_CORRUPT) || p.member.BarrierV3(leading) != nil {
 		return // the lessor comes back to them
 	}
 	var ends sync.WaitGroup
 	for _, l := range due {
 		// It may have been due when this member led before, and was renewed at another one since.
-		if now := s.db.Lessor().Lookup(l.ID); now != nil && now.Remaining() <= 0 {
-			ends.Go(func() { s.endLease(leading, term, l.ID) })
+		if now := p.db.Lessor().Lookup(l.ID); now != nil && now.Remaining() <= 0 {
+			ends.Go(func() { p.endLease(leading, term, l.ID) })
 		}
 	}
 	ends.Wait()
 }
 
 // endLease proposes the end of one. If that fails, the lessor comes back to it.
-func (s *Server) endLease(leading context.Context, term uint64, id lease.LeaseID) {
-	err := s.writeInTerm(leading, term, &pb.InternalRaftRequest{LeaseRevoke: &pb.LeaseRevokeRequest{ID: int64(id)}})
+func (p *primary) endLease(leading context.Context, term uint64, id lease.LeaseID) {
+	err := p.proposer.writeInTerm(leading, term, &pb.InternalRaftRequest{LeaseRevoke: &pb.LeaseRevokeRequest{ID: int64(id)}})
 	if err == nil {
-		s.details().LeaseExpired()
+		p.details.LeaseExpired()
 	}
 	if err != nil && !errors.Is(err, lease.ErrLeaseNotFound) && leading.Err() == nil {
-		s.log.Warn("cannot end a lease, will retry", zap.Int64("lease", int64(id)), zap.Error(err))
+		p.log.Warn("cannot end a lease, will retry", zap.Int64("lease", int64(id)), zap.Error(err))
 	}
+}
+
+// renewHere renews leases at the leader. It does so at once, but answers only when a quorum has
+// confirmed that it still leads: a successor would know nothing of these renewals.
+func (p *primary) renewHere(ctx context.Context, ids []int64) (renewed, error) {
+	term := p.term.Load()
+	if term == 0 {
+		return renewed{}, lease.ErrNotPrimary
+	}
+	ttls := make([]int64, len(ids))
+	for i, id := range ids {
+		ttls[i] = p.extend(id)
+	}
+	current, err := p.confirmLead(ctx, term)
+	if err != nil {
+		return renewed{}, err
+	}
+	var ending map[int64]bool
+	if !current && p.options.Unapplied != nil {
+		// A faster member may have acknowledged a revocation already. This comes before the look
+		// below, so that an end is seen in one of them.
+		ending = v3db.RevokedBy(p.options.Unapplied())
+	}
+	for i, id := range ids {
+		switch missing := p.db.Lessor().Find(id) == nil; {
+		case ending[id]:
+			ttls[i] = leaseUndecided
+		case missing && current:
+			ttls[i] = leaseGone
+		case missing || ttls[i] == leaseUndecided:
+			ttls[i] = p.extend(id)
+		}
+	}
+	return renewed{ttls}, nil
+}
+
+// extend gives a lease its full time again. It leaves out one that is due, because the lessor would
+// wait for its end and hold up the batch.
+func (p *primary) extend(id int64) (ttl int64) {
+	if found := p.db.Lessor().Find(id); found != nil && found.Remaining() > time.Millisecond {
+		if ttl, err := p.checkpoints.Load().renew(p.db.Lessor(), found.ID); err == nil {
+			return ttl
+		}
+	}
+	return leaseUndecided
+}
+
+// confirmLead has a quorum confirm that this member still leads in a term. current says that all
+// committed entries have been applied, too. A slow entry is not waited for: leases would run out.
+func (p *primary) confirmLead(ctx context.Context, term uint64) (current bool, err error) {
+	brief, cancel := context.WithTimeout(ctx, applyPatience)
+	defer cancel()
+	if current = p.member.BarrierV3(brief) == nil; !current {
+		if err := p.options.ConfirmLeader(ctx); err != nil {
+			return false, err
+		}
+	}
+	if at := p.member.StatusV3(); at.Leader != at.MemberID || at.Term != term {
+		return false, lease.ErrNotPrimary
+	}
+	return current, nil
 }

@@ -34,11 +34,11 @@ var diagnostic = map[string]bool{
 }
 
 // serving returns a context that ends when this member is quarantined.
-func (s *Server) serving() context.Context {
-	if s.options.Comparison == nil {
+func (c *core) serving() context.Context {
+	if c.options.Comparison == nil {
 		return context.Background()
 	}
-	return s.options.Comparison.Serving()
+	return c.options.Comparison.Serving()
 }
 
 // quarantined returns the error for clients once serving has ended, and nil before. etcd's code
@@ -52,8 +52,8 @@ func quarantined(serving context.Context) error {
 
 // quarantineUnary refuses calls at a quarantined member. It looks again before the answer leaves,
 // because the call may have waited for the comparison at the start.
-func (s *Server) quarantineUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo, method grpc.UnaryHandler) (any, error) {
-	serving := s.serving()
+func (c *core) quarantineUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo, method grpc.UnaryHandler) (any, error) {
+	serving := c.serving()
 	if err := quarantined(serving); err != nil && !diagnostic[info.FullMethod] {
 		return nil, err
 	}
@@ -65,11 +65,11 @@ func (s *Server) quarantineUnary(ctx context.Context, request any, info *grpc.Un
 }
 
 // quarantineStream refuses streams at a quarantined member, and ends those that are open.
-func (s *Server) quarantineStream(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, method grpc.StreamHandler) error {
+func (c *core) quarantineStream(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, method grpc.StreamHandler) error {
 	if diagnostic[info.FullMethod] {
 		return method(server, stream)
 	}
-	serving := s.serving()
+	serving := c.serving()
 	if err := quarantined(serving); err != nil {
 		return err
 	}

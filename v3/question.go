@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/server/v3/lease"
+
+	"pando/internal/host/wait"
 )
 
 // leaseQuestion is what a member asks the leader: about one lease, or to renew a batch. Pando 1.0.0
@@ -26,13 +28,46 @@ type leaseAnswer struct {
 	Seconds int64 `json:"seconds"`
 }
 
+// remaining returns how many seconds a lease has left, wherever it is counted. It tries again while
+// there is no leader.
+func (rn *renewer) remaining(ctx context.Context, id int64) (seconds int64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, rn.leaderPatience())
+	defer cancel()
+	for {
+		at := rn.member.StatusV3()
+		if at.Leader == at.MemberID {
+			seconds, err = rn.primary.remainingHere(ctx, id)
+		} else {
+			seconds, err = rn.askAboutOne(ctx, at.Leader, leaseQuestion{ID: id})
+		}
+		if !errors.Is(err, lease.ErrNotPrimary) {
+			return seconds, err
+		}
+		if !wait.Sleep(rn.life, primaryPause) {
+			return 0, errStopped
+		}
+		if ctx.Err() != nil {
+			return 0, ctx.Err()
+		}
+	}
+}
+
+// leaderPatience is how long a request about a lease waits for a leader's answer. It outlasts an election.
+func (rn *renewer) leaderPatience() time.Duration { return max(primaryTimeout, rn.options.Leaderless) }
+
+const (
+	// primaryPause is how long to wait before the leader is looked for again, and primaryTimeout how long that goes on at least.
+	primaryPause   = 20 * time.Millisecond
+	primaryTimeout = 5 * time.Second
+)
+
 // maxQuestions bounds the questions about single leases that a member has under way. Each takes one
 // of the few connections that the leader's peer port accepts.
 const maxQuestions = 8
 
 // askPrimary asks the leader, 0 if there is none. A question without an answer counts as one to a
 // member that does not lead: to ask again does no harm.
-func (s *Server) askPrimary(ctx context.Context, leader uint64, q leaseQuestion, answer any) error {
+func (rn *renewer) askPrimary(ctx context.Context, leader uint64, q leaseQuestion, answer any) error {
 	if leader == 0 {
 		return lease.ErrNotPrimary
 	}
@@ -40,14 +75,14 @@ func (s *Server) askPrimary(ctx context.Context, leader uint64, q leaseQuestion,
 	if err != nil {
 		return err
 	}
-	status, text, err := s.member.AskV3(ctx, leader, body)
+	status, text, err := rn.member.AskV3(ctx, leader, body)
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err == nil && status == http.StatusNotFound && len(text) == 0: // with a text it is the transport's
 		return lease.ErrLeaseNotFound
-	case err == nil && status == http.StatusNotFound && s.etcd3() != "":
-		return s.askEtcd3(ctx, leader, q, answer)
+	case err == nil && status == http.StatusNotFound && rn.etcd3() != "":
+		return rn.askEtcd3(ctx, leader, q, answer)
 	case err != nil, status != http.StatusOK, json.Unmarshal(text, answer) != nil:
 		return lease.ErrNotPrimary
 	}
@@ -55,25 +90,25 @@ func (s *Server) askPrimary(ctx context.Context, leader uint64, q leaseQuestion,
 }
 
 // askAboutOne returns the seconds that one lease has left.
-func (s *Server) askAboutOne(ctx context.Context, leader uint64, q leaseQuestion) (int64, error) {
+func (rn *renewer) askAboutOne(ctx context.Context, leader uint64, q leaseQuestion) (int64, error) {
 	select {
-	case s.questions <- struct{}{}:
-		defer func() { <-s.questions }()
+	case rn.questions <- struct{}{}:
+		defer func() { <-rn.questions }()
 	case <-ctx.Done():
 		return 0, ctx.Err()
 	}
 	var answer leaseAnswer
-	err := s.askPrimary(ctx, leader, q, &answer)
+	err := rn.askPrimary(ctx, leader, q, &answer)
 	return answer.Seconds, err
 }
 
 // askToRenew has the leader renew a batch.
-func (s *Server) askToRenew(ctx context.Context, leader uint64, ids []int64) (renewed, error) {
+func (rn *renewer) askToRenew(ctx context.Context, leader uint64, ids []int64) (renewed, error) {
 	var answer renewed
-	err := s.askPrimary(ctx, leader, leaseQuestion{Batch: ids}, &answer)
+	err := rn.askPrimary(ctx, leader, leaseQuestion{Batch: ids}, &answer)
 	switch {
 	case errors.Is(err, lease.ErrLeaseNotFound):
-		return s.askToRenewEach(ctx, leader, ids), nil
+		return rn.askToRenewEach(ctx, leader, ids), nil
 	case err == nil && len(answer.TTLs) != len(ids):
 		err = lease.ErrNotPrimary
 	}
@@ -82,14 +117,14 @@ func (s *Server) askToRenew(ctx context.Context, leader uint64, ids []int64) (re
 
 // askToRenewEach is askToRenew for a leader that knows no batches. Such a leader may need longer for
 // a burst than one renewal may take, so none times out while it keeps answering.
-func (s *Server) askToRenewEach(ctx context.Context, leader uint64, ids []int64) renewed {
+func (rn *renewer) askToRenewEach(ctx context.Context, leader uint64, ids []int64) renewed {
 	ttls := slices.Repeat([]int64{leaseUndecided}, len(ids))
 	var taken atomic.Int64
 	var askers sync.WaitGroup
 	for range min(len(ids), maxQuestions) {
 		askers.Go(func() {
 			for i := taken.Add(1) - 1; i < int64(len(ids)); i = taken.Add(1) - 1 {
-				switch ttl, err := s.askAboutOne(ctx, leader, leaseQuestion{ID: ids[i], Renew: true}); {
+				switch ttl, err := rn.askAboutOne(ctx, leader, leaseQuestion{ID: ids[i], Renew: true}); {
 				case err == nil:
 					ttls[i] = ttl
 				case errors.Is(err, lease.ErrLeaseNotFound):
@@ -102,7 +137,7 @@ func (s *Server) askToRenewEach(ctx context.Context, leader uint64, ids []int64)
 	}
 	askers.Wait()
 	if slices.Max(ttls) > leaseUndecided {
-		s.reprieve = time.Now().Add(s.leaderPatience())
+		rn.reprieve = time.Now().Add(rn.leaderPatience())
 	}
 	return renewed{ttls}
 }
@@ -113,7 +148,7 @@ func (s *Server) Answer(ctx context.Context, question []byte) (status int, answe
 	if err := json.Unmarshal(question, &q); err != nil {
 		return http.StatusBadRequest, nil
 	}
-	result, err := s.answerHere(ctx, q)
+	result, err := s.primary.answerHere(ctx, q)
 	switch {
 	case errors.Is(err, lease.ErrLeaseNotFound):
 		return http.StatusNotFound, nil
@@ -127,21 +162,21 @@ func (s *Server) Answer(ctx context.Context, question []byte) (status int, answe
 	return http.StatusOK, text
 }
 
-func (s *Server) answerHere(ctx context.Context, q leaseQuestion) (any, error) {
-	if err := s.member.AwaitV3(ctx); err != nil {
+func (p *primary) answerHere(ctx context.Context, q leaseQuestion) (any, error) {
+	if err := p.member.AwaitV3(ctx); err != nil {
 		return nil, err
 	}
-	if err := quarantined(s.serving()); err != nil { // its leases may be wrong; a sound leader follows
+	if err := quarantined(p.serving()); err != nil { // its leases may be wrong; a sound leader follows
 		return nil, err
 	}
 	if len(q.Batch) > 0 {
-		return s.renewHere(ctx, q.Batch)
+		return p.renewHere(ctx, q.Batch)
 	}
 	if !q.Renew {
-		seconds, err := s.remainingHere(ctx, q.ID)
+		seconds, err := p.remainingHere(ctx, q.ID)
 		return leaseAnswer{seconds}, err
 	}
-	one, err := s.renewHere(ctx, []int64{q.ID})
+	one, err := p.renewHere(ctx, []int64{q.ID})
 	switch {
 	case err != nil:
 		return nil, err

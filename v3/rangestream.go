@@ -36,15 +36,15 @@ func (s *Server) RangeStream(r *pb.RangeRequest, stream pb.KV_RangeStreamServer)
 	for {
 		var part *pb.RangeResponse
 		// The caller may lose his right, or the keys may become shared, while the stream lasts.
-		err := s.permitted(ctx, mayRead(r), func() (err error) {
+		err := s.authorizer.permitted(ctx, mayRead(r), func() (err error) {
 			part, err = parts.Next(ctx)
 			return err
 		})
-		if err = cmp.Or(err, s.guardShares(ctx, r)); err != nil {
+		if err = cmp.Or(err, s.authorizer.guardShares(ctx, r)); err != nil {
 			return asStatus(err)
 		}
 		if part.Header != nil {
-			part.Header = s.header(part.Header.Revision)
+			s.fill(part.Header)
 		}
 		if err := stream.Send(&pb.RangeStreamResponse{RangeResponse: part}); err != nil || part.Header != nil {
 			return err
@@ -57,7 +57,7 @@ func (s *Server) RangeStream(r *pb.RangeRequest, stream pb.KV_RangeStreamServer)
 // is ascending, and has to be sorted as a whole, so it has one part.
 func (s *Server) streamSorted(r *pb.RangeRequest, stream pb.KV_RangeStreamServer) error {
 	found, err := s.Range(stream.Context(), r)
-	if err = cmp.Or(err, s.guardShares(stream.Context(), r)); err != nil {
+	if err = cmp.Or(err, s.authorizer.guardShares(stream.Context(), r)); err != nil {
 		return asStatus(err)
 	}
 	return stream.Send(&pb.RangeStreamResponse{RangeResponse: found})

@@ -60,8 +60,8 @@ func TestRenewalsDuringASlowEntry(t *testing.T) {
 		"elected again": {Status{MemberID: 1, Leader: 1, Term: 9}, nil, nil},
 	} {
 		m := &stalled{status: leading}
-		s := &Server{member: m, db: d}
-		s.primary.Store(leading.Term)
+		s := &primary{core: &core{member: m, db: d}}
+		s.term.Store(leading.Term)
 		s.options.ConfirmLeader = func(context.Context) error {
 			m.status = c.then
 			return c.quorum
@@ -90,8 +90,8 @@ func TestRenewalBehindARevocation(t *testing.T) {
 		t.Fatal(err)
 	}
 	v2 := store.Command{Method: store.MethodPut, Path: "/1/k", Expiration: 1}
-	s := &Server{member: &stalled{status: Status{MemberID: 1, Leader: 1, Term: 7}}, db: d}
-	s.primary.Store(7)
+	s := &primary{core: &core{member: &stalled{status: Status{MemberID: 1, Leader: 1, Term: 7}}, db: d}}
+	s.term.Store(7)
 	s.options.ConfirmLeader = func(context.Context) error { return nil }
 	s.options.Unapplied = func() []*raftpb.Entry { return []*raftpb.Entry{{}, {Data: v2.Marshal()}, {Data: revoke}} }
 	got, err := s.renewHere(t.Context(), []int64{1, 2})
@@ -102,7 +102,7 @@ func TestRenewalBehindARevocation(t *testing.T) {
 
 // TestRefusedQuestionEndsNoLease: the transport's 404 does not say that a lease is gone.
 func TestRefusedQuestionEndsNoLease(t *testing.T) {
-	s := &Server{member: &stalled{}, questions: make(chan struct{}, 1)}
+	s := newRenewer(&core{member: &stalled{}}, nil)
 	if got, err := s.askToRenew(t.Context(), 2, []int64{1}); !errors.Is(err, lease.ErrNotPrimary) {
 		t.Errorf("%v, %v", got, err)
 	}
@@ -131,10 +131,7 @@ func (m *besideOldLeader) AskV3(_ context.Context, _ uint64, question []byte) (i
 func TestBurstAtASlowLeader(t *testing.T) {
 	for lasts, want := range map[time.Duration]error{time.Hour: nil, 7 * time.Second: context.DeadlineExceeded} {
 		synctest.Test(t, func(t *testing.T) {
-			s := &Server{
-				member: &besideOldLeader{fails: time.Now().Add(lasts)}, life: t.Context(),
-				renewals: make(chan *renewal, maxRenewals), questions: make(chan struct{}, maxQuestions),
-			}
+			s := newRenewer(&core{member: &besideOldLeader{fails: time.Now().Add(lasts)}, life: t.Context()}, nil)
 			var last *renewal
 			for range readAhead { // 13 seconds of work
 				last = &renewal{id: 1, deadline: time.Now().Add(s.leaderPatience()), done: make(chan struct{})}
@@ -161,7 +158,7 @@ func TestRenewalsGatherOnlyRightAfterARound(t *testing.T) {
 		"not after a cheap round": {round{renewals: 4, took: minGather / 2}, 0, 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s := &Server{renewals: make(chan *renewal, 20)}
+			s := &renewer{renewals: make(chan *renewal, 20)}
 			var client sync.WaitGroup
 			defer client.Wait()
 			client.Go(func() {

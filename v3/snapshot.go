@@ -24,22 +24,22 @@ const (
 // has: that is when a snapshot is needed most.
 func (m *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenance_SnapshotServer) error {
 	ctx := stream.Context()
-	if err := m.s.member.AwaitV3(ctx); err != nil {
+	if err := m.member.AwaitV3(ctx); err != nil {
 		return asStatus(err)
 	}
-	if !m.s.catchUp(ctx) && ctx.Err() == nil {
-		m.s.log.Warn("sending a snapshot that no quorum has confirmed: it may lack the latest writes")
+	if !m.catchUp(ctx) && ctx.Err() == nil {
+		m.log.Warn("sending a snapshot that no quorum has confirmed: it may lack the latest writes")
 	}
-	if m.s.options.Store.View().KeySpace().Nodes > 0 {
-		m.s.log.Warn("the keys of the v2 API are not in a snapshot of the v3 API: pando backup FILE saves both")
+	if m.options.Store.View().KeySpace().Nodes > 0 {
+		m.log.Warn("the keys of the v2 API are not in a snapshot of the v3 API: pando backup FILE saves both")
 	}
-	image, err := m.s.reader.Image()
+	image, err := m.reader.Image()
 	if err != nil {
 		return asStatus(err)
 	}
 	to := &blobs{stream: stream, sum: sha256.New()}
 	to.left.Store(image.Size())
-	stalled, outgrown := to.stalled(), m.s.db.Outgrown()
+	stalled, outgrown := to.stalled(), m.db.Outgrown()
 	stop := rpcmeter.CallOf(ctx).Account().CutWhen("it reads a snapshot too slowly",
 		func() bool { return stalled() || outgrown() })
 	_, err = image.WriteTo(to)
@@ -51,13 +51,13 @@ func (m *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenanc
 }
 
 // catchUp reports whether all acknowledged writes have been applied here, after a short wait.
-func (s *Server) catchUp(ctx context.Context) bool {
-	if leader, _ := s.member.LeaderV3(); leader == 0 {
+func (m *maintenanceServer) catchUp(ctx context.Context) bool {
+	if leader, _ := m.member.LeaderV3(); leader == 0 {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, quorumPatience)
 	defer cancel()
-	return s.member.BarrierV3(ctx) == nil
+	return m.member.BarrierV3(ctx) == nil
 }
 
 // blobs sends what is written to it.

@@ -19,16 +19,16 @@ import (
 type spanKey struct{}
 
 // traceUnary sends the span of a call, with the stages of the line about a slow one.
-func (s *Server) traceUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+func (o *observer) traceUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 	began := time.Now()
-	span := s.options.Tracer.Start(info.FullMethod[1:], parentOf(ctx), began)
+	span := o.options.Tracer.Start(info.FullMethod[1:], parentOf(ctx), began)
 	if span == nil {
 		return next(ctx, request)
 	}
 	answer, err := next(context.WithValue(ctx, spanKey{}, span), request)
 	took := time.Since(began)
-	if t, ok := ctx.Value(timingKey{}).(*Timing); ok && *t != (Timing{}) {
-		span.WriteStages(t.Queue, t.Commit, t.Apply, took)
+	if t, ok := ctx.Value(timedKey{}).(*timedContext); ok && t.timing != (Timing{}) {
+		span.WriteStages(t.timing.Queue, t.timing.Commit, t.timing.Apply, took)
 	}
 	if key := keyOf(request); key != nil {
 		span.Set(tracing.Text("etcd.key", string(key[:min(len(key), slowlog.MaxName)])))
@@ -38,9 +38,9 @@ func (s *Server) traceUnary(ctx context.Context, request any, info *grpc.UnarySe
 }
 
 // traceStream sends the span of a stream when it ends.
-func (s *Server) traceStream(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
+func (o *observer) traceStream(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
 	began := time.Now()
-	span := s.options.Tracer.Start(info.FullMethod[1:], parentOf(stream.Context()), began)
+	span := o.options.Tracer.Start(info.FullMethod[1:], parentOf(stream.Context()), began)
 	err := next(server, stream)
 	if span != nil {
 		endSpan(stream.Context(), span, info.FullMethod, time.Since(began), err)
@@ -78,8 +78,8 @@ func passSpanOn(ctx context.Context, out metadata.MD) {
 }
 
 // traceGateway lets the caller's span through the gateway, which drops headers that it does not know.
-func (s *Server) traceGateway(mux *runtime.ServeMux) {
-	if s.options.Tracer == nil {
+func (o *observer) traceGateway(mux *runtime.ServeMux) {
+	if o.options.Tracer == nil {
 		return
 	}
 	runtime.WithMetadata(func(_ context.Context, r *http.Request) metadata.MD {

@@ -20,21 +20,20 @@ import (
 const noWatcher = -1
 
 type watchServer struct {
-	s      *Server
+	service
 	events eventCache
 	pb.UnimplementedWatchServer
 }
 
 // watches are those of one stream. All but receive runs on the stream's goroutine.
 type watches struct {
-	s        *Server
+	s        *watchServer
 	stream   pb.Watch_WatchServer
 	requests chan *pb.WatchRequest
 
 	call   *rpcmeter.Call
 	client *traffic.Client
 	feed   *feed
-	events *eventCache
 	byID   map[int64]*watcher
 	nextID int64 // from which one is chosen for a client that names none
 
@@ -61,13 +60,13 @@ type watcher struct {
 
 // Watch implements pb.WatchServer.
 func (w *watchServer) Watch(stream pb.Watch_WatchServer) error {
-	if err := w.s.member.AwaitV3(stream.Context()); err != nil {
+	if err := w.member.AwaitV3(stream.Context()); err != nil {
 		return asStatus(err)
 	}
 	call := rpcmeter.CallOf(stream.Context())
 	all := &watches{
-		s: w.s, events: &w.events, stream: stream, requests: make(chan *pb.WatchRequest),
-		call: call, feed: newFeed(call.Account(), w.s.historyTooLarge), byID: map[int64]*watcher{},
+		s: w, stream: stream, requests: make(chan *pb.WatchRequest),
+		call: call, feed: newFeed(w.core, call.Account()), byID: map[int64]*watcher{},
 		client: traffic.ClientOf(stream.Context()),
 	}
 	defer all.close()
@@ -194,7 +193,7 @@ func (w *watches) permit(watch *watcher) error {
 	if w.feed.source == nil {
 		return nil
 	}
-	return w.s.mayWatch(w.stream.Context(), watch, watch.from)
+	return w.s.authorizer.mayWatch(w.stream.Context(), watch, watch.from)
 }
 
 // toLast reports whether a range goes to the last key.
@@ -259,7 +258,7 @@ func (w *watches) begin(r *pb.WatchCreateRequest, revision int64) (id int64, err
 	case r.StartRevision < 0:
 		return 0, rpctypes.ErrCompacted
 	case denied != nil:
-		w.s.recordRefusal(w.client, pb.Watch_Watch_FullMethodName, r, denied)
+		w.s.callers.recordRefusal(w.client, pb.Watch_Watch_FullMethodName, r, denied)
 		return 0, denied
 	case len(r.RangeEnd) > 0 && !toLast(r.RangeEnd) && string(r.Key) >= string(r.RangeEnd):
 		return 0, mvcc.ErrEmptyWatcherRange

@@ -36,9 +36,9 @@ func (w *watches) encoded(u update) []byte {
 	if len(u.Events) != 1 || u.watch.fragments || v3db.KeyBytes(u.Events[0].Kv) > maxCachedEvent {
 		return nil
 	}
-	e, slots := u.Events[0], &w.events.plain
+	e, slots := u.Events[0], &w.s.events.plain
 	if u.watch.previous {
-		slots = &w.events.withPrevious
+		slots = &w.s.events.withPrevious
 	}
 	slot := &slots[e.Kv.ModRevision%cachedEvents]
 	if cached := slot.Load(); cached != nil && cached.of == e.Kv {

@@ -33,8 +33,7 @@ type feed struct {
 	backlog []update
 	bytes   int64 // of the backlog
 	hold    budget.Hold
-	// tooLarge reports whether the history is too large for mvcc to read.
-	tooLarge func() bool
+	core    *core
 	// lostProgress says that a report on the progress of all watches was dropped.
 	lostProgress bool
 
@@ -48,10 +47,10 @@ type update struct {
 	watch *watcher
 }
 
-func newFeed(account *budget.Account, tooLarge func() bool) *feed {
+func newFeed(c *core, account *budget.Account) *feed {
 	f := &feed{
 		running: map[mvcc.WatchID]*watcher{}, hold: budget.Hold{Account: account},
-		unblocked: make(chan struct{}), tooLarge: tooLarge,
+		unblocked: make(chan struct{}), core: c,
 	}
 	f.blocked = time.AfterFunc(time.Hour, f.collect)
 	f.blocked.Stop()
@@ -71,11 +70,16 @@ func (f *feed) close() {
 
 // start serves a watch from its revision on.
 func (f *feed) start(w *watcher) error {
-	if w.from == 0 || !f.tooLarge() {
+	if w.from == 0 || !f.historyTooLarge() {
 		return f.handOver(w)
 	}
 	f.behind = append(f.behind, w)
 	return nil
+}
+
+// historyTooLarge reports whether the history could take more than half of the clients' memory.
+func (f *feed) historyTooLarge() bool {
+	return f.core.db.Size() > f.core.options.Budget.Usage().Limit.Memory/2
 }
 
 // lags reports whether there are watches that mvcc does not know to be behind.

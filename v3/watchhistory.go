@@ -15,11 +15,6 @@ import (
 // historyWindow is how many revisions are looked at for one part.
 const historyWindow = 4096
 
-// historyTooLarge reports whether the history could take more than half of the clients' memory.
-func (s *Server) historyTooLarge() bool {
-	return s.db.Size() > s.options.Budget.Usage().Limit.Memory/2
-}
-
 // catchUp sends the next part of the history to the watch that has waited longest for it.
 func (w *watches) catchUp() error {
 	watch := w.feed.behind[0]

@@ -61,7 +61,7 @@ func (w *watches) tell(u update) error {
 		return nil
 	}
 	r.WatchId = watch.id
-	if err := w.s.maySee(w.stream.Context(), watch, u.Events); err != nil {
+	if err := w.s.authorizer.maySee(w.stream.Context(), watch, u.Events); err != nil {
 		w.remove(watch)
 		r.Canceled, r.CancelReason = true, err.Error()
 		return w.send(r)

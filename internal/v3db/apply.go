@@ -1,13 +1,12 @@
 package v3db
 
 import (
-	"slices"
-
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 	"go.etcd.io/etcd/server/v3/etcdserver/apply"
 
+	"pando/internal/cluster/compat"
 	"pando/share"
 )
 
@@ -82,7 +81,7 @@ func (d *Database) execute(r *pb.InternalRaftRequest, wanted bool) *apply.Result
 // cluster's version, and v3/checkpoint.go says why there are no checkpoints beside Pando 1.0.
 func (d *Database) passedOver(r *pb.InternalRaftRequest) bool {
 	return r.ClusterVersionSet != nil || r.ClusterMemberAttrSet != nil || r.DowngradeInfoSet != nil ||
-		r.LeaseCheckpoint != nil && slices.ContainsFunc(d.auth.members(), isFirstRelease)
+		r.LeaseCheckpoint != nil && compat.Applied(d.options.Store).HasFirstRelease()
 }
 
 // nobody is the member as etcd's applier knows it. It only fills headers with it, which the services write themselves.

@@ -15,6 +15,8 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"pando/internal/cluster/compat"
 )
 
 // Beside etcd 3.4 or 3.5, nothing is proposed that those would carry out differently. Where they
@@ -146,7 +148,7 @@ func hidesPuts(t *pb.TxnRequest) bool {
 // applierFor returns the applier that ignores alarms for an entry in which etcd 3.4 ignores NOSPACE.
 func (d *Database) applierFor(r *pb.InternalRaftRequest) apply.UberApplier {
 	if d.Alarms().HasKind(pb.AlarmType_NOSPACE) && !d.Alarms().HasKind(pb.AlarmType_CORRUPT) && hidesPuts(r.Txn) &&
-		d.options.EtcdRules() && d.auth.before35() {
+		d.options.EtcdRules() && compat.Applied(d.options.Store).Before35() {
 		return d.unalarmed
 	}
 	return d.applier

@@ -2,7 +2,6 @@ package v3db
 
 import (
 	"context"
-	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -10,6 +9,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
+
+	"pando/internal/cluster/compat"
 )
 
 // Member is the member that a database belongs to.
@@ -66,11 +67,6 @@ func (p Proposal) End() {
 	}
 }
 
-// BesideFirstRelease reports whether a member runs Pando 1.0.
-func (p Preflight) BesideFirstRelease() bool {
-	return slices.ContainsFunc(p.db.options.Store.View().Members(), isFirstRelease)
-}
-
 // checkShared is Database.checkShared before the proposal, for the transactions that Pando 1.0 judges
 // wrongly. While it is in the cluster, all members have to apply them as it does.
 func (p Preflight) checkShared(ctx context.Context, r *pb.InternalRaftRequest) error {
@@ -89,7 +85,7 @@ func (p Preflight) Encode(r *pb.InternalRaftRequest) ([]byte, error) {
 	if data, err := proto.Marshal(r); err == nil {
 		return data, nil
 	}
-	if p.BesideFirstRelease() {
+	if compat.Published(p.db.options.Store.View()).HasFirstRelease() {
 		return nil, status.Error(codes.FailedPrecondition,
 			"etcdserver: not capable: a name is not UTF-8, and a member runs pando 1.0: upgrade it first")
 	}
@@ -99,7 +95,7 @@ func (p Preflight) Encode(r *pb.InternalRaftRequest) ([]byte, error) {
 // SafeCompaction returns a compaction that every member survives, or nil if none is left to do. Pando
 // 1.0.0 does not protect recreated keys (see mvccBackend), so a compaction stops short of them for it.
 func (p Preflight) SafeCompaction(ctx context.Context, r *pb.CompactionRequest) (*pb.CompactionRequest, error) {
-	if !p.BesideFirstRelease() {
+	if !compat.Published(p.db.options.Store.View()).HasFirstRelease() {
 		return r, nil
 	}
 	if err := p.member.BarrierV3(ctx); err != nil {

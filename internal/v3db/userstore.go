@@ -5,12 +5,10 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/coreos/go-semver/semver"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/auth"
@@ -19,6 +17,7 @@ import (
 	"golang.org/x/crypto/bcrypt"
 	"google.golang.org/grpc/metadata"
 
+	"pando/internal/cluster/compat"
 	"pando/store"
 )
 
@@ -110,10 +109,10 @@ func (u *userStore) Authenticate(ctx context.Context, name, password string) (*p
 
 // tokenIndex is the index that other members expect in the token of the entry at hand.
 func (u *userStore) tokenIndex() uint64 {
-	switch {
-	case slices.ContainsFunc(u.members(), isFirstRelease):
+	switch cluster := compat.Applied(u.cluster); {
+	case cluster.HasFirstRelease():
 		return u.previous // see alignFirstRelease in package v3
-	case u.before35():
+	case cluster.Before35():
 		return u.entry
 	}
 	return u.entry - 1
@@ -167,8 +166,9 @@ func (u *userStore) UserAdd(r *pb.AuthUserAddRequest) (_ *pb.AuthUserAddResponse
 // UserChangePassword applies a new password. An entry with neither a password nor a hash sets the
 // empty password if etcd 3.4 wrote it. From etcd 3.5 or Pando 1.0 it locks the user out.
 func (u *userStore) UserChangePassword(r *pb.AuthUserChangePasswordRequest) (_ *pb.AuthUserChangePasswordResponse, err error) {
-	isPando := func(m store.Member) bool { return m.Pando != store.LevelEtcd }
-	fromEtcd34 := r.Password != "" || u.before35() && (u.besideEtcd3() || !slices.ContainsFunc(u.members(), isPando))
+	cluster := compat.Applied(u.cluster)
+	besideEtcd3, _ := u.cluster.BesideEtcd3()
+	fromEtcd34 := r.Password != "" || cluster.Before35() && (besideEtcd3 || !cluster.HasPando())
 	if r.HashedPassword == "" && fromEtcd34 {
 		if r.HashedPassword, err = HashPassword(r.Password, u.BcryptCost()); err != nil {
 			return nil, err
@@ -196,23 +196,3 @@ func HashPassword(password string, cost int) (string, error) {
 	hash, err := bcrypt.GenerateFromPassword([]byte(password[:min(len(password), MaxPassword)]), cost)
 	return base64.StdEncoding.EncodeToString(hash), err
 }
-
-// members are those of the applied state.
-func (u *userStore) members() []store.Member {
-	_, members := u.cluster.Members()
-	return members()
-}
-
-// besideEtcd3 is that of the applied state.
-func (u *userStore) besideEtcd3() bool {
-	beside, _ := u.cluster.BesideEtcd3()
-	return beside
-}
-
-// before35 reports whether the applied state has a cluster version below 3.5.
-func (u *userStore) before35() bool {
-	v, err := semver.NewVersion(u.cluster.ClusterVersion())
-	return err == nil && v.LessThan(semver.Version{Major: 3, Minor: 5})
-}
-
-func isFirstRelease(m store.Member) bool { return m.Pando == store.LevelV3 }

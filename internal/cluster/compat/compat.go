@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/coreos/go-semver/semver"
+
 	"pando/store"
 )
 
@@ -31,6 +33,18 @@ func IsEtcd(m store.Member) bool { return m.Name != "" && m.Pando == store.Level
 
 // Reports is true of a member that tells others about its data, as Pando does since 1.1.
 func Reports(m store.Member) bool { return m.Pando >= store.LevelChecked }
+
+// StartsFirstRelease reports whether a command is the one by which Pando 1.0 publishes its record.
+func StartsFirstRelease(c *store.Command) bool {
+	level, _ := store.PublishedLevel(c)
+	return level == store.LevelV3
+}
+
+// StartsOldRules is the same for any Pando that replays etcd 3's entries by the rules of etcd 2.3.
+func StartsOldRules(c *store.Command) bool {
+	level, _ := store.PublishedLevel(c)
+	return level > store.LevelEtcd && level < store.LevelChecked
+}
 
 // Placeholder is the level that stands for a member which has never started. Pando 1.0 may start in
 // that place, unless the cluster is self-managed: it has no --join to get a certificate with.
@@ -79,6 +93,20 @@ func (a Abilities) AtFirstRelease() bool { return a.records.Level() == store.Lev
 // HasFirstRelease reports whether any member may run Pando 1.0.
 func (a Abilities) HasFirstRelease() bool {
 	return slices.ContainsFunc(a.members(), func(m store.Member) bool { return m.Pando == store.LevelV3 })
+}
+
+// HasPando reports whether Pando has written any member's record.
+func (a Abilities) HasPando() bool { return slices.ContainsFunc(a.members(), IsPando) }
+
+// IgnoresShares reports whether a member has started as a program that knows no shares.
+func (a Abilities) IgnoresShares() bool {
+	return slices.ContainsFunc(a.members(), func(m store.Member) bool { return m.Name != "" && m.Pando < store.LevelV3 })
+}
+
+// Before35 reports whether the cluster has a version, and that is below 3.5.
+func (a Abilities) Before35() bool {
+	v, err := semver.NewVersion(a.records.ClusterVersion())
+	return err == nil && v.LessThan(semver.Version{Major: 3, Minor: 5})
 }
 
 // Version2 reports whether the cluster's version is that of etcd 2.

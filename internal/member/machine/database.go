@@ -5,7 +5,7 @@ import (
 	"maps"
 	"sync"
 
-	"pando/raft"
+	"pando/internal/cluster/compat"
 	"pando/store"
 )
 
@@ -35,7 +35,7 @@ func (m *Machine) LastAtStart() uint64 { return m.lastAtStart }
 // joinEtcd3 creates the database of a member that begins empty beside a live etcd 3. etcd's log has
 // no opening entry, and it is applied by etcd's rules.
 func (m *Machine) joinEtcd3(applied, term uint64) error {
-	if !m.fromStart || m.live == nil || !m.live() {
+	if !m.fromStart || m.options.BesideEtcd3 == nil || !m.options.BesideEtcd3() {
 		return nil
 	}
 	m.fromStart = false
@@ -51,8 +51,7 @@ func (m *Machine) adopt() {
 
 // openV3 applies the entry after which the log holds v3 requests.
 func (m *Machine) openV3(index, term uint64, c store.Command) (store.Result, error) {
-	_, members := m.store.Members()
-	if why, _ := NotCapable(members()); why != "" { // one joined after the entry was proposed
+	if why, _ := compat.Applied(m.store).WhyNoV3(); why != "" { // one joined after the entry was proposed
 		return store.Result{Err: store.NewError(store.CodeRaftInternal, "etcdserver: not capable: "+why, 0)}, nil
 	}
 	result := m.store.Apply(index, term, c)
@@ -61,21 +60,6 @@ func (m *Machine) openV3(index, term uint64, c store.Command) (store.Result, err
 	}
 	m.saveMembers(index, term)
 	return result, nil
-}
-
-// NotCapable says why these members cannot serve the v3 API, "" if they can. starting means that
-// one has yet to say what it is.
-func NotCapable(members []store.Member) (why string, starting bool) {
-	for _, m := range members {
-		switch {
-		case m.Pando >= store.LevelV3 || len(members) == 1:
-		case m.Name == "" && len(m.ClientURLs) == 0:
-			why, starting = "member "+raft.FormatID(m.ID)+" has never been started", true
-		default:
-			return "member " + m.Name + " runs etcd 2.3, or a pando that knows no v3 API: upgrade it first", false
-		}
-	}
-	return why, starting
 }
 
 var errNoDatabase = errors.New("it needs the keys of the v3 API, and this member does not have them. " +

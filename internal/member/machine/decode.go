@@ -23,7 +23,7 @@ const (
 	OpenV3
 	// Sharing begins or ends the sharing of a directory.
 	Sharing
-	// V3 is a request of the v3 API, which v3.Decode reads.
+	// V3 is a request of the v3 API, which v3db.Decode reads.
 	V3
 )
 

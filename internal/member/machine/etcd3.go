@@ -7,6 +7,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"pando/internal/cluster/compat"
 	"pando/internal/v3db"
 	"pando/raft"
 	"pando/store"
@@ -22,7 +23,7 @@ func (m *Machine) Preview(entries []*raftpb.Entry) {
 			continue
 		}
 		c, _ := store.UnmarshalShared(data) // anything else publishes nothing
-		if level, _ := store.PublishedLevel(&c); level > store.LevelEtcd && level < store.LevelChecked {
+		if compat.StartsOldRules(&c) {
 			m.oldRulesUntil = e.GetIndex()
 		}
 	}

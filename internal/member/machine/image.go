@@ -3,6 +3,7 @@ package machine
 import (
 	"io"
 
+	"pando/internal/v3db"
 	"pando/snapshot"
 	"pando/store"
 )
@@ -13,7 +14,7 @@ func (m *Machine) Image() snapshot.Payload {
 	if !v.V3 {
 		return m.store.Image()
 	}
-	return &withDatabase{Image: m.store.Image(), settle: m.v3.Cover(v.RaftIndex, v.RaftTerm), pages: m.v3.Pages}
+	return &withDatabase{Image: m.store.Image(), settle: m.v3.Cover(v.RaftIndex, v.RaftTerm), db: m.v3}
 }
 
 // withDatabase is a snapshot to which a database belongs. It is not written before the database
@@ -21,11 +22,11 @@ func (m *Machine) Image() snapshot.Payload {
 type withDatabase struct {
 	*store.Image
 	settle func()
-	pages  func() snapshot.Database
+	db     *v3db.Database
 }
 
 // Database implements snapshot.Paired.
-func (w *withDatabase) Database() snapshot.Database { return w.pages() }
+func (w *withDatabase) Database() snapshot.Database { return w.db.Pages() }
 
 // WriteTo implements snapshot.Payload.
 func (w *withDatabase) WriteTo(to io.Writer) (int64, error) {

@@ -41,20 +41,14 @@ type Options struct {
 
 // Machine implements raft.StateMachine and raft.Hooks, which say how its methods are called.
 type Machine struct {
-	store     *store.Store
-	v3        *v3db.Database
-	half      half // v3, unless the past is replayed
-	share     *share.Sharing
-	log       *zap.Logger
-	published func()
-	check     func(*store.View, *v3db.Database)
-	synced    func(term uint64, path, value string)
-	lockout   Lockout
-	live      func() bool // see Options.BesideEtcd3
-	skipped   skipped
-	witness   *witness // nil without Options.Audit
-
-	v2ByDefault bool // see Options.V2ByDefault
+	store   *store.Store
+	v3      *v3db.Database
+	half    half // v3, unless the past is replayed
+	share   *share.Sharing
+	log     *zap.Logger
+	options Options
+	skipped skipped
+	witness *witness // nil without Options.Audit
 
 	lastUnportable atomic.Uint64 // see LastUnportable
 	loggedUpdate   atomic.Bool   // the log may have the update of a directory; see BarsEtcd35
@@ -83,10 +77,8 @@ var (
 func New(o Options) *Machine {
 	sharing := share.New(o.Store)
 	o.V3.Store = o.Store
-	m := &Machine{
-		store: o.Store, share: sharing, log: o.Logger, published: o.Published, check: o.Checkpoint, synced: o.Synced,
-		lockout: cmp.Or[Lockout](o.Lockout, noLockout{}), live: o.BesideEtcd3, v2ByDefault: o.V2ByDefault,
-	}
+	o.Lockout = cmp.Or[Lockout](o.Lockout, noLockout{})
+	m := &Machine{store: o.Store, share: sharing, log: o.Logger, options: o}
 	if o.Audit != nil {
 		m.witness = &witness{log: o.Audit}
 		o.V3.Witness = m.witness
@@ -134,11 +126,11 @@ func (m *Machine) apply(index, term uint64, data []byte, wanted bool) (id uint64
 	switch e.Kind {
 	case V2:
 		result, err = m.applyV2(index, term, &e, wanted)
-		if wanted && e.Command.IsCheckpoint() && m.check != nil {
-			m.check(m.store.AppliedView(index, term), m.v3)
+		if wanted && e.Command.IsCheckpoint() && m.options.Checkpoint != nil {
+			m.options.Checkpoint(m.store.AppliedView(index, term), m.v3)
 		}
-		if c := &e.Command; c.Method == store.MethodSync && c.Val != "" && m.synced != nil {
-			m.synced(term, c.Path, c.Val)
+		if c := &e.Command; c.Method == store.MethodSync && c.Val != "" && m.options.Synced != nil {
+			m.options.Synced(term, c.Path, c.Val)
 		}
 	case Attributes:
 		result = m.applyAttributes(index, term, e.Command)
@@ -201,8 +193,8 @@ func (m *Machine) Light(data []byte) bool { return store.Light(data) && !m.share
 func (m *Machine) Publish(index, term uint64) {
 	m.witness.published(index)
 	m.store.Publish(index, term)
-	if m.published != nil {
-		m.published()
+	if m.options.Published != nil {
+		m.options.Published()
 	}
 }
 

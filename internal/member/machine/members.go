@@ -2,10 +2,10 @@ package machine
 
 import (
 	"bytes"
-	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"pando/internal/cluster/compat"
 	"pando/raft"
 	"pando/store"
 )
@@ -51,13 +51,13 @@ func (m *Machine) Standby(learner uint64) bool {
 // applyAttributes applies the entry by which a member says who it is. Each start writes one.
 func (m *Machine) applyAttributes(index, term uint64, c store.Command) store.Result {
 	result := m.store.Apply(index, term, c)
-	if level, _ := store.PublishedLevel(&c); level == store.LevelV3 {
+	if compat.StartsFirstRelease(&c) {
 		m.v3.ForgetCheckpoints(index)
 	}
 	if m.store.AlignIndex(index, &c) {
 		m.snapshotWanted = true // no other program would replay that
 	}
-	if _, members := m.store.Members(); slices.ContainsFunc(members(), isEtcd) {
+	if compat.Applied(m.store).IgnoresShares() {
 		m.endShares()
 	}
 	m.saveMembers(index, term)
@@ -81,9 +81,9 @@ func (m *Machine) Levels() raft.Levels {
 		m.members, m.levels = records, raft.Levels{}
 		beside, marked := m.store.BesideEtcd3()
 		for _, member := range members() {
-			if marked || beside && member.Pando == store.LevelEtcd { // an etcd may be back before the log says so
+			if marked || beside && !compat.IsPando(member) { // an etcd may be back before the log says so
 				m.levels[member.ID] = raft.MaybeEtcd3
-			} else if member.Pando > 0 {
+			} else if compat.IsPando(member) {
 				m.levels[member.ID] = member.Pando
 			}
 		}

@@ -38,7 +38,7 @@ func (m *Machine) MendCopy(entries []*raftpb.Entry, renumbered bool) (mend [][]b
 		if renumbered && replays { // the last entries may hide a gap
 			return nil, m.CheckRenumbered(entries)
 		}
-		if m.v2ByDefault && m.lostShareList(entries) && m.v3.EverShared() {
+		if m.options.V2ByDefault && m.lostShareList(entries) && m.v3.EverShared() {
 			return nil, errUnnamedShares
 		}
 		return nil, nil
@@ -50,11 +50,11 @@ func (m *Machine) MendCopy(entries []*raftpb.Entry, renumbered bool) (mend [][]b
 			guarded = sortedSet(guarded, []string{c.Dir})
 		}
 	}
-	if m.v2ByDefault && len(guarded) > 0 {
+	if m.options.V2ByDefault && len(guarded) > 0 {
 		return nil, fmt.Errorf("it has no v3 passwords, which may have guarded the shared %s. To serve these keys "+
 			"under v2's rules alone, start it once with --force-new-cluster --enable-v2", strings.Join(guarded, ", "))
 	}
-	if m.v2ByDefault && m.lostShareList(entries) && (m.store.ShowsKeys() || slices.ContainsFunc(entries, namesV2Key)) {
+	if m.options.V2ByDefault && m.lostShareList(entries) && (m.store.ShowsKeys() || slices.ContainsFunc(entries, namesV2Key)) {
 		return nil, errUnnamedShares
 	}
 	if len(dirs) == 0 {

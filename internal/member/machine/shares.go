@@ -48,9 +48,6 @@ func (m *Machine) applyShared(index, term uint64, c store.Command) (store.Result
 	return result, m.half.Mirror(index, term, writes, nil)
 }
 
-// isEtcd reports whether a member has said that it is no Pando which knows the v3 API.
-func isEtcd(m store.Member) bool { return m.Name != "" && m.Pando < store.LevelV3 }
-
 // endShares is called by the first entry that an etcd has written. From there on the log says of each side only what was done there.
 func (m *Machine) endShares() {
 	if !m.share.Active() {

@@ -40,7 +40,7 @@ func (m *Machine) noteUnportable(index uint64, e *Entry) {
 	}
 	opens := e.Kind == OpenV3
 	if e.Kind == Sharing || m.share.Active() || updates && m.half.IsOpen() || opens && m.updatedDirectory {
-		m.lockout.Begin()
+		m.options.Lockout.Begin()
 		m.lastUnportable.Store(index)
 	}
 	// etcd 3.5 serves no v3 if the first cluster version that it reads is 2.3. That loses nothing.
@@ -60,12 +60,12 @@ func (m *Machine) LastUnportable() uint64 {
 
 // WillLog implements raft.Hooks. Other members may apply an entry that this one has only logged.
 func (m *Machine) WillLog(e *raftpb.Entry) {
-	if m.lockout.Holds() {
+	if m.options.Lockout.Holds() {
 		return
 	}
 	switch shares, updates := m.foresee(e); {
 	case shares || updates && m.half.IsOpen():
-		m.lockout.Begin()
+		m.options.Lockout.Begin()
 	case updates:
 		m.loggedUpdate.Store(true)
 	}

@@ -43,7 +43,7 @@ func TestUnportableEntries(t *testing.T) {
 			log.v2(c)
 		}
 		r, lockout := boot(t, log, disk{}), &testLockout{}
-		r.lockout = lockout
+		r.options.Lockout = lockout
 		r.mustCatchUp()
 		if covered := r.LastUnportable() == r.applied; covered != tt.covered || lockout.holds != tt.lockout {
 			t.Errorf("%s: needs a snapshot: %v, locks etcd out: %v", tt.name, covered, lockout.holds)
@@ -73,8 +73,8 @@ func TestLockoutBeforeTheLog(t *testing.T) {
 	unportable.v3(&pb.InternalRaftRequest{LeaseRevoke: &pb.LeaseRevokeRequest{ID: 1}})
 	for want, entries := range map[bool]testLog{false: harmless, true: unportable} {
 		for _, e := range entries {
-			r.lockout = &testLockout{}
-			if r.WillLog(e); r.lockout.Holds() != want {
+			r.options.Lockout = &testLockout{}
+			if r.WillLog(e); r.options.Lockout.Holds() != want {
 				t.Errorf("%q locks etcd out: %v", e.Data, !want)
 			}
 		}

@@ -1,0 +1,80 @@
+package v3
+
+import (
+	"context"
+	"sync"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.uber.org/zap"
+
+	"pando/internal/v3db"
+)
+
+// Member is what the services need of the member that they run in. Any goroutine may call its methods, none of which takes longer
+// than the member's request timeout. Errors are shown to clients; those that are a gRPC status as they are.
+type Member interface {
+	// OpenV3 returns when the database is open. It puts the opening entry into the log if there is none.
+	OpenV3(ctx context.Context) error
+	// ProposeV3 puts an entry into the log and returns what Database.Apply returned for it. id is one of NextID, and in data.
+	ProposeV3(ctx context.Context, id uint64, data []byte) (result any, took Timing, err error)
+	NextID() uint64
+	// ProposeV3InTerm is ProposeV3 for what only the leader of that term may say: otherwise it comes to nothing.
+	ProposeV3InTerm(ctx context.Context, term, id uint64, data []byte) (any, error)
+	// LeaderV3 returns the member that leads, 0 if none does. changed is closed when that changes.
+	LeaderV3() (leader uint64, changed <-chan struct{})
+	// AskV3 has Server.Answer called on another member, and returns what that has returned. It takes no longer than an election.
+	AskV3(ctx context.Context, member uint64, question []byte) (status int, answer []byte, err error)
+	// AwaitV3 waits for that, too, but no longer than a request may take. It refuses reads where keys are missing that etcd 3 had.
+	AwaitV3(ctx context.Context) error
+	// ReadyV3 is closed when the log has been replayed.
+	ReadyV3() <-chan struct{}
+	// BarrierV3 returns when everything that was acknowledged before the call has been applied here.
+	BarrierV3(ctx context.Context) error
+	// Healthy reports whether the member has a leader and can write.
+	Healthy() bool
+	// StatusV3 says who and where the member is.
+	StatusV3() Status
+	Membership
+}
+
+// Status is what the member knows of itself.
+type Status struct {
+	ClusterID, MemberID, Leader uint64 // Leader is 0 if none is known
+	Term, Applied               uint64
+}
+
+// core is what all parts of a Server stand on: the member, its database, and their lifetime.
+type core struct {
+	member  Member
+	db      *Database
+	reader  *v3db.Reader
+	options Options
+	details DetailObserver
+	log     *zap.Logger
+	life    context.Context // of what the member does by itself; ends when Close begins
+	wg      sync.WaitGroup  // Close waits for it
+}
+
+// header is that of an answer as of a revision; 0 is the latest.
+func (c *core) header(revision int64) *pb.ResponseHeader {
+	return c.fill(&pb.ResponseHeader{Revision: revision})
+}
+
+// fill completes a header from the database, and returns it.
+func (c *core) fill(h *pb.ResponseHeader) *pb.ResponseHeader {
+	if h.Revision == 0 {
+		h.Revision = c.db.KV().Rev()
+	}
+	st := c.member.StatusV3()
+	h.ClusterId, h.MemberId, h.RaftTerm = st.ClusterID, st.MemberID, st.Term
+	return h
+}
+
+// read waits until a read shows what it has to.
+func (c *core) read(ctx context.Context, serializable bool) error {
+	if err := c.member.AwaitV3(ctx); err != nil || serializable {
+		c.db.AwaitShown()
+		return err
+	}
+	return c.member.BarrierV3(ctx)
+}
