@@ -14,9 +14,8 @@
 //	twice.go          transactions that write a key twice
 //	watch.go          watches
 //	watchfeed.go      their events, and pausing them while a client does not read
-//	watchsend.go      sending events within the budget
+//	watchsend.go      sending events within the budget, encoded once for all watches
 //	watchhistory.go   reading a history that is too large for mvcc
-//	watchcache.go     encoding an event once for all watches
 //	lease.go          leases
 //	primary.go        the leader counts their time and ends them
 //	checkpoint.go     the time that they have left, for the next leader
@@ -28,7 +27,7 @@
 //	ownusers.go       those that the member makes itself
 //	login.go          passwords and tokens
 //	otherapi.go       v2's root and shared keys in this API, and this API's root in v2
-//	caller.go         who has made a call
+//	caller.go         who has made a call, also through the server's own client
 //	compact.go        forgetting old revisions
 //	alarm.go          alarms
 //	quarantine.go     what a member that differs still answers
@@ -37,7 +36,6 @@
 //	cluster.go        the members, and who leads
 //	learner.go        learners that clients ask for, and what such a member answers
 //	etcd3.go          etcd 3 as a member, and its questions about leases
-//	inside.go         the server's own client, for locks, elections and the gateway
 //	gateway.go        the API in JSON
 //	json.go           reading its requests
 //	websocket.go      its calls over WebSocket

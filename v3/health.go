@@ -49,8 +49,6 @@ func (h *healthServer) Watch(r *grpc_health_v1.HealthCheckRequest, stream grpc.S
 	if !h.known(r.Service) {
 		return stream.Send(&grpc_health_v1.HealthCheckResponse{Status: grpc_health_v1.HealthCheckResponse_SERVICE_UNKNOWN})
 	}
-	look := time.NewTicker(healthPause)
-	defer look.Stop()
 	last := grpc_health_v1.HealthCheckResponse_UNKNOWN
 	for {
 		if now := h.now(); now.Status != last {
@@ -60,7 +58,7 @@ func (h *healthServer) Watch(r *grpc_health_v1.HealthCheckRequest, stream grpc.S
 			last = now.Status
 		}
 		select {
-		case <-look.C:
+		case <-time.After(healthPause):
 		case <-stream.Context().Done():
 			return status.FromContextError(stream.Context().Err()).Err()
 		case <-h.life.Done():

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"net"
 	"net/http"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -129,4 +130,16 @@ func (s *Server) Close() {
 	_ = s.client.Close() // which waits for its goroutines
 	s.rpc.Stop()
 	s.wg.Wait()
+}
+
+// renewalTimeout is how long a lock waits for the first answer about its lease.
+const renewalTimeout = 5 * time.Second
+
+// clientInside is etcd's client on the inner connection, with what locks and elections need of it.
+func clientInside(conn *grpc.ClientConn) *clientv3.Client {
+	c := clientv3.NewCtxClient(context.Background())
+	c.KV = clientv3.NewKVFromKVClient(pb.NewKVClient(conn), c)
+	c.Lease = clientv3.NewLeaseFromLeaseClient(pb.NewLeaseClient(conn), c, renewalTimeout)
+	c.Watcher = clientv3.NewWatchFromWatchClient(pb.NewWatchClient(conn), c)
+	return c
 }

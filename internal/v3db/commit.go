@@ -12,69 +12,6 @@ import (
 	"go.uber.org/zap"
 )
 
-// entryKV is the keys as etcd's applier and lessor know them. The transaction in which they carry
-// out an entry stays open when they return. So Database.commit alone makes an entry visible, and
-// half of a failed entry never reaches the file. Only the apply goroutine uses it.
-type entryKV struct {
-	mvcc.WatchableKV
-	tx     mvcc.TxnWrite // of the entry at hand, once it writes; it holds the file's lock
-	answer *answerBudget // of the entry at hand; nil between entries
-	// witnessed wraps tx if there is a Witness. It is used again, so that it costs no allocation.
-	witnessed witnessedTxn
-	trace     traceutil.Trace // of tx
-}
-
-// noSteps is a trace that records nothing. Nobody reads the steps that mvcc notes for each write.
-var noSteps = func() (off traceutil.Trace) {
-	t := traceutil.TODO()
-	t.StepWithFunction(func() { off = *t }, "") // only there are they switched off
-	return off
-}()
-
-// Write implements mvcc.KV.
-func (k *entryKV) Write(trace *traceutil.Trace) mvcc.TxnWrite {
-	if k.answer == nil {
-		return k.WatchableKV.Write(trace)
-	}
-	k.trace = noSteps
-	tx := k.WatchableKV.Write(&k.trace)
-	k.tx = tx
-	if k.witnessed.witness != nil {
-		k.witnessed.TxnWrite, tx = tx, &k.witnessed
-	}
-	return openTxn{boundedTxn{leasedTxn{tx}, k.answer}}
-}
-
-// Read implements mvcc.KV.
-func (k *entryKV) Read(mode mvcc.ReadTxMode, trace *traceutil.Trace) mvcc.TxnRead {
-	if k.answer == nil {
-		return k.WatchableKV.Read(mode, trace)
-	}
-	return comparingKV{k.WatchableKV, k.answer.comparisons}.Read(mode, trace)
-}
-
-// Rev implements mvcc.KV. It is the revision after the entry, which its answer names.
-func (k *entryKV) Rev() int64 {
-	if k.tx == nil {
-		return k.WatchableKV.Rev()
-	}
-	return k.tx.Rev() + int64(min(1, len(k.tx.Changes())))
-}
-
-// leasedTxn is a transaction that reads with rangeWithLeases.
-type leasedTxn struct{ mvcc.TxnWrite }
-
-// Range implements mvcc.ReadView.
-func (t leasedTxn) Range(ctx context.Context, key, end []byte, o mvcc.RangeOptions) (*mvcc.RangeResult, error) {
-	return rangeWithLeases(ctx, t.TxnWrite, key, end, o)
-}
-
-// openTxn is a transaction that its user cannot end.
-type openTxn struct{ boundedTxn }
-
-// End implements mvcc.TxnWrite.
-func (openTxn) End() {}
-
 // carryOut is the way of every entry into the database: it waits for room, calls write, and
 // commits. write uses d.entry, and reports whether the entry has changed the v2 side, too. etcd's
 // code panics at what it cannot carry out; that becomes the error.
@@ -132,6 +69,66 @@ func (d *Database) abandon(index, term uint64, reason error) {
 		d.log.Fatal("the member does not stop after a failed entry", zap.Error(reason))
 	})
 }
+
+// entryKV is the keys as etcd's applier and lessor know them. The transaction in which they carry
+// out an entry stays open when they return. So Database.commit alone makes an entry visible, and
+// half of a failed entry never reaches the file. Only the apply goroutine uses it.
+type entryKV struct {
+	mvcc.WatchableKV
+	tx     mvcc.TxnWrite // of the entry at hand, once it writes; it holds the file's lock
+	answer *answerBudget // of the entry at hand; nil between entries
+	// witnessed wraps tx if there is a Witness. It is used again, so that it costs no allocation.
+	witnessed witnessedTxn
+	trace     traceutil.Trace // of tx
+}
+
+// noSteps is a trace that records nothing. Nobody reads the steps that mvcc notes for each write.
+var noSteps = func() (off traceutil.Trace) {
+	t := traceutil.TODO()
+	t.StepWithFunction(func() { off = *t }, "") // only there are they switched off
+	return off
+}()
+
+// Write implements mvcc.KV.
+func (k *entryKV) Write(trace *traceutil.Trace) mvcc.TxnWrite {
+	if k.answer == nil {
+		return k.WatchableKV.Write(trace)
+	}
+	k.trace = noSteps
+	tx := k.WatchableKV.Write(&k.trace)
+	k.tx = tx
+	if k.witnessed.witness != nil {
+		k.witnessed.TxnWrite, tx = tx, &k.witnessed
+	}
+	return boundedTxn{openTxn{tx}, k.answer}
+}
+
+// Read implements mvcc.KV.
+func (k *entryKV) Read(mode mvcc.ReadTxMode, trace *traceutil.Trace) mvcc.TxnRead {
+	if k.answer == nil {
+		return k.WatchableKV.Read(mode, trace)
+	}
+	return comparingKV{k.WatchableKV, k.answer.comparisons}.Read(mode, trace)
+}
+
+// Rev implements mvcc.KV. It is the revision after the entry, which its answer names.
+func (k *entryKV) Rev() int64 {
+	if k.tx == nil {
+		return k.WatchableKV.Rev()
+	}
+	return k.tx.Rev() + int64(min(1, len(k.tx.Changes())))
+}
+
+// openTxn is a transaction that its user cannot end. It reads with rangeWithLeases.
+type openTxn struct{ mvcc.TxnWrite }
+
+// Range implements mvcc.ReadView.
+func (t openTxn) Range(ctx context.Context, key, end []byte, o mvcc.RangeOptions) (*mvcc.RangeResult, error) {
+	return rangeWithLeases(ctx, t.TxnWrite, key, end, o)
+}
+
+// End implements mvcc.TxnWrite.
+func (openTxn) End() {}
 
 // Witness is told what entries do, by the apply goroutine. It must not keep or change a key.
 type Witness interface {

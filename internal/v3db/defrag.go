@@ -37,7 +37,7 @@ func (f *Defragmenter) Defragment(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if err := d.images.awaitClosed(ctx); err != nil {
+	if err := d.awaitNoImage(ctx); err != nil {
 		return err
 	}
 	if free, need := room.Free(d.path), d.Size()+room.LeftByPuts; free < need {

@@ -66,24 +66,16 @@ func (f *Frozen) Digest(pace func(bytes int) error) (d Digest, fromEtcd bool, er
 	}
 	d.Writes, d.Compacted = f.revision-FirstRevision, f.compacted
 	err = withDamage(f.db.path, func() (err error) {
-		fromEtcd = f.value(schema.Cluster, schema.ClusterClusterVersionKeyName) != nil
+		fromEtcd = valueIn(f.tx, schema.Cluster, schema.ClusterClusterVersionKeyName) != nil
 		d.Leases = f.sum(schema.Lease, describeLease)
 		d.Auth = f.sum(schema.AuthUsers, describeUser) + f.sum(schema.AuthRoles, describeRole)
-		if bytes.Equal(f.value(schema.Auth, schema.AuthEnabledKeyName), []byte{1}) {
+		if bytes.Equal(valueIn(f.tx, schema.Auth, schema.AuthEnabledKeyName), []byte{1}) {
 			d.Auth++
 		}
 		d.Keys, err = f.sumKeys(pace)
 		return err
 	})
 	return d, fromEtcd, err
-}
-
-// value returns nil for a key that is missing.
-func (f *Frozen) value(bucket backend.Bucket, key []byte) []byte {
-	if _, values := f.tx.UnsafeRange(bucket, key, nil, 0); len(values) > 0 {
-		return values[0]
-	}
-	return nil
 }
 
 // sumKeys hashes the versions after the compacted revision, and the keys as they were at it. The
@@ -213,7 +205,7 @@ func (f *Frozen) Fingerprint() (sum uint64, err error) {
 	whole := func(record []byte) ([]byte, error) { return record, nil }
 	err = withDamage(f.db.path, func() error {
 		sum = f.sum(schema.Lease, describeLease) + f.sum(schema.AuthUsers, whole) + f.sum(schema.AuthRoles, whole)
-		if enabled := f.value(schema.Auth, schema.AuthEnabledKeyName); len(enabled) == 1 {
+		if enabled := valueIn(f.tx, schema.Auth, schema.AuthEnabledKeyName); len(enabled) == 1 {
 			sum += uint64(enabled[0])
 		}
 		return nil

@@ -20,10 +20,9 @@
 //
 // # Files
 //
-//	database.go       Database: opening and closing
+//	database.go       Database: opening, closing, and installing the file of a snapshot
 //	file.go           the bbolt file that is in use
 //	found.go          reads and checks a database that is found on disk
-//	install.go        replaces the database with that of a snapshot
 //	offline.go        reading and editing a file that no server has open
 //	image.go          readers of the whole file, which must not hold up writes
 //	addressspace.go   a memory map that fits
@@ -48,14 +47,12 @@
 //	shared.go         what v2 commands write into shared directories
 //	records.go        what is kept to replay the v2 side of shared writes
 //	past.go           what undo needs: copies of those records, and the keys that had leases
-//	read.go           ranges and transactions of clients, within the budget
+//	read.go           ranges, counts and transactions of clients, within the budget
 //	list.go           ranges that are answered with the stored bytes
-//	count.go          counting the keys of a range
 //	parts.go          ranges and histories that are read in parts
 //	empty.go          what reads see before anything was written
 //	digest.go         hashes, by which members and backups are compared
 //	userstore.go      logins and passwords as etcd 3.4, 3.5 and Pando 1.0 apply them
 //	userrecords.go    users in the database
 //	owners.go         the users of tokens that were checked a moment ago
-//	users.go          the users as the guard sees them
 package v3db

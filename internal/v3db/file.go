@@ -25,8 +25,8 @@ type liveFile struct {
 	current atomic.Pointer[dbfile.File] // another one after Install
 	replace sync.RWMutex                // held by Install, and for reading in withFile
 	index   cindex.ConsistentIndexer    // of the last entry whose effect is in the file
-	images  images
-	closing sync.WaitGroup // files that were replaced, and are still read
+	images  atomic.Int64                // that are open; see Pages
+	closing sync.WaitGroup              // files that were replaced, and are still read
 }
 
 // Opened is closed when the log holds v3 requests and the database is there.
@@ -134,3 +134,11 @@ func (f *liveFile) take(file string) error {
 
 // Commit makes all that was applied durable. Any goroutine may call it while the database is open.
 func (f *liveFile) Commit() { f.withFile(backend.Backend.ForceCommit) }
+
+// valueIn returns nil for a key that is missing. The result may be a part of the mapped file.
+func valueIn(tx backend.UnsafeReader, bucket backend.Bucket, key []byte) []byte {
+	if _, values := tx.UnsafeRange(bucket, key, nil, 0); len(values) > 0 {
+		return values[0]
+	}
+	return nil
+}

@@ -4,13 +4,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime/debug"
 	"syscall"
-	"time"
 
 	bolt "go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
@@ -18,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"pando/internal/v3db/boltpage"
+	"pando/snapshot"
 )
 
 // damaged is the error for a file that is not as it was written.
@@ -52,31 +51,23 @@ func IndexOf(file string) (index uint64, err error) {
 	if info, err := os.Stat(file); err == nil && info.Size() == 0 {
 		return 0, damaged(file, "it is empty. If the server crashed at its first v3 write, removing the file is enough")
 	}
-	db, err := bolt.Open(file, 0o600, &bolt.Options{ReadOnly: true, Timeout: time.Second})
-	if err != nil {
-		return 0, notOpened(file, err)
-	}
-	err = withDamage(file, func() error {
-		return db.View(func(tx *bolt.Tx) error {
-			info, err := os.Stat(file)
-			if err != nil {
-				return err
-			}
-			if info.Size() < tx.Size() {
-				return damaged(file, fmt.Sprintf("it is cut off at %d of %d bytes", info.Size(), tx.Size()))
-			}
-			if err := checkPages(file, tx); err != nil {
-				return err
-			}
-			if meta := tx.Bucket(schema.Meta.Name()); meta != nil {
-				if at := meta.Get(schema.MetaConsistentIndexKeyName); len(at) == 8 {
-					index = binary.BigEndian.Uint64(at)
-				}
-			}
-			return readAll(tx)
-		})
+	err = transactFile(file, false, func(tx *bolt.Tx) error {
+		info, err := os.Stat(file)
+		if err != nil {
+			return err
+		}
+		if info.Size() < tx.Size() {
+			return damaged(file, fmt.Sprintf("it is cut off at %d of %d bytes", info.Size(), tx.Size()))
+		}
+		if err := checkPages(file, tx); err != nil {
+			return err
+		}
+		if at := storedValue(tx, schema.Meta, schema.MetaConsistentIndexKeyName); len(at) == 8 {
+			index = binary.BigEndian.Uint64(at)
+		}
+		return new(Summary).hashRecords(tx) // to read every key and value
 	})
-	return index, errors.Join(err, db.Close())
+	return index, err
 }
 
 // maxPlaceholder is more than the pages of a placeholder take.
@@ -89,8 +80,7 @@ func (f *liveFile) IsPlaceholder() bool {
 		if tx.Size() > maxPlaceholder || checkPages(f.path, tx) != nil {
 			return false
 		}
-		meta := tx.Bucket(schema.Meta.Name())
-		return tx.Bucket(schema.Key.Name()) == nil && meta != nil && meta.Get(schema.MetaConsistentIndexKeyName) != nil
+		return tx.Bucket(schema.Key.Name()) == nil && storedValue(tx, schema.Meta, schema.MetaConsistentIndexKeyName) != nil
 	})
 }
 
@@ -103,43 +93,23 @@ func (f *liveFile) EverShared() bool {
 
 // peek asks a question of the file. The answer is false if it is missing or damaged, which Begin reports.
 func (f *liveFile) peek(ask func(*bolt.Tx) bool) (answer bool) {
-	db, err := bolt.Open(f.path, 0o600, &bolt.Options{ReadOnly: true, Timeout: time.Second})
-	if err != nil {
-		return false
-	}
-	defer db.Close() // it was only read
-	_ = withDamage(f.path, func() error {
-		return db.View(func(tx *bolt.Tx) error {
-			answer = ask(tx)
-			return nil
-		})
+	_ = transactFile(f.path, false, func(tx *bolt.Tx) error {
+		answer = ask(tx)
+		return nil
 	})
 	return answer
 }
 
-// readAll reads every key and value of a database.
-func readAll(tx *bolt.Tx) error {
-	sum := crc32.NewIEEE() // nobody asks for it
-	return tx.ForEach(func(_ []byte, b *bolt.Bucket) error {
-		return b.ForEach(func(key, value []byte) error {
-			_, _ = sum.Write(key)
-			_, _ = sum.Write(value)
-			return nil
-		})
-	})
-}
-
 // Found reports whether there is a database that reaches the restored snapshot, whatever that says: etcd 3.x marks none of
 // its snapshots. Begin then gets to know that it belongs to it.
-func (f *liveFile) Found(snapshot uint64) (bool, error) {
+func (f *liveFile) Found(index uint64) (bool, error) {
 	if _, err := os.Stat(f.path); !errors.Is(err, fs.ErrNotExist) {
-		if at, err := IndexOf(f.path); err != nil || at >= snapshot {
+		if at, err := IndexOf(f.path); err != nil || at >= index {
 			return err == nil, err
 		}
 	}
 	// One that came with the snapshot has a name of its own until it was installed.
-	_, err := os.Stat(filepath.Join(filepath.Dir(f.path), fmt.Sprintf("%016x.snap.db", snapshot)))
-	return err == nil, nil
+	return exists(snapshot.DatabaseName(filepath.Dir(f.path), index)), nil
 }
 
 // checkPages verifies that the pages of a file form a sorted tree. bbolt checks that when it opens

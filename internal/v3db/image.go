@@ -7,37 +7,39 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"pando/internal/host/wait"
 	"pando/snapshot"
 )
 
-// images counts the readers of the whole file. A defragmentation does not begin beside one, which
-// would keep the old file on the disk and in the address space for as long as it likes.
-type images struct{ open atomic.Int64 }
-
-// take returns the image that open returns. It counts as open until it is closed.
-func (i *images) take(open func() backend.Snapshot) backend.Snapshot {
-	i.open.Add(1)
-	image := open()
-	return openImage{image, sync.OnceValue(func() error {
-		defer i.open.Add(-1)
-		return image.Close()
-	})}
+// Pages returns an image of the file as it is now. It has to be closed before the Database is. A
+// defragmentation does not begin beside one, which would keep the old file on the disk and in the
+// address space for as long as it likes.
+func (f *liveFile) Pages() snapshot.Database {
+	f.images.Add(1)
+	return &openImage{Snapshot: f.backend().Snapshot(), file: f}
 }
 
 type openImage struct {
 	backend.Snapshot
-	close func() error
+	file   *liveFile
+	closed sync.Once
+	err    error
 }
 
 // Close implements backend.Snapshot. It may be called again.
-func (i openImage) Close() error { return i.close() }
+func (i *openImage) Close() error {
+	i.closed.Do(func() {
+		i.err = i.Snapshot.Close()
+		i.file.images.Add(-1)
+	})
+	return i.err
+}
 
 // Defragmentation looks imageLooks times whether the images are closed.
 const (
@@ -48,15 +50,13 @@ const (
 var errImageOpen = status.Error(codes.FailedPrecondition,
 	"etcdserver: a snapshot of the database is being sent: defragment when it is done")
 
-// awaitClosed returns when no image is open, or soon refuses.
-func (i *images) awaitClosed(ctx context.Context) error {
+// awaitNoImage returns when no image is open, or soon refuses.
+func (f *liveFile) awaitNoImage(ctx context.Context) error {
 	for range imageLooks {
-		if i.open.Load() == 0 {
+		if f.images.Load() == 0 {
 			return nil
 		}
-		select {
-		case <-time.After(imagePause):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, imagePause) {
 			return ctx.Err()
 		}
 	}
@@ -78,17 +78,12 @@ func (d *Database) Outgrown() func() bool {
 // minImageGrowth lets a database be saved that is full, or nearly so.
 const minImageGrowth = 16 << 20
 
-// Pages returns the database as it is now. It has to be closed before the Database is.
-func (f *liveFile) Pages() snapshot.Database { return f.images.take(f.backend().Snapshot) }
-
 // Image is the database as it is now, for a client to keep. One that is not there yet is empty.
 func (rd *Reader) Image() (pages backend.Snapshot, err error) {
 	d := rd.db
 	if d.IsOpen() {
-		return d.images.take(func() backend.Snapshot {
-			d.withFile(func(b backend.Backend) { pages = b.Snapshot() })
-			return pages
-		}), nil
+		d.withFile(func(backend.Backend) { pages = d.Pages() })
+		return pages, nil
 	}
 	file, err := os.CreateTemp(filepath.Dir(d.path), filepath.Base(d.path)+scratchInfix+"*")
 	if err != nil {

@@ -73,11 +73,7 @@ func (d *Database) readEtcdVersion() {
 	tx := d.backend().ReadTx()
 	tx.RLock()
 	defer tx.RUnlock()
-	version := ""
-	if _, values := tx.UnsafeRange(schema.Cluster, schema.ClusterClusterVersionKeyName, nil, 0); len(values) > 0 {
-		version = string(values[0])
-	}
-	d.etcdVersion.Store(version)
+	d.etcdVersion.Store(string(valueIn(tx, schema.Cluster, schema.ClusterClusterVersionKeyName)))
 }
 
 // StoredMembers reads the members from a database that no server has open, and whether its

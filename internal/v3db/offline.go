@@ -41,11 +41,7 @@ func Survey(file string, visit func(key string, size int)) (s Summary, err error
 		s.Leases = storedCount(tx, schema.Lease)
 		s.Users, s.Roles = storedCount(tx, schema.AuthUsers), storedCount(tx, schema.AuthRoles)
 		s.AuthEnabled = bytes.Equal(storedValue(tx, schema.Auth, schema.AuthEnabledKeyName), []byte{1})
-		keys := tx.Bucket(schema.Key.Name())
-		if keys == nil {
-			return errors.New("it is a bbolt file, but not one of etcd")
-		}
-		return errors.Join(s.hashRecords(tx), visitPresent(keys.Cursor(), func(kv *mvccpb.KeyValue) {
+		return errors.Join(s.hashRecords(tx), visitPresent(tx, func(kv *mvccpb.KeyValue) {
 			visit(string(kv.Key), len(kv.Value))
 		}))
 	})
@@ -72,17 +68,17 @@ func VisitKeys(file string, visit func(key, value string, leased bool)) error {
 		return err
 	}
 	return transactFile(file, false, func(tx *bolt.Tx) error {
-		keys := tx.Bucket(schema.Key.Name())
-		if keys == nil {
-			return errors.New("it is a bbolt file, but not one of etcd")
-		}
-		return visitPresent(keys.Cursor(), func(kv *mvccpb.KeyValue) { visit(string(kv.Key), string(kv.Value), kv.Lease != 0) })
+		return visitPresent(tx, func(kv *mvccpb.KeyValue) { visit(string(kv.Key), string(kv.Value), kv.Lease != 0) })
 	})
 }
 
 // visitPresent goes back through the revisions: the first one that it meets of a key is the latest.
-func visitPresent(c *bolt.Cursor, visit func(*mvccpb.KeyValue)) error {
-	seen := map[string]bool{}
+func visitPresent(tx *bolt.Tx, visit func(*mvccpb.KeyValue)) error {
+	keys := tx.Bucket(schema.Key.Name())
+	if keys == nil {
+		return errors.New("it is a bbolt file, but not one of etcd")
+	}
+	c, seen := keys.Cursor(), map[string]bool{}
 	for revision, record := c.Last(); revision != nil; revision, record = c.Prev() {
 		var kv mvccpb.KeyValue
 		if err := proto.Unmarshal(record, &kv); err != nil {

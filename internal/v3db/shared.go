@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/etcd/server/v3/lease"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
+	"pando/internal/host/wait"
 	"pando/share"
 	"pando/store"
 )
@@ -116,9 +117,7 @@ func (d *Database) AwaitShare(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, busyPatience)
 	defer cancel()
 	for d.sharing.Published().Pending() {
-		select {
-		case <-time.After(busyPause):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, busyPause) {
 			return false
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/auth"
 	"go.etcd.io/etcd/server/v3/storage/backend"
+	"go.etcd.io/etcd/server/v3/storage/schema"
 	"go.uber.org/zap"
 	"golang.org/x/crypto/bcrypt"
 	"google.golang.org/grpc/metadata"
@@ -78,15 +79,10 @@ func (u *userStore) applying(index uint64) {
 // install switches to the database of a snapshot. If users or roles have changed, all simple tokens
 // end: the snapshot does not tell which of them the entries that it replaces would have ended.
 func (u *userStore) install(file backend.Backend) {
-	records := newUserRecords(u.log, file)
-	tx := records.ReadTx()
-	tx.RLock()
-	revision := tx.UnsafeReadAuthRevision()
-	tx.RUnlock()
-	if revision != u.Revision() {
+	if storedAuthRevision(u.log, file) != u.Revision() {
 		_ = u.Close() // it only drops the tokens, and never fails
 	}
-	u.Recover(records)
+	u.Recover(newUserRecords(u.log, file))
 	u.owners.forget()
 }
 
@@ -195,4 +191,43 @@ const MaxPassword = 72
 func HashPassword(password string, cost int) (string, error) {
 	hash, err := bcrypt.GenerateFromPassword([]byte(password[:min(len(password), MaxPassword)]), cost)
 	return base64.StdEncoding.EncodeToString(hash), err
+}
+
+// Users returns the users of the database as the guard sees them. Any goroutine may use them.
+func (d *Database) Users() Users { return Users{d} }
+
+// Users implements access.UsersV3.
+type Users struct{ d *Database }
+
+// Enabled reports whether passwords are asked for. The other methods are called once it has been true.
+func (u Users) Enabled() bool { return u.d.IsOpen() && u.d.auth.IsAuthEnabled() }
+
+// Revision is the stored one. The store's own rises before readers see the change, so an old
+// password could be remembered under it.
+func (u Users) Revision() (revision uint64) {
+	u.d.withFile(func(file backend.Backend) {
+		if file != nil { // it is not closed
+			revision = storedAuthRevision(u.d.log, file)
+		}
+	})
+	return revision
+}
+
+// IsRoot reports whether a user has the role root.
+func (u Users) IsRoot(name string) bool {
+	// IsAdminPermitted allows everybody while authentication is off.
+	return u.d.auth.IsAdminPermitted(&auth.AuthInfo{Username: name}) == nil && u.Enabled()
+}
+
+// HasPassword checks a password.
+func (u Users) HasPassword(name, password string) bool {
+	_, err := u.d.auth.CheckPassword(name, password)
+	return err == nil
+}
+
+func storedAuthRevision(log *zap.Logger, file backend.Backend) uint64 {
+	tx := schema.NewAuthBackend(log, file).ReadTx()
+	tx.RLock()
+	defer tx.RUnlock()
+	return tx.UnsafeReadAuthRevision()
 }

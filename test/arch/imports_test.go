@@ -152,8 +152,8 @@ var mayImport = map[string][]string{
 		"raft/transport", "snapshot", "store", "tlsconfig",
 	},
 	"internal/member/machine": {
-		"eventhistory", "internal/history/audit", "internal/history/traffic", "internal/v3db", "raft",
-		"share", "snapshot", "store",
+		"eventhistory", "internal/cluster/compat", "internal/history/audit", "internal/history/traffic",
+		"internal/v3db", "raft", "share", "snapshot", "store",
 	},
 	"internal/member/outcome": {},
 	"internal/member/v3gate": {
@@ -170,12 +170,12 @@ var mayImport = map[string][]string{
 	"internal/ports/inbox": {},
 	"internal/ports/sniff": {},
 	"internal/v3db": {
-		"fsys", "internal/host/durable", "internal/host/room", "internal/host/wait",
-		"internal/v3db/boltpage", "internal/v3db/dbfile", "internal/v3db/keycount", "share", "snapshot",
-		"store",
+		"fsys", "internal/cluster/compat", "internal/host/durable", "internal/host/room",
+		"internal/host/wait", "internal/v3db/boltpage", "internal/v3db/dbfile",
+		"internal/v3db/keycount", "share", "snapshot", "store",
 	},
 	"internal/v3db/boltpage": {},
-	"internal/v3db/dbfile":   {"fsys"},
+	"internal/v3db/dbfile":   {"fsys", "internal/host/wait"},
 	"internal/v3db/keycount": {},
 	"internal/v3db/livecopy": {"internal/v3db/boltpage"},
 	"jsonstring":             {},
@@ -210,7 +210,7 @@ var mayImport = map[string][]string{
 		"internal/member/outcome", "internal/member/v3gate", "internal/ports", "internal/v3db",
 		"metrics", "proxy", "raft", "store", "tlsconfig", "ui", "v3",
 	},
-	"share":    {"eventhistory", "store"},
+	"share":    {"eventhistory", "internal/cluster/compat", "store"},
 	"slowlog":  {},
 	"snapshot": {"fsys", "protofields"},
 	"socket":   {},
@@ -225,8 +225,8 @@ var mayImport = map[string][]string{
 	"v3": {
 		"auth", "internal/cluster/compat", "internal/guard/access", "internal/guard/budget",
 		"internal/guard/rpcmeter", "internal/history/audit", "internal/history/tracing",
-		"internal/history/traffic", "internal/member/outcome", "internal/v3db", "share", "slowlog",
-		"store", "urls",
+		"internal/history/traffic", "internal/host/wait", "internal/member/outcome", "internal/v3db",
+		"share", "slowlog", "store", "urls",
 	},
 }
 

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
+	"pando/internal/host/wait"
 )
 
 // ErrRetired ends a defragmentation at Retire.
@@ -57,9 +58,7 @@ func (f *File) Defragment(ctx context.Context, disk Disk) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(f.life, func() { cancel(ErrRetired) })()
-	select {
-	case <-f.previous: // there may be address space for only two
-	case <-ctx.Done():
+	if !wait.For(ctx, f.previous) { // there may be address space for only two
 		return context.Cause(ctx)
 	}
 	temp, err := os.CreateTemp(filepath.Dir(f.config.Path), filepath.Base(f.config.Path)+".tmp.*")
