@@ -1,6 +1,7 @@
 package arch
 
 import (
+	"go/ast"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -46,4 +47,32 @@ func markUsed(used map[string]bool, path string) bool {
 		}
 	}
 	return false
+}
+
+// TestAssumptionsHaveTests: each assumption in docs/dependencies.md names a file and tests that exist.
+func TestAssumptionsHaveTests(t *testing.T) {
+	exists := map[string]bool{}
+	for _, s := range sources(t) {
+		exists[s.name] = true
+		for _, d := range s.ast.Decls {
+			if f, ok := d.(*ast.FuncDecl); ok && isTestFunction(s, f) {
+				exists[s.dir+"."+f.Name.Name] = true
+			}
+		}
+	}
+	page, _ := readPage("", "dependencies.md")
+	tables := regexp.MustCompile(`\| assumption .*\n.*\n((?:\|.*\n)+)`).FindAllStringSubmatch(page, -1)
+	if tables == nil {
+		t.Fatal("docs/dependencies.md lists no assumptions")
+	}
+	for _, table := range tables {
+		for row := range strings.Lines(table[1]) {
+			cells := strings.Split(row, "|")
+			for name := range strings.SplitSeq(cells[2]+","+cells[3], ",") {
+				if !exists[strings.Trim(name, " `")] {
+					t.Errorf("there is no %q for the assumption:%s", name, cells[1])
+				}
+			}
+		}
+	}
 }

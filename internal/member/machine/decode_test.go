@@ -3,6 +3,7 @@ package machine
 import (
 	"testing"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"pando/store"
@@ -22,6 +23,17 @@ func TestV3KindNamesEveryRequest(t *testing.T) {
 	for field, want := range v3Fields {
 		if kind, ok := v3Kind(v3Entry(field, []byte("x"))); !ok || kind != want {
 			t.Errorf("field %d is %q, %v; want %q", field, kind, ok, want)
+		}
+	}
+}
+
+// TestV3FieldsAreEtcds: somebody has to decide what a new request of etcd means here.
+func TestV3FieldsAreEtcds(t *testing.T) {
+	fields := new(pb.InternalRaftRequest).ProtoReflect().Descriptor().Fields()
+	for i := range fields.Len() {
+		f := fields.Get(i)
+		if n := f.Number(); n != v3HeaderField && n != v3IDField && v3Fields[n] != string(f.Name()) {
+			t.Errorf("field %d is %s, not %q", n, f.Name(), v3Fields[n])
 		}
 	}
 }

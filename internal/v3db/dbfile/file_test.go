@@ -317,3 +317,11 @@ func TestTheReplacedFileClaimsNoLaterEntry(t *testing.T) {
 		}
 	}
 }
+
+func TestEtcdsMetricsAreFound(t *testing.T) {
+	_, isGauge := inflight().(prometheus.Gauge)
+	_, isHistogram := duration().(prometheus.Histogram)
+	if !isGauge || !isHistogram {
+		t.Errorf("they are %T and %T", inflight(), duration())
+	}
+}
