@@ -170,7 +170,7 @@ interface KeyValue {
 
 interface RangeAnswer { header: { revision: string }; kvs?: KeyValue[]; count?: string; more?: boolean }
 
-/** /ui/cluster.json; server/overview.go describes the fields. */
+/** /ui/cluster.json; internal/cluster/status describes the fields. */
 interface Overview {
   self: string;
   leader: string;

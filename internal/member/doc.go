@@ -1,5 +1,5 @@
 // Package member is the core of a server: it proposes writes to the log, has them applied, serves
-// reads, and knows who leads. It imports neither API and no feature. Its errors are those of
+// reads, and knows who leads. It imports neither API. Its errors are those of
 // package outcome.
 //
 // A member passes these stages, in this order:

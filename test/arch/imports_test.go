@@ -121,7 +121,7 @@ var mayImport = map[string][]string{
 		"store",
 	},
 	"internal/history/tracing": {},
-	"internal/history/traffic": {},
+	"internal/history/traffic": {"internal/host/wait"},
 	"internal/host":            {"fsys"},
 	"internal/host/datadir":    {},
 	"internal/host/durable":    {"fsys", "internal/host/datadir"},

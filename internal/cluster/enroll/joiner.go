@@ -24,6 +24,7 @@ import (
 	"pando/internal/cluster/peer"
 	"pando/internal/guard/access"
 	"pando/internal/host/netaddr"
+	"pando/internal/host/wait"
 )
 
 // Protocol is offered by ALPN, beside HTTP/1.1, by a machine that has no certificate yet.
@@ -117,10 +118,8 @@ func (j *joiner) join(ctx context.Context, cfg *config.Config) (*welcome, error)
 		seldom.Do(func() {
 			j.log.Warn("cannot join yet, will retry. If those members have moved or are gone, get a new token at one that runs", zap.Error(err))
 		})
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, retryPause+rand.N(retryPause)) {
 			return nil, ctx.Err()
-		case <-time.After(retryPause + rand.N(retryPause)):
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"pando/internal/cluster/ca"
+	"pando/internal/host/wait"
 )
 
 func (id *Identity) renew() ([]ca.Pair, error) {
@@ -59,15 +60,8 @@ func (id *Identity) warnOfRenewal(err error) {
 // KeepRenewing renews the member's certificates when they are due or its host gets another name.
 // It returns when ctx ends.
 func (id *Identity) KeepRenewing(ctx context.Context) {
-	tick := time.NewTicker(min(id.start.Config.Enrollment.CertLifetime/20, time.Minute))
-	defer tick.Stop()
 	seldom := rate.Sometimes{Interval: time.Hour}
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for range wait.Ticks(ctx, min(id.start.Config.Enrollment.CertLifetime/20, time.Minute)) {
 		id.mu.Lock()
 		err := id.renewPorts()
 		id.mu.Unlock()

@@ -17,6 +17,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"pando/internal/host/wait"
 )
 
 // The APIs, as an Identity names them.
@@ -203,15 +205,8 @@ func (t *Table) each(visit func(*Client)) {
 
 // Run lets old requests drop out of the loads, until ctx ends.
 func (t *Table) Run(ctx context.Context) {
-	ticker := time.NewTicker(samplePause)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-			t.sample()
-		case <-ctx.Done():
-			return
-		}
+	for range wait.Ticks(ctx, samplePause) {
+		t.sample()
 	}
 }
 
