@@ -21,6 +21,8 @@ type Limits struct {
 	Memory         int64         // bytes of the process, near which the garbage collector does all it can; 0: what GOMEMLIMIT says
 	ClientMemory   int64         // bytes of requests and answers of all clients; 0: chosen by the server
 	AllStreams     int64         // of all connections; 0: chosen by the server
+	QuotaV2        int64         // bytes of the v2 keys; 0: chosen by the server; negative: any
+	EventBytes     int64         // of the event history; likewise
 }
 
 // limitFlags are the values of the flags, as given.
@@ -29,6 +31,7 @@ type limitFlags struct {
 	headerTimeout, idleTimeout, requestTimeout             milliseconds
 	allStreams                                             uint
 	memory, clientMemory                                   uint // MiB
+	quotaV2, eventBytes                                    int64
 }
 
 func (f *flags) limitFlags(s *flag.FlagSet) {
@@ -44,6 +47,8 @@ func (f *flags) limitFlags(s *flag.FlagSet) {
 	s.Var(&l.headerTimeout, "header-timeout", "`Milliseconds` that a request line and its headers may take.")
 	s.Var(&l.idleTimeout, "idle-timeout", "`Milliseconds` that a connection may wait for its next request.")
 	s.Var(&l.requestTimeout, "request-timeout", "`Milliseconds` that a write or quorum read may take. 0: 5000 and two election timeouts.")
+	sizeVar(s, &l.quotaV2, "quota-v2-bytes", 0, inBytes, "`Bytes` of memory that the v2 keys may take; writes that add more get 403, error 111. 0: three eighths of the process's memory. Negative: no quota.")
+	sizeVar(s, &l.eventBytes, "event-history-bytes", 0, inBytes, "`Bytes` of the events that are kept for watchers; the oldest go first. 0: an eighth of the process's memory, and at least 16 MiB. Negative: no bound.")
 	sizeVar(s, &l.memory, "memory-limit", 0, inMiB, "`MiB` of memory near which the garbage collector does all it can to stay below. 0: GOMEMLIMIT, or else most of the machine's or container's memory.")
 }
 
@@ -119,6 +124,7 @@ func (l *limitFlags) limits() Limits {
 		HeaderBytes: int(l.headerBytes), BodyBytes: int64(l.bodyBytes),
 		HeaderTimeout: l.headerTimeout.duration(), IdleTimeout: l.idleTimeout.duration(), RequestTimeout: l.requestTimeout.duration(),
 		Memory: int64(l.memory) << 20, ClientMemory: int64(l.clientMemory) << 20, AllStreams: int64(l.allStreams),
+		QuotaV2: l.quotaV2, EventBytes: l.eventBytes,
 	}
 }
 

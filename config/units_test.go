@@ -24,6 +24,7 @@ func TestUnits(t *testing.T) {
 		{"max-request-bytes", "10M", "10485760"}, {"max-header-bytes", "64k", "65536"}, {"max-body-bytes", "100 bytes", "100"},
 		{"undo-time", "7d", "168h"}, {"cert-lifetime", "2w", "14d"}, {"cert-lifetime", "1d12h", "36h"}, {"auth-token-ttl", "1y", "365d"},
 		{"memory-limit", "2G", "2048"}, {"max-client-memory", "1K", "1"},
+		{"quota-v2-bytes", "1.5MiB", "1572864"}, {"quota-v2-bytes", "-1", "-1"}, {"event-history-bytes", "2k", "2048"},
 		{"auto-compaction-retention", "1d", "24"}, {"auto-compaction-retention", "1d12h", "36"},
 		{"auto-compaction-retention", "2 Weeks", "336"}, {"auto-compaction-retention", "-1", "0"},
 		{"auth-token-ttl", "10m", "600"}, {"auth-token-ttl", "1 day", "86400"}, {"auth-token-ttl", "10 seconds", "10"},

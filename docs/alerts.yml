@@ -120,6 +120,12 @@ groups:
         annotations:
           summary: "One v3 request in a hundred takes {{ $value | humanizeDuration }} or more on {{ $labels.instance }}."
       # A quota of 0 means that there is none.
+      - alert: PandoV2QuotaNearlyFull
+        expr: pando_v2_bytes{job="pando"} / (pando_v2_quota_bytes{job="pando"} > 0) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of the v2 quota. Delete keys, give it more memory, or raise --quota-v2-bytes."
       - alert: PandoV3QuotaNearlyFull
         expr: etcd_mvcc_db_total_size_in_use_in_bytes{job="pando"} / (etcd_server_quota_backend_bytes{job="pando"} > 0) > 0.8
         for: 5m

@@ -94,6 +94,9 @@ func (b *body) read(w http.ResponseWriter, r *http.Request, max int64) (string, 
 		}
 		return "", tooLarge()
 	}
+	if r.ContentLength > 0 {
+		max = r.ContentLength
+	}
 	return b.collect(func() ([]byte, error) {
 		if b.hold != nil {
 			b.hold.Account.Moved(chunkSize)
@@ -117,11 +120,14 @@ func (b *body) collect(next func() ([]byte, error), max int64) (string, error) {
 			return "", tooLarge()
 		}
 		if text.Len()+len(chunk) > text.Cap() {
-			grow := int64(text.Cap() + len(chunk)) // as Grow does
-			if err := b.take(grow); err != nil {
+			room := min(int64(2*text.Cap()+len(chunk)), max)
+			if err := b.take(room - int64(text.Cap())); err != nil {
 				return "", err
 			}
-			text.Grow(len(chunk))
+			before := text.String()
+			text.Reset() // Grow would take twice as much, also where less is to come
+			text.Grow(int(room))
+			text.WriteString(before)
 		}
 		text.Write(chunk)
 		if err == io.EOF {

@@ -16,6 +16,7 @@ import (
 	"pando/internal/history/past"
 	"pando/internal/history/tracing"
 	"pando/internal/history/traffic"
+	"pando/internal/host/memory"
 	"pando/internal/member/outcome"
 	"pando/slowlog"
 	"pando/store"
@@ -168,7 +169,7 @@ func New(s Server, o Options) http.Handler {
 		slow:         slowlog.New(o.Slow, o.Logger),
 		cors:         newCORS(o.CORS),
 		clusterID:    []string{hexID(s.ClusterID())},
-		bodies:       allowance{limit: bodyBudget},
+		bodies:       allowance{limit: min(bodyBudget, memory.OfProcess().Bodies())},
 		backups:      allowance{limit: maxBackups},
 		keysAnswered: o.Observer.Route("keys"),
 	}

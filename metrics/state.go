@@ -28,6 +28,9 @@ type State struct {
 	KeyNodes, KeyData int64  // of the key space: files and directories; bytes of names and values
 	Peers             []Peer
 
+	V2Bytes, V2Quota int64 // what counts against the quota of the v2 keys, and that; 0: there is none
+	QuotaRefused     uint64
+
 	Version, ClusterVersion string // as /version says; the second is empty until it is decided
 
 	Quarantined bool      // this member serves no keys, because its data differs
@@ -72,6 +75,9 @@ var (
 	historyWindow = describe("pando_history_window_seconds", "How far back that window reaches at least; events from before the start do not count.")
 	treeKeys      = describe("pando_tree_keys", "Files and directories in the key space, hidden ones too.")
 	treeBytes     = describe("pando_tree_bytes", "Bytes of their names and values, without what it takes to hold them in memory.")
+	v2Bytes       = describe("pando_v2_bytes", "Bytes that the v2 keys count against their quota.")
+	v2Quota       = describe("pando_v2_quota_bytes", "The quota of the v2 keys; 0 if there is none.")
+	quotaRefused  = describe("pando_quota_refused_total", "Requests that this quota has refused.")
 	peerActive    = describe("pando_peer_active", "1 if the streams with this member are up, else 0.", "peer")
 	peerLatency   = describe("pando_peer_append_seconds", "Time until this follower acknowledged the last append that was timed; 0 before the first.", "peer")
 	peerAppends   = describe("pando_peer_appends_total", "Appends that this follower acknowledged, or that were lost on the way to it.", "peer", "result")
@@ -95,6 +101,9 @@ func (m *Metrics) collectState(to samples, now State, version string) {
 	to.gauge(historyWindow, m.history.window(time.Now()).Seconds())
 	to.gauge(treeKeys, float64(now.KeyNodes))
 	to.gauge(treeBytes, float64(now.KeyData))
+	to.gauge(v2Bytes, float64(now.V2Bytes))
+	to.gauge(v2Quota, float64(now.V2Quota))
+	to.counter(quotaRefused, now.QuotaRefused)
 	to.gauge(build, 1, version, runtime.Version())
 	collectEtcd3(to, now)
 	to.counter(watchRequests, now.Watches)

@@ -9,6 +9,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/prometheus/procfs"
 	"go.uber.org/zap"
@@ -17,13 +18,21 @@ import (
 // Limits are what this process may use of the machine.
 type Limits struct {
 	Memory        int64   // bytes: the least of the machine and its control groups; 0 if unknown
-	MemoryLimited bool    // a control group allows less than the machine has
+	MemoryLimited bool    // a control group or ulimit -d allows less than the machine has
 	Processors    float64 // the least of the machine, the process's set of processors and its groups' quotas
 	Machine       int     // processors that the machine has
 }
 
 // ReadLimits reads the limits of this process. What cannot be read limits nothing.
-func ReadLimits() Limits { return readLimits("/", runtime.NumCPU()) }
+func ReadLimits() Limits {
+	l := readLimits("/", runtime.NumCPU())
+	// ulimit -d also counts what is mapped and not in use: the runtime's tables, and holes in the heap.
+	var data syscall.Rlimit
+	if syscall.Getrlimit(syscall.RLIMIT_DATA, &data) == nil && uint64(data.Cur)/2 < uint64(l.Memory) {
+		l.Memory, l.MemoryLimited = int64(data.Cur/2), true
+	}
+	return l
+}
 
 // readLimits reads the files of /proc and of the control groups below root. allowed is the number of processors in the set that
 // the process may run on.

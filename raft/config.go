@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -9,6 +10,7 @@ import (
 
 	"pando/fsys"
 	"pando/internal/cluster/voters"
+	"pando/internal/host/memory"
 	"pando/raft/recovery"
 	"pando/raft/wal"
 )
@@ -71,9 +73,13 @@ type Config struct {
 	segmentSize int64         // of the log in bytes; 0 but in tests
 	keepEntries uint64        // in place of the constant; 0 but in tests
 	keepPinned  int           // in place of maxPinned; 0 but in tests
+	logMemory   int           // in place of memory.Limit.Log; 0 but in tests
 	retry       time.Duration // between attempts to find room on a full disk; 0 but in tests
 	env         environment   // nil but in the simulation
 }
+
+// memory is what the process's memory limit allows the log, in bytes. It lowers the bounds below.
+func (c *Config) memory() int { return cmp.Or(c.logMemory, memory.OfProcess().Log()) }
 
 func (c *Config) walOptions() wal.Options {
 	o := wal.Options{SegmentSize: c.segmentSize, Retry: c.retry, Inline: c.env != nil && c.env.inline(), Logger: c.Logger}

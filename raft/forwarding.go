@@ -81,7 +81,7 @@ func (l *loop) propose() {
 		l.forward()
 	case !l.leading:
 		l.forwardToEtcd()
-	case !l.patientWithDisk() && !l.leadership.outOfTouch && !l.compat.switching && !l.n.queue.empty():
+	case !l.patientWithDisk() && !l.leadership.outOfTouch && !l.compat.switching && !l.n.queue.empty() && !l.congested():
 		l.stepBatch(l.dropStale(l.n.queue.take()))
 	}
 }

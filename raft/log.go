@@ -15,6 +15,7 @@ type logStorage struct {
 	current *raftpb.SnapshotMetadata // of the published state
 
 	keepEntries uint64
+	keepBytes   int
 	keepPinned  int
 	pinned      uint64 // index from which entries are kept for a member that gets a snapshot; 0 if none
 }
@@ -23,7 +24,8 @@ func newLogStorage(cfg Config) *logStorage {
 	return &logStorage{
 		MemoryStorage: etcdraft.NewMemoryStorage(),
 		keepEntries:   cmp.Or(cfg.keepEntries, keepEntries),
-		keepPinned:    cmp.Or(cfg.keepPinned, maxPinned),
+		keepPinned:    cmp.Or(cfg.keepPinned, min(maxPinned, 2*cfg.memory())),
+		keepBytes:     min(keepBytes, cfg.memory()/2),
 	}
 }
 
@@ -106,7 +108,7 @@ func (s *logStorage) compact(applied uint64) (lost bool, err error) {
 		return false, err
 	}
 	held := applied - first + 1
-	if held < 2*s.keepEntries && s.bytes < 2*keepBytes {
+	if held < 2*s.keepEntries && s.bytes < 2*s.keepBytes {
 		return false, nil
 	}
 	if s.pinned > 0 && s.bytes+int(held)*entryCost > s.keepPinned {
@@ -119,7 +121,7 @@ func (s *logStorage) compact(applied uint64) (lost bool, err error) {
 	if held > s.keepEntries {
 		to = applied - s.keepEntries
 	}
-	if s.bytes >= 2*keepBytes {
+	if s.bytes >= 2*s.keepBytes {
 		to = max(to, s.boundBySize(applied))
 	}
 	if s.pinned > 0 {
@@ -141,7 +143,7 @@ func (s *logStorage) boundBySize(applied uint64) uint64 {
 	}
 	size := 0
 	for i := len(ents) - 1; i >= 0; i-- {
-		if size += len(ents[i].GetData()); size > keepBytes {
+		if size += len(ents[i].GetData()); size > s.keepBytes {
 			return ents[i].GetIndex()
 		}
 	}
@@ -156,4 +158,17 @@ func (s *logStorage) dropFirstEntry() error {
 	}
 	s.bytes -= s.size(1, 2)
 	return s.Compact(1)
+}
+
+// congested reports whether more entries would take more memory than the log may have, now or at the
+// next start. A leader then lets proposals wait. A follower drops appends, which its leader repeats.
+// It is true only while work is under way that needs no further entry, so it ends by itself.
+func (l *loop) congested() bool {
+	s := l.n.snaps
+	if s.busy.Load() && s.uncovered(l.applied-min(l.applied, s.begun.Load())) >= s.memory/2 {
+		s.awaited.Store(true)
+		return true
+	}
+	held := l.storage.bytes + l.toDisk.bytes
+	return (l.toApplier.busy || l.toDisk.busy) && int64(held) > s.memory+s.memory/2
 }

@@ -91,6 +91,10 @@ func (l *loop) step(m *raftpb.Message) {
 	case raftpb.MsgProp:
 		l.receiveForwarded(m)
 		return
+	case raftpb.MsgApp:
+		if len(m.GetEntries()) > 0 && l.congested() {
+			return
+		}
 	case raftpb.MsgSnap:
 		if !l.answersOnly(m) {
 			return // its snapshot is missing

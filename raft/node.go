@@ -102,7 +102,7 @@ func newNode(cfg Config, sm StateMachine) (*Node, error) {
 	n := &Node{
 		cfg: cfg, log: cfg.Logger, sm: sm, hooks: hooksOf(sm), meta: st.Metadata,
 		ids:     NewIDs(st.Metadata.NodeID, cfg.env.now()),
-		waiters: newWaiters(),
+		waiters: newWaiters(min(maxWaiting, 2*cfg.memory())),
 		wake:    make(chan struct{}, 1),
 
 		transport: cmp.Or[Transport](cfg.Transport, noTransport{}),
@@ -145,10 +145,10 @@ func newRawNode(cfg Config, id uint64, storage *logStorage, applied uint64, leve
 		Storage:       storage, Applied: applied,
 		AsyncStorageWrites:        true,
 		MaxSizePerMsg:             maxSizePerMsg,
-		MaxCommittedSizePerReady:  maxApplying,
+		MaxCommittedSizePerReady:  uint64(min(maxApplying, cfg.memory()/2)),
 		MaxUncommittedEntriesSize: maxUncommitted,
 		MaxInflightMsgs:           maxInflightMsgs,
-		MaxInflightBytes:          maxInflightBytes,
+		MaxInflightBytes:          uint64(min(maxInflightBytes, cfg.memory()/2)),
 		PreVote:                   level > 0, CheckQuorum: level > 0,
 		DisableProposalForwarding: true,
 		Logger:                    newRaftLogger(cfg.Logger),

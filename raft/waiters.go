@@ -14,16 +14,17 @@ type waiters struct {
 	mu    sync.Mutex
 	byID  map[uint64]*proposal
 	bytes int // of their data
+	limit int // of bytes, but for a proposal that waits alone
 }
 
-func newWaiters() *waiters { return &waiters{byID: make(map[uint64]*proposal)} }
+func newWaiters(limit int) *waiters { return &waiters{limit: limit, byID: make(map[uint64]*proposal)} }
 
 // add registers a proposal. It returns false if a proposal with this ID already waits, or if the
 // waiting ones are too large together.
 func (w *waiters) add(p *proposal) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if _, taken := w.byID[p.id]; taken || w.bytes+len(p.data) > maxWaiting {
+	if _, taken := w.byID[p.id]; taken || w.bytes+len(p.data) > w.limit && w.bytes > 0 {
 		return false
 	}
 	w.byID[p.id] = p

@@ -9,7 +9,7 @@ import (
 // IDs begin with 16 bits of the member ID, so the entry of another member may carry the ID that
 // somebody waits for here.
 func TestOnlyTheOwnBytesWakeAProposer(t *testing.T) {
-	w := newWaiters()
+	w := newWaiters(maxWaiting)
 	p := &proposal{id: 7, data: []byte("mine"), done: make(chan outcome, 1)}
 	if !w.add(p) {
 		t.Fatal("the first proposal with an ID is refused")
@@ -29,7 +29,7 @@ func TestOnlyTheOwnBytesWakeAProposer(t *testing.T) {
 // A follower's queue is empty as soon as it was sent to the leader, so what bounds its memory
 // while the leader does nothing is what waits.
 func TestWaitersAreBounded(t *testing.T) {
-	w := newWaiters()
+	w := newWaiters(maxWaiting)
 	data := make([]byte, maxProposal)
 	all := 0
 	for all < 100 && w.add(&proposal{id: uint64(all), data: data}) {
@@ -45,7 +45,7 @@ func TestWaitersAreBounded(t *testing.T) {
 }
 
 func TestStoppingAnswersEveryProposer(t *testing.T) {
-	w := newWaiters()
+	w := newWaiters(maxWaiting)
 	ps := proposals(1, 1, 1)
 	for _, p := range ps {
 		w.add(p)

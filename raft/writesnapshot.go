@@ -21,10 +21,12 @@ type snapshotter struct {
 	jobs chan snapshotJob // capacity 1: start never waits
 
 	busy    atomic.Bool   // a snapshot is being written
+	awaited atomic.Bool   // the loop takes no entries until it has ended
 	asked   atomic.Bool   // somebody wants one now
 	begun   atomic.Uint64 // the index of the last one that was begun
 	want    atomic.Int64  // log bytes that earn the next one
-	lastLog int64         // log bytes when the last one was begun; the applier's
+	lastLog atomic.Int64  // log bytes when the last one was begun
+	memory  int64         // see Config.memory
 	newest  atomic.Pointer[snapshot.File]
 	tidyNow chan struct{} // capacity 1: a snapshot was added from elsewhere, or a sender has ended
 
@@ -76,7 +78,7 @@ func (n *Node) AwaitSnapshot(ctx context.Context, index uint64) error {
 
 func newSnapshotter(n *Node, st *opened) *snapshotter {
 	s := &snapshotter{
-		n: n, dir: st.SnapshotDir,
+		n: n, dir: st.SnapshotDir, memory: int64(n.cfg.memory()),
 		jobs:    make(chan snapshotJob, 1),
 		tidyNow: make(chan struct{}, 1),
 		changed: make(chan struct{}), databases: map[uint64]int{},
@@ -90,7 +92,7 @@ func newSnapshotter(n *Node, st *opened) *snapshotter {
 	}
 	// The log that was replayed counts: a node that restarts often must not
 	// replay more and more.
-	s.lastLog = -int64(st.storage.bytes)
+	s.lastLog.Store(-int64(st.storage.bytes))
 	return s
 }
 
@@ -99,13 +101,18 @@ func (s *snapshotter) due(entries uint64) bool {
 	if s.busy.Load() {
 		return false
 	}
-	if s.asked.Load() {
+	if s.asked.Load() || s.uncovered(entries) >= s.memory {
 		return true
 	}
 	if n := s.n.cfg.SnapshotCount; n > 0 {
 		return entries >= n
 	}
-	return s.n.disk.written.Load()-s.lastLog >= s.want.Load()
+	return s.n.disk.written.Load()-s.lastLog.Load() >= s.want.Load()
+}
+
+// uncovered is how much memory a start would need for the log since the last snapshot was begun.
+func (s *snapshotter) uncovered(entries uint64) int64 {
+	return s.n.disk.written.Load() - s.lastLog.Load() + int64(entries)*entryCost
 }
 
 // start begins a snapshot of the published state. Only the applier calls it.
@@ -113,7 +120,7 @@ func (s *snapshotter) start(index, term uint64, conf *raftpb.ConfState) {
 	s.busy.Store(true)
 	s.begun.Store(index)
 	s.asked.Store(false)
-	s.lastLog = s.n.disk.written.Load()
+	s.lastLog.Store(s.n.disk.written.Load())
 	j := snapshotJob{meta: snapshotMeta(index, term, conf), image: s.n.sm.Image()}
 	if p, ok := j.image.(snapshot.Paired); ok {
 		j.paired = true
@@ -156,6 +163,9 @@ func (s *snapshotter) carryOut(j snapshotJob) {
 	s.whole.Store(false) // before senders look again
 	s.finished(err)
 	s.busy.Store(false)
+	if s.awaited.Swap(false) {
+		s.n.nudge()
+	}
 	if s.asked.Load() {
 		s.n.apply.nudge()
 	}

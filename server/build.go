@@ -22,6 +22,7 @@ import (
 	"pando/internal/cluster/status"
 	"pando/internal/guard/access"
 	"pando/internal/guard/budget"
+	"pando/internal/guard/quota"
 	"pando/internal/guard/takeover"
 	"pando/internal/history/audit"
 	"pando/internal/history/autobackup"
@@ -30,6 +31,7 @@ import (
 	"pando/internal/history/traffic"
 	"pando/internal/host"
 	"pando/internal/host/datadir"
+	"pando/internal/host/memory"
 	"pando/internal/member"
 	"pando/internal/member/changes"
 	"pando/internal/member/housekeeping"
@@ -124,6 +126,7 @@ func (p *parts) prepare() error {
 	tree := store.New(store.Options{HistorySize: cfg.EventHistory, Now: host.Now})
 	p.member = member.New(p.life, member.Options{
 		Config: cfg, Store: tree, Audit: records, Verdict: p.checker, Log: p.log,
+		Quota:   quota.New(tree, cfg.Limits.QuotaV2, memory.OfProcess(), p.log),
 		Metrics: metrics.New(config.Version, tree.Hub().Span, func() metrics.State { return p.status.State() }), // for scrapes
 	})
 	p.links = links.New(p.member, p.begin.Mark)

@@ -1,8 +1,11 @@
 package store
 
 import (
+	"time"
+
 	"pando/eventhistory"
 	"pando/tree"
+	"pando/ttl"
 )
 
 // Result is what applying a command gave: an event or an error. Both are nil for SYNC, and for member attributes that were
@@ -105,4 +108,11 @@ func (s *Store) get(path string) (*eventhistory.Event, *Error) {
 	r.Node.ModifiedIndex = n.Modified()
 	s.setContent(r, n.Dir(), n.Value(), n.Expiration())
 	return &r.Event, nil
+}
+
+// Try returns the error that a write would get in this state, or nil. It changes nothing.
+func (v *View) Try(c Command) *Error {
+	scratch := Store{tree: tree.FromRoot(v.root), due: ttl.New(), index: v.Index, options: Options{Now: func() (t time.Time) { return t }}}
+	_, _, err := scratch.carryOut(cleanPath(c.Path), &c)
+	return err
 }

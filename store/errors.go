@@ -15,6 +15,7 @@ const (
 	CodeRootReadOnly     = 107
 	CodeDirNotEmpty      = 108
 	CodeUnauthorized     = 110
+	CodeQuotaExceeded    = 111
 	CodePrevValueMissing = 201
 	CodeTTLNotNumber     = 202
 	CodeIndexNotNumber   = 203
@@ -39,6 +40,7 @@ var codes = map[int]struct {
 	CodeRootReadOnly:     {http.StatusBadRequest, "Root is read only"},
 	CodeDirNotEmpty:      {http.StatusForbidden, "Directory not empty"},
 	CodeUnauthorized:     {http.StatusUnauthorized, "The request requires user authentication"},
+	CodeQuotaExceeded:    {http.StatusForbidden, "Quota exceeded"},
 	CodePrevValueMissing: {http.StatusBadRequest, "PrevValue is Required in POST form"},
 	CodeTTLNotNumber:     {http.StatusBadRequest, "The given TTL in POST form is not a number"},
 	CodeIndexNotNumber:   {http.StatusBadRequest, "The given index in POST form is not a number"},

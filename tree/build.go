@@ -16,11 +16,11 @@ func (d *Draft) Add(child *Node) {
 	dir := d.node.dir()
 	if d.last != nil && d.last.push(child) {
 		dir.children.len++
-		dir.below.add(child.size())
+		dir.below.add(child.load())
 		return
 	}
 	old := dir.children.set(child, dir.generation)
-	dir.below.add(child.size().minus(old.size()))
+	dir.below.add(child.load().minus(old.load()))
 	d.last = dir.children.root.lastLeaf()
 }
 

@@ -31,7 +31,7 @@ func TestDraft(t *testing.T) {
 			compare(t, n.dir().children, want)
 			var size Size
 			for _, child := range want {
-				size.add(child.size())
+				size.add(child.load().Size)
 			}
 			if n.Below() != size || n.Name() != "directory" || n.Attr() != (Attr{1, 2, 3}) {
 				t.Fatalf("%q has %v, want %v; %v", n.Name(), n.Below(), size, n.Attr())

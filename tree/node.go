@@ -10,7 +10,7 @@ type directory struct {
 	// generation of the tree that made this directory and may change it in place.
 	generation uint64
 	// below is everything in it, at whatever depth.
-	below    Size
+	below    load
 	children children
 }
 
@@ -21,8 +21,6 @@ type Size struct {
 }
 
 func (s *Size) add(o Size) { s.Nodes += o.Nodes; s.Bytes += o.Bytes }
-
-func (s Size) minus(o Size) Size { return Size{s.Nodes - o.Nodes, s.Bytes - o.Bytes} }
 
 // Attr are the properties that files and directories share.
 type Attr struct {
@@ -72,17 +70,7 @@ func (n *Node) Below() Size {
 	if n == nil || !n.Dir() {
 		return Size{}
 	}
-	return n.dir().below
-}
-
-// size is that of the node with everything below it; nothing for nil.
-func (n *Node) size() Size {
-	if n == nil {
-		return Size{}
-	}
-	s := n.Below()
-	s.add(Size{1, int64(len(n.text()))})
-	return s
+	return n.dir().below.Size
 }
 
 // Child returns the child of that name; nil if there is none, or n is a file.

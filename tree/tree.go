@@ -1,6 +1,9 @@
 package tree
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Tree is the side of the tree that can be changed. One goroutine uses it; what Root returned belongs to all.
 type Tree struct {
@@ -8,7 +11,7 @@ type Tree struct {
 	// generation marks the directories that were made since the last Root and that nobody else has seen.
 	generation uint64
 	// way are the directories from the root to the one that parent returned last.
-	way []*directory
+	way []*Node
 	// near is that one, until Root; nearPath is its path without the last slash. Many writes go where the one before went. Every
 	// change begins with parent, so what near leads to is always in the tree.
 	near     *Node
@@ -58,13 +61,14 @@ func (t *Tree) PutDir(path string, a Attr) bool {
 // put makes a node the child of the directory that parent returned last.
 func (t *Tree) put(parent, child *Node) {
 	old := parent.dir().children.set(child, t.generation)
-	t.grow(child.size().minus(old.size()))
+	t.grow(child.load().minus(old.load()))
 }
 
 // grow adds to the size of all directories on the way.
-func (t *Tree) grow(by Size) {
-	for _, d := range t.way {
-		d.below.add(by)
+func (t *Tree) grow(by load) {
+	for _, d := range slices.Backward(t.way) {
+		d.dir().below.add(by)
+		by = by.under(d)
 	}
 }
 
@@ -79,7 +83,9 @@ func (t *Tree) SetExpiration(path string, expiration int64) bool {
 	if child == nil || !child.Dir() {
 		return false
 	}
-	t.own(parent, child).box().expiration = expiration
+	before, own := child.load(), t.own(parent, child)
+	own.box().expiration = expiration
+	t.grow(own.load().minus(before))
 	return true
 }
 
@@ -91,7 +97,7 @@ func (t *Tree) Remove(path string) *Node {
 		return nil
 	}
 	removed := parent.dir().children.delete(name, t.generation)
-	t.grow(Size{}.minus(removed.size()))
+	t.grow(load{}.minus(removed.load()))
 	return removed
 }
 
@@ -109,7 +115,7 @@ func (t *Tree) parent(path string, index uint64, create bool) (dir *Node, name s
 	t.way = t.way[:0]
 	at := 0
 	for {
-		t.way = append(t.way, dir.dir())
+		t.way = append(t.way, dir)
 		end := elementEnd(path, at)
 		name = path[at+1 : end]
 		if end == len(path) {

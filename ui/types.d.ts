@@ -199,6 +199,8 @@ interface Member {
     v3Full: boolean;
     v3Bytes: number;
     v3Quota: number;
+    v2Bytes: number;
+    v2Quota: number;
     quarantined: boolean;
     backup?: { everySeconds: number; ageSeconds: number | null; failing: boolean };
     certificate?: { leftSeconds: number; lifeSeconds: number };

@@ -13,6 +13,7 @@ import (
 
 	"pando/config"
 	"pando/internal/cluster/compat"
+	"pando/internal/guard/quota"
 	"pando/internal/history/audit"
 	"pando/internal/host"
 	"pando/internal/host/datadir"
@@ -30,6 +31,7 @@ import (
 type Options struct {
 	Config  *config.Config
 	Store   *store.Store // the v2 half, empty
+	Quota   *quota.Quota // of that half; nil if there is none
 	Metrics *metrics.Metrics
 	Audit   *audit.Log // nil if nothing is recorded
 	Verdict Verdict
@@ -72,6 +74,7 @@ func New(ctx context.Context, o Options) *Member {
 func (m *Member) Start(state machine.Options, engine raft.Config) (err error) {
 	cfg := m.Config
 	state.Store, state.Database = m.Store, filepath.Join(cfg.SnapDir, datadir.Database)
+	state.V3.TreeQuota = m.Quota
 	state.Lockout, state.Audit, state.Logger = &m.lockout, m.Audit, m.Log
 	state.BesideEtcd3, state.V2ByDefault = m.Compat.Migrating, !cfg.APIs.V2On
 	m.Machine = machine.New(state)

@@ -37,14 +37,14 @@ func (m *Member) ReadBarrier(ctx context.Context) error {
 }
 
 // CatchUp is ReadBarrier for a decision that can be made without a quorum, too. It gives up after
-// an election timeout.
-func (m *Member) CatchUp(ctx context.Context) {
+// an election timeout, and reports whether it has succeeded.
+func (m *Member) CatchUp(ctx context.Context) bool {
 	if m.Leader() == 0 {
-		return
+		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, m.Config.Election)
 	defer cancel()
-	_ = m.ReadIndex(ctx)
+	return m.ReadIndex(ctx) == nil
 }
 
 // barrier is what reads wait for in a cluster with etcd members: a SYNC at a time

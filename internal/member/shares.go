@@ -9,6 +9,7 @@ import (
 	"pando/internal/cluster/compat"
 	"pando/internal/history/traffic"
 	"pando/internal/member/outcome"
+	"pando/internal/v3db"
 	"pando/share"
 	"pando/store"
 )
@@ -19,6 +20,11 @@ func (m *Member) beginShare(ctx context.Context, c store.Command) (store.Result,
 	if err := m.ReadBarrier(ctx); err != nil { // the directory is measured here
 		return store.Result{}, err
 	}
+	room, refusal := v3db.ReserveShare(m.Database(), &c)
+	if refusal != nil {
+		return store.Result{Err: m.Quota.Refused(refusal)}, nil
+	}
+	defer m.Quota.Release(room)
 	if !compat.Published(m.View()).FullShares() || !m.Database().Large(c.Path) {
 		return m.doOnce(ctx, c)
 	}

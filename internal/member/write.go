@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/guard/access"
+	"pando/internal/guard/quota"
 	"pando/internal/history/traffic"
 	"pando/internal/host/wait"
 	"pando/internal/member/machine"
@@ -31,6 +32,11 @@ func (m *Member) Do(ctx context.Context, c store.Command) (store.Result, error) 
 
 // doOnce is Do with exactly one entry.
 func (m *Member) doOnce(ctx context.Context, c store.Command) (store.Result, error) {
+	room, refusal := m.reserve(ctx, &c)
+	if refusal != nil {
+		return store.Result{Err: refusal}, nil
+	}
+	defer m.Quota.Release(room)
 	release, err := m.prepare(ctx, &c)
 	if err != nil {
 		return store.Result{}, err
@@ -48,6 +54,24 @@ func (m *Member) doOnce(ctx context.Context, c store.Command) (store.Result, err
 		return m.confirm(ctx, p)
 	}
 	return r.(store.Result), nil
+}
+
+// reserve keeps room in the quota. Before it refuses, it catches up: another member may just have
+// taken a deletion. A command that would fail in any case gets that error.
+func (m *Member) reserve(ctx context.Context, c *store.Command) (quota.Reservation, *store.Error) {
+	room, refusal := m.Quota.ReserveFor(c)
+	if refusal == nil {
+		return room, nil
+	}
+	current := m.CatchUp(ctx)
+	if room, refusal = m.Quota.ReserveFor(c); refusal == nil {
+		return room, nil
+	}
+	// Such an error may show a value, so the rules must still be those that authorized the request.
+	if failure := m.View().Try(*c); failure != nil && current && c.AsOf >= m.LastFence() {
+		return room, failure
+	}
+	return room, m.Quota.Refused(refusal)
 }
 
 // errNotUTF8 refuses a v2 write after which an etcd that restarts would differ from the other members.
@@ -121,14 +145,21 @@ func (m *Member) confirm(ctx context.Context, p machine.Provisional) (store.Resu
 
 // DoThen is Do for a caller that does not wait: it calls then with the outcome, unless it returns an error.
 func (m *Member) DoThen(c store.Command, then func(store.Result, outcome.Timing, error)) error {
+	room, refusal := m.Quota.ReserveFor(&c)
+	if refusal != nil {
+		m.doAside(c, then)
+		return nil
+	}
 	release, err := m.prepare(m.life, &c)
 	if err != nil {
+		m.Quota.Release(room)
 		return err
 	}
 	began := time.Now()
 	data, asOf, caller := c.Marshal(), c.AsOf, c.Caller
 	err = m.AsOf(asOf).ProposeThen(c.ID, data, m.RequestTimeout(), func(r any, t raft.Timing, err error) {
 		release()
+		m.Quota.Release(room)
 		if errors.Is(err, raft.ErrOvertaken) {
 			then(store.Result{}, outcome.Timing{}, access.ErrOutdated)
 			return
@@ -158,10 +189,19 @@ func (m *Member) DoThen(c store.Command, then func(store.Result, outcome.Timing,
 	})
 	if err != nil {
 		release()
+		m.Quota.Release(room)
 		m.Metrics.Proposed(time.Since(began), err)
 		return m.explain(err, began)
 	}
 	return nil
+}
+
+// doAside is DoThen for a command that may have to wait. Each connection has one at most.
+func (m *Member) doAside(c store.Command, then func(store.Result, outcome.Timing, error)) {
+	m.wg.Go(func() {
+		result, err := m.Do(context.Background(), c)
+		then(result, outcome.Timing{}, err)
+	})
 }
 
 // retryPause is the time between two attempts of Insist: what is refused is refused at once.

@@ -24,6 +24,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
+	"pando/internal/guard/quota"
 	"pando/internal/host/room"
 	"pando/internal/v3db/dbfile"
 	"pando/internal/v3db/keycount"
@@ -42,6 +43,7 @@ type Options struct {
 	AuthTokenTTL  time.Duration
 	BcryptCost    int
 	Store         *store.Store
+	TreeQuota     *quota.Quota // of Store, for shared directories
 	EtcdRules     func() bool
 	RecordsCopied func() uint64
 	Witness       Witness

@@ -29,6 +29,7 @@
 //	defrag.go         defragmentation, on request and by itself
 //	preflight.go      what is checked and reserved before a proposal
 //	space.go          the quota, and the room of proposals
+//	treequota.go    room in the v2 quota for shared keys
 //	cost.go           how much an entry writes
 //	disk.go           waiting for room on the disk
 //	alarms.go         alarms in the file, and the state of Pando's own

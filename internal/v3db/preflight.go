@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pando/internal/cluster/compat"
+	"pando/internal/guard/quota"
 )
 
 // Member is the member that a database belongs to.
@@ -36,9 +37,10 @@ type Memory interface{ Take(bytes int64) error }
 
 // Proposal is what the database keeps for a request on its way through the log.
 type Proposal struct {
-	db    *Database
-	room  cost
-	asked *pb.RequestHeader // if its ranges are to be read
+	db     *Database
+	room   cost
+	inTree quota.Reservation
+	asked  *pb.RequestHeader // if its ranges are to be read
 }
 
 // Begin reserves room for a request. The refusal has etcd's text and nothing more, because clients
@@ -47,9 +49,14 @@ func (p Preflight) Begin(ctx context.Context, r *pb.InternalRaftRequest, memory 
 	if err := p.checkShared(ctx, r); err != nil {
 		return Proposal{}, err
 	}
+	inTree, err := p.reserveInTree(ctx, r)
+	if err != nil {
+		return Proposal{}, err
+	}
 	d := p.db
-	begun := Proposal{db: d, room: d.costOf(r, d.sharing.Published())}
+	begun := Proposal{db: d, inTree: inTree, room: d.costOf(r, d.sharing.Published())}
 	if r.Compaction == nil && !d.space.reserve(begun.room) {
+		d.options.TreeQuota.Release(inTree)
 		return Proposal{}, rpctypes.ErrGRPCNoSpace
 	}
 	if memory != nil {
@@ -62,6 +69,7 @@ func (p Preflight) Begin(ctx context.Context, r *pb.InternalRaftRequest, memory 
 // End is called when the request has been applied, or nobody waits for that any more.
 func (p Proposal) End() {
 	p.db.space.release(p.room)
+	p.db.options.TreeQuota.Release(p.inTree)
 	if p.asked != nil {
 		p.db.asked.Delete(p.asked.ID)
 	}

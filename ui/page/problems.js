@@ -30,6 +30,8 @@ export const nearlyFull = 0.8; // of the quota
 
 /** @param {Member} m */
 const quotaUsed = ({ status }) => (status?.v3Quota ? status.v3Bytes / status.v3Quota : 0);
+/** @param {Member} m */
+const v2QuotaUsed = ({ status }) => (status?.v2Quota ? status.v2Bytes / status.v2Quota : 0);
 
 // backupIsLate allows a round to take as long as the pause before it, and five minutes more.
 /** @param {Member} m */
@@ -74,6 +76,11 @@ const troubles = [{
   text: (m) => `The disk of ${m.name} is full`,
   help: () => 'This member takes no writes. Free some space: it goes on by itself.',
   page: 'troubleshooting.md#the-disk-is-full',
+}, {
+  has: (m) => v2QuotaUsed(m) > nearlyFull,
+  text: (m) => `${m.name} uses ${Math.round(100 * v2QuotaUsed(m))} % of the v2 quota`,
+  help: () => 'From 87 % on only small directories can grow. Delete keys, or give it more memory.',
+  page: 'limits.md#the-quota-of-the-v2-keys',
 }, {
   has: (m) => m.status?.v3Full,
   text: (m) => `${m.name} has no room for v3 keys`,

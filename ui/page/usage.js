@@ -80,6 +80,11 @@ function Plot({ name, values, text }) {
     </figure>`;
 }
 
+/** @param {{api: string, used: number, quota: number}} props */
+const Size = ({ api, used, quota }) => html`
+  <dt>Size</dt><dd>${size(used)}${quota ? html` of ${size(quota)}${' '}
+    <meter aria-label=${`Quota of ${api} in use`} value=${used / quota} high=${nearlyFull} optimum="0" />` : ', no quota'}</dd>`;
+
 const shortHistory = 60; // seconds
 
 /** @param {{metric: Metric}} props */
@@ -89,6 +94,7 @@ function V2({ metric }) {
   return html`
     <dl>
       <dt>Keys and directories</dt><dd>${metric('pando_tree_keys')} (${size(metric('pando_tree_bytes'))})</dd>
+      <${Size} api="v2" used=${metric('pando_v2_bytes')} quota=${metric('pando_v2_quota_bytes')} />
       <dt>Watches</dt><dd>${metric('pando_watchers')}</dd>
       <dt>History</dt><dd>${events} events, from the last ${duration(reach)}
         ${events > 900 && reach < shortHistory && html`<br />A watcher that is away for longer has to read everything again.${' '}
@@ -98,13 +104,10 @@ function V2({ metric }) {
 
 /** @param {{metric: Metric}} props */
 function V3({ metric }) {
-  const used = metric('etcd_mvcc_db_total_size_in_use_in_bytes');
-  const quota = metric('etcd_server_quota_backend_bytes');
   return html`
     <dl>
       <dt>Keys</dt><dd>${metric('etcd_debugging_mvcc_keys_total')}</dd>
-      <dt>Size</dt><dd>${size(used)}${quota ? html` of ${size(quota)}${' '}
-        <meter aria-label="Quota in use" value=${used / quota} high=${nearlyFull} optimum="0" />` : ', no quota'}</dd>
+      <${Size} api="v3" used=${metric('etcd_mvcc_db_total_size_in_use_in_bytes')} quota=${metric('etcd_server_quota_backend_bytes')} />
       <dt>Leases</dt><dd>${metric('pando_v3_leases')}</dd>
       <dt>Watches</dt><dd>${metric('etcd_debugging_mvcc_watcher_total')}</dd>
     </dl>`;

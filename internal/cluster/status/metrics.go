@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"pando/etcdversion"
+	"pando/internal/guard/quota"
 	"pando/metrics"
 	"pando/peerstats"
 	"pando/store"
@@ -20,9 +21,10 @@ func (r *Reporter) State() metrics.State {
 		Pending: r.Member.Pending(), DiskFull: st.DiskFull, Learner: r.Member.IsLearner(st.MemberID), Quota: r.Member.Database().Usage().Quota,
 		Operations: r.Member.Store.Counted(),
 		Watches:    hub.Asked(), Watchers: hub.Watchers(), HistoryEvents: hub.Len(),
-		KeyNodes: size.Nodes, KeyData: size.Bytes,
+		KeyNodes: size.Nodes, KeyData: size.Bytes, V2Bytes: quota.Used(v),
 		Quarantined: r.Checker.Refusal() != nil, Differing: len(r.Checker.Differing()), Agreed: r.Checker.Agreed(),
 	}
+	now.V2Quota, now.QuotaRefused = r.Member.Quota.Usage()
 	now.Committed, now.Version, now.ClusterVersion = r.Member.Committed(), etcdversion.Server, v.ClusterVersion()
 	if version := r.V3Version(); version != "" {
 		now.Version = version

@@ -18,6 +18,7 @@ import (
 	"pando/internal/cluster/enroll"
 	"pando/internal/cluster/peer"
 	"pando/internal/guard/access"
+	"pando/internal/guard/quota"
 	"pando/internal/history/autobackup"
 	"pando/internal/host/room"
 	"pando/internal/host/wait"
@@ -93,6 +94,8 @@ type memberStatus struct {
 	V3Full   bool    `json:"v3Full"`  // no room for v3 keys, on the disk or within the quota
 	V3Bytes  int64   `json:"v3Bytes"` // in use in its v3 database
 	V3Quota  int64   `json:"v3Quota"` // 0: there is none
+	V2Bytes  int64   `json:"v2Bytes"`
+	V2Quota  int64   `json:"v2Quota"` // likewise
 	// Quarantined: it serves no keys, because its data differs.
 	Quarantined bool `json:"quarantined"`
 	HasV3       bool `json:"hasV3"` // it has a database for v3 keys
@@ -116,6 +119,8 @@ func (r *Reporter) status() memberStatus {
 	if mean, at := r.Member.SyncTime(); time.Since(at) < timingAge {
 		now.Sync = mean.Seconds()
 	}
+	now.V2Bytes = quota.Used(r.Member.View())
+	now.V2Quota, _ = r.Member.Quota.Usage()
 	now.HasV3 = r.Member.Database().IsOpen()
 	now.V3Full = r.V3 != nil && r.V3.OutOfSpace()
 	usage := r.Member.Database().Usage()

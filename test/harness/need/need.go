@@ -157,6 +157,28 @@ func ControlGroup(t testing.TB) (dirs []string) {
 	return dirs
 }
 
+// MemoryGroup makes a control group with a limit of memory and no swap, and returns the file that takes
+// the IDs of its processes. It skips the test as ControlGroup does.
+func MemoryGroup(t testing.TB, bytes int) (procs string) {
+	t.Helper()
+	for top, files := range map[string][2]string{
+		"/sys/fs/cgroup/memory": {"/memory.limit_in_bytes", "/memory.swappiness"},
+		"/sys/fs/cgroup":        {"/memory.max", "/memory.swap.max"},
+	} {
+		dir, err := os.MkdirTemp(top, "pando-test-")
+		if err != nil {
+			continue
+		}
+		t.Cleanup(func() { removeGroup(dir) })
+		if _, err := os.Stat(dir + files[0]); err == nil && os.WriteFile(dir+files[0], fmt.Append(nil, bytes), 0) == nil {
+			_ = os.WriteFile(dir+files[1], []byte("0"), 0) // a kernel without swap has no such file
+			return dir + "/cgroup.procs"
+		}
+	}
+	t.Skip(Mark + "needs control groups that can limit memory")
+	return ""
+}
+
 // removeGroup removes a control group and those below it, from which all processes are gone.
 func removeGroup(dir string) {
 	entries, _ := os.ReadDir(dir)

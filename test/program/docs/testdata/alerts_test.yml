@@ -26,6 +26,19 @@ tests:
         exp_samples:
           - {labels: '{instance="grows"}', value: 1}
 
+  - name: the v2 quota is nearly full
+    interval: 1m
+    input_series:
+      - {series: 'pando_v2_bytes{job="pando",instance="full"}', values: 810x10}
+      - {series: 'pando_v2_quota_bytes{job="pando",instance="full"}', values: 1000x10}
+      - {series: 'pando_v2_bytes{job="pando",instance="no quota"}', values: 810x10}
+      - {series: 'pando_v2_quota_bytes{job="pando",instance="no quota"}', values: 0x10}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="PandoV2QuotaNearlyFull",instance="full"}', value: 1}
+
   - name: the server's failures count, the clients' mistakes do not
     interval: 1m
     input_series:

@@ -1,0 +1,112 @@
+package quota
+
+import (
+	"crypto/rand"
+	"path"
+	"strings"
+
+	"pando/store"
+	"pando/tree"
+)
+
+// Plan is what some writes would do to the weight of the keys, if all their conditions held. Its keys
+// are those that clients see, such as "/a/b".
+type Plan struct {
+	view    *store.View
+	growth  map[string]int64 // by top-level directory, as in survey
+	total   int64
+	forTTLs int64           // the part of total for nodes that are there, and get a TTL
+	made    map[string]bool // the directories of the writes so far
+}
+
+// Plan begins one from the published state.
+func (q *Quota) Plan() *Plan {
+	return &Plan{view: q.store.View(), growth: map[string]int64{}, made: map[string]bool{}}
+}
+
+// postedName is as long as the name that a POST gives its node. No client can guess it.
+var postedName = "/" + rand.Text()[:20]
+
+// atMost is no less than the total of a Plan for a command.
+func atMost(c *store.Command) int64 {
+	nodes := int64(strings.Count(c.Path, "/") + 1)
+	return nodes*tree.WeightOf(postedName, 0, true, false) + int64(2*len(c.Path)+len(c.Val))
+}
+
+// Command adds a PUT or a POST. The records of members, users, roles and tokens count as nothing.
+func (p *Plan) Command(c *store.Command) {
+	full := path.Join("/", c.Path)
+	if c.Method == store.MethodPost {
+		full += postedName
+	}
+	if !strings.HasPrefix(full, store.KeysPrefix+"/") {
+		return
+	}
+	size, dir := len(c.Val), c.Dir
+	old, reached := p.view.Root().Lookup(full)
+	switch refreshes := c.Refresh != nil && *c.Refresh; {
+	case reached < len(full) || c.PrevExist != nil && !*c.PrevExist:
+	case old.Dir():
+		dir = true
+	case refreshes:
+		size = len(old.Value())
+	}
+	if dir && size > 0 { // a conditional write makes a file all the same
+		dir = tree.WeightOf(full, 0, true, false) >= tree.WeightOf(full, size, false, false)
+	}
+	p.put(full, size, dir, c.Expiration != 0)
+}
+
+// Put adds the write of a file without a TTL.
+func (p *Plan) Put(key string, valueBytes int) { p.put(store.KeysPrefix+key, valueBytes, false, false) }
+
+func (p *Plan) put(full string, size int, dir, expires bool) {
+	grows := tree.WeightOf(full, size, dir, expires)
+	old, reached := p.view.Root().Lookup(full)
+	if reached == len(full) {
+		if grows -= own(full, old); old.Expiration() == 0 {
+			p.forTTLs += tree.WeightOf(full, size, dir, expires) - tree.WeightOf(full, size, dir, false)
+		}
+	}
+	parent := full[:strings.LastIndexByte(full, '/')]
+	if len(parent) > reached && !p.made[parent] {
+		p.made[parent] = true
+		for ; len(parent) > reached; parent = parent[:strings.LastIndexByte(parent, '/')] {
+			grows += tree.WeightOf(parent, 0, true, false)
+		}
+	}
+	p.add(full, dir, grows)
+}
+
+// Delete adds the removal of a file. The caller names each one once.
+func (p *Plan) Delete(key string) {
+	full := store.KeysPrefix + key
+	if old, reached := p.view.Root().Lookup(full); reached == len(full) && !old.Dir() {
+		p.add(full, false, -own(full, old))
+	}
+}
+
+// Include adds a plan for other keys.
+func (p *Plan) Include(other *Plan) {
+	for dir, bytes := range other.growth {
+		p.growth[dir] += bytes
+	}
+	p.total += other.total
+}
+
+// Growth is by how many bytes the keys would grow.
+func (p *Plan) Growth() int64 { return p.total }
+
+// own is the weight of a node without its children.
+func own(full string, n *store.Node) int64 {
+	return tree.WeightOf(full, len(n.Value()), n.Dir(), n.Expiration() != 0)
+}
+
+func (p *Plan) add(full string, dir bool, bytes int64) {
+	top, _, nested := strings.Cut(full[len(store.KeysPrefix)+1:], "/")
+	if !nested && !dir {
+		top = ""
+	}
+	p.growth[top] += bytes
+	p.total += bytes
+}

@@ -1,0 +1,26 @@
+// Package memory divides the process's memory limit among everything that v2 clients can make grow.
+// The parts leave room for the runtime and for garbage. All sizes are in bytes.
+package memory
+
+import "runtime/debug"
+
+// Limit is what the garbage collector keeps the process below.
+type Limit int64
+
+// OfProcess returns the limit that package process has set. Without one it is very large.
+func OfProcess() Limit { return Limit(min(debug.SetMemoryLimit(-1), 1<<50)) }
+
+// Tree is the default quota of the v2 keys. A member holds two trees while it installs a snapshot.
+// A container of 64 MiB gets more than its part, so that 100,000 keys of 100 bytes fit.
+func (l Limit) Tree() int64 { return int64(max(l/8*3, min(l/2, 19<<20))) }
+
+// Events is the default bound of the event history.
+func (l Limit) Events() int64 { return int64(max(l/8, 16<<20)) }
+
+// Log is how much log leads to a snapshot at the latest, and how much stays in memory for followers.
+// A start reads up to twice as much.
+func (l Limit) Log() int { return int(min(max(l/10, 4<<20), 1<<29)) }
+
+// Bodies bounds the long forms that are being served. Each is copied a few times on its way. The
+// least is enough for a value of 1 MiB of which every byte is escaped.
+func (l Limit) Bodies() int64 { return int64(max(l/12, 4<<20)) }

@@ -1,0 +1,164 @@
+//go:build long
+
+package hostile
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"pando/test/harness/cluster"
+	"pando/test/harness/keys"
+	"pando/test/harness/need"
+	"pando/test/harness/server"
+)
+
+// contained returns a program that runs Pando with so many MiB of memory.
+func contained(t *testing.T, mib int) string {
+	program := filepath.Join(t.TempDir(), "pando")
+	server.WriteProgram(t, program, fmt.Sprintf("#!/bin/sh\necho $$ >%s && exec %s \"$@\"\n", need.MemoryGroup(t, mib<<20), server.Build(t)))
+	return program
+}
+
+// greed is one kind of request that takes memory.
+type greed func(r *rand.Rand, value string) (method, key string, form url.Values)
+
+func someKey(r *rand.Rand) string { return fmt.Sprintf("/%d/%d", r.IntN(3), r.IntN(20)) }
+
+var greeds = []greed{
+	func(_ *rand.Rand, v string) (string, string, url.Values) { return "PUT", "/one", keys.Form("value", v) },
+	func(r *rand.Rand, v string) (string, string, url.Values) {
+		return "PUT", someKey(r), keys.Form("value", v)
+	},
+	func(_ *rand.Rand, v string) (string, string, url.Values) { return "POST", "/0", keys.Form("value", v) },
+	func(_ *rand.Rand, v string) (string, string, url.Values) {
+		return "POST", "/1", keys.Form("value", v, "ttl", "2")
+	},
+	func(r *rand.Rand, v string) (string, string, url.Values) {
+		return "PUT", someKey(r), keys.Form("value", "v", "prevValue", v)
+	},
+	func(r *rand.Rand, _ string) (string, string, url.Values) {
+		return "PUT", someKey(r), keys.Form("refresh", "true", "ttl", "600")
+	},
+	func(r *rand.Rand, _ string) (string, string, url.Values) { return "DELETE", someKey(r), nil },
+	func(r *rand.Rand, _ string) (string, string, url.Values) { return "GET", someKey(r), nil },
+	func(r *rand.Rand, _ string) (string, string, url.Values) {
+		return "POST", fmt.Sprint("/2/d", r.Int(), strings.Repeat("/d", 50)), nil
+	},
+	func(*rand.Rand, string) (string, string, url.Values) {
+		return "POST", "/2/" + strings.Repeat("long", 5000), keys.Form("ttl", "600")
+	},
+}
+
+// neighbour sends some kinds of greedy requests on a few connections, with about so many MiB in all.
+// Meanwhile a program like Patroni renews its leader key.
+func neighbour(t *testing.T, r *rand.Rand, endpoint string, mib int) {
+	filler := []string{"v", "v", "v", "\x01", "\xff"}[r.IntN(5)]
+	value := strings.Repeat(filler, []int{4 << 10, 33 << 10, 100 << 10, 1 << 20, 1 << 20}[r.IntN(5)])
+	kinds, clients := r.Perm(len(greeds))[:1+r.IntN(5)], 1<<r.IntN(5)
+	t.Logf("kinds %v, %d clients, %d bytes of %q", kinds, clients, len(value), filler)
+	c := keys.New(endpoint, clients+1)
+	defer c.Close()
+	var sending sync.WaitGroup
+	for client := range clients {
+		r := rand.New(rand.NewPCG(r.Uint64(), 0))
+		sending.Go(func() {
+			for i := range min(mib<<20/len(value), 3000) / clients {
+				method, key, form := greeds[kinds[r.IntN(len(kinds))]](r, value)
+				_, _ = c.Do(t.Context(), method, "/v2/keys/greedy"+key, form) // a refusal may cut a long request short
+				if client > 0 || i%10 > 0 {
+					continue
+				}
+				renewal := keys.Form("value", "one", "prevValue", "one", "ttl", "600")
+				if a, err := c.Do(t.Context(), "PUT", "/v2/keys/service/leader", renewal); err != nil || !a.OK() {
+					t.Errorf("the leader key: %v, %v", a, err)
+					return
+				}
+			}
+		})
+	}
+	sending.Wait()
+}
+
+// fillUp writes until the quota refuses.
+func fillUp(t *testing.T, endpoint string) {
+	for value := strings.Repeat("v", 500<<10); ; {
+		if a := server.Do(t, endpoint, "POST", "/v2/keys/greedy/fill", "value", value); a.ErrorCode == 111 {
+			return
+		} else if !a.OK() {
+			t.Fatalf("%.300s", a)
+		}
+	}
+}
+
+func greedSeed(t *testing.T) *rand.Rand {
+	seed, _ := strconv.ParseUint(os.Getenv("PANDO_GREED_SEED"), 10, 64)
+	t.Log("PANDO_GREED_SEED", seed)
+	return rand.New(rand.NewPCG(seed, 0))
+}
+
+// TestNoClientEndsAContainer: whatever v2 clients write, the server lives and starts again.
+func TestNoClientEndsAContainer(t *testing.T) {
+	for mib, rounds := range map[int]int{64: 8, 256: 2} {
+		t.Run(fmt.Sprint(mib), func(t *testing.T) {
+			r, o := greedSeed(t), server.Options{Binary: contained(t, mib), Dir: t.TempDir()}
+			s := server.Start(t, o)
+			server.Put(t, s.Endpoint, "/service/leader", "one")
+			for range rounds {
+				neighbour(t, r, s.Endpoint, mib)
+				fillUp(t, s.Endpoint)
+				neighbour(t, r, s.Endpoint, mib)
+				server.Put(t, s.Endpoint, fmt.Sprint("/service/members/", r.Int()), "new")
+				t.Logf("%d MiB of heap and stacks", s.Memory("RssAnon")>>20)
+				s.Kill()
+				s = server.Start(t, o)
+				server.Do(t, s.Endpoint, "DELETE", "/v2/keys/greedy?recursive=true")
+				server.Put(t, s.Endpoint, "/greedy/one", strings.Repeat("v", 1<<20))
+			}
+		})
+	}
+}
+
+// TestNoClientEndsAClusterOfContainers: that holds for followers too, and for one whose full tree is
+// replaced by a snapshot.
+func TestNoClientEndsAClusterOfContainers(t *testing.T) {
+	r, c := greedSeed(t), cluster.Start(t, cluster.Options{Size: 3, Steady: true, Args: []string{"--memory-limit", "40"}}) // as in 64 MiB
+	leader := c.AwaitLeader()
+	for _, m := range c.Without(leader) {
+		m.Kill()
+		m.Become(cluster.Binary{Path: contained(t, 64)})
+		m.Start()
+	}
+	late, through := c.Without(leader)[0], c.Without(leader)[1]
+	through.MustPut("/service/leader", "one")
+	for range 3 {
+		fillUp(t, through.Endpoint)
+		neighbour(t, r, through.Endpoint, 32)
+		late.MustPut("/service/late", "alive")
+		late.Kill()
+		server.Do(t, through.Endpoint, "DELETE", "/v2/keys/greedy?recursive=true")
+		neighbour(t, r, through.Endpoint, 32)
+		fillUp(t, through.Endpoint)
+		late.Start()
+		c.SameTree()
+	}
+}
+
+// TestManualsKeysFit: a container of 64 MiB takes 100,000 keys, and starts with them.
+func TestManualsKeysFit(t *testing.T) {
+	o := server.Options{Binary: contained(t, 64), Dir: t.TempDir()}
+	s := server.Start(t, o)
+	out, err := exec.Command(server.Build(t), "bench", "fill", "--endpoints", s.Endpoint, "--clients", "16", "--keys", "100000").CombinedOutput()
+	if t.Logf("%s", out); err != nil || strings.Contains(s.Log(), "--quota-v2-bytes") {
+		t.Fatal(err)
+	}
+	s.Kill()
+	server.Put(t, server.Start(t, o).Endpoint, "/after", "the start")
+}
