@@ -1,12 +1,10 @@
-package server
+package changes
 
 import (
-	"context"
 	"net/http"
 	"testing"
 
-	"pando/internal/cluster/peer"
-	"pando/internal/member/changes"
+	"pando/test/harness/inprocess"
 )
 
 // FuzzTakeChange: what is handed over on the peer port as a change of the membership. A member that leads answers all of it,
@@ -18,22 +16,16 @@ func FuzzTakeChange(f *testing.F) {
 	} {
 		f.Add([]byte(body))
 	}
-	s, _ := startHere(f)
-	if err := s.member.WaitReady(f.Context()); err != nil {
-		f.Fatal(err)
-	}
-	var port oneRoute
-	changes.New(s.member, &port, nil)
+	m := inprocess.Serving(f, "--request-timeout", "7s")
+	New(m.Member, m.Peers, nil)
 	f.Fuzz(func(t *testing.T, body []byte) {
-		status, _ := port.answer(t.Context(), body)
+		status, _ := m.Peers.Route(membersPath)(t.Context(), body)
 		if status < 200 || status > 599 {
 			t.Fatal(status)
 		}
 		select {
-		case <-s.Failed():
-			t.Fatal(context.Cause(s.failed))
-		case <-s.member.Done():
-			t.Fatal("the member has stopped")
+		case <-m.Done():
+			t.Fatal("the member has stopped:", m.Err())
 		default:
 		}
 		if status == http.StatusInternalServerError {
@@ -41,11 +33,3 @@ func FuzzTakeChange(f *testing.F) {
 		}
 	})
 }
-
-// oneRoute keeps the answer of the route that is added to it.
-type oneRoute struct {
-	peer.Network
-	answer peer.Answer
-}
-
-func (r *oneRoute) Handle(_ string, answer peer.Answer) { r.answer = answer }

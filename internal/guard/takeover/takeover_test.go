@@ -1,0 +1,55 @@
+package takeover
+
+import (
+	"context"
+	"testing"
+
+	"pando/internal/guard/access"
+	"pando/store"
+	"pando/test/harness/inprocess"
+)
+
+func restrictionsOf(m *inprocess.Member) *Restrictions {
+	guard := access.New(access.Options{Member: m, Cluster: m.Compat, ClientCAAlone: true, PeerCAAlone: true})
+	return &Restrictions{Guard: guard, Member: m, Cluster: m.Compat, Config: m.Config, Log: m.Log}
+}
+
+func TestRestrictionsHaveNoGap(t *testing.T) {
+	for name, c := range map[string]struct {
+		version     string // of the etcd that ran the member; "" for an empty directory
+		heard, want bool
+	}{
+		"new cluster":      {},
+		"after etcd 2.3":   {version: "2.3.0"},
+		"after etcd 3.4":   {version: "3.4.0", want: true},
+		"joining etcd 3.5": {heard: true, want: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := inprocess.Start(t)
+			if c.version != "" {
+				m.Publish(inprocess.First, store.LevelEtcd)
+				m.Put("/0/version", c.version)
+			}
+			if c.heard {
+				m.Compat.Hear("3.5.13")
+			}
+			ended, cancel := context.WithCancel(t.Context())
+			cancel()
+			r := restrictionsOf(m)
+			expect := func(when string, ofClients bool) {
+				clients, peers := r.Restricts(ended, access.ClientCertificates), r.Restricts(ended, access.PeerCertificates)
+				if clients != ofClients || peers != c.want {
+					t.Errorf("%s: clients need certificates: %t, peers: %t", when, clients, peers)
+				}
+			}
+			expect("before Inherit", true)
+			r.Inherit(c.version == "")
+			expect("after Inherit", c.want)
+			if !r.Persist(t.Context()) {
+				t.Fatal("Persist has failed")
+			}
+			r = restrictionsOf(m)
+			expect("from the log alone", c.want)
+		})
+	}
+}
