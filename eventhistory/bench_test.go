@@ -62,14 +62,14 @@ func BenchmarkParkedWatcher(b *testing.B) {
 	} {
 		b.Run(name, func(b *testing.B) {
 			hub, watchers := New(1000), make([]*Watcher, b.N)
-			before := heap()
+			before := liveHeap()
 			b.ReportAllocs()
 			b.ResetTimer() // the collection is not what a watch takes
 			for i := range watchers {
 				watchers[i], _ = hub.Watch([]Target{{path(i), false}}, false, 0, nil)
 			}
 			b.StopTimer()
-			b.ReportMetric(float64(heap()-before)/float64(b.N), "B/watcher")
+			b.ReportMetric(float64(liveHeap()-before)/float64(b.N), "B/watcher")
 			for _, w := range watchers {
 				w.Close()
 			}
@@ -77,7 +77,7 @@ func BenchmarkParkedWatcher(b *testing.B) {
 	}
 }
 
-func heap() uint64 {
+func liveHeap() uint64 {
 	runtime.GC()
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)

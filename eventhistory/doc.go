@@ -6,7 +6,8 @@
 //   - that no watcher has a queue. One that waits is parked and has no position: it has seen whatever was published. It is
 //     handed the pointer to its event, so a one-shot watcher answers from it however late it gets to run. Only a stream
 //     that is behind reads from the window, and only such a stream can be cut, when the window has passed it;
-//   - that a stream which keeps reading gets all of a batch, also of one that is larger than the window;
+//   - that a stream which keeps reading gets all of a batch, also of one that is larger than the window, if it fits
+//     the bound in bytes;
 //   - that a write costs the same whoever waits elsewhere: parked watchers are found by path, in a tree of watched paths,
 //     and only those are looked at that the event is for. Closing a watcher takes constant time.
 //
@@ -24,7 +25,7 @@
 //	deliver.go   Notify hands events to parked watchers; advance searches the window for those that are behind
 //	match.go     which events a watcher gets
 //	watcher.go   Poll and Next, by which a watcher gets its events
-//	restore.go   the window after a snapshot was installed
+//	restore.go   the window after a snapshot was installed; collect.go chooses its events
 //	resume.go    accepts watches again after Stop
 //
 // # Order

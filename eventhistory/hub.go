@@ -3,6 +3,7 @@ package eventhistory
 import (
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 )
 
@@ -11,6 +12,7 @@ type Hub struct {
 	mu       sync.Mutex
 	window   window
 	overflow overflow
+	maxBytes int64 // of window and overflow together
 	// root is the tree of watched paths.
 	root point
 	// pending are the events that were published, but not yet delivered by Notify.
@@ -53,8 +55,12 @@ func (e *ClearedError) Error() string {
 }
 
 // New returns an empty hub at index 0 that keeps the last capacity events. The keys API promises 1000.
-func New(capacity int) *Hub {
-	return &Hub{window: newWindow(capacity, 0), searchLimit: eventsPerSearch}
+func New(capacity int) *Hub { return NewBounded(capacity, math.MaxInt64) }
+
+// NewBounded is New for a hub that also drops the oldest events while the Event.Memory of all is
+// above maxBytes. It always keeps the newest one.
+func NewBounded(capacity int, maxBytes int64) *Hub {
+	return &Hub{window: newWindow(capacity, 0), maxBytes: maxBytes, searchLimit: eventsPerSearch}
 }
 
 // Publish adds a batch to the window and calls show, which makes the tree after the batch visible to readers. No watch is
@@ -75,14 +81,38 @@ func (h *Hub) Publish(batch []Change, show func()) {
 }
 
 func (h *Hub) append(c Change) {
-	s := slot{event: c.Event}
+	var removed []string
 	if c.Removed != nil && h.count > 0 {
-		s.removed = h.root.removedBelow(c.Event.Node.Key, c.Removed)
+		removed = h.root.removedBelow(c.Event.Node.Key, c.Removed)
 	}
-	h.overflow.save(&h.window, c.Event.Index())
-	h.window.append(s)
+	s := newSlot(c.Event, removed)
+	h.keep(s)
 	if h.count > 0 && !c.Event.Refresh {
 		h.pending = append(h.pending, s)
+	}
+}
+
+// keep adds an event to the window. An index that does not follow the last one starts the window
+// anew: what lies in between was lost, and a watcher has to be told so.
+func (h *Hub) keep(s slot) {
+	switch index := s.event.Index(); {
+	case index != h.window.last+1:
+		h.overflow = overflow{}
+		h.window.restart(index)
+	case h.window.len() == len(h.window.slots):
+		h.overflow.save(h.window.pop())
+	}
+	h.window.push(s)
+	h.shrink(h.maxBytes)
+}
+
+// shrink drops the oldest events until the others fit into so many bytes, or one is left.
+func (h *Hub) shrink(bytes int64) {
+	for h.window.bytes+h.overflow.bytes > bytes && len(h.overflow.slots) > 0 {
+		h.overflow.dropOldest()
+	}
+	for h.window.bytes > bytes && h.window.len() > 1 {
+		h.window.pop()
 	}
 }
 

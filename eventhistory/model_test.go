@@ -3,6 +3,8 @@ package eventhistory
 import (
 	"errors"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -32,6 +34,9 @@ type modelWatch struct {
 	passed bool
 }
 
+// modelValue bounds the length of values.
+const modelValue = 5000
+
 var modelPaths = []string{"/", "/a", "/a/b", "/a/b/c", "/a/_h", "/a/_h/x", "/ab", "/a/b/d", "/e"}
 
 func TestModel(t *testing.T) {
@@ -48,6 +53,9 @@ func runModel(t *testing.T, seed uint64) {
 	capacity := 1 + rng.IntN(12)
 	m := &model{bench: newBench(t, capacity), rng: rng, capacity: capacity, oldest: 1}
 	m.hub.searchLimit = 1 + rng.IntN(2*capacity)
+	if rng.IntN(2) == 0 {
+		m.hub.maxBytes = rng.Int64N(4 * modelValue)
+	}
 	for range 300 {
 		switch n := rng.IntN(100); {
 		case n < 35:
@@ -66,6 +74,7 @@ func runModel(t *testing.T, seed uint64) {
 			m.hub.Stop()
 			m.stopped = true
 		}
+		m.checkBytes()
 		if t.Failed() {
 			return
 		}
@@ -88,6 +97,9 @@ func (m *model) change() Change {
 	default:
 		c = m.store.put(key, prev != nil && prev.Dir || prev == nil && m.rng.IntN(2) == 0)
 	}
+	if c.Event.Node.Value != nil && m.rng.IntN(4) == 0 {
+		*c.Event.Node.Value = strings.Repeat("v", m.rng.IntN(modelValue))
+	}
 	m.changes = append(m.changes, c)
 	return c
 }
@@ -99,6 +111,42 @@ func (m *model) publish(n int) {
 	}
 	m.hub.Publish(batch, nil)
 	m.reach(batch)
+	m.followBytes()
+}
+
+// followBytes accepts that the window begins later, if the event before it cannot have fitted. The
+// model does not know which watched paths a removal is charged for, so it assumes all.
+func (m *model) followBytes() {
+	oldest, _ := m.hub.Span()
+	if oldest == m.oldest {
+		return
+	}
+	var bytes int64
+	for _, c := range m.changes[max(oldest, 2)-2:] {
+		if c.Removed == nil {
+			bytes += c.Event.Memory()
+		} else {
+			bytes += newSlot(c.Event, modelPaths).bytes
+		}
+	}
+	if oldest < m.oldest || oldest > m.published || bytes <= m.hub.maxBytes {
+		m.t.Errorf("the window begins at %d, not %d; one more event makes %d bytes", oldest, m.oldest, bytes)
+	}
+	m.oldest = oldest
+}
+
+// checkBytes checks the bound against all events that the hub refers to.
+func (m *model) checkBytes() {
+	var events, bytes int64
+	for _, s := range slices.Concat(m.hub.window.slots, m.hub.overflow.slots) {
+		if s.event != nil {
+			events++
+			bytes += int64(s.event.Size())
+		}
+	}
+	if events > 1 && bytes > m.hub.maxBytes {
+		m.t.Errorf("%d events have %d bytes, above %d", events, bytes, m.hub.maxBytes)
+	}
 }
 
 func (m *model) notify() {
@@ -118,10 +166,13 @@ func (m *model) restore() {
 	for _, c := range history {
 		events = append(events, c.Event)
 	}
-	m.hub.Restore(events, m.store.index, nil)
+	front := m.rng.IntN(len(events) + 1) // of etcd's ring
+	ring := slices.Concat(events[front:], events[:front])
+	m.hub.Restore(m.hub.Collect(slices.Values(ring)), m.store.index, nil)
 	seen := m.published
 	m.reach(m.changes[seen:])
 	m.oldest = m.published + 1 - uint64(min(m.capacity, len(events)))
+	m.followBytes()
 	for _, w := range m.watches {
 		answered := !w.stream && len(w.todo) > 0 && w.todo[0].Index() <= seen
 		w.parked = w.parked && (answered || max(w.next, seen+1) >= m.oldest) // the others may be cut

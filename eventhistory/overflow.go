@@ -5,9 +5,11 @@ package eventhistory
 // New watches never start in the overflow.
 //
 // It ends as soon as no watcher is behind, and at the latest when the batch and as many events
-// again have left the window. It never holds more than twice the largest batch.
+// again have left the window. It never holds more than twice the largest batch, and only what the
+// window leaves of the bound in bytes.
 type overflow struct {
 	slots []slot // the events just before the window's oldest
+	bytes int64  // of all slots
 	limit int    // of len(slots); 0 while there is no overflow
 	until uint64 // the index of the last event that it may take
 }
@@ -18,19 +20,25 @@ func (o *overflow) extend(last uint64, size int) {
 	o.until = max(o.until, last+2*uint64(size))
 }
 
-// save is called before the window takes the event of an index. It keeps the event that gives way.
-func (o *overflow) save(w *window, index uint64) {
+// save is offered each event that leaves the full window.
+func (o *overflow) save(s slot) {
 	switch {
 	case o.limit == 0:
-	case index != w.last+1 || w.oldest > o.until:
+	case s.event.Index() > o.until:
 		*o = overflow{}
-	case w.len() == len(w.slots):
+	default:
 		if len(o.slots) == o.limit {
-			o.slots[0] = slot{}
-			o.slots = o.slots[1:]
+			o.dropOldest()
 		}
-		o.slots = append(o.slots, *w.at(w.oldest))
+		o.slots = append(o.slots, s)
+		o.bytes += s.bytes
 	}
+}
+
+func (o *overflow) dropOldest() {
+	o.bytes -= o.slots[0].bytes
+	o.slots[0] = slot{}
+	o.slots = o.slots[1:]
 }
 
 // oldestKept is the first index that a watcher which is behind can still get.

@@ -32,9 +32,9 @@ func (h *Hub) restore(e *Event, old *window) {
 	case e.Index() > old.last:
 		h.append(Change{Event: e})
 	case e.Index() >= old.oldest:
-		h.window.append(*old.at(e.Index()))
+		h.keep(*old.at(e.Index()))
 	default:
-		h.window.append(slot{event: e})
+		h.keep(newSlot(e, nil))
 	}
 }
 

@@ -5,6 +5,7 @@ type window struct {
 	slots []slot
 	// oldest and last are the indexes of the first and the last event that are kept; oldest is last+1 when there is none.
 	oldest, last uint64
+	bytes        int64 // of all slots
 }
 
 type slot struct {
@@ -12,6 +13,16 @@ type slot struct {
 	// removed holds, in order, the paths below a removed directory that were watched when it was removed and existed:
 	// streams that read the event later have to know.
 	removed []string
+	bytes   int64 // the memory of both
+}
+
+func newSlot(e *Event, removed []string) slot {
+	const stringHeader = 16
+	s := slot{event: e.forHistory(), removed: removed, bytes: e.Memory()}
+	for _, path := range removed {
+		s.bytes += int64(stringHeader + len(path))
+	}
+	return s
 }
 
 func newWindow(capacity int, last uint64) window {
@@ -22,18 +33,28 @@ func (w *window) at(index uint64) *slot { return &w.slots[index%uint64(len(w.slo
 
 func (w *window) len() int { return int(w.last + 1 - w.oldest) }
 
-// append adds the next event. An index that does not follow the last one starts the window anew: what lies in between
-// was lost, and a watcher has to be told so.
-func (w *window) append(s slot) {
-	index := s.event.Index()
-	if index != w.last+1 {
-		w.oldest = index
+// push adds the next event to a window that is not full.
+func (w *window) push(s slot) {
+	w.last++
+	w.bytes += s.bytes
+	*w.at(w.last) = s
+}
+
+// pop takes the oldest event out of a window that is not empty.
+func (w *window) pop() (s slot) {
+	oldest := w.at(w.oldest)
+	s, *oldest = *oldest, slot{}
+	w.oldest++
+	w.bytes -= s.bytes
+	return s
+}
+
+// restart empties the window. Its next event has that index.
+func (w *window) restart(index uint64) {
+	for w.len() > 0 {
+		w.pop()
 	}
-	w.last = index
-	if size := uint64(len(w.slots)); index-w.oldest >= size {
-		w.oldest = index - size + 1
-	}
-	*w.at(index) = s
+	w.oldest, w.last = index, index-1
 }
 
 // consecutive returns the longest run of events that ends with index last and has no gap; a window may hold nothing else.

@@ -94,13 +94,13 @@ func (s *Store) commit(r *record, removed *tree.Node) *eventhistory.Event {
 		s.witness(&r.Event)
 	}
 	change := eventhistory.Change{Event: &r.Event}
-	if removed != nil && removed.Dir() {
+	if removed != nil && removed.Dir() && !s.replaying {
 		change.Removed = subtree{removed}
 	}
 	s.pending = append(s.pending, change)
 	s.records = append(s.records, r)
 	if s.replaying {
-		s.reuse()
+		s.reuse(r)
 	}
 	return &r.Event
 }

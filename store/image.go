@@ -104,7 +104,7 @@ const (
 type imageWriter struct {
 	to      io.Writer
 	buf     []byte
-	path    []byte // of the node at hand, escaped; empty for the root
+	path    []string // the names on the way to the node at hand; empty for the root
 	written int64
 	err     error
 }
@@ -119,8 +119,12 @@ func (w *imageWriter) node(n *tree.Node) {
 	if above == 0 && n.Name() == "" {
 		w.raw(`/`)
 	} else {
-		w.path = appendEscaped(append(w.path, '/'), n.Name())
-		w.bytes(w.path)
+		w.path = append(w.path, n.Name())
+	}
+	for _, name := range w.path {
+		w.raw(`/`)
+		w.text(name)
+		w.flushFull()
 	}
 	w.raw(`","CreatedIndex":`)
 	w.number(n.Created())

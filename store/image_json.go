@@ -14,16 +14,6 @@ const permanent = "0001-01-01T00:00:00Z"
 // raw writes a short text that needs no escaping.
 func (w *imageWriter) raw(s string) { w.buf = append(w.buf, s...) }
 
-// bytes writes what is escaped already, however long.
-func (w *imageWriter) bytes(b []byte) {
-	for len(b) > imagePiece {
-		w.buf = append(w.buf, b[:imagePiece]...)
-		w.flushFull()
-		b = b[imagePiece:]
-	}
-	w.buf = append(w.buf, b...)
-}
-
 // text writes the inside of a string, however long.
 func (w *imageWriter) text(s string) {
 	for len(s) > imagePiece {

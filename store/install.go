@@ -42,7 +42,7 @@ func (r *restored) prepare() {
 func (s *Store) install(r restored) {
 	s.tree, s.due = r.tree, r.due
 	s.index, s.v3, s.shares, s.pendingShare = r.index, r.v3, r.shares, r.pendingShare
-	s.pending, s.records = nil, nil
+	s.pending, s.records, s.replayedBytes = nil, nil, 0
 	s.recordShares() // Pando 1.0 kept no record
 	s.stats.restore(r.stats)
 	old := s.View()

@@ -1,6 +1,10 @@
 package store
 
-import "slices"
+import (
+	"strings"
+
+	"pando/eventhistory"
+)
 
 // Replay is Apply for a command that was applied before this process began, so that nobody waits for what it gives. If nobody watches
 // either, of all events only those are kept that the history has room for, which saves most of the memory that a long log would
@@ -11,18 +15,31 @@ func (s *Store) Replay(raftIndex, term uint64, c Command) {
 	s.replaying = false
 }
 
-// reuse takes back the records of events that wait to be published and that the history will have forgotten by then.
-func (s *Store) reuse() {
-	excess := len(s.pending) - s.options.HistorySize
-	if excess < s.options.HistorySize {
-		return
-	}
-	for _, r := range s.records[:excess] {
-		if r.replayed {
+// reuse takes back the records of events that wait to be published and that the history will have
+// forgotten by then. newest has just been replayed.
+func (s *Store) reuse(newest *record) {
+	s.replayedBytes += newest.Memory()
+	for len(s.records) > s.options.HistorySize || s.replayedBytes > s.options.HistoryBytes && len(s.records) > 1 {
+		if r := s.records[0]; r.replayed {
+			s.replayedBytes -= r.Memory()
+			*r = record{replayed: true}
 			s.spare = append(s.spare, r)
 		}
+		s.records[0], s.pending[0] = nil, eventhistory.Change{}
+		s.records, s.pending = s.records[1:], s.pending[1:]
 	}
-	s.records, s.pending = slices.Delete(s.records, 0, excess), slices.Delete(s.pending, 0, excess)
+}
+
+// detachReplayed gives replayed events keys of their own, so that the history keeps no part of the
+// log alive.
+func (s *Store) detachReplayed() {
+	for _, r := range s.records {
+		if r.replayed {
+			r.Node.Key = strings.Clone(r.Node.Key)
+			r.prev.Key = r.Node.Key
+		}
+	}
+	s.replayedBytes = 0
 }
 
 // spareRecord returns one that was taken back, or a new one.
@@ -33,6 +50,5 @@ func (s *Store) spareRecord() *record {
 	}
 	r := s.spare[n-1]
 	s.spare = s.spare[:n-1]
-	*r = record{replayed: true}
 	return r
 }

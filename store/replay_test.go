@@ -15,7 +15,9 @@ func TestReplayLeavesWhatApplyDoes(t *testing.T) {
 	for seed := base; seed < base+60; seed++ {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		history := 1 + rng.IntN(12)
-		applied, replayed := imageStore(history), imageStore(history)
+		o := imageStore(history).options
+		o.HistoryBytes = rng.Int64N(2) * rng.Int64N(3000)
+		applied, replayed := New(o), New(o)
 		for range 4 {
 			commands := randomCommands(rng, rng.IntN(100), imageNames)
 			for _, c := range commands {

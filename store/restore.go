@@ -2,16 +2,16 @@ package store
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/base64"
 	"fmt"
 	"io"
 
+	"pando/eventhistory"
 	"pando/tree"
 )
 
 // Restore replaces the whole state by the one that r holds: Prepare, and what it returns, in one step. On an error the store
-// is as it was.
+// is as it was, but for what Prepare says of the history.
 func (s *Store) Restore(r io.Reader) error {
 	install, err := s.Prepare(r)
 	if err != nil {
@@ -24,8 +24,11 @@ func (s *Store) Restore(r io.Reader) error {
 // Prepare reads a state: store JSON as etcd 2.3, 3.4 and 3.5 write it, or an Image. It is read as a stream, to its end. An error
 // names the byte and what is wrong there. Any goroutine may call it, for the store does not change before install is called.
 // Only the apply goroutine calls that, between batches; Publish and Notify, which it calls next, show the new state.
+//
+// The history is the exception: its oldest events give way to those that are read, if both together
+// are above Options.HistoryBytes.
 func (s *Store) Prepare(r io.Reader) (install func(), err error) {
-	state, err := decodeImage(r)
+	state, err := decodeImage(r, s.hub)
 	if err != nil {
 		return nil, fmt.Errorf("store snapshot: %w", err)
 	}
@@ -36,7 +39,7 @@ func (s *Store) Prepare(r io.Reader) (install func(), err error) {
 	return func() { s.install(state) }, nil
 }
 
-func decodeImage(r io.Reader) (restored, error) {
+func decodeImage(r io.Reader, hub *eventhistory.Hub) (restored, error) {
 	d := newDecoder(r)
 	var state restored
 	version := uint64(0)
@@ -45,7 +48,7 @@ func decodeImage(r io.Reader) (restored, error) {
 		case "Root":
 			state.root = d.node(0)
 		case "WatcherHub":
-			d.history(&state)
+			state.events = hub.Collect(d.history(state.root))
 		case "CurrentIndex":
 			state.index = d.uint()
 		case "Stats":
@@ -86,10 +89,10 @@ func (d *decoder) checkImage(state *restored, version uint64) {
 // node reads a node with everything below it. Its name is texts[at:]. Its own Path is passed over: name and place say the same.
 func (d *decoder) node(at int) *tree.Node {
 	var attr tree.Attr
-	var exactName, exactValue string
+	var exactName string
 	var draft *tree.Draft
 	behind := len(d.texts)
-	dir := false
+	dir, packed := false, false
 	if d.plainHead(&attr) && d.plainTail() {
 		return tree.NewFileFrom(d.texts[at:], behind-at, attr)
 	}
@@ -103,8 +106,7 @@ func (d *decoder) node(at int) *tree.Node {
 			attr.Expiration = d.time()
 			d.expiring = d.expiring || attr.Expiration != 0
 		case "Value":
-			d.text()
-			d.texts = append(d.texts[:behind], d.token...)
+			packed = d.value(behind)
 		case "Children":
 			if d.null() {
 				break
@@ -118,15 +120,18 @@ func (d *decoder) node(at int) *tree.Node {
 			exactName = d.exact()
 			d.checkName([]byte(exactName))
 		case "PandoValue":
-			exactValue = d.exact()
+			d.exactValue(behind)
+			packed = false
 		default:
 			d.skip()
 		}
 	}
+	if packed {
+		d.texts = append(d.texts[:behind], unpack(d.texts[behind:])...)
+	}
 	text, size := d.texts[at:], behind-at
-	if exactName != "" || exactValue != "" {
-		name, value := cmp.Or(exactName, string(text[:size])), cmp.Or(exactValue, string(text[size:]))
-		text, size = []byte(name+value), len(name)
+	if exactName != "" {
+		text, size = append([]byte(exactName), text[size:]...), len(exactName)
 	}
 	if dir {
 		return draft.Finish(string(text[:size]), attr)
@@ -153,14 +158,26 @@ func (d *decoder) checkName(name []byte) {
 	}
 }
 
-// exact reads bytes that are not UTF-8: see Image.
-func (d *decoder) exact() string {
+// value reads a string into texts[at:], and reports whether it has to be unpacked.
+func (d *decoder) value(at int) (packed bool) {
+	d.packedText()
+	d.texts = append(d.texts[:at], d.token...)
+	return d.marked > 0
+}
+
+// exactValue reads bytes that are not UTF-8 into texts[at:]: see Image.
+func (d *decoder) exactValue(at int) { d.texts = d.appendExact(d.texts[:at]) }
+
+// exact returns such bytes.
+func (d *decoder) exact() string { return string(d.appendExact(nil)) }
+
+func (d *decoder) appendExact(to []byte) []byte {
 	d.text()
-	decoded, err := base64.StdEncoding.AppendDecode(nil, d.token)
+	to, err := base64.StdEncoding.AppendDecode(to, d.token)
 	if err != nil {
 		d.fail("%v", err)
 	}
-	return string(decoded)
+	return to
 }
 
 func (d *decoder) stats(s *Stats) {

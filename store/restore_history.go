@@ -1,26 +1,48 @@
 package store
 
 import (
-	"cmp"
-	"slices"
+	"iter"
 
 	"pando/eventhistory"
 )
 
-// history reads the ring of past events. Their indexes say in which order they were; where the ring began does not matter.
-func (d *decoder) history(state *restored) {
-	d.inside("EventHistory", func() {
-		d.inside("Queue", func() {
-			d.inside("Events", func() {
-				for d.open('['); d.element(); {
-					if !d.null() {
-						state.events = append(state.events, d.event())
+// history reads the ring of past events, which may begin anywhere. root is the snapshot's tree, or
+// nil if that has not been read yet.
+func (d *decoder) history(root *Node) iter.Seq[*eventhistory.Event] {
+	return func(yield func(*eventhistory.Event) bool) {
+		values, wanted := &knownValues{root: root}, true
+		d.inside("EventHistory", func() {
+			d.inside("Queue", func() {
+				d.inside("Events", func() {
+					for d.open('['); d.element(); {
+						if !d.null() {
+							e := d.event(values)
+							wanted = wanted && yield(e)
+						}
 					}
-				}
+				})
 			})
 		})
-	})
-	slices.SortFunc(state.events, func(a, b *eventhistory.Event) int { return cmp.Compare(a.Index(), b.Index()) })
+	}
+}
+
+// knownValues lets restored events share values, as they did when they were applied.
+type knownValues struct {
+	root *Node
+	last eventhistory.Node // of the event before
+}
+
+// share returns a value of key as a string. It makes a copy only if it knows none.
+func (k *knownValues) share(key string, value []byte) string {
+	if k.last.Key == key && k.last.Value != nil && *k.last.Value == string(value) {
+		return *k.last.Value
+	}
+	if k.root != nil {
+		if n, reached := k.root.Lookup(key); reached == len(key) && n.Value() == string(value) {
+			return n.Value()
+		}
+	}
+	return string(value)
 }
 
 // inside reads one field of an object and passes over the others.
@@ -34,17 +56,17 @@ func (d *decoder) inside(name string, read func()) {
 	}
 }
 
-func (d *decoder) event() *eventhistory.Event {
+func (d *decoder) event(values *knownValues) *eventhistory.Event {
 	e := &eventhistory.Event{}
 	for d.open('{'); d.field(); {
 		switch string(d.token) {
 		case "action":
 			e.Action = d.action()
 		case "node":
-			e.Node = d.eventNode()
+			e.Node = d.eventNode(values)
 		case "prevNode":
 			if !d.null() {
-				n := d.eventNode()
+				n := d.eventNode(values)
 				e.PrevNode = &n
 			}
 		case "refresh":
@@ -56,6 +78,10 @@ func (d *decoder) event() *eventhistory.Event {
 	if e.Action == "" || e.Node.Key == "" || e.Node.ModifiedIndex == 0 {
 		d.fail("an event without action, key or index")
 	}
+	if e.PrevNode != nil && e.PrevNode.Key == e.Node.Key {
+		e.PrevNode.Key = e.Node.Key // one copy
+	}
+	values.last = e.Node
 	return e
 }
 
@@ -71,15 +97,15 @@ func (d *decoder) action() string {
 	return ""
 }
 
-func (d *decoder) eventNode() (n eventhistory.Node) {
-	var key, value string // what they really are, where the other fields cannot say it
+func (d *decoder) eventNode(values *knownValues) (n eventhistory.Node) {
+	var key string // the exact one, if it is not UTF-8
+	var hasValue, packed bool
 	for d.open('{'); d.field(); {
 		switch string(d.token) {
 		case "key":
 			n.Key = d.string()
 		case "value":
-			v := d.string()
-			n.Value = &v
+			hasValue, packed = true, d.value(0)
 		case "dir":
 			n.Dir = d.bool()
 		case "expiration":
@@ -93,7 +119,8 @@ func (d *decoder) eventNode() (n eventhistory.Node) {
 		case "pandoKey":
 			key = d.exact()
 		case "pandoValue":
-			value = d.exact()
+			d.exactValue(0)
+			hasValue, packed = true, false
 		default:
 			d.skip()
 		}
@@ -101,8 +128,12 @@ func (d *decoder) eventNode() (n eventhistory.Node) {
 	if key != "" {
 		n.Key = key
 	}
-	if value != "" {
-		n.Value = &value
+	if packed {
+		d.texts = unpack(d.texts)
 	}
+	if hasValue {
+		n.Value = new(values.share(n.Key, d.texts))
+	}
+	d.texts = d.texts[:0]
 	return n
 }

@@ -31,6 +31,7 @@ type decoder struct {
 	// borrowed: token is a part of buf; otherwise it is scratch.
 	borrowed bool
 	scratch  []byte
+	marked   int  // where the last mark of packedText in token ends; 0 without one
 	comma    bool // a value has just ended: a comma must come before the next one
 	depth    int
 	err      error
@@ -256,7 +257,7 @@ func (d *decoder) skip() {
 			d.skip()
 		}
 	case c == '"':
-		d.text()
+		d.packedText()
 	case c == 't' || c == 'f':
 		d.bool()
 	case c == 'n':

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math/bits"
 	"unicode/utf16"
@@ -9,7 +10,20 @@ import (
 
 // text reads a string into token, which the next one overwrites. Most strings lie in the buffer as they are, and stay there.
 func (d *decoder) text() {
-	d.token, d.borrowed = nil, false
+	if d.packedText(); d.marked > 0 {
+		d.token = unpack(d.token)
+	}
+}
+
+// mark stands for the escape of U+FFFD in a packed text. UTF-8 has no such byte.
+const mark = 0xff
+
+func unpack(text []byte) []byte { return bytes.ReplaceAll(text, []byte{mark}, []byte("\ufffd")) }
+
+// packedText is text with marks. A value that is not UTF-8 would take three times its size without
+// them, only to be replaced by the exact bytes that follow it.
+func (d *decoder) packedText() {
+	d.token, d.borrowed, d.marked = nil, false, 0
 	if !d.expect('"') {
 		return
 	}
@@ -64,9 +78,7 @@ func (d *decoder) pieces() {
 		d.at++
 		switch d.buf[end] {
 		case '"':
-			if !utf8.Valid(d.token) {
-				d.fail("a string that is not UTF-8")
-			}
+			d.checkText()
 			d.comma = true
 			return
 		case '\\':
@@ -76,6 +88,13 @@ func (d *decoder) pieces() {
 		}
 	}
 	d.fail("a string without an end")
+}
+
+// checkText checks the part of token after its last mark.
+func (d *decoder) checkText() {
+	if !utf8.Valid(d.token[d.marked:]) {
+		d.fail("a string that is not UTF-8")
+	}
 }
 
 // verbatim are the bytes that stand for themselves inside a string.
@@ -104,6 +123,12 @@ func (d *decoder) escape(c byte) {
 // unicode appends the character of an escape, or of two that make a surrogate pair. Half a pair stands for U+FFFD, as
 // in Go's encoding/json.
 func (d *decoder) unicode(r rune) {
+	if r == utf8.RuneError {
+		d.checkText()
+		d.token = append(d.token, mark)
+		d.marked = len(d.token)
+		return
+	}
 	for utf16.IsSurrogate(r) && d.err == nil {
 		if d.at == len(d.buf) && !d.fill() || d.buf[d.at] != '\\' {
 			break

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 )
@@ -44,10 +45,11 @@ func (d *decoder) scan(path string, visit func(Entry)) {
 	for d.open('{'); d.field(); {
 		switch string(d.token) {
 		case "Value":
-			d.text()
-			e.Bytes = len(d.token)
+			d.packedText()
+			e.Bytes = len(d.token) + 2*bytes.Count(d.token, []byte{mark})
 		case "PandoValue":
-			e.Bytes = len(d.exact())
+			d.exactValue(0)
+			e.Bytes = len(d.texts)
 		case "Children":
 			if d.null() {
 				break

@@ -3,7 +3,9 @@ package store
 import (
 	"cmp"
 	"errors"
+	"math"
 	"path"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -19,6 +21,9 @@ const defaultHistory = 1000
 type Options struct {
 	// HistorySize is how many events are kept; 0 means 1000.
 	HistorySize int
+	// HistoryBytes bounds the memory of those events. The oldest go first, and the newest always
+	// stays. 0 or less means no bound.
+	HistoryBytes int64
 	// Now only fills the TTL that events show; nil means time.Now. No decision depends on it.
 	Now func() time.Time
 	// OnlyV2 makes Prepare refuse a state with View.V3, for who has no use for half of it.
@@ -40,6 +45,8 @@ type Store struct {
 	spare   []*record // that can be used again, while the log is replayed
 	v3      bool      // a command with OpensV3 was applied
 	shares  []string  // View.Shares
+	// replayedBytes is the memory of the events in pending that were replayed.
+	replayedBytes int64
 	// pendingShare is View.Pending.
 	pendingShare *PendingShare
 	// replaying: nobody will ever see the result of the command at hand.
@@ -56,10 +63,13 @@ type Store struct {
 // New returns a store as a new cluster starts with: index 0, empty directories for the cluster and for the keys.
 func New(o Options) *Store {
 	o.HistorySize = cmp.Or(o.HistorySize, defaultHistory)
+	if o.HistoryBytes <= 0 {
+		o.HistoryBytes = math.MaxInt64
+	}
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	s := &Store{tree: tree.New(), due: ttl.New(), hub: eventhistory.New(o.HistorySize), options: o}
+	s := &Store{tree: tree.New(), due: ttl.New(), hub: eventhistory.NewBounded(o.HistorySize, o.HistoryBytes), options: o}
 	s.tree.PutDir(clusterPrefix, tree.Attr{})
 	s.tree.PutDir(keysPrefix, tree.Attr{})
 	s.Publish(0, 0)
@@ -70,6 +80,7 @@ func New(o Options) *Store {
 // covers the log up to raftIndex. The apply goroutine calls it at the end of each batch, before any proposer is answered.
 func (s *Store) Publish(raftIndex, raftTerm uint64) {
 	v := s.newView(raftIndex, raftTerm)
+	s.detachReplayed()
 	s.hub.Publish(s.pending, func() { s.view.Store(v) })
 	clear(s.pending)
 	s.pending = s.pending[:0]
@@ -134,5 +145,8 @@ func cleanPath(p string) string {
 	if p == "" || p[0] != '/' {
 		p = "/" + p
 	}
-	return path.Clean(p)
+	if clean := path.Clean(p); len(clean) < len(p) {
+		return strings.Clone(clean) // an event must not keep the rest of p alive
+	}
+	return p
 }

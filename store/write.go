@@ -25,7 +25,6 @@ func plausible(expiration int64) int64 {
 func (s *Store) set(path string, c *Command) (*eventhistory.Event, *Error) {
 	old, reached := s.tree.Lookup(path)
 	found := reached == len(path)
-	value := c.Val
 	switch {
 	case !found && (!old.Dir() || c.refreshes()):
 		return nil, missing(path, old, reached, s.index)
@@ -33,15 +32,13 @@ func (s *Store) set(path string, c *Command) (*eventhistory.Event, *Error) {
 		return s.refuse(CodeRootReadOnly, "/")
 	case found && old.Dir():
 		return s.refuse(CodeNotFile, path)
-	case c.refreshes():
-		value = old.Value()
 	}
 	r := s.newRecord(actionSet, path, s.index+1)
 	if found {
 		s.setPrev(r, old)
 	}
-	s.write(r, c.Dir, value, plausible(c.Expiration))
 	r.Refresh = c.refreshes()
+	s.write(r, old, c.Dir, c.Val, plausible(c.Expiration))
 	return s.commit(r, nil), nil
 }
 
@@ -58,7 +55,7 @@ func (s *Store) create(path string, c *Command) (*eventhistory.Event, *Error) {
 		return nil, missing(path, last, reached, s.index)
 	}
 	r := s.newRecord(actionCreate, path, s.index+1)
-	s.write(r, c.Dir, c.Val, plausible(c.Expiration))
+	s.write(r, nil, c.Dir, c.Val, plausible(c.Expiration))
 	return s.commit(r, nil), nil
 }
 
@@ -73,14 +70,20 @@ func (s *Store) post(path string, c *Command) (*eventhistory.Event, *Error) {
 }
 
 // write makes the node of a record in the tree, and fills in the rest of the record. The caller has made sure that no
-// file is in the way.
-func (s *Store) write(r *record, dir bool, value string, expiration int64) {
+// file is in the way. A refresh keeps the value of old. The event shares the tree's copy of a value.
+func (s *Store) write(r *record, old *tree.Node, dir bool, value string, expiration int64) {
 	path := r.Node.Key
 	a := tree.Attr{Created: r.Node.CreatedIndex, Modified: r.Node.ModifiedIndex, Expiration: expiration}
-	if dir {
+	switch {
+	case dir:
 		s.tree.PutDir(path, a)
-	} else {
-		s.tree.PutFile(path, value, a)
+	case r.Refresh:
+		s.tree.PutNode(path, old.WithAttr(a))
+		value = old.Value()
+	default:
+		file := tree.NewFile(path[strings.LastIndexByte(path, '/')+1:], value, a)
+		s.tree.PutNode(path, file)
+		value = file.Value()
 	}
 	s.setDue(path, r.prev.Expiration, expiration)
 	s.setContent(r, dir, value, expiration)
@@ -138,14 +141,10 @@ func (s *Store) compareAndSwap(path string, c *Command) (*eventhistory.Event, *E
 
 // replace gives a file a new value and TTL; createdIndex stays.
 func (s *Store) replace(action, path string, old *tree.Node, c *Command) *eventhistory.Event {
-	value := c.Val
-	if c.refreshes() {
-		value = old.Value()
-	}
 	r := s.newRecord(action, path, old.Created())
 	s.setPrev(r, old)
-	s.write(r, false, value, c.Expiration)
 	r.Refresh = c.refreshes()
+	s.write(r, old, false, c.Val, c.Expiration)
 	return s.commit(r, nil)
 }
 
