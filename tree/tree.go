@@ -112,6 +112,7 @@ func (t *Tree) parent(path string, index uint64, create bool) (dir *Node, name s
 		return t.near, path[last+1:]
 	}
 	dir, t.near = t.ownRoot(), nil
+	clear(t.way) // or a removed directory would stay in memory beyond its end
 	t.way = t.way[:0]
 	at := 0
 	for {
