@@ -187,11 +187,6 @@ func (w *Watcher) each(visit func(*place)) {
 	}
 }
 
-func (w *Watcher) has(t Target) (found bool) {
-	w.each(func(p *place) { found = found || p.path == t.Path && p.recursive == t.Recursive })
-	return found
-}
-
 // reached is the index up to which a parked watcher has been handed all that is for it. ok is false if there is
 // something to look at.
 func (h *Hub) reached(w *Watcher) (index uint64, ok bool) {

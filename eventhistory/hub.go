@@ -127,10 +127,12 @@ func (h *Hub) Watch(targets []Target, stream bool, waitIndex uint64, wake func()
 	w.place = place{path: targets[0].Path, recursive: targets[0].Recursive, watcher: w}
 	if len(targets) > 1 {
 		w.others = make([]place, 0, len(targets)-1)
-	}
-	for _, t := range targets[1:] {
-		if !w.has(t) { // twice in one list, it could not be taken off it
-			w.others = append(w.others, place{path: t.Path, recursive: t.Recursive, watcher: w})
+		seen := map[Target]bool{targets[0]: true}
+		for _, t := range targets[1:] {
+			if !seen[t] { // twice in one list, it could not be taken off it
+				seen[t] = true
+				w.others = append(w.others, place{path: t.Path, recursive: t.Recursive, watcher: w})
+			}
 		}
 	}
 	if wake == nil {
