@@ -10,6 +10,7 @@ import (
 
 	"pando/internal/cluster/peer"
 	"pando/internal/guard/access"
+	"pando/internal/guard/turns"
 	"pando/internal/history/audit"
 	"pando/internal/history/traffic"
 	"pando/internal/host/wait"
@@ -123,6 +124,8 @@ func (cs *Changes) handToLeader(ctx context.Context, leader uint64, c change) er
 		return nil
 	case status == http.StatusMisdirectedRequest, errors.Is(err, transport.ErrNoPeer): // the member list here is behind
 		return errMisdirected
+	case errors.Is(err, turns.ErrBusy):
+		return errTooManyChanges
 	case status == http.StatusPreconditionFailed:
 		return raft.ErrOvertaken
 	case status == http.StatusInternalServerError:

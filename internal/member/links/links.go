@@ -6,6 +6,7 @@
 //	routes.go    where each member is dialled
 //	messages.go  raft's messages and snapshots
 //	port.go      the other calls between members, and the handler of the peer port
+//	lanes.go     how many of those are under way
 package links
 
 import (
