@@ -239,7 +239,7 @@ func (p *parts) buildGuard() {
 	p.budget = budget.New(budget.Options{
 		Process: debug.SetMemoryLimit(-1), // only reads it
 		Memory:  cfg.Limits.ClientMemory, Streams: cfg.Limits.AllStreams, Watchers: cfg.Limits.Watchers,
-		Data: m.Database().Size, Logger: p.log,
+		Data: m.Database().Size, Heap: budget.LiveHeap, Logger: p.log,
 	})
 	m.Metrics.ShowBudget(p.budget)
 	p.clients = traffic.NewTable()

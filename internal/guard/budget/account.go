@@ -76,6 +76,9 @@ func (a *Account) Close() {
 
 func (a *Account) close() {
 	b := a.budget
+	if a.memory.Load() > Free {
+		b.measure()
+	}
 	a.closed = true
 	b.memory -= a.memory.Swap(0)
 	if b.outsized != nil && b.outsized.Account == a {
@@ -86,15 +89,15 @@ func (a *Account) close() {
 
 // Cut closes the connection, and logs why.
 func (a *Account) Cut(why string) {
-	if a.conn == nil {
-		return
+	if a.conn != nil {
+		a.budget.noteCut(why, a.conn.RemoteAddr().String())
+		_ = a.conn.Close() // it may be closed already
 	}
-	b := a.budget
+}
+
+func (b *Budget) noteCut(why, remote string) {
 	b.cut.Add(1)
-	b.cutWarning.Do(func() {
-		b.options.Logger.Warn("disconnected a client: "+why, zap.Stringer("remote", a.conn.RemoteAddr()))
-	})
-	_ = a.conn.Close() // it may be closed already
+	b.cutWarning.Do(func() { b.options.Logger.Warn("disconnected a client: "+why, zap.String("remote", remote)) })
 }
 
 // CutWhen cuts the connection once a condition holds. A goroutine polls it until stop is called.

@@ -35,16 +35,20 @@ type Options struct {
 	Streams  int64 // 0: derived from Process
 	Watchers int64 // 0: any number
 	// Data returns the size in bytes of what clients can list. It must not block.
-	Data   func() int64
+	Data func() int64
+	// Heap returns the bytes that the process has in use, those of clients included.
+	Heap   func() int64
 	Logger *zap.Logger
 }
 
 const (
 	// By default, clients get dataCopies times the size of the data or usualMemory, whichever is
 	// more. They get no more than a quarter of the process's memory, unless that is below minMemory.
+	// They never get more than there is room for.
 	dataCopies  = 4
 	usualMemory = 256 << 20
 	minMemory   = 64 << 20
+	leastRoom   = 10 << 20
 
 	// By default, clients get one stream for each perStream bytes of the process's memory.
 	perStream  = 128 << 10
@@ -63,9 +67,12 @@ type Budget struct {
 	refused, cut      atomic.Int64
 	warnings          map[*Refusal]*rate.Sometimes
 	cutWarning        rate.Sometimes
+	pins              pins
 
 	mu       sync.Mutex // also guards the memory of accounts and holds
 	memory   int64      // held, including the outsized hold
+	heap     int64      // as last measured
+	resident int64      // the part of it that is not charged
 	outsized *Hold      // the one outside the limit, or nil
 	accounts map[*Account]struct{}
 	searched time.Time // for stalled accounts
@@ -79,6 +86,9 @@ func New(o Options) *Budget {
 	o.Logger = cmp.Or(o.Logger, zap.NewNop())
 	if o.Data == nil {
 		o.Data = func() int64 { return 0 }
+	}
+	if o.Heap == nil {
+		o.Heap = func() int64 { return 0 }
 	}
 	b := &Budget{
 		options: o, accounts: map[*Account]struct{}{},
@@ -96,7 +106,7 @@ func (b *Budget) memoryLimit() int64 {
 	if o.Memory > 0 {
 		return o.Memory
 	}
-	return min(max(dataCopies*o.Data(), usualMemory), max(o.Process/4, minMemory))
+	return min(max(dataCopies*o.Data(), usualMemory), max(o.Process/4, minMemory), b.room())
 }
 
 // common is the part of a limit that is not kept for connections that hold little.
@@ -151,6 +161,7 @@ type Usage struct {
 func (b *Budget) Usage() Usage {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.measure()
 	return Usage{
 		Used:    Amounts{b.memory, b.streams.Load(), b.watchers.Load()},
 		Limit:   Amounts{b.memoryLimit(), b.options.Streams, b.options.Watchers},

@@ -24,7 +24,7 @@ func expect(t *testing.T, what string, got, want error) {
 
 func TestDefaults(t *testing.T) {
 	for _, c := range []struct{ process, data, memory, streams int64 }{
-		{40, 0, 64, 1000}, {512, 500, 128, 4096}, {8192, 1, 256, 65536}, {8192, 300, 1200, 65536},
+		{40, 0, 35, 1000}, {128, 0, 64, 1024}, {512, 500, 128, 4096}, {8192, 1, 256, 65536}, {8192, 300, 1200, 65536},
 		{0, 2000, 8000, 200_000},
 	} {
 		b := New(Options{Process: c.process * mib, Data: func() int64 { return c.data * mib }})
@@ -114,4 +114,22 @@ func TestWhoGetsStreams(t *testing.T) {
 			t.Errorf("%d streams, want %d", got, want)
 		}
 	}
+}
+
+func TestHoldsFitBesideTheHeap(t *testing.T) {
+	heap := int64(100 * mib)
+	b := New(Options{Process: 200 * mib, Heap: func() int64 { return heap }})
+	list := client(b)
+	expect(t, "what fits", list.Take(70*mib), nil)
+	heap += 35 * mib // the other half is not allocated yet
+	expect(t, "more than that", list.Take(10*mib), ErrMemory)
+	list.Close()
+	list = client(b)
+	expect(t, "the same again, before a collection", list.Take(70*mib), nil)
+	list.Close()
+	heap = 200 * mib
+	expect(t, "much in a full process", client(b).Take(30*mib), ErrMemory)
+	expect(t, "little in a full process", client(b).Take(10*mib), nil)
+	heap = 10 * mib
+	expect(t, "after a deletion", client(b).Take(140*mib), nil)
 }

@@ -11,6 +11,7 @@
 //   - The last quarter of the memory and of the streams is kept for modest connections, and the last
 //     eighth of the memory for those that hold little.
 //   - One hold at a time may lie outside the limit, so a list larger than the budget is answered.
+//     It has to fit beside what the process holds.
 //   - When memory is short, connections that hold some and have stalled are cut.
 //
 // # Files
@@ -18,4 +19,6 @@
 //	budget.go   the limits, refusals and watches
 //	account.go  a connection: its streams, its progress and its end
 //	hold.go     a request's memory
+//	heap.go     the room that the rest of the process leaves
+//	pin.go      old states that slow readers keep
 package budget

@@ -38,8 +38,11 @@ func (h *Hold) Try(n int64) error {
 	h.used.Store(true)
 	var stalled []*Account
 	b.mu.Lock()
+	if h.memory+n > Free {
+		b.measure()
+	}
 	limit := b.memoryLimit()
-	if b.outsized != h && b.counted()+n > common(limit) {
+	if b.outsized != h && b.counted()+n > common(limit) || b.memory+n > b.room() {
 		stalled = b.closeStalled()
 	}
 	err := h.checkGrowth(n, limit)
@@ -85,7 +88,7 @@ func (h *Hold) checkGrowth(n, limit int64) error {
 		return net.ErrClosed
 	case own <= Free, fits && b.outsized != h:
 		return nil
-	case (b.outsized == nil || b.outsized == h) && own <= common(b.options.Process):
+	case (b.outsized == nil || b.outsized == h) && own <= common(b.options.Process) && b.memory+n <= b.room():
 		b.outsized = h
 		return nil
 	}
@@ -114,7 +117,18 @@ func (h *Hold) Give(n int64) {
 	}
 	h.Account.budget.mu.Lock()
 	defer h.Account.budget.mu.Unlock()
+	if h.memory > Free {
+		h.Account.budget.measure()
+	}
 	h.add(-min(n, h.memory)) // Close may have come first
+}
+
+// Keep returns all but n bytes.
+func (h *Hold) Keep(n int64) {
+	h.Account.budget.mu.Lock()
+	excess := h.memory - n
+	h.Account.budget.mu.Unlock()
+	h.Give(max(excess, 0))
 }
 
 // Close returns all that was taken. The hold can take no more.
