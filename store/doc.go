@@ -21,6 +21,8 @@
 //	store.go     Publish shows a batch to readers, Notify tells the watchers
 //	view.go      View, the state that readers see
 //	replay.go    Replay is Apply for entries whose results nobody waits for
+//	abridge.go   a store that keeps digests in place of values, for replays of the past
+//	replaced.go  how much memory an old View may keep
 //
 // members.go applies membership changes, which it writes into the tree as etcd does, and cluster.go reads
 // them back. level.go says by which rules the members apply entries, and etcd3.go where etcd 3 differs.

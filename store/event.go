@@ -58,6 +58,7 @@ func (s *Store) setPrev(r *record, n *tree.Node) {
 	if n.Dir() {
 		r.prev.Dir = true
 	} else {
+		s.noteReplaced(n)
 		r.prevValue = n.Value()
 		r.prev.Value = &r.prevValue
 	}
@@ -90,10 +91,14 @@ func RemainingTTL(expiration int64, now time.Time) int64 {
 // nil if there is none.
 func (s *Store) commit(r *record, removed *tree.Node) *eventhistory.Event {
 	s.index++
+	s.replaced += int64(len(r.Node.Key)) * replacedPath
 	if s.witness != nil {
 		s.witness(&r.Event)
 	}
 	change := eventhistory.Change{Event: &r.Event}
+	if removed != nil && removed.Dir() {
+		s.noteReplaced(removed)
+	}
 	if removed != nil && removed.Dir() && !s.replaying {
 		change.Removed = subtree{removed}
 	}

@@ -40,6 +40,7 @@ func (r *restored) prepare() {
 // caller calls Publish with the right one and then Notify, which tells the watchers. Only the apply goroutine calls it,
 // between batches.
 func (s *Store) install(r restored) {
+	s.noteReplaced(s.View().root)
 	s.tree, s.due = r.tree, r.due
 	s.index, s.v3, s.shares, s.pendingShare = r.index, r.v3, r.shares, r.pendingShare
 	s.pending, s.records, s.replayedBytes = nil, nil, 0

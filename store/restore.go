@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 
-	"pando/eventhistory"
 	"pando/tree"
 )
 
@@ -28,7 +27,7 @@ func (s *Store) Restore(r io.Reader) error {
 // The history is the exception: its oldest events give way to those that are read, if both together
 // are above Options.HistoryBytes.
 func (s *Store) Prepare(r io.Reader) (install func(), err error) {
-	state, err := decodeImage(r, s.hub)
+	state, err := s.decodeImage(r)
 	if err != nil {
 		return nil, fmt.Errorf("store snapshot: %w", err)
 	}
@@ -39,8 +38,9 @@ func (s *Store) Prepare(r io.Reader) (install func(), err error) {
 	return func() { s.install(state) }, nil
 }
 
-func decodeImage(r io.Reader, hub *eventhistory.Hub) (restored, error) {
+func (s *Store) decodeImage(r io.Reader) (restored, error) {
 	d := newDecoder(r)
+	d.abridge = s.abridge
 	var state restored
 	version := uint64(0)
 	for d.open('{'); d.field(); {
@@ -48,7 +48,11 @@ func decodeImage(r io.Reader, hub *eventhistory.Hub) (restored, error) {
 		case "Root":
 			state.root = d.node(0)
 		case "WatcherHub":
-			state.events = hub.Collect(d.history(state.root))
+			if d.abridge == nil {
+				state.events = s.hub.Collect(d.history(state.root))
+			} else {
+				d.skip()
+			}
 		case "CurrentIndex":
 			state.index = d.uint()
 		case "Stats":
@@ -144,7 +148,7 @@ func (d *decoder) children(parent *tree.Draft) {
 	for d.open('{'); d.field(); {
 		d.checkName(d.token)
 		d.texts = append(d.texts[:at], d.token...)
-		if child := d.node(at); d.err == nil {
+		if child := d.child(at); d.err == nil {
 			parent.Add(child)
 		}
 	}

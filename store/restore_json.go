@@ -39,6 +39,9 @@ type decoder struct {
 	texts []byte
 	// expiring says that a node has a TTL.
 	expiring bool
+	// abridge is that of the store, or nil. With it, path leads to the node at hand.
+	abridge func(path, value string) string
+	path    []byte
 }
 
 func newDecoder(from io.Reader) *decoder {

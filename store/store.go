@@ -51,7 +51,9 @@ type Store struct {
 	pendingShare *PendingShare
 	// replaying: nobody will ever see the result of the command at hand.
 	replaying bool
-	witness   func(*eventhistory.Event) // see Witness; may be nil
+	witness   func(*eventhistory.Event)       // see Witness; may be nil
+	abridge   func(path, value string) string // see Abridge; may be nil
+	replaced  int64                           // View.Replaced
 
 	// Safe for all.
 	hub     *eventhistory.Hub

@@ -73,6 +73,7 @@ func (s *Store) post(path string, c *Command) (*eventhistory.Event, *Error) {
 // file is in the way. A refresh keeps the value of old. The event shares the tree's copy of a value.
 func (s *Store) write(r *record, old *tree.Node, dir bool, value string, expiration int64) {
 	path := r.Node.Key
+	value = s.stored(path, value)
 	a := tree.Attr{Created: r.Node.CreatedIndex, Modified: r.Node.ModifiedIndex, Expiration: expiration}
 	switch {
 	case dir:
@@ -157,7 +158,7 @@ func (s *Store) compare(path string, c *Command) (*tree.Node, *Error) {
 	if n.Dir() {
 		return nil, NewError(CodeNotFile, path, s.index)
 	}
-	value := c.PrevValue == "" || c.PrevValue == n.Value()
+	value := c.PrevValue == "" || s.stored(path, c.PrevValue) == n.Value()
 	index := c.PrevIndex == 0 || c.PrevIndex == n.Modified()
 	switch {
 	case value && index:
