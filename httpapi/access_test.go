@@ -70,6 +70,9 @@ func TestEveryRouteHasItsGuard(t *testing.T) {
 	for _, p := range []access.Passwords{{}, {V2: true}, {V3: true}, {V2: true, V3: true}} {
 		g := withAllRoutes(t, p)
 		for _, route := range g.handler.(*handler).router.(chi.Routes).Routes() {
+			if row := access.RouteOf(route.Pattern); row.Read.Cost == 0 || row.Change.Cost == 0 {
+				t.Errorf("%s has no cost", route.Pattern)
+			}
 			path := strings.Replace(route.Pattern, "*", "x", 1)
 			for _, method := range []string{"GET", "HEAD", "PUT", "POST", "DELETE"} {
 				for _, login := range []string{"", "u:upw", "u:v3", "root:rpw", "root:v3"} {
@@ -83,10 +86,15 @@ func TestEveryRouteHasItsGuard(t *testing.T) {
 	}
 }
 
-func TestRouteWithoutAClassIsRefused(t *testing.T) {
+func TestRouteWithoutAClassOrCostIsRefused(t *testing.T) {
 	h, w := newRig(t, Options{}).handler.(*handler), newRecorder()
 	h.guarded(access.RouteOf("/new"), http.NotFound, nil)(w, httptest.NewRequest("GET", "/new", nil))
 	if w.Code != 401 {
+		t.Error(w.Code)
+	}
+	w = newRecorder()
+	h.guarded(access.Route{Read: access.Rule{Class: access.Public}}, http.NotFound, nil)(w, httptest.NewRequest("GET", "/new", nil))
+	if w.Code != 503 {
 		t.Error(w.Code)
 	}
 }

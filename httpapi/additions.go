@@ -71,6 +71,8 @@ func additionsOf(r *http.Request, c *store.Command) (*additions, *store.Error) {
 	}
 	if a != nil && !c.Wait {
 		a.only = nil
+	} else if a != nil {
+		a.only = distinct(a.only)
 	}
 	for _, t := range a.targets() {
 		if !withinPath(t.Path, c.Path) {
@@ -78,6 +80,14 @@ func additionsOf(r *http.Request, c *store.Command) (*additions, *store.Error) {
 		}
 	}
 	return a, nil
+}
+
+func distinct(targets []eventhistory.Target) []eventhistory.Target {
+	seen := map[eventhistory.Target]bool{}
+	return slices.DeleteFunc(targets, func(t eventhistory.Target) (again bool) {
+		again, seen[t] = seen[t], true
+		return again
+	})
 }
 
 func (a *additions) targets() []eventhistory.Target {
@@ -157,9 +167,7 @@ func (a *additions) addTarget(value string) bool {
 		return false
 	}
 	t := eventhistory.Target{Path: path.Join(keysPrefix, value), Recursive: strings.HasSuffix(value, "/")}
-	if !slices.Contains(a.only, t) {
-		a.only = append(a.only, t)
-	}
+	a.only = append(a.only, t)
 	return true
 }
 

@@ -62,10 +62,7 @@ func (h *handler) recordRefusal(r *http.Request, client *traffic.Client, c *stor
 
 // serveTop lists the busiest clients of all members.
 func (h *handler) serveTop(w http.ResponseWriter, r *http.Request) error {
-	loads, gaps, err := h.Cluster.Top(r.Context())
-	if err != nil {
-		return &Failure{Status: http.StatusServiceUnavailable, Cause: causeTooMany}
-	}
+	loads, gaps := h.Cluster.Top(r.Context())
 	w.Header()["Content-Type"] = typeJSON
 	text := audit.AppendJSON([]byte(`{"clients":`), loads)
 	_, _ = w.Write(append(appendGaps(text, gaps), "}\n"...)) // a client that has gone needs nothing
@@ -97,9 +94,6 @@ func (h *handler) serveHistory(w http.ResponseWriter, r *http.Request) error {
 	list := &lineList{out: &paced{w, http.NewResponseController(w)}, last: last, text: []byte(`{"records":[`)}
 	w.Header()["Content-Type"] = typeJSON
 	more, err := h.Cluster.History(r.Context(), query, list.add)
-	if errors.Is(err, audit.ErrBusy) {
-		return &Failure{Status: http.StatusServiceUnavailable, Cause: causeTooMany}
-	}
 	if err != nil || list.end(append(gaps, more...)) != nil {
 		panic(http.ErrAbortHandler) // it must not look whole
 	}

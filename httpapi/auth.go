@@ -97,7 +97,14 @@ func only(methods ...string) precheck {
 	}
 }
 
-// guarded calls f for the clients that the class of a route admits.
+func ruleOf(route access.Route, r *http.Request) access.Rule {
+	if isRead(r) {
+		return route.Read
+	}
+	return route.Change
+}
+
+// guarded calls f for the clients that the class of a route admits, as its cost allows.
 func (h *handler) guarded(route access.Route, f http.HandlerFunc, checks []precheck) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if !h.Guard.Serves(h.server.View(), route.Served) {
@@ -110,7 +117,7 @@ func (h *handler) guarded(route access.Route, f http.HandlerFunc, checks []prech
 			}
 		}
 		at, user, err := h.authorizeRoute(w, r, route)
-		if err == nil && route.Change == access.Users && !isRead(r) {
+		if err == nil && route.Change.Class == access.Users && !isRead(r) {
 			h.catchUpWithRecords(r)
 			at, user, err = h.authorizeRoute(w, r, route) // by what is known now
 		}
@@ -120,14 +127,14 @@ func (h *handler) guarded(route access.Route, f http.HandlerFunc, checks []prech
 			return
 		}
 		if at == 0 || isRead(r) {
-			f(w, r)
+			h.inTurn(w, r, route, user, f)
 			return
 		}
 		ctx := traffic.WithClient(r.Context(), h.count(r, user))
-		f(w, r.WithContext(&access.Admission{Context: ctx, At: at, Decide: func() error {
+		h.inTurn(w, r.WithContext(&access.Admission{Context: ctx, At: at, Decide: func() error {
 			_, _, err := h.authorizeRoute(w, r, route)
 			return err
-		}}))
+		}}), route, user, f)
 	}
 }
 
@@ -135,10 +142,7 @@ func (h *handler) guarded(route access.Route, f http.HandlerFunc, checks []prech
 // asked, and the user whose password it has checked. It leaves the class Keys to the handler, which
 // knows the key.
 func (h *handler) authorizeRoute(w http.ResponseWriter, r *http.Request, route access.Route) (at uint64, user string, err error) {
-	class := route.Change
-	if isRead(r) {
-		class = route.Read
-	}
+	class := ruleOf(route, r).Class
 	if class == access.Public || class == access.Keys {
 		return 0, "", nil
 	}

@@ -12,11 +12,7 @@ import (
 	"pando/internal/guard/access"
 )
 
-const (
-	snapshotRoute = "/v2/snapshot"
-	// maxBackups is how many snapshots are sent at the same time: each keeps an old state of the tree in memory.
-	maxBackups = 2
-)
+const snapshotRoute = "/v2/snapshot"
 
 // Backup is a consistent state of everything, on its way to a client as the bytes of a .snap file.
 type Backup interface {
@@ -37,10 +33,7 @@ func (h *handler) serveSnapshot(w http.ResponseWriter, r *http.Request) error {
 			"--remote-backups opens it to everybody who can reach this port")
 		return nil
 	}
-	if !h.backups.take(1) {
-		return &Failure{Status: http.StatusServiceUnavailable, Cause: causeTooMany}
-	}
-	defer h.backups.give(1)
+	v := h.server.View()
 	b, err := h.Backup()
 	if err != nil {
 		return err
@@ -66,6 +59,8 @@ func (h *handler) serveSnapshot(w http.ResponseWriter, r *http.Request) error {
 	if b, ok := b.(interface{ Outgrown() bool }); ok { // it keeps the v3 database from reusing space
 		defer h.Budget.Account(r.Context()).CutWhen("it reads a backup too slowly", b.Outgrown)()
 	}
+	w, release := h.pin(w, r, v, "/", b.Size())
+	defer release()
 	if _, err := b.WriteTo(&paced{w, http.NewResponseController(w)}); err != nil {
 		h.Logger.Info("a client did not read the whole snapshot", zap.String("remote", r.RemoteAddr), zap.Error(err))
 		panic(http.ErrAbortHandler) // it must not look whole

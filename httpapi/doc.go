@@ -11,9 +11,11 @@
 //	form.go      finds the parameters in it, in whatever form a client sends them
 //	request.go   makes a store.Command of method, key, query and form (params.go), or an error
 //	auth.go      asks package access whether the client may do that, on all routes
+//	costs.go     waits for a place, if the cost of the route needs one
 //	lastlogin.go remembers the login that a connection repeats
 //	write.go     a write: through the log, and back with its event; held.go does so without a goroutine
 //	read.go      a read: a key or a listing of a View, written in bounded memory (encode.go, encoder.go)
+//	pinned.go    ends the answers of slow readers that keep too much of old Views
 //	find.go      a search for keys by a part of their name
 //	past.go      a read of an earlier state
 //	watch.go     a watch: waits for events, without a goroutine if package front serves the request

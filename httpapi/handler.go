@@ -22,7 +22,6 @@ type handler struct {
 	router       http.Handler
 	clusterID    []string // the header's value
 	bodies       allowance
-	backups      allowance
 	slow         *slowlog.Log
 	keysAnswered func(method string, status int, took time.Duration)
 }
@@ -104,7 +103,7 @@ func (h *handler) reportRoutes(handle register) {
 	}
 }
 
-// routes registers every route behind the check of its class, which package access declares.
+// routes registers every route behind the check of its class and cost, which package access declares.
 func (h *handler) routes() http.Handler {
 	mux := chi.NewMux()
 	unobserved := func(path string, f http.HandlerFunc) { mux.HandleFunc(path, h.guarded(access.RouteOf(path), f, nil)) }

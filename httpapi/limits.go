@@ -97,7 +97,7 @@ func overBudget(w http.ResponseWriter, r *budget.Refusal, cause string) error {
 	return &Failure{Status: http.StatusServiceUnavailable, Cause: cause}
 }
 
-// allowance is an amount of bytes, or of backups, that requests take from and give back to. Any
+// allowance is an amount of bytes that requests take from and give back to. Any
 // goroutine may use it.
 type allowance struct {
 	limit int64

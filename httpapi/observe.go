@@ -77,6 +77,14 @@ type progress struct {
 	sent     int64 // bytes of the answer
 }
 
+// user is the name that the client has proved, if any.
+func (p *progress) user() string {
+	if p.client == nil {
+		return ""
+	}
+	return p.client.User
+}
+
 // observe reports an answered request to the observer, and to the log if it was slow.
 func (h *handler) observe(r *http.Request, p *progress, quorum bool) {
 	p.client.Transferred(requestBytes(r) + int(p.sent))

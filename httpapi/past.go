@@ -11,6 +11,7 @@ import (
 	"path"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"pando/internal/guard/access"
@@ -117,16 +118,14 @@ func (h *handler) serveMoment(w http.ResponseWriter, r *http.Request) {
 
 // servePastKeys answers a GET of the keys API from an earlier state.
 func (h *handler) servePastKeys(w http.ResponseWriter, r *http.Request) {
-	hold := budget.Hold{Account: h.Budget.Account(r.Context())}
-	defer hold.Close()
 	r = r.Clone(r.Context()) // roles are matched against the path
 	r.URL.Path = keysRoute + strings.TrimPrefix(r.URL.Path, pastKeysRoute)
-	if err := h.readPast(w, r, &hold); err != nil {
+	if err := h.readPast(w, r); err != nil {
 		h.fail(w, r, h.pastFailure(w, err))
 	}
 }
 
-func (h *handler) readPast(w http.ResponseWriter, r *http.Request, hold *budget.Hold) error {
+func (h *handler) readPast(w http.ResponseWriter, r *http.Request) error {
 	key, _ := keyFromPath(r.URL.Path)
 	c, refused := parse(r.Method, key, r.URL.RawQuery, &form{}, h.Now())
 	if refused != nil {
@@ -140,46 +139,97 @@ func (h *handler) readPast(w http.ResponseWriter, r *http.Request, hold *budget.
 		return store.NewError(store.CodeInvalidField, "the past cannot be watched", 0)
 	}
 	m, err := momentOf(r.URL.Query(), h.Now())
+	var p progress
 	if err == nil {
-		_, err = h.authorizeAndCount(w, r, &c, a, new(progress))
+		_, err = h.authorizeAndCount(w, r, &c, a, &p)
 	}
 	if err != nil {
 		return err
 	}
-	state, err := h.stateAt(r.Context(), m, c.Quorum, hold)
-	if err == nil {
-		err = h.authorizePast(r, &c, a, state.View)
-	}
+	present, err := h.resolve(r, &m, c.Quorum, p.user())
 	if err != nil {
 		return err
 	}
-	return h.writePast(w, r, &c, cmp.Or(a, &additions{}), state)
+	if present == nil {
+		return h.readReplayed(w, r, &c, a, m, p.user())
+	}
+	if _, missing := present.Lookup(c.Path); missing == nil {
+		long, end, err := h.beginLong(w, r, &c, a, present, p.user())
+		if err != nil {
+			return err
+		}
+		defer end()
+		w = long
+	}
+	return h.writePast(w, r, &c, a, h.Past.Present(present))
 }
 
-// stateAt finds the state at a moment. A member that is behind catches up first.
-func (h *handler) stateAt(ctx context.Context, m moment, quorum bool, hold *budget.Hold) (*past.State, error) {
+// resolve turns a time into an index. It returns a View if the moment is the present. A member that
+// is behind catches up first.
+func (h *handler) resolve(r *http.Request, m *moment, quorum bool, user string) (*store.View, error) {
 	if !m.time.IsZero() {
-		then, err := h.Past.When(ctx, m.time)
+		then, err := h.when(r, m.time, user)
 		if err != nil {
 			return nil, err
 		}
 		m.index = &then.Index
 	}
 	if quorum || m.revision != nil || m.index != nil && *m.index > h.server.View().Index {
-		if err := h.server.ReadBarrier(ctx); err != nil {
+		if err := h.server.ReadBarrier(r.Context()); err != nil {
 			return nil, err
 		}
 	}
 	switch v := h.server.View(); {
 	case m.revision != nil:
-		return h.Past.AtRevision(ctx, hold, *m.revision)
 	case m.index == nil || *m.index == v.Index:
-		return h.Past.Present(v), nil
+		return v, nil
 	case *m.index > v.Index:
 		cause := fmt.Sprintf("index %d is in the future: the cluster is at %d", *m.index, v.Index)
 		return nil, store.NewError(store.CodeInvalidField, cause, v.Index)
 	}
-	return h.Past.AtIndex(ctx, hold, *m.index)
+	return nil, nil
+}
+
+func (h *handler) when(r *http.Request, at time.Time, user string) (past.Moment, error) {
+	leave, err := h.enter(r, access.Moment, user)
+	if err != nil {
+		return past.Moment{}, err
+	}
+	defer leave()
+	return h.Past.When(r.Context(), at)
+}
+
+// readReplayed answers from a replay. Once the answer begins, the request has no place any more, and
+// is charged only for the node that it shows.
+func (h *handler) readReplayed(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, m moment, user string) error {
+	leave, err := h.enter(r, access.Replay, user)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	account := h.Budget.Account(r.Context())
+	hold := &budget.Hold{Account: account}
+	defer hold.Close()
+	var state *past.State
+	if scope := (past.Scope{Key: clientKey(c.Path), Recursive: c.Recursive}); m.revision != nil {
+		state, err = h.Past.AtRevision(r.Context(), hold, scope, *m.revision)
+	} else {
+		state, err = h.Past.AtIndex(r.Context(), hold, scope, *m.index)
+	}
+	if err != nil {
+		return err
+	}
+	var shown int64
+	if n, missing := state.View.Lookup(c.Path); missing == nil {
+		shown = memoryOf(n)
+	}
+	begin := sync.OnceFunc(func() {
+		hold.Keep(shown)
+		leave()
+	})
+	account.Await(shown)
+	defer account.Await(-shown)
+	return h.writePast(leavingWriter{chargedWriter{w, account}, begin}, r, c, a, state)
 }
 
 // authorizePast decides once more, by today's rights: they may have changed during the replay. What
@@ -223,6 +273,10 @@ func (h *handler) factsOf(ctx context.Context, s *past.State, c *store.Command, 
 
 // writePast answers as read does, and adds the facts. They count for a missing key, too.
 func (h *handler) writePast(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, s *past.State) error {
+	if err := h.authorizePast(r, c, a, s.View); err != nil {
+		return err
+	}
+	a = cmp.Or(a, &additions{})
 	facts, err := h.factsOf(r.Context(), s, c, a)
 	if err != nil {
 		return err
@@ -272,8 +326,6 @@ func (h *handler) pastFailure(w http.ResponseWriter, err error) error {
 		return store.NewError(store.CodeIndexCleared, cause, beyond.Oldest.Index)
 	case errors.As(err, &refusal):
 		return overBudget(w, refusal, refusal.Error())
-	case errors.Is(err, past.ErrBusy):
-		return &Failure{Status: http.StatusServiceUnavailable, Cause: "etcdserver: " + err.Error()}
 	}
 	return err
 }

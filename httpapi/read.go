@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strings"
 
+	"pando/internal/guard/access"
 	"pando/store"
 )
 
@@ -20,6 +21,14 @@ func (h *handler) read(w http.ResponseWriter, r *http.Request, c *store.Command,
 		p.status = http.StatusNotModified
 		w.WriteHeader(p.status)
 		return nil
+	}
+	if memoryOf(n) > chunkSize {
+		long, end, err := h.beginLong(w, r, c, a, v, p.user())
+		if err != nil {
+			return err
+		}
+		defer end()
+		w = long
 	}
 	enc := newEncoder(w)
 	defer enc.free()
@@ -40,6 +49,24 @@ func (h *handler) read(w http.ResponseWriter, r *http.Request, c *store.Command,
 	enc.end()
 	p.status, p.sent = enc.status, enc.sent
 	return nil
+}
+
+// beginLong returns the writer for a read of a large node of the member's own tree.
+func (h *handler) beginLong(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, v *store.View, user string) (_ http.ResponseWriter, end func(), err error) {
+	n, _ := v.Lookup(c.Path)
+	w, release := h.pin(w, r, v, c.Path, memoryOf(n))
+	if !searches(c, a, n) {
+		return w, release, nil
+	}
+	leave, err := h.enter(r, access.Search, user)
+	if err != nil {
+		release()
+		return nil, nil, err
+	}
+	return leavingWriter{w, leave}, func() {
+		leave()
+		release()
+	}, nil
 }
 
 // unchanged sets the tag of a key, which is its modified index, and reports whether the client has

@@ -79,6 +79,11 @@ func (h *handler) answerSelf(w http.ResponseWriter, r *http.Request, p *progress
 		a = &additions{}
 	}
 	a.hidden, a.only, a.self = false, nil, who
+	if !c.Wait && (asText || name == "") {
+		pinned, release := h.pin(w, r, v, "/", memoryOf(v.Root()))
+		defer release()
+		w = pinned
+	}
 	switch {
 	case c.Wait:
 		a.only = who.targets(name, below, c.Recursive)
@@ -245,7 +250,8 @@ func (h *handler) tellSelf(w http.ResponseWriter, v *store.View, who *self, name
 	enc := newEncoder(w)
 	defer enc.free()
 	for i, name := range names {
-		enc.lines(nodes[i], "/"+name)
+		enc.path = append(enc.path[:0], "/"+name...)
+		enc.lines(nodes[i])
 	}
 	enc.end()
 	return nil
@@ -254,15 +260,18 @@ func (h *handler) tellSelf(w http.ResponseWriter, v *store.View, who *self, name
 // oneLine keeps a value within its line.
 var oneLine = strings.NewReplacer("\\", `\\`, "\n", `\n`, "\t", `\t`)
 
-func (e *encoder) lines(n *store.Node, key string) {
+// lines appends the files at and below a node, whose key is in e.path without escapes.
+func (e *encoder) lines(n *store.Node) {
+	above := len(e.path)
 	if !n.Dir() {
-		e.raw(key + "\t" + oneLine.Replace(n.Value()) + "\n")
+		e.raw(string(e.path) + "\t" + oneLine.Replace(n.Value()) + "\n")
 		e.spill()
 		return
 	}
 	for child := range n.Children() {
 		if !child.Hidden() && e.err == nil {
-			e.lines(child, key+"/"+child.Name())
+			e.path = append(append(e.path[:above], '/'), child.Name()...)
+			e.lines(child)
 		}
 	}
 }

@@ -170,7 +170,6 @@ func New(s Server, o Options) http.Handler {
 		cors:         newCORS(o.CORS),
 		clusterID:    []string{hexID(s.ClusterID())},
 		bodies:       allowance{limit: min(bodyBudget, memory.OfProcess().Bodies())},
-		backups:      allowance{limit: maxBackups},
 		keysAnswered: o.Observer.Route("keys"),
 	}
 	s.View().CountAuthLookup() // as the reference's API does when it begins

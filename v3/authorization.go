@@ -33,6 +33,11 @@ func (a *authorizer) authorizeUnary(ctx context.Context, request any, info *grpc
 		if err != nil {
 			return err
 		}
+		leave, err := a.enter(ctx, info.FullMethod)
+		if err != nil {
+			return err
+		}
+		defer leave()
 		answer, err = method(admission, request)
 		if login, ok := request.(*pb.AuthenticateRequest); ok && errors.Is(err, rpctypes.ErrGRPCAuthNotEnabled) {
 			answer, err = a.loginRootV2(ctx, login)
@@ -52,6 +57,11 @@ func (a *authorizer) authorizeStream(server any, stream grpc.ServerStream, info 
 		admission, err := a.admission(ctx, info.FullMethod, nil)
 		if err != nil {
 			return err
+		}
+		if !access.CostOf(info.FullMethod).Free() {
+			placed := &placedStream{ServerStream: stream, enter: func() (func(), error) { return a.enter(ctx, info.FullMethod) }}
+			defer placed.close()
+			stream = placed
 		}
 		return method(server, authorizedStream{streamWith{stream, admission.Context}, a, admission})
 	})

@@ -45,6 +45,7 @@
 //	audit.go          who calls, and who is refused
 //	errors.go         errors as clients know them
 //	authorization.go  the check of each call against its class in package access
+//	costs.go          the wait for a place that its cost needs
 //	codec.go          gRPC's messages, and what keeps every entry readable
 //	released.go       the released names of package v3db
 package v3

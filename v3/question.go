@@ -61,8 +61,8 @@ const (
 	primaryTimeout = 5 * time.Second
 )
 
-// maxQuestions bounds the questions about single leases that a member has under way. Each takes one
-// of the few connections that the leader's peer port accepts.
+// maxQuestions bounds the questions about single leases that a member has under way. So a batch of
+// renewals, which takes the same route, never waits behind more.
 const maxQuestions = 8
 
 // askPrimary asks the leader, 0 if there is none. A question without an answer counts as one to a

@@ -93,8 +93,10 @@ func (p *Ports) ServeClients(api http.Handler, rpc RPC, writes Batcher, b *budge
 }
 
 // lastsLong recognizes what lasts as long as asked for: profiles, backups, and watches of the v3 API.
+// It includes what asks other members, because only net/http tells a handler that its client has left.
 func lastsLong(path string) bool {
-	return strings.HasPrefix(path, "/debug/") || path == "/v2/snapshot" || httpapi.IsPast(path) || v3.InJSON(path)
+	return strings.HasPrefix(path, "/debug/") || path == "/v2/snapshot" || path == "/v2/history" ||
+		path == "/v2/top" || path == "/v2/migration" || httpapi.IsPast(path) || v3.InJSON(path)
 }
 
 // withV3 adds to api what HTTP clients have of the v3 API: JSON, and gRPC over TLS.

@@ -45,10 +45,10 @@ var mayImport = map[string][]string{
 	"fsys/fsystest": {"fsys"},
 	"httpapi": {
 		"auth", "etcdversion", "eventhistory", "internal/cluster/compat", "internal/cluster/peer",
-		"internal/guard/access", "internal/guard/budget", "internal/history/audit",
-		"internal/history/past", "internal/history/tracing", "internal/history/traffic",
-		"internal/host/duration", "internal/host/memory", "internal/member/outcome", "jsonstring",
-		"peerstats", "share", "slowlog", "store", "urls",
+		"internal/guard/access", "internal/guard/budget", "internal/guard/turns",
+		"internal/history/audit", "internal/history/past", "internal/history/tracing",
+		"internal/history/traffic", "internal/host/duration", "internal/host/memory",
+		"internal/member/outcome", "jsonstring", "peerstats", "share", "slowlog", "store", "urls",
 	},
 	"internal/cli/etcdctl3": {"backup"},
 	"internal/cli/keyfile":  {"internal/host/duration"},
@@ -100,13 +100,14 @@ var mayImport = map[string][]string{
 		"internal/member/v3gate", "metrics", "peerstats", "raft", "store",
 	},
 	"internal/cluster/voters": {},
-	"internal/guard/access":   {"auth", "internal/cluster/compat", "store"},
+	"internal/guard/access":   {"auth", "internal/cluster/compat", "internal/guard/turns", "store"},
 	"internal/guard/budget":   {"internal/host/wait"},
 	"internal/guard/quota":    {"internal/host/memory", "store", "tree"},
 	"internal/guard/rpcmeter": {"internal/guard/budget", "internal/host/wait"},
 	"internal/guard/takeover": {
 		"config", "internal/cluster/compat", "internal/guard/access", "internal/host/wait", "store",
 	},
+	"internal/guard/turns": {},
 	"internal/history/audit": {
 		"fsys", "internal/cluster/peer", "internal/history/traffic", "internal/host/room",
 		"internal/host/wait", "store",
@@ -140,9 +141,9 @@ var mayImport = map[string][]string{
 	},
 	"internal/member/changes": {
 		"config", "internal/cluster/compat", "internal/cluster/peer", "internal/cluster/voters",
-		"internal/guard/access", "internal/history/audit", "internal/history/traffic", "internal/host",
-		"internal/host/wait", "internal/member", "internal/member/outcome", "raft", "raft/transport",
-		"store",
+		"internal/guard/access", "internal/guard/turns", "internal/history/audit",
+		"internal/history/traffic", "internal/host", "internal/host/wait", "internal/member",
+		"internal/member/outcome", "raft", "raft/transport", "store",
 	},
 	"internal/member/housekeeping": {
 		"internal/cluster/compat", "internal/history/traffic", "internal/host", "internal/host/wait",
@@ -150,8 +151,8 @@ var mayImport = map[string][]string{
 	},
 	"internal/member/links": {
 		"internal/cluster/address", "internal/cluster/compat", "internal/cluster/founding",
-		"internal/cluster/peer", "internal/host/wait", "internal/member", "peerstats", "raft",
-		"raft/transport", "snapshot", "store", "tlsconfig",
+		"internal/cluster/peer", "internal/guard/turns", "internal/host/wait", "internal/member",
+		"peerstats", "raft", "raft/transport", "snapshot", "store", "tlsconfig",
 	},
 	"internal/member/machine": {
 		"eventhistory", "internal/cluster/compat", "internal/history/audit", "internal/history/traffic",
@@ -227,9 +228,9 @@ var mayImport = map[string][]string{
 	"urls": {},
 	"v3": {
 		"auth", "internal/cluster/compat", "internal/guard/access", "internal/guard/budget",
-		"internal/guard/rpcmeter", "internal/history/audit", "internal/history/tracing",
-		"internal/history/traffic", "internal/host/wait", "internal/member/outcome", "internal/v3db",
-		"share", "slowlog", "store", "urls",
+		"internal/guard/rpcmeter", "internal/guard/turns", "internal/history/audit",
+		"internal/history/tracing", "internal/history/traffic", "internal/host/wait",
+		"internal/member/outcome", "internal/v3db", "share", "slowlog", "store", "urls",
 	},
 }
 

@@ -1,15 +1,23 @@
 package access
 
 import (
+	"maps"
+	"slices"
 	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// Route says who may use an HTTP route.
+// Rule says who may make a request, and what it may take.
+type Rule struct {
+	Class Class
+	Cost  Cost
+}
+
+// Route has the rules of an HTTP route.
 type Route struct {
-	Read   Class // of GET and HEAD
-	Change Class // of all other methods
+	Read   Rule // of GET and HEAD
+	Change Rule // of all other methods
 	Served Served
 }
 
@@ -28,40 +36,43 @@ const (
 // RouteOf returns the row of a router's pattern. "/a/*" has the row of "/a".
 func RouteOf(pattern string) Route { return routes[strings.TrimSuffix(pattern, "/*")] }
 
+// Patterns lists the routes.
+func Patterns() []string { return slices.Sorted(maps.Keys(routes)) }
+
 var routes = map[string]Route{
-	"/v2/keys":         {Keys, Keys, WithV2},
-	"/v2/self":         {Keys, Keys, WithV2},
-	"/v2/past/keys":    {Keys, Keys, WithV2},
-	"/v2/machines":     {Public, Public, WithV2},
-	"/v2/stats/self":   {Public, Public, WithV2},
-	"/v2/stats/leader": {Public, Public, WithV2},
-	"/v2/stats/store":  {Public, Public, WithV2},
+	"/v2/keys":         {Rule{Keys, Search}, Rule{Keys, Logged}, WithV2},
+	"/v2/self":         {Rule{Keys, Search}, Rule{Keys, Cheap}, WithV2},
+	"/v2/past/keys":    {Rule{Keys, Replay}, Rule{Keys, Cheap}, WithV2},
+	"/v2/machines":     {Rule{Public, Cheap}, Rule{Public, Cheap}, WithV2},
+	"/v2/stats/self":   {Rule{Public, Cheap}, Rule{Public, Cheap}, WithV2},
+	"/v2/stats/leader": {Rule{Public, Cheap}, Rule{Public, Cheap}, WithV2},
+	"/v2/stats/store":  {Rule{Public, Cheap}, Rule{Public, Cheap}, WithV2},
 
-	"/v2/auth/enable": {Public, Users, WithV2Users},
-	"/v2/auth/users":  {Users, Users, WithV2Users},
-	"/v2/auth/roles":  {Users, Users, WithV2Users},
+	"/v2/auth/enable": {Rule{Public, Cheap}, Rule{Users, Logged}, WithV2Users},
+	"/v2/auth/users":  {Rule{Users, List}, Rule{Users, Logged}, WithV2Users},
+	"/v2/auth/roles":  {Rule{Users, List}, Rule{Users, Logged}, WithV2Users},
 
-	"/v2/tokens":       {Server, Server, Always},
-	"/v2/certificates": {Server, Server, Always},
+	"/v2/tokens":       {Rule{Server, List}, Rule{Server, Logged}, Always},
+	"/v2/certificates": {Rule{Server, List}, Rule{Server, Logged}, Always},
 
-	"/v2/members":           {Public, Server, Always},
-	"/v2/history":           {Server, Server, Always},
-	"/v2/top":               {Server, Server, Always},
-	"/v2/migration":         {Server, Server, Always},
-	"/v2/past":              {Public, Public, Always},
-	"/v2/shares":            {Server, Server, Always},
-	"/v2/snapshot":          {Server, Server, Always},
-	"/v2/stats/directories": {Server, Server, Always},
+	"/v2/members":           {Rule{Public, Cheap}, Rule{Server, Logged}, Always},
+	"/v2/history":           {Rule{Server, Query}, Rule{Server, Cheap}, Always},
+	"/v2/top":               {Rule{Server, Query}, Rule{Server, Cheap}, Always},
+	"/v2/migration":         {Rule{Server, Survey}, Rule{Server, Survey}, Always},
+	"/v2/past":              {Rule{Public, Moment}, Rule{Public, Cheap}, Always},
+	"/v2/shares":            {Rule{Server, Cheap}, Rule{Server, Logged}, Always},
+	"/v2/snapshot":          {Rule{Server, Backup}, Rule{Server, Cheap}, Always},
+	"/v2/stats/directories": {Rule{Server, Report}, Rule{Server, Cheap}, Always},
 
-	"/health":           {Public, Public, Always},
-	"/livez":            {Public, Public, Always},
-	"/readyz":           {Public, Public, Always},
-	"/version":          {Public, Public, Always},
-	"/metrics":          {Public, Public, Always},
-	"/ui":               {Public, Public, Always},
-	"/config/local/log": {Public, Public, Always},
-	"/debug/vars":       {Public, Public, Always},
-	"/debug/pprof":      {Public, Public, Always},
+	"/health":           {Rule{Public, Logged}, Rule{Public, Cheap}, Always},
+	"/livez":            {Rule{Public, Cheap}, Rule{Public, Cheap}, Always},
+	"/readyz":           {Rule{Public, Logged}, Rule{Public, Cheap}, Always},
+	"/version":          {Rule{Public, Cheap}, Rule{Public, Cheap}, Always},
+	"/metrics":          {Rule{Public, Report}, Rule{Public, Report}, Always},
+	"/ui":               {Rule{Public, Cheap}, Rule{Public, Cheap}, Always},
+	"/config/local/log": {Rule{Public, Cheap}, Rule{Public, Cheap}, Always},
+	"/debug/vars":       {Rule{Public, Report}, Rule{Public, Cheap}, Always},
+	"/debug/pprof":      {Rule{Public, Profile}, Rule{Public, Profile}, Always},
 }
 
 // ClassOf returns the class of a gRPC call. The request is nil for a stream.
@@ -74,68 +85,71 @@ func ClassOf(method string, request any) Class {
 			return Server
 		}
 	}
-	return methods[method]
+	return methods[method].Class
 }
 
-var methods = map[string]Class{
-	"/etcdserverpb.KV/Range":       Keys,
-	"/etcdserverpb.KV/RangeStream": Keys,
-	"/etcdserverpb.KV/Put":         Keys,
-	"/etcdserverpb.KV/DeleteRange": Keys,
-	"/etcdserverpb.KV/Txn":         Keys,
-	"/etcdserverpb.KV/Compact":     Database,
+// CostOf returns the cost of a gRPC call.
+func CostOf(method string) Cost { return methods[method].Cost }
 
-	"/etcdserverpb.Watch/Watch": Keys,
+var methods = map[string]Rule{
+	"/etcdserverpb.KV/Range":       {Keys, Cheap},
+	"/etcdserverpb.KV/RangeStream": {Keys, Cheap},
+	"/etcdserverpb.KV/Put":         {Keys, Logged},
+	"/etcdserverpb.KV/DeleteRange": {Keys, Logged},
+	"/etcdserverpb.KV/Txn":         {Keys, Logged},
+	"/etcdserverpb.KV/Compact":     {Database, Logged},
 
-	"/etcdserverpb.Lease/LeaseGrant":      Keys,
-	"/etcdserverpb.Lease/LeaseRevoke":     Keys,
-	"/etcdserverpb.Lease/LeaseKeepAlive":  Keys,
-	"/etcdserverpb.Lease/LeaseTimeToLive": Keys,
-	"/etcdserverpb.Lease/LeaseLeases":     Keys,
+	"/etcdserverpb.Watch/Watch": {Keys, Cheap},
 
-	"/v3lockpb.Lock/Lock":   Keys,
-	"/v3lockpb.Lock/Unlock": Keys,
+	"/etcdserverpb.Lease/LeaseGrant":      {Keys, Logged},
+	"/etcdserverpb.Lease/LeaseRevoke":     {Keys, Logged},
+	"/etcdserverpb.Lease/LeaseKeepAlive":  {Keys, Logged},
+	"/etcdserverpb.Lease/LeaseTimeToLive": {Keys, Logged},
+	"/etcdserverpb.Lease/LeaseLeases":     {Keys, List},
 
-	"/v3electionpb.Election/Campaign": Keys,
-	"/v3electionpb.Election/Proclaim": Keys,
-	"/v3electionpb.Election/Leader":   Keys,
-	"/v3electionpb.Election/Observe":  Keys,
-	"/v3electionpb.Election/Resign":   Keys,
+	"/v3lockpb.Lock/Lock":   {Keys, Logged},
+	"/v3lockpb.Lock/Unlock": {Keys, Logged},
 
-	"/etcdserverpb.Cluster/MemberList":    Public,
-	"/etcdserverpb.Cluster/MemberAdd":     Server,
-	"/etcdserverpb.Cluster/MemberRemove":  Server,
-	"/etcdserverpb.Cluster/MemberUpdate":  Server,
-	"/etcdserverpb.Cluster/MemberPromote": Server,
+	"/v3electionpb.Election/Campaign": {Keys, Logged},
+	"/v3electionpb.Election/Proclaim": {Keys, Logged},
+	"/v3electionpb.Election/Leader":   {Keys, Cheap},
+	"/v3electionpb.Election/Observe":  {Keys, Cheap},
+	"/v3electionpb.Election/Resign":   {Keys, Logged},
 
-	"/etcdserverpb.Maintenance/Status":     Public,
-	"/etcdserverpb.Maintenance/Alarm":      Database,
-	"/etcdserverpb.Maintenance/Defragment": Database,
-	"/etcdserverpb.Maintenance/Hash":       Database,
-	"/etcdserverpb.Maintenance/HashKV":     Database,
-	"/etcdserverpb.Maintenance/Snapshot":   Database,
-	"/etcdserverpb.Maintenance/MoveLeader": Server,
-	"/etcdserverpb.Maintenance/Downgrade":  Server,
+	"/etcdserverpb.Cluster/MemberList":    {Public, Cheap},
+	"/etcdserverpb.Cluster/MemberAdd":     {Server, Logged},
+	"/etcdserverpb.Cluster/MemberRemove":  {Server, Logged},
+	"/etcdserverpb.Cluster/MemberUpdate":  {Server, Logged},
+	"/etcdserverpb.Cluster/MemberPromote": {Server, Logged},
 
-	"/etcdserverpb.Auth/AuthStatus":           Public,
-	"/etcdserverpb.Auth/Authenticate":         Public,
-	"/etcdserverpb.Auth/AuthEnable":           Users,
-	"/etcdserverpb.Auth/AuthDisable":          Users,
-	"/etcdserverpb.Auth/UserAdd":              Users,
-	"/etcdserverpb.Auth/UserGet":              Users,
-	"/etcdserverpb.Auth/UserList":             Users,
-	"/etcdserverpb.Auth/UserDelete":           Users,
-	"/etcdserverpb.Auth/UserChangePassword":   Users,
-	"/etcdserverpb.Auth/UserGrantRole":        Users,
-	"/etcdserverpb.Auth/UserRevokeRole":       Users,
-	"/etcdserverpb.Auth/RoleAdd":              Users,
-	"/etcdserverpb.Auth/RoleGet":              Users,
-	"/etcdserverpb.Auth/RoleList":             Users,
-	"/etcdserverpb.Auth/RoleDelete":           Users,
-	"/etcdserverpb.Auth/RoleGrantPermission":  Users,
-	"/etcdserverpb.Auth/RoleRevokePermission": Users,
+	"/etcdserverpb.Maintenance/Status":     {Public, Cheap},
+	"/etcdserverpb.Maintenance/Alarm":      {Database, Logged},
+	"/etcdserverpb.Maintenance/Defragment": {Database, Rewrite},
+	"/etcdserverpb.Maintenance/Hash":       {Database, Scan},
+	"/etcdserverpb.Maintenance/HashKV":     {Database, Scan},
+	"/etcdserverpb.Maintenance/Snapshot":   {Database, Snapshot},
+	"/etcdserverpb.Maintenance/MoveLeader": {Server, Logged},
+	"/etcdserverpb.Maintenance/Downgrade":  {Server, Cheap},
 
-	"/grpc.health.v1.Health/Check": Public,
-	"/grpc.health.v1.Health/List":  Public,
-	"/grpc.health.v1.Health/Watch": Public,
+	"/etcdserverpb.Auth/AuthStatus":           {Public, Cheap},
+	"/etcdserverpb.Auth/Authenticate":         {Public, Login},
+	"/etcdserverpb.Auth/AuthEnable":           {Users, Logged},
+	"/etcdserverpb.Auth/AuthDisable":          {Users, Logged},
+	"/etcdserverpb.Auth/UserAdd":              {Users, Login},
+	"/etcdserverpb.Auth/UserGet":              {Users, Cheap},
+	"/etcdserverpb.Auth/UserList":             {Users, List},
+	"/etcdserverpb.Auth/UserDelete":           {Users, Logged},
+	"/etcdserverpb.Auth/UserChangePassword":   {Users, Login},
+	"/etcdserverpb.Auth/UserGrantRole":        {Users, Logged},
+	"/etcdserverpb.Auth/UserRevokeRole":       {Users, Logged},
+	"/etcdserverpb.Auth/RoleAdd":              {Users, Logged},
+	"/etcdserverpb.Auth/RoleGet":              {Users, Cheap},
+	"/etcdserverpb.Auth/RoleList":             {Users, List},
+	"/etcdserverpb.Auth/RoleDelete":           {Users, Logged},
+	"/etcdserverpb.Auth/RoleGrantPermission":  {Users, Logged},
+	"/etcdserverpb.Auth/RoleRevokePermission": {Users, Logged},
+
+	"/grpc.health.v1.Health/Check": {Public, Cheap},
+	"/grpc.health.v1.Health/List":  {Public, Cheap},
+	"/grpc.health.v1.Health/Watch": {Public, Cheap},
 }

@@ -5,7 +5,8 @@
 // any work for a request. The roles of an API are still matched against its keys by that API.
 //
 //	rule.go      the classes, and whom each admits
-//	classes.go   the class of every route and RPC
+//	classes.go   the class and the cost of every route and RPC
+//	costs.go     the costs, and how many requests of each work and wait at a time
 //	guard.go     a member's Guard, which applies the rule to its current state
 //	admission.go deciding again when the rules change before a request is carried out
 //	root.go      recognizing a root by a password or a certificate
@@ -16,7 +17,7 @@
 //	takeover.go  restrictions that a cluster inherits from etcd 3
 //
 // It promises
-//   - that a route or RPC without a class is refused;
+//   - that a route or RPC without a class or a cost is refused;
 //   - that once either API has passwords, only a root of an API with passwords manages the server;
 //   - that a client without a login never reaches shared keys through one API while the other has
 //     passwords;

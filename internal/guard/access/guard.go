@@ -7,6 +7,7 @@ import (
 
 	"pando/auth"
 	"pando/internal/cluster/compat"
+	"pando/internal/guard/turns"
 	"pando/store"
 )
 
@@ -69,13 +70,20 @@ type Guard struct {
 
 	tokens  tokens
 	guesses guesses
+	queues  [len(limits)]*turns.Queue // by Cost
 
 	mu    sync.Mutex
 	roots roots // guarded by mu
 }
 
 // New returns the Guard of a member. Nothing has to be closed.
-func New(o Options) *Guard { return &Guard{o: o, tokens: tokens{byUser: map[string]issued{}}} }
+func New(o Options) *Guard {
+	g := &Guard{o: o, tokens: tokens{byUser: map[string]issued{}}}
+	for cost, limit := range limits {
+		g.queues[cost] = turns.New(limit)
+	}
+	return g
+}
 
 // State is what a decision depends on.
 type State struct {

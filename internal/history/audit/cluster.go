@@ -28,15 +28,10 @@ const (
 	// for entries that the asker has applied.
 	patience = 4 * time.Second
 	catchUp  = time.Second
-	// maxQueries bounds the queries that one member answers for clients at a time.
-	maxQueries = 16
 	// maxLoads bounds the clients that Top lists, and loadBytes the list that one member sends.
 	maxLoads  = 1000
 	loadBytes = 60 << 10
 )
-
-// ErrBusy says that too many queries are under way.
-var ErrBusy = errors.New("too many queries of the history are under way")
 
 // Member is the member that a Cluster works for. Any goroutine may call its methods.
 type Member interface {
@@ -50,7 +45,7 @@ type Guard interface {
 }
 
 // Cluster answers queries with what all members know. Any goroutine may call its methods. Its caller
-// decides who may ask.
+// decides who may ask, and how many at a time.
 type Cluster struct {
 	member  Member
 	guard   Guard
@@ -94,20 +89,17 @@ type answer struct {
 }
 
 // begin returns the question of a new query, whose ticket is good until end is called.
-func (c *Cluster) begin() (q question, end func(), err error) {
+func (c *Cluster) begin() (q question, end func()) {
 	q = question{From: c.member.MemberID(), Ticket: rand.Text()}
 	passwords := c.guard.HasPasswords()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.tickets) >= maxQueries {
-		return q, nil, ErrBusy
-	}
 	c.tickets[q.Ticket] = passwords
 	return q, func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		delete(c.tickets, q.Ticket)
-	}, nil
+	}
 }
 
 // answerPeer answers another member, or whoever claims to be one.
@@ -217,12 +209,9 @@ func (c *Cluster) everybody(names map[uint64]string) []uint64 {
 	return slices.Compact(ids)
 }
 
-// Top returns the busiest clients of all members. The error is ErrBusy.
-func (c *Cluster) Top(ctx context.Context) (loads []traffic.Load, gaps []Gap, err error) {
-	q, end, err := c.begin()
-	if err != nil {
-		return nil, nil, err
-	}
+// Top returns the busiest clients of all members.
+func (c *Cluster) Top(ctx context.Context) (loads []traffic.Load, gaps []Gap) {
+	q, end := c.begin()
 	defer end()
 	q.Top = true
 	names := namesIn(c.member.View())
@@ -233,5 +222,5 @@ func (c *Cluster) Top(ctx context.Context) (loads []traffic.Load, gaps []Gap, er
 		loads = append(loads, r.Loads...)
 	}
 	loads = traffic.Sum(loads)
-	return loads[:min(len(loads), maxLoads)], gaps, nil
+	return loads[:min(len(loads), maxLoads)], gaps
 }

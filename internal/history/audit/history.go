@@ -16,13 +16,9 @@ const maxHoles = 20
 var errOff = errors.New("keeps no history (--audit-size is 0)")
 
 // History calls emit for the records of all members that match a query, oldest first, up to what this
-// member has applied. It holds one page of each member in memory. The error is ErrBusy, or that of
-// emit or ctx.
+// member has applied. It holds one page of each member in memory. The error is that of emit or ctx.
 func (c *Cluster) History(ctx context.Context, query Query, emit func(Line) error) ([]Gap, error) {
-	q, end, err := c.begin()
-	if err != nil {
-		return nil, err
-	}
+	q, end := c.begin()
 	defer end()
 	q.Filter = &filter{Keys: query.Keys, Key: []byte(cut(query.Key, maxKey)), Recursive: query.Recursive}
 	if query.Since.After(time.Unix(0, 0)) {

@@ -13,9 +13,9 @@
 //     one that does not arrive there is refused;
 //   - that a write waits for nothing but a mark in memory and the renaming of a file;
 //   - that the files stay within Options.Bytes, and give way when the disk fills up;
-//   - that one replay runs at a time, and is charged to its request.
+//   - that a replay is charged to its request, and ends with it.
 //
-// It leaves the check of rights to its caller.
+// It leaves the check of rights, and the number of requests at a time, to its caller.
 //
 // # Files
 //
@@ -25,5 +25,6 @@
 //	files.go    the snapshots and log segments, wherever they are
 //	prune.go    which files stay
 //	replay.go   the tree at an index
+//	scope.go    which of its values are kept
 //	timed.go    shared keys that expire through the other API
 package past

@@ -68,11 +68,9 @@ type Past struct {
 	warning       rate.Sometimes
 	shortened     rate.Sometimes
 
-	replaying chan struct{} // holds a token during a replay
-	waiting   atomic.Int64  // requests for a replay
-	looking   sync.Mutex    // held while the marks are searched
-	indexing  sync.Mutex    // guards indexes
-	indexes   map[string]uint64
+	looking  sync.Mutex // held while the marks are searched
+	indexing sync.Mutex // guards indexes
+	indexes  map[string]uint64
 }
 
 // New writes no file, and comes before the log is opened. The caller calls Open and then Run.
@@ -82,7 +80,7 @@ func New(m Member, o Options) *Past {
 		o: o, member: m, dir: dir, logDir: filepath.Join(o.WALDir, datadir.Past),
 		exact: rate.NewLimiter(rate.Every(markEvery), exactMarks),
 		marks: journal{fs: o.FS, dir: dir, suffix: ".marks"}, records: journal{fs: o.FS, dir: dir, suffix: ".records"},
-		marked: make(chan struct{}, 1), added: make(chan struct{}, 1), replaying: make(chan struct{}, 1),
+		marked: make(chan struct{}, 1), added: make(chan struct{}, 1),
 		indexes: map[string]uint64{},
 		warning: rate.Sometimes{Interval: time.Hour}, shortened: rate.Sometimes{Interval: time.Hour},
 	}

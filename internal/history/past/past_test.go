@@ -185,15 +185,15 @@ func TestAReplayIsCheckedAndCharged(t *testing.T) {
 		g.write(time.Second, entry.Index, value)
 	}
 	account := budget.New(budget.Options{}).Account(t.Context())
-	s, err := g.AtIndex(t.Context(), &budget.Hold{Account: account}, 2)
+	s, err := g.AtIndex(t.Context(), &budget.Hold{Account: account}, Scope{}, 2)
 	if g.ok(err); s.View.Root().Child("1").Child("a").Value() != "two" {
 		t.Errorf("the state at 2 is that of %d", s.View.Index)
 	}
-	if _, err := g.AtIndex(t.Context(), &budget.Hold{Account: account}, 3); !errors.As(err, new(*BeyondReach)) {
+	if _, err := g.AtIndex(t.Context(), &budget.Hold{Account: account}, Scope{}, 3); !errors.As(err, new(*BeyondReach)) {
 		t.Errorf("a replay that went astray: %v", err)
 	}
 	small := budget.New(budget.Options{Process: 1 << 10, Memory: 1 << 10}).Account(t.Context())
-	if _, err := g.AtIndex(t.Context(), &budget.Hold{Account: small}, 2); err != budget.ErrMemory {
+	if _, err := g.AtIndex(t.Context(), &budget.Hold{Account: small}, Scope{}, 2); err != budget.ErrMemory {
 		t.Errorf("without memory: %v", err)
 	}
 }

@@ -1,12 +1,15 @@
 package past
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"iter"
 	"maps"
+	"net"
+	"path"
 	"runtime"
 	"slices"
 	"time"
@@ -39,22 +42,18 @@ func (e *BeyondReach) Error() string {
 	}
 }
 
-// ErrBusy refuses a request that would wait for too many replays.
-var ErrBusy = errors.New("too many requests for the past")
-
 const (
-	maxWaiting = 16
 	// replayMemory is what a replay is charged besides its tree, and nodeMemory what a node is
 	// besides its name and value.
 	replayMemory = 1 << 20
-	nodeMemory   = 100
+	nodeMemory   = 64
 	// publishEvery is after how many entries a replay drops its events and lets other goroutines run.
 	publishEvery = 256
 )
 
 // State is the tree at an earlier moment.
 type State struct {
-	View *store.View
+	View *store.View // its values are wrong outside the Scope
 	// Time is when it was reached, or a little before; zero if that is not known.
 	Time time.Time
 
@@ -70,8 +69,8 @@ func (p *Past) Present(v *store.View) *State {
 }
 
 // AtIndex returns the last state whose index is not after the given one, which the member has
-// reached. Its memory is charged to hold. The error is a *BeyondReach, ErrBusy, or that of hold or ctx.
-func (p *Past) AtIndex(ctx context.Context, hold *budget.Hold, index uint64) (*State, error) {
+// reached. Its memory is charged to hold. The error is a *BeyondReach, or that of hold or ctx.
+func (p *Past) AtIndex(ctx context.Context, hold *budget.Hold, scope Scope, index uint64) (*State, error) {
 	now := p.markOf(p.member.View())
 	lower, upper := p.around(func(m mark) bool { return m.index <= index })
 	switch {
@@ -80,7 +79,7 @@ func (p *Past) AtIndex(ctx context.Context, hold *budget.Hold, index uint64) (*S
 	case upper == mark{}:
 		upper = now
 	}
-	s, err := p.replay(ctx, &replay{hold: hold, index: index, lower: lower, upper: upper})
+	s, err := p.replay(ctx, replay{hold: hold, scope: scope, index: index, lower: lower, upper: upper})
 	if err == nil {
 		s.expiring = nil // they are not of this state
 	}
@@ -88,7 +87,7 @@ func (p *Past) AtIndex(ctx context.Context, hold *budget.Hold, index uint64) (*S
 }
 
 // AtRevision is AtIndex for the last state that is known to be no later than a revision of v3.
-func (p *Past) AtRevision(ctx context.Context, hold *budget.Hold, revision uint64) (*State, error) {
+func (p *Past) AtRevision(ctx context.Context, hold *budget.Hold, scope Scope, revision uint64) (*State, error) {
 	lower, upper := p.around(func(m mark) bool { return m.revision <= revision })
 	switch {
 	case lower == mark{}:
@@ -96,12 +95,13 @@ func (p *Past) AtRevision(ctx context.Context, hold *budget.Hold, revision uint6
 	case lower.revision == revision, upper == mark{}:
 		upper = lower
 	}
-	return p.replay(ctx, &replay{hold: hold, index: lower.index, lower: lower, upper: upper})
+	return p.replay(ctx, replay{hold: hold, scope: scope, index: lower.index, lower: lower, upper: upper})
 }
 
 // replay is the way to one state.
 type replay struct {
 	hold         *budget.Hold
+	scope        Scope
 	index        uint64 // that is wanted
 	lower, upper mark   // around it; lower may be zero
 
@@ -109,19 +109,28 @@ type replay struct {
 	store   *store.Store
 	machine *machine.Machine
 	charged int64
+	sure    bool // the budget has a fresh figure of the heap
 }
 
-func (p *Past) replay(ctx context.Context, r *replay) (*State, error) {
-	defer p.waiting.Add(-1)
-	if p.waiting.Add(1) > maxWaiting {
-		return nil, ErrBusy
+// replay tries once more if memory is short. Until the next garbage collection the budget counts
+// keys that were just deleted, and an undo usually follows a deletion.
+func (p *Past) replay(ctx context.Context, r replay) (*State, error) {
+	s, err := p.replayOnce(ctx, new(r))
+	if !errors.Is(err, budget.ErrMemory) {
+		return s, err
 	}
-	select {
-	case p.replaying <- struct{}{}:
-		defer func() { <-p.replaying }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
+	r.hold.Keep(0)
+	runtime.GC()
+	r.sure = true
+	return p.replayOnce(ctx, &r)
+}
+
+// interrupted reports whether an error is the request's own, and says nothing about the files.
+func interrupted(ctx context.Context, err error) bool {
+	return ctx.Err() != nil || errors.Is(err, budget.ErrMemory) || errors.Is(err, net.ErrClosed)
+}
+
+func (p *Past) replayOnce(ctx context.Context, r *replay) (*State, error) {
 	s := p.stock()
 	bases := s.bases()
 	for i := lastUpTo(bases, r.upper.raftIndex); i >= 0; i-- {
@@ -130,17 +139,18 @@ func (p *Past) replay(ctx context.Context, r *replay) (*State, error) {
 				continue
 			}
 		}
-		if err := r.charge(bases[i].size); err != nil {
-			return nil, err
-		}
-		if err := r.load(p, bases[i]); err != nil {
+		if err := r.load(ctx, p, bases[i]); interrupted(ctx, err) {
+			return nil, cmp.Or(ctx.Err(), err)
+		} else if err != nil {
 			p.o.Logger.Warn("a snapshot of the past cannot be read", zap.String("file", bases[i].name), zap.Error(err))
 			continue
 		}
 		err := r.run(ctx, p, s, bases[i])
-		var refusal *budget.Refusal
-		if err == nil || ctx.Err() != nil || errors.As(err, &refusal) {
-			return &r.State, err
+		if err == nil {
+			return new(r.State), nil
+		}
+		if interrupted(ctx, err) {
+			return nil, err
 		}
 		p.o.Logger.Info("a state of the past cannot be replayed", zap.Uint64("index", r.index), zap.Error(err))
 		bases = bases[i+1:]
@@ -155,28 +165,58 @@ func (r *replay) charge(bytes int64) error {
 	if more <= 0 {
 		return nil
 	}
-	err := r.hold.Take(more)
+	take := r.hold.Try
+	if r.sure {
+		take = r.hold.Take
+	}
+	err := take(more)
 	if err == nil {
 		r.charged += more
 	}
 	return err
 }
 
-func (r *replay) load(p *Past, base file) error {
+// load reads a snapshot, and charges its nodes as they come.
+func (r *replay) load(ctx context.Context, p *Past, base file) error {
 	r.store = store.New(store.Options{HistorySize: 1})
+	abridge := r.scope.abridger()
+	defer r.store.Abridge(abridge)
 	if base.name == "" {
-		return nil
+		return r.charge(0)
 	}
+	var loaded int64
+	r.store.Abridge(func(key, value string) string {
+		value = abridge(key, value)
+		loaded += int64(len(path.Base(key)) + len(value) + nodeMemory)
+		return value
+	})
+	in := &checkedReader{check: func() error { return cmp.Or(ctx.Err(), r.charge(loaded)) }}
 	var install func()
 	err := p.loadSnapshot(base, func(payload io.Reader) (err error) {
-		install, err = r.store.Prepare(payload)
+		in.from = payload
+		install, err = r.store.Prepare(in)
 		return err
 	})
-	if err == nil {
+	if err = cmp.Or(in.err, err); err == nil {
 		install()
 		r.store.Publish(base.index, base.term)
 	}
 	return err
+}
+
+// checkedReader reads for as long as a check passes.
+type checkedReader struct {
+	from  io.Reader
+	check func() error
+	err   error // of the check
+}
+
+// Read implements io.Reader.
+func (c *checkedReader) Read(p []byte) (int, error) {
+	if c.err = c.check(); c.err != nil {
+		return 0, c.err
+	}
+	return c.from.Read(p)
 }
 
 // run applies the log from a base to the upper mark, and checks that it has arrived there.

@@ -69,9 +69,13 @@ func (p *Past) Leased(ctx context.Context, s *State, key string) ([]string, erro
 
 // ExpiresAbove reports whether a directory above a clean key has a TTL.
 func (s *State) ExpiresAbove(key string) bool {
-	for dir := path.Dir(key); len(dir) > 1; dir = path.Dir(dir) {
-		if n, _ := s.View.Lookup(store.KeysPrefix + dir); n != nil && n.Expiration() != 0 {
+	n, _ := s.View.Lookup(store.KeysPrefix)
+	for name := range strings.SplitSeq(strings.TrimPrefix(key, "/"), "/") {
+		if n.Expiration() != 0 {
 			return true
+		}
+		if n = n.Child(name); n == nil {
+			break
 		}
 	}
 	return false
@@ -93,5 +97,6 @@ func SharesAt(v *store.View, key string) []string {
 }
 
 func within(key, dir string) bool {
-	return key == dir || strings.HasPrefix(key, strings.TrimSuffix(dir, "/")+"/")
+	rest, ok := strings.CutPrefix(key, strings.TrimSuffix(dir, "/"))
+	return ok && (rest == "" || rest[0] == '/')
 }

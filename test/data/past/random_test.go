@@ -105,6 +105,13 @@ func TestThePastIsWhatReadsGave(t *testing.T) {
 		if u.ok(nil, err); then.Index != index || text(then.Node) != want {
 			t.Fatalf("at index %d (answered with %d):\n%s\nwant:\n%s", index, then.Index, text(then.Node), want)
 		}
+		if all := then.Node.Nodes; len(all) > 0 { // this replay has digests of all other values
+			one := all[index%uint64(len(all))]
+			part, _, err := u.v2.GetAt(u.ctx, one.Key, client.AtIndex(index), everything)
+			if u.ok(nil, err); text(part.Node) != text(one) {
+				t.Fatalf("at index %d:\n%s\nwant:\n%s", index, text(part.Node), text(one))
+			}
+		}
 	}
 	for revision, want := range exports {
 		if got, _ := u.command("get", "--v3", "-r", "/", "--at", revision).Output(); string(got) != want {

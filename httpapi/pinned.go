@@ -1,0 +1,76 @@
+package httpapi
+
+import (
+	"net/http"
+	"os"
+	"sync"
+	"time"
+
+	"pando/internal/guard/budget"
+	"pando/store"
+)
+
+// memoryOf is about how many bytes a node keeps in memory, with all that is below it.
+func memoryOf(n *store.Node) int64 {
+	const perNode = 64
+	below := n.Below()
+	return int64(len(n.Value())) + below.Bytes + below.Nodes*perNode
+}
+
+// pin returns the writer for an answer that shows what a View has at a path. The budget ends the
+// answer if slow readers keep too much that writes have replaced. Only that node is kept.
+func (h *handler) pin(w http.ResponseWriter, r *http.Request, v *store.View, path string, size int64) (_ http.ResponseWriter, release func()) {
+	pinned, before := &pinnedWriter{ResponseWriter: w}, v.Replaced()
+	n, _ := v.Lookup(path)
+	return pinned, h.Budget.Pin(budget.Pin{
+		Account: h.Budget.Account(r.Context()), Remote: r.RemoteAddr, Size: size, Abort: pinned.abort,
+		Replaced: func() int64 {
+			now := h.server.View()
+			if current, _ := now.Lookup(path); current == n {
+				return 0
+			}
+			return now.Replaced() - before
+		},
+	})
+}
+
+// pinnedWriter is an answer that another goroutine can end.
+type pinnedWriter struct {
+	http.ResponseWriter
+
+	mu      sync.Mutex
+	aborted bool
+}
+
+func (w *pinnedWriter) abort() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.aborted = true
+	// What cannot keep deadlines is no connection.
+	_ = http.NewResponseController(w.ResponseWriter).SetWriteDeadline(time.Unix(1, 0))
+}
+
+// SetWriteDeadline is called by http.ResponseController.
+func (w *pinnedWriter) SetWriteDeadline(t time.Time) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.aborted {
+		return os.ErrDeadlineExceeded
+	}
+	return http.NewResponseController(w.ResponseWriter).SetWriteDeadline(t)
+}
+
+// chargedWriter is an answer whose memory is charged. It tells the budget whether its client reads.
+type chargedWriter struct {
+	http.ResponseWriter
+	account *budget.Account
+}
+
+// Write implements http.ResponseWriter.
+func (w chargedWriter) Write(p []byte) (int, error) {
+	defer w.account.Moved(len(p))
+	return w.ResponseWriter.Write(p)
+}
+
+// Unwrap lets http.ResponseController through.
+func (w chargedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
