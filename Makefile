@@ -83,9 +83,9 @@ test-rest: ## lint, the race detector, the long suites, real clients, packages a
 .PHONY: lint
 lint: lint-js ## go vet, staticcheck and gofmt, on what build tags leave out, too; and lint-js
 	GOFLAGS='$(GOFLAGS) -tags=long' go vet ./...
-	GOFLAGS='$(GOFLAGS) -tags=long,faults' go vet ./server
+	GOFLAGS='$(GOFLAGS) -tags=long,faults' go vet ./server ./internal/host
 	GOGC=300 GOMEMLIMIT=2GiB go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags long ./...
-	GOGC=300 GOMEMLIMIT=2GiB go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags long,faults ./server
+	GOGC=300 GOMEMLIMIT=2GiB go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags long,faults ./server ./internal/host
 	@unformatted=$$(gofmt -l $(GO_FILES)); test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
 
 .PHONY: lint-js

@@ -17,7 +17,6 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"pando/internal/history/audit"
 	"pando/test/harness/cluster"
 	"pando/test/harness/server"
 )
@@ -49,7 +48,7 @@ func TestAnyMemberAnswersForAll(t *testing.T) {
 	// The peer port has no certificates, and all that a member says about itself is public.
 	id, _ := strconv.ParseUint(m[0].ID(m[0]), 16, 64)
 	body := fmt.Sprintf(`{"from":%d,"ticket":"made up","filter":{},"upTo":{"e":999}}`, id)
-	question, _ := http.NewRequest("POST", "http://"+m[1].PeerAddress()+audit.Path, strings.NewReader(body))
+	question, _ := http.NewRequest("POST", "http://"+m[1].PeerAddress()+"/pando/audit/1", strings.NewReader(body))
 	list, err := m[0].Request(cluster.Patience, "GET", "/v2/members", "")
 	root(0).must(err)
 	question.Header = http.Header{
