@@ -52,7 +52,7 @@ type clientPort struct {
 // API. Each connection gets an account in b. apiLog gets the panics of handlers.
 func (p *Ports) ServeClients(api http.Handler, rpc RPC, writes Batcher, b *budget.Budget, apiLog *zap.Logger) {
 	c := &clientPort{Ports: p, limits: ClientLimits(p.cfg), budget: b}
-	h := httpapi.WithHosts(p.cfg.Hosts, p.withV3(api, rpc))
+	h := httpapi.WithHosts(p.cfg.Hosts, p.refuseOtherNames(p.cfg.ListenClient, refuseOtherSites(p.cfg.CORS, p.withV3(api, rpc))))
 	p.front = front.New(h, front.Options{
 		HeaderTimeout: c.limits.HeaderTimeout, IdleTimeout: c.limits.IdleTimeout, BodyTimeout: bodyTimeout,
 		HeaderBytes: c.limits.HeaderBytes, Logger: apiLog,
@@ -104,7 +104,7 @@ func (p *Ports) withV3(api http.Handler, rpc RPC) http.Handler {
 	if rpc == nil {
 		return api
 	}
-	gateway := httpapi.WithCORS(p.cfg.CORS, refuseCrossOrigin(p.cfg.CORS, rpc.Gateway()))
+	gateway := httpapi.WithCORS(p.cfg.CORS, rpc.Gateway())
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case isRPC(r):
@@ -152,7 +152,7 @@ func (p *Ports) ServeProxy(to *proxy.Proxy, b *budget.Budget) {
 	for _, l := range cfg.ListenClient {
 		p.log.Info("proxy: listening for client requests on " + l.URL)
 	}
-	h := httpapi.WithCORS(cfg.CORS, to)
+	h := p.refuseOtherNames(cfg.ListenClient, httpapi.WithCORS(cfg.CORS, vouchForSites(cfg.CORS, to)))
 	if cfg.Proxy.ReadOnly {
 		h = proxy.ReadOnly(h)
 	}

@@ -14,5 +14,5 @@
 //	clients.go     the client port: which handler gets a request
 //	secureport.go  which server gets a client's TLS connection
 //	grpc.go        hands connections without TLS to the gRPC server
-//	cors.go        keeps pages of other sites away from the v3 API
+//	browser.go     keeps the pages of other sites away
 package ports

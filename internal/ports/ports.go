@@ -103,6 +103,7 @@ func (p *Ports) unbind() {
 
 // ServePeers begins to answer other members, in HTTP/1.1 only, as rafthttp speaks it.
 func (p *Ports) ServePeers(h http.Handler) {
+	h = p.refuseOtherNames(p.cfg.ListenPeer, refuseOtherSites(nil, h))
 	p.serve(&p.peers, "peer", httpapi.NewHTTPServer(h, p.log, peerLimits()))
 }
 
@@ -117,7 +118,7 @@ func (p *Ports) serveMetrics(api http.Handler) {
 			http.NotFound(w, r)
 		}
 	})
-	p.serve(&p.metrics, "metrics", httpapi.NewHTTPServer(h, p.log, peerLimits()), clientProtocols...)
+	p.serve(&p.metrics, "metrics", httpapi.NewHTTPServer(p.refuseOtherNames(p.cfg.ListenMetrics, h), p.log, peerLimits()), clientProtocols...)
 }
 
 // serve gives all connections of a port to net/http, which then does the TLS handshakes.
