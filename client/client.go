@@ -94,7 +94,7 @@ func New(cfg Config) (*Client, error) {
 		return nil, err
 	}
 	dialer := net.Dialer{Timeout: cfg.Timeout, KeepAlive: 15 * time.Second}
-	c.http = &http.Client{Transport: &http.Transport{
+	c.http = &http.Client{CheckRedirect: identity.KeepLogin, Transport: &http.Transport{
 		Proxy: http.ProxyFromEnvironment, DialContext: urls.Dialer(dialer.DialContext),
 		TLSClientConfig: cfg.TLS, TLSHandshakeTimeout: cfg.Timeout,
 		MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Minute,

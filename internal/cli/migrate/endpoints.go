@@ -18,6 +18,7 @@ import (
 	"pando/client"
 	"pando/internal/cli/v3conn"
 	"pando/internal/cluster/etcd3"
+	"pando/internal/cluster/identity"
 )
 
 // maxAnswer bounds what is read of an answer, in bytes.
@@ -38,7 +39,7 @@ type listed struct {
 // Ask gathers the facts from a running cluster, through the first of the endpoints that answers.
 func Ask(ctx context.Context, cfg client.Config) (Facts, error) {
 	transport := &http.Transport{TLSClientConfig: cfg.TLS, DisableKeepAlives: true}
-	a := asker{cfg, &http.Client{Transport: transport, Timeout: cfg.Timeout}}
+	a := asker{cfg, &http.Client{CheckRedirect: identity.KeepLogin, Transport: transport, Timeout: cfg.Timeout}}
 	endpoint, version, err := a.version(ctx, cfg.Endpoints)
 	if err != nil {
 		return Facts{}, err

@@ -19,7 +19,7 @@ import (
 func Identify(cfg client.Config) identity.Ask {
 	transport := newTransport(cfg)
 	transport.DisableKeepAlives = true
-	overHTTP := identity.OverHTTP(&http.Client{Transport: transport, Timeout: cfg.Timeout},
+	overHTTP := identity.OverHTTP(&http.Client{CheckRedirect: identity.KeepLogin, Transport: transport, Timeout: cfg.Timeout},
 		url.UserPassword(cfg.Username, cfg.Password))
 	return func(ctx context.Context, endpoint string) (identity.Server, error) {
 		found, err := overHTTP(ctx, endpoint)
