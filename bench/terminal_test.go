@@ -2,23 +2,20 @@ package bench_test
 
 import (
 	"bytes"
-	"fmt"
 	"io"
-	"os"
 	"os/exec"
 	"regexp"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
 	"pando/test/harness/server"
+	"pando/test/harness/shell"
 )
 
 // TestProgressBar: on a terminal there is a bar while a run lasts, and nothing of it afterwards.
 func TestProgressBar(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{})
-	master, slave := terminal(t)
+	master, slave := shell.Terminal(t)
 	seen := make(chan []byte)
 	go func() { // ends when no process has the terminal open any more
 		text, _ := io.ReadAll(master)
@@ -42,27 +39,4 @@ func TestProgressBar(t *testing.T) {
 	if !bytes.Contains(out.Bytes(), []byte("  requests ")) {
 		t.Errorf("stdout: %s", &out)
 	}
-}
-
-// terminal opens a new one (pty(7)): what is written to slave can be read from master.
-func terminal(t *testing.T) (master, slave *os.File) {
-	t.Helper()
-	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { master.Close() })
-	fd := int(master.Fd())
-	if err := unix.IoctlSetPointerInt(fd, unix.TIOCSPTLCK, 0); err != nil {
-		t.Fatal(err)
-	}
-	number, err := unix.IoctlGetInt(fd, unix.TIOCGPTN)
-	if err != nil {
-		t.Fatal(err)
-	}
-	slave, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|unix.O_NOCTTY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return master, slave
 }

@@ -2,10 +2,7 @@ package ctl
 
 import (
 	"context"
-	"os"
 	"time"
-
-	"golang.org/x/term"
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
@@ -30,7 +27,7 @@ func withAt(define definition) definition {
 		do := define(f)
 		return func(ctx context.Context, s *session, words []string) error {
 			// A pipe gets the bytes that it got at that moment.
-			s.at, s.escaped = at, at != nil && term.IsTerminal(int(os.Stdout.Fd()))
+			s.at = at
 			return do(ctx, s, words)
 		}
 	}

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/schollz/progressbar/v3"
-	"golang.org/x/term"
 
 	backups "pando/backup"
 	"pando/client"
@@ -150,10 +149,11 @@ func backupLine(c *backups.Contents) string {
 
 // watchBytes shows how far a reader is, on a terminal.
 func (s *session) watchBytes(what string, r io.Reader, size int64) io.Reader {
-	if f, ok := s.err.(*os.File); !ok || !term.IsTerminal(int(f.Fd())) || size < 1<<20 {
+	screen, ok := s.err.(*terminal)
+	if !ok || size < 1<<20 {
 		return r
 	}
-	bar := progressbar.NewOptions64(size, progressbar.OptionSetWriter(s.err), progressbar.OptionSetDescription(what),
+	bar := progressbar.NewOptions64(size, progressbar.OptionSetWriter(screen.raw), progressbar.OptionSetDescription(what),
 		progressbar.OptionShowBytes(true), progressbar.OptionThrottle(100*time.Millisecond), progressbar.OptionClearOnFinish())
 	return io.TeeReader(r, bar)
 }

@@ -191,7 +191,7 @@ func largestOf(all []size, top int) []size {
 
 func (s *session) printSizes(all []size, top int) {
 	for _, one := range largestOf(all, top) {
-		fmt.Fprintf(s.out, "%10s %8d keys  %s\n", humanize.IBytes(one.bytes), one.keys, one.key)
+		fmt.Fprintf(s.out, "%10s %8d keys  %s\n", humanize.IBytes(one.bytes), one.keys, s.inLine(one.key))
 	}
 }
 

@@ -94,9 +94,9 @@ func NamesEndpoints(args []string) bool {
 
 // Main runs the client and returns its exit status. A signal that ends a command ends the process, too.
 func Main(program string, args []string) int {
-	s := &session{
-		etcdctl: CalledEtcdctl(program), in: os.Stdin, out: bufio.NewWriter(os.Stdout), err: os.Stderr,
-	}
+	out := guarded(os.Stdout)
+	s := &session{etcdctl: CalledEtcdctl(program), in: os.Stdin, out: bufio.NewWriter(out), err: guarded(os.Stderr)}
+	s.terminal, s.escaped = out.(*terminal)
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	ctx, cancel := context.WithCancelCause(context.Background())

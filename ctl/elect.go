@@ -127,7 +127,7 @@ func (s *session) listen(ctx context.Context, c *client.Client, key string) erro
 			return nil
 		}
 		last = value
-		fmt.Fprintln(s.out, value)
+		fmt.Fprintln(s.out, s.inLine(value))
 		return s.flush()
 	}
 	after := uint64(0)

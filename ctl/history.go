@@ -150,7 +150,9 @@ func subjectOf(r *client.Record) string {
 	case end != "":
 		notes = append(notes, "up to "+end)
 	}
-	if r.Count > 0 {
+	if r.Count > 0 && r.Action == audit.Refused {
+		notes = append(notes, fmt.Sprintf("%d more", r.Count))
+	} else if r.Count > 0 {
 		notes = append(notes, fmt.Sprintf("%d deleted", r.Count))
 	}
 	if r.Detail != "" {

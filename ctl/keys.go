@@ -55,7 +55,8 @@ func get(f *flags) action {
 		case err != nil:
 			return err
 		case !r.Node.Dir:
-			return s.print(r)
+			s.verbatim(func() { err = s.print(r) })
+			return err
 		case r.Node.Key == "" && !s.etcdctl: // the root has no name in etcd's answers
 			r.Node.Key = "/"
 		}

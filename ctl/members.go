@@ -48,7 +48,7 @@ func memberList(ctx context.Context, s *session, words []string) error {
 			fmt.Fprintf(s.out, "%s[unstarted]: peerURLs=%s%s\n", m.ID, strings.Join(m.PeerURLs, ","), role)
 			continue
 		}
-		fmt.Fprintf(s.out, "%s: name=%s peerURLs=%s clientURLs=%s isLeader=%t%s\n", m.ID, m.Name,
+		fmt.Fprintf(s.out, "%s: name=%s peerURLs=%s clientURLs=%s isLeader=%t%s\n", m.ID, s.inLine(m.Name),
 			strings.Join(m.PeerURLs, ","), strings.Join(m.ClientURLs, ","), m.ID == leader.ID, role)
 	}
 	return err // without a leader, the list is needed most

@@ -13,7 +13,7 @@ import (
 func (s *session) print(r *client.Response) error {
 	switch s.output {
 	case "simple":
-		fmt.Fprintln(s.out, s.simple(r))
+		fmt.Fprintln(s.out, s.inLine(s.simple(r)))
 	case "extended":
 		s.printExtended(r)
 	case "json":
@@ -67,7 +67,7 @@ func (s *session) printExtended(r *client.Response) {
 	fmt.Fprintln(s.out, "Created-Index:", r.Node.CreatedIndex)
 	fmt.Fprintln(s.out, "Modified-Index:", r.Node.ModifiedIndex)
 	if r.PrevNode != nil {
-		fmt.Fprintln(s.out, "PrevNode.Value:", r.PrevNode.Value)
+		fmt.Fprintln(s.out, "PrevNode.Value:", s.inLine(r.PrevNode.Value))
 	}
 	fmt.Fprintln(s.out, "TTL:", r.Node.TTL)
 	if r.Node.Lease != 0 {
@@ -75,7 +75,7 @@ func (s *session) printExtended(r *client.Response) {
 	}
 	fmt.Fprintln(s.out, "Index:", r.Index)
 	if r.Action != "delete" {
-		fmt.Fprintf(s.out, "\n%s\n", r.Node.Value)
+		fmt.Fprintf(s.out, "\n%s\n", s.inLine(r.Node.Value))
 	}
 }
 

@@ -124,7 +124,7 @@ func prune(*flags) action {
 			case err != nil && !client.IsCode(err, client.CodeKeyNotFound):
 				return err
 			case err == nil:
-				fmt.Fprintln(s.out, i.Key+"/")
+				fmt.Fprintln(s.out, s.shown(i.Key)+"/")
 			}
 		}
 		return nil

@@ -54,7 +54,7 @@ func (s *session) showTop(ctx context.Context, c *client.Client, once bool) erro
 		err = s.printJSONLine(loads)
 	} else {
 		if _, height, notTerminal := term.GetSize(int(os.Stdout.Fd())); notTerminal == nil && !once {
-			fmt.Fprint(s.out, clearScreen)
+			s.verbatim(func() { fmt.Fprint(s.out, clearScreen) })
 			loads = loads[:min(len(loads), max(height-topMargin, topMargin))]
 		}
 		err = s.printLoads(loads)

@@ -5,13 +5,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
-
-	"golang.org/x/term"
 
 	backups "pando/backup"
 	"pando/client"
@@ -299,7 +296,7 @@ func (u *undoing) command(before uint64) string {
 // undoProgress is progress, which writes a line for each tenth of a long undo where there is no
 // terminal: somebody waits for it.
 func (u *undoing) undoProgress(steps int) func() {
-	if f, ok := u.err.(*os.File); ok && term.IsTerminal(int(f.Fd())) || steps < 1000 {
+	if _, ok := u.err.(*terminal); ok || steps < 1000 {
 		return u.progress("undoing", steps)
 	}
 	done := 0

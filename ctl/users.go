@@ -43,7 +43,7 @@ func list(names func(keyspace.Accounts, context.Context) ([]string, error)) acti
 		return s.on(ctx, target{}, func(space keyspace.Space) error {
 			all, err := names(space.Accounts(), ctx)
 			for _, name := range all {
-				fmt.Fprintln(s.out, name)
+				fmt.Fprintln(s.out, s.inLine(name))
 			}
 			return err
 		})
@@ -59,7 +59,7 @@ func userGet(ctx context.Context, s *session, c keyspace.Accounts, name string) 
 		return err
 	}
 	// etcd's client has as many blanks more in front of the roles as there are roles.
-	fmt.Fprintf(s.out, "User: %s\nRoles: %s%s\n", u.Name, strings.Repeat(" ", len(u.Roles)), strings.Join(u.Roles, " "))
+	fmt.Fprintf(s.out, "User: %s\nRoles: %s%s\n", u.Name, strings.Repeat(" ", len(u.Roles)), s.inLine(strings.Join(u.Roles, " ")))
 	return nil
 }
 
@@ -118,11 +118,11 @@ func roleGet(ctx context.Context, s *session, c keyspace.Accounts, name string) 
 	}
 	fmt.Fprintf(s.out, "Role: %s\nKV Read:\n", r.Role)
 	for _, pattern := range r.Permissions.KV.Read {
-		fmt.Fprintf(s.out, "\t%s\n", pattern)
+		fmt.Fprintf(s.out, "\t%s\n", s.inLine(pattern))
 	}
 	fmt.Fprintln(s.out, "KV Write:")
 	for _, pattern := range r.Permissions.KV.Write {
-		fmt.Fprintf(s.out, "\t%s\n", pattern)
+		fmt.Fprintf(s.out, "\t%s\n", s.inLine(pattern))
 	}
 	return nil
 }
