@@ -74,7 +74,7 @@ func New(ctx context.Context, o Options) *Member {
 func (m *Member) Start(state machine.Options, engine raft.Config) (err error) {
 	cfg := m.Config
 	state.Store, state.Database = m.Store, filepath.Join(cfg.SnapDir, datadir.Database)
-	state.V3.TreeQuota = m.Quota
+	state.V3.TreeQuota, state.V3.Serving = m.Quota, m.open
 	state.Lockout, state.Audit, state.Logger = &m.lockout, m.Audit, m.Log
 	state.BesideEtcd3, state.V2ByDefault = m.Compat.Migrating, !cfg.APIs.V2On
 	m.Machine = machine.New(state)

@@ -7,6 +7,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/apply"
 
 	"pando/internal/cluster/compat"
+	"pando/internal/host/wait"
 	"pando/share"
 )
 
@@ -36,6 +37,9 @@ func (d *Database) Apply(index, term uint64, data []byte, wanted bool) (id uint6
 		if err := d.checkShared(r, shares, lockingKV{d.kv}); err != nil {
 			return id, &apply.Result{Err: err}, nil
 		}
+	}
+	if r.Authenticate != nil && (index <= d.last || d.options.Serving != nil && !wait.Closed(d.options.Serving)) {
+		r.Authenticate.SimpleToken = "" // nobody knows whether it has expired since
 	}
 	need := d.costOf(r, shares)
 	if need.total() == 0 && r.Compaction == nil { // such as a user; a compaction never waits

@@ -36,14 +36,16 @@ import (
 // Options configure a Database. The fields are those of v3.Options, which explains them. Only
 // Logger is required.
 type Options struct {
-	QuotaBytes    int64
-	MinTTL        time.Duration
-	AuthToken     string
-	AnyToken      bool
-	AuthTokenTTL  time.Duration
-	BcryptCost    int
-	Store         *store.Store
-	TreeQuota     *quota.Quota // of Store, for shared directories
+	QuotaBytes   int64
+	MinTTL       time.Duration
+	AuthToken    string
+	AnyToken     bool
+	AuthTokenTTL time.Duration
+	BcryptCost   int
+	Store        *store.Store
+	TreeQuota    *quota.Quota // of Store, for shared directories
+	// Serving is closed when the member begins to serve keys. Logins before that give no token here.
+	Serving       <-chan struct{}
 	EtcdRules     func() bool
 	RecordsCopied func() uint64
 	Witness       Witness
