@@ -28,7 +28,7 @@ func (o OwnUsers) change(ctx context.Context, r *pb.InternalRaftRequest, done er
 		case errors.Is(err, done):
 			return nil
 		default:
-			return err
+			return fromMember(err)
 		}
 	}
 }

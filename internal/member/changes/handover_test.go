@@ -87,6 +87,9 @@ func TestTextsOfRelease11(t *testing.T) {
 		"the learner has not caught up with the leader":                    errLearnerBehind,
 		"the member still answers":                                         ErrMemberAnswers,
 		"the cluster has 32 members, which is the limit: remove one first": ErrTooManyMembers,
+
+		"the last member of a cluster cannot be removed: its data would be lost. " +
+			"To give the data up, stop the member and remove its data directory": errLastMember,
 	} {
 		sent := peer.Refusal{Status: http.StatusConflict, Message: text}
 		if decodeRefusal(&sent) != want || *encodeRefusal(want) != sent {

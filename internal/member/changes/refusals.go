@@ -2,6 +2,7 @@ package changes
 
 import (
 	"cmp"
+	"errors"
 	"net/http"
 
 	"pando/internal/cluster/peer"
@@ -17,21 +18,24 @@ var (
 	errNotLearner    = outcome.New(outcome.NotLearner, "the member is not a learner")
 	errLearnerBehind = outcome.New(outcome.LearnerBehind, "the learner has not caught up with the leader")
 	errSecondLearner = outcome.New(outcome.TooManyLearners, "etcdserver: too many learner members in cluster")
-	errLastMember    = outcome.New(outcome.LastMember, "the last member of a cluster cannot be removed: its data would be lost. "+
-		"To end the cluster, stop the member")
 	// ErrMemberAnswers says that a member was not removed, because it is not silent.
 	ErrMemberAnswers = outcome.New(outcome.Conflict, "the member still answers")
 	// ErrTooManyMembers says that a self-managed cluster has voters.MaxMembers.
 	ErrTooManyMembers = outcome.New(outcome.Conflict, "the cluster has 32 members, which is the limit: remove one first")
 
 	knownByMessage = []*outcome.Error{
-		errIDExists, errPeerURLExists, errNotLearner, errLearnerBehind, errSecondLearner, errLastMember,
+		errIDExists, errPeerURLExists, errNotLearner, errLearnerBehind, errSecondLearner,
 		ErrMemberAnswers, ErrTooManyMembers,
 	}
 )
 
+// lastMemberSent is how errLastMember travels. Clients get better advice.
+const lastMemberSent = "the last member of a cluster cannot be removed: its data would be lost. " +
+	"To give the data up, stop the member and remove its data directory"
+
 // These refusals may be reworded.
 var (
+	errLastMember     = outcome.New(outcome.LastMember, raft.ErrLastMember.Error())
 	errNoLearners     = outcome.New(outcome.Conflict, raft.ErrNoLearners.Error())
 	errTooManyChanges = outcome.New(outcome.Unavailable, "too many membership changes are waiting")
 	errNotStrict      = outcome.New(outcome.TooFewStarted, "re-configuration failed due to not enough started members (--strict-reconfig-check)")
@@ -48,6 +52,9 @@ var knownByStatus = map[int]outcome.Kind{
 }
 
 func encodeRefusal(err error) *peer.Refusal {
+	if errors.Is(err, errLastMember) {
+		return &peer.Refusal{Status: http.StatusConflict, Message: lastMemberSent}
+	}
 	for status, kind := range knownByStatus {
 		if kind == outcome.KindOf(err) {
 			return &peer.Refusal{Status: status, Message: err.Error()}
@@ -57,6 +64,9 @@ func encodeRefusal(err error) *peer.Refusal {
 }
 
 func decodeRefusal(r *peer.Refusal) *outcome.Error {
+	if r.Message == lastMemberSent {
+		return errLastMember
+	}
 	for _, known := range knownByMessage {
 		if known.Message == r.Message {
 			return known

@@ -9,7 +9,7 @@ import (
 // TestRefusalSurvivesHandOver: a follower knows why its leader refused a change.
 func TestRefusalSurvivesHandOver(t *testing.T) {
 	for _, sent := range append([]*outcome.Error{
-		errTooManyChanges, errNoLearners, errLearnerURLs, outcome.New(outcome.Conflict, "no quorum"),
+		errLastMember, errTooManyChanges, errNoLearners, errLearnerURLs, outcome.New(outcome.Conflict, "no quorum"),
 		outcome.New(outcome.UnknownMember, "No such member: 7"), outcome.New(outcome.RemovedMember, "removed: 7"),
 	}, knownByMessage...) {
 		if got := decodeRefusal(encodeRefusal(sent)); *got != *sent {
