@@ -10,7 +10,7 @@ import (
 	"pando/raft"
 )
 
-// open is step 7 of a start. It waits for the replayed log, checks it, lets requests for keys
+// open completes a start. It waits for the replayed log, checks it, lets requests for keys
 // through, and then keeps house until ctx ends. An error ends the member.
 func (p *parts) open(ctx context.Context) error {
 	m, fresh := p.member, p.begin.Empty

@@ -98,7 +98,10 @@ func (t *Transport) ask(ctx context.Context, client *http.Transport, to uint64, 
 		return 0, nil, err
 	}
 	defer resp.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAsked))
+	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAsked+1))
+	if len(text) > maxAsked {
+		err = fmt.Errorf("it has more than %d bytes", maxAsked)
+	}
 	if err != nil {
 		return 0, nil, fmt.Errorf("the answer of %s was cut short: %w", url, err)
 	}

@@ -13,7 +13,7 @@ import (
 const maxTargets = 128
 
 // All asks each URL or member once, all at the same time, and yields the answers as they come. Failures are
-// left out. No question is under way any more when the loop has ended.
+// left out, and so are targets beyond maxTargets. No question is under way when the loop has ended.
 func All[T cmp.Ordered, A any](ctx context.Context, timeout time.Duration, targets []T, ask func(context.Context, T) (A, error)) iter.Seq[A] {
 	targets = slices.Compact(slices.Sorted(slices.Values(targets)))
 	targets = targets[:min(len(targets), maxTargets)]

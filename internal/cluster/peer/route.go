@@ -49,6 +49,7 @@ const (
 
 // Route is a call with a question Q and an answer A. Both travel in their binary form if they have
 // one, and otherwise as JSON. None has no body. etcd, and a release without the route, answer 404.
+// Each may have 64 KiB.
 type Route[Q, A any] struct {
 	Path  string
 	Reuse Reuse
@@ -95,6 +96,7 @@ func (r Route[Q, A]) Call(ctx context.Context, n Network, to uint64, limit time.
 }
 
 // Handle answers the calls of other members. An error that is no *Refusal is not shown to them.
+// Without peer certificates anybody can ask: for private answers, see the tickets of package audit.
 func (r Route[Q, A]) Handle(n Network, serve func(context.Context, Q) (A, error)) {
 	n.Handle(r.Path, func(ctx context.Context, text []byte) (int, []byte) {
 		question, err := decode[Q](text)
