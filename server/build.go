@@ -50,7 +50,7 @@ type parts struct {
 	begin *bootstrap.Start
 	cfg   *config.Config
 
-	// Step 1.
+	// Set by prepare.
 	tracer  *tracing.Tracer // nil without traces
 	checker *consistency.Checker
 	member  *member.Member
@@ -59,19 +59,19 @@ type parts struct {
 	etcds   *etcd3.Etcd3
 	past    *past.Past
 
-	// Step 3.
+	// Set by connect.
 	core     core
 	gate     *v3gate.Gate
 	rollCall *rollcall.Monitor
 
-	// Step 4.
+	// Set by buildGuard.
 	auth         *auth.Service
 	guard        *access.Guard
 	restrictions *takeover.Restrictions
 	budget       *budget.Budget
 	clients      *traffic.Table
 
-	// Step 5.
+	// Set by buildFeatures.
 	v3         v3Server        // nil without the v3 API
 	enrollment *enroll.Service // nil unless the member is self-managed
 	migration  *etcd3.Migration
@@ -85,7 +85,7 @@ type core struct {
 	*changes.Changes
 }
 
-// startMember returns when the ports are served. Requests for keys wait for step 7; those for the
+// startMember returns when the ports are served. Requests for keys wait for open (open.go); those for the
 // version, the health and the members are answered at once.
 func startMember(begin *bootstrap.Start, o Options) (Process, error) {
 	bound, err := newProcess(begin.Config, ports.Member, o)
@@ -93,15 +93,15 @@ func startMember(begin *bootstrap.Start, o Options) (Process, error) {
 		return nil, err
 	}
 	p := &parts{process: bound, begin: begin, cfg: begin.Config}
-	for _, step := range []func() error{p.prepare, p.openLog, p.connect} { // steps 1 to 3
+	for _, step := range []func() error{p.prepare, p.openLog, p.connect} {
 		if err := step(); err != nil {
 			return p.abort(err)
 		}
 	}
 	o.opening()
-	p.buildGuard()    // step 4
-	p.buildFeatures() // step 5
-	p.serve()         // step 6, and step 7 beside it
+	p.buildGuard()
+	p.buildFeatures()
+	p.serve()
 	return p, nil
 }
 
@@ -123,7 +123,8 @@ func (p *parts) prepare() error {
 		AtStart: cfg.Compare.AtStart, Every: cfg.Compare.Every, Election: cfg.Election,
 		DataDir: cfg.DataDir, Forget: cfg.ForceNewCluster, Logger: p.log,
 	})
-	tree := store.New(store.Options{HistorySize: cfg.EventHistory, Now: host.Now})
+	eventBytes := cmp.Or(cfg.Limits.EventBytes, memory.OfProcess().Events())
+	tree := store.New(store.Options{HistorySize: cfg.EventHistory, HistoryBytes: eventBytes, Now: host.Now})
 	p.member = member.New(p.life, member.Options{
 		Config: cfg, Store: tree, Audit: records, Verdict: p.checker, Log: p.log,
 		Quota:   quota.New(tree, cfg.Limits.QuotaV2, memory.OfProcess(), p.log),
@@ -263,7 +264,7 @@ func (p *parts) buildFeatures() {
 
 	if identity != nil {
 		p.enrollment = enroll.NewService(enroll.Options{
-			Member: p.core, Identity: identity, Guard: p.guard, V2: p.auth, V3: p.v3.OwnUsers(), Logger: p.log,
+			Member: p.core, Identity: identity, Guard: p.guard, Audit: m.Audit, V2: p.auth, V3: p.v3.OwnUsers(), Logger: p.log,
 		})
 		m.Metrics.ShowCertificates(p.enrollment.CertificateEnds)
 		p.run(identity.KeepRenewing)

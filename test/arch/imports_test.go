@@ -53,7 +53,10 @@ var mayImport = map[string][]string{
 	"internal/cli/etcdctl3": {"backup"},
 	"internal/cli/keyfile":  {"internal/host/duration"},
 	"internal/cli/keyspace": {"client", "internal/cli/v3conn", "internal/host/wait", "store"},
-	"internal/cli/migrate":  {"client", "config", "internal/cli/v3conn", "internal/cluster/etcd3"},
+	"internal/cli/migrate": {
+		"client", "config", "internal/cli/v3conn", "internal/cluster/etcd3",
+		"internal/cluster/identity",
+	},
 	"internal/cli/undo": {
 		"client", "internal/cli/keyspace", "internal/host/duration", "internal/host/wait",
 	},
@@ -75,7 +78,8 @@ var mayImport = map[string][]string{
 	"internal/cluster/consistency/verdict": {"fsys", "internal/host/datadir", "internal/host/durable"},
 	"internal/cluster/enroll": {
 		"auth", "config", "fsys", "internal/cluster/address", "internal/cluster/ca",
-		"internal/cluster/peer", "internal/guard/access", "internal/host/netaddr", "internal/host/wait",
+		"internal/cluster/peer", "internal/guard/access", "internal/history/audit",
+		"internal/history/traffic", "internal/host/netaddr", "internal/host/wait",
 		"internal/member/changes", "metrics", "store", "urls",
 	},
 	"internal/cluster/etcd3": {

@@ -14,6 +14,8 @@ import (
 	"pando/internal/cluster/ca"
 	"pando/internal/cluster/peer"
 	"pando/internal/guard/access"
+	"pando/internal/history/audit"
+	"pando/internal/history/traffic"
 )
 
 const (
@@ -73,7 +75,11 @@ func (s *Service) receive(w http.ResponseWriter, r *http.Request) (*welcome, err
 	token := &Token{CA: ca.FingerprintOf(a.Certificate)}
 	copy(token.Secret[:], asks.Secret)
 	from, _, _ := net.SplitHostPort(r.RemoteAddr)
+	joiner := &traffic.Client{Identity: traffic.Identity{API: traffic.V2, Address: from}}
 	err = s.o.Guard.AllowJoiner(ctx, from, func() error { return checkToken(s.o.Member.View(), token) })
+	if refusesToken(err) || errors.Is(err, access.ErrTooManyGuesses) {
+		s.o.Audit.Refused(audit.Record{Action: "join", Key: token.ID(), Detail: err.Error()}, joiner)
+	}
 	if errors.Is(err, access.ErrTooManyGuesses) {
 		return nil, refuse(http.StatusTooManyRequests, "%v", err)
 	}
@@ -85,7 +91,8 @@ func (s *Service) receive(w http.ResponseWriter, r *http.Request) (*welcome, err
 	if err != nil {
 		return nil, err
 	}
-	place, err := s.addMember(ctx, asks, from)
+	joiner.User = "token:" + token.ID()
+	place, err := s.addMember(traffic.WithClient(ctx, joiner), asks, from)
 	if err != nil {
 		return nil, err
 	}

@@ -18,6 +18,7 @@ import (
 	"pando/internal/cluster/ca"
 	"pando/internal/cluster/peer"
 	"pando/internal/guard/access"
+	"pando/internal/history/audit"
 	"pando/store"
 )
 
@@ -43,6 +44,7 @@ type Options struct {
 	Member   Member
 	Identity *Identity
 	Guard    *access.Guard
+	Audit    *audit.Log // may be nil
 	V2       *auth.Service
 	V3       UsersV3
 	Logger   *zap.Logger
@@ -67,7 +69,9 @@ func NewService(o Options) *Service {
 }
 
 // isFinal reports whether asking again would get the same answer.
-func isFinal(r *peer.Refusal) bool { return r.Status/100 == 4 && r.Status != http.StatusTooManyRequests }
+func isFinal(r *peer.Refusal) bool {
+	return r.Status/100 == 4 && r.Status != http.StatusTooManyRequests
+}
 
 func refuse(status int, format string, args ...any) *peer.Refusal {
 	return &peer.Refusal{Status: status, Message: fmt.Sprintf(format, args...)}

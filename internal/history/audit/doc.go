@@ -29,6 +29,7 @@
 //
 //	record.go   what is recorded, and its encoding
 //	callers.go  who has proposed which entry
+//	refusals.go requests that were not allowed
 //	log.go      lanes, their queues, and the goroutines that empty them
 //	block.go    records as they are queued and stored
 //	files.go    the files of a lane, and their bound

@@ -84,6 +84,18 @@ func (f *files) list() []file {
 	return slices.Clone(f.all)
 }
 
+// forgot returns 0 if the first file is still there, and else a time after all that has given way.
+func (f *files) forgot(now int64) int64 {
+	all := f.list()
+	if len(all) == 0 || all[0].serial == 0 {
+		return 0
+	}
+	if blocks, _ := f.read(all[0]); len(blocks) > 0 {
+		return cmp.Or(blocks[0].Began, blocks[0].Ended)
+	}
+	return now
+}
+
 // read returns the intact blocks of a file. One that has just been removed has none.
 func (f *files) read(from file) (blocks []block, damaged bool) {
 	in, err := f.fs.OpenFile(f.path(from), os.O_RDONLY, 0)

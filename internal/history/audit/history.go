@@ -79,6 +79,10 @@ func (m *merge) usable(replies []reply, after Position) (usable []reply) {
 			m.lossy[r.member] = true
 			m.report(r.member, "has lost records of refused requests, renewals, or changes of users, members and shares")
 		}
+		if r.Page.Forgot > m.since {
+			m.report(r.member, "no longer has all refused requests, joins, and changes of users and shares before %s: newer ones took their room",
+				time.Unix(0, r.Page.Forgot).UTC().Add(time.Second).Format(time.RFC3339))
+		}
 		usable, m.old = append(usable, r), later(m.old, r.Page.Old)
 	}
 	return usable

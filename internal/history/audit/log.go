@@ -69,8 +69,9 @@ type Log struct {
 	applied atomic.Uint64
 	started uint64 // the end of the log when the process began
 
-	mu    sync.Mutex // guards the lanes, but for their files, and the stream's queue
-	lanes [lanes]lane
+	mu     sync.Mutex // guards the lanes, but for their files, and the stream's queue
+	lanes  [lanes]lane
+	floods floods
 
 	seed    maphash.Seed
 	renewed [renewalSlots]renewal // the apply goroutine's
@@ -227,27 +228,6 @@ func (l *Log) Missed(entry uint64) {
 	}
 }
 
-// Refused records a request that was not allowed. r has its action and key, and the name that the
-// client has claimed. Any goroutine may call it.
-func (l *Log) Refused(r Record, client *traffic.Client) {
-	if l == nil || client == nil {
-		return
-	}
-	claimed := r.User
-	if r.SetClient(client); claimed != "" {
-		r.User = claimed
-	}
-	if r.Flags |= Refusal; client.API == traffic.V3 {
-		r.Flags |= ThroughV3
-	}
-	r.Time = l.Now()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	last := l.lanes[refusals].open.To
-	r.Position = later(Position{max(l.applied.Load(), l.started), uint64(r.Time)}, Position{last.Entry, last.Seq + 1})
-	l.add(refusals, &r)
-}
-
 // add appends a record to the open block of a lane. The caller holds the mutex.
 func (l *Log) add(lane int, r *Record) {
 	ln := &l.lanes[lane]
@@ -333,6 +313,9 @@ func (l *Log) pace() {
 func (l *Log) sealAll(last bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if last {
+		l.recordFloods()
+	}
 	for i := range l.lanes {
 		ln := &l.lanes[i]
 		if last && i == changes && ln.open.From.before(l.covered()) {

@@ -49,6 +49,8 @@ func (f *filter) matcher() func(*Record) bool {
 			return !r.is(Copy)
 		case !r.is(f.Keys):
 			return false
+		case r.is(Refusal) && r.Count > 0: // a flood may have been about any key
+			return true
 		case r.Key == key, f.Recursive && strings.HasPrefix(r.Key, prefix):
 			return true
 		case r.is(Refusal) && !r.is(Subtree): // a refused listing is not about each key in it
@@ -70,6 +72,8 @@ type page struct {
 	Old Position `json:"old"`
 	// Lossy says that it has lost records whose absence no span shows.
 	Lossy bool `json:"lossy"`
+	// Forgot is the time before which such records have given way to newer ones, or 0.
+	Forgot int64 `json:"forgot,omitempty"`
 }
 
 // search is the making of a page.
@@ -93,6 +97,9 @@ func (l *Log) page(f filter, after, upTo Position) page {
 		unwritten, dropped := l.unwritten(lane)
 		damaged := s.lane(lane, l.lanes[lane].files, unwritten)
 		s.Lossy = s.Lossy || lane != changes && (dropped || damaged)
+		if after == endOf(0) && (lane == refusals || lane == management && f.Keys == 0) {
+			s.Forgot = max(s.Forgot, l.lanes[lane].files.forgot(l.Now()))
+		}
 	}
 	slices.SortStableFunc(s.found, func(a, b found) int { return a.compare(b.Position) })
 	for _, r := range s.found {
@@ -111,6 +118,7 @@ func (l *Log) page(f filter, after, upTo Position) page {
 func (l *Log) unwritten(lane int) (blocks []block, dropped bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.recordFloods()
 	ln := &l.lanes[lane]
 	return append(slices.Clone(ln.queue), ln.openBlock(l.end(lane))), ln.dropped > 0
 }

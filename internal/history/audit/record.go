@@ -71,7 +71,7 @@ type Record struct {
 	Flags  Flags
 	Origin uint16 // the low bits of the ID of the member that proposed the entry
 	Index  uint64 // v2's index or v3's revision, as Flags says
-	Count  uint64 // keys that a range has lost
+	Count  uint64 // keys that a range has lost, or the refusals of a flood
 	Action string
 	Key    string
 	End    string // of a v3 range

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -205,4 +206,22 @@ func TestRevokedCertificatesStayRevoked(t *testing.T) {
 	expect(t, http.StatusUnauthorized, third, http.MethodGet, keys+"/b/1", "")
 	expect(t, http.StatusForbidden, third, http.MethodPost, put, putV3("/b/1"))
 	expect(t, http.StatusOK, third, http.MethodPost, put, putV3("/c/1"))
+}
+
+// TestHistoryHasJoins: it names the token and the address, whatever the log's level, and never the secret.
+func TestHistoryHasJoins(t *testing.T) {
+	t.Parallel()
+	members := managed.Start(t, 2)
+	a, token := members[0], members[1].Options.Bootstrap[1]
+	id := regexp.MustCompile(`token-add +(\w+)`).FindStringSubmatch(a.Pando(t, "history"))[1]
+	a.Pando(t, "token", "revoke", token)
+	if code := managed.Launch(t, server.Options{Name: "thief", Bootstrap: []string{"--join", token}}).ExitCode(t); code == 0 {
+		t.Error("a revoked token has admitted a member")
+	}
+	history := a.Pando(t, "history")
+	for _, want := range []string{`token:` + id + ` +127\.\S+ .*member-add`, `127\.\S+ .*refused join +` + id + `.*revoked`} {
+		if !regexp.MustCompile(want).MatchString(history) || strings.Contains(history, token[60:90]) {
+			t.Errorf("want %s in\n%s", want, history)
+		}
+	}
 }

@@ -1,0 +1,127 @@
+package access
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+
+	"pando/internal/history/audit"
+	"pando/test/harness/server"
+	"pando/test/harness/shell"
+)
+
+// onTerminal returns what the client writes to a terminal.
+func (g *rig) onTerminal(args ...string) string {
+	master, slave := shell.Terminal(g.t)
+	cmd := exec.Command(server.Build(g.t), slices.Concat([]string{"--endpoints", g.Endpoint, "--no-sync"}, server.PatientFlags, args)...)
+	cmd.Stdout, cmd.Stderr = slave, slave
+	g.ok(nil, cmd.Start())
+	slave.Close()
+	shown, _ := io.ReadAll(master) // it ends with EIO
+	_ = cmd.Wait()                 // some commands are meant to fail
+	return strings.ReplaceAll(string(shown), "\r\n", "\n")
+}
+
+// TestUsersTextStaysText: a writer of keys can neither steer root's terminal nor forge a line of a listing.
+func TestUsersTextStaysText(t *testing.T) {
+	t.Parallel()
+	const evil = "evil\x1b]0;title\a\x1b[2K\r\u009b\u202e\nforged"
+	g := start(t, server.Options{})
+	server.Put(t, g.Endpoint, "/"+evil+"/"+evil, evil)
+	server.Put(t, g.Endpoint, "/one", evil)
+	g.ok(g.v3(stranger).Put(g.ctx, "/d/k", evil))
+	g.ok(g.pando("role", "add", evil))
+	for _, command := range []string{
+		"ls -r", "tree", "du", "get -r /", "watch -r --after-index 3 /", "inspect " + g.Dir, "get -r --v3 /d", "role list",
+		"export /", "dump-log " + g.Dir, "history", "set --swap-with-value x /one y",
+	} {
+		shown := g.onTerminal(strings.Fields(command)...)
+		forges := strings.Contains(shown, "\nforged") && !strings.HasPrefix(command, "set")
+		if !strings.Contains(shown, "evil") || strings.ContainsAny(shown, "\x1b\a\r\u009b\u202e") || forges {
+			t.Errorf("%s: %q", command, shown)
+		}
+	}
+	if piped, _ := g.pando("ls"); !strings.Contains(piped, evil) {
+		t.Errorf("a pipe gets %q", piped)
+	}
+	if shown := g.onTerminal("get", "/one"); shown != evil+"\n" {
+		t.Errorf("one key is shown as %q", shown)
+	}
+}
+
+// TestGuessesOutlastAFlood: repeated refusals are counted, and what gives way all the same is reported.
+func TestGuessesOutlastAFlood(t *testing.T) {
+	t.Parallel()
+	g := start(t, server.Options{}, "--audit-size", "16M")
+	g.protect("v2")
+	g.want(401, "root:guess", "GET /v2/auth/users")
+	long := "GET /v2/auth/users/" + strings.Repeat("k", 2000)
+	for range 700 {
+		g.want(401, stranger, long)
+	}
+	var history struct {
+		Records []audit.Line
+		Gaps    []audit.Gap
+	}
+	g.ok(nil, json.Unmarshal([]byte(g.want(200, root2, "GET /v2/history")), &history))
+	refused := map[string]uint64{}
+	for _, r := range history.Records {
+		if r.Action == audit.Refused {
+			refused[r.User] += max(r.Count, 1)
+		}
+	}
+	if refused["root"] != 1 || refused[""] != 700 || len(history.Gaps) > 0 {
+		t.Errorf("refused %v, with the gaps %v", refused, history.Gaps)
+	}
+
+	g.ok(nil, g.Stop())
+	g = start(t, server.Options{Dir: g.Dir}, "--audit-size", "1M")
+	server.Until(t, "the history warns of the refusals that it has forgotten", func() bool {
+		g.want(401, stranger, long)
+		return strings.Contains(g.want(200, root2, "GET /v2/history?last=1"), "newer ones took their room")
+	})
+}
+
+// TestStartEndsTokens: also those whose login is replayed after a crash.
+func TestStartEndsTokens(t *testing.T) {
+	t.Parallel()
+	g := start(t, server.Options{})
+	g.protect("v3")
+	g.ok(nil, g.Stop()) // so that no commit is due
+	g = start(t, server.Options{Dir: g.Dir})
+	name, password, _ := strings.Cut(root3, ":")
+	var login struct{ Token string }
+	answer := g.want(200, stranger, fmt.Sprintf(`POST /v3/auth/authenticate {"name":%q,"password":%q}`, name, password))
+	g.ok(nil, json.Unmarshal([]byte(answer), &login))
+	g.want(200, stranger, `POST /v3/kv/range {"key":"YQ=="}`, "Authorization", login.Token)
+	g.Kill()
+	start(t, server.Options{Dir: g.Dir}).want(401, stranger, `POST /v3/kv/range {"key":"YQ=="}`, "Authorization", login.Token)
+}
+
+// TestPagesOfOtherSites: they write through no port, and do not read the peer port by a name of theirs.
+func TestPagesOfOtherSites(t *testing.T) {
+	t.Parallel()
+	g := start(t, server.Options{}, "--cors", "https://friend.example", "--host-whitelist", "localhost,127.0.0.1")
+	for _, method := range []string{"POST", "PUT", "DELETE"} {
+		g.want(403, stranger, method+" /v2/keys/jobs value=1", "Origin", "https://other.example", "Sec-Fetch-Site", "cross-site")
+	}
+	g.want(403, stranger, "POST /v2/keys/jobs value=1", "Origin", "null")
+	g.want(404, stranger, "GET /v2/keys/jobs")
+	g.want(201, stranger, "POST /v2/keys/jobs value=1", "Origin", "https://friend.example", "Sec-Fetch-Site", "cross-site")
+	g.want(201, stranger, "POST /v2/keys/jobs value=1", "Origin", g.Endpoint)
+	g.want(201, stranger, "PUT /v2/keys/a value=1", "Origin", "http://behind-a-proxy.example")
+	for agent, want := range map[string]int{"Mozilla/5.0": 421, "Go-http-client/1.1": 200} {
+		r, _ := http.NewRequestWithContext(g.ctx, "GET", g.Peer+"/members", nil)
+		r.Host, r.Header["User-Agent"] = "other.example:2380", []string{agent}
+		resp, err := http.DefaultClient.Do(r)
+		g.ok(nil, err)
+		if resp.Body.Close(); resp.StatusCode != want {
+			t.Errorf("%s gets %s on the peer port", agent, resp.Status)
+		}
+	}
+}
