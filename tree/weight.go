@@ -1,7 +1,5 @@
 package tree
 
-import "strings"
-
 // What a node takes in memory besides its name and its value, in bytes.
 const (
 	fileWeight = 48
@@ -27,11 +25,15 @@ func (l load) minus(o load) load {
 	return load{Size{l.Nodes - o.Nodes, l.Bytes - o.Bytes}, l.overhead - o.overhead, l.expiring - o.expiring}
 }
 
-// under is the load as the parent of n counts it: each path has grown by the name of n.
+// under is the load below n as the parent of n counts it: each path has grown by the name of n.
 func (l load) under(n *Node) load {
-	l.overhead += l.expiring * (int64(n.name) + 1)
+	l.overhead += l.expiring*(int64(n.name)+1) + l.Nodes*parentWeight(n.Name())
 	return l
 }
+
+// parentWeight is what a directory adds to each node below it. A snapshot has the whole path of every
+// node, so without it a few deep keys would make snapshots of gigabytes.
+func parentWeight(name string) int64 { return int64(1 + len(name)/8) }
 
 // load is that of the node with everything below it; nothing for nil.
 func (n *Node) load() load {
@@ -41,12 +43,12 @@ func (n *Node) load() load {
 	l := load{Size: Size{1, int64(len(n.text()))}, overhead: fileWeight}
 	if d := n.dir(); d != nil {
 		l.overhead = dirWeight
-		l.add(d.below)
+		l.add(d.below.under(n))
 	}
 	if n.Expiration() != 0 {
-		l.add(load{overhead: ttlWeight, expiring: 1})
+		l.add(load{overhead: ttlWeight + int64(n.name) + 1, expiring: 1})
 	}
-	return l.under(n)
+	return l
 }
 
 // Weight is about how many bytes of memory the node takes with everything below it; 0 for nil. It
@@ -56,16 +58,22 @@ func (n *Node) Weight() int64 {
 	return l.Bytes + l.overhead
 }
 
-// WeightOf is what one node adds to the Weight of the first element of its path.
-func WeightOf(path string, valueBytes int, dir, expires bool) int64 {
-	weight := len(path) - strings.LastIndexByte(path, '/') - 1
-	if dir {
-		weight += dirWeight
-	} else {
-		weight += fileWeight + valueBytes
+// WeightOf is what a node adds to the Weight of the first element of its path, together with the
+// directories that are made for it after path[:there].
+func WeightOf(path string, there, valueBytes int, dir, expires bool) (weight int64) {
+	var parents int64
+	for from := 0; from < len(path); {
+		end := elementEnd(path, from)
+		if end > there || end == len(path) {
+			weight += int64(end-from-1) + dirWeight + parents
+		}
+		parents, from = parents+parentWeight(path[from+1:end]), end
+	}
+	if !dir {
+		weight += int64(fileWeight + valueBytes - dirWeight)
 	}
 	if expires {
-		weight += ttlWeight + len(path)
+		weight += int64(ttlWeight + len(path))
 	}
-	return int64(weight)
+	return weight
 }

@@ -30,7 +30,7 @@ var postedName = "/" + rand.Text()[:20]
 // atMost is no less than the total of a Plan for a command.
 func atMost(c *store.Command) int64 {
 	nodes := int64(strings.Count(c.Path, "/") + 1)
-	return nodes*tree.WeightOf(postedName, 0, true, false) + int64(2*len(c.Path)+len(c.Val))
+	return nodes*(emptyWeight+int64(len(postedName)+len(c.Path))) + int64(len(c.Path)+len(c.Val))
 }
 
 // Command adds a PUT or a POST. The records of members, users, roles and tokens count as nothing.
@@ -52,7 +52,7 @@ func (p *Plan) Command(c *store.Command) {
 		size = len(old.Value())
 	}
 	if dir && size > 0 { // a conditional write makes a file all the same
-		dir = tree.WeightOf(full, 0, true, false) >= tree.WeightOf(full, size, false, false)
+		dir = tree.WeightOf(full, 0, 0, true, false) >= tree.WeightOf(full, 0, size, false, false)
 	}
 	p.put(full, size, dir, c.Expiration != 0)
 }
@@ -61,19 +61,19 @@ func (p *Plan) Command(c *store.Command) {
 func (p *Plan) Put(key string, valueBytes int) { p.put(store.KeysPrefix+key, valueBytes, false, false) }
 
 func (p *Plan) put(full string, size int, dir, expires bool) {
-	grows := tree.WeightOf(full, size, dir, expires)
 	old, reached := p.view.Root().Lookup(full)
-	if reached == len(full) {
-		if grows -= own(full, old); old.Expiration() == 0 {
-			p.forTTLs += tree.WeightOf(full, size, dir, expires) - tree.WeightOf(full, size, dir, false)
+	if parent := full[:strings.LastIndexByte(full, '/')]; len(parent) > reached {
+		if p.made[parent] {
+			reached = len(parent)
 		}
-	}
-	parent := full[:strings.LastIndexByte(full, '/')]
-	if len(parent) > reached && !p.made[parent] {
 		p.made[parent] = true
-		for ; len(parent) > reached; parent = parent[:strings.LastIndexByte(parent, '/')] {
-			grows += tree.WeightOf(parent, 0, true, false)
+	}
+	grows := tree.WeightOf(full, reached, size, dir, expires)
+	if reached == len(full) {
+		if old.Expiration() == 0 {
+			p.forTTLs += grows - tree.WeightOf(full, reached, size, dir, false)
 		}
+		grows -= own(full, old)
 	}
 	p.add(full, dir, grows)
 }
@@ -99,7 +99,7 @@ func (p *Plan) Growth() int64 { return p.total }
 
 // own is the weight of a node without its children.
 func own(full string, n *store.Node) int64 {
-	return tree.WeightOf(full, len(n.Value()), n.Dir(), n.Expiration() != 0)
+	return tree.WeightOf(full, len(full), len(n.Value()), n.Dir(), n.Expiration() != 0)
 }
 
 func (p *Plan) add(full string, dir bool, bytes int64) {

@@ -61,8 +61,11 @@ func New(s *store.Store, bytes int64, l memory.Limit, log *zap.Logger) *Quota {
 
 // Used is what the keys of a state count against a quota, in bytes.
 func Used(v *store.View) int64 {
-	return max(0, keysOf(v).Weight()-tree.WeightOf(store.KeysPrefix, 0, true, false))
+	return max(0, keysOf(v).Weight()-emptyWeight)
 }
+
+// emptyWeight is that of the directory of the keys itself.
+var emptyWeight = tree.WeightOf(store.KeysPrefix, 0, 0, true, false)
 
 func keysOf(v *store.View) *store.Node { return v.Root().Child(store.KeysPrefix[1:]) }
 

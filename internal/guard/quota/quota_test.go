@@ -37,7 +37,7 @@ func TestPlanForeseesTheWeight(t *testing.T) {
 		s := store.New(store.Options{})
 		q := New(s, 0, 1<<30, zap.NewNop())
 		for range 60 {
-			c := put(rapid.StringMatching(`(/(a|bb|_c)){1,4}/?`).Draw(t, "key"), rapid.SampledFrom([]int{0, 1, 500}).Draw(t, "size"))
+			c := put(rapid.StringMatching(`(/(a|a-rather-long-name|_c)){1,4}/?`).Draw(t, "key"), rapid.SampledFrom([]int{0, 1, 500}).Draw(t, "size"))
 			c.Method = rapid.SampledFrom([]string{"PUT", "PUT", "POST", "DELETE"}).Draw(t, "method")
 			c.Dir, c.Recursive = rapid.Bool().Draw(t, "dir"), true
 			c.PrevExist, c.Refresh = rapid.Ptr(rapid.Bool(), true).Draw(t, "prevExist"), rapid.Ptr(rapid.Bool(), true).Draw(t, "refresh")

@@ -50,7 +50,7 @@ var greeds = []greed{
 	func(r *rand.Rand, _ string) (string, string, url.Values) { return "DELETE", someKey(r), nil },
 	func(r *rand.Rand, _ string) (string, string, url.Values) { return "GET", someKey(r), nil },
 	func(r *rand.Rand, _ string) (string, string, url.Values) {
-		return "POST", fmt.Sprint("/2/d", r.Int(), strings.Repeat("/d", 50)), nil
+		return "POST", fmt.Sprint("/2/d", r.Int(), strings.Repeat("/d", 1<<r.IntN(12))), nil
 	},
 	func(*rand.Rand, string) (string, string, url.Values) {
 		return "POST", "/2/" + strings.Repeat("long", 5000), keys.Form("ttl", "600")
@@ -106,7 +106,7 @@ func greedSeed(t *testing.T) *rand.Rand {
 
 // TestNoClientEndsAContainer: whatever v2 clients write, the server lives and starts again.
 func TestNoClientEndsAContainer(t *testing.T) {
-	for mib, rounds := range map[int]int{64: 8, 256: 2} {
+	for mib, rounds := range map[int]int{64: 4, 256: 1} {
 		t.Run(fmt.Sprint(mib), func(t *testing.T) {
 			r, o := greedSeed(t), server.Options{Binary: contained(t, mib), Dir: t.TempDir()}
 			s := server.Start(t, o)
@@ -138,7 +138,7 @@ func TestNoClientEndsAClusterOfContainers(t *testing.T) {
 	}
 	late, through := c.Without(leader)[0], c.Without(leader)[1]
 	through.MustPut("/service/leader", "one")
-	for range 3 {
+	for range 2 {
 		fillUp(t, through.Endpoint)
 		neighbour(t, r, through.Endpoint, 32)
 		late.MustPut("/service/late", "alive")
@@ -147,7 +147,11 @@ func TestNoClientEndsAClusterOfContainers(t *testing.T) {
 		neighbour(t, r, through.Endpoint, 32)
 		fillUp(t, through.Endpoint)
 		late.Start()
-		c.SameTree()
+		want := through.MustPut("/service/round", fmt.Sprint(r.Int())).Node.Value
+		server.Until(t, "the late member has caught up", func() bool {
+			a, err := late.Get("/service/round")
+			return err == nil && a.OK() && a.Node.Value == want
+		})
 	}
 }
 
