@@ -64,7 +64,7 @@ func (s *Service) PutUser(ctx context.Context, from string, in User) (out User, 
 		out, err = s.updateUser(ctx, from, in)
 	case len(in.Roles) > 0:
 		out, err = s.createUser(ctx, from, in)
-	case s.table(s.member.View()).users[in.User] != nil:
+	case s.table(s.member.View()).user(in.User) != nil:
 		out, err = s.updateUser(ctx, from, in)
 	default:
 		created = true
@@ -112,7 +112,7 @@ func (s *Service) addUser(ctx context.Context, from string, in User) (User, erro
 func (s *Service) updateUser(ctx context.Context, from string, in User) (User, error) {
 	hash := ""
 	for {
-		a := s.table(s.member.View()).users[in.User]
+		a := s.table(s.member.View()).user(in.User)
 		if a == nil {
 			return User{}, noSuchUser(in.User)
 		}
@@ -193,7 +193,7 @@ func (s *Service) createRole(ctx context.Context, from string, in Role) error {
 // updateRole changes a role; again if somebody else did meanwhile.
 func (s *Service) updateRole(ctx context.Context, from string, in Role) (Role, error) {
 	for {
-		e := s.table(s.member.View()).roles[in.Role]
+		e := s.table(s.member.View()).storedRole(in.Role)
 		if e == nil {
 			return Role{}, NoSuchRole(in.Role)
 		}

@@ -13,7 +13,7 @@
 //
 // A request passes these stations:
 //
-//	table.go    the records of a View, parsed once for each change of /2
+//	table.go    the records of a View; parsed.go parses each once, when it is needed
 //	login.go    a name and a password against a record, in bounded memory
 //	memory.go   verified passwords, and who is answered from them while somebody guesses
 //	lanes.go    whose password is checked next, and how much work that may take

@@ -36,7 +36,7 @@ func (s *Service) CanEnable() error {
 	switch v := s.member.View(); {
 	case v.AuthEnabled():
 		return refused(http.StatusConflict, "already enabled")
-	case s.table(v).users[RootName] == nil:
+	case s.table(v).user(RootName) == nil:
 		return refused(http.StatusConflict, "No root user available, please create one")
 	}
 	return nil

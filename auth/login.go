@@ -39,14 +39,14 @@ func (k *keyed) of(password string) [sha256.Size]byte {
 
 // login returns the user whose credentials these are. The error is ErrDenied, ErrBusy,
 // ErrUnverified or that of ctx.
-func (s *Service) login(ctx context.Context, t *table, c Credentials) (*account, error) {
+func (s *Service) login(ctx context.Context, t table, c Credentials) (*account, error) {
 	if c.Anonymous {
-		if a := t.users[c.Certified]; a != nil {
+		if a := t.user(c.Certified); a != nil {
 			return a, nil
 		}
 		return nil, ErrDenied
 	}
-	a, memory := t.users[c.User], &s.nobody
+	a, memory := t.user(c.User), &s.nobody
 	if a != nil {
 		memory = a.Memory
 	}
@@ -74,7 +74,7 @@ func (s *Service) hasPassword(a *account, password string) bool {
 // IsRootPassword reports whether a user has the role root and that password. It runs bcrypt, so it
 // belongs inside Check or Verify.
 func (s *Service) IsRootPassword(v *store.View, name, password string) bool {
-	a := s.table(v).users[name]
+	a := s.table(v).user(name)
 	return s.hasPassword(a, password) && slices.Contains(a.Roles, RootName)
 }
 

@@ -27,7 +27,7 @@ func TestVerifiedLoginsAreRemembered(t *testing.T) {
 	s, m, _ := service(t)
 	role(t, s, "r", []string{"/*"}, nil)
 	weak(t, s, m, "u", "p", "r")
-	remembered := func() bool { return s.table(m.View()).users["u"].verified.Load() != nil }
+	remembered := func() bool { return s.table(m.View()).user("u").verified.Load() != nil }
 	if allowed(t, s, m, "u", "wrong") || remembered() {
 		t.Error("a wrong password was let in, or remembered")
 	}

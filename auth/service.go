@@ -5,8 +5,6 @@ import (
 	"hash/maphash"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -34,9 +32,8 @@ type Service struct {
 	nobody Memory // of unknown users; it stays empty
 	cost   int    // of bcrypt; the tests' is lower
 	decoy  string // a hash of that cost
-	// current is the table that was read last.
-	current atomic.Pointer[table]
-	reading sync.Mutex // held while a table is read
+	users  parsedFiles[account]
+	roles  parsedFiles[entry]
 	// wrong keeps a flood of wrong passwords from flooding the log.
 	wrong rate.Sometimes
 }
@@ -46,7 +43,6 @@ func NewService(m Member, log *zap.Logger) *Service {
 	s := &Service{member: m, log: log, lanes: newLanes(), keyed: newKeyed(), cost: bcryptCost, decoy: bcryptDecoy,
 		wrong: rate.Sometimes{First: 3, Interval: 10 * time.Second}}
 	s.proven.seed = maphash.MakeSeed()
-	s.current.Store(&table{})
 	return s
 }
 
@@ -130,7 +126,7 @@ func (s *Service) Users(v *store.View) []User {
 	t := s.table(v)
 	var list []User
 	for n := range children(t.records, usersName) {
-		if a := t.users[n.Name()]; a != nil && !n.Hidden() {
+		if a := t.user(n.Name()); a != nil && !n.Hidden() {
 			list = append(list, a.User)
 		}
 	}
@@ -139,7 +135,7 @@ func (s *Service) Users(v *store.View) []User {
 
 // User returns a user, with the hash of the password.
 func (s *Service) User(v *store.View, name string) (User, error) {
-	if a := s.table(v).users[name]; a != nil {
+	if a := s.table(v).user(name); a != nil {
 		return a.User, nil
 	}
 	return User{}, noSuchUser(name)
@@ -150,7 +146,7 @@ func (s *Service) Roles(v *store.View) []Role {
 	t := s.table(v)
 	list := []Role{*rootRole}
 	for n := range children(t.records, rolesName) {
-		if e := t.roles[n.Name()]; e != nil && !n.Hidden() {
+		if e := t.storedRole(n.Name()); e != nil && !n.Hidden() {
 			list = append(list, e.Role)
 		}
 	}
