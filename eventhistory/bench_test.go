@@ -83,3 +83,18 @@ func liveHeap() uint64 {
 	runtime.ReadMemStats(&m)
 	return m.HeapAlloc
 }
+
+// BenchmarkOldWaitIndex is the watcher of a quiet key that connects again.
+func BenchmarkOldWaitIndex(b *testing.B) {
+	for _, events := range []int{30_000, 300_000} {
+		b.Run(fmt.Sprint("events=", events), func(b *testing.B) {
+			bench := newBench(b, events)
+			for i := range events {
+				bench.set(fmt.Sprintf("/1/svc/%d/config", i%5000))
+			}
+			for i := 0; b.Loop(); i++ {
+				bench.watch(fmt.Sprint("/1/svc/quiet", i), true, false, 1).Close()
+			}
+		})
+	}
+}

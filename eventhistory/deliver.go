@@ -88,7 +88,7 @@ func (h *Hub) hand(w *Watcher, e *Event) {
 }
 
 // advance looks for the next event of a watcher that was handed none, and parks one that has seen all there is. Without an
-// event or an error the watcher is parked. A window of a million events takes a tenth of a second. The mutex is free
+// event or an error the watcher is parked. The first search of a million events takes a tenth of a second. The mutex is free
 // between two searches, so that nobody waits that long to publish.
 func (h *Hub) advance(w *Watcher) (*Event, error) {
 	for {
@@ -119,6 +119,12 @@ func (h *Hub) search(w *Watcher) (e *Event, more bool, err error) {
 		if w.from > h.window.last {
 			h.park(w)
 			return nil, false, nil
+		}
+		if f, built := h.window.filterAt(w.from); built {
+			break // that was the work of one search
+		} else if f != nil && !f.mayMatch(w) {
+			w.from += h.window.block
+			continue
 		}
 		s := h.kept(w.from)
 		w.from++

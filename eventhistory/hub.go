@@ -60,7 +60,7 @@ func New(capacity int) *Hub { return NewBounded(capacity, math.MaxInt64) }
 // NewBounded is New for a hub that also drops the oldest events while the Event.Memory of all is
 // above maxBytes. It always keeps the newest one.
 func NewBounded(capacity int, maxBytes int64) *Hub {
-	return &Hub{window: newWindow(capacity, 0), maxBytes: maxBytes, searchLimit: eventsPerSearch}
+	return &Hub{window: newWindow(capacity, eventsPerBlock, 0), maxBytes: maxBytes, searchLimit: eventsPerSearch}
 }
 
 // Publish adds a batch to the window and calls show, which makes the tree after the batch visible to readers. No watch is
@@ -69,8 +69,8 @@ func NewBounded(capacity int, maxBytes int64) *Hub {
 func (h *Hub) Publish(batch []Change, show func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.count > 0 && len(batch) > len(h.window.slots)/2 {
-		h.overflow.extend(h.window.last, len(batch))
+	if h.count > 0 {
+		h.overflow.extend(&h.window, batch)
 	}
 	for _, c := range batch {
 		h.append(c)

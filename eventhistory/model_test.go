@@ -37,7 +37,9 @@ type modelWatch struct {
 // modelValue bounds the length of values.
 const modelValue = 5000
 
-var modelPaths = []string{"/", "/a", "/a/b", "/a/b/c", "/a/_h", "/a/_h/x", "/ab", "/a/b/d", "/e"}
+var modelPaths = []string{"/", "/a", "/a/b", "/a/b/c", "/a/_h", "/a/_h/x", "/ab", "/a/b/d", "/e", longPath, longPath + "/x"}
+
+var longPath = "/e/" + strings.Repeat("l", maxHashed)
 
 func TestModel(t *testing.T) {
 	base := uint64(time.Now().UnixNano())
@@ -52,6 +54,7 @@ func runModel(t *testing.T, seed uint64) {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	capacity := 1 + rng.IntN(12)
 	m := &model{bench: newBench(t, capacity), rng: rng, capacity: capacity, oldest: 1}
+	m.hub.window.block = 1 << rng.IntN(4)
 	m.hub.searchLimit = 1 + rng.IntN(2*capacity)
 	if rng.IntN(2) == 0 {
 		m.hub.maxBytes = rng.Int64N(4 * modelValue)
@@ -142,7 +145,13 @@ func (m *model) checkBytes() {
 		if s.event != nil {
 			events++
 			bytes += int64(s.event.Size())
+			if prev := s.event.PrevNode; prev != nil {
+				bytes -= int64(len(prev.Key)) // both nodes share the key
+			}
 		}
+	}
+	if w := &m.hub.window; len(w.filters)*int(w.block) > w.len() {
+		m.t.Errorf("%d filters for %d events", len(w.filters), w.len())
 	}
 	if events > 1 && bytes > m.hub.maxBytes {
 		m.t.Errorf("%d events have %d bytes, above %d", events, bytes, m.hub.maxBytes)

@@ -6,18 +6,47 @@ package eventhistory
 //
 // It ends as soon as no watcher is behind, and at the latest when the batch and as many events
 // again have left the window. It never holds more than twice the largest batch, and only what the
-// window leaves of the bound in bytes.
+// window leaves of the bound in bytes. The steps in which many keys expire count as one batch.
 type overflow struct {
-	slots []slot // the events just before the window's oldest
-	bytes int64  // of all slots
-	limit int    // of len(slots); 0 while there is no overflow
-	until uint64 // the index of the last event that it may take
+	slots   []slot // the events just before the window's oldest
+	bytes   int64  // of all slots
+	limit   int    // of len(slots); 0 while there is no overflow
+	until   uint64 // the index of the last event that it may take
+	expired int    // the events of those steps so far
 }
 
-// extend prepares for a batch of size events that follows the index last.
-func (o *overflow) extend(last uint64, size int) {
+const (
+	// minExpiryStep is how many keys have to expire in a batch for it to count as a step.
+	minExpiryStep = 256
+	// maxExpired bounds overflow.expired, for a hub that has no bound in bytes.
+	maxExpired = 1 << 20
+)
+
+// extend prepares for a batch that the window is about to take.
+func (o *overflow) extend(w *window, batch []Change) {
+	size, expired := len(batch), 0
+	for _, c := range batch {
+		if c.Event.Action == "expire" {
+			expired++
+		}
+	}
+	if expired >= minExpiryStep {
+		o.expired = min(o.expired+size, maxExpired)
+		size = max(size, o.expired)
+	} else if size <= len(w.slots)/2 {
+		return
+	}
 	o.limit = max(o.limit, 2*size)
-	o.until = max(o.until, last+2*uint64(size))
+	o.until = max(o.until, w.last+2*uint64(size))
+}
+
+// Congested reports whether a watcher is behind while more than half of the bound in bytes is used.
+// Further large batches may then end a stream that keeps reading.
+func (h *Hub) Congested() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	behind := h.parked < h.count || len(h.pending) > 0
+	return behind && h.window.bytes+h.overflow.bytes > h.maxBytes/2
 }
 
 // save is offered each event that leaves the full window.

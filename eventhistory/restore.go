@@ -14,7 +14,7 @@ func (h *Hub) Restore(events []*Event, currentIndex uint64, show func()) {
 	h.overflow = overflow{}
 	old := h.window
 	events = consecutive(events, currentIndex)
-	h.window = newWindow(len(old.slots), currentIndex-uint64(len(events)))
+	h.window = newWindow(len(old.slots), old.block, currentIndex-uint64(len(events)))
 	for _, e := range events {
 		h.restore(e, &old)
 	}

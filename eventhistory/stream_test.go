@@ -87,6 +87,29 @@ func TestBatchLargerThanTheWindow(t *testing.T) {
 	}
 }
 
+// A stream gets all steps of an expiry, whether they are larger than the window or not.
+func TestStepsOfAnExpiryAreOneBatch(t *testing.T) {
+	for _, capacity := range []int{4, 4 * minExpiryStep} {
+		b := newBench(t, capacity)
+		b.hub.maxBytes = 16 * minExpiryStep * eventMemory
+		stream := b.watch("/", true, true, 0)
+		var all []uint64
+		for range 10 {
+			var step []Change
+			for range minExpiryStep {
+				b.store.nodes["/k"] = &Node{Key: "/k"}
+				step = append(step, b.store.remove("expire", "/k"))
+				all = append(all, b.store.index)
+			}
+			b.do(step...)
+		}
+		before := b.hub.Congested()
+		if b.wants(stream, all...); !before || b.hub.Congested() {
+			t.Errorf("congested: %t before the stream has read, %t after", before, b.hub.Congested())
+		}
+	}
+}
+
 // A stream that stops reading holds a bounded number of events, and not for ever.
 func TestOverflowIsBounded(t *testing.T) {
 	b := newBench(t, 4)

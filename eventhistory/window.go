@@ -6,6 +6,10 @@ type window struct {
 	// oldest and last are the indexes of the first and the last event that are kept; oldest is last+1 when there is none.
 	oldest, last uint64
 	bytes        int64 // of all slots
+	// block is a power of two. A block of so many events begins at each multiple of it.
+	block uint64
+	// filters are those of whole blocks that were searched, by their first index.
+	filters map[uint64]*filter
 }
 
 type slot struct {
@@ -25,13 +29,16 @@ func newSlot(e *Event, removed []string) slot {
 	return s
 }
 
-func newWindow(capacity int, last uint64) window {
-	return window{slots: make([]slot, max(capacity, 1)), oldest: last + 1, last: last}
+func newWindow(capacity int, block, last uint64) window {
+	return window{slots: make([]slot, max(capacity, 1)), oldest: last + 1, last: last,
+		block: block, filters: map[uint64]*filter{}}
 }
 
 func (w *window) at(index uint64) *slot { return &w.slots[index%uint64(len(w.slots))] }
 
 func (w *window) len() int { return int(w.last + 1 - w.oldest) }
+
+func (w *window) beginsBlock(index uint64) bool { return index&(w.block-1) == 0 }
 
 // push adds the next event to a window that is not full.
 func (w *window) push(s slot) {
@@ -44,6 +51,9 @@ func (w *window) push(s slot) {
 func (w *window) pop() (s slot) {
 	oldest := w.at(w.oldest)
 	s, *oldest = *oldest, slot{}
+	if w.beginsBlock(w.oldest) {
+		delete(w.filters, w.oldest)
+	}
 	w.oldest++
 	w.bytes -= s.bytes
 	return s
