@@ -112,7 +112,7 @@ func (s *Store) get(path string) (*eventhistory.Event, *Error) {
 
 // Try returns the error that a write would get in this state, or nil. It changes nothing.
 func (v *View) Try(c Command) *Error {
-	scratch := Store{tree: tree.FromRoot(v.root), due: ttl.New(), index: v.Index, options: Options{Now: func() (t time.Time) { return t }}}
+	scratch := Store{tree: tree.FromRoot(v.root), due: schedule{index: ttl.New()}, index: v.Index, options: Options{Now: func() (t time.Time) { return t }}}
 	_, _, err := scratch.carryOut(cleanPath(c.Path), &c)
 	return err
 }

@@ -25,7 +25,8 @@ type Command struct {
 	Recursive  bool
 	Sorted     bool
 	Quorum     bool
-	// Time is the leader's clock in a SYNC, in nanoseconds since 1970.
+	// Time is the leader's clock in a SYNC, in nanoseconds since 1970. If it is the earlier time of an
+	// ExpiryStep, Expiration has the clock.
 	Time   int64
 	Stream bool
 	// Refresh changes the TTL, keeps the value and tells no watcher; nil and false are the same. What it points to is

@@ -41,7 +41,8 @@ func (r *restored) prepare() {
 // between batches.
 func (s *Store) install(r restored) {
 	s.noteReplaced(s.View().root)
-	s.tree, s.due = r.tree, r.due
+	s.tree = r.tree
+	s.due.replace(r.due)
 	s.index, s.v3, s.shares, s.pendingShare = r.index, r.v3, r.shares, r.pendingShare
 	s.pending, s.records, s.replayedBytes = nil, nil, 0
 	s.recordShares() // Pando 1.0 kept no record

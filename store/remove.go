@@ -32,9 +32,13 @@ func (s *Store) compareAndDelete(path string, c *Command) (*eventhistory.Event, 
 // below it along, due or not.
 func (s *Store) expire(now int64) {
 	for {
-		path, expiration, ok := s.due.Next()
+		path, expiration, ok := s.due.index.Next()
 		if !ok || expiration > now {
 			return
+		}
+		if s.due.mayBeStale() && scheduled(s.appliedRoot(), path, expiration) == nil {
+			s.due.remove(path)
+			continue
 		}
 		s.remove(actionExpire, path, false)
 		s.stats.count(opExpire, true)
@@ -49,8 +53,8 @@ func (s *Store) remove(action, path string, dir bool) *eventhistory.Event {
 	s.setPrev(r, n)
 	r.Node.Dir = dir
 	s.setDue(path, n.Expiration(), 0)
-	if n.Dir() {
-		s.due.RemoveBelow(path)
+	if n.Len() > 0 {
+		s.due.removeBelow(s.appliedRoot(), path)
 	}
 	return s.commit(r, n)
 }

@@ -38,8 +38,8 @@ var ErrHasV3 = errors.New("there are keys of etcd's v3 API beside those of v2, w
 type Store struct {
 	// Owned by the goroutine that applies.
 	tree    *tree.Tree
-	due     *ttl.Index // every node that has a TTL
-	index   uint64     // of the last change, the etcd index
+	due     schedule
+	index   uint64 // of the last change, the etcd index
 	pending []eventhistory.Change
 	records []*record // those of pending
 	spare   []*record // that can be used again, while the log is replayed
@@ -71,7 +71,8 @@ func New(o Options) *Store {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	s := &Store{tree: tree.New(), due: ttl.New(), hub: eventhistory.NewBounded(o.HistorySize, o.HistoryBytes), options: o}
+	s := &Store{tree: tree.New(), hub: eventhistory.NewBounded(o.HistorySize, o.HistoryBytes), options: o}
+	s.due.index, s.due.step = ttl.New(), expiryStep
 	s.tree.PutDir(clusterPrefix, tree.Attr{})
 	s.tree.PutDir(keysPrefix, tree.Attr{})
 	s.Publish(0, 0)
@@ -129,7 +130,8 @@ func (s *Store) StopWatches() { s.hub.Stop() }
 func (s *Store) Hub() *eventhistory.Hub { return s.hub }
 
 // NextExpiration is when the first key of the published state is due, in nanoseconds since 1970; ok is false if no key has a
-// TTL. Any goroutine may call it.
+// TTL. Keys of a large directory that was removed may still count, until a SYNC passes their time.
+// Any goroutine may call it.
 func (s *Store) NextExpiration() (unixNano int64, ok bool) {
 	v := s.View()
 	return v.nextExpiration, v.expires

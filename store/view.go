@@ -39,7 +39,7 @@ type View struct {
 func (s *Store) newView(raftIndex, raftTerm uint64) *View {
 	v := &View{Index: s.index, RaftIndex: raftIndex, RaftTerm: raftTerm, V3: s.v3, Shares: s.shares, root: s.tree.Root(), stats: &s.stats}
 	v.Pending, v.replaced = s.pendingShare, s.replaced
-	_, v.nextExpiration, v.expires = s.due.Next()
+	_, v.nextExpiration, v.expires = s.due.index.Next()
 	records := v.root.Child(clusterPrefix[1:])
 	if old := s.View(); old != nil && old.cluster.records == records {
 		v.cluster = old.cluster

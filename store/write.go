@@ -88,6 +88,9 @@ func (s *Store) write(r *record, old *tree.Node, dir bool, value string, expirat
 	}
 	s.setDue(path, r.prev.Expiration, expiration)
 	s.setContent(r, dir, value, expiration)
+	if s.due.mayBeStale() {
+		s.due.sweep(s.appliedRoot(), sweepEntries+(len(path)+len(value))/sweepBytes)
+	}
 }
 
 // setDue keeps track of a node whose expiration was old; 0 stands for none.
@@ -97,9 +100,9 @@ func (s *Store) setDue(path string, old, expiration int64) {
 		if s.replaying {
 			path = strings.Clone(path) // it may be a part of the log
 		}
-		s.due.Set(path, expiration)
+		s.due.set(path, expiration)
 	case old != 0:
-		s.due.Remove(path)
+		s.due.remove(path)
 	}
 }
 

@@ -4,10 +4,12 @@
 // It promises that every call costs the logarithm of the number of paths with a TTL, and RemoveBelow that for each path it
 // removes, however many others there are. It never reads a clock: the caller says what time it is by where it stops.
 //
-// It asks that paths are clean (absolute, no trailing slash), and that one goroutine at a time uses an Index.
+// It asks that paths are clean (absolute, no trailing slash), and that one goroutine at a time changes an Index.
+// Several may read it while none does.
 package ttl
 
 import (
+	"iter"
 	"strings"
 
 	"github.com/tidwall/btree"
@@ -76,6 +78,22 @@ func (x *Index) RemoveBelow(dir string) {
 func (x *Index) Next() (path string, expiration int64, ok bool) {
 	e, ok := x.byTime.Min()
 	return e.path, e.expiration, ok
+}
+
+// ByTime lists the paths and their expirations in the order of Next.
+func (x *Index) ByTime() iter.Seq2[string, int64] {
+	return func(yield func(string, int64) bool) {
+		x.byTime.Scan(func(e entry) bool { return yield(e.path, e.expiration) })
+	}
+}
+
+// From returns the first path in byte order that is not before from. ok is false if there is none.
+func (x *Index) From(from string) (path string, expiration int64, ok bool) {
+	x.byPath.Ascend(from, func(p string, e int64) bool {
+		path, expiration, ok = p, e, true
+		return false
+	})
+	return path, expiration, ok
 }
 
 // Len is the number of paths.

@@ -41,8 +41,8 @@ type Loop struct {
 }
 
 const (
-	// expiryInterval is the shortest time between two rounds, and so how late a key expires at
-	// most. etcd 2.3 looks each 500 ms; locks and leases profit from less.
+	// expiryInterval is the usual time between two rounds while keys are due, and so how late a
+	// key expires. etcd 2.3 looks each 500 ms; locks and leases profit from less.
 	expiryInterval = 100 * time.Millisecond
 	// idleInterval is the longest. No TTL is shorter than a second, so a round in between finds every
 	// key before its time, whatever is written meanwhile; and the machine's clock may be set.
@@ -75,9 +75,9 @@ func (l *Loop) Run(ctx context.Context, settled func()) {
 				starting = false
 				settled()
 			}
-			l.expire(ctx, now)
+			more := l.expire(ctx, now)
 			l.reportMixed(now)
-			next.Reset(l.rest(starting))
+			next.Reset(l.rest(starting, more))
 		case <-elected:
 			_, elected = l.Member.WatchLeader()
 			next.Reset(expiryInterval) // perhaps it is this member
@@ -102,28 +102,33 @@ func (l *Loop) tend(ctx context.Context) bool {
 }
 
 // expire proposes the clock if this member leads and a key is due. Every member then removes the
-// same keys at the same index (docs/spec/data-directory.md, section 3).
+// same keys at the same index (docs/spec/data-directory.md, section 3). If many are due, it
+// proposes one step, and reports that more have to follow.
 //
 // For a while after an election nothing expires: owners that are alive could not refresh their keys
 // meanwhile. etcd members are told even if nothing is due, because they call themselves healthy only
 // while something is applied.
-func (l *Loop) expire(ctx context.Context, now time.Time) {
+func (l *Loop) expire(ctx context.Context, now time.Time) (more bool) {
 	m, st := l.Member, l.Member.Status()
 	if st.Leader != st.MemberID || st.OutOfTouch {
-		return
+		return false
 	}
 	clock := host.Now().UnixNano()
 	due, ok := m.Store.NextExpiration()
-	if !ok || due > clock || now.Sub(st.LeaderSince) < m.Config.TTLGrace {
-		if !m.EtcdRules() || now.Sub(l.synced) < etcdPulse {
-			return
+	c := store.Command{Method: store.MethodSync} // nothing is due at its time, 0
+	if ok && due <= clock && now.Sub(st.LeaderSince) >= m.Config.TTLGrace {
+		if c.Time = m.Store.ExpiryStep(clock); c.Time < clock {
+			c.Expiration, more = clock, true
 		}
-		clock = 0 // at which nothing is due
+	} else if !m.EtcdRules() || now.Sub(l.synced) < etcdPulse {
+		return false
 	}
 	l.synced = now
-	if _, err := m.Do(ctx, store.Command{Method: store.MethodSync, Time: clock}); err != nil && ctx.Err() == nil {
+	_, err := m.Do(ctx, c)
+	if err != nil && ctx.Err() == nil {
 		m.Log.Warn("cannot expire keys, will retry", zap.Error(err))
 	}
+	return more && err == nil
 }
 
 // reportMixed says which members keep the cluster to the rules of etcd 2.3, once each time.
@@ -140,10 +145,13 @@ func (l *Loop) reportMixed(now time.Time) {
 	}
 }
 
-// rest is the time until the next round.
-func (l *Loop) rest(starting bool) time.Duration {
+// rest is the time until the next round. The next step of an expiry follows at once, unless streams
+// need the time to catch up.
+func (l *Loop) rest(starting, expiring bool) time.Duration {
 	m := l.Member
 	switch due, ok := m.Store.NextExpiration(); {
+	case expiring && !m.Store.Hub().Congested():
+		return 0
 	case starting || l.Versions.VersionDue() || m.EtcdRules():
 		return expiryInterval
 	case m.Leader() != m.MemberID():

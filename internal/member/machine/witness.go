@@ -75,7 +75,7 @@ func (w *witness) begin(index uint64, e *Entry) {
 	w.recording, w.id, w.request = e.Kind != V3, e.Command.ID, nil
 	w.deletion, w.sharing, w.skipped = "", e.Kind == Sharing, false
 	if e.Kind == V2 && e.Command.Method == store.MethodSync {
-		w.deletion, w.entry.Flags, w.entry.Time = "expire", audit.Known, e.Command.Time
+		w.deletion, w.entry.Flags, w.entry.Time = "expire", audit.Known, max(e.Command.Time, e.Command.Expiration)
 	}
 }
 
