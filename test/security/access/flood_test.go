@@ -117,7 +117,7 @@ var dearest = map[string][]string{
 	"/debug/pprof":  {"/goroutine"},
 }
 
-func TestEveryRouteBearsAFlood(t *testing.T) {
+func TestEveryRouteUnderLoad(t *testing.T) {
 	leader, follower := scarceCluster(t)
 	leader.want(201, root2, "PUT /v2/keys/app/k")
 	for _, pattern := range access.Patterns() {
@@ -139,12 +139,18 @@ func TestEveryRouteBearsAFlood(t *testing.T) {
 	}
 	clients := []*clientv3.Client{follower.v3(ann3), follower.v3(root3)}
 	follower.ok(clients[0].Put(t.Context(), "/k/leader", "for Observe"))
-	for _, method := range methods() {
-		if access.CostOf(method) == 0 {
-			t.Errorf("%s has no cost", method)
+	for some := range slices.Chunk(methods(), 3) {
+		for _, method := range some {
+			if access.CostOf(method) == 0 {
+				t.Errorf("%s has no cost", method)
+			}
 		}
-		follower.flood(method, func(ctx context.Context, i int) {
-			_ = (&rig{ctx: ctx}).call(clients[i%2], method) // most are refused
+		follower.flood(strings.Join(some, ","), func(ctx context.Context, i int) {
+			c, method := clients[i%2], some[i%len(some)]
+			if strings.HasSuffix(method, "/AuthDisable") {
+				c = clients[0] // root would succeed, and its next logins would be guesses at v2's root
+			}
+			_ = (&rig{ctx: ctx}).call(c, method) // most are refused
 		})
 	}
 }

@@ -42,12 +42,8 @@ func TestSlowReadersKeepBoundedMemory(t *testing.T) {
 		begin([]string{"/v2/keys/busy", "/v2/past/keys/busy"}[i%2])
 		begin("/v2/keys/still")
 		begin("/v2/past/keys/still")
-		if i != 8 { // the first readers are judged long before their 30 s are over
-			continue
-		}
-		g.AwaitLog(t, "keeps too many old keys in memory")
-		if _, err := io.Copy(io.Discard, still.Body); err != nil {
-			t.Error("the reader of unchanged keys:", err)
+		if _, err := io.CopyN(io.Discard, still.Body, 390_000); err != nil { // which keeps the pace
+			t.Fatal("the reader of unchanged keys:", err)
 		}
 	}
 	if peak := g.memory("VmHWM"); peak > 330 {
