@@ -153,13 +153,15 @@ func parseEndpoint(text string) (string, error) {
 		text = "http://" + text
 	}
 	u, err := url.Parse(text)
-	switch {
+	switch shown := withoutPassword(text); {
+	case err != nil && shown != text: // the error may quote any part of it
+		return "", fmt.Errorf("client: the endpoint %s is not a URL; percent-encode special characters in its password", shown)
 	case err != nil:
 		return "", err
 	case u.Scheme != "http" && u.Scheme != "https":
-		return "", fmt.Errorf("client: an endpoint is http://HOST:PORT or https://HOST:PORT, not %s", text)
+		return "", fmt.Errorf("client: an endpoint is http://HOST:PORT or https://HOST:PORT, not %s", shown)
 	case u.Host == "":
-		return "", fmt.Errorf("client: the endpoint %s names no host", text)
+		return "", fmt.Errorf("client: the endpoint %s names no host", shown)
 	}
 	u.Path = strings.TrimRight(u.Path, "/")
 	return u.String(), nil
@@ -273,7 +275,7 @@ func (c *Client) try(ctx context.Context, to target, r request) (_ *reply, sent 
 		req.SetBasicAuth(to.login.Username(), password)
 	}
 	if c.cfg.Trace != nil {
-		c.cfg.Trace(r.method, address, r.body)
+		c.cfg.Trace(r.method, withoutPassword(to.url)+address[len(to.url):], bodyWithoutPassword(r.body))
 	}
 	if !r.watch {
 		late := time.AfterFunc(max(c.cfg.Timeout, r.patience), func() { cancel(errNoAnswer) })
@@ -289,12 +291,4 @@ func (c *Client) try(ctx context.Context, to target, r request) (_ *reply, sent 
 		return nil, written.Load(), err
 	}
 	return &reply{resp, to.url, to.login, cancel}, true, nil
-}
-
-// withoutPassword is an endpoint as an error may name it.
-func withoutPassword(endpoint string) string {
-	if u, err := url.Parse(endpoint); err == nil {
-		return u.Redacted()
-	}
-	return endpoint
 }

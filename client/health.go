@@ -38,7 +38,7 @@ func (c *Client) Health(ctx context.Context) (Health, error) {
 		Reason string
 	}
 	if err := json.Unmarshal(body, &answer); err != nil || answer.Health == nil {
-		return Health{}, fmt.Errorf("%s/health: not an answer from etcd or Pando: %.100q", resp.endpoint, body)
+		return Health{}, fmt.Errorf("%s/health: not an answer from etcd or Pando: %.100q", withoutPassword(resp.endpoint), body)
 	}
 	return Health{strings.Trim(string(answer.Health), `"`) == "true", answer.Reason}, nil
 }

@@ -55,7 +55,7 @@ func (c *Client) GetAt(ctx context.Context, key string, at At, o GetOptions) (*R
 		return nil, answer.Past, err
 	}
 	if answer.Past == nil || answer.Node == nil {
-		return nil, nil, fmt.Errorf("%s: %w", c.Endpoints()[0], ErrNoPast)
+		return nil, nil, fmt.Errorf("%s: %w", withoutPassword(c.Endpoints()[0]), ErrNoPast)
 	}
 	answer.Index = answer.Past.Index
 	answer.Node.Decode()
@@ -83,7 +83,7 @@ type Moment struct {
 func (c *Client) Moment(ctx context.Context, at At, dir string) (m Moment, err error) {
 	err = c.askPast(ctx, "/v2/past", at, url.Values{"dir": {dir}}, &m)
 	if err == nil && m.Revision == 0 && at != (At{}) { // to the v3 API that would be the present
-		err = fmt.Errorf("%s: %w", c.Endpoints()[0], ErrNoPast)
+		err = fmt.Errorf("%s: %w", withoutPassword(c.Endpoints()[0]), ErrNoPast)
 	}
 	return m, err
 }
@@ -148,7 +148,7 @@ func decodePast(resp *reply, answer any) error {
 	case refused.Code == CodeKeyNotFound, refused.Code == CodeNotDir:
 		_ = json.Unmarshal(body.Bytes(), answer) // readError has decoded it
 	case refused.Status == http.StatusNotFound && !strings.Contains(refused.Message, "the v2 API is off"):
-		return fmt.Errorf("%s: %w", resp.endpoint, ErrNoPast)
+		return fmt.Errorf("%s: %w", withoutPassword(resp.endpoint), ErrNoPast)
 	}
 	return err
 }

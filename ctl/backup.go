@@ -149,11 +149,10 @@ func backupLine(c *backups.Contents) string {
 
 // watchBytes shows how far a reader is, on a terminal.
 func (s *session) watchBytes(what string, r io.Reader, size int64) io.Reader {
-	screen, ok := s.err.(*terminal)
-	if !ok || size < 1<<20 {
+	if s.errTerminal == nil || size < 1<<20 {
 		return r
 	}
-	bar := progressbar.NewOptions64(size, progressbar.OptionSetWriter(screen.raw), progressbar.OptionSetDescription(what),
+	bar := progressbar.NewOptions64(size, progressbar.OptionSetWriter(s.errTerminal.raw), progressbar.OptionSetDescription(what),
 		progressbar.OptionShowBytes(true), progressbar.OptionThrottle(100*time.Millisecond), progressbar.OptionClearOnFinish())
 	return io.TeeReader(r, bar)
 }

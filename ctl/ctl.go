@@ -94,8 +94,9 @@ func NamesEndpoints(args []string) bool {
 
 // Main runs the client and returns its exit status. A signal that ends a command ends the process, too.
 func Main(program string, args []string) int {
-	out := guarded(os.Stdout)
-	s := &session{etcdctl: CalledEtcdctl(program), in: os.Stdin, out: bufio.NewWriter(out), err: guarded(os.Stderr)}
+	out, errOut := guarded(os.Stdout), guarded(os.Stderr)
+	s := &session{etcdctl: CalledEtcdctl(program), in: os.Stdin, out: bufio.NewWriter(out), err: redactor{errOut}}
+	s.errTerminal, _ = errOut.(*terminal)
 	s.terminal, s.escaped = out.(*terminal)
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
@@ -183,6 +184,9 @@ func (s *session) knownOutput() bool {
 
 // report prints an error in the form of etcd's client, and returns the exit status.
 func (s *session) report(ctx context.Context, cmd *command, err error) int {
+	if refused, ok := errors.AsType[*client.Error](err); ok && s.errTerminal != nil { // it may quote a value
+		refused.Cause = strings.ReplaceAll(refused.Cause, "\n", `\n`)
+	}
 	var own *failure
 	switch {
 	case err == nil:

@@ -26,7 +26,7 @@
 //	export.go     export; exportv3.go has its ways from and to the v3 API
 //	import.go     import
 //	undo.go       undo; undoreport.go has its JSON, at.go has --at
-//	terminal.go   keeps users' text from steering a terminal
+//	terminal.go   keeps users' text from steering a terminal, and passwords out of messages
 //	suggest.go    command lines that are printed for people to paste
 //	mirror.go     mirror; sides.go has its two ends, and tells whether they are one cluster
 //	backup.go     backup, restore, dump-log; retention.go says which backups stay

@@ -72,13 +72,13 @@ func (s *session) memberHealth(ctx context.Context, r roster, m client.Member) b
 	for _, url := range m.ClientURLs {
 		h, err := r.health(ctx, m, url)
 		if err != nil {
-			fmt.Fprintf(s.out, "failed to check the health of member %s on %s: %v\n", m.ID, url, err)
+			fmt.Fprintf(s.out, "failed to check the health of member %s on %s: %v\n", m.ID, withoutPasswords(url), err)
 			continue
 		}
 		if h.Healthy {
-			fmt.Fprintf(s.out, "member %s is healthy: got healthy result from %s\n", m.ID, url)
+			fmt.Fprintf(s.out, "member %s is healthy: got healthy result from %s\n", m.ID, withoutPasswords(url))
 		} else {
-			fmt.Fprintf(s.out, "member %s is unhealthy: got unhealthy result from %s%s\n", m.ID, url, s.explainHealth(h))
+			fmt.Fprintf(s.out, "member %s is unhealthy: got unhealthy result from %s%s\n", m.ID, withoutPasswords(url), s.explainHealth(h))
 		}
 		return h.Healthy
 	}
@@ -140,10 +140,10 @@ func endpointHealth(ctx context.Context, s *session, words []string) (failed err
 		}
 		switch {
 		case err != nil:
-			fmt.Fprintf(s.err, "not healthy: %s: %v\n", url, err)
+			fmt.Fprintf(s.err, "not healthy: %s: %v\n", withoutPasswords(url), err)
 			failed = &failure{status: statusUsage}
 		case len(endpoints) > 1:
-			fmt.Fprintln(s.out, url, healthyAnswer)
+			fmt.Fprintln(s.out, withoutPasswords(url), healthyAnswer)
 		default:
 			fmt.Fprintln(s.out, healthyAnswer)
 		}

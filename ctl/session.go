@@ -37,6 +37,7 @@ type session struct {
 	foundNothing bool
 	at           *undo.Moment // that --at names, or nil
 	terminal     *terminal    // what out writes to, if that is one
+	errTerminal  *terminal    // the same for err
 	escaped      bool         // keys and values are shown as cell writes them
 	in           io.Reader
 	out          *bufio.Writer // flushed when the command ends, and before it waits
@@ -256,11 +257,10 @@ func (s *session) flush() error { return s.out.Flush() }
 
 // progress returns what is to be called for each of so many steps: a bar on a terminal, nothing elsewhere.
 func (s *session) progress(what string, steps int) func() {
-	screen, ok := s.err.(*terminal)
-	if !ok || steps < 100 {
+	if s.errTerminal == nil || steps < 100 {
 		return func() {}
 	}
-	bar := progressbar.NewOptions(steps, progressbar.OptionSetWriter(screen.raw), progressbar.OptionSetDescription(what),
+	bar := progressbar.NewOptions(steps, progressbar.OptionSetWriter(s.errTerminal.raw), progressbar.OptionSetDescription(what),
 		progressbar.OptionShowCount(), progressbar.OptionThrottle(100*time.Millisecond), progressbar.OptionClearOnFinish())
 	return func() { _ = bar.Add(1) } // a bar that cannot be drawn costs nobody anything
 }

@@ -177,7 +177,7 @@ func (s *session) remote(text string) (c *client.Client, dir string, err error) 
 
 // withoutPasswords is a list of URLs as a message may repeat it.
 func withoutPasswords(urls string) string {
-	return regexp.MustCompile(`((?:^|,|//)[^:/,@]*):[^/]*@`).ReplaceAllString(urls, "$1:xxxxx@")
+	return regexp.MustCompile(`((?:^|,|//)[^:/,@]*):[^/]*@`).ReplaceAllString(config.Redacted(urls), "$1:xxxxx@")
 }
 
 // cutPath splits a list of URLs at the slash that begins the path of the last one.

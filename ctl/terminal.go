@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"strings"
 	"sync"
 	"unicode"
@@ -72,4 +73,13 @@ func (s *session) inLine(text string) string {
 		return strings.ReplaceAll(text, "\n", `\n`)
 	}
 	return text
+}
+
+// redactor is standard error. It hides the passwords of URLs, and takes each write for a whole message.
+type redactor struct{ to io.Writer }
+
+// Write implements io.Writer.
+func (r redactor) Write(p []byte) (int, error) {
+	_, err := r.to.Write(regexp.MustCompile(`(://[^:/\s]*):[^/\s]*@`).ReplaceAll(p, []byte("$1:xxxxx@")))
+	return len(p), err
 }

@@ -296,7 +296,7 @@ func (u *undoing) command(before uint64) string {
 // undoProgress is progress, which writes a line for each tenth of a long undo where there is no
 // terminal: somebody waits for it.
 func (u *undoing) undoProgress(steps int) func() {
-	if _, ok := u.err.(*terminal); ok || steps < 1000 {
+	if u.errTerminal != nil || steps < 1000 {
 		return u.progress("undoing", steps)
 	}
 	done := 0

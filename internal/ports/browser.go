@@ -43,6 +43,9 @@ func refuseOtherSites(origins []string, h http.Handler) http.Handler {
 
 // writesAcross reports whether a request may write, and comes from another site.
 func writesAcross(sites *http.CrossOriginProtection, r *http.Request) bool {
+	if _, site, _ := strings.Cut(r.Header.Get("Origin"), "://"); site != "" && site == r.Header.Get("X-Forwarded-Host") {
+		return false // no page can add that header across sites without asking first
+	}
 	if r.Header["Upgrade"] != nil { // a WebSocket begins with GET, which counts as harmless
 		r = &http.Request{Method: http.MethodPost, URL: r.URL, Host: r.Host, Header: r.Header}
 	}

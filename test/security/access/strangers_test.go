@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"os/exec"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"pando/internal/history/audit"
@@ -41,8 +43,7 @@ func TestUsersTextStaysText(t *testing.T) {
 		"export /", "dump-log " + g.Dir, "history", "set --swap-with-value x /one y",
 	} {
 		shown := g.onTerminal(strings.Fields(command)...)
-		forges := strings.Contains(shown, "\nforged") && !strings.HasPrefix(command, "set")
-		if !strings.Contains(shown, "evil") || strings.ContainsAny(shown, "\x1b\a\r\u009b\u202e") || forges {
+		if !strings.Contains(shown, "evil") || strings.ContainsAny(shown, "\x1b\a\r\u009b\u202e") || strings.Contains(shown, "\nforged") {
 			t.Errorf("%s: %q", command, shown)
 		}
 	}
@@ -115,6 +116,7 @@ func TestPagesOfOtherSites(t *testing.T) {
 	g.want(201, stranger, "POST /v2/keys/jobs value=1", "Origin", "https://friend.example", "Sec-Fetch-Site", "cross-site")
 	g.want(201, stranger, "POST /v2/keys/jobs value=1", "Origin", g.Endpoint)
 	g.want(201, stranger, "PUT /v2/keys/a value=1", "Origin", "http://behind-a-proxy.example")
+	g.want(201, stranger, "POST /v2/keys/jobs value=1", "Origin", "http://proxy.example", "X-Forwarded-Host", "proxy.example")
 	for agent, want := range map[string]int{"Mozilla/5.0": 421, "Go-http-client/1.1": 200} {
 		r, _ := http.NewRequestWithContext(g.ctx, "GET", g.Peer+"/members", nil)
 		r.Host, r.Header["User-Agent"] = "other.example:2380", []string{agent}
@@ -123,5 +125,33 @@ func TestPagesOfOtherSites(t *testing.T) {
 		if resp.Body.Close(); resp.StatusCode != want {
 			t.Errorf("%s gets %s on the peer port", agent, resp.Status)
 		}
+	}
+}
+
+func TestPasswordsFollowNoRedirectAndShowInNoMessage(t *testing.T) {
+	t.Parallel()
+	var asked atomic.Bool
+	second := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		asked.Store(true)
+		if body, _ := io.ReadAll(r.Body); r.Header["Authorization"] != nil || strings.Contains(string(body), "s3cret") {
+			t.Errorf("%s %s has a password", r.Method, r.URL)
+		}
+		http.NotFound(w, r)
+	}))
+	defer second.Close()
+	first := httptest.NewServer(http.RedirectHandler(second.URL, http.StatusTemporaryRedirect))
+	defer first.Close()
+	url := strings.Replace(first.URL, "//", "//root:s3cret@", 1)
+	for _, line := range []string{
+		"get /a", "get /a --at 1", "get --v3 a", "user add ann:s3cret", "health", "cluster-health", "backup -", "migrate check",
+		"migrate status", "mirror --once " + url + "/a " + url + "/b", "ls --endpoints " + strings.Replace(url, "@", "/%@", 1),
+	} {
+		said, err := exec.Command(server.Build(t), strings.Fields("--endpoints "+url+" --no-sync --debug "+line)...).CombinedOutput()
+		if err == nil || strings.Contains(string(said), "s3cret") {
+			t.Errorf("%s: %v: %s", line, err, said)
+		}
+	}
+	if !asked.Load() {
+		t.Error("no redirect was followed")
 	}
 }
