@@ -51,6 +51,7 @@ type conn struct {
 
 	pooled *[readBufferSize]byte // from bufferPool; nil while parked
 	buf    []byte                // pooled, or a larger one for a long body
+	grown  bool                  // it counts among Server.longBodies
 	filled int                   // buf[:filled] has been read and not been used
 	// deadlineSet is when the deadline for the next request was set. Zero: another deadline
 	// applies.
@@ -136,6 +137,10 @@ func (c *conn) serveRequest() nextStep {
 		next = c.callHandler(x)
 		c.dropUsed(x, used)
 		c.limitIdle()
+	}
+	if c.grown {
+		c.grown = false
+		<-c.server.longBodies
 	}
 	held := c.isHeld()
 	if next = c.leave(x, next); held {

@@ -188,6 +188,10 @@ func (c *conn) growBuffer(used int) {
 	if c.filled < len(c.buf) {
 		return
 	}
+	if !c.grown {
+		c.server.longBodies <- struct{}{} // each of the others ends with its BodyTimeout or its answer
+		c.grown = true
+	}
 	bigger := make([]byte, min(2*len(c.buf), used))
 	copy(bigger, c.buf)
 	c.buf = bigger

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"math"
 	"net"
 	"net/http"
 	"slices"
@@ -14,6 +15,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/internal/host/memory"
 	"pando/internal/host/wait"
 	"pando/internal/ports/inbox"
 	"pando/socket"
@@ -71,6 +73,8 @@ type Server struct {
 	poller  *poller // nil: there is no epoll, and net/http serves everything
 	// The workers for responses after Park, and for those after Hold.
 	parkedWorkers, heldWorkers workers
+	// longBodies has an element for each connection whose buffer has grown. Further ones wait.
+	longBodies chan struct{}
 	// parkAfter is the constant of that name, except in tests.
 	parkAfter time.Duration
 
@@ -94,6 +98,7 @@ func New(h http.Handler, o Options) *Server {
 		netHTTP: inbox.New(),
 		conns:   map[*conn]struct{}{}, stopped: make(chan struct{}), noConns: make(chan struct{}),
 	}
+	s.longBodies = make(chan struct{}, min(memory.OfProcess().Bodies()/(2*maxBody), math.MaxInt32))
 	if s.options.Held == nil {
 		s.options.Held = func() {}
 	}

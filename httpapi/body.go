@@ -85,9 +85,20 @@ func (b *body) read(w http.ResponseWriter, r *http.Request, max int64) (string, 
 	if whole, ok := r.Body.(wholeBody); ok && r.ContentLength <= max {
 		return whole.Whole(), nil
 	}
-	chunk := chunks.Get().(*[chunkSize]byte)
+	text, err := b.receive(max)
+	if failureOf(err) != nil { // most clients read the answer only when they have sent all
+		b.release()
+		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(time.Second))
+		_, _ = io.CopyN(io.Discard, r.Body, maxDiscard)
+	}
+	return text, err
+}
+
+// receive is read for a body that has yet to arrive.
+func (b *body) receive(max int64) (string, error) {
+	r, chunk := b.r, chunks.Get().(*[chunkSize]byte)
 	defer chunks.Put(chunk)
-	sent := bodyReader{w: w, body: r.Body, chunk: chunk[:]}
+	sent := bodyReader{w: b.w, body: r.Body, chunk: chunk[:]}
 	if r.ContentLength > max {
 		if len(r.Header["Expect"]) == 0 { // who asks first need not send it
 			_ = sent.discard() // the answer is the same however that ends

@@ -89,7 +89,12 @@ func (e *encoder) error(err *store.Error) {
 	e.raw(`"`)
 	if cause := clientKey(err.Cause); cause != "" {
 		e.raw(`,"cause":"`)
-		e.string(cause)
+		for _, part := range err.LongCause() {
+			e.string(part)
+		}
+		if err.LongCause() == nil {
+			e.string(cause)
+		}
 		e.raw(`"`)
 	}
 	e.raw(`,"index":`)

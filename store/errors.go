@@ -60,6 +60,16 @@ type Error struct {
 	Message, Cause string
 	// Index is the etcd index at which the request was refused; 0 if the store was not asked.
 	Index uint64
+
+	whole *[]string // see LongCause
+}
+
+// LongCause returns the parts of the whole cause where Cause shortens a value, and otherwise nil.
+func (e *Error) LongCause() []string {
+	if e.whole == nil {
+		return nil
+	}
+	return *e.whole
 }
 
 // NewError returns the error of that code with the message that belongs to it.

@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -167,13 +168,22 @@ func (s *Store) compare(path string, c *Command) (*tree.Node, *Error) {
 	case value && index:
 		return n, nil
 	case index:
-		return nil, s.compareFailed(fmt.Sprintf("[%s != %s]", c.PrevValue, n.Value()))
+		return nil, s.compareFailed("[", c.PrevValue, " != ", n.Value(), "]")
 	case value:
 		return nil, s.compareFailed(fmt.Sprintf("[%d != %d]", c.PrevIndex, n.Modified()))
 	}
-	return nil, s.compareFailed(fmt.Sprintf("[%s != %s] [%d != %d]", c.PrevValue, n.Value(), c.PrevIndex, n.Modified()))
+	return nil, s.compareFailed("[", c.PrevValue, " != ", n.Value(), fmt.Sprintf("] [%d != %d]", c.PrevIndex, n.Modified()))
 }
 
-func (s *Store) compareFailed(cause string) *Error {
-	return NewError(CodeCompareFailed, cause, s.index)
+// compareFailed copies no long value: many short requests may fail on it at once.
+func (s *Store) compareFailed(cause ...string) *Error {
+	const long = 4 << 10
+	e := NewError(CodeCompareFailed, "", s.index)
+	for _, part := range cause {
+		if len(part) > long {
+			part, e.whole = part[:long]+"...", new(slices.Clone(cause))
+		}
+		e.Cause += part
+	}
+	return e
 }

@@ -84,6 +84,9 @@ func (m *Member) prepare(ctx context.Context, c *store.Command) (release func(),
 	if m.Compat.Etcd3() != "" && !c.SurvivesJSON() {
 		return nil, errNotUTF8
 	}
+	if err := m.Quota.CheckUsers(c); err != nil {
+		return nil, outcome.New(outcome.Unavailable, err.Error())
+	}
 	if release, err = m.Database().Reserve(c); err != nil {
 		return nil, outcome.New(outcome.Unavailable, err.Error())
 	}

@@ -11,6 +11,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -36,6 +37,7 @@ type Quota struct {
 	limit int64
 	// brink is the weight from which on even a first TTL counts as growth.
 	brink int64
+	users int64 // see memory.Limit.Users
 	log   *zap.Logger
 
 	inFlight atomic.Int64
@@ -54,7 +56,7 @@ func New(s *store.Store, bytes int64, l memory.Limit, log *zap.Logger) *Quota {
 	}
 	limit := min(cmp.Or(bytes, l.Tree()), math.MaxInt64/2)
 	return &Quota{
-		store: s, limit: limit, brink: max(limit, l.Tree()) / 4 * 5, log: log,
+		store: s, limit: limit, brink: max(limit, l.Tree()) / 4 * 5, users: l.Users(), log: log,
 		byDir: map[string]int64{}, warning: rate.Sometimes{Interval: time.Minute},
 	}
 }
@@ -116,6 +118,22 @@ func (q *Quota) ReserveFor(c *store.Command) (r Reservation, refusal *store.Erro
 	p := q.Plan()
 	p.Command(c)
 	return q.Reserve(p)
+}
+
+// CheckUsers refuses a command after which the users and roles would endanger the process. That does
+// not depend on the keys.
+func (q *Quota) CheckUsers(c *store.Command) error {
+	if q == nil || !strings.HasPrefix(c.Path, "/2/users/") && !strings.HasPrefix(c.Path, "/2/roles/") {
+		return nil
+	}
+	v, more := q.store.View(), len(c.Val)
+	if old, missing := v.Lookup(c.Path); missing == nil {
+		more -= len(old.Value())
+	}
+	if more > 0 && v.AuthRecords().Weight()+int64(more) > q.users {
+		return fmt.Errorf("users and roles may take %d bytes: remove some, or give the server more memory", q.users)
+	}
+	return nil
 }
 
 // Reserve keeps room for a plan, or says why there is none. The caller may catch up and try again.

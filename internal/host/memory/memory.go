@@ -21,6 +21,9 @@ func (l Limit) Events() int64 { return int64(max(l/8, 16<<20)) }
 // A start reads up to twice as much.
 func (l Limit) Log() int { return int(min(max(l/10, 4<<20), 1<<29)) }
 
+// Users bounds the records of v2's users and roles, which no quota counts. They are also held decoded.
+func (l Limit) Users() int64 { return int64(max(l/16, 2<<20)) }
+
 // Bodies bounds the long forms that are being served. Each is copied a few times on its way. The
 // least is enough for a value of 1 MiB of which every byte is escaped.
 func (l Limit) Bodies() int64 { return int64(max(l/12, 4<<20)) }

@@ -5,6 +5,7 @@ package hostile
 import (
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"net/url"
 	"os"
 	"os/exec"
@@ -165,4 +166,42 @@ func TestManualsKeysFit(t *testing.T) {
 	}
 	s.Kill()
 	server.Put(t, server.Start(t, o).Endpoint, "/after", "the start")
+}
+
+// TestCrowdsInAFullContainer: small requests that come together, or that no quota counts.
+func TestCrowdsInAFullContainer(t *testing.T) {
+	s := server.Start(t, server.Options{Binary: contained(t, 64)})
+	large := strings.Repeat("v", 1<<20)
+	server.Put(t, s.Endpoint, "/greedy/k", large)
+	fillUp(t, s.Endpoint)
+	crowd := func(clients int, key string, form url.Values, expected func(*keys.Answer) bool) {
+		c := keys.New(s.Endpoint, clients)
+		defer c.Close()
+		var sending sync.WaitGroup
+		for range clients {
+			sending.Go(func() {
+				if a, err := c.Do(t.Context(), "PUT", keys.Path(key), form); err != nil || !expected(a) {
+					t.Errorf("%.200s, %v", a, err)
+				}
+			})
+		}
+		sending.Wait()
+	}
+	crowd(100, "/greedy/k", keys.Form("value", "x", "prevValue", "y"), func(a *keys.Answer) bool { return a.Cause == "[y != "+large+"]" })
+	crowd(800, "/small", keys.Form("value", large[:30000]), func(a *keys.Answer) bool { return a.OK() || a.Status == 403 || a.Status == 503 })
+
+	for i := 0; ; i++ {
+		role := fmt.Sprintf(`{"role":"r%d","permissions":{"kv":{"read":["/%s"]}}}`, i, large[:30000])
+		r, _ := http.NewRequestWithContext(t.Context(), "PUT", fmt.Sprint(s.Endpoint, "/v2/auth/roles/r", i), strings.NewReader(role))
+		resp, err := http.DefaultClient.Do(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if resp.Body.Close(); resp.StatusCode != http.StatusCreated {
+			if resp.StatusCode != http.StatusServiceUnavailable || i < 50 {
+				t.Errorf("role %d: %s", i, resp.Status)
+			}
+			return
+		}
+	}
 }
