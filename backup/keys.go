@@ -36,7 +36,7 @@ func readKeys(file string, ofV3 bool, wanted func(key string) bool) (keys []Key,
 	if isEtcdSnapshot(file) && !ofV3 {
 		return nil, nil, errors.New("it is a snapshot of the v3 API, and has no v2 keys: use --v3")
 	}
-	s := store.New(store.Options{HistorySize: historySize})
+	s := store.New(store.Options{HistorySize: 1})
 	found, err := new(Restore).read(file, s)
 	if err != nil {
 		return nil, nil, err

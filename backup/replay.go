@@ -11,6 +11,7 @@ import (
 
 	"pando/fsys"
 	"pando/internal/host/datadir"
+	"pando/internal/host/memory"
 	"pando/internal/member/machine"
 	"pando/internal/v3db"
 	"pando/raft"
@@ -45,7 +46,7 @@ func (r *replay) begin() recovery.Trial {
 	if r.machine != nil {
 		_ = r.machine.Database().Close() // its file is gone already
 	}
-	r.store = store.New(store.Options{HistorySize: historySize})
+	r.store = store.New(store.Options{HistorySize: historySize, HistoryBytes: memory.OfProcess().Events()})
 	r.machine = machine.New(machine.Options{
 		Store: r.store, Database: r.database(), Logger: zap.NewNop(), V2ByDefault: r.toBeServed,
 		V3: v3db.Options{Store: r.store, Logger: zap.NewNop().WithOptions(zap.WithFatalHook(zapcore.WriteThenPanic))},

@@ -11,6 +11,7 @@ import (
 	"pando/config"
 	"pando/fsys"
 	"pando/internal/host/datadir"
+	"pando/internal/host/memory"
 	"pando/internal/v3db"
 	"pando/raft/recovery"
 	"pando/raft/wal"
@@ -126,7 +127,7 @@ func (r *Restore) about(err error) error {
 
 // restore is Run for a regular, unpacked file.
 func (r *Restore) restore(file string) error {
-	s := store.New(store.Options{HistorySize: historySize})
+	s := store.New(store.Options{HistorySize: historySize, HistoryBytes: memory.OfProcess().Events()})
 	found, err := r.read(file, s)
 	if err != nil {
 		return r.about(err)

@@ -98,7 +98,7 @@ func New(h http.Handler, o Options) *Server {
 		netHTTP: inbox.New(),
 		conns:   map[*conn]struct{}{}, stopped: make(chan struct{}), noConns: make(chan struct{}),
 	}
-	s.longBodies = make(chan struct{}, min(memory.OfProcess().Bodies()/(2*maxBody), math.MaxInt32))
+	s.longBodies = make(chan struct{}, min(memory.OfProcess().Bodies()/(8*maxBody), math.MaxInt32)) // with copies and answer
 	if s.options.Held == nil {
 		s.options.Held = func() {}
 	}

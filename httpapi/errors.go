@@ -116,6 +116,12 @@ func (h *handler) writeError(w http.ResponseWriter, r *http.Request, e *store.Er
 	header["Content-Type"] = typeJSON
 	header["X-Etcd-Cluster-Id"] = h.clusterID
 	header["X-Etcd-Index"] = []string{decimal(e.Index)}
+	size := 0
+	for _, part := range e.LongCause() {
+		size += len(part)
+	}
+	w, release := h.pinValues(w, size)
+	defer release()
 	enc := newEncoder(w)
 	defer enc.free()
 	enc.head = r.Method == http.MethodHead

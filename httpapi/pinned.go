@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"net/http"
 	"os"
 	"sync"
@@ -31,6 +32,18 @@ func (h *handler) pin(w http.ResponseWriter, r *http.Request, v *store.View, pat
 			}
 			return now.Replaced() - before
 		},
+	})
+}
+
+// pinValues is pin for the long values of an event or an error. It keeps nothing of the request.
+func (h *handler) pinValues(w http.ResponseWriter, size int) (_ http.ResponseWriter, release func()) {
+	if size <= chunkSize {
+		return w, func() {}
+	}
+	pinned, before := &pinnedWriter{ResponseWriter: w}, h.server.View().Replaced()
+	return pinned, h.Budget.Pin(budget.Pin{
+		Account: h.Budget.Account(context.Background()), Size: int64(size), Abort: pinned.abort,
+		Replaced: func() int64 { return h.server.View().Replaced() - before },
 	})
 }
 

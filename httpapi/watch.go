@@ -202,6 +202,8 @@ func (wr *watchResponse) next(ctx context.Context) (e *eventhistory.Event, reach
 // send writes an event. Some streams get some events twice, as from etcd.
 func (wr *watchResponse) send(w http.ResponseWriter, e *eventhistory.Event) error {
 	wr.client.Transferred(e.Size())
+	w, release := wr.pinValues(w, e.Size())
+	defer release()
 	if wr.marks != nil {
 		return wr.marks.send(w, e)
 	}

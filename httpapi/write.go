@@ -10,9 +10,13 @@ import (
 	"pando/store"
 )
 
+// maxHeld is the longest body of a held write. Package front bounds longer ones only until their
+// handlers return.
+const maxHeld = 4 << 10
+
 // write sends a command through the log and answers with its event.
 func (h *handler) write(w http.ResponseWriter, r *http.Request, c *store.Command, p *progress) error {
-	if held, ok := w.(holdingWriter); ok && (!held.MayWait() || h.server.Crowded()) {
+	if held, ok := w.(holdingWriter); ok && (!held.MayWait() || h.server.Crowded() && r.ContentLength <= maxHeld) {
 		return h.writeLater(held, r, c, p)
 	}
 	t := &timingContext{Context: detachedContext(r)} // Do fills in where the time went
@@ -44,6 +48,8 @@ func (h *handler) answerWrite(w http.ResponseWriter, result *store.Result, p *pr
 		return result.Err
 	}
 	h.setHeaders(w, result.Event.Index(), h.server.View())
+	w, release := h.pinValues(w, result.Event.Size())
+	defer release()
 	enc := newEncoder(w)
 	defer enc.free()
 	enc.status = statusOf(result.Event)

@@ -9,7 +9,7 @@ import (
 // NewChecker returns a trial for raft.Config.TakeOver. It finds out whether a Machine can read a
 // snapshot and each entry after it, before etcd's directory is replaced. It touches no file.
 func NewChecker() raft.StateMachine {
-	return checker{&Machine{store: store.New(store.Options{})}}
+	return checker{&Machine{store: store.New(store.Options{HistorySize: 1})}}
 }
 
 // checker decodes what a Machine would apply.

@@ -5,6 +5,7 @@ package hostile
 import (
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -189,6 +190,20 @@ func TestCrowdsInAFullContainer(t *testing.T) {
 	}
 	crowd(100, "/greedy/k", keys.Form("value", "x", "prevValue", "y"), func(a *keys.Answer) bool { return a.Cause == "[y != "+large+"]" })
 	crowd(800, "/small", keys.Form("value", large[:30000]), func(a *keys.Answer) bool { return a.OK() || a.Status == 403 || a.Status == 503 })
+
+	// Each answer that nobody reads keeps a value that is no longer in the tree.
+	for i := range 60 {
+		stalled, err := net.Dial("tcp", strings.TrimPrefix(s.Endpoint, "http://"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer stalled.Close()
+		fmt.Fprintf(stalled, "%s /v2/keys/greedy/k?wait=%t HTTP/1.1\r\nHost: a\r\n\r\n", []string{"GET", "DELETE"}[i%2], i%2 == 0)
+		if _, err := stalled.Read(make([]byte, 1)); err != nil {
+			t.Fatal(err)
+		}
+		server.Do(t, s.Endpoint, "PUT", "/v2/keys/greedy/k", "value", strings.Repeat("\x01", 900<<10))
+	}
 
 	for i := 0; ; i++ {
 		role := fmt.Sprintf(`{"role":"r%d","permissions":{"kv":{"read":["/%s"]}}}`, i, large[:30000])
