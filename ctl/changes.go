@@ -17,6 +17,8 @@ type change struct {
 	*client.Node // of the second tree; with -, of the first
 	// implied: a directory that comes or goes with what is in it. It is not told.
 	implied bool
+	// inTheWay: a key that has to go before a directory can take its place.
+	inTheWay bool
 }
 
 // comparison finds what makes one sorted stream of nodes into another. TTLs make no difference.
@@ -72,7 +74,7 @@ func (c comparison) treeChanges(stream iter.Seq2[keyspace.Pair, error]) iter.Seq
 			ch.implied = ch.sign == '+' && ch.Dir && isFull[ch.Key]
 			others = append(others, ch)
 		case !ch.Dir || !isFull[ch.Key]: // a list of keys need not name their directories
-			ch.implied = wasFull[ch.Key]
+			ch.implied, ch.inTheWay = wasFull[ch.Key], isFull[ch.Key]
 			removals = append(removals, ch)
 		}
 	}
@@ -105,16 +107,23 @@ func (s *session) printChanges(changes iter.Seq2[change, error]) (found bool, er
 // writeFunc is the Write of a Space or of a Replica.
 type writeFunc func(context.Context, iter.Seq2[keyspace.Write, error], keyspace.WriteOptions) error
 
+// tally counts changes by their sign.
+type tally map[byte]int
+
+func (t tally) String() string {
+	return fmt.Sprintf("%d created, %d changed, %d removed", t['+'], t['~'], t['-'])
+}
+
 // apply writes the changes, and sums them up. With client.Absent it leaves a key alone that somebody
 // else has created meanwhile. It stops at the first failure.
 func (s *session) apply(ctx context.Context, verb string, c comparison, write writeFunc,
-	exist client.Exist) (summary string, err error) {
+	exist client.Exist) (tally, error) {
 	written := func() {}
 	if c.space.Flat() { // the changes are found while they are written
 		step := s.progress(verb, c.count)
 		c.want = keyspace.Map(c.want, func(n *client.Node) (*client.Node, bool) { step(); return n, true })
 	}
-	count := map[byte]int{}
+	count := tally{}
 	writes := keyspace.Map(c.changes(), func(ch change) (keyspace.Write, bool) {
 		if !ch.implied {
 			count[ch.sign]++
@@ -128,12 +137,29 @@ func (s *session) apply(ctx context.Context, verb string, c comparison, write wr
 	if !c.space.Flat() {
 		all, err := keyspace.Collect(writes)
 		if err != nil {
-			return "", err
+			return nil, err
 		}
 		writes, written = keyspace.Each(all), s.progress(verb, len(all))
 	}
-	err = write(ctx, writes, s.copying(written))
-	return fmt.Sprintf("%d created, %d changed, %d removed", count['+'], count['~'], count['-']), err
+	return count, write(ctx, writes, s.copying(written))
+}
+
+// replace is apply with the removals last, so that a refused write leaves the old keys in place.
+func (s *session) replace(ctx context.Context, c comparison, exist client.Exist) (tally, error) {
+	late := func(ch change) bool { return ch.sign == '-' && !ch.inTheWay && c.allowed(ch) }
+	first, second, anyLate := c, c, false
+	first.allowed = func(ch change) bool {
+		anyLate = anyLate || late(ch)
+		return c.allowed(ch) && !late(ch)
+	}
+	second.allowed = late
+	count, err := s.apply(ctx, "importing", first, c.space.Write, exist)
+	if err != nil || !anyLate {
+		return count, err
+	}
+	more, err := s.apply(ctx, "pruning", second, c.space.Write, exist)
+	count['-'] += more['-']
+	return count, err
 }
 
 // copying are the options for keys from a file or another cluster. step is called after each write.

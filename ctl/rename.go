@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"sync/atomic"
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
@@ -31,10 +32,7 @@ func transfer(f *flags, remove bool) action {
 			if err != nil {
 				return err
 			}
-			copies := keyspace.Map(all, func(n *client.Node) (keyspace.Write, bool) {
-				return keyspace.Write{Node: s.movedNode(n, from, to), Exist: client.Absent}, true
-			})
-			if err := space.Write(ctx, copies, keyspace.WriteOptions{}); err != nil || !remove {
+			if err := s.writeCopies(ctx, space, all, from, to); err != nil || !remove {
 				return err
 			}
 			return s.removeCopied(ctx, space, all)
@@ -70,6 +68,22 @@ func (s *session) transferred(ctx context.Context, space keyspace.Space, from, t
 		return l.Sorted, nil
 	}
 	return nil, err
+}
+
+// writeCopies stops at the first failure, and then says what it leaves behind.
+func (s *session) writeCopies(ctx context.Context, space keyspace.Space, all keyspace.Nodes, from, to string) error {
+	copies := keyspace.Map(all, func(n *client.Node) (keyspace.Write, bool) {
+		return keyspace.Write{Node: s.movedNode(n, from, to), Exist: client.Absent}, true
+	})
+	var begun atomic.Bool
+	err := space.Write(ctx, copies, keyspace.WriteOptions{Done: func(_ keyspace.Write, err error) error {
+		begun.CompareAndSwap(false, err == nil)
+		return err
+	}})
+	if err != nil && begun.Load() {
+		s.warn(s.shown(from) + " is unchanged, and " + s.shown(to) + " has a part of the copy")
+	}
+	return err
 }
 
 // removeCopied removes what was copied. A key that was written meanwhile stays, and so do the

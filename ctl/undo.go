@@ -245,7 +245,7 @@ func (u *undoing) confirm(ctx context.Context) error {
 }
 
 func (u *undoing) apply(ctx context.Context, plan *undo.Plan, space keyspace.Space, steps int) error {
-	count, step := map[byte]int{}, u.undoProgress(steps)
+	count, step := tally{}, u.undoProgress(steps)
 	var left []string
 	err := plan.Apply(ctx, space, func(c undo.Change, why error) {
 		if !c.Implied {
@@ -262,7 +262,7 @@ func (u *undoing) apply(ctx context.Context, plan *undo.Plan, space keyspace.Spa
 	for _, line := range left[:min(len(left), previewLines)] {
 		fmt.Fprintln(u.out, line)
 	}
-	fmt.Fprintf(u.out, "%s: %d created, %d changed, %d removed\n", u.shown(u.dir), count['+'], count['~'], count['-'])
+	fmt.Fprintf(u.out, "%s: %s\n", u.shown(u.dir), count)
 	u.result.Created, u.result.Changed, u.result.Removed = count['+'], count['~'], count['-']
 	if len(count) > 0 {
 		u.result.TakeBack = u.command(u.now.Index + 1)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -20,7 +21,7 @@ import (
 var ErrChanged = errors.New("it has changed since the preview")
 
 // Report is told of each change, by one goroutine at a time. Unless the change was made, why is
-// ErrChanged or the server's refusal.
+// ErrChanged, errKept or the server's refusal.
 type Report func(c Change, why error)
 
 // maxRefusals is after how many an undo gives up. One value that is too large must not keep the
@@ -51,9 +52,53 @@ func refused(err error) bool {
 	return ok && answer.Status < http.StatusInternalServerError
 }
 
-// Apply makes the changes, the removals first. It stops when the cluster fails.
+// errKept is why a removal is not made.
+var errKept = errors.New("it stays, because a key that it may have replaced could not be created")
+
+// Apply makes the changes. It stops when the cluster fails. Keys are created before others are
+// removed, so that a renamed key keeps one of its names.
 func (p *Plan) Apply(ctx context.Context, space keyspace.Space, report Report) error {
-	done := tally(report)
+	missing := false
+	done := tally(func(c Change, why error) {
+		missing = missing || c.Now == nil && refused(why)
+		report(c, why)
+	})
+	creations, rest := p.split()
+	if err := creations.apply(ctx, space, done); err != nil {
+		return err
+	}
+	if missing {
+		for _, c := range rest.only(func(c Change) bool { return c.Then == nil && !c.Implied }) {
+			report(c, errKept)
+		}
+		rest.Changes = rest.only(writesKey)
+	}
+	return rest.apply(ctx, space, done)
+}
+
+// split separates what is created, with the removals that make way for it, from the rest.
+func (p *Plan) split() (creations, rest Plan) {
+	created := map[string]bool{}
+	for _, c := range p.Changes {
+		if c.Now == nil {
+			created[c.Then.Key] = true
+		}
+	}
+	replaced := map[string]bool{} // a directory comes before what is in it
+	for _, c := range p.Changes {
+		n := c.Node()
+		if created[n.Key] || c.Then == nil && replaced[path.Dir(n.Key)] {
+			replaced[n.Key] = replaced[n.Key] || c.Then == nil
+			creations.Changes = append(creations.Changes, c)
+		} else {
+			rest.Changes = append(rest.Changes, c)
+		}
+	}
+	return creations, rest
+}
+
+// apply makes all changes, the removals first.
+func (p *Plan) apply(ctx context.Context, space keyspace.Space, done func(Change, error) error) error {
 	if v2, ok := space.(*keyspace.V2); ok {
 		return p.applyV2(ctx, v2.Client, done)
 	}

@@ -1,0 +1,39 @@
+package ctl_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"pando/test/harness/server"
+)
+
+// TestARefusedWriteCostsNoKey: above the quota keys can be removed, and none can be created.
+func TestARefusedWriteCostsNoKey(t *testing.T) {
+	t.Parallel()
+	for _, api := range []string{"", "--v3 "} {
+		s := server.Start(t, server.Options{Args: []string{"--quota-v2-bytes", "2M"}})
+		put := func(key string, kib int) {
+			if a := server.Do(t, s.Endpoint, "PUT", "/v2/keys"+key, "value", strings.Repeat("v", kib<<10)); !a.OK() {
+				t.Fatal(a)
+			}
+		}
+		server.Do(t, s.Endpoint, "PUT", "/v2/shares/big")
+		put("/big/app/old", 1)
+		before := map[string]uint64{"": server.Do(t, s.Endpoint, "GET", "/v2/keys/big/app/old").Node.ModifiedIndex + 1, "--v3 ": 3}[api]
+		run(t, s, "mv /big/app/old /big/app/new")
+		put("/big/fill", 1700)
+		put("/small/fill", 200)
+		state := run(t, s, "ls -r /big")
+		for command, want := range map[string]string{
+			"import " + api + "--prune --to /big/app " + saved(t, `{"z":"`+strings.Repeat("v", 2000)+`"}`): "exceeded",
+			fmt.Sprint("undo ", api, "/big/app --yes --before ", before):                                   "exceeded",
+			"mv -r /big /moved": "/moved has a part of the copy",
+		} {
+			out, said, err := try(t, s.Endpoint, command)
+			if now := run(t, s, "ls -r /big"); err == nil || !strings.Contains(out+said, want) || now != state {
+				t.Errorf("%s: %v\n%s%s\nleaves\n%s", command, err, out, said, now)
+			}
+		}
+	}
+}
