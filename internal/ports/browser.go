@@ -54,13 +54,13 @@ func writesAcross(sites *http.CrossOriginProtection, r *http.Request) bool {
 	return (r.Method == http.MethodPost || r.Header["Sec-Fetch-Site"] != nil) && sites.Check(r) != nil
 }
 
-// vouchForSites has a proxy with --cors decide in place of the members, which may lack that flag.
+// vouchForSites has a proxy admit the pages of its --cors in place of the members, which may lack that flag.
 func vouchForSites(origins []string, h http.Handler) http.Handler {
 	if len(origins) == 0 {
 		return h
 	}
 	return refuseOtherSites(origins, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Header["Origin"] != nil {
+		if origin := r.Header.Get("Origin"); origin != "" && (slices.Contains(origins, origin) || slices.Contains(origins, "*")) {
 			r.Header.Set("Sec-Fetch-Site", "none")
 		}
 		h.ServeHTTP(w, r)

@@ -43,3 +43,18 @@ func TestRebinding(t *testing.T) {
 		}
 	}
 }
+
+func TestAProxyVouchesOnlyForItsOwnSites(t *testing.T) {
+	cfg, err := config.Parse(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	member := (&Ports{cfg: cfg}).refuseOtherNames(cfg.ListenClient, refuseOtherSites(nil, http.NotFoundHandler()))
+	for origin, want := range map[string]int{"http://friend.example": 404, "http://rebound.example": 421, "http://other.example": 403} {
+		r, w := httptest.NewRequest("POST", "http://rebound.example/v2/keys/a", nil), httptest.NewRecorder()
+		r.Header = http.Header{"Origin": {origin}, "X-Forwarded-For": {"127.0.0.1"}}
+		if vouchForSites([]string{"http://friend.example"}, member).ServeHTTP(w, r); w.Code != want {
+			t.Errorf("%s: %d, want %d", origin, w.Code, want)
+		}
+	}
+}
