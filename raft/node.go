@@ -148,7 +148,7 @@ func newRawNode(cfg Config, id uint64, storage *logStorage, applied uint64, leve
 		MaxCommittedSizePerReady:  uint64(min(maxApplying, cfg.memory()/2)),
 		MaxUncommittedEntriesSize: maxUncommitted,
 		MaxInflightMsgs:           maxInflightMsgs,
-		MaxInflightBytes:          uint64(min(maxInflightBytes, cfg.memory()/2)),
+		MaxInflightBytes:          uint64(max(maxSizePerMsg, min(maxInflightBytes, cfg.memory()/2))),
 		PreVote:                   level > 0, CheckQuorum: level > 0,
 		DisableProposalForwarding: true,
 		Logger:                    newRaftLogger(cfg.Logger),

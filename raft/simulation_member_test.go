@@ -54,7 +54,7 @@ func (m *simMember) simConfig() Config {
 		Transport: m, Snapshots: m,
 		SnapshotCount: p.snapshotCount, MaxSnapshots: 2, MaxWALs: 2,
 		Logger:      m.s.trace.logger(m),
-		segmentSize: p.segmentSize, keepEntries: p.keepEntries, keepPinned: p.keepPinned,
+		segmentSize: p.segmentSize, keepEntries: p.keepEntries, keepPinned: p.keepPinned, logMemory: p.logMemory,
 		Bootstrap: func() (Bootstrap, error) {
 			b := Bootstrap{MemberID: m.id, ClusterID: 9}
 			for _, id := range m.boot {

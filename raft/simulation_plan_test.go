@@ -25,6 +25,7 @@ type simPlan struct {
 	segmentSize   int64
 	keepEntries   uint64
 	keepPinned    int
+	logMemory     int
 
 	latency           time.Duration // of a message
 	diskTime          time.Duration // of a write
@@ -62,6 +63,9 @@ func newPlan(rng *rand.Rand) simPlan {
 		}
 	}
 	p.halves = rng.IntN(2) == 0
+	if p.keepEntries%4 == 0 { // a small container
+		p.logMemory = 8 * p.large
+	}
 	return p
 }
 
