@@ -140,7 +140,7 @@ func (f *flags) memberFlags(s *flag.FlagSet) {
 	s.Var(&f.listenClient, "listen-client-urls", "`URLs` to listen on for clients; unix://FILE is a unix socket.")
 	f.listenFlags(s)
 	s.Var((*origins)(&f.cfg.CORS), "cors", "`Origins` that browsers may send requests from, or *.")
-	s.Var((*list)(&f.cfg.Hosts), "host-whitelist", "`Hosts` that requests over plain HTTP may be for, against DNS rebinding; others are answered with 421. Default: any, but on the default addresses a browser has to use a name of this machine.")
+	s.Var((*hosts)(&f.cfg.Hosts), "host-whitelist", "`Hosts` that requests over plain HTTP may be for, against DNS rebinding; others are answered with 421. Default: any, but on the default addresses a browser has to use a name of this machine.")
 }
 
 func (f *flags) clusterFlags(s *flag.FlagSet) {

@@ -247,6 +247,13 @@ func TestWALDir(t *testing.T) {
 	}
 }
 
+func TestHostWhitelist(t *testing.T) {
+	got := must(t, nil, "--host-whitelist", "a.example:2379, http://b.example/,::1,[::2]:1,c,*").Hosts
+	if want := []string{"a.example", "b.example", "::1", "::2", "c", "*"}; !slices.Equal(got, want) {
+		t.Errorf("%q, want %q", got, want)
+	}
+}
+
 // TestCORS: commas separate, blanks do not count (docs/spec/cluster.md, section 12).
 func TestCORS(t *testing.T) {
 	for text, want := range map[string][]string{

@@ -125,6 +125,23 @@ func (c *choice) Set(text string) error {
 	return nil
 }
 
+// hosts is the flag.Value of --host-whitelist. A scheme and a port are dropped: no request is judged by them.
+type hosts []string
+
+func (h *hosts) String() string { return strings.Join(*h, ",") }
+
+func (h *hosts) Set(text string) error {
+	*h = SplitList(text)
+	for i, host := range *h {
+		if u, err := url.Parse(host); err == nil && u.Host != "" {
+			(*h)[i] = u.Hostname()
+		} else if name, _, err := net.SplitHostPort(host); err == nil {
+			(*h)[i] = name
+		}
+	}
+	return nil
+}
+
 // origins is the flag.Value of --cors: a list of origins as browsers send them (docs/spec/cluster.md,
 // section 12).
 type origins []string
