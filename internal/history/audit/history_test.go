@@ -135,7 +135,7 @@ func TestOnlyAConfirmedQuestionIsAnswered(t *testing.T) {
 	g := newGroup(t, 2, Options{Size: roomy})
 	m1, m2 := g.members[0], g.members[1]
 	m2.apply(set("/a"))
-	q, end, _ := m1.cluster.begin()
+	q, end := m1.cluster.begin()
 	q.Filter, q.UpTo = &filter{}, endOf(g.entry)
 	want := func(status int, q question) {
 		t.Helper()
