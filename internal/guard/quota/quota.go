@@ -160,14 +160,8 @@ func (q *Quota) Reserve(p *Plan) (Reservation, *store.Error) {
 
 // mayUseLastEighth reports whether a plan leaves its directories small, and there is room for such.
 func (q *Quota) mayUseLastEighth(v *store.View, p *Plan, after int64) bool {
-	weight := func(dir string) int64 {
-		if dir == "" {
-			return q.survey.of(v).loose + q.byDir[dir]
-		}
-		return keysOf(v).Child(dir).Weight() + q.byDir[dir]
-	}
 	for dir, bytes := range p.growth {
-		if bytes > 0 && weight(dir)+bytes >= smallDirectory {
+		if bytes > 0 && q.weight(v, dir)+bytes >= smallDirectory {
 			return false
 		}
 	}
@@ -176,7 +170,7 @@ func (q *Quota) mayUseLastEighth(v *store.View, p *Plan, after int64) bool {
 	}
 	small := q.survey.of(v).small + p.total
 	for dir, bytes := range q.byDir {
-		if weight(dir) < smallDirectory {
+		if q.weight(v, dir) < smallDirectory {
 			small += bytes
 		}
 	}
@@ -188,10 +182,31 @@ func (q *Quota) mayUseLastEighth(v *store.View, p *Plan, after int64) bool {
 func (q *Quota) Refused(refusal *store.Error) *store.Error {
 	q.refused.Add(1)
 	q.warning.Do(func() {
-		q.mu.Lock()
-		largest := fmt.Sprint(q.survey.of(q.store.View()).largest)
-		q.mu.Unlock()
-		q.log.Warn("writes that make the v2 tree larger are refused: "+refusal.Cause, zap.String("largest directories", largest))
+		q.log.Warn("writes that make the v2 tree larger are refused: "+refusal.Cause, zap.String("largest directories", fmt.Sprint(q.largest())))
 	})
 	return refusal
+}
+
+// weight is that of a top-level directory, with the writes in flight. The caller holds mu.
+func (q *Quota) weight(v *store.View, dir string) int64 {
+	if dir == "" {
+		return q.survey.of(v).loose + q.byDir[dir]
+	}
+	return keysOf(v).Child(dir).Weight() + q.byDir[dir]
+}
+
+// largest counts the writes in flight too: a burst may fill the quota before any of it is stored.
+func (q *Quota) largest() []directory {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	v, soon := q.store.View(), survey{}
+	for dir := range q.byDir {
+		soon.add(directory{dir, q.weight(v, dir)})
+	}
+	for _, d := range q.survey.of(v).largest {
+		if q.byDir[d.name] == 0 {
+			soon.add(d)
+		}
+	}
+	return soon.largest
 }
