@@ -190,11 +190,11 @@ func keyOf(request any) []byte {
 		for _, c := range r.GetCompare() {
 			return c.GetKey()
 		}
-		for _, op := range r.GetSuccess() {
-			if nested := op.GetRequestTxn(); nested != nil {
+		if ops := r.GetSuccess(); len(ops) > 0 {
+			if nested := ops[0].GetRequestTxn(); nested != nil {
 				return keyOf(nested)
 			}
-			return keyOf(requestOf(op))
+			return keyOf(requestOf(ops[0]))
 		}
 	}
 	return nil
