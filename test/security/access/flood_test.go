@@ -64,7 +64,7 @@ func (g *rig) flood(name string, request func(ctx context.Context, i int)) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer cancel()
-	answered, pace := make(chan struct{}, crowd), time.NewTicker(2 * time.Millisecond)
+	answered, pace := make(chan struct{}, crowd), time.NewTicker(2*time.Millisecond)
 	defer pace.Stop()
 	for i := range crowd {
 		running.Go(func() {
