@@ -16,8 +16,9 @@ function browser() {
   throw new Error('there is no chromium in PATH');
 }
 
-function launch() {
-  return chromium.launch({ executablePath: browser(), args: process.getuid?.() === 0 ? ['--no-sandbox'] : [] });
+/** @param {string[]} flags */
+function launch(...flags) {
+  return chromium.launch({ executablePath: browser(), args: process.getuid?.() === 0 ? ['--no-sandbox', ...flags] : flags });
 }
 
 // journey opens the page at the URL that the test has given, goes through it, and then looks at what the page has done on the
