@@ -298,7 +298,11 @@ func (a *authorizer) permitted(ctx context.Context, may rule, read func() error)
 	if err := read(); err != nil {
 		return err
 	}
-	if now := a.db.Auth(); now.IsAuthEnabled() && (now.Revision() != since || !enabled) {
+	switch now := a.db.Auth(); {
+	case !now.IsAuthEnabled():
+	case !enabled: // a stranger gets the refusal that he would get a moment later
+		return cmp.Or(a.permitted(ctx, may, nothing), auth.ErrAuthOldRevision)
+	case now.Revision() != since:
 		return auth.ErrAuthOldRevision
 	}
 	return nil
