@@ -143,7 +143,8 @@ func (m *Member) Has(path string) bool {
 // Go runs work until the test ends, and waits for it before the member is closed.
 func (m *Member) Go(work func(context.Context)) {
 	var running sync.WaitGroup
-	running.Go(func() { work(m.t.Context()) })
+	ctx := m.t.Context() // a testing.F may not be asked once its target runs
+	running.Go(func() { work(ctx) })
 	m.t.Cleanup(running.Wait)
 }
 
