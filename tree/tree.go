@@ -1,7 +1,6 @@
 package tree
 
 import (
-	"slices"
 	"strings"
 )
 
@@ -66,7 +65,8 @@ func (t *Tree) put(parent, child *Node) {
 
 // grow adds to the size of all directories on the way.
 func (t *Tree) grow(by load) {
-	for _, d := range slices.Backward(t.way) {
+	for i := len(t.way) - 1; i >= 0; i-- { // slices.Backward allocates where it is not inlined
+		d := t.way[i]
 		d.dir().below.add(by)
 		by = by.under(d)
 	}
