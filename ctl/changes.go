@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
@@ -17,8 +18,6 @@ type change struct {
 	*client.Node // of the second tree; with -, of the first
 	// implied: a directory that comes or goes with what is in it. It is not told.
 	implied bool
-	// inTheWay: a key that has to go before a directory can take its place.
-	inTheWay bool
 }
 
 // comparison finds what makes one sorted stream of nodes into another. TTLs make no difference.
@@ -74,7 +73,7 @@ func (c comparison) treeChanges(stream iter.Seq2[keyspace.Pair, error]) iter.Seq
 			ch.implied = ch.sign == '+' && ch.Dir && isFull[ch.Key]
 			others = append(others, ch)
 		case !ch.Dir || !isFull[ch.Key]: // a list of keys need not name their directories
-			ch.implied, ch.inTheWay = wasFull[ch.Key], isFull[ch.Key]
+			ch.implied = wasFull[ch.Key]
 			removals = append(removals, ch)
 		}
 	}
@@ -146,20 +145,64 @@ func (s *session) apply(ctx context.Context, verb string, c comparison, write wr
 
 // replace is apply with the removals last, so that a refused write leaves the old keys in place.
 func (s *session) replace(ctx context.Context, c comparison, exist client.Exist) (tally, error) {
-	late := func(ch change) bool { return ch.sign == '-' && !ch.inTheWay && c.allowed(ch) }
-	first, second, anyLate := c, c, false
-	first.allowed = func(ch change) bool {
-		anyLate = anyLate || late(ch)
-		return c.allowed(ch) && !late(ch)
+	inTheWay, others, err := c.removals()
+	if err != nil {
+		return nil, err
 	}
-	second.allowed = late
-	count, err := s.apply(ctx, "importing", first, c.space.Write, exist)
-	if err != nil || !anyLate {
-		return count, err
+	total := tally{}
+	for _, round := range []struct {
+		verb   string
+		needed bool
+		has    func(change) bool
+	}{
+		{"pruning", len(inTheWay) > 0, func(ch change) bool { return ch.sign == '-' && inTheWay[ch.Key] }},
+		{"importing", true, func(ch change) bool { return ch.sign != '-' }},
+		{"pruning", others, func(ch change) bool { return ch.sign == '-' && !inTheWay[ch.Key] }},
+	} {
+		if !round.needed {
+			continue
+		}
+		part := c
+		part.allowed = func(ch change) bool { return round.has(ch) && c.allowed(ch) }
+		count, err := s.apply(ctx, round.verb, part, c.space.Write, exist)
+		if err != nil {
+			return nil, err
+		}
+		for sign, n := range count {
+			total[sign] += n
+		}
 	}
-	more, err := s.apply(ctx, "pruning", second, c.space.Write, exist)
-	count['-'] += more['-']
-	return count, err
+	return total, nil
+}
+
+// removals finds the keys that have to go before a key above or below them can be created, as in v2
+// and so in a share. It also reports whether others are removed.
+func (c comparison) removals() (inTheWay map[string]bool, others bool, err error) {
+	inTheWay, all := map[string]bool{}, 0
+	var prefixes []change // earlier keys that the current one begins with
+	for ch, err := range keyspace.Map(keyspace.Merge(c.have, c.want), c.changeOf) {
+		if err != nil {
+			return nil, false, err
+		}
+		if !c.allowed(ch) {
+			continue
+		}
+		if ch.sign == '-' {
+			all++
+		}
+		prefixes = slices.DeleteFunc(prefixes, func(p change) bool { return !strings.HasPrefix(ch.Key, p.Key) })
+		for _, p := range prefixes {
+			switch {
+			case p.Dir || !strings.HasPrefix(ch.Key[len(p.Key):], "/"):
+			case p.sign == '-' && ch.sign == '+':
+				inTheWay[p.Key] = true
+			case p.sign == '+' && ch.sign == '-':
+				inTheWay[ch.Key] = true
+			}
+		}
+		prefixes = append(prefixes, ch)
+	}
+	return inTheWay, all > len(inTheWay), nil
 }
 
 // copying are the options for keys from a file or another cluster. step is called after each write.

@@ -108,7 +108,12 @@ func (i *importFlags) write(ctx context.Context, s *session, space keyspace.Spac
 	if i.ifAbsent {
 		exist = client.Absent
 	}
-	summary, err := s.replace(ctx, c, exist)
+	var summary tally
+	if i.prune {
+		summary, err = s.replace(ctx, c, exist)
+	} else {
+		summary, err = s.apply(ctx, "importing", c, space.Write, exist)
+	}
 	if err == nil {
 		fmt.Fprintf(s.out, "%s: %s\n", s.shown(file.Dir), summary)
 	}

@@ -37,3 +37,21 @@ func TestARefusedWriteCostsNoKey(t *testing.T) {
 		}
 	}
 }
+
+// TestKeysInTheWayGoFirst: a share has no key below another one.
+func TestKeysInTheWayGoFirst(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	server.Do(t, s.Endpoint, "PUT", "/v2/shares/s")
+	importing := "import --v3 --prune --to /s "
+	run(t, s, importing+saved(t, `{"a":1,"a-":2,"b":{"c":3}}`))
+	before := run(t, s, "get -r --v3 /s")
+	if out := run(t, s, importing+saved(t, `{"a":{"c":4},"b":5}`)); !strings.Contains(out, "2 created, 0 changed, 3 removed") {
+		t.Error(out)
+	}
+	run(t, s, "undo --v3 /s --yes --before 3")
+	if now := run(t, s, "get -r --v3 /s"); now != before {
+		t.Errorf("%s, want %s", now, before)
+	}
+	run(t, s, "import --prune "+saved(t, `[{"key":"/s/a/c","value":"4"},{"key":"/s/z","value":"5"}]`), "get /s/a/c")
+}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -76,19 +75,26 @@ func (p *Plan) Apply(ctx context.Context, space keyspace.Space, report Report) e
 	return rest.apply(ctx, space, done)
 }
 
-// split separates what is created, with the removals that make way for it, from the rest.
+// split separates what is created, with the removals that make way for it, from the rest. A key may
+// be in the way of those above and below it: in v2, and so in a share.
 func (p *Plan) split() (creations, rest Plan) {
-	created := map[string]bool{}
+	taken, files := map[string]bool{}, map[string]bool{}
 	for _, c := range p.Changes {
 		if c.Now == nil {
-			created[c.Then.Key] = true
+			keyspace.MarkAbove(taken, c.Then.Key)
+			taken[c.Then.Key], files[c.Then.Key] = true, !c.Then.Dir
 		}
 	}
-	replaced := map[string]bool{} // a directory comes before what is in it
+	inTheWay := func(key string) bool {
+		for i := range len(key) {
+			if key[i] == '/' && files[key[:i]] {
+				return true
+			}
+		}
+		return taken[key]
+	}
 	for _, c := range p.Changes {
-		n := c.Node()
-		if created[n.Key] || c.Then == nil && replaced[path.Dir(n.Key)] {
-			replaced[n.Key] = replaced[n.Key] || c.Then == nil
+		if c.Now == nil || c.Then == nil && inTheWay(c.Now.Key) {
 			creations.Changes = append(creations.Changes, c)
 		} else {
 			rest.Changes = append(rest.Changes, c)
