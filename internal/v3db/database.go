@@ -155,9 +155,9 @@ func (d *Database) Begin(index, last uint64, belongs bool) error {
 	case err != nil:
 		return err
 	case !exists(d.path):
-		return fmt.Errorf("%s is missing: it has the keys of the v3 API that belong to this directory. Put it back, or restore a copy of the whole directory", d.path)
+		return unusable("%s is missing: it has the keys of the v3 API that belong to this directory. Put it back, or restore a copy of the whole directory", d.path)
 	case at < index:
-		return fmt.Errorf("%s is older than the snapshot beside it (log index %d, not %d or later), so acknowledged writes of the v3 API are missing. "+
+		return unusable("%s is older than the snapshot beside it (log index %d, not %d or later), so acknowledged writes of the v3 API are missing. "+
 			"Put the right file back, or restore a copy of the whole directory", d.path, at, index)
 	}
 	if err := d.openAtStart(at); err != nil {
@@ -189,7 +189,7 @@ func (d *Database) Open(index, term uint64) error {
 
 func (d *Database) openAtStart(at uint64) error {
 	if at > d.last {
-		return fmt.Errorf("%s is ahead of the log (index %d, and the log ends at %d), so log files are missing, with acknowledged writes in them. "+
+		return unusable("%s is ahead of the log (index %d, and the log ends at %d), so log files are missing, with acknowledged writes in them. "+
 			"Put them back, or restore a copy of the whole directory", d.path, at, d.last)
 	}
 	if err := d.open(); err != nil {

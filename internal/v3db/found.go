@@ -15,20 +15,26 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"golang.org/x/sys/unix"
 
+	"pando/internal/host/datadir"
 	"pando/internal/v3db/boltpage"
 	"pando/snapshot"
 )
 
+// unusable is the error for a file that is damaged, is missing, or does not fit the log.
+func unusable(format string, args ...any) error {
+	return datadir.DamagedDatabase(fmt.Errorf(format, args...))
+}
+
 // damaged is the error for a file that is not as it was written.
 func damaged(file string, why any) error {
-	return fmt.Errorf("the database of the v3 API is damaged: %s: %v. "+
+	return unusable("the database of the v3 API is damaged: %s: %v. "+
 		"Restore a backup, or, if the other members of its cluster are healthy, remove this one and add it again", file, why)
 }
 
 // notOpened is the error for a file that bbolt does not open.
 func notOpened(file string, err error) error {
-	var system *fs.PathError
-	if errors.As(err, &system) || errors.Is(err, syscall.ENOMEM) || errors.Is(err, bolterrors.ErrTimeout) { // another process has it
+	var system syscall.Errno
+	if errors.As(err, &system) || errors.Is(err, bolterrors.ErrTimeout) { // another process has it
 		return fmt.Errorf("the database of the v3 API, %s, cannot be opened: %w", file, err)
 	}
 	return damaged(file, err)

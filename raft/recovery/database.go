@@ -41,14 +41,14 @@ func (s *etcd3) findDatabase(cfg Config, o *Opened, sm StateMachine) error {
 		if foreign, err := foreignLog(cfg, layoutOf(cfg)); !foreign {
 			return err // Pando's snapshots say whether a database belongs to them: the trial decides
 		}
-		return fmt.Errorf("%w: %s, with the keys of the v3 API, is older than the newest snapshot beside it (log index %d, not %d or later). "+
-			"Put the right file back; to continue with only the v2 keys, move it away", ErrDataDir, s.database, at, o.Snapshot.Meta.Index)
+		return datadir.DamagedDatabase(fmt.Errorf("%w: %s, with the keys of the v3 API, is older than the newest snapshot beside it (log index %d, not %d or later). "+
+			"Put the right file back; to continue with only the v2 keys, move it away", ErrDataDir, s.database, at, o.Snapshot.Meta.Index))
 	case at > last:
 		if gap, err := o.etcdctlGap(cfg, sm, s.replay); gap > 0 || err != nil {
 			return err
 		}
-		return fmt.Errorf("%w: %s, with the keys of the v3 API, is ahead of the log (index %d, and the log ends at %d), so log files are missing, "+
-			"with acknowledged writes in them. Put them back, or restore a backup", ErrDataDir, s.database, at, last)
+		return datadir.DamagedDatabase(fmt.Errorf("%w: %s, with the keys of the v3 API, is ahead of the log (index %d, and the log ends at %d), so log files are missing, "+
+			"with acknowledged writes in them. Put them back, or restore a backup", ErrDataDir, s.database, at, last))
 	}
 	o.State.Commit = max(o.State.Commit, at)
 	s.replay.State.Commit = o.State.Commit

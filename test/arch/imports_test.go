@@ -163,7 +163,7 @@ var mayImport = map[string][]string{
 	},
 	"internal/member/machine": {
 		"eventhistory", "internal/cluster/compat", "internal/history/audit", "internal/history/traffic",
-		"internal/v3db", "raft", "share", "snapshot", "store",
+		"internal/host/datadir", "internal/v3db", "raft", "share", "snapshot", "store",
 	},
 	"internal/member/outcome": {},
 	"internal/member/v3gate": {
@@ -180,9 +180,9 @@ var mayImport = map[string][]string{
 	"internal/ports/inbox": {},
 	"internal/ports/sniff": {},
 	"internal/v3db": {
-		"fsys", "internal/cluster/compat", "internal/guard/quota", "internal/host/durable",
-		"internal/host/room", "internal/host/wait", "internal/v3db/boltpage", "internal/v3db/dbfile",
-		"internal/v3db/keycount", "share", "snapshot", "store",
+		"fsys", "internal/cluster/compat", "internal/guard/quota", "internal/host/datadir",
+		"internal/host/durable", "internal/host/room", "internal/host/wait", "internal/v3db/boltpage",
+		"internal/v3db/dbfile", "internal/v3db/keycount", "share", "snapshot", "store",
 	},
 	"internal/v3db/boltpage": {},
 	"internal/v3db/dbfile":   {"fsys", "internal/host/wait"},

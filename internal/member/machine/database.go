@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"pando/internal/cluster/compat"
+	"pando/internal/host/datadir"
 	"pando/store"
 )
 
@@ -62,8 +63,8 @@ func (m *Machine) openV3(index, term uint64, c store.Command) (store.Result, err
 	return result, nil
 }
 
-var errNoDatabase = errors.New("it needs the keys of the v3 API, and this member does not have them. " +
-	"Remove the member from the cluster, move its data directory away and add it again")
+var errNoDatabase = datadir.DamagedDatabase(errors.New("it needs the keys of the v3 API, and this member does not have them. " +
+	"Remove the member from the cluster, move its data directory away and add it again"))
 
 // requireDatabase comes before an entry that needs the database. etcd's log has no opening entry, so
 // a member that is sent all of it creates the database here.

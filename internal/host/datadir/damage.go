@@ -1,0 +1,31 @@
+package datadir
+
+import "errors"
+
+var (
+	// ErrDamaged is the class of errors which say that a member's files are damaged, missing, or do not
+	// fit each other. A failed system call, wrong permissions and a full disk are not of it.
+	ErrDamaged = errors.New("the data directory is damaged")
+	// ErrDatabase is the part of that class which is about the v3 database: errors.Is finds both.
+	ErrDatabase = Damaged(errors.New("the v3 database is damaged"))
+)
+
+// Damaged adds the class ErrDamaged to an error. Its message and causes stay, and nil stays nil.
+func Damaged(err error) error { return classify(err, ErrDamaged) }
+
+// DamagedDatabase is Damaged with the class ErrDatabase.
+func DamagedDatabase(err error) error { return classify(err, ErrDatabase) }
+
+func classify(err, class error) error {
+	if err == nil {
+		return nil
+	}
+	return &classified{err, class}
+}
+
+type classified struct {
+	error
+	class error
+}
+
+func (c *classified) Unwrap() []error { return []error{c.error, c.class} }
