@@ -36,6 +36,7 @@ const refusal = (status, { message = '', error = message }, code = 0) => (
 async function post(path, body, signal) {
   /** @type {Record<string, string>} */
   const headers = { 'Content-Type': 'application/json' };
+  headers['X-Forwarded-Host'] = location.host; // a proxy may replace Host; no other site can send this
   if (token && path !== 'auth/authenticate') headers.Authorization = token;
   /** @type {RequestInit} */
   const options = { method: 'POST', headers, body, signal, cache: 'no-store' };
