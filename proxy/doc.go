@@ -26,6 +26,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
+	"pando/internal/guard/budget"
 )
 
 // Config is what a proxy has to know.
@@ -73,7 +74,8 @@ type Proxy struct {
 	transport *http.Transport
 	forward   http.Handler
 	metrics   *metrics
-	pace      time.Duration // paceTimeout
+	budget    *budget.Budget // for requests that bring no account in that of their port
+	pace      time.Duration  // paceTimeout
 
 	// gRPC has its own order of members, and its own way to them.
 	rpcEndpoints endpoints
@@ -99,7 +101,7 @@ func New(ctx context.Context, cfg Config) (*Proxy, error) {
 	p := &Proxy{
 		cfg: cfg, log: cfg.Logger, file: newClusterFile(cfg.FS, cfg.DataDir),
 		transport: newTransport(cfg), rpcTransport: newRPCTransport(cfg), metrics: newMetrics(), pace: paceTimeout,
-		looked: make(chan struct{}), hurry: make(chan struct{}, 1),
+		looked: make(chan struct{}), hurry: make(chan struct{}, 1), budget: budget.New(budget.Options{}),
 	}
 	peers, found, err := p.file.load()
 	switch {

@@ -31,7 +31,8 @@ func (p *Proxy) forwarder() http.Handler {
 			r.Out.URL.RawQuery = r.In.URL.RawQuery // also what cannot be parsed: the member says so
 			r.Out.URL.Scheme = "http"              // until a member is chosen
 			r.Out.Header.Set("X-Forwarded-For", forwardedFor(r.In))
-			r.Out.Header.Del("Expect") // was between the client and us
+			r.Out.Header["X-Forwarded-Host"] = r.In.Header["X-Forwarded-Host"] // by which a member knows its own page
+			r.Out.Header.Del("Expect")                                         // was between the client and us
 			// net/http would send a request again that has one of these.
 			r.Out.Header.Del("Idempotency-Key")
 			r.Out.Header.Del("X-Idempotency-Key")
@@ -81,7 +82,7 @@ func (p *Proxy) RoundTrip(r *http.Request) (*http.Response, error) {
 	for _, e := range available {
 		tried++
 		resp, sent, err := p.try(r, e)
-		if err == nil && isQuarantined(resp) {
+		if err == nil && sendsElsewhere(resp) {
 			p.endpoints.putLast(e)
 			if repeatable(r) && tried < len(available) {
 				resp.Body.Close()

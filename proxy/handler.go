@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"google.golang.org/grpc/codes"
+
+	"pando/internal/ports/framing"
 )
 
 // ServeHTTP answers what is about the proxy itself and passes on everything else.
@@ -52,7 +54,15 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case <-r.Context().Done():
 		panic(http.ErrAbortHandler)
 	}
-	forward(newPacedWriter(w, p.pace), r)
+	w = newPacedWriter(w, p.pace)
+	if !isStream(r) || !framing.Chunked(r) {
+		forward(w, r)
+		return
+	}
+	whole := framing.NewWriter(w, p.budget.Account(r.Context()))
+	defer whole.Close()
+	forward(whole, r)
+	whole.Finish()
 }
 
 func refuseOneMore(w http.ResponseWriter, r *http.Request, why error) {
@@ -67,6 +77,18 @@ func refuseOneMore(w http.ResponseWriter, r *http.Request, why error) {
 func isWatch(r *http.Request) bool {
 	return r.Method == http.MethodGet && strings.Contains(r.URL.RawQuery, "wait") ||
 		isWebSocket(r) || watchesInJSON(r) || methods[r.URL.Path].waits
+}
+
+// isStream reports whether the answer may be a series of messages in JSON.
+func isStream(r *http.Request) bool {
+	if r.Method == http.MethodGet {
+		return strings.Contains(r.URL.RawQuery, "stream=") || strings.Contains(r.Header.Get("Accept"), "text/event-stream")
+	}
+	switch strings.Replace(r.URL.Path, "/v3beta/", "/v3/", 1) {
+	case "/v3/watch", "/v3/lease/keepalive", "/v3/election/observe", "/v3/maintenance/snapshot":
+		return true
+	}
+	return false
 }
 
 func isWebSocket(r *http.Request) bool {

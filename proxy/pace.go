@@ -92,6 +92,9 @@ func (w *pacedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // timed begins the time of one piece, and returns what ends it.
 func (w *pacedWriter) timed() func() {
-	_ = w.c.SetWriteDeadline(time.Now().Add(w.pace)) // what cannot keep deadlines is no connection
+	w.Moved()
 	return func() { _ = w.c.SetWriteDeadline(time.Time{}) }
 }
+
+// Moved implements framing.Paced. What cannot keep deadlines is no connection.
+func (w *pacedWriter) Moved() { _ = w.c.SetWriteDeadline(time.Now().Add(w.pace)) }

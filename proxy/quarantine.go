@@ -2,21 +2,27 @@ package proxy
 
 import (
 	"bufio"
-	"bytes"
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 )
 
 // quarantineText stands within the first quarantineWithin bytes of what a member answers, in both
-// APIs, when it serves no keys because its data differs from the others'.
+// APIs, when it serves no keys because its data differs from the others'. So does leaderlessText, when
+// it is cut off and the request needs a leader.
 const (
 	quarantineText   = "etcdserver: corrupt cluster"
+	leaderlessText   = "etcdserver: no leader"
 	quarantineWithin = 128
 )
 
-// isQuarantined reports whether an answer is such a refusal. Its body can still be read whole.
-func isQuarantined(resp *http.Response) bool {
+func saysElsewhere(text string) bool {
+	return strings.Contains(text, quarantineText) || strings.Contains(text, leaderlessText)
+}
+
+// sendsElsewhere reports whether an answer is such a refusal. Its body can still be read whole.
+func sendsElsewhere(resp *http.Response) bool {
 	if resp.StatusCode != http.StatusServiceUnavailable {
 		return false
 	}
@@ -26,7 +32,7 @@ func isQuarantined(resp *http.Response) bool {
 		io.Closer
 	}{body, resp.Body}
 	head, _ := body.Peek(quarantineWithin) // the body may be shorter
-	return bytes.Contains(head, []byte(quarantineText))
+	return saysElsewhere(string(head))
 }
 
 // putLast prefers all other endpoints from now on.

@@ -70,7 +70,7 @@ func (p *Proxy) forwardRPC(w http.ResponseWriter, r *http.Request) {
 			w.Header()[http.TrailerPrefix+name] = values
 		}
 	}
-	if strings.Contains(outcome.Get("Grpc-Message"), quarantineText) {
+	if saysElsewhere(outcome.Get("Grpc-Message")) {
 		p.rpcEndpoints.putLast(e)
 	}
 }

@@ -134,6 +134,9 @@ func (c *limitedConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// Write tells the account how a long message gets on.
+func (c *limitedConn) Write(p []byte) (int, error) { return c.account.Load().Send(c.Conn, p) }
+
 // speaksHTTP2 reports whether the connection has begun as HTTP/2 without TLS.
 func (c *limitedConn) speaksHTTP2(read []byte) bool {
 	if c.preface >= 0 && c.preface < len(http2Preface) {

@@ -33,7 +33,8 @@ type Account struct {
 	budget  *Budget
 	conn    net.Conn // nil for the budget's own account
 	streams atomic.Int64
-	memory  atomic.Int64 // written under budget.mu, which guards what follows
+	whole   atomic.Pointer[func()] // set during WriteWhole
+	memory  atomic.Int64           // written under budget.mu, which guards what follows
 
 	awaited      int64 // the part of memory that the client has yet to send or read
 	awaitedSince time.Time

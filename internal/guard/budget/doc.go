@@ -18,6 +18,7 @@
 //
 //	budget.go   the limits, refusals and watches
 //	account.go  a connection: its streams, its progress and its end
+//	write.go    the progress of a write that must not be split
 //	hold.go     a request's memory
 //	heap.go     the room that the rest of the process leaves
 //	pin.go      old states that slow readers keep
