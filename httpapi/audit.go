@@ -47,7 +47,10 @@ func requestBytes(r *http.Request) int { return len(r.RequestURI) + int(max(r.Co
 // recordRefusal records a request that has ended with an error, if that is a refusal. c is nil on
 // other routes than that of keys.
 func (h *handler) recordRefusal(r *http.Request, client *traffic.Client, c *store.Command, err error) {
-	if h.Audit == nil || !errors.Is(err, auth.ErrDenied) {
+	if !errors.Is(err, auth.ErrDenied) {
+		return
+	}
+	if h.Guard.ExplainRefusal(h.Logger, access.V2, r); h.Audit == nil {
 		return
 	}
 	record := audit.Record{Action: r.Method, Key: r.URL.Path, User: credentialsOf(r).User}

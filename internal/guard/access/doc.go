@@ -14,6 +14,7 @@
 //	removed.go   which requests reach the history of a copy that the end of a share has removed
 //	tokens.go    the token by which a root of v2 is known in v3
 //	enrolled.go  a self-managed cluster: its peer port, tokens for joining, revoked certificates
+//	forwarded.go says in the log why a proxy's certificate has not counted
 //	takeover.go  restrictions that a cluster inherits from etcd 3
 //
 // It promises

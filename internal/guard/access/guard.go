@@ -4,6 +4,9 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
+	"time"
+
+	"golang.org/x/time/rate"
 
 	"pando/auth"
 	"pando/internal/cluster/compat"
@@ -62,6 +65,8 @@ type Options struct {
 
 // Guard applies the rule to the state of a member. Any goroutine may call its methods.
 type Guard struct {
+	explained rate.Sometimes // see ExplainRefusal
+
 	o        Options
 	caughtUp atomic.Bool
 	// inherited are the restrictions of a takeover that are not in the log yet.
@@ -78,7 +83,7 @@ type Guard struct {
 
 // New returns the Guard of a member. Nothing has to be closed.
 func New(o Options) *Guard {
-	g := &Guard{o: o, tokens: tokens{byUser: map[string]issued{}}}
+	g := &Guard{explained: rate.Sometimes{First: 3, Interval: time.Minute}, o: o, tokens: tokens{byUser: map[string]issued{}}}
 	for cost, limit := range limits {
 		g.queues[cost] = turns.New(limit)
 	}
