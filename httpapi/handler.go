@@ -7,6 +7,7 @@ import (
 
 	"github.com/go-chi/chi/v5"
 	"go.uber.org/zap"
+	"golang.org/x/time/rate"
 
 	"pando/internal/guard/access"
 	"pando/internal/guard/budget"
@@ -23,6 +24,7 @@ type handler struct {
 	clusterID    []string // the header's value
 	bodies       allowance
 	slow         *slowlog.Log
+	ignored      rate.Sometimes // see warnOfIgnoredCondition
 	keysAnswered func(method string, status int, took time.Duration)
 }
 

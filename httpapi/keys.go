@@ -87,6 +87,7 @@ func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Comma
 	case c.Method == http.MethodGet, c.Method == http.MethodHead:
 		return h.read(w, r, c, a, v, p)
 	}
+	h.warnOfIgnoredCondition(r, c)
 	c.AsOf, c.Caller = v.RaftIndex, p.client
 	return h.write(w, r, c, p)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+	"golang.org/x/time/rate"
 
 	"pando/auth"
 	"pando/eventhistory"
@@ -167,6 +168,7 @@ func New(s Server, o Options) http.Handler {
 		Options:      o,
 		server:       s,
 		slow:         slowlog.New(o.Slow, o.Logger),
+		ignored:      rate.Sometimes{First: 10, Interval: 10 * time.Second},
 		cors:         newCORS(o.CORS),
 		clusterID:    []string{hexID(s.ClusterID())},
 		bodies:       allowance{limit: min(bodyBudget, memory.OfProcess().Bodies())},
