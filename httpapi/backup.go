@@ -4,6 +4,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -72,8 +73,15 @@ func (h *handler) serveSnapshot(w http.ResponseWriter, r *http.Request) error {
 // fromThisMachine reports whether nobody else can have asked. A proxy on this machine may speak for anybody.
 func fromThisMachine(r *http.Request) bool {
 	from := clientOf(r)
-	ip := net.ParseIP(from)
-	return (ip != nil && ip.IsLoopback() || from == unixClient) && !isForwarded(r)
+	return !isForwarded(r) && (from == unixClient || isOwnAddress(net.ParseIP(from)))
+}
+
+func isOwnAddress(ip net.IP) bool {
+	own, _ := net.InterfaceAddrs() // if they cannot be listed, loopback has to do
+	return ip.IsLoopback() || slices.ContainsFunc(own, func(a net.Addr) bool {
+		network, ok := a.(*net.IPNet)
+		return ok && network.IP.Equal(ip)
+	})
 }
 
 // paced gives the client paceTimeout for each piece.
