@@ -23,14 +23,15 @@ const (
 // response is the http.ResponseWriter of a request. A parked response has one for each time that it
 // is written to.
 type response struct {
-	exchange *exchange // that it is a part of
-	conn     *conn
-	header   http.Header
-	fields   []byte // set by SetFields, in place of the header: one of the two is empty
-	status   int    // 0 until WriteHeader
-	out      []byte // bytes to send: the head once it is complete, and the body after it
-	held     []byte // the body so far, while it is held back
-	err      error  // the first error of the connection
+	exchange  *exchange // that it is a part of
+	conn      *conn
+	header    http.Header
+	fields    []byte // set by SetFields, in place of the header: one of the two is empty
+	status    int    // 0 until WriteHeader
+	out       []byte // bytes to send: the head once it is complete, and the body after it
+	held      []byte // the body so far, while it is held back
+	chunkLeft int    // bytes that the open chunk still lacks
+	err       error  // the first error of the connection
 
 	isHead      bool // the request is a HEAD
 	headWritten bool // the head is in out, or has been sent
@@ -101,18 +102,31 @@ func (w *response) appendBody(p []byte) {
 	switch {
 	case w.isHead || len(p) == 0:
 	case w.chunked:
-		w.appendChunkSize(p)
-		w.out = append(w.out, p...)
-		w.out = append(w.out, lineEnd...)
+		end := w.enterChunk(p)
+		w.out = append(append(w.out, p...), end...)
 	default:
 		w.out = append(w.out, p...)
 	}
 }
 
-// appendChunkSize appends the line before a chunk.
-func (w *response) appendChunkSize(p []byte) {
-	w.out = strconv.AppendInt(w.out, int64(len(p)), 16)
-	w.out = append(w.out, lineEnd...)
+// BeginChunk makes one chunk of the next writes, which have exactly so many bytes together. So a
+// long message need not be in memory as a whole.
+func (w *response) BeginChunk(size int) {
+	if w.commitHead(); w.chunked {
+		w.chunkLeft = size
+		w.out = append(strconv.AppendInt(w.out, int64(size), 16), lineEnd...)
+	}
+}
+
+// enterChunk begins a chunk for p unless one is open. It returns what has to follow p.
+func (w *response) enterChunk(p []byte) (end []byte) {
+	if w.chunkLeft == 0 {
+		w.BeginChunk(len(p))
+	}
+	if w.chunkLeft -= len(p); w.chunkLeft > 0 {
+		return nil
+	}
+	return lineEnd
 }
 
 var lineEnd = []byte("\r\n")
@@ -223,8 +237,7 @@ func (w *response) send() {
 func (w *response) sendDirect(p []byte) {
 	end := []byte(nil)
 	if w.chunked {
-		w.appendChunkSize(p)
-		end = lineEnd
+		end = w.enterChunk(p)
 	}
 	if w.err == nil {
 		pieces := net.Buffers{w.out, p, end} // one system call

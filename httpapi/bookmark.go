@@ -24,10 +24,13 @@ type bookmarks struct {
 	end     time.Time    // when the answer ends; zero: never
 	beat    time.Time    // when it has been silent for too long; zero: never
 	cleared *store.Error // to be told first: the history does not reach back to what the client has seen
+
+	led    context.Context // the answer ends with it; see ledFor
+	forget func() bool     // keeps led from waking the answer; set with timer
 }
 
-func newBookmarks(a *additions, wake func()) *bookmarks {
-	m := &bookmarks{additions: a}
+func newBookmarks(led context.Context, a *additions, wake func()) *bookmarks {
+	m := &bookmarks{additions: a, led: led}
 	now := time.Now()
 	if a.ends {
 		m.end = now.Add(a.timeout)
@@ -35,6 +38,7 @@ func newBookmarks(a *additions, wake func()) *bookmarks {
 	m.delayHeartbeat(now)
 	if at := m.due(); wake != nil && !at.IsZero() {
 		m.timer = time.AfterFunc(time.Until(at), wake)
+		m.forget = context.AfterFunc(led, wake)
 	}
 	return m
 }
@@ -42,6 +46,7 @@ func newBookmarks(a *additions, wake func()) *bookmarks {
 func (m *bookmarks) stop() {
 	if m != nil && m.timer != nil {
 		m.timer.Stop()
+		m.forget()
 	}
 }
 
@@ -60,7 +65,7 @@ func (m *bookmarks) due() time.Time {
 	return m.end
 }
 
-// waitContext returns ctx with the time when the next bookmark is due as its deadline.
+// waitContext returns a context that ends with ctx, or when the next bookmark is due.
 func (m *bookmarks) waitContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	switch {
 	case m == nil:
@@ -70,7 +75,12 @@ func (m *bookmarks) waitContext(ctx context.Context) (context.Context, context.C
 	case m.due().IsZero():
 		return ctx, func() {}
 	}
-	return context.WithDeadline(ctx, m.due())
+	ctx, cancel := context.WithDeadline(ctx, m.due())
+	forget := context.AfterFunc(m.led, cancel)
+	return ctx, func() {
+		forget()
+		cancel()
+	}
 }
 
 // sendIfDue is called when there is no event up to an index. It sends a bookmark if it is time for one, and reports whether the
@@ -81,6 +91,9 @@ func (m *bookmarks) sendIfDue(w http.ResponseWriter, reached uint64) (done bool)
 	}
 	if m.tellCleared(w) != nil {
 		return true
+	}
+	if m.led.Err() != nil {
+		m.end = time.Now()
 	}
 	now, due := time.Now(), m.due()
 	if due.IsZero() {
@@ -101,26 +114,22 @@ func (m *bookmarks) sendIfDue(w http.ResponseWriter, reached uint64) (done bool)
 }
 
 // send sends an event, in the form that was asked for.
-func (m *bookmarks) send(w http.ResponseWriter, e *eventhistory.Event) error {
+func (m *bookmarks) send(w http.ResponseWriter, chunker chunkingWriter, e *eventhistory.Event) error {
 	if err := m.tellCleared(w); err != nil {
 		return err
 	}
 	m.delayHeartbeat(time.Now())
+	remapped := false
 	if m.self != nil {
-		_, changed := m.self.concerns(e)
-		if err := m.sendPrivate(w, m.self.event(e)); err != nil || !changed {
-			return err
-		}
-		return errMapping
+		_, remapped = m.self.concerns(e)
+		e = m.self.event(e)
 	}
-	exact := m.exact && !validText(e)
-	if !m.events && !exact {
-		return sendEvent(w, e)
+	message := eventMessage{event: e, private: m.self != nil, exact: m.exact && !validText(e)}
+	message.head, message.tail = m.around(e.Action, e.Index())
+	if err := message.send(w, chunker); err != nil || !remapped {
+		return err
 	}
-	if e.Size() <= chunkSize && !exact {
-		return m.write(w, e.Action, e.Index(), e.Encoded(encodeEvent))
-	}
-	return m.sendPrivate(w, e)
+	return errMapping
 }
 
 // errMapping ends a stream whose client has to ask for other keys from now on.
@@ -138,26 +147,10 @@ func (m *bookmarks) skips(e *eventhistory.Event) bool {
 	return !concerned
 }
 
-// sendPrivate sends an event that others see in another form.
-func (m *bookmarks) sendPrivate(w http.ResponseWriter, e *eventhistory.Event) error {
-	if err := m.write(w, e.Action, e.Index(), nil); err != nil {
-		return err
-	}
-	enc := newEncoder(w)
-	defer enc.free()
-	enc.line, enc.exact = true, m.exact
-	enc.event(e)
-	if m.events {
-		enc.raw("\n")
-	}
-	enc.send()
-	return enc.err
-}
-
-// validText reports whether JSON keeps the values of an event as they are.
+// validText reports whether JSON keeps the keys and values of an event as they are.
 func validText(e *eventhistory.Event) bool {
 	for _, n := range []*eventhistory.Node{&e.Node, e.PrevNode} {
-		if n != nil && n.Value != nil && !utf8.ValidString(*n.Value) {
+		if n != nil && (!utf8.ValidString(n.Key) || n.Value != nil && !utf8.ValidString(*n.Value)) {
 			return false
 		}
 	}
@@ -223,16 +216,17 @@ func (m *bookmarks) tellCleared(w http.ResponseWriter) error {
 	return err
 }
 
-// write sends a line. As a Server-Sent Event it has a name, and the index that Last-Event-ID gives back. Without a line the
-// caller sends that, and an empty one behind it.
+// write sends a line that is no event.
 func (m *bookmarks) write(w http.ResponseWriter, name string, index uint64, line []byte) error {
-	if m.events {
-		head := "id: " + decimal(index) + "\nevent: " + name + "\ndata: "
-		line = append([]byte(head), line...)
-		if len(line) > len(head) {
-			line = append(line, '\n')
-		}
+	head, tail := m.around(name, index)
+	return writeBetween(w, head, line, tail)
+}
+
+// around returns what surrounds a line. A Server-Sent Event has a name, and the index that
+// Last-Event-ID gives back.
+func (m *bookmarks) around(name string, index uint64) (head, tail string) {
+	if !m.events {
+		return "", ""
 	}
-	_, err := w.Write(line)
-	return err
+	return "id: " + decimal(index) + "\nevent: " + name + "\ndata: ", "\n"
 }

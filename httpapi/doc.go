@@ -19,6 +19,8 @@
 //	find.go      a search for keys by a part of their name
 //	past.go      a read of an earlier state
 //	watch.go     a watch: waits for events, without a goroutine if package front serves the request
+//	stream.go    makes one chunk of each event; leaderless.go ends watches on a member that is cut off
+//	ignored.go   warns of conditions in the body of a DELETE
 //	headers.go   the X-Etcd and X-Raft headers of an answer
 //	errors.go    makes an answer of an error; nothing else does
 //	audit.go     whose request it is, and whether it was refused; /v2/history and /v2/top

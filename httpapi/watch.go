@@ -10,6 +10,7 @@ import (
 	"pando/eventhistory"
 	"pando/internal/guard/budget"
 	"pando/internal/history/traffic"
+	"pando/internal/ports/framing"
 	"pando/store"
 )
 
@@ -33,6 +34,10 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 	if err := discardBody(w, r); err != nil {
 		return err
 	}
+	led := h.ledFor(a)
+	if led.Err() != nil {
+		return refuseWithoutLeader(w, r, a)
+	}
 	targets := a.targets()
 	if len(targets) == 0 {
 		targets = []eventhistory.Target{{Path: c.Path, Recursive: c.Recursive}}
@@ -48,7 +53,7 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 		wake = parking.Waker()
 	}
 	if a != nil {
-		response.marks = newBookmarks(a, wake)
+		response.marks = newBookmarks(led, a, wake)
 	}
 	stream := c.Stream || response.marks.filters() // an event that is left out must not end the watch
 	if err = h.closedHistory(targets, c.Since); err == nil {
@@ -65,6 +70,9 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 	client.Watching(1)
 	h.setHeaders(w, response.watcher.StartIndex(), h.server.View())
 	response.marks.setHeaders(w)
+	if c.Stream || a != nil {
+		framing.Unbuffered(w.Header())
+	}
 	w.WriteHeader(http.StatusOK)
 	if canPark {
 		parking.Park(response.writeEvents, response.close)
@@ -173,6 +181,11 @@ func (wr *watchResponse) poll() (e *eventhistory.Event, reached uint64, err erro
 func (wr *watchResponse) waitAndWrite(w http.ResponseWriter, r *http.Request) {
 	flush := http.NewResponseController(w).Flush
 	clear(r.Header)
+	if wr.stream && framing.Chunked(r) && chunkerOf(w) == nil {
+		whole := framing.NewWriter(w, wr.Budget.Account(r.Context()))
+		defer whole.Close()
+		w = whole
+	}
 	for flush() == nil {
 		e, reached, err := wr.next(r.Context())
 		if err != nil || wr.withholds(e) {
@@ -193,7 +206,7 @@ func (wr *watchResponse) next(ctx context.Context) (e *eventhistory.Event, reach
 	waiting, cancel := wr.marks.waitContext(ctx)
 	defer cancel()
 	e, err = wr.watcher.Next(waiting)
-	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+	if err != nil && errors.Is(err, waiting.Err()) && ctx.Err() == nil {
 		return wr.watcher.Reached()
 	}
 	return e, 0, err
@@ -202,32 +215,21 @@ func (wr *watchResponse) next(ctx context.Context) (e *eventhistory.Event, reach
 // send writes an event. Some streams get some events twice, as from etcd.
 func (wr *watchResponse) send(w http.ResponseWriter, e *eventhistory.Event) error {
 	wr.client.Transferred(e.Size())
+	var chunker chunkingWriter
+	if wr.stream {
+		chunker = chunkerOf(w)
+	}
 	w, release := wr.pinValues(w, e.Size())
 	defer release()
 	if wr.marks != nil {
-		return wr.marks.send(w, e)
+		return wr.marks.send(w, chunker, e)
 	}
-	err := sendEvent(w, e)
+	message := eventMessage{event: e}
+	err := message.send(w, chunker)
 	if err == nil && wr.stream && sentTwice(e, wr.path, wr.watcher.StartIndex()) {
-		err = sendEvent(w, e)
+		err = message.send(w, chunker)
 	}
 	return err
-}
-
-// sendEvent writes one line. All watchers of an event share its encoding, which stays in memory as
-// long as the event is in the history. A long event is encoded piece by piece for each watcher
-// instead.
-func sendEvent(w http.ResponseWriter, e *eventhistory.Event) error {
-	if e.Size() <= chunkSize {
-		_, err := w.Write(e.Encoded(encodeEvent))
-		return err
-	}
-	enc := newEncoder(w)
-	defer enc.free()
-	enc.line = true
-	enc.event(e)
-	enc.send()
-	return enc.err
 }
 
 // sentTwice reports whether a stream gets an event two times. etcd has two rules, one for the key
