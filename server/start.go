@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -17,6 +18,7 @@ import (
 // Options are what the process gives a server.
 type Options struct {
 	// Logger is told what happens, under the names of etcd's packages, because --log-package-levels goes by them.
+	// nil: nothing is logged.
 	Logger *zap.Logger
 	// SetLogLevel is httpapi's.
 	SetLogLevel func(name string) bool
@@ -51,6 +53,7 @@ type Process interface {
 // Start starts what the data directory belongs to or, if it is empty, what the flags ask for.
 // What could not be started has let go of everything.
 func Start(cfg *config.Config, o Options) (Process, error) {
+	o.Logger = cmp.Or(o.Logger, zap.NewNop())
 	log := o.Logger.Named(logServer)
 	begin, err := bootstrap.Prepare(context.Background(), cfg, bootstrap.Machine{
 		Disk:     host.FS(),
