@@ -92,6 +92,7 @@ type Config struct {
 
 	// For the hints of CheckBootstrap: which of its flags were left alone.
 	defaultCluster, defaultPeerURLs bool
+	limitsPings                     bool   // see LimitsPings
 	unusedDiscovery                 string // see CheckDiscovery
 
 	clientPatterns, peerPatterns []string // see AdvertisePatterns
@@ -246,6 +247,7 @@ func (f *flags) convert() *Config {
 	c.ProxyMode, c.Proxy = f.proxy.value != "off", f.proxyConfig()
 	c.Discovery.FallBackToProxy = f.discoveryFallback.value == "proxy"
 	c.APIs = f.apis()
+	c.limitsPings = f.given("grpc-keepalive-min-time") && f.v3.minPing > 0
 	c.UI = f.ui.value
 	c.LogFormat = f.logFormat.value
 	c.SlowRequest = f.slowRequest.duration()

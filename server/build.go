@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"runtime/debug"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
@@ -315,7 +316,10 @@ func (p *parts) stopServing() {
 	}
 	p.member.Store.StopWatches()
 	if p.v3 != nil {
-		p.v3.Close()
+		defer p.v3.Close() // requests in JSON need it until they are answered
+		var calls sync.WaitGroup
+		defer calls.Wait()
+		calls.Go(func() { p.v3.Drain(p.drain) })
 	}
 	p.ports.ShutdownClients(p.drain)
 }

@@ -1,11 +1,13 @@
 package server
 
 import (
+	"context"
 	"net/http"
 
 	"pando/httpapi"
 	"pando/internal/guard/access"
 	"pando/internal/host"
+	"pando/internal/member/leaderless"
 	"pando/internal/ports"
 	"pando/ui"
 )
@@ -32,8 +34,18 @@ func (p *parts) v2API() http.Handler {
 	if cfg.UI != "off" {
 		o.Page = ui.Handler(ui.Options{ReadOnly: cfg.UI == "readonly", V3: p.v3Keys}, p.status)
 	}
-	return httpapi.New(p.core, o)
+	leaders := leaderless.New(m.WatchLeader, leaderPatience*cfg.Election)
+	p.run(leaders.Run)
+	return httpapi.New(v2Member{p.core, leaders}, o)
 }
+
+// v2Member is a core that tells watches when it is cut off.
+type v2Member struct {
+	core
+	leaders *leaderless.Watch
+}
+
+func (m v2Member) Led() context.Context { return m.leaders.Led() }
 
 // alarms is what /health and /readyz report. It waits for nothing, not even for a defragmentation.
 func (p *parts) alarms() httpapi.Alarms {

@@ -27,6 +27,7 @@ type v3Server interface {
 	OwnUsers() v3.OwnUsers
 	NoSpaceAlarm() bool
 	CorruptAlarm() bool
+	Drain(context.Context)
 	Close()
 }
 
@@ -42,9 +43,9 @@ func (p *parts) databaseOptions() v3db.Options {
 // minLease lets a lease outlast an election.
 func minLease(cfg *config.Config) time.Duration { return cfg.Election * 3 / 2 }
 
-// leaderless is how many election timeouts there may be no leader before clients that require one
+// leaderPatience is how many election timeouts there may be no leader before clients that require one
 // are told. An election takes less.
-const leaderless = 3
+const leaderPatience = 3
 
 // buildV3 builds the gRPC services, unless they are switched off.
 func (p *parts) buildV3() {
@@ -56,7 +57,7 @@ func (p *parts) buildV3() {
 	named := &v3Member{p.core, p.gate, p.peers}
 	services := v3.NewServer(named, m.Database(), v3.Options{
 		Streams: cfg.Limits.RPCStreams, RequestBytes: c.RequestBytes, TxnOps: c.TxnOps, BcryptCost: c.BcryptCost,
-		Grace: cfg.TTLGrace, MinTTL: minLease(cfg), LeaseCheckpoints: c.LeaseCheckpoints, Leaderless: leaderless * cfg.Election,
+		Grace: cfg.TTLGrace, MinTTL: minLease(cfg), LeaseCheckpoints: c.LeaseCheckpoints, Leaderless: leaderPatience * cfg.Election,
 		KeepTime: c.KeepTime, KeepRevisions: c.KeepRevisions, KeepByDefault: c.KeepByDefault,
 		ProgressInterval: c.ProgressInterval, MinPing: c.MinPing, PingInterval: c.PingInterval, PingTimeout: c.PingTimeout,
 		ConfirmLeader: m.ConfirmLeader, Unapplied: m.Unapplied, Learners: named, Comparison: p.checker, Etcd3: p.etcds,

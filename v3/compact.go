@@ -43,8 +43,6 @@ func (s *Server) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.Comp
 			s.db.Commit() // or it would begin again after a crash
 		case <-ctx.Done():
 			return nil, asStatus(ctx.Err())
-		case <-s.life.Done():
-			return nil, errStopped
 		}
 	}
 	answer := done.Resp.(*pb.CompactionResponse)

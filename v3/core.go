@@ -51,7 +51,7 @@ type core struct {
 	options Options
 	details DetailObserver
 	log     *zap.Logger
-	life    context.Context // of what the member does by itself; ends when Close begins
+	life    context.Context // of what the member does by itself; ends when a stop begins
 	wg      sync.WaitGroup  // Close waits for it
 }
 

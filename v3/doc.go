@@ -23,6 +23,7 @@
 //	renew.go          renewals in batches
 //	question.go       what members ask the leader about leases
 //	leaderless.go     calls that end when there is no leader
+//	stop.go           which calls a stop ends, and which it answers
 //	auth.go           users and roles: changes and questions
 //	ownusers.go       those that the member makes itself
 //	login.go          passwords and tokens

@@ -8,7 +8,6 @@ import (
 	"io"
 	"net/http"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
@@ -23,8 +22,10 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
+	"pando/internal/guard/access"
 	"pando/internal/guard/budget"
 	"pando/internal/guard/rpcmeter"
+	"pando/internal/ports/framing"
 )
 
 const (
@@ -54,19 +55,24 @@ var streams = map[string]func() proto.Message{
 // gateway turns requests in JSON into calls on the inner connection.
 type gateway struct {
 	*core
-	rpc *rpcmeter.Server
-	mux *runtime.ServeMux
-	// Each WebSocket holds a read lock, because net/http does not wait for those when it stops.
-	sockets sync.RWMutex
+	rpc     *rpcmeter.Server
+	mux     *runtime.ServeMux
+	sockets *openSockets
 }
 
 // Gateway answers requests in JSON, also over WebSocket. Its caller keeps pages of other sites away.
 func (s *Server) Gateway() http.Handler {
-	g := &gateway{core: s.core, rpc: s.rpc, mux: runtime.NewServeMux(
+	g := &gateway{core: s.core, rpc: s.rpc, sockets: s.sockets, mux: runtime.NewServeMux(
 		runtime.WithMetadata(s.callers.passOnJSON),
 		runtime.WithMarshalerOption(runtime.MIMEWildcard, &asEtcd35{runtime.JSONPb{
 			MarshalOptions: protojson.MarshalOptions{UseProtoNames: true},
 		}}),
+		runtime.WithErrorHandler(func(ctx context.Context, mux *runtime.ServeMux, m runtime.Marshaler, w http.ResponseWriter, r *http.Request, err error) {
+			if isRefusal(err) {
+				s.options.Guard.ExplainRefusal(s.log, access.V3, r)
+			}
+			runtime.DefaultHTTPErrorHandler(ctx, mux, m, w, r, err)
+		}),
 		runtime.WithRoutingErrorHandler(func(_ context.Context, _ *runtime.ServeMux, _ runtime.Marshaler, w http.ResponseWriter, _ *http.Request, code int) {
 			http.Error(w, http.StatusText(code), code)
 		}),
@@ -80,10 +86,6 @@ func (s *Server) Gateway() http.Handler {
 			panic(err) // a route cannot be read
 		}
 	}
-	s.wg.Go(func() {
-		<-s.life.Done()
-		g.sockets.Lock() // for good
-	})
 	return g
 }
 
@@ -117,6 +119,9 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err := checkStream(streams[r.URL.Path], body); err != nil {
 		refuseInJSON(w, unreadable(err))
 		return
+	}
+	if _, stream := streams[r.URL.Path]; stream {
+		framing.Unbuffered(w.Header())
 	}
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	g.mux.ServeHTTP(relay, r)
@@ -176,8 +181,20 @@ type failure interface {
 // asEtcd35 reads requests and writes errors as etcd 3.5 does, which clients look for: those of 3.6 have another form.
 type asEtcd35 struct{ runtime.JSONPb }
 
-// Marshal implements runtime.Marshaler.
+// Marshal implements runtime.Marshaler. A message of a stream, which comes in a map, gets its
+// newline here. The gateway would write a delimiter by itself, and that can become another chunk.
 func (m *asEtcd35) Marshal(v any) ([]byte, error) {
+	text, err := m.encode(v)
+	if _, unary := v.(proto.Message); !unary {
+		text = append(text, '\n')
+	}
+	return text, err
+}
+
+// Delimiter implements runtime.Delimited.
+func (m *asEtcd35) Delimiter() []byte { return nil }
+
+func (m *asEtcd35) encode(v any) ([]byte, error) {
 	switch v := v.(type) {
 	case failure:
 		return json.Marshal(struct {
@@ -195,6 +212,7 @@ func (m *asEtcd35) Marshal(v any) ([]byte, error) {
 		return nil, err
 	}
 	var tight bytes.Buffer // protojson puts blanks in, here and there
+	tight.Grow(len(text) + len("\n"))
 	err = json.Compact(&tight, text)
 	return tight.Bytes(), err
 }

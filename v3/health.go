@@ -61,8 +61,6 @@ func (h *healthServer) Watch(r *grpc_health_v1.HealthCheckRequest, stream grpc.S
 		case <-time.After(healthPause):
 		case <-stream.Context().Done():
 			return status.FromContextError(stream.Context().Err()).Err()
-		case <-h.life.Done():
-			return nil
 		}
 	}
 }

@@ -39,8 +39,6 @@ func (l *leaseServer) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error
 		case <-r.done:
 		case <-ctx.Done():
 			return asStatus(ctx.Err())
-		case <-l.life.Done():
-			return errStopped
 		}
 		if r.err != nil {
 			return asStatus(r.err)

@@ -129,7 +129,7 @@ func (o *Options) meter() rpcmeter.Options {
 // grpc are the further options of the gRPC server.
 func (o *Options) grpc() (all []grpc.ServerOption) {
 	if o.MinPing > 0 {
-		all = append(all, grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: o.MinPing}))
+		all = append(all, grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: o.MinPing, PermitWithoutStream: true}))
 	}
 	pings := keepalive.ServerParameters{Time: o.PingInterval, Timeout: o.PingTimeout}
 	if pings.Time == 0 || pings.Timeout == 0 {

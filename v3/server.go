@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"net"
 	"net/http"
+	"sync"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -17,6 +18,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 
 	"pando/internal/guard/rpcmeter"
+	"pando/internal/member/leaderless"
 	"pando/internal/v3db"
 	"pando/slowlog"
 )
@@ -38,6 +40,8 @@ type Server struct {
 	rpc      *rpcmeter.Server
 	client   *clientv3.Client   // on the inner connection
 	cancel   context.CancelFunc // ends life
+	stopping sync.Once
+	sockets  *openSockets
 
 	pb.UnimplementedKVServer
 }
@@ -50,14 +54,14 @@ func NewServer(m Member, d *Database, o Options) *Server {
 	if details, ok := o.Observer.(DetailObserver); ok {
 		c.details = details
 	}
-	who, leaders := &callers{c, rand.Text()}, &leaderWatch{core: c}
-	leaders.led.Store(new(context.Background())) // until followLeaders has looked
+	who, leaders := &callers{c, rand.Text()}, &leaderWatch{leaderless.New(m.LeaderV3, o.Leaderless)}
 	writes := &proposer{c, who, v3db.NewPreflight(d, m)}
 	s := &Server{
 		service:  service{c, who, &authorizer{c, who, leaders}, writes},
 		observer: &observer{c, who, map[string]method{}, slowlog.New(o.Slow, o.Logger)},
 		primary:  &primary{core: c, proposer: writes},
 		cancel:   cancel,
+		sockets:  newOpenSockets(),
 	}
 	renewer, defragmenter := newRenewer(c, s.primary), v3db.NewDefragmenter(life, d)
 
@@ -74,7 +78,7 @@ func NewServer(m Member, d *Database, o Options) *Server {
 	v3electionpb.RegisterElectionServer(s.rpc, v3election.NewElectionServer(s.client))
 	s.observer.observeMethods(s.rpc.GetServiceInfo())
 
-	s.wg.Go(leaders.followLeaders)
+	s.wg.Go(func() { leaders.Run(life) })
 	s.rpc.Start()
 	s.wg.Go(s.primary.endLeases)
 	s.wg.Go(renewer.renewLeases)
@@ -91,7 +95,7 @@ func (s *Server) interceptors() []grpc.ServerOption {
 	}
 	return []grpc.ServerOption{
 		grpc.UnaryInterceptor(s.interceptUnary),
-		grpc.ChainStreamInterceptor(append(streams, outcomeStream, s.quarantineStream, s.authorizer.authorizeStream, s.standbyStream)...),
+		grpc.ChainStreamInterceptor(append(streams, s.stopStream, outcomeStream, s.quarantineStream, s.authorizer.authorizeStream, s.standbyStream)...),
 	}
 }
 
@@ -109,7 +113,7 @@ func (s *Server) interceptUnary(ctx context.Context, request any, info *grpc.Una
 	}
 	quarantine := func(ctx context.Context, r any) (any, error) {
 		answer, err := s.quarantineUnary(ctx, r, info, authorize)
-		return answer, fromMember(err)
+		return answer, s.unlessStopped(info.FullMethod, fromMember(err))
 	}
 	if s.options.Tracer == nil {
 		return s.observer.observeUnary(ctx, request, info, quarantine)
@@ -123,14 +127,6 @@ func (s *Server) Serve(l net.Listener) error { return s.rpc.Serve(l) }
 
 // ServeHTTP answers one request that package net/http has read. It implements http.Handler.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.rpc.ServeHTTP(w, r) }
-
-// Close ends all requests and waits for them.
-func (s *Server) Close() {
-	s.cancel()
-	_ = s.client.Close() // which waits for its goroutines
-	s.rpc.Stop()
-	s.wg.Wait()
-}
 
 // renewalTimeout is how long a lock waits for the first answer about its lease.
 const renewalTimeout = 5 * time.Second

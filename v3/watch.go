@@ -139,8 +139,6 @@ func (w *watches) serve(broken <-chan error) error {
 			return asStatus(err)
 		case <-w.stream.Context().Done():
 			return rpctypes.ErrGRPCWatchCanceled
-		case <-w.s.life.Done():
-			return errStopped
 		}
 		if err == nil {
 			err = w.resume()

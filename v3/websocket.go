@@ -47,7 +47,11 @@ func (g *gateway) serveWebSocket(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, end := context.WithCancelCause(r.Context())
 	defer end(nil)
-	defer context.AfterFunc(g.life, func() { end(errStopped) })()
+	life := g.sockets.life
+	if stream {
+		life = g.life
+	}
+	defer context.AfterFunc(life, func() { end(errStopped) })()
 	s := &socket{ctx: ctx, end: end, header: http.Header{}, requests: make(chan socketMessage)}
 	relay, call, err := g.rpc.Relay(s, r.Clone(ctx))
 	if err != nil {
@@ -74,6 +78,9 @@ func (g *gateway) serveWebSocket(w http.ResponseWriter, r *http.Request) {
 	helpers.Go(s.read)
 	helpers.Go(func() { taken.cutIfLate(ctx, closed) })
 	g.mux.ServeHTTP(relay, call)
+	if life.Err() != nil { // the call may have noticed it first
+		end(errStopped)
+	}
 	s.finish()
 	close(closed)
 	helpers.Wait()

@@ -12,6 +12,7 @@ import (
 	"pando/front"
 	"pando/httpapi"
 	"pando/internal/guard/budget"
+	"pando/internal/guard/rpcmeter"
 	"pando/internal/host/wait"
 	"pando/internal/ports/inbox"
 	"pando/proxy"
@@ -44,8 +45,9 @@ type clientPort struct {
 	*Ports
 	limits httpapi.Limits
 	budget *budget.Budget
-	// Both are nil without the v3 API. sniffed gets HTTP/2 over TLS that turned out not to be gRPC.
-	toRPC, sniffed *inbox.Listener
+	// All are nil without the v3 API. sniffed gets HTTP/2 over TLS that turned out not to be gRPC.
+	// anyPings is toRPC for clients that may ping as they like.
+	toRPC, anyPings, sniffed *inbox.Listener
 }
 
 // ServeClients begins to answer a member's clients, and its monitoring. rpc is nil without the v3
@@ -65,13 +67,14 @@ func (p *Ports) ServeClients(api http.Handler, rpc RPC, writes Batcher, b *budge
 	others := p.front.Others()
 	if rpc != nil {
 		c.limits.Streams = p.cfg.Limits.RPCStreams // a connection learns its limit before it shows whether it speaks gRPC
-		c.toRPC, c.sniffed = inbox.New(), inbox.New()
+		c.toRPC, c.anyPings, c.sniffed = inbox.New(), inbox.New(), inbox.New()
 		others = sorter{others, c.toRPC, false}
 	}
 	forHTTP, forRPC := c.newServer(h), c.newServer(onlyRPC(rpc))
 	p.accept(forHTTP.Serve, others)
 	if rpc != nil {
 		p.accept(rpc.Serve, c.toRPC)
+		p.accept(rpc.Serve, rpcmeter.AnyPings{Listener: c.anyPings})
 		c.serveSniffed(h)
 	}
 	for _, l := range p.clients.listeners {

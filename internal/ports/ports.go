@@ -150,7 +150,7 @@ func (p *Ports) accept(serve func(net.Listener) error, from net.Listener) {
 }
 
 // ShutdownClients closes the client and metrics ports. It waits for their requests until ctx ends.
-// The caller has ended the watches and closed its RPC server.
+// The caller has ended the watches, and drains its RPC server meanwhile.
 func (p *Ports) ShutdownClients(ctx context.Context) {
 	if p.front != nil {
 		p.front.Shutdown(ctx)

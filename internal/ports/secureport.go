@@ -91,10 +91,13 @@ func (p *securePort) routeHTTP2(c *secureConn) {
 		_ = c.SetDeadline(time.Time{})
 	}
 	c.below.head.Close() // the heads of HTTP/2 are counted one by one
-	if isRPC {
-		p.port.toRPC.HandOver(secureRPCConn{c})
-	} else {
+	switch {
+	case !isRPC:
 		p.port.sniffed.HandOver(c)
+	case p.onlyRPC || p.port.cfg.LimitsPings():
+		p.port.toRPC.HandOver(secureRPCConn{c})
+	default: // etcd serves such a port through net/http, which does not count pings
+		p.port.anyPings.HandOver(secureRPCConn{c})
 	}
 }
 

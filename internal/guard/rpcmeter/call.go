@@ -293,4 +293,9 @@ func (codec) Marshal(v any) (mem.BufferSlice, error) {
 }
 
 // Unmarshal implements encoding.CodecV2.
-func (codec) Unmarshal(data mem.BufferSlice, v any) error { return v.(*Call).decode(data) }
+func (codec) Unmarshal(data mem.BufferSlice, v any) error {
+	if isPacked(data) {
+		return v.(*Call).decodePacked(data[0].ReadOnlyData())
+	}
+	return v.(*Call).decode(data)
+}

@@ -44,7 +44,11 @@ func (s *Server) newConn(raw net.Conn) *conn {
 	o := &s.options
 	c := &conn{Conn: raw, account: o.Budget.Open(raw), maxBytes: o.MessageBytes, streams: map[uint32]inbound{}}
 	c.remote = raw.RemoteAddr().String()
-	c.release = sync.OnceFunc(o.Budget.CloseConnection)
+	s.conns.Store(c, nil)
+	c.release = sync.OnceFunc(func() {
+		s.conns.Delete(c)
+		o.Budget.CloseConnection()
+	})
 	c.in = frames{began: c.clientFrame, data: c.clientData, skip: len(http2.ClientPreface)}
 	c.out = frames{began: c.serverFrame, data: func(_ uint32, p []byte) { c.account.Moved(len(p)) }}
 	// gRPC's Stop would wait for a client that is silent in the middle of its preface.
@@ -67,6 +71,7 @@ type conn struct {
 	streams  map[uint32]inbound // the open ones; nil once the connection is closed
 	newest   uint32
 	admitted int   // streams that the account counts
+	used     bool  // a frame has come, or a stream has ended, since closeIfIdle looked
 	overrun  error // why the connection has to be cut
 }
 
@@ -123,7 +128,19 @@ func (c *conn) Close() error {
 	return c.Conn.Close()
 }
 
+// closeIfIdle closes a connection without streams that was not used since the last call.
+func (c *conn) closeIfIdle() {
+	c.mu.Lock()
+	idle := !c.used && len(c.streams) == 0
+	c.used = false
+	c.mu.Unlock()
+	if idle {
+		_ = c.Conn.Close() // gRPC notices it, and calls Close
+	}
+}
+
 func (c *conn) clientFrame(kind http2.FrameType, _ http2.Flags, id uint32) {
+	c.used = true
 	switch {
 	case kind == http2.FrameRSTStream:
 		c.closeStream(id)
@@ -145,6 +162,7 @@ func (c *conn) serverFrame(kind http2.FrameType, flags http2.Flags, id uint32) {
 }
 
 func (c *conn) closeStream(id uint32) {
+	c.used = true
 	s := c.streams[id]
 	s.end()
 	delete(c.streams, id)

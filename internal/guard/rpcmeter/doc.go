@@ -13,6 +13,8 @@
 //
 //	server.go   the server, and the wrappers around each method
 //	call.go     the decoded request and the answers of one call
+//	gzip.go     compressed requests
+//	stop.go     answering the last calls, and ending the rest
 //	tail.go     the part of an answer that its handler encodes itself
 //	pace.go     large answers take turns
 //	arrival.go  a request that is still arriving

@@ -28,7 +28,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	b.allowNext()
 	r = r.WithContext(context.WithValue(r.Context(), bodyKey{}, b))
 	r.Body = b
-	s.outer.ServeHTTP(progressWriter{w, account}, r)
+	s.inner.ServeHTTP(progressWriter{w, account}, r)
 }
 
 type bodyKey struct{}

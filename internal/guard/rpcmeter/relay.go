@@ -23,6 +23,7 @@ type Relay struct {
 	server *Server
 	id     string
 	hold   budget.Hold
+	http1  bool // each write becomes a chunk, which some clients take for a message
 
 	mu      sync.Mutex
 	charges []int64 // of the answers on their way, oldest first; flow control bounds them
@@ -42,7 +43,8 @@ func (s *Server) Relay(w http.ResponseWriter, r *http.Request) (*Relay, *http.Re
 	}
 	relay := &Relay{
 		progressWriter: progressWriter{w, account}, server: s,
-		id: strconv.FormatUint(s.lastRelay.Add(1), 36), hold: budget.Hold{Account: account},
+		http1: r.ProtoMajor == 1 && r.Method == http.MethodPost, // a WebSocket begins with GET
+		id:    strconv.FormatUint(s.lastRelay.Add(1), 36), hold: budget.Hold{Account: account},
 	}
 	s.relays.Store(relay.id, relay)
 	return relay, r.WithContext(context.WithValue(r.Context(), relayKey{}, relay)), nil
@@ -103,6 +105,9 @@ func (r *Relay) await() (done func()) {
 // Write implements http.ResponseWriter.
 func (r *Relay) Write(p []byte) (int, error) {
 	defer r.await()()
+	if r.http1 {
+		return r.account.WriteWhole(r.ResponseWriter, p, func() {})
+	}
 	return r.progressWriter.Write(p)
 }
 

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/encoding"
+	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/test/bufconn"
 
@@ -43,24 +44,24 @@ const (
 	// workers is how many goroutines run one call after the other. Further calls get a goroutine
 	// each, whose stack has to grow first: that is a tenth of what a write costs.
 	workers = 64
-	// stopPatience is how long Stop waits for clients that do not read.
-	stopPatience = time.Second
 )
 
 // Server is a gRPC server. Services are registered before Start.
 type Server struct {
 	options Options
-	// The limit of streams is a property of a grpc.Server, and must not apply to the inner
-	// connection, which carries the calls of many clients.
-	outer, inner *grpc.Server
-	pipe         *bufconn.Listener
-	inside       *grpc.ClientConn
-	relays       sync.Map // *Relay by ID
-	lastRelay    atomic.Uint64
-	turns        chan struct{}   // holds a token for each call that has its turn; see Call.Pace
-	life         context.Context // ends when Stop begins
-	cancel       context.CancelFunc
-	wg           sync.WaitGroup
+	// Limits, the policy for pings and the way to stop are properties of a grpc.Server. outer and
+	// lenient have the connections of Serve. inner has the inner connection, which carries the calls
+	// of many clients, and the calls through net/http, which a graceful stop would cut.
+	outer, lenient, inner *grpc.Server
+	conns                 sync.Map // its keys are the open *conn
+	pipe                  *bufconn.Listener
+	inside                *grpc.ClientConn
+	relays                sync.Map // *Relay by ID
+	lastRelay             atomic.Uint64
+	turns                 chan struct{}   // holds a token for each call that has its turn; see Call.Pace
+	life                  context.Context // ends when Stop begins
+	cancel                context.CancelFunc
+	wg                    sync.WaitGroup
 }
 
 // New returns a server with further options, such as chains of interceptors.
@@ -68,15 +69,20 @@ func New(o Options, more ...grpc.ServerOption) *Server {
 	s := &Server{options: o, pipe: bufconn.Listen(streamWindow)}
 	s.turns = make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))
 	s.life, s.cancel = context.WithCancel(context.Background())
-	both := append([]grpc.ServerOption{
+	all := append([]grpc.ServerOption{
 		grpc.MaxRecvMsgSize(o.MessageBytes), grpc.MaxSendMsgSize(math.MaxInt32),
 		grpc.StaticStreamWindowSize(streamWindow), grpc.StaticConnWindowSize(connWindow),
 		grpc.WaitForHandlers(true), grpc.ForceServerCodecV2(codec{}), grpc.StreamInterceptor(s.streaming),
+		grpc.NumStreamWorkers(workers),
+		//lint:ignore SA1019 its successor is global, and would have answers compressed uncharged
+		grpc.RPCDecompressor(stillPacked{}),
 	}, more...)
-	s.inner = grpc.NewServer(append(both, grpc.NumStreamWorkers(workers/4))...)
-	s.outer = grpc.NewServer(append(both, grpc.NumStreamWorkers(workers), grpc.InTapHandle(chargeStream),
-		grpc.Creds(handshaken{insecure.NewCredentials()}),
-		grpc.MaxConcurrentStreams(uint32(o.Streams)), grpc.MaxHeaderListSize(maxMetadata))...)
+	s.inner = grpc.NewServer(all...)
+	all = append(all, grpc.InTapHandle(chargeStream), grpc.Creds(handshaken{insecure.NewCredentials()}),
+		grpc.MaxConcurrentStreams(uint32(o.Streams)), grpc.MaxHeaderListSize(maxMetadata))
+	s.outer = grpc.NewServer(all...)
+	anyPings := keepalive.EnforcementPolicy{MinTime: time.Nanosecond, PermitWithoutStream: true}
+	s.lenient = grpc.NewServer(append(all, grpc.KeepaliveEnforcementPolicy(anyPings))...)
 	dial := func(ctx context.Context, _ string) (net.Conn, error) { return s.pipe.DialContext(ctx) }
 	var err error
 	s.inside, err = grpc.NewClient("passthrough:///inside",
@@ -102,24 +108,20 @@ func (s *Server) Start() {
 	s.wg.Go(func() { _ = s.inner.Serve(s.pipe) }) // until Stop
 }
 
+// AnyPings is a listener whose clients may ping as often as they like.
+type AnyPings struct{ net.Listener }
+
 // Serve answers on the connections of a listener until Stop, which may also come first. Those
 // with TLS implement Secure.
 func (s *Server) Serve(l net.Listener) error {
-	if err := s.outer.Serve(listener{l, s}); !errors.Is(err, grpc.ErrServerStopped) {
+	server := s.outer
+	if _, ok := l.(AnyPings); ok {
+		server = s.lenient
+	}
+	if err := server.Serve(listener{l, s}); !errors.Is(err, grpc.ErrServerStopped) {
 		return err
 	}
 	return nil
-}
-
-// Stop ends all calls and waits for their handlers.
-func (s *Server) Stop() {
-	s.cancel()
-	_ = s.inside.Close() // fails only the second time
-	// Only the end of its connection interrupts a write through net/http.
-	defer time.AfterFunc(stopPatience, s.options.Budget.CutStreams).Stop()
-	s.inner.Stop()
-	s.outer.Stop()
-	s.wg.Wait()
 }
 
 // GetServiceInfo returns the registered services.
@@ -134,6 +136,7 @@ func (s *Server) RegisterService(service *grpc.ServiceDesc, impl any) {
 		metered.Methods[i].Handler = s.unary(m.Handler)
 	}
 	s.outer.RegisterService(&metered, impl)
+	s.lenient.RegisterService(&metered, impl)
 	s.inner.RegisterService(&metered, impl)
 }
 
