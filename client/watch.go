@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -12,6 +13,9 @@ import (
 // bookmarkEvery is how long a watch may be silent before Pando says how far its history has come. Without
 // that a quiet watch falls out of the history. etcd does not know the parameter and ignores it.
 const bookmarkEvery = 30 * time.Second
+
+// leaderlessPoll is how long a watch waits at a member without a leader before it looks for another.
+const leaderlessPoll = 2 * time.Second
 
 // actionBookmark marks an answer that says how far a watch has come, and nothing else.
 const actionBookmark = "bookmark"
@@ -47,7 +51,10 @@ var errSilent = errors.New("the server has fallen silent")
 // CodeCleared if the history no longer has what comes next.
 func (w *Watcher) Next(ctx context.Context) (*Response, error) {
 	for {
-		r, err := w.poll(ctx)
+		r, err := w.poll(ctx, true)
+		if lacksLeader(err) {
+			r, err = w.poll(ctx, false)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -60,10 +67,24 @@ func (w *Watcher) Next(ctx context.Context) (*Response, error) {
 	}
 }
 
-// poll asks once.
-func (w *Watcher) poll(ctx context.Context) (*Response, error) {
+// lacksLeader reports whether no endpoint took a watch, and one would if it needed no leader.
+func lacksLeader(err error) bool {
+	all, ok := errors.AsType[*UnavailableError](err)
+	return ok && slices.ContainsFunc(all.Failures, func(err error) bool {
+		refused, ok := errors.AsType[*Error](err)
+		return ok && refused.Cause == "etcdserver: no leader"
+	})
+}
+
+// poll asks once. With needsLeader, a member that is cut off ends the watch and refuses the next.
+func (w *Watcher) poll(ctx context.Context, needsLeader bool) (*Response, error) {
 	query := url.Values{
 		"wait": {"true"}, "waitTimeout": {strconv.FormatInt(seconds(bookmarkEvery), 10)}, "encoding": {exactValues},
+	}
+	if needsLeader {
+		query["heartbeat"] = query["waitTimeout"]
+	} else {
+		query.Set("waitTimeout", strconv.FormatInt(seconds(leaderlessPoll), 10))
 	}
 	if w.recursive {
 		query.Set("recursive", "true")
@@ -80,7 +101,7 @@ func (w *Watcher) poll(ctx context.Context) (*Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, err := readResponse(resp)
+	r, err := w.read(resp)
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return nil, context.Cause(ctx)
@@ -90,4 +111,25 @@ func (w *Watcher) poll(ctx context.Context) (*Response, error) {
 		return nil, errors.New("client: the server sent an event without a node")
 	}
 	return r, nil
+}
+
+// read waits for the body of an answer. The Index of a bookmark is how far the watch has come.
+func (w *Watcher) read(resp *reply) (*Response, error) {
+	began, err := strconv.ParseUint(resp.Header.Get("X-Etcd-Index"), 10, 64)
+	if err == nil && w.next == 0 && succeeded(resp.StatusCode) {
+		w.next = began + 1 // in case the connection is cut
+	}
+	var line struct {
+		Response
+		Reached uint64 `json:"index"`
+	}
+	if err := resp.decode(&line); err != nil {
+		return nil, err
+	}
+	line.Node.Decode()
+	line.PrevNode.Decode()
+	if line.Index = began; line.Action == actionBookmark {
+		line.Index = line.Reached
+	}
+	return &line.Response, nil
 }

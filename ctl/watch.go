@@ -38,7 +38,7 @@ func watch(f *flags) action {
 			if r.Node.Dir && (s.etcdctl || !keyspace.IsRemoval(r)) {
 				return nil
 			}
-			if w.recursive {
+			if w.recursive || r.Node.Dir && s.output == "simple" {
 				fmt.Fprintf(s.out, "[%s] %s\n", r.Action, s.shown(r.Node.Key))
 			}
 			if err := s.print(r); err != nil {

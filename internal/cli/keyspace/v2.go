@@ -3,12 +3,16 @@ package keyspace
 import (
 	"cmp"
 	"context"
+	"errors"
+	"io"
 	"iter"
+	"net"
 	"path"
 	"sync"
 	"time"
 
 	"pando/client"
+	"pando/internal/host/wait"
 )
 
 // V2 is the keys of the v2 API.
@@ -146,7 +150,15 @@ func (v *V2) write(ctx context.Context, w Write) error {
 	return err
 }
 
-// Follow implements Space. With Strict it also ends when the connection is lost, as etcd's client does.
+const pauseAfterCut = 100 * time.Millisecond
+
+// wasCut reports whether an answer had begun and broke off, as at a balancer that ends idle connections.
+func wasCut(err error) bool {
+	return !errors.As(err, new(*client.UnavailableError)) &&
+		(errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, new(*net.OpError)))
+}
+
+// Follow implements Space. With Strict it ends when no server answers, as etcd's client does.
 func (v *V2) Follow(ctx context.Context, key string, o FollowOptions, tell func(*client.Response) error) error {
 	if !o.Strict {
 		return v.Client.Follow(ctx, key, o.FollowOptions, tell)
@@ -154,6 +166,9 @@ func (v *V2) Follow(ctx context.Context, key string, o FollowOptions, tell func(
 	watcher := v.Watch(key, client.WatchOptions{Recursive: o.Recursive, After: o.After})
 	for {
 		r, err := watcher.Next(ctx)
+		if wasCut(err) && wait.Sleep(ctx, pauseAfterCut) {
+			continue
+		}
 		if err == nil {
 			err = tell(r)
 		}
