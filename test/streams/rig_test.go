@@ -1,0 +1,106 @@
+package streams
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+
+	"pando/test/harness/certs"
+	"pando/test/harness/server"
+)
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func patient(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), server.Patience)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+func address(endpoint string) string { return endpoint[strings.LastIndex(endpoint, "/")+1:] }
+
+// secure returns the options of a server with TLS.
+func secure(t *testing.T, args ...string) server.Options {
+	ca := certs.NewAuthority(t, "ca")
+	pair := ca.Sign(t, certs.Leaf{Name: "node"})
+	return server.Options{TLS: &tls.Config{RootCAs: ca.Pool()}, Client: server.FreeAddr(t),
+		Args: append(args, "--cert-file", pair.Cert, "--key-file", pair.Key)}
+}
+
+// dialRPC connects with TLS if there is a configuration. A client that also offers http/1.1 is
+// served through net/http.
+func dialRPC(t *testing.T, endpoint string, c *tls.Config, protocols ...string) *grpc.ClientConn {
+	with := insecure.NewCredentials()
+	if c != nil {
+		with = credentials.NewTLS(&tls.Config{RootCAs: c.RootCAs, NextProtos: protocols})
+	}
+	conn, err := grpc.NewClient(address(endpoint), grpc.WithTransportCredentials(with))
+	check(t, err)
+	t.Cleanup(func() { conn.Close() })
+	return conn
+}
+
+func startProxy(t *testing.T, initialCluster string) *server.Server {
+	return server.Start(t, server.Options{Bootstrap: []string{"--initial-cluster", initialCluster}, Args: []string{"--proxy", "on"}})
+}
+
+// ask sends a request, and returns the head of its answer and the bytes that follow.
+func ask(t *testing.T, endpoint, request, headers, body string) (*http.Response, *bufio.Reader) {
+	t.Helper()
+	c, err := net.Dial("tcp", address(endpoint))
+	check(t, err)
+	t.Cleanup(func() { c.Close() })
+	check(t, c.SetDeadline(time.Now().Add(server.Patience)))
+	if body != "" {
+		headers += fmt.Sprintf("Content-Length: %d\r\n", len(body))
+	}
+	_, err = fmt.Fprintf(c, "%s HTTP/1.1\r\nHost: localhost\r\n%s\r\n%s", request, headers, body)
+	check(t, err)
+	raw := bufio.NewReader(c)
+	resp, err := http.ReadResponse(raw, nil)
+	check(t, err)
+	return resp, raw
+}
+
+const (
+	events  = "Accept: text/event-stream\r\n"
+	unusual = "Upgrade: nothing\r\n" // package front leaves such a request to net/http
+	watchK  = `{"create_request":{"key":"aw=="}}`
+)
+
+// command starts Pando's client.
+func command(t *testing.T, endpoints string, args ...string) *server.Server {
+	cmd := exec.Command(server.Build(t), append([]string{"--no-sync", "--endpoints", endpoints}, args...)...)
+	cmd.Env = server.PatientClient
+	return server.LaunchCommand(t, "the client", cmd)
+}
+
+// awaitWatchers waits until a member has so many watches of v2.
+func awaitWatchers(t *testing.T, endpoint string, n int) {
+	t.Helper()
+	server.Until(t, fmt.Sprint(n, " watchers"), func() bool {
+		resp, err := http.Get(endpoint + "/v2/stats/store")
+		check(t, err)
+		defer resp.Body.Close()
+		var stats struct{ Watchers int }
+		check(t, json.NewDecoder(resp.Body).Decode(&stats))
+		return stats.Watchers == n
+	})
+}
