@@ -11,17 +11,6 @@ import (
 // package front. Each other write is a chunk of its own.
 type chunkingWriter interface{ BeginChunk(size int) }
 
-// chunkerOf returns the chunkingWriter that w is or wraps, or nil.
-func chunkerOf(w http.ResponseWriter) chunkingWriter {
-	switch w := w.(type) {
-	case chunkingWriter:
-		return w
-	case interface{ Unwrap() http.ResponseWriter }:
-		return chunkerOf(w.Unwrap())
-	}
-	return nil
-}
-
 // eventMessage is an event as one watch gets it.
 type eventMessage struct {
 	event      *eventhistory.Event

@@ -27,6 +27,16 @@ type parkingWriter interface {
 	Park(write func(http.ResponseWriter) (done bool), end func())
 }
 
+// parkerOf returns the parkingWriter that w is or wraps, or nil. A watch has to use it: nothing else
+// tells it there that its client has left.
+func parkerOf(w http.ResponseWriter) parkingWriter {
+	if counted, ok := w.(*statusWriter); ok {
+		w = counted.ResponseWriter
+	}
+	parking, _ := w.(parkingWriter)
+	return parking
+}
+
 // watch answers with the next event, or with one after the other: docs/spec/keys.md, section 15. The
 // headers go out at once: they tell the client that no event from now on is missed. A watch without a
 // permit is one of /v2/self.
@@ -47,9 +57,9 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 		return overBudget(w, budget.ErrWatchers, causeTooManyWatchers)
 	}
 	response := &watchResponse{handler: h, cost: cost, path: c.Path, stream: c.Stream, permit: allowed, client: client}
-	parking, canPark := w.(parkingWriter)
+	parking := parkerOf(w)
 	var wake func()
-	if canPark {
+	if parking != nil {
 		wake = parking.Waker()
 	}
 	if a != nil {
@@ -74,7 +84,7 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 		framing.Unbuffered(w.Header())
 	}
 	w.WriteHeader(http.StatusOK)
-	if canPark {
+	if parking != nil {
 		parking.Park(response.writeEvents, response.close)
 		return nil
 	}
@@ -181,7 +191,7 @@ func (wr *watchResponse) poll() (e *eventhistory.Event, reached uint64, err erro
 func (wr *watchResponse) waitAndWrite(w http.ResponseWriter, r *http.Request) {
 	flush := http.NewResponseController(w).Flush
 	clear(r.Header)
-	if wr.stream && framing.Chunked(r) && chunkerOf(w) == nil {
+	if wr.stream && framing.Chunked(r) {
 		whole := framing.NewWriter(w, wr.Budget.Account(r.Context()))
 		defer whole.Close()
 		w = whole
@@ -217,7 +227,7 @@ func (wr *watchResponse) send(w http.ResponseWriter, e *eventhistory.Event) erro
 	wr.client.Transferred(e.Size())
 	var chunker chunkingWriter
 	if wr.stream {
-		chunker = chunkerOf(w)
+		chunker, _ = w.(chunkingWriter)
 	}
 	w, release := wr.pinValues(w, e.Size())
 	defer release()
