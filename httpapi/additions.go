@@ -25,7 +25,9 @@ type additions struct {
 	limit int    // of children that are shown; 0: all
 	after string // show the children behind that name
 	depth int    // levels that are shown; 0: all that recursive shows
-	find  string // show only nodes whose names contain it, in one list; in lower case
+
+	excerpt int // bytes that are shown in place of each value; 0: the value
+	search
 
 	ends      bool          // a watch ends with a bookmark
 	timeout   time.Duration // after that time
@@ -38,7 +40,7 @@ type additions struct {
 
 // shaped reports whether a read shows another part of the tree than etcd would.
 func (a *additions) shaped() bool {
-	return a.hidden || a.names || a.limit > 0 || a.after != "" || a.depth > 0 || a.find != ""
+	return a.hidden || a.names || a.limit > 0 || a.after != "" || a.depth > 0 || a.excerpt > 0 || a.search.asked()
 }
 
 // additionsOf reads them from a GET or HEAD that has been understood otherwise. nil: there are none. Server-Sent Events
@@ -128,6 +130,15 @@ func setterOf(name string) func(a *additions, value string) bool {
 			a.find = strings.ToLower(v)
 			return v != ""
 		}
+	case "findValue":
+		return func(a *additions, v string) bool {
+			a.findValue = strings.ToLower(v)
+			return v != ""
+		}
+	case "countKeys":
+		return func(a *additions, v string) bool { return parseFlag(v, &a.countKeys) }
+	case "excerpt":
+		return func(a *additions, v string) bool { return parseCount(v, &a.excerpt) }
 	case "waitTimeout":
 		return func(a *additions, v string) bool {
 			a.ends = true

@@ -72,6 +72,9 @@ func (w leavingWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 // searches reports whether a read walks much of the tree without sending it. Other reads go at the
 // pace of their clients, and end at the first write after those have left.
 func searches(c *store.Command, a *additions, n *store.Node) bool {
-	silent := c.Method == http.MethodHead || a != nil && a.find != ""
+	if a != nil && a.findValue != "" && memoryOf(n) > restAfterBytes {
+		return true
+	}
+	silent := c.Method == http.MethodHead || a != nil && a.search.asked()
 	return silent && (n.Len() > restAfter || c.Recursive && n.Below().Nodes > restAfter)
 }

@@ -16,7 +16,7 @@
 //	write.go     a write: through the log, and back with its event; held.go does so without a goroutine
 //	read.go      a read: a key or a listing of a View, written in bounded memory (encode.go, encoder.go)
 //	pinned.go    ends the answers of slow readers that keep too much of old Views
-//	find.go      a search for keys by a part of their name
+//	find.go      searches by name, path and value, counts, and excerpts of values
 //	past.go      a read of an earlier state
 //	watch.go     a watch: waits for events, without a goroutine if package front serves the request
 //	stream.go    makes one chunk of each event; leaderless.go ends watches on a member that is cut off

@@ -17,6 +17,7 @@ type encoder struct {
 	buf  []byte
 	out  http.ResponseWriter
 	pace *http.ResponseController // nil until a piece has been sent
+	top  string                   // the key that was asked for
 	// path is the escaped key of the directory that is being listed.
 	path []byte
 	// exactPath is that key as it is stored. It is kept only if exact is set.

@@ -23,6 +23,8 @@ func (e *encoder) shapedNode(n *store.Node, levels int, a *additions, top bool) 
 		e.raw(`,"dir":true`)
 	case n.Dir():
 		e.raw(`"dir":true`)
+	case a.excerpt > 0:
+		e.excerpt(n.Value(), a)
 	case !a.names:
 		e.raw(",")
 		e.value(n.Value())
@@ -36,15 +38,12 @@ func (e *encoder) shapedNode(n *store.Node, levels int, a *additions, top bool) 
 	case levels < 0:
 		e.raw(`,"count":`)
 		e.uint(uint64(visible(n, a.hidden)))
-	case top && a.find != "":
-		e.raw(`,"nodes":[`)
-		f := finder{encoder: e, asked: a}
-		f.within(n, levels)
-		e.raw("]")
+	case top && a.search.asked():
+		e.matches(n, levels, a)
 	default:
 		e.shapedChildren(n, levels, a, top)
 	}
-	if top && n.Dir() && (a.after != "" || a.find != "") { // or import would take it for the whole directory
+	if top && n.Dir() && (a.after != "" || a.search.asked()) { // or import would take it for the whole directory
 		e.raw(`,"partial":true`)
 	}
 	e.indexes(n.Modified(), n.Created())
@@ -108,7 +107,7 @@ func visible(n *store.Node, hidden bool) int {
 
 // beginAt sets the path to the key that was asked for.
 func (e *encoder) beginAt(key string) {
-	e.path = jsonstring.Append(e.path[:0], key)
+	e.top, e.path = key, jsonstring.Append(e.path[:0], key)
 	if e.exact {
 		e.exactPath = []byte(key)
 	}
