@@ -171,7 +171,7 @@ bench-timing: ## the bounds on time that tests state, one test at a time; needs 
 
 .PHONY: pictures
 pictures: ## the pictures of the page in docs/ui.md
-	PANDO_TEST_PICTURES=$(CURDIR)/docs/images go test -tags long -count=1 -run 'TestEdit|TestUndo$$|TestV3$$|TestSlowMember' ./test/program/browser
+	PANDO_TEST_PICTURES=$(CURDIR)/docs/images go test -tags long -count=1 -run 'TestPictures|TestSlowMember' ./test/program/browser
 
 .PHONY: image
 image: ## the Docker image, with the binary of the release

@@ -18,13 +18,12 @@ interface KeyNode {
 /** A key with its value as bytes, and as text; null if the bytes are no text. */
 type Decoded = KeyNode & { bytes: Uint8Array<ArrayBuffer>; text: string | null };
 
-/** What happened to a key. seen is when the page was told, if it was open then. */
+/** What happened to a key. */
 interface Change {
   action: string;
   node: KeyNode;
   prevNode?: KeyNode;
   index?: number;
-  seen?: Date;
 }
 
 /** What a watch tells: a change, or only how far it has come. */
@@ -32,6 +31,21 @@ type Told = Change | { index: number; node?: undefined; action?: undefined };
 
 /** A key or directory in the tree. revision is when a v3 directory's keys were counted. */
 type Entry = Partial<KeyNode> & { key: string; root?: boolean; count?: number; revision?: number };
+
+/**
+ * An entry with a part of its value, which begins at offset. It has no excerpt if the value is not
+ * text, and no size if the value was not read. askedAt is when its lease was looked up.
+ */
+type Brief = Entry & { size?: number; excerpt?: string; offset?: number; askedAt?: number };
+
+/** A page of a directory. next is where the following one begins, "" after the last. */
+interface Contents { nodes: Brief[]; next: string }
+
+/** How many keys a directory has below it. */
+interface Counted { keys: number; revision?: number; lacksHidden?: boolean }
+
+/** What the page has removed, and at which index. Only a directory has keys. */
+interface Removal { name: string; index: number; keys?: number }
 
 /** A directory as far as it was loaded. A fixed one lists the roots, not what the server has. */
 interface Dir { nodes: Entry[]; next: string; open: boolean; fixed?: boolean }
@@ -49,7 +63,7 @@ type Names = Omit<typeof import('./page/names.js'), 'home' | 'top' | 'unescape'>
 type Rename = (name: string) => string;
 
 /** What an address shows. */
-interface Place { key?: string; search?: string; cluster?: boolean }
+interface Place { key?: string; search?: string; values?: boolean; cluster?: boolean }
 
 /** An error, with the fields of an ApiError if the server has refused. */
 type Failure = Error & { status?: number; code?: number; denied?: boolean; stranger?: boolean };
@@ -71,19 +85,21 @@ interface Api {
   read(key: string): Promise<Decoded>;
   decode(node: KeyNode): Decoded;
   suggest(text: string): Promise<string[]>;
-  find(dir: string, text: string, options: { most: number; hidden?: boolean }): AsyncGenerator<KeyNode[]>;
-  history(key: string, dir?: boolean): Promise<Change[]>;
+  find(dir: string, text: string, options: { most: number; values?: boolean; hidden?: boolean }): AsyncGenerator<Brief[]>;
+  contents(dir: string, options: { from: string; limit: number; hidden?: boolean; known: Brief[] }): Promise<Contents>;
+  count(dir: string): Promise<Counted>;
   watch(options: { tree: Tree; signal: AbortSignal; begun(): void }): AsyncGenerator<Told>;
   mayWrite(key: string): Promise<boolean>;
   write(key: string, value: string | Uint8Array, conditions: Conditions, ttl?: number | string): Promise<KeyNode>;
-  remove(node: Entry): Promise<void>;
+  remove(node: Entry): Promise<number>;
+  removeAll(dir: string, counted: Counted): Promise<{ keys: number; index: number } | null>;
   shares(): Promise<string[]>;
   request(url: string, options?: RequestInit): Promise<Response>; // for Pando's own routes
   loadBulk(): Promise<Bulk>;
   loadUndo(): Promise<Undo>;
   makeDir?(key: string, ttl?: number | string): Promise<KeyNode>; // v2 only
+  remembered?(key: string, dir: boolean, signal: AbortSignal): Promise<Change[]>; // v2 only
   Lease?: Function; // v3 only
-  RemoveAll?: Function;
 }
 
 /** What a copy or an import writes. Named has a name below its source, Item the key to write. */
@@ -111,7 +127,7 @@ interface Bulk {
 interface Scope { key: string; prefix?: boolean }
 
 /** Keys at one index or revision. expires reports whether a key has a TTL or a lease. */
-interface Snapshot { index: number; nodes: KeyNode[]; shares: string[]; expires(key: string): boolean }
+interface Snapshot { index: number; nodes: KeyNode[]; shares: string[]; lacksHidden?: boolean; expires(key: string): boolean }
 
 /** One write of an undo. It creates a key that only then has, and removes one that only now has. */
 interface Step { key: string; then?: KeyNode; now?: KeyNode }
@@ -119,6 +135,7 @@ interface Step { key: string; then?: KeyNode; now?: KeyNode }
 /** How an API reads the past and puts it back; page/undo/v2.js describes the functions. */
 interface Undo {
   read(scope: Scope, index: number, signal: AbortSignal): Promise<{ then: Snapshot; now: Snapshot }>;
+  keyAt(key: string, index: number, signal: AbortSignal): Promise<KeyNode | null>;
   apply(steps: Step[]): AsyncGenerator<{ step: Step; done: boolean }[]>;
 }
 
@@ -221,6 +238,7 @@ interface Problem { text: string; help: string; page: string; from?: string }
 /** What app.js gives keys.js. v3 is the setting "pando-v3" of index.html. */
 interface KeysProps {
   api: Api;
+  other: DetailProps['other'];
   at: Place;
   cluster: Cluster;
   looked: State<Cluster>[1];
@@ -232,12 +250,14 @@ interface KeysProps {
 /** What keys.js gives the views of a key or directory. */
 interface DetailProps {
   api: Api;
+  other?(): Promise<Api>; // loads the other API, if it has keys
   name: string;
+  hidden?: boolean;
   canWrite: boolean;
   denied(error: Failure): void;
   make(dir: boolean, within: string, missing?: string): void;
   mark(key: string, unsaved: boolean): void;
-  gone(key: string): void;
+  gone(removal: Removal): void;
 }
 
 type Targeted<T, E = Event> = E & { target: T };

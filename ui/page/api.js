@@ -106,11 +106,58 @@ export async function suggest(text) {
   return nodes.map((n) => (n.dir ? n.key + '/' : n.key));
 }
 
-// find yields the keys below a directory whose names contain a text, up to a number.
+export const excerptLength = 160; // of a value in a list
+
+/** @param {string} dir @param {Query} query */
+const readDir = async (dir, query) => (await (await request(keyURL(inside(dir), query))).json()).node;
+
+// find yields the keys below a directory whose names, paths or values contain a text, up to a number.
 /** @type {Api['find']} */
-export async function* find(dir, text, { most, hidden }) {
-  const query = { recursive: true, values: false, find: text, limit: most, hidden: hidden || undefined };
-  yield (await (await request(keyURL(inside(dir), query))).json()).node.nodes;
+export async function* find(dir, text, { most, values, hidden }) {
+  const search = values ? { findValue: text, excerpt: excerptLength } : { find: text };
+  const { nodes = [], dir: isDir, partial } = await readDir(dir, { ...search, recursive: true, values: false, limit: most, hidden });
+  if (isDir && values && !partial) throw new Error('this member cannot search values');
+  yield nodes;
+}
+
+// contents returns a page of a directory, with the start of each value. If all keys below fit on one
+// page, they take the place of their directories. known are the nodes of the last answer.
+/** @type {Api['contents']} */
+export async function contents(dir, { from, limit, hidden }) {
+  const query = { values: false, excerpt: excerptLength, hidden };
+  /** @type {Partial<Contents>} */
+  const { nodes = [], next = '' } = await readDir(dir, { ...query, limit, after: from || undefined });
+  const deeper = nodes.reduce((sum, node) => sum + (node.count ?? 0), 0);
+  if (from || next || !deeper || deeper > limit) return { nodes, next };
+  /** @type {Partial<Contents>} */
+  const { nodes: all = [] } = await readDir(dir, { ...query, recursive: true, find: '/', limit: 4 * limit }).catch(() => ({}));
+  const flat = all.filter((node) => !node.count || node.expiration);
+  return { nodes: flat.length && flat.length <= limit && all.length < 4 * limit ? flat : nodes, next };
+}
+
+// withHidden asks with hidden keys, and without them if the user is not root.
+/** @template T @param {(hidden: boolean) => Promise<T>} ask */
+export async function withHidden(ask) {
+  try {
+    return { answer: await ask(true), lacksHidden: false };
+  } catch (error) {
+    if (!error.denied) throw error;
+    return { answer: await ask(false), lacksHidden: true };
+  }
+}
+
+/** @param {string} dir @param {boolean} hidden */
+async function countKeys(dir, hidden) {
+  const { keys } = await readDir(dir, { recursive: true, countKeys: true, values: false, quorum: true, hidden });
+  if (keys === undefined) throw new Error('The keys cannot be counted. Reload the page.');
+  return Number(keys);
+}
+
+// count counts all keys below a directory.
+/** @type {Api['count']} */
+export async function count(dir) {
+  const { answer, lacksHidden } = await withHidden((hidden) => countKeys(dir, hidden));
+  return { keys: answer, lacksHidden };
 }
 
 // look tells what a key is, and about how many bytes an answer with its value has.
@@ -183,10 +230,19 @@ export async function mayWrite(key) {
   return true;
 }
 
+// remove returns the index of the removal.
 /** @type {Api['remove']} */
 export async function remove(node) {
   const query = node.dir ? { recursive: true } : { prevIndex: node.modifiedIndex };
-  await request(keyURL(node.key, query), { method: 'DELETE' });
+  return (await (await request(keyURL(node.key, query), { method: 'DELETE' })).json()).node.modifiedIndex;
+}
+
+// removeAll removes a directory, or returns null if it has grown since it was counted. v2 has no
+// condition for that, so it counts again just before.
+/** @type {Api['removeAll']} */
+export async function removeAll(dir, counted) {
+  const keys = await countKeys(dir, !counted.lacksHidden);
+  return keys > counted.keys ? null : { keys, index: await remove({ key: dir, dir: true }) };
 }
 
 // watch yields each change since a tree was read, and calls begun() when the server has taken the request. roots narrows it down
@@ -201,7 +257,7 @@ export async function* watch({ tree: { index, roots }, signal, begun }) {
   yield* lines(response);
 }
 
-/** @param {Change} event */
+/** @param {{action: string}} event */
 export const removed = (event) => ['delete', 'expire', 'compareAndDelete'].includes(event.action);
 
 // lines yields the JSON lines of an answer as they come.
@@ -209,21 +265,28 @@ export const removed = (event) => ['delete', 'expire', 'compareAndDelete'].inclu
 export async function* lines(response) {
   const reader = /** @type {ReadableStream} */ (response.body).pipeThrough(new TextDecoderStream()).getReader();
   let rest = '';
-  for (;;) {
-    const { done, value } = await reader.read();
-    if (done) return;
-    const parts = (rest + value).split('\n');
-    rest = parts.pop() ?? '';
-    for (const line of parts) if (line) yield JSON.parse(line);
+  try {
+    for (;;) {
+      const { done, value } = await reader.read();
+      if (done) return;
+      const parts = (rest + value).split('\n');
+      rest = parts.pop() ?? '';
+      for (const line of parts) if (line) yield JSON.parse(line);
+    }
+  } finally {
+    reader.cancel().catch(() => {}); // the caller may stop early
   }
 }
 
-// history returns the events at and below a key that the server still knows, oldest first.
-/** @type {Api['history']} */
-export async function history(key, dir) {
+const maxRemembered = 4 << 20; // characters of values
+
+// remembered returns the events at and below a key that the server still knows, oldest first. It
+// returns none if their values are too long.
+/** @type {Required<Api>['remembered']} */
+export async function remembered(key, dir, signal) {
   const query = { wait: true, stream: true, waitTimeout: 0, encoding: 'base64', recursive: dir };
   /** @param {number | string} waitIndex */
-  const ask = (waitIndex) => request(keyURL(dir ? inside(key) : key, { ...query, waitIndex }));
+  const ask = (waitIndex) => request(keyURL(dir ? inside(key) : key, { ...query, waitIndex }), { signal });
   let response;
   try {
     response = await ask(1);
@@ -233,6 +296,11 @@ export async function history(key, dir) {
     response = await ask(oldest[1]);
   }
   const events = [];
-  for await (const event of lines(response)) if (event.node) events.push(event);
+  let length = 0;
+  for await (const event of lines(response)) {
+    for (const node of [event.node, event.prevNode]) length += (node?.value ?? node?.value64 ?? '').length;
+    if (length > maxRemembered) return [];
+    if (event.node) events.push(event);
+  }
   return events;
 }

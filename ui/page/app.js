@@ -53,8 +53,9 @@ function App() {
   if (!api) return html`<p class="note" role="status">${wrong || 'Loading…'}</p>`;
   const at = hash === '#cluster' ? { cluster: true } : api.names.place(hash);
   const shownV3 = v3 && v3Keys !== 'only' ? 'used' : v3Keys;
+  const other = shownV3 !== 'used' ? undefined : api === v2 ? loadV3 : async () => v2;
   return html`<${Keys} key=${api.word} api=${api} at=${at} cluster=${cluster} looked=${setCluster}
-    canWrite=${canWrite} v3=${shownV3} begun=${begun} />`;
+    canWrite=${canWrite} other=${other} v3=${shownV3} begun=${begun} />`;
 }
 
 render(html`<${App} />`, document.body);

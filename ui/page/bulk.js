@@ -1,23 +1,17 @@
 // Reads and writes whole directories of the v2 API, for export, copy and import. v3/bulk.js has
 // functions of the same names. A note is a sentence for the user, or empty.
 import { isV3Export } from './answers.js';
-import { codes, decode, keyURL, makeDir, request, write } from './api.js';
+import { codes, decode, keyURL, makeDir, request, withHidden, write } from './api.js';
 import { flatten, itemsBelow, itemsIn } from './items.js';
 import { fromText, inside } from './names.js';
+import { hiddenNote } from './text.js';
 
 // readAll asks for a directory and everything below it, with hidden keys if the user may list them.
 /** @param {string} dir */
 async function readAll(dir) {
   const query = { recursive: true, sorted: true, encoding: 'base64' };
-  /** @param {boolean} hidden */
-  const ask = (hidden) => request(keyURL(inside(dir), { ...query, hidden }));
-  try {
-    return { response: await ask(true), note: '' };
-  } catch (error) {
-    if (!error.denied) throw error;
-    const note = 'Names that begin with _ are left out: only the role root may list them.';
-    return { response: await ask(false), note };
-  }
+  const { answer, lacksHidden } = await withHidden((hidden) => request(keyURL(inside(dir), { ...query, hidden })));
+  return { response: answer, note: lacksHidden ? hiddenNote : '' };
 }
 
 // exportOf returns the file that `pando export` writes.

@@ -1,10 +1,13 @@
-import { html, useEffect, useState } from 'preact';
+import { html, useEffect, useReducer, useState } from 'preact';
 import { codes } from './api.js';
-import { DirView, Events } from './dirview.js';
+import { DirView } from './dirview.js';
 import { editingOf } from './editing.js';
+import { Events } from './events.js';
 import { KeyView } from './keyview.js';
 import { Folded } from './later.js';
+import { Listing } from './listing.js';
 import { listen } from './live.js';
+import { Matches } from './search.js';
 import { Shared } from './shares.js';
 
 /** @typedef {{name?: string, dir?: boolean, size?: number, at?: string, missing?: boolean, wrong?: string}} Found */
@@ -14,12 +17,16 @@ import { Shared } from './shares.js';
 const Crumbs = ({ names, name }) => names.crumbs(name).map(({ text, key }) => html`
   <a key=${key} href=${names.link(key)}><bdi>${text}</bdi></a><wbr />`);
 
+/** @param {Found} found */
+const kindOf = ({ name, dir, missing }) => name && (dir ? 'dir' : missing ? 'missing' : 'key');
+
 const loadChanges = async () => (await import('./audit/changes.js')).Changes;
 
 // Detail finds out what a key is, and shows it. known is what the tree knows of it.
 /** @param {DetailProps & {known?: Entry, shares: string[]}} props */
 export function Detail({ name, known, shares, ...rest }) {
-  const { api } = rest;
+  const { api, other, hidden } = rest;
+  const [saves, saved] = useReducer((n) => n + 1, 0);
   const [found, setFound] = useState(/** @type {Found | null} */ (null));
   useEffect(() => {
     /** @type {Found | null} */
@@ -54,15 +61,19 @@ export function Detail({ name, known, shares, ...rest }) {
       <h2><${Crumbs} names=${api.names} name=${name} /></h2>
       <${Shared} api=${api} name=${name} shares=${shares} />
       ${now.dir && html`<${DirView} key=${name} name=${name} ...${rest} />`}
-      ${now.size !== undefined && html`<${KeyView} key=${name} name=${name} size=${now.size} ...${rest} />`}
-      ${now.missing && html`<p role="status">There is no such key. It shows here as soon as there is one.</p>`}
+      ${now.dir && html`<${Listing} key=${'in ' + name} api=${api} name=${name} hidden=${hidden} />`}
+      ${now.size !== undefined && html`<${KeyView} key=${name} name=${name} size=${now.size} saved=${saved} ...${rest} />`}
+      ${now.missing && html`
+        <p role="status">There is no such key${other && ` in ${api.version}`}. It shows here as soon as there is one.</p>`}
       ${now.missing && rest.canWrite && html`
         <div class="buttons">
           <button onClick=${() => rest.make(false, api.names.parent(name), name)}>Create it</button>
         </div>`}
+      ${now.missing && html`
+        <${Matches} key=${'like ' + name} api=${api} other=${other} text=${api.names.title(name)} hidden=${hidden} />`}
       ${now.wrong && !now.missing && html`<p class="bad" role="status">${now.wrong}</p>`}
-      <${Folded} key="changes" summary="Who changed it" load=${loadChanges}
-        api=${api} name=${name} missing=${!!now.missing} canWrite=${rest.canWrite} />
+      <${Folded} key="changes" summary="History" load=${loadChanges}
+        api=${api} name=${name} kind=${kindOf(now)} saves=${saves} canWrite=${rest.canWrite} />
       ${now.dir && html`<${Events} key=${'events ' + name} api=${api} name=${name} />`}
     </section>`;
 }

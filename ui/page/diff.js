@@ -1,23 +1,26 @@
 /** @typedef {{sign: string, line: string}} Line sign is ' ', '-' or '+' */
 
-// diff compares two texts by lines. Long texts are compared from both ends only.
+// diff compares two texts by lines.
 /** @type {(a: string, b: string) => Line[]} */
-export function diff(a, b) {
-  const x = a.split('\n'), y = b.split('\n');
+export const diff = (a, b) => diffLists(a.split('\n'), b.split('\n'));
+
+// diffLists compares from both ends only if what lies between takes more than effort comparisons.
+/** @type {(x: string[], y: string[], effort?: number) => Line[]} */
+export function diffLists(x, y, effort = 1e6) {
   let head = 0, tail = 0;
   while (head < x.length && head < y.length && x[head] === y[head]) head++;
   while (tail < x.length - head && tail < y.length - head && x[x.length - 1 - tail] === y[y.length - 1 - tail]) tail++;
-  const mid = middle(x.slice(head, x.length - tail), y.slice(head, y.length - tail));
+  const mid = middle(x.slice(head, x.length - tail), y.slice(head, y.length - tail), effort);
   /** @param {string[]} lines */
   const same = (lines) => lines.map((line) => ({ sign: ' ', line }));
   return [...same(x.slice(0, head)), ...mid, ...same(x.slice(x.length - tail))];
 }
 
-/** @type {(x: string[], y: string[]) => Line[]} */
-function middle(x, y) {
+/** @type {(x: string[], y: string[], effort: number) => Line[]} */
+function middle(x, y, effort) {
   /** @type {(sign: string, lines: string[]) => Line[]} */
   const all = (sign, lines) => lines.map((line) => ({ sign, line }));
-  if (x.length * y.length > 1e6) return [...all('-', x), ...all('+', y)];
+  if (!y.length || x.length * y.length > effort) return [...all('-', x), ...all('+', y)];
   // common[i][j] is how many lines x from i on and y from j on have in common, in order.
   const common = Array.from({ length: x.length + 1 }, () => new Uint32Array(y.length + 1));
   for (let i = x.length - 1; i >= 0; i--) {

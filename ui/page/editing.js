@@ -1,6 +1,6 @@
 // The state of a key that is shown, and perhaps edited, apart from how it looks.
 import { codes, removed } from './api.js';
-import { left } from './text.js';
+import { left, pretty } from './text.js';
 
 // An editor in a browser ends its lines with \n. toEditor says whether a value can come back as it was.
 /** @param {string} text */
@@ -26,6 +26,8 @@ class Editing {
   gone = false;
   saving = false;
   allowed = true;
+  indented = false; // JSON is shown indented, which is no edit
+  saves = 0;
 
   /** @param {Api} api @param {string} name */
   constructor(api, name) {
@@ -55,8 +57,24 @@ class Editing {
 
   /** @param {Decoded} node */
   show(node, note = '') {
-    const text = toEditor(node.text ?? '');
+    const text = this.layOut(node);
     this.set({ node, text, draft: text.shown, theirs: null, gone: false, note });
+  }
+
+  // layOut returns a value as the editor shows it.
+  /** @param {Decoded | null} node */
+  layOut(node) {
+    const text = toEditor(node?.text ?? '');
+    return { ...text, shown: this.indented && pretty(text.shown) || text.shown };
+  }
+
+  // indent changes how the value is shown. Unsaved text keeps its changes.
+  /** @param {boolean} indented */
+  indent(indented) {
+    const { dirty, draft } = this;
+    this.indented = indented;
+    const text = this.layOut(this.node);
+    this.set({ text, draft: dirty ? indented && pretty(draft) || draft : text.shown });
   }
 
   get dirty() {
@@ -85,7 +103,7 @@ class Editing {
     if (node.text !== null && node.text === this.node?.text) {
       this.set({ node, theirs: null, gone: false, note: this.gone ? '' : this.note });
     } else if (this.dirty) this.set({ theirs: node, gone: false, note: '' });
-    else this.show(node, 'Somebody else has just changed it.');
+    else this.show(node, 'It has just been changed.');
   }
 
   // again looks at the key without an event: some were missed, or its TTL was refreshed, which has none.
@@ -107,6 +125,8 @@ class Editing {
       const ttl = this.gone ? 0 : left(over);
       const node = await this.api.write(this.name, value, conditions, ttl);
       const { draft } = this;
+      this.indented = false;
+      this.saves++;
       this.show({ ...node, text: value, bytes: new TextEncoder().encode(value) }, 'Saved.');
       if (draft !== sent) this.set({ draft, note: 'Saved, except what you have typed since.' });
     } catch (error) {

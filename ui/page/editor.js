@@ -1,6 +1,6 @@
 import { html, useEffect, useRef, useState } from 'preact';
 import { diff } from './diff.js';
-import { toEditor } from './editing.js';
+import { useMemo } from './memo.js';
 import { merge } from './merge.js';
 import { pretty } from './text.js';
 
@@ -9,17 +9,13 @@ import { pretty } from './text.js';
 function useColours(name, text) {
   const [syntax, setSyntax] = useState(/** @type {typeof import('./syntax.js') | null} */ (null));
   useEffect(() => { import('./syntax.js').then((module) => setSyntax({ ...module })); }, []);
-  return syntax?.language(name, text) ? syntax.colour(text) : null;
+  return useMemo(() => (syntax?.language(name, text) ? syntax.colour(text) : null), [syntax, name, text]);
 }
 
-// The colours lie behind the text field, whose own letters cannot be seen then.
+// A copy of the text lies behind the text field. It gives the field its height, and has the colours.
 /** @param {{edit: Editing, writable: boolean}} props */
 export function Editor({ edit, writable }) {
   const colours = useColours(edit.name, edit.draft);
-  /** @type {Ref<HTMLElement | null>} */
-  const behind = useRef(null);
-  /** @param {Targeted<HTMLElement>} event */
-  const scrolled = ({ target }) => behind.current?.scrollTo(target.scrollLeft, target.scrollTop);
   /** @param {Targeted<HTMLTextAreaElement>} event */
   const typed = ({ target }) => edit.set({ draft: target.value, note: '' });
   const asked = useRef(false);
@@ -39,18 +35,20 @@ export function Editor({ edit, writable }) {
   return html`
     ${edit.text.mixed && html`<p>Its lines end in different ways. Saving makes them all end alike.</p>`}
     <div class="code ${colours ? 'coloured' : ''}">
-      ${colours && html`<pre aria-hidden="true" ref=${behind}>${colours.map(([kind, text]) => (
-        kind ? html`<span class=${kind}>${text}</span>` : text))}${'\n'}</pre>`}
-      <textarea key="text" aria-label="Value" spellcheck="false" readOnly=${!writable} value=${edit.draft} onFocus=${begin} onScroll=${scrolled}
+      <pre aria-hidden="true">${colours?.map(([kind, text]) => (
+        kind ? html`<span class=${kind}>${text}</span>` : text)) ?? edit.draft}${'\n'}</pre>
+      <textarea key="text" aria-label="Value" spellcheck="false" readOnly=${!writable} value=${edit.draft} onFocus=${begin}
         onInput=${typed} onKeyDown=${pressed}></textarea>
     </div>`;
 }
 
-/** @param {{edit: Editing, writable: boolean}} props */
-export function Format({ edit, writable }) {
-  const text = writable && edit.node?.text !== null && pretty(edit.draft);
-  if (!text || text === edit.draft) return null;
-  return html`<button onClick=${() => edit.set({ draft: text })}>Format</button>`;
+// Format switches between JSON as it is stored and indented.
+/** @param {{edit: Editing}} props */
+export function Format({ edit }) {
+  const { draft, indented, dirty } = edit;
+  const loose = useMemo(() => (pretty(draft) ?? draft) !== draft, [draft]);
+  const back = indented && !dirty;
+  return (back || loose) && html`<button onClick=${() => edit.indent(!back)}>${back ? 'As stored' : 'Format'}</button>`;
 }
 
 // Conflict shows what somebody else has written, and lets the user decide.
@@ -59,7 +57,7 @@ export function Conflict({ edit }) {
   const { theirs, draft } = edit;
   /** @type {Record<string, string>} */
   const colours = { '-': 'theirs', '+': 'mine', ' ': '' };
-  const other = toEditor(theirs.text ?? '').shown;
+  const other = edit.layOut(theirs).shown;
   const both = theirs.text === null ? null : merge(edit.text.shown, draft, other);
   /** @param {string} text */
   function takeBoth(text) {

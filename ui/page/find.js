@@ -1,6 +1,16 @@
 import { html, useRef, useState } from 'preact';
+import { codes } from './api.js';
 
-// Find goes to a key whose path is entered, with suggestions from the server, or searches for a name.
+// addressOf returns the address of the key that a text names, or else that of a search. A missing key
+// that begins with a slash has its own page, which searches too.
+/** @param {Api} api @param {string} text */
+async function addressOf({ names, look }, text) {
+  const key = names.fromText(text);
+  const opens = names.isPath(text) && await look(key).catch((error) => error.code === codes.notFound && text.startsWith('/'));
+  return opens ? names.link(key) : names.searchLink(text);
+}
+
+// Find goes to a key whose path is entered, with suggestions from the server, or searches for the text.
 /** @param {{api: Api}} props */
 export function Find({ api }) {
   const [found, setFound] = useState(/** @type {string[]} */ ([]));
@@ -15,15 +25,17 @@ export function Find({ api }) {
     } catch { /* no suggestions then */ }
   }
   /** @param {Targeted<HTMLFormElement>} event */
-  function submit(event) {
+  async function submit(event) {
     event.preventDefault();
     const text = event.target.find.value.trim();
     event.target.reset();
-    if (text) location.hash = api.names.isPath(text) ? api.names.link(api.names.fromText(text)) : api.names.searchLink(text);
+    const from = location.hash;
+    const to = text && await addressOf(api, text);
+    if (to && location.hash === from) location.hash = to;
   }
   return html`
     <form class="find" role="search" onSubmit=${submit}>
-      <input name="find" type="search" list="found" placeholder="Find: /a/path or a name" aria-label="Find a key"
+      <input name="find" type="search" list="found" placeholder="Find a path, name or value" aria-label="Find a key"
         autocomplete="off" spellcheck="false" onInput=${suggest} />
       <datalist id="found">${found.map((title) => html`<option value=${title} />`)}</datalist>
     </form>`;

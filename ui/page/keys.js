@@ -7,13 +7,14 @@ import { View, show } from './view.js';
 // Keys is the page for the keys of one API: their tree, what is at the place that the address says, and the dialogs. It calls
 // begun(empty) when the first keys are there.
 /** @param {KeysProps} props */
-export function Keys({ api, at, cluster, looked, canWrite, v3, begun }) {
+export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun }) {
   const [, changed] = useReducer((n) => n + 1, 0);
   // The first keys are on their way while the page is rendered.
   const [tree, setTree] = useState(() => new api.Tree(api.session.roots, changed).ask(at.key));
   const [live, setLive] = useState('');
   const [asking, setAsking] = useState(/** @type {Asking | null} */ (null));
   const [note, setNote] = useState('');
+  const [removal, setRemoval] = useState(/** @type {Removal | null} */ (null));
   const [shares, setShares] = useState(/** @type {string[]} */ ([]));
   const { names, session: { user } } = api;
   /** @param {string} key */
@@ -77,8 +78,11 @@ export function Keys({ api, at, cluster, looked, canWrite, v3, begun }) {
     close();
     go(key);
   };
-  /** @param {string} key */
-  const gone = (key) => go(names.parent(key));
+  /** @param {Removal} what */
+  const gone = (what) => {
+    setRemoval(what);
+    go(names.parent(what.name));
+  };
   /** @param {string} key */
   const open = (key, more = false) => (more ? tree.load(key, true) : tree.toggle(key)).catch(failed);
   const isDir = at.key && (tree.dirs.has(at.key) || tree.find(at.key)?.dir);
@@ -90,6 +94,7 @@ export function Keys({ api, at, cluster, looked, canWrite, v3, begun }) {
     <${View} of="Header" instead=${html`<header />`} api=${api} cluster=${cluster} live=${live} canWrite=${canWrite}
       signIn=${() => setAsking({ sign: '' })} />
     ${note && (tree.begun || !at.cluster) && html`<p class="note" role="alert">${note} <button onClick=${() => setNote('')}>Close</button></p>`}
+    ${removal && html`<${View} of="Removed" key=${removal.index} api=${api} ...${removal} close=${() => setRemoval(null)} />`}
     ${asking?.sign !== undefined && html`<${View} of="SignIn" api=${api} why=${asking.sign} close=${close} done=${enter} />`}
     ${asking?.within !== undefined && html`<${View} of="NewKey" api=${api} ...${asking} close=${close} done=${created} />`}
     <main class=${isDir ? 'dir' : chosen ? 'chosen' : ''}>
@@ -99,10 +104,10 @@ export function Keys({ api, at, cluster, looked, canWrite, v3, begun }) {
         <${TreeView} tree=${tree} shares=${shares} selected=${at.key} select=${go} open=${open} />
       </nav>
       ${at.cluster && html`<${View} of="ClusterView" cluster=${cluster} api=${api} shares=${shares} />`}
-      ${at.search && html`<${View} of="Search" api=${api} text=${at.search} roots=${tree.roots} hidden=${tree.hidden} />`}
+      ${at.search && html`<${View} of="Search" api=${api} other=${other} text=${at.search} values=${at.values} hidden=${tree.hidden} />`}
       ${at.key && html`<${View} of="Detail" key=${user} api=${api} name=${at.key} shares=${shares}
         known=${at.key === names.top ? { dir: true } : tree.find(at.key)} canWrite=${canWrite} denied=${failed} make=${make}
-        mark=${tree.mark.bind(tree)} gone=${gone} />`}
+        mark=${tree.mark.bind(tree)} gone=${gone} other=${other} hidden=${tree.hidden} />`}
       ${!chosen && html`<${Start} names=${names} v3=${v3} />`}
     </main>`;
 }

@@ -1,19 +1,18 @@
 import { html, useEffect, useState } from 'preact';
-import { codes, now } from './api.js';
+import { now } from './api.js';
 import { download } from './download.js';
-import { editingOf, toEditor } from './editing.js';
+import { editingOf } from './editing.js';
 import { Conflict, Editor, Format } from './editor.js';
 import { listen } from './live.js';
-import { Past } from './past.js';
-import { duration, hex, left, size as sizeOf } from './text.js';
-
-const maxShown = 1 << 20; // bytes of a value that is shown; longer ones can be downloaded
+import { RemoveKey } from './remove.js';
+import { duration, hex, left, maxShown, size as sizeOf } from './text.js';
 
 // KeyView shows a key, and changes it if the page and the user may.
-/** @param {DetailProps & {size: number}} props */
-export function KeyView({ api, name, size, canWrite, denied, gone, mark }) {
+/** @param {DetailProps & {size: number, saved(): void}} props */
+export function KeyView({ api, name, size, canWrite, denied, gone, mark, saved }) {
   const [, render] = useState(0);
   const [e] = useState(() => editingOf(api, name));
+  const [removing, setRemoving] = useState(false);
   const large = size > maxShown * 1.4; // base64 takes a third more
   /** @param {Failure} error */
   const failed = (error) => (error.denied ? denied(error) : e.set({ note: error.message }));
@@ -28,21 +27,16 @@ export function KeyView({ api, name, size, canWrite, denied, gone, mark }) {
       e.leave();
     };
   }, []);
+  useEffect(() => { if (e.saves) saved(); }, [e.saves]);
 
   async function save() {
     const { bytes } = await api.read(name);
     download(new Blob([bytes]), api.names.base(name));
   }
-  async function drop() {
-    if (!e.node || !confirm(`Remove ${api.names.title(name)}?`)) return;
-    try {
-      await api.remove(e.node);
-      e.set({ draft: e.text.shown });
-      gone(name);
-    } catch (error) {
-      if (error.code === codes.compareFailed) e.set({ note: 'Not removed: somebody has changed it meanwhile.' });
-      else failed(error);
-    }
+  /** @param {Removal} removal */
+  function removed(removal) {
+    e.set({ draft: e.text.shown });
+    gone(removal);
   }
 
   if (large || e.node && e.node.bytes.length > maxShown) {
@@ -50,8 +44,6 @@ export function KeyView({ api, name, size, canWrite, denied, gone, mark }) {
       <div class="buttons"><button onClick=${() => save().catch(failed)}>Download</button></div>`;
   }
   if (!e.node) return html`<p role="status">${e.note}</p>`;
-  /** @param {string} text */
-  const use = (text) => e.set({ draft: toEditor(text).shown });
   const writable = canWrite && e.allowed;
   return html`
     <${Facts} edit=${e} />
@@ -62,14 +54,14 @@ export function KeyView({ api, name, size, canWrite, denied, gone, mark }) {
     <p role="status">${e.note}</p>
     <div class="buttons">
       ${writable && e.node.text !== null && !e.theirs && html`
-        <button class="primary" disabled=${!e.dirty && !e.gone || e.saving} onClick=${() => e.save()}>Save</button>`}
-      ${e.dirty && html`<button onClick=${() => e.set({ draft: e.text.shown })}>Undo</button>`}
-      <${Format} edit=${e} writable=${writable} />
+        <button class=${e.dirty || e.gone ? 'primary' : ''} disabled=${!e.dirty && !e.gone && !e.indented || e.saving}
+          onClick=${() => e.save()}>Save</button>`}
+      ${e.dirty && html`<button onClick=${() => e.set({ draft: e.text.shown })}>Discard</button>`}
+      <${Format} edit=${e} />
       <button onClick=${() => save().catch(failed)}>Download</button>
-      ${writable && !e.gone && html`<button class="danger" onClick=${drop}>Remove</button>`}
+      ${writable && !e.gone && html`<button class="danger" onClick=${() => setRemoving(true)}>Remove</button>`}
     </div>
-    <${Past} api=${api} name=${name} index=${e.node.modifiedIndex}
-      use=${writable && e.node.text !== null ? use : null} />`;
+    ${removing && html`<${RemoveKey} api=${api} name=${name} node=${e.node} close=${() => setRemoving(false)} done=${removed} />`}`;
 }
 
 const overdue = 2000; // ms that a key may still be there after its time
@@ -94,6 +86,7 @@ function Facts({ edit }) {
       ${node.lease && !gone && html`<${edit.api.Lease} id=${node.lease} edit=${edit} /> · `}
       ${sizeOf(node.bytes.length)} · changed at ${edit.api.word} ${node.modifiedIndex}, created at ${node.createdIndex}
       ${verdict && html` · <span class=${verdict.wrong ? 'bad' : ''}>${verdict.text}</span>`}
+      ${edit.indented && verdict && ', shown indented'}
     </p>`;
 }
 

@@ -15,8 +15,8 @@ export const title = (key) => key;
 // link is the address of a key within this page.
 /** @type {Rename} */
 export const link = (key) => '#' + key.split('/').map(encodeURIComponent).join('/');
-/** @type {Rename} */
-export const searchLink = (text) => '#search=' + encodeURIComponent(text);
+/** @type {(text: string, values?: boolean) => string} */
+export const searchLink = (text, values) => `#${values ? 'values' : 'search'}=${encodeURIComponent(text)}`;
 
 // unescape is decodeURIComponent for what may have been typed by hand, with a % that stands for itself.
 /** @type {Rename} */
@@ -28,11 +28,11 @@ export function unescape(text) {
   }
 }
 
-// place is what an address says: {key}, {search}, or nothing.
+// place is what an address says: {key}, {search, values}, or nothing.
 /** @type {(hash: string) => Place} */
 export function place(hash) {
   const text = unescape(hash.slice(1));
-  if (text.startsWith('search=')) return { search: text.slice(7) };
+  if (/^(search|values)=/.test(text)) return { search: text.slice(7), values: text.startsWith('values') };
   return text.startsWith('/') ? { key: text.replace(/(.)\/+$/, '$1') } : {};
 }
 

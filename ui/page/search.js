@@ -1,41 +1,100 @@
+// The keys that have a text in their names or values.
 import { html, useEffect, useState } from 'preact';
+import { codes } from './api.js';
+import { visible } from './escapes.js';
+import { Excerpt, marked } from './excerpt.js';
+import { Later } from './later.js';
+import { keyCount } from './text.js';
 
 const maxHits = 500;
+const maxElsewhere = 10; // hits of the other API
 
-/** @typedef {{hits: KeyNode[], done?: boolean, wrong?: string}} Result */
+/**
+ * @typedef {{hits: Brief[], done?: boolean, more?: boolean, error?: Failure}} Result
+ * @typedef {Pick<DetailProps, 'api' | 'other' | 'hidden'> & {text: string, values?: boolean}} Asked
+ */
 
-// Search lists the keys whose names contain a text, as they are found.
-/** @param {{api: Api, text: string, roots: string[], hidden?: boolean}} props */
-export function Search({ api, text, roots, hidden }) {
-  const { base, inside, link, parent, title } = api.names;
-  const [{ hits, done, wrong }, setState] = useState(/** @type {Result} */ ({ hits: [] }));
+// useHits returns the hits in the user's directories as they are found.
+/** @param {Asked} asked @param {number} most */
+function useHits({ api, text, values, hidden }, most) {
+  const [result, setResult] = useState(/** @type {Result} */ ({ hits: [] }));
+  const { roots } = api.session;
   useEffect(() => {
     let ended = false;
-    /** @type {KeyNode[]} */
+    /** @type {Brief[]} */
     const found = [];
-    /** @param {boolean} done */
-    const show = (done) => ended || setState({ hits: found.slice(0, maxHits), done });
+    /** @param {boolean} done @param {Failure} [error] */
+    const show = (done, error) => ended || setResult({ hits: found.slice(0, most), more: found.length > most, done, error });
     async function run() {
       for (const root of roots.length ? roots : [api.names.top]) {
-        for await (const nodes of api.find(root, text, { most: maxHits, hidden })) {
-          found.push(...nodes);
-          if (ended || found.length >= maxHits) return show(true);
-          show(false);
+        try {
+          for await (const nodes of api.find(root, text, { most: most + 1, values, hidden })) {
+            found.push(...nodes);
+            if (ended || found.length > most) return;
+            show(false);
+          }
+        } catch (error) {
+          if (error.code !== codes.notFound) throw error;
         }
       }
-      show(true);
     }
     show(false);
-    run().catch((error) => ended || setState((s) => ({ ...s, done: true, wrong: error.message })));
+    run().then(() => show(true), (error) => show(true, error));
     return () => { ended = true; };
-  }, [text, hidden]);
-  const count = hits.length === maxHits ? `The first ${maxHits} are here.` : `${hits.length} found`;
+  }, [text, values, hidden, roots]);
+  return result;
+}
+
+/** @param {Asked} asked */
+export function Search(asked) {
+  const { api: { names }, text, values } = asked;
+  const key = names.fromText(text);
   return html`
     <section aria-label="Found">
-      <h2>Names with “${text}”</h2>
-      <p class="dim" role="status">${done ? count : 'Searching…'}</p>
-      ${wrong && html`<p class="bad">${wrong}</p>`}
-      <ul class="hits">${hits.map((n) => html`
-        <li key=${n.key}><a href=${link(n.key)}><span class="dim">${title(inside(parent(n.key)))}</span>${base(n.key)}</a></li>`)}</ul>
+      <h2>${values ? 'Values' : text.includes('/') ? 'Paths' : 'Names'} with “${text}”</h2>
+      <${Matches} key=${names.searchLink(text, values)} ...${asked} counted />
+      ${!values && names.isPath(text) && html`
+        <p class="dim">To create this key or see its history, <a href=${names.link(key)}>open it</a>.</p>`}
     </section>`;
 }
+
+// Matches lists the hits, and where else to look. Unless counted is set, it says nothing of having none.
+/** @param {Asked & {counted?: boolean}} asked */
+export function Matches(asked) {
+  const { api, other, text, values, counted } = asked;
+  const { hits, done, more, error } = useHits(asked, maxHits);
+  const count = more ? `The first ${maxHits} are here.` : `${hits.length} found${other ? ` in ${api.version}` : ''}`;
+  /** @param {Api} second */
+  const viewOf = (second) => () => html`<${Elsewhere} api=${second} text=${text} values=${values} />`;
+  return html`
+    ${counted && !error && html`<p class="dim" role="status">${done ? count : 'Searching…'}</p>`}
+    ${!counted && hits.length > 0 && html`<p role="status">It is a part of these paths:</p>`}
+    ${error && html`<p class="bad" role="alert">The search failed: ${error.message}</p>`}
+    <${Hits} ...${asked} hits=${hits} />
+    ${done && !hits.length && other && html`<${Later} load=${() => other().then(viewOf)} />`}
+    <p><a href=${api.names.searchLink(text, !values)}>Search ${values ? 'names' : 'values'} instead</a></p>`;
+}
+
+// Elsewhere names the first hits of the API that is not shown.
+/** @param {Asked} asked */
+function Elsewhere(asked) {
+  const { api: { names, version }, text, values } = asked;
+  const { hits, done, more, error } = useHits(asked, maxElsewhere);
+  const link = names.searchLink(text, values);
+  if (error) {
+    return html`<p class="dim"><a href=${link}>The ${version} keys</a> were not searched:${' '}
+      ${error.denied ? 'they have a sign-in of their own' : error.message}.</p>`;
+  }
+  if (!hits.length) return html`<p class="dim">${done ? `Nothing in ${version} either.` : `Searching ${version}…`}</p>`;
+  return html`
+    <p role="status">The ${version} API has <a href=${link}>${more && 'more than '}${keyCount(hits.length)}</a> with that text:</p>
+    <${Hits} ...${asked} hits=${hits} />`;
+}
+
+/** @param {Asked & {hits: Brief[]}} props */
+const Hits = ({ api: { names }, text, values, hits }) => hits.length > 0 && html`
+  <ul class="hits">${hits.map((node) => {
+    const title = visible(names.title(node.dir ? names.inside(node.key) : node.key));
+    return html`<li key=${node.key}><a href=${names.link(node.key)}><bdi>${values ? title : marked(title, text)}</bdi></a>
+      ${values && html` <${Excerpt} node=${node} wanted=${text} />`}</li>`;
+  })}</ul>`;

@@ -1,6 +1,17 @@
 // How values, sizes and times are written.
 import { now } from './api.js';
 
+export const maxShown = 1 << 20; // bytes of a value that is shown; longer ones can be downloaded
+export const hiddenNote = 'Names that begin with _ are left out: only the role root may list them.';
+
+// actions are the words for what events and records have done to a key.
+/** @type {Record<string, string>} */
+export const actions = {
+  set: 'set', put: 'set', create: 'created', update: 'changed', compareAndSwap: 'changed',
+  delete: 'removed', compareAndDelete: 'removed', expire: 'expired', refresh: 'TTL renewed',
+  revoke: 'lease revoked', 'lease-end': 'lease ended',
+};
+
 /** @param {number} n */
 export function size(n) {
   if (n < 1024) return n === 1 ? '1 byte' : `${n} bytes`;
@@ -30,10 +41,14 @@ export function duration(seconds) {
 }
 
 // left is how many seconds a node still has; 0 if it is permanent. A key that is about to go has one.
-/** @param {KeyNode} node */
+/** @param {Entry} node */
 export function left(node, at = now()) {
   return node.expiration ? Math.max(1, Math.ceil((Date.parse(node.expiration) - at) / 1000)) : 0;
 }
+
+// renewalPause is after how many ms the page reads a TTL again. Its renewal makes no event.
+/** @param {Entry} node */
+export const renewalPause = (node) => (node.expiration ? 1000 * Math.min(30, Math.max(2, left(node) / 4)) : Infinity);
 
 const hexShown = 64 << 10;
 
@@ -49,34 +64,34 @@ export function hex(bytes) {
   return rows.join('\n') + (bytes.length > hexShown ? '\n…' : '');
 }
 
-// pretty lays JSON out anew; null: the text is none.
+// tokensOf cuts up a JSON object or list; null: the text is none. Names and values stay as they are
+// written: a number may have more digits than JavaScript keeps.
 /** @param {string} text */
-export function pretty(text) {
+function tokensOf(text) {
   if (!/^\s*[[{]/.test(text)) return null;
   try {
     JSON.parse(text);
-    return indent(text);
+    return text.match(/"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{},:]|[^\s[\]{},:"]+/g);
   } catch {
     return null;
   }
 }
 
-// indent lays out valid JSON anew. Names and values stay as they are written: a number may have more
-// digits than JavaScript keeps.
+// compact puts JSON on one line. Like pretty, it returns undefined for other text.
 /** @param {string} text */
-function indent(text) {
-  let out = '';
+export const compact = (text) => tokensOf(text)?.join('');
+
+const maxIndent = 32; // levels
+
+// pretty indents JSON.
+/** @param {string} text */
+export function pretty(text) {
   let level = 0;
-  const line = () => '\n' + '  '.repeat(level);
-  for (const [token] of text.matchAll(/"(?:[^"\\]|\\.)*"|[[\]{},:]|[^\s[\]{},:"]+/g)) {
-    if (token === '{' || token === '[') {
-      level++;
-      out += token + line();
-    } else if (token === '}' || token === ']') {
-      level--;
-      out = /[[{]\n\s*$/.test(out) ? out.trimEnd() + token : out + line() + token;
-    } else if (token === ',') out += token + line();
-    else out += token === ':' ? ': ' : token;
-  }
-  return out;
+  return tokensOf(text)?.map((token, i, all) => {
+    const opened = all[i - 1] === '{' || all[i - 1] === '[';
+    const closes = token === '}' || token === ']';
+    level += Number(opened) - Number(closes);
+    const breaks = opened !== closes || all[i - 1] === ',';
+    return (breaks ? '\n' + '  '.repeat(Math.min(level, maxIndent)) : '') + (token === ':' ? ': ' : token);
+  }).join('');
 }

@@ -5,5 +5,6 @@ export { Detail } from './detail.js';
 export { NewKey, SignIn } from './dialogs.js';
 export { Header } from './header.js';
 export { Follow } from './live.js';
+export { Removed } from './remove.js';
 export { Search } from './search.js';
 export { ListShares } from './shares.js';

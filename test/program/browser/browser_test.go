@@ -125,10 +125,11 @@ func askAuth(t *testing.T, endpoint, method, path, body string) {
 
 func TestRights(t *testing.T) {
 	t.Parallel()
-	s, c := start(t)
+	s, c := start(t, "--event-history", "1000")
 	put(t, c, "/app/x", "value", "1")
 	put(t, c, "/app/own/y", "value", "1")
 	put(t, c, "/other", "value", "1")
+	putMany(t, c, 1000) // so that the history has to read earlier states
 	for _, r := range []struct{ method, path, body string }{
 		{"PUT", "/users/root", `{"user":"root","password":"r"}`},
 		{"PUT", "/roles/dev", `{"role":"dev","permissions":{"kv":{"read":["/app/*"],"write":["/app/own/*"]}}}`},
@@ -147,7 +148,7 @@ func TestSlowMember(t *testing.T) {
 	leader := c.AwaitLeader()
 	others := c.Without(leader)
 	others[0].Suffer(server.Faults{Slow: 300 * time.Millisecond})
-	leader.MustPut("/a", "1")
+	leader.MustPut("/myapp/log_level", "info")
 	walk(t, "cluster.js", others[1].Endpoint, others[0].Name)
 }
 

@@ -1,14 +1,19 @@
 // The page of a follower tells which of the others is slow, and what to do.
 const assert = require('node:assert/strict');
 const { ask3, get, journey, picture, pictures } = require('./page.js');
+const { plant } = require('./sample.js');
 
 journey({ colorScheme: 'dark', viewport: { width: 1100, height: 790 } }, async (page, url, slow) => {
+  if (pictures) {
+    await plant(url, 5000);
+    await page.reload();
+  }
   await page.getByRole('link', { name: /members|is slow/ }).first().click();
   await page.getByRole('row', { name: new RegExp(`^${slow} .* slow`) }).waitFor();
   await page.getByRole('alert').getByText(`${slow} is slow.`).waitFor();
   await page.getByText(/Requests a second [\d.]+/).first().waitFor();
   for (const end = Date.now() + 20000; pictures && Date.now() < end;) { // so that there is something to plot
-    await Promise.all([get(url, '/a'), ask3(url, 'kv/range', { key: 'YQ==', serializable: true })]);
+    await Promise.all([get(url, '/myapp/log_level'), ask3(url, 'kv/range', { key: 'YQ==', serializable: true })]);
   }
   await picture(page, 'ui-cluster');
 

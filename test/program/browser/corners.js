@@ -89,7 +89,7 @@ async function unknownCountStaysBlank(page, url) {
 
 async function burstIsDrawnTogether(page, url) {
   await page.goto(`${url}/ui/#v3=/burst/*`);
-  await page.getByText('Nothing yet.').waitFor();
+  await page.getByText('This directory is empty.').waitFor();
   await page.evaluate(() => {
     window.renders = 0;
     const all = { childList: true, characterData: true, subtree: true };

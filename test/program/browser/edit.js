@@ -1,6 +1,6 @@
 // Somebody looks for a key, changes it, meets somebody else who changes it too, and loses nothing.
 const assert = require('node:assert/strict');
-const { downloaded, journey, picture, put, get, watchers } = require('./page.js');
+const { downloaded, journey, put, get, watchers } = require('./page.js');
 
 /** @param {number} moment of performance.now() */
 const secondsSince = (moment) => Math.floor((performance.now() - moment) / 1000);
@@ -13,7 +13,7 @@ journey({}, async (page, url) => {
     await page.getByRole('button', { name: 'Save', exact: true }).click();
     await status('Saved.');
   };
-  const undo = () => page.getByRole('button', { name: 'Undo' }).click();
+  const undo = () => page.getByRole('button', { name: 'Discard' }).click();
 
   // The clock of this computer is an hour ahead, which ends no key early.
   await page.addInitScript(() => {
@@ -102,7 +102,6 @@ journey({}, async (page, url) => {
   const conflict = page.getByRole('alert').filter({ hasText: 'Somebody else has changed this key' });
   await conflict.getByText('− requests = 200').waitFor();
   await conflict.getByText('+ clients = 50').waitFor();
-  await picture(page, 'ui-conflict');
   assert.equal((await get(url, '/config/limits')).value, 'requests = 200\nclients = 20');
   await conflict.getByRole('button', { name: 'Take both' }).click();
   await status('This text has both changes.');
@@ -144,7 +143,6 @@ journey({}, async (page, url) => {
   const registered = await page.getByRole('row', { name: /web1 set for \d+ s 10.0.0.1:80 \d+:\d+/ }).innerText();
   const shown = Number(registered.match(/for (\d+) s/)?.[1]);
   assert.ok(shown <= 59 && shown >= 59 - secondsSince(asked), registered);
-  await picture(page, 'ui');
   await put(url, '/service/web1', { refresh: 'true', prevExist: 'true', ttl: '1' });
   await page.getByRole('row', { name: /web1 expired/ }).waitFor();
 
@@ -206,6 +204,7 @@ journey({}, async (page, url) => {
   await page.waitForFunction(() => document.querySelector('main textarea')?.value === 'fresh'); // not the dialog's
   await row('new').waitFor();
   await page.getByRole('button', { name: 'Remove' }).click();
+  await page.getByRole('dialog').getByRole('button', { name: 'Remove' }).click();
   await row('new').waitFor({ state: 'detached' });
   assert.equal(await get(url, '/config/new'), undefined);
 });

@@ -2,7 +2,7 @@
 // The last arguments are the directory of the certificate, and the name of a read replica whose own
 // is not renewed.
 const path = require('node:path');
-const { journey, picture } = require('./page.js');
+const { journey } = require('./page.js');
 const { userOf } = require('./past.js');
 
 const [origin, dir] = process.argv.slice(2);
@@ -15,7 +15,6 @@ journey({ clientCertificates, ignoreHTTPSErrors: true }, async (page, url, _, re
   await page.getByRole('alert').getByText(`The certificate of ${replica} expires in 19 d`).waitFor();
   await page.getByText('Busiest clients', { exact: true }).click();
   await page.getByRole('table', { name: 'Busiest clients' }).waitFor();
-  await picture(page, 'managed');
 
   for (const home of ['', 'v3=']) {
     await page.goto(`${url}/ui/#${home}/x`);
@@ -24,7 +23,7 @@ journey({ clientCertificates, ignoreHTTPSErrors: true }, async (page, url, _, re
     await page.getByRole('treeitem', { name: 'x', exact: true }).waitFor();
     await open(home + '/x');
     await rows.first().getByText('root').waitFor();
-    await undo('/x');
+    await undo('root');
     await confirm('1 change was made.');
     await page.getByText('This key was removed.').waitFor(); // which the watch has told
   }

@@ -2,35 +2,53 @@
 const assert = require('node:assert/strict');
 const { leave } = require('./page.js');
 
-// userOf returns what a person does with "Who changed it".
+// userOf returns what a person does on the page.
 /** @param {import('playwright-core').Page} page @param {string} url */
 function userOf(page, url) {
   const dialog = page.getByRole('dialog');
-  const rows = page.getByRole('table', { name: 'Who changed it' }).locator('tbody tr');
+  const rows = page.getByRole('table', { name: 'History' }).locator('tbody tr');
+  // Buttons are pressed by keyboard: a click is lost if something that loads above moves its button.
   /** @param {string | RegExp} name */
-  const click = (name) => page.getByRole('button', { name }).first().click();
+  const click = (name) => page.getByRole('button', { name }).first().press('Enter');
   /** @param {string | RegExp} text */
   const sees = (text) => page.getByText(text).first().waitFor();
-  // unfold waits for what is loaded above the line: a click is lost if the line moves during it.
+  const value = page.getByLabel('Value', { exact: true });
+  /** @param {string} hash */
+  const go = (hash) => page.goto(`${url}/ui/#${hash}`);
+  /** @param {string | RegExp} name */
+  const listed = (name) => page.getByRole('table', { name: 'Contents' }).getByRole('row', { name, exact: true });
+  /** @param {string} text */
+  async function find(text) {
+    await page.getByLabel('Find a key').fill(text);
+    await page.keyboard.press('Enter');
+  }
+  /** @param {string} user @param {string} password */
+  async function signIn(user, password) {
+    await dialog.getByLabel('Name', { exact: true }).fill(user);
+    await dialog.getByLabel('Password').fill(password);
+    await page.keyboard.press('Enter');
+    await dialog.waitFor({ state: 'detached' });
+  }
+  // unfold opens the history.
   async function unfold() {
     await page.locator('.detail > .buttons').waitFor();
-    await page.locator('summary', { hasText: 'Who changed it' }).click();
+    await page.locator('summary', { hasText: 'History' }).press('Enter');
   }
   /** @param {string} hash */
   async function open(hash) {
     await leave(page, url);
-    await page.goto(`${url}/ui/#${hash}`);
+    await go(hash);
     await unfold();
   }
   // undo begins the undo of the newest line that has a text.
   /** @param {string | RegExp} text */
-  const undo = (text) => rows.filter({ hasText: text }).first().getByRole('button').click();
+  const undo = (text) => rows.filter({ hasText: text }).first().getByRole('button', { name: /^Undo/ }).press('Enter');
   // previews checks the whole list of a preview, less the marks that isolate its names.
   /** @param {string} summary @param {string[]} lines */
   async function previews(summary, lines) {
     await dialog.getByText(summary).waitFor();
-    const list = await dialog.getByRole('group', { name: 'Changes' }).textContent();
-    assert.deepEqual(list?.replace(/[\u2068\u2069]/g, '').split('\n'), lines);
+    const list = await dialog.getByRole('group', { name: 'Changes' }).locator('> div').allTextContents();
+    assert.deepEqual(list.map((line) => line.replace(/[\u2068\u2069]/g, '')), lines);
   }
   // confirm makes the changes of a preview, and waits for the sentence about them.
   /** @param {string | RegExp} outcome */
@@ -39,7 +57,7 @@ function userOf(page, url) {
     await dialog.waitFor({ state: 'detached' });
     await sees(outcome);
   }
-  return { page, url, dialog, rows, click, sees, unfold, open, undo, previews, confirm };
+  return { page, url, dialog, rows, value, click, sees, go, listed, find, signIn, unfold, open, undo, previews, confirm };
 }
 
 // remove deletes a key of the v2 API and all below it, as another client would.

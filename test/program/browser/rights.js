@@ -1,8 +1,10 @@
 // Bob may read below /app/ and write below /app/own/ only. He has a phone.
 const assert = require('node:assert/strict');
 const { downloaded, journey, mistype } = require('./page.js');
+const { userOf } = require('./past.js');
+const { withFewRights } = require('./fewrights.js');
 
-journey({ viewport: { width: 375, height: 667 }, isMobile: true, hasTouch: true }, async (page) => {
+journey({ viewport: { width: 375, height: 667 }, isMobile: true, hasTouch: true }, async (page, url) => {
   const dialog = page.getByRole('dialog');
   await dialog.getByText('This server wants to know who you are').waitFor();
   await dialog.getByLabel('Name').fill('bob');
@@ -27,8 +29,7 @@ journey({ viewport: { width: 375, height: 667 }, isMobile: true, hasTouch: true 
   assert.equal(await page.getByRole('tree').isVisible(), false);
   assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), 'the page is wider than the phone');
   await page.getByRole('heading').getByRole('link', { name: 'app' }).tap();
-  await page.getByRole('treeitem', { name: /^own/ }).tap();
-  await page.getByRole('treeitem', { name: 'y', exact: true }).tap();
+  await page.getByRole('table', { name: 'Contents' }).getByRole('link', { name: 'own/y' }).tap();
   await value.fill('bob was here');
   await page.getByRole('button', { name: 'Save' }).tap();
   await page.getByText('Saved.').waitFor();
@@ -37,4 +38,6 @@ journey({ viewport: { width: 375, height: 667 }, isMobile: true, hasTouch: true 
   await page.getByRole('heading').getByRole('link', { name: 'app' }).tap();
   assert.ok((await downloaded(page, 'Export')).includes('bob was here'));
   await page.getByText('Names that begin with _ are left out').waitFor();
+
+  await withFewRights(userOf(page, url), false);
 });

@@ -1,6 +1,6 @@
 // Somebody finds out who has removed v2 keys, and brings them back while other clients write.
 const assert = require('node:assert/strict');
-const { get, hold, journey, picture, put } = require('./page.js');
+const { get, hold, journey, put } = require('./page.js');
 const { fits, remove, userOf } = require('./past.js');
 
 /** @typedef {ReturnType<typeof userOf>} User */
@@ -38,9 +38,9 @@ async function removedDirectory({ page, url, dialog, rows, click, sees, open, un
   // A key that is gone names the removal of its directory. The keyboard is enough from there.
   await open('/app/db/host');
   await sees('There is no such key');
-  await rows.first().filter({ hasText: /directory removed\/appnot signed in 127.0.0.1v2 API on default/ }).waitFor();
+  await rows.first().filter({ hasText: /not signed in 127.0.0.1 v2 API on defaultdirectory removed \/appdb1/ }).waitFor();
   assert.equal(await rows.count(), 2);
-  await rows.first().getByRole('button').press('Enter');
+  await rows.first().getByRole('button', { name: /^Undo/ }).press('Enter');
   await previews('1 to bring back', ['+ /app/db/host  “db1”']);
   await page.keyboard.press('Enter'); // which confirms nothing yet
   await page.keyboard.press('Tab');
@@ -48,7 +48,6 @@ async function removedDirectory({ page, url, dialog, rows, click, sees, open, un
   await previews('4 to bring back (+). 2 keys with a TTL or a lease are left alone.', [
     '+ /app/_secret  “a+b=c&d%”', '+ /app/db/host  “db1”', '+ /app/db/port  “5432”', '+ /app/empty/']);
   assert.equal(await get(url, '/app'), undefined);
-  await picture(page, 'ui-undo');
   await confirm('4 changes were made.');
   assert.deepEqual(await treeOf(url, '/app'), whole);
   assert.equal((await get(url, '/other')).value, '2');
@@ -95,7 +94,7 @@ async function changesAfterThePreview({ url, dialog, rows, click, sees, open, un
     '/c/added=late', '/c/changed=late', '/c/dir/a=old', '/c/file=old', '/c/fills/a=late', '/c/gone=late',
     '/c/held/lock=me', '/c/quiet=old', '/c/turns=late']);
 
-  await rows.filter({ hasText: 'created/c/dir/a' }).waitFor(); // the list after the undo
+  await rows.filter({ hasText: 'created /c/dir/a' }).waitFor(); // the list after the undo
   await put(url, '/c/newest', { value: '1' });
   await click('Show newer changes');
   await sees(/^\/c\/newest$/);

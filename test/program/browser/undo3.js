@@ -24,7 +24,7 @@ async function removedRange({ url, dialog, rows, click, sees, open, undo, previe
   await rows.first().waitFor();
   assert.equal(await rows.filter({ hasText: 'no slash' }).count(), 0);
   await open('v3=/app/*');
-  await undo('removed 6 keys/app/*');
+  await undo('removed 6 keys /app/*');
   await previews('2 to remove (-), 1 to change back (~), 3 to bring back (+). 2 keys with a TTL or a lease', [
     '- /app/new  “new”', '- /app/newer  “new”', '+ /app/\\x00\\xff  “old”', '+ /app/a  “old”',
     '~ /app/b  “new” → “old”', '+ /app/empty  “”']);

@@ -1,6 +1,6 @@
 // The same with keys of the v3 API: somebody finds one, changes it, meets somebody else, and follows a service.
 const assert = require('node:assert/strict');
-const { ask3, get3, journey, picture, put3 } = require('./page.js');
+const { ask3, get3, journey, put3 } = require('./page.js');
 
 journey({}, async (page, url) => {
   const value = page.getByLabel('Value', { exact: true });
@@ -22,7 +22,7 @@ journey({}, async (page, url) => {
   assert.ok(page.url().endsWith('/ui/#v3=/config/app.json'));
   await page.getByLabel('Find a key').fill('/service'); // which is a directory
   await page.keyboard.press('Enter');
-  await page.getByRole('row', { name: /^web1 created with a lease 10.0.0.1:80/ }).waitFor();
+  await page.getByRole('row', { name: /^web1 10.0.0.1:80 \d+ min/ }).waitFor();
 
   // Edit it: the lease goes on.
   await page.goto(`${url}/ui/#v3=/service/web1`);
@@ -48,8 +48,9 @@ journey({}, async (page, url) => {
   await status('Saved.');
   assert.equal((await get3(url, '/config/limits')).text, 'requests = 100\nclients = 50');
   await page.getByText('History').click();
-  await page.getByRole('row', { name: /set requests = 200/ }).waitFor();
+  await page.getByRole('row').filter({ hasText: 'set requests = 100200' }).locator('ins', { hasText: '200' }).waitFor();
   assert.equal(await page.getByRole('row').count(), 4); // with that of the names
+  await page.getByText('History').click();
 
   // Names and values are bytes. What is no text is shown as such, and markup is text.
   await page.goto(`${url}/ui/#v3=/odd/*`);
@@ -72,7 +73,6 @@ journey({}, async (page, url) => {
   await put3(url, '/service/web2', '10.0.0.2:80', ID);
   await page.getByRole('row', { name: /web2 created with a lease 10.0.0.2:80 \d+:\d+/ }).waitFor();
   await page.getByRole('treeitem', { name: /^service\/ 2$/ }).waitFor();
-  await picture(page, 'ui-v3');
   await ask3(url, 'lease/revoke', { ID });
   await page.getByRole('row', { name: /web2 removed/ }).waitFor();
   await page.getByRole('treeitem', { name: /^service\/ 1$/ }).waitFor();
@@ -108,8 +108,9 @@ journey({}, async (page, url) => {
   await shows('fresh');
   await page.getByText(/expires in (15|14) min/).waitFor();
   await row('newer').waitFor();
-  page.once('dialog', (question) => question.accept());
   await page.getByRole('button', { name: 'Remove' }).click();
+  await dialog.getByRole('button', { name: 'Remove' }).click();
+  await status('Removed /config/newer');
   await row('newer').waitFor({ state: 'detached' });
 
   // Everything in a directory, once its number is entered. A key that came meanwhile stops it.

@@ -1,6 +1,8 @@
 // Bob may read v3 keys below /app/ and write below /app/own/ only.
 const assert = require('node:assert/strict');
 const { ask3, get3, journey, mistype } = require('./page.js');
+const { userOf } = require('./past.js');
+const { withFewRights } = require('./fewrights.js');
 
 journey({}, async (page, url) => {
   const dialog = page.getByRole('dialog');
@@ -44,6 +46,8 @@ journey({}, async (page, url) => {
   await save();
   await page.getByText('Saved.').waitFor();
   assert.equal((await get3(url, '/app/own/y', token)).text, 'bob was here');
+
+  await withFewRights(userOf(page, url), true);
 
   // A copy goes only where he may write.
   await page.goto(`${url}/ui/#v3=/shared/*`);

@@ -1,18 +1,11 @@
 // With passwords, the history and the busiest clients are root's. They say which member is silent.
 // The arguments are the name of a user who has removed /app/x, and that of a member that is down.
 const assert = require('node:assert/strict');
-const { journey, picture, until } = require('./page.js');
+const { journey, until } = require('./page.js');
 const { fits, userOf } = require('./past.js');
 
 journey({}, async (page, url, name, silent) => {
-  const { dialog, rows, click, sees, unfold, undo, confirm } = userOf(page, url);
-  /** @param {string} user @param {string} password */
-  async function signIn(user, password) {
-    await dialog.getByLabel('Name', { exact: true }).fill(user);
-    await dialog.getByLabel('Password').fill(password);
-    await page.keyboard.press('Enter');
-    await dialog.waitFor({ state: 'detached' });
-  }
+  const { rows, click, sees, signIn, unfold, undo, confirm } = userOf(page, url);
   const shown = '<b>eve\\u{202e}';
   await signIn('bob', 'b');
   await page.goto(url + '/ui/#/app/x');
@@ -31,21 +24,17 @@ journey({}, async (page, url, name, silent) => {
     async () => (await fetch(url + '/v2/keys/app', { headers })).text());
   const missing = page.getByRole('list', { name: 'What is missing' }).getByText(`Member ${silent} `);
   await missing.waitFor();
-  await picture(page, 'clients');
   await page.setViewportSize({ width: 360, height: 700 });
   await fits(page.getByRole('region', { name: 'Cluster' }));
-  await picture(page, 'clients-phone');
 
   await page.goto(url + '/ui/#/app/x');
   await unfold();
   await missing.waitFor();
-  await picture(page, 'changes-phone');
   await page.setViewportSize({ width: 1100, height: 700 });
   const who = await rows.evaluateAll((all) => all.map((row) => (
     ['change', 'who'].map((label) => row.querySelector(`[data-label=${label}]`)?.textContent).join(': '))));
   assert.deepEqual(who, [`removed: ${shown} 127.0.0.1`, 'PUT refused: bob 127.0.0.1', 'set: unknown']);
-  assert.equal(await rows.getByRole('button').count(), 2);
-  await picture(page, 'changes');
+  assert.equal(await rows.getByRole('button', { name: /^Undo/ }).count(), 2);
   await undo('removed');
   await confirm('1 change was made.');
   await rows.first().getByText('root').waitFor();

@@ -1,24 +1,20 @@
 // The lines of a history as a table.
-import { html, useRef } from 'preact';
+import { html } from 'preact';
 import { readable, toBytes, visible } from '../escapes.js';
-import { keyCount } from '../text.js';
-import { changedBy, nameOf, titleOf } from '../undo/scopes.js';
+import { useMemo } from '../memo.js';
+import { actions, keyCount } from '../text.js';
+import { changedBy, choices, covers, nameOf, titleOf } from '../undo/scopes.js';
 import { Address, User } from './common.js';
-
-/** @type {Record<string, string>} */
-const words = {
-  set: 'set', put: 'set', create: 'created', update: 'changed', compareAndSwap: 'changed',
-  delete: 'removed', compareAndDelete: 'removed', expire: 'expired', refresh: 'TTL renewed',
-  revoke: 'lease revoked', 'lease-end': 'lease ended',
-};
+import { Value } from './value.js';
 
 // ofTimedKeys are the actions that only happen to keys that an undo leaves alone.
 const ofTimedKeys = ['expire', 'refresh', 'revoke', 'lease-end'];
+const removals = ['delete', 'compareAndDelete', 'expire', 'revoke', 'lease-end'];
 
 /** @param {Line} line */
 function changeOf({ action, request = '', recursive, rangeEnd, count = 0 }) {
   if (action === 'refused') return `${request} refused`;
-  const word = words[action] ?? action;
+  const word = actions[action] ?? action;
   if (rangeEnd) return `${word} ${keyCount(count)}`;
   return recursive ? `directory ${word}` : word;
 }
@@ -37,39 +33,50 @@ function timeOf(time) {
   return date.toDateString() === new Date().toDateString() ? date.toLocaleTimeString() : date.toLocaleString();
 }
 
-/** @typedef {{api: Api, lines: Line[], undo: false | ((line: Line) => void)}} Props */
+/**
+ * @typedef {Pick<import('./value.js').Props, 'api' | 'versions' | 'use'> &
+ *   {lines: Line[], shown: Scope, undo: false | ((line: Line) => void)}} Props
+ */
 
-// Lines draws its table once for each list, although the page is drawn again with every change of a key.
 /** @param {Props} props */
-export function Lines(props) {
-  const drawn = useRef(/** @type {{lines?: Line[], table?: object}} */ ({}));
-  if (drawn.current.lines !== props.lines) drawn.current = { lines: props.lines, table: tableOf(props) };
-  return drawn.current.table;
+export const Lines = (props) => useMemo(() => tableOf(props), [props.lines, !props.use]);
+
+/** @param {Props} props */
+function tableOf(props) {
+  const { api, lines, shown, undo } = props;
+  const scopes = lines.map((line) => choices(api, line, shown)[0]);
+  /** @param {number} i @returns {number} the index of the next change of the same key */
+  const nextOf = (i) => lines.findLast((line, j) => j < i && line.index && covers(api, scopes[j], scopes[i]))?.index ?? Infinity;
+  const recorded = lines.some((line) => line.time);
+  return html`
+    <table class="changes" aria-label="History">
+      <thead><tr><th>when</th>${recorded && html`<th>who</th>`}<th>change</th>${undo && html`<td></td>`}</tr></thead>
+      <tbody>${lines.map((line, i) => html`
+        <${Row} key=${`${line.index} ${line.time} ${line.key}`} ...${props} line=${line} narrow=${scopes[i]}
+          next=${() => nextOf(i)} recorded=${recorded} />`)}</tbody>
+    </table>`;
 }
 
-/** @param {Props} props */
-const tableOf = ({ api, lines, undo }) => html`
-  <table class="stacks changes" aria-label="Who changed it">
-    <thead><tr><th>when</th><th>change</th><th>key</th><th>who</th><th>through</th>${undo && html`<td></td>`}</tr></thead>
-    <tbody>${lines.map((line) => html`
-      <${Row} key=${`${line.index} ${line.time} ${line.key}`} api=${api} line=${line} undo=${undo} />`)}</tbody>
-  </table>`;
-
-/** @param {{api: Api, line: Line, undo: false | ((line: Line) => void)}} props */
-function Row({ api, line, undo }) {
+// Row names its key unless that is the one that is shown. narrow is the part of the change that is shown.
+/** @param {Props & {line: Line, narrow: Scope, next(): number, recorded: boolean}} props */
+function Row({ api, line, shown, narrow, next, recorded, versions, undo, use }) {
   const scope = changedBy(line);
   const name = scope && nameOf(api, scope);
   const title = scope ? titleOf(scope) : rangeOf(line);
   const change = visible(changeOf(line));
   const undoable = line.index > 0 && !ofTimedKeys.includes(line.action);
+  const named = title !== titleOf(shown) || line.recursive || line.rangeEnd;
+  const hasValue = line.index > 0 && !narrow.prefix && !(line.recursive && narrow.key === scope?.key);
   return html`<tr>
-    <td class="time"><time datetime=${line.time} title=${line.time}>${timeOf(line.time)}</time>
+    <td class="time">${line.time && html`<time datetime=${line.time} title=${line.time}>${timeOf(line.time)}</time>`}
       ${line.index > 0 && html`${' '}<small>${api.word} ${line.index}</small>`}</td>
-    <td data-label="change" class=${/removed|refused/.test(change) ? 'bad' : ''}>${change}</td>
-    <td data-label="key">${name ? html`<a href=${api.names.link(name)}><bdi>${title}</bdi></a>` : html`<bdi>${title}</bdi>`}</td>
-    <td data-label="who"><${Who} ...${line} /></td>
-    <td data-label="through">${line.api} API <small><bdi>${line.member && 'on ' + visible(line.member)}</bdi></small></td>
-    ${undo && html`<td>${undoable && html`
+    ${recorded && html`<td class="who"><span data-label="who"><${Who} ...${line} /></span>
+      ${line.api && html`${' '}<small>${line.api} API <bdi>${line.member && 'on ' + visible(line.member)}</bdi></small>`}</td>`}
+    <td class="wide"><span data-label="change" class=${/removed|refused/.test(change) ? 'bad' : ''}>${change}</span>${' '}
+      ${named && html`<a data-label="key" href=${name && api.names.link(name)}><bdi>${title}</bdi></a>`}
+      ${hasValue && html`<${Value} api=${api} versions=${versions} name=${narrow.key} index=${line.index} next=${next}
+        ends=${removals.includes(line.action)} use=${use} />`}</td>
+    ${undo && html`<td class="undo">${undoable && html`
       <button aria-label=${`Undo ${api.word} ${line.index}: ${change} ${title}`} onClick=${() => undo(line)}>Undo</button>`}</td>`}</tr>`;
 }
 

@@ -7,7 +7,7 @@ import { TooLarge } from './limits.js';
 import { moment } from './past.js';
 import { planOf } from './plan.js';
 import { Preview, changeCount, outcomeOf } from './preview.js';
-import { commandFor, titleOf } from './scopes.js';
+import { commandFor, scopeOf, titleOf } from './scopes.js';
 
 /**
  * @typedef {{scopes: Scope[], before: number, when: string}} Target when is before in words
@@ -23,7 +23,7 @@ function usePlan(api, scope, before) {
     const abort = new AbortController();
     api.loadUndo()
       .then((undo) => undo.read(scope, before - 1, abort.signal))
-      .then(({ then, now }) => ({ plan: { ...planOf(then, now), index: now.index } }))
+      .then(({ then, now }) => ({ plan: { ...planOf(then, now), index: now.index, lacksHidden: now.lacksHidden } }))
       .catch((error) => ({ error }))
       .then((result) => abort.signal.aborted || setFound({ scope, ...result }));
     return () => {
@@ -83,6 +83,11 @@ export function Undo({ api, scopes, before, when, close, report }) {
     <//>`;
 }
 
+// UndoRemoval is the undo of a key or directory that the page has removed.
+/** @param {{api: Api, name: string}} props */
+export const UndoRemoval = ({ name, ...props }) => html`
+  <${Undo} ...${props} scopes=${[scopeOf(props.api, name)]} when="before you removed it" />`;
+
 /** @param {{scopes: Scope[], chosen: Scope, disabled: boolean, choose(scope: Scope): void}} props */
 const Choice = ({ scopes, chosen, disabled, choose }) => html`
   <fieldset aria-label="What to put back" disabled=${disabled}>${scopes.map((scope) => html`
@@ -91,7 +96,7 @@ const Choice = ({ scopes, chosen, disabled, choose }) => html`
 
 /** @param {{error: Failure, command: string, wider: boolean}} props */
 function Refusal({ error, command, wider }) {
-  if (error.denied) return html`<p class="bad" role="alert">With passwords, only root may undo changes here.</p>`;
+  if (error.denied) return html`<p class="bad" role="alert">You may not read all that this undo needs. Sign in as root.</p>`;
   if (!(error instanceof TooLarge)) return html`<p class="bad" role="alert">${visible(error.message)}</p>`;
   return html`
     <p role="alert">${error.message} Run this instead:</p>

@@ -1,5 +1,5 @@
 // What the page asks of /v2/past, for the undo of both APIs. Keys are bytes (see ../escapes.js).
-import { codes } from '../api.js';
+import { codes, withHidden } from '../api.js';
 import { forURL, toBytes } from '../escapes.js';
 import { flatten } from '../items.js';
 import { checkSize } from './limits.js';
@@ -8,11 +8,14 @@ const notADirectory = 104; // a key above it had a value
 
 /** @typedef {{index: number, expiresAbove?: boolean, shares?: string[], timed?: string[]}} Facts */
 
+/** @param {string} why */
+export const tooLongAgo = (why) => Object.assign(new Error(`That is too long ago: ${why}.`), { code: codes.historyCleared });
+
 /** @param {Failure} error */
 function explained(error) {
   if (error.status === 404 && !error.code) return new Error('This member cannot show the past.');
   if (error.code !== codes.historyCleared) return error;
-  return new Error(`That is too long ago: ${error.cause}. Another member may reach further.`);
+  return tooLongAgo(`${error.cause}. Another member may reach further`);
 }
 
 // moment returns the index and the revision at a time, and whether a directory is shared.
@@ -51,18 +54,23 @@ export const above = (key) => [...key.matchAll(/(?!^)\//g)].map((slash) => key.s
 /** @type {(state: Snapshot, key: string) => boolean} */
 export const shares = (state, key) => state.shares.some((dir) => key.startsWith(dir + '/'));
 
+// nodeAt reads a key of the v2 API in the past. The answer has no node if the key was missing.
+/** @type {(request: Api['request'], key: string, query: string, signal: AbortSignal) => Promise<{node?: KeyNode, past: Facts}>} */
+export function nodeAt(request, key, query, signal) {
+  return request(`/v2/past/keys${forURL(key)}?encoding=base64&${query}`, { signal }).then(boundedJSON, (error) => {
+    if ([codes.notFound, notADirectory].includes(error.code)) return error.body;
+    throw explained(error);
+  });
+}
+
 // treeAt reads a key of the v2 API and all below it. query says when.
 /**
  * @param {Api['request']} request @param {string} key @param {string} query @param {AbortSignal} signal
  * @returns {Promise<Snapshot>}
  */
 export async function treeAt(request, key, query, signal) {
-  const url = `/v2/past/keys${forURL(key)}?recursive=true&hidden=true&encoding=base64&${query}`;
-  /** @type {{node?: KeyNode, past: Facts}} */
-  const { node, past } = await request(url, { signal }).then(boundedJSON, (error) => {
-    if ([codes.notFound, notADirectory].includes(error.code)) return error.body;
-    throw explained(error);
-  });
+  const { answer: { node, past }, lacksHidden } = await withHidden((hidden) => (
+    nodeAt(request, key, `recursive=true&hidden=${hidden}&${query}`, signal)));
   const nodes = (node ? flatten(node) : [])
     .map((one) => ({ ...one, key: toBytes(one.key ?? '/', one.key64), nodes: undefined }))
     .filter((one) => one.key !== '/');
@@ -71,6 +79,7 @@ export async function treeAt(request, key, query, signal) {
   return {
     index: past.index,
     nodes,
+    lacksHidden,
     shares: (past.shares ?? []).map((name) => toBytes(name)),
     expires: (name) => !!past.expiresAbove || [name, ...above(name)].some((part) => timed.has(part)),
   };

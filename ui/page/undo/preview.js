@@ -1,20 +1,18 @@
 // What an undo would change, and what it has changed, in words.
 import { html, useState } from 'preact';
 import { readable, visible } from '../escapes.js';
-import { keyCount, size } from '../text.js';
+import { hiddenNote, keyCount, size } from '../text.js';
+import { difference, drawn, shorten } from './difference.js';
 
-const maxValue = 40; // characters of a value in the list
+const maxValue = 80; // characters of a value that comes or goes
+const maxEffort = 2e7; // comparisons of words, for all steps together
 const maxNamed = 5; // keys that a sentence names
 
 /** @param {number} n */
 export const changeCount = (n) => (n === 1 ? '1 change' : `${n} changes`);
 
-/** @param {Api} api @param {KeyNode} node */
-function excerpt(api, node) {
-  const { text, bytes } = api.decode(node);
-  if (text === null) return `(${size(bytes.length)})`;
-  return `“${visible(text.slice(0, maxValue))}${text.length > maxValue ? '…' : ''}”`;
-}
+/** @param {Decoded} node */
+const excerpt = ({ text, bytes }) => (text === null ? `(${size(bytes.length)})` : `“${visible(shorten(text, maxValue, 0))}”`);
 
 // isolated keeps text that runs from right to left from changing places with its neighbours.
 /** @type {Rename} */
@@ -23,11 +21,17 @@ const isolated = (text) => (/[^ -~“”…]/.test(text) ? `\u2068${text}\u2069`
 /** @param {Step} step */
 const signOf = ({ then, now }) => (!then ? '-' : now ? '~' : '+');
 
-/** @param {Api} api @param {Step} step */
-function lineOf(api, step) {
-  const nodes = [step.now, step.then].flatMap((node) => node ?? []);
+/** @param {Api} api @param {Step} step @param {number} effort */
+function lineOf(api, step, effort) {
+  const nodes = [step.now, step.then].flatMap((node) => (node ? api.decode(node) : []));
   const start = `${signOf(step)} ${isolated(readable(step.key))}`;
-  return nodes[0].dir ? start + '/' : `${start}  ${nodes.map((node) => isolated(excerpt(api, node))).join(' → ')}`;
+  if (nodes[0].dir) return start + '/';
+  const [now, then = null] = nodes.map((node) => node.text);
+  if (now === null || then === null) return `${start}  ${nodes.map((node) => isolated(excerpt(node))).join(' → ')}`;
+  const pieces = difference(now, then, effort);
+  /** @param {string} other */
+  const side = (other) => html`<bdi>“${drawn(pieces.filter(({ sign }) => sign !== other))}”</bdi>`;
+  return html`${start}  <span class="side">${side('+')} →</span> <span class="side">${side('-')}</span>`;
 }
 
 // summaryOf counts the steps of each kind, and explains their signs.
@@ -41,14 +45,19 @@ function summaryOf(steps) {
   return parts.length ? parts.join(', ') + '.' : 'Nothing would change.';
 }
 
-/** @param {{api: Api, steps: Step[], kept: number, sharedSince: number}} props */
-export function Preview({ api, steps, kept, sharedSince }) {
-  const [[summary, list]] = useState(() => [summaryOf(steps), steps.map((step) => lineOf(api, step)).join('\n')]);
+/** @param {{api: Api, steps: Step[], kept: number, sharedSince: number, lacksHidden?: boolean}} props */
+export function Preview({ api, steps, kept, sharedSince, lacksHidden }) {
+  const effort = Math.min(4e6, maxEffort / steps.length);
+  const [[summary, list]] = useState(() => [summaryOf(steps), html`
+    <div class="steps value" tabindex="0" role="group" aria-label="Changes">
+      ${steps.map((step) => html`<div>${lineOf(api, step, effort)}</div>`)}
+    </div>`]);
   return html`
     <p role="status">${summary}
       ${kept > 0 && ` ${keyCount(kept)} with a TTL or a lease ${kept === 1 ? 'is' : 'are'} left alone.`}
       ${sharedSince > 0 && ` Not removed: ${keyCount(sharedSince)} that a later share may have copied from the other API.`}</p>
-    ${list && html`<pre tabindex="0" role="group" aria-label="Changes">${list}</pre>`}`;
+    ${lacksHidden && html`<p class="dim">${hiddenNote}</p>`}
+    ${steps.length > 0 && list}`;
 }
 
 // outcomeOf says how far an undo has come. stale are the keys that had changed since its preview.

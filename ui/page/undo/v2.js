@@ -2,7 +2,7 @@
 import { codes, request } from '../api.js';
 import { forURL, toBytes } from '../escapes.js';
 import { checkSize } from './limits.js';
-import { treeAt } from './past.js';
+import { nodeAt, treeAt } from './past.js';
 
 const atOnce = 4; // requests: a browser allows six connections, and the page's watch has one
 
@@ -17,7 +17,14 @@ export async function read({ key }, index, signal) {
   checkSize({ keys: then.nodes.filter((node) => !node.dir).length });
   const now = await treeAt(request, key, 'quorum=true', signal);
   checkSize({ keys: now.nodes.filter((node) => !node.dir).length });
+  if (then.lacksHidden !== now.lacksHidden) throw new Error('Your rights have just changed. Try again.');
   return { then, now };
+}
+
+// keyAt returns one key at an index, or now for Infinity; null if it was missing.
+/** @type {Undo['keyAt']} */
+export async function keyAt(key, index, signal) {
+  return (await nodeAt(request, key, 'limit=1' + (index < Infinity ? `&index=${index}` : ''), signal)).node ?? null;
 }
 
 /** @param {KeyNode} node */

@@ -3,7 +3,7 @@ import { forURL } from '../escapes.js';
 import { ask, decode, nodeOf, request } from '../v3/api.js';
 import { inBatches, readAll } from '../v3/bulk.js';
 import { checkSize } from './limits.js';
-import { moment, shares, treeAt } from './past.js';
+import { moment, shares, tooLongAgo, treeAt } from './past.js';
 
 // keysAt reads a scope at a revision, or now.
 /** @type {(scope: Scope, revision: number | undefined, signal: AbortSignal) => Promise<Snapshot>} */
@@ -16,10 +16,16 @@ async function keysAt({ key, prefix }, revision, signal) {
     checkSize({ keys: Number(count), bytes });
   };
   /** @type {RangeAnswer} */
-  const { header, kvs = [] } = await (prefix ? readAll(key, revision, check) : ask('kv/range', { key: btoa(key), revision }));
+  const { header, kvs = [] } = await (prefix ? readAll(key, revision, check) : ask('kv/range', { key: btoa(key), revision }))
+    .catch((error) => { throw /compacted/.test(error.message) ? tooLongAgo(`revision ${revision} has been compacted`) : error; });
   const nodes = kvs.map(nodeOf);
   const leased = new Set(nodes.filter((node) => node.lease).map((node) => node.key));
   return { index: revision ?? Number(header.revision), nodes, shares: [], expires: (name) => leased.has(name) };
+}
+
+/** @type {Undo['keyAt']} */
+export async function keyAt(key, revision, signal) {
+  return (await keysAt({ key }, revision < Infinity ? revision : undefined, signal)).nodes[0] ?? null;
 }
 
 // pathInV2 returns the path in v2 that covers a scope, if there is one.
@@ -31,19 +37,19 @@ function pathInV2({ key, prefix }) {
   return path;
 }
 
-// withTTLs adds the TTLs that shared keys have in v2, which v3 does not show.
+// withTTLs adds the TTLs that shared keys have in v2, which v3 does not show. A hidden key counts as
+// having one if the user may not look.
 /** @type {(keys: Snapshot, path: string, query: string, signal: AbortSignal) => Promise<Snapshot>} */
 async function withTTLs(keys, path, query, signal) {
   const tree = await treeAt(request, path, query + '&values=false', signal);
-  return { ...keys, shares: tree.shares, expires: (key) => keys.expires(key) || shares(tree, key) && tree.expires(key) };
+  /** @param {string} key */
+  const mayExpire = (key) => tree.expires(key) || !!tree.lacksHidden && key.includes('/_', path.length - 1);
+  return { ...keys, shares: tree.shares, expires: (key) => keys.expires(key) || shares(tree, key) && mayExpire(key) };
 }
 
 /** @type {Undo['read']} */
 export async function read(scope, revision, signal) {
-  const then = await keysAt(scope, revision, signal).catch((error) => {
-    if (!/compacted/.test(error.message)) throw error;
-    throw new Error(`That is too long ago: revision ${revision} has been compacted.`);
-  });
+  const then = await keysAt(scope, revision, signal);
   const now = await keysAt(scope, undefined, signal);
   const path = pathInV2(scope);
   if (!path) return { then, now };

@@ -122,17 +122,18 @@ export function base64(value) {
   return btoa(all);
 }
 
-// change does something to a key if it is as it was at an index, or is not there for 0. It returns what the key is then.
+// change does something to a key if it is as it was at an index, or is not there for 0. It returns what the key is then; of one that
+// is gone, only the revision.
 /** @param {string} key @param {number | undefined} index @param {object} operation */
 async function change(key, index, operation) {
   const k = btoa(key);
   const condition = index ? { target: 'MOD', mod_revision: index } : { target: 'CREATE', create_revision: 0 };
   const look = { request_range: { key: k, keys_only: true } };
-  const { succeeded, responses } = await ask('kv/txn', {
+  const { header, succeeded, responses } = await ask('kv/txn', {
     compare: [{ key: k, result: 'EQUAL', ...condition }], success: [operation, look], failure: [look],
   });
   const now = responses.at(-1).response_range.kvs?.[0];
-  if (succeeded) return now && nodeOf(now);
+  if (succeeded) return now ? nodeOf(now) : { key, modifiedIndex: Number(header.revision) };
   if (!now) throw missing();
   throw refusal(409, { message: 'somebody has changed it' }, index ? codes.compareFailed : codes.exists);
 }
@@ -153,38 +154,29 @@ export async function write(key, value, { prevIndex = 0 }, ttl) {
 
 /** @type {Api['remove']} */
 export async function remove({ key, modifiedIndex }) {
-  await change(key, modifiedIndex, { request_delete_range: { key: btoa(key) } });
+  return (await change(key, modifiedIndex, { request_delete_range: { key: btoa(key) } })).modifiedIndex;
+}
+
+/** @type {Api['count']} */
+export async function count(dir) {
+  const { header, count: keys = 0 } = await range(prefixOf(dir), { count_only: true });
+  return { keys: Number(keys), revision: Number(header.revision) };
+}
+
+/** @type {Api['removeAll']} */
+export async function removeAll(dir, { revision = 0 }) {
+  const keys = { key: btoa(prefixOf(dir)), range_end: btoa(end(prefixOf(dir))) };
+  const { header, succeeded, responses } = await ask('kv/txn', {
+    compare: [{ ...keys, target: 'CREATE', result: 'LESS', create_revision: revision + 1 }],
+    success: [{ request_delete_range: keys }],
+  });
+  if (!succeeded) return null;
+  const deleted = Number(responses[0].response_delete_range.deleted ?? 0);
+  return { keys: deleted, index: Number(header.revision) + (deleted ? 0 : 1) }; // removing nothing takes no revision
 }
 
 // mayWrite: nobody says so but a write.
 export const mayWrite = async () => true;
-
-const maxPast = 20; // versions of a key
-const maxInside = 50; // keys of a directory
-
-// history returns earlier versions of a key, as far back as the server has them, oldest first. Of a directory it returns how its
-// keys came to be as they are, if they are few: the server knows no order in time.
-/** @type {Api['history']} */
-export async function history(key, dir) {
-  if (dir) {
-    const { count } = await range(prefixOf(key), { count_only: true });
-    if (Number(count) > maxInside) return [];
-    const { kvs = [] } = await range(prefixOf(key), { limit: maxInside });
-    return kvs.map((kv) => eventOf({ kv })).sort((a, b) => a.node.modifiedIndex - b.node.modifiedIndex);
-  }
-  const versions = [];
-  for (let revision = 0; versions.length < maxPast;) {
-    const { kvs } = await one(key, { revision }).catch((error) => {
-      if (/compacted/.test(error.message)) return { kvs: undefined };
-      throw error;
-    });
-    if (!kvs) break;
-    versions.unshift(eventOf({ kv: kvs[0] }));
-    revision = Number(kvs[0].mod_revision) - 1;
-    if (kvs[0].version === '1') break;
-  }
-  return versions;
-}
 
 // suggest returns how the text of a key may go on.
 /** @type {Api['suggest']} */
@@ -230,23 +222,7 @@ function addTo(nodes, prefix, node, revision) {
   const key = slash ? dirOf(node.key.slice(0, slash)) : node.key;
   const tail = nodes.at(-1);
   if (tail?.count && tail.key === key) tail.count++;
-  else nodes.push(slash ? { key, dir: true, count: 1, revision } : { key, modifiedIndex: node.modifiedIndex });
-}
-
-const walked = 5000; // keys in one answer
-
-// find yields the keys of a directory whose names contain a text, a part at a time: the server looks for no names, so it tells all.
-/** @type {Api['find']} */
-export async function* find(dir, text) {
-  const prefix = prefixOf(dir);
-  const wanted = text.toLowerCase();
-  for (let from = prefix, more = true; more;) {
-    const part = await range(prefix, { from, limit: walked, keys_only: true });
-    const nodes = (part.kvs ?? []).map(nodeOf);
-    yield nodes.filter((node) => title(node.key).toLowerCase().includes(wanted));
-    more = !!part.more && nodes.length > 0;
-    if (more) from = nodes[nodes.length - 1].key + '\0';
-  }
+  else nodes.push(slash ? { key, dir: true, count: 1, revision } : { key, modifiedIndex: node.modifiedIndex, lease: node.lease });
 }
 
 /** @type {(event: {type?: string, kv: KeyValue}) => Change} */

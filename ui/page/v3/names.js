@@ -55,15 +55,15 @@ export const base = (name) => readable((isDir(name) ? prefixOf(name) : name).sli
 // An address has every unusual byte as %xx. That of a directory ends with a star.
 /** @type {Rename} */
 export const link = (name) => `#v3=${escape(isDir(name) ? prefixOf(name) : name, /[^\w./:@~-]/g, '%')}${isDir(name) ? '*' : ''}`;
-/** @type {Rename} */
-export const searchLink = (text) => '#v3-search=' + encodeURIComponent(text);
+/** @type {Names['searchLink']} */
+export const searchLink = (text, values) => `#v3-${values ? 'values' : 'search'}=${encodeURIComponent(text)}`;
 
 /** @type {Rename} */
 const fromUTF8 = (text) => Array.from(new TextEncoder().encode(text), (b) => String.fromCharCode(b)).join('');
 
 /** @type {Names['place']} */
 export function place(hash) {
-  if (hash.startsWith('#v3-search=')) return { search: unescape(hash.slice(11)) };
+  if (/^#v3-(search|values)=/.test(hash)) return { search: unescape(hash.slice(11)), values: hash.startsWith('#v3-values') };
   if (!hash.startsWith('#v3=')) return {};
   const star = hash.endsWith('*');
   const text = hash.slice(4, star ? -1 : undefined);
@@ -84,7 +84,7 @@ export const inside = (dir) => dir;
 /** @type {Names['isBelow']} */
 export const isBelow = (key, dir) => key !== '' && key.startsWith(prefixOf(dir));
 /** @type {Names['within']} */
-export const within = (key, dir) => readable(key.slice(prefixOf(dir).length)) || '(no name)';
+export const within = (key, dir) => title(key.slice(prefixOf(dir).length)) || '(no name)';
 /** @type {Names['endsWith']} */
 export const endsWith = (key, ended) => key === ended;
 

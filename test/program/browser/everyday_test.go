@@ -1,0 +1,32 @@
+//go:build long
+
+package browser
+
+import (
+	"os"
+	"testing"
+
+	"pando/test/harness/cluster"
+)
+
+func TestEveryday(t *testing.T) {
+	t.Parallel()
+	for _, api := range []string{"v2", "v3"} {
+		t.Run(api, func(t *testing.T) {
+			t.Parallel()
+			s, _ := start(t, "--event-history", "1000")
+			walk(t, "everyday.js", s.Endpoint, api)
+		})
+	}
+}
+
+// TestPictures: the scenes of the manual can be reached, and fit on a phone. make pictures keeps them.
+func TestPictures(t *testing.T) {
+	t.Parallel()
+	size, sessions := 1, "100"
+	if os.Getenv("PANDO_TEST_PICTURES") != "" {
+		size, sessions = 3, "5000"
+	}
+	c := cluster.Start(t, cluster.Options{Size: size, Steady: size > 1})
+	walk(t, "pictures.js", c.AwaitLeader().Endpoint, sessions)
+}

@@ -1,0 +1,100 @@
+// The pictures of the manual and the README. With PANDO_TEST_ALL_PICTURES, each scene is also kept in
+// the dark and on a phone, for whoever changes the style.
+const assert = require('node:assert/strict');
+const { journey, picture, put, put3 } = require('./page.js');
+const { fits, userOf } = require('./past.js');
+const { patroni, plant } = require('./sample.js');
+
+const desktop = { width: 1100, height: 700 };
+const all = !!process.env.PANDO_TEST_ALL_PICTURES;
+
+// scene keeps a picture if the manual has it: its name then begins with "ui". Each has to fit on a phone.
+/** @param {import('playwright-core').Page} page @param {string} name */
+async function scene(page, name) {
+  await page.locator('.find :focus, summary:focus').evaluateAll((focused) => focused.forEach((e) => e.blur()));
+  if (all || name.startsWith('ui')) await picture(page, name);
+  for (const size of [{ width: 375, height: 700 }, desktop]) {
+    await page.setViewportSize(size);
+    for (const part of await page.locator('html, section, dialog').all()) await fits(part);
+    for (const colorScheme of all ? /** @type {const} */ (['dark', 'light']) : []) {
+      await page.emulateMedia({ colorScheme });
+      await picture(page, `${name}-${size.width}-${colorScheme}`);
+    }
+  }
+}
+
+/** @param {string} url */
+async function addUsers(url) {
+  for (const user of ['root', 'alice', 'deploy']) {
+    const body = JSON.stringify({ user, password: 'secret', roles: ['root'] });
+    assert.ok((await fetch(`${url}/v2/auth/users/${user}`, { method: 'PUT', body })).ok);
+  }
+  assert.ok((await fetch(url + '/v2/auth/enable', { method: 'PUT' })).ok);
+}
+
+journey({ viewport: desktop, locale: 'en-GB' }, async (page, url, sessions) => {
+  const { dialog, rows, value, click, sees, go, find, signIn, unfold, undo } = userOf(page, url);
+  await plant(url, Number(sessions));
+  await page.reload();
+  await go('v3=/traefik/http/*');
+  await sees('websecure');
+  await put3(url, '/traefik/http/routers/web/tls', 'true');
+  await page.getByRole('row', { name: 'routers/web/tls true' }).waitFor();
+  await scene(page, 'ui-v3');
+  await go('/myapp');
+  await sees('database/pool');
+  await scene(page, 'settings');
+  await find('/traefik/http/routers/web');
+  await sees('The v3 API has');
+  await scene(page, 'elsewhere');
+  await go('values=10.0.');
+  await sees('5 found');
+  await scene(page, 'values');
+  await go('/service/shop');
+  await sees('members/pg3');
+  await put(url, '/service/shop/status', { value: '{"optime":83891200}' });
+  await put(url, '/service/shop/leader', { value: 'pg1', ttl: '30' });
+  await page.getByRole('row', { name: /^leader pg1 \d+ s/ }).waitFor();
+  await scene(page, 'ui');
+
+  await go('/myapp/limits');
+  await value.fill('requests = 100\nclients = 50');
+  await put(url, '/myapp/limits', { value: 'requests = 200\nclients = 20' });
+  await sees('Take both');
+  await scene(page, 'ui-conflict');
+  await click('Take theirs');
+
+  await addUsers(url);
+  await fetch(url + '/v2/keys/service/shop/config', {
+    method: 'PUT', body: new URLSearchParams({ value: patroni(200, 60) }), headers: { Authorization: 'Basic ' + btoa('deploy:secret') },
+  });
+  await click('Sign in');
+  await signIn('alice', 'secret');
+  await go('/service/shop/config');
+  await click('Format');
+  await scene(page, 'indented');
+  await click('As stored');
+  await value.fill(patroni(20, 60));
+  await click('Save');
+  await sees('Saved.');
+  await unfold();
+  await rows.nth(2).locator('ins').waitFor();
+  await scene(page, 'ui-history');
+  await undo('alice');
+  await sees('1 to change back');
+  await scene(page, 'ui-undo');
+  await click('Cancel');
+
+  await go('/myapp/upstream');
+  await sees('Export');
+  await click('Remove');
+  await sees('This removes');
+  await dialog.getByLabel('Number of keys').fill('2');
+  await scene(page, 'question');
+  await page.keyboard.press('Enter');
+  await sees('database/pool');
+  await scene(page, 'removed');
+  await go('/sessions');
+  await sees('Page 1');
+  await scene(page, 'sessions');
+});

@@ -1,0 +1,62 @@
+import { html, useEffect, useState } from 'preact';
+import { removed } from './api.js';
+import { Excerpt, briefOf } from './excerpt.js';
+import { KeyLink } from './listing.js';
+import { listen } from './live.js';
+import { actions, duration } from './text.js';
+import { drawDelay } from './tree.js';
+
+const maxEvents = 100;
+
+/** @typedef {{id: string, index: number, action: string, node: Brief, seen?: Date}} Seen */
+
+// Events lists the changes below a directory, the last one first: those that the server remembers, and
+// then each as it happens.
+/** @param {{api: Api, name: string}} props */
+export function Events({ api, name }) {
+  const [events, setEvents] = useState(/** @type {Seen[]} */ ([]));
+  useEffect(() => {
+    const abort = new AbortController();
+    /** @param {Change[]} more @param {Date} [seen] */
+    const add = (more, seen) => abort.signal.aborted || setEvents((old) => {
+      const all = new Map(old.map((event) => [event.id, event]));
+      for (const { action, node } of more.slice(-maxEvents)) {
+        const id = `${node.modifiedIndex} ${node.key}`;
+        // What was seen as it happened stays so when the server tells it again.
+        if (seen || !all.has(id)) all.set(id, { id, index: node.modifiedIndex, action, seen, node: briefOf(api.decode(node)) });
+      }
+      return [...all.values()].sort((a, b) => b.index - a.index).slice(0, maxEvents);
+    });
+    /** @type {Change[]} */
+    const waiting = [];
+    const stop = listen((event) => {
+      if (!api.names.isBelow(event.node.key, name)) return;
+      if (!waiting.length) setTimeout(() => add(waiting.splice(0), new Date()), drawDelay);
+      waiting.push(event);
+    });
+    api.remembered?.(name, true, abort.signal).then(add, () => {}); // the listing says what is wrong
+    return () => {
+      abort.abort();
+      stop();
+    };
+  }, [name]);
+  return html`
+    <h3>What happens here</h3>
+    ${!events.length && html`<p class="dim">New changes show here at once. Earlier ones are in the history.</p>`}
+    ${events.length > 0 && html`<table class="keys" aria-label="What happens here" aria-live="polite">
+      <thead><tr><th class="key">key</th><th>change</th><th>new value</th><th class="time">seen</th></tr></thead>
+      <tbody>${events.map((event) => html`<${Event} key=${event.id} api=${api} dir=${name} event=${event} />`)}</tbody>
+    </table>`}`;
+}
+
+/** @param {{api: Api, dir: string, event: Seen}} props */
+function Event({ api, dir, event }) {
+  const { action, node, seen } = event;
+  const gone = removed(event);
+  const life = node.ttl ? ` for ${duration(node.ttl)}` : node.lease && ' with a lease';
+  return html`<tr class=${seen ? 'new' : ''}>
+    <td class="key">${api.names.isBelow(node.key, dir) ? html`<${KeyLink} api=${api} node=${node} dir=${dir} />` : 'this directory'}</td>
+    <td class="action ${gone ? 'bad' : ''}">${actions[action]}${!gone && life}</td>
+    <td class="wide">${!gone && !node.dir && html`<${Excerpt} node=${node} />`}</td>
+    <td class="time">${seen ? seen.toLocaleTimeString() : 'earlier'}</td></tr>`;
+}

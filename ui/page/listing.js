@@ -1,0 +1,128 @@
+// What a directory holds, live and in pages.
+import { html, useEffect, useLayoutEffect, useReducer, useRef, useState } from 'preact';
+import { codes, removed } from './api.js';
+import { visible } from './escapes.js';
+import { Excerpt } from './excerpt.js';
+import { listen } from './live.js';
+import { duration, left, renewalPause } from './text.js';
+import { drawDelay } from './tree.js';
+
+const pageSize = 50;
+
+/** @typedef {Contents & {from?: string, error?: Failure}} Page from is where it begins */
+
+// rootsIn returns the user's directories below one that the user may not read, and otherwise none.
+/** @param {Api} api @param {string} dir */
+function rootsIn({ names: { isBelow }, session: { roots } }, dir) {
+  if (roots.some((root) => root === dir || isBelow(dir, root))) return [];
+  return roots.filter((root) => isBelow(root, dir)).map((key) => ({ key, dir: true }));
+}
+
+// concerns reports whether an event may change a page. A new value of a key elsewhere does not.
+/** @param {Api} api @param {string} dir @param {Contents | null} page @param {Change} event */
+function concerns({ names, version }, dir, page, event) {
+  const { key } = event.node;
+  if (event.action === 'missed' || names.endsWith(dir, key)) return true;
+  if (!names.isBelow(key, dir)) return false;
+  const isNew = version === 'v2' ? !event.prevNode : event.action === 'create';
+  return !page || isNew || removed(event) || page.nodes.some((node) => node.key === key);
+}
+
+/** @param {Failure} error */
+const isLasting = (error) => error.denied || error.code === codes.notFound;
+
+// followPage reads a page, and again after each change, until the function that it returns is called.
+// The longer a read takes, the longer it pauses, so a busy directory costs the server little.
+/** @param {Api} api @param {string} dir @param {{from: string, hidden?: boolean}} options @param {(page: Page) => void} show */
+function followPage(api, dir, { from, hidden }, show) {
+  /** @type {Page} */
+  let page = { nodes: [], next: '' };
+  let [reading, ended] = [false, false];
+  let [due, notBefore] = [0, 0];
+  const roots = rootsIn(api, dir);
+  async function read() {
+    const begun = performance.now();
+    if (reading || document.hidden || begun < Math.max(due, notBefore)) return;
+    [reading, due] = [true, Infinity];
+    page = roots.length ? { nodes: roots, next: '' }
+      : await api.contents(dir, { from, hidden, limit: pageSize, known: page.nodes }).catch((error) => (
+        isLasting(error) ? { nodes: [], next: '', error } : { ...page, error }));
+    const now = performance.now();
+    const passing = page.error && !isLasting(page.error);
+    due = Math.min(due, now + Math.min(passing ? 2000 : Infinity, ...page.nodes.map(renewalPause)));
+    notBefore = now + Math.min(5000, 300 + 5 * (now - begun));
+    reading = false;
+    if (!ended) show({ ...page, from });
+  }
+  const timer = setInterval(read, drawDelay);
+  const stop = listen((event) => {
+    if (!page.error?.denied && concerns(api, dir, reading ? null : page, event)) due = 0;
+  });
+  read();
+  return () => {
+    ended = true;
+    clearInterval(timer);
+    stop();
+  };
+}
+
+/** @param {Failure} error */
+function explain(error) {
+  if (error.denied) return 'You may not list this directory.';
+  return error.code === codes.notFound ? 'This directory is gone.' : `This list is not up to date: ${error.message}`;
+}
+
+/** @param {{api: Api, name: string, hidden?: boolean}} props */
+export function Listing({ api, name, hidden }) {
+  const [starts, setStarts] = useState(['']); // of the pages up to the wanted one
+  const [page, setPage] = useState(/** @type {Page | null} */ (null));
+  const from = starts[starts.length - 1];
+  useEffect(() => followPage(api, name, { from, hidden }, setPage), [from, hidden]);
+  const box = useRef(/** @type {HTMLElement | null} */ (null));
+  useLayoutEffect(() => { box.current?.closest('section')?.scrollTo(0, 0); }, [page?.from]);
+  if (!page) return html`<p class="dim">Loading…</p>`;
+  const { nodes, next, error } = page;
+  const timed = nodes.some((node) => node.expiration || node.lease);
+  // The buttons are never disabled, for they would lose the keyboard's focus.
+  return html`
+    <div class="listing" ref=${box}>
+      ${error && html`<p class="bad" role="status">${explain(error)}</p>`}
+      ${(from || next) && html`<div class="buttons pages">
+        <button aria-disabled=${!from} onClick=${() => from && setStarts(starts.slice(0, -1))}>Previous</button>
+        <span class="dim" role="status">Page ${starts.length}</span>
+        <button aria-disabled=${!next} onClick=${() => next && page.from === from && setStarts([...starts, next])}>Next</button>
+      </div>`}
+      ${!error && !nodes.length && html`<p class="dim">${from ? 'No more keys.' : 'This directory is empty.'}</p>`}
+      ${nodes.length > 0 && html`<table class="keys" aria-label="Contents">
+        <thead><tr><th class="key">name</th><th>value</th>${timed && html`<th class="time">TTL left</th>`}</tr></thead>
+        <tbody>${nodes.map((node) => html`<tr key=${node.key}>
+          <td class="key"><${KeyLink} api=${api} node=${node} dir=${name} /></td>
+          <td class="wide">${node.dir ? html`<span class="dim">${countOf(api, node)}</span>` : html`<${Excerpt} node=${node} />`}</td>
+          ${timed && html`<td class="time">${node.expiration ? html`<${Countdown} node=${node} />` : node.lease && 'has a lease'}</td>`}
+        </tr>`)}</tbody>
+      </table>`}
+    </div>`;
+}
+
+// KeyLink names a key or directory below dir.
+/** @param {{api: Api, node: Entry, dir: string}} props */
+export const KeyLink = ({ api: { names }, node, dir }) => html`
+  <a href=${names.link(node.key)}><bdi>${visible(names.within(node.dir ? names.inside(node.key) : node.key, dir))}</bdi></a>`;
+
+// countOf: v2 counts what is directly in a directory, and v3 all keys below.
+/** @param {Api} api @param {Entry} node */
+function countOf({ version }, { count }) {
+  if (!count) return count === 0 ? 'empty directory' : 'directory';
+  const [one, many] = version === 'v2' ? ['entry', 'entries'] : ['key', 'keys'];
+  return `${count} ${count === 1 ? one : many}`;
+}
+
+/** @param {{node: Entry}} props */
+function Countdown({ node }) {
+  const [, tick] = useReducer((n) => n + 1, 0);
+  useEffect(() => {
+    const timer = setInterval(tick, 1000);
+    return () => clearInterval(timer);
+  }, []);
+  return duration(left(node));
+}

@@ -1,0 +1,73 @@
+// The questions before a removal, and the line after it.
+import { html, useEffect, useState } from 'preact';
+import { codes } from './api.js';
+import { Dialog } from './dialogs.js';
+import { visible } from './escapes.js';
+import { Later } from './later.js';
+import { keyCount } from './text.js';
+
+/** @typedef {{api: Api, name: string, close(): void, done(removal: Removal): void}} Props */
+
+/** @param {Failure} error @returns {never} */
+function refuse(error) {
+  if (error.stranger) throw new Error('Not removed: sign in again.');
+  if (error.denied) throw new Error('Not removed: you may not change it.');
+  throw error.code === codes.compareFailed ? new Error('Not removed: somebody has changed it meanwhile.') : error;
+}
+
+// RemoveKey removes a key if it has the value that it had when the question was asked.
+/** @param {Props & {node: Decoded}} props */
+export function RemoveKey({ api, name, node, close, done }) {
+  const [seen] = useState(node);
+  const current = node.text !== null && node.text === seen.text ? node : seen;
+  const remove = async () => done({ name, index: await api.remove(current).catch(refuse) });
+  return html`
+    <${Dialog} title=${`Remove ${visible(api.names.title(name))}?`} action="Remove" close=${close} submit=${remove}>
+      ${(node.expiration || node.lease) && html`<p>This key expires, so an undo does not bring it back.</p>`}
+    <//>`;
+}
+
+// RemoveAll removes a directory once the user has entered the number of its keys.
+/** @param {Props} props */
+export function RemoveAll({ api, name, close, done }) {
+  const [found, setFound] = useState(/** @type {Counted | null} */ (null));
+  const [wrong, setWrong] = useState('');
+  const count = () => api.count(name).then(setFound);
+  useEffect(() => { count().catch((error) => setWrong(error.message)); }, []);
+  /** @param {Fields} fields */
+  async function remove({ typed }) {
+    if (!found) throw new Error('The keys are not counted yet.');
+    if (typed.replace(/[ ,.]/g, '') !== String(found.keys)) throw new Error(`Enter ${found.keys} to remove them.`);
+    const result = await api.removeAll(name, found).catch(refuse);
+    if (result) return done({ name, ...result });
+    await count();
+    throw new Error('Nothing was removed: there are new keys. Look at the number again.');
+  }
+  return html`
+    <${Dialog} title=${`Remove ${visible(api.names.title(name))}?`} action="Remove" close=${close} submit=${remove}>
+      <p role="status" class=${wrong && 'bad'}>
+        ${found ? html`This removes <strong>${keyCount(found.keys)}</strong>.` : wrong || 'Counting…'}
+        ${found?.lacksHidden && ' It also removes any names that begin with _, which only root can count or bring back.'}</p>
+      <label>Number of keys, to confirm <input name="typed" inputmode="numeric" autocomplete="off" required autofocus /></label>
+      <p class="dim">An undo does not bring back keys with a TTL or a lease.</p>
+    <//>`;
+}
+
+const loadUndo = async () => (await import('./undo/dialog.js')).UndoRemoval;
+
+// Removed says what was removed, and offers to undo that.
+/** @param {Removal & {api: Api, close(): void}} props */
+export function Removed({ api, name, keys, index, close }) {
+  const [asking, setAsking] = useState(false);
+  const [outcome, setOutcome] = useState(/** @type {import('./undo/dialog.js').Outcome | null} */ (null));
+  const title = html`<bdi>${visible(api.names.title(name))}</bdi>`;
+  return html`
+    <div class="note buttons" role="group" aria-label="Removal">
+      <p role="status">${outcome ? html`Undo of ${title}: ${outcome.text}`
+        : html`Removed ${title}${keys !== undefined && ', ' + keyCount(keys)}`}</p>
+      ${!outcome?.complete && html`<button onClick=${() => setAsking(true)}>Undo</button>`}
+      <button onClick=${close}>Close</button>
+    </div>
+    ${asking && html`
+      <${Later} load=${loadUndo} api=${api} name=${name} before=${index} close=${() => setAsking(false)} report=${setOutcome} />`}`;
+}
