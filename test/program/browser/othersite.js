@@ -4,7 +4,7 @@ const { launch } = require('./page.js');
 
 (async () => {
   const [url, site] = process.argv.slice(2);
-  const chrome = await launch('--no-proxy-server', '--host-resolver-rules=MAP *.test 127.0.0.1');
+  const chrome = await launch();
   try {
     const page = await chrome.newPage();
     await page.goto(site.replace('127.0.0.1', 'other.test'));

@@ -16,8 +16,9 @@ function browser() {
   throw new Error('there is no chromium in PATH');
 }
 
-/** @param {string[]} flags */
-function launch(...flags) {
+// launch starts a browser for which all names that end with .test are this machine.
+function launch() {
+  const flags = ['--no-proxy-server', '--host-resolver-rules=MAP *.test 127.0.0.1'];
   return chromium.launch({ executablePath: browser(), args: process.getuid?.() === 0 ? ['--no-sandbox', ...flags] : flags });
 }
 

@@ -1,0 +1,26 @@
+// The page is live and writes in both APIs behind a proxy that replaces Host and buffers answers.
+// The argument is the server itself.
+const assert = require('node:assert/strict');
+const { get, get3, journey, put, put3 } = require('./page.js');
+const { userOf } = require('./past.js');
+
+journey({}, async (page, url, server) => {
+  const { rows, value, click, sees, go, listed, unfold, undo, confirm } = userOf(page, url);
+  for (const v3 of [false, true]) {
+    const read = async () => (v3 ? (await get3(server, '/app/a')).text : (await get(server, '/app/a')).value);
+    await go(v3 ? 'v3=/app/*' : '/app');
+    await listed('a old').waitFor();
+    await sees(/^live$/);
+    await (v3 ? put3(server, '/app/a', 'new') : put(server, '/app/a', { value: 'new' }));
+    await listed('a new').getByRole('link').click();
+    await value.fill('mine');
+    await click('Save');
+    await sees('Saved.');
+    assert.equal(await read(), 'mine');
+    await unfold();
+    await rows.first().locator('del', { hasText: 'new' }).waitFor();
+    await undo('mine');
+    await confirm('1 change was made.');
+    assert.equal(await read(), 'new');
+  }
+});
