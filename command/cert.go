@@ -2,9 +2,11 @@ package command
 
 import (
 	"context"
+	"crypto"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"strings"
@@ -24,6 +26,7 @@ const certHelp = `Usage: pando cert NAME --out DIR [--allow PREFIX]...
 
 Writes ca.crt, NAME.crt and NAME.key for a program, and makes NAME a user of both APIs who reads and
 writes the keys with those prefixes. Run it on any member of a cluster that began with --init.
+With --out - it prints the three instead, and that one PEM file can stand for each of them.
 
 Run it again for a new certificate: earlier ones stay valid, and --allow replaces the prefixes for
 all of them. revoke ends all certificates of the name, and the tokens and certificates that were made
@@ -33,16 +36,18 @@ with them, and removes the user. The name root gives a certificate that may do e
 
 // certRequest is `pando cert NAME`.
 type certRequest struct {
-	out   string
-	allow []string
-	ttl   ttl
+	out    string
+	allow  []string
+	ttl    ttl
+	newKey func() (crypto.Signer, error)
 }
 
 // runCert is `pando cert`.
 func runCert(p *program, args []string) int {
 	c := newOnMember(p, "cert", certHelp)
-	r := certRequest{ttl: ttlOf(5 * 365 * 24 * time.Hour)}
-	c.StringVar(&r.out, "out", "", "`directory` for the files, created if missing")
+	r := certRequest{ttl: ttlOf(5 * 365 * 24 * time.Hour), newKey: ca.NewKey}
+	c.StringVar(&r.out, "out", "", "`directory` for the files, created if missing; - prints them")
+	c.Func("key-type", "`type` of the key: ecdsa (the default), or rsa for old clients", r.setKeyType)
 	c.Func("allow", "`prefix` of the keys that it may read and write, such as /service/; may be repeated", r.addPrefix)
 	c.Var(&r.ttl, "ttl", "`time` after which the certificate expires")
 	return c.run(args, func(words []string) error {
@@ -56,6 +61,18 @@ func runCert(p *program, args []string) int {
 		}
 		return fmt.Errorf("%w: pando cert NAME --out DIR [--allow PREFIX]..., pando cert list, or pando cert revoke NAME", errUsage)
 	})
+}
+
+func (r *certRequest) setKeyType(text string) error {
+	switch strings.ToLower(text) {
+	case "ecdsa", "ec":
+		r.newKey = ca.NewKey
+	case "rsa":
+		r.newKey = ca.NewRSAKey
+	default:
+		return errors.New("it is ecdsa or rsa")
+	}
+	return nil
 }
 
 // addPrefix takes a star at the end for what v2's patterns mean by it.
@@ -81,7 +98,7 @@ func (r *certRequest) issue(p *program, m *enroll.Local, name string) error {
 	if err := r.prepareDir(); err != nil {
 		return err
 	}
-	key, err := ca.NewKey()
+	key, err := r.newKey()
 	if err != nil {
 		return err
 	}
@@ -95,16 +112,12 @@ func (r *certRequest) issue(p *program, m *enroll.Local, name string) error {
 	if err != nil {
 		return err
 	}
-	out, pair := ca.Dir(r.out), ca.Pair(name)
-	if err := errors.Join(
-		ca.WriteFile(out.CertFile(ca.CAPair), []byte(c.CA), 0o644),
-		ca.WriteFile(out.KeyFile(pair), private, 0o600),
-		ca.WriteFile(out.CertFile(pair), []byte(c.Certificate), 0o644),
-	); err != nil {
+	report, err := r.deliver(p, c, private)
+	if err != nil {
 		return err
 	}
-	fmt.Fprintf(p.out, "wrote %s, %s and %s\n%s reads and writes %s; the certificate expires %s\n",
-		out.CertFile(ca.CAPair), out.CertFile(pair), out.KeyFile(pair), name, rights(c.Holder), c.Expires.Format(time.RFC3339))
+	fmt.Fprintf(report, "%s reads and writes %s; the certificate expires %s\n",
+		name, rights(c.Holder), c.Expires.Format(time.RFC3339))
 	for _, prefix := range r.allow {
 		if strings.HasPrefix(prefix, "/") && !strings.HasSuffix(prefix, "/") {
 			fmt.Fprintf(p.errOut, "note: the prefix %[1]s also covers %[1]s2; %[1]s/ would be the directory alone\n", prefix)
@@ -113,7 +126,28 @@ func (r *certRequest) issue(p *program, m *enroll.Local, name string) error {
 	return nil
 }
 
+// deliver prints the files, or writes them durably. It returns where further words go.
+func (r *certRequest) deliver(p *program, c enroll.Certificate, key []byte) (io.Writer, error) {
+	if r.out == "-" { // the holder's certificate has to be the first
+		_, err := fmt.Fprintf(p.out, "# %[1]s.crt\n%[2]s# ca.crt\n%[3]s# %[1]s.key\n%[4]s", c.Name, c.Certificate, c.CA, key)
+		return p.errOut, err
+	}
+	out, pair := ca.Dir(r.out), ca.Pair(c.Name)
+	err := errors.Join(
+		ca.WriteFile(out.CertFile(ca.CAPair), []byte(c.CA), 0o644),
+		ca.WriteFile(out.KeyFile(pair), key, 0o600),
+		ca.WriteFile(out.CertFile(pair), []byte(c.Certificate), 0o644),
+	)
+	if err == nil {
+		fmt.Fprintf(p.out, "wrote %s, %s and %s\n", out.CertFile(ca.CAPair), out.CertFile(pair), out.KeyFile(pair))
+	}
+	return p.out, err
+}
+
 func (r *certRequest) prepareDir() error {
+	if r.out == "-" {
+		return nil
+	}
 	if err := os.MkdirAll(r.out, 0o755); err != nil {
 		return err
 	}

@@ -48,6 +48,7 @@ func (f *flags) enrollmentFlags(s *flag.FlagSet) {
 	s.StringVar(&e.Join, "join", "", "Join such a cluster with a `token` from pando token, or with the one in @FILE. Keep the flag at later starts.")
 	e.CertLifetime = defaultCertLifetime
 	s.Var((*Lifetime)(&e.CertLifetime), "cert-lifetime", "`Time` for which members' certificates are valid. They are renewed after a third of it.")
+	s.Var(&f.cfg.certHosts, "cert-hosts", "Further `names` and addresses for the client port's certificate, such as a load balancer's.")
 }
 
 // Lifetime is the flag.Value of a long time: milliseconds, or a number with a unit up to years.
@@ -184,6 +185,12 @@ func (f *flags) enrolledTLS(c *Config) error {
 		if !(Listen{URL: text}).Secure() {
 			return contradiction("with --init and --join both ports speak TLS only: write %s in place of %s",
 				strings.Replace(text, ":", "s:", 1), text)
+		}
+	}
+	for _, name := range []string{"client-cert-auth", "peer-client-cert-auth"} {
+		if f.given(name) && f.value(name) == "false" {
+			f.warn("%s=false has no effect: with --init and --join everybody has to show a certificate. "+
+				"docs/proxy.md has a way for programs that cannot", f.from[name])
 		}
 	}
 	t := TLS{

@@ -67,6 +67,9 @@ func (f *flags) tls(c *Config) (err error) {
 	if c.SelfManaged() {
 		return f.enrolledTLS(c)
 	}
+	if len(c.certHosts) > 0 {
+		f.warn("%s has no effect without --init or --join", f.from["cert-hosts"])
+	}
 	if c.PeerTLS, err = f.portTLS("peer-", "peer", c.ListenPeer, c.AdvertisePeer); err != nil {
 		return err
 	}
@@ -146,6 +149,8 @@ func (f *flags) checkListeners(t *TLS, prefix, port string, listen []Listen) err
 	pair := t.CertFile != "" || t.KeyFile != ""
 	for _, l := range listen {
 		switch {
+		case l.Secure() && !pair && t.MadeUp == 0 && slices.Contains(f.empty, ownPrefix+variable("join")):
+			return refuse("PANDO_JOIN is empty, and this member has not joined yet: set it to what `pando token` prints on a member")
 		case l.Secure() && !pair && t.MadeUp == 0:
 			return refuse("cannot listen on TLS for %s: KeyFile and CertFile are not presented; give --%scert-file and --%skey-file", l.URL, prefix, prefix)
 		case l.Secure():

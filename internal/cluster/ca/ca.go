@@ -14,6 +14,7 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/rsa"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
@@ -147,16 +148,22 @@ type Fingerprint [sha256.Size]byte
 // FingerprintOf hashes a certificate.
 func FingerprintOf(c *x509.Certificate) Fingerprint { return sha256.Sum256(c.Raw) }
 
-// NewKey makes a key on P-256, which every TLS library supports.
+// NewKey makes a key on P-256.
 func NewKey() (crypto.Signer, error) { return ecdsa.GenerateKey(elliptic.P256(), rand.Reader) }
+
+// NewRSAKey makes a key for clients that cannot use those of NewKey.
+func NewRSAKey() (crypto.Signer, error) { return rsa.GenerateKey(rand.Reader, 3072) }
 
 // Encode writes a certificate in PEM.
 func Encode(c *x509.Certificate) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})
 }
 
-// EncodeKey writes a private key in PEM.
+// EncodeKey writes a private key in PEM. An RSA key gets the older form, PKCS #1, for old clients.
 func EncodeKey(key crypto.Signer) ([]byte, error) {
+	if key, ok := key.(*rsa.PrivateKey); ok {
+		return pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)}), nil
+	}
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), err
 }

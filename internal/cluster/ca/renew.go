@@ -24,9 +24,11 @@ const (
 
 // Own describes a member's certificates.
 type Own struct {
-	Name     string
-	Hosts    []string // under which it may be reached
-	Lifetime time.Duration
+	Name  string
+	Hosts []string // under which it may be reached
+	// ClientHosts are further ones for the client port. They are not kept once they are no longer given.
+	ClientHosts []string
+	Lifetime    time.Duration
 }
 
 // OwnPairs are the pairs that Renew keeps valid.
@@ -37,7 +39,8 @@ func (o Own) request(p Pair) Request {
 	case MemberPair:
 		return Request{Kind: Member, Name: o.Name, Hosts: certifiable(o.Hosts), Lifetime: o.Lifetime}
 	case ServerPair:
-		return Request{Kind: Server, Name: o.Name, Hosts: certifiable(o.Hosts), Lifetime: o.Lifetime}
+		hosts := certifiable(slices.Concat(o.ClientHosts, o.Hosts))
+		return Request{Kind: Server, Name: o.Name, Hosts: hosts, Lifetime: o.Lifetime}
 	}
 	return Request{Kind: Client, Name: "root", Generation: OwnGeneration, Lifetime: rootLifetime}
 }
@@ -49,13 +52,14 @@ func (d Dir) Renew(o Own, now time.Time) (renewed []Pair, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if old := d.Usable(MemberPair, issuer); old != nil {
+		// The cluster may still know the member by a host that its flags have lost.
+		o.Hosts = slices.Concat(o.Hosts, hostsOf(old))
+	}
 	for _, p := range OwnPairs {
 		r, old := o.request(p), d.Usable(p, issuer)
 		if old != nil && !due(old, issuer, r, now) {
 			continue
-		}
-		if old != nil { // the cluster may still know the member by a host that its flags have lost
-			r.Hosts = certifiable(append(r.Hosts, hostsOf(old)...))
 		}
 		if err := d.sign(p, r, now); err != nil {
 			return renewed, err
@@ -81,9 +85,8 @@ func due(c, issuer *x509.Certificate, r Request, now time.Time) bool {
 	if left < r.Lifetime/3*2 && c.NotAfter.Before(issuer.NotAfter) || left > r.Lifetime+time.Minute {
 		return true
 	}
-	has := hostsOf(c)
-	lacksHost := slices.ContainsFunc(r.Hosts, func(host string) bool { return !slices.Contains(has, host) })
-	return lacksHost || now.Before(c.NotBefore) || c.Subject.CommonName != r.Name || !r.Kind.Marks(c)
+	sameHosts := slices.Equal(slices.Sorted(slices.Values(hostsOf(c))), slices.Sorted(slices.Values(r.Hosts)))
+	return !sameHosts || now.Before(c.NotBefore) || c.Subject.CommonName != r.Name || !r.Kind.Marks(c)
 }
 
 func (d Dir) sign(p Pair, r Request, now time.Time) error {
@@ -129,7 +132,7 @@ func hostsOf(c *x509.Certificate) []string {
 }
 
 var dnsName = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`^[a-z0-9_-]{1,63}(\.[a-z0-9_-]{1,63})*$`)
+	return regexp.MustCompile(`^(\*\.)?[a-z0-9_-]{1,63}(\.[a-z0-9_-]{1,63})*$`)
 })
 
 // certifiable returns the first maxHosts hosts that a certificate can name, as hostsOf spells them.

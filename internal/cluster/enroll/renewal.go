@@ -14,7 +14,9 @@ import (
 
 func (id *Identity) renew() ([]ca.Pair, error) {
 	cfg := id.start.Config
-	return id.Dir.Renew(ca.Own{Name: cfg.Name, Hosts: id.start.Hosts(), Lifetime: cfg.Enrollment.CertLifetime}, time.Now())
+	return id.Dir.Renew(ca.Own{
+		Name: cfg.Name, Hosts: id.start.Hosts(), ClientHosts: cfg.CertHosts(), Lifetime: cfg.Enrollment.CertLifetime,
+	}, time.Now())
 }
 
 // renewPorts is renew for a member that serves. It needs the lock.
