@@ -1,25 +1,21 @@
 package command
 
 import (
-	"cmp"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"pando/config"
+	"pando/internal/cli/localmember"
 	"pando/internal/cluster/ca"
 	"pando/internal/cluster/enroll"
 )
-
-// packageDataDir is where the package's unit has the data.
-const packageDataDir = "/var/lib/pando"
 
 // onMember is what env, token and cert have in common: flags, and the member that they name.
 type onMember struct {
@@ -35,7 +31,7 @@ var errUsage = errors.New("usage")
 func newOnMember(p *program, command, help string) *onMember {
 	c := &onMember{program: p, FlagSet: flag.NewFlagSet("pando "+command, flag.ContinueOnError), help: help}
 	c.SetOutput(io.Discard) // run prints the error
-	c.StringVar(&c.dataDir, "data-dir", "", "the member's data `directory`; default: as for the server, or "+packageDataDir)
+	c.StringVar(&c.dataDir, "data-dir", "", "the member's data `directory`; default: as for the server, or "+localmember.PackageDataDir)
 	c.StringVar(&c.name, "name", "", "the member's `name`, if it has the default data directory")
 	c.StringVar(&c.configFile, "config-file", "", "the member's configuration `file`")
 	return c
@@ -72,18 +68,9 @@ func (c *onMember) run(args []string, do func(words []string) error) int {
 
 // member finds the member by the settings that the server would go by.
 func (c *onMember) member() (*enroll.Local, error) {
-	dir, name, err := config.FindDataDir(c.dataDir, c.name, c.configFile)
-	switch {
-	case err != nil:
+	dirs, _, err := localmember.Dirs(c.dataDir, c.name, c.configFile)
+	if err != nil {
 		return nil, err
-	case dir != "":
-		return enroll.FindLocal([]string{dir})
-	}
-	dirs := []string{cmp.Or(name, config.HostName()) + ".etcd", packageDataDir}
-	// A member with --name has another default directory. If it is the only one here, it is meant.
-	here, _ := filepath.Glob(string(enroll.DirOf("*.etcd"))) // the pattern is valid
-	if name == "" && len(here) == 1 && filepath.Dir(here[0]) != dirs[0] {
-		dirs = append(dirs, filepath.Dir(here[0]))
 	}
 	return enroll.FindLocal(dirs)
 }
@@ -113,7 +100,8 @@ func commandFirst(args []string) []string {
 const envHelp = `Usage: eval "$(pando env [flags])"
 
 Prints the variables with which pando and etcdctl talk to the member on this machine as root.
-The member has to be one that was started with --init or --join.
+The member has to be one that was started with --init or --join. Pando's own clients usually
+find it without them.
 
 `
 

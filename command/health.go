@@ -12,6 +12,7 @@ import (
 
 	"pando/config"
 	"pando/ctl"
+	"pando/internal/cli/localmember"
 	"pando/server"
 )
 
@@ -26,7 +27,7 @@ healthy: exit code 0 if it is and 1 if it is not. The flags are those of the ser
 see pando --help; without any it is the one at http://localhost:2379.
 
 With --endpoints URL,... it takes the client's flags instead, and asks each of those.
-After eval "$(pando env)" it asks that member.
+Without flags it finds a member that was started with --init or --join, as the client does.
 `
 
 // runHealth is `pando health`, the health check of an image that holds nothing but
@@ -44,6 +45,9 @@ func runHealth(p *program, args []string) int {
 	if err != nil {
 		return p.refuse(err)
 	}
+	if len(args) == 0 && meansLocalMember(cfg) {
+		return ctl.Main(p.name, []string{"health", "--timeout", healthPatience.String()})
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), healthPatience)
 	defer cancel()
 	answer, err := askHealth(ctx, cfg)
@@ -53,6 +57,18 @@ func runHealth(p *program, args []string) int {
 	}
 	fmt.Fprintln(p.out, answer)
 	return 0
+}
+
+// meansLocalMember reports whether the client finds a member, and no variable names another address.
+func meansLocalMember(cfg *config.Config) bool {
+	isDefault := func(l config.Listen) bool {
+		return l.Optional || cfg.SelfManaged() && l.Address == "0.0.0.0:2379"
+	}
+	if !slices.ContainsFunc(cfg.ListenClient, isDefault) || len(cfg.ListenMetrics) > 0 {
+		return false
+	}
+	m, _ := localmember.Find(func(string) bool { return false })
+	return m != nil
 }
 
 // askHealth returns what GET /health says, or why that is not 200. An http URL, also one for

@@ -62,6 +62,11 @@ func complete(ctx context.Context, s *session, words []string) error {
 	if global.Parse(before) == nil {
 		cmd = find(global.Args())
 	}
+	for _, word := range before {
+		if strings.HasPrefix(word, "-") {
+			s.given[flagName(word)] = true
+		}
+	}
 	s.v3 = s.v3 || slices.Contains(before, "--v3")
 	var found []string
 	switch {

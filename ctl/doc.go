@@ -7,6 +7,7 @@
 //	ctl.go        from the words of the command line to a command that runs, and its exit status
 //	flags.go      flags anywhere on the line, and those that every command has
 //	session.go    the connection to the cluster, made when a command asks for it
+//	local.go      the member on this machine, for a command that names no server
 //	space.go      the keys of the API that --v3 chooses; hint.go names the other API
 //	commands.go   the table of commands
 //	keys.go       set, get, rm, ls and their kin; print.go has the output formats

@@ -125,6 +125,7 @@ func (s *session) hintAtTLS(ctx context.Context, failed error) {
 	text := fmt.Sprint(failed)
 	if strings.Contains(text, "HTTP request to an HTTPS server") || strings.Contains(text, "signed by unknown authority") {
 		fmt.Fprintln(s.err, `note: the server speaks TLS. On a member that was started with --init or --join, `+
-			`run eval "$(pando env)" first. Elsewhere give --endpoints https://HOST:PORT and --ca-file`)
+			`run this as its user or as root, after eval "$(pando env --data-dir DIR)". `+
+			`Elsewhere give --endpoints https://HOST:PORT and --ca-file`)
 	}
 }

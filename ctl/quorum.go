@@ -69,7 +69,7 @@ func (s *session) anonymousRoster(ctx context.Context) (roster, error) {
 	if err != nil {
 		return roster{}, err
 	}
-	certificates, err := s.tls()
+	certificates, err := s.tlsFor(endpoints)
 	if err != nil {
 		return roster{}, err
 	}

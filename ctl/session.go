@@ -32,6 +32,7 @@ type session struct {
 	etcdctl bool // called by that name: as etcd's client, where the two differ
 	long    bool // the command may last: --total-timeout holds only if it was given
 	given   map[string]bool
+	local   localSearch
 	// warned is the last warning. foundNothing: the directory that the command read was empty.
 	warned       atomic.Pointer[string]
 	foundNothing bool
@@ -115,7 +116,7 @@ func (s *session) clientOf(endpoints []string) (*client.Client, error) {
 	if cfg.Username, cfg.Password, err = s.credentials(); err != nil {
 		return nil, err
 	}
-	if cfg.TLS, err = s.tls(); err != nil {
+	if cfg.TLS, err = s.tlsFor(endpoints); err != nil {
 		return nil, err
 	}
 	if s.debug {
@@ -136,10 +137,13 @@ func (s *session) findEndpoints() ([]string, error) {
 		return lookUp(domain, s.insecureDiscovery || s.etcdctl)
 	}
 	list := cmp.Or(s.endpoints, s.variable("ENDPOINTS"), s.endpoint, s.variable("ENDPOINT"), s.peers, s.variable("PEERS"))
-	if list == "" {
-		return client.DefaultEndpoints, nil
+	if list != "" {
+		return splitURLs(list), nil
 	}
-	return splitURLs(list), nil
+	if m := s.localMember(); m != nil {
+		return []string{m.Endpoint}, nil
+	}
+	return client.DefaultEndpoints, nil
 }
 
 // splitURLs reads a list of URLs as the server's flags do. Blanks and semicolons separate them as well.

@@ -9,7 +9,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"runtime/debug"
+	"slices"
 	"strings"
 
 	"github.com/olekukonko/tablewriter/pkg/twwidth"
@@ -17,6 +19,9 @@ import (
 	"go.etcd.io/etcd/api/v3/version"
 	"go.etcd.io/etcd/etcdctl/v3/ctlv3"
 	"go.etcd.io/etcd/pkg/v3/cobrautl"
+
+	"pando/internal/cli/localmember"
+	"pando/internal/cluster/ca"
 )
 
 // The client's library for tables begins with a cache of 650 kB, which every server would keep. A
@@ -60,8 +65,31 @@ func Main() int {
 		}
 	}
 	restoreVersion()
+	os.Args = slices.Insert(os.Args, 1, localFlags(os.Args[1:])...)
 	ctlv3.MustStart()
 	return cobrautl.ExitSuccess
+}
+
+// localFlags lead to the member on this machine, if the command names no server. Variables would also
+// reach the programs that `lock` and `watch` run, which may talk to other servers.
+func localFlags(args []string) []string {
+	if end := slices.Index(args, "--"); end >= 0 {
+		args = args[:end]
+	}
+	shortDiscovery := regexp.MustCompile(`^-[^-w]*d`) // what follows -w is its value
+	m, _ := localmember.Find(func(flag string) bool {
+		return slices.ContainsFunc(args, func(arg string) bool {
+			name, _, _ := strings.Cut(arg, "=")
+			return name == "--"+flag || flag == "discovery-srv" && shortDiscovery.MatchString(name)
+		})
+	})
+	if m == nil {
+		return nil
+	}
+	return []string{
+		"--endpoints=" + m.Endpoint, "--cacert=" + m.Dir.CertFile(ca.CAPair),
+		"--cert=" + m.Dir.CertFile(ca.RootPair), "--key=" + m.Dir.KeyFile(ca.RootPair),
+	}
 }
 
 // restoreVersion makes `etcdctl version` print that of the client. Package raft/transport has set

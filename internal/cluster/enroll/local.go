@@ -39,22 +39,10 @@ func FindLocal(dataDirs []string) (*Local, error) {
 	for began := time.Now(); ; time.Sleep(startPause) {
 		patience := launchPatience
 		for _, dataDir := range dataDirs {
-			full, err := filepath.Abs(dataDir)
-			if err != nil {
-				return nil, err
+			if l, err := ReadLocal(dataDir); l != nil || err != nil {
+				return l, err
 			}
-			dir := DirOf(full)
-			s, err := readState(dir)
-			switch {
-			case errors.Is(err, fs.ErrPermission):
-				return nil, fmt.Errorf("%w: run this as the member's user, or as root", err)
-			case errors.Is(err, syscall.ENOTDIR):
-			case err != nil:
-				return nil, err
-			case s.Endpoint != "":
-				return &Local{dir, s.Endpoint}, nil
-			}
-			if _, missing := os.Stat(string(dir)); missing == nil {
+			if _, missing := os.Stat(string(DirOf(dataDir))); missing == nil {
 				patience = startPatience
 			}
 		}
@@ -63,6 +51,24 @@ func FindLocal(dataDirs []string) (*Local, error) {
 				strings.Join(dataDirs, " or "))
 		}
 	}
+}
+
+// ReadLocal returns the member of a data directory, or nil. It does not wait.
+func ReadLocal(dataDir string) (*Local, error) {
+	full, err := filepath.Abs(dataDir)
+	if err != nil {
+		return nil, err
+	}
+	s, err := readState(DirOf(full))
+	switch {
+	case errors.Is(err, fs.ErrPermission):
+		return nil, fmt.Errorf("%w: run this as the member's user, or as root", err)
+	case errors.Is(err, syscall.ENOTDIR):
+		return nil, nil
+	case err != nil || s.Endpoint == "":
+		return nil, err
+	}
+	return &Local{DirOf(full), s.Endpoint}, nil
 }
 
 // NewToken makes a token.
@@ -121,18 +127,27 @@ func (l *Local) call(ctx context.Context, method, path string, request, answer a
 	}
 }
 
-// client returns a client that shows root's certificate, and what its URLs begin with.
-func (l *Local) client() (client *http.Client, base string, err error) {
+// TLS shows root's certificate, and trusts only the cluster's CA.
+func (l *Local) TLS() (*tls.Config, error) {
 	issuer, err := l.Dir.Certificate(ca.CAPair)
 	if err != nil {
-		return nil, "", err
+		return nil, err
 	}
 	root, err := tls.LoadX509KeyPair(l.Dir.CertFile(ca.RootPair), l.Dir.KeyFile(ca.RootPair))
 	if err != nil {
-		return nil, "", err
+		return nil, err
 	}
 	config := &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{root}}
 	config.RootCAs.AddCert(issuer)
+	return config, nil
+}
+
+// client returns a client that shows root's certificate, and what its URLs begin with.
+func (l *Local) client() (client *http.Client, base string, err error) {
+	config, err := l.TLS()
+	if err != nil {
+		return nil, "", err
+	}
 	transport := &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}
 	base = l.Endpoint
 	if file, isFile := strings.CutPrefix(base, "unixs://"); isFile {

@@ -1,0 +1,41 @@
+package ctl
+
+import (
+	"crypto/tls"
+	"fmt"
+	"slices"
+	"sync"
+
+	"pando/internal/cli/localmember"
+	"pando/internal/cluster/enroll"
+)
+
+// localSearch is made once, so that a command stays with one server.
+type localSearch struct {
+	once   sync.Once
+	member *enroll.Local
+}
+
+// localMember returns the member on this machine that the command uses as root, or nil.
+func (s *session) localMember() *enroll.Local {
+	s.local.once.Do(func() {
+		_, global := newGlobals() // `history --user` names nobody to log in as
+		var passedOver string
+		s.local.member, passedOver = localmember.Find(func(flag string) bool {
+			return global.Lookup(flag) != nil && (s.given[flag] || s.given[global.short[flag]])
+		})
+		if passedOver != "" && !s.etcdctl {
+			fmt.Fprintf(s.err, "note: this command goes to the default address. "+
+				"For the member at %s, run eval \"$(pando env)\" first\n", passedOver)
+		}
+	})
+	return s.local.member
+}
+
+// tlsFor keeps the local member's certificates from other endpoints, such as the other side of a diff.
+func (s *session) tlsFor(endpoints []string) (*tls.Config, error) {
+	if m := s.local.member; m != nil && slices.Equal(endpoints, []string{m.Endpoint}) {
+		return m.TLS()
+	}
+	return s.tls()
+}

@@ -1,0 +1,156 @@
+// Package localmember finds the self-managed member on this machine for a client that was given no
+// server, so that the client needs no `pando env`.
+//
+// Such a client has always gone to the default addresses, and scripts rely on that. So a member is
+// chosen only if no other server listens there, and only after it has shown the key that is in its
+// directory. Root's certificate is sent after that check, and other machines are never asked.
+package localmember
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"pando/config"
+	"pando/internal/cluster/ca"
+	"pando/internal/cluster/enroll"
+	"pando/internal/host/netaddr"
+	"pando/urls"
+)
+
+// PackageDataDir is where the package's unit has the data.
+const PackageDataDir = "/var/lib/pando"
+
+// patience bounds the search, in case a server accepts a connection and says nothing.
+const patience = 10 * time.Second
+
+var defaultAddresses = []string{"127.0.0.1:2379", "127.0.0.1:4001"}
+
+// settings are the flags of both clients that name a server or a user. Each has a variable, too.
+var settings = []string{
+	"endpoints", "endpoint", "peers", "discovery-srv", "ca-file", "cacert",
+	"insecure-transport", "insecure-skip-tls-verify",
+	"cert-file", "cert", "key-file", "key", "username", "user", "password", "auth-jwt-token",
+}
+
+// Dirs returns the data directories in which a member may be, by the settings that the server would
+// go by. The arguments are the values of its flags. named says that a setting gives the directory.
+func Dirs(dataDir, name, configFile string) (dirs []string, named bool, err error) {
+	dir, name, err := config.FindDataDir(dataDir, name, configFile)
+	switch {
+	case err != nil:
+		return nil, false, err
+	case dir != "":
+		return []string{dir}, true, nil
+	}
+	dirs = []string{cmp.Or(name, config.HostName()) + ".etcd", PackageDataDir}
+	// A member with --name has another default directory. If it is the only one here, it is meant.
+	here, _ := filepath.Glob(string(enroll.DirOf("*.etcd"))) // the pattern is valid
+	if name == "" && len(here) == 1 && filepath.Dir(here[0]) != dirs[0] {
+		dirs = append(dirs, filepath.Dir(here[0]))
+	}
+	return dirs, false, nil
+}
+
+// Find returns the member that a client uses as root, or nil. given reports whether the client has a
+// flag. An empty flag or variable counts: it comes from a script that meant to name a server.
+// passedOver is the URL of a member that runs here but has to be asked for, or "".
+func Find(given func(flag string) bool) (found *enroll.Local, passedOver string) {
+	if slices.ContainsFunc(settings, given) || slices.ContainsFunc(settings, hasVariable) {
+		return nil, ""
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	dirs, named, _ := Dirs("", "", "") // a server's wrong setting does not stop a client
+	for _, dir := range dirs {
+		m, _ := enroll.ReadLocal(dir)
+		if m == nil {
+			continue
+		}
+		taken := false
+		for _, address := range defaultAddresses {
+			var same bool
+			if taken, same = probe(ctx, m, "tcp", address); same {
+				return &enroll.Local{Dir: m.Dir, Endpoint: "https://" + address}, ""
+			} else if taken {
+				break
+			}
+		}
+		if !runsHere(ctx, m) {
+			continue
+		}
+		// A member on another port has probably left the default one to a server that is down just now.
+		if !taken && (named || strings.HasSuffix(m.Endpoint, ":2379")) {
+			return m, ""
+		}
+		passedOver = m.Endpoint
+	}
+	return nil, passedOver
+}
+
+func hasVariable(flag string) bool {
+	name := strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+	_, etcd := os.LookupEnv("ETCDCTL_" + name)
+	_, own := os.LookupEnv("PANDO_" + name)
+	return etcd || own && slices.Contains(config.ClientVariables, name)
+}
+
+// runsHere reports whether the member answers at its endpoint, and on this machine. A copy of another
+// machine's directory has that machine's endpoint.
+func runsHere(ctx context.Context, m *enroll.Local) (same bool) {
+	if file, isFile := strings.CutPrefix(m.Endpoint, "unixs://"); isFile {
+		_, same = probe(ctx, m, "unix", file)
+		return same
+	}
+	host, port, err := net.SplitHostPort(strings.TrimPrefix(m.Endpoint, "https://"))
+	if err != nil {
+		return false
+	}
+	ips, err := urls.Resolve(ctx, host)
+	if err == nil && !slices.ContainsFunc(ips, isElsewhere) {
+		_, same = probe(ctx, m, "tcp", net.JoinHostPort(ips[0], port))
+	}
+	return same
+}
+
+func isElsewhere(ip string) bool {
+	machine, _ := netaddr.Read()
+	for _, a := range machine {
+		if a.Host() == ip {
+			return false
+		}
+	}
+	return !net.ParseIP(ip).IsLoopback()
+}
+
+// probe reports whether something listens at an address, and whether it is the member.
+func probe(ctx context.Context, m *enroll.Local, network, address string) (listens, same bool) {
+	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	if err != nil {
+		return false, false
+	}
+	defer conn.Close()
+	own, missing := m.Dir.Certificate(ca.ServerPair)
+	c, err := m.TLS()
+	if missing != nil || err != nil {
+		return true, false
+	}
+	c.ServerName = "localhost" // which every member's certificate names
+	c.VerifyConnection = func(s tls.ConnectionState) error {
+		if !bytes.Equal(s.PeerCertificates[0].RawSubjectPublicKeyInfo, own.RawSubjectPublicKeyInfo) {
+			return errors.New("another member answers")
+		}
+		return nil
+	}
+	secure := tls.Client(conn, c)
+	defer secure.Close()
+	return true, secure.HandshakeContext(ctx) == nil
+}
