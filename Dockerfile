@@ -2,6 +2,7 @@
 #
 #   docker build -t pando .
 #   docker run -p 2379:2379 -v pando-data:/data pando
+#   docker exec CONTAINER pando set /greeting hello
 #
 # Flags, PANDO_ and ETCD_ variables and a configuration file all outrank the defaults below.
 # `make image` gives the version of Go and the commit, so that the binary is the release's, byte for byte.
@@ -13,9 +14,11 @@ RUN go mod download
 COPY . .
 ARG COMMIT
 RUN make build OUT=/out/pando COMMIT="${COMMIT}" && mkdir /out/data && chown 65532:65532 /out/data && chmod 700 /out/data
+RUN mkdir /out/bin && ln -s /pando /out/bin/pando && ln -s /pando /out/bin/etcdctl
 
 FROM scratch
 COPY --from=build /out/pando /pando
+COPY --from=build /out/bin /usr/local/bin
 COPY --from=build --chown=65532:65532 /out/data /data
 # For --discovery https://...; the time zones that TZ names are in the binary.
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/

@@ -36,8 +36,9 @@ PRODUCT  = $(shell go list ./... | grep -v '^pando/test/')
 folders  = $(sort $(dir $1))
 
 # No list names the suites: `make test` runs the tests without a build tag, test-long those with the tag long.
-# Two of the latter have targets of their own, because one only compiles and the other cannot skip by itself.
-LONG_FILES = $(filter-out ./test/program/packages/% ./test/clients/%,$(shell grep -l '^//go:build long' $(GO_FILES)))
+# Some of the latter have targets of their own: they only compile, cannot skip by themselves, or run containers for minutes.
+APART      = ./test/program/packages/% ./test/clients/% ./test/program/image/%
+LONG_FILES = $(filter-out $(APART),$(shell grep -l '^//go:build long' $(GO_FILES)))
 LONG_TESTS = $(shell grep -h -o -E '^func (Test|Fuzz|Example)\w*' $(LONG_FILES) | cut -c6- | paste -s -d '|')
 
 # `go test` that says SKIP for what did not run. The timeout only ends a test that hangs.
@@ -123,6 +124,13 @@ test-simulation: ## 1,000 seeds of raft's simulation, from PANDO_SIMULATION_SEED
 .PHONY: test-clients
 test-clients: ## programs with real client libraries
 	@test/harness/install/with.sh "tests with real clients" $(LONG) ./test/clients/...
+
+# A suite that still lacks something after the installation says so itself.
+PODMAN = podman runc netavark aardvark-dns iptables iproute2 curl
+.PHONY: test-image
+test-image: ## the Dockerfile and docker-compose.yml, with podman; needs root, and is not part of test-all
+	-@test/harness/install/packages.sh $(PODMAN) docker-compose
+	@$(LONG) ./test/program/image
 
 .PHONY: conformance conformance-etcd34
 conformance: ## the recorded cases against Pando

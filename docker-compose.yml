@@ -1,19 +1,25 @@
 # A cluster of three containers, without TLS or passwords:
 #
 #   docker compose up --build
+#   docker compose exec node1 pando set /greeting hello
+#
+# The members advertise names that only the containers know, so etcd's own v2 client on the host needs --no-sync.
 #
 # Or one with TLS, authentication and backups, which makes its own certificates (docs/install.md):
 #
 #   docker compose up --build --detach --wait first
-#   PANDO_JOIN=$(docker compose exec -T first /pando token) docker compose up --build --detach second third
+#   PANDO_JOIN=$(docker compose exec -T first pando token) docker compose up --build --detach second third
+#   docker compose --profile secure down    # without the profile these three go on running
 x-member: &member
   build: .
+  restart: unless-stopped
   environment: &cluster
     PANDO_INITIAL_CLUSTER: node1=http://node1:2380,node2=http://node2:2380,node3=http://node3:2380
     PANDO_LISTEN_PEER_URLS: http://0.0.0.0:2380
 
 x-secure-member: &secure-member
   build: .
+  restart: unless-stopped
   profiles: [secure] # started only by name
   environment: &secure
     PANDO_LISTEN_CLIENT_URLS: https://0.0.0.0:2379

@@ -24,8 +24,8 @@ var mayImport = map[string][]string{
 	"client": {"internal/cluster/identity", "internal/host/wait", "urls"},
 	"command": {
 		"auth", "bench", "config", "ctl", "etcdversion", "fsys", "internal/cli/etcdctl3",
-		"internal/cluster/ca", "internal/cluster/enroll", "internal/host/wait", "process", "raft",
-		"server",
+		"internal/cli/localmember", "internal/cluster/ca", "internal/cluster/enroll",
+		"internal/host/wait", "process", "raft", "server",
 	},
 	"config": {
 		"etcdversion", "internal/host/datadir", "internal/host/duration", "internal/host/netaddr",
@@ -33,9 +33,10 @@ var mayImport = map[string][]string{
 	},
 	"ctl": {
 		"backup", "client", "config", "internal/cli/keyfile", "internal/cli/keyspace",
-		"internal/cli/migrate", "internal/cli/undo", "internal/cli/v3conn", "internal/cli/v3file",
-		"internal/cluster/identity", "internal/history/audit", "internal/host/datadir",
-		"internal/host/duration", "internal/host/wait",
+		"internal/cli/localmember", "internal/cli/migrate", "internal/cli/undo", "internal/cli/v3conn",
+		"internal/cli/v3file", "internal/cluster/enroll", "internal/cluster/identity",
+		"internal/history/audit", "internal/host/datadir", "internal/host/duration",
+		"internal/host/wait",
 	},
 	"discovery":    {"client", "config", "internal/host/wait", "urls"},
 	"docs":         {},
@@ -54,9 +55,12 @@ var mayImport = map[string][]string{
 		"internal/member/outcome", "internal/ports/framing", "jsonstring", "peerstats", "share",
 		"slowlog", "store", "urls",
 	},
-	"internal/cli/etcdctl3": {"backup"},
+	"internal/cli/etcdctl3": {"backup", "internal/cli/localmember", "internal/cluster/ca"},
 	"internal/cli/keyfile":  {"internal/host/duration"},
 	"internal/cli/keyspace": {"client", "internal/cli/v3conn", "internal/host/wait", "store"},
+	"internal/cli/localmember": {
+		"config", "internal/cluster/ca", "internal/cluster/enroll", "internal/host/netaddr", "urls",
+	},
 	"internal/cli/migrate": {
 		"client", "config", "internal/cli/v3conn", "internal/cluster/etcd3",
 		"internal/cluster/identity",
