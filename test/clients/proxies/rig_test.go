@@ -1,0 +1,152 @@
+//go:build long
+
+package proxies
+
+import (
+	"bufio"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"pando/test/harness/managed"
+	"pando/test/harness/need"
+	"pando/test/harness/netns"
+	"pando/test/harness/server"
+)
+
+func TestMain(m *testing.M) { os.Exit(netns.Run(m)) }
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+const balancer = "10.0.0.100:2379"
+
+// network gives this machine the addresses of the page, for a test that needs some programs.
+func network(t *testing.T, programs ...string) {
+	need.Test(t, need.Root(), need.Program(append(programs, "ip")...))
+	for _, last := range []string{"1", "2", "3", "100"} {
+		check(t, exec.Command("ip", "address", "replace", "10.0.0."+last+"/32", "dev", "lo").Run())
+	}
+}
+
+// member returns the options of the member at 10.0.0.n.
+func member(n int, bootstrap ...string) server.Options {
+	host := fmt.Sprint("10.0.0.", n)
+	return server.Options{Name: fmt.Sprint("m", n), Client: host + ":2379", Peer: host + ":2380", Bootstrap: bootstrap,
+		Args: []string{"--listen-metrics-urls", "http://" + host + ":2381"}}
+}
+
+// fromPage returns the first block of code below a heading.
+func fromPage(t *testing.T, heading string) string {
+	page, err := os.ReadFile("../../../docs/proxy.md")
+	check(t, err)
+	block := regexp.MustCompile("(?s)\n### " + heading + "\n.*?```\\w+\n(.*?)```").FindSubmatch(page)
+	if block == nil {
+		t.Fatalf("the page has no configuration below %q", heading)
+	}
+	return string(block[1])
+}
+
+// run starts a proxy, and waits until it listens at an address.
+func run(t *testing.T, program, configuration, address string) {
+	dir := t.TempDir()
+	file := filepath.Join(dir, "configuration")
+	cmd := exec.Command(program, map[string][]string{
+		"nginx":   {"-p", dir, "-e", "stderr", "-c", file},
+		"haproxy": {"-db", "-n", "100", "-f", file},
+		"caddy":   {"run", "--adapter", "caddyfile", "--config", file},
+	}[program]...)
+	if program == "nginx" {
+		for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
+			configuration += kind + "_temp_path " + kind + ";\n"
+		}
+		configuration = "daemon off; master_process off; pid pid; events {} http { access_log off;\n" + configuration + "}"
+	}
+	check(t, os.WriteFile(file, []byte(configuration), 0o600))
+	cmd.Env = []string{"HOME=" + dir}
+	p := server.LaunchCommand(t, program, cmd)
+	server.Until(t, program+" listens", func() bool {
+		if !p.Running() {
+			t.Fatal(program, "has ended")
+		}
+		c, err := net.Dial("tcp", address)
+		return err == nil && c.Close() == nil
+	})
+}
+
+// site is where a client sends its requests.
+type site struct {
+	t   *testing.T
+	url string
+	tls *tls.Config
+}
+
+// want sends a request such as "PUT /path body", with names and values of headers. It checks the
+// status, and returns the body.
+func (s site) want(status int, request string, headers ...string) *bufio.Reader {
+	s.t.Helper()
+	words := append(strings.SplitN(request, " ", 3), "")
+	r, err := http.NewRequestWithContext(s.t.Context(), words[0], s.url+words[1], strings.NewReader(words[2]))
+	check(s.t, err)
+	for pair := range slices.Chunk(headers, 2) {
+		r.Header.Set(pair[0], pair[1])
+	}
+	r.Host = r.Header.Get("Host")
+	resp, err := managed.HTTP(s.t, s.tls).Do(r)
+	check(s.t, err)
+	if resp.StatusCode != status {
+		text, _ := io.ReadAll(resp.Body)
+		s.t.Fatalf("%.80s %q: %s, want %d: %.200s", request, headers, resp.Status, status, text)
+	}
+	return bufio.NewReader(resp.Body)
+}
+
+// awaitLine reads up to a line that has a text.
+func awaitLine(t *testing.T, from *bufio.Reader, text string) {
+	t.Helper()
+	for line := ""; !strings.Contains(line, text); {
+		var err error
+		line, err = from.ReadString('\n')
+		check(t, err)
+	}
+}
+
+// These are about the v3 key /app/k.
+const (
+	createWatch = `{"create_request":{"key":"L2FwcC9r"}}`
+	putV3       = `POST /v3/kv/put {"key":"L2FwcC9r","value":"news"}`
+)
+
+// streams checks that a small event arrives on each kind of stream.
+func (s site) streams() {
+	const watch = "GET /v2/keys/app/q?wait=true&recursive=true"
+	all := []*bufio.Reader{
+		s.want(200, watch+"&stream=true"), s.want(200, watch+"&stream=true&heartbeat=3600"),
+		s.want(200, watch, "Accept", "text/event-stream"), s.want(200, "POST /v3/watch "+createWatch),
+	}
+	s.want(201, "POST /v2/keys/app/q value=news")
+	s.want(200, putV3)
+	for _, stream := range all {
+		awaitLine(s.t, stream, "news")
+	}
+}
+
+// page checks that the web page may write, and that other sites may not.
+func (s site) page() {
+	s.want(200, "GET /ui/")
+	s.want(200, putV3, "Origin", s.url, "X-Forwarded-Host", strings.TrimPrefix(s.url, "http://"))
+	s.want(403, putV3, "Origin", "http://other.example")
+}
