@@ -62,6 +62,9 @@ type Config struct {
 	// may call it, and it must not wait.
 	Barred func(member uint64) bool
 
+	// Cautious has a member doubt its own log after a start (see rollback.go).
+	Cautious bool
+
 	// Voting is optional. With it a leader chooses the voters by the policy that it returns, and the
 	// other members stay learners (see selection.go). Any goroutine may call it, and it must not wait.
 	Voting func() voters.Policy

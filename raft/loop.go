@@ -26,6 +26,7 @@ type loop struct {
 	clock      *clock         // when a tick is due
 	timers     timers         // of the loop's own goroutine
 	startup    startup        // until Ready
+	caution    *caution       // nil unless the log may have been rolled back
 	liveness   liveness       // which members answer
 	leadership leadership     // of this member
 	failover   failover       // when the connection to the leader broke
@@ -52,8 +53,12 @@ func newLoop(n *Node, rn *etcdraft.RawNode, st *opened) *loop {
 	}
 	process := n.cfg.env.random()
 	n.fence.Store(st.Snapshot.Meta.Index)
+	var doubts *caution
+	if n.cfg.Cautious && last > 0 {
+		doubts = &caution{ends: map[uint64]logEnd{}}
+	}
 	return &loop{
-		n: n, rn: rn, storage: st.storage,
+		n: n, rn: rn, storage: st.storage, caution: doubts,
 		term: st.State.Term, conf: st.Members,
 		applied: st.Snapshot.Meta.Index, appliedTerm: st.Snapshot.Meta.Term,
 		startup: startup{

@@ -2,8 +2,6 @@ package raft
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -26,12 +24,6 @@ func (noTransport) Send([]*raftpb.Message) {}
 
 // maxInbox bounds the messages that wait for the loop (a count).
 const maxInbox = 256
-
-// ErrLogTooShort stops a member that a leader knows to have held more than it
-// holds: its disk was wiped or exchanged under its old identity. Letting it vote
-// could lose acknowledged writes.
-var ErrLogTooShort = errors.New("this member's log is shorter than what it has acknowledged to the cluster before: its disk was emptied or exchanged, or a copy of it has run elsewhere. " +
-	"Start that copy, if there is one. Remove the member from the cluster otherwise, move its data directory aside, and add it again or let it --join")
 
 // Process takes a message from another member. It waits until there is room in the inbox or ctx
 // ends, and with a snapshot inside the message until that is installed. The caller has checked that
@@ -69,14 +61,6 @@ func (l *loop) receive(m *raftpb.Message) {
 	}
 }
 
-// failIfTooShort waits for the end of the replay: the caller needs the members in the log to look
-// for the cause. Until then the member takes no message.
-func (l *loop) failIfTooShort() {
-	if l.startup.tooShort != nil && l.startup.replayed {
-		l.n.fail(l.startup.tooShort)
-	}
-}
-
 func (l *loop) step(m *raftpb.Message) {
 	if l.startup.tooShort != nil {
 		return
@@ -109,15 +93,8 @@ func (l *loop) step(m *raftpb.Message) {
 		if l.toDisk.noSpace != nil {
 			return // a leader that cannot write would only give it back
 		}
-	case raftpb.MsgHeartbeat:
-		// The library panics on a commit index beyond the log.
-		if last, err := l.storage.LastIndex(); err == nil && m.GetCommit() > last && m.GetTerm() >= l.term {
-			l.startup.tooShort = fmt.Errorf("%w (the leader knows of entry %d, the last one here is %d)", ErrLogTooShort, m.GetCommit(), last)
-			l.failIfTooShort()
-			return
-		}
 	}
-	if l.ignoresCandidate(m) {
+	if !l.guardAgainstRollback(m) || l.ignoresCandidate(m) {
 		return
 	}
 	if err := l.stepUnlessQuarantined(m); err != nil {

@@ -78,6 +78,7 @@ func (l *loop) tick() {
 	l.endLate()
 	l.stayInTouch()
 	l.missLeader()
+	l.askForLogEnds()
 	l.feedDiskNow()
 	l.resend()
 	l.promoteLearner()

@@ -1,0 +1,136 @@
+package raft
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"go.etcd.io/raft/v3/raftpb"
+)
+
+// A disk that was rolled back has a whole log which lacks entries that its member has acknowledged.
+// Nothing on it shows that. The leader that has counted those entries gives it away with its next
+// heartbeat. If that leader has been restarted too, the member's vote could elect one without them.
+//
+// So with Config.Cautious, a member that starts asks the voters where their logs end. Until it has
+// caught up with a leader, it helps to elect only the longest log. It waits for that no longer than a
+// few election timeouts, because a quorum has to be enough.
+//
+// The question is a MsgHeartbeatResp with the end of the sender's log, and the answer is the same with
+// Reject. Other programs take both for what their type says.
+
+// ErrLogTooShort stops a member that a leader knows to have held more than it
+// holds: its disk was wiped or exchanged under its old identity. Letting it vote
+// could lose acknowledged writes.
+var ErrLogTooShort = errors.New("this member's log is shorter than what it has acknowledged to the cluster before: its disk was emptied or exchanged, or a copy of it has run elsewhere. " +
+	"Start that copy, if there is one. Remove the member from the cluster otherwise, move its data directory aside, and add it again or let it --join")
+
+// checkHeartbeat reports whether the log has what a heartbeat says that it has: its commit index is
+// one that this member has acknowledged in that term. The library would panic, or commit other entries.
+func (l *loop) checkHeartbeat(m *raftpb.Message) bool {
+	if m.GetTerm() < l.term {
+		return true
+	}
+	last := l.logEnd().index
+	if m.GetCommit() > last || m.GetTerm() > l.term && m.GetCommit() > l.rn.BasicStatus().GetCommit() {
+		l.startup.tooShort = fmt.Errorf("%w (the leader knows of entry %d, the last one here is %d)", ErrLogTooShort, m.GetCommit(), last)
+		l.failIfTooShort()
+		return false
+	}
+	if l.appliedTerm == m.GetTerm() {
+		l.caution = nil
+	}
+	return true
+}
+
+// failIfTooShort waits for the end of the replay: the caller needs the members in the log to look
+// for the cause. Until then the member takes no message.
+func (l *loop) failIfTooShort() {
+	if l.startup.tooShort != nil && l.startup.replayed {
+		l.n.fail(l.startup.tooShort)
+	}
+}
+
+// How many election timeouts a cautious member waits for a silent voter, and for the campaign of
+// one with a longer log.
+const silentPatience, longerPatience = 2, 6
+
+// logEnd is the last entry of a log.
+type logEnd struct{ term, index uint64 }
+
+func endIn(m *raftpb.Message) logEnd { return logEnd{m.GetLogTerm(), m.GetIndex()} }
+
+func (l *loop) logEnd() (end logEnd) {
+	end.index, _ = l.storage.LastIndex() // a storage in memory never fails
+	end.term, _ = l.storage.Term(end.index)
+	return end
+}
+
+// caution is what a cautious member knows of the other logs.
+type caution struct {
+	ends  map[uint64]logEnd
+	ticks uint64 // since the first answer
+}
+
+// allows reports whether a candidate with that log may be elected. A nil caution allows all.
+func (c *caution) allows(candidate logEnd, voters []uint64, v *liveness) bool {
+	return c == nil || !slices.ContainsFunc(voters, func(id uint64) bool {
+		end, known := c.ends[id]
+		longer := cmp.Or(cmp.Compare(end.term, candidate.term), cmp.Compare(end.index, candidate.index)) > 0
+		return longer || !known && id != v.self && c.ticks < silentPatience*v.timeout
+	})
+}
+
+// askForLogEnds is called by each tick.
+func (l *loop) askForLogEnds() {
+	c := l.caution
+	if c == nil || l.replaying() {
+		return
+	}
+	if len(l.liveness.heard) > 0 {
+		c.ticks++
+	}
+	if l.leading || c.ticks > longerPatience*l.liveness.timeout {
+		l.caution = nil
+		return
+	}
+	for _, id := range l.conf.GetVoters() {
+		if _, known := c.ends[id]; !known && id != l.n.meta.NodeID && l.compat.isPando(id) {
+			l.tellLogEnd(id, false)
+		}
+	}
+}
+
+func (l *loop) tellLogEnd(to uint64, answers bool) {
+	end := l.logEnd()
+	l.outbox.add(&raftpb.Message{
+		Type: raftpb.MsgHeartbeatResp.Enum(), From: &l.n.meta.NodeID, To: &to, Term: new(l.term),
+		LogTerm: &end.term, Index: &end.index, Reject: &answers,
+	})
+}
+
+// guardAgainstRollback reports whether the library may see a message.
+func (l *loop) guardAgainstRollback(m *raftpb.Message) bool {
+	switch m.GetType() {
+	case raftpb.MsgHeartbeat:
+		return l.checkHeartbeat(m)
+	case raftpb.MsgHeartbeatResp:
+		if m.GetLogTerm() == 0 {
+			return true
+		}
+		if l.caution != nil {
+			l.caution.ends[m.GetFrom()] = endIn(m)
+		}
+		if !m.GetReject() && l.logEnd().term > 0 {
+			l.tellLogEnd(m.GetFrom(), true)
+		}
+		return false
+	case raftpb.MsgVote, raftpb.MsgPreVote:
+		handedOver := len(m.GetContext()) > 0 // by a leader, which has sent all its entries
+		return handedOver || l.caution.allows(endIn(m), l.conf.GetVoters(), &l.liveness)
+	case raftpb.MsgPreVoteResp:
+		return m.GetReject() || l.caution.allows(l.logEnd(), l.conf.GetVoters(), &l.liveness)
+	}
+	return true
+}
