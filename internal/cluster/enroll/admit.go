@@ -12,8 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"go.uber.org/zap"
-
 	"pando/config"
 	"pando/internal/host/netaddr"
 	"pando/internal/member/changes"
@@ -79,23 +77,29 @@ func (s *Service) addMember(ctx context.Context, a application, from string) (*P
 	if err != nil {
 		return nil, err
 	}
+	id := config.MemberID(a.PeerURLs, rand.Text())
+	place := &Place{ClusterID: s.o.Member.ClusterID(), MemberID: id}
+	r := changes.Replacement{New: id, PeerURLs: a.PeerURLs, Vacated: func() error {
+		_, index := read[claim](v, claimTable, a.key())
+		return s.write(ctx, claimTable, a.key(), claim{id, a.PeerURLs, time.Now().UTC()}, index)
+	}}
+	var where []string
 	for _, m := range replaced {
-		if err := s.removePredecessor(ctx, m, a); err != nil {
-			return nil, err
+		r.Old, where = append(r.Old, m.ID), append(where, fmt.Sprintf("member %x at %s", m.ID, strings.Join(m.PeerURLs, ",")))
+		if m.Started() {
+			place.Replaces = m.ID
 		}
 	}
-	id := config.MemberID(a.PeerURLs, rand.Text())
-	_, index := read[claim](v, claimTable, a.key())
-	if err := s.write(ctx, claimTable, a.key(), claim{id, a.PeerURLs, time.Now().UTC()}, index); err != nil {
-		return nil, err
-	}
-	if err := s.o.Member.AddWithID(ctx, id, a.PeerURLs); errors.Is(err, changes.ErrTooManyMembers) {
+	switch err := s.o.Member.Replace(ctx, r); {
+	case errors.Is(err, changes.ErrMemberAnswers):
+		return nil, refuse(http.StatusConflict, "the name %q or its address is in use: %s is running and answers. "+
+			"Give this machine another --name, or stop that member to replace it", a.Name, strings.Join(where, " or "))
+	case errors.Is(err, changes.ErrTooManyMembers):
 		return nil, refuse(http.StatusConflict, "%v", err)
-	} else if err != nil {
+	case err != nil:
 		return nil, err
 	}
 	s.forgetClaims(ctx)
-	place := &Place{ClusterID: s.o.Member.ClusterID(), MemberID: id}
 	for _, m := range s.o.Member.View().Members() {
 		if m.ID != id {
 			place.Others = append(place.Others, Peer{m.ID, m.PeerURLs})
@@ -130,18 +134,6 @@ func predecessors(v *store.View, a application, now time.Time) (found []store.Me
 		}
 	}
 	return found, nil
-}
-
-func (s *Service) removePredecessor(ctx context.Context, m store.Member, a application) error {
-	err := s.o.Member.RemoveIfSilent(ctx, m.ID)
-	if errors.Is(err, changes.ErrMemberAnswers) {
-		return refuse(http.StatusConflict, "the name %q or its address is in use: member %x at %s is running and answers. "+
-			"Give this machine another --name, or stop that member to replace it", a.Name, m.ID, strings.Join(m.PeerURLs, ","))
-	}
-	if err == nil {
-		s.log.Warn("removed a silent member, whose place a new one takes", zap.String("name", a.Name), zap.String("id", fmt.Sprintf("%x", m.ID)))
-	}
-	return err
 }
 
 // forgetClaims removes the claims of members that are gone. What fails is left to the next call.

@@ -92,6 +92,19 @@ func (id *Identity) Resume() error {
 	return nil
 }
 
+// TokenURLs returns the members that the token of --join names. foreign says that it is for another
+// cluster than the member's certificates.
+func (id *Identity) TokenURLs() (urls []string, foreign bool) {
+	t, err := ReadToken(id.start.Config.Enrollment.Join)
+	if err != nil {
+		return nil, false
+	}
+	if issuer, err := id.Dir.Certificate(ca.CAPair); err != nil || t.CA != ca.FingerprintOf(issuer) {
+		return nil, true
+	}
+	return t.urls(), false
+}
+
 // Found prepares the first member of a cluster. A CA that is there already is kept.
 func (id *Identity) Found() error {
 	id.state = state{}

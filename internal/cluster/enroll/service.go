@@ -19,6 +19,7 @@ import (
 	"pando/internal/cluster/peer"
 	"pando/internal/guard/access"
 	"pando/internal/history/audit"
+	"pando/internal/member/changes"
 	"pando/store"
 )
 
@@ -34,8 +35,8 @@ type Member interface {
 	RequestTimeout() time.Duration
 	// Guarded is closed when the log has been replayed.
 	Guarded() <-chan struct{}
-	// AddWithID and RemoveIfSilent are those of package changes.
-	AddWithID(ctx context.Context, id uint64, peerURLs []string) error
+	// Replace and RemoveIfSilent are those of package changes.
+	Replace(ctx context.Context, r changes.Replacement) error
 	RemoveIfSilent(ctx context.Context, id uint64) error
 }
 

@@ -34,6 +34,8 @@ type Place struct {
 	ClusterID uint64 `json:"clusterID"`
 	MemberID  uint64 `json:"memberID"`
 	Others    []Peer `json:"others"`
+	// Replaces is the member of the same name that has lost its disk, or 0.
+	Replaces uint64 `json:"replaces,omitempty"`
 }
 
 // Peer is another member.

@@ -53,12 +53,7 @@ func New(m *member.Member, peers peer.Network, etcd3 Etcd3) *Changes {
 // AddMember adds a member, which votes as soon as it has caught up.
 func (cs *Changes) AddMember(ctx context.Context, peerURLs []string) (store.Member, error) {
 	m := store.Member{ID: cs.newID(peerURLs), PeerURLs: peerURLs}
-	return m, cs.AddWithID(ctx, m.ID, peerURLs)
-}
-
-// AddWithID is AddMember for a caller that has chosen the ID.
-func (cs *Changes) AddWithID(ctx context.Context, id uint64, peerURLs []string) error {
-	return cs.carryOut(ctx, change{Method: http.MethodPost, ID: id, PeerURLs: peerURLs})
+	return m, cs.carryOut(ctx, change{Method: http.MethodPost, ID: m.ID, PeerURLs: peerURLs})
 }
 
 // AddStandby adds a learner that stays one until Promote.
@@ -94,7 +89,38 @@ func (cs *Changes) RemoveMember(ctx context.Context, id uint64) error {
 	return cs.carryOut(ctx, change{Method: http.MethodDelete, ID: id})
 }
 
-// RemoveIfSilent removes a member of a self-managed cluster, or returns ErrMemberAnswers. One that is
+// Replacement gives the place of members that have lost their data to a new ID.
+type Replacement struct {
+	Old      []uint64
+	New      uint64
+	PeerURLs []string
+	Standby  bool
+	// Vacated is optional. It is called between the removals and the addition.
+	Vacated func() error
+}
+
+// Replace removes the old members if they are silent, and adds the new one as a learner. Each step
+// is an entry of its own, and a repeated call skips what is done.
+func (cs *Changes) Replace(ctx context.Context, r Replacement) error {
+	for _, id := range r.Old {
+		if err := cs.RemoveIfSilent(ctx, id); err != nil {
+			return err
+		}
+		cs.m.Log.Warn("removed a silent member, whose place a new one takes",
+			zap.String("id", raft.FormatID(id)), zap.String("new-id", raft.FormatID(r.New)))
+	}
+	if r.Vacated != nil {
+		if err := r.Vacated(); err != nil {
+			return err
+		}
+	}
+	if _, added := cs.m.View().Member(r.New); added {
+		return nil
+	}
+	return cs.carryOut(ctx, change{Method: http.MethodPost, ID: r.New, PeerURLs: r.PeerURLs, Standby: r.Standby})
+}
+
+// RemoveIfSilent removes a member, or returns ErrMemberAnswers. One that is
 // gone already counts as removed.
 func (cs *Changes) RemoveIfSilent(ctx context.Context, id uint64) error {
 	switch err := cs.carryOut(ctx, change{Method: http.MethodDelete, ID: id, IfSilent: true}); {

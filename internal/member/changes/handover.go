@@ -30,7 +30,7 @@ type change struct {
 	PeerURLs []string `json:"peerURLs,omitempty"`
 	AsOf     uint64   `json:"asOf,omitempty"`     // see access.Admission.At
 	Standby  bool     `json:"standby,omitempty"`  // of a POST; a leader of version 1.0 ignores it
-	IfSilent bool     `json:"ifSilent,omitempty"` // of a DELETE in a self-managed cluster: see ErrMemberAnswers
+	IfSilent bool     `json:"ifSilent,omitempty"` // of a DELETE: see ErrMemberAnswers
 	token    string   // of a promotion: see Etcd3
 }
 

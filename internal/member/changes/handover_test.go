@@ -25,11 +25,11 @@ func pair(t *testing.T) (*inprocess.Member, *Changes) {
 func TestFollowerHandsOver(t *testing.T) {
 	leader, cs := pair(t)
 	ctx := t.Context()
-	inprocess.Must(t, cs.AddWithID(ctx, 3, inprocess.URLs(3)))
+	inprocess.Must(t, cs.carryOut(ctx, change{Method: http.MethodPost, ID: 3, PeerURLs: inprocess.URLs(3)}))
 	if !leader.IsLearner(3) {
 		t.Error("the leader lacks the new member")
 	}
-	inprocess.Refused(t, cs.AddWithID(ctx, 3, inprocess.URLs(4)), outcome.IDExists, "ID exists")
+	inprocess.Refused(t, cs.carryOut(ctx, change{Method: http.MethodPost, ID: 3, PeerURLs: inprocess.URLs(4)}), outcome.IDExists, "ID exists")
 	inprocess.Refused(t, cs.UpdateMember(ctx, 3, inprocess.URLs(1)), outcome.PeerURLExists, "peerURL exists")
 	inprocess.Refused(t, cs.RemoveMember(ctx, 1), outcome.LastMember, "the last member")
 	inprocess.Must(t, cs.RemoveMember(ctx, 3))
@@ -48,7 +48,7 @@ func TestLostAnswer(t *testing.T) {
 		}
 		return http.StatusServiceUnavailable, nil
 	})
-	inprocess.Must(t, cs.AddWithID(t.Context(), 3, inprocess.URLs(3)))
+	inprocess.Must(t, cs.carryOut(t.Context(), change{Method: http.MethodPost, ID: 3, PeerURLs: inprocess.URLs(3)}))
 	inprocess.Must(t, cs.RemoveMember(t.Context(), 3))
 	const add, remove = `{"method":"POST","id":3,"peerURLs":["https://m3.invalid:2380"]}`, `{"method":"DELETE","id":3}`
 	if !slices.Equal(asked, []string{add, add, remove, remove}) {
