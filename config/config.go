@@ -60,6 +60,7 @@ type Config struct {
 
 	Enrollment Enrollment
 	Voting     Voting
+	Repair     bool // a damaged or emptied member replaces itself
 
 	InitialCluster  []Member // by name; no name twice. For an empty data directory only, see CheckBootstrap
 	JoinExisting    bool     // --initial-cluster-state existing
@@ -223,6 +224,9 @@ func (f *flags) chooseDefaults() error {
 	f.dropPlainURLs()
 	if err := f.enroll(); err != nil {
 		return err
+	}
+	if !f.given("repair") {
+		f.cfg.Repair = f.cfg.SelfManaged()
 	}
 	return f.packagedURLs()
 }

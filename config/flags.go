@@ -144,6 +144,7 @@ func (f *flags) memberFlags(s *flag.FlagSet) {
 }
 
 func (f *flags) clusterFlags(s *flag.FlagSet) {
+	s.BoolVar(&f.cfg.Repair, "repair", false, "Replace this member's data with the cluster's if it is damaged or lost. On with --init and --join.")
 	f.advertiseClient = mustURLs(defaultClientURLs)
 	f.advertiseClient.files = true
 	s.Var(&f.advertiseClient, "advertise-client-urls", "`URLs` under which clients reach this member. Default: those of --listen-client-urls.")

@@ -41,6 +41,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has no recent backup. Its log says why: look for 'scheduled backup'."
+      # The second half is for a member that comes back as a new instance, as a pod does.
+      - alert: PandoMemberRepaired
+        expr: increase(pando_repairs_total{job="pando"}[1h]) > 0 or (pando_repairs_total{job="pando"} > 0 unless pando_repairs_total{job="pando"} offset 1h)
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has replaced its data with the cluster's ({{ $labels.cause }}). Check its disk and memory."
       # With the default --cert-lifetime a member renews its own certificates 60 days before they expire.
       - alert: PandoCertificateExpires
         expr: pando_certificate_expiration_timestamp_seconds{job="pando"} - time() < 14 * 86400

@@ -83,6 +83,20 @@ func (v *liveness) checkQuorum(voters []uint64) error {
 	return &UnsafeError{Voters: len(voters), Silent: silent}
 }
 
+// Answering lists this member, and those that it has heard within one election timeout. Only a
+// leader hears all.
+func (n *Node) Answering(ctx context.Context) ([]uint64, error) {
+	ids := make(chan []uint64, 1)
+	if err := n.onLoop(ctx, func(l *loop) { ids <- l.answering() }); err != nil {
+		return nil, err
+	}
+	return <-ids, nil
+}
+
+func (l *loop) answering() []uint64 {
+	return slices.DeleteFunc(slices.Concat(l.conf.GetVoters(), l.conf.GetLearners()), l.liveness.silent)
+}
+
 // stayInTouch notes whether this leader has heard a quorum within one election timeout. A new
 // leader gets that long to hear from everybody. Each tick calls it.
 func (l *loop) stayInTouch() {

@@ -19,6 +19,7 @@ import (
 	"pando/internal/cluster/enroll"
 	"pando/internal/cluster/etcd3"
 	"pando/internal/cluster/peer"
+	"pando/internal/cluster/repair"
 	"pando/internal/cluster/rollcall"
 	"pando/internal/cluster/status"
 	"pando/internal/guard/access"
@@ -78,6 +79,7 @@ type parts struct {
 	migration  *etcd3.Migration
 	history    *audit.Cluster
 	status     *status.Reporter
+	repairs    repair.Patient
 }
 
 // core is a member that can also change the membership.
@@ -183,6 +185,7 @@ func (p *parts) openLog() error {
 	engine := p.begin.Hooks(p.life, others, p.member.Store)
 	engine.Transport, engine.Snapshots, engine.Retire = p.links, p.links, p.past.Retire
 	engine.Barred = func(id uint64) bool { return p.links.Defers(id) || p.checker.Quarantined(id) }
+	engine.Cautious = p.cfg.Repair
 	engine.Logger = p.options.Logger.Named(logEngine)
 	if err := p.member.Start(state, engine); err != nil {
 		return err
@@ -191,7 +194,7 @@ func (p *parts) openLog() error {
 		p.checker.Close() // it may hold a view of the database
 		p.check(p.member.Close())
 	})
-	return p.begin.Begun(p.ports)
+	return p.begin.Begun(p.member.Node, p.ports)
 }
 
 // connect starts the transport. It is the last step that can fail.
@@ -271,6 +274,7 @@ func (p *parts) buildFeatures() {
 		p.run(identity.KeepRenewing)
 	}
 
+	p.buildRepairs()
 	var backups *autobackup.Schedule
 	if b := cfg.Backups; b.Dir != "" {
 		backups = autobackup.New(autobackup.Options{
@@ -285,13 +289,27 @@ func (p *parts) buildFeatures() {
 	})
 }
 
+// buildRepairs lets other members be repaired and, with --repair, this one.
+func (p *parts) buildRepairs() {
+	p.repairs = repair.Patient{Pause: p.cfg.Heartbeat, Service: repair.NewService(repair.Options{
+		Member: p.core, Checker: p.checker, Journal: p.begin.Journal, Mark: p.begin.Mark,
+		Client: peer.Client{HTTP: p.ports.PeerClient(greetTimeout)}, Log: p.log,
+	})}
+	p.member.Metrics.ShowRepairs(p.begin.Journal.Counts)
+	if p.cfg.Repair {
+		p.run(p.repairs.NoteMembers)
+		p.run(func(ctx context.Context) { p.check(p.repairs.AwaitQuarantine(ctx, p.begin.Applicant)) })
+	}
+}
+
 // serve answers on the ports, and begins to open the member for keys.
 func (p *parts) serve() {
 	p.ports.Enforce(p.restrictions, p.enrollment)
 	p.ports.ServeClients(p.v2API(), p.v3, p.member, p.budget, p.options.Logger.Named(logAPI))
 
-	peers := p.peers.Handler(p.rollCall, httpapi.NewPeer(p.core, host.Now))
-	peers = p.etcds.Routes(p.member, p.core, p.v3, peers)
+	routes := p.peers.Handler(p.rollCall, httpapi.NewPeer(p.core, host.Now))
+	routes.Handle(repair.Path, p.repairs)
+	peers := p.etcds.Routes(p.member, p.core, p.v3, routes)
 	if p.enrollment != nil {
 		peers = p.enrollment.GuardPeerPort(peers)
 	}

@@ -1,6 +1,7 @@
 // Package server builds a member or a proxy out of its parts, in order, and closes them in reverse.
 //
 //	start.go    a member or a proxy, as the data directory says
+//	supervisor.go  a damaged member waits for its repair, and starts again
 //	build.go    the parts of a member, and how it stops
 //	open.go     from the replayed log to serving keys
 //	v2.go       what the v2 API gets of the parts

@@ -17,6 +17,10 @@ func (p *parts) open(ctx context.Context) error {
 	if !wait.For(ctx, m.Ready()) || p.cfg.SelfManaged() && !wait.For(ctx, p.rollCall.Checked()) {
 		return nil
 	}
+	repaired := p.begin.Journal.Notes().Place != nil
+	if err := p.repairs.Finish(ctx); err != nil || ctx.Err() != nil {
+		return err
+	}
 	record := &housekeeping.Record{Member: m, Guard: p.restrictions}
 	duties := []housekeeping.Duty{p.migration, p.rollCall}
 	if p.enrollment != nil {
@@ -39,7 +43,7 @@ func (p *parts) open(ctx context.Context) error {
 
 	record.Publish(ctx)
 	loop := housekeeping.Loop{Member: m, Record: record, Versions: p.gate, Duties: duties}
-	loop.Run(ctx, func() { p.options.settled(p.ports.ClientURLs(), fresh) })
+	loop.Run(ctx, func() { p.options.settled(p.ports.ClientURLs(), fresh && !repaired) })
 	return nil
 }
 

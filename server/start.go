@@ -2,7 +2,6 @@ package server
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"net/http"
 
@@ -11,7 +10,6 @@ import (
 	"pando/config"
 	"pando/discovery"
 	"pando/internal/cluster/bootstrap"
-	"pando/internal/host"
 	"pando/internal/ports"
 )
 
@@ -54,15 +52,12 @@ type Process interface {
 // What could not be started has let go of everything.
 func Start(cfg *config.Config, o Options) (Process, error) {
 	o.Logger = cmp.Or(o.Logger, zap.NewNop())
-	log := o.Logger.Named(logServer)
-	begin, err := bootstrap.Prepare(context.Background(), cfg, bootstrap.Machine{
-		Disk:     host.FS(),
-		Hosts:    func() []string { return ports.Hosts(cfg) },
-		CanServe: func() error { return ports.Check(cfg) },
-	}, log)
-	if err != nil {
-		return nil, err
-	}
+	return supervise(cfg, o)
+}
+
+// startPrepared starts a member or a proxy.
+func startPrepared(begin *bootstrap.Start, o Options) (Process, error) {
+	cfg, log := begin.Config, o.Logger.Named(logServer)
 	if begin.IsProxy() {
 		return startProxy(cfg, o)
 	}

@@ -14,5 +14,6 @@
 //	clients.go     the client port: which handler gets a request
 //	secureport.go  which server gets a client's TLS connection
 //	grpc.go        hands connections without TLS to the gRPC server
+//	waiting.go     the client port of a member that waits for its repair
 //	browser.go     keeps the pages of other sites away
 package ports

@@ -21,10 +21,11 @@ import (
 // Kind says whose ports they are.
 type Kind int
 
-// A proxy has no peer port.
+// A proxy has no peer port. A Waiting member has no state that a handshake could ask.
 const (
 	Member Kind = iota
 	Proxy
+	Waiting
 )
 
 // port is the sockets of one purpose, and what serves them.
@@ -86,7 +87,7 @@ func Check(cfg *config.Config) error {
 
 func (p *Ports) bind(kind Kind) (err error) {
 	p.clients.listeners, err = listen(p.cfg.ListenClient, p.log)
-	if err == nil && kind == Member {
+	if err == nil && kind != Proxy {
 		p.peers.listeners, err = listen(p.cfg.ListenPeer, p.log)
 	}
 	if err == nil && len(p.cfg.ListenMetrics) > 0 {

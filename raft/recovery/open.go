@@ -228,7 +228,7 @@ func (o *Opened) checkSnapshots(cfg Config, replay *wal.Replay) error {
 	for _, name := range names {
 		if m, ok := snapshot.ParseName(name); ok && m.Index > last {
 			return fmt.Errorf("%w: the log ends at %d and knows nothing of the snapshot %s, so log files are missing, with acknowledged writes in them. "+
-				"Put them back, or restore a backup; to give up what they held, move the snapshot away", ErrDataDir, last, filepath.Join(o.SnapshotDir, name))
+				"Put them back, or restore a backup; to give up what they held, move the snapshot away", errDamaged, last, filepath.Join(o.SnapshotDir, name))
 		}
 	}
 	return nil

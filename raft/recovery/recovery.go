@@ -40,6 +40,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
+	"pando/internal/host/datadir"
 	"pando/raft/wal"
 	"pando/snapshot"
 )
@@ -47,6 +48,9 @@ import (
 // ErrDataDir is the class of errors that name what is wrong with a data directory and what the
 // operator can do.
 var ErrDataDir = errors.New("data directory refused")
+
+// errDamaged is ErrDataDir for files that are lost or unreadable, and not merely elsewhere.
+var errDamaged = datadir.Damaged(ErrDataDir)
 
 // Config says where the member is and what to do with it. Optional fields may be nil or empty.
 type Config struct {

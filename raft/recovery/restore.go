@@ -87,7 +87,7 @@ func (o *Opened) restoreSnapshot(cfg Config, l layout, sm StateMachine) error {
 	}
 	defer r.Close()
 	install, err := sm.Prepare(r)
-	if err != nil {
+	if err != nil { // its checksum is right, so another copy would be no better
 		return fmt.Errorf("%w: the snapshot at index %d cannot be decoded: %w", ErrDataDir, r.Meta.Index, err)
 	}
 	return o.install(cfg, r.File(), install)

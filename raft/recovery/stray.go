@@ -165,6 +165,9 @@ func checkNew(cfg Config, l layout) error {
 	if err := errors.Join(fsys.Writable(room), fsys.Writable(l.wal)); err != nil {
 		return fmt.Errorf("%w: %w", ErrDataDir, err)
 	}
+	if repaired, _ := present(cfg.FS, filepath.Join(cfg.DataDir, datadir.SetAside)); repaired {
+		return nil // a member has lived here, and Config.Bootstrap founds no cluster on its files
+	}
 	roots := []string{cfg.DataDir}
 	if l.wal != l.usual {
 		roots = append(roots, l.wal)

@@ -62,7 +62,7 @@ func checkLog(cfg Config, l layout, s *survey) error {
 	switch {
 	case n == nil && !s.snapDir:
 		return fmt.Errorf("%w: %s holds the log of %s, and %s holds nothing of that member. Is its disk mounted, and --data-dir right? "+
-			"To serve what the log alone has, create %s; to start afresh, give --wal-dir an empty directory", ErrDataDir, l.wal, whose(owner), cfg.DataDir, l.snap)
+			"To serve what the log alone has, create %s; to start afresh, give --wal-dir an empty directory", errDamaged, l.wal, whose(owner), cfg.DataDir, l.snap)
 	case n == nil:
 		return checkOther(cfg, l, owner, written, l.usual)
 	case owner != (wal.Metadata{}) && (n.Member != hex(owner.NodeID) || n.Cluster != hex(owner.ClusterID)):
@@ -129,10 +129,14 @@ func checkNoLog(cfg Config, l layout, s *survey) error {
 	if !s.lived {
 		return nil
 	}
+	class := ErrDataDir
+	if s.logIsLost(cfg, l) {
+		class = errDamaged
+	}
 	if db := filepath.Join(l.snap, datadir.Database); s.note == nil && !s.snapshots && isBolt(cfg.FS, db) {
 		return fmt.Errorf("%w: %s is there but %s holds no log. If there was one, put it back (is --wal-dir missing, or a disk not mounted?): "+
 			"starting without it would forget acknowledged writes. If the file is all that you have, such as one of `etcdctl snapshot save`, "+
-			"run: pando restore %s --skip-hash-check --data-dir EMPTY-DIRECTORY", ErrDataDir, db, l.wal, db)
+			"run: pando restore %s --skip-hash-check --data-dir EMPTY-DIRECTORY", class, db, l.wal, db)
 	}
 	where := ""
 	if s.note != nil {
@@ -148,7 +152,19 @@ func checkNoLog(cfg Config, l layout, s *survey) error {
 	}
 	return fmt.Errorf("%w: %s %s but %s holds no log.%s Starting without it would forget acknowledged writes. "+
 		"Put the log back (is --wal-dir missing, or a disk not mounted?), or restore a backup; to begin without the data, or if there never was any, move %s out of the data directory",
-		ErrDataDir, l.snap, holds, l.wal, where, l.member)
+		class, l.snap, holds, l.wal, where, l.member)
+}
+
+// logIsLost reports whether the member's last log was in the place where none is now, and nothing
+// suggests that it was moved or that a disk is not mounted.
+func (s *survey) logIsLost(cfg Config, l layout) bool {
+	dir, _ := present(cfg.FS, l.wal)
+	if s.note != nil {
+		return dir && samePlace(cfg.FS, s.note.WALDir, l.wal)
+	}
+	wouldNote, _ := present(cfg.FS, filepath.Join(l.member, datadir.Founding)) // etcd notes no --wal-dir
+	stray, _ := findStray(cfg.FS, l, l.member)
+	return l.wal == l.usual && (dir || wouldNote) && (stray == nil || filepath.Base(stray.path) == datadir.Past)
 }
 
 // whose names the member that a log belongs to.

@@ -46,7 +46,7 @@ func finishTakeover(cfg Config, l layout) error {
 	}
 	if !built {
 		return fmt.Errorf("%w: there is %s and no %s. Rename it to go back to what etcd 3 left behind, or move the whole directory aside to begin without the data",
-			ErrDataDir, l.member+keptSuffix, l.member)
+			errDamaged, l.member+keptSuffix, l.member)
 	}
 	return durable.Rename(cfg.FS, l.member+newSuffix, l.member)
 }

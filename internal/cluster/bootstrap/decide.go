@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"pando/internal/cluster/enroll"
+	"pando/internal/cluster/repair"
 	"pando/internal/host/datadir"
 	"pando/raft"
 )
@@ -21,6 +22,7 @@ const (
 	Resume Action = "resume" // as the member that the directory holds
 	Found  Action = "found"  // a new cluster
 	Join   Action = "join"   // a cluster that exists
+	Repair Action = "repair" // ask the others for a new place, or for leave to found a cluster
 	Wait   Action = "wait"   // and ask the peers again
 	Refuse Action = "refuse" // end, and keep the data
 )
@@ -33,10 +35,13 @@ type Decision struct {
 	Warning string
 }
 
-// Err is the reason of a refusal, and nil for any other action.
+// Err is what ends the start, or nil if it goes on.
 func (d Decision) Err() error {
-	if d.Action == Refuse {
+	switch d.Action {
+	case Refuse:
 		return errors.New(d.Reason)
+	case Repair:
+		return repair.ErrEmpty
 	}
 	return nil
 }
@@ -49,12 +54,21 @@ func (a Action) because(format string, args ...any) Decision {
 // anything: the directory may have the only copy.
 func Decide(f Facts) Decision {
 	switch {
+	case f.Damage != nil:
+		return withDamage(f)
 	case f.Holds == Data:
 		return withData(f)
 	case f.Holds == Backup:
 		return withBackup(f)
 	case f.HalfRestored && !f.Token && !f.Existing:
 		return Refuse.because("a restore into %s has not finished, so the cluster would be empty: run `pando restore` again", f.Path)
+	case f.Successor:
+		return Join.because("the cluster has given this member a new ID")
+	case f.Repair && f.HasPeers && !(f.Admitted && f.LogFiles):
+		return Repair.because("the directory is empty")
+	case f.SetAside && !f.Token && !f.Admitted && !f.Existing:
+		return Refuse.because("%s has no member, but the files of an earlier one in %s. Start with --repair to come back into its "+
+			"cluster, or move them away to begin a new one", f.Path, datadir.SetAside)
 	case f.SelfManaged && f.Holds == NoEntries:
 		return enrolledWithoutEntries(f)
 	case f.SelfManaged:
@@ -63,6 +77,27 @@ func Decide(f Facts) Decision {
 		return joining(f.Listing)
 	}
 	return founder(f)
+}
+
+// withDamage gives reasons that follow the message about the damage.
+func withDamage(f Facts) Decision {
+	const not = "--repair does not apply: "
+	switch {
+	case !f.Repair:
+		return Refuse.because("With --repair, a member of a healthy cluster replaces itself")
+	case f.Force:
+		return Refuse.because(not + "--force-new-cluster needs this member's own data")
+	case !f.HasPeers:
+		return Refuse.because(not + "no other member is known")
+	case f.Damage.OnlyCopy:
+		return Refuse.because(not + "this member may have the only copy of some keys")
+	case f.Damage.Again:
+		return Refuse.because(not+"this member was repaired less than an hour ago, so replace the disk. To try this one again, "+
+			"move %s away", filepath.Join(f.Path, datadir.SetAside))
+	case f.Damage.NoRoom != nil:
+		return Refuse.because(not+"%v", f.Damage.NoRoom)
+	}
+	return Repair.because("the data is damaged")
 }
 
 func withData(f Facts) Decision {
@@ -167,7 +202,7 @@ func joining(l *Listing) Decision {
 		return Refuse.because("error validating peerURLs: %v. Add this member first, with the peer URLs that it advertises", l.Differs)
 	case l.Member.Started():
 		return Refuse.because("error validating peerURLs: %v. Member %x has run at these peer URLs before: "+
-			"remove it from the cluster and add it again", l.Differs, l.Member.ID)
+			"remove it from the cluster and add it again, or start with --repair", l.Differs, l.Member.ID)
 	default:
 		return Join.because("--initial-cluster is out of date: taking the list of members from the cluster")
 	}
@@ -182,7 +217,7 @@ func founder(f Facts) Decision {
 		return Join.because("this member was removed and added again: joining as with --initial-cluster-state existing")
 	case ran != 0:
 		return Refuse.because("member %x has already been bootstrapped: its data directory is gone, but the others know it. "+
-			"Remove it from the cluster, add it again, and start it with --initial-cluster-state existing", ran)
+			"Remove it from the cluster, add it again, and start it with --initial-cluster-state existing. --repair does all that", ran)
 	}
 	return Decision{Found, "the directory is empty, and no other member knows this one", overlooked(f)}
 }

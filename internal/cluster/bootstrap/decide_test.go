@@ -21,6 +21,7 @@ func TestDecide(t *testing.T) {
 		twin               = peer.Sighting{At: "there", Identity: peer.Identity{Cluster: 9, Member: 1, Process: "q", Active: true}}
 		startingTwin       = peer.Sighting{At: "there", Identity: peer.Identity{Cluster: 9, Member: 1, Process: "q"}}
 		ran                = peer.Member{ID: 1, ClientURLs: []string{"c"}}
+		repairs            = Flags{Repair: true, HasPeers: true}
 		differs            = errors.New("count is unequal")
 	)
 	from := func(id uint64, mark string, index uint64, found ...peer.Sighting) peer.Reply {
@@ -45,30 +46,36 @@ func TestDecide(t *testing.T) {
 		want      Action
 		says      string // in the reason or the warning
 	}{
-		"data and silent peers":        {data, Flags{}, heard(three), Resume, ""},
-		"one voter of another mark":    {data, Flags{}, heard(three, from(2, "B", 0), from(2, "B", 0)), Resume, ""},
-		"most voters of another mark":  {data, Flags{}, heard(three, from(2, "B", 0), from(3, "B", 0)), Refuse, "only copy"},
-		"learners of another mark":     {data, Flags{}, heard(three, from(4, "B", 0), from(5, "B", 0)), Resume, ""},
-		"most voters without a mark":   {data, Flags{}, heard(three, from(2, "", 0), from(3, "", 0)), Resume, ""},
-		"forced against another mark":  {data, Flags{Force: true}, heard(three, from(2, "B", 0), from(3, "B", 0)), Resume, ""},
-		"blank and late":               {data, Flags{}, blank(from(2, "A", 9)), Resume, ""},
-		"emptied, and one is silent":   {data, Flags{}, blank(knows), Wait, "does not vote"},
-		"emptied beside two survivors": {data, Flags{}, blank(knows, from(3, "A", 8)), Wait, "does not vote"},
-		"emptied beside one survivor":  {data, Flags{}, blank(knows, from(3, "", 3)), Resume, ""},
-		"--join on plain data":         {Directory{Holds: Data}, joinFlag, none, Refuse, "To join"},
-		"--init on plain data":         {Directory{Holds: Data}, initFlag, none, Refuse, "not made with --init"},
-		"--init on restored data":      {Directory{Holds: Data, Traces: enroll.Traces{Restored: true}}, initFlag, heard(lone), Resume, ""},
-		"nobody could tell of a twin":  {data, joinFlag, heard(three), Wait, ""},
-		"a peer is still replaying":    {data, joinFlag, heard(three, peer.Reply{Sighting: listing(ran).Sighting, Starting: true}), Wait, ""},
-		"a member has dialled":         {data, joinFlag, Answers{Self: self, Others: 2, Dialled: true}, Resume, ""},
-		"a silent replica":             {data, initFlag, Answers{Self: self, Voters: lone, Others: 1}, Wait, ""},
-		"a twin answers":               {data, joinFlag, heard(three, peer.Reply{Sighting: twin}), Refuse, "running at there"},
-		"a peer finds a twin":          {data, joinFlag, heard(three, from(2, "A", 0, twin)), Refuse, "running at there"},
-		"an older twin is starting":    {data, joinFlag, heard(three, peer.Reply{Sighting: startingTwin}), Wait, "there"},
-		"a peer finds this process":    {data, joinFlag, heard(three, from(2, "A", 9, peer.Sighting{Identity: self})), Resume, ""},
-		"a replica is ahead":           {data, initFlag, Answers{Self: self, Unreplicated: 3, Replies: []peer.Reply{from(2, "A", 4)}}, Refuse, "old copy"},
-		"a replica is level":           {data, initFlag, Answers{Self: self, Unreplicated: 3, Replies: []peer.Reply{from(2, "A", 3)}}, Resume, ""},
-		"another cluster's token":      {data, joinFlag, Answers{TokenAcceptedAt: "there"}, Refuse, "cluster at there"},
+		"empty, with --repair":           {Directory{Holds: NoEntries}, repairs, none, Repair, ""},
+		"empty and alone, with --repair": {Directory{Holds: NoEntries}, Flags{Repair: true}, none, Found, ""},
+		"only the files of a repair":     {Directory{Holds: NoEntries, SetAside: true}, Flags{}, none, Refuse, "member.damaged"},
+		"damaged":                        {Directory{Damage: &Damage{}}, repairs, none, Repair, ""},
+		"damaged, with the only copy":    {Directory{Damage: &Damage{OnlyCopy: true}}, repairs, none, Refuse, "only copy"},
+		"damaged, without room":          {Directory{Damage: &Damage{NoRoom: errors.New("no room")}}, repairs, none, Refuse, "no room"},
+		"data and silent peers":          {data, Flags{}, heard(three), Resume, ""},
+		"one voter of another mark":      {data, Flags{}, heard(three, from(2, "B", 0), from(2, "B", 0)), Resume, ""},
+		"most voters of another mark":    {data, Flags{}, heard(three, from(2, "B", 0), from(3, "B", 0)), Refuse, "only copy"},
+		"learners of another mark":       {data, Flags{}, heard(three, from(4, "B", 0), from(5, "B", 0)), Resume, ""},
+		"most voters without a mark":     {data, Flags{}, heard(three, from(2, "", 0), from(3, "", 0)), Resume, ""},
+		"forced against another mark":    {data, Flags{Force: true}, heard(three, from(2, "B", 0), from(3, "B", 0)), Resume, ""},
+		"blank and late":                 {data, Flags{}, blank(from(2, "A", 9)), Resume, ""},
+		"emptied, and one is silent":     {data, Flags{}, blank(knows), Wait, "does not vote"},
+		"emptied beside two survivors":   {data, Flags{}, blank(knows, from(3, "A", 8)), Wait, "does not vote"},
+		"emptied beside one survivor":    {data, Flags{}, blank(knows, from(3, "", 3)), Resume, ""},
+		"--join on plain data":           {Directory{Holds: Data}, joinFlag, none, Refuse, "To join"},
+		"--init on plain data":           {Directory{Holds: Data}, initFlag, none, Refuse, "not made with --init"},
+		"--init on restored data":        {Directory{Holds: Data, Traces: enroll.Traces{Restored: true}}, initFlag, heard(lone), Resume, ""},
+		"nobody could tell of a twin":    {data, joinFlag, heard(three), Wait, ""},
+		"a peer is still replaying":      {data, joinFlag, heard(three, peer.Reply{Sighting: listing(ran).Sighting, Starting: true}), Wait, ""},
+		"a member has dialled":           {data, joinFlag, Answers{Self: self, Others: 2, Dialled: true}, Resume, ""},
+		"a silent replica":               {data, initFlag, Answers{Self: self, Voters: lone, Others: 1}, Wait, ""},
+		"a twin answers":                 {data, joinFlag, heard(three, peer.Reply{Sighting: twin}), Refuse, "running at there"},
+		"a peer finds a twin":            {data, joinFlag, heard(three, from(2, "A", 0, twin)), Refuse, "running at there"},
+		"an older twin is starting":      {data, joinFlag, heard(three, peer.Reply{Sighting: startingTwin}), Wait, "there"},
+		"a peer finds this process":      {data, joinFlag, heard(three, from(2, "A", 9, peer.Sighting{Identity: self})), Resume, ""},
+		"a replica is ahead":             {data, initFlag, Answers{Self: self, Unreplicated: 3, Replies: []peer.Reply{from(2, "A", 4)}}, Refuse, "old copy"},
+		"a replica is level":             {data, initFlag, Answers{Self: self, Unreplicated: 3, Replies: []peer.Reply{from(2, "A", 3)}}, Resume, ""},
+		"another cluster's token":        {data, joinFlag, Answers{TokenAcceptedAt: "there"}, Refuse, "cluster at there"},
 
 		"a backup":              {Directory{Holds: Backup, Traces: begun, OwnBackup: "b.snap"}, initFlag, none, Found, ""},
 		"half a restore":        {Directory{HalfRestored: true}, Flags{}, none, Refuse, "has not finished"},

@@ -36,12 +36,25 @@ type Directory struct {
 	LogFiles, SnapFiles bool
 	// HalfRestored says that a restore into it is running, or was killed.
 	HalfRestored bool
+	// SetAside says that a repair has left old files in it.
+	SetAside bool
+	// Successor says that a repair has given the member an ID that has had no other log.
+	Successor bool
+	// Damage is nil unless the data has turned out to be unusable.
+	Damage *Damage
 	enroll.Traces
 	// Neighbours are the default directories of other members next to a default directory, and
 	// what has been moved aside from any. SelfManagedNeighbours are some of the former.
 	Neighbours, SelfManagedNeighbours []string
 	// OwnBackup and OtherBackup are the newest files in --backup-dir with and without this member's name.
 	OwnBackup, OtherBackup string
+}
+
+// Damage is what stands in the way of a repair.
+type Damage struct {
+	Again    bool // within an hour of the last repair
+	OnlyCopy bool // a comparison has left open whether the others have all of this member's keys
+	NoRoom   error
 }
 
 // Flags are the settings that say how a member begins.
@@ -52,6 +65,8 @@ type Flags struct {
 	Discovery   bool
 	Alone       bool // --initial-cluster names no other member
 	Force       bool // --force-new-cluster acts at this start
+	Repair      bool // --repair, unless the peers have just said that it does not apply
+	HasPeers    bool // the settings or an earlier run name a member that could repair this one
 }
 
 // Answers are what the peers have said.

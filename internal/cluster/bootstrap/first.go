@@ -26,7 +26,7 @@ func (s *Start) First(ctx context.Context, n Network) (raft.Bootstrap, error) {
 	f := s.Facts()
 	f.Holds = NoEntries
 	begin := s.byEtcdFlags
-	if f.SelfManaged {
+	if f.SelfManaged || f.Successor {
 		begin = s.enrolled
 	}
 	boot, d, err := begin(ctx, n, f)
@@ -36,11 +36,15 @@ func (s *Start) First(ctx context.Context, n Network) (raft.Bootstrap, error) {
 	if d.Action == Join {
 		s.log.Info("joining cluster " + raft.FormatID(boot.ClusterID) + ": " + d.Reason)
 	}
+	s.founds = d.Action == Found
 	return boot, s.Mark.Drop()
 }
 
 func (s *Start) enrolled(_ context.Context, _ Network, f Facts) (raft.Bootstrap, Decision, error) {
 	d := s.decide(f)
+	if place := s.Journal.Notes().Place; f.Successor {
+		return raft.Bootstrap{MemberID: place.New, ClusterID: place.Cluster}, d, nil
+	}
 	if d.Action == Join {
 		place := s.Identity.Place()
 		return raft.Bootstrap{MemberID: place.MemberID, ClusterID: place.ClusterID}, d, nil
@@ -54,6 +58,12 @@ func (s *Start) byEtcdFlags(ctx context.Context, n Network, f Facts) (boot raft.
 	cfg, err := s.initialCluster(ctx, n)
 	if err != nil {
 		return boot, d, err
+	}
+	if cfg.Discovery.URL == "" { // that service lets no member found a cluster twice
+		s.initial = cfg.InitialCluster
+	}
+	if s.lookAtRepairs(&f); Decide(f).Action == Repair {
+		return boot, Decide(f), nil
 	}
 	if !f.Existing {
 		boot = newCluster(cfg)

@@ -61,6 +61,7 @@ func (s *Start) Facts() Facts {
 	if s.Identity != nil {
 		f.Traces = s.Identity.Traces()
 	}
+	s.lookAtRepairs(&f)
 	// A crash of a self-managed member's first start may leave directories without files.
 	if f.LogFiles || f.SnapFiles || s.Owner == datadir.ProxyData || s.Owner == datadir.MemberData && !f.HasCA {
 		f.Holds = Data

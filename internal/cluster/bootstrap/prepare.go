@@ -10,6 +10,7 @@ import (
 	"pando/fsys"
 	"pando/internal/cluster/enroll"
 	"pando/internal/cluster/founding"
+	"pando/internal/cluster/repair"
 	"pando/internal/host/datadir"
 	"pando/raft"
 	"pando/raft/recovery"
@@ -22,6 +23,8 @@ type Machine struct {
 	// Hosts and CanServe are those of enroll.Start.
 	Hosts    func() []string
 	CanServe func() error
+	// Asked says that the peers have just let an empty member begin as without --repair.
+	Asked bool
 }
 
 // Start is a member or a proxy that is starting. The goroutine that starts it owns the Start, which
@@ -33,6 +36,7 @@ type Start struct {
 	Owner    datadir.Kind
 	Identity *enroll.Identity // nil unless the member is self-managed
 	Mark     *founding.Mark
+	Journal  *repair.Journal
 	// Empty says that the log had no entry.
 	Empty bool
 	// Joined are the other members, as a member that has not caught up was told.
@@ -40,15 +44,23 @@ type Start struct {
 
 	disk      fsys.FS
 	log       *zap.Logger
-	forceFlag bool // the settings have --force-new-cluster
+	forceFlag bool            // the settings have --force-new-cluster
+	asked     bool            // see Machine
+	founds    bool            // it makes the log of a new cluster
+	initial   []config.Member // by the settings, or by DNS
 }
 
 // Prepare does what has to come before ports are bound and the log is opened. It may wait minutes
-// for the cluster of a token.
+// for the cluster of a token. After an error, only Applicant may be called.
 func Prepare(ctx context.Context, cfg *config.Config, m Machine, log *zap.Logger) (s *Start, err error) {
 	s = &Start{Config: forceOnce(cfg, log), disk: m.Disk, log: log, forceFlag: cfg.ForceNewCluster}
+	s.asked, s.initial, s.Journal = m.Asked, cfg.InitialCluster, repair.OpenJournal(m.Disk, cfg)
+	if err = s.Journal.Resume(); err != nil {
+		return s, err
+	}
+	s.Mark = founding.Load(m.Disk, cfg.DataDir, log)
 	if s.Owner, err = owner(cfg.DataDir, log); err != nil {
-		return nil, err
+		return s, err
 	}
 	if cfg.SelfManaged() {
 		err = s.enroll(ctx, enroll.Start{Config: s.Config, Hosts: m.Hosts, CanServe: m.CanServe, Logger: log})
@@ -64,7 +76,9 @@ func Prepare(ctx context.Context, cfg *config.Config, m Machine, log *zap.Logger
 			log.Warn("discovery ignored since the proxy has already been initialized", zap.String("token", config.Redacted(d.URL)), zap.String("domain", d.SRV))
 		}
 	}
-	s.Mark = founding.Load(m.Disk, cfg.DataDir, log)
+	if err == nil {
+		err = s.condemned()
+	}
 	return s, err
 }
 
@@ -86,6 +100,8 @@ func (s *Start) enroll(ctx context.Context, o enroll.Start) (err error) {
 	}
 	f := s.Facts()
 	switch d := s.decide(f); {
+	case d.Action == Repair, f.Successor && d.Action == Join: // First goes on with these
+		err = s.Identity.Resume()
 	case f.Holds != Data && f.Damaged != nil: // a member with data writes its state anew
 		err = f.Damaged
 	case d.Action == Refuse:
@@ -93,7 +109,7 @@ func (s *Start) enroll(ctx context.Context, o enroll.Start) (err error) {
 	case d.Action == Resume, d.Action == Wait: // for the peers, which it can ask once its log is open
 		err = s.Identity.Resume()
 	case d.Action == Join:
-		err = s.Identity.Join(ctx)
+		err = s.joinByToken(ctx)
 	default:
 		err = s.Identity.Found()
 	}
@@ -101,6 +117,18 @@ func (s *Start) enroll(ctx context.Context, o enroll.Start) (err error) {
 		return err
 	}
 	return s.Identity.Certify()
+}
+
+// joinByToken goes on as a repair if the member takes the place of one that has lost its disk.
+func (s *Start) joinByToken(ctx context.Context) error {
+	if err := s.Identity.Join(ctx); err != nil {
+		return err
+	}
+	s.asked, s.Journal = true, repair.OpenJournal(s.disk, s.Config)
+	if p := s.Identity.Place(); p.Replaces != 0 {
+		return s.Journal.Accept(&repair.Place{Cluster: p.ClusterID, Old: p.Replaces, New: p.MemberID}, repair.Empty)
+	}
+	return nil
 }
 
 // decide is Decide, and logs the warning.
@@ -133,7 +161,22 @@ func (s *Start) Isolated() bool {
 
 // Begun records that the member has an open log. It comes before the member talks to others. A
 // joiner listens to the members that it was told of, at each start until it has caught up.
-func (s *Start) Begun(ports enroll.Ports) error {
+func (s *Start) Begun(node *raft.Node, ports enroll.Ports) error {
+	if s.founds && s.Journal.Notes().Blank != "" {
+		select { // a crash before the first entries are durable must leave the directory blank
+		case <-node.Replayed():
+		case <-node.Done():
+			return node.Err()
+		}
+	}
+	if err := s.Journal.Begin(node.Status().ClusterID, node.Status().MemberID); err != nil {
+		return err
+	}
+	if place := s.Journal.Notes().Place; place != nil {
+		for _, m := range place.Others {
+			s.Joined = append(s.Joined, store.Member{ID: m.ID, PeerURLs: m.PeerURLs})
+		}
+	}
 	s.noteForce()
 	if cfg := s.Config; !s.Empty {
 		if s.logResume("member"); cfg.Discovery.URL != "" {

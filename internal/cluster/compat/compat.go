@@ -34,6 +34,9 @@ func IsEtcd(m store.Member) bool { return m.Name != "" && m.Pando == store.Level
 // Reports is true of a member that tells others about its data, as Pando does since 1.1.
 func Reports(m store.Member) bool { return m.Pando >= store.LevelChecked }
 
+// Repairs is false of a member whose record shows that it cannot repair another one.
+func Repairs(m store.Member) bool { return m.Pando >= Own }
+
 // StartsFirstRelease reports whether a command is the one by which Pando 1.0 publishes its record.
 func StartsFirstRelease(c *store.Command) bool {
 	level, _ := store.PublishedLevel(c)

@@ -68,8 +68,12 @@ const (
 	MemberUpdate  = "member-update"
 	MemberPromote = "member-promote"
 	MemberDemote  = "member-demote"
+	MemberRepair  = "member-repair"
 	MemberRemove  = "member-remove"
 )
+
+// RepairPath is the key to which a repaired member writes its ID, a space, and the detail of its record.
+const RepairPath = "/0/repaired"
 
 // ExpectMember is Expect for a membership change, which the leader proposes under an ID of its own.
 // The caller calls refused if the change is certain not to happen.

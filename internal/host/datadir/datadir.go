@@ -11,6 +11,9 @@
 //	    forced               the last start had --force-new-cluster
 //	    comparison.json      how the members differ
 //	    backups.json         the series of the scheduled backups
+//	    condemned            why the member has asked for its repair
+//	member.damaged/          the files that the last repair has replaced
+//	repair                   whom to ask for a repair, and how far one has come; in pki/ if there is one
 //	member.pando-new/        a member that a takeover or a restore is building
 //	member.before-pando/     what etcd 3 left, after a takeover
 //	restore.snap             a backup that becomes a member at the next start
@@ -31,6 +34,8 @@ import (
 // The names at the top of a data directory.
 const (
 	Member        = "member"
+	SetAside      = "member.damaged"
+	Journal       = "repair"
 	PendingBackup = "restore.snap"
 	Restoring     = "restore.tmp"
 	Proxy         = "proxy"
@@ -56,6 +61,7 @@ const (
 	WALNote      = "wal-dir"
 	Founding     = "founding"
 	Unreplicated = "unreplicated"
+	Condemned    = "condemned"
 	Forced       = "forced"
 	Comparison   = "comparison.json"
 	BackupSeries = "backups.json"
@@ -94,7 +100,7 @@ func KindOf(name string) Kind {
 		return ProxyData
 	case WAL, Snap:
 		return MemberData
-	case PendingBackup, Restoring, PKI, PKI + StagingSuffix, SelfSigned, Backups:
+	case PendingBackup, Restoring, PKI, PKI + StagingSuffix, SelfSigned, Backups, Journal, Journal + StagingSuffix:
 		return Accessory
 	case "lost+found", ".snapshot", ".zfs", ".keep", ".gitkeep": // they come with a volume
 		return Accessory

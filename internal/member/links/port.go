@@ -111,7 +111,7 @@ type RollCall interface {
 }
 
 // Handler serves raft's messages and the routes. public has what anybody may ask on the peer port.
-func (p *Port) Handler(rollCall RollCall, public http.Handler) http.Handler {
+func (p *Port) Handler(rollCall RollCall, public http.Handler) *http.ServeMux {
 	t, mux := p.links.transport.Load(), http.NewServeMux()
 	messages := p.onceJoined(rollCall, t.HTTP())
 	mux.Handle("/raft", messages)

@@ -52,6 +52,9 @@ func (w *witness) recordEnrollment(e *eventhistory.Event) {
 	token, isToken := strings.CutPrefix(e.Node.Key, "/0/enrollment/tokens/")
 	holder, isHolder := strings.CutPrefix(e.Node.Key, "/0/enrollment/holders/")
 	switch removed := e.Node.Value == nil; {
+	case e.Node.Key == audit.RepairPath:
+		id, detail, _ := strings.Cut(valueOf(&e.Node), " ")
+		w.manage(audit.MemberRepair, id, detail)
 	case isToken && e.PrevNode == nil:
 		w.manage("token-add", token, "")
 	case isToken && !removed: // a token is removed some time after its end

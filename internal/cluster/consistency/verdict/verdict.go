@@ -37,7 +37,8 @@ func (k Kind) Undecided() bool { return k == Disputed || k == Keeper }
 
 // Advice says what is wrong with such a member, and what to do.
 func (k Kind) Advice() string {
-	const replace = "Remove it from the cluster, add it again, and move its data directory aside: it may have keys that the others lack"
+	const replace = "Remove it from the cluster, add it again, and move its data directory aside: it may have keys that the others lack. " +
+		"With --repair it does that by itself"
 	switch k {
 	case Outvoted:
 		return "differs from the majority and serves no keys. " + replace
@@ -83,7 +84,7 @@ func Load(dataDir string) (*Verdict, error) {
 	}
 	text, err := os.ReadFile(fileIn(dataDir))
 	if err == nil {
-		err = json.Unmarshal(text, v)
+		err = datadir.Damaged(json.Unmarshal(text, v))
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("cannot read %s, which says whether this member differs from the others: %w. "+

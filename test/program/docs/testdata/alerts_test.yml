@@ -109,6 +109,18 @@ tests:
           - {labels: '{alertname="PandoBackupOld",instance="stopped"}', value: 1}
           - {labels: '{alertname="PandoBackupOld",instance="never"}', value: 1}
 
+  - name: a recent repair, one long ago, and none
+    interval: 1m
+    input_series:
+      - {series: 'pando_repairs_total{job="pando",instance="recent"}', values: 0x99 1x30}
+      - {series: 'pando_repairs_total{job="pando",instance="old"}', values: 1x130}
+      - {series: 'pando_repairs_total{job="pando",instance="never"}', values: 0x130}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 120m
+        exp_samples:
+          - {labels: '{alertname="PandoMemberRepaired",instance="recent"}', value: 1}
+
   - name: a certificate that is renewed, and one that is about to expire
     interval: 1m
     input_series:

@@ -1,0 +1,166 @@
+package repair
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"pando/fsys"
+	"pando/internal/host/datadir"
+	"pando/internal/host/durable"
+	"pando/internal/host/room"
+	"pando/raft"
+	"pando/raft/wal"
+)
+
+// Files are those of a member. They are set aside one by one, because member/ and the log's directory
+// may be mount points or links. Each file stays on its disk.
+type Files struct {
+	disk            fsys.FS
+	dataDir, walDir string
+}
+
+func (f Files) member(names ...string) string { return datadir.InMember(f.dataDir, names...) }
+
+// asides are the directories that may have files that were set aside. The first is the usual one.
+func (f Files) asides() []string {
+	return []string{
+		filepath.Join(f.dataDir, datadir.SetAside), f.member(datadir.SetAside), filepath.Join(f.walDir, datadir.SetAside),
+	}
+}
+
+// HasSetAside reports whether a repair has left old files in the directory.
+func (f Files) HasSetAside() bool {
+	_, err := f.disk.Stat(f.asides()[0])
+	return err == nil
+}
+
+// Condemn durably notes a cause that a later start could not find by itself. "" takes that back.
+func (f Files) Condemn(cause Cause) error {
+	switch cause {
+	case f.Condemned():
+		return nil
+	case "":
+		return durable.Remove(f.disk, f.member(datadir.Condemned))
+	}
+	return durable.WriteFile(f.disk, f.member(datadir.Condemned), []byte(cause), 0o600)
+}
+
+// Condemned returns the cause of Condemn.
+func (f Files) Condemned() Cause {
+	text, _ := os.ReadFile(f.member(datadir.Condemned))
+	return Cause(text)
+}
+
+// CheckRoom says why new files would not fit beside the old ones.
+func (f Files) CheckRoom() error {
+	snap := f.member(datadir.Snap)
+	state, log := f.largest(snap, datadir.Database)+f.largest(snap, ".snap"), f.largest(f.walDir, ".wal")
+	needs := map[string]int64{snap: state, f.walDir: log}
+	if room.SameDisk(snap, f.walDir) {
+		needs = map[string]int64{snap: state + log}
+	}
+	for dir, need := range needs {
+		if free := room.Free(dir); free < need {
+			return fmt.Errorf("the disk of %s has no room for new files beside the old ones: it has %d MiB free, and needs %d",
+				dir, free>>20, need>>20+1)
+		}
+	}
+	return fsys.Writable(f.dataDir)
+}
+
+func (f Files) largest(dir, suffix string) (size int64) {
+	entries, _ := f.disk.ReadDir(dir) // one that is missing has no files
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil && strings.HasSuffix(e.Name(), suffix) {
+			size = max(size, info.Size())
+		}
+	}
+	return size
+}
+
+// hasOld reports whether a member without data has files all the same.
+func (f Files) hasOld() bool {
+	entries, _ := f.disk.ReadDir(f.member())
+	return len(entries) > 0 || f.largest(f.walDir, ".wal") > 0
+}
+
+// makeRoom gives what earlier repairs have set aside another name, until dropEarlier.
+func (f Files) makeRoom(successor uint64) error {
+	for _, dir := range f.asides() {
+		err := durable.Rename(f.disk, dir, dir+earlierSuffix+raft.FormatID(successor))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return durable.MakeDir(f.disk, f.asides()[0])
+}
+
+const earlierSuffix = ".before-"
+
+// dropEarlier need not be durable: the next repair removes what comes back.
+func (f Files) dropEarlier() (err error) {
+	for _, dir := range f.asides() {
+		entries, _ := f.disk.ReadDir(filepath.Dir(dir))
+		for _, e := range entries {
+			if strings.HasPrefix(e.Name(), datadir.SetAside+earlierSuffix) {
+				err = errors.Join(err, f.disk.RemoveAll(filepath.Join(filepath.Dir(dir), e.Name())))
+			}
+		}
+	}
+	return err
+}
+
+// setAside can be repeated after a crash. The moves are durable when it returns nil.
+func (f Files) setAside() error {
+	to := f.asides()
+	var err error
+	usual := f.walDir == f.member(datadir.WAL)
+	if usual {
+		err = f.move(f.walDir, filepath.Join(to[0], datadir.WAL), nil)
+	}
+	if !usual || errors.Is(err, syscall.EXDEV) {
+		err = f.move(f.walDir, to[2], func(name string) bool { return wal.IsSegment(name) || name == datadir.Past })
+	}
+	if err != nil {
+		return err
+	}
+	// Without its note, a forgotten --force-new-cluster would act again.
+	ofMember := func(name string) bool { return name != datadir.Forced && f.member(name) != f.walDir }
+	if err = f.move(f.member(), to[0], ofMember); errors.Is(err, syscall.EXDEV) {
+		err = f.move(f.member(), to[1], ofMember)
+	}
+	return err
+}
+
+// move moves the files below a directory, or the chosen ones, and removes the directories that they leave.
+func (f Files) move(from, to string, chosen func(name string) bool) error {
+	entries, err := f.disk.ReadDir(from)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err = cmp.Or(err, durable.MakeDir(f.disk, to)); err != nil {
+		return err
+	}
+	for _, e := range entries {
+		name := e.Name()
+		if strings.HasPrefix(name, datadir.SetAside) || name == "lost+found" || chosen != nil && !chosen(name) {
+			continue
+		}
+		source, target := filepath.Join(from, name), filepath.Join(to, name)
+		if !e.IsDir() {
+			err = durable.Rename(f.disk, source, target)
+		} else if err = f.move(source, target, nil); err == nil {
+			_ = f.disk.Remove(source) // a mount point stays
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return f.disk.SyncDir(from)
+}

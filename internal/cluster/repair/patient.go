@@ -1,0 +1,109 @@
+package repair
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"time"
+
+	"go.uber.org/zap"
+	"golang.org/x/time/rate"
+
+	"pando/internal/cluster/repair/rules"
+	"pando/internal/history/audit"
+	"pando/internal/host/wait"
+	"pando/raft"
+	"pando/store"
+)
+
+// Patient is what a running member does for its own repair.
+type Patient struct {
+	*Service
+	// Pause is the time between two looks at the member.
+	Pause time.Duration
+}
+
+// Finish returns when a member that is being repaired has caught up, and at once for any other. It
+// comes before the member publishes its record, so the new ID has no vote until then.
+func (p Patient) Finish(ctx context.Context) error {
+	n := p.Journal.Notes()
+	if n.Place == nil {
+		return nil
+	}
+	old, successor := raft.FormatID(n.Place.Old), raft.FormatID(n.Place.New)
+	for _, c := range []store.Command{
+		{Method: store.MethodDelete, Path: vacancyOf(n.Place.Old)},
+		{Method: store.MethodPut, Path: audit.RepairPath, Val: fmt.Sprintf("%s in place of %s, cause: %s", successor, old, n.Cause)},
+	} {
+		for _, err := p.Member.Do(ctx, c); err != nil; _, err = p.Member.Do(ctx, c) {
+			if !wait.Sleep(ctx, p.Pause) {
+				return nil
+			}
+		}
+	}
+	if err := p.Journal.dropEarlier(); err != nil {
+		p.Log.Warn("cannot remove what an earlier repair has set aside", zap.Error(err))
+	}
+	counts := map[Cause]uint64{}
+	maps.Copy(counts, n.Repairs)
+	counts[n.Cause]++
+	if err := p.Journal.update(func(n *Notes) { n.Place, n.Cause, n.Repairs = nil, "", counts }); err != nil {
+		return err
+	}
+	p.Log.Warn("repaired this member", zap.String("cause", string(n.Cause)), zap.String("old-id", old), zap.String("new-id", successor))
+	return nil
+}
+
+// NoteMembers keeps the member list in the journal, until ctx ends.
+func (p Patient) NoteMembers(ctx context.Context) {
+	for last := false; !last; {
+		last = !wait.Sleep(ctx, p.Pause)
+		v := p.Member.View()
+		own := p.status(v)
+		if _, listed := v.Member(own.Member); !listed { // it is catching up, or is being replaced
+			continue
+		}
+		if err := p.Journal.update(func(n *Notes) { n.Cluster, n.Member, n.Members = own.Cluster, own.Member, own.Members }); err != nil {
+			p.Log.Warn("cannot note whom to ask for a repair, will retry", zap.Error(err))
+			wait.Sleep(ctx, time.Minute)
+		}
+	}
+}
+
+// AwaitQuarantine asks for a repair while the member is quarantined, which goes on voting meanwhile.
+// It returns raft.ErrRemoved when the leader has agreed, and nil when ctx ends. apply is
+// bootstrap.Start.Applicant.
+func (p Patient) AwaitQuarantine(ctx context.Context, apply func(error) (*Applicant, error)) error {
+	seldom := rate.Sometimes{Interval: time.Minute}
+	for range wait.Ticks(ctx, lastPause) {
+		if p.Checker.Refusal() == nil {
+			continue
+		}
+		a, err := apply(ErrQuarantined)
+		if err == nil {
+			err = p.Journal.Condemn(Quarantine) // or a start after the removal would end for good
+		}
+		if err != nil {
+			seldom.Do(func() { p.Log.Warn(err.Error()) })
+		} else if p.askWhileQuarantined(ctx, a) {
+			return raft.ErrRemoved
+		}
+	}
+	return nil
+}
+
+func (p Patient) askWhileQuarantined(ctx context.Context, a *Applicant) (removed bool) {
+	a.Voting = true
+	p.asks.Store(a.Digest())
+	defer p.asks.Store("")
+	for p.Checker.Refusal() != nil && ctx.Err() == nil {
+		got, _ := a.attempt(ctx, p.Client)
+		if got.Action == rules.Replace {
+			return true
+		}
+		if wait.Sleep(ctx, lastPause) {
+			a.report("this member is quarantined, and cannot be repaired yet: " + got.Reason)
+		}
+	}
+	return false
+}

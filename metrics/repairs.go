@@ -1,0 +1,12 @@
+package metrics
+
+// ShowRepairs adds the number of repairs for each cause, as read at each scrape. It is called once.
+func (m *Metrics) ShowRepairs(read func() map[string]uint64) {
+	m.onScrape(func(to samples) {
+		for cause, count := range read() {
+			to.counter(repairs, count, cause)
+		}
+	})
+}
+
+var repairs = describe("pando_repairs_total", "Times that this member has replaced itself, over all its starts.", "cause")
