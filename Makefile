@@ -119,7 +119,7 @@ test-faults: ## ten minutes (PANDO_TEST_CLUSTER_TIME) of kills, pauses, partitio
 .PHONY: test-simulation
 test-simulation: ## 1,000 seeds of raft's simulation, from PANDO_SIMULATION_SEED on; 5 minutes at most
 	@PANDO_SIMULATION_SEEDS=$${PANDO_SIMULATION_SEEDS:-$(SIMULATION)} $(TEST) -run 'TestSimulation$$' ./raft
-	@PANDO_SIMULATION_SEEDS=$$(($${PANDO_SIMULATION_SEEDS:-$(SIMULATION)} / 4 + 1)) $(TEST) -run TestSimulationOfSelection ./raft
+	@PANDO_SIMULATION_SEEDS=$$(($${PANDO_SIMULATION_SEEDS:-$(SIMULATION)} / 4 + 1)) $(TEST) -run TestSimulationOf ./raft
 
 .PHONY: test-clients
 test-clients: ## programs with real client libraries
@@ -172,7 +172,7 @@ bench-compare: BENCHTIME = 200ms
 bench-server: ## the binary over sockets: passwords, crowds, expiry
 	go test -run '^$$' -bench . -benchtime 1x -timeout 60m ./test/bench
 bench-cluster: ## leaders killed, restarts and returns: what clients notice, 20 times each
-	go test -tags long -run '^$$' -bench . -benchtime 20x -timeout 60m ./test/cluster/scenario
+	go test -tags long -run '^$$' -bench . -benchtime 20x -timeout 60m ./test/cluster/scenario ./test/cluster/repair
 bench-timing: ## the bounds on time that tests state, one test at a time; needs a quiet machine
 	PANDO_TEST_TIMING=1 $(LONG) -p 1 -parallel 1 \
 		$(call folders,$(shell grep -l -E 'timing\.(AtMost|Limit)' $(GO_FILES)))

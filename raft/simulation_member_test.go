@@ -51,11 +51,14 @@ func (m *simMember) simConfig() Config {
 	cfg := Config{
 		FS: m.disk, DataDir: "/data",
 		Heartbeat: 100 * time.Millisecond, Election: time.Second,
-		Transport: m, Snapshots: m,
+		Transport: m, Snapshots: m, Cautious: m.s.repairs != nil,
 		SnapshotCount: p.snapshotCount, MaxSnapshots: 2, MaxWALs: 2,
 		Logger:      m.s.trace.logger(m),
 		segmentSize: p.segmentSize, keepEntries: p.keepEntries, keepPinned: p.keepPinned, logMemory: p.logMemory,
 		Bootstrap: func() (Bootstrap, error) {
+			if m.wiped && m.s.repairs != nil {
+				return Bootstrap{}, errEmptied
+			}
 			b := Bootstrap{MemberID: m.id, ClusterID: 9}
 			for _, id := range m.boot {
 				b.Members = append(b.Members, Member{ID: id, Context: contextOf(AddVoter, id)})

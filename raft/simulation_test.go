@@ -28,6 +28,7 @@ type simulation struct {
 	net     simNetwork
 	members []*simMember  // by ID, from 1 on
 	steps   *stepWatch    // optional
+	repairs *repairs      // optional
 	lastID  uint64        // of a command
 	rescued bool          // see rescue
 	closing bool          // no more faults, and no new requests
@@ -66,13 +67,15 @@ func (s *simulation) member(id uint64) *simMember {
 }
 
 func (s *simulation) startFailed(m *simMember, err error) {
-	s.check.fail("member %d does not start: %v", m.id, err)
+	if !s.repairs.takes(m, err) {
+		s.check.fail("member %d does not start: %v", m.id, err)
+	}
 }
 
 // ended: a node has stopped by itself.
 func (s *simulation) ended(m *simMember, err error) {
 	c := s.check.lastConf
-	if m.wiped && errors.Is(err, ErrLogTooShort) {
+	if s.repairs.takes(m, err) || m.wiped && errors.Is(err, ErrLogTooShort) {
 		return
 	}
 	if !errors.Is(err, ErrRemoved) {
@@ -176,8 +179,11 @@ func (s *simulation) comeToRest(when string) {
 // unrest says why not everything has come to rest.
 func (s *simulation) unrest() string {
 	all := s.current()
+	if s.repairs != nil && len(all) != s.plan.members {
+		return fmt.Sprintf("%d members are left", len(all))
+	}
 	for _, m := range s.members {
-		if m.left && m.life > 0 && s.now > s.peace+20*time.Second && !s.rescued {
+		if m.left && m.life > 0 && s.repairs == nil && s.now > s.peace+20*time.Second && !s.rescued {
 			s.trace.add(m, "is needed once more")
 			m.left = false // nobody else knows that its removal is committed
 			m.startAgain()

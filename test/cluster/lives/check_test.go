@@ -110,7 +110,7 @@ func (l *life) checkLog(m *member) {
 		return
 	}
 	for line := range strings.Lines(m.Log()) {
-		if alarming.MatchString(line) {
+		if expected := l.stage.repairs && !strings.Contains(line, "panic:"); alarming.MatchString(line) && !expected {
 			l.t.Fatalf("%s logged: %s", m.Name, line)
 		}
 	}

@@ -19,6 +19,7 @@
 //	odd*_test.go     their random requests of every kind
 //	managed_test.go  lives of clusters that are made with --init and --join, and their steps
 //	machines_test.go lives whose addresses, host names and disks change
+//	repairs_test.go  lives with --repair, whose files get damaged
 //	upgrade_test.go  upgrades from each release, and the way back
 //	steps_*_test.go  the steps: data, passwords, members, faults, programs, hosts, disks
 package lives

@@ -168,6 +168,9 @@ func (l *life) launch(members ...*member) {
 		if m.Host != nil {
 			args = append(args, "--backup-dir="+m.backups)
 		}
+		if l.stage.repairs {
+			args = append(args, "--repair", "--scrub-every=2s")
+		}
 		if m.forced {
 			args = append(args, "--force-new-cluster")
 		}

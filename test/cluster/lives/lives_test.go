@@ -29,8 +29,8 @@ var machineSeeds = []uint64{firstMachineSeed + 4280, firstMachineSeed + 10}
 // TestLives runs the seeds of CI, or PANDO_LIVES_SEED. With PANDO_LIVES_TIME it runs lives until the
 // time is up or one fails: the seeds from PANDO_LIVES_SEED on, or else random ones of each kind in turn.
 func TestLives(t *testing.T) {
-	seeds := slices.Concat(ciSeeds, mixedSeeds, []uint64{managedSeed}, machineSeeds)
-	kinds := []uint64{firstMachineSeed, firstManagedSeed, firstMixedSeed, 0}
+	seeds := slices.Concat(ciSeeds, mixedSeeds, []uint64{managedSeed, firstRepairSeed + 1}, machineSeeds)
+	kinds := []uint64{firstRepairSeed, firstMachineSeed, firstManagedSeed, firstMixedSeed, 0}
 	next := func(i int) uint64 { return kinds[i%len(kinds)] + uint64(rand.Uint32()) }
 	if text := os.Getenv("PANDO_LIVES_SEED"); text != "" {
 		seed, err := strconv.ParseUint(text, 10, 64)

@@ -29,6 +29,7 @@ type stage struct {
 	backup    bool // there is one
 	managed   bool // the cluster was made with --init
 	hosts     bool // each member has a host, with default addresses and directories
+	repairs   bool // the members have --repair
 	forced    bool // a survivor has gone on alone, so the founders are gone
 }
 
@@ -110,6 +111,9 @@ type plan struct {
 }
 
 func planOf(seed uint64) plan {
+	if seed >= firstRepairSeed {
+		return repairPlanOf(seed)
+	}
 	if seed >= firstMachineSeed {
 		return machinePlanOf(seed)
 	}

@@ -1,0 +1,67 @@
+package repair
+
+import (
+	"maps"
+	"regexp"
+	"testing"
+
+	"pando/test/harness/cluster"
+)
+
+func TestDamagedLog(t *testing.T) {
+	t.Parallel()
+	c, all := start(t, 3)
+	m, old := all[0], all[0].ID(all[1])
+	m.Stop()
+	flipLog(t, m.Dir)
+	before := filesIn(t, m.Dir+"/member")
+	refused(t, m, "With --repair", "--repair=false")
+
+	m.Launch()
+	m.AwaitLog(repaired)
+	whole(t, c)
+	id := m.ID(m)
+	if signs := regexp.MustCompile(repaired + ".*log.*" + old + ".*" + id); id == old || !signs.MatchString(m.Log()) {
+		t.Errorf("%s became %s, and the log has no %s", old, id, signs)
+	}
+	says(t, m, "/metrics", "", 200, `pando_repairs_total\{cause="log"\} 1`)
+	says(t, all[1], "/v2/history", "", 200, "member-repair.*"+old)
+	if kept := filesIn(t, m.Dir+"/member.damaged"); !maps.Equal(before, kept) {
+		t.Errorf("of %v, these were kept: %v", before, kept)
+	}
+
+	m.MustPut("/again", value)
+	m.Stop()
+	flipLog(t, m.Dir)
+	refused(t, m, "replace the disk")
+	remove(t, m.Dir+"/member") // an empty directory is always repaired
+	m.Launch()
+	m.AwaitLog(repaired)
+	whole(t, c)
+}
+
+func TestFoundingNeedsEveryMember(t *testing.T) {
+	t.Parallel()
+	c := cluster.New(t, cluster.Options{Size: 3, Args: []string{"--repair"}})
+	all := c.Members()
+	all[0].Launch()
+	all[1].Launch()
+	waits(t, all[0], all[2].PeerURL+" does not answer")
+	all[1].Stop()
+	all[1].Launch()
+	all[2].Launch()
+	c.AwaitReady(all...)
+	all[2].MustPut("/k", value)
+
+	for _, m := range all {
+		m.Stop()
+	}
+	for _, m := range all[:2] {
+		m.Wipe()
+		m.Launch()
+	}
+	waits(t, all[0], all[2].PeerURL+" does not answer")
+	all[2].Launch()
+	waits(t, all[0], all[2].PeerURL+" has data")
+	says(t, all[2], "/v2/keys/k", "", 200, value)
+}
