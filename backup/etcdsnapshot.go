@@ -93,6 +93,9 @@ func (r *Restore) readEtcds(name string, s *store.Store) (source, error) {
 		return source{}, err
 	}
 	found, err := v3db.Survey(name, func(string, int) {})
+	if r.SkipHashCheck {
+		err = v3db.IgnoreChecksum(err)
+	}
 	if err != nil {
 		return source{}, err
 	}

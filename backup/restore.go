@@ -41,7 +41,8 @@ type Restore struct {
 	// with MarkCompacted, by which the user confirms that earlier revisions cannot be read any more.
 	BumpRevision  uint64
 	MarkCompacted bool
-	// SkipHashCheck takes a bare database in place of a file of `etcdctl snapshot save`.
+	// SkipHashCheck takes a bare database in place of a file of `etcdctl snapshot save`, and a
+	// database whose own checksums are wrong.
 	SkipHashCheck bool
 	Warnings      io.Writer // may be nil
 }
@@ -262,11 +263,23 @@ func (r *Restore) read(name string, s *store.Store) (src source, err error) {
 		install()
 		src.meta = found.Meta
 		if found.Database > 0 {
-			src.database = func(to string) error { return snapshot.ExtractDatabase(fsys.OS, name, to) }
+			src.database = func(to string) error { return r.extractDatabase(name, to) }
 		}
 		return nil
 	})
 	return src, err
+}
+
+// extractDatabase writes and verifies the database of a backup. It is durable but for its name.
+func (r *Restore) extractDatabase(name, to string) error {
+	if err := snapshot.ExtractDatabase(fsys.OS, name, to); err != nil {
+		return err
+	}
+	_, err := v3db.IndexOf(to)
+	if r.SkipHashCheck && errors.Is(err, v3db.ErrChecksum) {
+		return v3db.Reseal(to)
+	}
+	return err
 }
 
 func withFile(name string, read func(file *os.File, size int64) error) error {

@@ -73,3 +73,11 @@ func (f *flags) tolerated(name string) bool {
 	f.remark(name, "the value is not understood, and is ignored")
 	return true
 }
+
+func (f *flags) scrubFlags(s *flag.FlagSet) {
+	f.cfg.scrubEvery = goTime((24 * time.Hour).Milliseconds())
+	s.Var(&f.cfg.scrubEvery, "scrub-every", "`Time` between two checks of the files that the next start needs. Damaged ones are written anew. 0: none.")
+}
+
+// ScrubEvery is the time between two scrubs of the data directory, 0 if there are none.
+func (c *Config) ScrubEvery() time.Duration { return c.scrubEvery.duration() }

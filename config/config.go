@@ -99,6 +99,7 @@ type Config struct {
 	clientPatterns, peerPatterns []string // see AdvertisePatterns
 	defaultDataDir               bool
 	certHosts                    hostList
+	scrubEvery                   goTime
 }
 
 // Discovery says where a member without data, or a proxy, finds the members of its cluster, if not in --initial-cluster. At

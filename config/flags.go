@@ -97,6 +97,7 @@ func newFlags() *flags {
 	f.group("Limits", f.limitFlags)
 	f.group("etcd's v3 API", f.v3Flags)
 	f.group("Comparing the members' data", f.compareFlags)
+	f.group("Finding damaged files", f.scrubFlags)
 	f.group("Proxy", f.proxyFlags)
 	f.group("Unsafe", func(s *flag.FlagSet) {
 		s.BoolVar(&f.cfg.ForceNewCluster, "force-new-cluster", false, "Remove all other members and continue alone with this member's data.")

@@ -200,7 +200,7 @@ func restore(f *flags) action {
 	cluster := f.String("initial-cluster", "", "All `members` of the new cluster, as name=URL,name=URL.")
 	peers := f.String("initial-advertise-peer-urls", "", "`URLs` of this member; for a cluster of one they are enough.")
 	f.StringVar(&r.Token, "initial-cluster-token", "", "`Text` that makes the IDs of this cluster differ; the same for all members.")
-	f.BoolVar(&r.SkipHashCheck, "skip-hash-check", false, "Take a database without a hash: member/snap/db of a stopped server.")
+	f.BoolVar(&r.SkipHashCheck, "skip-hash-check", false, "Take a database without a hash, such as member/snap/db, or one with damaged values.")
 	f.Uint64Var(&r.Bump, "bump-index", 0, "Let all indexes and the v3 revision jump ahead by `N`: clients that still know later ones read again.")
 	f.Uint64Var(&r.BumpRevision, "bump-revision", 0, "Let the v3 revision alone jump ahead by `N`. As in etcdutl, it needs --mark-compacted.")
 	f.BoolVar(&r.MarkCompacted, "mark-compacted", false, "Count all revisions before the jump as compacted: watches from there read again.")

@@ -29,6 +29,17 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} serves no keys because its data differs from the others'. Replace the member."
+      - alert: PandoDamaged
+        expr: pando_damaged{job="pando"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The {{ $labels.part }} of {{ $labels.instance }} is damaged. Do not restart it before you have read its log: look for 'damaged'."
+      - alert: PandoDamageHealed
+        expr: increase(pando_scrub_healed_total{job="pando"}[1d]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has replaced damaged files of its {{ $labels.part }}. Check its disk."
       - alert: PandoMembersDiffer
         expr: pando_members_differing{job="pando"} > 0
         labels: {severity: critical}

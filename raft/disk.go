@@ -43,10 +43,11 @@ type diskWork struct {
 }
 
 // snapshotRecord asks for a durable record of a snapshot in the log. With release it asks to remove
-// the log below an index instead.
+// the log below an index instead, and with use to call that.
 type snapshotRecord struct {
 	at      wal.Position
 	release bool
+	use     func(*wal.WAL) error
 	answer  chan error // capacity 1
 }
 
@@ -267,6 +268,9 @@ func (d *disk) unlessBusy(what string, write func() error) {
 func (d *disk) record(r snapshotRecord) error {
 	if !d.n.healthy() {
 		return ErrStopped
+	}
+	if r.use != nil {
+		return r.use(d.wal)
 	}
 	if r.release {
 		return d.release(r.at.Index)

@@ -75,6 +75,7 @@
 //	writesnapshot.go    snapshots written to disk
 //	sendsnapshot.go     snapshots sent to members that lag behind
 //	receivesnapshot.go  snapshots received from the leader
+//	scrub.go            reading the files again, and replacing damaged ones
 //
 // The tests run real nodes; simulation_test.go runs whole clusters on one goroutine, with a clock,
 // a network and disks that a seed decides about, and testdata has stories told by them.

@@ -40,6 +40,7 @@ import (
 	"pando/internal/member/links"
 	"pando/internal/member/machine"
 	"pando/internal/member/outcome"
+	"pando/internal/member/scrub"
 	"pando/internal/member/v3gate"
 	"pando/internal/ports"
 	"pando/metrics"
@@ -125,6 +126,7 @@ func (p *parts) prepare() error {
 	p.checker = consistency.New(consistency.Options{
 		AtStart: cfg.Compare.AtStart, Every: cfg.Compare.Every, Election: cfg.Election,
 		DataDir: cfg.DataDir, Forget: cfg.ForceNewCluster, Logger: p.log,
+		Damage: func() error { return p.member.Database().Damage() },
 	})
 	eventBytes := cmp.Or(cfg.Limits.EventBytes, memory.OfProcess().Events())
 	tree := store.New(store.Options{HistorySize: cfg.EventHistory, HistoryBytes: eventBytes, Now: host.Now})
@@ -262,6 +264,8 @@ func (p *parts) buildFeatures() {
 
 	p.buildV3()
 	p.run(func(ctx context.Context) { housekeeping.TendShares(ctx, m) })
+
+	p.run(scrub.New(m, p.checker.DamageChanged).Run)
 
 	p.migration = etcd3.NewMigration(p.etcds, m)
 	p.run(func(ctx context.Context) { p.check(p.migration.Run(ctx, cfg.Compare.Every)) })

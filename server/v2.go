@@ -56,7 +56,7 @@ func (p *parts) alarms() httpapi.Alarms {
 		FromEtcd3:     p.member.Database().EtcdVersion() != "",
 	}
 	if p.v3 != nil {
-		alarms.NoSpace, alarms.Corrupt = p.v3.NoSpaceAlarm(), p.v3.CorruptAlarm()
+		alarms.NoSpace, alarms.Corrupt = p.v3.NoSpaceAlarm(), p.v3.CorruptAlarm() || p.member.Database().Damage() != nil
 	}
 	return alarms
 }

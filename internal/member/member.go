@@ -75,6 +75,7 @@ func (m *Member) Start(state machine.Options, engine raft.Config) (err error) {
 	cfg := m.Config
 	state.Store, state.Database = m.Store, filepath.Join(cfg.SnapDir, datadir.Database)
 	state.V3.TreeQuota, state.V3.Serving = m.Quota, m.open
+	state.V3.Unchecked = !cfg.Compare.AtStart && cfg.ScrubEvery() == 0
 	state.Lockout, state.Audit, state.Logger = &m.lockout, m.Audit, m.Log
 	state.BesideEtcd3, state.V2ByDefault = m.Compat.Migrating, !cfg.APIs.V2On
 	m.Machine = machine.New(state)
@@ -83,7 +84,7 @@ func (m *Member) Start(state machine.Options, engine raft.Config) (err error) {
 	engine.Heartbeat, engine.Election, engine.Observer = cfg.Heartbeat, cfg.Election, &m.observer
 	engine.SnapshotCount, engine.MaxSnapshots, engine.MaxWALs = cfg.SnapshotCount, cfg.MaxSnapshots, cfg.MaxWALs
 	engine.TakeOver, engine.IsFence, engine.Barrier = machine.NewChecker, machine.ChangesRules, barrier
-	engine.Restored, engine.DatabaseIndex, engine.DatabaseReaches = m.openDatabase, v3db.IndexOf, m.Database().Applied
+	engine.Restored, engine.DatabaseIndex, engine.DatabaseReaches = m.openDatabase, v3db.UncheckedIndexOf, m.Database().Applied
 	if cfg.SelfManaged() {
 		engine.Voting = m.votingPolicy
 	}

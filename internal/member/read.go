@@ -89,12 +89,16 @@ func (i *image) Index() uint64  { return i.index }
 func (i *image) Outgrown() bool { return i.outgrown != nil && i.outgrown() }
 
 // Image returns the published state, and holds it until the caller closes it. Writes wait only for
-// the moment in which the database is committed.
+// the moment in which the database is committed. A damaged database is refused.
 func (m *Member) Image() (_ Image, err error) {
 	v, whole := m.View(), &image{}
 	if v.V3 {
-		m.WhileStill(func() { v, whole.Database = m.Machine.Both() })
-		whole.outgrown = m.Database().Outgrown()
+		var pages *v3db.Image
+		m.WhileStill(func() { v, pages = m.Machine.Both() })
+		whole.Database, whole.outgrown = pages, m.Database().Outgrown()
+		if err := pages.Verify(); err != nil {
+			return nil, outcome.New(outcome.Unavailable, errors.Join(err, pages.Close()).Error())
+		}
 	}
 	whole.index = v.Index
 	meta := snapshot.Meta{Index: v.RaftIndex, Term: v.RaftTerm}

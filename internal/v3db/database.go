@@ -49,6 +49,7 @@ type Options struct {
 	EtcdRules     func() bool
 	RecordsCopied func() uint64
 	Witness       Witness
+	Unchecked     bool // serve and copy a file whose checksums are wrong
 	Logger        *zap.Logger
 }
 
@@ -100,6 +101,7 @@ func New(path string, sharing *share.Sharing, o Options) *Database {
 		liveFile: liveFile{path: path, opened: make(chan struct{})}, sharing: sharing, options: o,
 		log: o.Logger.WithOptions(zap.IncreaseLevel(zap.ErrorLevel)), counts: keycount.New(),
 	}
+	d.unchecked, d.changed = o.Unchecked, make(chan struct{}, 1)
 	d.mapSize, d.options.QuotaBytes = fitMap(o.QuotaBytes, o.Logger)
 	file, margin := &d.liveFile, room.NewMargin(fsys.OS, path)
 	d.lessor = &Leases{file: file}
@@ -212,6 +214,7 @@ func (d *Database) openFile() backend.Backend {
 	b := dbfile.Open(config, d.retryCommit)
 	schema.CreateMetaBucket(b.BatchTx())
 	d.index.SetBackend(b)
+	d.noteOpened(b, d.looked)
 	d.current.Store(b)
 	return b
 }

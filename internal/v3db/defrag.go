@@ -1,6 +1,7 @@
 package v3db
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -37,7 +38,7 @@ func (f *Defragmenter) Defragment(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if err := d.awaitNoImage(ctx); err != nil {
+	if err := cmp.Or(d.Damage(), d.awaitNoImage(ctx)); err != nil {
 		return err
 	}
 	if free, need := room.Free(d.path), d.Size()+room.LeftByPuts; free < need {

@@ -197,10 +197,13 @@ func describeRole(record []byte) ([]byte, error) {
 
 // Fingerprint returns a number that changes when a client changes a key, a lease, a user or a role
 // in this database. It reads no keys, so it cannot compare two members: Digest does that. It is 0
-// both for an unused database and for none.
+// both for an unused database and for none. A damaged one has no fingerprint.
 func (f *Frozen) Fingerprint() (sum uint64, err error) {
 	if f.tx == nil {
 		return 0, nil
+	}
+	if err := f.db.Damage(); err != nil {
+		return 0, err
 	}
 	whole := func(record []byte) ([]byte, error) { return record, nil }
 	err = withDamage(f.db.path, func() error {

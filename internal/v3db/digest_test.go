@@ -10,8 +10,6 @@ import (
 	"go.etcd.io/etcd/pkg/v3/traceutil"
 )
 
-func unpaced(int) error { return nil }
-
 func digestOf(t *testing.T, f *Frozen) Digest {
 	t.Helper()
 	defer f.Close()

@@ -23,6 +23,8 @@
 //	database.go       Database: opening, closing, and installing the file of a snapshot
 //	file.go           the bbolt file that is in use
 //	found.go          reads and checks a database that is found on disk
+//	verify.go         whether pages, records and checksums are sound
+//	scrub.go          damage in the file that is in use
 //	offline.go        reading and editing a file that no server has open
 //	image.go          readers of the whole file, which must not hold up writes
 //	addressspace.go   a memory map that fits

@@ -27,6 +27,9 @@ type liveFile struct {
 	index   cindex.ConsistentIndexer    // of the last entry whose effect is in the file
 	images  atomic.Int64                // that are open; see Pages
 	closing sync.WaitGroup              // files that were replaced, and are still read
+
+	knownDamage
+	looked error // the damage that look has found, and with which the file is opened
 }
 
 // Opened is closed when the log holds v3 requests and the database is there.
@@ -76,18 +79,23 @@ func exists(name string) bool {
 
 // look finds out whether bbolt can use the file, because etcd's backend ends the process where it cannot, and which index it has.
 // A file that is missing has 0.
+//
+// A file with wrong keys or values is opened, so that the v2 half can go on. That half depends on
+// the rest: the log position, the users and the records of shared writes.
 func (f *liveFile) look() (index uint64, err error) {
-	if !exists(f.path) {
+	if f.looked = nil; !exists(f.path) {
 		return 0, nil
 	}
-	if index, err = IndexOf(f.path); err != nil {
+	switch index, err = IndexOf(f.path); {
+	case f.unchecked && errors.Is(err, ErrChecksum):
+	case errors.Is(err, errKeysChecksum):
+		f.looked = err
+	case err != nil:
 		return 0, err
 	}
 	return index, withDamage(f.path, func() error {
-		file, err := bolt.Open(f.path, 0o600, &bolt.Options{Timeout: time.Second})
-		if err != nil { // a full disk has no room for the list of free pages, which only saves time
-			file, err = bolt.Open(f.path, 0o600, &bolt.Options{Timeout: time.Second, NoFreelistSync: true})
-		}
+		// Storing the list of free pages would be a commit without a seal.
+		file, err := bolt.Open(f.path, 0o600, &bolt.Options{Timeout: time.Second, NoFreelistSync: true})
 		if err != nil {
 			return notOpened(f.path, err)
 		}

@@ -13,10 +13,10 @@ import (
 	bolt "go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
 	"go.etcd.io/etcd/server/v3/storage/schema"
-	"golang.org/x/sys/unix"
 
 	"pando/internal/host/datadir"
 	"pando/internal/v3db/boltpage"
+	"pando/internal/v3db/dbfile"
 	"pando/snapshot"
 )
 
@@ -26,9 +26,13 @@ func unusable(format string, args ...any) error {
 }
 
 // damaged is the error for a file that is not as it was written.
-func damaged(file string, why any) error {
-	return unusable("the database of the v3 API is damaged: %s: %v. "+
-		"Restore a backup, or, if the other members of its cluster are healthy, remove this one and add it again", file, why)
+func damaged(file string, why error) error {
+	advice := "Restore a backup, or, if the other members of its cluster are healthy, remove this one and add it again"
+	if errors.Is(why, ErrChecksum) {
+		advice += ". To save the rest, start with --experimental-initial-corrupt-check=false --scrub-every 0, " +
+			"make a backup, and restore it with --skip-hash-check"
+	}
+	return unusable("the database of the v3 API is damaged: %s: %w. %s", file, why, advice)
 }
 
 // notOpened is the error for a file that bbolt does not open.
@@ -45,17 +49,17 @@ func withDamage(file string, use func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if damage := recover(); damage != nil {
-			err = damaged(file, damage)
+			err = damaged(file, fmt.Errorf("%v", damage))
 		}
 	}()
 	return use()
 }
 
 // IndexOf returns the log index in a database, 0 if it has none. It reads all of it, because damage that comes to light later ends the
-// process. The file stays as it is.
+// process. The file stays as it is. With ErrChecksum the index is returned, too.
 func IndexOf(file string) (index uint64, err error) {
 	if info, err := os.Stat(file); err == nil && info.Size() == 0 {
-		return 0, damaged(file, "it is empty. If the server crashed at its first v3 write, removing the file is enough")
+		return 0, damaged(file, errors.New("it is empty. If the server crashed at its first v3 write, removing the file is enough"))
 	}
 	err = transactFile(file, false, func(tx *bolt.Tx) error {
 		info, err := os.Stat(file)
@@ -63,17 +67,35 @@ func IndexOf(file string) (index uint64, err error) {
 			return err
 		}
 		if info.Size() < tx.Size() {
-			return damaged(file, fmt.Sprintf("it is cut off at %d of %d bytes", info.Size(), tx.Size()))
+			return damaged(file, fmt.Errorf("it is cut off at %d of %d bytes", info.Size(), tx.Size()))
 		}
-		if err := checkPages(file, tx); err != nil {
+		used, err := verifyPages(file, tx, unpaced)
+		if IgnoreChecksum(err) != nil {
 			return err
+		}
+		if err := boltpage.CheckFreeList(dbfile.Mapped(tx), used, uint64(tx.ID())); err != nil {
+			return damaged(file, err)
 		}
 		if at := storedValue(tx, schema.Meta, schema.MetaConsistentIndexKeyName); len(at) == 8 {
 			index = binary.BigEndian.Uint64(at)
 		}
-		return new(Summary).hashRecords(tx) // to read every key and value
+		return err
 	})
 	return index, err
+}
+
+// IgnoreChecksum returns nil for ErrChecksum, and any other error as it is.
+func IgnoreChecksum(err error) error {
+	if errors.Is(err, ErrChecksum) {
+		return nil
+	}
+	return err
+}
+
+// UncheckedIndexOf is IndexOf for a file that a Database is going to open, which judges the checksums.
+func UncheckedIndexOf(file string) (uint64, error) {
+	index, err := IndexOf(file)
+	return index, IgnoreChecksum(err)
 }
 
 // maxPlaceholder is more than the pages of a placeholder take.
@@ -110,7 +132,7 @@ func (f *liveFile) peek(ask func(*bolt.Tx) bool) (answer bool) {
 // its snapshots. Begin then gets to know that it belongs to it.
 func (f *liveFile) Found(index uint64) (bool, error) {
 	if _, err := os.Stat(f.path); !errors.Is(err, fs.ErrNotExist) {
-		if at, err := IndexOf(f.path); err != nil || at >= index {
+		if at, err := UncheckedIndexOf(f.path); err != nil || at >= index {
 			return err == nil, err
 		}
 	}
@@ -118,22 +140,8 @@ func (f *liveFile) Found(index uint64) (bool, error) {
 	return exists(snapshot.DatabaseName(filepath.Dir(f.path), index)), nil
 }
 
-// checkPages verifies that the pages of a file form a sorted tree. bbolt checks that when it opens
-// a file for writing, but panics on a goroutine of its own, where nobody can recover. The caller uses
-// withDamage, because the mapped file may not be readable.
+// checkPages returns an error if bbolt cannot be trusted to read a file.
 func checkPages(file string, tx *bolt.Tx) error {
-	f, err := os.Open(file)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	data, err := unix.Mmap(int(f.Fd()), 0, int(tx.Size()), unix.PROT_READ, unix.MAP_SHARED)
-	if err != nil {
-		return fmt.Errorf("%s cannot be mapped: %w", file, err)
-	}
-	defer unix.Munmap(data)
-	if err := boltpage.Check(data, tx.DB().Info().PageSize, uint64(tx.Cursor().Bucket().Root())); err != nil {
-		return damaged(file, err)
-	}
-	return nil
+	_, err := verifyPages(file, tx, unpaced)
+	return IgnoreChecksum(err)
 }

@@ -14,26 +14,48 @@ import (
 	"google.golang.org/grpc/status"
 
 	"pando/internal/host/wait"
-	"pando/snapshot"
+	"pando/internal/v3db/dbfile"
 )
 
 // Pages returns an image of the file as it is now. It has to be closed before the Database is. A
 // defragmentation does not begin beside one, which would keep the old file on the disk and in the
 // address space for as long as it likes.
-func (f *liveFile) Pages() snapshot.Database {
+func (f *liveFile) Pages() *Image {
 	f.images.Add(1)
-	return &openImage{Snapshot: f.backend().Snapshot(), file: f}
+	file := f.current.Load()
+	i := &Image{Snapshot: file.Snapshot(), file: f}
+	i.Verify = sync.OnceValue(func() error {
+		if err := f.Damage(); err != nil || f.unchecked {
+			return err
+		}
+		_, err := verifyPages(f.path, dbfile.TxOf(i.Snapshot), unpaced)
+		return f.noteVerified(file, err)
+	})
+	return i
 }
 
-type openImage struct {
+// Image is the pages of a database at one moment.
+type Image struct {
 	backend.Snapshot
+	// Verify returns an error if the image is damaged. Its first call reads all of it.
+	Verify func() error
+
 	file   *liveFile
 	closed sync.Once
 	err    error
 }
 
+// WriteTo implements backend.Snapshot. It writes nothing of a damaged image, so no backup and no
+// other member gets one.
+func (i *Image) WriteTo(w io.Writer) (int64, error) {
+	if err := i.Verify(); err != nil {
+		return 0, err
+	}
+	return i.Snapshot.WriteTo(w)
+}
+
 // Close implements backend.Snapshot. It may be called again.
-func (i *openImage) Close() error {
+func (i *Image) Close() error {
 	i.closed.Do(func() {
 		i.err = i.Snapshot.Close()
 		i.file.images.Add(-1)

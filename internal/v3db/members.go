@@ -80,6 +80,9 @@ func (d *Database) readEtcdVersion() {
 // authentication is on. A learner has the role of a standby.
 func StoredMembers(file string) (members []store.Member, auth bool, err error) {
 	err = transactFile(file, false, func(tx *bolt.Tx) error {
+		if err := checkPages(file, tx); err != nil {
+			return err
+		}
 		auth = bytes.Equal(storedValue(tx, schema.Auth, schema.AuthEnabledKeyName), []byte{1})
 		bucket := tx.Bucket(schema.Members.Name())
 		if bucket == nil {

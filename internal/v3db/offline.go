@@ -2,6 +2,7 @@ package v3db
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -15,6 +16,8 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"google.golang.org/protobuf/proto"
+
+	"pando/internal/v3db/seal"
 )
 
 // Summary describes a database that no server has open.
@@ -30,10 +33,11 @@ type Summary struct {
 }
 
 // Survey verifies and describes a database. visit gets each present key and the size
-// of its value; all keys are held in memory for that.
+// of its value; all keys are held in memory for that. With ErrChecksum the description is complete.
 func Survey(file string, visit func(key string, size int)) (s Summary, err error) {
-	if s.Index, err = IndexOf(file); err != nil {
-		return s, err
+	var damage error
+	if s.Index, damage = IndexOf(file); IgnoreChecksum(damage) != nil {
+		return s, damage
 	}
 	err = transactFile(file, false, func(tx *bolt.Tx) error {
 		s.ClusterVersion = string(storedValue(tx, schema.Cluster, schema.ClusterClusterVersionKeyName))
@@ -45,7 +49,7 @@ func Survey(file string, visit func(key string, size int)) (s Summary, err error
 			visit(string(kv.Key), len(kv.Value))
 		}))
 	})
-	return s, err
+	return s, cmp.Or(err, damage)
 }
 
 func (s *Summary) hashRecords(tx *bolt.Tx) error {
@@ -138,6 +142,10 @@ func Detach(file string, index, term uint64) error {
 	})
 }
 
+// Reseal durably makes the checksums of a database those of what it holds.
+func Reseal(file string) error { return transactFile(file, true, func(*bolt.Tx) error { return nil }) }
+
+// transactFile runs one transaction. A write renews the seal, so the caller has verified the file.
 func transactFile(file string, write bool, do func(*bolt.Tx) error) error {
 	return withDamage(file, func() error {
 		db, err := bolt.Open(file, 0o600, &bolt.Options{ReadOnly: !write, NoFreelistSync: true, Timeout: time.Second})
@@ -146,7 +154,7 @@ func transactFile(file string, write bool, do func(*bolt.Tx) error) error {
 		}
 		defer db.Close() // Update has synced
 		if write {
-			return db.Update(do)
+			return db.Update(func(tx *bolt.Tx) error { return cmp.Or(do(tx), seal.Compute(tx).Write(tx)) })
 		}
 		return db.View(do)
 	})

@@ -21,7 +21,7 @@ func TestDamagedPages(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = db.Update(func(tx *bolt.Tx) error {
-		b, err := tx.CreateBucket([]byte("key"))
+		b, err := tx.CreateBucket([]byte("any"))
 		for i := 0; i < 8 && err == nil; i++ {
 			err = b.Put(fmt.Append(nil, "key", i), make([]byte, 900))
 		}
@@ -36,6 +36,9 @@ func TestDamagedPages(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer file.Close()
+	if _, err := IndexOf(path); err != nil {
+		t.Fatal(err)
+	}
 	for at := 2 * 4096; at < len(whole); at++ {
 		if at%4096 >= 80 { // the header, the first elements and keys
 			continue

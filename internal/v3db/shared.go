@@ -157,6 +157,8 @@ func (d *Database) Reserve(c *store.Command) (release func(), err error) {
 	var need cost
 	switch {
 	case !d.IsOpen():
+	case d.Damage() != nil && (share.BeginsSharing(c) || c.Method == store.MethodShareStep):
+		return nil, d.Damage() // its keys would be copied to the v2 side
 	case share.BeginsSharing(c):
 		need = d.costOfShare(c)
 	case share.EndsSharing(c) && c.PrevValue == share.KeepV2:

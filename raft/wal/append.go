@@ -91,6 +91,7 @@ func (w *WAL) write(sync bool) error {
 // put writes b behind the last batch.
 func (w *WAL) put(b []byte, sync bool) error {
 	s := w.current()
+	w.puts.Add(1)
 	n, err := s.file.WriteAt(b, w.off)
 	w.spoiled = max(w.spoiled, int64(n))
 	if err == nil && n < len(b) {

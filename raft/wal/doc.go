@@ -13,7 +13,8 @@
 //
 // At the start, open.go finds the segments, replay.go puts their records together, scan.go reads them one by
 // one (record.go, window.go), and torn.go tells a torn end from a damaged one. owner.go and etcd3.go look at a
-// log without opening it, and committed.go reads a part of it beside the server.
+// log without opening it, and committed.go reads a part of it beside the server. verify.go reads an open log
+// again, to find damage before a start does.
 //
 // # Format
 //

@@ -96,8 +96,9 @@ type WAL struct {
 	owed    bool  // state is not on disk
 	unsure  bool  // the last batch that was read at the start is to be written again
 
-	dead     error        // why nothing may be written any more
-	appended atomic.Int64 // bytes of batches since Open
+	dead     error         // why nothing may be written any more
+	appended atomic.Int64  // bytes of batches since Open
+	puts     atomic.Uint64 // writes at off that have begun
 }
 
 // Size returns how many bytes of records were appended since the log was opened. Any goroutine may call it.

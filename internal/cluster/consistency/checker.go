@@ -32,13 +32,14 @@ type Member interface {
 }
 
 // Options configure a Checker. With neither AtStart nor Every, the member still reports to the
-// others, but it judges nobody and is never quarantined.
+// others, but it judges nobody and is quarantined only for Damage.
 type Options struct {
 	AtStart  bool          // compare before keys are served
 	Every    time.Duration // between comparisons; 0: this member asks for none
 	Election time.Duration // the election timeout, by which all patience is measured
 	DataDir  string
-	Forget   bool // drop the stored findings: the operator has chosen this member's data
+	Forget   bool         // drop the stored findings: the operator has chosen this member's data
+	Damage   func() error // what is known to be wrong with the v3 database; may be nil
 	Logger   *zap.Logger
 }
 
@@ -55,12 +56,14 @@ type Checker struct {
 
 	verdict   atomic.Pointer[verdict.Verdict]
 	serving   atomic.Pointer[context.Context]
-	requested chan struct{} // capacity 1
-	started   atomic.Bool   // the stored verdict is in effect
+	servingV3 atomic.Pointer[context.Context] // see V3
+	requested chan struct{}                   // capacity 1
+	started   atomic.Bool                     // the stored verdict is in effect
 	file      verdictFile
 
 	// Owned by Start, and then by the goroutine that runs the rounds.
 	stopServing context.CancelCauseFunc
+	stopV3      context.CancelCauseFunc
 	lift        func() // ends the quarantine and waits for that; nil without one
 
 	mu       sync.Mutex
@@ -80,15 +83,21 @@ type progress struct {
 	endedAt time.Time
 	took    time.Duration // to hash
 	agreed  time.Time     // when this member last agreed with a majority
+
+	damageChanged bool // and the verdict does not show it yet
 }
 
 // New returns a Checker in which nothing runs yet.
 func New(o Options) *Checker {
+	if o.Damage == nil {
+		o.Damage = func() error { return nil }
+	}
 	c := &Checker{options: o, changed: make(chan struct{}), requested: make(chan struct{}, 1), abandon: func() {}}
 	c.life, c.end = context.WithCancel(context.Background())
 	c.progress.endedAt = time.Now()
 	c.verdict.Store(&verdict.Verdict{})
 	c.beginServing()
+	c.beginV3()
 	return c
 }
 
@@ -105,6 +114,7 @@ func (c *Checker) Start(m Member, peers peer.Network) error {
 	if !c.options.off() {
 		c.adopt(new(c.file.last()))
 	}
+	c.gateV3()
 	c.started.Store(true)
 	c.wg.Go(c.runRounds)
 	c.wg.Go(c.schedule)

@@ -25,6 +25,7 @@
 //	round.go     from a checkpoint to a verdict: hashing, and acting on the result
 //	exchange.go  reports between members
 //	judge.go     what follows from the reports
+//	damage.go    a database that is damaged, whatever the others say
 //	file.go      the stored verdict
 //	verdict/     the result, and its file in the data directory
 package consistency

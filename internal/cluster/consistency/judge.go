@@ -65,11 +65,11 @@ type tally struct {
 // complete reports whether there are several members, and all have reported.
 func (t *tally) complete() bool { return len(t.members) > 1 && len(t.reports) == len(t.members) }
 
-// where lists the members whose reports meet a condition.
+// where lists the members whose reports meet a condition. A damaged member is no witness.
 func (t *tally) where(meets func(report) bool) []uint64 {
 	return slices.DeleteFunc(slices.Clone(t.members), func(id uint64) bool {
 		r, ok := t.reports[id]
-		return !ok || !meets(r)
+		return !ok || r.Finding == verdict.Damaged || !meets(r)
 	})
 }
 
@@ -159,7 +159,9 @@ func (t *tally) judge(before map[uint64]verdict.Finding) map[uint64]verdict.Find
 				return before[other].Kind.Quarantined() && t.stands(other, before[other], kind)
 			})
 		}
-		if len(from) > 0 {
+		if r.Finding == verdict.Damaged {
+			findings[id] = damageFinding
+		} else if len(from) > 0 {
 			findings[id] = verdict.Finding{Kind: kind, From: from, Parts: r.differences(t.reports[from[0]])}
 		}
 	}
@@ -185,6 +187,9 @@ func (t *tally) stands(id uint64, old verdict.Finding, now verdict.Kind) bool {
 	switch {
 	case !isMember(id), now.Quarantined(), now == "" && t.complete(), slices.ContainsFunc(old.From, agrees):
 		return false
+	case old.Kind == verdict.Damaged: // the member itself knows
+		_, reported := t.reports[id]
+		return !reported
 	case old.Kind.Quarantined():
 		return true
 	}

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/cluster/consistency/verdict"
+	"pando/internal/host/wait"
 	"pando/internal/v3db"
 	"pando/store"
 )
@@ -48,7 +49,10 @@ func (c *Checker) dropWaiting() {
 // runRounds runs one round after the other until Close.
 func (c *Checker) runRounds() {
 	for c.life.Err() == nil {
-		c.await(c.life, func(p progress) bool { return p.seen > p.ended })
+		if c.await(c.life, func(p progress) bool { return p.seen > p.ended || p.damageChanged }).damageChanged {
+			c.adopt(c.Verdict())
+			c.update(func() { c.progress.damageChanged = false })
+		}
 		var at *checkpoint
 		c.update(func() { at, c.waiting = c.waiting, nil })
 		if at == nil {
@@ -69,7 +73,7 @@ func (c *Checker) hash(at *checkpoint) (own report, ok bool) {
 	if at.v3 == nil {
 		return own, false
 	}
-	began, pace := time.Now(), pacer(at.round)
+	began, pace := time.Now(), wait.Pacer(at.round)
 	var err error
 	own.V3, own.FromEtcd, err = at.v3.Digest(pace)
 	at.v3.Close()
@@ -83,7 +87,7 @@ func (c *Checker) hash(at *checkpoint) (own report, ok bool) {
 		return own, false
 	}
 	stored := c.file.last()
-	own.Spread, own.Copied, own.Finding = stored.Spread, stored.CopiedAt > 0, c.Verdict().Own()
+	own.Spread, own.Copied, own.Finding = stored.Spread, stored.CopiedAt > 0, c.withDamage(*c.Verdict()).Own()
 	index, took := at.v2.RaftIndex, time.Since(began)
 	c.update(func() {
 		c.reports = append(c.reports[max(len(c.reports)+1-keptReports, 0):], ownReport{index, own})
@@ -92,28 +96,6 @@ func (c *Checker) hash(at *checkpoint) (own report, ok bool) {
 	c.options.Logger.Debug("hashed this member's data",
 		zap.Uint64("index", index), zap.Duration("took", took), zap.Any("report", own))
 	return own, true
-}
-
-const (
-	// Hashing sleeps for pause after each stint, so that requests go on with one processor too.
-	stint, pause = 2 * time.Millisecond, time.Millisecond
-	// clockBytes is how much is hashed between two looks at the clock.
-	clockBytes = 64 << 10
-)
-
-// pacer returns a function that is told how many bytes were hashed. It fails once ctx has ended.
-func pacer(ctx context.Context) func(bytes int) error {
-	hashed, since := 0, time.Now()
-	return func(bytes int) error {
-		if hashed += bytes; hashed < clockBytes {
-			return nil
-		}
-		if hashed = 0; time.Since(since) > stint {
-			time.Sleep(pause)
-			since = time.Now()
-		}
-		return ctx.Err()
-	}
 }
 
 // compare fetches the others' reports, and acts on them.
@@ -157,6 +139,7 @@ func (c *Checker) compare(at *checkpoint, own report) {
 
 // adopt puts a verdict into effect and saves it. A failed save is repeated after the next round.
 func (c *Checker) adopt(v *verdict.Verdict) {
+	v = c.withDamage(*v)
 	before := c.verdict.Swap(v)
 	switch quarantined := v.Own().Quarantined(); {
 	case quarantined && c.lift == nil:
@@ -170,7 +153,10 @@ func (c *Checker) adopt(v *verdict.Verdict) {
 		c.lift = nil
 		c.beginServing()
 	}
-	c.save(func(stored *verdict.Verdict) { stored.Findings, stored.Spread = v.Findings, v.Spread })
+	c.gateV3()
+	if !c.options.off() { // else v does not come from the file
+		c.save(func(stored *verdict.Verdict) { stored.Findings, stored.Spread = v.Findings, v.Spread })
+	}
 	c.logChanges(before, v)
 }
 

@@ -1,10 +1,14 @@
 package datadir
 
-import "errors"
+import (
+	"errors"
+	"io/fs"
+	"syscall"
+)
 
 var (
 	// ErrDamaged is the class of errors which say that a member's files are damaged, missing, or do not
-	// fit each other. A failed system call, wrong permissions and a full disk are not of it.
+	// fit each other. A failed write, wrong permissions and a full disk are not of it.
 	ErrDamaged = errors.New("the data directory is damaged")
 	// ErrDatabase is the part of that class which is about the v3 database: errors.Is finds both.
 	ErrDatabase = Damaged(errors.New("the v3 database is damaged"))
@@ -29,3 +33,14 @@ type classified struct {
 }
 
 func (c *classified) Unwrap() []error { return []error{c.error, c.class} }
+
+// Unreadable is for an error of reading a file that this process has written. It is Damaged if the
+// file is gone or the disk does not give it back. Other errors stay as they are.
+func Unreadable(err error) error {
+	for _, lost := range []error{fs.ErrNotExist, syscall.EIO, syscall.EBADMSG} {
+		if errors.Is(err, lost) {
+			return Damaged(err)
+		}
+	}
+	return err
+}

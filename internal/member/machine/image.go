@@ -36,7 +36,7 @@ func (w *withDatabase) WriteTo(to io.Writer) (int64, error) {
 
 // Both returns the two halves of a state with View.V3, as of one entry. It is called between
 // batches. The caller closes the database.
-func (m *Machine) Both() (*store.View, snapshot.Database) {
+func (m *Machine) Both() (*store.View, *v3db.Image) {
 	v := m.store.View()
 	m.v3.Cover(v.RaftIndex, v.RaftTerm)
 	return v, m.v3.Pages()

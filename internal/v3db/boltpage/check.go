@@ -2,20 +2,59 @@ package boltpage
 
 import (
 	"bytes"
+	"cmp"
+	"errors"
 	"fmt"
+	"math"
 )
 
-// Check verifies that the pages below a root page form a sorted tree. data is the used part of a file.
-func Check(data []byte, pageSize int, root uint64) (err error) {
+// Visit gets each record, from the last to the first, and each bucket with a nil key.
+type Visit func(bucket, key, value []byte) error
+
+// Check verifies that the pages below a root page form a sorted tree of buckets, with none inside
+// another. data is the used part of a file. It returns, by page ID, which pages are in the tree.
+func Check(data []byte, pageSize int, root uint64, visit Visit) (used []bool, err error) {
 	defer catchDamage(&err)
-	p := pageTree{data: data, pageSize: uint64(pageSize), used: make([]bool, len(data)/pageSize)}
-	return p.check(root, nil, nil, 0)
+	p := pageTree{data: data, pageSize: uint64(pageSize), used: make([]bool, len(data)/pageSize), visit: visit}
+	return p.used, p.check(root, nil, nil, 0)
+}
+
+// CheckFreeList verifies the list of free pages that a transaction has stored, if it has. bbolt
+// would overwrite any page that is on it. used is from Check, and nobody writes to the file.
+func CheckFreeList(data []byte, used []bool, transaction uint64) (err error) {
+	defer catchDamage(&err)
+	p := pageTree{data: data, pageSize: uint64(len(data) / len(used)), used: used}
+	m := (*meta)(data[headerSize:])
+	if !m.valid() || m.transaction() != transaction {
+		m = (*meta)(data[p.pageSize+headerSize:])
+	}
+	if m.freeList() == noFreeList {
+		return nil
+	}
+	list, err := p.claim(m.freeList())
+	if err != nil || list.kind() != freeListPage {
+		return errors.New("the list of free pages is missing")
+	}
+	count, ids := uint64(list.count()), list[headerSize:]
+	if count == math.MaxUint16 {
+		count, ids = native.Uint64(ids), ids[8:]
+	}
+	for i := range count {
+		id := native.Uint64(ids[8*i:])
+		if id < 2 || used[id] {
+			return fmt.Errorf("page %d is both free and in use", id)
+		}
+		used[id] = true
+	}
+	return nil
 }
 
 type pageTree struct {
 	data     []byte
 	pageSize uint64
 	used     []bool // by page ID
+	visit    Visit
+	bucket   []byte // that is being checked; nil in the bucket of buckets
 }
 
 // claim returns a page with those that continue it. Each belongs to one place in the tree.
@@ -52,10 +91,18 @@ func (p *pageTree) checkPage(id uint64, page page, low, high []byte, depth int) 
 		switch {
 		case bytes.Compare(e.key, low) < 0 || high != nil && bytes.Compare(e.key, high) >= 0:
 			err = fmt.Errorf("the keys of page %d are out of order", id)
+		case len(e.key) == 0 || i == 0 && low != nil && !bytes.Equal(e.key, low):
+			err = fmt.Errorf("a key of page %d is empty, or its parent knows it by another", id)
 		case page.kind() == branchPage:
 			err = p.check(e.child, e.key, high, depth+1)
+		case e.isBucket != (p.bucket == nil):
+			err = fmt.Errorf("page %d mixes buckets and records", id)
 		case e.isBucket:
-			err = p.checkBucket(id, e.value, depth+1)
+			p.bucket = e.key
+			err = cmp.Or(p.checkBucket(id, e.value, depth+1), p.visit(e.key, nil, nil))
+			p.bucket = nil
+		default:
+			err = p.visit(p.bucket, e.key, e.value)
 		}
 		high = e.key
 	}
@@ -69,7 +116,7 @@ func (p *pageTree) checkBucket(id uint64, value []byte, depth int) error {
 	switch {
 	case root != 0:
 		return p.check(root, nil, nil, depth)
-	case len(embedded) < headerSize || embedded.kind() != leafPage:
+	case len(embedded) < headerSize || embedded.kind() != leafPage || embedded.id() != 0:
 		return fmt.Errorf("a bucket in page %d is neither a leaf nor has a root page", id)
 	}
 	return p.checkPage(id, embedded, nil, nil, depth)

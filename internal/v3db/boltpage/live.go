@@ -53,7 +53,7 @@ func readState(file io.ReaderAt, metas [2]meta, read func(*Tree) error) (err err
 	if newest == nil {
 		return errors.New("both meta pages are damaged")
 	}
-	return read(&Tree{file, newest.pageSize(), newest.pages(), newest.root()})
+	return read(&Tree{file, newest.pageSize(), newest.pages(), newest.root(), newest.transaction()})
 }
 
 // Tree is one committed state of a file. What its methods return is in memory of its own.
@@ -62,6 +62,16 @@ type Tree struct {
 	pageSize int64
 	pages    uint64 // how many there are
 	root     []byte // the bucket of buckets
+
+	Transaction uint64 // that has committed it
+}
+
+// Sequence returns the sequence number of a bucket, 0 for nil.
+func Sequence(bucket []byte) uint64 {
+	if bucket == nil {
+		return 0
+	}
+	return native.Uint64(bucket[8:])
 }
 
 // Buckets returns them by name. etcd has none within another.

@@ -8,6 +8,7 @@
 //	branch element  offset of the key 4, its size 4, child page 8
 //	leaf element    flags 4, offset of the key 4, its size 4, size of the value 4
 //	bucket          root page 8, sequence 8; if the root is 0, a leaf page follows
+//	free list       page 8, for each element; if there are 65,535 or more, their number 8 comes first
 //
 // An offset counts from its element.
 //
@@ -23,12 +24,14 @@ import (
 	"fmt"
 	"hash/fnv"
 	"io"
+	"math"
 	"os"
 )
 
 const (
 	headerSize, metaSize, elementSize, bucketSize = 16, 64, 16, 16
 	branchPage, leafPage                          = 1, 2
+	freeListPage, noFreeList                      = 0x10, math.MaxUint64
 	bucketFlag                                    = 1
 	maxDepth                                      = 100
 	minPageSize, maxPageSize                      = 1 << 10, 16 << 20
@@ -41,6 +44,7 @@ type meta [metaSize]byte
 
 func (m *meta) pageSize() int64     { return int64(native.Uint32(m[8:])) }
 func (m *meta) root() []byte        { return m[16:32] }
+func (m *meta) freeList() uint64    { return native.Uint64(m[32:]) }
 func (m *meta) pages() uint64       { return native.Uint64(m[40:]) }
 func (m *meta) transaction() uint64 { return native.Uint64(m[48:]) }
 

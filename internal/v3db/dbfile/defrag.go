@@ -242,6 +242,7 @@ func (d *defragmentation) replace(next *generation, anyway bool) (replaced bool,
 	if d.copy.journalBytes > stepBytes && !anyway {
 		return false, nil
 	}
+	next.inherit(d.current.Load())
 	if err := d.repeat(next, d.copy.journal); err != nil {
 		return false, err
 	}

@@ -1,4 +1,4 @@
-// Package dbfile is etcd's backend on a bbolt file, with three changes. The format of the file is
+// Package dbfile is etcd's backend on a bbolt file, with four changes. The format of the file is
 // etcd's.
 //
 // A commit that finds no room on the disk is repeated until it succeeds. Readers and writers wait
@@ -11,10 +11,14 @@
 // deletion, because its readers would not see it before. So leases have to be read with
 // UnsafeForEach of the BatchTx, or after File.CommitDeletions.
 //
+// Each commit stores checksums of all records: see package seal. Hooks may write only the log position.
+//
 // # Files
 //
 //	file.go     the File, and its transactions
 //	full.go     repeating a commit
+//	sums.go     following the checksums
+//	view.go     reading the pages of a commit
 //	defrag.go   the steps of a defragmentation
 //	copy.go     how far a copy has come, and the writes behind that point
 //	metrics.go  etcd's metrics of defragmentation

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 )
@@ -40,7 +39,8 @@ type generation struct {
 	revoked map[string]bool // keys of leases; guarded by the lock of its BatchTx
 	hashing sync.WaitGroup
 
-	redo redo
+	redo   redo
+	ledger ledger
 	// serving is set while users depend on the generation. Before and after, a commit that finds no
 	// room is lost. Nothing is written after it, so the file stays as a crash would leave it.
 	serving atomic.Bool
@@ -55,6 +55,7 @@ func Open(config backend.BackendConfig, retry Retry) *File {
 	f.drained.L = &f.writing
 	f.life, f.retire = context.WithCancel(context.Background())
 	g := f.openGeneration(config.Path)
+	_ = g.redo.db.View(g.ledger.begin) // the backend has just begun such a transaction itself
 	g.serving.Store(true)
 	f.current.Store(g)
 	return f
@@ -67,7 +68,8 @@ func (f *File) openGeneration(path string) *generation {
 	g.Backend = backend.New(config)
 	image := g.Snapshot() // a backend hides its database, but its snapshot is bbolt's transaction
 	defer image.Close()
-	g.redo.db = image.(interface{ DB() *bolt.DB }).DB()
+	g.redo.db = TxOf(image).DB()
+	g.ledger.tx = hiddenTx(g)
 	return g
 }
 
@@ -83,6 +85,7 @@ func (g *generation) OnPreCommitUnsafe(tx backend.UnsafeReadWriter) {
 	if g.hooks != nil {
 		g.hooks.OnPreCommitUnsafe(hookTx{tx, g})
 	}
+	g.ledger.seal(g.lost != nil)
 	g.redo.beginCommit()
 }
 
@@ -273,7 +276,9 @@ func (t writeTx) UnsafeSeqPut(b backend.Bucket, key, value []byte) {
 }
 
 func (t writeTx) write(w write) {
-	if t.f.current.Load().apply(w); t.f.copy != nil {
+	g := t.f.current.Load()
+	g.count(w)
+	if g.apply(w); t.f.copy != nil {
 		t.f.copy.note(w)
 	}
 }

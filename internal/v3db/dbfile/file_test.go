@@ -20,6 +20,8 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"go.uber.org/zap"
+
+	"pando/internal/v3db/seal"
 )
 
 var seed = flag.Uint64("seed", rand.Uint64(), "of the random writes")
@@ -116,6 +118,9 @@ func (g *rig) crash() {
 	defer db.Close()
 	found := map[string]string{}
 	err = db.View(func(tx *bolt.Tx) error {
+		if stored, valid := seal.Read(tx); !valid || stored != seal.Compute(tx) {
+			return fmt.Errorf("the seal is %v (%t), want %v", stored, valid, seal.Compute(tx))
+		}
 		return tx.ForEach(func(name []byte, b *bolt.Bucket) error {
 			return b.ForEach(func(k, v []byte) error { found[string(name)+"/"+string(k)] = string(v); return nil })
 		})
@@ -284,7 +289,7 @@ type indexHook struct {
 }
 
 func (h *indexHook) OnPreCommitUnsafe(tx backend.UnsafeReadWriter) {
-	tx.UnsafePut(schema.Meta, []byte("index"), fmt.Append(nil, h.index.Load()))
+	tx.UnsafePut(schema.Meta, schema.MetaConsistentIndexKeyName, fmt.Append(nil, h.index.Load()))
 }
 
 // Replaced stands for the first entry that goes into the new file.
@@ -307,7 +312,7 @@ func TestTheReplacedFileClaimsNoLaterEntry(t *testing.T) {
 			t.Fatal(err)
 		}
 		err = db.View(func(tx *bolt.Tx) error {
-			if got := tx.Bucket(schema.Meta.Name()).Get([]byte("index")); string(got) != want {
+			if got := tx.Bucket(schema.Meta.Name()).Get(schema.MetaConsistentIndexKeyName); string(got) != want {
 				return fmt.Errorf("%s has the index %s, want %s", filepath.Base(name), got, want)
 			}
 			return nil

@@ -2,6 +2,7 @@ package dbfile
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"pando/fsys"
+	"pando/internal/v3db/seal"
 )
 
 // etcd's backend logs a failed commit as fatal, and relies on its logger to end the process. At
@@ -75,8 +77,8 @@ func (r *redo) assess(failure error) error {
 }
 
 // commit repeats the writes, durably.
-func (r *redo) commit() error {
-	return r.assess(r.db.Update(func(tx *bolt.Tx) error { return store(tx, r.committing) }))
+func (r *redo) commit(sums seal.Sums) error {
+	return r.assess(r.db.Update(func(tx *bolt.Tx) error { return cmp.Or(store(tx, r.committing), sums.Write(tx)) }))
 }
 
 // withErrno restores the cause of a failure to make the file longer. bbolt keeps only its text.
@@ -134,7 +136,7 @@ func (r rescue) OnWrite(entry *zapcore.CheckedEntry, fields []zap.Field) {
 			r.g.lost = failure
 			return
 		}
-		failure = r.retry(r.g.redo.commit)
+		failure = r.retry(func() error { return r.g.redo.commit(r.g.ledger.sealed) })
 	}
 	if failure != nil {
 		r.log.Fatal("cannot commit the v3 database; the next start repeats its last writes from the log",

@@ -108,7 +108,7 @@ func TestARepeatedCommitHasItsIndex(t *testing.T) {
 	hook.index.Store(7)
 	large := make([]byte, 17<<20) // more than bbolt adds to a file at a time
 	g.locked(func(tx backend.BatchTx) { tx.UnsafePut(schema.Auth, []byte("large"), large) })
-	g.model["meta/index"], g.model["auth/large"] = "7", string(large)
+	g.model["meta/consistent_index"], g.model["auth/large"] = "7", string(large)
 	if g.commit(); repeated != 1 {
 		t.Fatalf("%d commits were repeated", repeated)
 	}

@@ -19,6 +19,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/schema"
 
 	"pando/internal/v3db/boltpage"
+	"pando/internal/v3db/seal"
 )
 
 // ErrBusy means that commits or compactions have spoiled every attempt.
@@ -75,6 +76,8 @@ type piece struct {
 	scheduled, finished []byte // the revisions of the latest compaction, and of the latest that has ended
 	records             []record
 	last                bool // it has the last revision, and all other buckets
+	sums                seal.Sums
+	sealed              bool // it is the last, and sums are those of the whole database
 }
 
 // record is a key with its value. Without a key it stands for the bucket itself, which may be empty.
@@ -105,6 +108,8 @@ func (p *piece) read(t *boltpage.Tree, after []byte) error {
 	if err != nil || !p.last {
 		return err
 	}
+	p.sums, p.sealed = seal.Parse(t.Transaction,
+		boltpage.Sequence(buckets[schema.Meta.String()]), boltpage.Sequence(buckets[schema.Key.String()]))
 	for name, bucket := range buckets {
 		id := []byte(name)
 		p.records = append(p.records, record{bucket: id})
@@ -128,6 +133,9 @@ func (p *piece) write(tx *bolt.Tx) error {
 		if err != nil {
 			return err
 		}
+	}
+	if p.sealed {
+		return p.sums.Write(tx)
 	}
 	return nil
 }

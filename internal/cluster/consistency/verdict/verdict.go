@@ -23,6 +23,8 @@ const (
 	Outvoted Kind = "outvoted"
 	// Empty means that the member has no v3 data, while another one has those of etcd.
 	Empty Kind = "empty"
+	// Damaged means that the member's v3 database does not hold what was written to it.
+	Damaged Kind = "damaged"
 	// Disputed means that the member differs from others, and nothing shows who is right.
 	Disputed Kind = "disputed"
 	// Keeper is Disputed for a member that may have the only copy of some v3 keys.
@@ -30,7 +32,7 @@ const (
 )
 
 // Quarantined reports whether such a member serves no keys.
-func (k Kind) Quarantined() bool { return k == Outvoted || k == Empty }
+func (k Kind) Quarantined() bool { return k == Outvoted || k == Empty || k == Damaged }
 
 // Undecided reports whether such a member differs from others, and goes on serving.
 func (k Kind) Undecided() bool { return k == Disputed || k == Keeper }
@@ -42,6 +44,8 @@ func (k Kind) Advice() string {
 	switch k {
 	case Outvoted:
 		return "differs from the majority and serves no keys. " + replace
+	case Damaged:
+		return "has a damaged v3 database and serves no keys. " + replace
 	case Empty:
 		return "lacks the v3 keys that another member took over from etcd, and serves no keys. " + replace
 	case Keeper:

@@ -21,7 +21,10 @@ import (
 )
 
 const (
-	good, bad = "the right value", "the wrong value"
+	// good and bad have the same CRC-32C, so only a comparison finds the change: as if the value had
+	// gone wrong in memory. flipped has another.
+	good, bad = "the right value", "wrong 00348fDHd"
+	flipped   = "the right valud"
 	often     = "--corrupt-check-time=100ms"
 	never     = "--corrupt-check-time=0"
 	unchecked = "--experimental-initial-corrupt-check=false"

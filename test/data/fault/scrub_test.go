@@ -1,0 +1,333 @@
+//go:build long
+
+package fault
+
+import (
+	"bytes"
+	"flag"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"pando/test/harness/need"
+	"pando/test/harness/server"
+)
+
+const scrubOften = "--scrub-every=20ms"
+
+func databaseOf(s *server.Server) string { return filepath.Join(s.Dir, "member", "snap", "db") }
+
+func killAndRestart(t *testing.T, s *server.Server, args ...string) *server.Server {
+	t.Helper()
+	s.Kill()
+	return restart(t, s, args...)
+}
+
+func metric(t *testing.T, s *server.Server, name string) string {
+	t.Helper()
+	r, err := http.Get(s.Endpoint + "/metrics")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Body.Close()
+	all, _ := io.ReadAll(r.Body)
+	_, rest, _ := strings.Cut(string(all), "\n"+name+" ")
+	value, _, _ := strings.Cut(rest, "\n")
+	return value
+}
+
+// awaitScrub waits for a scrub that begins after the call.
+func awaitScrub(t *testing.T, s *server.Server) {
+	t.Helper()
+	times := map[string]bool{}
+	server.Until(t, "a scrub is complete", func() bool {
+		times[metric(t, s, "pando_scrub_completed_timestamp_seconds")] = true
+		return len(times) > 2
+	})
+}
+
+func noAlarm(t *testing.T, s *server.Server) {
+	t.Helper()
+	if awaitScrub(t, s); strings.Contains(s.Log(), "damaged") {
+		t.Fatal("a false alarm")
+	}
+}
+
+// flipIn changes a bit wherever a file has a text.
+func flipIn(t *testing.T, file, text string) {
+	server.Until(t, "the file has "+text, func() bool { return bytes.Contains(read(t, file), []byte(text)) })
+	for _, at := range regexp.MustCompile(text).FindAllIndex(read(t, file), -1) {
+		overwrite(t, file, int64(at[0]), []byte{text[0] ^ 1})
+	}
+}
+
+// command runs the program, which has to fail with a text, or to succeed if that is "".
+func command(t *testing.T, failure string, args ...string) {
+	t.Helper()
+	cmd := exec.Command(server.Build(t), args...)
+	cmd.Env = append(os.Environ(), server.PatientClient...)
+	if out, err := cmd.CombinedOutput(); (err == nil) != (failure == "") || !bytes.Contains(out, []byte(failure)) {
+		t.Fatalf("%v: %v: %s", args, err, out)
+	}
+}
+
+func TestScrubHeals(t *testing.T) {
+	for name, damage := range map[string]func(t *testing.T, log, snapshot, db string){
+		"flipped log":       func(t *testing.T, log, _, _ string) { flipIn(t, log, "precious") },
+		"flipped filler":    func(t *testing.T, log, _, _ string) { flip(t, log, end(t, log)+1) },
+		"truncated log":     func(t *testing.T, log, _, _ string) { truncate(t, log, 700) },
+		"zeroed log":        func(t *testing.T, log, _, _ string) { blank(t, log, 0) },
+		"emptied directory": func(t *testing.T, log, _, _ string) { run(t, "find", filepath.Dir(log), "-type", "f", "-delete") },
+		"flipped snapshot":  func(t *testing.T, _, snapshot, _ string) { flip(t, snapshot, 100) },
+		"deleted snapshot":  func(t *testing.T, _, snapshot, _ string) { run(t, "rm", snapshot) },
+		"deleted database":  func(t *testing.T, _, _, db string) { run(t, "rm", db) },
+		"database that differs from its map": func(t *testing.T, _, _, db string) {
+			create(t, db+".bad", bytes.ReplaceAll(read(t, db), []byte("vvvv"), []byte("vvvw")))
+			run(t, "mv", db+".bad", db)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s, c := server.Start(t, server.Options{Args: []string{"--snapshot-count=10"}}), content{}
+			connect(t, s).load(1, 100)
+			c.fill(t, s, 20)
+			s.AwaitLog(t, "snapshot written")
+			s = killAndRestart(t, s, scrubOften)
+			index := c.put(t, s, "/last", "precious")
+			noAlarm(t, s)
+			damage(t, newestLog(t, s.Dir), newest(t, filepath.Join(s.Dir, "member", "snap", "*.snap")), databaseOf(s))
+			s.AwaitLog(t, "has found a damaged file", "healed the damage")
+			part := `{part="log"}`
+			if strings.Contains(name, "database") {
+				part = `{part="database"}`
+			}
+			if got := metric(t, s, "pando_scrub_healed_total"+part) + metric(t, s, "pando_damaged"+part); got != "10" {
+				t.Errorf("healed and damaged are %q", got)
+			}
+			if next := c.put(t, s, "/after", "1"); next != index+1 {
+				t.Errorf("index %d follows %d", next, index)
+			}
+			for _, binary := range []string{server.Build(t), server.Release11(t)} {
+				s.Kill()
+				s = server.Start(t, server.Options{Dir: s.Dir, Binary: binary})
+				c.served(t, s, index)
+				connect(t, s).has("a/", 100)
+			}
+		})
+	}
+}
+
+func TestLoneServerNoticesAFlippedValue(t *testing.T) {
+	for _, by := range []string{"start", "scrub", "backup"} {
+		t.Run(by, func(t *testing.T) {
+			t.Parallel()
+			backups, file := t.TempDir(), filepath.Join(t.TempDir(), "backup")
+			scheduled := []string{"--backup-dir", backups, "--backup-every=50ms", "--backup-keep=1"}
+			s, v2 := server.Start(t, server.Options{}), content{}
+			c := connect(t, s)
+			c.must(c.Put(c.ctx, "/d/k", "precious"))
+			c.load(1, 100)
+			s = killAndRestart(t, s, scheduled...)
+			s.AwaitLog(t, "wrote a backup")
+			s.Kill()
+			good := backupsIn(backups)
+			switch by {
+			case "start":
+				flipIn(t, databaseOf(s), "precious")
+				s = killAndRestart(t, s)
+			case "scrub":
+				s = killAndRestart(t, s, scrubOften)
+				flipIn(t, databaseOf(s), "precious")
+			case "backup":
+				s = killAndRestart(t, s)
+				flipIn(t, databaseOf(s), "precious")
+				command(t, "is damaged", "--endpoints", s.Endpoint, "backup", file)
+			}
+			s.AwaitLog(t, "alarm CORRUPT")
+			servesOnlyV2(t, s, v2)
+			s = killAndRestart(t, s, scheduled...)
+			servesOnlyV2(t, s, v2)
+			server.Until(t, "a scheduled backup fails", func() bool { return metric(t, s, "pando_backup_failures_total") != "0" })
+			if now := backupsIn(backups); !slices.Equal(now, good) {
+				t.Errorf("the backups %v have become %v", good, now)
+			}
+
+			s = killAndRestart(t, s, "--experimental-initial-corrupt-check=false", "--scrub-every", "0")
+			connect(t, s).has("/d/k", 1)
+			command(t, "", "--endpoints", s.Endpoint, "backup", file)
+			restored := filepath.Join(t.TempDir(), "restored")
+			command(t, "--skip-hash-check", "restore", file, "--data-dir", restored)
+			command(t, "", "restore", file, "--data-dir", restored, "--skip-hash-check")
+			s = server.Start(t, server.Options{Dir: restored, Args: []string{scrubOften}})
+			connect(t, s).has("a/", 100)
+			noAlarm(t, s)
+		})
+	}
+}
+
+func servesOnlyV2(t *testing.T, s *server.Server, v2 content) {
+	t.Helper()
+	c := connect(t, s)
+	if r, err := c.Get(c.ctx, "/d/k", clientv3.WithSerializable()); !strings.Contains(fmt.Sprint(err), "v3 database is damaged") {
+		t.Fatalf("a range gives %v, %v", r, err)
+	}
+	if r, err := c.AlarmList(c.ctx); err != nil || len(r.Alarms) != 1 || metric(t, s, `pando_damaged{part="database"}`) != "1" {
+		t.Errorf("the alarms are %v, %v, or the metric is wrong", r, err)
+	}
+	v2.served(t, s, v2.fill(t, s, 3))
+	awaitStatus(t, s, "/health", http.StatusServiceUnavailable)
+	awaitStatus(t, s, "/health?exclude=CORRUPT", http.StatusOK)
+	command(t, "is damaged", "--endpoints", s.Endpoint, "backup", filepath.Join(t.TempDir(), "file"))
+	command(t, "is damaged", "--endpoints", s.Endpoint, "share", "/d")
+	command(t, "is damaged", "backup", "--data-dir", s.Dir, "--backup-dir", filepath.Join(t.TempDir(), "copy"))
+}
+
+// churn writes in every way once, and returns the first error.
+func (c v3Client) churn(s *server.Server) error {
+	lease, err := c.Grant(c.ctx, 100)
+	if err != nil {
+		return err
+	}
+	put, err := c.Put(c.ctx, fmt.Sprint("/shared/", rand.IntN(20)), strings.Repeat("v", rand.IntN(200_000)), clientv3.WithLease(lease.ID))
+	if err == nil && put.Header.Revision%3 == 0 {
+		_, err = c.Revoke(c.ctx, lease.ID)
+	}
+	if err == nil {
+		_, err = c.Compact(c.ctx, put.Header.Revision)
+	}
+	if err == nil && put.Header.Revision%4 == 0 {
+		_, err = c.Defragment(c.ctx, s.Endpoint)
+	}
+	return err
+}
+
+func TestNoFalseAlarmAfterKills(t *testing.T) {
+	t.Parallel()
+	args := []string{scrubOften, "--snapshot-count=20", "--max-wals=1", "--max-snapshots=1"}
+	s := server.Start(t, server.Options{Args: args})
+	command(t, "", "--endpoints", s.Endpoint, "share", "/shared")
+	for range 10 {
+		c := connect(t, s)
+		c.must(nil, c.churn(s))
+		var writer sync.WaitGroup
+		writer.Go(func() {
+			for c.churn(s) == nil {
+			}
+		})
+		noAlarm(t, s)
+		s.Kill()
+		c.Close()
+		writer.Wait()
+		s = killAndRestart(t, s, args...)
+	}
+}
+
+// TestNoFalseAlarmAfterOthers: they know nothing of the checksums. etcd 3.4 grants a lease without
+// even moving the log position.
+func TestNoFalseAlarmAfterOthers(t *testing.T) {
+	t.Parallel()
+	need.Test(t, need.Program("etcd"))
+	s := server.Start(t, server.Options{Args: []string{scrubOften}})
+	c := connect(t, s)
+	c.must(c.Put(c.ctx, "k", "precious"))
+	c.load(1, 100)
+	flipIn(t, newestLog(t, s.Dir), "precious")
+	s.AwaitLog(t, "healed the damage")
+	for _, other := range []server.Options{{Binary: "etcd", Args: []string{"--enable-v2"}}, {Binary: server.Release11(t)}} {
+		for _, defragment := range []bool{false, true} {
+			c.must(nil, s.Stop())
+			other.Dir = s.Dir
+			s = server.Start(t, other)
+			c = connect(t, s)
+			if c.must(c.Grant(c.ctx, 1000)); defragment {
+				c.must(nil, c.churn(s))
+				c.must(c.Defragment(c.ctx, s.Endpoint))
+			}
+			c.must(nil, s.Stop())
+			s = killAndRestart(t, s, scrubOften, "--enable-v2")
+			connect(t, s).has("a/", 100)
+			noAlarm(t, s)
+		}
+	}
+	flipIn(t, databaseOf(s), "precious")
+	s.AwaitLog(t, "alarm CORRUPT")
+}
+
+// TestScrubReadsTheDisk: the device changes below a page cache that still has what was written.
+func TestScrubReadsTheDisk(t *testing.T) {
+	t.Parallel()
+	disk := image(t, "ext4", 400)
+	s, v2 := server.Start(t, server.Options{Dir: filepath.Join(disk, "data"), Args: []string{scrubOften}}), content{}
+	c := connect(t, s)
+	c.must(c.Put(c.ctx, "k", "precious"))
+	c.load(1, 100)
+	index := v2.put(t, s, "/k", "precious")
+	noAlarm(t, s)
+	backing, err := exec.Command("sh", "-c", `losetup -nO BACK-FILE "$(findmnt -no SOURCE "$0")"`, disk).Output()
+	c.must(backing, err)
+	s.Signal(syscall.SIGSTOP) // or it would heal in the middle, and the new files would be hit
+	flipIn(t, strings.TrimSpace(string(backing)), "precious")
+	s.Signal(syscall.SIGCONT)
+	s.AwaitLog(t, `"part": "log"`, `"part": "database"`)
+	s = killAndRestart(t, s, scrubOften)
+	v2.served(t, s, index)
+	noAlarm(t, s)
+}
+
+var damageSeed = flag.Uint64("damage-seed", rand.Uint64(), "of TestStartOnARandomlyDamagedDatabase")
+
+// TestStartOnARandomlyDamagedDatabase: the start is refused with a sentence, or v2 has every key.
+func TestStartOnARandomlyDamagedDatabase(t *testing.T) {
+	t.Parallel()
+	t.Logf("-damage-seed %d", *damageSeed)
+	random := rand.New(rand.NewPCG(*damageSeed, 0))
+	first, v2 := server.Start(t, server.Options{}), content{}
+	command(t, "", "--endpoints", first.Endpoint, "share", "/shared")
+	c := connect(t, first)
+	c.load(1, 20)
+	for i := range 20 {
+		key := fmt.Sprint("/shared/", i)
+		v2[key] = "value"
+		c.must(c.Put(c.ctx, key, v2[key]))
+		c.must(c.Compact(c.ctx, c.has(key, 1)))
+	}
+	first.Kill()
+	whole := bytes.TrimRight(read(t, databaseOf(first)), "\x00")
+	for round := range 20 {
+		dir := filepath.Join(t.TempDir(), "data")
+		run(t, "cp", "-a", "--sparse=always", first.Dir, dir)
+		db, at := filepath.Join(dir, "member", "snap", "db"), random.Int64N(int64(len(whole)))
+		for whole[at] == 0 {
+			at = random.Int64N(int64(len(whole)))
+		}
+		switch round {
+		case 0:
+			run(t, "rm", db)
+		case 1, 2:
+			truncate(t, db, at)
+		case 3, 4, 5:
+			overwrite(t, db, at/512*512, make([]byte, 512))
+		default:
+			overwrite(t, db, at, []byte{whole[at] ^ 1<<random.IntN(8)})
+		}
+		s := server.Launch(t, server.Options{Dir: dir})
+		if s.Ready(server.Patience) != nil {
+			sentence(t, s.Log(), s.ExitCode(t), "is damaged")
+			continue
+		}
+		v2.served(t, s, 0)
+		c.must(nil, s.Stop())
+	}
+}
