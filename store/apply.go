@@ -28,7 +28,11 @@ func (s *Store) Apply(raftIndex, term uint64, c Command) Result {
 			return Result{}
 		}
 		op, event, err := s.carryOut(cleanPath(c.Path), &c)
-		s.stats.countResult(op, err)
+		if s.tentative {
+			s.uncounted = append(s.uncounted, op)
+		} else {
+			s.stats.countResult(op, err)
+		}
 		return Result{Event: event, Err: err}
 	case MethodSync:
 		s.expire(c.Time)
@@ -112,7 +116,15 @@ func (s *Store) get(path string) (*eventhistory.Event, *Error) {
 
 // Try returns the error that a write would get in this state, or nil. It changes nothing.
 func (v *View) Try(c Command) *Error {
-	scratch := Store{tree: tree.FromRoot(v.root), due: schedule{index: ttl.New()}, index: v.Index, options: Options{Now: func() (t time.Time) { return t }}}
-	_, _, err := scratch.carryOut(cleanPath(c.Path), &c)
+	_, _, err := v.Scratch().carryOut(cleanPath(c.Path), &c)
 	return err
+}
+
+// Scratch returns a store in this state, whose changes nobody else sees. It is only for Apply, Check,
+// Atomically and Applied. Nothing expires in it.
+func (v *View) Scratch() *Store {
+	return &Store{
+		tree: tree.FromRoot(v.root), due: schedule{index: ttl.New()}, index: v.Index,
+		options: Options{Now: func() (t time.Time) { return t }},
+	}
 }

@@ -17,6 +17,7 @@
 //	command.go   Command, one entry of the log; codec.go reads and writes it as etcd does
 //	apply.go     Apply finds out which operation a command means
 //	write.go     set, create, update and compareAndSwap; remove.go deletes and expires
+//	atomic.go    several commands, all or none
 //	expiry.go    the schedule of nodes with a TTL, and the steps in which they expire
 //	event.go     commit takes the next index and keeps the event for Publish
 //	store.go     Publish shows a batch to readers, Notify tells the watchers

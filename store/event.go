@@ -24,6 +24,7 @@ type record struct {
 	eventhistory.Event
 	prev             eventhistory.Node
 	value, prevValue string
+	emptied          bool // it has removed a directory with something in it
 	replayed         bool // nobody but the history gets it
 }
 
@@ -92,8 +93,8 @@ func RemainingTTL(expiration int64, now time.Time) int64 {
 func (s *Store) commit(r *record, removed *tree.Node) *eventhistory.Event {
 	s.index++
 	s.replaced += int64(len(r.Node.Key)) * replacedPath
-	if s.witness != nil {
-		s.witness(&r.Event)
+	if !s.tentative {
+		s.settle(r)
 	}
 	change := eventhistory.Change{Event: &r.Event}
 	if removed != nil && removed.Dir() {
@@ -108,6 +109,20 @@ func (s *Store) commit(r *record, removed *tree.Node) *eventhistory.Event {
 		s.reuse(r)
 	}
 	return &r.Event
+}
+
+// settle tells the schedule and the witness of a change that stays.
+func (s *Store) settle(r *record) {
+	path := r.Node.Key
+	s.setDue(path, r.prev.Expiration, r.Node.Expiration)
+	if r.emptied {
+		s.due.removeBelow(s.appliedRoot(), path)
+	} else if s.due.mayBeStale() && (r.Node.Value != nil || r.Node.Dir) {
+		s.due.sweep(s.appliedRoot(), sweepEntries+(len(path)+len(r.value))/sweepBytes)
+	}
+	if s.witness != nil {
+		s.witness(&r.Event)
+	}
 }
 
 // subtree shows the event history what was removed.

@@ -51,10 +51,6 @@ func (s *Store) remove(action, path string, dir bool) *eventhistory.Event {
 	n := s.tree.Remove(path)
 	r := s.newRecord(action, path, n.Created())
 	s.setPrev(r, n)
-	r.Node.Dir = dir
-	s.setDue(path, n.Expiration(), 0)
-	if n.Len() > 0 {
-		s.due.removeBelow(s.appliedRoot(), path)
-	}
+	r.Node.Dir, r.emptied = dir, n.Len() > 0
 	return s.commit(r, n)
 }

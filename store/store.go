@@ -45,6 +45,9 @@ type Store struct {
 	spare   []*record // that can be used again, while the log is replayed
 	v3      bool      // a command with OpensV3 was applied
 	shares  []string  // View.Shares
+	// tentative: the changes may still be taken back. uncounted are their operations.
+	tentative bool
+	uncounted []operation
 	// replayedBytes is the memory of the events in pending that were replayed.
 	replayedBytes int64
 	// pendingShare is View.Pending.

@@ -87,11 +87,7 @@ func (s *Store) write(r *record, old *tree.Node, dir bool, value string, expirat
 		s.tree.PutNode(path, file)
 		value = file.Value()
 	}
-	s.setDue(path, r.prev.Expiration, expiration)
 	s.setContent(r, dir, value, expiration)
-	if s.due.mayBeStale() {
-		s.due.sweep(s.appliedRoot(), sweepEntries+(len(path)+len(value))/sweepBytes)
-	}
 }
 
 // setDue keeps track of a node whose expiration was old; 0 stands for none.
@@ -126,7 +122,6 @@ func (s *Store) update(path string, c *Command) (*eventhistory.Event, *Error) {
 	r := s.newRecord(actionUpdate, path, old.Created())
 	s.setPrev(r, old)
 	s.tree.SetExpiration(path, c.Expiration)
-	s.setDue(path, r.prev.Expiration, c.Expiration)
 	s.setContent(r, true, "", c.Expiration)
 	r.Refresh = c.refreshes()
 	return s.commit(r, nil), nil

@@ -31,7 +31,8 @@ func TestDraft(t *testing.T) {
 			compare(t, n.dir().children, want)
 			var size Size
 			for _, child := range want {
-				size.add(child.load().Size)
+				size.Nodes += child.load().size().Nodes
+				size.Bytes += child.load().size().Bytes
 			}
 			if n.Below() != size || n.Name() != "directory" || n.Attr() != (Attr{1, 2, 3}) {
 				t.Fatalf("%q has %v, want %v; %v", n.Name(), n.Below(), size, n.Attr())

@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"unsafe"
 )
 
 // TestLayout makes files of all kinds and sizes, and reads them after their memory has been looked at by the garbage collector and
@@ -44,5 +45,11 @@ func TestNodeHasNoPointer(t *testing.T) {
 		if k := f.Type.Kind(); k != reflect.Uint64 && k != reflect.Uint32 {
 			t.Errorf("%s is a %v", f.Name, f.Type)
 		}
+	}
+}
+
+func TestDirectoryKeepsItsSizeClass(t *testing.T) {
+	if size := unsafe.Sizeof(dirNode{}); size > 112 {
+		t.Errorf("a directory takes %d bytes", size)
 	}
 }

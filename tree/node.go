@@ -1,6 +1,9 @@
 package tree
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
 	"iter"
 	"strings"
 )
@@ -19,8 +22,6 @@ type Size struct {
 	Nodes int64 // files and directories
 	Bytes int64 // of their names and values, without what it takes to hold them in memory
 }
-
-func (s *Size) add(o Size) { s.Nodes += o.Nodes; s.Bytes += o.Bytes }
 
 // Attr are the properties that files and directories share.
 type Attr struct {
@@ -70,7 +71,19 @@ func (n *Node) Below() Size {
 	if n == nil || !n.Dir() {
 		return Size{}
 	}
-	return n.dir().below.Size
+	return n.dir().below.size()
+}
+
+// Tag is a word that changes with any node at or below n, except for the TTL of a directory. Each
+// write has a higher index than all before it, so two states with as many nodes differ in the sum
+// of their indexes. Log entries compare tags, so every version has to compute the same.
+func (n *Node) Tag() string {
+	l := n.load()
+	var sums [16]byte
+	binary.BigEndian.PutUint64(sums[:], uint64(l.nodes))
+	binary.BigEndian.PutUint64(sums[8:], l.modified)
+	hash := sha256.Sum256(sums[:])
+	return hex.EncodeToString(hash[:12])
 }
 
 // Child returns the child of that name; nil if there is none, or n is a file.

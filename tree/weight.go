@@ -8,26 +8,34 @@ const (
 	ttlWeight = 160
 )
 
-// load is a Size, and what it takes to hold that in memory.
+// load is what a directory adds up of the nodes below it. One more byte would put each directory
+// into a larger size class of the allocator.
 type load struct {
-	Size
-	overhead int64 // in bytes
-	expiring int64 // nodes with a TTL
+	nodes    int32
+	expiring int32  // nodes with a TTL
+	bytes    int64  // see Size
+	overhead int64  // further bytes that hold them in memory
+	modified uint64 // the sum of those indexes, modulo 2^64
 }
 
+func (l load) size() Size { return Size{int64(l.nodes), l.bytes} }
+
 func (l *load) add(o load) {
-	l.Size.add(o.Size)
-	l.overhead += o.overhead
+	l.nodes += o.nodes
 	l.expiring += o.expiring
+	l.bytes += o.bytes
+	l.overhead += o.overhead
+	l.modified += o.modified
 }
 
 func (l load) minus(o load) load {
-	return load{Size{l.Nodes - o.Nodes, l.Bytes - o.Bytes}, l.overhead - o.overhead, l.expiring - o.expiring}
+	l.add(load{-o.nodes, -o.expiring, -o.bytes, -o.overhead, -o.modified})
+	return l
 }
 
 // under is the load below n as the parent of n counts it: each path has grown by the name of n.
 func (l load) under(n *Node) load {
-	l.overhead += l.expiring*(int64(n.name)+1) + l.Nodes*parentWeight(n.Name())
+	l.overhead += int64(l.expiring)*(int64(n.name)+1) + int64(l.nodes)*parentWeight(n.Name())
 	return l
 }
 
@@ -40,7 +48,7 @@ func (n *Node) load() load {
 	if n == nil {
 		return load{}
 	}
-	l := load{Size: Size{1, int64(len(n.text()))}, overhead: fileWeight}
+	l := load{nodes: 1, bytes: int64(len(n.text())), overhead: fileWeight, modified: n.modified}
 	if d := n.dir(); d != nil {
 		l.overhead = dirWeight
 		l.add(d.below.under(n))
@@ -55,7 +63,7 @@ func (n *Node) load() load {
 // is kept up to date, and is the same on all members.
 func (n *Node) Weight() int64 {
 	l := n.load()
-	return l.Bytes + l.overhead
+	return l.bytes + l.overhead
 }
 
 // WeightOf is what a node adds to the Weight of the first element of its path, together with the
