@@ -270,7 +270,11 @@ func (l *loop) aheadOfLeader(m *raftpb.Message) bool {
 // forwardToEtcd sends the queued proposals to an etcd that leads, once.
 func (l *loop) forwardToEtcd() {
 	for !l.n.queue.empty() {
-		ps := l.dropStale(l.n.queue.take())
+		ps, known := l.forLeader(l.dropStale(l.n.queue.take()))
+		if !known {
+			l.n.queue.putBack(ps)
+			return
+		}
 		if len(ps) == 0 {
 			continue
 		}
@@ -306,8 +310,9 @@ func (l *loop) requeueForwarded() {
 // to the leader.
 func (l *loop) receiveFromEtcd(m *raftpb.Message) {
 	if !l.leading {
-		if l.leader != 0 && l.leader != m.GetFrom() {
-			l.sendStock(m.GetEntries())
+		entries, _ := l.restrictions.sendable(l.leader, m.GetEntries(), &l.liveness)
+		if l.leader != 0 && l.leader != m.GetFrom() && len(entries) > 0 {
+			l.sendStock(entries)
 		}
 		return
 	}

@@ -71,6 +71,7 @@
 //	quarantine.go       members that vote but must not lead
 //	rollback.go         a log that lacks what its member has acknowledged
 //	compat.go           living with etcd members
+//	restricted.go       entries that older programs must not get
 //	messages.go         messages from and to other members
 //	writesnapshot.go    snapshots written to disk
 //	sendsnapshot.go     snapshots sent to members that lag behind

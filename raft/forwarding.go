@@ -174,6 +174,10 @@ func (l *loop) forward() {
 }
 
 func (l *loop) sendBatch(b batch) {
+	var known bool
+	if b.proposals, known = l.forLeader(b.proposals); !known {
+		return // resend follows
+	}
 	id, to, term, process := l.n.meta.NodeID, l.leader, l.forwarding.term-1, l.forwarding.process
 	oldest := l.forwarding.batches[0].number
 	m := &raftpb.Message{

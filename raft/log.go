@@ -2,6 +2,7 @@ package raft
 
 import (
 	"cmp"
+	"slices"
 
 	etcdraft "go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
@@ -158,6 +159,23 @@ func (s *logStorage) dropFirstEntry() error {
 	}
 	s.bytes -= s.size(1, 2)
 	return s.Compact(1)
+}
+
+// dropThroughLast removes the log up to the last applied entry of a kind. From then on a member that
+// lacks that entry gets a snapshot.
+func (s *logStorage) dropThroughLast(kind func(*raftpb.Entry) bool, applied uint64) error {
+	first, err := s.FirstIndex()
+	if err != nil || applied < first {
+		return err
+	}
+	entries, err := s.Entries(first, applied+1, ^uint64(0))
+	for i, e := range slices.Backward(entries) {
+		if kind(e) {
+			s.bytes -= dataBytes(entries[:i+1])
+			return s.Compact(e.GetIndex())
+		}
+	}
+	return err
 }
 
 // congested reports whether more entries would take more memory than the log may have, now or at the

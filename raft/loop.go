@@ -40,6 +40,8 @@ type loop struct {
 	outbox     outbox         // messages to other members
 	toDisk     toDisk         // what waits for the disk
 	toApplier  toApplier      // what waits for the state machine
+
+	restrictions restrictions // entries that older programs must not get
 }
 
 func newLoop(n *Node, rn *etcdraft.RawNode, st *opened) *loop {
@@ -76,6 +78,8 @@ func newLoop(n *Node, rn *etcdraft.RawNode, st *opened) *loop {
 		snapshots:  snapshots{n: n, storage: st.storage, transfers: map[uint64]*transfer{}, overflows: map[uint64]int{}},
 		outbox:     outbox{n: n},
 		toDisk:     toDisk{ballot: ballot{st.State.Term, st.State.Vote}},
+
+		restrictions: newRestrictions(n.sm),
 	}
 }
 
@@ -144,7 +148,7 @@ func (l *loop) route(m *raftpb.Message) {
 			l.snapshots.beginTransfer(m, l.applied, l.startup.replayTo)
 			return
 		}
-		if !l.repeats(m) {
+		if !l.repeats(m) && l.restrict(m) {
 			l.outbox.add(m)
 		}
 	}

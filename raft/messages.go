@@ -66,6 +66,7 @@ func (l *loop) step(m *raftpb.Message) {
 		return
 	}
 	l.liveness.heard[m.GetFrom()] = l.liveness.ticks
+	l.restrictions.hear(m, l.liveness.ticks)
 	l.followElection(m)
 	if l.aheadOfLeader(m) {
 		l.outbox.add(&raftpb.Message{Type: raftpb.MsgAppResp.Enum(), From: &l.n.meta.NodeID, To: m.From, Term: new(l.term)})
@@ -261,6 +262,7 @@ func (l *loop) stepReports() {
 	r.unreachable, r.snapshots = nil, nil
 	r.mu.Unlock()
 	for id := range unreachable {
+		l.restrictions.lose(id)
 		l.rn.ReportUnreachable(id)
 	}
 	for id, ok := range snapshots {

@@ -62,6 +62,7 @@ func (l *loop) passLogOn(request *raftpb.Message) {
 	if err != nil {
 		return
 	}
+	entries, _ = l.restrictions.sendable(request.GetFrom(), entries, &l.liveness)
 	l.outbox.add(&raftpb.Message{
 		Type: raftpb.MsgPreVoteResp.Enum(), From: &l.n.meta.NodeID, To: request.From, Term: new(l.term),
 		Reject: new(true), Index: request.Index, LogTerm: request.LogTerm, Entries: entries,

@@ -1,0 +1,142 @@
+package raft
+
+import (
+	"errors"
+	"slices"
+
+	"go.etcd.io/raft/v3/raftpb"
+	"go.uber.org/zap"
+)
+
+// Entries that etcd and earlier releases must not get.
+//
+// The levels in the log do not say what a member runs now: it may have come back with an older
+// program. So a process that takes restricted entries marks its heartbeats, its votes and the answers
+// to both. The mark is in RejectHint, which no program reads in those messages.
+//
+// Such an entry goes only to a member whose mark is recent. One that answers without the mark gets a
+// snapshot, once the others have committed the entry. A proposal for such a leader ends with
+// errors.ErrUnsupported, and never enters the log.
+
+// restricting is a StateMachine that has such entries. Any goroutine may call its method.
+type restricting interface{ Restricted(data []byte) bool }
+
+const takesRestricted uint64 = 1
+
+// restrictions knows which members take restricted entries. The loop owns it.
+type restrictions struct {
+	sm    restricting // nil if there are none
+	marks map[uint64]mark
+	stuck uint64 // the last entry that was reported as not committed
+}
+
+// mark is what a member has shown last.
+type mark struct {
+	takes bool
+	tick  uint64
+	term  uint64 // in which that process leads or campaigns; 0 if the message does not say so
+	lost  bool   // a message has been lost since, so the process may have ended
+}
+
+func newRestrictions(sm StateMachine) restrictions {
+	r, _ := sm.(restricting)
+	return restrictions{sm: r, marks: map[uint64]mark{}}
+}
+
+func (r *restrictions) entry(e *raftpb.Entry) bool {
+	return r.sm != nil && r.sm.Restricted(e.GetData())
+}
+
+func (r *restrictions) proposal(p *proposal) bool { return r.sm != nil && r.sm.Restricted(p.data) }
+
+func (r *restrictions) carriesMark(m *raftpb.Message) bool {
+	switch m.GetType() {
+	case raftpb.MsgHeartbeat, raftpb.MsgHeartbeatResp, raftpb.MsgPreVote, raftpb.MsgVote, raftpb.MsgVoteResp:
+		return r.sm != nil
+	}
+	return false
+}
+
+// hear notes the mark of a message that has arrived.
+func (r *restrictions) hear(m *raftpb.Message, tick uint64) {
+	if !r.carriesMark(m) {
+		return
+	}
+	shown := mark{takes: m.GetRejectHint() >= takesRestricted, tick: tick}
+	if m.GetType() == raftpb.MsgHeartbeat || m.GetType() == raftpb.MsgVote {
+		shown.term = m.GetTerm()
+	}
+	r.marks[m.GetFrom()] = shown
+}
+
+// lose is called when a member could not be reached.
+func (r *restrictions) lose(id uint64) {
+	if last, known := r.marks[id]; known {
+		last.lost = true
+		r.marks[id] = last
+	}
+}
+
+// sendable returns the first entries, as far as a member may get them. older says that it is known
+// not to take the next one.
+func (r *restrictions) sendable(to uint64, entries []*raftpb.Entry, now *liveness) (_ []*raftpb.Entry, older bool) {
+	last, known := r.marks[to]
+	recent := known && !last.lost && now.ticks-last.tick <= now.timeout/2
+	if recent && last.takes {
+		return entries, false
+	}
+	if i := slices.IndexFunc(entries, r.entry); i >= 0 {
+		return entries[:i:i], recent
+	}
+	return entries, false
+}
+
+// restrict marks or shortens a message of the library, and reports whether it is still to be sent.
+func (l *loop) restrict(m *raftpb.Message) (send bool) {
+	r, all := &l.restrictions, m.GetEntries()
+	if r.carriesMark(m) {
+		m.RejectHint = new(takesRestricted)
+	}
+	if m.GetType() != raftpb.MsgApp {
+		return true
+	}
+	var older bool
+	if m.Entries, older = r.sendable(m.GetTo(), all, &l.liveness); len(m.Entries) == len(all) {
+		return true
+	}
+	l.rn.ReportUnreachable(m.GetTo()) // the library tries again after the next heartbeat
+	switch withheld := all[len(m.Entries)].GetIndex(); {
+	case !older:
+	case withheld <= l.applied:
+		if err := l.storage.dropThroughLast(r.entry, l.applied); err != nil {
+			l.n.fail(err)
+		}
+	case withheld != r.stuck:
+		r.stuck = withheld
+		l.n.log.Warn("a member runs an older program, and cannot help to commit a transaction. "+
+			"If writes time out, start the other members, or this version on that one",
+			zap.String("member", FormatID(m.GetTo())), zap.Uint64("entry", withheld))
+	}
+	return len(m.Entries) > 0
+}
+
+// forLeader returns the proposals that the leader takes, and ends the others. known is false if they
+// all have to wait for its mark. A term has one leading process, so that mark does not age.
+func (l *loop) forLeader(ps []*proposal) (taken []*proposal, known bool) {
+	r := &l.restrictions
+	last := r.marks[l.leader]
+	if known = last.term == l.term; known && last.takes || !slices.ContainsFunc(ps, r.proposal) {
+		return ps, true
+	}
+	if !known {
+		return ps, false
+	}
+	for _, p := range ps {
+		if !r.proposal(p) {
+			taken = append(taken, p)
+		} else if l.n.waiters.remove(p) {
+			p.end(outcome{err: errors.ErrUnsupported})
+		}
+	}
+	return taken, true
+}
