@@ -187,9 +187,12 @@ type request struct {
 	patience     time.Duration // for the answer, if that is longer than Config.Timeout
 	final        bool          // whatever the first one says that answers counts
 	recent       bool          // earlier releases and etcd lack the route, so a 404 counts only from the last one
+	reads        bool          // it changes nothing, whatever its method
 }
 
-func (r *request) safe() bool { return r.method == http.MethodGet || r.method == http.MethodHead }
+func (r *request) safe() bool {
+	return r.reads || r.method == http.MethodGet || r.method == http.MethodHead
+}
 
 // reply is an answer whose body has yet to be read.
 type reply struct {
@@ -241,6 +244,9 @@ func (c *Client) do(ctx context.Context, r request) (*reply, error) {
 // elsewhere reports whether another endpoint should be asked: 503 means that nothing has happened, and a
 // read can be repeated after any failure of the server.
 func (c *Client) elsewhere(r request, resp *reply) bool {
+	if r.path == txnPath && resp.Header.Get("X-Etcd-Index") != "" {
+		r.recent = false // the route is there, and a key is not
+	}
 	return !r.final && (resp.StatusCode == http.StatusServiceUnavailable ||
 		r.recent && resp.StatusCode == http.StatusNotFound ||
 		r.safe() && resp.StatusCode >= http.StatusInternalServerError)

@@ -18,6 +18,10 @@
 // What the server refuses is an *Error with its code, such as 100 for a key that does not exist;
 // IsCode asks for one. Errors about members, users and roles have no code, only a status.
 //
+// # Transactions
+//
+// Txn changes several keys at once, and reads the tag of a directory. Only Pando has it.
+//
 // # Watching
 //
 // Watch returns single events as the server sends them, and fails with code 401 when the history does not

@@ -79,6 +79,10 @@ func readError(r *reply) error {
 		e.Message = fmt.Sprintf("unexpected status code %d", r.StatusCode)
 	}
 	e.Status = r.StatusCode
+	var failed struct{ Op *int }
+	if json.Unmarshal(body, &failed) == nil && failed.Op != nil {
+		return &OpError{*failed.Op, e}
+	}
 	return e
 }
 
