@@ -12,6 +12,7 @@ import (
 
 	"pando/fsys"
 	"pando/internal/member/machine"
+	"pando/internal/member/txn"
 	"pando/internal/v3db"
 	"pando/raft/recovery"
 	"pando/raft/wal"
@@ -88,10 +89,20 @@ func describe(e wal.Entry, filter *keyFilter) (l line, matches bool) {
 		l.Data = fmt.Sprintf("%d bytes that cannot be read: %v", len(e.Data), err)
 	case request != nil:
 		l.Data, matches = describeV3(entry.Name, request), filter.matchesV3(request)
+	case entry.Kind == machine.Txn:
+		l.Data, matches = describeTxn(entry.Ops), entry.Ops.AnyWrite(filter.matchesV2)
 	default:
 		l.Data, matches = describeV2(&entry.Command), filter.matchesV2(&entry.Command)
 	}
 	return l, matches
+}
+
+func describeTxn(ops txn.Ops) string {
+	each := make([]string, len(ops))
+	for i := range ops {
+		each[i] = describeV2(&ops[i].Command)
+	}
+	return "method=TXN ops=[" + strings.Join(each, "; ") + "]"
 }
 
 func describeV2(c *store.Command) string {

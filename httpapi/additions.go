@@ -20,6 +20,7 @@ import (
 type additions struct {
 	hidden bool // hidden=true: names that begin with "_", too
 	exact  bool // encoding=base64: a value that is no UTF-8 comes whole, as value64
+	tag    bool // tag=true: a directory shows its tag
 
 	names bool   // values=false
 	limit int    // of children that are shown; 0: all
@@ -104,6 +105,11 @@ func setterOf(name string) func(a *additions, value string) bool {
 	switch name {
 	case "hidden":
 		return func(a *additions, v string) bool { return parseFlag(v, &a.hidden) }
+	case "tag": // any other value is ignored, as by earlier releases: the name is common in URLs
+		return func(a *additions, v string) bool {
+			parseFlag(v, &a.tag)
+			return true
+		}
 	case "encoding":
 		return func(a *additions, v string) bool {
 			a.exact = v == "base64"

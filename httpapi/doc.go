@@ -15,6 +15,8 @@
 //	lastlogin.go remembers the login that a connection repeats
 //	write.go     a write: through the log, and back with its event; held.go does so without a goroutine
 //	read.go      a read: a key or a listing of a View, written in bounded memory (encode.go, encoder.go)
+//	tag.go       a directory's tag, and If-None-Match
+//	txn.go       a transaction: the same steps for several keys; txnbody.go reads its JSON
 //	pinned.go    ends the answers of slow readers that keep too much of old Views
 //	find.go      searches by name, path and value, counts, and excerpts of values
 //	past.go      a read of an earlier state

@@ -12,6 +12,12 @@ import (
 
 // event appends an event as the answer to a write, or as a line of a watch.
 func (e *encoder) event(ev *eventhistory.Event) {
+	e.eventFields(ev)
+	e.raw("}\n")
+}
+
+// eventFields is event without the closing brace.
+func (e *encoder) eventFields(ev *eventhistory.Event) {
 	e.raw(`{"action":"`)
 	e.raw(ev.Action)
 	e.raw(`","node":`)
@@ -20,7 +26,6 @@ func (e *encoder) event(ev *eventhistory.Event) {
 		e.raw(`,"prevNode":`)
 		e.eventNode(ev.PrevNode)
 	}
-	e.raw("}\n")
 }
 
 func (e *encoder) eventNode(n *eventhistory.Node) {
@@ -82,6 +87,12 @@ func (e *encoder) indexes(modified, created uint64) {
 
 // error appends an error as the keys API shows it. Causes that are paths lose the prefix of the key space.
 func (e *encoder) error(err *store.Error) {
+	e.errorFields(err)
+	e.raw("}\n")
+}
+
+// errorFields is error without the closing brace.
+func (e *encoder) errorFields(err *store.Error) {
 	e.raw(`{"errorCode":`)
 	e.uint(uint64(err.Code))
 	e.raw(`,"message":"`)
@@ -99,5 +110,4 @@ func (e *encoder) error(err *store.Error) {
 	}
 	e.raw(`,"index":`)
 	e.uint(err.Index)
-	e.raw("}\n")
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strconv"
 
 	"go.uber.org/zap"
 
@@ -43,7 +44,8 @@ func (h *handler) fail(w http.ResponseWriter, r *http.Request, err error) int {
 		h.Logger.Error("request failed", zap.String("method", r.Method), zap.Error(err))
 		v2 = store.NewError(store.CodeRaftInternal, err.Error(), 0)
 	}
-	h.writeError(w, r, v2, status)
+	failed, _ := errors.AsType[*opError](err)
+	h.writeError(w, r, v2, status, failed)
 	return status
 }
 
@@ -110,8 +112,8 @@ func (h *handler) failMessage(w http.ResponseWriter, r *http.Request, err error)
 }
 
 // writeError writes an error. Its index is the etcd index if the store found the error, else 0.
-// There are no raft headers.
-func (h *handler) writeError(w http.ResponseWriter, r *http.Request, e *store.Error, status int) {
+// There are no raft headers. failed is nil outside a transaction.
+func (h *handler) writeError(w http.ResponseWriter, r *http.Request, e *store.Error, status int, failed *opError) {
 	header := w.Header()
 	header["Content-Type"] = typeJSON
 	header["X-Etcd-Cluster-Id"] = h.clusterID
@@ -126,6 +128,10 @@ func (h *handler) writeError(w http.ResponseWriter, r *http.Request, e *store.Er
 	defer enc.free()
 	enc.head = r.Method == http.MethodHead
 	enc.status = status
-	enc.error(e)
+	enc.errorFields(e)
+	if failed != nil {
+		enc.raw(`,"op":` + strconv.Itoa(failed.op))
+	}
+	enc.raw("}\n")
 	enc.end()
 }

@@ -47,10 +47,7 @@ func (h *handler) readForm(w http.ResponseWriter, r *http.Request, f *form) erro
 	if err != nil {
 		return err
 	}
-	text, err := f.read(w, r, h.Limits.BodyBytes)
-	if codings := r.Header["Content-Encoding"]; len(codings) > 0 && err == nil {
-		text, err = f.decode(text, codings, h.Limits.BodyBytes)
-	}
+	text, err := f.readDecoded(w, r, h.Limits.BodyBytes)
 	if err != nil || text == "" {
 		return err
 	}
@@ -65,6 +62,15 @@ func (h *handler) readForm(w http.ResponseWriter, r *http.Request, f *form) erro
 		f.notAForm = true
 	}
 	return nil
+}
+
+// readDecoded returns the whole body, without its Content-Encoding.
+func (f *form) readDecoded(w http.ResponseWriter, r *http.Request, max int64) (string, error) {
+	text, err := f.read(w, r, max)
+	if codings := r.Header["Content-Encoding"]; len(codings) > 0 && err == nil {
+		return f.decode(text, codings, max)
+	}
+	return text, err
 }
 
 // declaresForm reports whether a content type is that of an urlencoded form, in any capitals and

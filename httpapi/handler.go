@@ -119,6 +119,9 @@ func (h *handler) routes() http.Handler {
 	}
 	unobserved("/v2/keys", keys)
 	unobserved("/v2/keys/*", keys)
+	if _, ok := h.server.(transactor); ok {
+		handle(txnRoute, "txn", h.serveTxn, only(http.MethodPost))
+	}
 	handle("/v2/members", "members", h.orMessage(h.serveMembers), membersMethods, h.countChange)
 	handle("/v2/members/*", "members", h.orMessage(h.serveMembers), membersMethods, h.countChange)
 	handle("/v2/machines", "machines", allow(h.serveMachines, http.MethodGet, http.MethodHead))

@@ -100,6 +100,10 @@ func (h *handler) observe(r *http.Request, p *progress, quorum bool) {
 	if h.Tracer != nil {
 		h.trace(r, keysRoute, p, took)
 	}
+	h.logIfSlow(r, p, took)
+}
+
+func (h *handler) logIfSlow(r *http.Request, p *progress, took time.Duration) {
 	if h.slow.Is(took) {
 		h.Observer.Slow()
 		h.slow.Write(func() []zap.Field { return slowRequest(r, p, took) })

@@ -40,9 +40,14 @@ func (h *handler) pinValues(w http.ResponseWriter, size int) (_ http.ResponseWri
 	if size <= chunkSize {
 		return w, func() {}
 	}
-	pinned, before := &pinnedWriter{ResponseWriter: w}, h.server.View().Replaced()
+	return h.pinSince(w, int64(size), h.server.View().Replaced())
+}
+
+// pinSince is pinValues for long values of the state whose View.Replaced was before.
+func (h *handler) pinSince(w http.ResponseWriter, size, before int64) (_ http.ResponseWriter, release func()) {
+	pinned := &pinnedWriter{ResponseWriter: w}
 	return pinned, h.Budget.Pin(budget.Pin{
-		Account: h.Budget.Account(context.Background()), Size: int64(size), Abort: pinned.abort,
+		Account: h.Budget.Account(context.Background()), Size: size, Abort: pinned.abort,
 		Replaced: func() int64 { return h.server.View().Replaced() - before },
 	})
 }

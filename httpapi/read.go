@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"net/http"
-	"strings"
 
 	"pando/internal/guard/access"
 	"pando/store"
@@ -16,8 +15,13 @@ func (h *handler) read(w http.ResponseWriter, r *http.Request, c *store.Command,
 	if refused != nil {
 		return refused
 	}
+	tag, err := h.tagOf(r, c, a, v, n)
+	if err != nil {
+		h.recordRefusal(r, p.client, c, err)
+		return err
+	}
 	h.setHeaders(w, v.Index, v)
-	if known := r.Header["If-None-Match"]; known != nil && !n.Dir() && unchanged(w, known, n.Modified()) {
+	if unchanged(w, r, n, tag) {
 		p.status = http.StatusNotModified
 		w.WriteHeader(p.status)
 		return nil
@@ -38,7 +42,7 @@ func (h *handler) read(w http.ResponseWriter, r *http.Request, c *store.Command,
 	}
 	key := clientKey(c.Path)
 	if a != nil {
-		enc.exact = a.exact
+		enc.exact, enc.tag = a.exact, tag
 		if a.self != nil {
 			key = a.self.shown(key)
 		}
@@ -69,21 +73,6 @@ func (h *handler) beginLong(w http.ResponseWriter, r *http.Request, c *store.Com
 	}, nil
 }
 
-// unchanged sets the tag of a key, which is its modified index, and reports whether the client has
-// named that tag. A directory has none, because its index does not change when a key in it does.
-func unchanged(w http.ResponseWriter, known []string, modified uint64) bool {
-	tag := `"` + decimal(modified) + `"`
-	w.Header()["Etag"] = []string{tag}
-	for _, list := range known {
-		for one := range strings.SplitSeq(list, ",") {
-			if one = strings.TrimPrefix(strings.TrimSpace(one), "W/"); one == tag || one == "*" {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // topNode appends the node that a GET has asked for, after its opening brace. a may be nil.
 func (e *encoder) topNode(n *store.Node, key string, recursive bool, a *additions) {
 	e.beginAt(key)
@@ -105,7 +94,7 @@ func (e *encoder) topNode(n *store.Node, key string, recursive bool, a *addition
 // sorted by name. It visits no further nodes once the client has gone away.
 func (e *encoder) node(n *store.Node, list, recursive bool) {
 	if n.Dir() {
-		e.raw(`"dir":true`)
+		e.dir()
 	} else {
 		e.value(n.Value())
 	}

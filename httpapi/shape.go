@@ -20,9 +20,10 @@ func (e *encoder) shapedNode(n *store.Node, levels int, a *additions, top bool) 
 	}
 	switch {
 	case n.Dir() && len(e.path) > 0:
-		e.raw(`,"dir":true`)
+		e.raw(",")
+		e.dir()
 	case n.Dir():
-		e.raw(`"dir":true`)
+		e.dir()
 	case a.excerpt > 0:
 		e.excerpt(n.Value(), a)
 	case !a.names:

@@ -7,6 +7,7 @@ import (
 	"pando/httpapi"
 	"pando/internal/guard/access"
 	"pando/internal/host"
+	"pando/internal/member"
 	"pando/internal/member/leaderless"
 	"pando/internal/ports"
 	"pando/ui"
@@ -36,12 +37,13 @@ func (p *parts) v2API() http.Handler {
 	}
 	leaders := leaderless.New(m.WatchLeader, leaderPatience*cfg.Election)
 	p.run(leaders.Run)
-	return httpapi.New(v2Member{p.core, leaders}, o)
+	return httpapi.New(v2Member{p.core, member.NewTransactions(m), leaders}, o)
 }
 
-// v2Member is a core that tells watches when it is cut off.
+// v2Member is a core that has transactions, and tells watches when it is cut off.
 type v2Member struct {
 	core
+	*member.Transactions
 	leaders *leaderless.Watch
 }
 

@@ -15,6 +15,7 @@
 //
 //	member.go     the Member and its stages
 //	write.go      proposing an entry, and waiting for its result
+//	transactions.go  the same for several v2 writes in one entry
 //	read.go       reading the state, or an image of it
 //	lead.go       who leads, and handing that over
 //	roster.go     what the member list says of each member
@@ -26,6 +27,7 @@
 // # Packages
 //
 //	machine       applies entries to both halves of the state
+//	txn           what a v2 transaction is, and its entry
 //	outcome       errors and timing of requests
 //	links         the connections to the other members
 //	changes       changes of the membership

@@ -19,7 +19,7 @@ import (
 
 // lockout implements machine.Lockout.
 type lockout struct {
-	snapDir string
+	dir     string // in which etcd tests whether it can write
 	log     *zap.Logger
 	covered *uint64 // the index that WriteLastSnapshot has reached; nil if the start has failed
 
@@ -39,7 +39,7 @@ func (l *lockout) Begin() {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	err := recovery.LockOutEtcd(host.FS(), l.snapDir)
+	err := recovery.LockOutEtcd(host.FS(), l.dir)
 	if err != nil && !l.failed {
 		l.log.Error("cannot keep etcd from starting on this directory, where it would lose writes; will retry", zap.Error(err))
 	}
@@ -83,13 +83,14 @@ func (m *Member) settleLockout() {
 	case slices.ContainsFunc(m.Unapplied(), unportable) || covered < m.Machine.LastUnportable():
 		m.lockout.Begin()
 		m.Log.Warn("etcd will not start on this directory, because it cannot replay the end of the log. " +
-			"To go back to etcd, start all members, end the writes to shared directories, and stop them again")
+			"To go back to etcd, start all members, end transactions and writes to shared directories, and stop them again")
 	default:
 		var err error
 		if m.Database().IsOpen() {
 			err = wal.AdmitEtcd35(host.FS(), m.Config.WALDir)
 		}
-		if err = errors.Join(err, recovery.AdmitEtcd(host.FS(), m.Config.SnapDir)); err != nil {
+		err = errors.Join(err, recovery.AdmitEtcd(host.FS(), m.lockoutEtcd2.dir), recovery.AdmitEtcd(host.FS(), m.lockout.dir))
+		if err != nil {
 			m.Log.Warn("etcd will not start on this directory", zap.Error(err))
 		}
 	}

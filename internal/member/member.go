@@ -57,6 +57,7 @@ type Member struct {
 	observer      observer
 	noQuorum      atomic.Pointer[string] // see SetNoQuorum
 	lockout       lockout
+	lockoutEtcd2  lockout
 	collector     collectorPause
 }
 
@@ -65,7 +66,8 @@ func New(ctx context.Context, o Options) *Member {
 	return &Member{
 		Options: o, Compat: &compat.Cluster{Store: o.Store}, life: ctx,
 		guarded: make(chan struct{}), open: make(chan struct{}),
-		observer: observer{Metrics: o.Metrics}, lockout: lockout{snapDir: o.Config.SnapDir, log: o.Log},
+		observer: observer{Metrics: o.Metrics}, lockout: lockout{dir: o.Config.SnapDir, log: o.Log},
+		lockoutEtcd2: lockout{dir: filepath.Dir(o.Config.SnapDir), log: o.Log},
 	}
 }
 
@@ -76,7 +78,7 @@ func (m *Member) Start(state machine.Options, engine raft.Config) (err error) {
 	state.Store, state.Database = m.Store, filepath.Join(cfg.SnapDir, datadir.Database)
 	state.V3.TreeQuota, state.V3.Serving = m.Quota, m.open
 	state.V3.Unchecked = !cfg.Compare.AtStart && cfg.ScrubEvery() == 0
-	state.Lockout, state.Audit, state.Logger = &m.lockout, m.Audit, m.Log
+	state.Lockout, state.LockoutEtcd2, state.Audit, state.Logger = &m.lockout, &m.lockoutEtcd2, m.Audit, m.Log
 	state.BesideEtcd3, state.V2ByDefault = m.Compat.Migrating, !cfg.APIs.V2On
 	m.Machine = machine.New(state)
 

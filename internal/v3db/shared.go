@@ -168,6 +168,22 @@ func (d *Database) Reserve(c *store.Command) (release func(), err error) {
 	case d.sharing.Any():
 		need = d.costOfWrites(d.sharing.Published().Foresee(c)...)
 	}
+	return d.reserveShared(need)
+}
+
+// ReserveAll is Reserve for the writes of a v2 transaction.
+func (d *Database) ReserveAll(commands iter.Seq[*store.Command]) (release func(), err error) {
+	if !d.IsOpen() || !d.sharing.Any() {
+		return func() {}, nil
+	}
+	var writes []share.Write
+	for c := range commands {
+		writes = append(writes, d.sharing.Published().Foresee(c)...)
+	}
+	return d.reserveShared(d.costOfWrites(writes...))
+}
+
+func (d *Database) reserveShared(need cost) (release func(), err error) {
 	if need.total() == 0 {
 		return func() {}, nil
 	}

@@ -28,6 +28,7 @@ func Copy(cfg Config, to string, md wal.Metadata) error {
 	defer cfg.FS.RemoveAll(Staging(to))
 	building := layoutIn(filepath.Join(Staging(to), datadir.Member))
 	lockedOut := etcdLockedOut(cfg.FS, layoutOf(cfg).snap) // a server may stop during the copy
+	etcd2LockedOut := etcdLockedOut(cfg.FS, layoutOf(cfg).member)
 	err := readBeside(cfg, func(src *etcd3) error {
 		src.replay.Metadata = md
 		if err := src.build(cfg, layoutOf(cfg), building); err != nil {
@@ -37,6 +38,9 @@ func Copy(cfg Config, to string, md wal.Metadata) error {
 	})
 	if err == nil && (lockedOut || etcdLockedOut(cfg.FS, layoutOf(cfg).snap)) {
 		err = LockOutEtcd(cfg.FS, building.snap)
+	}
+	if err == nil && (etcd2LockedOut || etcdLockedOut(cfg.FS, layoutOf(cfg).member)) {
+		err = LockOutEtcd(cfg.FS, building.member)
 	}
 	if err != nil {
 		return err

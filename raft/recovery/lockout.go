@@ -10,23 +10,23 @@ import (
 )
 
 // lockoutName is a directory beside the snapshots. Every etcd 3 tests whether it can write there by
-// creating a file of this name, and ends before it has read anything if it cannot. etcd 2.3,
-// etcdctl and all releases of Pando pass over it.
+// creating a file of this name, and ends before it has read anything if it cannot. etcd 2.3 does
+// the same one level up. etcdctl and all releases of Pando pass over it.
 const lockoutName = ".touch"
 
 // lockoutText is for the operator who follows etcd's message to that directory.
 const lockoutText = `This directory keeps etcd from starting. Do not remove it.
 
-The log has entries that etcd would replay wrongly, such as writes to a shared
-directory. It would lose v2 writes without an error.
+The log has entries that etcd would replay wrongly, such as transactions or
+writes to a shared directory. It would lose v2 writes.
 
-Start pando on all members, let them catch up, end the writes to shared
-directories, and stop pando with SIGTERM. It then covers those entries with a
-snapshot and removes this directory.
+Start pando on all members, let them catch up, end such writes, and stop pando
+with SIGTERM. It then covers those entries with a snapshot and removes this
+directory. After transactions that takes pando 1.2 or later.
 `
 
-// LockOutEtcd makes etcd 3 refuse the member whose snapshots are in snapDir. That is durable when
-// it returns nil.
+// LockOutEtcd makes etcd 3 refuse the member whose snapshots are in snapDir. Given the directory
+// above, it makes etcd 2.3 do so. That is durable when it returns nil.
 func LockOutEtcd(f fsys.FS, snapDir string) error {
 	dir := filepath.Join(snapDir, lockoutName)
 	if err := errors.Join(f.MkdirAll(dir, 0o700), f.SyncDir(snapDir)); err != nil {

@@ -40,6 +40,24 @@ func (c *Cluster) Etcd3() string {
 	return ""
 }
 
+// WhyNoTxn says why a member must not propose a v2 transaction, and "" if it may. One that has never
+// started is no reason: raft sends it no entry that it cannot apply.
+func (c *Cluster) WhyNoTxn(self uint64) string {
+	for _, m := range c.Store.View().Members() {
+		switch {
+		case m.ID == self || !m.Started() || m.Pando >= levelTxn:
+		case IsPando(m):
+			return "member " + m.Name + " runs a pando before 1.2: upgrade it first"
+		default:
+			return "member " + m.Name + " runs etcd: start pando in its place first"
+		}
+	}
+	if c.Migrating() {
+		return "etcd may come back as a member until `pando migrate finish`"
+	}
+	return ""
+}
+
 // Minor returns "3.4" for "3.4.23", and other text as it is.
 func Minor(version string) string {
 	if parts := strings.SplitN(version, ".", 3); len(parts) == 3 {

@@ -19,8 +19,15 @@ import (
 	"pando/store"
 )
 
+// levelTxn is the level of Pando 1.2, which applies transactions of the v2 API. Earlier releases take
+// any higher level for their own.
+const levelTxn = store.LevelChecked + 1
+
 // Own is the level that this release publishes.
-const Own = store.LevelChecked
+const Own = levelTxn
+
+// IsEarlier reports whether etcd or an earlier release has written a member's record.
+func IsEarlier(m store.Member) bool { return m.Pando < Own }
 
 // V3Version is the version of etcd whose v3 API this release serves.
 const V3Version = "3.5.13"

@@ -17,6 +17,7 @@ type Plan struct {
 	total   int64
 	forTTLs int64           // the part of total for nodes that are there, and get a TTL
 	made    map[string]bool // the directories of the writes so far
+	gross   bool            // a write that makes the keys smaller counts as nothing
 }
 
 // Plan begins one from the published state.
@@ -106,6 +107,9 @@ func (p *Plan) add(full string, dir bool, bytes int64) {
 	top, _, nested := strings.Cut(full[len(store.KeysPrefix)+1:], "/")
 	if !nested && !dir {
 		top = ""
+	}
+	if p.gross {
+		bytes = max(bytes, 0)
 	}
 	p.growth[top] += bytes
 	p.total += bytes

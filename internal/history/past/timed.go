@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"pando/internal/member/machine"
 	"pando/internal/v3db"
 	"pando/store"
 )
@@ -28,15 +29,18 @@ func (r *replay) noteLeases(entry []byte) {
 
 // noteTTL follows an entry between the wanted state and the next mark.
 func (r *replay) noteTTL(entry []byte) {
-	c, err := store.Unmarshal(entry)
-	if err != nil || c.Expiration == 0 || !r.machine.Sharing().Published().MayChange(&c) {
-		return
+	e, _ := machine.Decode(entry) // a change of the members gives no TTL
+	index := r.store.View().Index
+	for _, c := range slices.Backward(append([]*store.Command{&e.Command}, slices.Collect(e.Ops.Writes)...)) {
+		if c.Expiration != 0 && r.machine.Sharing().Published().MayChange(c) {
+			key := strings.TrimPrefix(path.Clean(c.Path), store.KeysPrefix)
+			if c.Method == store.MethodPost {
+				key = fmt.Sprintf("%s/%020d", key, index)
+			}
+			r.expiring = append(r.expiring, strings.Clone(key))
+		}
+		index--
 	}
-	key := strings.TrimPrefix(path.Clean(c.Path), store.KeysPrefix)
-	if c.Method == store.MethodPost {
-		key = fmt.Sprintf("%s/%020d", key, r.store.View().Index)
-	}
-	r.expiring = append(r.expiring, key)
 }
 
 // Leased returns the keys at and below a clean key that have a lease in v3, sorted.

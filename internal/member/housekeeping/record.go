@@ -69,12 +69,12 @@ func (r *Record) Publish(ctx context.Context) bool {
 	return r.published
 }
 
-// due is true at a start, after a move, and when the entry of an etcd that was in this member's place
-// before has been applied late.
+// due is true at a start, after a move, and when the entry of an older program in this member's
+// place has been applied late.
 func (r *Record) due() bool {
 	own := r.Member.Record()
 	moved := r.Moving != nil && !slices.Equal(own.ClientURLs, r.clientURLs())
-	return !r.published || own.ID != 0 && (moved || !compat.IsPando(own))
+	return !r.published || own.ID != 0 && (moved || compat.IsEarlier(own))
 }
 
 func (r *Record) clientURLs() []string {

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"pando/internal/member/txn"
 	"pando/share"
 	"pando/store"
 )
@@ -25,12 +26,15 @@ const (
 	Sharing
 	// V3 is a request of the v3 API, which v3db.Decode reads.
 	V3
+	// Txn is a transaction of the v2 API.
+	Txn
 )
 
 // Entry is the decoded data of a normal log entry.
 type Entry struct {
 	Kind    Kind
-	Command store.Command // of every kind except V3
+	Command store.Command // of every kind except V3; of a Txn only the ID
+	Ops     txn.Ops       // of a Txn
 	Name    string        // of a V3 request, such as "put"
 }
 
@@ -40,6 +44,9 @@ const memberRecords = "/0/members/"
 // Decode tells what an entry is. The strings of its command are parts of data. After an error the
 // entry must not be skipped: other members may have applied it.
 func Decode(data []byte) (e Entry, err error) {
+	if txn.Is(data) {
+		return decodeTxn(data)
+	}
 	e.Command, err = store.UnmarshalShared(data)
 	switch c := &e.Command; {
 	case errors.Is(err, store.ErrNotCommand):
@@ -63,6 +70,14 @@ func Decode(data []byte) (e Entry, err error) {
 		e.Kind = V2
 	}
 	return e, nil
+}
+
+func decodeTxn(data []byte) (Entry, error) {
+	id, ops, err := txn.Unmarshal(data)
+	if err != nil {
+		return Entry{}, fmt.Errorf("%w: %w", errLaterVersion, err)
+	}
+	return Entry{Kind: Txn, Command: store.Command{ID: id}, Ops: ops}, nil
 }
 
 var errLaterVersion = errors.New("it was written by a later version, which this one must not guess at")

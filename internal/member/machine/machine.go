@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/history/audit"
+	"pando/internal/member/txn"
 	"pando/internal/v3db"
 	"pando/raft"
 	"pando/share"
@@ -28,8 +29,8 @@ type Options struct {
 	Checkpoint func(*store.View, *v3db.Database)
 	// Synced is called with each SYNC that carries a value. It may be nil.
 	Synced func(term uint64, path, value string)
-	// Lockout may be nil.
-	Lockout Lockout
+	// Lockout keeps out etcd 3, and LockoutEtcd2 etcd 2.3. Both may be nil.
+	Lockout, LockoutEtcd2 Lockout
 	// BesideEtcd3 reports whether a live etcd 3 takes part, which the log of a member that joins does
 	// not say yet. It may be nil.
 	BesideEtcd3 func() bool
@@ -78,6 +79,7 @@ func New(o Options) *Machine {
 	sharing := share.New(o.Store)
 	o.V3.Store = o.Store
 	o.Lockout = cmp.Or[Lockout](o.Lockout, noLockout{})
+	o.LockoutEtcd2 = cmp.Or[Lockout](o.LockoutEtcd2, noLockout{})
 	m := &Machine{store: o.Store, share: sharing, log: o.Logger, options: o}
 	if o.Audit != nil {
 		m.witness = &witness{log: o.Audit}
@@ -93,8 +95,8 @@ func New(o Options) *Machine {
 // Database is the v3 half.
 func (m *Machine) Database() *v3db.Database { return m.v3 }
 
-// Apply carries out an entry. The result of a v2 command is a store.Result or a Provisional; that of
-// a v3 request is what v3db.Database.Apply returns.
+// Apply carries out an entry. The result of a v2 command is a store.Result or a Provisional, that of
+// a transaction a txn.Result, and that of a v3 request what v3db.Database.Apply returns.
 func (m *Machine) Apply(index, term uint64, data []byte) (id uint64, result any, err error) {
 	return m.apply(index, term, data, true)
 }
@@ -132,6 +134,8 @@ func (m *Machine) apply(index, term uint64, data []byte, wanted bool) (id uint64
 		if c := &e.Command; c.Method == store.MethodSync && c.Val != "" && m.options.Synced != nil {
 			m.options.Synced(term, c.Path, c.Val)
 		}
+	case Txn:
+		result, err = m.applyTxn(index, term, e.Ops)
 	case Attributes:
 		result = m.applyAttributes(index, term, e.Command)
 	case OpenV3:
@@ -163,6 +167,17 @@ func (m *Machine) applyV2(index, term uint64, e *Entry, wanted bool) (result any
 	}
 	m.store.Replay(index, term, e.Command)
 	return nil, nil
+}
+
+func (m *Machine) applyTxn(index, term uint64, ops txn.Ops) (txn.Result, error) {
+	for i := 0; m.doubtful != nil && i < len(ops); i++ {
+		m.reportLostWrite(index, &ops[i].Command)
+	}
+	if !m.share.Active() {
+		return ops.Apply(m.store), nil
+	}
+	result, writes := m.share.ApplyTxn(index, term, ops)
+	return result, m.half.Mirror(index, term, writes, nil)
 }
 
 func (m *Machine) applyV3(index, term uint64, name string, data []byte, wanted bool) (uint64, any, error) {

@@ -85,7 +85,7 @@ func (m *Machine) lostShareList(entries []*raftpb.Entry) bool {
 
 func namesV2Key(e *raftpb.Entry) bool {
 	decoded, _ := Decode(e.GetData()) // Apply reports what cannot be decoded
-	return decoded.Kind == V2 && strings.HasPrefix(decoded.Command.Path, store.KeysPrefix+"/")
+	return decoded.Kind == Txn || decoded.Kind == V2 && strings.HasPrefix(decoded.Command.Path, store.KeysPrefix+"/")
 }
 
 // isFromEtcdutl recognizes the member that the backup command of 3.5 puts into a snapshot. That

@@ -5,6 +5,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"pando/internal/member/txn"
 	"pando/store"
 )
 
@@ -15,6 +16,8 @@ import (
 //
 // Without a database no etcd 3 can start from a snapshot, and 3.4 has to stay able to start from
 // the log. There the log itself keeps out 3.5 alone, until a clean stop with a database.
+//
+// No etcd knows transactions. They need no database, so they lock out etcd 2.3 as well.
 
 // Lockout keeps etcd from starting on the data directory. Any goroutine may call its methods.
 type Lockout interface {
@@ -38,8 +41,11 @@ func (m *Machine) noteUnportable(index uint64, e *Entry) {
 		m.updatedDirectory = true
 		m.loggedUpdate.Store(true)
 	}
+	if e.Kind == Txn {
+		m.options.LockoutEtcd2.Begin()
+	}
 	opens := e.Kind == OpenV3
-	if e.Kind == Sharing || m.share.Active() || updates && m.half.IsOpen() || opens && m.updatedDirectory {
+	if e.Kind == Txn || e.Kind == Sharing || m.share.Active() || updates && m.half.IsOpen() || opens && m.updatedDirectory {
 		m.options.Lockout.Begin()
 		m.lastUnportable.Store(index)
 	}
@@ -60,6 +66,10 @@ func (m *Machine) LastUnportable() uint64 {
 
 // WillLog implements raft.Hooks. Other members may apply an entry that this one has only logged.
 func (m *Machine) WillLog(e *raftpb.Entry) {
+	if txn.Is(e.GetData()) {
+		m.options.LockoutEtcd2.Begin()
+		m.options.Lockout.Begin()
+	}
 	if m.options.Lockout.Holds() {
 		return
 	}
@@ -78,8 +88,11 @@ func (m *Machine) BarsEtcd35() bool { return m.loggedUpdate.Load() && !m.half.Is
 // may call it.
 func (m *Machine) MayBeUnportable(logged *raftpb.Entry) bool {
 	shares, updates := m.foresee(logged)
-	return shares || updates && m.half.IsOpen()
+	return txn.Is(logged.GetData()) || shares || updates && m.half.IsOpen()
 }
+
+// Restricted tells raft which entries etcd and earlier releases must not get. Any goroutine may call it.
+func (*Machine) Restricted(data []byte) bool { return txn.Is(data) }
 
 // foresee reports whether an entry may concern a share, and whether it may update a directory.
 func (m *Machine) foresee(logged *raftpb.Entry) (shares, updates bool) {

@@ -29,7 +29,8 @@ type witness struct {
 	request   *pb.InternalRaftRequest // if it is one of v3
 	deletion  string                  // what it calls the end of a key, if not "delete"
 	sharing   bool                    // it begins or ends a share
-	skipped   bool                    // it is a renewal that needs no record
+	changes   bool                    // it has done more than renew keys
+	skipped   bool                    // it has only renewals that need no record
 
 	change memberChange // the membership change at hand, if it has an action
 }
@@ -39,14 +40,20 @@ var changesKeys = map[string]bool{"put": true, "delete_range": true, "txn": true
 
 // mayChange reports whether an entry may have had a record that the history needs.
 func mayChange(e *Entry) bool {
-	switch c := &e.Command; e.Kind {
+	switch e.Kind {
 	case V2:
-		renews := c.Refresh != nil && *c.Refresh
-		return c.Time != 0 || c.Method != store.MethodQGet && !renews && strings.HasPrefix(c.Path, store.KeysPrefix)
+		return commandMayChange(&e.Command)
+	case Txn:
+		return e.Ops.AnyWrite(commandMayChange)
 	case V3:
 		return changesKeys[e.Name]
 	}
 	return e.Kind == Sharing
+}
+
+func commandMayChange(c *store.Command) bool {
+	renews := c.Refresh != nil && *c.Refresh
+	return c.Time != 0 || c.Method != store.MethodQGet && !renews && strings.HasPrefix(c.Path, store.KeysPrefix)
 }
 
 // restored is called once, before the first entry.
@@ -73,7 +80,7 @@ func (w *witness) begin(index uint64, e *Entry) {
 	}
 	w.entry = audit.Record{Position: audit.Position{Entry: index}}
 	w.recording, w.id, w.request = e.Kind != V3, e.Command.ID, nil
-	w.deletion, w.sharing, w.skipped = "", e.Kind == Sharing, false
+	w.deletion, w.sharing, w.changes, w.skipped = "", e.Kind == Sharing, false, false
 	if e.Kind == V2 && e.Command.Method == store.MethodSync {
 		w.deletion, w.entry.Flags, w.entry.Time = "expire", audit.Known, max(e.Command.Time, e.Command.Expiration)
 	}
@@ -119,7 +126,8 @@ func (w *witness) time() int64 {
 // next returns the next record of the entry at hand.
 func (w *witness) next(flags audit.Flags, action, key string) audit.Record {
 	e := &w.entry
-	if e.Seq++; e.Seq == 1 {
+	if e.Seq++; e.Seq == 1 || w.skipped {
+		w.skipped = false
 		w.identify()
 	}
 	r := *e
@@ -169,12 +177,16 @@ func (w *witness) changedV2(e *eventhistory.Event) {
 	action, flags := e.Action, audit.KeyV2
 	if isRenewal(e) && w.request == nil && !w.sharing {
 		client := w.log.Caller(w.id) // only the proposer records a renewal
-		if w.skipped = client == nil || w.log.Repeats(key, e.Node.TTL, client, w.time()); w.skipped {
+		if client == nil || w.log.Repeats(key, e.Node.TTL, client, w.time()) {
+			w.skipped = w.skipped || w.entry.Seq == 0
+			w.entry.Seq++ // the records after it have the same numbers on all members
 			return
 		}
-		if w.entry.Flags |= audit.Renewal; e.Refresh {
+		if flags |= audit.Renewal; e.Refresh {
 			action = "refresh"
 		}
+	} else {
+		w.changes = true
 	}
 	removes := action == "delete" || action == "expire"
 	if removes && e.PrevNode != nil && e.PrevNode.Dir {
@@ -211,7 +223,9 @@ func (w *witness) Executing(index uint64, r *pb.InternalRaftRequest) {
 func (w *witness) Put(revision int64, key []byte) {
 	if w.recording && !w.skipped {
 		r := w.next(audit.KeyV3, "put", text(key))
-		r.Index = uint64(revision)
+		if r.Index = uint64(revision); w.request == nil && !w.sharing && !w.changes {
+			r.Flags |= audit.Renewal
+		}
 		w.log.Add(&r)
 	}
 }

@@ -1,0 +1,225 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"slices"
+
+	"pando/auth"
+	"pando/internal/guard/access"
+	"pando/internal/history/traffic"
+	"pando/internal/member/txn"
+	"pando/store"
+)
+
+const (
+	txnRoute = "/v2/txn"
+	// opMemory is what an operation and its answer take besides their texts, in bytes.
+	opMemory = 768
+)
+
+// transactor is a Server that has transactions. Any other one lacks the route.
+type transactor interface {
+	// Transact is Server.Do for a transaction with writes.
+	Transact(context.Context, txn.Ops) (txn.Result, error)
+	MaxTxnOps() int
+}
+
+// transaction is one request of txnRoute.
+type transaction struct {
+	txnBody
+	h *handler
+	w http.ResponseWriter
+	r *http.Request
+
+	progress
+	exact    bool   // see additions
+	untagged []bool // the GETs whose client may not know a tag; nil without passwords
+}
+
+func (h *handler) serveTxn(w http.ResponseWriter, r *http.Request) {
+	t := &transaction{h: h, w: w, r: r, progress: progress{started: h.Now()}}
+	f := form{body: body{budget: &h.bodies, shared: h.Budget}}
+	defer f.release()
+	err := t.parse(&f)
+	if err == nil {
+		err = t.execute()
+	} else {
+		t.client = h.count(r, "")
+	}
+	if err != nil {
+		t.status = h.fail(w, r, err)
+	}
+	t.client.Transferred(requestBytes(r) + int(t.sent))
+	h.logIfSlow(r, &t.progress, h.Now().Sub(t.started))
+}
+
+// parse reads the request. It takes the memory of the answer too, so that nothing is refused for
+// lack of it after it has been written.
+func (t *transaction) parse(f *form) error {
+	h := t.h
+	text, err := f.readDecoded(t.w, t.r, h.Limits.BodyBytes)
+	if err != nil {
+		return err
+	}
+	a, refused := additionsOf(t.r, &store.Command{})
+	if refused != nil {
+		return refused
+	}
+	now := h.Now()
+	t.exact, t.read = a != nil && a.exact, now.Sub(t.started)
+	if t.txnBody, err = parseTxn(text, h.server.(transactor).MaxTxnOps(), now); err != nil {
+		return err
+	}
+	if i := slices.IndexFunc(t.ops, func(o txn.Op) bool { return len(o.Path) > h.Limits.HeaderBytes }); i >= 0 {
+		return &opError{invalidField("key is too long: no URL could name it"), i}
+	}
+	if memory := len(t.ops) * opMemory; memory > chunkSize {
+		return f.take(int64(memory))
+	}
+	return nil
+}
+
+// execute is handler.execute for a transaction.
+func (t *transaction) execute() error {
+	h, ctx := t.h, detachedContext(t.r)
+	if err := h.awaitState(t.w, t.r); err != nil {
+		return err
+	}
+	v, err := t.authorize()
+	if err != nil {
+		return err
+	}
+	for i := range t.ops {
+		h.Observer.KeyV2(clientKey(t.ops[i].Path))
+	}
+	var result txn.Result
+	replaced := v.Replaced()
+	if t.ops.ReadOnly() {
+		result, err = t.readOnly(ctx)
+	} else {
+		timed := &timingContext{Context: traffic.WithClient(ctx, t.client)}
+		result, err = h.server.(transactor).Transact(&access.Admission{Context: timed, At: v.RaftIndex, Decide: func() error {
+			_, err := t.authorize()
+			return err
+		}}, t.ops)
+		t.timing = timed.timing
+	}
+	switch t.executed = h.Now().Sub(t.started); {
+	case err != nil:
+		return err
+	case result.Err != nil:
+		return &opError{result.Err, result.Failed}
+	}
+	t.answer(&result, replaced)
+	return nil
+}
+
+func (t *transaction) readOnly(ctx context.Context) (txn.Result, error) {
+	if err := t.h.server.ReadBarrier(ctx); err != nil {
+		return txn.Result{}, err
+	}
+	v, err := t.authorize() // by what is known now
+	if err != nil {
+		return txn.Result{}, err
+	}
+	return t.ops.Apply(v.Scratch()), nil
+}
+
+// asRequest returns the request of the keys API that an operation stands for, as far as rights go.
+func (t *transaction) asRequest(i int) *http.Request {
+	r := *t.r
+	r.Method, r.URL = t.ops[i].Method, &url.URL{Path: keysRoute + clientKey(t.ops[i].Path)}
+	if t.slashes[i] {
+		r.URL.Path += "/"
+	}
+	return &r
+}
+
+// authorize returns the View by which all operations are allowed. The first call counts the request.
+func (t *transaction) authorize() (*store.View, error) {
+	var user string
+	v, err := t.h.authorize(access.WithV2, func(v *store.View, now access.State) (err error) {
+		if user, t.untagged = "", nil; now.Any() {
+			user, err = t.checkRights(v, now)
+		}
+		return err
+	})
+	if t.client == nil {
+		t.client = t.h.count(t.r, user)
+	}
+	if refused, ok := errors.AsType[*opError](err); ok {
+		t.h.recordRefusal(t.asRequest(refused.op), t.client, &t.ops[refused.op].Command, err)
+	}
+	return v, err
+}
+
+// checkRights returns the user whose password was right, if one was checked.
+func (t *transaction) checkRights(v *store.View, now access.State) (user string, err error) {
+	ctx, guard, who := detachedContext(t.r), t.h.Guard, credentialsOf(t.r)
+	t.untagged = make([]bool, len(t.ops))
+	for i := range t.ops {
+		op := &t.ops[i]
+		asked := claimOf(who, t.asRequest(i), &op.Command, nil)
+		if err = asked.check(ctx, guard, v, now); err == nil && (op.PrevTag != "" || !op.Writes()) {
+			err = asked.forTag().check(ctx, guard, v, now)
+			// A wrong password is refused, or one request could have it checked for each operation.
+			if op.PrevTag == "" && errors.Is(err, auth.ErrDenied) && (now.V2 || who.Anonymous) {
+				t.untagged[i], err = true, nil
+			}
+		}
+		if err != nil {
+			return "", &opError{err, i}
+		}
+		if now.V2 || now.ClassOfPath(clientKey(op.Path), asked.subtree) == access.Shared {
+			user = who.User
+		}
+	}
+	return user, nil
+}
+
+// answer sends the results in bounded memory. replaced is View.Replaced from before the transaction.
+func (t *transaction) answer(result *txn.Result, replaced int64) {
+	h, w, v := t.h, t.w, t.h.server.View()
+	var size int64
+	for _, a := range result.Answers {
+		if a.Event != nil {
+			size += int64(a.Event.Size())
+		} else if v.CountGet(false, a.Node != nil); a.Node != nil {
+			size += memoryOf(a.Node)
+		}
+	}
+	h.setHeaders(w, result.Index, v)
+	if size > chunkSize {
+		pinned, release := h.pinSince(w, size, replaced)
+		defer release()
+		w = pinned
+	}
+	e := newEncoder(w)
+	defer e.free()
+	e.exact, e.now = t.exact, h.Now()
+	separator := `{"action":"txn","results":[`
+	for i := 0; i < len(result.Answers) && e.err == nil; i++ {
+		e.raw(separator)
+		separator = ","
+		switch a := result.Answers[i]; {
+		case a.Event != nil:
+			e.eventFields(a.Event)
+		case a.Missing != nil:
+			e.errorFields(a.Missing)
+		default:
+			if a.Node.Dir() && (t.untagged == nil || !t.untagged[i]) {
+				e.tag = a.Node.Tag()
+			}
+			e.raw(`{"action":"get","node":{`)
+			e.beginAt(clientKey(t.ops[i].Path))
+			e.shapedNode(a.Node, -1, &additions{}, false)
+		}
+		e.raw("}")
+	}
+	e.raw("]}\n")
+	e.end()
+	t.status, t.sent = e.status, e.sent
+}

@@ -1,0 +1,287 @@
+package httpapi
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http/httptest"
+	"net/url"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"pando/internal/member/txn"
+	"pando/store"
+)
+
+// transacting is a lone member with transactions, which pass through their encoding.
+type transacting struct{ *lone }
+
+func (transacting) MaxTxnOps() int { return 8 }
+
+func (s transacting) Transact(_ context.Context, ops txn.Ops) (txn.Result, error) {
+	_, ops, err := txn.Unmarshal(ops.Marshal(1))
+	s.index++
+	defer s.store.Publish(s.index, 1)
+	return ops.Apply(s.store), err
+}
+
+func newTxnRig(t testing.TB) *rig {
+	s := newLone(t, store.Options{Now: fixedTime})
+	return &rig{s, New(transacting{s}, Options{Now: fixedTime})}
+}
+
+// state is all that a store has: tree, index, counters, events and the next expiration.
+func (g *rig) state() string {
+	var b strings.Builder
+	_, err := g.store.Image().WriteTo(&b)
+	next, _ := g.store.NextExpiration()
+	// Each request counts a failed read of whether there are passwords.
+	return fmt.Sprint(failedGets.ReplaceAllString(b.String(), ""), err, next, g.View().Replaced(), g.View().Root().Weight())
+}
+
+var failedGets = regexp.MustCompile(`"getsFail":\d+`)
+
+type testOp map[string]string
+
+var genOp = rapid.Custom(func(t *rapid.T) testOp {
+	one := func(among ...string) string { return rapid.SampledFrom(among).Draw(t, "") }
+	op := testOp{"method": one("PUT", "PUT", "DELETE", "PUT", "POST"), "key": one("/a/x", "/a", "/b", "/a/y", "/a/_h/z", "/b/x", "/")}
+	for _, name := range opFields[op["method"]] {
+		text := map[string]string{
+			"value": one("1", "2", ""), "ttl": one("", "5", "9"), "recursive": one("true", ""), "dir": one("", "", "", "true"),
+		}[name]
+		if text != "" {
+			op[name] = text
+		}
+	}
+	switch extra := one("", "", "", "", "prevValue", "prevIndex", "prevExist", "refresh"); {
+	case !slices.Contains(opFields[op["method"]], extra):
+	case extra == "refresh":
+		op[extra], op["value"], op["ttl"] = "true", "", "7"
+	case extra == "prevExist":
+		op[extra] = one("true", "false")
+	default:
+		op[extra] = one("1", "2", "4", "5", "6")
+	}
+	return op
+})
+
+func (g *rig) alone(op testOp) *recorder {
+	query := url.Values{}
+	for name, text := range op {
+		query.Set(name, text)
+	}
+	return g.do(op["method"], keysRoute+op["key"]+"?"+query.Encode(), "")
+}
+
+// TestTxnIsItsRequests compares each transaction with its operations, sent one by one to a twin. A
+// twin on which one has failed is replaced by one that never saw them.
+func TestTxnIsItsRequests(outer *testing.T) {
+	rapid.Check(outer, func(t *rapid.T) {
+		g, twin := newTxnRig(outer), newTxnRig(outer)
+		var kept []testOp
+		for _, ops := range rapid.SliceOfN(rapid.SliceOfN(genOp, 1, 5), 4, 12).Draw(t, "transactions") {
+			body, _ := json.Marshal(map[string]any{"ops": ops})
+			got := g.do("POST", txnRoute, string(body))
+			status, want := twin.oneByOne(ops)
+			if status == 200 {
+				kept = append(kept, ops...)
+			} else {
+				twin = newTxnRig(outer)
+				twin.oneByOne(kept)
+			}
+			if got.Code != status || got.Body.String() != want+"\n" || got.Header().Get("X-Etcd-Index") != decimal(twin.View().Index) {
+				t.Fatalf("%s\n got %d %s%v\nwant %d %s", body, got.Code, got.Body, got.Header(), status, want)
+			}
+			if g.state() != twin.state() {
+				t.Fatalf("after %s\n got %s\nwant %s", body, g.state(), twin.state())
+			}
+		}
+		for _, seconds := range []time.Duration{5, 7, 9} {
+			g.expire(outer, testTime.Add(seconds*time.Second))
+			if twin.expire(outer, testTime.Add(seconds*time.Second)); g.state() != twin.state() {
+				t.Fatalf("after %d s\n got %s\nwant %s", seconds, g.state(), twin.state())
+			}
+		}
+	})
+}
+
+// oneByOne returns the answer that a transaction of the operations has to get.
+func (g *rig) oneByOne(ops []testOp) (status int, body string) {
+	var answers []string
+	before := g.View().Index
+	for i, op := range ops {
+		w := g.alone(op)
+		if failure, _, failed := strings.Cut(w.Body.String(), `"index":`); failed {
+			return w.Code, fmt.Sprintf(`%s"index":%d,"op":%d}`, failure, before, i)
+		}
+		answers = append(answers, strings.TrimSpace(w.Body.String()))
+	}
+	return 200, `{"action":"txn","results":[` + strings.Join(answers, ",") + "]}"
+}
+
+// tagOfD is that of a directory and a key in it, both at index 4. It is the same in every version.
+const tagOfD = "17272ecdd8665f79451d42c1"
+
+// txnCases meet the key /d/k with the value "v". A body that begins with [ is the list of operations.
+var txnCases = []struct {
+	body   string
+	status int
+	want   string // a part of the answer
+}{
+	{`[{"method":"get","key":"d"},{"method":"Put","key":"d/n"}]`, 200, `{"key":"/d","dir":true,"tag":"` + tagOfD + `","count":1,`},
+	{`[{"method":"PUT","key":"d/n"},{"method":"GET","key":"d"},{"method":"PUT","key":"d/m"}]`, 200, `"count":2,`},
+	{`[{"method":"GET","key":"/"}]`, 200, `"node":{"dir":true,"tag":`},
+	{`[{"method":"GET","key":"/x"}]`, 200, `[{"errorCode":100,"message":"Key not found","cause":"/x","index":4}]`},
+	{`[{"method":"GET","key":"/d/k/x","prevExist":false}]`, 200, `[{"errorCode":104,`},
+	{`[{"method":"GET","key":"/d/k","prevValue":"v","prevIndex":4,"prevExist":"true"}]`, 200, `"value":"v"`},
+	{`[{"method":"GET","key":"/x","prevExist":true}]`, 404, `"index":4,"op":0}`},
+	{`[{"method":"GET","key":"/d/k","prevIndex":"3"}]`, 412, `[3 != 4]`},
+	{`[{"method":"GET","key":"/d","prevValue":"v"}]`, 403, `:102,`},
+	{`[{"method":"GET","key":"/d/k/x","prevValue":"v"}]`, 400, `:104,`},
+	{`[{"method":"GET","key":"/d","prevExist":false}]`, 412, `:105,`},
+	{`[{"method":"DELETE","key":"/d","recursive":true,"prevTag":"` + tagOfD + `"}]`, 200, `"delete"`},
+	{`[{"method":"PUT","key":"/d/_h"},{"method":"DELETE","key":"/d","recursive":true,"prevTag":"` + tagOfD + `"}]`, 412, `"index":4,"op":1}`},
+	{`[{"method":"GET","key":"/d/k","prevTag":"x"}]`, 412, `:101,`},
+	{`[{"method":"GET","key":"/x","prevTag":"x"}]`, 404, `:100,`},
+	{`[{"method":"PUT","key":"../2/a%20b/","value":1.50e3}]`, 200, `"key":"/2/a%20b","value":"1.50e3"`},
+	{`[{"method":"PUT","key":"a","value":false,"ttl":5}]`, 200, `"value":"false","expiration"`},
+	{`[{"method":"PUT","key64":"L/8=","value64":"/g=="}]`, 200, `"key64":"L/8=","value64":"/g=="`},
+	{`[{"method":"PUT","key":"a","value":"\ud83d\ude00\\ud800"}]`, 200, `😀\\ud800`},
+	{"\uFEFF" + `{"ops":[{"method":"GET","key":"a"}]}`, 200, `txn`},
+	{`[{"method":"PUT","key":"a","value":"\ud800"}]`, 400, `:210,`},
+	{`[{"method":"PUT","key":"a","value":"` + "\xe4" + `"}]`, 400, `:210,`},
+	{``, 400, `:210,`},
+	{`{"ops":[{"method":"PUT","key":"a"}]}{}`, 400, `:210,`},
+	{`{"ops":[{"method":"PUT","key":"a"}],"ops":[]}`, 400, `:209,`},
+	{`{"ops":[{"method":"PUT","key":"a"}],"":1}`, 400, `:209,`},
+	{`{"ops":{}}`, 400, `:209,`},
+	{`null`, 400, `:209,`},
+	{`[]`, 400, `:209,`},
+	{`[null]`, 400, `:209,`},
+	{`[` + strings.Repeat(`{"method":"PUT","key":"a"},`, 8) + `{}]`, 400, `--max-txn-ops allows 8`},
+	{`[{"method":"HEAD","key":"a"}]`, 400, `:209,`},
+	{`[{"method":"POST"}]`, 400, `:209,`},
+	{`[{"method":"PUT","key":"a","prevvalue":"v"}]`, 400, `:209,`},
+	{`[{"method":"PUT","key":"a","value":"","value64":""}]`, 400, `twice`},
+	{`[{"method":"PUT","key":"a","value64":"?"}]`, 400, `:209,`},
+	{`[{"method":"PUT","key":"a","prevIndex":0}]`, 400, `:209,`},
+	{`[{"method":"PUT","key":"a","prevIndex":null}]`, 400, `:209,`},
+	{`[{"method":"PUT","key":"a","prevValue":""}]`, 400, `:201,`},
+	{`[{"method":"PUT","key":"a","ttl":-1}]`, 400, `:202,`},
+	{`[{"method":"PUT","key":"a","refresh":true}]`, 400, `:212,`},
+	{`[{"method":"PUT","key":"` + strings.Repeat("/a", maxDepth+1) + `"}]`, 400, causeTooDeep},
+	{`[{"method":"GET","key":"d","recursive":true}]`, 400, `:209,`},
+	{`[{"method":"GET","key":"d","prevTag":""}]`, 400, `:209,`},
+	{`[{"method":"DELETE","key":"d/k","prevExist":false}]`, 400, `:209,`},
+	{`[{"method":"DELETE","key":"d","prevTag":"x"}]`, 400, `:209,`},
+}
+
+func wholeTxn(body string) string {
+	if strings.HasPrefix(body, "[") {
+		return `{"ops":` + body + `}`
+	}
+	return body
+}
+
+func TestTxnBodies(t *testing.T) {
+	for _, c := range txnCases {
+		g := newTxnRig(t)
+		g.do("PUT", keysRoute+"/d/k", "value=v")
+		w := g.do("POST", txnRoute+"?encoding=base64", wholeTxn(c.body))
+		if w.Code != c.status || !strings.Contains(w.Body.String(), c.want) || w.Code != 200 && g.View().Index != 4 {
+			t.Errorf("%.200s: %d %s", c.body, w.Code, w.Body)
+		}
+	}
+}
+
+// FuzzTxn checks that a body is read as package json reads it, or refused with nothing written.
+func FuzzTxn(f *testing.F) {
+	for _, c := range txnCases {
+		f.Add(wholeTxn(c.body))
+	}
+	f.Fuzz(func(t *testing.T, body string) {
+		g := newTxnRig(t)
+		w := g.do("POST", txnRoute, body)
+		if w.Code >= 500 || !json.Valid(w.Body.Bytes()) || w.Code != 200 && g.View().Index != 3 {
+			t.Fatal(w.Code, w.Body)
+		}
+		b, err := parseTxn(body, 8, testTime)
+		if err != nil {
+			return
+		}
+		var want struct{ Ops []map[string]any }
+		in := json.NewDecoder(strings.NewReader(strings.TrimPrefix(body, "\uFEFF")))
+		in.UseNumber()
+		if err := in.Decode(&want); err != nil || len(want.Ops) != len(b.ops) {
+			t.Fatal(err, want, b.ops)
+		}
+		for i, op := range b.ops {
+			value, given := want.Ops[i]["value"]
+			if given && fmt.Sprint(value) != op.Val || !withinPath(path.Clean(op.Path), keysPrefix) {
+				t.Fatalf("%v is read as %+v", want.Ops[i], op)
+			}
+		}
+	})
+}
+
+// TestTagsTellStatesApart also checks that a snapshot keeps them.
+func TestTagsTellStatesApart(outer *testing.T) {
+	ttlOfDirectory := regexp.MustCompile(`"dir":true,"expiration":"[^"]*","ttl":\d+`)
+	rapid.Check(outer, func(t *rapid.T) {
+		g, states, tags := newTxnRig(outer), map[string]string{}, map[string]string{}
+		for _, op := range rapid.SliceOfN(genOp, 20, 60).Draw(t, "ops") {
+			g.alone(op)
+			tag := g.do("GET", keysRoute+"/a?tag=true", "").Header().Get("ETag")
+			state := g.do("GET", keysRoute+"/a?recursive=true&hidden=true", "").Body.String()
+			if state = ttlOfDirectory.ReplaceAllString(state, `"dir":true`); tag == "" {
+				continue
+			}
+			if cmp.Or(states[tag], state) != state || cmp.Or(tags[state], tag) != tag {
+				t.Fatalf("%s has the tag %s, and had %s. That tag was of %s", state, tag, tags[state], states[tag])
+			}
+			states[tag], tags[state] = state, tag
+		}
+		var image bytes.Buffer
+		_, _ = g.store.Image().WriteTo(&image) // Prepare would fail
+		restored := store.New(store.Options{})
+		install, err := restored.Prepare(&image)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if install(); restored.View().Root().Tag() != g.View().Root().Tag() {
+			t.Fatal("a snapshot has changed the tag")
+		}
+	})
+}
+
+func TestIfNoneMatchOfADirectory(t *testing.T) {
+	g := newTxnRig(t)
+	g.do("PUT", keysRoute+"/d/k", "value=v")
+	get := func(query string) *recorder {
+		w, r := newRecorder(), httptest.NewRequest("GET", keysRoute+"/d?"+query, nil)
+		r.Header.Set("If-None-Match", `"`+tagOfD+`"`)
+		g.handler.ServeHTTP(w, r)
+		return w
+	}
+	if w := get("tag=true&recursive=true"); w.Code != 304 || w.Body.Len() > 0 {
+		t.Error(w.Code, w.Body)
+	}
+	if w := get(""); w.Code != 200 || w.Header().Get("ETag") != "" || strings.Contains(w.Body.String(), "tag") {
+		t.Error(w.Code, w.Header(), w.Body)
+	}
+	g.do("PUT", keysRoute+"/d/sub/_h", "value=v")
+	for _, query := range []string{"tag=true", "tag=true&recursive=true&values=false"} {
+		if w := get(query); w.Code != 200 || strings.Count(w.Body.String(), `"tag":`+w.Header().Get("ETag")) != 1 {
+			t.Error(w.Code, w.Header(), w.Body)
+		}
+	}
+}

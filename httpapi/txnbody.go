@@ -1,0 +1,223 @@
+package httpapi
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf16"
+	"unicode/utf8"
+	"unsafe"
+
+	jsoniter "github.com/json-iterator/go"
+
+	"pando/internal/member/txn"
+	"pando/store"
+)
+
+// opError is the error of one operation of a transaction.
+type opError struct {
+	error
+	op int
+}
+
+// Unwrap returns the error that the operation would get as a request.
+func (e *opError) Unwrap() error { return e.error }
+
+// opFields are what each method takes, besides "method" and "key".
+var opFields = map[string][]string{
+	http.MethodGet:    {"prevValue", "prevIndex", "prevExist", "prevTag"},
+	http.MethodPut:    {"value", "dir", "ttl", "refresh", "prevValue", "prevIndex", "prevExist"},
+	http.MethodPost:   {"value", "dir", "ttl"},
+	http.MethodDelete: {"dir", "recursive", "prevValue", "prevIndex", "prevTag"},
+}
+
+// txnBody is a transaction as its client has sent it.
+type txnBody struct {
+	ops txn.Ops
+	// slashes says which keys ended with one. That counts for roles, as in a URL.
+	slashes []bool
+}
+
+func invalidField(format string, args ...any) error {
+	return store.NewError(store.CodeInvalidField, fmt.Sprintf(format, args...), 0)
+}
+
+// parseTxn reads up to most operations. All TTLs count from now.
+func parseTxn(text string, most int, now time.Time) (b txnBody, err error) {
+	text = strings.TrimPrefix(text, "\uFEFF")
+	data := unsafe.Slice(unsafe.StringData(text), len(text)) // only read
+	if err := checkJSON(data); err != nil {
+		return b, err
+	}
+	in := strictJSON.BorrowIterator(data)
+	defer strictJSON.ReturnIterator(in)
+	const want = `the body has to be {"ops":[...]} with at least one operation`
+	seen := false
+	in.ReadMapCB(func(in *jsoniter.Iterator, name string) bool {
+		if name != "ops" || seen {
+			err = invalidField("unknown or repeated field %.40q: %s", name, want)
+			return false
+		}
+		seen = true
+		expected := min(most, strings.Count(text, `"method"`))
+		b.ops, b.slashes = make(txn.Ops, 0, expected), make([]bool, 0, expected)
+		return in.ReadArrayCB(func(in *jsoniter.Iterator) bool {
+			if len(b.ops) == most {
+				err = invalidField("too many operations: --max-txn-ops allows %d", most)
+			} else if err = b.add(in, now); err != nil {
+				err = &opError{err, len(b.ops)}
+			}
+			return err == nil
+		})
+	})
+	if err == nil && (len(b.ops) == 0 || in.Error != nil) {
+		err = invalidField(want)
+	}
+	return b, err
+}
+
+// checkJSON refuses what json-iterator would let pass, or change in silence.
+func checkJSON(data []byte) error {
+	const advice = "; key64 and value64 take other bytes"
+	if !utf8.Valid(data) {
+		return invalidForm("the body is not UTF-8, as JSON has to be" + advice)
+	}
+	if !json.Valid(data) {
+		cause := "the body is not JSON"
+		if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(data, new(struct{}))); ok {
+			cause += fmt.Sprintf(": %v, at byte %d", syntax, syntax.Offset)
+		}
+		return invalidForm(cause)
+	}
+	if hasLoneSurrogate(data) {
+		return invalidForm("the body has half of a UTF-16 surrogate pair" + advice)
+	}
+	return nil
+}
+
+// hasLoneSurrogate looks at the escapes of valid JSON.
+func hasLoneSurrogate(data []byte) bool {
+	next := func() rune { // takes an escape off data
+		if data[0] != '\\' || data[1] != 'u' {
+			data = data[min(2, len(data)):]
+			return 0
+		}
+		unit, _ := strconv.ParseUint(string(data[2:6]), 16, 16) // four hex digits
+		data = data[6:]
+		return rune(unit)
+	}
+	for i := bytes.IndexByte(data, '\\'); i >= 0; i = bytes.IndexByte(data, '\\') {
+		data = data[i:]
+		if first := next(); utf16.IsSurrogate(first) && utf16.DecodeRune(first, next()) == utf8.RuneError {
+			return true
+		}
+	}
+	return false
+}
+
+// opField is a field of an operation, with the text that a form would have.
+type opField struct{ name, text string }
+
+// add reads the next operation.
+func (b *txnBody) add(in *jsoniter.Iterator, now time.Time) (err error) {
+	if in.WhatIsNext() != jsoniter.ObjectValue {
+		return invalidField("an operation has to be an object")
+	}
+	var method, key string
+	fields := make([]opField, 0, 16) // more than any method takes
+	in.ReadMapCB(func(in *jsoniter.Iterator, name string) bool {
+		var f opField
+		switch f, err = readField(in, name); {
+		case err != nil:
+		case slices.ContainsFunc(fields, func(other opField) bool { return other.name == f.name }):
+			err = invalidField("%.40q is given twice", f.name)
+		case len(fields) == cap(fields):
+			err = invalidField("too many fields")
+		case f.name == "method":
+			method = strings.ToUpper(f.text)
+		case f.name == "key":
+			key = f.text
+		}
+		fields = append(fields, f)
+		return err == nil
+	})
+	if err != nil {
+		return err
+	}
+	op, err := opOf(method, key, fields, now)
+	if err == nil {
+		b.ops, b.slashes = append(b.ops, op), append(b.slashes, strings.HasSuffix(key, "/"))
+	}
+	return err
+}
+
+// readField refuses null: a condition that a script has failed to fill in must not be dropped.
+func readField(in *jsoniter.Iterator, name string) (opField, error) {
+	inBase64 := name == "key64" || name == "value64"
+	switch kind := in.WhatIsNext(); {
+	case kind == jsoniter.StringValue && inBase64:
+		exact, err := base64.StdEncoding.DecodeString(in.ReadString())
+		if err != nil {
+			return opField{}, invalidField("%q is not base64", name)
+		}
+		return opField{strings.TrimSuffix(name, "64"), string(exact)}, nil
+	case kind == jsoniter.StringValue:
+		return opField{name, in.ReadString()}, nil
+	case inBase64 || name == "key" || name == "prevTag":
+		return opField{}, invalidField("%q has to be a string", name)
+	case kind == jsoniter.NumberValue:
+		return opField{name, string(in.ReadNumber())}, nil
+	case kind == jsoniter.BoolValue:
+		return opField{name, strconv.FormatBool(in.ReadBool())}, nil
+	}
+	return opField{}, invalidField("%.40q has to be a string, a number or a boolean", name)
+}
+
+// opOf validates the fields as the parameters of a request for the key.
+func opOf(method, key string, fields []opField, now time.Time) (op txn.Op, err error) {
+	takes, known := opFields[method]
+	if !known {
+		return op, invalidField(`"method" has to be GET, PUT, POST or DELETE`)
+	}
+	var v validator
+	for _, f := range fields {
+		switch p, _ := paramOf(f.name); {
+		case f.name == "method" || f.name == "key":
+		case !slices.Contains(takes, f.name):
+			return op, invalidField("%s has no field %.40q; it takes key, %s", method, f.name, strings.Join(takes, ", "))
+		case f.name != "prevTag":
+			v.params.set(p, f.text)
+		default:
+			if op.PrevTag = strings.Trim(f.text, `"`); op.PrevTag == "" { // an ETag has the quotes
+				return op, invalidField(`"prevTag" cannot be empty`)
+			}
+		}
+	}
+	if key == "" {
+		return op, invalidField(`"key" is required; the root is "/"`)
+	}
+	if key[0] != '/' {
+		key = "/" + key
+	}
+	key = strings.TrimSuffix(path.Clean(key), "/")
+	op.Command = v.command(method, now)
+	op.Path = keysPrefix + key
+	v.checkDepth(key, &op.Command)
+	switch {
+	case v.err != nil:
+		return op, v.err
+	case v.params.present[paramPrevIndex] && op.PrevIndex == 0:
+		return op, invalidField(`"prevIndex" cannot be 0; "prevExist":false asks for a key that is not there`)
+	case op.PrevTag != "" && op.Writes() && !op.Recursive:
+		return op, invalidField(`DELETE takes "prevTag" only with "recursive"`)
+	}
+	return op, nil
+}
