@@ -12,6 +12,7 @@
 //	life_test.go     a running life: its processes, and how it waits
 //	model_test.go    what the cluster has to hold
 //	writer_test.go   the clients that write during the steps
+//	txn_test.go      their transactions
 //	check_test.go    the checks after each step
 //	client_test.go   single requests to one member
 //	mixed_test.go    lives in which etcd and Pando run together, and their steps

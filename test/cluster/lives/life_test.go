@@ -43,6 +43,7 @@ type life struct {
 	targets atomic.Pointer[[]*member] // where the writers send their requests
 
 	writers    []*writer
+	transacts  bool     // see allowTransactions
 	company    *company // nil unless the life is mixed
 	goroutines sync.WaitGroup
 	ctx        context.Context
@@ -85,6 +86,7 @@ func live(t *testing.T, p plan) {
 	began := time.Now()
 	for _, s := range p.steps {
 		t.Logf("%5.1fs %s", time.Since(began).Seconds(), s.name)
+		l.allowTransactions(s)
 		l.stage = s.after(l.stage)
 		l.startWriters()
 		l.awaitWrites(2)

@@ -87,18 +87,29 @@ func (w *writer) run() {
 	defer w.running.Store(false)
 	d := w.life.model.dirs[w.path]
 	for w.wanted.Load() {
-		a, key, to := w.choose(d)
-		written, err := w.write(a, key, d.keys[a][key], to)
-		if err != nil {
-			w.life.abort(fmt.Errorf("writing %v key %s: %w", a, key, err))
+		change := w.changeOne
+		if w.life.transacts && slices.Contains(w.apis, v2) && w.random.IntN(3) == 0 {
+			change = w.transact
+		}
+		if err := change(d); err != nil {
+			w.life.abort(fmt.Errorf("writing to %s: %w", w.path, err))
 			return
 		}
-		d.write(a, key, written)
 		if w.trail != nil {
 			w.trail = append(w.trail, d.clone())
 		}
 		w.written.Add(1)
 	}
+}
+
+func (w *writer) changeOne(d *directory) error {
+	a, key, to := w.choose(d)
+	written, err := w.write(a, key, d.keys[a][key], to)
+	if err != nil {
+		return fmt.Errorf("%v key %s: %w", a, key, err)
+	}
+	d.write(a, key, written)
+	return nil
 }
 
 // choose decides to create, change or delete a key.
