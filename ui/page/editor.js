@@ -4,6 +4,8 @@ import { useMemo } from './memo.js';
 import { merge } from './merge.js';
 import { pretty } from './text.js';
 
+const maxCopied = 64 << 10; // characters: a longer text takes too long to lay out twice
+
 // useColours returns the pieces of a text that is in a known language, else null.
 /** @param {string} name @param {string} text */
 function useColours(name, text) {
@@ -15,7 +17,9 @@ function useColours(name, text) {
 // A copy of the text lies behind the text field. It gives the field its height, and has the colours.
 /** @param {{edit: Editing, writable: boolean}} props */
 export function Editor({ edit, writable }) {
-  const colours = useColours(edit.name, edit.draft);
+  const long = edit.draft.length > maxCopied;
+  const copy = long ? '' : edit.draft;
+  const colours = useColours(edit.name, copy);
   /** @param {Targeted<HTMLTextAreaElement>} event */
   const typed = ({ target }) => edit.set({ draft: target.value, note: '' });
   const asked = useRef(false);
@@ -34,9 +38,9 @@ export function Editor({ edit, writable }) {
   }
   return html`
     ${edit.text.mixed && html`<p>Its lines end in different ways. Saving makes them all end alike.</p>`}
-    <div class="code ${colours ? 'coloured' : ''}">
+    <div class="code ${long ? 'long' : colours ? 'coloured' : ''}">
       <pre aria-hidden="true">${colours?.map(([kind, text]) => (
-        kind ? html`<span class=${kind}>${text}</span>` : text)) ?? edit.draft}${'\n'}</pre>
+        kind ? html`<span class=${kind}>${text}</span>` : text)) ?? copy}${'\n'}</pre>
       <textarea key="text" aria-label="Value" spellcheck="false" readOnly=${!writable} value=${edit.draft} onFocus=${begin}
         onInput=${typed} onKeyDown=${pressed}></textarea>
     </div>`;

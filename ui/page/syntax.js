@@ -1,7 +1,5 @@
 // The colours of JSON, YAML and TOML, and what is wrong with a text in one of them. It is loaded with the first such value.
 
-const longest = 64 << 10; // characters of a text that is coloured
-
 // language goes by the name of the key, else by how the text begins.
 /** @param {string} name @param {string} text */
 export function language(name, text) {
@@ -18,7 +16,6 @@ const parts = /((?:^|(?<=\s))#[^\n]*)|("(?:[^"\\\n]|\\.)*"|'[^'\n]*')(?=(\s*[:=]
 // colour cuts a text into pieces, [kind, text]; kind is a class of the style sheet, or "".
 /** @param {string} text */
 export function colour(text) {
-  if (text.length > longest) return [['', text]];
   const pieces = [];
   let at = 0;
   for (const m of text.matchAll(parts)) {

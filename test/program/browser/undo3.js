@@ -66,6 +66,22 @@ async function shared({ url, dialog, open, undo, previews, confirm }) {
   }
 }
 
+// v2 has no state in the middle of a transaction, but each of its lines has a value.
+/** @param {User} user */
+async function valuesOfATransaction({ page, url, rows, open }) {
+  await page.route(/waitTimeout=0/, (route) => route.fulfill({ body: '' })); // as if the events were forgotten
+  for (const value of ['one', 'two']) {
+    const success = ['a', 'b', 'c'].map((name) => ({ request_put: { key: btoa('/s/txn/' + name), value: btoa(value) } }));
+    await ask3(url, 'kv/txn', { success });
+  }
+  for (const hash of ['/s/txn/b', 'v3=/s/txn/b']) {
+    await open(hash);
+    await rows.first().getByText('onetwo').waitFor();
+    await rows.nth(1).getByText('one', { exact: true }).waitFor();
+  }
+  await page.unrouteAll();
+}
+
 // A share copies keys from the other API, where an undo to before it must not remove them.
 /** @param {User} user */
 async function sharedLater({ url, dialog, open, undo, previews, confirm }) {
@@ -100,5 +116,5 @@ async function tooLarge({ url, dialog, sees, open, undo }, program) {
 }
 
 journey({}, async (page, url, program) => {
-  for (const part of [removedRange, shared, sharedLater, tooLarge]) await part(userOf(page, url), program);
+  for (const part of [removedRange, shared, valuesOfATransaction, sharedLater, tooLarge]) await part(userOf(page, url), program);
 });

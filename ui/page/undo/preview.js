@@ -31,7 +31,7 @@ function lineOf(api, step, effort) {
   const pieces = difference(now, then, effort);
   /** @param {string} other */
   const side = (other) => html`<bdi>“${drawn(pieces.filter(({ sign }) => sign !== other))}”</bdi>`;
-  return html`${start}  <span class="side">${side('+')} →</span> <span class="side">${side('-')}</span>`;
+  return html`${start}  <span><span>${side('+')} →</span> <span>${side('-')}</span></span>`;
 }
 
 // summaryOf counts the steps of each kind, and explains their signs.
