@@ -2,6 +2,7 @@ package v3db
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -33,6 +34,7 @@ type Frozen struct {
 	db                  *Database
 	tx                  backend.ReadTx // nil without a database
 	revision, compacted int64
+	damage              error // also with Options.Unchecked
 }
 
 // Freeze is called by whoever applies the entry at index. It returns nil if the database holds
@@ -47,7 +49,7 @@ func (d *Database) Freeze(index uint64) *Frozen {
 	d.current.Load().CommitDeletions()
 	return &Frozen{
 		db: d, revision: d.kv.Rev(), compacted: max(d.kv.FirstRev(), 0),
-		tx: d.backend().ConcurrentReadTx(),
+		tx: d.backend().ConcurrentReadTx(), damage: cmp.Or(d.Damage(), d.looked),
 	}
 }
 
@@ -197,13 +199,14 @@ func describeRole(record []byte) ([]byte, error) {
 
 // Fingerprint returns a number that changes when a client changes a key, a lease, a user or a role
 // in this database. It reads no keys, so it cannot compare two members: Digest does that. It is 0
-// both for an unused database and for none. A damaged one has no fingerprint.
+// both for an unused database and for none. A damaged one has none, so that no scheduled backup of
+// it takes the place of a good one.
 func (f *Frozen) Fingerprint() (sum uint64, err error) {
 	if f.tx == nil {
 		return 0, nil
 	}
-	if err := f.db.Damage(); err != nil {
-		return 0, err
+	if f.damage != nil {
+		return 0, f.damage
 	}
 	whole := func(record []byte) ([]byte, error) { return record, nil }
 	err = withDamage(f.db.path, func() error {

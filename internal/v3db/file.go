@@ -29,7 +29,7 @@ type liveFile struct {
 	closing sync.WaitGroup              // files that were replaced, and are still read
 
 	knownDamage
-	looked error // the damage that look has found, and with which the file is opened
+	looked error // the damage that look has put up with; owned by whoever applies
 }
 
 // Opened is closed when the log holds v3 requests and the database is there.
@@ -87,8 +87,7 @@ func (f *liveFile) look() (index uint64, err error) {
 		return 0, nil
 	}
 	switch index, err = IndexOf(f.path); {
-	case f.unchecked && errors.Is(err, ErrChecksum):
-	case errors.Is(err, errKeysChecksum):
+	case f.unchecked && errors.Is(err, ErrChecksum), errors.Is(err, errKeysChecksum):
 		f.looked = err
 	case err != nil:
 		return 0, err

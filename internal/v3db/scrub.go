@@ -46,6 +46,9 @@ func (k *knownDamage) DamageChanged() <-chan struct{} { return k.changed }
 
 // noteOpened begins with another file.
 func (k *knownDamage) noteOpened(file *dbfile.File, damage error) {
+	if k.unchecked {
+		damage = nil
+	}
 	before := k.Damage()
 	if k.last.Store(&finding{file, damage}); before != nil || damage != nil {
 		k.signal()

@@ -159,12 +159,16 @@ func TestLoneServerNoticesAFlippedValue(t *testing.T) {
 			servesOnlyV2(t, s, v2)
 			s = killAndRestart(t, s, scheduled...)
 			servesOnlyV2(t, s, v2)
-			server.Until(t, "a scheduled backup fails", func() bool { return metric(t, s, "pando_backup_failures_total") != "0" })
-			if now := backupsIn(backups); !slices.Equal(now, good) {
-				t.Errorf("the backups %v have become %v", good, now)
+			keepsBackups := func() {
+				server.Until(t, "a scheduled backup fails", func() bool { return metric(t, s, "pando_backup_failures_total") != "0" })
+				if now := backupsIn(backups); !slices.Equal(now, good) {
+					t.Errorf("the backups %v have become %v", good, now)
+				}
 			}
+			keepsBackups()
 
-			s = killAndRestart(t, s, "--experimental-initial-corrupt-check=false", "--scrub-every", "0")
+			s = killAndRestart(t, s, append(scheduled, "--experimental-initial-corrupt-check=false", "--scrub-every", "0")...)
+			keepsBackups()
 			connect(t, s).has("/d/k", 1)
 			command(t, "", "--endpoints", s.Endpoint, "backup", file)
 			restored := filepath.Join(t.TempDir(), "restored")
