@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"strings"
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
@@ -15,7 +14,8 @@ import (
 // what is only in the first.
 type change struct {
 	sign         byte
-	*client.Node // of the second tree; with -, of the first
+	*client.Node              // of the second tree; with -, of the first
+	was          *client.Node // with ~, of the first
 	// implied: a directory that comes or goes with what is in it. It is not told.
 	implied bool
 }
@@ -48,7 +48,7 @@ func (c comparison) changeOf(p keyspace.Pair) (ch change, differs bool) {
 		return change{sign: '-', Node: p.A}, true
 	}
 	differs = p.A.Dir != p.B.Dir || p.A.Value != p.B.Value || c.leasesCount && p.A.Lease != p.B.Lease
-	return change{sign: '~', Node: p.B}, differs
+	return change{sign: '~', Node: p.B, was: p.A}, differs
 }
 
 func (c comparison) treeChanges(stream iter.Seq2[keyspace.Pair, error]) iter.Seq2[change, error] {
@@ -145,26 +145,28 @@ func (s *session) apply(ctx context.Context, verb string, c comparison, write wr
 
 // replace is apply with the removals last, so that a refused write leaves the old keys in place.
 func (s *session) replace(ctx context.Context, c comparison, exist client.Exist) (tally, error) {
-	inTheWay, others, err := c.removals()
+	removes := false
+	inKeyOrder := keyspace.Map(keyspace.Merge(c.have, c.want), func(p keyspace.Pair) (change, bool) {
+		ch, differs := c.changeOf(p)
+		differs = differs && c.allowed(ch)
+		removes = removes || differs && ch.sign == '-'
+		return ch, differs
+	})
+	swaps, err := keyspace.Swaps(conditional(inKeyOrder))
 	if err != nil {
 		return nil, err
 	}
-	total := tally{}
-	for _, round := range []struct {
-		verb   string
-		needed bool
-		has    func(change) bool
-	}{
-		{"pruning", len(inTheWay) > 0, func(ch change) bool { return ch.sign == '-' && inTheWay[ch.Key] }},
-		{"importing", true, func(ch change) bool { return ch.sign != '-' }},
-		{"pruning", others, func(ch change) bool { return ch.sign == '-' && !inTheWay[ch.Key] }},
-	} {
-		if !round.needed {
-			continue
+	total, swapped, err := s.applySwaps(ctx, c, swaps)
+	if err != nil {
+		return nil, err
+	}
+	for _, verb := range []string{"importing", "pruning"} {
+		part, pruning := c, verb == "pruning"
+		if pruning && !removes {
+			break
 		}
-		part := c
-		part.allowed = func(ch change) bool { return round.has(ch) && c.allowed(ch) }
-		count, err := s.apply(ctx, round.verb, part, c.space.Write, exist)
+		part.allowed = func(ch change) bool { return (ch.sign == '-') == pruning && !swapped[ch.Key] && c.allowed(ch) }
+		count, err := s.apply(ctx, verb, part, c.space.Write, exist)
 		if err != nil {
 			return nil, err
 		}
@@ -175,35 +177,62 @@ func (s *session) replace(ctx context.Context, c comparison, exist client.Exist)
 	return total, nil
 }
 
-// removals finds the keys that have to go before a key above or below them can be created, as in v2
-// and so in a share. It also reports whether others are removed.
-func (c comparison) removals() (inTheWay map[string]bool, others bool, err error) {
-	inTheWay, all := map[string]bool{}, 0
-	var prefixes []change // earlier keys that the current one begins with
-	for ch, err := range keyspace.Map(keyspace.Merge(c.have, c.want), c.changeOf) {
-		if err != nil {
-			return nil, false, err
+// applySwaps sums up the changes that it has made, and returns their keys.
+func (s *session) applySwaps(ctx context.Context, c comparison, swaps []*keyspace.Swap) (tally, map[string]bool, error) {
+	count, done := tally{}, map[string]bool{}
+	for _, swap := range swaps {
+		first := swap.Creations[0].Key
+		if err := swap.Apply(ctx, c.space); err != nil {
+			return nil, nil, fmt.Errorf("replacing %s: %w", s.shown(min(first, swap.Removals[0].Key)), err)
 		}
-		if !c.allowed(ch) {
-			continue
+		for _, w := range swap.Removals {
+			done[w.Key] = w.Key != first // a directory may still have to get its TTL
 		}
-		if ch.sign == '-' {
-			all++
+		for _, w := range swap.Creations {
+			done[w.Key] = true
 		}
-		prefixes = slices.DeleteFunc(prefixes, func(p change) bool { return !strings.HasPrefix(ch.Key, p.Key) })
-		for _, p := range prefixes {
-			switch {
-			case p.Dir || !strings.HasPrefix(ch.Key[len(p.Key):], "/"):
-			case p.sign == '-' && ch.sign == '+':
-				inTheWay[p.Key] = true
-			case p.sign == '+' && ch.sign == '-':
-				inTheWay[ch.Key] = true
+		if c.space.Flat() { // c would read the keys again
+			count['-'] += len(swap.Removals)
+			count['+'] += len(swap.Creations)
+		}
+	}
+	if len(swaps) > 0 && !c.space.Flat() {
+		for ch, err := range c.changes() {
+			if err != nil {
+				return nil, nil, err
+			}
+			if done[ch.Key] && !ch.implied {
+				count[ch.sign]++
 			}
 		}
-		prefixes = append(prefixes, ch)
 	}
-	return inTheWay, all > len(inTheWay), nil
+	return count, done, nil
 }
+
+// conditional returns the writes for changes, each of which fails if its key has changed meanwhile.
+func conditional(changes iter.Seq2[change, error]) iter.Seq2[keyspace.Write, error] {
+	return func(yield func(keyspace.Write, error) bool) {
+		for ch, err := range changes {
+			more := false
+			switch {
+			case err != nil:
+				yield(keyspace.Write{}, err)
+			case ch.sign == '-':
+				more = yield(keyspace.Replacing(ch.Node, nil), nil)
+			case ch.swaps():
+				more = yield(keyspace.Replacing(ch.was, nil), nil) && yield(keyspace.Replacing(nil, ch.Node), nil)
+			default:
+				more = ch.implied && ch.TTL == 0 || yield(keyspace.Replacing(ch.was, ch.Node), nil)
+			}
+			if !more {
+				return
+			}
+		}
+	}
+}
+
+// swaps reports whether a key becomes a directory, or the reverse.
+func (ch change) swaps() bool { return ch.was != nil && ch.was.Dir != ch.Dir }
 
 // copying are the options for keys from a file or another cluster. step is called after each write.
 func (s *session) copying(step func()) keyspace.WriteOptions {

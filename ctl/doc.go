@@ -22,6 +22,7 @@
 //	rename.go     cp, mv, prune
 //	edit.go       a value in an editor
 //	lock.go       lock; elect.go has elect, lease.go the key that both hold
+//	atomic.go     --atomic of import, cp and mv
 //	changes.go    finds and writes the differences of two trees
 //	files.go      the files that import and diff take
 //	export.go     export; exportv3.go has its ways from and to the v3 API

@@ -14,10 +14,13 @@ import (
 
 // importFlags are those of `import`.
 type importFlags struct {
-	to                      string
-	dryRun, prune, ifAbsent bool
-	legacySnapshot          string
+	to                              string
+	dryRun, prune, ifAbsent, atomic bool
+	legacySnapshot                  string
 }
+
+// atomicRetries is how often --atomic begins again because a key has changed since it was read.
+const atomicRetries = 10
 
 func importTree(f *flags) action {
 	var i importFlags
@@ -25,6 +28,7 @@ func importTree(f *flags) action {
 	f.BoolVar(&i.dryRun, "dry-run", false, "Print what would change (+ ~ -) and write nothing.")
 	f.BoolVar(&i.prune, "prune", false, "Remove what is in the directory and not in the file.")
 	f.BoolVar(&i.ifAbsent, "if-absent", false, "Write only keys that do not exist.")
+	f.BoolVar(&i.atomic, "atomic", false, atomicHelp)
 	f.StringVar(&i.legacySnapshot, "snap", "", "`File`: a snapshot of etcd 0.4. No longer supported.")
 	return func(ctx context.Context, s *session, words []string) error {
 		if err := i.checkLegacy(s, words); err != nil {
@@ -50,7 +54,14 @@ func importTree(f *flags) action {
 				return fmt.Errorf("%s: %w", name, err)
 			}
 			return s.on(ctx, target{key: file.Dir, whole: true}, func(space keyspace.Space) error {
-				return i.write(ctx, s, space, file, named)
+				err := i.write(ctx, s, space, file, named)
+				if !i.atomic {
+					return err
+				}
+				for again := atomicRetries; again > 0 && keyspace.Overtaken(err); again-- {
+					err = i.write(ctx, s, space, file, named)
+				}
+				return s.noteUnchanged(err)
 			})
 		})
 	}
@@ -78,7 +89,7 @@ func (i *importFlags) checkLegacy(s *session, words []string) error {
 func (i *importFlags) write(ctx context.Context, s *session, space keyspace.Space,
 	file *v3file.File, named names) error {
 	o := everything()
-	o.Live = true
+	o.Live = !i.atomic
 	if !i.prune {
 		o.First, o.Last = named.first, named.last
 	}
@@ -109,9 +120,12 @@ func (i *importFlags) write(ctx context.Context, s *session, space keyspace.Spac
 		exist = client.Absent
 	}
 	var summary tally
-	if i.prune {
+	switch {
+	case i.atomic:
+		summary, err = s.importAtomically(ctx, c, i.prune)
+	case i.prune:
 		summary, err = s.replace(ctx, c, exist)
-	} else {
+	default:
 		summary, err = s.apply(ctx, "importing", c, space.Write, exist)
 	}
 	if err == nil {

@@ -19,6 +19,7 @@ func moveTree(f *flags) action { return transfer(f, true) }
 func transfer(f *flags, remove bool) action {
 	recursive := f.Bool("recursive", false, "A directory with everything in it.")
 	f.alias("recursive", "r")
+	atOnce := f.Bool("atomic", false, atomicHelp)
 	return func(ctx context.Context, s *session, words []string) error {
 		if len(words) != 2 || s.cleanName(words[0]) == "" || s.cleanName(words[1]) == "" {
 			return usage("Error:  two keys are required: from and to")
@@ -31,6 +32,9 @@ func transfer(f *flags, remove bool) action {
 			all, err := s.transferred(ctx, space, from, to, *recursive)
 			if err != nil {
 				return err
+			}
+			if *atOnce {
+				return s.transferAtomically(ctx, space, all, from, to, remove)
 			}
 			if err := s.writeCopies(ctx, space, all, from, to); err != nil || !remove {
 				return err

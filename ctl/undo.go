@@ -19,9 +19,9 @@ import (
 // undoing is one call of `undo`.
 type undoing struct {
 	*session
-	before, to  *undo.Moment
-	from        string
-	yes, dryRun bool
+	before, to          *undo.Moment
+	from                string
+	yes, dryRun, atomic bool
 
 	dir       string
 	now, then *undo.Side
@@ -36,6 +36,7 @@ func undoTree(f *flags) action {
 	f.StringVar(&u.from, "from", "", "Go back to what a backup `file` has.")
 	f.BoolVar(&u.yes, "yes", false, "Do not ask.")
 	f.alias("yes", "y")
+	f.BoolVar(&u.atomic, "atomic", false, atomicHelp)
 	f.BoolVar(&u.dryRun, "dry-run", false, "Print all that would change (+ ~ -) and write nothing.")
 	return func(ctx context.Context, s *session, words []string) error {
 		u.session, s.escaped = s, true
@@ -247,7 +248,11 @@ func (u *undoing) confirm(ctx context.Context) error {
 func (u *undoing) apply(ctx context.Context, plan *undo.Plan, space keyspace.Space, steps int) error {
 	count, step := tally{}, u.undoProgress(steps)
 	var left []string
-	err := plan.Apply(ctx, space, func(c undo.Change, why error) {
+	apply := plan.Apply
+	if u.atomic {
+		apply = plan.ApplyAtomically
+	}
+	err := apply(ctx, space, func(c undo.Change, why error) {
 		if !c.Implied {
 			step()
 		}
@@ -258,6 +263,9 @@ func (u *undoing) apply(ctx context.Context, plan *undo.Plan, space keyspace.Spa
 			count[c.Sign()]++
 		}
 	})
+	if err != nil && u.atomic {
+		return u.noteUnchanged(err)
+	}
 	slices.Sort(left)
 	for _, line := range left[:min(len(left), previewLines)] {
 		fmt.Fprintln(u.out, line)

@@ -114,3 +114,7 @@ func TestOlderMemberGetsASnapshot(t *testing.T) {
 		})
 	}
 }
+
+func TestRefusedSwapWithoutTransactions(t *testing.T) {
+	inBothAPIs(t, server.Release11(t), swapKeysAndDirectories)
+}

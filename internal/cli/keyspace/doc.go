@@ -14,6 +14,8 @@
 //	space.go       the interfaces
 //	names.go       how keys lie in directories, and move between them
 //	streams.go     sorted streams of nodes: merged, moved, without directories
+//	atomic.go      several writes in one transaction, on both sides
+//	swap.go        a key and a directory that change places
 //	v2.go          the v2 side; v2replica.go has its end of a mirror
 //	v3.go          single keys of the v3 side; v3delete.go removes them, and directories
 //	v3read.go      its directories; v3pages.go reads ranges

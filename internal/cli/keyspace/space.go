@@ -24,6 +24,9 @@ type Space interface {
 	Read(ctx context.Context, dir string, o ReadOptions) (*Listing, error)
 	// Write carries out writes, and stops at the first failure.
 	Write(ctx context.Context, writes iter.Seq2[Write, error], o WriteOptions) error
+	// Atomically carries out writes of Replacing in one transaction: all, or none. Of the options only
+	// Foreign counts. The error may be ErrTooLarge or client.ErrNoTxn.
+	Atomically(ctx context.Context, writes []Write, o WriteOptions) error
 	// Follow calls tell for each event, until ctx ends, tell fails or the server refuses.
 	Follow(ctx context.Context, key string, o FollowOptions, tell func(*client.Response) error) error
 	// Replica makes this space the destination of a mirror. The source is of the same API.
@@ -75,6 +78,21 @@ type Write struct {
 	Remove    bool         // a key that is gone already is no failure
 	Exist     client.Exist // Whatever or Absent
 	PrevIndex uint64       // 0: any
+	Check     bool         // only for Atomically: the conditions have to hold, and nothing is written
+}
+
+// Replacing returns the write that makes one node into another, unless it has changed meanwhile.
+// One of them may be nil.
+func Replacing(was, becomes *client.Node) Write {
+	switch {
+	case was == nil:
+		return Write{Node: becomes, Exist: client.Absent}
+	case becomes != nil:
+		return Write{Node: becomes, PrevIndex: was.ModifiedIndex}
+	case was.Dir:
+		return Write{Node: was, Remove: true}
+	}
+	return Write{Node: was, Remove: true, PrevIndex: was.ModifiedIndex}
 }
 
 // WriteOptions say how writes are carried out.

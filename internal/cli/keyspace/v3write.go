@@ -20,12 +20,16 @@ const (
 
 // Write implements Space. Each batch is one transaction.
 func (v *V3) Write(ctx context.Context, writes iter.Seq2[Write, error], o WriteOptions) error {
+	return v.withWriter(o, func(w *writer) error { return w.write(ctx, writes) })
+}
+
+func (v *V3) withWriter(o WriteOptions, use func(*writer) error) error {
 	if !o.Foreign {
-		return v.newWriter(sameLeases{}, o).write(ctx, writes)
+		return use(v.newWriter(sameLeases{}, o))
 	}
 	leases := &newLeases{v: v, granted: map[origin]int64{}}
 	defer leases.warnOfUnknown()
-	return v.newWriter(leases, o).write(ctx, writes)
+	return use(v.newWriter(leases, o))
 }
 
 // writer gathers writes into transactions.
@@ -112,6 +116,10 @@ func (w *writer) transact(ctx context.Context, batch []Write) error {
 	txn := &pb.TxnRequest{}
 	for i, one := range batch {
 		if n := there[i]; n != nil && !one.Remove && n.Value == one.Value && n.Lease == one.Lease {
+			continue
+		}
+		if one.Check {
+			txn.Compare = append(txn.Compare, conditionOf(one).compares()...)
 			continue
 		}
 		op, err := w.operation(ctx, one)

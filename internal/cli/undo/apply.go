@@ -20,7 +20,7 @@ import (
 var ErrChanged = errors.New("it has changed since the preview")
 
 // Report is told of each change, by one goroutine at a time. Unless the change was made, why is
-// ErrChanged, errKept or the server's refusal.
+// ErrChanged, errKept, errSwap or the server's refusal.
 type Report func(c Change, why error)
 
 // maxRefusals is after how many an undo gives up. One value that is too large must not keep the
@@ -32,9 +32,9 @@ func tally(report Report) func(Change, error) error {
 	refusals := 0
 	return func(c Change, err error) error {
 		switch {
-		case overtaken(err):
+		case keyspace.Overtaken(err):
 			err = ErrChanged
-		case err == nil, err == ErrChanged:
+		case err == nil, err == ErrChanged, err == errSwap:
 		case refused(err) && refusals < maxRefusals:
 			refusals++
 		default:
@@ -54,6 +54,9 @@ func refused(err error) bool {
 // errKept is why a removal is not made.
 var errKept = errors.New("it stays, because a key that it may have replaced could not be created")
 
+// errSwap is why the other changes of a keyspace.Swap are not made.
+var errSwap = errors.New("it stays as it is, because a key and a directory could not change places")
+
 // Apply makes the changes. It stops when the cluster fails. Keys are created before others are
 // removed, so that a renamed key keeps one of its names.
 func (p *Plan) Apply(ctx context.Context, space keyspace.Space, report Report) error {
@@ -62,7 +65,12 @@ func (p *Plan) Apply(ctx context.Context, space keyspace.Space, report Report) e
 		missing = missing || c.Now == nil && refused(why)
 		report(c, why)
 	})
-	creations, rest := p.split()
+	rest, err := p.applySwaps(ctx, space, done)
+	if err != nil {
+		return err
+	}
+	creations := Plan{Changes: rest.only(func(c Change) bool { return c.Now == nil })}
+	rest.Changes = rest.only(func(c Change) bool { return c.Now != nil })
 	if err := creations.apply(ctx, space, done); err != nil {
 		return err
 	}
@@ -75,32 +83,50 @@ func (p *Plan) Apply(ctx context.Context, space keyspace.Space, report Report) e
 	return rest.apply(ctx, space, done)
 }
 
-// split separates what is created, with the removals that make way for it, from the rest. A key may
-// be in the way of those above and below it: in v2, and so in a share.
-func (p *Plan) split() (creations, rest Plan) {
-	taken, files := map[string]bool{}, map[string]bool{}
+// ApplyAtomically makes all changes in one transaction, or none.
+func (p *Plan) ApplyAtomically(ctx context.Context, space keyspace.Space, report Report) error {
+	if err := space.Atomically(ctx, p.writes(), keyspace.WriteOptions{Foreign: true}); err != nil {
+		return err
+	}
 	for _, c := range p.Changes {
-		if c.Now == nil {
-			keyspace.MarkAbove(taken, c.Then.Key)
-			taken[c.Then.Key], files[c.Then.Key] = true, !c.Then.Dir
+		report(c, nil)
+	}
+	return nil
+}
+
+// writes leaves out the directories that come with what is in them.
+func (p *Plan) writes() (all []keyspace.Write) {
+	for _, c := range p.Changes {
+		if c.Then == nil || !c.Implied {
+			all = append(all, keyspace.Replacing(c.Now, c.Then))
 		}
 	}
-	inTheWay := func(key string) bool {
-		for i := range len(key) {
-			if key[i] == '/' && files[key[:i]] {
-				return true
+	return all
+}
+
+// applySwaps makes the changes in which a key and a directory change places, and returns the others.
+func (p *Plan) applySwaps(ctx context.Context, space keyspace.Space, done func(Change, error) error) (Plan, error) {
+	swaps, _ := keyspace.Swaps(keyspace.Each(p.writes())) // a list has no errors
+	if len(swaps) == 0 {
+		return *p, nil
+	}
+	open := map[*client.Node]Change{}
+	for _, c := range p.Changes {
+		open[c.Node()] = c
+	}
+	for _, swap := range swaps {
+		err := swap.Apply(ctx, space)
+		for i, w := range slices.Concat(swap.Creations, swap.Removals) {
+			if i > 0 && refused(err) && !keyspace.Overtaken(err) { // it counts as one refusal
+				err = errSwap
 			}
-		}
-		return taken[key]
-	}
-	for _, c := range p.Changes {
-		if c.Now == nil || c.Then == nil && inTheWay(c.Now.Key) {
-			creations.Changes = append(creations.Changes, c)
-		} else {
-			rest.Changes = append(rest.Changes, c)
+			if err := done(open[w.Node], err); err != nil {
+				return Plan{}, err
+			}
+			delete(open, w.Node)
 		}
 	}
-	return creations, rest
+	return Plan{Changes: p.only(func(c Change) bool { return open[c.Node()] == c })}, nil
 }
 
 // apply makes all changes, the removals first.
@@ -111,11 +137,7 @@ func (p *Plan) apply(ctx context.Context, space keyspace.Space, done func(Change
 	var writes []keyspace.Write
 	changes := map[string]Change{}
 	for _, c := range slices.Concat(p.only(removes), p.only(writesKey)) {
-		n := &client.Node{Key: c.Node().Key, Value: c.Node().Value}
-		w := keyspace.Write{Node: n, Remove: c.Then == nil, Exist: client.Absent}
-		if c.Now != nil {
-			w.Exist, w.PrevIndex = client.Whatever, c.Now.ModifiedIndex
-		}
+		w := keyspace.Replacing(c.Now, c.Then)
 		writes, changes[w.Key] = append(writes, w), c
 	}
 	return space.Write(ctx, keyspace.Each(writes), keyspace.WriteOptions{
@@ -129,15 +151,6 @@ func writesKey(c Change) bool { return c.Then != nil && !c.Implied }
 
 func (p *Plan) only(keep func(Change) bool) []Change {
 	return slices.DeleteFunc(slices.Clone(p.Changes), func(c Change) bool { return !keep(c) })
-}
-
-// overtaken reports whether a write has failed because its key is not what the plan has seen.
-func overtaken(err error) bool {
-	refused, ok := errors.AsType[*client.Error](err)
-	return ok && slices.Contains([]int{
-		client.CodeKeyNotFound, client.CodeTestFailed, client.CodeNotFile,
-		client.CodeNotDir, client.CodeNodeExists, client.CodeNotEmpty,
-	}, refused.Code)
 }
 
 // applyV2 goes in rounds, within which the order does not matter: the keys that are removed, the
@@ -198,7 +211,7 @@ const (
 func applyPatiently(ctx context.Context, c *client.Client, ch Change) error {
 	for attempt := 1; ; attempt++ {
 		err := applyOne(ctx, c, ch)
-		if overtaken(err) {
+		if keyspace.Overtaken(err) {
 			err = checkDone(ctx, c, ch)
 		}
 		if err == nil || err == ErrChanged || refused(err) || attempt == attempts {
@@ -251,9 +264,9 @@ func removeDirectory(ctx context.Context, c *client.Client, dir *client.Node) er
 func checkDone(ctx context.Context, c *client.Client, ch Change) error {
 	there, err := c.Get(ctx, ch.Node().Key, client.GetOptions{Quorum: true})
 	switch {
-	case overtaken(err) && ch.Then == nil:
+	case keyspace.Overtaken(err) && ch.Then == nil:
 		return nil
-	case err != nil && !overtaken(err):
+	case err != nil && !keyspace.Overtaken(err):
 		return err
 	case err != nil, ch.Then == nil:
 		return ErrChanged

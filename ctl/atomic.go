@@ -1,0 +1,77 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+
+	"pando/client"
+	"pando/internal/cli/keyspace"
+)
+
+const atomicHelp = "Write one transaction: all changes at once, or none."
+
+// noteUnchanged says so if the error of a transaction means that it has not happened.
+func (s *session) noteUnchanged(err error) error {
+	refused, ok := errors.AsType[*client.Error](err)
+	if ok && refused.Status < http.StatusInternalServerError || errors.Is(err, client.ErrNoTxn) {
+		s.warn("nothing was changed")
+	}
+	return err
+}
+
+// importAtomically makes all changes in one transaction, and sums them up. Where it has room, it also
+// depends on the keys that need no change, so that two imports at a time leave no mixture.
+func (s *session) importAtomically(ctx context.Context, c comparison, prune bool) (tally, error) {
+	changes, err := keyspace.Collect(c.changes())
+	count := tally{}
+	if err != nil || len(changes) == 0 {
+		return count, err
+	}
+	for _, ch := range changes {
+		if ch.swaps() && !prune {
+			return nil, usage("Error:  a key and a directory would change places at " + s.shown(ch.Key) + ", which needs --prune")
+		}
+		if !ch.implied {
+			count[ch.sign]++
+		}
+	}
+	writes, _ := keyspace.Collect(conditional(keyspace.Each(changes))) // a list has no errors
+	checks, err := keyspace.Collect(keyspace.Map(keyspace.Merge(c.have, c.want), c.checkOf))
+	if err != nil {
+		return nil, err
+	}
+	foreign := keyspace.WriteOptions{Foreign: true}
+	err = c.space.Atomically(ctx, slices.Concat(writes, checks), foreign)
+	if len(checks) > 0 && errors.Is(err, keyspace.ErrTooLarge) {
+		err = c.space.Atomically(ctx, writes, foreign)
+	}
+	return count, err
+}
+
+// checkOf returns the condition that a key which is as it should be stays so.
+func (c comparison) checkOf(p keyspace.Pair) (_ keyspace.Write, ok bool) {
+	if _, differs := c.changeOf(p); differs || p.A.Dir {
+		return keyspace.Write{}, false
+	}
+	return keyspace.Write{Node: &client.Node{Key: p.A.Key}, Check: true, PrevIndex: p.A.ModifiedIndex}, true
+}
+
+// transferAtomically copies or moves nodes in one transaction.
+func (s *session) transferAtomically(ctx context.Context, space keyspace.Space, all keyspace.Nodes,
+	from, to string, remove bool) error {
+	var writes []keyspace.Write
+	for n, err := range all {
+		if err != nil {
+			return err
+		}
+		if implied := n.Key != from && len(n.Nodes) > 0 && n.Expiration == nil; !implied {
+			writes = append(writes, keyspace.Replacing(nil, s.movedNode(n, from, to)))
+		}
+		if remove {
+			writes = append(writes, keyspace.Replacing(n, nil))
+		}
+	}
+	return s.noteUnchanged(space.Atomically(ctx, writes, keyspace.WriteOptions{}))
+}

@@ -1,0 +1,127 @@
+package keyspace
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"pando/client"
+	"pando/internal/cli/v3conn"
+	"pando/store"
+	"pando/tree"
+)
+
+// ErrTooLarge is part of the error of writes that are too many or too long for one transaction.
+var ErrTooLarge = errors.New("too large for one transaction")
+
+// Overtaken reports whether a write has failed because its key is not what was read before.
+func Overtaken(err error) bool {
+	refused, ok := errors.AsType[*client.Error](err)
+	return ok && slices.Contains([]int{
+		client.CodeKeyNotFound, client.CodeTestFailed, client.CodeNotFile,
+		client.CodeNotDir, client.CodeNodeExists, client.CodeNotEmpty,
+	}, refused.Code)
+}
+
+// maxEntry is more than any server takes in one v2 request. It would not wait for the end of one that
+// is much larger, and the outcome would be unknown.
+const maxEntry = 12 << 20
+
+// Atomically implements Space.
+func (v *V2) Atomically(ctx context.Context, writes []Write, _ WriteOptions) error {
+	ops, size := removalOps(writes), 0
+	for _, w := range writes {
+		op := client.Op{Method: http.MethodGet, Key: w.Key, Exist: w.Exist, PrevIndex: w.PrevIndex}
+		if !w.Check {
+			op.Method, op.Value, op.Dir, op.TTL = http.MethodPut, w.Value, w.Dir, time.Duration(w.TTL)*time.Second
+		}
+		if !w.Remove {
+			ops, size = append(ops, op), size+len(op.Key)+len(op.Value)+len(`{"method":"PUT","key":"","value":""}`)
+		}
+	}
+	if size > maxEntry {
+		return fmt.Errorf("%w: %w", ErrTooLarge, keyError(store.CodeInvalidForm, fmt.Sprint(size, " bytes"), 0))
+	}
+	_, err := v.Txn(ctx, ops...)
+	if failed, ok := errors.AsType[*client.OpError](err); ok && uint(failed.Op) < uint(len(ops)) {
+		if ops[failed.Op].PrevTag != "" && failed.Err.Code == client.CodeTestFailed {
+			failed.Err.Cause = "the directory has changed, or has names that begin with _"
+		}
+		return fmt.Errorf("%s: %w", Printable(ops[failed.Op].Key), failed.Err)
+	}
+	if e, ok := errors.AsType[*client.Error](err); ok &&
+		(e.Code == store.CodeInvalidField || e.Code == store.CodeInvalidForm || e.Status == http.StatusRequestEntityTooLarge) {
+		return fmt.Errorf("%w (%d operations): %w", ErrTooLarge, len(ops), err)
+	}
+	return err
+}
+
+// removalOps removes a directory with all that is in it by one operation. Its condition is the tag
+// that the directory has if it holds the nodes to be removed, and no others.
+func removalOps(writes []Write) (ops []client.Op) {
+	inside := map[string]*tree.Draft{} // a tag depends only on the nodes' number and indexes
+	for _, w := range writes {
+		if w.Remove && w.Dir {
+			inside[w.Key] = tree.NewDraft()
+		}
+	}
+	var outermost []Write
+	for _, w := range writes {
+		var top *tree.Draft
+		for i := 1; w.Remove && top == nil && i < len(w.Key); i++ {
+			if w.Key[i] == '/' {
+				top = inside[w.Key[:i]]
+			}
+		}
+		if top != nil {
+			top.Add(tree.NewFile(w.Key, "", tree.Attr{Modified: w.ModifiedIndex}))
+		} else if w.Remove {
+			outermost = append(outermost, w)
+		}
+	}
+	for _, w := range outermost {
+		op := client.Op{Method: http.MethodDelete, Key: w.Key, PrevIndex: w.PrevIndex}
+		if w.Dir {
+			op.Recursive, op.PrevTag = true, inside[w.Key].Finish("", tree.Attr{Modified: w.ModifiedIndex}).Tag()
+		}
+		ops = append(ops, op)
+	}
+	return ops
+}
+
+// Atomically implements Space.
+func (v *V3) Atomically(ctx context.Context, writes []Write, o WriteOptions) error {
+	err := v.withWriter(o, func(w *writer) error { return w.transact(ctx, writes) })
+	switch {
+	case errors.Is(err, rpctypes.ErrTooManyOps):
+		return fmt.Errorf("%w (%d operations, beyond --max-txn-ops): %w", ErrTooLarge, len(writes), err)
+	case v3conn.TooLarge(err):
+		return fmt.Errorf("%w: %w", ErrTooLarge, err)
+	case Overtaken(err):
+		return v.blame(ctx, writes)
+	}
+	return err
+}
+
+// blame looks for the write whose condition has failed, which the v3 API does not name.
+func (v *V3) blame(ctx context.Context, writes []Write) error {
+	for _, w := range writes {
+		found, err := v.kv.Range(ctx, rangeOp(w.Key).GetRequestRange())
+		if err != nil {
+			break
+		}
+		var index uint64
+		if len(found.Kvs) > 0 {
+			index = uint64(found.Kvs[0].ModRevision)
+		}
+		if index != w.PrevIndex {
+			return fmt.Errorf("%s: %w", Printable(w.Key), conditionOf(w).explain(found, found.Header.GetRevision()))
+		}
+	}
+	return keyError(client.CodeTestFailed, "a key has changed meanwhile", 0)
+}
