@@ -10,6 +10,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"pando/test/harness/server"
 )
 
 func TestMain(m *testing.M) {
@@ -65,6 +67,12 @@ func TestEtcdctlAuth(t *testing.T) {
 func TestPythonEtcd(t *testing.T) {
 	parallel(t)
 	run(t, "", "/usr/bin/python3", "python/program.py", endpoint(t))
+}
+
+// Only Pando has transactions, whichever server the other tests are pointed at.
+func TestPythonEtcdSeesWholeTransactions(t *testing.T) {
+	parallel(t)
+	run(t, "", "/usr/bin/python3", "python/txn.py", server.Start(t, server.Options{}).Endpoint)
 }
 
 func TestPythonEtcd3(t *testing.T) {

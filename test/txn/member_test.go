@@ -93,3 +93,22 @@ func TestHistoryPastAndLog(t *testing.T) {
 	c.pando("", `^2\n`, "get", "--at", fmt.Sprint(first+4), "/d/a")
 	c.pando("", `data\n[^\n]*method=TXN [^\n]*; method=PUT path="/1/d/c" val="3"]\n<nil>`, "dump-log", "--data-dir", s.Dir, "--key", "/d/c")
 }
+
+func TestThroughAProxy(t *testing.T) {
+	t.Parallel()
+	peer, address := server.FreeAddr(t), server.FreeAddr(t)
+	server.Start(t, server.Options{Client: server.FreeAddr(t), Peer: peer})
+	server.Launch(t, server.Options{Client: address, Own: []string{
+		"--proxy=on", "--listen-client-urls=http://" + address, "--initial-cluster=m=http://" + peer,
+	}})
+	c := connect(t, "http://"+address)
+	server.Eventually(t, "the proxy", func() error {
+		_, err := c.Txn(t.Context(), get("/"))
+		return err
+	})
+	r := c.do(put("/d/\xff", "\xfe"), get("/d"), get("/missing"))
+	tag := server.Do(t, "http://"+address, "GET", "/v2/keys/d?tag=true").Header.Get("ETag")
+	if r[0].Node.Key != "/d/\xff" || r[0].Node.Value != "\xfe" || `"`+r[1].Tag+`"` != tag || r[1].Count != 1 || r[2].Node != nil {
+		t.Errorf("%+v, ETag %s", r, tag)
+	}
+}
