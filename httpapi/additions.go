@@ -105,11 +105,8 @@ func setterOf(name string) func(a *additions, value string) bool {
 	switch name {
 	case "hidden":
 		return func(a *additions, v string) bool { return parseFlag(v, &a.hidden) }
-	case "tag": // any other value is ignored, as by earlier releases: the name is common in URLs
-		return func(a *additions, v string) bool {
-			parseFlag(v, &a.tag)
-			return true
-		}
+	case "tag":
+		return func(a *additions, v string) bool { return parseFlag(v, &a.tag) }
 	case "encoding":
 		return func(a *additions, v string) bool {
 			a.exact = v == "base64"

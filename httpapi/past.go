@@ -273,16 +273,17 @@ func (h *handler) factsOf(ctx context.Context, s *past.State, c *store.Command, 
 
 // writePast answers as read does, and adds the facts. They count for a missing key, too.
 func (h *handler) writePast(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, s *past.State) error {
-	if err := h.authorizePast(r, c, a, s.View); err != nil {
+	a = cmp.Or(a, &additions{})
+	n, missing := s.View.Lookup(c.Path)
+	tagged := a.tag && missing == nil && n.Dir()
+	if err := h.authorizePast(r, &store.Command{Path: c.Path, Recursive: c.Recursive || tagged}, a, s.View); err != nil {
 		return err
 	}
-	a = cmp.Or(a, &additions{})
 	facts, err := h.factsOf(r.Context(), s, c, a)
 	if err != nil {
 		return err
 	}
 	h.setHeaders(w, s.View.Index, h.server.View())
-	n, missing := s.View.Lookup(c.Path)
 	if missing != nil {
 		writeJSON(w, missing.Status(), map[string]any{
 			"errorCode": missing.Code, "message": missing.Message, "cause": clientKey(missing.Cause),
@@ -294,6 +295,9 @@ func (h *handler) writePast(w http.ResponseWriter, r *http.Request, c *store.Com
 	defer enc.free()
 	if enc.exact, enc.now = a.exact, s.Time; s.Time.IsZero() {
 		enc.now = h.Now()
+	}
+	if tagged {
+		enc.tag = n.Tag()
 	}
 	text, _ := json.Marshal(facts) // numbers, strings and a time of this era
 	enc.raw(`{"action":"get","past":` + string(text) + `,"node":{`)

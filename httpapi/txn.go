@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
-	"slices"
 
 	"pando/auth"
 	"pando/internal/guard/access"
@@ -73,8 +72,8 @@ func (t *transaction) parse(f *form) error {
 	if t.txnBody, err = parseTxn(text, h.server.(transactor).MaxTxnOps(), now); err != nil {
 		return err
 	}
-	if i := slices.IndexFunc(t.ops, func(o txn.Op) bool { return len(o.Path) > h.Limits.HeaderBytes }); i >= 0 {
-		return &opError{invalidField("key is too long: no URL could name it"), i}
+	if err := t.checkKeys(h.Limits.HeaderBytes); err != nil {
+		return err
 	}
 	if memory := len(t.ops) * opMemory; memory > chunkSize {
 		return f.take(int64(memory))

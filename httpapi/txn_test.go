@@ -179,6 +179,7 @@ var txnCases = []struct {
 	{`[{"method":"PUT","key":"a","ttl":-1}]`, 400, `:202,`},
 	{`[{"method":"PUT","key":"a","refresh":true}]`, 400, `:212,`},
 	{`[{"method":"PUT","key":"` + strings.Repeat("/a", maxDepth+1) + `"}]`, 400, causeTooDeep},
+	{`[` + strings.Repeat(`{"method":"PUT","key":"`+strings.Repeat("/a", maxDepth)+`"},`, 5) + `{"method":"GET","key":"a"}]`, 400, `too deep for one`},
 	{`[{"method":"GET","key":"d","recursive":true}]`, 400, `:209,`},
 	{`[{"method":"GET","key":"d","prevTag":""}]`, 400, `:209,`},
 	{`[{"method":"DELETE","key":"d/k","prevExist":false}]`, 400, `:209,`},
@@ -283,5 +284,14 @@ func TestIfNoneMatchOfADirectory(t *testing.T) {
 		if w := get(query); w.Code != 200 || strings.Count(w.Body.String(), `"tag":`+w.Header().Get("ETag")) != 1 {
 			t.Error(w.Code, w.Header(), w.Body)
 		}
+	}
+}
+
+func TestTxnBeyondTheBudgetWritesNothing(t *testing.T) {
+	g := newTxnRig(t)
+	g.handler.(*handler).bodies.limit = chunkSize
+	w := g.do("POST", txnRoute, wholeTxn(`[{"method":"PUT","key":"a","value":"`+strings.Repeat("x", 2*chunkSize)+`"}]`))
+	if w.Code != 503 || g.View().Index != 3 {
+		t.Error(w.Code, g.View().Index)
 	}
 }

@@ -39,7 +39,12 @@ func TestRightsOfATransaction(t *testing.T) {
 		t.Error(body)
 	}
 	g.want(401, ann2, "GET /v2/keys/flat?tag=true", "If-None-Match", "*")
-	g.want(200, ann2, "GET /v2/keys/app/?tag=true")
+	g.want(401, ann2, "GET /v2/past/keys/flat?tag=true")
+	for _, route := range []string{"keys", "past/keys"} {
+		if body := g.want(200, ann2, "GET /v2/"+route+"/app/?tag=true"); !strings.Contains(body, `"tag"`) {
+			t.Error(body)
+		}
+	}
 }
 
 func TestTransactionOnAShareThatV3Protects(t *testing.T) {
