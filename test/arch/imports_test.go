@@ -57,7 +57,9 @@ var mayImport = map[string][]string{
 	},
 	"internal/cli/etcdctl3": {"backup", "internal/cli/localmember", "internal/cluster/ca"},
 	"internal/cli/keyfile":  {"internal/host/duration"},
-	"internal/cli/keyspace": {"client", "internal/cli/v3conn", "internal/host/wait", "store"},
+	"internal/cli/keyspace": {
+		"client", "internal/cli/v3conn", "internal/host/wait", "store", "tree",
+	},
 	"internal/cli/localmember": {
 		"config", "internal/cluster/ca", "internal/cluster/enroll", "internal/host/netaddr", "urls",
 	},

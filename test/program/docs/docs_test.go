@@ -135,6 +135,7 @@ func shell(t *testing.T, s *server.Server, dir, command string) string {
 // TestExamples runs the commands of each page in order, against a fresh server for each page.
 func TestExamples(t *testing.T) {
 	for page, atLeast := range map[string]int{
+		"docs/api.md":   9,
 		"docs/users.md": 13, "docs/client.md": 9, "docs/additions.md": 9, "docs/scripts.md": 10, "docs/monitoring.md": 1, "docs/install.md": 3,
 		"docs/v3.md": 3, "docs/sharing.md": 4, "docs/undo.md": 17, "docs/security.md": 9,
 	} {
