@@ -37,7 +37,7 @@ folders  = $(sort $(dir $1))
 
 # No list names the suites: `make test` runs the tests without a build tag, test-long those with the tag long.
 # Some of the latter have targets of their own: they only compile, cannot skip by themselves, or run containers for minutes.
-APART      = ./test/program/packages/% ./test/clients/% ./test/program/image/%
+APART      = ./test/program/packages/% ./test/clients/% ./test/program/image/% ./test/program/chart/%
 LONG_FILES = $(filter-out $(APART),$(shell grep -l '^//go:build long' $(GO_FILES)))
 LONG_TESTS = $(shell grep -h -o -E '^func (Test|Fuzz|Example)\w*' $(LONG_FILES) | cut -c6- | paste -s -d '|')
 
@@ -126,11 +126,16 @@ test-clients: ## programs with real client libraries
 	@test/harness/install/with.sh "tests with real clients" $(LONG) ./test/clients/...
 
 # A suite that still lacks something after the installation says so itself.
-PODMAN = podman runc netavark aardvark-dns iptables iproute2 curl
-.PHONY: test-image
+# Debian's runc and containerd would replace those of Docker.
+PODMAN = podman netavark aardvark-dns iptables iproute2 curl $(if $(shell command -v runc),,runc)
+.PHONY: test-image test-chart
 test-image: ## the Dockerfile and docker-compose.yml, with podman; needs root, and is not part of test-all
-	-@test/harness/install/packages.sh $(PODMAN) docker-compose
+	-@test/harness/install/packages.sh $(PODMAN) $(if $(shell command -v docker-compose),,docker-compose)
 	@$(LONG) ./test/program/image
+test-chart: ## the Helm chart on a Kubernetes of one node; needs root, and is not part of test-all
+	-@test/harness/install/packages.sh $(PODMAN) containernetworking-plugins catatonit openssl \
+		$(if $(shell command -v containerd),,containerd) && test/harness/install/kubernetes.sh
+	@$(LONG) ./test/program/helm ./test/program/chart
 
 .PHONY: conformance conformance-etcd34
 conformance: ## the recorded cases against Pando

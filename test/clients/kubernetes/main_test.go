@@ -4,8 +4,6 @@ package kubernetes
 
 import (
 	"os"
-	"os/exec"
-	"strings"
 	"testing"
 	"time"
 
@@ -14,15 +12,8 @@ import (
 	"pando/test/harness/server"
 )
 
-const installer = "../../harness/install/kubernetes.sh"
-
 func TestMain(m *testing.M) {
-	if dir, err := exec.Command(installer, "--where").Output(); err == nil {
-		os.Setenv("PATH", os.Getenv("PATH")+":"+strings.TrimSpace(string(dir)))
-	}
-	if need.Program("kube-apiserver", "kubeadm") != "" {
-		const lack = "needs kube-apiserver and kubeadm in PATH " +
-			"(conda-forge's kubernetes-server; make test-all installs it if there is micromamba)"
+	if lack := need.Kubernetes("kube-apiserver", "kubeadm"); lack != "" {
 		if need.Program("micromamba") != "" {
 			os.Exit(need.Excuse(lack))
 		}

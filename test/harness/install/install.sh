@@ -32,5 +32,5 @@ sh "$here/../../clients/install.sh" "${packages[@]}" # which brings npm, too
 for dir in "$here/../../program/browser" "$here/../jslint"; do
 	[ "$dir/node_modules/.package-lock.json" -nt "$dir/package-lock.json" ] || (cd "$dir" && npm ci --no-audit --no-fund)
 done
-# Only one suite needs it, and that says what it lacks.
+# The suites that need it say what they lack.
 "$here/kubernetes.sh" || echo "Kubernetes was not installed" >&2

@@ -36,8 +36,8 @@ func Root() Lack {
 // packages are the Debian packages that programs are in, where the name is another.
 var packages = map[string]string{
 	"etcd": "etcd-server", "etcdctl": "etcd-client", "discovery.etcd.io": "etcd-discovery", "systemd-analyze": "systemd",
-	"promtool": "prometheus",
-	"ip":       "iproute2", "node": "nodejs", "mkfs.ext4": "e2fsprogs", "mkfs.xfs": "xfsprogs", "mkfs.btrfs": "btrfs-progs",
+	"ctr": "containerd", "bridge": "containernetworking-plugins", "promtool": "prometheus",
+	"ip": "iproute2", "node": "nodejs", "mkfs.ext4": "e2fsprogs", "mkfs.xfs": "xfsprogs", "mkfs.btrfs": "btrfs-progs",
 }
 
 // Program is what the machine lacks if one of the programs is not in PATH, or at the path that is given.
@@ -53,6 +53,18 @@ func Program(names ...string) Lack {
 		}
 	}
 	return ""
+}
+
+// Kubernetes is Program for what test/harness/install/kubernetes.sh installs. It adds that to PATH.
+func Kubernetes(names ...string) Lack {
+	const where = `"$(dirname "$(go env GOMOD)")"/test/harness/install/kubernetes.sh --where`
+	if dirs, err := exec.Command("sh", "-c", where).Output(); err == nil {
+		os.Setenv("PATH", os.Getenv("PATH")+":"+strings.TrimSpace(string(dirs)))
+	}
+	if Program(names...) == "" {
+		return ""
+	}
+	return Lack("needs " + strings.Join(names, ", ") + " in PATH (make test-all takes them from conda-forge if there is micromamba)")
 }
 
 // etcd238 names the binary of a real etcd 2.3.8, which no distribution has any more.
