@@ -36,6 +36,10 @@ func (m *Machine) applyMember(c store.MemberChange) bool {
 
 // MembersAre implements raft.Hooks.
 func (m *Machine) MembersAre(index, term uint64, conf *raftpb.ConfState) {
+	if m.conf == nil && m.store.View().RaftIndex < index {
+		// A start has installed a snapshot. Without a quorum, no entry may come that publishes an index.
+		m.store.Publish(index, term)
+	}
 	m.witness.membersAre(index, term, m.conf, conf)
 	m.conf = conf
 	m.store.MarkVoters(conf.GetVoters())
