@@ -70,7 +70,11 @@ func (h *Hub) Publish(batch []Change, show func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.count > 0 {
-		h.overflow.extend(&h.window, batch)
+		earlier := 0
+		if len(h.pending) > 0 {
+			earlier = int(h.window.last + 1 - h.pending[0].event.Index())
+		}
+		h.overflow.extend(&h.window, batch, earlier)
 	}
 	for _, c := range batch {
 		h.append(c)

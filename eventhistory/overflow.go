@@ -22,9 +22,10 @@ const (
 	maxExpired = 1 << 20
 )
 
-// extend prepares for a batch that the window is about to take.
-func (o *overflow) extend(w *window, batch []Change) {
-	size, expired := len(batch), 0
+// extend prepares for a batch that the window is about to take. So many earlier events count as a
+// part of it, because no watcher has been told of them yet.
+func (o *overflow) extend(w *window, batch []Change, earlier int) {
+	size, expired := earlier+len(batch), 0
 	for _, c := range batch {
 		if c.Event.Action == "expire" {
 			expired++

@@ -17,6 +17,8 @@ const (
 	txnRoute = "/v2/txn"
 	// opMemory is what an operation and its answer take besides their texts, in bytes.
 	opMemory = 768
+	// elementMemory is what a directory on its way takes, which an answer may keep.
+	elementMemory = 192
 )
 
 // transactor is a Server that has transactions. Any other one lacks the route.
@@ -72,10 +74,11 @@ func (t *transaction) parse(f *form) error {
 	if t.txnBody, err = parseTxn(text, h.server.(transactor).MaxTxnOps(), now); err != nil {
 		return err
 	}
-	if err := t.checkKeys(h.Limits.HeaderBytes); err != nil {
+	elements, err := t.checkKeys(h.Limits.HeaderBytes)
+	if err != nil {
 		return err
 	}
-	if memory := len(t.ops) * opMemory; memory > chunkSize {
+	if memory := max(len(t.ops)*opMemory, elements*elementMemory); memory > chunkSize {
 		return f.take(int64(memory))
 	}
 	return nil

@@ -86,18 +86,17 @@ func parseTxn(text string, most int, now time.Time) (b txnBody, err error) {
 
 // checkKeys bounds each key by the length of a URL, and the elements of all. Each element may become
 // a directory that a later operation removes again, which takes memory that no quota counts.
-func (b *txnBody) checkKeys(longest int) error {
-	left := 4*maxDepth + 32*len(b.ops)
+func (b *txnBody) checkKeys(longest int) (elements int, _ error) {
 	for i := range b.ops {
 		key := clientKey(b.ops[i].Path)
 		if len(key) > longest {
-			return &opError{invalidField("key is too long: no URL could name it"), i}
+			return 0, &opError{invalidField("key is too long: no URL could name it"), i}
 		}
-		if left -= strings.Count(key, "/"); left < 0 {
-			return invalidField("the keys are too deep for one transaction")
+		if elements += strings.Count(key, "/"); elements > 4*maxDepth+32*len(b.ops) {
+			return 0, invalidField("the keys are too deep for one transaction")
 		}
 	}
-	return nil
+	return elements, nil
 }
 
 // checkJSON refuses what json-iterator would let pass, or change in silence.

@@ -21,6 +21,9 @@ func (s *Sharing) Apply(index, term uint64, c store.Command) (result store.Resul
 
 // ApplyTxn is Apply for a transaction. The writes are its net effect on each key.
 func (s *Sharing) ApplyTxn(index, term uint64, ops txn.Ops) (result txn.Result, writes []Write) {
+	if !s.Active() {
+		return ops.Apply(s.store), nil
+	}
 	if ops.AnyWrite(func(c *store.Command) bool { return blocksV2(s.store.Pending(), c) }) {
 		return txn.Result{Err: ErrBusy}, nil
 	}

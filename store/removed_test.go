@@ -130,3 +130,25 @@ func TestThousandKeysExpire(t *testing.T) {
 		t.Errorf("%d expirations are counted", n)
 	}
 }
+
+// TestStreamGetsABatchThatIsPublishedInParts: each transaction of a batch is such a part.
+func TestStreamGetsABatchThatIsPublishedInParts(t *testing.T) {
+	s := store.New(store.Options{})
+	w, err := s.Watch([]eventhistory.Target{{Path: "/1/k"}}, true, 0, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer w.Close()
+	for range 30 {
+		for range 100 {
+			s.Apply(1, 1, put("/1/k", "v"))
+		}
+		s.Publish(1, 1)
+	}
+	s.Notify()
+	for i := range uint64(3000) {
+		if e := told(t, w); e == nil || e.Index() != i+1 {
+			t.Fatalf("event %d is %v", i+1, e)
+		}
+	}
+}

@@ -111,13 +111,20 @@ func (q *Quota) ReserveFor(c *store.Command) (r Reservation, refusal *store.Erro
 		return r, nil
 	}
 	r.bytes = atMost(c)
-	if r.bytes <= smallWrite && q.inFlight.Load()+Used(q.store.View())+r.bytes <= q.limit/2 {
-		q.inFlight.Add(r.bytes)
+	if r.bytes <= smallWrite && q.reserveInFirstHalf(r.bytes) {
 		return r, nil
 	}
 	p := q.Plan()
 	p.Command(c)
 	return q.Reserve(p)
+}
+
+func (q *Quota) reserveInFirstHalf(bytes int64) bool {
+	fits := q.inFlight.Load()+Used(q.store.View())+bytes <= q.limit/2
+	if fits {
+		q.inFlight.Add(bytes)
+	}
+	return fits
 }
 
 // CheckUsers refuses a command after which the users and roles would endanger the process. That does

@@ -13,6 +13,14 @@ func (q *Quota) ReserveGross(ops txn.Ops) (_ Reservation, op int, refusal *store
 	if q == nil {
 		return Reservation{}, 0, nil
 	}
+	var sum, largest int64
+	for c := range ops.Writes {
+		bytes := atMost(c)
+		sum, largest = sum+bytes, max(largest, bytes)
+	}
+	if largest <= smallWrite && q.reserveInFirstHalf(sum) {
+		return Reservation{bytes: sum}, 0, nil
+	}
 	p := q.Plan()
 	p.gross = true
 	for i := range ops {

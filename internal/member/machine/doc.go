@@ -18,7 +18,8 @@
 // # Who publishes when
 //
 // A v2 write becomes visible with Publish, at the end of its batch. A v3 write becomes visible when
-// its transaction ends.
+// its transaction ends. A v2 transaction is published at once: until then its events and the
+// directories that it has removed stay in memory, and a batch of those would be too much.
 //
 // An entry that changes both halves is first applied to both, unseen: the tree is not published and
 // the transaction is still open. Then one function, commit in internal/v3db/commit.go, publishes the tree and

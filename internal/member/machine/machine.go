@@ -173,11 +173,12 @@ func (m *Machine) applyTxn(index, term uint64, ops txn.Ops) (txn.Result, error) 
 	for i := 0; m.doubtful != nil && i < len(ops); i++ {
 		m.reportLostWrite(index, &ops[i].Command)
 	}
-	if !m.share.Active() {
-		return ops.Apply(m.store), nil
-	}
 	result, writes := m.share.ApplyTxn(index, term, ops)
-	return result, m.half.Mirror(index, term, writes, nil)
+	err := m.half.Mirror(index, term, writes, nil)
+	if err == nil {
+		m.store.Publish(index, term)
+	}
+	return result, err
 }
 
 func (m *Machine) applyV3(index, term uint64, name string, data []byte, wanted bool) (uint64, any, error) {
