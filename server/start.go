@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"net/http"
 
@@ -10,6 +11,7 @@ import (
 	"pando/config"
 	"pando/discovery"
 	"pando/internal/cluster/bootstrap"
+	"pando/internal/host"
 	"pando/internal/ports"
 )
 
@@ -53,6 +55,16 @@ type Process interface {
 func Start(cfg *config.Config, o Options) (Process, error) {
 	o.Logger = cmp.Or(o.Logger, zap.NewNop())
 	return supervise(cfg, o)
+}
+
+// prepare decides how to start on this machine. For asked, see bootstrap.Machine.
+func prepare(ctx context.Context, cfg *config.Config, asked bool, log *zap.Logger) (*bootstrap.Start, error) {
+	return bootstrap.Prepare(ctx, cfg, bootstrap.Machine{
+		Disk:     host.FS(),
+		Hosts:    func() []string { return ports.Hosts(cfg) },
+		CanServe: func() error { return ports.Check(cfg) },
+		Asked:    asked,
+	}, log)
 }
 
 // startPrepared starts a member or a proxy.

@@ -14,7 +14,6 @@ import (
 	"pando/internal/cluster/peer"
 	"pando/internal/cluster/repair"
 	"pando/internal/cluster/repair/rules"
-	"pando/internal/host"
 	"pando/internal/host/wait"
 	"pando/internal/ports"
 )
@@ -59,12 +58,7 @@ func supervise(cfg *config.Config, o Options) (Process, error) {
 
 // start starts what the directory has, or the wait for its repair.
 func (s *supervisor) start(asked bool) (stage Process, err error) {
-	s.begin, err = bootstrap.Prepare(s.life, s.cfg, bootstrap.Machine{
-		Disk:     host.FS(),
-		Hosts:    func() []string { return ports.Hosts(s.cfg) },
-		CanServe: func() error { return ports.Check(s.cfg) },
-		Asked:    asked,
-	}, s.log)
+	s.begin, err = prepare(s.life, s.cfg, asked, s.log)
 	if err == nil {
 		stage, err = startPrepared(s.begin, s.options)
 	}

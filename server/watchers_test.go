@@ -33,7 +33,11 @@ func startHere(t testing.TB, args ...string) (s *parts, addr string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := Start(cfg, Options{Logger: zap.NewNop()})
+	begin, err := prepare(t.Context(), cfg, false, zap.NewNop())
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := startPrepared(begin, Options{Logger: zap.NewNop()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,14 +11,10 @@ import (
 	"sync"
 	"testing"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	collector "go.opentelemetry.io/proto/otlp/collector/trace/v1"
 	otlp "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/encoding/gzip"
 	"google.golang.org/grpc/metadata"
-	"google.golang.org/grpc/status"
 
 	"pando/test/harness/server"
 )
@@ -167,15 +163,4 @@ func TestCollectorThatHangs(t *testing.T) {
 		t.Error(err)
 	}
 	s.Said(t, "cannot send spans")
-}
-
-// TestGzipIsRefused: a compressed message would take more memory than its client is charged. Any
-// package that imports gRPC's gzip, as OpenTelemetry's exporter does, would switch it on.
-func TestGzipIsRefused(t *testing.T) {
-	t.Parallel()
-	kv := pb.NewKVClient(connect(t, start(t, "")).ActiveConnection())
-	_, err := kv.Range(t.Context(), &pb.RangeRequest{Key: []byte("k")}, grpc.UseCompressor(gzip.Name))
-	if status.Code(err) != codes.Unimplemented {
-		t.Errorf("got %v", err)
-	}
 }

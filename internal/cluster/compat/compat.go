@@ -42,7 +42,7 @@ func IsEtcd(m store.Member) bool { return m.Name != "" && m.Pando == store.Level
 func Reports(m store.Member) bool { return m.Pando >= store.LevelChecked }
 
 // Repairs is false of a member whose record shows that it cannot repair another one.
-func Repairs(m store.Member) bool { return m.Pando >= Own }
+func Repairs(m store.Member) bool { return m.Pando >= levelTxn }
 
 // StartsFirstRelease reports whether a command is the one by which Pando 1.0 publishes its record.
 func StartsFirstRelease(c *store.Command) bool {

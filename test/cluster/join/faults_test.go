@@ -60,6 +60,7 @@ func TestTheFirstMemberLosesItsDisk(t *testing.T) {
 	lost := filepath.Join(t.TempDir(), "lost")
 	check(t, os.CopyFS(lost, os.DirFS(a.Dir)))
 	check(t, os.RemoveAll(filepath.Join(a.Dir, "member")))
+	a.Options.Bootstrap = []string{"--init", "--repair=false"}
 	a.Restart(t)
 	a.Exits(t, 1, "its data is gone", "--join TOKEN")
 
