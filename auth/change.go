@@ -54,7 +54,7 @@ func (s *Service) put(ctx context.Context, path string, record any, index uint64
 	})
 }
 
-// PutUser does what a PUT of a user asks for, and returns the user as it is answered: docs/spec/cluster.md,
+// PutUser does what a PUT of a user asks for, and returns the user as it is answered: docs/dev/spec/cluster.md,
 // section 9.1. The name in it is that of the path. The errors are an *Error, ErrBusy, or those of Member.
 func (s *Service) PutUser(ctx context.Context, from string, in User) (out User, created bool, err error) {
 	switch changes := len(in.Grant)+len(in.Revoke) > 0; {

@@ -14,7 +14,7 @@ import (
 
 var bcryptHash = regexp.MustCompile(`\$2a\$04\$[./0-9A-Za-z]{53}`)
 
-// What is stored is what etcd 2.3.8 stores, to the byte (docs/spec/data-directory.md, section 4), and the first
+// What is stored is what etcd 2.3.8 stores, to the byte (docs/dev/spec/data-directory.md, section 4), and the first
 // change takes five indexes.
 func TestRecordsAreThoseOfEtcd(t *testing.T) {
 	s, m, _ := service(t)

@@ -1,8 +1,8 @@
 // Package auth is the authentication of etcd's v2 API: who the users are, what their roles allow, and whether a request may
-// do what it asks for (docs/spec/cluster.md, section 9).
+// do what it asks for (docs/dev/spec/cluster.md, section 9).
 //
 // Everything is kept in the replicated tree below /2, byte for byte as etcd 2.3 writes it
-// (docs/spec/data-directory.md, section 4), so that a cluster may have members of both:
+// (docs/dev/spec/data-directory.md, section 4), so that a cluster may have members of both:
 //
 //	/2/enabled      true or false
 //	/2/users/NAME   {"user":NAME,"password":"$2a$10$...","roles":[...]|null}

@@ -9,7 +9,7 @@ import (
 	"pando/store"
 )
 
-// Error is a refused change or question, as the client gets to see it: docs/spec/cluster.md, section 9.1.
+// Error is a refused change or question, as the client gets to see it: docs/dev/spec/cluster.md, section 9.1.
 type Error struct {
 	// Status is that of the answer.
 	Status int

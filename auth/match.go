@@ -30,7 +30,7 @@ func (r *Role) allows(w Want) bool {
 	return slices.ContainsFunc(patterns, func(p string) bool { return matches(p, w) })
 }
 
-// matches reports whether a pattern covers a key: docs/spec/cluster.md, section 9.2. A star at the end stands
+// matches reports whether a pattern covers a key: docs/dev/spec/cluster.md, section 9.2. A star at the end stands
 // for any rest, elsewhere for itself. Only such a pattern covers a subtree. An empty pattern covers nothing:
 // the reference crashes there.
 func matches(pattern string, w Want) bool {

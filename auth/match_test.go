@@ -2,7 +2,7 @@ package auth
 
 import "testing"
 
-// The table is that of docs/spec/cluster.md, section 9.2.
+// The table is that of docs/dev/spec/cluster.md, section 9.2.
 func TestMatches(t *testing.T) {
 	for _, c := range []struct {
 		pattern       string

@@ -72,7 +72,7 @@ type Credentials struct {
 }
 
 // AllowKey says whether a request may do what it wants with a key, by the state of a View in which authentication is enabled:
-// docs/spec/cluster.md, section 9.2. The error is ErrDenied, ErrBusy, ErrUnverified or that of ctx.
+// docs/dev/spec/cluster.md, section 9.2. The error is ErrDenied, ErrBusy, ErrUnverified or that of ctx.
 func (s *Service) AllowKey(ctx context.Context, v *store.View, c Credentials, w Want) error {
 	t := s.table(v)
 	if c.Anonymous && !w.NoGuest {

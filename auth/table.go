@@ -8,7 +8,7 @@ import (
 	"pando/store"
 )
 
-// Where etcd keeps users and roles (docs/spec/data-directory.md, section 4).
+// Where etcd keeps users and roles (docs/dev/spec/data-directory.md, section 4).
 const (
 	prefix      = "/2"
 	usersName   = "users"

@@ -15,7 +15,7 @@ import (
 // lookupTimeout bounds the resolving of the host names of one member's peer URLs.
 const lookupTimeout = 30 * time.Second
 
-// CheckBootstrap checks the initial-* flags (docs/spec/server.md, section 4). Call it when the data directory
+// CheckBootstrap checks the initial-* flags (docs/dev/spec/server.md, section 4). Call it when the data directory
 // is empty, and only then: once data exists these flags mean nothing. Every error is an *ExitError with code 1.
 // It may resolve host names.
 func (c *Config) CheckBootstrap(ctx context.Context) error {

@@ -2,7 +2,7 @@ package config
 
 import "testing"
 
-// TestCheckBootstrap is the table of what stops a member whose data directory is empty (docs/spec/server.md,
+// TestCheckBootstrap is the table of what stops a member whose data directory is empty (docs/dev/spec/server.md,
 // section 4).
 func TestCheckBootstrap(t *testing.T) {
 	const self = "http://127.0.0.1:1"
@@ -46,7 +46,7 @@ func TestPeerURLsForgotten(t *testing.T) {
 	ended(t, err, 1, "forgot to set --initial-advertise-peer-urls flag?")
 }
 
-// TestConnectionsWithin: 150 files are too few, the rest is for clients (docs/spec/server.md, section 2).
+// TestConnectionsWithin: 150 files are too few, the rest is for clients (docs/dev/spec/server.md, section 2).
 func TestConnectionsWithin(t *testing.T) {
 	_, err := connectionsWithin(150)
 	ended(t, err, 1, "file descriptor limit[150] of etcd process is too low, and should be set higher than 150")

@@ -17,7 +17,7 @@ func defaultCluster(name string) string {
 // peerPlace is where peer URLs are read that are not this member's alone.
 var peerPlace = urls.Place{Port: "2380"}
 
-// ParseCluster reads a list of name=URL pairs; a name that is repeated has several URLs (docs/spec/server.md,
+// ParseCluster reads a list of name=URL pairs; a name that is repeated has several URLs (docs/dev/spec/server.md,
 // section 2). The members are sorted by name.
 func ParseCluster(text string) ([]Member, error) { return parseCluster(text, peerPlace) }
 
@@ -74,7 +74,7 @@ func (f *flags) clusterGiven() bool {
 
 // cluster decides who the first members are, and under which URLs the others reach this one. Without
 // --initial-cluster it is alone. With a discovery service, the IDs are made of this member and the token's URL
-// before the others are known (docs/spec/server.md, section 3).
+// before the others are known (docs/dev/spec/server.md, section 3).
 func (f *flags) cluster(c *Config) error {
 	listen, advertise := f.peerPort()
 	c.defaultPeerURLs = !advertise.given

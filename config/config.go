@@ -1,6 +1,6 @@
 // Package config turns the command line, the environment and a configuration file into one checked Config.
 //
-// It promises etcd 2.3.8's rules (docs/spec/server.md, sections 1 to 4): the same flags under the same names,
+// It promises etcd 2.3.8's rules (docs/dev/spec/server.md, sections 1 to 4): the same flags under the same names,
 // types and defaults, `-name x`, `--name x` and `--name=x` alike, the same exit codes and, where a script may
 // look for them, the same words. A flag beats PANDO_MY_FLAG, which beats ETCD_MY_FLAG, which beats the
 // configuration file, which beats the defaults of an image or a package (packaged.go). Nothing is

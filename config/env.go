@@ -19,7 +19,7 @@ func variable(flagName string) string {
 }
 
 // parseEnvironment gives flags that the command line left alone the value of their variable, PANDO_
-// before ETCD_ (docs/spec/server.md, section 1). An empty variable counts as unset. It notes each variable
+// before ETCD_ (docs/dev/spec/server.md, section 1). An empty variable counts as unset. It notes each variable
 // of either prefix: used, shadowed or unknown, so that a misspelt one is not lost in silence. Only
 // the value of one that is used is told: what the others hold may be anybody's secret.
 func (f *flags) parseEnvironment(environ []string) error {

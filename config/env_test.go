@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestEnvironment is the table of docs/spec/server.md, section 1, with PANDO_ before ETCD_.
+// TestEnvironment is the table of docs/dev/spec/server.md, section 1, with PANDO_ before ETCD_.
 func TestEnvironment(t *testing.T) {
 	for _, c := range []struct {
 		name    string

@@ -23,7 +23,7 @@ func TestHelp(t *testing.T) {
 	}
 }
 
-// TestVersion: etcd's four lines first, before the environment and other checks (docs/spec/server.md,
+// TestVersion: etcd's four lines first, before the environment and other checks (docs/dev/spec/server.md,
 // section 1).
 func TestVersion(t *testing.T) {
 	_, err := parse([]string{"--version", "--election-timeout", "1"}, []string{"ETCD_HEARTBEAT_INTERVAL=abc"})
@@ -35,7 +35,7 @@ func TestVersion(t *testing.T) {
 	}
 }
 
-// TestEveryFlagOfEtcd: the flags of etcd 2.3.8 and those of 3.4 that unit files have (docs/spec/server.md,
+// TestEveryFlagOfEtcd: the flags of etcd 2.3.8 and those of 3.4 that unit files have (docs/dev/spec/server.md,
 // section 2).
 func TestEveryFlagOfEtcd(t *testing.T) {
 	all := newFlags().all

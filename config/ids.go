@@ -10,7 +10,7 @@ import (
 )
 
 // MemberID computes the id of a member of a new cluster from its peer URLs, in any order, and the cluster token
-// (docs/spec/data-directory.md, section 6). Once data exists, the id is what the WAL says, not this.
+// (docs/dev/spec/data-directory.md, section 6). Once data exists, the id is what the WAL says, not this.
 func MemberID(peerURLs []string, token string) uint64 {
 	sorted := slices.Sorted(slices.Values(peerURLs))
 	return firstBytes([]byte(strings.Join(sorted, "") + token))
@@ -32,13 +32,13 @@ func firstBytes(text []byte) uint64 {
 }
 
 // RescuedPeerURLs are the peer URLs of a member that makes itself a new cluster and was in none, as a restored backup is:
-// the defaults, in the order in which etcd 2.3 lists them here (docs/spec/server.md, section 9).
+// the defaults, in the order in which etcd 2.3 lists them here (docs/dev/spec/server.md, section 9).
 func RescuedPeerURLs() []string {
 	return []string{"http://localhost:7001", "http://localhost:2380"}
 }
 
 // MemberContext is the Context of the configuration change that adds a member: JSON to the byte as etcd writes
-// it (docs/spec/data-directory.md, section 3), since every member of a cluster stores these bytes. Name is
+// it (docs/dev/spec/data-directory.md, section 3), since every member of a cluster stores these bytes. Name is
 // empty for members added at run time.
 func MemberContext(id uint64, name string, peerURLs []string) []byte {
 	text, err := json.Marshal(struct {

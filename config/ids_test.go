@@ -2,7 +2,7 @@ package config
 
 import "testing"
 
-// TestIDs: ids that real etcds computed. The first is in the documentation of etcd 2.3 (docs/spec/server.md,
+// TestIDs: ids that real etcds computed. The first is in the documentation of etcd 2.3 (docs/dev/spec/server.md,
 // section 3), the others are in the log of a cluster of etcd 2.3.8.
 func TestIDs(t *testing.T) {
 	for _, c := range []struct {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// goneFlags are switches of etcd 0.4 that 2.3 still reads and does nothing with (docs/spec/server.md,
+// goneFlags are switches of etcd 0.4 that 2.3 still reads and does nothing with (docs/dev/spec/server.md,
 // section 2).
 var goneFlags = []string{
 	"cluster-active-size", "cluster-remove-delay", "cluster-sync-interval", "config", "force", "max-result-buffer",

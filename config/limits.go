@@ -129,7 +129,7 @@ func (l *limitFlags) limits() Limits {
 }
 
 const (
-	// minFiles is the limit of open files below which the reference does not start (docs/spec/server.md,
+	// minFiles is the limit of open files below which the reference does not start (docs/dev/spec/server.md,
 	// section 2).
 	minFiles = 150
 	// reservedFiles are the file descriptors that a member keeps for its own files, its peers and those that it turns away, if

@@ -9,7 +9,7 @@ import (
 )
 
 // etcdLogLevels are the names that etcd has for its levels, and the level here that each is
-// (docs/spec/cluster.md, section 8). Nothing is logged above error that is not an error.
+// (docs/dev/spec/cluster.md, section 8). Nothing is logged above error that is not an error.
 var etcdLogLevels = map[string]zapcore.Level{
 	"CRITICAL": zapcore.ErrorLevel, "C": zapcore.ErrorLevel,
 	"ERROR": zapcore.ErrorLevel, "E": zapcore.ErrorLevel, "0": zapcore.ErrorLevel,

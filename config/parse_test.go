@@ -50,7 +50,7 @@ func warnings(c *Config) string {
 	return strings.Join(all, "\n")
 }
 
-// TestDefaults holds the defaults of docs/spec/server.md, section 2.
+// TestDefaults holds the defaults of docs/dev/spec/server.md, section 2.
 func TestDefaults(t *testing.T) {
 	c := must(t, nil)
 	here, err := os.Getwd()
@@ -91,7 +91,7 @@ func TestDefaults(t *testing.T) {
 	}
 }
 
-// TestSpellings: -name x, -name=x, --name x and --name=x are the same (docs/spec/server.md, section 1).
+// TestSpellings: -name x, -name=x, --name x and --name=x are the same (docs/dev/spec/server.md, section 1).
 func TestSpellings(t *testing.T) {
 	for _, args := range [][]string{{"-name", "x"}, {"-name=x"}, {"--name", "x"}, {"--name=x"}} {
 		if c := must(t, nil, args...); c.Name != "x" || filepath.Base(c.DataDir) != "x.etcd" {
@@ -105,7 +105,7 @@ func TestSpellings(t *testing.T) {
 	}
 }
 
-// TestNameAlone renames the default cluster too (docs/spec/server.md, section 2).
+// TestNameAlone renames the default cluster too (docs/dev/spec/server.md, section 2).
 func TestNameAlone(t *testing.T) {
 	c := must(t, nil, "-name", "x")
 	if got, want := printCluster(c.InitialCluster), "x=http://localhost:2380,x=http://localhost:7001"; got != want {
@@ -116,7 +116,7 @@ func TestNameAlone(t *testing.T) {
 	}
 }
 
-// TestExit is the table of what ends a start at the command line (docs/spec/server.md, sections 1, 2, 7 and
+// TestExit is the table of what ends a start at the command line (docs/dev/spec/server.md, sections 1, 2, 7 and
 // 10).
 func TestExit(t *testing.T) {
 	https := []string{"--listen-client-urls", "https://127.0.0.1:1", "--advertise-client-urls", "https://127.0.0.1:1"}
@@ -181,7 +181,7 @@ func TestExit(t *testing.T) {
 	}
 }
 
-// TestAccepted: what must not stop a server, with the warning it earns (docs/spec/server.md, sections 2 and 7).
+// TestAccepted: what must not stop a server, with the warning it earns (docs/dev/spec/server.md, sections 2 and 7).
 func TestAccepted(t *testing.T) {
 	for _, c := range []struct {
 		args []string
@@ -224,7 +224,7 @@ func TestURLLists(t *testing.T) {
 	}
 }
 
-// TestOldAddresses: the flags of 0.4 imply http and, alone, listen on every interface (docs/spec/server.md,
+// TestOldAddresses: the flags of 0.4 imply http and, alone, listen on every interface (docs/dev/spec/server.md,
 // section 2).
 func TestOldAddresses(t *testing.T) {
 	c := must(t, nil, "-addr", "127.0.0.1:11", "-peer-addr", "127.0.0.1:12", "-peer-bind-addr", "127.0.0.2:13")
@@ -239,7 +239,7 @@ func TestOldAddresses(t *testing.T) {
 	}
 }
 
-// TestWALDir moves the log and leaves the snapshots (docs/spec/server.md, section 2).
+// TestWALDir moves the log and leaves the snapshots (docs/dev/spec/server.md, section 2).
 func TestWALDir(t *testing.T) {
 	c := must(t, nil, "--data-dir", "/d", "--wal-dir", "/w")
 	if c.WALDir != "/w" || c.SnapDir != "/d/member/snap" {
@@ -254,7 +254,7 @@ func TestHostWhitelist(t *testing.T) {
 	}
 }
 
-// TestCORS: commas separate, blanks do not count (docs/spec/cluster.md, section 12).
+// TestCORS: commas separate, blanks do not count (docs/dev/spec/cluster.md, section 12).
 func TestCORS(t *testing.T) {
 	for text, want := range map[string][]string{
 		" http://a:1 ,*,":        {"http://a:1", "*"},

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Proxy is how a proxy behaves (docs/spec/server.md, section 6).
+// Proxy is how a proxy behaves (docs/dev/spec/server.md, section 6).
 type Proxy struct {
 	ReadOnly        bool          // whatever writes is refused
 	FailureWait     time.Duration // how long a member that failed is left alone

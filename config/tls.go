@@ -59,7 +59,7 @@ func (f *flags) tlsFlags(s *flag.FlagSet) {
 }
 
 // tls fills in the certificate flags of both ports. It finds what etcd would find wrong with them; with http listeners the
-// certificates are ignored with a warning, as in etcd (docs/spec/server.md, section 7).
+// certificates are ignored with a warning, as in etcd (docs/dev/spec/server.md, section 7).
 func (f *flags) tls(c *Config) (err error) {
 	if err := f.checkTLSVersions(); err != nil {
 		return err

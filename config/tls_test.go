@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestTLS: which flags make which settings of a port (docs/spec/server.md, sections 2 and 7).
+// TestTLS: which flags make which settings of a port (docs/dev/spec/server.md, sections 2 and 7).
 func TestTLS(t *testing.T) {
 	https := []string{
 		"--listen-client-urls", "https://127.0.0.1:1,http://127.0.0.1:2", "--advertise-client-urls", "https://c.example:1,http://c.example:2",

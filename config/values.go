@@ -142,7 +142,7 @@ func (h *hosts) Set(text string) error {
 	return nil
 }
 
-// origins is the flag.Value of --cors: a list of origins as browsers send them (docs/spec/cluster.md,
+// origins is the flag.Value of --cors: a list of origins as browsers send them (docs/dev/spec/cluster.md,
 // section 12).
 type origins []string
 

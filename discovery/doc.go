@@ -1,6 +1,6 @@
 // Package discovery finds the members of a new cluster, through a discovery service or through DNS.
 //
-// It promises etcd 2.3's discovery protocol (docs/spec/server.md, section 5), request for request, so that
+// It promises etcd 2.3's discovery protocol (docs/dev/spec/server.md, section 5), request for request, so that
 // Pandos and etcds can meet under one token. A service is any server with etcd's v2 keys: Pando itself, etcd,
 // or discovery.etcd.io's program in front of one of them. Members register below a token's directory; those
 // that came first, as many as the key _config/size says, are the cluster. Whoever finds them complete writes

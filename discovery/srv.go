@@ -27,7 +27,7 @@ type DNS struct {
 }
 
 // Members asks for both kinds of records, https and http, and returns what either has, sorted by name
-// (docs/spec/server.md, section 4). The entry that resolves to one of the peer URLs gets the name; the others
+// (docs/dev/spec/server.md, section 4). The entry that resolves to one of the peer URLs gets the name; the others
 // are numbered. A proxy has neither. It is an error if neither kind of record is there, or if a peer URL cannot
 // be resolved.
 func (d DNS) Members(ctx context.Context, name string, peerURLs []string) ([]config.Member, error) {

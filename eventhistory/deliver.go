@@ -35,7 +35,7 @@ func (h *Hub) deliverPending() {
 	h.pending = h.pending[:0]
 }
 
-// deliver hands an event to the parked watchers that it is for: docs/spec/keys.md, section 15.2. The rules
+// deliver hands an event to the parked watchers that it is for: docs/dev/spec/keys.md, section 15.2. The rules
 // exclude each other: the removed paths lie below the key, the others on the way to it.
 func (h *Hub) deliver(s *slot) {
 	key := s.event.Node.Key

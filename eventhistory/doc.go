@@ -2,7 +2,7 @@
 //
 // It promises
 //   - that a watch which starts at X-Etcd-Index+1 of a read, or at modifiedIndex+1 of the last event, misses nothing and
-//     gets nothing twice (docs/spec/keys.md, section 15);
+//     gets nothing twice (docs/dev/spec/keys.md, section 15);
 //   - that no watcher has a queue. One that waits is parked and has no position: it has seen whatever was published. It is
 //     handed the pointer to its event, so a one-shot watcher answers from it however late it gets to run. Only a stream
 //     that is behind reads from the window, and only such a stream can be cut, when the window has passed it;

@@ -16,7 +16,7 @@ type Event struct {
 	Node Node
 	// PrevNode is the node before the change; nil where the keys API shows none.
 	PrevNode *Node
-	// Refresh marks a change of TTL that no watcher is told of (docs/spec/keys.md, section 14).
+	// Refresh marks a change of TTL that no watcher is told of (docs/dev/spec/keys.md, section 14).
 	Refresh bool
 
 	encoded atomic.Pointer[encoding]

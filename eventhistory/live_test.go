@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// docs/spec/keys.md, section 15.2: which live events a watcher gets. Before each case there are /d (with /d/k,
+// docs/dev/spec/keys.md, section 15.2: which live events a watcher gets. Before each case there are /d (with /d/k,
 // /d/s/k and /d/_h/k), /dx and /f.
 func TestLiveRules(t *testing.T) {
 	put := func(key string) func(*fakeStore) Change {

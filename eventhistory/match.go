@@ -21,7 +21,7 @@ func hiddenBelow(key, dir string) bool {
 	return strings.Contains(key[len(dir):], "/_")
 }
 
-// matchesLive tells whether a watcher that was registered before the event gets it: docs/spec/keys.md,
+// matchesLive tells whether a watcher that was registered before the event gets it: docs/dev/spec/keys.md,
 // section 15.2. The slot knows which watched paths the event removed. What the tree of watched paths finds for
 // Notify has to agree.
 func (s *slot) matchesLive(path string, recursive bool) bool {
@@ -37,7 +37,7 @@ func (s *slot) matchesLive(path string, recursive bool) bool {
 	return removed
 }
 
-// matchesPast tells whether a watcher that asks for the past gets the event: docs/spec/keys.md, section 15.3.
+// matchesPast tells whether a watcher that asks for the past gets the event: docs/dev/spec/keys.md, section 15.3.
 // Hidden keys count here. Which nodes a removed directory had is not known any more, so everything below it
 // counts; siblings whose name merely starts like the directory's, which the reference tells as well, do not.
 func (s *slot) matchesPast(path string, recursive bool) bool {

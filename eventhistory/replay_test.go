@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// docs/spec/keys.md, section 15.3: which past events a watch finds.
+// docs/dev/spec/keys.md, section 15.3: which past events a watch finds.
 func TestReplayRules(t *testing.T) {
 	b := newBench(t, 100)
 	b.set("/d/k", "/d/_h/k", "/fo/k", "/foo") // 1 2 3 4

@@ -8,7 +8,7 @@ import (
 )
 
 // A stream with a waitIndex in the past gets all matching events of the window, then live ones. (The reference stops
-// after one: docs/spec/keys.md, section 15.4, an accident.)
+// after one: docs/dev/spec/keys.md, section 15.4, an accident.)
 func TestStreamReplaysAllThenLive(t *testing.T) {
 	b := newBench(t, 10)
 	b.set("/d/a", "/x", "/d/b", "/d/_h")

@@ -17,7 +17,7 @@ import (
 
 const causeCredentials = "Insufficient credentials"
 
-// credentialsOf reads who a request says that it is from: docs/spec/cluster.md, section 9.2. An empty
+// credentialsOf reads who a request says that it is from: docs/dev/spec/cluster.md, section 9.2. An empty
 // header is none.
 func credentialsOf(r *http.Request) auth.Credentials {
 	c := auth.Credentials{From: clientOf(r), Connection: r.RemoteAddr}

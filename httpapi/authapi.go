@@ -26,7 +26,7 @@ var (
 	recordMethods = only(http.MethodGet, http.MethodPut, http.MethodDelete)
 )
 
-// capable is the first precheck below /v2/auth: docs/spec/cluster.md, section 9.1.
+// capable is the first precheck below /v2/auth: docs/dev/spec/cluster.md, section 9.1.
 func (h *handler) capable(w http.ResponseWriter, _ *http.Request) bool {
 	ok := h.server.View().ClusterVersion() != ""
 	if !ok {

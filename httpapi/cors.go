@@ -12,7 +12,7 @@ var (
 	corsAny     = []string{"*"}
 )
 
-// cors says which origins get the CORS headers (docs/spec/keys.md, section 17). The zero value gives them to
+// cors says which origins get the CORS headers (docs/dev/spec/keys.md, section 17). The zero value gives them to
 // nobody.
 type cors struct {
 	any     bool

@@ -8,7 +8,7 @@ import (
 	"pando/store"
 )
 
-// The order of fields is fixed: docs/spec/keys.md, section 10.
+// The order of fields is fixed: docs/dev/spec/keys.md, section 10.
 
 // event appends an event as the answer to a write, or as a line of a watch.
 func (e *encoder) event(ev *eventhistory.Event) {

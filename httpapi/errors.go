@@ -16,7 +16,7 @@ import (
 )
 
 // fail answers a request on the keys API with an error, and returns the status. It is the only
-// place that turns errors into answers there (docs/spec/keys.md, section 11). If the server stops or
+// place that turns errors into answers there (docs/dev/spec/keys.md, section 11). If the server stops or
 // the client has gone away, it closes the connection instead.
 func (h *handler) fail(w http.ResponseWriter, r *http.Request, err error) int {
 	var v2 *store.Error

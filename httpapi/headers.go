@@ -19,7 +19,7 @@ type fieldsWriter interface {
 	SetFields(lines []byte)
 }
 
-// setHeaders sets the headers of a successful answer: docs/spec/keys.md, section 10. index is the
+// setHeaders sets the headers of a successful answer: docs/dev/spec/keys.md, section 10. index is the
 // etcd index, and v gives the position in the log.
 func (h *handler) setHeaders(w http.ResponseWriter, index uint64, v *store.View) {
 	header := w.Header()

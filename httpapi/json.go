@@ -39,7 +39,7 @@ func decodeFirstJSON[T any](body io.Reader, into *T) error {
 }
 
 // writeMessage sends the error form of everything but the keys API: no newline at the end
-// (docs/spec/cluster.md, section 1).
+// (docs/dev/spec/cluster.md, section 1).
 func writeMessage(w http.ResponseWriter, status int, message string) {
 	w.Header()["Content-Type"] = typeJSON
 	w.WriteHeader(status)

@@ -12,7 +12,7 @@ import (
 
 var keysMethods = []string{"HEAD,GET,PUT,POST,DELETE"}
 
-// serveKey answers a request for a key, "" for the root: docs/spec/keys.md, section 5.
+// serveKey answers a request for a key, "" for the root: docs/dev/spec/keys.md, section 5.
 func (h *handler) serveKey(w http.ResponseWriter, r *http.Request, key string) {
 	switch r.Method {
 	case http.MethodHead, http.MethodGet, http.MethodPut, http.MethodPost, http.MethodDelete:

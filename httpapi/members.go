@@ -15,7 +15,7 @@ const membersRoute = "/v2/members"
 // The list of allowed methods of /v2/members is the reference's, with GET first and PUT last.
 var membersMethods = only(http.MethodGet, http.MethodPost, http.MethodDelete, http.MethodPut)
 
-// clientMember is a member as the client port shows it: docs/spec/cluster.md, section 2.
+// clientMember is a member as the client port shows it: docs/dev/spec/cluster.md, section 2.
 type clientMember struct {
 	ID         string   `json:"id"`
 	Name       string   `json:"name"`

@@ -41,7 +41,7 @@ func (g *rig) change(method, target, contentType, body string) *recorder {
 	return w
 }
 
-// TestMemberChanges has answers of 2.3.8 to the byte: docs/spec/cluster.md, section 2.
+// TestMemberChanges has answers of 2.3.8 to the byte: docs/dev/spec/cluster.md, section 2.
 func TestMemberChanges(t *testing.T) {
 	const (
 		json    = "application/json"

@@ -8,7 +8,7 @@ import (
 	"github.com/go-chi/chi/v5"
 )
 
-// peerMember is a member as the peer port shows it; those who join, and proxies, read it: docs/spec/cluster.md,
+// peerMember is a member as the peer port shows it; those who join, and proxies, read it: docs/dev/spec/cluster.md,
 // section 11.
 type peerMember struct {
 	ID         uint64   `json:"id"`

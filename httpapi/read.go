@@ -7,7 +7,7 @@ import (
 	"pando/store"
 )
 
-// read answers a GET or HEAD from a View: docs/spec/keys.md, section 6. Headers and body come from the
+// read answers a GET or HEAD from a View: docs/dev/spec/keys.md, section 6. Headers and body come from the
 // same View, so a watch from X-Etcd-Index+1 on misses nothing.
 func (h *handler) read(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, v *store.View, p *progress) error {
 	n, refused := v.Lookup(c.Path)

@@ -9,7 +9,7 @@ import (
 	"pando/store"
 )
 
-// The causes of refused parameters (docs/spec/keys.md, section 11). Two of them carry no quotes.
+// The causes of refused parameters (docs/dev/spec/keys.md, section 11). Two of them carry no quotes.
 const (
 	causeWaitMethod   = `"wait" can only be used with GET requests`
 	causePrevValue    = `"prevValue" cannot be empty`
@@ -20,7 +20,7 @@ const (
 	causeTooDeep      = "key is too deep"
 )
 
-// parse turns a request into a command: docs/spec/keys.md, section 4. The key is clean, "" for the root. The
+// parse turns a request into a command: docs/dev/spec/keys.md, section 4. The key is clean, "" for the root. The
 // form is that of the body. Nothing is looked at but the arguments; now is what a TTL counts from. A command
 // for a read or a watch is filled in like any other and never proposed.
 func parse(method, key, query string, f *form, now time.Time) (store.Command, *store.Error) {
@@ -43,7 +43,7 @@ type validator struct {
 	err    *store.Error
 }
 
-// command reads everything in the order that decides which of several errors is told (docs/spec/keys.md,
+// command reads everything in the order that decides which of several errors is told (docs/dev/spec/keys.md,
 // section 4.4).
 func (v *validator) command(method string, now time.Time) store.Command {
 	c := store.Command{Method: method}

@@ -61,7 +61,7 @@ type Server interface {
 }
 
 // Failure is an answer that the store had no part in, v2 error 300: a timeout, a refusal. The etcd index of the answer is 0
-// (docs/spec/keys.md, section 11).
+// (docs/dev/spec/keys.md, section 11).
 type Failure struct {
 	// Status is that of the answer: 500 if the outcome is not known, 503 if nothing was proposed.
 	Status int

@@ -9,7 +9,7 @@ import (
 	"pando/store"
 )
 
-// Statistics is what /v2/stats tells of (docs/spec/cluster.md, section 4). Its methods may be called from any
+// Statistics is what /v2/stats tells of (docs/dev/spec/cluster.md, section 4). Its methods may be called from any
 // goroutine.
 type Statistics interface {
 	// Started is when this member started, LeaderSince when it learned who leads.

@@ -18,7 +18,7 @@ const notDecided = "not_decided"
 
 var typeText = []string{"text/plain; charset=utf-8"}
 
-// serveVersion answers on both ports, at any time: docs/spec/cluster.md, section 5. A client port that serves the v3 API, too,
+// serveVersion answers on both ports, at any time: docs/dev/spec/cluster.md, section 5. A client port that serves the v3 API, too,
 // says the version of that: programs choose by it how they speak v3, and those of v2 do not ask.
 func serveVersion(s Server, v3 func() string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
@@ -44,7 +44,7 @@ type Alarms struct {
 	FromEtcd3     bool  // its directory was etcd 3's, so probes expect the body of that
 }
 
-// serveHealth answers /health: docs/spec/cluster.md, section 6. A header says which members are not Pando, if
+// serveHealth answers /health: docs/dev/spec/cluster.md, section 6. A header says which members are not Pando, if
 // that has consequences. As in etcd 3.5, exclude names an alarm that does not count, and with
 // serializable=true a member needs no leader.
 func (h *handler) serveHealth(w http.ResponseWriter, r *http.Request) {
@@ -113,7 +113,7 @@ func (a Alarms) worst(excluded []string) string {
 	return ""
 }
 
-// serveMachines lists the client URLs of all members: docs/spec/cluster.md, section 3.
+// serveMachines lists the client URLs of all members: docs/dev/spec/cluster.md, section 3.
 func (h *handler) serveMachines(w http.ResponseWriter, r *http.Request) {
 	var urls []string
 	for _, m := range h.server.View().Members() {

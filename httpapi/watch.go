@@ -37,7 +37,7 @@ func parkerOf(w http.ResponseWriter) parkingWriter {
 	return parking
 }
 
-// watch answers with the next event, or with one after the other: docs/spec/keys.md, section 15. The
+// watch answers with the next event, or with one after the other: docs/dev/spec/keys.md, section 15. The
 // headers go out at once: they tell the client that no event from now on is missed. A watch without a
 // permit is one of /v2/self.
 func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, allowed *permit, client *traffic.Client) error {
@@ -244,7 +244,7 @@ func (wr *watchResponse) send(w http.ResponseWriter, e *eventhistory.Event) erro
 
 // sentTwice reports whether a stream gets an event two times. etcd has two rules, one for the key
 // that is watched and one for all that is removed with a directory, and both hold when the watched
-// node itself is removed (docs/spec/keys.md, section 15.4). An event from the history is sent once.
+// node itself is removed (docs/dev/spec/keys.md, section 15.4). An event from the history is sent once.
 func sentTwice(e *eventhistory.Event, path string, accepted uint64) bool {
 	switch e.Action {
 	case "delete", "compareAndDelete", "expire":

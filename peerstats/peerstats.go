@@ -1,5 +1,5 @@
 // Package peerstats counts the appends that members of a cluster send to each other, for /v2/stats and the
-// metrics (docs/spec/cluster.md, section 4). The counters are Pando's own: those of rafthttp are neither exact
+// metrics (docs/dev/spec/cluster.md, section 4). The counters are Pando's own: those of rafthttp are neither exact
 // nor safe to read while it runs.
 //
 // What counts as latency is the time from handing an append to the transport until the follower has acknowledged it, which

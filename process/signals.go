@@ -10,7 +10,7 @@ import (
 
 // IgnoreSignals ignores what the reference ignores. SIGHUP, SIGQUIT and SIGABRT
 // keep what the Go runtime does with them, which is what the reference does: end
-// at once, the latter two with a dump of all goroutines (docs/spec/server.md, section 9).
+// at once, the latter two with a dump of all goroutines (docs/dev/spec/server.md, section 9).
 func IgnoreSignals() {
 	signal.Ignore(syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGPIPE)
 }

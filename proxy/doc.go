@@ -1,6 +1,6 @@
 // Package proxy passes the requests of clients on to the members of a cluster, and keeps itself informed of who they are.
 //
-// It promises what etcd's proxy does (docs/spec/server.md, section 6): its flags, its answers where there is no
+// It promises what etcd's proxy does (docs/dev/spec/server.md, section 6): its flags, its answers where there is no
 // member, its file DATA/proxy/cluster. Beyond that:
 //
 //   - Bytes go through as they come, in both directions: a watch's headers at once, an event when it happens. Of a request or

@@ -137,7 +137,7 @@ func notAllowed(w http.ResponseWriter, allowed string) {
 	http.Error(w, "Method Not Allowed", http.StatusMethodNotAllowed)
 }
 
-// writeMessage is the JSON error of the v2 API outside of keys (docs/spec/cluster.md, section 1).
+// writeMessage is the JSON error of the v2 API outside of keys (docs/dev/spec/cluster.md, section 1).
 func writeMessage(w http.ResponseWriter, status int, err error) {
 	text, _ := json.Marshal(struct { // a string encodes
 		Message string `json:"message"`

@@ -16,7 +16,7 @@ type Result struct {
 	Err   *Error
 }
 
-// Apply carries out a command exactly as etcd 2.3.8 does, accidents included (docs/spec/keys.md, sections 5 to
+// Apply carries out a command exactly as etcd 2.3.8 does, accidents included (docs/dev/spec/keys.md, sections 5 to
 // 9, 13 and 14): in a mixed cluster every member has to take the same index for the same entry. raftIndex and
 // term say where the command stands in the log; none of etcd's commands depends on them. Only the apply
 // goroutine calls it. Nothing is visible before Publish.
@@ -41,7 +41,7 @@ func (s *Store) Apply(raftIndex, term uint64, c Command) Result {
 	return Result{Err: NewError(CodeRaftInternal, "etcdserver: unknown method", 0)}
 }
 
-// carryOut finds out which operation a command means, and does it: docs/spec/keys.md, section 5.
+// carryOut finds out which operation a command means, and does it: docs/dev/spec/keys.md, section 5.
 func (s *Store) carryOut(path string, c *Command) (op operation, event *eventhistory.Event, err *Error) {
 	switch {
 	case c.Method == MethodQGet:

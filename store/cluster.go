@@ -9,7 +9,7 @@ import (
 	"pando/tree"
 )
 
-// Where etcd keeps its own records (docs/spec/data-directory.md, section 4).
+// Where etcd keeps its own records (docs/dev/spec/data-directory.md, section 4).
 const (
 	membersName   = "members"
 	removedName   = "removed_members"

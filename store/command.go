@@ -1,6 +1,6 @@
 package store
 
-// Command is one entry of the log: etcd 2.3's Request with its 17 fields (docs/spec/data-directory.md,
+// Command is one entry of the log: etcd 2.3's Request with its 17 fields (docs/dev/spec/data-directory.md,
 // section 3). Fields that a method has no use for are carried and ignored.
 type Command struct {
 	// ID is what the proposer knows its command by.

@@ -5,7 +5,7 @@ import (
 	"net/http"
 )
 
-// The v2 error codes that Pando answers with (docs/spec/keys.md, section 11).
+// The v2 error codes that Pando answers with (docs/dev/spec/keys.md, section 11).
 const (
 	CodeKeyNotFound      = 100
 	CodeCompareFailed    = 101

@@ -77,7 +77,7 @@ func (s *Store) shownTTL(expiration int64) int64 {
 }
 
 // RemainingTTL is the TTL that a node shows, in seconds: rounded up, but towards zero once the node is overdue
-// (docs/spec/keys.md, section 13). expiration is in nanoseconds since 1970 and not 0, which means that the node
+// (docs/dev/spec/keys.md, section 13). expiration is in nanoseconds since 1970 and not 0, which means that the node
 // has no TTL.
 func RemainingTTL(expiration int64, now time.Time) int64 {
 	left := time.Unix(0, expiration).Sub(now)

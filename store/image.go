@@ -10,7 +10,7 @@ import (
 	"pando/tree"
 )
 
-// Image is a published state in the form that etcd writes into its snapshots (docs/spec/data-directory.md,
+// Image is a published state in the form that etcd writes into its snapshots (docs/dev/spec/data-directory.md,
 // section 5):
 //
 //	{"Root":{"Path":"/","CreatedIndex":0,"ModifiedIndex":0,"ExpireTime":"0001-01-01T00:00:00Z","Value":"","Children":{…}},

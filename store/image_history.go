@@ -50,7 +50,7 @@ func (w *imageWriter) event(e *eventhistory.Event) {
 	w.raw(`}`)
 }
 
-// eventNode writes a node as replies show it, in the order of the keys API (docs/spec/keys.md, section 10).
+// eventNode writes a node as replies show it, in the order of the keys API (docs/dev/spec/keys.md, section 10).
 func (w *imageWriter) eventNode(n *eventhistory.Node) {
 	w.raw(`{"key":"`)
 	w.text(n.Key)

@@ -15,7 +15,7 @@ import (
 	"pando/test/harness/need"
 )
 
-// The whole form, in a small example (docs/spec/data-directory.md, section 5).
+// The whole form, in a small example (docs/dev/spec/data-directory.md, section 5).
 func TestImageForm(t *testing.T) {
 	s := imageStore(4)
 	due := imageClock.Add(time.Hour).UnixNano()

@@ -31,7 +31,7 @@ type MemberChange struct {
 }
 
 // ApplyMember carries out a membership change on etcd's own records and says whether it is valid there: the
-// rules are those of etcd 2.3.8 (docs/spec/data-directory.md, section 3). An invalid one changes nothing and
+// rules are those of etcd 2.3.8 (docs/dev/spec/data-directory.md, section 3). An invalid one changes nothing and
 // takes no index; raft has to pass over it as well. The promotion of a learner changes nothing in the tree and
 // must not be given to ApplyMember, which would refuse it: only raft knows all learners. Only the
 // apply goroutine calls it.

@@ -12,7 +12,7 @@ func member(kind store.MemberChangeKind, id uint64, urls string) store.MemberCha
 	return store.MemberChange{Kind: kind, ID: id, Context: fmt.Appendf(nil, `{"id":%d,"peerURLs":[%s],"name":"n"}`, id, urls)}
 }
 
-// TestApplyMember walks through the changes that etcd 2.3.8 takes and refuses: docs/spec/data-directory.md,
+// TestApplyMember walks through the changes that etcd 2.3.8 takes and refuses: docs/dev/spec/data-directory.md,
 // section 3.
 func TestApplyMember(t *testing.T) {
 	s := store.New(store.Options{})

@@ -12,7 +12,7 @@ import (
 )
 
 // model is the keys API in the most naive way: a map of whole paths that every command searches. What it answers is
-// written from docs/spec/keys.md, section by section, and shares nothing with the store.
+// written from docs/dev/spec/keys.md, section by section, and shares nothing with the store.
 type model struct {
 	nodes map[string]modelNode
 	index uint64

@@ -2,7 +2,7 @@ package store
 
 import "pando/eventhistory"
 
-// delete removes a file, or a directory if the command allows it: docs/spec/keys.md, section 9.
+// delete removes a file, or a directory if the command allows it: docs/dev/spec/keys.md, section 9.
 func (s *Store) delete(path string, c *Command) (*eventhistory.Event, *Error) {
 	if readOnly(path) {
 		return s.refuse(CodeRootReadOnly, "/")

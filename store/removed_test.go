@@ -50,7 +50,7 @@ func told(t *testing.T, w *eventhistory.Watcher) *eventhistory.Event {
 }
 
 // TestRemovedDirectoryTellsItsNodes: a directory of a thousand keys goes in one event, and exactly those who watch a
-// node that went with it are told (docs/spec/keys.md, section 15.2, rule 3).
+// node that went with it are told (docs/dev/spec/keys.md, section 15.2, rule 3).
 func TestRemovedDirectoryTellsItsNodes(t *testing.T) {
 	due := time.Now().Add(time.Hour).UnixNano()
 	for action, remove := range map[string]store.Command{

@@ -51,7 +51,7 @@ func checkServed(t *testing.T, s *Store) {
 }
 
 // storeJSON returns the store JSON of a .snap file: a frame with a checksum around raft's snapshot
-// (docs/spec/data-directory.md, section 5).
+// (docs/dev/spec/data-directory.md, section 5).
 func storeJSON(t *testing.T, file string) []byte {
 	t.Helper()
 	b, err := os.ReadFile(file)

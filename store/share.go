@@ -55,7 +55,7 @@ func (s *Store) Expire(path string) {
 }
 
 // MaxElements is how many elements the path of a client's key may have: twice as many JSON levels in a snapshot, and no decoder of Go
-// reads more than 10,000 (docs/spec/keys.md, section 3).
+// reads more than 10,000 (docs/dev/spec/keys.md, section 3).
 const MaxElements = 4000
 
 // KeysPrefix is the directory that has the keys of clients in it.

@@ -29,7 +29,7 @@ func TestRemainingTTL(t *testing.T) {
 	}
 }
 
-// TestViewLookup: docs/spec/keys.md, section 6.
+// TestViewLookup: docs/dev/spec/keys.md, section 6.
 func TestViewLookup(t *testing.T) {
 	s := store.New(store.Options{})
 	apply(t, s, put("/1/a/f", "v"))
@@ -51,7 +51,7 @@ func TestViewLookup(t *testing.T) {
 	}
 }
 
-// TestErrorTable: docs/spec/keys.md, section 11.
+// TestErrorTable: docs/dev/spec/keys.md, section 11.
 func TestErrorTable(t *testing.T) {
 	for code, status := range map[int]int{
 		100: 404, 101: 412, 102: 403, 104: 400, 105: 412, 107: 400, 108: 403, 110: 401, 201: 400, 202: 400, 203: 400,

@@ -58,7 +58,7 @@ func (s *Store) newView(raftIndex, raftTerm uint64) *View {
 // Root is the root of the whole tree, with etcd's own records in it.
 func (v *View) Root() *Node { return v.root }
 
-// Lookup returns the node at path. The error is 100 or 104 with the cause that etcd gives (docs/spec/keys.md,
+// Lookup returns the node at path. The error is 100 or 104 with the cause that etcd gives (docs/dev/spec/keys.md,
 // section 6).
 func (v *View) Lookup(path string) (*Node, *Error) {
 	path = cleanPath(path)
@@ -80,7 +80,7 @@ func (v *View) CountGet(recursive, success bool) {
 }
 
 // CountAuthLookup counts the read by which etcd finds out whether a request needs credentials: it goes through the store there,
-// and shows in the counters (docs/spec/cluster.md, section 4).
+// and shows in the counters (docs/dev/spec/cluster.md, section 4).
 func (v *View) CountAuthLookup() { v.stats.count(opGet, v.authKnown) }
 
 // KeySpace is the size of what is below the root of the keys: files, directories, hidden ones too.

@@ -22,7 +22,7 @@ func plausible(expiration int64) int64 {
 	return expiration
 }
 
-// set makes a node or replaces a file: docs/spec/keys.md, sections 7.1 and 14.
+// set makes a node or replaces a file: docs/dev/spec/keys.md, sections 7.1 and 14.
 func (s *Store) set(path string, c *Command) (*eventhistory.Event, *Error) {
 	old, reached := s.tree.Lookup(path)
 	found := reached == len(path)
@@ -43,7 +43,7 @@ func (s *Store) set(path string, c *Command) (*eventhistory.Event, *Error) {
 	return s.commit(r, nil), nil
 }
 
-// create makes a node that must not be there yet: docs/spec/keys.md, section 7.2.
+// create makes a node that must not be there yet: docs/dev/spec/keys.md, section 7.2.
 func (s *Store) create(path string, c *Command) (*eventhistory.Event, *Error) {
 	if readOnly(path) {
 		return s.refuse(CodeRootReadOnly, "/")
@@ -60,7 +60,7 @@ func (s *Store) create(path string, c *Command) (*eventhistory.Event, *Error) {
 	return s.commit(r, nil), nil
 }
 
-// post makes a child of path that is named after the index: docs/spec/keys.md, section 8.
+// post makes a child of path that is named after the index: docs/dev/spec/keys.md, section 8.
 func (s *Store) post(path string, c *Command) (*eventhistory.Event, *Error) {
 	if path == "/" {
 		path = ""
@@ -103,7 +103,7 @@ func (s *Store) setDue(path string, old, expiration int64) {
 	}
 }
 
-// update changes the value and the TTL of a file, or the TTL of a directory: docs/spec/keys.md, section 7.3. A
+// update changes the value and the TTL of a file, or the TTL of a directory: docs/dev/spec/keys.md, section 7.3. A
 // directory keeps its modifiedIndex, although the event says otherwise.
 func (s *Store) update(path string, c *Command) (*eventhistory.Event, *Error) {
 	if readOnly(path) {
@@ -127,7 +127,7 @@ func (s *Store) update(path string, c *Command) (*eventhistory.Event, *Error) {
 	return s.commit(r, nil), nil
 }
 
-// compareAndSwap changes a file if it is what the command says: docs/spec/keys.md, section 7.4.
+// compareAndSwap changes a file if it is what the command says: docs/dev/spec/keys.md, section 7.4.
 func (s *Store) compareAndSwap(path string, c *Command) (*eventhistory.Event, *Error) {
 	if readOnly(path) {
 		return s.refuse(CodeRootReadOnly, "/")

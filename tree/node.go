@@ -54,7 +54,7 @@ func (n *Node) Attr() Attr {
 }
 
 // Hidden says whether listings and recursive watches leave the node out: its name starts with '_'
-// (docs/spec/keys.md, section 16).
+// (docs/dev/spec/keys.md, section 16).
 func (n *Node) Hidden() bool { return strings.HasPrefix(n.Name(), "_") }
 
 // Len is the number of children, hidden ones included; 0 for a file.

@@ -156,7 +156,7 @@ func (m *Member) Healthy() bool {
 }
 
 // RequestTimeout bounds a write or a quorum read: 5 s and two election timeouts, as in etcd
-// (docs/spec/cluster.md), unless --request-timeout says otherwise.
+// (docs/dev/spec/cluster.md), unless --request-timeout says otherwise.
 func (m *Member) RequestTimeout() time.Duration {
 	return cmp.Or(m.Config.Limits.RequestTimeout, 5*time.Second+2*m.Config.Election)
 }

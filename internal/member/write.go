@@ -252,7 +252,7 @@ func fromEngine(err error) error {
 	return err
 }
 
-// explain is fromEngine, and gives a timeout its likely cause (docs/spec/keys.md, sections 13 and 17).
+// explain is fromEngine, and gives a timeout its likely cause (docs/dev/spec/keys.md, sections 13 and 17).
 func (m *Member) explain(err error, began time.Time) error {
 	if !errors.Is(err, context.DeadlineExceeded) {
 		return fromEngine(err)

@@ -12,7 +12,7 @@ import (
 )
 
 // keepAlive is how often the system asks whether a silent client is still there
-// (docs/spec/keys.md, section 17).
+// (docs/dev/spec/keys.md, section 17).
 const keepAlive = 30 * time.Second
 
 // listener is one bound socket. TLS, if it is spoken there, begins above it.

@@ -17,7 +17,7 @@ import (
 	"pando/store"
 )
 
-// These tests hold what docs/dependencies.md lists, where a wrong assumption would change no answer
+// These tests hold what docs/dev/dependencies.md lists, where a wrong assumption would change no answer
 // that another test looks at.
 
 // spyKV notes what etcd's code asks of the keys.

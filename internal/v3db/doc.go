@@ -1,6 +1,6 @@
 // Package v3db is the state of the v3 API: a second state machine on the log that package raft
 // replicates. It is etcd's own (mvcc, leases, users and the applier) on the bbolt file
-// member/snap/db. docs/dependencies.md lists what it assumes about that code.
+// member/snap/db. docs/dev/dependencies.md lists what it assumes about that code.
 //
 // # Usage
 //

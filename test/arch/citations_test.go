@@ -9,7 +9,7 @@ import (
 )
 
 var (
-	// citation is a page, and the sections that are named behind it: "docs/spec/keys.md, sections 13 and 17".
+	// citation is a page, and the sections that are named behind it: "docs/dev/spec/keys.md, sections 13 and 17".
 	citation = regexp.MustCompile(`([\w./-]+\.md)(?:, sections? (\d[\d.]*(?:(?:, | and | to )\d[\d.]*)*))?`)
 	number   = regexp.MustCompile(`\d+(?:\.\d+)?`)
 	heading  = regexp.MustCompile(`(?m)^#+ (\d+(?:\.\d+)?)\.? `)

@@ -9,10 +9,10 @@ import (
 	"testing"
 )
 
-// TestDependenciesAreExplained: each module that is imported has its row in docs/dependencies.md, and each row a module that
+// TestDependenciesAreExplained: each module that is imported has its row in docs/dev/dependencies.md, and each row a module that
 // is imported.
 func TestDependenciesAreExplained(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join(root, "docs", "dependencies.md"))
+	text, err := os.ReadFile(filepath.Join(root, "docs", "dev/dependencies.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,13 +27,13 @@ func TestDependenciesAreExplained(t *testing.T) {
 				continue // the standard library or ours
 			}
 			if !markUsed(used, path) {
-				t.Errorf("%s imports %s, which docs/dependencies.md does not explain", s.name, path)
+				t.Errorf("%s imports %s, which docs/dev/dependencies.md does not explain", s.name, path)
 			}
 		}
 	}
 	for name, is := range used {
 		if !is {
-			t.Errorf("docs/dependencies.md explains %s, which nothing imports", name)
+			t.Errorf("docs/dev/dependencies.md explains %s, which nothing imports", name)
 		}
 	}
 }
@@ -49,7 +49,7 @@ func markUsed(used map[string]bool, path string) bool {
 	return false
 }
 
-// TestAssumptionsHaveTests: each assumption in docs/dependencies.md names a file and tests that exist.
+// TestAssumptionsHaveTests: each assumption in docs/dev/dependencies.md names a file and tests that exist.
 func TestAssumptionsHaveTests(t *testing.T) {
 	exists := map[string]bool{}
 	for _, s := range sources(t) {
@@ -60,10 +60,10 @@ func TestAssumptionsHaveTests(t *testing.T) {
 			}
 		}
 	}
-	page, _ := readPage("", "dependencies.md")
+	page, _ := readPage("", "dev/dependencies.md")
 	tables := regexp.MustCompile(`\| assumption .*\n.*\n((?:\|.*\n)+)`).FindAllStringSubmatch(page, -1)
 	if tables == nil {
-		t.Fatal("docs/dependencies.md lists no assumptions")
+		t.Fatal("docs/dev/dependencies.md lists no assumptions")
 	}
 	for _, table := range tables {
 		for row := range strings.Lines(table[1]) {

@@ -10,7 +10,7 @@ import (
 const module = "pando"
 
 // mayImport is the import graph of the product: each package with those of ours that it may import. Whoever adds a package
-// adds a row, and whoever adds to a row has a reason that docs/architecture.md gives.
+// adds a row, and whoever adds to a row has a reason that docs/dev/architecture.md gives.
 var mayImport = map[string][]string{
 	"":     {"command", "process"},
 	"auth": {"store"},

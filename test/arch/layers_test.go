@@ -11,9 +11,9 @@ import (
 
 var quoted = regexp.MustCompile("`([^`]+)`")
 
-// TestNoImportRunsUp holds the import graph to the table of layers in docs/architecture.md.
+// TestNoImportRunsUp holds the import graph to the table of layers in docs/dev/architecture.md.
 func TestNoImportRunsUp(t *testing.T) {
-	page, _ := readPage("", "architecture.md")
+	page, _ := readPage("", "dev/architecture.md")
 	_, table, _ := strings.Cut(page, "| layer | packages |")
 	table, _, _ = strings.Cut(table, "\n\n")
 	rows := map[string]int{"": 0} // main

@@ -120,7 +120,7 @@ func (cs *Changes) askToPromote(ctx context.Context, c change) error {
 }
 
 // whyInvalid finds out why a change was refused when it was applied. The View shows
-// the moment after it (docs/spec/cluster.md, section 2).
+// the moment after it (docs/dev/spec/cluster.md, section 2).
 func (cs *Changes) whyInvalid(c change) error {
 	v := cs.m.View()
 	_, known := v.Member(c.ID)

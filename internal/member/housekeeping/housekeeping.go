@@ -102,7 +102,7 @@ func (l *Loop) tend(ctx context.Context) bool {
 }
 
 // expire proposes the clock if this member leads and a key is due. Every member then removes the
-// same keys at the same index (docs/spec/data-directory.md, section 3). If many are due, it
+// same keys at the same index (docs/dev/spec/data-directory.md, section 3). If many are due, it
 // proposes one step, and reports that more have to follow.
 //
 // For a while after an election nothing expires: owners that are alive could not refresh their keys

@@ -89,7 +89,7 @@ func (e *Entry) detach() {
 }
 
 // v3Fields names the requests of etcd 3's own API by their field in the log's
-// InternalRaftRequest record (docs/spec/data-directory.md, section 3). Field 100 is their header.
+// InternalRaftRequest record (docs/dev/spec/data-directory.md, section 3). Field 100 is their header.
 var v3Fields = map[protowire.Number]string{
 	3: "range", 4: "put", 5: "delete_range", 6: "txn", 7: "compaction",
 	8: "lease_grant", 9: "lease_revoke", 10: "alarm", 11: "lease_checkpoint",

@@ -80,7 +80,7 @@ func TestFull(t *testing.T) {
 	again.Said(t, "initialized as proxy before")
 }
 
-// What stops a member (docs/spec/server.md, section 5).
+// What stops a member (docs/dev/spec/server.md, section 5).
 func TestRefused(t *testing.T) {
 	t.Parallel()
 	s := startService(t)
@@ -198,7 +198,7 @@ func TestUnreachable(t *testing.T) {
 	}
 }
 
-// Every request of a member, in order and in form (docs/spec/server.md, section 5).
+// Every request of a member, in order and in form (docs/dev/spec/server.md, section 5).
 func TestRequests(t *testing.T) {
 	t.Parallel()
 	s := startService(t)

@@ -232,7 +232,7 @@ func TestReadOnly(t *testing.T) {
 	}
 }
 
-// The data directory of a member decides what is started, and not the flag (docs/spec/server.md, section 4).
+// The data directory of a member decides what is started, and not the flag (docs/dev/spec/server.md, section 4).
 func TestMemberStaysOne(t *testing.T) {
 	t.Parallel()
 	member := server.Start(t, server.Options{})

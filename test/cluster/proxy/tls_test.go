@@ -12,7 +12,7 @@ import (
 )
 
 // Towards the cluster a proxy uses the certificate flags of the peer port, towards clients those of the client
-// port (docs/spec/server.md, section 6).
+// port (docs/dev/spec/server.md, section 6).
 func TestTLS(t *testing.T) {
 	t.Parallel()
 	ca, other := certs.NewAuthority(t, "ca"), certs.NewAuthority(t, "other")

@@ -182,7 +182,7 @@ func (p *process) meaning() *meaning {
 	}}
 }
 
-// derive works out the ids that the server must have (docs/spec/server.md, section 3).
+// derive works out the ids that the server must have (docs/dev/spec/server.md, section 3).
 func (p *process) derive(token string) outcome {
 	member, cluster := derived("http://"+p.peer, cmp.Or(token, "etcd-cluster"))
 	return outcome{got: ordered.Object{{Name: "member", Value: member == p.member}, {Name: "cluster", Value: cluster == p.cluster}}}

@@ -65,7 +65,7 @@ func stop(t *testing.T, s *server.Server) {
 }
 
 // etcd 3.4 starts on Pando's directory. Where there is a snapshot it wants a v3 backend that is at least as
-// new, for which a file with one key will do (docs/spec/data-directory.md, section 1). Pando starts on what
+// new, for which a file with one key will do (docs/dev/spec/data-directory.md, section 1). Pando starts on what
 // etcd 3.4 leaves behind.
 func TestEtcd34OnPandosDirectory(t *testing.T) {
 	t.Parallel()
@@ -115,7 +115,7 @@ func writeBackend(t *testing.T, dir string) {
 }
 
 // etcdctl backup copies Pando's directory, of a server that runs as of one that was stopped, and etcd 3.4 as
-// well as Pando start a new cluster from the copy (docs/spec/server.md, section 9). There must be a snapshot:
+// well as Pando start a new cluster from the copy (docs/dev/spec/server.md, section 9). There must be a snapshot:
 // from the log, this etcdctl leaves out the old member's own entries, and without them all later ones get lower
 // indexes.
 func TestBackup(t *testing.T) {

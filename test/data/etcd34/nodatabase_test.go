@@ -22,7 +22,7 @@ import (
 )
 
 // barred reports whether a segment's header has the snapshot record at which etcd 3.5 ends
-// (docs/spec/data-directory.md, section 1).
+// (docs/dev/spec/data-directory.md, section 1).
 func barred(t *testing.T, dir string) bool {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(dir, "member", "wal", "*.wal"))

@@ -70,10 +70,10 @@ func TestLinks(t *testing.T) {
 	}
 }
 
-// TestFilesOfArchitecture: the files that docs/architecture.md names exist. A name without a folder belongs to the one
+// TestFilesOfArchitecture: the files that docs/dev/architecture.md names exist. A name without a folder belongs to the one
 // before it.
 func TestFilesOfArchitecture(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join(root, "docs", "architecture.md"))
+	text, err := os.ReadFile(filepath.Join(root, "docs", "dev/architecture.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,7 @@ import (
 	"pando/test/harness/server"
 )
 
-// TestClientPort is the table of the client port: docs/spec/server.md, section 7.
+// TestClientPort is the table of the client port: docs/dev/spec/server.md, section 7.
 func TestClientPort(t *testing.T) {
 	t.Parallel()
 	a := newAuthorities(t)

@@ -86,7 +86,7 @@ func peerFlags(p certs.Pair, more ...string) []string {
 	return append([]string{"--peer-cert-file", p.Cert, "--peer-key-file", p.Key}, more...)
 }
 
-// TestPeerPort is the table of the peer port: docs/spec/server.md, section 7. Where a member is shut out, its
+// TestPeerPort is the table of the peer port: docs/dev/spec/server.md, section 7. Where a member is shut out, its
 // log and those of the others say why.
 func TestPeerPort(t *testing.T) {
 	t.Parallel()

@@ -227,7 +227,7 @@ func TestSuffixAndDeadTarget(t *testing.T) {
 	}
 }
 
-// What stops a member (docs/spec/server.md, section 4).
+// What stops a member (docs/dev/spec/server.md, section 4).
 func TestRefused(t *testing.T) {
 	peer, other := server.FreeAddr(t), server.FreeAddr(t)
 	const plain, secure = "SRV _etcd-server._tcp.example.test.", "SRV _etcd-server-ssl._tcp.example.test."
