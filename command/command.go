@@ -37,14 +37,14 @@ type command struct {
 func commands() []command {
 	return []command{
 		{"serve", []string{"server", "start", "run"}, "[flags]", "start a member; `pando [flags]` is the same", serve},
-		{"token", []string{"tokens"}, "[list|revoke ID]", "after `pando --init`: print a token for `pando --join` on another machine", runToken},
-		{"env", nil, "", "after --init or --join: print root's variables for the clients", runEnv},
-		{"cert", []string{"certs"}, "NAME --out DIR", "after --init or --join: make a certificate and a user for a program", runCert},
-		{"local", nil, "[flags]", "run a cluster of three on this machine, to try it", runLocal},
+		{"token", []string{"tokens"}, "[list|revoke ID]", "after --init: print a token for --join", runToken},
+		{"env", nil, "", "after --init: print root's variables for clients", runEnv},
+		{"cert", []string{"certs"}, "NAME --out DIR", "after --init: make a program's certificate", runCert},
+		{"local", nil, "[flags]", "try a cluster of three on this machine", runLocal},
 		{"bench", nil, "WORKLOAD [flags]", "put load on a server and measure it", runBench},
-		{"health", nil, "[flags]", "ask whether the server with these flags is healthy", runHealth},
-		{"version", nil, "", "say which version this is, and with which etcd it is compatible", runVersion},
-		{"help", nil, "[COMMAND]", "explain a command, or the server's flags", help},
+		{"health", nil, "[flags]", "check the server that has these flags", runHealth},
+		{"version", nil, "", "print the version, and the etcd that it matches", runVersion},
+		{"help", nil, "[COMMAND|flags]", "explain a command, or all of the server's flags", help},
 	}
 }
 
@@ -98,40 +98,6 @@ func etcdctl(p *program, args []string) int {
 
 // badFlag is the exit code for a flag that is unknown or cannot be read; everything else that is refused ends with 1.
 const badFlag = 2
-
-// help explains the command that is named, or the server and the list of commands.
-func help(p *program, args []string) int {
-	if len(args) == 0 || strings.HasPrefix(args[0], "-") {
-		return serve(p, []string{"--help"})
-	}
-	if ctl.Wants(args) {
-		return ctl.Main(p.name, append(args, "--help"))
-	}
-	if args[0] == "client" {
-		return ctl.Main(p.name, []string{"help"})
-	}
-	c := find(args[0])
-	switch {
-	case c == nil:
-		fmt.Fprintf(p.errOut, "pando help: there is no command %q. See 'pando help'.\n", args[0])
-		suggest(p.errOut, args[0])
-		return 1
-	case c.name == "help", c.name == "version":
-		return help(p, nil)
-	}
-	return c.run(p, []string{"--help"})
-}
-
-// usage lists the commands. Those of the client share a line.
-func (p *program) usage() {
-	row := func(call, summary string) { fmt.Fprintf(p.out, "  pando %-22s %s\n", call, summary) }
-	fmt.Fprintln(p.out, "usage: pando [flags]")
-	for _, c := range commands() {
-		row(strings.TrimRight(c.name+" "+c.args, " "), c.summary)
-	}
-	row("get|set|ls|watch ...", "read, write and watch keys: all commands of etcdctl, see `pando help client`")
-	fmt.Fprintln(p.out)
-}
 
 // refuse prints what an error of config.Parse has to say and returns the exit code.
 func (p *program) refuse(err error) int {
