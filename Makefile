@@ -182,6 +182,10 @@ bench-timing: ## the bounds on time that tests state, one test at a time; needs 
 	PANDO_TEST_TIMING=1 $(LONG) -p 1 -parallel 1 \
 		$(call folders,$(shell grep -l -E 'timing\.(AtMost|Limit)' $(GO_FILES)))
 
+.PHONY: docs
+docs: ## the tables of docs/settings.md and docs/metrics.md, from the code
+	go test -count=1 -vet=off -p 1 -run TestReferencePage ./config ./metrics ./proxy -rewrite
+
 .PHONY: pictures
 pictures: ## the pictures of the page in docs/ui.md
 	PANDO_TEST_PICTURES=$(CURDIR)/docs/images go test -tags long -count=1 -run 'TestPictures|TestSlowMember' ./test/program/browser

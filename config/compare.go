@@ -31,10 +31,10 @@ func (f *flags) compareFlags(s *flag.FlagSet) {
 	s.Var(&c.every, "corrupt-check-time", "`Time` between two comparisons of the members' data. 0: none.")
 	s.Var(&c.oldEvery, "experimental-corrupt-check-time", "The old name of --corrupt-check-time.")
 	s.BoolVar(&c.compact, "experimental-compact-hash-check-enabled", false, "Compare at least as often as --compact-hash-check-time says.")
-	s.Var(&c.compactEvery, "compact-hash-check-time", "`Time` between two comparisons, if that check is enabled.")
+	s.Var(&c.compactEvery, "compact-hash-check-time", "`Time` between two comparisons, with --experimental-compact-hash-check-enabled.")
 	s.Var(&c.oldCompactEvery, "experimental-compact-hash-check-time", "The old name of --compact-hash-check-time.")
 	s.BoolVar(&c.checkpoints, "experimental-enable-lease-checkpoint", false, "Let leases keep the time that they have left across restarts and elections.")
-	s.BoolVar(&c.persist, "experimental-enable-lease-checkpoint-persist", false, "The same: checkpoints are always stored.")
+	s.BoolVar(&c.persist, "experimental-enable-lease-checkpoint-persist", false, "The same as --experimental-enable-lease-checkpoint: checkpoints are always stored.")
 	s.StringVar(&c.gates, "feature-gates", "", "`Switches` as etcd 3.6 names them: InitialCorruptCheck=false,CompactHashCheck=true,LeaseCheckpoint=true. Others are ignored.")
 }
 

@@ -88,6 +88,7 @@ func newFlags() *flags {
 	f.group("Member", f.memberFlags)
 	f.group("Cluster", f.clusterFlags)
 	f.group("Discovery", f.discoveryFlags)
+	f.group("Browsers and other HTTP clients", f.webFlags)
 	f.group("Backups", f.backupFlags)
 	f.group("Logging and profiling", f.logFlags)
 	f.group("Traces", f.tracingFlags)
@@ -138,10 +139,9 @@ func (f *flags) memberFlags(s *flag.FlagSet) {
 	s.Var(&f.listenPeer, "listen-peer-urls", "`URLs` to listen on for other members.")
 	f.listenClient = mustURLs(defaultClientURLs)
 	f.listenClient.files = true
-	s.Var(&f.listenClient, "listen-client-urls", "`URLs` to listen on for clients; unix://FILE is a unix socket.")
+	s.Var(&f.listenClient, "listen-client-urls", "`URLs` to listen on for clients. unix://FILE is a unix socket, and unixs://FILE one with TLS; "+
+		"only the server's user can connect to it until you chmod it.")
 	f.listenFlags(s)
-	s.Var((*origins)(&f.cfg.CORS), "cors", "`Origins` that browsers may send requests from, or *.")
-	s.Var((*hosts)(&f.cfg.Hosts), "host-whitelist", "`Hosts` that requests over plain HTTP may be for, against DNS rebinding; others are answered with 421. Default: any, but on the default addresses a browser has to use a name of this machine.")
 }
 
 func (f *flags) clusterFlags(s *flag.FlagSet) {
@@ -176,11 +176,17 @@ func (f *flags) logFlags(s *flag.FlagSet) {
 	s.String("log-package-levels", "", "Other levels for single packages as `package=LEVEL,...`, under etcd's names: etcdserver, etcdhttp, raft, rafthttp.")
 	f.slowRequest = 1000
 	s.Var(&f.slowRequest, "slow-request", "`Milliseconds` that a request may take before the log says where they went; watches excepted. 0: never.")
+	s.BoolVar(&f.cfg.EnablePprof, "enable-pprof", false, "Serve profiles below /debug/pprof on the client port.")
+}
+
+func (f *flags) webFlags(s *flag.FlagSet) {
+	s.Var((*origins)(&f.cfg.CORS), "cors", "`Origins` that browsers may send requests from, or *.")
+	s.Var((*hosts)(&f.cfg.Hosts), "host-whitelist", "`Hosts` that requests over plain HTTP may be for, against DNS rebinding; others are answered with 421, "+
+		"health checks too. Default: any, but on the default addresses a browser has to use a name of this machine.")
 	s.BoolVar(&f.cfg.RemoteBackups, "remote-backups", false, "Send /v2/snapshot, which has everything, to any machine while authentication is off.")
 	f.selfFlags(s)
 	f.ui = choice{value: "on", of: []string{"off", "readonly", "on"}}
 	s.Var(&f.ui, "ui", "`What` people see below /ui/ in a browser: on, readonly (the page offers no changes) or off.")
-	s.BoolVar(&f.cfg.EnablePprof, "enable-pprof", false, "Serve profiles below /debug/pprof on the client port.")
 }
 
 func (f *flags) addressFlags(s *flag.FlagSet) {

@@ -25,15 +25,28 @@ func (f *flags) help() string {
 }
 
 func explain(fl *flag.Flag) string {
+	call, meaning, byDefault := describe(fl)
+	if byDefault != "" {
+		meaning += defaultMark + byDefault + "."
+	}
+	return "  " + call + "\n        " + meaning + "\n"
+}
+
+// defaultMark begins the last sentence of a usage text that gives the default in words.
+const defaultMark = " Default: "
+
+// describe returns a flag with its argument, its meaning, and its default unless that is empty or false.
+func describe(fl *flag.Flag) (call, meaning, byDefault string) {
 	what, text := flag.UnquoteUsage(fl)
-	head := "--" + fl.Name
+	call = "--" + fl.Name
 	if what != "" && what != "value" {
-		head += " <" + strings.ToLower(what) + ">"
+		call += " <" + strings.ToLower(what) + ">"
 	}
-	if fl.DefValue != "" && fl.DefValue != "false" && !strings.Contains(text, "Default:") {
-		text += " Default: " + fl.DefValue + "."
+	meaning, byDefault, inWords := strings.Cut(text, defaultMark)
+	if !inWords && fl.DefValue != "false" {
+		return call, meaning, fl.DefValue
 	}
-	return "  " + head + "\n        " + text + "\n"
+	return call, meaning, strings.TrimSuffix(byDefault, ".")
 }
 
 // namesOnly lists flags that need no explanation, wrapped to the width of a terminal.

@@ -11,7 +11,7 @@ func (f *flags) listenFlags(s *flag.FlagSet) {
 	s.Var(&f.listenHTTP, "listen-client-http-urls",
 		"`URLs` to listen on for clients instead of --listen-client-urls, which are left to gRPC then.")
 	s.Var(&f.listenMetrics, "listen-metrics-urls",
-		"`URLs` that answer /metrics and health checks, and nothing else. The client port does that too.")
+		"`URLs` that answer only /metrics, /health, /livez and /readyz, on 20 connections at most. The client port does that too.")
 	f.metrics = choice{value: "basic", of: []string{"basic", "extensive"}}
 	s.Var(&f.metrics, "metrics", "`Detail` of /metrics. All metrics are always served.")
 	s.BoolVar(&f.reusePort, "socket-reuse-port", false,

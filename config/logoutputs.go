@@ -70,7 +70,8 @@ func (o *outputs) Set(text string) error {
 
 func (f *flags) outputFlags(s *flag.FlagSet) {
 	f.logOutputs = outputs{Stderr}
-	s.Var(&f.logOutputs, "log-outputs", "`Where` the log goes: stderr, stdout, files, or a list of them.")
+	s.Var(&f.logOutputs, "log-outputs", "`Where` the log goes: stderr, stdout, files, or a list of them. "+
+		"A file that cannot be written causes a warning.")
 	s.Var(&f.logOutput, "log-output", "`Where` the log goes; older name of --log-outputs.")
 	s.BoolVar(&f.rotateLogs, "enable-log-rotation", false,
 		"Begin a new log file when one is full, see --log-rotation-config-json.")

@@ -38,7 +38,7 @@ const maxValidity = 100
 func (f *flags) tlsFlags(s *flag.FlagSet) {
 	for _, side := range []struct{ prefix, long, who string }{{"", "client-", "clients"}, {"peer-", "peer-", "members"}} {
 		s.String(side.prefix+"cert-file", "", "PEM `file`: the certificate shown to "+side.who+".")
-		s.String(side.prefix+"key-file", "", "PEM `file`: its key.")
+		s.String(side.prefix+"key-file", "", "PEM `file`: the key of --"+side.prefix+"cert-file.")
 		s.String(side.prefix+"trusted-ca-file", "", "PEM `file`: the CAs that "+side.who+" are checked against.")
 		s.Bool(side.prefix+"client-cert-auth", false, "Require a certificate from "+side.who+".")
 		s.String(side.prefix+"ca-file", "", "PEM `file`; deprecated: "+side.prefix+"trusted-ca-file and "+side.prefix+"client-cert-auth in one.")
@@ -48,10 +48,10 @@ func (f *flags) tlsFlags(s *flag.FlagSet) {
 		s.Var(new(list), side.long+"cert-allowed-hostname", "`Hosts`, for one of which certificates of "+side.who+" must be.")
 	}
 	s.String("peer-client-cert-file", "", "PEM `file`: the certificate for connections to other members. Default: peer-cert-file.")
-	s.String("peer-client-key-file", "", "PEM `file`: its key.")
+	s.String("peer-client-key-file", "", "PEM `file`: the key of --peer-client-cert-file.")
 	s.UintVar(&f.validity, "self-signed-cert-validity", 1, "`Years` for which self-signed certificates are valid.")
 	s.Var(new(looseSwitch), skipAddresses, "After a takeover from etcd 3, do not compare a member's certificate with the address that it connects from.")
-	s.Var(new(looseSwitch), "experimental-"+skipAddresses, "The same, by its name before etcd 3.6.")
+	s.Var(new(looseSwitch), "experimental-"+skipAddresses, "The old name of --"+skipAddresses+".")
 	f.tlsMinVersion = tls.VersionTLS12
 	s.Var(&f.tlsMinVersion, "tls-min-version", "Lowest `version` of TLS on both ports: 1.0, 1.1, 1.2 or 1.3.")
 	s.Var(&f.tlsMaxVersion, "tls-max-version", "Highest `version` of TLS on both ports. Default: the newest.")

@@ -27,7 +27,7 @@ func (f *flags) undoFlags(s *flag.FlagSet) {
 	duration.Var(s, &f.undo.time, "undo-time", time.Hour,
 		"`Time`, with a unit, for which old snapshots and log files are kept for 'pando undo' and --at.")
 	sizeVar(s, &f.undo.size, "undo-size", 1024, inMiB,
-		"`MiB` that they may take; less if the disk fills up. 0: none, "+
+		"`MiB` that old snapshots and log files may take; less if the disk fills up. 0: none, "+
 			"which is the default where --max-snapshots or --max-wals is below 5.")
 }
 

@@ -71,20 +71,22 @@ func (f *flags) v3Flags(s *flag.FlagSet) {
 	s.BoolVar(&v.enable, "enable-v3", true, "Serve etcd's v3 API, too. Its first write closes the way back to etcd 2.3.")
 	apiFlags(s)
 	sizeVar(s, &v.requestBytes, "max-request-bytes", defaultRequest, inBytes, "`Bytes` of one request; more are refused. At most 10 MiB.")
-	s.UintVar(&v.txnOps, "max-txn-ops", defaultTxnOps, "`Operations` of one transaction; more are refused.")
+	s.UintVar(&v.txnOps, "max-txn-ops", defaultTxnOps, "`Operations` of one transaction, in the v2 API too; more are refused.")
 	sizeVar(s, &v.quota, "quota-backend-bytes", 0, inBytes, "`Bytes` of the database that may be in use; beyond that nothing can be put. 0: 2 GiB; negative: no limit.")
 	v.compaction = choice{value: "periodic", of: []string{"periodic", "revision"}}
 	s.Var(&v.compaction, "auto-compaction-mode", "`What` --auto-compaction-retention is: periodic (a time) or revision (a number of revisions).")
 	v.retention, v.oldRetention = "1h", "1h"
-	s.Var(&v.retention, "auto-compaction-retention", "`History` that is kept: 1 or 1h for an hour, 30m, or 1000 revisions. 0: all of it.")
+	s.Var(&v.retention, "auto-compaction-retention", "`History` that is kept: 1 or 1h for an hour, 30m, or 1000 revisions. "+
+		"0: all of it until a client compacts, which is etcd's default.")
 	s.Var(&v.oldRetention, "experimental-auto-compaction-retention", "The old name of --auto-compaction-retention.")
 	v.progress, v.oldProgress = 600_000, 600_000
 	s.Var(&v.progress, "watch-progress-notify-interval", "`Time` after which a quiet watch that asked for it gets a progress notification.")
 	s.Var(&v.oldProgress, "experimental-watch-progress-notify-interval", "The old name of --watch-progress-notify-interval.")
 	v.minPing, v.pingInterval, v.pingTimeout = 5_000, 7_200_000, 20_000
-	s.Var(&v.minPing, "grpc-keepalive-min-time", "`Time` that a client has to leave between two pings.")
+	s.Var(&v.minPing, "grpc-keepalive-min-time", "`Time` that a client has to leave between two pings, or it is disconnected. "+
+		"On a TLS port that also serves HTTP it holds only if it is given.")
 	s.Var(&v.pingInterval, "grpc-keepalive-interval", "`Time` after which a quiet client is sent a ping. 0: never.")
-	s.Var(&v.pingTimeout, "grpc-keepalive-timeout", "`Time` to answer it, before the connection is closed. 0: no pings.")
+	s.Var(&v.pingTimeout, "grpc-keepalive-timeout", "`Time` to answer a ping, before the connection is closed. 0: no pings.")
 	s.StringVar(&v.token, "auth-token", "simple", "`Kind` of the tokens that users get: simple, or jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=10m.")
 	v.tokenTTL = 300
 	s.Var((*seconds)(&v.tokenTTL), "auth-token-ttl", "`Seconds` for which an unused simple token stays valid.")

@@ -40,7 +40,7 @@ func (f factory) events() events {
 		failedReads:    f.counter("etcd_server_read_indexes_failed_total", "Linearizable reads that failed while they waited for the leader and the log."),
 		expiredLeases:  f.counter("etcd_debugging_server_lease_expired_total", "Leases that this member ended because their time was up."),
 		healthy:        f.counter("etcd_server_health_success", "Answers of /health with 200."),
-		unhealthy:      f.counter("etcd_server_health_failures", "Other answers of /health."),
+		unhealthy:      f.counter("etcd_server_health_failures", "Answers of /health other than 200."),
 		receiving:      f.gauge("etcd_server_snapshot_apply_in_progress_total", "1 while this member takes a snapshot from the leader, else 0."),
 		snapshotsOut: transfers{
 			f.counters("etcd_network_snapshot_send_success", "Snapshots that were sent to a member.", "To"),

@@ -20,6 +20,7 @@ const (
 // metrics are etcd's for a proxy, and those of the process.
 type metrics struct {
 	handler  http.Handler
+	registry *prometheus.Registry
 	requests *prometheus.CounterVec
 	handled  *prometheus.CounterVec
 	dropped  *prometheus.CounterVec
@@ -39,10 +40,10 @@ func newMetrics() *metrics {
 			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 13),
 		}, []string{"method"}),
 	}
-	r := prometheus.NewRegistry()
-	r.MustRegister(m.requests, m.handled, m.dropped, m.duration,
+	m.registry = prometheus.NewRegistry()
+	m.registry.MustRegister(m.requests, m.handled, m.dropped, m.duration,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	m.handler = promhttp.HandlerFor(r, promhttp.HandlerOpts{})
+	m.handler = promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{})
 	return m
 }
 
