@@ -187,7 +187,7 @@ docs: ## the tables of docs/settings.md and docs/metrics.md, from the code
 	go test -count=1 -vet=off -p 1 -run TestReferencePage ./config ./metrics ./proxy -rewrite
 
 .PHONY: pictures
-pictures: ## the pictures of the page in docs/ui.md
+pictures: ## the pictures of the web page in docs/images
 	PANDO_TEST_PICTURES=$(CURDIR)/docs/images go test -tags long -count=1 -run 'TestPictures|TestSlowMember' ./test/program/browser
 
 .PHONY: image

@@ -5,7 +5,7 @@
 #
 # The members advertise names that only the containers know, so etcd's own v2 client on the host needs --no-sync.
 #
-# Or one with TLS, authentication and backups, which makes its own certificates (docs/install.md):
+# Or one with TLS, authentication and backups, which makes its own certificates (docs/clustering.md):
 #
 #   docker compose up --build --detach --wait first
 #   PANDO_JOIN=$(docker compose exec -T first pando token) docker compose up --build --detach second third

@@ -196,7 +196,7 @@ func TestCopyUnderV3Writes(t *testing.T) {
 	}
 }
 
-// TestCopyOfRemovedMember: the way that docs/clustering.md prescribes keeps the v3 keys.
+// TestCopyOfRemovedMember: the way that docs/reference/cluster.md prescribes keeps the v3 keys.
 func TestCopyOfRemovedMember(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Size: 2})

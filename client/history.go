@@ -20,7 +20,7 @@ type HistoryOptions struct {
 	Last  int // only so many of the newest, 1000 at most; 0: all
 }
 
-// Record is a change or a refused request. docs/monitoring.md explains the fields.
+// Record is a change or a refused request. docs/reference/history.md explains the fields.
 type Record struct {
 	Time    time.Time `json:"time"`
 	API     string    `json:"api"`

@@ -93,9 +93,9 @@ func TestV3Warnings(t *testing.T) {
 	}
 }
 
-// TestV3InTheManual: docs/configuration.md lists these settings.
+// TestV3InTheManual: docs/settings.md lists these settings.
 func TestV3InTheManual(t *testing.T) {
-	page, err := os.ReadFile("../docs/configuration.md")
+	page, err := os.ReadFile("../docs/settings.md")
 	if err != nil {
 		t.Fatal(err)
 	}

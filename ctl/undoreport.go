@@ -12,7 +12,7 @@ import (
 	"pando/internal/cli/v3file"
 )
 
-// undoReport is what `undo -o json` prints. docs/undo.md explains the fields.
+// undoReport is what `undo -o json` prints. docs/reference/history.md explains the fields.
 type undoReport struct {
 	Index       *uint64      `json:"index,omitempty"`
 	Time        time.Time    `json:"time,omitzero"`

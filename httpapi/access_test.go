@@ -32,7 +32,7 @@ func (unchanging) Do(context.Context, store.Command) (store.Result, error) {
 	return store.Result{}, errUnchanging
 }
 
-// mayRequest is the table of docs/security.md, written independently of package access.
+// mayRequest is the table of docs/reference/security.md, written independently of package access.
 func mayRequest(p access.Passwords, login, request string) bool {
 	is := func(pattern string) bool { return regexp.MustCompile(pattern).MatchString(request) }
 	root2, root3 := p.V2 && login == "root:rpw", p.V3 && login == "root:v3"

@@ -2,8 +2,8 @@ package ui
 
 import (
 	"bytes"
+	"cmp"
 	"html/template"
-	"io/fs"
 	"net/http"
 	"path"
 	"strings"
@@ -18,15 +18,12 @@ import (
 // markdown understands what the manual is written in. It is safe for concurrent use.
 var markdown = goldmark.New(goldmark.WithExtensions(extension.Table), goldmark.WithParserOptions(parser.WithAutoHeadingID()))
 
-// manualPage is a page of the manual, or the list of all.
+// manualPage is a page of the manual.
 type manualPage struct {
 	Title string
 	Root  string // the way to the page's own files
 	Body  template.HTML
-	Pages []manualLink
 }
-
-type manualLink struct{ Name, Title string }
 
 var manualTemplate = template.Must(template.New("").Parse(`<!doctype html>
 <html lang="en">
@@ -41,47 +38,36 @@ var manualTemplate = template.Must(template.New("").Parse(`<!doctype html>
 <body class="manual">
 <p><a href="{{.Root}}">Keys</a> · <a href="{{.Root}}#cluster">Cluster</a> · <a href="{{.Root}}manual/">Manual</a></p>
 {{.Body}}
-{{range .Pages}}<p><a href="{{.Name}}">{{.Title}}</a></p>
-{{end}}</body>
+</body>
 </html>
 `))
 
-// manual answers for a file of the manual by its path; "" lists the pages. Links between the files, and to headings, work as in
+// manual answers for a file of the manual by its path; "" is the table of contents. Links between the files, and to headings, work as in
 // the repository.
 func manual(w http.ResponseWriter, name string) {
-	page := manualPage{Title: "Manual", Root: strings.Repeat("../", strings.Count(name, "/")+1)}
-	if name == "" {
-		page.Body, page.Pages = "<h1>Manual</h1>", manualPages()
-	} else {
-		text, err := docs.Files.ReadFile(name)
-		if err != nil {
-			http.Error(w, "The manual in this server has no "+name+".", http.StatusNotFound)
-			return
-		}
-		if path.Ext(name) != ".md" {
-			w.Header()["Content-Type"] = []string{typeOf(name)}
-			_, _ = w.Write(text) // the client may have left
-			return
-		}
-		var body bytes.Buffer
-		if err := markdown.Convert(text, &body); err != nil {
-			http.Error(w, err.Error(), http.StatusInternalServerError)
-			return
-		}
-		page.Title, page.Body = titleOf(text), template.HTML(body.String()) // HTML in the text was left out
+	name = cmp.Or(name, "README.md")
+	text, err := docs.Files.ReadFile(name)
+	if err != nil {
+		http.Error(w, "The manual in this server has no "+name+".", http.StatusNotFound)
+		return
+	}
+	if path.Ext(name) != ".md" {
+		w.Header()["Content-Type"] = []string{typeOf(name)}
+		_, _ = w.Write(text) // the client may have left
+		return
+	}
+	var body bytes.Buffer
+	if err := markdown.Convert(text, &body); err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	page := manualPage{
+		Title: titleOf(text),
+		Root:  strings.Repeat("../", strings.Count(name, "/")+1),
+		Body:  template.HTML(body.String()), // HTML in the text was left out
 	}
 	w.Header()["Content-Type"] = []string{typeOf(".html")}
 	_ = manualTemplate.Execute(w, page) // the client may have left
-}
-
-func manualPages() (all []manualLink) {
-	names, _ := fs.Glob(docs.Files, "*.md") // the pattern is right
-	for _, name := range names {
-		if text, err := docs.Files.ReadFile(name); err == nil {
-			all = append(all, manualLink{name, titleOf(text)})
-		}
-	}
-	return all
 }
 
 // titleOf is the first heading of a page.

@@ -98,7 +98,7 @@ func TestJSDocIsNotServed(t *testing.T) {
 
 func TestHeaders(t *testing.T) {
 	h := page(false)
-	for _, path := range []string{"/ui/", "/ui/app.js", "/ui/manual/", "/ui/manual/tls.md", "/ui/cluster.json"} {
+	for _, path := range []string{"/ui/", "/ui/app.js", "/ui/manual/", "/ui/manual/reference/tls.md", "/ui/cluster.json"} {
 		resp, _ := get(t, h, path)
 		policy := resp.Header.Get("Content-Security-Policy")
 		if !strings.HasPrefix(policy, "default-src 'none'; script-src 'self' 'sha256-") || strings.Contains(policy, "unsafe") {
@@ -131,7 +131,7 @@ func TestHeaders(t *testing.T) {
 func TestManual(t *testing.T) {
 	h := page(false)
 	_, text := get(t, h, "/ui/problems.js")
-	links := regexp.MustCompile(`'([a-z]+\.md)(?:#([a-z-]+))?'`).FindAllStringSubmatch(text, -1)
+	links := regexp.MustCompile(`'([a-z0-9-]+\.md)(?:#([a-z0-9-]+))?'`).FindAllStringSubmatch(text, -1)
 	if len(links) < 5 {
 		t.Fatalf("problems.js has only %d links to the manual", len(links))
 	}
@@ -142,10 +142,17 @@ func TestManual(t *testing.T) {
 		}
 	}
 	_, list := get(t, h, "/ui/manual/")
-	for _, m := range regexp.MustCompile(`href="([a-z]+\.md)"`).FindAllStringSubmatch(list, -1) {
-		_, text := get(t, h, "/ui/manual/"+m[1])
+	pages := regexp.MustCompile(`href="([^"]+\.md)"`).FindAllStringSubmatch(list, -1)
+	if len(pages) < 30 {
+		t.Errorf("the table of contents has only %d pages", len(pages))
+	}
+	for _, m := range pages {
+		resp, text := get(t, h, "/ui/manual/"+m[1])
+		if resp.StatusCode != http.StatusOK {
+			t.Errorf("%s: %s", m[1], resp.Status)
+		}
 		for _, picture := range regexp.MustCompile(`<img src="([^"]+)"`).FindAllStringSubmatch(text, -1) {
-			if resp, _ := get(t, h, "/ui/manual/"+picture[1]); resp.StatusCode != http.StatusOK {
+			if resp, _ := get(t, h, path.Join("/ui/manual", path.Dir(m[1]), picture[1])); resp.StatusCode != http.StatusOK {
 				t.Errorf("%s shows %s: %s", m[1], picture[1], resp.Status)
 			}
 		}

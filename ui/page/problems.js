@@ -125,7 +125,7 @@ const troubles = [{
   has: (m) => !m.name && !m.connected && !m.replica,
   text: () => 'A new member has not started',
   help: (m) => `It was added for ${m.peerURLs.join(', ')}. Start it with --initial-cluster-state existing, or remove it.`,
-  page: 'clustering.md#adding-a-member',
+  page: 'static-cluster.md#add-a-member',
 }];
 
 // problems lists what is wrong, the worst first.

@@ -60,7 +60,7 @@ type Passwords struct{ V2, V3 bool }
 // Any reports whether either API does.
 func (p Passwords) Any() bool { return p.V2 || p.V3 }
 
-// rule has a column for passwords in neither API, in v2, in v3 and in both. docs/security.md shows
+// rule has a column for passwords in neither API, in v2, in v3 and in both. docs/reference/security.md shows
 // it. The users of an API without passwords need the other API's root: otherwise a stranger could
 // make himself a root.
 var rule = [...][Server + 1][4]Need{

@@ -12,7 +12,7 @@ import (
 	"pando/internal/history/traffic"
 )
 
-// Line is a record as people and collectors get it. docs/monitoring.md explains its fields.
+// Line is a record as people and collectors get it. docs/reference/history.md explains its fields.
 // client.Record mirrors it, because that library imports nothing of the server.
 type Line struct {
 	Time    time.Time `json:"time"`

@@ -45,7 +45,7 @@ func install(t *testing.T, replicas int, secure bool) *release {
 	r, values := &release{t: t, scheme: "http"}, fmt.Sprint("--set replicas=", replicas)
 	var certificates *tls.Config
 	if secure {
-		sh.Must(t, manual(t, "tls.md", "member()")+manual(t, "helm.md", "create secret")+
+		sh.Must(t, manual(t, "security.md", "member()")+manual(t, "helm.md", "create secret")+
 			"cp ca.pem ca.crt; cp node1.pem app.crt; cp node1-key.pem app.key")
 		r.scheme, certificates, values = "https", managed.TLS(t, ".", "app"), values+",tls.secretName=pando-tls"
 	}

@@ -12,9 +12,9 @@ import (
 	"pando/test/harness/need"
 )
 
-// TestCertificates runs the commands by which docs/tls.md makes certificates, and looks at what comes out.
+// TestCertificates runs the commands by which docs/security.md makes certificates, and looks at what comes out.
 func TestCertificates(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/tls.md")
+	text, err := os.ReadFile("../../../docs/security.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ import (
 	"pando/test/harness/server"
 )
 
-// host is one of the machines of docs/clustering.md, with its service pando, its /var/lib and its /etc/default.
+// host is one of the machines of docs/static-cluster.md, with its service pando, its /var/lib and its /etc/default.
 type host struct {
 	t    *testing.T
 	name string
@@ -229,16 +229,14 @@ func (s *session) compare(name, command, got, want string) {
 
 var prompt = regexp.MustCompile(`(?m)^(node\d)\$ `)
 
-// TestClustering follows docs/clustering.md from the beginning to the end.
+// TestClustering follows docs/static-cluster.md from the beginning to the end. That cluster then
+// gets the upgrade of docs/install.md, and loses most members as in docs/clustering.md.
 func TestClustering(t *testing.T) {
 	need.Test(t, need.Program("curl"))
-	page, err := os.ReadFile("../../../docs/clustering.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	page := readPage(t, "docs/static-cluster.md") + readPage(t, "docs/install.md") + readPage(t, "docs/clustering.md")
 	network(t)
 	s := &session{t: t, hosts: map[string]*host{}, ids: map[string]string{}}
-	_, rest, _ := strings.Cut(string(page), "each finds itself in it by `--name`:\n\n```\n")
+	_, rest, _ := strings.Cut(page, "each finds itself in it by `--name`:\n\n```\n")
 	first, rest, found := strings.Cut(rest, "```")
 	if !found || !strings.HasPrefix(first, "pando --name node1 ") {
 		t.Fatal("the command for a new cluster is not where it was")

@@ -31,15 +31,21 @@ var readiness = regexp.MustCompile(`(?m)^\(no name\) +\d+ +0 *\n`)
 // example is a command of a page and what it prints there.
 type example struct{ command, output string }
 
-// examples are the commands of a page's console blocks.
-func examples(t *testing.T, page string) []example {
+// readPage returns a page by its path in the repository.
+func readPage(t *testing.T, page string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(root, page))
 	if err != nil {
 		t.Fatal(err)
 	}
+	return string(text)
+}
+
+// examples are the commands of a page's console blocks.
+func examples(t *testing.T, page string) []example {
+	t.Helper()
 	var all []example
-	for _, block := range strings.Split(string(text), "```console\n")[1:] {
+	for _, block := range strings.Split(readPage(t, page), "```console\n")[1:] {
 		block, _, _ = strings.Cut(block, "```")
 		exported := "" // holds for the rest of the block
 		for _, one := range strings.Split("\n"+block, "\n$ ")[1:] {
@@ -135,12 +141,11 @@ func shell(t *testing.T, s *server.Server, dir, command string) string {
 // TestExamples runs the commands of each page in order, against a fresh server for each page.
 func TestExamples(t *testing.T) {
 	for page, atLeast := range map[string]int{
-		"docs/api.md":   9,
-		"docs/users.md": 13, "docs/client.md": 9, "docs/additions.md": 9, "docs/scripts.md": 10, "docs/monitoring.md": 1, "docs/install.md": 3,
-		"docs/v3.md": 3, "docs/sharing.md": 4, "docs/undo.md": 17, "docs/security.md": 9,
+		"client.md": 17, "monitoring.md": 4, "security.md": 18, "sharing.md": 4, "undo.md": 17, "v3.md": 3,
+		"reference/additions.md": 13, "reference/api.md": 12, "reference/client.md": 2, "reference/history.md": 2,
 	} {
-		t.Run(filepath.Base(page), func(t *testing.T) {
-			all := examples(t, page)
+		t.Run(page, func(t *testing.T) {
+			all := examples(t, "docs/"+page)
 			if len(all) < atLeast {
 				t.Errorf("only %d commands were found", len(all))
 			}
@@ -154,17 +159,21 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// TestReadme runs the commands of the README as a slow reader does, a minute apart by the server's clock. No key
+func TestReadme(t *testing.T) { readSlowly(t, "README.md", 5) }
+
+func TestTour(t *testing.T) { readSlowly(t, "docs/api.md", 28) }
+
+// readSlowly runs the commands of a page as a slow reader does, a minute apart by the server's clock. No key
 // may expire meanwhile: that would take an index, and all that follow would be others than the page shows.
-func TestReadme(t *testing.T) {
-	all := examples(t, "README.md")
-	if len(all) < 10 {
+func readSlowly(t *testing.T, page string, atLeast int) {
+	all, dir := examples(t, page), t.TempDir()
+	if len(all) < atLeast {
 		t.Errorf("only %d commands were found", len(all))
 	}
 	socket, late := server.NewFaultSocket(), time.Duration(0)
 	s := server.Start(t, server.Options{Binary: server.BuildFaults(t), Env: []string{socket.Env(server.Faults{})}})
 	for _, e := range all {
-		e.run(t, s, t.TempDir())
+		e.run(t, s, dir)
 		late += time.Minute
 		if err := socket.Set(server.Faults{Clock: late}); err != nil {
 			t.Fatal(err)

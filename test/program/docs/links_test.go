@@ -27,7 +27,7 @@ func anchors(page string) map[string]bool {
 
 // TestLinks: what a page links to is in the repository, the heading too.
 func TestLinks(t *testing.T) {
-	pages := []string{"README.md", "CHANGELOG.md"}
+	pages := []string{"README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md"}
 	err := filepath.WalkDir(filepath.Join(root, "docs"), func(path string, _ fs.DirEntry, err error) error {
 		if filepath.Ext(path) == ".md" {
 			name, _ := filepath.Rel(root, path)
@@ -67,6 +67,43 @@ func TestLinks(t *testing.T) {
 	}
 	if links < 100 {
 		t.Errorf("only %d links were found", links)
+	}
+}
+
+// TestCitedPlacesStay: the messages and web pages of releases send people to these places.
+func TestCitedPlacesStay(t *testing.T) {
+	for page, headings := range map[string][]string{
+		"backup.md": {"scheduled-backups"},
+		"clustering.md": {
+			"a-secure-cluster", "adding-a-member", "members-certificates", "replacing-a-member", "when-most-members-are-lost",
+		},
+		"limits.md":          {"the-quota-of-the-v2-keys"},
+		"static-cluster.md":  {"add-a-member"},
+		"troubleshooting.md": {"members-differ", "the-disk-is-full", "the-disk-is-slow"},
+		"v3.md":              {"alarms", "space"},
+
+		"compatibility.md": nil, "helm.md": nil, "install.md": nil, "migration.md": nil,
+		"proxy.md": nil, "sharing.md": nil, "undo.md": nil,
+	} {
+		has := anchors(readPage(t, "docs/"+page))
+		for _, h := range headings {
+			if !has[h] {
+				t.Errorf("%s has lost the heading %s", page, h)
+			}
+		}
+	}
+}
+
+// TestContents: docs/README.md, which the server shows at /ui/manual/, lists every page for users.
+func TestContents(t *testing.T) {
+	contents := readPage(t, "docs/README.md")
+	for _, pattern := range []string{"*.md", "reference/*.md"} {
+		pages, _ := fs.Glob(os.DirFS(filepath.Join(root, "docs")), pattern) // the pattern is right
+		for _, page := range pages {
+			if page != "README.md" && !strings.Contains(contents, "]("+page+")") {
+				t.Errorf("%s is not listed", page)
+			}
+		}
 	}
 }
 

@@ -182,33 +182,26 @@ func TestDashboardAndAlerts(t *testing.T) {
 	checkTable(t, served)
 }
 
-// checkTable: the table in docs/monitoring.md has what is served, and nothing else.
+// afterFirstUse are etcd's families with labels that show only after an event that this test may not cause.
+var afterFirstUse = regexp.MustCompile(`^etcd_(network_(active_|disconnected_|snapshot_|peer_\w+_(failures|bytes)_)|` +
+	`server_(healthcheck|learner_promote_failures))`)
+
+// checkTable: the tables in docs/metrics.md have what is served, and nothing else.
 func checkTable(t *testing.T, served families) {
-	text, err := os.ReadFile("../../../docs/monitoring.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, section, _ := strings.Cut(string(text), "\n## Metrics\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	documented, beginnings := map[string]bool{}, []string{}
-	for _, row := range regexp.MustCompile("(?m)^\\| (`[^|]*`) \\|").FindAllStringSubmatch(section, -1) {
-		for _, name := range regexp.MustCompile("`([a-z0-9_]+)`").FindAllStringSubmatch(row[1], -1) {
-			documented[name[1]] = true
-		}
-		for _, name := range regexp.MustCompile("`([a-z_]+)\\*`").FindAllStringSubmatch(row[1], -1) {
-			beginnings = append(beginnings, name[1])
-		}
+	section, _, _ := strings.Cut(readPage(t, "docs/metrics.md"), "\n## A proxy's metrics\n")
+	documented := map[string]bool{}
+	for _, row := range regexp.MustCompile("(?m)^\\| `(\\w+)` \\|").FindAllStringSubmatch(section, -1) {
+		documented[row[1]] = true
 	}
 	for _, name := range slices.Sorted(maps.Keys(served)) {
-		ours := strings.HasPrefix(name, "pando_") || strings.HasPrefix(name, "etcd_") && !strings.HasPrefix(name, "etcd_storage_")
-		explained := documented[name] || slices.ContainsFunc(beginnings, func(b string) bool { return strings.HasPrefix(name, b) })
-		if ours && !explained {
-			t.Errorf("monitoring.md does not explain %s", name)
+		ours := strings.HasPrefix(name, "pando_") || strings.HasPrefix(name, "etcd_")
+		if ours && !documented[name] {
+			t.Errorf("metrics.md does not explain %s", name)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(documented)) {
-		if served[name] == nil {
-			t.Errorf("monitoring.md explains %s, which is not served", name)
+		if served[name] == nil && !afterFirstUse.MatchString(name) {
+			t.Errorf("metrics.md explains %s, which is not served", name)
 		}
 	}
 }

@@ -17,21 +17,17 @@ import (
 
 var machinePrompt = regexp.MustCompile(`(?m)^([abc])\$ (.*)\n((?:[^abc\n].*\n|[abc][^$].*\n)*)`)
 
-// TestSecureCluster follows the first section of docs/clustering.md, on three machines that differ
+// TestSecureCluster follows the first sections of docs/clustering.md, on three machines that differ
 // in their names and addresses.
 func TestSecureCluster(t *testing.T) {
 	need.Test(t, need.Program("openssl"))
-	page, err := os.ReadFile("../../../docs/clustering.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	bin, work := t.TempDir(), t.TempDir()
 	for _, name := range []string{"pando", "etcdctl"} {
 		if err := os.Symlink(server.Build(t), filepath.Join(bin, name)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	section, _, _ := strings.Cut(string(page), "\n## Try it\n")
+	section, _, _ := strings.Cut(readPage(t, "docs/clustering.md"), "\n## What a client sees\n")
 	machines, token, shell, commands := map[string]*managed.Member{}, "", "", 0
 	for _, block := range strings.Split(section, "```console\n")[1:] {
 		block, _, _ = strings.Cut(block, "```")

@@ -87,12 +87,12 @@ func TestThreeMachines(t *testing.T) {
 	for _, m := range machines {
 		m.Run(install)
 	}
-	follow(t, machines, example(t, "install.md", "### Three machines", ""))
+	follow(t, machines, example(t, "clustering.md", "### With the package", ""))
 	b.Run("! runuser -u nobody -- cat /etc/default/pando")
 	b.Await("ls /var/lib/pando/backups", ".snap")
 
-	follow(t, machines, example(t, "clustering.md", "### Certificates for programs", "console"))
-	section := example(t, "clustering.md", "### Certificates for programs", "yaml")
+	follow(t, machines, example(t, "clustering.md", "## Certificates for programs", "console"))
+	section := example(t, "clustering.md", "## Certificates for programs", "yaml")
 	startPatroni(b, "two", section)
 	startPatroni(c, "three", strings.Replace(section, "etcd:", "etcd3:", 1))
 	const leaderV2, leaderV3 = "pando get /service/two/leader", "ETCDCTL_API=3 etcdctl get /service/three/leader"
@@ -115,6 +115,21 @@ func TestThreeMachines(t *testing.T) {
 		m.Await("patronictl -c /etc/patroni/test.yml edit-config --force --pg work_mem=7MB "+scope, "")
 		m.Await("psql -h /tmp -U postgres -Atc 'SHOW work_mem'", "7MB")
 	}
+}
+
+// TestLostDiskByTheManual: the machine that had --init comes back as a member, and founds no cluster.
+func TestLostDiskByTheManual(t *testing.T) {
+	machines := startMachines(t, sharedWithPackage(t), "a", "b", "c")
+	for _, m := range machines {
+		m.Run(install)
+	}
+	const voters = asRoot + "ETCDCTL_API=3 etcdctl member list | grep -c 'false$'"
+	follow(t, machines, example(t, "clustering.md", "### With the package", ""))
+	machines["b"].Await(voters, "3")
+
+	machines["a"].Run("systemctl stop pando && rm -r /var/lib/pando")
+	follow(t, machines, example(t, "clustering.md", "### A lost disk", ""))
+	machines["a"].Await(voters, "3")
 }
 
 // patroni is a lone PostgreSQL. Its etcd section is the manual's.
@@ -151,7 +166,7 @@ func TestRestoreByTheManual(t *testing.T) {
 	a.Await("ls /var/lib/pando/backups", ".snap")
 	b.Await(asRoot+"pando set /x kept && pando cert app --out app --allow /", "kept")
 
-	text, err := os.ReadFile(filepath.Join(root, "docs", "clustering.md"))
+	text, err := os.ReadFile(filepath.Join(root, "docs", "backup.md"))
 	_, section, found := strings.Cut(string(text), "### Restore, or a new CA\n")
 	if !found {
 		t.Fatalf("the manual has no such section: %v", err)

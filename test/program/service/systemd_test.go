@@ -120,11 +120,11 @@ func TestExposure(t *testing.T) {
 	if figure == nil {
 		t.Fatalf("no figure:\n%s", out)
 	}
-	text, err := os.ReadFile("../../../docs/install.md")
+	text, err := os.ReadFile("../../../docs/reference/process.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if quote := "exposure level for pando.service: " + string(figure[1]); !strings.Contains(string(text), quote) {
-		t.Errorf("docs/install.md does not say %q", quote)
+		t.Errorf("docs/reference/process.md does not say %q", quote)
 	}
 }

@@ -28,7 +28,7 @@ var services = []grpc.ServiceDesc{
 	v3electionpb.Election_ServiceDesc, grpc_health_v1.Health_ServiceDesc,
 }
 
-// mayCall is the table of docs/security.md, written independently of the server's.
+// mayCall is the table of docs/reference/security.md, written independently of the server's.
 func mayCall(passwords, login, method string) bool {
 	is := func(pattern string) bool { return regexp.MustCompile(pattern).MatchString(method) }
 	switch {

@@ -10,7 +10,7 @@ import (
 	"pando/test/harness/server"
 )
 
-// TestMove takes a cluster from http to https between its members, one after the other, as docs/clustering.md says.
+// TestMove takes a cluster from http to https between its members, one after the other, as docs/security.md says.
 func TestMove(t *testing.T) {
 	t.Parallel()
 	a := newAuthorities(t)
