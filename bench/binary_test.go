@@ -114,6 +114,7 @@ func TestWorkloads(t *testing.T) {
 		{"put", "--count 1000", 1000, 1000, map[string]int{"keys": keys}}, // each is written with a probability of 1-2e-9
 		{"mixed", "--reads 100", count, keys, map[string]int{"keys": keys}},
 		{"mixed", "--reads 0", count, keys + count, map[string]int{"keys": keys}},
+		{"txn", "", count, 10 * count, map[string]int{"keys": keys}},
 		{"post", "", count, count, map[string]int{"queue": count, "keys": 0}},
 		{"list", "", count, keys, map[string]int{"keys": keys}},
 		{"fill", "--count 0", keys, keys, map[string]int{"keys": keys}},

@@ -3,6 +3,7 @@ package bench
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -56,6 +57,7 @@ type head struct {
 
 // request is one request for a key.
 type request struct {
+	route  string // "" is /v2/keys
 	method string
 	path   []byte // below /v2/keys
 	query  string // "" or with its question mark
@@ -155,7 +157,8 @@ func (c *conn) close() {
 // write puts a request's bytes into out.
 func (c *conn) write(r *request) {
 	b := append(c.out[:0], r.method...)
-	b = append(b, " /v2/keys"...)
+	b = append(b, ' ')
+	b = append(b, cmp.Or(r.route, "/v2/keys")...)
 	b = append(b, r.path...)
 	b = append(b, r.query...)
 	b = append(b, " HTTP/1.1\r\nHost: "...)

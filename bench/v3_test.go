@@ -55,7 +55,7 @@ func TestV3OverMutualTLS(t *testing.T) {
 
 func TestFlagsOfV3AndTLS(t *testing.T) {
 	for line, want := range map[string]string{
-		"txn": "add --v3", "cas --v3": "omit --v3", "put --cert-file x": "both or neither",
+		"page": "add --v3", "cas --v3": "omit --v3", "put --cert-file x": "both or neither",
 		"put --cert-file /none --key-file /none": "no such file",
 	} {
 		if _, err := bench.Parse(strings.Fields(line), io.Discard); err == nil || !strings.Contains(err.Error(), want) {

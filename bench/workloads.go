@@ -33,6 +33,7 @@ var workloads = map[string]workload{
 	"qget":       {about: "the same with quorum=true", step: quorumGet, reads: true},
 	"put":        {about: "writes of random keys", step: put},
 	"cas":        {about: "compare-and-swap by prevIndex; each client swaps keys of its own", step: swap, owned: true},
+	"txn":        {about: "transactions that write ten random keys; only Pando has them", step: putTogether},
 	"mixed":      {about: "reads and writes of random keys, see --reads", step: mixed, reads: true},
 	"post":       {about: "in-order keys, all in one directory", step: post},
 	"watch-one":  {about: "writes to one key that all watchers wait for, one write at a time", step: watchOne, watches: true},
@@ -112,6 +113,22 @@ func swap(c *client, _ int64) error {
 		}
 	}
 	*old, err = c.write(http.MethodPut, "?prevIndex="+strconv.FormatUint(*old, 10), "")
+	return err
+}
+
+// txnKeys is how many keys a v2 transaction writes.
+const txnKeys = 10
+
+// putTogether sends a transaction. Neither paths nor values have characters that JSON escapes.
+func putTogether(c *client, _ int64) error {
+	body := append(c.form[:0], `{"ops":[`...)
+	for range txnKeys {
+		c.at("keys", c.anyKey())
+		body = fmt.Appendf(body, `{"method":"PUT","key":"%s","value":"%s"},`, c.path, c.value())
+	}
+	c.form = append(body[:len(body)-1], "]}"...)
+	c.req = request{route: "/v2/txn", method: http.MethodPost, form: c.form}
+	_, err := c.do()
 	return err
 }
 
