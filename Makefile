@@ -163,11 +163,13 @@ vuln: ## known vulnerabilities in what is called, by govulncheck; needs vuln.go.
 	fi
 
 .PHONY: bench bench-page bench-go bench-compare bench-server bench-cluster bench-timing
-bench: build ## Pando beside etcd 3.4 and BINARIES: docs/performance.md, in 40 minutes; ONLY=get,put is part of it, ROUNDS=2 is shorter, QUICK=1 tries it in bin/bench
-	@test/harness/install/with.sh "the comparison with etcd 3.4" go run ./test/bench/compare --pando bin/pando \
-		$(if $(ONLY),--only $(ONLY)) $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(QUICK),--quick --out bin/bench) $(BINARIES)
-bench-page: ## docs/performance.md again, from docs/benchmarks/results.json
-	go run ./test/bench/compare --render
+bench: build ## the published figures, beside etcd 3.4, BINARIES (etcd 3.7) and the last RELEASE; takes ONLY, ROUNDS and QUICK: docs/dev/benchmarks.md
+	@command -v etcd >/dev/null || test/harness/install/packages.sh etcd-server
+	@CGO_ENABLED=0 go run ./test/bench/compare --pando $(OUT) $(if $(RELEASE),--release $(RELEASE)) \
+		$(if $(ONLY),--only $(ONLY)) $(if $(ROUNDS),--rounds $(ROUNDS)) \
+		$(if $(QUICK),--quick --out bin/bench,--readme README.md) $(BINARIES)
+bench-page: ## the pages of `make bench` again, from docs/benchmarks/results.json
+	go run ./test/bench/compare --render --readme README.md
 bench-go: ## the benchmarks of every package
 	go test -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) $(PRODUCT)
 bench-compare: ## micro-benchmarks (BENCH, BENCHTIME, COUNT) beside those of the commit before, or of BASE, by benchstat

@@ -3,6 +3,7 @@ package bench
 import (
 	"encoding/base64"
 	"fmt"
+	"net"
 	"net/http"
 	"strings"
 	"sync"
@@ -71,7 +72,8 @@ func BenchmarkAuth(b *testing.B) {
 	}
 }
 
-// BenchmarkWrongPasswords measures clients of a user beside as many who try passwords.
+// BenchmarkWrongPasswords measures clients of a user beside as many who try passwords from another
+// address. New connections from the same address would queue behind the guesses.
 func BenchmarkWrongPasswords(b *testing.B) {
 	for b.Loop() {
 		addr := withUsers(b)
@@ -83,7 +85,7 @@ func BenchmarkWrongPasswords(b *testing.B) {
 			var guesses atomic.Int64
 			for g := range guessers {
 				all.Go(func() {
-					c, err := dial(addr)
+					c, err := dialFrom(&net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}, addr)
 					if err != nil {
 						b.Error(err)
 						return

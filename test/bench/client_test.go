@@ -20,8 +20,10 @@ type client struct {
 	out   []byte
 }
 
-func dial(addr string) (*client, error) {
-	conn, err := net.Dial("tcp", addr)
+func dial(addr string) (*client, error) { return dialFrom(nil, addr) }
+
+func dialFrom(local net.Addr, addr string) (*client, error) {
+	conn, err := (&net.Dialer{LocalAddr: local}).Dial("tcp", addr)
 	if err != nil {
 		return nil, err
 	}

@@ -31,12 +31,17 @@ func TestMain(m *testing.M) {
 // tiny is as little as there can be of everything.
 var tiny = measure.Form{
 	Rounds: 1, Duration: 100 * time.Millisecond, Turns: 1, Quiet: 200 * time.Millisecond, Idle: 100 * time.Millisecond,
-	Clients: []int{1, 8}, Keys: []int{1000, 2000}, Fills: 1, Watchers: 50, FanOut: 50,
+	Clients: []int{1, 8}, Keys: []int{1000, 2000}, Fills: 1, Watchers: 50, FanOut: 50, Once: true,
 }
 
 // TestCompare takes every measure of Pando, and of the etcd that is installed if one is, and looks whether all of it is on the page.
 func TestCompare(t *testing.T) {
 	o := options{pando: server.Build(t), out: t.TempDir(), dir: t.TempDir(), form: tiny, quick: true}
+	// Most Go benchmarks take long, so one stands for all.
+	measures := slices.DeleteFunc(measure.Names(), func(m string) bool {
+		return m != "start" && slices.ContainsFunc(record.Benchmarks, func(b record.Benchmark) bool { return b.Measure == m })
+	})
+	o.only = strings.Join(measures, ",")
 	names := []string{record.Pando}
 	if path, err := exec.LookPath("etcd"); err == nil {
 		o.etcd = path
@@ -52,10 +57,10 @@ func TestCompare(t *testing.T) {
 	for _, s := range kept.Failures() {
 		t.Errorf("%s of %s: %s", s.Measure, s.Subject, s.Failed)
 	}
-	for _, m := range measure.Names() {
+	for _, m := range measures {
 		for _, name := range names {
-			if (m == "limits" || m == "v3-ports") && name != record.Pando {
-				continue // others are not beside the limits, and Debian's etcd has only one port
+			if slices.Contains([]string{"limits", "crowd", "small", "start", "v3-ports"}, m) && name != record.Pando {
+				continue // these are of Pando alone, and Debian's etcd has only one port
 			}
 			if !slices.ContainsFunc(kept.Samples, func(s record.Sample) bool { return s.Measure == m && s.Subject == name }) {
 				t.Errorf("no %s of %s", m, name)
@@ -63,7 +68,8 @@ func TestCompare(t *testing.T) {
 		}
 	}
 	page := read(t, filepath.Join(o.out, "performance.md"))
-	_, table, _ := strings.Cut(read(t, filepath.Join(o.out, "benchmarks.md")), "## Targets")
+	dev := read(t, filepath.Join(o.out, "dev", "benchmarks.md"))
+	_, table, _ := strings.Cut(dev, "## Targets")
 	table, _, _ = strings.Cut(table, "## Beside the machine")
 	rows := 0
 	for line := range strings.Lines(table) {
@@ -78,7 +84,7 @@ func TestCompare(t *testing.T) {
 	if rows < 15 {
 		t.Errorf("%d rows in\n%s", rows, table)
 	}
-	checkPlots(t, o.out, page)
+	checkPlots(t, o.out, page+strings.ReplaceAll(dev, "](../", "]("))
 	checkPortions(t, o, page)
 }
 
@@ -142,8 +148,16 @@ func TestPage(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(figures, "results.json"), []byte(results), 0o644); err != nil {
 		t.Fatal(err)
 	}
+	readme := read(t, filepath.Join(docs, "..", "README.md"))
+	o.readme = filepath.Join(o.out, "README.md")
+	if err := os.WriteFile(o.readme, []byte(readme), 0o644); err != nil {
+		t.Fatal(err)
+	}
 	if err := run(t.Context(), o); err != nil {
 		t.Fatal(err)
+	}
+	if read(t, o.readme) != readme {
+		t.Error("the table in README.md is not what `make bench-page` writes")
 	}
 	made, err := filepath.Glob(filepath.Join(figures, "*"))
 	if err != nil {
@@ -153,7 +167,7 @@ func TestPage(t *testing.T) {
 	if err != nil || len(there) != len(made) {
 		t.Errorf("%d files instead of %d: %v", len(there), len(made), err)
 	}
-	for _, file := range append(made, filepath.Join(o.out, "performance.md"), filepath.Join(o.out, "benchmarks.md")) {
+	for _, file := range append(made, filepath.Join(o.out, "performance.md"), filepath.Join(o.out, "dev", "benchmarks.md")) {
 		name, err := filepath.Rel(o.out, file)
 		if err != nil {
 			t.Fatal(err)

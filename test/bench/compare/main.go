@@ -1,13 +1,6 @@
-// Command compare measures Pando beside etcd 3.4 and further binaries, and writes docs/performance.md.
-//
-//	make bench                                      # everything: more than half an hour on a quiet machine
-//	make bench BINARIES=/opt/etcd-2.3.8/etcd
-//	make bench BINARIES=/opt/etcd-3.7.1/etcd        # the v3 API is measured beside the newest etcd
-//	make bench ONLY=get,put                         # these measures; the page keeps the others as they were
-//	make bench-page                                 # the page again from what was measured
-//	go run ./test/bench/compare --quick --out /tmp/page --pando bin/pando
-//
-// A quick run shows that everything works; its figures mean little.
+// Command compare measures Pando beside etcd 3.4, the last release and further binaries. It writes
+// docs/performance.md, the table in the README, and docs/dev/benchmarks.md, which says how
+// `make bench` runs it.
 package main
 
 import (
@@ -32,10 +25,14 @@ import (
 
 type options struct {
 	pando, etcd, out, dir, only string
+	release, readme             string
 	form                        measure.Form
 	quick, render               bool
 	binaries                    []string
 }
+
+// fromHistory stands for the binary that is built from the release's commit.
+const fromHistory = "git"
 
 func main() {
 	if len(os.Args) == 3 && os.Args[1] == measure.Bare {
@@ -48,6 +45,8 @@ func main() {
 	var o options
 	flag.StringVar(&o.pando, "pando", "bin/pando", "the `binary` of this checkout")
 	flag.StringVar(&o.etcd, "etcd", "etcd", "the etcd to compare with; empty for none")
+	flag.StringVar(&o.release, "release", fromHistory, "the `binary` of the last release; empty for none")
+	flag.StringVar(&o.readme, "readme", "", "the `file` whose table of figures is rewritten, too")
 	flag.StringVar(&o.out, "out", "docs", "the `directory` of performance.md, whose plots and figures are in benchmarks/ below it")
 	flag.StringVar(&o.dir, "dir", os.TempDir(), "the `directory` for the servers' data; not in memory")
 	flag.StringVar(&o.only, "only", "", "the `measures` to take, separated by commas: "+strings.Join(measure.Names(), ", "))
@@ -64,7 +63,10 @@ func main() {
 		o.form = measure.Quick
 	}
 	if *rounds > 0 {
-		o.form.Rounds, o.form.Fills = *rounds, min(*rounds, o.form.Fills)
+		o.form.Rounds = *rounds
+		if o.only == "keys" {
+			o.form.Fills = *rounds
+		}
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends it at once
@@ -86,7 +88,7 @@ func run(ctx context.Context, o options) error {
 		return err
 	}
 	if o.render {
-		return page.Write(kept, o.out, measure.Names())
+		return o.write(kept)
 	}
 	names, err := chosen(o.only)
 	if err != nil {
@@ -106,28 +108,33 @@ func run(ctx context.Context, o options) error {
 		now.Subjects = append(now.Subjects, s.Subject)
 	}
 	var fresh []record.Sample // of the measure under way
+	var failed error
 	began := time.Now()
 	bench.Take = func(s record.Sample) {
 		fresh = append(fresh, s)
-		fmt.Printf("%8v  %s %s of %s, round %d\n", time.Since(began).Round(time.Second), s.Measure, at(s.At), s.Subject, s.Round+1)
+		if s.Failed != "" {
+			failed = errors.Join(failed, fmt.Errorf("%s failed: %s", s.Turn(), s.Failed))
+		}
+		fmt.Printf("%8v  %s, round %d\n", time.Since(began).Round(time.Second), s.Turn(), s.Round+1)
 	}
-	return bench.Run(ctx, names, func(name string) error {
+	err = bench.Run(ctx, names, func(name string) error {
 		now.Measures, now.Seconds = append(now.Measures, name), time.Since(began).Seconds()
 		kept.Add(now, fresh)
 		fresh = nil
 		if err := kept.Save(file); err != nil {
 			return err
 		}
-		return page.Write(kept, o.out, measure.Names())
+		return o.write(kept)
 	})
+	fmt.Print("\n", page.Summary(kept))
+	return errors.Join(err, failed)
 }
 
-// at is a number that a measure goes through; nothing if it goes through none.
-func at(n int) string {
-	if n == 0 {
-		return ""
+func (o options) write(r *record.Record) error {
+	if err := page.Write(r, o.out, measure.Names()); err != nil || o.readme == "" {
+		return err
 	}
-	return fmt.Sprintf("with %d", n)
+	return page.WriteHeadlines(r, o.readme)
 }
 
 // chosen are the measures that a list names; all, if it is empty.
@@ -145,20 +152,28 @@ func chosen(list string) ([]string, error) {
 	return names, nil
 }
 
-// subjects are Pando, the etcd to compare with, and the further binaries.
+// subjects are Pando, the last release, the etcd to compare with, and the further binaries.
 func subjects(o options) ([]measure.Subject, error) {
 	pando, err := measure.NewSubject(o.pando, true)
 	if err != nil {
 		return nil, err
 	}
 	all := []measure.Subject{pando}
+	if o.release == fromHistory {
+		if o.release, err = measure.LastRelease(); err != nil {
+			return nil, err
+		}
+	}
 	paths := o.binaries
 	if o.etcd != "" {
 		path, err := exec.LookPath(o.etcd)
 		if err != nil {
-			return nil, errors.Join(err, errors.New("test/harness/install/install.sh installs etcd 3.4; --etcd= goes without"))
+			return nil, errors.Join(err, errors.New("Debian's package etcd-server has etcd 3.4; --etcd= goes without"))
 		}
 		paths = append([]string{path}, paths...)
+	}
+	if o.release != "" { // next to Pando in each round, because their difference is the smallest
+		paths = append([]string{o.release}, paths...)
 	}
 	for _, path := range paths {
 		s, err := measure.NewSubject(path, false)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -18,7 +19,8 @@ type setup struct {
 	v3, tls bool
 	members int
 	ports   bool // the only member has a port for HTTP beside that for gRPC
-	large   bool // they are filled with largeKeys values of largeValue bytes first
+	large   bool // they are filled with largeKeys values of largeValue bytes first, and restarted last
+	paced   bool // requests are due at record.FixedRate
 	loads   []namedLoad
 }
 
@@ -36,12 +38,14 @@ const (
 )
 
 var (
-	v2Loads = []namedLoad{{"get", busy, nil}, {"put", busy, nil}}
-	v3Loads = []namedLoad{
+	plainLoads = []namedLoad{{"get", busy, nil}, {"put", busy, nil}}
+	v3Loads    = []namedLoad{
 		{"put", busy, nil}, {"get", busy, nil}, {"txn", busy, []string{"--value-size", largeValue}},
 		{"watch-one", 1, []string{"--watchers", "500", "--connections", "8", "--value-size", largeValue}},
 		{"renew", busy, nil}, {"lease", busy, nil},
 	}
+	txnLoads     = []namedLoad{{"cas", busy, nil}, {"txn", busy, nil}}
+	mixedLoads   = []namedLoad{{"mixed", busy, nil}}
 	putLoads     = []namedLoad{{"put", busy, nil}}
 	clusterLoads = []namedLoad{{"put", busy, nil}, {"renew", busy, nil}}
 	largeLoads   = []namedLoad{{"page", 1, []string{"--prepared"}}, {"count", 1, []string{"--prepared"}}}
@@ -51,6 +55,8 @@ var (
 type target struct {
 	endpoints, pids string
 	flags           []string
+	first           *server.Server
+	options         server.Options // that it was started with
 }
 
 // take is the measure of a setup. All members get their share of the connections.
@@ -69,22 +75,67 @@ func (s setup) take(b *Bench, ctx context.Context, name string) {
 			b.fail(record.Sample{Measure: name, Subject: subject.Name, Failed: failed})
 		}
 	}
-	for round := range b.Form.Rounds {
+	rounds := b.Form.Rounds
+	if s.paced {
+		rounds = b.Form.fewRounds()
+	}
+	for round := range rounds {
 		for _, l := range s.loads {
-			up.round(ctx, name, 0, round, func(t *turn) figures { return l.run(t, targets[t.subject.Name]) })
+			able := up.without(func(subject Subject) bool {
+				return !s.v3 && l.workload == "txn" && !hasV2Txn(targets[subject.Name].first)
+			})
+			able.round(ctx, name, 0, round, func(t *turn) figures { return s.run(t, l, targets[t.subject.Name]) })
 		}
+	}
+	if s.large {
+		up.inTurns(ctx, name, 0, b.Form.fewRounds(), func(t *turn) figures { return t.restartedPages(targets[t.subject.Name]) })
 	}
 }
 
-// run lasts half as long as the form says, because there are many loads.
-func (l namedLoad) run(t *turn, at target) figures {
-	d := t.bench.Form.Duration / 2
-	flags := slices.Concat(at.flags, l.flags, []string{"--duration", d.String(), "--clients", fmt.Sprint(l.clients)})
+func hasV2Txn(s *server.Server) bool {
+	resp, err := plain.Get(s.Endpoint + "/v2/txn")
+	if err != nil {
+		return true // the load will report it
+	}
+	resp.Body.Close()
+	return resp.StatusCode != http.StatusNotFound
+}
+
+// run lasts two thirds of what the form says, because there are many loads. A paced one needs all of
+// the time for its p99, and more clients for the requests that pile up.
+func (s setup) run(t *turn, l namedLoad, at target) figures {
+	d, clients, rate := t.bench.Form.Duration*2/3, l.clients, 0
+	if s.paced {
+		d, clients, rate = t.bench.Form.Duration, 4*clients, record.FixedRate
+	}
+	flags := slices.Concat(at.flags, l.flags,
+		[]string{"--duration", d.String(), "--clients", fmt.Sprint(clients), "--rate", fmt.Sprint(rate)})
+	return t.loadAt(d+patience, at.endpoints, at.pids, l.workload, flags...).named(l.workload)
+}
+
+// named are the figures of a load that shares its measure with others.
+func (l load) named(prefix string) figures {
 	named := figures{values: map[string]float64{}}
-	for name, v := range t.loadAt(d+patience, at.endpoints, at.pids, l.workload, flags...).figures().values {
-		named.values[l.workload+"-"+name] = v
+	for name, v := range l.figures().values {
+		named.values[prefix+"-"+name] = v
 	}
 	return named
+}
+
+func (f Form) largeKeys() int { return min(largeKeys, slices.Max(f.Keys)) }
+
+// restartedPages has a new process on the target's data serve as many pages as all keys would fill.
+func (t *turn) restartedPages(at target) figures {
+	const pageKeys = 500
+	t.stop(at.first)
+	at.options.Dir = at.first.Dir
+	s := t.startMembers(at.options, 1)[0]
+	pages := fmt.Sprint(t.bench.Form.largeKeys() / pageKeys)
+	flags := slices.Concat(at.flags, []string{"--prepared", "--count", pages})
+	found := t.load(patience, []*server.Server{s}, "page", flags...).named("restarted-page")
+	found.values["restarted-bytes"] = float64(s.Memory("RssAnon"))
+	t.stop(s)
+	return found
 }
 
 // start returns when the servers answer, and have their keys.
@@ -104,12 +155,14 @@ func (s setup) start(t *turn) (at target) {
 		at.flags = slices.Concat(at.flags, files, []string{"--ca-file", ca.File})
 	}
 	var endpoints, pids []string
-	for _, m := range s.launch(t, o) {
+	members := s.launch(t, o)
+	at.first, at.options = members[0], o
+	for _, m := range members {
 		endpoints, pids = append(endpoints, m.Endpoint), append(pids, fmt.Sprint(m.PID()))
 	}
 	at.endpoints, at.pids = strings.Join(endpoints, ","), strings.Join(pids, ",")
 	if s.large {
-		at.flags = append(at.flags, "--keys", fmt.Sprint(min(largeKeys, slices.Max(t.bench.Form.Keys))))
+		at.flags = append(at.flags, "--keys", fmt.Sprint(t.bench.Form.largeKeys()))
 		t.loadAt(fillPatience, at.endpoints, at.pids, "fill",
 			slices.Concat(at.flags, []string{"--clients", fmt.Sprint(busy), "--value-size", largeValue})...)
 		// etcd maps its whole file at once. Without a first read, only Pando would wait for the disk.
@@ -122,6 +175,9 @@ func (s setup) start(t *turn) (at target) {
 const httpPortFlag = "--listen-client-http-urls"
 
 func (s setup) launch(t *turn, o server.Options) []*server.Server {
+	if !s.v3 && s.members == 3 {
+		return t.startThree()
+	}
 	if !s.ports {
 		return t.startMembers(o, cmp.Or(s.members, 1))
 	}

@@ -29,19 +29,24 @@ type Form struct {
 	Fills    int           // rounds of that
 	Watchers int           // on one key for their memory, and on other keys
 	FanOut   int           // watchers on one key that one write is for
+	Once     bool          // Go benchmarks have one iteration
 }
 
 // Full is what the page is made of, Quick is to try whether everything works.
 var (
 	Full = Form{
-		Rounds: 5, Duration: 4 * time.Second, Turns: 4, Quiet: time.Second, Idle: 30 * time.Second, Clients: []int{1, 4, 16, 64, 256, 1024},
-		Keys: []int{1_000, 10_000, 100_000, 1_000_000}, Fills: 2, Watchers: 10_000, FanOut: 8_000,
+		Rounds: 6, Duration: 1500 * time.Millisecond, Turns: 3, Quiet: 500 * time.Millisecond, Idle: 10 * time.Second,
+		Clients: []int{1, 4, 16, 64, 256, 1024}, Keys: []int{1_000, 10_000, 100_000, 1_000_000},
+		Fills: 1, Watchers: 10_000, FanOut: 8_000,
 	}
 	Quick = Form{
-		Rounds: 2, Duration: 500 * time.Millisecond, Turns: 4, Quiet: time.Second, Idle: time.Second,
-		Clients: []int{1, 16, 64}, Keys: []int{1_000, 10_000, 100_000}, Fills: 1, Watchers: 1000, FanOut: 800,
+		Rounds: 2, Duration: 500 * time.Millisecond, Turns: 2, Quiet: 500 * time.Millisecond, Idle: time.Second,
+		Clients: []int{1, 16, 64}, Keys: []int{1_000, 10_000}, Fills: 1, Watchers: 1000, FanOut: 800, Once: true,
 	}
 )
+
+// fewRounds are those of the measures whose turns take long.
+func (f Form) fewRounds() int { return (f.Rounds + 1) / 2 }
 
 // Bench takes measures. One goroutine uses it.
 type Bench struct {
@@ -52,11 +57,25 @@ type Bench struct {
 	Take      func(record.Sample)
 }
 
-// measures are all there is to take, in the order in which they are taken.
-var measures = []struct {
+// without is the same bench with fewer subjects.
+func (b Bench) without(leave func(Subject) bool) *Bench {
+	b.Subjects = slices.DeleteFunc(slices.Clone(b.Subjects), leave)
+	return &b
+}
+
+// pandoAlone has only the first subject.
+func (b Bench) pandoAlone() *Bench {
+	b.Subjects = b.Subjects[:1]
+	return &b
+}
+
+type measure struct {
 	name string
 	take func(b *Bench, ctx context.Context, name string)
-}{
+}
+
+// measures are all there is to take, in the order in which they are taken.
+var measures = append([]measure{
 	{"get", requests("get", 1, busy)},
 	{"qget", requests("qget", 1, busy)},
 	{"put", requests("put", 1, busy)},
@@ -72,13 +91,18 @@ var measures = []struct {
 	{"crowd", crowd},
 	{"idle", idle},
 	{"keys", keys},
-	{"tls", setup{tls: true, loads: v2Loads}.take},
+	{"small", small},
+	{"txn", setup{loads: txnLoads}.take},
+	{"rate", setup{paced: true, loads: plainLoads}.take},
+	{"three-rate", setup{paced: true, members: 3, loads: mixedLoads}.take},
+	{"v3-rate", setup{v3: true, paced: true, loads: plainLoads}.take},
+	{"tls", setup{tls: true, loads: plainLoads}.take},
 	{"v3", setup{v3: true, loads: v3Loads}.take},
 	{"v3-tls", setup{v3: true, tls: true, loads: v3Loads}.take},
 	{"v3-ports", setup{v3: true, tls: true, ports: true, loads: putLoads}.take},
 	{"v3-three", setup{v3: true, tls: true, members: 3, loads: clusterLoads}.take},
 	{"v3-large", setup{v3: true, tls: true, large: true, loads: largeLoads}.take},
-}
+}, features()...)
 
 // Names are the measures that there are.
 func Names() []string {

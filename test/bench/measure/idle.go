@@ -11,7 +11,7 @@ func idle(b *Bench, ctx context.Context, name string) {
 	up := b.startAll(ctx, name, 3)
 	defer up.stop()
 	pause(ctx, b.Form.Duration) // what has just started is not idle
-	for round := range b.Form.Rounds {
+	for round := range b.Form.fewRounds() {
 		before := map[string]time.Duration{}
 		for subject, members := range up.servers {
 			before[subject], _ = cpuTime(members...) // the turn finds the same error

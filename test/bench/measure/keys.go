@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"pando/test/bench/record"
 	"pando/test/harness/server"
 )
 
@@ -27,9 +28,29 @@ func keys(b *Bench, ctx context.Context, name string) {
 			if full {
 				t.settle(s)
 				t.kept = t.kept.with(t.besideReader(s))
-				t.kept = t.kept.with(t.bySize(s, n))
 			}
-			return t.kept.with(t.restart(s, n))
+			s, found = t.restart(s, n)
+			t.kept = t.kept.with(found)
+			if full && t.subject.Name == record.Pando { // after the restart, whose log it would lengthen
+				t.settle(s)
+				return t.kept.with(t.bySize(s, n))
+			}
+			return t.kept
+		})
+	}
+}
+
+// small fills a Pando that has the memory of a small board.
+func small(b *Bench, ctx context.Context, name string) {
+	const mostKeys = 100_000
+	for _, n := range b.Form.Keys {
+		if n > mostKeys {
+			return
+		}
+		b.pandoAlone().round(ctx, name, n, 0, func(t *turn) figures {
+			t.subject.args = []string{"--memory-limit", "64"}
+			_, found := t.filled(n)
+			return figures{values: found.values}
 		})
 	}
 }
@@ -51,7 +72,7 @@ func (t *turn) besideReader(s *server.Server) figures {
 	alone := t.during(d, []*server.Server{s}, "put", 1, "--prefix", "/beside")
 	stop := t.reading(s)
 	// Long enough for the slowest to send a million keys once.
-	beside := t.during(3*d, []*server.Server{s}, "put", 1, "--prefix", "/beside")
+	beside := t.during(5*d, []*server.Server{s}, "put", 1, "--prefix", "/beside")
 	reads, err := stop()
 	if err != nil {
 		t.Fatal(err)
@@ -153,13 +174,11 @@ func (c *cost) add(l load) {
 func (c cost) each() float64 { return c.cpu / c.requests }
 
 // restart is the time from the start of the process on a directory with n keys to the first answer about one of them.
-func (t *turn) restart(s *server.Server, n int) figures {
+func (t *turn) restart(s *server.Server, n int) (*server.Server, figures) {
 	const key = "/restart"
 	t.put(s, key)
 	t.settle(s)
-	if err := s.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	t.stop(s)
 	read := readAll(t, s.Dir)
 	began := time.Now()
 	again := server.Launch(t, server.Options{Binary: t.subject.path, Dir: s.Dir, Client: server.FreeAddr(t), Args: t.subject.args})
@@ -173,7 +192,7 @@ func (t *turn) restart(s *server.Server, n int) figures {
 		time.Sleep(time.Millisecond)
 	}
 	took := time.Since(began)
-	return figures{values: map[string]float64{
+	return again, figures{values: map[string]float64{
 		"restart-us": float64(took.Microseconds()), "restart-key-us": float64(took.Microseconds()) / float64(n),
 		"restarted-bytes": resident(again), "read-key-us": float64(read.Microseconds()) / float64(n),
 	}}

@@ -14,11 +14,9 @@ import (
 
 // limits is the measure of what no server can be better than: servers that do nothing but answer, in turns with Pando.
 func limits(b *Bench, ctx context.Context, name string) {
-	only := *b
-	only.Subjects = b.Subjects[:1]
-	up := only.startAll(ctx, name, 1)
+	up := b.pandoAlone().startAll(ctx, name, 1)
 	defer up.stop()
-	for round := range b.Form.Rounds {
+	for round := range b.Form.fewRounds() {
 		sample := record.Sample{Measure: name, Round: round}
 		up.round(ctx, name, 0, round, func(t *turn) figures {
 			s := up.of(t)[0]

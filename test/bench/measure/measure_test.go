@@ -32,6 +32,7 @@ func TestNewSubject(t *testing.T) {
 		{says: `etcd Version: 2.3.8\nGo Version: go1.26\nPando Version: v1\n`, name: record.Pando, version: "v1 (go1.26)", checkout: true},
 		{says: `etcd Version: 2.3.8\nGo Version: go1.26\nPando Version: v1\n`, name: "Pando v1", version: "v1 (go1.26)"},
 		{says: `etcd Version: 2.3.8\nGo Version: go1.26\n`, checkout: true}, // where Pando should be
+		{says: `Git SHA: Not provided\nGo Version: go1.26\nPando Version: v1\n`, name: "Pando v1", version: "v1 (go1.26)"},
 		{says: `tree 3.0.2\n`},
 	} {
 		s, err := NewSubject(program(t, c.says), c.checkout)
@@ -54,7 +55,7 @@ func TestSubjectThatDoesNotStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	var taken []record.Sample
-	b := Bench{Subjects: []Subject{s}, Dir: t.TempDir(), Form: Form{Rounds: 2, Watchers: 1}, Take: func(s record.Sample) { taken = append(taken, s) }}
+	b := Bench{Subjects: []Subject{s}, Dir: t.TempDir(), Form: Form{Rounds: 4, Watchers: 1}, Take: func(s record.Sample) { taken = append(taken, s) }}
 	var done []string
 	err = b.Run(t.Context(), []string{"crowd", "get"}, func(name string) error { done = append(done, name); return nil })
 	if err != nil || !slices.Equal(done, []string{"get", "crowd"}) {

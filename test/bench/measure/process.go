@@ -3,11 +3,10 @@ package measure
 import (
 	"context"
 	"fmt"
-	"os"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"pando/test/harness/server"
 )
@@ -15,19 +14,11 @@ import (
 // cpuTime is what processes have used so far, in user and in kernel mode.
 func cpuTime(servers ...*server.Server) (sum time.Duration, err error) {
 	for _, s := range servers {
-		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", s.PID()))
-		if err != nil {
-			return 0, err
+		var used unix.Timespec // by the clock of clock_getcpuclockid(3); /proc is too coarse for idle members
+		if err := unix.ClockGettime(int32(^s.PID()<<3|2), &used); err != nil {
+			return 0, fmt.Errorf("the CPU time of process %d: %w", s.PID(), err)
 		}
-		// proc(5): fields 14 and 15, in hundredths of a second; the second one, the name in brackets, may hold blanks.
-		_, rest, _ := strings.Cut(string(stat), ") ")
-		for _, field := range strings.Fields(rest)[11:13] {
-			ticks, err := strconv.Atoi(field)
-			if err != nil {
-				return 0, err
-			}
-			sum += time.Duration(ticks) * 10 * time.Millisecond
-		}
+		sum += time.Duration(used.Nano())
 	}
 	return sum, nil
 }
@@ -60,9 +51,9 @@ func mostResident(s *server.Server) (stop func() float64) {
 }
 
 // settle waits until a server has done what its load has left behind, such as a snapshot: until it uses less than a
-// twentieth of a core for as long as the form says, or for thirty times that.
+// twentieth of a core for as long as the form says, or for sixty times that.
 func (t *turn) settle(s *server.Server) {
-	const times = 30
+	const times = 60
 	var before time.Duration
 	for range times {
 		now, err := cpuTime(s)

@@ -18,7 +18,7 @@ func requests(workload string, size, clients int) func(*Bench, context.Context, 
 				l := t.during(b.Form.Duration, up.of(t), workload, clients)
 				return l.figures().with(l.percentiles())
 			})
-			if workload == "put" && clients == 1 {
+			if workload == "put" && clients == 1 && size == 1 {
 				b.disk(ctx, name, round)
 			}
 		}
@@ -29,9 +29,9 @@ func requests(workload string, size, clients int) func(*Bench, context.Context, 
 // there are many.
 func clients(workload string) func(*Bench, context.Context, string) {
 	return func(b *Bench, ctx context.Context, name string) {
-		up := b.startAll(ctx, name, 1)
+		up := b.without(Subject.isRelease).startAll(ctx, name, 1)
 		defer up.stop()
-		for round := range b.Form.Rounds {
+		for round := range b.Form.fewRounds() {
 			for _, n := range b.Form.Clients {
 				up.round(ctx, name, n, round, func(t *turn) figures {
 					return t.during(b.Form.Duration/2, up.of(t), workload, n).figures()

@@ -62,6 +62,15 @@ func (t *turn) ready(servers ...*server.Server) {
 	}
 }
 
+func (t *turn) stop(s *server.Server) {
+	if !s.Running() {
+		return
+	}
+	if err := s.Stop(); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // leaderFirst puts the leader before the others, because the first one is asked. One that is alone is first.
 func (t *turn) leaderFirst(members []*server.Server) []*server.Server {
 	if len(members) == 1 {

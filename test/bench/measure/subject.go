@@ -9,6 +9,7 @@ import (
 	"github.com/coreos/go-semver/semver"
 
 	"pando/test/bench/record"
+	"pando/test/harness/server"
 )
 
 // Subject is a program that is measured: Pando, or an etcd.
@@ -19,17 +20,23 @@ type Subject struct {
 	etcd semver.Version // zero for Pando
 }
 
-// serving returns the subjects that have an API. Of those etcds that have v3 it returns the newest.
-func serving(all []Subject, v3 bool) []Subject {
-	newest, firstWithoutV2 := semver.Version{Major: 3}, semver.Version{Major: 3, Minor: 6}
-	for _, s := range all {
-		if newest.LessThan(s.etcd) {
-			newest = s.etcd
-		}
+func (s Subject) isEtcd() bool    { return s.etcd.Major > 0 }
+func (s Subject) isRelease() bool { return !s.isEtcd() && s.Name != record.Pando }
+
+// LastRelease returns the path of the last release's binary, which it builds from git's history once.
+func LastRelease() (path string, err error) {
+	if failed := attempt(func() { path = server.Release11(&owner{}) }); failed != "" {
+		return "", fmt.Errorf("the last release: %s", failed)
 	}
+	return path, nil
+}
+
+// serving returns the subjects that have an API.
+func serving(all []Subject, v3 bool) []Subject {
+	firstWithoutV2 := semver.Version{Major: 3, Minor: 6}
 	return slices.DeleteFunc(slices.Clone(all), func(s Subject) bool {
 		if v3 {
-			return s.etcd.Major > 0 && s.etcd != newest
+			return s.etcd.Major == 2
 		}
 		return !s.etcd.LessThan(firstWithoutV2)
 	})
@@ -57,7 +64,9 @@ func NewSubject(path string, checkout bool) (Subject, error) {
 	s := Subject{path: path}
 	s.Version = fmt.Sprintf("%s (%s)", said["etcd Version"], said["Go Version"])
 	if pando, ok := said["Pando Version"]; ok {
-		pando = strings.TrimSpace(pando + " " + said["Git SHA"]) // which many builds of one version have to be told apart by
+		if commit := said["Git SHA"]; commit != "" && commit != "Not provided" {
+			pando += " " + commit // which tells builds of one version apart
+		}
 		s.Name, s.Version = record.Pando, fmt.Sprintf("%s (%s)", pando, said["Go Version"])
 		if !checkout {
 			s.Name += " " + pando

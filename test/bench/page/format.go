@@ -53,6 +53,12 @@ func (u unit) spread(s record.Spread) string {
 	return fmt.Sprintf("%s%s (%s–%s)", digits(s.Median/each), name, digits(s.Least/each), digits(s.Most/each))
 }
 
+// median is spread without the range.
+func (u unit) median(s record.Spread) string {
+	s.Rounds = min(s.Rounds, 1)
+	return u.spread(s)
+}
+
 // digits writes a number with three digits that count.
 func digits(v float64) string {
 	rounded, err := strconv.ParseFloat(strconv.FormatFloat(v, 'e', 2, 64), 64)
@@ -65,7 +71,7 @@ func digits(v float64) string {
 // grouped sets thousands apart.
 func grouped(number string) string {
 	whole, fraction, broken := strings.Cut(number, ".")
-	for i := len(whole) - 3; i > 0; i -= 3 {
+	for i := len(whole) - 3; i > 0 && whole[i-1] != '-'; i -= 3 {
 		whole = whole[:i] + "," + whole[i:]
 	}
 	if broken {

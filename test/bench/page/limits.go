@@ -55,7 +55,7 @@ func (v *view) limits() []limit {
 
 // Limits is the table of how near Pando comes to what cannot be gone below on the machine.
 func (v *view) Limits() string {
-	t := newTable("", "Pando takes", "limit", "that is")
+	t := newTable("figure", "Pando takes", "limit", "that is")
 	for _, l := range v.limits() {
 		row := []string{l.what, "–", "–", l.name}
 		if bound, ok := l.bound(v); ok {

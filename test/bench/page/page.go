@@ -1,4 +1,4 @@
-// Package page writes docs/performance.md, docs/benchmarks.md and their plots from a record and
+// Package page writes docs/performance.md, docs/dev/benchmarks.md and their plots from a record and
 // nothing else: the same record makes the same pages.
 package page
 
@@ -27,13 +27,8 @@ type view struct {
 	drawn    map[string]bool // by the name of the plot
 }
 
-// Write writes both pages in dir, and the plots in benchmarks/ below it, which has to exist. The page
-// lists the measures that can be taken.
-func Write(r *record.Record, dir string, measures []string) error {
-	if r.Latest() == nil {
-		return fmt.Errorf("there is nothing to write a page of in %s", dir)
-	}
-	v := &view{Record: r, Measures: strings.Join(measures, ", ")}
+func newView(r *record.Record) *view {
+	v := &view{Record: r}
 	for _, name := range []string{record.Pando, record.Etcd34} {
 		if slices.ContainsFunc(r.Subjects(), func(s record.Subject) bool { return s.Name == name }) {
 			v.subjects = append(v.subjects, name)
@@ -44,7 +39,21 @@ func Write(r *record.Record, dir string, measures []string) error {
 			v.subjects = append(v.subjects, s.Name)
 		}
 	}
-	var err error
+	return v
+}
+
+// Write writes both pages below dir, and the plots in benchmarks/ there, which has to exist. They
+// list the measures that can be taken.
+func Write(r *record.Record, dir string, measures []string) error {
+	if r.Latest() == nil {
+		return fmt.Errorf("there is nothing to write a page of in %s", dir)
+	}
+	v := newView(r)
+	v.Measures = strings.Join(measures, ", ")
+	err := os.MkdirAll(filepath.Join(dir, "dev"), 0o755)
+	if err != nil {
+		return err
+	}
 	if v.drawn, err = v.plots(filepath.Join(dir, "benchmarks")); err != nil {
 		return err
 	}
@@ -52,20 +61,45 @@ func Write(r *record.Record, dir string, measures []string) error {
 	if err != nil {
 		return err
 	}
-	for _, t := range pages.Templates() {
+	for _, name := range []string{"performance.md", "dev/benchmarks.md"} {
 		var b bytes.Buffer
-		if err := t.Execute(&b, v); err != nil {
+		if err := pages.ExecuteTemplate(&b, filepath.Base(name)+".tmpl", v); err != nil {
 			return err
 		}
-		if err := os.WriteFile(filepath.Join(dir, strings.TrimSuffix(t.Name(), ".tmpl")), b.Bytes(), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, name), b.Bytes(), 0o644); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// Has reports whether anything of a measure is there.
-func (v *view) Has(measure string) bool { return len(v.Ats(measure)) > 0 }
+// Summary is what a run prints at its end.
+func Summary(r *record.Record) string {
+	v := newView(r)
+	return v.Requirements() + "\n" + v.Regressions()
+}
+
+// Failed lists the turns that failed.
+func (v *view) Failed() string {
+	var b strings.Builder
+	for _, s := range v.Failures() {
+		fmt.Fprintf(&b, "- %s: %s\n", s.Turn(), s.Failed)
+	}
+	return b.String()
+}
+
+// Has reports whether a measure has any figures.
+func (v *view) Has(measure string) bool {
+	return slices.ContainsFunc(v.Samples, func(s record.Sample) bool { return s.Measure == measure && len(s.Values) > 0 })
+}
+
+// V3Beside34 reports whether the v3 API of etcd 3.4 was measured.
+func (v *view) V3Beside34() bool { return v.of(record.Etcd34, rowOf("v3", "put-cpu-us")).Rounds > 0 }
+
+// HasFeatures reports whether one of the Go benchmarks has any.
+func (v *view) HasFeatures() bool {
+	return slices.ContainsFunc(record.Benchmarks, func(b record.Benchmark) bool { return v.Has(b.Measure) })
+}
 
 // Plot is a plot's place in the page; nothing if it was not drawn.
 func (v *view) Plot(name, alternative string) string {
@@ -75,39 +109,32 @@ func (v *view) Plot(name, alternative string) string {
 	return fmt.Sprintf("![%s](benchmarks/%s.svg)\n", alternative, name)
 }
 
-// Latencies are the plots of latency percentiles.
+// Latencies are the plots of latency, for the page in dev/.
 func (v *view) Latencies() string {
 	var b strings.Builder
 	for _, l := range loads {
 		b.WriteString(v.Plot("latency-"+l.measure, "Latency percentiles: "+l.name))
 	}
-	return b.String()
+	b.WriteString(v.Plot("fill", "Latency of PUT over time while a server is filled"))
+	return strings.ReplaceAll(b.String(), "](", "](../")
 }
 
 // Machine is what the figures were taken on, in one line.
 func (v *view) Machine() string {
 	m := v.Latest().Machine
-	return fmt.Sprintf("%d cores of %s, %s of memory, %s, data on %s", m.Cores, m.CPU, byteSize.text(float64(m.Memory)), m.Kernel, m.FileSystem)
-}
-
-// BareSync is the latency of the disk alone, over all rounds.
-func (v *view) BareSync() string {
-	f := record.Figure{Measure: "put-one", Value: "p50-us"}
-	p50 := v.Spread(record.Disk, f)
-	f.Value = "p99-us"
-	return fmt.Sprintf("p50 %s, p99 %s", microseconds.spread(p50), microseconds.spread(v.Spread(record.Disk, f)))
+	return fmt.Sprintf("%d cores of %s, %s of memory, %s, and the data on %s", m.Cores, m.CPU, byteSize.text(float64(m.Memory)), m.Kernel, m.FileSystem)
 }
 
 // RunTable is the table of runs that the page is put together from.
 func (v *view) RunTable() string {
-	t := newTable("date (UTC)", "took", "runnable before it", "measures", "programs")
+	t := newTable("date (UTC)", "took", "load before it", "measures", "programs")
 	for _, r := range v.Runs {
 		var programs []string
 		for _, s := range r.Subjects {
 			programs = append(programs, s.Name+": "+s.Version)
 		}
 		t.add(r.Date.Format("2006-01-02 15:04"), (time.Duration(r.Seconds) * time.Second).String(), digits(r.Machine.Load),
-			strings.Join(r.Measures, ", "), strings.Join(programs, "<br>"))
+			strings.Join(r.Measures, ", "), strings.Join(programs, "; "))
 	}
 	return t.String()
 }
@@ -115,9 +142,23 @@ func (v *view) RunTable() string {
 // Quick reports whether the figures are those of a quick run.
 func (v *view) Quick() bool { return v.Latest().Quick }
 
-// Idle is the table of clusters that do nothing.
-func (v *view) Idle() string {
-	t := newTable("", "", "CPU per node")
-	v.addRows(t, "three nodes, idle", record.Figure{Measure: "idle"}, []column{{"", "cpu-percent", percent}})
-	return t.String()
+// Versions names the versions of Pando that the figures are of.
+func (v *view) Versions() string { return strings.Join(v.versions(), " and ") }
+
+func (v *view) versions() (all []string) {
+	for _, r := range v.Runs {
+		all = append(all, r.Version())
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// versionOf is the version of Pando that a measure was taken on.
+func (v *view) versionOf(measure string) string {
+	for _, r := range v.Runs {
+		if slices.Contains(r.Measures, measure) {
+			return r.Version()
+		}
+	}
+	return ""
 }

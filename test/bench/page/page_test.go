@@ -18,6 +18,7 @@ func TestNumbers(t *testing.T) {
 		{microseconds.text(12_345e6), "12,345 s"},
 		{byteSize.text(0), "0 B"},
 		{number.text(1234567.8), "1,234,568"},
+		{number.text(-123), "-123"},
 		{number.short(1), "1"},
 		{byteSize.short(14_000), "14 KB"},
 		{times.spread(record.Spread{Median: 2, Least: 1.5, Most: 3, Rounds: 3}), "2.00x (1.50–3.00)"},
@@ -64,8 +65,8 @@ func TestReached(t *testing.T) {
 		pando, etcd, disk    [2]float64
 		want                 string
 	}{
-		{"four times less", "get", "cpu-us", [2]float64{10, 8}, [2]float64{40, 32}, none, "goal"},
-		{"three times less", "get", "cpu-us", [2]float64{10, 8}, [2]float64{30, 24}, none, "floor"},
+		{"a sixth", "get", "cpu-us", [2]float64{10, 8}, [2]float64{60, 48}, none, "goal"},
+		{"a quarter", "get", "cpu-us", [2]float64{10, 8}, [2]float64{40, 32}, none, "floor"},
 		{"hardly less", "get", "cpu-us", [2]float64{10, 8}, [2]float64{11, 9}, none, "**no**"},
 		{"nobody beside", "get", "cpu-us", [2]float64{10, 8}, none, none, "–"},
 		{"near the disk", "put-one", "p50-us", [2]float64{150, 250}, [2]float64{400, 400}, [2]float64{100, 150}, "goal"},

@@ -186,6 +186,17 @@ func (nines) Ticks(_, most float64) []plot.Tick {
 	return all
 }
 
+// loads are the measures that have a plot of their latency.
+var loads = []struct{ measure, name string }{
+	{"get", "GET, 64 connections"},
+	{"qget", "quorum GET, 64 connections"},
+	{"put", "PUT, 64 connections"},
+	{"mixed", "9 GETs to 1 PUT, 64 connections"},
+	{"put-one", "PUT, one client"},
+	{"three-put", "three nodes, PUT, 64 connections"},
+	{"three-put-one", "three nodes, PUT, one client"},
+}
+
 // plots draws all there is to draw below dir. It returns the names of the files that there are.
 func (v *view) plots(dir string) (map[string]bool, error) {
 	there := map[string]bool{}

@@ -3,6 +3,7 @@ package page
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"pando/test/bench/record"
@@ -10,53 +11,78 @@ import (
 
 // bound is what a figure is held to; one of its fields is set, or none: then it is not.
 type bound struct {
-	less      float64 // so many times less than etcd 3.4, in the same round
+	share     float64 // of etcd's figure, in the same round
 	most      float64
 	aboveDisk float64 // so much more than a bare fdatasync, in the same round
 }
 
-// requirement is one row of the first table.
+// requirement is a row with its bounds.
 type requirement struct {
-	what        string
-	measure     string
-	value       string
-	show        unit
+	row
+	etcd        string // that a share is of
 	floor, goal bound
 }
 
-// requirements are what Pando is built for. Where a measure goes through numbers of keys, the largest counts.
-var requirements = []requirement{
-	{"GET, 64 connections: CPU per request", "get", "cpu-us", microseconds, bound{less: 3}, bound{less: 3.3}},
-	{"quorum GET, 64 connections: CPU per request", "qget", "cpu-us", microseconds, bound{less: 3.8}, bound{less: 5}},
-	{"PUT of 100 B, 64 connections: CPU per request", "put", "cpu-us", microseconds, bound{less: 2.6}, bound{less: 3.2}},
-	{"PUT, one client: p50", "put-one", "p50-us", microseconds, bound{less: 1.2}, bound{aboveDisk: 80}},
-	{"three nodes, PUT to the leader, 64 connections: CPU of all members", "three-put", "cpu-us", microseconds, bound{less: 2.9}, bound{less: 3.5}},
-	{"three nodes, PUT, one client: p50", "three-put-one", "p50-us", microseconds, bound{less: 1.2}, bound{less: 2}},
-	{"memory per key, {n} keys of 100 B under load", "keys", "key-bytes", byteSize, bound{most: 900}, bound{most: 400}},
-	{"PUT while filling {n} keys: p99", "keys", "p99-us", microseconds, bound{most: 60_000}, bound{most: 15_000}},
-	{"longest write while the whole tree of {n} keys is read", "keys", "beside-reader-max-us", microseconds, bound{most: 100_000}, bound{most: 10_000}},
-	{"restart with {n} keys, per key", "keys", "restart-key-us", microseconds, bound{most: 3}, bound{most: 1}},
-	{"memory per waiting watcher, {n} on one key", "watch-memory", "watcher-bytes", byteSize, bound{most: 14_000}, bound{most: 5_000}},
-	{"one write to {n} watchers of a key: last one answered", "watch-write", "last-us", microseconds, bound{less: 1.5}, bound{less: 3}},
-	{"GET of one key among {n}: CPU against one among {few}", "keys", "one-key-get-ratio", times, bound{most: 1.3}, bound{}},
-	{"PUT of one key among {n}: CPU against one among {few}", "keys", "one-key-put-ratio", times, bound{most: 1.3}, bound{}},
-	{"GETs all over {n} keys: CPU against all over {few}", "keys", "all-keys-get-ratio", times, bound{most: 1.3}, bound{}},
-	{"PUTs all over {n} keys: CPU against all over {few}", "keys", "all-keys-put-ratio", times, bound{most: 1.3}, bound{}},
-	{"GET with {n} watchers on other keys: CPU against none", "crowd", "crowd-get-ratio", times, bound{most: 1.3}, bound{}},
-	{"PUT with {n} watchers on other keys: CPU against none", "crowd", "crowd-put-ratio", times, bound{most: 1.3}, bound{}},
-	{"three nodes, idle: CPU per node", "idle", "cpu-percent", percent, bound{most: 0.5}, bound{most: 0.2}},
+func shareOf(etcd, measure, value string, floor, goal float64) requirement {
+	return requirement{rowOf(measure, value), etcd, bound{share: floor}, bound{share: goal}}
 }
 
-// Requirements is the table of what has to hold. The figures themselves are in other tables.
+func atMost(r row, floor, goal float64) requirement {
+	return requirement{r, "", bound{most: floor}, bound{most: goal}}
+}
+
+// requirements are what Pando is built for.
+var requirements = []requirement{
+	shareOf(record.Etcd34, "three-put", "cpu-us", 0.32, 0.22),
+	shareOf(record.Etcd34, "mixed", "cpu-us", 0.33, 0.22),
+	shareOf(record.Etcd34, "get", "cpu-us", 0.29, 0.20),
+	shareOf(record.Etcd34, "put", "cpu-us", 0.34, 0.22),
+	shareOf(record.Etcd34, "keys", "restart-us", 0.20, 0.10),
+	shareOf(record.Etcd37, "v3", "put-cpu-us", 0.70, 0.50),
+	shareOf(record.Etcd37, "v3-ports", "put-cpu-us", 0.80, 0.50),
+	shareOf(record.Etcd34, "v3", "put-cpu-us", 0.85, 0.50),
+	shareOf(record.Etcd37, "v3-tls", "put-cpu-us", 0.42, 0.25),
+	shareOf(record.Etcd37, "v3-tls", "watch-one-cpu-us", 0.50, 0.33),
+	shareOf(record.Etcd37, "v3-large", "restarted-page-cpu-us", 0.25, 0.15),
+	shareOf(record.Etcd37, "v3-large", "page-cpu-us", 0.25, 0),
+	shareOf(record.Etcd37, "v3-large", "count-cpu-us", 0.05, 0),
+	shareOf(record.Etcd37, "v3-tls", "get-cpu-us", 0.30, 0.15),
+	shareOf(record.Etcd37, "v3-tls", "txn-cpu-us", 0.50, 0.33),
+	shareOf(record.Etcd37, "v3-tls", "renew-cpu-us", 0.60, 0.33),
+	shareOf(record.Etcd37, "v3-tls", "lease-cpu-us", 0.35, 0.20),
+	shareOf(record.Etcd37, "v3-three", "put-cpu-us", 0.65, 0.40),
+	shareOf(record.Etcd37, "v3-three", "renew-cpu-us", 0.50, 0.33),
+	shareOf(record.Etcd34, "qget", "cpu-us", 1/3.8, 0.20),
+	shareOf(record.Etcd34, "tls", "get-cpu-us", 0.52, 0.35),
+	shareOf(record.Etcd34, "tls", "put-cpu-us", 0.55, 0.35),
+	shareOf(record.Etcd34, "watch-write", "last-us", 1/1.5, 1/3.0),
+	shareOf(record.Etcd34, "three-put-one", "p50-us", 1/1.2, 0.50),
+	{rowOf("put-one", "p50-us"), record.Etcd34, bound{share: 1 / 1.2}, bound{aboveDisk: 80}},
+	atMost(rowOf("keys", "key-bytes"), 900, 400),
+	atMost(rowOf("keys", "p99-us"), 60_000, 15_000),
+	atMost(rowOf("keys", "beside-reader-max-us"), 100_000, 10_000),
+	atMost(row{"restart with {n} v2 keys, per key", "keys", "restart-key-us"}, 3, 1),
+	atMost(rowOf("watch-memory", "watcher-bytes"), 14_000, 5_000),
+	atMost(rowOf("idle", "cpu-percent"), 0.5, 0.2),
+	atMost(row{"GET of one key among {n}: CPU against one among {few}", "keys", "one-key-get-ratio"}, 1.3, 0),
+	atMost(row{"PUT of one key among {n}: CPU against one among {few}", "keys", "one-key-put-ratio"}, 1.3, 0),
+	atMost(row{"GETs all over {n} keys: CPU against all over {few}", "keys", "all-keys-get-ratio"}, 1.3, 0),
+	atMost(row{"PUTs all over {n} keys: CPU against all over {few}", "keys", "all-keys-put-ratio"}, 1.3, 0),
+	atMost(row{"GET with {n} watchers on other keys: CPU against none", "crowd", "crowd-get-ratio"}, 1.3, 0),
+	atMost(row{"PUT with {n} watchers on other keys: CPU against none", "crowd", "crowd-put-ratio"}, 1.3, 0),
+}
+
+// Requirements is the table of what has to hold. It has the ratios; performance.md has the figures.
 func (v *view) Requirements() string {
-	t := newTable("", "etcd 3.4 : Pando", "floor", "goal", "reached")
+	t := newTable("figure", "beside", "share", "floor", "goal", "reached")
 	for _, q := range requirements {
-		f := v.figure(q.measure, q.value)
-		ratio := v.ratio(f)
-		if strings.HasSuffix(q.value, "-ratio") {
-			ratio = "" // it is one itself
+		f, share := v.figure(q.measure, q.value), ""
+		if q.etcd != "" {
+			share = number.spread(v.Ratio(record.Pando, q.etcd, f))
+		} else if strings.HasSuffix(q.value, "-ratio") {
+			share = times.spread(v.Spread(record.Pando, f))
 		}
-		t.add(v.numbers(q.what, q.measure), ratio, q.text(q.floor), q.text(q.goal), v.reached(q, f))
+		t.add(v.title(q.row), q.etcd, share, q.text(q.floor), q.text(q.goal), v.reached(q, f))
 	}
 	return t.String()
 }
@@ -74,20 +100,20 @@ func (v *view) numbers(text, measure string) string {
 // text is how a bound stands in the table.
 func (q requirement) text(b bound) string {
 	switch {
-	case b.less > 0:
-		return fmt.Sprintf("%vx less", b.less)
+	case b.share > 0:
+		return fmt.Sprintf("%.2f", b.share)
 	case b.most > 0:
-		return q.show.short(b.most)
+		return q.unit().short(b.most)
 	case b.aboveDisk > 0:
-		return "fdatasync + " + q.show.short(b.aboveDisk)
+		return "fdatasync + " + q.unit().short(b.aboveDisk)
 	}
 	return ""
 }
 
 // reached is which of the bounds Pando's median is within.
 func (v *view) reached(q requirement, f record.Figure) string {
-	floor, known := v.within(q.floor, f)
-	goal, hasGoal := v.within(q.goal, f)
+	floor, known := v.within(q.floor, q.etcd, f)
+	goal, hasGoal := v.within(q.goal, q.etcd, f)
 	switch {
 	case !known:
 		return "–"
@@ -102,11 +128,11 @@ func (v *view) reached(q requirement, f record.Figure) string {
 }
 
 // within reports whether Pando's median is within a bound; known is false if there is no bound or no figure.
-func (v *view) within(b bound, f record.Figure) (is, known bool) {
+func (v *view) within(b bound, etcd string, f record.Figure) (is, known bool) {
 	switch {
-	case b.less > 0:
-		r := v.Ratio(record.Etcd34, record.Pando, f)
-		return r.Median >= b.less, r.Rounds > 0
+	case b.share > 0:
+		r := v.Ratio(record.Pando, etcd, f)
+		return r.Median <= b.share, r.Rounds > 0
 	case b.most > 0:
 		s := v.Spread(record.Pando, f)
 		return s.Median <= b.most, s.Rounds > 0
@@ -129,12 +155,7 @@ func (v *view) aboveDisk(f record.Figure) record.Spread {
 		}
 		above[round] -= bare
 	}
-	return record.SpreadOf(values(above))
-}
-
-// ratio is how many times more etcd 3.4 needs.
-func (v *view) ratio(f record.Figure) string {
-	return times.spread(v.Ratio(record.Etcd34, record.Pando, f))
+	return record.SpreadOf(slices.Collect(maps.Values(above)))
 }
 
 // figure is at the largest number that a measure went through.

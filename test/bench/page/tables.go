@@ -1,132 +1,101 @@
 package page
 
 import (
-	"maps"
-	"slices"
+	"fmt"
+	"math"
+	"strings"
 
 	"pando/test/bench/record"
 )
 
-func values(m map[int]float64) []float64 { return slices.Collect(maps.Values(m)) }
-
-// loads are the measures of requests, with their names for readers.
-var loads = []struct{ measure, name string }{
-	{"get", "GET, 64 connections"},
-	{"qget", "quorum GET, 64 connections"},
-	{"put", "PUT, 64 connections"},
-	{"mixed", "9 GETs to 1 PUT, 64 connections"},
-	{"put-one", "PUT, one client"},
-	{"three-put", "three nodes, PUT, 64 connections"},
-	{"three-put-one", "three nodes, PUT, one client"},
-}
-
-// loadClients is the number of clients in those loads that have many.
-const loadClients = 64
-
-// column is a figure in a table, with its heading.
-type column struct {
-	head, value string
-	show        unit
-}
-
-var loadColumns = []column{
-	{"requests/s", "rate", number}, {"CPU per request", "cpu-us", microseconds}, {"p50", "p50-us", microseconds},
-	{"p99", "p99-us", microseconds}, {"p99.9", "p999-us", microseconds}, {"longest", "max-us", microseconds},
-}
-
-func heads(columns []column) []string {
-	var all []string
-	for _, c := range columns {
-		all = append(all, c.head)
-	}
-	return all
-}
-
-// Loads is the table of what each subject showed under each load.
-func (v *view) Loads() string {
-	t := newTable(append([]string{"", ""}, heads(loadColumns)...)...)
-	for _, l := range loads {
-		v.addRows(t, l.name, record.Figure{Measure: l.measure}, loadColumns)
-		if bare := v.Spread(record.Disk, record.Figure{Measure: l.measure, Value: "p50-us"}); bare.Rounds > 0 {
-			p99 := v.Spread(record.Disk, record.Figure{Measure: l.measure, Value: "p99-us"})
-			t.add("", "bare fdatasync", "", "", microseconds.spread(bare), microseconds.spread(p99), "", "")
+// beside is a table of the rows that were measured. cells gets a row's best etcd.
+func (v *view) beside(rows []row, heads []string, cells func(r row, etcd string) []string) string {
+	t := newTable(append(heads, "etcd's version", "Pando's version")...)
+	for _, r := range rows {
+		if v.of(record.Pando, r).Rounds == 0 {
+			continue
 		}
+		etcd, version := v.bestEtcd(r), ""
+		if len(v.versions()) > 1 {
+			version = v.versionOf(r.measure)
+		}
+		t.add(append(cells(r, etcd), strings.TrimPrefix(etcd, "etcd "), version)...)
 	}
 	return t.String()
 }
 
-// addRows adds one row for each subject that has figures.
-func (v *view) addRows(t *table, name string, f record.Figure, columns []column) {
-	for _, s := range v.subjects {
-		row, any := []string{name, s}, false
-		for _, c := range columns {
-			f.Value = c.value
-			found := v.Spread(s, f)
-			any = any || found.Rounds > 0
-			row = append(row, c.show.spread(found))
+// Requests is the table of a section of loads that go as fast as they can.
+func (v *view) Requests(section string) string {
+	heads := []string{"load", "CPU per request", "etcd's", "requests/s", "etcd's"}
+	return v.beside(sections[section], heads, func(r row, etcd string) []string {
+		return []string{
+			r.name, microseconds.spread(v.of(record.Pando, r)), microseconds.spread(v.of(etcd, r)),
+			number.median(v.of(record.Pando, r.with("rate"))), number.median(v.of(etcd, r.with("rate"))),
 		}
-		if any {
-			t.add(row...)
-			name = ""
-		}
-	}
+	})
 }
 
-// Through is the table of a measure by the numbers that it went through.
-func (v *view) Through(measure, what string) string {
-	columns := []column{{"requests/s", "rate", number}, {"CPU per request", "cpu-us", microseconds}, {"p50", "p50-us", microseconds}, {"p99", "p99-us", microseconds}}
-	if measure == "keys" {
-		columns = []column{
-			{"memory under load", "resident-bytes", byteSize}, {"per key", "key-bytes", byteSize}, {"memory after a restart", "restarted-bytes", byteSize},
-			{"restart", "restart-us", microseconds}, {"PUT/s of the fill", "rate", number}, {"p99 of the fill", "p99-us", microseconds}, {"longest of the fill", "max-us", microseconds},
-		}
+// Latency is the table of loads at a fixed rate, and of single clients.
+func (v *view) Latency() string {
+	heads := []string{"load", "p50", "etcd's", "p99", "etcd's"}
+	return v.beside(sections["latency"], heads, func(r row, etcd string) []string {
+		p50, p99 := v.latencies(record.Pando, r)
+		etcdP50, etcdP99 := v.latencies(etcd, r)
+		return []string{r.name, p50, etcdP50, p99, etcdP99}
+	})
+}
+
+// latencies has no figures for a server that falls behind: they would grow with the load's length.
+func (v *view) latencies(subject string, r row) (p50, p99 string) {
+	rate := v.of(subject, r.with("rate"))
+	if strings.HasSuffix(r.measure, "rate") && rate.Rounds > 0 && rate.Median < 0.95*record.FixedRate {
+		return "only " + number.median(rate) + "/s", "–"
 	}
-	t := newTable(append([]string{what, ""}, heads(columns)...)...)
-	for _, at := range v.Ats(measure) {
-		if what == "clients" && at == loadClients || measure == "clients-put" && at == 1 {
-			continue // Loads has it
+	return microseconds.spread(v.of(subject, r)), microseconds.median(v.of(subject, r.with("p99-us")))
+}
+
+// Figures is the table of a section whose rows have one figure each.
+func (v *view) Figures(section string) string {
+	return v.figures("figure", sections[section], unit.spread)
+}
+
+func (v *view) figures(head string, rows []row, show func(unit, record.Spread) string) string {
+	return v.beside(rows, []string{head, "Pando", "etcd"}, func(r row, etcd string) []string {
+		return []string{v.title(r), show(r.unit(), v.of(record.Pando, r)), show(r.unit(), v.of(etcd, r))}
+	})
+}
+
+// LittleMemory is the table of a server with a low limit.
+func (v *view) LittleMemory() string {
+	t := newTable("keys", "peak memory", "PUTs a second")
+	for _, at := range v.Ats("small") {
+		of := func(value string) record.Spread {
+			return v.Spread(record.Pando, record.Figure{Measure: "small", Value: value, At: at})
 		}
-		v.addRows(t, number.short(float64(at)), record.Figure{Measure: measure, At: at}, columns)
+		t.add(number.short(float64(at)), byteSize.median(of("resident-bytes")), number.median(of("rate")))
 	}
 	return t.String()
 }
 
-// Size is the table of what a request costs with many keys and with few.
-func (v *view) Size() string {
-	f, few := v.figure("keys", ""), v.numbers("with {few}", "keys")
-	t := newTable("", "", "GET: CPU", few, "ratio", "PUT: CPU", few, "ratio")
-	for _, requests := range []struct{ what, name string }{{"for one key", "one-key"}, {"all over the keys", "all-keys"}} {
-		v.addRows(t, v.numbers("{n} keys, requests ", "keys")+requests.what, f, comparison(requests.name))
+// Value is a figure of one of record.Benchmarks, in the unit that it was reported in.
+func (v *view) Value(measure, value string) string {
+	return number.median(v.of(record.Pando, row{measure: measure, value: value}))
+}
+
+// Percent is such a figure in whole percent.
+func (v *view) Percent(measure, value string) string {
+	s := v.of(record.Pando, row{measure: measure, value: value})
+	if s.Rounds == 0 {
+		return "–"
+	}
+	return fmt.Sprintf("%d %%", int(math.Round(s.Median)))
+}
+
+// Benchmarks is the table of where the measures of features are.
+func (v *view) Benchmarks() string {
+	t := newTable("measure", "benchmark", "package", "iterations")
+	for _, b := range record.Benchmarks {
+		t.add("`"+b.Measure+"`", "`"+b.Name+"`", "`"+b.Package+"`", number.short(float64(b.Times)))
 	}
 	return t.String()
-}
-
-// Beside is the table of what a reader of the whole tree costs a writer.
-func (v *view) Beside() string {
-	t := newTable("", "", "longest write", "beside a reader of the whole tree", "times it was read")
-	v.addRows(t, v.numbers("{n} keys", "keys"), v.figure("keys", ""),
-		[]column{{"", "alone-max-us", microseconds}, {"", "beside-reader-max-us", microseconds}, {"", "whole-reads", number}})
-	return t.String()
-}
-
-// Watchers is the table of the watchers' figures.
-func (v *view) Watchers() string {
-	t := newTable("", "", "memory per watcher")
-	v.addRows(t, v.numbers("{n} on one key", "watch-memory"), v.figure("watch-memory", ""), []column{{"", "watcher-bytes", byteSize}})
-	fan := newTable("", "", "first one answered", "the median", "last one answered")
-	v.addRows(fan, v.numbers("one write to {n}", "watch-write"), v.figure("watch-write", ""),
-		[]column{{"", "first-us", microseconds}, {"", "median-us", microseconds}, {"", "last-us", microseconds}})
-	crowd := newTable("", "", "GET: CPU", "without them", "ratio", "PUT: CPU", "without them", "ratio")
-	v.addRows(crowd, v.numbers("{n} on other keys", "crowd"), v.figure("crowd", ""), comparison("crowd"))
-	return t.String() + "\n" + fan.String() + "\n" + crowd.String()
-}
-
-// comparison are the figures of two loads with and without something.
-func comparison(what string) []column {
-	var all []column
-	for _, w := range []string{"get", "put"} {
-		name := what + "-" + w
-		all = append(all, column{"", name + "-cpu-us", microseconds}, column{"", name + "-base-cpu-us", microseconds}, column{"", name + "-ratio", times})
-	}
-	return all
 }

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -17,8 +18,12 @@ import (
 const (
 	Pando  = "Pando"
 	Etcd34 = "etcd 3.4"
+	Etcd37 = "etcd 3.7"
 	Disk   = "disk" // no server, but the bare loop of pwrite and fdatasync beside them
 )
+
+// FixedRate is the requests a second in the measures whose names end in "rate".
+const FixedRate = 10_000
 
 // Sample is what one turn of one subject has shown.
 type Sample struct {
@@ -35,6 +40,14 @@ type Sample struct {
 	Failed string `json:"failed,omitempty"`
 }
 
+// Turn names the measure and the subject.
+func (s Sample) Turn() string {
+	if s.At == 0 {
+		return s.Measure + ", " + s.Subject
+	}
+	return fmt.Sprintf("%s with %d, %s", s.Measure, s.At, s.Subject)
+}
+
 // Run is one start of the command.
 type Run struct {
 	Date     time.Time `json:"date"`
@@ -43,6 +56,12 @@ type Run struct {
 	Quick    bool      `json:"quick,omitempty"`
 	Machine  Machine   `json:"machine"`
 	Subjects []Subject `json:"subjects"`
+}
+
+// Version is that of the run's first subject, which is Pando, without the commit.
+func (r Run) Version() string {
+	version, _, _ := strings.Cut(r.Subjects[0].Version, " ")
+	return version
 }
 
 // Subject is a program that was measured, by its own words.

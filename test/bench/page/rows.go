@@ -1,0 +1,123 @@
+package page
+
+import (
+	"slices"
+	"strings"
+
+	"pando/test/bench/record"
+)
+
+// row is a figure that is compared with etcd and with the last release. Less is better. Where a
+// measure goes through numbers of keys or watchers, the largest counts.
+type row struct{ name, measure, value string }
+
+// unit is told by the end of the value's name.
+func (r row) unit() unit {
+	units := map[string]unit{"us": microseconds, "bytes": byteSize, "percent": percent, "ratio": times}
+	return units[r.value[strings.LastIndexByte(r.value, '-')+1:]]
+}
+
+// with is the row of another figure of the same load, such as its rate.
+func (r row) with(value string) row {
+	r.value = strings.TrimSuffix(strings.TrimSuffix(r.value, "cpu-us"), "p50-us") + value
+	return r
+}
+
+// sections are the tables of performance.md.
+var sections = map[string][]row{
+	"v2": {
+		{"v2 GET", "get", "cpu-us"},
+		{"v2 quorum GET", "qget", "cpu-us"},
+		{"v2 PUT", "put", "cpu-us"},
+		{"v2, nine GETs to one PUT", "mixed", "cpu-us"},
+		{"v2 PUT, three members", "three-put", "cpu-us"},
+		{"v2 compare-and-swap", "txn", "cas-cpu-us"},
+		{"v2 transaction of ten PUTs", "txn", "txn-cpu-us"},
+		{"v2 GET, TLS", "tls", "get-cpu-us"},
+		{"v2 PUT, TLS", "tls", "put-cpu-us"},
+	},
+	"v3": slices.Concat(v3Rows("v3", ""), v3Rows("v3-tls", ", TLS"), []row{
+		{"v3 put, TLS, `--listen-client-http-urls`", "v3-ports", "put-cpu-us"},
+		{"v3 put, TLS, three members", "v3-three", "put-cpu-us"},
+		{"v3 lease renewal, TLS, three members", "v3-three", "renew-cpu-us"},
+		{"v3 count, TLS", "v3-large", "count-cpu-us"},
+		{"v3 page of 500, TLS", "v3-large", "page-cpu-us"},
+		{"v3 page of 500, TLS, after a restart", "v3-large", "restarted-page-cpu-us"},
+	}),
+	"latency": {
+		{"v2 GET at 10,000/s", "rate", "get-p50-us"},
+		{"v2 PUT at 10,000/s", "rate", "put-p50-us"},
+		{"v2, nine GETs to one PUT at 10,000/s, three members", "three-rate", "mixed-p50-us"},
+		{"v3 get at 10,000/s", "v3-rate", "get-p50-us"},
+		{"v3 put at 10,000/s", "v3-rate", "put-p50-us"},
+		{"v2 PUT, one client", "put-one", "p50-us"},
+		{"v2 PUT, one client, three members", "three-put-one", "p50-us"},
+	},
+	"keys": {
+		{"memory per v2 key, with {n} keys", "keys", "key-bytes"},
+		{"p99 of the PUTs that write {n} keys", "keys", "p99-us"},
+		{"longest PUT while a client lists {n} keys", "keys", "beside-reader-max-us"},
+		{"restart with {n} v2 keys", "keys", "restart-us"},
+		{"memory after a restart with {n} v2 keys", "keys", "restarted-bytes"},
+		{"memory with the v3 keys of 2 KB, after a restart and the pages", "v3-large", "restarted-bytes"},
+	},
+	"waiting": {
+		{"memory per watcher, with {n} on one key", "watch-memory", "watcher-bytes"},
+		{"one write reaches the first of {n} watchers", "watch-write", "first-us"},
+		{"one write reaches the last of {n} watchers", "watch-write", "last-us"},
+		{"CPU of each of three idle members", "idle", "cpu-percent"},
+	},
+}
+
+func v3Rows(measure, suffix string) []row {
+	return []row{
+		{"v3 get" + suffix, measure, "get-cpu-us"},
+		{"v3 put" + suffix, measure, "put-cpu-us"},
+		{"v3 transaction" + suffix, measure, "txn-cpu-us"},
+		{"v3 watch event" + suffix, measure, "watch-one-cpu-us"},
+		{"v3 lease renewal" + suffix, measure, "renew-cpu-us"},
+		{"v3 grant, put and revoke" + suffix, measure, "lease-cpu-us"},
+	}
+}
+
+func allRows() []row {
+	return slices.Concat(sections["v2"], sections["v3"], sections["latency"], sections["keys"], sections["waiting"])
+}
+
+// rowOf returns the row of a figure. It has to exist.
+func rowOf(measure, value string) row {
+	all := allRows()
+	return all[slices.IndexFunc(all, func(r row) bool { return r.measure == measure && r.value == value })]
+}
+
+// headlines are the rows of the README.
+var headlines = []row{
+	rowOf("get", "cpu-us"), rowOf("three-put", "cpu-us"), rowOf("keys", "key-bytes"), rowOf("v3", "put-cpu-us"),
+}
+
+// title names a row in a table whose heading does not say what the figure is.
+func (v *view) title(r row) string {
+	name := v.numbers(r.name, r.measure)
+	switch {
+	case strings.HasSuffix(r.value, "cpu-us"):
+		return name + ": CPU"
+	case strings.HasSuffix(r.value, "p50-us"):
+		return name + ": p50"
+	}
+	return name
+}
+
+func (v *view) of(subject string, r row) record.Spread {
+	return v.Spread(subject, v.figure(r.measure, r.value))
+}
+
+// bestEtcd is the etcd with the lowest median in a row; "" if none was measured.
+func (v *view) bestEtcd(r row) (best string) {
+	for _, s := range v.subjects {
+		found := v.of(s, r)
+		if strings.HasPrefix(s, "etcd ") && found.Rounds > 0 && (best == "" || found.Median < v.of(best, r).Median) {
+			best = s
+		}
+	}
+	return best
+}
