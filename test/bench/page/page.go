@@ -76,7 +76,8 @@ func Write(r *record.Record, dir string, measures []string) error {
 // Summary is what a run prints at its end.
 func Summary(r *record.Record) string {
 	v := newView(r)
-	return v.Requirements() + "\n" + v.Regressions()
+	measured := slices.DeleteFunc(slices.Clone(requirements), func(q requirement) bool { return !v.Has(q.measure) })
+	return v.targets(measured) + "\n" + v.Regressions()
 }
 
 // Failed lists the turns that failed.

@@ -73,9 +73,11 @@ var requirements = []requirement{
 }
 
 // Requirements is the table of what has to hold. It has the ratios; performance.md has the figures.
-func (v *view) Requirements() string {
+func (v *view) Requirements() string { return v.targets(requirements) }
+
+func (v *view) targets(rows []requirement) string {
 	t := newTable("figure", "beside", "share", "floor", "goal", "reached")
-	for _, q := range requirements {
+	for _, q := range rows {
 		f, share := v.figure(q.measure, q.value), ""
 		if q.etcd != "" {
 			share = number.spread(v.Ratio(record.Pando, q.etcd, f))
