@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
+	"pando/internal/host"
 	"pando/process"
 	"pando/raft"
 	"pando/server"
@@ -30,6 +31,7 @@ func serve(p *program, args []string) int {
 	limits := process.ReadLimits()
 	process.LimitMemory(cfg.Limits.Memory, limits)
 	process.SeparateCollector(limits)
+	host.RelaxTimers()
 	log, setLevel := process.NewLogger(cfg)
 	defer func() { _ = log.Sync() }()
 	for _, n := range cfg.Notes {
