@@ -47,7 +47,8 @@ type conn struct {
 	tlsState   *tls.ConnectionState
 	remoteAddr string
 	state      atomic.Int32
-	note       any // the handler's; see response.Note
+	note       any   // the handler's; see response.Note
+	reading    uint8 // has a bit for each of the last eight requests that was a GET
 
 	pooled *[readBufferSize]byte // from bufferPool; nil while parked
 	buf    []byte                // pooled, or a larger one for a long body
@@ -175,6 +176,9 @@ func (x *exchange) free() {
 func (c *conn) callHandler(x *exchange) (next nextStep) {
 	w := &x.response
 	w.exchange, w.conn, w.isHead, w.closeAfter = x, c, x.request.Method == http.MethodHead, x.wantsClose
+	if c.reading <<= 1; x.request.Method == http.MethodGet {
+		c.reading |= 1
+	}
 	defer func() {
 		if p := recover(); p != nil {
 			c.logPanic(p)

@@ -9,6 +9,10 @@ func (w *response) Note() *any { return &w.conn.note }
 // Otherwise the poller has called it: it answers at once, or calls Hold or Decline.
 func (w *response) MayWait() bool { return !w.inPoller }
 
+// OnlyWrites reports whether the connection has had no GET lately. Otherwise Hold saves nothing: the
+// next GET has to start a goroutine again, and to grow its stack.
+func (w *response) OnlyWrites() bool { return w.conn.reading == 0 }
+
 // Decline is for a handler that may not wait and finds that it has to. The handler returns,
 // and a goroutine calls it again with the same request and a new response.
 func (w *response) Decline() { w.declined = true }

@@ -18,6 +18,8 @@ type holdingWriter interface {
 	// MayWait reports whether the handler may wait for something. If not, it answers at once, or
 	// calls Hold or Decline.
 	MayWait() bool
+	// OnlyWrites reports whether the connection is unlikely to need a goroutine for its next request.
+	OnlyWrites() bool
 	// Decline has the handler called again with the same request, and then it may wait.
 	Decline()
 	// Waker returns a function that has a held response written. Any goroutine may call it.

@@ -22,6 +22,7 @@ type holder struct {
 	held     func(http.ResponseWriter) bool
 }
 
+func (w *holder) OnlyWrites() bool                          { return true }
 func (w *holder) MayWait() bool                             { return !w.inPoller }
 func (w *holder) Decline()                                  { w.declined = true }
 func (w *holder) WillWait()                                 { w.waits = true }

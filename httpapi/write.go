@@ -16,7 +16,8 @@ const maxHeld = 4 << 10
 
 // write sends a command through the log and answers with its event.
 func (h *handler) write(w http.ResponseWriter, r *http.Request, c *store.Command, p *progress) error {
-	if held, ok := w.(holdingWriter); ok && (!held.MayWait() || h.server.Crowded() && r.ContentLength <= maxHeld) {
+	held, ok := w.(holdingWriter)
+	if ok && (!held.MayWait() || h.server.Crowded() && held.OnlyWrites() && r.ContentLength <= maxHeld) {
 		return h.writeLater(held, r, c, p)
 	}
 	t := &timingContext{Context: detachedContext(r)} // Do fills in where the time went
