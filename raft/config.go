@@ -130,10 +130,13 @@ const (
 	entryCost = 160
 )
 
-// minSnapshotBytes is the least amount of log between snapshots. Above it a snapshot is taken when
-// the log has grown by the size of the last snapshot, so that the cost per write stays the same as
-// the tree grows.
+// minSnapshotBytes is the least amount of log between snapshots.
 const minSnapshotBytes = 32 << 20
+
+// logPerSnapshot is how many bytes of log earn the next snapshot, given the size of the last one. So
+// the cost per write stays the same as the tree grows. It is a third, because a start takes much
+// longer to replay a byte of the log than to read a byte of a snapshot.
+func logPerSnapshot(size int64) int64 { return max(minSnapshotBytes, size/3) }
 
 // ErrDataDir is the class of errors before the start that name what is wrong with a data directory
 // and what the operator can do. Nothing in it was changed.

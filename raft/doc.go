@@ -104,7 +104,7 @@
 //
 // # Why it is so
 //
-//   - A snapshot is due when the log has grown by the size of the last snapshot, but by 32 MiB at
+//   - A snapshot is due when the log has grown by a third of the last snapshot, but by 32 MiB at
 //     least. So snapshots cost each write the same however large the state is.
 //   - A member that lags behind gets the newest snapshot file from the leader's disk, or a new one if
 //     the log in memory does not continue it. The leader keeps the log from there on until the member

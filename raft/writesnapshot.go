@@ -83,7 +83,7 @@ func newSnapshotter(n *Node, st *opened) *snapshotter {
 		tidyNow: make(chan struct{}, 1),
 		changed: make(chan struct{}), databases: map[uint64]int{},
 	}
-	s.want.Store(max(minSnapshotBytes, st.Snapshot.Size))
+	s.want.Store(logPerSnapshot(st.Snapshot.Size))
 	if at := st.Snapshot.Meta.Index; at > 0 {
 		s.keep = []uint64{at}
 		newest := st.Snapshot
@@ -182,7 +182,7 @@ func (s *snapshotter) take(j snapshotJob) error {
 		}
 		return err
 	}
-	s.want.Store(max(minSnapshotBytes, f.Size))
+	s.want.Store(logPerSnapshot(f.Size))
 	took := s.n.cfg.env.now().Sub(begin)
 	s.n.log.Info("snapshot written", zap.Uint64("index", j.meta.Index), zap.Int64("bytes", f.Size), zap.Duration("took", took))
 	s.n.cfg.Observer.SnapshotWritten(f.Size, took)
@@ -307,7 +307,7 @@ func (s *snapshotter) keepAlso(f snapshot.File) {
 
 // adopt takes over a snapshot that came from the leader. Only the loop calls it.
 func (s *snapshotter) adopt(f snapshot.File) {
-	s.want.Store(max(minSnapshotBytes, f.Size))
+	s.want.Store(logPerSnapshot(f.Size))
 	s.keepAlso(f)
 	s.tidySoon()
 }
