@@ -64,7 +64,7 @@ func TestTheFirstMemberLosesItsDisk(t *testing.T) {
 	a.Restart(t)
 	a.Exits(t, 1, "its data is gone", "--join TOKEN")
 
-	a.Options.Bootstrap = []string{"--join", token}
+	a.Options.Bootstrap = []string{"--join", token, "--repair=false"}
 	other := a.Options
 	other.Name = "other"
 	managed.Launch(t, other).Exits(t, 1, "start with --name "+a.Name)
