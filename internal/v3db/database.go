@@ -161,6 +161,9 @@ func (d *Database) Begin(index, last uint64, belongs bool) error {
 	case at < index:
 		return unusable("%s is older than the snapshot beside it (log index %d, not %d or later), so acknowledged writes of the v3 API are missing. "+
 			"Put the right file back, or restore a copy of the whole directory", d.path, at, index)
+	case d.records.lacks(index, at):
+		return unusable("the newest snapshots in %s are missing or damaged, and the log cannot replace them: v2 would lose writes to shared directories. "+
+			"Put them back, or restore a backup", filepath.Dir(d.path))
 	}
 	if err := d.openAtStart(at); err != nil {
 		return err

@@ -34,7 +34,9 @@ func (d *Database) CopyRecords(after, upTo uint64, bytes int) (copies []Record) 
 		// With a limit, the range would prefer the records that are not committed yet.
 		keys, found := tx.UnsafeRange(records{}, recordKey(after+1), recordKey(upTo+1), 0)
 		for i := 0; i < len(keys) && bytes > 0; i++ {
-			copies = append(copies, Record{recordIndex(keys[i]), slices.Clone(found[i])})
+			if len(found[i]) > 0 {
+				copies = append(copies, Record{recordIndex(keys[i]), slices.Clone(found[i])})
+			}
 			bytes -= len(found[i])
 		}
 	})

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/storage/backend"
 
 	"pando/fsys"
@@ -17,6 +18,8 @@ import (
 // the v2 side from a snapshot, and the database, which is further ahead, cannot carry out those
 // entries again. Each member drops records when its own snapshots allow it, so the bucket differs
 // between members. etcd ignores it.
+//
+// The last record that was dropped stays as an empty one, which shows how far records are missing.
 type records struct{}
 
 // ID implements backend.Bucket, as the other methods do. etcd's own are small numbers.
@@ -42,7 +45,7 @@ type recordLog struct {
 
 // keep puts a record into the transaction at hand, whose lock is held.
 func (l *recordLog) keep(index uint64, record []byte) {
-	if record != nil {
+	if len(record) > 0 {
 		l.file.backend().BatchTx().UnsafeSeqPut(records{}, recordKey(index), record)
 		l.bytes.Add(int64(len(record) + recordOverhead))
 	}
@@ -83,12 +86,22 @@ func (l *recordLog) trim(upTo uint64) {
 	tx.LockOutsideApply()
 	defer tx.Unlock()
 	var dropped [][]byte
+	var emptied []byte
 	kept, last := 0, l.file.index.UnsafeConsistentIndex()
 	from, to := recordKey(upTo), recordKey(last)
 	_ = tx.UnsafeForEach(records{}, func(key, record []byte) error { // the visitor never fails
-		if slices.Compare(key, from) <= 0 || slices.Compare(key, to) > 0 {
+		switch {
+		case slices.Compare(key, to) > 0:
 			dropped = append(dropped, slices.Clone(key))
-		} else {
+		case len(record) == 0:
+			emptied = slices.Clone(key)
+		case slices.Compare(key, from) <= 0:
+			if emptied != nil && len(dropped) == 0 {
+				dropped = append(dropped, emptied)
+			}
+			emptied = slices.Clone(key)
+			dropped = append(dropped, emptied)
+		default:
 			kept += len(record) + recordOverhead
 		}
 		return nil
@@ -96,7 +109,23 @@ func (l *recordLog) trim(upTo uint64) {
 	for _, key := range dropped {
 		tx.UnsafeDelete(records{}, key)
 	}
+	if emptied != nil && len(dropped) > 0 {
+		tx.UnsafePut(records{}, emptied, nil)
+	}
 	l.bytes.Store(int64(kept))
+}
+
+// lacks reports whether the file, which is not open yet, has dropped the record of an entry after
+// one index and up to another.
+func (l *recordLog) lacks(after, upTo uint64) bool {
+	return l.file.peek(func(tx *bolt.Tx) bool {
+		bucket := tx.Bucket(records{}.Name())
+		if bucket == nil {
+			return false
+		}
+		key, record := bucket.Cursor().Seek(recordKey(after + 1))
+		return key != nil && len(record) == 0 && recordIndex(key) <= upTo
+	})
 }
 
 // fewRecords is how many bytes of records are never worth a snapshot.
