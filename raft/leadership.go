@@ -230,7 +230,7 @@ type startup struct {
 	deadline  time.Time  // when it is no longer waited for a leader
 	firstRead chan error // answered when what a leader has committed was applied here
 	replayed  bool
-	tooShort  error // see failIfTooShort
+	unfit     error // see failIfUnfit
 	ready     bool
 }
 
@@ -265,7 +265,7 @@ func (l *loop) checkReady() {
 	if !l.startup.replayed && (l.startup.ready || !l.lone()) {
 		l.startup.replayed = true
 		close(l.n.replayed)
-		l.failIfTooShort()
+		l.failIfUnfit()
 	}
 }
 

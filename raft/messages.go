@@ -62,7 +62,7 @@ func (l *loop) receive(m *raftpb.Message) {
 }
 
 func (l *loop) step(m *raftpb.Message) {
-	if l.startup.tooShort != nil {
+	if l.startup.unfit != nil {
 		return
 	}
 	l.liveness.heard[m.GetFrom()] = l.liveness.ticks

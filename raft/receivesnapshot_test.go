@@ -196,7 +196,7 @@ func TestSnapshotsAreReceivedOneAtATime(t *testing.T) {
 	if err := r.node.ReceiveSnapshot(context.Background(), m, bytes.NewReader(file)); !errors.Is(err, ErrSnapshotBusy) {
 		t.Errorf("a second one: %v", err)
 	}
-	must(t, r.node.Process(context.Background(), appends(5, 0)))
+	must(t, r.node.Process(context.Background(), appends(5, 4)))
 	r.close()
 	out.CloseWithError(errCut)
 	if err := <-answered; err == nil {
@@ -216,7 +216,7 @@ func installing(t *testing.T, disk *fsystest.Faulty, dir string, n int, fault fu
 	defer node.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	must(t, node.Process(ctx, appends(4, 3, "old"))) // a gap: only the term is taken
+	must(t, node.Process(ctx, appends(4, 4, "old"))) // a gap: only the term is taken
 	m, file := fromLeader(t, 1000, "a", "b")
 	first := disk.Calls()
 	disk.OnCall(func(c fsystest.Call) fsystest.Fault {

@@ -34,8 +34,8 @@ func (l *loop) checkHeartbeat(m *raftpb.Message) bool {
 	}
 	last := l.logEnd().index
 	if m.GetCommit() > last || m.GetTerm() > l.term && m.GetCommit() > l.rn.BasicStatus().GetCommit() {
-		l.startup.tooShort = fmt.Errorf("%w (the leader knows of entry %d, the last one here is %d)", ErrLogTooShort, m.GetCommit(), last)
-		l.failIfTooShort()
+		l.startup.unfit = fmt.Errorf("%w (the leader knows of entry %d, the last one here is %d)", ErrLogTooShort, m.GetCommit(), last)
+		l.failIfUnfit()
 		return false
 	}
 	if l.appliedTerm == m.GetTerm() {
@@ -44,11 +44,36 @@ func (l *loop) checkHeartbeat(m *raftpb.Message) bool {
 	return true
 }
 
-// failIfTooShort waits for the end of the replay: the caller needs the members in the log to look
+// checkAppend reports whether a leader's entries agree with those that are committed here. They always
+// do, unless a majority was rolled back. The library would acknowledge them without a look.
+func (l *loop) checkAppend(m *raftpb.Message) bool {
+	committed := max(l.applied, l.startup.replayTo)
+	ours, err := l.storage.Term(committed)
+	theirs := endIn(m)
+	for _, e := range m.GetEntries() {
+		if e.GetIndex() > committed {
+			break
+		}
+		theirs = logEnd{e.GetTerm(), e.GetIndex()}
+	}
+	forked := theirs.index <= committed && theirs.term > ours || theirs.index >= committed && theirs.term < ours
+	if !forked || err != nil || theirs.term == 0 || m.GetTerm() < max(l.term, ours) {
+		return true
+	}
+	l.startup.unfit = fmt.Errorf("the logs have forked: the leader %s lacks entry %d of term %d, which is committed here. "+
+		"Disks were rolled back, and each side may have writes that the other lacks, so keep a copy of every data directory. "+
+		"To go on with the leader's data, move this directory aside and replace the member. "+
+		"To go on with this member's, stop the others and start it with --force-new-cluster",
+		FormatID(m.GetFrom()), committed, ours)
+	l.failIfUnfit()
+	return false
+}
+
+// failIfUnfit waits for the end of the replay: the caller needs the members in the log to look
 // for the cause. Until then the member takes no message.
-func (l *loop) failIfTooShort() {
-	if l.startup.tooShort != nil && l.startup.replayed {
-		l.n.fail(l.startup.tooShort)
+func (l *loop) failIfUnfit() {
+	if l.startup.unfit != nil && l.startup.replayed {
+		l.n.fail(l.startup.unfit)
 	}
 }
 
@@ -115,6 +140,8 @@ func (l *loop) guardAgainstRollback(m *raftpb.Message) bool {
 	switch m.GetType() {
 	case raftpb.MsgHeartbeat:
 		return l.checkHeartbeat(m)
+	case raftpb.MsgApp:
+		return l.checkAppend(m)
 	case raftpb.MsgHeartbeatResp:
 		if m.GetLogTerm() == 0 {
 			return true

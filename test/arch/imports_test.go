@@ -24,7 +24,7 @@ var mayImport = map[string][]string{
 	"client": {"internal/cluster/identity", "internal/host/wait", "urls"},
 	"command": {
 		"auth", "bench", "config", "ctl", "etcdversion", "fsys", "internal/cli/etcdctl3",
-		"internal/cli/localmember", "internal/cluster/ca", "internal/cluster/enroll",
+		"internal/cli/localmember", "internal/cluster/ca", "internal/cluster/enroll", "internal/host",
 		"internal/host/wait", "process", "raft", "server",
 	},
 	"config": {

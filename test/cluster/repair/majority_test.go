@@ -1,0 +1,81 @@
+//go:build long
+
+package repair
+
+import (
+	"errors"
+	"net/http"
+	"os"
+	"os/exec"
+	"strconv"
+	"testing"
+
+	"pando/test/harness/cluster"
+	"pando/test/harness/server"
+)
+
+// The database keeps what v3 did to a share only for the last two snapshots. Members that replayed
+// the log without them lost the share, and outvoted the sound member.
+func TestLostSnapshotsBesideAShare(t *testing.T) {
+	t.Parallel()
+	c, all := start(t, 3)
+	m := all[0]
+	if out, err := exec.Command(server.Build(t), "share", "--endpoints", m.Endpoint, "/s").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	says(t, m, "/v3/kv/put", `{"key":"L3Mvaw==","value":"bmV3"}`, 200, "revision") // /s/k is new
+	for range 4 {                                                                  // each stop writes a snapshot
+		m.Stop()
+		m.Start()
+		m.MustPut("/other", value)
+	}
+	m.Stop()
+	remove(t, m.Dir+"/member/snap/*.snap")
+	refused(t, m, "v2 would lose writes to shared directories", "--repair=false")
+	m.Launch("--repair")
+	m.AwaitLog(repaired)
+	whole(t, c)
+	says(t, m, "/v2/keys/s/k", "", 200, `"new"`)
+}
+
+func TestForkedLogStopsItsMember(t *testing.T) {
+	t.Parallel()
+	_, all := start(t, 3)
+	survivor, others := all[0], all[1:]
+	restart := func(members []*cluster.Member, meanwhile func(*cluster.Member)) {
+		for _, m := range members {
+			m.Kill()
+		}
+		for _, m := range members {
+			meanwhile(m)
+			m.Launch()
+		}
+		for _, m := range members {
+			says(t, m, "/v2/keys/queue", "value=1", 201, "create")
+		}
+	}
+	restart(others, func(m *cluster.Member) { must(t, os.CopyFS(m.Dir+".old", os.DirFS(m.Dir))) })
+	for range 50 {
+		survivor.MustPut("/lost", value)
+	}
+	term := termOf(t, survivor)
+	survivor.Kill()
+	restart(others, func(m *cluster.Member) { must(t, errors.Join(os.RemoveAll(m.Dir), os.Rename(m.Dir+".old", m.Dir))) })
+	for termOf(t, others[0]) <= term {
+		restart(others, func(*cluster.Member) {})
+	}
+	survivor.Launch()
+	survivor.AwaitLog("the logs have forked")
+	if _, err := os.Stat(survivor.Dir + "/member.damaged"); err == nil {
+		t.Error("the only copy of some writes was moved aside")
+	}
+	others[0].MustPut("/after", value)
+}
+
+func termOf(t *testing.T, m *cluster.Member) int {
+	r, err := m.Request(cluster.Request, http.MethodGet, "/v2/keys/k", "")
+	must(t, err)
+	term, err := strconv.Atoi(r.Header.Get("X-Raft-Term"))
+	must(t, err)
+	return term
+}
