@@ -2,9 +2,10 @@
 // the v2 API is a snapshot with the log after it, replayed through package machine. The v3 API has
 // its revisions, and needs only to learn which one was current at a time.
 //
-// It keeps three things in the directory member/past, all of which can be lost without harm:
+// It keeps four things in the directory member/past, all of which can be lost without harm:
 //
 //	*.snap, *.wal  files that a start no longer needs, moved here in place of being removed
+//	*.entries      in place of log segments that are mostly v3 requests: what a replay needs of them
 //	*.marks        when the member reached which index and revision
 //	*.records      what v3 requests did to shared directories, which the log alone does not say
 //
@@ -20,9 +21,10 @@
 // # Files
 //
 //	past.go     Past, and the goroutine that writes and removes its files
-//	journal.go  the format of marks and records
+//	journal.go  the format of marks, records and extracts
 //	marks.go    from a time to an index and a revision
 //	files.go    the snapshots and log segments, wherever they are
+//	extract.go  the log without the v3 requests that leave the tree alone
 //	prune.go    which files stay
 //	replay.go   the tree at an index
 //	scope.go    which of its values are kept

@@ -21,6 +21,7 @@ type file struct {
 	index     uint64 // in the log: the last entry of a snapshot, the first one of the others
 	term      uint64 // of a snapshot
 	seq       uint64 // of a segment
+	extract   bool   // it takes the place of segments
 }
 
 func (f file) path() string { return filepath.Join(f.dir, f.name) }
@@ -63,7 +64,7 @@ func lastUpTo(all []file, index uint64) int {
 type stock struct{ snapshots, segments []file }
 
 func (p *Past) stock() stock {
-	return stock{
+	s := stock{
 		snapshots: listFiles(p.o.FS, []string{p.o.SnapDir, p.dir}, func(name string) (file, bool) {
 			m, ok := snapshot.ParseName(name)
 			return file{index: m.Index, term: m.Term}, ok
@@ -73,7 +74,21 @@ func (p *Past) stock() stock {
 			return f, ok
 		}),
 	}
+	for _, f := range p.extracts().files() { // listed last, so they have the segments that went meanwhile
+		if f.extract = true; f.index == 1 {
+			f.index = 0 // as in the name of the first segment
+		}
+		at := 0
+		if f.index > 0 {
+			at = lastUpTo(s.segments, f.index-1) + 1
+		}
+		s.segments = slices.Insert(s.segments, at, f)
+	}
+	return s
 }
+
+// follows reports whether nothing is known to be missing between two files of the log.
+func (f file) follows(before file) bool { return f.extract || before.extract || f.seq == before.seq+1 }
 
 // bases returns where a replay can begin, oldest first: the snapshots after which no segment is
 // missing. A base without a name is the empty state before the first entry.
@@ -82,7 +97,7 @@ func (s stock) bases() []file {
 		return nil
 	}
 	first := len(s.segments) - 1
-	for first > 0 && s.segments[first-1].seq == s.segments[first].seq-1 {
+	for first > 0 && s.segments[first].follows(s.segments[first-1]) {
 		first--
 	}
 	return slices.DeleteFunc(append([]file{{}}, s.snapshots...), func(f file) bool {
@@ -103,14 +118,68 @@ func (p *Past) loadSnapshot(f file, use func(io.Reader) error) (err error) {
 	return err
 }
 
-// readLog visits the entries after a base, up to a committed position.
-func (p *Past) readLog(s stock, base file, to wal.Position, visit func(wal.Entry) error) error {
-	r := wal.NewReader(wal.Position{Index: base.index, Term: base.term}, to, visit)
-	for i := lastUpTo(s.segments, base.index); !r.Done(); i++ {
-		if i < 0 || i == len(s.segments) {
+// readLog visits the entries after one committed position, up to another. Where it reads an extract,
+// one empty entry stands for many.
+func (p *Past) readLog(from, to wal.Position, visit func(wal.Entry) error) error {
+	advance := func(e wal.Entry) error {
+		from = wal.Position{Index: e.Index, Term: e.Term}
+		return visit(e)
+	}
+	for failures := 0; from.Index < to.Index; {
+		all, before := p.stock().segments, from
+		var err error
+		switch i := lastUpTo(all, from.Index+1); {
+		case i < 0 || failures == 2: // after the first, an extract may have taken the segment's place
 			return wal.ErrGap
+		case all[i].extract:
+			err = p.readExtract(all[i], from, to, advance)
+		default:
+			err = p.readSegments(all[i:], from, p.endOfSegments(all[i:], to), advance)
 		}
-		opened, err := p.openSegment(s.segments[i])
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		if failures++; from != before {
+			failures = 0
+		}
+	}
+	return nil
+}
+
+func (p *Past) readExtract(f file, from, to wal.Position, visit func(wal.Entry) error) error {
+	for e := range p.entriesOf(f) {
+		if e.Index <= from.Index {
+			continue
+		}
+		if e.Index > to.Index {
+			e = wal.Entry{Index: to.Index, Term: to.Term}
+		}
+		if err := visit(e); err != nil || e.Index == to.Index {
+			return err
+		}
+	}
+	return nil
+}
+
+// endOfSegments returns the position before the first extract, unless that is after to. An extract
+// begins only within a term.
+func (p *Past) endOfSegments(all []file, to wal.Position) wal.Position {
+	if i := slices.IndexFunc(all, func(f file) bool { return f.extract }); i >= 0 && all[i].index <= to.Index {
+		for first := range p.entriesOf(all[i]) {
+			return wal.Position{Index: first.Index - 1, Term: first.Term}
+		}
+	}
+	return to
+}
+
+// readSegments returns fs.ErrNotExist if the segments end too early, or one is gone.
+func (p *Past) readSegments(all []file, from, to wal.Position, visit func(wal.Entry) error) error {
+	r := wal.NewReader(from, to, visit)
+	for i := 0; !r.Done(); i++ {
+		if i == len(all) || all[i].extract {
+			return fs.ErrNotExist
+		}
+		opened, err := p.openSegment(all[i])
 		if err != nil {
 			return err
 		}
@@ -128,5 +197,5 @@ func (p *Past) openSegment(f file) (fsys.File, error) {
 			return opened, err
 		}
 	}
-	return nil, wal.ErrGap
+	return nil, fs.ErrNotExist
 }

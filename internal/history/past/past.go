@@ -155,6 +155,7 @@ const pruneEvery = time.Second
 // no file is retired.
 func (p *Past) Run(ctx context.Context) {
 	var pruner pruner
+	var extractor extractor
 	marked, prune, waking := p.marked, time.After(pruneEvery), (<-chan time.Time)(nil)
 	for {
 		select {
@@ -168,6 +169,7 @@ func (p *Past) Run(ctx context.Context) {
 		case <-p.added:
 			prune = time.After(0)
 		case <-prune:
+			extractor.extractAll(ctx, p)
 			if prune = nil; pruner.prune(p) {
 				prune = time.After(pruneEvery)
 			}

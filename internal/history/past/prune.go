@@ -16,6 +16,9 @@ const (
 	// minStretch is the least log between two retired snapshots. More of them would take room from
 	// the log to save little of a replay.
 	minStretch = 32 << 20
+	// leastEntry is what an entry counts for in a stretch, even if an extract leaves it out. Without
+	// later snapshots the oldest one would stay for ever, with all marks since.
+	leastEntry = 64
 	// horizonEvery is how often the marks are searched for the oldest state that has to be kept.
 	horizonEvery = time.Minute
 )
@@ -103,6 +106,7 @@ func (s stock) from(base file, optional func(file) bool) []file {
 			continue
 		}
 		stretch := sizeOf(filesFrom(s.segments, last.index)) - sizeOf(filesFrom(s.segments, f.index))
+		stretch = max(stretch, int64(f.index-last.index)*leastEntry)
 		if f == base || !optional(f) || stretch >= max(minStretch, f.size) {
 			files, last = append(files, f), f
 		}

@@ -108,6 +108,7 @@ type replay struct {
 	State
 	store   *store.Store
 	machine *machine.Machine
+	entries int // applied so far
 	charged int64
 	sure    bool // the budget has a fresh figure of the heap
 }
@@ -145,7 +146,7 @@ func (p *Past) replayOnce(ctx context.Context, r *replay) (*State, error) {
 			p.o.Logger.Warn("a snapshot of the past cannot be read", zap.String("file", bases[i].name), zap.Error(err))
 			continue
 		}
-		err := r.run(ctx, p, s, bases[i])
+		err := r.run(ctx, p, bases[i])
 		if err == nil {
 			return new(r.State), nil
 		}
@@ -220,31 +221,26 @@ func (c *checkedReader) Read(p []byte) (int, error) {
 }
 
 // run applies the log from a base to the upper mark, and checks that it has arrived there.
-func (r *replay) run(ctx context.Context, p *Past, s stock, base file) error {
-	next, stop := iter.Pull(p.records.from(base.index))
+func (r *replay) run(ctx context.Context, p *Past, base file) error {
+	recordOf, stop := p.recordsFrom(base.index)
 	defer stop()
-	var record item
-	var entry []byte // the last one that had a record
+	fromV3 := false // the last entry was a v3 request with a record
 	r.machine = machine.NewPast(r.store, p.member.View().V3, func(index uint64, data []byte) ([]byte, error) {
-		for more := true; more && record.index < index; {
-			record, more = next()
-		}
-		if record.index != index {
-			return nil, nil
-		}
-		entry = data
-		return record.data, nil
+		record := recordOf(index)
+		fromV3 = record != nil && data != nil
+		return record, nil
 	})
 	r.State = State{
 		View: r.store.View(), Time: r.lower.moment().Time,
 		revision: r.lower.revision, marked: r.lower.index, leased: map[string]uint64{},
 	}
-	err := p.readLog(s, base, wal.Position{Index: r.upper.raftIndex, Term: r.upper.term}, func(e wal.Entry) error {
-		entry = nil
+	from := wal.Position{Index: base.index, Term: base.term}
+	err := p.readLog(from, wal.Position{Index: r.upper.raftIndex, Term: r.upper.term}, func(e wal.Entry) error {
+		fromV3 = false
 		if err := r.machine.ReplayEntry(e.Index, e.Term, raftpb.EntryType(e.Type), e.Data); err != nil {
 			return err
 		}
-		return r.applied(ctx, e, entry != nil)
+		return r.applied(ctx, e, fromV3)
 	})
 	if arrived := r.store.View().Index; err == nil && arrived != r.upper.index {
 		return fmt.Errorf("the replay ends at index %d, where the member was at %d", arrived, r.upper.index)
@@ -252,9 +248,26 @@ func (r *replay) run(ctx context.Context, p *Past, s stock, base file) error {
 	return err
 }
 
+// recordsFrom returns a function that finds the record of an entry, or nil. It is asked in the order
+// of the log.
+func (p *Past) recordsFrom(first uint64) (recordOf func(index uint64) []byte, stop func()) {
+	next, stop := iter.Pull(p.records.from(first))
+	record, more := next()
+	return func(index uint64) []byte {
+		for more && record.index < index {
+			record, more = next()
+		}
+		if record.index != index {
+			return nil
+		}
+		return record.data
+	}, stop
+}
+
 // applied follows each entry. From the lower mark on, each state may be the one that is wanted.
 func (r *replay) applied(ctx context.Context, e wal.Entry, fromV3 bool) error {
-	candidate, pause := e.Index >= r.lower.raftIndex, e.Index%publishEvery == 0
+	r.entries++
+	candidate, pause := e.Index >= r.lower.raftIndex, r.entries%publishEvery == 0
 	if !candidate && !pause && !fromV3 && len(e.Data) < replayMemory/publishEvery {
 		return nil
 	}
@@ -312,7 +325,7 @@ func (p *Past) indexOf(s stock, base file) (index uint64, ok bool) {
 	if base.name == "" { // the log of a member that was restored or sent a snapshot begins later
 		v := p.member.View()
 		to := wal.Position{Index: v.RaftIndex, Term: v.RaftTerm}
-		ok = errors.Is(p.readLog(s, base, to, func(wal.Entry) error { return errFound }), errFound)
+		ok = errors.Is(p.readLog(wal.Position{}, to, func(wal.Entry) error { return errFound }), errFound)
 	} else {
 		err = p.loadSnapshot(base, func(payload io.Reader) (err error) {
 			index, err = store.Scan(payload, func(store.Entry) {})

@@ -35,6 +35,12 @@ func NewPast(s *store.Store, hasV3 bool, records Records) *Machine {
 	return m
 }
 
+// NeedsRecord reports whether a normal entry leaves the past alone unless it has a record.
+func NeedsRecord(data []byte) bool {
+	e, _ := Decode(data) // one that cannot be decoded has no kind
+	return e.Kind == V3 && e.Name != etcdPublishes && e.Name != etcdSetsVersion
+}
+
 // ReplayEntry is Replay for an entry of any type, where no raft decides about the members.
 func (m *Machine) ReplayEntry(index, term uint64, kind raftpb.EntryType, data []byte) error {
 	var cc raftpb.ConfChange

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"pando/client"
 	"pando/test/harness/cluster"
 	"pando/test/harness/managed"
@@ -165,6 +167,36 @@ func TestUndoInASecureCluster(t *testing.T) {
 		members[1].Pando(t, "undo", api, "--no-sync", "/d", "--to", then, "--yes")
 		if got := members[0].Pando(t, "get", "--quorum", "/d/_a"); strings.TrimSpace(got) != "old" {
 			t.Errorf("%s has brought back %q", api, got)
+		}
+	}
+}
+
+// TestV3LeavesNoLogBehind: the few v2 keys and shared keys between its writes keep their past.
+func TestV3LeavesNoLogBehind(t *testing.T) {
+	t.Parallel()
+	o := server.Options{Client: server.FreeAddr(t), Args: []string{"--snapshot-count=10"}}
+	s := server.Start(t, o)
+	u := connect(t, s.Endpoint)
+	u.pando(0, "", "share", "/s")
+	lease, err := u.v3.Grant(u.ctx, 3600)
+	u.ok(nil, err)
+	var indexes []uint64
+	for i := range 90 {
+		u.ok(u.v3.Put(u.ctx, "/s/k", fmt.Sprint(i), clientv3.WithLease(lease.ID)))
+		indexes = append(indexes, u.set("/a", fmt.Sprint(i)))
+		u.ok(u.v3.Put(u.ctx, "large", strings.Repeat("x", 1<<20)))
+	}
+	server.Until(t, "the retired log has shrunk", func() bool {
+		extracts, _ := filepath.Glob(filepath.Join(s.Dir, "member", "past", "*.entries"))
+		return len(extracts) > 0 && retiredBytes(s.Dir) < 1<<20
+	})
+	u.ok(nil, s.Stop())
+	o.Dir = s.Dir
+	server.Start(t, o)
+	for i, index := range indexes {
+		r, past, err := u.v2.GetAt(u.ctx, "/", client.AtIndex(index), everything)
+		if u.ok(nil, err); strings.Count(text(r.Node), fmt.Sprintf(`false "%d"`, i)) != 2 || len(past.Timed) != 1 {
+			t.Fatalf("round %d has the leased keys %v in\n%s", i, past.Timed, text(r.Node))
 		}
 	}
 }
