@@ -3,6 +3,7 @@ package v3
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -94,31 +95,56 @@ func (p *primary) countTime(term uint64, changed <-chan struct{}) {
 	}
 }
 
-// endDue proposes the end of leases, all at the same time. A leader that was frozen does not know that another one has taken its
-// place, where they may have been renewed: a quorum has to confirm it first, and what it says counts only in its own term.
+const (
+	// endsAtOnce is how many ends of leases a client's write may find ahead of it in the log.
+	endsAtOnce = 256
+	// etcdEnd is the time that a member of etcd gets for each. It syncs its database for every one, and
+	// refuses writes when it falls behind.
+	etcdEnd = time.Millisecond
+)
+
+// endDue ends leases, batch after batch. If it gives up, the lessor comes back to the rest.
+//
+// A leader that was frozen does not know that another one has taken its place, where they may have been
+// renewed: a quorum has to confirm it first, and what it says counts only in its own term.
 func (p *primary) endDue(leading context.Context, term uint64, due []*lease.Lease) {
-	if p.db.Alarms().HasKind(pb.AlarmType_CORRUPT) || p.member.BarrierV3(leading) != nil {
-		return // the lessor comes back to them
+	if p.member.BarrierV3(leading) != nil {
+		return
 	}
-	var ends sync.WaitGroup
-	for _, l := range due {
-		// It may have been due when this member led before, and was renewed at another one since.
-		if now := p.db.Lessor().Lookup(l.ID); now != nil && now.Remaining() <= 0 {
-			ends.Go(func() { p.endLease(leading, term, l.ID) })
+	for batch := range slices.Chunk(due, endsAtOnce) {
+		if leading.Err() != nil || p.db.Alarms().HasKind(pb.AlarmType_CORRUPT) {
+			return
+		}
+		// One may have been due when this member led before, and was renewed at another one since.
+		batch = slices.DeleteFunc(batch, func(l *lease.Lease) bool {
+			now := p.db.Lessor().Lookup(l.ID)
+			return now == nil || now.Remaining() > 0
+		})
+		began := time.Now()
+		var ends sync.WaitGroup
+		var anyEnded atomic.Bool
+		for _, l := range batch {
+			ends.Go(func() { anyEnded.CompareAndSwap(false, p.endLease(leading, term, l.ID)) })
+		}
+		if ends.Wait(); len(batch) > 0 && !anyEnded.Load() {
+			return
+		}
+		if p.etcd3() != "" {
+			wait.Sleep(leading, time.Duration(len(batch))*etcdEnd-time.Since(began))
 		}
 	}
-	ends.Wait()
 }
 
 // endLease proposes the end of one. If that fails, the lessor comes back to it.
-func (p *primary) endLease(leading context.Context, term uint64, id lease.LeaseID) {
+func (p *primary) endLease(leading context.Context, term uint64, id lease.LeaseID) (gone bool) {
 	err := p.proposer.writeInTerm(leading, term, &pb.InternalRaftRequest{LeaseRevoke: &pb.LeaseRevokeRequest{ID: int64(id)}})
 	if err == nil {
 		p.details.LeaseExpired()
 	}
-	if err != nil && !errors.Is(err, lease.ErrLeaseNotFound) && leading.Err() == nil {
+	if gone = err == nil || errors.Is(err, lease.ErrLeaseNotFound); !gone && leading.Err() == nil {
 		p.log.Warn("cannot end a lease, will retry", zap.Int64("lease", int64(id)), zap.Error(err))
 	}
+	return gone
 }
 
 // renewHere renews leases at the leader. It does so at once, but answers only when a quorum has

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/client/pkg/v3/verify"
@@ -171,5 +172,17 @@ func TestARevisionIsRaisedByTheMarkOfACompaction(t *testing.T) {
 	}
 	if d = opened(t, path, 9); d.kv.Rev() != 102 || len(everyKey(t, d).Kvs) != 1 {
 		t.Errorf("revision %d has %v", d.kv.Rev(), everyKey(t, d))
+	}
+}
+
+func TestLeasesAreDueTogether(t *testing.T) {
+	d := opened(t, filepath.Join(t.TempDir(), "db"), 4)
+	const leases = 3000
+	for id := range int64(leases) {
+		mustApply(t, d, &pb.InternalRaftRequest{LeaseGrant: &pb.LeaseGrantRequest{ID: id + 1, TTL: 100}})
+	}
+	d.lessor.Promote(-100 * time.Second)
+	if due := <-d.lessor.ExpiredLeasesC(); len(due) != leases {
+		t.Errorf("%d of %d are due", len(due), leases)
 	}
 }

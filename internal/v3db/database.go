@@ -228,7 +228,7 @@ func (d *Database) open() error {
 	}
 	b := d.openFile()
 	b.SetTxPostLockInsideApplyHook(d.advance)
-	d.lessor.Lessor = lease.NewLessor(d.log, b, membership.NewCluster(d.log), lease.LessorConfig{MinLeaseTTL: minTTL, CheckpointPersist: true})
+	d.lessor.Lessor = lease.NewLessor(d.log, b, membership.NewCluster(d.log), lessorConfig())
 	if err := d.openKeys(b); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package v3db
 
 import (
+	"reflect"
 	"sync/atomic"
 
 	"go.etcd.io/etcd/server/v3/lease"
@@ -15,6 +16,16 @@ type Leases struct {
 	lease.Lessor
 	file  *liveFile
 	count atomic.Int64
+}
+
+// dueRate is how many leases a second the lessor reports as due, which is more than the log takes. With
+// its default of 1,000 it would also postpone the others at each change of leader.
+const dueRate = 100_000
+
+func lessorConfig() lease.LessorConfig {
+	c := lease.LessorConfig{MinLeaseTTL: minTTL, CheckpointPersist: true}
+	*(*int)(reflect.ValueOf(&c).Elem().FieldByName("leaseRevokeRate").Addr().UnsafePointer()) = dueRate
+	return c
 }
 
 // Find returns nil if this member knows of no such lease.
