@@ -83,6 +83,7 @@ type Database struct {
 	asked     sync.Map     // the Memory of the transactions whose answers this member waits for, by ID
 	showing   sync.RWMutex // held while v2 shows an entry that v3 does not show yet
 	abandoned *time.Timer  // see abandon
+	frozenAt  position     // at the last Freeze
 }
 
 // New returns a Database for the file at path, which need not exist. Of what etcd's packages log

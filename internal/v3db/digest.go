@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 	"go.etcd.io/etcd/api/v3/authpb"
@@ -14,8 +15,11 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/schema"
+	"golang.org/x/sys/unix"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
+
+	"pando/internal/v3db/dbfile"
 )
 
 // Digest sums up what has to be the same in all members' databases at one log index. It is the
@@ -33,6 +37,7 @@ type Digest struct {
 type Frozen struct {
 	db                  *Database
 	tx                  backend.ReadTx // nil without a database
+	at                  position
 	revision, compacted int64
 	damage              error // also with Options.Unchecked
 }
@@ -46,11 +51,40 @@ func (d *Database) Freeze(index uint64) *Frozen {
 	if d.index.ConsistentIndex() > index {
 		return nil
 	}
-	d.current.Load().CommitDeletions()
+	at := position{d.current.Load(), d.index.ConsistentIndex()}
+	if d.frozenAt != at { // the file of an idle member stays as it is
+		d.frozenAt = at
+		at.file.CommitDeletions()
+	}
 	return &Frozen{
-		db: d, revision: d.kv.Rev(), compacted: max(d.kv.FirstRev(), 0),
+		db: d, at: at, revision: d.kv.Rev(), compacted: max(d.kv.FirstRev(), 0),
 		tx: d.backend().ConcurrentReadTx(), damage: cmp.Or(d.Damage(), d.looked),
 	}
+}
+
+// position is the last entry that a file has.
+type position struct {
+	file  *dbfile.File
+	index uint64
+}
+
+// Stamp stays the same until an entry is applied, or any process writes to the file.
+type Stamp struct {
+	position
+	inode   uint64
+	changed unix.Timespec
+}
+
+// coarsestClock is how far apart two writes may be that a file system gives the same time.
+const coarsestClock = 2 * time.Second
+
+// Stamp is called before the state is read. ok is false if the next write might not change it.
+func (f *Frozen) Stamp() (_ Stamp, ok bool) {
+	var file unix.Stat_t
+	if f.tx == nil || unix.Stat(f.db.path, &file) != nil {
+		return Stamp{}, false
+	}
+	return Stamp{f.at, file.Ino, file.Ctim}, time.Since(time.Unix(file.Ctim.Unix())) > coarsestClock
 }
 
 // Close releases the state.

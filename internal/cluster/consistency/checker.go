@@ -65,6 +65,7 @@ type Checker struct {
 	stopServing context.CancelCauseFunc
 	stopV3      context.CancelCauseFunc
 	lift        func() // ends the quarantine and waits for that; nil without one
+	lastV3      hashedV3
 
 	mu       sync.Mutex
 	changed  chan struct{} // closed and replaced when anything below changes

@@ -7,7 +7,8 @@
 // and one whose state came in a snapshot is none until it has seen a round without a dispute.
 //
 // A newer checkpoint ends the round of an older one. So one state is hashed at a time, and members
-// that start together, or catch up, all arrive at the last checkpoint.
+// that start together, or catch up, all arrive at the last checkpoint. A v3 database that nobody
+// has written to is read again only once an hour.
 //
 // # Usage
 //

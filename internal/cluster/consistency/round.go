@@ -68,14 +68,39 @@ func (c *Checker) runRounds() {
 	}
 }
 
+// hashedV3 is the last digest of the database.
+type hashedV3 struct {
+	digest   v3db.Digest
+	fromEtcd bool
+	stamp    v3db.Stamp // zero if the digest must not be used again
+	began    time.Time
+	took     time.Duration
+}
+
+// rereadAfter is how long the digest of an unchanged database is used. Failing hardware changes no stamp.
+const rereadAfter = time.Hour
+
+// refresh reads the database unless it is unchanged and undisputed. It returns the time that was saved.
+func (h *hashedV3) refresh(f *v3db.Frozen, disputed bool, pace func(int) error) (saved time.Duration, err error) {
+	stamp, settled := f.Stamp()
+	if settled && stamp == h.stamp && !disputed && time.Since(h.began) < rereadAfter {
+		return h.took, nil
+	}
+	*h = hashedV3{began: time.Now()}
+	if h.digest, h.fromEtcd, err = f.Digest(pace); err == nil && settled {
+		h.stamp, h.took = stamp, time.Since(h.began)
+	}
+	return 0, err
+}
+
 // hash makes this member's report and offers it to the others. It releases the database.
 func (c *Checker) hash(at *checkpoint) (own report, ok bool) {
 	if at.v3 == nil {
 		return own, false
 	}
 	began, pace := time.Now(), wait.Pacer(at.round)
-	var err error
-	own.V3, own.FromEtcd, err = at.v3.Digest(pace)
+	saved, err := c.lastV3.refresh(at.v3, len(c.Verdict().Findings) > 0, pace)
+	own.V3, own.FromEtcd = c.lastV3.digest, c.lastV3.fromEtcd
 	at.v3.Close()
 	if err == nil {
 		own.V2, err = at.v2.Digest(pace)
@@ -91,10 +116,11 @@ func (c *Checker) hash(at *checkpoint) (own report, ok bool) {
 	index, took := at.v2.RaftIndex, time.Since(began)
 	c.update(func() {
 		c.reports = append(c.reports[max(len(c.reports)+1-keptReports, 0):], ownReport{index, own})
-		c.progress.hashed, c.progress.took = index, took
+		c.progress.hashed, c.progress.took = index, took+saved // the others may have to read theirs
 	})
 	c.options.Logger.Debug("hashed this member's data",
-		zap.Uint64("index", index), zap.Duration("took", took), zap.Any("report", own))
+		zap.Uint64("index", index), zap.Duration("took", took), zap.Bool("v3 unchanged", saved > 0),
+		zap.Any("report", own))
 	return own, true
 }
 
