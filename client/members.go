@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"pando/internal/cluster/identity"
+
+	"pando/internal/host/decoding"
 )
 
 const membersPath = "/v2/members"
@@ -142,5 +144,5 @@ func (r *reply) decode(receive any) error {
 	if receive == nil {
 		return nil
 	}
-	return json.NewDecoder(r.Body).Decode(receive)
+	return decoding.JSON(r.Request.Context(), r.Body, receive)
 }

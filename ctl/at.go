@@ -60,11 +60,11 @@ func (s *session) diffSince(ctx context.Context, dir string) error {
 		if err != nil {
 			return err
 		}
-		then, err := readOrNothing(ctx, past, dir, everything())
+		then, err := readOrNothing(ctx, past, dir, everythingSpilled())
 		if err != nil {
 			return err
 		}
-		now, err := readOrNothing(ctx, space, dir, everything())
+		now, err := readOrNothing(ctx, space, dir, everythingSpilled())
 		if err == nil {
 			different, err = s.printChanges(comparison{space: space, have: then, want: now}.changes())
 		}

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -24,22 +25,24 @@ func (s *session) noteUnchanged(err error) error {
 // importAtomically makes all changes in one transaction, and sums them up. Where it has room, it also
 // depends on the keys that need no change, so that two imports at a time leave no mixture.
 func (s *session) importAtomically(ctx context.Context, c comparison, prune bool) (tally, error) {
-	changes, err := keyspace.Collect(c.changes())
-	count := tally{}
-	if err != nil || len(changes) == 0 {
-		return count, err
-	}
-	for _, ch := range changes {
-		if ch.swaps() && !prune {
-			return nil, usage("Error:  a key and a directory would change places at " + s.shown(ch.Key) + ", which needs --prune")
+	count, swapped := tally{}, ""
+	writes, err := keyspace.Gather(c.space, conditional(keyspace.Map(c.changes(), func(ch change) (change, bool) {
+		if ch.swaps() {
+			swapped = cmp.Or(swapped, ch.Key)
 		}
 		if !ch.implied {
 			count[ch.sign]++
 		}
+		return ch, true
+	})))
+	if swapped != "" && !prune {
+		return nil, usage("Error:  a key and a directory would change places at " + s.shown(swapped) + ", which needs --prune")
 	}
-	writes, _ := keyspace.Collect(conditional(keyspace.Each(changes))) // a list has no errors
-	checks, err := keyspace.Collect(keyspace.Map(keyspace.Merge(c.have, c.want), c.checkOf))
-	if err != nil {
+	if err != nil || len(writes) == 0 {
+		return count, err
+	}
+	checks, err := keyspace.Gather(c.space, keyspace.Map(keyspace.Merge(c.have, c.want), c.checkOf))
+	if err != nil && !errors.Is(err, keyspace.ErrTooLarge) {
 		return nil, err
 	}
 	foreign := keyspace.WriteOptions{Foreign: true}

@@ -209,7 +209,7 @@ func diff(ctx context.Context, s *session, words []string) error {
 	}
 	dir, different := cmp.Or(s.cleanName(words[0]), keyspace.Root), false
 	err := s.on(ctx, target{key: dir, whole: true}, func(space keyspace.Space) error {
-		l, err := s.read(ctx, space, dir, everything())
+		l, err := s.read(ctx, space, dir, everythingSpilled())
 		if err != nil {
 			return err
 		}
@@ -249,7 +249,7 @@ func (s *session) withOther(ctx context.Context, other, dir string, do func(keys
 	}
 	from = cmp.Or(from, dir)
 	return s.through(ctx, c, false, target{key: from, whole: true}, func(space keyspace.Space) error {
-		l, err := space.Read(ctx, from, everything())
+		l, err := space.Read(ctx, from, everythingSpilled())
 		if err != nil {
 			return fmt.Errorf("%s: %w", withoutPasswords(other), err)
 		}

@@ -4,10 +4,11 @@ import (
 	"context"
 	"fmt"
 	"iter"
-	"slices"
+	"strings"
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
+	"pando/internal/cli/spill"
 )
 
 // change is a line of a difference: + for what is only in the second tree, ~ for another value, - for
@@ -51,34 +52,55 @@ func (c comparison) changeOf(p keyspace.Pair) (ch change, differs bool) {
 	return change{sign: '~', Node: p.B, was: p.A}, differs
 }
 
-func (c comparison) treeChanges(stream iter.Seq2[keyspace.Pair, error]) iter.Seq2[change, error] {
-	pairs, err := keyspace.Collect(stream)
-	if err != nil {
-		return func(yield func(change, error) bool) { yield(change{}, err) }
+// openChange is a change of a node that may yet turn out to have others below it, in either tree.
+type openChange struct {
+	change
+	place           int
+	wasFull, isFull bool
+}
+
+// addTo leaves out the removal of a directory that still has keys: a list of them need not name it.
+func (ch openChange) addTo(all *spill.List) {
+	it := spill.Item{Node: ch.Node, Other: ch.was, Number: int(ch.sign)}
+	switch {
+	case ch.sign != '-':
+		it.Flag = ch.sign == '+' && ch.Dir && ch.isFull
+		all.Add(spill.Rank(ch.place), it)
+	case !ch.Dir || !ch.isFull:
+		it.Flag = ch.wasFull
+		all.Add(spill.Rank(-ch.place), it)
 	}
-	wasFull, isFull := map[string]bool{}, map[string]bool{}
-	for _, p := range pairs {
-		if p.A != nil {
-			keyspace.MarkAbove(wasFull, p.A.Key)
-		}
-		if p.B != nil {
-			keyspace.MarkAbove(isFull, p.B.Key)
-		}
-	}
-	var removals, others []change
-	for _, p := range pairs {
-		switch ch, differs := c.changeOf(p); {
-		case !differs:
-		case ch.sign != '-':
-			ch.implied = ch.sign == '+' && ch.Dir && isFull[ch.Key]
-			others = append(others, ch)
-		case !ch.Dir || !isFull[ch.Key]: // a list of keys need not name their directories
-			ch.implied = wasFull[ch.Key]
-			removals = append(removals, ch)
+}
+
+// treeChanges reads the pairs at once. Its stream can be read more than once.
+func (c comparison) treeChanges(pairs iter.Seq2[keyspace.Pair, error]) iter.Seq2[change, error] {
+	var all spill.List
+	var open []openChange // of the keys that the current one begins with
+	closeBefore := func(key string) {
+		for ; len(open) > 0 && !strings.HasPrefix(key, open[len(open)-1].Key); open = open[:len(open)-1] {
+			open[len(open)-1].addTo(&all)
 		}
 	}
-	slices.Reverse(removals)
-	return keyspace.Each(append(removals, others...))
+	place := 0
+	for p, err := range pairs {
+		if err != nil {
+			return keyspace.Failed[change](err)
+		}
+		ch, differs := c.changeOf(p)
+		closeBefore(ch.Key)
+		for i, above := range open {
+			if keyspace.Within(ch.Key, above.Key) {
+				open[i].wasFull, open[i].isFull = above.wasFull || p.A != nil, above.isFull || p.B != nil
+			}
+		}
+		if place++; differs {
+			open = append(open, openChange{change: ch, place: place})
+		}
+	}
+	closeBefore("")
+	return keyspace.Map(all.Sorted(), func(it spill.Item) (change, bool) {
+		return change{sign: byte(it.Number), Node: it.Node, was: it.Other, implied: it.Flag}, true
+	})
 }
 
 // printChanges returns whether there were any.
@@ -134,11 +156,12 @@ func (s *session) apply(ctx context.Context, verb string, c comparison, write wr
 		return keyspace.Write{Node: ch.Node, Exist: exist}, !ch.implied || ch.TTL > 0
 	})
 	if !c.space.Flat() {
-		all, err := keyspace.Collect(writes)
+		total, err := keyspace.Count(writes)
 		if err != nil {
 			return nil, err
 		}
-		writes, written = keyspace.Each(all), s.progress(verb, len(all))
+		clear(count)
+		written = s.progress(verb, total)
 	}
 	return count, write(ctx, writes, s.copying(written))
 }

@@ -1,11 +1,14 @@
 package ctl
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"iter"
 	"path"
 	"slices"
 	"strings"
@@ -42,7 +45,7 @@ func export(f *flags) action {
 		}
 		at := target{key: s.oneDir(words), whole: true, both: s.given["to-etcd3"]}
 		return s.on(ctx, at, func(space keyspace.Space) error {
-			o := everything()
+			o := everythingSpilled()
 			o.TTLs = *format != "yaml"
 			l, err := s.read(ctx, space, at.key, o)
 			switch {
@@ -53,11 +56,11 @@ func export(f *flags) action {
 			case s.v3:
 				return s.exportV3(l, *format)
 			case *format == "json":
-				return s.exportJSON(l.Response)
+				return s.exportJSON(l)
 			case *format == "flat":
-				return s.exportFlat(l.Node)
+				return s.exportFlat(l)
 			}
-			return s.exportYAML(l.Node)
+			return s.exportYAML(l, yamlPiece)
 		})
 	}
 }
@@ -85,27 +88,57 @@ func newWireNode(n *client.Node) *wireNode {
 	if !n.Dir && e.Value64 == nil {
 		w.Value = &n.Value
 	}
-	for _, child := range n.Nodes {
-		w.Nodes = append(w.Nodes, newWireNode(child))
-	}
 	return w
 }
 
-func (s *session) exportJSON(r *client.Response) error {
-	top := newWireNode(r.Node)
-	if !slices.ContainsFunc(top.Nodes, func(n *wireNode) bool { return n.Nodes != nil }) {
-		for _, n := range top.Nodes {
-			if n.Dir { // or the file would look like a listing that is not recursive
-				n.Nodes = []*wireNode{}
-			}
+// entriesOf has the node of a listing, and then what is below it.
+func entriesOf(l *keyspace.Listing) iter.Seq2[keyspace.Entry, error] {
+	return func(yield func(keyspace.Entry, error) bool) {
+		if yield(keyspace.Entry{Node: l.Node, Full: l.Count > 1}, nil) {
+			l.Below(yield)
 		}
 	}
-	to := json.NewEncoder(s.out)
+}
+
+func (s *session) exportJSON(l *keyspace.Listing) error {
+	nested, err := keyspace.Count(keyspace.Map(l.Below, func(e keyspace.Entry) (any, bool) { return nil, e.Full }))
+	if err != nil {
+		return err
+	}
+	var node bytes.Buffer
+	to := json.NewEncoder(&node)
 	to.SetEscapeHTML(false)
-	return to.Encode(struct {
-		Action string    `json:"action"`
-		Node   *wireNode `json:"node"`
-	}{r.Action, top})
+	var ends []string // of the directories that are open
+	closeTo := func(depth int) {
+		for ; len(ends) > depth; ends = ends[:len(ends)-1] {
+			fmt.Fprint(s.out, ends[len(ends)-1])
+		}
+	}
+	before := fmt.Sprintf(`{"action":%q,"node":`, l.Action)
+	for e, err := range entriesOf(l) {
+		if err != nil {
+			return err
+		}
+		w := newWireNode(e.Node)
+		if e.Full || e.Dir && e.Depth == 1 && nested == 0 { // or the file would look like a listing that is not recursive
+			w.Nodes = []*wireNode{}
+		}
+		node.Reset()
+		if err := to.Encode(w); err != nil {
+			return err
+		}
+		closeTo(e.Depth)
+		text, next := strings.TrimSuffix(node.String(), "\n"), ","
+		if e.Full {
+			end := strings.LastIndexByte(text, ']')
+			text, next, ends = text[:end], "", append(ends, text[end:])
+		}
+		fmt.Fprint(s.out, before, text)
+		before = next
+	}
+	closeTo(0)
+	_, err = fmt.Fprintln(s.out, "}") // the writer keeps its first error
+	return err
 }
 
 // flatEntry is an element of the list that --format flat writes.
@@ -121,29 +154,31 @@ type flatEntry struct {
 	Level *int `json:"level,omitempty"`
 }
 
-// flatEntries leaves out the directories that come with what is in them.
-func flatEntries(root *client.Node) (entries []flatEntry) {
-	top, common := cmp.Or(root.Key, keyspace.Root), "" // the root has no name in an answer
-	root.Walk(func(n *client.Node) {
-		key, ttl, e := cmp.Or(n.Key, top), keyspace.TTLOfCopy(n), v3file.Encodable(n)
-		if len(n.Nodes) == 0 || ttl != 0 {
-			entries = append(entries, flatEntry{
-				Key: key, Key64: e.Key64, Value: e.Value, Value64: e.Value64, Dir: n.Dir, TTL: ttl,
-			})
-			common = keyfile.Above(cmp.Or(common, path.Dir(key)), key)
-		}
+// exportFlat leaves out the directories that come with what is in them.
+func (s *session) exportFlat(l *keyspace.Listing) error {
+	top, common := cmp.Or(l.Node.Key, keyspace.Root), "" // the root has no name in an answer
+	entries := keyspace.Map(entriesOf(l), func(n keyspace.Entry) (flatEntry, bool) {
+		ttl, e := keyspace.TTLOfCopy(n.Node), v3file.Encodable(n.Node)
+		return flatEntry{
+			Key: cmp.Or(n.Key, top), Key64: e.Key64, Value: e.Value, Value64: e.Value64, Dir: n.Dir, TTL: ttl,
+		}, !n.Full || ttl != 0
 	})
-	if root.Dir && common != top {
-		entries[0].Level = new(strings.Count(strings.TrimPrefix(entries[0].Key, strings.TrimSuffix(top, "/")), "/"))
+	for entry, err := range entries {
+		if err != nil {
+			return err
+		}
+		common = keyfile.Above(cmp.Or(common, path.Dir(entry.Key)), entry.Key)
 	}
-	return entries
-}
-
-func (s *session) exportFlat(root *client.Node) error {
 	to := json.NewEncoder(s.out)
 	to.SetEscapeHTML(false)
 	separator := "["
-	for _, entry := range flatEntries(root) {
+	for entry, err := range entries {
+		if err != nil {
+			return err
+		}
+		if separator == "[" && l.Node.Dir && common != top {
+			entry.Level = new(strings.Count(strings.TrimPrefix(entry.Key, strings.TrimSuffix(top, "/")), "/"))
+		}
 		fmt.Fprint(s.out, separator)
 		if err := to.Encode(entry); err != nil { // with a line break behind it
 			return err
@@ -154,35 +189,73 @@ func (s *session) exportFlat(root *client.Node) error {
 	return nil
 }
 
-func (s *session) exportYAML(root *client.Node) error {
-	if !root.Dir {
-		return errors.New("yaml is for directories: " + root.Key + " is a key")
+// yamlPiece is about how many bytes of keys and values the YAML library gets at a time.
+const yamlPiece = 32 << 10
+
+func (s *session) exportYAML(l *keyspace.Listing, piece int) error {
+	if !l.Node.Dir {
+		return errors.New("yaml is for directories: " + l.Node.Key + " is a key")
 	}
-	lost := 0
-	root.Walk(func(n *client.Node) {
-		if keyspace.TTLOfCopy(n) > 0 {
-			lost++
-		}
-	})
+	lost, err := keyspace.Count(keyspace.Map(entriesOf(l), func(e keyspace.Entry) (any, bool) {
+		return nil, keyspace.TTLOfCopy(e.Node) > 0
+	}))
+	if err != nil {
+		return err
+	}
 	if lost > 0 {
 		fmt.Fprintf(s.err, "warning: yaml has no place for TTLs: %d keys would be permanent after an import. --format flat keeps them.\n", lost)
 	}
-	fmt.Fprint(s.out, keyfile.Origin(cmp.Or(root.Key, "/"))) // the root has no name in an answer
-	to := yaml.NewEncoder(s.out)
-	defer to.Close()
-	return to.Encode(yamlOf(root))
+	fmt.Fprint(s.out, keyfile.Origin(cmp.Or(l.Node.Key, "/"))) // the root has no name in an answer
+	w, held := yamlWriter{out: s.out, open: []*yaml.Node{yamlOf(l.Node)}}, 0
+	for e, err := range l.Below {
+		if err != nil {
+			return err
+		}
+		w.open = w.open[:e.Depth]
+		dir, n := w.open[e.Depth-1], yamlOf(e.Node)
+		if held >= piece && len(dir.Content) > 0 {
+			if err := w.flush(); err != nil {
+				return err
+			}
+			held = 0
+		}
+		dir.Content, w.open = append(dir.Content, yamlString(e.Name), n), append(w.open, n)
+		held += len(e.Key) + len(e.Value)
+	}
+	return w.flush()
 }
 
-// yamlOf keeps the order of the keys. A value is a string, whatever it looks like.
+// yamlWriter prints one document in pieces. The library writes only whole ones.
+type yamlWriter struct {
+	out     io.Writer
+	open    []*yaml.Node // from the top down to the directory that is being filled
+	printed int          // bytes at the beginning of the document that stand for earlier pieces
+}
+
+// flush prints what is new. It keeps the way to the open directory, and one name in that.
+func (w *yamlWriter) flush() error {
+	text, err := yaml.Marshal(w.open[0])
+	if err == nil {
+		_, err = w.out.Write(text[w.printed:])
+	}
+	if err != nil {
+		return err
+	}
+	w.open[len(w.open)-1].Content = []*yaml.Node{yamlString("earlier"), yamlString("")}
+	for _, dir := range w.open {
+		dir.Content = slices.Clone(dir.Content[len(dir.Content)-2:])
+	}
+	text, err = yaml.Marshal(w.open[0])
+	w.printed = len(text)
+	return err
+}
+
+// yamlOf is a value, which is a string whatever it looks like, or an empty directory.
 func yamlOf(n *client.Node) *yaml.Node {
-	if !n.Dir {
-		return yamlString(n.Value)
+	if n.Dir {
+		return &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map"}
 	}
-	m := &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map"}
-	for _, child := range n.Nodes {
-		m.Content = append(m.Content, yamlString(path.Base(child.Key)), yamlOf(child))
-	}
-	return m
+	return yamlString(n.Value)
 }
 
 // yamlString is text in a form that is read back as it is: !!binary if it is not UTF-8. The library

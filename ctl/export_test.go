@@ -65,10 +65,11 @@ func TestExportComesBack(t *testing.T) {
 			top += "/" + name
 		}
 		root := drawDirectory(t, top, 2)
+		l := keyspace.ListingOf(&client.Response{Action: "get", Node: root})
 		for format, write := range map[string]func(*session) error{
-			"json": func(s *session) error { return s.exportJSON(&client.Response{Action: "get", Node: root}) },
-			"flat": func(s *session) error { return s.exportFlat(root) },
-			"yaml": func(s *session) error { return s.exportYAML(root) },
+			"json": func(s *session) error { return s.exportJSON(l) },
+			"flat": func(s *session) error { return s.exportFlat(l) },
+			"yaml": func(s *session) error { return s.exportYAML(l, 1) },
 		} {
 			var file bytes.Buffer
 			s := &session{out: bufio.NewWriter(&file), err: io.Discard}
@@ -78,6 +79,15 @@ func TestExportComesBack(t *testing.T) {
 			read, err := keyfile.Parse(file.Bytes())
 			if err != nil {
 				t.Fatalf("%s\nis refused: %v", &file, err)
+			}
+			if large := keyfile.ParseLarge(bytes.NewReader(file.Bytes())); len(root.Nodes) > 0 &&
+				(large == nil || large.Dir != read.Dir || large.Count != len(read.Keys)) {
+				t.Fatalf("%s\nis read in bounded memory as %v", &file, large)
+			}
+			if inPieces := file.String(); format == "yaml" {
+				if file.Reset(); s.exportYAML(l, 1<<30) != nil || s.flush() != nil || file.String() != inPieces {
+					t.Fatalf("in pieces:\n%s\nat once:\n%s", inPieces, &file)
+				}
 			}
 			var items []item
 			for _, k := range read.Keys {

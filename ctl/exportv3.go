@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 
+	"pando/client"
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/v3file"
 )
@@ -41,16 +42,15 @@ func (s *session) exportToV3(ctx context.Context, l *keyspace.Listing, address s
 	}
 	from := cmp.Or(l.Node.Key, keyspace.Root)
 	to = cmp.Or(to, from)
-	var writes []keyspace.Write
-	for n, err := range keyspace.Flatten(l.Sorted) {
-		if err != nil {
-			return err
-		}
-		writes = append(writes, keyspace.Write{Node: s.movedNode(n, from, to)})
-	}
-	err = space.Write(ctx, keyspace.Each(writes), s.copying(s.progress("exporting", len(writes))))
+	writes := keyspace.Map(keyspace.Flatten(l.Sorted), func(n *client.Node) (keyspace.Write, bool) {
+		return keyspace.Write{Node: s.movedNode(n, from, to)}, true
+	})
+	total, err := keyspace.Count(writes)
 	if err == nil {
-		fmt.Fprintf(s.out, "%s: %d keys written to the v3 API\n", to, len(writes))
+		err = space.Write(ctx, writes, s.copying(s.progress("exporting", total)))
+	}
+	if err == nil {
+		fmt.Fprintf(s.out, "%s: %d keys written to the v3 API\n", to, total)
 	}
 	return err
 }

@@ -3,7 +3,6 @@ package ctl
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -13,6 +12,7 @@ import (
 	"pando/client"
 	"pando/internal/cli/keyfile"
 	"pando/internal/cli/keyspace"
+	"pando/internal/cli/spill"
 	"pando/internal/cli/v3file"
 )
 
@@ -45,9 +45,15 @@ func (s *session) warnOfMissingKeys(name string, file *v3file.File) {
 // maxEdited is the size up to which a faulty file of the v3 API is read again, as one that was edited.
 const maxEdited = 64 << 20
 
-// readKeys chooses between the two readers. v3file needs little memory, and keyfile understands what
-// people write by hand.
+// readKeys chooses between the readers. Those of exports need little memory, and keyfile.Parse
+// understands what people write by hand.
 func (s *session) readKeys(name string, content *io.SectionReader) (*v3file.File, error) {
+	if !s.v3 {
+		if l := keyfile.ParseLarge(io.NewSectionReader(content, 0, content.Size())); l != nil {
+			nodes := keyspace.NodesOf(l.Nodes)
+			return &v3file.File{Dir: l.Dir, Whole: l.Whole, Count: l.Count, Nodes: nodes, Unopened: l.Unopened}, nil
+		}
+	}
 	file, kind, strict := s.readV3File(content)
 	if file == nil && (!s.isV3File(kind) || content.Size() <= maxEdited) {
 		text, err := io.ReadAll(content)
@@ -141,9 +147,6 @@ func fitForV2(file *v3file.File) error {
 	return err
 }
 
-// maxPipeInMemory is how much of a pipe is kept in memory. For v3, more goes into a temporary file.
-const maxPipeInMemory = 16 << 20
-
 // openFile makes a file or standard input readable more than once.
 func (s *session) openFile(name string) (content *io.SectionReader, release func(), err error) {
 	in := s.in
@@ -158,29 +161,7 @@ func (s *session) openFile(name string) (content *io.SectionReader, release func
 		defer file.Close()
 		in = file
 	}
-	first := in
-	if s.v3 {
-		first = io.LimitReader(in, maxPipeInMemory)
-	}
-	text, err := io.ReadAll(first)
-	if err != nil || !s.v3 || len(text) < maxPipeInMemory {
-		return inMemory(text), func() {}, err
-	}
-	return spool(io.MultiReader(bytes.NewReader(text), in))
-}
-
-// spool copies a stream into a file without a name, which ends with the process and is never synced.
-func spool(in io.Reader) (content *io.SectionReader, release func(), err error) {
-	file, err := os.CreateTemp("", "pando-import-")
-	if err != nil {
-		return nil, nil, err
-	}
-	size := int64(0)
-	if err = os.Remove(file.Name()); err == nil {
-		size, err = io.Copy(file, in)
-	}
-	if err != nil {
-		return nil, nil, errors.Join(err, file.Close())
-	}
-	return io.NewSectionReader(file, 0, size), func() { _ = file.Close() }, nil
+	var piped spill.Buffer
+	_, err = io.Copy(&piped, in)
+	return piped.From(0), func() {}, err
 }

@@ -49,7 +49,7 @@ func importTree(f *flags) action {
 				}
 				file.Nodes, file.Dir = s.moved(file.Nodes, file.Dir, s.keyName(i.to)), s.keyName(i.to)
 			}
-			named, err := namesIn(file)
+			named, err := namesIn(file, i.prune)
 			if err != nil {
 				return fmt.Errorf("%s: %w", name, err)
 			}
@@ -88,7 +88,7 @@ func (i *importFlags) checkLegacy(s *session, words []string) error {
 // write makes the directory what the file says.
 func (i *importFlags) write(ctx context.Context, s *session, space keyspace.Space,
 	file *v3file.File, named names) error {
-	o := everything()
+	o := everythingSpilled()
 	o.Live = !i.atomic
 	if !i.prune {
 		o.First, o.Last = named.first, named.last
@@ -181,9 +181,9 @@ type names struct {
 	hidden      bool
 }
 
-func namesIn(file *v3file.File) (names, error) {
+func namesIn(file *v3file.File, prune bool) (names, error) {
 	var all names
-	if file.Dir == keyspace.Root && !file.Whole {
+	if prune && file.Dir == keyspace.Root && !file.Whole {
 		all.top = map[string]bool{}
 	}
 	for n, err := range file.Nodes {

@@ -198,6 +198,13 @@ func everything() keyspace.ReadOptions {
 	}
 }
 
+// everythingSpilled is everything for a command that needs only the streams of the listing.
+func everythingSpilled() keyspace.ReadOptions {
+	o := everything()
+	o.Spill = true
+	return o
+}
+
 // read lists a directory, and notes for the hint whether there was nothing.
 func (s *session) read(ctx context.Context, space keyspace.Space, dir string,
 	o keyspace.ReadOptions) (*keyspace.Listing, error) {

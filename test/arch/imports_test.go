@@ -20,8 +20,10 @@ var mayImport = map[string][]string{
 		"internal/member/machine", "internal/member/txn", "internal/v3db", "raft", "raft/recovery",
 		"raft/wal", "snapshot", "store",
 	},
-	"bench":  {"config", "internal/host/duration", "internal/host/wait"},
-	"client": {"internal/cluster/identity", "internal/host/wait", "urls"},
+	"bench": {"config", "internal/host/duration", "internal/host/wait"},
+	"client": {
+		"internal/cluster/identity", "internal/host/decoding", "internal/host/wait", "urls",
+	},
 	"command": {
 		"auth", "bench", "config", "ctl", "etcdversion", "fsys", "internal/cli/etcdctl3",
 		"internal/cli/localmember", "internal/cluster/ca", "internal/cluster/enroll", "internal/host",
@@ -33,10 +35,10 @@ var mayImport = map[string][]string{
 	},
 	"ctl": {
 		"backup", "client", "config", "internal/cli/keyfile", "internal/cli/keyspace",
-		"internal/cli/localmember", "internal/cli/migrate", "internal/cli/undo", "internal/cli/v3conn",
-		"internal/cli/v3file", "internal/cluster/enroll", "internal/cluster/identity",
-		"internal/history/audit", "internal/host/datadir", "internal/host/duration",
-		"internal/host/wait",
+		"internal/cli/localmember", "internal/cli/migrate", "internal/cli/spill", "internal/cli/undo",
+		"internal/cli/v3conn", "internal/cli/v3file", "internal/cluster/enroll",
+		"internal/cluster/identity", "internal/history/audit", "internal/host/datadir",
+		"internal/host/duration", "internal/host/wait",
 	},
 	"discovery":    {"client", "config", "internal/host/wait", "urls"},
 	"docs":         {},
@@ -56,9 +58,10 @@ var mayImport = map[string][]string{
 		"peerstats", "share", "slowlog", "store", "urls",
 	},
 	"internal/cli/etcdctl3": {"backup", "internal/cli/localmember", "internal/cluster/ca"},
-	"internal/cli/keyfile":  {"internal/host/duration"},
+	"internal/cli/keyfile":  {"client", "internal/cli/spill", "internal/host/duration"},
 	"internal/cli/keyspace": {
-		"client", "internal/cli/v3conn", "internal/host/wait", "store", "tree",
+		"client", "internal/cli/spill", "internal/cli/v3conn", "internal/host/decoding",
+		"internal/host/wait", "store", "tree",
 	},
 	"internal/cli/localmember": {
 		"config", "internal/cluster/ca", "internal/cluster/enroll", "internal/host/netaddr", "urls",
@@ -67,6 +70,7 @@ var mayImport = map[string][]string{
 		"client", "config", "internal/cli/v3conn", "internal/cluster/etcd3",
 		"internal/cluster/identity",
 	},
+	"internal/cli/spill": {"client"},
 	"internal/cli/undo": {
 		"client", "internal/cli/keyspace", "internal/host/duration", "internal/host/wait",
 	},
@@ -149,6 +153,7 @@ var mayImport = map[string][]string{
 	"internal/history/traffic": {"internal/host/wait"},
 	"internal/host":            {"fsys"},
 	"internal/host/datadir":    {},
+	"internal/host/decoding":   {},
 	"internal/host/durable":    {"fsys", "internal/host/datadir"},
 	"internal/host/duration":   {},
 	"internal/host/memory":     {},

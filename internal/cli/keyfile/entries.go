@@ -56,36 +56,49 @@ func isOneOf(name string, names ...string) bool {
 }
 
 func fromNode(node *value, answer bool) (*File, error) {
-	f := &File{tree: true, answer: answer}
-	if err := f.addEntry(node, "/"); err != nil { // the root has no name in an answer
-		return nil, err
-	}
-	f.Dir = f.Keys[0].Name
-	return f, nil
+	f := &File{answer: answer}
+	return f, f.addTree(node)
 }
 
-// fromEntries reads a list. It describes the lowest directory that has all its keys, unless the first
-// entry says how many levels below the exported one it is.
+func (f *File) addTree(node *value) error {
+	f.tree = true
+	if err := f.addEntry(node, "/"); err != nil { // the root has no name in an answer
+		return err
+	}
+	f.Dir = f.Keys[0].Name
+	return nil
+}
+
 func fromEntries(entries []*value) (*File, error) {
 	f := &File{}
 	for _, entry := range entries {
-		if err := f.addEntry(entry, ""); err != nil {
+		if err := f.addListed(entry); err != nil {
 			return nil, err
-		}
-	}
-	if len(entries) > 0 && entries[0].field("level") != nil {
-		level, _ := strconv.ParseUint(entries[0].field("level").text, 10, 16) // addEntry has checked it
-		for f.Dir = f.Keys[0].Name; level > 0; level-- {
-			f.Dir = path.Dir(f.Dir)
-		}
-	}
-	for _, k := range f.Keys {
-		if k.Name != f.Dir {
-			f.Dir = Above(cmp.Or(f.Dir, path.Dir(k.Name)), k.Name)
 		}
 	}
 	f.Dir = cmp.Or(f.Dir, "/")
 	return f, nil
+}
+
+// addListed adds an entry of a list. The list describes the lowest directory that has all its keys,
+// unless the first entry says how many levels below the exported one it is.
+func (f *File) addListed(entry *value) error {
+	before := len(f.Keys)
+	if err := f.addEntry(entry, ""); err != nil {
+		return err
+	}
+	if f.Dir == "" && entry.field("level") != nil {
+		level, _ := strconv.ParseUint(entry.field("level").text, 10, 16) // addEntry has checked it
+		for f.Dir = f.Keys[0].Name; level > 0; level-- {
+			f.Dir = path.Dir(f.Dir)
+		}
+	}
+	for _, k := range f.Keys[before:] {
+		if k.Name != f.Dir {
+			f.Dir = Above(cmp.Or(f.Dir, path.Dir(k.Name)), k.Name)
+		}
+	}
+	return nil
 }
 
 // Above returns the lowest directory that is dir or above it, and has key in it.

@@ -47,7 +47,7 @@ func readJSON(original []byte) (values []*value, err error) {
 			return nil, explain(syntaxError(text, begin), text)
 		}
 	}
-	r := jsonReader{text: text, tokens: json.NewDecoder(bytes.NewReader(text)), line: 1}
+	r := jsonReader{unread: bytes.NewBuffer(text), tokens: json.NewDecoder(bytes.NewReader(text)), line: 1}
 	r.tokens.UseNumber()
 	for r.tokens.More() {
 		v, err := r.value()
@@ -131,18 +131,30 @@ func closingQuote(text []byte, opening int) int {
 	return i
 }
 
-// jsonReader builds values from valid JSON, whose depth the library has limited.
+// jsonReader builds values from JSON.
 type jsonReader struct {
-	text         []byte
+	unread       *bytes.Buffer // the text after the last token
+	depth        int
 	tokens       *json.Decoder
 	offset, line int // at the end of the last token
 }
 
+// maxDepth is that of the library, which does not check it for tokens.
+const maxDepth = 10_000
+
 func (r *jsonReader) token() (json.Token, error) {
 	token, err := r.tokens.Token()
 	end := int(r.tokens.InputOffset())
-	written := r.text[r.offset:end]
+	written := r.unread.Next(end - r.offset)
 	r.offset, r.line = end, r.line+bytes.Count(written, []byte("\n"))
+	switch token {
+	case json.Delim('['), json.Delim('{'):
+		if r.depth++; r.depth > maxDepth {
+			return nil, errUnusual
+		}
+	case json.Delim(']'), json.Delim('}'):
+		r.depth--
+	}
 	if s, ok := token.(string); ok {
 		if err := CheckEscapes(s, written); err != nil {
 			return nil, at(r.line, "%v", err)

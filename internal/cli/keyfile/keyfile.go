@@ -15,6 +15,7 @@
 //	entries.go  keys from answers of the API and from lists
 //	answers.go  answers that are errors, or lack keys or values
 //	nested.go   keys from names within names
+//	large.go    exports of any size; largeyaml.go has those in YAML
 package keyfile
 
 import (

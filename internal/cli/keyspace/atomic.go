@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"net/http"
 	"slices"
 	"time"
@@ -32,6 +33,32 @@ func Overtaken(err error) bool {
 // is much larger, and the outcome would be unknown.
 const maxEntry = 12 << 20
 
+const opOverhead = len(`{"method":"PUT","key":"","value":""}`)
+
+func errBeyondEntry(size int) error {
+	return fmt.Errorf("%w: %w", ErrTooLarge, keyError(store.CodeInvalidForm, fmt.Sprint(size, " bytes"), 0))
+}
+
+// Gather collects writes for Atomically. It holds no more of them than v2 could take.
+func Gather(space Space, writes iter.Seq2[Write, error]) ([]Write, error) {
+	if space.Flat() {
+		return Collect(writes)
+	}
+	size := 0
+	all, err := Collect(Map(writes, func(w Write) (Write, bool) {
+		if w.Remove {
+			w.Node = &client.Node{Key: w.Key, Dir: w.Dir, ModifiedIndex: w.ModifiedIndex}
+		} else {
+			size += len(w.Key) + len(w.Value) + opOverhead
+		}
+		return w, size <= maxEntry
+	}))
+	if err == nil && size > maxEntry {
+		return nil, errBeyondEntry(size)
+	}
+	return all, err
+}
+
 // Atomically implements Space.
 func (v *V2) Atomically(ctx context.Context, writes []Write, _ WriteOptions) error {
 	ops, size := removalOps(writes), 0
@@ -41,11 +68,11 @@ func (v *V2) Atomically(ctx context.Context, writes []Write, _ WriteOptions) err
 			op.Method, op.Value, op.Dir, op.TTL = http.MethodPut, w.Value, w.Dir, time.Duration(w.TTL)*time.Second
 		}
 		if !w.Remove {
-			ops, size = append(ops, op), size+len(op.Key)+len(op.Value)+len(`{"method":"PUT","key":"","value":""}`)
+			ops, size = append(ops, op), size+len(op.Key)+len(op.Value)+opOverhead
 		}
 	}
 	if size > maxEntry {
-		return fmt.Errorf("%w: %w", ErrTooLarge, keyError(store.CodeInvalidForm, fmt.Sprint(size, " bytes"), 0))
+		return errBeyondEntry(size)
 	}
 	_, err := v.Txn(ctx, ops...)
 	if failed, ok := errors.AsType[*client.OpError](err); ok && uint(failed.Op) < uint(len(ops)) {

@@ -7,7 +7,8 @@
 // directory / has all keys, also those that begin with no slash.
 //
 // The v3 side reads in pages at one revision and writes in batches, so that its memory does not
-// grow with the number of keys. The v2 side holds the whole answer of the server.
+// grow with the number of keys. The v2 side reads one answer, and holds it unless
+// ReadOptions.Spill is set.
 //
 // The files:
 //
@@ -17,6 +18,7 @@
 //	atomic.go      several writes in one transaction, on both sides
 //	swap.go        a key and a directory that change places
 //	v2.go          the v2 side; v2replica.go has its end of a mirror
+//	v2spill.go     its listings in bounded memory
 //	v3.go          single keys of the v3 side; v3delete.go removes them, and directories
 //	v3read.go      its directories; v3pages.go reads ranges
 //	v3past.go      its earlier revisions

@@ -48,6 +48,8 @@ type ReadOptions struct {
 	TTLs     bool // the TTLs are needed, which costs a request for each lease
 	// Live allows each page to be of a later state, so that no compaction can end the listing.
 	Live bool
+	// Spill has v2 keep a long listing in a temporary file. No node has Nodes then.
+	Spill bool
 	// First and Last, if Last is set, allow a listing to leave out the keys that are not between them.
 	First, Last string
 }
@@ -70,6 +72,7 @@ type Entry struct {
 	Name  string // within its directory
 	Depth int    // 1 for what is directly in the listed directory
 	Twin  bool   // a directory whose name was listed as a key before
+	Full  bool   // a directory of v2 that has something in it
 }
 
 // Write sets or removes one node, if its conditions hold.

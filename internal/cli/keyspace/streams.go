@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"pando/client"
+	"pando/internal/cli/spill"
 )
 
 // Each is a stream of the elements of a slice.
@@ -20,6 +21,27 @@ func Each[T any](all []T) iter.Seq2[T, error] {
 			}
 		}
 	}
+}
+
+// Failed is a stream that has only an error.
+func Failed[T any](err error) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) { yield(*new(T), err) }
+}
+
+// NodesOf is a stream of the nodes of items.
+func NodesOf(items iter.Seq2[spill.Item, error]) Nodes {
+	return Map(items, func(it spill.Item) (*client.Node, bool) { return it.Node, true })
+}
+
+// Count reads a stream to its end, and keeps nothing.
+func Count[T any](stream iter.Seq2[T, error]) (n int, err error) {
+	for _, err := range stream {
+		if err != nil {
+			return 0, err
+		}
+		n++
+	}
+	return n, nil
 }
 
 // Collect reads a stream to its end.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"pando/client"
+	"pando/internal/host/decoding"
 	"pando/internal/host/wait"
 )
 
@@ -43,6 +44,10 @@ func (v *V2) Get(ctx context.Context, key string, o client.GetOptions) (*client.
 // Read implements Space. Hidden names are for the role root alone: others get what they may read,
 // and a warning.
 func (v *V2) Read(ctx context.Context, dir string, o ReadOptions) (*Listing, error) {
+	answer := &spilledAnswer{past: v.At != client.At{}}
+	if o.Spill {
+		ctx = decoding.With(ctx, answer.decode)
+	}
 	r, err := v.Get(ctx, dir, o.GetOptions)
 	if o.Hidden && client.IsCode(err, client.CodeUnauthorized) {
 		o.Hidden = false
@@ -53,7 +58,11 @@ func (v *V2) Read(ctx context.Context, dir string, o ReadOptions) (*Listing, err
 	if err != nil {
 		return nil, err
 	}
-	return ListingOf(r), nil
+	l := ListingOf(r)
+	if o.Spill {
+		answer.complete(l)
+	}
+	return l, nil
 }
 
 // TTLOfCopy is the TTL that a copy of a node gets. A key of the v2 API that is overdue shows none
@@ -82,7 +91,8 @@ func ListingOf(r *client.Response) *Listing {
 
 func walk(dir *client.Node, depth int, yield func(Entry, error) bool) bool {
 	for _, n := range dir.Nodes {
-		if !yield(Entry{Node: n, Name: path.Base(n.Key), Depth: depth}, nil) || !walk(n, depth+1, yield) {
+		if !yield(Entry{Node: n, Name: path.Base(n.Key), Depth: depth, Full: len(n.Nodes) > 0}, nil) ||
+			!walk(n, depth+1, yield) {
 			return false
 		}
 	}
