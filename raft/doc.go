@@ -69,6 +69,7 @@
 //	leadership.go       who leads, which members answer, handing over, becoming ready
 //	failover.go         elections that begin when the connection to the leader breaks
 //	quarantine.go       members that vote but must not lead
+//	recall.go           entries from before the snapshot, where no snapshot can be given
 //	rollback.go         a log that lacks what its member has acknowledged
 //	compat.go           living with etcd members
 //	restricted.go       entries that older programs must not get

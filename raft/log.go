@@ -19,6 +19,7 @@ type logStorage struct {
 	keepBytes   int
 	keepPinned  int
 	pinned      uint64 // index from which entries are kept for a member that gets a snapshot; 0 if none
+	recalled    bool   // see recall.go
 }
 
 func newLogStorage(cfg Config) *logStorage {

@@ -75,7 +75,7 @@ func newLoop(n *Node, rn *etcdraft.RawNode, st *opened) *loop {
 		forwarding: forwarding{process: process},
 		fences:     fences{applied: st.Snapshot.Meta.Index},
 		reads:      reads{n: n, first: firstQuestion(process), question: firstQuestion(process)},
-		snapshots:  snapshots{n: n, storage: st.storage, transfers: map[uint64]*transfer{}, overflows: map[uint64]int{}},
+		snapshots:  snapshots{n: n, storage: st.storage, transfers: map[uint64]*transfer{}, overflows: map[uint64]int{}, blocked: map[uint64]int{}},
 		outbox:     outbox{n: n},
 		toDisk:     toDisk{ballot: ballot{st.State.Term, st.State.Vote}},
 

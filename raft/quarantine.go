@@ -13,8 +13,8 @@ import (
 // candidate appends them and campaigns again. That is safe because nothing is replaced: its log
 // becomes a longer prefix of a former leader's log, as if that leader's message had come late.
 //
-// A candidate whose log has a different end gets nothing, nor does one that needs a snapshot. The
-// cluster then waits for another sound member.
+// A candidate whose log has a different end gets nothing, nor does one that is further behind
+// than recall.go reaches. The cluster then waits for another sound member.
 
 // abstains reports whether this member must not campaign. A lone voter has nobody to mislead.
 func (l *loop) abstains() bool { return l.n.cfg.Barred(l.n.meta.NodeID) && !l.lone() }
@@ -54,6 +54,9 @@ func (l *loop) passLogOn(request *raftpb.Message) {
 		return
 	}
 	end := request.GetIndex()
+	if first, _ := l.storage.FirstIndex(); end+1 < first {
+		l.recall(request.GetFrom()) // for its next request
+	}
 	last, _ := l.storage.LastIndex() // never fails
 	if term, err := l.storage.Term(end); err != nil || term != request.GetLogTerm() || end >= last {
 		return

@@ -34,9 +34,13 @@ type SnapshotSender interface {
 // ErrOneMessage is the answer of SendSnapshot for a member that is not Pando.
 var ErrOneMessage = errors.New("the member takes snapshots only within a message")
 
+var errNoSnapshot = errors.New("no snapshot could be taken that is recent enough")
+
 const (
 	// snapshotPause is the time between a snapshot that failed and the next try.
 	snapshotPause = time.Second
+	// maxDoublings is how often that pause doubles while this member cannot give any snapshot.
+	maxDoublings = 6
 	// lagPause is the time before a member gets another snapshot that was too slow for
 	// the log twice in a row.
 	lagPause = time.Minute
@@ -53,10 +57,11 @@ type snapshots struct {
 	incoming  *incoming            // from the leader
 	transfers map[uint64]*transfer // to other members
 	overflows map[uint64]int       // how often the log outgrew a member's transfer, see compact
+	blocked   map[uint64]int       // how many transfers in a row were blocked
 }
 
 // transfer is a snapshot on its way to a member, until the member follows the log again. The loop
-// owns it, except for err, which the sender sets before it ends.
+// owns it, except for err and blocked, which the sender sets before it ends.
 type transfer struct {
 	to     uint64
 	index  uint64 // the log is kept from here; 0 when it is not any more
@@ -67,6 +72,7 @@ type transfer struct {
 	reported chan bool     // capacity 1: what the transport said, for one that went within a message
 	done     chan struct{} // closed by the sender at its end
 	err      error
+	blocked  bool // it has failed because this member cannot give a snapshot
 }
 
 // beginTransfer starts a sender for a snapshot that the library wants to send.
@@ -74,7 +80,7 @@ func (s *snapshots) beginTransfer(m *raftpb.Message, applied, replayed uint64) {
 	to := m.GetTo()
 	ctx, cancel := context.WithCancel(context.Background())
 	t := &transfer{to: to, index: applied, cancel: cancel, reported: make(chan bool, 1), done: make(chan struct{})}
-	next := &sender{n: s.n, transfer: t, message: m, replayed: replayed}
+	next := &sender{n: s.n, transfer: t, message: m, replayed: replayed, doublings: min(s.blocked[to], maxDoublings)}
 	if before := s.transfers[to]; before != nil {
 		before.cancel()
 		next.after = before.done
@@ -103,7 +109,9 @@ func (s *snapshots) transferEnded(rn *etcdraft.RawNode, t *transfer) {
 		return // another one has taken its place
 	}
 	status := etcdraft.SnapshotFinish
-	if t.err != nil {
+	if t.blocked { // after a failure the library would not try entries again, which may have been recalled
+		s.blocked[t.to]++
+	} else if delete(s.blocked, t.to); t.err != nil {
 		status = etcdraft.SnapshotFailure
 	}
 	switch t.sent = t.err == nil; {
@@ -153,6 +161,7 @@ func (s *snapshots) endTransfers() {
 		}
 	}
 	clear(s.overflows)
+	clear(s.blocked)
 	s.pin()
 }
 
@@ -191,13 +200,14 @@ func (s *snapshots) compact(applied uint64) {
 
 // sender brings one snapshot to one member.
 type sender struct {
-	n        *Node
-	transfer *transfer
-	message  *raftpb.Message
-	least    uint64        // index that the snapshot must reach
-	replayed uint64        // below this index the database may be ahead of a snapshot
-	after    chan struct{} // optional: the sender before this one
-	pause    time.Duration // before anything is sent
+	n         *Node
+	transfer  *transfer
+	message   *raftpb.Message
+	least     uint64        // index that the snapshot must reach
+	replayed  uint64        // below this index the database may be ahead of a snapshot
+	after     chan struct{} // optional: the sender before this one
+	pause     time.Duration // before anything is sent
+	doublings int           // of the pause, if it is blocked
 }
 
 func (s *sender) run(ctx context.Context) {
@@ -210,7 +220,11 @@ func (s *sender) run(ctx context.Context) {
 	})
 	t.err = s.send(ctx)
 	s.n.snaps.senderEnded()
-	if t.err != nil {
+	t.blocked = t.err != nil && ctx.Err() == nil && (errors.Is(t.err, errNoSnapshot) || s.n.cfg.Barred(s.n.meta.NodeID))
+	if t.blocked {
+		_ = s.n.onLoop(ctx, func(l *loop) { l.recall(t.to) })
+		wait.Sleep(ctx, snapshotPause<<s.doublings)
+	} else if t.err != nil {
 		wait.Sleep(ctx, snapshotPause) // no matter why it ended
 	}
 	close(t.done)
@@ -262,11 +276,17 @@ func (s *sender) file(ctx context.Context) (*snapshot.File, error) {
 		if !wait.For(ctx, changed) {
 			return nil, ctx.Err()
 		}
+		if snaps.failure() != nil {
+			break
+		}
 	}
 	if f := snaps.choose(s.good); f != nil {
 		return f, nil
 	}
-	return nil, fmt.Errorf("no snapshot could be taken that is recent enough: %w", snaps.failure())
+	if err := snaps.failure(); err != nil {
+		return nil, fmt.Errorf("%w: %w", errNoSnapshot, err)
+	}
+	return nil, errNoSnapshot
 }
 
 // sendWhole sends a snapshot inside its message. Only one at a time is in memory.
