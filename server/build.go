@@ -299,6 +299,10 @@ func (p *parts) buildRepairs() {
 		Member: p.core, Checker: p.checker, Journal: p.begin.Journal, Mark: p.begin.Mark,
 		Client: peer.Client{HTTP: p.ports.PeerClient(greetTimeout)}, Log: p.log,
 	})}
+	if p.enrollment != nil {
+		p.repairs.CheckDestination = p.enrollment.CheckDestination
+	}
+	p.run(func(ctx context.Context) { p.repairs.ReportStalemate(ctx, 5*p.cfg.Election) })
 	p.member.Metrics.ShowRepairs(p.begin.Journal.Counts)
 	if p.cfg.Repair {
 		p.run(p.repairs.NoteMembers)

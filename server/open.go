@@ -85,5 +85,8 @@ func (p *parts) watchEngine(ctx context.Context) {
 		defer cancel()
 		wait.For(ctx, p.rollCall.Checked())
 	}
+	if errors.Is(err, raft.ErrRemoved) && p.cfg.Repair {
+		err = p.repairs.ExplainRemoval(ctx)
+	}
 	p.fail(cmp.Or(err, errors.New("the replication engine stopped")))
 }

@@ -57,13 +57,13 @@ func Start(cfg *config.Config, o Options) (Process, error) {
 	return supervise(cfg, o)
 }
 
-// prepare decides how to start on this machine. For asked, see bootstrap.Machine.
-func prepare(ctx context.Context, cfg *config.Config, asked bool, log *zap.Logger) (*bootstrap.Start, error) {
+// prepare decides how to start on this machine. For noRepair, see bootstrap.Machine.
+func prepare(ctx context.Context, cfg *config.Config, noRepair string, log *zap.Logger) (*bootstrap.Start, error) {
 	return bootstrap.Prepare(ctx, cfg, bootstrap.Machine{
 		Disk:     host.FS(),
 		Hosts:    func() []string { return ports.Hosts(cfg) },
 		CanServe: func() error { return ports.Check(cfg) },
-		Asked:    asked,
+		NoRepair: noRepair,
 	}, log)
 }
 

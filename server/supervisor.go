@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 
 	"go.uber.org/zap"
@@ -35,11 +34,10 @@ type supervisor struct {
 	err   error
 }
 
-// The ends of a wait after which the member starts again.
-var (
-	errReplaced = errors.New("the member has a new place")
-	errAsUsual  = errors.New("the member begins as without --repair")
-)
+// startAgain ends a wait after which the member starts again. For noRepair, see bootstrap.Machine.
+type startAgain struct{ noRepair string }
+
+func (startAgain) Error() string { return "the member starts again" }
 
 func supervise(cfg *config.Config, o Options) (Process, error) {
 	s := &supervisor{cfg: cfg, options: o, log: o.Logger.Named(logServer), failed: make(chan struct{})}
@@ -47,7 +45,7 @@ func supervise(cfg *config.Config, o Options) (Process, error) {
 	var settled sync.Once
 	s.options.Opening = sync.OnceFunc(o.opening)
 	s.options.Settled = func(urls []string, first bool) { settled.Do(func() { o.settled(urls, first) }) }
-	stage, err := s.start(false)
+	stage, err := s.start("")
 	if err != nil {
 		s.end()
 		return nil, err
@@ -57,8 +55,8 @@ func supervise(cfg *config.Config, o Options) (Process, error) {
 }
 
 // start starts what the directory has, or the wait for its repair.
-func (s *supervisor) start(asked bool) (stage Process, err error) {
-	s.begin, err = prepare(s.life, s.cfg, asked, s.log)
+func (s *supervisor) start(noRepair string) (stage Process, err error) {
+	s.begin, err = prepare(s.life, s.cfg, noRepair, s.log)
 	if err == nil {
 		stage, err = startPrepared(s.begin, s.options)
 	}
@@ -80,8 +78,8 @@ func (s *supervisor) watch(stage Process) {
 
 // after returns the stage that follows one which has ended, or why there is none.
 func (s *supervisor) after(ended error) (Process, error) {
-	if ended == errReplaced || ended == errAsUsual {
-		return s.start(ended == errAsUsual)
+	if again, ok := ended.(startAgain); ok {
+		return s.start(again.noRepair)
 	}
 	if s.begin == nil {
 		return nil, ended
@@ -100,7 +98,7 @@ func (s *supervisor) awaitRepair(applicant *repair.Applicant, ended error) (Proc
 		return nil, err
 	}
 	if !applicant.Empty {
-		found, _, _ := strings.Cut(ended.Error(), ". ") // without the cure by hand
+		found := applicant.Cause.Finding(ended)
 		s.log.Warn("asking the cluster to repair this member", zap.String("cause", string(applicant.Cause)), zap.String("found", found))
 	}
 	s.options.opening()
@@ -116,10 +114,10 @@ func (s *supervisor) awaitRepair(applicant *repair.Applicant, ended error) (Proc
 		case err != nil:
 			p.fail(err)
 		case r.Action == rules.Replace:
-			p.fail(errReplaced)
+			p.fail(startAgain{})
 		case r.Action == rules.Found, r.Action == rules.Legacy && applicant.Empty:
 			s.log.Info("this member begins as without --repair: " + r.Reason)
-			p.fail(errAsUsual)
+			p.fail(startAgain{r.Reason})
 		default:
 			p.fail(fmt.Errorf("%w. --repair does not apply: %s", ended, r.Reason))
 		}
@@ -135,7 +133,7 @@ func (s *supervisor) Close() error {
 	failed := wait.Closed(s.failed)
 	s.end()
 	s.wg.Wait()
-	if !failed && (s.err == errReplaced || s.err == errAsUsual || errors.Is(s.err, context.Canceled)) {
+	if _, again := s.err.(startAgain); !failed && (again || errors.Is(s.err, context.Canceled)) {
 		return nil // the next start goes on
 	}
 	return s.err

@@ -33,7 +33,7 @@ func startHere(t testing.TB, args ...string) (s *parts, addr string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	begin, err := prepare(t.Context(), cfg, false, zap.NewNop())
+	begin, err := prepare(t.Context(), cfg, "", zap.NewNop())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -67,9 +67,9 @@ func findStray(f fsys.FS, l layout, roots ...string) (*stray, error) {
 }
 
 // leads reports whether an entry is a directory to look into. Hidden ones are the system's, such as
-// .snapshot. Links are followed at the top only.
+// .snapshot. Links are followed at the top only. What a repair has set aside there is not to be served.
 func leads(f fsys.FS, name string, e fs.DirEntry, depth int) bool {
-	if strings.HasPrefix(e.Name(), ".") || e.Name() == "lost+found" {
+	if strings.HasPrefix(e.Name(), ".") || e.Name() == "lost+found" || depth == 0 && strings.HasPrefix(e.Name(), datadir.SetAside) {
 		return false
 	}
 	if e.Type()&fs.ModeSymlink != 0 && depth == 0 {

@@ -67,16 +67,24 @@ func Decide(f Facts) Decision {
 	case f.Repair && f.HasPeers && !(f.Admitted && f.LogFiles):
 		return Repair.because("the directory is empty")
 	case f.SetAside && !f.Token && !f.Admitted && !f.Existing:
-		return Refuse.because("%s has no member, but the files of an earlier one in %s. Start with --repair to come back into its "+
-			"cluster, or move them away to begin a new one", f.Path, datadir.SetAside)
+		return Refuse.because("%s has no member, but the files of an earlier one in %s. Move them away to begin a new cluster. %s",
+			f.Path, datadir.SetAside, f.aboutRepair("Start with --repair to come back into the old one"))
 	case f.SelfManaged && f.Holds == NoEntries:
 		return enrolledWithoutEntries(f)
 	case f.SelfManaged:
 		return notEnrolled(f)
 	case f.Existing:
-		return joining(f.Listing)
+		return joining(f)
 	}
 	return founder(f)
+}
+
+// aboutRepair returns the advice to use --repair, or why that has not helped.
+func (f Flags) aboutRepair(advice string) string {
+	if f.NoRepair != "" {
+		return "--repair does not apply: " + f.NoRepair
+	}
+	return advice
 }
 
 // withDamage gives reasons that follow the message about the damage.
@@ -191,8 +199,8 @@ func enrolledWithoutEntries(f Facts) Decision {
 }
 
 // joining decides about --initial-cluster-state existing. Scripts look for etcd's words in the reasons.
-func joining(l *Listing) Decision {
-	switch {
+func joining(f Facts) Decision {
+	switch l := f.Listing; {
 	case l == nil:
 	case l.Unanswered != nil:
 		return Refuse.because("cannot fetch cluster info from peer urls: could not retrieve cluster information from the given urls: %v",
@@ -202,7 +210,7 @@ func joining(l *Listing) Decision {
 		return Refuse.because("error validating peerURLs: %v. Add this member first, with the peer URLs that it advertises", l.Differs)
 	case l.Member.Started():
 		return Refuse.because("error validating peerURLs: %v. Member %x has run at these peer URLs before: "+
-			"remove it from the cluster and add it again, or start with --repair", l.Differs, l.Member.ID)
+			"remove it from the cluster and add it again. %s", l.Differs, l.Member.ID, f.aboutRepair("--repair does all that"))
 	default:
 		return Join.because("--initial-cluster is out of date: taking the list of members from the cluster")
 	}
@@ -217,7 +225,8 @@ func founder(f Facts) Decision {
 		return Join.because("this member was removed and added again: joining as with --initial-cluster-state existing")
 	case ran != 0:
 		return Refuse.because("member %x has already been bootstrapped: its data directory is gone, but the others know it. "+
-			"Remove it from the cluster, add it again, and start it with --initial-cluster-state existing. --repair does all that", ran)
+			"Remove it from the cluster, add it again, and start it with --initial-cluster-state existing. %s",
+			ran, f.aboutRepair("--repair does all that"))
 	}
 	return Decision{Found, "the directory is empty, and no other member knows this one", overlooked(f)}
 }

@@ -63,10 +63,11 @@ type Flags struct {
 	Init, Token bool // --init, --join
 	Existing    bool // --initial-cluster-state existing
 	Discovery   bool
-	Alone       bool // --initial-cluster names no other member
-	Force       bool // --force-new-cluster acts at this start
-	Repair      bool // --repair, unless the peers have just said that it does not apply
-	HasPeers    bool // the settings or an earlier run name a member that could repair this one
+	Alone       bool   // --initial-cluster names no other member
+	Force       bool   // --force-new-cluster acts at this start
+	Repair      bool   // --repair, unless the peers have just said that it does not apply
+	NoRepair    string // their reason, if they have
+	HasPeers    bool   // the settings or an earlier run name a member that could repair this one
 }
 
 // Answers are what the peers have said.

@@ -23,8 +23,8 @@ type Machine struct {
 	// Hosts and CanServe are those of enroll.Start.
 	Hosts    func() []string
 	CanServe func() error
-	// Asked says that the peers have just let an empty member begin as without --repair.
-	Asked bool
+	// NoRepair is why the peers have just let an empty member begin as without --repair, or "".
+	NoRepair string
 }
 
 // Start is a member or a proxy that is starting. The goroutine that starts it owns the Start, which
@@ -45,7 +45,7 @@ type Start struct {
 	disk      fsys.FS
 	log       *zap.Logger
 	forceFlag bool            // the settings have --force-new-cluster
-	asked     bool            // see Machine
+	noRepair  string          // see Machine
 	founds    bool            // it makes the log of a new cluster
 	initial   []config.Member // by the settings, or by DNS
 }
@@ -54,7 +54,7 @@ type Start struct {
 // for the cluster of a token. After an error, only Applicant may be called.
 func Prepare(ctx context.Context, cfg *config.Config, m Machine, log *zap.Logger) (s *Start, err error) {
 	s = &Start{Config: forceOnce(cfg, log), disk: m.Disk, log: log, forceFlag: cfg.ForceNewCluster}
-	s.asked, s.initial, s.Journal = m.Asked, cfg.InitialCluster, repair.OpenJournal(m.Disk, cfg)
+	s.noRepair, s.initial, s.Journal = m.NoRepair, cfg.InitialCluster, repair.OpenJournal(m.Disk, cfg)
 	if err = s.Journal.Resume(); err != nil {
 		return s, err
 	}
@@ -124,7 +124,7 @@ func (s *Start) joinByToken(ctx context.Context) error {
 	if err := s.Identity.Join(ctx); err != nil {
 		return err
 	}
-	s.asked, s.Journal = true, repair.OpenJournal(s.disk, s.Config)
+	s.noRepair, s.Journal = "the member has joined with its token", repair.OpenJournal(s.disk, s.Config)
 	if p := s.Identity.Place(); p.Replaces != 0 {
 		return s.Journal.Accept(&repair.Place{Cluster: p.ClusterID, Old: p.Replaces, New: p.MemberID}, repair.Empty)
 	}

@@ -39,6 +39,9 @@ func (s *Start) Applicant(ended error) (*repair.Applicant, error) {
 	if d := Decide(f); d.Action != Repair {
 		return nil, fmt.Errorf("%w. %s", ended, d.Reason)
 	}
+	if s.Identity != nil {
+		a.Destination, a.Secret = s.Identity.Destination()
+	}
 	return a, nil
 }
 
@@ -69,7 +72,8 @@ func (s *Start) condemned() error {
 
 func (s *Start) lookAtRepairs(f *Facts) {
 	n := s.Journal.Notes()
-	f.Repair, f.HasPeers = s.Config.Repair && !s.asked && !f.Force, len(s.applicant(repair.Empty).Others) > 0
+	f.Repair, f.HasPeers = s.Config.Repair && s.noRepair == "" && !f.Force, len(s.applicant(repair.Empty).Others) > 0
+	f.NoRepair = s.noRepair
 	f.SetAside, f.Successor = s.Journal.HasSetAside(), n.Place != nil && (n.Member != n.Place.New || f.LogFiles)
 	if s.Identity != nil {
 		_, foreign := s.Identity.TokenURLs()

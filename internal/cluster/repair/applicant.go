@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"go.uber.org/zap"
@@ -147,15 +148,11 @@ func (a *Applicant) report(text string) {
 
 // attempt asks the known members, those that they know, and then the leader.
 func (a *Applicant) attempt(ctx context.Context, client peer.Client) (got answer, others []rules.Status) {
-	known := slices.Concat(a.Others...)
-	others = survey(ctx, client, known)
-	var further []string
-	for _, s := range others {
-		further = append(further, urlsOf(s.Members)...)
-	}
-	further = slices.DeleteFunc(further, func(url string) bool { return slices.Contains(known, url) })
-	others = append(others, survey(ctx, client, further)...)
+	others = surveyWidely(ctx, client, slices.Concat(a.Others...))
 	next := rules.Next(a.Applicant, others)
+	if next.Action == rules.Ask && a.Secret != nil && !strings.HasPrefix(next.Leader, "https:") {
+		next = rules.Wait.Because("%s claims to lead, and has no TLS to protect the token", next.Leader)
+	}
 	if next.Action != rules.Ask {
 		return answer{Ruling: next}, others
 	}
@@ -177,6 +174,17 @@ func urlsOf(members []rules.Member) (urls []string) {
 		urls = append(urls, m.PeerURLs...)
 	}
 	return slices.DeleteFunc(urls, address.IsUnknown)
+}
+
+// surveyWidely is survey, also of the members that the answers name.
+func surveyWidely(ctx context.Context, client peer.Client, known []string) []rules.Status {
+	others := survey(ctx, client, known)
+	var further []string
+	for _, s := range others {
+		further = append(further, urlsOf(s.Members)...)
+	}
+	further = slices.DeleteFunc(further, func(url string) bool { return slices.Contains(known, url) })
+	return append(others, survey(ctx, client, further)...)
 }
 
 // survey returns the status of each peer port that answers in time.

@@ -2,6 +2,7 @@ package repair
 
 import (
 	"errors"
+	"strings"
 
 	"pando/internal/host/datadir"
 	"pando/raft"
@@ -25,6 +26,8 @@ var (
 	ErrEmpty = errors.New("this member has no data")
 	// ErrQuarantined stands for a quarantine.
 	ErrQuarantined = errors.New("this member is quarantined")
+
+	errSuperseded = errors.New("this member's directory is from before an earlier repair, which gave it a new ID")
 )
 
 // causes has the classes of errors, the more special first.
@@ -32,7 +35,7 @@ var causes = []struct {
 	class error
 	cause Cause
 }{
-	{raft.ErrLogTooShort, Rollback}, {ErrQuarantined, Quarantine}, {ErrEmpty, Empty},
+	{raft.ErrLogTooShort, Rollback}, {errSuperseded, Rollback}, {ErrQuarantined, Quarantine}, {ErrEmpty, Empty},
 	{datadir.ErrDatabase, Database}, {datadir.ErrDamaged, Log}, {wal.ErrDamaged, Log},
 }
 
@@ -44,4 +47,16 @@ func CauseOf(err error) Cause {
 		}
 	}
 	return ""
+}
+
+// Finding says what is wrong with a member that has ended with an error, without the cure by hand.
+func (c Cause) Finding(ended error) string {
+	switch {
+	case c == Quarantine:
+		ended = ErrQuarantined
+	case errors.Is(ended, errSuperseded):
+		ended = errSuperseded
+	}
+	found, _, _ := strings.Cut(ended.Error(), ". ")
+	return found
 }

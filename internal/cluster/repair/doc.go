@@ -17,7 +17,7 @@
 //	cause.go      which errors a repair cures
 //	applicant.go  step 1, and the route on the peer port
 //	service.go    step 2
-//	patient.go    step 4, and step 1 for a quarantined member
+//	patient.go    step 4, and step 1 for a member that still runs
 //	journal.go    what a member remembers outside member/
 //	aside.go      moving the old files
 package repair

@@ -32,6 +32,7 @@ func (p Patient) Finish(ctx context.Context) error {
 	}
 	old, successor := raft.FormatID(n.Place.Old), raft.FormatID(n.Place.New)
 	for _, c := range []store.Command{
+		{Method: store.MethodPut, Path: successors + "/" + old, Val: successor},
 		{Method: store.MethodDelete, Path: vacancyOf(n.Place.Old)},
 		{Method: store.MethodPut, Path: audit.RepairPath, Val: fmt.Sprintf("%s in place of %s, cause: %s", successor, old, n.Cause)},
 	} {
@@ -67,6 +68,32 @@ func (p Patient) NoteMembers(ctx context.Context) {
 			p.Log.Warn("cannot note whom to ask for a repair, will retry", zap.Error(err))
 			wait.Sleep(ctx, time.Minute)
 		}
+	}
+}
+
+// ExplainRemoval returns raft.ErrRemoved for a member that others have told of its removal. The error
+// has the cause Rollback if the directory is from before an earlier repair.
+func (p Patient) ExplainRemoval(ctx context.Context) error {
+	v := p.Member.View()
+	if own := p.status(v); !v.Removed(own.Member) && rules.Superseded(own, surveyWidely(ctx, p.Client, urlsOf(own.Members))) {
+		return fmt.Errorf("%w: %w", raft.ErrRemoved, errSuperseded)
+	}
+	return raft.ErrRemoved
+}
+
+// ReportStalemate logs each minute what a person can do while no sound member can lead, until ctx ends.
+// It looks at intervals, and speaks when two looks have shown the same.
+func (p Patient) ReportStalemate(ctx context.Context, interval time.Duration) {
+	seldom, last := rate.Sometimes{Interval: time.Minute}, ""
+	for range wait.Ticks(ctx, interval) {
+		v, st, found := p.Member.View(), p.Member.Status(), ""
+		if own := p.status(v); own.Quarantined || st.Leader == 0 || v.RaftTerm < st.Term {
+			found = rules.Stalemate(own, survey(ctx, p.Client, urlsOf(own.Members)))
+		}
+		if found != "" && found == last {
+			seldom.Do(func() { p.Log.Error(found + " (docs/troubleshooting.md)") })
+		}
+		last = found
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -54,6 +55,8 @@ type Options struct {
 	Mark    fmt.Stringer // of the founding
 	Client  peer.Client
 	Log     *zap.Logger
+	// CheckDestination is that of package enroll, or nil if the cluster has no tokens.
+	CheckDestination func(name string, peerURLs []string, secret []byte, from string) ([]string, error)
 }
 
 // Service answers applicants. Every member has one, with or without --repair.
@@ -69,7 +72,9 @@ func NewService(o Options) *Service { return &Service{Options: o, turn: make(cha
 const (
 	// vacancies has a rules.Vacancy in JSON under the ID of each member that is being replaced. No client
 	// reaches it, and etcd and earlier releases ignore it.
-	vacancies  = "/0/vacancies"
+	vacancies = "/0/vacancies"
+	// successors has the new ID under each one whose repair has ended. It grows as the removed IDs do.
+	successors = "/0/successors"
 	maxRequest = 16 << 10 // bytes
 )
 
@@ -93,7 +98,7 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	applicant := &traffic.Client{Identity: traffic.Identity{API: traffic.V2, Address: from}}
 	ctx, cancel := context.WithTimeout(traffic.WithClient(r.Context(), applicant), askTimeout)
 	defer cancel()
-	got, err := s.answer(ctx, asks)
+	got, err := s.answer(ctx, asks, from)
 	if err != nil {
 		got = answer{Ruling: rules.Wait.Because("the leader cannot replace this member now: %v", err)}
 	}
@@ -105,6 +110,7 @@ func (s *Service) status(v *store.View) rules.Status {
 	own := rules.Status{
 		Cluster: st.ClusterID, Mark: s.Mark.String(), Member: st.MemberID,
 		Leads: st.Leader == st.MemberID && !st.OutOfTouch, FoundedOn: s.Journal.Notes().FoundedOn,
+		Applied: st.Applied, Quarantined: s.Checker.Refusal() != nil, Successors: successorsIn(v),
 	}
 	own.Asks, _ = s.asks.Load().(string)
 	for _, m := range v.Members() {
@@ -115,19 +121,67 @@ func (s *Service) status(v *store.View) rules.Status {
 	return own
 }
 
+// vacanciesIn leaves out those whose successor has been removed.
+func vacanciesIn(v *store.View) (all []rules.Vacancy) {
+	if dir, missing := v.Lookup(vacancies); missing == nil {
+		for n := range dir.Children() {
+			if vacancy := (rules.Vacancy{}); json.Unmarshal([]byte(n.Value()), &vacancy) == nil && !v.Removed(vacancy.New) {
+				all = append(all, vacancy)
+			}
+		}
+	}
+	return all
+}
+
+func successorsIn(v *store.View) map[uint64]uint64 {
+	all := map[uint64]uint64{}
+	if dir, missing := v.Lookup(successors); missing == nil {
+		for n := range dir.Children() {
+			old, _ := strconv.ParseUint(n.Name(), 16, 64) // Patient.Finish has written both
+			all[old], _ = strconv.ParseUint(n.Value(), 16, 64)
+		}
+	}
+	for _, vacancy := range vacanciesIn(v) {
+		all[vacancy.Old.ID] = vacancy.New
+	}
+	return all
+}
+
+// destination returns the new peer URLs that an applicant may have, or how it could get some.
+func (s *Service) destination(r rules.Request, from string) (urls []string, advice string) {
+	switch {
+	case s.CheckDestination == nil:
+		return nil, ". If it has moved, `etcdctl member update` tells the cluster"
+	case r.Secret == nil:
+		return nil, ". If it has moved, start it with --join and a new token"
+	}
+	urls, err := s.CheckDestination(r.Name, r.Destination, r.Secret, from)
+	if err != nil {
+		return nil, ", and --join does not let it move: " + err.Error()
+	}
+	return urls, ". To move, it needs its old --name, and peer URLs of its own that the leader reaches"
+}
+
 // answer judges a request, and carries it out.
-func (s *Service) answer(ctx context.Context, r rules.Request) (got answer, err error) {
+func (s *Service) answer(ctx context.Context, r rules.Request, from string) (got answer, err error) {
 	select {
 	case s.turn <- struct{}{}:
 		defer func() { <-s.turn }()
 	case <-ctx.Done():
 		return got, ctx.Err()
 	}
-	c, err := s.look(ctx)
+	if err := s.Member.ReadBarrier(ctx); err != nil {
+		return got, err
+	}
+	destination, advice := s.destination(r, from)
+	c, err := s.look(ctx, destination)
 	if err != nil {
 		return got, err
 	}
-	if got.Ruling = rules.Judge(c, r); got.Action != rules.Replace {
+	if got.Ruling = rules.Judge(c, r); got.Action == rules.Unreached {
+		got.Reason += advice
+	}
+	if got.Action != rules.Replace {
 		return got, nil
 	}
 	old := got.Vacancy.Old
@@ -149,11 +203,8 @@ func (s *Service) answer(ctx context.Context, r rules.Request) (got answer, err 
 	return got, err
 }
 
-// look gathers what rules.Judge goes by. It calls only URLs that are in the log.
-func (s *Service) look(ctx context.Context) (c rules.Cluster, err error) {
-	if err := s.Member.ReadBarrier(ctx); err != nil {
-		return c, err
-	}
+// look gathers what rules.Judge goes by. It calls only URLs that are in the log, and the destination.
+func (s *Service) look(ctx context.Context, destination []string) (c rules.Cluster, err error) {
 	v := s.Member.View()
 	c = rules.Cluster{Status: s.status(v), Removed: v.Removed, Now: host.Now().UTC(), Disputed: s.Checker.Refusal() != nil}
 	if !c.Leads {
@@ -167,13 +218,10 @@ func (s *Service) look(ctx context.Context) (c rules.Cluster, err error) {
 		kind := s.Checker.Verdict().Findings[m.ID].Kind
 		c.Disputed = c.Disputed || kind.Undecided() && (kind != verdict.Keeper || m.ID != c.Member)
 	}
-	urls := urlsOf(c.Members)
-	if dir, missing := v.Lookup(vacancies); missing == nil {
-		for n := range dir.Children() {
-			if vacancy := (rules.Vacancy{}); json.Unmarshal([]byte(n.Value()), &vacancy) == nil && !v.Removed(vacancy.New) {
-				c.Vacancies, urls = append(c.Vacancies, vacancy), append(urls, vacancy.Old.PeerURLs...)
-			}
-		}
+	c.Destination, c.Vacancies = destination, vacanciesIn(v)
+	urls := append(urlsOf(c.Members), destination...)
+	for _, vacancy := range c.Vacancies {
+		urls = append(urls, vacancy.Old.PeerURLs...)
 	}
 	c.Answers = survey(ctx, s.Client, urls)
 	c.Answering, err = s.Member.Answering(ctx)

@@ -13,11 +13,14 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/managed"
 	"pando/test/harness/server"
+	"pando/test/harness/timing"
 )
 
 func TestEachCause(t *testing.T) {
@@ -119,8 +122,125 @@ func TestQuarantinedMemberVotesUntilItCanBeSpared(t *testing.T) {
 	m.AwaitLog("Missing: [" + all[1].Name)
 	all[2].MustPut("/with", "its vote")
 	all[1].Launch()
+	m.AwaitLog("this member is quarantined\"}")
 	m.AwaitLog(repaired)
 	whole(t, c)
+}
+
+// damageMajority lets the first member miss writes, and damages the databases of the others. Their
+// stop writes a snapshot, because of the transaction.
+func damageMajority(t *testing.T, all []*cluster.Member, missed int) {
+	all[0].Stop()
+	var writers sync.WaitGroup
+	for range 50 {
+		writers.Go(func() {
+			for range missed / 50 {
+				all[1].MustPut("/filler", "")
+			}
+		})
+	}
+	writers.Wait()
+	says(t, all[1], "/v2/txn", `{"ops":[{"method":"PUT","key":"/later","value":"missed"}]}`, 200, "")
+	says(t, all[2], "/v2/keys/later", "", 200, "missed")
+	for _, m := range all[1:] {
+		m.Stop()
+		server.Flip(t, m.Dir+"/member/snap/db", value)
+	}
+}
+
+func TestSoundMemberIsBehind(t *testing.T) {
+	t.Parallel()
+	for _, known := range []bool{false, true} {
+		t.Run(fmt.Sprint("quarantined before the election: ", known), func(t *testing.T) {
+			c, all := start(t, 3)
+			damageMajority(t, all, 50)
+			for _, m := range all[1:] {
+				if m.Launch(); known {
+					m.AwaitLog("alarm CORRUPT")
+				}
+			}
+			all[0].Launch()
+			all[1].AwaitLog(repaired)
+			all[2].AwaitLog(repaired)
+			whole(t, c)
+			says(t, all[1], "/v2/keys/later", "", 200, "missed")
+		})
+	}
+}
+
+func TestSoundMemberIsTooFarBehind(t *testing.T) {
+	t.Parallel()
+	_, all := start(t, 3)
+	damageMajority(t, all, 5100)
+	for _, m := range all {
+		m.Launch()
+	}
+	for _, m := range all {
+		m.AwaitLog("start " + all[0].Name + " with --force-new-cluster")
+		if n := strings.Count(m.Log(), "snapshot not written"); n > 10 {
+			t.Errorf("%v has tried %d snapshots", m, n)
+		}
+	}
+	for _, m := range all {
+		m.Stop()
+	}
+	all[0].Launch("--force-new-cluster")
+	says(t, all[0], "/v3/kv/range", `{"key":"aw=="}`, 200, inBase64)
+}
+
+func TestRollbackToBeforeARepair(t *testing.T) {
+	t.Parallel()
+	c, all := start(t, 3)
+	m, earlier := all[0], t.TempDir()+"/copy"
+	m.Stop()
+	must(t, os.CopyFS(earlier, os.DirFS(m.Dir)))
+	goBack := func() { must(t, errors.Join(os.RemoveAll(m.Dir), os.CopyFS(m.Dir, os.DirFS(earlier)))) }
+	for i, spoil := range []func(){m.Wipe, goBack, goBack} {
+		spoil()
+		m.Launch()
+		says(t, m, "/metrics", "", 200, `pando_repairs_total\{cause="`+[]string{"empty", "rollback", "rollback"}[i]+`"\} 1`)
+		whole(t, c)
+		m.Stop()
+	}
+	c.Remove(m, all[1])
+	says(t, all[1], "/v3/cluster/member/add", `{"peerURLs":["`+m.PeerURL+`"]}`, 200, "")
+	goBack()
+	m.Launch()
+	must(t, m.Wait(cluster.Patience))
+	m.AwaitLog("permanently removed")
+}
+
+func TestDamagedMemberMoves(t *testing.T) {
+	t.Parallel()
+	all := managed.Start(t, 3)
+	all[0].Pando(t, "set", "/k", value)
+	m, clone := all[1], all[1].Options
+	allVote := func() bool { return strings.Count(m.Etcdctl(t, "member", "list"), "false") == len(all) }
+	server.Until(t, "all vote", allVote)
+	must(t, m.Stop())
+	clone.Dir, clone.Client = t.TempDir()+"/copy", server.FreeAddr(t)
+	must(t, os.CopyFS(clone.Dir, os.DirFS(m.Dir)))
+	remove(t, m.Dir+"/member/wal")
+	m.Options.Peer = server.FreeAddr(t)
+	expired := all[0].Token(t, "--ttl", "1s")
+	timing.Hold(2 * time.Second)
+	for text, flags := range map[string][]string{"a new token": {}, "does not let it move": {"--join", expired}} {
+		m.Options.Bootstrap = flags
+		m.Restart(t)
+		m.AwaitLog(t, text)
+		must(t, m.Stop())
+	}
+	m.Options.Bootstrap = []string{"--join", all[0].Token(t)}
+	m.Restart(t)
+	m.AwaitLog(t, repaired)
+	m.Await(t)
+	server.Until(t, "all vote again", allVote)
+
+	managed.Launch(t, clone).AwaitLog(t, "the data-dir used by this member must be removed")
+	if got := m.Pando(t, "get", "/k"); got != value+"\n" {
+		t.Errorf("got %q", got)
+	}
+	remove(t, m.Dir+"/member.damaged/snap/db")
 }
 
 func TestTwoOfFive(t *testing.T) {
@@ -180,6 +300,7 @@ func TestWhatIsNotRepaired(t *testing.T) {
 	all[1].Start()
 	refused(t, m, "earlier release")
 	refused(t, m, "already been bootstrapped", "--data-dir", t.TempDir())
+	m.AwaitLog("existing. --repair does not apply: " + all[1].PeerURL + " runs etcd or an earlier release")
 	all[1].Stop()
 	all[1].Become(cluster.Binary{})
 	all[1].Start()

@@ -2,7 +2,9 @@ package repair
 
 import (
 	"maps"
+	"os"
 	"regexp"
+	"strings"
 	"testing"
 
 	"pando/test/harness/cluster"
@@ -34,6 +36,11 @@ func TestDamagedLog(t *testing.T) {
 	m.Stop()
 	flipLog(t, m.Dir)
 	refused(t, m, "replace the disk")
+	remove(t, m.Dir+"/member/wal")
+	must(t, os.Remove(m.Dir+"/member/snap/db"))
+	if refused(t, m, "holds no log"); strings.Contains(m.Log(), "Rename") {
+		t.Error("the member advises going back to its damaged files")
+	}
 	remove(t, m.Dir+"/member") // an empty directory is always repaired
 	m.Launch()
 	m.AwaitLog(repaired)
@@ -63,5 +70,6 @@ func TestFoundingNeedsEveryMember(t *testing.T) {
 	waits(t, all[0], all[2].PeerURL+" does not answer")
 	all[2].Launch()
 	waits(t, all[0], all[2].PeerURL+" has data")
+	all[0].AwaitLog("with --force-new-cluster")
 	says(t, all[2], "/v2/keys/k", "", 200, value)
 }

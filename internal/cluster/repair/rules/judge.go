@@ -21,7 +21,9 @@ type Cluster struct {
 	Older []uint64
 	// Disputed says that members differ, and that the leader's data may not be the right or the whole one.
 	Disputed bool
-	Now      time.Time
+	// Destination is that of the request, if its token is valid. Answers covers it.
+	Destination []string
+	Now         time.Time
 }
 
 // startTime is how long a silent successor holds up other repairs.
@@ -37,7 +39,14 @@ func Judge(c Cluster, r Request) Ruling {
 		return Refuse.Because("its data is that of another cluster, or of another founding of this one")
 	}
 	listed, old := c.seatOf(r)
+	running := slices.ContainsFunc(c.Answers, func(s Status) bool { return c.runs(s, listed) })
+	moves := c.movesAway(r, listed, old)
+	if moves {
+		old.PeerURLs = c.Destination
+	}
 	switch {
+	case running && (moves || c.Removed(r.Old)):
+		return Refuse.Because("it is a copy of %s, which is running", old)
 	case old.ID == 0 && c.Removed(r.Old), c.Removed(r.New):
 		return Refuse.Because("it was removed from the cluster")
 	case old.ID == 0:
@@ -57,12 +66,25 @@ func Judge(c Cluster, r Request) Ruling {
 	return Ruling{Action: Replace, Remove: listed, Vacancy: Vacancy{old, r.New, c.Now}}
 }
 
+// movesAway reports whether a member asks from new peer URLs that it may have.
+func (c Cluster) movesAway(r Request, listed uint64, old Member) bool {
+	taken := func(m Member) bool {
+		return m.ID != listed && slices.ContainsFunc(m.PeerURLs, func(url string) bool { return slices.Contains(c.Destination, url) })
+	}
+	return !c.asksAt(old.PeerURLs, r) && c.asksAt(c.Destination, r) && agree(old.Name, r.Name) && !slices.ContainsFunc(c.Members, taken)
+}
+
 // objection says why the cluster cannot spare a member now. It is zero if it can.
 func (c Cluster) objection(r Request, listed uint64, old Member) Ruling {
 	for _, m := range c.Members {
 		older := func(s Status) bool { return s.Older && s.Cluster == c.Cluster && slices.Contains(m.PeerURLs, s.At) }
-		if m.ID != listed && (slices.Contains(c.Older, m.ID) || slices.ContainsFunc(c.Answers, older)) {
+		back := slices.Contains(c.Answering, m.ID) || slices.ContainsFunc(c.Answers, func(s Status) bool { return c.runs(s, m.ID) })
+		switch was := slices.Contains(c.Older, m.ID); {
+		case m.ID == listed:
+		case slices.ContainsFunc(c.Answers, older), was && !back:
 			return Legacy.Because("%s runs etcd or an earlier release, which cannot repair a member", m)
+		case was:
+			return Wait.Because("%s ran etcd or an earlier release, and has not published its new version yet", m)
 		}
 	}
 	twin := func(s Status) bool { return c.runs(s, listed) && s.Asks != r.Digest() }
@@ -98,7 +120,7 @@ func (c Cluster) seatOf(r Request) (listed uint64, old Member) {
 			return listed, v.Old
 		}
 	}
-	if c.Removed(r.Old) {
+	if c.Removed(r.Old) && listed != c.heirOf(r.Old) {
 		return 0, Member{}
 	}
 	return listed, old
@@ -115,8 +137,9 @@ func (c Cluster) asksAt(urls []string, r Request) bool {
 	return slices.ContainsFunc(c.Answers, func(s Status) bool { return s.Asks == digest && slices.Contains(urls, s.At) })
 }
 
-func (c Cluster) runs(s Status, id uint64) bool {
-	return id != 0 && s.Member == id && s.belongsTo(c.Cluster, c.Mark)
+// runs reports whether an answer is that of a member of this cluster.
+func (s Status) runs(answer Status, id uint64) bool {
+	return id != 0 && answer.Member == id && answer.belongsTo(s.Cluster, s.Mark)
 }
 
 // quorumWithout reports whether most voters answer, if one member counts as silent.

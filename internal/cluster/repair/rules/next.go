@@ -47,8 +47,11 @@ func Next(a Applicant, answers []Status) Ruling {
 		return Refuse.Because("%s is in another cluster, or in another founding of this one", foreign.At)
 	case onlyVoter:
 		return Refuse.Because("it was the only voter")
-	case a.Blank != "":
-		return Wait.Because("no member leads, and a new cluster needs every member to be empty: %s", strings.Join(missing, "; "))
+	case a.lostQuorum(answers):
+		return Wait.Because("too few members have data to elect a leader: %s. That data may be the only copy, so keep it. "+
+			"Start the member that has the newest with --force-new-cluster, and add the others again", strings.Join(missing, "; "))
+	case a.Blank != "" && !slices.ContainsFunc(answers, func(s Status) bool { return s.Blank == "" }):
+		return Wait.Because("no member leads, and a new cluster needs an answer from every member: %s", strings.Join(missing, "; "))
 	default:
 		return Wait.Because("no member leads: %s", strings.Join(missing, "; "))
 	}

@@ -1,9 +1,10 @@
-// Package rules says whether a repair may begin. It has two pure functions, which the server and
+// Package rules says whether a repair may begin. It has pure functions, which the server and
 // raft's simulation both call. If in doubt, they change nothing and say whom they wait for.
 //
-//	rules.go  what the members tell each other
-//	next.go   Next: what a damaged or empty member does about the others' answers
-//	judge.go  Judge: whether the leader replaces it
+//	rules.go     what the members tell each other
+//	next.go      Next: what a damaged or empty member does about the others' answers
+//	judge.go     Judge: whether the leader replaces it
+//	diagnose.go  what the answers say about a removal, and about a cluster that cannot heal
 package rules
 
 import (
@@ -27,6 +28,9 @@ type Request struct {
 	Empty bool `json:"empty,omitempty"`
 	// Voting says that it is quarantined and still runs under Old. It asks again once it has stopped.
 	Voting bool `json:"voting,omitempty"`
+	// Destination is where a self-managed member is now. It counts with the Secret of a valid token.
+	Destination []string `json:"destination,omitempty"`
+	Secret      []byte   `json:"secret,omitempty"`
 }
 
 // Status is what a peer port says of itself.
@@ -40,6 +44,10 @@ type Status struct {
 	Member  uint64   `json:"member,omitempty"`
 	Leads   bool     `json:"leads,omitempty"`
 	Members []Member `json:"members,omitempty"`
+	Applied uint64   `json:"applied,omitempty"`
+	// Successors has the new ID for each one that a repair has replaced, or has begun to.
+	Successors  map[uint64]uint64 `json:"successors,omitempty"`
+	Quarantined bool              `json:"quarantined,omitempty"`
 
 	// Asks is the digest of the process's Request, if it has one.
 	Asks string `json:"asks,omitempty"`

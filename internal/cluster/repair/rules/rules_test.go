@@ -28,6 +28,11 @@ func TestJudge(t *testing.T) {
 		vacate(c, 3, id)
 		c.Members = append(c.Members, Member{ID: id, PeerURLs: []string{"u3"}})
 	}
+	succeeded := func(c *Cluster, successors map[uint64]uint64) {
+		remove(c)
+		c.Members, c.Successors = append(c.Members, Member{ID: 6, Name: "m3", PeerURLs: []string{"u3"}, Votes: true}), successors
+	}
+	moved := func(c *Cluster) { c.Members[2].PeerURLs, c.Destination = []string{"before"}, []string{"u3"} }
 	for name, row := range map[string]struct {
 		change  func(*Cluster, *Request)
 		want    Action
@@ -46,7 +51,16 @@ func TestJudge(t *testing.T) {
 		"a voter just died":  {func(c *Cluster, _ *Request) { c.Answers = nil }, Wait, 0},
 		"one of two":         {func(c *Cluster, _ *Request) { c.Members[1].Votes = false }, Wait, 0},
 		"a dispute":          {func(c *Cluster, _ *Request) { c.Disputed = true }, Wait, 0},
-		"an earlier release": {func(c *Cluster, _ *Request) { c.Older = []uint64{2} }, Legacy, 0},
+		"an earlier release": {func(c *Cluster, _ *Request) { c.Answers[0] = Status{At: "u2", Older: true, Cluster: 9} }, Legacy, 0},
+		"one that is away":   {func(c *Cluster, _ *Request) { c.Older, c.Answers, c.Answering = []uint64{2}, nil, nil }, Legacy, 0},
+		"just upgraded":      {func(c *Cluster, _ *Request) { c.Older = []uint64{2} }, Wait, 0},
+		"two repairs ago":    {func(c *Cluster, _ *Request) { succeeded(c, map[uint64]uint64{3: 5, 5: 6}) }, Replace, 6},
+		"replaced by hand":   {func(c *Cluster, _ *Request) { succeeded(c, map[uint64]uint64{3: 5}) }, Refuse, 0},
+		"moved":              {func(c *Cluster, _ *Request) { moved(c) }, Replace, 3},
+		"moved, no token":    {func(c *Cluster, _ *Request) { moved(c); c.Destination = nil }, Unreached, 0},
+		"moved and renamed":  {func(c *Cluster, r *Request) { moved(c); r.Name = "x" }, Unreached, 0},
+		"moved onto another": {func(c *Cluster, _ *Request) { moved(c); c.Members[1].PeerURLs = c.Destination }, Unreached, 0},
+		"a copy has a token": {func(c *Cluster, _ *Request) { moved(c); c.Answers = append(c.Answers, running(3)) }, Refuse, 0},
 		"it ran one itself":  {func(c *Cluster, _ *Request) { c.Older = []uint64{3} }, Replace, 3},
 		"removed by hand":    {func(c *Cluster, _ *Request) { remove(c) }, Refuse, 0},
 		"removed for repair": {func(c *Cluster, _ *Request) { vacate(c, 3, 6) }, Replace, 0},
@@ -54,6 +68,12 @@ func TestJudge(t *testing.T) {
 		"half added":         {func(c *Cluster, _ *Request) { added(c, 6) }, Replace, 6},
 		"answer lost":        {func(c *Cluster, _ *Request) { added(c, 7) }, Replace, 0},
 		"another repair":     {func(c *Cluster, _ *Request) { vacate(c, 3, 6); vacate(c, 5, 8) }, Wait, 0},
+		"its successor runs": {
+			func(c *Cluster, _ *Request) {
+				succeeded(c, map[uint64]uint64{3: 6})
+				c.Answers = append(c.Answers, running(6))
+			}, Refuse, 0,
+		},
 		"an abandoned one": {
 			func(c *Cluster, _ *Request) { vacate(c, 3, 6); vacate(c, 5, 8); c.Now = c.Now.Add(time.Minute) }, Replace, 0,
 		},
@@ -87,6 +107,8 @@ func TestFounding(t *testing.T) {
 		"u2 waits":           {[]Status{blank, {At: "u2"}}, Wait},
 		"u2 has data":        {[]Status{blank, founder("an earlier directory")}, Wait},
 		"has data":           {[]Status{blank, founder("three", member(3))}, Wait},
+		"with --force-new":   {[]Status{blank, running(2)}, Wait},
+		"no member leads: u": {[]Status{running(2)}, Wait},
 		"different clusters": {[]Status{leader, other}, Wait},
 		"earlier release":    {[]Status{{At: "u1", Older: true}}, Legacy},
 		"":                   {[]Status{leader}, Ask},
