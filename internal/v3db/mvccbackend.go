@@ -10,8 +10,11 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"go.etcd.io/raft/v3/raftpb"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
 	"google.golang.org/protobuf/proto"
 
+	"pando/internal/v3db/dbfile"
 	"pando/internal/v3db/keycount"
 )
 
@@ -20,12 +23,20 @@ func (d *Database) openKeys(b backend.Backend) error {
 	file := mvccBackend{b, &mvccTx{BatchTx: b.BatchTx(), latest: &d.revision, counts: d.counts}}
 	d.counts.Suspend()
 	if d.kv == nil {
-		d.kv = mvcc.New(d.log, file, d.lessor, mvcc.StoreConfig{})
+		d.kv = mvcc.New(d.log.WithOptions(zap.Hooks(d.explainDamage)), file, d.lessor, mvcc.StoreConfig{})
 	} else if err := d.kv.Restore(file); err != nil {
 		return err
 	}
 	d.revision.Store(d.kv.Rev())
 	d.counts.Resume(d.kv.Rev())
+	return nil
+}
+
+// explainDamage follows the messages with which mvcc gives up over a record that is gone or garbled.
+func (d *Database) explainDamage(e zapcore.Entry) error {
+	if e.Message == "range failed to find revision pair" || e.Message == "failed to unmarshal mvccpb.KeyValue" {
+		dbfile.EndDamaged(d.log, d.path, e.Message)
+	}
 	return nil
 }
 

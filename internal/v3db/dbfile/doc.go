@@ -1,4 +1,4 @@
-// Package dbfile is etcd's backend on a bbolt file, with four changes. The format of the file is
+// Package dbfile is etcd's backend on a bbolt file, with five changes. The format of the file is
 // etcd's.
 //
 // A commit that finds no room on the disk is repeated until it succeeds. Readers and writers wait
@@ -13,10 +13,13 @@
 //
 // Each commit stores checksums of all records: see package seal. Hooks may write only the log position.
 //
+// A page that cannot be read ends the process with a message, not with a panic.
+//
 // # Files
 //
 //	file.go     the File, and its transactions
 //	full.go     repeating a commit
+//	damage.go   ending over a damaged page
 //	sums.go     following the checksums
 //	view.go     reading the pages of a commit
 //	defrag.go   the steps of a defragmentation

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"math"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/schema"
@@ -35,9 +37,14 @@ type File struct {
 // generation is the backend of one file on disk.
 type generation struct {
 	backend.Backend
+	file    *File
 	hooks   backend.Hooks   // guarded by the lock of its BatchTx
 	revoked map[string]bool // keys of leases; guarded by the lock of its BatchTx
 	hashing sync.WaitGroup
+
+	dirty     atomic.Bool   // there are writes since the last commit began
+	stop      chan struct{} // closed by Close
+	committer sync.WaitGroup
 
 	redo   redo
 	ledger ledger
@@ -63,14 +70,32 @@ func Open(config backend.BackendConfig, retry Retry) *File {
 
 func (f *File) openGeneration(path string) *generation {
 	config := f.config
-	g := &generation{hooks: config.Hooks, revoked: map[string]bool{}}
+	g := &generation{file: f, stop: make(chan struct{}), hooks: config.Hooks, revoked: map[string]bool{}}
 	config.Path, config.Hooks, config.Logger = path, g, rescue{g, f.retry, config.Logger}.logger()
+	config.BatchInterval = math.MaxInt64 // see commitRegularly
 	g.Backend = backend.New(config)
 	image := g.Snapshot() // a backend hides its database, but its snapshot is bbolt's transaction
 	defer image.Close()
 	g.redo.db = TxOf(image).DB()
 	g.ledger.tx = hiddenTx(g)
+	g.committer.Go(g.commitRegularly)
 	return g
+}
+
+// commitRegularly does the work of the backend's own goroutine, on which no guard can be set.
+func (g *generation) commitRegularly() {
+	defer g.file.guard(catchFaults())
+	every := g.file.config.BatchInterval
+	for timer := time.NewTimer(every); ; timer.Reset(every) {
+		select {
+		case <-timer.C:
+			if g.dirty.Load() {
+				g.ForceCommit()
+			}
+		case <-g.stop:
+			return
+		}
+	}
 }
 
 // OnPreCommitUnsafe implements backend.Hooks. So a lease goes in the same commit as its keys.
@@ -78,6 +103,7 @@ func (g *generation) OnPreCommitUnsafe(tx backend.UnsafeReadWriter) {
 	if g.redo.db == nil { // it is being opened, and has no writes
 		return
 	}
+	defer g.file.guard(catchFaults())
 	for key := range g.revoked {
 		g.write(write{deleteKey, schema.Lease, []byte(key), nil})
 	}
@@ -87,11 +113,15 @@ func (g *generation) OnPreCommitUnsafe(tx backend.UnsafeReadWriter) {
 	}
 	g.ledger.seal(g.lost != nil)
 	g.redo.beginCommit()
+	g.checkBase()
+	g.dirty.Store(false)
 }
 
 // Close implements backend.Backend. It does not wait for room.
 func (g *generation) Close() error {
 	g.serving.Store(false)
+	close(g.stop)
+	g.committer.Wait()
 	err := g.Backend.Close()
 	return errors.Join(err, g.lost)
 }
@@ -163,11 +193,12 @@ func (f *File) Defrag() error { return f.Defragment(context.Background(), anyDis
 func (f *File) ConcurrentReadTx() backend.ReadTx {
 	f.reading.RLock()
 	defer f.reading.RUnlock()
-	return f.current.Load().ConcurrentReadTx()
+	return &guardedTx{f.current.Load().ConcurrentReadTx(), f}
 }
 
 // Snapshot implements backend.Backend. The result goes on reading a file that is replaced.
 func (f *File) Snapshot() backend.Snapshot {
+	defer f.guard(catchFaults())
 	f.writing.Lock()
 	defer f.writing.Unlock()
 	return f.current.Load().Snapshot()
@@ -175,6 +206,7 @@ func (f *File) Snapshot() backend.Snapshot {
 
 // Hash implements backend.Backend.
 func (f *File) Hash(ignores func(bucket, key []byte) bool) (uint32, error) {
+	defer f.guard(catchFaults())
 	f.reading.RLock()
 	g := f.current.Load()
 	g.hashing.Add(1)
@@ -207,10 +239,11 @@ func (t readTx) RUnlock() {
 }
 
 func (t readTx) UnsafeRange(b backend.Bucket, key, end []byte, limit int64) (keys, values [][]byte) {
-	return t.tx().UnsafeRange(b, key, end, limit)
+	return t.f.readRange(t.tx(), b, key, end, limit)
 }
 
 func (t readTx) UnsafeForEach(b backend.Bucket, visit func(key, value []byte) error) error {
+	defer t.f.guard(catchFaults())
 	return t.tx().UnsafeForEach(b, visit)
 }
 
@@ -238,11 +271,13 @@ func (t writeTx) LockInsideApply() {
 func (t writeTx) Lock() { t.LockOutsideApply() }
 
 func (t writeTx) Unlock() {
+	defer t.f.guard(catchFaults())
 	t.tx().Unlock()
 	t.f.writing.Unlock()
 }
 
 func (t writeTx) Commit() {
+	defer t.f.guard(catchFaults())
 	t.f.writing.Lock()
 	defer t.f.writing.Unlock()
 	t.tx().Commit()
@@ -254,10 +289,11 @@ func (t writeTx) CommitAndStop() {
 }
 
 func (t writeTx) UnsafeRange(b backend.Bucket, key, end []byte, limit int64) (keys, values [][]byte) {
-	return t.tx().UnsafeRange(b, key, end, limit)
+	return t.f.readRange(t.tx(), b, key, end, limit)
 }
 
 func (t writeTx) UnsafeForEach(b backend.Bucket, visit func(key, value []byte) error) error {
+	defer t.f.guard(catchFaults())
 	g := t.f.current.Load()
 	return g.BatchTx().UnsafeForEach(b, func(key, value []byte) error {
 		if g.isRevoked(b, key) {
@@ -276,6 +312,7 @@ func (t writeTx) UnsafeSeqPut(b backend.Bucket, key, value []byte) {
 }
 
 func (t writeTx) write(w write) {
+	defer t.f.guard(catchFaults())
 	g := t.f.current.Load()
 	g.count(w)
 	if g.apply(w); t.f.copy != nil {
@@ -321,7 +358,9 @@ func (g *generation) write(w write) {
 	if g.lost != nil {
 		return
 	}
-	g.redo.note(w)
+	if g.redo.note(w); len(g.redo.pending) == 1 {
+		g.dirty.Store(true)
+	}
 	switch tx := g.BatchTx(); w.kind {
 	case put:
 		tx.UnsafePut(w.bucket, w.key, w.value)

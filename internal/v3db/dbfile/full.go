@@ -25,8 +25,11 @@ import (
 // Retry calls commit until that no longer fails for lack of room. An error ends the process.
 type Retry func(commit func() error) error
 
-// commitFailed is the backend's message.
-const commitFailed = "failed to commit tx"
+// The backend's messages.
+const (
+	commitFailed  = "failed to commit tx"
+	bucketMissing = "failed to find a bucket"
+)
 
 // maxKeptWrites bounds the memory for writes that is kept between commits (a count).
 const maxKeptWrites = 1 << 14
@@ -123,6 +126,9 @@ func (r rescue) logger() *zap.Logger {
 
 // OnWrite implements zapcore.CheckWriteHook.
 func (r rescue) OnWrite(entry *zapcore.CheckedEntry, fields []zap.Field) {
+	if entry.Message == bucketMissing {
+		r.g.file.endDamaged(entry.Message)
+	}
 	var failure error
 	if entry.Message == commitFailed && len(fields) == 1 {
 		failure, _ = fields[0].Interface.(error)
