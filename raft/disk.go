@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"sync"
@@ -31,6 +32,8 @@ type disk struct {
 	barred   atomic.Bool           // Hooks.BarsEtcd35 has been heeded
 	written  atomic.Int64          // bytes written since start, for the snapshot trigger
 	noRoom   atomic.Pointer[error] // why the batch under way cannot be written yet; nil if it can
+
+	suspended atomic.Pointer[error] // see Node.Suspend
 }
 
 // diskWork is one batch: what several MsgStorageAppend ask for.
@@ -120,6 +123,14 @@ func (d *disk) outcome(err error) (durable bool) {
 
 // save writes a batch, after the snapshot that it needs. It returns the errors of append.
 func (d *disk) save(w diskWork) error {
+	for d.suspended.Load() != nil {
+		if d.byCaller {
+			return wal.ErrNoSpace
+		}
+		if err := d.n.cfg.env.waitForRoom(d); err != nil {
+			return err
+		}
+	}
 	if d.n.healthy() && w.install != nil {
 		if err := d.install(w.install); err != nil {
 			return err
@@ -309,7 +320,7 @@ type pausable interface{ Paused() error }
 // room says why the log or the state machine cannot grow, or returns nil. There may still be room
 // in the current segment. Any goroutine may call it.
 func (d *disk) room() error {
-	if err := d.noRoom.Load(); err != nil {
+	if err := cmp.Or(d.suspended.Load(), d.noRoom.Load()); err != nil {
 		return *err
 	}
 	err := d.wal.PrepareErr()

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -98,4 +99,51 @@ func (n *Node) Rewrite(ctx context.Context, advance func(context.Context) error)
 		_, err := w.PurgeWith(first, min(n.cfg.MaxWALs, 1), n.retire)
 		return err
 	})
+}
+
+// CheckFiles returns an error unless the log and the newest snapshot still have their names. It reads
+// neither.
+func (n *Node) CheckFiles() error {
+	return cmp.Or(n.withLog((*wal.WAL).CheckNames), n.checkSnapshotName())
+}
+
+func (n *Node) checkSnapshotName() error {
+	for f := n.snaps.newest.Load(); f != nil; f = n.snaps.newest.Load() {
+		if _, err := n.cfg.FS.Stat(f.Name); err == nil || n.snaps.newest.Load() == f {
+			return err
+		}
+	}
+	return nil
+}
+
+// PutBackFiles durably writes what CheckFiles misses, into directories that exist. It needs no quorum.
+func (n *Node) PutBackFiles(ctx context.Context) error {
+	err := n.withLog((*wal.WAL).PutBack)
+	if err == nil && n.disk.displaced() != nil {
+		n.Suspend(datadir.ErrNotInPlace)
+	}
+	for err == nil && n.checkSnapshotName() != nil {
+		changed := n.snaps.next()
+		n.RequestSnapshot()
+		n.apply.nudge()
+		err = n.snaps.await(ctx, changed)
+	}
+	return err
+}
+
+// Suspend has the node take no entries, as on a full disk, until it is called with nil. For a reason
+// of the class datadir.ErrDisplaced it writes no snapshots either.
+func (n *Node) Suspend(why error) {
+	if why == nil {
+		n.disk.suspended.Store(nil)
+	} else {
+		n.disk.suspended.Store(&why)
+	}
+}
+
+func (d *disk) displaced() error {
+	if why := d.suspended.Load(); why != nil && errors.Is(*why, datadir.ErrDisplaced) {
+		return *why
+	}
+	return nil
 }

@@ -63,16 +63,21 @@ func (n *Node) AwaitSnapshot(ctx context.Context, index uint64) error {
 			n.RequestSnapshot()
 			n.apply.nudge()
 		}
-		select {
-		case <-changed:
-			if err := n.snaps.failure(); err != nil {
-				return err
-			}
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-n.stop:
-			return ErrStopped
+		if err := n.snaps.await(ctx, changed); err != nil {
+			return err
 		}
+	}
+}
+
+// await returns the outcome of the snapshot that closes a channel from next.
+func (s *snapshotter) await(ctx context.Context, changed <-chan struct{}) error {
+	select {
+	case <-changed:
+		return s.failure()
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-s.n.stop:
+		return ErrStopped
 	}
 }
 
@@ -192,6 +197,12 @@ func (s *snapshotter) take(j snapshotJob) error {
 }
 
 func (s *snapshotter) write(j snapshotJob) (snapshot.File, error) {
+	if err := s.n.disk.displaced(); err != nil {
+		if j.database != nil {
+			err = errors.Join(err, j.database.Close())
+		}
+		return snapshot.File{}, err
+	}
 	if j.database != nil {
 		if err := s.writeDatabase(j); err != nil {
 			return snapshot.File{}, err
@@ -338,6 +349,9 @@ func (s *snapshotter) finished(err error) {
 // tidy removes old snapshots, and the log below the second newest one. So a damaged newest snapshot
 // loses nothing.
 func (s *snapshotter) tidy() {
+	if s.n.disk.displaced() != nil {
+		return
+	}
 	if s.senders.Load() == 0 {
 		s.removeDatabases()
 	}

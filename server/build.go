@@ -265,7 +265,8 @@ func (p *parts) buildFeatures() {
 	p.buildV3()
 	p.run(func(ctx context.Context) { housekeeping.TendShares(ctx, m) })
 
-	p.run(scrub.New(m, p.checker.DamageChanged).Run)
+	scrubber := scrub.New(m, p.checker.DamageChanged)
+	p.run(func(ctx context.Context) { p.check(scrubber.Run(ctx)) })
 
 	p.migration = etcd3.NewMigration(p.etcds, m)
 	p.run(func(ctx context.Context) { p.check(p.migration.Run(ctx, cfg.Compare.Every)) })

@@ -79,7 +79,7 @@ func (m *Member) settleLockout() {
 	covered := *m.lockout.covered
 	unportable := func(e *raftpb.Entry) bool { return e.GetIndex() > covered && m.Machine.MayBeUnportable(e) }
 	switch {
-	case m.Err() != nil: // a failed disk is left alone
+	case m.Err() != nil, m.Database().Displaced(): // a failed disk, or another's directory, is left alone
 	case slices.ContainsFunc(m.Unapplied(), unportable) || covered < m.Machine.LastUnportable():
 		m.lockout.Begin()
 		m.Log.Warn("etcd will not start on this directory, because it cannot replay the end of the log. " +

@@ -10,6 +10,7 @@ import (
 	"pando/internal/guard/access"
 	"pando/internal/guard/quota"
 	"pando/internal/history/traffic"
+	"pando/internal/host/datadir"
 	"pando/internal/host/wait"
 	"pando/internal/member/machine"
 	"pando/internal/member/outcome"
@@ -245,6 +246,8 @@ func fromEngine(err error) error {
 		return outcome.New(outcome.Busy, tooMany)
 	case errors.Is(err, raft.ErrTooLarge):
 		return outcome.New(outcome.TooLarge, "etcdserver: request is too large")
+	case errors.Is(err, datadir.ErrNotInPlace):
+		return &outcome.Error{Kind: outcome.DiskFull, Message: datadir.ErrNotInPlace.Error() + ": see its log", Cause: err}
 	case errors.Is(err, raft.ErrDiskFull):
 		const message = "etcdserver: no space left on the disk of the log: writes are refused, reads go on"
 		return &outcome.Error{Kind: outcome.DiskFull, Message: message, Cause: err}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"path/filepath"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -11,6 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"pando/internal/host/datadir"
 	"pando/internal/host/room"
 	"pando/internal/host/wait"
 	"pando/internal/v3db/dbfile"
@@ -41,7 +43,7 @@ func (f *Defragmenter) Defragment(ctx context.Context) error {
 	if err := cmp.Or(d.Damage(), d.awaitNoImage(ctx)); err != nil {
 		return err
 	}
-	if free, need := room.Free(d.path), d.Size()+room.LeftByPuts; free < need {
+	if free, need := room.Free(filepath.Dir(d.path)), d.Size()+room.LeftByPuts; free < need {
 		return status.Errorf(codes.ResourceExhausted,
 			"etcdserver: a defragmentation needs %d MiB on the disk of %s, where %d are free", need>>20, d.path, free>>20)
 	}
@@ -65,7 +67,10 @@ type copyDisk struct{ d *Database }
 
 // CheckRoom implements dbfile.Disk.
 func (c copyDisk) CheckRoom(bytes int64) error {
-	if room.Free(c.d.path) < pageFactor*bytes+fewSpare {
+	if c.d.Displaced() {
+		return datadir.ErrDisplaced
+	}
+	if room.Free(filepath.Dir(c.d.path)) < pageFactor*bytes+fewSpare {
 		return status.Errorf(codes.ResourceExhausted, "etcdserver: the disk has no more room for the copy of %s", c.d.path)
 	}
 	return nil

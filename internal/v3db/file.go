@@ -29,7 +29,8 @@ type liveFile struct {
 	closing sync.WaitGroup              // files that were replaced, and are still read
 
 	knownDamage
-	looked error // the damage that look has put up with; owned by whoever applies
+	displaced atomic.Bool // see SetDisplaced
+	looked    error       // the damage that look has put up with; owned by whoever applies
 }
 
 // Opened is closed when the log holds v3 requests and the database is there.

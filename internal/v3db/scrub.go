@@ -137,5 +137,19 @@ func compareWithDisk(file *os.File, mapped []byte, used []bool, pace func(int) e
 	return nil
 }
 
+// CheckName returns an error if a sound database is open, and no file has its name.
+func (f *liveFile) CheckName() (err error) {
+	if f.IsOpen() && f.Damage() == nil {
+		_, err = os.Stat(f.path)
+	}
+	return err
+}
+
+// SetDisplaced says whether the file's name may be another server's. No defragmentation takes it then.
+func (f *liveFile) SetDisplaced(is bool) { f.displaced.Store(is) }
+
+// Displaced returns what SetDisplaced was last given.
+func (f *liveFile) Displaced() bool { return f.displaced.Load() }
+
 // Rewrite durably replaces the file with a copy of what this process sees. The checksums go along.
 func (d *Database) Rewrite(ctx context.Context) error { return NewDefragmenter(ctx, d).Defragment(ctx) }

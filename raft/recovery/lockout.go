@@ -7,12 +7,13 @@ import (
 	"path/filepath"
 
 	"pando/fsys"
+	"pando/internal/host/datadir"
 )
 
 // lockoutName is a directory beside the snapshots. Every etcd 3 tests whether it can write there by
 // creating a file of this name, and ends before it has read anything if it cannot. etcd 2.3 does
 // the same one level up. etcdctl and all releases of Pando pass over it.
-const lockoutName = ".touch"
+const lockoutName = datadir.Lockout
 
 // lockoutText is for the operator who follows etcd's message to that directory.
 const lockoutText = `This directory keeps etcd from starting. Do not remove it.

@@ -155,6 +155,11 @@ func (w *WAL) keepLazy() error {
 // cut goes on in a new segment, with room for a batch of need bytes. The old one is durable first, and the new one has
 // its header before it has its name, so at no moment is there a segment without one. ErrNoSpace as of Append.
 func (w *WAL) cut(need int64) error {
+	if w.watched {
+		if err := w.checkName(w.current()); err != nil {
+			return fmt.Errorf("%w: %w", ErrNoSpace, err)
+		}
+	}
 	size := w.size
 	if room := headerRoom + need + maxFiller; room > size {
 		size = (room + sector - 1) / sector * sector

@@ -9,6 +9,7 @@
 //	batch.go     the mark in front of them
 //	prepare.go   the next segment, made in advance
 //	full.go      what is done when there is no room
+//	putback.go   removed segments are copied back
 //	etcd35.go    a record that keeps etcd 3.5 from reading the log
 //
 // At the start, open.go finds the segments, replay.go puts their records together, scan.go reads them one by
@@ -54,6 +55,10 @@
 // on in the current one until it is full. But file systems that copy on write, and those where a copy of the log shares
 // its blocks, need new room for each write. A reserve of 1 MiB and the room of the next segment are given up then, so that
 // the batch under way can be written. Without room the batch is erased, Append returns ErrNoSpace, and the log is as before.
+//
+// # Removed segments
+//
+// Open segments outlive their names. CheckNames notices that, and PutBack copies them into the directory again.
 //
 // # Where a log ends
 //

@@ -3,6 +3,7 @@ package wal
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 
 	"pando/fsys"
 )
@@ -17,7 +18,7 @@ func (w *WAL) failed(err error) error {
 	if w.dead != nil || errors.Is(err, ErrNoSpace) {
 		return err
 	}
-	if fsys.NoRoom(err) {
+	if fsys.NoRoom(err) || w.watched && errors.Is(err, fs.ErrNotExist) { // a name is gone, but no byte
 		return fmt.Errorf("%w: %w", ErrNoSpace, err)
 	}
 	return w.die(err)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"pando/fsys"
+	"pando/internal/host/datadir"
 	"pando/internal/host/room"
 )
 
@@ -195,8 +196,10 @@ func fillZeros(f fsys.File, from, to int64, quit <-chan struct{}) error {
 
 // discard removes a prepared file. An error does not matter: the next Open removes it too.
 func discard(f fsys.FS, file fsys.File) {
-	file.Close()
-	f.Remove(file.Name())
+	taken := errors.Is(checkName(f, file.Name(), file), datadir.ErrDisplaced)
+	if file.Close(); !taken {
+		f.Remove(file.Name())
+	}
 }
 
 // take returns a file of zeros of size bytes or a little more, waiting for one that is being made. The next one is

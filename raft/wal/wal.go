@@ -83,6 +83,7 @@ type WAL struct {
 	state     HardState // last one written, for the header of the next segment
 	lastIndex uint64    // of the last entry, or of a snapshot beyond it
 	barring   bool      // the header of the next segment gets a bar; see etcd35.go
+	watched   bool      // see CheckNames
 
 	// A batch of only a state that need not be durable is written at off but does not move it: the next batch
 	// takes its place and its state. So there is never more than one batch that is not durable.

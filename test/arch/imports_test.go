@@ -191,7 +191,8 @@ var mayImport = map[string][]string{
 	},
 	"internal/member/outcome": {},
 	"internal/member/scrub": {
-		"internal/host/datadir", "internal/host/wait", "internal/member", "store",
+		"fsys", "internal/host", "internal/host/datadir", "internal/host/durable", "internal/host/wait",
+		"internal/member", "raft/wal", "store",
 	},
 	"internal/member/txn": {"eventhistory", "store"},
 	"internal/member/v3gate": {
@@ -239,7 +240,7 @@ var mayImport = map[string][]string{
 		"internal/v3db/livecopy", "raft/wal", "snapshot",
 	},
 	"raft/transport": {"etcdversion", "internal/host/wait", "socket", "tlsconfig"},
-	"raft/wal":       {"fsys", "internal/host/room", "protofields"},
+	"raft/wal":       {"fsys", "internal/host/datadir", "internal/host/room", "protofields"},
 	"server": {
 		"auth", "config", "discovery", "fsys", "httpapi", "internal/cluster/bootstrap",
 		"internal/cluster/consistency", "internal/cluster/enroll", "internal/cluster/etcd3",

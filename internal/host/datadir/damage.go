@@ -44,3 +44,21 @@ func Unreadable(err error) error {
 	}
 	return err
 }
+
+// ErrDisplaced is the class of errors which say that the names of a running member's files are no
+// longer its own. It must not write or remove anything by those names.
+var ErrDisplaced = errors.New("the data directory was moved or replaced")
+
+// Taken is ErrDisplaced for a file that somebody else has put among those of a member.
+func Taken(name string) error {
+	return classify(errors.New(name+" was not written by this member: stop the server that uses it, "+
+		"if there is one, and move its files away"), ErrDisplaced)
+}
+
+// Moved is ErrDisplaced for a directory that is elsewhere now.
+func Moved(dir, to string) error {
+	return classify(errors.New(dir+" was moved to "+to+": move it back, or restart this member on the new place"), ErrDisplaced)
+}
+
+// ErrNotInPlace is why a member refuses writes while its next start would not find them.
+var ErrNotInPlace = errors.New("the files of this member are not in its data directory")

@@ -55,7 +55,8 @@ const (
 const (
 	WAL          = "wal"
 	Snap         = "snap"
-	Database     = "db" // in Snap
+	Database     = "db"     // in Snap
+	Lockout      = ".touch" // also in Snap; it keeps etcd from starting
 	Past         = "past"
 	Audit        = "audit"
 	WALNote      = "wal-dir"
@@ -77,6 +78,18 @@ const (
 // InMember is the path of something below Member.
 func InMember(dataDir string, names ...string) string {
 	return filepath.Join(dataDir, Member, filepath.Join(names...))
+}
+
+// SmallFiles returns patterns for what a start reads beside the log, the snapshots and the database.
+// They are relative to the data directory.
+func SmallFiles() []string {
+	patterns := []string{Journal, PKI + "/*", SelfSigned + "/*/*"}
+	for _, name := range []string{
+		WALNote, Founding, Unreplicated, Forced, Comparison, BackupSeries, Lockout + "/*", Snap + "/" + Lockout + "/*",
+	} {
+		patterns = append(patterns, Member+"/"+name)
+	}
+	return patterns
 }
 
 // Kind is what a name at the top of a data directory stands for.

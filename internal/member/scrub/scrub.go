@@ -2,6 +2,8 @@
 // and writes those files anew. It reads what the next start would need: the newest snapshot, the log
 // after it, and the v3 database.
 //
+// Removed files do not wait for a scrub: the keeper looks for them each second, and at a stop.
+//
 // A v3 database is its own memory. If the damage shows there, nothing on this member can heal it:
 // the scrub only reports it, and package consistency keeps it from being served.
 package scrub
@@ -33,6 +35,7 @@ type Scrubber struct {
 	member        *member.Member
 	damageChanged func()
 	log, database part
+	keeper        *keeper
 	completed     atomic.Int64 // Unix milliseconds
 }
 
@@ -42,11 +45,26 @@ type part struct {
 	read, rewrite func(context.Context) error
 	lost          func() error // damage that rewrite cannot heal
 
-	damaged atomic.Bool
-	healed  atomic.Uint64
+	logger           *zap.Logger
+	damaged, missing atomic.Bool // what the scrub has found, and what the keeper has
+	healed           atomic.Uint64
 }
 
-// New adds the metrics. Run calls damageChanged after the v3 database's Damage has changed.
+func (p *part) noteFound(state *atomic.Bool, err error) {
+	if !state.Swap(true) {
+		p.logger.Error("the scrub has found a damaged file: keep this member running until it is healed", zap.Error(err))
+	}
+}
+
+func (p *part) noteHealed(state *atomic.Bool) {
+	if state.Swap(false) {
+		p.healed.Add(1)
+		p.logger.Warn("healed the damage with new files: check the disk", zap.String("part", p.name))
+	}
+}
+
+// New adds the metrics. Run has to follow. It calls damageChanged after the v3 database's
+// Damage has changed.
 func New(m *member.Member, damageChanged func()) *Scrubber {
 	advance := func(ctx context.Context) error {
 		_, err := m.Do(ctx, store.Command{Method: store.MethodSync}) // at a time before every expiration
@@ -56,31 +74,41 @@ func New(m *member.Member, damageChanged func()) *Scrubber {
 	s := &Scrubber{
 		member: m, damageChanged: damageChanged,
 		log: part{
-			name: "log", read: m.Scrub, lost: func() error { return nil },
+			name: "log", logger: m.Log, read: m.Scrub, lost: func() error { return nil },
 			rewrite: func(ctx context.Context) error { return m.Rewrite(ctx, advance) },
 		},
-		database: part{name: "database", read: db.Scrub, rewrite: db.Rewrite, lost: db.Damage},
+		database: part{name: "database", logger: m.Log, read: db.Scrub, rewrite: db.Rewrite, lost: db.Damage},
 	}
+	s.keeper = newKeeper(m, &s.log, &s.database)
 	m.Metrics.ShowScrubs(func(show func(part string, damaged bool, healed uint64)) time.Time {
 		for _, p := range []*part{&s.log, &s.database} {
-			show(p.name, p.damaged.Load() || p.lost() != nil, p.healed.Load())
+			show(p.name, p.damaged.Load() || p.missing.Load() || p.lost() != nil, p.healed.Load())
 		}
 		return time.UnixMilli(s.completed.Load())
 	})
 	return s
 }
 
-// Run scrubs until ctx ends. The start has read everything, so the first scrub waits like the others.
-func (s *Scrubber) Run(ctx context.Context) {
+// Run scrubs until ctx ends. Its error says that the next start will not find the member's files.
+func (s *Scrubber) Run(ctx context.Context) (err error) {
+	defer s.keeper.close()
 	if !wait.For(ctx, s.member.Ready()) {
-		return
+		return nil
 	}
-	var reporting sync.WaitGroup
-	defer reporting.Wait()
-	reporting.Go(func() { s.report(ctx) })
+	var running sync.WaitGroup
+	running.Go(func() { s.report(ctx) })
+	if s.member.Config.ScrubEvery() > 0 {
+		running.Go(func() { s.repeat(ctx) })
+		err = s.keeper.run(ctx)
+	}
+	running.Wait() // not deferred: a panic would wait for the end of ctx
+	return err
+}
 
+// repeat begins with a pause, because the start has read everything.
+func (s *Scrubber) repeat(ctx context.Context) {
 	every := s.member.Config.ScrubEvery()
-	for pause, retry := every, firstRetry; every > 0 && wait.Sleep(ctx, pause); {
+	for pause, retry := every, firstRetry; wait.Sleep(ctx, pause); {
 		began := time.Now()
 		err := errors.Join(s.scrub(ctx, &s.log), s.scrub(ctx, &s.database))
 		if err == nil {
@@ -97,14 +125,21 @@ func (s *Scrubber) Run(ctx context.Context) {
 
 // scrub returns nil if another attempt would change nothing.
 func (s *Scrubber) scrub(ctx context.Context, p *part) error {
+	if s.log.missing.Load() || s.database.missing.Load() {
+		return datadir.ErrNotInPlace
+	}
 	if s.member.Status().DiskFull && p == &s.database {
 		return errors.New("the disk is full") // a commit may be waiting for room
 	}
 	err := p.read(ctx)
-	if errors.Is(err, datadir.ErrDamaged) && p.lost() == nil {
-		if !p.damaged.Swap(true) {
-			s.member.Log.Error("the scrub has found a damaged file: keep this member running until it is healed", zap.Error(err))
+	if errors.Is(err, datadir.ErrDamaged) && p.lost() == nil { // the file may be gone, or somebody else's
+		if err := s.keeper.keep(); err != nil {
+			return err
 		}
+		err = p.read(ctx)
+	}
+	if errors.Is(err, datadir.ErrDamaged) && p.lost() == nil {
+		p.noteFound(&p.damaged, err)
 		if err = p.rewrite(ctx); err == nil {
 			err = p.read(ctx)
 		}
@@ -112,9 +147,8 @@ func (s *Scrubber) scrub(ctx context.Context, p *part) error {
 	if p.lost() != nil {
 		return nil
 	}
-	if err == nil && p.damaged.Swap(false) {
-		p.healed.Add(1)
-		s.member.Log.Warn("healed the damage with new files: check the disk", zap.String("part", p.name))
+	if err == nil {
+		p.noteHealed(&p.damaged)
 	}
 	return err
 }
