@@ -21,8 +21,11 @@ func (s *Server) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.Comp
 		return nil, asStatus(err)
 	}
 	if !s.db.IsOpen() { // there is nothing to compact, so nothing is written for it
-		if r.Revision > v3db.FirstRevision {
+		switch {
+		case r.Revision > v3db.FirstRevision:
 			return nil, asStatus(mvcc.ErrFutureRev)
+		case r.Revision < 0:
+			return nil, asStatus(mvcc.ErrCompacted)
 		}
 		return &pb.CompactionResponse{Header: s.header(0)}, nil
 	}

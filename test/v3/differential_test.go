@@ -203,6 +203,10 @@ func TestAnswersAreEtcds(t *testing.T) {
 			}
 		}
 		request := r.next()
+		// Before the first write Pando has no database, so it would not remember a compaction that succeeds.
+		if _, compacts := request.(*pb.CompactionRequest); i == 0 || compacts && r.revision <= 1 {
+			request = &pb.CompactionRequest{Revision: -1}
+		}
 		got, revision := ask(ctx, a, request)
 		want, _ := ask(ctx, b, request)
 		if _, several := request.(*pb.TxnRequest); several && failed(got) && failed(want) {
