@@ -168,7 +168,7 @@ func subjects(o options) ([]measure.Subject, error) {
 	if o.etcd != "" {
 		path, err := exec.LookPath(o.etcd)
 		if err != nil {
-			return nil, errors.Join(err, errors.New("Debian's package etcd-server has etcd 3.4; --etcd= goes without"))
+			return nil, errors.Join(err, errors.New("etcd 3.4 is in Debian's package etcd-server; --etcd= goes without"))
 		}
 		paths = append([]string{path}, paths...)
 	}

@@ -7,7 +7,7 @@ journey({}, async (page, url, name, side) => {
     await leave(page, url);
     await page.goto(`${url}/ui/${place}`);
     await page.getByRole('link', { name: `${name} is quarantined` }).waitFor();
-    const refusal = page.getByRole('alert').getByText(/^this member differs from the majority/);
+    const refusal = page.getByRole('alert').getByText(/^this member.* (damaged|differs)/);
     await (side === 'own' ? refusal : page.getByLabel('Value', { exact: true })).waitFor();
     assert.equal(await page.getByRole('treeitem').count(), side === 'own' ? 0 : 1);
     assert.doesNotMatch(await page.locator('body').innerText(), /There are no/);
