@@ -18,6 +18,7 @@ const (
 	nextLearner  = "ETCDCTL_API=3 etcdctl member add pando1 --learner --peer-urls=PEER-URL    # then start pando with the variables that it prints"
 	nextExchange = "systemctl stop etcd    # on one member; start pando with the same flags, wait for /health, and go on to the next"
 	nextStop     = "systemctl stop etcd    # on all members; copy their data directories, then start pando on each with the same flags"
+	nextRestart  = "systemctl stop etcd    # a single server moves in one restart: copy its data directory, then start pando with the same flags"
 )
 
 // Judge says how the cluster can move.
@@ -70,6 +71,9 @@ func judgeEtcd3(f Facts, r *Report) {
 	switch {
 	case len(r.Reasons) > 0:
 		r.Move, r.Next = Stopped, nextStop
+		return
+	case f.Running && len(f.Members) == 1:
+		r.Move, r.Next = Live, nextRestart
 		return
 	case f.Running:
 		r.Move, r.Next = Live, nextLearner

@@ -50,3 +50,10 @@ func TestJudge(t *testing.T) {
 		}
 	}
 }
+
+func TestSingleServerNeedsNoLearner(t *testing.T) {
+	r := Judge(Facts{Running: true, ClusterVersion: "3.4.0", Members: []Member{{Name: "m", Version: "3.4.23"}}})
+	if r.Next != nextRestart || strings.Contains(strings.Join(r.Differences, "\n"), "migrate finish") {
+		t.Errorf("%+v", r)
+	}
+}
