@@ -189,7 +189,7 @@ func CheckAbsent(f fsys.FS, dir string) error {
 			continue
 		}
 		if e.Name() != datadir.Member+newSuffix {
-			return fmt.Errorf("%s exists and is not empty: it has %s", dir, e.Name())
+			return fmt.Errorf("%s exists and is not empty: it has %q. Move it aside, or name another directory", dir, e.Name())
 		}
 		if err := f.RemoveAll(filepath.Join(dir, e.Name())); err != nil {
 			return err

@@ -177,9 +177,9 @@ func notEnrolled(f Facts) Decision {
 			"Name the directory that you mean with --data-dir, or add a member with --join TOKEN",
 			f.Path, strings.Join(f.SelfManagedNeighbours, " and "))
 	case f.OwnBackup != "":
-		return Refuse.because("--init would begin a new, empty cluster in %s, but this member has had data: its newest backup is %s. "+
+		return Refuse.because("--init would begin a new, empty cluster in %s, but this member has had data: its last scheduled backup is %s. "+
 			"If the data is elsewhere, mount its disk or name it with --data-dir. If the cluster still runs, start with --join TOKEN. "+
-			"Otherwise `pando restore` that backup. To begin anew, move the backups away", f.Path, f.OwnBackup)
+			"Otherwise `pando restore` that backup, or a later one of your own. To begin anew, move the backups away", f.Path, f.OwnBackup)
 	}
 	return Decision{Found, "--init has an empty directory", overlooked(f)}
 }
@@ -236,7 +236,7 @@ func overlooked(f Facts) string {
 	const begins = "a new, empty cluster begins in %s, although %s"
 	switch {
 	case f.OwnBackup != "" || f.OtherBackup != "" && f.Alone:
-		return fmt.Sprintf(begins+" is a backup of an earlier one: `pando restore` brings its keys back",
+		return fmt.Sprintf(begins+" is a backup of an earlier one: `pando restore` that file, or a later backup of your own",
 			f.Path, cmp.Or(f.OwnBackup, f.OtherBackup))
 	case len(f.Neighbours) > 0 && f.Alone:
 		return fmt.Sprintf(begins+" has a member's data: to go on with that, name it with --data-dir",
