@@ -13,6 +13,7 @@
 //	hosts.go       the names and addresses under which the ports are reached
 //	clients.go     the client port: which handler gets a request
 //	secureport.go  which server gets a client's TLS connection
+//	records.go     sends the TLS records of a long gRPC answer together
 //	grpc.go        hands connections without TLS to the gRPC server
 //	waiting.go     the client port of a member that waits for its repair
 //	browser.go     keeps the pages of other sites away

@@ -114,6 +114,7 @@ type limitedConn struct {
 	// These are for a securePort.
 	wire        *socket.Wire // Conn; nil without TLS or without a descriptor
 	offersHTTP1 bool         // in its handshake
+	records     recordJoiner
 }
 
 // NetConn implements front.Conn.
@@ -134,8 +135,11 @@ func (c *limitedConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Write tells the account how a long message gets on.
-func (c *limitedConn) Write(p []byte) (int, error) { return c.account.Load().Send(c.Conn, p) }
+// Write implements net.Conn.
+func (c *limitedConn) Write(p []byte) (int, error) { return c.records.pass(p, c.send) }
+
+// send tells the account how a long message gets on.
+func (c *limitedConn) send(p []byte) (int, error) { return c.account.Load().Send(c.Conn, p) }
 
 // speaksHTTP2 reports whether the connection has begun as HTTP/2 without TLS.
 func (c *limitedConn) speaksHTTP2(read []byte) bool {

@@ -144,6 +144,9 @@ func (c secureRPCConn) ConnectionState() tls.ConnectionState {
 	return c.Conn.(*tls.Conn).ConnectionState()
 }
 
+// Write implements net.Conn.
+func (c secureRPCConn) Write(p []byte) (int, error) { return c.below.records.write(c.Conn, p) }
+
 type tlsStateKey struct{}
 
 // serveSniffed has net/http serve the secureConns that are not gRPC's.
