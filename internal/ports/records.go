@@ -23,7 +23,7 @@ type recordJoiner struct {
 	held    *bytes.Buffer // guarded by the lock under which TLS writes
 }
 
-// write writes to the TLS connection whose records come to pass. One goroutine at a time calls it.
+// write writes to a TLS connection, which hands its records to j.pass. One goroutine at a time calls it.
 func (j *recordJoiner) write(secure io.Writer, p []byte) (int, error) {
 	if len(p) <= recordBytes {
 		return secure.Write(p)
