@@ -6,6 +6,8 @@ import (
 	"errors"
 	"net/http"
 
+	"pando/internal/v3db"
+
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/auth"
@@ -31,8 +33,12 @@ type callerKey struct{}
 
 // identify writes the caller into the header of a request for the log. When the entry is applied, his rights are checked.
 func (c *callers) identify(ctx context.Context, r *pb.InternalRaftRequest) error {
+	if r.Authenticate != nil {
+		v3db.StampLogin(r.Header)
+		return nil
+	}
 	users := c.db.Auth()
-	if r.Authenticate != nil || !users.IsAuthEnabled() {
+	if !users.IsAuthEnabled() {
 		return nil
 	}
 	who := &auth.AuthInfo{Username: rootName, Revision: users.Revision()}

@@ -41,6 +41,9 @@ func (d *Database) Apply(index, term uint64, data []byte, wanted bool) (id uint6
 	if r.Authenticate != nil && (index <= d.last || d.options.Serving != nil && !wait.Closed(d.options.Serving)) {
 		r.Authenticate.SimpleToken = "" // nobody knows whether it has expired since
 	}
+	if secret := r.Authenticate.GetSimpleToken(); secret != "" {
+		d.lifetimes.begin(secret, r.Header)
+	}
 	need := d.costOf(r, shares)
 	if need.total() == 0 && r.Compaction == nil { // such as a user; a compaction never waits
 		need.other = int64(len(data))

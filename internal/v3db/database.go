@@ -1,6 +1,7 @@
 package v3db
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -71,6 +72,7 @@ type Database struct {
 	lessor    *Leases
 	kv        mvcc.WatchableKV
 	auth      *userStore
+	lifetimes lifetimes
 	applier   apply.UberApplier
 	unalarmed apply.UberApplier // see applierFor
 
@@ -105,6 +107,7 @@ func New(path string, sharing *share.Sharing, o Options) *Database {
 	d.unchecked, d.changed = o.Unchecked, make(chan struct{}, 1)
 	d.mapSize, d.options.QuotaBytes = fitMap(o.QuotaBytes, o.Logger)
 	file, margin := &d.liveFile, room.NewMargin(fsys.OS, path)
+	d.lifetimes = lifetimes{ttl: cmp.Or(max(0, o.AuthTokenTTL), defaultTokenTTL), used: map[string]time.Time{}}
 	d.lessor = &Leases{file: file}
 	d.records = recordLog{file: file, sharing: sharing, options: &d.options}
 	d.diskRoom = diskRoom{file: file, log: o.Logger, margin: margin, forecast: margin.Look, stop: make(chan struct{})}

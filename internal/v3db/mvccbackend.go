@@ -20,7 +20,7 @@ import (
 
 // openKeys has mvcc read the keys of a file. If it had another file before, its watches go on.
 func (d *Database) openKeys(b backend.Backend) error {
-	file := mvccBackend{b, &mvccTx{BatchTx: b.BatchTx(), latest: &d.revision, counts: d.counts}}
+	file := mvccBackend{b, &mvccTx{BatchTx: b.BatchTx(), latest: &d.revision, counts: d.counts, check: d.checkRevisions}, &scanTx{b.ReadTx(), d}}
 	d.counts.Suspend()
 	if d.kv == nil {
 		d.kv = mvcc.New(d.log.WithOptions(zap.Hooks(d.explainDamage)), file, d.lessor, mvcc.StoreConfig{})
@@ -52,8 +52,12 @@ func (d *Database) explainDamage(e zapcore.Entry) error {
 // It reports each creation and deletion of a key to the index that counts keys.
 type mvccBackend struct {
 	backend.Backend
-	tx *mvccTx
+	tx   *mvccTx
+	scan *scanTx
 }
+
+// ReadTx implements backend.Backend.
+func (f mvccBackend) ReadTx() backend.ReadTx { return f.scan }
 
 // BatchTx implements backend.Backend.
 func (f mvccBackend) BatchTx() backend.BatchTx { return f.tx }
@@ -63,6 +67,7 @@ type mvccTx struct {
 	backend.BatchTx
 	latest     *atomic.Int64
 	counts     *keycount.Index
+	check      func(backend.Bucket, [][]byte)
 	writing    int64                  // the revision that Unlock publishes, or 0
 	compacting int64                  // the revision of the last compaction that began
 	spared     map[mvcc.Revision]bool // its recreated keys; nil until they are needed
@@ -98,7 +103,9 @@ func (t *mvccTx) UnsafeRange(bucket backend.Bucket, key, end []byte, limit int64
 			t.compacting, t.spared = revision, nil
 		}
 	}
-	return t.BatchTx.UnsafeRange(bucket, key, end, limit)
+	keys, values = t.BatchTx.UnsafeRange(bucket, key, end, limit)
+	t.check(bucket, keys)
+	return keys, values
 }
 
 // UnsafeDelete implements backend.BatchTx.

@@ -30,9 +30,10 @@ import (
 // and hands them out with the one that the other members expect.
 type userStore struct {
 	auth.AuthStore
-	cluster *store.Store
-	log     *zap.Logger
-	owners  owners
+	cluster   *store.Store
+	log       *zap.Logger
+	owners    owners
+	lifetimes *lifetimes
 
 	// The entry at hand, and the last one before it that reached the database. The apply goroutine
 	// owns both.
@@ -65,7 +66,7 @@ func (d *Database) openAuth() {
 	records := newUserRecords(d.log, d.backend())
 	d.auth = &userStore{
 		AuthStore: auth.NewAuthStore(zap.NewNop(), records, d.tokens, d.options.BcryptCost),
-		cluster:   d.options.Store, log: d.log,
+		cluster:   d.options.Store, log: d.log, lifetimes: &d.lifetimes,
 	}
 }
 
@@ -127,6 +128,9 @@ func (u *userStore) AuthInfoFromCtx(ctx context.Context) (*auth.AuthInfo, error)
 		secret, index, _ := strings.Cut(tokens[0], ".")
 		if _, err := strconv.ParseUint(index, 10, 64); err != nil { // it is not a simple token
 			return u.AuthStore.AuthInfoFromCtx(ctx)
+		}
+		if !u.lifetimes.renew(secret) && u.IsAuthEnabled() {
+			return nil, auth.ErrInvalidAuthToken
 		}
 		return u.ownerOf(ctx, secret)
 	})

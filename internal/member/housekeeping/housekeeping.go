@@ -3,6 +3,7 @@
 //	housekeeping.go  the loop, and the clock that keys expire by
 //	record.go        the member's own record
 //	shares.go        what shared directories leave to do
+//	logins.go        how old a login can be when it is applied
 package housekeeping
 
 import (

@@ -220,3 +220,32 @@ func TestDatabaseDestroyedUnderAServer(t *testing.T) {
 		}
 	}
 }
+
+func TestRevisionGarbledUnderAServer(t *testing.T) {
+	for path, body := range map[string]string{
+		"kv/compaction":      `{"revision": 5, "physical": true}`,
+		"watch":              `{"create_request": {"key": "aw==", "start_revision": 3}}`,
+		"maintenance/hashkv": `{}`,
+	} {
+		t.Run(path, func(t *testing.T) {
+			t.Parallel()
+			s := server.Start(t, server.Options{})
+			c := connect(t, s)
+			for range 5 {
+				c.must(c.Put(c.ctx, "k", strings.Repeat("v", 1000)))
+			}
+			c.must(c.Compact(c.ctx, 2, clientv3.WithCompactPhysical())) // it commits
+			frozen(s, func() {
+				overwrite(t, databaseOf(s), 0, bytes.ReplaceAll(read(t, databaseOf(s)), []byte("\x00\x04_\x00"), []byte("\x00\x04^\x00")))
+			})
+			if r, err := http.Post(s.Endpoint+"/v3/"+path, "application/json", strings.NewReader(body)); err == nil {
+				defer r.Body.Close()
+			}
+			status := s.ExitCode(t)
+			sentence(t, s.Log(), status, "is damaged", "Start it again")
+			s = server.Launch(t, server.Options{Dir: s.Dir})
+			status = s.ExitCode(t)
+			sentence(t, s.Log(), status, "is damaged", "--repair")
+		})
+	}
+}

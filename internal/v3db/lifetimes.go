@@ -1,0 +1,75 @@
+package v3db
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+)
+
+const (
+	// CurrentEvery is how often a member that keeps up calls Database.CurrentAt.
+	CurrentEvery = time.Second
+	// defaultTokenTTL is that of etcd's store.
+	defaultTokenTTL = 5 * time.Minute
+	// tokenGrace is by how much etcd's store, which looks once a second, lets a token outlive its TTL.
+	tokenGrace = time.Second
+)
+
+// lifetimes ends the simple tokens that etcd's store keeps for too long. That store counts from the
+// moment at which it applies a login, and renews a token that has expired while the process was frozen.
+//
+// Two things date a login: the clock of its proposer, and the last time at which this member was up
+// to date without it. The later one counts. So clocks matter only to a member that has lagged.
+//
+// Any goroutine may use it.
+type lifetimes struct {
+	ttl time.Duration
+
+	mu      sync.Mutex
+	current time.Time            // see CurrentAt; zero if nobody calls that
+	used    map[string]time.Time // by secret
+	swept   time.Time
+}
+
+// StampLogin puts the time into a login's header. No program reads the revision there: a login has no caller.
+func StampLogin(h *pb.RequestHeader) { h.AuthRevision = uint64(time.Now().UnixMilli()) }
+
+// CurrentAt says that all entries which were committed before a time have been applied. Any
+// goroutine may call it.
+func (d *Database) CurrentAt(t time.Time) {
+	d.lifetimes.mu.Lock()
+	defer d.lifetimes.mu.Unlock()
+	d.lifetimes.current = t
+}
+
+// begin is called before a login is applied.
+func (l *lifetimes) begin(secret string, h *pb.RequestHeader) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := time.Now()
+	if now.Sub(l.swept) > tokenGrace {
+		l.swept = now
+		maps.DeleteFunc(l.used, func(_ string, used time.Time) bool { return l.expired(used) })
+	}
+	var age time.Duration
+	if !l.current.IsZero() {
+		stamped := time.UnixMilli(int64(h.GetAuthRevision())) // 1970 from etcd and earlier releases
+		age = max(0, min(now.Sub(l.current)-2*CurrentEvery, now.Sub(stamped)))
+	}
+	l.used[secret] = now.Add(-age)
+}
+
+// renew notes the use of a token. It returns false if the token has expired or is unknown.
+func (l *lifetimes) renew(secret string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.expired(l.used[secret]) {
+		return false
+	}
+	l.used[secret] = time.Now()
+	return true
+}
+
+func (l *lifetimes) expired(used time.Time) bool { return time.Since(used) > l.ttl+tokenGrace }

@@ -1,0 +1,35 @@
+package v3db
+
+import (
+	"fmt"
+
+	"go.etcd.io/etcd/server/v3/storage/backend"
+	"go.etcd.io/etcd/server/v3/storage/schema"
+
+	"pando/internal/v3db/dbfile"
+)
+
+// checkRevisions ends the process at a key of the file that mvcc would panic over, on goroutines of
+// its own. A start catches that panic, and can be repaired.
+func (d *Database) checkRevisions(bucket backend.Bucket, keys [][]byte) {
+	for _, k := range keys {
+		// Two numbers of eight bytes have an underscore between them. A deletion has one more byte.
+		sound := (len(k) == 17 || len(k) == 18) && k[8] == '_' && k[0]|k[9] < 0x80
+		if !sound && bucket.ID() == schema.Key.ID() && d.IsOpen() {
+			dbfile.EndDamaged(d.log, d.path, fmt.Sprintf("a garbled revision: %.18x", k))
+		}
+	}
+}
+
+// scanTx is the read transaction in which mvcc lets watchers catch up.
+type scanTx struct {
+	backend.ReadTx
+	d *Database
+}
+
+// UnsafeRange implements backend.ReadTx.
+func (t *scanTx) UnsafeRange(bucket backend.Bucket, key, end []byte, limit int64) (keys, values [][]byte) {
+	keys, values = t.ReadTx.UnsafeRange(bucket, key, end, limit)
+	t.d.checkRevisions(bucket, keys)
+	return keys, values
+}
