@@ -17,17 +17,25 @@ import (
 // Such an entry goes only to a member whose mark is recent. One that answers without the mark gets a
 // snapshot, once the others have committed the entry. A proposal for such a leader ends with
 // errors.ErrUnsupported, and never enters the log.
+//
+// If older programs are a quorum, the leader can never commit such an entry, nor any after it. It then
+// keeps silent until they have elected one of their own, who replaces the entry.
 
 // restricting is a StateMachine that has such entries. Any goroutine may call its method.
 type restricting interface{ Restricted(data []byte) bool }
 
 const takesRestricted uint64 = 1
 
+// silentFor is how many election timeouts older programs get to elect a leader.
+const silentFor = 6
+
 // restrictions knows which members take restricted entries. The loop owns it.
 type restrictions struct {
 	sm    restricting // nil if there are none
 	marks map[uint64]mark
 	stuck uint64 // the last entry that was reported as not committed
+
+	silentUntil uint64 // a tick
 }
 
 // mark is what a member has shown last.
@@ -91,9 +99,26 @@ func (r *restrictions) sendable(to uint64, entries []*raftpb.Entry, now *livenes
 	return entries, false
 }
 
+// olderQuorum reports whether most voters are known not to take an entry.
+func (r *restrictions) olderQuorum(voters []uint64, e *raftpb.Entry, now *liveness) bool {
+	count := 0
+	for _, id := range voters {
+		if _, older := r.sendable(id, []*raftpb.Entry{e}, now); older {
+			count++
+		}
+	}
+	return count > len(voters)/2
+}
+
 // restrict marks or shortens a message of the library, and reports whether it is still to be sent.
 func (l *loop) restrict(m *raftpb.Message) (send bool) {
 	r, all := &l.restrictions, m.GetEntries()
+	switch m.GetType() {
+	case raftpb.MsgHeartbeat, raftpb.MsgApp, raftpb.MsgPreVote, raftpb.MsgVote:
+		if l.liveness.ticks < r.silentUntil {
+			return false
+		}
+	}
 	if r.carriesMark(m) {
 		m.RejectHint = new(takesRestricted)
 	}
@@ -111,6 +136,10 @@ func (l *loop) restrict(m *raftpb.Message) (send bool) {
 		if err := l.storage.dropThroughLast(r.entry, l.applied); err != nil {
 			l.n.fail(err)
 		}
+	case withheld > l.rn.BasicStatus().GetCommit() && r.olderQuorum(l.conf.GetVoters(), all[len(m.Entries)], &l.liveness):
+		r.silentUntil = l.liveness.ticks + silentFor*l.liveness.timeout
+		l.n.log.Warn("most members run an older program, and cannot commit a transaction: leaving the lead to them",
+			zap.Uint64("entry", withheld))
 	case withheld != r.stuck:
 		r.stuck = withheld
 		l.n.log.Warn("a member runs an older program, and cannot help to commit a transaction. "+

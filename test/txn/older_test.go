@@ -115,6 +115,31 @@ func TestOlderMemberGetsASnapshot(t *testing.T) {
 	}
 }
 
+func TestOlderMajorityGoesOnWithoutATransaction(t *testing.T) {
+	t.Parallel()
+	older := cluster.At(t, server.Release11(t))
+	members := cluster.Start(t, cluster.Options{Size: 3, Insist: true, Args: []string{"--election-timeout=1000", "--request-timeout=2s"}})
+	leader := members.AwaitLeader()
+	others := members.Without(leader)
+	leader.MustPut("/a", "1")
+	members.SameTree()
+	for _, m := range others {
+		m.Kill()
+	}
+	connect(t, leader.Endpoint).refuses("", put("/a", "2"), put("/b", "2"))
+	for _, m := range others { // the first one can elect only the longer log
+		m.Become(older)
+		m.Launch()
+		members.AwaitLeader(leader, m)
+	}
+	server.Until(t, "a write", func() bool {
+		a, err := others[0].Put("/c", "3")
+		return err == nil && a.OK()
+	})
+	members.SameTree()
+	connect(t, leader.Endpoint).has("/", "/a:1 /c:3")
+}
+
 func TestRefusedSwapWithoutTransactions(t *testing.T) {
 	inBothAPIs(t, server.Release11(t), swapKeysAndDirectories)
 }
