@@ -71,6 +71,7 @@
 //	quarantine.go       members that vote but must not lead
 //	recall.go           entries from before the snapshot, where no snapshot can be given
 //	rollback.go         a log that lacks what its member has acknowledged
+//	discarded.go        copies of the entries that a leader replaces
 //	compat.go           living with etcd members
 //	restricted.go       entries that older programs must not get
 //	messages.go         messages from and to other members

@@ -27,6 +27,7 @@ type loop struct {
 	timers     timers         // of the loop's own goroutine
 	startup    startup        // until Ready
 	caution    *caution       // nil unless the log may have been rolled back
+	discarded  discarded      // entries that a leader has replaced
 	liveness   liveness       // which members answer
 	leadership leadership     // of this member
 	failover   failover       // when the connection to the leader broke

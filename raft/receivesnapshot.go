@@ -217,9 +217,11 @@ func (l *loop) stepSnapshot() {
 	if in == nil || in.taken || l.toApplier.busy || len(l.toApplier.waiting) > 0 {
 		return
 	}
-	l.undoEarly()
-	if err := l.rn.Step(in.message); err != nil {
-		l.n.log.Debug("snapshot not taken", zap.Error(err))
+	if l.checkSnapshot(in.message) {
+		l.undoEarly()
+		if err := l.rn.Step(in.message); err != nil {
+			l.n.log.Debug("snapshot not taken", zap.Error(err))
+		}
 	}
 	l.handleReadies()
 	if !in.taken {

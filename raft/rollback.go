@@ -1,10 +1,13 @@
 package raft
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
 	"slices"
+
+	"pando/internal/host/datadir"
 
 	"go.etcd.io/raft/v3/raftpb"
 )
@@ -47,26 +50,72 @@ func (l *loop) checkHeartbeat(m *raftpb.Message) bool {
 // checkAppend reports whether a leader's entries agree with those that are committed here. They always
 // do, unless a majority was rolled back. The library would acknowledge them without a look.
 func (l *loop) checkAppend(m *raftpb.Message) bool {
-	committed := max(l.applied, l.startup.replayTo)
-	ours, err := l.storage.Term(committed)
 	theirs := endIn(m)
 	for _, e := range m.GetEntries() {
-		if e.GetIndex() > committed {
+		if e.GetIndex() > l.committed() {
 			break
 		}
 		theirs = logEnd{e.GetTerm(), e.GetIndex()}
 	}
+	return l.checkTerms(m, theirs) && l.checkOverlap(m)
+}
+
+func (l *loop) committed() uint64 { return max(l.applied, l.startup.replayTo) }
+
+// checkTerms reports whether one log can have both an entry of the sender's and the last one that is
+// committed here. Terms never fall along a log.
+func (l *loop) checkTerms(m *raftpb.Message, theirs logEnd) bool {
+	committed := l.committed()
+	ours, err := l.storage.Term(committed)
 	forked := theirs.index <= committed && theirs.term > ours || theirs.index >= committed && theirs.term < ours
 	if !forked || err != nil || theirs.term == 0 || m.GetTerm() < max(l.term, ours) {
 		return true
 	}
-	l.startup.unfit = fmt.Errorf("the logs have forked: the leader %s lacks entry %d of term %d, which is committed here. "+
-		"Disks were rolled back, and each side may have writes that the other lacks, so keep a copy of every data directory. "+
-		"To go on with the leader's data, move this directory aside and replace the member. "+
-		"To go on with this member's, stop the others and start it with --force-new-cluster",
-		FormatID(m.GetFrom()), committed, ours)
-	l.failIfUnfit()
+	l.stopForked(m, logEnd{ours, committed})
 	return false
+}
+
+// checkOverlap compares an append with the stored entries of the same indexes. Two commands with one
+// index and term show that a term was used twice. The library would take one for the other.
+func (l *loop) checkOverlap(m *raftpb.Message) bool {
+	last, _ := l.storage.LastIndex() // a storage in memory never fails
+	for _, e := range m.GetEntries() {
+		index := e.GetIndex()
+		if index > last || m.GetTerm() < l.term {
+			break
+		}
+		switch ours, err := l.storage.Entries(index, index+1, 0); {
+		case err != nil: // a snapshot covers it
+		case ours[0].GetTerm() != e.GetTerm():
+			if before, _ := l.storage.Term(m.GetIndex()); before == m.GetLogTerm() { // else the leader goes further back
+				l.discarded.save(l.n, l.storage, index, l.logEnd())
+			}
+			return true
+		case e.GetType() == raftpb.EntryNormal && !bytes.Equal(ours[0].GetData(), e.GetData()):
+			l.stopForked(m, logEnd{e.GetTerm(), index})
+			return false
+		}
+	}
+	return true
+}
+
+// checkSnapshot is checkAppend for a snapshot. Its last entry shows only some forks: package fork
+// asks the leader about the others.
+func (l *loop) checkSnapshot(m *raftpb.Message) bool {
+	at := m.GetSnapshot().GetMetadata()
+	if l.startup.unfit != nil || !l.checkTerms(m, logEnd{at.GetTerm(), at.GetIndex()}) {
+		return false
+	}
+	end := l.logEnd()
+	if ours, _ := l.storage.Term(min(at.GetIndex(), end.index)); ours != at.GetTerm() && m.GetTerm() >= l.term && !l.answersOnly(m) {
+		l.discarded.save(l.n, l.storage, l.committed()+1, end)
+	}
+	return true
+}
+
+func (l *loop) stopForked(m *raftpb.Message, ours logEnd) {
+	l.startup.unfit = datadir.Forked(m.GetFrom(), ours.index, ours.term)
+	l.failIfUnfit()
 }
 
 // failIfUnfit waits for the end of the replay: the caller needs the members in the log to look
@@ -137,7 +186,12 @@ func (l *loop) tellLogEnd(to uint64, answers bool) {
 
 // guardAgainstRollback reports whether the library may see a message.
 func (l *loop) guardAgainstRollback(m *raftpb.Message) bool {
+	if l.leading {
+		l.discarded.ledIn = l.term
+	}
 	switch m.GetType() {
+	case raftpb.MsgSnap:
+		return l.checkSnapshot(m)
 	case raftpb.MsgHeartbeat:
 		return l.checkHeartbeat(m)
 	case raftpb.MsgApp:

@@ -124,6 +124,9 @@ func (m *simMember) start() {
 		m.s.startFailed(m, err)
 		return
 	}
+	if leader := m.s.leader(); leader != nil && !m.force && !m.left {
+		m.s.check.checkFingerprints(m, leader, m)
+	}
 	m.node = n
 	n.loop.failover.timer = timerFunc(m.hurry)
 	n.loop.outbox.timer = timerFunc(m.later)

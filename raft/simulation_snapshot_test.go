@@ -180,6 +180,7 @@ func (m *simMember) storeSnapshot(msg *raftpb.Message, data []byte, answer func(
 		answer(m.id, ErrSnapshotOld)
 		return
 	}
+	m.s.check.checkFingerprints(m, m.s.member(msg.GetFrom()), m)
 	file, err := snapshot.Receive(m.disk, n.snaps.dir, bytes.NewReader(data))
 	if err != nil {
 		n.receiving.Unlock()

@@ -18,6 +18,7 @@ import (
 	"pando/internal/cluster/consistency"
 	"pando/internal/cluster/enroll"
 	"pando/internal/cluster/etcd3"
+	"pando/internal/cluster/fork"
 	"pando/internal/cluster/peer"
 	"pando/internal/cluster/repair"
 	"pando/internal/cluster/rollcall"
@@ -209,6 +210,9 @@ func (p *parts) connect() error {
 	}
 	err := p.links.Start(links.Options{
 		TLS: p.ports.PeerTLS(), Joined: p.begin.Joined, Etcd3: p.etcds, Checker: p.checker,
+		Forks: fork.New(fork.Options{
+			FS: host.FS(), WALDir: p.cfg.WALDir, Peers: p.peers, Patience: p.cfg.Election / 2, Stop: p.fail, Log: p.log,
+		}),
 		Vetoes: []links.Veto{p.checker, p.gate, p.etcds}, Log: p.options.Logger.Named(logTransport),
 	})
 	if err != nil {
@@ -264,6 +268,7 @@ func (p *parts) buildFeatures() {
 
 	p.buildV3()
 	p.run(func(ctx context.Context) { housekeeping.TendShares(ctx, m) })
+	p.run(func(ctx context.Context) { housekeeping.DateLogins(ctx, m) })
 
 	scrubber := scrub.New(m, p.checker.DamageChanged)
 	p.run(func(ctx context.Context) { p.check(scrubber.Run(ctx)) })

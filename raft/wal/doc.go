@@ -16,6 +16,7 @@
 // one (record.go, window.go), and torn.go tells a torn end from a damaged one. owner.go and etcd3.go look at a
 // log without opening it, and committed.go reads a part of it beside the server. verify.go reads an open log
 // again, to find damage before a start does.
+// fingerprint.go finds an entry by which two members can compare their logs.
 //
 // # Format
 //

@@ -12,6 +12,7 @@
 //	    comparison.json      how the members differ
 //	    backups.json         the series of the scheduled backups
 //	    condemned            why the member has asked for its repair
+//	    discarded-*          uncommitted entries that a leader has replaced
 //	member.damaged/          the files that the last repair has replaced
 //	repair                   whom to ask for a repair, and how far one has come; in pki/ if there is one
 //	member.pando-new/        a member that a takeover or a restore is building
@@ -66,6 +67,8 @@ const (
 	Forced       = "forced"
 	Comparison   = "comparison.json"
 	BackupSeries = "backups.json"
+
+	DiscardedPrefix = "discarded-"
 )
 
 // The names below Proxy, and below each port's directory in SelfSigned.

@@ -35,6 +35,7 @@ type Options struct {
 	Joined  []store.Member    // members that the log may not name yet
 	Etcd3   Etcd3
 	Checker Checker
+	Forks   Forks
 	Vetoes  []Veto
 	Log     *zap.Logger // for the transport
 }
@@ -51,6 +52,12 @@ type Checker interface {
 	Serving() context.Context
 	// Copying comes before a snapshot at an index replaces the member's state.
 	Copying(index uint64) error
+}
+
+// Forks may know that a leader lacks entries which are committed here.
+type Forks interface {
+	MayAppend(ctx context.Context, leader uint64) error
+	MayInstall(ctx context.Context, leader uint64) error
 }
 
 // Veto may know that this member's state must not replace that of another one.

@@ -58,6 +58,9 @@ func (l *Links) Process(ctx context.Context, m *raftpb.Message) error {
 	switch {
 	case m.GetType() == raftpb.MsgApp:
 		l.Stats.Received(sizeOf(m))
+		if err := l.o.Forks.MayAppend(ctx, m.GetFrom()); err != nil {
+			return err
+		}
 	case m.GetType() == raftpb.MsgAppResp && !m.GetReject():
 		l.Stats.Acknowledged(m.GetFrom(), m.GetIndex())
 	}
@@ -174,6 +177,9 @@ func snapshotToEtcd3(ctx context.Context, t *transport.Transport, to uint64, m *
 
 // receiveSnapshot notes that this member becomes a copy of the leader, and hands the snapshot to the engine.
 func (l *Links) receiveSnapshot(ctx context.Context, m *raftpb.Message, r io.Reader) error {
+	if err := l.o.Forks.MayInstall(ctx, m.GetFrom()); err != nil {
+		return err
+	}
 	if err := l.o.Checker.Copying(m.GetSnapshot().GetMetadata().GetIndex()); err != nil {
 		return err
 	}

@@ -40,7 +40,14 @@ func TestLostSnapshotsBesideAShare(t *testing.T) {
 
 func TestForkedLogStopsItsMember(t *testing.T) {
 	t.Parallel()
-	_, all := start(t, 3)
+	for _, by := range []string{"append", "snapshot", "same term"} {
+		t.Run(by, func(t *testing.T) { forkedLogStopsItsMember(t, by) })
+	}
+}
+
+func forkedLogStopsItsMember(t *testing.T, by string) {
+	t.Parallel()
+	c, all := start(t, 3)
 	survivor, others := all[0], all[1:]
 	restart := func(members []*cluster.Member, meanwhile func(*cluster.Member)) {
 		for _, m := range members {
@@ -55,21 +62,47 @@ func TestForkedLogStopsItsMember(t *testing.T) {
 		}
 	}
 	restart(others, func(m *cluster.Member) { must(t, os.CopyFS(m.Dir+".old", os.DirFS(m.Dir))) })
+	for i := range 6 { // more terms than a restart takes
+		c.MoveLeader(others[i%2])
+	}
 	for range 50 {
 		survivor.MustPut("/lost", value)
 	}
 	term := termOf(t, survivor)
+	if by == "same term" {
+		survivor.Stop() // a snapshot covers its log
+	} else {
+		term++
+	}
 	survivor.Kill()
 	restart(others, func(m *cluster.Member) { must(t, errors.Join(os.RemoveAll(m.Dir), os.Rename(m.Dir+".old", m.Dir))) })
-	for termOf(t, others[0]) <= term {
+	c.Removed(survivor) // MoveLeader does not wait for it
+	for i := 0; termOf(t, others[0]) < term; i++ {
+		c.MoveLeader(others[i%2])
+	}
+	if by == "snapshot" {
+		for range 100 {
+			others[0].MustPut("/other", value)
+		}
+		for _, m := range others {
+			m.Stop()
+		}
 		restart(others, func(*cluster.Member) {})
 	}
-	survivor.Launch()
-	survivor.AwaitLog("the logs have forked")
+	for range 2 {
+		survivor.Launch()
+		survivor.AwaitLog("the logs have forked")
+		survivor.Kill()
+	}
 	if _, err := os.Stat(survivor.Dir + "/member.damaged"); err == nil {
 		t.Error("the only copy of some writes was moved aside")
 	}
 	others[0].MustPut("/after", value)
+	for _, m := range others {
+		m.Kill()
+	}
+	survivor.Launch("--force-new-cluster")
+	says(t, survivor, "/v2/keys/lost", "", 200, value)
 }
 
 func termOf(t *testing.T, m *cluster.Member) int {

@@ -1,0 +1,84 @@
+package raft
+
+import (
+	"fmt"
+	"io"
+	"math"
+	"math/rand/v2"
+	"os"
+	"strings"
+	"testing"
+	"testing/cryptotest"
+	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"pando/raft/wal"
+)
+
+// checkFingerprints: what package fork reads from a log is the same on all members.
+func (c *checker) checkFingerprints(members ...*simMember) {
+	upTo := uint64(math.MaxUint64)
+	var before wal.Fingerprint
+	for _, m := range members {
+		found, _ := wal.LastCommitted(m.disk, "/data/member/wal", upTo)
+		if found.Index == before.Index && found != before {
+			c.fail("member %d has committed %+v, and another one %+v", m.id, found, before)
+		}
+		before, upTo = found, found.Index
+	}
+}
+
+// TestHolderOfALostWrite: a follower has stored a write, and has not heard of its commit. Then a
+// leader without it appears.
+func TestHolderOfALostWrite(t *testing.T) {
+	for name, c := range map[string]struct {
+		later            uint64 // terms
+		snapshot, forked bool
+		back             uint64 // entries
+	}{
+		"same term":                       {forked: true},
+		"later term":                      {later: 1},
+		"snapshot":                        {later: 1, snapshot: true},
+		"snapshot over a committed entry": {later: 1, snapshot: true, back: 1, forked: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cryptotest.SetGlobalRandom(t, 1)
+			rng := rand.New(rand.NewPCG(1, 0))
+			s := newSimulation(rng, calm(rng, 3))
+			for _, m := range s.members {
+				m.start()
+			}
+			s.comeToRest("at first")
+			leader := s.leader().id
+			holder := s.member(leader%3 + 1)
+			l := holder.node.loop
+			s.isolate([]uint64{holder.id})
+			end := l.logEnd()
+			appendOf := func(term uint64, data string) *raftpb.Message {
+				return &raftpb.Message{
+					Type: raftpb.MsgApp.Enum(), From: &leader, To: &holder.id, Term: &term, Index: &end.index, LogTerm: &end.term,
+					Entries: []*raftpb.Entry{{Index: new(end.index + 1), Term: &term, Data: []byte(data)}},
+				}
+			}
+			holder.deliver(appendOf(end.term, "acknowledged"))
+			s.until(time.Second, func() bool { return l.logEnd() != end })
+
+			m := appendOf(end.term+c.later, "other")
+			if c.snapshot {
+				m.Type = raftpb.MsgSnap.Enum()
+				m.Snapshot = &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{Index: new(end.index + 1 - c.back), Term: m.Term}}
+			}
+			if taken := l.guardAgainstRollback(m); taken == c.forked || holder.stopping() != c.forked {
+				t.Fatalf("taken: %t; %v", taken, l.startup.unfit)
+			}
+			var saved []byte
+			if f, err := holder.disk.OpenFile(fmt.Sprintf("/data/member/discarded-%016x-%016x", end.term, end.index+1), os.O_RDONLY, 0); err == nil {
+				saved, _ = io.ReadAll(f)
+			}
+			if !c.forked && !strings.Contains(string(saved), `"acknowledged"`) {
+				t.Errorf("the copy is %q", saved)
+			}
+		})
+	}
+}
