@@ -73,3 +73,22 @@ func TestFoundingNeedsEveryMember(t *testing.T) {
 	all[0].AwaitLog("with --force-new-cluster")
 	says(t, all[2], "/v2/keys/k", "", 200, value)
 }
+
+// The manual of the Helm chart relies on this.
+func TestStateExistingFoundsNoCluster(t *testing.T) {
+	t.Parallel()
+	c, all := start(t, 3)
+	lose := func(members ...*cluster.Member) {
+		for _, m := range members {
+			m.Kill()
+		}
+		for _, m := range members {
+			m.Wipe()
+			m.Launch("--initial-cluster-state=existing")
+		}
+	}
+	lose(all[0])
+	whole(t, c)
+	lose(all...)
+	waits(t, all[0], all[1].PeerURL+" waits for a repair; "+all[2].PeerURL+" waits for a repair")
+}
