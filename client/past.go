@@ -118,7 +118,7 @@ func (c *Client) askPast(ctx context.Context, path string, at At, query url.Valu
 			failures = append(failures, err)
 		case furthest == nil || refused.Index < furthest.Index:
 			furthest = refused
-			furthest.Message = "That is too long ago" // the message of this code is about watches
+			furthest.Message = "No state that old is kept" // the message of this code is about watches
 		}
 	}
 	switch {

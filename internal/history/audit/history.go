@@ -111,7 +111,7 @@ func (m *merge) cover(replies []reply, reached Position) {
 // hole reports that there are no records from covered until a time, 0 for now.
 func (m *merge) hole(until int64) {
 	format := func(t int64) string { return time.Unix(0, t).UTC().Format(time.RFC3339) }
-	var when string
+	var when, why string
 	switch {
 	case m.holes >= maxHoles:
 		when = " at further times"
@@ -120,9 +120,9 @@ func (m *merge) hole(until int64) {
 	case m.ended != 0:
 		when = " after " + format(m.ended)
 	case until != 0:
-		when = " before " + format(until)
+		when, why = " before "+format(until), ". The members that answered have joined since, or no longer have older records"
 	}
-	if gap := (Gap{Message: "the history has a gap: changes" + when + " may be missing"}); !slices.Contains(m.gaps, gap) {
+	if gap := (Gap{Message: "the history has a gap: changes" + when + " may be missing" + why}); !slices.Contains(m.gaps, gap) {
 		m.gaps, m.holes = append(m.gaps, gap), m.holes+1
 	}
 }

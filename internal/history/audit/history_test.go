@@ -153,3 +153,10 @@ func TestOnlyAConfirmedQuestionIsAnswered(t *testing.T) {
 	end()
 	want(http.StatusForbidden, q)
 }
+
+func TestGapAtTheBeginningSaysWhy(t *testing.T) {
+	var m merge
+	if m.hole(1); !strings.Contains(m.gaps[0].Message, "have joined since") {
+		t.Error(m.gaps)
+	}
+}

@@ -43,7 +43,7 @@ async function removedRange({ url, dialog, rows, click, sees, open, undo, previe
   const { header } = await put3(url, '/last', '1');
   await ask3(url, 'kv/compaction', { revision: header.revision });
   await click('Take the undo back');
-  await sees(/That is too long ago: revision \d+ has been compacted/);
+  await sees(/No state that old is kept: revision \d+ has been compacted/);
   assert.deepEqual(await dialog.getByRole('button').allTextContents(), ['Close']);
 }
 

@@ -9,7 +9,7 @@ const notADirectory = 104; // a key above it had a value
 /** @typedef {{index: number, expiresAbove?: boolean, shares?: string[], timed?: string[]}} Facts */
 
 /** @param {string} why */
-export const tooLongAgo = (why) => Object.assign(new Error(`That is too long ago: ${why}.`), { code: codes.historyCleared });
+export const tooLongAgo = (why) => Object.assign(new Error(`No state that old is kept: ${why}.`), { code: codes.historyCleared });
 
 /** @param {Failure} error */
 function explained(error) {
