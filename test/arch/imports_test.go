@@ -101,6 +101,7 @@ var mayImport = map[string][]string{
 		"config", "internal/cluster/compat", "internal/cluster/peer", "internal/host/wait",
 		"internal/member/outcome", "internal/v3db", "store",
 	},
+	"internal/cluster/fork": {"fsys", "internal/cluster/peer", "internal/host/datadir", "raft/wal"},
 	"internal/cluster/founding": {
 		"fsys", "internal/cluster/compat", "internal/cluster/peer", "internal/host/datadir",
 		"internal/host/durable", "raft", "store",
@@ -176,7 +177,7 @@ var mayImport = map[string][]string{
 	},
 	"internal/member/housekeeping": {
 		"internal/cluster/compat", "internal/history/traffic", "internal/host", "internal/host/wait",
-		"internal/member", "raft", "store",
+		"internal/member", "internal/v3db", "raft", "store",
 	},
 	"internal/member/leaderless": {"internal/host/wait"},
 	"internal/member/links": {
@@ -232,8 +233,8 @@ var mayImport = map[string][]string{
 		"internal/host/durable", "internal/host/wait", "internal/ports/framing", "urls",
 	},
 	"raft": {
-		"fsys", "internal/cluster/voters", "internal/host/datadir", "internal/host/memory",
-		"internal/host/wait", "raft/recovery", "raft/wal", "snapshot",
+		"fsys", "internal/cluster/voters", "internal/host/datadir", "internal/host/durable",
+		"internal/host/memory", "internal/host/wait", "raft/recovery", "raft/wal", "snapshot",
 	},
 	"raft/recovery": {
 		"fsys", "internal/host/datadir", "internal/host/durable", "internal/v3db/boltpage",
@@ -244,16 +245,16 @@ var mayImport = map[string][]string{
 	"server": {
 		"auth", "config", "discovery", "fsys", "httpapi", "internal/cluster/bootstrap",
 		"internal/cluster/consistency", "internal/cluster/enroll", "internal/cluster/etcd3",
-		"internal/cluster/peer", "internal/cluster/repair", "internal/cluster/repair/rules",
-		"internal/cluster/rollcall", "internal/cluster/status", "internal/guard/access",
-		"internal/guard/budget", "internal/guard/quota", "internal/guard/takeover",
-		"internal/history/audit", "internal/history/autobackup", "internal/history/past",
-		"internal/history/tracing", "internal/history/traffic", "internal/host",
-		"internal/host/datadir", "internal/host/memory", "internal/host/wait", "internal/member",
-		"internal/member/changes", "internal/member/housekeeping", "internal/member/leaderless",
-		"internal/member/links", "internal/member/machine", "internal/member/outcome",
-		"internal/member/scrub", "internal/member/v3gate", "internal/ports", "internal/v3db", "metrics",
-		"proxy", "raft", "store", "tlsconfig", "ui", "v3",
+		"internal/cluster/fork", "internal/cluster/peer", "internal/cluster/repair",
+		"internal/cluster/repair/rules", "internal/cluster/rollcall", "internal/cluster/status",
+		"internal/guard/access", "internal/guard/budget", "internal/guard/quota",
+		"internal/guard/takeover", "internal/history/audit", "internal/history/autobackup",
+		"internal/history/past", "internal/history/tracing", "internal/history/traffic",
+		"internal/host", "internal/host/datadir", "internal/host/memory", "internal/host/wait",
+		"internal/member", "internal/member/changes", "internal/member/housekeeping",
+		"internal/member/leaderless", "internal/member/links", "internal/member/machine",
+		"internal/member/outcome", "internal/member/scrub", "internal/member/v3gate", "internal/ports",
+		"internal/v3db", "metrics", "proxy", "raft", "store", "tlsconfig", "ui", "v3",
 	},
 	"share": {
 		"eventhistory", "internal/cluster/compat", "internal/member/txn", "store",

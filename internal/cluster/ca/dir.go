@@ -91,6 +91,25 @@ func (d Dir) Authority() (*Authority, error) {
 	return a, nil
 }
 
+// MendCA durably replaces a damaged certificate of the CA by the copy in the member's file, if that
+// is whole and belongs to the CA's key. It reports whether it has done so.
+func (d Dir) MendCA() bool {
+	chain, _ := os.ReadFile(d.CertFile(MemberPair)) // Parse fails without it, or without the key
+	key, _ := os.ReadFile(d.KeyFile(CAPair))
+	_, rest := pem.Decode(chain)
+	spare, err := Parse(rest, key)
+	if err != nil || !signsItself(spare.Certificate) {
+		return false
+	}
+	// A certificate of another length is one that somebody has put there.
+	if c, err := d.Certificate(CAPair); err == nil && (signsItself(c) || len(c.Raw) != len(spare.Certificate.Raw)) {
+		return false
+	}
+	return WriteFile(d.CertFile(CAPair), Encode(spare.Certificate), 0o644) == nil
+}
+
+func signsItself(c *x509.Certificate) bool { return c.CheckSignatureFrom(c) == nil }
+
 // Create replaces the directory by one with a CA and the further files, which are given by name.
 // It is durable when Create returns. A crash leaves the old directory, the new one, or none.
 func (d Dir) Create(a *Authority, further map[string][]byte) error {

@@ -79,6 +79,9 @@ func exists(file string) bool {
 
 // Resume prepares a member that has data. One that was restored without a CA gets a new one.
 func (id *Identity) Resume() error {
+	if id.Dir.MendCA() {
+		id.start.Logger.Warn("ca.crt was damaged, and is restored from the copy in member.crt", zap.String("dir", string(id.Dir)))
+	}
 	issuer, err := id.Dir.Certificate(ca.CAPair)
 	if errors.Is(err, fs.ErrNotExist) {
 		return id.makeCA()

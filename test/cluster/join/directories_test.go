@@ -3,6 +3,8 @@
 package join
 
 import (
+	"bytes"
+	"encoding/pem"
 	"io"
 	"os"
 	"os/exec"
@@ -63,6 +65,33 @@ func TestADamagedCAIsReportedAtTheStart(t *testing.T) {
 		a.AwaitLog(t, damaged.advice)
 	}
 	a.Exits(t, 1)
+}
+
+func TestADamagedCACertificateIsRestored(t *testing.T) {
+	t.Parallel()
+	a := managed.Start(t, 1)[0]
+	file := filepath.Join(a.CertificateDir(), "ca.crt")
+	whole, err := os.ReadFile(file)
+	check(t, err)
+	flipped, _ := pem.Decode(whole)
+	flipped.Bytes[len(flipped.Bytes)-1] ^= 1
+	for _, damaged := range [][]byte{nil, pem.EncodeToMemory(flipped)} {
+		a.Kill()
+		check(t, os.WriteFile(file, damaged, 0o644))
+		a.Restart(t)
+		a.AwaitLog(t, "ca.crt was damaged")
+		a.Await(t)
+		if now, _ := os.ReadFile(file); !bytes.Equal(now, whole) {
+			t.Fatalf("ca.crt is %q", now)
+		}
+	}
+}
+
+func TestInitDoesNotWarnOfV3Keys(t *testing.T) {
+	t.Parallel()
+	if log := managed.Start(t, 2)[0].Log(); strings.Contains(log, "now holds keys") {
+		t.Error(log)
+	}
 }
 
 func TestCommandsFindTheMember(t *testing.T) {
