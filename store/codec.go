@@ -147,6 +147,11 @@ func UnmarshalShared(data []byte) (Command, error) {
 	var c Command
 	extended := false
 	for len(data) > 0 {
+		// Most fields are a number of one byte after a tag of one byte.
+		if len(data) > 1 && data[0]&0x87 == 0 && data[1] < 0x80 && c.setNumber(protowire.Number(data[0]>>3), uint64(data[1])) {
+			data = data[2:]
+			continue
+		}
 		n, kind, size := protowire.ConsumeTag(data)
 		if size < 0 {
 			return Command{}, ErrNotCommand

@@ -30,9 +30,11 @@ type record struct {
 
 // newRecord starts the event of a change that takes the next index.
 func (s *Store) newRecord(action, key string, created uint64) *record {
-	r := &record{}
+	var r *record
 	if s.replaying {
 		r = s.spareRecord()
+	} else {
+		r = new(record)
 	}
 	r.Action = action
 	r.Node.Key = key

@@ -11,7 +11,7 @@ type bounds string
 const sum = 4
 
 func newBounds(names ...string) bounds {
-	var all []byte
+	all := make([]byte, 0, 512) // on the stack
 	end := 0
 	for _, name := range names {
 		end += len(name)
@@ -53,7 +53,10 @@ func (b bounds) page(name string, pages int) int {
 
 // list returns those of so many pages.
 func (b bounds) list(pages int) []string {
-	all := make([]string, 0, maxPages)
+	return b.appendTo(make([]string, 0, maxPages), pages) // inlined, and so on the caller's stack
+}
+
+func (b bounds) appendTo(all []string, pages int) []string {
 	for i := 1; i < pages; i++ {
 		all = append(all, b.from(i, pages))
 	}

@@ -140,8 +140,19 @@ var seed = maphash.MakeSeed()
 
 func mark(name string) byte { return byte(maphash.String(seed, name)) }
 
+// fewNodes are compared faster than a name is hashed. The directories near the root have so few.
+const fewNodes = 4
+
 // find returns where a name is in a leaf, -1 if it is not there.
 func (p *page) find(name string) int {
+	if len(p.nodes) <= fewNodes {
+		for i, n := range p.nodes {
+			if n.Name() == name {
+				return i
+			}
+		}
+		return -1
+	}
 	m := mark(name)
 	for i := 0; i < len(p.nodes); i++ {
 		next := bytes.IndexByte(p.marks[i:len(p.nodes)], m)
@@ -214,7 +225,8 @@ func (p *page) insert(i int, n *Node) {
 
 // addPage puts a page into an own branch. If that was full it keeps the left part, and right has the names from there on.
 func (p *page) addPage(i int, added *page, begin string) (right *page, from string) {
-	pages, names := slices.Insert(slices.Clone(p.pages), i, added), slices.Insert(p.bounds.list(len(p.pages)), i-1, begin)
+	pages := slices.Insert(append(make([]*page, 0, maxPages+1), p.pages...), i, added)
+	names := slices.Insert(p.bounds.list(len(p.pages)), i-1, begin)
 	if len(pages) <= maxPages {
 		p.setPages(pages, names)
 		return nil, ""

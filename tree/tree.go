@@ -33,7 +33,14 @@ func (t *Tree) Root() *Node {
 
 // Lookup is Node.Lookup from the root as it is now, published or not. The node it returns is to be read at once: the
 // next change may change it too.
-func (t *Tree) Lookup(path string) (last *Node, reached int) { return t.root.Lookup(path) }
+func (t *Tree) Lookup(path string) (last *Node, reached int) {
+	above := len(t.nearPath)
+	if t.near == nil || len(path) <= above+1 || path[above] != '/' || path[:above] != t.nearPath {
+		return t.root.Lookup(path)
+	}
+	last, reached = t.near.Lookup(path[above:])
+	return last, above + reached
+}
 
 // PutFile makes the file at path, or replaces whatever is there. Directories that are missing on the way are made,
 // permanent and with a.Created for both indexes. It reports false, and changes nothing that can be seen, when path is

@@ -121,3 +121,18 @@ func TestDraft(t *testing.T) {
 		t.Error("a tree made from a root changed that root")
 	}
 }
+
+func TestLookupNearTheLastWrite(t *testing.T) {
+	tr := tree.New()
+	paths := []string{"/x", "/a/b", "/ab/c", "/a/d/e"}
+	for _, written := range paths {
+		tr.PutFile(written, "", tree.Attr{})
+		root, _ := tr.Lookup("/")
+		for _, path := range append(paths, "/", "/a", "/ab", "/a/b/c", "/a/d", "/a/de", "/a/z/z") {
+			want, wantReached := root.Lookup(path)
+			if got, reached := tr.Lookup(path); got != want || reached != wantReached {
+				t.Errorf("%s after %s: %q at %d, want %q at %d", path, written, got.Name(), reached, want.Name(), wantReached)
+			}
+		}
+	}
+}
