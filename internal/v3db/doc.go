@@ -52,6 +52,7 @@
 //	past.go           what undo needs: copies of those records, and the keys that had leases
 //	read.go           ranges, counts and transactions of clients, within the budget
 //	list.go           ranges that are answered with the stored bytes
+//	stored.go         the records of the keys that it lists
 //	parts.go          ranges and histories that are read in parts
 //	empty.go          what reads see before anything was written
 //	digest.go         hashes, by which members and backups are compared

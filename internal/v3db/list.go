@@ -1,7 +1,6 @@
 package v3db
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 
@@ -10,7 +9,6 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/txn"
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
-	"go.etcd.io/etcd/server/v3/storage/schema"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
@@ -69,12 +67,8 @@ type listing struct {
 	latest   int64 // the store's revision at the first page
 	revision int64 // that is read; 0 before the first page, if it is the latest
 
-	from, to [revisionBytes]byte // for storedRecord
-	head     [11]byte            // for addRecord: a tag and a length
+	head [11]byte // for addRecord: a tag and a length
 }
-
-// revisionBytes is the length of a record's key in the file.
-const revisionBytes = 17
 
 func (l *listing) run(ctx context.Context) error {
 	listed, err := l.addKeys(ctx)
@@ -127,28 +121,15 @@ func (l *listing) addStored(keys []*mvccpb.KeyValue) (rest []*mvccpb.KeyValue, e
 	l.kv.reader.db.withFile(func(b backend.Backend) {
 		file := b.ConcurrentReadTx()
 		defer file.RUnlock()
-		for rest = keys; len(rest) > 0 && err == nil; rest = rest[1:] {
-			record := l.storedRecord(file, rest[0])
-			if record == nil {
+		rest = keys
+		for _, record := range storedRecords(file, keys) {
+			if record == nil || err != nil {
 				return
 			}
-			err = l.addRecord(record)
+			rest, err = rest[1:], l.addRecord(record)
 		}
 	})
 	return rest, err
-}
-
-// storedRecord returns nil if the key's revision has several records: the index does not say which
-// of them it means. It also does if a compaction has removed the record. The result is a part of the
-// mapped file.
-func (l *listing) storedRecord(file backend.UnsafeReader, kv *mvccpb.KeyValue) []byte {
-	from := mvcc.RevToBytes(mvcc.Revision{Main: kv.ModRevision}, l.from[:])
-	to := mvcc.RevToBytes(mvcc.Revision{Main: kv.ModRevision + 1}, l.to[:])
-	_, records := file.UnsafeRange(schema.Key, from, to, 2)
-	if len(records) != 1 || !bytes.Equal(recordField(records[0], keyField), kv.Key) {
-		return nil
-	}
-	return records[0]
 }
 
 // addDecoded has mvcc read so many keys.

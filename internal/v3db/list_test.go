@@ -36,10 +36,11 @@ func rigKey(i int) []byte { return fmt.Appendf(nil, "%04d", i) }
 func (g *rangeRig) write(t *rapid.T) {
 	first, n := rapid.IntRange(0, rigKeys).Draw(t, "first"), rapid.IntRange(1, 900).Draw(t, "keys")
 	kind := rapid.SampledFrom([]string{"each", "each", "together", "delete", "again"}).Draw(t, "kind")
+	stride := rapid.SampledFrom([]int{1, 1, 907}).Draw(t, "stride") // the prime shuffles the run
 	for _, d := range []*Database{g.leader, g.member} {
 		tx := d.kv.Write(traceutil.TODO())
 		for i := range n {
-			key := rigKey(first + i)
+			key := rigKey(first + i*stride%n)
 			switch kind {
 			case "again":
 				tx.Put(key, nil, 0)
