@@ -58,6 +58,7 @@
 //	hooks.go            what a state machine may want to know and decide besides
 //	proposals.go        proposals, and those who make them
 //	queue.go            proposals that the loop has not taken yet
+//	groupcommit.go      how long they wait for more, on a busy machine
 //	waiters.go          proposals whose callers want to know what came of them
 //	forwarding.go       proposals to the leader, across elections and lost messages
 //	fences.go           proposals that must not follow a change of the rules

@@ -81,7 +81,8 @@ func (l *loop) propose() {
 		l.forward()
 	case !l.leading:
 		l.forwardToEtcd()
-	case !l.patientWithDisk() && !l.leadership.outOfTouch && !l.compat.switching && !l.n.queue.empty() && !l.congested():
+	case l.patientWithDisk() || l.leadership.outOfTouch || l.compat.switching:
+	case !l.n.queue.empty() && !l.congested() && !l.gathers():
 		l.stepBatch(l.dropStale(l.n.queue.take()))
 	}
 }

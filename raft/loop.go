@@ -43,6 +43,7 @@ type loop struct {
 	toApplier  toApplier      // what waits for the state machine
 
 	restrictions restrictions // entries that older programs must not get
+	groupCommit  groupCommit  // proposals that wait for more
 }
 
 func newLoop(n *Node, rn *etcdraft.RawNode, st *opened) *loop {

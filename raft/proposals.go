@@ -30,7 +30,7 @@ func (n *Node) ProposeThen(id uint64, data []byte, patience time.Duration, then 
 // Drive has the node take up what ProposeThen has been given since the last call: one round for many costs less than one for
 // each. It neither writes nor applies anything itself.
 func (n *Node) Drive() {
-	if !n.loop.runner.awaitsDisk.Load() && !n.queue.empty() {
+	if n.loop.takesProposals() && !n.queue.empty() {
 		n.loop.runAs(urgent)
 	}
 }
@@ -83,7 +83,7 @@ func (n *Node) enqueue(p *proposal) error {
 	if err := n.add(p); err != nil {
 		return err
 	}
-	if !n.loop.runner.awaitsDisk.Load() {
+	if n.loop.takesProposals() {
 		n.loop.runAs(proposer)
 	}
 	return nil

@@ -141,3 +141,10 @@ func (q *queue) empty() bool {
 	defer q.mu.Unlock()
 	return len(q.items) == 0
 }
+
+// size returns how many proposals wait, and their bytes.
+func (q *queue) size() (count, bytes int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.items), q.bytes
+}

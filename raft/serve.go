@@ -3,6 +3,8 @@ package raft
 import (
 	"slices"
 	"time"
+
+	"pando/internal/host/cpu"
 )
 
 // timers run out on the loop's own goroutine.
@@ -10,6 +12,7 @@ type timers struct {
 	tick     *time.Timer // of the clock
 	commits  *time.Timer // of the outbox
 	campaign *time.Timer // of the failover
+	batch    *time.Timer // of the group commit
 }
 
 func stoppedTimer() *time.Timer {
@@ -24,6 +27,8 @@ func (l *loop) share() {
 	l.clock = newClock(l.n.cfg.Heartbeat, l.n.cfg.Election, l.n.cfg.env, l.timers.tick)
 	l.timers.campaign, l.timers.commits = stoppedTimer(), stoppedTimer()
 	l.failover.timer, l.outbox.timer = l.timers.campaign, l.timers.commits
+	l.timers.batch = stoppedTimer()
+	l.groupCommit.timer, l.groupCommit.saturated = l.timers.batch, new(cpu.Meter).Saturated
 	l.runner.shared = true
 }
 
@@ -34,6 +39,7 @@ func (l *loop) serve() {
 	defer l.timers.tick.Stop()
 	defer l.timers.campaign.Stop()
 	defer l.timers.commits.Stop()
+	defer l.timers.batch.Stop()
 	l.runAs(urgent)
 	for {
 		select {
@@ -47,6 +53,8 @@ func (l *loop) serve() {
 			l.handle(l.campaignEarly)
 		case <-l.timers.commits.C:
 			l.handle(l.outbox.sendDelayed)
+		case <-l.timers.batch.C:
+			l.handle(l.groupCommit.end)
 		case <-l.n.stop:
 			return
 		}

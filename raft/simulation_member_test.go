@@ -130,6 +130,8 @@ func (m *simMember) start() {
 	m.node = n
 	n.loop.failover.timer = timerFunc(m.hurry)
 	n.loop.outbox.timer = timerFunc(m.later)
+	n.loop.groupCommit.timer = timerFunc(m.gather)
+	n.loop.groupCommit.saturated = func(now time.Time) bool { return !m.s.plan.calm && now.Unix()%2 == 0 }
 	m.clock = newClock(n.cfg.Heartbeat, n.cfg.Election, m, timerFunc(m.resetTimer))
 	m.resetTimer(n.cfg.Heartbeat)
 	m.told = false
@@ -169,6 +171,12 @@ func (m *simMember) hurry(d time.Duration) bool {
 // later stands for the timer in loop.serve.
 func (m *simMember) later(d time.Duration) bool {
 	m.after(d, func() { m.ask(m.node.loop.outbox.sendDelayed) })
+	return true
+}
+
+// gather stands for the batch timer in loop.serve.
+func (m *simMember) gather(d time.Duration) bool {
+	m.after(d, func() { m.ask(m.node.loop.groupCommit.end) })
 	return true
 }
 

@@ -153,6 +153,7 @@ var mayImport = map[string][]string{
 	"internal/history/tracing": {},
 	"internal/history/traffic": {"internal/host/wait"},
 	"internal/host":            {"fsys"},
+	"internal/host/cpu":        {},
 	"internal/host/datadir":    {},
 	"internal/host/decoding":   {},
 	"internal/host/durable":    {"fsys", "internal/host/datadir"},
@@ -233,8 +234,9 @@ var mayImport = map[string][]string{
 		"internal/host/durable", "internal/host/wait", "internal/ports/framing", "urls",
 	},
 	"raft": {
-		"fsys", "internal/cluster/voters", "internal/host/datadir", "internal/host/durable",
-		"internal/host/memory", "internal/host/wait", "raft/recovery", "raft/wal", "snapshot",
+		"fsys", "internal/cluster/voters", "internal/host/cpu", "internal/host/datadir",
+		"internal/host/durable", "internal/host/memory", "internal/host/wait", "raft/recovery",
+		"raft/wal", "snapshot",
 	},
 	"raft/recovery": {
 		"fsys", "internal/host/datadir", "internal/host/durable", "internal/v3db/boltpage",

@@ -1,0 +1,70 @@
+package raft
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// maxGathering bounds the time from one batch to the next while proposals wait for more.
+	maxGathering = 5 * time.Millisecond
+	// A batch gains little by growing beyond maxWriters proposals or maxGathered bytes.
+	maxWriters  = 128
+	maxGathered = 64 << 10
+)
+
+// groupCommit makes a leader's batches larger while its machine is short of CPU time. The syncs,
+// messages and wake-ups of a batch cost as much as many writes, so fewer batches then answer
+// everybody sooner. With CPU time to spare, waiting would only add latency, and no batch waits.
+//
+// A batch waits for three quarters of the writers. If they do not come in time, the next batch expects
+// fewer. A lone writer waits once at most, after the others have left.
+type groupCommit struct {
+	timer     timer                    // calls end, and runs the loop
+	saturated func(now time.Time) bool // whether the machine is short of CPU time
+
+	writers int          // the most proposals that were lately under way at once
+	last    time.Time    // when the last batch was taken
+	wanted  atomic.Int64 // how many proposals the next one waits for; unless it is 0, the timer is set
+}
+
+// waits reports whether the next batch waits for more than the queued proposals. unapplied is the
+// number of entries that are still under way.
+func (g *groupCommit) waits(queued, bytes, unapplied int, now time.Time) bool {
+	g.writers = min(max(g.writers, queued+unapplied), maxWriters)
+	wanted, left := g.writers*3/4, maxGathering-now.Sub(g.last)
+	switch {
+	case queued >= wanted || bytes >= maxGathered:
+	case left <= 0 || !g.saturated(now):
+		g.writers = min(g.writers*7/8, 2*queued)
+	default:
+		if g.wanted.Swap(int64(wanted)) == 0 {
+			g.timer.Reset(left)
+		}
+		return true
+	}
+	g.last = now
+	g.end()
+	return false
+}
+
+// end lets each proposal run the loop again. The timer calls it too: this member may not lead any more.
+func (g *groupCommit) end() { g.wanted.Store(0) }
+
+// lacks reports whether a batch waits for more than so many proposals. Any goroutine may call it.
+func (g *groupCommit) lacks(queued, bytes int) bool {
+	return int64(queued) < g.wanted.Load() && bytes < maxGathered
+}
+
+// gathers reports whether the queued proposals wait for more.
+func (l *loop) gathers() bool {
+	unapplied := int(max(l.fences.logEnd, l.applied) - l.applied)
+	queued, bytes := l.n.queue.size()
+	return l.groupCommit.waits(queued, bytes, unapplied, l.n.cfg.env.now())
+}
+
+// takesProposals reports whether it is worth running the loop for the queued proposals. Otherwise
+// the disk or the timer will run it. Any goroutine may call it.
+func (l *loop) takesProposals() bool {
+	return !l.runner.awaitsDisk.Load() && !l.groupCommit.lacks(l.n.queue.size())
+}
