@@ -12,6 +12,12 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil && For(ctx, time.After(d))
 }
 
+// Beat waits for the next multiple of a period, so that the chores of an idle process share one
+// wake-up. It returns false if ctx ends first.
+func Beat(ctx context.Context, period time.Duration) bool {
+	return Sleep(ctx, period-time.Duration(time.Now().UnixNano()).Abs()%period)
+}
+
 // For waits until it receives from c, or c is closed. It returns false if ctx ends first.
 func For[T any](ctx context.Context, c <-chan T) bool {
 	select {

@@ -54,3 +54,15 @@ func TestClosedChannel(t *testing.T) {
 		}
 	})
 }
+
+func TestBeatsFallTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, work := range []time.Duration{0, time.Millisecond, 999 * time.Millisecond} {
+			began := time.Now()
+			time.Sleep(work)
+			if !Beat(t.Context(), time.Second) || time.Since(began) != time.Second {
+				t.Errorf("after %v of work, the beat came at %v", work, time.Since(began))
+			}
+		}
+	})
+}

@@ -22,7 +22,7 @@ func DateLogins(ctx context.Context, m *member.Member) {
 		if asks && m.ReadIndex(ctx) == nil {
 			db.CurrentAt(began)
 		}
-		if !wait.Sleep(ctx, v3db.CurrentEvery-time.Since(began)) {
+		if !wait.Beat(ctx, v3db.CurrentEvery) {
 			return
 		}
 		if !asks && led && m.Leader() != 0 {

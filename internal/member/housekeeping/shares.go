@@ -27,7 +27,7 @@ func TendShares(ctx context.Context, m *member.Member) {
 // asked for it has failed, or the cluster was restarted or restored.
 func resumeShares(ctx context.Context, m *member.Member) {
 	var before *store.PendingShare
-	for wait.Sleep(ctx, time.Second) {
+	for wait.Beat(ctx, time.Second) {
 		p := m.View().Pending
 		if p != nil && p == before && m.Leader() == m.MemberID() {
 			if result, _ := m.CompleteShare(p.Dir, traffic.Nobody); result.Err != nil { // after an error it is tried again

@@ -78,7 +78,7 @@ func (k *keeper) stamps() (all stamps) {
 // run calls keep after each change of a directory, and returns the result of a last call when ctx ends.
 func (k *keeper) run(ctx context.Context) error {
 	last, before := k.stamps(), stamps{} // two changes may have the same time, so each gets a second look
-	for _ = k.keep(); wait.Sleep(ctx, lookEvery); {
+	for _ = k.keep(); wait.Beat(ctx, lookEvery); {
 		now := k.stamps()
 		if now != last || now != before || k.log.missing.Load() || k.database.missing.Load() {
 			_ = k.keep() // it logs
