@@ -50,6 +50,9 @@ type conn struct {
 	note       any   // the handler's; see response.Note
 	reading    uint8 // has a bit for each of the last eight requests that was a GET
 
+	lastInstant bool // the last GET was instant
+	tellsUnread bool // tellUnread has been called
+
 	pooled *[readBufferSize]byte // from bufferPool; nil while parked
 	buf    []byte                // pooled, or a larger one for a long body
 	grown  bool                  // it counts among Server.longBodies
@@ -117,7 +120,9 @@ func (c *conn) serve() {
 // goOn takes the next step, and those that follow until the goroutine has nothing more to do.
 func (c *conn) goOn(next nextStep) {
 	for next == nextRequest {
-		next = c.serveRequest()
+		if next = c.serveRequest(); next == nextRequest && c.expectsInstant() {
+			next = c.serveInstant()
+		}
 	}
 	switch next {
 	case parkIdle:
@@ -178,6 +183,7 @@ func (c *conn) callHandler(x *exchange) (next nextStep) {
 	w.exchange, w.conn, w.isHead, w.closeAfter = x, c, x.request.Method == http.MethodHead, x.wantsClose
 	if c.reading <<= 1; x.request.Method == http.MethodGet {
 		c.reading |= 1
+		c.noteGet(x)
 	}
 	defer func() {
 		if p := recover(); p != nil {
@@ -190,6 +196,8 @@ func (c *conn) callHandler(x *exchange) (next nextStep) {
 	}()
 	c.server.handler.ServeHTTP(w, &x.request)
 	switch {
+	case w.declined && w.instant:
+		return nextRequest
 	case w.parked != nil && w.parked.held != nil:
 		c.pending, w.parked = w.parked, nil
 		return nextRequest

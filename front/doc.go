@@ -14,6 +14,8 @@
 //	request.go    parse makes an *http.Request of its head, or finds that it is not plain
 //	response.go   the http.ResponseWriter that the handler writes to
 //	header.go     the lines of a response's head
+//	instant.go    GETs that follow each other take two system calls, not three
+//	unread.go     a read that tells whether the socket is empty
 //
 // # The way of a watch
 //

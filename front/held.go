@@ -5,9 +5,9 @@ import "net/http"
 // Note returns a place in which the handler can keep something for the connection's next request.
 func (w *response) Note() *any { return &w.conn.note }
 
-// MayWait reports whether the handler has a goroutine of its own, and may wait for something.
-// Otherwise the poller has called it: it answers at once, or calls Hold or Decline.
-func (w *response) MayWait() bool { return !w.inPoller }
+// MayWait reports whether the handler may wait for something. Otherwise it answers at once or calls
+// Decline. For a write it may also call Hold.
+func (w *response) MayWait() bool { return !w.inPoller && !w.instant }
 
 // OnlyWrites reports whether the connection has had no GET lately. Otherwise Hold saves nothing: the
 // next GET has to start a goroutine again, and to grow its stack.
@@ -68,9 +68,15 @@ func (c *conn) parseBrief(x *exchange) (used int, ok bool) {
 	if brief == nil || c.filled == 0 || c.buf[0] == 'G' { // a GET is not parsed twice
 		return 0, false
 	}
+	used, ok = c.parseWhole(x)
+	return used, ok && brief(&x.request)
+}
+
+// parseWhole parses the request in the buffer, if all of it is there and it is plain.
+func (c *conn) parseWhole(x *exchange) (used int, ok bool) {
 	c.skipLineBreaks()
 	head := c.headLength(0)
-	if head < 0 || head > c.maxHead() || !x.parse(string(c.buf[:head])) || !brief(&x.request) {
+	if head < 0 || head > c.maxHead() || !x.parse(string(c.buf[:head])) {
 		return 0, false
 	}
 	if used = head + x.length; c.filled < used {

@@ -39,6 +39,7 @@ type response struct {
 	closeAfter  bool            // the connection closes after this response
 	parked      *parkedResponse // set by Park
 	inPoller    bool            // the poller calls the handler: nothing is sent before that has returned
+	instant     bool            // serveInstant calls the handler
 	declined    bool            // set by Decline
 	hasDeadline bool            // the handler has set a write deadline
 	worker      *worker         // the worker that writes to a parked response; nil for any other goroutine

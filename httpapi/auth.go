@@ -168,7 +168,7 @@ func (h *handler) awaitState(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if !mayWait(w) {
-		return auth.ErrUnverified
+		return errMustWait
 	}
 	return h.Guard.CatchUp(detachedContext(r))
 }

@@ -32,7 +32,7 @@ type holdingWriter interface {
 	WillWait()
 }
 
-// mayWait reports whether the handler of a response has a goroutine of its own.
+// mayWait reports whether the handler of a response may wait for something.
 func mayWait(w http.ResponseWriter) bool {
 	held, ok := w.(holdingWriter)
 	return !ok || held.MayWait()

@@ -180,3 +180,23 @@ func TestThePollerChecksNoPassword(t *testing.T) {
 	declines("u:wrong")
 	declines("u:upw") // or the right guess would stand out
 }
+
+func TestReadsThatMayNotWait(t *testing.T) {
+	g := newRig(t, Options{})
+	g.do("PUT", "/v2/keys/d/short", "value=1")
+	g.do("PUT", "/v2/keys/long", "value="+strings.Repeat("x", chunkSize+1))
+	for target, declines := range map[string]bool{
+		"/d/short": false, "/d?recursive=true&quorum=false": false, "/missing": false, "/d?sorted=x": false,
+		"/long": true, "/": true, "/d?quorum=1": true, "/missing?w%61it=true": true, "/d?limit=1": true,
+	} {
+		w := &holder{recorder: newRecorder(), inPoller: true}
+		g.handler.ServeHTTP(w, httptest.NewRequest("GET", keysRoute+target, nil))
+		want := ""
+		if !declines {
+			want = g.do("GET", keysRoute+target, "").Body.String()
+		}
+		if w.declined != declines || w.Body.String() != want {
+			t.Errorf("%s: declined %t, with %.100q", target, w.declined, w.Body)
+		}
+	}
+}

@@ -10,6 +10,9 @@ import (
 	"pando/store"
 )
 
+// errMustWait declines a request whose handler may not wait. An unchecked password is one such case.
+var errMustWait = auth.ErrUnverified
+
 var keysMethods = []string{"HEAD,GET,PUT,POST,DELETE"}
 
 // serveKey answers a request for a key, "" for the root: docs/dev/spec/keys.md, section 5.
@@ -38,7 +41,7 @@ func (h *handler) serveKey(w http.ResponseWriter, r *http.Request, key string) {
 	} else {
 		p.client = h.count(r, "")
 	}
-	if errors.Is(err, auth.ErrUnverified) {
+	if errors.Is(err, errMustWait) {
 		w.(holdingWriter).Decline()
 		return
 	}
@@ -92,7 +95,7 @@ func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Comma
 	return h.write(w, r, c, p)
 }
 
-// authorizeAndCount first waits until keys are served. After auth.ErrUnverified nothing has been
+// authorizeAndCount first waits until keys are served. After errMustWait nothing has been
 // counted, because the request comes again.
 func (h *handler) authorizeAndCount(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, p *progress) (*store.View, error) {
 	if err := h.awaitState(w, r); err != nil {
@@ -103,6 +106,11 @@ func (h *handler) authorizeAndCount(w http.ResponseWriter, r *http.Request, c *s
 		began := h.Now()
 		v, user, err = h.authorizeKey(w, r, c, a, true)
 		p.password = h.Now().Sub(began)
+	}
+	if err == nil && r.Method == http.MethodGet && !mayWait(w) {
+		if p.found, _ = v.Lookup(c.Path); c.Quorum || c.Wait || a != nil || p.found != nil && isLong(p.found) {
+			return nil, errMustWait
+		}
 	}
 	if !errors.Is(err, auth.ErrUnverified) {
 		p.client = h.count(r, user)

@@ -11,6 +11,7 @@ import (
 	"pando/internal/history/traffic"
 	"pando/internal/member/outcome"
 	"pando/slowlog"
+	"pando/store"
 )
 
 // Observer receives each answered request, for metrics. It does not receive watches, whose time is
@@ -67,6 +68,7 @@ func TimingOf(ctx context.Context) *Timing {
 // progress is when a request on the keys API reached which step, for metrics and the log of slow
 // requests.
 type progress struct {
+	found    *store.Node // what a GET asks for, if that has been looked up
 	started  time.Time
 	read     time.Duration // until it was parsed
 	executed time.Duration // until the log or the quorum had answered; 0 if neither was asked

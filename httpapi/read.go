@@ -10,7 +10,11 @@ import (
 // read answers a GET or HEAD from a View: docs/dev/spec/keys.md, section 6. Headers and body come from the
 // same View, so a watch from X-Etcd-Index+1 on misses nothing.
 func (h *handler) read(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, v *store.View, p *progress) error {
-	n, refused := v.Lookup(c.Path)
+	var refused *store.Error
+	n := p.found
+	if n == nil {
+		n, refused = v.Lookup(c.Path)
+	}
 	v.CountGet(c.Recursive, refused == nil)
 	if refused != nil {
 		return refused
@@ -26,7 +30,7 @@ func (h *handler) read(w http.ResponseWriter, r *http.Request, c *store.Command,
 		w.WriteHeader(p.status)
 		return nil
 	}
-	if memoryOf(n) > chunkSize {
+	if isLong(n) {
 		long, end, err := h.beginLong(w, r, c, a, v, p.user())
 		if err != nil {
 			return err
@@ -54,6 +58,9 @@ func (h *handler) read(w http.ResponseWriter, r *http.Request, c *store.Command,
 	p.status, p.sent = enc.status, enc.sent
 	return nil
 }
+
+// isLong reports whether the answer with a node has to be charged to the budget.
+func isLong(n *store.Node) bool { return memoryOf(n) > chunkSize }
 
 // beginLong returns the writer for a read of a large node of the member's own tree.
 func (h *handler) beginLong(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, v *store.View, user string) (_ http.ResponseWriter, end func(), err error) {

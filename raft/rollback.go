@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"slices"
 
-	"pando/internal/host/datadir"
-
 	"go.etcd.io/raft/v3/raftpb"
+
+	"pando/internal/host/datadir"
 )
 
 // A disk that was rolled back has a whole log which lacks entries that its member has acknowledged.

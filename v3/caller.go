@@ -6,14 +6,14 @@ import (
 	"errors"
 	"net/http"
 
-	"pando/internal/v3db"
-
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/auth"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
+
+	"pando/internal/v3db"
 )
 
 // callers finds out who has made a call, and tells the audit log.

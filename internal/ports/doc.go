@@ -12,6 +12,7 @@
 //	tls.go         the certificates of both ports
 //	hosts.go       the names and addresses under which the ports are reached
 //	clients.go     the client port: which handler gets a request
+//	instant.go     which GETs package front tries to answer at once
 //	secureport.go  which server gets a client's TLS connection
 //	records.go     sends the TLS records of a long gRPC answer together
 //	grpc.go        hands connections without TLS to the gRPC server
