@@ -38,11 +38,11 @@ func (d *Database) Apply(index, term uint64, data []byte, wanted bool) (id uint6
 			return id, &apply.Result{Err: err}, nil
 		}
 	}
-	if r.Authenticate != nil && (index <= d.last || d.options.Serving != nil && !wait.Closed(d.options.Serving)) {
+	if r.Authenticate != nil && index <= d.last {
 		r.Authenticate.SimpleToken = "" // nobody knows whether it has expired since
 	}
 	if secret := r.Authenticate.GetSimpleToken(); secret != "" {
-		d.lifetimes.begin(secret, r.Header)
+		d.lifetimes.begin(secret, r.Header, d.options.Serving != nil && !wait.Closed(d.options.Serving))
 	}
 	need := d.costOf(r, shares)
 	if need.total() == 0 && r.Compaction == nil { // such as a user; a compaction never waits

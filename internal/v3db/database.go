@@ -45,7 +45,7 @@ type Options struct {
 	BcryptCost   int
 	Store        *store.Store
 	TreeQuota    *quota.Quota // of Store, for shared directories
-	// Serving is closed when the member begins to serve keys. Logins before that give no token here.
+	// Serving is closed when the member begins to serve keys. Logins before that may be of any age.
 	Serving       <-chan struct{}
 	EtcdRules     func() bool
 	RecordsCopied func() uint64

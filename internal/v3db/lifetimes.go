@@ -44,8 +44,8 @@ func (d *Database) CurrentAt(t time.Time) {
 	d.lifetimes.current = t
 }
 
-// begin is called before a login is applied.
-func (l *lifetimes) begin(secret string, h *pb.RequestHeader) {
+// begin is called before a login is applied. A member that is starting has only the clocks to go by.
+func (l *lifetimes) begin(secret string, h *pb.RequestHeader, starting bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
@@ -54,8 +54,10 @@ func (l *lifetimes) begin(secret string, h *pb.RequestHeader) {
 		maps.DeleteFunc(l.used, func(_ string, used time.Time) bool { return l.expired(used) })
 	}
 	var age time.Duration
-	if !l.current.IsZero() {
-		stamped := time.UnixMilli(int64(h.GetAuthRevision())) // 1970 from etcd and earlier releases
+	stamped := time.UnixMilli(int64(h.GetAuthRevision())) // 1970 from etcd and earlier releases
+	if starting {
+		age = now.Sub(stamped).Abs() // a clock that is not set yet must not revive tokens
+	} else if !l.current.IsZero() {
 		age = max(0, min(now.Sub(l.current)-2*CurrentEvery, now.Sub(stamped)))
 	}
 	l.used[secret] = now.Add(-age)

@@ -125,7 +125,7 @@ func (u *userStore) AuthInfoFromCtx(ctx context.Context) (*auth.AuthInfo, error)
 		return nil, nil
 	}
 	return u.owners.of(tokens[0], u.Revision(), func() (*auth.AuthInfo, error) {
-		secret, index, _ := strings.Cut(tokens[0], ".")
+		secret, index, _ := strings.Cut(strings.TrimPrefix(tokens[0], "Bearer "), ".")
 		if _, err := strconv.ParseUint(index, 10, 64); err != nil { // it is not a simple token
 			return u.AuthStore.AuthInfoFromCtx(ctx)
 		}
