@@ -54,6 +54,7 @@ type Member struct {
 	life          context.Context // ends when the member begins to stop
 	wg            sync.WaitGroup  // Close waits for it
 	guarded, open chan struct{}   // closed at those stages
+	ruleTurn      chan struct{}   // holds a token while an overtaken change of the rules is proposed again
 	observer      observer
 	noQuorum      atomic.Pointer[string] // see SetNoQuorum
 	lockout       lockout
@@ -65,7 +66,7 @@ type Member struct {
 func New(ctx context.Context, o Options) *Member {
 	return &Member{
 		Options: o, Compat: &compat.Cluster{Store: o.Store}, life: ctx,
-		guarded: make(chan struct{}), open: make(chan struct{}),
+		guarded: make(chan struct{}), open: make(chan struct{}), ruleTurn: make(chan struct{}, 1),
 		observer: observer{Metrics: o.Metrics}, lockout: lockout{dir: o.Config.SnapDir, log: o.Log},
 		lockoutEtcd2: lockout{dir: filepath.Dir(o.Config.SnapDir), log: o.Log},
 	}

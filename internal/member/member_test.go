@@ -4,9 +4,12 @@ package member_test
 import (
 	"context"
 	"errors"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"pando/internal/guard/access"
 	"pando/internal/member/outcome"
 	"pando/store"
 	"pando/test/harness/inprocess"
@@ -86,4 +89,29 @@ func TestOnlyUTF8BesideEtcd(t *testing.T) {
 	_, err := m.Do(t.Context(), put("\xff"))
 	inprocess.Refused(t, err, outcome.Invalid, "UTF-8")
 	inprocess.Refused(t, m.DoThen(put("\xff"), nil), outcome.Invalid, "UTF-8")
+}
+
+func TestChangesOfTheRulesTakeTurns(t *testing.T) {
+	const crowd = 50
+	m := inprocess.Serving(t).Join(2)
+	before := m.View().RaftIndex
+	change := store.Command{Method: store.MethodDelete, Path: "/2/roles/r"}
+	_, err := m.Do(t.Context(), change)
+	inprocess.Must(t, err)
+	var decisions atomic.Int64
+	var changes sync.WaitGroup
+	for range crowd {
+		changes.Go(func() {
+			overtaken := &access.Admission{Context: t.Context(), At: before, Decide: func() error {
+				decisions.Add(1)
+				return nil
+			}}
+			if _, err := m.Do(overtaken, change); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	if changes.Wait(); decisions.Load() != crowd {
+		t.Errorf("%d changes were decided again %d times", crowd, decisions.Load())
+	}
 }

@@ -113,7 +113,7 @@ func (m *Member) Propose(ctx context.Context, id uint64, data []byte) (any, outc
 // has been applied. If a change of the rules comes first, the request is decided and proposed again.
 // asOf counts for a request without an access.Admission, which gets access.ErrOutdated then.
 func (m *Member) propose(ctx context.Context, asOf, id uint64, data []byte) (any, outcome.Timing, error) {
-	admission, began := access.AdmissionOf(ctx), time.Now()
+	admission, began, hasTurn := access.AdmissionOf(ctx), time.Now(), false
 	for patience := m.RequestTimeout(); patience > 0; patience = m.RequestTimeout() - time.Since(began) {
 		if admission != nil {
 			asOf, admission.Proposed = admission.At, true
@@ -129,11 +129,30 @@ func (m *Member) propose(ctx context.Context, asOf, id uint64, data []byte) (any
 		if admission == nil {
 			return nil, outcome.Timing{}, access.ErrOutdated
 		}
+		// Only one change of the rules gets through at a time. If all tried again, writes would starve.
+		if !hasTurn && machine.ChangesRules(data) {
+			if err := m.awaitRuleTurn(ctx, began.Add(m.RequestTimeout())); err != nil {
+				return nil, outcome.Timing{}, err
+			}
+			hasTurn = true
+			defer func() { <-m.ruleTurn }()
+		}
 		if err := admission.Renew(m.View().RaftIndex); err != nil {
 			return nil, outcome.Timing{}, err
 		}
 	}
 	return nil, outcome.Timing{}, context.DeadlineExceeded
+}
+
+func (m *Member) awaitRuleTurn(ctx context.Context, deadline time.Time) error {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	select {
+	case m.ruleTurn <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // confirm returns a provisional result once a snapshot covers it.
