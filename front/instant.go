@@ -9,8 +9,7 @@ import (
 
 // A client sends its next request when it has the answer, so a read right after that answer finds
 // nothing. Package net makes it all the same, because each Read forgets what Go's poller has
-// reported. It is a tenth of what a GET costs. So instant requests are answered inside one call of
-// RawConn.Read, which forgets nothing.
+// reported. So instant requests are answered inside one call of RawConn.Read, which forgets nothing.
 //
 // Close waits for that call to return. So only handlers that wait for nothing else may run in it.
 

@@ -112,7 +112,7 @@ func (h *handler) authorizeAndCount(w http.ResponseWriter, r *http.Request, c *s
 			return nil, errMustWait
 		}
 	}
-	if !errors.Is(err, auth.ErrUnverified) {
+	if !errors.Is(err, errMustWait) {
 		p.client = h.count(r, user)
 		h.recordRefusal(r, p.client, c, err)
 		h.Observer.KeyV2(clientKey(c.Path))

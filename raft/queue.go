@@ -137,9 +137,8 @@ func (q *queue) setFull(why error) {
 
 // empty reports whether nothing waits.
 func (q *queue) empty() bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return len(q.items) == 0
+	count, _ := q.size()
+	return count == 0
 }
 
 // size returns how many proposals wait, and their bytes.

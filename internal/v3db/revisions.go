@@ -14,7 +14,7 @@ import (
 func (d *Database) checkRevisions(bucket backend.Bucket, keys [][]byte) {
 	for _, k := range keys {
 		// Two numbers of eight bytes have an underscore between them. A deletion has one more byte.
-		sound := (len(k) == 17 || len(k) == 18) && k[8] == '_' && k[0]|k[9] < 0x80
+		sound := (len(k) == revisionBytes || len(k) == revisionBytes+1) && k[8] == '_' && k[0]|k[9] < 0x80
 		if !sound && bucket.ID() == schema.Key.ID() && d.IsOpen() {
 			dbfile.EndDamaged(d.log, d.path, fmt.Sprintf("a garbled revision: %.18x", k))
 		}

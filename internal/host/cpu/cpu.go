@@ -14,7 +14,7 @@ const (
 	// A machine becomes saturated when it is busy for more than high of its time, and stays so down
 	// to low: what a caller saves meanwhile must not end the saving.
 	high, low = 0.85, 0.75
-	// leastOwn is the share of one processor below which this process can do little about that.
+	// leastOwn is the share of one processor that this process has to use. Below it, others cause the load.
 	leastOwn = 0.35
 )
 
