@@ -106,9 +106,10 @@ func (l *loop) checkSnapshot(m *raftpb.Message) bool {
 	if l.startup.unfit != nil || !l.checkTerms(m, logEnd{at.GetTerm(), at.GetIndex()}) {
 		return false
 	}
-	end := l.logEnd()
-	if ours, _ := l.storage.Term(min(at.GetIndex(), end.index)); ours != at.GetTerm() && m.GetTerm() >= l.term && !l.answersOnly(m) {
-		l.discarded.save(l.n, l.storage, l.committed()+1, end)
+	// The log stays only if it has the snapshot's last entry. An equal term before that proves nothing:
+	// it may have been used twice.
+	if ours, _ := l.storage.Term(at.GetIndex()); ours != at.GetTerm() && m.GetTerm() >= l.term && !l.answersOnly(m) {
+		l.discarded.save(l.n, l.storage, l.committed()+1, l.logEnd())
 	}
 	return true
 }

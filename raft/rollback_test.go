@@ -40,7 +40,8 @@ func TestHolderOfALostWrite(t *testing.T) {
 		"same term":                       {forked: true},
 		"later term":                      {later: 1},
 		"snapshot":                        {later: 1, snapshot: true},
-		"snapshot over a committed entry": {later: 1, snapshot: true, back: 1, forked: true},
+		"snapshot of the same term":       {snapshot: true},
+		"snapshot over a committed entry": {later: 1, snapshot: true, back: 2, forked: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cryptotest.SetGlobalRandom(t, 1)
@@ -67,7 +68,7 @@ func TestHolderOfALostWrite(t *testing.T) {
 			m := appendOf(end.term+c.later, "other")
 			if c.snapshot {
 				m.Type = raftpb.MsgSnap.Enum()
-				m.Snapshot = &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{Index: new(end.index + 1 - c.back), Term: m.Term}}
+				m.Snapshot = &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{Index: new(end.index + 2 - c.back), Term: m.Term}}
 			}
 			if taken := l.guardAgainstRollback(m); taken == c.forked || holder.stopping() != c.forked {
 				t.Fatalf("taken: %t; %v", taken, l.startup.unfit)
