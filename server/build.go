@@ -210,8 +210,9 @@ func (p *parts) connect() error {
 	}
 	err := p.links.Start(links.Options{
 		TLS: p.ports.PeerTLS(), Joined: p.begin.Joined, Etcd3: p.etcds, Checker: p.checker,
-		Forks: fork.New(fork.Options{
-			FS: host.FS(), WALDir: p.cfg.WALDir, Peers: p.peers, Patience: p.cfg.Election / 2, Stop: p.fail, Log: p.log,
+		Forks: fork.New(p.life, fork.Options{
+			FS: host.FS(), Database: p.member.Database(), DataDir: p.cfg.DataDir, WALDir: p.cfg.WALDir,
+			Peers: p.peers, Patience: p.cfg.Election / 2, Stop: p.fail, Log: p.log,
 		}),
 		Vetoes: []links.Veto{p.checker, p.gate, p.etcds}, Log: p.options.Logger.Named(logTransport),
 	})

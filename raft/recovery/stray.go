@@ -124,6 +124,8 @@ func part(f fsys.FS, dir, what string) *stray {
 	switch {
 	case name != datadir.WAL && name != datadir.Snap:
 		s.do = "Log files belong in member/wal below --data-dir, or straight into --wal-dir, and snapshots into member/snap"
+	case strings.HasPrefix(filepath.Base(filepath.Dir(parent)), datadir.ReplacedPrefix):
+		s.do = "It is an earlier state. To serve it, run: pando restore " + filepath.Dir(parent) + " --data-dir EMPTY-DIRECTORY"
 	case filepath.Base(parent) == datadir.Member:
 		s.do = "Start with --data-dir " + filepath.Dir(parent)
 	case isMember(f, parent):

@@ -101,7 +101,10 @@ var mayImport = map[string][]string{
 		"config", "internal/cluster/compat", "internal/cluster/peer", "internal/host/wait",
 		"internal/member/outcome", "internal/v3db", "store",
 	},
-	"internal/cluster/fork": {"fsys", "internal/cluster/peer", "internal/host/datadir", "raft/wal"},
+	"internal/cluster/fork": {
+		"fsys", "internal/cluster/peer", "internal/host/datadir", "internal/host/durable", "internal/host/room",
+		"internal/v3db", "raft/wal", "snapshot",
+	},
 	"internal/cluster/founding": {
 		"fsys", "internal/cluster/compat", "internal/cluster/peer", "internal/host/datadir",
 		"internal/host/durable", "raft", "store",
@@ -219,7 +222,7 @@ var mayImport = map[string][]string{
 		"store",
 	},
 	"internal/v3db/boltpage": {},
-	"internal/v3db/dbfile":   {"fsys", "internal/host/wait", "internal/v3db/seal"},
+	"internal/v3db/dbfile":   {"fsys", "internal/host/wait", "internal/v3db/boltpage", "internal/v3db/seal"},
 	"internal/v3db/keycount": {},
 	"internal/v3db/livecopy": {"internal/v3db/boltpage", "internal/v3db/seal"},
 	"internal/v3db/seal":     {},

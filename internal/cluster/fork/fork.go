@@ -6,21 +6,32 @@
 // last committed entry to the leader, which looks that up in its log files.
 //
 // Only a different committed entry counts. The member goes on if the leader runs another program,
-// does not answer, or no longer has that part of its log.
+// does not answer, or no longer has that part of its log. But then it copies its data before a
+// snapshot replaces it.
+//
+// # Files
+//
+//	fork.go    comparing the logs
+//	copies.go  the copies, and which of them stay
 package fork
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"math"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
 	"pando/fsys"
 	"pando/internal/cluster/peer"
 	"pando/internal/host/datadir"
+	"pando/internal/host/room"
+	"pando/internal/v3db"
 	"pando/raft/wal"
 )
 
@@ -38,6 +49,8 @@ const snapshotPatience = 10 * time.Second
 // Options are what a Guard needs.
 type Options struct {
 	FS       fsys.FS
+	Database *v3db.Database
+	DataDir  string
 	WALDir   string
 	Peers    peer.Network
 	Patience time.Duration // how long the first append waits for the answer
@@ -48,14 +61,18 @@ type Options struct {
 // Guard compares the log with the leader's. Any goroutine may call its methods.
 type Guard struct {
 	o         Options
+	life      context.Context
+	copies    copies
+	copying   sync.Mutex
 	first     sync.Once
 	forked    atomic.Pointer[error]
 	answering sync.Mutex // one reader at a time
 }
 
-// New returns a Guard, which answers the other members.
-func New(o Options) *Guard {
-	g := &Guard{o: o}
+// New returns a Guard, which answers the other members. It gives up copying when life ends.
+func New(life context.Context, o Options) *Guard {
+	g := &Guard{o: o, life: life, copies: copies{o.FS, o.DataDir, o.WALDir, o.Database, room.Free}}
+	_ = o.FS.RemoveAll(g.copies.staging()) // a crash may have left it
 	route.Handle(o.Peers, g.answer)
 	return g
 }
@@ -66,13 +83,28 @@ func (g *Guard) MayAppend(ctx context.Context, leader uint64) error {
 	return g.verdict()
 }
 
-// MayInstall compares the logs before a snapshot, and returns an error if they have forked.
-func (g *Guard) MayInstall(ctx context.Context, leader uint64) error {
-	if !g.compare(ctx, leader, snapshotPatience) {
-		g.o.Log.Info("the leader's snapshot will replace this member's data, and their logs cannot be compared. " +
-			"No write is lost, unless other members' disks were rolled back")
+// MayInstall compares the logs before a snapshot, and returns an error if they have forked. If that
+// stays open for an applied entry, it copies the member's data.
+// No other snapshot may be installed meanwhile.
+func (g *Guard) MayInstall(ctx context.Context, m *raftpb.Message, applied uint64) error {
+	agreed := g.compare(ctx, m.GetFrom(), snapshotPatience)
+	if err := g.verdict(); err != nil || agreed >= applied || m.GetSnapshot().GetMetadata().GetIndex() <= applied {
+		return err
 	}
-	return g.verdict()
+	g.copying.Lock()
+	defer g.copying.Unlock()
+	// The copy outlasts a sender that gives up, or else no attempt might ever complete a large one.
+	dir, err := g.copies.add(g.life, applied, m.GetTerm())
+	if errors.Is(err, fs.ErrNotExist) { // a file was purged meanwhile
+		dir, err = g.copies.add(g.life, applied, m.GetTerm())
+	}
+	const replacing = "the leader's snapshot will replace this member's data, and their logs cannot be compared. "
+	if err == nil {
+		g.o.Log.Info(replacing+"A copy is kept, in case other members' disks were rolled back", zap.String("copy", dir))
+	} else if g.life.Err() == nil {
+		g.o.Log.Warn(replacing+"No copy can be kept. No write is lost, unless other members' disks were rolled back", zap.Error(err))
+	}
+	return g.life.Err()
 }
 
 func (g *Guard) verdict() error {
@@ -82,24 +114,27 @@ func (g *Guard) verdict() error {
 	return nil
 }
 
-// compare returns false if it leaves open whether the logs agree.
-func (g *Guard) compare(ctx context.Context, leader uint64, patience time.Duration) bool {
+// compare returns the index up to which the logs are known to agree.
+func (g *Guard) compare(ctx context.Context, leader uint64, patience time.Duration) uint64 {
 	theirs := answer{Index: math.MaxUint64}
 	for range 2 { // the leader's log may be the shorter one
 		ours, err := wal.LastCommitted(g.o.FS, g.o.WALDir, theirs.Index)
 		if err != nil || ours.Index == 0 {
-			return err == nil && theirs.Index == math.MaxUint64 // a new member has nothing to lose
+			break
 		}
 		if theirs, err = route.Call(ctx, g.o.Peers, leader, patience, ours); err == nil && theirs.Differs {
 			err = datadir.Forked(leader, ours.Index, ours.Term)
 			g.forked.Store(&err)
 			g.o.Stop(err)
 		}
-		if err != nil || theirs.Index == 0 || theirs.Index == ours.Index {
-			return theirs.Index == ours.Index
+		if err != nil || theirs.Index == 0 {
+			break
+		}
+		if theirs.Index == ours.Index {
+			return ours.Index
 		}
 	}
-	return false
+	return 0
 }
 
 func (g *Guard) answer(ctx context.Context, theirs wal.Fingerprint) (answer, error) {

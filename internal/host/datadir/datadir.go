@@ -13,6 +13,7 @@
 //	    backups.json         the series of the scheduled backups
 //	    condemned            why the member has asked for its repair
 //	    discarded-*          uncommitted entries that a leader has replaced
+//	    replaced-*/          data directories with what a leader's snapshot has replaced
 //	member.damaged/          the files that the last repair has replaced
 //	repair                   whom to ask for a repair, and how far one has come; in pki/ if there is one
 //	member.pando-new/        a member that a takeover or a restore is building
@@ -69,6 +70,7 @@ const (
 	BackupSeries = "backups.json"
 
 	DiscardedPrefix = "discarded-"
+	ReplacedPrefix  = "replaced-"
 )
 
 // The names below Proxy, and below each port's directory in SelfSigned.

@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
 	"pando/internal/cluster/compat"
@@ -57,7 +58,7 @@ type Checker interface {
 // Forks may know that a leader lacks entries which are committed here.
 type Forks interface {
 	MayAppend(ctx context.Context, leader uint64) error
-	MayInstall(ctx context.Context, leader uint64) error
+	MayInstall(ctx context.Context, m *raftpb.Message, applied uint64) error
 }
 
 // Veto may know that this member's state must not replace that of another one.

@@ -61,6 +61,10 @@ func (l *Links) Process(ctx context.Context, m *raftpb.Message) error {
 		if err := l.o.Forks.MayAppend(ctx, m.GetFrom()); err != nil {
 			return err
 		}
+	case m.GetType() == raftpb.MsgSnap: // etcd 2.3 sends it as one message
+		if err := l.mayInstall(ctx, m); err != nil {
+			return err
+		}
 	case m.GetType() == raftpb.MsgAppResp && !m.GetReject():
 		l.Stats.Acknowledged(m.GetFrom(), m.GetIndex())
 	}
@@ -177,7 +181,7 @@ func snapshotToEtcd3(ctx context.Context, t *transport.Transport, to uint64, m *
 
 // receiveSnapshot notes that this member becomes a copy of the leader, and hands the snapshot to the engine.
 func (l *Links) receiveSnapshot(ctx context.Context, m *raftpb.Message, r io.Reader) error {
-	if err := l.o.Forks.MayInstall(ctx, m.GetFrom()); err != nil {
+	if err := l.mayInstall(ctx, m); err != nil {
 		return err
 	}
 	if err := l.o.Checker.Copying(m.GetSnapshot().GetMetadata().GetIndex()); err != nil {
@@ -187,4 +191,12 @@ func (l *Links) receiveSnapshot(ctx context.Context, m *raftpb.Message, r io.Rea
 	err := l.m.ReceiveSnapshot(ctx, m, r)
 	done(err)
 	return err
+}
+
+// mayInstall comes before each snapshot. The transport passes on one at a time.
+func (l *Links) mayInstall(ctx context.Context, m *raftpb.Message) error {
+	if !wait.For(ctx, l.m.Replayed()) { // only the replay shows how much there is to lose
+		return ctx.Err()
+	}
+	return l.o.Forks.MayInstall(ctx, m, l.m.Status().Applied)
 }
