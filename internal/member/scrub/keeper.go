@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -20,7 +21,7 @@ import (
 )
 
 const (
-	// lookEvery is how often the directories are looked at.
+	// lookEvery is how often the directories are looked at, for the changes that inotify does not report.
 	lookEvery = time.Second
 	// A removal is taken to be over when no directory has changed for calmTime, or after calmTries.
 	calmTime  = 100 * time.Millisecond
@@ -35,6 +36,7 @@ type keeper struct {
 	member        *member.Member
 	log, database *part
 	pki           string
+	removals      removals
 
 	mu      sync.Mutex    // held in keep
 	dirs    [4]*directory // parents first
@@ -45,7 +47,7 @@ type keeper struct {
 func newKeeper(m *member.Member, log, database *part) *keeper {
 	cfg := m.Config
 	k := &keeper{
-		member: m, log: log, database: database,
+		member: m, log: log, database: database, removals: newRemovals(),
 		pki: filepath.Join(cfg.DataDir, datadir.PKI), small: smallFiles{dataDir: cfg.DataDir},
 		dirs: [...]*directory{
 			{path: cfg.DataDir}, {path: datadir.InMember(cfg.DataDir)},
@@ -60,6 +62,7 @@ func newKeeper(m *member.Member, log, database *part) *keeper {
 }
 
 func (k *keeper) close() {
+	k.removals.close()
 	for _, d := range k.dirs {
 		d.held.Close()
 	}
@@ -77,16 +80,29 @@ func (k *keeper) stamps() (all stamps) {
 
 // run calls keep after each change of a directory, and returns the result of a last call when ctx ends.
 func (k *keeper) run(ctx context.Context) error {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer k.removals.close()
+	watching.Go(func() {
+		for k.removals.next() {
+			if !k.missing() { // an attempt that fails removes files itself
+				_ = k.keep() // it logs
+			}
+		}
+	})
 	last, before := k.stamps(), stamps{} // two changes may have the same time, so each gets a second look
 	for _ = k.keep(); wait.Beat(ctx, lookEvery); {
 		now := k.stamps()
-		if now != last || now != before || k.log.missing.Load() || k.database.missing.Load() {
+		gone := slices.Contains(now[:len(k.dirs)], stamp{}) // it may have been put back and removed again
+		if gone || now != last || now != before || k.missing() {
 			_ = k.keep() // it logs
 		}
 		last, before = now, last
 	}
 	return k.keep()
 }
+
+func (k *keeper) missing() bool { return k.log.missing.Load() || k.database.missing.Load() }
 
 // keep returns nil if a start would find all files. A stop does not cut it short: the open files may
 // be the only copy.
@@ -133,6 +149,7 @@ func (k *keeper) look() (found error) {
 		}
 	}
 	for _, d := range k.dirs {
+		k.removals.watch(d.path) // it may be a new one
 		note(k.log, d.check())
 	}
 	if k.member.Config.SelfManaged() {

@@ -2,7 +2,8 @@
 // and writes those files anew. It reads what the next start would need: the newest snapshot, the log
 // after it, and the v3 database.
 //
-// Removed files do not wait for a scrub: the keeper looks for them each second, and at a stop.
+// Removed files do not wait for a scrub: the keeper looks for them when inotify reports a removal,
+// each second, and at a stop.
 //
 // A v3 database is its own memory. If the damage shows there, nothing on this member can heal it:
 // the scrub only reports it, and package consistency keeps it from being served.
@@ -125,7 +126,7 @@ func (s *Scrubber) repeat(ctx context.Context) {
 
 // scrub returns nil if another attempt would change nothing.
 func (s *Scrubber) scrub(ctx context.Context, p *part) error {
-	if s.log.missing.Load() || s.database.missing.Load() {
+	if s.keeper.missing() {
 		return datadir.ErrNotInPlace
 	}
 	if s.member.Status().DiskFull && p == &s.database {
