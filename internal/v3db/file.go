@@ -52,7 +52,11 @@ func (f *liveFile) backend() backend.Backend {
 func (f *liveFile) withFile(use func(backend.Backend)) {
 	f.replace.RLock()
 	defer f.replace.RUnlock()
-	use(f.backend())
+	if file := f.current.Load(); file != nil {
+		file.Guarded(use)
+	} else {
+		use(nil)
+	}
 }
 
 // Applied is the last entry that the database has, 0 if it is not open.

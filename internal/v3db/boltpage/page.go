@@ -16,6 +16,7 @@
 //
 //	page.go   the layout
 //	check.go  finding damage at which bbolt would end the process
+//	cycle.go  finding pages that point to each other, quickly
 //	live.go   reading beside a process that commits
 package boltpage
 

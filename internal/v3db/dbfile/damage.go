@@ -1,6 +1,7 @@
 package dbfile
 
 import (
+	"bytes"
 	"fmt"
 	"runtime"
 	"runtime/debug"
@@ -22,28 +23,59 @@ func EndDamaged(log *zap.Logger, path string, found any) {
 func (f *File) guard(caughtBefore bool) {
 	debug.SetPanicOnFault(caughtBefore)
 	if found := recover(); found != nil {
-		if _, fault := found.(interface{ Addr() uintptr }); fault {
-			found = "a page is beyond the end of the file, or cannot be read"
-		}
 		f.endDamaged(found)
 	}
 }
 
 func catchFaults() (before bool) { return debug.SetPanicOnFault(true) }
 
-func (f *File) endDamaged(found any) { EndDamaged(f.config.Logger, f.config.Path, found) }
+func isFault(found any) bool {
+	_, is := found.(interface{ Addr() uintptr })
+	return is
+}
 
-// readRange is UnsafeRange under the guard. The values are parts of the map. It reads the end of each,
-// so that one which was cut off faults here and not in the caller.
+func (f *File) endDamaged(found any) {
+	if isFault(found) {
+		found = "a page is beyond the end of the file, or cannot be read"
+	}
+	EndDamaged(f.config.Logger, f.config.Path, found)
+}
+
+// Guarded calls use, which may read the parts of the map that it gets. Only a fault counts as damage.
+func (f *File) Guarded(use func(backend.Backend)) {
+	defer debug.SetPanicOnFault(catchFaults())
+	defer func() {
+		if found := recover(); isFault(found) {
+			f.endDamaged(found)
+		} else if found != nil {
+			panic(found)
+		}
+	}()
+	use(f)
+}
+
+// readRange is UnsafeRange under the guard. mvcc decodes the values outside of it, so a single one is
+// copied. Those of a scan may not fit into memory. They stay parts of the map, and a page of theirs
+// that cannot be read faults here first.
 func (f *File) readRange(tx backend.UnsafeReader, b backend.Bucket, key, end []byte, limit int64) (keys, values [][]byte) {
 	defer f.guard(catchFaults())
 	keys, values = tx.UnsafeRange(b, key, end, limit)
-	for _, v := range values {
-		if len(v) > 0 {
-			runtime.KeepAlive(v[len(v)-1])
+	for i, v := range values {
+		if end == nil {
+			values[i] = bytes.Clone(v)
+		} else {
+			touch(v)
 		}
 	}
 	return keys, values
+}
+
+// touch reads a byte of each page.
+func touch(mapped []byte) {
+	const smallestPage = 4096
+	for at := 0; at < len(mapped); at += smallestPage {
+		runtime.KeepAlive(mapped[at] | mapped[len(mapped)-1])
+	}
 }
 
 // guardedTx is a concurrent read transaction.

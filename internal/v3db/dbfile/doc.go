@@ -20,6 +20,7 @@
 //	file.go     the File, and its transactions
 //	full.go     repeating a commit
 //	damage.go   ending over a damaged page
+//	cycles.go   ending over pages that point to each other
 //	sums.go     following the checksums
 //	view.go     reading the pages of a commit
 //	defrag.go   the steps of a defragmentation

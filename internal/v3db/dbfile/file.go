@@ -42,9 +42,10 @@ type generation struct {
 	revoked map[string]bool // keys of leases; guarded by the lock of its BatchTx
 	hashing sync.WaitGroup
 
-	dirty     atomic.Bool   // there are writes since the last commit began
-	stop      chan struct{} // closed by Close
-	committer sync.WaitGroup
+	dirty   atomic.Bool   // there are writes since the last commit began
+	dirtied chan struct{} // capacity 1, never closed: dirty has been set
+	stop    chan struct{} // closed by Close
+	running sync.WaitGroup
 
 	redo   redo
 	ledger ledger
@@ -70,7 +71,10 @@ func Open(config backend.BackendConfig, retry Retry) *File {
 
 func (f *File) openGeneration(path string) *generation {
 	config := f.config
-	g := &generation{file: f, stop: make(chan struct{}), hooks: config.Hooks, revoked: map[string]bool{}}
+	g := &generation{
+		file: f, hooks: config.Hooks, revoked: map[string]bool{},
+		dirtied: make(chan struct{}, 1), stop: make(chan struct{}),
+	}
 	config.Path, config.Hooks, config.Logger = path, g, rescue{g, f.retry, config.Logger}.logger()
 	config.BatchInterval = math.MaxInt64 // see commitRegularly
 	g.Backend = backend.New(config)
@@ -78,17 +82,23 @@ func (f *File) openGeneration(path string) *generation {
 	defer image.Close()
 	g.redo.db = TxOf(image).DB()
 	g.ledger.tx = hiddenTx(g)
-	g.committer.Go(g.commitRegularly)
+	g.running.Go(g.commitRegularly)
+	g.running.Go(g.watchForCycles)
 	return g
 }
 
 // commitRegularly does the work of the backend's own goroutine, on which no guard can be set.
 func (g *generation) commitRegularly() {
 	defer g.file.guard(catchFaults())
-	every := g.file.config.BatchInterval
-	for timer := time.NewTimer(every); ; timer.Reset(every) {
+	var due <-chan time.Time // nil while the file is idle
+	for {
 		select {
-		case <-timer.C:
+		case <-g.dirtied:
+			if due == nil {
+				due = time.After(g.file.config.BatchInterval)
+			}
+		case <-due:
+			due = nil
 			if g.dirty.Load() {
 				g.ForceCommit()
 			}
@@ -121,7 +131,7 @@ func (g *generation) OnPreCommitUnsafe(tx backend.UnsafeReadWriter) {
 func (g *generation) Close() error {
 	g.serving.Store(false)
 	close(g.stop)
-	g.committer.Wait()
+	g.running.Wait()
 	err := g.Backend.Close()
 	return errors.Join(err, g.lost)
 }
@@ -360,6 +370,10 @@ func (g *generation) write(w write) {
 	}
 	if g.redo.note(w); len(g.redo.pending) == 1 {
 		g.dirty.Store(true)
+		select {
+		case g.dirtied <- struct{}{}:
+		default:
+		}
 	}
 	switch tx := g.BatchTx(); w.kind {
 	case put:

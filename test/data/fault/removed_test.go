@@ -4,12 +4,15 @@ package fault
 
 import (
 	"bytes"
+	"encoding/binary"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -81,6 +84,29 @@ func TestRemovedDirectoryComesBack(t *testing.T) {
 			})
 		}
 	}
+}
+
+// The poll comes at each full second, so it cannot bring back files between two of those. The second
+// round removes directories that the first has made.
+func TestRemovalIsNoticedAtOnce(t *testing.T) {
+	t.Parallel()
+	s, c := withBothAPIs(t)
+	count := func(text string) int { return strings.Count(s.Log(), text) }
+	for range 2 {
+		server.Until(t, "a removal is noticed before the next poll", func() bool {
+			began, before := time.Now(), count("has found a damaged file")
+			if part := time.Duration(began.Nanosecond()); part < 400*time.Millisecond || part > 700*time.Millisecond {
+				return false
+			}
+			frozen(s, func() { run(t, "rm", "-r", s.Dir) })
+			server.Until(t, "it is noticed", func() bool { return count("has found a damaged file") > before })
+			early := time.Now().Unix() == began.Unix()
+			server.Until(t, "both parts are healed", func() bool { return count("healed the damage") >= before+2 })
+			return early
+		})
+	}
+	s.Kill()
+	hasAll(t, server.Start(t, server.Options{Dir: s.Dir}), c)
 }
 
 func TestRemovedDirectoryComesBackWithoutQuorum(t *testing.T) {
@@ -221,6 +247,17 @@ func TestDatabaseDestroyedUnderAServer(t *testing.T) {
 	}
 }
 
+// withRevisions starts a server whose file has so many revisions of one key.
+func withRevisions(t *testing.T, n int) *server.Server {
+	s := server.Start(t, server.Options{})
+	c := connect(t, s)
+	for range n {
+		c.must(c.Put(c.ctx, "k", strings.Repeat("v", 1000)))
+	}
+	c.must(c.Compact(c.ctx, 2, clientv3.WithCompactPhysical())) // it commits
+	return s
+}
+
 func TestRevisionGarbledUnderAServer(t *testing.T) {
 	for path, body := range map[string]string{
 		"kv/compaction":      `{"revision": 5, "physical": true}`,
@@ -229,12 +266,7 @@ func TestRevisionGarbledUnderAServer(t *testing.T) {
 	} {
 		t.Run(path, func(t *testing.T) {
 			t.Parallel()
-			s := server.Start(t, server.Options{})
-			c := connect(t, s)
-			for range 5 {
-				c.must(c.Put(c.ctx, "k", strings.Repeat("v", 1000)))
-			}
-			c.must(c.Compact(c.ctx, 2, clientv3.WithCompactPhysical())) // it commits
+			s := withRevisions(t, 5)
 			frozen(s, func() {
 				overwrite(t, databaseOf(s), 0, bytes.ReplaceAll(read(t, databaseOf(s)), []byte("\x00\x04_\x00"), []byte("\x00\x04^\x00")))
 			})
@@ -248,4 +280,24 @@ func TestRevisionGarbledUnderAServer(t *testing.T) {
 			sentence(t, s.Log(), status, "is damaged", "--repair")
 		})
 	}
+}
+
+func TestCycleUnderAServer(t *testing.T) {
+	t.Parallel()
+	s := withRevisions(t, 50)
+	frozen(s, func() {
+		const kind, branch, firstChild = 8, 1, 24
+		file := read(t, databaseOf(s))
+		for page := range slices.Chunk(file, os.Getpagesize()) {
+			if binary.NativeEndian.Uint16(page[kind:]) == branch {
+				copy(page[firstChild:], page[:kind]) // its own ID
+			}
+		}
+		overwrite(t, databaseOf(s), 0, file)
+	})
+	if r, err := http.Post(s.Endpoint+"/v3/kv/range", "application/json", strings.NewReader(`{"key": "aw==", "revision": 2}`)); err == nil {
+		defer r.Body.Close()
+	}
+	s.Exits(t, 1, "is damaged", "pages point to each other")
+	server.Launch(t, server.Options{Dir: s.Dir}).Exits(t, 1, "is damaged", "--repair")
 }
