@@ -138,6 +138,9 @@ const minSnapshotBytes = 32 << 20
 // longer to replay a byte of the log than to read a byte of a snapshot.
 func logPerSnapshot(size int64) int64 { return max(minSnapshotBytes, size/3) }
 
+// logPerIdleSnapshot is logPerSnapshot while writes pause. It still bounds the wear of the disk.
+func logPerIdleSnapshot(size int64) int64 { return max(minSnapshotBytes, size/8) }
+
 // ErrDataDir is the class of errors before the start that name what is wrong with a data directory
 // and what the operator can do. Nothing in it was changed.
 var ErrDataDir = recovery.ErrDataDir

@@ -77,6 +77,7 @@
 //	restricted.go       entries that older programs must not get
 //	messages.go         messages from and to other members
 //	writesnapshot.go    snapshots written to disk
+//	idlesnapshot.go     early ones, when writes pause
 //	sendsnapshot.go     snapshots sent to members that lag behind
 //	receivesnapshot.go  snapshots received from the leader
 //	scrub.go            reading the files again, and replacing damaged ones
@@ -108,7 +109,8 @@
 // # Why it is so
 //
 //   - A snapshot is due when the log has grown by a third of the last snapshot, but by 32 MiB at
-//     least. So snapshots cost each write the same however large the state is.
+//     least. So snapshots cost each write the same however large the state is. An eighth is enough
+//     when writes pause.
 //   - A member that lags behind gets the newest snapshot file from the leader's disk, or a new one if
 //     the log in memory does not continue it. The leader keeps the log from there on until the member
 //     follows it, up to 256 MiB.

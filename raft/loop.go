@@ -44,6 +44,7 @@ type loop struct {
 
 	restrictions restrictions // entries that older programs must not get
 	groupCommit  groupCommit  // proposals that wait for more
+	idleness     idleness     // since when nothing is written
 }
 
 func newLoop(n *Node, rn *etcdraft.RawNode, st *opened) *loop {

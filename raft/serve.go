@@ -98,6 +98,7 @@ func (l *loop) tick() {
 	l.checkReady()
 	l.noteSpace()
 	l.leaveFullDisk()
+	l.snapshotIfIdle()
 	l.publishStatus()
 }
 

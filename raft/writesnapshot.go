@@ -112,12 +112,15 @@ func (s *snapshotter) due(entries uint64) bool {
 	if n := s.n.cfg.SnapshotCount; n > 0 {
 		return entries >= n
 	}
-	return s.n.disk.written.Load()-s.lastLog.Load() >= s.want.Load()
+	return s.logged() >= s.want.Load()
 }
+
+// logged is how many bytes of log were written since the last snapshot was begun.
+func (s *snapshotter) logged() int64 { return s.n.disk.written.Load() - s.lastLog.Load() }
 
 // uncovered is how much memory a start would need for the log since the last snapshot was begun.
 func (s *snapshotter) uncovered(entries uint64) int64 {
-	return s.n.disk.written.Load() - s.lastLog.Load() + int64(entries)*entryCost
+	return s.logged() + int64(entries)*entryCost
 }
 
 // start begins a snapshot of the published state. Only the applier calls it.

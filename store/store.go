@@ -152,6 +152,9 @@ func cleanPath(p string) string {
 	if p == "" || p[0] != '/' {
 		p = "/" + p
 	}
+	if p[len(p)-1] != '/' && !strings.Contains(p, "//") && !strings.Contains(p, "/.") {
+		return p
+	}
 	if clean := path.Clean(p); len(clean) < len(p) {
 		return strings.Clone(clean) // an event must not keep the rest of p alive
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 )
 
 // Replay is what Look read.
@@ -128,6 +129,9 @@ func (r *replayer) entry(e Entry) string {
 	keep := e.Index - r.from.Index - 1
 	if keep > uint64(len(r.Entries)) {
 		return fmt.Sprintf("the entry with index %d follows the one with index %d", e.Index, r.from.Index+uint64(len(r.Entries)))
+	}
+	if int(keep) == cap(r.Entries) { // append alone would allocate five times the final size
+		r.Entries = slices.Grow(r.Entries, len(r.Entries))
 	}
 	r.Entries = append(r.Entries[:keep], e)
 	return ""

@@ -1,0 +1,33 @@
+package raft
+
+import "time"
+
+// idleness notices pauses between writes. Only the loop uses it.
+type idleness struct {
+	applied uint64
+	since   time.Time
+}
+
+// lasted returns for how long its callers have seen the same applied index, and no work under way.
+// It cannot count ticks, because a follower makes up for several at once.
+func (i *idleness) lasted(now time.Time, applied uint64, working bool) time.Duration {
+	if working || applied != i.applied {
+		*i = idleness{applied, now}
+	}
+	return now.Sub(i.since)
+}
+
+// snapshotIfIdle is called by each tick. A member with time to spare takes its snapshot early, so
+// that its next start has less to replay.
+func (l *loop) snapshotIfIdle() {
+	s, cfg := l.n.snaps, &l.n.cfg
+	last := s.newest.Load()
+	if last == nil || last.Meta.Index >= l.applied || cfg.SnapshotCount > 0 ||
+		s.busy.Load() || s.logged() < logPerIdleSnapshot(last.Size) {
+		return
+	}
+	if l.idleness.lasted(cfg.env.now(), l.applied, l.toDisk.busy || l.toApplier.busy) >= cfg.Heartbeat {
+		l.n.RequestSnapshot()
+		l.n.apply.nudge()
+	}
+}
