@@ -22,6 +22,7 @@ type setup struct {
 	large   bool // they are filled with largeKeys values of largeValue bytes first, and restarted last
 	paced   bool // requests are due at record.FixedRate
 	loads   []namedLoad
+	repeat  string // the workload that has many rounds
 }
 
 // namedLoad is one run of the generator. Its figures are named after its workload.
@@ -75,12 +76,11 @@ func (s setup) take(b *Bench, ctx context.Context, name string) {
 			b.fail(record.Sample{Measure: name, Subject: subject.Name, Failed: failed})
 		}
 	}
-	rounds := b.Form.Rounds
-	if s.paced {
-		rounds = b.Form.fewRounds()
-	}
-	for round := range rounds {
+	for round := range b.Form.manyRounds() {
 		for _, l := range s.loads {
+			if round >= b.Form.Rounds && l.workload != s.repeat {
+				continue
+			}
 			able := up.without(func(subject Subject) bool {
 				return !s.v3 && l.workload == "txn" && !hasV2Txn(targets[subject.Name].first)
 			})

@@ -48,6 +48,9 @@ var (
 // fewRounds are those of the measures whose turns take long.
 func (f Form) fewRounds() int { return (f.Rounds + 1) / 2 }
 
+// manyRounds are those of the loads whose floors are closer than the noise of a few rounds.
+func (f Form) manyRounds() int { return 3 * f.Rounds }
+
 // Bench takes measures. One goroutine uses it.
 type Bench struct {
 	Subjects  []Subject
@@ -97,7 +100,7 @@ var measures = append([]measure{
 	{"three-rate", setup{paced: true, members: 3, loads: mixedLoads}.take},
 	{"v3-rate", setup{v3: true, paced: true, loads: plainLoads}.take},
 	{"tls", setup{tls: true, loads: plainLoads}.take},
-	{"v3", setup{v3: true, loads: v3Loads}.take},
+	{"v3", setup{v3: true, loads: v3Loads, repeat: "put"}.take},
 	{"v3-tls", setup{v3: true, tls: true, loads: v3Loads}.take},
 	{"v3-ports", setup{v3: true, tls: true, ports: true, loads: putLoads}.take},
 	{"v3-three", setup{v3: true, tls: true, members: 3, loads: clusterLoads}.take},

@@ -17,7 +17,7 @@ import (
 )
 
 // keys is the measure of what grows with the number of keys: it fills a fresh server, which shows its memory and the latency
-// while snapshots run, and restarts it. The fullest one also shows what a reader of the whole tree costs a writer,
+// while snapshots run, and restarts it. The fullest one is also killed, and shows what a reader of the whole tree costs a writer,
 // and what a request costs compared to one to a server with the fewest keys.
 func keys(b *Bench, ctx context.Context, name string) {
 	for _, n := range b.Form.Keys {
@@ -26,6 +26,8 @@ func keys(b *Bench, ctx context.Context, name string) {
 			s, found := t.filled(n)
 			t.kept = found
 			if full {
+				s, found = t.crash(s)
+				t.kept = t.kept.with(found)
 				t.settle(s)
 				t.kept = t.kept.with(t.besideReader(s))
 			}
@@ -173,29 +175,48 @@ func (c *cost) add(l load) {
 
 func (c cost) each() float64 { return c.cpu / c.requests }
 
-// restart is the time from the start of the process on a directory with n keys to the first answer about one of them.
+// restartKey is what a restarted server is asked for.
+const restartKey = "/restart"
+
+// crash kills a server whose load has just ended, and starts it again.
+func (t *turn) crash(s *server.Server) (*server.Server, figures) {
+	t.put(s, restartKey)
+	s.Kill()
+	s, took := t.startAgain(s)
+	return s, figures{values: map[string]float64{"crash-us": took}}
+}
+
+// restart stops and starts an idle server with n keys a few times. The median counts.
 func (t *turn) restart(s *server.Server, n int) (*server.Server, figures) {
-	const key = "/restart"
-	t.put(s, key)
-	t.settle(s)
-	t.stop(s)
-	read := readAll(t, s.Dir)
+	t.put(s, restartKey)
+	var read time.Duration
+	times := make([]float64, t.bench.Form.fewRounds())
+	for i := range times {
+		t.settle(s)
+		t.stop(s)
+		read = readAll(t, s.Dir)
+		s, times[i] = t.startAgain(s)
+	}
+	took := record.SpreadOf(times).Median
+	return s, figures{values: map[string]float64{
+		"restart-us": took, "restart-key-us": took / float64(n),
+		"restarted-bytes": resident(s), "read-key-us": float64(read.Microseconds()) / float64(n),
+	}}
+}
+
+// startAgain returns the microseconds from the start of a process on the directory of s to its first answer.
+func (t *turn) startAgain(s *server.Server) (*server.Server, float64) {
 	began := time.Now()
 	again := server.Launch(t, server.Options{Binary: t.subject.path, Dir: s.Dir, Client: server.FreeAddr(t), Args: t.subject.args})
 	for {
-		if _, _, err := get(again.Endpoint + "/v2/keys" + key); err == nil {
-			break
+		if _, _, err := get(again.Endpoint + "/v2/keys" + restartKey); err == nil {
+			return again, float64(time.Since(began).Microseconds())
 		}
 		if !again.Running() || time.Since(began) > servePatience || t.ctx.Err() != nil {
 			t.Fatalf("it did not start again: %s", lastLine(again.Log()))
 		}
 		time.Sleep(time.Millisecond)
 	}
-	took := time.Since(began)
-	return again, figures{values: map[string]float64{
-		"restart-us": float64(took.Microseconds()), "restart-key-us": float64(took.Microseconds()) / float64(n),
-		"restarted-bytes": resident(again), "read-key-us": float64(read.Microseconds()) / float64(n),
-	}}
 }
 
 // readAll is how long it takes to read the newest snapshot and the log of a data directory, and to compute a CRC of them.

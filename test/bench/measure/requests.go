@@ -13,7 +13,11 @@ func requests(workload string, size, clients int) func(*Bench, context.Context, 
 	return func(b *Bench, ctx context.Context, name string) {
 		up := b.startAll(ctx, name, size)
 		defer up.stop()
-		for round := range b.Form.Rounds {
+		rounds := b.Form.Rounds
+		if clients == busy {
+			rounds = b.Form.manyRounds()
+		}
+		for round := range rounds {
 			up.round(ctx, name, 0, round, func(t *turn) figures {
 				l := t.during(b.Form.Duration, up.of(t), workload, clients)
 				return l.figures().with(l.percentiles())

@@ -17,7 +17,7 @@ const (
 // in a row once in 64 runs. With fewer rounds that is common, so each has to be lost clearly.
 func verdict(share record.Spread) string {
 	switch {
-	case share.Rounds >= 6 && share.Least > 1 && share.Median > 1.05, share.Rounds >= 2 && share.Least > 1.1:
+	case share.Rounds >= 6 && share.Low > 1 && share.Median > 1.05, share.Rounds >= 2 && share.Least > 1.1:
 		return worse
 	case share.Median > 1.1:
 		return unclear

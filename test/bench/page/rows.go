@@ -58,6 +58,7 @@ var sections = map[string][]row{
 		{"p99 of the PUTs that write {n} keys", "keys", "p99-us"},
 		{"longest PUT while a client lists {n} keys", "keys", "beside-reader-max-us"},
 		{"restart with {n} v2 keys", "keys", "restart-us"},
+		{"restart with {n} v2 keys, killed as the fill ends", "keys", "crash-us"},
 		{"memory after a restart with {n} v2 keys", "keys", "restarted-bytes"},
 		{"memory with the v3 keys of 2 KB, after a restart and the pages", "v3-large", "restarted-bytes"},
 	},

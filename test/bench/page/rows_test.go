@@ -70,13 +70,14 @@ func TestRegressions(t *testing.T) {
 		{[]float64{101, 102, 102, 103, 103, 120}, "None is worse"},
 		{[]float64{95, 106, 107, 108, 109, 120}, "None is worse"},
 		{[]float64{95, 130, 130, 130, 130, 130}, unclear},
+		{[]float64{95, 106, 107, 107, 108, 108, 109, 109, 120}, worse},
 		{[]float64{106, 108}, "None is worse"},
 		{[]float64{115, 130}, worse},
 		{[]float64{200}, unclear},
 		{[]float64{50, 50}, "None is worse"},
 	} {
 		r := emptyRun()
-		add(r, "put", "cpu-us", release, 100, 100, 100, 100, 100, 100)
+		add(r, "put", "cpu-us", release, 100, 100, 100, 100, 100, 100, 100, 100, 100)
 		add(r, "put", "cpu-us", record.Pando, c.rounds...)
 		contains(t, newView(r).Regressions(), "with Pando 1.0.0: 1.", c.want)
 	}

@@ -19,9 +19,9 @@ func TestSpread(t *testing.T) {
 		want Spread
 	}{
 		{nil, Spread{}},
-		{[]float64{3}, Spread{3, 3, 3, 1}},
-		{[]float64{9, 1, 2}, Spread{2, 1, 9, 3}},
-		{[]float64{4, 1, 2, 9}, Spread{3, 1, 9, 4}},
+		{[]float64{3}, Spread{3, 3, 3, 1, 3}},
+		{[]float64{9, 1, 2}, Spread{2, 1, 9, 3, 1}},
+		{[]float64{4, 1, 2, 9}, Spread{3, 1, 9, 4, 1}},
 	} {
 		if got := SpreadOf(c.all); got != c.want {
 			t.Errorf("%v: %+v, want %+v", c.all, got, c.want)
@@ -38,7 +38,7 @@ func TestRatio(t *testing.T) {
 		sample("other", "b", 2, 1),
 	}}
 	f := Figure{Measure: "m", Value: "us"}
-	if got, want := r.Ratio("a", "b", f), (Spread{1.5, 1, 2, 2}); got != want {
+	if got, want := r.Ratio("a", "b", f), (Spread{1.5, 1, 2, 2, 1}); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 	if got := r.Ratio("a", "nobody", f); got.Rounds != 0 {

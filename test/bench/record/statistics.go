@@ -10,6 +10,9 @@ import (
 type Spread struct {
 	Median, Least, Most float64
 	Rounds              int // 0: nothing was measured
+	// Low is Least without one outlier for every three rounds beyond six. With 6 to 18 rounds, the true
+	// median is below it in at most one run of 50.
+	Low float64
 }
 
 // SpreadOf sums up figures of one kind.
@@ -23,7 +26,7 @@ func SpreadOf(all []float64) Spread {
 	if len(s)%2 == 0 {
 		median = (s[middle-1] + s[middle]) / 2
 	}
-	return Spread{Median: median, Least: s[0], Most: s[len(s)-1], Rounds: len(s)}
+	return Spread{Median: median, Least: s[0], Most: s[len(s)-1], Rounds: len(s), Low: s[max(0, len(s)-6)/3]}
 }
 
 // Figure names one figure: of a measure at a place on its way, by its name in Sample.Values.
