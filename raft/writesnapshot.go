@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
+	"pando/internal/host/wait"
 	"pando/raft/wal"
 	"pando/snapshot"
 )
@@ -212,7 +213,8 @@ func (s *snapshotter) write(j snapshotJob) (snapshot.File, error) {
 		}
 	}
 	at := wal.Position{Index: j.meta.Index, Term: j.meta.Term}
-	f, err := snapshot.Write(s.n.cfg.FS, s.dir, j.meta, j.image, func() error {
+	image := wait.Stoppable{Content: j.image, Stop: s.n.stop, Err: ErrStopped}
+	f, err := snapshot.Write(s.n.cfg.FS, s.dir, j.meta, image, func() error {
 		return s.n.cfg.env.askDisk(s.n.disk, snapshotRecord{at: at})
 	})
 	f.Paired, f.Database = j.paired, j.database != nil

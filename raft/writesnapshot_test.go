@@ -1,8 +1,11 @@
 package raft
 
 import (
+	"errors"
+	"io"
 	"os"
 	"testing"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -36,5 +39,29 @@ func TestDatabaseStaysForItsSender(t *testing.T) {
 	s.removeDatabases()
 	if there(1) || there(3) || s.newest.Load().Database {
 		t.Error("a database stays that nobody needs")
+	}
+}
+
+// endlessImage closes its channel when it is being written.
+type endlessImage chan struct{}
+
+func (begun endlessImage) WriteTo(w io.Writer) (int64, error) {
+	close(begun)
+	for piece, end := make([]byte, 1<<20), time.Now().Add(patience); time.Now().Before(end); {
+		if _, err := w.Write(piece); err != nil {
+			return 0, err
+		}
+	}
+	return 0, errors.New("nobody has interrupted it")
+}
+
+func TestStopInterruptsASnapshot(t *testing.T) {
+	r := launch(t, testConfig(t, fsys.OS, t.TempDir())).ready()
+	begun := make(endlessImage)
+	r.node.snaps.jobs <- snapshotJob{image: begun}
+	<-begun
+	r.close()
+	if err := r.node.snaps.failure(); !errors.Is(err, ErrStopped) {
+		t.Errorf("the snapshot ended with %v, want ErrStopped", err)
 	}
 }

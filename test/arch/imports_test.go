@@ -103,7 +103,7 @@ var mayImport = map[string][]string{
 	},
 	"internal/cluster/fork": {
 		"fsys", "internal/cluster/peer", "internal/host/datadir", "internal/host/durable", "internal/host/room",
-		"internal/v3db", "raft/wal", "snapshot",
+		"internal/host/wait", "internal/v3db", "raft/wal", "snapshot",
 	},
 	"internal/cluster/founding": {
 		"fsys", "internal/cluster/compat", "internal/cluster/peer", "internal/host/datadir",

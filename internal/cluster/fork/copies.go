@@ -16,6 +16,7 @@ import (
 	"pando/internal/host/datadir"
 	"pando/internal/host/durable"
 	"pando/internal/host/room"
+	"pando/internal/host/wait"
 	"pando/internal/v3db"
 	"pando/raft/wal"
 	"pando/snapshot"
@@ -158,22 +159,9 @@ func (c copies) copyDatabase(ctx context.Context, dir string) error {
 // create writes a file, which is durable when it returns nil.
 func (c copies) create(ctx context.Context, name string, content io.WriterTo) error {
 	return durable.Replace(c.disk, name, name+datadir.StagingSuffix, 0o600, func(f fsys.File) error {
-		_, err := content.WriteTo(stoppable{ctx, f})
+		_, err := wait.Stoppable{Content: content, Stop: ctx.Done(), Err: context.Canceled}.WriteTo(f)
 		return err
 	})
-}
-
-// stoppable is a writer that fails once its context has ended.
-type stoppable struct {
-	ctx context.Context
-	to  io.Writer
-}
-
-func (s stoppable) Write(p []byte) (int, error) {
-	if err := s.ctx.Err(); err != nil {
-		return 0, err
-	}
-	return s.to.Write(p)
 }
 
 // sizeOf is the size of some files, or of all below some directories.
