@@ -161,7 +161,8 @@ func (d *Database) Begin(index, last uint64, belongs bool) error {
 	case err != nil:
 		return err
 	case !exists(d.path):
-		return unusable("%s is missing: it has the keys of the v3 API that belong to this directory. Put it back, or restore a copy of the whole directory", d.path)
+		return unusable("%s is missing: it has the keys of the v3 API that belong to this directory. "+
+			"Put it back, or restore a copy of the whole directory%s", d.path, unfinishedCopy(d.path))
 	case at < index:
 		return unusable("%s is older than the snapshot beside it (log index %d, not %d or later), so acknowledged writes of the v3 API are missing. "+
 			"Put the right file back, or restore a copy of the whole directory", d.path, at, index)

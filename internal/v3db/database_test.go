@@ -86,6 +86,13 @@ func TestBeginRefuses(t *testing.T) {
 	if err := begin(7, 9); err == nil || !strings.Contains(err.Error(), "is missing") {
 		t.Errorf("without a file: %v", err)
 	}
+	unfinished := path + scratchInfix + "17"
+	if err := os.WriteFile(unfinished, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := begin(7, 9); err == nil || !strings.Contains(err.Error(), unfinished) || !exists(unfinished) {
+		t.Errorf("an unfinished copy is not named and kept: %v", err)
+	}
 	d := opened(t, path, 4)
 	if _, _, err := d.Apply(8, 1, entry(t, 1, "k"), true); err != nil {
 		t.Fatal(err)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -118,6 +119,16 @@ func (f *liveFile) Size() int64 {
 // scratchInfix follows the database's name in that of a scratch file. A start with a database removes
 // such files, and nothing does so while the server runs.
 const scratchInfix = ".tmp."
+
+// unfinishedCopy returns advice if a crash has interrupted the rewriting of a removed database.
+// Nothing in such a file says whether it is complete, so no start adopts it.
+func unfinishedCopy(path string) string {
+	copies, _ := filepath.Glob(path + scratchInfix + "[0-9]*")
+	if len(copies) == 0 {
+		return ""
+	}
+	return ". If you have neither, try " + copies[0] + " in its place, in a copy of the directory: it may lack keys"
+}
 
 // create makes the database's file. It is whole and durable before it has its name, because a start
 // refuses one that a crash has cut off.
