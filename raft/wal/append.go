@@ -18,7 +18,11 @@ func (w *WAL) Append(b Batch) error {
 	if w.dead != nil {
 		return w.dead
 	}
-	if err := w.tidy(); err != nil {
+	err := w.tidy()
+	if fsys.NoRoom(err) && w.prep.giveBack() {
+		err = w.tidy()
+	}
+	if err != nil {
 		return err
 	}
 	if len(b.Entries) == 0 && b.Snapshot == nil && b.State == nil {

@@ -35,7 +35,7 @@ type preparer struct {
 	reserve room.Reserve
 	ready   chan fsys.File // hands over one file; never closed
 	failed  chan struct{}  // capacity 1: err was set
-	need    chan chan bool // the room of the file is wanted; answered with whether there was one
+	need    chan chan bool // the room is wanted; answered with whether there was any
 	err     atomic.Pointer[error]
 	inline  bool
 	next    fsys.File // inline: the one that is ready
@@ -84,12 +84,12 @@ func (p *preparer) run() {
 // errGivenBack is why there is no next segment when the current one needed its room.
 var errGivenBack = fmt.Errorf("the room for it was needed by the current one: %w", syscall.ENOSPC)
 
-// giveBack removes the prepared file in favor of what is being written, and reports whether there was one. The next
-// attempt to prepare one is made later.
+// giveBack frees the prepared file and the reserve in favor of what is being written, and reports whether there was
+// either. The next attempt to prepare them is made later.
 func (p *preparer) giveBack() bool {
 	if p.inline {
 		if p.next == nil {
-			return false
+			return p.reserve.Release()
 		}
 		p.giveUp(p.next)
 		p.next = nil
@@ -123,7 +123,7 @@ func (p *preparer) rest() bool {
 		case <-again:
 			return true
 		case given := <-p.need:
-			given <- false
+			given <- p.reserve.Release()
 		case <-p.quit:
 			return false
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"path/filepath"
 	"reflect"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -59,6 +60,39 @@ func TestNoSpace(t *testing.T) {
 		}
 		if got, _, err := readAsEtcd23(w.dir); err != nil || equal(got, append(want, more...)) != nil {
 			t.Errorf("afterwards the log has %d entries: %v", len(got), err)
+		}
+	})
+}
+
+// The disk has room for the reserve or for a batch, as after a restart on a full disk that copies on write.
+func TestBatchGetsTheReserveWithoutANextSegment(t *testing.T) {
+	root := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		f, err := fsystest.NewFaulty(fsys.OS, root)
+		if err != nil {
+			t.Fatal(err)
+		}
+		w, err := Create(f, filepath.Join(root, "wal"), testMetadata, small)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer w.Close()
+		synctest.Wait()
+		var free atomic.Bool
+		f.OnCall(func(c fsystest.Call) fsystest.Fault {
+			if filepath.Base(c.Name) == "reserve"+scratchSuffix {
+				free.Store(c.Kind == fsystest.Truncate)
+			} else if c.Kind == fsystest.Write && (c.Grows || !free.Load()) {
+				return fsystest.Fault{Err: syscall.ENOSPC}
+			}
+			return fsystest.Fault{}
+		})
+		for i := uint64(1); i <= 3; i++ {
+			appendTo(t, w, Batch{Entries: entries(i, i)})
+			<-time.After(2 * defaultRetry)
+			if synctest.Wait(); free.Load() {
+				t.Fatal("the reserve was not taken again")
+			}
 		}
 	})
 }

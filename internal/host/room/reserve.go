@@ -39,13 +39,15 @@ func (r *Reserve) Keep(fs fsys.FS, name string, size int64) (err error) {
 	return err
 }
 
-// Release gives the room back to the disk.
-func (r *Reserve) Release() {
-	if r.file != nil {
-		_ = r.file.Truncate(0) // some file systems free a closed file only later
-		r.file.Close()
-		*r = Reserve{}
+// Release gives the room back to the disk, and reports whether it had any.
+func (r *Reserve) Release() bool {
+	if r.file == nil {
+		return false
 	}
+	_ = r.file.Truncate(0) // some file systems free a closed file only later
+	r.file.Close()
+	*r = Reserve{}
+	return true
 }
 
 // occupy gives an empty file blocks. Where fallocate gives none, it writes bytes that cannot be

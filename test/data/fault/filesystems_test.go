@@ -140,7 +140,10 @@ func fullToTheLastBlock(t *testing.T, disk, log string) {
 			}
 		}
 		awaitNextSegment(t, s.Dir)
+		// A write of the member's own would free its reserve, and the ballast would take that, too.
+		s.Signal(syscall.SIGSTOP)
 		room := ballast(t, disk)
+		s.Signal(syscall.SIGCONT)
 		index = max(index, c.untilRefused(t, s))
 		checkFull(t, s, c, index)
 		s.Kill()
