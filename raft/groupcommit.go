@@ -7,9 +7,9 @@ import (
 
 const (
 	// maxGathering bounds the time from one batch to the next while proposals wait for more.
-	maxGathering = 5 * time.Millisecond
+	maxGathering = 10 * time.Millisecond
 	// A batch gains little by growing beyond maxWriters proposals or maxGathered bytes.
-	maxWriters  = 128
+	maxWriters  = 64
 	maxGathered = 64 << 10
 )
 

@@ -35,9 +35,10 @@ func (m *Meter) Saturated(now time.Time) bool {
 	return m.saturated
 }
 
-// update counts the time of niced processes as idle, because they give way.
+// update counts the time of niced processes as idle, because they give way. It counts stolen time twice:
+// while the hypervisor withholds one processor, another idles until the stalled thread goes on.
 func (m *Meter) update(now time.Time, t procfs.CPUStat, own time.Duration) {
-	busy, idle := t.User+t.System+t.IRQ+t.SoftIRQ+t.Steal, t.Idle+t.Iowait+t.Nice
+	busy, idle := t.User+t.System+t.IRQ+t.SoftIRQ+2*t.Steal, t.Idle+t.Iowait+t.Nice-t.Steal
 	used, all := busy-m.busy, busy-m.busy+idle-m.idle
 	working := (own - m.own).Seconds() > leastOwn*now.Sub(m.at).Seconds()
 	m.saturated = working && all > 0 && (used > high*all || m.saturated && used > low*all)

@@ -23,6 +23,8 @@ func TestSaturation(t *testing.T) {
 		{"a niced process", procfs.CPUStat{User: 26, System: 5, Idle: 5, Iowait: 5, Nice: 9}, 5, false},
 		{"other processes", procfs.CPUStat{User: 36, System: 5, Idle: 5, Iowait: 5, Nice: 9}, 2, false},
 		{"100 %", procfs.CPUStat{User: 46, System: 5, Idle: 5, Iowait: 5, Nice: 9}, 5, true},
+		{"50 %, and 5 % stolen", procfs.CPUStat{User: 51, System: 5, Idle: 9.5, Iowait: 5, Nice: 9, Steal: 0.5}, 5, false},
+		{"40 %, and 30 % stolen", procfs.CPUStat{User: 55, System: 5, Idle: 12.5, Iowait: 5, Nice: 9, Steal: 3.5}, 5, true},
 		{"no figures any more", procfs.CPUStat{}, 5, false},
 	} {
 		if m.update(m.at.Add(10*time.Second), c.total, m.own+c.own*time.Second); m.saturated != c.want {
