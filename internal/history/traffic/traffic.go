@@ -205,7 +205,7 @@ func (t *Table) each(visit func(*Client)) {
 
 // Run lets old requests drop out of the loads, until ctx ends.
 func (t *Table) Run(ctx context.Context) {
-	for range wait.Ticks(ctx, samplePause) {
+	for wait.Beat(ctx, samplePause) {
 		t.sample()
 	}
 }

@@ -15,7 +15,12 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 // Beat waits for the next multiple of a period, so that the chores of an idle process share one
 // wake-up. It returns false if ctx ends first.
 func Beat(ctx context.Context, period time.Duration) bool {
-	return Sleep(ctx, period-time.Duration(time.Now().UnixNano()).Abs()%period)
+	return Sleep(ctx, UntilBeat(period))
+}
+
+// UntilBeat is how long Beat would wait.
+func UntilBeat(period time.Duration) time.Duration {
+	return period - time.Duration(time.Now().UnixNano()).Abs()%period
 }
 
 // For waits until it receives from c, or c is closed. It returns false if ctx ends first.

@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/host"
+	"pando/internal/host/wait"
 	"pando/internal/member"
 	"pando/store"
 )
@@ -156,9 +157,9 @@ func (l *Loop) rest(starting, expiring bool) time.Duration {
 	case starting || l.Versions.VersionDue() || m.EtcdRules():
 		return expiryInterval
 	case m.Leader() != m.MemberID():
-		return followerInterval
+		return wait.UntilBeat(followerInterval)
 	case ok:
 		return min(max(time.Unix(0, due).Sub(host.Now()), expiryInterval), idleInterval)
 	}
-	return idleInterval
+	return wait.UntilBeat(idleInterval)
 }
