@@ -109,7 +109,7 @@ func run(ctx context.Context, o options) error {
 	}
 	var fresh []record.Sample // of the measure under way
 	var failed error
-	began := time.Now()
+	began, stolen := time.Now(), record.Stolen()
 	bench.Take = func(s record.Sample) {
 		fresh = append(fresh, s)
 		if s.Failed != "" {
@@ -119,6 +119,7 @@ func run(ctx context.Context, o options) error {
 	}
 	err = bench.Run(ctx, names, func(name string) error {
 		now.Measures, now.Seconds = append(now.Measures, name), time.Since(began).Seconds()
+		now.Stolen = record.Stolen() - stolen
 		kept.Add(now, fresh)
 		fresh = nil
 		if err := kept.Save(file); err != nil {

@@ -84,12 +84,22 @@ func (s setup) take(b *Bench, ctx context.Context, name string) {
 			able := up.without(func(subject Subject) bool {
 				return !s.v3 && l.workload == "txn" && !hasV2Txn(targets[subject.Name].first)
 			})
-			able.round(ctx, name, 0, round, func(t *turn) figures { return s.run(t, l, targets[t.subject.Name]) })
+			able.round(ctx, name, 0, round, func(t *turn) figures {
+				if l.workload == "page" && round == 0 {
+					t.readAll(targets[t.subject.Name])
+				}
+				return s.run(t, l, targets[t.subject.Name])
+			})
 		}
 	}
 	if s.large {
 		up.inTurns(ctx, name, 0, b.Form.fewRounds(), func(t *turn) figures { return t.restartedPages(targets[t.subject.Name]) })
 	}
+}
+
+// readAll brings a database into the page cache, which may have dropped it while the others were filled.
+func (t *turn) readAll(at target) {
+	t.loadAt(fillPatience, at.endpoints, at.pids, "list", slices.Concat(at.flags, []string{"--prepared", "--count", "1"})...)
 }
 
 func hasV2Txn(s *server.Server) bool {
@@ -165,8 +175,6 @@ func (s setup) start(t *turn) (at target) {
 		at.flags = append(at.flags, "--keys", fmt.Sprint(t.bench.Form.largeKeys()))
 		t.loadAt(fillPatience, at.endpoints, at.pids, "fill",
 			slices.Concat(at.flags, []string{"--clients", fmt.Sprint(busy), "--value-size", largeValue})...)
-		// etcd maps its whole file at once. Without a first read, only Pando would wait for the disk.
-		t.loadAt(fillPatience, at.endpoints, at.pids, "list", slices.Concat(at.flags, []string{"--prepared", "--count", "1"})...)
 	}
 	return at
 }

@@ -128,14 +128,14 @@ func (v *view) Machine() string {
 
 // RunTable is the table of runs that the page is put together from.
 func (v *view) RunTable() string {
-	t := newTable("date (UTC)", "took", "load before it", "measures", "programs")
+	t := newTable("date (UTC)", "took", "load before it", "steal time", "measures", "programs")
 	for _, r := range v.Runs {
 		var programs []string
 		for _, s := range r.Subjects {
 			programs = append(programs, s.Name+": "+s.Version)
 		}
 		t.add(r.Date.Format("2006-01-02 15:04"), (time.Duration(r.Seconds) * time.Second).String(), digits(r.Machine.Load),
-			strings.Join(r.Measures, ", "), strings.Join(programs, "; "))
+			(time.Duration(r.Stolen) * time.Second).String(), strings.Join(r.Measures, ", "), strings.Join(programs, "; "))
 	}
 	return t.String()
 }

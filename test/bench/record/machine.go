@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"strings"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
@@ -60,6 +61,17 @@ func ThisMachine(dir string) (Machine, error) {
 		return m, fmt.Errorf("%s is in memory; name a directory on a disk", dir)
 	}
 	return m, nil
+}
+
+// Stolen is the processor time in seconds that a hypervisor has withheld since the machine's start, or 0
+// if /proc does not say.
+func Stolen() float64 {
+	proc, err := procfs.NewDefaultFS()
+	if err != nil {
+		return 0
+	}
+	stat, _ := proc.Stat()
+	return stat.CPUTotal.Steal
 }
 
 // cpuModel is the first processor's name in /proc/cpuinfo.

@@ -52,6 +52,7 @@ func (s Sample) Turn() string {
 type Run struct {
 	Date     time.Time `json:"date"`
 	Seconds  float64   `json:"seconds"`
+	Stolen   float64   `json:"stolen"` // seconds of all processors that a hypervisor withheld
 	Measures []string  `json:"measures"`
 	Quick    bool      `json:"quick,omitempty"`
 	Machine  Machine   `json:"machine"`
