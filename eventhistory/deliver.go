@@ -109,7 +109,8 @@ func (h *Hub) search(w *Watcher) (e *Event, more bool, err error) {
 	if h.stopped {
 		h.end(w, ErrStopped)
 	}
-	if w.err == nil && !w.parked && w.from < h.oldestKept() {
+	passed := w.from < h.oldestKept() || max(w.from, w.accepted+1) < h.liveFrom
+	if w.err == nil && !w.parked && passed {
 		h.end(w, ErrCleared)
 	}
 	if w.err != nil || w.parked {

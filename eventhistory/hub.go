@@ -13,6 +13,9 @@ type Hub struct {
 	window   window
 	overflow overflow
 	maxBytes int64 // of window and overflow together
+	// liveFrom is the first index that the live rules can judge. A snapshot may bring earlier events
+	// back, but not the watched paths that they have removed.
+	liveFrom uint64
 	// root is the tree of watched paths.
 	root point
 	// pending are the events that were published, but not yet delivered by Notify.

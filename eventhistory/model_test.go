@@ -30,8 +30,8 @@ type modelWatch struct {
 	next uint64
 	// parked says that it had seen everything once and that it never had two events to take since then.
 	parked bool
-	// passed says that a window began behind next: one that is installed later may reach further back.
-	passed bool
+	// passed is the latest beginning of an earlier window: one that is installed later may reach further back.
+	passed uint64
 }
 
 // modelValue bounds the length of values.
@@ -177,15 +177,16 @@ func (m *model) restore() {
 	}
 	front := m.rng.IntN(len(events) + 1) // of etcd's ring
 	ring := slices.Concat(events[front:], events[:front])
-	m.hub.Restore(m.hub.Collect(slices.Values(ring)), m.store.index, nil)
-	seen := m.published
+	collected := m.hub.Collect(slices.Values(ring))
+	oldest, seen := m.hub.Span() // the window may have given way to them
+	m.hub.Restore(collected, m.store.index, nil)
 	m.reach(m.changes[seen:])
 	m.oldest = m.published + 1 - uint64(min(m.capacity, len(events)))
 	m.followBytes()
 	for _, w := range m.watches {
 		answered := !w.stream && len(w.todo) > 0 && w.todo[0].Index() <= seen
 		w.parked = w.parked && (answered || max(w.next, seen+1) >= m.oldest) // the others may be cut
-		w.passed = w.passed || w.next < m.oldest
+		w.passed = max(w.passed, oldest)
 	}
 }
 
@@ -279,13 +280,13 @@ func (m *model) next() {
 		if len(w.todo) > 0 && w.todo[0].Index() <= m.notified {
 			m.t.Errorf("%s (recursive %t, stream %t) lost %d", w.path, w.recursive, w.stream, w.todo[0].Index())
 		}
-		w.next, w.passed = max(w.next, m.notified+1), false
+		w.next = max(w.next, m.notified+1)
 		w.parked = len(w.todo) < 2
 	case len(w.todo) == 0 || e != w.todo[0]:
 		m.t.Errorf("%s (recursive %t, stream %t) got %d, wants %v", w.path, w.recursive, w.stream, e.Index(), w.todo)
 	case w.stream:
 		w.todo = w.todo[1:]
-		w.next, w.passed = e.Index()+1, false
+		w.next = e.Index() + 1
 	}
 }
 
@@ -293,7 +294,7 @@ func (m *model) next() {
 func (m *model) checkEnd(w *modelWatch, err error) {
 	switch {
 	case errors.Is(err, ErrStopped) && m.stopped:
-	case !errors.Is(err, ErrCleared) || w.next >= m.oldest && !w.passed || w.parked:
+	case !errors.Is(err, ErrCleared) || w.next >= max(m.oldest, w.passed) || w.parked:
 		m.t.Errorf("%s from %d (stream %t): %v; oldest %d", w.path, w.next, w.stream, err, m.oldest)
 	}
 	w.todo = nil

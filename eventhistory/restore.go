@@ -13,6 +13,7 @@ func (h *Hub) Restore(events []*Event, currentIndex uint64, show func()) {
 	h.deliverPending()
 	h.overflow = overflow{}
 	old := h.window
+	h.liveFrom = min(h.liveFrom, currentIndex+1)
 	events = consecutive(events, currentIndex)
 	h.window = newWindow(len(old.slots), old.block, currentIndex-uint64(len(events)))
 	for _, e := range events {
@@ -34,6 +35,9 @@ func (h *Hub) restore(e *Event, old *window) {
 	case e.Index() >= old.oldest:
 		h.keep(*old.at(e.Index()))
 	default:
+		if e.removesDirectory() {
+			h.liveFrom = max(h.liveFrom, e.Index()+1)
+		}
 		h.keep(newSlot(e, nil))
 	}
 }

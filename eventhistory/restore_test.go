@@ -57,6 +57,30 @@ func TestRestoreCutsThoseItCannotTell(t *testing.T) {
 	}
 }
 
+// The snapshot's copy of a removal does not say that the watched key was in the directory.
+func TestRestoreRevivesNoStreamThatTheWindowHasPassed(t *testing.T) {
+	b := newBench(t, 10)
+	slow := b.watch("/d/x", false, true, 0)
+	var events []*Event
+	b.hub.maxBytes = 1
+	for _, c := range []Change{
+		b.store.put("/d", true), b.store.put("/d/x", false), b.store.remove("delete", "/d"), b.store.put("/e", false),
+	} {
+		events = append(events, c.Event)
+		b.hub.Publish([]Change{c}, nil)
+		b.hub.Notify()
+	}
+	b.hub.maxBytes = 1 << 20
+	b.hub.Restore(events, 4, nil)
+	if e, err := poll(slow); e != events[1] {
+		t.Fatalf("the event that it was handed: %v, %v", e, err)
+	}
+	if e, err := poll(slow); !errors.Is(err, ErrCleared) {
+		t.Errorf("in place of the removal: %v, %v", e, err)
+	}
+	b.wants(b.watch("/d/x", false, true, 1), 2, 3)
+}
+
 // An event that was published but not told of before the snapshot came is told.
 func TestRestoreTellsWhatIsPending(t *testing.T) {
 	b, events := behind(t, 1, "/a", "/b", "/c")
