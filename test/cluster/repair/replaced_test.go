@@ -73,8 +73,8 @@ func replacedDataCanBeRestored(t *testing.T, end func(*cluster.Member)) {
 	launch(t, others)
 	survivor.MustPut("/lost", value)
 	says(t, survivor, "/v3/kv/put", `{"key":"bG9zdA==","value":"`+inBase64+`"}`, 200, "revision")
-	term := termOf(t, survivor)
-	end(survivor)
+	end(survivor) // a leader that stops hands over, and may log an entry of the next term
+	term := max(termOf(t, others[0]), termOf(t, others[1]))
 	for _, m := range others {
 		m.Kill()
 		must(t, errors.Join(os.RemoveAll(m.Dir), os.Rename(m.Dir+".old", m.Dir)))
