@@ -74,7 +74,8 @@ func replacedDataCanBeRestored(t *testing.T, end func(*cluster.Member)) {
 	survivor.MustPut("/lost", value)
 	says(t, survivor, "/v3/kv/put", `{"key":"bG9zdA==","value":"`+inBase64+`"}`, 200, "revision")
 	end(survivor) // a leader that stops hands over, and may log an entry of the next term
-	term := max(termOf(t, others[0]), termOf(t, others[1]))
+	says(t, others[0], "/v2/keys/queue", "value=1", 201, "create")
+	term := termOf(t, others[0])
 	for _, m := range others {
 		m.Kill()
 		must(t, errors.Join(os.RemoveAll(m.Dir), os.Rename(m.Dir+".old", m.Dir)))
