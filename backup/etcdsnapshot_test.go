@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/backup"
+	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
@@ -116,8 +117,7 @@ func TestDamagedEtcdSnapshot(t *testing.T) {
 			t.Errorf("%d of %d bytes: inspect: %v; restore: %v", size, len(whole), inspected, restored)
 		}
 	}
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := seeds.Of(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	for range 200 {
 		at := random.IntN(len(whole)/4096)*4096 + random.IntN(128) // where a page describes itself

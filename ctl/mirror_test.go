@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"pando/client"
+	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 	"pando/test/harness/timing"
 )
@@ -51,8 +52,7 @@ func below(t *testing.T, c *client.Client, dir string) (map[string]string, error
 // TestMirror: random writes while either side is killed and comes back. In the end both are the same, a key that is refreshed
 // at the source has not gone at the destination, and Ctrl-C is success.
 func TestMirror(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	from, fromAgain := restartable(t)
 	to, toAgain := restartable(t)

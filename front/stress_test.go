@@ -13,13 +13,11 @@ import (
 	"testing"
 	"time"
 
+	"pando/test/harness/seeds"
 	"pando/test/harness/timing"
 )
 
-var (
-	stressSeed = flag.Uint64("stress.seed", 0, "of TestStress; 0: any")
-	stressTime = flag.Duration("stress.time", 400*time.Millisecond, "how long TestStress goes on before each shutdown, and a fifth of TestRequestsBehindWatches")
-)
+var stressTime = flag.Duration("stress.time", 400*time.Millisecond, "how long TestStress goes on before each shutdown, and a fifth of TestRequestsBehindWatches")
 
 // stress is many clients that do whatever they like to one server.
 type stress struct {
@@ -32,13 +30,9 @@ type stress struct {
 // TestStress: whatever clients do at the same time, each gets the answers to its own requests, in order, until the server is shut down
 // in the middle of it all; then nothing is left.
 func TestStress(t *testing.T) {
-	seed := *stressSeed
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
+	seed := seeds.Of(t)
 	for round := range uint64(3) {
 		t.Run(fmt.Sprint("round ", round), func(t *testing.T) {
-			t.Logf("seed %d", seed)
 			s := &stress{rig: newHoldingRig(t, nil, []time.Duration{parkAfter, time.Millisecond, time.Nanosecond}[round])}
 			s.others.ErrorLog = nothing()
 			var all sync.WaitGroup

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"math/rand/v2"
 	"testing"
+
+	"pando/test/harness/seeds"
 )
 
 // likeEncodingJSON is what encoding/json makes of a string, without the quotes.
@@ -55,8 +57,7 @@ func FuzzString(f *testing.F) {
 
 // TestPlainPrefix compares eight bytes at a time with one at a time.
 func TestPlainPrefix(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	for range 200_000 {
 		b := make([]byte, rng.IntN(40))

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"pando/test/harness/seeds"
 )
 
 func TestEveryMemberTakesWrites(t *testing.T) {
@@ -125,8 +127,7 @@ func TestOnlyItsOwnLogIsReplayed(t *testing.T) {
 // Writers at every member while leaders are cut off again and again: each write is carried out
 // exactly once, and what was acknowledged is kept.
 func TestWritesAroundElectionsAreCarriedOutOnce(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	c := startTuned(t, hasty)
 	stop := make(chan struct{})

@@ -15,6 +15,7 @@ import (
 	"pando/fsys"
 	"pando/fsys/fsystest"
 	"pando/test/harness/nosync"
+	"pando/test/harness/seeds"
 )
 
 // acked remembers what was acknowledged, in order, for each writer.
@@ -84,8 +85,8 @@ func check(t *testing.T, replayed []string, want map[int][]string) {
 // A power cut at any moment leaves a directory that starts with everything that
 // was acknowledged, whatever the disk kept of the rest.
 func TestPowerCutLosesNothing(t *testing.T) {
-	for range 15 {
-		seed := rand.Uint64()
+	for round := range uint64(15) {
+		seed := seeds.Of(t) + round
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			t.Parallel()
 			rng := rand.New(rand.NewPCG(seed, 0))

@@ -17,6 +17,7 @@ import (
 	"pando/raft/wal"
 	"pando/snapshot"
 	"pando/test/harness/nosync"
+	"pando/test/harness/seeds"
 )
 
 // story is a data directory that a member of a cluster left behind.
@@ -151,8 +152,7 @@ func TestForceNewCluster(t *testing.T) {
 // Killed or cut off at any moment, it can be done again.
 func TestForceNewClusterThatIsCutOff(t *testing.T) {
 	t.Parallel()
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	s := stories(t)["survivor"]
 	for at := 1; ; at++ {

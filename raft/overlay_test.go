@@ -13,6 +13,7 @@ import (
 	"pando/fsys/fsystest"
 	"pando/test/harness/need"
 	"pando/test/harness/nosync"
+	"pando/test/harness/seeds"
 )
 
 // fixed refuses to rename the directories that came with an image, as an overlay does.
@@ -27,8 +28,7 @@ func fixed(c fsystest.Call) error {
 // everything, wherever that is.
 func TestTakeoverInPlaceThatIsCutOff(t *testing.T) {
 	t.Parallel()
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	d := twoSnapshots()
 	for at := 1; ; at += 1 + rng.IntN(10) {

@@ -23,6 +23,7 @@ import (
 	"pando/fsys/fsystest"
 	"pando/snapshot"
 	"pando/test/harness/nosync"
+	"pando/test/harness/seeds"
 )
 
 // followerConfig is that of member 2, whose leader is played by the test.
@@ -281,8 +282,7 @@ func TestAnyFailingCallOfAnInstallation(t *testing.T) {
 
 // A power cut before any call of an installation leaves a directory that starts.
 func TestPowerCutDuringAnInstallation(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	n := 10
 	for i := 0; i < 2*(n+2); i++ {

@@ -20,6 +20,7 @@ import (
 	"pando/fsys"
 	"pando/fsys/fsystest"
 	"pando/test/harness/nosync"
+	"pando/test/harness/seeds"
 )
 
 // busyWriters has each of these members write, and some read, until so many writes are done.
@@ -59,8 +60,7 @@ func busyWriters(t *testing.T, seed uint64, writes int64, readers int, rigs ...*
 // A caller who finds the loop running relies on the runner. Were its news forgotten, it would wait
 // for the next tick, and there is none.
 func TestNobodyIsForgottenOnALoneNode(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	r := launch(t, withoutTicks(t, nosync.FS, t.TempDir())).ready()
 	for range 20 {
 		busyWriters(t, seed, 200, 1, r)
@@ -68,8 +68,7 @@ func TestNobodyIsForgottenOnALoneNode(t *testing.T) {
 }
 
 func TestNobodyIsForgottenInACluster(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	c := &cluster{t: t, net: newNetwork(t), dirs: map[uint64]string{}, rigs: map[uint64]*rig{}}
 	c.tune = func(_ uint64, cfg *Config) {
 		still := withoutTicks(t, nosync.FS, cfg.DataDir)
@@ -159,8 +158,7 @@ func TestARunEnds(t *testing.T) {
 // A lone node may be stopped, and its disk fail or be full, while callers write the log themselves:
 // everybody gets an answer, and what was acknowledged is there.
 func TestTheEndWhileCallersWrite(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	for round := range 40 {
 		endWhileCallersWrite(t, rand.New(rand.NewPCG(seed, uint64(round))))
 	}

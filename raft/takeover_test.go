@@ -22,6 +22,7 @@ import (
 	"pando/raft/wal"
 	"pando/snapshot"
 	"pando/test/harness/nosync"
+	"pando/test/harness/seeds"
 )
 
 // What a takeover leaves beside member.
@@ -246,8 +247,7 @@ func TestTakeoverReachesBackToTheSecondSnapshot(t *testing.T) {
 // and the original is there as it was.
 func TestTakeoverThatIsCutOff(t *testing.T) {
 	t.Parallel()
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	d := twoSnapshots()
 	for at := 1; ; at++ {

@@ -11,13 +11,14 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"pando/test/harness/seeds"
 )
 
 // TestStopInTheMiddle: a server stops while clients write, read, watch, go away, and ask again while they watch. No client is left
 // without an end, and no watcher without a client.
 func TestStopInTheMiddle(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	var s *parts
 	var all sync.WaitGroup
 	var events atomic.Int64

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"pando/test/harness/need"
+	"pando/test/harness/seeds"
 )
 
 // The whole form, in a small example (docs/dev/spec/data-directory.md, section 5).
@@ -90,7 +91,7 @@ type (
 
 // encoding/json, which etcd uses, reads an image and writes the very same bytes again.
 func TestImageIsWhatEncodingJSONWrites(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
+	seed := seeds.Of(t)
 	s := imageStore(50)
 	applyAll(s, randomCommands(rand.New(rand.NewPCG(seed, 0)), 400, imageNames)...)
 	image := imageOf(t, s.Image())

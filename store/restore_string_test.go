@@ -3,12 +3,13 @@ package store
 import (
 	"math/rand/v2"
 	"testing"
+
+	"pando/test/harness/seeds"
 )
 
 // TestVerbatimPart compares eight bytes at a time with one at a time.
 func TestVerbatimPart(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	for range 200_000 {
 		b := make([]byte, random.IntN(40))

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"testing"
 	"testing/iotest"
-	"time"
 
 	"pando/store"
+	"pando/test/harness/seeds"
 )
 
 // wide draws commands for directories with so many children that pages split and merge, a few that are deep, names that are long or
@@ -90,8 +90,7 @@ type moment struct {
 // TestWideDirectories applies and replays random commands in batches. Each has to leave what the model says, and earlier Views as they
 // were, while others read them; now and then the store is exchanged for one that its image was read into.
 func TestWideDirectories(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	w := &wide{Rand: rand.New(rand.NewPCG(seed, 0)), m: newModel()}
 	options := store.Options{HistorySize: 50}
 	s := store.New(options)

@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
-	"time"
+
+	"pando/test/harness/seeds"
 )
 
 // TestDraft builds directories of files and directories whose names come in order, nearly in order or in none, some of them twice,
 // and looks at the size that is kept.
 func TestDraft(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	for _, names := range []int{0, 1, maxNodes, maxNodes + 1, 300, 4000} {
 		for _, disorder := range []int{1, 3, names + 1} {

@@ -6,13 +6,13 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
-	"time"
+
+	"pando/test/harness/seeds"
 )
 
 // TestChildren compares directories of all sizes with a map, and looks back at what they were.
 func TestChildren(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	for _, names := range []int{1, maxNodes + 1, 300, 4000} {
 		c, want := children{}, map[string]*Node{}
@@ -118,8 +118,7 @@ func leaves(p *page) (n int) {
 
 // TestChildrenGo: pages become fewer when their nodes do.
 func TestChildrenGo(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	var c children
 	const names, stay = 6000, 300
 	for i := range names {

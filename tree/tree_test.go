@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"pando/test/harness/seeds"
 	"pando/tree"
 )
 
@@ -74,8 +75,7 @@ func TestChildrenInByteOrder(t *testing.T) {
 
 // A draft takes children in any order, and the same one twice.
 func TestDraftInAnyOrder(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	for _, size := range []int{1, 15, 16, 17, 2000} {
 		built, dir := tree.New(), tree.NewDraft()

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"pando/fsys"
+	"pando/test/harness/seeds"
 )
 
 func openFile(t *testing.T, f fsys.FS, name string) fsys.File {
@@ -145,8 +146,7 @@ func TestLyingSync(t *testing.T) {
 
 // A torn write is made of whole sectors, new or old.
 func TestCrashTearsAtSectors(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	rnd := rand.New(rand.NewPCG(seed, 0))
 	f, dir := newFaulty(t)
 	file := openFile(t, f, filepath.Join(dir, "a"))

@@ -11,12 +11,12 @@ import (
 	"testing"
 
 	"pando/fsys"
+	"pando/test/harness/seeds"
 )
 
 // Whatever is done to it, a Memory shows what the real file system shows.
 func TestMemoryIsLikeTheRealOne(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	real, memory := t.TempDir(), "/root"
 	m := NewMemory()

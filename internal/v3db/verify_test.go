@@ -23,12 +23,10 @@ import (
 	"pando/internal/v3db/livecopy"
 	"pando/share"
 	"pando/store"
+	"pando/test/harness/seeds"
 )
 
-var (
-	damageSeed   = flag.Uint64("damage-seed", rand.Uint64(), "of TestRandomDamage")
-	damageRounds = flag.Int("damage-rounds", 100, "of TestRandomDamage")
-)
+var damageRounds = flag.Int("damage-rounds", 100, "of TestRandomDamage")
 
 func succeeds(t testing.TB, errs ...error) {
 	t.Helper()
@@ -107,8 +105,7 @@ func spoil(random *rand.Rand, path string, whole []byte) error {
 // TestRandomDamage: a start ends with ErrDatabase, or gives a database that goes on working. With a
 // seal, that has what was written or knows that it is damaged.
 func TestRandomDamage(t *testing.T) {
-	t.Logf("-damage-seed %d", *damageSeed)
-	random, path := rand.New(rand.NewPCG(*damageSeed, 0)), filepath.Join(t.TempDir(), "db")
+	random, path := rand.New(rand.NewPCG(seeds.Of(t), 0)), filepath.Join(t.TempDir(), "db")
 	d := opened(t, path, 4)
 	exercise(t, d, 100)
 	index, want := d.Applied(), hashOf(t, d)

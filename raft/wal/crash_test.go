@@ -14,6 +14,7 @@ import (
 	"pando/fsys"
 	"pando/fsys/fsystest"
 	"pando/test/harness/nosync"
+	"pando/test/harness/seeds"
 )
 
 // script is a run of random appends, and what was acknowledged.
@@ -102,8 +103,7 @@ func openImage(s *script, dir string) error {
 // Whatever a power cut leaves opens, with everything that was acknowledged. The cut comes at any call, also of the
 // background goroutine: that call and all that follow are not made.
 func TestPowerCut(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	for run := range uint64(25) {
 		powerCut(t, &script{rnd: rand.New(rand.NewPCG(seed, run))}, 0)
 	}
@@ -111,8 +111,7 @@ func TestPowerCut(t *testing.T) {
 
 // The same, with a disk that is full before the power goes, anywhere within a write or a sync.
 func TestPowerCutOnAFullDisk(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	for run := range uint64(50) {
 		s := &script{rnd: rand.New(rand.NewPCG(seed, run))}
 		powerCut(t, s, 1+s.rnd.IntN(12))
@@ -175,8 +174,7 @@ func needsRoom(c fsystest.Call) bool {
 
 // A call finds the disk full, whichever it is: the same batch is taken later, and all are there.
 func TestEveryCallFindsTheDiskFull(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	for _, fault := range []fsystest.Fault{{Err: syscall.ENOSPC}, {Err: syscall.EDQUOT, Short: 600}, {Err: syscall.EFBIG, Short: 3000}} {
 		for at, hit := 1, true; hit; at++ {
 			hit = fullAt(t, &script{rnd: rand.New(rand.NewPCG(seed, 1))}, at, fault)
@@ -233,8 +231,7 @@ func fullAt(t *testing.T, s *script, at int, fault fsystest.Fault) bool {
 
 // Each call to the file system fails once. What was acknowledged is there afterwards, and no failure is passed over.
 func TestEveryCallFails(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	for _, fault := range []fsystest.Fault{{Err: syscall.EIO}, {Err: syscall.EIO, Short: 600}, {Err: syscall.EIO, Short: 3000}} {
 		for at := 1; ; at++ {
 			s := &script{rnd: rand.New(rand.NewPCG(seed, 1))}

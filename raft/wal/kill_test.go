@@ -8,13 +8,13 @@ import (
 	"testing"
 
 	"pando/fsys/fsystest"
+	"pando/test/harness/seeds"
 )
 
 // What Open has returned stays, also if the process that wrote it was killed before it was durable and the power
 // goes right after the start: a member has told others by then that it has it.
 func TestWhatWasReadIsDurable(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	for at := 1; ; at++ {
 		hit, err := killAt(&script{rnd: rand.New(rand.NewPCG(seed, 1))}, at)
 		if err != nil {

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +15,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
+	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 	"pando/test/harness/timing"
@@ -38,15 +38,8 @@ func (b *both) use(endpoint string) {
 	b.endpoint, b.v3 = endpoint, content.Connect(b.t, endpoint)
 }
 
-// newBoth has the seed of the run, which is logged, or that of PANDO_TEST_SEED.
 func newBoth(t *testing.T) *both {
-	seed := uint64(time.Now().UnixNano())
-	if text := os.Getenv("PANDO_TEST_SEED"); text != "" {
-		if _, err := fmt.Sscan(text, &seed); err != nil {
-			t.Fatal(err)
-		}
-	}
-	t.Logf("PANDO_TEST_SEED=%d", seed)
+	seed := seeds.Of(t)
 	return &both{t: t, want: map[string]string{}, random: rand.New(rand.NewPCG(seed, 0))}
 }
 

@@ -3,14 +3,13 @@ package txn
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"os/exec"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 
 	"pando/client"
+	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 )
 
@@ -98,12 +97,7 @@ func (c caller) pando(input, pattern string, args ...string) {
 	}
 }
 
-// newRandom has a fresh seed, or that of PANDO_TEST_SEED.
 func newRandom(t *testing.T) *rand.Rand {
-	seed, err := strconv.ParseUint(os.Getenv("PANDO_TEST_SEED"), 10, 64)
-	if err != nil {
-		seed = rand.Uint64()
-	}
-	t.Logf("PANDO_TEST_SEED=%d", seed)
+	seed := seeds.Of(t)
 	return rand.New(rand.NewPCG(seed, 0))
 }

@@ -6,13 +6,13 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"pando/test/harness/need"
+	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 )
 
@@ -185,8 +185,7 @@ func failed(answer string) bool { return strings.Contains(answer, ": ") }
 func TestAnswersAreEtcds(t *testing.T) {
 	t.Parallel()
 	need.Test(t, need.Program("etcd"))
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	r := &requests{Rand: rand.New(rand.NewPCG(seed, 0))}
 	ours := connect(t, start(t, ""))
 	theirs := connect(t, server.Start(t, server.Options{Binary: "etcd", Args: []string{"--enable-v2"}}))
@@ -222,8 +221,7 @@ func TestAnswersAreEtcds(t *testing.T) {
 // TestNoRequestEndsTheServer: whatever is in a request, the server answers it, and starts again on what it has written.
 func TestNoRequestEndsTheServer(t *testing.T) {
 	t.Parallel()
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	r := &requests{Rand: rand.New(rand.NewPCG(seed, 0)), bold: true}
 	s := start(t, "")
 	kv := pb.NewKVClient(connect(t, s).ActiveConnection())

@@ -16,6 +16,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 )
 
@@ -153,8 +154,7 @@ func read(t *testing.T, c *clientv3.Client, v2 string) state {
 // replayed from one that is newer than what the database had committed by itself.
 func TestKill(t *testing.T) {
 	t.Parallel()
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	r := rand.New(rand.NewPCG(seed, 0))
 	want := state{1, map[string]value{}, map[string]string{}}
 	dir := t.TempDir() + "/data"

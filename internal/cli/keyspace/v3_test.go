@@ -17,6 +17,7 @@ import (
 	"pando/client"
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/v3file"
+	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 )
 
@@ -93,8 +94,7 @@ func numbered(format string, n int) map[string]string {
 }
 
 func awkwardKeys(t *testing.T) map[string]string {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	parts := []string{
 		"/", "/", "/", "/", "a", "a", "a", ".", "0", "\x00", "\xff", "\n", " ", "é", "\u2028", "\ufeff", "\x7f", "\u0085",

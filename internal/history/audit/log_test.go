@@ -15,6 +15,7 @@ import (
 
 	"pando/fsys"
 	"pando/fsys/fsystest"
+	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 )
 
@@ -117,8 +118,7 @@ func TestAStuckDiskHoldsUpNothing(t *testing.T) {
 }
 
 func TestDamageIsReportedAndInventsNothing(t *testing.T) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := seeds.Of(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	m := newGroup(t, 1, Options{Size: roomy}).members[0]
 	const records = 20

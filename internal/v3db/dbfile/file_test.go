@@ -3,7 +3,6 @@ package dbfile
 import (
 	"bytes"
 	"errors"
-	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -22,9 +21,8 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/v3db/seal"
+	"pando/test/harness/seeds"
 )
-
-var seed = flag.Uint64("seed", rand.Uint64(), "of the random writes")
 
 // rig is a File that commits only when it has to, and a model of it.
 type rig struct {
@@ -39,8 +37,7 @@ type rig struct {
 }
 
 func newRig(t *testing.T) *rig {
-	t.Logf("-seed %d", *seed)
-	g := &rig{t: t, random: rand.New(rand.NewPCG(*seed, 0)), model: map[string]string{}}
+	g := &rig{t: t, random: rand.New(rand.NewPCG(seeds.Of(t), 0)), model: map[string]string{}}
 	g.File = Open(backend.BackendConfig{
 		Path: filepath.Join(t.TempDir(), "db"), BatchInterval: time.Hour, BatchLimit: 1 << 30, MmapSize: 1 << 28,
 		Logger: zap.NewNop(), UnsafeNoFsync: true, BackendFreelistType: bolt.FreelistMapType,

@@ -1,7 +1,6 @@
 package dbfile
 
 import (
-	"fmt"
 	"maps"
 	"os"
 	"os/exec"
@@ -22,10 +21,10 @@ func ranApart(t *testing.T) bool {
 	if os.Getenv(apart) != "" {
 		return false
 	}
-	cmd := exec.Command("/proc/self/exe", "-test.run=^"+t.Name()+"$", fmt.Sprint("-seed=", *seed))
+	cmd := exec.Command("/proc/self/exe", "-test.run=^"+t.Name()+"$")
 	cmd.Env = append(os.Environ(), apart+"=1")
 	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Errorf("-seed %d: %v\n%s", *seed, err, out)
+		t.Errorf("%v\n%s", err, out)
 	}
 	return true
 }

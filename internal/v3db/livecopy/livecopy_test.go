@@ -14,6 +14,8 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/storage/schema"
+
+	"pando/test/harness/seeds"
 )
 
 // writer changes a database as a server does, and lets a reader of its file be interrupted by that.
@@ -30,8 +32,7 @@ type writer struct {
 func newWriter(t *testing.T) *writer { return writerWithPages(t, os.Getpagesize()) }
 
 func writerWithPages(t *testing.T, size int) *writer {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := seeds.Of(t)
 	w := &writer{T: t, random: rand.New(rand.NewPCG(seed, 0)), states: map[uint32]bool{}}
 	var err error
 	w.db, err = bolt.Open(filepath.Join(t.TempDir(), "db"), 0o600, &bolt.Options{NoSync: true, PageSize: size})

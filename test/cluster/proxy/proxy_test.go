@@ -16,6 +16,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
+	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 	"pando/test/harness/timing"
 )
@@ -111,8 +112,7 @@ func TestMembersReplaced(t *testing.T) {
 // most once.
 func TestWritesAreNeverDoubled(t *testing.T) {
 	t.Parallel()
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	rnd := rand.New(rand.NewPCG(seed, 0))
 	c := cluster.Start(t, cluster.Options{Size: 3})
 	_, client := start(t, "", initial(c.Members()...), "--proxy-failure-wait", "300")

@@ -14,11 +14,10 @@ import (
 // beginning is left, and then back again, while clients compare-and-swap, write, read, delete and post, keys expire, and watchers
 // follow. It is judged as TestKillPauseRestart is.
 func TestMembershipChangesUnderLoad(t *testing.T) {
-	t.Logf("seed %d", *seed)
 	c := startFaulty(t, 3, longHistory...)
 	first := c.Members()
 	spares := []*cluster.Member{c.Spare(), c.Spare()}
-	r := newRig(c, 0, append(c.Members(), spares...))
+	r := newRig(t, c, 0, append(c.Members(), spares...))
 	defer r.end()
 	work := func() {
 		t.Helper()

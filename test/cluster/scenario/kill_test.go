@@ -13,16 +13,14 @@ import (
 	"time"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/seeds"
 	"pando/test/harness/timing"
 )
 
 // timeEnv is how long the tests of random faults go on, as a Go duration; -faults says the same. Each has a time of its own otherwise.
 const timeEnv = "PANDO_TEST_CLUSTER_TIME"
 
-var (
-	faultTime = flag.Duration("faults", envDuration(timeEnv), "how long members are killed, paused, cut off and restarted")
-	seed      = flag.Uint64("seed", rand.Uint64(), "of the faults and of what clients do")
-)
+var faultTime = flag.Duration("faults", envDuration(timeEnv), "how long members are killed, paused, cut off and restarted")
 
 func envDuration(name string) time.Duration {
 	d, _ := time.ParseDuration(os.Getenv(name))
@@ -48,8 +46,8 @@ const (
 // round by round, each in a directory of its own, so that a run can go on for hours.
 func TestKillPauseRestart(t *testing.T) {
 	faults := faultsFor(40 * time.Second)
-	t.Logf("seed %d, %v", *seed, faults)
-	random := rand.New(rand.NewPCG(*seed, 0))
+	t.Logf("faults: %v", faults)
+	random := rand.New(rand.NewPCG(seeds.Of(t), 0))
 	c := startFaulty(t, 3, longHistory...)
 	end := time.Now().Add(faults)
 	for n := 0; time.Now().Before(end) && !t.Failed(); n++ {
@@ -59,7 +57,7 @@ func TestKillPauseRestart(t *testing.T) {
 
 // playRound lets members suffer for a time and judges the history. Nothing of it stays in memory.
 func playRound(t *testing.T, c *cluster.Cluster, n int, d time.Duration, random *rand.Rand) {
-	r := newRig(c, n, c.Members())
+	r := newRig(t, c, n, c.Members())
 	defer r.end()
 	acknowledge(c, r.history, 50)
 	counts := map[string]int{}

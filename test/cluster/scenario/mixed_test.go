@@ -17,6 +17,7 @@ import (
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
 	"pando/test/harness/need"
+	"pando/test/harness/seeds"
 	"pando/test/harness/timing"
 )
 
@@ -101,10 +102,9 @@ func (x *indexes) judge(t *testing.T) {
 func TestExchange(t *testing.T) {
 	etcd := etcd238(t)
 	pando := cluster.At(t, "")
-	t.Logf("seed %d", *seed)
-	random := rand.New(rand.NewPCG(*seed, 0))
+	random := rand.New(rand.NewPCG(seeds.Of(t), 0))
 	c := cluster.Start(t, cluster.Options{Size: 3, Binary: etcd})
-	r := newRig(c, 0, c.Members())
+	r := newRig(t, c, 0, c.Members())
 	defer r.end()
 	x := watchIndexes(c.Members())
 	defer x.quit()
@@ -321,11 +321,11 @@ func TestEtcdCannotJoinPandos(t *testing.T) {
 func TestRandomExchange(t *testing.T) {
 	etcd := etcd238(t)
 	faults := faultsFor(40 * time.Second)
-	t.Logf("seed %d, %v", *seed, faults)
-	random := rand.New(rand.NewPCG(*seed, 1))
+	t.Logf("faults: %v", faults)
+	random := rand.New(rand.NewPCG(seeds.Of(t), 1))
 	binaries := []cluster.Binary{cluster.At(t, ""), etcd}
 	c := startMixed(t, []cluster.Binary{binaries[0], binaries[1], binaries[random.IntN(2)]})
-	r := newRig(c, 0, c.Members())
+	r := newRig(t, c, 0, c.Members())
 	defer r.end()
 	x := watchIndexes(c.Members())
 	defer x.quit()

@@ -16,6 +16,7 @@ import (
 	"pando/test/harness/cluster"
 	"pando/test/harness/cluster/history"
 	"pando/test/harness/keys"
+	"pando/test/harness/seeds"
 	"pando/test/harness/timing"
 )
 
@@ -47,7 +48,7 @@ type rig struct {
 }
 
 // newRig begins to work in a directory of its own.
-func newRig(c *cluster.Cluster, number int, members []*cluster.Member) *rig {
+func newRig(t *testing.T, c *cluster.Cluster, number int, members []*cluster.Member) *rig {
 	r := &rig{c: c, number: number, dir: fmt.Sprintf("/k%d", number), members: members, history: history.New()}
 	r.pando = !slices.ContainsFunc(members, func(m *cluster.Member) bool { return m.Kind() != cluster.Pando })
 	for n := range clients / 2 {
@@ -59,7 +60,7 @@ func newRig(c *cluster.Cluster, number int, members []*cluster.Member) *rig {
 	r.watch(from)
 	r.working.Go(func() {
 		r.wrong = r.history.Run(work, history.Load{Endpoints: cluster.Endpoints(members), Clients: clients, Keys: r.names, Queue: r.queue(),
-			Mix: history.Mix{Get: 2, Put: 1, CAS: 8, Delete: 1, Post: 1}, Timeout: 2 * et, Pause: 20 * time.Millisecond, Seed: *seed + uint64(number)})
+			Mix: history.Mix{Get: 2, Put: 1, CAS: 8, Delete: 1, Post: 1}, Timeout: 2 * et, Pause: 20 * time.Millisecond, Seed: seeds.Of(t) + uint64(number)})
 	})
 	if r.pando {
 		r.working.Go(func() { r.expiring(work) })

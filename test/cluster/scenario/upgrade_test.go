@@ -19,7 +19,7 @@ import (
 func TestUpgradeToV3(t *testing.T) {
 	old, fresh := cluster.At(t, server.ReleaseBeforeV3(t)), cluster.At(t, "")
 	c := cluster.Start(t, cluster.Options{Size: 3, Binary: old, Args: []string{"--snapshot-count", "100", "--event-history", "50000"}})
-	r := newRig(c, 0, c.Members())
+	r := newRig(t, c, 0, c.Members())
 	defer r.end()
 	for n, m := range c.Members() {
 		acknowledge(c, r.history, 30)

@@ -16,6 +16,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/cluster/history"
+	"pando/test/harness/seeds"
 	"pando/test/harness/server/content"
 	"pando/test/harness/timing"
 )
@@ -25,8 +26,8 @@ import (
 // in the end. A lease lives as long as somebody renews it.
 func TestKillPauseRestartWithV3(t *testing.T) {
 	faults := faultsFor(6 * time.Second)
-	t.Logf("seed %d, %v", *seed, faults)
-	random := rand.New(rand.NewPCG(*seed, 3))
+	t.Logf("faults: %v", faults)
+	random := rand.New(rand.NewPCG(seeds.Of(t), 3))
 	c := startFaulty(t, 3, append([]string{"--snapshot-count", "100"}, longHistory...)...)
 	for n, left := 0, faults; left > 0 && !t.Failed(); n, left = n+1, left-round {
 		r := newRigV3(t, c, n)
@@ -96,7 +97,7 @@ func newRigV3(t *testing.T, c *cluster.Cluster, number int) *rigV3 {
 	r.holdLeases(t, watch)
 	r.working.Go(func() {
 		r.wrong = r.history.Run(work, history.Load{Endpoints: endpoints, V3: true, Clients: clients, Keys: r.names,
-			Mix: history.Mix{Get: 2, Put: 1, CAS: 8, Delete: 1}, Timeout: 2 * et, Pause: 20 * time.Millisecond, Seed: *seed + uint64(number)})
+			Mix: history.Mix{Get: 2, Put: 1, CAS: 8, Delete: 1}, Timeout: 2 * et, Pause: 20 * time.Millisecond, Seed: seeds.Of(t) + uint64(number)})
 	})
 	return r
 }

@@ -22,6 +22,7 @@ import (
 	"pando/raft/wal"
 	"pando/store"
 	"pando/test/harness/need"
+	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 )
 
@@ -136,8 +137,7 @@ func (r authRequest) send(t *testing.T, endpoint string) string {
 // Random requests get the same answers from both, take the same indexes, and leave the same records behind.
 func TestAuthAnswers(t *testing.T) {
 	etcd := need.Etcd238(t)
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	ours := server.Options{Dir: t.TempDir() + "/data"}
 	theirs := server.Options{Dir: t.TempDir() + "/data", Binary: etcd}

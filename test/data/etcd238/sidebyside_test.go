@@ -10,9 +10,9 @@ import (
 	"regexp"
 	"strconv"
 	"testing"
-	"time"
 
 	"pando/test/harness/need"
+	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 )
 
@@ -30,8 +30,7 @@ type sideBySide struct {
 func TestKeysAnswers(t *testing.T) {
 	t.Parallel()
 	etcd := need.Etcd238(t)
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	s := &sideBySide{t: t, random: rand.New(rand.NewPCG(seed, 0))}
 	var args []string
 	if s.random.IntN(2) == 0 {

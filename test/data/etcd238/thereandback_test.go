@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
-	"time"
 
 	"pando/test/harness/need"
+	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
@@ -47,8 +47,7 @@ func TestThereAndBack(t *testing.T) {
 }
 
 func thereAndBack(t *testing.T, etcd string, hops []hop, writes int, args []string) {
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	dir := t.TempDir() + "/data"
 	var left content.State

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 	"pando/test/harness/timing"
@@ -108,8 +109,7 @@ func TestClusterIsTakenOver(t *testing.T) {
 	for name, args := range map[string][]string{"log only": nil, "snapshots": {"--snapshot-count=40"}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			seed := uint64(time.Now().UnixNano())
-			t.Logf("seed %d", seed)
+			seed := seeds.Of(t)
 			random := rand.New(rand.NewPCG(seed, 0))
 			c := newThree(t)
 			for i := range c.options {

@@ -18,6 +18,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
@@ -33,8 +34,7 @@ var v2 = []string{"--enable-v2"}
 // fill makes a data directory with Pando, of which there are snapshots if args ask for them. The Pando still runs.
 func fill(t *testing.T, args ...string) (*server.Server, content.State) {
 	t.Helper()
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	seed := seeds.Of(t)
 	s := server.Start(t, server.Options{Args: args})
 	r := rand.New(rand.NewPCG(seed, 0))
 	// No directory expires: etcd 3.4, when it replays the log, adds dir to that event.

@@ -4,7 +4,6 @@ package fault
 
 import (
 	"bytes"
-	"flag"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -22,6 +21,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/need"
+	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 )
 
@@ -290,13 +290,10 @@ func TestScrubReadsTheDisk(t *testing.T) {
 	noAlarm(t, s)
 }
 
-var damageSeed = flag.Uint64("damage-seed", rand.Uint64(), "of TestStartOnARandomlyDamagedDatabase")
-
 // TestStartOnARandomlyDamagedDatabase: the start is refused with a sentence, or v2 has every key.
 func TestStartOnARandomlyDamagedDatabase(t *testing.T) {
 	t.Parallel()
-	t.Logf("-damage-seed %d", *damageSeed)
-	random := rand.New(rand.NewPCG(*damageSeed, 0))
+	random := rand.New(rand.NewPCG(seeds.Of(t), 0))
 	first, v2 := server.Start(t, server.Options{}), content{}
 	command(t, "", "--endpoints", first.Endpoint, "share", "/shared")
 	c := connect(t, first)

@@ -4,7 +4,7 @@
 //   - X-Etcd-Index never goes back, neither for one reader nor behind an acknowledgement;
 //   - the event history tells the same story before and after, and agrees with every acknowledgement.
 //
-// The moments are random; the seed is printed, -seed repeats it as far as the scheduler lets it. PANDO_KILLS or -kills
+// The moments are random; the seed is printed, PANDO_TEST_SEED repeats it as far as the scheduler lets it. PANDO_KILLS or -kills
 // sets how often, for a long run.
 package kill
 
@@ -17,14 +17,12 @@ import (
 	"time"
 
 	"pando/test/harness/keys"
+	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 	"pando/test/harness/timing"
 )
 
-var (
-	kills = flag.Int("kills", envInt("PANDO_KILLS", 8), "how often the server is killed")
-	seed  = flag.Uint64("seed", rand.Uint64(), "of the random moments")
-)
+var kills = flag.Int("kills", envInt("PANDO_KILLS", 8), "how often the server is killed")
 
 const (
 	writers = 16
@@ -44,8 +42,8 @@ func envInt(name string, otherwise int) int {
 }
 
 func TestKill(t *testing.T) {
-	t.Logf("seed %d, %d kills", *seed, *kills)
-	random := rand.New(rand.NewPCG(*seed, 0))
+	t.Logf("%d kills", *kills)
+	random := rand.New(rand.NewPCG(seeds.Of(t), 0))
 	options := server.Options{
 		Client: server.FreeAddr(t), Peer: server.FreeAddr(t), Dir: t.TempDir() + "/data",
 		// Snapshots are taken all the time, so that kills hit them too.

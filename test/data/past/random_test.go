@@ -4,7 +4,6 @@ package past
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -15,17 +14,12 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/client"
+	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 )
 
-var seedFlag = flag.Uint64("seed", 0, "of the random histories; 0: a new one")
-
 func newRandom(t *testing.T) *rand.Rand {
-	seed := *seedFlag
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
-	t.Logf("repeat with -seed %d", seed)
+	seed := seeds.Of(t)
 	return rand.New(rand.NewPCG(seed, 0))
 }
 
