@@ -83,7 +83,7 @@ func (m *Member) settleLockout() {
 	case slices.ContainsFunc(m.Unapplied(), unportable) || covered < m.Machine.LastUnportable():
 		m.lockout.Begin()
 		m.Log.Warn("etcd will not start on this directory, because it cannot replay the end of the log. " +
-			"To go back to etcd, start all members, end transactions and writes to shared directories, and stop them again")
+			"To go back to etcd, start all members, let them catch up, end transactions and writes to shared directories, and stop them again")
 	default:
 		var err error
 		if m.Database().IsOpen() {

@@ -18,8 +18,9 @@ const lockoutName = datadir.Lockout
 // lockoutText is for the operator who follows etcd's message to that directory.
 const lockoutText = `This directory keeps etcd from starting. Do not remove it.
 
-The log has entries that etcd would replay wrongly, such as transactions or
-writes to a shared directory. It would lose v2 writes.
+The log has entries that etcd would replay wrongly, such as transactions,
+writes to a shared directory, or the promotion of a member. It would lose v2
+writes, or crash.
 
 Start pando on all members, let them catch up, end such writes, and stop pando
 with SIGTERM. It then covers those entries with a snapshot and removes this

@@ -41,6 +41,7 @@ func (m *Machine) MembersAre(index, term uint64, conf *raftpb.ConfState) {
 		m.store.Publish(index, term)
 	}
 	m.witness.membersAre(index, term, m.conf, conf)
+	m.noteVotes(index, m.conf, conf)
 	m.conf = conf
 	m.store.MarkVoters(conf.GetVoters())
 	m.saveMembers(index, term)

@@ -2,10 +2,13 @@ package machine
 
 import (
 	"path"
+	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 
 	"pando/internal/member/txn"
+	"pando/raft"
 	"pando/store"
 )
 
@@ -18,6 +21,9 @@ import (
 // the log. There the log itself keeps out 3.5 alone, until a clean stop with a database.
 //
 // No etcd knows transactions. They need no database, so they lock out etcd 2.3 as well.
+//
+// etcd 3 panics over the entries by which Pando promotes or demotes a member. As a leader it would
+// first commit them, and so take the other members down with it.
 
 // Lockout keeps etcd from starting on the data directory. Any goroutine may call its methods.
 type Lockout interface {
@@ -74,7 +80,7 @@ func (m *Machine) WillLog(e *raftpb.Entry) {
 		return
 	}
 	switch shares, updates := m.foresee(e); {
-	case shares || updates && m.half.IsOpen():
+	case shares || updates && m.half.IsOpen() || changesVote(e):
 		m.options.Lockout.Begin()
 	case updates:
 		m.loggedUpdate.Store(true)
@@ -88,7 +94,27 @@ func (m *Machine) BarsEtcd35() bool { return m.loggedUpdate.Load() && !m.half.Is
 // may call it.
 func (m *Machine) MayBeUnportable(logged *raftpb.Entry) bool {
 	shares, updates := m.foresee(logged)
-	return txn.Is(logged.GetData()) || shares || updates && m.half.IsOpen()
+	return txn.Is(logged.GetData()) || shares || updates && m.half.IsOpen() || changesVote(logged)
+}
+
+// changesVote reports whether an entry is a promotion or a demotion in Pando's form.
+func changesVote(e *raftpb.Entry) bool {
+	if e.GetType() != raftpb.EntryConfChange {
+		return false
+	}
+	var cc raftpb.ConfChange
+	return proto.Unmarshal(e.GetData(), &cc) == nil && len(cc.GetContext()) == 0 &&
+		(cc.GetType() == raft.AddVoter || cc.GetType() == raft.AddLearner)
+}
+
+// noteVotes is noteUnportable for a change of the membership.
+func (m *Machine) noteVotes(index uint64, before, now *raftpb.ConfState) {
+	overlap := func(a, b []uint64) bool {
+		return slices.ContainsFunc(a, func(id uint64) bool { return slices.Contains(b, id) })
+	}
+	if overlap(before.GetLearners(), now.GetVoters()) || overlap(before.GetVoters(), now.GetLearners()) {
+		m.lastUnportable.Store(index)
+	}
 }
 
 // Restricted tells raft which entries etcd and earlier releases must not get. Any goroutine may call it.

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 
 	"pando/share"
 	"pando/store"
@@ -77,6 +79,33 @@ func TestLockoutBeforeTheLog(t *testing.T) {
 			if r.WillLog(e); r.options.Lockout.Holds() != want {
 				t.Errorf("%q locks etcd out: %v", e.Data, !want)
 			}
+		}
+	}
+}
+
+// TestChangedVotesAreUnportable, whether they are only logged at a stop, or applied.
+func TestChangedVotesAreUnportable(t *testing.T) {
+	r := boot(t, newLog(store.LevelChecked, "3.4.0"), disk{})
+	r.mustCatchUp()
+	for i, step := range []struct {
+		kind             raftpb.ConfChangeType
+		context          string
+		voters, learners []uint64
+		want             bool
+	}{
+		{raftpb.ConfChangeAddLearnerNode, `{"id":2}`, []uint64{1}, []uint64{2}, false},
+		{raftpb.ConfChangeAddNode, "", []uint64{1, 2}, nil, true},
+		{raftpb.ConfChangeAddLearnerNode, "", []uint64{1}, []uint64{2}, true},
+		{raftpb.ConfChangeRemoveNode, "", []uint64{1}, nil, false},
+	} {
+		data, _ := proto.Marshal(&raftpb.ConfChange{Type: &step.kind, NodeId: new(uint64(2)), Context: []byte(step.context)})
+		e, index := &raftpb.Entry{Type: raftpb.EntryConfChange.Enum(), Data: data}, r.applied+1+uint64(i)
+		r.options.Lockout = &testLockout{}
+		r.WillLog(e)
+		r.MembersAre(index, 1, &raftpb.ConfState{Voters: step.voters, Learners: step.learners})
+		got := [...]bool{r.options.Lockout.Holds(), r.MayBeUnportable(e), r.LastUnportable() == index}
+		if got != [...]bool{step.want, step.want, step.want} {
+			t.Errorf("step %d: locks etcd out, keeps it out, needs a snapshot: %v", i, got)
 		}
 	}
 }

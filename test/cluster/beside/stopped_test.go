@@ -5,6 +5,8 @@ package etcd3
 import (
 	"strings"
 	"testing"
+
+	"pando/test/harness/server"
 )
 
 // switchAll stops all members, and starts another program on each.
@@ -17,6 +19,31 @@ func (s *site) switchAll(program string) {
 		s.launch(n, program)
 	}
 	s.agree()
+}
+
+// grow adds a Pando, and waits until it votes.
+func (s *site) grow(through *node) {
+	s.t.Helper()
+	n := s.add(through, false)
+	s.start(n, runsPando)
+	server.Until(s.t, "the promotion", func() bool { return !s.status(n).IsLearner })
+	s.agree()
+}
+
+// TestPromotionLocksEtcdOut: etcd would panic over that entry. A clean stop lets it in again.
+func TestPromotionLocksEtcdOut(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	a := s.begin(1)[0]
+	s.agree()
+	s.switchAll(runsPando)
+	s.grow(a)
+	a.Kill()
+	s.launch(a, s.etcd)
+	a.Exits(t, 1, ".touch: is a directory")
+	s.start(a, runsPando)
+	s.agree()
+	s.switchAll(s.etcd)
 }
 
 // TestStoppedMove: all members change together, and back again after the members have changed. It
@@ -35,8 +62,7 @@ func TestStoppedMove(t *testing.T) {
 		s.start(c, s.etcd)
 	}
 	s.switchAll(runsPando)
-	s.start(s.add(a, false), runsPando)
-	s.agree()
+	s.grow(a)
 	s.remove(c, a)
 	s.agree()
 	s.switchAll(s.etcd)
