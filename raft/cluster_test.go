@@ -21,6 +21,24 @@ func TestEveryMemberTakesWrites(t *testing.T) {
 	c.equal(30)
 }
 
+// A follower is crowded although it forwards the proposals one by one.
+func TestCrowdedFollower(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startCluster(t)
+		id := c.leader()%3 + 1
+		follower := c.rigs[id]
+		follower.mustPropose("alone")
+		c.net.set(id, follower.node, true)
+		for range 20 {
+			follower.proposeThen("one of many", patience)
+			synctest.Wait()
+		}
+		if !follower.node.Crowded() {
+			t.Error("twenty waiting proposals are no crowd")
+		}
+	})
+}
+
 // A read through any member sees what was written through any other before.
 func TestReadIndexThroughEveryMember(t *testing.T) {
 	c := startCluster(t)

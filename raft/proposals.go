@@ -114,9 +114,9 @@ func (n *Node) abandon(p *proposal) {
 	n.waiters.remove(p)
 }
 
-// Crowded reports whether proposals come several at a time. Then ProposeThen takes less than ProposeTimed, and more
+// Crowded reports whether several proposals wait at a time. Then ProposeThen takes less than ProposeTimed, and more
 // otherwise. Any goroutine may call it.
-func (n *Node) Crowded() bool { return n.queue.crowd.Load() > crowded }
+func (n *Node) Crowded() bool { return n.waiters.crowd.Load() > crowded }
 
 // Pending is how many proposals wait here for their outcome. Any goroutine may call it.
 func (n *Node) Pending() int {

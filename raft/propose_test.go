@@ -134,10 +134,9 @@ func TestDriveAppliesNothing(t *testing.T) {
 	}
 }
 
-// TestCrowded: it is crowded while proposals come several at a time.
+// TestCrowded: it is crowded while several proposals wait at a time.
 func TestCrowded(t *testing.T) {
 	disk := &stuck{}
-	// After two ticks the disk would count as slow, and proposals would be taken one by one.
 	r := launch(t, withoutTicks(t, fsystest.Hook(fsys.OS, disk.before), t.TempDir())).ready()
 	for range 50 {
 		r.mustPropose("alone")

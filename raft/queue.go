@@ -4,20 +4,15 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 )
-
-// crowded is how many proposals have to come at a time for Node.Crowded, in eighths.
-const crowded = 10
 
 // queue holds the proposals that the loop has not stepped yet. It is bounded by bytes.
 type queue struct {
 	mu     sync.Mutex
 	items  []*proposal
 	bytes  int
-	crowd  atomic.Int64 // how many are taken at a time, in eighths; the last batch counts an eighth
-	refuse error        // when set, put answers it: the node is stopping
-	full   error        // when set, put answers it: the log cannot grow
+	refuse error // when set, put answers it: the node is stopping
+	full   error // when set, put answers it: the log cannot grow
 }
 
 // put adds a proposal at the end.
@@ -81,7 +76,6 @@ func (q *queue) take() []*proposal {
 			size += len(p.data)
 		}
 	}
-	q.crowd.Store((7*q.crowd.Load() + 8*int64(len(out))) / 8)
 	rest := copy(q.items, q.items[n:])
 	clear(q.items[rest:])
 	q.items = q.items[:rest]

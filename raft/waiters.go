@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -15,7 +16,13 @@ type waiters struct {
 	byID  map[uint64]*proposal
 	bytes int // of their data
 	limit int // of bytes, but for a proposal that waits alone
+
+	crowd atomic.Int64 // how many wait at a time, in eighths; the last proposal counts an eighth
 }
+
+// crowded is the value of crowd above which Node.Crowded is true. The size of batches would not
+// do: a follower forwards each proposal as it comes.
+const crowded = 3 * 8
 
 func newWaiters(limit int) *waiters { return &waiters{limit: limit, byID: make(map[uint64]*proposal)} }
 
@@ -29,6 +36,7 @@ func (w *waiters) add(p *proposal) bool {
 	}
 	w.byID[p.id] = p
 	w.bytes += len(p.data)
+	w.crowd.Store(7*w.crowd.Load()/8 + int64(len(w.byID)))
 	return true
 }
 
