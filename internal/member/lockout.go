@@ -85,6 +85,7 @@ func (m *Member) settleLockout() {
 		m.Log.Warn("etcd will not start on this directory, because it cannot replay the end of the log. " +
 			"To go back to etcd, start all members, let them catch up, end transactions and writes to shared directories, and stop them again")
 	default:
+		m.warnOfLearners()
 		var err error
 		if m.Database().IsOpen() {
 			err = wal.AdmitEtcd35(host.FS(), m.Config.WALDir)
@@ -92,6 +93,17 @@ func (m *Member) settleLockout() {
 		err = errors.Join(err, recovery.AdmitEtcd(host.FS(), m.lockoutEtcd2.dir), recovery.AdmitEtcd(host.FS(), m.lockout.dir))
 		if err != nil {
 			m.Log.Warn("etcd will not start on this directory", zap.Error(err))
+		}
+	}
+}
+
+// warnOfLearners names the learners that etcd would take for voters. No write is at risk, so etcd
+// is not locked out.
+func (m *Member) warnOfLearners() {
+	for _, id := range m.Learners() {
+		if v := m.View(); !v.MarkedAsLearner(id) && !v.BesideEtcd3() && !m.Config.SelfManaged() {
+			m.Log.Warn("a new member does not vote yet. If you go back to etcd, first let it catch up under Pando, or remove it: "+
+				"etcd would list it as a voter, and never let it vote", zap.String("member", raft.FormatID(id)))
 		}
 	}
 }

@@ -46,6 +46,24 @@ func TestPromotionLocksEtcdOut(t *testing.T) {
 	s.switchAll(s.etcd)
 }
 
+// TestStopWarnsOfANewMember, unless it was added as a learner: etcd can promote that one.
+func TestStopWarnsOfANewMember(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	a := s.begin(1)[0]
+	s.agree()
+	s.switchAll(runsPando)
+	for _, learner := range []bool{true, false} {
+		s.add(a, learner)
+		s.stop(a)
+		if warns := strings.Contains(a.Log(), "does not vote yet"); warns == learner {
+			t.Errorf("added as a learner: %t; a warning: %t", learner, warns)
+		}
+		s.nodes = s.nodes[:1] // the new one never runs
+		s.start(a, runsPando)
+	}
+}
+
 // TestStoppedMove: all members change together, and back again after the members have changed. It
 // holds for etcd 3.6 and 3.7 too, which refuse a live move.
 func TestStoppedMove(t *testing.T) {
