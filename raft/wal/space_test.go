@@ -78,22 +78,31 @@ func TestBatchGetsTheReserveWithoutANextSegment(t *testing.T) {
 		}
 		defer w.Close()
 		synctest.Wait()
-		var free atomic.Bool
+		var free, taken atomic.Bool // the room of the reserve; another program may take it
 		f.OnCall(func(c fsystest.Call) fsystest.Fault {
 			if filepath.Base(c.Name) == "reserve"+scratchSuffix {
 				free.Store(c.Kind == fsystest.Truncate)
-			} else if c.Kind == fsystest.Write && (c.Grows || !free.Load()) {
-				return fsystest.Fault{Err: syscall.ENOSPC}
+			} else if c.Kind == fsystest.Write && (c.Grows || !free.Load() || taken.Load()) {
+				return fsystest.Fault{Err: syscall.ENOSPC, Short: 1}
 			}
 			return fsystest.Fault{}
 		})
 		for i := uint64(1); i <= 3; i++ {
-			appendTo(t, w, Batch{Entries: entries(i, i)})
+			taken.Store(i == 3)
+			var want error
+			if taken.Load() {
+				want = ErrNoSpace
+			}
+			if err := w.Append(Batch{Entries: entries(i, i)}); !errors.Is(err, want) {
+				t.Fatalf("entry %d: got %v, want %v", i, err, want)
+			}
 			<-time.After(2 * defaultRetry)
 			if synctest.Wait(); free.Load() {
 				t.Fatal("the reserve was not taken again")
 			}
 		}
+		taken.Store(false)
+		appendTo(t, w, Batch{Entries: entries(3, 3)}) // erasing the failed batch needs the reserve, too
 	})
 }
 
