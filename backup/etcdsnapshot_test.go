@@ -93,7 +93,7 @@ func TestSnapshotInPlaceOfDatabase(t *testing.T) {
 	want, database := both{v3: fillBoth(t, s).v3}, filepath.Join(dir, "member", "snap", "db")
 	must(t, os.MkdirAll(filepath.Dir(database), 0o700), os.Rename(saved(t, s), database))
 	advice := []string{"restore", database, "--skip-hash-check", "--data-dir"}
-	server.Launch(t, server.Options{Dir: dir, Args: force}).Exits(t, 1, "pando "+strings.Join(advice, " "))
+	server.Launch(t, server.Options{Dir: dir, Args: force}).Exits(t, 1, "pando "+strings.Join(advice, " "), "failed to join")
 	pando(t, append(advice, restored)...)
 	want.servedBy(t, server.Options{Dir: restored})
 }

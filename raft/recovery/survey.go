@@ -135,8 +135,9 @@ func checkNoLog(cfg Config, l layout, s *survey) error {
 	}
 	if db := filepath.Join(l.snap, datadir.Database); s.note == nil && !s.snapshots && isBolt(cfg.FS, db) {
 		return fmt.Errorf("%w: %s is there but %s holds no log. If there was one, put it back (is --wal-dir missing, or a disk not mounted?): "+
-			"starting without it would forget acknowledged writes. If the file is all that you have, such as one of `etcdctl snapshot save`, "+
-			"run: pando restore %s --skip-hash-check --data-dir EMPTY-DIRECTORY", class, db, l.wal, db)
+			"starting without it would forget acknowledged writes. If etcd left the file when it failed to join a cluster, "+
+			"move %s out of the data directory. If the file is all that you have, such as one of `etcdctl snapshot save`, "+
+			"run: pando restore %s --skip-hash-check --data-dir EMPTY-DIRECTORY", class, db, l.wal, l.member, db)
 	}
 	where := ""
 	if s.note != nil {
