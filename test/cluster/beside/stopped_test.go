@@ -30,13 +30,19 @@ func (s *site) grow(through *node) {
 	s.agree()
 }
 
-// TestPromotionLocksEtcdOut: etcd would panic over that entry. A clean stop lets it in again.
-func TestPromotionLocksEtcdOut(t *testing.T) {
-	t.Parallel()
+// takeOverOne returns a lone Pando on a directory of etcd.
+func takeOverOne(t *testing.T) (*site, *node) {
 	s := newSite(t)
 	a := s.begin(1)[0]
 	s.agree()
 	s.switchAll(runsPando)
+	return s, a
+}
+
+// TestPromotionLocksEtcdOut: etcd would panic over that entry. A clean stop lets it in again.
+func TestPromotionLocksEtcdOut(t *testing.T) {
+	t.Parallel()
+	s, a := takeOverOne(t)
 	s.grow(a)
 	a.Kill()
 	s.launch(a, s.etcd)
@@ -49,10 +55,7 @@ func TestPromotionLocksEtcdOut(t *testing.T) {
 // TestStopWarnsOfANewMember, unless it was added as a learner: etcd can promote that one.
 func TestStopWarnsOfANewMember(t *testing.T) {
 	t.Parallel()
-	s := newSite(t)
-	a := s.begin(1)[0]
-	s.agree()
-	s.switchAll(runsPando)
+	s, a := takeOverOne(t)
 	for _, learner := range []bool{true, false} {
 		s.add(a, learner)
 		s.stop(a)
