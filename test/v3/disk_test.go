@@ -19,25 +19,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/cluster"
-	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
-
-// smallDisk is a directory with a file system of its own.
-func smallDisk(t *testing.T, size string) string {
-	t.Helper()
-	need.Test(t, need.Root())
-	dir := t.TempDir()
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "mode=0700,size="+size); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
-			t.Error(err)
-		}
-	})
-	return dir
-}
 
 // fill uses up the disk of a directory, and returns the file that does it.
 func fill(t *testing.T, dir string) string {
@@ -60,7 +43,7 @@ func fill(t *testing.T, dir string) string {
 // TestFullDisk: when something else fills the disk, puts are refused, what makes room goes on, and the server lives.
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
-	dir := smallDisk(t, "100m")
+	dir := server.SmallDisk(t, "100m")
 	s := start(t, filepath.Join(dir, "data"), "--auto-compaction-retention=0", unhurried)
 	c := connect(t, s)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
@@ -114,7 +97,7 @@ func TestFullDiskCostsOneMember(t *testing.T) {
 	t.Parallel()
 	c := cluster.New(t, cluster.Options{Size: 3, Binary: cluster.Chosen(t), Args: []string{"--enable-v3"}})
 	full, others := c.Members()[0], c.Members()[1:]
-	dir := smallDisk(t, "250m")
+	dir := server.SmallDisk(t, "250m")
 	full.Dir = filepath.Join(dir, "data")
 	for _, m := range c.Members() {
 		m.Launch()
@@ -144,7 +127,7 @@ func TestFullDiskCostsOneMember(t *testing.T) {
 // TestSmallRequestsThatWriteMuch: the disk's room is compared with what a request would write.
 func TestSmallRequestsThatWriteMuch(t *testing.T) {
 	t.Parallel()
-	dir := smallDisk(t, "600m")
+	dir := server.SmallDisk(t, "600m")
 	s := start(t, filepath.Join(dir, "data"), "--snapshot-count=100000")
 	c, ctx := connect(t, s), t.Context()
 	var again []clientv3.Op
@@ -197,7 +180,7 @@ func TestPausedLeaderHandsOver(t *testing.T) {
 	t.Parallel()
 	c := cluster.New(t, cluster.Options{Size: 3, Binary: cluster.Chosen(t), Args: []string{"--enable-v3"}})
 	full, others := c.Members()[0], c.Members()[1:]
-	dir, log := smallDisk(t, "100m"), "--wal-dir="+filepath.Join(t.TempDir(), "wal")
+	dir, log := server.SmallDisk(t, "100m"), "--wal-dir="+filepath.Join(t.TempDir(), "wal")
 	full.Dir = filepath.Join(dir, "data")
 	full.Launch(log)
 	for _, m := range others {

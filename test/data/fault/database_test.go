@@ -102,7 +102,7 @@ func servesV3(t *testing.T, o server.Options) {
 // A file system that reports no size is not full.
 func TestDiskWithoutSize(t *testing.T) {
 	t.Parallel()
-	dir := mount(t, "0")
+	dir := server.SmallDisk(t, "0")
 	servesV3(t, server.Options{Dir: filepath.Join(dir, "data")})
 	if err := syscall.Mount("ramfs", dir, "ramfs", 0, "mode=0700"); err != nil {
 		t.Fatal(err)

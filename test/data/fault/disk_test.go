@@ -14,25 +14,8 @@ import (
 	"time"
 
 	"pando/test/harness/keys"
-	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
-
-// mount gives the test a file system of its own.
-func mount(t *testing.T, size string) (dir string) {
-	t.Helper()
-	need.Test(t, need.Root())
-	dir = t.TempDir()
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "mode=0700,size="+size); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
-			t.Error(err)
-		}
-	})
-	return dir
-}
 
 // remount changes the mount of dir.
 func remount(t *testing.T, dir string, flags uintptr, options string) {
@@ -109,7 +92,7 @@ func awaitWrites(t *testing.T, s *server.Server, c content) {
 // A disk fills up under a running server, gets room, fills up again, and the server is killed and started on it.
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
-	disk := mount(t, "40m")
+	disk := server.SmallDisk(t, "40m")
 	ballast := filepath.Join(disk, "ballast")
 	create(t, ballast, make([]byte, 9<<20))
 	s := server.Start(t, server.Options{Dir: filepath.Join(disk, "data"), Args: quick})
@@ -141,7 +124,7 @@ func TestFullDisk(t *testing.T) {
 
 // No room for the first file: refused, and nothing is in the way once there is room.
 func TestNoSpaceAtFirstStart(t *testing.T) {
-	disk := mount(t, "4m")
+	disk := server.SmallDisk(t, "4m")
 	dir := filepath.Join(disk, "data")
 	s := server.Launch(t, server.Options{Dir: dir})
 	status := exitStatus(s.Wait(server.Patience))
@@ -152,7 +135,7 @@ func TestNoSpaceAtFirstStart(t *testing.T) {
 
 // A disk that the kernel has made read-only, as it does after errors.
 func TestReadOnlyFileSystem(t *testing.T) {
-	disk := mount(t, "40m")
+	disk := server.SmallDisk(t, "40m")
 	s, c := server.Start(t, server.Options{Dir: filepath.Join(disk, "data")}), content{}
 	index := c.fill(t, s, 5)
 	s.Kill()

@@ -22,7 +22,7 @@ func backupsIn(dir string) []string {
 // Backups that share a disk with the log give way to it, down to the newest, and then fail.
 func TestBackupsLeaveRoomForTheLog(t *testing.T) {
 	t.Parallel()
-	disk := mount(t, "140m")
+	disk := server.SmallDisk(t, "140m")
 	dir := filepath.Join(disk, "backups")
 	s := server.Start(t, server.Options{
 		Dir:  filepath.Join(disk, "data"),
@@ -53,7 +53,7 @@ func TestBackupsLeaveRoomForTheLog(t *testing.T) {
 // A disk of their own that is full keeps the backups that it has.
 func TestFullDiskOfBackups(t *testing.T) {
 	t.Parallel()
-	dir := mount(t, "1m")
+	dir := server.SmallDisk(t, "1m")
 	s := server.Start(t, server.Options{Args: []string{"--backup-dir", dir, "--backup-every=20ms", "--backup-keep=1"}})
 	s.AwaitLog(t, "wrote a backup")
 	before := backupsIn(dir)
