@@ -177,18 +177,19 @@ func sizeOf(names ...string) (bytes int64) {
 	return bytes
 }
 
-// makeRoom lets all copies, with a new one, take at most half of the room that is left after a
-// snapshot of the same size has arrived. It removes old copies only if that is enough.
+// makeRoom fails, and removes nothing, unless a new copy and a snapshot of the same size can fit.
+// It removes old copies while all copies take more than they leave free.
 func (c copies) makeRoom(size int64) error {
 	all := c.list()
-	lacking := 3*size + room.LeftByCopies - c.free(c.member())
+	lacking, taken := 2*size+room.LeftByCopies-c.free(c.member()), size
 	for _, k := range all {
-		lacking += sizeOf(k.dir)
+		taken += sizeOf(k.dir)
 	}
 	var old []string
 	for _, k := range all {
-		if info, err := c.disk.Stat(k.dir); lacking > 0 && err == nil && time.Since(info.ModTime()) > protectedFor {
-			old, lacking = append(old, k.dir), lacking-2*sizeOf(k.dir)
+		if info, err := c.disk.Stat(k.dir); lacking+taken > 0 && err == nil && time.Since(info.ModTime()) > protectedFor {
+			freed := sizeOf(k.dir)
+			old, lacking, taken = append(old, k.dir), lacking-freed, taken-freed
 		}
 	}
 	if lacking > 0 {

@@ -58,8 +58,8 @@ func TestFirstCopyOfATermStays(t *testing.T) {
 }
 
 func TestOnlyOldCopiesMakeRoom(t *testing.T) {
-	adding(t, newCopies(t, 3*logBytes-1), 10, 1)
-	c := newCopies(t, 4*logBytes)
+	adding(t, newCopies(t, 2*logBytes-1), 10, 1)
+	c := newCopies(t, 2*logBytes)
 	dir := adding(t, c, 10, 1, 10)
 	adding(t, c, 20, 2, 10)
 	if err := os.Chtimes(dir, time.Time{}, time.Now().Add(-2*protectedFor)); err != nil {

@@ -7,7 +7,7 @@
 //
 // Only a different committed entry counts. The member goes on if the leader runs another program,
 // does not answer, or no longer has that part of its log. But then it copies its data before a
-// snapshot replaces it.
+// snapshot replaces it, and refuses the snapshot until it has that copy.
 //
 // # Files
 //
@@ -18,6 +18,7 @@ package fork
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"math"
 	"sync"
@@ -31,6 +32,7 @@ import (
 	"pando/internal/cluster/peer"
 	"pando/internal/host/datadir"
 	"pando/internal/host/room"
+	"pando/internal/host/wait"
 	"pando/internal/v3db"
 	"pando/raft/wal"
 )
@@ -43,8 +45,16 @@ type answer struct {
 	Differs bool
 }
 
-// snapshotPatience is how long a snapshot waits for the answer.
-const snapshotPatience = 10 * time.Second
+const (
+	// snapshotPatience is how long a snapshot waits for the answer.
+	snapshotPatience = 10 * time.Second
+	// refusalPause slows down etcd, which prepares another snapshot at its next heartbeat.
+	refusalPause = 3 * time.Second
+	// waiverName has the last applied index, so the file permits the loss of one state only.
+	waiverName = datadir.ReplacedPrefix + "%016x.skip"
+)
+
+var errNoCopy = errors.New("the member cannot keep a copy of the data that the snapshot would replace: see its log")
 
 // Options are what a Guard needs.
 type Options struct {
@@ -84,25 +94,41 @@ func (g *Guard) MayAppend(ctx context.Context, leader uint64) error {
 }
 
 // MayInstall compares the logs before a snapshot, and returns an error if they have forked. If that
-// stays open for an applied entry, it copies the member's data.
+// stays open for an applied entry, it copies the member's data, or returns an error.
 // No other snapshot may be installed meanwhile.
 func (g *Guard) MayInstall(ctx context.Context, m *raftpb.Message, applied uint64) error {
 	agreed := g.compare(ctx, m.GetFrom(), snapshotPatience)
 	if err := g.verdict(); err != nil || agreed >= applied || m.GetSnapshot().GetMetadata().GetIndex() <= applied {
 		return err
 	}
+	err := g.keepCopy(applied, m.GetTerm())
+	if errors.Is(err, errNoCopy) {
+		wait.Sleep(ctx, refusalPause)
+	}
+	return err
+}
+
+// keepCopy returns nil once the member's data is copied, or if the operator has waived that.
+func (g *Guard) keepCopy(applied, term uint64) error {
+	const replacing = "the leader's snapshot will replace this member's data, and their logs cannot be compared. "
+	waiver := g.copies.member(fmt.Sprintf(waiverName, applied))
+	if _, err := g.o.FS.Stat(waiver); err == nil {
+		g.o.Log.Warn(replacing+"The copy is skipped on request", zap.String("file", waiver))
+		return nil
+	}
 	g.copying.Lock()
 	defer g.copying.Unlock()
 	// The copy outlasts a sender that gives up, or else no attempt might ever complete a large one.
-	dir, err := g.copies.add(g.life, applied, m.GetTerm())
+	dir, err := g.copies.add(g.life, applied, term)
 	if errors.Is(err, fs.ErrNotExist) { // a file was purged meanwhile
-		dir, err = g.copies.add(g.life, applied, m.GetTerm())
+		dir, err = g.copies.add(g.life, applied, term)
 	}
-	const replacing = "the leader's snapshot will replace this member's data, and their logs cannot be compared. "
 	if err == nil {
 		g.o.Log.Info(replacing+"A copy is kept, in case other members' disks were rolled back", zap.String("copy", dir))
 	} else if g.life.Err() == nil {
-		g.o.Log.Warn(replacing+"No copy can be kept. No write is lost, unless other members' disks were rolled back", zap.Error(err))
+		g.o.Log.Error(replacing+"No copy can be kept, so the member waits. Make room on its disk. "+
+			"Or copy its data directory to another disk, and then create the empty file "+waiver, zap.Error(err))
+		return errNoCopy
 	}
 	return g.life.Err()
 }

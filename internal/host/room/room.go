@@ -31,10 +31,10 @@ import (
 
 // Each writer leaves so many bytes free for those below it. The log takes the last byte.
 const (
-	LeftByPast    = 256 << 20  // besides the room for two snapshots
-	LeftByCopies  = LeftByPast // of data that a snapshot replaces
+	LeftByPast    = 256 << 20 // besides the room for two snapshots
 	LeftByAudit   = 128 << 20
 	LeftByBackups = LeftByPuts + 32<<20 // the log grows by 32 MiB between snapshots
+	LeftByCopies  = LeftByPuts          // of data that a snapshot replaces
 	LeftByPuts    = 32 << 20            // of the v3 API; deletions go on
 )
 

@@ -7,7 +7,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 
 	"pando/test/harness/cluster"
@@ -37,6 +39,10 @@ func launch(t *testing.T, members []*cluster.Member) {
 // catchUp starts a member that needs a snapshot, and returns its copies.
 func catchUp(t *testing.T, c *cluster.Cluster, m *cluster.Member) []string {
 	m.Launch()
+	return caughtUp(t, c, m)
+}
+
+func caughtUp(t *testing.T, c *cluster.Cluster, m *cluster.Member) []string {
 	m.AwaitLog("installed a snapshot")
 	whole(t, c)
 	copies, _ := filepath.Glob(m.Dir + "/member/replaced-*")
@@ -63,7 +69,8 @@ func TestReplacedDataCanBeRestored(t *testing.T) {
 	}
 }
 
-func replacedDataCanBeRestored(t *testing.T, end func(*cluster.Member)) {
+// hiddenFork returns the member that alone has the key "lost", in both APIs. It does not run.
+func hiddenFork(t *testing.T, end func(*cluster.Member)) (*cluster.Cluster, *cluster.Member) {
 	c, all := start(t, 3, "--repair=false", "--snapshot-count=10", "--max-wals=1")
 	survivor, others := all[0], all[1:]
 	for _, m := range others {
@@ -92,8 +99,11 @@ func replacedDataCanBeRestored(t *testing.T, end func(*cluster.Member)) {
 		})
 	}
 	outrun(t, others)
+	return c, survivor
+}
 
-	copies := catchUp(t, c, survivor)
+// rescue finds the lost keys in the member's only copy.
+func rescue(t *testing.T, survivor *cluster.Member, copies []string) {
 	says(t, survivor, "/v2/keys/lost", "", 404, "")
 	if len(copies) != 1 {
 		t.Fatalf("the copies are %v", copies)
@@ -105,6 +115,12 @@ func replacedDataCanBeRestored(t *testing.T, end func(*cluster.Member)) {
 	rescued.Launch()
 	says(t, rescued, "/v2/keys/lost", "", 200, value)
 	says(t, rescued, "/v3/kv/range", `{"key":"bG9zdA=="}`, 200, inBase64)
+}
+
+func replacedDataCanBeRestored(t *testing.T, end func(*cluster.Member)) {
+	c, survivor := hiddenFork(t, end)
+	copies := catchUp(t, c, survivor)
+	rescue(t, survivor, copies)
 
 	survivor.Stop()
 	survivor.Launch()
@@ -113,4 +129,33 @@ func replacedDataCanBeRestored(t *testing.T, end func(*cluster.Member)) {
 	survivor.Kill()
 	remove(t, survivor.Dir+"/member/[^r]*") // a start on the copy would be a rollback itself
 	server.Launch(t, server.Options{Dir: survivor.Dir}).Exits(t, 1, "pando restore "+copies[0])
+}
+
+// withoutRoom starts the survivor of a hidden fork on a disk that holds a snapshot, but no copy.
+func withoutRoom(t *testing.T) (*cluster.Cluster, *cluster.Member) {
+	disk := server.SmallDisk(t, "100m")
+	c, survivor := hiddenFork(t, (*cluster.Member).Stop)
+	must(t, os.CopyFS(disk, os.DirFS(survivor.Dir)))
+	survivor.Dir = disk
+	survivor.Launch()
+	survivor.AwaitLog("No copy can be kept")
+	survivor.AwaitLog("cannot take the snapshot")
+	return c, survivor
+}
+
+func TestSnapshotWaitsForRoomForTheCopy(t *testing.T) {
+	t.Parallel()
+	c, survivor := withoutRoom(t)
+	must(t, syscall.Mount("tmpfs", survivor.Dir, "tmpfs", syscall.MS_REMOUNT, "size=250m"))
+	rescue(t, survivor, caughtUp(t, c, survivor))
+}
+
+func TestCopyCanBeSkipped(t *testing.T) {
+	t.Parallel()
+	c, survivor := withoutRoom(t)
+	waiver := regexp.MustCompile(`/\S+\.skip`).FindString(survivor.Log())
+	must(t, os.WriteFile(waiver, nil, 0o600))
+	if left := caughtUp(t, c, survivor); len(left) != 1 || left[0] != waiver {
+		t.Errorf("got %v", left)
+	}
 }
