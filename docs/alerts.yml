@@ -95,6 +95,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is not connected to member {{ $labels.peer }}."
+      - alert: PandoSnapshotsFail
+        expr: rate(etcd_network_snapshot_send_failures{job="pando"}[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Member {{ $labels.To }} cannot catch up: the snapshots from {{ $labels.instance }} fail. Check its log and its free disk space."
       - alert: PandoHistoryShort
         expr: pando_history_window_seconds{job="pando"} < 10 and pando_watchers{job="pando"} > 0 and pando_history_events{job="pando"} >= 1000
         for: 10m

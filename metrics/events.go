@@ -66,11 +66,17 @@ func (m *Metrics) RoundTrip(to uint64, took time.Duration) {
 	m.events.roundTrips.WithLabelValues(hex(to)).Observe(took.Seconds())
 }
 
-// PeerAdded shows a member's round trips before the first.
-func (m *Metrics) PeerAdded(id uint64) { m.events.roundTrips.WithLabelValues(hex(id)) }
+// PeerAdded shows a member's round trips and failed snapshots before the first.
+func (m *Metrics) PeerAdded(id uint64) {
+	m.events.roundTrips.WithLabelValues(hex(id))
+	m.events.snapshotsOut.failed.WithLabelValues(hex(id))
+}
 
 // PeerRemoved drops them.
-func (m *Metrics) PeerRemoved(id uint64) { m.events.roundTrips.DeleteLabelValues(hex(id)) }
+func (m *Metrics) PeerRemoved(id uint64) {
+	m.events.roundTrips.DeleteLabelValues(hex(id))
+	m.events.snapshotsOut.failed.DeleteLabelValues(hex(id))
+}
 
 // LateHeartbeat counts one.
 func (m *Metrics) LateHeartbeat() { m.events.lateHeartbeats.Inc() }

@@ -54,7 +54,7 @@ const (
 	waiverName = datadir.ReplacedPrefix + "%016x.skip"
 )
 
-var errNoCopy = errors.New("the member cannot keep a copy of the data that the snapshot would replace: see its log")
+var errNoCopy = errors.New("the member cannot keep a copy of the data that the snapshot would replace")
 
 // Options are what a Guard needs.
 type Options struct {

@@ -131,3 +131,14 @@ tests:
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="PandoCertificateExpires",instance="b"}', value: 1}
+
+  - name: a member refuses its snapshots
+    interval: 1m
+    input_series:
+      - {series: 'etcd_network_snapshot_send_failures{job="pando",instance="always",To="a"}', values: 0+15x20}
+      - {series: 'etcd_network_snapshot_send_failures{job="pando",instance="once",To="a"}', values: 0x12 1x7}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="PandoSnapshotsFail",instance="always"}', value: 1}
