@@ -62,10 +62,22 @@ func TestOnlyOldCopiesMakeRoom(t *testing.T) {
 	c := newCopies(t, 2*logBytes)
 	dir := adding(t, c, 10, 1, 10)
 	adding(t, c, 20, 2, 10)
+	age(t, dir)
+	adding(t, c, 20, 2, 20)
+}
+
+func TestOldCopiesTakeAtMostHalfOfTheRoom(t *testing.T) {
+	for spare, want := range map[int64][]uint64{5 * logBytes: {10, 20}, 5*logBytes - 1: {20}} {
+		c := newCopies(t, spare)
+		age(t, adding(t, c, 10, 1, 10))
+		adding(t, c, 20, 2, want...)
+	}
+}
+
+func age(t *testing.T, dir string) {
 	if err := os.Chtimes(dir, time.Time{}, time.Now().Add(-2*protectedFor)); err != nil {
 		t.Fatal(err)
 	}
-	adding(t, c, 20, 2, 20)
 }
 
 func TestStopLeavesNoPartOfACopy(t *testing.T) {

@@ -127,7 +127,7 @@ func (g *Guard) keepCopy(applied, term uint64) error {
 		g.o.Log.Info(replacing+"A copy is kept, in case other members' disks were rolled back", zap.String("copy", dir))
 	} else if g.life.Err() == nil {
 		g.o.Log.Error(replacing+"No copy can be kept, so the member waits. Make room on its disk. "+
-			"Or copy its data directory to another disk, and then create the empty file "+waiver, zap.Error(err))
+			"Or copy its data directory and any --wal-dir to another disk, and then create the empty file "+waiver, zap.Error(err))
 		return errNoCopy
 	}
 	return g.life.Err()
