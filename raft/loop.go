@@ -151,6 +151,9 @@ func (l *loop) route(m *raftpb.Message) {
 			l.snapshots.beginTransfer(m, l.applied, l.startup.replayTo)
 			return
 		}
+		if l.toDisk.holdVoteRequest(m) {
+			return
+		}
 		if !l.repeats(m) && l.restrict(m) {
 			l.outbox.add(m)
 		}

@@ -60,6 +60,9 @@ func (c *checker) leaders(m *simMember) {
 			c.fail("members %d and %d both lead in term %d", other, m.id, l.term)
 		}
 		c.leader[l.term] = m.id
+		if stored := m.node.disk.state.Term; stored < l.term {
+			c.fail("member %d leads in term %d, and its disk has term %d", m.id, l.term, stored)
+		}
 	}
 	if ch := l.membership.current; ch != nil {
 		if ids := c.attempts[ch]; len(ids) == 0 || ids[len(ids)-1] != ch.entry.GetId() {

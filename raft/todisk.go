@@ -19,11 +19,25 @@ type toDisk struct {
 	busySince uint64 // a tick
 	ballot    ballot // as of what the disk has carried out
 	noSpace   error  // see disk.room
+
+	voteRequests []*raftpb.Message // of the latest campaign, until its ballot is durable
 }
 
 // ballot is the part of a hard state that must be durable before anything is sent that depends on
 // it.
 type ballot struct{ term, vote uint64 }
+
+// holdVoteRequest keeps a request for a vote until its term is durable, and reports whether it did.
+// The library would send it at once. A member could then win a term, forget it in a power cut, and
+// win it again with other entries.
+func (d *toDisk) holdVoteRequest(m *raftpb.Message) bool {
+	if m.GetType() != raftpb.MsgVote || m.GetTerm() <= d.ballot.term {
+		return false
+	}
+	outdated := func(held *raftpb.Message) bool { return held.GetTerm() < m.GetTerm() }
+	d.voteRequests = append(slices.DeleteFunc(d.voteRequests, outdated), m)
+	return true
+}
 
 // feedDisk gives the disk everything that waits for it as one batch, if somebody waits for that. A
 // commit index alone is written with the next batch.
@@ -192,6 +206,11 @@ func (l *loop) written() {
 		}
 	}
 	l.respond(done)
+	requests := l.toDisk.voteRequests
+	l.toDisk.voteRequests = nil
+	for _, m := range requests {
+		l.route(m) // holds it again if a later batch has its term
+	}
 }
 
 // noteSpace refuses proposals while the next log segment cannot be prepared, which is long before
