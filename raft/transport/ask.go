@@ -114,5 +114,8 @@ func (t *Transport) urlsOf(id uint64) []string {
 	if p := t.peers[id]; p != nil {
 		return slices.Clone(p.urls)
 	}
-	return nil
+	if t.cfg.Handler.Removed(id) {
+		return nil
+	}
+	return slices.Clone(t.remotes[id])
 }

@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"reflect"
-	"strings"
 	"time"
 
 	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
@@ -85,7 +84,6 @@ func (t *Transport) newRequest(ctx context.Context, method, url string, body io.
 	r.Header.Set("X-Min-Cluster-Version", MinClusterVersion)
 	r.Header.Set("X-Etcd-Cluster-ID", hex(t.cfg.ClusterID))
 	r.Header.Set("X-Raft-To", hex(to))
-	r.Header.Set("X-PeerURLs", strings.Join(t.cfg.PeerURLs, ","))
-	t.addMark(r)
+	t.identify(r)
 	return r, nil
 }

@@ -52,7 +52,7 @@
 //	etcd3.go         peers that run etcd 3
 //	version.go       which versions may talk to each other
 //	quiet.go         keeps rafthttp from flooding the log
-//	mark.go          refuses a cluster that was founded again under the same IDs
+//	admit.go         applies the rule of package admission to a request
 //	meter.go         counts bytes, and times round trips
 //	clocks.go        compares the clocks of the peers with this one
 package transport

@@ -32,7 +32,7 @@ type Etcd3 interface {
 func (t *Transport) greetBefore(client *http.Transport) {
 	proxy := client.Proxy
 	client.Proxy = func(r *http.Request) (*url.URL, error) {
-		t.addMark(r)
+		t.identify(r)
 		if t.cfg.Etcd3 != nil && r.URL.Path != rafthttp.ProbingPrefix {
 			etcd3, err := t.cfg.Etcd3.Greet(r.Context(), r.URL.Scheme+"://"+r.URL.Host)
 			if err != nil {

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
 	"go.uber.org/zap"
 
+	"pando/internal/cluster/admission"
 	"pando/internal/host/wait"
 )
 
@@ -81,8 +82,8 @@ func (t *Transport) newRoutes() http.Handler {
 // served carries out a request of a member, or returns why not, before it has written anything.
 type served func(w http.ResponseWriter, r *http.Request, from uint64) *refusal
 
-// guarded admits only members of this cluster that speak our version. X-PeerURLs, by which etcd lets strangers make
-// themselves known, is dropped. Stop waits for what is being served.
+// guarded admits only members of this cluster that speak our version.
+// Stop waits for what is being served.
 func (t *Transport) guarded(sender func(*http.Request) (uint64, *refusal), removed *refusal, next served) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !t.enter() {
@@ -92,9 +93,9 @@ func (t *Transport) guarded(sender func(*http.Request) (uint64, *refusal), remov
 		defer t.leave()
 		w.Header().Set("X-Server-Version", ServerVersion)
 		w.Header().Set("X-Etcd-Cluster-ID", hex(t.cfg.ClusterID))
-		r.Header.Del("X-PeerURLs")
 		from, refused := t.checkSender(r, sender, removed)
 		if refused == nil {
+			r.Header.Del(urlsHeader) // rafthttp would believe it unchecked
 			refused = next(w, r, from)
 		}
 		if refused != nil && refused != errNotYet {
@@ -114,19 +115,22 @@ func (t *Transport) checkSender(r *http.Request, sender func(*http.Request) (uin
 	if !etcd3 && !compatible(r.Header) {
 		return 0, errVersion
 	}
-	if r.Header.Get("X-Etcd-Cluster-ID") != hex(t.cfg.ClusterID) {
-		return 0, errCluster
-	}
-	if t.hasOtherMark(r) {
-		return 0, errFounding
-	}
-	from, refused := sender(r)
+	from, nameless := sender(r)
+	var verdict admission.Verdict
+	t.await(r, func() bool {
+		verdict = t.judge(r, from)
+		return nameless != nil || verdict != admission.Unknown && verdict != admission.Greet
+	})
 	switch {
-	case refused != nil:
-		return 0, refused
-	case t.cfg.Handler.Removed(from):
+	case verdict == admission.OtherCluster:
+		return 0, errCluster
+	case verdict == admission.OtherFounding:
+		return 0, errFounding
+	case nameless != nil:
+		return 0, nameless
+	case verdict == admission.Removed:
 		return 0, removed
-	case from == t.cfg.MemberID || !t.await(r, func() bool { return t.cfg.Handler.Member(from) }):
+	case verdict != admission.Accept:
 		return 0, errUnknown
 	case t.isStranger(from):
 		return 0, errStranger

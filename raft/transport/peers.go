@@ -50,7 +50,7 @@ func (t *Transport) Send(ms []*raftpb.Message) {
 	for i, m := range ms {
 		id := m.GetTo()
 		p := t.peers[id]
-		if p == nil && !t.remotes[id] || p != nil && !p.mayGet() && hasEntries(m) {
+		if p == nil && t.remotes[id] == nil || p != nil && !p.mayGet() && hasEntries(m) {
 			t.lost(m)
 			continue
 		}
@@ -100,7 +100,7 @@ func (t *Transport) AddPeer(id uint64, urls []string) error {
 	return nil
 }
 
-// AddRemote makes a member reachable for answers before the log names it, without streams: a member that joins needs
+// AddRemote makes a member reachable for answers and questions before the log names it, without streams: a member that joins needs
 // that until it knows its peers. A remote lives until Stop, and is unused once it is a peer.
 func (t *Transport) AddRemote(id uint64, urls []string) error {
 	if _, err := types.NewURLs(urls); err != nil {
@@ -108,10 +108,10 @@ func (t *Transport) AddRemote(id uint64, urls []string) error {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.stopped || t.peers[id] != nil || t.remotes[id] {
+	if t.stopped || t.peers[id] != nil || t.remotes[id] != nil {
 		return nil
 	}
-	t.remotes[id] = true
+	t.remotes[id] = urls
 	t.raft.AddRemote(types.ID(id), urls)
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/client/pkg/v3/types"
@@ -27,6 +28,9 @@ type Transport struct {
 	client *http.Transport // for presence, clocks and snapshots
 	kept   *http.Transport // for AskOften
 
+	gatekeeper Gatekeeper             // the Handler, if it is one
+	announced  atomic.Pointer[string] // this member's peer URLs
+
 	probers   []prober        // of rafthttp
 	pipelines *http.Transport // likewise: the client for messages that have no stream
 
@@ -45,7 +49,7 @@ type Transport struct {
 	mu      sync.RWMutex
 	stopped bool
 	peers   map[uint64]*peer
-	remotes map[uint64]bool
+	remotes map[uint64][]string // their URLs
 }
 
 // New makes a transport that is not connected to anybody yet. The error names what is wrong with the configuration.
@@ -64,9 +68,11 @@ func New(cfg Config) (*Transport, error) {
 		messages:  make(slots, maxMessages),
 		snapshots: make(slots, 1),
 		peers:     map[uint64]*peer{},
-		remotes:   map[uint64]bool{},
+		remotes:   map[uint64][]string{},
 		refusals:  rate.Sometimes{First: 10, Interval: time.Second},
 	}
+	t.gatekeeper, _ = cfg.Handler.(Gatekeeper)
+	t.Announce(cfg.PeerURLs)
 	t.held.own = map[uint64]*presence{}
 	t.streams.all = map[*http.ResponseController]uint64{}
 	t.ctx, t.cancel = context.WithCancel(context.Background())

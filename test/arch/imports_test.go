@@ -110,7 +110,7 @@ var mayImport = map[string][]string{
 		"internal/host/durable", "raft", "store",
 	},
 	"internal/cluster/identity": {},
-	"internal/cluster/peer":     {},
+	"internal/cluster/peer":     {"internal/cluster/admission"},
 	"internal/cluster/repair": {
 		"config", "fsys", "internal/cluster/address", "internal/cluster/compat",
 		"internal/cluster/consistency/verdict", "internal/cluster/peer",
@@ -120,8 +120,9 @@ var mayImport = map[string][]string{
 	},
 	"internal/cluster/repair/rules": {},
 	"internal/cluster/rollcall": {
-		"internal/cluster/address", "internal/cluster/bootstrap", "internal/cluster/enroll",
-		"internal/cluster/founding", "internal/cluster/peer", "internal/host/wait", "raft", "store",
+		"internal/cluster/address", "internal/cluster/admission", "internal/cluster/bootstrap",
+		"internal/cluster/enroll", "internal/cluster/founding", "internal/cluster/peer",
+		"internal/host/wait", "raft", "store",
 	},
 	"internal/cluster/status": {
 		"config", "etcdversion", "internal/cluster/ca", "internal/cluster/compat",
@@ -246,8 +247,10 @@ var mayImport = map[string][]string{
 		"fsys", "internal/host/datadir", "internal/host/durable", "internal/v3db/boltpage",
 		"internal/v3db/livecopy", "raft/wal", "snapshot",
 	},
-	"raft/transport": {"etcdversion", "internal/host/wait", "socket", "tlsconfig"},
-	"raft/wal":       {"fsys", "internal/host/datadir", "internal/host/room", "protofields"},
+	"raft/transport": {
+		"etcdversion", "internal/cluster/admission", "internal/host/wait", "socket", "tlsconfig",
+	},
+	"raft/wal": {"fsys", "internal/host/datadir", "internal/host/room", "protofields"},
 	"server": {
 		"auth", "config", "discovery", "fsys", "httpapi", "internal/cluster/bootstrap",
 		"internal/cluster/consistency", "internal/cluster/enroll", "internal/cluster/etcd3",

@@ -70,6 +70,13 @@ func (e *Etcd3) member(is func(store.Member) bool) (store.Member, bool) {
 	return store.Member{}, false
 }
 
+// Introduce names a member that has joined while this one was away.
+func (e *Etcd3) Introduce(m store.Member) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.joined = append(slices.Clip(e.joined), m)
+}
+
 func (e *Etcd3) byID(id uint64) store.Member {
 	m, _ := e.member(func(m store.Member) bool { return m.ID == id })
 	return m

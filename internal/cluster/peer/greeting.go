@@ -1,6 +1,10 @@
 package peer
 
-import "slices"
+import (
+	"slices"
+
+	"pando/internal/cluster/admission"
+)
 
 // GreetingPath takes a Greeting and answers with a Reply. Releases before 1.2 and etcd lack it.
 const GreetingPath = "/pando/greeting"
@@ -26,7 +30,7 @@ type Identity struct {
 // SameCluster reports whether two members may believe each other. A member without a mark differs
 // from nobody.
 func (a Identity) SameCluster(b Identity) bool {
-	return a.Cluster == b.Cluster && (a.Mark == b.Mark || a.Mark == "" || b.Mark == "")
+	return a.Cluster == b.Cluster && admission.SameFounding(a.Mark, b.Mark)
 }
 
 // IsTwin reports whether b is another process with the same member ID.

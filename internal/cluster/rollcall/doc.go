@@ -14,5 +14,6 @@
 //	monitor.go  when the roll is called, and what follows
 //	call.go     one roll call
 //	answer.go   the reply to another member's greeting
+//	unknown.go  greeting a sender that the log does not name
 //	report.go   what the log says
 package rollcall

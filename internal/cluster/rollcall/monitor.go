@@ -43,6 +43,10 @@ type Links interface {
 	Routes() map[uint64][]string
 	// Reroute has a member dialled elsewhere, until its URLs in the member list change.
 	Reroute(id uint64, urls []string)
+	// Announce says where this member is now.
+	Announce(urls []string)
+	// Unknown delivers senders that may have joined while this member was away.
+	Unknown() <-chan peer.Member
 	// Introduce lets in a member that the log does not name yet.
 	Introduce(id uint64, urls []string)
 	// Reconnect ends the connections with a member, so that new ones are checked.
@@ -118,6 +122,12 @@ func (m *Monitor) Run(ctx context.Context) error {
 		return nil
 	}
 	defer m.process.Store(nil)
+	ctx, cancel := context.WithCancel(ctx)
+	var greeter sync.WaitGroup
+	defer greeter.Wait()
+	defer cancel()
+	greeter.Go(func() { m.greetUnknown(ctx) })
+
 	patience := leaderPatience * m.start.Config.Election
 	if m.facts.SelfManaged && m.votesAlone() && len(m.links.Routes()) > 0 {
 		m.unreplicated = m.start.Unreplicated(m.member.View().Index, m.member.Status().Term)
@@ -183,6 +193,7 @@ func (m *Monitor) locate() peer.Identity {
 	// A new address makes a new process ID, because a machine may be cloned with its memory.
 	if p := m.process.Load(); p == nil || !slices.Equal(p.urls, m.location.Peer) {
 		m.process.Store(&process{rand.Text(), m.location.Peer})
+		m.links.Announce(m.location.Peer)
 		if p != nil && m.facts.SelfManaged && !slices.Equal(listed.PeerURLs, m.location.Peer) {
 			for id := range m.links.Routes() {
 				m.links.Reconnect(id) // connections of a lost address swallow messages for minutes
@@ -250,7 +261,7 @@ func (m *Monitor) conclude(ctx context.Context, c *call, a bootstrap.Answers) er
 		m.report.reachable(!unreachable, a.Self.URLs)
 	}
 	if c.leaderless {
-		m.report.quorum(m.member.View(), c.routes, a, m.location.Missing, behind)
+		m.report.quorum(m.member.View(), m.links.Routes(), a, m.location.Missing, behind)
 	}
 	if !a.Self.Listed && len(a.Self.URLs) > 0 && !unreachable && m.facts.SelfManaged && m.member.Status().Leader != 0 {
 		m.move(ctx, a, answeredAt)
@@ -259,7 +270,7 @@ func (m *Monitor) conclude(ctx context.Context, c *call, a bootstrap.Answers) er
 }
 
 // follow brings the connections in line with the replies. It reports whether others know members
-// that this one's log lacks: the peer port refuses strangers, and the leader may be among them.
+// that this one's log lacks: the leader may be among them.
 func (m *Monitor) follow(c *call, a bootstrap.Answers) (behind bool) {
 	view, sightings := m.member.View(), map[uint64][]peer.Sighting{}
 	for _, r := range a.Replies {

@@ -98,11 +98,23 @@ func (r *report) quorum(view *store.View, routes map[uint64][]string, a bootstra
 			"old address back, or make their names resolve here", strings.Join(listed.PeerURLs, ","), strings.Join(a.Self.URLs, ","))
 	} else if missingAddress != "" {
 		advice = "This machine waits for its address " + missingAddress
+	} else if hasUnlisted(view, routes) {
+		advice = "Others have joined since, and have newer data than this member: start those"
 	}
 	slices.Sort(missing)
 	text := fmt.Sprintf("only %d of %d voting members can be reached, and the cluster needs %d. Missing: %s. %s (docs/clustering.md)",
 		there, len(a.Voters), needed, strings.Join(missing, ", "), advice)
 	r.setNoQuorum(text)
+}
+
+// hasUnlisted reports whether the member has heard of one that its log does not name.
+func hasUnlisted(view *store.View, routes map[uint64][]string) bool {
+	for id := range routes {
+		if _, listed := view.Member(id); !listed {
+			return true
+		}
+	}
+	return false
 }
 
 func (r *report) setNoQuorum(text string) {

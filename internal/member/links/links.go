@@ -4,6 +4,7 @@
 //
 //	links.go     who is connected
 //	routes.go    where each member is dialled
+//	unknown.go   members that joined while this one was away
 //	messages.go  raft's messages and snapshots
 //	port.go      the other calls between members, and the handler of the peer port
 //	lanes.go     how many of those are under way
@@ -21,6 +22,7 @@ import (
 
 	"pando/internal/cluster/compat"
 	"pando/internal/cluster/founding"
+	"pando/internal/cluster/peer"
 	"pando/internal/host/wait"
 	"pando/internal/member"
 	"pando/peerstats"
@@ -45,6 +47,8 @@ type Options struct {
 type Etcd3 interface {
 	transport.Etcd3
 	RunsEtcd3(ctx context.Context, member uint64) (bool, error)
+	// Introduce names a member that the log does not name yet.
+	Introduce(m store.Member)
 }
 
 // Checker compares this member's data with that of the others.
@@ -78,6 +82,7 @@ type Links struct {
 	// it may be a twin, or --force-new-cluster may be about to drop them.
 	joined  chan struct{}
 	joining sync.Once
+	unknown chan peer.Member // see Unknown; never closed
 
 	mu      sync.Mutex
 	known   map[uint64][]string // peer URLs of the members connected to
@@ -90,6 +95,7 @@ func New(m *member.Member, mark *founding.Mark) *Links {
 	return &Links{
 		m: m, Guard: founding.Guard{Mark: mark, Store: m.Store}, Stats: peerstats.New(nil), joined: make(chan struct{}),
 		known: map[uint64][]string{}, given: map[uint64][]string{}, detours: map[uint64]detour{},
+		unknown: make(chan peer.Member, maxUnknown),
 	}
 }
 

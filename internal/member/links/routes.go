@@ -4,11 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"go.uber.org/zap"
-
 	"pando/internal/cluster/address"
 	"pando/internal/cluster/compat"
-	"pando/raft"
 	"pando/store"
 )
 
@@ -56,19 +53,11 @@ func (l *Links) Reroute(id uint64, urls []string) {
 	l.Update()
 }
 
-// Introduce lets in a member that this one's log does not name yet.
-func (l *Links) Introduce(id uint64, urls []string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.given[id] != nil {
-		return
+// Announce says where this member is now, for peers that do not know it yet.
+func (l *Links) Announce(urls []string) {
+	if t := l.transport.Load(); t != nil {
+		t.Announce(urls)
 	}
-	if err := l.transport.Load().AddRemote(id, urls); err != nil {
-		l.m.Log.Debug("another member lists one that cannot be reached", zap.Error(err))
-		return
-	}
-	l.given[id] = urls
-	l.m.Log.Info("learned of a member that joined while this one was away", zap.String("id", raft.FormatID(id)))
 }
 
 // Reconnect ends the connections with a member.

@@ -221,3 +221,26 @@ func TestReplicaOutlivesTheQuorum(t *testing.T) {
 		t.Errorf("read %q", got)
 	}
 }
+
+// The only member that a replica knows is replaced while the replica is away.
+func TestReplicaReturnsToUnknownMembers(t *testing.T) {
+	t.Parallel()
+	all := managed.Start(t, 2)
+	first, away, token := all[0], all[1], all[0].Token(t)
+	firstID := must(v2(t, first).Leader(patiently(t)))(t).ID
+	away.Kill()
+	for _, name := range []string{"m3", "m4"} {
+		all = append(all, managed.Join(t, name, token))
+		all[len(all)-1].Await(t)
+	}
+	awaitRoles(t, all[2], all, 3, func(r roles) bool { return r.replicas[0] == away })
+	server.Until(t, "the removal", func() bool {
+		_ = v2(t, all[2]).RemoveMember(patiently(t), firstID) // the list shows the outcome
+		listed, _ := v2(t, all[2]).Members(patiently(t))
+		return len(listed) == 3
+	})
+	first.Kill()
+	away.Restart(t)
+	away.AwaitLog(t, "joined while this one was away")
+	awaitRoles(t, away, all[1:], 3)
+}

@@ -1,0 +1,81 @@
+package transport
+
+import (
+	"net/http"
+	"strings"
+
+	"go.etcd.io/etcd/client/pkg/v3/types"
+
+	"pando/internal/cluster/admission"
+)
+
+// Gatekeeper is a Handler that knows more about whom to admit than the list of members. Without one,
+// the member has no mark and greets nobody.
+type Gatekeeper interface {
+	// FoundingMark returns the mark of the cluster's founding, or "". Two clusters that were founded
+	// with the same flags have the same IDs, so each request carries its sender's mark.
+	FoundingMark() string
+	// MetMarked says that a member has shown a mark, while this one has none.
+	MetMarked(id uint64)
+	// Leaderless reports whether the member knows no leader.
+	Leaderless() bool
+	// MetUnknown says that a sender may have joined while this member was away. urls are where it
+	// claims to be. It is refused until Handler.Member accepts it.
+	MetUnknown(id uint64, urls []string)
+}
+
+// maxAnnounced is how many URLs of an unknown sender are passed on.
+const maxAnnounced = 4
+
+const markHeader, urlsHeader = "X-Pando-Founding", "X-PeerURLs"
+
+var errFounding = &refusal{
+	status: http.StatusPreconditionFailed,
+	body: "this cluster was founded twice: the two members have the same cluster ID but different data, and ignore each other. " +
+		"Members that lost their disks have begun anew, and the earlier keys are on those that did not (docs/troubleshooting.md)",
+}
+
+// Announce replaces Config.PeerURLs in later requests.
+func (t *Transport) Announce(urls []string) { t.announced.Store(new(strings.Join(urls, ","))) }
+
+// identify adds the headers by which a peer that does not know this member can admit it.
+func (t *Transport) identify(r *http.Request) {
+	if urls := t.announced.Load(); urls != nil {
+		r.Header.Set(urlsHeader, *urls)
+	}
+	if t.gatekeeper != nil && t.gatekeeper.FoundingMark() != "" {
+		r.Header.Set(markHeader, t.gatekeeper.FoundingMark())
+	}
+}
+
+// judge applies the rule of admission to a request, and tells the Gatekeeper whom it has met.
+func (t *Transport) judge(r *http.Request, from uint64) admission.Verdict {
+	self := admission.Receiver{Cluster: t.cfg.ClusterID, ID: t.cfg.MemberID}
+	cluster, _ := parseID(r.Header.Get("X-Etcd-Cluster-ID")) // 0 is no cluster's
+	sender := admission.Sender{
+		Cluster: cluster, ID: from, Mark: r.Header.Get(markHeader),
+		Removed: t.cfg.Handler.Removed(from), Known: t.cfg.Handler.Member(from),
+	}
+	if t.gatekeeper == nil {
+		return admission.Judge(self, sender)
+	}
+	self.Mark, self.Leaderless = t.gatekeeper.FoundingMark(), t.gatekeeper.Leaderless()
+	verdict := admission.Judge(self, sender)
+	if verdict != admission.OtherCluster && self.Mark == "" && sender.Mark != "" {
+		t.gatekeeper.MetMarked(from)
+	}
+	if verdict == admission.Greet {
+		t.gatekeeper.MetUnknown(from, announcedIn(r))
+	}
+	return verdict
+}
+
+// announcedIn returns the sender's peer URLs, or nil if one of them is invalid.
+func announcedIn(r *http.Request) (urls []string) {
+	texts := strings.SplitN(r.Header.Get(urlsHeader), ",", maxAnnounced+1)
+	parsed, _ := types.NewURLs(texts[:min(len(texts), maxAnnounced)])
+	for _, u := range parsed {
+		urls = append(urls, u.Scheme+"://"+u.Host)
+	}
+	return urls
+}
