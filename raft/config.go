@@ -50,6 +50,10 @@ type Config struct {
 	// Retire, if it is not nil, takes a file beyond those numbers out of its directory, in place of
 	// FS.Remove. The log waits for it.
 	Retire func(file string) error
+	// Replacing, if it is not nil, is called when a leader's snapshot has been received and accepted,
+	// before it changes any file. It gets the last applied index and the leader's term. Nothing is
+	// logged or applied meanwhile.
+	Replacing func(applied, term uint64)
 
 	// Barrier makes a command with that ID which changes nothing, for reads in a cluster
 	// with etcd members, where they go through the log. Without it they do not.

@@ -243,6 +243,9 @@ func hasSnapshot(m *raftpb.Message) bool { return !etcdraft.IsEmptySnap(m.GetSna
 // hard state, whose commit index needs the snapshot. If the process crashes before the file has its
 // name, the next start ignores the record.
 func (d *disk) install(in *incoming) error {
+	if d.n.cfg.Replacing != nil {
+		d.n.cfg.Replacing(d.n.Status().Applied, in.message.GetTerm())
+	}
 	at := in.position()
 	b := wal.Batch{Snapshot: &at, Sync: true}
 	if d.state != (wal.HardState{}) {

@@ -66,6 +66,7 @@ type parts struct {
 	// Set by connect.
 	core     core
 	gate     *v3gate.Gate
+	forks    *fork.Guard
 	rollCall *rollcall.Monitor
 
 	// Set by buildGuard.
@@ -188,6 +189,7 @@ func (p *parts) openLog() error {
 	engine := p.begin.Hooks(p.life, others, p.member.Store)
 	engine.Transport, engine.Snapshots, engine.Retire = p.links, p.links, p.past.Retire
 	engine.Barred = func(id uint64) bool { return p.links.Defers(id) || p.checker.Quarantined(id) }
+	engine.Replacing = func(applied, term uint64) { p.forks.SetAside(applied, term) }
 	engine.Cautious = p.cfg.Repair
 	engine.Logger = p.options.Logger.Named(logEngine)
 	if err := p.member.Start(state, engine); err != nil {
@@ -208,12 +210,13 @@ func (p *parts) connect() error {
 	if !p.begin.Isolated() {
 		p.links.Connect()
 	}
+	p.forks = fork.New(fork.Options{
+		FS: host.FS(), Database: p.member.Database(), DataDir: p.cfg.DataDir, WALDir: p.cfg.WALDir,
+		Peers: p.peers, Patience: p.cfg.Election / 2, Stop: p.fail, Log: p.log,
+	})
+	p.run(p.forks.Run)
 	err := p.links.Start(links.Options{
-		TLS: p.ports.PeerTLS(), Joined: p.begin.Joined, Etcd3: p.etcds, Checker: p.checker,
-		Forks: fork.New(p.life, fork.Options{
-			FS: host.FS(), Database: p.member.Database(), DataDir: p.cfg.DataDir, WALDir: p.cfg.WALDir,
-			Peers: p.peers, Patience: p.cfg.Election / 2, Stop: p.fail, Log: p.log,
-		}),
+		TLS: p.ports.PeerTLS(), Joined: p.begin.Joined, Etcd3: p.etcds, Checker: p.checker, Forks: p.forks,
 		Vetoes: []links.Veto{p.checker, p.gate, p.etcds}, Log: p.options.Logger.Named(logTransport),
 	})
 	if err != nil {

@@ -2,21 +2,18 @@ package fork
 
 import (
 	"bufio"
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
+	"sync"
 
 	"pando/fsys"
 	"pando/internal/host/datadir"
 	"pando/internal/host/durable"
 	"pando/internal/host/room"
-	"pando/internal/host/wait"
 	"pando/internal/v3db"
 	"pando/raft/wal"
 	"pando/snapshot"
@@ -27,17 +24,20 @@ const (
 	copyName = datadir.ReplacedPrefix + "%016x-%016x"
 	// keptTerms is for how many terms the first copy stays.
 	keptTerms = 3
-	// A copy that is younger than protectedFor is not removed to make room for another.
-	protectedFor = 7 * 24 * time.Hour
 )
 
-// copies are data directories with the states that snapshots have replaced. They share no file with
-// the member: it goes on writing to its log and its database if the snapshot does not arrive.
+// copies are data directories with the states that snapshots have replaced.
+//
+// A copy has hard links to the member's snapshot, which never changes, and to its database, which the
+// leader's is about to replace by a rename. Only the log is copied: the member goes on writing and
+// locking those files, and they may be on another disk.
 type copies struct {
 	disk            fsys.FS
 	dataDir, walDir string
 	database        *v3db.Database
 	free            func(dirs ...string) int64
+	link            func(from, to string) error
+	removing        sync.Mutex
 }
 
 type kept struct {
@@ -45,14 +45,18 @@ type kept struct {
 	index, term uint64
 }
 
-func (c copies) member(names ...string) string { return datadir.InMember(c.dataDir, names...) }
+func (c *copies) member(names ...string) string { return datadir.InMember(c.dataDir, names...) }
 
-func (c copies) staging() string {
+// staging is the name of a copy that is being written, and trash of one that is being removed.
+func (c *copies) staging() string {
 	return c.member(datadir.ReplacedPrefix + "next" + datadir.StagingSuffix)
+}
+func (c *copies) trash() string {
+	return c.member(datadir.ReplacedPrefix + "old" + datadir.StagingSuffix)
 }
 
 // list returns the copies, oldest first. One that was renamed is not among them.
-func (c copies) list() (all []kept) {
+func (c *copies) list() (all []kept) {
 	entries, _ := c.disk.ReadDir(c.member()) // then no copy can be written either
 	for _, e := range entries {
 		k := kept{dir: c.member(e.Name())}
@@ -64,14 +68,14 @@ func (c copies) list() (all []kept) {
 }
 
 // add copies the member's state, unless an earlier attempt has. The copy is durable when add returns nil.
-func (c copies) add(ctx context.Context, index, term uint64) (dir string, err error) {
+func (c *copies) add(index, term uint64) (dir string, err error) {
 	for _, k := range c.list() {
 		if k.index == index {
 			return k.dir, c.disk.SyncDir(c.member())
 		}
 	}
 	defer c.disk.RemoveAll(c.staging())
-	if err := c.write(ctx); err != nil {
+	if err := c.write(); err != nil {
 		return "", err
 	}
 	dir = c.member(fmt.Sprintf(copyName, index, term))
@@ -82,39 +86,67 @@ func (c copies) add(ctx context.Context, index, term uint64) (dir string, err er
 	return dir, nil
 }
 
-// write takes the snapshot, the database and the log in this order, so each reaches as far as the one before.
-func (c copies) write(ctx context.Context) error {
-	snapshots, err := snapshot.Names(c.disk, c.member(datadir.Snap))
+// write fills the staging directory, durably. Nothing is logged or applied meanwhile.
+func (c *copies) write() error {
+	snapDir, walDir := datadir.InMember(c.staging(), datadir.Snap), datadir.InMember(c.staging(), datadir.WAL)
+	if err := errors.Join(durable.MakeDir(c.disk, snapDir), durable.MakeDir(c.disk, walDir)); err != nil {
+		return err
+	}
+	index, err := c.keepSnapshot(snapDir)
 	if err != nil {
 		return err
 	}
-	var newest snapshot.Meta
-	if len(snapshots) > 0 {
-		newest, _ = snapshot.ParseName(snapshots[0])
-		snapshots = []string{c.member(datadir.Snap, snapshots[0])}
+	if err := c.keepDatabase(snapDir); err != nil {
+		return err
 	}
-	segments, err := c.segmentsFrom(newest.Index)
+	segments, err := c.segmentsFrom(index)
 	if err != nil {
 		return err
 	}
-	if err := c.makeRoom(sizeOf(snapshots...) + sizeOf(segments...) + sizeOf(c.member(datadir.Snap, datadir.Database))); err != nil {
+	for _, name := range segments {
+		if err := c.copyFile(name, filepath.Join(walDir, filepath.Base(name))); err != nil {
+			return err
+		}
+	}
+	return errors.Join(c.disk.SyncDir(snapDir), c.disk.SyncDir(walDir))
+}
+
+// keepSnapshot puts the newest snapshot into dir, and returns its index, or 0 if there is none.
+func (c *copies) keepSnapshot(dir string) (uint64, error) {
+	names, err := snapshot.Names(c.disk, c.member(datadir.Snap))
+	if len(names) == 0 {
+		return 0, err
+	}
+	newest, _ := snapshot.ParseName(names[0])
+	from, to := c.member(datadir.Snap, names[0]), filepath.Join(dir, names[0])
+	if err := c.link(from, to); err != nil { // not every file system has links
+		return newest.Index, c.copyFile(from, to)
+	}
+	return newest.Index, nil
+}
+
+func (c *copies) keepDatabase(dir string) error {
+	if !c.database.IsOpen() {
+		return nil
+	}
+	to := filepath.Join(dir, datadir.Database)
+	if err := c.link(databaseIn(c.dataDir), to); err == nil {
+		return nil
+	}
+	image, err := v3db.NewReader(c.database).Image() // a compaction may still write to the file
+	if err != nil {
 		return err
 	}
-	snapDir := datadir.InMember(c.staging(), datadir.Snap)
-	if err := c.copyFiles(ctx, snapshots, snapDir); err != nil {
-		return err
-	}
-	if err := c.copyDatabase(ctx, snapDir); err != nil {
-		return err
-	}
-	if segments, err = c.segmentsFrom(newest.Index); err != nil { // another one may have begun
-		return err
-	}
-	return c.copyFiles(ctx, segments, datadir.InMember(c.staging(), datadir.WAL))
+	defer image.Close()
+	return c.create(to, image)
+}
+
+func databaseIn(dataDir string) string {
+	return datadir.InMember(dataDir, datadir.Snap, datadir.Database)
 }
 
 // segmentsFrom returns the log files that a replay from a snapshot reads.
-func (c copies) segmentsFrom(index uint64) (files []string, err error) {
+func (c *copies) segmentsFrom(index uint64) (files []string, err error) {
 	entries, err := c.disk.ReadDir(c.walDir)
 	for _, e := range entries {
 		if _, first, ok := wal.ParseName(e.Name()); ok {
@@ -127,85 +159,47 @@ func (c copies) segmentsFrom(index uint64) (files []string, err error) {
 	return files, err
 }
 
-func (c copies) copyFiles(ctx context.Context, files []string, dir string) error {
-	if err := durable.MakeDir(c.disk, dir); err != nil {
-		return err
-	}
-	for _, name := range files {
-		in, err := c.disk.OpenFile(name, os.O_RDONLY, 0)
-		if err != nil {
-			return err
-		}
-		err = c.create(ctx, filepath.Join(dir, filepath.Base(name)), bufio.NewReaderSize(in, 1<<20))
-		if err = errors.Join(err, in.Close()); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (c copies) copyDatabase(ctx context.Context, dir string) error {
-	if !c.database.IsOpen() {
-		return nil
-	}
-	image, err := v3db.NewReader(c.database).Image()
+func (c *copies) copyFile(from, to string) error {
+	in, err := c.disk.OpenFile(from, os.O_RDONLY, 0)
 	if err != nil {
 		return err
 	}
-	defer image.Close()
-	return c.create(ctx, filepath.Join(dir, datadir.Database), image)
+	defer in.Close()
+	return c.create(to, bufio.NewReaderSize(in, 1<<20))
 }
 
-// create writes a file, which is durable when it returns nil.
-func (c copies) create(ctx context.Context, name string, content io.WriterTo) error {
-	return durable.Replace(c.disk, name, name+datadir.StagingSuffix, 0o600, func(f fsys.File) error {
-		_, err := wait.Stoppable{Content: content, Stop: ctx.Done(), Err: context.Canceled}.WriteTo(f)
+// create writes a file, which is durable but for its name when it returns nil.
+func (c *copies) create(name string, content io.WriterTo) error {
+	return durable.Create(c.disk, name, 0o600, func(f fsys.File) error {
+		_, err := content.WriteTo(f)
 		return err
 	})
 }
 
-// sizeOf is the size of some files, or of all below some directories.
-func sizeOf(names ...string) (bytes int64) {
-	for _, name := range names {
-		_ = filepath.Walk(name, func(_ string, info fs.FileInfo, err error) error {
-			if err == nil && !info.IsDir() {
-				bytes += info.Size()
-			}
-			return nil
-		})
-	}
-	return bytes
-}
-
-// makeRoom fails, and removes nothing, unless a new copy and a snapshot of the same size can fit.
-// It removes old copies while all copies take more than they leave free.
-func (c copies) makeRoom(size int64) error {
-	all := c.list()
-	lacking, taken := 2*size+room.LeftByCopies-c.free(c.member()), size
-	for _, k := range all {
-		taken += sizeOf(k.dir)
-	}
-	var old []string
-	for _, k := range all {
-		if info, err := c.disk.Stat(k.dir); lacking+taken > 0 && err == nil && time.Since(info.ModTime()) > protectedFor {
-			freed := sizeOf(k.dir)
-			old, lacking, taken = append(old, k.dir), lacking-freed, taken-freed
+// crowded reports whether the disk lacks room for writes and for one more snapshot of both halves of
+// the state. A snapshot that is under way already has a part of that room.
+func (c *copies) crowded() bool {
+	var tree, database, underWay int64
+	entries, _ := c.disk.ReadDir(c.member(datadir.Snap))
+	for _, e := range entries {
+		info, err := e.Info()
+		_, isSnapshot := snapshot.ParseName(e.Name())
+		switch {
+		case err != nil: // it was removed meanwhile
+		case isSnapshot: // the newest comes last
+			tree = info.Size()
+		case e.Name() == datadir.Database:
+			database = info.Size()
+		case filepath.Ext(e.Name()) != ".broken":
+			underWay += info.Size()
 		}
 	}
-	if lacking > 0 {
-		return fmt.Errorf("the disk lacks %d MiB for a copy", lacking>>20+1)
-	}
-	for _, dir := range old {
-		if err := c.remove(dir); err != nil {
-			return err
-		}
-	}
-	return nil
+	return c.free(c.member()) < room.LeftByCopies+max(0, tree+database-underWay)
 }
 
 // prune keeps the newest copy, and the first one of each of the last terms. Later ones of a term have
 // only what that term's leader has sent, unless the term was used twice.
-func (c copies) prune(newest string) {
+func (c *copies) prune(newest string) {
 	all, terms := c.list(), 0
 	for i, k := range slices.Backward(all) {
 		if first := i == 0 || all[i-1].term != k.term; first && terms < keptTerms {
@@ -216,7 +210,25 @@ func (c copies) prune(newest string) {
 	}
 }
 
-// remove takes the name away first, so that a crash leaves no part of a copy under it.
-func (c copies) remove(dir string) error {
-	return errors.Join(durable.Rename(c.disk, dir, c.staging()), c.disk.RemoveAll(c.staging()))
+// removeUnfinished removes what a crash has left. That includes a copy whose database is still the
+// member's: nothing was replaced, and the member's writes would spoil it.
+func (c *copies) removeUnfinished() {
+	_ = c.disk.RemoveAll(c.staging())
+	_ = c.disk.RemoveAll(c.trash())
+	live, _ := c.disk.Stat(databaseIn(c.dataDir))
+	for _, k := range c.list() {
+		linked, _ := c.disk.Stat(databaseIn(k.dir))
+		if os.SameFile(live, linked) {
+			_ = c.remove(k.dir)
+		}
+	}
+}
+
+// remove takes the name away first, so that a crash leaves no part of a copy under it. It goes on if
+// the disk is too full even for that.
+func (c *copies) remove(dir string) error {
+	c.removing.Lock()
+	defer c.removing.Unlock()
+	_ = durable.Rename(c.disk, dir, c.trash())
+	return errors.Join(c.disk.RemoveAll(dir), c.disk.RemoveAll(c.trash()))
 }

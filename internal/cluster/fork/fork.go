@@ -6,8 +6,8 @@
 // last committed entry to the leader, which looks that up in its log files.
 //
 // Only a different committed entry counts. The member goes on if the leader runs another program,
-// does not answer, or no longer has that part of its log. But then it copies its data before a
-// snapshot replaces it, and refuses the snapshot until it has that copy.
+// does not answer, or no longer has that part of its log. But then it sets its data aside before
+// a snapshot replaces it. Nothing waits for room for such a copy, and copies give way to the member.
 //
 // # Files
 //
@@ -17,15 +17,12 @@ package fork
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io/fs"
 	"math"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
 	"pando/fsys"
@@ -45,16 +42,9 @@ type answer struct {
 	Differs bool
 }
 
-const (
-	// snapshotPatience is how long a snapshot waits for the answer.
-	snapshotPatience = 10 * time.Second
-	// refusalPause slows down etcd, which prepares another snapshot at its next heartbeat.
-	refusalPause = 3 * time.Second
-	// waiverName has the last applied index, so the file permits the loss of one state only.
-	waiverName = datadir.ReplacedPrefix + "%016x.skip"
-)
-
-var errNoCopy = errors.New("the member cannot keep a copy of the data that the snapshot would replace")
+// snapshotPatience is how long a snapshot waits for an answer. etcd gives up sending one that is
+// not read for five seconds.
+const snapshotPatience = 3 * time.Second
 
 // Options are what a Guard needs.
 type Options struct {
@@ -71,18 +61,22 @@ type Options struct {
 // Guard compares the log with the leader's. Any goroutine may call its methods.
 type Guard struct {
 	o         Options
-	life      context.Context
-	copies    copies
-	copying   sync.Mutex
+	copies    *copies
+	added     chan struct{} // capacity 1, never closed: there is a new copy
 	first     sync.Once
+	agreed    atomic.Uint64 // up to here the log is known to be that of the last snapshot's sender
 	forked    atomic.Pointer[error]
 	answering sync.Mutex // one reader at a time
 }
 
-// New returns a Guard, which answers the other members. It gives up copying when life ends.
-func New(life context.Context, o Options) *Guard {
-	g := &Guard{o: o, life: life, copies: copies{o.FS, o.DataDir, o.WALDir, o.Database, room.Free}}
-	_ = o.FS.RemoveAll(g.copies.staging()) // a crash may have left it
+// New returns a Guard, which answers the other members. The member has opened its files, and is not
+// connected yet.
+func New(o Options) *Guard {
+	g := &Guard{o: o, added: make(chan struct{}, 1), copies: &copies{
+		disk: o.FS, dataDir: o.DataDir, walDir: o.WALDir, database: o.Database,
+		free: room.Free, link: os.Link,
+	}}
+	g.copies.removeUnfinished()
 	route.Handle(o.Peers, g.answer)
 	return g
 }
@@ -93,44 +87,60 @@ func (g *Guard) MayAppend(ctx context.Context, leader uint64) error {
 	return g.verdict()
 }
 
-// MayInstall compares the logs before a snapshot, and returns an error if they have forked. If that
-// stays open for an applied entry, it copies the member's data, or returns an error.
-// No other snapshot may be installed meanwhile.
-func (g *Guard) MayInstall(ctx context.Context, m *raftpb.Message, applied uint64) error {
-	agreed := g.compare(ctx, m.GetFrom(), snapshotPatience)
-	if err := g.verdict(); err != nil || agreed >= applied || m.GetSnapshot().GetMetadata().GetIndex() <= applied {
-		return err
-	}
-	err := g.keepCopy(applied, m.GetTerm())
-	if errors.Is(err, errNoCopy) {
-		wait.Sleep(ctx, refusalPause)
-	}
-	return err
+// MayInstall compares the logs before a snapshot is received, and returns an error if they have forked.
+func (g *Guard) MayInstall(ctx context.Context, leader uint64) error {
+	g.agreed.Store(g.compare(ctx, leader, snapshotPatience))
+	return g.verdict()
 }
 
-// keepCopy returns nil once the member's data is copied, or if the operator has waived that.
-func (g *Guard) keepCopy(applied, term uint64) error {
+// SetAside implements raft.Config.Replacing. It keeps a copy of the member's data, unless MayInstall
+// has found all applied entries in the leader's log.
+func (g *Guard) SetAside(applied, term uint64) {
+	if g.agreed.Load() >= applied {
+		return
+	}
 	const replacing = "the leader's snapshot will replace this member's data, and their logs cannot be compared. "
-	waiver := g.copies.member(fmt.Sprintf(waiverName, applied))
-	if _, err := g.o.FS.Stat(waiver); err == nil {
-		g.o.Log.Warn(replacing+"The copy is skipped on request", zap.String("file", waiver))
-		return nil
+	dir, err := g.copies.add(applied, term)
+	if err != nil {
+		g.o.Log.Warn(replacing+"No copy can be kept. "+whenNeeded, zap.Error(err))
+		return
 	}
-	g.copying.Lock()
-	defer g.copying.Unlock()
-	// The copy outlasts a sender that gives up, or else no attempt might ever complete a large one.
-	dir, err := g.copies.add(g.life, applied, term)
-	if errors.Is(err, fs.ErrNotExist) { // a file was purged meanwhile
-		dir, err = g.copies.add(g.life, applied, term)
+	g.o.Log.Info(replacing+"A copy is kept. "+whenNeeded, zap.String("copy", dir))
+	select {
+	case g.added <- struct{}{}:
+	default:
 	}
-	if err == nil {
-		g.o.Log.Info(replacing+"A copy is kept, in case other members' disks were rolled back", zap.String("copy", dir))
-	} else if g.life.Err() == nil {
-		g.o.Log.Error(replacing+"No copy can be kept, so the member waits. Make room on its disk. "+
-			"Or copy its data directory and any --wal-dir to another disk, and then create the empty file "+waiver, zap.Error(err))
-		return errNoCopy
+}
+
+const whenNeeded = "A copy is needed only if other members' disks were rolled back"
+
+// Received is told how a snapshot has ended. If it did not fit, a copy makes room for the next attempt.
+func (g *Guard) Received(outcome error) {
+	if fsys.NoRoom(outcome) {
+		g.dropOldest()
 	}
-	return g.life.Err()
+}
+
+// Run removes copies whose room the member needs, until ctx ends. It sleeps while there are none.
+func (g *Guard) Run(ctx context.Context) {
+	for len(g.copies.list()) > 0 || wait.For(ctx, g.added) {
+		if !wait.Beat(ctx, room.LookEvery) {
+			return
+		}
+		if g.copies.crowded() {
+			g.dropOldest() // only one, because a file system may free the blocks a little later
+		}
+	}
+}
+
+func (g *Guard) dropOldest() {
+	all := g.copies.list()
+	if len(all) == 0 {
+		return
+	}
+	err := g.copies.remove(all[0].dir)
+	g.o.Log.Warn("the disk is short of room, so a copy of replaced data is removed. "+whenNeeded,
+		zap.String("copy", all[0].dir), zap.Error(err))
 }
 
 func (g *Guard) verdict() error {
@@ -148,7 +158,8 @@ func (g *Guard) compare(ctx context.Context, leader uint64, patience time.Durati
 		if err != nil || ours.Index == 0 {
 			break
 		}
-		if theirs, err = route.Call(ctx, g.o.Peers, leader, patience, ours); err == nil && theirs.Differs {
+		theirs, err = route.Call(ctx, g.o.Peers, leader, patience, ours)
+		if err == nil && theirs.Differs {
 			err = datadir.Forked(leader, ours.Index, ours.Term)
 			g.forked.Store(&err)
 			g.o.Stop(err)

@@ -34,7 +34,7 @@ const (
 	LeftByPast    = 256 << 20 // besides the room for two snapshots
 	LeftByAudit   = 128 << 20
 	LeftByBackups = LeftByPuts + 32<<20 // the log grows by 32 MiB between snapshots
-	LeftByCopies  = LeftByPuts          // of data that a snapshot replaces
+	LeftByCopies  = LeftByPuts          // of replaced data, besides the room for a snapshot
 	LeftByPuts    = 32 << 20            // of the v3 API; deletions go on
 )
 

@@ -17,7 +17,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
 	"pando/internal/cluster/compat"
@@ -62,7 +61,8 @@ type Checker interface {
 // Forks may know that a leader lacks entries which are committed here.
 type Forks interface {
 	MayAppend(ctx context.Context, leader uint64) error
-	MayInstall(ctx context.Context, m *raftpb.Message, applied uint64) error
+	MayInstall(ctx context.Context, leader uint64) error
+	Received(outcome error)
 }
 
 // Veto may know that this member's state must not replace that of another one.

@@ -65,6 +65,9 @@ func (l *Links) Process(ctx context.Context, m *raftpb.Message) error {
 		if err := l.mayInstall(ctx, m); err != nil {
 			return err
 		}
+		err := l.m.Process(ctx, m)
+		l.o.Forks.Received(err)
+		return err
 	case m.GetType() == raftpb.MsgAppResp && !m.GetReject():
 		l.Stats.Acknowledged(m.GetFrom(), m.GetIndex())
 	}
@@ -190,6 +193,7 @@ func (l *Links) receiveSnapshot(ctx context.Context, m *raftpb.Message, r io.Rea
 	done := l.m.Metrics.ReceivingSnapshot(m.GetFrom())
 	err := l.m.ReceiveSnapshot(ctx, m, r)
 	done(err)
+	l.o.Forks.Received(err)
 	return err
 }
 
@@ -198,5 +202,5 @@ func (l *Links) mayInstall(ctx context.Context, m *raftpb.Message) error {
 	if !wait.For(ctx, l.m.Replayed()) { // only the replay shows how much there is to lose
 		return ctx.Err()
 	}
-	return l.o.Forks.MayInstall(ctx, m, l.m.Status().Applied)
+	return l.o.Forks.MayInstall(ctx, m.GetFrom())
 }

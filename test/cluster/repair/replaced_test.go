@@ -4,10 +4,10 @@ package repair
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -39,10 +39,6 @@ func launch(t *testing.T, members []*cluster.Member) {
 // catchUp starts a member that needs a snapshot, and returns its copies.
 func catchUp(t *testing.T, c *cluster.Cluster, m *cluster.Member) []string {
 	m.Launch()
-	return caughtUp(t, c, m)
-}
-
-func caughtUp(t *testing.T, c *cluster.Cluster, m *cluster.Member) []string {
 	m.AwaitLog("installed a snapshot")
 	whole(t, c)
 	copies, _ := filepath.Glob(m.Dir + "/member/replaced-*")
@@ -131,31 +127,46 @@ func replacedDataCanBeRestored(t *testing.T, end func(*cluster.Member)) {
 	server.Launch(t, server.Options{Dir: survivor.Dir}).Exits(t, 1, "pando restore "+copies[0])
 }
 
-// withoutRoom starts the survivor of a hidden fork on a disk that holds a snapshot, but no copy.
-func withoutRoom(t *testing.T) (*cluster.Cluster, *cluster.Member) {
-	disk := server.SmallDisk(t, "100m")
+// onSmallDisk moves a member that does not run to a disk of 200 MiB.
+func onSmallDisk(t *testing.T, m *cluster.Member) {
+	disk := server.SmallDisk(t, "200m")
+	must(t, os.CopyFS(disk, os.DirFS(m.Dir)))
+	m.Dir = disk
+}
+
+// leaveFree shrinks a small disk.
+func leaveFree(t *testing.T, disk string, bytes int64) {
+	var now syscall.Statfs_t
+	must(t, syscall.Statfs(disk, &now))
+	size := int64(now.Blocks-now.Bfree)*int64(now.Bsize) + bytes
+	must(t, syscall.Mount("tmpfs", disk, "tmpfs", syscall.MS_REMOUNT, fmt.Sprint("size=", size)))
+}
+
+func TestSnapshotDoesNotWaitForRoomForACopy(t *testing.T) {
+	t.Parallel()
 	c, survivor := hiddenFork(t, (*cluster.Member).Stop)
-	must(t, os.CopyFS(disk, os.DirFS(survivor.Dir)))
-	survivor.Dir = disk
-	survivor.Launch()
-	survivor.AwaitLog("No copy can be kept")
-	survivor.AwaitLog("cannot take the snapshot")
-	return c, survivor
-}
-
-func TestSnapshotWaitsForRoomForTheCopy(t *testing.T) {
-	t.Parallel()
-	c, survivor := withoutRoom(t)
-	must(t, syscall.Mount("tmpfs", survivor.Dir, "tmpfs", syscall.MS_REMOUNT, "size=250m"))
-	rescue(t, survivor, caughtUp(t, c, survivor))
-}
-
-func TestCopyCanBeSkipped(t *testing.T) {
-	t.Parallel()
-	c, survivor := withoutRoom(t)
-	waiver := regexp.MustCompile(`/\S+\.skip`).FindString(survivor.Log())
-	must(t, os.WriteFile(waiver, nil, 0o600))
-	if left := caughtUp(t, c, survivor); len(left) != 1 || left[0] != waiver {
-		t.Errorf("got %v", left)
+	onSmallDisk(t, survivor)
+	other := c.Without(survivor)[0]
+	snapshots, _ := filepath.Glob(other.Dir + "/member/snap/*.snap")
+	newest, err := os.Stat(snapshots[len(snapshots)-1])
+	must(t, err)
+	leaveFree(t, survivor.Dir, newest.Size()+15<<20) // a running log takes 9 MiB more, and its copy 8
+	if copies := catchUp(t, c, survivor); len(copies) > 0 {
+		t.Errorf("got %v", copies)
 	}
+	survivor.AwaitLog("No copy can be kept")
+	other.Stop()
+	says(t, survivor, "/v2/keys/queue", "value=1", 201, "create")
+}
+
+func TestCopyGivesWayToWrites(t *testing.T) {
+	t.Parallel()
+	c, survivor := hiddenFork(t, (*cluster.Member).Stop)
+	onSmallDisk(t, survivor)
+	rescue(t, survivor, catchUp(t, c, survivor))
+	const put = `{"key":"eA=="}`
+	says(t, survivor, "/v3/kv/put", put, 200, "revision")
+	leaveFree(t, survivor.Dir, 16<<20) // a put needs 32 MiB
+	survivor.AwaitLog("a copy of replaced data is removed")
+	says(t, survivor, "/v3/kv/put", put, 200, "revision")
 }
