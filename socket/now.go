@@ -66,3 +66,10 @@ func (c *Conn) LimitUnanswered(d time.Duration) {
 		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(d.Milliseconds()))
 	})
 }
+
+// Unacknowledged returns how many written bytes the other end has not acknowledged yet, or 0 if the
+// system does not say.
+func (c *Conn) Unacknowledged() (n int) {
+	_ = c.raw.Control(func(fd uintptr) { n, _ = unix.IoctlGetInt(int(fd), unix.SIOCOUTQ) })
+	return n
+}

@@ -9,7 +9,7 @@ import (
 )
 
 // handshakeTimeout bounds the handshake of a connection to a member.
-const handshakeTimeout = 5 * time.Second
+const handshakeTimeout = 10 * time.Second
 
 // Dial connects to an address; it has the form of net.Dialer.DialContext and of http.Transport.DialTLSContext.
 type Dial func(ctx context.Context, network, address string) (net.Conn, error)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"sync/atomic"
 	"time"
 )
 
@@ -26,44 +27,49 @@ func (s slots) acquire(ctx context.Context) bool {
 	}
 }
 
-func (s slots) tryAcquire() bool {
-	select {
-	case s <- struct{}{}:
-		return true
-	default:
-		return false
-	}
-}
-
 func (s slots) release() { <-s }
 
-// body reads a request's body for as long as it makes progress and the transport runs.
+// body reads a request's body for as long as it makes progress and its context lasts.
 type body struct {
-	t    *Transport
-	r    io.Reader
-	conn *http.ResponseController
+	ctx     context.Context // ends with the request or the transport, or by cancel
+	cancel  context.CancelFunc
+	r       io.Reader
+	conn    *http.ResponseController
+	waiting atomic.Pointer[time.Time] // since when a Read waits; nil if none does
 }
 
-func (t *Transport) newBody(w http.ResponseWriter, r *http.Request) *body {
-	return &body{t: t, r: r.Body, conn: http.NewResponseController(w)}
+// newBody returns the body of a request. The caller calls done before it returns.
+func (t *Transport) newBody(w http.ResponseWriter, r *http.Request) (b *body, done func()) {
+	b = &body{r: r.Body, conn: http.NewResponseController(w)}
+	b.ctx, b.cancel = t.whileRunning(r.Context())
+	unregister := context.AfterFunc(b.ctx, func() { _ = b.conn.SetReadDeadline(time.Unix(1, 0)) })
+	return b, func() {
+		unregister()
+		b.cancel()
+	}
 }
 
 func (b *body) Read(p []byte) (int, error) {
+	now := time.Now()
+	b.waiting.Store(&now)
+	defer b.waiting.Store(nil)
 	// A writer that has no deadlines is one of a test's; then only the peer's end ends the read.
-	_ = b.conn.SetReadDeadline(time.Now().Add(stallTimeout))
-	if b.t.ctx.Err() != nil {
-		return 0, errStopped
+	_ = b.conn.SetReadDeadline(now.Add(stallTimeout))
+	if err := b.ctx.Err(); err != nil {
+		_ = b.conn.SetReadDeadline(now) // or net/http would wait for the rest
+		return 0, err
 	}
-	return b.r.Read(p)
+	n, err := b.r.Read(p)
+	if err == io.EOF { // installing a snapshot may take longer
+		_ = b.conn.SetReadDeadline(time.Time{})
+	}
+	return n, err
 }
 
-// interruptAtStop makes a Read return that waits while the transport stops. The function it returns ends that, and lifts the
-// deadline so that the connection can be used again.
-func (b *body) interruptAtStop() func() {
-	unregister := context.AfterFunc(b.t.ctx, func() { _ = b.conn.SetReadDeadline(time.Unix(1, 0)) })
-	return func() {
-		if unregister() {
-			_ = b.conn.SetReadDeadline(time.Time{})
-		}
+// stalledFor returns how long the sender has kept a Read waiting.
+func (b *body) stalledFor() time.Duration {
+	if since := b.waiting.Load(); since != nil {
+		return time.Since(*since)
 	}
+	return 0
 }

@@ -11,18 +11,21 @@ import (
 
 	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
 
+	"pando/internal/host/wait"
 	"pando/socket"
 	"pando/tlsconfig"
 )
 
 // newClient makes the HTTP client for what rafthttp has no part in.
-func newClient(certs *tlsconfig.Source, dialTimeout time.Duration) *http.Transport {
+func newClient(cfg Config) *http.Transport {
 	dialer := &net.Dialer{
-		Timeout: dialTimeout,
+		Timeout: cfg.DialTimeout,
 		// A host that vanished without a word is noticed by the kernel, so that neither side has to say anything.
-		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 2 * time.Second, Interval: time.Second, Count: 3},
+		KeepAliveConfig: net.KeepAliveConfig{
+			Enable: true, Idle: 2 * time.Second, Interval: wait.Stretch(time.Second, cfg.Election), Count: 3,
+		},
 	}
-	c := certs.Transport(func(ctx context.Context, network, address string) (net.Conn, error) {
+	c := cfg.TLS.Transport(func(ctx context.Context, network, address string) (net.Conn, error) {
 		c, err := dialer.DialContext(ctx, network, address)
 		if err != nil {
 			return nil, err
@@ -41,8 +44,8 @@ const (
 )
 
 // newKeepingClient is newClient with connections that are used again.
-func newKeepingClient(certs *tlsconfig.Source, dialTimeout time.Duration) *http.Transport {
-	c := newClient(certs, dialTimeout)
+func newKeepingClient(cfg Config) *http.Transport {
+	c := newClient(cfg)
 	c.DisableKeepAlives, c.MaxIdleConnsPerHost, c.IdleConnTimeout = false, maxKept, keptFor
 	return c
 }

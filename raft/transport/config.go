@@ -42,6 +42,8 @@ type Config struct {
 	Etcd3 Etcd3
 	// DialTimeout bounds how long it takes to connect to a peer; 0 = 1 s.
 	DialTimeout time.Duration
+	// Election is the election timeout. The limits for a peer's answers grow with it.
+	Election time.Duration
 	// Silence is how long a peer may say nothing before it gets messages both ways; 0 = 500 ms. Of two that have to do with
 	// each other both speak at each heartbeat, and one that hears nothing for an election timeout gives the other up.
 	Silence time.Duration
@@ -52,10 +54,11 @@ type Config struct {
 
 	// ReceiveSnapshot takes a snapshot that a Pando streams: m is the MsgSnap without data, r the bytes of the .snap file. The
 	// sender sees success when it returns nil: the snapshot is on disk and m stepped by then. A stream that breaks makes a
-	// Read fail. One call at a time. Its error goes to the sender as text.
+	// Read fail. One call at a time: a snapshot of a later term ends ctx, and waits for the call.
+	// Its error goes to the sender as text.
 	ReceiveSnapshot func(ctx context.Context, m *raftpb.Message, r io.Reader) error
-	// Broken says that the process of a peer that is Pando has just ended, or that the connection to it broke. A false alarm is
-	// possible. It must not block.
+	// Broken says that the process of a peer that is Pando seems to have ended: its connection broke, and a new
+	// one was refused. It must not block.
 	Broken func(id uint64)
 	// Connected says that a peer has opened its stream of messages. It may be nil, and must not block.
 	Connected func(id uint64)

@@ -10,7 +10,8 @@
 //     types that belong inside a process, entries without a gap, conf changes that can be decoded, snapshots with a
 //     plausible configuration. What depends on this member's own log it cannot know.
 //   - Bodies are bounded: 64 MiB for a message, and one snapshot at a time. What waits for a Pando that does not read is, too: 32 MiB.
-//   - Broken is called within milliseconds when the process of a peer that is Pando ends, however it ends.
+//   - Broken is called within milliseconds when the process of a peer that is Pando ends, however it ends. It is not called
+//     for a connection that was only reset.
 //   - After Stop the Handler and the callbacks are not called again.
 //
 // # What it asks of its caller
@@ -43,6 +44,8 @@
 //
 //	transport.go     Transport, its start and its stop; config.go has what it needs
 //	peers.go         the peers, and which way a message takes to each
+//	batches.go       drops a repeated proposal while a copy is on its way
+//	slot.go          which snapshot is received
 //	sendsnapshot.go  streams a snapshot to a peer
 //	ask.go           questions between members, outside raft
 //	client.go        the HTTP clients for those

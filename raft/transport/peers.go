@@ -33,6 +33,7 @@ type peer struct {
 	cancel   context.CancelFunc // ends the presence connection; nil if there is none
 	heard    atomic.Int64       // when its last message came, in nanoseconds since epoch
 	meter    meter
+	batches  batches
 	knock    chan struct{} // capacity 1: it is there, and worth another try
 }
 
@@ -50,11 +51,12 @@ func (t *Transport) Send(ms []*raftpb.Message) {
 	for i, m := range ms {
 		id := m.GetTo()
 		p := t.peers[id]
-		if p == nil && t.remotes[id] == nil || p != nil && !p.mayGet() && hasEntries(m) {
+		switch {
+		case p == nil && t.remotes[id] == nil, p != nil && !p.mayGet() && hasEntries(m):
 			t.lost(m)
-			continue
-		}
-		if p == nil || !t.sendAlong(p, m) {
+		case p != nil && isBatch(m):
+			t.sendBatch(p, m)
+		case p == nil || !t.sendAlong(p, m):
 			t.raft.Send(ms[i : i+1])
 		}
 	}

@@ -3,8 +3,6 @@ package transport
 import (
 	"bufio"
 	"bytes"
-	"context"
-	"errors"
 	"io"
 	"net/http"
 
@@ -23,9 +21,9 @@ var (
 
 // post serves POST /raft: one message, which peers send this way when there is no stream yet, and etcd its snapshots always.
 func (t *Transport) post(w http.ResponseWriter, r *http.Request, from uint64) *refusal {
-	ctx, cancel := t.whileRunning(r.Context())
-	defer cancel()
-	data, release, refused := t.readMessage(ctx, w, r)
+	in, done := t.newBody(w, r)
+	defer done()
+	data, release, refused := t.readMessage(in)
 	defer release()
 	if refused != nil {
 		return refused
@@ -41,7 +39,7 @@ func (t *Transport) post(w http.ResponseWriter, r *http.Request, from uint64) *r
 	if refused := t.accept(&m, from); refused != nil {
 		return refused
 	}
-	if err := t.take(ctx, &m, from); err != nil {
+	if err := t.take(in.ctx, &m, from); err != nil {
 		t.log.Warn("cannot process a raft message", zap.String("from", hex(from)), zap.Error(err))
 		return errProcessing
 	}
@@ -50,27 +48,27 @@ func (t *Transport) post(w http.ResponseWriter, r *http.Request, from uint64) *r
 }
 
 // readMessage reads a body whole. While there is a body in memory its slot is taken; release gives it back.
-func (t *Transport) readMessage(ctx context.Context, w http.ResponseWriter, r *http.Request) (data []byte, release func(), refused *refusal) {
-	in := t.newBody(w, r)
-	defer in.interruptAtStop()()
+func (t *Transport) readMessage(in *body) (data []byte, release func(), refused *refusal) {
 	buffered := bufio.NewReader(in)
-	limit, slot := int64(maxMessage), t.messages
+	limit, release := int64(maxMessage), t.messages.release
 	if beginsAsSnapshot(buffered) {
-		limit, slot = maxMemorySnapshot, t.snapshots
-	}
-	if !slot.acquire(ctx) {
+		limit, release = maxMemorySnapshot, t.snapshot.release
+		if !t.snapshot.acquire(peekTerm(buffered, 0), in, t.cfg.Election) {
+			return nil, func() {}, errBusy
+		}
+	} else if !t.messages.acquire(in.ctx) {
 		return nil, func() {}, errStopping
 	}
 	data, err := io.ReadAll(io.LimitReader(buffered, limit+1))
 	switch {
 	case int64(len(data)) > limit:
-		return nil, slot.release, errTooLarge
-	case errors.Is(err, errStopped):
-		return nil, slot.release, errStopping
+		return nil, release, errTooLarge
+	case err != nil && t.ctx.Err() != nil:
+		return nil, release, errStopping
 	case err != nil:
-		return nil, slot.release, errReading
+		return nil, release, errReading
 	}
-	return data, slot.release, nil
+	return data, release, nil
 }
 
 // beginsAsSnapshot looks at the first field of a message, which is its type.

@@ -1,14 +1,21 @@
 package transport
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"sync"
+	"syscall"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
+	"golang.org/x/time/rate"
+
+	"pando/internal/host/wait"
 )
 
 const (
@@ -19,9 +26,14 @@ const (
 	lastPresenceRetry  = time.Second
 	newcomerRetry      = 200 * time.Millisecond // it is expected, and gets nothing before it has answered
 	presenceAnswer     = 5 * time.Second        // how long a peer may take to answer the request
+
+	// A broken connection is dialled again at once, but only so many times in a row.
+	maxRedials = 3
+	// secondLook is the pause before the attempt that tells another reset from a dead process.
+	secondLook = 5 * time.Millisecond
 )
 
-// A presence is a connection whose end says that the other process has ended, because the kernel closes what a dead process
+// A presence is a connection that ends as soon as the other process does, because the kernel closes what a dead process
 // leaves behind. rafthttp does not tell when its streams end: it logs, and dials again. Messages go along it (stream.go).
 
 // presences are those that are held open here for others, one for each at most: a newer one ends the older.
@@ -61,12 +73,20 @@ func (p *presences) cut(id uint64) {
 	}
 }
 
-// send sends a message along the connection that a peer has here, if there is one.
-func (p *presences) send(m *raftpb.Message) bool {
+// streamTo returns the connection that a peer has here, or nil.
+func (p *presences) streamTo(id uint64) *stream {
 	p.mu.RLock()
-	mine := p.own[m.GetTo()]
-	p.mu.RUnlock()
-	return mine != nil && mine.stream.send(m)
+	defer p.mu.RUnlock()
+	if mine := p.own[id]; mine != nil {
+		return mine.stream
+	}
+	return nil
+}
+
+// send sends a message along that connection, if there is one.
+func (p *presences) send(m *raftpb.Message) bool {
+	s := p.streamTo(m.GetTo())
+	return s != nil && s.send(m)
 }
 
 // holdPresence serves GET /raft/presence: a head at once, and a body that ends with this transport.
@@ -80,7 +100,7 @@ func (t *Transport) holdPresence(w http.ResponseWriter, r *http.Request, from ui
 	if err != nil {
 		return badRequest("a presence needs a connection of its own: %v", err)
 	}
-	mine := &presence{end: cancel, stream: newStream(c, head)}
+	mine := &presence{end: cancel, stream: newStream(c, head, t.cfg.Election)}
 	t.held.replace(from, mine) // before the peer knows that it has an answer
 	if t.cfg.Handler.Removed(from) {
 		cancel() // meanwhile: cut may have come too early
@@ -117,9 +137,7 @@ func (t *Transport) watch(ctx context.Context, id uint64, urls []string, knock <
 		case ctx.Err() != nil:
 			return
 		case held:
-			t.log.Info("the connection to a peer broke", zap.String("peer", hex(id)), zap.Error(err))
-			t.lostSight(id)
-			t.cfg.Broken(id)
+			t.redial(ctx, id, urls[i%len(urls)], err)
 			pause = firstPresenceRetry
 		default:
 			t.log.Debug("no connection to a peer", zap.String("peer", hex(id)), zap.Error(err))
@@ -132,6 +150,35 @@ func (t *Transport) watch(ctx context.Context, id uint64, urls []string, knock <
 			return
 		}
 	}
+}
+
+// redial replaces a connection that has broken, and the next ones, until that fails. Proxies and
+// firewalls also break connections, so only that failure shows that the peer's process has ended.
+func (t *Transport) redial(ctx context.Context, id uint64, url string, err error) {
+	pace := rate.NewLimiter(rate.Every(firstPresenceRetry), maxRedials)
+	for held := true; held && ctx.Err() == nil; {
+		t.log.Info("the connection to a peer broke", zap.String("peer", hex(id)), zap.Error(err))
+		t.lostSight(id)
+		if pace.Wait(ctx) != nil {
+			return
+		}
+		held, err = t.present(ctx, id, url)
+		// A proxy in front of a dead process accepts, and then closes. But so does a second reset.
+		unclear := !held && !unanswered(err) && !errors.Is(err, syscall.ECONNREFUSED)
+		if unclear && wait.Sleep(ctx, secondLook) {
+			held, err = t.present(ctx, id, url)
+		}
+	}
+	if ctx.Err() == nil && !unanswered(err) {
+		t.cfg.Broken(id)
+	}
+}
+
+// unanswered reports whether an attempt to connect has failed without a word from the other side.
+func unanswered(err error) bool {
+	_, lookup := errors.AsType[*net.DNSError](err)
+	network, ok := errors.AsType[net.Error](err)
+	return lookup || ok && network.Timeout() || errors.Is(err, context.Canceled)
 }
 
 func (t *Transport) longestPause(id uint64) time.Duration {
@@ -151,13 +198,11 @@ func (t *Transport) present(ctx context.Context, id uint64, base string) (held b
 	if err != nil {
 		return false, err
 	}
-	late := time.AfterFunc(presenceAnswer, cancel)
+	late := time.AfterFunc(t.cfg.DialTimeout+wait.Stretch(presenceAnswer, t.cfg.Election), cancel)
 	answer, err := t.client.RoundTrip(request)
-	if !late.Stop() || err != nil {
-		if err == nil {
-			_ = answer.Body.Close() // nothing was read from it
-		}
-		return false, fmt.Errorf("no answer: %w", err)
+	late.Stop()
+	if err != nil {
+		return false, fmt.Errorf("no answer: %w", cmp.Or(ctx.Err(), err))
 	}
 	defer answer.Body.Close()
 	t.answeredAs(id, answer.Header.Get("X-Server-Version") != "", base) // that header is not on a page that etcd does not have

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/binary"
 	"fmt"
@@ -15,20 +16,20 @@ import (
 // maxEnvelope bounds the message in front of a streamed snapshot, which has no data in it: an id is 11 bytes at most.
 const maxEnvelope = 1 << 20
 
-var errBusy = &refusal{status: http.StatusServiceUnavailable, body: "another snapshot is being received"}
+// lengthBytes is the size of the length in front of that message.
+const lengthBytes = 8
 
 // receiveSnapshot serves POST /raft/snapshot: eight bytes of length, big-endian, a MsgSnap without data of that length, and
 // then the bytes of the .snap file up to the end of the body. From etcd 3 the message has the v2 tree as
 // its data, and the bare database follows.
 func (t *Transport) receiveSnapshot(w http.ResponseWriter, r *http.Request, from uint64) *refusal {
-	if !t.snapshots.tryAcquire() {
+	body, done := t.newBody(w, r)
+	defer done()
+	in := bufio.NewReader(body)
+	if !t.snapshot.acquire(peekTerm(in, lengthBytes), body, t.cfg.Election) {
 		return errBusy
 	}
-	defer t.snapshots.release()
-	ctx, cancel := t.whileRunning(r.Context())
-	defer cancel()
-	in := t.newBody(w, r)
-	defer in.interruptAtStop()()
+	defer t.snapshot.release()
 	limit, etcd3 := uint64(maxEnvelope), t.cfg.Etcd3 != nil && fromEtcd3(r.Header)
 	if etcd3 {
 		limit = maxMemorySnapshot
@@ -43,7 +44,7 @@ func (t *Transport) receiveSnapshot(w http.ResponseWriter, r *http.Request, from
 	if m.GetType() != raftpb.MsgSnap || len(m.GetSnapshot().GetData()) > 0 != etcd3 {
 		return badRequest("not a snapshot message without data")
 	}
-	if err := t.cfg.ReceiveSnapshot(ctx, m, in); err != nil {
+	if err := t.cfg.ReceiveSnapshot(body.ctx, m, in); err != nil {
 		t.log.Warn("cannot take the snapshot of a peer", zap.String("from", hex(from)), zap.Error(err))
 		return &refusal{status: http.StatusInternalServerError, body: "cannot take the snapshot: " + err.Error()}
 	}
@@ -52,7 +53,7 @@ func (t *Transport) receiveSnapshot(w http.ResponseWriter, r *http.Request, from
 }
 
 func readEnvelope(r io.Reader, limit uint64) (*raftpb.Message, error) {
-	var head [8]byte
+	var head [lengthBytes]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
 		return nil, err
 	}

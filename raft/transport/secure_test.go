@@ -126,7 +126,7 @@ func TestEncryptedStreamEndsAtOnce(t *testing.T) {
 	if peer := <-dialled; peer != nil {
 		defer peer.NetConn().Close()
 	}
-	s := newStream(own, nil)
+	s := newStream(own, nil, 0)
 	for tcp, full := below(c), 0; full < 3; { // past TLS: the peer never sees it
 		n, err := tcp.WriteNow(bytes.Repeat([]byte("x"), 64<<10))
 		if err != nil {

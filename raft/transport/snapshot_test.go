@@ -5,11 +5,15 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -104,7 +108,7 @@ func TestSnapshotFails(t *testing.T) {
 // awaitSlot waits until the receiver of the snapshot before has ended: a sender does not always wait for it.
 func awaitSlot(t *testing.T, n *node) {
 	t.Helper()
-	await(t, "the receiver of the one before to end", func() bool { return len(n.snapshots) == 0 })
+	await(t, "the receiver of the one before to end", func() bool { return n.snapshot.offer(nil) == nil })
 }
 
 // TestSnapshotTriesAllURLs: one that nobody listens on does not matter.
@@ -162,4 +166,69 @@ func TestSnapshotUnderWay(t *testing.T) {
 			check()
 		})
 	}
+}
+
+// A sender vanishes in the middle of a snapshot, and leaves its connection open.
+func TestSnapshotEndsTheOneBefore(t *testing.T) {
+	t.Parallel()
+	a, b := pandoPair(t)
+	begun, ended := make(chan struct{}, 1), make(chan error, 1)
+	var calls atomic.Int32
+	b.takeSnapshots(func(ctx context.Context, m *raftpb.Message, r io.Reader) error {
+		defer calls.Add(-1)
+		if calls.Add(1) > 1 {
+			t.Error("two snapshots are received at once")
+		}
+		if m.GetFrom() == 1 {
+			return nil
+		}
+		begun <- struct{}{}
+		_, err := io.Copy(io.Discard, r)
+		ended <- err
+		return err
+	})
+	inTerm := func(from, term uint64) *raftpb.Message {
+		return mutate(snapshotMessage(from, 2), func(m *raftpb.Message) { m.Term = &term })
+	}
+	stream := func(term uint64) bool {
+		defer drain(a.h.snapshots)
+		return a.SendSnapshot(t.Context(), 2, inTerm(1, term), file(strings.NewReader("x"), 1)) == nil
+	}
+	for name, next := range map[string]func() bool{
+		"a later term": func() bool { return stream(301) },
+		"a later term of etcd 2.3": func() bool {
+			status, _ := post(t, b, inTerm(1, 301))
+			return status == http.StatusNoContent
+		},
+		"the same term": func() bool {
+			b.snapshot.offer(nil).body.waiting.Store(new(time.Now().Add(-2 * ackTimeout)))
+			return stream(300)
+		},
+	} {
+		awaitSlot(t, b)
+		beginSnapshot(t, b, inTerm(3, 300))
+		receive(t, "the first snapshot", begun)
+		await(t, "the stall", func() bool { return b.snapshot.offer(nil).body.stalledFor() > 0 })
+		if stream(299) {
+			t.Error("a snapshot of an earlier term was taken")
+		}
+		if !next() {
+			t.Fatalf("%s is refused", name)
+		}
+		if receive(t, "the end of the first snapshot", ended) == nil {
+			t.Error("half a snapshot counts as a whole one")
+		}
+	}
+}
+
+// beginSnapshot sends the first bytes of a snapshot, and then nothing.
+func beginSnapshot(t *testing.T, to *node, m *raftpb.Message) {
+	c, err := net.Dial("tcp", strings.TrimPrefix(to.url, "http://"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = c.Close() })
+	head, _ := envelope(m)
+	fmt.Fprintf(c, "POST /raft/snapshot HTTP/1.1\r\nHost: b\r\nX-Server-From: %x\r\nX-Server-Version: 2.3.8\r\n"+
+		"X-Etcd-Cluster-ID: %x\r\nContent-Length: 1000000\r\n\r\n%s%100s", m.GetFrom(), testCluster, head, "")
 }

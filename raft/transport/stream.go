@@ -49,13 +49,14 @@ type stream struct {
 
 	mu      sync.Mutex
 	pending []byte
-	writing int // bytes that were pending and are being written
+	writing int   // bytes that were pending and are being written
+	taken   int64 // bytes of all messages so far
 	closed  bool
 	wake    chan struct{} // capacity 1: there is something pending
 }
 
 // newStream returns a stream that begins with head. serve follows.
-func newStream(c net.Conn, head []byte) *stream {
+func newStream(c net.Conn, head []byte, election time.Duration) *stream {
 	s := &stream{conn: c, raw: c, pending: head, wake: make(chan struct{}, 1)}
 	s.wake <- struct{}{}
 	if secure, ok := c.(*tls.Conn); ok {
@@ -63,7 +64,7 @@ func newStream(c net.Conn, head []byte) *stream {
 	}
 	if tcp := below(s.raw); tcp != nil {
 		tcp.LimitUnsent(maxUnsent)
-		tcp.LimitUnanswered(ackTimeout)
+		tcp.LimitUnanswered(wait.Stretch(ackTimeout, election))
 		if s.raw == c {
 			s.now = tcp
 		}
@@ -100,6 +101,7 @@ func (s *stream) send(m *raftpb.Message) bool {
 	}
 	binary.LittleEndian.PutUint32(b[before:], uint32(len(b)-before-4))
 	s.pending = b
+	s.taken += int64(len(b) - before)
 	if waiting == 0 && s.now != nil && !s.flush() {
 		return false
 	}
@@ -111,6 +113,28 @@ func (s *stream) send(m *raftpb.Message) bool {
 	default:
 	}
 	return true
+}
+
+// position returns where the last message ends.
+func (s *stream) position() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.taken
+}
+
+// carries reports whether bytes before a position wait here, in the kernel or on the network. With
+// TLS it may say so a little too long. open is false once they may have been lost.
+func (s *stream) carries(position int64) (underWay, open bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
+		return false, false
+	}
+	waiting := len(s.pending) + s.writing
+	if tcp := below(s.raw); tcp != nil {
+		waiting += tcp.Unacknowledged()
+	}
+	return s.taken-int64(waiting) < position, true
 }
 
 // mayWait reports whether a message waits behind however many others. A leader drops proposals that overtake others, and their sender

@@ -74,7 +74,7 @@ func TestMessagesAlongThePresence(t *testing.T) {
 func TestPendingIsBounded(t *testing.T) {
 	here, there := net.Pipe()
 	defer there.Close()
-	s := newStream(here, []byte("head."))
+	s := newStream(here, []byte("head."), 0)
 	taken := 0
 	for s.send(appendOf(1, 2, 1<<20)) {
 		if taken++; taken > 200 {
@@ -242,7 +242,7 @@ func TestConnectionsToARemovedMember(t *testing.T) {
 func TestProposalsKeepTheirOrder(t *testing.T) {
 	here, there := net.Pipe()
 	defer there.Close()
-	s := newStream(here, []byte("head."))
+	s := newStream(here, []byte("head."), 0)
 	defer s.end()
 	if !s.send(heartbeat(1, 2, 3)) {
 		t.Error("a heartbeat is not taken behind the head of an answer")
@@ -370,7 +370,7 @@ func TestEncryptedStream(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := newStream(tls.Server(c, &tls.Config{Certificates: []tls.Certificate{own}}), []byte("head."))
+	s := newStream(tls.Server(c, &tls.Config{Certificates: []tls.Certificate{own}}), []byte("head."), 0)
 	var served sync.WaitGroup
 	served.Go(func() { s.serve(t.Context()) })
 	for i := range cap(read) {

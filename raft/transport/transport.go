@@ -39,8 +39,8 @@ type Transport struct {
 	running sync.WaitGroup // whatever must not outlive Stop; joined through enter
 	stop    sync.Once
 
-	messages  slots // bodies of POST /raft that are read at a time
-	snapshots slots // snapshots that are received at a time
+	messages slots // bodies of POST /raft that are read at a time
+	snapshot snapshotSlot
 
 	held     presences
 	streams  streams
@@ -63,13 +63,12 @@ func New(cfg Config) (*Transport, error) {
 	}
 	t := &Transport{
 		cfg: cfg, log: cfg.Logger,
-		client:    newClient(cfg.TLS, cfg.DialTimeout),
-		kept:      newKeepingClient(cfg.TLS, cfg.DialTimeout),
-		messages:  make(slots, maxMessages),
-		snapshots: make(slots, 1),
-		peers:     map[uint64]*peer{},
-		remotes:   map[uint64][]string{},
-		refusals:  rate.Sometimes{First: 10, Interval: time.Second},
+		client:   newClient(cfg),
+		kept:     newKeepingClient(cfg),
+		messages: make(slots, maxMessages),
+		peers:    map[uint64]*peer{},
+		remotes:  map[uint64][]string{},
+		refusals: rate.Sometimes{First: 10, Interval: time.Second},
 	}
 	t.gatekeeper, _ = cfg.Handler.(Gatekeeper)
 	t.Announce(cfg.PeerURLs)

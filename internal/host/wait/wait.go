@@ -52,3 +52,10 @@ func Closed(c <-chan struct{}) bool {
 		return false
 	}
 }
+
+// Stretch adapts the limit of a call between members to their distance, which the operator states
+// by the election timeout. limit suits the default of one second. It grows at most fivefold, because
+// a call to a dead machine takes all of it.
+func Stretch(limit, election time.Duration) time.Duration {
+	return time.Duration(float64(limit) * min(max(election.Seconds(), 1), 5))
+}
