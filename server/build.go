@@ -141,17 +141,17 @@ func (p *parts) prepare() error {
 	p.peers = links.NewPort(p.life, p.links)
 	p.onClose(p.peers.Wait)
 
-	client := p.ports.PeerClient(greetTimeout)
-	kept := client.Transport.(*http.Transport)
+	client := p.peerClient(cfg)
+	kept := client.HTTP.Transport.(*http.Transport)
 	kept.DisableKeepAlives, kept.MaxIdleConnsPerHost, kept.IdleConnTimeout = false, 8, 3*time.Second
 	p.onClose(kept.CloseIdleConnections)
 	p.etcds = etcd3.New(etcd3.Options{
-		Cluster: p.member.Compat, Client: peer.Client{HTTP: client}, Replayed: p.member.Guarded(),
+		Cluster: p.member.Compat, Client: client, Replayed: p.member.Guarded(),
 		Joining: cfg.JoinExisting, LeaseCheckpoints: cfg.V3.LeaseCheckpoints, Logger: p.log,
 	})
 	p.past = past.New(p.member, past.Options{
 		FS: host.FS(), SnapDir: cfg.SnapDir, WALDir: cfg.WALDir, Keep: cfg.Undo.Time, Bytes: cfg.Undo.Bytes,
-		Now: host.Now, Peers: p.peers, Logger: p.log,
+		Now: host.Now, Peers: p.peers, Election: cfg.Election, Logger: p.log,
 	})
 	return nil
 }
@@ -185,7 +185,8 @@ func (p *parts) openLog() error {
 			p.past.Published()
 		},
 	}
-	others := bootstrap.Network{Peers: peer.Client{HTTP: p.ports.PeerClient(joinTimeout)}, Etcd3: p.etcds}
+	patient := peer.Client{HTTP: p.ports.PeerClient(joinTimeout), Election: p.cfg.Election}
+	others := bootstrap.Network{Peers: patient, Etcd3: p.etcds}
 	engine := p.begin.Hooks(p.life, others, p.member.Store)
 	engine.Transport, engine.Snapshots, engine.Retire = p.links, p.links, p.past.Retire
 	engine.Barred = func(id uint64) bool { return p.links.Defers(id) || p.checker.Quarantined(id) }
@@ -206,7 +207,7 @@ func (p *parts) openLog() error {
 func (p *parts) connect() error {
 	p.core = core{p.member, changes.New(p.member, p.peers, p.etcds)}
 	p.gate = v3gate.New(p.life, p.member, p.links, p.peers)
-	p.rollCall = rollcall.New(p.begin, p.core, p.links, peer.Client{HTTP: p.ports.PeerClient(greetTimeout)}, p.log)
+	p.rollCall = rollcall.New(p.begin, p.core, p.links, p.peerClient(p.cfg), p.log)
 	if !p.begin.Isolated() {
 		p.links.Connect()
 	}
@@ -307,7 +308,7 @@ func (p *parts) buildFeatures() {
 func (p *parts) buildRepairs() {
 	p.repairs = repair.Patient{Pause: p.cfg.Heartbeat, Service: repair.NewService(repair.Options{
 		Member: p.core, Checker: p.checker, Journal: p.begin.Journal, Mark: p.begin.Mark,
-		Client: peer.Client{HTTP: p.ports.PeerClient(greetTimeout)}, Log: p.log,
+		Client: p.peerClient(p.cfg), Log: p.log,
 	})}
 	if p.enrollment != nil {
 		p.repairs.CheckDestination = p.enrollment.CheckDestination

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 
+	"pando/internal/cluster/peer"
 	"pando/internal/host/wait"
 	"pando/internal/member/housekeeping"
 	"pando/raft"
@@ -81,7 +82,7 @@ func (p *parts) watchEngine(ctx context.Context) {
 	}
 	err := p.member.Err()
 	if errors.Is(err, raft.ErrLogTooShort) { // the first roll call may be about to name a twin as the cause
-		ctx, cancel := context.WithTimeout(ctx, 2*greetTimeout)
+		ctx, cancel := context.WithTimeout(ctx, peer.DialTimeout(p.cfg.Election))
 		defer cancel()
 		wait.For(ctx, p.rollCall.Checked())
 	}

@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
+	"pando/internal/cluster/peer"
 	"pando/internal/host"
 	"pando/internal/ports"
 )
@@ -25,9 +26,8 @@ const (
 const (
 	// drainTime is how long requests that are under way may take at a stop.
 	drainTime = 3 * time.Second
-	// How long it may take to connect to a peer port outside the transport.
-	greetTimeout = time.Second
-	joinTimeout  = 10 * time.Second
+	// joinTimeout is how long a new member or a proxy may take to connect to a peer port.
+	joinTimeout = 10 * time.Second
 )
 
 // process is the parts of a member or a proxy that have been built so far.
@@ -99,4 +99,9 @@ func (p *process) lastWords(text string) {
 			p.log.Info(text)
 		}
 	})
+}
+
+// peerClient returns a client for the calls to peer ports that do not use the transport.
+func (p *process) peerClient(cfg *config.Config) peer.Client {
+	return peer.Client{HTTP: p.ports.PeerClient(peer.DialTimeout(cfg.Election)), Election: cfg.Election}
 }

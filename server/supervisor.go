@@ -10,7 +10,6 @@ import (
 
 	"pando/config"
 	"pando/internal/cluster/bootstrap"
-	"pando/internal/cluster/peer"
 	"pando/internal/cluster/repair"
 	"pando/internal/cluster/repair/rules"
 	"pando/internal/host/wait"
@@ -110,7 +109,7 @@ func (s *supervisor) awaitRepair(applicant *repair.Applicant, ended error) (Proc
 	p.ports.ServeWaiting()
 	p.ports.ServePeers(applicant)
 	p.run(func(ctx context.Context) {
-		switch r, err := applicant.Run(ctx, peer.Client{HTTP: p.ports.PeerClient(greetTimeout)}); {
+		switch r, err := applicant.Run(ctx, p.peerClient(s.cfg)); {
 		case err != nil:
 			p.fail(err)
 		case r.Action == rules.Replace:

@@ -110,7 +110,7 @@ var mayImport = map[string][]string{
 		"internal/host/durable", "raft", "store",
 	},
 	"internal/cluster/identity": {},
-	"internal/cluster/peer":     {"internal/cluster/admission"},
+	"internal/cluster/peer":     {"internal/cluster/admission", "internal/host/wait"},
 	"internal/cluster/repair": {
 		"config", "fsys", "internal/cluster/address", "internal/cluster/compat",
 		"internal/cluster/consistency/verdict", "internal/cluster/peer",
@@ -152,8 +152,8 @@ var mayImport = map[string][]string{
 	},
 	"internal/history/past": {
 		"fsys", "internal/cluster/peer", "internal/guard/budget", "internal/host/datadir",
-		"internal/host/room", "internal/member/machine", "internal/v3db", "raft/wal", "snapshot",
-		"store",
+		"internal/host/room", "internal/host/wait", "internal/member/machine", "internal/v3db",
+		"raft/wal", "snapshot", "store",
 	},
 	"internal/history/tracing": {},
 	"internal/history/traffic": {"internal/host/wait"},

@@ -66,13 +66,14 @@ type joiner struct {
 	log    *zap.Logger
 }
 
-func newJoiner(t *Token, log *zap.Logger) *joiner {
+func newJoiner(t *Token, election time.Duration, log *zap.Logger) *joiner {
+	limit := wait.Stretch(connectTimeout, election)
 	j := &joiner{token: t, log: log}
 	j.client = &http.Client{
 		Timeout:       answerTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{
-			DialContext: (&net.Dialer{Timeout: connectTimeout}).DialContext, TLSHandshakeTimeout: connectTimeout,
+			DialContext: (&net.Dialer{Timeout: limit}).DialContext, TLSHandshakeTimeout: limit,
 			DisableKeepAlives: true,
 			TLSClientConfig: &tls.Config{
 				NextProtos:         []string{Protocol, "http/1.1"},

@@ -26,8 +26,8 @@ func (id *Identity) AskAboutToken(ctx context.Context, v *store.View, cluster ui
 	if _, index := read[TokenRecord](v, tokenTable, token.ID()); index != 0 || err != nil {
 		return "", true
 	}
-	j := newJoiner(token, id.start.Logger)
-	for at := range peer.All(ctx, inquiryTimeout, token.urls(), func(ctx context.Context, url string) (string, error) {
+	j := newJoiner(token, client.Election, id.start.Logger)
+	for at := range peer.All(ctx, client.Limit(inquiryTimeout), token.urls(), func(ctx context.Context, url string) (string, error) {
 		if token.CA == ca.FingerprintOf(issuer) {
 			if r, err := client.Members(ctx, url); err != nil || r.Cluster == cluster {
 				return "", err

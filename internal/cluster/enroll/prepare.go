@@ -145,7 +145,7 @@ func (id *Identity) Join(ctx context.Context) error {
 	token, err := ReadToken(cfg.Enrollment.Join)
 	var w *welcome
 	if err == nil {
-		w, err = newJoiner(token, id.start.Logger).join(ctx, cfg)
+		w, err = newJoiner(token, cfg.Election, id.start.Logger).join(ctx, cfg)
 	}
 	if err != nil && id.state.Place != nil && !id.state.Begun && (token == nil || refusesToken(err)) {
 		id.start.Logger.Info("joining with the admission of an earlier start", zap.NamedError("token", err))

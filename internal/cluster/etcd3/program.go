@@ -70,7 +70,7 @@ const (
 
 // read decodes the JSON that a member has at a path.
 func (e *Etcd3) read(ctx context.Context, urls []string, path string, into any) error {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, e.o.Client.Limit(askTimeout))
 	defer cancel()
 	_, err := e.o.Client.Get(ctx, path, into, urls...)
 	return err

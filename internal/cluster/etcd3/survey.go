@@ -38,7 +38,7 @@ func (e *Etcd3) Survey(ctx context.Context, s Start) error {
 	}
 	var programs []finding
 	for range joinRounds {
-		round, cancel := context.WithTimeout(ctx, surveyTimeout)
+		round, cancel := context.WithTimeout(ctx, e.o.Client.Limit(surveyTimeout))
 		programs = peer.Each(s.Others, func(m store.Member) finding {
 			p, err := e.surveyOne(round, m, s)
 			return finding{p, err}

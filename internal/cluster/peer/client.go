@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"pando/internal/host/wait"
 )
 
 // Client asks peer ports. It assumes nothing about who answers. A call lasts no longer than its context.
@@ -22,7 +24,15 @@ type Client struct {
 	// OwnKey is the public key of a member that shares its certificate with nobody, or nil. It
 	// identifies a twin that runs a release without greetings.
 	OwnKey []byte
+	// Election is the member's election timeout, or 0.
+	Election time.Duration
 }
+
+// DialTimeout is how long connecting to a member may take, with the lookup of its name, as in etcd.
+func DialTimeout(election time.Duration) time.Duration { return time.Second + election }
+
+// Limit adapts the time limit of a call to the distance between the members.
+func (c Client) Limit(usual time.Duration) time.Duration { return wait.Stretch(usual, c.Election) }
 
 // Members reads /members, which every etcd and every release has.
 func (c Client) Members(ctx context.Context, url string) (Reply, error) {
@@ -124,9 +134,9 @@ func (c Client) Get(ctx context.Context, path string, into any, urls ...string) 
 	return resp, resp.Decode(into)
 }
 
-// GreetAll sends one greeting to all the URLs, and returns the replies that come in time.
+// GreetAll sends one greeting to all the URLs, and returns the replies that come within Limit(timeout).
 func (c Client) GreetAll(ctx context.Context, timeout time.Duration, urls []string, g Greeting) []Reply {
-	return slices.Collect(All(ctx, timeout, urls, func(ctx context.Context, url string) (Reply, error) {
+	return slices.Collect(All(ctx, c.Limit(timeout), urls, func(ctx context.Context, url string) (Reply, error) {
 		return c.Greet(ctx, url, g)
 	}))
 }

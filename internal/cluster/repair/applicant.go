@@ -189,7 +189,7 @@ func surveyWidely(ctx context.Context, client peer.Client, known []string) []rul
 
 // survey returns the status of each peer port that answers in time.
 func survey(ctx context.Context, client peer.Client, urls []string) []rules.Status {
-	return slices.Collect(peer.All(ctx, statusTimeout, urls, func(ctx context.Context, url string) (rules.Status, error) {
+	return slices.Collect(peer.All(ctx, client.Limit(statusTimeout), urls, func(ctx context.Context, url string) (rules.Status, error) {
 		s := rules.Status{At: url}
 		resp, err := client.Get(ctx, Path, &s, url)
 		if resp != nil && resp.StatusCode == http.StatusNotFound {

@@ -110,7 +110,7 @@ func (m *Monitor) call(ctx context.Context, c *call) (a bootstrap.Answers) {
 // greet returns the replies from the URLs. A start need not wait for silent members once the leader
 // has looked for this member's ID.
 func (m *Monitor) greet(ctx context.Context, c *call, urls []string) (replies []peer.Reply) {
-	timeout := greetTimeout
+	timeout := m.client.Limit(greetTimeout)
 	if !c.self.Active && !c.leaderless {
 		timeout *= 2
 	}

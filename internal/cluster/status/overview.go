@@ -8,6 +8,7 @@ import (
 
 	"pando/internal/cluster/peer"
 	"pando/internal/guard/access"
+	"pando/internal/host/wait"
 	"pando/raft"
 	"pando/store"
 )
@@ -82,7 +83,8 @@ func (r *Reporter) lookAt(m store.Member) memberOverview {
 	case m.ID == r.Member.MemberID():
 		seen.Connected, seen.Status = true, new(r.status())
 	case m.Name != "":
-		now, err := route.Call(context.Background(), r.Peers, m.ID, askTimeout, peer.None{})
+		limit := wait.Stretch(askTimeout, r.Member.Config.Election)
+		now, err := route.Call(context.Background(), r.Peers, m.ID, limit, peer.None{})
 		// Another member may have its address by now. Streams are connected only with the right one.
 		if err == nil && (now.ID == seen.ID || now.ID == "" && seen.Connected) {
 			seen.Status = &now

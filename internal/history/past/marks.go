@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"pando/internal/cluster/peer"
+	"pando/internal/host/wait"
 	"pando/store"
 )
 
@@ -194,10 +195,11 @@ func (p *Past) When(ctx context.Context, at time.Time) (Moment, error) {
 	if found && best.Exact {
 		return best, nil
 	}
+	limit := wait.Stretch(askTimeout, p.o.Election)
 	ask := func(ctx context.Context, id uint64) (Moment, error) {
-		return route.Call(ctx, p.o.Peers, id, askTimeout, at)
+		return route.Call(ctx, p.o.Peers, id, limit, at)
 	}
-	for m := range peer.All(ctx, askTimeout, p.member.PandoPeers(), ask) {
+	for m := range peer.All(ctx, limit, p.member.PandoPeers(), ask) {
 		if m.Exact {
 			return m, nil
 		}

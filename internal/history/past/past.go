@@ -42,6 +42,7 @@ type Options struct {
 	Bytes           int64         // how much they may take; with 0 none are kept
 	Now             func() time.Time
 	Peers           peer.Network
+	Election        time.Duration // the limit for their answers grows with it
 	Logger          *zap.Logger
 }
 
