@@ -119,7 +119,6 @@ test-faults: ## ten minutes (PANDO_TEST_CLUSTER_TIME) of kills, pauses, partitio
 .PHONY: test-simulation
 test-simulation: ## 1,000 seeds of raft's simulation, from PANDO_SIMULATION_SEED on; 5 minutes at most
 	@PANDO_SIMULATION_SEEDS=$${PANDO_SIMULATION_SEEDS:-$(SIMULATION)} $(TEST) -run 'TestSimulation$$' ./raft
-	@PANDO_SIMULATION_SEEDS=$$(($${PANDO_SIMULATION_SEEDS:-$(SIMULATION)} / 4 + 1)) $(TEST) -run TestSimulationOf ./raft
 
 .PHONY: test-clients
 test-clients: ## programs with real client libraries

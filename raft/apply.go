@@ -365,6 +365,7 @@ func (l *loop) publishedTo(p published) {
 	l.snapshots.compact(l.applied)
 	l.reads.release(l.applied)
 	l.passBarrier()
+	l.noteProgress()
 	l.checkReady()
 	l.publishStatus()
 	l.advanceChanges() // what is answered now shows

@@ -61,7 +61,6 @@ type compat struct {
 	built     int    // the level that the RawNode was made for; lower than engine only at a leader
 	switching bool   // a new one is due, and nothing is begun before it is there
 	nextOffer uint64 // the tick at which a leader hands over before that (again); 0 if it need not
-	successor uint64 // the member that was to take over at the last try
 	offers    int    // the number of tries
 
 	campaigns map[uint64]uint64 // by member: the term of its last request for a vote in spite of a leader
@@ -138,7 +137,7 @@ func (l *loop) learnLevel(p published) {
 }
 
 // switchRules makes a new RawNode if the level has changed and nothing is under way. It waits for
-// the end of the replay, because levels come and go in it, and for room on a full disk, because
+// the end of the replay, because levels come and go in it, and for a full or stuck disk, because
 // nothing comes to rest before.
 func (l *loop) switchRules() {
 	c := &l.compat
@@ -147,7 +146,7 @@ func (l *loop) switchRules() {
 	if c.engine = c.built; stays {
 		c.engine = wanted
 	}
-	if c.engine == wanted || l.replaying() || l.toDisk.noSpace != nil {
+	if c.engine == wanted || l.replaying() || l.toDisk.noSpace != nil || l.toDisk.stuck(&l.liveness) {
 		c.switching, c.nextOffer = false, 0
 		return
 	}
@@ -181,14 +180,13 @@ func (l *loop) offerBeforeSwitch() bool {
 	c := &l.compat
 	switch now := l.liveness.ticks; {
 	case c.nextOffer == 0:
-		c.nextOffer, c.offers, c.successor = now+2, 0, 0
+		c.nextOffer, c.offers = now+2, 0
 	case now >= c.nextOffer && c.offers == maxOffers:
 		return true
 	case now >= c.nextOffer:
 		c.nextOffer = now + l.liveness.timeout
 		c.offers++
-		c.successor = l.transfer(c.successor)
-		return c.successor == 0
+		return !l.transfer(c.offers - 1)
 	}
 	return false
 }
@@ -263,8 +261,7 @@ func (l *loop) noteCandidate(m *raftpb.Message) {
 // member that joins may have voted in that term before it got the log. It ignores the leader then, and cannot
 // campaign. With pre-vote the library tells the leader itself.
 func (l *loop) aheadOfLeader(m *raftpb.Message) bool {
-	return !l.compat.preVote() && (m.GetType() == raftpb.MsgHeartbeat || m.GetType() == raftpb.MsgApp) &&
-		m.GetTerm() < l.term && len(l.conf.GetVoters()) == 0
+	return !l.compat.preVote() && showsLeader(m) && m.GetTerm() < l.term && len(l.conf.GetVoters()) == 0
 }
 
 // forwardToEtcd sends the queued proposals to an etcd that leads, once.

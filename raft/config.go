@@ -58,13 +58,19 @@ type Config struct {
 	// Barrier makes a command with that ID which changes nothing, for reads in a cluster
 	// with etcd members, where they go through the log. Without it they do not.
 	Barrier func(id uint64) []byte
+	// RequestTimeout is optional, and needs Barrier. Status.Stalled is set when writes have waited
+	// that long, and none got through.
+	RequestTimeout time.Duration
 	// IsFence, if it is not nil, reports whether an entry overtakes conditional proposals: see
 	// Node.AsOf. It depends on nothing but data, and is called for every entry.
 	IsFence func(data []byte) bool
 
-	// Barred is optional, and reports whether a member must not lead (see quarantine.go). Any goroutine
+	// Barred is optional, and reports whether a member must not lead (see campaign.go). Any goroutine
 	// may call it, and it must not wait.
 	Barred func(member uint64) bool
+	// Quarantined is optional, and reports whether this member is barred only because its state is not
+	// to be trusted. It then leads if nobody else can, and hands over. It is called as Barred is.
+	Quarantined func() bool
 
 	// Cautious has a member doubt its own log after a start (see rollback.go).
 	Cautious bool
@@ -77,12 +83,13 @@ type Config struct {
 
 	Observer Observer // optional
 
-	segmentSize int64         // of the log in bytes; 0 but in tests
-	keepEntries uint64        // in place of the constant; 0 but in tests
-	keepPinned  int           // in place of maxPinned; 0 but in tests
-	logMemory   int           // in place of memory.Limit.Log; 0 but in tests
-	retry       time.Duration // between attempts to find room on a full disk; 0 but in tests
-	env         environment   // nil but in the simulation
+	segmentSize int64          // of the log in bytes; 0 but in tests
+	keepEntries uint64         // in place of the constant; 0 but in tests
+	keepPinned  int            // in place of maxPinned; 0 but in tests
+	logMemory   int            // in place of memory.Limit.Log; 0 but in tests
+	retry       time.Duration  // between attempts to find room on a full disk; 0 but in tests
+	env         environment    // nil but in the simulation
+	tally       map[string]int // likewise: see view.fired
 }
 
 // memory is what the process's memory limit allows the log, in bytes. It lowers the bounds below.

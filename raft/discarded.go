@@ -56,11 +56,7 @@ func (d *discarded) save(n *Node, log *logStorage, from uint64, end logEnd) {
 			n.log.Warn("cannot save the replaced entries: the log files have them until they are purged", zap.Error(err))
 		}
 	}
-	if n.cfg.env.inline() {
-		write()
-	} else {
-		n.wg.Go(write)
-	}
+	n.cfg.env.aside(n, write, nil)
 }
 
 // writeEntries writes a line for each entry. The file is durable when it returns nil.

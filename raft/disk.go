@@ -314,8 +314,8 @@ func (d *disk) release(index uint64) error {
 	return err
 }
 
-// pausable is implemented by Hooks whose own files may have to wait for room.
-type pausable interface{ Paused() error }
+// Pausable is implemented by Hooks whose own files may have to wait for room.
+type Pausable interface{ Paused() error }
 
 // room says why the log or the state machine cannot grow, or returns nil. There may still be room
 // in the current segment. Any goroutine may call it.
@@ -324,7 +324,7 @@ func (d *disk) room() error {
 		return *err
 	}
 	err := d.wal.PrepareErr()
-	if machine, ok := d.n.hooks.(pausable); ok && err == nil {
+	if machine, ok := d.n.hooks.(Pausable); ok && err == nil {
 		return machine.Paused()
 	}
 	return err

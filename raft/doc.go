@@ -69,7 +69,9 @@
 //	selection.go        the leader of a self-managed cluster chooses who votes
 //	leadership.go       who leads, which members answer, handing over, becoming ready
 //	failover.go         elections that begin when the connection to the leader breaks
-//	quarantine.go       members that vote but must not lead
+//	campaign.go         when a member campaigns
+//	handover.go         how a leader gives the lead away
+//	stall.go            writes that wait, while none gets through
 //	recall.go           entries from before the snapshot, where no snapshot can be given
 //	rollback.go         a log that lacks what its member has acknowledged
 //	discarded.go        copies of the entries that a leader replaces

@@ -23,6 +23,8 @@ type environment interface {
 	askDisk(*disk, snapshotRecord) error // the record's outcome
 	waitForRoom(*disk) error             // nil when it is time to try again
 
+	// aside runs slow work beside the loop. The loop then calls then, unless that is nil.
+	aside(n *Node, work, then func())
 	startSender(context.Context, *sender)
 	both(a, b func()) // returns when both are done
 	onPanic()         // deferred by the caller that runs the loop
@@ -60,6 +62,15 @@ func (realEnvironment) waitForRoom(d *disk) error {
 		return ErrStopped
 	}
 	return nil
+}
+
+func (realEnvironment) aside(n *Node, work, then func()) {
+	n.wg.Go(func() {
+		work()
+		if then != nil {
+			_ = n.onLoop(context.Background(), func(*loop) { then() }) // a stopped node needs no result
+		}
+	})
 }
 
 func (realEnvironment) startSender(ctx context.Context, s *sender) {

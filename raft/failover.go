@@ -41,6 +41,8 @@ type failover struct {
 
 // connectionLost plans an early campaign if the connection was that to the leader.
 func (l *loop) connectionLost(id uint64) {
+	l.restrictions.lose(id)
+	delete(l.snapshots.failures, id)
 	if id != l.leader || l.leading || !l.compat.preVote() || !slices.Contains(l.conf.GetVoters(), l.n.meta.NodeID) {
 		return
 	}
@@ -62,8 +64,7 @@ func (l *loop) followElection(m *raftpb.Message) {
 	}
 	f := &l.failover
 	f.failed = max(f.failed, failedTerm(m))
-	leads := m.GetType() == raftpb.MsgApp || m.GetType() == raftpb.MsgHeartbeat
-	if !leads || m.GetTerm() != f.term || l.term != f.term {
+	if !showsLeader(m) || m.GetTerm() != f.term || l.term != f.term {
 		return
 	}
 	switch {

@@ -31,7 +31,8 @@ func (m *simMember) doubt(lead *simMember) {
 }
 
 func heartbeat(from, to *simMember) *raftpb.Message {
-	return &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), From: &from.id, To: &to.id, Term: new(from.node.loop.term)}
+	return &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), From: &from.id, To: &to.id, Term: new(from.node.loop.term),
+		RejectHint: new(takesRestricted)}
 }
 
 // electedSoon reports whether one of two members leads before an election timeout can have ended.

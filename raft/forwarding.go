@@ -81,7 +81,7 @@ func (l *loop) propose() {
 		l.forward()
 	case !l.leading:
 		l.forwardToEtcd()
-	case l.patientWithDisk() || l.leadership.outOfTouch || l.compat.switching:
+	case l.patientWithDisk() || l.leadership.outOfTouch || l.compat.switching || l.keepsSilent():
 	case !l.n.queue.empty() && !l.congested() && !l.gathers():
 		l.stepBatch(l.dropStale(l.n.queue.take()))
 	}
@@ -99,7 +99,8 @@ func (l *loop) leaderStays() bool { return slices.Contains(l.conf.GetVoters(), l
 
 // stepBatch appends a batch to this leader's log.
 func (l *loop) stepBatch(ps []*proposal) {
-	if l.awaitsOwnTerm(ps) {
+	ps, known := l.forQuorum(ps)
+	if !known || l.awaitsOwnTerm(ps) {
 		l.n.queue.putBack(ps)
 		return
 	}

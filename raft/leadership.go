@@ -6,17 +6,16 @@ import (
 	"time"
 
 	etcdraft "go.etcd.io/raft/v3"
-	"go.etcd.io/raft/v3/tracker"
 	"go.uber.org/zap"
 )
 
 // leadership is what this member knows as a leader.
 type leadership struct {
-	since      uint64 // the tick at which it began to lead
-	ownTerm    bool   // it leads and has applied an entry of its term
-	outOfTouch bool   // it leads, and for one election timeout has not heard a quorum
-	nextOffer  uint64 // the tick at which the leadership may be offered again
-	offers     uint64 // of the leadership because this member's disk is full
+	since         uint64 // the tick at which it began to lead
+	ownTerm       bool   // it leads and has applied an entry of its term
+	outOfTouch    bool   // it leads, and for one election timeout has not heard a quorum
+	leaderSeen    uint64 // the tick of a leader's last append or heartbeat
+	untilCampaign uint64 // ticks until a quarantined member campaigns again
 }
 
 // leaderChanged resets what depends on who leads.
@@ -34,6 +33,9 @@ func (l *loop) leaderChanged(s *etcdraft.SoftState) {
 	clear(l.compat.campaigns)
 	l.leadership.outOfTouch = l.leadership.outOfTouch && l.leading
 	l.outbox.held, l.outbox.awaited, l.forwarding.othersStepped = nil, nil, false
+	if l.follows() {
+		l.handover = handover{}
+	}
 	if !l.leading {
 		l.snapshots.endTransfers()
 		l.undoEarly()
@@ -62,6 +64,9 @@ type liveness struct {
 func newLiveness(self uint64, cfg Config) liveness {
 	return liveness{self: self, timeout: uint64(cfg.Election / cfg.Heartbeat), heard: map[uint64]uint64{}}
 }
+
+// timeoutsSince returns how many whole election timeouts have passed since a tick.
+func (v *liveness) timeoutsSince(tick uint64) uint64 { return (v.ticks - tick) / v.timeout }
 
 // silent reports whether nothing was heard from a member for one election timeout.
 func (v *liveness) silent(id uint64) bool {
@@ -106,84 +111,6 @@ func (l *loop) stayInTouch() {
 	}
 }
 
-// missLeader forgets a leader that has been silent for an election timeout. A voter forgets it by
-// campaigning; other members would go on reporting a dead leader. Each tick calls it.
-func (l *loop) missLeader() {
-	campaigns := slices.Contains(l.conf.GetVoters(), l.n.meta.NodeID) && !l.abstains()
-	if !l.follows() || !l.liveness.silent(l.leader) || campaigns {
-		return
-	}
-	if err := l.rn.ForgetLeader(); err != nil {
-		l.n.log.Debug("cannot forget the leader", zap.Error(err))
-	}
-}
-
-// HandOver gives the leadership to the voter with the longest log, if this member leads. It returns
-// when another member leads, or when ctx ends. Call it before a planned stop: until there is a new
-// leader, this member's vote may be needed.
-func (n *Node) HandOver(ctx context.Context) error { return n.HandOverTo(ctx, 0) }
-
-// HandOverTo is HandOver to one member, or to any if to is 0. It returns when that member, or any other, leads.
-func (n *Node) HandOverTo(ctx context.Context, to uint64) error {
-	leads := func(id uint64) bool { return n.Status().Leader == id }
-	for led := false; leads(n.meta.NodeID) || led && leads(0); led = true {
-		begun := make(chan bool, 1)
-		if err := n.onLoop(ctx, func(l *loop) { begun <- l.transferTo(to) != 0 }); err != nil {
-			return err
-		}
-		if !<-begun && leads(n.meta.NodeID) {
-			return nil // there is nobody to hand it to
-		}
-		select {
-		case <-time.After(5 * time.Millisecond):
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-n.stop:
-			return ErrStopped
-		}
-	}
-	return nil
-}
-
-// transferTo is transfer to one member, or to any if id is 0.
-func (l *loop) transferTo(id uint64) (successor uint64) {
-	if id == 0 {
-		return l.transfer(0)
-	}
-	if !l.leading || !l.canTakeOver(id) || !slices.Contains(l.conf.GetVoters(), id) {
-		return 0
-	}
-	l.rn.TransferLeader(id)
-	return id
-}
-
-// transfer begins to hand over to the voter with the longest log and returns its ID; 0 if no member
-// can take over. The member that failed to take over before is the last choice.
-func (l *loop) transfer(failed uint64) (successor uint64) {
-	if !l.leading {
-		return 0
-	}
-	if successor = l.successor(failed); successor == 0 {
-		successor = l.successor(0)
-	}
-	if successor != 0 {
-		l.rn.TransferLeader(successor)
-	}
-	return successor
-}
-
-// successor is the voter with the longest log among those that can take over, without one. The
-// library's RecentActive would not do: it is cleared at each check of the quorum.
-func (l *loop) successor(but uint64) uint64 {
-	best, match := uint64(0), uint64(0)
-	l.rn.WithProgress(func(id uint64, typ etcdraft.ProgressType, pr tracker.Progress) {
-		if id != but && typ == etcdraft.ProgressTypePeer && l.canTakeOver(id) && pr.Match >= match {
-			best, match = id, pr.Match
-		}
-	})
-	return best
-}
-
 // canTakeOver reports whether another member answers and can be handed the leadership.
 func (l *loop) canTakeOver(id uint64) bool {
 	return id != l.n.meta.NodeID && l.compat.takesOver(id) && !l.liveness.silent(id) && !l.n.cfg.Barred(id)
@@ -191,37 +118,6 @@ func (l *loop) canTakeOver(id uint64) bool {
 
 // somebodyElse reports whether there is a voter to hand the leadership to.
 func (l *loop) somebodyElse() bool { return slices.ContainsFunc(l.conf.GetVoters(), l.canTakeOver) }
-
-// offerLeadership begins to hand over because this member is to be removed. An offer
-// that comes to nothing is repeated after an election timeout.
-func (l *loop) offerLeadership() {
-	if l.liveness.ticks >= l.leadership.nextOffer && l.transfer(0) != 0 {
-		l.leadership.nextOffer = l.liveness.ticks + l.liveness.timeout
-	}
-}
-
-// leaveFullDisk offers the leadership to one member after another while this member's log cannot
-// grow, so that writes go on. A member whose disk is full too ignores the offer, and the library
-// ends it after an election timeout.
-func (l *loop) leaveFullDisk() {
-	lead := &l.leadership
-	if l.toDisk.noSpace == nil || !l.leading || l.liveness.ticks < lead.nextOffer {
-		return
-	}
-	var others []uint64
-	l.rn.WithProgress(func(id uint64, typ etcdraft.ProgressType, _ tracker.Progress) {
-		if typ == etcdraft.ProgressTypePeer && l.canTakeOver(id) {
-			others = append(others, id)
-		}
-	})
-	if len(others) == 0 {
-		return
-	}
-	slices.Sort(others)
-	l.rn.TransferLeader(others[lead.offers%uint64(len(others))])
-	lead.offers++
-	lead.nextOffer = l.liveness.ticks + l.liveness.timeout
-}
 
 // startup is what the loop knows from its start until Ready.
 type startup struct {

@@ -31,6 +31,21 @@ func newLogStorage(cfg Config) *logStorage {
 	}
 }
 
+// logEnd is the last entry of a log.
+type logEnd struct{ term, index uint64 }
+
+// compare is positive if e ends the longer log, as an election counts it.
+func (e logEnd) compare(other logEnd) int {
+	return cmp.Or(cmp.Compare(e.term, other.term), cmp.Compare(e.index, other.index))
+}
+
+// end returns the last durable entry.
+func (s *logStorage) end() (end logEnd) {
+	end.index, _ = s.LastIndex() // a storage in memory never fails
+	end.term, _ = s.Term(end.index)
+	return end
+}
+
 // install makes a snapshot from the leader the beginning of the log.
 func (s *logStorage) install(at *raftpb.SnapshotMetadata) error {
 	s.bytes, s.current = 0, at

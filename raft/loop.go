@@ -22,14 +22,16 @@ type loop struct {
 	applied     uint64            // index of the last published entry
 	appliedTerm uint64            // the highest term of an applied entry: see proposeAgain
 
-	runner     runner         // which goroutine runs the loop
-	clock      *clock         // when a tick is due
-	timers     timers         // of the loop's own goroutine
-	startup    startup        // until Ready
-	caution    *caution       // nil unless the log may have been rolled back
-	discarded  discarded      // entries that a leader has replaced
-	liveness   liveness       // which members answer
-	leadership leadership     // of this member
+	runner     runner     // which goroutine runs the loop
+	clock      *clock     // when a tick is due
+	timers     timers     // of the loop's own goroutine
+	startup    startup    // until Ready
+	caution    *caution   // nil unless the log may have been rolled back
+	discarded  discarded  // entries that a leader has replaced
+	liveness   liveness   // which members answer
+	leadership leadership // of this member
+	handover   handover
+	stall      stall
 	failover   failover       // when the connection to the leader broke
 	membership membership     // changes of the members
 	selection  voterSelection // who should vote
@@ -78,7 +80,7 @@ func newLoop(n *Node, rn *etcdraft.RawNode, st *opened) *loop {
 		forwarding: forwarding{process: process},
 		fences:     fences{applied: st.Snapshot.Meta.Index},
 		reads:      reads{n: n, first: firstQuestion(process), question: firstQuestion(process)},
-		snapshots:  snapshots{n: n, storage: st.storage, transfers: map[uint64]*transfer{}, overflows: map[uint64]int{}, blocked: map[uint64]int{}},
+		snapshots:  snapshots{n: n, storage: st.storage, transfers: map[uint64]*transfer{}, failures: map[uint64]int{}},
 		outbox:     outbox{n: n},
 		toDisk:     toDisk{ballot: ballot{st.State.Term, st.State.Vote}},
 
@@ -91,10 +93,10 @@ func (l *loop) round() {
 	l.switchRules()
 	l.campaignIfLone()
 	l.handleReadies() // what follows must know who leads in which term
+	l.stepReports()
 	l.propose()
 	l.advanceChanges()
 	l.askReads()
-	l.stepReports()
 	l.handleReadies()
 	l.stepSnapshot()
 	l.noteSole()
@@ -151,7 +153,7 @@ func (l *loop) route(m *raftpb.Message) {
 			l.snapshots.beginTransfer(m, l.applied, l.startup.replayTo)
 			return
 		}
-		if l.toDisk.holdVoteRequest(m) {
+		if l.toDisk.holdVoteRequest(m) || m.GetType() == raftpb.MsgHeartbeat && l.keepsSilent() {
 			return
 		}
 		if !l.repeats(m) && l.restrict(m) {
@@ -176,11 +178,19 @@ func (l *loop) publishStatus() {
 		MemberID: old.MemberID, ClusterID: old.ClusterID,
 		Leader: l.leader, Term: l.term, Applied: l.applied,
 		LeaderSince: old.LeaderSince, DiskFull: l.toDisk.noSpace != nil, OutOfTouch: l.leadership.outOfTouch, Rules: l.compat.engine,
+		Stalled: l.stalled(),
 	}
 	if s.Leader != old.Leader {
 		s.LeaderSince = l.n.cfg.env.now()
 	}
 	if s != old {
 		l.n.status.Store(&s)
+	}
+}
+
+// fired counts for the simulation that one of the rules in docs/dev/raft.md has taken effect.
+func (l *loop) fired(rule string) {
+	if l.n.cfg.tally != nil {
+		l.n.cfg.tally[rule]++
 	}
 }

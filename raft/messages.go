@@ -67,6 +67,9 @@ func (l *loop) step(m *raftpb.Message) {
 	}
 	l.liveness.heard[m.GetFrom()] = l.liveness.ticks
 	l.restrictions.hear(m, l.liveness.ticks)
+	if showsLeader(m) && m.GetTerm() >= l.term {
+		l.leadership.leaderSeen = l.liveness.ticks
+	}
 	l.followElection(m)
 	if l.aheadOfLeader(m) {
 		l.outbox.add(&raftpb.Message{Type: raftpb.MsgAppResp.Enum(), From: &l.n.meta.NodeID, To: m.From, Term: new(l.term)})
@@ -90,15 +93,11 @@ func (l *loop) step(m *raftpb.Message) {
 		}
 	case raftpb.MsgVote:
 		l.noteCandidate(m)
-	case raftpb.MsgTimeoutNow:
-		if l.toDisk.noSpace != nil {
-			return // a leader that cannot write would only give it back
-		}
 	}
-	if !l.guardAgainstRollback(m) || l.ignoresCandidate(m) {
+	if !l.guardAgainstRollback(m) || l.ignoresCandidate(m) || l.declinesLead(m) {
 		return
 	}
-	if err := l.stepUnlessQuarantined(m); err != nil {
+	if err := l.rn.Step(m); err != nil {
 		l.n.log.Debug("message not taken", zap.Stringer("type", m.GetType()), zap.String("from", FormatID(m.GetFrom())), zap.Error(err))
 	}
 }

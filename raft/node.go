@@ -26,6 +26,7 @@ type Status struct {
 	DiskFull            bool      // writes are refused because the log cannot grow
 	Rules               int       // the level whose rules this member lives by; it follows the cluster's (Level) a little later
 	OutOfTouch          bool      // this member leads and has not heard a quorum for one election timeout
+	Stalled             bool      // writes have waited for Config.RequestTimeout, and none got through
 }
 
 // Node is one running member. Its exported methods may be called from any goroutine.
@@ -94,6 +95,9 @@ func newNode(cfg Config, sm StateMachine) (*Node, error) {
 	cfg.Observer = cmp.Or[Observer](cfg.Observer, noObserver{})
 	if cfg.Barred == nil {
 		cfg.Barred = func(uint64) bool { return false }
+	}
+	if cfg.Quarantined == nil {
+		cfg.Quarantined = func() bool { return false }
 	}
 	st, err := open(cfg, sm)
 	if err != nil {

@@ -13,8 +13,9 @@ import (
 // startWithQuarantined returns the leader of a cluster, a sound follower and a quarantined one.
 func startWithQuarantined(t *testing.T) (c *cluster, lead, sound, quarantined uint64) {
 	var id atomic.Uint64
-	c = startTuned(t, func(_ uint64, cfg *Config) {
+	c = startTuned(t, func(self uint64, cfg *Config) {
 		cfg.Barred = func(member uint64) bool { return member == id.Load() }
+		cfg.Quarantined = func() bool { return self == id.Load() }
 	})
 	lead = c.leader()
 	sound, quarantined = lead%3+1, (lead+1)%3+1
@@ -32,11 +33,10 @@ func (c *cluster) refuseCampaigns(id uint64) {
 	})
 }
 
-// TestQuarantinedMemberPassesItsLogOn: the leader dies after writes that only the quarantined member has.
-func TestQuarantinedMemberPassesItsLogOn(t *testing.T) {
+// TestQuarantinedMemberCampaignsLast: the leader dies after writes that only the quarantined member has.
+func TestQuarantinedMemberCampaignsLast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, lead, sound, quarantined := startWithQuarantined(t)
-		c.refuseCampaigns(quarantined)
 		c.rigs[lead].mustPropose("for all")
 		c.equal(1)
 		c.cutOff(sound)
@@ -49,6 +49,7 @@ func TestQuarantinedMemberPassesItsLogOn(t *testing.T) {
 		<-time.After(time.Minute)
 
 		c.net.set(sound, c.rigs[sound].node, false)
+		<-time.After(time.Minute)
 		if next := c.leaderOtherThan(lead); next != sound {
 			t.Fatalf("member %d leads", next)
 		}

@@ -236,14 +236,18 @@ func (rs *reads) askByBarrier(tick uint64) {
 		return
 	}
 	rs.question++
-	id := rs.n.NextID()
-	p := &proposal{id: id, data: rs.n.cfg.Barrier(id), done: make(chan outcome, 1)}
-	if !rs.n.waiters.add(p) || rs.n.queue.put(p) != nil {
-		rs.n.waiters.remove(p)
-		return // the next tick tries again
+	rs.barrier = barrier{p: rs.n.proposeBarrier(), question: rs.question, since: tick}
+}
+
+// proposeBarrier queues a command that changes nothing. It returns nil if the queue refuses it.
+func (n *Node) proposeBarrier() *proposal {
+	id := n.NextID()
+	p := &proposal{id: id, data: n.cfg.Barrier(id), done: make(chan outcome, 1)}
+	if n.add(p) != nil {
+		return nil
 	}
-	rs.barrier = barrier{p: p, question: rs.question, since: tick}
-	rs.n.nudge()
+	n.nudge()
+	return p
 }
 
 // passBarrier answers the reads of a barrier that has been applied here.

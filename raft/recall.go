@@ -3,7 +3,6 @@ package raft
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"errors"
 	"math"
 	"slices"
@@ -25,21 +24,23 @@ func (l *loop) recall(member uint64) {
 	n, s := l.n, l.storage
 	first, _ := s.FirstIndex() // never fails
 	from := max(1, l.applied-min(l.applied, s.keepEntries))
-	if s.recalled || from >= first-1 || !l.compat.isPando(member) || n.cfg.env.inline() {
+	if s.recalled || from >= first-1 || !l.compat.isPando(member) {
 		return
 	}
 	s.recalled = true
-	n.wg.Go(func() {
-		entries, err := n.readEntries(from, first-1)
+	l.fired("recall")
+	var entries []*raftpb.Entry
+	read := func() {
+		var err error
+		entries, err = n.readEntries(from, first-1)
 		if err != nil {
 			n.log.Warn("cannot read earlier entries for a member that is behind", zap.Error(err))
-			return
 		}
-		_ = n.onLoop(context.Background(), func(*loop) { // a stopped node needs no entries
-			if err := s.prepend(entries); err != nil {
-				n.fail(err)
-			}
-		})
+	}
+	n.cfg.env.aside(n, read, func() {
+		if err := s.prepend(entries); err != nil {
+			n.fail(err)
+		}
 	})
 }
 

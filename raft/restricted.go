@@ -21,21 +21,17 @@ import (
 // If older programs are a quorum, the leader can never commit such an entry, nor any after it. It then
 // keeps silent until they have elected one of their own, who replaces the entry.
 
-// restricting is a StateMachine that has such entries. Any goroutine may call its method.
-type restricting interface{ Restricted(data []byte) bool }
+// Restricting is a StateMachine with entries that etcd and earlier releases must not get. Any
+// goroutine may call its method.
+type Restricting interface{ Restricted(data []byte) bool }
 
 const takesRestricted uint64 = 1
 
-// silentFor is how many election timeouts older programs get to elect a leader.
-const silentFor = 6
-
 // restrictions knows which members take restricted entries. The loop owns it.
 type restrictions struct {
-	sm    restricting // nil if there are none
+	sm    Restricting // nil if there are none
 	marks map[uint64]mark
 	stuck uint64 // the last entry that was reported as not committed
-
-	silentUntil uint64 // a tick
 }
 
 // mark is what a member has shown last.
@@ -47,12 +43,12 @@ type mark struct {
 }
 
 func newRestrictions(sm StateMachine) restrictions {
-	r, _ := sm.(restricting)
+	r, _ := sm.(Restricting)
 	return restrictions{sm: r, marks: map[uint64]mark{}}
 }
 
 func (r *restrictions) entry(e *raftpb.Entry) bool {
-	return r.sm != nil && r.sm.Restricted(e.GetData())
+	return r.sm != nil && e.GetType() == raftpb.EntryNormal && r.sm.Restricted(e.GetData())
 }
 
 func (r *restrictions) proposal(p *proposal) bool { return r.sm != nil && r.sm.Restricted(p.data) }
@@ -71,6 +67,9 @@ func (r *restrictions) hear(m *raftpb.Message, tick uint64) {
 		return
 	}
 	shown := mark{takes: m.GetRejectHint() >= takesRestricted, tick: tick}
+	if !shown.takes && tellsLogEnd(m) {
+		return // 1.2.0 takes restricted entries, but does not mark these messages
+	}
 	if m.GetType() == raftpb.MsgHeartbeat || m.GetType() == raftpb.MsgVote {
 		shown.term = m.GetTerm()
 	}
@@ -89,7 +88,7 @@ func (r *restrictions) lose(id uint64) {
 // not to take the next one.
 func (r *restrictions) sendable(to uint64, entries []*raftpb.Entry, now *liveness) (_ []*raftpb.Entry, older bool) {
 	last, known := r.marks[to]
-	recent := known && !last.lost && now.ticks-last.tick <= now.timeout/2
+	recent := known && last.recent(now)
 	if recent && last.takes {
 		return entries, false
 	}
@@ -99,26 +98,34 @@ func (r *restrictions) sendable(to uint64, entries []*raftpb.Entry, now *livenes
 	return entries, false
 }
 
-// olderQuorum reports whether most voters are known not to take an entry.
-func (r *restrictions) olderQuorum(voters []uint64, e *raftpb.Entry, now *liveness) bool {
-	count := 0
+// recent reports whether the process that has shown a mark is still connected.
+func (m mark) recent(now *liveness) bool { return !m.lost && now.ticks-m.tick <= now.timeout/2 }
+
+// count returns how many connected voters take restricted entries, and how many do not.
+func (r *restrictions) count(voters []uint64, now *liveness) (current, older int) {
 	for _, id := range voters {
-		if _, older := r.sendable(id, []*raftpb.Entry{e}, now); older {
-			count++
+		switch last, known := r.marks[id]; {
+		case id == now.self:
+			current++
+		case !known || !last.recent(now):
+		case last.takes:
+			current++
+		default:
+			older++
 		}
 	}
-	return count > len(voters)/2
+	return current, older
+}
+
+// olderQuorum reports whether most voters are known to run older programs.
+func (r *restrictions) olderQuorum(voters []uint64, now *liveness) bool {
+	_, older := r.count(voters, now)
+	return older > len(voters)/2
 }
 
 // restrict marks or shortens a message of the library, and reports whether it is still to be sent.
 func (l *loop) restrict(m *raftpb.Message) (send bool) {
 	r, all := &l.restrictions, m.GetEntries()
-	switch m.GetType() {
-	case raftpb.MsgHeartbeat, raftpb.MsgApp, raftpb.MsgPreVote, raftpb.MsgVote:
-		if l.liveness.ticks < r.silentUntil {
-			return false
-		}
-	}
 	if r.carriesMark(m) {
 		m.RejectHint = new(takesRestricted)
 	}
@@ -131,13 +138,14 @@ func (l *loop) restrict(m *raftpb.Message) (send bool) {
 	}
 	l.rn.ReportUnreachable(m.GetTo()) // the library tries again after the next heartbeat
 	switch withheld := all[len(m.Entries)].GetIndex(); {
-	case !older:
+	case !older || l.keepsSilent():
 	case withheld <= l.applied:
 		if err := l.storage.dropThroughLast(r.entry, l.applied); err != nil {
 			l.n.fail(err)
 		}
-	case withheld > l.rn.BasicStatus().GetCommit() && r.olderQuorum(l.conf.GetVoters(), all[len(m.Entries)], &l.liveness):
-		r.silentUntil = l.liveness.ticks + silentFor*l.liveness.timeout
+	case withheld > l.rn.BasicStatus().GetCommit() && r.olderQuorum(l.conf.GetVoters(), &l.liveness):
+		l.fired("older quorum")
+		l.fallSilent()
 		l.n.log.Warn("most members run an older program, and cannot commit a transaction: leaving the lead to them",
 			zap.Uint64("entry", withheld))
 	case withheld != r.stuck:
@@ -160,12 +168,33 @@ func (l *loop) forLeader(ps []*proposal) (taken []*proposal, known bool) {
 	if !known {
 		return ps, false
 	}
+	return l.refuseRestricted(ps), true
+}
+
+// forQuorum is forLeader at the leader. A restricted entry that cannot be committed would block all
+// later ones, so it enters the log only while a quorum that takes it is connected. The proposals wait
+// only while no quorum at all is connected, when none of them could be committed.
+func (l *loop) forQuorum(ps []*proposal) (taken []*proposal, known bool) {
+	r, voters := &l.restrictions, l.conf.GetVoters()
+	current, older := r.count(voters, &l.liveness)
+	if current > len(voters)/2 || !slices.ContainsFunc(ps, r.proposal) {
+		return ps, true
+	}
+	l.fired("transaction without a quorum")
+	if current+older <= len(voters)/2 {
+		return ps, false
+	}
+	return l.refuseRestricted(ps), true
+}
+
+// refuseRestricted ends the restricted proposals, and returns the others.
+func (l *loop) refuseRestricted(ps []*proposal) (taken []*proposal) {
 	for _, p := range ps {
-		if !r.proposal(p) {
+		if !l.restrictions.proposal(p) {
 			taken = append(taken, p)
 		} else if l.n.waiters.remove(p) {
 			p.end(outcome{err: errors.ErrUnsupported})
 		}
 	}
-	return taken, true
+	return taken
 }

@@ -2,7 +2,6 @@ package raft
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -35,7 +34,7 @@ func (l *loop) checkHeartbeat(m *raftpb.Message) bool {
 	if m.GetTerm() < l.term {
 		return true
 	}
-	last := l.logEnd().index
+	last := l.storage.end().index
 	if m.GetCommit() > last || m.GetTerm() > l.term && m.GetCommit() > l.rn.BasicStatus().GetCommit() {
 		l.startup.unfit = fmt.Errorf("%w (the leader knows of entry %d, the last one here is %d)", ErrLogTooShort, m.GetCommit(), last)
 		l.failIfUnfit()
@@ -88,7 +87,7 @@ func (l *loop) checkOverlap(m *raftpb.Message) bool {
 		case err != nil: // a snapshot covers it
 		case ours[0].GetTerm() != e.GetTerm():
 			if before, _ := l.storage.Term(m.GetIndex()); before == m.GetLogTerm() { // else the leader goes further back
-				l.discarded.save(l.n, l.storage, index, l.logEnd())
+				l.discarded.save(l.n, l.storage, index, l.storage.end())
 			}
 			return true
 		case e.GetType() == raftpb.EntryNormal && !bytes.Equal(ours[0].GetData(), e.GetData()):
@@ -109,7 +108,7 @@ func (l *loop) checkSnapshot(m *raftpb.Message) bool {
 	// The log stays only if it has the snapshot's last entry. An equal term before that proves nothing:
 	// it may have been used twice.
 	if ours, _ := l.storage.Term(at.GetIndex()); ours != at.GetTerm() && m.GetTerm() >= l.term && !l.answersOnly(m) {
-		l.discarded.save(l.n, l.storage, l.committed()+1, l.logEnd())
+		l.discarded.save(l.n, l.storage, l.committed()+1, l.storage.end())
 	}
 	return true
 }
@@ -131,16 +130,7 @@ func (l *loop) failIfUnfit() {
 // one with a longer log.
 const silentPatience, longerPatience = 2, 6
 
-// logEnd is the last entry of a log.
-type logEnd struct{ term, index uint64 }
-
 func endIn(m *raftpb.Message) logEnd { return logEnd{m.GetLogTerm(), m.GetIndex()} }
-
-func (l *loop) logEnd() (end logEnd) {
-	end.index, _ = l.storage.LastIndex() // a storage in memory never fails
-	end.term, _ = l.storage.Term(end.index)
-	return end
-}
 
 // caution is what a cautious member knows of the other logs.
 type caution struct {
@@ -152,7 +142,7 @@ type caution struct {
 func (c *caution) allows(candidate logEnd, voters []uint64, v *liveness) bool {
 	return c == nil || !slices.ContainsFunc(voters, func(id uint64) bool {
 		end, known := c.ends[id]
-		longer := cmp.Or(cmp.Compare(end.term, candidate.term), cmp.Compare(end.index, candidate.index)) > 0
+		longer := end.compare(candidate) > 0
 		return longer || !known && id != v.self && c.ticks < silentPatience*v.timeout
 	})
 }
@@ -177,11 +167,15 @@ func (l *loop) askForLogEnds() {
 	}
 }
 
+func tellsLogEnd(m *raftpb.Message) bool {
+	return m.GetType() == raftpb.MsgHeartbeatResp && m.GetLogTerm() != 0
+}
+
 func (l *loop) tellLogEnd(to uint64, answers bool) {
-	end := l.logEnd()
+	end := l.storage.end()
 	l.outbox.add(&raftpb.Message{
 		Type: raftpb.MsgHeartbeatResp.Enum(), From: &l.n.meta.NodeID, To: &to, Term: new(l.term),
-		LogTerm: &end.term, Index: &end.index, Reject: &answers,
+		LogTerm: &end.term, Index: &end.index, Reject: &answers, RejectHint: new(takesRestricted),
 	})
 }
 
@@ -198,13 +192,13 @@ func (l *loop) guardAgainstRollback(m *raftpb.Message) bool {
 	case raftpb.MsgApp:
 		return l.checkAppend(m)
 	case raftpb.MsgHeartbeatResp:
-		if m.GetLogTerm() == 0 {
+		if !tellsLogEnd(m) {
 			return true
 		}
 		if l.caution != nil {
 			l.caution.ends[m.GetFrom()] = endIn(m)
 		}
-		if !m.GetReject() && l.logEnd().term > 0 {
+		if !m.GetReject() && l.storage.end().term > 0 {
 			l.tellLogEnd(m.GetFrom(), true)
 		}
 		return false
@@ -212,7 +206,7 @@ func (l *loop) guardAgainstRollback(m *raftpb.Message) bool {
 		handedOver := len(m.GetContext()) > 0 // by a leader, which has sent all its entries
 		return handedOver || l.caution.allows(endIn(m), l.conf.GetVoters(), &l.liveness)
 	case raftpb.MsgPreVoteResp:
-		return m.GetReject() || l.caution.allows(l.logEnd(), l.conf.GetVoters(), &l.liveness)
+		return m.GetReject() || l.caution.allows(l.storage.end(), l.conf.GetVoters(), &l.liveness)
 	}
 	return true
 }

@@ -55,7 +55,7 @@ func TestHolderOfALostWrite(t *testing.T) {
 			holder := s.member(leader%3 + 1)
 			l := holder.node.loop
 			s.isolate([]uint64{holder.id})
-			end := l.logEnd()
+			end := l.storage.end()
 			appendOf := func(term uint64, data string) *raftpb.Message {
 				return &raftpb.Message{
 					Type: raftpb.MsgApp.Enum(), From: &leader, To: &holder.id, Term: &term, Index: &end.index, LogTerm: &end.term,
@@ -63,7 +63,7 @@ func TestHolderOfALostWrite(t *testing.T) {
 				}
 			}
 			holder.deliver(appendOf(end.term, "acknowledged"))
-			s.until(time.Second, func() bool { return l.logEnd() != end })
+			s.until(time.Second, func() bool { return l.storage.end() != end })
 
 			m := appendOf(end.term+c.later, "other")
 			if c.snapshot {

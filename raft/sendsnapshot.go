@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"time"
 
@@ -34,16 +35,15 @@ type SnapshotSender interface {
 // ErrOneMessage is the answer of SendSnapshot for a member that is not Pando.
 var ErrOneMessage = errors.New("the member takes snapshots only within a message")
 
-var errNoSnapshot = errors.New("no snapshot could be taken that is recent enough")
+var (
+	errNoSnapshot = errors.New("no snapshot could be taken that is recent enough")
+	errOutgrown   = errors.New("the member cannot catch up: while it took the snapshot, more was written than is kept for it")
+)
 
 const (
-	// snapshotPause is the time between a snapshot that failed and the next try.
-	snapshotPause = time.Second
-	// maxDoublings is how often that pause doubles while this member cannot give any snapshot.
-	maxDoublings = 6
-	// lagPause is the time before a member gets another snapshot that was too slow for
-	// the log twice in a row.
-	lagPause = time.Minute
+	// The pause after a failed snapshot doubles from the first to the longest. It stays short while
+	// writes wait, because the quorum may need the receiver.
+	firstSnapshotPause, urgentSnapshotPause, longestSnapshotPause = time.Second, 4 * time.Second, 30 * time.Second
 	// oneMessageTimeout is how long the outcome of a snapshot within a message is waited for.
 	oneMessageTimeout = 5 * time.Minute
 	// freshTries is how many snapshots are waited for until one is recent enough.
@@ -56,23 +56,22 @@ type snapshots struct {
 	storage   *logStorage          // keeps the entries that follow a snapshot on its way
 	incoming  *incoming            // from the leader
 	transfers map[uint64]*transfer // to other members
-	overflows map[uint64]int       // how often the log outgrew a member's transfer, see compact
-	blocked   map[uint64]int       // how many transfers in a row were blocked
+	failures  map[uint64]int       // how many transfers in a row have failed, while their member was connected
 }
 
 // transfer is a snapshot on its way to a member, until the member follows the log again. The loop
-// owns it, except for err and blocked, which the sender sets before it ends.
+// owns it, except for err, which the sender sets before it ends.
 type transfer struct {
-	to     uint64
-	index  uint64 // the log is kept from here; 0 when it is not any more
-	sent   bool   // the member has it and is to replicate
-	over   bool   // nobody wants it any more
-	cancel context.CancelFunc
+	to       uint64
+	index    uint64    // the log is kept from here; 0 when it is not any more
+	ended    time.Time // when its sender ended; zero before
+	outgrown bool      // see compact
+	over     bool      // nobody wants it any more
+	cancel   context.CancelFunc
 
 	reported chan bool     // capacity 1: what the transport said, for one that went within a message
 	done     chan struct{} // closed by the sender at its end
 	err      error
-	blocked  bool // it has failed because this member cannot give a snapshot
 }
 
 // beginTransfer starts a sender for a snapshot that the library wants to send.
@@ -80,7 +79,7 @@ func (s *snapshots) beginTransfer(m *raftpb.Message, applied, replayed uint64) {
 	to := m.GetTo()
 	ctx, cancel := context.WithCancel(context.Background())
 	t := &transfer{to: to, index: applied, cancel: cancel, reported: make(chan bool, 1), done: make(chan struct{})}
-	next := &sender{n: s.n, transfer: t, message: m, replayed: replayed, doublings: min(s.blocked[to], maxDoublings)}
+	next := &sender{n: s.n, transfer: t, message: m, replayed: replayed}
 	if before := s.transfers[to]; before != nil {
 		before.cancel()
 		next.after = before.done
@@ -92,60 +91,75 @@ func (s *snapshots) beginTransfer(m *raftpb.Message, applied, replayed uint64) {
 	} else {
 		next.least = applied
 	}
-	if s.overflows[to] > 1 {
-		next.pause = lagPause
-		s.n.log.Error("a member cannot catch up: while it takes a snapshot, more is written than is kept for it; the next one goes later",
-			zap.String("member", FormatID(to)), zap.Duration("pause", lagPause))
-	}
 	s.transfers[to] = t
 	s.pin()
 	s.n.snaps.senders.Add(1)
 	s.n.cfg.env.startSender(ctx, next)
 }
 
-// transferEnded tells the library how a transfer ended.
-func (s *snapshots) transferEnded(rn *etcdraft.RawNode, t *transfer) {
+// transferEnded is called when a sender has ended. After a failure the library hears of that only when
+// the pause is over, and asks for no other snapshot until then.
+func (l *loop) transferEnded(t *transfer) {
+	s := &l.snapshots
 	if s.transfers[t.to] != t {
 		return // another one has taken its place
 	}
-	status := etcdraft.SnapshotFinish
-	if t.blocked { // after a failure the library would not try entries again, which may have been recalled
-		s.blocked[t.to]++
-	} else if delete(s.blocked, t.to); t.err != nil {
-		status = etcdraft.SnapshotFailure
+	if t.err == nil && t.outgrown {
+		t.err = errOutgrown
 	}
-	switch t.sent = t.err == nil; {
+	t.ended = s.n.cfg.env.now()
+	switch {
 	case t.over:
 		delete(s.transfers, t.to)
-	case t.sent:
+	case t.err == nil:
 		s.n.log.Info("a member has received its snapshot", zap.String("member", FormatID(t.to)))
+		l.rn.ReportSnapshot(t.to, etcdraft.SnapshotFinish)
 	default:
-		delete(s.transfers, t.to)
+		t.index = 0
+		s.failures[t.to]++
+		l.fired("snapshot pause")
 		s.n.log.Warn("a snapshot did not reach its member; it is sent again if it is needed",
-			zap.String("member", FormatID(t.to)), zap.Error(t.err))
-	}
-	if !t.over {
-		rn.ReportSnapshot(t.to, status)
+			zap.String("member", FormatID(t.to)), zap.Duration("pause", s.pause(t.to, false)), zap.Error(t.err))
+		if errors.Is(t.err, errNoSnapshot) || s.n.cfg.Barred(s.n.meta.NodeID) {
+			l.recall(t.to)
+		}
 	}
 	s.pin()
 }
 
-// checkTransfers ends the transfers of members that follow the log again, or are gone. Each tick
-// calls it.
-func (s *snapshots) checkTransfers(rn *etcdraft.RawNode, members *liveness) {
-	if len(s.transfers) == 0 {
+// pause returns how long a member waits after its last failed snapshot.
+func (s *snapshots) pause(to uint64, writesWait bool) time.Duration {
+	limit := longestSnapshotPause
+	if writesWait {
+		limit = urgentSnapshotPause
+	}
+	pause := firstSnapshotPause
+	for n := 1; n < s.failures[to] && pause < limit; n++ {
+		pause *= 2
+	}
+	return min(pause, limit)
+}
+
+// checkTransfers forgets the transfers of members that follow the log again or are gone, and ends the
+// pauses that are over. Each tick calls it.
+func (s *snapshots) checkTransfers(rn *etcdraft.RawNode, members *liveness, writesWait bool) {
+	if len(s.transfers) == 0 && len(s.failures) == 0 {
 		return
 	}
-	needs := map[uint64]bool{}
+	behind := map[uint64]bool{}
 	rn.WithProgress(func(id uint64, _ etcdraft.ProgressType, pr tracker.Progress) {
-		needs[id] = !members.silent(id) && pr.State != tracker.StateReplicate
-		if pr.State == tracker.StateReplicate {
-			delete(s.overflows, id)
-		}
+		behind[id] = !members.silent(id) && pr.State != tracker.StateReplicate
 	})
+	maps.DeleteFunc(s.failures, func(id uint64, _ int) bool { return !behind[id] })
 	for id, t := range s.transfers {
-		if t.sent && !needs[id] {
+		switch {
+		case t.ended.IsZero():
+		case t.err == nil && !behind[id]:
 			delete(s.transfers, id)
+		case t.err != nil && s.n.cfg.env.now().Sub(t.ended) >= s.pause(id, writesWait):
+			delete(s.transfers, id)
+			// After SnapshotFailure the library would not try entries again, which may have been recalled.
+			rn.ReportSnapshot(id, etcdraft.SnapshotFinish)
 		}
 	}
 	s.pin()
@@ -156,12 +170,11 @@ func (s *snapshots) endTransfers() {
 	for id, t := range s.transfers {
 		t.over = true
 		t.cancel()
-		if t.sent {
+		if !t.ended.IsZero() {
 			delete(s.transfers, id)
 		}
 	}
-	clear(s.overflows)
-	clear(s.blocked)
+	clear(s.failures)
 	s.pin()
 }
 
@@ -190,8 +203,7 @@ func (s *snapshots) compact(applied uint64) {
 	}
 	for id, t := range s.transfers {
 		if t.index > 0 && !t.over {
-			t.index = 0
-			s.overflows[id]++
+			t.index, t.outgrown = 0, true
 			s.n.log.Warn("more was written than is kept for a member that takes a snapshot: it will need another one",
 				zap.String("member", FormatID(id)), zap.Int("limit", s.storage.keepPinned))
 		}
@@ -200,14 +212,12 @@ func (s *snapshots) compact(applied uint64) {
 
 // sender brings one snapshot to one member.
 type sender struct {
-	n         *Node
-	transfer  *transfer
-	message   *raftpb.Message
-	least     uint64        // index that the snapshot must reach
-	replayed  uint64        // below this index the database may be ahead of a snapshot
-	after     chan struct{} // optional: the sender before this one
-	pause     time.Duration // before anything is sent
-	doublings int           // of the pause, if it is blocked
+	n        *Node
+	transfer *transfer
+	message  *raftpb.Message
+	least    uint64        // index that the snapshot must reach
+	replayed uint64        // below this index the database may be ahead of a snapshot
+	after    chan struct{} // optional: the sender before this one
 }
 
 func (s *sender) run(ctx context.Context) {
@@ -220,23 +230,16 @@ func (s *sender) run(ctx context.Context) {
 	})
 	t.err = s.send(ctx)
 	s.n.snaps.senderEnded()
-	t.blocked = t.err != nil && ctx.Err() == nil && (errors.Is(t.err, errNoSnapshot) || s.n.cfg.Barred(s.n.meta.NodeID))
-	if t.blocked {
-		_ = s.n.onLoop(ctx, func(l *loop) { l.recall(t.to) })
-		wait.Sleep(ctx, snapshotPause<<s.doublings)
-	} else if t.err != nil {
-		wait.Sleep(ctx, snapshotPause) // no matter why it ended
-	}
 	close(t.done)
 	// A stopped node needs no outcome.
-	_ = s.n.onLoop(context.Background(), func(l *loop) { l.snapshots.transferEnded(l.rn, t) })
+	_ = s.n.onLoop(context.Background(), func(l *loop) { l.transferEnded(t) })
 }
 
 func (s *sender) send(ctx context.Context) error {
 	if s.after != nil {
 		<-s.after
 	}
-	if !wait.Sleep(ctx, s.pause) {
+	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	f, err := s.file(ctx)

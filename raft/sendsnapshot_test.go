@@ -235,7 +235,7 @@ func (c *cluster) begins(h *held) {
 	}
 }
 
-// What is kept has a bound. Beyond it the receiver gets a second snapshot at once.
+// What is kept has a bound. Beyond it the receiver gets a second snapshot.
 func TestLogKeptForASnapshotIsBounded(t *testing.T) {
 	c, senders := holdSnapshots(t, func(cfg *Config) { cfg.keepPinned = 1000 * entryCost })
 	lead, out := c.leader(), c.aFollower()

@@ -84,20 +84,24 @@ func (l *loop) tick() {
 		l.rn.Tick() // by the rules of a level that is known
 	}
 	l.endLate()
+	l.watchWrites()
 	l.stayInTouch()
 	l.missLeader()
+	l.campaignLast()
 	l.askForLogEnds()
 	l.feedDiskNow()
 	l.resend()
 	l.promoteLearner()
 	l.measurePaces()
 	l.leaveIfRemoved()
-	l.snapshots.checkTransfers(l.rn, &l.liveness)
+	l.snapshots.checkTransfers(l.rn, &l.liveness, l.stall.waited > l.liveness.timeout)
 	l.reads.asked = false // ask again: the library may have dropped the question
 	l.reads.checkBarrier(&l.liveness)
 	l.checkReady()
 	l.noteSpace()
-	l.leaveFullDisk()
+	l.warnIfStuck()
+	l.probeDisks()
+	l.stepAside()
 	l.snapshotIfIdle()
 	l.publishStatus()
 }

@@ -12,11 +12,15 @@ import (
 type checker struct {
 	violation string
 
-	leader   map[uint64]uint64         // of each term
+	leader   map[uint64]process        // of each term
 	logs     map[[2]uint64]loggedEntry // by index and term: log matching
 	chain    map[uint64]chained        // the commands, by index: state machine safety
 	order    []uint64                  // their indexes
 	commands map[uint64]uint64         // the index of each, by ID
+
+	commitments []commitment         // of the commands, in their order
+	conditional map[uint64]*proposal // by ID
+	fence       uint64               // the index of the last one
 
 	acked   map[uint64]uint64 // commands that were answered with success, and their index
 	never   map[uint64]string // commands that must not be carried out, and why
@@ -39,7 +43,8 @@ type chained struct{ term, id, sum uint64 }
 
 func newChecker() checker {
 	return checker{
-		leader: map[uint64]uint64{}, logs: map[[2]uint64]loggedEntry{}, chain: map[uint64]chained{}, commands: map[uint64]uint64{},
+		conditional: map[uint64]*proposal{},
+		leader:      map[uint64]process{}, logs: map[[2]uint64]loggedEntry{}, chain: map[uint64]chained{}, commands: map[uint64]uint64{},
 		acked: map[uint64]uint64{}, never: map[uint64]string{},
 		confs: map[uint64]string{}, changed: map[uint64]uint64{}, attempts: map[*change][]uint64{}, refused: map[*change]error{},
 		lastConf: &raftpb.ConfState{},
@@ -52,16 +57,15 @@ func (c *checker) fail(format string, args ...any) {
 	}
 }
 
-// leaders: at most one in a term. It also sees under which ID a membership change goes into the log.
-func (c *checker) leaders(m *simMember) {
+// member checks a member after each event. It also sees under which ID a membership change goes into the log.
+func (c *checker) member(m *simMember) {
 	l := m.node.loop
 	if l.leading {
-		if other, known := c.leader[l.term]; known && other != m.id {
-			c.fail("members %d and %d both lead in term %d", other, m.id, l.term)
-		}
-		c.leader[l.term] = m.id
-		if stored := m.node.disk.state.Term; stored < l.term {
-			c.fail("member %d leads in term %d, and its disk has term %d", m.id, l.term, stored)
+		c.leads(m)
+	}
+	for id, shown := range l.restrictions.marks {
+		if !shown.takes && m.s.member(id).exchanged == 0 {
+			c.fail("member %d takes member %d for an older program", m.id, id)
 		}
 	}
 	if ch := l.membership.current; ch != nil {
@@ -105,7 +109,10 @@ func (c *checker) logged(m *simMember, e *raftpb.Entry, prevTerm uint64) {
 
 // applied: all members apply the same command at the same index, each command once, in the
 // order of their terms, and none that was refused.
-func (c *checker) applied(m *simMember, index, term, id uint64, s ledgerState) {
+func (c *checker) applied(m *simMember, index, term, id uint64, kind byte, s ledgerState) {
+	if kind == transaction && m.program != thisRelease {
+		c.fail("member %d runs %s, and applies the transaction at index %d", m.id, m.program, index)
+	}
 	now := chained{term: term, id: id, sum: s.Sum}
 	if other, known := c.chain[index]; known {
 		if other != now {
@@ -125,6 +132,14 @@ func (c *checker) applied(m *simMember, index, term, id uint64, s ledgerState) {
 	if why, is := c.never[id]; is {
 		c.fail("command %d is applied at index %d, though %s", id, index, why)
 	}
+	// A proposal for a leader that may be etcd has no condition.
+	if p := c.conditional[id]; p != nil && !p.unknown && overtaken(p.asOf, c.fence) {
+		c.fail("command %d was decided at index %d, and passes the fence at %d", id, p.asOf, c.fence)
+	}
+	if kind == fenceCommand {
+		c.fence = index
+	}
+	c.commitments = append(c.commitments, commitment{index, term, m.node.loop.term})
 	c.chain[index], c.commands[id] = now, index
 	c.order = append(c.order, index)
 }

@@ -37,9 +37,26 @@ func (s *simulation) client() {
 		case s.rng.IntN(3) == 0:
 			s.read(m, s.client)
 		default:
-			s.write(m, s.plan.patience(), func(bool) { s.client() })
+			s.submit(m, s.anyProposal(m), s.plan.patience(), func(bool) { s.client() })
 		}
 	})
+}
+
+// anyProposal draws a write of the kinds that the plan has.
+func (s *simulation) anyProposal(m *simMember) *proposal {
+	s.lastID++
+	p := &proposal{id: s.lastID, data: simCommand(s.lastID, 1+s.plan.padding())}
+	switch n := s.rng.IntN(10); {
+	case n == 0 && s.plan.fences:
+		p.data[8] = fenceCommand
+	case n >= 7 && s.plan.transactions && m.program == thisRelease:
+		p.data[8] = transaction
+	}
+	if s.plan.fences && s.rng.IntN(2) == 0 {
+		p.asOf = m.sm.at
+		s.check.conditional[p.id] = p
+	}
+	return p
 }
 
 // write proposes a command; then is told whether it was answered with success in time.
@@ -49,7 +66,12 @@ func (s *simulation) write(m *simMember, patience time.Duration, then func(ok bo
 }
 
 func (s *simulation) propose(m *simMember, id uint64, data []byte, patience time.Duration, then func(ok bool)) {
-	p := &proposal{id: id, data: data, done: make(chan outcome, 1)}
+	s.submit(m, &proposal{id: id, data: data}, patience, then)
+}
+
+func (s *simulation) submit(m *simMember, p *proposal, patience time.Duration, then func(ok bool)) {
+	id := p.id
+	p.done = make(chan outcome, 1)
 	s.trace.add(m, "is asked to write %d", id)
 	if err := m.node.enqueue(p); err != nil {
 		s.trace.add(m, "refuses %d: %v", id, err)
@@ -82,6 +104,9 @@ func (s *simulation) propose(m *simMember, id uint64, data []byte, patience time
 				} else {
 					s.trace.add(m, "answers %d: %v", id, o.err)
 				}
+				if errors.Is(o.err, ErrOvertaken) || errors.Is(o.err, errors.ErrUnsupported) {
+					s.check.forbid(id, "it was refused: "+o.err.Error())
+				}
 				end(o.err == nil)
 				return true
 			default:
@@ -105,16 +130,13 @@ func (s *simulation) propose(m *simMember, id uint64, data []byte, patience time
 // publish has a member publish what it is, at least once in each life, and until everybody knows:
 // what an earlier life has published may come true later.
 func (m *simMember) publish() {
-	level := 1
-	if m.s.plan.voting != nil {
-		level = levelDemotion
-	}
-	if m.etcd {
+	level := levelDemotion
+	if m.program == etcd23 {
 		level = 0
 	}
 	m.after(m.s.plan.about(50*time.Millisecond), func() {
 		switch g := m.sm.published; {
-		case m.told && (m.etcd || g.Levels[m.id] == level):
+		case m.told && (level == 0 || g.Levels[m.id] == level):
 		case !slices.Contains(g.Members, m.id) || !isClosed(m.node.Ready()):
 			m.publish()
 		default:

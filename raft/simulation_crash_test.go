@@ -60,7 +60,7 @@ func (m *simMember) stop() {
 // forget ends the process for everybody.
 func (m *simMember) forget() {
 	m.life++
-	m.node, m.paused, m.held = nil, false, nil
+	m.node, m.paused, m.held, m.onDisk = nil, false, nil, nil
 	for _, o := range m.ops {
 		o.lost()
 	}
@@ -74,11 +74,11 @@ func (m *simMember) forget() {
 func (m *simMember) crash(power bool) {
 	m.s.trace.add(m, "crashes, power lost: %t", power)
 	m.dying = true
-	if w := m.writing; w != nil && m.s.plan.choose(2) == 1 {
+	if w := m.writing; w != nil && !m.hung && m.s.plan.choose(2) == 1 {
 		m.cutShort(4)
 		m.node.disk.carryOut(*w)
 	}
-	if j := m.taking; j != nil && m.s.plan.choose(2) == 1 {
+	if j := m.taking; j != nil && !m.hung && m.s.plan.choose(2) == 1 {
 		m.cutShort(12)
 		m.node.snaps.carryOut(*j)
 	}
@@ -123,6 +123,7 @@ func (m *simMember) resume() {
 
 // setFull fills the disk, or makes room on it.
 func (m *simMember) setFull(full bool) {
+	m.full = full
 	if !full {
 		m.disk.OnCall(nil)
 		return

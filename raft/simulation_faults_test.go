@@ -12,7 +12,7 @@ type fault func(s *simulation)
 var allFaults = []fault{
 	crashOne, crashOne, crashAll, pauseOne, cutOneWay, partition, slowDisk, fullDisk, falseAlarm,
 	handOver, restartCleanly, awaitInstall, addMember, addMember, removeMember, removeMember, updateMember,
-	becomeEtcd,
+	becomeEtcd, downgrade, quarantine, absence, hangDisk, longCut, changeWhileAway, swapRunning, isolateNewLeader,
 }
 
 // disturb lets one fault after the other happen.
@@ -20,10 +20,28 @@ func (s *simulation) disturb() {
 	if len(s.plan.faults) == 0 {
 		return
 	}
-	s.after(s.plan.about(s.plan.pace), func() {
+	s.nextStep(s.plan.about(s.plan.pace), func() {
+		s.plan.faults[s.rng.IntN(len(s.plan.faults))](s)
+		s.disturb()
+	})
+}
+
+// nextStep plans a fault, or a step of one. It does not happen after the time for faults.
+func (s *simulation) nextStep(d time.Duration, do func()) {
+	s.after(d, func() {
 		if !s.closing {
-			s.plan.faults[s.rng.IntN(len(s.plan.faults))](s)
-			s.disturb()
+			do()
+		}
+	})
+}
+
+// undo plans the end of a fault, which waits while faults are frozen.
+func (s *simulation) undo(d time.Duration, do func()) {
+	s.after(d, func() {
+		if s.frozen {
+			s.undo(time.Second, do)
+		} else {
+			do()
 		}
 	})
 }
@@ -65,7 +83,7 @@ func (s *simulation) victim() *simMember {
 func crashOne(s *simulation) {
 	if m := s.victim(); m != nil {
 		m.crash(s.rng.IntN(3) > 0)
-		s.after(s.while(), m.startAgain)
+		s.undo(s.while(), m.startAgain)
 	}
 }
 
@@ -80,7 +98,7 @@ func crashAll(s *simulation) {
 	for _, m := range s.members {
 		if m.node != nil {
 			m.crash(true)
-			s.after(s.while(), m.startAgain)
+			s.undo(s.while(), m.startAgain)
 		}
 	}
 }
@@ -92,14 +110,16 @@ func pauseOne(s *simulation) {
 	}
 	m.pause()
 	life := m.life
-	s.after(s.while(), func() {
+	s.undo(s.while(), func() {
 		if m.life == life && m.paused {
 			m.resume()
 		}
 	})
 }
 
-func cutOneWay(s *simulation) {
+func cutOneWay(s *simulation) { s.cutFor(s.while()) }
+
+func (s *simulation) cutFor(d time.Duration) {
 	a, b := s.anyRunning(), s.anyRunning()
 	if a == nil || a == b {
 		return
@@ -107,7 +127,7 @@ func cutOneWay(s *simulation) {
 	link := [2]uint64{a.id, b.id}
 	s.trace.add(nil, "%d does not reach %d", a.id, b.id)
 	s.net.cut[link] = true
-	s.after(s.while(), func() { delete(s.net.cut, link) })
+	s.undo(d, func() { delete(s.net.cut, link) })
 }
 
 // partition cuts the members into two groups.
@@ -120,7 +140,7 @@ func partition(s *simulation) {
 	}
 	s.trace.add(nil, "%v is on its own", one)
 	s.isolate(one)
-	s.after(s.while(), func() {
+	s.undo(s.while(), func() {
 		s.trace.add(nil, "the network is whole")
 		clear(s.net.cut)
 	})
@@ -137,24 +157,11 @@ func (s *simulation) isolate(group []uint64) {
 	}
 }
 
-// becomeEtcd restarts a member as what says that it is etcd, or as a Pando again. The rules
-// for etcd are the same as seen by the others; what a real etcd does, other tests show.
-func becomeEtcd(s *simulation) {
-	m := s.victim()
-	if m == nil || m.paused {
-		return
-	}
-	m.stop()
-	m.etcd = !m.etcd
-	s.trace.add(m, "is exchanged; it is etcd: %t", m.etcd)
-	s.after(s.while()/4, m.startAgain)
-}
-
 func slowDisk(s *simulation) {
 	if m := s.victim(); m != nil {
 		s.trace.add(m, "has a slow disk")
 		m.slow = 20 + 300*s.rng.Float64()
-		s.after(s.while(), func() { m.slow = 1 })
+		s.undo(s.while(), func() { m.slow = 1 })
 	}
 }
 
@@ -163,7 +170,7 @@ func fullDisk(s *simulation) {
 		s.trace.add(m, "has a full disk")
 		m.setFull(true)
 		life := m.life
-		s.after(s.while(), func() {
+		s.undo(s.while(), func() {
 			if m.life == life {
 				m.setFull(false)
 			}
@@ -193,7 +200,7 @@ func restartCleanly(s *simulation) {
 	}
 	s.trace.add(m, "is closed")
 	m.stop()
-	s.after(s.while(), m.startAgain)
+	s.undo(s.while(), m.startAgain)
 }
 
 func awaitInstall(s *simulation) {
@@ -207,7 +214,7 @@ const maxSimMembers = 8
 
 func addMember(s *simulation) {
 	at := s.anyRunning()
-	if at == nil || len(s.members) == maxSimMembers {
+	if at == nil || len(s.members) >= maxSimMembers {
 		return
 	}
 	kind := AddLearner
@@ -217,7 +224,7 @@ func addMember(s *simulation) {
 	m := s.newMember(nil)
 	s.change(at, kind, m.id, func(err error) {
 		if err == nil || errors.Is(err, ErrStopped) {
-			s.after(s.while()/4, m.startAgain)
+			s.undo(s.while()/4, m.startAgain)
 		}
 	})
 }

@@ -21,6 +21,27 @@ type ledger struct {
 	published ledgerState // what readers see
 	at        uint64      // the last entry that is published
 	half      *ledgerHalf // nil in half of the simulations
+
+	lastTransaction uint64 // its index
+}
+
+// restrictingLedger is the ledger of this release, which knows transactions.
+type restrictingLedger struct{ *ledger }
+
+func (restrictingLedger) Restricted(data []byte) bool { return kindOf(data) == transaction }
+
+// The byte after a command's ID says its kind. An ordinary write has 0 there.
+const levelCommand, fenceCommand, transaction = 'L', 'F', 'T'
+
+func kindOf(data []byte) byte {
+	if len(data) <= 8 {
+		return 0
+	}
+	return data[8]
+}
+
+func holdsTransaction(e *raftpb.Entry) bool {
+	return e.GetType() == raftpb.EntryNormal && kindOf(e.GetData()) == transaction
 }
 
 type ledgerState struct {
@@ -39,7 +60,7 @@ func simCommand(id uint64, padding int) []byte {
 
 // simPublish is the command by which a member publishes its level.
 func simPublish(id uint64, member uint64, level int) []byte {
-	return append(simCommand(id, 0), 'L', byte(member), byte(level))
+	return append(simCommand(id, 0), levelCommand, byte(member), byte(level))
 }
 
 func (s ledgerState) clone() ledgerState {
@@ -55,11 +76,14 @@ func (g *ledger) Apply(index, term uint64, data []byte) (uint64, any, error) {
 		g.half.apply(g.m, index, data, g.state)
 	}
 	g.state.Count++
-	if len(data) == 11 && data[8] == 'L' {
+	switch kindOf(data) {
+	case transaction:
+		g.lastTransaction = index
+	case levelCommand:
 		g.setLevel(uint64(data[9]), int(data[10]))
 	}
 	id := binary.BigEndian.Uint64(data)
-	g.m.s.check.applied(g.m, index, term, id, g.state)
+	g.m.s.check.applied(g.m, index, term, id, kindOf(data), g.state)
 	return id, index, nil
 }
 

@@ -21,13 +21,22 @@ type simMember struct {
 	slow float64 // of its disk, 1 is usual
 	boot []uint64
 
+	program     program
+	exchanged   time.Duration // when it can first connect; 0 if the machine has never had another
+	hung        bool          // its disk does not answer
+	full        bool          // its disk has no room for another file
+	onDisk      []func()      // what happens when it does
+	quarantined bool
+	shunned     bool     // the others know of its quarantine
+	healed      bool     // see demandProgress
+	introduced  []uint64 // the members that this process knows besides those in its log
+
 	node   *Node // nil while the process does not run
 	sm     *ledger
 	life   int      // counts the starts: events of an earlier process do not happen
 	paused bool     // SIGSTOP
 	held   []func() // what happens when it goes on
 	left   bool     // it was removed from the cluster
-	etcd   bool     // it says that it is etcd, and takes no stamped proposals
 	told   bool     // this process has published what it is
 	dying  bool     // within a crash
 	wiped  bool     // its disk was emptied
@@ -51,7 +60,10 @@ func (m *simMember) simConfig() Config {
 	cfg := Config{
 		FS: m.disk, DataDir: "/data",
 		Heartbeat: 100 * time.Millisecond, Election: time.Second,
-		Transport: m, Snapshots: m, Cautious: m.s.repairs != nil,
+		Transport: m, Snapshots: m, Cautious: p.cautious && m.program == thisRelease,
+		Barred: m.barred, Quarantined: func() bool { return m.quarantined },
+		RequestTimeout: 7 * time.Second, tally: m.s.tally,
+		IsFence:       func(data []byte) bool { return kindOf(data) == fenceCommand },
 		SnapshotCount: p.snapshotCount, MaxSnapshots: 2, MaxWALs: 2,
 		Logger:      m.s.trace.logger(m),
 		segmentSize: p.segmentSize, keepEntries: p.keepEntries, keepPinned: p.keepPinned, logMemory: p.logMemory,
@@ -91,6 +103,13 @@ func (*simMember) askDisk(d *disk, r snapshotRecord) error { return d.record(r) 
 func (*simMember) both(a, b func())                        { a(); b() }
 func (*simMember) onPanic()                                {} // the simulation has its own
 
+func (m *simMember) aside(_ *Node, work, then func()) {
+	work()
+	if then != nil {
+		m.afterDisk(m.s.plan.disk(), func() { m.ask(then) })
+	}
+}
+
 func (m *simMember) now() time.Time {
 	return time.Unix(1e9, 0).Add(time.Duration(float64(m.s.now) * m.rate))
 }
@@ -118,7 +137,11 @@ func (m *simMember) start() {
 		m.sm.half = &ledgerHalf{}
 	}
 	m.s.trace.add(m, "starts")
-	n, err := newNode(m.simConfig(), m.sm)
+	var sm StateMachine = m.sm
+	if m.program == thisRelease {
+		sm = restrictingLedger{m.sm}
+	}
+	n, err := newNode(m.simConfig(), sm)
 	if err != nil {
 		m.s.trace.add(m, "does not start: %v", err)
 		m.s.startFailed(m, err)
@@ -127,7 +150,11 @@ func (m *simMember) start() {
 	if leader := m.s.leader(); leader != nil && !m.force && !m.left {
 		m.s.check.checkFingerprints(m, leader, m)
 	}
-	m.node = n
+	m.node, m.introduced = n, m.boot
+	n.loop.storage.recalled = m.program != thisRelease // older programs cannot recall
+	if m.boot == nil && n.loop.startup.replayTo == 0 { // a joiner asks for the members
+		m.introduced = slices.Concat(m.s.voters(), m.s.check.lastConf.GetLearners())
+	}
 	n.loop.failover.timer = timerFunc(m.hurry)
 	n.loop.outbox.timer = timerFunc(m.later)
 	n.loop.groupCommit.timer = timerFunc(m.gather)
@@ -265,7 +292,7 @@ func (m *simMember) settle() {
 	if n == nil {
 		return
 	}
-	m.s.check.leaders(m)
+	m.s.check.member(m)
 	m.s.steps.look(m)
 	select {
 	case w := <-n.disk.work:
@@ -290,7 +317,7 @@ func (m *simMember) settleSnapshots() {
 	select {
 	case j := <-n.snaps.jobs:
 		m.taking = &j
-		m.after(m.s.plan.snapshotTime(), func() {
+		m.afterDisk(m.s.plan.snapshotTime(), func() {
 			m.taking = nil
 			n.snaps.carryOut(j)
 			m.settle()
@@ -313,7 +340,7 @@ func (m *simMember) settleSnapshots() {
 // write is the disk goroutine: nothing is on the disk before its time.
 func (m *simMember) write(w diskWork) {
 	m.writing = &w
-	m.after(time.Duration(float64(m.s.plan.disk())*m.slow), func() {
+	m.afterDisk(time.Duration(float64(m.s.plan.disk())*m.slow), func() {
 		m.writing = nil
 		ok := m.node.disk.take(w)
 		if ok {
@@ -370,6 +397,9 @@ func (m *simMember) meanwhile() {
 // Send implements Transport.
 func (m *simMember) Send(ms []*raftpb.Message) {
 	for _, msg := range ms {
+		if msg.GetType() == raftpb.MsgVote {
+			m.s.check.campaigns(m)
+		}
 		m.s.send(m, msg)
 	}
 }

@@ -1,10 +1,13 @@
 package raft
 
 import (
+	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
+
+	"pando/internal/cluster/admission"
 )
 
 // simNetwork carries messages as bytes. Links keep their order, unless the plan says that they do not.
@@ -12,6 +15,7 @@ type simNetwork struct {
 	cut    map[[2]uint64]bool          // from, to
 	latest map[[2]uint64]time.Duration // when the last message of a link arrives
 	lossy  bool
+	drops  func(*raftpb.Message) bool // optional: chooses messages that are lost
 }
 
 func newSimNetwork() simNetwork {
@@ -26,6 +30,9 @@ func (s *simulation) lost(from, to uint64) bool {
 
 // send is Transport.Send.
 func (s *simulation) send(m *simMember, msg *raftpb.Message) {
+	if s.net.drops != nil && s.net.drops(msg) {
+		return
+	}
 	data, err := proto.Marshal(msg)
 	if err != nil {
 		s.check.fail("a message cannot be encoded: %v", err)
@@ -33,7 +40,7 @@ func (s *simulation) send(m *simMember, msg *raftpb.Message) {
 	}
 	link := [2]uint64{m.id, msg.GetTo()}
 	copies := 1
-	if s.net.lossy {
+	if s.net.lossy && !(m.healed && s.member(link[1]).healed) {
 		switch x := s.rng.Float64(); {
 		case x < s.plan.loss:
 			copies = 0
@@ -53,19 +60,20 @@ func (s *simulation) send(m *simMember, msg *raftpb.Message) {
 			at = max(at, s.net.latest[link])
 			s.net.latest[link] = at
 		}
-		s.after(at-s.now, func() { s.arrive(link, data) })
+		sent := s.now
+		s.after(at-s.now, func() { s.arrive(link, sent, data) })
 	}
 }
 
 // arrive is the peer port of the receiver.
-func (s *simulation) arrive(link [2]uint64, data []byte) {
+func (s *simulation) arrive(link [2]uint64, sent time.Duration, data []byte) {
 	if s.lost(link[0], link[1]) {
 		return
 	}
 	to := s.member(link[1])
 	to.after(0, func() {
-		if to.sm.removed(link[0]) {
-			s.tellRemoved(link[0], link[1])
+		from := s.member(link[0])
+		if sent <= max(from.exchanged, to.exchanged) || !to.admits(from) { // a connection ends with its program
 			return
 		}
 		msg := &raftpb.Message{}
@@ -77,10 +85,32 @@ func (s *simulation) arrive(link [2]uint64, data []byte) {
 	})
 }
 
+// admits is the transport's check of a sender.
+func (m *simMember) admits(from *simMember) bool {
+	known := slices.Contains(m.sm.published.Members, from.id) || slices.Contains(m.introduced, from.id)
+	verdict := admission.Judge(
+		admission.Receiver{ID: m.id, Leaderless: m.node.loop.leader == 0},
+		admission.Sender{ID: from.id, Known: known, Removed: m.sm.removed(from.id)},
+	)
+	listed := from.sm.published.Members
+	switch {
+	case verdict == admission.Removed:
+		m.s.tellRemoved(from.id, m.id)
+	case verdict == admission.Greet && !m.s.lost(m.id, from.id) && admission.Continues(listed, from.id, m.id, m.sm.removed):
+		m.s.trace.add(m, "admits the unknown member %d", from.id)
+		m.s.tally["unknown sender"]++
+		m.introduced = slices.Concat(m.introduced, []uint64{from.id})
+	}
+	return verdict == admission.Accept
+}
+
 // deliver is Node.Process, where the sender does not wait for room.
 func (m *simMember) deliver(msg *raftpb.Message) {
-	if m.etcd && msg.GetType() == raftpb.MsgProp && msg.GetTerm() > 0 {
+	if m.program == etcd23 && msg.GetType() == raftpb.MsgProp && msg.GetTerm() > 0 {
 		return
+	}
+	if m.program != thisRelease && msg.GetType() == raftpb.MsgHeartbeatResp {
+		msg.LogTerm = nil // it knows no question for the end of its log
 	}
 	select {
 	case m.node.inbox <- msg:

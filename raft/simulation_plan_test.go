@@ -13,13 +13,17 @@ type simPlan struct {
 	calm    bool // what takes a random time takes its average
 	callers bool // they run the loop, as in a server
 
-	halves bool // a database has half of the state
+	halves       bool // a database has half of the state
+	cautious     bool // Config.Cautious
+	fences       bool // some writes are fences, and some are conditional
+	transactions bool // some writes are restricted entries
 
 	voting *voters.Policy // nil unless the cluster is self-managed
 
 	members  int
 	clients  int
 	duration time.Duration // of the time with faults
+	warmUp   time.Duration // before the first of them
 
 	snapshotCount uint64
 	segmentSize   int64
@@ -58,11 +62,12 @@ func newPlan(rng *rand.Rand) simPlan {
 		p.loss, p.duplication = rng.Float64()*0.3, rng.Float64()*0.2
 	}
 	for _, f := range allFaults {
-		for range rng.IntN(4) { // none at all in a quarter of the seeds
+		for range rng.IntN(5) - 1 { // none at all in two seeds of five
 			p.faults = append(p.faults, f)
 		}
 	}
 	p.halves = rng.IntN(2) == 0
+	p.cautious, p.fences, p.transactions = rng.IntN(2) == 0, rng.IntN(2) == 0, rng.IntN(3) > 0
 	if p.keepEntries%4 == 0 { // a small container
 		p.logMemory = 8 * p.large
 	}

@@ -11,8 +11,6 @@ import (
 	"os"
 	"path"
 	"slices"
-	"testing"
-	"testing/cryptotest"
 	"time"
 
 	"pando/fsys"
@@ -31,7 +29,6 @@ type repairs struct {
 	vacancies map[uint64]rules.Vacancy
 	copies    map[uint64]diskCopy // from earlier in each member's life
 	quiet     time.Duration       // until then nothing else goes wrong
-	done      int
 }
 
 // diskCopy is files by their names.
@@ -219,42 +216,29 @@ func (r *repairs) replace(leader, m *simMember, ruling rules.Ruling) {
 	default:
 		delete(r.waiting, m.id)
 		delete(r.vacancies, ruling.Vacancy.Old.ID)
-		r.done++
+		s.tally["repair"]++
 		successor.left = false
 		successor.startAgain()
 	}
 }
 
-// TestSimulationOfRepairs flips, truncates, deletes and rolls back files among the other faults. Nothing
+// newRepairSimulation flips, truncates, deletes and rolls back files among the other faults. Nothing
 // acknowledged may be lost, and every machine has to end as a voter.
-func TestSimulationOfRepairs(t *testing.T) {
-	first, seeds := fromEnvironment(t, "PANDO_SIMULATION_SEED", 1), fromEnvironment(t, "PANDO_SIMULATION_SEEDS", 8)
-	done := 0
-	for seed := first; seed < first+seeds; seed++ {
-		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
-			cryptotest.SetGlobalRandom(t, seed)
-			rng := rand.New(rand.NewPCG(seed, 2))
-			plan := newPlan(rng)
-			plan.members, plan.clients, plan.callers = 3+2*rng.IntN(2), 1+rng.IntN(3), seed%2 == 0
-			plan.faults, plan.halves, plan.stalls, plan.duration, plan.loss = nil, false, false, 30*time.Second, plan.loss/8
-			s := newSimulation(rng, plan)
-			r := &repairs{
-				s: s, urls: map[uint64]string{}, waiting: map[uint64]rules.Request{},
-				vacancies: map[uint64]rules.Vacancy{}, copies: map[uint64]diskCopy{},
+func newRepairSimulation(rng *rand.Rand, plan simPlan) *simulation {
+	plan.members, plan.clients, plan.cautious = 3+2*rng.IntN(2), 1+rng.IntN(3), true
+	plan.faults, plan.halves, plan.stalls, plan.duration, plan.loss = nil, false, false, 30*time.Second, plan.loss/8
+	s := newSimulation(rng, plan)
+	r := &repairs{
+		s: s, urls: map[uint64]string{}, waiting: map[uint64]rules.Request{},
+		vacancies: map[uint64]rules.Vacancy{}, copies: map[uint64]diskCopy{},
+	}
+	for _, f := range []fault{r.damage, r.damage, r.damage, r.damage, crashOne, partition, cutOneWay, handOver} {
+		s.plan.faults = append(s.plan.faults, func(s *simulation) {
+			if s.now > r.quiet {
+				f(s)
 			}
-			for _, f := range []fault{r.damage, r.damage, r.damage, r.damage, crashOne, partition, cutOneWay, handOver} {
-				s.plan.faults = append(s.plan.faults, func(s *simulation) {
-					if s.now > r.quiet {
-						f(s)
-					}
-				})
-			}
-			s.repairs = r
-			s.guarded(t, s.run)
-			done += r.done
 		})
 	}
-	if t.Logf("%d repairs", done); seeds >= 8 && done == 0 {
-		t.Error("no seed has led to a repair")
-	}
+	s.repairs = r
+	return s
 }

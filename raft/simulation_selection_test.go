@@ -18,7 +18,7 @@ import (
 // selectionFaults are those of such a cluster. No etcd gets in, and nobody asks for a voter.
 var selectionFaults = []fault{
 	crashOne, crashAll, pauseOne, cutOneWay, partition, slowDisk, fullDisk, falseAlarm, handOver, restartCleanly,
-	awaitInstall, join, join, removeMember, longOutage, longOutage, replaceIfSilent,
+	awaitInstall, join, join, removeMember, longOutage, longOutage, replaceIfSilent, quarantine, hangDisk, swapRunning,
 }
 
 // maxKeptMembers bounds the members that such a simulation ever has.
@@ -33,7 +33,7 @@ func join(s *simulation) {
 	m := s.newMember(nil)
 	s.change(at, AddLearner, m.id, func(err error) {
 		if err == nil || errors.Is(err, ErrStopped) {
-			s.after(s.while()/4, m.startAgain)
+			s.undo(s.while()/4, m.startAgain)
 		}
 	})
 }
@@ -42,7 +42,7 @@ func join(s *simulation) {
 func longOutage(s *simulation) {
 	if m := s.victim(); m != nil {
 		m.crash(true)
-		s.after(s.plan.voting.ReplaceAfter+3*s.while(), m.startAgain)
+		s.undo(s.plan.voting.ReplaceAfter+3*s.while(), m.startAgain)
 	}
 }
 
@@ -98,31 +98,17 @@ func (s *simulation) guarded(t *testing.T, run func()) {
 	run()
 }
 
-func TestSimulationOfSelection(t *testing.T) {
-	first, seeds := fromEnvironment(t, "PANDO_SIMULATION_SEED", 1), fromEnvironment(t, "PANDO_SIMULATION_SEEDS", 6)
-	// In this one a leader that has just restarted sends a snapshot, while its database is ahead of
-	// the commit index in its log.
-	all := []uint64{328}
-	for seed := first; seed < first+seeds; seed++ {
-		all = append(all, seed)
+func newSelectionSimulation(rng *rand.Rand, plan simPlan) *simulation {
+	plan.voting = &voters.Policy{Voters: 3 + 2*rng.IntN(2), ReplaceAfter: 1500 * time.Millisecond}
+	plan.members, plan.clients = 1, 1+rng.IntN(2)
+	plan.faults, plan.duration, plan.pace = selectionFaults, 2*plan.duration, 2*plan.pace
+	plan.loss /= 4 // or no replica ever keeps up
+	s := newSimulation(rng, plan)
+	s.atEachStep(func(leader, subject *simMember) { s.strike([]*simMember{leader, subject}[rng.IntN(2)]) })
+	for range 2 + rng.IntN(5) {
+		s.nextStep(200*time.Millisecond+s.while(), func() { join(s) })
 	}
-	for _, seed := range all {
-		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
-			cryptotest.SetGlobalRandom(t, seed)
-			rng := rand.New(rand.NewPCG(seed, 1))
-			plan := newPlan(rng)
-			plan.voting = &voters.Policy{Voters: 3 + 2*rng.IntN(2), ReplaceAfter: 1500 * time.Millisecond}
-			plan.members, plan.clients, plan.callers = 1, 1+rng.IntN(2), seed%2 == 0
-			plan.faults, plan.duration, plan.pace = selectionFaults, 2*plan.duration, 2*plan.pace
-			plan.loss /= 4 // or no replica ever keeps up
-			s := newSimulation(rng, plan)
-			s.atEachStep(func(leader, subject *simMember) { s.strike([]*simMember{leader, subject}[rng.IntN(2)]) })
-			for range 2 + rng.IntN(5) {
-				s.after(200*time.Millisecond+s.while(), func() { join(s) })
-			}
-			s.guarded(t, s.run)
-		})
-	}
+	return s
 }
 
 // strike kills a member or cuts it off for a while, or spares it.
@@ -131,11 +117,11 @@ func (s *simulation) strike(m *simMember) {
 	case s.closing || m.node == nil:
 	case n == 0:
 		m.crash(true)
-		s.after(s.while(), m.startAgain)
+		s.undo(s.while(), m.startAgain)
 	case n == 1:
 		s.trace.add(m, "is cut off")
 		s.isolate([]uint64{m.id})
-		s.after(s.while(), func() { clear(s.net.cut) })
+		s.undo(s.while(), func() { clear(s.net.cut) })
 	}
 }
 

@@ -45,7 +45,7 @@ func (x *sendingTo) waitForBefore() {
 		x.m.after(poll, x.waitForBefore)
 		return
 	}
-	x.m.after(x.s.pause, x.waitForFile)
+	x.m.after(0, x.waitForFile)
 }
 
 func isClosed(c <-chan struct{}) bool {
@@ -70,7 +70,7 @@ func (x *sendingTo) waitForFile() {
 	}
 	switch {
 	case x.next == nil && x.tries == freshTries:
-		x.end(fmt.Errorf("no snapshot could be taken that is recent enough: %w", snaps.failure()))
+		x.end(errors.Join(errNoSnapshot, snaps.failure()))
 	case x.next == nil:
 		x.tries++
 		x.next = snaps.next()
@@ -94,11 +94,15 @@ func (x *sendingTo) transmit(f *snapshot.File) {
 		x.end(err)
 		return
 	}
+	if x.m.quarantined {
+		x.end(errors.New("this member is quarantined"))
+		return
+	}
 	to := x.s.transfer.to
 	x.m.s.trace.add(x.m, "sends snapshot %d to %d", f.Meta.Index, to)
 	took := x.m.s.plan.snapshotTime()
 	x.m.after(took, func() {
-		if x.ctx.Err() != nil || x.m.s.lost(x.m.id, to) {
+		if x.ctx.Err() != nil || x.m.s.lost(x.m.id, to) || !x.m.s.member(to).admits(x.m) {
 			x.end(errors.New("the connection broke"))
 			return
 		}
@@ -133,15 +137,10 @@ func (x *sendingTo) answered(from uint64, err error) {
 
 func (x *sendingTo) end(err error) {
 	x.m.node.snaps.senderEnded()
-	t, pause := x.s.transfer, time.Duration(0)
-	if t.err = err; err != nil {
-		x.m.s.trace.add(x.m, "snapshot not sent to %d: %v", t.to, err)
-		pause = snapshotPause
-	}
-	x.m.after(pause, func() {
-		close(t.done)
-		x.m.ask(func() { x.m.node.loop.snapshots.transferEnded(x.m.node.loop.rn, t) })
-	})
+	t := x.s.transfer
+	t.err = err
+	close(t.done)
+	x.m.ask(func() { x.m.node.loop.transferEnded(t) })
 }
 
 // receiveSnapshot is Node.receiveSnapshot; answer is called once, unless this process ends.
@@ -160,15 +159,19 @@ func (m *simMember) receiveSnapshot(msg *raftpb.Message, data []byte, answer fun
 		}
 	}
 	m.s.after(5*time.Second, func() {
-		if m.life != life || m.paused {
+		if m.life != life || m.paused || m.hung {
 			once(m.id, errors.New("the connection broke while the snapshot was received"))
 		}
 	})
-	m.after(m.s.plan.snapshotTime(), func() { m.storeSnapshot(msg, data, once) })
+	m.afterDisk(m.s.plan.snapshotTime(), func() { m.storeSnapshot(msg, data, once) })
 }
 
 func (m *simMember) storeSnapshot(msg *raftpb.Message, data []byte, answer func(uint64, error)) {
 	n := m.node
+	if m.full {
+		answer(m.id, errNoSpace)
+		return
+	}
 	if !n.receiving.TryLock() {
 		answer(m.id, ErrSnapshotBusy)
 		return

@@ -4,12 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"runtime/debug"
 	"slices"
-	"strconv"
-	"testing"
-	"testing/cryptotest"
 	"time"
 
 	"pando/fsys/fsystest"
@@ -32,11 +27,15 @@ type simulation struct {
 	lastID  uint64        // of a command
 	rescued bool          // see rescue
 	closing bool          // no more faults, and no new requests
-	peace   time.Duration // when that began
+	peace   time.Duration // when everything was healed
+	frozen  bool          // no fault ends: see demandProgress
+
+	onElection func(*simMember) // optional: strikes the next leader
+	tally      map[string]int   // how often each rule has fired
 }
 
 func newSimulation(rng *rand.Rand, plan simPlan) *simulation {
-	s := &simulation{rng: rng, plan: plan, check: newChecker(), net: newSimNetwork()}
+	s := &simulation{rng: rng, plan: plan, check: newChecker(), net: newSimNetwork(), tally: map[string]int{}}
 	s.trace.clock = &s.virtualClock
 	var boot []uint64
 	for i := range plan.members {
@@ -52,7 +51,7 @@ func newSimulation(rng *rand.Rand, plan simPlan) *simulation {
 func (s *simulation) newMember(boot []uint64) *simMember {
 	m := &simMember{
 		s: s, id: uint64(len(s.members)) + 1, disk: fsystest.NewMemory(), boot: boot,
-		rate: 1 + (s.rng.Float64()-0.5)*0.4, slow: 1,
+		rate: 1 + (s.rng.Float64()-0.5)*0.4, slow: 1, program: thisRelease,
 	}
 	s.members = append(s.members, m)
 	return m
@@ -97,7 +96,7 @@ func (s *simulation) until(d time.Duration, is func() bool) bool {
 	return s.check.violation == ""
 }
 
-// run is a whole run: faults, then peace, in which everything must come to rest.
+// run is a whole run: faults, the liveness check, and then peace, in which everything must come to rest.
 func (s *simulation) run() {
 	for _, m := range s.members {
 		s.after(s.plan.about(100*time.Millisecond), m.startAgain)
@@ -106,8 +105,11 @@ func (s *simulation) run() {
 	for range s.plan.clients {
 		s.client()
 	}
-	s.disturb()
-	s.until(s.plan.duration, func() bool { return false })
+	s.after(s.plan.warmUp, s.disturb)
+	s.pass(s.plan.duration)
+	if s.repairs == nil { // a damaged log is only safe while the others run
+		s.demandProgress()
+	}
 	s.heal()
 	s.comeToRest("after the faults")
 	for _, m := range s.current() {
@@ -136,15 +138,11 @@ func (s *simulation) writeThrough(m *simMember) {
 
 func (s *simulation) heal() {
 	s.trace.add(nil, "peace")
-	s.closing, s.peace = true, s.now
+	s.closing, s.frozen, s.peace = true, false, s.now
 	s.net.lossy, s.plan.stalls = false, false
-	clear(s.net.cut)
 	for _, m := range s.members {
-		m.slow = 1
-		m.setFull(false)
-		if m.paused {
-			m.resume()
-		}
+		m.heal()
+		m.quarantined = false
 	}
 }
 
@@ -194,9 +192,9 @@ func (s *simulation) unrest() string {
 	}
 	for _, m := range all {
 		m.startAgain()
-		if m.etcd {
+		if m.program != thisRelease && m.node != nil {
 			m.stop()
-			m.etcd = false
+			m.program = thisRelease
 			m.startAgain()
 		}
 	}
@@ -211,6 +209,8 @@ func (s *simulation) unrest() string {
 			return fmt.Sprintf("member %d knows no leader", m.id)
 		case m.node.loop.applied != all[0].node.loop.applied:
 			return fmt.Sprintf("member %d has applied %d, member %d %d", m.id, m.node.loop.applied, all[0].id, all[0].node.loop.applied)
+		case m.node.loop.stall.waited > 0:
+			return fmt.Sprintf("member %d still waits for a write", m.id)
 		case len(m.ops) > 0:
 			return fmt.Sprintf("member %d has %d requests", m.id, len(m.ops))
 		case describeConf(m.node.loop.conf) != describeConf(s.check.lastConf):
@@ -238,67 +238,4 @@ func (s *simulation) rescue() {
 	m.force = true
 	m.start()
 	m.force = false
-}
-
-// simulate carries out a seed.
-func simulate(t *testing.T, seed uint64) (s *simulation) {
-	cryptotest.SetGlobalRandom(t, seed)
-	rng := rand.New(rand.NewPCG(seed, 0))
-	plan := newPlan(rng)
-	plan.callers = seed%2 == 0
-	s = newSimulation(rng, plan)
-	defer func() {
-		if r := recover(); r != nil {
-			s.check.fail("panic: %v\n%s", r, debug.Stack())
-		}
-	}()
-	s.run()
-	return s
-}
-
-func TestSimulation(t *testing.T) {
-	first, seeds := fromEnvironment(t, "PANDO_SIMULATION_SEED", 1), fromEnvironment(t, "PANDO_SIMULATION_SEEDS", 50)
-	t.Logf("%d seeds from %d on", seeds, first)
-	for seed := first; seed < first+seeds; seed++ {
-		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
-			s := simulate(t, seed)
-			if s.check.violation == "" {
-				return
-			}
-			t.Errorf("%s\nThe last that happened:\n%s\nOnly this: PANDO_SIMULATION_SEED=%d PANDO_SIMULATION_SEEDS=1 go test -run 'TestSimulation$' ./raft "+
-				"(PANDO_SIMULATION_TRACE=file for all of it)", s.check.violation, s.trace.tail(60), seed)
-			if name := os.Getenv("PANDO_SIMULATION_TRACE"); name != "" {
-				if err := os.WriteFile(name, s.trace.text.Bytes(), 0o600); err != nil {
-					t.Error(err)
-				}
-			}
-		})
-	}
-}
-
-func fromEnvironment(t *testing.T, name string, unset uint64) uint64 {
-	text := os.Getenv(name)
-	if text == "" {
-		return unset
-	}
-	n, err := strconv.ParseUint(text, 10, 64)
-	if err != nil {
-		t.Fatalf("%s: %v", name, err)
-	}
-	return n
-}
-
-// The same seed is the same run.
-func TestSimulationIsDeterministic(t *testing.T) {
-	for _, seed := range []uint64{3, 8, 21} {
-		one, two := simulate(t, seed), simulate(t, seed)
-		if one.trace.text.String() != two.trace.text.String() {
-			a, b := one.trace.text.Bytes(), two.trace.text.Bytes()
-			n := 0
-			for n < min(len(a), len(b)) && a[n] == b[n] {
-				n++
-			}
-			t.Fatalf("seed %d: two runs part after %d bytes:\n%s\nand\n%s", seed, n, a[max(0, n-200):min(len(a), n+200)], b[max(0, n-200):min(len(b), n+200)])
-		}
-	}
 }

@@ -14,6 +14,7 @@ import (
 type simTrace struct {
 	clock *virtualClock
 	text  bytes.Buffer
+	off   bool
 	told  int // up to here it was told as a story
 }
 
@@ -40,6 +41,9 @@ func (t *simTrace) story(types map[string]bool) string {
 }
 
 func (t *simTrace) add(m *simMember, format string, args ...any) {
+	if t.off {
+		return
+	}
 	fmt.Fprintf(&t.text, "%10.3f ms  ", float64(t.clock.now.Microseconds())/1000)
 	if m != nil {
 		fmt.Fprintf(&t.text, "member %d ", m.id)
@@ -50,7 +54,9 @@ func (t *simTrace) add(m *simMember, format string, args ...any) {
 
 // message notes what a member gets.
 func (t *simTrace) message(m *simMember, msg *raftpb.Message) {
-	t.add(m, "gets %s", describeMessage(msg))
+	if !t.off {
+		t.add(m, "gets %s", describeMessage(msg))
+	}
 }
 
 func describeMessage(msg *raftpb.Message) string {
@@ -92,7 +98,7 @@ func (c traceCore) With([]zapcore.Field) zapcore.Core { return c }
 func (traceCore) Sync() error                         { return nil }
 
 func (c traceCore) Check(e zapcore.Entry, to *zapcore.CheckedEntry) *zapcore.CheckedEntry {
-	if c.Enabled(e.Level) {
+	if c.Enabled(e.Level) && !c.t.off {
 		return to.AddCore(e, c)
 	}
 	return to

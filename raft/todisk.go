@@ -27,6 +27,22 @@ type toDisk struct {
 // it.
 type ballot struct{ term, vote uint64 }
 
+// stuckTimeouts is after how many election timeouts a write is stuck.
+const stuckTimeouts = 3
+
+func (d *toDisk) stuck(now *liveness) bool {
+	return d.busy && now.timeoutsSince(d.busySince) >= stuckTimeouts
+}
+
+// warnIfStuck logs a stuck write once. No metric has a sync before it has ended. Each tick calls it.
+func (l *loop) warnIfStuck() {
+	d := &l.toDisk
+	if d.busy && d.noSpace == nil && l.liveness.ticks == d.busySince+stuckTimeouts*l.liveness.timeout {
+		l.n.log.Warn("the disk does not answer: a write to the log has not ended",
+			zap.Duration("waited", stuckTimeouts*l.n.cfg.Election))
+	}
+}
+
 // holdVoteRequest keeps a request for a vote until its term is durable, and reports whether it did.
 // The library would send it at once. A member could then win a term, forget it in a power cut, and
 // win it again with other entries.
@@ -228,4 +244,16 @@ func (l *loop) noteSpace() {
 		l.n.log.Info("the next log segment could be prepared: writes are accepted again")
 	}
 	l.n.queue.setFull(l.toDisk.noSpace)
+}
+
+// probeDisks appends an empty entry while this leader waits for its disk, and has no entry under way
+// by which the other disks could prove faster. Each tick calls it.
+func (l *loop) probeDisks() {
+	if !l.leading || l.lone() || l.compat.switching || l.liveness.ticks%l.liveness.timeout != 0 {
+		return
+	}
+	if len(l.toDisk.unwritten()) == 0 && (l.toDisk.stuck(&l.liveness) || l.congested()) {
+		l.fired("disk probe")
+		_ = l.rn.Propose(nil) // it is refused only while the leadership is moving
+	}
 }

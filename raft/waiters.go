@@ -17,7 +17,8 @@ type waiters struct {
 	bytes int // of their data
 	limit int // of bytes, but for a proposal that waits alone
 
-	crowd atomic.Int64 // how many wait at a time, in eighths; the last proposal counts an eighth
+	answered atomic.Uint64 // counts the batches that had a proposal of this member
+	crowd    atomic.Int64  // how many wait at a time, in eighths; the last proposal counts an eighth
 }
 
 // crowded is the value of crowd above which Node.Crowded is true. The size of batches would not
@@ -76,11 +77,15 @@ type applied struct {
 func (w *waiters) claim(batch []applied) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	before := len(w.byID)
 	for i, a := range batch {
 		if p, ok := w.byID[a.id]; ok && bytes.Equal(p.data, a.data) {
 			w.forget(p)
 			batch[i].proposal = p
 		}
+	}
+	if len(w.byID) < before {
+		w.answered.Add(1)
 	}
 }
 

@@ -191,6 +191,7 @@ func (p *parts) openLog() error {
 	engine.Transport, engine.Snapshots, engine.Retire = p.links, p.links, p.past.Retire
 	engine.Barred = func(id uint64) bool { return p.links.Defers(id) || p.checker.Quarantined(id) }
 	engine.Replacing = func(applied, term uint64) { p.forks.SetAside(applied, term) }
+	engine.Quarantined = func() bool { return p.checker.Refusal() != nil && !p.links.Defers(p.member.MemberID()) }
 	engine.Cautious = p.cfg.Repair
 	engine.Logger = p.options.Logger.Named(logEngine)
 	if err := p.member.Start(state, engine); err != nil {

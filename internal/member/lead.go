@@ -4,11 +4,8 @@ import (
 	"cmp"
 	"context"
 
-	"go.uber.org/zap"
-
 	"pando/config"
 	"pando/internal/cluster/voters"
-	"pando/internal/host/wait"
 	"pando/internal/member/outcome"
 )
 
@@ -24,9 +21,11 @@ func (m *Member) Leader() uint64 { return m.Status().Leader }
 // WatchLeader returns the leader, and a channel that is closed when there is another, or none.
 func (m *Member) WatchLeader() (leader uint64, changed <-chan struct{}) { return m.observer.watch() }
 
-// LeadsIn returns the term in which this member leads and hears from a quorum, or 0.
+// LeadsIn returns the term in which this member has a leader's duties, or 0. It has none while it hears
+// no quorum. Nor has a quarantined leader: it would decide for everybody from a state that is wrong.
 func (m *Member) LeadsIn() uint64 {
-	if st := m.Status(); st.Leader == st.MemberID && !st.OutOfTouch {
+	st := m.Status()
+	if st.Leader == st.MemberID && !st.OutOfTouch && m.Verdict.Refusal() == nil {
 		return st.Term
 	}
 	return 0
@@ -55,21 +54,12 @@ func (m *Member) MoveLeader(ctx context.Context, to uint64) error {
 	return outcome.New(outcome.InDoubt, timedOut+", possibly due to connection lost")
 }
 
-// Quarantine ends the v2 watches and gives the leadership away, until ctx ends. The engine keeps
-// the member from becoming the leader again.
+// Quarantine ends the v2 watches, and refuses new ones until ctx ends. Package raft gives the
+// leadership away.
 func (m *Member) Quarantine(ctx context.Context) {
 	m.Store.StopWatches()
 	defer m.Store.Hub().Resume()
-	for ctx.Err() == nil {
-		if leader, changed := m.WatchLeader(); leader != m.MemberID() {
-			wait.For(ctx, changed)
-			continue
-		}
-		if err := m.Resign(ctx); err != nil {
-			m.Log.Debug("the leadership was not handed over, will retry", zap.Error(err))
-		}
-		wait.Sleep(ctx, m.Config.Heartbeat)
-	}
+	<-ctx.Done()
 }
 
 // votingPolicy is how the leader of a self-managed cluster chooses the voters. The stored settings

@@ -83,7 +83,8 @@ func (m *Member) settleLockout() {
 	case slices.ContainsFunc(m.Unapplied(), unportable) || covered < m.Machine.LastUnportable():
 		m.lockout.Begin()
 		m.Log.Warn("etcd will not start on this directory, because it cannot replay the end of the log. " +
-			"To go back to etcd, start all members, let them catch up, end transactions and writes to shared directories, and stop them again")
+			"Nor will pando 1.1.0 and earlier, if that has a transaction. " +
+			"To go back, start all members, let them catch up, end transactions and writes to shared directories, and stop them again")
 	default:
 		m.warnOfLearners()
 		var err error

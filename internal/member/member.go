@@ -88,6 +88,7 @@ func (m *Member) Start(state machine.Options, engine raft.Config) (err error) {
 	engine.SnapshotCount, engine.MaxSnapshots, engine.MaxWALs = cfg.SnapshotCount, cfg.MaxSnapshots, cfg.MaxWALs
 	engine.TakeOver, engine.IsFence, engine.Barrier = machine.NewChecker, machine.ChangesRules, barrier
 	engine.Restored, engine.DatabaseIndex, engine.DatabaseReaches = m.openDatabase, v3db.UncheckedIndexOf, m.Database().Applied
+	engine.RequestTimeout = m.RequestTimeout()
 	if cfg.SelfManaged() {
 		engine.Voting = m.votingPolicy
 	}
@@ -150,10 +151,11 @@ func (m *Member) WaitReady(ctx context.Context) error {
 }
 
 // Healthy reports whether writes can be expected to succeed now: somebody leads, the log can grow,
-// and this member serves keys.
+// earlier writes are not stuck, and this member serves keys.
 func (m *Member) Healthy() bool {
 	st := m.Status()
-	return wait.Closed(m.open) && st.Leader != 0 && !st.DiskFull && !st.OutOfTouch && m.Verdict.Refusal() == nil
+	writes := st.Leader != 0 && !st.DiskFull && !st.OutOfTouch && !st.Stalled
+	return wait.Closed(m.open) && writes && m.Verdict.Refusal() == nil
 }
 
 // RequestTimeout bounds a write or a quorum read: 5 s and two election timeouts, as in etcd

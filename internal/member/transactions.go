@@ -95,6 +95,9 @@ func (t *Transactions) propose(ctx context.Context, ops txn.Ops) (txn.Result, er
 	id, began := m.NextID(), time.Now()
 	m.Audit.Expect(id, traffic.ClientOf(ctx))
 	result, took, err := m.propose(ctx, 0, id, ops.Marshal(id))
+	if errors.Is(err, errors.ErrUnsupported) && m.Leader() == m.MemberID() {
+		return txn.Result{}, noTransactions("the quorum needs a member that runs etcd or a pando before 1.2")
+	}
 	if errors.Is(err, errors.ErrUnsupported) {
 		leader, _ := m.View().Member(m.Leader())
 		return txn.Result{}, noTransactions("member " + leader.Name + " leads, and runs etcd or a pando before 1.2")

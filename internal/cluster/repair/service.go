@@ -30,6 +30,7 @@ import (
 type Member interface {
 	View() *store.View
 	Status() raft.Status
+	LeadsIn() uint64
 	Voters() []uint64
 	IsStandby(id uint64) bool
 	Answering(ctx context.Context) ([]uint64, error)
@@ -109,7 +110,7 @@ func (s *Service) status(v *store.View) rules.Status {
 	st, voters := s.Member.Status(), s.Member.Voters()
 	own := rules.Status{
 		Cluster: st.ClusterID, Mark: s.Mark.String(), Member: st.MemberID,
-		Leads: st.Leader == st.MemberID && !st.OutOfTouch, FoundedOn: s.Journal.Notes().FoundedOn,
+		Leads: s.Member.LeadsIn() != 0, FoundedOn: s.Journal.Notes().FoundedOn,
 		Applied: st.Applied, Quarantined: s.Checker.Refusal() != nil, Successors: successorsIn(v),
 	}
 	own.Asks, _ = s.asks.Load().(string)

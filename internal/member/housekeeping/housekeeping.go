@@ -112,7 +112,7 @@ func (l *Loop) tend(ctx context.Context) bool {
 // while something is applied.
 func (l *Loop) expire(ctx context.Context, now time.Time) (more bool) {
 	m, st := l.Member, l.Member.Status()
-	if st.Leader != st.MemberID || st.OutOfTouch {
+	if m.LeadsIn() == 0 {
 		return false
 	}
 	clock := host.Now().UnixNano()

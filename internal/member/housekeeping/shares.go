@@ -29,7 +29,7 @@ func resumeShares(ctx context.Context, m *member.Member) {
 	var before *store.PendingShare
 	for wait.Beat(ctx, time.Second) {
 		p := m.View().Pending
-		if p != nil && p == before && m.Leader() == m.MemberID() {
+		if p != nil && p == before && m.LeadsIn() != 0 {
 			if result, _ := m.CompleteShare(p.Dir, traffic.Nobody); result.Err != nil { // after an error it is tried again
 				m.Log.Warn("the directory is not shared", zap.String("directory", p.Dir), zap.Error(result.Err))
 			}

@@ -71,6 +71,8 @@ type Machine struct {
 
 var (
 	_ raft.StateMachine = (*Machine)(nil)
+	_ raft.Restricting  = (*Machine)(nil)
+	_ raft.Pausable     = (*Machine)(nil)
 	_ raft.Hooks        = (*Machine)(nil)
 )
 

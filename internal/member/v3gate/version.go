@@ -37,7 +37,7 @@ func (g *Gate) VersionDue() bool {
 func (g *Gate) SettleVersion() {
 	v := g.m.View()
 	outdated := v.V3 && !compat.Published(v).Version3()
-	if g.m.Leader() != g.m.MemberID() || !g.VersionDue() && !outdated {
+	if g.m.LeadsIn() == 0 || !g.VersionDue() && !outdated {
 		return
 	}
 	opens := v.V3 && !g.openEverywhere()

@@ -176,16 +176,16 @@ func TestCopyDecidesNoTie(t *testing.T) {
 	hasKey(t, right)
 }
 
-// TestQuarantinedMemberNeverLeads: the sound follower has missed writes when the leader dies. It
+// TestQuarantinedMemberHandsItsLogOver: the sound follower has missed writes when the leader dies. It
 // needs the quarantined member's vote, its entries and its acknowledgements.
-func TestQuarantinedMemberNeverLeads(t *testing.T) {
+func TestQuarantinedMemberHandsItsLogOver(t *testing.T) {
 	t.Parallel()
 	c, all := withKeys(t, cluster.Options{Size: 3, Args: []string{often}})
 	damaged := all[2]
 	damaged.Stop()
 	alter(t, damaged, good, bad)
 	leader := c.AwaitLeader(all[:2]...)
-	behind, id := c.Without(leader, damaged)[0], damaged.ID(leader)
+	behind := c.Without(leader, damaged)[0]
 	damaged.Launch()
 	neverServes(t, damaged)
 	damaged.AwaitLog("serves no keys") // it refuses first, then saves the verdict, then logs it
@@ -198,9 +198,8 @@ func TestQuarantinedMemberNeverLeads(t *testing.T) {
 	answers(t, behind, "/v2/keys/missed?quorum=true", 200, "acknowledged")
 	behind.MustPut("/later", "")
 	hasKey(t, behind)
-	if strings.Contains(damaged.Log(), `"leader": "`+id) {
-		t.Error("the quarantined member was elected")
-	}
+	answers(t, behind, "/v2/stats/self", 200, "StateLeader")
+	neverServes(t, damaged)
 }
 
 func TestHealthDuringNoSpace(t *testing.T) {

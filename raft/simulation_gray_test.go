@@ -1,0 +1,192 @@
+package raft
+
+import (
+	"slices"
+	"time"
+)
+
+// Faults that outlast an election, and faults of several steps.
+
+// long is how long such a fault lasts: about five election timeouts.
+func (s *simulation) long() time.Duration { return 2*time.Second + s.plan.about(3*time.Second) }
+
+// anyFollower returns a running member that does not lead, or nil.
+func (s *simulation) anyFollower() *simMember {
+	if m := s.anyRunning(); m != nil && !m.node.loop.leading {
+		return m
+	}
+	return nil
+}
+
+func absence(s *simulation) {
+	if m := s.victim(); m != nil {
+		m.crash(true)
+		s.undo(s.long(), m.startAgain)
+	}
+}
+
+func longCut(s *simulation) { s.cutFor(s.long()) }
+
+func hangDisk(s *simulation) {
+	if m := s.victim(); m != nil {
+		m.hang()
+		s.undo(s.long(), m.releaseDisk)
+	}
+}
+
+func (m *simMember) hang() {
+	m.s.trace.add(m, "has a hung disk")
+	m.hung = true
+}
+
+func (m *simMember) releaseDisk() {
+	m.hung = false
+	for _, do := range m.onDisk {
+		m.after(0, do)
+	}
+	m.onDisk = nil
+}
+
+// afterDisk is after for work that does not end while the disk hangs.
+func (m *simMember) afterDisk(d time.Duration, do func()) {
+	m.after(d, func() {
+		if m.hung {
+			m.onDisk = append(m.onDisk, do)
+		} else {
+			do()
+		}
+	})
+}
+
+func quarantine(s *simulation) {
+	if m := s.victim(); m != nil {
+		m.quarantine()
+		s.undo(3*s.long(), func() { m.quarantined = false })
+	}
+}
+
+// quarantine may stay unknown to the others, as it does to those that have missed the comparison.
+func (m *simMember) quarantine() {
+	m.s.trace.add(m, "is quarantined")
+	m.quarantined, m.shunned = true, m.s.plan.choose(3) < 2
+}
+
+// barred is Config.Barred.
+func (m *simMember) barred(id uint64) bool {
+	other := m.s.member(id)
+	return other.quarantined && (other == m || other.shunned)
+}
+
+// quarantineAhead leaves the last entries with a quarantined member, whose restart may put them
+// before its snapshot.
+func quarantineAhead(s *simulation) {
+	ahead, behind := s.victim(), s.anyFollower()
+	if behind == nil || ahead == behind {
+		return
+	}
+	behind.crash(false)
+	ahead.node.RequestSnapshot()
+	s.nextStep(s.while()/4, func() {
+		ahead.quarantine()
+		s.runOnly(func(m *simMember) bool { return m == behind })
+		ahead.startAgain()
+	})
+}
+
+// changeWhileAway makes two membership changes that a member misses.
+func changeWhileAway(s *simulation) {
+	away := s.anyFollower()
+	if away == nil {
+		return
+	}
+	away.crash(true)
+	s.undo(2*s.long(), away.startAgain)
+	addMember(s)
+	second := []fault{addMember, removeMember}[s.rng.IntN(2)]
+	s.nextStep(s.while(), func() { second(s) })
+}
+
+// swapRunning stops most members that run, and starts the rest.
+func swapRunning(s *simulation) {
+	s.runOnly(func(m *simMember) bool { return m.node == nil || s.rng.IntN(4) == 0 })
+}
+
+func (s *simulation) runOnly(chosen func(*simMember) bool) {
+	for _, m := range s.current() {
+		if chosen(m) {
+			m.startAgain()
+		} else if m.node != nil {
+			m.crash(true)
+			s.undo(s.long(), m.startAgain)
+		}
+	}
+}
+
+// isolateNewLeader cuts the next leader off just after its election, and then restarts it.
+func isolateNewLeader(s *simulation) {
+	s.onElection = func(m *simMember) {
+		s.trace.add(m, "is cut off")
+		s.isolate([]uint64{m.id})
+		s.undo(s.while(), func() {
+			if m.node != nil {
+				m.crash(true)
+			}
+			clear(s.net.cut)
+			m.startAgain()
+		})
+	}
+}
+
+// program is what a machine runs. The simulation only models the older ones: they are this code
+// without some of its abilities. Other tests show what the real ones do.
+type program string
+
+const (
+	thisRelease  program = "this release"
+	olderRelease program = "an older release" // takes no transactions
+	etcd23       program = "etcd 2.3"         // takes no stamped proposals either, and has level 0
+)
+
+func downgrade(s *simulation)  { s.toggle(s.victim(), olderRelease) }
+func becomeEtcd(s *simulation) { s.toggle(s.victim(), etcd23) }
+
+func downgradeFollowers(s *simulation) {
+	for _, m := range s.members {
+		if m.node != nil && !m.node.loop.leading && m.program == thisRelease {
+			s.toggle(m, olderRelease)
+		}
+	}
+}
+
+// toggle restarts a member with an older program, or with this release if it runs that program.
+func (s *simulation) toggle(m *simMember, next program) {
+	if m == nil || m.paused || m.hung {
+		return
+	}
+	if m.program == next {
+		next = thisRelease
+	}
+	m.exchange(next)
+	s.undo(s.while()/4, m.startAgain)
+}
+
+// exchange stops a member, and installs another program if that can replay the log. A real member
+// writes the same last snapshot, and warns if it does not cover all transactions.
+func (m *simMember) exchange(next program) {
+	n := m.node
+	n.RequestSnapshot()
+	n.apply.nudged()
+	if len(n.snaps.jobs) > 0 {
+		n.snaps.carryOut(<-n.snaps.jobs)
+	}
+	covered := uint64(0)
+	if f := n.snaps.newest.Load(); f != nil {
+		covered = f.Meta.Index
+	}
+	portable := m.sm.lastTransaction <= covered && !slices.ContainsFunc(n.Unapplied(), holdsTransaction)
+	m.stop()
+	if portable || next == thisRelease {
+		m.s.trace.add(m, "now has %s", next)
+		m.program, m.exchanged = next, m.s.now+time.Second // a restart outlasts a mark
+	}
+}

@@ -1,0 +1,92 @@
+package raft
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"runtime/debug"
+	"slices"
+	"strconv"
+	"testing"
+	"testing/cryptotest"
+)
+
+// simulate carries out a seed. A trace takes time, so only the second run of a failure has one.
+func simulate(t *testing.T, seed uint64, traced bool) (s *simulation) {
+	cryptotest.SetGlobalRandom(t, seed)
+	rng := rand.New(rand.NewPCG(seed, 0))
+	plan := newPlan(rng)
+	plan.callers = seed%2 == 0
+	s = mixOf(seed).build(rng, plan)
+	s.trace.off = !traced
+	defer func() {
+		if r := recover(); r != nil {
+			s.check.fail("panic: %v\n%s", r, debug.Stack())
+		}
+	}()
+	s.run()
+	return s
+}
+
+func mixOf(seed uint64) mix { return mixes[seed%uint64(len(mixes))] }
+
+func TestSimulation(t *testing.T) {
+	first, seeds := fromEnvironment(t, "PANDO_SIMULATION_SEED", 1), fromEnvironment(t, "PANDO_SIMULATION_SEEDS", 66)
+	t.Logf("%d seeds from %d on", seeds, first)
+	times, inSeeds := map[string]int{}, map[string]int{}
+	for seed := first; seed < first+seeds; seed++ {
+		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
+			for rule, n := range checkSeed(t, seed) {
+				times[rule] += n
+				inSeeds[rule]++
+			}
+		})
+	}
+	for _, rule := range slices.Sorted(maps.Keys(times)) {
+		t.Logf("%9d times in %5d seeds: %s", times[rule], inSeeds[rule], rule)
+	}
+}
+
+// checkSeed runs a seed, and returns how often each rule has fired.
+func checkSeed(t *testing.T, seed uint64) map[string]int {
+	file := os.Getenv("PANDO_SIMULATION_TRACE")
+	s := simulate(t, seed, file != "")
+	if s.check.violation != "" {
+		t.Errorf("%s: %s\nThe last that happened:\n%s\n"+
+			"Only this: PANDO_SIMULATION_SEED=%d PANDO_SIMULATION_SEEDS=1 go test -run 'TestSimulation$' ./raft "+
+			"(PANDO_SIMULATION_TRACE=file for all of it)",
+			mixOf(seed).name, s.check.violation, simulate(t, seed, true).trace.tail(60), seed)
+	}
+	if file != "" {
+		must(t, os.WriteFile(file, s.trace.text.Bytes(), 0o600))
+	}
+	return s.tally
+}
+
+func fromEnvironment(t *testing.T, name string, unset uint64) uint64 {
+	text := os.Getenv(name)
+	if text == "" {
+		return unset
+	}
+	n, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		t.Fatalf("%s: %v", name, err)
+	}
+	return n
+}
+
+// The same seed is the same run.
+func TestSimulationIsDeterministic(t *testing.T) {
+	for _, seed := range []uint64{1, 3, 5, 8, 21} {
+		one, two := simulate(t, seed, true), simulate(t, seed, true)
+		if one.trace.text.String() != two.trace.text.String() {
+			a, b := one.trace.text.Bytes(), two.trace.text.Bytes()
+			n := 0
+			for n < min(len(a), len(b)) && a[n] == b[n] {
+				n++
+			}
+			t.Fatalf("seed %d: two runs part after %d bytes:\n%s\nand\n%s", seed, n, a[max(0, n-200):min(len(a), n+200)], b[max(0, n-200):min(len(b), n+200)])
+		}
+	}
+}
