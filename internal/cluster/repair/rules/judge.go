@@ -29,8 +29,27 @@ type Cluster struct {
 // startTime is how long a silent successor holds up other repairs.
 const startTime = 5 * time.Second
 
-// Digest identifies a request without giving it away.
-func (r Request) Digest() string { return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%#v", r))) }
+// Digest identifies a request without giving it away. Members of different releases compare it, so
+// the hashed text never changes, whatever becomes of the type.
+func (r Request) Digest() string {
+	text := fmt.Appendf(nil, "rules.Request{Cluster:%#x, Mark:%q, Old:%#x, New:%#x, Name:%q, "+
+		"PeerURLs:%s, Empty:%t, Voting:%t, Destination:%s, Secret:%s}",
+		r.Cluster, r.Mark, r.Old, r.New, r.Name, literal("[]string", "%q", r.PeerURLs), r.Empty, r.Voting,
+		literal("[]string", "%q", r.Destination), literal("[]uint8", "%#x", r.Secret))
+	return fmt.Sprintf("%x", sha256.Sum256(text))
+}
+
+// literal writes a list as Go source does.
+func literal[T any](typeName, verb string, list []T) string {
+	if list == nil {
+		return typeName + "(nil)"
+	}
+	var items []string
+	for _, item := range list {
+		items = append(items, fmt.Sprintf(verb, item))
+	}
+	return typeName + "{" + strings.Join(items, ", ") + "}"
+}
 
 // Judge says whether the leader replaces a member. It believes a request only if the process at that
 // member's peer URLs shows its digest. The first case that holds counts.
