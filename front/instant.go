@@ -1,7 +1,6 @@
 package front
 
 import (
-	"net/http"
 	"syscall"
 
 	"pando/socket"
@@ -12,13 +11,6 @@ import (
 // reported. So instant requests are answered inside one call of RawConn.Read, which forgets nothing.
 //
 // Close waits for that call to return. So only handlers that wait for nothing else may run in it.
-
-// instantHandler is a handler that can answer some GETs at once.
-type instantHandler interface {
-	// Instant reports whether a GET is worth trying. MayWait is false then: the handler answers, or
-	// calls Decline. It neither parks the response nor closes the connection.
-	Instant(*http.Request) bool
-}
 
 // expectsInstant reports whether the connection waits for a request that is likely to be instant. A
 // first GET does not count, because many connections have no second one.

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strconv"
 	"time"
+
+	"pando/internal/ports/ability"
 )
 
 const (
@@ -265,3 +267,13 @@ func (w *response) reset() {
 	}
 	*w = response{header: w.header, fields: w.fields[:0], out: out, held: held}
 }
+
+// Package httpapi finds these by type assertion.
+var (
+	_ ability.FieldsWriter   = (*response)(nil)
+	_ ability.HoldingWriter  = (*response)(nil)
+	_ ability.NotingWriter   = (*response)(nil)
+	_ ability.ParkingWriter  = (*response)(nil)
+	_ ability.ChunkingWriter = (*response)(nil)
+	_ ability.WholeBody      = (*body)(nil)
+)

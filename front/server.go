@@ -17,6 +17,7 @@ import (
 
 	"pando/internal/host/memory"
 	"pando/internal/host/wait"
+	"pando/internal/ports/ability"
 	"pando/internal/ports/inbox"
 	"pando/socket"
 )
@@ -68,7 +69,7 @@ type Options struct {
 // Server serves plain requests, and hands other connections over to net/http.
 type Server struct {
 	handler http.Handler
-	instant instantHandler // handler, or nil
+	instant ability.InstantHandler // handler, or nil
 	options Options
 	netHTTP *inbox.Listener
 	poller  *poller // nil: there is no epoll, and net/http serves everything
@@ -99,7 +100,7 @@ func New(h http.Handler, o Options) *Server {
 		netHTTP: inbox.New(),
 		conns:   map[*conn]struct{}{}, stopped: make(chan struct{}), noConns: make(chan struct{}),
 	}
-	s.instant, _ = h.(instantHandler)
+	s.instant, _ = h.(ability.InstantHandler)
 	s.longBodies = make(chan struct{}, min(memory.OfProcess().Bodies()/(8*maxBody), math.MaxInt32)) // with copies and answer
 	if s.options.Held == nil {
 		s.options.Held = func() {}

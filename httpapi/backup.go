@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/guard/access"
+	"pando/internal/ports/ability"
 )
 
 const snapshotRoute = "/v2/snapshot"
@@ -57,7 +58,7 @@ func (h *handler) serveSnapshot(w http.ResponseWriter, r *http.Request) error {
 	if r.Method == http.MethodHead {
 		return nil
 	}
-	if b, ok := b.(interface{ Outgrown() bool }); ok { // it keeps the v3 database from reusing space
+	if b, ok := b.(ability.GrowingBackup); ok {
 		defer h.Budget.Account(r.Context()).CutWhen("it reads a backup too slowly", b.Outgrown)()
 	}
 	w, release := h.pin(w, r, v, "/", b.Size())

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"pando/internal/guard/budget"
+	"pando/internal/ports/ability"
 	"pando/store"
 )
 
@@ -65,12 +66,9 @@ func (b *body) giveBack(n int64) {
 	}
 }
 
-// wholeBody is a body that had been read before the handler was called, as by package front.
-type wholeBody interface{ Whole() string }
-
 // awaitsBody reports whether the client of a request may still have to send its body.
 func awaitsBody(r *http.Request) bool {
-	_, whole := r.Body.(wholeBody)
+	_, whole := r.Body.(ability.WholeBody)
 	return r.ContentLength != 0 && !whole
 }
 
@@ -82,7 +80,7 @@ func (b *body) read(w http.ResponseWriter, r *http.Request, max int64) (string, 
 	if r.ContentLength == 0 {
 		return "", nil
 	}
-	if whole, ok := r.Body.(wholeBody); ok && r.ContentLength <= max {
+	if whole, ok := r.Body.(ability.WholeBody); ok && r.ContentLength <= max {
 		return whole.Whole(), nil
 	}
 	text, err := b.receive(max)

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"pando/eventhistory"
+	"pando/internal/ports/ability"
 	"pando/store"
 )
 
@@ -114,7 +115,7 @@ func (m *bookmarks) sendIfDue(w http.ResponseWriter, reached uint64) (done bool)
 }
 
 // send sends an event, in the form that was asked for.
-func (m *bookmarks) send(w http.ResponseWriter, chunker chunkingWriter, e *eventhistory.Event) error {
+func (m *bookmarks) send(w http.ResponseWriter, chunker ability.ChunkingWriter, e *eventhistory.Event) error {
 	if err := m.tellCleared(w); err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"pando/internal/guard/access"
 	"pando/internal/guard/budget"
+	"pando/internal/member/txn"
 	"pando/slowlog"
 )
 
@@ -119,7 +120,7 @@ func (h *handler) routes() http.Handler {
 	}
 	unobserved("/v2/keys", keys)
 	unobserved("/v2/keys/*", keys)
-	if _, ok := h.server.(transactor); ok {
+	if _, ok := h.server.(txn.Transactor); ok {
 		handle(txnRoute, "txn", h.serveTxn, only(http.MethodPost))
 	}
 	handle("/v2/members", "members", h.orMessage(h.serveMembers), membersMethods, h.countChange)

@@ -4,26 +4,18 @@ import (
 	"net/http"
 	"strconv"
 
+	"pando/internal/ports/ability"
 	"pando/store"
 )
 
 // Values of headers are shared between answers: nobody changes a slice that is in a header.
 var typeJSON = []string{"application/json"}
 
-// fieldsWriter is an http.ResponseWriter that takes header fields as the lines that are sent, as
-// those of package front. That saves a map, and sorting it.
-type fieldsWriter interface {
-	// FieldBuffer returns an empty buffer to append the lines to.
-	FieldBuffer() []byte
-	// SetFields sets the fields of lines that are sorted by name.
-	SetFields(lines []byte)
-}
-
 // setHeaders sets the headers of a successful answer: docs/dev/spec/keys.md, section 10. index is the
 // etcd index, and v gives the position in the log.
 func (h *handler) setHeaders(w http.ResponseWriter, index uint64, v *store.View) {
 	header := w.Header()
-	if fields, ok := w.(fieldsWriter); ok && len(header) == 0 {
+	if fields, ok := w.(ability.FieldsWriter); ok && len(header) == 0 {
 		b := append(fields.FieldBuffer(), "Content-Type: application/json"...)
 		b = append(append(b, "\r\nX-Etcd-Cluster-Id: "...), h.clusterID[0]...)
 		b = strconv.AppendUint(append(b, "\r\nX-Etcd-Index: "...), index, 10)

@@ -8,33 +8,13 @@ import (
 	"sync/atomic"
 
 	"pando/internal/guard/access"
+	"pando/internal/ports/ability"
 	"pando/store"
 )
 
-// holdingWriter is an http.ResponseWriter whose whole response can wait without a goroutine, as
-// those of package front.
-type holdingWriter interface {
-	http.ResponseWriter
-	// MayWait reports whether the handler may wait for something. If not, it answers at once, or
-	// calls Hold or Decline.
-	MayWait() bool
-	// OnlyWrites reports whether the connection is unlikely to need a goroutine for its next request.
-	OnlyWrites() bool
-	// Decline has the handler called again with the same request, and then it may wait.
-	Decline()
-	// Waker returns a function that has a held response written. Any goroutine may call it.
-	Waker() (wake func())
-	// Hold is called before anything is written, and the handler returns after it. The request
-	// stays as it is. write is called after each wake, until it returns true: then it has written
-	// the response.
-	Hold(write func(http.ResponseWriter) (done bool))
-	// WillWait is called by write before it does something that may take long.
-	WillWait()
-}
-
 // mayWait reports whether the handler of a response may wait for something.
 func mayWait(w http.ResponseWriter) bool {
-	held, ok := w.(holdingWriter)
+	held, ok := w.(ability.HoldingWriter)
 	return !ok || held.MayWait()
 }
 
@@ -69,7 +49,7 @@ var heldWrites sync.Pool
 
 // writeLater sends a command through the log, and holds the response until its event is there.
 // Where many write at a time, that takes much less than a goroutine that waits for each.
-func (h *handler) writeLater(w holdingWriter, r *http.Request, c *store.Command, p *progress) error {
+func (h *handler) writeLater(w ability.HoldingWriter, r *http.Request, c *store.Command, p *progress) error {
 	hw, reused := heldWrites.Get().(*heldWrite)
 	if !reused {
 		hw = new(heldWrite)
@@ -98,12 +78,12 @@ func (hw *heldWrite) respond(w http.ResponseWriter) (done bool) {
 	}
 	p, err := &hw.progress, hw.err
 	if errors.Is(err, access.ErrOutdated) {
-		w.(holdingWriter).WillWait()
+		w.(ability.HoldingWriter).WillWait()
 		hw.result, err = hw.writeAgain(hw.request, hw.command)
 	}
 	p.executed = hw.Now().Sub(p.started)
 	if hw.slow.Is(p.executed) {
-		w.(holdingWriter).WillWait() // for the line in the log
+		w.(ability.HoldingWriter).WillWait() // for the line in the log
 	}
 	if err == nil {
 		err = hw.answerWrite(w, &hw.result, p)

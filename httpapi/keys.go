@@ -7,6 +7,7 @@ import (
 
 	"pando/auth"
 	"pando/internal/guard/access"
+	"pando/internal/ports/ability"
 	"pando/store"
 )
 
@@ -42,7 +43,7 @@ func (h *handler) serveKey(w http.ResponseWriter, r *http.Request, key string) {
 		p.client = h.count(r, "")
 	}
 	if errors.Is(err, errMustWait) {
-		w.(holdingWriter).Decline()
+		w.(ability.HoldingWriter).Decline()
 		return
 	}
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"pando/auth"
+	"pando/internal/ports/ability"
 )
 
 // maxLastLogin bounds the Authorization header that a connection remembers, in bytes.
@@ -19,15 +20,9 @@ type lastLogin struct {
 	proof  auth.Proof
 }
 
-// notingWriter is a response of package front, whose connections serve one request at a time.
-type notingWriter interface {
-	// Note returns a place that lasts as long as the connection.
-	Note() *any
-}
-
 // credentialsOn is credentialsOf for the request that w answers. w may be nil.
 func credentialsOn(w http.ResponseWriter, r *http.Request) auth.Credentials {
-	conn, notes := w.(notingWriter)
+	conn, notes := w.(ability.NotingWriter)
 	header := r.Header["Authorization"]
 	if !notes || len(header) == 0 {
 		return credentialsOf(r)

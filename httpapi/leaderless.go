@@ -3,18 +3,14 @@ package httpapi
 import (
 	"context"
 	"net/http"
-)
 
-// ledServer is a Server that knows when it is cut off from the cluster.
-type ledServer interface {
-	// Led returns a context that ends when there has been no leader for longer than an election.
-	Led() context.Context
-}
+	"pando/internal/ports/ability"
+)
 
 // ledFor returns the context with which a watch ends. Heartbeats tell a client that its watch is
 // current, and a member without a leader cannot know that. Other watches wait there, as in etcd.
 func (h *handler) ledFor(a *additions) context.Context {
-	if s, ok := h.server.(ledServer); ok && a != nil && a.heartbeat > 0 {
+	if s, ok := h.server.(ability.LedServer); ok && a != nil && a.heartbeat > 0 {
 		return s.Led()
 	}
 	return context.Background()

@@ -5,11 +5,8 @@ import (
 	"net/http"
 
 	"pando/eventhistory"
+	"pando/internal/ports/ability"
 )
-
-// chunkingWriter is an http.ResponseWriter that can make one chunk of several writes, as those of
-// package front. Each other write is a chunk of its own.
-type chunkingWriter interface{ BeginChunk(size int) }
 
 // eventMessage is an event as one watch gets it.
 type eventMessage struct {
@@ -22,7 +19,7 @@ type eventMessage struct {
 // send writes the message. All watchers of an event share its encoding, which stays in memory as
 // long as the event is in the history. A long event is encoded piece by piece for each watcher
 // instead. With a chunker the pieces become one chunk, whose length a first pass finds.
-func (m eventMessage) send(w http.ResponseWriter, chunker chunkingWriter) error {
+func (m eventMessage) send(w http.ResponseWriter, chunker ability.ChunkingWriter) error {
 	if m.event.Size() <= chunkSize && !m.exact && !m.private {
 		return writeBetween(w, m.head, m.event.Encoded(encodeEvent), m.tail)
 	}

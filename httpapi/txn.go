@@ -21,13 +21,6 @@ const (
 	elementMemory = 192
 )
 
-// transactor is a Server that has transactions. Any other one lacks the route.
-type transactor interface {
-	// Transact is Server.Do for a transaction with writes.
-	Transact(context.Context, txn.Ops) (txn.Result, error)
-	MaxTxnOps() int
-}
-
 // transaction is one request of txnRoute.
 type transaction struct {
 	txnBody
@@ -71,7 +64,7 @@ func (t *transaction) parse(f *form) error {
 	}
 	now := h.Now()
 	t.exact, t.read = a != nil && a.exact, now.Sub(t.started)
-	if t.txnBody, err = parseTxn(text, h.server.(transactor).MaxTxnOps(), now); err != nil {
+	if t.txnBody, err = parseTxn(text, h.server.(txn.Transactor).MaxTxnOps(), now); err != nil {
 		return err
 	}
 	elements, err := t.checkKeys(h.Limits.HeaderBytes)
@@ -103,7 +96,7 @@ func (t *transaction) execute() error {
 		result, err = t.readOnly(ctx)
 	} else {
 		timed := &timingContext{Context: traffic.WithClient(ctx, t.client)}
-		result, err = h.server.(transactor).Transact(&access.Admission{Context: timed, At: v.RaftIndex, Decide: func() error {
+		result, err = h.server.(txn.Transactor).Transact(&access.Admission{Context: timed, At: v.RaftIndex, Decide: func() error {
 			_, err := t.authorize()
 			return err
 		}}, t.ops)

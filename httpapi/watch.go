@@ -10,30 +10,18 @@ import (
 	"pando/eventhistory"
 	"pando/internal/guard/budget"
 	"pando/internal/history/traffic"
+	"pando/internal/ports/ability"
 	"pando/internal/ports/framing"
 	"pando/store"
 )
 
-// parkingWriter is an http.ResponseWriter whose response can wait without a goroutine, as those of
-// package front.
-type parkingWriter interface {
-	http.ResponseWriter
-	// Waker returns a function that makes a parked response call write again. Any goroutine may
-	// call it.
-	Waker() (wake func())
-	// Park is called when the header is set, and before the handler returns. write is called at
-	// once and after each wake, until it returns true: then the response is complete. end is called
-	// once, when the response is complete or the client has gone.
-	Park(write func(http.ResponseWriter) (done bool), end func())
-}
-
-// parkerOf returns the parkingWriter that w is or wraps, or nil. A watch has to use it: nothing else
+// parkerOf returns the ability.ParkingWriter that w is or wraps, or nil. A watch has to use it: nothing else
 // tells it there that its client has left.
-func parkerOf(w http.ResponseWriter) parkingWriter {
+func parkerOf(w http.ResponseWriter) ability.ParkingWriter {
 	if counted, ok := w.(*statusWriter); ok {
 		w = counted.ResponseWriter
 	}
-	parking, _ := w.(parkingWriter)
+	parking, _ := w.(ability.ParkingWriter)
 	return parking
 }
 
@@ -225,9 +213,9 @@ func (wr *watchResponse) next(ctx context.Context) (e *eventhistory.Event, reach
 // send writes an event. Some streams get some events twice, as from etcd.
 func (wr *watchResponse) send(w http.ResponseWriter, e *eventhistory.Event) error {
 	wr.client.Transferred(e.Size())
-	var chunker chunkingWriter
+	var chunker ability.ChunkingWriter
 	if wr.stream {
-		chunker, _ = w.(chunkingWriter)
+		chunker, _ = w.(ability.ChunkingWriter)
 	}
 	w, release := wr.pinValues(w, e.Size())
 	defer release()

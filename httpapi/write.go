@@ -7,6 +7,7 @@ import (
 	"pando/eventhistory"
 	"pando/internal/guard/access"
 	"pando/internal/history/traffic"
+	"pando/internal/ports/ability"
 	"pando/store"
 )
 
@@ -16,7 +17,7 @@ const maxHeld = 4 << 10
 
 // write sends a command through the log and answers with its event.
 func (h *handler) write(w http.ResponseWriter, r *http.Request, c *store.Command, p *progress) error {
-	held, ok := w.(holdingWriter)
+	held, ok := w.(ability.HoldingWriter)
 	if ok && (!held.MayWait() || h.server.Crowded() && held.OnlyWrites() && r.ContentLength <= maxHeld) {
 		return h.writeLater(held, r, c, p)
 	}

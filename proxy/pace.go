@@ -6,6 +6,8 @@ import (
 	"net"
 	"net/http"
 	"time"
+
+	"pando/internal/ports/framing"
 )
 
 const (
@@ -98,3 +100,6 @@ func (w *pacedWriter) timed() func() {
 
 // Moved implements framing.Paced. What cannot keep deadlines is no connection.
 func (w *pacedWriter) Moved() { _ = w.c.SetWriteDeadline(time.Now().Add(w.pace)) }
+
+// Package framing finds this by type assertion.
+var _ framing.Paced = (*pacedWriter)(nil)

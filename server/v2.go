@@ -9,7 +9,10 @@ import (
 	"pando/internal/host"
 	"pando/internal/member"
 	"pando/internal/member/leaderless"
+	"pando/internal/member/txn"
 	"pando/internal/ports"
+	"pando/internal/ports/ability"
+	"pando/metrics"
 	"pando/ui"
 )
 
@@ -46,6 +49,15 @@ type v2Member struct {
 	*member.Transactions
 	leaders *leaderless.Watch
 }
+
+// Package httpapi finds these by type assertion.
+var (
+	_ txn.Transactor         = v2Member{}
+	_ ability.LedServer      = v2Member{}
+	_ httpapi.Roles          = v2Member{}
+	_ ability.GrowingBackup  = member.Image(nil)
+	_ httpapi.HealthObserver = (*metrics.Metrics)(nil)
+)
 
 func (m v2Member) Led() context.Context { return m.leaders.Led() }
 

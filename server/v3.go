@@ -16,6 +16,7 @@ import (
 	"pando/internal/member/v3gate"
 	"pando/internal/ports"
 	"pando/internal/v3db"
+	"pando/metrics"
 	v3 "pando/v3"
 )
 
@@ -30,6 +31,9 @@ type v3Server interface {
 	Drain(context.Context)
 	Close()
 }
+
+// Package v3 finds this by type assertion.
+var _ v3.DetailObserver = (*metrics.Metrics)(nil)
 
 // databaseOptions are the settings of the v3 half of the state.
 func (p *parts) databaseOptions() v3db.Options {

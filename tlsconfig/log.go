@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"pando/internal/ports/ability"
 )
 
 // maxError bounds an error in the log: it may quote the other side's certificate.
@@ -49,7 +51,7 @@ func (s *Source) ConnState(c net.Conn, state http.ConnState) {
 		case http.StateNew:
 			s.connections.add(conn.NetConn(), nil)
 		case http.StateHijacked: // a member's stream: net/http does not report its end
-			if _, tells := conn.NetConn().(closedTeller); !tells {
+			if _, tells := conn.NetConn().(ability.ClosedTeller); !tells {
 				s.connections.remove(conn.NetConn())
 			}
 		case http.StateClosed:

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"pando/internal/host/wait"
+	"pando/internal/ports/ability"
 )
 
 // connections are the open connections of a port on which a certificate can stop being enough.
@@ -15,9 +16,6 @@ type connections struct {
 	mu   sync.Mutex
 	open map[net.Conn]*admission // by the connection below TLS; nil during the handshake
 }
-
-// closedTeller is a connection that can be followed after it was hijacked.
-type closedTeller interface{ Closed() bool }
 
 // admission is what a handshake has verified.
 type admission struct {
@@ -104,7 +102,7 @@ func (s *Source) takeRefused(demanded bool) map[net.Conn]error {
 	defer s.connections.mu.Unlock()
 	refused := map[net.Conn]error{}
 	for conn, a := range s.connections.open {
-		if c, ok := conn.(closedTeller); ok && c.Closed() {
+		if c, ok := conn.(ability.ClosedTeller); ok && c.Closed() {
 			delete(s.connections.open, conn)
 			continue
 		}

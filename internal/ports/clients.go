@@ -14,6 +14,7 @@ import (
 	"pando/internal/guard/budget"
 	"pando/internal/guard/rpcmeter"
 	"pando/internal/host/wait"
+	"pando/internal/ports/ability"
 	"pando/internal/ports/inbox"
 	"pando/proxy"
 	v3 "pando/v3"
@@ -36,6 +37,18 @@ type Batcher interface {
 	// Drive is called once after the handlers of requests that came together.
 	Drive()
 }
+
+// The servers of a port find these by type assertion.
+var (
+	_ ability.InstantHandler = instantReads{}
+	_ front.Conn             = (*limitedConn)(nil)
+	_ httpapi.Conn           = (*limitedConn)(nil)
+	_ ability.ClosedTeller   = (*limitedConn)(nil)
+	_ front.Conn             = (*frontConn)(nil)
+	_ httpapi.Conn           = (*frontConn)(nil)
+	_ front.Revocable        = (*frontConn)(nil)
+	_ rpcmeter.Secure        = secureRPCConn{}
+)
 
 // bodyTimeout is how long the body of a plain request may take: it is no longer than a chunk of those that httpapi reads.
 const bodyTimeout = 30 * time.Second

@@ -25,6 +25,9 @@ type withDatabase struct {
 	db     *v3db.Database
 }
 
+// Package raft finds this by type assertion.
+var _ snapshot.Paired = (*withDatabase)(nil)
+
 // Database implements snapshot.Paired.
 func (w *withDatabase) Database() snapshot.Database { return w.db.Pages() }
 

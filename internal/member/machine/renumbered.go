@@ -10,8 +10,16 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
+	"pando/raft/recovery"
 	"pando/share"
 	"pando/store"
+)
+
+// Package recovery finds these by type assertion.
+var (
+	_ recovery.RenumberChecker = (*Machine)(nil)
+	_ recovery.CopyMender      = (*Machine)(nil)
+	_ recovery.Previewer       = (*Machine)(nil)
 )
 
 // CheckRenumbered implements recovery.RenumberChecker. The database records shared writes by their

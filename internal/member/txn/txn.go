@@ -4,8 +4,9 @@
 // Each write is a store.Command and goes through store.Apply, so there is no second set of rules.
 // Like the store, this package is deterministic and has no limits: the proposer checks those.
 //
-//	txn.go    the operations, and how they are applied
-//	codec.go  the entry
+//	txn.go         the operations, and how they are applied
+//	codec.go       the entry
+//	transactor.go  what a server with transactions has
 package txn
 
 import (

@@ -1,0 +1,88 @@
+// Package ability has the optional methods that the parts of the client port find on each other by
+// type assertion, because the released interfaces between them cannot grow. A missing method would
+// switch its feature off silently. So both sides name these types, and each implementer has the
+// compiler check its methods with a blank variable.
+package ability
+
+import (
+	"context"
+	"net/http"
+)
+
+// LedServer is an httpapi.Server that knows when it is cut off from the cluster.
+type LedServer interface {
+	// Led returns a context that ends when there has been no leader for longer than an election.
+	Led() context.Context
+}
+
+// WholeBody is a body that had been read before the handler was called, as by package front.
+type WholeBody interface{ Whole() string }
+
+// FieldsWriter is an http.ResponseWriter that takes header fields as the lines that are sent, as
+// those of package front. That saves a map, and sorting it.
+type FieldsWriter interface {
+	// FieldBuffer returns an empty buffer to append the lines to.
+	FieldBuffer() []byte
+	// SetFields sets the fields of lines that are sorted by name.
+	SetFields(lines []byte)
+}
+
+// HoldingWriter is an http.ResponseWriter whose whole response can wait without a goroutine, as
+// those of package front.
+type HoldingWriter interface {
+	http.ResponseWriter
+	// MayWait reports whether the handler may wait for something. If not, it answers at once, or
+	// calls Hold or Decline.
+	MayWait() bool
+	// OnlyWrites reports whether the connection is unlikely to need a goroutine for its next request.
+	OnlyWrites() bool
+	// Decline has the handler called again with the same request, and then it may wait.
+	Decline()
+	// Waker returns a function that has a held response written. Any goroutine may call it.
+	Waker() (wake func())
+	// Hold is called before anything is written, and the handler returns after it. The request
+	// stays as it is. write is called after each wake, until it returns true: then it has written
+	// the response.
+	Hold(write func(http.ResponseWriter) (done bool))
+	// WillWait is called by write before it does something that may take long.
+	WillWait()
+}
+
+// NotingWriter is a response of package front, whose connections serve one request at a time.
+type NotingWriter interface {
+	// Note returns a place that lasts as long as the connection.
+	Note() *any
+}
+
+// ParkingWriter is an http.ResponseWriter whose response can wait without a goroutine, as those of
+// package front.
+type ParkingWriter interface {
+	http.ResponseWriter
+	// Waker returns a function that makes a parked response call write again. Any goroutine may
+	// call it.
+	Waker() (wake func())
+	// Park is called when the header is set, and before the handler returns. write is called at
+	// once and after each wake, until it returns true: then the response is complete. end is called
+	// once, when the response is complete or the client has gone.
+	Park(write func(http.ResponseWriter) (done bool), end func())
+}
+
+// ChunkingWriter is an http.ResponseWriter that can make one chunk of several writes, as those of
+// package front. Each other write is a chunk of its own.
+type ChunkingWriter interface{ BeginChunk(size int) }
+
+// InstantHandler is a handler that can answer some GETs at once.
+type InstantHandler interface {
+	// Instant reports whether a GET is worth trying. MayWait is false then: the handler answers, or
+	// calls Decline. It neither parks the response nor closes the connection.
+	Instant(*http.Request) bool
+}
+
+// GrowingBackup is an httpapi.Backup that keeps the v3 database from reusing space.
+type GrowingBackup interface {
+	// Outgrown reports whether the backup has to be given up.
+	Outgrown() bool
+}
+
+// ClosedTeller is a connection that can be followed after it was hijacked.
+type ClosedTeller interface{ Closed() bool }
