@@ -47,8 +47,8 @@ type Options struct {
 	// SelfManaged members have https URLs, and get --init or --join from whoever launches them. The methods
 	// that ask a member have no certificate for them.
 	SelfManaged bool
-	// Hosts, unless nil, is where each self-managed member gets a host. It then has no flags but those
-	// of Launch. Its host cuts it off, not the cluster.
+	// Hosts, unless nil, is where each member gets a host. Its host cuts it off, not the cluster. A
+	// self-managed member then has no flags but those of Launch.
 	Hosts *hosts.Network
 	// Steady makes Start return Pandos whose leader stays, however busy the machine is. Only the first
 	// member has the usual election timeout. It follows, and cannot win an election while the others

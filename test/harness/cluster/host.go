@@ -14,6 +14,10 @@ func (m *Member) placeOn(h *hosts.Host) {
 	// Only Dial reaches the host. Port 0 keeps other clients from a server of the real machine.
 	m.client, m.Endpoint = "127.0.0.1:2379", "https://127.0.0.1:0"
 	m.Moved()
+	if !m.cluster.options.SelfManaged {
+		m.peer = net.JoinHostPort(h.Address, "2380")
+		m.Endpoint, m.PeerURL = "http://"+h.Forward(m.client), "http://"+m.peer
+	}
 }
 
 func defaultDir(h *hosts.Host) string { return filepath.Join(h.Disk, h.Name+".etcd") }

@@ -56,7 +56,7 @@ func (m *Member) Launch(args ...string) {
 	c := m.cluster
 	c.t.Helper()
 	m.paused.Store(false)
-	if m.Host != nil {
+	if m.Host != nil && c.options.SelfManaged {
 		m.process = m.Host.Launch(cmp.Or(m.binary.Path, "pando"), args...)
 		return
 	}
@@ -76,6 +76,11 @@ func (m *Member) Launch(args ...string) {
 	}
 	if c.options.Faults {
 		o.Binary, o.Env = server.BuildFaults(c.t), []string{m.socket.Env(m.faults)}
+	}
+	if m.Host != nil {
+		m.process = m.Host.Launch(cmp.Or(o.Binary, "pando"), o.Flags()...)
+		m.process.Endpoint = m.Endpoint
+		return
 	}
 	m.process = server.Launch(c.t, o)
 	c.pids[m.number] = m.process.PID()

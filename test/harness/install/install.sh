@@ -1,7 +1,8 @@
 #!/bin/bash
 # Installs what the tests need and is not there yet: a C compiler for the race detector, etcd 3.4 to compare with,
 # etcd-discovery, jq, openssl, systemd (to read unit files), file systems to fill up, a browser with the library that steers it,
-# promtool, reverse proxies, etcd3gw, the checks of JavaScript, Kubernetes, and what test/clients/install.sh brings.
+# tools that drop and delay packets, promtool, reverse proxies, etcd3gw, the checks of JavaScript, Kubernetes,
+# and what test/clients/install.sh brings.
 # Idempotent, and quick when nothing is missing.
 #
 # Exit codes: 0 all is there; 2 something is missing and was not installed (see packages.sh); else it failed.
@@ -20,6 +21,9 @@ has systemd-analyze || packages+=(systemd)
 has mkfs.ext4 || packages+=(e2fsprogs)
 has mkfs.xfs || packages+=(xfsprogs)
 has strace || packages+=(strace)
+has nft || packages+=(nftables)
+has vde_switch || packages+=(vde-switch)
+has wirefilter || packages+=(vde-wirefilter)
 has mkfs.btrfs || packages+=(btrfs-progs)
 has nginx || packages+=(nginx)
 has haproxy || packages+=(haproxy)

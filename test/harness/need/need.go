@@ -38,6 +38,7 @@ var packages = map[string]string{
 	"etcd": "etcd-server", "etcdctl": "etcd-client", "discovery.etcd.io": "etcd-discovery", "systemd-analyze": "systemd",
 	"ctr": "containerd", "bridge": "containernetworking-plugins", "promtool": "prometheus",
 	"ip": "iproute2", "node": "nodejs", "mkfs.ext4": "e2fsprogs", "mkfs.xfs": "xfsprogs", "mkfs.btrfs": "btrfs-progs",
+	"nft": "nftables", "vde_switch": "vde-switch", "wirefilter": "vde-wirefilter",
 }
 
 // Program is what the machine lacks if one of the programs is not in PATH, or at the path that is given.

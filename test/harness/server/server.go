@@ -126,7 +126,8 @@ func scheme(secure bool) string {
 	return "http://"
 }
 
-func (o Options) command() *exec.Cmd {
+// Flags are the arguments of a server whose Dir, Client and Peer are set.
+func (o Options) Flags() []string {
 	client, peer := scheme(o.TLS != nil)+o.Client, scheme(o.PeerTLS)+o.Peer
 	if o.Name == "" {
 		o.Name = "default"
@@ -142,7 +143,11 @@ func (o Options) command() *exec.Cmd {
 	if o.Own != nil {
 		flags = append([]string{"--data-dir", o.Dir}, o.Own...)
 	}
-	cmd := exec.Command(o.Binary, append(flags, o.Args...)...)
+	return append(flags, o.Args...)
+}
+
+func (o Options) command() *exec.Cmd {
+	cmd := exec.Command(o.Binary, o.Flags()...)
 	cmd.Env = append(environment(), o.Env...)
 	return cmd
 }
