@@ -55,7 +55,13 @@ func (l *listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &servedConn{Conn: socket.Direct(c)}, nil
+	c = socket.Direct(c)
+	// Otherwise rafthttp writes to a dead stream until the kernel's buffer is full, which takes a
+	// minute or more. Only then does it try a connection of its own.
+	if tcp := below(c); tcp != nil {
+		tcp.LimitUnanswered(rafthttp.ConnWriteTimeout)
+	}
+	return &servedConn{Conn: c}, nil
 }
 
 // servedConn is this member's end of a connection that a peer has made.
