@@ -106,7 +106,7 @@ func (l *life) checkAlarms(m *member) {
 var alarming = regexp.MustCompile(`CORRUPT|panic|etcd members differ`)
 
 func (l *life) checkLog(m *member) {
-	if m.program != current && m.program != release11 {
+	if m.program == etcd || m.program == release {
 		return
 	}
 	for line := range strings.Lines(m.Log()) {

@@ -147,6 +147,8 @@ func (l *life) binary(p program) cluster.Binary {
 		return cluster.Binary{Path: server.Release(l.t)}
 	case release11:
 		return cluster.Binary{Path: server.Release11(l.t)}
+	case release12:
+		return cluster.Binary{Path: server.Release12(l.t)}
 	}
 	return cluster.Binary{Path: server.Build(l.t)}
 }
@@ -161,7 +163,7 @@ func (l *life) launch(members ...*member) {
 		switch m.program {
 		case etcd: // by default it refuses membership changes for 5 s after a start
 			args = append(args, "--strict-reconfig-check=false")
-		case current, release11:
+		case current, release11, release12:
 			args = append(args, "--corrupt-check-time=500ms")
 		}
 		if l.stage.managed {

@@ -14,6 +14,7 @@ const (
 	etcd      program = "etcd"
 	release   program = "1.0.0"
 	release11 program = "1.1.0"
+	release12 program = "1.2.0"
 	current   program = "this version"
 	mixed     program = "both versions"            // of a cluster during its upgrade from 1.0.0
 	beside    program = "etcd beside this version" // of a cluster until its move is finished

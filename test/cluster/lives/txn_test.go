@@ -12,11 +12,13 @@ import (
 )
 
 // allowTransactions comes before a step, while no writer runs. Writers make transactions during those
-// steps that begin and end with this version alone. Later steps meet them in the log.
+// steps that begin and end with 1.2.0 or later alone. Later steps meet them in the log.
 func (l *life) allowTransactions(s step) {
-	older := slices.ContainsFunc(l.members, func(m *member) bool { return m.program != current })
-	l.transacts = !older && s.after(l.stage).program == current && l.company == nil
+	older := slices.ContainsFunc(l.members, func(m *member) bool { return !m.program.transacts() })
+	l.transacts = !older && s.after(l.stage).program.transacts() && l.company == nil
 }
+
+func (p program) transacts() bool { return p == current || p == release12 }
 
 // transact makes several of a writer's changes in one v2 transaction. So no backup may have a part.
 func (w *writer) transact(d *directory) error {

@@ -21,46 +21,52 @@ func TestUpgrade(t *testing.T) {
 	})
 }
 
-// TestUpgradeFrom11 upgrades a cluster of 1.1.0 member by member under the same load, and takes it
+func TestUpgradeFrom11(t *testing.T) { upgradeFrom(t, release11) }
+func TestUpgradeFrom12(t *testing.T) { upgradeFrom(t, release12) }
+
+// upgradeFrom upgrades a cluster of a release member by member under the same load, and takes it
 // back. The members keep their command lines.
-func TestUpgradeFrom11(t *testing.T) {
+func upgradeFrom(t *testing.T, old program) {
 	thereAndBack := func(grow []step) []step {
 		return slices.Concat(
 			named("switch the share"),
 			exchange(current, 0), named("expire"), exchange(current, 1), named("catch up by snapshot"),
 			exchange(current, 2), marked, named("kill all"),
-			exchange(release11, 0), grow, exchange(release11, 1, 2), named("kill all"),
+			exchange(old, 0), grow, exchange(old, 1, 2), named("kill all"),
 		)
 	}
 	t.Run("plain", func(t *testing.T) {
 		live(t, plan{
-			begin: stage{program: release11, voters: 3, snapshots: true},
+			begin: stage{program: old, voters: 3, snapshots: true},
 			steps: slices.Concat(named("switch v3 passwords", "switch v2 passwords", "back up"),
 				thereAndBack(named("add a member")), named("restore")),
 		})
 	})
 	t.Run("self-managed", func(t *testing.T) {
 		live(t, plan{
-			begin: stage{program: release11, voters: 3, snapshots: true, managed: true, hosts: true},
+			begin: stage{program: old, voters: 3, snapshots: true, managed: true, hosts: true},
 			steps: thereAndBack(namedIn(managedSteps, "join")),
 		})
 	})
 }
 
-// TestBackTo11 lets 1.1.0 replay the whole log of a cluster that this version has founded.
-func TestBackTo11(t *testing.T) {
+func TestBackTo11(t *testing.T) { backTo(t, release11) }
+func TestBackTo12(t *testing.T) { backTo(t, release12) }
+
+// backTo lets a release replay the whole log of a cluster that this version has founded.
+func backTo(t *testing.T, old program) {
 	for name, managed := range map[string]bool{"plain": false, "self-managed": true} {
 		t.Run(name, func(t *testing.T) {
 			live(t, plan{
 				begin: stage{program: current, voters: 3, managed: managed},
 				steps: slices.Concat(named("switch the share"), marked,
-					exchange(release11, 0, 1, 2), exchange(current, 2, 1, 0)),
+					exchange(old, 0, 1, 2), exchange(current, 2, 1, 0)),
 			})
 		})
 	}
 }
 
-// marked makes sure that 1.1.0 meets the mark of the founding, which it does not know.
+// marked makes sure that a release meets the mark of the founding, which 1.1.0 does not know.
 var marked = []step{{name: "await the mark", run: func(l *life) { l.awaitMarks(l.members) }}}
 
 // exchange returns a step for each of the numbered members, which restarts it with a program. Members

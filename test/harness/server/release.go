@@ -26,6 +26,12 @@ func Release11(t testing.TB) string {
 	return released(t, "6f52ae98c406c21ac567db1b00e858aaba522746", "PANDO_TEST_RELEASE_1_1")
 }
 
+// Release12 is Release for Pando 1.2.0, which PANDO_TEST_RELEASE_1_2 names.
+func Release12(t testing.TB) string {
+	t.Helper()
+	return released(t, "413639de671d9595d49d3b0948ccb6db4248ff31", "PANDO_TEST_RELEASE_1_2")
+}
+
 // ReleaseBeforeV3 is Release for the Pando without the v3 API, which PANDO_TEST_BEFORE_V3 names.
 func ReleaseBeforeV3(t testing.TB) string {
 	t.Helper()
