@@ -70,12 +70,12 @@ test-all: ## test and test-rest; says what it installs before it does (INSTALL=n
 	$(MAKE) --keep-going test test-rest; status=$$?; \
 	go run ./test/harness/run -report "$$PANDO_SKIPPED"; exit $$status
 
-# Work that only computes runs at the lowest priority beside the suites that mostly wait. The first 50 seeds of the
+# Work that only computes runs at the lowest priority beside the suites that mostly wait. The first 66 seeds of the
 # simulation are part of `make test`.
 .PHONY: test-rest
 test-rest: ## lint, the race detector, the long suites, real clients, packages and more seeds
-	@(trap - INT; PANDO_SIMULATION_SEED=51 nice -n 19 \
-		$(MAKE) --keep-going SIMULATION=250 compile-race lint test-simulation) & \
+	@(trap - INT; PANDO_SIMULATION_SEED=67 nice -n 19 \
+		$(MAKE) --keep-going compile-race lint test-simulation) & \
 	status=0; $(MAKE) --keep-going test-long test-clients test-packages || status=1; \
 	wait $$! || status=1; \
 	$(MAKE) test-race && exit $$status
@@ -117,8 +117,9 @@ test-faults: ## ten minutes (PANDO_TEST_CLUSTER_TIME) of kills, pauses, partitio
 		go test -tags long -count=1 -timeout 100m -v -run KillPauseRestart ./test/cluster/scenario
 
 .PHONY: test-simulation
-test-simulation: ## 1,000 seeds of raft's simulation, from PANDO_SIMULATION_SEED on; 5 minutes at most
-	@PANDO_SIMULATION_SEEDS=$${PANDO_SIMULATION_SEEDS:-$(SIMULATION)} $(TEST) -run 'TestSimulation$$' ./raft
+test-simulation: ## 1,000 seeds of raft's simulation, from PANDO_SIMULATION_SEED on, and how often each rule fired
+	@PANDO_SIMULATION_SEEDS=$${PANDO_SIMULATION_SEEDS:-$(SIMULATION)} go test -count=1 -vet=off -timeout 0 -v -run 'TestSimulation$$' ./raft | \
+		grep -v -e '=== RUN' -e '--- PASS'; exit $${PIPESTATUS[0]}
 
 .PHONY: test-clients
 test-clients: ## programs with real client libraries

@@ -64,7 +64,7 @@ type applier struct {
 
 	at         wal.Position      // of the last applied entry
 	conf       *raftpb.ConfState // as of that entry
-	level      int               // of the cluster, as last published
+	rules      ruleSet           // of the cluster, as last published
 	levels     Levels            // of its members
 	selfAdded  bool              // conf has this member as a learner that nobody added (see incoming.invite)
 	voterless  bool              // the only voter was removed and another is still to be added
@@ -85,7 +85,7 @@ type published struct {
 	index, term uint64 // of its last entry
 	messages    []*raftpb.Message
 	installed   *incoming // it was a snapshot
-	level       int       // of the cluster
+	rules       ruleSet   // of the cluster
 	levels      Levels    // of its members
 	fence       uint64    // see Node.LastFence
 }
@@ -95,7 +95,7 @@ func newApplier(n *Node, st *opened) *applier {
 		n:      n,
 		at:     wal.Position{Index: st.Snapshot.Meta.Index, Term: st.Snapshot.Meta.Term},
 		conf:   st.Members,
-		level:  n.Level(),
+		rules:  ruleSet(n.Level()),
 		levels: n.sm.Levels(),
 		work:   make(chan applyWork, 1),
 		done:   make(chan published, 1), image: make(chan struct{}, 1),
@@ -171,7 +171,7 @@ func (a *applier) carryOut(w applyWork) (published, bool) {
 
 // applyAll applies entries and publishes them, in several steps if there are many.
 func (a *applier) applyAll(ms []*raftpb.Message) (published, error) {
-	p := published{messages: ms, level: a.level, levels: a.levels}
+	p := published{messages: ms, rules: a.rules, levels: a.levels}
 	if a.n.failure.Load() != nil {
 		return p, ErrStopped
 	}
@@ -224,7 +224,7 @@ func (a *applier) applyEntry(e *raftpb.Entry) error {
 	if len(e.GetData()) == 0 {
 		return nil // the first entry of a leader's term
 	}
-	if a.n.isFence(e.GetData()) {
+	if a.n.cfg.isFence(e.GetData()) {
 		a.n.fence.Store(e.GetIndex())
 	}
 	if a.unattended {
@@ -248,9 +248,9 @@ func (a *applier) applyEntry(e *raftpb.Entry) error {
 func (a *applier) publish(p *published, entries int) {
 	a.n.disk.barNow()
 	a.levels = a.n.sm.Levels()
-	a.level = levelOf(a.conf, a.levels, a.n.meta.NodeID)
-	p.level, p.levels, p.fence = a.level, a.levels, a.n.fence.Load()
-	a.n.level.Store(int32(a.level))
+	a.rules = rulesFor(a.conf, a.levels, a.n.meta.NodeID)
+	p.rules, p.levels, p.fence = a.rules, a.levels, a.n.fence.Load()
+	a.n.rules.Store(int32(a.rules))
 	a.n.sm.Publish(p.index, p.term)
 	a.announce()
 	if entries > 0 { // else a snapshot was installed
@@ -289,7 +289,7 @@ func (a *applier) watched() bool { return wait.Closed(a.n.ready) }
 func (a *applier) replays(ms []*raftpb.Message) bool {
 	for _, m := range ms {
 		if ents := m.GetEntries(); len(ents) > 0 {
-			return ents[0].GetIndex() <= a.n.loop.startup.replayTo
+			return ents[0].GetIndex() <= a.n.loop.replayTo
 		}
 	}
 	return false
@@ -351,7 +351,7 @@ func (l *loop) publishedTo(p published) {
 	if p.installed != nil {
 		l.conf = p.installed.conf
 	}
-	l.learnLevel(p)
+	l.learnRules(p)
 	l.storage.applied(p.index, p.term, l.conf)
 	if p.installed != nil {
 		l.installed(p)
@@ -361,13 +361,13 @@ func (l *loop) publishedTo(p published) {
 		l.leadership.ownTerm = true
 	}
 	l.proposeAgain(p.term)
-	l.passFence(p)
+	l.fences.pass(p)
 	l.snapshots.compact(l.applied)
 	l.reads.release(l.applied)
-	l.passBarrier()
-	l.noteProgress()
+	l.reads.passBarrier()
+	l.stall.noteProgress()
 	l.checkReady()
 	l.publishStatus()
-	l.advanceChanges() // what is answered now shows
+	l.membership.advance() // what is answered now shows
 	l.leaveIfRemoved()
 }

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"slices"
 
-	etcdraft "go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
-	"go.etcd.io/raft/v3/tracker"
 	"go.uber.org/zap"
+	"google.golang.org/protobuf/proto"
 
+	"pando/internal/cluster/voters"
 	"pando/internal/host/wait"
 )
 
@@ -59,19 +59,21 @@ func (c *change) abandoned() bool { return wait.Closed(c.gone) }
 // maxChanges bounds the membership changes in the queue.
 const maxChanges = 64
 
-// promoteLag is how many entries a learner may be behind to be taken for caught up.
-const promoteLag = 512
-
-// membership is what the loop knows of membership changes.
+// membership takes changes from the queue through the log, one at a time.
 type membership struct {
+	*view
+	outbox    *outbox
+	handover  *handover
+	fences    *fences
+	selection *selection
+
 	waiting []*change
 	current *change // in the log, and not yet known to be applied and published, or lost
 	logged  uint64  // index of the last membership change that was written, or a later one
-	applied uint64  // index of the last applied membership change
+	changed uint64  // index of the last applied membership change
 	durable uint64  // up to this index the commit index is durable
 	syncing uint64  // or is being made so
 	removed uint64  // index at which this member was removed
-	leave   uint64  // the tick at which it stops; 0 before that is published
 
 	lastRemoved *raftpb.ConfChange // the removal of the only voter, until another is added
 }
@@ -88,31 +90,37 @@ func (m *membership) noteLogged(entries []*raftpb.Entry) {
 // needsSync reports whether a membership change was applied whose commit index may not be durable.
 // It is synced before the change is answered: after a restart without it, a member would still
 // count one that was removed, and might never find a quorum.
-func (m *membership) needsSync() bool { return m.applied > m.durable }
+func (m *membership) needsSync() bool { return m.changed > m.durable }
+
+func (m *membership) syncBegins() { m.syncing = m.changed }
+func (m *membership) syncEnded()  { m.durable = m.syncing }
 
 // queueChange takes a change from a caller.
-func (l *loop) queueChange(c *change) {
-	l.membership.waiting = slices.DeleteFunc(l.membership.waiting, (*change).abandoned)
-	if len(l.membership.waiting) >= maxChanges {
+func (m *membership) queueChange(c *change) {
+	m.waiting = slices.DeleteFunc(m.waiting, (*change).abandoned)
+	if len(m.waiting) >= maxChanges {
 		c.done <- ErrTooManyRequests
 		return
 	}
-	c.queued = l.liveness.ticks
-	l.membership.waiting = append(l.membership.waiting, c)
+	c.queued = m.liveness.ticks
+	m.waiting = append(m.waiting, c)
 }
 
-// advanceChanges moves on with the queued changes as far as possible. It is called after each event.
-func (l *loop) advanceChanges() {
-	m := &l.membership
-	l.settleChange()
+// advance moves on with the queued changes as far as possible. It is called after each event.
+func (m *membership) advance() {
+	m.settleChange()
 	switch {
-	case len(m.waiting) == 0 && !l.selection.due || m.current != nil:
-	case !l.leading:
-		l.redirectChanges()
-	case l.compat.switching:
-	case l.leadership.ownTerm && l.applied >= m.applied: // else the library would refuse it
-		l.selectVoters() // first, so that no crowd of joiners keeps the number of voters even
-		for len(m.waiting) > 0 && m.current == nil && l.tryChange(m.waiting[0]) {
+	case len(m.waiting) == 0 && !m.selection.due || m.current != nil:
+	case !m.leading:
+		m.redirectChanges()
+	case m.compat.switching:
+	case m.leadership.ownTerm && m.applied >= m.changed: // else the library would refuse it
+		m.takeStep(m.selection.nextStep()) // first, so that no crowd of joiners keeps the number of voters even
+		for len(m.waiting) > 0 && m.current == nil {
+			decided := m.tryChange(m.waiting[0])
+			if !decided {
+				break
+			}
 			m.waiting = slices.Delete(m.waiting, 0, 1)
 		}
 	}
@@ -120,17 +128,16 @@ func (l *loop) advanceChanges() {
 
 // settleChange answers the change under way if its outcome is known. If an entry of a later term
 // shows that it is lost, it is queued again.
-func (l *loop) settleChange() {
-	m := &l.membership
+func (m *membership) settleChange() {
 	switch c := m.current; {
 	case c == nil:
 	case c.forwarded && c.abandoned():
 		m.current = nil
-	case c.index > 0 && l.applied >= c.index && m.durable >= c.index:
+	case c.index > 0 && m.applied >= c.index && m.durable >= c.index:
 		m.current = nil
-		l.selection.due = l.leading && l.selectsVoters()
+		m.selection.reconsider()
 		c.done <- c.err
-	case c.index == 0 && l.appliedTerm > c.term && !c.forwarded:
+	case c.index == 0 && m.appliedTerm > c.term && !c.forwarded:
 		m.current = nil
 		if !c.bySelection {
 			m.waiting = slices.Insert(m.waiting, 0, c)
@@ -139,105 +146,102 @@ func (l *loop) settleChange() {
 }
 
 // redirectChanges tells callers which member leads, or passes their changes on if that is an etcd.
-func (l *loop) redirectChanges() {
-	m := &l.membership
-	if !l.knowsLeader() {
+func (m *membership) redirectChanges() {
+	if !m.knowsLeader() {
 		return
 	}
-	if !l.compat.parallelChanges(l.leader) {
+	if !m.compat.parallelChanges(m.leader) {
 		for len(m.waiting) > 0 && m.current == nil {
 			c := m.waiting[0]
 			m.waiting = slices.Delete(m.waiting, 0, 1)
-			if (c.gone != nil || l.compat.etcd3) && !c.abandoned() {
-				l.forwardChange(c)
+			if (c.gone != nil || m.compat.etcd3) && !c.abandoned() {
+				m.forwardChange(c)
 			}
 		}
 		return
 	}
-	for _, c := range l.membership.waiting {
-		c.done <- &NotLeaderError{Leader: l.leader}
+	for _, c := range m.waiting {
+		c.done <- &NotLeaderError{Leader: m.leader}
 	}
-	l.membership.waiting = nil
+	m.waiting = nil
 }
 
 // tryChange proposes or refuses a change. It returns false if the change has to wait.
-func (l *loop) tryChange(c *change) bool {
+func (m *membership) tryChange(c *change) bool {
 	if c.abandoned() {
 		return true
 	}
-	if overtaken(c.asOf, l.lastFence()) {
+	if overtaken(c.asOf, m.fences.last()) {
 		c.done <- ErrOvertaken
 		return true
 	}
-	if err := l.checkLearner(c); err != nil {
+	if err := m.checkLearner(c); err != nil {
 		c.done <- err
 		return true
 	}
-	if c.ifSilent && l.answersSince(c.member(), c.queued) {
+	if c.ifSilent && m.answersSince(c.member(), c.queued) {
 		c.done <- ErrMemberAnswers
 		return true
 	}
-	if c.ifSilent && !(l.liveness.silent(c.member()) && l.heardEverybody()) {
+	if c.ifSilent && !(m.liveness.silent(c.member()) && m.heardEverybody()) {
 		return false // one or the other is true within an election timeout
 	}
-	if c.kind() == AddLearner && !l.compat.learners() {
+	if c.kind() == AddLearner && !m.compat.learners() {
 		c.entry.Type = AddVoter.Enum()
 	}
-	after, err := l.votersAfter(c)
+	after, err := m.votersAfter(c)
 	if err == nil {
-		err = l.liveness.checkQuorum(after)
-		if err != nil && !l.heardEverybody() {
+		err = m.liveness.checkQuorum(after)
+		if err != nil && !m.heardEverybody() {
 			return false
 		}
 	}
 	switch {
-	case errors.Is(err, ErrLastMember) && l.promoteHeir():
+	case errors.Is(err, ErrLastMember) && m.promoteHeir():
 		return false
 	case err != nil:
+		m.fired("unsafe change")
 		c.done <- err
 		return true
-	case c.kind() == RemoveMember && c.member() == l.n.meta.NodeID && l.somebodyElse():
-		l.offerLeadership()
+	case c.kind() == RemoveMember && c.member() == m.self && m.handover.hasSuccessor():
+		m.handover.offer()
 		return false // the new leader gets it
 	}
-	return l.proposeChange(c)
+	return m.proposeChange(c)
 }
-
-// heardEverybody reports whether this member has led for long enough to know who is silent.
-func (l *loop) heardEverybody() bool { return l.liveness.ticks-l.leadership.since > l.liveness.timeout }
 
 // answersSince reports whether a member was alive after a tick. What it sent just before may have
 // been on its way.
-func (l *loop) answersSince(id, tick uint64) bool {
-	return id == l.n.meta.NodeID || l.liveness.heard[id] > tick+freshTicks
+func (m *membership) answersSince(id, tick uint64) bool {
+	return id == m.self || m.liveness.heard[id] > tick+freshTicks
 }
 
 // checkLearner refuses what cannot be done with a learner now. No other program could apply the
 // promotion of a member that is no learner, so that never enters the log.
-func (l *loop) checkLearner(c *change) error {
+func (m *membership) checkLearner(c *change) error {
 	switch promotion := c.isPromotion() || c.promotesAsEtcd3; {
-	case promotion && !slices.Contains(l.conf.GetLearners(), c.member()):
+	case promotion && !slices.Contains(m.conf.GetLearners(), c.member()):
 		return ErrChangeInvalid
-	case (c.standby || promotion) && !l.compat.learners(), c.isPromotion() && l.compat.etcd3:
+	case (c.standby || promotion) && !m.compat.learners(), c.isPromotion() && m.compat.etcd3:
 		return ErrNoLearners
-	case c.kind() == AddLearner && l.selectsVoters() && !l.compat.learners(), c.isDemotion() && !l.compat.demotions():
+	case c.kind() == AddLearner && m.selection.enabled() && !m.compat.learners(), c.isDemotion() && !m.compat.demotions():
 		return ErrNoLearners
-	case promotion && !slices.Contains(l.readyLearners(), c.member()):
+	case promotion && !slices.Contains(m.selection.readyLearners(), c.member()):
 		return ErrLearnerBehind
 	}
 	return nil
 }
 
 // votersAfter are the voters that a change would leave.
-func (l *loop) votersAfter(c *change) ([]uint64, error) {
-	now, member := l.conf.GetVoters(), c.member()
+func (m *membership) votersAfter(c *change) ([]uint64, error) {
+	now, member := m.conf.GetVoters(), c.member()
 	votes := slices.Contains(now, member)
 	switch leaves := votes && (c.kind() == RemoveMember || c.isDemotion()); {
 	case leaves && len(now) == 1:
 		return nil, ErrLastMember
 	case leaves:
 		return slices.DeleteFunc(slices.Clone(now), func(id uint64) bool { return id == member }), nil
-	case c.kind() == AddVoter && len(now) == 1 && !slices.Contains(l.conf.GetLearners(), member):
+	case c.kind() == AddVoter && len(now) == 1 && !slices.Contains(m.conf.GetLearners(), member):
 		return now, nil // it cannot be started before it was added: etcd 2.3's way to two members
 	case c.kind() == AddVoter && !votes:
 		return append(slices.Clone(now), member), nil
@@ -246,65 +250,35 @@ func (l *loop) votersAfter(c *change) ([]uint64, error) {
 }
 
 // stamp makes a change ready to be proposed in this term.
-func (l *loop) stamp(c *change) *raftpb.ConfChange {
+func (m *membership) stamp(c *change) *raftpb.ConfChange {
 	if c.entry.GetId() == 0 {
-		c.entry.Id = new(l.n.cfg.env.random())
+		c.entry.Id = new(m.cfg.env.random())
 	}
-	c.term = l.term
+	c.term = m.term
 	return c.entry
 }
 
 // proposeChange puts a change into the log. It returns false if the library does not take it yet.
-func (l *loop) proposeChange(c *change) bool {
-	if err := l.rn.ProposeConfChange(l.stamp(c)); err != nil { // too much uncommitted, or leadership is moving: later
-		l.n.log.Debug("membership change not accepted yet", zap.Error(err))
+func (m *membership) proposeChange(c *change) bool {
+	if err := m.lib.ProposeConfChange(m.stamp(c)); err != nil { // too much uncommitted, or leadership is moving: later
+		m.log.Debug("membership change not accepted yet", zap.Error(err))
 		return false
 	}
-	l.membership.current = c
+	m.current = c
 	return true
 }
 
-// leaveIfRemoved stops the node one election timeout after its removal was published, as etcd 2.3
-// does. Until then the others learn that the removal is committed. If a leader of two left at once,
-// the other one might still count it, and never find a quorum. Each tick calls it.
-func (l *loop) leaveIfRemoved() {
-	m := &l.membership
-	switch {
-	case m.removed == 0 || l.applied < m.removed:
-	case m.leave == 0:
-		m.leave = l.liveness.ticks + l.liveness.timeout
-		l.n.leaving.Store(true)
-	case l.liveness.ticks >= m.leave:
-		l.n.removed()
-	case l.leading:
-		l.offerLeadership()
-	}
-}
-
 // promoteLearner queues the promotion of a learner that is ready and no standby. Each tick calls it.
-func (l *loop) promoteLearner() {
-	m := &l.membership
-	if !l.leading || l.selectsVoters() || !l.compat.learners() || l.compat.etcd3 {
+func (m *membership) promoteLearner() {
+	if !m.leading || m.selection.enabled() || !m.compat.learners() || m.compat.etcd3 {
 		return
 	}
-	if len(l.conf.GetLearners()) == 0 || m.current != nil || len(m.waiting) > 0 {
+	if len(m.conf.GetLearners()) == 0 || m.current != nil || len(m.waiting) > 0 {
 		return
 	}
-	if ready := slices.DeleteFunc(l.readyLearners(), l.n.hooks.Standby); len(ready) > 0 {
-		l.queueChange(newChange(confChange(AddVoter, slices.Max(ready), nil), nil))
+	if ready := slices.DeleteFunc(m.selection.readyLearners(), m.selection.hooks.Standby); len(ready) > 0 {
+		m.queueChange(newChange(confChange(AddVoter, slices.Max(ready), nil), nil))
 	}
-}
-
-// readyLearners are those that have caught up with this leader and have published their level.
-// Without that, a learner's vote would lower the level of the cluster.
-func (l *loop) readyLearners() (ready []uint64) {
-	l.rn.WithProgress(func(id uint64, typ etcdraft.ProgressType, pr tracker.Progress) {
-		follows := pr.State == tracker.StateReplicate && !l.liveness.silent(id) && pr.Match+promoteLag > l.applied
-		if typ == etcdraft.ProgressTypeLearner && l.compat.takesOver(id) && follows {
-			ready = append(ready, id)
-		}
-	})
-	return ready
 }
 
 // fail answers everybody when the loop ends.
@@ -314,5 +288,136 @@ func (m *membership) fail() {
 	}
 	for _, c := range m.waiting {
 		c.done <- ErrStopped
+	}
+}
+
+// receive queues the membership changes that an etcd has forwarded to this leader.
+func (m *membership) receive(forwarded *raftpb.Message) {
+	if !m.leading || forwarded.GetTerm() != 0 {
+		return
+	}
+	for _, e := range forwarded.GetEntries() {
+		if e.GetType() == raftpb.EntryConfChange {
+			m.receiveChange(e)
+		}
+	}
+}
+
+// receiveChange queues a membership change from an etcd. If it is refused, the client is not told
+// and times out.
+func (m *membership) receiveChange(e *raftpb.Entry) {
+	var cc raftpb.ConfChange
+	if err := proto.Unmarshal(e.GetData(), &cc); err != nil {
+		return // the transport lets only readable ones through
+	}
+	if _, known := raftpb.ConfChangeType_name[int32(cc.GetType())]; !known {
+		return
+	}
+	m.queueChange(newChange(&cc, nil))
+}
+
+// forwardChange sends a membership change to an etcd that leads. If the etcd drops it, the caller
+// times out. The change of another member is only passed on.
+func (m *membership) forwardChange(c *change) {
+	if c.standby && !m.compat.learners() || c.isPromotion() || c.ifSilent {
+		c.done <- ErrNoLearners
+		return
+	}
+	if c.kind() == AddLearner && !c.standby && c.gone != nil {
+		c.entry.Type = AddVoter.Enum()
+	}
+	data, err := proto.Marshal(m.stamp(c))
+	if err != nil {
+		c.done <- err
+		return
+	}
+	m.outbox.sendStock([]*raftpb.Entry{{Type: raftpb.EntryConfChange.Enum(), Data: data}})
+	if c.gone != nil {
+		c.forwarded = true
+		m.current = c
+	}
+}
+
+// snapshotInstalled ends the change under way: the snapshot may hide its outcome.
+func (m *membership) snapshotInstalled() {
+	m.lastRemoved = nil
+	if c := m.current; c != nil && c.index == 0 {
+		m.current = nil
+		c.done <- ErrInDoubt
+	}
+}
+
+// takeStep proposes a step, unless the rules of safe membership refuse it.
+func (m *membership) takeStep(step voters.Step) {
+	kind, text := AddVoter, "promoting a read replica to voter"
+	switch step.Action {
+	case voters.Nothing:
+		return
+	case voters.Demote:
+		kind, text = AddLearner, "demoting a voter to read replica"
+	}
+	c := newChange(confChange(kind, step.Member, nil), nil)
+	c.bySelection = true
+	m.tryChange(c)
+	if m.current != c {
+		return
+	}
+	m.fired("voter selection")
+	m.log.Info(text, zap.String("member", FormatID(step.Member)), zap.String("reason", step.Reason))
+	if step.Action == voters.Promote && m.selection.wasLone {
+		m.selection.countEarly(step.Member)
+	}
+}
+
+// promoteHeir promotes a replica so that the only voter can be removed. It reports whether there is one.
+func (m *membership) promoteHeir() bool {
+	ready := m.selection.readyReplicas()
+	if len(ready) > 0 {
+		m.takeStep(voters.Step{Action: voters.Promote, Member: slices.Min(ready), Reason: "the only voter is to be removed"})
+	}
+	return len(ready) > 0
+}
+
+// apply makes a change in the library, and returns the members after it. The library cannot be without
+// a voter, but etcd 2.3 with --force-new-cluster removes all voters before it adds its own member. So
+// the last removal is made after that addition.
+func (m *membership) apply(cc *raftpb.ConfChange) *raftpb.ConfState {
+	if m.removesLast(cc) {
+		m.lastRemoved = cc
+		return m.conf
+	}
+	conf, last := m.lib.ApplyConfChange(cc), m.lastRemoved
+	if last == nil || cc.GetType() != AddVoter || cc.GetNodeId() == 0 {
+		return conf
+	}
+	m.lastRemoved = nil
+	if cc.GetNodeId() == last.GetNodeId() {
+		return conf
+	}
+	return m.lib.ApplyConfChange(last)
+}
+
+// removesLast reports whether cc takes away the only voter.
+func (m *membership) removesLast(cc *raftpb.ConfChange) bool {
+	v := m.conf.GetVoters()
+	return cc.GetType() == raftpb.ConfChangeRemoveNode && len(v) == 1 && v[0] == cc.GetNodeId()
+}
+
+// changeApplied notes the outcome of a membership change.
+func (m *membership) changeApplied(q confRequest) {
+	m.changed = q.index
+	m.selection.confirmEarly()
+	if m.replaying() {
+		m.durable = q.index
+	}
+	valid := q.cc.GetNodeId() != 0
+	if c := m.current; c != nil && c.entry.GetId() == q.cc.GetId() {
+		c.index = q.index
+		if !valid {
+			c.err = ErrChangeInvalid
+		}
+	}
+	if q.cc.GetType() == RemoveMember && q.cc.GetNodeId() == m.self && !m.lone() {
+		m.removed = q.index
 	}
 }

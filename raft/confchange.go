@@ -59,50 +59,30 @@ type confRequest struct {
 	answer chan *raftpb.ConfState
 }
 
-// applyConf makes a membership change and answers the applier. The library cannot be without a
-// voter, but etcd 2.3 with --force-new-cluster removes all voters before it adds its own member:
-// the last removal is made after that addition.
+// applyConf makes a membership change and answers the applier.
 func (l *loop) applyConf(q confRequest) {
-	switch last := l.membership.lastRemoved; {
-	case l.removesLast(q.cc):
-		l.membership.lastRemoved = q.cc
-	case last != nil && q.cc.GetType() == raftpb.ConfChangeAddNode && q.cc.GetNodeId() != 0:
-		l.conf = l.rn.ApplyConfChange(q.cc)
-		if q.cc.GetNodeId() != last.GetNodeId() {
-			l.conf = l.rn.ApplyConfChange(last)
-		}
-		l.membership.lastRemoved = nil
-	default:
-		l.conf = l.rn.ApplyConfChange(q.cc)
+	l.conf = l.membership.apply(q.cc)
+	l.membership.changeApplied(q)
+	if q.cc.GetType() == RemoveMember {
+		delete(l.liveness.heard, q.cc.GetNodeId())
 	}
-	l.changeApplied(q)
 	q.answer <- l.conf
 }
 
-// removesLast reports whether cc takes away the only voter.
-func (l *loop) removesLast(cc *raftpb.ConfChange) bool {
-	v := l.conf.GetVoters()
-	return cc.GetType() == raftpb.ConfChangeRemoveNode && len(v) == 1 && v[0] == cc.GetNodeId()
-}
-
-// changeApplied notes the outcome of a membership change.
-func (l *loop) changeApplied(q confRequest) {
+// leaveIfRemoved stops the node one election timeout after its removal was published, as etcd 2.3
+// does. Until then the others learn that the removal is committed. If a leader of two left at once,
+// the other one might still count it, and never find a quorum. Each tick calls it.
+func (l *loop) leaveIfRemoved() {
 	m := &l.membership
-	m.applied, l.selection.early = q.index, 0
-	if l.replaying() {
-		m.durable = q.index
-	}
-	valid := q.cc.GetNodeId() != 0
-	if c := m.current; c != nil && c.entry.GetId() == q.cc.GetId() {
-		c.index = q.index
-		if !valid {
-			c.err = ErrChangeInvalid
-		}
-	}
-	if valid && q.cc.GetType() == raftpb.ConfChangeRemoveNode {
-		delete(l.liveness.heard, q.cc.GetNodeId())
-		if q.cc.GetNodeId() == l.n.meta.NodeID && !l.lone() {
-			m.removed = q.index
-		}
+	switch {
+	case m.removed == 0 || l.applied < m.removed:
+	case l.leaveAt == 0:
+		l.leaveAt = l.liveness.ticks + l.liveness.timeout
+		l.fired("late leave")
+		l.n.leaving.Store(true)
+	case l.liveness.ticks >= l.leaveAt:
+		l.n.removed()
+	case l.leading:
+		l.handover.offer()
 	}
 }

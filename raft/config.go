@@ -65,7 +65,7 @@ type Config struct {
 	// Node.AsOf. It depends on nothing but data, and is called for every entry.
 	IsFence func(data []byte) bool
 
-	// Barred is optional, and reports whether a member must not lead (see campaign.go). Any goroutine
+	// Barred is optional, and reports whether a member must not lead (see election.go). Any goroutine
 	// may call it, and it must not wait.
 	Barred func(member uint64) bool
 	// Quarantined is optional, and reports whether this member is barred only because its state is not
@@ -94,6 +94,12 @@ type Config struct {
 
 // memory is what the process's memory limit allows the log, in bytes. It lowers the bounds below.
 func (c *Config) memory() int { return cmp.Or(c.logMemory, memory.OfProcess().Log()) }
+
+func (c *Config) fired(rule string) {
+	if c.tally != nil {
+		c.tally[rule]++
+	}
+}
 
 func (c *Config) walOptions() wal.Options {
 	o := wal.Options{SegmentSize: c.segmentSize, Retry: c.retry, Inline: c.env != nil && c.env.inline(), Logger: c.Logger}

@@ -1,7 +1,7 @@
 // Package raft is Pando's replication engine: a log of proposals that the members of a cluster
 // agree on, durable in a write-ahead log and applied in one order to a state machine. It wraps
 // go.etcd.io/raft/v3, which is always imported as etcdraft, and knows the state machine only
-// through the StateMachine interface.
+// through the StateMachine interface. docs/dev/raft.md lists the rules that it adds to the library.
 //
 // # Usage
 //
@@ -24,9 +24,9 @@
 // # A write
 //
 //	caller      queues the proposal and runs the loop               proposals.go
-//	loop        steps it into the RawNode, or forwards it           loop.go, forwarding.go
+//	loop        steps it into the RawNode, or forwards it           submit.go, forwarding.go
 //	disk        writes and syncs the batch that it is in            disk.go, raft/wal
-//	outbox      sends the batch to the others at the same time      messages.go
+//	outbox      sends the batch to the others at the same time      outbox.go
 //	loop        hears that a quorum has it: it is committed         loop.go
 //	applier     applies and publishes the batch, wakes the caller   apply.go
 //
@@ -46,10 +46,15 @@
 //	config.go           Config, what a node needs from outside, bounds, errors
 //	environment.go      the clock and the waits that the simulation replaces
 //	open.go             from a data directory (package raft/recovery) to a node
-//	loop.go             the loop: what it knows, and what it does in a round
-//	runner.go           who runs it
+//	loop.go             the loop: its parts, and what it does in a round
+//	view.go             what the parts may read and call
+//	messages.go         whether a message reaches the library, or leaves this member
+//	outbox.go           messages that wait for the end of a round
+//	runner.go           who runs the loop
 //	serve.go            its own goroutine: timers, ticks, what is rare, the end
 //	clock.go            when a tick is due
+//	startup.go          when a member is ready
+//	liveness.go         which members answer
 //	disk.go             the write-ahead log
 //	todisk.go           what the loop gives the disk, and what a slow or full one means
 //	log.go              the entries in memory
@@ -58,26 +63,26 @@
 //	hooks.go            what a state machine may want to know and decide besides
 //	proposals.go        proposals, and those who make them
 //	queue.go            proposals that the loop has not taken yet
+//	submit.go           how it takes them
 //	groupcommit.go      how long they wait for more, on a busy machine
 //	waiters.go          proposals whose callers want to know what came of them
 //	forwarding.go       proposals to the leader, across elections and lost messages
 //	fences.go           proposals that must not follow a change of the rules
+//	stall.go            writes that wait, while none gets through
 //	reads.go            linearizable reads
 //	membership.go       changes of the members, for those who ask for them
 //	changes.go          how they queue, are proposed and answered
 //	confchange.go       how they are applied
 //	selection.go        the leader of a self-managed cluster chooses who votes
-//	leadership.go       who leads, which members answer, handing over, becoming ready
+//	election.go         when a member campaigns
 //	failover.go         elections that begin when the connection to the leader breaks
-//	campaign.go         when a member campaigns
 //	handover.go         how a leader gives the lead away
-//	stall.go            writes that wait, while none gets through
 //	recall.go           entries from before the snapshot, where no snapshot can be given
 //	rollback.go         a log that lacks what its member has acknowledged
 //	discarded.go        copies of the entries that a leader replaces
-//	compat.go           living with etcd members
+//	compat.go           what the members' programs allow
+//	switching.go        a new RawNode, when that changes
 //	restricted.go       entries that older programs must not get
-//	messages.go         messages from and to other members
 //	writesnapshot.go    snapshots written to disk
 //	idlesnapshot.go     early ones, when writes pause
 //	sendsnapshot.go     snapshots sent to members that lag behind

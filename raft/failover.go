@@ -30,8 +30,11 @@ const (
 
 // failover is what a follower knows since the connection to its leader broke.
 type failover struct {
+	*view
+	election *election
+
 	doubts    bool   // until that leader proves to be alive
-	term      uint64 // in which it led
+	ledIn     uint64 // the term of that leader
 	since     uint64 // the tick of the break
 	failed    uint64 // the last term of which no leader is expected
 	campaigns int    // since the break
@@ -39,39 +42,36 @@ type failover struct {
 	timer timer // calls campaignEarly
 }
 
-// connectionLost plans an early campaign if the connection was that to the leader.
-func (l *loop) connectionLost(id uint64) {
-	l.restrictions.lose(id)
-	delete(l.snapshots.failures, id)
-	if id != l.leader || l.leading || !l.compat.preVote() || !slices.Contains(l.conf.GetVoters(), l.n.meta.NodeID) {
+// doubt plans an early campaign if the connection was that to the leader.
+func (f *failover) doubt(id uint64) {
+	if id != f.leader || f.leading || !f.compat.preVote() || !slices.Contains(f.conf.GetVoters(), f.self) {
 		return
 	}
-	l.failover = failover{doubts: true, term: l.term, since: l.liveness.ticks, failed: l.term, timer: l.failover.timer}
-	l.failover.timer.Reset(l.upTo(earlyCampaign))
+	f.doubts, f.since, f.campaigns = true, f.liveness.ticks, 0
+	f.ledIn, f.failed = f.term, f.term
+	f.timer.Reset(f.upTo(earlyCampaign))
 }
 
 // failingOver reports whether the leader is in doubt and no new one is known. After an election
 // timeout the library's own elections take over.
-func (l *loop) failingOver() bool {
-	f := &l.failover
-	return f.doubts && l.liveness.ticks-f.since < l.liveness.timeout && (l.leader == 0 || l.term == f.term)
+func (f *failover) failingOver() bool {
+	return f.doubts && f.liveness.ticks-f.since < f.liveness.timeout && (f.leader == 0 || f.term == f.ledIn)
 }
 
-// followElection notes what a message says about the election and the doubted leader.
-func (l *loop) followElection(m *raftpb.Message) {
-	if !l.failingOver() {
+// hear notes what a message says about the election and the doubted leader.
+func (f *failover) hear(m *raftpb.Message) {
+	if !f.failingOver() {
 		return
 	}
-	f := &l.failover
 	f.failed = max(f.failed, failedTerm(m))
-	if !showsLeader(m) || m.GetTerm() != f.term || l.term != f.term {
+	if !showsLeader(m) || m.GetTerm() != f.ledIn || f.term != f.ledIn {
 		return
 	}
 	switch {
-	case l.liveness.ticks-f.since > lastWords:
+	case f.liveness.ticks-f.since > lastWords:
 		f.doubts = false
 	case f.campaigns > 0: // the first campaign is never put off
-		f.timer.Reset(lastWords*l.n.cfg.Heartbeat + l.upTo(earlyCampaign))
+		f.timer.Reset(lastWords*f.cfg.Heartbeat + f.upTo(earlyCampaign))
 	}
 }
 
@@ -89,32 +89,33 @@ func failedTerm(m *raftpb.Message) uint64 {
 
 // awaitsVotes reports whether this member has voted in an election that may still succeed. Votes
 // wait for disks, so they can take long, and another campaign would throw them away.
-func (l *loop) awaitsVotes() bool {
-	s := l.rn.BasicStatus()
-	return s.GetTerm() > l.failover.failed && s.GetVote() != 0
+func (f *failover) awaitsVotes() bool {
+	s := f.lib.BasicStatus()
+	return s.GetTerm() > f.failed && s.GetVote() != 0
 }
 
 // campaignEarly campaigns, unless there is a new leader or one is being elected. It plans its
 // next call for a time that differs from member to member.
-func (l *loop) campaignEarly() {
-	if !l.failingOver() || l.failover.campaigns == earlyCampaigns || !l.compat.preVote() || l.replaying() {
+func (f *failover) campaignEarly() {
+	if !f.failingOver() || f.campaigns == earlyCampaigns || !f.compat.preVote() || f.replaying() {
 		return
 	}
-	l.failover.timer.Reset(l.n.cfg.Election/10 + l.upTo(l.n.cfg.Election/5))
-	if l.awaitsVotes() {
+	f.timer.Reset(f.cfg.Election/10 + f.upTo(f.cfg.Election/5))
+	if f.awaitsVotes() {
 		return
 	}
-	if err := l.rn.ForgetLeader(); err != nil {
-		l.n.log.Debug("cannot forget the leader", zap.Error(err))
+	if err := f.lib.ForgetLeader(); err != nil {
+		f.log.Debug("cannot forget the leader", zap.Error(err))
 		return
 	}
-	if err := l.campaign(); err != nil {
-		l.n.log.Debug("cannot campaign early", zap.Error(err))
+	if err := f.election.campaign(); err != nil {
+		f.log.Debug("cannot campaign early", zap.Error(err))
 	}
-	l.failover.campaigns++
+	f.fired("early campaign")
+	f.campaigns++
 }
 
 // upTo is a random time below a limit.
-func (l *loop) upTo(limit time.Duration) time.Duration {
-	return time.Duration(l.n.cfg.env.random() % uint64(limit))
+func (f *failover) upTo(limit time.Duration) time.Duration {
+	return time.Duration(f.cfg.env.random() % uint64(limit))
 }

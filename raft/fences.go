@@ -21,20 +21,19 @@ import (
 // seen applied by then never will be. If the fence is lost with its term, the proposal is proposed
 // again like any other.
 //
-// In a forwarded batch the Index of an entry is its condition. Leaders below levelFences get none.
+// In a forwarded batch the Index of an entry is its condition. Leaders below levelChecked get none.
 
 // ErrOvertaken says that a fence came before a conditional proposal, which never enters the log.
 var ErrOvertaken = errors.New("the state by which the proposal was decided is out of date")
 
-// levelFences is the level from which a leader checks conditions.
-const levelFences = 3
-
-// fences is what the loop knows of them. Both are indexes.
+// fences knows the indexes of the last fences.
 type fences struct {
-	applied  uint64 // the last published one; a snapshot counts as one, since it may hide any
-	appended uint64 // the last one that this member appended as the leader of term
-	term     uint64
-	logEnd   uint64 // the last entry that was handed to the disk
+	*view
+	waiters *waiters
+
+	published uint64 // a snapshot counts as a fence, since it may hide any
+	own       uint64 // the last one that this member appended as the leader of ownTerm
+	ownTerm   uint64
 }
 
 // LastFence is the index of the last fence or snapshot. It is set before that is applied, so it is
@@ -72,51 +71,50 @@ func (c Conditional) ChangeMembership(ctx context.Context, kind raftpb.ConfChang
 
 func overtaken(asOf, fence uint64) bool { return asOf != 0 && asOf < fence }
 
-func (n *Node) isFence(data []byte) bool { return n.cfg.IsFence != nil && n.cfg.IsFence(data) }
+func (c *Config) isFence(data []byte) bool { return c.IsFence != nil && c.IsFence(data) }
 
-// lastFence is the last fence in the log of a leader that has applied an entry of its term.
-func (l *loop) lastFence() uint64 {
-	if l.fences.term != l.term {
-		return l.fences.applied
+// last is the last fence in the log of a leader that has applied an entry of its term.
+func (f *fences) last() uint64 {
+	if f.ownTerm != f.term {
+		return f.published
 	}
-	return max(l.fences.applied, l.fences.appended)
+	return max(f.published, f.own)
 }
 
 // refuseOvertaken ends a proposal of this member that a known fence has overtaken in the queue.
-func (l *loop) refuseOvertaken(p *proposal) bool {
-	if p.leaderTerm != 0 || !overtaken(p.asOf, l.fences.applied) {
+func (f *fences) refuseOvertaken(p *proposal) bool {
+	if p.leaderTerm != 0 || !overtaken(p.asOf, f.published) {
 		return false
 	}
-	if l.n.waiters.remove(p) {
-		p.end(outcome{err: ErrOvertaken})
-	}
+	f.waiters.refuse(p, ErrOvertaken)
 	return true
 }
 
 // awaitsOwnTerm reports whether a batch has to wait, because this leader may not know all fences of
 // earlier terms yet.
-func (l *loop) awaitsOwnTerm(ps []*proposal) bool {
-	return l.appliedTerm < l.term && slices.ContainsFunc(ps, func(p *proposal) bool { return p.asOf != 0 })
+func (f *fences) awaitsOwnTerm(ps []*proposal) bool {
+	return f.appliedTerm < f.term && slices.ContainsFunc(ps, func(p *proposal) bool { return p.asOf != 0 })
 }
 
 // sift returns the proposals of a batch that this leader appends, and how many of them follow the
 // last fence among them. That is -1 if there is none.
-func (l *loop) sift(ps []*proposal) (kept []*proposal, afterFence int) {
+func (f *fences) sift(ps []*proposal) (kept []*proposal, afterFence int) {
 	known := uint64(0)
-	if l.fences.term == l.term {
-		known = l.fences.appended
+	if f.ownTerm == f.term {
+		known = f.own
 	}
 	kept, afterFence = ps[:0], -1
 	for i, p := range ps {
 		p.checked = p.asOf != 0
 		if p.checked && (afterFence >= 0 || p.asOf < known) {
+			f.fired("fence")
 			if len(kept) == i {
 				kept = slices.Clone(kept) // the caller still needs ps
 			}
 			continue
 		}
 		kept = append(kept, p)
-		if l.n.isFence(p.data) {
+		if f.cfg.isFence(p.data) {
 			afterFence = 0
 		} else if afterFence >= 0 {
 			afterFence++
@@ -125,19 +123,18 @@ func (l *loop) sift(ps []*proposal) (kept []*proposal, afterFence int) {
 	return kept, afterFence
 }
 
-// noteFence records a fence that has just been stepped, with so many entries after it.
-func (l *loop) noteFence(after int) {
-	l.handleReadies() // the library tells the indexes in no other way
-	l.fences.appended, l.fences.term = l.fences.logEnd-uint64(after), l.term
+// note records a fence that has just been appended, with so many entries after it.
+func (f *fences) note(after int) {
+	f.own, f.ownTerm = f.appended-uint64(after), f.term
 }
 
-// passFence ends the proposals that a published fence has overtaken on their way to the log.
-func (l *loop) passFence(p published) {
-	if p.fence <= l.fences.applied {
+// pass ends the proposals that a published fence has overtaken on their way to the log.
+func (f *fences) pass(p published) {
+	if p.fence <= f.published {
 		return
 	}
-	l.fences.applied = p.fence
-	w := l.n.waiters
+	f.published = p.fence
+	w := f.waiters
 	w.mu.Lock()
 	var ended []*proposal
 	for _, waiting := range w.byID {

@@ -39,7 +39,7 @@ func (r *rig) proposeAsOf(index uint64, text string) error {
 
 func TestALaggingMemberIsOvertaken(t *testing.T) {
 	// An older leader appends the proposal, so its caller must not hear that it may repeat it.
-	for level, want := range map[int]error{levelFences: ErrOvertaken, levelFences - 1: nil} {
+	for level, want := range map[int]error{levelChecked: ErrOvertaken, levelChecked - 1: nil} {
 		synctest.Test(t, func(t *testing.T) {
 			c := startFenced(t, level)
 			lead, lagging := c.rigs[c.leader()], c.aFollower()
@@ -63,7 +63,7 @@ func TestALaggingMemberIsOvertaken(t *testing.T) {
 
 func TestAChangeOfMembersIsOvertaken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := startFenced(t, levelFences)
+		c := startFenced(t, levelChecked)
 		lead := c.rigs[c.leader()]
 		before := lead.node.Status().Applied
 		lead.mustPropose("fence")
@@ -86,7 +86,7 @@ func countFences(texts []string) (n int) {
 // Each command says how many fences its writer has seen. Leaders are cut off meanwhile.
 func TestNoProposalPassesAFence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := startFenced(t, levelFences)
+		c := startFenced(t, levelChecked)
 		var wg sync.WaitGroup
 		var acknowledged sync.Map
 		for w := range 9 {

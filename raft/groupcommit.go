@@ -55,16 +55,3 @@ func (g *groupCommit) end() { g.wanted.Store(0) }
 func (g *groupCommit) lacks(queued, bytes int) bool {
 	return int64(queued) < g.wanted.Load() && bytes < maxGathered
 }
-
-// gathers reports whether the queued proposals wait for more.
-func (l *loop) gathers() bool {
-	unapplied := int(max(l.fences.logEnd, l.applied) - l.applied)
-	queued, bytes := l.n.queue.size()
-	return l.groupCommit.waits(queued, bytes, unapplied, l.n.cfg.env.now())
-}
-
-// takesProposals reports whether it is worth running the loop for the queued proposals. Otherwise
-// the disk or the timer will run it. Any goroutine may call it.
-func (l *loop) takesProposals() bool {
-	return !l.runner.awaitsDisk.Load() && !l.groupCommit.lacks(l.n.queue.size())
-}

@@ -32,12 +32,20 @@ const (
 
 // handover is a leader's progress in giving the lead away. All times are ticks.
 type handover struct {
-	keptUp      uint64 // when no voter was last ahead of this member's disk
-	fit         uint64 // when this member last had no handicap, or kept silent
-	reported    handicap
-	offers      int // since then
+	*view
+
+	keptUp      uint64   // when no voter was last ahead of this member's disk
+	fit         uint64   // when this member last had no handicap, or kept silent
+	reported    handicap // the last one in the log
+	offers      int      // since then
 	nextOffer   uint64
 	silentUntil uint64
+}
+
+func (h *handover) leaderChanged() {
+	if h.follows() {
+		*h = handover{view: h.view}
+	}
 }
 
 // HandOver gives the leadership to the voter with the longest log, if this member leads. It returns
@@ -50,7 +58,7 @@ func (n *Node) HandOverTo(ctx context.Context, to uint64) error {
 	leads := func(id uint64) bool { return n.Status().Leader == id }
 	for led := false; leads(n.meta.NodeID) || led && leads(0); led = true {
 		begun := make(chan bool, 1)
-		if err := n.onLoop(ctx, func(l *loop) { begun <- l.transferTo(to) }); err != nil {
+		if err := n.onLoop(ctx, func(l *loop) { begun <- l.handover.transferTo(to) }); err != nil {
 			return err
 		}
 		if !<-begun && leads(n.meta.NodeID) {
@@ -72,9 +80,9 @@ type peerProgress struct{ id, match uint64 }
 
 // answeringVoters returns the other voters that answer this leader, the longest log first. The
 // library's RecentActive would not do: it is cleared at each check of the quorum.
-func (l *loop) answeringVoters() (voters []peerProgress) {
-	l.rn.WithProgress(func(id uint64, typ etcdraft.ProgressType, pr tracker.Progress) {
-		if typ == etcdraft.ProgressTypePeer && id != l.n.meta.NodeID && !l.liveness.silent(id) {
+func (h *handover) answeringVoters() (voters []peerProgress) {
+	h.lib.WithProgress(func(id uint64, typ etcdraft.ProgressType, pr tracker.Progress) {
+		if typ == etcdraft.ProgressTypePeer && id != h.self && !h.liveness.silent(id) {
 			voters = append(voters, peerProgress{id, pr.Match})
 		}
 	})
@@ -86,95 +94,100 @@ func (l *loop) answeringVoters() (voters []peerProgress) {
 
 // transfer begins to hand over, and reports whether a member can take over. The first attempt, which
 // is 0, goes to the voter with the longest log. Later attempts go to the others in turn.
-func (l *loop) transfer(attempt int) bool { return l.transferAmong(l.answeringVoters(), attempt) }
+func (h *handover) transfer(attempt int) bool { return h.transferAmong(h.answeringVoters(), attempt) }
 
 // transferTo is transfer to one member, or to any if id is 0.
-func (l *loop) transferTo(id uint64) bool {
+func (h *handover) transferTo(id uint64) bool {
 	unwanted := func(p peerProgress) bool { return id != 0 && p.id != id }
-	return l.transferAmong(slices.DeleteFunc(l.answeringVoters(), unwanted), 0)
+	return h.transferAmong(slices.DeleteFunc(h.answeringVoters(), unwanted), 0)
 }
 
-func (l *loop) transferAmong(voters []peerProgress, attempt int) bool {
-	voters = slices.DeleteFunc(voters, l.cannotTakeOver)
-	if !l.leading || len(voters) == 0 {
+func (h *handover) transferAmong(voters []peerProgress, attempt int) bool {
+	voters = slices.DeleteFunc(voters, h.cannotTakeOver)
+	if !h.leading || len(voters) == 0 {
 		return false
 	}
-	l.rn.TransferLeader(voters[attempt%len(voters)].id)
+	h.lib.TransferLeader(voters[attempt%len(voters)].id)
 	return true
 }
 
-func (l *loop) cannotTakeOver(p peerProgress) bool { return !l.canTakeOver(p.id) }
+func (h *handover) cannotTakeOver(p peerProgress) bool { return !h.canTakeOver(p.id) }
 
-// offerLeadership begins to hand over, unless an earlier offer still stands.
-func (l *loop) offerLeadership() { l.offerTo(l.answeringVoters()) }
+// offer begins to hand over, unless an earlier offer still stands.
+func (h *handover) offer() { h.offerTo(h.answeringVoters()) }
 
 // offerTo offers the lead to the next of some voters. The library takes no proposals until it gives
 // an offer up, after an election timeout. One more tick lets those through that have waited.
-func (l *loop) offerTo(voters []peerProgress) {
-	h := &l.handover
-	if l.liveness.ticks >= h.nextOffer && l.transferAmong(voters, h.offers) {
+func (h *handover) offerTo(voters []peerProgress) {
+	if h.liveness.ticks < h.nextOffer {
+		return
+	}
+	begun := h.transferAmong(voters, h.offers)
+	if begun {
 		h.offers++
-		h.nextOffer = l.liveness.ticks + l.liveness.timeout + 1
+		h.nextOffer = h.liveness.ticks + h.liveness.timeout + 1
 	}
 }
 
 // votersAhead returns the voters that have acknowledged more than this member's disk holds.
-func (l *loop) votersAhead() []peerProgress {
-	stored := l.storage.end().index
-	return slices.DeleteFunc(l.answeringVoters(), func(p peerProgress) bool { return p.match <= stored })
+func (h *handover) votersAhead() []peerProgress {
+	stored := h.storage.end().index
+	return slices.DeleteFunc(h.answeringVoters(), func(p peerProgress) bool { return p.match <= stored })
 }
 
 // handicap returns why this member should stop leading. A disk hangs only by comparison: if no voter
 // is ahead of it during most of one long write, all disks are slow, and no leader would do better.
-func (l *loop) handicap() handicap {
+func (h *handover) handicap() handicap {
 	switch {
-	case !l.leading || l.lone():
+	case !h.leading || h.lone():
 		return ""
-	case l.toDisk.stuck(&l.liveness) && l.liveness.timeoutsSince(l.handover.keptUp) >= stuckTimeouts-1:
+	case h.toDisk.stuck(&h.liveness) && h.liveness.timeoutsSince(h.keptUp) >= stuckTimeouts-1:
 		return diskHangs
-	case l.n.cfg.Quarantined():
+	case h.cfg.Quarantined():
 		return inQuarantine
-	case l.toDisk.noSpace != nil:
+	case h.toDisk.noSpace != nil:
 		return diskIsFull
 	}
 	return ""
 }
 
 // stepAside gives the lead away while this leader has a handicap. Each tick calls it.
-func (l *loop) stepAside() {
-	h := &l.handover
-	if !l.leading || !l.toDisk.busy || len(l.votersAhead()) == 0 {
-		h.keptUp = l.liveness.ticks
+func (h *handover) stepAside() {
+	if !h.leading || !h.toDisk.busy || len(h.votersAhead()) == 0 {
+		h.keptUp = h.liveness.ticks
 	}
-	why := l.handicap()
-	if why == "" || l.keepsSilent() {
-		h.fit, h.reported = l.liveness.ticks, why
+	why := h.handicap()
+	if why == "" || h.keepsSilent() {
+		h.fit, h.reported = h.liveness.ticks, why
 		return
 	}
 	if why != h.reported {
 		h.reported, h.offers = why, 0
-		l.fired(string(why))
-		l.n.log.Warn("handing the leadership over to another member", zap.String("reason", string(why)))
+		h.fired(string(why))
+		h.log.Warn("handing the leadership over to another member", zap.String("reason", string(why)))
 	}
-	voters := l.answeringVoters()
+	voters := h.answeringVoters()
 	if why == diskHangs {
-		voters = l.votersAhead()
+		voters = h.votersAhead()
 	}
 	// Voters that refuse the offers of a full leader are full too. It then stays, and serves reads.
-	electionHelps := why != diskIsFull || slices.ContainsFunc(voters, l.cannotTakeOver)
-	if electionHelps && l.liveness.timeoutsSince(h.fit) >= offerTimeouts {
-		l.fired("silence")
-		l.n.log.Warn("no member has taken over: stopping the heartbeats, so that the others elect a leader")
-		l.fallSilent()
+	electionHelps := why != diskIsFull || slices.ContainsFunc(voters, h.cannotTakeOver)
+	if electionHelps && h.liveness.timeoutsSince(h.fit) >= offerTimeouts {
+		h.fired("silence")
+		h.log.Warn("no member has taken over: stopping the heartbeats, so that the others elect a leader")
+		h.fallSilent()
 		return
 	}
-	l.offerTo(voters)
+	h.offerTo(voters)
 }
 
 // fallSilent stops this member's heartbeats, appends and campaigns, until it follows another leader
 // or the others have had their time.
-func (l *loop) fallSilent() {
-	l.handover.silentUntil = l.liveness.ticks + silentTimeouts*l.liveness.timeout
+func (h *handover) fallSilent() {
+	h.silentUntil = h.liveness.ticks + silentTimeouts*h.liveness.timeout
 }
 
-func (l *loop) keepsSilent() bool { return l.liveness.ticks < l.handover.silentUntil }
+func (h *handover) keepsSilent() bool { return h.liveness.ticks < h.silentUntil }
+
+// hasSuccessor reports whether there is a voter to hand the leadership to.
+func (h *handover) hasSuccessor() bool { return slices.ContainsFunc(h.conf.GetVoters(), h.canTakeOver) }

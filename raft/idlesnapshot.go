@@ -20,7 +20,7 @@ func (i *idleness) lasted(now time.Time, applied uint64, working bool) time.Dura
 // snapshotIfIdle is called by each tick. A member with time to spare takes its snapshot early, so
 // that its next start has less to replay.
 func (l *loop) snapshotIfIdle() {
-	s, cfg := l.n.snaps, &l.n.cfg
+	s, cfg := l.n.snaps, l.cfg
 	last := s.newest.Load()
 	if last == nil || last.Meta.Index >= l.applied || cfg.SnapshotCount > 0 ||
 		s.busy.Load() || s.logged() < logPerIdleSnapshot(last.Size) {

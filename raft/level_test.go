@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"pando/fsys"
+	"pando/store"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -91,7 +92,7 @@ func TestLevelOf(t *testing.T) {
 		{[]uint64{1, 2}, nil, Levels{1: 1, 2: 7}, 1},
 	} {
 		conf := &raftpb.ConfState{Voters: c.voters, Learners: c.learners}
-		if got := levelOf(conf, c.levels, 1); got != c.want {
+		if got := rulesFor(conf, c.levels, 1); int(got) != c.want {
 			t.Errorf("level %d with voters %v, learners %v, %v; want %d", got, c.voters, c.learners, c.levels, c.want)
 		}
 	}
@@ -304,4 +305,10 @@ func TestAMemberThatJoinsTellsTheLeaderOfAHigherTerm(t *testing.T) {
 	}
 	get(raftpb.MsgVote, 2, 5, raftpb.MsgVoteResp)
 	get(raftpb.MsgHeartbeat, 1, 4, raftpb.MsgAppResp)
+}
+
+func TestLevelCheckedIsTheStores(t *testing.T) {
+	if levelChecked != store.LevelChecked {
+		t.Errorf("package store says %d", store.LevelChecked)
+	}
 }

@@ -19,7 +19,6 @@ type logStorage struct {
 	keepBytes   int
 	keepPinned  int
 	pinned      uint64 // index from which entries are kept for a member that gets a snapshot; 0 if none
-	recalled    bool   // see recall.go
 }
 
 func newLogStorage(cfg Config) *logStorage {
@@ -192,17 +191,4 @@ func (s *logStorage) dropThroughLast(kind func(*raftpb.Entry) bool, applied uint
 		}
 	}
 	return err
-}
-
-// congested reports whether more entries would take more memory than the log may have, now or at the
-// next start. A leader then lets proposals wait. A follower drops appends, which its leader repeats.
-// It is true only while work is under way that needs no further entry, so it ends by itself.
-func (l *loop) congested() bool {
-	s := l.n.snaps
-	if s.busy.Load() && s.uncovered(l.applied-min(l.applied, s.begun.Load())) >= s.memory/2 {
-		s.awaited.Store(true)
-		return true
-	}
-	held := l.storage.bytes + l.toDisk.bytes
-	return (l.toApplier.busy || l.toDisk.busy) && int64(held) > s.memory+s.memory/2
 }

@@ -11,42 +11,34 @@ import (
 // patientWithDisk), and because the library bounds what is applied at a time. One goroutine at a
 // time runs the loop (see run). runner.mu guards all fields that are not atomic.
 type loop struct {
-	n       *Node
-	rn      *etcdraft.RawNode
-	storage *logStorage
+	view
+	n  *Node
+	rn *etcdraft.RawNode
 
-	term        uint64
-	leader      uint64            // 0 if none is known
-	leading     bool              // it is this member
-	conf        *raftpb.ConfState // the members, as of the last applied change
-	applied     uint64            // index of the last published entry
-	appliedTerm uint64            // the highest term of an applied entry: see proposeAgain
+	runner      runner      // which goroutine runs the loop
+	clock       *clock      // when a tick is due
+	timers      timers      // of the loop's own goroutine
+	startup     startup     // until Ready
+	toApplier   toApplier   // what waits for the state machine
+	groupCommit groupCommit // proposals that wait for more
+	idleness    idleness    // since when nothing is written
+	leaveAt     uint64      // the tick at which a removed member stops
 
-	runner     runner     // which goroutine runs the loop
-	clock      *clock     // when a tick is due
-	timers     timers     // of the loop's own goroutine
-	startup    startup    // until Ready
-	caution    *caution   // nil unless the log may have been rolled back
-	discarded  discarded  // entries that a leader has replaced
-	liveness   liveness   // which members answer
-	leadership leadership // of this member
-	handover   handover
-	stall      stall
-	failover   failover       // when the connection to the leader broke
-	membership membership     // changes of the members
-	selection  voterSelection // who should vote
-	compat     compat         // living with etcd 2.3 members
-	forwarding forwarding     // proposals to the leader, and from others
-	fences     fences         // entries that overtake conditional proposals
-	reads      reads          // questions to the leader, for linearizable reads
-	snapshots  snapshots      // from and to other members
-	outbox     outbox         // messages to other members
-	toDisk     toDisk         // what waits for the disk
-	toApplier  toApplier      // what waits for the state machine
-
+	// The parts. Each uses only those above it.
+	outbox       outbox       // messages to other members
+	handover     handover     // how a leader gives the lead away
+	election     election     // when this member campaigns
+	failover     failover     // when the connection to the leader broke
+	logGuard     logGuard     // logs that were rolled back, or have forked
 	restrictions restrictions // entries that older programs must not get
-	groupCommit  groupCommit  // proposals that wait for more
-	idleness     idleness     // since when nothing is written
+	fences       fences       // entries that overtake conditional proposals
+	forwarding   forwarding   // proposals to the leader, and from others
+	selection    selection    // who should vote
+	membership   membership   // changes of the members
+	reads        reads        // questions to the leader, for linearizable reads
+	stall        stall        // writes that do not get through
+	recall       recall       // entries from before the snapshot
+	snapshots    snapshots    // from and to other members
 }
 
 func newLoop(n *Node, rn *etcdraft.RawNode, st *opened) *loop {
@@ -54,37 +46,51 @@ func newLoop(n *Node, rn *etcdraft.RawNode, st *opened) *loop {
 	if err := n.reads.put(first); err != nil {
 		n.fail(err) // nobody else can have filled the queue
 	}
-	last, err := st.storage.LastIndex()
-	if err != nil {
-		n.fail(err) // a storage in memory has no reason
-	}
-	process := n.cfg.env.random()
 	n.fence.Store(st.Snapshot.Meta.Index)
-	var doubts *caution
-	if n.cfg.Cautious && last > 0 {
-		doubts = &caution{ends: map[uint64]logEnd{}}
-	}
-	return &loop{
-		n: n, rn: rn, storage: st.storage, caution: doubts,
+	rules, levels := ruleSet(n.Level()), n.sm.Levels()
+	l := &loop{n: n, rn: rn}
+	l.view = view{
+		self: n.meta.NodeID, cfg: &n.cfg, log: n.log, lib: rn, node: n, storage: st.storage,
 		term: st.State.Term, conf: st.Members,
 		applied: st.Snapshot.Meta.Index, appliedTerm: st.Snapshot.Meta.Term,
-		startup: startup{
-			replayTo:  max(st.State.Commit, uint64(len(st.Initial))),
-			campaign:  true,
-			deadline:  n.cfg.env.now().Add(leaderPatience * n.cfg.Election),
-			firstRead: first,
-		},
-		liveness:   newLiveness(n.meta.NodeID, n.cfg),
-		membership: membership{logged: last},
-		compat:     compat{level: n.Level(), levels: n.sm.Levels(), etcd3: n.sm.Levels().besideEtcd3(), engine: n.Level(), built: n.Level()},
-		forwarding: forwarding{process: process},
-		fences:     fences{applied: st.Snapshot.Meta.Index},
-		reads:      reads{n: n, first: firstQuestion(process), question: firstQuestion(process)},
-		snapshots:  snapshots{n: n, storage: st.storage, transfers: map[uint64]*transfer{}, failures: map[uint64]int{}},
-		outbox:     outbox{n: n},
-		toDisk:     toDisk{ballot: ballot{st.State.Term, st.State.Vote}},
+		replayTo: max(st.State.Commit, uint64(len(st.Initial))),
+		liveness: newLiveness(n.meta.NodeID, n.cfg),
+		compat:   compat{levels: levels, etcd3: levels.besideEtcd3(), agreed: rules, inForce: rules, built: rules},
+		toDisk:   toDisk{ballot: ballot{st.State.Term, st.State.Vote}},
+	}
+	l.startup = startup{campaign: true, deadline: n.cfg.env.now().Add(leaderPatience * n.cfg.Election), firstRead: first}
+	l.buildParts()
+	return l
+}
 
-		restrictions: newRestrictions(n.sm),
+// buildParts gives each part the view, and what else it uses.
+func (l *loop) buildParts() {
+	v, n, process := &l.view, l.n, l.cfg.env.random()
+	restricting, _ := n.sm.(Restricting)
+	l.outbox = outbox{view: v, transport: n.transport}
+	l.handover = handover{view: v}
+	l.election = election{view: v, handover: &l.handover, vainRequests: map[uint64]uint64{}}
+	l.failover = failover{view: v, election: &l.election}
+	l.logGuard = logGuard{view: v, outbox: &l.outbox, caution: newCaution(v)}
+	l.restrictions = restrictions{
+		view: v, handover: &l.handover, waiters: n.waiters, sm: restricting, marks: map[uint64]mark{},
+	}
+	l.fences = fences{view: v, waiters: n.waiters, published: v.applied}
+	l.forwarding = forwarding{
+		view: v, outbox: &l.outbox, restrictions: &l.restrictions, fences: &l.fences,
+		queue: &n.queue, waiters: n.waiters, process: process,
+	}
+	l.selection = selection{view: v, handover: &l.handover, hooks: n.hooks}
+	l.membership = membership{
+		view: v, outbox: &l.outbox, handover: &l.handover, fences: &l.fences, selection: &l.selection,
+		logged: v.storage.end().index,
+	}
+	l.reads = reads{view: v, queue: &n.reads, first: firstQuestion(process), question: firstQuestion(process)}
+	l.stall = stall{view: v, waiters: n.waiters}
+	l.recall = recall{view: v}
+	l.snapshots = snapshots{
+		view: v, recall: &l.recall, files: n.snaps, hooks: n.hooks, start: n.startSender,
+		transfers: map[uint64]*transfer{}, failures: map[uint64]int{},
 	}
 }
 
@@ -95,12 +101,12 @@ func (l *loop) round() {
 	l.handleReadies() // what follows must know who leads in which term
 	l.stepReports()
 	l.propose()
-	l.advanceChanges()
-	l.askReads()
+	l.membership.advance()
+	l.reads.ask()
 	l.handleReadies()
 	l.stepSnapshot()
-	l.noteSole()
-	l.sendOutbox() // a leader's entries leave before its own fsync ends
+	l.reads.noteSole()
+	l.outbox.flush(l.membership.current != nil) // a leader's entries leave before its own fsync ends
 }
 
 // handleReadies distributes everything that the library has to say.
@@ -136,29 +142,17 @@ func (l *loop) route(m *raftpb.Message) {
 		l.toDisk.bytes += entryBytes(m)
 		l.membership.noteLogged(m.GetEntries())
 		if ents := m.GetEntries(); len(ents) > 0 {
-			l.fences.logEnd = ents[len(ents)-1].GetIndex()
-		}
-		if l.forwarding.othersStepped && len(m.GetEntries()) > 0 {
-			l.outbox.hurryCommit(m.GetEntries())
-			l.forwarding.othersStepped = false
+			l.appended = ents[len(ents)-1].GetIndex()
+			l.outbox.noteAppended(l.appended)
 		}
 	case etcdraft.LocalApplyThread:
 		l.toApplier.waiting = append(l.toApplier.waiting, m)
-	case l.n.meta.NodeID:
+	case l.self:
 		if err := l.rn.Step(m); err != nil {
-			l.n.log.Debug("raft refused a response from local storage", zap.Error(err))
+			l.log.Debug("raft refused a response from local storage", zap.Error(err))
 		}
 	default:
-		if m.GetType() == raftpb.MsgSnap {
-			l.snapshots.beginTransfer(m, l.applied, l.startup.replayTo)
-			return
-		}
-		if l.toDisk.holdVoteRequest(m) || m.GetType() == raftpb.MsgHeartbeat && l.keepsSilent() {
-			return
-		}
-		if !l.repeats(m) && l.restrict(m) {
-			l.outbox.add(m)
-		}
+		l.send(m)
 	}
 }
 
@@ -177,20 +171,36 @@ func (l *loop) publishStatus() {
 	s := Status{
 		MemberID: old.MemberID, ClusterID: old.ClusterID,
 		Leader: l.leader, Term: l.term, Applied: l.applied,
-		LeaderSince: old.LeaderSince, DiskFull: l.toDisk.noSpace != nil, OutOfTouch: l.leadership.outOfTouch, Rules: l.compat.engine,
-		Stalled: l.stalled(),
+		LeaderSince: old.LeaderSince, DiskFull: l.toDisk.noSpace != nil, OutOfTouch: l.leadership.outOfTouch, Rules: int(l.compat.inForce),
+		Stalled: l.stall.lasts(),
 	}
 	if s.Leader != old.Leader {
-		s.LeaderSince = l.n.cfg.env.now()
+		s.LeaderSince = l.cfg.env.now()
 	}
 	if s != old {
 		l.n.status.Store(&s)
 	}
 }
 
-// fired counts for the simulation that one of the rules in docs/dev/raft.md has taken effect.
-func (l *loop) fired(rule string) {
-	if l.n.cfg.tally != nil {
-		l.n.cfg.tally[rule]++
+// leaderChanged resets what depends on who leads.
+func (l *loop) leaderChanged(s *etcdraft.SoftState) {
+	if s.Lead != l.leader {
+		l.log.Info("leader changed", zap.String("leader", FormatID(s.Lead)), zap.Uint64("term", l.term))
+		l.cfg.Observer.LeaderChanged(s.Lead)
 	}
+	if s.RaftState == etcdraft.StateLeader && !l.leading {
+		l.leadership.since = l.liveness.ticks
+	}
+	l.leader, l.leading = s.Lead, s.RaftState == etcdraft.StateLeader
+	l.leadership.ownTerm = l.leadership.ownTerm && l.leading
+	l.leadership.outOfTouch = l.leadership.outOfTouch && l.leading
+	l.forwarding.leaderChanged()
+	l.election.leaderChanged()
+	l.handover.leaderChanged()
+	l.outbox.leaderChanged()
+	if !l.leading {
+		l.snapshots.endTransfers()
+		l.selection.reset()
+	}
+	l.publishStatus()
 }

@@ -75,7 +75,7 @@ func (c Conditional) RemoveIfSilent(ctx context.Context, id uint64) error {
 
 // change hands a change to the loop and waits for its outcome.
 func (n *Node) change(ctx context.Context, asked *change) error {
-	if err := n.onLoop(ctx, func(l *loop) { l.queueChange(asked) }); err != nil {
+	if err := n.onLoop(ctx, func(l *loop) { l.membership.queueChange(asked) }); err != nil {
 		return err
 	}
 	select {

@@ -2,11 +2,8 @@ package raft
 
 import (
 	"context"
-	"slices"
 	"sync"
-	"time"
 
-	etcdraft "go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 )
@@ -61,164 +58,78 @@ func (l *loop) receive(m *raftpb.Message) {
 	}
 }
 
+// step notes what a message says about its sender, and passes it to the library if that may see it.
 func (l *loop) step(m *raftpb.Message) {
-	if l.startup.unfit != nil {
-		return
-	}
 	l.liveness.heard[m.GetFrom()] = l.liveness.ticks
-	l.restrictions.hear(m, l.liveness.ticks)
-	if showsLeader(m) && m.GetTerm() >= l.term {
-		l.leadership.leaderSeen = l.liveness.ticks
-	}
-	l.followElection(m)
-	if l.aheadOfLeader(m) {
-		l.outbox.add(&raftpb.Message{Type: raftpb.MsgAppResp.Enum(), From: &l.n.meta.NodeID, To: m.From, Term: new(l.term)})
-		return
-	}
-	switch m.GetType() {
-	case raftpb.MsgProp:
-		l.receiveForwarded(m)
-		return
-	case raftpb.MsgApp:
-		if len(m.GetEntries()) > 0 && l.congested() {
-			return
-		}
-	case raftpb.MsgSnap:
-		if !l.answersOnly(m) {
-			return // its snapshot is missing
-		}
-	case raftpb.MsgReadIndex:
-		if !l.servesReads() {
-			return // the library of a lone voter would answer with a commit index that lags; it is asked again
-		}
-	case raftpb.MsgVote:
-		l.noteCandidate(m)
-	}
-	if !l.guardAgainstRollback(m) || l.ignoresCandidate(m) || l.declinesLead(m) {
+	l.restrictions.hear(m)
+	l.election.hear(m)
+	l.failover.hear(m)
+	if !l.admits(m) {
 		return
 	}
 	if err := l.rn.Step(m); err != nil {
-		l.n.log.Debug("message not taken", zap.Stringer("type", m.GetType()), zap.String("from", FormatID(m.GetFrom())), zap.Error(err))
+		l.log.Debug("message not taken",
+			zap.Stringer("type", m.GetType()), zap.String("from", FormatID(m.GetFrom())), zap.Error(err))
 	}
 }
 
-// ack says how far a follower's log is that of its leader.
-type ack struct{ to, term, index, tick uint64 }
-
-// repeats reports whether m only repeats what the leader was told within this tick. A follower
-// answers each message, also one that brings no entry. It is told again in the next tick, because
-// messages get lost.
-func (l *loop) repeats(m *raftpb.Message) bool {
-	if m.GetType() != raftpb.MsgAppResp || m.GetReject() || !l.compat.fewerMessages() {
-		return false
+// admits reports whether the library may see a message from another member. Each case has dealt with
+// the message, or drops it as a network might. docs/dev/raft.md gives the reasons.
+func (l *loop) admits(m *raftpb.Message) bool {
+	switch kind := m.GetType(); {
+	case l.logGuard.unfit != nil: // this member is about to stop
+	case kind == raftpb.MsgProp:
+		l.membership.receive(m)
+		l.forwarding.receive(m)
+	case tellsLogEnd(m):
+		l.logGuard.takeLogEnd(m)
+	case l.election.aheadOfLeader(m):
+		l.fired("higher term")
+		l.outbox.add(&raftpb.Message{Type: raftpb.MsgAppResp.Enum(), From: &l.self, To: m.From, Term: new(l.term)})
+	case kind == raftpb.MsgApp && len(m.GetEntries()) > 0 && l.congested():
+		l.fired("dropped append")
+	case kind == raftpb.MsgSnap && !l.snapshots.hasFileOf(m) && !l.answersOnly(m):
+	case kind == raftpb.MsgReadIndex && !l.reads.answerable():
+		l.fired("dropped read")
+	case !l.logGuard.checkLog(m):
+		l.fired("log check")
+		l.failIfUnfit()
+	case l.logGuard.withholdsVote(m):
+		l.fired("withheld vote")
+	case l.election.ignoresCandidate(m):
+		l.fired("ignored candidate")
+	case l.election.declinesLead(m):
+		l.fired("declined lead")
+	default:
+		return true
 	}
-	was := l.outbox.lastAck
-	l.outbox.lastAck = ack{m.GetTo(), m.GetTerm(), m.GetIndex(), l.liveness.ticks}
-	return l.outbox.lastAck == was
+	return false
 }
 
-// commitDelay is how long followers may wait for the news that entries are committed, if no client
-// of theirs waits for it. Under load the next append carries the news, which saves a message to
-// each follower.
-const commitDelay = 2 * time.Millisecond
-
-// outbox holds messages to other members until the end of a round.
-type outbox struct {
-	n        *Node
-	messages []*raftpb.Message // sent at the end of a round
-	held     []*raftpb.Message // a leader's that only tell what is committed, the last one for each follower
-	since    time.Time         // when the first of them was held
-	awaited  []uint64          // the last entries of batches that came from followers, until they are told
-
-	timer timer // calls sendDelayed
-	armed bool  // it will
-	now   bool  // nothing is held any longer
-
-	lastAck ack // of this follower
-}
-
-func (o *outbox) add(m *raftpb.Message) { o.messages = append(o.messages, m) }
-
-// sendOutbox sends the messages, but may delay those that only say what is committed.
-func (l *loop) sendOutbox() {
-	o := &l.outbox
-	if len(o.messages) == 0 && !o.now {
-		return
-	}
-	all, empty := append(o.held, o.messages...), len(o.held) == 0
-	hold := l.mayDelay(all)
-	o.messages, o.held, o.now = nil, nil, false
-	var out []*raftpb.Message
-	for i, m := range all {
-		switch {
-		case superseded(m, all[i+1:]):
-		case hold && onlyCommit(m):
-			o.held = append(o.held, m)
-		default:
-			out = append(out, m)
+// send decides what becomes of a message that the library has for another member.
+func (l *loop) send(m *raftpb.Message) {
+	switch kind := m.GetType(); {
+	case kind == raftpb.MsgSnap:
+		l.snapshots.beginTransfer(m)
+	case kind == raftpb.MsgVote && m.GetTerm() > l.toDisk.ballot.term:
+		l.fired("durable term")
+		l.toDisk.holdVoteRequest(m)
+	case kind == raftpb.MsgHeartbeat && l.handover.keepsSilent():
+	case l.outbox.repeats(m):
+		l.fired("dropped repeat")
+	default:
+		sendable := l.restrictions.restrict(m)
+		if sendable {
+			l.outbox.add(m)
 		}
 	}
-	if len(o.held) > 0 && empty {
-		o.since = l.n.cfg.env.now()
-	}
-	if len(o.held) > 0 && !o.armed {
-		o.armed = true
-		o.timer.Reset(commitDelay)
-	}
-	if len(out) > 0 {
-		l.n.transport.Send(out)
-	}
 }
 
-// onlyCommit reports whether m tells a follower the commit index and nothing else.
-func onlyCommit(m *raftpb.Message) bool {
-	return m.GetType() == raftpb.MsgApp && len(m.GetEntries()) == 0
-}
-
-// superseded reports whether a later message says the same.
-func superseded(m *raftpb.Message, behind []*raftpb.Message) bool {
-	return onlyCommit(m) && slices.ContainsFunc(behind, func(b *raftpb.Message) bool {
-		return b.GetType() == raftpb.MsgApp && b.GetTo() == m.GetTo() && b.GetTerm() == m.GetTerm() && b.GetCommit() >= m.GetCommit()
-	})
-}
-
-// mayDelay reports whether followers can wait for the news of what is committed: no write or
-// membership change of theirs is in it, and all members are Pando.
-func (l *loop) mayDelay(all []*raftpb.Message) bool {
-	o := &l.outbox
-	hold := !o.now && l.leading && l.compat.fewerMessages() && !l.compat.switching && l.membership.current == nil
-	for _, m := range all {
-		if m.GetType() != raftpb.MsgApp {
-			continue
-		}
-		for len(o.awaited) > 0 && o.awaited[0] <= m.GetCommit() {
-			o.awaited = o.awaited[1:]
-			hold = false
-		}
-	}
-	return hold
-}
-
-// sendDelayed has the delayed messages sent once they have waited long enough.
-func (o *outbox) sendDelayed() {
-	o.armed = false
-	if len(o.held) == 0 {
-		return
-	}
-	if left := commitDelay - o.n.cfg.env.now().Sub(o.since); left > 0 {
-		o.armed = true
-		o.timer.Reset(left)
-		return
-	}
-	o.now = true
-}
-
-// hurryCommit notes that clients of a follower wait for these entries: the news that they are committed
-// is not delayed.
-func (o *outbox) hurryCommit(entries []*raftpb.Entry) {
-	if n := len(entries); n > 0 {
-		o.awaited = append(o.awaited, entries[n-1].GetIndex())
-	}
+// connectionLost is called when the process of a member may have ended.
+func (l *loop) connectionLost(id uint64) {
+	l.restrictions.lose(id)
+	l.snapshots.forgetFailures(id)
+	l.failover.doubt(id)
 }
 
 // maxReports bounds the members that reports wait for (a count).
@@ -265,13 +176,6 @@ func (l *loop) stepReports() {
 		l.rn.ReportUnreachable(id)
 	}
 	for id, ok := range snapshots {
-		if t := l.snapshots.transfers[id]; t != nil {
-			select {
-			case t.reported <- ok:
-			default:
-			}
-		} else if !ok {
-			l.rn.ReportSnapshot(id, etcdraft.SnapshotFailure)
-		}
+		l.snapshots.report(id, ok)
 	}
 }

@@ -19,12 +19,12 @@ func TestReadsDoNotJoinTheOtherLevelsQuestion(t *testing.T) {
 	s.until(5*time.Second, func() bool { return false })
 	follower := s.members[s.leader().id%3]
 	l := follower.node.loop
-	ask := func(level int) {
-		l.compat.level = level
+	ask := func(level ruleSet) {
+		l.compat.agreed = level
 		if err := l.n.reads.put(make(chan error, 1)); err != nil {
 			t.Fatal(err)
 		}
-		l.askReads()
+		l.reads.ask()
 	}
 	ask(0)
 	if l.reads.barrier.p == nil {

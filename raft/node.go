@@ -24,7 +24,7 @@ type Status struct {
 	Applied             uint64    // index of the last applied and published entry
 	LeaderSince         time.Time // when Leader was last learned
 	DiskFull            bool      // writes are refused because the log cannot grow
-	Rules               int       // the level whose rules this member lives by; it follows the cluster's (Level) a little later
+	Rules               int       // the rules in force at this member; it follows Node.Level a little later
 	OutOfTouch          bool      // this member leads and has not heard a quorum for one election timeout
 	Stalled             bool      // writes have waited for Config.RequestTimeout, and none got through
 }
@@ -52,7 +52,7 @@ type Node struct {
 	oneMessage chan struct{} // capacity 1: held while a whole snapshot is in memory
 
 	conf  atomic.Pointer[raftpb.ConfState] // as of the last publication
-	level atomic.Int32                     // likewise
+	rules atomic.Int32                     // likewise
 	fence atomic.Uint64                    // see LastFence
 
 	leaving atomic.Bool // its removal has been published: it stops soon
@@ -122,9 +122,9 @@ func newNode(cfg Config, sm StateMachine) (*Node, error) {
 	n.status.Store(&Status{MemberID: st.Metadata.NodeID, ClusterID: st.Metadata.ClusterID, Applied: st.Snapshot.Meta.Index, Term: st.State.Term})
 	n.conf.Store(st.Members)
 	n.hooks.MembersAre(st.Snapshot.Meta.Index, st.Snapshot.Meta.Term, st.Members)
-	level := levelOf(st.Members, sm.Levels(), st.Metadata.NodeID)
-	n.level.Store(int32(level))
-	rn, err := newRawNode(cfg, st.Metadata.NodeID, st.storage, st.Snapshot.Meta.Index, level)
+	rules := rulesFor(st.Members, sm.Levels(), st.Metadata.NodeID)
+	n.rules.Store(int32(rules))
+	rn, err := newRawNode(cfg, st.Metadata.NodeID, st.storage, st.Snapshot.Meta.Index, rules)
 	if err == nil && len(st.Initial) > 0 {
 		err = rn.Bootstrap(st.peers())
 	}
@@ -139,8 +139,8 @@ func newNode(cfg Config, sm StateMachine) (*Node, error) {
 	return n, nil
 }
 
-// newRawNode makes the library's part of a member, by the rules of a level (see compat.go).
-func newRawNode(cfg Config, id uint64, storage *logStorage, applied uint64, level int) (*etcdraft.RawNode, error) {
+// newRawNode makes the library's part of a member.
+func newRawNode(cfg Config, id uint64, storage *logStorage, applied uint64, rules ruleSet) (*etcdraft.RawNode, error) {
 	election := int(cfg.Election / cfg.Heartbeat)
 	return etcdraft.NewRawNode(&etcdraft.Config{
 		ID:            id,
@@ -153,7 +153,7 @@ func newRawNode(cfg Config, id uint64, storage *logStorage, applied uint64, leve
 		MaxUncommittedEntriesSize: maxUncommitted,
 		MaxInflightMsgs:           maxInflightMsgs,
 		MaxInflightBytes:          uint64(max(maxSizePerMsg, min(maxInflightBytes, cfg.memory()/2))),
-		PreVote:                   level > 0, CheckQuorum: level > 0,
+		PreVote:                   rules == fullRules, CheckQuorum: rules == fullRules,
 		DisableProposalForwarding: true,
 		Logger:                    newRaftLogger(cfg.Logger),
 	})
@@ -236,6 +236,9 @@ func (n *Node) WhileStill(do func()) {
 
 // NextID is an ID for the next proposal.
 func (n *Node) NextID() uint64 { return n.ids.Next() }
+
+// aside runs slow work beside the loop: see environment.
+func (n *Node) aside(work, then func()) { n.cfg.env.aside(n, work, then) }
 
 // nudge has the loop run soon, on its own goroutine.
 func (n *Node) nudge() { wake(n.wake) }

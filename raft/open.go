@@ -43,8 +43,9 @@ func open(cfg Config, sm StateMachine) (*opened, error) {
 	if err == nil && cfg.Restored != nil {
 		err = o.restored(cfg)
 	}
-	if err == nil && cfg.DatabaseReaches != nil {
-		o.State.Commit = max(o.State.Commit, cfg.DatabaseReaches())
+	if err == nil && cfg.DatabaseReaches != nil && cfg.DatabaseReaches() > o.State.Commit {
+		cfg.fired("database commit")
+		o.State.Commit = cfg.DatabaseReaches()
 	}
 	if err == nil {
 		err = o.storage.SetHardState(&raftpb.HardState{

@@ -33,10 +33,10 @@ func (c setClock) now() time.Time { return *c.at }
 func leaderOf(t *testing.T) (l *loop, out *sent, pass func(time.Duration), armed *[]time.Duration) {
 	now := time.Now()
 	out, armed = &sent{}, &[]time.Duration{}
-	n := &Node{cfg: testConfig(t, nil, ""), transport: out}
-	n.cfg.env = setClock{at: &now}
-	l = &loop{n: n, leading: true, compat: compat{engine: 1}}
-	l.outbox.n = n
+	cfg := testConfig(t, nil, "")
+	cfg.env = setClock{at: &now}
+	l = &loop{view: view{cfg: &cfg, leading: true, compat: compat{inForce: fullRules}}}
+	l.outbox = outbox{view: &l.view, transport: out}
 	l.outbox.timer = timerFunc(func(d time.Duration) bool { *armed = append(*armed, d); return true })
 	return l, out, func(d time.Duration) { now = now.Add(d) }, armed
 }
@@ -54,13 +54,13 @@ func TestCommitIsToldWithTheNextAppend(t *testing.T) {
 	l, out, _, _ := leaderOf(t)
 	for commit := range uint64(3) {
 		l.outbox.add(tell(commit, 0))
-		l.sendOutbox()
+		l.outbox.flush(l.membership.current != nil)
 	}
 	if got := out.take(); len(got) > 0 {
 		t.Errorf("told at once: %v", got)
 	}
 	l.outbox.add(tell(2, 3))
-	l.sendOutbox()
+	l.outbox.flush(l.membership.current != nil)
 	if got := out.take(); !slices.Equal(got, []uint64{2}) || len(l.outbox.held) > 0 {
 		t.Errorf("with the next append %v is told, %d messages wait", got, len(l.outbox.held))
 	}
@@ -69,27 +69,27 @@ func TestCommitIsToldWithTheNextAppend(t *testing.T) {
 func TestCommitIsToldInTime(t *testing.T) {
 	l, out, pass, armed := leaderOf(t)
 	l.outbox.add(tell(1, 0))
-	l.sendOutbox()
+	l.outbox.flush(l.membership.current != nil)
 	pass(commitDelay / 2)
 	l.outbox.add(tell(1, 2)) // the timer goes on
-	l.sendOutbox()
+	l.outbox.flush(l.membership.current != nil)
 	l.outbox.add(tell(2, 0))
-	l.sendOutbox()
+	l.outbox.flush(l.membership.current != nil)
 	out.take()
 	pass(commitDelay / 2)
 	l.outbox.sendDelayed()
-	l.sendOutbox()
+	l.outbox.flush(l.membership.current != nil)
 	if got := out.take(); len(got) > 0 || len(*armed) != 2 {
 		t.Fatalf("after half of the time %v is told; the timer was set to %v", got, *armed)
 	}
 	pass((*armed)[1])
 	l.outbox.sendDelayed()
-	l.sendOutbox()
+	l.outbox.flush(l.membership.current != nil)
 	if got := out.take(); !slices.Equal(got, []uint64{2}) {
 		t.Errorf("in the end %v is told", got)
 	}
 	l.outbox.sendDelayed()
-	l.sendOutbox()
+	l.outbox.flush(l.membership.current != nil)
 	if got := out.take(); len(got) > 0 || len(*armed) != 2 {
 		t.Errorf("with nothing to tell %v is told; the timer was set to %v", got, *armed)
 	}
@@ -99,14 +99,16 @@ func TestCommitIsToldInTime(t *testing.T) {
 // each of its batches.
 func TestCommitIsToldAtOnceToWhoWaits(t *testing.T) {
 	l, out, _, _ := leaderOf(t)
-	l.outbox.hurryCommit(tell(0, 5).Entries)
-	l.outbox.hurryCommit(tell(0, 9).Entries)
+	l.outbox.hurryCommit()
+	l.outbox.noteAppended(5)
+	l.outbox.hurryCommit()
+	l.outbox.noteAppended(9)
 	for _, c := range []struct {
 		commit uint64
 		told   bool
 	}{{4, false}, {5, true}, {6, false}, {12, true}, {13, false}} {
 		l.outbox.add(tell(c.commit, 0))
-		l.sendOutbox()
+		l.outbox.flush(l.membership.current != nil)
 		if got := out.take(); slices.Contains(got, c.commit) != c.told {
 			t.Errorf("at %d %v is told", c.commit, got)
 		}
@@ -115,7 +117,7 @@ func TestCommitIsToldAtOnceToWhoWaits(t *testing.T) {
 
 func TestNothingIsHeldUnderOtherCircumstances(t *testing.T) {
 	for name, change := range map[string]func(l *loop){
-		"etcd among them":     func(l *loop) { l.compat.engine = 0 },
+		"etcd among them":     func(l *loop) { l.compat.inForce = 0 },
 		"rules change":        func(l *loop) { l.compat.switching = true },
 		"a membership change": func(l *loop) { l.membership.current = &change{} },
 		"not a leader":        func(l *loop) { l.leading = false },
@@ -123,7 +125,7 @@ func TestNothingIsHeldUnderOtherCircumstances(t *testing.T) {
 		l, out, _, _ := leaderOf(t)
 		change(l)
 		l.outbox.add(tell(1, 0))
-		l.sendOutbox()
+		l.outbox.flush(l.membership.current != nil)
 		if got := out.take(); len(got) != 1 {
 			t.Errorf("%s: %v is told", name, got)
 		}
@@ -148,12 +150,12 @@ func TestAnAnswerIsNotRepeatedWithinATick(t *testing.T) {
 		{answer(4, false), 2, false},
 	} {
 		l.liveness.ticks = c.tick
-		if got := l.repeats(c.m); got != c.repeats {
+		if got := l.outbox.repeats(c.m); got != c.repeats {
 			t.Errorf("answer %d: repeats %t", i, got)
 		}
 	}
-	l.compat.engine = 0
-	if l.repeats(answer(4, false)) {
+	l.compat.inForce = 0
+	if l.outbox.repeats(answer(4, false)) {
 		t.Error("beside etcd members an answer is left out")
 	}
 }

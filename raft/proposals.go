@@ -100,14 +100,6 @@ func (n *Node) add(p *proposal) error {
 	return nil // it is queued, or the node has stopped meanwhile and ends it
 }
 
-// endLate ends the proposals whose deadline has passed. Each tick calls it.
-func (l *loop) endLate() {
-	for _, p := range l.n.waiters.expire(time.Now()) {
-		l.n.queue.drop(p)
-		p.end(outcome{err: context.DeadlineExceeded})
-	}
-}
-
 // abandon forgets a proposal whose caller leaves.
 func (n *Node) abandon(p *proposal) {
 	n.queue.drop(p)

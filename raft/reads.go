@@ -20,7 +20,7 @@ type readQueue struct {
 	asked   []askedReads // in the order of their questions
 	count   int          // of all reads
 	refuse  error
-	sole    atomic.Bool // no question is needed: see loop.noteSole
+	sole    atomic.Bool // no question is needed: see reads.noteSole
 }
 
 // askedReads are the reads of one question. The answer to a later question is good for them, too.
@@ -123,7 +123,9 @@ func (n *Node) awaitRead(ctx context.Context, early bool) error {
 
 // reads is what the loop knows of the questions.
 type reads struct {
-	n        *Node
+	*view
+	queue *readQueue
+
 	first    uint64         // see firstQuestion
 	question uint64         // the number of the last question
 	asked    bool           // it may still be answered
@@ -136,41 +138,44 @@ type answeredRead struct {
 	reads []read
 }
 
-// askReads sends the next question unless the last one may still be answered. After a tick it asks
+// ask sends the next question unless the last one may still be answered. After a tick it asks
 // again with a new number, because the library drops a question silently when there is no leader or
 // a message is lost. The answer to the old question still counts: on a slow network it always comes
 // after a tick.
-func (l *loop) askReads() {
-	if !l.compat.readIndex() && l.n.cfg.Barrier != nil {
-		l.reads.asked = false
-		l.reads.askByBarrier(l.liveness.ticks)
+func (rs *reads) ask() {
+	if !rs.compat.readIndex() && rs.cfg.Barrier != nil {
+		rs.asked = false
+		rs.askByBarrier()
 		return
 	}
-	l.reads.forgetBarrier()
-	if l.reads.asked || !l.servesReads() || !l.n.reads.ask(l.reads.question+1) {
+	rs.forgetBarrier()
+	if rs.asked || !rs.answerable() || !rs.queue.ask(rs.question+1) {
 		return
 	}
-	l.reads.question++
-	l.reads.asked = true
-	l.rn.ReadIndex(binary.BigEndian.AppendUint64(nil, l.reads.question))
+	rs.question++
+	rs.asked = true
+	rs.lib.ReadIndex(binary.BigEndian.AppendUint64(nil, rs.question))
 }
+
+// askAgain has the last question repeated, because the library may have dropped it.
+func (rs *reads) askAgain() { rs.asked = false }
 
 // noteSole tells the readers whether this leader is the only member. Then nobody else answers clients, and it does so only
 // when a write can be read here: a linearizable read needs no question. Each round calls it before its messages leave, with
 // which it might give up the lead.
-func (l *loop) noteSole() {
-	l.n.reads.sole.Store(l.leadership.ownTerm && l.lone() && len(l.conf.GetLearners()) == 0)
+func (rs *reads) noteSole() {
+	rs.queue.sole.Store(rs.leadership.ownTerm && rs.lone() && len(rs.conf.GetLearners()) == 0)
 }
 
-// servesReads reports whether a question can be answered now. A leader must have applied an entry
+// answerable reports whether a question can be answered now. A leader must have applied an entry
 // of its own term first: before that its commit index may lag behind what was acknowledged. A
 // single voter is taken for the leader by the library, which then asks nobody; but a removed member
 // may still lead, and the voter may lead in a later term already.
-func (l *loop) servesReads() bool {
-	if !l.leading {
-		return l.leader != 0
+func (rs *reads) answerable() bool {
+	if !rs.leading {
+		return rs.leader != 0
 	}
-	return l.leadership.ownTerm && (l.lone() || len(l.conf.GetVoters()) > 1)
+	return rs.leadership.ownTerm && (rs.lone() || len(rs.conf.GetVoters()) > 1)
 }
 
 // firstQuestion is the number before the first question of a process. Numbers of different
@@ -187,7 +192,7 @@ func (rs *reads) takeAnswer(ctx []byte, index, applied uint64) {
 		return
 	}
 	rs.asked = rs.asked && question < rs.question
-	all := rs.n.reads.answered(question)
+	all := rs.queue.answered(question)
 	later := all[:0]
 	for _, r := range all {
 		if r.early {
@@ -231,12 +236,13 @@ type barrier struct {
 }
 
 // askByBarrier proposes a barrier for the reads that wait, unless one is under way.
-func (rs *reads) askByBarrier(tick uint64) {
-	if rs.barrier.p != nil || !rs.n.reads.ask(rs.question+1) {
+func (rs *reads) askByBarrier() {
+	if rs.barrier.p != nil || !rs.queue.ask(rs.question+1) {
 		return
 	}
 	rs.question++
-	rs.barrier = barrier{p: rs.n.proposeBarrier(), question: rs.question, since: tick}
+	rs.barrier = barrier{p: rs.node.proposeBarrier(), question: rs.question, since: rs.liveness.ticks}
+	rs.fired("read barrier")
 }
 
 // proposeBarrier queues a command that changes nothing. It returns nil if the queue refuses it.
@@ -251,17 +257,17 @@ func (n *Node) proposeBarrier() *proposal {
 }
 
 // passBarrier answers the reads of a barrier that has been applied here.
-func (l *loop) passBarrier() {
-	if l.reads.barrier.p == nil {
+func (rs *reads) passBarrier() {
+	if rs.barrier.p == nil {
 		return
 	}
 	select {
-	case o := <-l.reads.barrier.p.done:
-		l.reads.barrier.p = nil
-		for _, r := range l.n.reads.answered(l.reads.barrier.question) {
+	case o := <-rs.barrier.p.done:
+		rs.barrier.p = nil
+		for _, r := range rs.queue.answered(rs.barrier.question) {
 			r.done <- o.err
 		}
-		l.askReads()
+		rs.ask()
 	default:
 	}
 }
@@ -269,16 +275,16 @@ func (l *loop) passBarrier() {
 // forgetBarrier leaves the reads of a barrier to the next question.
 func (rs *reads) forgetBarrier() {
 	if rs.barrier.p != nil {
-		rs.n.abandon(rs.barrier.p)
+		rs.node.abandon(rs.barrier.p)
 		rs.barrier.p = nil
 	}
 }
 
 // checkBarrier gives up a barrier that was lost in an election, so that another one is proposed.
 // Each tick calls it.
-func (rs *reads) checkBarrier(now *liveness) {
+func (rs *reads) checkBarrier() {
 	b := &rs.barrier
-	if b.p == nil || b.p.stamp == 0 || now.ticks-b.since < now.timeout/2 {
+	if b.p == nil || b.p.stamp == 0 || rs.liveness.ticks-b.since < rs.liveness.timeout/2 {
 		return
 	}
 	rs.forgetBarrier()

@@ -37,7 +37,7 @@ func TestAnswersToOtherQuestions(t *testing.T) {
 		if err := l.n.reads.put(c); err != nil {
 			t.Fatal(err)
 		}
-		l.askReads()
+		l.reads.ask()
 		return c
 	}
 	answer := func(question uint64) {
@@ -70,7 +70,7 @@ func TestReadAtARemovedLeader(t *testing.T) {
 	s, lead, heir := calmCluster(t, nil)
 	third := s.members[2*3-lead.id-heir.id-1]
 	remove := func(m *simMember) {
-		lead.ask(func() { lead.node.loop.proposeChange(newChange(confChange(RemoveMember, m.id, nil), nil)) })
+		lead.ask(func() { lead.node.loop.membership.proposeChange(newChange(confChange(RemoveMember, m.id, nil), nil)) })
 		gone := func() bool { return !slices.Contains(heir.node.conf.Load().GetVoters(), m.id) }
 		if !s.until(time.Second, gone) {
 			t.Fatalf("member %d is not removed: %s", m.id, s.check.violation)
@@ -121,7 +121,7 @@ func TestConfirmationBeforeApply(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	l.askReads()
+	l.reads.ask()
 	if len(confirmed) > 0 {
 		t.Fatal("the leader is confirmed without a quorum")
 	}

@@ -15,46 +15,53 @@ import (
 	"pando/raft/wal"
 )
 
-// After a start, the log in memory begins at the snapshot. A member that lacks one earlier entry then
+// recall extends the log in memory backwards.
+//
+// After a start, that log begins at the snapshot. A member that lacks one earlier entry then
 // needs a snapshot, which a quarantined or damaged member cannot give. So that one reads the entries
 // back from its log files, as many as it would have kept without the start.
+type recall struct {
+	*view
+	done bool
+}
 
-// recall begins that for a member, once in a node's life. etcd gets nothing from before a snapshot.
-func (l *loop) recall(member uint64) {
-	n, s := l.n, l.storage
+// begin does that for a member, once in a node's life. etcd gets nothing from before a snapshot.
+func (r *recall) begin(member uint64) {
+	s := r.storage
 	first, _ := s.FirstIndex() // never fails
-	from := max(1, l.applied-min(l.applied, s.keepEntries))
-	if s.recalled || from >= first-1 || !l.compat.isPando(member) {
+	from := max(1, r.applied-min(r.applied, s.keepEntries))
+	if r.done || from >= first-1 || !r.compat.isPando(member) {
 		return
 	}
-	s.recalled = true
-	l.fired("recall")
+	r.done = true
+	r.fired("recall")
 	var entries []*raftpb.Entry
 	read := func() {
 		var err error
-		entries, err = n.readEntries(from, first-1)
+		entries, err = r.readEntries(from, first-1)
 		if err != nil {
-			n.log.Warn("cannot read earlier entries for a member that is behind", zap.Error(err))
+			r.log.Warn("cannot read earlier entries for a member that is behind", zap.Error(err))
 		}
 	}
-	n.cfg.env.aside(n, read, func() {
+	r.node.aside(read, func() {
 		if err := s.prepend(entries); err != nil {
-			n.fail(err)
+			r.node.fail(err)
 		}
 	})
 }
 
 // readEntries returns the entries [from, to] of the log files, or the last of them. The first one
 // may have only its index and term.
-func (n *Node) readEntries(from, to uint64) (entries []*raftpb.Entry, err error) {
-	dir := cmp.Or(n.cfg.WALDir, datadir.InMember(n.cfg.DataDir, datadir.WAL))
-	starts, err := wal.Positions(n.cfg.FS, dir)
+func (r *recall) readEntries(from, to uint64) (entries []*raftpb.Entry, err error) {
+	dir := cmp.Or(r.cfg.WALDir, datadir.InMember(r.cfg.DataDir, datadir.WAL))
+	starts, err := wal.Positions(r.cfg.FS, dir)
 	for i, at := range starts {
 		if i+1 < len(starts) && starts[i+1].Index <= from {
 			continue
 		}
 		var log *wal.Found
-		if log, err = wal.Look(n.cfg.FS, dir, at, wal.Options{Shared: true}); err != nil {
+		log, err = wal.Look(r.cfg.FS, dir, at, wal.Options{Shared: true})
+		if err != nil {
 			continue // the log has a gap where a leader's snapshot was installed
 		}
 		for _, e := range slices.Insert(log.Replay.Entries, 0, wal.Entry{Index: at.Index, Term: at.Term}) {

@@ -217,10 +217,10 @@ func (l *loop) stepSnapshot() {
 	if in == nil || in.taken || l.toApplier.busy || len(l.toApplier.waiting) > 0 {
 		return
 	}
-	if l.checkSnapshot(in.message) {
-		l.undoEarly()
+	if l.admits(in.message) {
+		l.selection.undoEarly()
 		if err := l.rn.Step(in.message); err != nil {
-			l.n.log.Debug("snapshot not taken", zap.Error(err))
+			l.log.Debug("snapshot not taken", zap.Error(err))
 		}
 	}
 	l.handleReadies()
@@ -228,12 +228,6 @@ func (l *loop) stepSnapshot() {
 		l.snapshots.incoming = nil
 		in.answer <- ErrSnapshotOld
 	}
-}
-
-// answersOnly reports whether a snapshot message is too old for this member, so that the library
-// only tells the leader how far this member is.
-func (l *loop) answersOnly(m *raftpb.Message) bool {
-	return m.GetSnapshot().GetMetadata().GetIndex() <= l.rn.BasicStatus().GetCommit()
 }
 
 // hasSnapshot reports whether a MsgStorageAppend installs a snapshot.
@@ -296,17 +290,13 @@ func (l *loop) stored(in *incoming) error {
 func (l *loop) installed(p published) {
 	in, done := p.installed, l.toDisk.writing
 	l.snapshots.incoming, l.toDisk.writing = nil, nil
-	l.membership.lastRemoved = nil
+	l.membership.snapshotInstalled()
 	// What was proposed in time to be in the snapshot may have been carried out.
 	l.n.waiters.forgetUpTo(p.term)
 	l.appliedTerm = max(l.appliedTerm, p.term)
-	if c := l.membership.current; c != nil && c.index == 0 {
-		l.membership.current = nil
-		c.done <- ErrInDoubt
-	}
 	l.respond(done)
 	l.n.snaps.adopt(in.file.File())
-	l.n.log.Info("installed a snapshot", zap.String("from", FormatID(in.message.GetFrom())),
+	l.log.Info("installed a snapshot", zap.String("from", FormatID(in.message.GetFrom())),
 		zap.Uint64("index", p.index), zap.Uint64("term", p.term), zap.Int64("bytes", in.file.Size))
 	l.publishStatus() // whoever is answered sees it there
 	in.answer <- nil

@@ -18,8 +18,9 @@ import (
 // snapshot, once the others have committed the entry. A proposal for such a leader ends with
 // errors.ErrUnsupported, and never enters the log.
 //
-// If older programs are a quorum, the leader can never commit such an entry, nor any after it. It then
-// keeps silent until they have elected one of their own, who replaces the entry.
+// A leader logs such an entry only while a quorum that takes it is connected. If older programs become
+// a quorum just afterwards, it can never commit that entry, nor any later one. It then keeps silent
+// until they have elected one of their own, who replaces the entry.
 
 // Restricting is a StateMachine with entries that etcd and earlier releases must not get. Any
 // goroutine may call its method.
@@ -27,8 +28,12 @@ type Restricting interface{ Restricted(data []byte) bool }
 
 const takesRestricted uint64 = 1
 
-// restrictions knows which members take restricted entries. The loop owns it.
+// restrictions knows which members take restricted entries.
 type restrictions struct {
+	*view
+	handover *handover
+	waiters  *waiters
+
 	sm    Restricting // nil if there are none
 	marks map[uint64]mark
 	stuck uint64 // the last entry that was reported as not committed
@@ -40,11 +45,6 @@ type mark struct {
 	tick  uint64
 	term  uint64 // in which that process leads or campaigns; 0 if the message does not say so
 	lost  bool   // a message has been lost since, so the process may have ended
-}
-
-func newRestrictions(sm StateMachine) restrictions {
-	r, _ := sm.(Restricting)
-	return restrictions{sm: r, marks: map[uint64]mark{}}
 }
 
 func (r *restrictions) entry(e *raftpb.Entry) bool {
@@ -62,11 +62,11 @@ func (r *restrictions) carriesMark(m *raftpb.Message) bool {
 }
 
 // hear notes the mark of a message that has arrived.
-func (r *restrictions) hear(m *raftpb.Message, tick uint64) {
+func (r *restrictions) hear(m *raftpb.Message) {
 	if !r.carriesMark(m) {
 		return
 	}
-	shown := mark{takes: m.GetRejectHint() >= takesRestricted, tick: tick}
+	shown := mark{takes: m.GetRejectHint() >= takesRestricted, tick: r.liveness.ticks}
 	if !shown.takes && tellsLogEnd(m) {
 		return // 1.2.0 takes restricted entries, but does not mark these messages
 	}
@@ -86,9 +86,9 @@ func (r *restrictions) lose(id uint64) {
 
 // sendable returns the first entries, as far as a member may get them. older says that it is known
 // not to take the next one.
-func (r *restrictions) sendable(to uint64, entries []*raftpb.Entry, now *liveness) (_ []*raftpb.Entry, older bool) {
+func (r *restrictions) sendable(to uint64, entries []*raftpb.Entry) (_ []*raftpb.Entry, older bool) {
 	last, known := r.marks[to]
-	recent := known && last.recent(now)
+	recent := known && last.recent(&r.liveness)
 	if recent && last.takes {
 		return entries, false
 	}
@@ -102,12 +102,12 @@ func (r *restrictions) sendable(to uint64, entries []*raftpb.Entry, now *livenes
 func (m mark) recent(now *liveness) bool { return !m.lost && now.ticks-m.tick <= now.timeout/2 }
 
 // count returns how many connected voters take restricted entries, and how many do not.
-func (r *restrictions) count(voters []uint64, now *liveness) (current, older int) {
-	for _, id := range voters {
+func (r *restrictions) count() (current, older int) {
+	for _, id := range r.conf.GetVoters() {
 		switch last, known := r.marks[id]; {
-		case id == now.self:
+		case id == r.self:
 			current++
-		case !known || !last.recent(now):
+		case !known || !last.recent(&r.liveness):
 		case last.takes:
 			current++
 		default:
@@ -118,39 +118,41 @@ func (r *restrictions) count(voters []uint64, now *liveness) (current, older int
 }
 
 // olderQuorum reports whether most voters are known to run older programs.
-func (r *restrictions) olderQuorum(voters []uint64, now *liveness) bool {
-	_, older := r.count(voters, now)
-	return older > len(voters)/2
+func (r *restrictions) olderQuorum() bool {
+	_, older := r.count()
+	return older > len(r.conf.GetVoters())/2
 }
 
 // restrict marks or shortens a message of the library, and reports whether it is still to be sent.
-func (l *loop) restrict(m *raftpb.Message) (send bool) {
-	r, all := &l.restrictions, m.GetEntries()
+func (r *restrictions) restrict(m *raftpb.Message) (send bool) {
+	all := m.GetEntries()
 	if r.carriesMark(m) {
 		m.RejectHint = new(takesRestricted)
 	}
 	if m.GetType() != raftpb.MsgApp {
 		return true
 	}
-	var older bool
-	if m.Entries, older = r.sendable(m.GetTo(), all, &l.liveness); len(m.Entries) == len(all) {
+	entries, older := r.sendable(m.GetTo(), all)
+	if len(entries) == len(all) {
 		return true
 	}
-	l.rn.ReportUnreachable(m.GetTo()) // the library tries again after the next heartbeat
+	m.Entries = entries
+	r.fired("shortened append")
+	r.lib.ReportUnreachable(m.GetTo()) // the library tries again after the next heartbeat
 	switch withheld := all[len(m.Entries)].GetIndex(); {
-	case !older || l.keepsSilent():
-	case withheld <= l.applied:
-		if err := l.storage.dropThroughLast(r.entry, l.applied); err != nil {
-			l.n.fail(err)
+	case !older || r.handover.keepsSilent():
+	case withheld <= r.applied:
+		if err := r.storage.dropThroughLast(r.entry, r.applied); err != nil {
+			r.node.fail(err)
 		}
-	case withheld > l.rn.BasicStatus().GetCommit() && r.olderQuorum(l.conf.GetVoters(), &l.liveness):
-		l.fired("older quorum")
-		l.fallSilent()
-		l.n.log.Warn("most members run an older program, and cannot commit a transaction: leaving the lead to them",
+	case withheld > r.lib.BasicStatus().GetCommit() && r.olderQuorum():
+		r.fired("older quorum")
+		r.handover.fallSilent()
+		r.log.Warn("most members run an older program, and cannot commit a transaction: leaving the lead to them",
 			zap.Uint64("entry", withheld))
 	case withheld != r.stuck:
 		r.stuck = withheld
-		l.n.log.Warn("a member runs an older program, and cannot help to commit a transaction. "+
+		r.log.Warn("a member runs an older program, and cannot help to commit a transaction. "+
 			"If writes time out, start the other members, or this version on that one",
 			zap.String("member", FormatID(m.GetTo())), zap.Uint64("entry", withheld))
 	}
@@ -159,41 +161,42 @@ func (l *loop) restrict(m *raftpb.Message) (send bool) {
 
 // forLeader returns the proposals that the leader takes, and ends the others. known is false if they
 // all have to wait for its mark. A term has one leading process, so that mark does not age.
-func (l *loop) forLeader(ps []*proposal) (taken []*proposal, known bool) {
-	r := &l.restrictions
-	last := r.marks[l.leader]
-	if known = last.term == l.term; known && last.takes || !slices.ContainsFunc(ps, r.proposal) {
+func (r *restrictions) forLeader(ps []*proposal) (taken []*proposal, known bool) {
+	last := r.marks[r.leader]
+	known = last.term == r.term
+	if known && last.takes || !slices.ContainsFunc(ps, r.proposal) {
 		return ps, true
 	}
 	if !known {
 		return ps, false
 	}
-	return l.refuseRestricted(ps), true
+	r.fired("older leader")
+	return r.refuseRestricted(ps), true
 }
 
 // forQuorum is forLeader at the leader. A restricted entry that cannot be committed would block all
 // later ones, so it enters the log only while a quorum that takes it is connected. The proposals wait
 // only while no quorum at all is connected, when none of them could be committed.
-func (l *loop) forQuorum(ps []*proposal) (taken []*proposal, known bool) {
-	r, voters := &l.restrictions, l.conf.GetVoters()
-	current, older := r.count(voters, &l.liveness)
+func (r *restrictions) forQuorum(ps []*proposal) (taken []*proposal, known bool) {
+	voters := r.conf.GetVoters()
+	current, older := r.count()
 	if current > len(voters)/2 || !slices.ContainsFunc(ps, r.proposal) {
 		return ps, true
 	}
-	l.fired("transaction without a quorum")
+	r.fired("transaction without a quorum")
 	if current+older <= len(voters)/2 {
 		return ps, false
 	}
-	return l.refuseRestricted(ps), true
+	return r.refuseRestricted(ps), true
 }
 
 // refuseRestricted ends the restricted proposals, and returns the others.
-func (l *loop) refuseRestricted(ps []*proposal) (taken []*proposal) {
+func (r *restrictions) refuseRestricted(ps []*proposal) (taken []*proposal) {
 	for _, p := range ps {
-		if !l.restrictions.proposal(p) {
+		if !r.proposal(p) {
 			taken = append(taken, p)
-		} else if l.n.waiters.remove(p) {
-			p.end(outcome{err: errors.ErrUnsupported})
+		} else {
+			r.waiters.refuse(p, errors.ErrUnsupported)
 		}
 	}
 	return taken

@@ -17,9 +17,9 @@ func markedMessage(kind raftpb.MessageType, term, mark uint64) *raftpb.Message {
 }
 
 func TestRestrictedEntriesNeedARecentMark(t *testing.T) {
-	r, now := restrictions{sm: restrictsR{}, marks: map[uint64]mark{}}, &liveness{timeout: 10}
+	r := restrictions{view: &view{liveness: liveness{timeout: 10}}, sm: restrictsR{}, marks: map[uint64]mark{}}
 	hear := func(mark uint64) func() {
-		return func() { r.hear(markedMessage(raftpb.MsgHeartbeatResp, 1, mark), now.ticks) }
+		return func() { r.hear(markedMessage(raftpb.MsgHeartbeatResp, 1, mark)) }
 	}
 	for i, step := range []struct {
 		do    func()
@@ -31,26 +31,26 @@ func TestRestrictedEntriesNeedARecentMark(t *testing.T) {
 		{func() { r.lose(2) }, 1, false},
 		{hear(0), 1, true},
 		{hear(takesRestricted), 3, false},
-		{func() { now.ticks += 6 }, 1, false},
+		{func() { r.liveness.ticks += 6 }, 1, false},
 	} {
 		step.do()
-		if sent, older := r.sendable(2, []*raftpb.Entry{{}, {Data: []byte("r")}, {}}, now); len(sent) != step.sent || older != step.older {
+		if sent, older := r.sendable(2, []*raftpb.Entry{{}, {Data: []byte("r")}, {}}); len(sent) != step.sent || older != step.older {
 			t.Errorf("step %d: %d entries, older: %v", i, len(sent), older)
 		}
 	}
 }
 
 func TestOlderLeaderGetsNoRestrictedProposal(t *testing.T) {
-	l := &loop{n: &Node{waiters: newWaiters(100)}, term: 5, leader: 2}
-	l.restrictions = restrictions{sm: restrictsR{}, marks: map[uint64]mark{}}
+	v := &view{cfg: &Config{}, term: 5, leader: 2}
+	r := restrictions{view: v, waiters: newWaiters(100), sm: restrictsR{}, marks: map[uint64]mark{}}
 	ps := []*proposal{{id: 1, data: []byte("r"), done: make(chan outcome, 1)}, {id: 2}}
-	l.n.waiters.add(ps[0])
-	l.restrictions.hear(markedMessage(raftpb.MsgHeartbeat, 4, takesRestricted), 0)
-	if _, known := l.forLeader(ps); known {
+	r.waiters.add(ps[0])
+	r.hear(markedMessage(raftpb.MsgHeartbeat, 4, takesRestricted))
+	if _, known := r.forLeader(ps); known {
 		t.Error("the mark of an earlier term counts")
 	}
-	l.restrictions.hear(markedMessage(raftpb.MsgHeartbeat, 5, 0), 0)
-	taken, known := l.forLeader(ps)
+	r.hear(markedMessage(raftpb.MsgHeartbeat, 5, 0))
+	taken, known := r.forLeader(ps)
 	if !known || !slices.Equal(taken, ps[1:]) || len(ps[0].done) == 0 || !errors.Is((<-ps[0].done).err, errors.ErrUnsupported) {
 		t.Error(taken, known)
 	}

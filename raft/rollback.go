@@ -28,70 +28,95 @@ import (
 var ErrLogTooShort = errors.New("this member's log is shorter than what it has acknowledged to the cluster before: its disk was emptied or exchanged, or a copy of it has run elsewhere. " +
 	"Start that copy, if there is one. Remove the member from the cluster otherwise, move its data directory aside, and add it again or let it --join")
 
+// logGuard compares this member's log with what the others say about it, and about their own.
+type logGuard struct {
+	*view
+	outbox *outbox
+
+	unfit     error    // why this member has to stop
+	caution   *caution // nil unless the log may have been rolled back
+	discarded discarded
+}
+
+// checkLog reports whether a leader's message agrees with this log. Otherwise it sets unfit.
+func (g *logGuard) checkLog(m *raftpb.Message) bool {
+	if g.leading {
+		g.discarded.ledIn = g.term
+	}
+	switch m.GetType() {
+	case raftpb.MsgSnap:
+		return g.checkSnapshot(m)
+	case raftpb.MsgHeartbeat:
+		return g.checkHeartbeat(m)
+	case raftpb.MsgApp:
+		return g.checkAppend(m)
+	}
+	return true
+}
+
 // checkHeartbeat reports whether the log has what a heartbeat says that it has: its commit index is
 // one that this member has acknowledged in that term. The library would panic, or commit other entries.
-func (l *loop) checkHeartbeat(m *raftpb.Message) bool {
-	if m.GetTerm() < l.term {
+func (g *logGuard) checkHeartbeat(m *raftpb.Message) bool {
+	if m.GetTerm() < g.term {
 		return true
 	}
-	last := l.storage.end().index
-	if m.GetCommit() > last || m.GetTerm() > l.term && m.GetCommit() > l.rn.BasicStatus().GetCommit() {
-		l.startup.unfit = fmt.Errorf("%w (the leader knows of entry %d, the last one here is %d)", ErrLogTooShort, m.GetCommit(), last)
-		l.failIfUnfit()
+	last := g.storage.end().index
+	if m.GetCommit() > last || m.GetTerm() > g.term && m.GetCommit() > g.lib.BasicStatus().GetCommit() {
+		g.unfit = fmt.Errorf("%w (the leader knows of entry %d, the last one here is %d)", ErrLogTooShort, m.GetCommit(), last)
 		return false
 	}
-	if l.appliedTerm == m.GetTerm() {
-		l.caution = nil
+	if g.appliedTerm == m.GetTerm() {
+		g.caution = nil
 	}
 	return true
 }
 
 // checkAppend reports whether a leader's entries agree with those that are committed here. They always
 // do, unless a majority was rolled back. The library would acknowledge them without a look.
-func (l *loop) checkAppend(m *raftpb.Message) bool {
+func (g *logGuard) checkAppend(m *raftpb.Message) bool {
 	theirs := endIn(m)
 	for _, e := range m.GetEntries() {
-		if e.GetIndex() > l.committed() {
+		if e.GetIndex() > g.committed() {
 			break
 		}
 		theirs = logEnd{e.GetTerm(), e.GetIndex()}
 	}
-	return l.checkTerms(m, theirs) && l.checkOverlap(m)
+	return g.checkTerms(m, theirs) && g.checkOverlap(m)
 }
 
-func (l *loop) committed() uint64 { return max(l.applied, l.startup.replayTo) }
+func (g *logGuard) committed() uint64 { return max(g.applied, g.replayTo) }
 
 // checkTerms reports whether one log can have both an entry of the sender's and the last one that is
 // committed here. Terms never fall along a log.
-func (l *loop) checkTerms(m *raftpb.Message, theirs logEnd) bool {
-	committed := l.committed()
-	ours, err := l.storage.Term(committed)
+func (g *logGuard) checkTerms(m *raftpb.Message, theirs logEnd) bool {
+	committed := g.committed()
+	ours, err := g.storage.Term(committed)
 	forked := theirs.index <= committed && theirs.term > ours || theirs.index >= committed && theirs.term < ours
-	if !forked || err != nil || theirs.term == 0 || m.GetTerm() < max(l.term, ours) {
+	if !forked || err != nil || theirs.term == 0 || m.GetTerm() < max(g.term, ours) {
 		return true
 	}
-	l.stopForked(m, logEnd{ours, committed})
+	g.stopForked(m, logEnd{ours, committed})
 	return false
 }
 
 // checkOverlap compares an append with the stored entries of the same indexes. Two commands with one
 // index and term show that a term was used twice. The library would take one for the other.
-func (l *loop) checkOverlap(m *raftpb.Message) bool {
-	last, _ := l.storage.LastIndex() // a storage in memory never fails
+func (g *logGuard) checkOverlap(m *raftpb.Message) bool {
+	last, _ := g.storage.LastIndex() // a storage in memory never fails
 	for _, e := range m.GetEntries() {
 		index := e.GetIndex()
-		if index > last || m.GetTerm() < l.term {
+		if index > last || m.GetTerm() < g.term {
 			break
 		}
-		switch ours, err := l.storage.Entries(index, index+1, 0); {
+		switch ours, err := g.storage.Entries(index, index+1, 0); {
 		case err != nil: // a snapshot covers it
 		case ours[0].GetTerm() != e.GetTerm():
-			if before, _ := l.storage.Term(m.GetIndex()); before == m.GetLogTerm() { // else the leader goes further back
-				l.discarded.save(l.n, l.storage, index, l.storage.end())
+			if before, _ := g.storage.Term(m.GetIndex()); before == m.GetLogTerm() { // else the leader goes further back
+				g.discarded.save(g.view, index)
 			}
 			return true
 		case e.GetType() == raftpb.EntryNormal && !bytes.Equal(ours[0].GetData(), e.GetData()):
-			l.stopForked(m, logEnd{e.GetTerm(), index})
+			g.stopForked(m, logEnd{e.GetTerm(), index})
 			return false
 		}
 	}
@@ -100,30 +125,21 @@ func (l *loop) checkOverlap(m *raftpb.Message) bool {
 
 // checkSnapshot is checkAppend for a snapshot. Its last entry shows only some forks: package fork
 // asks the leader about the others.
-func (l *loop) checkSnapshot(m *raftpb.Message) bool {
+func (g *logGuard) checkSnapshot(m *raftpb.Message) bool {
 	at := m.GetSnapshot().GetMetadata()
-	if l.startup.unfit != nil || !l.checkTerms(m, logEnd{at.GetTerm(), at.GetIndex()}) {
+	if !g.checkTerms(m, logEnd{at.GetTerm(), at.GetIndex()}) {
 		return false
 	}
 	// The log stays only if it has the snapshot's last entry. An equal term before that proves nothing:
 	// it may have been used twice.
-	if ours, _ := l.storage.Term(at.GetIndex()); ours != at.GetTerm() && m.GetTerm() >= l.term && !l.answersOnly(m) {
-		l.discarded.save(l.n, l.storage, l.committed()+1, l.storage.end())
+	if ours, _ := g.storage.Term(at.GetIndex()); ours != at.GetTerm() && m.GetTerm() >= g.term && !g.answersOnly(m) {
+		g.discarded.save(g.view, g.committed()+1)
 	}
 	return true
 }
 
-func (l *loop) stopForked(m *raftpb.Message, ours logEnd) {
-	l.startup.unfit = datadir.Forked(m.GetFrom(), ours.index, ours.term)
-	l.failIfUnfit()
-}
-
-// failIfUnfit waits for the end of the replay: the caller needs the members in the log to look
-// for the cause. Until then the member takes no message.
-func (l *loop) failIfUnfit() {
-	if l.startup.unfit != nil && l.startup.replayed {
-		l.n.fail(l.startup.unfit)
-	}
+func (g *logGuard) stopForked(m *raftpb.Message, ours logEnd) {
+	g.unfit = datadir.Forked(m.GetFrom(), ours.index, ours.term)
 }
 
 // How many election timeouts a cautious member waits for a silent voter, and for the campaign of
@@ -138,6 +154,13 @@ type caution struct {
 	ticks uint64 // since the first answer
 }
 
+func newCaution(v *view) *caution {
+	if !v.cfg.Cautious || v.storage.end().index == 0 {
+		return nil
+	}
+	return &caution{ends: map[uint64]logEnd{}}
+}
+
 // allows reports whether a candidate with that log may be elected. A nil caution allows all.
 func (c *caution) allows(candidate logEnd, voters []uint64, v *liveness) bool {
 	return c == nil || !slices.ContainsFunc(voters, func(id uint64) bool {
@@ -148,21 +171,21 @@ func (c *caution) allows(candidate logEnd, voters []uint64, v *liveness) bool {
 }
 
 // askForLogEnds is called by each tick.
-func (l *loop) askForLogEnds() {
-	c := l.caution
-	if c == nil || l.replaying() {
+func (g *logGuard) askForLogEnds() {
+	c := g.caution
+	if c == nil || g.replaying() {
 		return
 	}
-	if len(l.liveness.heard) > 0 {
+	if len(g.liveness.heard) > 0 {
 		c.ticks++
 	}
-	if l.leading || c.ticks > longerPatience*l.liveness.timeout {
-		l.caution = nil
+	if g.leading || c.ticks > longerPatience*g.liveness.timeout {
+		g.caution = nil
 		return
 	}
-	for _, id := range l.conf.GetVoters() {
-		if _, known := c.ends[id]; !known && id != l.n.meta.NodeID && l.compat.isPando(id) {
-			l.tellLogEnd(id, false)
+	for _, id := range g.conf.GetVoters() {
+		if _, known := c.ends[id]; !known && id != g.self && g.compat.isPando(id) {
+			g.tellLogEnd(id, false)
 		}
 	}
 }
@@ -171,42 +194,32 @@ func tellsLogEnd(m *raftpb.Message) bool {
 	return m.GetType() == raftpb.MsgHeartbeatResp && m.GetLogTerm() != 0
 }
 
-func (l *loop) tellLogEnd(to uint64, answers bool) {
-	end := l.storage.end()
-	l.outbox.add(&raftpb.Message{
-		Type: raftpb.MsgHeartbeatResp.Enum(), From: &l.n.meta.NodeID, To: &to, Term: new(l.term),
+func (g *logGuard) tellLogEnd(to uint64, answers bool) {
+	end := g.storage.end()
+	g.outbox.add(&raftpb.Message{
+		Type: raftpb.MsgHeartbeatResp.Enum(), From: &g.self, To: &to, Term: new(g.term),
 		LogTerm: &end.term, Index: &end.index, Reject: &answers, RejectHint: new(takesRestricted),
 	})
 }
 
-// guardAgainstRollback reports whether the library may see a message.
-func (l *loop) guardAgainstRollback(m *raftpb.Message) bool {
-	if l.leading {
-		l.discarded.ledIn = l.term
+// takeLogEnd notes where another member's log ends, and answers if that member asks.
+func (g *logGuard) takeLogEnd(m *raftpb.Message) {
+	if g.caution != nil {
+		g.caution.ends[m.GetFrom()] = endIn(m)
 	}
+	if !m.GetReject() && g.storage.end().term > 0 {
+		g.tellLogEnd(m.GetFrom(), true)
+	}
+}
+
+// withholdsVote reports whether m would help to elect a log that may not be the longest.
+func (g *logGuard) withholdsVote(m *raftpb.Message) bool {
 	switch m.GetType() {
-	case raftpb.MsgSnap:
-		return l.checkSnapshot(m)
-	case raftpb.MsgHeartbeat:
-		return l.checkHeartbeat(m)
-	case raftpb.MsgApp:
-		return l.checkAppend(m)
-	case raftpb.MsgHeartbeatResp:
-		if !tellsLogEnd(m) {
-			return true
-		}
-		if l.caution != nil {
-			l.caution.ends[m.GetFrom()] = endIn(m)
-		}
-		if !m.GetReject() && l.storage.end().term > 0 {
-			l.tellLogEnd(m.GetFrom(), true)
-		}
-		return false
 	case raftpb.MsgVote, raftpb.MsgPreVote:
 		handedOver := len(m.GetContext()) > 0 // by a leader, which has sent all its entries
-		return handedOver || l.caution.allows(endIn(m), l.conf.GetVoters(), &l.liveness)
+		return !handedOver && !g.caution.allows(endIn(m), g.conf.GetVoters(), &g.liveness)
 	case raftpb.MsgPreVoteResp:
-		return m.GetReject() || l.caution.allows(l.storage.end(), l.conf.GetVoters(), &l.liveness)
+		return !m.GetReject() && !g.caution.allows(g.storage.end(), g.conf.GetVoters(), &g.liveness)
 	}
-	return true
+	return false
 }

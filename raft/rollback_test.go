@@ -69,9 +69,10 @@ func TestHolderOfALostWrite(t *testing.T) {
 			if c.snapshot {
 				m.Type = raftpb.MsgSnap.Enum()
 				m.Snapshot = &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{Index: new(end.index + 2 - c.back), Term: m.Term}}
+				l.snapshots.incoming = &incoming{message: m}
 			}
-			if taken := l.guardAgainstRollback(m); taken == c.forked || holder.stopping() != c.forked {
-				t.Fatalf("taken: %t; %v", taken, l.startup.unfit)
+			if taken := l.admits(m); taken == c.forked || holder.stopping() != c.forked {
+				t.Fatalf("taken: %t; %v", taken, l.logGuard.unfit)
 			}
 			var saved []byte
 			if f, err := holder.disk.OpenFile(fmt.Sprintf("/data/member/discarded-%016x-%016x", end.term, end.index+1), os.O_RDONLY, 0); err == nil {

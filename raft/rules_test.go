@@ -38,8 +38,8 @@ func voteRequest(from, to, term uint64) *raftpb.Message {
 func TestRulesChangeAmidstEntries(t *testing.T) {
 	_, lead, follower := calmCluster(t, nil)
 	l := follower.node.loop
-	if l.compat.engine != 1 {
-		t.Fatalf("rules of level %d", l.compat.engine)
+	if l.compat.inForce != 1 {
+		t.Fatalf("rules of level %d", l.compat.inForce)
 	}
 	other := 6 - lead.id - follower.id
 	last, err := l.storage.LastIndex()
@@ -80,7 +80,7 @@ func TestRemovedLeaderGetsNothingTwice(t *testing.T) {
 	}
 	l.conf = &raftpb.ConfState{Voters: []uint64{follower.id, 6 - lead.id - follower.id}}
 	l.compat.levels = Levels{follower.id: 1, 6 - lead.id - follower.id: 1}
-	l.resend()
+	l.forwarding.resend()
 	l.propose()
 	if p.stamp == 0 || p.unknown {
 		t.Error("it is proposed again, in the term in which it may have been taken")
@@ -103,12 +103,12 @@ func TestLeaderOutOfTouchTakesNothing(t *testing.T) {
 	m := &raftpb.Message{Type: raftpb.MsgProp.Enum(), From: &follower.id, To: &lead.id, Term: new(l.term - 1), Index: new(uint64(1)),
 		Commit: new(uint64(1)), LogTerm: new(uint64(77)), Entries: []*raftpb.Entry{{Data: simCommand(99, 0)}}}
 	l.leadership.outOfTouch = true
-	l.receiveForwarded(m)
+	l.forwarding.receive(m)
 	if !l.n.queue.empty() {
 		t.Error("it queues a proposal that nobody may wait for any more")
 	}
 	l.leadership.outOfTouch = false
-	if l.receiveForwarded(m); l.n.queue.empty() {
+	if l.forwarding.receive(m); l.n.queue.empty() {
 		t.Error("the same proposal, sent again, is not taken")
 	}
 }
@@ -124,17 +124,17 @@ func TestBatchWithoutCallers(t *testing.T) {
 		if err := l.n.enqueue(p); err != nil {
 			t.Fatal(err)
 		}
-		l.forward()
+		l.forwarding.forward()
 		ps = append(ps, p)
 	}
 	l.outbox.messages = nil // they are lost
 	l.n.abandon(ps[1])
-	l.resend()
+	l.forwarding.resend()
 	for _, m := range l.outbox.messages {
 		if m.GetTerm() == 0 {
 			t.Error("a batch has no stamp") // the transport takes it for an etcd's, which has entries
 		}
-		lead.node.loop.receiveForwarded(m)
+		lead.node.loop.forwarding.receive(m)
 	}
 	if got := lead.node.queue.take(); len(got) != 2 {
 		t.Errorf("the leader has %d of the two proposals, from %d batches", len(got), len(l.outbox.messages))
@@ -146,20 +146,20 @@ func TestBatchWithoutCallers(t *testing.T) {
 func TestChangesOfNobodyAreNotForwarded(t *testing.T) {
 	_, lead, follower := calmCluster(t, nil)
 	l := follower.node.loop
-	l.compat.level, l.compat.levels = 0, Levels{follower.id: 1}
-	l.queueChange(newChange(confChange(RemoveMember, lead.id, nil), nil))
-	l.advanceChanges()
+	l.compat.agreed, l.compat.levels = 0, Levels{follower.id: 1}
+	l.membership.queueChange(newChange(confChange(RemoveMember, lead.id, nil), nil))
+	l.membership.advance()
 	if l.membership.current != nil || len(l.membership.waiting) > 0 {
 		t.Error("a change without a caller waits for an etcd")
 	}
 	l.conf = &raftpb.ConfState{Voters: []uint64{follower.id, 6 - lead.id - follower.id}}
 	mine := newChange(confChange(RemoveMember, lead.id, nil), make(chan struct{}))
-	l.queueChange(mine)
-	if l.advanceChanges(); l.membership.current != nil {
+	l.membership.queueChange(mine)
+	if l.membership.advance(); l.membership.current != nil {
 		t.Error("a leader that was removed, and is no Pando any more, gets a change as an etcd does")
 	}
 	l.conf = &raftpb.ConfState{Voters: three}
-	l.advanceChanges()
+	l.membership.advance()
 	if l.membership.current != mine {
 		t.Error("a change with a caller is not forwarded")
 	}
@@ -197,7 +197,7 @@ func TestNoPromotionBesideAnEtcd(t *testing.T) {
 func TestCandidatesOfTwoElectionsAreNoStrangers(t *testing.T) {
 	s, lead, follower := calmCluster(t, nil)
 	l, other := follower.node.loop, 6-lead.id-follower.id
-	l.noteCandidate(voteRequest(other, follower.id, l.term+1))
+	l.election.noteCandidate(voteRequest(other, follower.id, l.term+1))
 	lead.stop()
 	if !s.until(10*time.Second, func() bool {
 		now := s.leader()
@@ -205,8 +205,8 @@ func TestCandidatesOfTwoElectionsAreNoStrangers(t *testing.T) {
 	}) {
 		t.Fatal("nobody is elected")
 	}
-	l.noteCandidate(voteRequest(other, follower.id, l.term+1))
-	if l.compat.suspected > 0 {
+	l.election.noteCandidate(voteRequest(other, follower.id, l.term+1))
+	if l.election.etcdSuspected > 0 {
 		t.Error("a member is taken for an etcd because it was a candidate in two elections")
 	}
 }

@@ -57,7 +57,7 @@ func (l *loop) runAs(who caller) {
 		l.n.nudge()
 		return
 	}
-	defer l.n.cfg.env.onPanic()
+	defer l.cfg.env.onPanic()
 	for runs := 1; ; runs++ {
 		l.runner.again.Store(true)
 		if !l.runner.mu.TryLock() {
@@ -91,14 +91,14 @@ func (l *loop) rounds() {
 			l.runner.again.Store(true)
 			return
 		}
-		select {
-		case durable := <-l.n.disk.done:
-			if !l.diskDone(durable) {
-				l.runner.ended = true
+		switch { // a select would choose at random, and a seed of the simulation would not repeat
+		case len(l.n.disk.done) > 0:
+			l.runner.ended = !l.diskDone(<-l.n.disk.done)
+			if l.runner.ended {
 				return
 			}
-		case last := <-l.n.apply.done:
-			l.publishedTo(last)
+		case len(l.n.apply.done) > 0:
+			l.publishedTo(<-l.n.apply.done)
 		default:
 			if !l.readInbox() && n > 0 {
 				l.runner.awaitsDisk.Store(l.leading && l.patientWithDisk())

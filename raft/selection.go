@@ -6,7 +6,6 @@ import (
 
 	etcdraft "go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/tracker"
-	"go.uber.org/zap"
 
 	"pando/internal/cluster/voters"
 )
@@ -16,8 +15,6 @@ import (
 // never waits in the queue and is not repeated after an election: it may be wrong by then.
 
 const (
-	// levelDemotion is the level from which a member can apply the demotion of a voter.
-	levelDemotion = 3
 	// freshTicks is how old the last answer of a replica may be when it is promoted. An election
 	// timeout would be long enough to promote one that has died meanwhile.
 	freshTicks = 2
@@ -25,8 +22,12 @@ const (
 	graceTimeouts = 5
 )
 
-// voterSelection is what a leader remembers to choose the voters.
-type voterSelection struct {
+// selection is what a leader remembers to choose the voters.
+type selection struct {
+	*view
+	handover *handover
+	hooks    Hooks
+
 	due     bool             // a tick has passed, or a change has ended
 	changed uint64           // the tick at which the voters last changed
 	voters  int              // their number since then
@@ -42,18 +43,28 @@ type pace struct {
 	missed uint64 // the last tick at which it was late or silent
 }
 
-// selectsVoters reports whether the leader chooses the voters.
-func (l *loop) selectsVoters() bool { return l.n.cfg.Voting != nil }
+// enabled reports whether the leader chooses the voters.
+func (s *selection) enabled() bool { return s.cfg.Voting != nil }
+
+// reconsider has the next round look for a step.
+func (s *selection) reconsider() { s.due = s.leading && s.enabled() }
+
+// reset is called when this member does not lead.
+func (s *selection) reset() {
+	s.undoEarly()
+	*s = selection{view: s.view, handover: s.handover, hooks: s.hooks}
+}
 
 // measurePaces notes which learners keep up. Each tick calls it.
-func (l *loop) measurePaces() {
-	s, now := &l.selection, l.liveness.ticks
-	if s.due = l.leading && l.selectsVoters(); !s.due {
+func (s *selection) measurePaces() {
+	now := s.liveness.ticks
+	s.reconsider()
+	if !s.due {
 		return
 	}
-	before, commit := s.paces, l.rn.BasicStatus().GetCommit()
+	before, commit := s.paces, s.lib.BasicStatus().GetCommit()
 	s.paces = map[uint64]*pace{}
-	l.rn.WithProgress(func(id uint64, typ etcdraft.ProgressType, pr tracker.Progress) {
+	s.lib.WithProgress(func(id uint64, typ etcdraft.ProgressType, pr tracker.Progress) {
 		if typ != etcdraft.ProgressTypeLearner {
 			return
 		}
@@ -64,7 +75,7 @@ func (l *loop) measurePaces() {
 		if pr.Match >= p.goal {
 			p.goal, p.set = commit, now
 		}
-		if now-p.set > l.liveness.timeout/2 || l.liveness.silent(id) {
+		if now-p.set > s.liveness.timeout/2 || s.liveness.silent(id) {
 			p.missed = now
 		}
 		s.paces[id] = p
@@ -72,77 +83,57 @@ func (l *loop) measurePaces() {
 }
 
 // readyReplicas are the learners that have kept up for an election timeout, and may lead.
-func (l *loop) readyReplicas() []uint64 {
-	now := l.liveness.ticks
-	return slices.DeleteFunc(l.readyLearners(), func(id uint64) bool {
-		p := l.selection.paces[id]
-		steady := p != nil && now-p.missed >= l.liveness.timeout && now-l.liveness.heard[id] <= freshTicks
-		return !steady || l.n.cfg.Barred(id) || l.n.hooks.Standby(id)
+func (s *selection) readyReplicas() []uint64 {
+	now := s.liveness.ticks
+	return slices.DeleteFunc(s.readyLearners(), func(id uint64) bool {
+		p := s.paces[id]
+		steady := p != nil && now-p.missed >= s.liveness.timeout && now-s.liveness.heard[id] <= freshTicks
+		return !steady || s.cfg.Barred(id) || s.hooks.Standby(id)
 	})
 }
 
-// selectVoters proposes the next step, if one is due. No other change is under way.
-func (l *loop) selectVoters() {
-	s := &l.selection
+// nextStep returns the next step, if one is due. No other change is under way.
+func (s *selection) nextStep() voters.Step {
 	if !s.due {
-		return
+		return voters.Step{}
 	}
 	s.due = false
-	if n := len(l.conf.GetVoters()); n != s.voters {
-		s.voters, s.changed, s.wasLone = n, l.liveness.ticks, s.voters == 1
+	if n := len(s.conf.GetVoters()); n != s.voters {
+		s.voters, s.changed, s.wasLone = n, s.liveness.ticks, s.voters == 1
 	}
-	if !slices.Contains(l.conf.GetVoters(), l.n.meta.NodeID) {
-		l.offerLeadership() // it was elected while its own demotion was in the log
-		return
+	if !slices.Contains(s.conf.GetVoters(), s.self) {
+		s.handover.offer() // it was elected while its own demotion was in the log
+		return voters.Step{}
 	}
-	if l.heardEverybody() {
-		l.takeStep(voters.Next(l.n.cfg.Voting(), l.seenCluster()))
+	if !s.heardEverybody() {
+		return voters.Step{}
 	}
+	return voters.Next(s.cfg.Voting(), s.seenCluster())
 }
 
 // seenCluster describes the members for package voters.
-func (l *loop) seenCluster() voters.Cluster {
+func (s *selection) seenCluster() voters.Cluster {
 	since := func(tick uint64) time.Duration {
-		return time.Duration(l.liveness.ticks-max(tick, l.leadership.since)) * l.n.cfg.Heartbeat
+		return time.Duration(s.liveness.ticks-max(tick, s.leadership.since)) * s.cfg.Heartbeat
 	}
-	c := voters.Cluster{Leader: l.n.meta.NodeID, Unchanged: since(l.selection.changed), Grace: graceTimeouts * l.n.cfg.Election}
+	c := voters.Cluster{Leader: s.self, Unchanged: since(s.changed), Grace: graceTimeouts * s.cfg.Election}
 	add := func(id uint64, votes, ready bool) {
 		m := voters.Member{ID: id, Votes: votes, Ready: ready}
-		if l.liveness.silent(id) {
-			m.Silence = since(l.liveness.heard[id])
+		if s.liveness.silent(id) {
+			m.Silence = since(s.liveness.heard[id])
 		}
 		c.Members = append(c.Members, m)
 	}
-	for _, id := range l.conf.GetVoters() {
-		add(id, true, l.canTakeOver(id))
+	for _, id := range s.conf.GetVoters() {
+		add(id, true, s.canTakeOver(id))
 	}
-	ready := l.readyReplicas()
-	for _, id := range l.conf.GetLearners() {
-		if !l.n.hooks.Standby(id) {
+	ready := s.readyReplicas()
+	for _, id := range s.conf.GetLearners() {
+		if !s.hooks.Standby(id) {
 			add(id, false, slices.Contains(ready, id))
 		}
 	}
 	return c
-}
-
-// takeStep proposes a step, unless the rules of safe membership refuse it.
-func (l *loop) takeStep(step voters.Step) {
-	kind, text := AddVoter, "promoting a read replica to voter"
-	switch step.Action {
-	case voters.Nothing:
-		return
-	case voters.Demote:
-		kind, text = AddLearner, "demoting a voter to read replica"
-	}
-	c := newChange(confChange(kind, step.Member, nil), nil)
-	c.bySelection = true
-	if l.tryChange(c); l.membership.current != c {
-		return
-	}
-	l.n.log.Info(text, zap.String("member", FormatID(step.Member)), zap.String("reason", step.Reason))
-	if step.Action == voters.Promote && l.selection.wasLone {
-		l.countEarly(step.Member)
-	}
 }
 
 // countEarly lets the third voter count from the moment its promotion is proposed. The way from one
@@ -152,25 +143,35 @@ func (l *loop) takeStep(step voters.Step) {
 // Two of the three overlap with both of the two, so nothing is committed that a leader of either
 // membership could lack. That would not do for other promotions: a member may still believe in the
 // membership before the last. Here that had this leader as its only voter, and elects nobody else.
-func (l *loop) countEarly(id uint64) {
-	l.selection.early = id
-	l.rn.ApplyConfChange(confChange(AddVoter, id, nil))
+func (s *selection) countEarly(id uint64) {
+	s.fired("early third voter")
+	s.early = id
+	s.lib.ApplyConfChange(confChange(AddVoter, id, nil))
 }
 
-// undoEarly takes that back, because another leader may drop the promotion from the log. It comes
+// confirmEarly is called when the promotion has been applied.
+func (s *selection) confirmEarly() { s.early = 0 }
+
+// undoEarly takes countEarly back, because another leader may drop the promotion from the log. It comes
 // before the RawNode campaigns or takes a snapshot.
-func (l *loop) undoEarly() {
-	if id := l.selection.early; id != 0 {
-		l.selection.early = 0
-		l.rn.ApplyConfChange(confChange(AddLearner, id, nil))
+func (s *selection) undoEarly() {
+	if id := s.early; id != 0 {
+		s.early = 0
+		s.lib.ApplyConfChange(confChange(AddLearner, id, nil))
 	}
 }
 
-// promoteHeir promotes a replica so that the only voter can be removed. It reports whether there is one.
-func (l *loop) promoteHeir() bool {
-	ready := l.readyReplicas()
-	if len(ready) > 0 {
-		l.takeStep(voters.Step{Action: voters.Promote, Member: slices.Min(ready), Reason: "the only voter is to be removed"})
-	}
-	return len(ready) > 0
+// promoteLag is how many entries a learner may be behind to be taken for caught up.
+const promoteLag = 512
+
+// readyLearners are those that have caught up with this leader and have published their level.
+// Without that, a learner's vote would lower the level of the cluster.
+func (s *selection) readyLearners() (ready []uint64) {
+	s.lib.WithProgress(func(id uint64, typ etcdraft.ProgressType, pr tracker.Progress) {
+		follows := pr.State == tracker.StateReplicate && !s.liveness.silent(id) && pr.Match+promoteLag > s.applied
+		if typ == etcdraft.ProgressTypeLearner && s.compat.takesOver(id) && follows {
+			ready = append(ready, id)
+		}
+	})
+	return ready
 }

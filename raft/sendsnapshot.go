@@ -52,8 +52,12 @@ const (
 
 // snapshots are on their way from or to other members.
 type snapshots struct {
-	n         *Node
-	storage   *logStorage          // keeps the entries that follow a snapshot on its way
+	*view
+	recall *recall
+	files  *snapshotter
+	hooks  Hooks
+	start  func(context.Context, *sender)
+
 	incoming  *incoming            // from the leader
 	transfers map[uint64]*transfer // to other members
 	failures  map[uint64]int       // how many transfers in a row have failed, while their member was connected
@@ -75,53 +79,52 @@ type transfer struct {
 }
 
 // beginTransfer starts a sender for a snapshot that the library wants to send.
-func (s *snapshots) beginTransfer(m *raftpb.Message, applied, replayed uint64) {
+func (s *snapshots) beginTransfer(m *raftpb.Message) {
 	to := m.GetTo()
 	ctx, cancel := context.WithCancel(context.Background())
-	t := &transfer{to: to, index: applied, cancel: cancel, reported: make(chan bool, 1), done: make(chan struct{})}
-	next := &sender{n: s.n, transfer: t, message: m, replayed: replayed}
+	t := &transfer{to: to, index: s.applied, cancel: cancel, reported: make(chan bool, 1), done: make(chan struct{})}
+	next := &sender{transfer: t, message: m, replayed: s.replayTo}
 	if before := s.transfers[to]; before != nil {
 		before.cancel()
 		next.after = before.done
 	}
 	first, _ := s.storage.FirstIndex() // never fails
 	next.least = first - 1
-	if f := s.n.snaps.newest.Load(); next.good(f) {
+	if f := s.files.newest.Load(); next.good(f) {
 		t.index = f.Meta.Index
 	} else {
-		next.least = applied
+		next.least = s.applied
 	}
 	s.transfers[to] = t
 	s.pin()
-	s.n.snaps.senders.Add(1)
-	s.n.cfg.env.startSender(ctx, next)
+	s.fired("streamed snapshot")
+	s.start(ctx, next)
 }
 
 // transferEnded is called when a sender has ended. After a failure the library hears of that only when
 // the pause is over, and asks for no other snapshot until then.
-func (l *loop) transferEnded(t *transfer) {
-	s := &l.snapshots
+func (s *snapshots) transferEnded(t *transfer) {
 	if s.transfers[t.to] != t {
 		return // another one has taken its place
 	}
 	if t.err == nil && t.outgrown {
 		t.err = errOutgrown
 	}
-	t.ended = s.n.cfg.env.now()
+	t.ended = s.cfg.env.now()
 	switch {
 	case t.over:
 		delete(s.transfers, t.to)
 	case t.err == nil:
-		s.n.log.Info("a member has received its snapshot", zap.String("member", FormatID(t.to)))
-		l.rn.ReportSnapshot(t.to, etcdraft.SnapshotFinish)
+		s.log.Info("a member has received its snapshot", zap.String("member", FormatID(t.to)))
+		s.lib.ReportSnapshot(t.to, etcdraft.SnapshotFinish)
 	default:
 		t.index = 0
 		s.failures[t.to]++
-		l.fired("snapshot pause")
-		s.n.log.Warn("a snapshot did not reach its member; it is sent again if it is needed",
+		s.fired("snapshot pause")
+		s.log.Warn("a snapshot did not reach its member; it is sent again if it is needed",
 			zap.String("member", FormatID(t.to)), zap.Duration("pause", s.pause(t.to, false)), zap.Error(t.err))
-		if errors.Is(t.err, errNoSnapshot) || s.n.cfg.Barred(s.n.meta.NodeID) {
-			l.recall(t.to)
+		if errors.Is(t.err, errNoSnapshot) || s.cfg.Barred(s.self) {
+			s.recall.begin(t.to)
 		}
 	}
 	s.pin()
@@ -142,13 +145,13 @@ func (s *snapshots) pause(to uint64, writesWait bool) time.Duration {
 
 // checkTransfers forgets the transfers of members that follow the log again or are gone, and ends the
 // pauses that are over. Each tick calls it.
-func (s *snapshots) checkTransfers(rn *etcdraft.RawNode, members *liveness, writesWait bool) {
+func (s *snapshots) checkTransfers(writesWait bool) {
 	if len(s.transfers) == 0 && len(s.failures) == 0 {
 		return
 	}
 	behind := map[uint64]bool{}
-	rn.WithProgress(func(id uint64, _ etcdraft.ProgressType, pr tracker.Progress) {
-		behind[id] = !members.silent(id) && pr.State != tracker.StateReplicate
+	s.lib.WithProgress(func(id uint64, _ etcdraft.ProgressType, pr tracker.Progress) {
+		behind[id] = !s.liveness.silent(id) && pr.State != tracker.StateReplicate
 	})
 	maps.DeleteFunc(s.failures, func(id uint64, _ int) bool { return !behind[id] })
 	for id, t := range s.transfers {
@@ -156,10 +159,10 @@ func (s *snapshots) checkTransfers(rn *etcdraft.RawNode, members *liveness, writ
 		case t.ended.IsZero():
 		case t.err == nil && !behind[id]:
 			delete(s.transfers, id)
-		case t.err != nil && s.n.cfg.env.now().Sub(t.ended) >= s.pause(id, writesWait):
+		case t.err != nil && s.cfg.env.now().Sub(t.ended) >= s.pause(id, writesWait):
 			delete(s.transfers, id)
 			// After SnapshotFailure the library would not try entries again, which may have been recalled.
-			rn.ReportSnapshot(id, etcdraft.SnapshotFinish)
+			s.lib.ReportSnapshot(id, etcdraft.SnapshotFinish)
 		}
 	}
 	s.pin()
@@ -192,11 +195,11 @@ func (s *snapshots) pin() {
 // another snapshot.
 func (s *snapshots) compact(applied uint64) {
 	lost, err := s.storage.compact(applied)
-	if err == nil && applied > 0 && s.n.hooks.JoinBySnapshot() {
+	if err == nil && applied > 0 && s.hooks.JoinBySnapshot() {
 		err = s.storage.dropFirstEntry()
 	}
 	if err != nil {
-		s.n.fail(err)
+		s.node.fail(err)
 	}
 	if !lost {
 		return
@@ -204,10 +207,30 @@ func (s *snapshots) compact(applied uint64) {
 	for id, t := range s.transfers {
 		if t.index > 0 && !t.over {
 			t.index, t.outgrown = 0, true
-			s.n.log.Warn("more was written than is kept for a member that takes a snapshot: it will need another one",
+			s.log.Warn("more was written than is kept for a member that takes a snapshot: it will need another one",
 				zap.String("member", FormatID(id)), zap.Int("limit", s.storage.keepPinned))
 		}
 	}
+}
+
+// report takes the transport's outcome of a snapshot that went within a message.
+func (s *snapshots) report(id uint64, ok bool) {
+	if t := s.transfers[id]; t != nil {
+		select {
+		case t.reported <- ok:
+		default:
+		}
+	} else if !ok {
+		s.lib.ReportSnapshot(id, etcdraft.SnapshotFailure)
+	}
+}
+
+// forgetFailures shortens the pause of a member that restarts: the cause may have been fixed.
+func (s *snapshots) forgetFailures(id uint64) { delete(s.failures, id) }
+
+// hasFileOf reports whether m belongs to the snapshot that has been received.
+func (s *snapshots) hasFileOf(m *raftpb.Message) bool {
+	return s.incoming != nil && s.incoming.message == m
 }
 
 // sender brings one snapshot to one member.
@@ -218,6 +241,12 @@ type sender struct {
 	least    uint64        // index that the snapshot must reach
 	replayed uint64        // below this index the database may be ahead of a snapshot
 	after    chan struct{} // optional: the sender before this one
+}
+
+func (n *Node) startSender(ctx context.Context, s *sender) {
+	s.n = n
+	n.snaps.senders.Add(1)
+	n.cfg.env.startSender(ctx, s)
 }
 
 func (s *sender) run(ctx context.Context) {
@@ -232,7 +261,7 @@ func (s *sender) run(ctx context.Context) {
 	s.n.snaps.senderEnded()
 	close(t.done)
 	// A stopped node needs no outcome.
-	_ = s.n.onLoop(context.Background(), func(l *loop) { l.transferEnded(t) })
+	_ = s.n.onLoop(context.Background(), func(l *loop) { l.snapshots.transferEnded(t) })
 }
 
 func (s *sender) send(ctx context.Context) error {

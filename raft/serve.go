@@ -23,8 +23,8 @@ func stoppedTimer() *time.Timer {
 
 // share makes the timers, and lets callers run the loop from now on.
 func (l *loop) share() {
-	l.timers.tick = time.NewTimer(l.n.cfg.Heartbeat)
-	l.clock = newClock(l.n.cfg.Heartbeat, l.n.cfg.Election, l.n.cfg.env, l.timers.tick)
+	l.timers.tick = time.NewTimer(l.cfg.Heartbeat)
+	l.clock = newClock(l.cfg.Heartbeat, l.cfg.Election, l.cfg.env, l.timers.tick)
 	l.timers.campaign, l.timers.commits = stoppedTimer(), stoppedTimer()
 	l.failover.timer, l.outbox.timer = l.timers.campaign, l.timers.commits
 	l.timers.batch = stoppedTimer()
@@ -50,7 +50,7 @@ func (l *loop) serve() {
 		case event := <-l.n.events:
 			l.handle(func() { event(l) })
 		case <-l.timers.campaign.C:
-			l.handle(l.campaignEarly)
+			l.handle(l.failover.campaignEarly)
 		case <-l.timers.commits.C:
 			l.handle(l.outbox.sendDelayed)
 		case <-l.timers.batch.C:
@@ -80,28 +80,32 @@ func (l *loop) passTicks(ticks int) {
 
 func (l *loop) tick() {
 	l.liveness.ticks++
-	if !l.replaying() && !l.compat.switching && (l.leading || !l.abstains()) {
-		l.rn.Tick() // by the rules of a level that is known
+	switch {
+	case l.replaying() || l.compat.switching: // the rules are not known yet
+	case !l.leading && l.election.abstains():
+		l.fired("stopped timer")
+	default:
+		l.rn.Tick()
 	}
 	l.endLate()
-	l.watchWrites()
+	l.stall.watchWrites()
 	l.stayInTouch()
-	l.missLeader()
-	l.campaignLast()
-	l.askForLogEnds()
+	l.election.missLeader()
+	l.election.campaignLast()
+	l.logGuard.askForLogEnds()
 	l.feedDiskNow()
-	l.resend()
-	l.promoteLearner()
-	l.measurePaces()
+	l.forwarding.resend()
+	l.membership.promoteLearner()
+	l.selection.measurePaces()
 	l.leaveIfRemoved()
-	l.snapshots.checkTransfers(l.rn, &l.liveness, l.stall.waited > l.liveness.timeout)
-	l.reads.asked = false // ask again: the library may have dropped the question
-	l.reads.checkBarrier(&l.liveness)
+	l.snapshots.checkTransfers(l.stall.waited > l.liveness.timeout)
+	l.reads.askAgain()
+	l.reads.checkBarrier()
 	l.checkReady()
 	l.noteSpace()
 	l.warnIfStuck()
 	l.probeDisks()
-	l.stepAside()
+	l.handover.stepAside()
 	l.snapshotIfIdle()
 	l.publishStatus()
 }
@@ -144,4 +148,13 @@ func (l *loop) lastWork() diskWork {
 		l.toDisk.waiting = l.toDisk.waiting[:at] // the leader sends it again
 	}
 	return diskWork{messages: l.toDisk.waiting}
+}
+
+// stayInTouch notes whether this leader has heard a quorum within one election timeout. A new
+// leader gets that long to hear from everybody. Each tick calls it.
+func (l *loop) stayInTouch() {
+	l.leadership.outOfTouch = l.leading && l.liveness.ticks-l.leadership.since > l.liveness.timeout && l.liveness.checkQuorum(l.conf.GetVoters()) != nil
+	if l.leadership.outOfTouch || l.leader == 0 {
+		l.n.queue.sweep()
+	}
 }

@@ -62,7 +62,9 @@ func (c *checker) member(m *simMember) {
 	l := m.node.loop
 	if l.leading {
 		c.leads(m)
+		c.appends(m)
 	}
+	m.appended = l.appended
 	for id, shown := range l.restrictions.marks {
 		if !shown.takes && m.s.member(id).exchanged == 0 {
 			c.fail("member %d takes member %d for an older program", m.id, id)
@@ -71,6 +73,21 @@ func (c *checker) member(m *simMember) {
 	if ch := l.membership.current; ch != nil {
 		if ids := c.attempts[ch]; len(ids) == 0 || ids[len(ids)-1] != ch.entry.GetId() {
 			c.attempts[ch] = append(ids, ch.entry.GetId())
+		}
+	}
+}
+
+// appends checks that a leader logs no transaction while it knows that no quorum is connected.
+func (c *checker) appends(m *simMember) {
+	l := m.node.loop
+	if l.appended == m.appended {
+		return
+	}
+	voters := l.conf.GetVoters()
+	connected := slices.DeleteFunc(slices.Clone(voters), func(id uint64) bool { return m.disconnected[id] })
+	for _, e := range l.toDisk.unwritten() {
+		if e.GetIndex() > m.appended && holdsTransaction(e) && len(connected) <= len(voters)/2 {
+			c.fail("member %d logs a transaction at index %d, connected only to %v", m.id, e.GetIndex(), connected)
 		}
 	}
 }

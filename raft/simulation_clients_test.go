@@ -130,7 +130,7 @@ func (s *simulation) submit(m *simMember, p *proposal, patience time.Duration, t
 // publish has a member publish what it is, at least once in each life, and until everybody knows:
 // what an earlier life has published may come true later.
 func (m *simMember) publish() {
-	level := levelDemotion
+	level := levelChecked
 	if m.program == etcd23 {
 		level = 0
 	}
@@ -211,7 +211,7 @@ func (s *simulation) change(m *simMember, kind raftpb.ConfChangeType, id uint64,
 		s.after(0, func() { then(err) })
 	}
 	s.trace.add(m, "is asked to %s member %d", kindNames[kind], id)
-	m.ask(func() { m.node.loop.queueChange(ch) })
+	m.ask(func() { m.node.loop.membership.queueChange(ch) })
 	m.ops = append(m.ops, operation{
 		lost: func() { end(ErrStopped) },
 		poll: func() bool {
@@ -255,4 +255,12 @@ func (s *simulation) changeAnswered(ch *change, err error, end func(error)) {
 		}
 	}
 	end(err)
+}
+
+// tryWrite proposes a command of some kind, and returns a function that reports its success.
+func (m *simMember) tryWrite(kind byte, patience time.Duration) (succeeded func() bool) {
+	ok := false
+	m.s.lastID++
+	m.s.propose(m, m.s.lastID, append(simCommand(m.s.lastID, 0), kind), patience, func(done bool) { ok = done })
+	return func() bool { return ok }
 }

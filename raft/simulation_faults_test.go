@@ -189,7 +189,7 @@ func falseAlarm(s *simulation) {
 func handOver(s *simulation) {
 	if m := s.leader(); m != nil {
 		s.trace.add(m, "is to hand over")
-		m.ask(func() { m.node.loop.transfer(0) })
+		m.ask(func() { m.node.loop.handover.transfer(0) })
 	}
 }
 

@@ -150,7 +150,11 @@ const (
 func downgrade(s *simulation)  { s.toggle(s.victim(), olderRelease) }
 func becomeEtcd(s *simulation) { s.toggle(s.victim(), etcd23) }
 
+// downgradeFollowers does so just as the leader takes a transaction.
 func downgradeFollowers(s *simulation) {
+	if m := s.leader(); m != nil && m.program == thisRelease && !m.paused {
+		defer m.tryWrite(transaction, s.plan.patience())
+	}
 	for _, m := range s.members {
 		if m.node != nil && !m.node.loop.leading && m.program == thisRelease {
 			s.toggle(m, olderRelease)

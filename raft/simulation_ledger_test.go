@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -23,6 +24,7 @@ type ledger struct {
 	half      *ledgerHalf // nil in half of the simulations
 
 	lastTransaction uint64 // its index
+	publishedAt     time.Duration
 }
 
 // restrictingLedger is the ledger of this release, which knows transactions.
@@ -142,7 +144,7 @@ func (g *ledger) ApplyConfChange(cc *raftpb.ConfChange) bool {
 }
 
 func (g *ledger) Publish(index, _ uint64) {
-	g.published, g.at = g.state.clone(), index
+	g.published, g.at, g.publishedAt = g.state.clone(), index, g.m.s.now
 	g.m.s.check.published(g.m, index, g.published)
 }
 

@@ -42,6 +42,11 @@ func (s *simulation) demandProgress() {
 		s.check.fail("a healthy majority takes no write:\n%s", s.describeMembers())
 		return
 	}
+	for _, m := range s.healed() {
+		if !m.quarantined && s.now-m.sm.publishedAt > 20*time.Second && !m.node.Status().Stalled {
+			s.check.fail("member %d does not report that its writes are stuck", m.id)
+		}
+	}
 	s.trace.add(nil, "a stall is excused: %s\n%s", excuse, s.describeMembers())
 	s.tally["excused: "+excuse]++
 }
@@ -152,7 +157,7 @@ func (s *simulation) needsQuarantinedSnapshot() bool {
 			}
 			log, committed := q.node.loop.storage, m.node.loop.applied
 			first, _ := log.FirstIndex()
-			recallable := !log.recalled && q.node.loop.compat.isPando(m.id) && committed+log.keepEntries > q.node.loop.applied
+			recallable := !q.node.loop.recall.done && q.node.loop.compat.isPando(m.id) && committed+log.keepEntries > q.node.loop.applied
 			return committed+1 < first && (!recallable || committed == 0)
 		}
 		if !m.quarantined && slices.Contains(s.voters(), m.id) && !slices.ContainsFunc(s.members, outOfReach) {

@@ -21,15 +21,17 @@ type simMember struct {
 	slow float64 // of its disk, 1 is usual
 	boot []uint64
 
-	program     program
-	exchanged   time.Duration // when it can first connect; 0 if the machine has never had another
-	hung        bool          // its disk does not answer
-	full        bool          // its disk has no room for another file
-	onDisk      []func()      // what happens when it does
-	quarantined bool
-	shunned     bool     // the others know of its quarantine
-	healed      bool     // see demandProgress
-	introduced  []uint64 // the members that this process knows besides those in its log
+	program      program
+	exchanged    time.Duration // when it can first connect; 0 if the machine has never had another
+	hung         bool          // its disk does not answer
+	full         bool          // its disk has no room for another file
+	onDisk       []func()      // what happens when it does
+	quarantined  bool
+	shunned      bool            // the others know of its quarantine
+	healed       bool            // see demandProgress
+	introduced   []uint64        // the members that this process knows besides those in its log
+	disconnected map[uint64]bool // those whose end it was told of
+	appended     uint64          // the last entry that the checker has seen it append
 
 	node   *Node // nil while the process does not run
 	sm     *ledger
@@ -150,9 +152,9 @@ func (m *simMember) start() {
 	if leader := m.s.leader(); leader != nil && !m.force && !m.left {
 		m.s.check.checkFingerprints(m, leader, m)
 	}
-	m.node, m.introduced = n, m.boot
-	n.loop.storage.recalled = m.program != thisRelease // older programs cannot recall
-	if m.boot == nil && n.loop.startup.replayTo == 0 { // a joiner asks for the members
+	m.node, m.introduced, m.disconnected = n, m.boot, map[uint64]bool{}
+	n.loop.recall.done = m.program != thisRelease // older programs cannot recall
+	if m.boot == nil && n.loop.replayTo == 0 {    // a joiner asks for the members
 		m.introduced = slices.Concat(m.s.voters(), m.s.check.lastConf.GetLearners())
 	}
 	n.loop.failover.timer = timerFunc(m.hurry)
@@ -189,7 +191,7 @@ func (m *simMember) hurry(d time.Duration) bool {
 	mine := m.hurries
 	m.after(d, func() {
 		if mine == m.hurries {
-			m.ask(m.node.loop.campaignEarly)
+			m.ask(m.node.loop.failover.campaignEarly)
 		}
 	})
 	return true

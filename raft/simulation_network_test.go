@@ -114,6 +114,7 @@ func (m *simMember) deliver(msg *raftpb.Message) {
 	}
 	select {
 	case m.node.inbox <- msg:
+		delete(m.disconnected, msg.GetFrom())
 		m.s.trace.message(m, msg)
 		m.drive(anybody)
 	default:
@@ -134,7 +135,12 @@ func (s *simulation) tellRemoved(id, by uint64) {
 func (s *simulation) connectionsBroke(m *simMember) {
 	for _, o := range s.members {
 		if o != m && o.node != nil && !s.net.cut[[2]uint64{m.id, o.id}] {
-			o.after(s.plan.delay(), func() { o.ask(func() { o.node.loop.connectionLost(m.id) }) })
+			o.after(s.plan.delay(), func() { o.ask(func() { o.loseConnection(m.id) }) })
 		}
 	}
+}
+
+func (m *simMember) loseConnection(to uint64) {
+	m.node.loop.connectionLost(to)
+	m.disconnected[to] = len(m.node.inbox) == 0 // else a last message may follow
 }

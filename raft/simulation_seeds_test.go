@@ -5,9 +5,11 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
+	"regexp"
 	"runtime/debug"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"testing/cryptotest"
 )
@@ -46,6 +48,32 @@ func TestSimulation(t *testing.T) {
 	for _, rule := range slices.Sorted(maps.Keys(times)) {
 		t.Logf("%9d times in %5d seeds: %s", times[rule], inSeeds[rule], rule)
 	}
+	documented := documentedRules(t)
+	for rule := range times {
+		if !strings.HasPrefix(rule, "excused: ") && !slices.Contains(documented, rule) {
+			t.Errorf("docs/dev/raft.md has no row for the rule %q", rule)
+		}
+	}
+	for _, rule := range documented {
+		if times[rule] == 0 && seeds >= seedsForEveryRule {
+			t.Errorf("the rule %q has never fired", rule)
+		}
+	}
+}
+
+// seedsForEveryRule is the size of CI's run.
+const seedsForEveryRule = 1000
+
+// documentedRules returns the bold names in the tables of docs/dev/raft.md.
+func documentedRules(t *testing.T) (rules []string) {
+	page, err := os.ReadFile("../docs/dev/raft.md")
+	must(t, err)
+	for _, row := range regexp.MustCompile(`(?m)^\| [^|]*`).FindAllString(string(page), -1) {
+		for _, name := range regexp.MustCompile(`\*\*(.+?)\*\*`).FindAllStringSubmatch(row, -1) {
+			rules = append(rules, name[1])
+		}
+	}
+	return rules
 }
 
 // checkSeed runs a seed, and returns how often each rule has fired.

@@ -51,7 +51,7 @@ func replaceIfSilent(s *simulation) {
 	if at := s.leader(); at != nil {
 		c := newChange(confChange(RemoveMember, s.members[s.rng.IntN(len(s.members))].id, nil), nil)
 		c.ifSilent = true
-		at.ask(func() { at.node.loop.queueChange(c) })
+		at.ask(func() { at.node.loop.membership.queueChange(c) })
 		join(s)
 	}
 }
@@ -284,7 +284,7 @@ func TestRemoveIfSilentAsksTheMember(t *testing.T) {
 	try := func(id uint64, want error) {
 		c := newChange(confChange(RemoveMember, id, nil), nil)
 		c.ifSilent = true
-		s.leader().ask(func() { s.leader().node.loop.queueChange(c) })
+		s.leader().ask(func() { s.leader().node.loop.membership.queueChange(c) })
 		if !s.until(5*time.Second, func() bool { return len(c.done) > 0 }) {
 			s.check.fail("the removal of %d is not answered", id)
 		} else if err := <-c.done; err != want {

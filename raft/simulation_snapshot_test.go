@@ -140,7 +140,7 @@ func (x *sendingTo) end(err error) {
 	t := x.s.transfer
 	t.err = err
 	close(t.done)
-	x.m.ask(func() { x.m.node.loop.transferEnded(t) })
+	x.m.ask(func() { x.m.node.loop.snapshots.transferEnded(t) })
 }
 
 // receiveSnapshot is Node.receiveSnapshot; answer is called once, unless this process ends.

@@ -147,7 +147,7 @@ var storyLines = map[string]func(tr *transcript, t *testing.T, d *datadriven.Tes
 	"read": func(tr *transcript, t *testing.T, d *datadriven.TestData) { tr.s.read(tr.arg(t, d, 0), func() {}) },
 	"hand-over": func(tr *transcript, t *testing.T, d *datadriven.TestData) {
 		m := tr.arg(t, d, 0)
-		m.ask(func() { m.node.loop.transfer(0) })
+		m.ask(func() { m.node.loop.handover.transfer(0) })
 	},
 	"lost": func(tr *transcript, t *testing.T, d *datadriven.TestData) {
 		m, of := tr.arg(t, d, 0), tr.arg(t, d, 1)

@@ -55,14 +55,6 @@ func (m *simMember) follows() bool { return m.node.loop.follows() }
 func (m *simMember) stalled() bool { return m.node.Status().Stalled }
 func (m *simMember) flows() bool   { return !m.stalled() }
 
-// tryWrite proposes a command of some kind, and returns a function that reports its success.
-func (m *simMember) tryWrite(kind byte, patience time.Duration) (succeeded func() bool) {
-	ok := false
-	m.s.lastID++
-	m.s.propose(m, m.s.lastID, append(simCommand(m.s.lastID, 0), kind), patience, func(done bool) { ok = done })
-	return func() bool { return ok }
-}
-
 func (m *simMember) writesWithin(d time.Duration) { m.s.within(d, "a write", m.tryWrite(0, d)) }
 
 func (s *simulation) mustChange(kind raftpb.ConfChangeType, id uint64) {
@@ -84,7 +76,7 @@ func (s *simulation) addVoter() *simMember {
 func TestHungMemberIsNotElected(t *testing.T) {
 	play(t, 3, func(s *simulation, m []*simMember) {
 		m[1].hang()
-		m[0].ask(func() { m[0].node.loop.transferTo(m[1].id) })
+		m[0].ask(func() { m[0].node.loop.handover.transferTo(m[1].id) })
 		s.never(10*time.Second, "the hung member leads", m[1].leads)
 		m[2].writesWithin(time.Second)
 	})
@@ -312,6 +304,18 @@ func TestTransactionDoesNotStallADowngrade(t *testing.T) {
 	})
 }
 
+func TestOlderQuorumReplacesATransaction(t *testing.T) {
+	play(t, 3, func(s *simulation, m []*simMember) {
+		m[1].exchange(olderRelease)
+		m[2].exchange(olderRelease)
+		m[0].tryWrite(transaction, time.Second) // before the leader has noticed
+		m[1].start()
+		s.pass(5 * time.Second)
+		m[2].start()
+		m[1].writesWithin(7 * time.Second)
+	})
+}
+
 func TestTransactionOutlastsAConnectionReset(t *testing.T) {
 	play(t, 3, func(s *simulation, m []*simMember) {
 		m[0].node.ReportUnreachable(m[1].id)
@@ -384,4 +388,21 @@ func TestFailedSnapshotsBackOff(t *testing.T) {
 			})
 		})
 	}
+}
+
+// etcd 2.3 with --force-new-cluster may remove the only voter before it adds another.
+func TestLastVoterIsRemovedAfterTheNextIsAdded(t *testing.T) {
+	play(t, 1, func(s *simulation, m []*simMember) {
+		logUnchecked := func(kind raftpb.ConfChangeType, id uint64) {
+			c := newChange(confChange(kind, id, contextOf(kind, id)), nil)
+			m[0].ask(func() { m[0].node.loop.membership.proposeChange(c) })
+			s.pass(100 * time.Millisecond)
+		}
+		logUnchecked(RemoveMember, 1)
+		s.expectVoters(1)
+		logUnchecked(AddVoter, s.newMember(nil).id)
+		s.expectVoters(2)
+		s.member(2).start()
+		s.member(2).introduced = []uint64{1}
+	})
 }

@@ -38,21 +38,17 @@ func (d *toDisk) stuck(now *liveness) bool {
 func (l *loop) warnIfStuck() {
 	d := &l.toDisk
 	if d.busy && d.noSpace == nil && l.liveness.ticks == d.busySince+stuckTimeouts*l.liveness.timeout {
-		l.n.log.Warn("the disk does not answer: a write to the log has not ended",
-			zap.Duration("waited", stuckTimeouts*l.n.cfg.Election))
+		l.log.Warn("the disk does not answer: a write to the log has not ended",
+			zap.Duration("waited", stuckTimeouts*l.cfg.Election))
 	}
 }
 
-// holdVoteRequest keeps a request for a vote until its term is durable, and reports whether it did.
+// holdVoteRequest keeps a request for a vote until its term is durable.
 // The library would send it at once. A member could then win a term, forget it in a power cut, and
 // win it again with other entries.
-func (d *toDisk) holdVoteRequest(m *raftpb.Message) bool {
-	if m.GetType() != raftpb.MsgVote || m.GetTerm() <= d.ballot.term {
-		return false
-	}
+func (d *toDisk) holdVoteRequest(m *raftpb.Message) {
 	outdated := func(held *raftpb.Message) bool { return held.GetTerm() < m.GetTerm() }
 	d.voteRequests = append(slices.DeleteFunc(d.voteRequests, outdated), m)
-	return true
 }
 
 // feedDisk gives the disk everything that waits for it as one batch, if somebody waits for that. A
@@ -87,7 +83,7 @@ func (l *loop) feedDiskNow() {
 	w.messages = l.toDisk.waiting[:n:n]
 	if n == len(l.toDisk.waiting) {
 		w.syncAll = l.membership.needsSync()
-		l.membership.syncing = l.membership.applied
+		l.membership.syncBegins()
 	}
 	w.commits = l.commitsAlone(w.messages)
 	if !w.syncAll {
@@ -142,6 +138,7 @@ func (l *loop) commitsAlone(batch []*raftpb.Message) uint64 {
 		return 0
 	}
 	if last := lastEntry(batch); last.GetTerm() == l.term {
+		l.fired("lone commit")
 		return last.GetIndex()
 	}
 	return 0
@@ -214,7 +211,7 @@ func (l *loop) written() {
 		return
 	}
 	l.toDisk.writing = nil
-	l.membership.durable = l.membership.syncing
+	l.membership.syncEnded()
 	for _, m := range done {
 		if err := l.storage.append(m.GetEntries()); err != nil {
 			l.n.fail(err)
@@ -225,7 +222,7 @@ func (l *loop) written() {
 	requests := l.toDisk.voteRequests
 	l.toDisk.voteRequests = nil
 	for _, m := range requests {
-		l.route(m) // holds it again if a later batch has its term
+		l.send(m) // holds it again if a later batch has its term
 	}
 }
 
@@ -239,9 +236,9 @@ func (l *loop) noteSpace() {
 	case l.toDisk.noSpace == nil && was == nil:
 		return
 	case full && !wasFull:
-		l.n.log.Error("the next log segment cannot be prepared: writes are refused until there is room", zap.Error(l.toDisk.noSpace))
+		l.log.Error("the next log segment cannot be prepared: writes are refused until there is room", zap.Error(l.toDisk.noSpace))
 	case l.toDisk.noSpace == nil && wasFull:
-		l.n.log.Info("the next log segment could be prepared: writes are accepted again")
+		l.log.Info("the next log segment could be prepared: writes are accepted again")
 	}
 	l.n.queue.setFull(l.toDisk.noSpace)
 }

@@ -65,6 +65,14 @@ func (w *waiters) remove(p *proposal) bool {
 	return waits
 }
 
+// refuse ends a proposal that never enters the log, if its caller waits here.
+func (w *waiters) refuse(p *proposal, err error) {
+	waited := w.remove(p)
+	if waited {
+		p.end(outcome{err: err})
+	}
+}
+
 // applied is the result of one entry, kept until its batch is published.
 type applied struct {
 	id       uint64
