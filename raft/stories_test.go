@@ -392,17 +392,16 @@ func TestFailedSnapshotsBackOff(t *testing.T) {
 
 // etcd 2.3 with --force-new-cluster may remove the only voter before it adds another.
 func TestLastVoterIsRemovedAfterTheNextIsAdded(t *testing.T) {
-	play(t, 1, func(s *simulation, m []*simMember) {
-		logUnchecked := func(kind raftpb.ConfChangeType, id uint64) {
-			c := newChange(confChange(kind, id, contextOf(kind, id)), nil)
-			m[0].ask(func() { m[0].node.loop.membership.proposeChange(c) })
-			s.pass(100 * time.Millisecond)
-		}
+	s := keptCluster(t, 1, 0)
+	logUnchecked := func(kind raftpb.ConfChangeType, id uint64) {
+		m, c := s.member(1), newChange(confChange(kind, id, contextOf(kind, id)), nil)
+		m.ask(func() { m.node.loop.membership.proposeChange(c) })
+		s.pass(100 * time.Millisecond)
+	}
+	s.guarded(t, func() {
 		logUnchecked(RemoveMember, 1)
 		s.expectVoters(1)
 		logUnchecked(AddVoter, s.newMember(nil).id)
 		s.expectVoters(2)
-		s.member(2).start()
-		s.member(2).introduced = []uint64{1}
 	})
 }
