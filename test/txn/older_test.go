@@ -140,6 +140,33 @@ func TestOlderMajorityGoesOnWithoutATransaction(t *testing.T) {
 	connect(t, leader.Endpoint).has("/", "/a:1 /c:3")
 }
 
+// TestTransactionDoesNotStallADowngrade: it arrives while the quorum's other member is exchanged.
+func TestTransactionDoesNotStallADowngrade(t *testing.T) {
+	t.Parallel()
+	older := cluster.At(t, server.Release11(t))
+	members := cluster.Start(t, cluster.Options{Size: 3, Steady: true, Args: []string{"--request-timeout=5s"}})
+	leader := members.AwaitLeader()
+	others := members.Without(leader)
+	leader.MustPut("/a", "1")
+	members.SameTree()
+	for _, m := range others {
+		id := m.ID(leader)
+		m.Stop()
+		leader.AwaitLog(`peer became inactive (message send to peer failed) {"peer-id": "` + id)
+	}
+	connect(t, leader.Endpoint).refuses("", put("/a", "2"), put("/b", "2"))
+	for _, m := range []*cluster.Member{others[0], leader} {
+		m.Kill()
+		m.Become(older)
+		m.Launch("--election-timeout=1000")
+		server.Eventually(t, "a write", func() error {
+			_, err := m.Put("/c", "3")
+			return err
+		})
+	}
+	connect(t, leader.Endpoint).has("/", "/a:1 /c:3")
+}
+
 func TestRefusedSwapWithoutTransactions(t *testing.T) {
 	inBothAPIs(t, server.Release11(t), swapKeysAndDirectories)
 }
