@@ -162,7 +162,7 @@ vuln: ## known vulnerabilities in what is called, by govulncheck; needs vuln.go.
 		echo "$$out"; exit $$status; \
 	fi
 
-.PHONY: bench bench-page bench-go bench-compare bench-server bench-cluster bench-timing
+.PHONY: bench bench-page bench-go bench-compare bench-server bench-cluster bench-gray bench-timing
 bench: build ## the published figures, beside etcd 3.4, BINARIES (etcd 3.7) and the last RELEASE; takes ONLY, ROUNDS and QUICK: docs/dev/benchmarks.md
 	@command -v etcd >/dev/null || test/harness/install/packages.sh etcd-server
 	@CGO_ENABLED=0 go run ./test/bench/compare --pando $(OUT) $(if $(RELEASE),--release $(RELEASE)) \
@@ -180,6 +180,9 @@ bench-server: ## the binary over sockets: passwords, crowds, expiry
 	go test -run '^$$' -bench . -benchtime 1x -timeout 60m ./test/bench
 bench-cluster: ## leaders killed, restarts and returns: what clients notice, 20 times each
 	go test -tags long -run '^$$' -bench . -benchtime 20x -timeout 60m ./test/cluster/scenario ./test/cluster/repair
+bench-gray: ## bad disks and networks beside etcd 3.4: rewrites their table in docs/performance.md; needs root
+	go test -tags long -count 3 -parallel 4 -timeout 60m ./test/cluster/gray -table $(CURDIR)/test/bench/page/gray.md.tmpl
+	$(MAKE) bench-page
 bench-timing: ## the bounds on time that tests state, one test at a time; needs a quiet machine
 	PANDO_TEST_TIMING=1 $(LONG) -p 1 -parallel 1 \
 		$(call folders,$(shell grep -l -E 'timing\.(AtMost|Limit)' $(GO_FILES)))
