@@ -218,7 +218,8 @@ func (p *parts) connect() error {
 	})
 	p.run(p.forks.Run)
 	err := p.links.Start(links.Options{
-		TLS: p.ports.PeerTLS(), Joined: p.begin.Joined, Etcd3: p.etcds, Checker: p.checker, Forks: p.forks,
+		Network: p.options.Network,
+		TLS:     p.ports.PeerTLS(), Joined: p.begin.Joined, Etcd3: p.etcds, Checker: p.checker, Forks: p.forks,
 		Vetoes: []links.Veto{p.checker, p.gate, p.etcds}, Log: p.options.Logger.Named(logTransport),
 	})
 	if err != nil {

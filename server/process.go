@@ -51,7 +51,7 @@ func newProcess(cfg *config.Config, kind ports.Kind, o Options) (p *process, err
 	p.life, p.endLife = context.WithCancel(context.Background())
 	p.drain, p.cut = context.WithCancel(context.Background())
 	p.failed, p.fail = context.WithCancelCause(context.Background())
-	p.ports, err = ports.Open(p.life, cfg, kind, p.log, p.fail)
+	p.ports, err = ports.Open(p.life, cfg, kind, o.Network, p.log, p.fail)
 	return p, err
 }
 

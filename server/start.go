@@ -28,6 +28,8 @@ type Options struct {
 	// Settled is called once, when the server answers for its cluster and has nothing more to write by itself. It gets the URLs
 	// of the client port, as they are bound, and whether the data directory was empty. nil: nobody wants to know.
 	Settled func(clientURLs []string, first bool)
+	// Network is for Pando's own tests. nil: the machine's.
+	Network host.Network
 }
 
 func (o Options) opening() {

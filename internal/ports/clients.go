@@ -68,6 +68,10 @@ type clientPort struct {
 func (p *Ports) ServeClients(api http.Handler, rpc RPC, writes Batcher, b *budget.Budget, apiLog *zap.Logger) {
 	c := &clientPort{Ports: p, limits: ClientLimits(p.cfg), budget: b}
 	h := httpapi.WithHosts(p.cfg.Hosts, p.refuseOtherNames(p.cfg.ListenClient, refuseOtherSites(p.cfg.CORS, p.withV3(api, rpc))))
+	if p.network != nil { // package front needs real sockets
+		p.accept(c.newServer(h).Serve, p.clients.listeners[0].Listener)
+		return
+	}
 	p.front = front.New(instantReads{h, writes.Opened()}, front.Options{
 		HeaderTimeout: c.limits.HeaderTimeout, IdleTimeout: c.limits.IdleTimeout, BodyTimeout: bodyTimeout,
 		HeaderBytes: c.limits.HeaderBytes, Logger: apiLog,

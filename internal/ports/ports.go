@@ -14,6 +14,7 @@ import (
 	"pando/config"
 	"pando/front"
 	"pando/httpapi"
+	"pando/internal/host"
 	"pando/raft/transport"
 	"pando/tlsconfig"
 )
@@ -40,6 +41,8 @@ type Ports struct {
 	cfg  *config.Config
 	log  *zap.Logger
 	fail func(error)
+	// network is nil except in tests.
+	network host.Network
 
 	restrictions Restrictions // set before the first handshake
 	enrollment   Enrollment   // likewise
@@ -55,12 +58,12 @@ type Ports struct {
 // Open loads the certificates and binds the ports. It touches no data, but a self-signed certificate
 // is written below the data directory. The end of ctx cuts the handshakes of a member's clients.
 // fail is called if a port stops accepting before its shutdown.
-func Open(ctx context.Context, cfg *config.Config, kind Kind, log *zap.Logger, fail func(error)) (*Ports, error) {
+func Open(ctx context.Context, cfg *config.Config, kind Kind, network host.Network, log *zap.Logger, fail func(error)) (*Ports, error) {
 	connections, err := clientConnections(cfg, kind)
 	if err != nil {
 		return nil, err
 	}
-	p := &Ports{cfg: cfg, log: log, fail: fail}
+	p := &Ports{cfg: cfg, log: log, fail: fail, network: network}
 	if err := p.loadCertificates(kind); err != nil {
 		return nil, err
 	}
@@ -86,14 +89,24 @@ func Check(cfg *config.Config) error {
 }
 
 func (p *Ports) bind(kind Kind) (err error) {
-	p.clients.listeners, err = listen(p.cfg.ListenClient, p.log)
+	p.clients.listeners, err = p.listen(p.cfg.ListenClient)
 	if err == nil && kind != Proxy {
-		p.peers.listeners, err = listen(p.cfg.ListenPeer, p.log)
+		p.peers.listeners, err = p.listen(p.cfg.ListenPeer)
 	}
 	if err == nil && len(p.cfg.ListenMetrics) > 0 {
-		p.metrics.listeners, err = listen(p.cfg.ListenMetrics, p.log)
+		p.metrics.listeners, err = p.listen(p.cfg.ListenMetrics)
 	}
 	return err
+}
+
+func (p *Ports) listen(addrs []config.Listen) (ls listeners, err error) {
+	if p.network == nil {
+		return listen(addrs, p.log)
+	}
+	for _, a := range addrs {
+		ls = append(ls, listener{p.network.Listen(a.Address), a.Secure(), a.OnlyRPC})
+	}
+	return ls, nil
 }
 
 func (p *Ports) unbind() {

@@ -117,7 +117,7 @@ var clientProtocols = []string{"h2", "http/1.1"}
 // program that is not a member.
 func (p *Ports) PeerClient(dialTimeout time.Duration) *http.Client {
 	dialer := &net.Dialer{Timeout: dialTimeout}
-	transport := p.peers.certs.Transport(dialer.DialContext)
+	transport := p.peers.certs.Transport(host.Dialer(p.network, dialer))
 	transport.DisableKeepAlives = true
 	return &http.Client{Transport: transport}
 }

@@ -11,22 +11,22 @@ import (
 
 	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
 
+	"pando/internal/host"
 	"pando/internal/host/wait"
 	"pando/socket"
-	"pando/tlsconfig"
 )
 
 // newClient makes the HTTP client for what rafthttp has no part in.
 func newClient(cfg Config) *http.Transport {
-	dialer := &net.Dialer{
+	dial := host.Dialer(cfg.Network, &net.Dialer{
 		Timeout: cfg.DialTimeout,
 		// A host that vanished without a word is noticed by the kernel, so that neither side has to say anything.
 		KeepAliveConfig: net.KeepAliveConfig{
 			Enable: true, Idle: 2 * time.Second, Interval: wait.Stretch(time.Second, cfg.Election), Count: 3,
 		},
-	}
+	})
 	c := cfg.TLS.Transport(func(ctx context.Context, network, address string) (net.Conn, error) {
-		c, err := dialer.DialContext(ctx, network, address)
+		c, err := dial(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}
@@ -56,7 +56,9 @@ func newKeepingClient(cfg Config) *http.Transport {
 // rafthttp takes names of files: it reads the authorities once and the pair at each handshake, also between the writing of
 // one and of the other. It offers no other way in, so its two clients are found by the names of the fields that hold them. If a
 // version of it has others, the error says so. What is returned is the client for messages one by one, which keeps its connections.
-func secure(r *rafthttp.Transport, certs *tlsconfig.Source, prepare func(*http.Transport)) (pipelines *http.Transport, err error) {
+func secure(r *rafthttp.Transport, cfg Config, prepare func(*http.Transport)) (pipelines *http.Transport, err error) {
+	certs := cfg.TLS
+	dial := host.Dialer(cfg.Network, &net.Dialer{Timeout: cfg.DialTimeout, KeepAlive: 30 * time.Second})
 	for _, name := range []string{"streamRt", "pipelineRt"} {
 		field := reflect.ValueOf(r).Elem().FieldByName(name)
 		if !field.IsValid() || field.Kind() != reflect.Interface || field.IsNil() || field.Elem().Type() != reflect.TypeFor[*http.Transport]() {
@@ -64,9 +66,9 @@ func secure(r *rafthttp.Transport, certs *tlsconfig.Source, prepare func(*http.T
 		}
 		client := (*http.Transport)(field.Elem().UnsafePointer())
 		if name == "streamRt" {
-			client.DialContext = streamDialer(r.DialTimeout)
+			client.DialContext = streamDialer(dial)
 		} else {
-			pipelines = client
+			client.DialContext, pipelines = dial, client
 		}
 		client.DialTLSContext = certs.DialTLS(client.DialContext)
 		client.TLSClientConfig = certs.Client() // through a proxy

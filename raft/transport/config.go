@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
+	"pando/internal/host"
 	"pando/tlsconfig"
 )
 
@@ -40,6 +41,8 @@ type Config struct {
 	TLS *tlsconfig.Source
 	// Etcd3 decides about peers that run etcd 3; nil: none takes part.
 	Etcd3 Etcd3
+	// Network is nil except in tests.
+	Network host.Network
 	// DialTimeout bounds how long it takes to connect to a peer; 0 = 1 s.
 	DialTimeout time.Duration
 	// Election is the election timeout. The limits for a peer's answers grow with it.

@@ -90,7 +90,7 @@ func New(cfg Config) (*Transport, error) {
 	if err := t.raft.Start(); err != nil { // makes its HTTP clients, no goroutine
 		return nil, fmt.Errorf("transport: %w", err)
 	}
-	if t.pipelines, err = secure(t.raft, cfg.TLS, t.greetBefore); err != nil {
+	if t.pipelines, err = secure(t.raft, cfg, t.greetBefore); err != nil {
 		return nil, err
 	}
 	if t.probers, err = probersOf(t.raft); err != nil {

@@ -189,8 +189,8 @@ var mayImport = map[string][]string{
 	"internal/member/leaderless": {"internal/host/wait"},
 	"internal/member/links": {
 		"internal/cluster/address", "internal/cluster/compat", "internal/cluster/founding",
-		"internal/cluster/peer", "internal/guard/turns", "internal/host/wait", "internal/member",
-		"peerstats", "raft", "raft/transport", "snapshot", "store", "tlsconfig",
+		"internal/cluster/peer", "internal/guard/turns", "internal/host", "internal/host/wait",
+		"internal/member", "peerstats", "raft", "raft/transport", "snapshot", "store", "tlsconfig",
 	},
 	"internal/member/machine": {
 		"eventhistory", "internal/cluster/compat", "internal/history/audit",
@@ -251,7 +251,8 @@ var mayImport = map[string][]string{
 		"internal/v3db/livecopy", "raft/wal", "snapshot",
 	},
 	"raft/transport": {
-		"etcdversion", "internal/cluster/admission", "internal/host/wait", "socket", "tlsconfig",
+		"etcdversion", "internal/cluster/admission", "internal/host", "internal/host/wait",
+		"socket", "tlsconfig",
 	},
 	"raft/wal": {"fsys", "internal/host/datadir", "internal/host/room", "protofields"},
 	"server": {

@@ -22,6 +22,7 @@ import (
 	"pando/internal/cluster/compat"
 	"pando/internal/cluster/founding"
 	"pando/internal/cluster/peer"
+	"pando/internal/host"
 	"pando/internal/host/wait"
 	"pando/internal/member"
 	"pando/peerstats"
@@ -34,6 +35,7 @@ import (
 // Options are what Start needs.
 type Options struct {
 	TLS     *tlsconfig.Source // for https peer URLs
+	Network host.Network      // nil except in tests
 	Joined  []store.Member    // members that the log may not name yet
 	Etcd3   Etcd3
 	Checker Checker
@@ -105,7 +107,7 @@ func (l *Links) Start(o Options) error {
 	t, err := transport.New(transport.Config{
 		MemberID: l.m.MemberID(), ClusterID: l.m.ClusterID(), PeerURLs: l.m.Config.AdvertisePeer,
 		Handler: l, TLS: o.TLS, Etcd3: o.Etcd3, Logger: o.Log.WithOptions(zap.IncreaseLevel(zap.WarnLevel)),
-		DialTimeout: peer.DialTimeout(l.m.Config.Election), Election: l.m.Config.Election,
+		DialTimeout: peer.DialTimeout(l.m.Config.Election), Election: l.m.Config.Election, Network: o.Network,
 		Silence: l.m.Config.Election / 2, AwaitMembers: l.awaitMembers(),
 		ReceiveSnapshot: l.receiveSnapshot, RoundTrip: l.m.Metrics.RoundTrip, Broken: l.m.ConnectionLost,
 		Expelled: func(error) { l.m.Expelled() },
