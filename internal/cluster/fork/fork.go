@@ -63,7 +63,8 @@ type Guard struct {
 	o         Options
 	copies    *copies
 	added     chan struct{} // capacity 1, never closed: there is a new copy
-	first     sync.Once
+	asked     atomic.Bool   // MayAppend has been called
+	compared  chan struct{} // its first call closes it
 	agreed    atomic.Uint64 // up to here the log is known to be that of the last snapshot's sender
 	forked    atomic.Pointer[error]
 	answering sync.Mutex // one reader at a time
@@ -72,7 +73,7 @@ type Guard struct {
 // New returns a Guard, which answers the other members. The member has opened its files, and is not
 // connected yet.
 func New(o Options) *Guard {
-	g := &Guard{o: o, added: make(chan struct{}, 1), copies: &copies{
+	g := &Guard{o: o, added: make(chan struct{}, 1), compared: make(chan struct{}), copies: &copies{
 		disk: o.FS, dataDir: o.DataDir, walDir: o.WALDir, database: o.Database,
 		free: room.Free, link: os.Link,
 	}}
@@ -83,7 +84,11 @@ func New(o Options) *Guard {
 
 // MayAppend returns an error if the logs have forked. Only the first call compares them.
 func (g *Guard) MayAppend(ctx context.Context, leader uint64) error {
-	g.first.Do(func() { g.compare(ctx, leader, g.o.Patience) })
+	if !g.asked.Swap(true) {
+		g.compare(ctx, leader, g.o.Patience)
+		close(g.compared)
+	}
+	<-g.compared // unlike a sync.Once, this lets the clock of testing/synctest run
 	return g.verdict()
 }
 
