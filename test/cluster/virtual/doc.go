@@ -1,0 +1,12 @@
+// Package virtual runs whole members in one process, on the clock of testing/synctest and a network in
+// memory. It covers what the simulation in package raft cannot see: the transport and its admission of
+// peers, the roll call, the fork and founding guards, quarantine, and the leader's duties.
+//
+// A seed repeats the faults, but not the scheduling. PANDO_TEST_SEED is the first seed, and -lives says
+// how many follow:
+//
+//	go test ./test/cluster/virtual -run Lives -lives 200
+//
+// The clock stands still while a goroutine waits for a mutex. So a test that hangs has usually found
+// a lock that is held during a wait for the network.
+package virtual

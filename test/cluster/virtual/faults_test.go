@@ -1,0 +1,129 @@
+package virtual
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+
+	"pando/internal/host/datadir"
+	"pando/test/harness/inprocess"
+)
+
+func (c *cluster) cut(from, to *member) {
+	c.note("cut", from, to)
+	c.network.Cut(from.ip, to.ip)
+}
+
+func (c *cluster) isolate(m *member) {
+	for _, other := range c.without(m) {
+		c.cut(m, other)
+		c.cut(other, m)
+	}
+}
+
+// idOf returns the ID under which m lists another member, or "".
+func (m *member) idOf(other *member) string {
+	var list struct {
+		Members []struct {
+			ID       string
+			PeerURLs []string
+		}
+	}
+	inprocess.Must(m.c.t, json.Unmarshal(m.insist("GET", "/v2/members", "", "peerURLs"), &list))
+	for _, listed := range list.Members {
+		if listed.PeerURLs[0] == other.peerURL() {
+			return listed.ID
+		}
+	}
+	return ""
+}
+
+// add makes a new voter, of which one member hears nothing.
+func (c *cluster) add(away *member) *member {
+	c.isolate(away)
+	c.recover(c.without(away)...)
+	through, added := sound(c.without(away))[0], c.newMember()
+	through.insist("POST", "/v2/members", fmt.Sprintf(`{"peerURLs":[%q]}`, added.peerURL()), "peerURL")
+	c.recover(c.without(away)...) // it may ask any of them for the members
+	c.members = append(c.members, added)
+	added.bootstrap = c.bootstrap("existing")
+	c.isolate(away)
+	c.recover(c.without(away)...)
+	added.insist("GET", "/metrics", "", "etcd_server_is_learner 0")
+	return added
+}
+
+// replace is add, and then removes an old member.
+func (c *cluster) replace(old, away *member) *member {
+	c.note("replace", old, "without", away)
+	added := c.add(away)
+	c.members = c.without(old)
+	defer old.kill()
+	c.await("the removal of "+old.name, func() error {
+		id := added.idOf(old)
+		if id == "" {
+			return nil
+		}
+		text, err := added.ask("DELETE", "/v2/members/"+id, "", "")
+		return fmt.Errorf("%s, %v", text, err)
+	})
+	c.recover(c.without(away)...)
+	return added
+}
+
+// outrun makes a member need a snapshot. After a start the others have only the entries since theirs.
+func (c *cluster) outrun(away *member) {
+	c.note("outrun", away)
+	c.isolate(away)
+	others := c.without(away)
+	c.recover(others...)
+	for range 25 {
+		c.await("a write", sound(others)[0].write)
+	}
+	for _, m := range others {
+		inprocess.Must(c.t, m.kill())
+	}
+	c.recover(others...)
+}
+
+// hideLogs makes every leader one that cannot compare logs, as etcd and releases before 1.2 are.
+func (c *cluster) hideLogs() { c.network.Refuse("POST /pando/fork ") }
+
+// quarantine changes a value in a member's database, and waits until a comparison has found that.
+func (c *cluster) quarantine(m *member) {
+	c.note("quarantine", m)
+	c.recover(c.members...)
+	value := fmt.Sprint("precious", len(c.written))
+	padded := base64.StdEncoding.EncodeToString([]byte(value + strings.Repeat(".", 5000)))
+	m.insist("POST", "/v3/kv/put", fmt.Sprintf(`{"key":"aw==","value":%q}`, padded), "revision")
+	c.await("the value in the database", func() error {
+		return spoil(datadir.InMember(m.dir, datadir.Snap, datadir.Database), value)
+	})
+	c.without(m)[0].insist("POST", "/v3/kv/put", `{"key":"bA=="}`, "revision") // an idle one is not read
+	m.insist("POST", "/v3/kv/range", `{"key":"aw==","serializable":true}`, "corrupt cluster")
+	m.quarantined = true
+}
+
+// spoil changes a text wherever a file has it, in place.
+func spoil(name, text string) error {
+	data, _ := os.ReadFile(name)
+	if !bytes.Contains(data, []byte(text)) {
+		return errors.New("it is not there")
+	}
+	file, err := os.OpenFile(name, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	for _, at := range regexp.MustCompile(text).FindAllIndex(data, -1) {
+		if _, err := file.WriteAt([]byte("?"), int64(at[0])); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,170 @@
+package virtual
+
+import (
+	"fmt"
+	"os"
+	"testing"
+	"time"
+
+	"pando/test/harness/inprocess"
+	"pando/test/harness/need"
+)
+
+const admitted = "joined while this one was away"
+
+func TestUnknownCandidateIsElected(t *testing.T) {
+	run(t, usual(3), func(c *cluster) {
+		a, away, old := c.members[0], c.members[1], c.members[2]
+		away.kill()
+		added := c.replace(old, away)
+		a.kill()
+		c.recover(away, added)
+		if c.logs.FilterLoggerName(away.name+".etcdserver").FilterMessageSnippet("--force-new").Len() > 0 {
+			c.t.Error("a member that is behind advises --force-new-cluster")
+		}
+		c.compare()
+	})
+}
+
+func TestUnknownLeaderSendsASnapshot(t *testing.T) {
+	run(t, usual(3), func(c *cluster) {
+		away := c.members[0]
+		for _, old := range c.without(away) {
+			c.replace(old, away)
+		}
+		c.outrun(away)
+		c.compare()
+		if c.logged("cannot be compared") > 0 {
+			c.t.Error("the member has not compared its log with the leader's")
+		}
+	})
+}
+
+// A member was forced to go on alone. A later member of its former cluster still calls it.
+func TestForcedMemberAdmitsNobodyOfItsFormerCluster(t *testing.T) {
+	run(t, usual(3), func(c *cluster) {
+		forced := c.members[0]
+		forced.kill()
+		caller := c.add(forced)
+		former := c.without(forced)
+		defer func() { c.members = append(c.members, former...) }()
+		c.members = []*member{forced}
+		forced.start("--force-new-cluster")
+		second := c.add(caller)
+		c.add(caller).kill()
+		second.kill()
+		c.network.Heal(forced.ip, caller.ip)
+		c.network.Heal(caller.ip, forced.ip)
+		c.pass(15)
+		if c.logged(admitted) > 0 || c.logged("cannot admit a peer") == 0 {
+			c.t.Error("the caller was not turned away")
+		}
+	})
+}
+
+// A learner never campaigns, and still has to notice that its leader is gone.
+func TestLearnerFollowsAnUnknownLeader(t *testing.T) {
+	run(t, usual(1), func(c *cluster) {
+		first, learner := c.members[0], c.newMember()
+		request := fmt.Sprintf(`{"peerURLs":[%q],"isLearner":true}`, learner.peerURL())
+		first.insist("POST", "/v3/cluster/member/add", request, "members")
+		c.members = append(c.members, learner)
+		learner.bootstrap = c.bootstrap("existing")
+		c.recover(c.members...)
+		c.replace(first, learner)
+		c.compare()
+	})
+}
+
+// All members but one have lost their disks, founded the cluster again, and added a member.
+func TestMemberOfAnotherFoundingStaysOut(t *testing.T) {
+	run(t, usual(5), func(c *cluster) {
+		survivor, emptied := c.members[0], c.members[1:]
+		c.pass(5) // all have the founding's mark
+		survivor.kill()
+		for _, m := range emptied {
+			m.kill()
+			inprocess.Must(c.t, os.RemoveAll(m.dir))
+		}
+		caller := c.add(survivor)
+		c.pass(5)
+		c.heal(survivor, caller)
+		c.pass(15)
+		if c.logged(admitted) > 0 || survivor.write() == nil {
+			c.t.Error("the caller was admitted")
+		}
+	})
+}
+
+func TestSnapshotNeedsNoRoomForACopy(t *testing.T) {
+	need.Test(t, need.Root())
+	run(t, options{size: 3, election: time.Second, tight: true}, func(c *cluster) {
+		c.hideLogs()
+		c.outrun(c.members[0])
+		c.members[2].kill()
+		c.recover(c.members[:2]...)
+		if c.logged("cannot be compared") == 0 {
+			c.t.Error("no copy was due")
+		}
+		c.compare()
+	})
+}
+
+// Two members have a write. One of them loses its disk, and must not elect the third.
+func TestEmptiedMemberElectsNobody(t *testing.T) {
+	run(t, usual(3), func(c *cluster) {
+		behind, emptied, holder := c.members[0], c.members[1], c.members[2]
+		c.pass(5) // all have the founding's mark
+		behind.kill()
+		c.recover(emptied, holder)
+		holder.kill()
+		emptied.kill()
+		inprocess.Must(c.t, os.RemoveAll(emptied.dir))
+		emptied.start()
+		behind.start()
+		c.pass(15)
+		if behind.write() == nil {
+			c.t.Fatal("a member without the last write was elected")
+		}
+		c.compare()
+	})
+}
+
+func TestQuarantinedMemberHandsOnItsEntries(t *testing.T) {
+	run(t, usual(3), func(c *cluster) {
+		behind, damaged, lost := c.members[0], c.members[1], c.members[2]
+		c.quarantine(damaged)
+		behind.kill()
+		lost.setTimers()
+		lost.kill()
+		c.recover(behind, damaged)
+		c.awaitProgress()
+		c.compare()
+	})
+}
+
+func TestResetsCauseNoElection(t *testing.T) {
+	run(t, usual(3), func(c *cluster) {
+		c.pass(2)
+		before := c.logged("leader changed")
+		for i := range 12 {
+			c.members[i%3].host.Reset()
+			c.pass(1)
+		}
+		if c.logged("leader changed") > before {
+			c.t.Error("a member has given up a living leader")
+		}
+	})
+}
+
+// A round trip takes more than a second.
+func TestDistantMembersConnect(t *testing.T) {
+	run(t, options{size: 3, election: 5 * time.Second}, func(c *cluster) {
+		c.network.Delay(520 * time.Millisecond)
+		a, away, old := c.members[0], c.members[1], c.members[2]
+		added := c.replace(old, away)
+		a.kill()
+		c.recover(away, added)
+		c.compare()
+	})
+}
