@@ -14,10 +14,10 @@ import (
 // So a copy is dropped while an earlier one is on its way. That is safe, because the network may drop
 // it too, and it ends, because a connection without progress is closed.
 
-// perByte is the time that a byte takes at 4 Mbit/s. After a copy has left, the next one waits that
+// perByte is the time that a byte takes at 2 Mbit/s. After a copy has left, the next one waits that
 // long for each byte sent so far. This covers what cannot be seen here: the buffers of proxies and of
 // rafthttp, and the entries' way back. An ordinary write waits less than a tick.
-const perByte = 2 * time.Microsecond
+const perByte = 4 * time.Microsecond
 
 // batches are the proposals that were sent to one peer, and that their sender still waits for.
 type batches struct {
