@@ -141,6 +141,7 @@ func (s *simulation) connectionsBroke(m *simMember) {
 }
 
 func (m *simMember) loseConnection(to uint64) {
+	m.s.check.member(m) // what it has done before it knew
 	m.node.loop.connectionLost(to)
 	m.disconnected[to] = len(m.node.inbox) == 0 // else a last message may follow
 }
