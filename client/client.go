@@ -15,7 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"pando/internal/cluster/identity"
+	"pando/internal/endpoint/identity"
 	"pando/urls"
 )
 

@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"slices"
 
-	"pando/internal/cluster/identity"
+	"pando/internal/endpoint/identity"
 
 	"pando/internal/host/decoding"
 )

@@ -11,7 +11,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
-	"pando/internal/cluster/identity"
+	"pando/internal/endpoint/identity"
 	"pando/test/harness/cluster"
 	"pando/test/harness/server"
 )

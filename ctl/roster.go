@@ -7,7 +7,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/v3conn"
-	"pando/internal/cluster/identity"
+	"pando/internal/endpoint/identity"
 )
 
 // roster is the member list, for commands that ask each member.

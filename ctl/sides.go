@@ -8,7 +8,7 @@ import (
 	"pando/client"
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/v3conn"
-	"pando/internal/cluster/identity"
+	"pando/internal/endpoint/identity"
 )
 
 // side is one end of a mirror.

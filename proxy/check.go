@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"pando/internal/cluster/identity"
+	"pando/internal/endpoint/identity"
 )
 
 // checkTimeout is how long a member may take to say who it is.

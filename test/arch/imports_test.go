@@ -22,7 +22,7 @@ var mayImport = map[string][]string{
 	},
 	"bench": {"config", "internal/host/duration", "internal/host/wait"},
 	"client": {
-		"internal/cluster/identity", "internal/host/decoding", "internal/host/wait", "urls",
+		"internal/endpoint/identity", "internal/host/decoding", "internal/host/wait", "urls",
 	},
 	"command": {
 		"auth", "bench", "config", "ctl", "etcdversion", "fsys", "internal/cli/etcdctl3",
@@ -37,7 +37,7 @@ var mayImport = map[string][]string{
 		"backup", "client", "config", "internal/cli/keyfile", "internal/cli/keyspace",
 		"internal/cli/localmember", "internal/cli/migrate", "internal/cli/spill", "internal/cli/undo",
 		"internal/cli/v3conn", "internal/cli/v3file", "internal/cluster/enroll",
-		"internal/cluster/identity", "internal/history/audit", "internal/host/datadir",
+		"internal/endpoint/identity", "internal/history/audit", "internal/host/datadir",
 		"internal/host/duration", "internal/host/wait",
 	},
 	"discovery":    {"client", "config", "internal/host/wait", "urls"},
@@ -69,13 +69,13 @@ var mayImport = map[string][]string{
 	},
 	"internal/cli/migrate": {
 		"client", "config", "internal/cli/v3conn", "internal/cluster/etcd3",
-		"internal/cluster/identity",
+		"internal/endpoint/identity",
 	},
 	"internal/cli/spill": {"client"},
 	"internal/cli/undo": {
 		"client", "internal/cli/keyspace", "internal/host/duration", "internal/host/wait",
 	},
-	"internal/cli/v3conn":      {"client", "internal/cluster/identity", "internal/host/wait", "urls"},
+	"internal/cli/v3conn":      {"client", "internal/endpoint/identity", "internal/host/wait", "urls"},
 	"internal/cli/v3file":      {"client", "internal/cli/keyfile", "internal/cli/keyspace"},
 	"internal/cluster/address": {"config", "internal/host/netaddr", "store"},
 	"internal/cluster/bootstrap": {
@@ -110,8 +110,8 @@ var mayImport = map[string][]string{
 		"fsys", "internal/cluster/compat", "internal/cluster/peer", "internal/host/datadir",
 		"internal/host/durable", "raft", "store",
 	},
-	"internal/cluster/identity": {},
-	"internal/cluster/peer":     {"internal/cluster/admission", "internal/host/wait"},
+	"internal/endpoint/identity": {},
+	"internal/cluster/peer":      {"internal/cluster/admission", "internal/host/wait"},
 	"internal/cluster/repair": {
 		"config", "fsys", "internal/cluster/address", "internal/cluster/compat",
 		"internal/cluster/consistency/verdict", "internal/cluster/peer",
@@ -238,7 +238,7 @@ var mayImport = map[string][]string{
 	"process":                {"config"},
 	"protofields":            {},
 	"proxy": {
-		"fsys", "internal/cluster/identity", "internal/guard/budget", "internal/host/datadir",
+		"fsys", "internal/endpoint/identity", "internal/guard/budget", "internal/host/datadir",
 		"internal/host/durable", "internal/host/wait", "internal/ports/framing", "urls",
 	},
 	"raft": {

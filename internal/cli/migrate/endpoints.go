@@ -18,7 +18,7 @@ import (
 	"pando/client"
 	"pando/internal/cli/v3conn"
 	"pando/internal/cluster/etcd3"
-	"pando/internal/cluster/identity"
+	"pando/internal/endpoint/identity"
 )
 
 // maxAnswer bounds what is read of an answer, in bytes.

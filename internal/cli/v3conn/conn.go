@@ -22,7 +22,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"pando/client"
-	"pando/internal/cluster/identity"
+	"pando/internal/endpoint/identity"
 	"pando/internal/host/wait"
 )
 

@@ -25,7 +25,7 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"pando/client"
-	"pando/internal/cluster/identity"
+	"pando/internal/endpoint/identity"
 	"pando/urls"
 )
 

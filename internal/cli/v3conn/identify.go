@@ -11,7 +11,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"pando/client"
-	"pando/internal/cluster/identity"
+	"pando/internal/endpoint/identity"
 	"pando/urls"
 )
 
