@@ -6,8 +6,6 @@ import (
 	"net/netip"
 	"slices"
 	"syscall"
-
-	"go.etcd.io/etcd/pkg/v3/netutil"
 )
 
 // Read returns the global addresses of the devices that are up. It asks netlink itself, because
@@ -17,21 +15,17 @@ func Read() (Machine, error) {
 	if err != nil {
 		return nil, err
 	}
-	dump, err := syscall.NetlinkRIB(syscall.RTM_GETADDR, syscall.AF_UNSPEC)
+	messages, err := askKernel(syscall.RTM_GETADDR)
 	if err != nil {
 		return nil, err
 	}
-	messages, err := syscall.ParseNetlinkMessage(dump)
-	if err != nil {
-		return nil, err
-	}
-	source, _ := netutil.GetDefaultHost() // "" without a default route; it may be link-local
+	way := defaultRoute()
 	var all Machine
 	routed := ""
 	for _, message := range messages {
 		switch a, ok := parse(&message, devices); {
 		case !ok:
-		case a.Host() == source:
+		case routed == "" && way.leavesFrom(a.Prefix.Addr(), deviceOf(&message)): // it may be link-local
 			all, routed = slices.Insert(all, 0, a), a.Device
 		default:
 			all = append(all, a)
@@ -43,12 +37,23 @@ func Read() (Machine, error) {
 	return slices.DeleteFunc(all, func(a Address) bool { return !a.Prefix.Addr().IsGlobalUnicast() }), nil
 }
 
+func askKernel(table int) ([]syscall.NetlinkMessage, error) {
+	dump, err := syscall.NetlinkRIB(table, syscall.AF_UNSPEC)
+	if err != nil {
+		return nil, err
+	}
+	return syscall.ParseNetlinkMessage(dump)
+}
+
+// deviceOf returns the index of the device in a struct ifaddrmsg.
+func deviceOf(m *syscall.NetlinkMessage) int { return int(binary.NativeEndian.Uint32(m.Data[4:])) }
+
 // parse reads a struct ifaddrmsg and its attributes. It is not ok if the address cannot be used.
 func parse(m *syscall.NetlinkMessage, devices []net.Interface) (a Address, ok bool) {
 	if m.Header.Type != syscall.RTM_NEWADDR || len(m.Data) < syscall.SizeofIfAddrmsg {
 		return a, false
 	}
-	bits, flags, index := int(m.Data[1]), m.Data[2], int(binary.NativeEndian.Uint32(m.Data[4:]))
+	bits, flags, index := int(m.Data[1]), m.Data[2], deviceOf(m)
 	i := slices.IndexFunc(devices, func(d net.Interface) bool { return d.Index == index && d.Flags&net.FlagUp != 0 })
 	attributes, err := syscall.ParseNetlinkRouteAttr(m)
 	if i < 0 || err != nil || flags&syscall.IFA_F_DADFAILED != 0 {
