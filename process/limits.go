@@ -28,10 +28,18 @@ func ReadLimits() Limits {
 	l := readLimits("/", runtime.NumCPU())
 	// ulimit -d also counts what is mapped and not in use: the runtime's tables, and holes in the heap.
 	var data syscall.Rlimit
-	if syscall.Getrlimit(syscall.RLIMIT_DATA, &data) == nil && uint64(data.Cur)/2 < uint64(l.Memory) {
-		l.Memory, l.MemoryLimited = int64(data.Cur/2), true
+	err := syscall.Getrlimit(syscall.RLIMIT_DATA, &data)
+	if err == nil && data.Cur < math.MaxInt64 { // else it is unlimited
+		l.limitMemory(int64(data.Cur / 2))
 	}
 	return l
+}
+
+// limitMemory takes a limit into account, also if the machine's memory is unknown.
+func (l *Limits) limitMemory(bytes int64) {
+	if bytes > 0 && (l.Memory == 0 || bytes < l.Memory) {
+		l.Memory, l.MemoryLimited = bytes, true
+	}
 }
 
 // readLimits reads the files of /proc and of the control groups below root. allowed is the number of processors in the set that
@@ -53,8 +61,8 @@ func readLimits(root string, allowed int) Limits {
 	}
 	for _, dir := range groups(proc, root, "memory") {
 		for _, file := range []string{"memory.max", "memory.high", "memory.limit_in_bytes"} {
-			if n, ok := number(dir, file); ok && n > 0 && (l.Memory == 0 || n < l.Memory) {
-				l.Memory, l.MemoryLimited = n, true
+			if n, ok := number(dir, file); ok {
+				l.limitMemory(n)
 			}
 		}
 	}

@@ -128,3 +128,11 @@ func TestThreads(t *testing.T) {
 		}
 	}
 }
+
+func TestLimitCountsWithoutProc(t *testing.T) {
+	l := readLimits(t.TempDir(), 1)
+	l.limitMemory(1 << 20)
+	if l.Memory != 1<<20 || !l.MemoryLimited {
+		t.Errorf("%+v", l)
+	}
+}
