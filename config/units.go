@@ -38,7 +38,7 @@ func sizeVar[N uint | int64](s *flag.FlagSet, to *N, name string, byDefault N, u
 // plain turns a size or a negative time into the form that its flag reads.
 func (s *setting) plain(text string) (string, error) {
 	switch v := s.Value.(type) {
-	case *milliseconds, *seconds, *goTime, *retention:
+	case *milliseconds, *seconds, *goTime, *retention, *Lifetime:
 		if isNegativeTime(text) {
 			return never(s.name)
 		}
@@ -53,6 +53,8 @@ func never(flagName string) (string, error) {
 	switch strings.TrimPrefix(flagName, "experimental-") {
 	case "heartbeat-interval", "election-timeout":
 		return "", errors.New("must be a time such as 250ms or 1.5s, or a number of milliseconds, and not negative")
+	case "replace-after", "cert-lifetime":
+		return "100y", nil
 	case "auth-token-ttl":
 		return strconv.Itoa(noLimit), nil
 	case "header-timeout", "idle-timeout", "request-timeout", "proxy-refresh-interval", "watch-progress-notify-interval":

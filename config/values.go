@@ -85,12 +85,17 @@ func (l *urlList) read(scheme string) []string {
 func readURLs(texts []string, at urls.Place) ([]string, error) {
 	all, err := at.ParseList(texts)
 	if wrong := new(urls.Error); errors.As(err, &wrong) && wrong.Right != "" {
-		if strings.Contains(err.Error(), "https: unix") {
+		if !at.Files && slices.ContainsFunc(texts, namesSocket) {
 			err = fmt.Errorf("%w (unix sockets are only for --listen-client-urls)", err)
 		}
 		return nil, fmt.Errorf("%w; write %s", err, wrong.Right)
 	}
 	return all, err
+}
+
+func namesSocket(text string) bool {
+	u, err := url.Parse(text)
+	return err == nil && isFile(u)
 }
 
 // mustURLs is for the defaults, which are constants. The first port is the usual one.

@@ -24,3 +24,9 @@ func TestVotingIsRefused(t *testing.T) {
 		ended(t, err, 1, says)
 	}
 }
+
+func TestNegativeLifetimeIsNever(t *testing.T) {
+	if got := must(t, nil, "--init", "--replace-after", "-1s", "--cert-lifetime=-1d").Voting.ReplaceAfter; got < 36500*24*time.Hour {
+		t.Errorf("a voter is replaced after %v", got)
+	}
+}
