@@ -43,8 +43,9 @@ func refuseOtherSites(origins []string, h http.Handler) http.Handler {
 
 // writesAcross reports whether a request may write, and comes from another site.
 func writesAcross(sites *http.CrossOriginProtection, r *http.Request) bool {
-	if _, site, _ := strings.Cut(r.Header.Get("Origin"), "://"); site != "" && site == r.Header.Get("X-Forwarded-Host") {
-		return false // no page can add that header across sites without asking first
+	_, site, _ := strings.Cut(r.Header.Get("Origin"), "://")
+	if site != "" && (site == r.Header.Get("X-Pando-Site") || site == r.Header.Get("X-Forwarded-Host")) {
+		return false // no page can add those headers across sites without asking first
 	}
 	if r.Header["Upgrade"] != nil { // a WebSocket begins with GET, which counts as harmless
 		r = &http.Request{Method: http.MethodPost, URL: r.URL, Host: r.Host, Header: r.Header}
@@ -100,6 +101,8 @@ func directlyFromBrowser(h http.Header) bool {
 		return false
 	case h["Sec-Fetch-Site"] != nil:
 		return h["X-Forwarded-For"] == nil && h["X-Forwarded-Proto"] == nil && h["Forwarded"] == nil
+	case strings.HasPrefix(agent, "Deno/") && strings.ReplaceAll(h.Get("Accept-Encoding"), " ", "") == "gzip,br":
+		return false // no browser offers just those, and no page can change that header
 	case strings.HasPrefix(agent, "Mozilla/") && !strings.Contains(agent, "PowerShell/"):
 		return true
 	}

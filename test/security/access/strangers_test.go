@@ -117,13 +117,24 @@ func TestPagesOfOtherSites(t *testing.T) {
 	g.want(201, stranger, "POST /v2/keys/jobs value=1", "Origin", g.Endpoint)
 	g.want(201, stranger, "PUT /v2/keys/a value=1", "Origin", "http://behind-a-proxy.example")
 	g.want(201, stranger, "POST /v2/keys/jobs value=1", "Origin", "http://proxy.example", "X-Forwarded-Host", "proxy.example")
-	for agent, want := range map[string]int{"Mozilla/5.0": 421, "Go-http-client/1.1": 200} {
+	g.want(201, stranger, "POST /v2/keys/jobs value=1", "Origin", "http://proxy.example", "X-Pando-Site", "proxy.example",
+		"X-Forwarded-Host", "proxy.example, inner.example")
+	for _, c := range []struct {
+		header http.Header
+		want   int
+	}{
+		{http.Header{"User-Agent": {"Mozilla/5.0"}}, 421},
+		{http.Header{"User-Agent": {"Go-http-client/1.1"}}, 200},
+		{http.Header{"User-Agent": {"Deno/2.5"}, "Accept-Language": {"*"}, "Accept-Encoding": {"gzip,br"}}, 200},
+		{http.Header{"User-Agent": {"Deno/2.5"}, "Accept-Language": {"*"}, "Accept-Encoding": {"gzip, deflate"}}, 421},
+	} {
 		r, _ := http.NewRequestWithContext(g.ctx, "GET", g.Peer+"/members", nil)
-		r.Host, r.Header["User-Agent"] = "other.example:2380", []string{agent}
+		r.Host, r.Header = "other.example:2380", c.header
 		resp, err := http.DefaultClient.Do(r)
 		g.ok(nil, err)
-		if resp.Body.Close(); resp.StatusCode != want {
-			t.Errorf("%s gets %s on the peer port", agent, resp.Status)
+		resp.Body.Close()
+		if resp.StatusCode != c.want {
+			t.Errorf("%v gets %s on the peer port", c.header, resp.Status)
 		}
 	}
 }

@@ -17,9 +17,12 @@ let login = ''; // for Pando's own routes, which take no token
 // strange are the refusals of those whom the server does not know, which it calls bad requests.
 const strange = /user name is empty|authentication failed|invalid auth token|revision of auth store is old/;
 
+// foreignSite is a refusal that no password helps with: a proxy has hidden where this page comes from.
+const foreignSite = /^pages of other sites/;
+
 class Refusal extends ApiError {
   get denied() {
-    return this.status === 401 || this.status === 403 || this.stranger;
+    return this.status === 401 || (this.status === 403 && !foreignSite.test(this.message)) || this.stranger;
   }
 
   // stranger: signing in (again) may help.
@@ -36,7 +39,7 @@ const refusal = (status, { message = '', error = message }, code = 0) => (
 async function post(path, body, signal) {
   /** @type {Record<string, string>} */
   const headers = { 'Content-Type': 'application/json' };
-  headers['X-Forwarded-Host'] = location.host; // a proxy may replace Host; no other site can send this
+  headers['X-Pando-Site'] = location.host; // a proxy may replace Host; no other site can send this
   if (token && path !== 'auth/authenticate') headers.Authorization = token;
   /** @type {RequestInit} */
   const options = { method: 'POST', headers, body, signal, cache: 'no-store' };
