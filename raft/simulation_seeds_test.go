@@ -48,6 +48,9 @@ func TestSimulation(t *testing.T) {
 	for _, rule := range slices.Sorted(maps.Keys(times)) {
 		t.Logf("%9d times in %5d seeds: %s", times[rule], inSeeds[rule], rule)
 	}
+	if t.Failed() {
+		return
+	}
 	documented := documentedRules(t)
 	for rule := range times {
 		if !strings.HasPrefix(rule, "excused: ") && !slices.Contains(documented, rule) {
