@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
@@ -15,8 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"pando/internal/endpoint"
 	"pando/internal/endpoint/identity"
-	"pando/urls"
 )
 
 // DefaultEndpoints are where a server listens unless it is told otherwise.
@@ -32,7 +31,7 @@ const (
 // Config says where a cluster is and who asks.
 type Config struct {
 	// Endpoints are client URLs of members, or of proxies. None: DefaultEndpoints. "host:port" stands
-	// for http://host:port.
+	// for http://host:port. unix://FILE is a unix socket, and unixs://FILE one with TLS.
 	Endpoints []string
 	// Username and Password are sent with each request if there is a name. An endpoint with its own,
 	// as in http://NAME:PASSWORD@HOST:PORT, is sent only those.
@@ -93,12 +92,8 @@ func New(cfg Config) (*Client, error) {
 	if err := c.SetEndpoints(cfg.Endpoints); err != nil {
 		return nil, err
 	}
-	dialer := net.Dialer{Timeout: cfg.Timeout, KeepAlive: 15 * time.Second}
-	c.http = &http.Client{CheckRedirect: identity.KeepLogin, Transport: &http.Transport{
-		Proxy: http.ProxyFromEnvironment, DialContext: urls.Dialer(dialer.DialContext),
-		TLSClientConfig: cfg.TLS, TLSHandshakeTimeout: cfg.Timeout,
-		MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Minute,
-	}}
+	transport := endpoint.NewTransport(endpoint.Options{TLS: cfg.TLS, Timeout: cfg.Timeout})
+	c.http = &http.Client{CheckRedirect: endpoint.KeepLogin, Transport: transport}
 	return c, nil
 }
 
@@ -158,6 +153,7 @@ func parseEndpoint(text string) (string, error) {
 		return "", fmt.Errorf("client: the endpoint %s is not a URL; percent-encode special characters in its password", shown)
 	case err != nil:
 		return "", err
+	case endpoint.IsSocket(u) && u.Host+u.Path != "":
 	case u.Scheme != "http" && u.Scheme != "https":
 		return "", fmt.Errorf("client: an endpoint is http://HOST:PORT or https://HOST:PORT, not %s", shown)
 	case u.Host == "":

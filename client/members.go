@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"slices"
 
+	"pando/internal/endpoint"
 	"pando/internal/endpoint/identity"
 
 	"pando/internal/host/decoding"
@@ -91,7 +92,7 @@ func (c *Client) Sync(ctx context.Context) (advertised []string, err error) {
 	for _, m := range answer.Members {
 		list.URLs = append(list.URLs, m.ClientURLs...)
 	}
-	ask := identity.OverHTTP(&http.Client{CheckRedirect: identity.KeepLogin, Transport: c.http.Transport, Timeout: c.cfg.Timeout}, resp.login)
+	ask := identity.OverHTTP(&http.Client{CheckRedirect: endpoint.KeepLogin, Transport: c.http.Transport, Timeout: c.cfg.Timeout}, resp.login)
 	c.setSpares(list.Spares(ctx, c.Config().Endpoints, ask), resp.login)
 	c.answered(resp.endpoint)
 	if len(identity.Usable(list.From, list.URLs)) == 0 {

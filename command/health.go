@@ -1,18 +1,18 @@
 package command
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"pando/config"
 	"pando/ctl"
 	"pando/internal/cli/localmember"
+	"pando/internal/endpoint"
 	"pando/server"
 )
 
@@ -88,19 +88,10 @@ func askHealth(ctx context.Context, cfg *config.Config) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, at.Base()+"/health", nil)
-	if err != nil {
-		return "", err
-	}
-	resp, err := client.Do(req)
-	if err != nil {
-		return "", err
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, 1<<10))
-	answer := strings.TrimSpace(string(body))
-	if err == nil && resp.StatusCode != http.StatusOK {
-		err = fmt.Errorf("%s: %s", resp.Status, answer)
+	got, err := endpoint.Call(ctx, client, http.MethodGet, at.Base()+"/health", nil)
+	answer := fmt.Sprintf("%.1000s", bytes.TrimSpace(got.Body))
+	if err == nil && got.Code != http.StatusOK {
+		err = fmt.Errorf("%s: %s", got.Status, answer)
 	}
 	return answer, err
 }

@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"pando/config"
+	"pando/internal/endpoint"
 	"pando/internal/host/wait"
 )
 
@@ -143,16 +144,8 @@ func (c *localCluster) announce(ctx context.Context, out *log.Logger) {
 
 // isHealthy reports whether a member has a leader.
 func isHealthy(ctx context.Context, url string) bool {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url+"/health", nil)
-	if err != nil {
-		return false
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return false
-	}
-	resp.Body.Close()
-	return resp.StatusCode == http.StatusOK
+	got, _ := endpoint.Call(ctx, endpoint.NewClient(endpoint.Options{}), http.MethodGet, url+"/health", nil)
+	return got.Code == http.StatusOK
 }
 
 // member runs one member to its end. It is asked to stop when ctx ends.

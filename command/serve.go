@@ -65,9 +65,9 @@ func runServer(cfg *config.Config, log *zap.Logger, setLevel func(name string) b
 		Opening: func() { signals = process.WatchSignals() },
 		Settled: func(urls []string, first bool) {
 			log.Info("ready to serve client requests") // etcd's words, which scripts wait for
-			line := welcome(cfg, urls)
-			if !first {
-				line, _, _ = strings.Cut(line, "; try: ") // the command would write into a store that is in use
+			line, try := welcome(cfg, urls)
+			if first && try != "" { // later the command would write into a store that is in use
+				line += "; try: " + try
 			}
 			log.Info(line)
 			settled <- struct{}{}

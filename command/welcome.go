@@ -14,7 +14,7 @@ import (
 
 // welcome is what a first start ends with: where to connect, and a command that works as it is typed on this machine. urls are
 // those of the client port, as they are bound.
-func welcome(cfg *config.Config, urls []string) string {
+func welcome(cfg *config.Config, urls []string) (line, try string) {
 	at, err := url.Parse(urls[0])
 	for _, text := range urls {
 		if u, bad := url.Parse(text); bad == nil && u.Scheme == "http" {
@@ -24,16 +24,16 @@ func welcome(cfg *config.Config, urls []string) string {
 	}
 	switch {
 	case err != nil:
-		return "ready"
+		return "ready", ""
 	case cfg.SelfManaged():
 		dir := " --data-dir " + quote(cfg.DataDir)
-		return "ready: clients connect to " + strings.Join(cfg.AdvertiseClient, ",") + `; try: eval "$(pando env` + dir +
+		return "ready: clients connect to " + strings.Join(cfg.AdvertiseClient, ","), `eval "$(pando env` + dir +
 			`)"; pando set /greeting hello; pando token` + dir
 	case at.Scheme == "unix" && !cfg.APIs.V2Off:
-		return "ready: clients connect to " + at.String() + "; try: curl --unix-socket " + quote(at.Host+at.Path) +
+		return "ready: clients connect to " + at.String(), "curl --unix-socket " + quote(at.Host+at.Path) +
 			" http://localhost/v2/keys/greeting -XPUT -d value=hello"
 	case at.Scheme == "unixs", cfg.APIs.V2Off:
-		return "ready: clients connect to " + at.String()
+		return "ready: clients connect to " + at.String(), ""
 	}
 	if ip := net.ParseIP(at.Hostname()); ip.IsUnspecified() {
 		at.Host = net.JoinHostPort("127.0.0.1", at.Port())
@@ -46,7 +46,7 @@ func welcome(cfg *config.Config, urls []string) string {
 	for i, w := range words {
 		words[i] = quote(w)
 	}
-	return "ready: clients connect to " + at.String() + "; try: " + strings.Join(words, " ")
+	return "ready: clients connect to " + at.String(), strings.Join(words, " ")
 }
 
 // curlTLS returns the flags by which curl trusts the server's certificate and shows one itself, if it has to. It changes the

@@ -173,7 +173,7 @@ func (s *session) run(ctx context.Context, args []string) int {
 		s.explainQuorum(ctx)
 	}
 	if !s.etcdctl && ctx.Err() == nil && err != nil {
-		s.hintAtTLS(ctx, err)
+		s.hintAtTLS(ctx, err, status == statusUnreachable || v3conn.Unavailable(err))
 	}
 	return status
 }

@@ -113,11 +113,11 @@ func (s *session) hintAtV2(ctx context.Context, cfg client.Config, key string) {
 }
 
 // hintAtTLS says how to get at a server that speaks TLS, after a command has failed without certificates.
-func (s *session) hintAtTLS(ctx context.Context, failed error) {
+func (s *session) hintAtTLS(ctx context.Context, failed error, unreachable bool) {
 	if certificates, err := s.tls(); certificates != nil || err != nil {
 		return
 	}
-	if s.v3 && strings.Contains(failed.Error(), "cluster is unavailable") { // only HTTP is told why
+	if s.v3 && unreachable { // only HTTP is told why
 		ctx, cancel := context.WithTimeout(ctx, s.timeout)
 		defer cancel()
 		_, failed = s.anonymousRoster(ctx)

@@ -22,10 +22,10 @@ var mayImport = map[string][]string{
 	},
 	"bench": {"config", "internal/host/duration", "internal/host/wait"},
 	"client": {
-		"internal/endpoint/identity", "internal/host/decoding", "internal/host/wait", "urls",
+		"internal/endpoint", "internal/endpoint/identity", "internal/host/decoding", "internal/host/wait", "urls",
 	},
 	"command": {
-		"auth", "bench", "config", "ctl", "etcdversion", "fsys", "internal/cli/etcdctl3",
+		"internal/endpoint", "auth", "bench", "config", "ctl", "etcdversion", "fsys", "internal/cli/etcdctl3",
 		"internal/cli/localmember", "internal/cluster/ca", "internal/cluster/enroll", "internal/host",
 		"internal/host/wait", "process", "raft", "server",
 	},
@@ -68,14 +68,14 @@ var mayImport = map[string][]string{
 		"config", "internal/cluster/ca", "internal/cluster/enroll", "internal/host/netaddr", "urls",
 	},
 	"internal/cli/migrate": {
-		"client", "config", "internal/cli/v3conn", "internal/cluster/etcd3",
+		"internal/endpoint", "client", "config", "internal/cli/v3conn", "internal/cluster/etcd3",
 		"internal/endpoint/identity",
 	},
 	"internal/cli/spill": {"client"},
 	"internal/cli/undo": {
 		"client", "internal/cli/keyspace", "internal/host/duration", "internal/host/wait",
 	},
-	"internal/cli/v3conn":      {"client", "internal/endpoint/identity", "internal/host/wait", "urls"},
+	"internal/cli/v3conn":      {"internal/endpoint", "client", "internal/endpoint/identity", "internal/host/wait", "urls"},
 	"internal/cli/v3file":      {"client", "internal/cli/keyfile", "internal/cli/keyspace"},
 	"internal/cluster/address": {"config", "internal/host/netaddr", "store"},
 	"internal/cluster/bootstrap": {
@@ -93,7 +93,7 @@ var mayImport = map[string][]string{
 	},
 	"internal/cluster/consistency/verdict": {"fsys", "internal/host/datadir", "internal/host/durable"},
 	"internal/cluster/enroll": {
-		"auth", "config", "fsys", "internal/cluster/address", "internal/cluster/ca",
+		"internal/endpoint", "auth", "config", "fsys", "internal/cluster/address", "internal/cluster/ca",
 		"internal/cluster/peer", "internal/guard/access", "internal/history/audit",
 		"internal/history/traffic", "internal/host/netaddr", "internal/host/wait",
 		"internal/member/changes", "metrics", "store", "urls",
@@ -110,7 +110,8 @@ var mayImport = map[string][]string{
 		"fsys", "internal/cluster/compat", "internal/cluster/peer", "internal/host/datadir",
 		"internal/host/durable", "raft", "store",
 	},
-	"internal/endpoint/identity": {},
+	"internal/endpoint":          {"urls"},
+	"internal/endpoint/identity": {"internal/endpoint"},
 	"internal/cluster/peer":      {"internal/cluster/admission", "internal/host/wait"},
 	"internal/cluster/repair": {
 		"config", "fsys", "internal/cluster/address", "internal/cluster/compat",

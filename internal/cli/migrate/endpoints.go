@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -18,11 +17,8 @@ import (
 	"pando/client"
 	"pando/internal/cli/v3conn"
 	"pando/internal/cluster/etcd3"
-	"pando/internal/endpoint/identity"
+	"pando/internal/endpoint"
 )
-
-// maxAnswer bounds what is read of an answer, in bytes.
-const maxAnswer = 1 << 20
 
 // asker reads from the client ports of a cluster.
 type asker struct {
@@ -38,8 +34,7 @@ type listed struct {
 
 // Ask gathers the facts from a running cluster, through the first of the endpoints that answers.
 func Ask(ctx context.Context, cfg client.Config) (Facts, error) {
-	transport := &http.Transport{TLSClientConfig: cfg.TLS, DisableKeepAlives: true}
-	a := asker{cfg, &http.Client{CheckRedirect: identity.KeepLogin, Transport: transport, Timeout: cfg.Timeout}}
+	a := asker{cfg, endpoint.NewClient(endpoint.Options{TLS: cfg.TLS, Timeout: cfg.Timeout, Direct: true})}
 	endpoint, version, err := a.version(ctx, cfg.Endpoints)
 	if err != nil {
 		return Facts{}, err
@@ -106,19 +101,14 @@ func (a asker) identify(ctx context.Context, found Member, endpoint string) Memb
 }
 
 func (a asker) do(ctx context.Context, method, url string, into any) (status int, err error) {
-	r, err := http.NewRequestWithContext(ctx, method, url, nil)
+	answer, err := endpoint.Call(ctx, a.http, method, url, nil)
 	if err != nil {
 		return 0, err
 	}
-	resp, err := a.http.Do(r)
-	if err != nil {
-		return 0, err
+	if answer.Code != http.StatusOK {
+		return answer.Code, fmt.Errorf("%s: %s", url, answer.Status)
 	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return resp.StatusCode, fmt.Errorf("%s: %s", r.URL, resp.Status)
-	}
-	return resp.StatusCode, json.NewDecoder(io.LimitReader(resp.Body, maxAnswer)).Decode(into)
+	return answer.Code, json.Unmarshal(answer.Body, into)
 }
 
 // askV3 lists the members by gRPC, and finds out whether a stranger may read. It logs in only if the

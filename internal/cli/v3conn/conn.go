@@ -38,7 +38,7 @@ type Conn struct {
 	cfg client.Config
 
 	mu        sync.Mutex
-	endpoints []*endpoint // replaced, never changed in place
+	endpoints []*link // replaced, never changed in place
 }
 
 // New takes the configuration of a client.Client. It connects at the first call.
@@ -53,7 +53,7 @@ func New(cfg client.Config) (*Conn, error) {
 }
 
 func (c *Conn) add(cfg client.Config, url string, spare *identity.Spare) error {
-	e, err := newEndpoint(cfg, url)
+	e, err := newLink(cfg, url)
 	if err != nil {
 		return err
 	}
@@ -64,14 +64,14 @@ func (c *Conn) add(cfg client.Config, url string, spare *identity.Spare) error {
 	return nil
 }
 
-func (c *Conn) list() []*endpoint {
+func (c *Conn) list() []*link {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.endpoints
 }
 
 // prefer moves an endpoint to the front.
-func (c *Conn) prefer(e *endpoint) {
+func (c *Conn) prefer(e *link) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if i := slices.Index(c.endpoints, e); i > 0 {
@@ -156,7 +156,7 @@ func requireLeader(ctx context.Context) context.Context {
 func (c *Conn) Invoke(ctx context.Context, method string, request, reply any, o ...grpc.CallOption) error {
 	one := &call{method, request, reply, o}
 	for end := time.Now().Add(c.cfg.Timeout); ; {
-		err := c.each(ctx, func(e *endpoint) error { return e.invoke(ctx, one) })
+		err := c.each(ctx, func(e *link) error { return e.invoke(ctx, one) })
 		if !Unavailable(err) || !errors.Is(err, rpctypes.ErrNoLeader) || time.Now().After(end) {
 			return err
 		}
@@ -170,7 +170,7 @@ func (c *Conn) Invoke(ctx context.Context, method string, request, reply any, o 
 // The caller passes its errors to StreamError.
 func (c *Conn) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string,
 	o ...grpc.CallOption) (stream grpc.ClientStream, err error) {
-	err = c.each(ctx, func(e *endpoint) (err error) {
+	err = c.each(ctx, func(e *link) (err error) {
 		stream, err = e.openStream(ctx, desc, method, o)
 		return err
 	})
@@ -178,7 +178,7 @@ func (c *Conn) NewStream(ctx context.Context, desc *grpc.StreamDesc, method stri
 }
 
 // each tries one endpoint after the other until one has answered.
-func (c *Conn) each(ctx context.Context, try func(*endpoint) error) error {
+func (c *Conn) each(ctx context.Context, try func(*link) error) error {
 	var failures []error
 	for _, e := range c.list() {
 		if err := e.spare.Admit(ctx); err != nil && ctx.Err() != nil {

@@ -25,6 +25,7 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"pando/client"
+	"pando/internal/endpoint"
 	"pando/internal/endpoint/identity"
 	"pando/urls"
 )
@@ -33,8 +34,8 @@ import (
 // connections that ask more often than every five seconds.
 const pingEvery = 10 * time.Second
 
-// endpoint is the connection to one member.
-type endpoint struct {
+// link is the connection to one member.
+type link struct {
 	url   string // without a name and password
 	cfg   client.Config
 	spare *identity.Spare // nil if the user has named the endpoint
@@ -42,10 +43,10 @@ type endpoint struct {
 	token atomic.Pointer[string]    // nil: not logged in; "": the cluster asks for no passwords
 	led   atomic.Pointer[time.Time] // when checkLeader last succeeded
 	// gateway, if any, carries the calls in the place of conn.
-	gateway *http.Transport
+	gateway *endpoint.Transport
 }
 
-func newEndpoint(cfg client.Config, address string) (*endpoint, error) {
+func newLink(cfg client.Config, address string) (*link, error) {
 	u, err := url.Parse(address)
 	if err != nil {
 		return nil, err
@@ -56,7 +57,7 @@ func newEndpoint(cfg client.Config, address string) (*endpoint, error) {
 	}
 	u.User = nil
 	transport, port := insecure.NewCredentials(), "80"
-	if u.Scheme == "https" {
+	if u.Scheme == "https" || u.Scheme == "unixs" {
 		transport, port = credentials.NewTLS(cfg.TLS), "443"
 	}
 	options := []grpc.DialOption{
@@ -70,18 +71,25 @@ func newEndpoint(cfg client.Config, address string) (*endpoint, error) {
 			MinConnectTimeout: 2 * cfg.Timeout,
 		}),
 	}
-	if proxy, _ := http.ProxyFromEnvironment(&http.Request{URL: u}); proxy == nil || u.Scheme != "https" {
+	target := net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), port))
+	switch proxy, _ := http.ProxyFromEnvironment(&http.Request{URL: u}); {
+	case endpoint.IsSocket(u):
+		target = endpoint.SocketHost
+		options = append(options, grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, "unix", u.Host+u.Path)
+		}))
+	case proxy == nil || u.Scheme != "https":
 		dial := urls.Dialer(new(net.Dialer).DialContext) // otherwise gRPC goes through HTTPS_PROXY
 		options = append(options, grpc.WithContextDialer(func(ctx context.Context, to string) (net.Conn, error) {
 			return dial(ctx, "tcp", to)
 		}))
 	}
-	conn, err := grpc.NewClient("passthrough:///"+net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), port)), options...)
-	return &endpoint{url: u.String(), cfg: cfg, conn: conn}, err
+	conn, err := grpc.NewClient("passthrough:///"+target, options...)
+	return &link{url: u.String(), cfg: cfg, conn: conn}, err
 }
 
 // connect waits until the connection stands or has failed. The next call says why it failed.
-func (e *endpoint) connect(ctx context.Context) error {
+func (e *link) connect(ctx context.Context) error {
 	if e.gateway != nil {
 		return nil
 	}
@@ -100,7 +108,7 @@ func (e *endpoint) connect(ctx context.Context) error {
 }
 
 // invoke sends a call with the token. It logs in again if the token is no longer good.
-func (e *endpoint) invoke(ctx context.Context, c *call) error {
+func (e *link) invoke(ctx context.Context, c *call) error {
 	for attempt := 0; ; attempt++ {
 		withToken, err := e.loggedIn(ctx)
 		if err != nil {
@@ -123,7 +131,7 @@ func (e *endpoint) invoke(ctx context.Context, c *call) error {
 
 // checkLeader spares a write the unknown outcome at a member that is cut off. The write itself cannot
 // require a leader: that refusal may also come after it was proposed.
-func (e *endpoint) checkLeader(ctx context.Context) error {
+func (e *link) checkLeader(ctx context.Context) error {
 	if last := e.led.Load(); last != nil && time.Since(*last) < time.Second {
 		return nil
 	}
@@ -139,7 +147,7 @@ func (e *endpoint) checkLeader(ctx context.Context) error {
 }
 
 // loggedIn returns a context with the token, if there is a name and the cluster asks for one.
-func (e *endpoint) loggedIn(ctx context.Context) (context.Context, error) {
+func (e *link) loggedIn(ctx context.Context) (context.Context, error) {
 	if e.cfg.Username == "" {
 		return ctx, nil
 	}
@@ -163,7 +171,7 @@ func (e *endpoint) loggedIn(ctx context.Context) (context.Context, error) {
 }
 
 // send makes one attempt. The error is a *refusal or a *failure.
-func (e *endpoint) send(ctx context.Context, c *call) error {
+func (e *link) send(ctx context.Context, c *call) error {
 	e.trace(c.method, c.request)
 	if err := e.connect(ctx); err != nil {
 		return err
@@ -192,7 +200,7 @@ func (e *endpoint) send(ctx context.Context, c *call) error {
 }
 
 // carry reports whether the request may have arrived.
-func (e *endpoint) carry(ctx context.Context, c *call) (sent bool, err error) {
+func (e *link) carry(ctx context.Context, c *call) (sent bool, err error) {
 	if e.gateway != nil {
 		return e.post(ctx, c)
 	}
@@ -201,7 +209,7 @@ func (e *endpoint) carry(ctx context.Context, c *call) (sent bool, err error) {
 	return reached.Addr != nil, err
 }
 
-func (e *endpoint) openStream(ctx context.Context, desc *grpc.StreamDesc, method string,
+func (e *link) openStream(ctx context.Context, desc *grpc.StreamDesc, method string,
 	options []grpc.CallOption) (grpc.ClientStream, error) {
 	withToken, err := e.loggedIn(ctx)
 	if err == nil {
@@ -219,7 +227,7 @@ func (e *endpoint) openStream(ctx context.Context, desc *grpc.StreamDesc, method
 }
 
 // trace shows a call. Of the requests it shows only ranges: others have values or passwords.
-func (e *endpoint) trace(method string, request any) {
+func (e *link) trace(method string, request any) {
 	if e.cfg.Trace == nil {
 		return
 	}

@@ -10,6 +10,8 @@ import (
 	"net"
 	"net/http"
 
+	"pando/internal/endpoint"
+
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
@@ -36,7 +38,7 @@ func gatewayPath(method string) string {
 // takes them. Then only puts, transactions of puts and new leases work. It comes before other calls,
 // and fails if gRPC does not work either.
 func (c *Conn) PreferGateway(ctx context.Context) error {
-	transport := newTransport(c.cfg)
+	transport := endpoint.NewTransport(endpoint.Options{TLS: c.cfg.TLS})
 	for _, e := range c.list() {
 		e.gateway = transport
 	}
@@ -53,7 +55,7 @@ func (c *Conn) PreferGateway(ctx context.Context) error {
 
 // post makes a call through the gateway. Its error is a gRPC status. sent says whether the request
 // may have arrived.
-func (e *endpoint) post(ctx context.Context, c *call) (sent bool, err error) {
+func (e *link) post(ctx context.Context, c *call) (sent bool, err error) {
 	path := gatewayPath(c.method)
 	if path == "" {
 		return false, status.Error(codes.Unimplemented, c.method+" is not sent through the gateway")

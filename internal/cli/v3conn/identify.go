@@ -3,23 +3,19 @@ package v3conn
 import (
 	"context"
 	"errors"
-	"net"
-	"net/http"
 	"net/url"
 	"strconv"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"pando/client"
+	"pando/internal/endpoint"
 	"pando/internal/endpoint/identity"
-	"pando/urls"
 )
 
 // Identify asks who answers at an endpoint, in whichever API is served there. It keeps no connection.
 func Identify(cfg client.Config) identity.Ask {
-	transport := newTransport(cfg)
-	transport.DisableKeepAlives = true
-	overHTTP := identity.OverHTTP(&http.Client{CheckRedirect: identity.KeepLogin, Transport: transport, Timeout: cfg.Timeout},
+	overHTTP := identity.OverHTTP(endpoint.NewClient(endpoint.Options{TLS: cfg.TLS, Timeout: cfg.Timeout}),
 		url.UserPassword(cfg.Username, cfg.Password))
 	return func(ctx context.Context, endpoint string) (identity.Server, error) {
 		found, err := overHTTP(ctx, endpoint)
@@ -35,16 +31,9 @@ func Identify(cfg client.Config) identity.Ask {
 
 func hex(id uint64) string { return strconv.FormatUint(id, 16) }
 
-func newTransport(cfg client.Config) *http.Transport {
-	return &http.Transport{
-		Proxy: http.ProxyFromEnvironment, DialContext: urls.Dialer(new(net.Dialer).DialContext),
-		TLSClientConfig: cfg.TLS.Clone(),
-	}
-}
-
 // anonymousHeader returns the header of some answer of gRPC, or nil. It does not log in.
 func anonymousHeader(ctx context.Context, cfg client.Config, address string) *pb.ResponseHeader {
-	e, err := newEndpoint(cfg, address)
+	e, err := newLink(cfg, address)
 	if err != nil {
 		return nil
 	}

@@ -1,14 +1,13 @@
 package enroll
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -22,6 +21,7 @@ import (
 	"pando/internal/cluster/address"
 	"pando/internal/cluster/ca"
 	"pando/internal/cluster/peer"
+	"pando/internal/endpoint"
 	"pando/internal/guard/access"
 	"pando/internal/host/netaddr"
 	"pando/internal/host/wait"
@@ -53,7 +53,6 @@ const (
 	connectTimeout = 3 * time.Second
 	answerTimeout  = time.Minute
 	retryPause     = 500 * time.Millisecond // at least, and at most twice that
-	maxAnswer      = 64 << 20               // the list of all holders is the longest
 )
 
 var errOtherCA = errors.New("the token is wrong for this cluster: the fingerprint of its CA is not the one in the token, " +
@@ -167,30 +166,18 @@ func refusesToken(err error) bool {
 
 // call sends a request in JSON and reads the answer. One that is not 200 is a *peer.Refusal.
 func call(ctx context.Context, client *http.Client, method, url string, request, answer any) error {
-	var body bytes.Buffer
+	var body []byte
 	if request != nil {
-		if err := json.NewEncoder(&body).Encode(request); err != nil {
-			return err
-		}
+		body, _ = json.Marshal(request) // requests hold only strings and numbers
 	}
-	r, err := http.NewRequestWithContext(ctx, method, url, &body)
+	got, err := endpoint.Call(ctx, client, method, url, body)
 	if err != nil {
-		return err
+		return cmp.Or(errors.Unwrap(err), err) // without the method and the URL
 	}
-	r.Header.Set("Content-Type", "application/json")
-	resp, err := client.Do(r)
-	if err != nil {
-		if cause := errors.Unwrap(err); cause != nil { // without the method and the URL
-			return cause
-		}
-		return err
+	if got.Code == http.StatusOK {
+		return json.Unmarshal(got.Body, answer)
 	}
-	defer resp.Body.Close()
-	text := json.NewDecoder(io.LimitReader(resp.Body, maxAnswer))
-	if resp.StatusCode == http.StatusOK {
-		return text.Decode(answer)
-	}
-	refusal := &peer.Refusal{Status: resp.StatusCode, Message: resp.Status}
-	_ = text.Decode(refusal) // without a message the status has to do
+	refusal := &peer.Refusal{Status: got.Code, Message: got.Status}
+	_ = json.Unmarshal(got.Body, refusal) // without a message the status has to do
 	return refusal
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -18,6 +17,7 @@ import (
 
 	"pando/internal/cluster/ca"
 	"pando/internal/cluster/peer"
+	"pando/internal/endpoint"
 )
 
 // Local is a member on this machine, as root reaches it.
@@ -112,12 +112,13 @@ func (l *Local) RevokeHolder(ctx context.Context, name string) (h Revocation, er
 func Seconds(ttl time.Duration) int64 { return int64((ttl + time.Second - 1) / time.Second) }
 
 func (l *Local) call(ctx context.Context, method, path string, request, answer any) error {
-	client, base, err := l.client()
+	config, err := l.TLS()
 	if err != nil {
 		return err
 	}
+	client := endpoint.NewClient(endpoint.Options{TLS: config, Timeout: answerTimeout, Direct: true})
 	for end := time.Now().Add(startPatience); ; time.Sleep(startPause) {
-		err := call(ctx, client, method, base+path, request, answer)
+		err := call(ctx, client, method, l.Endpoint+path, request, answer)
 		if _, isAnswer := errors.AsType[*peer.Refusal](err); isAnswer || err == nil {
 			return err
 		}
@@ -140,21 +141,4 @@ func (l *Local) TLS() (*tls.Config, error) {
 	config := &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{root}}
 	config.RootCAs.AddCert(issuer)
 	return config, nil
-}
-
-// client returns a client that shows root's certificate, and what its URLs begin with.
-func (l *Local) client() (client *http.Client, base string, err error) {
-	config, err := l.TLS()
-	if err != nil {
-		return nil, "", err
-	}
-	transport := &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}
-	base = l.Endpoint
-	if file, isFile := strings.CutPrefix(base, "unixs://"); isFile {
-		base = "https://localhost"
-		transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "unix", file)
-		}
-	}
-	return &http.Client{Transport: transport, Timeout: answerTimeout}, base, nil
 }

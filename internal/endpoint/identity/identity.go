@@ -13,9 +13,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
+
+	"pando/internal/endpoint"
 )
 
 // Server is who has answered. A field is "" if it is not known.
@@ -77,41 +78,31 @@ func (ask Ask) Find(ctx context.Context, endpoints []string, want Server) (strin
 // ClusterHeader names the cluster in answers of the v2 API.
 const ClusterHeader = "X-Etcd-Cluster-Id"
 
-// maxAnswer bounds what is read of an answer, in bytes.
-const maxAnswer = 1 << 20
-
 // OverHTTP asks with the routes of the v2 API that are open to all. login may be nil. It is sent only
 // to a reverse proxy that demands it: no server does so for these routes. An endpoint with its own
 // login gets no other.
 func OverHTTP(c *http.Client, login *url.Userinfo) Ask {
 	return func(ctx context.Context, endpoint string) (Server, error) {
-		header, _, err := get(ctx, c, endpoint+"/v2/members", login)
+		members, err := get(ctx, c, endpoint+"/v2/members", login)
 		if err != nil {
 			return Server{}, err
 		}
-		_, body, err := get(ctx, c, endpoint+"/v2/stats/self", login)
+		stats, err := get(ctx, c, endpoint+"/v2/stats/self", login)
 		var self struct{ ID, StartTime string }
-		_ = json.Unmarshal(body, &self) // any other answer leaves both unknown
-		return Server{header.Get(ClusterHeader), self.ID, self.StartTime}, err
+		_ = json.Unmarshal(stats.Body, &self) // any other answer leaves both unknown
+		return Server{members.Header.Get(ClusterHeader), self.ID, self.StartTime}, err
 	}
 }
 
-func get(ctx context.Context, c *http.Client, target string, login *url.Userinfo) (http.Header, []byte, error) {
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, target, nil)
+func get(ctx context.Context, c *http.Client, target string, login *url.Userinfo) (endpoint.Answer, error) {
+	u, err := url.Parse(target)
 	if err != nil {
-		return nil, nil, err
+		return endpoint.Answer{}, err
 	}
-	resp, err := c.Do(r)
-	if err == nil && resp.StatusCode == http.StatusUnauthorized && r.URL.User == nil && login.Username() != "" {
-		resp.Body.Close()
-		r = r.Clone(ctx)
-		r.URL.User = login
-		resp, err = c.Do(r)
+	answer, err := endpoint.Call(ctx, c, http.MethodGet, target, nil)
+	if answer.Code != http.StatusUnauthorized || u.User != nil || login.Username() == "" {
+		return answer, err
 	}
-	if err != nil {
-		return nil, nil, err
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
-	return resp.Header, body, err
+	u.User = login
+	return endpoint.Call(ctx, c, http.MethodGet, u.String(), nil)
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"pando/internal/endpoint"
 )
 
 // place is where a URL leads. All names of the usual loopback address are one place.
@@ -28,7 +30,8 @@ func placeOf(text string) place {
 		host == "" && u.Port() != "" {
 		host = "127.0.0.1"
 	}
-	return place{u.Scheme, host, u.Port(), strings.TrimRight(u.Path, "/"), net.ParseIP(host).IsLoopback()}
+	local := net.ParseIP(host).IsLoopback() || endpoint.IsSocket(u)
+	return place{u.Scheme, host, u.Port(), strings.TrimRight(u.Path, "/"), local}
 }
 
 func (p place) in(urls []string) bool {

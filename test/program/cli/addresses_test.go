@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"pando/test/harness/managed"
 	"pando/test/harness/server"
 )
 
@@ -170,6 +171,24 @@ func TestUnixSocket(t *testing.T) {
 		resp.Body.Close()
 		if resp.StatusCode != http.StatusOK {
 			t.Errorf("%s: %s", path, resp.Status)
+		}
+	}
+}
+
+// TestCommandsThroughASecureSocket: what `pando env` prints works with every way to a member.
+func TestCommandsThroughASecureSocket(t *testing.T) {
+	t.Parallel()
+	socket := "unixs://" + filepath.Join(t.TempDir(), "s")
+	m := managed.Start(t, 1, "--listen-client-urls", socket)[0]
+	if env := m.Pando(t, "env"); !strings.Contains(env, socket) {
+		t.Fatalf("the endpoint is not the socket: %s", env)
+	}
+	for _, step := range [][2]string{
+		{"set /a/b hello", "hello"}, {"get /a/b", "hello"}, {"set --v3 k three", ""}, {"get --v3 k", "three"},
+		{"member list", "m1"}, {"health", ""}, {"token", ""}, {"history", "/a/b"},
+	} {
+		if out := m.Pando(t, strings.Fields(step[0])...); !strings.Contains(out, step[1]) {
+			t.Errorf("pando %s: %s", step[0], out)
 		}
 	}
 }

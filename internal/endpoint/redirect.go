@@ -1,4 +1,4 @@
-package identity
+package endpoint
 
 import (
 	"errors"
@@ -14,11 +14,15 @@ func KeepLogin(next *http.Request, before []*http.Request) error {
 		return errors.New("stopped after 10 redirects")
 	}
 	from, to := before[0].URL, next.URL
+	if IsSocket(to) {
+		return errors.New("redirected to a unix socket, which only the user may name")
+	}
 	secured := from.Scheme == "http" && to.Scheme == "https" && from.Hostname() == to.Hostname()
 	if secured || from.Scheme == to.Scheme && from.Host == to.Host {
 		return nil
 	}
-	if next.Header.Del("Authorization"); next.ContentLength != 0 && strings.Contains(from.Path, "/auth/") {
+	next.Header.Del("Authorization")
+	if next.ContentLength != 0 && strings.Contains(from.Path, "/auth/") {
 		return fmt.Errorf("redirected to %s, to which no password is sent", to.Host)
 	}
 	return nil
