@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"os"
 	"os/exec"
 	"path"
@@ -39,7 +38,7 @@ func edit(f *flags) action {
 			case err != nil:
 				return err
 			case !before.Node.Dir:
-				e.before = before
+				e.before, e.read = before, time.Now()
 			case !space.Flat():
 				return usage(key + ": is a directory")
 			}
@@ -60,6 +59,7 @@ var formats = map[string]func([]byte) error{
 type editing struct {
 	key    string
 	before *client.Response // nil: there is no such key yet
+	read   time.Time        // when before came
 	format string
 }
 
@@ -122,8 +122,8 @@ func (e *editing) write(ctx context.Context, space keyspace.Space, text string) 
 	w := keyspace.Write{Node: &client.Node{Key: e.key, Value: text}, Exist: client.Absent}
 	if e.before != nil {
 		w.Exist, w.PrevIndex = client.Whatever, e.before.Node.ModifiedIndex
-		if end := e.before.Node.Expiration; end != nil {
-			w.TTL = max(int64(math.Ceil(time.Until(*end).Seconds())), 1)
+		if n := e.before.Node; n.Expiration != nil { // this machine's clock may differ from the cluster's
+			w.TTL = max(n.TTL-int64(time.Since(e.read).Seconds()), 1)
 		}
 	}
 	return space.Write(ctx, keyspace.Each([]keyspace.Write{w}), keyspace.WriteOptions{})

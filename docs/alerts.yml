@@ -130,6 +130,19 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} fails {{ $value | humanizePercentage }} of the v3 requests."
+      - alert: PandoClockDiffers
+        expr: abs(pando_clock_difference_seconds{job="pando"}) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off the cluster's time. Run NTP on all members."
+      # The alert above cannot see the clock of an etcd or an older release.
+      - alert: PandoPeerClockDiffers
+        expr: abs(pando_peer_clock_difference_seconds{job="pando"}) > 1 unless on () abs(pando_clock_difference_seconds{job="pando"}) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clocks of {{ $labels.instance }} and member {{ $labels.peer }} are {{ $value | humanizeDuration }} apart, so keys may expire early. Run NTP on all members."
       - alert: PandoV2Latency
         expr: histogram_quantile(0.99, sum by (le, instance) (rate(pando_http_request_duration_seconds_bucket{job="pando",route="keys"}[5m]))) > 0.5
         for: 10m

@@ -76,6 +76,10 @@ func BenchmarkPut(b *testing.B) {
 	}
 }
 
+func BenchmarkPutWithTTL(b *testing.B) {
+	benchmark(b, newRig(b, Options{}), "PUT", "/v2/keys/lock", "value=holder&ttl=30")
+}
+
 // BenchmarkEncode is the bytes of answers alone: of a write, and of a listing for each of its keys.
 func BenchmarkEncode(b *testing.B) {
 	value := "some value with \"quotes\" in it"

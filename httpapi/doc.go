@@ -15,6 +15,7 @@
 //	lastlogin.go remembers the login that a connection repeats
 //	write.go     a write: through the log, and back with its event; held.go does so without a goroutine
 //	read.go      a read: a key or a listing of a View, written in bounded memory (encode.go, encoder.go)
+//	ttl.go       the time by which TTLs begin and are shown
 //	tag.go       a directory's tag, and If-None-Match
 //	txn.go       a transaction: the same steps for several keys; txnbody.go reads its JSON
 //	pinned.go    ends the answers of slow readers that keep too much of old Views

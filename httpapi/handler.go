@@ -38,6 +38,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		startReadDeadline(w)
 	}
 	h.cors.set(w.Header(), r)
+	h.setDate(w)
 	if r.ProtoMajor > 1 {
 		account := h.Budget.Account(r.Context())
 		if account.OpenStream() != nil {

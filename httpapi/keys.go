@@ -62,7 +62,8 @@ func (h *handler) parseRequest(w http.ResponseWriter, r *http.Request, key strin
 		now = h.Now() // a TTL begins when the request has come
 		p.read = now.Sub(p.started)
 	}
-	c, refused := parse(r.Method, key, r.URL.RawQuery, f, now)
+	p.ttl.at, p.ttl.agreed = h.Clock.At(now)
+	c, refused := parse(r.Method, key, r.URL.RawQuery, f, p.ttl.at)
 	if refused != nil {
 		return c, refused
 	}
@@ -72,6 +73,9 @@ func (h *handler) parseRequest(w http.ResponseWriter, r *http.Request, key strin
 // execute checks that the client may do what it asks for, does it and answers. If it returns an
 // error, nothing has been answered yet.
 func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, p *progress) error {
+	if p.ttl.outdates(c) && !mayWait(w) {
+		return errMustWait
+	}
 	v, err := h.authorizeAndCount(w, r, c, a, p)
 	if err != nil {
 		return err
@@ -90,6 +94,11 @@ func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Comma
 		return h.watch(w, r, c, a, permitFor(r, c, a, v), p.client)
 	case c.Method == http.MethodGet, c.Method == http.MethodHead:
 		return h.read(w, r, c, a, v, p)
+	}
+	if p.ttl.outdates(c) {
+		if err := h.restamp(r, p.ttl, c); err != nil {
+			return err
+		}
 	}
 	h.warnOfIgnoredCondition(r, c)
 	c.AsOf, c.Caller = v.RaftIndex, p.client

@@ -68,6 +68,7 @@ func TimingOf(ctx context.Context) *Timing {
 // progress is when a request on the keys API reached which step, for metrics and the log of slow
 // requests.
 type progress struct {
+	ttl      ttlStart
 	found    *store.Node // what a GET asks for, if that has been looked up
 	started  time.Time
 	read     time.Duration // until it was parsed

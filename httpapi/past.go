@@ -293,8 +293,9 @@ func (h *handler) writePast(w http.ResponseWriter, r *http.Request, c *store.Com
 	}
 	enc := newEncoder(w)
 	defer enc.free()
-	if enc.exact, enc.now = a.exact, s.Time; s.Time.IsZero() {
-		enc.now = h.Now()
+	enc.exact, enc.now = a.exact, s.Time.Add(-h.Clock.Ahead()) // the past is dated by the host's clock
+	if s.Time.IsZero() {
+		enc.now = h.agreedNow()
 	}
 	if tagged {
 		enc.tag = n.Tag()

@@ -42,7 +42,7 @@ func (h *handler) read(w http.ResponseWriter, r *http.Request, c *store.Command,
 	defer enc.free()
 	enc.head = c.Method == http.MethodHead
 	if n.Dir() || n.Expiration() != 0 {
-		enc.now = h.Now()
+		enc.now = h.agreedNow()
 	}
 	key := clientKey(c.Path)
 	if a != nil {

@@ -212,7 +212,7 @@ func (h *handler) listSelf(w http.ResponseWriter, r *http.Request, v *store.View
 	h.setHeaders(w, v.Index, v)
 	enc := newEncoder(w)
 	defer enc.free()
-	enc.head, enc.now = r.Method == http.MethodHead, h.Now()
+	enc.head, enc.now = r.Method == http.MethodHead, h.agreedNow()
 	enc.raw(`{"action":"get","node":{"dir":true`)
 	names, nodes := who.sorted(v)
 	separator := `,"nodes":[`

@@ -18,6 +18,7 @@ import (
 	"pando/internal/history/tracing"
 	"pando/internal/history/traffic"
 	"pando/internal/host/memory"
+	"pando/internal/member/clock"
 	"pando/internal/member/outcome"
 	"pando/slowlog"
 	"pando/store"
@@ -133,8 +134,10 @@ type Options struct {
 	Cluster *audit.Cluster
 	// Pprof serves the profiles of the process below /debug/pprof.
 	Pprof bool
-	// Now is the clock that a TTL begins at and that remaining TTLs are shown by; nil is time.Now.
+	// Now is the host's clock; nil is time.Now.
 	Now func() time.Time
+	// Clock has the time that a TTL begins at and that remaining TTLs are shown by; nil is Now.
+	Clock *clock.Clock
 }
 
 // New returns the handler of the client port.

@@ -64,7 +64,8 @@ func (t *transaction) parse(f *form) error {
 	}
 	now := h.Now()
 	t.exact, t.read = a != nil && a.exact, now.Sub(t.started)
-	if t.txnBody, err = parseTxn(text, h.server.(txn.Transactor).MaxTxnOps(), now); err != nil {
+	t.ttl.at, t.ttl.agreed = h.Clock.At(now)
+	if t.txnBody, err = parseTxn(text, h.server.(txn.Transactor).MaxTxnOps(), t.ttl.at); err != nil {
 		return err
 	}
 	elements, err := t.checkKeys(h.Limits.HeaderBytes)
@@ -87,8 +88,18 @@ func (t *transaction) execute() error {
 	if err != nil {
 		return err
 	}
+	var outdated []*store.Command
 	for i := range t.ops {
-		h.Observer.KeyV2(clientKey(t.ops[i].Path))
+		c := &t.ops[i].Command
+		h.Observer.KeyV2(clientKey(c.Path))
+		if t.ttl.outdates(c) {
+			outdated = append(outdated, c)
+		}
+	}
+	if outdated != nil {
+		if err := h.restamp(t.r, t.ttl, outdated...); err != nil {
+			return err
+		}
 	}
 	var result txn.Result
 	replaced := v.Replaced()
@@ -194,7 +205,7 @@ func (t *transaction) answer(result *txn.Result, replaced int64) {
 	}
 	e := newEncoder(w)
 	defer e.free()
-	e.exact, e.now = t.exact, h.Now()
+	e.exact, e.now = t.exact, h.agreedNow()
 	separator := `{"action":"txn","results":[`
 	for i := 0; i < len(result.Answers) && e.err == nil; i++ {
 		e.raw(separator)

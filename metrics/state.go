@@ -31,6 +31,8 @@ type State struct {
 	V2Bytes, V2Quota int64 // what counts against the quota of the v2 keys, and that; 0: there is none
 	QuotaRefused     uint64
 
+	ClockAhead time.Duration // of the cluster's time
+
 	Version, ClusterVersion string // as /version says; the second is empty until it is decided
 
 	Quarantined bool      // this member serves no keys, because its data differs
@@ -45,6 +47,7 @@ type Peer struct {
 	Appends peerstats.Follower
 	// Sent and Received are the bytes of messages that rafthttp has not counted.
 	Sent, Received uint64
+	ClockAhead     time.Duration // of this member's clock
 }
 
 func describe(name, help string, labels ...string) *prometheus.Desc {
@@ -78,6 +81,8 @@ var (
 	v2Bytes       = describe("pando_v2_bytes", "Bytes that the v2 keys count against their quota.")
 	v2Quota       = describe("pando_v2_quota_bytes", "The quota of the v2 keys; 0 if there is none.")
 	quotaRefused  = describe("pando_quota_refused_total", "Requests that the quota of the v2 keys has refused.")
+	ownClock      = describe("pando_clock_difference_seconds", "How far this member's clock is ahead of the cluster's time, by which TTLs are counted.")
+	peerClock     = describe("pando_peer_clock_difference_seconds", "How far a peer's clock is ahead of this member's; 0 if that is not known.", "peer")
 	peerActive    = describe("pando_peer_active", "1 if the streams with this member are up, else 0.", "peer")
 	peerLatency   = describe("pando_peer_append_seconds", "Time until this follower acknowledged the last append that was timed; 0 before the first.", "peer")
 	peerAppends   = describe("pando_peer_appends_total", "Appends that this follower acknowledged, or that were lost on the way to it.", "peer", "result")
@@ -104,6 +109,7 @@ func (m *Metrics) collectState(to samples, now State, version string) {
 	to.gauge(v2Bytes, float64(now.V2Bytes))
 	to.gauge(v2Quota, float64(now.V2Quota))
 	to.counter(quotaRefused, now.QuotaRefused)
+	to.gauge(ownClock, now.ClockAhead.Seconds())
 	to.gauge(build, 1, version, runtime.Version())
 	collectEtcd3(to, now)
 	to.counter(watchRequests, now.Watches)
@@ -122,6 +128,7 @@ func (m *Metrics) collectState(to samples, now State, version string) {
 	for _, p := range now.Peers {
 		id := hex(p.ID)
 		to.gauge(peerActive, number(p.Active), id)
+		to.gauge(peerClock, p.ClockAhead.Seconds(), id)
 		to.gauge(peerLatency, p.Appends.Current/1000, id)
 		to.counter(peerAppends, p.Appends.Success, id, "success")
 		to.counter(peerAppends, p.Appends.Fail, id, "failure")

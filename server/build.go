@@ -37,6 +37,7 @@ import (
 	"pando/internal/host/memory"
 	"pando/internal/member"
 	"pando/internal/member/changes"
+	"pando/internal/member/clock"
 	"pando/internal/member/housekeeping"
 	"pando/internal/member/links"
 	"pando/internal/member/machine"
@@ -57,6 +58,7 @@ type parts struct {
 	// Set by prepare.
 	tracer  *tracing.Tracer // nil without traces
 	checker *consistency.Checker
+	clock   *clock.Clock
 	member  *member.Member
 	links   *links.Links
 	peers   *links.Port
@@ -131,7 +133,8 @@ func (p *parts) prepare() error {
 		Damage: func() error { return p.member.Database().Damage() },
 	})
 	eventBytes := cmp.Or(cfg.Limits.EventBytes, memory.OfProcess().Events())
-	tree := store.New(store.Options{HistorySize: cfg.EventHistory, HistoryBytes: eventBytes, Now: host.Now})
+	p.clock = clock.New(p.life)
+	tree := store.New(store.Options{HistorySize: cfg.EventHistory, HistoryBytes: eventBytes, Now: p.clock.Now})
 	p.member = member.New(p.life, member.Options{
 		Config: cfg, Store: tree, Audit: records, Verdict: p.checker, Log: p.log,
 		Quota:   quota.New(tree, cfg.Limits.QuotaV2, memory.OfProcess(), p.log),
@@ -243,7 +246,7 @@ func (p *parts) buildGuard() {
 	cfg, m := p.cfg, p.member
 	p.auth = auth.NewService(m, p.log)
 	o := access.Options{
-		Member: m, Log: m, Cluster: m.Compat, V2: p.auth, V3: m.Database().Users(),
+		Member: m, Log: m, Cluster: m.Compat, V2: p.auth, V3: m.Database().Users(), StartTTL: p.clock.Await,
 		V2On: cfg.APIs.V2On, V2Off: cfg.APIs.V2Off, IgnoreCertificates: !cfg.ClientTLS.ClientCertAuth,
 		ClientCAAlone: cfg.ClientTLS.CAAlone(), PeerCAAlone: cfg.PeerTLS.CAAlone(), PeerAddresses: cfg.PeerTLS.ComparesAddresses(),
 	}
@@ -267,6 +270,9 @@ func (p *parts) buildGuard() {
 // buildFeatures builds and runs the features. Each adds its own routes to p.peers.
 func (p *parts) buildFeatures() {
 	cfg, m, identity := p.cfg, p.member, p.begin.Identity
+	p.clock.Start(clock.Options{Member: m, Store: m.Store, Peers: p.peers, Connected: p.links.Active, Log: p.log})
+	p.run(p.clock.Run)
+
 	p.past.Open(m.Machine.LastAtStart())
 	p.run(p.past.Run)
 
@@ -302,7 +308,7 @@ func (p *parts) buildFeatures() {
 
 	p.status = status.New(status.Sources{
 		Member: m, Links: p.links, Peers: p.peers, Gate: p.gate, Guard: p.guard, Checker: p.checker,
-		Backups: backups, Identity: identity, V3: p.v3,
+		Backups: backups, Identity: identity, V3: p.v3, Clock: p.clock,
 	})
 }
 

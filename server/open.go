@@ -43,7 +43,7 @@ func (p *parts) open(ctx context.Context) error {
 	m.Open()
 
 	record.Publish(ctx)
-	loop := housekeeping.Loop{Member: m, Record: record, Versions: p.gate, Duties: duties}
+	loop := housekeeping.Loop{Member: m, Clock: p.clock, Record: record, Versions: p.gate, Duties: duties}
 	loop.Run(ctx, func() { p.options.settled(p.ports.ClientURLs(), fresh && !repaired) })
 	return nil
 }

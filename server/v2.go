@@ -21,7 +21,7 @@ func (p *parts) v2API() http.Handler {
 	cfg, m := p.cfg, p.member
 	o := httpapi.Options{
 		CORS: cfg.CORS, Slow: cfg.SlowRequest, Pprof: cfg.EnablePprof, RemoteBackups: cfg.RemoteBackups, Limits: ports.ClientLimits(cfg),
-		Now: host.Now, Logger: p.options.Logger.Named(logAPI), SetLogLevel: p.options.SetLogLevel,
+		Now: host.Now, Clock: p.clock, Logger: p.options.Logger.Named(logAPI), SetLogLevel: p.options.SetLogLevel,
 		Auth: p.auth, Guard: p.guard, Budget: p.budget,
 		Observer: m.Metrics, Metrics: m.Metrics, Tracer: p.tracer, Clients: p.clients, Audit: m.Audit,
 		Statistics: p.status, EngineStatus: p.status.Engine, V3: p.status.V3Version, Alarms: p.alarms,

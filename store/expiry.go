@@ -119,6 +119,15 @@ func (s *Store) ExpiryStep(now int64) int64 {
 	return now
 }
 
+// Expirations returns two times between which all nodes with a TTL are due, or zeros if there is
+// none. Any goroutine may call it.
+func (s *Store) Expirations() (first, last int64) {
+	s.due.mu.Lock()
+	defer s.due.mu.Unlock()
+	_, first, _ = s.due.index.Next()
+	return first, s.due.index.Last()
+}
+
 // appliedRoot is the root as it is now. It is valid until the next change.
 func (s *Store) appliedRoot() *tree.Node {
 	root, _ := s.tree.Lookup("/")

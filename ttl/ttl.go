@@ -80,6 +80,12 @@ func (x *Index) Next() (path string, expiration int64, ok bool) {
 	return e.path, e.expiration, ok
 }
 
+// Last returns the latest expiration, or 0 if the index is empty.
+func (x *Index) Last() int64 {
+	e, _ := x.byTime.Max()
+	return e.expiration
+}
+
 // ByTime lists the paths and their expirations in the order of Next.
 func (x *Index) ByTime() iter.Seq2[string, int64] {
 	return func(yield func(string, int64) bool) {

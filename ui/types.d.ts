@@ -220,6 +220,7 @@ interface Member {
     v2Quota: number;
     quarantined: boolean;
     backup?: { everySeconds: number; ageSeconds: number | null; failing: boolean };
+    clockAheadSeconds?: number;
     certificate?: { leftSeconds: number; lifeSeconds: number };
     appends?: Record<string, number>;
   } | null;

@@ -84,5 +84,11 @@ func FS() fsys.FS {
 // Now jumps as a clock that is set: the monotonic clock knows nothing of it.
 func Now() time.Time { return time.Now().Round(0).Add(suffering.Load().Clock) }
 
+// Clocks reads both clocks again, because a result of Now lacks the monotonic one.
+func Clocks(_, started time.Time) (wall, monotonic time.Duration) {
+	now := time.Now()
+	return time.Duration(now.UnixNano()) + suffering.Load().Clock, now.Sub(started)
+}
+
 // ExtraDrain can be made so long that no test races against it.
 func ExtraDrain() time.Duration { return suffering.Load().Drain }

@@ -31,6 +31,7 @@
 //	outcome       errors and timing of requests
 //	links         the connections to the other members
 //	changes       changes of the membership
-//	housekeeping  what a member writes by itself: its record, and the clock that keys expire by
+//	housekeeping  what a member writes by itself: its record, and the expiry of keys
+//	clock         the agreed time, by which TTLs are counted
 //	v3gate        whether the v3 API is open, and the entry that opens it
 package member

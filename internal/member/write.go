@@ -293,5 +293,13 @@ func (m *Member) explain(err error, began time.Time) error {
 	return timeout
 }
 
+// WhyNoWrite is the error of a write that has given up before it could be proposed.
+func (m *Member) WhyNoWrite(began time.Time) error {
+	if m.Status().DiskFull {
+		return fromEngine(raft.ErrDiskFull)
+	}
+	return m.explain(context.DeadlineExceeded, began)
+}
+
 // SetNoQuorum says who is missing from a quorum, or "". Requests that time out are told.
 func (m *Member) SetNoQuorum(why string) { m.noQuorum.Store(&why) }

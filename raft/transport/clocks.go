@@ -8,11 +8,13 @@ import (
 	"io"
 	"net/http"
 	"reflect"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
 	"go.uber.org/zap"
 
+	"pando/internal/host"
 	"pando/internal/host/wait"
 )
 
@@ -55,12 +57,26 @@ func (t *Transport) silence() {
 	}
 }
 
-// compareClocks warns of peers whose clock differs from this member's: keys expire by the clock of whoever leads.
+// clocks holds the result of the last comparison.
+type clocks = atomic.Pointer[map[uint64]time.Duration]
+
+// ClockAhead is how far a peer's clock was ahead of this member's at the last comparison, and 0 if
+// it did not answer.
+func (t *Transport) ClockAhead(id uint64) time.Duration {
+	if last := t.clocks.Load(); last != nil {
+		return (*last)[id]
+	}
+	return 0
+}
+
+// compareClocks warns of peers whose clock differs from this member's. It works beside etcd, too.
 func (t *Transport) compareClocks() {
 	for pause := firstComparison; wait.Sleep(t.ctx, pause); pause = comparisonInterval {
+		found := map[uint64]time.Duration{}
 		for id, urls := range t.peerURLs() {
-			t.compareClock(id, urls)
+			found[id] = t.compareClock(id, urls)
 		}
+		t.clocks.Store(&found)
 	}
 }
 
@@ -75,7 +91,7 @@ func (t *Transport) peerURLs() map[uint64][]string {
 }
 
 // compareClock tries the URLs until one answers. Silence is for others to notice.
-func (t *Transport) compareClock(id uint64, urls []string) {
+func (t *Transport) compareClock(id uint64, urls []string) time.Duration {
 	for _, url := range urls {
 		ahead, err := t.aheadOf(id, url)
 		if err != nil {
@@ -89,8 +105,9 @@ func (t *Transport) compareClock(id uint64, urls []string) {
 		if ahead.Abs() > maxClockDifference {
 			t.log.Warn("the clock of a peer differs from this member's", zap.String("peer", hex(id)), zap.Duration(by, ahead.Abs()))
 		}
-		return
+		return ahead
 	}
+	return 0
 }
 
 // aheadOf is by how much the clock of a peer is ahead, give or take half a round trip.
@@ -101,7 +118,7 @@ func (t *Transport) aheadOf(id uint64, url string) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	began := time.Now()
+	began, own := time.Now(), host.Now()
 	answer, err := t.client.RoundTrip(request)
 	if err != nil {
 		return 0, err
@@ -114,5 +131,5 @@ func (t *Transport) aheadOf(id uint64, url string) (time.Duration, error) {
 	if health.Now.IsZero() {
 		return 0, errors.New("the answer has no clock in it")
 	}
-	return health.Now.Sub(began) - time.Since(began)/2, nil
+	return health.Now.Sub(own) - time.Since(began)/2, nil
 }

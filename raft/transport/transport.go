@@ -46,6 +46,8 @@ type Transport struct {
 	streams  streams
 	refusals rate.Sometimes // which of them are logged: anybody can cause them
 
+	clocks clocks
+
 	mu      sync.RWMutex
 	stopped bool
 	peers   map[uint64]*peer

@@ -49,6 +49,9 @@ function certificateIsOld({ status }) {
 
 const ends = (seconds = 0) => (seconds > 0 ? `expires in ${duration(seconds)}` : 'has expired');
 
+/** @param {Member} m */
+const clockAhead = ({ status }) => status?.clockAheadSeconds ?? 0;
+
 // running says how many members may still fail before writes have to wait.
 /** @param {Overview} now */
 function running({ members }) {
@@ -96,6 +99,12 @@ const troubles = [{
   text: (m) => `The disk of ${m.name} is nearly full`,
   help: (m) => `${size(m.status?.diskFree ?? 0)} are free. Without any, this member takes no writes.`,
   page: 'troubleshooting.md#the-disk-is-full',
+}, {
+  has: (m) => Math.abs(clockAhead(m)) > 1,
+  text: (m) => `The clock of ${m.name} is ${duration(Math.round(Math.abs(clockAhead(m))))} `
+    + (clockAhead(m) > 0 ? 'ahead' : 'behind'),
+  help: () => "TTLs go by the cluster's time, which needs most clocks to be right. Run NTP on all members.",
+  page: 'reference/messages.md#a-clock-is-wrong',
 }, {
   has: (m) => certificateIsOld(m),
   text: (m) => `The certificate of ${m.name} ${ends(m.status?.certificate?.leftSeconds)}`,

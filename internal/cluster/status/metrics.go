@@ -21,7 +21,7 @@ func (r *Reporter) State() metrics.State {
 		Pending: r.Member.Pending(), DiskFull: st.DiskFull, Learner: r.Member.IsLearner(st.MemberID), Quota: r.Member.Database().Usage().Quota,
 		Operations: r.Member.Store.Counted(),
 		Watches:    hub.Asked(), Watchers: hub.Watchers(), HistoryEvents: hub.Len(),
-		KeyNodes: size.Nodes, KeyData: size.Bytes, V2Bytes: quota.Used(v),
+		KeyNodes: size.Nodes, KeyData: size.Bytes, V2Bytes: quota.Used(v), ClockAhead: r.Clock.Ahead(),
 		Quarantined: r.Checker.Refusal() != nil, Differing: len(r.Checker.Differing()), Agreed: r.Checker.Agreed(),
 	}
 	now.V2Quota, now.QuotaRefused = r.Member.Quota.Usage()
@@ -37,7 +37,7 @@ func (r *Reporter) State() metrics.State {
 			sent, received := r.Links.Bytes(m.ID)
 			now.Peers = append(now.Peers, metrics.Peer{
 				ID: m.ID, Active: r.Links.Active(m.ID), Appends: r.Links.Stats.Follower(m.ID),
-				Sent: sent, Received: received,
+				Sent: sent, Received: received, ClockAhead: r.Links.ClockAhead(m.ID),
 			})
 		}
 	}

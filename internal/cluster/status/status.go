@@ -23,6 +23,7 @@ import (
 	"pando/internal/host/room"
 	"pando/internal/host/wait"
 	"pando/internal/member"
+	"pando/internal/member/clock"
 	"pando/internal/member/links"
 	"pando/internal/member/v3gate"
 	"pando/raft"
@@ -31,6 +32,7 @@ import (
 // Sources are what a Reporter reads.
 type Sources struct {
 	Member   *member.Member
+	Clock    *clock.Clock
 	Links    *links.Links
 	Peers    peer.Network
 	Gate     *v3gate.Gate
@@ -99,6 +101,8 @@ type memberStatus struct {
 	// Quarantined: it serves no keys, because its data differs.
 	Quarantined bool `json:"quarantined"`
 	HasV3       bool `json:"hasV3"` // it has a database for v3 keys
+	// ClockAhead is how far its clock is ahead of the agreed time.
+	ClockAhead float64 `json:"clockAheadSeconds"`
 	// Backup is left out if it has no scheduled backups.
 	Backup *backupStatus `json:"backup,omitempty"`
 	// Certificate is left out unless it is self-managed.
@@ -119,6 +123,7 @@ func (r *Reporter) status() memberStatus {
 	if mean, at := r.Member.SyncTime(); time.Since(at) < timingAge {
 		now.Sync = mean.Seconds()
 	}
+	now.ClockAhead = r.Clock.Ahead().Round(time.Millisecond).Seconds()
 	now.V2Bytes = quota.Used(r.Member.View())
 	now.V2Quota, _ = r.Member.Quota.Usage()
 	now.HasV3 = r.Member.Database().IsOpen()

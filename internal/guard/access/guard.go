@@ -47,6 +47,8 @@ type Options struct {
 	V2     *auth.Service
 	V3     UsersV3
 	Log    Log
+	// StartTTL returns the time at which a TTL begins. It comes with Log.
+	StartTTL func(context.Context) (time.Time, error)
 	// Cluster may be nil. While it moves from etcd 3, the v2 API is off unless it is asked for, as in etcd.
 	Cluster *compat.Cluster
 	// V2On and V2Off say what --enable-v2 was set to. Without either, the cluster's state decides.

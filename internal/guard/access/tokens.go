@@ -68,11 +68,15 @@ func (g *Guard) LoginRootV2(ctx context.Context, c auth.Credentials) (string, er
 	if err != nil {
 		return "", err
 	}
+	start, err := g.o.StartTTL(ctx)
+	if err != nil {
+		return "", err
+	}
 	next := issued{tokenPrefix + rand.Text(), time.Now()}
 	owner, _ := json.Marshal(tokenOwner{c.User, digest(user.Password)}) // strings can be encoded
 	result, err := g.o.Log.Do(ctx, store.Command{
 		Method: store.MethodPut, Path: tokenRecords + digest(next.token), Val: string(owner),
-		Expiration: next.at.Add(tokenLife).UnixNano(),
+		Expiration: start.Add(tokenLife).UnixNano(),
 	})
 	if err == nil && result.Err != nil {
 		err = result.Err

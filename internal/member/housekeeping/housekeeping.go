@@ -1,6 +1,6 @@
 // Package housekeeping writes what a member has to write without a client.
 //
-//	housekeeping.go  the loop, and the clock that keys expire by
+//	housekeeping.go  the loop, and the expiry of keys
 //	record.go        the member's own record
 //	shares.go        what shared directories leave to do
 //	logins.go        how old a login can be when it is applied
@@ -12,9 +12,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/host"
 	"pando/internal/host/wait"
 	"pando/internal/member"
+	"pando/internal/member/clock"
 	"pando/store"
 )
 
@@ -33,6 +33,7 @@ type Duty interface {
 // Loop is the housekeeping of one member.
 type Loop struct {
 	Member   *member.Member
+	Clock    *clock.Clock
 	Record   *Record
 	Versions Versions
 	Duties   []Duty
@@ -103,7 +104,7 @@ func (l *Loop) tend(ctx context.Context) bool {
 	return done && !l.Versions.VersionDue()
 }
 
-// expire proposes the clock if this member leads and a key is due. Every member then removes the
+// expire proposes the agreed time if this member leads and a key is due. Every member then removes the
 // same keys at the same index (docs/dev/spec/data-directory.md, section 3). If many are due, it
 // proposes one step, and reports that more have to follow.
 //
@@ -115,12 +116,14 @@ func (l *Loop) expire(ctx context.Context, now time.Time) (more bool) {
 	if m.LeadsIn() == 0 {
 		return false
 	}
-	clock := host.Now().UnixNano()
+	agreed, settled := l.Clock.Leading(st.Term)
+	until := agreed.UnixNano()
 	due, ok := m.Store.NextExpiration()
 	c := store.Command{Method: store.MethodSync} // nothing is due at its time, 0
-	if ok && due <= clock && now.Sub(st.LeaderSince) >= m.Config.TTLGrace {
-		if c.Time = m.Store.ExpiryStep(clock); c.Time < clock {
-			c.Expiration, more = clock, true
+	if ok && settled && due <= until && now.Sub(st.LeaderSince) >= m.Config.TTLGrace {
+		c.Time = m.Store.ExpiryStep(until)
+		if c.Time < until {
+			c.Expiration, more = until, true
 		}
 	} else if !m.EtcdRules() || now.Sub(l.synced) < etcdPulse {
 		return false
@@ -159,7 +162,7 @@ func (l *Loop) rest(starting, expiring bool) time.Duration {
 	case m.Leader() != m.MemberID():
 		return wait.UntilBeat(followerInterval)
 	case ok:
-		return min(max(time.Unix(0, due).Sub(host.Now()), expiryInterval), idleInterval)
+		return min(max(time.Unix(0, due).Sub(l.Clock.Now()), expiryInterval), idleInterval)
 	}
 	return wait.UntilBeat(idleInterval)
 }

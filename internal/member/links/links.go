@@ -217,6 +217,9 @@ func (l *Links) Active(id uint64) bool {
 	return t != nil && !t.ActiveSince(id).IsZero()
 }
 
+// ClockAhead is how far a member's clock is ahead of this one's, as far as that is known.
+func (l *Links) ClockAhead(id uint64) time.Duration { return l.transport.Load().ClockAhead(id) }
+
 // Bytes counts what was exchanged with a member.
 func (l *Links) Bytes(id uint64) (sent, received uint64) { return l.transport.Load().Bytes(id) }
 

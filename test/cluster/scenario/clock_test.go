@@ -5,7 +5,9 @@ package scenario
 import (
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -16,11 +18,14 @@ import (
 	"pando/test/harness/timing"
 )
 
-// Clocks that jump. A key expires at the wall-clock time that the member which took the write has fixed; the leader's
-// clock decides when that is; and each member shows the remaining TTL by its own.
+// Scenarios 31 to 37: clocks that are wrong or jump. Unlike etcd's, Pando's TTLs keep their length.
 
-// settle is the latest that a key is gone which is due by the leader's clock.
-const settle = time.Second
+const (
+	day  = 24 * time.Hour
+	year = 365 * day
+	// early and late bound the end of a key, the latter with an election in between.
+	early, late = time.Second, 5 * time.Second
+)
 
 // jumpTo sets a member's clock so much ahead.
 func jumpTo(m *cluster.Member, ahead time.Duration) { m.Suffer(server.Faults{Clock: ahead}) }
@@ -37,242 +42,194 @@ func brief(t *testing.T, c *cluster.Cluster, m *cluster.Member, key string, ttl 
 	return a.Node.TTL, began
 }
 
-// shows fails the test unless a member shows a TTL for a key, less the time since began.
-func shows(t *testing.T, m *cluster.Member, key string, want int64, began time.Time) {
-	t.Helper()
-	if err := checkTTL(m, key, want, began); err != nil {
-		t.Error(err)
-	}
-}
-
-// checkTTL is shows for a key that may have expired on a busy machine.
-func checkTTL(m *cluster.Member, key string, want int64, began time.Time) error {
-	a, err := m.Get(key)
-	if err != nil {
-		return fmt.Errorf("%s: %w", key, err)
-	}
-	if got := a.Node.TTL; !countedDown(got, want, began) {
-		return fmt.Errorf("%v shows a TTL of %d for %s, not %d", m, got, key, want)
-	}
-	return nil
-}
-
-// countedDown reports whether a TTL can have gone from want to got since began.
-func countedDown(got, want int64, began time.Time) bool {
-	return got <= want && got >= want-int64(time.Since(began)/time.Second)
-}
-
-// startClocks starts members that keep their leader on a busy machine, because its clock decides.
-func startClocks(t *testing.T) (c *cluster.Cluster, leader *cluster.Member, followers []*cluster.Member) {
-	t.Helper()
-	c = startFaulty(t, 3, "--ttl-grace", "0", "--election-timeout", fmt.Sprint(longElection.Milliseconds()))
-	leader = c.AwaitLeader()
-	return c, leader, c.Without(leader)
-}
-
-// remains fails the test if a key is not there any more before a time has passed since it was written.
-func remains(t *testing.T, m *cluster.Member, key string, began time.Time, until time.Duration) {
-	t.Helper()
-	for time.Since(began) < until {
-		if a, err := m.Get(key); err != nil && time.Since(began) < until {
-			t.Errorf("%s: after %v: %v, %v", key, time.Since(began), a, err)
-			return
-		}
-		timing.Hold(50 * time.Millisecond)
-	}
-}
-
-// livesAnHourLonger checks that a key outlasts its TTL, and expires an hour after that. The clocks
-// skip most of the hour, and are right afterwards.
-func livesAnHourLonger(t *testing.T, c *cluster.Cluster, m *cluster.Member, key string, began time.Time, ttl time.Duration) {
-	t.Helper()
-	const waited = 4 * time.Second // of the hour: half before the clocks jump, half after
-	timing.Hold(ttl + waited/2)
-	if _, err := m.Get(key, "quorum", "true"); err != nil {
-		t.Errorf("%s after its TTL: %v", key, err)
-	}
-	for _, each := range c.Members() {
-		jumpTo(each, time.Hour-waited)
-	}
-	remains(t, m, key, began, ttl+waited)
-	gone(c, m, key, settle)
-	for _, each := range c.Members() {
-		jumpTo(each, 0)
-	}
-}
-
-// Scenarios 31 and 32: the leader's clock jumps ahead.
-func TestScenario31And32LeaderAhead(t *testing.T) {
-	t.Parallel()
-	c, leader, followers := startClocks(t)
-	_, began := brief(t, c, leader, "/ttl", 300)
-	for _, m := range followers {
-		holds(c, m, "/ttl", "1", short)
-	}
-	jumpTo(leader, 200*time.Second)
-	shows(t, leader, "/ttl", 100, began)
-	for _, m := range followers {
-		shows(t, m, "/ttl", 300, began)
-	}
-	w := open(t, followers[0], "/ttl")
-	jumped := time.Now()
-	jumpTo(leader, 400*time.Second)
-	if e := w.next(t, short); e.Action != "expire" {
-		t.Errorf("told of %+v", e)
-	}
-	timing.AtMost(t, "expiry after the jump", time.Since(jumped), settle)
-	for _, m := range c.Members() {
-		gone(c, m, "/ttl", short)
-	}
-	jumpTo(leader, 0)
-	c.SameTree()
-}
-
-// Scenario 33: a key that was taken by a leader whose clock was ahead lives that much longer when it is set back.
-func TestScenario33LeaderBack(t *testing.T) {
-	t.Parallel()
-	c, leader, followers := startClocks(t)
-	var ttl, shown int64
-	var began time.Time
-	timing.Outrun(t, 2*time.Second, func(timer *timing.Timer) error {
-		jumpTo(leader, time.Hour)
-		ttl = timer.Seconds()
-		shown, began = brief(t, c, leader, "/ttl", int(ttl))
-		jumpTo(leader, 0)
-		return timer.Late() // only a write that came too late is repeated, never a check
-	})
-	if !countedDown(shown, ttl, began) {
-		t.Errorf("the answer shows a TTL of %d", shown)
-	}
-	if err := awaitEverywhere(followers); err != nil {
-		t.Fatal(err)
-	}
-	shows(t, followers[0], "/ttl", 3600+ttl, began)
-	livesAnHourLonger(t, c, followers[0], "/ttl", began, time.Duration(ttl)*time.Second)
-	c.SameTree()
-}
-
-// Scenario 34: a leader whose clock is behind fixes and keeps its own time.
-func TestScenario34LeaderBehind(t *testing.T) {
-	t.Parallel()
-	c, leader, followers := startClocks(t)
-	jumpTo(leader, -time.Minute)
-	timing.Outrun(t, 2*time.Second, func(ttl *timing.Timer) error {
-		_, began := brief(t, c, leader, "/ttl", int(ttl.Seconds()))
-		err := errors.Join(awaitEverywhere(followers[:1]),
-			checkTTL(followers[0], "/ttl", ttl.Seconds()-60, began), checkTTL(leader, "/ttl", ttl.Seconds(), began))
-		if err == nil {
-			remains(t, followers[0], "/ttl", began, ttl.Length)
+// shows fails the test unless a member comes to show a TTL for a key, less the time since began.
+func shows(c *cluster.Cluster, m *cluster.Member, key string, ttl int64, began time.Time) {
+	c.Await("the TTL of "+key, cluster.Patience, func() error {
+		a, err := m.Get(key)
+		least := ttl - int64((time.Since(began)+early)/time.Second)
+		if err == nil && (a.Node.TTL < least || a.Node.TTL > ttl+1) {
+			return fmt.Errorf("%v shows %d", m, a.Node.TTL)
 		}
 		return err
 	})
-	gone(c, followers[0], "/ttl", settle)
-	jumpTo(leader, 0)
-	c.SameTree()
 }
 
-// Scenarios 35 and 36: the member that takes the write is a follower whose clock is ahead, or behind.
-func TestScenario35And36FollowerTakesTheWrite(t *testing.T) {
+// lock is a key that clients take and never release.
+type lock struct {
+	t     *testing.T
+	c     *cluster.Cluster
+	key   string
+	taken time.Time // when the request of its last holder was sent
+}
+
+const lockTTL = 3 * time.Second
+
+// take waits until a client of a member gets the lock. The last holder's time has to be over then.
+func (l *lock) take(m *cluster.Member) {
+	l.t.Helper()
+	var sent time.Time
+	form := keys.Form("value", m.Name, "prevExist", "false", "ttl", fmt.Sprint(lockTTL.Seconds()))
+	waited := l.c.Await("the lock "+l.key, cluster.Patience, func() error {
+		sent = time.Now()
+		a, err := m.Do(timing.Limit(rt), http.MethodPut, keys.Path(l.key), form)
+		if err == nil && !a.OK() {
+			timing.Hold(50 * time.Millisecond)
+			return errors.New(a.String())
+		}
+		return err
+	})
+	if held := time.Since(l.taken); held < lockTTL-early {
+		l.t.Fatalf("%v has given %s to a second holder after %v", m, l.key, held)
+	}
+	timing.AtMost(l.t, "the wait for the lock", waited, lockTTL+late)
+	l.taken = sent
+}
+
+func TestOneWrongClockChangesNoTTL(t *testing.T) {
 	t.Parallel()
-	c, leader, followers := startClocks(t)
-	jumpTo(followers[0], time.Hour)
-	shown, began := brief(t, c, followers[0], "/ahead", 2)
-	if !countedDown(shown, 2, began) {
-		t.Errorf("the answer shows a TTL of %d", shown)
-	}
-	holds(c, followers[1], "/ahead", "1", short)
-	holds(c, leader, "/ahead", "1", short)
-	shows(t, followers[1], "/ahead", 3602, began)
-	shows(t, leader, "/ahead", 3602, began)
-	livesAnHourLonger(t, c, leader, "/ahead", began, 2*time.Second)
+	for _, by := range []time.Duration{time.Minute, -time.Minute, day, -day, 50 * year, -50 * year} {
+		t.Run(by.String(), func(t *testing.T) {
+			t.Parallel()
+			c := startFaulty(t, 3, "--ttl-grace", "0")
+			right := c.AwaitLeader()
+			wrong, l := c.Without(right)[0], lock{t: t, c: c, key: "/lock"}
+			_, began := brief(t, c, right, "/long", 3000)
 
-	w := open(t, leader, "/behind")
-	jumpTo(followers[0], -195*time.Second)
-	if shown, began = brief(t, c, followers[0], "/behind", 100); !countedDown(shown, 100, began) {
-		t.Errorf("the answer shows a TTL of %d", shown)
+			jumpTo(wrong, by) // a follower
+			l.take(wrong)
+			l.take(right)
+
+			wrong.Kill() // it restarts, and leads at once
+			wrong.Start()
+			c.MoveLeader(wrong)
+			l.take(wrong)
+
+			jumpTo(wrong, -by) // the leader, while only one other clock is left
+			right.Kill()
+			l.take(wrong)
+
+			right.Start()
+			wrong.Kill()
+			l.take(right)
+			wrong.Start()
+			for _, m := range c.Members() {
+				shows(c, m, "/long", 3000, began)
+			}
+		})
 	}
-	if e := w.next(t, short); !countedDown(e.Node.TTL, -95, began) {
-		t.Errorf("a watch on the leader shows a TTL of %d", e.Node.TTL)
-	}
-	if e := w.next(t, short); e.Action != "expire" {
-		t.Errorf("told of %+v", e)
-	}
-	jumpTo(followers[0], 0)
-	c.SameTree()
 }
 
-// Scenario 37: the leader dies, and the clocks of the survivors are ahead. Keys that are due by them stay until the
-// grace after the election is over, so that owners who are alive can refresh them; then they go.
-func TestScenario37SurvivorsAhead(t *testing.T) {
+func TestEveryKindOfWriteUsesTheAgreedTime(t *testing.T) {
 	t.Parallel()
-	timing.Outrun(t, 2*et, func(timer *timing.Timer) error { return survivorsAhead(t, timer) })
-}
-
-func survivorsAhead(t *testing.T, timer *timing.Timer) error {
-	grace := timer.Length
-	c := startFaulty(t, 3, "--ttl-grace", fmt.Sprint(grace.Milliseconds()))
+	c := cluster.Start(t, cluster.Options{Size: 3, Faults: true, Steady: true})
 	leader := c.AwaitLeader()
-	followers := c.Without(leader)
-	_, began := brief(t, c, leader, "/idle", 60)
-	brief(t, c, leader, "/alive", 60)
-	for _, m := range followers {
-		holds(c, m, "/alive", "1", short)
-		jumpTo(m, 5*time.Minute)
-		shows(t, m, "/idle", -240, began)
+	wrong := c.Without(leader)[0]
+	send := func(method, target, body string) {
+		c.Await(target, cluster.Patience, func() error {
+			r, err := wrong.Request(timing.Limit(rt), method, target, body)
+			if err == nil && r.Status >= 300 {
+				return errors.New(r.String())
+			}
+			return err
+		})
 	}
-	w := open(t, followers[0], "/")
-	killed := time.Now()
-	timer.Begin()
-	leader.Kill()
-	next := c.AwaitLeader(followers...)
-	elected := time.Now()
-	brief(t, c, next, "/alive", 60)
-	if err := timer.Late(); err != nil {
-		return err
+	send("PUT", "/v2/shares/shared", "")
+	wrong.MustPut("/refreshed", "1")
+	for i, write := range []struct{ key, method, target, body string }{
+		{"/refreshed", "PUT", "/v2/keys/refreshed?refresh=true&ttl=600", ""},
+		{"/dir", "PUT", "/v2/keys/dir?dir=true&ttl=600", ""},
+		{"/shared/a", "PUT", "/v2/keys/shared/a?value=1&ttl=600", ""},
+		{"/txn", "POST", "/v2/txn", `{"ops":[{"method":"PUT","key":"/txn","value":1,"ttl":600}]}`},
+	} {
+		began := time.Now()
+		jumpTo(wrong, -time.Duration(i+1)*day)
+		send(write.method, write.target, write.body)
+		shows(c, leader, write.key, 600, began)
+		shows(c, wrong, write.key, 600, began)
 	}
-	if e := w.next(t, short); e.Node.Key != "/alive" || e.Action != "set" {
-		t.Errorf("told of %+v", e)
-	}
-	if e := w.next(t, grace+short); e.Node.Key != "/idle" || e.Action != "expire" {
-		t.Errorf("told of %+v", e)
-	}
-	timing.AtMost(t, "expiry after the election", time.Since(elected), grace+settle)
-	if took := time.Since(killed); took < grace {
-		t.Errorf("it went %v after the leader's end, with a grace of %v", took, grace)
-	}
-	if next.Value("/alive") == "" {
-		t.Error("a key that was refreshed is gone")
-	}
-	for _, m := range followers {
-		jumpTo(m, 0)
-	}
-	leader.Start()
-	next.MustPut("/alive", "without a TTL") // which each member would show by its own clock
-	c.SameTree()
-	return nil
 }
 
-// A clock that is wrong when a member starts changes nothing but TTLs, and another member says so when it is behind.
-func TestStartsWithAWrongClock(t *testing.T) {
+// A founder whose clock was never set is alone at first, so the cluster begins with its time.
+func TestFounderWithAWrongClock(t *testing.T) {
 	t.Parallel()
-	c, leader, followers := startClocks(t)
-	wrong, observer := followers[0], followers[1]
-	for _, ahead := range []time.Duration{24 * time.Hour, -24 * time.Hour} {
-		wrong.Kill()
-		jumpTo(wrong, ahead)
-		wrong.Start()
-		for range 20 {
-			wrong.MustPut("/a", ahead.String())
-		}
-		holds(c, leader, "/a", ahead.String(), short)
+	c := startFaulty(t, 1)
+	founder, l := c.AwaitLeader(), lock{t: t, c: c, key: "/lock"}
+	jumpTo(founder, -50*year)
+	_, began := brief(t, c, founder, "/long", 3000)
+	for range 2 {
+		c.Add(founder).Start()
 	}
-	observer.Kill() // it looks after 5 s, and then each 30 s
-	observer.Start()
-	c.Await("a warning about the clock", cluster.Patience, func() error {
-		if !strings.Contains(observer.Log(), "the clock of a peer differs") {
-			return errors.New("no word of it")
+	for _, m := range c.Members() {
+		l.take(m)
+		shows(c, m, "/long", 3000, began)
+	}
+	founder.MustPut("/long", "without a TTL")
+	awaitSeconds(c, founder, "pando_clock_difference_seconds", -50*year)
+	l.take(founder)
+	l.take(c.Without(founder)[0])
+}
+
+// Two clocks that agree are enough after all members have restarted.
+func TestWrongClockIsReportedAfterAllRestart(t *testing.T) {
+	t.Parallel()
+	c := startFaulty(t, 3)
+	wrong := c.AwaitLeader()
+	observer, id := c.Without(wrong)[0], wrong.ID(wrong)
+	_, began := brief(t, c, wrong, "/long", 3000)
+	for _, m := range c.Members() {
+		holds(c, m, "/long", "1", short)
+	}
+	for _, m := range c.Members() {
+		m.Kill()
+	}
+	jumpTo(wrong, day)
+	for _, m := range c.Members() {
+		m.Launch()
+	}
+	c.AwaitReady(c.Members()...)
+	awaitSeconds(c, wrong, "pando_clock_difference_seconds", day)
+	awaitSeconds(c, observer, `pando_peer_clock_difference_seconds{peer="`+id+`"}`, day)
+	observer.AwaitLog("the clock of a peer differs")
+	wrong.AwaitLog("this member's clock differs from the cluster's time")
+	shows(c, wrong, "/long", 3000, began)
+}
+
+// awaitSeconds waits until a metric is near a value.
+func awaitSeconds(c *cluster.Cluster, m *cluster.Member, metric string, want time.Duration) {
+	c.Await(metric, 3*cluster.Patience, func() error {
+		timing.Hold(200 * time.Millisecond)
+		r, err := m.Request(timing.Limit(rt), http.MethodGet, "/metrics", "")
+		if err != nil {
+			return err
+		}
+		_, rest, _ := strings.Cut(string(r.Body), "\n"+metric+" ")
+		text, _, _ := strings.Cut(rest, "\n")
+		got, err := strconv.ParseFloat(text, 64)
+		if err == nil && math.Abs(got-want.Seconds()) > 2 {
+			return fmt.Errorf("it is %v", got)
+		}
+		return err
+	})
+}
+
+// Keys that are due stay for the grace after an election, so that their owners can refresh them.
+func TestGraceAfterAnElection(t *testing.T) {
+	t.Parallel()
+	const grace = 2 * lockTTL
+	c := startFaulty(t, 3, "--ttl-grace", fmt.Sprint(grace.Milliseconds()))
+	timing.Outrun(t, lockTTL, func(ttl *timing.Timer) error {
+		leader := c.AwaitLeader()
+		survivor := c.Without(leader)[0]
+		_, began := brief(t, c, survivor, "/idle", int(ttl.Seconds()))
+		leader.Kill()
+		defer leader.Start()
+		if err := ttl.Late(); err != nil {
+			return err
+		}
+		gone(c, survivor, "/idle", ttl.Length+grace+late)
+		if took := time.Since(began); took < grace {
+			t.Errorf("the key went after %v, with a grace of %v", took, grace)
 		}
 		return nil
 	})
-	c.SameTree()
 }

@@ -132,6 +132,29 @@ tests:
         exp_samples:
           - {labels: '{alertname="PandoCertificateExpires",instance="b"}', value: 1}
 
+  - name: one clock is behind, and only its member is named
+    interval: 1m
+    input_series:
+      - {series: 'pando_clock_difference_seconds{job="pando",instance="a"}', values: 0.01x20}
+      - {series: 'pando_clock_difference_seconds{job="pando",instance="b"}', values: -60x20}
+      - {series: 'pando_peer_clock_difference_seconds{job="pando",instance="a",peer="b"}', values: -60x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="PandoClockDiffers",instance="b"}', value: 1}
+
+  - name: the clock of an etcd is behind
+    interval: 1m
+    input_series:
+      - {series: 'pando_clock_difference_seconds{job="pando",instance="a"}', values: 0x20}
+      - {series: 'pando_peer_clock_difference_seconds{job="pando",instance="a",peer="b"}', values: -60x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="PandoPeerClockDiffers",instance="a"}', value: 1}
+
   - name: a member refuses its snapshots
     interval: 1m
     input_series:
