@@ -25,7 +25,7 @@ type handler struct {
 	clusterID    []string // the header's value
 	bodies       allowance
 	slow         *slowlog.Log
-	ignored      rate.Sometimes // see warnOfIgnoredCondition
+	ignored      rate.Sometimes // see checkBodyOfDelete
 	keysAnswered func(method string, status int, took time.Duration)
 }
 
@@ -112,6 +112,7 @@ func (h *handler) routes() http.Handler {
 	mux := chi.NewMux()
 	unobserved := func(path string, f http.HandlerFunc) { mux.HandleFunc(path, h.guarded(access.RouteOf(path), f, nil)) }
 	handle := func(path, route string, f http.HandlerFunc, checks ...precheck) {
+		checks = append(checks, unconditional)
 		mux.HandleFunc(path, h.observed(route, h.guarded(access.RouteOf(path), f, checks)))
 	}
 	keys := func(w http.ResponseWriter, r *http.Request) {

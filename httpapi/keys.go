@@ -95,12 +95,18 @@ func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Comma
 	case c.Method == http.MethodGet, c.Method == http.MethodHead:
 		return h.read(w, r, c, a, v, p)
 	}
+	if err := h.checkBodyOfDelete(r, c); err != nil {
+		return err
+	}
+	var refused *store.Error
+	if p.conditional, refused = addConditions(r, c); refused != nil {
+		return refused
+	}
 	if p.ttl.outdates(c) {
 		if err := h.restamp(r, p.ttl, c); err != nil {
 			return err
 		}
 	}
-	h.warnOfIgnoredCondition(r, c)
 	c.AsOf, c.Caller = v.RaftIndex, p.client
 	return h.write(w, r, c, p)
 }

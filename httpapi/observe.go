@@ -68,16 +68,17 @@ func TimingOf(ctx context.Context) *Timing {
 // progress is when a request on the keys API reached which step, for metrics and the log of slow
 // requests.
 type progress struct {
-	ttl      ttlStart
-	found    *store.Node // what a GET asks for, if that has been looked up
-	started  time.Time
-	read     time.Duration // until it was parsed
-	executed time.Duration // until the log or the quorum had answered; 0 if neither was asked
-	timing   Timing        // of a write
-	status   int           // 0 for a watch
-	password time.Duration // that the check of one took, after read; 0 if it was remembered
-	client   *traffic.Client
-	sent     int64 // bytes of the answer
+	conditional bool // by a header
+	ttl         ttlStart
+	found       *store.Node // what a GET asks for, if that has been looked up
+	started     time.Time
+	read        time.Duration // until it was parsed
+	executed    time.Duration // until the log or the quorum had answered; 0 if neither was asked
+	timing      Timing        // of a write
+	status      int           // 0 for a watch
+	password    time.Duration // that the check of one took, after read; 0 if it was remembered
+	client      *traffic.Client
+	sent        int64 // bytes of the answer
 }
 
 // user is the name that the client has proved, if any.

@@ -23,11 +23,12 @@ const (
 	paramWait
 	paramWaitIndex
 	paramStream
+	paramPrevTag
 	paramCount
 )
 
 var paramNames = [paramCount]string{"value", "dir", "ttl", "prevValue", "prevIndex", "prevExist", "refresh", "recursive",
-	"sorted", "quorum", "wait", "waitIndex", "stream"}
+	"sorted", "quorum", "wait", "waitIndex", "stream", "prevTag"}
 
 // The causes of error 210 are net/url's.
 var (

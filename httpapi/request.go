@@ -30,6 +30,9 @@ func parse(method, key, query string, f *form, now time.Time) (store.Command, *s
 	}
 	c := v.command(method, now)
 	c.Path = keysPrefix + key
+	if v.params.present[paramPrevTag] {
+		v.fail(store.CodeInvalidField, causePrevTag)
+	}
 	v.checkValue(f, &c)
 	if v.err == nil {
 		v.checkDepth(key, &c)

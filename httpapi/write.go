@@ -46,6 +46,9 @@ func (h *handler) writeAgain(r *http.Request, c store.Command) (store.Result, er
 
 // answerWrite answers with the event of a command. If it returns an error, nothing has been answered yet.
 func (h *handler) answerWrite(w http.ResponseWriter, result *store.Result, p *progress) error {
+	if result.Err != nil && p.conditional {
+		return asFailedCondition(result.Err)
+	}
 	if result.Err != nil {
 		return result.Err
 	}

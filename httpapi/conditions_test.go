@@ -1,0 +1,69 @@
+package httpapi
+
+import (
+	"net/http/httptest"
+	"strings"
+	"testing"
+)
+
+func TestNoConditionIsIgnored(t *testing.T) {
+	const multipart = "--b\r\nContent-Disposition: form-data; name=\"prevTag\"\r\n\r\nx\r\n--b--\r\n"
+	for _, c := range []struct {
+		request, header, body string
+		want                  int
+	}{
+		{"PUT keys/a", `If-Match: "4"`, "value=1", 200},
+		{"PUT keys/a", `If-Match: 4`, "value=1&prevIndex=4", 200},
+		{"PUT keys/a", `If-Match: *`, "value=1", 200},
+		{"PUT keys/new", `If-None-Match: *`, "value=1", 201},
+		{"DELETE keys/a", `If-Match: "4"`, "", 200},
+		{"DELETE keys/d?recursive=true", `If-Match: *`, "", 200},
+
+		{"PUT keys/a", `If-Match: "3"`, "value=1", 412},
+		{"PUT keys/a", `If-Match: "3"`, "refresh=true&ttl=5", 412},
+		{"PUT keys/a", `If-Match: "0"`, "value=1", 412},
+		{"PUT keys/a", `If-Match: `, "value=1", 412},
+		{"PUT keys/a", `If-Match: W/"4"`, "value=1", 412},
+		{"PUT keys/a", `If-Match: "2", "3"`, "value=1", 412},
+		{"PUT keys/a", `If-Match: "4"`, "prevIndex=3", 412},
+		{"PUT keys/a", `If-Match: "4"`, "prevValue=other", 412},
+		{"PUT keys/a", `If-Match: "4"`, "dir=true", 412},
+		{"PUT keys/new", `If-Match: "4"`, "value=1", 412},
+		{"PUT keys/new", `If-Match: "4"`, "prevExist=false", 412},
+		{"PUT keys/new", `If-Match: *`, "value=1", 412},
+		{"PUT keys/a", `If-None-Match: *`, "value=1", 412},
+		{"PUT keys/a", `If-None-Match: "4"`, "value=1", 412},
+		{"PUT keys/new", `If-None-Match: *`, "prevIndex=4", 412},
+		{"PUT keys/new", `If-None-Match: *`, "prevExist=true", 412},
+		{"PUT keys/a", "If-Unmodified-Since: Sat, 01 Jan 2000 00:00:00 GMT", "value=1", 412},
+		{"POST keys/d", `If-Match: "4"`, "value=1", 412},
+		{"DELETE keys/a", `If-Match: "3"`, "", 412},
+		{"DELETE keys/a", `If-None-Match: *`, "", 412},
+		{"DELETE keys/d?recursive=true", `If-Match: "4"`, "", 412},
+		{"DELETE keys/d?recursive=true", `If-Match: "a45302d6df8295a8b7e9c061"`, "", 412},
+		{"POST txn", `If-Match: "3"`, `{"ops":[{"method":"DELETE","key":"/a"}]}`, 412},
+		{"PUT auth/roles/r", `If-None-Match: *`, `{"role":"r"}`, 412},
+
+		{"DELETE keys/d?recursive=true&prevTag=x", "", "", 400},
+		{"DELETE keys/d?recursive=true&prevTag=", "", "", 400},
+		{"DELETE keys/d?recursive=true", "", "prevTag=x", 400},
+		{"PUT keys/a", "", "value=1&prevTag=x", 400},
+		{"POST keys/d?value=1", "", multipart, 400},
+		{"GET keys/d?prevTag=x", "", "", 400},
+	} {
+		g := newTxnRig(t)
+		plant(g) // "a" has index 4
+		method, target, _ := strings.Cut(c.request, " ")
+		r := httptest.NewRequest(method, "/v2/"+target, strings.NewReader(c.body))
+		r.Header.Set("Content-Type", formType)
+		if name, value, given := strings.Cut(c.header, ": "); given {
+			r.Header.Set(name, value)
+		}
+		w, before := newRecorder(), g.View().Index
+		g.handler.ServeHTTP(w, r)
+		written, advised := g.View().Index != before, strings.Contains(w.Body.String(), txnRoute)
+		if w.Code != c.want || written != (c.want < 300) || c.want == 400 && !advised {
+			t.Errorf("%+v: %d %s, written: %v", c, w.Code, w.Body, written)
+		}
+	}
+}
