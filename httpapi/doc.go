@@ -17,6 +17,7 @@
 //	read.go      a read: a key or a listing of a View, written in bounded memory (encode.go, encoder.go)
 //	ttl.go       the time by which TTLs begin and are shown
 //	conditions.go  If-Match and its kin on writes
+//	number.go    whole numbers in any spelling of JSON
 //	tag.go       a directory's tag, and If-None-Match
 //	txn.go       a transaction: the same steps for several keys; txnbody.go reads its JSON
 //	pinned.go    ends the answers of slow readers that keep too much of old Views

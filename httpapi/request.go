@@ -89,12 +89,16 @@ func (v *validator) expiration(now time.Time) (unixNano int64, given bool) {
 		return 0, false
 	}
 	ttl, err := strconv.ParseUint(s, 10, 64)
-	start := now.UnixNano()
-	if err != nil || ttl > uint64(math.MaxInt64-start)/uint64(time.Second) {
+	if err != nil || ttl > longestTTL(now) {
 		v.fail(store.CodeTTLNotNumber, invalidValue(paramTTL))
 		return 0, true
 	}
-	return start + int64(ttl)*int64(time.Second), true
+	return now.UnixNano() + int64(ttl)*int64(time.Second), true
+}
+
+// longestTTL is in seconds.
+func longestTTL(now time.Time) uint64 {
+	return uint64(math.MaxInt64-now.UnixNano()) / uint64(time.Second)
 }
 
 // checkValue refuses a body that is no form if the request would write a value that it does not give: the

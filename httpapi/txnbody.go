@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"path"
 	"slices"
@@ -37,6 +38,12 @@ var opFields = map[string][]string{
 	http.MethodPut:    {"value", "dir", "ttl", "refresh", "prevValue", "prevIndex", "prevExist"},
 	http.MethodPost:   {"value", "dir", "ttl"},
 	http.MethodDelete: {"dir", "recursive", "prevValue", "prevIndex", "prevTag"},
+}
+
+// knownFields are those of all methods.
+var knownFields = []string{
+	"method", "key", "key64", "value", "value64", "dir", "ttl", "refresh", "recursive",
+	"prevValue", "prevIndex", "prevExist", "prevTag",
 }
 
 // txnBody is a transaction as its client has sent it.
@@ -154,8 +161,6 @@ func (b *txnBody) add(in *jsoniter.Iterator, now time.Time) (err error) {
 		case err != nil:
 		case slices.ContainsFunc(fields, func(other opField) bool { return other.name == f.name }):
 			err = invalidField("%.40q is given twice", f.name)
-		case len(fields) == cap(fields):
-			err = invalidField("too many fields")
 		case f.name == "method":
 			method = strings.ToUpper(f.text)
 		case f.name == "key":
@@ -178,6 +183,8 @@ func (b *txnBody) add(in *jsoniter.Iterator, now time.Time) (err error) {
 func readField(in *jsoniter.Iterator, name string) (opField, error) {
 	inBase64 := name == "key64" || name == "value64"
 	switch kind := in.WhatIsNext(); {
+	case !slices.Contains(knownFields, name):
+		return opField{}, invalidField("an operation has no field %.40q; there are %s", name, strings.Join(knownFields, ", "))
 	case kind == jsoniter.StringValue && inBase64:
 		exact, err := base64.StdEncoding.DecodeString(in.ReadString())
 		if err != nil {
@@ -196,6 +203,20 @@ func readField(in *jsoniter.Iterator, name string) (opField, error) {
 	return opField{}, invalidField("%.40q has to be a string, a number or a boolean", name)
 }
 
+// setWhole sets a parameter to a number as a form spells it. What is no number fails later.
+func (v *validator) setWhole(p param, code int, text string, most uint64) {
+	if isNumber(text) {
+		n, ok := wholeNumber(text)
+		if v.err == nil && (!ok || n > most) {
+			const cause = "%q has to be a whole number from 0 to %d, not %.40s"
+			v.fail(code, fmt.Sprintf(cause, paramNames[p], most, text))
+			v.err.Message = "Invalid number" // that of the code says that it is none
+		}
+		text = decimal(n)
+	}
+	v.params.set(p, text)
+}
+
 // opOf validates the fields as the parameters of a request for the key.
 func opOf(method, key string, fields []opField, now time.Time) (op txn.Op, err error) {
 	takes, known := opFields[method]
@@ -208,7 +229,11 @@ func opOf(method, key string, fields []opField, now time.Time) (op txn.Op, err e
 		case f.name == "method" || f.name == "key":
 		case !slices.Contains(takes, f.name):
 			return op, invalidField("%s has no field %.40q; it takes key, %s", method, f.name, strings.Join(takes, ", "))
-		case f.name != "prevTag":
+		case p == paramTTL:
+			v.setWhole(p, store.CodeTTLNotNumber, f.text, longestTTL(now))
+		case p == paramPrevIndex:
+			v.setWhole(p, store.CodeIndexNotNumber, f.text, math.MaxUint64)
+		case p != paramPrevTag:
 			v.params.set(p, f.text)
 		default:
 			if op.PrevTag = strings.Trim(f.text, `"`); op.PrevTag == "" { // an ETag has the quotes
