@@ -66,6 +66,9 @@ func (n *Node) Weight() int64 {
 	return l.bytes + l.overhead
 }
 
+// Expiring counts the nodes with a TTL at and below the node.
+func (n *Node) Expiring() int64 { return int64(n.load().expiring) }
+
 // WeightOf is what a node adds to the Weight of the first element of its path, together with the
 // directories that are made for it after path[:there].
 func WeightOf(path string, there, valueBytes int, dir, expires bool) (weight int64) {

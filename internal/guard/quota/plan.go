@@ -15,7 +15,8 @@ type Plan struct {
 	view    *store.View
 	growth  map[string]int64 // by top-level directory, as in survey
 	total   int64
-	forTTLs int64           // the part of total for nodes that are there, and get a TTL
+	forTTLs int64 // the part of total for nodes that are there, and get a TTL
+	locks   []lock
 	made    map[string]bool // the directories of the writes so far
 	gross   bool            // a write that makes the keys smaller counts as nothing
 }
@@ -63,7 +64,8 @@ func (p *Plan) Put(key string, valueBytes int) { p.put(store.KeysPrefix+key, val
 
 func (p *Plan) put(full string, size int, dir, expires bool) {
 	old, reached := p.view.Root().Lookup(full)
-	if parent := full[:strings.LastIndexByte(full, '/')]; len(parent) > reached {
+	parent := full[:strings.LastIndexByte(full, '/')]
+	if len(parent) > reached {
 		if p.made[parent] {
 			reached = len(parent)
 		}
@@ -75,6 +77,10 @@ func (p *Plan) put(full string, size int, dir, expires bool) {
 			p.forTTLs += grows - tree.WeightOf(full, reached, size, dir, false)
 		}
 		grows -= own(full, old)
+	}
+	if expires && grows > 0 {
+		in, found := p.view.Root().Lookup(parent)
+		p.locks = append(p.locks, lock{grows, in, found < len(parent)})
 	}
 	p.add(full, dir, grows)
 }

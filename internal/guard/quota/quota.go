@@ -4,7 +4,8 @@
 // in flight. A committed entry is always applied. A write that makes the tree no larger is allowed.
 //
 // The last eighth is kept for small top-level directories, also while the others are above the quota.
-// So neither a neighbour nor an upgrade keeps a program from taking its lock.
+// Small keys with a TTL have some room above the quota. So neither a neighbour nor an upgrade keeps
+// a program from taking its lock.
 package quota
 
 import (
@@ -154,14 +155,15 @@ func (q *Quota) Reserve(p *Plan) (Reservation, *store.Error) {
 	inFlight := q.inFlight.Load() // first: a write is published before it is released
 	v := q.store.View()
 	after, common := Used(v)+inFlight+p.total, q.limit-q.limit/8
-	if after > common && (p.total > p.forTTLs || after > q.brink) && !q.mayUseLastEighth(v, p, after) {
+	fits := after <= common || p.total <= p.forTTLs && after <= q.brink
+	if !fits && !q.mayUseLastEighth(v, p, after) && !q.mayUseRoomForLocks(p, after) {
 		const cause = "the v2 keys take %d bytes, and %d more are wanted; --quota-v2-bytes allows %d, " +
 			"of which %d are kept for top-level directories below 1 MiB"
 		return Reservation{}, store.NewError(store.CodeQuotaExceeded, fmt.Sprintf(cause, after-p.total, p.total, q.limit, q.limit/8), v.Index)
 	}
 	q.inFlight.Add(p.total)
 	q.count(p, 1)
-	p.view, p.made = nil, nil // a write in flight holds no old state
+	p.view, p.made, p.locks = nil, nil, nil // a write in flight holds no old state
 	return Reservation{p.total, p}, nil
 }
 

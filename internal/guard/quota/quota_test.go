@@ -2,6 +2,7 @@ package quota
 
 import (
 	"bytes"
+	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -105,6 +106,45 @@ func TestWhoHasRoom(t *testing.T) {
 		q.Release(earlier)
 		if q.Release(room); q.inFlight.Load() != 0 || len(q.byDir) != 0 {
 			t.Errorf("%s: %d bytes and %v stay reserved", name, q.inFlight.Load(), q.byDir)
+		}
+	}
+}
+
+func TestNeighbourCannotTakeTheRoomOfALock(t *testing.T) {
+	const limit, soon, late = 256 << 10, 1 << 61, 1 << 62
+	for _, c := range []struct {
+		lock, neighbour string
+		expiration      int64
+	}{
+		{"/service/pg/leader", "/job%d/out", 0},
+		{"/service/pg/leader", "/job%d/out", late},
+		{"/service/pg/leader", "/service/jobs/%d", late},
+		{"/service/pg/leader", "/service/pg/%d", 0},
+		{"/service/pg/leader", "/%d", late},
+		{"/lock", "/%d", 0},
+		{"/lock", "/job%d/out", late},
+	} {
+		s := store.New(store.Options{})
+		q := New(s, limit, 1<<30, zap.NewNop())
+		write := func(key string, size int, expiration int64) bool {
+			command := put(key, size)
+			command.Expiration = expiration
+			room, refusal := q.ReserveFor(&command)
+			defer q.Release(room)
+			return refusal == nil && apply(s, command).Err == nil
+		}
+		write(c.lock, 500, soon)
+		apply(s, store.Command{Method: store.MethodSync, Time: soon})
+		for i := 0; write(fmt.Sprintf(c.neighbour, i), 1, c.expiration); i++ {
+			if Used(s.View()) > limit+limit/lockShare {
+				t.Fatalf("%+v: the neighbour has no bound", c)
+			}
+		}
+		if write(c.lock, 500, 0) || write(c.lock, smallKey, soon) {
+			t.Errorf("%+v: a key that is permanent or large has room", c)
+		}
+		if !write(c.lock, 500, soon) {
+			t.Errorf("%+v: the lock has no room", c)
 		}
 	}
 }

@@ -1,0 +1,44 @@
+package quota
+
+import "pando/store"
+
+const (
+	// smallKey is the most that a write may add in the room for locks.
+	smallKey = 4 << 10
+	// lockShare is the part of the quota that the locks of one directory may take, and those of all
+	// new directories together.
+	lockShare = 32
+)
+
+// lock is a node with a TTL that a Plan adds or enlarges.
+type lock struct {
+	bytes   int64
+	in      *store.Node // the nearest directory above it that exists
+	newDirs bool        // that is not its parent
+}
+
+// mayUseRoomForLocks reports whether a plan adds only small keys with a TTL, and they fit into the
+// room above the quota. A flood of such keys crowds its directory or makes new ones, and so gets
+// little of that room. The directory of an expired key is still there.
+func (q *Quota) mayUseRoomForLocks(p *Plan, after int64) bool {
+	room, others := q.limit/4, p.total
+	for _, l := range p.locks {
+		if q.crowded(p.view, l.in) {
+			return false
+		}
+		if l.newDirs {
+			room = q.limit / lockShare
+		}
+		others -= l.bytes
+	}
+	return others <= 0 && p.total <= smallKey && after <= q.limit+room
+}
+
+// crowded reports whether the keys with a TTL in a directory may have used up their share.
+func (q *Quota) crowded(v *store.View, dir *store.Node) bool {
+	weight := dir.Weight()
+	if dir == keysOf(v) {
+		weight = q.survey.of(v).loose
+	}
+	return min(weight, dir.Expiring()*smallKey) > q.limit/lockShare
+}
