@@ -112,8 +112,11 @@ func (s *session) hintAtV2(ctx context.Context, cfg client.Config, key string) {
 	}
 }
 
-// hintAtTLS says how to get at a server that speaks TLS, after a command has failed without certificates.
+// hintAtTLS says how to get at a server that speaks TLS, after a command has failed without valid certificates.
 func (s *session) hintAtTLS(ctx context.Context, failed error, unreachable bool) {
+	if text := failed.Error(); strings.Contains(text, "is not yet valid") || strings.Contains(text, "expired certificate") {
+		fmt.Fprintln(s.err, "note: a certificate is not valid at this time. Check the clocks of this machine and of the server")
+	}
 	if certificates, err := s.tls(); certificates != nil || err != nil {
 		return
 	}

@@ -46,12 +46,12 @@ var alerts = []struct{ part, peer, client string }{
 	{"unknown certificate authority",
 		"it does not accept this member's certificate: it does not trust the CA that signed it. Compare --peer-trusted-ca-file",
 		"it does not trust the CA that signed this server's certificate: it needs the CA's certificate (curl: --cacert, etcdctl: --ca-file)"},
-	{"expired certificate", "it does not accept this member's certificate, which has expired by its clock", ""},
+	{"expired certificate", "it does not accept this member's certificate, which has expired by its clock: compare the clocks", ""},
 	{"",
 		"it does not accept this member's certificate; its log says why. It has to be signed by a CA that it trusts, " +
-			"name this member's host, and be for serverAuth and clientAuth",
+			"name this member's host, be valid by its clock, and be for serverAuth and clientAuth",
 		"it does not accept this server's certificate, which has to be signed by a CA that it trusts and to name the host " +
-			"that it connects to in subjectAltName"},
+			"that it connects to in subjectAltName. Its clock has to be right, too"},
 }
 
 // advise says what to do about a handshake that failed; nothing if it is nothing that an operator has to know, such as a
@@ -93,6 +93,9 @@ func (s *Source) advise(err error) advice {
 
 // isAboutTrust reports whether one side lacks a certificate of a CA that the other trusts.
 func isAboutTrust(err error) bool {
+	if strings.Contains(err.Error(), "expired certificate") {
+		return false
+	}
 	_, unknown := errors.AsType[x509.UnknownAuthorityError](err)
 	return unknown || strings.Contains(err.Error(), "didn't provide a certificate") || isAlert(err) && strings.Contains(err.Error(), "certificate")
 }

@@ -81,7 +81,7 @@ func (s *Source) selfSign() error {
 	return nil
 }
 
-// newPair makes a certificate that signs itself. No host clock is far behind: it is valid an hour early.
+// newPair makes a certificate that signs itself. It is valid from 1970 on, as the clock may be ahead.
 func (m *MadeUp) newPair(now time.Time) (leaf *x509.Certificate, cert, key []byte, err error) {
 	signer, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -89,7 +89,7 @@ func (m *MadeUp) newPair(now time.Time) (leaf *x509.Certificate, cert, key []byt
 	}
 	template := &x509.Certificate{
 		Subject:   pkix.Name{Organization: []string{"pando"}, CommonName: "made up by --auto-tls"},
-		NotBefore: now.Add(-time.Hour), NotAfter: now.AddDate(m.Years, 0, 0),
+		NotBefore: time.Unix(0, 0), NotAfter: now.AddDate(m.Years, 0, 0),
 		KeyUsage:              x509.KeyUsageDigitalSignature,
 		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 		BasicConstraintsValid: true,

@@ -66,7 +66,9 @@ func (w *watched[T]) load() error {
 // get returns the value of the newest files that could be used.
 func (w *watched[T]) get() *T {
 	// While one looks, the others go on with what there is.
-	if now := time.Now(); now.UnixNano() >= w.next.Load() && w.mu.TryLock() {
+	now := time.Now()
+	left := time.Duration(w.next.Load() - now.UnixNano()) // more than a glance if the clock was set back
+	if (left <= 0 || left > glance) && w.mu.TryLock() {
 		w.look(now)
 		w.next.Store(now.Add(glance).UnixNano())
 		w.mu.Unlock()

@@ -78,8 +78,10 @@ func useOwnCertificates(client, peer *tlsconfig.Options, dir ca.Dir) {
 	peer.CertFile, peer.KeyFile = dir.CertFile(ca.MemberPair), dir.KeyFile(ca.MemberPair)
 	client.TrustedCAFile, peer.TrustedCAFile = dir.CertFile(ca.CAPair), dir.CertFile(ca.CAPair)
 	peer.Accept, peer.Anonymous = enroll.AcceptPeer, enroll.Protocol
-	client.Hint = "a client needs the CA's certificate and one of its own: `pando env` names root's, and `pando cert` makes others"
-	peer.Hint = "only members with this cluster's CA belong on this port. If this goes on, there are two clusters: one machine " +
+	client.Hint = "a client needs the CA's certificate and one of its own, and its clock has to be right: " +
+		"`pando env` names root's, and `pando cert` makes others"
+	peer.Hint = "only members with this cluster's CA belong on this port. Compare the clocks of both machines first: " +
+		"a wrong one makes certificates invalid. If they agree and this goes on, there are two clusters: one machine " +
 		"has lost its data and begun a new cluster with --init, or was left out of a restore. Find out which has your keys; " +
 		"move the other's directory aside, and start it with --join"
 }

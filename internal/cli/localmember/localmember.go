@@ -144,6 +144,8 @@ func probe(ctx context.Context, m *enroll.Local, network, address string) (liste
 		return true, false
 	}
 	c.ServerName = "localhost" // which every member's certificate names
+	// If a wrong clock has spoilt the certificate, the command itself says so.
+	c.Time = func() time.Time { return own.NotAfter }
 	c.VerifyConnection = func(s tls.ConnectionState) error {
 		if !bytes.Equal(s.PeerCertificates[0].RawSubjectPublicKeyInfo, own.RawSubjectPublicKeyInfo) {
 			return errors.New("another member answers")

@@ -50,11 +50,13 @@ var usages = map[Kind][]x509.ExtKeyUsage{
 	Client: {x509.ExtKeyUsageClientAuth},
 }
 
-const (
-	year       = 365 * 24 * time.Hour
-	caLifetime = 50 * year
-	// backdating lets machines whose clock is behind accept a new certificate.
-	backdating = 24 * time.Hour
+const year = 365 * 24 * time.Hour
+
+// Every certificate is valid from firstDay on, and a CA until lastDay (RFC 5280, section 4.1.2.5).
+// So a wrong clock spoils no CA, and a machine whose clock is behind accepts the others.
+var (
+	firstDay = time.Unix(0, 0)
+	lastDay  = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)
 )
 
 // Authority is a CA with its key. Any goroutine may call its methods.
@@ -64,14 +66,14 @@ type Authority struct {
 }
 
 // New makes a CA.
-func New(now time.Time) (*Authority, error) {
+func New() (*Authority, error) {
 	key, err := NewKey()
 	if err != nil {
 		return nil, err
 	}
 	template := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: "Pando CA " + rand.Text()[:8]},
-		NotBefore: now.Add(-backdating), NotAfter: now.Add(caLifetime),
+		NotBefore: firstDay, NotAfter: lastDay,
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true,
 		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
@@ -113,11 +115,12 @@ type Request struct {
 func (a *Authority) Sign(r Request, key crypto.PublicKey, now time.Time) (*x509.Certificate, error) {
 	end := a.Certificate.NotAfter
 	if now.After(end) {
-		return nil, fmt.Errorf("the CA expired at %s", end.Format(time.RFC3339))
+		return nil, fmt.Errorf("the CA expired at %s, and this machine's clock says %s",
+			end.Format(time.RFC3339), now.UTC().Format(time.RFC3339))
 	}
 	template := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: r.Name, OrganizationalUnit: []string{string(r.Kind)}, SerialNumber: r.Generation},
-		NotBefore: now.Add(-backdating), NotAfter: now.Add(min(r.Lifetime, end.Sub(now))),
+		NotBefore: firstDay, NotAfter: now.Add(min(r.Lifetime, end.Sub(now))),
 		BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: usages[r.Kind],
 	}
 	for _, host := range r.Hosts {
@@ -138,9 +141,6 @@ func create(template, parent *x509.Certificate, key crypto.PublicKey, signer cry
 	}
 	return x509.ParseCertificate(der)
 }
-
-// Made is when this package made a certificate.
-func Made(c *x509.Certificate) time.Time { return c.NotBefore.Add(backdating) }
 
 // Fingerprint identifies a CA.
 type Fingerprint [sha256.Size]byte

@@ -20,6 +20,8 @@ const (
 	rootLifetime = year
 	// maxHosts bounds the hosts that a certificate keeps from earlier ones.
 	maxHosts = 100
+	// firstYear is the earliest that a clock can say once it has been set.
+	firstYear = 2025
 )
 
 // Own describes a member's certificates.
@@ -82,11 +84,14 @@ func (d Dir) Usable(p Pair, issuer *x509.Certificate) *x509.Certificate {
 // that lasts too long was made with another --cert-lifetime, or while the clock was ahead.
 func due(c, issuer *x509.Certificate, r Request, now time.Time) bool {
 	left := c.NotAfter.Sub(now)
-	if left < r.Lifetime/3*2 && c.NotAfter.Before(issuer.NotAfter) || left > r.Lifetime+time.Minute {
+	if left < r.Lifetime/3*2 && c.NotAfter.Before(issuer.NotAfter) {
+		return true
+	}
+	if now.Year() >= firstYear && (left > r.Lifetime+time.Minute || now.Before(c.NotBefore)) {
 		return true
 	}
 	sameHosts := slices.Equal(slices.Sorted(slices.Values(hostsOf(c))), slices.Sorted(slices.Values(r.Hosts)))
-	return !sameHosts || now.Before(c.NotBefore) || c.Subject.CommonName != r.Name || !r.Kind.Marks(c)
+	return !sameHosts || c.Subject.CommonName != r.Name || !r.Kind.Marks(c)
 }
 
 func (d Dir) sign(p Pair, r Request, now time.Time) error {

@@ -22,7 +22,7 @@ func must[T any](value T, err error) T {
 
 func newDir(t *testing.T) Dir {
 	d := Dir(filepath.Join(t.TempDir(), "data", "pki"))
-	if err := d.Create(must(New(began)), nil); err != nil {
+	if err := d.Create(must(New()), nil); err != nil {
 		t.Fatal(err)
 	}
 	return d
@@ -46,6 +46,7 @@ func TestWhatIsRenewedWhen(t *testing.T) {
 		{"a damaged key", 31 * day, func() { _ = os.WriteFile(d.KeyFile(ServerPair), []byte("x"), 0o600) }, []Pair{ServerPair}},
 		{"years later", 1000 * day, func() {}, OwnPairs},
 		{"the clock is set back", 40 * day, func() {}, OwnPairs},
+		{"the clock is not set yet", -55 * year, func() {}, nil},
 		{"nothing", 40 * day, func() {}, nil},
 	} {
 		step.change()

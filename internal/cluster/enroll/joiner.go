@@ -95,6 +95,9 @@ func (j *joiner) verify(state tls.ConnectionState) error {
 	roots := x509.NewCertPool()
 	roots.AddCert(chain[i])
 	if _, err := chain[0].Verify(x509.VerifyOptions{Roots: roots}); err != nil {
+		if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
+			return fmt.Errorf("%w: compare the clocks of both machines", err)
+		}
 		return err
 	}
 	if !ca.Member.Marks(chain[0]) {

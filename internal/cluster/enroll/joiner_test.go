@@ -11,8 +11,8 @@ import (
 
 // The CA's certificate is public, so anybody can send it along with his own.
 func TestOnlyAMemberGetsTheSecret(t *testing.T) {
-	ours, _ := ca.New(time.Now())
-	theirs, _ := ca.New(time.Now())
+	ours, _ := ca.New()
+	theirs, _ := ca.New()
 	key, _ := ca.NewKey()
 	j := &joiner{token: &Token{CA: ca.FingerprintOf(ours.Certificate)}}
 	for _, signer := range []*ca.Authority{ours, theirs} {

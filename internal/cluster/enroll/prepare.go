@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"time"
 
 	"go.uber.org/zap"
 
@@ -36,6 +35,7 @@ type Identity struct {
 	start   Start
 	damaged error // why the state could not be read
 	ports   Ports
+	newCA   bool // this start has made the CA
 
 	mu      sync.Mutex // held while files in Dir are written, too
 	state   state
@@ -124,13 +124,14 @@ func (id *Identity) Found() error {
 func (id *Identity) restoredMark() string { return filepath.Join(string(id.Dir), config.RestoredMark) }
 
 func (id *Identity) makeCA() error {
-	a, err := ca.New(time.Now())
+	a, err := ca.New()
 	if err != nil {
 		return err
 	}
 	if err := id.Dir.Create(a, nil); err != nil {
 		return err
 	}
+	id.newCA = true
 	id.start.Logger.Info("made the cluster's CA", zap.String("dir", string(id.Dir)))
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"pando/internal/cluster/ca"
+	"pando/internal/host"
 	"pando/internal/host/wait"
 )
 
@@ -16,7 +17,7 @@ func (id *Identity) renew() ([]ca.Pair, error) {
 	cfg := id.start.Config
 	return id.Dir.Renew(ca.Own{
 		Name: cfg.Name, Hosts: id.start.Hosts(), ClientHosts: cfg.CertHosts(), Lifetime: cfg.Enrollment.CertLifetime,
-	}, time.Now())
+	}, host.Now())
 }
 
 // renewPorts is renew for a member that serves. It needs the lock.
@@ -31,7 +32,7 @@ func (id *Identity) renewPorts() error {
 // renewAtStart fails only if the member has no valid certificates to start with.
 func (id *Identity) renewAtStart() error {
 	before, expired := id.Ends()[ca.MemberPair]
-	expired = expired && time.Now().After(before)
+	expired = expired && host.Now().After(before)
 	_, err := id.renew()
 	if err == nil {
 		if expired {
@@ -45,9 +46,10 @@ func (id *Identity) renewAtStart() error {
 		return unreadable
 	}
 	for _, p := range []ca.Pair{ca.MemberPair, ca.ServerPair} {
-		if c := id.Dir.Usable(p, issuer); c == nil || time.Now().After(c.NotAfter) {
-			return fmt.Errorf("%s is missing or has expired, and cannot be renewed: %w. To come back, copy ca.key from another "+
-				"member into %s, or move the data directory aside and start with the same --name and --join TOKEN", id.Dir.CertFile(p), err, id.Dir)
+		if c := id.Dir.Usable(p, issuer); c == nil || host.Now().After(c.NotAfter) {
+			return fmt.Errorf("%s is missing or has expired, and cannot be renewed: %w. If the clock is wrong, set it. "+
+				"Otherwise copy ca.key from another member into %s, or move the data directory aside "+
+				"and start with the same --name and --join TOKEN", id.Dir.CertFile(p), err, id.Dir)
 		}
 	}
 	id.warnOfRenewal(err)
@@ -59,11 +61,20 @@ func (id *Identity) warnOfRenewal(err error) {
 		zap.Time("expires", id.Ends()[ca.MemberPair]))
 }
 
+// clockGlance is how soon a member renews its certificates after its clock was set.
+const clockGlance = 2 * time.Second
+
 // KeepRenewing renews the member's certificates when they are due or its host gets another name.
 // It returns when ctx ends.
 func (id *Identity) KeepRenewing(ctx context.Context) {
 	seldom := rate.Sometimes{Interval: time.Hour}
-	for range wait.Ticks(ctx, min(id.start.Config.Enrollment.CertLifetime/20, time.Minute)) {
+	period := min(id.start.Config.Enrollment.CertLifetime/20, time.Minute)
+	for checked := (time.Time{}); wait.Beat(ctx, min(period, clockGlance)); {
+		now := host.Now().Round(0) // by the wall clock, so that a jump counts
+		if now.Sub(checked).Abs() < period {
+			continue
+		}
+		checked = now
 		id.mu.Lock()
 		err := id.renewPorts()
 		id.mu.Unlock()

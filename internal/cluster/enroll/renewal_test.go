@@ -27,7 +27,7 @@ func TestCertificatesAreRenewedInTime(t *testing.T) {
 		id := &Identity{Dir: DirOf(t.TempDir()), start: Start{
 			Config: cfg, Hosts: func() []string { return []string{"10.0.0.1"} }, Logger: zap.NewNop(),
 		}}
-		authority, err := ca.New(time.Now())
+		authority, err := ca.New()
 		if err == nil {
 			err = id.Dir.Create(authority, nil)
 		}

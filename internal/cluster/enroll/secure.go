@@ -3,7 +3,6 @@ package enroll
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"go.uber.org/zap"
 
@@ -71,9 +70,6 @@ func (s *Service) Secure(ctx context.Context) error {
 	return nil
 }
 
-// processStart is in whole seconds, as the times in a certificate are.
-var processStart = time.Now().Truncate(time.Second)
-
 // markOldCertificates marks the holders of a restored backup whose certificates another CA has signed.
 // The records of 1.1.0 name no CA: theirs was another one if this start has made the present one.
 func (s *Service) markOldCertificates(ctx context.Context, v *store.View) error {
@@ -82,7 +78,7 @@ func (s *Service) markOldCertificates(ctx context.Context, v *store.View) error 
 		return err
 	}
 	for name, h := range each[Holder](v, holderTable) {
-		if h.Ended || h.Issuer == issuerID(issuer) || h.Issuer == "" && ca.Made(issuer).Before(processStart) {
+		if h.Ended || h.Issuer == issuerID(issuer) || h.Issuer == "" && !s.o.Identity.newCA {
 			continue
 		}
 		_, index := read[Holder](v, holderTable, name)

@@ -115,7 +115,7 @@ func TestOtherDirectoriesAreRefused(t *testing.T) {
 func TestNobodyComesBeforeAuthentication(t *testing.T) {
 	t.Parallel()
 	dataDir := t.TempDir()
-	authority, err := ca.New(time.Now())
+	authority, err := ca.New()
 	check(t, err)
 	dir := enroll.DirOf(dataDir)
 	check(t, dir.Create(authority, nil))
