@@ -20,14 +20,13 @@ func (s *Server) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.Comp
 	if err := s.read(ctx, s.db.IsOpen()); err != nil {
 		return nil, asStatus(err)
 	}
-	if !s.db.IsOpen() { // there is nothing to compact, so nothing is written for it
+	if !s.db.IsOpen() { // a compaction that fails must not open it
 		switch {
 		case r.Revision > v3db.FirstRevision:
 			return nil, asStatus(mvcc.ErrFutureRev)
 		case r.Revision < 0:
 			return nil, asStatus(mvcc.ErrCompacted)
 		}
-		return &pb.CompactionResponse{Header: s.header(0)}, nil
 	}
 	r, err := s.proposer.preflight.SafeCompaction(ctx, r)
 	if err != nil {

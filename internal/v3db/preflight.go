@@ -103,7 +103,7 @@ func (p Preflight) Encode(r *pb.InternalRaftRequest) ([]byte, error) {
 // SafeCompaction returns a compaction that every member survives, or nil if none is left to do. Pando
 // 1.0.0 does not protect recreated keys (see mvccBackend), so a compaction stops short of them for it.
 func (p Preflight) SafeCompaction(ctx context.Context, r *pb.CompactionRequest) (*pb.CompactionRequest, error) {
-	if !compat.Published(p.db.options.Store.View()).HasFirstRelease() {
+	if !p.db.IsOpen() || !compat.Published(p.db.options.Store.View()).HasFirstRelease() {
 		return r, nil
 	}
 	if err := p.member.BarrierV3(ctx); err != nil {

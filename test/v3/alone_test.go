@@ -3,11 +3,14 @@ package v3
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"os"
 	"strings"
 	"testing"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"pando/test/harness/server"
 )
@@ -67,6 +70,24 @@ func TestPasswordsOfV2(t *testing.T) {
 	}
 }
 
+func TestCompactionBeforeTheFirstKeyIsRemembered(t *testing.T) {
+	t.Parallel()
+	s := start(t, "")
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	if _, err := connect(t, s).Compact(ctx, 1); err != nil {
+		t.Fatal(err)
+	}
+	s.Kill()
+	c := connect(t, start(t, s.Dir))
+	if r, err := c.Put(ctx, "a", "1"); err != nil || r.Header.Revision != 2 {
+		t.Fatal(r, err)
+	}
+	if _, err := c.Compact(ctx, 1); !errors.Is(err, rpctypes.ErrCompacted) {
+		t.Errorf("the second compaction: %v", err)
+	}
+}
+
 // TestNothingWithoutWrites: reads and watches make no database, and without the flag nothing of the API is served.
 func TestNothingWithoutWrites(t *testing.T) {
 	t.Parallel()
@@ -78,7 +99,7 @@ func TestNothingWithoutWrites(t *testing.T) {
 		t.Fatal(err)
 	}
 	<-c.Watch(ctx, "a", clientCreated)
-	if _, err := c.Compact(ctx, 1); err != nil {
+	if _, err := c.Compact(ctx, 2); !errors.Is(err, rpctypes.ErrFutureRev) {
 		t.Fatal(err)
 	}
 	if _, err := c.Txn(ctx).Commit(); err != nil {

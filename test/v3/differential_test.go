@@ -202,8 +202,7 @@ func TestAnswersAreEtcds(t *testing.T) {
 			}
 		}
 		request := r.next()
-		// Before the first write Pando has no database, so it would not remember a compaction that succeeds.
-		if _, compacts := request.(*pb.CompactionRequest); i == 0 || compacts && r.revision <= 1 {
+		if i == 0 {
 			request = &pb.CompactionRequest{Revision: -1}
 		}
 		got, revision := ask(ctx, a, request)
