@@ -151,7 +151,8 @@ func (h *handler) authorizeRoute(w http.ResponseWriter, r *http.Request, route a
 	}
 	v, err := h.authorize(route.Served, func(v *store.View, now access.State) error {
 		need, who := now.Need(access.V2, class), credentialsOf(r)
-		if user = ""; need != access.Anybody {
+		user = ""
+		if need != access.Anybody {
 			user = who.User
 		}
 		return h.Guard.Allow(detachedContext(r), v, need, who, auth.Want{})
@@ -178,7 +179,8 @@ func (h *handler) awaitState(w http.ResponseWriter, r *http.Request) error {
 // may have lost its rights. user is the one whose password was right, if one was checked.
 func (h *handler) authorizeKey(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, mayWait bool) (v *store.View, user string, err error) {
 	v, err = h.authorize(access.WithV2, func(v *store.View, now access.State) error {
-		if user = ""; !now.Any() {
+		user = ""
+		if !now.Any() {
 			return nil
 		}
 		asked := claimOf(credentialsOn(w, r), r, c, a)

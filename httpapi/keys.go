@@ -11,8 +11,8 @@ import (
 	"pando/store"
 )
 
-// errMustWait declines a request whose handler may not wait. An unchecked password is one such case.
-var errMustWait = auth.ErrUnverified
+// errMustWait declines a request whose handler may not wait. It comes again on a goroutine.
+var errMustWait = errors.New("the request has to wait")
 
 var keysMethods = []string{"HEAD,GET,PUT,POST,DELETE"}
 
@@ -118,22 +118,24 @@ func (h *handler) authorizeAndCount(w http.ResponseWriter, r *http.Request, c *s
 		return nil, err
 	}
 	v, user, err := h.authorizeKey(w, r, c, a, false)
-	if errors.Is(err, auth.ErrUnverified) && mayWait(w) { // a remembered password needs no look at the clock
+	if errors.Is(err, auth.ErrUnverified) { // a remembered password needs no look at the clock
+		if !mayWait(w) {
+			return nil, errMustWait
+		}
 		began := h.Now()
 		v, user, err = h.authorizeKey(w, r, c, a, true)
 		p.password = h.Now().Sub(began)
 	}
 	if err == nil && r.Method == http.MethodGet && !mayWait(w) {
-		if p.found, _ = v.Lookup(c.Path); c.Quorum || c.Wait || a != nil || p.found != nil && isLong(p.found) {
+		p.found, _ = v.Lookup(c.Path)
+		if c.Quorum || c.Wait || a != nil || p.found != nil && isLong(p.found) {
 			return nil, errMustWait
 		}
 	}
-	if !errors.Is(err, errMustWait) {
-		p.client = h.count(r, user)
-		h.recordRefusal(r, p.client, c, err)
-		h.Observer.KeyV2(clientKey(c.Path))
-		h.server.View().CountAuthLookup()
-	}
+	p.client = h.count(r, user)
+	h.recordRefusal(r, p.client, c, err)
+	h.Observer.KeyV2(clientKey(c.Path))
+	h.server.View().CountAuthLookup()
 	return v, err
 }
 
