@@ -51,8 +51,11 @@ func (m *Member) CompleteShare(dir string, client *traffic.Client) (store.Result
 	return store.Result{}, outcome.ErrStopped
 }
 
-// doAfterShare repeats a write that a pending share has refused.
-func (m *Member) doAfterShare(ctx context.Context, c store.Command) (store.Result, error) {
+// repeatIfBusy repeats a write that a pending share has refused, and returns any other result as it is.
+func (m *Member) repeatIfBusy(ctx context.Context, c store.Command, result store.Result) (store.Result, error) {
+	if result.Err != share.ErrBusy {
+		return result, nil
+	}
 	if !m.Database().AwaitShare(m.life) {
 		return store.Result{}, outcome.New(outcome.Unavailable, share.ErrBusy.Cause)
 	}

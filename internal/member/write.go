@@ -25,10 +25,10 @@ func (m *Member) Do(ctx context.Context, c store.Command) (store.Result, error) 
 		return m.beginShare(ctx, c)
 	}
 	result, err := m.doOnce(ctx, c)
-	if result.Err == share.ErrBusy {
-		return m.doAfterShare(ctx, c)
+	if err != nil {
+		return result, err
 	}
-	return result, err
+	return m.repeatIfBusy(ctx, c, result)
 }
 
 // doOnce is Do with exactly one entry.
@@ -51,10 +51,7 @@ func (m *Member) doOnce(ctx context.Context, c store.Command) (store.Result, err
 	if asked, ok := ctx.Value(outcome.TimingKey{}).(*outcome.Timing); ok {
 		*asked = took
 	}
-	if p, ok := r.(machine.Provisional); ok {
-		return m.confirm(ctx, p)
-	}
-	return r.(store.Result), nil
+	return m.confirm(ctx, r)
 }
 
 // reserve keeps room in the quota. Before it refuses, it catches up: another member may just have
@@ -155,8 +152,12 @@ func (m *Member) awaitRuleTurn(ctx context.Context, deadline time.Time) error {
 	}
 }
 
-// confirm returns a provisional result once a snapshot covers it.
-func (m *Member) confirm(ctx context.Context, p machine.Provisional) (store.Result, error) {
+// confirm returns the result of an applied command. A provisional one waits until a snapshot covers it.
+func (m *Member) confirm(ctx context.Context, applied any) (store.Result, error) {
+	p, provisional := applied.(machine.Provisional)
+	if !provisional {
+		return applied.(store.Result), nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, m.RequestTimeout())
 	defer cancel()
 	began := time.Now()
@@ -192,23 +193,19 @@ func (m *Member) DoThen(c store.Command, then func(store.Result, outcome.Timing,
 			then(store.Result{}, outcome.Timing{}, m.explain(err, began))
 			return
 		}
-		if p, ok := r.(machine.Provisional); ok {
-			m.wg.Go(func() { // one for each waiting connection at most
-				result, err := m.confirm(context.Background(), p)
-				then(result, outcome.Timing(t), err)
-			})
+		if result, final := r.(store.Result); final && result.Err != share.ErrBusy {
+			then(result, outcome.Timing(t), nil)
 			return
 		}
-		if r.(store.Result).Err == share.ErrBusy {
-			m.wg.Go(func() {
-				again, _ := store.Unmarshal(data) // keeping c would cost each write an allocation
-				again.AsOf, again.Caller = asOf, caller
-				result, err := m.doAfterShare(context.Background(), again)
-				then(result, outcome.Timing(t), err)
-			})
-			return
-		}
-		then(r.(store.Result), outcome.Timing(t), nil)
+		m.wg.Go(func() { // one for each waiting connection at most
+			again, _ := store.Unmarshal(data) // keeping c would cost each write an allocation
+			again.AsOf, again.Caller = asOf, caller
+			result, err := m.confirm(context.Background(), r)
+			if err == nil {
+				result, err = m.repeatIfBusy(context.Background(), again, result)
+			}
+			then(result, outcome.Timing(t), err)
+		})
 	})
 	if err != nil {
 		release()
