@@ -204,6 +204,7 @@ func (p *parts) openLog() error {
 		p.checker.Close() // it may hold a view of the database
 		p.check(p.member.Close())
 	})
+	p.begin.LastEntry = p.member.Machine.LastAtStart()
 	return p.begin.Begun(p.member.Node, p.ports)
 }
 
@@ -286,6 +287,7 @@ func (p *parts) buildFeatures() {
 	scrubber := scrub.New(m, p.checker.DamageChanged)
 	p.run(func(ctx context.Context) { p.check(scrubber.Run(ctx)) })
 
+	p.run(func(ctx context.Context) { p.check(p.etcds.AwaitFirstLeader(ctx)) })
 	p.migration = etcd3.NewMigration(p.etcds, m)
 	p.run(func(ctx context.Context) { p.check(p.migration.Run(ctx, cfg.Compare.Every)) })
 
@@ -345,6 +347,7 @@ func (p *parts) serve() {
 	p.run(func(ctx context.Context) { p.check(p.rollCall.Run(ctx)) })
 	p.run(p.rollCall.SettleMark)
 	p.run(p.watchEngine)
+	p.run(p.watchDisks)
 	p.run(func(ctx context.Context) { p.check(p.open(ctx)) })
 	p.onClose(p.stopServing)
 }

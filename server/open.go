@@ -4,8 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"time"
 
+	"pando/internal/cluster/bootstrap"
 	"pando/internal/cluster/peer"
+	"pando/internal/host/datadir"
 	"pando/internal/host/wait"
 	"pando/internal/member/housekeeping"
 	"pando/raft"
@@ -90,4 +94,16 @@ func (p *parts) watchEngine(ctx context.Context) {
 		err = p.repairs.ExplainRemoval(ctx)
 	}
 	p.fail(cmp.Or(err, errors.New("the replication engine stopped")))
+}
+
+// watchDisks ends a member that began on an empty mount point, once its real disk is there.
+func (p *parts) watchDisks(ctx context.Context) {
+	for wait.Beat(ctx, time.Second) {
+		if p.begin.DiskReturned(p.member.MemberID()) {
+			p.member.Suspend(datadir.ErrDisplaced) // the stop must write nothing to that disk
+			p.member.Database().SetDisplaced(true)
+			p.fail(fmt.Errorf("%w. What it has written stays beneath the mount point", bootstrap.ErrDisksChanged))
+			return
+		}
+	}
 }

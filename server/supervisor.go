@@ -12,12 +12,13 @@ import (
 	"pando/internal/cluster/bootstrap"
 	"pando/internal/cluster/repair"
 	"pando/internal/cluster/repair/rules"
+	"pando/internal/host/datadir"
 	"pando/internal/host/wait"
 	"pando/internal/ports"
 )
 
 // supervisor is the Process that Start returns. It runs one stage at a time: a proxy, a member, or the
-// wait for a repair. A member that ends with damage is followed by that wait, and then by a new member.
+// wait for a repair or a disk. After a wait, or when a disk returns, the member starts from the beginning.
 type supervisor struct {
 	cfg     *config.Config
 	options Options
@@ -29,7 +30,8 @@ type supervisor struct {
 	wg     sync.WaitGroup
 
 	// Start owns the rest, then watch, then Close.
-	begin *bootstrap.Start // of the last member; nil once that has been judged
+	begin *bootstrap.Start // of the last member
+	waits bool             // the stage is a wait
 	err   error
 }
 
@@ -55,6 +57,7 @@ func supervise(cfg *config.Config, o Options) (Process, error) {
 
 // start starts what the directory has, or the wait for its repair.
 func (s *supervisor) start(noRepair string) (stage Process, err error) {
+	s.waits = false
 	s.begin, err = prepare(s.life, s.cfg, noRepair, s.log)
 	if err == nil {
 		stage, err = startPrepared(s.begin, s.options)
@@ -77,29 +80,36 @@ func (s *supervisor) watch(stage Process) {
 
 // after returns the stage that follows one which has ended, or why there is none.
 func (s *supervisor) after(ended error) (Process, error) {
-	if again, ok := ended.(startAgain); ok {
-		return s.start(again.noRepair)
-	}
-	if s.begin == nil {
+	switch next, again := ended.(startAgain); {
+	case again:
+		return s.start(next.noRepair)
+	case errors.Is(ended, bootstrap.ErrDisksChanged):
+		s.log.Warn("starting again: " + ended.Error())
+		if err := s.begin.AwaitCalm(s.life); err != nil {
+			return nil, err
+		}
+		return s.start("")
+	case s.waits:
 		return nil, ended
+	case errors.Is(ended, datadir.ErrNotMounted) && s.cfg.Repair:
+		s.log.Warn("this member serves no keys, and waits for its disk", zap.Error(ended))
+		return s.await(nil, ended)
 	}
 	applicant, err := s.begin.Applicant(ended)
-	if s.begin = nil; err != nil {
+	if err != nil {
 		return nil, err
 	}
-	return s.awaitRepair(applicant, ended)
+	return s.await(applicant, ended)
 }
 
-// awaitRepair starts the stage in which a member without an open log asks the others.
-func (s *supervisor) awaitRepair(applicant *repair.Applicant, ended error) (Process, error) {
+// await starts the stage in which a member has no open log. It watches its disks, and asks for a
+// repair unless the applicant is nil.
+func (s *supervisor) await(applicant *repair.Applicant, ended error) (Process, error) {
 	p, err := newProcess(s.cfg, ports.Waiting, s.options)
 	if err != nil {
 		return nil, err
 	}
-	if !applicant.Empty {
-		found := applicant.Cause.Finding(ended)
-		s.log.Warn("asking the cluster to repair this member", zap.String("cause", string(applicant.Cause)), zap.String("found", found))
-	}
+	s.waits = true
 	s.options.opening()
 	p.onClose(func() {
 		p.ports.ShutdownClients(p.drain)
@@ -108,20 +118,34 @@ func (s *supervisor) awaitRepair(applicant *repair.Applicant, ended error) (Proc
 	})
 	p.ports.ServeWaiting()
 	p.ports.ServePeers(applicant)
-	p.run(func(ctx context.Context) {
-		switch r, err := applicant.Run(ctx, p.peerClient(s.cfg)); {
-		case err != nil:
-			p.fail(err)
-		case r.Action == rules.Replace:
-			p.fail(startAgain{})
-		case r.Action == rules.Found, r.Action == rules.Legacy && applicant.Empty:
-			s.log.Info("this member begins as without --repair: " + r.Reason)
-			p.fail(startAgain{r.Reason})
-		default:
-			p.fail(fmt.Errorf("%w. --repair does not apply: %s", ended, r.Reason))
+	work := func(ctx context.Context) error {
+		if applicant == nil {
+			<-ctx.Done()
+			return ctx.Err()
 		}
-	})
+		return s.ask(ctx, p, applicant, ended)
+	}
+	p.run(func(ctx context.Context) { p.fail(s.begin.WhileUnchanged(ctx, work)) })
 	return p, nil
+}
+
+// ask asks for a repair, and returns what ends the wait.
+func (s *supervisor) ask(ctx context.Context, p *process, a *repair.Applicant, ended error) error {
+	if !a.Empty {
+		s.log.Warn("asking the cluster to repair this member",
+			zap.String("cause", string(a.Cause)), zap.String("found", a.Cause.Finding(ended)))
+	}
+	switch r, err := a.Run(ctx, p.peerClient(s.cfg)); {
+	case err != nil:
+		return err
+	case r.Action == rules.Replace:
+		return startAgain{}
+	case r.Action == rules.Found, r.Action == rules.Legacy && a.Empty:
+		s.log.Info("this member begins as without --repair: " + r.Reason)
+		return startAgain{r.Reason}
+	default:
+		return fmt.Errorf("%w. --repair does not apply: %s", ended, r.Reason)
+	}
 }
 
 // Failed implements Process.
@@ -132,7 +156,8 @@ func (s *supervisor) Close() error {
 	failed := wait.Closed(s.failed)
 	s.end()
 	s.wg.Wait()
-	if _, again := s.err.(startAgain); !failed && (again || errors.Is(s.err, context.Canceled)) {
+	_, again := s.err.(startAgain)
+	if !failed && (again || errors.Is(s.err, bootstrap.ErrDisksChanged) || errors.Is(s.err, context.Canceled)) {
 		return nil // the next start goes on
 	}
 	return s.err

@@ -22,8 +22,14 @@ type maintenanceServer struct {
 	pb.UnimplementedMaintenanceServer
 }
 
-// Status implements pb.MaintenanceServer, as the other methods do.
-func (m *maintenanceServer) Status(context.Context, *pb.StatusRequest) (*pb.StatusResponse, error) {
+// Status implements pb.MaintenanceServer, as the other methods do. It waits until the member serves
+// keys, because tools compact at the revision that it reports.
+func (m *maintenanceServer) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusResponse, error) {
+	if await := m.options.AwaitOpen; await != nil {
+		if err := await(ctx); err != nil {
+			return nil, asStatus(err)
+		}
+	}
 	st := m.member.StatusV3()
 	answer := &pb.StatusResponse{
 		Header: m.header(0), Version: Version, Leader: st.Leader,

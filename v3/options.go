@@ -37,6 +37,8 @@ type Options struct {
 	MinTTL time.Duration
 	// LeaseCheckpoints has this member, while it leads, write down how much time leases have left.
 	LeaseCheckpoints bool
+	// AwaitOpen waits until the member has completed its start. nil: it has.
+	AwaitOpen func(context.Context) error
 	// ConfirmLeader is Member.BarrierV3 without the wait for entries to be applied. nil: that is used.
 	ConfirmLeader func(context.Context) error
 	// Unapplied lists the entries of the log that wait to be applied. It comes with ConfirmLeader.

@@ -3,6 +3,7 @@ package recovery
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -25,7 +26,8 @@ type note struct {
 	WALDir  string    `json:"wal-dir"` // absolute
 	Member  string    `json:"member"`
 	Cluster string    `json:"cluster"`
-	Since   time.Time `json:"since"` // the log has been written to after that
+	Since   time.Time `json:"since"`           // the log has been written to after that
+	Mount   string    `json:"mount,omitempty"` // the mount point that WALDir was on
 }
 
 func noteFile(l layout) string { return filepath.Join(l.member, datadir.WALNote) }
@@ -63,10 +65,34 @@ func updateNote(cfg Config, l layout, md wal.Metadata) error {
 		return durable.Remove(cfg.FS, noteFile(l))
 	}
 	n := &note{WALDir: absolute(l.wal), Member: hex(md.NodeID), Cluster: hex(md.ClusterID)}
-	if old != nil && old.WALDir == n.WALDir && old.Member == n.Member && old.Cluster == n.Cluster {
+	n.Mount = datadir.MountOf(l.wal)
+	save := func() error {
+		return durable.Replace(cfg.FS, noteFile(l), noteFile(l)+".tmp", 0o600, n.write)
+	}
+	if old == nil || old.WALDir != n.WALDir || old.Member != n.Member || old.Cluster != n.Cluster {
+		return save()
+	}
+	if old.Mount != n.Mount {
+		n.Since = old.Since
+		_ = save() // a member starts on a full disk too, and the next start tries again
+	}
+	return nil
+}
+
+// CheckMount returns an error if the log is missing from a place that was on a mount point, and
+// nothing is mounted there now. It changes nothing, and leaves all other findings to Open.
+func CheckMount(cfg Config) error {
+	l := layoutOf(cfg)
+	s, err := look(cfg, l)
+	if err != nil || s.log || s.note == nil || !samePlace(cfg.FS, s.note.WALDir, l.wal) {
 		return nil
 	}
-	return durable.Replace(cfg.FS, noteFile(l), noteFile(l)+".tmp", 0o600, n.write)
+	if mount := s.note.Mount; mount != "" && datadir.MountOf(mount) != mount {
+		return fmt.Errorf("%w: %s holds no log, because %w at %s. Mount it. If it is lost, mount an "+
+			"empty one, or move %s out of the data directory to begin without the data",
+			ErrDataDir, l.wal, datadir.ErrNotMounted, mount, l.member)
+	}
+	return nil
 }
 
 // write takes the note's time from the clock that the times of files are by.
@@ -75,7 +101,9 @@ func (n *note) write(file fsys.File) error {
 	if err != nil {
 		return err
 	}
-	n.Since = info.ModTime().UTC()
+	if n.Since.IsZero() {
+		n.Since = info.ModTime().UTC()
+	}
 	e := json.NewEncoder(file)
 	e.SetIndent("", "  ")
 	return e.Encode(n)

@@ -65,6 +65,9 @@ func checkLog(cfg Config, l layout, s *survey) error {
 			"To serve what the log alone has, create %s; to start afresh, give --wal-dir an empty directory", errDamaged, l.wal, whose(owner), cfg.DataDir, l.snap)
 	case n == nil:
 		return checkOther(cfg, l, owner, written, l.usual)
+	case n.Cluster == hex(owner.ClusterID) && n.Member != hex(owner.NodeID) && s.repairedHere(cfg, l):
+		return fmt.Errorf("%w: %w: %s has the log of %s, and %s belongs to member %s",
+			ErrDataDir, datadir.ErrMixed, l.wal, whose(owner), cfg.DataDir, n.Member)
 	case owner != (wal.Metadata{}) && (n.Member != hex(owner.NodeID) || n.Cluster != hex(owner.ClusterID)):
 		return fmt.Errorf("%w: the log in %s is that of %s, and %s belongs to member %s of cluster %s, whose log was in %s. %s",
 			ErrDataDir, l.wal, whose(owner), cfg.DataDir, n.Member, n.Cluster, n.WALDir, setWALDir(l, n.WALDir))
@@ -75,6 +78,13 @@ func checkLog(cfg Config, l layout, s *survey) error {
 			ErrDataDir, l.wal, n.Since.Format(time.RFC3339), n.WALDir, setWALDir(l, n.WALDir))
 	}
 	return checkOther(cfg, l, owner, written, n.WALDir)
+}
+
+// repairedHere reports whether the log is in its noted place, and a repair has left files on either disk.
+func (s *survey) repairedHere(cfg Config, l layout) bool {
+	withData, _ := present(cfg.FS, filepath.Join(cfg.DataDir, datadir.SetAside))
+	withLog, _ := present(cfg.FS, filepath.Join(l.wal, datadir.SetAside))
+	return (withData || withLog) && samePlace(cfg.FS, s.note.WALDir, l.wal)
 }
 
 // checkOther refuses the log that is there, which was last written to at written, if the one in

@@ -73,8 +73,8 @@ func TestDecide(t *testing.T) {
 		"a peer finds a twin":            {data, joinFlag, heard(three, from(2, "A", 0, twin)), Refuse, "running at there"},
 		"an older twin is starting":      {data, joinFlag, heard(three, peer.Reply{Sighting: startingTwin}), Wait, "there"},
 		"a peer finds this process":      {data, joinFlag, heard(three, from(2, "A", 9, peer.Sighting{Identity: self})), Resume, ""},
-		"a replica is ahead":             {data, initFlag, Answers{Self: self, Unreplicated: 3, Replies: []peer.Reply{from(2, "A", 4)}}, Refuse, "old copy"},
-		"a replica is level":             {data, initFlag, Answers{Self: self, Unreplicated: 3, Replies: []peer.Reply{from(2, "A", 3)}}, Resume, ""},
+		"a replica is ahead":             {data, initFlag, Answers{Self: self, Unreplicated: &Position{Index: 3}, Replies: []peer.Reply{from(2, "A", 4)}}, Refuse, "old copy"},
+		"a replica is level":             {data, initFlag, Answers{Self: self, Unreplicated: &Position{Index: 3}, Replies: []peer.Reply{from(2, "A", 3)}}, Resume, ""},
 		"another cluster's token":        {data, joinFlag, Answers{TokenAcceptedAt: "there"}, Refuse, "cluster at there"},
 
 		"a backup":              {Directory{Holds: Backup, Traces: begun, OwnBackup: "b.snap"}, initFlag, none, Found, ""},

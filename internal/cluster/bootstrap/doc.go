@@ -17,6 +17,7 @@
 //	prepare.go   step 1; restored.go makes a member of a backup
 //	first.go     step 2; join.go finds this member in the cluster of --initial-cluster
 //	repair.go    what becomes of a member that has ended with damage
+//	disks.go     looking at the disks again
 //	discovery.go the service of --discovery
 //	takeover.go  what refuses a directory of etcd 3, before it is touched
 //	force.go     --force-new-cluster acts once, and not against a quorum

@@ -84,8 +84,8 @@ type Answers struct {
 	Blank bool
 	// Others is the number of the other members.
 	Others int
-	// Unreplicated is the result of Start.Unreplicated for the only voter, and otherwise 0.
-	Unreplicated uint64
+	// Unreplicated is the result of Start.Unreplicated for the only voter, and otherwise nil.
+	Unreplicated *Position
 	// Listing is the answer for Flags.Existing.
 	Listing *Listing
 	// TokenAcceptedAt is the address of another cluster that accepts the token of --join.
@@ -151,7 +151,7 @@ func (a Answers) unheard() bool {
 // ahead returns the URL of a member that has applied more than this one, the only voter, gave it.
 func (a Answers) ahead() string {
 	for _, r := range a.Replies {
-		if a.Unreplicated > 0 && r.Member != a.Self.Member && a.Self.SameCluster(r.Identity) && r.Index > a.Unreplicated {
+		if a.Unreplicated != nil && r.Member != a.Self.Member && a.Self.SameCluster(r.Identity) && a.Unreplicated.before(r.Identity) {
 			return r.At
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"go.uber.org/zap"
 
@@ -50,7 +49,7 @@ func (s *Start) Facts() Facts {
 	cfg := s.Config
 	f := Facts{
 		Directory: Directory{
-			Path: cfg.DataDir, WALPath: cfg.WALDir, LogFiles: hasFile(cfg.WALDir, ".wal"), SnapFiles: hasFile(cfg.SnapDir, ""),
+			Path: cfg.DataDir, WALPath: cfg.WALDir, LogFiles: filesIn(cfg.WALDir, ".wal") != nil, SnapFiles: filesIn(cfg.SnapDir, "") != nil,
 		},
 		Flags: Flags{
 			SelfManaged: cfg.SelfManaged(), Init: cfg.Enrollment.Init, Token: cfg.Enrollment.Join != "",
@@ -79,10 +78,4 @@ func (s *Start) Facts() Facts {
 	f.Neighbours = append(f.Neighbours, datadir.MovedAside(cfg.DataDir)...)
 	f.OwnBackup, f.OtherBackup = autobackup.Newest(cfg.Backups.Dir, cfg.Name)
 	return f
-}
-
-// hasFile reports whether a directory has a file whose name ends with the suffix.
-func hasFile(dir, suffix string) bool {
-	entries, _ := os.ReadDir(dir) // one that is missing has none
-	return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return !e.IsDir() && strings.HasSuffix(e.Name(), suffix) })
 }

@@ -39,11 +39,14 @@ type Start struct {
 	Journal  *repair.Journal
 	// Empty says that the log had no entry.
 	Empty bool
+	// LastEntry is the index at which the log ended when it was opened.
+	LastEntry uint64
 	// Joined are the other members, as a member that has not caught up was told.
 	Joined []store.Member
 
 	disk      fsys.FS
 	log       *zap.Logger
+	mounts    [2]string       // of the log and the snapshots, before anything was read
 	forceFlag bool            // the settings have --force-new-cluster
 	noRepair  string          // see Machine
 	founds    bool            // it makes the log of a new cluster
@@ -53,8 +56,12 @@ type Start struct {
 // Prepare does what has to come before ports are bound and the log is opened. It may wait minutes
 // for the cluster of a token. After an error, only Applicant may be called.
 func Prepare(ctx context.Context, cfg *config.Config, m Machine, log *zap.Logger) (s *Start, err error) {
-	s = &Start{Config: forceOnce(cfg, log), disk: m.Disk, log: log, forceFlag: cfg.ForceNewCluster}
+	s = &Start{mounts: mountsOf(cfg), Config: forceOnce(cfg, log), disk: m.Disk, log: log, forceFlag: cfg.ForceNewCluster}
 	s.noRepair, s.initial, s.Journal = m.NoRepair, cfg.InitialCluster, repair.OpenJournal(m.Disk, cfg)
+	dirs := recovery.Config{FS: m.Disk, DataDir: cfg.DataDir, WALDir: cfg.WALDir, Logger: zap.NewNop()}
+	if err = recovery.CheckMount(dirs); err != nil {
+		return s, err
+	}
 	if err = s.Journal.Resume(); err != nil {
 		return s, err
 	}
@@ -121,7 +128,7 @@ func (s *Start) enroll(ctx context.Context, o enroll.Start) (err error) {
 
 // joinByToken goes on as a repair if the member takes the place of one that has lost its disk.
 func (s *Start) joinByToken(ctx context.Context) error {
-	if err := s.Identity.Join(ctx); err != nil {
+	if err := s.WhileUnchanged(ctx, s.Identity.Join); err != nil {
 		return err
 	}
 	s.noRepair, s.Journal = "the member has joined with its token", repair.OpenJournal(s.disk, s.Config)

@@ -32,7 +32,7 @@ func (s *Start) Applicant(ended error) (*repair.Applicant, error) {
 		}
 		return a, fsys.Advise(s.disk, a.AllowFounding(), f.Path)
 	}
-	f.Repair, f.Damage = s.Config.Repair, &Damage{Again: s.Journal.DamagedLately(), NoRoom: s.Journal.CheckRoom()}
+	f.Repair, f.Damage = s.Config.Repair, &Damage{Again: s.Journal.DamagedAgain(ended), NoRoom: s.Journal.CheckRoom()}
 	if v, err := verdict.Load(f.Path); err == nil {
 		f.Damage.OnlyCopy = v.Own().Undecided()
 	}

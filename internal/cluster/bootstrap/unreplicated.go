@@ -6,12 +6,13 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/internal/cluster/peer"
 	"pando/internal/host/datadir"
 	"pando/internal/host/durable"
 )
 
 // The only voter serves without its replicas. If it is an old copy, its own writes soon hide that a
-// replica is ahead. So a file keeps the v2 index at which it began without them, and the term of
+// replica is ahead. So a file keeps the position at which it began without them, and the term of
 // its last start. Each start takes a new term, so a gap shows that an earlier release has run in
 // between, and may have replicated.
 
@@ -19,18 +20,29 @@ func (s *Start) unreplicatedFile() string {
 	return datadir.InMember(s.Config.DataDir, datadir.Unreplicated)
 }
 
-// Unreplicated returns the highest v2 index that a replica can have from this directory, and records
-// it durably. index and term are those of the replayed log.
-func (s *Start) Unreplicated(index, term uint64) uint64 {
-	var since, lastTerm uint64
+// Position is how far a member has come: its v2 index, and the index of its last log entry.
+type Position struct{ Index, Entry uint64 }
+
+func (p Position) before(other peer.Identity) bool {
+	return p.Index < other.Index || p.Entry < other.Applied
+}
+
+// Unreplicated returns the last position that a replica can have from this directory, and records it
+// durably. index and term are those of the replayed log.
+func (s *Start) Unreplicated(index, term uint64) *Position {
+	const format = "%d %d\n%d\n" // 1.2.0 reads and writes only the first line
+	var lastTerm uint64
+	since := Position{Entry: s.LastEntry}
 	text, _ := os.ReadFile(s.unreplicatedFile())
-	if _, err := fmt.Sscanf(string(text), "%d %d\n", &since, &lastTerm); err == nil && term == lastTerm+1 {
-		index = since
+	n, _ := fmt.Sscanf(string(text), format, &since.Index, &lastTerm, &since.Entry)
+	if n < 2 || term != lastTerm+1 {
+		since = Position{index, s.LastEntry}
 	}
-	if err := durable.WriteFile(s.disk, s.unreplicatedFile(), fmt.Appendln(nil, index, term), 0o600); err != nil {
+	text = fmt.Appendf(nil, format, since.Index, term, since.Entry)
+	if err := durable.WriteFile(s.disk, s.unreplicatedFile(), text, 0o600); err != nil {
 		s.log.Warn("cannot record that this member starts without its replicas", zap.Error(err))
 	}
-	return index
+	return &since
 }
 
 // Replicating durably ends that record. It comes before the member connects to the others.

@@ -1,6 +1,7 @@
 package enroll
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -153,7 +154,7 @@ func (id *Identity) Join(ctx context.Context) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("cannot join: %w", err)
+		return fmt.Errorf("cannot join: %w", cmp.Or(ctx.Err(), err))
 	}
 	a, err := ca.Parse(w.Certificate, w.Key)
 	if err != nil {

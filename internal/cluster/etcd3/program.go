@@ -47,11 +47,15 @@ func Refusal(version, cluster string) error {
 	case !atLeast(version, 4, 3):
 		return errors.New("only etcd 3.4.4, 3.5.3 and their later patches can run beside Pando: " +
 			"upgrade etcd, or stop all members and start Pando on each")
+	case compat.Minor(cluster) == "3.0":
+		return errors.New("the cluster's version is 3.0 until each of its first members has run etcd. " + etcdFirst)
 	case compat.Minor(cluster) != compat.Minor(version):
 		return fmt.Errorf("the cluster's version is %.40s, so an upgrade or a downgrade is under way: complete it first", cluster)
 	}
 	return nil
 }
+
+const etcdFirst = "Bootstrap the cluster with etcd alone, then replace one member at a time (docs/migration.md)"
 
 // ChecksRights reports whether an etcd checks the rights of v3 users as Pando does. An earlier one
 // carries out some transactions that Pando refuses.

@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/cluster/peer"
+	"pando/internal/host/wait"
 	"pando/store"
 )
 
@@ -105,6 +106,21 @@ func (e *Etcd3) surveyOne(ctx context.Context, m store.Member, s Start) (Program
 		return p, fmt.Errorf("%w. A learner may join to try Pando", ErrRights)
 	}
 	return p, nil
+}
+
+// AwaitFirstLeader returns nil when the cluster has had a leader, or ctx ends. It returns an error if
+// so many members of a new cluster run etcd 3 that the others cannot elect one.
+func (e *Etcd3) AwaitFirstLeader(ctx context.Context) error {
+	for tree := e.o.Cluster.Store; wait.Beat(ctx, time.Second) && tree.View().RaftTerm <= 1; {
+		e.mu.Lock()
+		etcds := len(e.refused)
+		e.mu.Unlock()
+		if all := len(tree.View().Members()); etcds > 0 && 2*etcds >= all && !e.possible() {
+			return fmt.Errorf("%d of %d members run etcd 3, and Pando cannot bootstrap a cluster with "+
+				"them. Move this member's data directory aside. %s", etcds, all, etcdFirst)
+		}
+	}
+	return nil
 }
 
 // undecided is the cluster version of an etcd that has applied none yet.

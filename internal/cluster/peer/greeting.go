@@ -49,6 +49,8 @@ type Greeting struct {
 	Identity
 	// CallBack asks the other to look for the asker's member ID before it replies.
 	CallBack bool `json:"callBack,omitempty"`
+	// SingleAt takes the place of URLs for a single server. 1.2.0 would end for the copy at those.
+	SingleAt []string `json:"singleAt,omitempty"`
 }
 
 // Reply is what a peer port says. One that does not answer greetings gives only Cluster and Members.

@@ -87,10 +87,10 @@ func (a *Applicant) AllowFounding() error {
 	return a.journal.update(func(n *Notes) { n.Blank = a.Blank })
 }
 
-// ServeHTTP is the whole peer port of a member that has no open log.
+// ServeHTTP is the whole peer port of a member that has no open log. A nil Applicant asks for nothing.
 func (a *Applicant) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Connection", "close")
-	if r.URL.Path == Path && r.Method == http.MethodGet {
+	if a != nil && r.URL.Path == Path && r.Method == http.MethodGet {
 		reply(w, rules.Status{Asks: a.Digest(), Blank: a.Blank})
 		return
 	}
@@ -115,15 +115,15 @@ func (a *Applicant) Run(ctx context.Context, client peer.Client) (rules.Ruling, 
 		switch got, others := a.attempt(ctx, client); {
 		case got.Action == rules.Replace && got.Place != nil:
 			return got.Ruling, a.journal.Accept(got.Place, a.Cause)
+		case ctx.Err() != nil: // the answers may be incomplete
+			return got.Ruling, ctx.Err()
 		case got.Action == rules.Found:
 			return got.Ruling, a.journal.update(func(n *Notes) { n.FoundedOn = blanksOf(others) })
 		case a.HasToken && (got.Action == rules.Refuse || got.Action == rules.Unreached):
 			return rules.Legacy.Because("%s", got.Reason), nil
 		case got.Action == rules.Refuse, got.Action == rules.Legacy:
 			return got.Ruling, a.journal.Condemn("")
-		case !wait.Sleep(ctx, pause):
-			return got.Ruling, ctx.Err()
-		default:
+		case wait.Sleep(ctx, pause):
 			a.report("this member serves no keys, and waits: " + got.Reason)
 		}
 	}

@@ -3,6 +3,7 @@ package repair
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"os"
@@ -145,9 +146,11 @@ func (j *Journal) Begin(cluster, member uint64) error {
 	})
 }
 
-// DamagedLately reports whether the member was repaired for damage within the last hour, on this disk.
-func (j *Journal) DamagedLately() bool {
-	return host.Now().Sub(j.Notes().Damaged).Abs() < time.Hour && j.HasSetAside()
+// DamagedAgain reports whether an error shows new damage within an hour of a repair on this disk.
+// A disk that returns after a repair is no new damage.
+func (j *Journal) DamagedAgain(ended error) bool {
+	returned := errors.Is(ended, errSuperseded) || errors.Is(ended, datadir.ErrMixed)
+	return !returned && host.Now().Sub(j.Notes().Damaged).Abs() < time.Hour && j.HasSetAside()
 }
 
 // Counts returns the number of repairs for each cause.

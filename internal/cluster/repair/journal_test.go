@@ -54,7 +54,7 @@ func TestCrashWhileFilesMove(t *testing.T) {
 				}
 			}
 			must(t, next.dropEarlier())
-			if kept, _ := filepath.Glob("data/member.damaged*"); len(kept) != 1 || !next.DamagedLately() {
+			if kept, _ := filepath.Glob("data/member.damaged*"); len(kept) != 1 || !next.DamagedAgain(syscall.EIO) {
 				t.Fatalf("%s, after %d calls: %v, %+v", layout, calls, kept, next.Notes())
 			}
 		}

@@ -32,13 +32,14 @@ func (m *Monitor) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the member is starting or stopping", http.StatusServiceUnavailable)
 		return
 	}
+	g.URLs = append(g.URLs, g.SingleAt...)
 	if !m.facts.SelfManaged || len(g.URLs) > maxOwnURLs {
 		g.URLs = nil
 	}
 	reply := peer.Reply{Sighting: peer.Sighting{Identity: self}, Leader: m.member.Status().Leader}
 	switch {
 	case self.IsTwin(g.Identity) && g.URLs != nil:
-		m.Prompt(g.URLs...)
+		m.greetBack.Do(func() { m.Prompt(g.URLs...) })
 	case g.CallBack && self.SameCluster(g.Identity) && m.links.Routes()[g.Member] != nil:
 		reply.Found, reply.CalledBack = m.callBack(r.Context(), g)
 	}

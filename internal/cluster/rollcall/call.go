@@ -116,14 +116,35 @@ func (m *Monitor) greet(ctx context.Context, c *call, urls []string) (replies []
 	}
 	urls = slices.DeleteFunc(slices.Clone(urls), address.IsUnknown)
 	for r := range peer.All(ctx, timeout, urls, func(ctx context.Context, url string) (peer.Reply, error) {
-		callBack := slices.Contains(c.witnesses, url) || !c.self.Listed
-		return m.client.Greet(ctx, url, peer.Greeting{Identity: c.self, CallBack: callBack})
+		return m.client.Greet(ctx, url, c.greeting(url))
 	}) {
-		if replies = append(replies, r); !m.connected && c.self.Listed && r.CalledBack && r.Leader == r.Member {
+		if c.isSeparateCopy(r) {
+			m.report.warn("a separate server at " + r.At + " has this member's ID and certificates: one " +
+				"of the two is a copy. Both keep running, and neither gets the other's writes")
+			continue
+		}
+		replies = append(replies, r)
+		if !m.connected && c.self.Listed && r.CalledBack && r.Leader == r.Member {
 			break
 		}
 	}
 	return replies
+}
+
+func (c *call) greeting(url string) peer.Greeting {
+	g := peer.Greeting{Identity: c.self, CallBack: slices.Contains(c.witnesses, url) || !c.self.Listed}
+	if len(c.routes) == 0 {
+		g.SingleAt, g.URLs, g.CallBack = g.URLs, nil, false
+	}
+	return g
+}
+
+// isSeparateCopy reports whether a process has this member's ID, but no peer in common with it, so
+// that nobody counts both votes. It is a copy of a single server, or was forced into a new cluster.
+func (c *call) isSeparateCopy(r peer.Reply) bool {
+	caughtUp := slices.ContainsFunc(r.Members, func(m peer.Member) bool { return m.ID == r.Member })
+	common := slices.ContainsFunc(r.Members, func(m peer.Member) bool { return c.routes[m.ID] != nil })
+	return c.self.IsTwin(r.Identity) && caughtUp && !common
 }
 
 // leads are the URLs that were not greeted, and at which others know this member or a silent one.

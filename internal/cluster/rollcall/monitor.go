@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+	"golang.org/x/time/rate"
 
 	"pando/internal/cluster/address"
 	"pando/internal/cluster/bootstrap"
@@ -76,14 +77,15 @@ type Monitor struct {
 	active, dialled atomic.Bool             // see peer.Identity and bootstrap.Answers
 	tips            chan []string           // URLs that Run should greet soon; full means that they are dropped
 	calling         sync.Map                // by member ID, a channel that is full during a call back
+	greetBack       rate.Sometimes          // or two copies would greet each other without a pause
 	report          report
 
 	// Run owns the rest.
 	location     enroll.Location
 	spotChecked  time.Time
 	tokenSettled bool
-	connected    bool   // see bootstrap.Answers
-	unreplicated uint64 // likewise
+	connected    bool                // see bootstrap.Answers
+	unreplicated *bootstrap.Position // likewise
 }
 
 // process is the part of a peer.Identity that the member's state does not have.
@@ -100,6 +102,7 @@ func New(start *bootstrap.Start, member Member, links Links, client peer.Client,
 	m := &Monitor{
 		start: start, facts: start.Facts(), member: member, links: links, client: client, log: log,
 		checked: make(chan struct{}), tips: make(chan []string, 1), report: report{member: member, log: log},
+		greetBack: rate.Sometimes{Interval: time.Second},
 	}
 	m.facts.Holds, m.tokenSettled = bootstrap.Data, !m.facts.Token || start.Empty
 	return m

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path/filepath"
 	"syscall"
 )
 
@@ -13,6 +14,10 @@ var (
 	ErrDamaged = errors.New("the data directory is damaged")
 	// ErrDatabase is the part of that class which is about the v3 database: errors.Is finds both.
 	ErrDatabase = Damaged(errors.New("the v3 database is damaged"))
+	// ErrMixed is the part of that class in which a disk has returned after its member was repaired.
+	ErrMixed = Damaged(errors.New("one of this member's two disks is from before a repair"))
+	// ErrNotMounted is no damage: the files are most likely whole.
+	ErrNotMounted = errors.New("a disk is not mounted")
 )
 
 // Damaged adds the class ErrDamaged to an error. Its message and causes stay, and nil stays nil.
@@ -56,8 +61,11 @@ func Taken(name string) error {
 		"if there is one, and move its files away"), ErrDisplaced)
 }
 
-// Moved is ErrDisplaced for a directory that is elsewhere now.
+// Moved is ErrDisplaced for a directory that is elsewhere now, or beneath a mount point.
 func Moved(dir, to string) error {
+	if absolute, _ := filepath.Abs(dir); absolute == to {
+		return classify(errors.New(dir+" is hidden by a disk that was mounted over it"), ErrDisplaced)
+	}
 	return classify(errors.New(dir+" was moved to "+to+": move it back, or restart this member on the new place"), ErrDisplaced)
 }
 

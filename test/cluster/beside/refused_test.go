@@ -95,3 +95,31 @@ func TestRefusedVersions(t *testing.T) {
 		t.Error("etcd 3.6 got raft messages")
 	}
 }
+
+// TestNewClusterWithEtcd: Pando exits where it could never serve, and its advice works. One etcd does
+// not stop a majority of Pandos.
+func TestNewClusterWithEtcd(t *testing.T) {
+	t.Parallel()
+	etcd := startEtcds(t, 1).etcd
+	launch := func(etcds int) *cluster.Member {
+		all := cluster.New(t, cluster.Options{Size: 3, Insist: true, Args: []string{"--enable-v2"}}).Members()
+		for i, m := range all {
+			if i < etcds {
+				m.Become(etcd)
+			}
+			m.Launch()
+		}
+		return all[2]
+	}
+	m := launch(1)
+	m.AwaitLog("is kept out")
+	m.MustPut("/k", "1")
+
+	m = launch(2)
+	if err := m.Wait(server.Patience); err == nil || !strings.Contains(m.Log(), "with etcd alone") {
+		t.Fatalf("it ended with %v", err)
+	}
+	m.Wipe()
+	m.Become(etcd)
+	m.Start()
+}

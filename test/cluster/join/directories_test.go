@@ -18,7 +18,7 @@ import (
 	"pando/test/harness/server"
 )
 
-func TestACopyDoesNotStartBesideItsOriginal(t *testing.T) {
+func TestACopyOfASingleServerWarnsOfItsOriginal(t *testing.T) {
 	t.Parallel()
 	a := managed.Start(t, 1)[0]
 	a.Kill()
@@ -27,11 +27,9 @@ func TestACopyDoesNotStartBesideItsOriginal(t *testing.T) {
 	a.Restart(t)
 	a.Await(t)
 	second := managed.Launch(t, clone)
-	second.AwaitLog(t, "a member that is running at https://"+a.Options.Peer)
-	second.Exits(t, 1)
-
-	a.Kill()
-	managed.Launch(t, clone).Await(t)
+	second.AwaitLog(t, "a separate server at https://"+a.Options.Peer)
+	second.Await(t)
+	a.Pando(t, "set", "/k", "1")
 }
 
 func TestACrashBeforeTheFirstEntry(t *testing.T) {

@@ -14,13 +14,17 @@ import (
 // cloneDisk runs a member and its clone until one of them ends. The writers use both, so the model
 // notices a write that only one of them has.
 func (l *life) cloneDisk() {
+	if len(l.members) == 1 {
+		l.note("the clone of a single server is a separate server")
+		return
+	}
 	i := l.random.IntN(len(l.members))
 	first := l.members[i]
 	l.shutDown(first)
 	second := l.newMember(first.Clone())
 	second.enrollment = first.enrollment
 	l.note("%s at %s, its clone at %s", first.Name, first.Host.Address, second.Host.Address)
-	if len(l.members) > 1 && l.coin() { // nobody could tell a lone original of its clone
+	if l.coin() {
 		first, second = second, first
 	}
 	l.targets.Store(new(append(without(l.members, l.members[i]), first, second)))

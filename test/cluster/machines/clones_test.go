@@ -4,6 +4,7 @@ package machines
 
 import (
 	"fmt"
+	"syscall"
 	"testing"
 	"time"
 
@@ -126,18 +127,55 @@ func TestOldCopyOfOnlyVoter(t *testing.T) {
 	b.holds("/second")
 }
 
-// TestCloneOfLoneServer has no other member that could tell the original of its clone.
+// TestOldImageOfOnlyVoter lacks a single v3 write.
+func TestOldImageOfOnlyVoter(t *testing.T) {
+	_, a, b, _ := threeMachines(t)
+	found(a, b)
+	a.Signal(syscall.SIGSTOP)
+	a.Run("cp -a a.etcd image")
+	a.Signal(syscall.SIGCONT)
+	a.Await(a.etcdctl("put /late kept"), "OK")
+	b.Await(b.etcdctl("get /late"), "kept")
+	a.Kill()
+	for range 2 {
+		a.start("--init", "--data-dir", "image")
+		a.refuses("old copy", b.Address)
+	}
+	a.start("--init") // a crash alone makes no old copy
+	awaitCluster(a, b)
+}
+
+// TestCloneOfLoneServer is a copy for staging, with a longer log than the original. Both grow later.
 func TestCloneOfLoneServer(t *testing.T) {
-	_, a, _, _ := threeMachines(t)
+	_, a, b, c := threeMachines(t)
 	found(a)
 	stop(a)
-	twin := a.clone()
-	restart(twin)
-	twin.write("/second")
+	staging := a.clone()
+	restart(staging)
+	staging.write("/second")
 	restart(a)
-	a.refuses(twin.Address)
-	awaitCluster(twin)
-	twin.holds("/second")
+	a.awaitLine("separate server", staging.Address)
+	staging.awaitLine("separate server", a.Address)
+	a.admit(b)
+	staging.admit(c)
+	awaitCluster(a, b)
+	expectQuietLogs(a, staging)
+	awaitCluster(staging, c)
+	a.write("/third")
+}
+
+func TestForcedCloneLeavesTheClusterAlone(t *testing.T) {
+	_, a, b, c := threeMachines(t)
+	found(a, b, c)
+	stop(a)
+	staging := a.clone()
+	restart(a)
+	awaitCluster(a, b, c)
+	staging.start("--init", "--force-new-cluster")
+	staging.write("/second")
+	a.awaitLine("separate server", staging.Address)
+	awaitCluster(staging)
+	awaitCluster(a, b, c)
 }
 
 // TestCloneOfPlainMember has a clone whose flags advertise the original's address.

@@ -378,3 +378,21 @@ func BenchmarkRepair(b *testing.B) {
 		whole(b, c)
 	}
 }
+
+func TestNewMemberReportsNoEarlyRevision(t *testing.T) {
+	t.Parallel()
+	c, all := start(t, 3, "--repair=false")
+	m := c.Add(all[0])
+	for _, other := range all {
+		c.Delay(other, m, 100*time.Millisecond)
+	}
+	m.Launch("--election-timeout=20000") // it does not give up on the leader
+	server.Until(t, "a status", func() bool {
+		r, err := m.Request(cluster.Request, "POST", "/v3/maintenance/status", "{}")
+		answered := err == nil && r.Status == 200
+		if answered && !strings.Contains(string(r.Body), `"revision":"2"`) {
+			t.Errorf("got %v", r)
+		}
+		return answered
+	})
+}

@@ -49,7 +49,8 @@ func Next(a Applicant, answers []Status) Ruling {
 		return Refuse.Because("it was the only voter")
 	case a.lostQuorum(answers):
 		return Wait.Because("too few members have data to elect a leader: %s. That data may be the only copy, so keep it. "+
-			"Start the member that has the newest with --force-new-cluster, and add the others again", strings.Join(missing, "; "))
+			"Mount the disks that are missing. If they are lost, "+
+			"start the member that has the newest data with --force-new-cluster, and add the others again", strings.Join(missing, "; "))
 	case a.Blank != "" && !slices.ContainsFunc(answers, func(s Status) bool { return s.Blank == "" }):
 		return Wait.Because("no member leads, and a new cluster needs an answer from every member: %s", strings.Join(missing, "; "))
 	default:

@@ -1,0 +1,167 @@
+//go:build long
+
+package repair
+
+import (
+	"os"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"pando/test/harness/cluster"
+	"pando/test/harness/managed"
+	"pando/test/harness/server"
+	"pando/test/harness/timing"
+)
+
+// disk keeps its files while it is not mounted.
+type disk struct {
+	t         *testing.T
+	files, at string
+}
+
+// moveToDisk moves the files of a directory to a disk, which is not mounted there yet.
+func moveToDisk(t *testing.T, dir string) disk {
+	d := disk{t, server.SmallDisk(t, "300m"), dir}
+	must(t, os.CopyFS(d.files, os.DirFS(dir)))
+	remove(t, dir+"/*")
+	t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) }) // if it is mounted
+	return d
+}
+
+func (d disk) mount()   { must(d.t, syscall.Mount(d.files, d.at, "", syscall.MS_BIND, "")) }
+func (d disk) unmount() { must(d.t, syscall.Unmount(d.at, syscall.MNT_DETACH)) }
+
+// moveLog gives a stopped member a directory for --wal-dir.
+func moveLog(t *testing.T, m *cluster.Member) string {
+	dir := t.TempDir() + "/logs"
+	must(t, os.Rename(m.Dir+"/member/wal", dir))
+	return dir
+}
+
+func TestLateLogDisk(t *testing.T) {
+	t.Parallel()
+	c, all := start(t, 3)
+	m, id := all[0], all[0].ID(all[1])
+	m.Stop()
+	d := moveToDisk(t, moveLog(t, m))
+	d.mount()
+	m.Start("--wal-dir", d.at)
+	m.Kill()
+	d.unmount()
+	refused(t, m, "a disk is not mounted", "--wal-dir", d.at, "--repair=false")
+	m.Launch("--wal-dir", d.at)
+	waits(t, m, "waits for its disk")
+	d.mount()
+	whole(t, c)
+	if m.ID(m) != id {
+		t.Error("the member was replaced")
+	}
+
+	m.Kill()
+	remove(t, d.at+"/*") // a mounted disk without the log has lost it
+	m.Launch("--wal-dir", d.at)
+	m.AwaitLog(repaired)
+	whole(t, c)
+}
+
+func TestLateDataDisksAfterAPowerCut(t *testing.T) {
+	t.Parallel()
+	for text, late := range map[string]int{"Mount the disks": 2, "ready to serve": 3} {
+		t.Run(text, func(t *testing.T) {
+			c, all := start(t, 3)
+			var disks []disk
+			for _, m := range all[:late] {
+				m.Kill()
+				disks = append(disks, moveToDisk(t, m.Dir))
+			}
+			for _, m := range all[:late] {
+				m.Launch()
+			}
+			for _, m := range all[:late] {
+				m.AwaitLog(text)
+			}
+			for i, d := range disks {
+				c.Isolate(all[i]) // so that the order of the mounts does not matter
+				d.mount()
+				all[i].AwaitLog("starting again")
+			}
+			c.Heal()
+			whole(t, c)
+		})
+	}
+}
+
+// Nothing tells these members that a disk is missing, so they are repaired beneath the mount point.
+func TestDiskReturnsAfterARepair(t *testing.T) {
+	t.Parallel()
+	for _, late := range []string{"only disk", "log", "data"} {
+		t.Run(late, func(t *testing.T) {
+			c, all := start(t, 3)
+			m := all[0]
+			m.Stop()
+			logs := m.Dir + "/member/wal"
+			if late != "only disk" {
+				logs = moveLog(t, m)
+				m.Start("--wal-dir", logs)
+				m.Stop()
+			}
+			dir := m.Dir
+			if late == "log" {
+				dir = logs
+			}
+			d := moveToDisk(t, dir)
+			m.Launch("--wal-dir", logs)
+			m.AwaitLog(repaired)
+			whole(t, c)
+			d.mount()
+			server.Until(t, "a second repair", func() bool { return strings.Count(m.Log(), repaired) == 2 })
+			whole(t, c)
+			m.Stop()
+			m.Start("--wal-dir", logs)
+			m.MustPut("/after", value)
+		})
+	}
+}
+
+func TestLateDiskOfAJoiner(t *testing.T) {
+	t.Parallel()
+	all := managed.Start(t, 2)
+	all[0].Pando(t, "set", "/k", value)
+	all[0].Kill()
+	m := all[1]
+	m.Kill()
+	d := moveToDisk(t, m.Dir)
+	m.Restart(t)
+	m.AwaitLog(t, all[0].Options.Peer)
+	d.mount()
+	m.AwaitLog(t, "already initialized as member")
+	all[0].Restart(t)
+	m.Await(t)
+	if got := m.Pando(t, "get", "--quorum", "/k"); got != value+"\n" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestMemberDoesNotMoveToAnEmptyDiskOrAnOldCopy(t *testing.T) {
+	t.Parallel()
+	for _, content := range []string{"nothing", "a copy"} {
+		t.Run(content, func(t *testing.T) {
+			_, all := start(t, 1)
+			m := all[0]
+			d := disk{t, server.SmallDisk(t, "300m"), m.Dir}
+			if content == "a copy" {
+				m.Stop()
+				must(t, os.CopyFS(d.files, os.DirFS(m.Dir)))
+				m.Start()
+			}
+			m.MustPut("/later", value)
+			d.mount()
+			defer d.unmount()
+			m.AwaitLog("writes are refused")
+			timing.Hold(3 * time.Second)
+			says(t, m, "/v2/keys/later", "", 200, value)
+		})
+	}
+}
