@@ -14,10 +14,12 @@ import (
 // So a copy is dropped while an earlier one is on its way. That is safe, because the network may drop
 // it too, and it ends, because a connection without progress is closed.
 
-// perByte is the time that a byte takes at 2 Mbit/s. After a copy has left, the next one waits that
-// long for each byte sent so far. This covers what cannot be seen here: the buffers of proxies and of
-// rafthttp, and the entries' way back. An ordinary write waits less than a tick.
-const perByte = 4 * time.Microsecond
+const (
+	// perByte is the time that a byte takes there and back at 4 Mbit/s.
+	perByte = 4 * time.Microsecond
+	// unseen allows for the buffers of proxies and of rafthttp, in which a copy seems to have arrived.
+	unseen = time.Second
+)
 
 // batches are the proposals that were sent to one peer, and that their sender still waits for.
 type batches struct {
@@ -30,9 +32,18 @@ type batches struct {
 // sentBatch describes the last copy of a batch.
 type sentBatch struct {
 	copies int
+	queued time.Time
 	seen   time.Time // when it was last known to be on its way
 	stream *stream   // nil if rafthttp has taken it
 	end    int64     // its position there
+}
+
+// pause is how long the next copy waits after this one has left, because the entries still have to
+// come back. A leader with a full queue drops batches, so the pause is long only for a large batch
+// that was seen to travel slowly. An ordinary write waits less than a tick.
+func (s sentBatch) pause(bytes int) time.Duration {
+	wayBack := max(2*s.seen.Sub(s.queued), time.Duration(min(s.copies, 2))*unseen)
+	return min(wayBack, time.Duration(bytes)*perByte)
 }
 
 // isBatch reports whether m may be repeated. A proposal for an etcd has no term, and is sent once.
@@ -58,7 +69,7 @@ func (b *batches) underWay(m *raftpb.Message) bool {
 			return true
 		}
 	}
-	return time.Since(last.seen) < time.Duration(last.copies*proto.Size(m))*perByte
+	return time.Since(last.seen) < last.pause(proto.Size(m))
 }
 
 // forgetBefore drops the batches that the sender of m no longer waits for. It needs the lock.
@@ -76,7 +87,8 @@ func (b *batches) forgetBefore(m *raftpb.Message) {
 func (b *batches) note(m *raftpb.Message, s *stream) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	last := sentBatch{copies: b.sent[m.GetIndex()].copies + 1, seen: time.Now(), stream: s}
+	now := time.Now()
+	last := sentBatch{copies: b.sent[m.GetIndex()].copies + 1, queued: now, seen: now, stream: s}
 	if s != nil {
 		last.end = s.position()
 	}

@@ -63,7 +63,7 @@ func TestBatchIsRepeatedAfterItHasLeft(t *testing.T) {
 			}
 			<-tick
 		}
-		if sent[1] != 2 || sent[2] != 40 {
+		if sent[1] != 3 || sent[2] != 40 {
 			t.Errorf("%d copies of a large batch and %d of a small one", sent[1], sent[2])
 		}
 		b.underWay(mutate(batchOf(3, 1), func(m *raftpb.Message) { m.Commit = m.Index }))
