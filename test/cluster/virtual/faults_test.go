@@ -88,6 +88,7 @@ func (c *cluster) outrun(away *member) {
 	for _, m := range others {
 		inprocess.Must(c.t, m.kill())
 	}
+	away.host.Reset() // or the appends that the cut has held back would still arrive
 	c.recover(others...)
 }
 

@@ -3,6 +3,7 @@ package virtual
 import (
 	"fmt"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -29,6 +30,7 @@ func TestUnknownCandidateIsElected(t *testing.T) {
 func TestUnknownLeaderSendsASnapshot(t *testing.T) {
 	run(t, usual(3), func(c *cluster) {
 		away := c.members[0]
+		away.kill() // while it runs, it may have applied more than its log files show as committed
 		for _, old := range c.without(away) {
 			c.replace(old, away)
 		}
@@ -153,6 +155,31 @@ func TestResetsCauseNoElection(t *testing.T) {
 		}
 		if c.logged("leader changed") > before {
 			c.t.Error("a member has given up a living leader")
+		}
+	})
+}
+
+// Votes may be split now and then, so the median counts.
+func TestKilledLeaderIsReplacedAtOnce(t *testing.T) {
+	run(t, usual(3), func(c *cluster) {
+		var gaps []time.Duration
+		for range 11 {
+			c.pass(2)
+			leader := c.members[slices.IndexFunc(c.members, func(m *member) bool {
+				_, err := m.ask("GET", "/v2/stats/self", "", "StateLeader")
+				return err == nil
+			})]
+			began := time.Now()
+			leader.host.Kill()
+			c.await("a write", c.without(leader)[0].write)
+			gaps = append(gaps, time.Since(began))
+			leader.kill()
+			c.recover(c.members...)
+		}
+		slices.Sort(gaps)
+		c.t.Log("without a write:", gaps)
+		if gaps[len(gaps)/2] > 100*time.Millisecond {
+			c.t.Error("that is more than 0.1 s")
 		}
 	})
 }
