@@ -107,6 +107,9 @@ func (m *simMember) heal() {
 	m.healed, m.slow = true, 1
 	m.setFull(false)
 	m.releaseDisk()
+	if m.node != nil && m.writing != nil {
+		m.finishWriteIn(time.Second)
+	}
 	if m.paused {
 		m.resume()
 	}

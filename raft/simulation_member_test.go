@@ -342,7 +342,16 @@ func (m *simMember) settleSnapshots() {
 // write is the disk goroutine: nothing is on the disk before its time.
 func (m *simMember) write(w diskWork) {
 	m.writing = &w
-	m.afterDisk(time.Duration(float64(m.s.plan.disk())*m.slow), func() {
+	m.finishWriteIn(time.Duration(float64(m.s.plan.disk()) * m.slow))
+}
+
+// finishWriteIn lets the write that is under way end after d at the latest.
+func (m *simMember) finishWriteIn(d time.Duration) {
+	begun, w := m.writing, *m.writing
+	m.afterDisk(d, func() {
+		if m.writing != begun {
+			return
+		}
 		m.writing = nil
 		ok := m.node.disk.take(w)
 		if ok {
