@@ -4,8 +4,10 @@ package gray
 
 import (
 	"fmt"
+	"runtime"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"pando/test/harness/cluster"
@@ -44,7 +46,10 @@ func (s *samples) table() string {
 			title = ""
 		}
 	}
-	return text + "\nThese were measured on " + time.Now().Format(time.DateOnly) + ".\n"
+	var machine syscall.Sysinfo_t
+	_ = syscall.Sysinfo(&machine) // it fails only for a bad address
+	return text + fmt.Sprintf("\nThese were measured on %s, on %d cores with a load average of %.0f.\n",
+		time.Now().Format(time.DateOnly), runtime.NumCPU(), float64(machine.Loads[2])/(1<<16))
 }
 
 func (s *samples) goals(fault string) (goals []string) {
