@@ -15,6 +15,7 @@ import (
 
 	"pando/fsys"
 	"pando/fsys/fsystest"
+	"pando/internal/cluster/peer"
 	"pando/internal/cluster/repair/rules"
 	"pando/internal/host/durable"
 	"pando/raft/wal"
@@ -133,7 +134,7 @@ func (r *repairs) status(m *simMember) rules.Status {
 	l := m.node.loop
 	st := rules.Status{At: r.url(m.id)[0], Cluster: 9, Member: m.id, Leads: l.leading}
 	for _, id := range m.sm.published.Members {
-		member := rules.Member{ID: id, PeerURLs: r.url(id), Votes: slices.Contains(l.conf.GetVoters(), id)}
+		member := peer.Member{ID: id, PeerURLs: r.url(id), Votes: slices.Contains(l.conf.GetVoters(), id)}
 		if m.sm.published.Levels[id] > 0 {
 			member.Name = member.PeerURLs[0]
 		}

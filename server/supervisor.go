@@ -132,8 +132,8 @@ func (s *supervisor) await(applicant *repair.Applicant, ended error) (Process, e
 // ask asks for a repair, and returns what ends the wait.
 func (s *supervisor) ask(ctx context.Context, p *process, a *repair.Applicant, ended error) error {
 	if !a.Empty {
-		s.log.Warn("asking the cluster to repair this member",
-			zap.String("cause", string(a.Cause)), zap.String("found", a.Cause.Finding(ended)))
+		s.log.Warn("asking the cluster to repair this member: follow no other advice unless that fails",
+			zap.String("cause", string(a.Cause)), zap.NamedError("found", a.Cause.Finding(ended)))
 	}
 	switch r, err := a.Run(ctx, p.peerClient(s.cfg)); {
 	case err != nil:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"fmt"
 	"slices"
 
 	"pando/config"
@@ -11,7 +12,6 @@ import (
 	"pando/internal/cluster/etcd3"
 	"pando/internal/cluster/peer"
 	"pando/raft"
-	"pando/store"
 )
 
 // Network is how a member without a log finds its cluster.
@@ -21,73 +21,98 @@ type Network struct {
 }
 
 // First finds the IDs for a log that has no entry. It is raft.Config.Bootstrap.
-func (s *Start) First(ctx context.Context, n Network) (raft.Bootstrap, error) {
+func (s *Start) First(ctx context.Context, n Network) (boot raft.Bootstrap, err error) {
 	s.Empty = true
-	f := s.Facts()
-	f.Holds = NoEntries
-	begin := s.byEtcdFlags
-	if f.SelfManaged || f.Successor {
-		begin = s.enrolled
+	if d := s.look(); s.Config.SelfManaged() || d.successor {
+		boot, err = s.byPlace(d)
+	} else {
+		boot, err = s.byEtcdFlags(ctx, n)
 	}
-	boot, d, err := begin(ctx, n, f)
-	if err = cmp.Or(err, d.Err()); err != nil {
+	if err != nil {
 		return raft.Bootstrap{}, err
 	}
-	if d.Action == Join {
-		s.log.Info("joining cluster " + raft.FormatID(boot.ClusterID) + ": " + d.Reason)
+	s.founds = len(boot.Members) > 0
+	if s.founds {
+		s.warnOfOtherData()
+	} else {
+		s.log.Info("joining cluster " + raft.FormatID(boot.ClusterID))
 	}
-	s.founds = d.Action == Found
 	return boot, s.Mark.Drop()
 }
 
-func (s *Start) enrolled(_ context.Context, _ Network, f Facts) (raft.Bootstrap, Decision, error) {
-	d := s.decide(f)
-	if place := s.Journal.Notes().Place; f.Successor {
-		return raft.Bootstrap{MemberID: place.New, ClusterID: place.Cluster}, d, nil
+// byPlace takes the IDs from a repair or a join. Without either, --init makes new ones.
+func (s *Start) byPlace(d directory) (raft.Bootstrap, error) {
+	if err := cmp.Or(d.checkEmpty(), d.checkLostLog()); err != nil {
+		return raft.Bootstrap{}, err
 	}
-	if d.Action == Join {
-		place := s.Identity.Place()
-		return raft.Bootstrap{MemberID: place.MemberID, ClusterID: place.ClusterID}, d, nil
+	if place := s.place(); d.successor || d.Admitted {
+		return raft.Bootstrap{MemberID: place.New, ClusterID: place.Cluster}, nil
 	}
-	cfg := *s.Config
-	cfg.Token = clusterToken(s.Config)
-	return newCluster(&cfg), d, nil
+	return newCluster(s.Config, clusterToken(s.Config)), nil
 }
 
-func (s *Start) byEtcdFlags(ctx context.Context, n Network, f Facts) (boot raft.Bootstrap, d Decision, err error) {
-	cfg, err := s.initialCluster(ctx, n)
+// checkLostLog refuses a self-managed member that has lost a log, and so may have promised what it
+// no longer knows. A log that a crash has left without entries is not lost.
+func (d directory) checkLostLog() error {
+	// A joiner may have parts of its first snapshot. Any other member with such files has had entries.
+	cutShort := d.logFiles && (d.Admitted || !d.snapFiles)
+	if lost := d.Begun && !cutShort || d.cfg.Enrollment.Join != "" && !d.Admitted; lost && !d.successor {
+		return fmt.Errorf("this member's log is missing from %s. If it is lost and the cluster still "+
+			"runs, move %s aside and start with --join TOKEN", d.cfg.WALDir, d.cfg.DataDir)
+	}
+	return nil
+}
+
+// byEtcdFlags takes the silence of the other members for consent to a new cluster, as etcd's scripts
+// expect. Package founding protects the data of a silent member.
+func (s *Start) byEtcdFlags(ctx context.Context, n Network) (boot raft.Bootstrap, err error) {
+	cfg, err := s.initialCluster(ctx)
 	if err != nil {
-		return boot, d, err
+		return boot, err
 	}
-	if cfg.Discovery.URL == "" { // that service lets no member found a cluster twice
-		s.initial = cfg.InitialCluster
+	var others []string
+	if cfg.Discovery.URL == "" { // that service lets no member register twice
+		s.initial, others = cfg.InitialCluster, othersURLs(cfg)
 	}
-	if s.lookAtRepairs(&f); Decide(f).Action == Repair {
-		return boot, Decide(f), nil
+	if err := s.look().checkEmpty(); err != nil {
+		return boot, err
 	}
-	if !f.Existing {
-		boot = newCluster(cfg)
-		f.Self = peer.Identity{Cluster: boot.ClusterID, Member: boot.MemberID, URLs: cfg.AdvertisePeer}
-		if cfg.Discovery.URL == "" { // a member that has run before could not register there again
-			f.Replies = slices.Collect(peer.All(ctx, probeTimeout, othersURLs(cfg), n.Peers.Members))
+	if s.Config.JoinExisting {
+		return s.joinExisting(ctx, n, cfg)
+	}
+	boot = newCluster(cfg, cfg.Token)
+	replies := slices.Collect(peer.All(ctx, probeTimeout, others, n.Peers.Members))
+	switch ran, addedAgain := earlierLife(boot, cfg.AdvertisePeer, replies); {
+	case addedAgain: // first, because a member that lags may still list the old ID
+		s.log.Info("this member was removed and added again: joining as with --initial-cluster-state existing")
+		return s.joinExisting(ctx, n, cfg)
+	case ran != 0:
+		return boot, fmt.Errorf("member %x has already been bootstrapped: its data directory is gone, "+
+			"but the others know it. Remove it from the cluster, add it again, and start it with "+
+			"--initial-cluster-state existing. %s", ran, s.noRepair.or("--repair does all that"))
+	}
+	return boot, nil
+}
+
+// earlierLife looks in the peers' lists for a member that is about to bootstrap a cluster. ran is the
+// ID under which it has run. addedAgain says that its cluster waits for it under a new ID.
+func earlierLife(self raft.Bootstrap, urls []string, replies []peer.Reply) (ran uint64, addedAgain bool) {
+	for _, r := range replies {
+		for _, m := range r.Members {
+			sameURLs := r.Cluster == self.ClusterID && m.IsAt(urls)
+			switch sameID := m.ID == self.MemberID; {
+			case (sameID || sameURLs) && len(m.ClientURLs) > 0:
+				ran = m.ID
+			case !sameID && sameURLs && !m.Started():
+				addedAgain = true
+			}
 		}
-		if d = s.decide(f); d.Action != Join {
-			return boot, d, nil
-		}
-		s.log.Info(d.Reason)
 	}
-	cluster, listing := findCluster(ctx, n.Peers, cfg)
-	f.Existing, f.Listing = true, &listing
-	if d = s.decide(f); d.Action != Join {
-		return boot, d, nil
-	}
-	s.Joined = slices.DeleteFunc(membersOf(cluster), func(m store.Member) bool { return m.ID == listing.Member.ID })
-	boot = raft.Bootstrap{MemberID: listing.Member.ID, ClusterID: cluster.Cluster}
-	return boot, d, n.Etcd3.Survey(ctx, etcd3.Start{Others: s.Joined, Joins: true})
+	return ran, addedAgain
 }
 
 // initialCluster returns the configuration with the members that DNS or a discovery service names.
-func (s *Start) initialCluster(ctx context.Context, n Network) (*config.Config, error) {
+func (s *Start) initialCluster(ctx context.Context) (*config.Config, error) {
 	cfg := s.Config
 	if d := cfg.Discovery; d.SRV != "" {
 		members, err := discovery.DNS{Domain: d.SRV, Suffix: d.SRVName, Logger: s.log}.Members(ctx, cfg.Name, cfg.AdvertisePeer)
@@ -118,11 +143,11 @@ func clusterToken(cfg *config.Config) string {
 }
 
 // newCluster makes the IDs and the initial members out of the flags.
-func newCluster(cfg *config.Config) raft.Bootstrap {
+func newCluster(cfg *config.Config, token string) raft.Bootstrap {
 	var b raft.Bootstrap
 	var ids []uint64
 	for _, m := range cfg.InitialCluster {
-		id := config.MemberID(m.PeerURLs, cfg.Token)
+		id := config.MemberID(m.PeerURLs, token)
 		if m.Name == cfg.Name {
 			b.MemberID = id
 		}

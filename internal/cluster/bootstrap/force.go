@@ -5,16 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 
 	"go.uber.org/zap"
 
-	"pando/config"
 	"pando/internal/cluster/consistency/verdict"
 	"pando/internal/cluster/peer"
 	"pando/internal/host/datadir"
-	"pando/internal/host/durable"
 	"pando/raft"
 	"pando/raft/recovery"
 	"pando/store"
@@ -25,47 +22,32 @@ import (
 // flag, too. That also holds after a power cut, when no other member answers yet. And it is refused
 // while the cluster has a quorum.
 
-func forcedFile(cfg *config.Config) string { return datadir.InMember(cfg.DataDir, datadir.Forced) }
-
-// forceOnce returns the configuration without --force-new-cluster if the last start had that flag.
-func forceOnce(cfg *config.Config, log *zap.Logger) *config.Config {
-	if !cfg.ForceNewCluster {
-		return cfg
+// forceOnce takes --force-new-cluster out of Config if the last start had that flag.
+func (s *Start) forceOnce() {
+	if path := s.Journal.StateFile(datadir.Forced).Path; s.forceFlag && s.exists(path) {
+		s.log.Warn("ignoring --force-new-cluster, which has already acted: remove it from the settings. " +
+			"To force a new cluster again, remove the file " + path)
+		s.Config = new(*s.Config)
+		s.Config.ForceNewCluster = false
 	}
-	if _, err := os.Stat(forcedFile(cfg)); err != nil {
-		return cfg
-	}
-	log.Warn("ignoring --force-new-cluster, which has already acted: remove it from the settings. " +
-		"To force a new cluster again, remove the file " + forcedFile(cfg))
-	without := *cfg
-	without.ForceNewCluster = false
-	return &without
 }
 
 // noteForce durably records whether this start had the flag. The data directory is locked.
 func (s *Start) noteForce() {
 	var err error
-	if name := forcedFile(s.Config); s.forceFlag {
-		err = durable.WriteFile(s.disk, name, nil, 0o600)
+	if file := s.Journal.StateFile(datadir.Forced); s.forceFlag {
+		err = file.Write("")
 	} else {
-		err = durable.Remove(s.disk, name)
+		err = file.Remove()
 	}
 	if err != nil {
 		s.log.Warn("cannot record whether this start had --force-new-cluster", zap.Error(err))
 	}
 }
 
-// ForceNewCluster is that of raft.Config: nil unless the flag acts.
-func (s *Start) ForceNewCluster() func(memberID uint64) []byte {
-	if !s.Config.ForceNewCluster {
-		return nil
-	}
-	return func(id uint64) []byte { return config.MemberContext(id, "", config.RescuedPeerURLs()) }
-}
-
-// CheckForce is raft.Config.BeforeForce. It refuses if this member and those that answer are a
+// checkForce is raft.Config.BeforeForce. It refuses if this member and those that answer are a
 // quorum. restored are the members in the snapshot.
-func (s *Start) CheckForce(ctx context.Context, client peer.Client, c recovery.Abandoned, restored []store.Member) error {
+func (s *Start) checkForce(ctx context.Context, client peer.Client, c recovery.Abandoned, restored []store.Member) error {
 	if v, err := verdict.Load(s.Config.DataDir); err == nil && v != nil && v.Own().Quarantined() {
 		return nil // the operator overrules the majority
 	}

@@ -1,16 +1,20 @@
 package bootstrap
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
+	"strings"
 
 	"go.uber.org/zap"
 
 	"pando/backup"
+	"pando/config"
+	"pando/internal/cluster/enroll"
+	"pando/internal/cluster/repair"
 	"pando/internal/history/autobackup"
 	"pando/internal/host/datadir"
 	"pando/raft"
@@ -44,38 +48,84 @@ func owner(dir string, log *zap.Logger) (datadir.Kind, error) {
 	return datadir.Foreign, nil
 }
 
-// Facts looks at the directory and the flags. It changes nothing.
-func (s *Start) Facts() Facts {
-	cfg := s.Config
-	f := Facts{
-		Directory: Directory{
-			Path: cfg.DataDir, WALPath: cfg.WALDir, LogFiles: filesIn(cfg.WALDir, ".wal") != nil, SnapFiles: filesIn(cfg.SnapDir, "") != nil,
-		},
-		Flags: Flags{
-			SelfManaged: cfg.SelfManaged(), Init: cfg.Enrollment.Init, Token: cfg.Enrollment.Join != "",
-			Existing: cfg.JoinExisting, Discovery: cfg.Discovery.URL+cfg.Discovery.SRV != "", Force: cfg.ForceNewCluster,
-		},
-	}
-	f.Alone = len(cfg.InitialCluster) == 1 && !f.Discovery
+// directory is what a start knows without opening the log or asking a peer.
+type directory struct {
+	cfg *config.Config
+	enroll.Traces
+	hasData, hasBackup  bool // of a member or a proxy; from `pando restore`
+	logFiles, snapFiles bool
+	halfRestored        bool // a restore into it is running, or was killed
+	setAside            bool // a repair has left old files in it
+	successor           bool // a repair has given the member an ID that has had no other log
+	repairable          bool // if it is empty, the member asks for a repair
+	noRepair            noRepair
+}
+
+// look changes nothing.
+func (s *Start) look() directory {
+	cfg, notes := s.Config, s.Journal.Notes()
+	d := directory{cfg: cfg, setAside: s.Journal.HasSetAside(), noRepair: s.noRepair}
+	d.logFiles, d.snapFiles = filesIn(cfg.WALDir, ".wal") != nil, filesIn(cfg.SnapDir, "") != nil
+	d.successor = notes.Place != nil && (notes.Member != notes.Place.New || d.logFiles)
+	hasPeers := len(s.applicant(repair.Empty).Others) > 0
+	d.repairable = cfg.Repair && s.noRepair == "" && !cfg.ForceNewCluster && hasPeers
 	if s.Identity != nil {
-		f.Traces = s.Identity.Traces()
+		d.Traces = s.Identity.Traces()
+		_, foreign := s.Identity.TokenURLs()
+		d.repairable = d.repairable && !foreign && d.HasCA && (d.Begun || notes.Member != 0)
 	}
-	s.lookAtRepairs(&f)
 	// A crash of a self-managed member's first start may leave directories without files.
-	if f.LogFiles || f.SnapFiles || s.Owner == datadir.ProxyData || s.Owner == datadir.MemberData && !f.HasCA {
-		f.Holds = Data
-		return f
+	owned := s.owner == datadir.ProxyData || s.owner == datadir.MemberData && !d.HasCA
+	d.hasData = owned || d.logFiles || d.snapFiles
+	_, d.hasBackup = backup.Pending(cfg.DataDir)
+	d.halfRestored = !d.hasData && s.exists(filepath.Join(cfg.DataDir, datadir.Restoring))
+	return d
+}
+
+func (s *Start) exists(path string) bool {
+	_, err := s.disk.Stat(path)
+	return err == nil
+}
+
+// checkEmpty returns nil if a member without log entries may begin a log, and repair.ErrEmpty if it
+// has to ask the others first.
+func (d directory) checkEmpty() error {
+	switch joins := d.cfg.Enrollment.Join != "" || d.cfg.JoinExisting; {
+	case d.halfRestored && !joins:
+		return fmt.Errorf("a restore into %s has not finished, so the cluster would be empty: "+
+			"run `pando restore` again", d.cfg.DataDir)
+	case d.successor:
+		return nil
+	case d.repairable && !(d.Admitted && d.logFiles):
+		return repair.ErrEmpty
+	case d.setAside && !joins && !d.Admitted:
+		return fmt.Errorf("%s has no member, but the files of an earlier one in %s. "+
+			"Move them away to begin a new cluster. %s", d.cfg.DataDir, datadir.SetAside,
+			d.noRepair.or("Start with --repair to come back into the old one"))
 	}
-	if _, there := backup.Pending(cfg.DataDir); there {
-		f.Holds = Backup
+	return nil
+}
+
+// neighbours returns the default directories of other members next to a default directory.
+func neighbours(cfg *config.Config) []string {
+	if !cfg.DataDirIsDefault() {
+		return nil
 	}
-	_, missing := os.Stat(filepath.Join(cfg.DataDir, datadir.Restoring))
-	f.HalfRestored = missing == nil
-	if cfg.DataDirIsDefault() {
-		f.Neighbours = datadir.Neighbours(cfg.DataDir)
-		f.SelfManagedNeighbours = slices.DeleteFunc(slices.Clone(f.Neighbours), func(dir string) bool { return !datadir.IsSelfManaged(dir) })
+	return datadir.Neighbours(cfg.DataDir)
+}
+
+// warnOfOtherData names data that the operator may have meant, when an empty cluster begins.
+func (s *Start) warnOfOtherData() {
+	cfg := s.Config
+	alone := len(cfg.InitialCluster) == 1 && cfg.Discovery.URL+cfg.Discovery.SRV == ""
+	own, other := autobackup.Newest(cfg.Backups.Dir, cfg.Name)
+	nearby := append(neighbours(cfg), datadir.MovedAside(cfg.DataDir)...)
+	switch begins := "a new, empty cluster begins in " + cfg.DataDir + ", although "; {
+	case own != "" || other != "" && alone:
+		s.log.Warn(begins + cmp.Or(own, other) + " is a backup of an earlier one: " +
+			"`pando restore` that file, or a later backup of your own")
+	case len(nearby) > 0 && alone:
+		s.log.Warn(begins + strings.Join(nearby, " or ") + " has a member's data: " +
+			"to go on with that, name it with --data-dir")
 	}
-	f.Neighbours = append(f.Neighbours, datadir.MovedAside(cfg.DataDir)...)
-	f.OwnBackup, f.OtherBackup = autobackup.Newest(cfg.Backups.Dir, cfg.Name)
-	return f
 }

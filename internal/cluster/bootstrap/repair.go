@@ -3,11 +3,13 @@ package bootstrap
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 
 	"pando/fsys"
 	"pando/internal/cluster/consistency/verdict"
 	"pando/internal/cluster/repair"
+	"pando/internal/host/datadir"
 	"pando/raft"
 )
 
@@ -21,28 +23,44 @@ func (s *Start) Applicant(ended error) (*repair.Applicant, error) {
 	if cause == "" {
 		return nil, ended
 	}
-	f := s.Facts()
-	if cause == repair.Empty && (f.SnapFiles || f.LogFiles && s.Journal.Notes().Member != 0) {
+	cfg, d := s.Config, s.look()
+	if cause == repair.Empty && (d.snapFiles || d.logFiles && s.Journal.Notes().Member != 0) {
 		cause = repair.Log // which has lost all its entries
 	}
 	a := s.applicant(cause)
 	if cause == repair.Empty {
-		if a.HasToken = f.Token; f.SelfManaged || f.Existing || f.SetAside {
+		a.HasToken = cfg.Enrollment.Join != ""
+		if cfg.SelfManaged() || cfg.JoinExisting || d.setAside {
 			return a, nil
 		}
-		return a, fsys.Advise(s.disk, a.AllowFounding(), f.Path)
+		return a, fsys.Advise(s.disk, a.AllowFounding(), cfg.DataDir)
 	}
-	f.Repair, f.Damage = s.Config.Repair, &Damage{Again: s.Journal.DamagedAgain(ended), NoRoom: s.Journal.CheckRoom()}
-	if v, err := verdict.Load(f.Path); err == nil {
-		f.Damage.OnlyCopy = v.Own().Undecided()
+	if !cfg.Repair {
+		return nil, fmt.Errorf("%w. With --repair, a member of a healthy cluster replaces itself", ended)
 	}
-	if d := Decide(f); d.Action != Repair {
-		return nil, fmt.Errorf("%w. %s", ended, d.Reason)
+	if err := s.checkRepair(a, ended); err != nil {
+		return nil, fmt.Errorf("%w. --repair does not apply: %v", ended, err)
 	}
 	if s.Identity != nil {
 		a.Destination, a.Secret = s.Identity.Destination()
 	}
 	return a, nil
+}
+
+// checkRepair says why damaged data has to stay where it is.
+func (s *Start) checkRepair(a *repair.Applicant, ended error) error {
+	switch compared, err := verdict.Load(s.Config.DataDir); {
+	case s.Config.ForceNewCluster:
+		return errors.New("--force-new-cluster needs this member's own data")
+	case len(a.Others) == 0:
+		return errors.New("no other member is known")
+	case err == nil && compared.Own().Undecided():
+		return errors.New("this member may have the only copy of some keys")
+	case s.Journal.DamagedAgain(ended):
+		return fmt.Errorf("this member was repaired less than an hour ago, so replace the disk. "+
+			"To try this one again, move %s away", filepath.Join(s.Config.DataDir, datadir.SetAside))
+	}
+	return s.Journal.CheckRoom()
 }
 
 func (s *Start) applicant(cause repair.Cause) *repair.Applicant {
@@ -59,8 +77,8 @@ func (s *Start) applicant(cause repair.Cause) *repair.Applicant {
 	return repair.NewApplicant(s.Config, s.Journal, cause, s.Mark.String(), listed, s.log)
 }
 
-// condemned returns the damage that an earlier process has found, and that this start could not find.
-func (s *Start) condemned() error {
+// recordedDamage returns the damage that an earlier process has found, and that this start could not find.
+func (s *Start) recordedDamage() error {
 	switch {
 	case s.Config.ForceNewCluster || !s.Config.Repair:
 		return s.Journal.Condemn("")
@@ -70,13 +88,13 @@ func (s *Start) condemned() error {
 	return nil
 }
 
-func (s *Start) lookAtRepairs(f *Facts) {
-	n := s.Journal.Notes()
-	f.Repair, f.HasPeers = s.Config.Repair && s.noRepair == "" && !f.Force, len(s.applicant(repair.Empty).Others) > 0
-	f.NoRepair = s.noRepair
-	f.SetAside, f.Successor = s.Journal.HasSetAside(), n.Place != nil && (n.Member != n.Place.New || f.LogFiles)
-	if s.Identity != nil {
-		_, foreign := s.Identity.TokenURLs()
-		f.Repair = f.Repair && !foreign && f.HasCA && (f.Begun || n.Member != 0)
+// noRepair is why --repair does not apply, or "".
+type noRepair string
+
+// or returns that reason, or else the advice.
+func (why noRepair) or(advice string) string {
+	if why != "" {
+		return "--repair does not apply: " + string(why)
 	}
+	return advice
 }

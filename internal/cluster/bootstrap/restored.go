@@ -3,11 +3,14 @@ package bootstrap
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
+	"path/filepath"
 
 	"go.uber.org/zap"
 
 	"pando/backup"
+	"pando/config"
 	"pando/internal/host/datadir"
 	"pando/raft"
 )
@@ -20,10 +23,8 @@ func (s *Start) becomeRestored(ctx context.Context) error {
 	if !there {
 		return nil
 	}
-	if _, err := os.Stat(datadir.InMember(cfg.DataDir)); err != nil {
-		f := s.Facts()
-		f.Holds = Backup
-		if err := Decide(f).Err(); err != nil {
+	if !s.exists(datadir.InMember(cfg.DataDir)) {
+		if err := checkBackup(cfg); err != nil {
 			return err
 		}
 		if err := cfg.CheckBootstrap(ctx); err != nil {
@@ -33,8 +34,22 @@ func (s *Start) becomeRestored(ctx context.Context) error {
 		if err := r.Run(); err != nil {
 			return errors.Join(raft.ErrDataDir, err)
 		}
-		s.Owner = datadir.MemberData
+		s.owner = datadir.MemberData
 		s.log.Info("restored from a backup", zap.String("file", file))
 	}
 	return os.Remove(file)
+}
+
+// checkBackup refuses the flags with which a restored backup would not become a new cluster.
+func checkBackup(cfg *config.Config) error {
+	switch {
+	case cfg.Enrollment.Join != "":
+		return fmt.Errorf("%s has a restored backup, which becomes a new cluster: start this member "+
+			"with --init, and the others with --join on empty directories", cfg.DataDir)
+	case cfg.JoinExisting || cfg.Discovery.URL+cfg.Discovery.SRV != "":
+		return fmt.Errorf("%v: %s waits to become a new cluster, whose members --initial-cluster has to "+
+			"name: move it away to join another one",
+			raft.ErrDataDir, filepath.Join(cfg.DataDir, datadir.PendingBackup))
+	}
+	return nil
 }

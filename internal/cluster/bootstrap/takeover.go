@@ -23,7 +23,7 @@ func (s *Start) beforeTakeOver(ctx context.Context, n Network, database string) 
 	if err != nil || s.Config.ForceNewCluster {
 		return nil
 	}
-	self := FindByURLs(ctx, members, s.Config.AdvertisePeer)
+	self := findByURLs(ctx, members, s.Config.AdvertisePeer)
 	if self < 0 {
 		self = slices.IndexFunc(members, func(m store.Member) bool { return m.Name == s.Config.Name })
 	}

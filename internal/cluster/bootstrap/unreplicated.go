@@ -2,13 +2,10 @@ package bootstrap
 
 import (
 	"fmt"
-	"os"
 
 	"go.uber.org/zap"
 
-	"pando/internal/cluster/peer"
 	"pando/internal/host/datadir"
-	"pando/internal/host/durable"
 )
 
 // The only voter serves without its replicas. If it is an old copy, its own writes soon hide that a
@@ -16,16 +13,8 @@ import (
 // its last start. Each start takes a new term, so a gap shows that an earlier release has run in
 // between, and may have replicated.
 
-func (s *Start) unreplicatedFile() string {
-	return datadir.InMember(s.Config.DataDir, datadir.Unreplicated)
-}
-
 // Position is how far a member has come: its v2 index, and the index of its last log entry.
 type Position struct{ Index, Entry uint64 }
-
-func (p Position) before(other peer.Identity) bool {
-	return p.Index < other.Index || p.Entry < other.Applied
-}
 
 // Unreplicated returns the last position that a replica can have from this directory, and records it
 // durably. index and term are those of the replayed log.
@@ -33,13 +22,12 @@ func (s *Start) Unreplicated(index, term uint64) *Position {
 	const format = "%d %d\n%d\n" // 1.2.0 reads and writes only the first line
 	var lastTerm uint64
 	since := Position{Entry: s.LastEntry}
-	text, _ := os.ReadFile(s.unreplicatedFile())
-	n, _ := fmt.Sscanf(string(text), format, &since.Index, &lastTerm, &since.Entry)
+	file := s.Journal.StateFile(datadir.Unreplicated)
+	n, _ := fmt.Sscanf(file.Text(), format, &since.Index, &lastTerm, &since.Entry)
 	if n < 2 || term != lastTerm+1 {
 		since = Position{index, s.LastEntry}
 	}
-	text = fmt.Appendf(nil, format, since.Index, term, since.Entry)
-	if err := durable.WriteFile(s.disk, s.unreplicatedFile(), text, 0o600); err != nil {
+	if err := file.Write(fmt.Sprintf(format, since.Index, term, since.Entry)); err != nil {
 		s.log.Warn("cannot record that this member starts without its replicas", zap.Error(err))
 	}
 	return &since
@@ -47,7 +35,7 @@ func (s *Start) Unreplicated(index, term uint64) *Position {
 
 // Replicating durably ends that record. It comes before the member connects to the others.
 func (s *Start) Replicating() {
-	if err := durable.Remove(s.disk, s.unreplicatedFile()); err != nil {
+	if err := s.Journal.StateFile(datadir.Unreplicated).Remove(); err != nil {
 		s.log.Warn("cannot record that this member has reached its replicas", zap.Error(err))
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"pando/fsys"
+	"pando/internal/host"
 	"pando/internal/host/datadir"
 	"pando/internal/host/durable"
 )
@@ -131,8 +131,8 @@ func (d Dir) Create(a *Authority, further map[string][]byte) error {
 	if err := os.RemoveAll(string(d)); err != nil {
 		return err
 	}
-	_ = fsys.OS.SyncDir(filepath.Dir(parent)) // it need not be readable if the parent was there before
-	return durable.Rename(fsys.OS, string(staging), string(d))
+	_ = host.FS().SyncDir(filepath.Dir(parent)) // it need not be readable if the parent was there before
+	return durable.Rename(host.FS(), string(staging), string(d))
 }
 
 // Protect takes from others the right to read the keys, which a copy may have given them.
@@ -149,5 +149,5 @@ func (d Dir) Protect() error {
 
 // WriteFile replaces a file in one step. It is durable when WriteFile returns.
 func WriteFile(name string, text []byte, mode os.FileMode) error {
-	return durable.WriteFile(fsys.OS, name, text, mode)
+	return durable.WriteFile(host.FS(), name, text, mode)
 }

@@ -68,7 +68,7 @@ func (a *application) sharesURL(with []string) bool {
 
 // addMember adds a member under a new ID. The steps are entries of their own. Whichever was the last
 // before a crash, the next application of the same machine removes what is left and begins again.
-func (s *Service) addMember(ctx context.Context, a application, from string) (*Place, error) {
+func (s *Service) addMember(ctx context.Context, a application, from string) (*wirePlace, error) {
 	if err := a.check(from); err != nil {
 		return nil, err
 	}
@@ -78,7 +78,7 @@ func (s *Service) addMember(ctx context.Context, a application, from string) (*P
 		return nil, err
 	}
 	id := config.MemberID(a.PeerURLs, rand.Text())
-	place := &Place{ClusterID: s.o.Member.ClusterID(), MemberID: id}
+	place := &wirePlace{ClusterID: s.o.Member.ClusterID(), MemberID: id}
 	r := changes.Replacement{New: id, PeerURLs: a.PeerURLs, Vacated: func() error {
 		_, index := read[claim](v, claimTable, a.key())
 		return s.write(ctx, claimTable, a.key(), claim{id, a.PeerURLs, time.Now().UTC()}, index)
@@ -102,7 +102,7 @@ func (s *Service) addMember(ctx context.Context, a application, from string) (*P
 	s.forgetClaims(ctx)
 	for _, m := range s.o.Member.View().Members() {
 		if m.ID != id {
-			place.Others = append(place.Others, Peer{m.ID, m.PeerURLs})
+			place.Others = append(place.Others, wireMember{m.ID, m.PeerURLs})
 		}
 	}
 	return place, nil

@@ -39,7 +39,7 @@ type application struct {
 
 // welcome is the answer to an application that was accepted.
 type welcome struct {
-	Place
+	wirePlace
 	// Certificate and Key are the CA's, in PEM.
 	Certificate []byte `json:"certificate"`
 	Key         []byte `json:"key"`

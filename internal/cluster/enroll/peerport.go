@@ -102,7 +102,7 @@ func (s *Service) receive(w http.ResponseWriter, r *http.Request) (*welcome, err
 	s.log.Info("admitted a member", zap.String("name", asks.Name), zap.Strings("peer urls", asks.PeerURLs),
 		zap.String("from", from), zap.String("token-id", token.ID()))
 	certificate, key, err := a.Encode()
-	return &welcome{Place: *place, Certificate: certificate, Key: key}, err
+	return &welcome{wirePlace: *place, Certificate: certificate, Key: key}, err
 }
 
 func decodeRequest(r *http.Request, into any) error {

@@ -16,6 +16,7 @@ import (
 	"pando/fsys"
 	"pando/internal/cluster/address"
 	"pando/internal/cluster/ca"
+	"pando/internal/cluster/peer"
 	"pando/internal/host/netaddr"
 )
 
@@ -160,7 +161,7 @@ func (id *Identity) Join(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("cannot join: the CA that the cluster sent: %w", err)
 	}
-	id.state, id.urls.Peer = state{Place: &w.Place}, w.peerURLs
+	id.state, id.urls.Peer = state{Place: &w.wirePlace}, w.peerURLs
 	return id.Dir.Create(a, map[string][]byte{stateName: id.state.encode()})
 }
 
@@ -191,10 +192,18 @@ func (id *Identity) Certify() error {
 
 // Place is what the member was told when it joined. It is nil for the first member, and once the
 // member has caught up.
-func (id *Identity) Place() *Place {
+func (id *Identity) Place() *peer.Place {
 	id.mu.Lock()
 	defer id.mu.Unlock()
-	return id.state.Place
+	w := id.state.Place
+	if w == nil {
+		return nil
+	}
+	place := &peer.Place{Cluster: w.ClusterID, Old: w.Replaces, New: w.MemberID}
+	for _, m := range w.Others {
+		place.Others = append(place.Others, peer.Member{ID: m.ID, PeerURLs: m.URLs})
+	}
+	return place
 }
 
 // Ports are the bound ports of a member.

@@ -47,7 +47,7 @@ func TestJoinerReplacesOnlyASilentMember(t *testing.T) {
 	}
 	first, err := apply(t, s, token, "m2")
 	if err != nil || first.ClusterID != m.ClusterID() || !m.IsLearner(first.MemberID) || len(first.Key) == 0 {
-		t.Fatalf("the first application: %+v, %v", first.Place, err)
+		t.Fatalf("the first application: %+v, %v", first.wirePlace, err)
 	}
 	second, err := apply(t, s, token, "m2")
 	if err != nil || !m.View().Removed(first.MemberID) || !m.IsLearner(second.MemberID) {

@@ -2,14 +2,13 @@ package enroll
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 
 	"pando/config"
 	"pando/internal/cluster/ca"
+	"pando/internal/host"
+	"pando/internal/host/durable"
 )
 
 const stateName = "state.json"
@@ -20,7 +19,7 @@ type state struct {
 	// without a log has lost it.
 	Begun bool `json:"begun"`
 	// Place is what it was told when it joined. It is dropped when the member has caught up.
-	Place *Place `json:"place,omitempty"`
+	Place *wirePlace `json:"place,omitempty"`
 	// Endpoint is the client URL for programs on this machine.
 	Endpoint string `json:"endpoint,omitempty"`
 	// PeerURLs are those in the member list, separated by commas. Pando 1.1 reads them.
@@ -29,17 +28,15 @@ type state struct {
 	Former string `json:"former,omitempty"`
 }
 
-// Place is a new member's place in its cluster.
-type Place struct {
-	ClusterID uint64 `json:"clusterID"`
-	MemberID  uint64 `json:"memberID"`
-	Others    []Peer `json:"others"`
-	// Replaces is the member of the same name that has lost its disk, or 0.
-	Replaces uint64 `json:"replaces,omitempty"`
+// wirePlace is a peer.Place in the format of state.json and of the answer to a joiner.
+type wirePlace struct {
+	ClusterID uint64       `json:"clusterID"`
+	MemberID  uint64       `json:"memberID"`
+	Others    []wireMember `json:"others"`
+	Replaces  uint64       `json:"replaces,omitempty"`
 }
 
-// Peer is another member.
-type Peer struct {
+type wireMember struct {
 	ID   uint64   `json:"id"`
 	URLs []string `json:"urls"`
 }
@@ -47,19 +44,18 @@ type Peer struct {
 // DirOf is where the member with that data directory has its certificates.
 func DirOf(dataDir string) ca.Dir { return ca.Dir(filepath.Join(dataDir, config.CertificateDir)) }
 
-func stateFile(dir ca.Dir) string { return filepath.Join(string(dir), stateName) }
+func stateFile(dir ca.Dir) durable.StateFile {
+	return durable.StateFile{Disk: host.FS(), Path: filepath.Join(string(dir), stateName)}
+}
 
 // readState returns the zero state if there is none.
 func readState(dir ca.Dir) (s state, err error) {
-	text, err := os.ReadFile(stateFile(dir))
-	if errors.Is(err, fs.ErrNotExist) {
-		return s, nil
-	}
-	if err != nil {
+	text, err := stateFile(dir).Read()
+	if text == nil || err != nil {
 		return s, err
 	}
 	if err := json.Unmarshal(text, &s); err != nil {
-		return state{}, fmt.Errorf("%s is damaged: %w", stateFile(dir), err)
+		return state{}, fmt.Errorf("%s is damaged: %w", stateFile(dir).Path, err)
 	}
 	return s, nil
 }
@@ -70,4 +66,4 @@ func (s state) encode() []byte {
 }
 
 // write is durable when it returns.
-func (s state) write(dir ca.Dir) error { return ca.WriteFile(stateFile(dir), s.encode(), 0o600) }
+func (s state) write(dir ca.Dir) error { return stateFile(dir).Write(string(s.encode())) }

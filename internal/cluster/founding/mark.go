@@ -10,7 +10,6 @@ package founding
 import (
 	"fmt"
 	"hash/crc32"
-	"os"
 	"strconv"
 	"strings"
 	"sync"
@@ -26,8 +25,7 @@ import (
 // Mark is a member's copy of the mark. It never changes once it is set. Any goroutine may call its
 // methods.
 type Mark struct {
-	disk  fsys.FS
-	file  string
+	file  durable.StateFile
 	log   *zap.Logger
 	value atomic.Value // a string
 	mu    sync.Mutex   // held while the file is written
@@ -36,7 +34,8 @@ type Mark struct {
 // Load reads the mark of a data directory. A damaged file counts as none: a wrong mark would shut
 // the member out of its cluster.
 func Load(disk fsys.FS, dataDir string, log *zap.Logger) *Mark {
-	m := &Mark{disk: disk, file: datadir.InMember(dataDir, datadir.Founding), log: log}
+	file := durable.StateFile{Disk: disk, Path: datadir.InMember(dataDir, datadir.Founding)}
+	m := &Mark{file: file, log: log}
 	m.value.Store(m.stored())
 	return m
 }
@@ -47,8 +46,8 @@ func encode(mark string) string {
 }
 
 func (m *Mark) stored() string {
-	text, _ := os.ReadFile(m.file)
-	if mark, _, _ := strings.Cut(string(text), " "); string(text) == encode(mark) {
+	text := m.file.Text()
+	if mark, _, _ := strings.Cut(text, " "); text == encode(mark) {
 		return mark
 	}
 	return ""
@@ -60,7 +59,7 @@ func (m *Mark) String() string { return m.value.Load().(string) }
 // Drop durably forgets the mark. It comes before a new log is made.
 func (m *Mark) Drop() error {
 	m.value.Store("")
-	return durable.Remove(m.disk, m.file)
+	return m.file.Remove()
 }
 
 // take sets the mark unless there is one.
@@ -81,7 +80,7 @@ func (m *Mark) save() error {
 	if m.stored() == m.String() {
 		return nil
 	}
-	return durable.WriteFile(m.disk, m.file, []byte(encode(m.String())), 0o600)
+	return m.file.Write(encode(m.String()))
 }
 
 // entryPath names the term in which the leader has asked the members. The entry counts only if it

@@ -43,7 +43,7 @@ func TestADamagedMarkIsNone(t *testing.T) {
 	for i := range len(encode("MARK")) {
 		text := []byte(encode("MARK"))
 		text[i] ^= 1
-		if err := os.WriteFile(m.file, text, 0o600); err != nil || reload() != "" {
+		if err := os.WriteFile(m.file.Path, text, 0o600); err != nil || reload() != "" {
 			t.Errorf("%q gives the mark %q: %v", text, reload(), err)
 		}
 	}

@@ -65,17 +65,6 @@ type Reply struct {
 	Found      []Sighting `json:"found,omitempty"`
 }
 
-// Member is an element of the list at /members.
-type Member struct {
-	ID         uint64   `json:"id"`
-	Name       string   `json:"name,omitempty"`
-	PeerURLs   []string `json:"peerURLs"`
-	ClientURLs []string `json:"clientURLs,omitempty"`
-}
-
-// Started reports whether the member has ever published its record.
-func (m Member) Started() bool { return m.Name != "" || len(m.ClientURLs) > 0 }
-
 // From reports whether a reply counts for a member. One that names no member counts by its URL.
 func (r Reply) From(id uint64, urls []string) bool {
 	return r.Member == id || r.Member == 0 && slices.Contains(urls, r.At)

@@ -34,7 +34,7 @@ const (
 // answer is the leader's answer to a request.
 type answer struct {
 	rules.Ruling
-	Place *Place `json:"place,omitempty"`
+	Place *peer.Place `json:"place,omitempty"`
 }
 
 // Applicant is a member that asks for its repair. One goroutine asks, and any may call ServeHTTP.
@@ -169,7 +169,7 @@ func (a *Applicant) attempt(ctx context.Context, client peer.Client) (got answer
 	return got, others
 }
 
-func urlsOf(members []rules.Member) (urls []string) {
+func urlsOf(members []peer.Member) (urls []string) {
 	for _, m := range members {
 		urls = append(urls, m.PeerURLs...)
 	}

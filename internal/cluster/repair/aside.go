@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -27,6 +26,11 @@ type Files struct {
 
 func (f Files) member(names ...string) string { return datadir.InMember(f.dataDir, names...) }
 
+// StateFile returns a state file in member/.
+func (f Files) StateFile(name string) durable.StateFile {
+	return durable.StateFile{Disk: f.disk, Path: f.member(name)}
+}
+
 // asides are the directories that may have files that were set aside. The first is the usual one.
 func (f Files) asides() []string {
 	return []string{
@@ -46,16 +50,13 @@ func (f Files) Condemn(cause Cause) error {
 	case f.Condemned():
 		return nil
 	case "":
-		return durable.Remove(f.disk, f.member(datadir.Condemned))
+		return f.StateFile(datadir.Condemned).Remove()
 	}
-	return durable.WriteFile(f.disk, f.member(datadir.Condemned), []byte(cause), 0o600)
+	return f.StateFile(datadir.Condemned).Write(string(cause))
 }
 
 // Condemned returns the cause of Condemn.
-func (f Files) Condemned() Cause {
-	text, _ := os.ReadFile(f.member(datadir.Condemned))
-	return Cause(text)
-}
+func (f Files) Condemned() Cause { return Cause(f.StateFile(datadir.Condemned).Text()) }
 
 // CheckRoom says why new files would not fit beside the old ones.
 func (f Files) CheckRoom() error {

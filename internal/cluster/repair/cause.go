@@ -2,7 +2,6 @@ package repair
 
 import (
 	"errors"
-	"strings"
 
 	"pando/internal/host/datadir"
 	"pando/raft"
@@ -49,14 +48,13 @@ func CauseOf(err error) Cause {
 	return ""
 }
 
-// Finding says what is wrong with a member that has ended with an error, without the cure by hand.
-func (c Cause) Finding(ended error) string {
+// Finding is what is wrong with a member that has ended with an error. A removal is only the effect.
+func (c Cause) Finding(ended error) error {
 	switch {
 	case c == Quarantine:
-		ended = ErrQuarantined
+		return ErrQuarantined
 	case errors.Is(ended, errSuperseded):
-		ended = errSuperseded
+		return errSuperseded
 	}
-	found, _, _ := strings.Cut(ended.Error(), ". ")
-	return found
+	return ended
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"os"
 	"path/filepath"
 	"reflect"
 	"sync"
@@ -14,7 +13,7 @@ import (
 
 	"pando/config"
 	"pando/fsys"
-	"pando/internal/cluster/repair/rules"
+	"pando/internal/cluster/peer"
 	"pando/internal/host"
 	"pando/internal/host/datadir"
 	"pando/internal/host/durable"
@@ -25,7 +24,7 @@ import (
 // and a change is durable when one returns nil.
 type Journal struct {
 	Files
-	name string
+	file durable.StateFile
 
 	mu    sync.Mutex // held while the file is written
 	notes Notes
@@ -37,45 +36,38 @@ type Notes struct {
 	Cluster uint64 `json:"cluster,omitempty"`
 	Member  uint64 `json:"member,omitempty"`
 	// Members is the last member list.
-	Members []rules.Member `json:"members,omitempty"`
+	Members []peer.Member `json:"members,omitempty"`
 
 	// Blank and FoundedOn are those of rules.Status.
 	Blank     string   `json:"blank,omitempty"`
 	FoundedOn []string `json:"foundedOn,omitempty"`
 
 	// Place is set from the leader's consent until the member has caught up.
-	Place  *Place `json:"place,omitempty"`
-	Cause  Cause  `json:"cause,omitempty"`
-	Moving bool   `json:"moving,omitempty"` // old files may still be in their place
+	Place  *peer.Place `json:"place,omitempty"`
+	Cause  Cause       `json:"cause,omitempty"`
+	Moving bool        `json:"moving,omitempty"` // old files may still be in their place
 
 	Damaged time.Time        `json:"damaged,omitzero"` // when files were last replaced for damage
 	Repairs map[Cause]uint64 `json:"repairs,omitempty"`
 }
 
-// Place is what the cluster gives the successor of a member.
-type Place struct {
-	Cluster uint64         `json:"cluster"`
-	Old     uint64         `json:"old"`
-	New     uint64         `json:"new"`
-	Others  []rules.Member `json:"others"`
-}
-
 // OpenJournal reads the journal of a member. That of a self-managed one is among its certificates,
 // so it ends when the member joins another cluster.
 func OpenJournal(disk fsys.FS, cfg *config.Config) *Journal {
-	j := &Journal{Files: Files{disk, cfg.DataDir, cfg.WALDir}, name: filepath.Join(cfg.DataDir, datadir.Journal)}
+	file := durable.StateFile{Disk: disk, Path: filepath.Join(cfg.DataDir, datadir.Journal)}
 	if cfg.SelfManaged() {
-		j.name = filepath.Join(cfg.DataDir, datadir.PKI, datadir.Journal)
+		file.Path = filepath.Join(cfg.DataDir, datadir.PKI, datadir.Journal)
 	}
-	stored, _ := os.ReadFile(j.name)
-	if text, _, _ := bytes.Cut(stored, []byte("\n")); bytes.Equal(stored, withChecksum(text)) {
+	j := &Journal{Files: Files{disk, cfg.DataDir, cfg.WALDir}, file: file}
+	stored, _ := file.Read()
+	if text, _, _ := bytes.Cut(stored, []byte("\n")); string(stored) == withChecksum(text) {
 		_ = json.Unmarshal(text, &j.notes) // update has written it
 	}
 	return j
 }
 
-func withChecksum(text []byte) []byte {
-	return fmt.Appendf(nil, "%s\n%08x\n", text, crc32.ChecksumIEEE(text))
+func withChecksum(text []byte) string {
+	return fmt.Sprintf("%s\n%08x\n", text, crc32.ChecksumIEEE(text))
 }
 
 // Notes returns the content.
@@ -89,13 +81,14 @@ func (j *Journal) update(change func(*Notes)) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	next := j.notes
-	if change(&next); reflect.DeepEqual(next, j.notes) {
+	change(&next)
+	if reflect.DeepEqual(next, j.notes) {
 		return nil
 	}
 	text, _ := json.Marshal(next) // numbers and strings
 	err := durable.MakeDir(j.disk, j.dataDir)
 	if err == nil {
-		err = durable.WriteFile(j.disk, j.name, withChecksum(text), 0o600)
+		err = j.file.Write(withChecksum(text))
 	}
 	if err == nil {
 		j.notes = next
@@ -104,7 +97,7 @@ func (j *Journal) update(change func(*Notes)) error {
 }
 
 // Accept notes a new place, and sets the old files aside.
-func (j *Journal) Accept(place *Place, cause Cause) error {
+func (j *Journal) Accept(place *peer.Place, cause Cause) error {
 	moving := cause != Empty || j.hasOld()
 	if moving {
 		if err := j.makeRoom(place.New); err != nil {

@@ -11,6 +11,7 @@ import (
 	"pando/config"
 	"pando/fsys"
 	"pando/fsys/fsystest"
+	"pando/internal/cluster/peer"
 )
 
 // TestCrashWhileFilesMove ends the process at each call of the file system in turn. The next one
@@ -40,11 +41,11 @@ func TestCrashWhileFilesMove(t *testing.T) {
 				}
 				return nil
 			})
-			_ = OpenJournal(dying, cfg).Accept(&Place{New: 1}, Log)
+			_ = OpenJournal(dying, cfg).Accept(&peer.Place{New: 1}, Log)
 			crashed = left < 0
 			next := OpenJournal(disk, cfg)
 			if must(t, next.Resume()); next.Notes().Place == nil {
-				must(t, next.Accept(&Place{New: 2}, Log))
+				must(t, next.Accept(&peer.Place{New: 2}, Log))
 			}
 			for from, to := range moves {
 				first, _ := os.ReadFile(to)

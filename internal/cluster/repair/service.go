@@ -115,7 +115,7 @@ func (s *Service) status(v *store.View) rules.Status {
 	}
 	own.Asks, _ = s.asks.Load().(string)
 	for _, m := range v.Members() {
-		own.Members = append(own.Members, rules.Member{
+		own.Members = append(own.Members, peer.Member{
 			ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, Votes: slices.Contains(voters, m.ID), Standby: s.Member.IsStandby(m.ID),
 		})
 	}
@@ -199,8 +199,8 @@ func (s *Service) answer(ctx context.Context, r rules.Request, from string) (got
 	} else if got.Remove != 0 {
 		err = s.Member.RemoveMember(ctx, got.Remove)
 	}
-	others := slices.DeleteFunc(c.Members, func(m rules.Member) bool { return m.ID == got.Remove || m.ID == r.New })
-	got.Place = &Place{Cluster: c.Cluster, Old: old.ID, New: r.New, Others: others}
+	others := slices.DeleteFunc(c.Members, func(m peer.Member) bool { return m.ID == got.Remove || m.ID == r.New })
+	got.Place = &peer.Place{Cluster: c.Cluster, Old: old.ID, New: r.New, Others: others}
 	return got, err
 }
 

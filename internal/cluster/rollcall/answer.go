@@ -33,7 +33,7 @@ func (m *Monitor) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	g.URLs = append(g.URLs, g.SingleAt...)
-	if !m.facts.SelfManaged || len(g.URLs) > maxOwnURLs {
+	if !m.cfg.SelfManaged() || len(g.URLs) > maxOwnURLs {
 		g.URLs = nil
 	}
 	reply := peer.Reply{Sighting: peer.Sighting{Identity: self}, Leader: m.member.Status().Leader}

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"pando/internal/cluster/address"
-	"pando/internal/cluster/bootstrap"
 	"pando/internal/cluster/founding"
 	"pando/internal/cluster/peer"
 )
@@ -30,6 +29,7 @@ type call struct {
 	self       peer.Identity
 	routes     map[uint64][]string // of the other members
 	leaderless bool
+	dialled    bool     // a member had connected to this process before
 	urls       []string // to greet
 	witnesses  []string // those of them that are asked to call back
 }
@@ -44,11 +44,11 @@ func urlsOf(routes map[uint64][]string) []string {
 
 // plan returns the roll call that is due, or nil. tips are nil unless Prompt was called.
 func (m *Monitor) plan(self peer.Identity, leaderless bool, tips []string) *call {
-	c := &call{self: self, routes: m.links.Routes(), leaderless: leaderless}
+	c := &call{self: self, routes: m.links.Routes(), leaderless: leaderless, dialled: m.dialled.Load()}
 	voters, others := m.member.Voters(), slices.Collect(maps.Keys(c.routes))
 	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
 	switch {
-	case len(others) == 0 && !m.facts.SelfManaged: // a copy of a single server is another server
+	case len(others) == 0 && !m.cfg.SelfManaged(): // a copy of a single server is another server
 	case !m.connected || !self.Active || leaderless || !self.Listed || tips != nil || m.report.doubtsReach():
 		for i, id := range others {
 			if slices.Contains(voters, id) || i <= minWitnesses-len(voters) {
@@ -57,10 +57,10 @@ func (m *Monitor) plan(self peer.Identity, leaderless bool, tips []string) *call
 		}
 		listed, _ := m.member.View().Member(self.Member)
 		c.urls = slices.Concat(urlsOf(c.routes), listed.PeerURLs, self.URLs, tips)
-		if leaderless && m.facts.SelfManaged {
+		if leaderless && m.cfg.SelfManaged() {
 			c.urls = append(c.urls, m.guesses(self)...)
 		}
-	case m.facts.SelfManaged && len(others) > 0 && time.Since(m.spotChecked) >= spotCheckEvery:
+	case m.cfg.SelfManaged() && len(others) > 0 && time.Since(m.spotChecked) >= spotCheckEvery:
 		m.spotChecked = time.Now()
 		c.urls, c.witnesses = c.routes[others[0]], c.routes[others[0]]
 	}
@@ -89,8 +89,8 @@ func (m *Monitor) guesses(self peer.Identity) (urls []string) {
 }
 
 // call greets the URLs, and then those that the replies point to.
-func (m *Monitor) call(ctx context.Context, c *call) (a bootstrap.Answers) {
-	a = bootstrap.Answers{Dialled: m.dialled.Load(), Connected: m.connected, Others: len(c.routes), Unreplicated: m.unreplicated}
+func (m *Monitor) call(ctx context.Context, c *call) (a answers) {
+	a = answers{Others: len(c.routes), Unreplicated: m.unreplicated}
 	var inquiry sync.WaitGroup
 	if !m.tokenSettled {
 		inquiry.Go(func() {
@@ -98,7 +98,7 @@ func (m *Monitor) call(ctx context.Context, c *call) (a bootstrap.Answers) {
 		})
 	}
 	a.Replies = m.greet(ctx, c, c.urls)
-	if m.facts.SelfManaged {
+	if m.cfg.SelfManaged() {
 		a.Replies = append(a.Replies, m.greet(ctx, c, c.leads(a.Replies))...)
 	}
 	inquiry.Wait()

@@ -1,8 +1,7 @@
 // Package rollcall keeps a member sure of who and where it is, and of where the others are. A roll
 // call greets peer ports (package peer), and some of them call back before they reply. It shows
 //
-//   - a second process with this member's ID, or a cluster that was founded again: bootstrap.Decide
-//     then says whether this process ends;
+//   - a second process with this member's ID, or a cluster that was founded again;
 //   - that the others cannot reach this member;
 //   - who is missing from a quorum, and who has joined while this member was away;
 //   - in a self-managed cluster, who has moved. The connections follow at once, so members find a
@@ -13,6 +12,7 @@
 //
 //	monitor.go  when the roll is called, and what follows
 //	call.go     one roll call
+//	judge.go    whether the member has to exit, or must not vote
 //	answer.go   the reply to another member's greeting
 //	unknown.go  greeting a sender that the log does not name
 //	report.go   what the log says

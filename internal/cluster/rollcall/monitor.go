@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/time/rate"
 
+	"pando/config"
 	"pando/internal/cluster/address"
 	"pando/internal/cluster/bootstrap"
 	"pando/internal/cluster/enroll"
@@ -66,7 +67,7 @@ const (
 // Monitor calls the roll for one member, and answers the greetings of others.
 type Monitor struct {
 	start  *bootstrap.Start
-	facts  bootstrap.Facts // without answers
+	cfg    *config.Config
 	member Member
 	links  Links
 	client peer.Client
@@ -74,7 +75,7 @@ type Monitor struct {
 
 	process         atomic.Pointer[process] // nil while Run does not run
 	checked         chan struct{}           // Run closes it
-	active, dialled atomic.Bool             // see peer.Identity and bootstrap.Answers
+	active, dialled atomic.Bool             // see peer.Identity and Dialled
 	tips            chan []string           // URLs that Run should greet soon; full means that they are dropped
 	calling         sync.Map                // by member ID, a channel that is full during a call back
 	greetBack       rate.Sometimes          // or two copies would greet each other without a pause
@@ -84,8 +85,8 @@ type Monitor struct {
 	location     enroll.Location
 	spotChecked  time.Time
 	tokenSettled bool
-	connected    bool                // see bootstrap.Answers
-	unreplicated *bootstrap.Position // likewise
+	connected    bool                // the member takes part in raft
+	unreplicated *bootstrap.Position // see answers
 }
 
 // process is the part of a peer.Identity that the member's state does not have.
@@ -99,13 +100,12 @@ func New(start *bootstrap.Start, member Member, links Links, client peer.Client,
 	if start.Identity != nil {
 		client.OwnKey = start.Identity.PeerKey()
 	}
-	m := &Monitor{
-		start: start, facts: start.Facts(), member: member, links: links, client: client, log: log,
+	return &Monitor{
+		start: start, cfg: start.Config, member: member, links: links, client: client, log: log,
 		checked: make(chan struct{}), tips: make(chan []string, 1), report: report{member: member, log: log},
-		greetBack: rate.Sometimes{Interval: time.Second},
+		greetBack:    rate.Sometimes{Interval: time.Second},
+		tokenSettled: start.Config.Enrollment.Join == "" || start.Empty,
 	}
-	m.facts.Holds, m.tokenSettled = bootstrap.Data, !m.facts.Token || start.Empty
-	return m
 }
 
 // Checked is closed when a roll call has found nothing against this process. It may serve clients
@@ -131,8 +131,8 @@ func (m *Monitor) Run(ctx context.Context) error {
 	defer cancel()
 	greeter.Go(func() { m.greetUnknown(ctx) })
 
-	patience := leaderPatience * m.start.Config.Election
-	if m.facts.SelfManaged && m.votesAlone() && len(m.links.Routes()) > 0 {
+	patience := leaderPatience * m.cfg.Election
+	if m.cfg.SelfManaged() && m.votesAlone() && len(m.links.Routes()) > 0 {
 		m.unreplicated = m.start.Unreplicated(m.member.View().Index, m.member.Status().Term)
 	}
 	var tips []string
@@ -140,7 +140,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 		leader, changed := m.member.WatchLeader()
 		self := m.locate()
 		if m.start.Empty { // its ID is new
-			m.pass(bootstrap.Resume)
+			m.pass(true)
 		}
 		leaderless := leader == 0 && time.Since(led) >= patience
 		if c := m.plan(self, leaderless, tips); c != nil {
@@ -169,7 +169,8 @@ func (m *Monitor) SettleMark(ctx context.Context) {
 		return
 	}
 	if hadNone := m.start.Mark.String() == ""; wait.For(ctx, m.links.Joined()) {
-		if m.start.Mark.Settle(ctx, m.member, m.client); hadNone && !m.facts.SelfManaged {
+		m.start.Mark.Settle(ctx, m.member, m.client)
+		if hadNone && !m.cfg.SelfManaged() {
 			m.Prompt() // a member of an earlier founding may have connected meanwhile
 		}
 	}
@@ -186,8 +187,9 @@ func (m *Monitor) Prompt(urls ...string) {
 // locate finds out where this member is now.
 func (m *Monitor) locate() peer.Identity {
 	listed, _ := m.member.View().Member(m.member.Status().MemberID)
-	if m.location.Peer = listed.PeerURLs; listed.ID == 0 {
-		m.location.Peer = m.start.Config.AdvertisePeer
+	m.location.Peer = listed.PeerURLs
+	if listed.ID == 0 {
+		m.location.Peer = m.cfg.AdvertisePeer
 	}
 	if id := m.start.Identity; id != nil {
 		m.location = id.Locate(address.URLs{Peer: listed.PeerURLs, Client: listed.ClientURLs}, urlsOf(m.links.Routes()))
@@ -197,7 +199,7 @@ func (m *Monitor) locate() peer.Identity {
 	if p := m.process.Load(); p == nil || !slices.Equal(p.urls, m.location.Peer) {
 		m.process.Store(&process{rand.Text(), m.location.Peer})
 		m.links.Announce(m.location.Peer)
-		if p != nil && m.facts.SelfManaged && !slices.Equal(listed.PeerURLs, m.location.Peer) {
+		if p != nil && m.cfg.SelfManaged() && !slices.Equal(listed.PeerURLs, m.location.Peer) {
 			for id := range m.links.Routes() {
 				m.links.Reconnect(id) // connections of a lost address swallow messages for minutes
 			}
@@ -224,10 +226,10 @@ func (m *Monitor) votesAlone() bool {
 	return slices.Equal(m.member.Voters(), []uint64{m.member.Status().MemberID})
 }
 
-// pass lets the start go on.
-func (m *Monitor) pass(action bootstrap.Action) {
-	if action == bootstrap.Resume && !m.connected {
-		m.connected = true
+// pass lets the start continue, and connects the member if it takes part in raft.
+func (m *Monitor) pass(takesPart bool) {
+	if takesPart && !m.connected {
+		m.connected, m.unreplicated = true, nil
 		m.start.Replicating()
 		m.links.Connect()
 	}
@@ -240,24 +242,27 @@ func (m *Monitor) pass(action bootstrap.Action) {
 }
 
 // conclude acts on the answers to a roll call. Its error ends the member.
-func (m *Monitor) conclude(ctx context.Context, c *call, a bootstrap.Answers) error {
-	facts := m.facts
-	facts.Answers = a
-	d := bootstrap.Decide(facts)
-	if d.Action == bootstrap.Refuse || ctx.Err() != nil {
-		return d.Err()
+func (m *Monitor) conclude(ctx context.Context, c *call, a answers) error {
+	forced := m.cfg.ForceNewCluster // which overrules the other members
+	if err := a.refusal(m.cfg.DataDir); err != nil && !forced || ctx.Err() != nil {
+		return err
 	}
-	if d.Action == bootstrap.Wait && len(a.Twins()) > 0 {
-		m.report.warn(d.Reason)
+	if twins := a.twins(); len(twins) > 0 && !forced {
+		m.report.warn("a copy of this member runs at " + twins[0].At + ", and has to end")
 		return nil
 	}
 	behind := m.follow(c, a)
-	m.pass(d.Action)
+	lostData := !forced && !m.cfg.SelfManaged() && a.lostItsData()
+	unheard := !forced && m.cfg.SelfManaged() && !m.connected && !c.dialled && !a.heard()
+	takesPart := !lostData && !unheard
+	m.pass(takesPart)
 	if slices.ContainsFunc(a.Replies, func(r peer.Reply) bool { return r.Mark != "" }) {
-		m.links.AllowVotes(d.Action == bootstrap.Resume)
+		m.links.AllowVotes(takesPart)
 	}
-	if c.leaderless && d.Action == bootstrap.Wait && a.Forgetful() {
-		m.report.warn(d.Reason)
+	if c.leaderless && lostData {
+		m.report.warn("this member has run before, and its data is gone: it does not vote, because " +
+			"that could lose acknowledged writes. Start the other members. If too few have data, " +
+			"start the newest with --force-new-cluster")
 	}
 	answeredAt, unreachable := reach(a)
 	if unreachable || len(answeredAt) > 0 {
@@ -266,7 +271,7 @@ func (m *Monitor) conclude(ctx context.Context, c *call, a bootstrap.Answers) er
 	if c.leaderless {
 		m.report.quorum(m.member.View(), m.links.Routes(), a, m.location.Missing, behind)
 	}
-	if !a.Self.Listed && len(a.Self.URLs) > 0 && !unreachable && m.facts.SelfManaged && m.member.Status().Leader != 0 {
+	if !a.Self.Listed && len(a.Self.URLs) > 0 && !unreachable && m.cfg.SelfManaged() && m.member.Status().Leader != 0 {
 		m.move(ctx, a, answeredAt)
 	}
 	return nil
@@ -274,12 +279,12 @@ func (m *Monitor) conclude(ctx context.Context, c *call, a bootstrap.Answers) er
 
 // follow brings the connections in line with the replies. It reports whether others know members
 // that this one's log lacks: the leader may be among them.
-func (m *Monitor) follow(c *call, a bootstrap.Answers) (behind bool) {
+func (m *Monitor) follow(c *call, a answers) (behind bool) {
 	view, sightings := m.member.View(), map[uint64][]peer.Sighting{}
 	for _, r := range a.Replies {
 		if !a.Self.SameCluster(r.Identity) {
 			expected := slices.Contains(urlsOf(c.routes), r.At)
-			if expected && m.report.otherCluster(r, a.Self, m.facts.Path) && r.Cluster == a.Self.Cluster {
+			if expected && m.report.otherCluster(r, a.Self, m.cfg.DataDir) && r.Cluster == a.Self.Cluster {
 				m.links.Reconnect(r.Member) // a connection may be older than one of the marks
 			}
 			continue
@@ -303,7 +308,7 @@ func (m *Monitor) follow(c *call, a bootstrap.Answers) (behind bool) {
 // reroute has a member dialled where it has answered, unless it has answered on its route.
 func (m *Monitor) reroute(id uint64, route []string, seen []peer.Sighting) {
 	onRoute := func(s peer.Sighting) bool { return slices.Contains(route, s.At) }
-	if m.facts.SelfManaged && len(seen) > 0 && !slices.ContainsFunc(seen, onRoute) {
+	if m.cfg.SelfManaged() && len(seen) > 0 && !slices.ContainsFunc(seen, onRoute) {
 		m.log.Info("a member answers at another address", zap.String("id", raft.FormatID(id)), zap.String("url", seen[0].At))
 		m.links.Reroute(id, []string{seen[0].At})
 	}
@@ -311,7 +316,7 @@ func (m *Monitor) reroute(id uint64, route []string, seen []peer.Sighting) {
 
 // reach returns the member's own URLs at which others have reached it. It is unreachable if some
 // have tried, and all have failed.
-func reach(a bootstrap.Answers) (answeredAt []string, unreachable bool) {
+func reach(a answers) (answeredAt []string, unreachable bool) {
 	for _, r := range a.Replies {
 		unreachable = unreachable || r.CalledBack
 		for _, s := range r.Found {
@@ -324,7 +329,7 @@ func reach(a bootstrap.Answers) (answeredAt []string, unreachable bool) {
 }
 
 // move puts this member's peer URLs into the member list. What fails is left to the next roll call.
-func (m *Monitor) move(ctx context.Context, a bootstrap.Answers, answeredAt []string) {
+func (m *Monitor) move(ctx context.Context, a answers, answeredAt []string) {
 	for _, r := range a.Replies {
 		if r.Process == a.Self.Process {
 			answeredAt = append(answeredAt, r.At)
@@ -343,5 +348,5 @@ func (m *Monitor) move(ctx context.Context, a bootstrap.Answers, answeredAt []st
 // has other peer URLs for it than its own.
 func (m *Monitor) Tend(context.Context) (done bool) {
 	self, ok := m.identity()
-	return !ok || self.Listed || !m.facts.SelfManaged || !m.member.Alone()
+	return !ok || self.Listed || !m.cfg.SelfManaged() || !m.member.Alone()
 }

@@ -10,7 +10,6 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/cluster/bootstrap"
 	"pando/internal/cluster/peer"
 	"pando/raft"
 	"pando/store"
@@ -79,11 +78,11 @@ func (r *report) otherCluster(other peer.Reply, self peer.Identity, dataDir stri
 
 // quorum explains why there is no leader, unless most voters have answered. If this member is behind,
 // the voters may be others by now.
-func (r *report) quorum(view *store.View, routes map[uint64][]string, a bootstrap.Answers, missingAddress string, behind bool) {
+func (r *report) quorum(view *store.View, routes map[uint64][]string, a answers, missingAddress string, behind bool) {
 	var missing []string
 	for _, id := range a.Voters {
-		answers := func(r peer.Reply) bool { return r.From(id, routes[id]) && a.Self.SameCluster(r.Identity) }
-		if m, _ := view.Member(id); id != a.Self.Member && !slices.ContainsFunc(a.Replies, answers) {
+		replied := func(r peer.Reply) bool { return r.From(id, routes[id]) && a.Self.SameCluster(r.Identity) }
+		if m, _ := view.Member(id); id != a.Self.Member && !slices.ContainsFunc(a.Replies, replied) {
 			missing = append(missing, fmt.Sprintf("%s (%s)", cmp.Or(m.Name, strings.Join(m.PeerURLs, ",")), raft.FormatID(id)))
 		}
 	}
@@ -118,7 +117,8 @@ func hasUnlisted(view *store.View, routes map[uint64][]string) bool {
 }
 
 func (r *report) setNoQuorum(text string) {
-	if r.member.SetNoQuorum(text); text != "" && text != r.noQuorum {
+	r.member.SetNoQuorum(text)
+	if text != "" && text != r.noQuorum {
 		r.log.Warn("no quorum: " + text)
 	}
 	r.noQuorum = text

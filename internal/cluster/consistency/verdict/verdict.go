@@ -1,5 +1,5 @@
 // Package verdict is what a member has found by comparing its data with the others' (package
-// equal), and the file that keeps it over restarts. A directory need not have that file.
+// consistency), and the file that keeps it over restarts. A directory need not have that file.
 package verdict
 
 import (
@@ -7,10 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"syscall"
 
-	"pando/fsys"
+	"pando/internal/host"
 	"pando/internal/host/datadir"
 	"pando/internal/host/durable"
 )
@@ -78,21 +77,23 @@ type Verdict struct {
 // Own is how the member itself differs, "" if it does not.
 func (v *Verdict) Own() Kind { return v.Findings[v.Member].Kind }
 
-func fileIn(dataDir string) string { return datadir.InMember(dataDir, datadir.Comparison) }
+func fileIn(dataDir string) durable.StateFile {
+	return durable.StateFile{Disk: host.FS(), Path: datadir.InMember(dataDir, datadir.Comparison)}
+}
 
 // Load reads the verdict of a data directory. It is empty if none was saved.
 func Load(dataDir string) (*Verdict, error) {
-	v := &Verdict{}
-	if _, err := os.Stat(fileIn(dataDir)); errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR) {
+	v, file := &Verdict{}, fileIn(dataDir)
+	if _, err := file.Disk.Stat(file.Path); errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR) {
 		return v, nil // the directory itself is wrong, which whoever opens it explains
 	}
-	text, err := os.ReadFile(fileIn(dataDir))
-	if err == nil {
+	text, err := file.Read()
+	if text != nil && err == nil {
 		err = datadir.Damaged(json.Unmarshal(text, v))
 	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err != nil {
 		return nil, fmt.Errorf("cannot read %s, which says whether this member differs from the others: %w. "+
-			"Remove the file, and the members compare again", fileIn(dataDir), err)
+			"Remove the file, and the members compare again", file.Path, err)
 	}
 	return v, nil
 }
@@ -100,5 +101,5 @@ func Load(dataDir string) (*Verdict, error) {
 // Save replaces the verdict of a data directory in one step. It is durable when Save returns nil.
 func (v *Verdict) Save(dataDir string) error {
 	text, _ := json.Marshal(v) // numbers and strings
-	return durable.WriteFile(fsys.OS, fileIn(dataDir), append(text, '\n'), 0o600)
+	return fileIn(dataDir).Write(string(text) + "\n")
 }

@@ -3,12 +3,14 @@ package rules
 import (
 	"fmt"
 	"slices"
+
+	"pando/internal/cluster/peer"
 )
 
 // heirOf returns the listed member that repairs have put in the place of an ID, or 0.
 func (s Status) heirOf(id uint64) uint64 {
 	for range len(s.Successors) {
-		if id = s.Successors[id]; slices.ContainsFunc(s.Members, func(m Member) bool { return m.ID == id }) {
+		if id = s.Successors[id]; slices.ContainsFunc(s.Members, func(m peer.Member) bool { return m.ID == id }) {
 			return id
 		}
 	}
@@ -27,8 +29,8 @@ func Superseded(own Status, answers []Status) bool {
 
 // Stalemate says what a cluster waits for if only quarantined voters have its last entries, or "".
 func Stalemate(own Status, answers []Status) string {
-	var quarantined, silent []Member
-	var best Member
+	var quarantined, silent []peer.Member
+	var best peer.Member
 	var newest, sound uint64 // the last applied entries of both kinds of voters
 	answers = append([]Status{own}, answers...)
 	for _, m := range voters(own.Members) {
@@ -57,8 +59,8 @@ func Stalemate(own Status, answers []Status) string {
 
 // lostQuorum reports whether so many voters wait for a repair that the rest can never elect a leader.
 func (a Applicant) lostQuorum(answers []Status) bool {
-	waits := func(m Member) bool {
-		return m.ID == a.Old || sameURLs(m.PeerURLs, a.PeerURLs) ||
+	waits := func(m peer.Member) bool {
+		return m.ID == a.Old || m.IsAt(a.PeerURLs) ||
 			slices.ContainsFunc(answers, func(s Status) bool { return s.Member == 0 && slices.Contains(m.PeerURLs, s.At) })
 	}
 	return slices.ContainsFunc(answers, func(s Status) bool {

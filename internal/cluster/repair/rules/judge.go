@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"pando/internal/cluster/peer"
 )
 
 // Cluster is what a leader knows, after a linearizable read.
@@ -86,15 +88,15 @@ func Judge(c Cluster, r Request) Ruling {
 }
 
 // movesAway reports whether a member asks from new peer URLs that it may have.
-func (c Cluster) movesAway(r Request, listed uint64, old Member) bool {
-	taken := func(m Member) bool {
+func (c Cluster) movesAway(r Request, listed uint64, old peer.Member) bool {
+	taken := func(m peer.Member) bool {
 		return m.ID != listed && slices.ContainsFunc(m.PeerURLs, func(url string) bool { return slices.Contains(c.Destination, url) })
 	}
 	return !c.asksAt(old.PeerURLs, r) && c.asksAt(c.Destination, r) && agree(old.Name, r.Name) && !slices.ContainsFunc(c.Members, taken)
 }
 
 // objection says why the cluster cannot spare a member now. It is zero if it can.
-func (c Cluster) objection(r Request, listed uint64, old Member) Ruling {
+func (c Cluster) objection(r Request, listed uint64, old peer.Member) Ruling {
 	for _, m := range c.Members {
 		older := func(s Status) bool { return s.Older && s.Cluster == c.Cluster && slices.Contains(m.PeerURLs, s.At) }
 		back := slices.Contains(c.Answering, m.ID) || slices.ContainsFunc(c.Answers, func(s Status) bool { return c.runs(s, m.ID) })
@@ -127,27 +129,27 @@ func (c Cluster) objection(r Request, listed uint64, old Member) Ruling {
 
 // seatOf finds the place that a request is about. listed is the member that has it now, if any, and old
 // the one that had it before the repair. They differ if an earlier attempt was cut short.
-func (c Cluster) seatOf(r Request) (listed uint64, old Member) {
-	here := func(m Member) bool { return sameURLs(m.PeerURLs, r.PeerURLs) || c.asksAt(m.PeerURLs, r) }
+func (c Cluster) seatOf(r Request) (listed uint64, old peer.Member) {
+	here := func(m peer.Member) bool { return m.IsAt(r.PeerURLs) || c.asksAt(m.PeerURLs, r) }
 	for _, m := range c.Members {
 		if m.ID == r.Old || (r.Old == 0 || c.Removed(r.Old)) && here(m) {
 			listed, old = m.ID, m
 		}
 	}
 	for _, v := range c.Vacancies {
-		if c.isOpen(v) && here(v.Old) && old.Name == "" && (listed == 0 || sameURLs(old.PeerURLs, v.Old.PeerURLs)) {
+		if c.isOpen(v) && here(v.Old) && old.Name == "" && (listed == 0 || old.IsAt(v.Old.PeerURLs)) {
 			return listed, v.Old
 		}
 	}
 	if c.Removed(r.Old) && listed != c.heirOf(r.Old) {
-		return 0, Member{}
+		return 0, peer.Member{}
 	}
 	return listed, old
 }
 
 // isOpen reports whether a repair has removed a member, and its successor is still expected.
 func (c Cluster) isOpen(v Vacancy) bool {
-	arrived := slices.ContainsFunc(c.Members, func(m Member) bool { return m.ID == v.New && m.Name != "" })
+	arrived := slices.ContainsFunc(c.Members, func(m peer.Member) bool { return m.ID == v.New && m.Name != "" })
 	return c.Removed(v.Old.ID) && !c.Removed(v.New) && !arrived
 }
 
@@ -162,7 +164,7 @@ func (s Status) runs(answer Status, id uint64) bool {
 }
 
 // quorumWithout reports whether most voters answer, if one member counts as silent.
-func (c Cluster) quorumWithout(id uint64) (missing []Member, quorum bool) {
+func (c Cluster) quorumWithout(id uint64) (missing []peer.Member, quorum bool) {
 	all, there := voters(c.Members), 0
 	for _, m := range all {
 		answers := slices.ContainsFunc(c.Answers, func(s Status) bool { return c.runs(s, m.ID) })

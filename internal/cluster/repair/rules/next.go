@@ -3,6 +3,8 @@ package rules
 import (
 	"slices"
 	"strings"
+
+	"pando/internal/cluster/peer"
 )
 
 // Applicant is a member that is damaged or empty.
@@ -60,7 +62,7 @@ func Next(a Applicant, answers []Status) Ruling {
 
 // withoutConsent describes the other members that do not let the applicant found a cluster.
 func (a Applicant) withoutConsent(answers []Status) (missing []string) {
-	hasRun := func(m Member) bool { return m.Name != "" && (m.Name == a.Name || sameURLs(m.PeerURLs, a.PeerURLs)) }
+	hasRun := func(m peer.Member) bool { return m.Name != "" && (m.Name == a.Name || m.IsAt(a.PeerURLs)) }
 	for _, urls := range a.Others {
 		var s Status
 		if i := slices.IndexFunc(answers, func(s Status) bool { return slices.Contains(urls, s.At) }); i >= 0 {

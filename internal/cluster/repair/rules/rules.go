@@ -11,8 +11,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
+
+	"pando/internal/cluster/peer"
 )
 
 // Request is how a member asks to be replaced. What its files do not tell is zero.
@@ -39,12 +40,12 @@ type Status struct {
 	Older bool   `json:"-"` // it is an etcd, or a release without repairs
 
 	// These are zero unless a log is open.
-	Cluster uint64   `json:"cluster,omitempty"`
-	Mark    string   `json:"mark,omitempty"`
-	Member  uint64   `json:"member,omitempty"`
-	Leads   bool     `json:"leads,omitempty"`
-	Members []Member `json:"members,omitempty"`
-	Applied uint64   `json:"applied,omitempty"`
+	Cluster uint64        `json:"cluster,omitempty"`
+	Mark    string        `json:"mark,omitempty"`
+	Member  uint64        `json:"member,omitempty"`
+	Leads   bool          `json:"leads,omitempty"`
+	Members []peer.Member `json:"members,omitempty"`
+	Applied uint64        `json:"applied,omitempty"`
 	// Successors has the new ID for each one that a repair has replaced, or has begun to.
 	Successors  map[uint64]uint64 `json:"successors,omitempty"`
 	Quarantined bool              `json:"quarantined,omitempty"`
@@ -65,33 +66,16 @@ func (s Status) belongsTo(cluster uint64, mark string) bool {
 // agree reports whether two values are equal, or one is unknown.
 func agree[T comparable](a, b T) bool { return cmp.Or(a, b) == cmp.Or(b, a) }
 
-// Member is an element of a member list.
-type Member struct {
-	ID       uint64   `json:"id"`
-	Name     string   `json:"name,omitempty"` // "" until it has caught up for the first time
-	PeerURLs []string `json:"peerURLs"`
-	Votes    bool     `json:"votes,omitempty"`
-	Standby  bool     `json:"standby,omitempty"`
-}
-
-func (m Member) String() string {
-	return fmt.Sprintf("%s (%x)", cmp.Or(m.Name, strings.Join(m.PeerURLs, ",")), m.ID)
-}
-
-func voters(members []Member) []Member {
-	return slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return !m.Votes })
-}
-
-func sameURLs(a, b []string) bool {
-	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
+func voters(members []peer.Member) []peer.Member {
+	return slices.DeleteFunc(slices.Clone(members), func(m peer.Member) bool { return !m.Votes })
 }
 
 // Vacancy is in the log from before a member's removal until its successor has caught up. It tells a
 // repair that was cut short from a removal by the operator.
 type Vacancy struct {
-	Old   Member    `json:"old"`
-	New   uint64    `json:"new"`
-	Since time.Time `json:"since"`
+	Old   peer.Member `json:"old"`
+	New   uint64      `json:"new"`
+	Since time.Time   `json:"since"`
 }
 
 // Action is what happens next.

@@ -5,14 +5,16 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"pando/internal/cluster/peer"
 )
 
-func member(id uint64) Member {
-	return Member{ID: id, Name: fmt.Sprint("m", id), PeerURLs: []string{fmt.Sprint("u", id)}, Votes: true}
+func member(id uint64) peer.Member {
+	return peer.Member{ID: id, Name: fmt.Sprint("m", id), PeerURLs: []string{fmt.Sprint("u", id)}, Votes: true}
 }
 
 func running(id uint64) Status {
-	return Status{At: fmt.Sprint("u", id), Cluster: 9, Mark: "A", Member: id, Members: []Member{member(1), member(2), member(3)}}
+	return Status{At: fmt.Sprint("u", id), Cluster: 9, Mark: "A", Member: id, Members: []peer.Member{member(1), member(2), member(3)}}
 }
 
 // Member 1 leads, and member 3 asks.
@@ -26,11 +28,11 @@ func TestJudge(t *testing.T) {
 	}
 	added := func(c *Cluster, id uint64) {
 		vacate(c, 3, id)
-		c.Members = append(c.Members, Member{ID: id, PeerURLs: []string{"u3"}})
+		c.Members = append(c.Members, peer.Member{ID: id, PeerURLs: []string{"u3"}})
 	}
 	succeeded := func(c *Cluster, successors map[uint64]uint64) {
 		remove(c)
-		c.Members, c.Successors = append(c.Members, Member{ID: 6, Name: "m3", PeerURLs: []string{"u3"}, Votes: true}), successors
+		c.Members, c.Successors = append(c.Members, peer.Member{ID: 6, Name: "m3", PeerURLs: []string{"u3"}, Votes: true}), successors
 	}
 	moved := func(c *Cluster) { c.Members[2].PeerURLs, c.Destination = []string{"before"}, []string{"u3"} }
 	for name, row := range map[string]struct {
@@ -94,7 +96,7 @@ func TestJudge(t *testing.T) {
 func TestFounding(t *testing.T) {
 	blank, leader, other := Status{At: "u1", Blank: "one"}, running(2), running(1)
 	leader.Leads, other.Leads, other.Mark = true, true, "B"
-	founder := func(on string, members ...Member) Status {
+	founder := func(on string, members ...peer.Member) Status {
 		return Status{At: "u2", Cluster: 9, Member: 2, FoundedOn: []string{"one", on}, Members: members}
 	}
 	for says, row := range map[string]struct {
