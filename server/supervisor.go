@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,7 +64,7 @@ func (s *supervisor) start(noRepair string) (stage Process, err error) {
 		stage, err = startPrepared(s.begin, s.options)
 	}
 	if err != nil {
-		return s.after(err)
+		return s.after(cmp.Or(s.begin.CheckMounts(), err))
 	}
 	return stage, nil
 }

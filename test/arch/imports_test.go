@@ -97,10 +97,10 @@ var mayImport = map[string][]string{
 	},
 	"internal/cluster/enroll": {
 		"auth", "config", "fsys", "internal/cluster/address", "internal/cluster/ca",
-		"internal/cluster/peer", "internal/endpoint", "internal/guard/access",
-		"internal/history/audit", "internal/history/traffic", "internal/host",
-		"internal/host/durable", "internal/host/netaddr", "internal/host/wait",
-		"internal/member/changes", "metrics", "store", "urls",
+		"internal/cluster/peer", "internal/cluster/repair", "internal/cluster/repair/rules",
+		"internal/endpoint", "internal/guard/access", "internal/history/audit",
+		"internal/history/traffic", "internal/host", "internal/host/durable", "internal/host/netaddr",
+		"internal/host/wait", "internal/member/changes", "metrics", "store", "urls",
 	},
 	"internal/cluster/etcd3": {
 		"config", "internal/cluster/compat", "internal/cluster/peer", "internal/host/wait",

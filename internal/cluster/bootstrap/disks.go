@@ -30,6 +30,15 @@ func mountsOf(cfg *config.Config) [2]string {
 	return [2]string{datadir.MountOf(cfg.WALDir), datadir.MountOf(cfg.SnapDir)}
 }
 
+// CheckMounts returns ErrDisksChanged if a disk has come or gone during the start. What was decided
+// for one disk must not be written to another.
+func (s *Start) CheckMounts() error {
+	if mountsOf(s.Config) != s.mounts {
+		return ErrDisksChanged
+	}
+	return nil
+}
+
 // filesIn describes the files in a directory whose names end with the suffix.
 func filesIn(dir, suffix string) (files []string) {
 	entries, _ := os.ReadDir(dir) // a missing directory has none
@@ -54,7 +63,7 @@ func (s *Start) WhileUnchanged(ctx context.Context, await func(context.Context) 
 	defer cancel(nil)
 	files := s.files()
 	watcher.Go(func() {
-		for ctx.Err() == nil && mountsOf(s.Config) == s.mounts && slices.Equal(s.files(), files) {
+		for ctx.Err() == nil && s.CheckMounts() == nil && slices.Equal(s.files(), files) {
 			wait.Sleep(ctx, lookEvery)
 		}
 		cancel(ErrDisksChanged)

@@ -25,11 +25,12 @@ const (
 
 // enroll gives a self-managed member its CA, its place and its certificates.
 func (s *Start) enroll(ctx context.Context, o enroll.Start) (err error) {
+	o.CheckMounts = s.CheckMounts
 	if s.Identity, err = enroll.Open(o); err != nil {
 		return err
 	}
 	how, err := s.look().enrollment()
-	if err != nil {
+	if err := cmp.Or(s.CheckMounts(), err); err != nil {
 		return err
 	}
 	switch how {

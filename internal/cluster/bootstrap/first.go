@@ -28,7 +28,7 @@ func (s *Start) First(ctx context.Context, n Network) (boot raft.Bootstrap, err 
 	} else {
 		boot, err = s.byEtcdFlags(ctx, n)
 	}
-	if err != nil {
+	if err := cmp.Or(s.CheckMounts(), err); err != nil {
 		return raft.Bootstrap{}, err
 	}
 	s.founds = len(boot.Members) > 0

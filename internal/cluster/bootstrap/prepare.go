@@ -140,6 +140,9 @@ func (s *Start) Begun(node *raft.Node, ports enroll.Ports) error {
 			return node.Err()
 		}
 	}
+	if err := s.CheckMounts(); err != nil {
+		return err
+	}
 	if err := s.Journal.Begin(node.Status().ClusterID, node.Status().MemberID); err != nil {
 		return err
 	}

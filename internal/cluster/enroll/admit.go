@@ -13,6 +13,10 @@ import (
 	"time"
 
 	"pando/config"
+	"pando/internal/cluster/peer"
+	"pando/internal/cluster/repair"
+	"pando/internal/cluster/repair/rules"
+	"pando/internal/host"
 	"pando/internal/host/netaddr"
 	"pando/internal/member/changes"
 	"pando/store"
@@ -77,9 +81,18 @@ func (s *Service) addMember(ctx context.Context, a application, from string) (*w
 	if err != nil {
 		return nil, err
 	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), admitTimeout) // see repair.NoteVacancy
+	defer cancel()
 	id := config.MemberID(a.PeerURLs, rand.Text())
 	place := &wirePlace{ClusterID: s.o.Member.ClusterID(), MemberID: id}
 	r := changes.Replacement{New: id, PeerURLs: a.PeerURLs, Vacated: func() error {
+		if place.Replaces != 0 {
+			old := peer.Member{ID: place.Replaces, Name: a.Name, PeerURLs: a.PeerURLs}
+			vacancy := rules.Vacancy{Old: old, New: id, Since: host.Now().UTC()}
+			if _, err := s.o.Member.Do(ctx, repair.NoteVacancy(vacancy)); err != nil {
+				return err
+			}
+		}
 		_, index := read[claim](v, claimTable, a.key())
 		return s.write(ctx, claimTable, a.key(), claim{id, a.PeerURLs, time.Now().UTC()}, index)
 	}}

@@ -27,7 +27,9 @@ type Start struct {
 	Hosts func() []string
 	// CanServe says what would keep the member from serving. It is asked before the cluster is.
 	CanServe func() error
-	Logger   *zap.Logger
+	// CheckMounts is asked before a join replaces the certificates.
+	CheckMounts func() error
+	Logger      *zap.Logger
 }
 
 // Identity is a member's certificates, and its place in the cluster. A start calls one of Resume,
@@ -160,6 +162,9 @@ func (id *Identity) Join(ctx context.Context) error {
 	a, err := ca.Parse(w.Certificate, w.Key)
 	if err != nil {
 		return fmt.Errorf("cannot join: the CA that the cluster sent: %w", err)
+	}
+	if err := id.start.CheckMounts(); err != nil {
+		return err
 	}
 	id.state, id.urls.Peer = state{Place: &w.wirePlace}, w.peerURLs
 	return id.Dir.Create(a, map[string][]byte{stateName: id.state.encode()})

@@ -81,6 +81,13 @@ const (
 
 func vacancyOf(old uint64) string { return vacancies + "/" + raft.FormatID(old) }
 
+// NoteVacancy returns the command that records a replacement. If the old member's disk returns, it
+// is repaired in the successor's place. So the successor is added even if the applicant has left.
+func NoteVacancy(v rules.Vacancy) store.Command {
+	text, _ := json.Marshal(v) // numbers and strings
+	return store.Command{Method: store.MethodPut, Path: vacancyOf(v.Old.ID), Val: string(text)}
+}
+
 // ServeHTTP serves Path.
 func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(statusTimeout))
@@ -186,8 +193,9 @@ func (s *Service) answer(ctx context.Context, r rules.Request, from string) (got
 		return got, nil
 	}
 	old := got.Vacancy.Old
-	text, _ := json.Marshal(got.Vacancy) // numbers and strings
-	if _, err := s.Member.Do(ctx, store.Command{Method: store.MethodPut, Path: vacancyOf(old.ID), Val: string(text)}); err != nil {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), askTimeout) // see NoteVacancy
+	defer cancel()
+	if _, err := s.Member.Do(ctx, NoteVacancy(got.Vacancy)); err != nil {
 		return got, err
 	}
 	change := changes.Replacement{New: r.New, PeerURLs: old.PeerURLs, Standby: old.Standby}

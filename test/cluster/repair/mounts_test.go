@@ -144,6 +144,22 @@ func TestLateDiskOfAJoiner(t *testing.T) {
 	}
 }
 
+// The token has replaced the member, and its successor has not caught up yet.
+func TestDiskReturnsDuringAJoin(t *testing.T) {
+	t.Parallel()
+	all := managed.Start(t, 2)
+	m := all[1]
+	m.Kill()
+	d := moveToDisk(t, m.Dir)
+	m.Restart(t)
+	m.AwaitLog(t, "admitted to the cluster")
+	m.Kill()
+	d.mount()
+	m.Restart(t)
+	m.AwaitLog(t, repaired)
+	m.Await(t)
+}
+
 func TestMemberDoesNotMoveToAnEmptyDiskOrAnOldCopy(t *testing.T) {
 	t.Parallel()
 	for _, content := range []string{"nothing", "a copy"} {
