@@ -16,7 +16,7 @@
 //	table.go    the records of a View; parsed.go parses each once, when it is needed
 //	login.go    a name and a password against a record, in bounded memory
 //	memory.go   verified passwords, and who is answered from them while somebody guesses
-//	lanes.go    whose password is checked next, and how much work that may take
+//	queues.go   whose password is checked next, and how much work that may take
 //	match.go    the patterns of a role against a key
 //	service.go  the questions: may this request do that?
 //

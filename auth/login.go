@@ -83,7 +83,7 @@ func (s *Service) IsRootPassword(v *store.View, name, password string) bool {
 // ErrBusy or that of ctx.
 func (s *Service) Verify(ctx context.Context, c Credentials, check func() bool) error {
 	right := false
-	err := s.lanes.run(ctx, c.From, func() bool {
+	err := s.queues.run(ctx, c.From, func() bool {
 		right = check()
 		return right
 	})
@@ -98,7 +98,7 @@ func (s *Service) Verify(ctx context.Context, c Credentials, check func() bool) 
 func (s *Service) hash(ctx context.Context, from, password string) (string, error) {
 	var hash []byte
 	var failed error
-	err := s.lanes.run(ctx, from, func() bool {
+	err := s.queues.run(ctx, from, func() bool {
 		hash, failed = bcrypt.GenerateFromPassword([]byte(password[:min(len(password), maxPassword)]), s.cost)
 		return true
 	})

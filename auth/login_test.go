@@ -84,8 +84,8 @@ func TestLongPasswords(t *testing.T) {
 func TestUnknownUsersCostTheSame(t *testing.T) {
 	s, m, _ := service(t)
 	weak(t, s, m, "u", "p")
-	for range cap(s.lanes.slots) {
-		s.lanes.slots <- struct{}{}
+	for range cap(s.queues.slots) {
+		s.queues.slots <- struct{}{}
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

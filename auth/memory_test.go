@@ -10,7 +10,7 @@ import (
 func TestARightGuessDoesNotStandOut(t *testing.T) {
 	s, _, _ := service(t)
 	synctest.Test(t, func(t *testing.T) {
-		s.lanes = newLanes()
+		s.queues = newQueues()
 		m := new(Memory)
 		for !apart(s, m, "a", "a:1", "a:2", "a:3", "b", "b:1", "b:2", "c", "c:1") {
 			m = new(Memory)

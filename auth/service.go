@@ -26,7 +26,7 @@ type Member interface {
 type Service struct {
 	member Member
 	log    *zap.Logger
-	lanes  *lanes
+	queues *queues
 	keyed  *keyed
 	proven proven
 	nobody Memory // of unknown users; it stays empty
@@ -40,7 +40,7 @@ type Service struct {
 
 // NewService returns the service of a member. Nothing has to be closed.
 func NewService(m Member, log *zap.Logger) *Service {
-	s := &Service{member: m, log: log, lanes: newLanes(), keyed: newKeyed(), cost: bcryptCost, decoy: bcryptDecoy,
+	s := &Service{member: m, log: log, queues: newQueues(), keyed: newKeyed(), cost: bcryptCost, decoy: bcryptDecoy,
 		wrong: rate.Sometimes{First: 3, Interval: 10 * time.Second}}
 	s.proven.seed = maphash.MakeSeed()
 	return s

@@ -29,7 +29,7 @@ type loop struct {
 	handover     handover     // how a leader gives the lead away
 	election     election     // when this member campaigns
 	failover     failover     // when the connection to the leader broke
-	logGuard     logGuard     // logs that were rolled back, or have forked
+	logChecks    logChecks    // logs that were rolled back, or have forked
 	restrictions restrictions // entries that older programs must not get
 	fences       fences       // entries that overtake conditional proposals
 	forwarding   forwarding   // proposals to the leader, and from others
@@ -71,9 +71,9 @@ func (l *loop) buildParts() {
 	l.handover = handover{view: v}
 	l.election = election{view: v, handover: &l.handover, vainRequests: map[uint64]uint64{}}
 	l.failover = failover{view: v, election: &l.election}
-	l.logGuard = logGuard{view: v, outbox: &l.outbox, caution: newCaution(v)}
+	l.logChecks = logChecks{view: v, outbox: &l.outbox, rollbackCheck: newRollbackCheck(v)}
 	l.restrictions = restrictions{
-		view: v, handover: &l.handover, waiters: n.waiters, sm: restricting, marks: map[uint64]mark{},
+		view: v, handover: &l.handover, waiters: n.waiters, sm: restricting, adverts: map[uint64]advert{},
 	}
 	l.fences = fences{view: v, waiters: n.waiters, published: v.applied}
 	l.forwarding = forwarding{

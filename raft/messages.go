@@ -77,12 +77,12 @@ func (l *loop) step(m *raftpb.Message) {
 // the message, or drops it as a network might. docs/dev/raft.md gives the reasons.
 func (l *loop) admits(m *raftpb.Message) bool {
 	switch kind := m.GetType(); {
-	case l.logGuard.unfit != nil: // this member is about to stop
+	case l.logChecks.unfit != nil: // this member is about to stop
 	case kind == raftpb.MsgProp:
 		l.membership.receive(m)
 		l.forwarding.receive(m)
 	case tellsLogEnd(m):
-		l.logGuard.takeLogEnd(m)
+		l.logChecks.takeLogEnd(m)
 	case l.election.aheadOfLeader(m):
 		l.fired("higher term")
 		l.outbox.add(&raftpb.Message{Type: raftpb.MsgAppResp.Enum(), From: &l.self, To: m.From, Term: new(l.term)})
@@ -91,10 +91,10 @@ func (l *loop) admits(m *raftpb.Message) bool {
 	case kind == raftpb.MsgSnap && !l.snapshots.hasFileOf(m) && !l.answersOnly(m):
 	case kind == raftpb.MsgReadIndex && !l.reads.answerable():
 		l.fired("dropped read")
-	case !l.logGuard.checkLog(m):
+	case !l.logChecks.checkLog(m):
 		l.fired("log check")
 		l.failIfUnfit()
-	case l.logGuard.withholdsVote(m):
+	case l.logChecks.withholdsVote(m):
 		l.fired("withheld vote")
 	case l.election.ignoresCandidate(m):
 		l.fired("ignored candidate")

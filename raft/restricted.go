@@ -11,10 +11,10 @@ import (
 // Entries that etcd and earlier releases must not get.
 //
 // The levels in the log do not say what a member runs now: it may have come back with an older
-// program. So a process that takes restricted entries marks its heartbeats, its votes and the answers
-// to both. The mark is in RejectHint, which no program reads in those messages.
+// program. So a process that takes restricted entries says so in its heartbeats, its votes and the answers
+// to both. This advert is in RejectHint, which no program reads in those messages.
 //
-// Such an entry goes only to a member whose mark is recent. One that answers without the mark gets a
+// Such an entry goes only to a member whose advert is recent. One that answers without the advert gets a
 // snapshot, once the others have committed the entry. A proposal for such a leader ends with
 // errors.ErrUnsupported, and never enters the log.
 //
@@ -34,13 +34,13 @@ type restrictions struct {
 	handover *handover
 	waiters  *waiters
 
-	sm    Restricting // nil if there are none
-	marks map[uint64]mark
-	stuck uint64 // the last entry that was reported as not committed
+	sm      Restricting // nil if there are none
+	adverts map[uint64]advert
+	stuck   uint64 // the last entry that was reported as not committed
 }
 
-// mark is what a member has shown last.
-type mark struct {
+// advert is what a member has shown last.
+type advert struct {
 	takes bool
 	tick  uint64
 	term  uint64 // in which that process leads or campaigns; 0 if the message does not say so
@@ -53,7 +53,7 @@ func (r *restrictions) entry(e *raftpb.Entry) bool {
 
 func (r *restrictions) proposal(p *proposal) bool { return r.sm != nil && r.sm.Restricted(p.data) }
 
-func (r *restrictions) carriesMark(m *raftpb.Message) bool {
+func (r *restrictions) carriesAdvert(m *raftpb.Message) bool {
 	switch m.GetType() {
 	case raftpb.MsgHeartbeat, raftpb.MsgHeartbeatResp, raftpb.MsgPreVote, raftpb.MsgVote, raftpb.MsgVoteResp:
 		return r.sm != nil
@@ -61,33 +61,33 @@ func (r *restrictions) carriesMark(m *raftpb.Message) bool {
 	return false
 }
 
-// hear notes the mark of a message that has arrived.
+// hear notes the advert of a message that has arrived.
 func (r *restrictions) hear(m *raftpb.Message) {
-	if !r.carriesMark(m) {
+	if !r.carriesAdvert(m) {
 		return
 	}
-	shown := mark{takes: m.GetRejectHint() >= takesRestricted, tick: r.liveness.ticks}
+	shown := advert{takes: m.GetRejectHint() >= takesRestricted, tick: r.liveness.ticks}
 	if !shown.takes && tellsLogEnd(m) {
-		return // 1.2.0 takes restricted entries, but does not mark these messages
+		return // 1.2.0 takes restricted entries, but has no advert in these messages
 	}
 	if m.GetType() == raftpb.MsgHeartbeat || m.GetType() == raftpb.MsgVote {
 		shown.term = m.GetTerm()
 	}
-	r.marks[m.GetFrom()] = shown
+	r.adverts[m.GetFrom()] = shown
 }
 
 // lose is called when a member could not be reached.
 func (r *restrictions) lose(id uint64) {
-	if last, known := r.marks[id]; known {
+	if last, known := r.adverts[id]; known {
 		last.lost = true
-		r.marks[id] = last
+		r.adverts[id] = last
 	}
 }
 
 // sendable returns the first entries, as far as a member may get them. older says that it is known
 // not to take the next one.
 func (r *restrictions) sendable(to uint64, entries []*raftpb.Entry) (_ []*raftpb.Entry, older bool) {
-	last, known := r.marks[to]
+	last, known := r.adverts[to]
 	recent := known && last.recent(&r.liveness)
 	if recent && last.takes {
 		return entries, false
@@ -98,13 +98,13 @@ func (r *restrictions) sendable(to uint64, entries []*raftpb.Entry) (_ []*raftpb
 	return entries, false
 }
 
-// recent reports whether the process that has shown a mark is still connected.
-func (m mark) recent(now *liveness) bool { return !m.lost && now.ticks-m.tick <= now.timeout/2 }
+// recent reports whether the process that has shown an advert is still connected.
+func (m advert) recent(now *liveness) bool { return !m.lost && now.ticks-m.tick <= now.timeout/2 }
 
 // count returns how many connected voters take restricted entries, and how many do not.
 func (r *restrictions) count() (current, older int) {
 	for _, id := range r.conf.GetVoters() {
-		switch last, known := r.marks[id]; {
+		switch last, known := r.adverts[id]; {
 		case id == r.self:
 			current++
 		case !known || !last.recent(&r.liveness):
@@ -123,10 +123,10 @@ func (r *restrictions) olderQuorum() bool {
 	return older > len(r.conf.GetVoters())/2
 }
 
-// restrict marks or shortens a message of the library, and reports whether it is still to be sent.
+// restrict adds the advert to a message or shortens it, and reports whether it is still to be sent.
 func (r *restrictions) restrict(m *raftpb.Message) (send bool) {
 	all := m.GetEntries()
-	if r.carriesMark(m) {
+	if r.carriesAdvert(m) {
 		m.RejectHint = new(takesRestricted)
 	}
 	if m.GetType() != raftpb.MsgApp {
@@ -160,9 +160,9 @@ func (r *restrictions) restrict(m *raftpb.Message) (send bool) {
 }
 
 // forLeader returns the proposals that the leader takes, and ends the others. known is false if they
-// all have to wait for its mark. A term has one leading process, so that mark does not age.
+// all have to wait for its advert. A term has one leading process, so that advert does not age.
 func (r *restrictions) forLeader(ps []*proposal) (taken []*proposal, known bool) {
-	last := r.marks[r.leader]
+	last := r.adverts[r.leader]
 	known = last.term == r.term
 	if known && last.takes || !slices.ContainsFunc(ps, r.proposal) {
 		return ps, true

@@ -17,7 +17,7 @@ func markedMessage(kind raftpb.MessageType, term, mark uint64) *raftpb.Message {
 }
 
 func TestRestrictedEntriesNeedARecentMark(t *testing.T) {
-	r := restrictions{view: &view{liveness: liveness{timeout: 10}}, sm: restrictsR{}, marks: map[uint64]mark{}}
+	r := restrictions{view: &view{liveness: liveness{timeout: 10}}, sm: restrictsR{}, adverts: map[uint64]advert{}}
 	hear := func(mark uint64) func() {
 		return func() { r.hear(markedMessage(raftpb.MsgHeartbeatResp, 1, mark)) }
 	}
@@ -42,7 +42,7 @@ func TestRestrictedEntriesNeedARecentMark(t *testing.T) {
 
 func TestOlderLeaderGetsNoRestrictedProposal(t *testing.T) {
 	v := &view{cfg: &Config{}, term: 5, leader: 2}
-	r := restrictions{view: v, waiters: newWaiters(100), sm: restrictsR{}, marks: map[uint64]mark{}}
+	r := restrictions{view: v, waiters: newWaiters(100), sm: restrictsR{}, adverts: map[uint64]advert{}}
 	ps := []*proposal{{id: 1, data: []byte("r"), done: make(chan outcome, 1)}, {id: 2}}
 	r.waiters.add(ps[0])
 	r.hear(markedMessage(raftpb.MsgHeartbeat, 4, takesRestricted))

@@ -28,18 +28,18 @@ import (
 var ErrLogTooShort = errors.New("this member's log is shorter than what it has acknowledged to the cluster before: its disk was emptied or exchanged, or a copy of it has run elsewhere. " +
 	"Start that copy, if there is one. Remove the member from the cluster otherwise, move its data directory aside, and add it again or let it --join")
 
-// logGuard compares this member's log with what the others say about it, and about their own.
-type logGuard struct {
+// logChecks compares this member's log with what the others say about it, and about their own.
+type logChecks struct {
 	*view
 	outbox *outbox
 
-	unfit     error    // why this member has to stop
-	caution   *caution // nil unless the log may have been rolled back
-	discarded discarded
+	unfit         error          // why this member has to stop
+	rollbackCheck *rollbackCheck // nil unless the log may have been rolled back
+	discarded     discarded
 }
 
 // checkLog reports whether a leader's message agrees with this log. Otherwise it sets unfit.
-func (g *logGuard) checkLog(m *raftpb.Message) bool {
+func (g *logChecks) checkLog(m *raftpb.Message) bool {
 	if g.leading {
 		g.discarded.ledIn = g.term
 	}
@@ -56,7 +56,7 @@ func (g *logGuard) checkLog(m *raftpb.Message) bool {
 
 // checkHeartbeat reports whether the log has what a heartbeat says that it has: its commit index is
 // one that this member has acknowledged in that term. The library would panic, or commit other entries.
-func (g *logGuard) checkHeartbeat(m *raftpb.Message) bool {
+func (g *logChecks) checkHeartbeat(m *raftpb.Message) bool {
 	if m.GetTerm() < g.term {
 		return true
 	}
@@ -66,14 +66,14 @@ func (g *logGuard) checkHeartbeat(m *raftpb.Message) bool {
 		return false
 	}
 	if g.appliedTerm == m.GetTerm() {
-		g.caution = nil
+		g.rollbackCheck = nil
 	}
 	return true
 }
 
 // checkAppend reports whether a leader's entries agree with those that are committed here. They always
 // do, unless a majority was rolled back. The library would acknowledge them without a look.
-func (g *logGuard) checkAppend(m *raftpb.Message) bool {
+func (g *logChecks) checkAppend(m *raftpb.Message) bool {
 	theirs := endIn(m)
 	for _, e := range m.GetEntries() {
 		if e.GetIndex() > g.committed() {
@@ -84,11 +84,11 @@ func (g *logGuard) checkAppend(m *raftpb.Message) bool {
 	return g.checkTerms(m, theirs) && g.checkOverlap(m)
 }
 
-func (g *logGuard) committed() uint64 { return max(g.applied, g.replayTo) }
+func (g *logChecks) committed() uint64 { return max(g.applied, g.replayTo) }
 
 // checkTerms reports whether one log can have both an entry of the sender's and the last one that is
 // committed here. Terms never fall along a log.
-func (g *logGuard) checkTerms(m *raftpb.Message, theirs logEnd) bool {
+func (g *logChecks) checkTerms(m *raftpb.Message, theirs logEnd) bool {
 	committed := g.committed()
 	ours, err := g.storage.Term(committed)
 	forked := theirs.index <= committed && theirs.term > ours || theirs.index >= committed && theirs.term < ours
@@ -101,7 +101,7 @@ func (g *logGuard) checkTerms(m *raftpb.Message, theirs logEnd) bool {
 
 // checkOverlap compares an append with the stored entries of the same indexes. Two commands with one
 // index and term show that a term was used twice. The library would take one for the other.
-func (g *logGuard) checkOverlap(m *raftpb.Message) bool {
+func (g *logChecks) checkOverlap(m *raftpb.Message) bool {
 	last, _ := g.storage.LastIndex() // a storage in memory never fails
 	for _, e := range m.GetEntries() {
 		index := e.GetIndex()
@@ -125,7 +125,7 @@ func (g *logGuard) checkOverlap(m *raftpb.Message) bool {
 
 // checkSnapshot is checkAppend for a snapshot. Its last entry shows only some forks: package fork
 // asks the leader about the others.
-func (g *logGuard) checkSnapshot(m *raftpb.Message) bool {
+func (g *logChecks) checkSnapshot(m *raftpb.Message) bool {
 	at := m.GetSnapshot().GetMetadata()
 	if !g.checkTerms(m, logEnd{at.GetTerm(), at.GetIndex()}) {
 		return false
@@ -138,7 +138,7 @@ func (g *logGuard) checkSnapshot(m *raftpb.Message) bool {
 	return true
 }
 
-func (g *logGuard) stopForked(m *raftpb.Message, ours logEnd) {
+func (g *logChecks) stopForked(m *raftpb.Message, ours logEnd) {
 	g.unfit = datadir.Forked(m.GetFrom(), ours.index, ours.term)
 }
 
@@ -148,21 +148,21 @@ const silentPatience, longerPatience = 2, 6
 
 func endIn(m *raftpb.Message) logEnd { return logEnd{m.GetLogTerm(), m.GetIndex()} }
 
-// caution is what a cautious member knows of the other logs.
-type caution struct {
+// rollbackCheck is what a cautious member knows of the other logs.
+type rollbackCheck struct {
 	ends  map[uint64]logEnd
 	ticks uint64 // since the first answer
 }
 
-func newCaution(v *view) *caution {
+func newRollbackCheck(v *view) *rollbackCheck {
 	if !v.cfg.Cautious || v.storage.end().index == 0 {
 		return nil
 	}
-	return &caution{ends: map[uint64]logEnd{}}
+	return &rollbackCheck{ends: map[uint64]logEnd{}}
 }
 
-// allows reports whether a candidate with that log may be elected. A nil caution allows all.
-func (c *caution) allows(candidate logEnd, voters []uint64, v *liveness) bool {
+// allows reports whether a candidate with that log may be elected. A nil rollbackCheck allows all.
+func (c *rollbackCheck) allows(candidate logEnd, voters []uint64, v *liveness) bool {
 	return c == nil || !slices.ContainsFunc(voters, func(id uint64) bool {
 		end, known := c.ends[id]
 		longer := end.compare(candidate) > 0
@@ -171,8 +171,8 @@ func (c *caution) allows(candidate logEnd, voters []uint64, v *liveness) bool {
 }
 
 // askForLogEnds is called by each tick.
-func (g *logGuard) askForLogEnds() {
-	c := g.caution
+func (g *logChecks) askForLogEnds() {
+	c := g.rollbackCheck
 	if c == nil || g.replaying() {
 		return
 	}
@@ -180,7 +180,7 @@ func (g *logGuard) askForLogEnds() {
 		c.ticks++
 	}
 	if g.leading || c.ticks > longerPatience*g.liveness.timeout {
-		g.caution = nil
+		g.rollbackCheck = nil
 		return
 	}
 	for _, id := range g.conf.GetVoters() {
@@ -194,7 +194,7 @@ func tellsLogEnd(m *raftpb.Message) bool {
 	return m.GetType() == raftpb.MsgHeartbeatResp && m.GetLogTerm() != 0
 }
 
-func (g *logGuard) tellLogEnd(to uint64, answers bool) {
+func (g *logChecks) tellLogEnd(to uint64, answers bool) {
 	end := g.storage.end()
 	g.outbox.add(&raftpb.Message{
 		Type: raftpb.MsgHeartbeatResp.Enum(), From: &g.self, To: &to, Term: new(g.term),
@@ -203,9 +203,9 @@ func (g *logGuard) tellLogEnd(to uint64, answers bool) {
 }
 
 // takeLogEnd notes where another member's log ends, and answers if that member asks.
-func (g *logGuard) takeLogEnd(m *raftpb.Message) {
-	if g.caution != nil {
-		g.caution.ends[m.GetFrom()] = endIn(m)
+func (g *logChecks) takeLogEnd(m *raftpb.Message) {
+	if g.rollbackCheck != nil {
+		g.rollbackCheck.ends[m.GetFrom()] = endIn(m)
 	}
 	if !m.GetReject() && g.storage.end().term > 0 {
 		g.tellLogEnd(m.GetFrom(), true)
@@ -213,13 +213,13 @@ func (g *logGuard) takeLogEnd(m *raftpb.Message) {
 }
 
 // withholdsVote reports whether m would help to elect a log that may not be the longest.
-func (g *logGuard) withholdsVote(m *raftpb.Message) bool {
+func (g *logChecks) withholdsVote(m *raftpb.Message) bool {
 	switch m.GetType() {
 	case raftpb.MsgVote, raftpb.MsgPreVote:
 		handedOver := len(m.GetContext()) > 0 // by a leader, which has sent all its entries
-		return !handedOver && !g.caution.allows(endIn(m), g.conf.GetVoters(), &g.liveness)
+		return !handedOver && !g.rollbackCheck.allows(endIn(m), g.conf.GetVoters(), &g.liveness)
 	case raftpb.MsgPreVoteResp:
-		return !m.GetReject() && !g.caution.allows(g.storage.end(), g.conf.GetVoters(), &g.liveness)
+		return !m.GetReject() && !g.rollbackCheck.allows(g.storage.end(), g.conf.GetVoters(), &g.liveness)
 	}
 	return false
 }

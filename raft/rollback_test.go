@@ -72,7 +72,7 @@ func TestHolderOfALostWrite(t *testing.T) {
 				l.snapshots.incoming = &incoming{message: m}
 			}
 			if taken := l.admits(m); taken == c.forked || holder.stopping() != c.forked {
-				t.Fatalf("taken: %t; %v", taken, l.logGuard.unfit)
+				t.Fatalf("taken: %t; %v", taken, l.logChecks.unfit)
 			}
 			var saved []byte
 			if f, err := holder.disk.OpenFile(fmt.Sprintf("/data/member/discarded-%016x-%016x", end.term, end.index+1), os.O_RDONLY, 0); err == nil {

@@ -92,7 +92,7 @@ func (l *loop) tick() {
 	l.stayInTouch()
 	l.election.missLeader()
 	l.election.campaignLast()
-	l.logGuard.askForLogEnds()
+	l.logChecks.askForLogEnds()
 	l.feedDiskNow()
 	l.forwarding.resend()
 	l.membership.promoteLearner()

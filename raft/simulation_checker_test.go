@@ -65,7 +65,7 @@ func (c *checker) member(m *simMember) {
 		c.appends(m)
 	}
 	m.appended = l.appended
-	for id, shown := range l.restrictions.marks {
+	for id, shown := range l.restrictions.adverts {
 		if !shown.takes && m.s.member(id).exchanged == 0 {
 			c.fail("member %d takes member %d for an older program", m.id, id)
 		}

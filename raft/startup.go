@@ -71,7 +71,7 @@ func (l *loop) caughtUp() bool {
 // failIfUnfit waits for the end of the replay: the caller needs the members in the log to look
 // for the cause. Until then the member takes no message.
 func (l *loop) failIfUnfit() {
-	if l.logGuard.unfit != nil && l.startup.replayed {
-		l.n.fail(l.logGuard.unfit)
+	if l.logChecks.unfit != nil && l.startup.replayed {
+		l.n.fail(l.logChecks.unfit)
 	}
 }

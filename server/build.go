@@ -68,7 +68,7 @@ type parts struct {
 	// Set by connect.
 	core     core
 	gate     *v3gate.Gate
-	forks    *fork.Guard
+	forks    *fork.Detector
 	rollCall *rollcall.Monitor
 
 	// Set by buildGuard.
@@ -84,7 +84,7 @@ type parts struct {
 	migration  *etcd3.Migration
 	history    *audit.Cluster
 	status     *status.Reporter
-	repairs    repair.Patient
+	repairs    repair.SelfRepair
 }
 
 // core is a member that can also change the membership.
@@ -316,7 +316,7 @@ func (p *parts) buildFeatures() {
 
 // buildRepairs lets other members be repaired and, with --repair, this one.
 func (p *parts) buildRepairs() {
-	p.repairs = repair.Patient{Pause: p.cfg.Heartbeat, Service: repair.NewService(repair.Options{
+	p.repairs = repair.SelfRepair{Pause: p.cfg.Heartbeat, Service: repair.NewService(repair.Options{
 		Member: p.core, Checker: p.checker, Journal: p.begin.Journal, Mark: p.begin.Mark,
 		Client: p.peerClient(p.cfg), Log: p.log,
 	})}

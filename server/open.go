@@ -72,8 +72,8 @@ func (p *parts) beforeKeys(ctx context.Context, record *housekeeping.Record) err
 			return err
 		}
 	}
-	if m.Compat.Heard() && record.Publish(ctx) { // under an old mark there is no need for a quorum
-		p.migration.Mark(ctx)
+	if m.Compat.Heard() && record.Publish(ctx) { // under an old flag there is no need for a quorum
+		p.migration.SetFlag(ctx)
 	}
 	p.checker.FirstCheck()
 	return p.migration.Compare(ctx)

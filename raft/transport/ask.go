@@ -26,7 +26,7 @@ type Answer func(ctx context.Context, body []byte) (status int, answer []byte)
 // Questions returns the handler for a path of its own on the peer port, where members of this cluster ask with Ask. The
 // context ends when the asker leaves or the transport stops.
 func (t *Transport) Questions(answer Answer) http.Handler {
-	return t.guarded(senderOf, errRemoved, func(w http.ResponseWriter, r *http.Request, _ uint64) *refusal {
+	return t.membersOnly(senderOf, errRemoved, func(w http.ResponseWriter, r *http.Request, _ uint64) *refusal {
 		if r.Method != http.MethodPost {
 			return &refusal{status: http.StatusMethodNotAllowed, body: "Method Not Allowed"}
 		}

@@ -26,7 +26,7 @@
 // # The peer port
 //
 //	POST /raft                          one message                        post.go
-//	GET  /raft/stream/{message,msgapp}/ rafthttp's streams, behind a guard guard.go
+//	GET  /raft/stream/{message,msgapp}/ rafthttp's streams, members only   guard.go
 //	POST /raft/snapshot                 a snapshot as a stream             receive.go
 //	GET  /raft/presence                 held open between Pandos, with the presence.go, stream.go,
 //	                                    messages to who has asked for it   listen.go

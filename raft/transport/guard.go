@@ -60,10 +60,10 @@ func (e *refusal) writeTo(w http.ResponseWriter) {
 func (t *Transport) newRoutes() http.Handler {
 	behind := t.raft.Handler()
 	mux := http.NewServeMux()
-	mux.Handle("POST "+rafthttp.RaftPrefix, t.guarded(senderOf, errRemoved, t.post))
-	mux.Handle("POST "+rafthttp.RaftSnapshotPrefix, t.guarded(senderOf, errRemoved, t.receiveSnapshot))
-	mux.Handle("GET "+presencePath, t.guarded(senderOf, errGone, t.holdPresence))
-	mux.Handle("GET "+rafthttp.RaftStreamPrefix+"/", t.guarded(senderOfStream, errGone,
+	mux.Handle("POST "+rafthttp.RaftPrefix, t.membersOnly(senderOf, errRemoved, t.post))
+	mux.Handle("POST "+rafthttp.RaftSnapshotPrefix, t.membersOnly(senderOf, errRemoved, t.receiveSnapshot))
+	mux.Handle("GET "+presencePath, t.membersOnly(senderOf, errGone, t.holdPresence))
+	mux.Handle("GET "+rafthttp.RaftStreamPrefix+"/", t.membersOnly(senderOfStream, errGone,
 		func(w http.ResponseWriter, r *http.Request, from uint64) *refusal {
 			if !t.await(r, func() bool { return t.isProven(from) }) {
 				return errNotYet
@@ -82,9 +82,9 @@ func (t *Transport) newRoutes() http.Handler {
 // served carries out a request of a member, or returns why not, before it has written anything.
 type served func(w http.ResponseWriter, r *http.Request, from uint64) *refusal
 
-// guarded admits only members of this cluster that speak our version.
+// membersOnly admits only members of this cluster that speak our version.
 // Stop waits for what is being served.
-func (t *Transport) guarded(sender func(*http.Request) (uint64, *refusal), removed *refusal, next served) http.Handler {
+func (t *Transport) membersOnly(sender func(*http.Request) (uint64, *refusal), removed *refusal, next served) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !t.enter() {
 			errStopping.writeTo(w)

@@ -6,7 +6,7 @@ import (
 	"hash/crc32"
 )
 
-// The mark of a batch is the first field of its first record:
+// The preamble of a batch is the first field of its first record:
 //
 //	 0  frame length of the first record
 //	 8  tag, length of the field
@@ -18,21 +18,21 @@ import (
 //
 // Numbers are little-endian. The place is part of the checksum so that a batch is valid there only.
 const (
-	markSize = 26
-	maxPad   = lazyRoom - 1
-	sector   = 512
+	preambleSize = 26
+	maxPad       = lazyRoom - 1
+	sector       = 512
 
-	// fillerRoom is what a mark or a filler needs of a sector, in bytes.
+	// fillerRoom is what a preamble or a filler needs of a sector, in bytes.
 	fillerRoom = 32
 	// lazyRoom is what a batch of only a state needs, with the room behind it: 43 bytes is the longest record of a state.
-	lazyRoom = markSize + 43 + fillerRoom
+	lazyRoom = preambleSize + 43 + fillerRoom
 )
 
-// splits reports whether a mark or a filler that begins at off could lie across two sectors.
+// splits reports whether a preamble or a filler that begins at off could lie across two sectors.
 func splits(off int64) bool { return off%sector > sector-fillerRoom }
 
-// mark is what the first record of a batch says about the batch.
-type mark struct {
+// preamble is what the first record of a batch says about the batch.
+type preamble struct {
 	length  int64
 	zeros   int
 	headCRC uint32
@@ -45,37 +45,37 @@ func headSum(seq uint64, off int64, head []byte) uint32 {
 	return crc32.Update(uint32(place>>32), castagnoli, head[:18])
 }
 
-// parseMark reads the mark of a batch that begins with b, markSize bytes or more. It is not ok if it is not valid there.
-func parseMark(b []byte, seq uint64, off int64) (m mark, ok bool) {
-	m = mark{
+// parsePreamble reads the preamble of a batch that begins with b, preambleSize bytes or more. It is not ok if it is not valid there.
+func parsePreamble(b []byte, seq uint64, off int64) (m preamble, ok bool) {
+	m = preamble{
 		length:  int64(binary.LittleEndian.Uint32(b[10:])),
 		zeros:   int(binary.LittleEndian.Uint32(b[14:])),
 		headCRC: binary.LittleEndian.Uint32(b[18:]),
 		bodyCRC: binary.LittleEndian.Uint32(b[22:]),
 	}
-	if b[8] != tagMark || b[9] < markSize-10 || m.length < markSize {
+	if b[8] != tagPreamble || b[9] < preambleSize-10 || m.length < preambleSize {
 		return m, false
 	}
 	return m, m.headCRC == headSum(seq, off, b)
 }
 
 // whole reports whether b is exactly the batch of m.
-func (m mark) whole(b []byte) bool {
-	return m.bodyCRC == crc32.Update(m.headCRC, castagnoli, b[markSize:])
+func (m preamble) whole(b []byte) bool {
+	return m.bodyCRC == crc32.Update(m.headCRC, castagnoli, b[preambleSize:])
 }
 
-// putMark fills in the mark of the batch at the start of b, whose frame, tag and padding are there. behind is what is
+// putPreamble fills in the preamble of the batch at the start of b, whose frame, tag and padding are there. behind is what is
 // written right behind the batch.
-func putMark(b []byte, length int, seq uint64, off int64) {
+func putPreamble(b []byte, length int, seq uint64, off int64) {
 	binary.LittleEndian.PutUint32(b[10:], uint32(length))
 	binary.LittleEndian.PutUint32(b[14:], uint32(zeroSectors(b, length, off)))
 	head := headSum(seq, off, b)
 	binary.LittleEndian.PutUint32(b[18:], head)
-	binary.LittleEndian.PutUint32(b[22:], crc32.Update(head, castagnoli, b[markSize:length]))
+	binary.LittleEndian.PutUint32(b[22:], crc32.Update(head, castagnoli, b[preambleSize:length]))
 }
 
 // zeroSectors counts the sectors of zeros in a batch of the given length that begins with b at off of its file. The
-// first sector, which has the mark, does not count. What is behind the batch in its last sector does; b may end there,
+// first sector, which has the preamble, does not count. What is behind the batch in its last sector does; b may end there,
 // as if zeros followed.
 func zeroSectors(b []byte, length int, off int64) int {
 	n := 0
@@ -102,11 +102,11 @@ func allZero(b []byte) bool {
 
 // findBatch returns where in b, which begins at off of its file, a whole batch begins; -1 if nowhere.
 func findBatch(b []byte, seq uint64, off int64) int64 {
-	for i := 0; i+markSize <= len(b); i++ {
-		if b[i+8] != tagMark {
+	for i := 0; i+preambleSize <= len(b); i++ {
+		if b[i+8] != tagPreamble {
 			continue
 		}
-		m, ok := parseMark(b[i:], seq, off+int64(i))
+		m, ok := parsePreamble(b[i:], seq, off+int64(i))
 		if ok && m.length <= int64(len(b)-i) && m.whole(b[i:i+int(m.length)]) {
 			return off + int64(i)
 		}

@@ -6,7 +6,7 @@
 //	wal.go       WAL, an open log, and what Append gets: a Batch; segment.go has its files
 //	append.go    Append writes a batch and syncs it; cut goes on in a new segment
 //	encode.go    the records of a batch, as bytes
-//	batch.go     the mark in front of them
+//	batch.go     the preamble in front of them
 //	prepare.go   the next segment, made in advance
 //	full.go      what is done when there is no room
 //	putback.go   removed segments are copied back
@@ -26,7 +26,7 @@
 //
 //	segment = header batch, batches, filler
 //	header  = crc record, metadata, snapshot record (first segment) or hard state (later ones)
-//	batch   = records that were written by one call of Append; the first one carries a mark
+//	batch   = records that were written by one call of Append; the first one carries a preamble
 //	filler  = a crc record that reaches to the end of the file, in an unknown field, and carries no data
 //
 // Segments have their final size, in zeros, before their first record: a background goroutine prepares the next one as
@@ -38,17 +38,17 @@
 // After a crash the last batch may be there in part. It was never acknowledged, so it is cut. Anything else that cannot
 // be read may have been acknowledged, and Look refuses with ErrDamaged. To tell the two apart, disks are taken to write
 // sectors of 512 bytes as a whole: a sector of a torn batch is new or it is as before, which is zeros, or, for the
-// first one, the filler. The mark in the first record of a batch says how long the batch is and how many of its
+// first one, the filler. The preamble in the first record of a batch says how long the batch is and how many of its
 // sectors are zeros by themselves, and has a checksum of the batch, which covers what etcd's crc leaves out. Thus:
 //
-//   - a batch with more sectors of zeros than its mark says, without a filler, or beyond the end of the file, is torn;
+//   - a batch with more sectors of zeros than its preamble says, without a filler, or beyond the end of the file, is torn;
 //   - unless a whole batch lies behind it, which is not written before the one in front of it is durable;
 //   - a batch that is complete but wrong is damaged, also if it is the last one.
 //
-// Neither a mark nor a filler lies across two sectors, nor does a batch of only a state, which is not synced by itself and
+// Neither a preamble nor a filler lies across two sectors, nor does a batch of only a state, which is not synced by itself and
 // which the next batch overwrites: a batch is lengthened by up to 100 bytes for that.
 //
-// Records of etcd have no mark. There a last record is torn if the file ends inside it or one of its sectors is zeros.
+// Records of etcd have no preamble. There a last record is torn if the file ends inside it or one of its sectors is zeros.
 //
 // # A full disk
 //

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// markRoom is kept free in front of a batch while its records are encoded: the mark's length depends on their end.
-	markRoom = markSize + maxPad
+	// preambleRoom is kept free in front of a batch while its records are encoded: the preamble's length depends on their end.
+	preambleRoom = preambleSize + maxPad
 	// maxFiller is the longest that the filler is without its content.
 	maxFiller = frameSize + 2 + 6 + 1 + fillerLength
 	// fillerLength is the size of the length of the filler's content: a varint that is not of the shortest form, so
@@ -21,21 +21,21 @@ const (
 
 // encoder builds one batch at a time, in memory that it keeps.
 type encoder struct {
-	buf   []byte // markRoom, then the records; the first one has no frame, it is part of the mark
+	buf   []byte // preambleRoom, then the records; the first one has no frame, it is part of the preamble
 	crc   uint32 // running value
-	first int    // length of the first record without the mark
+	first int    // length of the first record without the preamble
 	head  []byte // scratch
 }
 
 // reset begins a batch behind records whose running value is crc.
 func (e *encoder) reset(crc uint32) {
-	if cap(e.buf) < markRoom || cap(e.buf) > keepBuffer {
+	if cap(e.buf) < preambleRoom || cap(e.buf) > keepBuffer {
 		e.buf = make([]byte, 0, 16<<10)
 	}
-	e.buf, e.crc, e.first = e.buf[:markRoom], crc, 0
+	e.buf, e.crc, e.first = e.buf[:preambleRoom], crc, 0
 }
 
-// length returns the bytes of the batch with the longest mark that it can get.
+// length returns the bytes of the batch with the longest preamble that it can get.
 func (e *encoder) length() int64 { return int64(len(e.buf)) }
 
 func (e *encoder) batch(b *Batch) {
@@ -102,10 +102,10 @@ func (e *encoder) seal(s *segment, off, room int64) (out []byte, length int) {
 	length = len(e.buf) - start
 	e.filler(s.size - off - int64(length))
 	out = e.buf[start:]
-	clear(out[:markSize+pad])
-	binary.LittleEndian.PutUint64(out, uint64(markSize-frameSize+pad+e.first))
-	out[8], out[9] = tagMark, byte(markSize-10+pad)
-	putMark(out, length, s.seq, off)
+	clear(out[:preambleSize+pad])
+	binary.LittleEndian.PutUint64(out, uint64(preambleSize-frameSize+pad+e.first))
+	out[8], out[9] = tagPreamble, byte(preambleSize-10+pad)
+	putPreamble(out, length, s.seq, off)
 	return out, length
 }
 

@@ -82,7 +82,7 @@ func (s *segment) liftBar(f fsys.FS, dir string) (err error) {
 	}
 	defer func() { err = errors.Join(err, closeAll([]*segment{s})) }()
 	header[at] = typeState
-	putMark(header, len(header), s.seq, 0)
+	putPreamble(header, len(header), s.seq, 0)
 	if n, err := s.file.WriteAt(header, 0); err != nil || n < len(header) {
 		return orShort(err)
 	}
@@ -104,7 +104,7 @@ func (s *segment) findBar() (header []byte, at int, err error) {
 	if _, err := s.file.ReadAt(b, 0); err != nil && !errors.Is(err, io.EOF) {
 		return nil, 0, err
 	}
-	m, ok := parseMark(b, s.seq, 0)
+	m, ok := parsePreamble(b, s.seq, 0)
 	if !ok || m.length > sector || !m.whole(b[:m.length]) {
 		return nil, 0, nil // etcd wrote it, or Look will report the damage
 	}

@@ -53,7 +53,7 @@ func (w *WAL) erase() error {
 	var e encoder
 	e.reset(w.crc)
 	e.filler(s.size - w.off)
-	b := e.buf[markRoom:]
+	b := e.buf[preambleRoom:]
 	if short := w.spoiled - int64(len(b)); short > 0 {
 		b = append(b, make([]byte, short)...)
 	}

@@ -21,11 +21,11 @@ const (
 
 // Tags of the fields of a Record. etcd skips the last two.
 const (
-	tagType   = 1 << 3
-	tagCRC    = 2 << 3
-	tagData   = 3<<3 | 2
-	tagMark   = 14<<3 | 2 // first in the first record of a batch
-	tagFiller = 15<<3 | 2
+	tagType     = 1 << 3
+	tagCRC      = 2 << 3
+	tagData     = 3<<3 | 2
+	tagPreamble = 14<<3 | 2 // first in the first record of a batch
+	tagFiller   = 15<<3 | 2
 )
 
 // frameSize is the length in front of each record.
@@ -50,9 +50,9 @@ func parseFrame(b []byte) (length, padding int64, ok bool) {
 	return length, 0, v <= maxRecord
 }
 
-// parseRecord decodes a Record. Its type comes first, as every version writes it, behind the mark if there is one.
+// parseRecord decodes a Record. Its type comes first, as every version writes it, behind the preamble if there is one.
 func parseRecord(b []byte) (r record, ok bool) {
-	if len(b) > 0 && b[0] == tagMark {
+	if len(b) > 0 && b[0] == tagPreamble {
 		n := protowire.ConsumeFieldValue(14, protowire.BytesType, b[1:])
 		if n < 0 {
 			return r, false

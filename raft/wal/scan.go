@@ -118,7 +118,7 @@ func (s *scanner) frame() (length, end int64, err error) {
 		return 0, 0, s.bad(true, "the file ends inside a record")
 	}
 	length, padding, ok := parseFrame(head)
-	if s.off >= s.batchEnd && head[frameSize] == tagMark {
+	if s.off >= s.batchEnd && head[frameSize] == tagPreamble {
 		if err := s.openBatch(left); err != nil {
 			return 0, 0, err
 		}
@@ -148,16 +148,16 @@ func (s *scanner) zeroFrame() error {
 	return io.EOF
 }
 
-// openBatch checks the batch whose mark is at off.
+// openBatch checks the batch whose preamble is at off.
 func (s *scanner) openBatch(left int64) error {
-	if left < markSize {
+	if left < preambleSize {
 		return s.bad(true, "the file ends inside the beginning of a batch")
 	}
-	head, err := s.win.bytes(s.off, markSize)
+	head, err := s.win.bytes(s.off, preambleSize)
 	if err != nil {
 		return err
 	}
-	m, ok := parseMark(head, s.seg.seq, s.off)
+	m, ok := parsePreamble(head, s.seg.seq, s.off)
 	if !ok {
 		return s.bad(false, "the header of a batch is corrupt")
 	}

@@ -7,7 +7,7 @@ import (
 
 // batchTorn reports whether the write of the batch in b, which is not whole, was not finished: sectors of it are missing,
 // or it stopped before the filler.
-func (s *scanner) batchTorn(m mark, b []byte) (bool, error) {
+func (s *scanner) batchTorn(m preamble, b []byte) (bool, error) {
 	// The last sector counts to its end, like when it was written.
 	stop := min(int64(len(b)), (s.off+m.length+sector-1)/sector*sector-s.off)
 	if zeroSectors(b[:stop], int(m.length), s.off) > m.zeros {
@@ -54,7 +54,7 @@ func innerLength(b []byte) (int64, bool) {
 	return int64(at+1+n) + int64(size), true
 }
 
-// plainTorn reports whether the record from off to end, which is bad, is one without a mark whose write was not
+// plainTorn reports whether the record from off to end, which is bad, is one without a preamble whose write was not
 // finished: a sector of it is zeros, and so is everything behind it.
 func (s *scanner) plainTorn(end int64) bool {
 	if s.off < s.batchEnd {

@@ -24,7 +24,7 @@ const (
 )
 
 // enroll gives a self-managed member its CA, its place and its certificates.
-func (s *Start) enroll(ctx context.Context, o enroll.Start) (err error) {
+func (s *Start) enroll(ctx context.Context, o enroll.Setup) (err error) {
 	o.CheckMounts = s.CheckMounts
 	if s.Identity, err = enroll.Open(o); err != nil {
 		return err

@@ -44,7 +44,7 @@ func (s *Start) joinExisting(ctx context.Context, n Network, cfg *config.Config)
 	}
 	others := slices.DeleteFunc(l.Members, func(m peer.Member) bool { return m.ID == l.self.ID })
 	s.Joined = storeMembers(others)
-	err = n.Etcd3.Survey(ctx, etcd3.Start{Others: s.Joined, Joins: true})
+	err = n.Etcd3.Survey(ctx, etcd3.Arrival{Others: s.Joined, Joins: true})
 	return raft.Bootstrap{MemberID: l.self.ID, ClusterID: l.Cluster}, err
 }
 

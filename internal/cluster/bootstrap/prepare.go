@@ -22,7 +22,7 @@ import (
 // Machine is what a start needs of the machine that it runs on.
 type Machine struct {
 	Disk fsys.FS
-	// Hosts and CanServe are those of enroll.Start.
+	// Hosts and CanServe are those of enroll.Setup.
 	Hosts    func() []string
 	CanServe func() error
 	// NoRepair is why the peers have just let an empty member begin as without --repair, or "".
@@ -75,7 +75,7 @@ func Prepare(ctx context.Context, cfg *config.Config, m Machine, log *zap.Logger
 		return s, err
 	}
 	if cfg.SelfManaged() {
-		err = s.enroll(ctx, enroll.Start{Config: s.Config, Hosts: m.Hosts, CanServe: m.CanServe, Logger: log})
+		err = s.enroll(ctx, enroll.Setup{Config: s.Config, Hosts: m.Hosts, CanServe: m.CanServe, Logger: log})
 		err = fsys.Advise(m.Disk, err, cfg.DataDir)
 	}
 	if err == nil {

@@ -17,7 +17,7 @@ import (
 // be none, it returns that error, with the reason.
 func (s *Start) Applicant(ended error) (*repair.Applicant, error) {
 	cause := repair.CauseOf(ended)
-	if errors.Is(ended, raft.ErrRemoved) && s.Journal.Condemned() == repair.Quarantine {
+	if errors.Is(ended, raft.ErrRemoved) && s.Journal.RecordedCause() == repair.Quarantine {
 		cause = repair.Quarantine // the leader knows whether the removal was for that
 	}
 	if cause == "" {
@@ -81,8 +81,8 @@ func (s *Start) applicant(cause repair.Cause) *repair.Applicant {
 func (s *Start) recordedDamage() error {
 	switch {
 	case s.Config.ForceNewCluster || !s.Config.Repair:
-		return s.Journal.Condemn("")
-	case s.Journal.Condemned() == repair.Rollback:
+		return s.Journal.RecordCause("")
+	case s.Journal.RecordedCause() == repair.Rollback:
 		return raft.ErrLogTooShort
 	}
 	return nil

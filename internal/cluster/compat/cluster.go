@@ -14,7 +14,7 @@ type Cluster struct {
 	heard atomic.Pointer[string]
 }
 
-// Hear notes that an etcd 3 of a version takes part, before the log has the mark that says so.
+// Hear notes that an etcd 3 of a version takes part, before the log has the flag that says so.
 func (c *Cluster) Hear(version string) { c.heard.Store(new(Minor(version))) }
 
 // Heard reports whether Hear was called, and TrustLog has not been since.
@@ -23,7 +23,7 @@ func (c *Cluster) Heard() bool { return c.heard.Load() != nil }
 // TrustLog forgets what was heard: this member has caught up, and its log knows better.
 func (c *Cluster) TrustLog() { c.heard.Store(nil) }
 
-// Migrating reports whether the cluster is moving live from etcd 3: it has the mark, or is about
+// Migrating reports whether the cluster is moving live from etcd 3: it has the flag, or is about
 // to get it. A nil Cluster is not.
 func (c *Cluster) Migrating() bool {
 	return c != nil && (c.Heard() || c.Store.View().MarkedBesideEtcd3())

@@ -20,8 +20,8 @@ import (
 	"pando/internal/host/netaddr"
 )
 
-// Start describes a self-managed member that is about to start.
-type Start struct {
+// Setup describes a self-managed member that is about to start.
+type Setup struct {
 	Config *config.Config
 	// Hosts returns the names and addresses under which the member may be reached now.
 	Hosts func() []string
@@ -36,7 +36,7 @@ type Start struct {
 // Found and Join, then Certify, and then Begin. After that any goroutine may call the other methods.
 type Identity struct {
 	Dir     ca.Dir
-	start   Start
+	start   Setup
 	damaged error // why the state could not be read
 	ports   Ports
 	newCA   bool // this start has made the CA
@@ -48,7 +48,7 @@ type Identity struct {
 }
 
 // Open reads what earlier starts have left, and changes nothing.
-func Open(s Start) (*Identity, error) {
+func Open(s Setup) (*Identity, error) {
 	id := &Identity{Dir: DirOf(s.Config.DataDir), start: s}
 	id.state, id.damaged = readState(id.Dir)
 	if _, err := id.Dir.Certificate(ca.CAPair); errors.Is(err, fs.ErrPermission) {

@@ -24,7 +24,7 @@ func TestCertificatesAreRenewedInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const lifetime = 12 * time.Second
 		cfg := &config.Config{Name: "a", Enrollment: config.Enrollment{CertLifetime: lifetime}}
-		id := &Identity{Dir: DirOf(t.TempDir()), start: Start{
+		id := &Identity{Dir: DirOf(t.TempDir()), start: Setup{
 			Config: cfg, Hosts: func() []string { return []string{"10.0.0.1"} }, Logger: zap.NewNop(),
 		}}
 		authority, err := ca.New()

@@ -17,7 +17,7 @@ import (
 // founder returns the Service of a new cluster, and a token of it.
 func founder(t *testing.T) (*inprocess.Member, *Service, *Token) {
 	m := inprocess.Serving(t, "--init", "--election-timeout", "50")
-	identity, err := Open(Start{Config: m.Config, Logger: m.Log})
+	identity, err := Open(Setup{Config: m.Config, Logger: m.Log})
 	inprocess.Must(t, err)
 	inprocess.Must(t, identity.Found())
 	core := struct {

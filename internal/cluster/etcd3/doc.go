@@ -3,7 +3,7 @@
 // The protocol between members is etcd's anyway. The danger is an entry that two members carry out
 // differently, so a cluster that may have such members is "beside etcd 3" (store.View.BesideEtcd3),
 // and Pando proposes there only what etcd carries out alike. The first Pando that hears a live
-// etcd 3 writes a mark into the tree. The mark outlives the last etcd, which may come back and
+// etcd 3 writes a flag into the tree. The flag outlives the last etcd, which may come back and
 // replay the log, until an administrator removes it.
 //
 // It promises
@@ -20,6 +20,6 @@
 //	survey.go   asking the others before a takeover or a join
 //	routes.go   what etcd asks on the peer port, and what Pando asks there
 //	hashes.go   comparing the keys with those of the etcds
-//	migration.go  the mark, and what a member checks while it is there
-//	status.go   who runs what, and when the mark may end
+//	migration.go  the flag, and what a member checks while it is there
+//	status.go   who runs what, and when the flag may end
 package etcd3

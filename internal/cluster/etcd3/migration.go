@@ -30,7 +30,7 @@ type Member interface {
 }
 
 // Migration is a member's part in the live move of its cluster from etcd 3. Only housekeeping calls
-// Mark and Tend.
+// SetFlag and Tend.
 type Migration struct {
 	etcds   *Etcd3
 	cluster *compat.Cluster
@@ -71,9 +71,9 @@ func (g *Migration) rightsDiffer() error {
 	return g.etcds.RightsDiffer()
 }
 
-// Mark writes the mark if an etcd 3 was heard, and has etcd keep this member's level. The member has
+// SetFlag writes the flag if an etcd 3 was heard, and has etcd keep this member's level. The member has
 // published its record. What fails is repeated by the next call.
-func (g *Migration) Mark(ctx context.Context) {
+func (g *Migration) SetFlag(ctx context.Context) {
 	if g.cluster.Heard() {
 		if !g.m.View().MarkedBesideEtcd3() {
 			if !g.m.Insist(store.MarkBesideEtcd3()) {
@@ -94,10 +94,10 @@ func (g *Migration) Mark(ctx context.Context) {
 	}
 }
 
-// Tend is Mark as a duty of housekeeping. It also warns whenever rights begin to differ.
+// Tend is SetFlag as a duty of housekeeping. It also warns whenever rights begin to differ.
 func (g *Migration) Tend(ctx context.Context) (done bool) {
 	if g.m.Healthy() {
-		g.Mark(ctx)
+		g.SetFlag(ctx)
 		err := g.rightsDiffer()
 		differ := err != nil && g.cluster.Migrating()
 		if differ && !g.warned {

@@ -19,11 +19,11 @@ func TestMarkStaysUntilAllRunPando(t *testing.T) {
 		hosts["m2.invalid:2380"] = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, p) })
 	}
 	g := NewMigration(New(Options{Cluster: m.Compat, Client: hosts.Client(), Logger: m.Log}), m)
-	if g.Mark(ctx); m.View().MarkedBesideEtcd3() {
+	if g.SetFlag(ctx); m.View().MarkedBesideEtcd3() {
 		t.Fatal("marked although no etcd was heard")
 	}
 	m.Compat.Hear("3.5.13")
-	if g.Mark(ctx); !m.View().MarkedBesideEtcd3() || m.Compat.Heard() {
+	if g.SetFlag(ctx); !m.View().MarkedBesideEtcd3() || m.Compat.Heard() {
 		t.Fatal("the mark has not replaced what was heard")
 	}
 	before := m.View().RaftIndex

@@ -13,10 +13,10 @@ import (
 
 // Program is what a member says about itself at /version on its peer port.
 type Program struct {
-	Server  string `json:"etcdserver"`
-	Cluster string `json:"etcdcluster"`
-	Pando   string `json:"pando,omitempty"`      // Pando's own version; 1.0 and etcd have none
-	Marked  bool   `json:"besideEtcd,omitempty"` // of a Pando: see compat.Cluster.Migrating
+	Server    string `json:"etcdserver"`
+	Cluster   string `json:"etcdcluster"`
+	Pando     string `json:"pando,omitempty"`      // Pando's own version; 1.0 and etcd have none
+	Migrating bool   `json:"besideEtcd,omitempty"` // of a Pando: see compat.Cluster.Migrating
 }
 
 // InFactPando is part of the version that a Pando with v3 keys reports unless it is beside etcd 3.

@@ -60,7 +60,7 @@ func (e *Etcd3) Routes(m Member, promoter Promoter, api Leases, next http.Handle
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) {
 		version := e.Version() + ".0" // told anything else, a leader would change the cluster's version
-		writeJSON(w, Program{Server: version, Cluster: version, Pando: config.Version, Marked: e.o.Cluster.Migrating()})
+		writeJSON(w, Program{Server: version, Cluster: version, Pando: config.Version, Migrating: e.o.Cluster.Migrating()})
 	})
 	mux.HandleFunc("GET "+downgradePath, func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, false) })
 	mux.HandleFunc("GET "+hashPath, withBody(func(w http.ResponseWriter, _ *http.Request, body []byte) {

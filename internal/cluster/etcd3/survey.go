@@ -22,8 +22,8 @@ const surveyTimeout = time.Second
 // member runs, and has no directory to tell it what that member enforces.
 const joinRounds = 10
 
-// Start describes a member that is about to join a cluster or to take over etcd's directory.
-type Start struct {
+// Arrival describes a member that is about to join a cluster or to take over etcd's directory.
+type Arrival struct {
 	Others []store.Member
 	Joins  bool // it has no data yet
 	// NeedsRights is true if the member votes and v3 authentication is known to be on.
@@ -32,7 +32,7 @@ type Start struct {
 
 // Survey asks the other members what they run. It returns an error if one is an etcd 3 beside which
 // this member must not start. It comes before the data directory is touched.
-func (e *Etcd3) Survey(ctx context.Context, s Start) error {
+func (e *Etcd3) Survey(ctx context.Context, s Arrival) error {
 	type finding struct {
 		Program
 		refusal error
@@ -63,7 +63,7 @@ func (e *Etcd3) Survey(ctx context.Context, s Start) error {
 		if p.Server != "" {
 			e.programs[s.Others[i].ID] = p.Program
 		}
-		if p.IsEtcd3() || p.Marked {
+		if p.IsEtcd3() || p.Migrating {
 			e.o.Cluster.Hear(p.Cluster)
 		}
 	}
@@ -75,7 +75,7 @@ func (e *Etcd3) Survey(ctx context.Context, s Start) error {
 
 // surveyOne returns no program for a member that does not answer, or if another cluster answers at
 // its address.
-func (e *Etcd3) surveyOne(ctx context.Context, m store.Member, s Start) (Program, error) {
+func (e *Etcd3) surveyOne(ctx context.Context, m store.Member, s Arrival) (Program, error) {
 	p, err := e.ask(ctx, m.PeerURLs...)
 	if err != nil || !p.IsEtcd3() {
 		return p, nil

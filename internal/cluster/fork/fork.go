@@ -46,7 +46,7 @@ type answer struct {
 // not read for five seconds.
 const snapshotPatience = 3 * time.Second
 
-// Options are what a Guard needs.
+// Options are what a Detector needs.
 type Options struct {
 	FS       fsys.FS
 	Database *v3db.Database
@@ -58,8 +58,8 @@ type Options struct {
 	Log      *zap.Logger
 }
 
-// Guard compares the log with the leader's. Any goroutine may call its methods.
-type Guard struct {
+// Detector compares the log with the leader's. Any goroutine may call its methods.
+type Detector struct {
 	o         Options
 	copies    *copies
 	added     chan struct{} // capacity 1, never closed: there is a new copy
@@ -70,49 +70,49 @@ type Guard struct {
 	answering sync.Mutex // one reader at a time
 }
 
-// New returns a Guard, which answers the other members. The member has opened its files, and is not
+// New returns a Detector, which answers the other members. The member has opened its files, and is not
 // connected yet.
-func New(o Options) *Guard {
-	g := &Guard{o: o, added: make(chan struct{}, 1), compared: make(chan struct{}), copies: &copies{
+func New(o Options) *Detector {
+	d := &Detector{o: o, added: make(chan struct{}, 1), compared: make(chan struct{}), copies: &copies{
 		disk: o.FS, dataDir: o.DataDir, walDir: o.WALDir, database: o.Database,
 		free: room.Free, link: os.Link,
 	}}
-	g.copies.removeUnfinished()
-	route.Handle(o.Peers, g.answer)
-	return g
+	d.copies.removeUnfinished()
+	route.Handle(o.Peers, d.answer)
+	return d
 }
 
 // MayAppend returns an error if the logs have forked. Only the first call compares them.
-func (g *Guard) MayAppend(ctx context.Context, leader uint64) error {
-	if !g.asked.Swap(true) {
-		g.compare(ctx, leader, g.o.Patience)
-		close(g.compared)
+func (d *Detector) MayAppend(ctx context.Context, leader uint64) error {
+	if !d.asked.Swap(true) {
+		d.compare(ctx, leader, d.o.Patience)
+		close(d.compared)
 	}
-	<-g.compared // unlike a sync.Once, this lets the clock of testing/synctest run
-	return g.verdict()
+	<-d.compared // unlike a sync.Once, this lets the clock of testing/synctest run
+	return d.verdict()
 }
 
 // MayInstall compares the logs before a snapshot is received, and returns an error if they have forked.
-func (g *Guard) MayInstall(ctx context.Context, leader uint64) error {
-	g.agreed.Store(g.compare(ctx, leader, snapshotPatience))
-	return g.verdict()
+func (d *Detector) MayInstall(ctx context.Context, leader uint64) error {
+	d.agreed.Store(d.compare(ctx, leader, snapshotPatience))
+	return d.verdict()
 }
 
 // SetAside implements raft.Config.Replacing. It keeps a copy of the member's data, unless MayInstall
 // has found all applied entries in the leader's log.
-func (g *Guard) SetAside(applied, term uint64) {
-	if g.agreed.Load() >= applied {
+func (d *Detector) SetAside(applied, term uint64) {
+	if d.agreed.Load() >= applied {
 		return
 	}
 	const replacing = "the leader's snapshot will replace this member's data, and their logs cannot be compared. "
-	dir, err := g.copies.add(applied, term)
+	dir, err := d.copies.add(applied, term)
 	if err != nil {
-		g.o.Log.Warn(replacing+"No copy can be kept. "+whenNeeded, zap.Error(err))
+		d.o.Log.Warn(replacing+"No copy can be kept. "+whenNeeded, zap.Error(err))
 		return
 	}
-	g.o.Log.Info(replacing+"A copy is kept. "+whenNeeded, zap.String("copy", dir))
+	d.o.Log.Info(replacing+"A copy is kept. "+whenNeeded, zap.String("copy", dir))
 	select {
-	case g.added <- struct{}{}:
+	case d.added <- struct{}{}:
 	default:
 	}
 }
@@ -120,54 +120,54 @@ func (g *Guard) SetAside(applied, term uint64) {
 const whenNeeded = "A copy is needed only if other members' disks were rolled back"
 
 // Received is told how a snapshot has ended. If it did not fit, a copy makes room for the next attempt.
-func (g *Guard) Received(outcome error) {
+func (d *Detector) Received(outcome error) {
 	if fsys.NoRoom(outcome) {
-		g.dropOldest()
+		d.dropOldest()
 	}
 }
 
 // Run removes copies whose room the member needs, until ctx ends. It sleeps while there are none.
-func (g *Guard) Run(ctx context.Context) {
-	for len(g.copies.list()) > 0 || wait.For(ctx, g.added) {
+func (d *Detector) Run(ctx context.Context) {
+	for len(d.copies.list()) > 0 || wait.For(ctx, d.added) {
 		if !wait.Beat(ctx, room.LookEvery) {
 			return
 		}
-		if g.copies.crowded() {
-			g.dropOldest() // only one, because a file system may free the blocks a little later
+		if d.copies.crowded() {
+			d.dropOldest() // only one, because a file system may free the blocks a little later
 		}
 	}
 }
 
-func (g *Guard) dropOldest() {
-	all := g.copies.list()
+func (d *Detector) dropOldest() {
+	all := d.copies.list()
 	if len(all) == 0 {
 		return
 	}
-	err := g.copies.remove(all[0].dir)
-	g.o.Log.Warn("the disk is short of room, so a copy of replaced data is removed. "+whenNeeded,
+	err := d.copies.remove(all[0].dir)
+	d.o.Log.Warn("the disk is short of room, so a copy of replaced data is removed. "+whenNeeded,
 		zap.String("copy", all[0].dir), zap.Error(err))
 }
 
-func (g *Guard) verdict() error {
-	if err := g.forked.Load(); err != nil {
+func (d *Detector) verdict() error {
+	if err := d.forked.Load(); err != nil {
 		return *err
 	}
 	return nil
 }
 
 // compare returns the index up to which the logs are known to agree.
-func (g *Guard) compare(ctx context.Context, leader uint64, patience time.Duration) uint64 {
+func (d *Detector) compare(ctx context.Context, leader uint64, patience time.Duration) uint64 {
 	theirs := answer{Index: math.MaxUint64}
 	for range 2 { // the leader's log may be the shorter one
-		ours, err := wal.LastCommitted(g.o.FS, g.o.WALDir, theirs.Index)
+		ours, err := wal.LastCommitted(d.o.FS, d.o.WALDir, theirs.Index)
 		if err != nil || ours.Index == 0 {
 			break
 		}
-		theirs, err = route.Call(ctx, g.o.Peers, leader, patience, ours)
+		theirs, err = route.Call(ctx, d.o.Peers, leader, patience, ours)
 		if err == nil && theirs.Differs {
 			err = datadir.Forked(leader, ours.Index, ours.Term)
-			g.forked.Store(&err)
-			g.o.Stop(err)
+			d.forked.Store(&err)
+			d.o.Stop(err)
 		}
 		if err != nil || theirs.Index == 0 {
 			break
@@ -179,12 +179,12 @@ func (g *Guard) compare(ctx context.Context, leader uint64, patience time.Durati
 	return 0
 }
 
-func (g *Guard) answer(ctx context.Context, theirs wal.Fingerprint) (answer, error) {
-	g.answering.Lock()
-	defer g.answering.Unlock()
+func (d *Detector) answer(ctx context.Context, theirs wal.Fingerprint) (answer, error) {
+	d.answering.Lock()
+	defer d.answering.Unlock()
 	if err := ctx.Err(); err != nil {
 		return answer{}, err
 	}
-	ours, err := wal.LastCommitted(g.o.FS, g.o.WALDir, theirs.Index)
+	ours, err := wal.LastCommitted(d.o.FS, d.o.WALDir, theirs.Index)
 	return answer{ours.Index, ours.Index == theirs.Index && ours != theirs}, err
 }

@@ -26,7 +26,7 @@ func (silence) Ask(ctx context.Context, _ uint64, _ string, _ peer.Reuse, _ []by
 	return 0, nil, ctx.Err()
 }
 
-func guardOf(c *copies) *Guard {
+func guardOf(c *copies) *Detector {
 	return New(Options{
 		FS: c.disk, Database: c.database, DataDir: c.dataDir, WALDir: c.walDir,
 		Peers: silence{}, Patience: time.Second, Log: zap.NewNop(),
@@ -41,11 +41,11 @@ func TestSilentLeaderOnlyDelays(t *testing.T) {
 	must(t, log.Append(wal.Batch{Entries: []wal.Entry{{Term: 1, Index: 1}}, State: &wal.HardState{Term: 1, Commit: 1}}))
 	must(t, log.Close())
 	synctest.Test(t, func(t *testing.T) {
-		g, want := guardOf(c), time.Now().Add(time.Second+snapshotPatience)
-		must(t, g.MayAppend(t.Context(), 2))
-		must(t, g.MayAppend(t.Context(), 2))
-		must(t, g.MayInstall(t.Context(), 2))
-		g.SetAside(1, 1)
+		d, want := guardOf(c), time.Now().Add(time.Second+snapshotPatience)
+		must(t, d.MayAppend(t.Context(), 2))
+		must(t, d.MayAppend(t.Context(), 2))
+		must(t, d.MayInstall(t.Context(), 2))
+		d.SetAside(1, 1)
 		if !time.Now().Equal(want) || len(c.list()) != 1 {
 			t.Errorf("at %v, not %v, the copies are %v", time.Now(), want, c.list())
 		}
@@ -54,11 +54,11 @@ func TestSilentLeaderOnlyDelays(t *testing.T) {
 
 func TestCopyGivesWayToASnapshotThatDidNotFit(t *testing.T) {
 	c := newCopies(t)
-	g := guardOf(c)
-	g.SetAside(10, 1)
-	g.SetAside(20, 2)
+	d := guardOf(c)
+	d.SetAside(10, 1)
+	d.SetAside(20, 2)
 	for _, outcome := range []error{nil, io.ErrUnexpectedEOF, syscall.ENOSPC} {
-		g.Received(outcome)
+		d.Received(outcome)
 	}
 	if left := c.list(); len(left) != 1 || left[0].index != 20 {
 		t.Errorf("got %v", left)

@@ -107,7 +107,7 @@ func reply(w http.ResponseWriter, body any) {
 // is ready for the next start.
 func (a *Applicant) Run(ctx context.Context, client peer.Client) (rules.Ruling, error) {
 	if a.Cause == Rollback { // the next leader would not know, and the member would vote again
-		if err := a.journal.Condemn(Rollback); err != nil {
+		if err := a.journal.RecordCause(Rollback); err != nil {
 			return rules.Ruling{}, err
 		}
 	}
@@ -122,7 +122,7 @@ func (a *Applicant) Run(ctx context.Context, client peer.Client) (rules.Ruling, 
 		case a.HasToken && (got.Action == rules.Refuse || got.Action == rules.Unreached):
 			return rules.Legacy.Because("%s", got.Reason), nil
 		case got.Action == rules.Refuse, got.Action == rules.Legacy:
-			return got.Ruling, a.journal.Condemn("")
+			return got.Ruling, a.journal.RecordCause("")
 		case wait.Sleep(ctx, pause):
 			a.report("this member serves no keys, and waits: " + got.Reason)
 		}

@@ -44,10 +44,10 @@ func (f Files) HasSetAside() bool {
 	return err == nil
 }
 
-// Condemn durably notes a cause that a later start could not find by itself. "" takes that back.
-func (f Files) Condemn(cause Cause) error {
+// RecordCause durably notes a cause that a later start could not find by itself. "" takes that back.
+func (f Files) RecordCause(cause Cause) error {
 	switch cause {
-	case f.Condemned():
+	case f.RecordedCause():
 		return nil
 	case "":
 		return f.StateFile(datadir.Condemned).Remove()
@@ -55,8 +55,8 @@ func (f Files) Condemn(cause Cause) error {
 	return f.StateFile(datadir.Condemned).Write(string(cause))
 }
 
-// Condemned returns the cause of Condemn.
-func (f Files) Condemned() Cause { return Cause(f.StateFile(datadir.Condemned).Text()) }
+// RecordedCause returns the cause of RecordCause.
+func (f Files) RecordedCause() Cause { return Cause(f.StateFile(datadir.Condemned).Text()) }
 
 // CheckRoom says why new files would not fit beside the old ones.
 func (f Files) CheckRoom() error {

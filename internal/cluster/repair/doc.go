@@ -3,7 +3,7 @@
 //  1. Package bootstrap says that the member needs a repair. An Applicant asks the leader until it agrees.
 //  2. The leader's Service logs a vacancy, removes the old ID, and adds a new one as a learner.
 //  3. The Journal notes the new ID, and the old files move to member.damaged.
-//  4. The member starts as any joiner does. When it has caught up, its Patient ends the repair.
+//  4. The member starts as any joiner does. When it has caught up, its SelfRepair ends the repair.
 //
 // It promises
 //   - that an ID is used with one log only: a process that has not reached step 3 takes its new ID with it,
@@ -17,7 +17,7 @@
 //	cause.go      which errors a repair cures
 //	applicant.go  step 1, and the route on the peer port
 //	service.go    step 2
-//	patient.go    step 4, and step 1 for a member that still runs
+//	self.go       step 4, and step 1 for a member that still runs
 //	journal.go    what a member remembers outside member/
 //	aside.go      moving the old files
 package repair

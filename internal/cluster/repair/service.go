@@ -145,7 +145,7 @@ func successorsIn(v *store.View) map[uint64]uint64 {
 	all := map[uint64]uint64{}
 	if dir, missing := v.Lookup(successors); missing == nil {
 		for n := range dir.Children() {
-			old, _ := strconv.ParseUint(n.Name(), 16, 64) // Patient.Finish has written both
+			old, _ := strconv.ParseUint(n.Name(), 16, 64) // SelfRepair.Finish has written both
 			all[old], _ = strconv.ParseUint(n.Value(), 16, 64)
 		}
 	}

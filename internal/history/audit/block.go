@@ -15,7 +15,7 @@ type span struct {
 	Ended int64 `json:"ended"`
 }
 
-// block is the records of one lane in a span. It never changes. In a file it is
+// block is the records of one track in a span. It never changes. In a file it is
 //
 //	length (4 bytes)  CRC-32C (4)  format (1)  From, To (varints)  Began, Ended (8 each)  records
 //

@@ -17,7 +17,7 @@
 // # What it promises
 //
 //   - No method that a request or the apply goroutine calls waits for a file.
-//   - The files take Options.Size at most, and queues a few megabytes. Each lane has its own part of
+//   - The files take Options.Size at most, and queues a few megabytes. Each track has its own part of
 //     both, so renewals and refusals push out only their own kind.
 //   - Records have names, but no values, passwords or tokens.
 //   - A member gives its records only to a member that confirms, at its own peer URL, that it asks.
@@ -30,9 +30,9 @@
 //	record.go   what is recorded, and its encoding
 //	callers.go  who has proposed which entry
 //	refusals.go requests that were not allowed
-//	log.go      lanes, their queues, and the goroutines that empty them
+//	log.go      tracks, their queues, and the goroutines that empty them
 //	block.go    records as they are queued and stored
-//	files.go    the files of a lane, and their bound
+//	files.go    the files of a track, and their bound
 //	line.go     a record in JSON
 //	stream.go   --audit-log
 //	page.go     one member's answer to a query

@@ -20,17 +20,17 @@ const (
 	maxFile = 1 << 20
 	// diskBlock is what a file counts as at least.
 	diskBlock = 4096
-	// nameFormat has the lane, a serial number, and the position after which the file begins.
+	// nameFormat has the track, a serial number, and the position after which the file begins.
 	nameFormat = "%s-%08d-%d-%d.audit"
 )
 
-// files are those of one lane. A process never appends to the file of an earlier one, whose end may be
+// files are those of one track. A process never appends to the file of an earlier one, whose end may be
 // torn. Only the writer calls its methods, but for list and read.
 type files struct {
-	fs        fsys.FS
-	dir, lane string
-	budget    int64 // for all of them
-	maxFile   int64
+	fs         fsys.FS
+	dir, track string
+	budget     int64 // for all of them
+	maxFile    int64
 
 	current fsys.File // the last one, if it is open
 	buffer  []byte
@@ -45,12 +45,12 @@ type file struct {
 	size   int64
 }
 
-func newFiles(disk fsys.FS, dir, lane string, budget int64) *files {
-	return &files{fs: disk, dir: dir, lane: lane, budget: budget, maxFile: min(maxFile, budget/4)}
+func newFiles(disk fsys.FS, dir, track string, budget int64) *files {
+	return &files{fs: disk, dir: dir, track: track, budget: budget, maxFile: min(maxFile, budget/4)}
 }
 
 func (f *files) path(of file) string {
-	return filepath.Join(f.dir, fmt.Sprintf(nameFormat, f.lane, of.serial, of.from.Entry, of.from.Seq+1))
+	return filepath.Join(f.dir, fmt.Sprintf(nameFormat, f.track, of.serial, of.from.Entry, of.from.Seq+1))
 }
 
 // find lists the files of earlier processes. Those that begin after the last entry of the log belong
@@ -62,7 +62,7 @@ func (f *files) find(last uint64) error {
 	}
 	for _, e := range entries {
 		var found file
-		_, bad := fmt.Sscanf(e.Name(), f.lane+"-%d-%d-%d.audit", &found.serial, &found.from.Entry, &found.from.Seq)
+		_, bad := fmt.Sscanf(e.Name(), f.track+"-%d-%d-%d.audit", &found.serial, &found.from.Entry, &found.from.Seq)
 		found.from.Seq--
 		if bad != nil || filepath.Base(f.path(found)) != e.Name() {
 			continue

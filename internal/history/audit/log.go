@@ -29,17 +29,17 @@ const (
 	renewalSlots = 4096
 )
 
-// The lanes. Only that of changes has to cover the log without a gap.
+// The tracks. Only that of changes has to cover the log without a gap.
 const (
 	changes = iota
 	management
 	refusals
 	renewals
-	lanes
+	tracks
 )
 
-// layout gives each lane its name, its sixteenths of Options.Size, and the bytes of its queue.
-var layout = [lanes]struct {
+// layout gives each track its name, its sixteenths of Options.Size, and the bytes of its queue.
+var layout = [tracks]struct {
 	name         string
 	share, queue int
 }{
@@ -69,8 +69,8 @@ type Log struct {
 	applied atomic.Uint64
 	started uint64 // the end of the log when the process began
 
-	mu     sync.Mutex // guards the lanes, but for their files, and the stream's queue
-	lanes  [lanes]lane
+	mu     sync.Mutex // guards the tracks, but for their files, and the stream's queue
+	tracks [tracks]track
 	floods floods
 
 	seed    maphash.Seed
@@ -81,8 +81,8 @@ type Log struct {
 	warnings          rate.Sometimes
 }
 
-// lane collects one kind of records into blocks.
-type lane struct {
+// track collects one kind of records into blocks.
+type track struct {
 	files    *files // nil if Options.Size is 0
 	maxBlock int
 	open     span    // of the block that is being filled; To is its last record
@@ -108,8 +108,8 @@ func New(o Options) (l *Log, err error) {
 		added: make(chan struct{}, 1), sealed: make(chan struct{}, 1),
 		stop: make(chan struct{}), paced: make(chan struct{}),
 	}
-	for i := range l.lanes {
-		ln := &l.lanes[i]
+	for i := range l.tracks {
+		ln := &l.tracks[i]
 		ln.maxBlock = maxBlock
 		if o.Size > 0 {
 			ln.files = newFiles(o.FS, o.Dir, layout[i].name, o.Size/16*int64(layout[i].share))
@@ -133,8 +133,8 @@ func (l *Log) Start(member uint64) {
 	if l == nil {
 		return
 	}
-	for i := range l.lanes {
-		if f := l.lanes[i].files; f != nil {
+	for i := range l.tracks {
+		if f := l.tracks[i].files; f != nil {
 			l.warn(f.find(l.started))
 		}
 	}
@@ -172,8 +172,8 @@ func (l *Log) Dropped() (files, stream uint64) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for i := range l.lanes {
-		files += l.lanes[i].dropped
+	for i := range l.tracks {
+		files += l.tracks[i].dropped
 	}
 	if l.stream != nil {
 		stream = l.stream.dropped
@@ -187,15 +187,15 @@ func (l *Log) Now() int64 { return l.o.Now().UnixNano() }
 // Add takes the next record of the entry that is being applied. It keeps none of its strings. Only the
 // apply goroutine calls it.
 func (l *Log) Add(r *Record) {
-	lane := management
+	track := management
 	switch {
 	case r.is(Renewal):
-		lane = renewals
+		track = renewals
 	case r.is(KeyV2 | KeyV3):
-		lane = changes
+		track = changes
 	}
 	l.mu.Lock()
-	l.add(lane, r)
+	l.add(track, r)
 	l.mu.Unlock()
 }
 
@@ -218,7 +218,7 @@ func (l *Log) Applied(entry uint64) { l.applied.Store(entry) }
 func (l *Log) Missed(entry uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	ln := &l.lanes[changes]
+	ln := &l.tracks[changes]
 	if len(ln.records) > 0 {
 		l.seal(changes, l.covered())
 	}
@@ -228,11 +228,11 @@ func (l *Log) Missed(entry uint64) {
 	}
 }
 
-// add appends a record to the open block of a lane. The caller holds the mutex.
-func (l *Log) add(lane int, r *Record) {
-	ln := &l.lanes[lane]
+// add appends a record to the open block of a track. The caller holds the mutex.
+func (l *Log) add(track int, r *Record) {
+	ln := &l.tracks[track]
 	if len(ln.records) == 0 {
-		if lane != changes {
+		if track != changes {
 			ln.open.From = r.previous()
 		}
 		signal(l.added)
@@ -240,7 +240,7 @@ func (l *Log) add(lane int, r *Record) {
 	ln.records = r.appendTo(ln.records)
 	ln.open.To, ln.open.Ended = r.Position, max(ln.open.Ended, r.Time)
 	if len(ln.records) >= ln.maxBlock {
-		l.seal(lane, r.Position)
+		l.seal(track, r.Position)
 	}
 }
 
@@ -251,35 +251,35 @@ func signal(c chan<- struct{}) {
 	}
 }
 
-// covered is how far the lane of changes is complete. The caller holds the mutex.
-func (l *Log) covered() Position { return later(l.lanes[changes].open.To, endOf(l.applied.Load())) }
+// covered is how far the track of changes is complete. The caller holds the mutex.
+func (l *Log) covered() Position { return later(l.tracks[changes].open.To, endOf(l.applied.Load())) }
 
-// end is where the open block of a lane ends if it is sealed now. The caller holds the mutex.
-func (l *Log) end(lane int) Position {
-	if lane == changes {
+// end is where the open block of a track ends if it is sealed now. The caller holds the mutex.
+func (l *Log) end(track int) Position {
+	if track == changes {
 		return l.covered()
 	}
-	return l.lanes[lane].open.To
+	return l.tracks[track].open.To
 }
 
 // openBlock returns a copy of the block that is being filled, as if it ended at a position.
-func (ln *lane) openBlock(to Position) block {
+func (ln *track) openBlock(to Position) block {
 	b := block{ln.open, string(ln.records)}
 	b.To, b.Ended = to, max(b.Began, b.Ended)
 	return b
 }
 
-// seal queues the open block of a lane, and begins the next. The caller holds the mutex.
-func (l *Log) seal(lane int, to Position) {
-	ln := &l.lanes[lane]
+// seal queues the open block of a track, and begins the next. The caller holds the mutex.
+func (l *Log) seal(track int, to Position) {
+	ln := &l.tracks[track]
 	b := ln.openBlock(to)
 	ln.open, ln.records = span{From: to, To: to, Began: b.Ended}, ln.records[:0]
 	if l.stream != nil {
-		l.stream.offer(lane, b)
+		l.stream.offer(track, b)
 	}
 	switch {
 	case ln.files == nil:
-	case ln.queued+b.size() > layout[lane].queue:
+	case ln.queued+b.size() > layout[track].queue:
 		ln.dropped, ln.overflow = ln.dropped+b.count(nil), true
 	default:
 		ln.queue = append(ln.queue, b)
@@ -316,8 +316,8 @@ func (l *Log) sealAll(last bool) {
 	if last {
 		l.recordFloods()
 	}
-	for i := range l.lanes {
-		ln := &l.lanes[i]
+	for i := range l.tracks {
+		ln := &l.tracks[i]
 		if last && i == changes && ln.open.From.before(l.covered()) {
 			ln.open.Ended = max(ln.open.Ended, l.Now())
 		} else if len(ln.records) == 0 {
@@ -337,8 +337,8 @@ func (l *Log) write() {
 			more = false
 		}
 	}
-	for i := range l.lanes {
-		if f := l.lanes[i].files; f != nil {
+	for i := range l.tracks {
+		if f := l.tracks[i].files; f != nil {
 			l.warn(f.close())
 		}
 	}
@@ -349,17 +349,17 @@ var errOverflow = errors.New("the disk is too slow")
 // flush writes the queued blocks. A block stays in its queue until it is in a file, so that a query
 // finds it in one of the two.
 func (l *Log) flush() {
-	var queues [lanes][]block
+	var queues [tracks][]block
 	l.mu.Lock()
-	for i := range l.lanes {
-		queues[i] = l.lanes[i].queue
+	for i := range l.tracks {
+		queues[i] = l.tracks[i].queue
 	}
 	l.mu.Unlock()
 	for i, queue := range queues {
 		if len(queue) == 0 {
 			continue
 		}
-		ln := &l.lanes[i]
+		ln := &l.tracks[i]
 		unwritten, err := ln.files.append(queue)
 		var lost uint64
 		for _, b := range unwritten {

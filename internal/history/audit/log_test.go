@@ -25,7 +25,7 @@ func (n *node) settle() {
 	server.Until(n.t, "empty queues", func() bool {
 		n.log.mu.Lock()
 		defer n.log.mu.Unlock()
-		return !slices.ContainsFunc(n.log.lanes[:], func(ln lane) bool { return ln.queued > 0 })
+		return !slices.ContainsFunc(n.log.tracks[:], func(ln track) bool { return ln.queued > 0 })
 	})
 }
 

@@ -10,7 +10,7 @@ const (
 	// pageBytes and pageSpans keep a page below the 64 KiB that one member may answer another.
 	pageBytes = 32 << 10
 	pageSpans = 48
-	// pageReading is how many bytes of one lane are searched for a page, so that it comes soon.
+	// pageReading is how many bytes of one track are searched for a page, so that it comes soon.
 	pageReading = 8 << 20
 )
 
@@ -93,12 +93,12 @@ type found struct {
 // page returns the first records after one position, up to another at most. Any goroutine may call it.
 func (l *Log) page(f filter, after, upTo Position) page {
 	s := &search{page: page{Reached: upTo}, after: after, since: f.Since, matches: f.matcher()}
-	for lane := range lanes {
-		unwritten, dropped := l.unwritten(lane)
-		damaged := s.lane(lane, l.lanes[lane].files, unwritten)
-		s.Lossy = s.Lossy || lane != changes && (dropped || damaged)
-		if after == endOf(0) && (lane == refusals || lane == management && f.Keys == 0) {
-			s.Forgot = max(s.Forgot, l.lanes[lane].files.forgot(l.Now()))
+	for track := range tracks {
+		unwritten, dropped := l.unwritten(track)
+		damaged := s.track(track, l.tracks[track].files, unwritten)
+		s.Lossy = s.Lossy || track != changes && (dropped || damaged)
+		if after == endOf(0) && (track == refusals || track == management && f.Keys == 0) {
+			s.Forgot = max(s.Forgot, l.tracks[track].files.forgot(l.Now()))
 		}
 	}
 	slices.SortStableFunc(s.found, func(a, b found) int { return a.compare(b.Position) })
@@ -114,18 +114,18 @@ func (l *Log) page(f filter, after, upTo Position) page {
 	return s.page
 }
 
-// unwritten returns the blocks of a lane that may be in no file yet.
-func (l *Log) unwritten(lane int) (blocks []block, dropped bool) {
+// unwritten returns the blocks of a track that may be in no file yet.
+func (l *Log) unwritten(track int) (blocks []block, dropped bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.recordFloods()
-	ln := &l.lanes[lane]
-	return append(slices.Clone(ln.queue), ln.openBlock(l.end(lane))), ln.dropped > 0
+	ln := &l.tracks[track]
+	return append(slices.Clone(ln.queue), ln.openBlock(l.end(track))), ln.dropped > 0
 }
 
-// lane searches the files of a lane and then its other blocks, until the page is full.
-func (s *search) lane(lane int, f *files, unwritten []block) (damaged bool) {
-	cursor := laneSearch{search: s, covers: lane == changes, last: s.after}
+// track searches the files of a track and then its other blocks, until the page is full.
+func (s *search) track(track int, f *files, unwritten []block) (damaged bool) {
+	cursor := trackSearch{search: s, covers: track == changes, last: s.after}
 	all, read := f.list(), int64(0)
 	for i, each := range all {
 		if i+1 < len(all) && !s.after.before(all[i+1].from) {
@@ -145,15 +145,15 @@ func (s *search) lane(lane int, f *files, unwritten []block) (damaged bool) {
 	return damaged
 }
 
-// laneSearch is the part of a search that concerns one lane.
-type laneSearch struct {
+// trackSearch is the part of a search that concerns one track.
+type trackSearch struct {
 	*search
 	covers bool
 	last   Position // up to here it has seen all: a block may be in a file and still in the queue
 	bytes  int      // of what it has found
 }
 
-func (s *laneSearch) blocks(blocks []block) {
+func (s *trackSearch) blocks(blocks []block) {
 	for _, b := range blocks {
 		if !s.last.before(b.To) || !b.From.before(s.Reached) || s.covers && !s.cover(b.span) {
 			continue
@@ -168,7 +168,7 @@ func (s *laneSearch) blocks(blocks []block) {
 }
 
 // cover adds a span to the page. If the page has no room for it, the page ends before it.
-func (s *laneSearch) cover(next span) bool {
+func (s *trackSearch) cover(next span) bool {
 	switch n := len(s.Spans); {
 	case n > 0 && !s.Spans[n-1].To.before(next.From):
 		s.Spans[n-1].To, s.Spans[n-1].Ended = next.To, next.Ended
@@ -181,7 +181,7 @@ func (s *laneSearch) cover(next span) bool {
 	return true
 }
 
-func (s *laneSearch) record(r *Record, encoded string) (more bool) {
+func (s *trackSearch) record(r *Record, encoded string) (more bool) {
 	switch {
 	case s.Reached.before(r.Position):
 		return false

@@ -80,7 +80,7 @@ func (l *Log) recordFloods() {
 }
 
 func (l *Log) addRefusal(r Record) {
-	last := l.lanes[refusals].open.To
+	last := l.tracks[refusals].open.To
 	r.Position = later(Position{max(l.applied.Load(), l.started), uint64(r.Time)}, Position{last.Entry, last.Seq + 1})
 	l.add(refusals, &r)
 }

@@ -30,9 +30,9 @@ type stream struct {
 
 	mu      *sync.Mutex // the Log's, so that blocks which it seals together are taken together
 	queue   []queued
-	bytes   [lanes]int // of the queue
-	missed  bool       // a block was left out since the last one in the queue
-	dropped uint64     // lines of all such blocks
+	bytes   [tracks]int // of the queue
+	missed  bool        // a block was left out since the last one in the queue
+	dropped uint64      // lines of all such blocks
 
 	// The goroutine's own.
 	out     *os.File // nil while it cannot be opened
@@ -40,7 +40,7 @@ type stream struct {
 }
 
 type queued struct {
-	lane int
+	track int
 	block
 	afterGap bool
 }
@@ -105,14 +105,14 @@ func (s *stream) close() {
 	}
 }
 
-// offer queues a block if its lane has room. The caller holds the mutex.
-func (s *stream) offer(lane int, b block) {
-	if s.bytes[lane]+b.size() > layout[lane].queue {
+// offer queues a block if its track has room. The caller holds the mutex.
+func (s *stream) offer(track int, b block) {
+	if s.bytes[track]+b.size() > layout[track].queue {
 		s.missed, s.dropped = true, s.dropped+b.count(s.writes)
 		return
 	}
-	s.queue, s.missed = append(s.queue, queued{lane, b, s.missed}), false
-	s.bytes[lane] += b.size()
+	s.queue, s.missed = append(s.queue, queued{track, b, s.missed}), false
+	s.bytes[track] += b.size()
 	signal(s.wake)
 }
 
@@ -128,7 +128,7 @@ func (s *stream) take() (blocks []block, gap bool) {
 	for size := 0; len(s.queue) > 0 && size < 2*maxBlock && (size == 0 || !s.queue[0].afterGap); {
 		q := s.queue[0]
 		s.queue[0], s.queue = queued{}, s.queue[1:]
-		s.bytes[q.lane] -= q.size()
+		s.bytes[q.track] -= q.size()
 		blocks, size = append(blocks, q.block), size+q.size()
 	}
 	return blocks, gap

@@ -10,9 +10,9 @@
 //	*.records      what v3 requests did to shared directories, which the log alone does not say
 //
 // It promises
-//   - that a state is one that a reader could have seen. Each replay is checked against a mark, and
+//   - that a state is one that a reader could have seen. Each replay is checked against a milestone, and
 //     one that does not arrive there is refused;
-//   - that a write waits for nothing but a mark in memory and the renaming of a file;
+//   - that a write waits for nothing but a milestone in memory and the renaming of a file;
 //   - that the files stay within Options.Bytes, and give way when the disk fills up;
 //   - that a replay is charged to its request, and ends with it.
 //
@@ -21,8 +21,8 @@
 // # Files
 //
 //	past.go     Past, and the goroutine that writes and removes its files
-//	journal.go  the format of marks, records and extracts
-//	marks.go    from a time to an index and a revision
+//	journal.go  the format of milestones, records and extracts
+//	milestones.go    from a time to an index and a revision
 //	files.go    the snapshots and log segments, wherever they are
 //	extract.go  the log without the v3 requests that leave the tree alone
 //	prune.go    which files stay

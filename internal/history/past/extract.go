@@ -110,7 +110,7 @@ func (p *Past) usefulEntries(first, last uint64, room int64) (items []item) {
 				return nil
 			}
 		} else if skipped.Index > 0 && skipped.Index == e.Index-1 {
-			add(skipped) // a mark may name the state before e
+			add(skipped) // a milestone may name the state before e
 		}
 		if add(e); room < 0 || e.Index == last {
 			return errFound

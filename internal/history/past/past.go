@@ -54,22 +54,22 @@ type Past struct {
 	dir, logDir string
 
 	mu      sync.Mutex
-	pending []mark // not written yet
-	latest  mark
-	exact   *rate.Limiter // of marks that do not replace the one before
+	pending []milestone // not written yet
+	latest  milestone
+	exact   *rate.Limiter // of milestones that do not replace the one before
 
-	writing        sync.Mutex // held by whoever adds to a journal
-	marks, records journal
-	foreign        bool   // another program has written the log since the last mark
-	unmarked       uint64 // where the log ended then, or when marks were found to be lost
-	closed         bool
-	copied         atomic.Uint64 // see RecordsCopied
+	writing             sync.Mutex // held by whoever adds to a journal
+	milestones, records journal
+	foreign             bool   // another program has written the log since the last milestone
+	unmarked            uint64 // where the log ended then, or when milestones were found to be lost
+	closed              bool
+	copied              atomic.Uint64 // see RecordsCopied
 
-	marked, added chan struct{} // capacity 1: there is a mark, or a retired file
+	marked, added chan struct{} // capacity 1: there is a milestone, or a retired file
 	warning       rate.Sometimes
 	shortened     rate.Sometimes
 
-	looking  sync.Mutex // held while the marks are searched
+	looking  sync.Mutex // held while the milestones are searched
 	indexing sync.Mutex // guards indexes
 	indexes  map[string]uint64
 }
@@ -79,22 +79,22 @@ func New(m Member, o Options) *Past {
 	dir := filepath.Join(filepath.Dir(o.SnapDir), datadir.Past)
 	p := &Past{
 		o: o, member: m, dir: dir, logDir: filepath.Join(o.WALDir, datadir.Past),
-		exact: rate.NewLimiter(rate.Every(markEvery), exactMarks),
-		marks: journal{fs: o.FS, dir: dir, suffix: ".marks"}, records: journal{fs: o.FS, dir: dir, suffix: ".records"},
+		exact:      rate.NewLimiter(rate.Every(milestoneEvery), exactMilestones),
+		milestones: journal{fs: o.FS, dir: dir, suffix: ".marks"}, records: journal{fs: o.FS, dir: dir, suffix: ".records"},
 		marked: make(chan struct{}, 1), added: make(chan struct{}, 1),
 		indexes: map[string]uint64{},
 		warning: rate.Sometimes{Interval: time.Hour}, shortened: rate.Sometimes{Interval: time.Hour},
 	}
 	marked := lastWritten(o.FS, dir, ".marks")
-	p.foreign = !marked.IsZero() && lastWritten(o.FS, o.WALDir, ".wal").Sub(marked) > markSlack
+	p.foreign = !marked.IsZero() && lastWritten(o.FS, o.WALDir, ".wal").Sub(marked) > milestoneSlack
 	route.Handle(o.Peers, p.answerPeer)
 	return p
 }
 
-// markSlack is how long before the end of the log a crash may have left the last mark. If it is
+// milestoneSlack is how long before the end of the log a crash may have left the last milestone. If it is
 // older, etcd or an earlier release has run on the directory. A shorter run is not noticed, so this
 // also bounds the error of a time.
-const markSlack = 5 * markEvery
+const milestoneSlack = 5 * milestoneEvery
 
 // lastWritten is when the newest file of a kind was changed; zero if there is none.
 func lastWritten(from fsys.FS, dir, suffix string) time.Time {
@@ -111,15 +111,15 @@ func lastWritten(from fsys.FS, dir, suffix string) time.Time {
 }
 
 // Open is called when the start can no longer fail, with the index at which the log ended. Files
-// without marks, or with marks beyond it, are of another log, and are removed.
+// without milestones, or with milestones beyond it, are of another log, and are removed.
 func (p *Past) Open(last uint64) {
 	p.writing.Lock()
 	defer p.writing.Unlock()
-	cut := p.marks.open()
+	cut := p.milestones.open()
 	p.records.open()
-	if p.marks.last == 0 || max(p.marks.last, p.records.last) > last {
-		p.warn(errors.Join(p.marks.close(), p.records.close(), p.o.FS.RemoveAll(p.dir), p.o.FS.RemoveAll(p.logDir)))
-		p.marks.last, p.records.last, cut = 0, 0, false
+	if p.milestones.last == 0 || max(p.milestones.last, p.records.last) > last {
+		p.warn(errors.Join(p.milestones.close(), p.records.close(), p.o.FS.RemoveAll(p.dir), p.o.FS.RemoveAll(p.logDir)))
+		p.milestones.last, p.records.last, cut = 0, 0, false
 	}
 	if p.copied.Store(p.records.last); p.foreign || cut {
 		p.unmarked = last
@@ -162,7 +162,7 @@ func (p *Past) Run(ctx context.Context) {
 		select {
 		case <-marked:
 			p.flush()
-			if marked, waking = nil, time.After(markEvery); prune == nil {
+			if marked, waking = nil, time.After(milestoneEvery); prune == nil {
 				prune = time.After(pruneEvery)
 			}
 		case <-waking:
@@ -186,13 +186,13 @@ func (p *Past) Close() {
 	p.writing.Lock()
 	defer p.writing.Unlock()
 	p.closed = true
-	p.warn(errors.Join(p.marks.close(), p.records.close()))
+	p.warn(errors.Join(p.milestones.close(), p.records.close()))
 }
 
 // copyBytes is about how many bytes of records are in memory at a time.
 const copyBytes = 1 << 20
 
-// flush writes the pending marks, and the records of all that is published. Marks that cannot be
+// flush writes the pending milestones, and the records of all that is published. Milestones that cannot be
 // written wait for the next time. Records are given up, or the database would keep them for ever.
 func (p *Past) flush() {
 	p.writing.Lock()
@@ -200,7 +200,7 @@ func (p *Past) flush() {
 	if p.closed { // a request has outlived the server
 		return
 	}
-	p.warn(p.writeMarks())
+	p.warn(p.writeMilestones())
 	upTo := p.member.View().RaftIndex
 	for after := p.copied.Load(); after < upTo; p.copied.Store(after) {
 		var items []item

@@ -91,11 +91,11 @@ func TestTimesLeadToIndexes(t *testing.T) {
 		}
 	}
 	g.Close()
-	marks := g.marks.files()[0]
-	if marks.size > 1300*(frameHead+markBytes) {
-		t.Errorf("the marks take %d bytes", marks.size)
+	milestones := g.milestones.files()[0]
+	if milestones.size > 1300*(frameHead+milestoneBytes) {
+		t.Errorf("the marks take %d bytes", milestones.size)
 	}
-	g.ok(os.Truncate(marks.path(), marks.size+7)) // a torn end
+	g.ok(os.Truncate(milestones.path(), milestones.size+7)) // a torn end
 	g.Past = New(g, g.o)
 	g.Open(5000)
 	g.write(time.Hour, 5001, "")
@@ -115,7 +115,7 @@ func TestTimesOfAnotherProgramAreUnknown(t *testing.T) {
 	g.write(0, 1, "")
 	g.Close()
 	began, segment := g.now, filepath.Join(g.o.WALDir, "0.wal")
-	g.ok(errors.Join(os.MkdirAll(g.o.WALDir, 0o700), os.WriteFile(segment, nil, 0o600), os.Chtimes(g.marks.files()[0].path(), began, began)))
+	g.ok(errors.Join(os.MkdirAll(g.o.WALDir, 0o700), os.WriteFile(segment, nil, 0o600), os.Chtimes(g.milestones.files()[0].path(), began, began)))
 	g.ok(os.Chtimes(segment, began, began.Add(time.Second))) // it has not run for long
 	g.Past = New(g, g.o)
 	g.Open(50)
@@ -140,15 +140,15 @@ func TestTimesOfDamagedMarksAreUnknown(t *testing.T) {
 		g.flush()
 		last := uint64(3)
 		if !inNewest {
-			g.ok(g.marks.close())
+			g.ok(g.milestones.close())
 			last++
 			g.write(time.Minute, last, "")
 		}
 		g.Close()
-		name := g.marks.files()[0].path()
+		name := g.milestones.files()[0].path()
 		data, err := os.ReadFile(name)
 		g.ok(err)
-		data[frameHead+markBytes] ^= 1 // in the second mark
+		data[frameHead+milestoneBytes] ^= 1 // in the second milestone
 		g.ok(os.WriteFile(name, data, 0o600))
 		g.Past = New(g, g.o)
 		g.Open(last)

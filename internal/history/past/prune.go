@@ -17,9 +17,9 @@ const (
 	// the log to save little of a replay.
 	minStretch = 32 << 20
 	// leastEntry is what an entry counts for in a stretch, even if an extract leaves it out. Without
-	// later snapshots the oldest one would stay for ever, with all marks since.
+	// later snapshots the oldest one would stay for ever, with all milestones since.
 	leastEntry = 64
-	// horizonEvery is how often the marks are searched for the oldest state that has to be kept.
+	// horizonEvery is how often the milestones are searched for the oldest state that has to be kept.
 	horizonEvery = time.Minute
 )
 
@@ -33,24 +33,24 @@ type pruner struct {
 // are left that it could remove.
 func (r *pruner) prune(p *Past) (left bool) {
 	s := p.stock()
-	marks, records := p.marks.files(), p.records.files()
+	milestones, records := p.milestones.files(), p.records.files()
 	live := func(f file) bool { return !p.retired(f) }
 	kept := slices.DeleteFunc(slices.Concat(s.snapshots, s.segments), live)
-	if len(kept) == 0 && len(marks) < 2 && len(records) < 2 {
+	if len(kept) == 0 && len(milestones) < 2 && len(records) < 2 {
 		return false
 	}
 	if time.Since(r.looked) >= min(horizonEvery, p.o.Keep) {
 		oldest := p.o.Now().Add(-p.o.Keep).UnixNano()
-		lower, _ := p.around(func(m mark) bool { return m.time <= oldest })
+		lower, _ := p.around(func(m milestone) bool { return m.time <= oldest })
 		r.horizon, r.looked = lower.raftIndex, time.Now()
 	}
-	room := p.room(s, sizeOf(kept)+sizeOf(marks)+sizeOf(records))
+	room := p.room(s, sizeOf(kept)+sizeOf(milestones)+sizeOf(records))
 	bases := s.bases()
 	bases = bases[max(0, lastUpTo(bases, r.horizon)):]
 	var needed []file
 	for i, base := range bases {
 		files := slices.DeleteFunc(s.from(base, p.retired), live)
-		if len(files) == 0 || sizeOf(files)+sizeOf(marks)+sizeOf(filesFrom(records, base.index)) <= room {
+		if len(files) == 0 || sizeOf(files)+sizeOf(milestones)+sizeOf(filesFrom(records, base.index)) <= room {
 			needed, bases = files, bases[i:]
 			p.reportShortened(i > 0, room)
 			break
@@ -65,10 +65,10 @@ func (r *pruner) prune(p *Past) (left bool) {
 		}
 	}
 	room -= sizeOf(needed)
-	neededMarks := newest(filesFrom(marks, first), room)
-	needed = slices.Concat(needed, neededMarks, newest(filesFrom(records, first), room-sizeOf(neededMarks)))
+	neededMilestones := newest(filesFrom(milestones, first), room)
+	needed = slices.Concat(needed, neededMilestones, newest(filesFrom(records, first), room-sizeOf(neededMilestones)))
 	var err error
-	for _, f := range slices.Concat(kept, marks, records) {
+	for _, f := range slices.Concat(kept, milestones, records) {
 		if !slices.Contains(needed, f) {
 			err = errors.Join(err, p.o.FS.Remove(f.path()))
 		}

@@ -60,7 +60,7 @@ type State struct {
 	revision uint64            // at or a little before that moment
 	marked   uint64            // the index at that revision
 	leased   map[string]uint64 // shared keys, and the index at which v3 wrote them with a lease
-	expiring []string          // shared keys that v2 wrote with a TTL, until the next mark
+	expiring []string          // shared keys that v2 wrote with a TTL, until the next milestone
 }
 
 // Present returns the State of the latest View.
@@ -71,12 +71,12 @@ func (p *Past) Present(v *store.View) *State {
 // AtIndex returns the last state whose index is not after the given one, which the member has
 // reached. Its memory is charged to hold. The error is a *BeyondReach, or that of hold or ctx.
 func (p *Past) AtIndex(ctx context.Context, hold *budget.Hold, scope Scope, index uint64) (*State, error) {
-	now := p.markOf(p.member.View())
-	lower, upper := p.around(func(m mark) bool { return m.index <= index })
+	now := p.milestoneOf(p.member.View())
+	lower, upper := p.around(func(m milestone) bool { return m.index <= index })
 	switch {
-	case lower != mark{} && lower.index == index:
+	case lower != milestone{} && lower.index == index:
 		upper = lower
-	case upper == mark{}:
+	case upper == milestone{}:
 		upper = now
 	}
 	s, err := p.replay(ctx, replay{hold: hold, scope: scope, index: index, lower: lower, upper: upper})
@@ -88,11 +88,11 @@ func (p *Past) AtIndex(ctx context.Context, hold *budget.Hold, scope Scope, inde
 
 // AtRevision is AtIndex for the last state that is known to be no later than a revision of v3.
 func (p *Past) AtRevision(ctx context.Context, hold *budget.Hold, scope Scope, revision uint64) (*State, error) {
-	lower, upper := p.around(func(m mark) bool { return m.revision <= revision })
+	lower, upper := p.around(func(m milestone) bool { return m.revision <= revision })
 	switch {
-	case lower == mark{}:
+	case lower == milestone{}:
 		return nil, &BeyondReach{Oldest: p.Oldest(), ByTime: true}
-	case lower.revision == revision, upper == mark{}:
+	case lower.revision == revision, upper == milestone{}:
 		upper = lower
 	}
 	return p.replay(ctx, replay{hold: hold, scope: scope, index: lower.index, lower: lower, upper: upper})
@@ -102,8 +102,8 @@ func (p *Past) AtRevision(ctx context.Context, hold *budget.Hold, scope Scope, r
 type replay struct {
 	hold         *budget.Hold
 	scope        Scope
-	index        uint64 // that is wanted
-	lower, upper mark   // around it; lower may be zero
+	index        uint64    // that is wanted
+	lower, upper milestone // around it; lower may be zero
 
 	State
 	store   *store.Store
@@ -220,7 +220,7 @@ func (c *checkedReader) Read(p []byte) (int, error) {
 	return c.from.Read(p)
 }
 
-// run applies the log from a base to the upper mark, and checks that it has arrived there.
+// run applies the log from a base to the upper milestone, and checks that it has arrived there.
 func (r *replay) run(ctx context.Context, p *Past, base file) error {
 	recordOf, stop := p.recordsFrom(base.index)
 	defer stop()
@@ -264,7 +264,7 @@ func (p *Past) recordsFrom(first uint64) (recordOf func(index uint64) []byte, st
 	}, stop
 }
 
-// applied follows each entry. From the lower mark on, each state may be the one that is wanted.
+// applied follows each entry. From the lower milestone on, each state may be the one that is wanted.
 func (r *replay) applied(ctx context.Context, e wal.Entry, fromV3 bool) error {
 	r.entries++
 	candidate, pause := e.Index >= r.lower.raftIndex, r.entries%publishEvery == 0
@@ -291,7 +291,7 @@ func (r *replay) applied(ctx context.Context, e wal.Entry, fromV3 bool) error {
 }
 
 // Oldest returns the earliest state that the member has files for. Its time and revision are those
-// of the first mark that is not before it.
+// of the first milestone that is not before it.
 func (p *Past) Oldest() Moment {
 	s := p.stock()
 	return p.oldest(s, s.bases(), 0)
@@ -306,7 +306,7 @@ func (p *Past) oldest(s stock, bases []file, from uint64) Moment {
 			break
 		}
 	}
-	_, first := p.around(func(m mark) bool { return m.index < index })
+	_, first := p.around(func(m milestone) bool { return m.index < index })
 	m := first.moment()
 	m.Index = index
 	return m

@@ -27,7 +27,7 @@ func (r *replay) noteLeases(entry []byte) {
 	}
 }
 
-// noteTTL follows an entry between the wanted state and the next mark.
+// noteTTL follows an entry between the wanted state and the next milestone.
 func (r *replay) noteTTL(entry []byte) {
 	e, _ := machine.Decode(entry) // a change of the members gives no TTL
 	index := r.store.View().Index

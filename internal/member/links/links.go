@@ -74,8 +74,8 @@ type Veto interface {
 
 // Links are the connections of one member. Any goroutine may call its methods.
 type Links struct {
-	founding.Guard // which the transport and the roll call inform
-	Stats          *peerstats.Stats
+	founding.Abstention // which the transport and the roll call inform
+	Stats               *peerstats.Stats
 
 	m         *member.Member
 	o         Options // set before transport is
@@ -95,7 +95,7 @@ type Links struct {
 // New returns Links without connections. The member need not have started.
 func New(m *member.Member, mark *founding.Mark) *Links {
 	return &Links{
-		m: m, Guard: founding.Guard{Mark: mark, Store: m.Store}, Stats: peerstats.New(nil), joined: make(chan struct{}),
+		m: m, Abstention: founding.Abstention{Mark: mark, Store: m.Store}, Stats: peerstats.New(nil), joined: make(chan struct{}),
 		known: map[uint64][]string{}, given: map[uint64][]string{}, detours: map[uint64]detour{},
 		unknown: make(chan peer.Member, maxUnknown),
 	}
@@ -225,6 +225,6 @@ func (l *Links) Bytes(id uint64) (sent, received uint64) { return l.transport.Lo
 
 // Defers reports whether id is this member, and must not lead because its senior is connected.
 func (l *Links) Defers(id uint64) bool {
-	senior := l.Senior()
+	senior := l.FoundedPeer()
 	return senior != 0 && l.Active(senior) && id == l.m.MemberID()
 }

@@ -41,7 +41,7 @@ func (m *Machine) joinEtcd3(applied, term uint64) error {
 	}
 	m.fromStart = false
 	m.adopt()
-	return m.half.Open(applied, term)
+	return m.v3State.Open(applied, term)
 }
 
 // adopt makes a database part of the state although no entry has opened it.
@@ -56,7 +56,7 @@ func (m *Machine) openV3(index, term uint64, c store.Command) (store.Result, err
 		return store.Result{Err: store.NewError(store.CodeRaftInternal, "etcdserver: not capable: "+why, 0)}, nil
 	}
 	result := m.store.Apply(index, term, c)
-	if err := m.half.Open(index, term); err != nil {
+	if err := m.v3State.Open(index, term); err != nil {
 		return result, err
 	}
 	m.saveMembers(index, term)
@@ -70,13 +70,13 @@ var errNoDatabase = datadir.DamagedDatabase(errors.New("it needs the keys of the
 // a member that is sent all of it creates the database here.
 func (m *Machine) requireDatabase(index, term uint64) error {
 	switch {
-	case m.half.IsOpen():
+	case m.v3State.IsOpen():
 		return nil
 	case !m.fromStart:
 		return errNoDatabase
 	}
 	m.adopt()
-	return m.half.Open(index-1, term)
+	return m.v3State.Open(index-1, term)
 }
 
 // JoinBySnapshot implements raft.Hooks. The log does not say whether etcd's database was adopted or

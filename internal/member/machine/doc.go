@@ -39,7 +39,7 @@
 //	wayback.go   entries that etcd must not replay
 //	image.go     snapshots and backups
 //	renumbered.go  copies by `etcdctl backup`: refusing them, ending their shares, naming lost writes
-//	past.go      replaying the v2 half alone, to an earlier state
+//	past.go      replaying the v2 state alone, to an earlier state
 //	witness.go   audit records of what entries do; witness_admin.go has users, shares and members
 //	check.go     reading a log without applying it
 package machine

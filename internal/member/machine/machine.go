@@ -18,8 +18,8 @@ import (
 
 // Options say what a Machine is made of.
 type Options struct {
-	Store    *store.Store // the v2 half, as store.New returned it
-	Database string       // the file of the v3 half, which need not exist
+	Store    *store.Store // the v2 state, as store.New returned it
+	Database string       // the file of the v3 state, which need not exist
 	V3       v3db.Options
 	Logger   *zap.Logger
 	// Published is called after each batch has become visible. It may be nil.
@@ -44,7 +44,7 @@ type Options struct {
 type Machine struct {
 	store   *store.Store
 	v3      *v3db.Database
-	half    half // v3, unless the past is replayed
+	v3State v3State // v3, unless the past is replayed
 	share   *share.Sharing
 	log     *zap.Logger
 	options Options
@@ -90,11 +90,11 @@ func New(o Options) *Machine {
 	}
 	o.V3.EtcdRules = m.besideEtcd3
 	m.v3 = v3db.New(o.Database, sharing, o.V3)
-	m.half = m.v3
+	m.v3State = m.v3
 	return m
 }
 
-// Database is the v3 half.
+// Database is the v3 state.
 func (m *Machine) Database() *v3db.Database { return m.v3 }
 
 // Apply carries out an entry. The result of a v2 command is a store.Result or a Provisional, that of
@@ -176,7 +176,7 @@ func (m *Machine) applyTxn(index, term uint64, ops txn.Ops) (txn.Result, error) 
 		m.reportLostWrite(index, &ops[i].Command)
 	}
 	result, writes := m.share.ApplyTxn(index, term, ops)
-	err := m.half.Mirror(index, term, writes, nil)
+	err := m.v3State.Mirror(index, term, writes, nil)
 	if err == nil {
 		m.store.Publish(index, term)
 	}
@@ -201,7 +201,7 @@ func (m *Machine) applyV3(index, term uint64, name string, data []byte, wanted b
 			return 0, nil, err
 		}
 	}
-	return m.half.Apply(index, term, data, wanted)
+	return m.v3State.Apply(index, term, data, wanted)
 }
 
 // Light reports whether data writes one key.

@@ -12,8 +12,8 @@ import (
 	"pando/store"
 )
 
-// half is the v3 half as far as the v2 half depends on it. v3db.Database documents the methods.
-type half interface {
+// v3State is the v3 state as far as the v2 state depends on it. v3db.Database documents the methods.
+type v3State interface {
 	IsOpen() bool
 	Open(index, term uint64) error
 	Apply(index, term uint64, data []byte, wanted bool) (id uint64, result any, err error)
@@ -22,7 +22,7 @@ type half interface {
 	RevisionWithout(dir string) int64
 }
 
-// Records returns the v3db.Record of an entry, or nil if the entry has left the v2 half alone. It is
+// Records returns the v3db.Record of an entry, or nil if the entry has left the v2 state alone. It is
 // asked in the order of the log.
 type Records func(index uint64, entry []byte) (record []byte, err error)
 
@@ -31,7 +31,7 @@ type Records func(index uint64, entry []byte) (record []byte, err error)
 // directories. hasV3 says whether the member has a database.
 func NewPast(s *store.Store, hasV3 bool, records Records) *Machine {
 	m := New(Options{Store: s, Logger: zap.NewNop(), V3: v3db.Options{Logger: zap.NewNop()}})
-	m.half = &recorded{sharing: m.share, records: records, open: hasV3}
+	m.v3State = &recorded{sharing: m.share, records: records, open: hasV3}
 	return m
 }
 
@@ -59,7 +59,7 @@ func (m *Machine) ReplayEntry(index, term uint64, kind raftpb.EntryType, data []
 	return nil
 }
 
-// recorded is a half that has carried out every entry already.
+// recorded is a v3State that has carried out every entry already.
 type recorded struct {
 	sharing *share.Sharing
 	records Records

@@ -130,7 +130,7 @@ func compare(t *testing.T, a, b *replica) {
 	}
 }
 
-// tree describes the v2 half, and lists the values of its files.
+// tree describes the v2 state, and lists the values of its files.
 func (r *replica) tree() (description string, files map[string]string) {
 	v := r.store.View()
 	var text strings.Builder

@@ -26,9 +26,9 @@ func (m *Machine) applySharing(index, term uint64, c store.Command) (store.Resul
 		if result.Err == nil {
 			m.noteRemoved(c.Path, c.PrevValue)
 		}
-		return result, m.half.Mirror(index, term, writes, nil)
+		return result, m.v3State.Mirror(index, term, writes, nil)
 	}
-	return m.half.Share(index, term, c)
+	return m.v3State.Share(index, term, c)
 }
 
 // noteRemoved records how far the history has the copy that the end of a share does not keep. A
@@ -38,14 +38,14 @@ func (m *Machine) noteRemoved(dir, keep string) {
 		m.store.NoteRemovedInV2(dir)
 		return
 	}
-	m.store.NoteRemovedInV3(dir, m.half.RevisionWithout(dir))
+	m.store.NoteRemovedInV3(dir, m.v3State.RevisionWithout(dir))
 	m.snapshotWanted = true
 }
 
 // applyShared applies a v2 command while directories are shared.
 func (m *Machine) applyShared(index, term uint64, c store.Command) (store.Result, error) {
 	result, writes := m.share.Apply(index, term, c)
-	return result, m.half.Mirror(index, term, writes, nil)
+	return result, m.v3State.Mirror(index, term, writes, nil)
 }
 
 // endShares is called by the first entry that an etcd has written. From there on the log says of each side only what was done there.

@@ -51,12 +51,12 @@ func (m *Machine) noteUnportable(index uint64, e *Entry) {
 		m.options.LockoutEtcd2.Begin()
 	}
 	opens := e.Kind == OpenV3
-	if e.Kind == Txn || e.Kind == Sharing || m.share.Active() || updates && m.half.IsOpen() || opens && m.updatedDirectory {
+	if e.Kind == Txn || e.Kind == Sharing || m.share.Active() || updates && m.v3State.IsOpen() || opens && m.updatedDirectory {
 		m.options.Lockout.Begin()
 		m.lastUnportable.Store(index)
 	}
 	// etcd 3.5 serves no v3 if the first cluster version that it reads is 2.3. That loses nothing.
-	if opens || e.Command.Path == "/0/version" && m.half.IsOpen() {
+	if opens || e.Command.Path == "/0/version" && m.v3State.IsOpen() {
 		m.lastUnportable.Store(index)
 	}
 }
@@ -80,7 +80,7 @@ func (m *Machine) WillLog(e *raftpb.Entry) {
 		return
 	}
 	switch shares, updates := m.foresee(e); {
-	case shares || updates && m.half.IsOpen() || changesVote(e):
+	case shares || updates && m.v3State.IsOpen() || changesVote(e):
 		m.options.Lockout.Begin()
 	case updates:
 		m.loggedUpdate.Store(true)
@@ -88,13 +88,13 @@ func (m *Machine) WillLog(e *raftpb.Entry) {
 }
 
 // BarsEtcd35 implements raft.Hooks.
-func (m *Machine) BarsEtcd35() bool { return m.loggedUpdate.Load() && !m.half.IsOpen() }
+func (m *Machine) BarsEtcd35() bool { return m.loggedUpdate.Load() && !m.v3State.IsOpen() }
 
 // MayBeUnportable judges an entry that is not applied yet, by the published state. Any goroutine
 // may call it.
 func (m *Machine) MayBeUnportable(logged *raftpb.Entry) bool {
 	shares, updates := m.foresee(logged)
-	return txn.Is(logged.GetData()) || shares || updates && m.half.IsOpen() || changesVote(logged)
+	return txn.Is(logged.GetData()) || shares || updates && m.v3State.IsOpen() || changesVote(logged)
 }
 
 // changesVote reports whether an entry is a promotion or a demotion in Pando's form.

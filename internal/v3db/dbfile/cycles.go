@@ -17,11 +17,11 @@ const (
 )
 
 // watchForCycles ends the process if pages begin to point to each other while the file is open. bbolt
-// follows them without a bound, on the stack or on the heap, and no guard can recover from that. A
+// follows them without a bound, on the stack or on the heap, and nothing can recover from that. A
 // check before each call would slow all reads. So the pages are searched whenever either kind of memory
 // has grown by half, which happens only a few times in the life of a sound process.
 func (g *generation) watchForCycles() {
-	defer g.file.guard(catchFaults())
+	defer g.file.catchDamage(catchFaults())
 	used := []metrics.Sample{{Name: "/memory/classes/heap/stacks:bytes"}, {Name: "/memory/classes/heap/objects:bytes"}}
 	limits := make([]uint64, len(used))
 	for ticks := time.Tick(memoryLookEvery); ; {

@@ -18,9 +18,9 @@ func EndDamaged(log *zap.Logger, path string, found any) {
 		zap.String("file", path), zap.String("found", fmt.Sprint(found)))
 }
 
-// guard is deferred around each call into bbolt, with the result of catchFaults. bbolt panics over a
+// catchDamage is deferred around each call into bbolt, with the result of catchFaults. bbolt panics over a
 // wrong page, and reading its map faults where the file was cut or the disk fails.
-func (f *File) guard(caughtBefore bool) {
+func (f *File) catchDamage(caughtBefore bool) {
 	debug.SetPanicOnFault(caughtBefore)
 	if found := recover(); found != nil {
 		f.endDamaged(found)
@@ -54,11 +54,11 @@ func (f *File) Guarded(use func(backend.Backend)) {
 	use(f)
 }
 
-// readRange is UnsafeRange under the guard. mvcc decodes the values outside of it, so a single one is
+// readRange is UnsafeRange under catchDamage. mvcc decodes the values outside of it, so a single one is
 // copied. Those of a scan may not fit into memory. They stay parts of the map, and a page of theirs
 // that cannot be read faults here first.
 func (f *File) readRange(tx backend.UnsafeReader, b backend.Bucket, key, end []byte, limit int64) (keys, values [][]byte) {
-	defer f.guard(catchFaults())
+	defer f.catchDamage(catchFaults())
 	keys, values = tx.UnsafeRange(b, key, end, limit)
 	for i, v := range values {
 		if end == nil {
@@ -78,19 +78,19 @@ func touch(mapped []byte) {
 	}
 }
 
-// guardedTx is a concurrent read transaction.
-type guardedTx struct {
+// catchingTx is a concurrent read transaction.
+type catchingTx struct {
 	backend.ReadTx
 	f *File
 }
 
 // UnsafeRange implements backend.ReadTx, as UnsafeForEach does.
-func (t *guardedTx) UnsafeRange(b backend.Bucket, key, end []byte, limit int64) (keys, values [][]byte) {
+func (t *catchingTx) UnsafeRange(b backend.Bucket, key, end []byte, limit int64) (keys, values [][]byte) {
 	return t.f.readRange(t.ReadTx, b, key, end, limit)
 }
 
-func (t *guardedTx) UnsafeForEach(b backend.Bucket, visit func(key, value []byte) error) error {
-	defer t.f.guard(catchFaults())
+func (t *catchingTx) UnsafeForEach(b backend.Bucket, visit func(key, value []byte) error) error {
+	defer t.f.catchDamage(catchFaults())
 	return t.ReadTx.UnsafeForEach(b, visit)
 }
 

@@ -107,7 +107,7 @@ func (d *defragmentation) run() error {
 
 // begin starts the journal, which at first creates the buckets.
 func (d *defragmentation) begin() error {
-	defer d.guard(catchFaults())
+	defer d.catchDamage(catchFaults())
 	d.writing.Lock()
 	defer d.writing.Unlock()
 	c, g := &copying{}, d.current.Load()
@@ -134,7 +134,7 @@ func (d *defragmentation) end() {
 
 // take empties the journal. It first calls step, unless that is nil, while nobody writes.
 func (d *defragmentation) take(step func(*generation)) []write {
-	defer d.guard(catchFaults())
+	defer d.catchDamage(catchFaults())
 	d.writing.Lock()
 	defer d.writing.Unlock()
 	if g := d.current.Load(); step != nil {
@@ -239,7 +239,7 @@ func (d *defragmentation) repeat(next *generation, writes []write) error {
 // replace is the last step. It does nothing if writers would have to wait for much, unless it is
 // told to.
 func (d *defragmentation) replace(next *generation, anyway bool) (replaced bool, err error) {
-	defer d.guard(catchFaults())
+	defer d.catchDamage(catchFaults())
 	d.writing.Lock()
 	defer d.writing.Unlock()
 	if d.copy.journalBytes > stepBytes && !anyway {

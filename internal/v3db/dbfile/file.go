@@ -87,9 +87,9 @@ func (f *File) openGeneration(path string) *generation {
 	return g
 }
 
-// commitRegularly does the work of the backend's own goroutine, on which no guard can be set.
+// commitRegularly does the work of the backend's own goroutine, on which catchDamage cannot be set.
 func (g *generation) commitRegularly() {
-	defer g.file.guard(catchFaults())
+	defer g.file.catchDamage(catchFaults())
 	var due <-chan time.Time // nil while the file is idle
 	for {
 		select {
@@ -113,7 +113,7 @@ func (g *generation) OnPreCommitUnsafe(tx backend.UnsafeReadWriter) {
 	if g.redo.db == nil { // it is being opened, and has no writes
 		return
 	}
-	defer g.file.guard(catchFaults())
+	defer g.file.catchDamage(catchFaults())
 	for key := range g.revoked {
 		g.write(write{deleteKey, schema.Lease, []byte(key), nil})
 	}
@@ -203,12 +203,12 @@ func (f *File) Defrag() error { return f.Defragment(context.Background(), anyDis
 func (f *File) ConcurrentReadTx() backend.ReadTx {
 	f.reading.RLock()
 	defer f.reading.RUnlock()
-	return &guardedTx{f.current.Load().ConcurrentReadTx(), f}
+	return &catchingTx{f.current.Load().ConcurrentReadTx(), f}
 }
 
 // Snapshot implements backend.Backend. The result goes on reading a file that is replaced.
 func (f *File) Snapshot() backend.Snapshot {
-	defer f.guard(catchFaults())
+	defer f.catchDamage(catchFaults())
 	f.writing.Lock()
 	defer f.writing.Unlock()
 	return f.current.Load().Snapshot()
@@ -216,7 +216,7 @@ func (f *File) Snapshot() backend.Snapshot {
 
 // Hash implements backend.Backend.
 func (f *File) Hash(ignores func(bucket, key []byte) bool) (uint32, error) {
-	defer f.guard(catchFaults())
+	defer f.catchDamage(catchFaults())
 	f.reading.RLock()
 	g := f.current.Load()
 	g.hashing.Add(1)
@@ -253,7 +253,7 @@ func (t readTx) UnsafeRange(b backend.Bucket, key, end []byte, limit int64) (key
 }
 
 func (t readTx) UnsafeForEach(b backend.Bucket, visit func(key, value []byte) error) error {
-	defer t.f.guard(catchFaults())
+	defer t.f.catchDamage(catchFaults())
 	return t.tx().UnsafeForEach(b, visit)
 }
 
@@ -281,13 +281,13 @@ func (t writeTx) LockInsideApply() {
 func (t writeTx) Lock() { t.LockOutsideApply() }
 
 func (t writeTx) Unlock() {
-	defer t.f.guard(catchFaults())
+	defer t.f.catchDamage(catchFaults())
 	t.tx().Unlock()
 	t.f.writing.Unlock()
 }
 
 func (t writeTx) Commit() {
-	defer t.f.guard(catchFaults())
+	defer t.f.catchDamage(catchFaults())
 	t.f.writing.Lock()
 	defer t.f.writing.Unlock()
 	t.tx().Commit()
@@ -303,7 +303,7 @@ func (t writeTx) UnsafeRange(b backend.Bucket, key, end []byte, limit int64) (ke
 }
 
 func (t writeTx) UnsafeForEach(b backend.Bucket, visit func(key, value []byte) error) error {
-	defer t.f.guard(catchFaults())
+	defer t.f.catchDamage(catchFaults())
 	g := t.f.current.Load()
 	return g.BatchTx().UnsafeForEach(b, func(key, value []byte) error {
 		if g.isRevoked(b, key) {
@@ -322,7 +322,7 @@ func (t writeTx) UnsafeSeqPut(b backend.Bucket, key, value []byte) {
 }
 
 func (t writeTx) write(w write) {
-	defer t.f.guard(catchFaults())
+	defer t.f.catchDamage(catchFaults())
 	g := t.f.current.Load()
 	g.count(w)
 	if g.apply(w); t.f.copy != nil {

@@ -24,7 +24,7 @@ func TxOf(s backend.Snapshot) *bolt.Tx {
 // moment or the error of opening it. Reads of that bypass the page cache where the file system
 // allows it, so they have to be aligned. Writes and a defragmentation go on meanwhile.
 func (f *File) View(use func(tx *bolt.Tx, named *os.File, unopened error) error) error {
-	defer f.guard(catchFaults())
+	defer f.catchDamage(catchFaults())
 	f.writing.Lock()
 	tx, err := f.current.Load().redo.db.Begin(false)
 	named, unopened := os.OpenFile(f.config.Path, os.O_RDONLY|syscall.O_DIRECT, 0)

@@ -16,8 +16,8 @@ import (
 	"pando/store"
 )
 
-// Patient is what a running member does for its own repair.
-type Patient struct {
+// SelfRepair is what a running member does for its own repair.
+type SelfRepair struct {
 	*Service
 	// Pause is the time between two looks at the member.
 	Pause time.Duration
@@ -25,8 +25,8 @@ type Patient struct {
 
 // Finish returns when a member that is being repaired has caught up, and at once for any other. It
 // comes before the member publishes its record, so the new ID has no vote until then.
-func (p Patient) Finish(ctx context.Context) error {
-	n := p.Journal.Notes()
+func (s SelfRepair) Finish(ctx context.Context) error {
+	n := s.Journal.Notes()
 	if n.Place == nil {
 		return nil
 	}
@@ -36,36 +36,36 @@ func (p Patient) Finish(ctx context.Context) error {
 		{Method: store.MethodDelete, Path: vacancyOf(n.Place.Old)},
 		{Method: store.MethodPut, Path: audit.RepairPath, Val: fmt.Sprintf("%s in place of %s, cause: %s", successor, old, n.Cause)},
 	} {
-		for _, err := p.Member.Do(ctx, c); err != nil; _, err = p.Member.Do(ctx, c) {
-			if !wait.Sleep(ctx, p.Pause) {
+		for _, err := s.Member.Do(ctx, c); err != nil; _, err = s.Member.Do(ctx, c) {
+			if !wait.Sleep(ctx, s.Pause) {
 				return nil
 			}
 		}
 	}
-	if err := p.Journal.dropEarlier(); err != nil {
-		p.Log.Warn("cannot remove what an earlier repair has set aside", zap.Error(err))
+	if err := s.Journal.dropEarlier(); err != nil {
+		s.Log.Warn("cannot remove what an earlier repair has set aside", zap.Error(err))
 	}
 	counts := map[Cause]uint64{}
 	maps.Copy(counts, n.Repairs)
 	counts[n.Cause]++
-	if err := p.Journal.update(func(n *Notes) { n.Place, n.Cause, n.Repairs = nil, "", counts }); err != nil {
+	if err := s.Journal.update(func(n *Notes) { n.Place, n.Cause, n.Repairs = nil, "", counts }); err != nil {
 		return err
 	}
-	p.Log.Warn("repaired this member", zap.String("cause", string(n.Cause)), zap.String("old-id", old), zap.String("new-id", successor))
+	s.Log.Warn("repaired this member", zap.String("cause", string(n.Cause)), zap.String("old-id", old), zap.String("new-id", successor))
 	return nil
 }
 
 // NoteMembers keeps the member list in the journal, until ctx ends.
-func (p Patient) NoteMembers(ctx context.Context) {
+func (s SelfRepair) NoteMembers(ctx context.Context) {
 	for last := false; !last; {
-		last = !wait.Sleep(ctx, p.Pause)
-		v := p.Member.View()
-		own := p.status(v)
+		last = !wait.Sleep(ctx, s.Pause)
+		v := s.Member.View()
+		own := s.status(v)
 		if _, listed := v.Member(own.Member); !listed { // it is catching up, or is being replaced
 			continue
 		}
-		if err := p.Journal.update(func(n *Notes) { n.Cluster, n.Member, n.Members = own.Cluster, own.Member, own.Members }); err != nil {
-			p.Log.Warn("cannot note whom to ask for a repair, will retry", zap.Error(err))
+		if err := s.Journal.update(func(n *Notes) { n.Cluster, n.Member, n.Members = own.Cluster, own.Member, own.Members }); err != nil {
+			s.Log.Warn("cannot note whom to ask for a repair, will retry", zap.Error(err))
 			wait.Sleep(ctx, time.Minute)
 		}
 	}
@@ -73,9 +73,9 @@ func (p Patient) NoteMembers(ctx context.Context) {
 
 // ExplainRemoval returns raft.ErrRemoved for a member that others have told of its removal. The error
 // has the cause Rollback if the directory is from before an earlier repair.
-func (p Patient) ExplainRemoval(ctx context.Context) error {
-	v := p.Member.View()
-	if own := p.status(v); !v.Removed(own.Member) && rules.Superseded(own, surveyWidely(ctx, p.Client, urlsOf(own.Members))) {
+func (s SelfRepair) ExplainRemoval(ctx context.Context) error {
+	v := s.Member.View()
+	if own := s.status(v); !v.Removed(own.Member) && rules.Superseded(own, surveyWidely(ctx, s.Client, urlsOf(own.Members))) {
 		return fmt.Errorf("%w: %w", raft.ErrRemoved, errSuperseded)
 	}
 	return raft.ErrRemoved
@@ -83,15 +83,15 @@ func (p Patient) ExplainRemoval(ctx context.Context) error {
 
 // ReportStalemate logs each minute what a person can do while no sound member can lead, until ctx ends.
 // It looks at intervals, and speaks when two looks have shown the same.
-func (p Patient) ReportStalemate(ctx context.Context, interval time.Duration) {
+func (s SelfRepair) ReportStalemate(ctx context.Context, interval time.Duration) {
 	seldom, last := rate.Sometimes{Interval: time.Minute}, ""
 	for range wait.Ticks(ctx, interval) {
-		v, st, found := p.Member.View(), p.Member.Status(), ""
-		if own := p.status(v); own.Quarantined || st.Leader == 0 || v.RaftTerm < st.Term {
-			found = rules.Stalemate(own, survey(ctx, p.Client, urlsOf(own.Members)))
+		v, st, found := s.Member.View(), s.Member.Status(), ""
+		if own := s.status(v); own.Quarantined || st.Leader == 0 || v.RaftTerm < st.Term {
+			found = rules.Stalemate(own, survey(ctx, s.Client, urlsOf(own.Members)))
 		}
 		if found != "" && found == last {
-			seldom.Do(func() { p.Log.Error(found + " (docs/troubleshooting.md)") })
+			seldom.Do(func() { s.Log.Error(found + " (docs/troubleshooting.md)") })
 		}
 		last = found
 	}
@@ -100,31 +100,31 @@ func (p Patient) ReportStalemate(ctx context.Context, interval time.Duration) {
 // AwaitQuarantine asks for a repair while the member is quarantined, which goes on voting meanwhile.
 // It returns raft.ErrRemoved when the leader has agreed, and nil when ctx ends. apply is
 // bootstrap.Start.Applicant.
-func (p Patient) AwaitQuarantine(ctx context.Context, apply func(error) (*Applicant, error)) error {
+func (s SelfRepair) AwaitQuarantine(ctx context.Context, apply func(error) (*Applicant, error)) error {
 	seldom := rate.Sometimes{Interval: time.Minute}
 	for range wait.Ticks(ctx, lastPause) {
-		if p.Checker.Refusal() == nil {
+		if s.Checker.Refusal() == nil {
 			continue
 		}
 		a, err := apply(ErrQuarantined)
 		if err == nil {
-			err = p.Journal.Condemn(Quarantine) // or a start after the removal would end for good
+			err = s.Journal.RecordCause(Quarantine) // or a start after the removal would end for good
 		}
 		if err != nil {
-			seldom.Do(func() { p.Log.Warn(err.Error()) })
-		} else if p.askWhileQuarantined(ctx, a) {
+			seldom.Do(func() { s.Log.Warn(err.Error()) })
+		} else if s.askWhileQuarantined(ctx, a) {
 			return raft.ErrRemoved
 		}
 	}
 	return nil
 }
 
-func (p Patient) askWhileQuarantined(ctx context.Context, a *Applicant) (removed bool) {
+func (s SelfRepair) askWhileQuarantined(ctx context.Context, a *Applicant) (removed bool) {
 	a.Voting = true
-	p.asks.Store(a.Digest())
-	defer p.asks.Store("")
-	for p.Checker.Refusal() != nil && ctx.Err() == nil {
-		got, _ := a.attempt(ctx, p.Client)
+	s.asks.Store(a.Digest())
+	defer s.asks.Store("")
+	for s.Checker.Refusal() != nil && ctx.Err() == nil {
+		got, _ := a.attempt(ctx, s.Client)
 		if got.Action == rules.Replace {
 			return true
 		}

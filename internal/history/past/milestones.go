@@ -13,25 +13,25 @@ import (
 	"pando/store"
 )
 
-// mark says that the member has published a state.
-type mark struct {
+// milestone says that the member has published a state.
+type milestone struct {
 	raftIndex, term uint64
 	index           uint64 // of the v2 API
 	revision        uint64 // of the v3 API
 	time            int64  // nanoseconds since 1970
 	led             bool   // the member was the leader of that term, so it was not behind
-	late            bool   // the times since the mark before are unknown: another program ran, or marks are lost
+	late            bool   // the times since the milestone before are unknown: another program ran, or milestones are lost
 }
 
-// Each batch gets a mark of its own until exactMarks have come in quick succession. From then on
-// there are one or two in each markEvery, which bounds the error of a time.
+// Each batch gets a milestone of its own until exactMilestones have come in quick succession. From then on
+// there are one or two in each milestoneEvery, which bounds the error of a time.
 const (
-	exactMarks = 1000
-	markEvery  = 100 * time.Millisecond
-	maxPending = 2 * exactMarks
+	exactMilestones = 1000
+	milestoneEvery  = 100 * time.Millisecond
+	maxPending      = 2 * exactMilestones
 )
 
-func (m mark) item() item {
+func (m milestone) item() item {
 	data, _ := binary.Append(nil, binary.LittleEndian, []uint64{m.term, m.index, m.revision, uint64(m.time)}) // numbers
 	var flags byte
 	if m.led {
@@ -43,8 +43,8 @@ func (m mark) item() item {
 	return item{m.raftIndex, append(data, flags)}
 }
 
-// markBytes is the size of a mark's data. A later release may add to it.
-const markBytes = 4*8 + 1
+// milestoneBytes is the size of a milestone's data. A later release may add to it.
+const milestoneBytes = 4*8 + 1
 
 // The bits of its last byte.
 const (
@@ -52,19 +52,19 @@ const (
 	flagLate
 )
 
-func markOf(it item) mark {
+func milestoneOf(it item) milestone {
 	number := func(i int) uint64 { return binary.LittleEndian.Uint64(it.data[8*i:]) }
-	flags := it.data[markBytes-1]
-	return mark{it.index, number(0), number(1), number(2), int64(number(3)), flags&flagLed != 0, flags&flagLate != 0}
+	flags := it.data[milestoneBytes-1]
+	return milestone{it.index, number(0), number(1), number(2), int64(number(3)), flags&flagLed != 0, flags&flagLate != 0}
 }
 
-func (p *Past) markOf(v *store.View) mark {
-	return mark{raftIndex: v.RaftIndex, term: v.RaftTerm, index: v.Index, revision: uint64(p.member.Database().Revision())}
+func (p *Past) milestoneOf(v *store.View) milestone {
+	return milestone{raftIndex: v.RaftIndex, term: v.RaftTerm, index: v.Index, revision: uint64(p.member.Database().Revision())}
 }
 
 // Published is called after each batch by whoever applies, before the writers get their answers.
 func (p *Past) Published() {
-	m := p.markOf(p.member.View())
+	m := p.milestoneOf(p.member.View())
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if m.index == p.latest.index && m.revision == p.latest.revision && m.term == p.latest.term {
@@ -80,8 +80,8 @@ func (p *Past) Published() {
 	signal(p.marked)
 }
 
-// writeMarks is called with p.writing held.
-func (p *Past) writeMarks() error {
+// writeMilestones is called with p.writing held.
+func (p *Past) writeMilestones() error {
 	p.mu.Lock()
 	taken := p.pending
 	p.pending = nil
@@ -89,10 +89,10 @@ func (p *Past) writeMarks() error {
 	term, items := p.member.LeadsIn(), make([]item, len(taken))
 	for i := range taken {
 		taken[i].led = taken[i].led || taken[i].term == term
-		taken[i].late = p.marks.last < p.unmarked && (i == 0 || taken[i-1].raftIndex < p.unmarked)
+		taken[i].late = p.milestones.last < p.unmarked && (i == 0 || taken[i-1].raftIndex < p.unmarked)
 		items[i] = taken[i].item()
 	}
-	err := p.marks.add(items)
+	err := p.milestones.add(items)
 	if err != nil {
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -101,9 +101,9 @@ func (p *Past) writeMarks() error {
 	return err
 }
 
-// allMarks has the marks up to now, oldest first.
-func (p *Past) allMarks() iter.Seq[mark] {
-	return func(yield func(mark) bool) {
+// allMilestones has the milestones up to now, oldest first.
+func (p *Past) allMilestones() iter.Seq[milestone] {
+	return func(yield func(milestone) bool) {
 		p.looking.Lock() // anybody may ask for a time, and so gets one processor at most
 		defer p.looking.Unlock()
 		p.flush()
@@ -112,14 +112,14 @@ func (p *Past) allMarks() iter.Seq[mark] {
 		p.mu.Unlock()
 		var last uint64
 		var unread int64 // of a file that is damaged
-		for _, f := range p.marks.files() {
+		for _, f := range p.milestones.files() {
 			lost := unread > 0
 			unread = f.size
-			for it := range p.marks.read(f) {
-				if last, unread = it.index, unread-frameHead-int64(len(it.data)); len(it.data) < markBytes {
+			for it := range p.milestones.read(f) {
+				if last, unread = it.index, unread-frameHead-int64(len(it.data)); len(it.data) < milestoneBytes {
 					continue
 				}
-				m := markOf(it)
+				m := milestoneOf(it)
 				if m.late, lost = m.late || lost, false; !yield(m) {
 					return
 				}
@@ -133,13 +133,13 @@ func (p *Past) allMarks() iter.Seq[mark] {
 	}
 }
 
-// around returns the last mark that is early enough, and the one after it. Either is zero if there
+// around returns the last milestone that is early enough, and the one after it. Either is zero if there
 // is none.
-func (p *Past) around(early func(mark) bool) (lower, upper mark) {
-	for m := range p.allMarks() {
+func (p *Past) around(early func(milestone) bool) (lower, upper milestone) {
+	for m := range p.allMilestones() {
 		if early(m) {
-			lower, upper = m, mark{}
-		} else if upper == (mark{}) {
+			lower, upper = m, milestone{}
+		} else if upper == (milestone{}) {
 			upper = m
 		}
 	}
@@ -156,24 +156,24 @@ type Moment struct {
 	Exact bool `json:"exact,omitempty"`
 }
 
-func (m mark) moment() Moment {
-	if m == (mark{}) {
+func (m milestone) moment() Moment {
+	if m == (milestone{}) {
 		return Moment{}
 	}
 	return Moment{Index: m.index, Revision: m.revision, Time: time.Unix(0, m.time).UTC()}
 }
 
-// Local returns the state that this member had at a time. ok is false if it has no marks of then.
+// Local returns the state that this member had at a time. ok is false if it has no milestones of then.
 func (p *Past) Local(at time.Time) (m Moment, ok bool) {
-	lower, upper := p.around(func(m mark) bool { return !time.Unix(0, m.time).After(at) })
+	lower, upper := p.around(func(m milestone) bool { return !time.Unix(0, m.time).After(at) })
 	m = lower.moment()
-	if upper == (mark{}) {
+	if upper == (milestone{}) {
 		m.Exact = lower.led && lower.term == p.member.LeadsIn()
 	} else {
 		m.Exact = lower.led && upper.led && lower.term == upper.term
 	}
 	unknown := upper.late && (upper.index != lower.index || upper.revision != lower.revision)
-	return m, lower != mark{} && !unknown
+	return m, lower != milestone{} && !unknown
 }
 
 // route asks another member what Local says there, and askTimeout bounds that.
@@ -209,7 +209,7 @@ func (p *Past) When(ctx context.Context, at time.Time) (Moment, error) {
 	}
 	if !found {
 		oldest := p.Oldest()
-		if _, next := p.around(func(m mark) bool { return !time.Unix(0, m.time).After(at) }); next.late {
+		if _, next := p.around(func(m milestone) bool { return !time.Unix(0, m.time).After(at) }); next.late {
 			oldest.Time = next.moment().Time
 		}
 		return Moment{}, &BeyondReach{Oldest: oldest, ByTime: true}

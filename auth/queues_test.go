@@ -15,9 +15,9 @@ import (
 	"pando/test/harness/timing"
 )
 
-// lanesWithCost returns lanes for which each check takes that much processor time.
-func lanesWithCost(cost time.Duration) *lanes {
-	l := newLanes()
+// queuesWithCost returns queues for which each check takes that much processor time.
+func queuesWithCost(cost time.Duration) *queues {
+	l := newQueues()
 	l.measure = func(work func()) time.Duration {
 		work()
 		return cost
@@ -27,10 +27,10 @@ func lanesWithCost(cost time.Duration) *lanes {
 
 // So many checks run at the same time, who comes from elsewhere does not wait behind all of those from one address, and
 // nobody waits for ever.
-func TestLanes(t *testing.T) {
+func TestQueues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const check = 100 * time.Millisecond
-		l := lanesWithCost(check)
+		l := queuesWithCost(check)
 		other := "elsewhere"
 		for l.of(other) == l.of("attacker") {
 			other += "."
@@ -87,7 +87,7 @@ func TestLanes(t *testing.T) {
 func TestWrongPasswordOnABusyMachine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const cost, check = 60 * time.Millisecond, 600 * time.Millisecond
-		l := lanesWithCost(cost)
+		l := queuesWithCost(cost)
 		l.slots = make(chan struct{}, 1)
 		for _, login := range []struct {
 			name  string
@@ -121,9 +121,9 @@ func TestProcessorTimeCountsWorkAndNoWaiting(t *testing.T) {
 	}
 }
 
-// Who has a whole IPv6 network, as everybody with one address has, does not get all the lanes.
-func TestLaneOfANetwork(t *testing.T) {
-	l := newLanes()
+// Who has a whole IPv6 network, as everybody with one address has, does not get all the queues.
+func TestQueueOfANetwork(t *testing.T) {
+	l := newQueues()
 	v6, v4, networks := map[uint64]bool{}, map[uint64]bool{}, map[uint64]bool{}
 	for i := range 100 {
 		v6[l.of(fmt.Sprintf("2001:db8::%x:1", i))] = true

@@ -12,9 +12,9 @@ import (
 // term 1, and the first leader has a later one.
 func Blank(v *store.View) bool { return v.RaftTerm <= 1 }
 
-// Guard keeps a blank member out of elections once it has met a peer with a mark: the cluster is not
+// Abstention keeps a blank member out of elections once it has met a peer with a mark: the cluster is not
 // new then, and the member may have lost its disk. Any goroutine may call its methods.
-type Guard struct {
+type Abstention struct {
 	Mark  *Mark
 	Store *store.Store
 
@@ -23,26 +23,26 @@ type Guard struct {
 }
 
 // FoundingMark is what the transport compares with each peer's.
-func (g *Guard) FoundingMark() string { return g.Mark.String() }
+func (a *Abstention) FoundingMark() string { return a.Mark.String() }
 
 // MetMarked is called by the transport when a peer shows a mark, while this member has none.
-func (g *Guard) MetMarked(id uint64) { g.markedPeer.Store(id) }
+func (a *Abstention) MetMarked(id uint64) { a.markedPeer.Store(id) }
 
-// Senior returns the last such peer while this member is blank, and otherwise 0. The member must not
+// FoundedPeer returns the last such peer while this member is blank, and otherwise 0. The member must not
 // campaign while that peer is connected: a quorum has stored the mark, so only members that have lost
 // their disks could elect this one.
-func (g *Guard) Senior() uint64 {
-	if !Blank(g.Store.View()) {
+func (a *Abstention) FoundedPeer() uint64 {
+	if !Blank(a.Store.View()) {
 		return 0
 	}
-	return g.markedPeer.Load()
+	return a.markedPeer.Load()
 }
 
 // AllowVotes says whether a roll call has shown that this member's vote can lose no write.
-func (g *Guard) AllowVotes(allowed bool) { g.votesAllowed.Store(allowed) }
+func (a *Abstention) AllowVotes(allowed bool) { a.votesAllowed.Store(allowed) }
 
 // WithholdsVote reports whether m is a request for a vote that has to be dropped.
-func (g *Guard) WithholdsVote(m *raftpb.Message) bool {
+func (a *Abstention) WithholdsVote(m *raftpb.Message) bool {
 	asks := m.GetType() == raftpb.MsgVote || m.GetType() == raftpb.MsgPreVote
-	return asks && g.Senior() != 0 && !g.votesAllowed.Load()
+	return asks && a.FoundedPeer() != 0 && !a.votesAllowed.Load()
 }

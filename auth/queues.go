@@ -18,45 +18,45 @@ const (
 	// processor time of its check. The scheduler knows no priorities, so this bounds what guessing
 	// costs the other clients.
 	restFactor = 3
-	// laneCount is how many groups of addresses take turns.
-	laneCount = 64
+	// queueCount is how many groups of addresses take turns.
+	queueCount = 64
 )
 
-// lanes bound the work of bcrypt. A check needs a place in the lane of its address, and then one of
+// queues bound the work of bcrypt. A check needs a place in the queue of its address, and then one of
 // the slots. So a client does not wait behind all the checks of another address. The limit of
 // connections bounds how many wait.
-type lanes struct {
+type queues struct {
 	seed  maphash.Seed
 	slots chan struct{}
-	lane  [laneCount]chan struct{}
+	queue [queueCount]chan struct{}
 	// measure is processorTime, except in tests.
 	measure func(work func()) time.Duration
 }
 
-func newLanes() *lanes {
+func newQueues() *queues {
 	n := max(1, min(runtime.GOMAXPROCS(0), runtime.NumCPU())/2)
-	l := &lanes{seed: maphash.MakeSeed(), slots: make(chan struct{}, n), measure: processorTime}
-	for i := range l.lane {
-		l.lane[i] = make(chan struct{}, n)
+	l := &queues{seed: maphash.MakeSeed(), slots: make(chan struct{}, n), measure: processorTime}
+	for i := range l.queue {
+		l.queue[i] = make(chan struct{}, n)
 	}
 	return l
 }
 
-// of returns the number of the lane of an address. The addresses of an IPv6 network share a lane,
+// of returns the number of the queue of an address. The addresses of an IPv6 network share a queue,
 // because one machine can use all of them.
-func (l *lanes) of(from string) uint64 {
+func (l *queues) of(from string) uint64 {
 	if a, err := netip.ParseAddr(from); err == nil && a.Unmap().Is6() {
 		if network, err := a.Prefix(64); err == nil {
 			from = network.String()
 		}
 	}
-	return maphash.String(l.seed, from) % laneCount
+	return maphash.String(l.seed, from) % queueCount
 }
 
 // run calls work when it is the turn of the client at that address. If work returns false, its slot
 // rests. A timer frees the slot, so the caller does not wait for that. The error is ErrBusy or that
 // of ctx.
-func (l *lanes) run(ctx context.Context, from string, work func() (good bool)) error {
+func (l *queues) run(ctx context.Context, from string, work func() (good bool)) error {
 	leave, err := l.enter(ctx, from)
 	if err != nil {
 		return err
@@ -70,22 +70,22 @@ func (l *lanes) run(ctx context.Context, from string, work func() (good bool)) e
 	return nil
 }
 
-// enter waits for a place in the lane of an address and for a slot. leave gives both back, and
+// enter waits for a place in the queue of an address and for a slot. leave gives both back, and
 // never waits.
-func (l *lanes) enter(ctx context.Context, from string) (leave func(), err error) {
+func (l *queues) enter(ctx context.Context, from string) (leave func(), err error) {
 	timed, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	lane := l.lane[l.of(from)]
+	queue := l.queue[l.of(from)]
 	select {
-	case lane <- struct{}{}:
+	case queue <- struct{}{}:
 	case <-timed.Done():
 		return nil, cmp.Or(ctx.Err(), ErrBusy)
 	}
 	select {
 	case l.slots <- struct{}{}:
-		return func() { <-l.slots; <-lane }, nil
+		return func() { <-l.slots; <-queue }, nil
 	case <-timed.Done():
-		<-lane
+		<-queue
 		return nil, cmp.Or(ctx.Err(), ErrBusy)
 	}
 }
