@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"pando/internal/cluster/consistency/verdict"
+	"pando/internal/cluster/integrity/consistency/verdict"
 	"pando/raft/recovery"
 	"pando/raft/wal"
 	"pando/store"

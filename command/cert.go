@@ -16,8 +16,8 @@ import (
 
 	"pando/auth"
 	"pando/fsys"
-	"pando/internal/cluster/ca"
-	"pando/internal/cluster/enroll"
+	"pando/internal/cluster/start/ca"
+	"pando/internal/cluster/start/enroll"
 )
 
 const certHelp = `Usage: pando cert NAME --out DIR [--allow PREFIX]...

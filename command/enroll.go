@@ -13,8 +13,8 @@ import (
 
 	"pando/config"
 	"pando/internal/cli/localmember"
-	"pando/internal/cluster/ca"
-	"pando/internal/cluster/enroll"
+	"pando/internal/cluster/start/ca"
+	"pando/internal/cluster/start/enroll"
 )
 
 // onMember is what env, token and cert have in common: flags, and the member that they name.

@@ -8,7 +8,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"pando/internal/cluster/enroll"
+	"pando/internal/cluster/start/enroll"
 )
 
 const tokenHelp = `Usage: pando token [flags]               print a new token for pando --join

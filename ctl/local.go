@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"pando/internal/cli/localmember"
-	"pando/internal/cluster/enroll"
+	"pando/internal/cluster/start/enroll"
 )
 
 // localSearch is made once, so that a command stays with one server.

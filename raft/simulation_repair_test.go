@@ -15,8 +15,8 @@ import (
 
 	"pando/fsys"
 	"pando/fsys/fsystest"
+	"pando/internal/cluster/integrity/repair/rules"
 	"pando/internal/cluster/peer"
-	"pando/internal/cluster/repair/rules"
 	"pando/internal/host/durable"
 	"pando/raft/wal"
 )

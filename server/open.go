@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"pando/internal/cluster/bootstrap"
 	"pando/internal/cluster/peer"
+	"pando/internal/cluster/start/bootstrap"
 	"pando/internal/host/datadir"
 	"pando/internal/host/wait"
 	"pando/internal/member/housekeeping"

@@ -10,7 +10,7 @@ import (
 
 	"pando/config"
 	"pando/discovery"
-	"pando/internal/cluster/bootstrap"
+	"pando/internal/cluster/start/bootstrap"
 	"pando/internal/host"
 	"pando/internal/ports"
 )

@@ -10,9 +10,9 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/cluster/bootstrap"
-	"pando/internal/cluster/repair"
-	"pando/internal/cluster/repair/rules"
+	"pando/internal/cluster/integrity/repair"
+	"pando/internal/cluster/integrity/repair/rules"
+	"pando/internal/cluster/start/bootstrap"
 	"pando/internal/host/datadir"
 	"pando/internal/host/wait"
 	"pando/internal/ports"

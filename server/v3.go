@@ -10,7 +10,7 @@ import (
 
 	"pando/auth"
 	"pando/config"
-	"pando/internal/cluster/etcd3"
+	"pando/internal/cluster/compat/etcd3"
 	"pando/internal/cluster/peer"
 	"pando/internal/cluster/status"
 	"pando/internal/member/v3gate"

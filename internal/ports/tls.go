@@ -11,8 +11,8 @@ import (
 
 	"pando/config"
 	"pando/fsys"
-	"pando/internal/cluster/ca"
-	"pando/internal/cluster/enroll"
+	"pando/internal/cluster/start/ca"
+	"pando/internal/cluster/start/enroll"
 	"pando/internal/guard/access"
 	"pando/internal/host"
 	"pando/internal/host/datadir"

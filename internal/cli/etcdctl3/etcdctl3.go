@@ -21,7 +21,7 @@ import (
 	"go.etcd.io/etcd/pkg/v3/cobrautl"
 
 	"pando/internal/cli/localmember"
-	"pando/internal/cluster/ca"
+	"pando/internal/cluster/start/ca"
 )
 
 // The client's library for tables begins with a cache of 650 kB, which every server would keep. A

@@ -20,8 +20,8 @@ import (
 	"time"
 
 	"pando/config"
-	"pando/internal/cluster/ca"
-	"pando/internal/cluster/enroll"
+	"pando/internal/cluster/start/ca"
+	"pando/internal/cluster/start/enroll"
 	"pando/internal/host/netaddr"
 	"pando/urls"
 )

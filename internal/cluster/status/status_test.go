@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"pando/internal/cluster/compat"
-	"pando/internal/cluster/consistency"
+	"pando/internal/cluster/integrity/consistency"
 	"pando/internal/cluster/peer"
 	"pando/internal/guard/access"
 	"pando/internal/member/links"

@@ -8,7 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
-	"pando/internal/cluster/consistency/verdict"
+	"pando/internal/cluster/integrity/consistency/verdict"
 	"pando/internal/host/wait"
 	"pando/internal/member"
 	"pando/internal/v3db"

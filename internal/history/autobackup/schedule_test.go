@@ -15,7 +15,7 @@ import (
 
 	"go.uber.org/zap/zaptest"
 
-	"pando/internal/cluster/consistency/verdict"
+	"pando/internal/cluster/integrity/consistency/verdict"
 	"pando/internal/member"
 	"pando/internal/v3db"
 	"pando/snapshot"

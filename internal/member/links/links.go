@@ -20,8 +20,8 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/cluster/compat"
-	"pando/internal/cluster/founding"
 	"pando/internal/cluster/peer"
+	"pando/internal/cluster/start/founding"
 	"pando/internal/host"
 	"pando/internal/host/wait"
 	"pando/internal/member"

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"pando/internal/cluster/address"
 	"pando/internal/cluster/compat"
+	"pando/internal/cluster/start/address"
 	"pando/store"
 )
 

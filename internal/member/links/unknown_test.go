@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"pando/fsys"
-	"pando/internal/cluster/founding"
+	"pando/internal/cluster/start/founding"
 	"pando/store"
 	"pando/test/harness/inprocess"
 )

@@ -19,7 +19,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"pando/internal/cluster/etcd3"
+	"pando/internal/cluster/compat/etcd3"
 	"pando/test/harness/cluster"
 	"pando/test/harness/need"
 	"pando/test/harness/server"

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/cluster/ca"
+	"pando/internal/cluster/start/ca"
 	"pando/test/harness/managed"
 	"pando/test/harness/server"
 	"pando/test/harness/timing"
@@ -225,7 +225,7 @@ func endOf(t *testing.T, m *managed.Member, root *tls.Config) time.Time {
 
 // writeAcrossRenewals writes on a kept connection and on fresh ones, until a moment has passed and
 // the member serves a certificate that outlasts it. The served one may be one renewal behind the
-// file, no more; internal/cluster/enroll tests when the file is renewed.
+// file, no more; internal/cluster/start/enroll tests when the file is renewed.
 func writeAcrossRenewals(t *testing.T, m *managed.Member, root *tls.Config, moment time.Time) {
 	t.Helper()
 	var previous, newest, served time.Time // when certificates expire

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/cluster/ca"
-	"pando/internal/cluster/enroll"
+	"pando/internal/cluster/start/ca"
+	"pando/internal/cluster/start/enroll"
 	"pando/test/harness/managed"
 	"pando/test/harness/server"
 )

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"pando/internal/cluster/enroll"
+	"pando/internal/cluster/start/enroll"
 	"pando/test/harness/managed"
 	"pando/test/harness/server"
 )

@@ -1,0 +1,104 @@
+package bootstrap
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"pando/config"
+	"pando/internal/cluster/integrity/repair"
+	"pando/internal/cluster/start/founding"
+	"pando/internal/host/datadir"
+	"pando/internal/host/wait"
+	"pando/raft/wal"
+)
+
+// ErrDisksChanged says that the member has to start again, because it would find something else now.
+var ErrDisksChanged = errors.New("a disk was mounted, or the member's files have changed")
+
+const (
+	lookEvery = 100 * time.Millisecond // while the member waits
+	calmTime  = time.Second            // without a change, before it starts again
+)
+
+func mountsOf(cfg *config.Config) [2]string {
+	return [2]string{datadir.MountOf(cfg.WALDir), datadir.MountOf(cfg.SnapDir)}
+}
+
+// CheckMounts returns ErrDisksChanged if a disk has come or gone during the start. What was decided
+// for one disk must not be written to another.
+func (s *Start) CheckMounts() error {
+	if mountsOf(s.Config) != s.mounts {
+		return ErrDisksChanged
+	}
+	return nil
+}
+
+// filesIn describes the files in a directory whose names end with the suffix.
+func filesIn(dir, suffix string) (files []string) {
+	entries, _ := os.ReadDir(dir) // a missing directory has none
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil && !e.IsDir() && strings.HasSuffix(e.Name(), suffix) {
+			files = append(files, fmt.Sprint(e.Name(), info.Size(), info.ModTime()))
+		}
+	}
+	return files
+}
+
+func (s *Start) files() []string {
+	return append(filesIn(s.Config.WALDir, ".wal"), filesIn(s.Config.SnapDir, "")...)
+}
+
+// WhileUnchanged runs a wait of a member that has no open log. If the disks change, it cancels the
+// wait and returns ErrDisksChanged.
+func (s *Start) WhileUnchanged(ctx context.Context, await func(context.Context) error) error {
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	files := s.files()
+	watcher.Go(func() {
+		for ctx.Err() == nil && s.CheckMounts() == nil && slices.Equal(s.files(), files) {
+			wait.Sleep(ctx, lookEvery)
+		}
+		cancel(ErrDisksChanged)
+	})
+	err := await(ctx)
+	if errors.Is(err, context.Canceled) {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// DiskReturned reports whether a disk with other data was mounted over the files of the running
+// member. An empty disk or a copy of those files does not count: a start on it would lose writes.
+func (s *Start) DiskReturned(member uint64) bool {
+	cfg, now := s.Config, mountsOf(s.Config)
+	if len(now[0]) <= len(s.mounts[0]) && len(now[1]) <= len(s.mounts[1]) {
+		return false
+	}
+	owner, _, err := wal.Owner(s.disk, cfg.WALDir)
+	if _, missing := s.disk.Stat(cfg.SnapDir); err != nil || missing != nil {
+		return false
+	}
+	return owner.NodeID != member ||
+		repair.OpenJournal(s.disk, cfg).Notes().Member != s.Journal.Notes().Member ||
+		founding.Load(s.disk, cfg.DataDir, s.log).String() != s.Mark.String()
+}
+
+// AwaitCalm follows ErrDisksChanged: somebody may still be copying files. It returns nil when this
+// process can start again.
+func (s *Start) AwaitCalm(ctx context.Context) error {
+	for files := s.files(); wait.Sleep(ctx, calmTime) && !slices.Equal(s.files(), files); {
+		files = s.files()
+	}
+	if datadir.IsSelfManaged(s.Config.DataDir) && !s.Config.SelfManaged() {
+		return fmt.Errorf("%w: start it again, so that it uses its certificates", ErrDisksChanged)
+	}
+	return ctx.Err()
+}

@@ -1,0 +1,159 @@
+package bootstrap
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+
+	"pando/config"
+	"pando/discovery"
+	"pando/internal/cluster/compat/etcd3"
+	"pando/internal/cluster/peer"
+	"pando/raft"
+)
+
+// Network is how a member without a log finds its cluster.
+type Network struct {
+	Peers peer.Client
+	Etcd3 *etcd3.Etcd3
+}
+
+// First finds the IDs for a log that has no entry. It is raft.Config.Bootstrap.
+func (s *Start) First(ctx context.Context, n Network) (boot raft.Bootstrap, err error) {
+	s.Empty = true
+	if d := s.look(); s.Config.SelfManaged() || d.successor {
+		boot, err = s.byPlace(d)
+	} else {
+		boot, err = s.byEtcdFlags(ctx, n)
+	}
+	if err := cmp.Or(s.CheckMounts(), err); err != nil {
+		return raft.Bootstrap{}, err
+	}
+	s.founds = len(boot.Members) > 0
+	if s.founds {
+		s.warnOfOtherData()
+	} else {
+		s.log.Info("joining cluster " + raft.FormatID(boot.ClusterID))
+	}
+	return boot, s.Mark.Drop()
+}
+
+// byPlace takes the IDs from a repair or a join. Without either, --init makes new ones.
+func (s *Start) byPlace(d directory) (raft.Bootstrap, error) {
+	if err := cmp.Or(d.checkEmpty(), d.checkLostLog()); err != nil {
+		return raft.Bootstrap{}, err
+	}
+	if place := s.place(); d.successor || d.Admitted {
+		return raft.Bootstrap{MemberID: place.New, ClusterID: place.Cluster}, nil
+	}
+	return newCluster(s.Config, clusterToken(s.Config)), nil
+}
+
+// checkLostLog refuses a self-managed member that has lost a log, and so may have promised what it
+// no longer knows. A log that a crash has left without entries is not lost.
+func (d directory) checkLostLog() error {
+	// A joiner may have parts of its first snapshot. Any other member with such files has had entries.
+	cutShort := d.logFiles && (d.Admitted || !d.snapFiles)
+	if lost := d.Begun && !cutShort || d.cfg.Enrollment.Join != "" && !d.Admitted; lost && !d.successor {
+		return fmt.Errorf("this member's log is missing from %s. If it is lost and the cluster still "+
+			"runs, move %s aside and start with --join TOKEN", d.cfg.WALDir, d.cfg.DataDir)
+	}
+	return nil
+}
+
+// byEtcdFlags takes the silence of the other members for consent to a new cluster, as etcd's scripts
+// expect. Package founding protects the data of a silent member.
+func (s *Start) byEtcdFlags(ctx context.Context, n Network) (boot raft.Bootstrap, err error) {
+	cfg, err := s.initialCluster(ctx)
+	if err != nil {
+		return boot, err
+	}
+	var others []string
+	if cfg.Discovery.URL == "" { // that service lets no member register twice
+		s.initial, others = cfg.InitialCluster, othersURLs(cfg)
+	}
+	if err := s.look().checkEmpty(); err != nil {
+		return boot, err
+	}
+	if s.Config.JoinExisting {
+		return s.joinExisting(ctx, n, cfg)
+	}
+	boot = newCluster(cfg, cfg.Token)
+	replies := slices.Collect(peer.All(ctx, probeTimeout, others, n.Peers.Members))
+	switch ran, addedAgain := earlierLife(boot, cfg.AdvertisePeer, replies); {
+	case addedAgain: // first, because a member that lags may still list the old ID
+		s.log.Info("this member was removed and added again: joining as with --initial-cluster-state existing")
+		return s.joinExisting(ctx, n, cfg)
+	case ran != 0:
+		return boot, fmt.Errorf("member %x has already been bootstrapped: its data directory is gone, "+
+			"but the others know it. Remove it from the cluster, add it again, and start it with "+
+			"--initial-cluster-state existing. %s", ran, s.noRepair.or("--repair does all that"))
+	}
+	return boot, nil
+}
+
+// earlierLife looks in the peers' lists for a member that is about to bootstrap a cluster. ran is the
+// ID under which it has run. addedAgain says that its cluster waits for it under a new ID.
+func earlierLife(self raft.Bootstrap, urls []string, replies []peer.Reply) (ran uint64, addedAgain bool) {
+	for _, r := range replies {
+		for _, m := range r.Members {
+			sameURLs := r.Cluster == self.ClusterID && m.IsAt(urls)
+			switch sameID := m.ID == self.MemberID; {
+			case (sameID || sameURLs) && len(m.ClientURLs) > 0:
+				ran = m.ID
+			case !sameID && sameURLs && !m.Started():
+				addedAgain = true
+			}
+		}
+	}
+	return ran, addedAgain
+}
+
+// initialCluster returns the configuration with the members that DNS or a discovery service names.
+func (s *Start) initialCluster(ctx context.Context) (*config.Config, error) {
+	cfg := s.Config
+	if d := cfg.Discovery; d.SRV != "" {
+		members, err := discovery.DNS{Domain: d.SRV, Suffix: d.SRVName, Logger: s.log}.Members(ctx, cfg.Name, cfg.AdvertisePeer)
+		if err == nil {
+			cfg, err = cfg.FromDNS(members)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if err := cfg.CheckBootstrap(ctx); err != nil || cfg.Discovery.URL == "" {
+		return cfg, err
+	}
+	members, err := Discovery(cfg, s.log).Join(ctx, config.MemberID(cfg.AdvertisePeer, cfg.Token), cfg.Name, cfg.AdvertisePeer)
+	if err != nil {
+		return nil, err
+	}
+	return cfg.Discovered(members)
+}
+
+// clusterToken makes the IDs of a self-managed cluster differ from those of every other, also of one
+// that was at the same address. It is "" for other clusters, whose members have to agree on it.
+func clusterToken(cfg *config.Config) string {
+	if !cfg.SelfManaged() {
+		return ""
+	}
+	return rand.Text()
+}
+
+// newCluster makes the IDs and the initial members out of the flags.
+func newCluster(cfg *config.Config, token string) raft.Bootstrap {
+	var b raft.Bootstrap
+	var ids []uint64
+	for _, m := range cfg.InitialCluster {
+		id := config.MemberID(m.PeerURLs, token)
+		if m.Name == cfg.Name {
+			b.MemberID = id
+		}
+		ids = append(ids, id)
+		b.Members = append(b.Members, raft.Member{ID: id, Context: config.MemberContext(id, m.Name, m.PeerURLs)})
+	}
+	b.ClusterID = config.ClusterID(ids)
+	return b
+}

@@ -1,0 +1,172 @@
+package bootstrap
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"go.uber.org/zap"
+
+	"pando/config"
+	"pando/fsys"
+	"pando/internal/cluster/integrity/repair"
+	"pando/internal/cluster/peer"
+	"pando/internal/cluster/start/enroll"
+	"pando/internal/cluster/start/founding"
+	"pando/internal/host/datadir"
+	"pando/raft"
+	"pando/raft/recovery"
+	"pando/store"
+)
+
+// Machine is what a start needs of the machine that it runs on.
+type Machine struct {
+	Disk fsys.FS
+	// Hosts and CanServe are those of enroll.Setup.
+	Hosts    func() []string
+	CanServe func() error
+	// NoRepair is why the peers have just let an empty member begin as without --repair, or "".
+	NoRepair string
+}
+
+// Start is a member or a proxy that is starting. The goroutine that starts it owns the Start, which
+// is read only after Begun.
+type Start struct {
+	// Config lacks --force-new-cluster if that has acted before.
+	Config   *config.Config
+	Identity *enroll.Identity // nil unless the member is self-managed
+	Mark     *founding.Mark
+	Journal  *repair.Journal
+	// Empty says that the log had no entry.
+	Empty bool
+	// LastEntry is the index at which the log ended when it was opened.
+	LastEntry uint64
+	// Joined are the other members, as a member that has not caught up was told.
+	Joined []store.Member
+
+	disk      fsys.FS
+	log       *zap.Logger
+	mounts    [2]string // of the log and the snapshots, before anything was read
+	forceFlag bool      // the settings have --force-new-cluster
+	noRepair  noRepair
+	owner     datadir.Kind    // Foreign if the directory has neither a member nor a proxy
+	founds    bool            // it makes the log of a new cluster
+	initial   []config.Member // by the settings, or by DNS
+}
+
+// Prepare does what has to come before ports are bound and the log is opened. It may wait minutes
+// for the cluster of a token. After an error, it returns the Start all the same.
+func Prepare(ctx context.Context, cfg *config.Config, m Machine, log *zap.Logger) (s *Start, err error) {
+	s = &Start{
+		Config: cfg, disk: m.Disk, log: log, mounts: mountsOf(cfg), initial: cfg.InitialCluster,
+		forceFlag: cfg.ForceNewCluster, noRepair: noRepair(m.NoRepair),
+	}
+	s.Journal = repair.OpenJournal(m.Disk, cfg)
+	s.forceOnce()
+	dirs := recovery.Config{FS: m.Disk, DataDir: cfg.DataDir, WALDir: cfg.WALDir, Logger: zap.NewNop()}
+	if err = recovery.CheckMount(dirs); err != nil {
+		return s, err
+	}
+	if err = s.Journal.Resume(); err != nil {
+		return s, err
+	}
+	s.Mark = founding.Load(m.Disk, cfg.DataDir, log)
+	if s.owner, err = owner(cfg.DataDir, log); err != nil {
+		return s, err
+	}
+	if cfg.SelfManaged() {
+		err = s.enroll(ctx, enroll.Setup{Config: s.Config, Hosts: m.Hosts, CanServe: m.CanServe, Logger: log})
+		err = fsys.Advise(m.Disk, err, cfg.DataDir)
+	}
+	if err == nil {
+		err = s.becomeRestored(ctx)
+	}
+	if err == nil && !s.IsProxy() {
+		err = refuseV2InV3(cfg)
+	}
+	if d := cfg.Discovery; err == nil && s.owner == datadir.ProxyData {
+		s.logResume("proxy")
+		if d.URL+d.SRV != "" {
+			log.Warn("discovery ignored since the proxy has already been initialized", zap.String("token", config.Redacted(d.URL)), zap.String("domain", d.SRV))
+		}
+	}
+	if err == nil {
+		err = s.recordedDamage()
+	}
+	return s, err
+}
+
+// IsProxy reports whether the directory belongs to a proxy or, if it is empty, the flags ask for one.
+func (s *Start) IsProxy() bool {
+	return s.owner == datadir.ProxyData || s.owner != datadir.MemberData && s.Config.ProxyMode
+}
+
+// logResume says, in etcd's words, that the directory had data of a member or a proxy.
+func (s *Start) logResume(who string) {
+	s.log.Info("the server is already initialized as " + who + " before, starting as etcd " + who + "...")
+}
+
+// Hooks returns the engine's hooks for opening the log. tree is the state that it restores.
+func (s *Start) Hooks(ctx context.Context, n Network, tree *store.Store) raft.Config {
+	hooks := raft.Config{
+		Bootstrap:      func() (raft.Bootstrap, error) { return s.First(ctx, n) },
+		BeforeTakeOver: func(database string) error { return s.beforeTakeOver(ctx, n, database) },
+		BeforeForce: func(c recovery.Abandoned) error {
+			_, restored := tree.Members()
+			return s.checkForce(ctx, n.Peers, c, restored())
+		},
+	}
+	if s.Config.ForceNewCluster {
+		hooks.ForceNewCluster = func(id uint64) []byte {
+			return config.MemberContext(id, "", config.RescuedPeerURLs())
+		}
+	}
+	return hooks
+}
+
+// Isolated reports whether the member must not talk to the others before a roll call: it may be a
+// twin, or --force-new-cluster may be about to drop them.
+func (s *Start) Isolated() bool {
+	return s.Config.ForceNewCluster || s.Config.SelfManaged() && !s.Empty
+}
+
+// Begun records that the member has an open log. It comes before the member talks to others. A
+// joiner listens to the members that it was told of, at each start until it has caught up.
+func (s *Start) Begun(node *raft.Node, ports enroll.Ports) error {
+	if s.founds && s.Journal.Notes().Blank != "" {
+		select { // a crash before the first entries are durable must leave the directory blank
+		case <-node.Replayed():
+		case <-node.Done():
+			return node.Err()
+		}
+	}
+	if err := s.CheckMounts(); err != nil {
+		return err
+	}
+	if err := s.Journal.Begin(node.Status().ClusterID, node.Status().MemberID); err != nil {
+		return err
+	}
+	if place := s.place(); place != nil {
+		s.Joined = storeMembers(place.Others)
+	}
+	s.noteForce()
+	if cfg := s.Config; !s.Empty {
+		s.logResume("member")
+		if cfg.Discovery.URL != "" {
+			s.log.Warn(fmt.Sprintf("discovery token ignored since a cluster has already been initialized. Valid log found at %q", cfg.WALDir))
+		}
+	}
+	if s.Identity == nil {
+		return nil
+	}
+	return s.Identity.Begin(ports)
+}
+
+// place returns what a repair or a join has given a member that has not caught up yet, or nil.
+func (s *Start) place() *peer.Place {
+	place := s.Journal.Notes().Place
+	if s.Identity != nil && (place == nil || place.Others == nil) { // 1.2.0 noted none after a join
+		return cmp.Or(s.Identity.Place(), place)
+	}
+	return place
+}

@@ -1,0 +1,100 @@
+package bootstrap
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"pando/fsys"
+	"pando/internal/cluster/integrity/consistency/verdict"
+	"pando/internal/cluster/integrity/repair"
+	"pando/internal/host/datadir"
+	"pando/raft"
+)
+
+// Applicant returns who asks for the repair of a member that has ended with an error. If there is to
+// be none, it returns that error, with the reason.
+func (s *Start) Applicant(ended error) (*repair.Applicant, error) {
+	cause := repair.CauseOf(ended)
+	if errors.Is(ended, raft.ErrRemoved) && s.Journal.RecordedCause() == repair.Quarantine {
+		cause = repair.Quarantine // the leader knows whether the removal was for that
+	}
+	if cause == "" {
+		return nil, ended
+	}
+	cfg, d := s.Config, s.look()
+	if cause == repair.Empty && (d.snapFiles || d.logFiles && s.Journal.Notes().Member != 0) {
+		cause = repair.Log // which has lost all its entries
+	}
+	a := s.applicant(cause)
+	if cause == repair.Empty {
+		a.HasToken = cfg.Enrollment.Join != ""
+		if cfg.SelfManaged() || cfg.JoinExisting || d.setAside {
+			return a, nil
+		}
+		return a, fsys.Advise(s.disk, a.AllowFounding(), cfg.DataDir)
+	}
+	if !cfg.Repair {
+		return nil, fmt.Errorf("%w. With --repair, a member of a healthy cluster replaces itself", ended)
+	}
+	if err := s.checkRepair(a, ended); err != nil {
+		return nil, fmt.Errorf("%w. --repair does not apply: %v", ended, err)
+	}
+	if s.Identity != nil {
+		a.Destination, a.Secret = s.Identity.Destination()
+	}
+	return a, nil
+}
+
+// checkRepair says why damaged data has to stay where it is.
+func (s *Start) checkRepair(a *repair.Applicant, ended error) error {
+	switch compared, err := verdict.Load(s.Config.DataDir); {
+	case s.Config.ForceNewCluster:
+		return errors.New("--force-new-cluster needs this member's own data")
+	case len(a.Others) == 0:
+		return errors.New("no other member is known")
+	case err == nil && compared.Own().Undecided():
+		return errors.New("this member may have the only copy of some keys")
+	case s.Journal.DamagedAgain(ended):
+		return fmt.Errorf("this member was repaired less than an hour ago, so replace the disk. "+
+			"To try this one again, move %s away", filepath.Join(s.Config.DataDir, datadir.SetAside))
+	}
+	return s.Journal.CheckRoom()
+}
+
+func (s *Start) applicant(cause repair.Cause) *repair.Applicant {
+	var listed [][]string
+	for _, m := range s.initial {
+		if m.Name != s.Config.Name {
+			listed = append(listed, m.PeerURLs)
+		}
+	}
+	if s.Identity != nil {
+		urls, _ := s.Identity.TokenURLs()
+		listed = slices.Collect(slices.Chunk(urls, 1))
+	}
+	return repair.NewApplicant(s.Config, s.Journal, cause, s.Mark.String(), listed, s.log)
+}
+
+// recordedDamage returns the damage that an earlier process has found, and that this start could not find.
+func (s *Start) recordedDamage() error {
+	switch {
+	case s.Config.ForceNewCluster || !s.Config.Repair:
+		return s.Journal.RecordCause("")
+	case s.Journal.RecordedCause() == repair.Rollback:
+		return raft.ErrLogTooShort
+	}
+	return nil
+}
+
+// noRepair is why --repair does not apply, or "".
+type noRepair string
+
+// or returns that reason, or else the advice.
+func (why noRepair) or(advice string) string {
+	if why != "" {
+		return "--repair does not apply: " + string(why)
+	}
+	return advice
+}

@@ -1,0 +1,100 @@
+package enroll
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"pando/auth"
+	"pando/internal/cluster/start/ca"
+	"pando/internal/host/wait"
+	"pando/store"
+)
+
+// Generations knows which certificates have been revoked. The zero value is ready for any goroutine.
+type Generations struct{ last atomic.Pointer[generations] }
+
+// generations are those of the holders in one state of their table.
+type generations struct {
+	in     *store.Node
+	byName map[string]string
+}
+
+// generationsIn reads the table once for each change, because every request asks.
+func (g *Generations) generationsIn(v *store.View) map[string]string {
+	dir := holderTable.in(v)
+	if last := g.last.Load(); last != nil && last.in == dir {
+		return last.byName
+	}
+	now := &generations{dir, map[string]string{}}
+	for name, h := range each[Holder](v, holderTable) {
+		now.byName[name] = h.Generation
+	}
+	g.last.Store(now)
+	return now.byName
+}
+
+// Vouches reports whether the certificates of a user's generation count.
+func (g *Generations) Vouches(v *store.View, name, generation string) bool {
+	if name == auth.RootName && generation == ca.OwnGeneration {
+		return true
+	}
+	return generation != "" && g.generationsIn(v)[name] == generation
+}
+
+// AcceptClient says why a certificate of the cluster's CA is refused on the client port.
+func (s *Service) AcceptClient(c *x509.Certificate) error {
+	switch v, name := s.o.Member.View(), c.Subject.CommonName; {
+	case !wait.Closed(s.o.Member.Guarded()):
+		return errors.New("this member is still reading its log")
+	case !ca.Client.Marks(c):
+		return errors.New("its certificate is not a client's: `pando cert` makes one")
+	case time.Now().After(c.NotAfter): // the connection is older than that
+		return fmt.Errorf("its certificate for %q has expired: `pando cert` makes a new one", name)
+	case !s.Secured(v):
+		return errors.New("this member does not know the cluster's users yet: it has to catch up first")
+	case !s.Vouches(v, name, c.Subject.SerialNumber):
+		return fmt.Errorf("its certificate for %q has been revoked: `pando cert` makes a new one", name)
+	}
+	return nil
+}
+
+// AwaitClient holds up a handshake while the member starts, and if another member may have signed
+// the certificate a moment ago.
+func (s *Service) AwaitClient(ctx context.Context, c *x509.Certificate) {
+	const pause = 20 * time.Millisecond
+	m := s.o.Member
+	if !ca.Client.Marks(c) || s.knows(c) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, m.RequestTimeout())
+	defer cancel()
+	for !wait.Closed(m.Guarded()) || !s.Secured(m.View()) {
+		if !wait.Sleep(ctx, pause) {
+			return
+		}
+	}
+	if !s.knows(c) && m.Healthy() {
+		_ = m.ReadBarrier(ctx) // without it the certificate is refused
+	}
+}
+
+// knows reports whether the last write for a certificate has been applied.
+func (s *Service) knows(c *x509.Certificate) bool {
+	if s.AcceptClient(c) != nil {
+		return false
+	}
+	_, missing := s.o.V2.User(s.o.Member.View(), c.Subject.CommonName)
+	return missing == nil
+}
+
+// AcceptPeer says why a certificate of the cluster's CA is refused between members.
+func AcceptPeer(c *x509.Certificate) error {
+	if !ca.Member.Marks(c) {
+		return errors.New("its certificate is not a member's: clients connect to the client port")
+	}
+	return nil
+}

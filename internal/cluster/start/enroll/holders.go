@@ -1,0 +1,172 @@
+package enroll
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"pando/auth"
+	"pando/internal/cluster/start/ca"
+	"pando/metrics"
+	"pando/store"
+)
+
+// Holder is a user who has been given certificates.
+type Holder struct {
+	Name string `json:"name"`
+	// Generation is in each of them. A certificate with another one has been revoked.
+	Generation string    `json:"generation"`
+	Allow      []string  `json:"allow"`   // prefixes of keys
+	Expires    time.Time `json:"expires"` // of the newest certificate
+	// Adopted says that the user existed before, and may have further roles.
+	Adopted bool `json:"adopted,omitempty"`
+
+	// A member of 1.1.0 drops the fields below when it issues a certificate.
+
+	By     []string `json:"by,omitempty"`     // the callers who have asked for this generation's certificates
+	Issuer string   `json:"issuer,omitempty"` // the fingerprint of the CA that signed the newest
+	// Ended says that the user needs a new certificate: the CA is new, or a caller's were revoked.
+	Ended bool `json:"ended,omitempty"`
+}
+
+// CertificateRequest asks for a certificate.
+type CertificateRequest struct {
+	PublicKey []byte `json:"publicKey"` // PKIX, in DER
+	// Allow replaces the holder's prefixes, unless it is empty.
+	Allow []string `json:"allow,omitempty"`
+	TTL   int64    `json:"ttl"` // seconds
+}
+
+// Certificate is the answer to a CertificateRequest.
+type Certificate struct {
+	Holder
+	Certificate string `json:"certificate"` // in PEM, as CA is
+	CA          string `json:"ca"`
+}
+
+const (
+	maxHolders  = 10_000
+	maxPrefixes = 100
+	maxTTL      = int64(100 * 365 * 24 * time.Hour / time.Second)
+)
+
+var holderName = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._@:-]{0,63}$`)
+})
+
+// CheckName says why a holder cannot have a name. It becomes the name of a user and of two files.
+func CheckName(name string) error {
+	switch {
+	case !holderName().MatchString(name):
+		return refuse(http.StatusBadRequest, "a name has up to 64 letters, digits and . _ @ : -, and begins with a letter or a digit")
+	case name == string(ca.CAPair), name == auth.GuestName:
+		return refuse(http.StatusBadRequest, "the name %s is reserved: choose another", name)
+	}
+	return nil
+}
+
+func checkTTL(seconds int64) error {
+	if seconds < 1 || seconds > maxTTL {
+		return refuse(http.StatusBadRequest, "the ttl has to be from 1 second to 100 years")
+	}
+	return nil
+}
+
+func (r *CertificateRequest) check(name string) error {
+	switch {
+	case name == auth.RootName && len(r.Allow) > 0:
+		return refuse(http.StatusBadRequest, "root may do everything: omit --allow, or choose another name")
+	case len(r.Allow) > maxPrefixes:
+		return refuse(http.StatusBadRequest, "a certificate can have up to %d prefixes", maxPrefixes)
+	}
+	return errors.Join(CheckName(name), checkTTL(r.TTL))
+}
+
+// issue signs a certificate. Earlier ones of that name stay valid, so that a program can be given
+// a new one without a gap.
+func (s *Service) issue(ctx context.Context, by caller, name string, r CertificateRequest) (*Certificate, error) {
+	if err := r.check(name); err != nil {
+		return nil, err
+	}
+	key, err := x509.ParsePKIXPublicKey(r.PublicKey)
+	if err != nil {
+		return nil, refuse(http.StatusBadRequest, "the public key cannot be read: %v", err)
+	}
+	a, err := s.authority()
+	if err != nil {
+		return nil, err
+	}
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	v, err := s.current(ctx)
+	if err = cmp.Or(err, s.checkCaller(by)); err != nil {
+		return nil, err
+	}
+	h, index := read[Holder](v, holderTable, name)
+	if index == 0 && len(s.generationsIn(v)) >= maxHolders {
+		return nil, refuse(http.StatusConflict, "%d names have certificates, which is the limit: revoke some", maxHolders)
+	}
+	if index == 0 {
+		h = Holder{Name: name, Adopted: s.hasUser(name)}
+	}
+	if index == 0 || h.Ended {
+		h.Generation, h.By, h.Ended = rand.Text(), []string{}, false
+	}
+	h.By = slices.Compact(slices.Sorted(slices.Values(append(h.callers(), by.recorded()))))
+	if len(r.Allow) > 0 {
+		h.Allow = slices.Compact(slices.Sorted(slices.Values(r.Allow)))
+	}
+	lifetime := time.Duration(r.TTL) * time.Second
+	c, err := a.Sign(ca.Request{Kind: ca.Client, Name: name, Generation: h.Generation, Lifetime: lifetime}, key, time.Now())
+	if err != nil {
+		return nil, refuse(http.StatusBadRequest, "cannot sign: %v", err)
+	}
+	h.Expires, h.Issuer = c.NotAfter, issuerID(a.Certificate)
+	// The record comes first: it says whose the user is, whatever fails afterwards.
+	if err := cmp.Or(s.write(ctx, holderTable, name, h, index), s.checkCaller(by)); err != nil {
+		return nil, err
+	}
+	if name != auth.RootName {
+		if err := s.grant(ctx, name, h.Allow); err != nil {
+			return nil, err
+		}
+	}
+	s.log.Info("issued a certificate", zap.String("user", name), zap.Strings("allow", h.Allow), zap.Time("expires", h.Expires))
+	return &Certificate{h, string(ca.Encode(c)), string(ca.Encode(a.Certificate))}, nil
+}
+
+func issuerID(c *x509.Certificate) string { return fmt.Sprintf("%x", ca.FingerprintOf(c)) }
+
+// Holders lists them by name.
+func (s *Service) Holders(v *store.View) []Holder {
+	all := []Holder{}
+	for _, h := range each[Holder](v, holderTable) {
+		if !h.Expires.IsZero() { // or it is being revoked
+			all = append(all, h)
+		}
+	}
+	return all
+}
+
+// CertificateEnds lists the member's own certificates and those of users, for the metrics.
+func (s *Service) CertificateEnds() (all []metrics.Certificate) {
+	for pair, end := range s.o.Identity.Ends() {
+		all = append(all, metrics.Certificate{Kind: string(pair), Expires: end})
+	}
+	for _, h := range s.Holders(s.o.Member.View()) {
+		if !h.Ended {
+			all = append(all, metrics.Certificate{Kind: "client", User: h.Name, Expires: h.Expires})
+		}
+	}
+	return all
+}

@@ -1,0 +1,96 @@
+package enroll
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"go.uber.org/zap"
+	"golang.org/x/time/rate"
+
+	"pando/internal/cluster/start/ca"
+	"pando/internal/host"
+	"pando/internal/host/wait"
+)
+
+func (id *Identity) renew() ([]ca.Pair, error) {
+	cfg := id.start.Config
+	return id.Dir.Renew(ca.Own{
+		Name: cfg.Name, Hosts: id.start.Hosts(), ClientHosts: cfg.CertHosts(), Lifetime: cfg.Enrollment.CertLifetime,
+	}, host.Now())
+}
+
+// renewPorts is renew for a member that serves. It needs the lock.
+func (id *Identity) renewPorts() error {
+	pairs, err := id.renew()
+	if len(pairs) > 0 {
+		id.ports.ReloadCertificates()
+	}
+	return err
+}
+
+// renewAtStart fails only if the member has no valid certificates to start with.
+func (id *Identity) renewAtStart() error {
+	before, expired := id.Ends()[ca.MemberPair]
+	expired = expired && host.Now().After(before)
+	_, err := id.renew()
+	if err == nil {
+		if expired {
+			id.start.Logger.Warn("this member's certificate expired while it was off. It has renewed it, and comes back by itself",
+				zap.Time("expired", before))
+		}
+		return nil
+	}
+	issuer, unreadable := id.Dir.Certificate(ca.CAPair)
+	if unreadable != nil {
+		return unreadable
+	}
+	for _, p := range []ca.Pair{ca.MemberPair, ca.ServerPair} {
+		if c := id.Dir.Usable(p, issuer); c == nil || host.Now().After(c.NotAfter) {
+			return fmt.Errorf("%s is missing or has expired, and cannot be renewed: %w. If the clock is wrong, set it. "+
+				"Otherwise copy ca.key from another member into %s, or move the data directory aside "+
+				"and start with the same --name and --join TOKEN", id.Dir.CertFile(p), err, id.Dir)
+		}
+	}
+	id.warnOfRenewal(err)
+	return nil
+}
+
+func (id *Identity) warnOfRenewal(err error) {
+	id.start.Logger.Warn("cannot renew this member's certificates, will retry", zap.Error(err),
+		zap.Time("expires", id.Ends()[ca.MemberPair]))
+}
+
+// clockGlance is how soon a member renews its certificates after its clock was set.
+const clockGlance = 2 * time.Second
+
+// KeepRenewing renews the member's certificates when they are due or its host gets another name.
+// It returns when ctx ends.
+func (id *Identity) KeepRenewing(ctx context.Context) {
+	seldom := rate.Sometimes{Interval: time.Hour}
+	period := min(id.start.Config.Enrollment.CertLifetime/20, time.Minute)
+	for checked := (time.Time{}); wait.Beat(ctx, min(period, clockGlance)); {
+		now := host.Now().Round(0) // by the wall clock, so that a jump counts
+		if now.Sub(checked).Abs() < period {
+			continue
+		}
+		checked = now
+		id.mu.Lock()
+		err := id.renewPorts()
+		id.mu.Unlock()
+		if err != nil {
+			seldom.Do(func() { id.warnOfRenewal(err) })
+		}
+	}
+}
+
+// Ends says when the certificates in the directory expire. Any goroutine may call it.
+func (id *Identity) Ends() map[ca.Pair]time.Time {
+	ends := map[ca.Pair]time.Time{}
+	for _, p := range append([]ca.Pair{ca.CAPair}, ca.OwnPairs...) {
+		if c, err := id.Dir.Certificate(p); err == nil {
+			ends[p] = c.NotAfter
+		}
+	}
+	return ends
+}

@@ -1,0 +1,111 @@
+package enroll
+
+import (
+	"context"
+	"fmt"
+
+	"go.uber.org/zap"
+
+	"pando/auth"
+	"pando/internal/cluster/start/ca"
+	"pando/store"
+)
+
+const securedKey = "secured"
+
+// Secured reports whether this cluster has completed Secure. Until then no client may connect. A
+// restored backup has the record of another cluster.
+func (s *Service) Secured(v *store.View) bool {
+	if !s.secured.Load() {
+		if cluster, _ := read[uint64](v, clusterTable, securedKey); cluster == s.o.Member.ClusterID() {
+			s.secured.Store(true)
+		}
+	}
+	return s.secured.Load()
+}
+
+// Tend is a duty of housekeeping: the leader of a new cluster calls Secure.
+func (s *Service) Tend(ctx context.Context) (done bool) {
+	switch m := s.o.Member; {
+	case s.Secured(m.View()):
+		s.o.Identity.CaughtUp()
+	case m.Healthy() && m.Leader() == m.MemberID():
+		if err := s.Secure(ctx); err != nil && ctx.Err() == nil {
+			s.log.Warn("cannot switch authentication on, will retry; clients are refused meanwhile", zap.Error(err))
+		}
+	}
+	return s.Secured(s.o.Member.View())
+}
+
+// Secure makes a root in both APIs and switches their authentication on, without a guest. It drops
+// the tokens of a restored backup, which may have been revoked since. Each step looks at what is
+// there, so a call after a crash or an error goes on.
+func (s *Service) Secure(ctx context.Context) error {
+	v, err := s.current(ctx)
+	if err != nil || s.Secured(v) {
+		return err
+	}
+	for _, t := range []table{tokenTable, claimTable} {
+		if t.in(v) == nil {
+			continue
+		}
+		if _, err := s.o.Member.Do(ctx, store.Command{Method: store.MethodDelete, Path: t.path(), Dir: true, Recursive: true}); err != nil {
+			return err
+		}
+	}
+	if err := s.markOldCertificates(ctx, v); err != nil {
+		return err
+	}
+	if err := s.secureV3(ctx); err != nil {
+		return fmt.Errorf("v3: %w", err)
+	}
+	if err := s.secureV2(ctx); err != nil {
+		return fmt.Errorf("v2: %w", err)
+	}
+	_, index := read[uint64](v, clusterTable, securedKey)
+	if err := s.write(ctx, clusterTable, securedKey, s.o.Member.ClusterID(), index); err != nil {
+		return err
+	}
+	s.log.Info("authentication is on in both APIs: clients need a certificate of the cluster's CA")
+	return nil
+}
+
+// markOldCertificates marks the holders of a restored backup whose certificates another CA has signed.
+// The records of 1.1.0 name no CA: theirs was another one if this start has made the present one.
+func (s *Service) markOldCertificates(ctx context.Context, v *store.View) error {
+	issuer, err := s.o.Identity.Dir.Certificate(ca.CAPair)
+	if err != nil {
+		return err
+	}
+	for name, h := range each[Holder](v, holderTable) {
+		if h.Ended || h.Issuer == issuerID(issuer) || h.Issuer == "" && !s.o.Identity.newCA {
+			continue
+		}
+		_, index := read[Holder](v, holderTable, name)
+		h.Ended = true
+		if err := s.write(ctx, holderTable, name, h, index); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Service) secureV3(ctx context.Context) error {
+	if err := s.o.V3.GrantRole(ctx, auth.RootName, auth.RootName); err != nil {
+		return err
+	}
+	return s.o.V3.Enable(ctx)
+}
+
+func (s *Service) secureV2(ctx context.Context) error {
+	if _, missing := s.o.V2.User(s.o.Member.View(), auth.RootName); missing != nil {
+		if err := s.o.V2.AddCertifiedUser(ctx, itself, auth.RootName); err != nil {
+			return err
+		}
+	}
+	// Without a role guest, switching authentication on makes one that may do everything.
+	if err := s.setRoleV2(ctx, auth.GuestName, nil); err != nil || s.o.Member.View().AuthEnabled() {
+		return err
+	}
+	return s.o.V2.Enable(ctx, itself)
+}

@@ -1,0 +1,171 @@
+package enroll
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"iter"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"go.uber.org/zap"
+	"golang.org/x/time/rate"
+
+	"pando/auth"
+	"pando/internal/cluster/peer"
+	"pando/internal/cluster/start/ca"
+	"pando/internal/guard/access"
+	"pando/internal/history/audit"
+	"pando/internal/member/changes"
+	"pando/store"
+)
+
+// Member is the member that a Service runs in. Any goroutine may call its methods.
+type Member interface {
+	access.Member
+	// Do sends a command through the log and returns what applying it gave; View shows it then.
+	Do(ctx context.Context, c store.Command) (store.Result, error)
+	ClusterID() uint64
+	MemberID() uint64
+	Leader() uint64
+	Healthy() bool
+	RequestTimeout() time.Duration
+	// Guarded is closed when the log has been replayed.
+	Guarded() <-chan struct{}
+	// Replace and RemoveIfSilent are those of package changes.
+	Replace(ctx context.Context, r changes.Replacement) error
+	RemoveIfSilent(ctx context.Context, id uint64) error
+}
+
+// Options are what a Service works with.
+type Options struct {
+	Member   Member
+	Identity *Identity
+	Guard    *access.Guard
+	Audit    *audit.Log // may be nil
+	V2       *auth.Service
+	V3       UsersV3
+	Logger   *zap.Logger
+}
+
+// Service keeps a cluster's tokens and client certificates, and admits members. Any goroutine may
+// call its methods. Nothing has to be closed.
+type Service struct {
+	o       Options
+	log     *zap.Logger
+	secured atomic.Bool // it never ends
+	Generations
+	// changing is held while the users and roles of a holder change, which takes several entries.
+	changing sync.Mutex
+	// wrongTokens keeps guesses from flooding the log.
+	wrongTokens rate.Sometimes
+}
+
+// NewService returns the Service of a member.
+func NewService(o Options) *Service {
+	return &Service{o: o, log: o.Logger, wrongTokens: rate.Sometimes{First: 3, Interval: 10 * time.Second}}
+}
+
+// isFinal reports whether asking again would get the same answer.
+func isFinal(r *peer.Refusal) bool {
+	return r.Status/100 == 4 && r.Status != http.StatusTooManyRequests
+}
+
+func refuse(status int, format string, args ...any) *peer.Refusal {
+	return &peer.Refusal{Status: status, Message: fmt.Sprintf(format, args...)}
+}
+
+// The records, each in JSON:
+//
+//	/0/enrollment/cluster/secured  the ID of the cluster that switched authentication on
+//	/0/enrollment/tokens/ID        a TokenRecord
+//	/0/enrollment/holders/NAME     a Holder
+//	/0/enrollment/claims/NAME      a claim; the name is in hexadecimal
+type table string
+
+const (
+	clusterTable table = "cluster"
+	tokenTable   table = "tokens"
+	holderTable  table = "holders"
+	claimTable   table = "claims"
+)
+
+func (t table) path() string { return store.EnrollmentPath + "/" + string(t) }
+
+// in returns the table's directory, or nil. It allocates nothing, because every request asks.
+func (t table) in(v *store.View) *store.Node {
+	n := v.Root()
+	for name := range strings.SplitSeq(store.EnrollmentPath[1:], "/") {
+		if n = n.Child(name); n == nil {
+			return nil
+		}
+	}
+	return n.Child(string(t))
+}
+
+// read returns a record and the index that wrote it, which is 0 if there is none.
+func read[R any](v *store.View, t table, key string) (record R, index uint64) {
+	if dir := t.in(v); dir != nil {
+		if n := dir.Child(key); n != nil {
+			_ = json.Unmarshal([]byte(n.Value()), &record) // an empty record admits nobody
+			return record, n.Modified()
+		}
+	}
+	return record, 0
+}
+
+// each yields the keys and records of a table, in the order of the keys.
+func each[R any](v *store.View, t table) iter.Seq2[string, R] {
+	return func(yield func(string, R) bool) {
+		dir := t.in(v)
+		if dir == nil {
+			return
+		}
+		for n := range dir.Children() {
+			if record, _ := read[R](v, t, n.Name()); !yield(n.Name(), record) {
+				return
+			}
+		}
+	}
+}
+
+var errRaced = refuse(http.StatusServiceUnavailable, "another request changed the same record at the same time: try again")
+
+// write replaces the record that an index wrote, or makes a new one if the index is 0.
+func (s *Service) write(ctx context.Context, t table, key string, record any, index uint64) error {
+	text, err := json.Marshal(record)
+	if err != nil {
+		return err
+	}
+	result, err := s.o.Member.Do(ctx, store.Command{
+		Method: store.MethodPut, Path: t.path() + "/" + key, Val: string(text), PrevExist: new(index != 0), PrevIndex: index,
+	})
+	if err == nil && result.Err != nil {
+		return errRaced
+	}
+	return err
+}
+
+// remove deletes a record, if it is there.
+func (s *Service) remove(ctx context.Context, t table, key string) error {
+	_, err := s.o.Member.Do(ctx, store.Command{Method: store.MethodDelete, Path: t.path() + "/" + key})
+	return err
+}
+
+// current returns a View with everything that has been acknowledged.
+func (s *Service) current(ctx context.Context) (*store.View, error) {
+	err := s.o.Member.ReadBarrier(ctx)
+	return s.o.Member.View(), err
+}
+
+// authority reads the CA for each use, so that a key that is put back counts without a restart.
+func (s *Service) authority() (*ca.Authority, error) {
+	a, err := s.o.Identity.Dir.Authority()
+	if err != nil {
+		return nil, refuse(http.StatusServiceUnavailable, "this member cannot use the CA, ask another one: %v", err)
+	}
+	return a, nil
+}

@@ -1,0 +1,59 @@
+package rollcall
+
+import (
+	"context"
+	"testing"
+
+	"pando/fsys"
+	"pando/internal/cluster/peer"
+	"pando/internal/cluster/start/bootstrap"
+	"pando/internal/host/wait"
+	"pando/internal/member"
+	"pando/internal/member/changes"
+	"pando/internal/member/links"
+	"pando/test/harness/inprocess"
+)
+
+// monitorOf returns a Monitor for a member that has restarted, and has it answer at its peer URL.
+func monitorOf(t *testing.T, m *inprocess.Member, hosts inprocess.Hosts) *Monitor {
+	start, err := bootstrap.Prepare(t.Context(), m.Config, bootstrap.Machine{Disk: fsys.OS}, m.Log)
+	inprocess.Must(t, err)
+	core := struct {
+		*member.Member
+		*changes.Changes
+	}{m.Member, changes.New(m.Member, m.Peers, nil)}
+	monitor := New(start, core, links.New(m.Member, start.Mark), hosts.Client(), m.Log)
+	hosts[m.Config.Name+".invalid:2380"] = monitor
+	return monitor
+}
+
+func TestGreetingIsCalledBack(t *testing.T) {
+	leader, hosts := inprocess.Serving(t), inprocess.Hosts{}
+	follower := leader.Join(2)
+	monitors := []*Monitor{monitorOf(t, leader, hosts), monitorOf(t, follower, hosts)}
+	greet := func(g peer.Greeting) peer.Reply {
+		reply, _ := hosts.Client().Greet(t.Context(), inprocess.URLs(1)[0], g)
+		return reply
+	}
+	if r := greet(peer.Greeting{}); !r.Starting {
+		t.Errorf("before Run: %+v", r)
+	}
+	for _, m := range monitors {
+		leader.Go(func(ctx context.Context) {
+			if err := m.Run(ctx); err != nil {
+				t.Error(err)
+			}
+		})
+		leader.Await("the first roll call", func() bool { return wait.Closed(m.Checked()) })
+	}
+	self, _ := monitors[1].identity()
+	twin := peer.Greeting{Identity: self, CallBack: true}
+	twin.Process = "another"
+	if r := greet(twin); r.Leader != 1 || len(r.Members) != 2 || len(r.Found) != 1 || !twin.IsTwin(r.Found[0].Identity) {
+		t.Errorf("a twin is not told of the original: %+v", r)
+	}
+	twin.Cluster++
+	if r := greet(twin); r.Member != 1 || r.CalledBack {
+		t.Errorf("the reply to another cluster: %+v", r)
+	}
+}
