@@ -72,7 +72,7 @@ func (p *parts) beforeKeys(ctx context.Context, record *housekeeping.Record) err
 			return err
 		}
 	}
-	if m.Compat.Heard() && record.Publish(ctx) { // under an old flag there is no need for a quorum
+	if m.Compat.Heard() && record.Publish(ctx) { // a migration under way needs no quorum
 		p.migration.SetFlag(ctx)
 	}
 	p.checker.FirstCheck()

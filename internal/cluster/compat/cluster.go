@@ -14,7 +14,7 @@ type Cluster struct {
 	heard atomic.Pointer[string]
 }
 
-// Hear notes that an etcd 3 of a version takes part, before the log has the flag that says so.
+// Hear notes that an etcd 3 of a version takes part, before the log has the migration flag.
 func (c *Cluster) Hear(version string) { c.heard.Store(new(Minor(version))) }
 
 // Heard reports whether Hear was called, and TrustLog has not been since.

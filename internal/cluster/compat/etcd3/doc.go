@@ -3,7 +3,7 @@
 // The protocol between members is etcd's anyway. The danger is an entry that two members carry out
 // differently, so a cluster that may have such members is "beside etcd 3" (store.View.BesideEtcd3),
 // and Pando proposes there only what etcd carries out alike. The first Pando that hears a live
-// etcd 3 writes a flag into the tree. The flag outlives the last etcd, which may come back and
+// etcd 3 writes the migration flag into the tree. It outlives the last etcd, which may come back and
 // replay the log, until an administrator removes it.
 //
 // It promises

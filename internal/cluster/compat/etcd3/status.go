@@ -17,7 +17,7 @@ import (
 
 // Status is the answer of GET /v2/migration.
 type Status struct {
-	// BesideEtcd says that the cluster has the flag: etcd members may take part.
+	// BesideEtcd says that the cluster has the migration flag: etcd members may take part.
 	BesideEtcd     bool           `json:"besideEtcd"`
 	ClusterVersion string         `json:"clusterVersion"`
 	Members        []MemberStatus `json:"members"`
@@ -79,7 +79,7 @@ func (p Program) identify(m store.Member) (name, version string) {
 	return "etcd", p.Server
 }
 
-// Finish removes the flag, if there is one. Every member has to answer as Pando, and to have said so
+// Finish removes the migration flag. Every member has to answer as Pando, and to have said so
 // in the log. Members that are starting are given some time.
 func (g *Migration) Finish(ctx context.Context) error {
 	if err := g.m.ReadBarrier(ctx); err != nil || !g.cluster.Migrating() {
