@@ -3,6 +3,7 @@
 //	route.go     a typed call to a member of this cluster, by its ID
 //	client.go    a call to a URL, where anybody may answer: another cluster, etcd, or the caller
 //	greeting.go  how a peer port says who it is
+//	member.go    a member's entry, and its place
 //	all.go       calling several at once
 //
 // Each call has a time limit, and its answer a size limit.
