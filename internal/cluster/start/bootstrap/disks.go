@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"pando/config"
+	"pando/fsys"
 	"pando/internal/cluster/integrity/repair"
 	"pando/internal/cluster/start/founding"
 	"pando/internal/host/datadir"
@@ -37,6 +38,34 @@ func (s *Start) CheckMounts() error {
 		return ErrDisksChanged
 	}
 	return nil
+}
+
+// sameDisks changes no file once the mounts have changed. So the state files of a
+// member beneath a mount point never overwrite those on the disk that hides it.
+type sameDisks struct {
+	fsys.FS
+	start *Start
+}
+
+func (d sameDisks) Rename(from, to string) error {
+	if err := d.start.CheckMounts(); err != nil {
+		return err
+	}
+	return d.FS.Rename(from, to)
+}
+
+func (d sameDisks) OpenFile(name string, flag int, mode os.FileMode) (fsys.File, error) {
+	if flag != os.O_RDONLY && d.start.CheckMounts() != nil {
+		return nil, ErrDisksChanged
+	}
+	return d.FS.OpenFile(name, flag, mode)
+}
+
+func (d sameDisks) Remove(name string) error {
+	if err := d.start.CheckMounts(); err != nil {
+		return err
+	}
+	return d.FS.Remove(name)
 }
 
 // filesIn describes the files in a directory whose names end with the suffix.

@@ -127,3 +127,19 @@ func TestOnlyCopyIsNotRepaired(t *testing.T) {
 		expect(t, string(kind), err, says)
 	}
 }
+
+func TestStateFilesStayOffALaterDisk(t *testing.T) {
+	cfg := &config.Config{DataDir: t.TempDir()}
+	expect(t, "mkdir", os.Mkdir(datadir.InMember(cfg.DataDir), 0o700), "")
+	s, err := Prepare(t.Context(), cfg, Machine{Disk: fsys.OS}, zap.NewNop())
+	expect(t, "Prepare", err, "")
+	file := s.Journal.StateFile(datadir.Founding)
+	expect(t, "before", file.Write("real"), "")
+	s.mounts[0] = "/another"
+	s.Mark.Applied(2, "/0/founding/2", "EMPTY")
+	expect(t, "Drop", s.Mark.Drop(), "mounted")
+	expect(t, "Write", file.Write("other"), "mounted")
+	if got := file.Text(); got != "real" {
+		t.Errorf("the file has %q", got)
+	}
+}

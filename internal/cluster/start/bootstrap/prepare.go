@@ -58,10 +58,11 @@ type Start struct {
 // for the cluster of a token. After an error, it returns the Start all the same.
 func Prepare(ctx context.Context, cfg *config.Config, m Machine, log *zap.Logger) (s *Start, err error) {
 	s = &Start{
-		Config: cfg, disk: m.Disk, log: log, mounts: mountsOf(cfg), initial: cfg.InitialCluster,
+		Config: cfg, log: log, mounts: mountsOf(cfg), initial: cfg.InitialCluster,
 		forceFlag: cfg.ForceNewCluster, noRepair: noRepair(m.NoRepair),
 	}
-	s.Journal = repair.OpenJournal(m.Disk, cfg)
+	s.disk = sameDisks{m.Disk, s}
+	s.Journal = repair.OpenJournal(s.disk, cfg)
 	s.forceOnce()
 	dirs := recovery.Config{FS: m.Disk, DataDir: cfg.DataDir, WALDir: cfg.WALDir, Logger: zap.NewNop()}
 	if err = recovery.CheckMount(dirs); err != nil {
@@ -70,7 +71,7 @@ func Prepare(ctx context.Context, cfg *config.Config, m Machine, log *zap.Logger
 	if err = s.Journal.Resume(); err != nil {
 		return s, err
 	}
-	s.Mark = founding.Load(m.Disk, cfg.DataDir, log)
+	s.Mark = founding.Load(s.disk, cfg.DataDir, log)
 	if s.owner, err = owner(cfg.DataDir, log); err != nil {
 		return s, err
 	}
