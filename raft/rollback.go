@@ -35,6 +35,7 @@ type logChecks struct {
 
 	unfit         error          // why this member has to stop
 	rollbackCheck *rollbackCheck // nil unless the log may have been rolled back
+	doubtedTerm   uint64         // up to this term, the member may have cast a vote that its disk has lost
 	discarded     discarded
 }
 
@@ -204,16 +205,24 @@ func (g *logChecks) tellLogEnd(to uint64, answers bool) {
 
 // takeLogEnd notes where another member's log ends, and answers if that member asks.
 func (g *logChecks) takeLogEnd(m *raftpb.Message) {
-	if g.rollbackCheck != nil {
-		g.rollbackCheck.ends[m.GetFrom()] = endIn(m)
+	if c := g.rollbackCheck; c != nil {
+		if _, known := c.ends[m.GetFrom()]; !known {
+			g.doubtedTerm = max(g.doubtedTerm, m.GetTerm())
+		}
+		c.ends[m.GetFrom()] = endIn(m)
 	}
 	if !m.GetReject() && g.storage.end().term > 0 {
 		g.tellLogEnd(m.GetFrom(), true)
 	}
 }
 
-// withholdsVote reports whether m would help to elect a log that may not be the longest.
+// withholdsVote reports whether m would help to elect a log that may not be the longest, or to use
+// a term twice. An election in a doubted term fails, and the next one has a new term.
 func (g *logChecks) withholdsVote(m *raftpb.Message) bool {
+	elects := m.GetType() == raftpb.MsgVote || m.GetType() == raftpb.MsgVoteResp
+	if elects && m.GetTerm() <= g.doubtedTerm {
+		return true
+	}
 	switch m.GetType() {
 	case raftpb.MsgVote, raftpb.MsgPreVote:
 		handedOver := len(m.GetContext()) > 0 // by a leader, which has sent all its entries

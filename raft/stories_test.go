@@ -271,6 +271,20 @@ func TestReturningMemberVotesForOneThatItDoesNotKnow(t *testing.T) {
 	})
 }
 
+func TestRolledBackLeaderDoesNotWinItsTermAgain(t *testing.T) {
+	play(t, 3, func(s *simulation, m []*simMember) {
+		image := copyOf(m[1].disk)
+		m[0].ask(func() { m[0].node.loop.handover.transferTo(m[1].id) })
+		s.within(time.Second, "a handover", m[1].leads)
+		crashAll(s)
+		(&repairs{s: s}).install(m[1], image)
+		s.plan.cautious, m[1].rate = true, 3 // it campaigns first
+		s.within(10*time.Second, "an election", func() bool { return s.leader() != nil })
+		m[1].rate = 1
+		m[1].crash(false)
+	})
+}
+
 func TestCautiousMemberIsNotTakenForAnOlderProgram(t *testing.T) {
 	for _, marked := range []bool{true, false} { // 1.2.0 does not mark the end of its log
 		play(t, 3, func(s *simulation, m []*simMember) {
