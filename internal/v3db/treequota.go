@@ -57,7 +57,7 @@ func (p Preflight) planTxn(t *pb.TxnRequest, withDeletions bool) (dearer *quota.
 		plan, deleted := q.Plan(), map[string]bool{}
 		for _, op := range ops {
 			if put := op.GetRequestPut(); !put.GetIgnoreValue() && shares.Has(string(put.GetKey())) {
-				plan.Put(string(put.Key), len(put.Value))
+				planPut(plan, put)
 			} else if nested := op.GetRequestTxn(); nested != nil {
 				plan.Include(p.planTxn(nested, false))
 			} else if r := op.GetRequestDeleteRange(); r != nil && withDeletions {
@@ -74,4 +74,12 @@ func (p Preflight) planTxn(t *pb.TxnRequest, withDeletions bool) (dearer *quota.
 		}
 	}
 	return dearer
+}
+
+func planPut(plan *quota.Plan, put *pb.PutRequest) {
+	if put.Lease != 0 {
+		plan.PutLeased(string(put.Key), len(put.Value))
+	} else {
+		plan.Put(string(put.Key), len(put.Value))
+	}
 }

@@ -15,6 +15,7 @@ type lock struct {
 	bytes   int64
 	in      *store.Node // the nearest directory above it that exists
 	newDirs bool        // that is not its parent
+	leased  bool        // its TTL is a lease of the v3 API, which the tree does not show
 }
 
 // mayUseRoomForLocks reports whether a plan adds only small keys with a TTL, and they fit into the
@@ -23,7 +24,7 @@ type lock struct {
 func (q *Quota) mayUseRoomForLocks(p *Plan, after int64) bool {
 	room, others := q.limit/4, p.total
 	for _, l := range p.locks {
-		if q.crowded(p.view, l.in) {
+		if q.crowded(p.view, l) {
 			return false
 		}
 		if l.newDirs {
@@ -34,11 +35,14 @@ func (q *Quota) mayUseRoomForLocks(p *Plan, after int64) bool {
 	return others <= 0 && p.total <= smallKey && after <= q.limit+room
 }
 
-// crowded reports whether the keys with a TTL in a directory may have used up their share.
-func (q *Quota) crowded(v *store.View, dir *store.Node) bool {
-	weight := dir.Weight()
-	if dir == keysOf(v) {
+// crowded reports whether the keys with a TTL in a lock's directory may have used up their share.
+func (q *Quota) crowded(v *store.View, l lock) bool {
+	weight := l.in.Weight()
+	if l.in == keysOf(v) {
 		weight = q.survey.of(v).loose
 	}
-	return min(weight, dir.Expiring()*smallKey) > q.limit/lockShare
+	if !l.leased {
+		weight = min(weight, l.in.Expiring()*smallKey)
+	}
+	return weight > q.limit/lockShare
 }

@@ -62,6 +62,22 @@ func (p *Plan) Command(c *store.Command) {
 // Put adds the write of a file without a TTL.
 func (p *Plan) Put(key string, valueBytes int) { p.put(store.KeysPrefix+key, valueBytes, false, false) }
 
+// PutLeased adds the write of a shared v3 key with a lease. It counts as a file with a TTL.
+func (p *Plan) PutLeased(key string, valueBytes int) {
+	before := p.total
+	p.Put(key, valueBytes)
+	p.addLock(store.KeysPrefix+key, p.total-before, true)
+}
+
+func (p *Plan) addLock(full string, grows int64, leased bool) {
+	if grows <= 0 {
+		return
+	}
+	parent := full[:strings.LastIndexByte(full, '/')]
+	in, found := p.view.Root().Lookup(parent)
+	p.locks = append(p.locks, lock{bytes: grows, in: in, newDirs: found < len(parent), leased: leased})
+}
+
 func (p *Plan) put(full string, size int, dir, expires bool) {
 	old, reached := p.view.Root().Lookup(full)
 	parent := full[:strings.LastIndexByte(full, '/')]
@@ -78,9 +94,8 @@ func (p *Plan) put(full string, size int, dir, expires bool) {
 		}
 		grows -= own(full, old)
 	}
-	if expires && grows > 0 {
-		in, found := p.view.Root().Lookup(parent)
-		p.locks = append(p.locks, lock{grows, in, found < len(parent)})
+	if expires {
+		p.addLock(full, grows, false)
 	}
 	p.add(full, dir, grows)
 }
@@ -99,6 +114,7 @@ func (p *Plan) Include(other *Plan) {
 		p.growth[dir] += bytes
 	}
 	p.total += other.total
+	p.locks = append(p.locks, other.locks...)
 }
 
 // Growth is by how many bytes the keys would grow.

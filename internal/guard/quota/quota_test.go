@@ -3,6 +3,7 @@ package quota
 import (
 	"bytes"
 	"fmt"
+	"path"
 	"reflect"
 	"strings"
 	"testing"
@@ -145,6 +146,12 @@ func TestNeighbourCannotTakeTheRoomOfALock(t *testing.T) {
 		}
 		if !write(c.lock, 500, soon) {
 			t.Errorf("%+v: the lock has no room", c)
+		}
+		leased := q.Plan()
+		leased.PutLeased(c.lock+"3", 500)
+		_, refusal := q.Reserve(leased)
+		if apart := path.Dir(c.lock) != path.Dir(c.neighbour); apart != (refusal == nil) {
+			t.Errorf("%+v: a key with a lease gets %v", c, refusal)
 		}
 	}
 }
