@@ -173,6 +173,15 @@ func (c *Client) answered(endpoint string) {
 	}
 }
 
+// failed moves an endpoint to the end. A member with a hung disk may go on answering reads.
+func (c *Client) failed(endpoint string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if i := slices.Index(c.endpoints, endpoint); i >= 0 {
+		c.endpoints = slices.Concat(c.endpoints[:i], c.endpoints[i+1:], c.endpoints[i:i+1])
+	}
+}
+
 // request is what is asked of whichever endpoint answers.
 type request struct {
 	method, path string
@@ -219,12 +228,19 @@ func (c *Client) do(ctx context.Context, r request) (*reply, error) {
 		r.recent = r.recent && i < len(endpoints)-1
 		resp, sent, err := c.try(ctx, endpoint, r)
 		if err == nil && !c.elsewhere(r, resp) {
-			c.answered(endpoint.url)
+			if resp.StatusCode == http.StatusInternalServerError { // as for a write that has timed out
+				c.failed(endpoint.url)
+			} else {
+				c.answered(endpoint.url)
+			}
 			return resp, nil
 		}
 		if err == nil {
 			err = readError(resp)
 			sent = false // it said so
+		}
+		if sent && !r.safe() {
+			c.failed(endpoint.url)
 		}
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)

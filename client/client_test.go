@@ -177,3 +177,19 @@ func TestErrors(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestNextWriteAvoidsAnEndpointThatLeftOneInDoubt(t *testing.T) {
+	for _, fails := range []behaviour{cuts, status(http.StatusInternalServerError)} {
+		bad, _ := endpoint(t, fails)
+		good, _ := endpoint(t, answers)
+		c, err := client.New(client.Config{Endpoints: []string{bad, good}, Timeout: time.Minute})
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, first := c.Set(t.Context(), "/k", "v", client.SetOptions{})
+		_, second := c.Set(t.Context(), "/k", "v", client.SetOptions{})
+		if first == nil || second != nil {
+			t.Errorf("the writes end with %v and %v", first, second)
+		}
+	}
+}

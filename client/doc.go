@@ -9,7 +9,8 @@
 // A request goes to the endpoint that answered last. Another one is tried if that cannot be reached, or
 // says that it has not carried the request out. A read is also tried elsewhere after any other failure of
 // the connection or the server. A write whose outcome is unknown is not: it fails with ErrUnknownOutcome,
-// and the caller decides. Where no endpoint gave an answer, the error is an *UnavailableError.
+// and the caller decides. The next request then goes to another endpoint.
+// Where no endpoint gave an answer, the error is an *UnavailableError.
 //
 // Sync adds the other members as endpoints. Each is asked which cluster it is in before it gets a request.
 //

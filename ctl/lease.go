@@ -69,9 +69,10 @@ func (l *lease) left() time.Duration {
 	return l.ttl - time.Since(l.last)
 }
 
-// keep refreshes the key three times in each TTL until ctx ends. It fails when the key is lost.
+// keep refreshes the key four times in each TTL until ctx ends. It fails when the key is lost. After an
+// attempt has timed out, that leaves time to try another member before the command is asked to stop.
 func (l *lease) keep(ctx context.Context) error {
-	for began := range wait.Ticks(ctx, l.ttl/3) {
+	for began := range wait.Ticks(ctx, l.ttl/4) {
 		attempt, cancel := context.WithTimeout(ctx, l.ttl/3)
 		err := l.refresh(attempt)
 		cancel()

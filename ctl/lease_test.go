@@ -94,7 +94,7 @@ func (c leaseLoss) run(t *testing.T, timer *timing.Timer) error {
 		return wrong
 	}
 	// The loss shows at the first refresh. A trap then has a tenth of the TTL before SIGKILL.
-	if strings.HasPrefix(c.script, "trap") && status == 128+int(syscall.SIGKILL) && took >= ttl/3+ttl/10 {
+	if strings.HasPrefix(c.script, "trap") && status == 128+int(syscall.SIGKILL) && took >= ttl/4+ttl/10 {
 		return wrong
 	}
 	t.Fatalf("after %v with a TTL of %v: %v", took, ttl, wrong)
