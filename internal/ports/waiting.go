@@ -10,7 +10,7 @@ import (
 )
 
 // waitingCause is what the clients of a Waiting member are told.
-const waitingCause = "this member has no usable data, and waits for the others: see its log"
+const waitingCause = "this member has no usable data, and waits for its disk or the others: see its log"
 
 // ServeWaiting tells clients and monitoring that the member lives, and serves nothing.
 func (p *Ports) ServeWaiting() {

@@ -1,6 +1,8 @@
 package recovery
 
 import (
+	"cmp"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -26,8 +28,8 @@ type note struct {
 	WALDir  string    `json:"wal-dir"` // absolute
 	Member  string    `json:"member"`
 	Cluster string    `json:"cluster"`
-	Since   time.Time `json:"since"`           // the log has been written to after that
-	Mount   string    `json:"mount,omitempty"` // the mount point that WALDir was on
+	Since   time.Time `json:"since"` // the log has been written to after that
+	partner
 }
 
 func noteFile(l layout) string { return filepath.Join(l.member, datadir.WALNote) }
@@ -51,9 +53,9 @@ func readNote(cfg Config, l layout) (*note, error) {
 	return n, nil
 }
 
-// updateNote makes the note true, durably, or removes it where the log is in its usual place. It
-// comes before the first write to the log.
-func updateNote(cfg Config, l layout, md wal.Metadata) error {
+// updateNote makes both notes true, durably, or removes them where the log is in its usual place. It
+// comes before the first write to the log. newPair is "" unless the log is new.
+func updateNote(cfg Config, l layout, md wal.Metadata, newPair string) error {
 	old, err := readNote(cfg, l)
 	if err != nil {
 		return err
@@ -62,21 +64,26 @@ func updateNote(cfg Config, l layout, md wal.Metadata) error {
 		if old == nil {
 			return nil
 		}
-		return durable.Remove(cfg.FS, noteFile(l))
+		return errors.Join(dataNote(cfg, l).Remove(), durable.Remove(cfg.FS, noteFile(l)))
 	}
+	old = cmp.Or(old, &note{})
 	n := &note{WALDir: absolute(l.wal), Member: hex(md.NodeID), Cluster: hex(md.ClusterID)}
+	n.Pair = cmp.Or(newPair, partnerOfLog(cfg, l).Pair, old.Pair, rand.Text())
 	n.Mount = datadir.MountOf(l.wal)
-	save := func() error {
-		return durable.Replace(cfg.FS, noteFile(l), noteFile(l)+".tmp", 0o600, n.write)
-	}
-	if old == nil || old.WALDir != n.WALDir || old.Member != n.Member || old.Cluster != n.Cluster {
-		return save()
-	}
-	if old.Mount != n.Mount {
+	sameLog := newPair == "" && old.WALDir == n.WALDir && old.Member == n.Member && old.Cluster == n.Cluster
+	if sameLog {
 		n.Since = old.Since
-		_ = save() // a member starts on a full disk too, and the next start tries again
 	}
-	return nil
+	if *n != *old {
+		err = durable.Replace(cfg.FS, noteFile(l), noteFile(l)+".tmp", 0o600, n.write)
+	}
+	if err == nil {
+		err = noteData(cfg, l, n.Pair)
+	}
+	if sameLog {
+		return nil // a member starts on a full disk too, and the next start tries again
+	}
+	return err
 }
 
 // CheckMount returns an error if the log is missing from a place that was on a mount point, and

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"cmp"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -69,7 +70,7 @@ func create(cfg Config, l layout, b Bootstrap) (*Opened, error) {
 		return nil, err
 	}
 	md := wal.Metadata{NodeID: b.MemberID, ClusterID: b.ClusterID}
-	if err := updateNote(cfg, l, md); err != nil {
+	if err := updateNote(cfg, l, md, rand.Text()); err != nil {
 		return nil, err
 	}
 	w, err := wal.Create(cfg.FS, l.wal, md, cfg.Log)
@@ -122,7 +123,7 @@ func restore(cfg Config, l layout, sm StateMachine) (*Opened, error) {
 		mend, err = o.mendCopy(cfg, sm, replay.Metadata)
 	}
 	if err == nil {
-		err = updateNote(cfg, l, replay.Metadata)
+		err = updateNote(cfg, l, replay.Metadata, "")
 	}
 	if err != nil {
 		return nil, errors.Join(err, log.Close())

@@ -19,6 +19,7 @@
 //	open.go      Open: restored or made
 //	survey.go    whether the log is there, and the right one
 //	note.go      member/wal-dir, which says where a log is that is elsewhere
+//	pair.go      whether such a log was written with this data
 //	stray.go     data in places where a member does not look for it
 //	datadir.go   where things are, and the layout of etcd 2.0
 //	restore.go   the newest snapshot and the log behind it, read at the same time if both are whole

@@ -63,11 +63,15 @@ func checkLog(cfg Config, l layout, s *survey) error {
 	case n == nil && !s.snapDir:
 		return fmt.Errorf("%w: %s holds the log of %s, and %s holds nothing of that member. Is its disk mounted, and --data-dir right? "+
 			"To serve what the log alone has, create %s; to start afresh, give --wal-dir an empty directory", errDamaged, l.wal, whose(owner), cfg.DataDir, l.snap)
-	case n == nil:
-		return checkOther(cfg, l, owner, written, l.usual)
-	case n.Cluster == hex(owner.ClusterID) && n.Member != hex(owner.NodeID) && s.repairedHere(cfg, l):
+	case n != nil && n.Cluster == hex(owner.ClusterID) && n.Member != hex(owner.NodeID) && s.repairedHere(cfg, l):
 		return fmt.Errorf("%w: %w: %s has the log of %s, and %s belongs to member %s",
 			ErrDataDir, datadir.ErrMixed, l.wal, whose(owner), cfg.DataDir, n.Member)
+	case s.mismatched(cfg, l, owner):
+		return fmt.Errorf("%w: the log in %s was not written with the data in %s: most likely %w. "+
+			"Mount both. If you have moved the files and know that they belong together, remove %s and %s",
+			ErrDataDir, l.wal, cfg.DataDir, datadir.ErrNotMounted, noteFile(l), dataNote(cfg, l).Path)
+	case n == nil:
+		return checkOther(cfg, l, owner, written, l.usual)
 	case owner != (wal.Metadata{}) && (n.Member != hex(owner.NodeID) || n.Cluster != hex(owner.ClusterID)):
 		return fmt.Errorf("%w: the log in %s is that of %s, and %s belongs to member %s of cluster %s, whose log was in %s. %s",
 			ErrDataDir, l.wal, whose(owner), cfg.DataDir, n.Member, n.Cluster, n.WALDir, setWALDir(l, n.WALDir))

@@ -45,7 +45,8 @@ func (r *refusal) Error() string {
 	case r.message == rpctypes.ErrUserEmpty.Error():
 		return r.message + ": the v3 API asks for --username"
 	case r.code == codes.Unavailable && strings.Contains(r.message, "HTTP/1.1 header"):
-		return "the answer is not gRPC: the server has no v3 API, or a proxy passes only HTTP/1"
+		return "the answer is not gRPC: the server has no v3 API, or a proxy passes only HTTP/1, " +
+			"or the member waits for its disk or a repair"
 	}
 	return r.message
 }

@@ -62,6 +62,7 @@ const (
 	Past         = "past"
 	Audit        = "audit"
 	WALNote      = "wal-dir"
+	DataNote     = "data-dir.json" // beside a log that is elsewhere
 	Founding     = "founding"
 	Unreplicated = "unreplicated"
 	Condemned    = "condemned"

@@ -125,6 +125,38 @@ func TestDiskReturnsAfterARepair(t *testing.T) {
 	}
 }
 
+// The empty server beneath the mount points has the same IDs as the real one, and a longer log.
+func TestOneOfTwoDisksReturns(t *testing.T) {
+	t.Parallel()
+	for _, first := range []string{"data", "log", "data without notes", "log without notes"} {
+		t.Run(first, func(t *testing.T) {
+			c, all := start(t, 1)
+			m := all[0]
+			m.Stop()
+			logs := moveLog(t, m)
+			if !strings.HasSuffix(first, "without notes") { // as etcd leaves it
+				m.Start("--wal-dir", logs)
+				m.Stop()
+			}
+			early, late := moveToDisk(t, m.Dir), moveToDisk(t, logs)
+			if strings.HasPrefix(first, "log") {
+				early, late = late, early
+			}
+			m.Start("--wal-dir", logs)
+			for range 20 {
+				says(t, m, "/v3/kv/put", `{"key":"aw=="}`, 200, "revision")
+			}
+			m.Kill()
+			early.mount()
+			refused(t, m, "was not written with the data", "--wal-dir", logs, "--repair=false")
+			m.Launch("--wal-dir", logs)
+			waits(t, m, "waits for its disk")
+			late.mount()
+			whole(t, c)
+		})
+	}
+}
+
 func TestLateDiskOfAJoiner(t *testing.T) {
 	t.Parallel()
 	all := managed.Start(t, 2)
