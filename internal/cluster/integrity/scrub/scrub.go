@@ -52,7 +52,8 @@ type part struct {
 }
 
 func (p *part) noteFound(state *atomic.Bool, err error) {
-	if !state.Swap(true) {
+	known := state.Swap(true)
+	if !known && !errors.Is(err, datadir.ErrDisplaced) { // the keeper reports that, and it is no damage
 		p.logger.Error("the scrub has found a damaged file: keep this member running until it is healed", zap.Error(err))
 	}
 }
