@@ -48,5 +48,5 @@ func ours(name string) bool {
 		return true
 	}
 	return datadir.KindOf(name) != datadir.Foreign || name == datadir.Database || name == datadir.Past ||
-		strings.HasPrefix(name, "README")
+		name == datadir.DataNote || strings.HasPrefix(name, "README")
 }

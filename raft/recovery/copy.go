@@ -158,7 +158,8 @@ func Create(cfg Config, md wal.Metadata, m snapshot.Meta, payload snapshot.Paylo
 			State:    &wal.HardState{Term: m.Term, Commit: m.Index}, Sync: true,
 		})
 	})
-	if err = errors.Join(err, w.Close()); err != nil {
+	stale := dataNote(cfg, building) // of an earlier log in that place
+	if err = errors.Join(err, w.Close(), stale.Remove()); err != nil {
 		return errors.Join(err, f.RemoveAll(building.member))
 	}
 	return durable.Rename(f, building.member, l.member)

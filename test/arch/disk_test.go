@@ -18,6 +18,8 @@ var mayRename = map[string]string{
 	"snapshot":              "a record goes into the log between the sync and the rename",
 	"internal/history/past": "it moves whole files that the log has given up",
 	"internal/v3db/dbfile":  "a failure after the rename needs other steps than one before it",
+
+	"internal/cluster/start/bootstrap": "it wraps the file system, and passes the call on",
 }
 
 func (s *source) inProduct() bool { return !s.test && !strings.HasPrefix(s.name, "test/") }
