@@ -20,13 +20,13 @@
 //
 // # Files
 //
-//	past.go     Past, and the goroutine that writes and removes its files
-//	journal.go  the format of milestones, records and extracts
-//	milestones.go    from a time to an index and a revision
-//	files.go    the snapshots and log segments, wherever they are
-//	extract.go  the log without the v3 requests that leave the tree alone
-//	prune.go    which files stay
-//	replay.go   the tree at an index
-//	scope.go    which of its values are kept
-//	timed.go    shared keys that expire through the other API
+//	past.go        Past, and the goroutine that writes and removes its files
+//	journal.go     the format of milestones, records and extracts
+//	milestones.go  from a time to an index and a revision
+//	files.go       the snapshots and log segments, wherever they are
+//	extract.go     the log without the v3 requests that leave the tree alone
+//	prune.go       which files stay
+//	replay.go      the tree at an index
+//	scope.go       which of its values are kept
+//	timed.go       shared keys that expire through the other API
 package past
