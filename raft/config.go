@@ -55,6 +55,10 @@ type Config struct {
 	// logged or applied meanwhile.
 	Replacing func(applied, term uint64)
 
+	// Hidden is optional, and reports whether a disk with other data was mounted over the member's
+	// directory. No snapshot is then written or removed, even before the caller has called Suspend.
+	Hidden func(member uint64) bool
+
 	// Barrier makes a command with that ID which changes nothing, for reads in a cluster
 	// with etcd members, where they go through the log. Without it they do not.
 	Barrier func(id uint64) []byte

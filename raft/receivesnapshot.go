@@ -116,6 +116,9 @@ func (n *Node) receiveSnapshot(ctx context.Context, m *raftpb.Message, get func(
 	if n.outdated(m) { // the answer tells a leader how far this member is
 		return errors.Join(ErrSnapshotOld, n.Process(ctx, m))
 	}
+	if err := n.disk.displaced(); err != nil {
+		return err
+	}
 	at := m.GetSnapshot().GetMetadata()
 	n.log.Info("receiving a snapshot", zap.String("from", FormatID(m.GetFrom())), zap.Uint64("index", at.GetIndex()))
 	file, err := get()

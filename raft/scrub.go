@@ -145,5 +145,8 @@ func (d *disk) displaced() error {
 	if why := d.suspended.Load(); why != nil && errors.Is(*why, datadir.ErrDisplaced) {
 		return *why
 	}
+	if hidden := d.n.cfg.Hidden; hidden != nil && hidden(d.n.meta.NodeID) {
+		return datadir.ErrDisplaced
+	}
 	return nil
 }

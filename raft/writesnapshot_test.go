@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"os"
@@ -10,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
+	"pando/internal/host/datadir"
 	"pando/snapshot"
 )
 
@@ -63,5 +65,17 @@ func TestStopInterruptsASnapshot(t *testing.T) {
 	r.close()
 	if err := r.node.snaps.failure(); !errors.Is(err, ErrStopped) {
 		t.Errorf("the snapshot ended with %v, want ErrStopped", err)
+	}
+}
+
+func TestNoSnapshotGoesToADiskThatHidesTheMember(t *testing.T) {
+	cfg := testConfig(t, fsys.OS, t.TempDir())
+	cfg.Hidden = func(uint64) bool { return true }
+	n := launch(t, cfg).ready().node
+	m, data := fromLeader(t, 100, "a")
+	for _, err := range []error{n.AwaitSnapshot(t.Context(), 1), n.ReceiveSnapshot(t.Context(), m, bytes.NewReader(data))} {
+		if !errors.Is(err, datadir.ErrDisplaced) {
+			t.Errorf("a snapshot ends with %v", err)
+		}
 	}
 }

@@ -111,6 +111,7 @@ func (s *Start) logResume(who string) {
 func (s *Start) Hooks(ctx context.Context, n Network, tree *store.Store) raft.Config {
 	hooks := raft.Config{
 		Bootstrap:      func() (raft.Bootstrap, error) { return s.First(ctx, n) },
+		Hidden:         s.DiskReturned,
 		BeforeTakeOver: func(database string) error { return s.beforeTakeOver(ctx, n, database) },
 		BeforeForce: func(c recovery.Abandoned) error {
 			_, restored := tree.Members()
