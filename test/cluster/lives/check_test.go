@@ -35,6 +35,7 @@ func (l *life) check() {
 		}
 	}
 	l.await("the members to agree with each other", l.compareDetails)
+	l.checkIDs()
 	if l.stage.program == beside {
 		l.awaitWatches()
 		l.company.odd.sent = nil
@@ -55,7 +56,9 @@ func (l *life) readable() []*member {
 // checkAlive fails the test if a process has ended by itself or a writer has found a fault.
 func (l *life) checkAlive() {
 	for _, m := range l.members {
-		if m.up && !m.Running() {
+		if m.mayExit {
+			l.restartIfExited(m)
+		} else if m.up && !m.Running() {
 			log := m.Log()
 			l.t.Fatalf("%s (%v) has exited: %v\n%s", m.Name, m.program, m.Wait(attempt), log[max(0, len(log)-3000):])
 		}
@@ -110,7 +113,8 @@ func (l *life) checkLog(m *member) {
 		return
 	}
 	for line := range strings.Lines(m.Log()) {
-		if expected := l.stage.repairs && !strings.Contains(line, "panic:"); alarming.MatchString(line) && !expected {
+		expected := l.stage.repairs && !l.stage.harmless && !strings.Contains(line, "panic:")
+		if alarming.MatchString(line) && !expected {
 			l.t.Fatalf("%s logged: %s", m.Name, line)
 		}
 	}
@@ -152,8 +156,8 @@ func (l *life) compareMembers(m *member) error {
 	var got, want []string
 	for _, listed := range r.Members {
 		got = append(got, fmt.Sprint(listed.Name, listed.PeerURLs))
-		if here := strings.Replace(listed.PeerURLs[0], ":2380", ":2379", 1); l.stage.hosts &&
-			!slices.Equal(listed.ClientURLs, []string{here}) {
+		here := strings.Replace(listed.PeerURLs[0], ":2380", ":2379", 1)
+		if l.stage.hosts && l.stage.managed && !slices.Equal(listed.ClientURLs, []string{here}) {
 			return fmt.Errorf("%s has the client URLs %v, want %s", listed.Name, listed.ClientURLs, here)
 		}
 		if listed.IsLearner && !l.stage.managed && (l.learner == nil || listed.Name != l.learner.Name) {

@@ -21,6 +21,7 @@
 //	managed_test.go  lives of clusters that are made with --init and --join, and their steps
 //	machines_test.go lives whose addresses, host names and disks change
 //	repairs_test.go  lives with --repair, whose files get damaged
+//	harmless_test.go lives with events that only look like disasters
 //	upgrade_test.go  upgrades from each release, and the way back
-//	steps_*_test.go  the steps: data, passwords, members, faults, programs, hosts, disks
+//	steps_*_test.go  the steps: data, passwords, members, faults, programs, hosts, disks, mounts
 package lives

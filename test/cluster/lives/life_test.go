@@ -60,6 +60,13 @@ type member struct {
 	enrollment string            // --init or --join=TOKEN, in a self-managed cluster
 	backups    string            // the directory of its scheduled backups, likewise
 	forced     bool              // it starts with --force-new-cluster
+	launched   time.Time
+
+	// Only harmless lives use the rest.
+	disks   []*hosts.Volume
+	walDir  string // --wal-dir, or ""
+	id      uint64 // that it has to keep; 0 if it may get a new one
+	mayExit bool   // its service manager then starts it again
 }
 
 // live runs a plan.
@@ -83,6 +90,7 @@ func live(t *testing.T, p plan) {
 		l.start(l.members...)
 	}
 	l.grantLease()
+	l.checkIDs()
 	began := time.Now()
 	for _, s := range p.steps {
 		t.Logf("%5.1fs %s", time.Since(began).Seconds(), s.name)
@@ -111,7 +119,11 @@ func (l *life) newCluster() {
 	l.ca = x509.NewCertPool()
 	l.members, l.learner = nil, nil
 	for _, m := range l.cluster.Members() {
-		l.members = append(l.members, l.newMember(m))
+		added := l.newMember(m)
+		if l.stage.harmless {
+			l.installDisks(added)
+		}
+		l.members = append(l.members, added)
 	}
 	l.avoid(nil)
 }
@@ -125,6 +137,9 @@ func (l *life) newMember(m *cluster.Member) *member {
 		p = etcd
 	case p == beside:
 		p = pick(l.random, []program{etcd, current, current})
+	}
+	if l.stage.harmless {
+		m.Dir = m.Host.Path(filepath.Base(m.Dir))
 	}
 	var secure *tls.Config
 	if l.stage.managed {
@@ -175,6 +190,9 @@ func (l *life) launch(members ...*member) {
 		if l.stage.repairs {
 			args = append(args, "--repair", "--scrub-every=2s")
 		}
+		if l.stage.harmless {
+			args = append(append(args, m.diskFlags()...), fmt.Sprint("--repair=", l.stage.repairs))
+		}
 		if m.forced {
 			args = append(args, "--force-new-cluster")
 		}
@@ -182,7 +200,7 @@ func (l *life) launch(members ...*member) {
 		m.runsEtcd.Store(m.program == etcd)
 		m.token.Store(nil)
 		m.Launch(args...)
-		m.up = true
+		m.up, m.launched = true, time.Now()
 	}
 }
 

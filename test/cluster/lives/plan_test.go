@@ -32,6 +32,8 @@ type stage struct {
 	hosts     bool // each member has a host, with default addresses and directories
 	repairs   bool // the members have --repair
 	forced    bool // a survivor has gone on alone, so the founders are gone
+	harmless  bool // see firstHarmlessSeed
+	logDisks  bool // each member has a disk for --wal-dir
 }
 
 type step struct {
@@ -112,6 +114,9 @@ type plan struct {
 }
 
 func planOf(seed uint64) plan {
+	if seed >= firstHarmlessSeed {
+		return harmlessPlanOf(seed)
+	}
 	if seed >= firstRepairSeed {
 		return repairPlanOf(seed)
 	}
@@ -154,6 +159,9 @@ func choose(r *rand.Rand, among []step, now stage) step {
 
 func (p plan) String() string {
 	story := fmt.Sprintf("%v, size %d, snapshots %t:", p.begin.program, p.begin.voters, p.begin.snapshots)
+	if p.begin.harmless {
+		story = fmt.Sprintf("repair %t, log disks %t, %s", p.begin.repairs, p.begin.logDisks, story)
+	}
 	if p.begin.managed {
 		story = "self-managed, " + story
 	}

@@ -44,11 +44,7 @@ func repairPlanOf(seed uint64) plan {
 
 // damage spoils the directories of a minority.
 func (l *life) damage(spoil func(*member) error) {
-	var victims []*member
-	for _, i := range l.random.Perm(len(l.members))[:len(l.members)/2] {
-		victims = append(victims, l.members[i])
-	}
-	l.damageThese(spoil, victims...)
+	l.damageThese(spoil, l.some(len(l.members)/2)...)
 }
 
 // damageThese may kill the victims during their repair, and the others once, too.

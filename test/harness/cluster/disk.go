@@ -2,7 +2,10 @@ package cluster
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
+	"slices"
 	"time"
 
 	"pando/test/harness/need"
@@ -19,4 +22,14 @@ func (m *Member) DelaySyncs(d time.Duration) (heal func()) {
 		"-e", fmt.Sprintf("inject=fdatasync,fsync:delay_enter=%dms", d.Milliseconds())))
 	tracer.AwaitLog(t, "attached")
 	return tracer.Kill
+}
+
+// HasOpen reports whether the member's process has a file open.
+func (m *Member) HasOpen(name string) bool {
+	file, _ := os.Stat(name) // a missing file equals no other
+	descriptors, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", m.process.PID()))
+	return slices.ContainsFunc(descriptors, func(descriptor string) bool {
+		open, _ := os.Stat(descriptor)
+		return os.SameFile(file, open)
+	})
 }

@@ -30,6 +30,7 @@ func (m *Member) Clone() *Member {
 	twin := &Member{cluster: m.cluster, Name: m.Name, binary: m.binary, removed: true}
 	twin.placeOn(m.Host.Clone())
 	twin.Dir = filepath.Join(twin.Host.Disk, filepath.Base(m.Dir)) // the host may have been renamed
+	twin.initial, twin.state = twin.Name+"="+twin.PeerURL, "new"
 	return m.cluster.register(twin)
 }
 

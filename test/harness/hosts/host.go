@@ -96,10 +96,10 @@ func (h *Host) Rename(name string) {
 	h.Name = name
 }
 
-// Clone starts a host at a new address, with this host's name and a copy of its disk.
+// Clone starts a host at a new address, with this host's name and a copy of its disk and volumes.
 func (h *Host) Clone() *Host {
 	twin := h.network.Add(h.Name)
-	twin.Run(fmt.Sprintf("cp -a '%s/.' .", h.Disk))
+	twin.Run(fmt.Sprintf("cp -a '%s/.' .", h.Path("")))
 	return twin
 }
 

@@ -1,0 +1,157 @@
+//go:build long
+
+package lives
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"pando/config"
+	"pando/internal/host/datadir"
+	"pando/internal/host/room"
+	"pando/test/harness/hosts"
+)
+
+// The indexes of member.disks.
+const (
+	dataDisk = iota
+	logDisk
+)
+
+// tightRoom is what v3 puts need, and little more than two log files.
+const tightRoom = room.LeftByPuts + 20<<20
+
+// installDisks gives a new member a disk for its data and, if the life has them, one for its log.
+func (l *life) installDisks(m *member) {
+	dir := filepath.Base(m.Dir)
+	m.disks = []*hosts.Volume{m.Host.NewVolume(dir)}
+	if l.stage.logDisks {
+		m.disks = append(m.disks, m.Host.NewVolume("log"))
+		m.walDir = pick(l.random, []string{"log", "log/wal"})
+	}
+	if l.coin() { // then no backup tells of a data disk that is missing
+		m.backups = filepath.Join(dir, config.DefaultBackupDir)
+	}
+}
+
+// diskFlags are relative to the host's working directory.
+func (m *member) diskFlags() []string {
+	flags := []string{"--data-dir=" + filepath.Base(m.Dir), "--max-wals=1"}
+	if m.walDir != "" {
+		flags = append(flags, "--wal-dir="+m.walDir)
+	}
+	return flags
+}
+
+func (m *member) logDir() string {
+	if m.walDir == "" {
+		return datadir.InMember(m.Dir, datadir.WAL)
+	}
+	return m.Host.Path(m.walDir)
+}
+
+// lateSteps mount some disks of one, two or all members late.
+func lateSteps(what string, disks ...int) (table []step) {
+	for i, whose := range []string{"one", "two", "all"} {
+		table = append(table, step{
+			name:   fmt.Sprintf("mount the %s of %s late", what, whose),
+			weight: 2,
+			run:    func(l *life) { l.mountLate(l.some(min(i+1, len(l.members))), disks) },
+			possible: func(s stage) bool {
+				hasDisks := s.logDisks || !slices.Contains(disks, logDisk)
+				return hasDisks && (whose == "all" || s.voters > i+1)
+			},
+		})
+	}
+	return table
+}
+
+// mountLate starts members before their disks are mounted, perhaps after a power cut of all. What
+// they leave beneath a mount point is still there the next time.
+func (l *life) mountLate(late []*member, disks []int) {
+	withoutData := slices.Contains(disks, dataDisk)
+	if withoutData {
+		l.stopWriters() // an empty cluster would take their writes, as etcd does
+	}
+	booting := pick(l.random, [][]*member{late, l.members})
+	l.kill(booting...)
+	var missing []*hosts.Volume
+	for _, m := range late {
+		l.note("%s, while %d members boot", m.Name, len(booting))
+		for _, i := range disks {
+			m.disks[i].Unmount()
+			missing = append(missing, m.disks[i])
+		}
+		m.mayExit = true
+		if withoutData {
+			m.id = 0 // nothing tells it from a member that has lost its disk
+		}
+	}
+	l.launch(booting...)
+	l.pass(time.Second, 4*time.Second)
+	for _, i := range l.random.Perm(len(missing)) {
+		l.pass(0, time.Second/2)
+		l.note("mount %v", missing[i])
+		missing[i].Mount()
+	}
+	for _, m := range l.members {
+		l.await(m.Name+" to serve from its disks", m.servesFromItsDisks)
+		m.mayExit = false
+	}
+}
+
+// servesFromItsDisks fails for a member that still runs beneath a mount point.
+func (m *member) servesFromItsDisks() error {
+	logs, _ := filepath.Glob(filepath.Join(m.logDir(), "*.wal")) // the pattern is valid
+	database := datadir.InMember(m.Dir, datadir.Snap, datadir.Database)
+	if !m.HasOpen(database) || !slices.ContainsFunc(logs, m.HasOpen) {
+		return errors.New("it has not opened their files")
+	}
+	_, err := m.list(v3, dirV3)
+	return cmp.Or(err, m.healthy())
+}
+
+// moveWithTar moves a member to new disks, which changes the files' inodes and rounds their times.
+// A self-managed member gets a new address too.
+func (l *life) moveWithTar() {
+	m := pick(l.random, l.members)
+	l.note("%s", m.Name)
+	l.shutDown(m)
+	for i, old := range m.disks {
+		m.Host.Run("tar -cf moved.tar " + old.Dir)
+		old.Unmount()
+		m.disks[i] = m.Host.NewVolume(old.Dir)
+		m.Host.Run("tar -xf moved.tar; rm moved.tar")
+	}
+	if !l.stage.managed {
+		l.start(m)
+		return
+	}
+	m.Host.SetAddress(l.network.NewAddress())
+	l.awaitAddresses()
+}
+
+func (l *life) returnToTightDisks() { l.startOnTightDisks(l.stayAway()) }
+
+func (l *life) runOnTightDisks() {
+	l.shutDown(l.members...)
+	l.startOnTightDisks(l.members...)
+}
+
+// startOnTightDisks makes room again only after the cluster has passed its checks.
+func (l *life) startOnTightDisks(members ...*member) {
+	for _, m := range members {
+		for _, disk := range m.disks {
+			disk.LeaveFree(tightRoom)
+			defer disk.LeaveFree(hosts.VolumeSize)
+		}
+	}
+	l.start(members...)
+	l.write()
+	l.stopWriters()
+	l.check()
+}
