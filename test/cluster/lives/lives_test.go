@@ -23,14 +23,23 @@ var mixedSeeds = []uint64{firstMixedSeed + 7660, firstMixedSeed + 27575}
 // managedSeed is a cluster that is made with --init and --join.
 const managedSeed = firstManagedSeed + 3038
 
-// machineSeeds run last: a self-managed life on hosts that change, and a plain one that loses disks.
+// machineSeeds are a self-managed life on hosts that change, and a plain one that loses disks.
 var machineSeeds = []uint64{firstMachineSeed + 4280, firstMachineSeed + 10}
+
+// harmlessSeeds run last.
+var harmlessSeeds = []uint64{
+	firstHarmlessSeed + 6078, firstHarmlessSeed + 16473,
+	firstHarmlessSeed + 10689, firstHarmlessSeed + 27678,
+}
 
 // TestLives runs the seeds of CI, or PANDO_LIVES_SEED. With PANDO_LIVES_TIME it runs lives until the
 // time is up or one fails: the seeds from PANDO_LIVES_SEED on, or else random ones of each kind in turn.
 func TestLives(t *testing.T) {
-	seeds := slices.Concat(ciSeeds, mixedSeeds, []uint64{managedSeed, firstRepairSeed + 1}, machineSeeds)
-	kinds := []uint64{firstRepairSeed, firstMachineSeed, firstManagedSeed, firstMixedSeed, 0}
+	seeds := slices.Concat(ciSeeds, mixedSeeds, []uint64{managedSeed, firstRepairSeed + 1},
+		machineSeeds, harmlessSeeds)
+	kinds := []uint64{
+		firstHarmlessSeed, firstRepairSeed, firstMachineSeed, firstManagedSeed, firstMixedSeed, 0,
+	}
 	next := func(i int) uint64 { return kinds[i%len(kinds)] + uint64(rand.Uint32()) }
 	if text := os.Getenv("PANDO_LIVES_SEED"); text != "" {
 		seed, err := strconv.ParseUint(text, 10, 64)
@@ -98,6 +107,26 @@ func TestMachineSeedsCover(t *testing.T) {
 	for _, s := range slices.Concat(hostSteps, founderSteps) {
 		if !strings.Contains(stories, " "+s.name+";") {
 			t.Errorf("no life of CI has the step %q: %s", s.name, stories)
+		}
+	}
+}
+
+// TestHarmlessSeedsCover is the same for the harmless events, and for the kinds of clusters.
+func TestHarmlessSeedsCover(t *testing.T) {
+	var stories string
+	for _, seed := range harmlessSeeds {
+		stories += planOf(seed).String() + "\n"
+	}
+	wanted := []string{
+		"size 1", "size 2", "size 3", "hosts, repair true", "hosts, repair false",
+		"self-managed, repair true", "self-managed, repair false",
+	}
+	for _, s := range harmlessSteps {
+		wanted = append(wanted, " "+s.name+";")
+	}
+	for _, text := range wanted {
+		if !strings.Contains(stories, text) {
+			t.Errorf("no harmless life of CI has %q:\n%s", text, stories)
 		}
 	}
 }
