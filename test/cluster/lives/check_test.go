@@ -98,8 +98,12 @@ func (l *life) read(m *member, path string) map[api]listing {
 func (l *life) checkAlarms(m *member) {
 	l.await("the alarms of "+m.Name, func() error {
 		r, err := m.Alarm(l.ctx, &pb.AlarmRequest{Action: pb.AlarmRequest_GET})
-		if len(r.GetAlarms()) > 0 {
-			l.t.Fatalf("%s has alarms: %v", m.Name, r.Alarms)
+		for _, a := range r.GetAlarms() {
+			err = fmt.Errorf("%s has alarms: %v", m.Name, r.Alarms)
+			// On a tight disk, a copy of replaced data may take the room for a moment.
+			if !l.stage.harmless || a.Alarm != pb.AlarmType_NOSPACE {
+				l.t.Fatal(err)
+			}
 		}
 		return err
 	})

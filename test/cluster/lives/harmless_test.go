@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -52,6 +53,15 @@ func harmlessPlanOf(seed uint64) plan {
 	p := randomPlan(seed, r, slices.Concat(harmlessSteps, named("compact", "switch the share")), now)
 	p.steps = p.steps[:stepsPerHarmlessLife]
 	return p
+}
+
+// revokeToken is for members without --repair. A valid token replaces a member whose data disk is
+// late, and only a repair lets that disk back in.
+func (l *life) revokeToken() {
+	last := l.members[len(l.members)-1]
+	if token, joined := strings.CutPrefix(last.enrollment, "--join="); joined {
+		last.Host.Await("pando token revoke "+token, "revoked")
+	}
 }
 
 // checkIDs fails a harmless life in which a member was replaced.

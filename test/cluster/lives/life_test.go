@@ -90,6 +90,9 @@ func live(t *testing.T, p plan) {
 		l.start(l.members...)
 	}
 	l.grantLease()
+	if p.begin.harmless && !p.begin.repairs {
+		l.revokeToken()
+	}
 	l.checkIDs()
 	began := time.Now()
 	for _, s := range p.steps {

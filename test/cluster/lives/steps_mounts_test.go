@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -22,8 +23,8 @@ const (
 	logDisk
 )
 
-// tightRoom is what v3 puts need, and little more than two log files.
-const tightRoom = room.LeftByPuts + 20<<20
+// tightRoom is what v3 puts need, and little more than three log files.
+const tightRoom = room.LeftByPuts + 28<<20
 
 // installDisks gives a new member a disk for its data and, if the life has them, one for its log.
 func (l *life) installDisks(m *member) {
@@ -91,6 +92,11 @@ func (l *life) mountLate(late []*member, disks []int) {
 			m.id = 0 // nothing tells it from a member that has lost its disk
 		}
 	}
+	if withoutData && l.mayFoundAgain(late) {
+		for _, m := range l.members {
+			m.mayExit = true
+		}
+	}
 	l.launch(booting...)
 	l.pass(time.Second, 4*time.Second)
 	for _, i := range l.random.Perm(len(missing)) {
@@ -100,8 +106,22 @@ func (l *life) mountLate(late []*member, disks []int) {
 	}
 	for _, m := range l.members {
 		l.await(m.Name+" to serve from its disks", m.servesFromItsDisks)
+	}
+	for _, m := range l.members {
 		m.mayExit = false
 	}
+}
+
+// mayFoundAgain reports whether members without their data disks can be a second cluster with the
+// old IDs. The others then exit to protect their data, as in foundAgain, until the disks are back.
+// --repair prevents that, unless such a cluster already lies beneath the mount points.
+func (l *life) mayFoundAgain(late []*member) bool {
+	isBlank := func(m *member) bool {
+		_, err := os.Stat(datadir.InMember(m.Dir, datadir.Snap))
+		return err != nil
+	}
+	prevented := l.stage.managed || l.stage.repairs && slices.ContainsFunc(late, isBlank)
+	return !prevented && len(late) > len(l.members)/2
 }
 
 // servesFromItsDisks fails for a member that still runs beneath a mount point.
