@@ -100,10 +100,13 @@ func (l *life) checkAlarms(m *member) {
 		r, err := m.Alarm(l.ctx, &pb.AlarmRequest{Action: pb.AlarmRequest_GET})
 		for _, a := range r.GetAlarms() {
 			err = fmt.Errorf("%s has alarms: %v", m.Name, r.Alarms)
-			// On a tight disk, a copy of replaced data may take the room for a moment.
 			if !l.stage.harmless || a.Alarm != pb.AlarmType_NOSPACE {
 				l.t.Fatal(err)
 			}
+			// On a tight disk, a copy of replaced data may take the room for a moment.
+			// The alarm is then listed until this member accepts a put.
+			_, refusal := m.KVClient.Put(l.ctx, &pb.PutRequest{Key: []byte("/room")})
+			err = errors.Join(err, refusal)
 		}
 		return err
 	})
