@@ -3,6 +3,7 @@ package raft
 import (
 	"errors"
 	"slices"
+	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
@@ -42,9 +43,9 @@ type restrictions struct {
 // advert is what a member has shown last.
 type advert struct {
 	takes bool
-	tick  uint64
-	term  uint64 // in which that process leads or campaigns; 0 if the message does not say so
-	lost  bool   // a message has been lost since, so the process may have ended
+	at    time.Time // not a tick, because a frozen process counts none
+	term  uint64    // in which that process leads or campaigns; 0 if the message does not say so
+	lost  bool      // a message has been lost since, so the process may have ended
 }
 
 func (r *restrictions) entry(e *raftpb.Entry) bool {
@@ -66,7 +67,7 @@ func (r *restrictions) hear(m *raftpb.Message) {
 	if !r.carriesAdvert(m) {
 		return
 	}
-	shown := advert{takes: m.GetRejectHint() >= takesRestricted, tick: r.liveness.ticks}
+	shown := advert{takes: m.GetRejectHint() >= takesRestricted, at: r.cfg.env.now()}
 	if !shown.takes && tellsLogEnd(m) {
 		return // 1.2.0 takes restricted entries, but has no advert in these messages
 	}
@@ -88,7 +89,7 @@ func (r *restrictions) lose(id uint64) {
 // not to take the next one.
 func (r *restrictions) sendable(to uint64, entries []*raftpb.Entry) (_ []*raftpb.Entry, older bool) {
 	last, known := r.adverts[to]
-	recent := known && last.recent(&r.liveness)
+	recent := known && r.recent(last)
 	if recent && last.takes {
 		return entries, false
 	}
@@ -99,7 +100,9 @@ func (r *restrictions) sendable(to uint64, entries []*raftpb.Entry) (_ []*raftpb
 }
 
 // recent reports whether the process that has shown an advert is still connected.
-func (m advert) recent(now *liveness) bool { return !m.lost && now.ticks-m.tick <= now.timeout/2 }
+func (r *restrictions) recent(a advert) bool {
+	return !a.lost && r.cfg.env.now().Sub(a.at) <= r.cfg.Election/2
+}
 
 // count returns how many connected voters take restricted entries, and how many do not.
 func (r *restrictions) count() (current, older int) {
@@ -107,7 +110,7 @@ func (r *restrictions) count() (current, older int) {
 		switch last, known := r.adverts[id]; {
 		case id == r.self:
 			current++
-		case !known || !last.recent(&r.liveness):
+		case !known || !r.recent(last):
 		case last.takes:
 			current++
 		default:

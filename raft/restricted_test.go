@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 )
@@ -17,7 +18,9 @@ func markedMessage(kind raftpb.MessageType, term, mark uint64) *raftpb.Message {
 }
 
 func TestRestrictedEntriesNeedARecentMark(t *testing.T) {
-	r := restrictions{view: &view{liveness: liveness{timeout: 10}}, sm: restrictsR{}, adverts: map[uint64]advert{}}
+	now := time.Now()
+	cfg := &Config{Election: time.Second, env: setClock{at: &now}}
+	r := restrictions{view: &view{cfg: cfg}, sm: restrictsR{}, adverts: map[uint64]advert{}}
 	hear := func(mark uint64) func() {
 		return func() { r.hear(markedMessage(raftpb.MsgHeartbeatResp, 1, mark)) }
 	}
@@ -31,7 +34,7 @@ func TestRestrictedEntriesNeedARecentMark(t *testing.T) {
 		{func() { r.lose(2) }, 1, false},
 		{hear(0), 1, true},
 		{hear(takesRestricted), 3, false},
-		{func() { r.liveness.ticks += 6 }, 1, false},
+		{func() { now = now.Add(600 * time.Millisecond) }, 1, false},
 	} {
 		step.do()
 		if sent, older := r.sendable(2, []*raftpb.Entry{{}, {Data: []byte("r")}, {}}); len(sent) != step.sent || older != step.older {
@@ -41,7 +44,7 @@ func TestRestrictedEntriesNeedARecentMark(t *testing.T) {
 }
 
 func TestOlderLeaderGetsNoRestrictedProposal(t *testing.T) {
-	v := &view{cfg: &Config{}, term: 5, leader: 2}
+	v := &view{cfg: &Config{env: realEnvironment{}}, term: 5, leader: 2}
 	r := restrictions{view: v, waiters: newWaiters(100), sm: restrictsR{}, adverts: map[uint64]advert{}}
 	ps := []*proposal{{id: 1, data: []byte("r"), done: make(chan outcome, 1)}, {id: 2}}
 	r.waiters.add(ps[0])
