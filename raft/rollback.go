@@ -232,3 +232,13 @@ func (g *logChecks) withholdsVote(m *raftpb.Message) bool {
 	}
 	return false
 }
+
+// awaitsLongerLog reports whether this member leaves the election to a voter with a longer log.
+// Without pre-vote, its own campaigns could keep that voter from winning until the wait is over.
+func (g *logChecks) awaitsLongerLog() bool {
+	if g.rollbackCheck == nil || g.compat.preVote() {
+		return false
+	}
+	longer := func(id uint64) bool { return g.rollbackCheck.ends[id].compare(g.storage.end()) > 0 }
+	return slices.ContainsFunc(g.conf.GetVoters(), longer)
+}

@@ -82,7 +82,7 @@ func (l *loop) tick() {
 	l.liveness.ticks++
 	switch {
 	case l.replaying() || l.compat.switching: // the rules are not known yet
-	case !l.leading && l.election.abstains():
+	case !l.leading && (l.election.abstains() || l.logChecks.awaitsLongerLog()):
 		l.fired("stopped timer")
 	default:
 		l.rn.Tick()
