@@ -285,6 +285,37 @@ func TestRolledBackLeaderDoesNotWinItsTermAgain(t *testing.T) {
 	})
 }
 
+// Without pre-vote, each campaign of a shorter log restarts the timer of the only member that may win.
+func TestShorterLogsLeaveTheElectionToTheLongest(t *testing.T) {
+	play(t, 3, func(s *simulation, m []*simMember) {
+		s.mustChange(AddVoter, s.newMember(nil).id) // it never starts, so pre-vote is off
+		s.pass(10 * time.Second)
+		longest := s.leader()
+		s.isolate([]uint64{longest.id})
+		longest.tryWrite(0, time.Second)
+		s.pass(100 * time.Millisecond)
+		s.plan.cautious = true
+		for _, member := range m {
+			member.crash(false)
+			member.rate = 1.2
+			if member == longest {
+				member.rate = 0.6
+			}
+			member.start()
+		}
+		clear(s.net.cut)
+		term := longest.node.loop.term
+		s.never(4*time.Second, "a shorter log campaigns", func() bool {
+			return slices.ContainsFunc(m, func(other *simMember) bool {
+				ballot := other.node.loop.toDisk.ballot
+				return other != longest && ballot.term > term && ballot.vote == other.id
+			})
+		})
+		longest.rate = 1.2
+		longest.writesWithin(time.Minute)
+	})
+}
+
 func TestCautiousMemberIsNotTakenForAnOlderProgram(t *testing.T) {
 	for _, marked := range []bool{true, false} { // 1.2.0 does not mark the end of its log
 		play(t, 3, func(s *simulation, m []*simMember) {
