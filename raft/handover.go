@@ -191,3 +191,17 @@ func (h *handover) keepsSilent() bool { return h.liveness.ticks < h.silentUntil 
 
 // hasSuccessor reports whether there is a voter to hand the leadership to.
 func (h *handover) hasSuccessor() bool { return slices.ContainsFunc(h.conf.GetVoters(), h.canTakeOver) }
+
+// pauseTimeouts is for how many election timeouts heartbeats pause, and then resume.
+const pauseTimeouts = 4
+
+// pausesHeartbeats reports whether a member that has stopped answering is left alone for now. Under
+// etcd2Rules no leader steps down for lack of a quorum, so one that can send but not receive would keep
+// the others from electing another.
+func (h *handover) pausesHeartbeats(to uint64) bool {
+	if !h.leadership.outOfTouch || h.compat.preVote() {
+		return false
+	}
+	last, ever := h.liveness.heard[to]
+	return ever && h.liveness.timeoutsSince(last)%(2*pauseTimeouts) >= pauseTimeouts
+}

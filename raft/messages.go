@@ -115,6 +115,8 @@ func (l *loop) send(m *raftpb.Message) {
 		l.fired("durable term")
 		l.toDisk.holdVoteRequest(m)
 	case kind == raftpb.MsgHeartbeat && l.handover.keepsSilent():
+	case kind == raftpb.MsgHeartbeat && l.handover.pausesHeartbeats(m.GetTo()):
+		l.fired("paused heartbeat")
 	case l.outbox.repeats(m):
 		l.fired("dropped repeat")
 	default:

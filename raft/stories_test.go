@@ -122,6 +122,24 @@ func TestHungLeaderFallsSilentIfNobodyTakesOver(t *testing.T) {
 	})
 }
 
+func TestDeafLeaderIsReplacedWithoutPreVote(t *testing.T) {
+	for _, deaf := range []bool{true, false} { // or its followers were only away for a while
+		play(t, 3, func(s *simulation, m []*simMember) {
+			m[2].exchange(etcd23)
+			m[2].start()
+			s.pass(10 * time.Second)
+			leader := s.leader()
+			s.net.drops = func(msg *raftpb.Message) bool { return !deaf || msg.GetTo() == leader.id }
+			s.pass(5 * time.Second)
+			if !deaf {
+				s.net.drops = nil
+			}
+			s.pass(5 * time.Second)
+			s.member(leader.id%3 + 1).writesWithin(time.Second)
+		})
+	}
+}
+
 func TestLeaderStaysIfNoDiskIsBetter(t *testing.T) {
 	for name, c := range map[string]struct {
 		members int
