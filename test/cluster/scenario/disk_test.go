@@ -18,10 +18,10 @@ import (
 )
 
 // A leader whose disk is slow goes on leading, and the others go on committing: they have the entries before they are on
-// the leader's own disk.
+// the leader's own disk. From three election timeouts on the disk counts as hung: see test/cluster/gray.
 func TestSlowDiskOfTheLeader(t *testing.T) {
 	t.Parallel()
-	for _, slow := range []time.Duration{300 * time.Millisecond, 3 * et} {
+	for _, slow := range []time.Duration{300 * time.Millisecond, 3 * et / 2} {
 		t.Run(slow.String(), func(t *testing.T) {
 			c := startFaulty(t, 3)
 			leaderStays(c, func(leader *cluster.Member) error {
@@ -30,7 +30,7 @@ func TestSlowDiskOfTheLeader(t *testing.T) {
 				p.more(c, 40)
 				p.end(t, limits{gap: 3 * et / 2, slowest: 3 * et / 2})
 				began := time.Now()
-				_, err := leader.Put("/b", "1") // it can wait for two fsyncs, close to the request timeout
+				_, err := leader.Put("/b", "1") // it can wait for two fsyncs
 				t.Logf("a write through the leader itself took %v", time.Since(began))
 				leader.Suffer(server.Faults{})
 				return err
