@@ -64,6 +64,7 @@ func (l *loop) step(m *raftpb.Message) {
 	l.restrictions.hear(m)
 	l.election.hear(m)
 	l.failover.hear(m)
+	l.logChecks.hear(m)
 	if !l.admits(m) {
 		return
 	}

@@ -152,6 +152,7 @@ func endIn(m *raftpb.Message) logEnd { return logEnd{m.GetLogTerm(), m.GetIndex(
 // rollbackCheck is what a cautious member knows of the other logs.
 type rollbackCheck struct {
 	ends  map[uint64]logEnd
+	best  logEnd // the longest log of a candidate, which a rolled-back log may not list as a voter
 	ticks uint64 // since the first answer
 }
 
@@ -164,7 +165,10 @@ func newRollbackCheck(v *view) *rollbackCheck {
 
 // allows reports whether a candidate with that log may be elected. A nil rollbackCheck allows all.
 func (c *rollbackCheck) allows(candidate logEnd, voters []uint64, v *liveness) bool {
-	return c == nil || !slices.ContainsFunc(voters, func(id uint64) bool {
+	if c == nil {
+		return true
+	}
+	return candidate.compare(c.best) >= 0 && !slices.ContainsFunc(voters, func(id uint64) bool {
 		end, known := c.ends[id]
 		longer := end.compare(candidate) > 0
 		return longer || !known && id != v.self && c.ticks < silentPatience*v.timeout
@@ -201,6 +205,14 @@ func (g *logChecks) tellLogEnd(to uint64, answers bool) {
 		Type: raftpb.MsgHeartbeatResp.Enum(), From: &g.self, To: &to, Term: new(g.term),
 		LogTerm: &end.term, Index: &end.index, Reject: &answers, RejectHint: new(takesRestricted),
 	})
+}
+
+// hear is called for each message from another member.
+func (g *logChecks) hear(m *raftpb.Message) {
+	campaigns := m.GetType() == raftpb.MsgVote || m.GetType() == raftpb.MsgPreVote
+	if c := g.rollbackCheck; c != nil && campaigns && endIn(m).compare(c.best) > 0 {
+		c.best = endIn(m)
+	}
 }
 
 // takeLogEnd notes where another member's log ends, and answers if that member asks.

@@ -121,14 +121,13 @@ func (m *simMember) heal() {
 	}
 }
 
+const noKnownMajority = "no majority of the known voters"
+
 // excuse names the accepted reason for a stall, or returns "". docs/dev/raft.md explains each.
 func (s *simulation) excuse(elections uint64) string {
-	longest := slices.MaxFunc(s.healed(), func(a, b *simMember) int {
-		return a.node.loop.storage.end().compare(b.node.loop.storage.end())
-	})
 	switch {
-	case !s.canElect(longest.node.loop.storage.end()):
-		return "no majority of the known voters"
+	case !s.canElect():
+		return noKnownMajority
 	case s.needsQuarantinedSnapshot():
 		return "only a quarantined member has the snapshot"
 	case s.transactionNeedsOlderVoter():
@@ -143,7 +142,10 @@ func (s *simulation) excuse(elections uint64) string {
 
 // canElect reports whether a healed member with the longest log counts itself as a voter, and the
 // healed members as a majority.
-func (s *simulation) canElect(longest logEnd) bool {
+func (s *simulation) canElect() bool {
+	longest := slices.MaxFunc(s.healed(), func(a, b *simMember) int {
+		return a.node.loop.storage.end().compare(b.node.loop.storage.end())
+	}).node.loop.storage.end()
 	return slices.ContainsFunc(s.healed(), func(m *simMember) bool {
 		voters := m.node.loop.conf.GetVoters()
 		return m.node.loop.storage.end() == longest && slices.Contains(voters, m.id) && s.healedQuorum(voters)
@@ -213,4 +215,14 @@ func (s *simulation) describeMembers() string {
 			l.term, l.leader, first, l.storage.end(), l.applied, describeConf(l.conf))
 	}
 	return b.String() + fmt.Sprint("cut: ", s.net.cut)
+}
+
+// lacksDamagedVoter reports whether the others cannot elect anybody without a member that waits for
+// its repair. Healing does not end that stall.
+func (s *simulation) lacksDamagedVoter() bool {
+	if s.repairs == nil || len(s.repairs.waiting) == 0 {
+		return false
+	}
+	elected := s.until(livenessPatience, func() bool { return s.leader() != nil })
+	return !elected && s.check.violation == "" && !s.canElect()
 }

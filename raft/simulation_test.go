@@ -111,6 +111,10 @@ func (s *simulation) run() {
 		s.demandProgress()
 	}
 	s.heal()
+	if s.lacksDamagedVoter() {
+		s.tally["excused: "+noKnownMajority]++
+		return
+	}
 	s.comeToRest("after the faults")
 	for _, m := range s.current() {
 		s.writeThrough(m)

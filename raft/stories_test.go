@@ -334,6 +334,25 @@ func TestShorterLogsLeaveTheElectionToTheLongest(t *testing.T) {
 	})
 }
 
+// The only holder of a write may have joined after the image that a member was rolled back to.
+func TestCautiousMemberHeedsACandidateThatItDoesNotList(t *testing.T) {
+	play(t, 3, func(s *simulation, m []*simMember) {
+		checks := &m[1].node.loop.logChecks
+		end := checks.storage.end()
+		checks.rollbackCheck = &rollbackCheck{ends: map[uint64]logEnd{m[0].id: end, m[2].id: end}}
+		ask := func(from, index uint64) (withheld bool) {
+			request := voteRequest(from, m[1].id, end.term+1)
+			request.LogTerm, request.Index = &end.term, &index
+			checks.hear(request)
+			return checks.withholdsVote(request)
+		}
+		got := []bool{ask(m[2].id, end.index), ask(9, end.index+1), ask(m[2].id, end.index)}
+		if !slices.Equal(got, []bool{false, false, true}) {
+			s.check.fail("the votes withheld from a voter, a longer log, and the voter again: %v", got)
+		}
+	})
+}
+
 func TestCautiousMemberIsNotTakenForAnOlderProgram(t *testing.T) {
 	for _, marked := range []bool{true, false} { // 1.2.0 does not mark the end of its log
 		play(t, 3, func(s *simulation, m []*simMember) {
