@@ -98,7 +98,7 @@ func (c *cluster) close() {
 }
 
 // note puts a step of the test among the members' lines.
-func (c *cluster) note(words ...any) { c.log.Named("TEST").Info(fmt.Sprint(words)) }
+func (c *cluster) note(words ...any) { c.log.Named("TEST").Sugar().Infoln(words...) }
 
 func (c *cluster) logged(text string) int { return c.logs.FilterMessageSnippet(text).Len() }
 
