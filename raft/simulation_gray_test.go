@@ -153,7 +153,8 @@ func becomeEtcd(s *simulation) { s.toggle(s.victim(), etcd23) }
 // downgradeFollowers does so just as the leader takes a transaction.
 func downgradeFollowers(s *simulation) {
 	if m := s.leader(); m != nil && m.program == thisRelease && !m.paused {
-		defer m.tryWrite(transaction, s.plan.patience())
+		patience := s.plan.patience()
+		defer func() { m.tryWrite(transaction, patience) }()
 	}
 	for _, m := range s.members {
 		if m.node != nil && !m.node.loop.leading && m.program == thisRelease {
