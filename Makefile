@@ -197,7 +197,8 @@ pictures: ## the pictures of the web page in docs/images
 
 .PHONY: image
 image: ## the Docker image, with the binary of the release
-	docker build --build-arg GO=$(patsubst go%,%,$(shell go env GOVERSION)) --build-arg COMMIT=$(COMMIT) --tag pando:$(VERSION) .
+	docker build --build-arg GO=$(patsubst go%,%,$(shell go env GOVERSION)) --build-arg COMMIT=$(COMMIT) \
+		--build-arg ALLOW_OLD_GO=$(ALLOW_OLD_GO) --tag pando:$(VERSION) .
 
 .PHONY: clean
 clean: ## remove what was built

@@ -1,3 +1,5 @@
+//go:build linux
+
 // Pando serves etcd's v2 HTTP/JSON API: one tree, many trunks.
 package main
 

@@ -30,5 +30,5 @@ tar -C "$base" -c . | podman import --quiet \
 	--change 'ENV GOCACHE=/go/cache' --change 'ENV GOMODCACHE=/go/modules' \
 	- "docker.io/library/golang:$(sed -n 's/^ARG GO=//p' Dockerfile)-bookworm"
 podman build --pull=never --format docker --network none --layers=false --tag localhost/pando:test \
-	--volume /usr:/usr:ro --volume "$(go env GOROOT):/go/root:ro" \
+	--build-arg ALLOW_OLD_GO=yes --volume /usr:/usr:ro --volume "$(go env GOROOT):/go/root:ro" \
 	--volume "$(go env GOCACHE):/go/cache" --volume "$(go env GOMODCACHE):/go/modules" .

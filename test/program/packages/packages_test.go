@@ -37,7 +37,8 @@ func run(t *testing.T, name string, args ...string) string {
 func release(t *testing.T, umask string) string {
 	t.Helper()
 	dir := t.TempDir()
-	run(t, "sh", "-c", "umask "+umask+` && exec make -C "$1" release ARCHS="$2" DIST="$3"`, "sh", root, runtime.GOARCH, dir)
+	run(t, "sh", "-c", "umask "+umask+` && exec make -C "$1" release ARCHS="$2" DIST="$3" ALLOW_OLD_GO=yes`,
+		"sh", root, runtime.GOARCH, dir)
 	return dir
 }
 
