@@ -12,18 +12,19 @@ import (
 // TestReferencePage: docs/settings.md says what --help says.
 func TestReferencePage(t *testing.T) {
 	var page strings.Builder
+	oldNames := flag.NewFlagSet("", flag.ContinueOnError)
 	for _, g := range newFlags().groups {
 		page.WriteString("\n### " + g.title + "\n\n")
 		if g.terse {
 			page.WriteString("```\n" + namesOnly(g.set) + "```\n")
 			continue
 		}
-		page.WriteString(generated.Header("flag and variable", "default", "meaning"))
+		page.WriteString(generated.Header("flag", "default", "meaning"))
 		g.set.VisitAll(func(fl *flag.Flag) {
 			call, meaning, byDefault := describe(fl)
-			names := "`" + call + "`"
-			if fl.Name != "version" {
-				names += " `" + ownPrefix + variable(fl.Name) + "`"
+			if meaning == "The old name of --"+strings.TrimPrefix(fl.Name, "experimental-")+"." {
+				oldNames.Var(fl.Value, fl.Name, "")
+				return
 			}
 			switch {
 			case strings.Contains(fl.Usage, defaultMark):
@@ -31,9 +32,11 @@ func TestReferencePage(t *testing.T) {
 			case fl.DefValue != "":
 				byDefault = "`" + fl.DefValue + "`"
 			}
-			page.WriteString(generated.Row(names, byDefault, markCode(meaning)))
+			page.WriteString(generated.Row("`"+call+"`", byDefault, markCode(meaning)))
 		})
 	}
+	page.WriteString("\n### Old names of the same flags without `experimental-`\n\n")
+	page.WriteString("```\n" + namesOnly(oldNames) + "```\n")
 	generated.Section(t, "../docs/settings.md", "All flags", page.String())
 }
 

@@ -102,7 +102,7 @@ func TestV3InTheManual(t *testing.T) {
 	set := flag.NewFlagSet("", flag.ContinueOnError)
 	newFlags().v3Flags(set)
 	set.VisitAll(func(fl *flag.Flag) {
-		if !strings.Contains(string(page), "`--"+fl.Name) {
+		if !strings.Contains(string(page), "--"+fl.Name) {
 			t.Errorf("--%s is missing", fl.Name)
 		}
 	})

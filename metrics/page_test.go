@@ -36,23 +36,19 @@ func TestReferencePage(t *testing.T) {
 		}
 	}
 	generated.Section(t, "../docs/metrics.md", "Pando's own metrics", generated.Metrics(own))
-	generated.Section(t, "../docs/metrics.md", "Metrics with etcd's names", generated.Metrics(etcd))
+	generated.Section(t, "../docs/metrics.md", "Metrics with etcd's names", generated.MetricList(etcd))
 }
 
-// everyFamily is a scrape in which every family has a sample. Only our own have a help text.
+// everyFamily is a scrape in which every family has a sample.
 func everyFamily(t *testing.T) map[string]*dto.MetricFamily {
 	m := useEverything()
 	useEtcdVectors(t)
 	all, err := m.gather()
-	ours, ourErr := m.registry.Gather()
-	if err := errors.Join(err, ourErr); err != nil {
+	if err != nil {
 		t.Fatal(err)
 	}
 	families := map[string]*dto.MetricFamily{}
 	for _, f := range all {
-		families[f.GetName()], f.Help = f, nil
-	}
-	for _, f := range ours {
 		families[f.GetName()] = f
 	}
 	declared := regexp.MustCompile(`(?:\(|Name: )"((?:pando|etcd|grpc|os)_\w+)",`)
@@ -76,14 +72,6 @@ func explain(t *testing.T, families map[string]*dto.MetricFamily) {
 			f.Help = new(strings.TrimSpace(f.GetHelp() + " " + note))
 		} else if name != "" && name != "#" {
 			t.Errorf("%s explains %s, which is not served", notes, name)
-		}
-	}
-	for name, alias := range aliases {
-		families[alias].Help = new("The same as `" + name + "`.")
-	}
-	for name, f := range families {
-		if f.Help == nil {
-			t.Errorf("%s has to explain %s", notes, name)
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"testing"
 
+	"pando/test/harness/generated"
 	"pando/test/harness/server"
 )
 
@@ -181,12 +182,7 @@ func routes(t *testing.T) (lines []string) {
 	return lines
 }
 
-var metricRow = regexp.MustCompile("(?m)^\\| `(\\w+)` \\| (\\w+) \\|([^|]*)\\|")
-
 // metricNames lists each metric with its type and labels. Another test keeps the page equal to the code.
-func metricNames(t *testing.T) (lines []string) {
-	for _, row := range metricRow.FindAllStringSubmatch(contentOf(t, "../../docs/metrics.md"), -1) {
-		lines = append(lines, strings.Join(strings.Fields(strings.Join(row[1:], " ")), " "))
-	}
-	return lines
+func metricNames(t *testing.T) []string {
+	return generated.MetricsOf(contentOf(t, "../../docs/metrics.md"))
 }

@@ -4,7 +4,9 @@ package generated
 
 import (
 	"flag"
+	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -54,17 +56,47 @@ func Header(titles ...string) string {
 	return Row(titles...) + strings.Repeat("|---", len(titles)) + "|\n"
 }
 
-// Metrics is a table of families. Each needs a sample, which has its labels.
+// Metrics is a table of families with their meanings.
 func Metrics(families []*dto.MetricFamily) string {
 	var rows []string
 	for _, f := range families {
-		var labels []string
-		for _, l := range f.Metric[0].Label {
-			labels = append(labels, l.GetName())
-		}
-		kind := strings.ToLower(f.GetType().String())
-		rows = append(rows, Row("`"+f.GetName()+"`", kind, strings.Join(labels, ", "), f.GetHelp()))
+		kind, labels := shape(f)
+		rows = append(rows, Row("`"+f.GetName()+"`", kind, labels, f.GetHelp()))
 	}
 	slices.Sort(rows)
 	return Header("name", "type", "labels", "meaning") + strings.Join(rows, "")
+}
+
+// MetricList names families that need no explanation.
+func MetricList(families []*dto.MetricFamily) string {
+	var lines []string
+	for _, f := range families {
+		kind, labels := shape(f)
+		line := fmt.Sprintf("%-65s %-10s %s", f.GetName(), kind, labels)
+		lines = append(lines, strings.TrimSpace(line))
+	}
+	slices.Sort(lines)
+	return "```\n" + strings.Join(lines, "\n") + "\n```\n"
+}
+
+// shape returns the type of a family, and the labels of its first sample.
+func shape(f *dto.MetricFamily) (kind, labels string) {
+	var names []string
+	for _, l := range f.Metric[0].Label {
+		names = append(names, l.GetName())
+	}
+	return strings.ToLower(f.GetType().String()), strings.Join(names, ", ")
+}
+
+// metricLine is a row of Metrics or a line of MetricList.
+var metricLine = regexp.MustCompile("(?m)^[| `]*(\\w+_\\w+)[| `]+" +
+	`(counter|gauge|histogram|summary)(?: \|)?([\w, ]*)`)
+
+// MetricsOf returns "name type label, label" for each family that a page lists.
+func MetricsOf(page string) []string {
+	var lines []string
+	for _, m := range metricLine.FindAllStringSubmatch(page, -1) {
+		lines = append(lines, strings.TrimSpace(m[1]+" "+m[2]+" "+strings.TrimSpace(m[3])))
+	}
+	return lines
 }

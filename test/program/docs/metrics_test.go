@@ -17,6 +17,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"pando/test/harness/generated"
 	"pando/test/harness/managed"
 	"pando/test/harness/server"
 )
@@ -190,8 +191,8 @@ var afterFirstUse = regexp.MustCompile(`^etcd_(network_(active_|disconnected_|sn
 func checkTable(t *testing.T, served families) {
 	section, _, _ := strings.Cut(readPage(t, "docs/metrics.md"), "\n## A proxy's metrics\n")
 	documented := map[string]bool{}
-	for _, row := range regexp.MustCompile("(?m)^\\| `(\\w+)` \\|").FindAllStringSubmatch(section, -1) {
-		documented[row[1]] = true
+	for _, line := range generated.MetricsOf(section) {
+		documented[strings.Fields(line)[0]] = true
 	}
 	for _, name := range slices.Sorted(maps.Keys(served)) {
 		ours := strings.HasPrefix(name, "pando_") || strings.HasPrefix(name, "etcd_")
