@@ -94,16 +94,33 @@ func TestCitedPlacesStay(t *testing.T) {
 	}
 }
 
+// userPages are the guide and the reference, by their paths below docs.
+func userPages() []string {
+	docs := os.DirFS(filepath.Join(root, "docs"))
+	guide, _ := fs.Glob(docs, "*.md") // the patterns are valid
+	reference, _ := fs.Glob(docs, "reference/*.md")
+	return append(guide, reference...)
+}
+
 // TestContents: docs/README.md, which the server shows at /ui/manual/, lists every page for users.
 func TestContents(t *testing.T) {
 	contents := readPage(t, "docs/README.md")
-	for _, pattern := range []string{"*.md", "reference/*.md"} {
-		pages, _ := fs.Glob(os.DirFS(filepath.Join(root, "docs")), pattern) // the pattern is right
-		for _, page := range pages {
-			if page != "README.md" && !strings.Contains(contents, "]("+page+")") {
-				t.Errorf("%s is not listed", page)
-			}
+	for _, page := range userPages() {
+		if page != "README.md" && !strings.Contains(contents, "]("+page+")") {
+			t.Errorf("%s is not listed", page)
 		}
+	}
+}
+
+// TestLength counts as `wc -w docs/*.md docs/reference/*.md` does.
+func TestLength(t *testing.T) {
+	const limit = 52_000
+	words := 0
+	for _, page := range userPages() {
+		words += len(strings.Fields(readPage(t, "docs/"+page)))
+	}
+	if words == 0 || words > limit {
+		t.Errorf("the manual has %d words, and its limit is %d", words, limit)
 	}
 }
 
