@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"sync"
 
 	"golang.org/x/sys/unix"
 )
@@ -18,12 +19,21 @@ func owner(c net.Conn, pids []int) int {
 	}
 	want := fmt.Sprintf("socket:[%d]", inode)
 	for i, pid := range pids {
+		if link, ok := lastFound.Load(pid); ok && leadsTo(link.(string), want) {
+			return i
+		}
+	}
+	for i, pid := range pids {
 		if pid > 0 && holds(pid, want) {
 			return i
 		}
 	}
 	return -1
 }
+
+// lastFound has, by process ID, the link in /proc at which the last socket was found. A member that
+// keeps dialling a dead peer reuses its descriptor, so looking there first saves most searches.
+var lastFound sync.Map
 
 // Sizes and places in the messages of sock_diag(7).
 const (
@@ -77,9 +87,15 @@ func holds(pid int, file string) bool {
 		return false
 	}
 	for _, f := range files {
-		if to, err := os.Readlink(dir + f.Name()); err == nil && to == file {
+		if leadsTo(dir+f.Name(), file) {
+			lastFound.Store(pid, dir+f.Name())
 			return true
 		}
 	}
 	return false
+}
+
+func leadsTo(link, file string) bool {
+	to, err := os.Readlink(link)
+	return err == nil && to == file
 }
