@@ -85,21 +85,6 @@ func Etcd238(t testing.TB) string {
 	return path
 }
 
-// beforeV3 names the binary of a Pando without etcd's v3 API.
-const beforeV3 = "PANDO_TEST_BEFORE_V3"
-
-// PandoBeforeV3 returns the path of a Pando without the v3 API, or skips the test if none was named.
-//
-// Deprecated: server.ReleaseBeforeV3 also builds it from the history.
-func PandoBeforeV3(t testing.TB) string {
-	t.Helper()
-	path := os.Getenv(beforeV3)
-	if path == "" {
-		t.Skip(Mark + "needs a pando of before the v3 API (" + beforeV3 + "=path of its binary, built from commit 1c60826)") // also on CI
-	}
-	return path
-}
-
 // Test skips the test if anything is lacking.
 func Test(t testing.TB, lacks ...Lack) {
 	t.Helper()

@@ -27,3 +27,9 @@ func Of(t testing.TB) uint64 {
 	t.Logf("PANDO_TEST_SEED=%d", seed)
 	return seed
 }
+
+// Rand returns a generator with the seed of a test.
+func Rand(t testing.TB) *rand.Rand {
+	t.Helper()
+	return rand.New(rand.NewPCG(Of(t), 0))
+}

@@ -22,14 +22,6 @@ func Build(t testing.TB) string {
 	return built(t, build)
 }
 
-// Etcdctl returns a command that runs the binary as etcd's v3 client.
-func Etcdctl(t testing.TB, args ...string) *exec.Cmd {
-	t.Helper()
-	cmd := exec.CommandContext(t.Context(), Build(t), args...)
-	cmd.Args[0], cmd.Env = "etcdctl", append([]string{"ETCDCTL_API=3", "PATH=" + os.Getenv("PATH")}, PatientEtcdctl...)
-	return cmd
-}
-
 // BuildFaults is Build for a binary that a test can give a disk and a clock with faults, see Faults. It is always built
 // from the source.
 func BuildFaults(t testing.TB) string {
@@ -88,7 +80,7 @@ func compile(name string, flags ...string) (string, error) {
 	// new file. Rename leaves both names if they are of one file.
 	_ = os.Link(path, fresh)
 	defer os.Remove(fresh)
-	cmd := exec.Command("go", append(append([]string{"build"}, flags...), "-o", fresh, ".")...)
+	cmd := exec.Command("go", append(append([]string{"build", "-ldflags=-w"}, flags...), "-o", fresh, ".")...)
 	cmd.Dir = root
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build: %w\n%s", err, out)

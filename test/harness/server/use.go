@@ -34,6 +34,13 @@ func init() {
 	}
 }
 
+// Context returns a context that ends after Patience, or with the test.
+func Context(t testing.TB) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), Patience)
+	t.Cleanup(cancel)
+	return ctx
+}
+
 // Eventually is Await with Patience.
 func Eventually(t testing.TB, what string, try func() error) {
 	t.Helper()

@@ -2,14 +2,21 @@ package content
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+
+	"pando/test/harness/must"
 )
 
 // V3 is what clients of etcd's v3 API can see of a server's data. Two servers that hold the same are equal, whatever the time:
@@ -25,12 +32,32 @@ type V3 struct {
 // Connect returns a client of the v3 API, which ends with the test.
 func Connect(t testing.TB, endpoints ...string) *clientv3.Client {
 	t.Helper()
-	c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: requestTime, Logger: zap.NewNop()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	return ConnectWith(t, clientv3.Config{Endpoints: endpoints})
+}
+
+// ConnectWith is Connect for a client with a password, TLS or other settings.
+func ConnectWith(t testing.TB, config clientv3.Config) *clientv3.Client {
+	t.Helper()
+	config.DialTimeout, config.Logger = requestTime, zap.NewNop()
+	c, err := clientv3.New(config)
+	must.Succeed(t, err)
 	t.Cleanup(func() { c.Close() })
 	return c
+}
+
+// Dial returns a gRPC connection without the retries and logins of etcd's client. It uses TLS
+// unless secure is nil, and ends with the test.
+func Dial(t testing.TB, endpoint string, secure *tls.Config, o ...grpc.DialOption) *grpc.ClientConn {
+	t.Helper()
+	security := insecure.NewCredentials()
+	if secure != nil {
+		security = credentials.NewTLS(secure)
+	}
+	_, address, _ := strings.Cut(endpoint, "://")
+	conn, err := grpc.NewClient(address, append(o, grpc.WithTransportCredentials(security))...)
+	must.Succeed(t, err)
+	t.Cleanup(func() { conn.Close() })
+	return conn
 }
 
 // ReadV3 takes the state of a server that nobody writes to, with its events since a revision.

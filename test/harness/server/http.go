@@ -1,0 +1,99 @@
+package server
+
+import (
+	"context"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"pando/test/harness/must"
+)
+
+// Fetch sends a request and reads the whole answer, within Patience. The header is names and
+// values in turn; an empty value is not sent. Any goroutine may call it.
+func Fetch(c *http.Client, method, url, body string, header ...string) (int, string, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), Patience)
+	defer cancel()
+	r, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
+	if err != nil {
+		return 0, "", err
+	}
+	for pair := range slices.Chunk(header, 2) {
+		if pair[1] != "" {
+			r.Header.Set(pair[0], pair[1])
+		}
+	}
+	answer, err := c.Do(r)
+	if err != nil {
+		return 0, "", err
+	}
+	defer answer.Body.Close()
+	text, err := io.ReadAll(answer.Body)
+	return answer.StatusCode, string(text), err
+}
+
+// FormType is the Content-Type of a write to the keys API.
+const FormType = "application/x-www-form-urlencoded"
+
+// BasicAuth returns the Authorization header for "user:password", and "" for anything else.
+func BasicAuth(login string) string {
+	if !strings.Contains(login, ":") {
+		return ""
+	}
+	return "Basic " + base64.StdEncoding.EncodeToString([]byte(login))
+}
+
+// Get returns the body of the answer to a GET, whatever its status.
+func Get(t testing.TB, url string) string {
+	t.Helper()
+	_, text, err := Fetch(http.DefaultClient, http.MethodGet, url, "")
+	must.Succeed(t, err)
+	return text
+}
+
+// Post sends JSON, and returns the status and the body of the answer.
+func Post(t testing.TB, url, body string) (int, string) {
+	t.Helper()
+	status, text, err := Fetch(http.DefaultClient, http.MethodPost, url, body,
+		"Content-Type", "application/json")
+	must.Succeed(t, err)
+	return status, text
+}
+
+// ParseMetric finds a sample on a page of metrics. Its name includes the labels.
+func ParseMetric(page, name string) (float64, error) {
+	_, rest, found := strings.Cut(page, "\n"+name+" ")
+	if !found {
+		return 0, fmt.Errorf("there is no metric %s", name)
+	}
+	value, _, _ := strings.Cut(rest, "\n")
+	return strconv.ParseFloat(value, 64)
+}
+
+// Metric returns a sample that a server has to have.
+func Metric(t testing.TB, endpoint, name string) float64 {
+	t.Helper()
+	value, err := ParseMetric(Get(t, endpoint+"/metrics"), name)
+	must.Succeed(t, err)
+	return value
+}
+
+// AwaitRound waits for a whole round of periodic work, by a metric that changes after each round.
+// That takes two changes, because a round may be under way.
+func AwaitRound(t testing.TB, endpoint, metric string) {
+	t.Helper()
+	seen := map[float64]bool{}
+	Until(t, "two changes of "+metric+" at "+endpoint, func() bool {
+		_, page, err := Fetch(http.DefaultClient, http.MethodGet, endpoint+"/metrics", "")
+		if err == nil {
+			value, _ := ParseMetric(page, metric) // it may be missing before the first round
+			seen[value] = true
+		}
+		return len(seen) > 2
+	})
+}
