@@ -10,7 +10,12 @@ VERSION := $(shell sed -n 's/^const Version = "\(.*\)"$$/\1/p' config/version.go
 ARCHIVED := $(shell sed /Format/d packaging/commit)
 COMMIT   := $(or $(COMMIT),$(word 1,$(ARCHIVED)),$(shell git describe --always --dirty --abbrev=40 --exclude='*' 2>/dev/null))
 DATE     := $(or $(word 2,$(ARCHIVED)),$(shell git log -1 --format=%ct 2>/dev/null),0)
-export GOFLAGS := $(GOFLAGS) -buildvcs=false
+
+# All targets build as a release does, so that nothing is compiled twice. Debug information would only be stripped again.
+# The compiler, the linker and vet get more memory and take less time; the tests keep Go's default.
+export CGO_ENABLED := 0
+BUILD_FLAGS := -buildvcs=false -trimpath -gcflags=all=-dwarf=false "-toolexec=env GOGC=400"
+export GOFLAGS := $(strip $(BUILD_FLAGS) $(subst $(BUILD_FLAGS),,$(GOFLAGS)))
 
 # What make builds, and for which machines a release is.
 OUT   ?= bin/pando
@@ -32,14 +37,16 @@ export INSTALL
 JOBS ?= 4
 
 GO_FILES = $(shell find . -name '*.go' -not -path '*/node_modules/*')
-PRODUCT  = $(shell go list ./... | grep -v '^pando/test/')
+PRODUCT  = $(shell go list -buildvcs=false ./... | grep -v '^pando/test/')
 folders  = $(sort $(dir $1))
 
-# No list names the suites: `make test` runs the tests without a build tag, test-long those with the tag long.
-# Some of the latter have targets of their own: they only compile, cannot skip by themselves, or run containers for minutes.
+# No list names the suites: test-long runs the tests that have the build tag long or call need.Long, and `make test` the others.
+# Some long suites have targets of their own: they only compile, cannot skip by themselves, or run containers for minutes.
 APART      = ./test/program/packages/% ./test/clients/% ./test/program/image/% ./test/program/chart/%
 LONG_FILES = $(filter-out $(APART),$(shell grep -l '^//go:build long' $(GO_FILES)))
-LONG_TESTS = $(shell grep -h -o -E '^func (Test|Fuzz|Example)\w*' $(LONG_FILES) | cut -c6- | paste -s -d '|')
+SOME_LONG  = $(shell grep -l -E '^\sneed\.Long\b' $(GO_FILES))
+LONG_TESTS = $(shell { cat $(LONG_FILES); grep -h -B1 -E '^\sneed\.Long\b' $(SOME_LONG); } | \
+	grep -o -E '^func (Test|Fuzz|Example)\w*' | cut -c6- | paste -s -d '|')
 
 # `go test` that says SKIP for what did not run. The timeout only ends a test that hangs.
 TIMEOUT ?= $(if $(PANDO_LIVES_TIME),0,30m)
@@ -48,17 +55,26 @@ LONG     = $(TEST) -tags long
 
 .PHONY: build
 build: ## bin/pando, a static binary
-	CGO_ENABLED=0 go build -trimpath -ldflags '-s -w -X pando/config.commit=$(COMMIT)' -o $(OUT) .
+	go build -ldflags '-s -w -X pando/config.commit=$(COMMIT)' -o $(OUT) .
 
 # The same commit and the same Go give the same bytes, wherever this runs.
 .PHONY: release
 release: ## archives, .deb, .rpm, lists of contents and checksums, in dist/
 	@packaging/release.sh '$(DIST)' '$(VERSION)' '$(COMMIT)' '$(DATE)' $(ARCHS)
 
+# Targets that run many suites build the server once for all of them, unless PANDO_TEST_BINARY names one.
+.PHONY: tested-binary
+ifndef PANDO_TEST_BINARY
+TESTED := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/pando-test/checkouts$(CURDIR)/pando
+test test-long test-race test-clients: export PANDO_TEST_BINARY = $(TESTED)
+tested-binary:
+	@go build -ldflags=-w -o '$(TESTED)' .
+endif
+
 # A test that lacks a program is skipped here even if CI is set, because this target installs nothing.
 # The longest suite is named so that it starts first.
 .PHONY: test
-test: ## units, conformance, simulation, and the binary on both APIs, alone and as a cluster; needs only Go
+test: tested-binary ## units, conformance, simulation, and the binary on both APIs, alone and as a cluster; needs only Go
 	@CI= $(TEST) -p $(JOBS) -parallel $(JOBS) ./test/v3/... ./...
 
 # What cannot be installed is skipped, and listed at the end. The first words are for make -n, which runs each line that has
@@ -97,15 +113,15 @@ lint-js: ## ESLint and TypeScript's check of the JSDoc comments; installs both w
 # goroutine, so two seeds do. Without inlining the build takes a quarter less time. The longest package starts first.
 RACE = $(if $(shell command -v $${CC:-gcc}),-race -gcflags='all=-l -dwarf=false')
 .PHONY: test-race compile-race
-test-race: ## the packages of the product under the race detector
+test-race: tested-binary ## the packages of the product under the race detector
 	@$(if $(RACE),CGO_ENABLED=1 PANDO_SIMULATION_SEEDS=2 $(TEST) -p 3 $(RACE) ./raft $(PRODUCT), \
 		echo "the race detector: needs a C compiler (apt-get install gcc libc6-dev)" | tee -a "$${PANDO_SKIPPED:-/dev/null}")
 compile-race:
 	@$(if $(RACE),CGO_ENABLED=1 go list $(RACE) -test -export $(PRODUCT) >/dev/null)
 
 .PHONY: test-long
-test-long: ## the tests with the build tag long: faults, lives of clusters, real etcds, systemd, the browser
-	@$(LONG) -p 3 -run '^($(LONG_TESTS))$$' ./test/cluster/scenario $(call folders,$(LONG_FILES))
+test-long: tested-binary ## the long tests: faults, lives of clusters, real etcds, systemd, the browser
+	@$(LONG) -p 3 -run '^($(LONG_TESTS))$$' ./test/cluster/scenario $(call folders,$(LONG_FILES) $(SOME_LONG))
 
 # One suite, with its long tests; see test/README.md.
 test-%: ## the folder test/% or test/*/%, such as test-kill, test-v3, test-cluster, test-lives or test-browser
@@ -122,7 +138,7 @@ test-simulation: ## 1,000 seeds of raft's simulation, from PANDO_SIMULATION_SEED
 		grep -v -e '=== RUN' -e '--- PASS'; exit $${PIPESTATUS[0]}
 
 .PHONY: test-clients
-test-clients: ## programs with real client libraries
+test-clients: tested-binary ## programs with real client libraries
 	@test/harness/install/with.sh "tests with real clients" $(LONG) ./test/clients/...
 
 # A suite that still lacks something after the installation says so itself.
@@ -165,7 +181,7 @@ vuln: ## known vulnerabilities in what is called, by govulncheck; needs vuln.go.
 .PHONY: bench bench-page bench-go bench-compare bench-server bench-cluster bench-gray bench-timing
 bench: build ## the published figures, beside etcd 3.4, BINARIES (etcd 3.7) and the last RELEASE; takes ONLY, ROUNDS and QUICK: docs/dev/benchmarks.md
 	@command -v etcd >/dev/null || test/harness/install/packages.sh etcd-server
-	@CGO_ENABLED=0 go run ./test/bench/compare --pando $(OUT) $(if $(RELEASE),--release $(RELEASE)) \
+	@go run ./test/bench/compare --pando $(OUT) $(if $(RELEASE),--release $(RELEASE)) \
 		$(if $(ONLY),--only $(ONLY)) $(if $(ROUNDS),--rounds $(ROUNDS)) \
 		$(if $(QUICK),--quick --out bin/bench,--readme README.md) $(BINARIES)
 bench-page: ## the pages of `make bench` again, from docs/benchmarks/results.json

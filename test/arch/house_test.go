@@ -2,9 +2,12 @@ package arch
 
 import (
 	"go/ast"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"pando/test/harness/must"
 )
 
 const maxFunctionLines = 70
@@ -116,6 +119,23 @@ func TestEveryTestIsReached(t *testing.T) {
 			if s.test && ok && tag != "long" {
 				t.Errorf("%s has the build constraint %q", s.name, tag)
 			}
+		}
+	}
+}
+
+var (
+	longCall  = regexp.MustCompile(`need\.Long\(`)
+	longFirst = regexp.MustCompile(`\nfunc Test\w+\(t \*testing\.T\) \{\n\tneed\.Long\(`)
+)
+
+// TestLongComesFirst: the Makefile finds need.Long only in the first line of a test. A test that
+// calls it elsewhere would never run.
+func TestLongComesFirst(t *testing.T) {
+	for _, s := range sources(t) {
+		text := must.Read(t, filepath.Join(root, s.name))
+		calls := len(longCall.FindAll(text, -1))
+		if calls > 0 && calls != len(longFirst.FindAll(text, -1)) {
+			t.Errorf("%s calls need.Long elsewhere than in the first line of a test", s.name)
 		}
 	}
 }

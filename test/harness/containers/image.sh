@@ -26,7 +26,7 @@ mkdir "$base/tmp"
 for dir in bin lib lib64; do ln -s "usr/$dir" "$base/$dir"; done
 cp --parents /etc/ssl/certs/ca-certificates.crt "$base"
 tar -C "$base" -c . | podman import --quiet \
-	--change 'ENV PATH=/go/root/bin:/usr/bin' --change 'ENV GOPROXY=off' --change "ENV GOFLAGS=$(go env GOFLAGS)" \
+	--change 'ENV PATH=/go/root/bin:/usr/bin' --change 'ENV GOPROXY=off' \
 	--change 'ENV GOCACHE=/go/cache' --change 'ENV GOMODCACHE=/go/modules' \
 	- "docker.io/library/golang:$(sed -n 's/^ARG GO=//p' Dockerfile)-bookworm"
 podman build --pull=never --format docker --network none --layers=false --tag localhost/pando:test \
