@@ -13,6 +13,8 @@ import (
 	"regexp"
 	"strconv"
 	"testing"
+
+	"pando/test/harness/must"
 )
 
 // The API server answers lists and watches of config maps from its cache, which a watch keeps up to
@@ -77,7 +79,7 @@ func newAPI(n *node) *api {
 	field := func(name string) []byte {
 		text := regexp.MustCompile(name + `-data: (\S+)`).FindSubmatch(config)[1]
 		data, err := base64.StdEncoding.DecodeString(string(text))
-		check(n.t, err)
+		must.Succeed(n.t, err)
 		return data
 	}
 	secure := tlsConfig(n.t, field("certificate-authority"), field("client-certificate"), field("client-key"))
@@ -145,7 +147,7 @@ func (a *api) ready() error {
 
 func (a *api) create(collection, name string) (created object) {
 	a.t.Helper()
-	check(a.t, a.do("POST", collection, newObject(collection, name), &created))
+	must.Succeed(a.t, a.do("POST", collection, newObject(collection, name), &created))
 	return created
 }
 

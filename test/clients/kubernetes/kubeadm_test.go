@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"pando/test/harness/must"
 )
 
 const configFile = "/etc/kubernetes/kubeadm.yaml"
@@ -81,6 +83,6 @@ func (n *node) prepareJoin(first *node) {
 func version(t *testing.T) string {
 	t.Helper()
 	out, err := exec.Command("kubeadm", "version", "-o", "short").Output()
-	check(t, err)
+	must.Succeed(t, err)
 	return strings.TrimSpace(string(out))
 }

@@ -10,6 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -46,7 +47,7 @@ type probe struct {
 
 func (n *node) pod(name string) (p pod) {
 	n.t.Helper()
-	check(n.t, yaml.Unmarshal(n.read(manifests+name+".yaml"), &p))
+	must.Succeed(n.t, yaml.Unmarshal(n.read(manifests+name+".yaml"), &p))
 	return p
 }
 
@@ -129,7 +130,7 @@ func (n *node) startAPIServer() *api {
 // register reports the node and its static pods to the API server, where kubeadm looks for them.
 func (n *node) register(a *api) {
 	n.t.Helper()
-	check(n.t, a.do("POST", "/api/v1/nodes", map[string]any{"metadata": map[string]any{
+	must.Succeed(n.t, a.do("POST", "/api/v1/nodes", map[string]any{"metadata": map[string]any{
 		"name": n.name, "annotations": map[string]string{"kubeadm.alpha.kubernetes.io/cri-socket": "unix:///none"},
 	}}, nil))
 	n.mirror(a, "etcd")
@@ -142,8 +143,8 @@ func (n *node) mirror(a *api, pod string) {
 		Metadata map[string]any `json:"metadata"`
 		Spec     map[string]any `json:"spec"`
 	}
-	check(n.t, yaml.Unmarshal(n.read(manifests+pod+".yaml"), &mirror))
+	must.Succeed(n.t, yaml.Unmarshal(n.read(manifests+pod+".yaml"), &mirror))
 	mirror.Metadata["name"], mirror.Spec["nodeName"] = pod+"-"+n.name, n.name
 	mirror.Metadata["annotations"].(map[string]any)["kubernetes.io/config.mirror"] = n.name
-	check(n.t, a.do("POST", "/api/v1/namespaces/kube-system/pods", mirror, nil))
+	must.Succeed(n.t, a.do("POST", "/api/v1/namespaces/kube-system/pods", mirror, nil))
 }

@@ -19,6 +19,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"pando/test/harness/must"
 	"pando/test/harness/timing"
 )
 
@@ -64,7 +65,7 @@ func (c *controlPlane) objects() {
 		w := a.watch(collection, a.list(collection).Metadata.Version)
 		o := a.create(collection, "one")
 		o.Metadata.Labels = map[string]string{"state": "changed"}
-		check(t, a.do("PUT", collection+"/one", o, nil))
+		must.Succeed(t, a.do("PUT", collection+"/one", o, nil))
 		o.Metadata.Labels["state"] = "stale"
 		if err := a.do("PUT", collection+"/one", o, nil); !hasStatus(err, http.StatusConflict) {
 			t.Fatalf("an update of a stale version: %v", err)
@@ -75,7 +76,7 @@ func (c *controlPlane) objects() {
 		if got := a.list(collection + "?labelSelector=state=changed").names(); !slices.Equal(got, []string{"one"}) {
 			t.Fatalf("the changed objects are %v", got)
 		}
-		check(t, a.do("DELETE", collection+"/one", nil, nil))
+		must.Succeed(t, a.do("DELETE", collection+"/one", nil, nil))
 		if err := a.do("GET", collection+"/one", nil, nil); !hasStatus(err, http.StatusNotFound) {
 			t.Fatalf("a deleted object: %v", err)
 		}
@@ -94,7 +95,7 @@ func (c *controlPlane) pages() {
 			want = append(want, a.create(collection, fmt.Sprintf("page-%02d", i)).Metadata.Name)
 		}
 		page := a.list(collection + "?limit=10")
-		check(t, a.do("DELETE", collection+"/page-30", nil, nil))
+		must.Succeed(t, a.do("DELETE", collection+"/page-30", nil, nil))
 		a.create(collection, "page-99")
 		got, pages := page.names(), 1
 		for ; page.Metadata.Continue != ""; pages++ {
@@ -122,7 +123,7 @@ func (c *controlPlane) join() {
 		}
 		return nil
 	})
-	check(t, kubeadm.cmd.Process.Signal(syscall.SIGSTOP))
+	must.Succeed(t, kubeadm.cmd.Process.Signal(syscall.SIGSTOP))
 	n.startEtcd()
 	c.nodes = append(c.nodes, n)
 	c.hasObjects(n)
@@ -130,7 +131,7 @@ func (c *controlPlane) join() {
 	if !c.member(n).IsLearner {
 		t.Fatal("the learner has promoted itself")
 	}
-	check(t, kubeadm.cmd.Process.Signal(syscall.SIGCONT))
+	must.Succeed(t, kubeadm.cmd.Process.Signal(syscall.SIGCONT))
 	kubeadm.succeeds(t)
 	if c.member(n).IsLearner {
 		t.Fatal("the learner was not promoted")
@@ -143,7 +144,7 @@ func (c *controlPlane) join() {
 func (c *controlPlane) member(n *node) *pb.Member {
 	c.t.Helper()
 	list, err := c.nodes[0].client().MemberList(patient(c.t))
-	check(c.t, err)
+	must.Succeed(c.t, err)
 	for _, m := range list.Members {
 		if m.PeerURLs[0] == n.peerURL() {
 			return m
@@ -216,12 +217,12 @@ func (c *controlPlane) makeLeader(n *node) {
 func (n *node) snapshot() string {
 	n.t.Helper()
 	stream, err := n.client().Snapshot(patient(n.t))
-	check(n.t, err)
+	must.Succeed(n.t, err)
 	defer stream.Close()
 	data, err := io.ReadAll(stream)
-	check(n.t, err)
+	must.Succeed(n.t, err)
 	file := filepath.Join(n.t.TempDir(), "snapshot.db")
-	check(n.t, os.WriteFile(file, data, 0o600))
+	must.Succeed(n.t, os.WriteFile(file, data, 0o600))
 	return file
 }
 
@@ -229,11 +230,11 @@ func (n *node) snapshot() string {
 func restoreAll(file string, nodes []*node) {
 	var members []string
 	for _, n := range nodes {
-		check(n.t, n.etcd.Stop())
+		must.Succeed(n.t, n.etcd.Stop())
 		members = append(members, n.name+"="+n.peerURL())
 	}
 	for _, n := range nodes {
-		check(n.t, os.RemoveAll(n.etcd.Dir))
+		must.Succeed(n.t, os.RemoveAll(n.etcd.Dir))
 		run(n.t, exec.Command(n.path("/usr/bin/pando"), "restore", file, "--data-dir", n.etcd.Dir,
 			"--name", n.name, "--initial-cluster", strings.Join(members, ","),
 			"--bump-revision", "1000000000", "--mark-compacted"))
@@ -305,7 +306,7 @@ func (c *controlPlane) loseQuorum() {
 	await(t, "the survivor is not ready", func() error {
 		return survivor.probeEtcd(probes.Readiness, http.StatusServiceUnavailable)
 	})
-	check(t, survivor.probeEtcd(probes.Liveness, http.StatusOK))
+	must.Succeed(t, survivor.probeEtcd(probes.Liveness, http.StatusOK))
 
 	restoreAll(survivor.snapshot(), c.nodes[:1])
 	c.api.insist(configMaps, "alone")

@@ -32,10 +32,3 @@ func await(t *testing.T, what string, try func() error) {
 	t.Helper()
 	server.Await(t, what, patience, try)
 }
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}

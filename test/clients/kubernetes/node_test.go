@@ -18,6 +18,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -40,11 +41,11 @@ func newNode(t *testing.T, i int) *node {
 	run(t, exec.Command("ip", "address", "replace", n.address+"/32", "dev", "lo"))
 	// kubeadm insists on a default route, to look for an address on its interface.
 	n.write("/proc/net/route", []byte("Iface\tDestination\tGateway\nlo\t00000000\tFE00000A\n"))
-	check(t, os.MkdirAll(n.path("/usr/bin"), 0o755))
-	check(t, os.Symlink(server.Build(t), n.path("/usr/bin/pando")))
+	must.Succeed(t, os.MkdirAll(n.path("/usr/bin"), 0o755))
+	must.Succeed(t, os.Symlink(server.Build(t), n.path("/usr/bin/pando")))
 
 	manual, err := os.ReadFile("../../../docs/kubernetes.md")
-	check(t, err)
+	must.Succeed(t, err)
 	patch := regexp.MustCompile("(?s)```yaml\n# (/etc/kubernetes/patches/\\S+)\n(.*?)```").FindSubmatch(manual)
 	if patch == nil {
 		t.Fatal("docs/kubernetes.md has no patch")
@@ -58,14 +59,14 @@ func (n *node) path(name string) string { return filepath.Join(n.root, name) }
 func (n *node) read(name string) []byte {
 	n.t.Helper()
 	data, err := os.ReadFile(n.path(name))
-	check(n.t, err)
+	must.Succeed(n.t, err)
 	return data
 }
 
 func (n *node) write(name string, data []byte) {
 	n.t.Helper()
-	check(n.t, os.MkdirAll(filepath.Dir(n.path(name)), 0o755))
-	check(n.t, os.WriteFile(n.path(name), data, 0o600))
+	must.Succeed(n.t, os.MkdirAll(filepath.Dir(n.path(name)), 0o755))
+	must.Succeed(n.t, os.WriteFile(n.path(name), data, 0o600))
 }
 
 func (n *node) clientURL() string { return "https://" + n.address + ":2379" }
@@ -80,7 +81,7 @@ func (n *node) client() *clientv3.Client {
 		TLS: tlsConfig(n.t, n.read(pki+"ca.crt"),
 			n.read(pki+"healthcheck-client.crt"), n.read(pki+"healthcheck-client.key")),
 	})
-	check(n.t, err)
+	must.Succeed(n.t, err)
 	n.t.Cleanup(func() { c.Close() })
 	return c
 }
@@ -88,7 +89,7 @@ func (n *node) client() *clientv3.Client {
 func tlsConfig(t *testing.T, ca, cert, key []byte) *tls.Config {
 	t.Helper()
 	pair, err := tls.X509KeyPair(cert, key)
-	check(t, err)
+	must.Succeed(t, err)
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(ca)
 	return &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{pair}}
@@ -114,7 +115,7 @@ func start(t *testing.T, cmd *exec.Cmd) *process {
 	p := &process{cmd: cmd, ended: make(chan struct{})}
 	cmd.Stdout, cmd.Stderr = &p.output, &p.output
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	check(t, cmd.Start())
+	must.Succeed(t, cmd.Start())
 	go func() {
 		p.err = cmd.Wait()
 		close(p.ended)

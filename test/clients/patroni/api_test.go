@@ -7,9 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
-	"os"
-	"os/exec"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -43,17 +40,9 @@ type api interface {
 // etcdctl runs its commands on any of the Pandos.
 func etcdctl(t *testing.T, pandos *cluster.Cluster, version string, commands ...string) {
 	t.Helper()
+	endpoints := "--endpoints=" + strings.Join(cluster.Endpoints(pandos.Members()), ",")
 	for _, command := range commands {
-		args := strings.Fields(command)
-		if version == "2" {
-			args = slices.Concat(server.PatientFlags, args)
-		}
-		cmd := exec.Command("etcdctl", args...)
-		cmd.Env = append(os.Environ(), "ETCDCTL_API="+version, "ETCDCTL_ENDPOINTS="+strings.Join(cluster.Endpoints(pandos.Members()), ","))
-		cmd.Env = append(cmd.Env, server.PatientEtcdctl...)
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("etcdctl %s: %v\n%s", command, err, out)
-		}
+		server.RealEtcdctl(t, version, strings.Fields(endpoints+" "+command)...)
 	}
 }
 

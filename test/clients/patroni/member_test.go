@@ -15,6 +15,8 @@ import (
 	"testing"
 	"text/template"
 	"time"
+
+	"pando/test/harness/must"
 )
 
 //go:embed patroni.yml.tmpl
@@ -106,9 +108,7 @@ func (m *member) ctl(args ...string) {
 	m.t.Helper()
 	cmd := exec.Command("patronictl", append([]string{"--config-file", m.file()}, args...)...)
 	cmd.Env = append(os.Environ(), "LC_ALL=C.UTF-8")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		m.t.Fatalf("patronictl %v: %v\n%s", args, err, out)
-	}
+	must.Output(m.t, cmd)
 }
 
 // status is what Patroni says of its PostgreSQL.

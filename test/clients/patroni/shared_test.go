@@ -3,7 +3,6 @@
 package patroni
 
 import (
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -35,11 +34,7 @@ func TestPatroniShared(t *testing.T) {
 func (d *database) pando(args ...string) string {
 	d.t.Helper()
 	args = append([]string{"--endpoints", strings.Join(cluster.Endpoints(d.pandos.Members()), ",")}, args...)
-	out, err := exec.Command(server.Build(d.t), args...).CombinedOutput()
-	if err != nil {
-		d.t.Fatalf("pando %v: %v\n%s", args, err, out)
-	}
-	return string(out)
+	return server.Pando(d.t, args...)
 }
 
 // moveReplica starts the member that does not lead again, with etcd3: in its configuration.

@@ -15,6 +15,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/test/harness/managed"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -45,8 +46,8 @@ func TestBalancers(t *testing.T) {
 			}
 
 			var self struct{ Name string }
-			check(t, json.NewDecoder(s.want(200, "GET /v2/stats/self")).Decode(&self))
-			check(t, members[self.Name[1]-'1'].Stop())
+			must.Succeed(t, json.NewDecoder(s.want(200, "GET /v2/stats/self")).Decode(&self))
+			must.Succeed(t, members[self.Name[1]-'1'].Stop())
 			s.streams()
 			s.duplex(rpc)
 		})
@@ -59,18 +60,18 @@ func (s site) duplex(rpc string) {
 	ctx, cancel := context.WithTimeout(t.Context(), server.Patience)
 	defer cancel()
 	c, err := clientv3.New(clientv3.Config{Endpoints: []string{rpc}, TLS: s.tls, Logger: zap.NewNop()})
-	check(t, err)
+	must.Succeed(t, err)
 	defer c.Close()
 	watch := c.Watch(ctx, key, clientv3.WithCreatedNotify())
 	<-watch
 	socket, _, err := websocket.Dial(ctx, s.url+"/v3/watch", &websocket.DialOptions{HTTPClient: managed.HTTP(t, s.tls)})
-	check(t, err)
+	must.Succeed(t, err)
 	defer socket.CloseNow()
-	check(t, socket.Write(ctx, websocket.MessageText, []byte(createWatch)))
+	must.Succeed(t, socket.Write(ctx, websocket.MessageText, []byte(createWatch)))
 	_, _, err = socket.Read(ctx)
-	check(t, err)
+	must.Succeed(t, err)
 	_, err = c.Put(ctx, key, "1")
-	check(t, err)
+	must.Succeed(t, err)
 	if r := <-watch; len(r.Events) == 0 {
 		t.Errorf("gRPC: %v", r.Err())
 	}

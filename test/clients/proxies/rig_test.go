@@ -18,6 +18,7 @@ import (
 	"testing"
 
 	"pando/test/harness/managed"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/netns"
 	"pando/test/harness/server"
@@ -25,20 +26,13 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(netns.Run(m)) }
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 const balancer = "10.0.0.100:2379"
 
 // network gives this machine the addresses of the page, for a test that needs some programs.
 func network(t *testing.T, programs ...string) {
 	need.Test(t, need.Root(), need.Program(append(programs, "ip")...))
 	for _, last := range []string{"1", "2", "3", "100"} {
-		check(t, exec.Command("ip", "address", "replace", "10.0.0."+last+"/32", "dev", "lo").Run())
+		must.Succeed(t, exec.Command("ip", "address", "replace", "10.0.0."+last+"/32", "dev", "lo").Run())
 	}
 }
 
@@ -52,7 +46,7 @@ func member(n int, bootstrap ...string) server.Options {
 // fromPage returns the first block of code below a heading.
 func fromPage(t *testing.T, heading string) string {
 	page, err := os.ReadFile("../../../docs/proxy.md")
-	check(t, err)
+	must.Succeed(t, err)
 	block := regexp.MustCompile("(?s)\n### " + heading + "\n.*?```\\w+\n(.*?)```").FindSubmatch(page)
 	if block == nil {
 		t.Fatalf("the page has no configuration below %q", heading)
@@ -75,7 +69,7 @@ func run(t *testing.T, program, configuration, address string) {
 		}
 		configuration = "daemon off; master_process off; pid pid; events {} http { access_log off;\n" + configuration + "}"
 	}
-	check(t, os.WriteFile(file, []byte(configuration), 0o600))
+	must.Succeed(t, os.WriteFile(file, []byte(configuration), 0o600))
 	cmd.Env = []string{"HOME=" + dir}
 	p := server.LaunchCommand(t, program, cmd)
 	server.Until(t, program+" listens", func() bool {
@@ -100,13 +94,13 @@ func (s site) want(status int, request string, headers ...string) *bufio.Reader 
 	s.t.Helper()
 	words := append(strings.SplitN(request, " ", 3), "")
 	r, err := http.NewRequestWithContext(s.t.Context(), words[0], s.url+words[1], strings.NewReader(words[2]))
-	check(s.t, err)
+	must.Succeed(s.t, err)
 	for pair := range slices.Chunk(headers, 2) {
 		r.Header.Set(pair[0], pair[1])
 	}
 	r.Host = r.Header.Get("Host")
 	resp, err := managed.HTTP(s.t, s.tls).Do(r)
-	check(s.t, err)
+	must.Succeed(s.t, err)
 	if resp.StatusCode != status {
 		text, _ := io.ReadAll(resp.Body)
 		s.t.Fatalf("%.80s %q: %s, want %d: %.200s", request, headers, resp.Status, status, text)
@@ -120,7 +114,7 @@ func awaitLine(t *testing.T, from *bufio.Reader, text string) {
 	for line := ""; !strings.Contains(line, text); {
 		var err error
 		line, err = from.ReadString('\n')
-		check(t, err)
+		must.Succeed(t, err)
 	}
 }
 
