@@ -19,6 +19,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
+	"pando/test/harness/must"
 )
 
 // TestWhatEtcdForgets: Pando proposes nothing that an etcd would lose or change when it restarts.
@@ -110,29 +111,23 @@ func TestRevokeUnderAlarm(t *testing.T) {
 	etcd, pando := g.Members()[0], g.Members()[1]
 	g.exchange(pando, g.pando)
 	g.agree()
-	must := func(_ any, err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	as := func(m *cluster.Member, user string) context.Context {
 		login, err := pb.NewAuthClient(g.at(m).ActiveConnection()).
 			Authenticate(g.ctx, &pb.AuthenticateRequest{Name: user, Password: "secret"})
-		must(nil, err)
+		must.Succeed(t, err)
 		return metadata.AppendToOutgoingContext(g.ctx, rpctypes.TokenFieldNameGRPC, login.Token)
 	}
 	client := g.at(etcd)
 	lease, err := client.Grant(g.ctx, 600)
-	must(nil, err)
+	must.Succeed(t, err)
 	g.put(etcd, "leased", "1", clientv3.WithLease(lease.ID))
-	must(client.UserAdd(g.ctx, "ann", "secret"))
-	must(client.UserAdd(g.ctx, "root", "secret"))
-	must(client.UserGrantRole(g.ctx, "root", "root"))
-	must(client.AuthEnable(g.ctx))
+	must.Return(t)(client.UserAdd(g.ctx, "ann", "secret"))
+	must.Return(t)(client.UserAdd(g.ctx, "root", "secret"))
+	must.Return(t)(client.UserGrantRole(g.ctx, "root", "root"))
+	must.Return(t)(client.AuthEnable(g.ctx))
 	root := as(etcd, "root")
 	alarm := &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, MemberID: 1, Alarm: pb.AlarmType_NOSPACE}
-	must(pb.NewMaintenanceClient(client.ActiveConnection()).Alarm(root, alarm))
+	must.Return(t)(pb.NewMaintenanceClient(client.ActiveConnection()).Alarm(root, alarm))
 	if _, err := g.at(pando).Revoke(as(pando, "ann"), lease.ID); !errors.Is(err, rpctypes.ErrPermissionDenied) {
 		t.Errorf("ann revokes the lease: %v", err)
 	}

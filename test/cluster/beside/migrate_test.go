@@ -3,11 +3,7 @@
 package etcd3
 
 import (
-	"crypto/sha256"
-	"fmt"
-	"io/fs"
-	"os"
-	"os/exec"
+	"maps"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -19,35 +15,15 @@ import (
 // run runs a command of the client, which has to print the texts and end with that status.
 func run(t *testing.T, status int, command string, texts ...string) {
 	t.Helper()
-	cmd := exec.Command(server.Build(t), strings.Fields("--timeout 30s "+command)...)
-	out, _ := cmd.CombinedOutput() // the status is checked
-	if cmd.ProcessState.ExitCode() != status {
-		t.Errorf("pando %s: %v\n%s", command, cmd.ProcessState, out)
+	out, got := server.TryPando(t, strings.Fields("--timeout 30s "+command)...)
+	if got != status {
+		t.Errorf("pando %s: status %d\n%s", command, got, out)
 	}
 	for _, text := range texts {
-		if !strings.Contains(string(out), text) {
+		if !strings.Contains(out, text) {
 			t.Errorf("pando %s does not say %q:\n%s", command, text, out)
 		}
 	}
-}
-
-// sum is a hash of the names and contents of all files in a directory.
-func sum(t *testing.T, dir string) string {
-	t.Helper()
-	h := sha256.New()
-	err := filepath.WalkDir(dir, func(name string, e fs.DirEntry, err error) error {
-		fmt.Fprintln(h, name)
-		if err != nil || e.IsDir() {
-			return err
-		}
-		data, err := os.ReadFile(name)
-		h.Write(data)
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return fmt.Sprintf("%x", h.Sum(nil))
 }
 
 // TestCommands follows docs/migration.md: check, exchange, status, finish. Repeated exchanges keep
@@ -62,9 +38,9 @@ func TestCommands(t *testing.T) {
 	run(t, 1, "migrate check"+all+" --config-file /dev/null/none", "cannot move as it is", "cannot read the configuration file")
 	run(t, 4, "migrate status"+all, "does not run Pando")
 	a.Stop()
-	before := sum(t, a.Dir)
+	before := server.Checksums(t, a.Dir)
 	run(t, 0, "migrate check --data-dir "+a.Dir, "can move live", "only if every member runs at least")
-	if sum(t, a.Dir) != before {
+	if !maps.Equal(server.Checksums(t, a.Dir), before) {
 		t.Error("the check has changed the directory")
 	}
 	run(t, 1, "migrate check -o json --data-dir "+a.Dir+"/member", `"members":[]`, "no folder member")

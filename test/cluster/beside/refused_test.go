@@ -4,6 +4,7 @@ package etcd3
 
 import (
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
 	"strings"
@@ -45,12 +46,12 @@ func (g *rig) pretend(m *cluster.Member, versions *atomic.Pointer[[2]string]) (r
 // refusedStart starts a member that has to end with a reason, and leave its directory as it is.
 func (g *rig) refusedStart(m *cluster.Member, reason string, args ...string) {
 	g.t.Helper()
-	before := sum(g.t, m.Dir)
+	before := server.Checksums(g.t, m.Dir)
 	m.Launch(args...)
 	if err := m.Wait(server.Patience); err == nil || !strings.Contains(m.Log(), reason) {
 		g.t.Errorf("it ended with %v, and not for %q:\n%s", err, reason, m.Log())
 	}
-	if sum(g.t, m.Dir) != before {
+	if !maps.Equal(server.Checksums(g.t, m.Dir), before) {
 		g.t.Errorf("%s: the directory has changed", reason)
 	}
 }

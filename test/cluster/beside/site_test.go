@@ -7,7 +7,7 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"io"
+	"maps"
 	"net/http"
 	"os"
 	"os/exec"
@@ -286,13 +286,7 @@ func (s *site) agree() {
 // get returns the status and the body of a page, for a client with that configuration of TLS.
 func get(config *tls.Config, url string) (int, string, error) {
 	client := &http.Client{Timeout: cluster.Request, Transport: &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}}
-	resp, err := client.Get(url)
-	if err != nil {
-		return 0, "", err
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
-	return resp.StatusCode, string(body), err
+	return server.Fetch(client, http.MethodGet, url, "")
 }
 
 // awaitPage waits until a page of a node has that status and text.
@@ -310,10 +304,10 @@ func (s *site) awaitPage(n *node, path string, want int, text string) {
 // refusedStart starts a Pando that has to end with a reason, and leave its directory as it is.
 func (s *site) refusedStart(n *node, reason string) {
 	s.t.Helper()
-	before := sum(s.t, n.Dir)
+	before := server.Checksums(s.t, n.Dir)
 	s.launch(n, runsPando)
 	n.Exits(s.t, 1, reason)
-	if sum(s.t, n.Dir) != before {
+	if !maps.Equal(server.Checksums(s.t, n.Dir), before) {
 		s.t.Errorf("%s: the directory has changed", reason)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -76,14 +77,7 @@ func knows(t *testing.T, p *server.Server, members ...*cluster.Member) {
 // status sends a request and returns the answer's status.
 func status(t *testing.T, method, url string) int {
 	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), method, url, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	resp.Body.Close()
-	return resp.StatusCode
+	code, _, err := server.Fetch(http.DefaultClient, method, url, "")
+	must.Succeed(t, err)
+	return code
 }

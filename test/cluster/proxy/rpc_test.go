@@ -13,35 +13,22 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
 	"pando/test/harness/certs"
 	"pando/test/harness/cluster"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 func connect(t *testing.T, c clientv3.Config, endpoint string) (*clientv3.Client, context.Context) {
 	t.Helper()
-	c.Endpoints, c.DialTimeout, c.Logger = []string{endpoint}, server.Patience, zap.NewNop()
-	client, err := clientv3.New(c)
-	if err != nil {
-		t.Fatal(err)
-	}
+	c.Endpoints = []string{endpoint}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*server.Patience)
-	t.Cleanup(func() { cancel(); client.Close() })
-	return client, ctx
-}
-
-// must returns a function that fails the test at an error.
-func must(t *testing.T) func(any, error) {
-	return func(_ any, err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
+	t.Cleanup(cancel)
+	return content.ConnectWith(t, c), ctx
 }
 
 // watchInSocket watches the key a over WebSocket, and has read that it does.
@@ -52,7 +39,7 @@ func watchInSocket(ctx context.Context, t *testing.T, endpoint string, o *websoc
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = c.CloseNow() })
-	must(t)(nil, c.Write(ctx, websocket.MessageText, []byte(`{"create_request":{"key":"YQ=="}}`)))
+	must.Succeed(t, c.Write(ctx, websocket.MessageText, []byte(`{"create_request":{"key":"YQ=="}}`)))
 	if _, text, err := c.Read(ctx); err != nil || !strings.HasSuffix(string(text), `"created":true}}`) {
 		t.Fatalf("%s, %v", text, err)
 	}
@@ -70,12 +57,12 @@ func TestRPC(t *testing.T) {
 	for range 150 { // more than HTTP/2 usually allows on a connection
 		var err error
 		last, err = pb.NewWatchClient(client.ActiveConnection()).Watch(ctx)
-		must(t)(nil, err)
+		must.Succeed(t, err)
 		create := &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: []byte("a")}}
-		must(t)(nil, last.Send(&pb.WatchRequest{RequestUnion: create}))
-		must(t)(last.Recv())
+		must.Succeed(t, last.Send(&pb.WatchRequest{RequestUnion: create}))
+		must.Return(t)(last.Recv())
 	}
-	must(t)(client.Put(ctx, "a", "1"))
+	must.Return(t)(client.Put(ctx, "a", "1"))
 	if r, err := last.Recv(); err != nil || len(r.Events) != 1 {
 		t.Errorf("%v, %v", r, err)
 	}
@@ -84,7 +71,7 @@ func TestRPC(t *testing.T) {
 	}
 	large := strings.Repeat("x", 1<<20)
 	for range 6 { // more than the heads of all requests may take
-		must(t)(client.Put(ctx, "large", large))
+		must.Return(t)(client.Put(ctx, "large", large))
 	}
 	if r, err := client.Get(ctx, "large"); err != nil || string(r.Kvs[0].Value) != large {
 		t.Error(err)
@@ -93,11 +80,11 @@ func TestRPC(t *testing.T) {
 		t.Error(err)
 	}
 	var header metadata.MD
-	must(t)(pb.NewKVClient(client.ActiveConnection()).Range(ctx, &pb.RangeRequest{Key: []byte("a")}, grpc.Header(&header)))
+	must.Return(t)(pb.NewKVClient(client.ActiveConnection()).Range(ctx, &pb.RangeRequest{Key: []byte("a")}, grpc.Header(&header)))
 	if len(header) != 1 {
 		t.Errorf("more than the content type: %v", header)
 	}
-	must(t)(nil, p.Stop())
+	must.Succeed(t, p.Stop())
 	if _, err := last.Recv(); !strings.Contains(fmt.Sprint(err), "Unavailable desc = proxy: stopping") {
 		t.Error(err)
 	}
@@ -115,14 +102,14 @@ func TestRPCFailover(t *testing.T) {
 		if m.ID(m) == fmt.Sprintf("%x", used) {
 			m.Kill()
 			direct, _ := connect(t, clientv3.Config{}, c.AwaitLeader(c.Without(m)...).Endpoint)
-			must(t)(direct.Put(ctx, "a", "1"))
+			must.Return(t)(direct.Put(ctx, "a", "1"))
 			break
 		}
 	}
 	if r := <-events; len(r.Events) != 1 || r.Header.MemberId == used {
 		t.Fatalf("%+v, %v", r, r.Err())
 	}
-	must(t)(client.Put(ctx, "a", "2"))
+	must.Return(t)(client.Put(ctx, "a", "2"))
 }
 
 // TestRPCReadOnly: no way of the v3 API writes through a read-only proxy.
@@ -159,10 +146,10 @@ func TestRPCAddsNoRight(t *testing.T) {
 		TLS: asRoot, Client: server.FreeAddr(t), Args: append(own, "--trusted-ca-file", ca.File, "--client-cert-auth", "--bcrypt-cost=4"),
 	})
 	root, ctx := connect(t, clientv3.Config{TLS: asRoot.Clone()}, m.Endpoint)
-	must(t)(root.UserAdd(ctx, "root", "pw"))
-	must(t)(root.UserGrantRole(ctx, "root", "root"))
-	must(t)(root.AuthEnable(ctx))
-	must(t)(root.Put(ctx, "a", "1")) // by the certificate alone
+	must.Return(t)(root.UserAdd(ctx, "root", "pw"))
+	must.Return(t)(root.UserGrantRole(ctx, "root", "root"))
+	must.Return(t)(root.AuthEnable(ctx))
+	must.Return(t)(root.Put(ctx, "a", "1")) // by the certificate alone
 	for _, secure := range []*tls.Config{nil, stranger} {
 		args := append([]string{"--proxy", "on"}, peer...)
 		if secure != nil {
@@ -181,9 +168,9 @@ func TestRPCAddsNoRight(t *testing.T) {
 			}
 		}
 		user, _ := connect(t, clientv3.Config{TLS: secure.Clone(), Username: "root", Password: "pw"}, p.Endpoint)
-		must(t)(user.Put(ctx, "a", "2"))
+		must.Return(t)(user.Put(ctx, "a", "2"))
 		login, err := user.Authenticate(ctx, "root", "pw")
-		must(t)(nil, err)
+		must.Succeed(t, err)
 		watchInSocket(ctx, t, p.Endpoint, &websocket.DialOptions{
 			HTTPClient: &http.Client{Transport: &http.Transport{TLSClientConfig: secure.Clone()}},
 			HTTPHeader: http.Header{"Cookie": {"token=" + login.Token}},
@@ -200,7 +187,7 @@ func TestRPCStreamsAreBounded(t *testing.T) {
 	var err error
 	for i := 0; err == nil && i < 9; i++ {
 		stream, failed := pb.NewLeaseClient(greedy.ActiveConnection()).LeaseKeepAlive(ctx)
-		must(t)(nil, failed)
+		must.Succeed(t, failed)
 		_ = stream.Send(&pb.LeaseKeepAliveRequest{ID: 1}) // Recv tells
 		_, err = stream.Recv()
 	}
@@ -208,5 +195,5 @@ func TestRPCStreamsAreBounded(t *testing.T) {
 		t.Error(err)
 	}
 	other, _ := connect(t, clientv3.Config{}, p.Endpoint)
-	must(t)(other.Get(ctx, "a"))
+	must.Return(t)(other.Get(ctx, "a"))
 }

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"pando/test/harness/managed"
+	"pando/test/harness/must"
 )
 
 // BenchmarkReplicaCost measures what each of four replicas adds to the leader's work for a v3 put of
@@ -95,10 +96,10 @@ func costOf(b *testing.B, leader *managed.Member, writers int) cost {
 // usedBy reads the clock of clock_getcpuclockid(3), and wchar of proc_pid_io(5).
 func usedBy(b *testing.B, pid int) (c cost) {
 	var t unix.Timespec
-	check(b, unix.ClockGettime(int32(^pid<<3|2), &t))
+	must.Succeed(b, unix.ClockGettime(int32(^pid<<3|2), &t))
 	var read float64
-	text := must(os.ReadFile(fmt.Sprintf("/proc/%d/io", pid)))(b)
-	must(fmt.Sscanf(string(text), "rchar: %f\nwchar: %f", &read, &c.bytes))(b)
+	text := valueOf(os.ReadFile(fmt.Sprintf("/proc/%d/io", pid)))(b)
+	valueOf(fmt.Sscanf(string(text), "rchar: %f\nwchar: %f", &read, &c.bytes))(b)
 	c.cpu, c.seconds = float64(t.Nano())/1e3, time.Since(began).Seconds()
 	return c
 }

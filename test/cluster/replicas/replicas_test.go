@@ -18,6 +18,7 @@ import (
 
 	"pando/client"
 	"pando/test/harness/managed"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -42,7 +43,7 @@ func TestTwelveJoinAtOnce(t *testing.T) {
 		t.Errorf("v2 lists:\n%s", list)
 	}
 	learners := 0
-	for _, m := range must(v3(t, replica).MemberList(patiently(t)))(t).Members {
+	for _, m := range valueOf(v3(t, replica).MemberList(patiently(t)))(t).Members {
 		if m.IsLearner {
 			learners++
 		}
@@ -57,13 +58,13 @@ func TestTwelveJoinAtOnce(t *testing.T) {
 	}
 	writer := v3(t, r.leader)
 	for i := range 20 {
-		must(writer.Put(patiently(t), "k", fmt.Sprint(i)))(t)
+		valueOf(writer.Put(patiently(t), "k", fmt.Sprint(i)))(t)
 	}
 	for _, m := range r.replicas {
 		m.Signal(syscall.SIGCONT)
 	}
 	for _, m := range all {
-		if got := must(v3(t, m).Get(patiently(t), "k"))(t).Kvs; len(got) != 1 || string(got[0].Value) != "19" {
+		if got := valueOf(v3(t, m).Get(patiently(t), "k"))(t).Kvs; len(got) != 1 || string(got[0].Value) != "19" {
 			t.Errorf("%s reads %v", m.Name, got)
 		}
 		if log := m.Log(); strings.Contains(log, "CORRUPT") || strings.Contains(log, "failed to find") {
@@ -81,28 +82,28 @@ func TestReplicaServesBothAPIs(t *testing.T) {
 	t.Run("v3", func(t *testing.T) { servesV3(t, v3(t, voter), v3(t, replica)) })
 	t.Run("login", func(t *testing.T) {
 		ctx, root := patiently(t), v3(t, replica)
-		must(root.UserAdd(ctx, "ann", "secret"))(t)
-		must(root.UserGrantRole(ctx, "ann", "root"))(t)
-		ann := must(clientv3.New(clientv3.Config{
+		valueOf(root.UserAdd(ctx, "ann", "secret"))(t)
+		valueOf(root.UserGrantRole(ctx, "ann", "root"))(t)
+		ann := valueOf(clientv3.New(clientv3.Config{
 			Endpoints: []string{replica.Endpoint}, TLS: replica.Root(t), Username: "ann", Password: "secret", Logger: zap.NewNop(),
 		}))(t)
 		defer ann.Close()
-		must(ann.Put(ctx, "ann", "1"))(t)
-		check(t, ann.Sync(ctx)) // etcd's client leaves learners out
+		valueOf(ann.Put(ctx, "ann", "1"))(t)
+		must.Succeed(t, ann.Sync(ctx)) // etcd's client leaves learners out
 		if got := ann.Endpoints(); !slices.Equal(got, []string{voter.Endpoint}) {
 			t.Errorf("the endpoints are %v", got)
 		}
-		must(ann.Put(ctx, "ann", "2"))(t)
+		valueOf(ann.Put(ctx, "ann", "2"))(t)
 	})
 	t.Run("it is ready, and cannot be promoted by hand", func(t *testing.T) {
 		web := managed.HTTP(t, replica.Root(t))
 		server.Until(t, "/readyz", func() bool {
-			answer := must(web.Get(replica.Endpoint + "/readyz"))(t)
+			answer := valueOf(web.Get(replica.Endpoint + "/readyz"))(t)
 			defer answer.Body.Close()
 			return answer.StatusCode == http.StatusOK
 		})
 		c := v3(t, replica)
-		id := must(c.Status(patiently(t), replica.Endpoint))(t).Header.MemberId
+		id := valueOf(c.Status(patiently(t), replica.Endpoint))(t).Header.MemberId
 		if _, err := c.MemberPromote(patiently(t), id); err == nil || !strings.Contains(err.Error(), "--voters") {
 			t.Errorf("the promotion: %v", err)
 		}
@@ -122,15 +123,15 @@ func TestReplicaServesBothAPIs(t *testing.T) {
 
 func servesV2(t *testing.T, voter, replica *client.Client) {
 	ctx := patiently(t)
-	first := must(replica.Set(ctx, "/k", "passed on", client.SetOptions{}))(t)
+	first := valueOf(replica.Set(ctx, "/k", "passed on", client.SetOptions{}))(t)
 	watcher := replica.Watch("/k", client.WatchOptions{After: first.Node.ModifiedIndex})
 	for i := range 20 {
 		value := fmt.Sprint(i)
-		must(voter.Set(ctx, "/k", value, client.SetOptions{}))(t)
-		if got := must(replica.Get(ctx, "/k", client.GetOptions{Quorum: true}))(t).Node.Value; got != value {
+		valueOf(voter.Set(ctx, "/k", value, client.SetOptions{}))(t)
+		if got := valueOf(replica.Get(ctx, "/k", client.GetOptions{Quorum: true}))(t).Node.Value; got != value {
 			t.Fatalf("read %q after %q was written", got, value)
 		}
-		if got := must(watcher.Next(ctx))(t).Node.Value; got != value {
+		if got := valueOf(watcher.Next(ctx))(t).Node.Value; got != value {
 			t.Fatalf("the watch shows %q, not %q", got, value)
 		}
 	}
@@ -138,31 +139,31 @@ func servesV2(t *testing.T, voter, replica *client.Client) {
 
 func servesV3(t *testing.T, voter, replica *clientv3.Client) {
 	ctx := patiently(t)
-	lease := must(replica.Grant(ctx, 600))(t).ID
-	first := must(replica.Put(ctx, "k", "passed on", clientv3.WithLease(lease)))(t)
-	must(replica.KeepAliveOnce(ctx, lease))(t)
-	if left := must(replica.TimeToLive(ctx, lease, clientv3.WithAttachedKeys()))(t); left.TTL <= 0 || len(left.Keys) != 1 {
+	lease := valueOf(replica.Grant(ctx, 600))(t).ID
+	first := valueOf(replica.Put(ctx, "k", "passed on", clientv3.WithLease(lease)))(t)
+	valueOf(replica.KeepAliveOnce(ctx, lease))(t)
+	if left := valueOf(replica.TimeToLive(ctx, lease, clientv3.WithAttachedKeys()))(t); left.TTL <= 0 || len(left.Keys) != 1 {
 		t.Errorf("the lease: %v", left)
 	}
 	events := replica.Watch(clientv3.WithRequireLeader(ctx), "k", clientv3.WithRev(first.Header.Revision+1))
 	for i := range 20 {
 		value := fmt.Sprint(i)
-		must(voter.Put(ctx, "k", value))(t)
-		if got := must(replica.Get(ctx, "k"))(t).Kvs; len(got) != 1 || string(got[0].Value) != value {
+		valueOf(voter.Put(ctx, "k", value))(t)
+		if got := valueOf(replica.Get(ctx, "k"))(t).Kvs; len(got) != 1 || string(got[0].Value) != value {
 			t.Fatalf("read %v after %q was written", got, value)
 		}
 		if got := <-events; len(got.Events) != 1 || string(got.Events[0].Kv.Value) != value {
 			t.Fatalf("the watch shows %v, not %q", got, value)
 		}
 	}
-	must(replica.Revoke(ctx, lease))(t)
+	valueOf(replica.Revoke(ctx, lease))(t)
 }
 
 // Only the first member has the flags, and it is the one that dies.
 func TestReplicaReplacesADeadVoter(t *testing.T) {
 	t.Parallel()
 	first := managed.Start(t, 1, "--voters", "3", "--replace-after", "2s")[0]
-	never := must(v2(t, first).AddMember(patiently(t), []string{"https://" + server.FreeAddr(t)}))(t)
+	never := valueOf(v2(t, first).AddMember(patiently(t), []string{"https://" + server.FreeAddr(t)}))(t)
 	all, token := []*managed.Member{first}, first.Token(t)
 	for i := 2; i <= 5; i++ {
 		all = append(all, managed.Join(t, fmt.Sprint("m", i), token))
@@ -196,7 +197,7 @@ func TestReplicaOutlivesTheQuorum(t *testing.T) {
 	t.Parallel()
 	all := managed.Start(t, 2, "--replace-after", "1s")
 	voter, replica := all[0], all[1]
-	must(v2(t, replica).Set(patiently(t), "/k", "1", client.SetOptions{}))(t)
+	valueOf(v2(t, replica).Set(patiently(t), "/k", "1", client.SetOptions{}))(t)
 	voter.Kill()
 	replica.AwaitLog(t, "no quorum: only 0 of 1 voting members can be reached")
 	says(t, replica, "--no-sync member list", "name=m2", "role=replica", "Only 0 of 1 voting members", "Missing: m1", "--force-new-cluster")
@@ -208,7 +209,7 @@ func TestReplicaOutlivesTheQuorum(t *testing.T) {
 	replica.Options.Args = append(replica.Options.Args, "--force-new-cluster")
 	replica.Restart(t)
 	replica.Await(t)
-	check(t, os.RemoveAll(voter.Dir))
+	must.Succeed(t, os.RemoveAll(voter.Dir))
 	voter.Options.Bootstrap = []string{"--join", replica.Token(t)}
 	voter.Restart(t)
 	voter.Await(t)
@@ -227,7 +228,7 @@ func TestReplicaReturnsToUnknownMembers(t *testing.T) {
 	t.Parallel()
 	all := managed.Start(t, 2)
 	first, away, token := all[0], all[1], all[0].Token(t)
-	firstID := must(v2(t, first).Leader(patiently(t)))(t).ID
+	firstID := valueOf(v2(t, first).Leader(patiently(t)))(t).ID
 	away.Kill()
 	for _, name := range []string{"m3", "m4"} {
 		all = append(all, managed.Join(t, name, token))

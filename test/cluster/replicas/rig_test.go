@@ -14,22 +14,16 @@ import (
 
 	"pando/client"
 	"pando/test/harness/managed"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
-// must returns a value that has come without an error.
-func must[T any](value T, err error) func(testing.TB) T {
+// valueOf returns a value that has come without an error.
+func valueOf[T any](value T, err error) func(testing.TB) T {
 	return func(t testing.TB) T {
 		t.Helper()
-		check(t, err)
+		must.Succeed(t, err)
 		return value
-	}
-}
-
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }
 
@@ -42,12 +36,12 @@ func patiently(t testing.TB) context.Context {
 // v2 and v3 return root's clients, which talk to one member only.
 func v2(t testing.TB, m *managed.Member) *client.Client {
 	t.Helper()
-	return must(client.New(client.Config{Endpoints: []string{m.Endpoint}, TLS: m.Root(t), Timeout: server.Patience}))(t)
+	return valueOf(client.New(client.Config{Endpoints: []string{m.Endpoint}, TLS: m.Root(t), Timeout: server.Patience}))(t)
 }
 
 func v3(t testing.TB, m *managed.Member) *clientv3.Client {
 	t.Helper()
-	c := must(clientv3.New(clientv3.Config{Endpoints: []string{m.Endpoint}, TLS: m.Root(t), Logger: zap.NewNop()}))(t)
+	c := valueOf(clientv3.New(clientv3.Config{Endpoints: []string{m.Endpoint}, TLS: m.Root(t), Logger: zap.NewNop()}))(t)
 	t.Cleanup(func() { c.Close() })
 	return c
 }

@@ -3,40 +3,25 @@
 package scenario
 
 import (
-	"context"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"sync"
 	"testing"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/server"
 )
 
 // as sends a request with credentials, "" for none, to a member, and returns status and body.
 func as(t *testing.T, login string, m *cluster.Member, method, target, body string) (int, string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), cluster.Patience)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, method, m.Endpoint+target, strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if name, password, given := strings.Cut(login, ":"); given {
-		req.SetBasicAuth(name, password)
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		t.Error(err)
-		return 0, ""
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
+	status, text, err := server.Fetch(http.DefaultClient, method, m.Endpoint+target, body,
+		"Authorization", server.BasicAuth(login))
 	if err != nil {
 		t.Error(err)
 	}
-	return resp.StatusCode, string(text)
+	return status, text
 }
 
 // awaitStatus waits until every member answers a request in that way: what one has carried out reaches the others a moment

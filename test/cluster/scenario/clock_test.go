@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"math"
 	"net/http"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -202,9 +200,7 @@ func awaitSeconds(c *cluster.Cluster, m *cluster.Member, metric string, want tim
 		if err != nil {
 			return err
 		}
-		_, rest, _ := strings.Cut(string(r.Body), "\n"+metric+" ")
-		text, _, _ := strings.Cut(rest, "\n")
-		got, err := strconv.ParseFloat(text, 64)
+		got, err := server.ParseMetric(string(r.Body), metric)
 		if err == nil && math.Abs(got-want.Seconds()) > 2 {
 			return fmt.Errorf("it is %v", got)
 		}

@@ -47,7 +47,7 @@ const (
 func TestKillPauseRestart(t *testing.T) {
 	faults := faultsFor(40 * time.Second)
 	t.Logf("faults: %v", faults)
-	random := rand.New(rand.NewPCG(seeds.Of(t), 0))
+	random := seeds.Rand(t)
 	c := startFaulty(t, 3, longHistory...)
 	end := time.Now().Add(faults)
 	for n := 0; time.Now().Before(end) && !t.Failed(); n++ {

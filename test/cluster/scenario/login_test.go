@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 	"pando/test/harness/timing"
@@ -22,15 +23,9 @@ func TestLaggingMemberRefusesAnExpiredToken(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Size: 5, Insist: true, Args: []string{"--auth-token-ttl=1", "--bcrypt-cost=4"}})
 	leader, ctx := c.AwaitLeader(), t.Context()
 	client, lagging := content.Connect(t, leader.Endpoint), c.Without(leader)[:2]
-	must := func(_ any, err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	must(client.UserAdd(ctx, "root", "secret"))
-	must(client.UserGrantRole(ctx, "root", "root"))
-	must(client.AuthEnable(ctx))
+	must.Return(t)(client.UserAdd(ctx, "root", "secret"))
+	must.Return(t)(client.UserGrantRole(ctx, "root", "root"))
+	must.Return(t)(client.AuthEnable(ctx))
 	login := func() (token string) {
 		server.Eventually(t, "a login", func() error {
 			r, err := client.Authenticate(ctx, "root", "secret")

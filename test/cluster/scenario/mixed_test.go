@@ -102,7 +102,7 @@ func (x *indexes) judge(t *testing.T) {
 func TestExchange(t *testing.T) {
 	etcd := etcd238(t)
 	pando := cluster.At(t, "")
-	random := rand.New(rand.NewPCG(seeds.Of(t), 0))
+	random := seeds.Rand(t)
 	c := cluster.Start(t, cluster.Options{Size: 3, Binary: etcd})
 	r := newRig(t, c, 0, c.Members())
 	defer r.end()

@@ -4,7 +4,6 @@ package consistency
 
 import (
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -56,30 +55,13 @@ func TestBackupsOfAQuarantinedMember(t *testing.T) {
 // notBackedUp waits until a round of backups has failed that began after the call.
 func notBackedUp(t *testing.T, m *cluster.Member) {
 	t.Helper()
-	failures := map[string]bool{}
-	server.Until(t, "a backup of "+m.Name+" has failed", func() bool {
-		if r, err := m.Request(cluster.Patience, "GET", "/metrics", ""); err == nil {
-			failures[string(backupFailures.Find(r.Body))] = true
-		}
-		return len(failures) > 2
-	})
+	server.AwaitRound(t, m.Endpoint, "pando_backup_failures_total")
 }
 
 // backedUp waits until each member has completed a round of backups that began after the call.
 func backedUp(t *testing.T, members ...*cluster.Member) {
 	t.Helper()
 	for _, m := range members {
-		times := map[string]bool{}
-		server.Until(t, m.Name+" is backed up", func() bool {
-			if r, err := m.Request(cluster.Patience, "GET", "/metrics", ""); err == nil {
-				times[string(backedUpAt.Find(r.Body))] = true
-			}
-			return len(times) > 2
-		})
+		server.AwaitRound(t, m.Endpoint, "pando_backup_last_success_timestamp_seconds")
 	}
 }
-
-var (
-	backedUpAt     = regexp.MustCompile(`\npando_backup_last_success_timestamp_seconds .*`)
-	backupFailures = regexp.MustCompile(`\npando_backup_failures_total .*`)
-)

@@ -21,6 +21,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -42,12 +43,12 @@ func TestDamagedMemberNeverServes(t *testing.T) {
 	answers(t, all[0], "/metrics", 200, "\npando_members_differing 1")
 	answers(t, all[0], "/health", 200, `{"health": "true"}`)
 	answers(t, all[0], "/ui/cluster.json", 200, `"differs":"differs from the majority`)
-	must(t)(client(t, m).AlarmDisarm(patient(t), &clientv3.AlarmMember{}))
+	must.Return(t)(client(t, m).AlarmDisarm(server.Context(t), &clientv3.AlarmMember{}))
 	alarms(t, m, 1)
 	alarms(t, all[0], 1)
 	anyMember := client(t, all...)
 	for range 10 {
-		must(t)(anyMember.Get(patient(t), "k"))
+		must.Return(t)(anyMember.Get(server.Context(t), "k"))
 	}
 
 	m.Kill()
@@ -85,11 +86,11 @@ func TestV2Differs(t *testing.T) {
 	m.Stop()
 	name, data := newest()
 	var file snappb.Snapshot
-	must(t)(nil, proto.Unmarshal(bytes.ReplaceAll(data, []byte(good), []byte(bad)), &file))
+	must.Succeed(t, proto.Unmarshal(bytes.ReplaceAll(data, []byte(good), []byte(bad)), &file))
 	file.Crc = new(crc32.Checksum(file.Data, crc32.MakeTable(crc32.Castagnoli)))
 	data, err := proto.Marshal(&file)
-	must(t)(data, err)
-	must(t)(nil, os.WriteFile(name, data, 0o600))
+	must.Return(t)(data, err)
+	must.Succeed(t, os.WriteFile(name, data, 0o600))
 	m.Launch()
 	neverServes(t, m)
 	m.AwaitLog(`"v2 keys"`)
@@ -101,13 +102,13 @@ func TestLeaderIsDamagedWhileItRuns(t *testing.T) {
 	m := c.AwaitLeader()
 	other := c.Without(m)[0]
 	v2, err := (&http.Client{Timeout: server.Patience}).Get(m.Endpoint + "/v2/keys/k?wait=true&stream=true")
-	must(t)(v2, err)
+	must.Return(t)(v2, err)
 	defer v2.Body.Close()
-	v3, err := pb.NewWatchClient(client(t, m).ActiveConnection()).Watch(patient(t))
-	must(t)(v3, err)
+	v3, err := pb.NewWatchClient(client(t, m).ActiveConnection()).Watch(server.Context(t))
+	must.Return(t)(v3, err)
 	create := &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: []byte("k")}}
-	must(t)(nil, v3.Send(&pb.WatchRequest{RequestUnion: create}))
-	must(t)(v3.Recv())
+	must.Succeed(t, v3.Send(&pb.WatchRequest{RequestUnion: create}))
+	must.Return(t)(v3.Recv())
 
 	alter(t, m, good, bad)
 	if _, err := v3.Recv(); !strings.Contains(fmt.Sprint(err), "corrupt cluster") {
@@ -160,7 +161,7 @@ func TestCopyDecidesNoTie(t *testing.T) {
 	added := c.Add(wrong)
 	added.Start()
 	server.Until(t, "the new member votes", func() bool {
-		r, err := client(t, added).MemberList(patient(t))
+		r, err := client(t, added).MemberList(server.Context(t))
 		return err == nil && !slices.ContainsFunc(r.Members, (*pb.Member).GetIsLearner)
 	})
 	added.Kill()
@@ -207,13 +208,13 @@ func TestHealthDuringNoSpace(t *testing.T) {
 	_, all := withKeys(t, cluster.Options{Size: 1, Args: []string{"--quota-backend-bytes=1000000"}})
 	m, kv := all[0], client(t, all[0])
 	server.Until(t, "the quota is used up", func() bool {
-		_, err := kv.Put(patient(t), "large", strings.Repeat("x", 100_000))
+		_, err := kv.Put(server.Context(t), "large", strings.Repeat("x", 100_000))
 		return err != nil
 	})
 	answers(t, m, "/health", 503, "ALARM NOSPACE")
 	answers(t, m, "/health?exclude=NOSPACE", 200, `{"health": "true"}`)
-	deleted, err := kv.Delete(patient(t), "large")
-	must(t)(deleted, err)
-	must(t)(kv.Compact(patient(t), deleted.Header.Revision))
+	deleted, err := kv.Delete(server.Context(t), "large")
+	must.Return(t)(deleted, err)
+	must.Return(t)(kv.Compact(server.Context(t), deleted.Header.Revision))
 	answers(t, m, "/health", 200, `{"health": "true"}`)
 }

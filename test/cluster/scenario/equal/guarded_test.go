@@ -5,18 +5,18 @@ package consistency
 import (
 	"crypto/tls"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"testing"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 
 	"pando/test/harness/certs"
 	"pando/test/harness/cluster"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 // guarded is three members that demand certificates on both ports.
@@ -53,18 +53,13 @@ func startGuarded(t *testing.T) *guarded {
 
 // do sends a request as v2's root, and returns the status and the body as one text.
 func (g *guarded) do(member int, method, target, body string) string {
-	r, err := http.NewRequestWithContext(patient(g.t), method, g.members[member].Endpoint+target, strings.NewReader(body))
-	must(g.t)(r, err)
-	r.SetBasicAuth("root", "secret")
-	r.Header.Set("Content-Type", "application/json")
-	r.Close = true
-	answer, err := (&http.Transport{TLSClientConfig: g.tls.Clone()}).RoundTrip(r)
+	c := &http.Client{Transport: &http.Transport{TLSClientConfig: g.tls.Clone(), DisableKeepAlives: true}}
+	status, text, err := server.Fetch(c, method, g.members[member].Endpoint+target, body,
+		"Authorization", server.BasicAuth("root:secret"), "Content-Type", "application/json")
 	if err != nil {
 		return err.Error()
 	}
-	defer answer.Body.Close()
-	text, _ := io.ReadAll(answer.Body) // a part of it fails the comparison
-	return fmt.Sprintf("%d %s", answer.StatusCode, text)
+	return fmt.Sprintf("%d %s", status, text)
 }
 
 // awaits repeats a request until its answer contains a text.
@@ -80,13 +75,10 @@ func (g *guarded) awaits(member int, method, target, body, want string) {
 
 // root is a client of v3's root.
 func (g *guarded) root(member int) *clientv3.Client {
-	c, err := clientv3.New(clientv3.Config{
+	return content.ConnectWith(g.t, clientv3.Config{
 		Endpoints: []string{g.members[member].Endpoint}, TLS: g.tls.Clone(),
-		Username: "root", Password: "secret", Logger: zap.NewNop(),
+		Username: "root", Password: "secret",
 	})
-	must(g.t)(c, err)
-	g.t.Cleanup(func() { c.Close() })
-	return c
 }
 
 // TestQuarantineWithTLSPasswordsAndAShare: only the v3 copy of a shared key is damaged. Neither API
@@ -94,18 +86,18 @@ func (g *guarded) root(member int) *clientv3.Client {
 func TestQuarantineWithTLSPasswordsAndAShare(t *testing.T) {
 	t.Parallel()
 	g := startGuarded(t)
-	ctx, sound := patient(t), g.root(0)
-	must(t)(sound.Put(ctx, "/s/k", good+padding))
-	must(t)(sound.UserAdd(ctx, "root", "secret"))
-	must(t)(sound.UserGrantRole(ctx, "root", "root"))
+	ctx, sound := server.Context(t), g.root(0)
+	must.Return(t)(sound.Put(ctx, "/s/k", good+padding))
+	must.Return(t)(sound.UserAdd(ctx, "root", "secret"))
+	must.Return(t)(sound.UserGrantRole(ctx, "root", "root"))
 	g.awaits(0, "PUT", "/v2/auth/users/root", `{"user":"root","password":"secret"}`, "201 ")
-	must(t)(sound.AuthEnable(ctx))
+	must.Return(t)(sound.AuthEnable(ctx))
 	g.awaits(0, "PUT", "/v2/auth/enable", "", "200 ")
 	g.awaits(0, "PUT", "/v2/shares/s", "", `"/s"`)
 	// A clean stop puts the v2 copy into a snapshot. Otherwise a restart would take it from the
 	// damaged database, and a repair of that file alone could not help.
 	g.awaits(2, "GET", "/v2/keys/s/k", "", good)
-	must(t)(nil, g.members[2].Stop())
+	must.Succeed(t, g.members[2].Stop())
 	g.members[2] = server.Launch(t, g.options[2])
 	g.awaits(2, "GET", "/v2/keys/s/k", "", good)
 

@@ -51,7 +51,7 @@ func TestTwoOfFiveElectNobody(t *testing.T) {
 func awaitVoters(t *testing.T, m *cluster.Member) {
 	c := client(t, m)
 	server.Until(t, "all members vote", func() bool {
-		list, err := c.MemberList(patient(t))
+		list, err := c.MemberList(server.Context(t))
 		return err == nil && !slices.ContainsFunc(list.Members, (*pb.Member).GetIsLearner)
 	})
 }

@@ -4,7 +4,6 @@ package consistency
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -17,6 +16,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -33,25 +33,9 @@ const (
 // padding gives a v3 value a page of its own. bbolt reads a smaller bucket from a copy in memory.
 var padding = strings.Repeat(".", 2000)
 
-// must fails the test unless a call has succeeded: must(t)(call()).
-func must(t *testing.T) func(any, error) {
-	return func(_ any, err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-}
-
-func patient(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), server.Patience)
-	t.Cleanup(cancel)
-	return ctx
-}
-
 func client(t *testing.T, members ...*cluster.Member) *clientv3.Client {
 	c, err := clientv3.New(clientv3.Config{Endpoints: cluster.Endpoints(members), Logger: zap.NewNop()})
-	must(t)(c, err)
+	must.Return(t)(c, err)
 	t.Cleanup(func() { c.Close() })
 	return c
 }
@@ -60,7 +44,7 @@ func client(t *testing.T, members ...*cluster.Member) *clientv3.Client {
 func withKeys(t *testing.T, o cluster.Options) (*cluster.Cluster, []*cluster.Member) {
 	c := cluster.Start(t, o)
 	c.Members()[0].MustPut("/k", good)
-	must(t)(client(t, c.Members()[0]).Put(patient(t), "k", good+padding))
+	must.Return(t)(client(t, c.Members()[0]).Put(server.Context(t), "k", good+padding))
 	hasKey(t, c.Members()...)
 	return c, c.Members()
 }
@@ -68,7 +52,7 @@ func withKeys(t *testing.T, o cluster.Options) (*cluster.Cluster, []*cluster.Mem
 func hasKey(t *testing.T, members ...*cluster.Member) {
 	t.Helper()
 	for _, m := range members {
-		if r, err := client(t, m).Get(patient(t), "k"); err != nil || r.Count != 1 || string(r.Kvs[0].Value) != good+padding {
+		if r, err := client(t, m).Get(server.Context(t), "k"); err != nil || r.Count != 1 || string(r.Kvs[0].Value) != good+padding {
 			t.Fatalf("%v: %v, %v", m, r, err)
 		}
 	}
@@ -83,10 +67,10 @@ func alter(t *testing.T, m *cluster.Member, from, to string) {
 		return bytes.Contains(data, []byte(from))
 	})
 	file, err := os.OpenFile(name, os.O_WRONLY, 0)
-	must(t)(file, err)
+	must.Return(t)(file, err)
 	defer file.Close()
 	for _, at := range regexp.MustCompile(from).FindAllIndex(data, -1) {
-		must(t)(file.WriteAt([]byte(to), int64(at[0])))
+		must.Return(t)(file.WriteAt([]byte(to), int64(at[0])))
 	}
 }
 
@@ -119,7 +103,7 @@ func alarms(t *testing.T, m *cluster.Member, n int) {
 	t.Helper()
 	c := client(t, m)
 	server.Eventually(t, fmt.Sprint(m, " lists ", n, " alarms"), func() error {
-		r, err := c.AlarmList(patient(t))
+		r, err := c.AlarmList(server.Context(t))
 		if err == nil && (len(r.Alarms) != n || n > 0 && r.Alarms[0].Alarm != pb.AlarmType_CORRUPT) {
 			err = fmt.Errorf("%v", r.Alarms)
 		}
@@ -127,23 +111,15 @@ func alarms(t *testing.T, m *cluster.Member, n int) {
 	})
 }
 
-var agreedAt = regexp.MustCompile(`\npando_members_agreed_timestamp_seconds .*`)
-
 // agree waits until each member has agreed with a majority in a round that began after the call.
 // None may have raised an alarm.
 func agree(t *testing.T, members ...*cluster.Member) {
 	t.Helper()
 	for _, m := range members {
-		times := map[string]bool{}
-		server.Until(t, m.Name+" agrees with the others", func() bool {
-			if r, err := m.Request(cluster.Patience, "GET", "/metrics", ""); err == nil {
-				times[string(agreedAt.Find(r.Body))] = true
-			}
-			if strings.Contains(m.Log(), "CORRUPT") {
-				t.Fatalf("%v has raised a false alarm", m)
-			}
-			return len(times) > 2
-		})
+		server.AwaitRound(t, m.Endpoint, "pando_members_agreed_timestamp_seconds")
+		if strings.Contains(m.Log(), "CORRUPT") {
+			t.Fatalf("%v has raised a false alarm", m)
+		}
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/must"
 )
 
 const scrubOften = "--scrub-every=50ms"
@@ -70,7 +71,7 @@ func TestScrubHealsEveryMembersLog(t *testing.T) {
 			t.Fatalf("%v has raised a false alarm", m)
 		}
 		logs, _ := filepath.Glob(filepath.Join(m.Dir, "member", "wal", "*.wal"))
-		must(t)(nil, os.Truncate(logs[len(logs)-1], 10))
+		must.Succeed(t, os.Truncate(logs[len(logs)-1], 10))
 		m.AwaitLog("healed the damage")
 		m.Kill()
 		m.Start()

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -36,7 +37,7 @@ func leftWithoutKeys(t *testing.T) (c *cluster.Cluster, keeper *cluster.Member, 
 		m := c.Add(keeper)
 		m.Become(release)
 		m.Start("--snapshot-count=2") // so that no later version can get the keys from the log
-		if r, err := client(t, m).Get(patient(t), "k"); err != nil || r.Count != 0 {
+		if r, err := client(t, m).Get(server.Context(t), "k"); err != nil || r.Count != 0 {
 			t.Fatalf("the release does not show its fault: %v, %v", r, err)
 		}
 	}
@@ -81,7 +82,7 @@ func TestMajorityWithLaterDatabase(t *testing.T) {
 	// All are at the same revision afterwards, with one key each.
 	const createIfMissing = `{"compare":[{"key":"aw==","target":"CREATE","create_revision":0}],
 		"success":[{"request_put":{"key":"aw==","value":"eA=="}}]}`
-	must(t)(joined[0].Request(cluster.Patience, "POST", "/v3/kv/txn", createIfMissing))
+	must.Return(t)(joined[0].Request(cluster.Patience, "POST", "/v3/kv/txn", createIfMissing))
 	upgrade(joined[0], joined[1], keeper)
 	keeper.AwaitLog("this member may have the only copy")
 	for _, m := range c.Members() {
@@ -97,11 +98,11 @@ func TestNoFalseAlarmAfterEtcd(t *testing.T) {
 	all[2].Stop()
 	all[2].Start("--snapshot-count=2")
 	c.AwaitLeader()
-	ctx, kv := patient(t), client(t, all[0])
+	ctx, kv := server.Context(t), client(t, all[0])
 	all[0].MustPut("/bytes", "\xff\xfe")
-	must(t)(kv.UserAdd(ctx, "user", "password"))
-	must(t)(kv.RoleAdd(ctx, "role"))
-	must(t)(kv.Grant(ctx, 600))
+	must.Return(t)(kv.UserAdd(ctx, "user", "password"))
+	must.Return(t)(kv.RoleAdd(ctx, "role"))
+	must.Return(t)(kv.Grant(ctx, 600))
 	churn := func() { // errors are those of elections
 		_, _ = all[0].Put("/churn", "x")
 		_, _ = kv.Put(ctx, "churn", "x")
@@ -126,7 +127,7 @@ func TestNoFalseAlarmAfterEtcd(t *testing.T) {
 			churn()
 		}
 	})
-	must(t)(kv.Defragment(ctx, all[1].Endpoint))
+	must.Return(t)(kv.Defragment(ctx, all[1].Endpoint))
 	all[2].Kill()
 	all[2].Start(often)
 	c.AwaitLeader()
@@ -146,7 +147,7 @@ func TestDatabaseMovedAway(t *testing.T) {
 			m.Stop()
 			m.Become(cluster.Binary{})
 			if i < moved {
-				must(t)(nil, os.Remove(filepath.Join(m.Dir, "member", "snap", "db")))
+				must.Succeed(t, os.Remove(filepath.Join(m.Dir, "member", "snap", "db")))
 			}
 		}
 		reads := func(text string) {
