@@ -18,6 +18,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"pando/test/harness/must"
 	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
@@ -213,9 +214,7 @@ func backup(t *testing.T, dir string) (to string) {
 	to = filepath.Join(t.TempDir(), "backup")
 	cmd := exec.Command(etcdctl, "backup", "--data-dir", dir, "--backup-dir", to)
 	cmd.Env = append(os.Environ(), "ETCDCTL_API=2")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("etcdctl backup: %v\n%s", err, out)
-	}
+	must.Output(t, cmd)
 	return to
 }
 

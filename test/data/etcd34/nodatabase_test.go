@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -73,9 +72,7 @@ func TestOnlyEtcd35IsLockedOutWithoutADatabase(t *testing.T) {
 		t.Fatal("etcd 3.5 is not locked out")
 	}
 	copied := filepath.Join(t.TempDir(), "copy")
-	if out, err := exec.Command(server.Build(t), "backup", "--data-dir", s.Dir, "--backup-dir", copied).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	server.Pando(t, "backup", "--data-dir", s.Dir, "--backup-dir", copied)
 	if !barred(t, copied) {
 		t.Error("etcd 3.5 is not locked out of a copy")
 	}

@@ -5,7 +5,6 @@ package etcd34
 import (
 	"fmt"
 	"net/http"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -74,9 +73,7 @@ func TestEtcdIsLockedOutAfterKill(t *testing.T) {
 	refusedByEtcd(t, s.Dir)
 
 	copied := filepath.Join(t.TempDir(), "copy")
-	if out, err := exec.Command(server.Build(t), "backup", "--data-dir", s.Dir, "--backup-dir", copied).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	server.Pando(t, "backup", "--data-dir", s.Dir, "--backup-dir", copied)
 	refusedByEtcd(t, copied)
 
 	whole(server.Release(t)) // which writes no snapshot at its stop

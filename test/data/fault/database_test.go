@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"pando/test/harness/keys"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -148,7 +149,7 @@ func TestDatabaseOnAFullDisk(t *testing.T) {
 			c.load(10, 500)
 			c.must(c.Compact(c.ctx, c.has("a/", 1000), clientv3.WithCompactPhysical()))
 			awaitNextSegment(t, s.Dir)
-			copyMember(t, filepath.Join(s.Dir, "member/snap"), filepath.Join(disk, "copy"))
+			must.Run(t, "cp", "-a", filepath.Join(s.Dir, "member/snap"), filepath.Join(disk, "copy"))
 			ballast(t, disk)
 			c.putUntil(rpctypes.ErrNoSpace)
 			server.Eventually(t, "keys are deleted", func() error { // a reserve may be free only later
@@ -259,7 +260,7 @@ func TestGreedyNeighbour(t *testing.T) {
 				}
 			})
 			for round := range 3 {
-				copyMember(t, filepath.Join(s.Dir, "member/snap/db"), filepath.Join(disk, fmt.Sprint("copy", round)))
+				must.Run(t, "cp", "-a", filepath.Join(s.Dir, "member/snap/db"), filepath.Join(disk, fmt.Sprint("copy", round)))
 				var makeRoom func()
 				server.Until(t, "the member is not healthy", func() bool {
 					makeRoom = ballast(t, disk)

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"pando/test/harness/keys"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -41,9 +42,7 @@ func image(t *testing.T, kind string, mebibytes int64) (dir string) {
 	if err := os.Truncate(file, mebibytes<<20); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.Command(mkfs[0], append(mkfs[1:len(mkfs):len(mkfs)], file)...).CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v: %s", mkfs[0], err, out)
-	}
+	must.Run(t, mkfs[0], append(mkfs[1:len(mkfs):len(mkfs)], file)...)
 	if out, err := exec.Command("mount", "-t", kind, "-o", "loop", file, dir).CombinedOutput(); err != nil {
 		need.Test(t, need.Lack(fmt.Sprintf("needs loop devices and a kernel with %s: %s", kind, out)))
 	}
@@ -100,14 +99,6 @@ func settle(t *testing.T, dir string) {
 	}
 }
 
-// copyMember copies a member in the way of cp -a, which shares the blocks where the file system can.
-func copyMember(t *testing.T, from, to string) {
-	t.Helper()
-	if out, err := exec.Command("cp", "-a", from, to).CombinedOutput(); err != nil {
-		t.Fatalf("cp: %v: %s", err, out)
-	}
-}
-
 // A disk is full to the last block, whatever the file system needs blocks for: writes are refused, reads go on, it gets
 // well by itself, and a restart serves. So it is when the log was copied, and when it is the copy that is used.
 func TestFullDiskOfEveryKind(t *testing.T) {
@@ -133,7 +124,7 @@ func fullToTheLastBlock(t *testing.T, disk, log string) {
 			if log == "is a copy" {
 				s.Kill()
 			}
-			copyMember(t, s.Dir, filepath.Join(disk, fmt.Sprint("copy", round)))
+			must.Run(t, "cp", "-a", s.Dir, filepath.Join(disk, fmt.Sprint("copy", round)))
 			if log == "is a copy" {
 				o.Dir = filepath.Join(disk, fmt.Sprint("copy", round))
 				s = server.Start(t, o)

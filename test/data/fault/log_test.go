@@ -8,6 +8,8 @@ import (
 	"hash/crc32"
 	"os"
 	"testing"
+
+	"pando/test/harness/must"
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -44,7 +46,7 @@ func kindOf(record []byte) byte {
 // frames reads the records of a log file, the filler at its end left out; there must be some.
 func frames(t *testing.T, file string) (list []frame) {
 	t.Helper()
-	data := read(t, file)
+	data := must.Read(t, file)
 	for at := int64(0); at+frameHeader < int64(len(data)); {
 		length := int64(binary.LittleEndian.Uint64(data[at:]) & lengthBits)
 		end := at + frameHeader + length
@@ -70,15 +72,6 @@ func end(t *testing.T, file string) int64 {
 	return list[len(list)-1].end
 }
 
-func read(t *testing.T, file string) []byte {
-	t.Helper()
-	data, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return data
-}
-
 // overwrite puts data into a file at an offset.
 func overwrite(t *testing.T, file string, offset int64, data []byte) {
 	t.Helper()
@@ -95,13 +88,13 @@ func overwrite(t *testing.T, file string, offset int64, data []byte) {
 // flip turns one bit over.
 func flip(t *testing.T, file string, offset int64) {
 	t.Helper()
-	overwrite(t, file, offset, []byte{read(t, file)[offset] ^ 0x10})
+	overwrite(t, file, offset, []byte{must.Read(t, file)[offset] ^ 0x10})
 }
 
 // extend puts data behind the end of a file.
 func extend(t *testing.T, file string, data []byte) {
 	t.Helper()
-	overwrite(t, file, int64(len(read(t, file))), data)
+	overwrite(t, file, int64(len(must.Read(t, file))), data)
 }
 
 // truncate cuts a file off.
@@ -115,5 +108,5 @@ func truncate(t *testing.T, file string, size int64) {
 // blank puts zeros over a file from an offset to its end.
 func blank(t *testing.T, file string, offset int64) {
 	t.Helper()
-	overwrite(t, file, offset, bytes.Repeat([]byte{0}, len(read(t, file))-int(offset)))
+	overwrite(t, file, offset, bytes.Repeat([]byte{0}, len(must.Read(t, file))-int(offset)))
 }

@@ -6,11 +6,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -25,7 +25,7 @@ func nobodysPando(t *testing.T) string {
 	dir := openDir(t)
 	binary, script := filepath.Join(dir, "pando"), filepath.Join(dir, "as-nobody")
 	text := fmt.Sprintf("#!/bin/sh\nexec setpriv --reuid %d --regid %[1]d --clear-groups %s \"$@\"\n", nobody, binary)
-	server.WriteProgram(t, binary, string(read(t, server.Build(t))))
+	server.WriteProgram(t, binary, string(must.Read(t, server.Build(t))))
 	server.WriteProgram(t, script, text)
 	return script
 }
@@ -65,25 +65,25 @@ const (
 )
 
 var barriers = []barrier{
-	{"everything", func(t *testing.T, p place) { run(t, "chown", "-R", "0:0", p.data, p.logs) }, handOver},
-	{"the directory", func(t *testing.T, p place) { run(t, "chown", "0:0", p.data) }, handOver},
-	{"member", func(t *testing.T, p place) { run(t, "chown", "0:0", p.data+"/member") }, handOver},
-	{"the snapshots", func(t *testing.T, p place) { run(t, "chown", "0:0", p.data+"/member/snap") }, handOver},
+	{"everything", func(t *testing.T, p place) { must.Run(t, "chown", "-R", "0:0", p.data, p.logs) }, handOver},
+	{"the directory", func(t *testing.T, p place) { must.Run(t, "chown", "0:0", p.data) }, handOver},
+	{"member", func(t *testing.T, p place) { must.Run(t, "chown", "0:0", p.data+"/member") }, handOver},
+	{"the snapshots", func(t *testing.T, p place) { must.Run(t, "chown", "0:0", p.data+"/member/snap") }, handOver},
 	{"snapshots that may be read", func(t *testing.T, p place) {
-		run(t, "chown", "-R", "0:0", p.data+"/member/snap")
-		run(t, "chmod", "-R", "a+rX", p.data+"/member/snap")
+		must.Run(t, "chown", "-R", "0:0", p.data+"/member/snap")
+		must.Run(t, "chmod", "-R", "a+rX", p.data+"/member/snap")
 	}, handOver},
 	{"one snapshot", func(t *testing.T, p place) {
-		run(t, "chown", "0:0", newest(t, p.data+"/member/snap/*.snap"))
-		run(t, "chmod", "600", newest(t, p.data+"/member/snap/*.snap"))
+		must.Run(t, "chown", "0:0", newest(t, p.data+"/member/snap/*.snap"))
+		must.Run(t, "chmod", "600", newest(t, p.data+"/member/snap/*.snap"))
 	}, handOver},
-	{"a log elsewhere", func(t *testing.T, p place) { run(t, "chown", "0:0", p.logs) }, handLogsOver},
-	{"a file of the log", func(t *testing.T, p place) { run(t, "chown", "0:0", newest(t, p.logs+"/*.wal")) }, handLogsOver},
-	{"read only", func(t *testing.T, p place) { run(t, "chmod", "-R", "a-w", p.data) }, giveBack},
-	{"closed", func(t *testing.T, p place) { run(t, "chmod", "0", p.data) }, giveBack},
-	{"nothing, in another's folder", func(t *testing.T, p place) { run(t, "rm", "-r", p.data, p.logs) },
+	{"a log elsewhere", func(t *testing.T, p place) { must.Run(t, "chown", "0:0", p.logs) }, handLogsOver},
+	{"a file of the log", func(t *testing.T, p place) { must.Run(t, "chown", "0:0", newest(t, p.logs+"/*.wal")) }, handLogsOver},
+	{"read only", func(t *testing.T, p place) { must.Run(t, "chmod", "-R", "a-w", p.data) }, giveBack},
+	{"closed", func(t *testing.T, p place) { must.Run(t, "chmod", "0", p.data) }, giveBack},
+	{"nothing, in another's folder", func(t *testing.T, p place) { must.Run(t, "rm", "-r", p.data, p.logs) },
 		"mkdir -p DATA && chown 65534:65534 DATA"},
-	{"a folder on the way", func(t *testing.T, p place) { run(t, "chmod", "go-x", p.home) }, "let that user pass through HOME, or"},
+	{"a folder on the way", func(t *testing.T, p place) { must.Run(t, "chmod", "go-x", p.home) }, "let that user pass through HOME, or"},
 }
 
 // A directory that this process may not use, whole or in part, is refused and stays as it is; and the commands that the
@@ -102,7 +102,7 @@ func TestDirectoryOfAnotherUser(t *testing.T) {
 			if err := s.Stop(); err != nil {
 				t.Fatal(err)
 			}
-			run(t, "chown", "-R", "65534:65534", p.data, p.logs)
+			must.Run(t, "chown", "-R", "65534:65534", p.data, p.logs)
 			b.put(t, p)
 			if _, err := os.Stat(p.data); err != nil {
 				c, index = content{}, 0
@@ -117,9 +117,9 @@ func TestDirectoryOfAnotherUser(t *testing.T) {
 			if advice == "" {
 				return // nothing that one command does
 			}
-			run(t, "sh", "-c", advice)
+			must.Run(t, "sh", "-c", advice)
 			if b.name == "everything" || strings.HasPrefix(b.name, "nothing") { // the log is next
-				run(t, "sh", "-c", refusedAs(t, o, quoted(p.logs)))
+				must.Run(t, "sh", "-c", refusedAs(t, o, quoted(p.logs)))
 			}
 			c.served(t, server.Start(t, o), index)
 		})
@@ -171,12 +171,4 @@ func newest(t *testing.T, pattern string) string {
 		t.Fatalf("no %s: %v", pattern, err)
 	}
 	return list[len(list)-1]
-}
-
-// run runs a command that must succeed.
-func run(t *testing.T, command ...string) {
-	t.Helper()
-	if out, err := exec.Command(command[0], command[1:]...).CombinedOutput(); err != nil {
-		t.Fatalf("%q: %v: %s", command, err, out)
-	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"pando/test/harness/fixtures"
 	"pando/test/harness/keys"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -59,7 +60,7 @@ func TestLogDirectoryIsChanged(t *testing.T) {
 						return o
 					}
 					refusedWith(t, with(logs), usual, "without --wal-dir")
-					run(t, "mv", usual, logs)
+					must.Run(t, "mv", usual, logs)
 					plain := server.Options{Dir: dir, Name: "node0"}
 					refusedWith(t, plain, "is --wal-dir missing")
 					s := server.Start(t, with(logs))
@@ -112,8 +113,8 @@ func TestDirectoryOfTheSystem(t *testing.T) {
 		return
 	}
 	home := openDir(t)
-	run(t, "mkdir", "-p", home+"/srv/www", home+"/own", home+"/srv2/member", home+"/srv2/www")
-	run(t, "chown", "65534", home+"/own")
+	must.Run(t, "mkdir", "-p", home+"/srv/www", home+"/own", home+"/srv2/member", home+"/srv2/www")
+	must.Run(t, "chown", "65534", home+"/own")
 	for _, args := range append(sharedPlaces, []string{"--data-dir", home + "/srv"}, []string{"--wal-dir", home + "/srv"}) {
 		s := server.Launch(t, server.Options{Binary: pando, Dir: home + "/own/data", Args: args})
 		status := exitStatus(s.Wait(server.Patience))
@@ -154,8 +155,8 @@ func TestDirectoryOfAnImage(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				run(t, "mount", "-t", "overlay", "-o", "lowerdir="+v.Dir+",upperdir="+dir+"/upper,workdir="+dir+"/work", "overlay", dir+"/merged")
-				t.Cleanup(func() { run(t, "umount", dir+"/merged") })
+				must.Run(t, "mount", "-t", "overlay", "-o", "lowerdir="+v.Dir+",upperdir="+dir+"/upper,workdir="+dir+"/work", "overlay", dir+"/merged")
+				t.Cleanup(func() { must.Run(t, "umount", dir+"/merged") })
 				before := listing(t, v.Dir)
 				o := server.Options{Dir: dir + "/merged", Name: "node0"}
 				for range 2 {

@@ -18,6 +18,7 @@ import (
 
 	"pando/test/harness/keys"
 	"pando/test/harness/managed"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -64,7 +65,7 @@ func TestRemovedDirectoryComesBack(t *testing.T) {
 				if !special {
 					dir = filepath.Join(s.Dir, name)
 				}
-				frozen(s, func() { run(t, "rm", "-r", dir) })
+				frozen(s, func() { must.Run(t, "rm", "-r", dir) })
 				c.put(t, s, "/meanwhile", "1")
 				if when == "running" {
 					awaitHealed(t, s)
@@ -98,7 +99,7 @@ func TestRemovalIsNoticedAtOnce(t *testing.T) {
 			if part := time.Duration(began.Nanosecond()); part < 400*time.Millisecond || part > 700*time.Millisecond {
 				return false
 			}
-			frozen(s, func() { run(t, "rm", "-r", s.Dir) })
+			frozen(s, func() { must.Run(t, "rm", "-r", s.Dir) })
 			server.Until(t, "it is noticed", func() bool { return count("has found a damaged file") > before })
 			early := time.Now().Unix() == began.Unix()
 			server.Until(t, "both parts are healed", func() bool { return count("healed the damage") >= before+2 })
@@ -116,7 +117,7 @@ func TestRemovedDirectoryComesBackWithoutQuorum(t *testing.T) {
 	all[1].Kill()
 	all[2].Kill()
 	m, key := all[0], filepath.Join(all[0].CertificateDir(), "ca.key")
-	frozen(m.Server, func() { run(t, "rm", "-r", m.Dir) })
+	frozen(m.Server, func() { must.Run(t, "rm", "-r", m.Dir) })
 	m.AwaitLog(t, "healed the damage")
 	if info, err := os.Stat(key); err != nil || info.Mode() != 0o600 {
 		t.Errorf("the CA's key: %v, %v", info, err)
@@ -144,11 +145,11 @@ func TestMovedDirectoryStaysTheOnlyOne(t *testing.T) {
 	t.Parallel()
 	s, c := withBothAPIs(t)
 	moved := filepath.Join(t.TempDir(), "moved")
-	run(t, "mv", s.Dir, moved)
+	must.Run(t, "mv", s.Dir, moved)
 	refusesWrites(t, s, "was moved to "+moved)
-	run(t, "mv", "-T", moved, s.Dir)
+	must.Run(t, "mv", "-T", moved, s.Dir)
 	awaitWrites(t, s, c)
-	run(t, "mv", s.Dir, moved)
+	must.Run(t, "mv", s.Dir, moved)
 	s.Signal(syscall.SIGTERM)
 	s.Exits(t, 1)
 	hasAll(t, server.Start(t, server.Options{Dir: moved}), c)
@@ -160,7 +161,7 @@ func TestTakenDirectoryIsLeftAlone(t *testing.T) {
 			t.Parallel()
 			s, c := withBothAPIs(t)
 			frozen(s, func() {
-				run(t, "rm", "-r", s.Dir)
+				must.Run(t, "rm", "-r", s.Dir)
 				other := restart(t, s)
 				connect(t, other).load(1, 1)
 				other.Kill()
@@ -179,7 +180,7 @@ func TestTakenDirectoryIsLeftAlone(t *testing.T) {
 				t.Errorf("the other server's files were\n%s\nand are\n%s", before, after)
 			}
 			if then == "freed" {
-				run(t, "mv", s.Dir, filepath.Join(t.TempDir(), "other"))
+				must.Run(t, "mv", s.Dir, filepath.Join(t.TempDir(), "other"))
 				awaitHealed(t, s)
 				hasAll(t, killAndRestart(t, s), c)
 			}
@@ -191,11 +192,11 @@ func TestDirectoryThatCannotBeMadeAgain(t *testing.T) {
 	t.Parallel()
 	s, c := withBothAPIs(t)
 	frozen(s, func() {
-		run(t, "rm", "-r", s.Dir)
+		must.Run(t, "rm", "-r", s.Dir)
 		create(t, s.Dir, nil)
 	})
 	refusesWrites(t, s, "not a directory")
-	run(t, "rm", s.Dir)
+	must.Run(t, "rm", s.Dir)
 	awaitHealed(t, s)
 	hasAll(t, killAndRestart(t, s), c)
 }
@@ -216,7 +217,7 @@ func TestDatabaseDestroyedUnderAServer(t *testing.T) {
 				s := server.Start(t, server.Options{Args: map[string][]string{"scrub": {scrubOften}}[by]})
 				c := connect(t, s)
 				c.must(c.Put(c.ctx, "k", "1"))
-				older := read(t, databaseOf(s))
+				older := must.Read(t, databaseOf(s))
 				for range 3 {
 					c.load(1, 100)
 					c.must(c.Compact(c.ctx, c.has("k", 1), clientv3.WithCompactPhysical())) // it commits
@@ -268,7 +269,7 @@ func TestRevisionGarbledUnderAServer(t *testing.T) {
 			t.Parallel()
 			s := withRevisions(t, 5)
 			frozen(s, func() {
-				overwrite(t, databaseOf(s), 0, bytes.ReplaceAll(read(t, databaseOf(s)), []byte("\x00\x04_\x00"), []byte("\x00\x04^\x00")))
+				overwrite(t, databaseOf(s), 0, bytes.ReplaceAll(must.Read(t, databaseOf(s)), []byte("\x00\x04_\x00"), []byte("\x00\x04^\x00")))
 			})
 			if r, err := http.Post(s.Endpoint+"/v3/"+path, "application/json", strings.NewReader(body)); err == nil {
 				defer r.Body.Close()
@@ -287,7 +288,7 @@ func TestCycleUnderAServer(t *testing.T) {
 	s := withRevisions(t, 50)
 	frozen(s, func() {
 		const kind, branch, firstChild = 8, 1, 24
-		file := read(t, databaseOf(s))
+		file := must.Read(t, databaseOf(s))
 		for page := range slices.Chunk(file, os.Getpagesize()) {
 			if binary.NativeEndian.Uint16(page[kind:]) == branch {
 				copy(page[firstChild:], page[:kind]) // its own ID

@@ -5,10 +5,8 @@ package fault
 import (
 	"bytes"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -20,6 +18,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/seeds"
 	"pando/test/harness/server"
@@ -35,27 +34,10 @@ func killAndRestart(t *testing.T, s *server.Server, args ...string) *server.Serv
 	return restart(t, s, args...)
 }
 
-func metric(t *testing.T, s *server.Server, name string) string {
-	t.Helper()
-	r, err := http.Get(s.Endpoint + "/metrics")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer r.Body.Close()
-	all, _ := io.ReadAll(r.Body)
-	_, rest, _ := strings.Cut(string(all), "\n"+name+" ")
-	value, _, _ := strings.Cut(rest, "\n")
-	return value
-}
-
 // awaitScrub waits for a scrub that begins after the call.
 func awaitScrub(t *testing.T, s *server.Server) {
 	t.Helper()
-	times := map[string]bool{}
-	server.Until(t, "a scrub is complete", func() bool {
-		times[metric(t, s, "pando_scrub_completed_timestamp_seconds")] = true
-		return len(times) > 2
-	})
+	server.AwaitRound(t, s.Endpoint, "pando_scrub_completed_timestamp_seconds")
 }
 
 func noAlarm(t *testing.T, s *server.Server) {
@@ -67,8 +49,8 @@ func noAlarm(t *testing.T, s *server.Server) {
 
 // flipIn changes a bit wherever a file has a text.
 func flipIn(t *testing.T, file, text string) {
-	server.Until(t, "the file has "+text, func() bool { return bytes.Contains(read(t, file), []byte(text)) })
-	for _, at := range regexp.MustCompile(text).FindAllIndex(read(t, file), -1) {
+	server.Until(t, "the file has "+text, func() bool { return bytes.Contains(must.Read(t, file), []byte(text)) })
+	for _, at := range regexp.MustCompile(text).FindAllIndex(must.Read(t, file), -1) {
 		overwrite(t, file, int64(at[0]), []byte{text[0] ^ 1})
 	}
 }
@@ -76,10 +58,9 @@ func flipIn(t *testing.T, file, text string) {
 // command runs the program, which has to fail with a text, or to succeed if that is "".
 func command(t *testing.T, failure string, args ...string) {
 	t.Helper()
-	cmd := exec.Command(server.Build(t), args...)
-	cmd.Env = append(os.Environ(), server.PatientClient...)
-	if out, err := cmd.CombinedOutput(); (err == nil) != (failure == "") || !bytes.Contains(out, []byte(failure)) {
-		t.Fatalf("%v: %v: %s", args, err, out)
+	out, status := server.TryPando(t, args...)
+	if (status == 0) != (failure == "") || !strings.Contains(out, failure) {
+		t.Fatalf("%v: status %d: %s", args, status, out)
 	}
 }
 
@@ -89,13 +70,13 @@ func TestScrubHeals(t *testing.T) {
 		"flipped filler":    func(t *testing.T, log, _, _ string) { flip(t, log, end(t, log)+1) },
 		"truncated log":     func(t *testing.T, log, _, _ string) { truncate(t, log, 700) },
 		"zeroed log":        func(t *testing.T, log, _, _ string) { blank(t, log, 0) },
-		"emptied directory": func(t *testing.T, log, _, _ string) { run(t, "find", filepath.Dir(log), "-type", "f", "-delete") },
+		"emptied directory": func(t *testing.T, log, _, _ string) { must.Run(t, "find", filepath.Dir(log), "-type", "f", "-delete") },
 		"flipped snapshot":  func(t *testing.T, _, snapshot, _ string) { flip(t, snapshot, 100) },
-		"deleted snapshot":  func(t *testing.T, _, snapshot, _ string) { run(t, "rm", snapshot) },
-		"deleted database":  func(t *testing.T, _, _, db string) { run(t, "rm", db) },
+		"deleted snapshot":  func(t *testing.T, _, snapshot, _ string) { must.Run(t, "rm", snapshot) },
+		"deleted database":  func(t *testing.T, _, _, db string) { must.Run(t, "rm", db) },
 		"database that differs from its map": func(t *testing.T, _, _, db string) {
-			create(t, db+".bad", bytes.ReplaceAll(read(t, db), []byte("vvvv"), []byte("vvvw")))
-			run(t, "mv", db+".bad", db)
+			create(t, db+".bad", bytes.ReplaceAll(must.Read(t, db), []byte("vvvv"), []byte("vvvw")))
+			must.Run(t, "mv", db+".bad", db)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -113,8 +94,10 @@ func TestScrubHeals(t *testing.T) {
 			if strings.Contains(name, "database") {
 				part = `{part="database"}`
 			}
-			if got := metric(t, s, "pando_scrub_healed_total"+part) + metric(t, s, "pando_damaged"+part); got != "10" {
-				t.Errorf("healed and damaged are %q", got)
+			healed := server.Metric(t, s.Endpoint, "pando_scrub_healed_total"+part)
+			damaged := server.Metric(t, s.Endpoint, "pando_damaged"+part)
+			if healed != 1 || damaged != 0 {
+				t.Errorf("%v parts are healed, and %v are damaged", healed, damaged)
 			}
 			if next := c.put(t, s, "/after", "1"); next != index+1 {
 				t.Errorf("index %d follows %d", next, index)
@@ -160,7 +143,7 @@ func TestLoneServerNoticesAFlippedValue(t *testing.T) {
 			s = killAndRestart(t, s, scheduled...)
 			servesOnlyV2(t, s, v2)
 			keepsBackups := func() {
-				server.Until(t, "a scheduled backup fails", func() bool { return metric(t, s, "pando_backup_failures_total") != "0" })
+				server.Until(t, "a scheduled backup fails", func() bool { return server.Metric(t, s.Endpoint, "pando_backup_failures_total") != 0 })
 				if now := backupsIn(backups); !slices.Equal(now, good) {
 					t.Errorf("the backups %v have become %v", good, now)
 				}
@@ -187,7 +170,7 @@ func servesOnlyV2(t *testing.T, s *server.Server, v2 content) {
 	if r, err := c.Get(c.ctx, "/d/k", clientv3.WithSerializable()); !strings.Contains(fmt.Sprint(err), "v3 database is damaged") {
 		t.Fatalf("a range gives %v, %v", r, err)
 	}
-	if r, err := c.AlarmList(c.ctx); err != nil || len(r.Alarms) != 1 || metric(t, s, `pando_damaged{part="database"}`) != "1" {
+	if r, err := c.AlarmList(c.ctx); err != nil || len(r.Alarms) != 1 || server.Metric(t, s.Endpoint, `pando_damaged{part="database"}`) != 1 {
 		t.Errorf("the alarms are %v, %v, or the metric is wrong", r, err)
 	}
 	v2.served(t, s, v2.fill(t, s, 3))
@@ -293,7 +276,7 @@ func TestScrubReadsTheDisk(t *testing.T) {
 // TestStartOnARandomlyDamagedDatabase: the start is refused with a sentence, or v2 has every key.
 func TestStartOnARandomlyDamagedDatabase(t *testing.T) {
 	t.Parallel()
-	random := rand.New(rand.NewPCG(seeds.Of(t), 0))
+	random := seeds.Rand(t)
 	first, v2 := server.Start(t, server.Options{}), content{}
 	command(t, "", "--endpoints", first.Endpoint, "share", "/shared")
 	c := connect(t, first)
@@ -305,17 +288,17 @@ func TestStartOnARandomlyDamagedDatabase(t *testing.T) {
 		c.must(c.Compact(c.ctx, c.has(key, 1)))
 	}
 	first.Kill()
-	whole := bytes.TrimRight(read(t, databaseOf(first)), "\x00")
+	whole := bytes.TrimRight(must.Read(t, databaseOf(first)), "\x00")
 	for round := range 20 {
 		dir := filepath.Join(t.TempDir(), "data")
-		run(t, "cp", "-a", "--sparse=always", first.Dir, dir)
+		must.Run(t, "cp", "-a", "--sparse=always", first.Dir, dir)
 		db, at := filepath.Join(dir, "member", "snap", "db"), random.Int64N(int64(len(whole)))
 		for whole[at] == 0 {
 			at = random.Int64N(int64(len(whole)))
 		}
 		switch round {
 		case 0:
-			run(t, "rm", db)
+			must.Run(t, "rm", db)
 		case 1, 2:
 			truncate(t, db, at)
 		case 3, 4, 5:

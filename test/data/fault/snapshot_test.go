@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"pando/test/harness/keys"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -28,14 +29,14 @@ func withSnapshots(t *testing.T) (s *server.Server, c content, index uint64) {
 
 // damages are the ways in which a file can be unreadable.
 var damages = map[string]func(*testing.T, string){
-	"cut in half": func(t *testing.T, file string) { truncate(t, file, int64(len(read(t, file))/2)) },
+	"cut in half": func(t *testing.T, file string) { truncate(t, file, int64(len(must.Read(t, file))/2)) },
 	"empty":       func(t *testing.T, file string) { truncate(t, file, 0) },
 	"a bit turned in its middle": func(t *testing.T, file string) {
-		flip(t, file, int64(len(read(t, file))/2))
+		flip(t, file, int64(len(must.Read(t, file))/2))
 	},
 	"a bit turned in a value, so that it still is JSON": func(t *testing.T, file string) {
 		const value = `"Value":"`
-		flip(t, file, int64(bytes.LastIndex(read(t, file), []byte(value+"v"))+len(value)))
+		flip(t, file, int64(bytes.LastIndex(must.Read(t, file), []byte(value+"v"))+len(value)))
 	},
 	"a bit turned at its beginning": func(t *testing.T, file string) { flip(t, file, 1) },
 }
@@ -52,7 +53,7 @@ func TestNewestSnapshotDamaged(t *testing.T) {
 			again := server.Start(t, server.Options{Dir: dir})
 			c.served(t, again, index)
 			said(t, again.Log(), "set aside a snapshot that cannot be read", newest)
-			if len(read(t, newest+".broken")) == 0 && name != "empty" {
+			if len(must.Read(t, newest+".broken")) == 0 && name != "empty" {
 				t.Error("the damaged file was not kept")
 			}
 		})
@@ -100,7 +101,7 @@ func TestAllSnapshotsDamagedAndLogPurged(t *testing.T) {
 func TestHalfWrittenSnapshotIsIgnored(t *testing.T) {
 	s, c, index := withSnapshots(t)
 	list := files(t, s.Dir, "snap")
-	half := read(t, list[len(list)-1])[:100]
+	half := must.Read(t, list[len(list)-1])[:100]
 	create(t, filepath.Join(s.Dir, "member", "snap", "tmp-1"), half)
 	create(t, list[len(list)-1]+".tmp", half)
 	again := restart(t, s)

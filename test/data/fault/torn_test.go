@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"pando/test/harness/keys"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -44,7 +45,7 @@ type tornWrite struct {
 func lastWrite(t *testing.T, s *server.Server, key string) tornWrite {
 	t.Helper()
 	file := newestLog(t, s.Dir)
-	w := tornWrite{dir: s.Dir, before: read(t, file), from: end(t, file)}
+	w := tornWrite{dir: s.Dir, before: must.Read(t, file), from: end(t, file)}
 	content{}.put(t, s, key, string(bytes.Repeat([]byte(key), 3000/len(key))))
 	s.Kill()
 	w.to = end(t, file)

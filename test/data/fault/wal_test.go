@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -85,7 +86,7 @@ func TestGarbageBehindTheLastRecord(t *testing.T) {
 			return at
 		},
 		"behind the file": func(t *testing.T, file string) int64 {
-			at := int64(len(read(t, file)))
+			at := int64(len(must.Read(t, file)))
 			extend(t, file, garbage)
 			return at
 		},

@@ -10,7 +10,6 @@ package kill
 
 import (
 	"flag"
-	"math/rand/v2"
 	"os"
 	"strconv"
 	"testing"
@@ -43,7 +42,7 @@ func envInt(name string, otherwise int) int {
 
 func TestKill(t *testing.T) {
 	t.Logf("%d kills", *kills)
-	random := rand.New(rand.NewPCG(seeds.Of(t), 0))
+	random := seeds.Rand(t)
 	options := server.Options{
 		Client: server.FreeAddr(t), Peer: server.FreeAddr(t), Dir: t.TempDir() + "/data",
 		// Snapshots are taken all the time, so that kills hit them too.

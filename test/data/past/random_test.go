@@ -18,11 +18,6 @@ import (
 	"pando/test/harness/server"
 )
 
-func newRandom(t *testing.T) *rand.Rand {
-	seed := seeds.Of(t)
-	return rand.New(rand.NewPCG(seed, 0))
-}
-
 // randomKey is one of few, so that keys and directories meet. /shared belongs to both APIs.
 func randomKey(r *rand.Rand) string {
 	key := []string{"/shared", "/own"}[r.IntN(2)]
@@ -61,7 +56,7 @@ func (u *user) randomStep(r *rand.Rand, timers bool) {
 
 func TestThePastIsWhatReadsGave(t *testing.T) {
 	t.Parallel()
-	r := newRandom(t)
+	r := seeds.Rand(t)
 	o := server.Options{Client: server.FreeAddr(t), Args: []string{"--snapshot-count=23"}}
 	s := server.Start(t, o)
 	u := connect(t, s.Endpoint)
@@ -116,7 +111,7 @@ func TestThePastIsWhatReadsGave(t *testing.T) {
 
 func TestUndoOfRandomHistories(t *testing.T) {
 	t.Parallel()
-	r := newRandom(t)
+	r := seeds.Rand(t)
 	u := connect(t, server.Start(t, server.Options{}).Endpoint)
 	u.pando(0, "", "share", "/shared")
 	for round := range 10 {

@@ -6,23 +6,16 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"sync"
 	"testing"
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
-
-func pando(t *testing.T, args ...string) {
-	t.Helper()
-	if out, err := exec.Command(server.Build(t), args...).CombinedOutput(); err != nil {
-		t.Fatalf("pando %s: %v: %s", args, err, out)
-	}
-}
 
 // TestBackupDuringSteps: backups that are taken while a large share is copied lead to the complete
 // share, whether they come from the server or from its directory.
@@ -32,28 +25,28 @@ func TestBackupDuringSteps(t *testing.T) {
 	fill(t, content.Connect(t, leader.Endpoint), many)
 	web := http.Client{Timeout: server.Patience}
 	copied, err := web.Get(leader.Endpoint + keys.Path("/s/0/0", "wait", "true"))
-	must(t, err)
+	must.Succeed(t, err)
 	defer copied.Body.Close()
 	var asking sync.WaitGroup
 	t.Cleanup(asking.Wait)
 	v2 := v2Client(t, leader.Endpoint)
 	asking.Go(func() { _ = v2.Share(t.Context(), "/s", "") }) // it gets no answer
 	_, err = io.ReadAll(copied.Body)
-	must(t, err)
+	must.Succeed(t, err)
 	snapshot, err := web.Get(leader.Endpoint + "/v2/snapshot") // its state is taken before it answers
-	must(t, err)
+	must.Succeed(t, err)
 	defer snapshot.Body.Close()
 	c.Without(leader)[0].Kill() // the steps stand still
 	dirs := server.Do(t, leader.Endpoint, http.MethodGet, keys.Path("/s")).Node.Nodes
 	t.Logf("%d of %d directories were copied", len(dirs), many/100)
 	data, err := io.ReadAll(snapshot.Body)
-	must(t, err)
+	must.Succeed(t, err)
 	file := filepath.Join(t.TempDir(), "backup.snap")
-	must(t, os.WriteFile(file, data, 0o600))
+	must.Succeed(t, os.WriteFile(file, data, 0o600))
 
 	restored := cluster.New(t, cluster.Options{Size: 2, Binary: cluster.Chosen(t)})
 	for _, m := range restored.Members() {
-		pando(t, "restore", file, "--data-dir", m.Dir, "--name", m.Name, "--initial-cluster", restored.InitialCluster())
+		server.Pando(t, "restore", file, "--data-dir", m.Dir, "--name", m.Name, "--initial-cluster", restored.InitialCluster())
 		m.Launch()
 	}
 	restored.AwaitReady(restored.Members()...)
@@ -62,7 +55,7 @@ func TestBackupDuringSteps(t *testing.T) {
 
 	forced := cluster.New(t, cluster.Options{Size: 1, Binary: cluster.Chosen(t)})
 	m := forced.Members()[0]
-	pando(t, "backup", "--data-dir", leader.Dir, "--backup-dir", m.Dir)
+	server.Pando(t, "backup", "--data-dir", leader.Dir, "--backup-dir", m.Dir)
 	m.Start("--force-new-cluster")
 	awaitEqual(t, forced, many)
 }

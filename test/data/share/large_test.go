@@ -19,19 +19,13 @@ import (
 	"pando/client"
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
 
 // many keys are shared in steps.
 const many = 12000
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // fill puts keys below /s through v3.
 func fill(t testing.TB, c *clientv3.Client, count int) {
@@ -42,22 +36,22 @@ func fill(t testing.TB, c *clientv3.Client, count int) {
 			ops = append(ops, clientv3.OpPut(fmt.Sprintf("/s/%d/%d", i, j), "value"))
 		}
 		_, err := c.Txn(t.Context()).Then(ops...).Commit()
-		must(t, err)
+		must.Succeed(t, err)
 	}
 }
 
 func v2Client(t testing.TB, endpoint string) *client.Client {
 	c, err := client.New(client.Config{Endpoints: []string{endpoint}, Timeout: server.Patience})
-	must(t, err)
+	must.Succeed(t, err)
 	return c
 }
 
 // keepOnlyV2 ends the share and deletes v3's copy. It returns the revision of that.
 func keepOnlyV2(t testing.TB, v2 *client.Client, v3 *clientv3.Client) int64 {
 	t.Helper()
-	must(t, v2.EndShare(t.Context(), "/s"))
+	must.Succeed(t, v2.EndShare(t.Context(), "/s"))
 	r, err := v3.Delete(t.Context(), "/s/", clientv3.WithPrefix())
-	must(t, err)
+	must.Succeed(t, err)
 	return r.Header.Revision
 }
 
@@ -70,7 +64,7 @@ func awaitEqual(t *testing.T, c *cluster.Cluster, count int) {
 				strings.Contains(string(server.Do(t, m.Endpoint, http.MethodGet, "/v2/shares").Body), `"/s"`)
 		})
 		r, err := content.Connect(t, m.Endpoint).Get(t.Context(), "/s/", clientv3.WithPrefix())
-		must(t, err)
+		must.Succeed(t, err)
 		v2, v3 := map[string]string{}, map[string]string{}
 		for _, kv := range r.Kvs {
 			v3[string(kv.Key)] = string(kv.Value)
@@ -117,11 +111,11 @@ func TestStepsSurviveKills(t *testing.T) {
 
 	watcher := http.Client{Timeout: server.Patience}
 	copied, err := watcher.Get(asked.Endpoint + keys.Path("/s/0/0", "wait", "true"))
-	must(t, err)
+	must.Succeed(t, err)
 	defer copied.Body.Close()
 	asking.Go(begin)
 	_, err = io.ReadAll(copied.Body)
-	must(t, err)
+	must.Succeed(t, err)
 	asked.Kill()
 	writeBoth(t, c.AwaitLeader(c.Without(asked)...).Endpoint, "first")
 	asked.Start()
@@ -151,7 +145,7 @@ func TestWithRelease(t *testing.T) {
 	c.AwaitReady(old, current)
 	v3 := content.Connect(t, current.Endpoint)
 	fill(t, v3, many/2)
-	must(t, v2Client(t, current.Endpoint).Share(t.Context(), "/s", ""))
+	must.Succeed(t, v2Client(t, current.Endpoint).Share(t.Context(), "/s", ""))
 	nothing := clientv3.OpDelete("/s/0/0", clientv3.WithRange("/s/0/0"))
 	if _, err := v3.Txn(t.Context()).Then(nothing, clientv3.OpPut("/s/0/0/x", "1")).Commit(); err == nil {
 		t.Error("a key below a value is accepted")
@@ -166,7 +160,7 @@ func TestRefusalAndDowngrade(t *testing.T) {
 	v3 := content.Connect(t, s.Endpoint)
 	fill(t, v3, many/2)
 	_, err := v3.Put(t.Context(), "/s/z", "\xff")
-	must(t, err)
+	must.Succeed(t, err)
 	if a := server.Do(t, s.Endpoint, http.MethodPut, "/v2/shares/s"); a.Status != http.StatusForbidden {
 		t.Error(a)
 	}
@@ -189,7 +183,7 @@ func BenchmarkBegin(b *testing.B) {
 				server.Put(b, s.Endpoint, key, "1")
 				longest = max(longest, time.Since(asked))
 			}
-			must(b, <-done)
+			must.Succeed(b, <-done)
 			b.ReportMetric(longest.Seconds(), name+"-wait-s")
 			b.ReportMetric(time.Since(began).Seconds(), name+"-total-s")
 		}
@@ -197,7 +191,7 @@ func BenchmarkBegin(b *testing.B) {
 		measure("from-v3", "/elsewhere")
 		keepOnlyV2(b, v2, v3)
 		measure("from-v2", "/s/0/0")
-		must(b, v2.EndShare(b.Context(), "/s"))
+		must.Succeed(b, v2.EndShare(b.Context(), "/s"))
 		measure("equal", "/elsewhere")
 		s.Kill()
 	}

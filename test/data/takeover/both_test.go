@@ -5,13 +5,11 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -58,17 +56,10 @@ func (b *both) recorded(t *testing.T, name string, into any) {
 // ask makes a request in JSON. An answer that is no success is nil.
 func (b *both) ask(t *testing.T, path, body string) map[string]any {
 	t.Helper()
-	r, err := http.Post(b.Endpoint+path, "application/json", strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer r.Body.Close()
-	text, err := io.ReadAll(r.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	status, text := server.Post(t, b.Endpoint+path, body)
 	answer := map[string]any{}
-	if err := json.Unmarshal(text, &answer); err != nil || r.StatusCode != http.StatusOK {
+	err := json.Unmarshal([]byte(text), &answer)
+	if err != nil || status != http.StatusOK {
 		return nil
 	}
 	return answer

@@ -3,9 +3,6 @@
 package takeover
 
 import (
-	"hash/crc32"
-	"io"
-	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -33,7 +30,7 @@ func TestEtcd3DirectoriesAreKept(t *testing.T) {
 					return
 				}
 				member := filepath.Join(v.Dir, "member")
-				original := sums(t, member)
+				original := server.Checksums(t, member)
 				s := server.Launch(t, server.Options{Dir: v.Dir, Name: "node0"})
 				awaitDirectory(t, s, filepath.Join(v.Dir, stage))
 				s.Kill()
@@ -44,7 +41,7 @@ func TestEtcd3DirectoriesAreKept(t *testing.T) {
 					if err := s.Stop(); err != nil {
 						t.Error(err)
 					}
-					if kept := sums(t, member+".before-pando"); !maps.Equal(kept, original) {
+					if kept := server.Checksums(t, member+".before-pando"); !maps.Equal(kept, original) {
 						t.Errorf("kept are %q", slices.Sorted(maps.Keys(kept)))
 					}
 				}
@@ -74,31 +71,4 @@ func awaitDirectory(t *testing.T, s *server.Server, dir string) {
 			return
 		}
 	}
-}
-
-// sums are the checksums of all files of a directory.
-func sums(t *testing.T, dir string) map[string]uint32 {
-	t.Helper()
-	files := map[string]uint32{}
-	err := filepath.WalkDir(dir, func(name string, e fs.DirEntry, err error) error {
-		if err != nil || e.IsDir() {
-			return err
-		}
-		f, err := os.Open(name)
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		h := crc32.NewIEEE()
-		if _, err := io.Copy(h, f); err != nil {
-			return err
-		}
-		rest, err := filepath.Rel(dir, name)
-		files[rest] = h.Sum32()
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return files
 }
