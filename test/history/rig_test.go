@@ -4,18 +4,16 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"os/exec"
 	"strings"
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 
 	"pando/client"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 // user is somebody who talks to one member.
@@ -37,21 +35,9 @@ func (u user) must(results ...any) {
 // send sends a request such as "PUT /v2/keys/a value=1", and returns the status.
 func (u user) send(request string) (int, error) {
 	parts := append(strings.SplitN(request, " ", 3), "")
-	r, err := http.NewRequestWithContext(u.t.Context(), parts[0], u.endpoint+parts[1], strings.NewReader(parts[2]))
-	if err != nil {
-		return 0, err
-	}
-	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	if name, password, ok := strings.Cut(u.login, ":"); ok {
-		r.SetBasicAuth(name, password)
-	}
-	answer, err := http.DefaultClient.Do(r)
-	if err != nil {
-		return 0, err
-	}
-	defer answer.Body.Close()
-	_, err = io.Copy(io.Discard, answer.Body)
-	return answer.StatusCode, err
+	status, _, err := server.Fetch(http.DefaultClient, parts[0], u.endpoint+parts[1], parts[2],
+		"Authorization", server.BasicAuth(u.login), "Content-Type", server.FormType)
+	return status, err
 }
 
 // do sends requests that have to end with a status of a hundred: 2 for success.
@@ -66,12 +52,9 @@ func (u user) do(hundred int, requests ...string) {
 
 func (u user) v3() *clientv3.Client {
 	u.t.Helper()
-	config := clientv3.Config{Endpoints: []string{u.endpoint}, DialTimeout: time.Minute, Logger: zap.NewNop()}
+	config := clientv3.Config{Endpoints: []string{u.endpoint}}
 	config.Username, config.Password, _ = strings.Cut(u.login, ":")
-	c, err := clientv3.New(config)
-	u.must(err)
-	u.t.Cleanup(func() { c.Close() })
-	return c
+	return content.ConnectWith(u.t, config)
 }
 
 func (u user) pando(args ...string) (stdout, stderr string) {
