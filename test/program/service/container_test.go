@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"testing"
 
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -52,9 +53,7 @@ func buildImage(t *testing.T) image {
 	build := exec.Command("sh", "-c", strings.ReplaceAll(find(`RUN (make build .*)`), "/out", root))
 	build.Dir = "../../.."
 	build.Env = append(os.Environ(), "COMMIT=tried")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	must.Output(t, build)
 	if err := os.Chmod(root, 0o755); err != nil {
 		t.Fatal(err)
 	}

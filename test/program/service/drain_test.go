@@ -197,16 +197,7 @@ func halfRequest(t *testing.T, s *server.Server) *conn {
 // value is that of a key.
 func value(t *testing.T, s *server.Server, key string) string {
 	t.Helper()
-	resp, err := http.Get(s.Endpoint + "/v2/keys" + key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, text, _ := strings.Cut(string(body), `"value":"`)
+	_, text, _ := strings.Cut(server.Get(t, s.Endpoint+"/v2/keys"+key), `"value":"`)
 	text, _, _ = strings.Cut(text, `"`)
 	return text
 }

@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"net/http"
-	"os/exec"
 	"strings"
 	"testing"
 
@@ -17,12 +16,7 @@ import (
 // health runs the health check with a server's own flags.
 func health(t *testing.T, args ...string) (output string, status int) {
 	t.Helper()
-	cmd := exec.Command(server.Build(t), append([]string{"health"}, args...)...)
-	out, err := cmd.CombinedOutput()
-	if cmd.ProcessState == nil {
-		t.Fatal(err)
-	}
-	return string(out), cmd.ProcessState.ExitCode()
+	return server.TryPando(t, append([]string{"health"}, args...)...)
 }
 
 // at are the flags of a server that listens on url.

@@ -4,13 +4,11 @@ package service
 
 import (
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
 	"runtime"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -30,7 +28,7 @@ func TestRuntime(t *testing.T) {
 	}
 	for given, want := range processors {
 		s := server.Start(t, server.Options{Env: []string{"GOMAXPROCS=" + given}})
-		if got := metric(t, s, "go_sched_gomaxprocs_threads"); got != want {
+		if got := server.Metric(t, s.Endpoint, "go_sched_gomaxprocs_threads"); got != want {
 			t.Errorf("GOMAXPROCS=%s: %v processors, want %v", given, got, want)
 		}
 		if err := s.Stop(); err != nil {
@@ -47,10 +45,10 @@ func TestRuntime(t *testing.T) {
 		{nil, []string{"PANDO_MEMORY_LIMIT=200", "GOGC=200"}, 200 << 20, 200},
 	} {
 		s := server.Start(t, server.Options{Args: c.args, Env: c.env})
-		if got := metric(t, s, "go_gc_gomemlimit_bytes"); got != c.limit {
+		if got := server.Metric(t, s.Endpoint, "go_gc_gomemlimit_bytes"); got != c.limit {
 			t.Errorf("%q, %q: a limit of %v bytes, want %v", c.args, c.env, got, c.limit)
 		}
-		if got := metric(t, s, "go_gc_gogc_percent"); got != c.percent {
+		if got := server.Metric(t, s.Endpoint, "go_gc_gogc_percent"); got != c.percent {
 			t.Errorf("%q, %q: the collector is set to %v %%, want %v", c.args, c.env, got, c.percent)
 		}
 		if err := s.Stop(); err != nil {
@@ -73,7 +71,7 @@ func TestFewerProcessors(t *testing.T) {
 	} else if said := fmt.Sprintf("this process may use 1 of %d processors", machine); !strings.Contains(s.Log(), said) {
 		t.Errorf("it does not say %q:\n%s", said, s.Log())
 	}
-	if got := metric(t, s, "go_sched_gomaxprocs_threads"); got != want {
+	if got := server.Metric(t, s.Endpoint, "go_sched_gomaxprocs_threads"); got != want {
 		t.Errorf("%v processors, want %v", got, want)
 	}
 }
@@ -103,8 +101,8 @@ func TestGarbage(t *testing.T) {
 				t.Fatalf("%v: %v", a, err)
 			}
 		}
-		collections := func() float64 { return metric(t, s, "go_gc_duration_seconds_count") }
-		percent := func() float64 { return metric(t, s, "go_gc_gogc_percent") }
+		collections := func() float64 { return server.Metric(t, s.Endpoint, "go_gc_duration_seconds_count") }
+		percent := func() float64 { return server.Metric(t, s.Endpoint, "go_gc_gogc_percent") }
 		for before := collections(); collections() < before+3; {
 			put("/k", 1000)
 		}
@@ -129,26 +127,4 @@ func TestGarbage(t *testing.T) {
 			t.Error(err)
 		}
 	}
-}
-
-func metric(t *testing.T, s *server.Server, name string) float64 {
-	t.Helper()
-	resp, err := http.Get(s.Endpoint + "/metrics")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	line := regexp.MustCompile("(?m)^" + name + " (.*)$").FindSubmatch(text)
-	if line == nil {
-		t.Fatalf("no metric %s", name)
-	}
-	n, err := strconv.ParseFloat(string(line[1]), 64)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return n
 }
