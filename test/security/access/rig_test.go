@@ -11,9 +11,9 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 const patience = time.Minute
@@ -94,12 +94,9 @@ func isDenial(err error) bool {
 // v3 connects etcd's client.
 func (g *rig) v3(login string) *clientv3.Client {
 	g.t.Helper()
-	config := clientv3.Config{Endpoints: []string{g.Endpoint}, TLS: g.tls, DialTimeout: patience, Logger: zap.NewNop()}
+	config := clientv3.Config{Endpoints: []string{g.Endpoint}, TLS: g.tls}
 	config.Username, config.Password, _ = strings.Cut(login, ":")
-	c, err := clientv3.New(config)
-	g.ok(nil, err)
-	g.t.Cleanup(func() { c.Close() })
-	return c
+	return content.ConnectWith(g.t, config)
 }
 
 // pandoFails runs a command that has to fail with a text.

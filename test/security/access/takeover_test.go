@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"pando/test/harness/certs"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -136,9 +137,7 @@ func TestRestoreKeepsRestrictions(t *testing.T) {
 	g.protect("v3")
 	g.etcdctl(root3, "snapshot", "save", dir+"/db")
 	restore := exec.CommandContext(g.ctx, server.Build(t), "restore", dir+"/db", "--data-dir", dir+"/data")
-	if out, err := restore.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	must.Output(t, restore)
 	g = start(t, server.Options{Dir: dir + "/data"})
 	g.want(404, stranger, "GET /v2/keys/")
 	_ = g.Stop()
@@ -238,10 +237,5 @@ func TestTakeoverOfV2KeysInV3(t *testing.T) {
 
 func (g *rig) etcdctl(login string, words ...string) {
 	g.t.Helper()
-	words = append(words, "--endpoints", g.Endpoint, "--user", login, "--dial-timeout=1m", "--command-timeout=1m")
-	c := exec.CommandContext(g.ctx, "etcdctl", words...)
-	c.Env = []string{"ETCDCTL_API=3"}
-	if out, err := c.CombinedOutput(); err != nil {
-		g.t.Fatalf("%v: %s", words, out)
-	}
+	server.RealEtcdctl(g.t, "3", append(words, "--endpoints", g.Endpoint, "--user", login)...)
 }

@@ -124,14 +124,9 @@ func (c *client) put(key string, size int) error {
 
 // stored is what a member that may not listen yet has at a key.
 func (g *rig) stored(key string) string {
-	resp, err := http.Get(g.Endpoint + "/v2/keys/" + key)
+	_, body, err := server.Fetch(http.DefaultClient, http.MethodGet, g.Endpoint+"/v2/keys/"+key, "")
 	if err != nil {
 		return err.Error()
 	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
-	if err != nil {
-		return err.Error()
-	}
-	return string(body)
+	return body
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"pando/test/harness/certs"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -46,10 +47,10 @@ func TestMadeUp(t *testing.T) {
 	} {
 		c.do()
 		if !c.first {
-			before = read(t, cert)
+			before = must.Read(t, cert)
 		}
 		s := server.Start(t, o)
-		if now := read(t, cert); bytes.Equal(now, before) != c.same {
+		if now := must.Read(t, cert); bytes.Equal(now, before) != c.same {
 			t.Errorf("%s: the same certificate: %v", c.name, !c.same)
 		}
 		s.AwaitLog(t, "nobody is authenticated by it", `"sha256": "`, cert)
@@ -90,9 +91,9 @@ func TestMadeUpByEtcd(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = etcd.Wait()
-	before := read(t, dir+"/fixtures/client/cert.pem")
+	before := must.Read(t, dir+"/fixtures/client/cert.pem")
 	s := server.Start(t, server.Options{Dir: dir, Client: client, Peer: peer, PeerTLS: true, TLS: blind(), Args: []string{"--auto-tls", "--peer-auto-tls"}})
-	if !bytes.Equal(before, read(t, dir+"/fixtures/client/cert.pem")) {
+	if !bytes.Equal(before, must.Read(t, dir+"/fixtures/client/cert.pem")) {
 		t.Error("the certificate is another one")
 	}
 	resp, err := insecure().Get(s.Endpoint + "/v2/keys/k")

@@ -70,13 +70,8 @@ func (c *cluster) answer(i int, path string) string {
 	c.t.Helper()
 	var text string
 	server.Eventually(c.t, path, func() error {
-		resp, err := client(nil).Get("http://" + c.options[i].Client + path)
-		if err != nil {
-			return err
-		}
-		defer resp.Body.Close()
-		body, err := io.ReadAll(resp.Body)
-		text = fmt.Sprint(resp.StatusCode, " ", string(body))
+		status, body, err := server.Fetch(client(nil), http.MethodGet, "http://"+c.options[i].Client+path, "")
+		text = fmt.Sprint(status, " ", body)
 		return err
 	})
 	return text

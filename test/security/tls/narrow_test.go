@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"pando/test/harness/certs"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -19,7 +20,7 @@ func TestNarrowed(t *testing.T) {
 	one, two := a.ca.Sign(t, certs.Leaf{Name: "one", Hosts: []string{"one.example"}}), a.ca.Sign(t, certs.Leaf{Name: "two", Hosts: []string{"two.example", "10.0.0.2"}})
 	list := a.ca.Revoke(t, two)
 	der := list + ".der"
-	block, _ := pem.Decode(read(t, list))
+	block, _ := pem.Decode(must.Read(t, list))
 	certs.Write(t, der, block.Bytes)
 	for _, c := range []struct {
 		flags    []string // behind --client- or --peer-

@@ -1,14 +1,12 @@
 package tls
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -86,23 +84,12 @@ func newAuthorities(t *testing.T) *authorities {
 
 // put writes a key through a client.
 func put(c *http.Client, endpoint, key, value string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), server.Patience)
-	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodPut, endpoint+"/v2/keys/"+key, strings.NewReader("value="+value))
-	if err != nil {
-		return err
+	status, body, err := server.Fetch(c, http.MethodPut, endpoint+"/v2/keys/"+key, "value="+value,
+		"Content-Type", server.FormType)
+	if status >= 300 {
+		return fmt.Errorf("PUT %s: %d %s", key, status, body)
 	}
-	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	resp, err := c.Do(r)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode >= 300 {
-		body, _ := io.ReadAll(resp.Body)
-		return fmt.Errorf("PUT %s: %s %s", key, resp.Status, body)
-	}
-	return nil
+	return err
 }
 
 // handshakes makes connections to a member's peer port until it has logged a text. None of them may fail.
@@ -118,15 +105,6 @@ func (c *cluster) handshakes(i int, text string, config *tls.Config) {
 		return nil
 	})
 
-}
-
-func read(t *testing.T, path string) []byte {
-	t.Helper()
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return text
 }
 
 // shows returns the serial number of the certificate that a new connection is shown.

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"pando/test/harness/certs"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -154,7 +155,7 @@ func TestExchangeInCluster(t *testing.T) {
 	}
 	defer watch.Body.Close()
 
-	both := append(read(t, a.ca.File), read(t, a.other.File)...)
+	both := append(must.Read(t, a.ca.File), must.Read(t, a.other.File)...)
 	for i := range 3 {
 		certs.Write(t, bundles[i], both)
 		c.handshakes(i, "new CAs of the peer port are trusted from now on", trusting(a.ca, pairs[i]))
@@ -164,7 +165,7 @@ func TestExchangeInCluster(t *testing.T) {
 		certs.Copy(t, pairs[i].Cert, fresh.Cert)
 		certs.Copy(t, pairs[i].Key, fresh.Key)
 		config := trusting(a.ca, pairs[i])
-		config.RootCAs.AppendCertsFromPEM(read(t, a.other.File))
+		config.RootCAs.AppendCertsFromPEM(must.Read(t, a.other.File))
 		c.handshakes(i, fmt.Sprintf(`"subject": "CN=new%d"`, i), config)
 		pairs[i].TLS = fresh.TLS
 	}

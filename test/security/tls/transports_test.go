@@ -13,12 +13,12 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"pando/test/harness/certs"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 // mutual is a server that demands certificates, and has a revocation list.
@@ -41,13 +41,7 @@ func startMutual(t *testing.T) mutual {
 }
 
 func (m mutual) rpc(t *testing.T, as certs.Pair) *grpc.ClientConn {
-	conn, err := grpc.NewClient(strings.TrimPrefix(m.Endpoint, "https://"),
-		grpc.WithTransportCredentials(credentials.NewTLS(trusting(m.ca, as))))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { conn.Close() })
-	return conn
+	return content.Dial(t, m.Endpoint, trusting(m.ca, as))
 }
 
 // proxied makes a connection look like a proxy's, if it is the context of its first call.

@@ -16,6 +16,8 @@ import (
 	"golang.org/x/net/http2"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
+
+	"pando/test/harness/must"
 )
 
 // method has the paths of a method in gRPC and in JSON.
@@ -90,7 +92,7 @@ func (g *rig) greedy() *greedy {
 		header.Set("User-Agent", "grpc-greedy")
 	}
 	conn, err := transport.NewClientConn(g.ctx, scheme, address)
-	check(g.t, err)
+	must.Succeed(g.t, err)
 	g.t.Cleanup(func() { conn.Close() })
 	c := &greedy{g, conn, header}
 	if g.library { // the first call decides, so it has to be an ordinary one

@@ -13,6 +13,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/net/http2"
+
+	"pando/test/harness/must"
 )
 
 // The database is larger than what the server may take. No request makes it read all of it at once.
@@ -21,18 +23,18 @@ func TestADatabaseLargerThanTheMemory(t *testing.T) {
 	g := newRig(t, plain, "--memory-limit=128")
 	g.fill(values)
 	_, err := g.good.Put(g.ctx, "big/last", "short")
-	check(t, err)
+	must.Succeed(t, err)
 	_, err = g.fetch("PUT", "/v2/shares/s", "")
-	check(t, err)
+	must.Succeed(t, err)
 
 	t.Log("comparisons")
 	g.withstand(tight, func(ctx context.Context) {
 		c := connect(t, g.Endpoint, nil)
 		all, err := c.Txn(ctx).If(clientv3.Compare(clientv3.Version("big/"), "=", 1).WithPrefix()).Commit()
-		check(t, err)
+		must.Succeed(t, err)
 		notLast := clientv3.Compare(clientv3.Value("big/"), "!=", "short").WithPrefix()
 		written, err := c.Txn(ctx).If(notLast).Then(clientv3.OpPut("/s/k", "")).Commit()
-		check(t, err)
+		must.Succeed(t, err)
 		if !all.Succeeded || written.Succeeded {
 			t.Errorf("the comparisons say %v and %v", all.Succeeded, written.Succeeded)
 		}
@@ -64,7 +66,7 @@ func TestIdleConnections(t *testing.T) {
 				for range map[way]int{plain: 4000, secured: 400}[w] {
 					_, address, _ := strings.Cut(g.Endpoint, "://")
 					conn, err := net.Dial("tcp", address)
-					check(t, err)
+					must.Succeed(t, err)
 					context.AfterFunc(ctx, func() { conn.Close() })
 					g.beginFrame(conn)
 				}
@@ -101,10 +103,9 @@ func TestHistoryInParts(t *testing.T) {
 	for i, flags := range [][]string{nil, {memoryFlag + "=4"}} {
 		g := newRig(t, plain, flags...)
 		g.fill(4) // revisions 2 to 5
-		must := func(_ any, err error) { check(t, err) }
-		must(g.good.Txn(g.ctx).Then(clientv3.OpPut("a", "1"), clientv3.OpPut("big/001", mebibyte), clientv3.OpPut("c", "1")).Commit())
-		must(g.good.Delete(g.ctx, "a", clientv3.WithRange("big/002")))
-		must(g.good.Compact(g.ctx, 3))
+		must.Return(t)(g.good.Txn(g.ctx).Then(clientv3.OpPut("a", "1"), clientv3.OpPut("big/001", mebibyte), clientv3.OpPut("c", "1")).Commit())
+		must.Return(t)(g.good.Delete(g.ctx, "a", clientv3.WithRange("big/002")))
+		must.Return(t)(g.good.Compact(g.ctx, 3))
 		if r := <-g.good.Watch(g.ctx, "a", clientv3.WithRev(2)); r.CompactRevision != 3 {
 			t.Errorf("a watch of compacted revisions gets %+v", r)
 		}
@@ -114,10 +115,10 @@ func TestHistoryInParts(t *testing.T) {
 		} {
 			events := g.good.Watch(g.ctx, "a", append(options, clientv3.WithRev(3))...)
 			live, err := g.good.Put(g.ctx, "a", "live")
-			check(t, err)
+			must.Succeed(t, err)
 			for at := int64(0); at < live.Header.Revision; {
 				r := <-events
-				check(t, errors.Join(r.Err(), g.ctx.Err()))
+				must.Succeed(t, errors.Join(r.Err(), g.ctx.Err()))
 				for _, e := range r.Events {
 					at = e.Kv.ModRevision
 					all[i] += fmt.Sprintln(e.Type, string(e.Kv.Key), at, e.Kv.Version, len(e.Kv.Value), len(e.PrevKv.GetValue()))

@@ -15,6 +15,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -48,7 +49,7 @@ func TestStalledClientsMakeRoom(t *testing.T) {
 			})
 			g.AwaitLog(t, "disconnected a client: it has stalled", memoryFlag)
 			_, err := g.good.Get(ctx, "big/", clientv3.WithPrefix())
-			check(t, err)
+			must.Succeed(t, err)
 		})
 	})
 }
@@ -112,7 +113,7 @@ func TestUnreadWatches(t *testing.T) {
 			g.flood(ctx, 3, 60, watchMethod, bytes.Repeat(g.encode(watchBig(1, false)), 5))
 			g.flood(ctx, 3, 60, watchMethod, g.encode(watchBig(0, true)))
 			_, err := g.good.Delete(ctx, "big/", clientv3.WithPrefix())
-			check(t, err)
+			must.Succeed(t, err)
 			server.Until(t, "a watcher is disconnected", func() bool {
 				return g.metric("pando_budget_disconnected_total") > 0
 			})
@@ -174,7 +175,7 @@ func TestComparisonsOfAStrangerAreNotApplied(t *testing.T) {
 		_, added := g.good.UserAdd(g.ctx, "root", "secret")
 		_, granted := g.good.UserGrantRole(g.ctx, "root", "root")
 		_, enabled := g.good.AuthEnable(g.ctx)
-		check(t, errors.Join(shared, added, granted, enabled))
+		must.Succeed(t, errors.Join(shared, added, granted, enabled))
 		const proposed = "etcd_server_proposal_durations_seconds_count"
 		before := g.metric(proposed)
 		g.mustName("user name is empty", g.flood(g.ctx, 1, 50, txnMethod, g.encode(costly)))

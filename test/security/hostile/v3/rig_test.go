@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -20,6 +19,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/test/harness/certs"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -86,16 +86,9 @@ func newRig(t *testing.T, w way, flags ...string) *rig {
 
 func connect(t *testing.T, endpoint string, trust *tls.Config) *clientv3.Client {
 	c, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, TLS: trust, Logger: zap.NewNop()})
-	check(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { c.Close() })
 	return c
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // fill puts n values of a mebibyte below big/.
@@ -103,7 +96,7 @@ func (g *rig) fill(n int) {
 	g.t.Helper()
 	for i := range n {
 		_, err := g.good.Put(g.ctx, fmt.Sprintf("big/%03d", i), mebibyte)
-		check(g.t, err)
+		must.Succeed(g.t, err)
 	}
 }
 
@@ -126,11 +119,9 @@ func (g *rig) fetch(method, path, body string) (string, error) {
 func (g *rig) metric(name string) int {
 	g.t.Helper()
 	text, err := g.fetch("GET", "/metrics", "")
-	check(g.t, err)
-	_, text, _ = strings.Cut(text, "\n"+name+" ")
-	text, _, _ = strings.Cut(text, "\n")
-	value, err := strconv.ParseFloat(text, 64)
-	check(g.t, err)
+	must.Succeed(g.t, err)
+	value, err := server.ParseMetric(text, name)
+	must.Succeed(g.t, err)
 	return int(value)
 }
 
@@ -175,7 +166,7 @@ func (g *rig) withstand(capBytes int64, load func(context.Context)) {
 		load(ctx)
 	}()
 	g.t.Logf("at most %d MiB", peak>>20)
-	check(g.t, g.behave(events))
+	must.Succeed(g.t, g.behave(events))
 	leave()
 	server.Eventually(g.t, "the budget is returned", func() error {
 		if m, s, w := g.used("memory"), g.used("streams"), g.used("watchers"); m != 0 || s != 0 || w != 0 {

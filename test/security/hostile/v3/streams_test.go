@@ -11,6 +11,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"pando/test/harness/must"
 )
 
 func TestWatchersOfBothAPIsShareOneLimit(t *testing.T) {
@@ -32,14 +34,14 @@ func TestWatchersOfBothAPIsShareOneLimit(t *testing.T) {
 func TestWatchesCountByTheirKeysUntilCancelled(t *testing.T) {
 	g := newRig(t, plain, "--max-watchers=1000")
 	stream, err := pb.NewWatchClient(g.good.ActiveConnection()).Watch(g.ctx)
-	check(t, err)
+	must.Succeed(t, err)
 	long := watchBig(0, false)
 	long.GetCreateRequest().Key = []byte("big/" + mebibyte)
 	cancel := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CancelRequest{CancelRequest: &pb.WatchCancelRequest{}}}
 	for i, r := range []*pb.WatchRequest{long, long, cancel, long} {
-		check(t, stream.Send(r))
+		must.Succeed(t, stream.Send(r))
 		answer, err := stream.Recv()
-		check(t, err)
+		must.Succeed(t, err)
 		if refused := strings.Contains(answer.CancelReason, "--max-watchers"); refused != (i == 1) {
 			t.Errorf("request %d: %v", i, answer)
 		}
@@ -61,7 +63,7 @@ func TestStreamsAreBounded(t *testing.T) {
 			for i := 0; w.tls; i++ { // v2's requests on that connection count too
 				r, _ := http.NewRequestWithContext(ctx, "GET", g.Endpoint+"/v2/keys/k?wait=true", nil)
 				answer, err := c.via.RoundTrip(r)
-				check(t, err)
+				must.Succeed(t, err)
 				if answer.StatusCode != http.StatusOK || i == 20 {
 					g.mustName("--max-streams", answer.Header.Get("X-Pando-Limit"))
 					break
@@ -84,9 +86,9 @@ func TestManyStreamsOnOneConnection(t *testing.T) {
 				t.Errorf("%.300s", failures)
 			}
 			lease, err := g.good.Grant(ctx, 600)
-			check(t, err)
+			must.Succeed(t, err)
 			_, err = g.fetch("POST", "/v3/lock/lock", fmt.Sprintf(`{"name":"bG9jaw==","lease":"%d"}`, lease.ID))
-			check(t, err)
+			must.Succeed(t, err)
 		})
 	})
 }

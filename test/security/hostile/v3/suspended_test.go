@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -24,12 +25,12 @@ func TestSuspendedClientsDoNotHoldUpAShutdown(t *testing.T) {
 		g.fill(12)
 		_, address, _ := strings.Cut(g.Endpoint, "://")
 		silent, err := net.Dial("tcp", address)
-		check(t, err)
+		must.Succeed(t, err)
 		defer silent.Close()
 		fmt.Fprint(silent, "PRI * HTTP/2.0\r\n\r\n")
 		g.flood(g.ctx, 1, 1, rangeMethod, g.encode(allBig))
 		g.flood(g.ctx, 1, 1, snapshotMethod, g.encode(&pb.SnapshotRequest{}))
-		check(t, g.Stop())
+		must.Succeed(t, g.Stop())
 		g.Said(t, "stopped: everything")
 	})
 }
@@ -68,7 +69,7 @@ func TestAnUnreadBackupDoesNotHoldUpWrites(t *testing.T) {
 	g.fill(20)
 	g.withstand(smallCap, func(ctx context.Context) {
 		backup, err := g.web.Get(g.Endpoint + "/v2/snapshot")
-		check(t, err)
+		must.Succeed(t, err)
 		defer backup.Body.Close()
 		_, err = g.good.Defragment(ctx, g.Endpoint)
 		g.mustName("a snapshot of the database is being sent", fmt.Sprint(err))
@@ -85,23 +86,23 @@ func TestASuspendedWatcherMissesNothing(t *testing.T) {
 		g := newRig(t, plain, flag, memoryFlag+"=32")
 		conn, err := grpc.NewClient(strings.TrimPrefix(g.Endpoint, "http://"),
 			grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithStaticStreamWindowSize(1<<16))
-		check(t, err)
+		must.Succeed(t, err)
 		defer conn.Close()
 		stream, err := pb.NewWatchClient(conn).Watch(g.ctx, grpc.MaxCallRecvMsgSize(1<<30))
-		check(t, err)
+		must.Succeed(t, err)
 		for range watches {
-			check(t, stream.Send(watchBig(2, false)))
+			must.Succeed(t, stream.Send(watchBig(2, false)))
 			_, err := stream.Recv()
-			check(t, err)
+			must.Succeed(t, err)
 		}
 		g.fill(events)
 		server.Until(t, "the watches are paused", func() bool { return g.metric("etcd_debugging_mvcc_watcher_total") == 0 })
 		progress := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{}}
 		var seen [watches]int64
 		for {
-			check(t, stream.Send(progress))
+			must.Succeed(t, stream.Send(progress))
 			r, err := stream.Recv()
-			check(t, err)
+			must.Succeed(t, err)
 			if len(r.Events) == 0 {
 				break
 			}
@@ -132,11 +133,11 @@ func TestASnapshotNeedsNoQuorum(t *testing.T) {
 	defer cancel()
 	survivor := connect(t, members[0].Endpoint, nil)
 	_, err := survivor.Put(ctx, "k", "the last write")
-	check(t, err)
+	must.Succeed(t, err)
 	save := func() {
 		t.Helper()
 		saved, err := survivor.SnapshotWithVersion(ctx)
-		check(t, err)
+		must.Succeed(t, err)
 		defer saved.Snapshot.Close()
 		if file, err := io.ReadAll(saved.Snapshot); !strings.Contains(string(file), "the last write") {
 			t.Error("the snapshot lacks the key:", err)
