@@ -11,6 +11,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -19,10 +20,10 @@ func nextChunk(t *testing.T, raw *bufio.Reader) string {
 	t.Helper()
 	var size int
 	_, err := fmt.Fscanf(raw, "%x\n", &size)
-	check(t, err)
+	must.Succeed(t, err)
 	chunk := make([]byte, size+len("\r\n"))
 	_, err = io.ReadFull(raw, chunk)
-	check(t, err)
+	must.Succeed(t, err)
 	return strings.TrimSuffix(string(chunk), "\r\n")
 }
 
@@ -48,8 +49,8 @@ func TestEachMessageIsOneChunk(t *testing.T) {
 	kv := pb.NewKVClient(dialRPC(t, s.Endpoint, nil))
 	put := func(value string) {
 		server.Put(t, s.Endpoint, "/k", value)
-		_, err := kv.Put(patient(t), &pb.PutRequest{Key: []byte("k"), Value: []byte(value)})
-		check(t, err)
+		_, err := kv.Put(server.Context(t), &pb.PutRequest{Key: []byte("k"), Value: []byte(value)})
+		must.Succeed(t, err)
 	}
 	for _, size := range []int{1, 1, 500, 2000, 5000, 20_000, 100_000, 1, 1} {
 		put(strings.Repeat("x\xff\n", size))

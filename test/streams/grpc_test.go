@@ -18,19 +18,20 @@ import (
 	"google.golang.org/grpc/encoding/gzip"
 	"google.golang.org/grpc/status"
 
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
 func TestGzip(t *testing.T) {
 	t.Parallel()
 	o := secure(t)
-	s, ctx, packed := server.Start(t, o), patient(t), grpc.UseCompressor(gzip.Name)
+	s, ctx, packed := server.Start(t, o), server.Context(t), grpc.UseCompressor(gzip.Name)
 	for _, conn := range []*grpc.ClientConn{dialRPC(t, s.Endpoint, o.TLS), dialRPC(t, s.Endpoint, o.TLS, "http/1.1")} {
 		watch, err := pb.NewWatchClient(conn).Watch(ctx, packed)
-		check(t, err)
-		check(t, watch.Send(createK))
+		must.Succeed(t, err)
+		must.Succeed(t, watch.Send(createK))
 		_, err = watch.Recv()
-		check(t, err)
+		must.Succeed(t, err)
 		for size, want := range map[int]codes.Code{
 			1: codes.OK, 1 << 20: codes.OK, 1600 << 10: codes.InvalidArgument, 8 << 20: codes.ResourceExhausted,
 		} {
@@ -54,22 +55,22 @@ var createK = &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{Crea
 // idleRPC returns a connection that gRPC's transport serves. It has made one call, and reads no more.
 func idleRPC(t *testing.T, endpoint string, c *tls.Config) *http2.Framer {
 	conn, err := tls.Dial("tcp", address(endpoint), &tls.Config{RootCAs: c.RootCAs, NextProtos: []string{"h2"}})
-	check(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { conn.Close() })
-	check(t, conn.SetReadDeadline(time.Now().Add(server.Patience)))
+	must.Succeed(t, conn.SetReadDeadline(time.Now().Add(server.Patience)))
 	_, err = io.WriteString(conn, http2.ClientPreface)
 	var head bytes.Buffer
 	fields, f := hpack.NewEncoder(&head), http2.NewFramer(conn, conn)
 	for pair := range slices.Chunk(strings.Fields(`:method POST :scheme https :authority localhost
 		:path /grpc.health.v1.Health/Check content-type application/grpc user-agent grpc-go/1 te trailers`), 2) {
-		check(t, fields.WriteField(hpack.HeaderField{Name: pair[0], Value: pair[1]}))
+		must.Succeed(t, fields.WriteField(hpack.HeaderField{Name: pair[0], Value: pair[1]}))
 	}
-	check(t, errors.Join(err, f.WriteSettings(),
+	must.Succeed(t, errors.Join(err, f.WriteSettings(),
 		f.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: head.Bytes(), EndHeaders: true}),
 		f.WriteData(1, true, make([]byte, 5))))
 	for {
 		frame, err := f.ReadFrame()
-		check(t, err)
+		must.Succeed(t, err)
 		if last, ok := frame.(*http2.HeadersFrame); ok && last.StreamEnded() {
 			return f
 		}
@@ -85,7 +86,7 @@ func TestPings(t *testing.T) {
 		for i := 0; i < 20 && got == ""; i++ {
 			_ = f.WritePing(false, [8]byte{}) // the read tells why it has failed
 			frame, err := f.ReadFrame()
-			check(t, err)
+			must.Succeed(t, err)
 			if end, ok := frame.(*http2.GoAwayFrame); ok {
 				got = string(end.DebugData())
 			}

@@ -2,7 +2,6 @@ package streams
 
 import (
 	"bufio"
-	"context"
 	"crypto/tls"
 	"encoding/json"
 	"fmt"
@@ -14,25 +13,12 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/credentials/insecure"
 
 	"pando/test/harness/certs"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func patient(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), server.Patience)
-	t.Cleanup(cancel)
-	return ctx
-}
 
 func address(endpoint string) string { return endpoint[strings.LastIndex(endpoint, "/")+1:] }
 
@@ -47,14 +33,10 @@ func secure(t *testing.T, args ...string) server.Options {
 // dialRPC connects with TLS if there is a configuration. A client that also offers http/1.1 is
 // served through net/http.
 func dialRPC(t *testing.T, endpoint string, c *tls.Config, protocols ...string) *grpc.ClientConn {
-	with := insecure.NewCredentials()
 	if c != nil {
-		with = credentials.NewTLS(&tls.Config{RootCAs: c.RootCAs, NextProtos: protocols})
+		c = &tls.Config{RootCAs: c.RootCAs, NextProtos: protocols}
 	}
-	conn, err := grpc.NewClient(address(endpoint), grpc.WithTransportCredentials(with))
-	check(t, err)
-	t.Cleanup(func() { conn.Close() })
-	return conn
+	return content.Dial(t, endpoint, c)
 }
 
 func startProxy(t *testing.T, initialCluster string) *server.Server {
@@ -65,17 +47,17 @@ func startProxy(t *testing.T, initialCluster string) *server.Server {
 func ask(t *testing.T, endpoint, request, headers, body string) (*http.Response, *bufio.Reader) {
 	t.Helper()
 	c, err := net.Dial("tcp", address(endpoint))
-	check(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { c.Close() })
-	check(t, c.SetDeadline(time.Now().Add(server.Patience)))
+	must.Succeed(t, c.SetDeadline(time.Now().Add(server.Patience)))
 	if body != "" {
 		headers += fmt.Sprintf("Content-Length: %d\r\n", len(body))
 	}
 	_, err = fmt.Fprintf(c, "%s HTTP/1.1\r\nHost: localhost\r\n%s\r\n%s", request, headers, body)
-	check(t, err)
+	must.Succeed(t, err)
 	raw := bufio.NewReader(c)
 	resp, err := http.ReadResponse(raw, nil)
-	check(t, err)
+	must.Succeed(t, err)
 	return resp, raw
 }
 
@@ -97,10 +79,10 @@ func awaitWatchers(t *testing.T, endpoint string, n int) {
 	t.Helper()
 	server.Until(t, fmt.Sprint(n, " watchers"), func() bool {
 		resp, err := http.Get(endpoint + "/v2/stats/store")
-		check(t, err)
+		must.Succeed(t, err)
 		defer resp.Body.Close()
 		var stats struct{ Watchers int }
-		check(t, json.NewDecoder(resp.Body).Decode(&stats))
+		must.Succeed(t, json.NewDecoder(resp.Body).Decode(&stats))
 		return stats.Watchers == n
 	})
 }

@@ -24,6 +24,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"pando/test/harness/managed"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -33,7 +34,7 @@ func awaitStarted(t *testing.T, web *http.Client, endpoint, method string, n int
 	line := regexp.MustCompile(fmt.Sprintf(`grpc_server_started_total\{grpc_method="%s".* %d\n`, method, n))
 	server.Until(t, line.String(), func() bool {
 		resp, err := web.Get(endpoint + "/metrics")
-		check(t, err)
+		must.Succeed(t, err)
 		defer resp.Body.Close()
 		text, _ := io.ReadAll(resp.Body)
 		return line.Match(text)
@@ -42,7 +43,7 @@ func awaitStarted(t *testing.T, web *http.Client, endpoint, method string, n int
 
 // putsEveryWay returns a put for each way that leads to the v3 API.
 func putsEveryWay(t *testing.T, endpoint string, c *tls.Config) map[string]func() error {
-	ctx, web := patient(t), managed.HTTP(t, c)
+	ctx, web := server.Context(t), managed.HTTP(t, c)
 	rpc := func(conn *grpc.ClientConn) func() error {
 		return func() error {
 			_, err := pb.NewKVClient(conn).Put(ctx, &pb.PutRequest{Key: []byte("a")})
@@ -57,7 +58,7 @@ func putsEveryWay(t *testing.T, endpoint string, c *tls.Config) map[string]func(
 	}
 	const request = `{"key":"YQ=="}`
 	socket, _, err := websocket.Dial(ctx, endpoint+"/v3/kv/put", &websocket.DialOptions{HTTPClient: web})
-	check(t, err)
+	must.Succeed(t, err)
 	return map[string]func() error{
 		"gRPC": rpc(dialRPC(t, endpoint, c)), "gRPC beside HTTP": rpc(dialRPC(t, endpoint, c, "http/1.1")),
 		"JSON": func() error {
@@ -85,7 +86,7 @@ func TestAStopAnswersCalls(t *testing.T) {
 			faults := server.NewFaultSocket()
 			o.Binary, o.Env = server.BuildFaults(t), []string{faults.Env(server.Faults{Drain: time.Hour})}
 			o.Args = append(o.Args, "--request-timeout=1m")
-			s, ctx, web := server.Start(t, o), patient(t), managed.HTTP(t, o.TLS)
+			s, ctx, web := server.Start(t, o), server.Context(t), managed.HTTP(t, o.TLS)
 			conn := dialRPC(t, s.Endpoint, o.TLS)
 			if o.TLS != nil {
 				idleRPC(t, s.Endpoint, o.TLS)
@@ -103,17 +104,17 @@ func TestAStopAnswersCalls(t *testing.T) {
 				_, err := v3lockpb.NewLockClient(conn).Lock(ctx, &v3lockpb.LockRequest{Name: []byte("l")})
 				return err
 			}
-			check(t, lock())
+			must.Succeed(t, lock())
 			expect("a lock that waits", codes.Unavailable, lock)
 			watch, err := pb.NewWatchClient(conn).Watch(ctx)
-			check(t, err)
+			must.Succeed(t, err)
 			expect("a watch", codes.Unavailable, func() error { return watch.RecvMsg(new(pb.WatchResponse)) })
 			renewals, err := pb.NewLeaseClient(conn).LeaseKeepAlive(ctx)
-			check(t, err)
+			must.Succeed(t, err)
 			expect("renewals", codes.Unavailable, func() error { return renewals.RecvMsg(new(pb.LeaseKeepAliveResponse)) })
 			awaitStarted(t, web, s.Endpoint, "Watch", 2) // the lock has one
 
-			check(t, faults.Set(server.Faults{Drain: time.Hour, Slow: time.Second}))
+			must.Succeed(t, faults.Set(server.Faults{Drain: time.Hour, Slow: time.Second}))
 			puts := putsEveryWay(t, s.Endpoint, o.TLS)
 			for way, put := range puts {
 				expect(way, codes.OK, put)
