@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/procfs"
 
 	"pando/client"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -40,9 +41,9 @@ func costOfAKey(b *testing.B, members []*server.Server, keys, requests int) floa
 	used := func() (seconds float64) {
 		for _, m := range members {
 			process, err := procfs.NewProc(m.PID())
-			must(b, err)
+			must.Succeed(b, err)
 			stat, err := process.Stat()
-			must(b, err)
+			must.Succeed(b, err)
 			seconds += stat.CPUTime()
 		}
 		return seconds

@@ -26,6 +26,8 @@ import (
 	"pando/client"
 	"pando/internal/host/wait"
 	"pando/test/harness/cluster"
+	"pando/test/harness/must"
+	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 	"pando/test/harness/timing"
 )
@@ -36,7 +38,7 @@ type work func(ctx context.Context, c *client.Client, random *rand.Rand) (answer
 // underFaults has each work repeated by a goroutine, while members are killed and cut off. Each of
 // them has to be answered after each fault.
 func underFaults(t *testing.T, members *cluster.Cluster, all ...work) {
-	random, answers := newRandom(t), make([]atomic.Int64, len(all))
+	random, answers := seeds.Rand(t), make([]atomic.Int64, len(all))
 	var clients []*client.Client
 	for _, m := range members.Members() {
 		clients = append(clients, connect(t, m.Endpoint).Client)
@@ -303,7 +305,7 @@ func TestEqualTTLsEndTogether(t *testing.T) {
 	renewed := c.do(renew...)[0].Index
 	server.Until(t, "the expiry", func() bool { return c.do(get("/"))[0].Index == renewed+5000 })
 	r, _, err := c.GetAt(t.Context(), "/", client.AtIndex(renewed+4999), client.GetOptions{Recursive: true})
-	if must(t, err); len(filesIn(r.Node)) != 5000 {
+	if must.Succeed(t, err); len(filesIn(r.Node)) != 5000 {
 		t.Errorf("there was a state with %d of the keys", len(filesIn(r.Node)))
 	}
 }

@@ -12,6 +12,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/client"
+	"pando/test/harness/must"
+	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
@@ -20,8 +22,8 @@ import (
 func TestShareGetsTheNetEffect(t *testing.T) {
 	t.Parallel()
 	s, c := start(t)
-	must(t, c.Share(t.Context(), "/s", ""))
-	random, seen := newRandom(t), map[string]string{}
+	must.Succeed(t, c.Share(t.Context(), "/s", ""))
+	random, seen := seeds.Rand(t), map[string]string{}
 	watch := content.Connect(t, s.Endpoint).Watch(t.Context(), "/s/", clientv3.WithPrefix(), clientv3.WithCreatedNotify())
 	revision := (<-watch).Header.Revision
 	for round := range 200 {
@@ -37,7 +39,7 @@ func TestShareGetsTheNetEffect(t *testing.T) {
 		if _, err := c.Txn(t.Context(), append(ops, put("/s/round", fmt.Sprint(round)))...); errors.As(err, new(*client.OpError)) {
 			continue
 		} else {
-			must(t, err)
+			must.Succeed(t, err)
 		}
 		revision++
 		told := map[string]bool{}
@@ -59,7 +61,7 @@ func TestShareGetsTheNetEffect(t *testing.T) {
 	s = server.Start(t, server.Options{Dir: s.Dir})
 	connect(t, s.Endpoint).do(client.Op{Method: "GET", Key: "/s", PrevTag: tag})
 	after, err := content.Connect(t, s.Endpoint).Get(t.Context(), "/s/", clientv3.WithPrefix())
-	if must(t, err); after.Header.Revision != revision || len(after.Kvs) != len(seen) {
+	if must.Succeed(t, err); after.Header.Revision != revision || len(after.Kvs) != len(seen) {
 		t.Errorf("after a crash v3 has %v, want %v at %d", after, seen, revision)
 	}
 }
@@ -68,7 +70,7 @@ func TestRoomIsReservedForAll(t *testing.T) {
 	t.Parallel()
 	_, c := start(t, "--quota-v2-bytes=4000000", "--quota-backend-bytes=2000000", "--max-body-bytes=6000000")
 	large := strings.Repeat("x", 1_500_000)
-	must(t, c.Share(t.Context(), "/s", ""))
+	must.Succeed(t, c.Share(t.Context(), "/s", ""))
 	c.refuses("space exceeded", put("/s/a", large), put("/s/b", large))
 	c.refuses("210", put("/d/a", strings.Repeat(large, 4)))
 	c.refuses("111", put("/d/a", large), put("/d/b", large), put("/d/c", large))

@@ -12,6 +12,7 @@ import (
 
 	"pando/client"
 	"pando/test/harness/cluster"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
@@ -42,7 +43,7 @@ func TestNoProgramSkipsATransaction(t *testing.T) {
 			o := server.Options{Binary: binary, Dir: s.Dir}
 			if name == "etcd 3" {
 				_, err := content.Connect(t, s.Endpoint).Put(t.Context(), "x", "1")
-				must(t, err)
+				must.Succeed(t, err)
 				o.Args = []string{"--enable-v2"}
 			}
 			c.do(put("/a", "1"), put("/b", "2"))
@@ -51,15 +52,15 @@ func TestNoProgramSkipsATransaction(t *testing.T) {
 
 			unlocked := o
 			unlocked.Dir = filepath.Join(t.TempDir(), "copy")
-			must(t, os.CopyFS(unlocked.Dir, os.DirFS(s.Dir)))
+			must.Succeed(t, os.CopyFS(unlocked.Dir, os.DirFS(s.Dir)))
 			for i, lock := range []string{"member/.touch", "member/snap/.touch"} {
-				must(t, os.Rename(filepath.Join(unlocked.Dir, lock), filepath.Join(t.TempDir(), fmt.Sprint(i))))
+				must.Succeed(t, os.Rename(filepath.Join(unlocked.Dir, lock), filepath.Join(t.TempDir(), fmt.Sprint(i))))
 			}
 			if strings.HasPrefix(name, "etcd") {
 				refusesToStart(t, unlocked, "a transaction that only pando can apply")
 			}
 
-			must(t, server.Start(t, server.Options{Dir: s.Dir}).Stop())
+			must.Succeed(t, server.Start(t, server.Options{Dir: s.Dir}).Stop())
 			c = connect(t, server.Start(t, o).Endpoint)
 			c.refuses(client.ErrNoTxn.Error(), put("/c", "3"))
 			c.has("/", "/a:1 /b:2")

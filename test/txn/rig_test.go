@@ -2,14 +2,13 @@ package txn
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
 
 	"pando/client"
-	"pando/test/harness/seeds"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -21,20 +20,13 @@ type caller struct {
 
 func connect(t testing.TB, endpoint string) caller {
 	c, err := client.New(client.Config{Endpoints: []string{endpoint}, Timeout: server.Patience})
-	must(t, err)
+	must.Succeed(t, err)
 	return caller{c, t}
 }
 
 func start(t *testing.T, args ...string) (*server.Server, caller) {
 	s := server.Start(t, server.Options{Args: args})
 	return s, connect(t, s.Endpoint)
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func get(key string) client.Op        { return client.Op{Method: "GET", Key: key} }
@@ -44,7 +36,7 @@ func remove(key string) client.Op     { return client.Op{Method: "DELETE", Key: 
 func (c caller) do(ops ...client.Op) []client.OpResult {
 	c.t.Helper()
 	results, err := c.Txn(c.t.Context(), ops...)
-	must(c.t, err)
+	must.Succeed(c.t, err)
 	return results
 }
 
@@ -63,7 +55,7 @@ func (c caller) files(dir string) map[string]string {
 	if client.IsCode(err, client.CodeKeyNotFound) {
 		return nil
 	}
-	must(c.t, err)
+	must.Succeed(c.t, err)
 	return filesIn(r.Node)
 }
 
@@ -95,9 +87,4 @@ func (c caller) pando(input, pattern string, args ...string) {
 	if (err != nil) != strings.Contains(pattern, "exit") || !regexp.MustCompile("(?s)"+pattern).MatchString(fmt.Sprint(string(out), err)) {
 		c.t.Fatalf("%v: %.1000s%v; want %s", args, out, err, pattern)
 	}
-}
-
-func newRandom(t *testing.T) *rand.Rand {
-	seed := seeds.Of(t)
-	return rand.New(rand.NewPCG(seed, 0))
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"pando/client"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
@@ -18,7 +19,7 @@ func inBothAPIs(t *testing.T, binary string, test func(c caller, pando func(inpu
 			t.Parallel()
 			limits := []string{"--max-txn-ops=8", "--max-body-bytes=20000", "--max-request-bytes=20000"}
 			c := connect(t, server.Start(t, server.Options{Binary: binary, Args: limits}).Endpoint)
-			must(t, c.Share(t.Context(), "/s", ""))
+			must.Succeed(t, c.Share(t.Context(), "/s", ""))
 			test(c, func(input, pattern, command string) {
 				t.Helper()
 				c.pando(input, pattern, append(strings.Fields(command), flags...)...)
@@ -38,7 +39,7 @@ func TestAtomicTools(t *testing.T) {
 			c.t.Helper()
 			c.has("/s", want)
 			r, err := v3.Get(c.t.Context(), "x")
-			if must(c.t, err); r.Header.Revision != revision+1 {
+			if must.Succeed(c.t, err); r.Header.Revision != revision+1 {
 				c.t.Fatalf("it took %d revisions", r.Header.Revision-revision)
 			}
 			revision++
@@ -72,7 +73,7 @@ func swapKeysAndDirectories(c caller, pando func(input, pattern, command string)
 	const importing = "import --prune --to /s"
 	large := strings.Repeat("x", 30000)
 	other := connect(c.t, server.Start(c.t, server.Options{}).Endpoint)
-	must(c.t, other.Share(c.t.Context(), "/s", ""))
+	must.Succeed(c.t, other.Share(c.t.Context(), "/s", ""))
 	for _, swap := range []struct{ old, refused string }{
 		{`{"a":"old"}`, `{"a":{"small":"","x":"` + large + `"}}`},
 		{`{"a":{"b":{"c":"old"}},"a.b":""}`, `{"a":"` + large + `"}`},
