@@ -12,20 +12,22 @@ import (
 	"google.golang.org/grpc/status"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 func raise(t *testing.T, c *clientv3.Client, alarm pb.AlarmType) (*pb.AlarmResponse, error) {
 	request := &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, Alarm: alarm}
-	return pb.NewMaintenanceClient(c.ActiveConnection()).Alarm(patient(t), request)
+	return pb.NewMaintenanceClient(c.ActiveConnection()).Alarm(server.Context(t), request)
 }
 
 // TestRaisedAlarms: an alarm that a client raises holds on every member, across a restart, until it
 // is disarmed.
 func TestRaisedAlarms(t *testing.T) {
 	t.Parallel()
-	c, ctx := three(t), patient(t)
+	c, ctx := three(t), server.Context(t)
 	followers := c.Without(c.AwaitLeader())
-	raiser, other := connectTo(t, followers[0].Endpoint), followers[1]
+	raiser, other := content.Connect(t, followers[0].Endpoint), followers[1]
 	for alarm, refusal := range map[pb.AlarmType]error{
 		pb.AlarmType_NOSPACE: rpctypes.ErrNoSpace, pb.AlarmType_CORRUPT: rpctypes.ErrCorrupt,
 	} {
@@ -34,7 +36,7 @@ func TestRaisedAlarms(t *testing.T) {
 		}
 		other.Stop()
 		other.Start()
-		client := connectTo(t, other.Endpoint)
+		client := content.Connect(t, other.Endpoint)
 		if r, err := client.AlarmList(ctx); err != nil || len(r.Alarms) != 1 || r.Alarms[0].Alarm != alarm {
 			t.Errorf("the list with %v: %v, %v", alarm, r, err)
 		}
@@ -66,8 +68,8 @@ func TestRaisedAlarms(t *testing.T) {
 func TestAlarmHoldsSharedKeys(t *testing.T) {
 	t.Parallel()
 	m := cluster.Start(t, cluster.Options{Size: 1, Binary: cluster.At(t, "")}).Members()[0]
-	pando(t, "--endpoints", m.Endpoint, "share", "/both")
-	if _, err := raise(t, connectTo(t, m.Endpoint), pb.AlarmType_NOSPACE); err != nil {
+	server.Pando(t, "--endpoints", m.Endpoint, "share", "/both")
+	if _, err := raise(t, content.Connect(t, m.Endpoint), pb.AlarmType_NOSPACE); err != nil {
 		t.Fatal(err)
 	}
 	if a, err := m.Put("/both/a", "1"); err == nil {

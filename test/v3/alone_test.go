@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"io"
 	"net/http"
 	"os"
 	"strings"
@@ -15,28 +14,13 @@ import (
 	"pando/test/harness/server"
 )
 
-// post sends JSON and returns the answer's status and text.
-func post(t *testing.T, address, body string) (int, string) {
-	t.Helper()
-	r, err := http.Post(address, "application/json", strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer r.Body.Close()
-	text, err := io.ReadAll(r.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return r.StatusCode, string(text)
-}
-
 // TestNotStartedMember: a member that never ran does not hold up the first v3 write.
 func TestNotStartedMember(t *testing.T) {
 	t.Parallel()
 	s := start(t, "")
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	if status, text := post(t, s.Endpoint+"/v2/members", `{"peerURLs":["http://127.0.0.1:1"]}`); status != http.StatusCreated {
+	if status, text := server.Post(t, s.Endpoint+"/v2/members", `{"peerURLs":["http://127.0.0.1:1"]}`); status != http.StatusCreated {
 		t.Fatalf("%d %s", status, text)
 	}
 	if _, err := connect(t, s).Put(ctx, "a", "1"); err != nil {

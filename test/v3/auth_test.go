@@ -15,11 +15,11 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
-	"go.uber.org/zap"
 
 	"pando/test/harness/certs"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 	"pando/test/harness/timing"
 )
 
@@ -50,18 +50,7 @@ func second[T any](_ T, err error) error { return err }
 // as connects a user, whose password is the name and pw.
 func as(t *testing.T, s *server.Server, user string) *clientv3.Client {
 	t.Helper()
-	return connectWith(t, clientv3.Config{Endpoints: []string{s.Endpoint}, Username: user, Password: user + "pw"})
-}
-
-func connectWith(t *testing.T, c clientv3.Config) *clientv3.Client {
-	t.Helper()
-	c.DialTimeout, c.Logger = patience, zap.NewNop()
-	client, err := clientv3.New(c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { client.Close() })
-	return client
+	return content.ConnectWith(t, clientv3.Config{Endpoints: []string{s.Endpoint}, Username: user, Password: user + "pw"})
 }
 
 // TestUsers: etcd's library sees what its user may see, before and after a kill -9.
@@ -179,7 +168,7 @@ func TestUsersInJSON(t *testing.T) {
 	t.Parallel()
 	s := start(t, "", cheap)
 	protect(t, connect(t, s))
-	code, text := post(t, s.Endpoint+"/v3/auth/authenticate", `{"name":"ann","password":"annpw"}`)
+	code, text := server.Post(t, s.Endpoint+"/v3/auth/authenticate", `{"name":"ann","password":"annpw"}`)
 	_, token, found := strings.Cut(text, `"token":"`)
 	if code != http.StatusOK || !found {
 		t.Fatalf("%d %s", code, text)
@@ -225,10 +214,10 @@ func TestCertificatesAreUsers(t *testing.T) {
 	s := server.Start(t, server.Options{TLS: config(own), Args: []string{
 		"--enable-v3", cheap, "--cert-file", own.Cert, "--key-file", own.Key, "--client-cert-auth", "--trusted-ca-file", ca.File,
 	}})
-	protect(t, connectWith(t, clientv3.Config{Endpoints: []string{s.Endpoint}, TLS: config(own)}))
+	protect(t, content.ConnectWith(t, clientv3.Config{Endpoints: []string{s.Endpoint}, TLS: config(own)}))
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	c := connectWith(t, clientv3.Config{Endpoints: []string{s.Endpoint}, TLS: config(ann)})
+	c := content.ConnectWith(t, clientv3.Config{Endpoints: []string{s.Endpoint}, TLS: config(ann)})
 	if _, err := c.Put(ctx, "a/1", ""); err != nil {
 		t.Error(err)
 	}
@@ -316,10 +305,10 @@ func TestUsersByEtcdctl(t *testing.T) {
 		"user add root:secret", "user add ann:hers", "role add app", "role grant-permission app --prefix=true readwrite app/",
 		"user grant-role ann app", "auth enable", "--user ann:hers put app/1 hello",
 	} {
-		etcdctl(t, append([]string{at}, strings.Fields(line)...)...)
+		server.RealEtcdctl(t, "3", append([]string{at}, strings.Fields(line)...)...)
 	}
 	for _, goOn := range []bool{true, false} {
-		if got := etcdctl(t, at, "--user", "ann:hers", "get", "app/1"); got != "app/1\nhello\n" {
+		if got := server.RealEtcdctl(t, "3", at, "--user", "ann:hers", "get", "app/1"); got != "app/1\nhello\n" {
 			t.Errorf("%q", got)
 		}
 		if _, err := connect(t, s).Get(t.Context(), "app/1"); !errors.Is(err, rpctypes.ErrUserEmpty) {
@@ -331,6 +320,6 @@ func TestUsersByEtcdctl(t *testing.T) {
 			at = "--endpoints=" + s.Endpoint
 		}
 	}
-	etcdctl(t, at, "--user", "root:secret", "auth", "disable")
-	etcdctl(t, at, "get", "app/1")
+	server.RealEtcdctl(t, "3", at, "--user", "root:secret", "auth", "disable")
+	server.RealEtcdctl(t, "3", at, "get", "app/1")
 }

@@ -11,6 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 // TestTokensInCluster: a token is good at every member as soon as one has given it out. Leases are renewed through any member, and
@@ -19,7 +20,7 @@ func TestTokensInCluster(t *testing.T) {
 	t.Parallel()
 	c := three(t, cheap)
 	members := c.Members()
-	protect(t, connectTo(t, members[0].Endpoint))
+	protect(t, content.Connect(t, members[0].Endpoint))
 	var raw []*actors
 	for _, m := range members {
 		raw = append(raw, newActors(t, m.Endpoint))
@@ -37,7 +38,7 @@ func TestTokensInCluster(t *testing.T) {
 		}
 	}
 	for i, m := range members {
-		ann := connectWith(t, clientv3.Config{Endpoints: []string{m.Endpoint}, Username: "ann", Password: "annpw"})
+		ann := content.ConnectWith(t, clientv3.Config{Endpoints: []string{m.Endpoint}, Username: "ann", Password: "annpw"})
 		expires(t, ann, fmt.Sprint("a/leased", i))
 	}
 }
@@ -47,7 +48,7 @@ func TestNewMemberKnowsUsers(t *testing.T) {
 	t.Parallel()
 	c := three(t, cheap)
 	leader := c.AwaitLeader()
-	before := connectTo(t, leader.Endpoint)
+	before := content.Connect(t, leader.Endpoint)
 	if _, err := before.Put(t.Context(), "a/1", "1"); err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +58,7 @@ func TestNewMemberKnowsUsers(t *testing.T) {
 	added := c.Add(leader)
 	leader.Endpoint = endpoint
 	added.Start()
-	client := connectTo(t, added.Endpoint)
+	client := content.Connect(t, added.Endpoint)
 	server.Eventually(t, "the new member to refuse strangers", func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		defer cancel()

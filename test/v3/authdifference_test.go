@@ -11,7 +11,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"golang.org/x/crypto/bcrypt"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
@@ -20,6 +19,7 @@ import (
 
 	"pando/test/harness/need"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 // authStep is a request of somebody: a user who has logged in, nobody (""), or a token that was never given out.
@@ -197,12 +197,7 @@ type actors struct {
 // newActors connects them without etcd's client, which repeats what is refused.
 func newActors(t *testing.T, endpoint string) *actors {
 	t.Helper()
-	conn, err := grpc.NewClient(strings.TrimPrefix(endpoint, "http://"), grpc.WithTransportCredentials(insecure.NewCredentials()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { conn.Close() })
-	return &actors{conn, map[string]string{}}
+	return &actors{content.Dial(t, endpoint, nil), map[string]string{}}
 }
 
 // take sends the request of a step and returns the answer as text, without what two clusters need not have in common.

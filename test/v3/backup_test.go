@@ -14,16 +14,6 @@ import (
 	"pando/test/harness/server"
 )
 
-// pando runs a command of the client.
-func pando(t *testing.T, args ...string) string {
-	t.Helper()
-	text, err := exec.CommandContext(t.Context(), server.Build(t), args...).CombinedOutput()
-	if err != nil {
-		t.Fatalf("pando %v: %v\n%s", args, err, text)
-	}
-	return string(text)
-}
-
 // everything is everything that a client of the v3 API sees.
 func everything(t *testing.T, c *clientv3.Client) string {
 	t.Helper()
@@ -60,7 +50,7 @@ func TestBackupHasBothAPIs(t *testing.T) {
 	}
 	server.Put(t, s.Endpoint, "/v2", "too")
 	file := filepath.Join(t.TempDir(), "saved")
-	if said := pando(t, "backup", "--endpoints", s.Endpoint, file); !strings.Contains(said, " v3-bytes=") {
+	if said := server.Pando(t, "backup", "--endpoints", s.Endpoint, file); !strings.Contains(said, " v3-bytes=") {
 		t.Errorf("it said %s", said)
 	}
 	want := everything(t, c)
@@ -78,7 +68,7 @@ func TestBackupHasBothAPIs(t *testing.T) {
 		}
 	}
 	dir := filepath.Join(t.TempDir(), "one")
-	pando(t, "restore", file, "--data-dir", dir)
+	server.Pando(t, "restore", file, "--data-dir", dir)
 	one := start(t, dir)
 	check(one)
 	one.Kill()
@@ -92,7 +82,7 @@ func TestBackupHasBothAPIs(t *testing.T) {
 	var members []*server.Server
 	for i, peer := range peers {
 		dir, name := filepath.Join(t.TempDir(), "member"), fmt.Sprint("m", i)
-		pando(t, "restore", file, "--data-dir", dir, "--name", name, "--initial-cluster", strings.Join(initial, ","))
+		server.Pando(t, "restore", file, "--data-dir", dir, "--name", name, "--initial-cluster", strings.Join(initial, ","))
 		members = append(members, server.Launch(t, server.Options{Dir: dir, Peer: peer, Args: []string{"--enable-v3", "--name", name}}))
 	}
 	server.AwaitReady(t, members...)

@@ -15,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/server/content"
 	"pando/test/harness/timing"
 )
 
@@ -38,7 +39,7 @@ func sameKeys(t *testing.T, c *cluster.Cluster) {
 		defer cancel()
 		seen := map[string]string{}
 		for _, m := range c.Members() {
-			client := connectTo(t, m.Endpoint)
+			client := content.Connect(t, m.Endpoint)
 			sum, err := client.HashKV(ctx, m.Endpoint, 0)
 			client.Close()
 			if err != nil {
@@ -60,12 +61,12 @@ func TestClusterTakesWrites(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	for i, m := range c.Members() {
-		if _, err := connectTo(t, m.Endpoint).Put(ctx, fmt.Sprint("from", i), m.Name); err != nil {
+		if _, err := content.Connect(t, m.Endpoint).Put(ctx, fmt.Sprint("from", i), m.Name); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for _, m := range c.Members() {
-		got, err := connectTo(t, m.Endpoint).Get(ctx, "from", clientv3.WithPrefix())
+		got, err := content.Connect(t, m.Endpoint).Get(ctx, "from", clientv3.WithPrefix())
 		if err != nil || len(got.Kvs) != 3 {
 			t.Errorf("%s shows %v, %v", m.Name, got, err)
 		}
@@ -109,7 +110,7 @@ func TestLaggingMemberGetsDatabase(t *testing.T) {
 	c := three(t, "--snapshot-count", "100")
 	leader := c.AwaitLeader()
 	late, never := c.Without(leader)[0], c.Without(leader)[1]
-	client := connectTo(t, leader.Endpoint)
+	client := content.Connect(t, leader.Endpoint)
 	never.Kill()
 	writeMany(t, client, 10)
 	late.Kill()
@@ -132,12 +133,12 @@ func TestWatchOverSnapshot(t *testing.T) {
 	leader := c.AwaitLeader()
 	cut := c.Without(leader)[0]
 	ctx := t.Context()
-	client := connectTo(t, leader.Endpoint)
+	client := content.Connect(t, leader.Endpoint)
 	if _, err := client.Put(ctx, "k", "0"); err != nil {
 		t.Fatal(err)
 	}
 	sameKeys(t, c)
-	watch := connectTo(t, cut.Endpoint).Watch(ctx, "k", clientv3.WithCreatedNotify())
+	watch := content.Connect(t, cut.Endpoint).Watch(ctx, "k", clientv3.WithCreatedNotify())
 	<-watch
 	disconnect(c, cut)
 	const writes = 100
@@ -178,7 +179,7 @@ func TestSessionsOutliveLeaders(t *testing.T) {
 			killed.Start()
 		}
 		killed = c.AwaitLeader()
-		client = connectTo(t, c.Without(killed)[0].Endpoint)
+		client = content.Connect(t, c.Without(killed)[0].Endpoint)
 		lease := grantFor(t, client, timer.Seconds())
 		_, err := client.Put(ctx, "lock", "", clientv3.WithLease(lease.ID))
 		killed.Kill()
@@ -216,7 +217,7 @@ func TestLeasesOutliveTwoLeaders(t *testing.T) {
 		if len(leases) == 0 {
 			return errors.New("all leases were due before the leader was cut off")
 		}
-		others := connectTo(t, cluster.Endpoints(c.Without(first))...)
+		others := content.Connect(t, cluster.Endpoints(c.Without(first))...)
 		renewAll := func() (err error) {
 			for _, id := range leases {
 				err = errors.Join(err, keepAlive(ctx, others, id))
@@ -242,7 +243,7 @@ func TestLeasesOutliveTwoLeaders(t *testing.T) {
 // cutOffWithLeases isolates the leader, and returns leases that become due one after the other
 // while it does not know that yet.
 func cutOffWithLeases(t *testing.T, c *cluster.Cluster, leader *cluster.Member, ttl time.Duration) []clientv3.LeaseID {
-	client := connectTo(t, leader.Endpoint)
+	client := content.Connect(t, leader.Endpoint)
 	due := map[clientv3.LeaseID]time.Time{} // at the earliest
 	for range 20 {
 		at := time.Now().Add(ttl)

@@ -12,20 +12,22 @@ import (
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"pando/test/harness/must"
 )
 
 // fillMiB writes so many keys of 1 MiB.
 func fillMiB(t *testing.T, c *clientv3.Client, prefix string, n int) {
 	t.Helper()
 	for i := range n {
-		must(t)(c.Put(t.Context(), fmt.Sprint(prefix, i), strings.Repeat("x", 1<<20)))
+		must.Return(t)(c.Put(t.Context(), fmt.Sprint(prefix, i), strings.Repeat("x", 1<<20)))
 	}
 }
 
 func TestDefragmentsByItself(t *testing.T) {
 	t.Parallel()
 	s := start(t, "")
-	c, ctx, ok := connect(t, s), t.Context(), must(t)
+	c, ctx, ok := connect(t, s), t.Context(), must.Return(t)
 	fillMiB(t, c, "gone", 60)
 	fillMiB(t, c, "kept", 3)
 	deleted, err := c.Delete(ctx, "gone", clientv3.WithPrefix())
@@ -46,7 +48,7 @@ func TestDefragmentsByItself(t *testing.T) {
 // frequent, so the log cannot make up for a file that lacks something.
 func TestKillDuringDefragmentations(t *testing.T) {
 	t.Parallel()
-	dir, ok := t.TempDir(), must(t)
+	dir, ok := t.TempDir(), must.Return(t)
 	var acknowledged int64
 	for round := range 8 {
 		s := start(t, dir, "--snapshot-count=20")

@@ -20,6 +20,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 // fill uses up the disk of a directory, and returns the file that does it.
@@ -105,7 +106,7 @@ func TestFullDiskCostsOneMember(t *testing.T) {
 	c.AwaitReady(c.Members()...)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
 	defer cancel()
-	client := connectTo(t, cluster.Endpoints(others)...)
+	client := content.Connect(t, cluster.Endpoints(others)...)
 	if _, err := client.Put(ctx, "k", "1"); err != nil {
 		t.Fatal(err)
 	}
@@ -187,7 +188,7 @@ func TestPausedLeaderHandsOver(t *testing.T) {
 		m.Launch()
 	}
 	c.AwaitReady(c.Members()...)
-	client, own := connectTo(t, cluster.Endpoints(others)...), connectTo(t, full.Endpoint)
+	client, own := content.Connect(t, cluster.Endpoints(others)...), content.Connect(t, full.Endpoint)
 	put := func(through *clientv3.Client) {
 		server.Eventually(t, "a put", func() error {
 			_, err := through.Put(t.Context(), "k", strings.Repeat("x", 1<<20))

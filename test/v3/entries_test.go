@@ -15,6 +15,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 // recreate deletes the key m and puts it again in one revision, which it returns.
@@ -33,11 +34,11 @@ func recreate(t *testing.T, c *clientv3.Client) (revision int64) {
 // compactAndRead compacts through the first endpoint, and reads the recreated key at each.
 func compactAndRead(t *testing.T, revision int64, endpoints ...string) {
 	t.Helper()
-	if _, err := connectTo(t, endpoints[0]).Compact(t.Context(), revision, clientv3.WithCompactPhysical()); err != nil {
+	if _, err := content.Connect(t, endpoints[0]).Compact(t.Context(), revision, clientv3.WithCompactPhysical()); err != nil {
 		t.Fatal(err)
 	}
 	for _, endpoint := range endpoints {
-		kv := pb.NewKVClient(connectTo(t, endpoint).ActiveConnection()) // it does not retry
+		kv := pb.NewKVClient(content.Connect(t, endpoint).ActiveConnection()) // it does not retry
 		got, err := kv.Range(t.Context(), &pb.RangeRequest{Key: []byte("m")})
 		if err != nil || len(got.Kvs) != 1 || string(got.Kvs[0].Value) != "new" {
 			t.Fatalf("%s has %v, %v", endpoint, got, err)
@@ -60,7 +61,7 @@ func TestRecreatedKeyOutlivesCompaction(t *testing.T) {
 func TestCompactionSparesTheRelease(t *testing.T) {
 	t.Parallel()
 	members := besideRelease(t, cluster.Options{}).Members()
-	old := connectTo(t, members[0].Endpoint)
+	old := content.Connect(t, members[0].Endpoint)
 	revision := recreate(t, old)
 	compactAndRead(t, revision, members[1].Endpoint, members[0].Endpoint)
 	if _, err := old.Get(t.Context(), "m", clientv3.WithRev(revision-1)); err != nil {
@@ -72,8 +73,8 @@ func TestCompactionSparesTheRelease(t *testing.T) {
 func TestCompactionByTheRelease(t *testing.T) {
 	t.Parallel()
 	c := besideRelease(t, cluster.Options{Steady: true}) // only this leader may drop the compaction
-	old, leader := connectTo(t, c.Members()[0].Endpoint), c.Members()[1]
-	revision := recreate(t, connectTo(t, leader.Endpoint))
+	old, leader := content.Connect(t, c.Members()[0].Endpoint), c.Members()[1]
+	revision := recreate(t, content.Connect(t, leader.Endpoint))
 	c.MoveLeader(leader)
 	var asking sync.WaitGroup
 	t.Cleanup(asking.Wait)

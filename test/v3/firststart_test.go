@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 // twoOfThree starts two members of a new cluster and writes a key.
@@ -18,11 +20,11 @@ func twoOfThree(t *testing.T) (c *cluster.Cluster, third *cluster.Member) {
 	}
 	c.AwaitReady(two...)
 	expectPage(t, two[0], "/version", http.StatusOK, `{"etcdserver":"3.5.13","etcdcluster":"3.5.0"}`)
-	client := connectTo(t, two[0].Endpoint)
-	if r, err := client.Status(patient(t), two[0].Endpoint); err != nil || r.DbSize == 0 {
+	client := content.Connect(t, two[0].Endpoint)
+	if r, err := client.Status(server.Context(t), two[0].Endpoint); err != nil || r.DbSize == 0 {
 		t.Errorf("the status before the first write: %v, %v", r, err)
 	}
-	if _, err := client.Put(patient(t), "a", "1"); err != nil {
+	if _, err := client.Put(server.Context(t), "a", "1"); err != nil {
 		t.Fatal(err)
 	}
 	return c, third

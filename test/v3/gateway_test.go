@@ -48,8 +48,8 @@ func TestJSONIsEtcds(t *testing.T) {
 			if prefix == "/v3beta/" && r.path != "kv/range" {
 				continue
 			}
-			gotCode, got := post(t, ours.Endpoint+prefix+r.path, r.body)
-			wantCode, want := post(t, theirs.Endpoint+prefix+r.path, r.body)
+			gotCode, got := server.Post(t, ours.Endpoint+prefix+r.path, r.body)
+			wantCode, want := server.Post(t, theirs.Endpoint+prefix+r.path, r.body)
 			if wantCode == http.StatusPreconditionFailed {
 				wantCode = http.StatusBadRequest // as in 3.5
 			}
@@ -58,7 +58,7 @@ func TestJSONIsEtcds(t *testing.T) {
 			}
 		}
 	}
-	if code, text := post(t, ours.Endpoint+"/v3/kv/put", `{"key":"YQ==","value":"`+strings.Repeat("AAAA", 1<<20)+`"}`); code != http.StatusBadRequest || !strings.Contains(text, "too large") {
+	if code, text := server.Post(t, ours.Endpoint+"/v3/kv/put", `{"key":"YQ==","value":"`+strings.Repeat("AAAA", 1<<20)+`"}`); code != http.StatusBadRequest || !strings.Contains(text, "too large") {
 		t.Errorf("4 MiB: %d %.200s", code, text)
 	}
 }
@@ -105,7 +105,7 @@ func TestWatchInJSON(t *testing.T) {
 		t.Fatalf("%+v, %v", m, err)
 	}
 	for _, value := range []string{"YQ==", "YWI="} {
-		post(t, s.Endpoint+"/v3/kv/put", `{"key":"YQ==","value":"`+value+`"}`)
+		server.Post(t, s.Endpoint+"/v3/kv/put", `{"key":"YQ==","value":"`+value+`"}`)
 		m.Result.Events = nil
 		if err := messages.Decode(&m); err != nil || len(m.Result.Events) != 1 || len(m.Result.Events[0].KV.Value) == 0 {
 			t.Fatalf("%+v, %v", m, err)
@@ -116,7 +116,7 @@ func TestWatchInJSON(t *testing.T) {
 // TestDowngradeIsRefused: the refusal says where to read on.
 func TestDowngradeIsRefused(t *testing.T) {
 	t.Parallel()
-	code, text := post(t, start(t, "").Endpoint+"/v3/maintenance/downgrade", `{"action":"ENABLE","version":"3.4"}`)
+	code, text := server.Post(t, start(t, "").Endpoint+"/v3/maintenance/downgrade", `{"action":"ENABLE","version":"3.4"}`)
 	if code != http.StatusNotImplemented || !strings.Contains(text, "migration.md") {
 		t.Errorf("%d %s", code, text)
 	}

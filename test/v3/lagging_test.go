@@ -7,6 +7,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"pando/test/harness/server/content"
 )
 
 // TestLaggingMemberKnowsOfTheFirstWrites: a follower that has no database yet does not refuse what
@@ -16,7 +18,7 @@ func TestLaggingMemberKnowsOfTheFirstWrites(t *testing.T) {
 	c, ctx := three(t, "--request-timeout=2m"), t.Context()
 	leader := c.AwaitLeader()
 	follower := c.Without(leader)[0]
-	ahead, behind := connectTo(t, leader.Endpoint), connectTo(t, follower.Endpoint)
+	ahead, behind := content.Connect(t, leader.Endpoint), content.Connect(t, follower.Endpoint)
 	if _, err := behind.Get(ctx, "k"); err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/server/content"
 	"pando/test/harness/timing"
 )
 
@@ -23,11 +24,11 @@ func TestRequireLeader(t *testing.T) {
 	cut := c.Without(leader)[0]
 	ctx, cancel := context.WithTimeout(t.Context(), 2*cluster.Patience)
 	defer cancel()
-	if _, err := connectTo(t, leader.Endpoint).Put(ctx, "k", "0"); err != nil {
+	if _, err := content.Connect(t, leader.Endpoint).Put(ctx, "k", "0"); err != nil {
 		t.Fatal(err)
 	}
 	sameKeys(t, c)
-	client := connectTo(t, cut.Endpoint)
+	client := content.Connect(t, cut.Endpoint)
 	strict, patient := client.Watch(clientv3.WithRequireLeader(ctx), "k", clientCreated), client.Watch(ctx, "k", clientCreated)
 	<-strict
 	<-patient
@@ -45,7 +46,7 @@ func TestRequireLeader(t *testing.T) {
 		t.Errorf("another one does not: %v", err)
 	}
 
-	if _, err := connectTo(t, leader.Endpoint).Put(ctx, "k", "1"); err != nil {
+	if _, err := content.Connect(t, leader.Endpoint).Put(ctx, "k", "1"); err != nil {
 		t.Fatal(err)
 	}
 	c.Heal()
@@ -67,7 +68,7 @@ func TestSessionsLeaveACutMember(t *testing.T) {
 		cut := c.Without(c.AwaitLeader())[0]
 		var sessions []<-chan *clientv3.LeaseKeepAliveResponse
 		for range 12 { // each begins at a member of its own choice
-			client := connectTo(t, cluster.Endpoints(c.Members())...)
+			client := content.Connect(t, cluster.Endpoints(c.Members())...)
 			renewals, err := client.KeepAlive(ctx, grantFor(t, client, timer.Seconds()).ID)
 			if err != nil {
 				return err

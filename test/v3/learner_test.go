@@ -1,7 +1,6 @@
 package v3
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -14,20 +13,15 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
-
-// patient is a context for the requests of one test.
-func patient(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), 2*cluster.Patience)
-	t.Cleanup(cancel)
-	return ctx
-}
 
 // addStandby asks for a learner through a member, and starts it.
 func addStandby(t *testing.T, c *cluster.Cluster, through *cluster.Member) (*cluster.Member, uint64) {
 	t.Helper()
 	m := c.Spare()
-	added, err := connectTo(t, through.Endpoint).MemberAddAsLearner(patient(t), []string{m.PeerURL})
+	added, err := content.Connect(t, through.Endpoint).MemberAddAsLearner(server.Context(t), []string{m.PeerURL})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,9 +42,9 @@ func addStandby(t *testing.T, c *cluster.Cluster, through *cluster.Member) (*clu
 // awaitLearners waits until exactly these members are learners.
 func awaitLearners(t *testing.T, c *cluster.Cluster, at *cluster.Member, want ...uint64) {
 	t.Helper()
-	client := connectTo(t, at.Endpoint)
+	client := content.Connect(t, at.Endpoint)
 	c.Await("the learners", cluster.Patience, func() error {
-		list, err := client.MemberList(patient(t))
+		list, err := client.MemberList(server.Context(t))
 		if err != nil {
 			return err
 		}
@@ -78,9 +72,9 @@ func overtake(t *testing.T, c *cluster.Cluster, through *cluster.Member, standby
 
 func promote(t *testing.T, c *cluster.Cluster, through *cluster.Member, id uint64) {
 	t.Helper()
-	client := connectTo(t, through.Endpoint)
+	client := content.Connect(t, through.Endpoint)
 	c.Await("the promotion", cluster.Patience, func() error {
-		_, err := client.MemberPromote(patient(t), id)
+		_, err := client.MemberPromote(server.Context(t), id)
 		if err != nil && !errors.Is(err, rpctypes.ErrMemberLearnerNotReady) {
 			t.Fatal(err)
 		}
@@ -110,8 +104,8 @@ func idOf(t *testing.T, m *cluster.Member) uint64 {
 func TestStandby(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Size: 1, Binary: cluster.At(t, "")})
-	first, ctx := c.Members()[0], patient(t)
-	client := connectTo(t, first.Endpoint)
+	first, ctx := c.Members()[0], server.Context(t)
+	client := content.Connect(t, first.Endpoint)
 	if _, err := client.Put(ctx, "a", "1"); err != nil {
 		t.Fatal(err)
 	}
@@ -142,7 +136,7 @@ func TestStandby(t *testing.T) {
 // checkStandby expects what a learner of etcd answers. The cluster has one key.
 func checkStandby(t *testing.T, m *cluster.Member) {
 	t.Helper()
-	client, ctx := connectTo(t, m.Endpoint), patient(t)
+	client, ctx := content.Connect(t, m.Endpoint), server.Context(t)
 	if r, err := client.Get(ctx, "a", clientv3.WithSerializable()); err != nil || r.Count != 1 {
 		t.Errorf("a serializable read: %v, %v", r, err)
 	}

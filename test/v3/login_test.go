@@ -13,6 +13,7 @@ import (
 	"pando/test/harness/cluster"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 // tokenOf logs ann in at a member.
@@ -44,11 +45,11 @@ func TestTokensAfterBackup(t *testing.T) {
 		m.Launch()
 	}
 	c.AwaitReady(c.Members()...)
-	protect(t, connectTo(t, old.Endpoint))
+	protect(t, content.Connect(t, old.Endpoint))
 	check := func() {
 		for _, from := range c.Members() {
 			old.MustPut("/k", "v")
-			pando(t, "--endpoints", old.Endpoint, "--username", "root:rootpw", "backup", t.TempDir())
+			server.Pando(t, "--endpoints", old.Endpoint, "--username", "root:rootpw", "backup", t.TempDir())
 			token := tokenOf(t, from)
 			for _, to := range c.Members() {
 				if got := readWith(t, to, token); failed(got) {
@@ -75,10 +76,10 @@ func TestNewPasswordInSnapshot(t *testing.T) {
 	c := three(t, cheap, "--snapshot-count", "100")
 	leader := c.AwaitLeader()
 	late := c.Without(leader)[0]
-	protect(t, connectTo(t, leader.Endpoint))
+	protect(t, content.Connect(t, leader.Endpoint))
 	token := tokenOf(t, late)
 	disconnect(c, late)
-	root := connectWith(t, clientv3.Config{Endpoints: []string{leader.Endpoint}, Username: "root", Password: "rootpw"})
+	root := content.ConnectWith(t, clientv3.Config{Endpoints: []string{leader.Endpoint}, Username: "root", Password: "rootpw"})
 	writeMany(t, root, beyondMemory)
 	if _, err := root.UserChangePassword(t.Context(), "ann", "annpw"); err != nil {
 		t.Fatal(err)
@@ -156,7 +157,7 @@ func TestOddUsersOfEtcd(t *testing.T) {
 	const name, password, role = "j\xf6rg", "gr\xfc\xdf", "b\xfcro"
 	long := strings.Repeat("long", 25)
 	run := func(s *server.Server, user string, args ...string) string {
-		return etcdctl(t, append([]string{"--endpoints", s.Endpoint, "--user", user}, args...)...)
+		return server.RealEtcdctl(t, "3", append([]string{"--endpoints", s.Endpoint, "--user", user}, args...)...)
 	}
 	dir := replayAfter(t, server.Options{Binary: "etcd", Args: []string{cheap, "--enable-v2"}}, func(s *server.Server) {
 		run(s, "root:rootpw", "user", "add", name+":"+password)

@@ -9,6 +9,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"pando/test/harness/server/content"
 )
 
 // TestMembersByV3: members are added, promoted, moved and removed by the v3 API as by /v2/members, and the leadership is moved.
@@ -18,7 +20,7 @@ func TestMembersByV3(t *testing.T) {
 	leader := c.AwaitLeader()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
 	defer cancel()
-	client := connectTo(t, leader.Endpoint)
+	client := content.Connect(t, leader.Endpoint)
 	if _, err := client.Put(ctx, "a", "1"); err != nil {
 		t.Fatal(err)
 	}
@@ -100,7 +102,7 @@ func TestLeaderWithoutV3(t *testing.T) {
 	open := c.Without(closed)[0]
 	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
 	defer cancel()
-	client := connectTo(t, open.Endpoint)
+	client := content.Connect(t, open.Endpoint)
 	granted, err := client.Grant(ctx, 600)
 	if err != nil {
 		t.Fatal(err)

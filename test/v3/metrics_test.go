@@ -3,34 +3,19 @@ package v3
 import (
 	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
 	"strconv"
 	"strings"
 	"testing"
 
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
-
-func get(t *testing.T, address string) string {
-	t.Helper()
-	answer, err := http.Get(address)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
-}
 
 // awaitMetrics waits until the samples that begin with each name add up to its value at least.
 func awaitMetrics(t *testing.T, endpoint string, least map[string]float64) {
 	t.Helper()
 	server.Eventually(t, "the metrics of "+endpoint, func() error {
-		page := get(t, endpoint+"/metrics")
+		page := server.Get(t, endpoint+"/metrics")
 		for name, want := range least {
 			sum, found := 0.0, false
 			for line := range strings.Lines(page) {
@@ -52,7 +37,7 @@ func TestMetricsOfEtcd3(t *testing.T) {
 	t.Parallel()
 	c := steadyThree(t)
 	leader := c.AwaitLeader(c.Members()...)
-	client := connectTo(t, leader.Endpoint)
+	client := content.Connect(t, leader.Endpoint)
 	events := client.Watch(t.Context(), "k", clientCreated)
 	<-events
 	if _, err := client.Put(t.Context(), "k", strings.Repeat("x", 100_000)); err != nil {
@@ -63,10 +48,10 @@ func TestMetricsOfEtcd3(t *testing.T) {
 	}
 	leader.MustPut("/k", "v")
 	leader.Value("/k")
-	get(t, leader.Endpoint+"/health")
-	get(t, leader.Endpoint+"/livez")
+	server.Get(t, leader.Endpoint+"/health")
+	server.Get(t, leader.Endpoint+"/livez")
 	var version struct{ EtcdServer string }
-	if err := json.Unmarshal([]byte(get(t, leader.Endpoint+"/version")), &version); err != nil {
+	if err := json.Unmarshal([]byte(server.Get(t, leader.Endpoint+"/version")), &version); err != nil {
 		t.Fatal(err)
 	}
 	awaitMetrics(t, leader.Endpoint, map[string]float64{
@@ -94,6 +79,6 @@ func TestMetricsOfEtcd3(t *testing.T) {
 func TestExpiredLeasesAreCounted(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{Args: []string{"--heartbeat-interval=20", "--election-timeout=100"}})
-	grantFor(t, connectTo(t, s.Endpoint), 1)
+	grantFor(t, content.Connect(t, s.Endpoint), 1)
 	awaitMetrics(t, s.Endpoint, map[string]float64{"etcd_debugging_server_lease_expired_total": 1})
 }

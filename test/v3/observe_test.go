@@ -10,13 +10,14 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 // TestObserved: what clients of the v3 API do is counted under etcd 3's names, and what is slow is logged with where the time went.
 func TestObserved(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{Args: []string{"--slow-request", "1ms"}})
-	client := connectTo(t, s.Endpoint)
+	client := content.Connect(t, s.Endpoint)
 	if _, err := client.Put(t.Context(), "observed", strings.Repeat("x", 1<<20)); err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +45,7 @@ func TestObserved(t *testing.T) {
 func TestHealthCheck(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{})
-	health := grpc_health_v1.NewHealthClient(connectTo(t, s.Endpoint).ActiveConnection())
+	health := grpc_health_v1.NewHealthClient(content.Connect(t, s.Endpoint).ActiveConnection())
 	for service, want := range map[string]string{
 		"": "SERVING", "etcdserverpb.KV": "SERVING", "other": "rpc error: code = NotFound desc = unknown service",
 	} {

@@ -11,6 +11,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 // TestThirdIsAnEarlierRelease: the member that was absent at the first write has the same keys, or stops.
@@ -51,9 +52,9 @@ func TestStandbyOutlastsTheRelease(t *testing.T) {
 
 func timeLeft(t *testing.T, m *cluster.Member, id clientv3.LeaseID) int64 {
 	t.Helper()
-	client := connectTo(t, m.Endpoint)
+	client := content.Connect(t, m.Endpoint)
 	defer client.Close()
-	r, err := client.TimeToLive(patient(t), id)
+	r, err := client.TimeToLive(server.Context(t), id)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,9 +64,9 @@ func timeLeft(t *testing.T, m *cluster.Member, id clientv3.LeaseID) int64 {
 // awaitCheckpoint waits until the leader has written an entry by itself.
 func awaitCheckpoint(t *testing.T, leader *cluster.Member) {
 	t.Helper()
-	client := connectTo(t, leader.Endpoint)
+	client := content.Connect(t, leader.Endpoint)
 	applied := func() uint64 {
-		r, err := client.Status(patient(t), leader.Endpoint)
+		r, err := client.Status(server.Context(t), leader.Endpoint)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -83,7 +84,7 @@ func TestLeaseCheckpoints(t *testing.T) {
 	c := three(t, "--feature-gates", "LeaseCheckpoint=true", "--corrupt-check-time", "0", "--ttl-grace", "600s")
 	leader := c.AwaitLeader()
 	next := c.Without(leader)[0]
-	client := connectTo(t, next.Endpoint)
+	client := content.Connect(t, next.Endpoint)
 	id := grantFor(t, client, ttl).ID
 	renew(t, client, id)
 	server.Until(t, "the lease to age", func() bool { return timeLeft(t, leader, id) < ttl-lost })
@@ -107,7 +108,7 @@ func TestLeaseCheckpoints(t *testing.T) {
 	}
 	began := time.Now()
 	follower := c.Without(c.AwaitLeader())[0]
-	renew(t, connectTo(t, follower.Endpoint), id)
+	renew(t, content.Connect(t, follower.Endpoint), id)
 	c.MoveLeader(follower)
 	left := timeLeft(t, follower, id)
 	if earliest := began.Add((ttl + grace - 1) * time.Second); time.Now().Add(time.Duration(left) * time.Second).Before(earliest) {

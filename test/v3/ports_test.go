@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 // TestPortForGRPC: with --listen-client-http-urls the other client URLs speak gRPC and nothing else, as with etcd 3.5.
@@ -25,7 +26,7 @@ func TestPortForGRPC(t *testing.T) {
 			if scheme == "https" {
 				c.TLS = &tls.Config{InsecureSkipVerify: true}
 			}
-			watchAndPut(t, connectWith(t, c))
+			watchAndPut(t, content.ConnectWith(t, c))
 			browser := http.Client{Transport: &http.Transport{TLSClientConfig: c.TLS, DisableKeepAlives: true}}
 			resp, err := browser.Get(rpc + "/v2/keys/")
 			if err != nil {

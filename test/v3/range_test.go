@@ -14,30 +14,18 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"pando/test/harness/must"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
-
-// must returns a function that fails the test at the error of a call.
-func must(t *testing.T) func(any, error) {
-	return func(_ any, err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-}
 
 // slowReader has windows that do not grow, so the server is never far ahead of it.
 func slowReader(t *testing.T, s *server.Server) pb.KVClient {
-	conn, err := grpc.NewClient(strings.TrimPrefix(s.Endpoint, "http://"), grpc.WithStaticStreamWindowSize(64<<10),
-		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(64<<20)))
-	must(t)(nil, err)
-	t.Cleanup(func() { conn.Close() })
-	return pb.NewKVClient(conn)
+	return pb.NewKVClient(content.Dial(t, s.Endpoint, nil, grpc.WithStaticStreamWindowSize(64<<10),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(64<<20))))
 }
 
 // streamed merges the parts of a range. It calls afterFirst when it has read one.
@@ -61,7 +49,7 @@ func streamed(ctx context.Context, kv pb.KVClient, r *pb.RangeRequest, afterFirs
 func TestRangeStream(t *testing.T) {
 	t.Parallel()
 	s := start(t, "")
-	c, kv, ctx, ok := connect(t, s), slowReader(t, s), t.Context(), must(t)
+	c, kv, ctx, ok := connect(t, s), slowReader(t, s), t.Context(), must.Return(t)
 	same := func(r *pb.RangeRequest, afterFirst func()) {
 		t.Helper()
 		want, wantErr := kv.Range(ctx, r)
@@ -112,7 +100,7 @@ func TestRangeStream(t *testing.T) {
 // TestKeysOnlyNamesTheLease: so it does in etcd 3.5, on each way of reading.
 func TestKeysOnlyNamesTheLease(t *testing.T) {
 	t.Parallel()
-	c, ctx, ok := connect(t, start(t, "")), t.Context(), must(t)
+	c, ctx, ok := connect(t, start(t, "")), t.Context(), must.Return(t)
 	lease, err := c.Grant(ctx, 1000)
 	ok(nil, err)
 	ok(c.Put(ctx, "k", "v", clientv3.WithLease(lease.ID)))
@@ -137,7 +125,7 @@ func TestKeysOnlyNamesTheLease(t *testing.T) {
 
 func TestHashShowsTheLastPut(t *testing.T) {
 	t.Parallel()
-	c, ctx, ok := connect(t, start(t, "")), t.Context(), must(t)
+	c, ctx, ok := connect(t, start(t, "")), t.Context(), must.Return(t)
 	hashes := map[uint32]bool{}
 	for range 5 {
 		ok(c.Put(ctx, "k", "v"))
@@ -161,7 +149,7 @@ func TestWatchBeforeTheFirstWrite(t *testing.T) {
 	if r := <-w; !r.IsProgressNotify() || r.Header.Revision != 1 {
 		t.Fatalf("%+v", r)
 	}
-	must(t)(c.Put(ctx, "k", "v"))
+	must.Return(t)(c.Put(ctx, "k", "v"))
 	seen(t, w, 1)
 	server.Until(t, "no event is pending", func() bool {
 		return strings.Contains(string(server.Do(t, s.Endpoint, "GET", "/metrics").Body), "\netcd_debugging_mvcc_pending_events_total 0\n")
@@ -172,7 +160,7 @@ func TestWatchBeforeTheFirstWrite(t *testing.T) {
 func TestListsBesideCompactions(t *testing.T) {
 	t.Parallel()
 	s := start(t, "")
-	c, ok := connect(t, s), must(t)
+	c, ok := connect(t, s), must.Return(t)
 	const keys = 1280
 	for first := 0; first < keys; first += 128 {
 		var puts []clientv3.Op

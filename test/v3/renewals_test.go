@@ -14,6 +14,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 func grantFor(t *testing.T, c *clientv3.Client, ttl int64) *clientv3.LeaseGrantResponse {
@@ -42,12 +43,12 @@ func besideRelease(t *testing.T, o cluster.Options) *cluster.Cluster {
 func TestRenewalsInABurst(t *testing.T) {
 	t.Parallel()
 	c := besideRelease(t, cluster.Options{})
-	client := connectTo(t, c.Members()[1].Endpoint)
+	client := content.Connect(t, c.Members()[1].Endpoint)
 	leases := []*clientv3.LeaseGrantResponse{grantFor(t, client, 600), {ID: 1}, grantFor(t, client, 700)}
 	for _, leader := range c.Members()[:2] {
 		c.MoveLeader(leader)
 		for i, count := range []int{10, 600, 600} { // the release is slow at it
-			renewInABurst(t, connectTo(t, c.Members()[i].Endpoint), leases, count)
+			renewInABurst(t, content.Connect(t, c.Members()[i].Endpoint), leases, count)
 		}
 	}
 }
@@ -78,7 +79,7 @@ func TestCutOffLeaderRenewsNothing(t *testing.T) {
 	t.Parallel()
 	c := three(t)
 	leader := c.AwaitLeader()
-	client := connectTo(t, leader.Endpoint)
+	client := content.Connect(t, leader.Endpoint)
 	id := grantFor(t, client, 600).ID
 	if _, err := client.KeepAliveOnce(t.Context(), id); err != nil {
 		t.Fatal(err)

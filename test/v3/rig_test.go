@@ -4,9 +4,9 @@ import (
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 const patience = server.Patience
@@ -24,15 +24,5 @@ func start(t *testing.T, dir string, args ...string) *server.Server {
 
 func connect(t *testing.T, s *server.Server) *clientv3.Client {
 	t.Helper()
-	return connectTo(t, s.Endpoint)
-}
-
-func connectTo(t *testing.T, endpoints ...string) *clientv3.Client {
-	t.Helper()
-	c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: patience, Logger: zap.NewNop()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { c.Close() })
-	return c
+	return content.Connect(t, s.Endpoint)
 }

@@ -2,23 +2,16 @@ package v3
 
 import (
 	"path/filepath"
-	"regexp"
 	"slices"
 	"testing"
 
 	"pando/test/harness/server"
 )
 
-var lastBackup = regexp.MustCompile(`\npando_backup_last_success_timestamp_seconds .*`)
-
 // backupsNow waits for a round of backups that began after the call, and lists the files.
 func backupsNow(t *testing.T, s *server.Server, dir string) []string {
 	t.Helper()
-	seen := map[string]bool{}
-	server.Until(t, "two rounds of backups have succeeded", func() bool {
-		seen[lastBackup.FindString(get(t, s.Endpoint+"/metrics"))] = true
-		return len(seen) > 2
-	})
+	server.AwaitRound(t, s.Endpoint, "pando_backup_last_success_timestamp_seconds")
 	files, err := filepath.Glob(filepath.Join(dir, "*"))
 	if err != nil {
 		t.Fatal(err)
@@ -57,7 +50,7 @@ func TestScheduledBackups(t *testing.T) {
 
 	expect("another key", true)(server.Put(t, s.Endpoint, "/last", "1"), nil)
 	restored := t.TempDir()
-	pando(t, "restore", files[1], "--data-dir", restored)
+	server.Pando(t, "restore", files[1], "--data-dir", restored)
 	s = start(t, restored)
 	if got := everything(t, connect(t, s)); got != want {
 		t.Errorf("restored: %s\nwant: %s", got, want)

@@ -2,7 +2,6 @@ package v3
 
 import (
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,18 +10,6 @@ import (
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
-
-// etcdctl runs etcd's client for its API 3.
-func etcdctl(t *testing.T, args ...string) string {
-	t.Helper()
-	c := exec.CommandContext(t.Context(), "etcdctl", args...)
-	c.Env = append(append(c.Environ(), "ETCDCTL_API=3"), server.PatientEtcdctl...)
-	text, err := c.CombinedOutput()
-	if err != nil {
-		t.Fatalf("etcdctl %v: %v\n%s", args, err, text)
-	}
-	return string(text)
-}
 
 // TestSnapshotIsEtcds: what `etcdctl snapshot save` gets, etcd restores and starts on.
 func TestSnapshotIsEtcds(t *testing.T) {
@@ -36,18 +23,18 @@ func TestSnapshotIsEtcds(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	before := etcdctl(t, at, "get", "--prefix", "k")
-	etcdctl(t, at, "snapshot", "save", file)
-	etcdctl(t, at, "compaction", "2000", "--physical")
-	etcdctl(t, at, "defrag")
-	if after := etcdctl(t, at, "get", "--prefix", "k"); after != before {
+	before := server.RealEtcdctl(t, "3", at, "get", "--prefix", "k")
+	server.RealEtcdctl(t, "3", at, "snapshot", "save", file)
+	server.RealEtcdctl(t, "3", at, "compaction", "2000", "--physical")
+	server.RealEtcdctl(t, "3", at, "defrag")
+	if after := server.RealEtcdctl(t, "3", at, "get", "--prefix", "k"); after != before {
 		t.Error("the keys are others after a defragmentation")
 	}
 	peer := "http://" + server.FreeAddr(t)
-	etcdctl(t, "snapshot", "restore", file, "--data-dir", dir, "--name", "default",
+	server.RealEtcdctl(t, "3", "snapshot", "restore", file, "--data-dir", dir, "--name", "default",
 		"--initial-cluster", "default="+peer, "--initial-advertise-peer-urls", peer)
 	theirs := server.Start(t, server.Options{Binary: "etcd", Dir: dir, Peer: peer[len("http://"):], Args: []string{"--enable-v2"}})
-	if got := etcdctl(t, "--endpoints="+theirs.Endpoint, "get", "--prefix", "k"); got != before {
+	if got := server.RealEtcdctl(t, "3", "--endpoints="+theirs.Endpoint, "get", "--prefix", "k"); got != before {
 		t.Errorf("etcd has other keys: %d bytes, not %d", len(got), len(before))
 	}
 }
@@ -58,11 +45,11 @@ func TestEmptySnapshotIsEtcds(t *testing.T) {
 	need.Test(t, need.Program("etcd", "etcdctl"))
 	s := start(t, "")
 	file, dir, peer := filepath.Join(t.TempDir(), "saved"), filepath.Join(t.TempDir(), "restored"), "http://"+server.FreeAddr(t)
-	etcdctl(t, "--endpoints="+s.Endpoint, "snapshot", "save", file)
-	etcdctl(t, "snapshot", "restore", file, "--data-dir", dir, "--name", "default",
+	server.RealEtcdctl(t, "3", "--endpoints="+s.Endpoint, "snapshot", "save", file)
+	server.RealEtcdctl(t, "3", "snapshot", "restore", file, "--data-dir", dir, "--name", "default",
 		"--initial-cluster", "default="+peer, "--initial-advertise-peer-urls", peer)
 	theirs := server.Start(t, server.Options{Binary: "etcd", Dir: dir, Peer: peer[len("http://"):], Args: []string{"--enable-v2"}})
-	if got := etcdctl(t, "--endpoints="+theirs.Endpoint, "get", "--prefix", ""); got != "" {
+	if got := server.RealEtcdctl(t, "3", "--endpoints="+theirs.Endpoint, "get", "--prefix", ""); got != "" {
 		t.Errorf("etcd has keys: %s", got)
 	}
 	if left, err := filepath.Glob(filepath.Join(s.Dir, "member", "snap", "*")); err != nil || slices.ContainsFunc(left, func(name string) bool { return !strings.HasSuffix(name, ".snap") }) {

@@ -103,7 +103,7 @@ func TestAlarmsAreEtcds(t *testing.T) {
 		defer cancel()
 		at := "--endpoints=" + s.Endpoint
 		var all strings.Builder
-		all.WriteString(etcdctl(t, at, "alarm", "list"))
+		all.WriteString(server.RealEtcdctl(t, "3", at, "alarm", "list"))
 		c := connect(t, s)
 		for _, room := range []bool{false, false, true} { // an alarm that was disarmed comes back with the next put that is refused
 			if err := fillQuota(ctx, c); !errors.Is(err, rpctypes.ErrNoSpace) {
@@ -113,7 +113,7 @@ func TestAlarmsAreEtcds(t *testing.T) {
 				makeRoom(ctx, t, c)
 			}
 			for _, what := range []string{"list", "disarm", "list"} {
-				fmt.Fprintf(&all, "%s: %s\n", what, etcdctl(t, at, "alarm", what))
+				fmt.Fprintf(&all, "%s: %s\n", what, server.RealEtcdctl(t, "3", at, "alarm", what))
 			}
 		}
 		said[binary] = number.ReplaceAllString(all.String(), "memberID:N")
@@ -178,7 +178,7 @@ func TestRequestLimits(t *testing.T) {
 		if _, err := client.Put(ctx, "k", value+value[:100]); !errors.Is(err, rpctypes.ErrRequestTooLarge) {
 			t.Errorf("%q: a byte too many: %v", c.args, err)
 		}
-		if status, text := post(t, s.Endpoint+"/v3/kv/put", `{"key":"aw==","value":"`+strings.Repeat("eHh4", len(value)/3)+`"}`); status != 200 {
+		if status, text := server.Post(t, s.Endpoint+"/v3/kv/put", `{"key":"aw==","value":"`+strings.Repeat("eHh4", len(value)/3)+`"}`); status != 200 {
 			t.Errorf("%q: in JSON: %d %s", c.args, status, text)
 		}
 		ops := make([]clientv3.Op, c.ops+1)

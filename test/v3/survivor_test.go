@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 // TestSurvivor: without a quorum a member passes its liveness probes and sends a snapshot.
@@ -15,12 +17,12 @@ func TestSurvivor(t *testing.T) {
 	t.Parallel()
 	c, _ := twoOfThree(t)
 	survivor := c.Members()[0]
-	client := connectTo(t, survivor.Endpoint)
-	if _, err := client.Put(patient(t), "last", "the last value"); err != nil {
+	client := content.Connect(t, survivor.Endpoint)
+	if _, err := client.Put(server.Context(t), "last", "the last value"); err != nil {
 		t.Fatal(err)
 	}
 	c.Members()[1].Kill()
-	snapshot, err := client.SnapshotWithVersion(patient(t))
+	snapshot, err := client.SnapshotWithVersion(server.Context(t))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -152,7 +152,7 @@ func TestCollectorThatHangs(t *testing.T) {
 	s := start(t, "", "--enable-distributed-tracing", "--distributed-tracing-address", r.address,
 		"--distributed-tracing-sampling-rate=1000000")
 	for range 3200 { // three spans each
-		get(t, s.Endpoint+"/v2/keys/")
+		server.Get(t, s.Endpoint+"/v2/keys/")
 	}
 	server.Until(t, "the collector is asked", func() bool {
 		r.mu.Lock()

@@ -13,7 +13,7 @@ import (
 func awaitGauge(t *testing.T, endpoint, name string, value int) {
 	t.Helper()
 	line := fmt.Sprintf("\n%s %d\n", name, value)
-	server.Until(t, line, func() bool { return strings.Contains(get(t, endpoint+"/metrics"), line) })
+	server.Until(t, line, func() bool { return strings.Contains(server.Get(t, endpoint+"/metrics"), line) })
 }
 
 // TestGaugesOfLeasesAndRoom: refused requests do not count, and a restart loses no lease.
@@ -46,7 +46,7 @@ func TestGaugesOfLeasesAndRoom(t *testing.T) {
 	client = connect(t, s)
 	server.Until(t, "the quota is reached", func() bool {
 		_, err := client.Put(t.Context(), "large", strings.Repeat("x", 50_000))
-		return err != nil && strings.Contains(get(t, s.Endpoint+"/metrics"), "\npando_v3_no_space 1\n")
+		return err != nil && strings.Contains(server.Get(t, s.Endpoint+"/metrics"), "\npando_v3_no_space 1\n")
 	})
 	deleted, err := client.Delete(t.Context(), "large")
 	if err == nil {

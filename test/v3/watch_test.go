@@ -11,6 +11,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"pando/test/harness/must"
 )
 
 // seen collects what a watch tells until it has n events, each as text.
@@ -180,7 +182,7 @@ func TestWatchersOfOneWrite(t *testing.T) {
 	c := connect(t, start(t, ""))
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	must(t)(c.Put(ctx, "k", "first"))
+	must.Return(t)(c.Put(ctx, "k", "first"))
 	var watches []clientv3.WatchChan
 	for i := range 4 {
 		options := []clientv3.OpOption{clientCreated}
@@ -196,7 +198,7 @@ func TestWatchersOfOneWrite(t *testing.T) {
 		if value == "" {
 			op, event = clientv3.OpDelete("k"), fmt.Sprintf("DELETE k=@%d", n+3)
 		}
-		must(t)(c.Do(ctx, op))
+		must.Return(t)(c.Do(ctx, op))
 		for i, w := range watches {
 			if got, want := seen(t, w, 1)[0], event+[]string{"", " was " + was}[i%2]; got != want {
 				t.Errorf("watch %d: %.40q, want %.40q", i, got, want)
@@ -222,23 +224,18 @@ func TestWatchBeginsAfterItsHeader(t *testing.T) {
 			}
 		})
 	}
-	must := func(err error) {
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	// The server takes a while for so many filters, after it has read the header's revision.
 	create := &pb.WatchCreateRequest{Key: []byte("k"),
 		Filters: slices.Repeat([]pb.WatchCreateRequest_FilterType{pb.WatchCreateRequest_NODELETE}, 500_000)}
 	for range 10 {
 		ctx, cancel := context.WithCancel(ctx)
 		stream, err := pb.NewWatchClient(c.ActiveConnection()).Watch(ctx)
-		must(err)
-		must(stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}}))
+		must.Succeed(t, err)
+		must.Succeed(t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}}))
 		created, err := stream.Recv()
-		must(err)
+		must.Succeed(t, err)
 		first, err := stream.Recv()
-		must(err)
+		must.Succeed(t, err)
 		cancel()
 		if at, got := created.Header.Revision, first.Events[0].Kv.ModRevision; got != at+1 {
 			t.Fatalf("a watch is created at revision %d, and its first event has %d", at, got)

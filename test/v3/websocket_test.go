@@ -79,7 +79,7 @@ func TestWebSocket(t *testing.T) {
 	s := start(t, "")
 	watch := dialSocket(t, s.Endpoint+"/v3/watch", nil).send(watchA).expect(`"created":true`)
 	large := strings.Repeat("AAAA", 100_000)
-	post(t, s.Endpoint+"/v3/kv/put", `{"key":"YQ==","value":"`+large+`"}`)
+	server.Post(t, s.Endpoint+"/v3/kv/put", `{"key":"YQ==","value":"`+large+`"}`)
 	watch.expect(large + `"}}]}}`)
 	watch.send("").send(`{"create_request":{"key":"Yg==","watch_id":7}}` + "\n" + `{"cancel_request":{"watch_id":7}}`)
 	watch.expect(`"watch_id":"7","created":true`).expect(`"watch_id":"7","canceled":true`)
@@ -101,7 +101,7 @@ func TestWebSocketLeavesNothing(t *testing.T) {
 	watch := dialSocket(t, s.Endpoint+"/v3/watch", nil).send(watchA + strings.Repeat(" ", 1<<20)).expect(`"created":true`)
 	await := func(lines ...string) {
 		server.Eventually(t, "the budget", func() error {
-			page := get(t, s.Endpoint+"/metrics")
+			page := server.Get(t, s.Endpoint+"/metrics")
 			for _, line := range lines {
 				if !strings.Contains(page, "\npando_budget_used{resource="+line+"\n") {
 					return fmt.Errorf("missing: %s", line)
@@ -197,11 +197,11 @@ func TestUnreadableJSON(t *testing.T) {
 		"watch":           `{"create_request":{"key":"a"}}`,
 		"lease/keepalive": `{"ID":1}{"ID":"x"}`,
 	} {
-		if code, text := post(t, s.Endpoint+"/v3/"+path, body); code != http.StatusBadRequest || !strings.Contains(text, `"code":3`) {
+		if code, text := server.Post(t, s.Endpoint+"/v3/"+path, body); code != http.StatusBadRequest || !strings.Contains(text, `"code":3`) {
 			t.Errorf("%s: %d %s", path, code, text)
 		}
 	}
-	if _, text := post(t, s.Endpoint+"/v3/maintenance/status", "null"); !strings.Contains(text, `"revision":"1"`) {
+	if _, text := server.Post(t, s.Endpoint+"/v3/maintenance/status", "null"); !strings.Contains(text, `"revision":"1"`) {
 		t.Errorf("something was written: %s", text)
 	}
 }
