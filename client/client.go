@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"pando/internal/endpoint"
+	"pando/internal/endpoint/doubt"
 	"pando/internal/endpoint/identity"
 )
 
@@ -205,6 +207,7 @@ type reply struct {
 	endpoint string
 	login    *url.Userinfo
 	cancel   context.CancelCauseFunc
+	wrote    bool // the request was a write
 }
 
 func (r *reply) Read(p []byte) (int, error) { return r.Body.Read(p) }
@@ -241,12 +244,11 @@ func (c *Client) do(ctx context.Context, r request) (*reply, error) {
 		}
 		if sent && !r.safe() {
 			c.failed(endpoint.url)
+			err = fmt.Errorf("%w: %w", ErrUnknownOutcome, err) // which names the endpoint
+			return nil, doubt.Mark(ctx, cmp.Or(context.Cause(ctx), err))
 		}
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
-		}
-		if sent && !r.safe() {
-			return nil, fmt.Errorf("%w: %w", ErrUnknownOutcome, err) // which names the endpoint
 		}
 		failures = append(failures, err)
 	}
@@ -308,5 +310,5 @@ func (c *Client) try(ctx context.Context, to target, r request) (_ *reply, sent 
 		to.spare.Failed()
 		return nil, written.Load(), err
 	}
-	return &reply{resp, to.url, to.login, cancel}, true, nil
+	return &reply{resp, to.url, to.login, cancel, !r.safe()}, true, nil
 }

@@ -7,6 +7,8 @@ import (
 	"io"
 	"net/http"
 	"strings"
+
+	"pando/internal/endpoint/doubt"
 )
 
 // The codes of the errors that programs react to.
@@ -21,9 +23,9 @@ const (
 	CodeCleared      = 401 // the history does not reach back to the index that a watch asked for
 )
 
-// ErrUnknownOutcome is part of the error of a write that was sent and not answered: it may have been
-// carried out, or may still be.
-var ErrUnknownOutcome = errors.New("it is unknown whether the write was carried out")
+// ErrUnknownOutcome matches the error of a write that may have been carried out, or may still be: it was
+// sent and not answered, its context has ended, or the server or a proxy has given up waiting.
+var ErrUnknownOutcome = doubt.Err
 
 // Error is an answer of the server that refuses a request.
 type Error struct {
@@ -66,6 +68,22 @@ func (e *UnavailableError) Unwrap() []error { return e.Failures }
 
 // readError makes an error of an answer that refuses, and closes it.
 func readError(r *reply) error {
+	err := readRefusal(r)
+	if r.StatusCode >= http.StatusInternalServerError && r.StatusCode != http.StatusServiceUnavailable {
+		return r.inDoubt(err)
+	}
+	return err
+}
+
+// inDoubt marks an error after which the outcome is unknown, if the request was a write.
+func (r *reply) inDoubt(err error) error {
+	if err == nil || !r.wrote {
+		return err
+	}
+	return doubt.Mark(r.Request.Context(), err)
+}
+
+func readRefusal(r *reply) error {
 	defer r.Close()
 	body, err := io.ReadAll(io.LimitReader(r.Body, maxErrorBytes))
 	if err != nil {

@@ -145,5 +145,5 @@ func (r *reply) decode(receive any) error {
 	if receive == nil {
 		return nil
 	}
-	return decoding.JSON(r.Request.Context(), r.Body, receive)
+	return r.inDoubt(decoding.JSON(r.Request.Context(), r.Body, receive))
 }

@@ -138,7 +138,7 @@ func readResults(resp *reply, ops int) ([]OpResult, error) {
 		err = fmt.Errorf("%d results for %d operations", len(answer.Results), ops)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
+		return nil, resp.inDoubt(fmt.Errorf("%w: %w", ErrUnknownOutcome, err))
 	}
 	index, _ := strconv.ParseUint(resp.Header.Get("X-Etcd-Index"), 10, 64) // 0: the server does not say
 	results := make([]OpResult, ops)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"flag"
-	"fmt"
 	"io"
 	"os"
 	"os/signal"
@@ -13,6 +12,7 @@ import (
 	"golang.org/x/term"
 
 	"pando/bench"
+	"pando/internal/cli/output"
 )
 
 // runBench is `pando bench`: load on any server of the v2 API, and what it measures. It returns the exit code:
@@ -23,8 +23,7 @@ func runBench(p *program, args []string) int {
 	case errors.Is(err, flag.ErrHelp):
 		return 0
 	case err != nil:
-		fmt.Fprintln(p.errOut, "pando bench:", err)
-		return badFlag
+		return p.fail("bench", badFlag, err)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer context.AfterFunc(ctx, stop)()
@@ -34,16 +33,14 @@ func runBench(p *program, args []string) int {
 	}
 	result, err := bench.Run(ctx, options, progress)
 	if err != nil {
-		fmt.Fprintln(p.errOut, "pando bench:", err)
-		return 1
+		return p.fail("bench", 1, err)
 	}
 	write := result.WriteText
-	if options.JSON {
+	if options.JSON || p.format == output.JSON {
 		write = result.WriteJSON
 	}
 	if err := write(p.out); err != nil {
-		fmt.Fprintln(p.errOut, "pando bench:", err)
-		return 1
+		return p.fail("bench", 1, err)
 	}
 	if result.Requests == 0 {
 		return 1

@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"strings"
@@ -16,6 +15,7 @@ import (
 
 	"pando/auth"
 	"pando/fsys"
+	"pando/internal/cli/output"
 	"pando/internal/cluster/start/ca"
 	"pando/internal/cluster/start/enroll"
 )
@@ -112,12 +112,9 @@ func (r *certRequest) issue(p *program, m *enroll.Local, name string) error {
 	if err != nil {
 		return err
 	}
-	report, err := r.deliver(p, c, private)
-	if err != nil {
+	if err := r.deliver(p, c, private); err != nil {
 		return err
 	}
-	fmt.Fprintf(report, "%s reads and writes %s; the certificate expires %s\n",
-		name, rights(c.Holder), c.Expires.Format(time.RFC3339))
 	for _, prefix := range r.allow {
 		if strings.HasPrefix(prefix, "/") && !strings.HasSuffix(prefix, "/") {
 			fmt.Fprintf(p.errOut, "note: the prefix %[1]s also covers %[1]s2; %[1]s/ would be the directory alone\n", prefix)
@@ -126,22 +123,31 @@ func (r *certRequest) issue(p *program, m *enroll.Local, name string) error {
 	return nil
 }
 
-// deliver prints the files, or writes them durably. It returns where further words go.
-func (r *certRequest) deliver(p *program, c enroll.Certificate, key []byte) (io.Writer, error) {
-	if r.out == "-" { // the holder's certificate has to be the first
-		_, err := fmt.Fprintf(p.out, "# %[1]s.crt\n%[2]s# ca.crt\n%[3]s# %[1]s.key\n%[4]s", c.Name, c.Certificate, c.CA, key)
-		return p.errOut, err
+// deliver prints the files, or writes them durably.
+func (r *certRequest) deliver(p *program, c enroll.Certificate, key []byte) error {
+	report := output.Object{"name": c.Name, "allow": output.List(c.Allow), "expires": c.Expires}
+	about := fmt.Sprintf("%s reads and writes %s; the certificate expires %s",
+		c.Name, rights(c.Holder), c.Expires.Format(time.RFC3339))
+	if r.out == "-" {
+		report["ca"], report["cert"], report["key"] = c.CA, c.Certificate, string(key)
+		return p.format.Print(p.out, report, func() error { // the holder's certificate has to be the first
+			_, err := fmt.Fprintf(p.out, "# %[1]s.crt\n%[2]s# ca.crt\n%[3]s# %[1]s.key\n%[4]s", c.Name, c.Certificate, c.CA, key)
+			fmt.Fprintln(p.errOut, about)
+			return err
+		})
 	}
 	out, pair := ca.Dir(r.out), ca.Pair(c.Name)
+	caFile, certFile, keyFile := out.CertFile(ca.CAPair), out.CertFile(pair), out.KeyFile(pair)
 	err := errors.Join(
-		ca.WriteFile(out.CertFile(ca.CAPair), []byte(c.CA), 0o644),
-		ca.WriteFile(out.KeyFile(pair), key, 0o600),
-		ca.WriteFile(out.CertFile(pair), []byte(c.Certificate), 0o644),
+		ca.WriteFile(caFile, []byte(c.CA), 0o644),
+		ca.WriteFile(keyFile, key, 0o600),
+		ca.WriteFile(certFile, []byte(c.Certificate), 0o644),
 	)
-	if err == nil {
-		fmt.Fprintf(p.out, "wrote %s, %s and %s\n", out.CertFile(ca.CAPair), out.CertFile(pair), out.KeyFile(pair))
+	if err != nil {
+		return err
 	}
-	return p.out, err
+	report["caFile"], report["certFile"], report["keyFile"] = caFile, certFile, keyFile
+	return p.format.Println(p.out, report, fmt.Sprintf("wrote %s, %s and %s\n%s", caFile, certFile, keyFile, about))
 }
 
 func (r *certRequest) prepareDir() error {
@@ -180,15 +186,17 @@ func listHolders(p *program, m *enroll.Local) error {
 	if err != nil {
 		return err
 	}
-	table := tabwriter.NewWriter(p.out, 0, 0, 2, ' ', 0)
-	for _, h := range all {
-		state := "expires " + h.Expires.Format(time.RFC3339)
-		if h.Ended {
-			state = "needs a new certificate"
+	return p.format.Print(p.out, output.List(all), func() error {
+		table := tabwriter.NewWriter(p.out, 0, 0, 2, ' ', 0)
+		for _, h := range all {
+			state := "expires " + h.Expires.Format(time.RFC3339)
+			if h.Ended {
+				state = "needs a new certificate"
+			}
+			fmt.Fprintf(table, "%s\t%s\t%s\n", h.Name, state, rights(h))
 		}
-		fmt.Fprintf(table, "%s\t%s\t%s\n", h.Name, state, rights(h))
-	}
-	return table.Flush()
+		return table.Flush()
+	})
 }
 
 func revokeHolder(p *program, m *enroll.Local, name string) error {
@@ -196,20 +204,22 @@ func revokeHolder(p *program, m *enroll.Local, name string) error {
 		return err
 	}
 	h, err := m.RevokeHolder(context.Background(), name)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case h.Adopted:
-		fmt.Fprintf(p.out, "revoked the certificates of %s; the user stays, because it was there before\n", name)
-	default:
-		fmt.Fprintf(p.out, "revoked the certificates of %s, and removed the user\n", name)
+	}
+	text := "revoked the certificates of " + name
+	if h.Adopted {
+		text += "; the user stays, because it was there before"
+	} else {
+		text += ", and removed the user"
 	}
 	for _, id := range h.EndedTokens {
-		fmt.Fprintf(p.out, "revoked token %s, which may have been made with them\n", id)
+		text += "\nrevoked token " + id + ", which may have been made with them"
 	}
 	for _, other := range h.EndedHolders {
-		fmt.Fprintf(p.out, "revoked the certificates of %s, because one was made with them; the user stays\n", other)
+		text += "\nrevoked the certificates of " + other + ", because one was made with them; the user stays"
 	}
+	err = p.format.Println(p.out, h, text)
 	if len(h.Unchecked) > 0 {
 		fmt.Fprintf(p.errOut, "note: these stay valid, and Pando 1.1.0 has not recorded who made them. "+
 			"Check them if %s had root's rights: %s\n", name, strings.Join(h.Unchecked, ", "))
@@ -218,5 +228,5 @@ func revokeHolder(p *program, m *enroll.Local, name string) error {
 		fmt.Fprintln(p.errOut, "note: if a certificate was stolen, check the changes of users, roles and members in `pando history`. "+
 			"A machine that has joined has the CA's key, and only a new CA locks it out")
 	}
-	return nil
+	return err
 }

@@ -9,44 +9,61 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
+
+	"golang.org/x/term"
 
 	"pando/config"
 	"pando/ctl"
 	"pando/internal/cli/etcdctl3"
+	"pando/internal/cli/output"
+	"pando/internal/endpoint/doubt"
 )
 
 // program is what a sub-command may use of the process.
 type program struct {
 	out, errOut io.Writer
 	name        string // as it was called
+	format      output.Format
 }
 
 // command is a row of the table of sub-commands.
 type command struct {
 	name    string
 	also    []string // other words that are understood
-	args    string   // what follows the name, for the help
 	summary string
+	data    bool // it prints data, and so takes --output
 	// run gets what follows the name. It prints what `--help` asks for to out and returns the exit code.
 	run func(p *program, args []string) int
 }
 
-// commands is the table, in the order of the help.
+// commands is the table. Package tasks has the order of the help.
 func commands() []command {
 	return []command{
-		{"serve", []string{"server", "start", "run"}, "[flags]", "start a member; `pando [flags]` is the same", serve},
-		{"token", []string{"tokens"}, "[list|revoke ID]", "after --init: print a token for --join", runToken},
-		{"env", nil, "", "after --init: print root's variables for clients", runEnv},
-		{"cert", []string{"certs"}, "NAME --out DIR", "after --init: make a program's certificate", runCert},
-		{"local", nil, "[flags]", "try a cluster of three on this machine", runLocal},
-		{"bench", nil, "WORKLOAD [flags]", "put load on a server and measure it", runBench},
-		{"health", nil, "[flags]", "check the server that has these flags", runHealth},
-		{"version", nil, "", "print the version, and the etcd that it matches", runVersion},
-		{"help", nil, "[COMMAND|flags]", "explain a command, or all of the server's flags", help},
+		{"serve", []string{"server", "start", "run"}, "start a member; `pando [flags]` is the same", false, serve},
+		{"token", []string{"tokens"}, "after --init: print, list or revoke tokens for --join", true, runToken},
+		{"env", nil, "after --init: print root's variables for clients", true, runEnv},
+		{"cert", []string{"certs"}, "after --init: make, list or revoke programs' certificates", true, runCert},
+		{"local", nil, "try a cluster of three on this machine", false, runLocal},
+		{"bench", nil, "put load on a server and measure it", true, runBench},
+		{"health", nil, "check the server on this machine, or at --endpoints", true, runHealth},
+		{"version", nil, "print the version, and the etcd that it matches", true, runVersion},
+		{"help", nil, "explain a command, or list all commands or flags", false, help},
 	}
 }
+
+// call runs the command, and completes its help.
+func (c *command) call(p *program, args []string) int {
+	code := c.run(p, args)
+	if c.data && code == 0 && len(args) > 0 && isHelpFlag(args[0]) {
+		fmt.Fprintln(p.out, "\nWith -o json, it prints JSON.")
+	}
+	return code
+}
+
+func isHelpFlag(word string) bool { return word == "-h" || word == "-help" || word == "--help" }
 
 // find returns the command that a word names; nil if there is none.
 func find(word string) *command {
@@ -72,15 +89,49 @@ func Main(argv []string) int {
 	if len(args) == 0 {
 		return serve(p, nil)
 	}
-	args = commandFirst(args)
+	// To etcd, -v is a flag of the server without an effect, which a service may still have.
+	if slices.Equal(args, []string{"-v"}) && term.IsTerminal(int(os.Stdout.Fd())) && !p.calledEtcd() {
+		return runVersion(p, nil)
+	}
+	return p.dispatch(args)
+}
+
+// dispatch runs a command of the table, or else the server.
+func (p *program) dispatch(args []string) int {
+	format, rest := output.Cut(args)
+	rest = commandFirst(rest)
+	if len(rest) > 0 {
+		if c := find(rest[0]); c != nil && c.data {
+			if err := format.Check(); err != nil {
+				return p.fail(c.name, badFlag, err)
+			}
+			p.format = format
+			return c.call(p, rest[1:])
+		}
+	}
 	word := args[0]
 	if c := find(word); c != nil {
-		return c.run(p, args[1:])
+		return c.call(p, args[1:])
+	}
+	if word != "" && !strings.HasPrefix(word, "-") && !p.calledEtcd() {
+		return p.unknownCommand(word)
 	}
 	code := serve(p, args)
-	if isFlag := strings.HasPrefix(word, "-"); !isFlag || code == badFlag && find(strings.TrimLeft(word, "-")) != nil {
-		suggest(p.errOut, word)
+	if c := find(strings.TrimLeft(word, "-")); c != nil && code == badFlag {
+		fmt.Fprintln(p.errOut, didYouMean(c.name))
 	}
+	return code
+}
+
+func (p *program) calledEtcd() bool { return strings.HasPrefix(filepath.Base(p.name), "etcd") }
+
+// fail prints why a command has failed, and returns the exit code.
+func (p *program) fail(command string, code int, err error) int {
+	failed := output.Failure{Error: config.Redacted(err.Error()), UnknownOutcome: errors.Is(err, doubt.Err)}
+	if code == badFlag {
+		failed.Advice = []string{"See 'pando " + command + " --help'."}
+	}
+	p.format.Fail(p.errOut, "pando "+command+": ", failed)
 	return code
 }
 

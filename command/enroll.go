@@ -13,6 +13,7 @@ import (
 
 	"pando/config"
 	"pando/internal/cli/localmember"
+	"pando/internal/cli/output"
 	"pando/internal/cluster/start/ca"
 	"pando/internal/cluster/start/enroll"
 )
@@ -29,7 +30,7 @@ type onMember struct {
 var errUsage = errors.New("usage")
 
 func newOnMember(p *program, command, help string) *onMember {
-	c := &onMember{program: p, FlagSet: flag.NewFlagSet("pando "+command, flag.ContinueOnError), help: help}
+	c := &onMember{program: p, FlagSet: flag.NewFlagSet(command, flag.ContinueOnError), help: help}
 	c.SetOutput(io.Discard) // run prints the error
 	c.StringVar(&c.dataDir, "data-dir", "", "the member's data `directory`; default: as for the server, or "+localmember.PackageDataDir)
 	c.StringVar(&c.name, "name", "", "the member's `name`, if it has the default data directory")
@@ -59,11 +60,7 @@ func (c *onMember) run(args []string, do func(words []string) error) int {
 			code = 1
 		}
 	}
-	fmt.Fprintf(c.errOut, "%s: %s\n", c.Name(), config.Redacted(err.Error()))
-	if code == badFlag {
-		fmt.Fprintf(c.errOut, "See '%s --help'.\n", c.Name())
-	}
-	return code
+	return c.fail(c.Name(), code, err)
 }
 
 // member finds the member by the settings that the server would go by.
@@ -120,14 +117,17 @@ func runEnv(p *program, args []string) int {
 		if _, err := os.Stat(key); err != nil {
 			return err
 		}
+		variables := output.Object{}
+		var lines []string
 		for _, v := range [][2]string{
 			{"ENDPOINTS", m.Endpoint},
 			{"CA_FILE", issuer}, {"CERT_FILE", certificate}, {"KEY_FILE", key}, // ours, and etcd's v2 client
 			{"CACERT", issuer}, {"CERT", certificate}, {"KEY", key}, // etcd's v3 client
 		} {
-			fmt.Fprintf(p.out, "export ETCDCTL_%s=%s\n", v[0], quote(v[1]))
+			variables["ETCDCTL_"+v[0]] = v[1]
+			lines = append(lines, "export ETCDCTL_"+v[0]+"="+quote(v[1]))
 		}
-		return nil
+		return p.format.Println(p.out, variables, strings.Join(lines, "\n"))
 	})
 }
 

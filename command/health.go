@@ -12,6 +12,7 @@ import (
 	"pando/config"
 	"pando/ctl"
 	"pando/internal/cli/localmember"
+	"pando/internal/cli/output"
 	"pando/internal/endpoint"
 	"pando/server"
 )
@@ -34,28 +35,32 @@ Without flags it finds a member that was started with --init or --join, as the c
 // this program: it asks the server on this machine that has the same flags and
 // variables. It returns the exit code, 0 if that server is healthy and 1 if it is not.
 func runHealth(p *program, args []string) int {
-	if len(args) > 0 && slices.Contains([]string{"-h", "-help", "--help"}, args[0]) {
+	if len(args) > 0 && isHelpFlag(args[0]) {
 		fmt.Fprint(p.out, healthUsage)
 		return 0
 	}
+	asClient := []string{"health", "--output", string(p.format)}
 	if ctl.NamesEndpoints(args) || len(args) == 0 && hasRootEnv() {
-		return ctl.Main(p.name, append([]string{"health"}, args...))
+		return ctl.Main(p.name, append(asClient, args...))
 	}
 	cfg, err := config.Parse(args)
 	if err != nil {
 		return p.refuse(err)
 	}
 	if len(args) == 0 && meansLocalMember(cfg) {
-		return ctl.Main(p.name, []string{"health", "--timeout", healthPatience.String()})
+		return ctl.Main(p.name, append(asClient, "--timeout", healthPatience.String()))
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), healthPatience)
 	defer cancel()
 	answer, err := askHealth(ctx, cfg)
 	if err != nil {
-		fmt.Fprintln(p.errOut, "not healthy:", err)
+		_ = p.format.Print(p.out, output.Health([]string{err.Error()}), func() error {
+			fmt.Fprintln(p.errOut, "not healthy:", err)
+			return nil
+		})
 		return 1
 	}
-	fmt.Fprintln(p.out, answer)
+	_ = p.format.Println(p.out, output.Health(nil), answer) // the exit code is about the server alone
 	return 0
 }
 

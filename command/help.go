@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"pando/ctl"
+	"pando/internal/cli/tasks"
 )
 
 // commonFlags follows the commands in `pando help`. Both fit two screens of 24 lines by 80 columns.
@@ -50,28 +51,35 @@ func help(p *program, args []string) int {
 		return serve(p, []string{"--help"})
 	case ctl.Wants(args):
 		return ctl.Main(p.name, append(args, "--help"))
-	case args[0] == "client":
-		return ctl.Main(p.name, []string{"help"})
+	case args[0] == "commands", args[0] == "client":
+		tasks.List(p.out, allCommands)
+		return 0
 	}
 	c := find(args[0])
 	switch {
 	case c == nil:
-		fmt.Fprintf(p.errOut, "pando help: there is no command %q. See 'pando help'.\n", args[0])
-		suggest(p.errOut, args[0])
-		return 1
-	case c.name == "help", c.name == "version":
+		return p.unknownCommand(args[0])
+	case c.name == "help":
 		return help(p, nil)
 	}
-	return c.run(p, []string{"--help"})
+	return c.call(p, []string{"--help"})
 }
 
-// usage lists the commands. Those of the client share a line.
-func (p *program) usage() {
-	row := func(call, summary string) { fmt.Fprintf(p.out, "  pando %-22s %s\n", call, summary) }
-	fmt.Fprintln(p.out, "usage: pando [flags]")
+// allCommands is ctl.Commands with the commands of this package.
+func allCommands(show func(name, args, about string)) {
+	ctl.Commands(show)
 	for _, c := range commands() {
-		row(strings.TrimRight(c.name+" "+c.args, " "), c.summary)
+		show(c.name, "", c.summary)
 	}
-	row("get|set|ls|watch ...", "work with keys and members: `pando help client`")
-	fmt.Fprintln(p.out)
+}
+
+// usage names all commands.
+func (p *program) usage() {
+	fmt.Fprint(p.out, `usage: pando [flags]             start a server
+       pando COMMAND [flags]     such as: pando set /greeting hello
+
+Commands:
+`)
+	tasks.Summarize(p.out)
+	fmt.Fprint(p.out, "\n'pando help commands' says what each does; 'pando help COMMAND' explains one.\n\n")
 }

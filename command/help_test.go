@@ -2,8 +2,11 @@ package command
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+
+	"pando/internal/cli/tasks"
 )
 
 // TestShortHelp: `pando help` fits two screens, and `pando help flags` explains each of its flags.
@@ -32,5 +35,17 @@ func TestShortHelp(t *testing.T) {
 		if !regexp.MustCompile(name + `\s`).MatchString(whole) {
 			t.Errorf("there is no such flag: %s", name)
 		}
+	}
+}
+
+// TestEachCommandHasATask: a command without one would be missing from the help, and so from the tests
+// that walk it.
+func TestEachCommandHasATask(t *testing.T) {
+	var want []string
+	allCommands(func(name, _, _ string) { want = append(want, strings.Fields(name)[0]) })
+	slices.Sort(want)
+	want = slices.Compact(want)
+	if got := slices.Sorted(slices.Values(tasks.Words())); !slices.Equal(got, want) {
+		t.Errorf("package tasks has\n%q\nand the commands are\n%q", got, want)
 	}
 }

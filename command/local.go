@@ -16,6 +16,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -107,6 +108,9 @@ func (c *localCluster) name(i int) string { return fmt.Sprintf("node%d", i+1) }
 // run starts the members and waits until ctx ends or one of them does; then it
 // stops the others.
 func (c *localCluster) run(ctx context.Context) error {
+	if err := c.checkPorts(); err != nil {
+		return err
+	}
 	self, err := os.Executable()
 	if err != nil {
 		return err
@@ -127,6 +131,22 @@ func (c *localCluster) run(ctx context.Context) error {
 	members.Go(func() { c.announce(ctx, out) })
 	members.Wait()
 	return errors.Join(ended...)
+}
+
+// checkPorts refuses addresses that are taken. Another cluster there would answer for this one, and
+// its members would have the same IDs.
+func (c *localCluster) checkPorts() error {
+	for _, address := range slices.Concat(c.clients, c.peers) {
+		l, err := net.Listen("tcp", address)
+		if errors.Is(err, syscall.EADDRINUSE) {
+			return fmt.Errorf("%s is in use: stop the server there, or give other --clients and --peers", address)
+		}
+		if err != nil {
+			return err
+		}
+		defer l.Close()
+	}
+	return nil
 }
 
 // announce waits until all members serve, and says where to connect and what to try.

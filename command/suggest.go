@@ -1,8 +1,9 @@
 package command
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
-	"io"
 	"strings"
 
 	"pando/config"
@@ -15,9 +16,26 @@ var elsewhere = map[string]string{
 	"snapshot": "backup", "save": "backup", "members": "member list",
 }
 
-// suggest says which command was probably meant by a word, if one is near.
-func suggest(to io.Writer, word string) {
-	word = strings.ToLower(strings.TrimLeft(word, "-"))
+// unknownCommand refuses a word, and says what was probably meant.
+func (p *program) unknownCommand(word string) int {
+	hint := ""
+	_, err := config.Parse([]string{word}) // it knows the flags, and the commands that only etcd has
+	if exit, ok := errors.AsType[*config.ExitError](err); ok {
+		_, hint, _ = strings.Cut(exit.Stderr, "is not a valid flag")
+		hint, _, _ = strings.Cut(hint, " See 'pando --help'")
+	}
+	if meant := nearest(word); meant != "" && !config.IsFlag(word) {
+		hint = ". " + didYouMean(meant)
+	}
+	fmt.Fprintf(p.errOut, "pando: unknown command %q%s\nSee 'pando help'.\n", config.Redacted(word), hint)
+	return 1
+}
+
+func didYouMean(command string) string { return "Did you mean 'pando " + command + "'?" }
+
+// nearest returns the command that was probably meant by a word, or "".
+func nearest(word string) string {
+	word = strings.ToLower(word)
 	best, least := "", 1+max(1, min(3, len(word)/3))
 	consider := func(name, meant string) {
 		if d := config.Distance(word, name); d < least {
@@ -34,10 +52,5 @@ func suggest(to io.Writer, word string) {
 		first, _, _ := strings.Cut(name, " ")
 		consider(first, first)
 	})
-	if ours, known := elsewhere[word]; known {
-		best = ours
-	}
-	if best != "" {
-		fmt.Fprintf(to, "Did you mean 'pando %s'?\n", best)
-	}
+	return cmp.Or(elsewhere[word], best)
 }

@@ -8,6 +8,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"pando/internal/cli/output"
 	"pando/internal/cluster/start/enroll"
 )
 
@@ -46,7 +47,7 @@ func runToken(p *program, args []string) int {
 func printToken(p *program, m *enroll.Local, ttl time.Duration) error {
 	t, err := m.NewToken(context.Background(), ttl)
 	if err == nil {
-		_, err = fmt.Fprintln(p.out, t.Token)
+		err = p.format.Println(p.out, t, t.Token)
 	}
 	return err
 }
@@ -56,11 +57,13 @@ func listTokens(p *program, m *enroll.Local) error {
 	if err != nil {
 		return err
 	}
-	table := tabwriter.NewWriter(p.out, 0, 0, 2, ' ', 0)
-	for _, t := range all {
-		fmt.Fprintf(table, "%s\tcreated %s\texpires %s\n", t.ID, t.Created.Format(time.RFC3339), t.Expires.Format(time.RFC3339))
-	}
-	return table.Flush()
+	return p.format.Print(p.out, output.List(all), func() error {
+		table := tabwriter.NewWriter(p.out, 0, 0, 2, ' ', 0)
+		for _, t := range all {
+			fmt.Fprintf(table, "%s\tcreated %s\texpires %s\n", t.ID, t.Created.Format(time.RFC3339), t.Expires.Format(time.RFC3339))
+		}
+		return table.Flush()
+	})
 }
 
 // revokeToken sends the ID only, also if it was given the token.
@@ -76,6 +79,5 @@ func revokeToken(p *program, m *enroll.Local, which string) error {
 	if err := m.RevokeToken(context.Background(), id); err != nil {
 		return err
 	}
-	fmt.Fprintf(p.out, "revoked token %s; members that joined with it stay\n", id)
-	return nil
+	return p.format.Println(p.out, output.Object{"id": id}, "revoked token "+id+"; members that joined with it stay")
 }

@@ -15,6 +15,7 @@ import (
 
 	backups "pando/backup"
 	"pando/client"
+	"pando/internal/cli/output"
 	"pando/internal/cli/v3conn"
 )
 
@@ -35,7 +36,7 @@ func backup(f *flags) action {
 		}
 		defer snap.Close()
 		if words[0] == "-" {
-			return s.backupToPipe(snap)
+			return s.backupToPipe(snap, current)
 		}
 		to, dir := words[0], ""
 		if info, err := os.Stat(to); err == nil && info.IsDir() || strings.HasSuffix(to, "/") {
@@ -49,9 +50,9 @@ func backup(f *flags) action {
 		if err != nil {
 			return &failure{status: statusUsage, text: errorText(err)}
 		}
-		fmt.Fprintf(s.out, "%s %s\n", to, backupLine(report))
-		if dir == "" || *keep == 0 {
-			return nil
+		err = s.showBackup(s.out, to, report, current)
+		if err != nil || dir == "" || *keep == 0 {
+			return err
 		}
 		if !current {
 			fmt.Fprintln(s.err, "warning: no older backup was removed")
@@ -126,7 +127,7 @@ func (s *session) backupToFile(snap *client.Snapshot, name string) (found *backu
 }
 
 // backupToPipe verifies while it writes: whoever reads on the other side has to look at the exit status.
-func (s *session) backupToPipe(snap *client.Snapshot) error {
+func (s *session) backupToPipe(snap *client.Snapshot, current bool) error {
 	found, err := backups.Verify(io.TeeReader(snap, s.out), snap.Size)
 	if err == nil {
 		err = s.flush()
@@ -134,8 +135,18 @@ func (s *session) backupToPipe(snap *client.Snapshot) error {
 	if err != nil {
 		return &failure{status: statusUsage, text: errorText(err)}
 	}
-	fmt.Fprintln(s.err, "-", backupLine(found))
-	return nil
+	return s.showBackup(s.err, "-", found, current)
+}
+
+func (s *session) showBackup(to io.Writer, file string, c *backups.Contents, current bool) error {
+	report := backupReport(c)
+	report["file"], report["current"] = file, current
+	return s.output.Println(to, report, file+" "+backupLine(c))
+}
+
+// backupReport is backupLine in JSON.
+func backupReport(c *backups.Contents) output.Object {
+	return output.Object{"index": c.Index, "keys": c.Keys, "bytes": c.Bytes, "v3Bytes": c.V3Bytes}
 }
 
 // backupLine is the line that `backup` prints.
@@ -220,8 +231,7 @@ func restore(f *flags) action {
 		if err := r.Run(); err != nil {
 			return &failure{status: statusUsage, text: errorText(err)}
 		}
-		fmt.Fprintf(s.out, "restored to %s\n", r.DataDir)
-		return nil
+		return s.showLine(output.Object{"dataDir": r.DataDir}, "restored to "+r.DataDir)
 	}
 }
 
@@ -238,7 +248,7 @@ func dumpLog(f *flags) action {
 		if dir.DataDir == "" {
 			return usage("Error:  --data-dir is required")
 		}
-		o.JSON = s.output == "json"
+		o.JSON = s.json()
 		if err := dir.Dump(s.out, o); err != nil {
 			return &failure{status: statusUsage, text: errorText(err)}
 		}

@@ -3,6 +3,7 @@ package ctl
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"math"
 	"net/url"
@@ -14,6 +15,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
+	"pando/internal/cli/output"
 	"pando/internal/cli/v3file"
 )
 
@@ -30,9 +32,25 @@ func tree(f *flags) action {
 			if err != nil {
 				return err
 			}
+			if s.json() {
+				return s.listEntries(l, cmp.Or(*depth, math.MaxInt))
+			}
 			return s.draw(dir, l, cmp.Or(*depth, math.MaxInt))
 		})
 	}
+}
+
+// listEntries is `tree` in JSON. It has a line for each entry, so that memory stays bounded.
+func (s *session) listEntries(l *keyspace.Listing, depth int) error {
+	for e, err := range l.Below {
+		if err == nil && e.Depth <= depth {
+			err = output.WriteJSON(s.out, withKey(e.Key, output.Object{"dir": e.Dir, "depth": e.Depth}))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // lastOfDirs says for each entry down to a depth whether it is the last of its directory. That has to
@@ -118,15 +136,17 @@ func du(f *flags) action {
 			if err != nil {
 				return err
 			}
-			dirs, values, err := s.sizes(l, *top)
+			dirs, values, err := sizes(l, *top)
 			if err != nil {
 				return err
 			}
-			fmt.Fprintln(s.out, "directories, with everything in them:")
-			s.printSizes(dirs, *top)
-			fmt.Fprintln(s.out, "values:")
-			s.printSizes(values, *top)
-			return nil
+			dirs, values = largestOf(dirs, *top), largestOf(values, *top)
+			return s.show(output.Object{"directories": dirs, "values": values}, func() {
+				fmt.Fprintln(s.out, "directories, with everything in them:")
+				s.printSizes(dirs, s.shown)
+				fmt.Fprintln(s.out, "values:")
+				s.printSizes(values, s.shown)
+			})
 		})
 	}
 }
@@ -138,17 +158,22 @@ type size struct {
 	keys  int
 }
 
+// MarshalJSON implements json.Marshaler.
+func (sum size) MarshalJSON() ([]byte, error) {
+	return json.Marshal(withKey(sum.key, output.Object{"bytes": sum.bytes, "keys": sum.keys}))
+}
+
 // sizes sums a listing up. It keeps little more than the top sizes of each kind.
-func (s *session) sizes(l *keyspace.Listing, top int) (dirs, values []size, err error) {
+func sizes(l *keyspace.Listing, top int) (dirs, values []size, err error) {
 	keep := func(all []size, one size) []size {
 		if top > 0 && len(all)/2 > top {
 			all = largestOf(all, top)
 		}
 		return append(all, one)
 	}
-	open := []size{{key: s.shown(cmp.Or(l.Node.Key, keyspace.Root))}}
+	open := []size{{key: cmp.Or(l.Node.Key, keyspace.Root)}}
 	addKey := func(n *client.Node, name string) {
-		one := size{key: s.shown(n.Key), bytes: uint64(len(name) + len(n.Value)), keys: 1}
+		one := size{key: n.Key, bytes: uint64(len(name) + len(n.Value)), keys: 1}
 		values = keep(values, one)
 		open[len(open)-1].add(one)
 	}
@@ -166,7 +191,7 @@ func (s *session) sizes(l *keyspace.Listing, top int) (dirs, values []size, err 
 			return nil, nil, err
 		}
 		if closeBelow(e.Depth); e.Dir {
-			open = append(open, size{key: s.shown(e.Key)})
+			open = append(open, size{key: e.Key})
 		} else {
 			addKey(e.Node, e.Name)
 		}
@@ -186,12 +211,12 @@ func largestOf(all []size, top int) []size {
 	if top > 0 && len(all) > top {
 		return all[:top]
 	}
-	return all
+	return output.List(all)
 }
 
-func (s *session) printSizes(all []size, top int) {
-	for _, one := range largestOf(all, top) {
-		fmt.Fprintf(s.out, "%10s %8d keys  %s\n", humanize.IBytes(one.bytes), one.keys, s.inLine(one.key))
+func (s *session) printSizes(all []size, shown func(key string) string) {
+	for _, one := range all {
+		fmt.Fprintf(s.out, "%10s %8d keys  %s\n", humanize.IBytes(one.bytes), one.keys, s.inLine(shown(one.key)))
 	}
 }
 
@@ -205,7 +230,7 @@ func diff(ctx context.Context, s *session, words []string) error {
 		return s.diffSince(ctx, s.cleanName(s.oneDir(words)))
 	}
 	if len(words) != 2 {
-		return &failure{statusNoDiff, "Error:  two things to compare are required: DIR and FILE, or DIR and http://HOST:PORT/DIR"}
+		return &failure{status: statusNoDiff, text: "Error:  two things to compare are required: DIR and FILE, or DIR and http://HOST:PORT/DIR"}
 	}
 	dir, different := cmp.Or(s.cleanName(words[0]), keyspace.Root), false
 	err := s.on(ctx, target{key: dir, whole: true}, func(space keyspace.Space) error {
@@ -224,7 +249,7 @@ func diff(ctx context.Context, s *session, words []string) error {
 func diffStatus(different bool, err error) error {
 	switch {
 	case err != nil:
-		return &failure{statusNoDiff, errorText(err)}
+		return failWith(statusNoDiff, err)
 	case different:
 		return &failure{status: statusDifferent}
 	}

@@ -8,7 +8,9 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
+	"pando/internal/cli/output"
 	"pando/internal/cli/spill"
+	"pando/internal/cli/v3file"
 )
 
 // change is a line of a difference: + for what is only in the second tree, ~ for another value, - for
@@ -112,17 +114,47 @@ func (s *session) printChanges(changes iter.Seq2[change, error]) (found bool, er
 		if found = true; ch.implied {
 			continue
 		}
-		fmt.Fprintf(s.out, "%c %s", ch.sign, s.shown(ch.Key))
-		if ch.Dir {
-			fmt.Fprint(s.out, "/")
-		} else if ch.sign != '-' {
-			fmt.Fprintf(s.out, "\t%s", s.shownValue(ch.Value))
-		}
-		if _, err := fmt.Fprintln(s.out); err != nil {
+		if err := s.show(ch.report(), func() { s.printChange(ch) }); err != nil {
 			return found, err
 		}
 	}
 	return found, nil
+}
+
+func (s *session) printChange(ch change) {
+	fmt.Fprintf(s.out, "%c %s", ch.sign, s.shown(ch.Key))
+	if ch.Dir {
+		fmt.Fprint(s.out, "/")
+	} else if ch.sign != '-' {
+		fmt.Fprintf(s.out, "\t%s", s.shownValue(ch.Value))
+	}
+	fmt.Fprintln(s.out)
+}
+
+// changeReport is a change in JSON.
+type changeReport struct {
+	Action  string  `json:"action"`
+	Key     string  `json:"key,omitempty"`
+	Key64   []byte  `json:"key64,omitempty"`
+	Dir     bool    `json:"dir,omitempty"`
+	Value   *string `json:"value,omitempty"`
+	Value64 []byte  `json:"value64,omitempty"`
+	Error   string  `json:"error,omitempty"`
+}
+
+var changeActions = map[byte]string{'+': "create", '~': "change", '-': "remove"}
+
+func (ch change) report() changeReport {
+	n := v3file.Encodable(ch.Node)
+	r := changeReport{Action: changeActions[ch.sign], Key: n.Key, Key64: n.Key64, Dir: n.Dir}
+	switch {
+	case ch.sign == '-' || n.Dir:
+	case n.Value64 != nil:
+		r.Value64 = n.Value64
+	default:
+		r.Value = &n.Value
+	}
+	return r
 }
 
 // writeFunc is the Write of a Space or of a Replica.
@@ -133,6 +165,10 @@ type tally map[byte]int
 
 func (t tally) String() string {
 	return fmt.Sprintf("%d created, %d changed, %d removed", t['+'], t['~'], t['-'])
+}
+
+func (t tally) report(dir string) output.Object {
+	return withKey(dir, output.Object{"created": t['+'], "changed": t['~'], "removed": t['-']})
 }
 
 // apply writes the changes, and sums them up. With client.Absent it leaves a key alone that somebody

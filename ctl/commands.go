@@ -136,6 +136,14 @@ func adminCommands() []*command {
 	}
 }
 
+// hasFormatsInEtcdctl reports whether the command obeys --output under the name etcdctl. The others
+// ignore it there, as in etcd's client, and scripts read their text.
+func (c *command) hasFormatsInEtcdctl() bool {
+	first, _, _ := strings.Cut(c.name, " ")
+	return slices.Contains([]string{"undo", "dump-log", "history", "top", "migrate"}, first) ||
+		slices.ContainsFunc(keyCommands(), func(k *command) bool { return k.name == c.name })
+}
+
 // Commands calls show for each command, in the order of the help, with what follows its name and a line about it.
 func Commands(show func(name, words, about string)) {
 	for _, c := range commands() {

@@ -12,6 +12,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
+	"pando/internal/cli/tasks"
 )
 
 // completions are what shells load. Each asks the program itself for the words that may come next.
@@ -26,12 +27,19 @@ complete -o default -F _NAME NAME
 	"zsh": `#compdef NAME
 _NAME() {
 	local -a found
-	found=("${(@f)$(NAME complete -- "${words[@]:1:CURRENT-1}" 2>/dev/null)}")
-	compadd -Q -S '' -- $found
+	found=("${(@f)$(NAME complete -- "${(@)words[2,CURRENT]}" 2>/dev/null)}")
+	[[ -n $found ]] || { _files; return }
+	compadd -S '' -- ${(M)found:#*/}
+	compadd -- ${found:#*/}
 }
-compdef _NAME NAME
+if [[ $funcstack[1] == _NAME ]]; then _NAME "$@"; else compdef _NAME NAME; fi
 `,
-	"fish": `complete -c NAME -f -a '(NAME complete -- (commandline -opc)[2..] (commandline -ct) 2>/dev/null)'
+	"fish": `function __NAME_complete
+	set -l last (commandline -ct)
+	set -l found (NAME complete -- (commandline -opc)[2..] "$last" 2>/dev/null)
+	set -q found[1]; and printf '%s\n' $found; or __fish_complete_path "$last"
+end
+complete -c NAME -f -a '(__NAME_complete)'
 `,
 }
 
@@ -70,10 +78,11 @@ func complete(ctx context.Context, s *session, words []string) error {
 	s.v3 = s.v3 || slices.Contains(before, "--v3")
 	var found []string
 	switch {
+	case global.NArg() > 0 && !isCommand(global.Args()) && !s.etcdctl: // it has other flags than the client
 	case strings.HasPrefix(last, "-"):
-		found = flagNames(cmd)
+		found = s.flagNames(cmd)
 	case cmd == nil:
-		found = commandWords(global.Args())
+		found = s.commandWords(global.Args())
 	case cmd.takesKey():
 		ctx, cancel := context.WithTimeout(ctx, completePatience)
 		defer cancel()
@@ -97,7 +106,7 @@ func (c *command) takesKey() bool {
 	return false
 }
 
-func flagNames(cmd *command) []string {
+func (s *session) flagNames(cmd *command) []string {
 	f := newFlags("")
 	if cmd != nil {
 		cmd.define(f)
@@ -106,7 +115,7 @@ func flagNames(cmd *command) []string {
 	f.inherit(global)
 	var names []string
 	f.VisitAll(func(fl *flag.Flag) {
-		if fl.Usage != "" {
+		if s.offers(cmd, fl) {
 			names = append(names, "--"+fl.Name)
 		}
 	})
@@ -114,7 +123,7 @@ func flagNames(cmd *command) []string {
 }
 
 // commandWords are the first words of commands or, behind `member` and the like, the second ones.
-func commandWords(before []string) []string {
+func (s *session) commandWords(before []string) []string {
 	var words []string
 	for _, name := range Names() {
 		first, second, _ := strings.Cut(name, " ")
@@ -124,6 +133,10 @@ func commandWords(before []string) []string {
 		case len(before) == 1 && before[0] == first && second != "":
 			words = append(words, second)
 		}
+	}
+	if len(before) == 0 && !s.etcdctl {
+		isListed := func(word string) bool { return slices.Contains(words, word) }
+		words = append(words, slices.DeleteFunc(tasks.Words(), isListed)...)
 	}
 	return words
 }

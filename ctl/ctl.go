@@ -16,9 +16,9 @@ import (
 	"syscall"
 	"time"
 
-	"pando/client"
 	"pando/config"
-	"pando/internal/cli/v3conn"
+	"pando/internal/cli/output"
+	"pando/internal/endpoint/doubt"
 )
 
 // The exit statuses of etcd's client.
@@ -35,6 +35,20 @@ const (
 type failure struct {
 	status int
 	text   string // to be printed as it is, on a line of its own; "": nothing
+	cause  error  // that the text was made from, or nil
+}
+
+// failWith gives an error an exit status.
+func failWith(status int, err error) *failure {
+	return &failure{status: status, text: errorText(err), cause: err}
+}
+
+// rootCause is the error before it was given any exit status.
+func (f *failure) rootCause() error {
+	if inner, ok := errors.AsType[*failure](f.cause); ok {
+		return inner.rootCause()
+	}
+	return cmp.Or(f.cause, error(f))
 }
 
 func (f *failure) Error() string { return f.text }
@@ -155,78 +169,30 @@ func (s *session) run(ctx context.Context, args []string) int {
 		return s.report(ctx, cmd, s.flush())
 	case s.v3 && !cmd.v3:
 		return s.wrongUsage(cmd, whyNoV3(cmd))
-	case !s.knownOutput() && !s.etcdctl:
-		return s.wrongUsage(cmd, fmt.Errorf("--output is simple, extended or json, not %q", s.output))
+	case !s.etcdctl && s.output.Check() != nil:
+		return s.wrongUsage(cmd, s.output.Check())
+	case s.etcdctl && !cmd.hasFormatsInEtcdctl():
+		s.output = output.Simple
 	}
 	s.given, s.long = map[string]bool{}, cmd.long
 	for _, set := range []*flags{global, f} {
 		set.Visit(func(fl *flag.Flag) { s.given[fl.Name] = true })
 	}
-	limited, cancel := s.limited(ctx)
+	limited, cancel := s.limited(doubt.Track(ctx, &s.doubted))
 	defer cancel()
 	err = do(limited, s, words)
 	if flushed := s.flush(); err == nil {
 		err = flushed
 	}
-	status := s.report(ctx, cmd, err)
-	if !s.etcdctl && ctx.Err() == nil && mayLackQuorum(err) {
-		s.explainQuorum(ctx)
-	}
-	if !s.etcdctl && ctx.Err() == nil && err != nil {
-		s.hintAtTLS(ctx, err, status == statusUnreachable || v3conn.Unavailable(err))
-	}
-	return status
-}
-
-func (s *session) knownOutput() bool {
-	return s.output == "simple" || s.output == "extended" || s.output == "json"
-}
-
-// report prints an error in the form of etcd's client, and returns the exit status.
-func (s *session) report(ctx context.Context, cmd *command, err error) int {
-	if refused, ok := errors.AsType[*client.Error](err); ok && s.errTerminal != nil { // it may quote a value
-		refused.Cause = strings.ReplaceAll(refused.Cause, "\n", `\n`)
-	}
-	var own *failure
-	switch {
-	case err == nil:
-		return statusOK
-	case ctx.Err() != nil:
-		return cmd.interrupted(context.Cause(ctx))
-	case errors.As(err, &own):
-		if own.text != "" {
-			fmt.Fprintln(s.err, own.text)
-		}
-		return own.status
-	case cmd.plain:
-		fmt.Fprintln(s.err, detail(err))
-		return statusUsage
-	}
-	fmt.Fprintln(s.err, errorText(err))
-	if v3conn.Unavailable(err) && !s.etcdctl {
-		return statusUnreachable
-	}
-	return statusRefused
-}
-
-// errorText is the line of a failed command for keys.
-func errorText(err error) string { return "Error:  " + detail(err) }
-
-// detail has a line for each endpoint that did not answer.
-func detail(err error) string {
-	var none *client.UnavailableError
-	if !errors.As(err, &none) {
-		return err.Error()
-	}
-	text := "client: etcd cluster is unavailable or misconfigured"
-	for i, why := range none.Failures {
-		text += fmt.Sprintf("\nerror #%d: %v", i, why)
-	}
-	return text
+	return s.report(ctx, cmd, err)
 }
 
 // wrongUsage says what is wrong with the flags. etcd's client writes that to standard output.
 func (s *session) wrongUsage(cmd *command, err error) int {
+	if s.json() && !s.etcdctl {
+		s.output.Fail(s.err, "", output.Failure{Error: err.Error()})
+		return statusUsage
+	}
 	var to io.Writer = s.err
 	if s.etcdctl {
 		to = s.out

@@ -4,7 +4,8 @@
 //
 // The files:
 //
-//	ctl.go        from the words of the command line to a command that runs, and its exit status
+//	ctl.go        from the words of the command line to a command that runs
+//	report.go     errors as texts, advice and exit statuses
 //	flags.go      flags anywhere on the line, and those that every command has
 //	session.go    the connection to the cluster, made when a command asks for it
 //	local.go      the member on this machine, for a command that names no server
@@ -37,6 +38,6 @@
 //	help.go       what --help says, and what was probably meant
 //
 // A command is a function that declares its flags and returns what is to be done. It writes to the session,
-// never to the process' own files, and says by its error how the process ends: ctl.go has the one place
-// where errors become texts and exit statuses.
+// never to the process' own files, and passes its results to session.show, so that -o json works. It says by
+// its error how the process ends.
 package ctl

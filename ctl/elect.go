@@ -1,11 +1,12 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"time"
 
 	"pando/client"
+	"pando/internal/cli/output"
 )
 
 func elect(f *flags) action {
@@ -32,8 +33,8 @@ func elect(f *flags) action {
 			return unreachable(err)
 		}
 		if len(words) == 2 {
-			fmt.Fprintln(s.out, o.value)
-			if err := s.flush(); err != nil {
+			err := s.showLine(output.Object{"leader": o.value}, o.value)
+			if err := cmp.Or(err, s.flush()); err != nil {
 				return err
 			}
 		}
@@ -127,8 +128,7 @@ func (s *session) listen(ctx context.Context, c *client.Client, key string) erro
 			return nil
 		}
 		last = value
-		fmt.Fprintln(s.out, s.inLine(value))
-		return s.flush()
+		return cmp.Or(s.showLine(output.Object{"leader": value}, s.inLine(value)), s.flush())
 	}
 	after := uint64(0)
 	r, err := c.Get(ctx, key, client.GetOptions{Quorum: true})

@@ -7,6 +7,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
+	"pando/internal/cli/output"
 	"pando/internal/cli/v3file"
 )
 
@@ -50,7 +51,8 @@ func (s *session) exportToV3(ctx context.Context, l *keyspace.Listing, address s
 		err = space.Write(ctx, writes, s.copying(s.progress("exporting", total)))
 	}
 	if err == nil {
-		fmt.Fprintf(s.out, "%s: %d keys written to the v3 API\n", to, total)
+		err = s.showLine(withKey(to, output.Object{"written": total}),
+			fmt.Sprintf("%s: %d keys written to the v3 API", to, total))
 	}
 	return err
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"pando/internal/cli/output"
 	durations "pando/internal/host/duration"
 )
 
@@ -109,7 +110,7 @@ type globals struct {
 	endpoints, endpoint, peers string
 	discoverySRV               string
 	insecureDiscovery          bool
-	output                     string
+	output                     output.Format
 	noSync, debug              bool
 	v3                         bool
 	certFile, keyFile, caFile  string
@@ -133,7 +134,7 @@ func newGlobals() (*globals, *flags) {
 	f.StringVar(&g.discoverySRV, "discovery-srv", "", "DNS `domain` whose SRV records name the members.")
 	f.alias("discovery-srv", "D")
 	f.BoolVar(&g.insecureDiscovery, "insecure-discovery", false, "Also use SRV records of members without TLS.")
-	f.StringVar(&g.output, "output", "simple", "`Format`: simple, extended or json.")
+	f.StringVar((*string)(&g.output), "output", "simple", "`Format`: simple, extended or json.")
 	f.alias("output", "o")
 	f.BoolVar(&g.v3, "v3", false, "Work on the keys, users and roles of the v3 API, not those of v2.")
 	f.BoolVar(&g.noSync, "no-sync", false, "Ask only the given endpoints, even if they fail and other members run.")

@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"time"
 
 	"pando/client"
+	"pando/internal/cli/output"
 	"pando/internal/host/wait"
 )
 
@@ -23,7 +25,9 @@ func clusterHealth(f *flags) action {
 			if !*forever {
 				return err
 			}
-			fmt.Fprint(s.out, "\nnext check after 10 second...\n\n")
+			if !s.json() {
+				fmt.Fprint(s.out, "\nnext check after 10 second...\n\n")
+			}
 			if err := s.flush(); err != nil {
 				return err
 			}
@@ -34,56 +38,79 @@ func clusterHealth(f *flags) action {
 	}
 }
 
-// checkHealth asks each member under its own URLs, whatever the endpoints are.
+// clusterReport is the result of `cluster-health`.
+type clusterReport struct {
+	Healthy bool           `json:"healthy"`
+	Status  string         `json:"status"`
+	Members []memberReport `json:"members"`
+}
+
+type memberReport struct {
+	ID      string `json:"id"`
+	Name    string `json:"name"`
+	Healthy bool   `json:"healthy"`
+	Reason  string `json:"reason,omitempty"`
+}
+
+// checkHealth asks each member under its own URLs, whatever the endpoints are. In JSON it prints a
+// result after any failure, because `jq -e` of version 1.6 takes an empty input for success.
 func (s *session) checkHealth(ctx context.Context) error {
+	report := clusterReport{Status: "unknown", Members: []memberReport{}}
 	c, err := s.newClient()
 	if err != nil {
-		return err
+		return cmp.Or(err, s.show(report, func() {}))
 	}
 	r, err := readRoster(ctx, c)
 	if err != nil {
-		fmt.Fprintln(s.out, "cluster may be unhealthy: failed to list members")
-		return err
+		return cmp.Or(err, s.showLine(report, "cluster may be unhealthy: failed to list members"))
 	}
+	var text strings.Builder
 	healthy := 0
 	for _, m := range r.members {
-		if s.memberHealth(ctx, r, m) {
+		h := s.memberHealth(ctx, r, m, &text)
+		report.Members = append(report.Members, memberReport{m.ID, m.Name, h.Healthy, h.Reason})
+		if h.Healthy {
 			healthy++
 		}
 	}
 	switch healthy {
 	case len(r.members):
-		fmt.Fprintln(s.out, "cluster is healthy")
-		return nil
+		report.Healthy, report.Status = true, "healthy"
 	case 0:
-		fmt.Fprintln(s.out, "cluster is unhealthy")
+		report.Status = "unhealthy"
 	default:
-		fmt.Fprintln(s.out, "cluster is degraded")
+		report.Status = "degraded"
 	}
-	return &failure{status: statusUnhealthy}
+	err = s.showLine(report, text.String()+"cluster is "+report.Status)
+	if !report.Healthy {
+		return &failure{status: statusUnhealthy}
+	}
+	return err
 }
 
-// memberHealth prints a line about a member.
-func (s *session) memberHealth(ctx context.Context, r roster, m client.Member) bool {
+// memberHealth asks a member, and adds the lines about it to text.
+func (s *session) memberHealth(ctx context.Context, r roster, m client.Member, text io.Writer) client.Health {
 	if len(m.ClientURLs) == 0 {
-		fmt.Fprintf(s.out, "member %s is unreachable: no available published client urls\n", m.ID)
-		return false
+		fmt.Fprintf(text, "member %s is unreachable: no available published client urls\n", m.ID)
+		return client.Health{Reason: "not started"}
 	}
+	why := "unreachable"
 	for _, url := range m.ClientURLs {
 		h, err := r.health(ctx, m, url)
 		if err != nil {
-			fmt.Fprintf(s.out, "failed to check the health of member %s on %s: %v\n", m.ID, withoutPasswords(url), err)
+			fmt.Fprintf(text, "failed to check the health of member %s on %s: %v\n", m.ID, withoutPasswords(url), err)
+			why = "unreachable: " + err.Error()
 			continue
 		}
 		if h.Healthy {
-			fmt.Fprintf(s.out, "member %s is healthy: got healthy result from %s\n", m.ID, withoutPasswords(url))
+			fmt.Fprintf(text, "member %s is healthy: got healthy result from %s\n", m.ID, withoutPasswords(url))
 		} else {
-			fmt.Fprintf(s.out, "member %s is unhealthy: got unhealthy result from %s%s\n", m.ID, withoutPasswords(url), s.explainHealth(h))
+			fmt.Fprintf(text, "member %s is unhealthy: got unhealthy result from %s%s\n", m.ID, withoutPasswords(url), s.explainHealth(h))
 		}
-		return h.Healthy
+		return h
 	}
-	fmt.Fprintf(s.out, "member %s is unreachable: %v are all unreachable\n", m.ID, m.ClientURLs)
-	return false
+	fmt.Fprintf(text, "member %s is unreachable: %v are all unreachable\n", m.ID, m.ClientURLs)
+	return client.Health{Reason: why}
 }
 
 // health asks a member at one of its URLs. The answer of another server there does not count.
@@ -131,8 +158,10 @@ func endpointHealth(ctx context.Context, s *session, words []string) (failed err
 	}
 	endpoints, err := s.findEndpoints()
 	if err != nil {
-		return err
+		return cmp.Or(err, s.show(output.Health([]string{err.Error()}), func() {}))
 	}
+	var problems []string
+	var text strings.Builder
 	for _, url := range endpoints {
 		h, err := s.healthAt(ctx, url)
 		if err == nil && !h.Healthy {
@@ -140,15 +169,20 @@ func endpointHealth(ctx context.Context, s *session, words []string) (failed err
 		}
 		switch {
 		case err != nil:
-			fmt.Fprintf(s.err, "not healthy: %s: %v\n", withoutPasswords(url), err)
+			problems = append(problems, withoutPasswords(url)+": "+err.Error())
 			failed = &failure{status: statusUsage}
 		case len(endpoints) > 1:
-			fmt.Fprintln(s.out, withoutPasswords(url), healthyAnswer)
+			fmt.Fprintln(&text, withoutPasswords(url), healthyAnswer)
 		default:
-			fmt.Fprintln(s.out, healthyAnswer)
+			fmt.Fprintln(&text, healthyAnswer)
 		}
 	}
-	return failed
+	return cmp.Or(failed, s.show(output.Health(problems), func() {
+		fmt.Fprint(s.out, &text)
+		for _, problem := range problems {
+			fmt.Fprintln(s.err, "not healthy:", problem)
+		}
+	}))
 }
 
 // healthyAnswer is what `pando health` prints without endpoints, too.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"pando/config"
+	"pando/internal/cli/tasks"
 )
 
 // synopsis is how a command is called.
@@ -25,8 +26,11 @@ func (s *session) explain(c *command, f *flags) {
 	_, global := newGlobals()
 	own, common := &strings.Builder{}, &strings.Builder{}
 	f.VisitAll(func(fl *flag.Flag) {
+		if !s.offers(c, fl) {
+			return
+		}
 		to := own
-		if g := global.Lookup(fl.Name); g != nil && g.Usage == fl.Usage {
+		if g := global.Lookup(fl.Name); g != nil && g.Usage == fl.Usage && (fl.Name != "v3" || s.etcdctl) {
 			to = common
 		}
 		explainFlag(to, fl, f.short[fl.Name]+global.short[fl.Name])
@@ -37,11 +41,17 @@ func (s *session) explain(c *command, f *flags) {
 	fmt.Fprintf(s.out, "\nFlags of every command:\n%s", common)
 }
 
-// explainFlag writes two lines about a flag. Other names of a flag have no text of their own.
-func explainFlag(to *strings.Builder, fl *flag.Flag, short string) {
-	if fl.Usage == "" {
-		return
+// offers reports whether help and completion show a flag for a command, which may be nil. Other names
+// of a flag have no text of their own.
+func (s *session) offers(c *command, fl *flag.Flag) bool {
+	if c == nil || s.etcdctl {
+		return fl.Usage != ""
 	}
+	return fl.Usage != "" && fl.Name != "version" && (fl.Name != "v3" || c.v3)
+}
+
+// explainFlag writes two lines about a flag.
+func explainFlag(to *strings.Builder, fl *flag.Flag, short string) {
 	what, text := flag.UnquoteUsage(fl)
 	name := "--" + fl.Name
 	if short != "" {
@@ -88,9 +98,11 @@ func (s *session) withoutCommand(words []string) int {
 		}
 		s.overview(s.out, group(words[0]))
 	case len(words) == 0, s.help && !slices.Contains(onlyInV3, words[0]), words[0] == "help":
-		s.overview(s.out, commands())
 		if s.etcdctl {
+			s.overview(s.out, commands())
 			fmt.Fprintln(s.out, "These are the commands of the v2 API. Set ETCDCTL_API=3 for those of the v3 API.")
+		} else {
+			tasks.List(s.out, Commands)
 		}
 	default:
 		advice := ""

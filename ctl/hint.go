@@ -13,6 +13,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
+	"pando/internal/cli/v3conn"
 )
 
 // hintPatience is how long a command that is done waits for the other API.
@@ -113,22 +114,23 @@ func (s *session) hintAtV2(ctx context.Context, cfg client.Config, key string) {
 }
 
 // hintAtTLS says how to get at a server that speaks TLS, after a command has failed without valid certificates.
-func (s *session) hintAtTLS(ctx context.Context, failed error, unreachable bool) {
+func (s *session) hintAtTLS(ctx context.Context, failed error) string {
 	if text := failed.Error(); strings.Contains(text, "is not yet valid") || strings.Contains(text, "expired certificate") {
-		fmt.Fprintln(s.err, "note: a certificate is not valid at this time. Check the clocks of this machine and of the server")
+		return "note: a certificate is not valid at this time. Check the clocks of this machine and of the server"
 	}
 	if certificates, err := s.tls(); certificates != nil || err != nil {
-		return
+		return ""
 	}
-	if s.v3 && unreachable { // only HTTP is told why
+	if s.v3 && v3conn.Unavailable(failed) { // only HTTP is told why
 		ctx, cancel := context.WithTimeout(ctx, s.timeout)
 		defer cancel()
 		_, failed = s.anonymousRoster(ctx)
 	}
 	text := fmt.Sprint(failed)
 	if strings.Contains(text, "HTTP request to an HTTPS server") || strings.Contains(text, "signed by unknown authority") {
-		fmt.Fprintln(s.err, `note: the server speaks TLS. On a member that was started with --init or --join, `+
-			`run this as its user or as root, after eval "$(pando env --data-dir DIR)". `+
-			`Elsewhere give --endpoints https://HOST:PORT and --ca-file`)
+		return `note: the server speaks TLS. On a member that was started with --init or --join, ` +
+			`run this as its user or as root, after eval "$(pando env --data-dir DIR)". ` +
+			`Elsewhere give --endpoints https://HOST:PORT and --ca-file`
 	}
+	return ""
 }

@@ -45,15 +45,13 @@ func history(f *flags) action {
 		}
 		table, rows := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0), 0
 		gaps, err := c.History(ctx, o, func(r client.Record) error {
-			if rows++; s.output == "json" {
-				return s.printJSONLine(r)
-			}
-			return s.printRecord(table, rows, &r, o.Key == "")
+			rows++
+			return s.output.Print(s.out, r, func() error { return s.printRecord(table, rows, &r, o.Key == "") })
 		})
 		if err := cmp.Or(table.Flush(), s.flush(), explainMissingRoute(err)); err != nil {
 			return err
 		}
-		if rows == 0 && s.output != "json" {
+		if rows == 0 && !s.json() {
 			s.noteNoRecords(ctx, c, o)
 		}
 		s.warnOfGaps(gaps)
@@ -76,11 +74,6 @@ func sinceOf(m undo.Moment) string {
 		return m.Ago.String()
 	}
 	return m.Time.Format(time.RFC3339Nano)
-}
-
-func (s *session) printJSONLine(value any) error {
-	_, err := s.out.Write(append(audit.AppendJSON(nil, value), '\n'))
-	return err
 }
 
 // printRecord prints a row of a history, the first one after the heading. In one of both APIs, a

@@ -129,7 +129,7 @@ func (i *importFlags) write(ctx context.Context, s *session, space keyspace.Spac
 		summary, err = s.apply(ctx, "importing", c, space.Write, exist)
 	}
 	if err == nil {
-		fmt.Fprintf(s.out, "%s: %s\n", s.shown(file.Dir), summary)
+		err = s.showLine(summary.report(file.Dir), fmt.Sprintf("%s: %s", s.shown(file.Dir), summary))
 	}
 	return err
 }

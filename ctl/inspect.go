@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	backups "pando/backup"
+	"pando/internal/cli/output"
 )
 
 func inspect(f *flags) action {
@@ -26,7 +27,7 @@ func inspect(f *flags) action {
 			V2: func(key string, size int) { v2.add(prefixOf(key, *depth), len(path.Base(key))+size) },
 			V3: func(key string, size int) {
 				v3Keys++
-				v3.add(printablePrefix(prefixOf(key, *depth)), len(key)+size)
+				v3.add(prefixOf(key, *depth), len(key)+size)
 			},
 		})
 		if err != nil {
@@ -36,24 +37,55 @@ func inspect(f *flags) action {
 			fmt.Fprintf(s.err, "warning: %s has no hash at its end: it is a server's database, or a snapshot "+
 				"that was cut off. Restoring it takes --skip-hash-check\n", words[0])
 		}
-		fmt.Fprintln(s.out, backupLine(found))
-		if found.Meta.Index > 0 || found.V3 == nil {
-			fmt.Fprintf(s.out, "log entry %d of term %d, members", found.Meta.Index, found.Meta.Term)
-			for _, id := range found.Meta.Voters {
-				fmt.Fprintf(s.out, " %x", id)
-			}
-			fmt.Fprintln(s.out)
+		i := inspection{found, v2.sorted(), v3.sorted(), v3Keys}
+		return s.show(i.report(), func() { s.printInspection(i) })
+	}
+}
+
+// inspection is the result of `inspect`.
+type inspection struct {
+	*backups.Contents
+	v2Sizes, v3Sizes []size
+	v3Keys           int
+}
+
+func (i inspection) members() (ids []string) {
+	for _, id := range i.Meta.Voters {
+		ids = append(ids, fmt.Sprintf("%x", id))
+	}
+	return output.List(ids)
+}
+
+func (i inspection) report() output.Object {
+	r := backupReport(i.Contents)
+	r["log"] = output.Object{"index": i.Meta.Index, "term": i.Meta.Term}
+	r["members"], r["directories"] = i.members(), i.v2Sizes
+	if d := i.V3; d != nil {
+		r["v3"] = output.Object{
+			"revision": d.Revision, "keys": i.v3Keys, "leases": d.Leases,
+			"users": d.Users, "roles": d.Roles, "auth": d.AuthEnabled, "directories": i.v3Sizes,
 		}
-		s.printSizes(slices.Collect(maps.Values(v2)), 0)
-		if d := found.V3; d != nil {
-			fmt.Fprintf(s.out, "v3: revision=%d keys=%d leases=%d users=%d roles=%d auth=%t\n",
-				d.Revision, v3Keys, d.Leases, d.Users, d.Roles, d.AuthEnabled)
-			s.printSizes(slices.Collect(maps.Values(v3)), 0)
-		}
-		if end := found.LogEnd; end.Index > 0 {
-			fmt.Fprintf(s.out, "the log ends at term %d, entry %d\n", end.Term, end.Index)
-		}
-		return nil
+	}
+	if i.LogEnd.Index > 0 {
+		r["logEnd"] = output.Object{"index": i.LogEnd.Index, "term": i.LogEnd.Term}
+	}
+	return r
+}
+
+func (s *session) printInspection(i inspection) {
+	fmt.Fprintln(s.out, backupLine(i.Contents))
+	if i.Meta.Index > 0 || i.V3 == nil {
+		members := strings.Join(append([]string{"members"}, i.members()...), " ")
+		fmt.Fprintf(s.out, "log entry %d of term %d, %s\n", i.Meta.Index, i.Meta.Term, members)
+	}
+	s.printSizes(i.v2Sizes, s.shown)
+	if d := i.V3; d != nil {
+		fmt.Fprintf(s.out, "v3: revision=%d keys=%d leases=%d users=%d roles=%d auth=%t\n",
+			d.Revision, i.v3Keys, d.Leases, d.Users, d.Roles, d.AuthEnabled)
+		s.printSizes(i.v3Sizes, printablePrefix)
+	}
+	if i.LogEnd.Index > 0 {
+		fmt.Fprintf(s.out, "the log ends at term %d, entry %d\n", i.LogEnd.Term, i.LogEnd.Index)
 	}
 }
 
@@ -80,6 +112,8 @@ func (m sizesByPrefix) add(prefix string, bytes int) {
 	sum := m[prefix]
 	m[prefix] = size{key: prefix, keys: sum.keys + 1, bytes: sum.bytes + uint64(bytes)}
 }
+
+func (m sizesByPrefix) sorted() []size { return largestOf(slices.Collect(maps.Values(m)), 0) }
 
 // prefixOf is the directory so many levels down that a key is in. A v3 key need not begin with a slash.
 func prefixOf(key string, depth int) string {

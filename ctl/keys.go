@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -39,6 +40,9 @@ func (s *session) value(words []string) (string, error) {
 	return string(text), nil
 }
 
+// errDirectory is why `get` fails without -r.
+var errDirectory = errors.New("is a directory")
+
 func get(f *flags) action {
 	var o client.GetOptions
 	f.BoolVar(&o.Sorted, "sort", false, "Sort the result.")
@@ -60,7 +64,7 @@ func get(f *flags) action {
 		case r.Node.Key == "" && !s.etcdctl: // the root has no name in etcd's answers
 			r.Node.Key = "/"
 		}
-		return usage(s.shown(r.Node.Key) + ": is a directory")
+		return &failure{status: statusUsage, text: s.shown(r.Node.Key) + ": is a directory", cause: errDirectory}
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
+	"pando/internal/cli/output"
 	"pando/internal/cli/v3conn"
 	"pando/internal/host/wait"
 )
@@ -59,8 +60,8 @@ func lock(f *flags) action {
 			return unreachable(err)
 		}
 		if len(words) == 1 {
-			fmt.Fprintln(s.out, q.key)
-			if err := s.flush(); err != nil {
+			err := s.showLine(withKey(q.key, output.Object{"index": q.index}), q.key)
+			if err := cmp.Or(err, s.flush()); err != nil {
 				return err
 			}
 		}
@@ -73,7 +74,7 @@ var errNotInTime = errors.New("the lock was not free in time")
 func unreachable(err error) error {
 	var known *failure
 	if v3conn.Unavailable(err) || errors.As(err, &known) && known.status == statusUnreachable {
-		return &failure{status: statusNoServer, text: errorText(err)}
+		return failWith(statusNoServer, err)
 	}
 	return err
 }

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"strings"
 
 	"pando/client"
+	"pando/internal/cli/output"
 )
 
 // noWords refuses words where none have a meaning.
@@ -39,6 +41,21 @@ func memberList(ctx context.Context, s *session, words []string) error {
 			return err
 		}
 	}
+	listed := make([]listedMember, len(members))
+	for i, m := range members {
+		m.ClientURLs = output.List(m.ClientURLs)
+		listed[i] = listedMember{m, m.ID == leader.ID}
+	}
+	// Without a leader, the list is needed most.
+	return cmp.Or(err, s.show(listed, func() { s.printMembers(listed) }))
+}
+
+type listedMember struct {
+	client.Member
+	IsLeader bool `json:"isLeader"`
+}
+
+func (s *session) printMembers(members []listedMember) {
 	for _, m := range members {
 		role := ""
 		if m.Role == "replica" || m.Role != "" && !s.etcdctl { // scripts for etcd's client know a standby without it
@@ -49,9 +66,8 @@ func memberList(ctx context.Context, s *session, words []string) error {
 			continue
 		}
 		fmt.Fprintf(s.out, "%s: name=%s peerURLs=%s clientURLs=%s isLeader=%t%s\n", m.ID, s.inLine(m.Name),
-			strings.Join(m.PeerURLs, ","), strings.Join(m.ClientURLs, ","), m.ID == leader.ID, role)
+			strings.Join(m.PeerURLs, ","), strings.Join(m.ClientURLs, ","), m.IsLeader, role)
 	}
-	return err // without a leader, the list is needed most
 }
 
 func memberAdd(ctx context.Context, s *session, words []string) error {
@@ -70,10 +86,11 @@ func memberAdd(ctx context.Context, s *session, words []string) error {
 	if err != nil {
 		return s.unexpected(err)
 	}
-	fmt.Fprintf(s.out, "Added member named %s with ID %s to cluster\n", name, added.ID)
+	report := output.Object{"id": added.ID, "name": name}
+	text := fmt.Sprintf("Added member named %s with ID %s to cluster", name, added.ID)
 	members, err := c.Members(ctx)
 	if err != nil {
-		return err
+		return cmp.Or(err, s.showLine(report, text))
 	}
 	var pairs []string
 	for _, m := range members {
@@ -84,9 +101,10 @@ func memberAdd(ctx context.Context, s *session, words []string) error {
 			pairs = append(pairs, m.Name+"="+url)
 		}
 	}
-	fmt.Fprintf(s.out, "\nETCD_NAME=%q\nETCD_INITIAL_CLUSTER=%q\nETCD_INITIAL_CLUSTER_STATE=\"existing\"\n",
-		name, strings.Join(pairs, ","))
-	return nil
+	report["initialCluster"] = strings.Join(pairs, ",")
+	text += fmt.Sprintf("\n\nETCD_NAME=%q\nETCD_INITIAL_CLUSTER=%q\nETCD_INITIAL_CLUSTER_STATE=\"existing\"",
+		name, report["initialCluster"])
+	return s.showLine(report, text)
 }
 
 // unexpected keeps to etcd's client, which does not read what comes with some statuses.
@@ -127,8 +145,7 @@ func memberRemove(ctx context.Context, s *session, words []string) error {
 	if err := c.RemoveMember(ctx, id); err != nil {
 		return fmt.Errorf("Received an error trying to remove member %s: %w", id, s.unexpected(err))
 	}
-	fmt.Fprintf(s.out, "Removed member %s from cluster\n", id)
-	return nil
+	return s.acknowledge(nil, "Removed member "+id+" from cluster")
 }
 
 func memberUpdate(ctx context.Context, s *session, words []string) error {

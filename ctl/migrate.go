@@ -3,7 +3,6 @@ package ctl
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -50,7 +49,12 @@ func migrateCheck(f *flags) action {
 			facts.Obstacles = append(facts.Obstacles, "the configuration is refused: "+reasonOf(exit))
 		}
 		facts.Config = cfg
-		return s.printReport(migrate.Judge(facts))
+		report := migrate.Judge(facts)
+		err := s.show(report, func() { s.printReport(report) })
+		if err == nil && report.Move == migrate.Impossible {
+			return &failure{status: statusUsage}
+		}
+		return err
 	}
 }
 
@@ -99,15 +103,7 @@ func (s *session) readDirectory(facts *migrate.Facts, dir *backups.Directory) {
 	}
 }
 
-// printReport ends with status 1 if the cluster cannot move.
-func (s *session) printReport(r migrate.Report) error {
-	var outcome error
-	if r.Move == migrate.Impossible {
-		outcome = &failure{status: statusUsage}
-	}
-	if s.output == "json" {
-		return cmp.Or(json.NewEncoder(s.out).Encode(r), outcome)
-	}
+func (s *session) printReport(r migrate.Report) {
 	for _, m := range r.Members {
 		program := "etcd " + m.Version
 		if m.Pando {
@@ -131,7 +127,6 @@ func (s *session) printReport(r migrate.Report) error {
 		fmt.Fprintln(s.out, "What would behave differently (compatibility.md has the rest):\n  -", strings.Join(r.Differences, "\n  - "))
 	}
 	fmt.Fprintln(s.out, "Next:", r.Next)
-	return outcome
 }
 
 func migrateStatus(*flags) action { return migration((*client.Client).Migration) }
@@ -159,7 +154,7 @@ func migration(send func(*client.Client, context.Context) (client.Migration, err
 			refused, _ := errors.AsType[*client.Error](err)
 			switch {
 			case err == nil:
-				return s.printMigration(state)
+				return s.output.Print(s.out, state, func() error { return s.printMigration(state) })
 			case refused != nil && refused.Status == http.StatusNotFound:
 				failed = fmt.Errorf("%s does not run Pando 1.1 or later: give --endpoints a member that does, or see `pando migrate check`", endpoint)
 			case !v3conn.Unavailable(err):
@@ -173,9 +168,6 @@ func migration(send func(*client.Client, context.Context) (client.Migration, err
 }
 
 func (s *session) printMigration(m client.Migration) error {
-	if s.output == "json" {
-		return json.NewEncoder(s.out).Encode(m)
-	}
 	table := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "ID\tNAME\tROLE\tRUNS")
 	allPando := true

@@ -79,7 +79,7 @@ func (m *mirroring) readSource(ctx context.Context, o keyspace.ReadOptions) (*ke
 	missing, ok := errors.AsType[*client.Error](err)
 	switch {
 	case err == nil && l.Count == 0 && m.prune && !emptied(l.Index): // v3's root is never missing
-		return nil, &failure{statusRefused, "Error:  the source has no keys, so --prune would remove all"}
+		return nil, &failure{status: statusRefused, text: "Error:  the source has no keys, so --prune would remove all"}
 	case !ok || missing.Code != client.CodeKeyNotFound:
 		return l, err
 	case emptied(missing.Index):
@@ -125,8 +125,10 @@ func (m *mirroring) copy(ctx context.Context) (*client.Response, error) {
 		return nil, err
 	}
 	m.index = l.Index
-	fmt.Fprintf(m.s.out, "%s at index %d: %s\n", m.s.shown(m.from.dir), l.Index, summary)
-	return l.Response, m.s.flush()
+	report := summary.report(m.from.dir)
+	report["index"] = l.Index
+	err = m.s.showLine(report, fmt.Sprintf("%s at index %d: %s", m.s.shown(m.from.dir), l.Index, summary))
+	return l.Response, cmp.Or(err, m.s.flush())
 }
 
 // mayRemove reports whether a node at the destination goes when the source lacks it.

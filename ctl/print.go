@@ -3,11 +3,37 @@ package ctl
 import (
 	"encoding/json"
 	"fmt"
+	"unicode/utf8"
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
+	"pando/internal/cli/output"
 	"pando/internal/cli/v3file"
 )
+
+func (s *session) json() bool { return s.output == output.JSON }
+
+// show prints a result: value with -o json, and otherwise what text writes to s.out.
+func (s *session) show(value any, text func()) error {
+	return s.output.Print(s.out, value, func() error {
+		text()
+		_, err := s.out.Write(nil) // the writer keeps its first error
+		return err
+	})
+}
+
+// showLine is show for a text of one line.
+func (s *session) showLine(value any, line string) error { return s.output.Println(s.out, value, line) }
+
+// withKey adds a key to a result. A key that is not UTF-8 is in base64.
+func withKey(key string, result output.Object) output.Object {
+	if utf8.ValidString(key) {
+		result["key"] = key
+	} else {
+		result["key64"] = []byte(key)
+	}
+	return result
+}
 
 // print writes an event or a key in the format that --output asks for.
 func (s *session) print(r *client.Response) error {
@@ -37,7 +63,7 @@ func (s *session) printListing(l *keyspace.Listing, nodes keyspace.Nodes) error 
 	switch {
 	case !s.v3 || !l.Node.Dir:
 		return s.print(l.Response)
-	case s.output == "json":
+	case s.json():
 		return v3file.WriteJSON(s.out, l, nodes)
 	}
 	for n, err := range nodes {

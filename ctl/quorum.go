@@ -19,11 +19,11 @@ func mayLackQuorum(err error) bool {
 	return errors.Is(err, client.ErrUnknownOutcome) || errors.As(err, &refused) && refused.Status >= http.StatusInternalServerError
 }
 
-// explainQuorum says who is missing if fewer than a majority of the voters answer, and is silent otherwise.
-func (s *session) explainQuorum(ctx context.Context) {
+// explainQuorum says who is missing if fewer than a majority of the voters answer, and returns "" otherwise.
+func (s *session) explainQuorum(ctx context.Context) string {
 	r, err := s.anonymousRoster(ctx)
 	if err != nil {
-		return
+		return ""
 	}
 	members := r.members
 	answers := make([]bool, len(members))
@@ -36,8 +36,9 @@ func (s *session) explainQuorum(ctx context.Context) {
 	}
 	asking.Wait()
 	if slices.Contains(answers, true) { // else it is more likely that the advertised URLs cannot be reached from here
-		fmt.Fprint(s.err, whoIsMissing(members, answers))
+		return whoIsMissing(members, answers)
 	}
+	return ""
 }
 
 // whoIsMissing returns "" if most voters answer.
@@ -60,7 +61,7 @@ func whoIsMissing(members []client.Member, answers []bool) string {
 	slices.Sort(missing)
 	return fmt.Sprintf("Only %d of %d %s can be reached, and the cluster needs %d. Missing: %s.\n"+
 		"Start them. If they are lost for good, start one survivor with --force-new-cluster: "+
-		"see \"When most members are lost\" in docs/clustering.md.\n", there, voters, what, needed, strings.Join(missing, ", "))
+		"see \"When most members are lost\" in docs/clustering.md.", there, voters, what, needed, strings.Join(missing, ", "))
 }
 
 // anonymousRoster needs no password, so nobody is asked for one again.

@@ -108,6 +108,8 @@ func (s *session) removeCopied(ctx context.Context, space keyspace.Space, all ke
 		switch {
 		case err == nil:
 			return nil
+		case errors.Is(err, client.ErrUnknownOutcome) && !s.etcdctl:
+			return fmt.Errorf("%s was copied, and may have been removed: %w", s.shown(w.Key), err)
 		case s.v3 && !client.IsCode(err, client.CodeTestFailed):
 			return fmt.Errorf("%s was copied and stays: %w", s.shown(w.Key), err)
 		}
@@ -136,13 +138,14 @@ func prune(*flags) action {
 				continue
 			}
 			_, err := space.Delete(ctx, i.Key, client.DeleteOptions{Dir: true})
+			if err == nil {
+				err = s.showLine(change{sign: '-', Node: i}.report(), s.shown(i.Key)+"/")
+			}
 			switch {
 			case client.IsCode(err, client.CodeNotEmpty): // somebody has written there
 				full[path.Dir(i.Key)] = true
 			case err != nil && !client.IsCode(err, client.CodeKeyNotFound):
 				return err
-			case err == nil:
-				fmt.Fprintln(s.out, s.shown(i.Key)+"/")
 			}
 		}
 		return nil

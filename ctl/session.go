@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/url"
 	"os"
 	"slices"
 	"strconv"
@@ -24,6 +25,7 @@ import (
 	"pando/config"
 	"pando/internal/cli/undo"
 	"pando/internal/cli/v3conn"
+	"pando/internal/endpoint"
 )
 
 // session is one call of the client: who called, what every command is told, and where it writes.
@@ -33,6 +35,7 @@ type session struct {
 	long    bool // the command may last: --total-timeout holds only if it was given
 	given   map[string]bool
 	local   localSearch
+	doubted atomic.Bool // the outcome of one of the command's writes is unknown
 	// warned is the last warning. foundNothing: the directory that the command read was empty.
 	warned       atomic.Pointer[string]
 	foundNothing bool
@@ -95,7 +98,7 @@ func (s *session) debugf(format string, args ...any) {
 // noContact gives the error of a command's first request its exit status, if no endpoint has answered.
 func noContact(err error) error {
 	if v3conn.Unavailable(err) {
-		return &failure{status: statusUnreachable, text: errorText(err)}
+		return failWith(statusUnreachable, err)
 	}
 	return err
 }
@@ -125,10 +128,28 @@ func (s *session) clientOf(endpoints []string) (*client.Client, error) {
 			if body != "" {
 				data = " -d " + strconv.Quote(body)
 			}
-			fmt.Fprintf(s.err, "cURL Command: curl -X %s %s%s\n", method, url, data)
+			fmt.Fprintf(s.err, "cURL Command: curl -X %s %s%s\n", method, s.curlTarget(endpoints, url), data)
 		}
 	}
 	return client.New(cfg)
+}
+
+// curlTarget is the URL of a request as curl takes it, which is another one for a unix socket.
+func (s *session) curlTarget(endpoints []string, address string) string {
+	if s.etcdctl {
+		return address
+	}
+	for _, text := range endpoints {
+		u, err := url.Parse(strings.TrimRight(text, "/"))
+		if err != nil || !endpoint.IsSocket(u) {
+			continue
+		}
+		if route, ok := strings.CutPrefix(address, u.Redacted()+"/"); ok {
+			base := strings.Replace(u.Scheme, "unix", "http", 1) + "://" + endpoint.SocketHost
+			return commandLine([]string{"--unix-socket", u.Host + u.Path, base + "/" + route})
+		}
+	}
+	return commandLine([]string{address})
 }
 
 // findEndpoints goes by the order of etcd's client: the newest spelling first, whether flag or variable.
@@ -197,9 +218,13 @@ func (s *session) credentials() (name, password string, err error) {
 
 // ask reads a password: from the terminal without showing it, or a line of standard input.
 func (s *session) ask(prompt string) (string, error) {
-	fmt.Fprint(s.out, prompt)
+	var to io.Writer = s.out // as in etcd's client
+	if s.json() && !s.etcdctl {
+		to = s.err
+	}
+	fmt.Fprint(to, prompt)
 	defer func() {
-		fmt.Fprintln(s.out)
+		fmt.Fprintln(to)
 		_ = s.out.Flush() // an error shows with the next write
 	}()
 	if err := s.out.Flush(); err != nil {

@@ -81,16 +81,31 @@ func (s *session) printShares(shared []string, counts map[string]client.Director
 		}
 	}
 	slices.Sort(names)
-	table := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "DIRECTORY\tV2 REQUESTS\tV3 REQUESTS\tSHARED")
+	rows := []shareRow{}
 	for _, name := range names {
-		var which []string
+		row := shareRow{name, counts[name].V2, counts[name].V3, []string{}}
 		for _, dir := range shared {
 			if dir == name || name != "" && strings.HasPrefix(dir, name+"/") {
-				which = append(which, keyspace.Printable(dir))
+				row.Shared = append(row.Shared, dir)
 			}
 		}
-		fmt.Fprintf(table, "%s\t%d\t%d\t%s\n", cmp.Or(keyspace.Printable(name), "(no name)"), counts[name].V2, counts[name].V3, strings.Join(which, " "))
+		rows = append(rows, row)
 	}
-	return table.Flush()
+	return s.output.Print(s.out, rows, func() error {
+		table := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
+		fmt.Fprintln(table, "DIRECTORY\tV2 REQUESTS\tV3 REQUESTS\tSHARED")
+		for _, r := range rows {
+			fmt.Fprintf(table, "%s\t%d\t%d\t%s\n", cmp.Or(keyspace.Printable(r.Directory), "(no name)"),
+				r.V2, r.V3, keyspace.Printable(strings.Join(r.Shared, " ")))
+		}
+		return table.Flush()
+	})
+}
+
+// shareRow is a directory at the top, with its requests in each API and the shares in it.
+type shareRow struct {
+	Directory string   `json:"directory"`
+	V2        uint64   `json:"v2"`
+	V3        uint64   `json:"v3"`
+	Shared    []string `json:"shared"`
 }

@@ -50,15 +50,13 @@ func (s *session) showTop(ctx context.Context, c *client.Client, once bool) erro
 	if err != nil {
 		return explainMissingRoute(err)
 	}
-	if s.output == "json" {
-		err = s.printJSONLine(loads)
-	} else {
+	err = s.output.Print(s.out, loads, func() error {
 		if _, height, notTerminal := term.GetSize(int(os.Stdout.Fd())); notTerminal == nil && !once {
 			s.verbatim(func() { fmt.Fprint(s.out, clearScreen) })
 			loads = loads[:min(len(loads), max(height-topMargin, topMargin))]
 		}
-		err = s.printLoads(loads)
-	}
+		return s.printLoads(loads)
+	})
 	if err := cmp.Or(err, s.flush()); err != nil {
 		return err
 	}

@@ -96,7 +96,7 @@ func (u *undoing) run(ctx context.Context, r undo.Reader) (err error) {
 	if len(plan.Changes) == 0 {
 		defer u.noteOtherAPI(ctx, r.Client)
 	}
-	if u.output == "json" {
+	if u.json() {
 		return u.withReport(plan, func() error { return u.carryOut(ctx, plan, r.Space) })
 	}
 	return u.carryOut(ctx, plan, r.Space)
@@ -192,7 +192,7 @@ func (u *undoing) preview(plan *undo.Plan) (steps int) {
 		}
 		count[c.Sign()]++
 		if steps++; steps <= previewLines || u.dryRun {
-			_, _ = u.printChanges(keyspace.Each([]change{{sign: c.Sign(), Node: c.Node()}})) // flush reports the error
+			u.printChange(change{sign: c.Sign(), Node: c.Node()})
 		}
 	}
 	if steps > previewLines && !u.dryRun {

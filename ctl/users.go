@@ -9,6 +9,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
+	"pando/internal/cli/output"
 )
 
 // accountAction carries a command out for one user or role.
@@ -29,7 +30,7 @@ func named(kind string, do accountAction) action {
 // acknowledge prints a line if a change has succeeded, and returns its error otherwise.
 func (s *session) acknowledge(err error, line string) error {
 	if err == nil {
-		fmt.Fprintln(s.out, line)
+		err = s.showLine(output.Object{"message": line}, line)
 	}
 	return err
 }
@@ -42,10 +43,14 @@ func list(names func(keyspace.Accounts, context.Context) ([]string, error)) acti
 		}
 		return s.on(ctx, target{}, func(space keyspace.Space) error {
 			all, err := names(space.Accounts(), ctx)
-			for _, name := range all {
-				fmt.Fprintln(s.out, s.inLine(name))
+			if err != nil {
+				return err
 			}
-			return err
+			return s.show(output.List(all), func() {
+				for _, name := range all {
+					fmt.Fprintln(s.out, s.inLine(name))
+				}
+			})
 		})
 	}
 }
@@ -59,8 +64,10 @@ func userGet(ctx context.Context, s *session, c keyspace.Accounts, name string) 
 		return err
 	}
 	// etcd's client has as many blanks more in front of the roles as there are roles.
-	fmt.Fprintf(s.out, "User: %s\nRoles: %s%s\n", u.Name, strings.Repeat(" ", len(u.Roles)), s.inLine(strings.Join(u.Roles, " ")))
-	return nil
+	roles := strings.Repeat(" ", len(u.Roles)) + s.inLine(strings.Join(u.Roles, " "))
+	return s.show(output.Object{"user": u.Name, "roles": output.List(u.Roles)}, func() {
+		fmt.Fprintf(s.out, "User: %s\nRoles: %s\n", u.Name, roles)
+	})
 }
 
 func userAdd(ctx context.Context, s *session, c keyspace.Accounts, given string) error {
@@ -116,15 +123,17 @@ func roleGet(ctx context.Context, s *session, c keyspace.Accounts, name string) 
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(s.out, "Role: %s\nKV Read:\n", r.Role)
-	for _, pattern := range r.Permissions.KV.Read {
-		fmt.Fprintf(s.out, "\t%s\n", s.inLine(pattern))
-	}
-	fmt.Fprintln(s.out, "KV Write:")
-	for _, pattern := range r.Permissions.KV.Write {
-		fmt.Fprintf(s.out, "\t%s\n", s.inLine(pattern))
-	}
-	return nil
+	read, write := output.List(r.Permissions.KV.Read), output.List(r.Permissions.KV.Write)
+	return s.show(output.Object{"role": r.Role, "read": read, "write": write}, func() {
+		fmt.Fprintf(s.out, "Role: %s\nKV Read:\n", r.Role)
+		for _, pattern := range read {
+			fmt.Fprintf(s.out, "\t%s\n", s.inLine(pattern))
+		}
+		fmt.Fprintln(s.out, "KV Write:")
+		for _, pattern := range write {
+			fmt.Fprintf(s.out, "\t%s\n", s.inLine(pattern))
+		}
+	})
 }
 
 func roleAdd(ctx context.Context, s *session, c keyspace.Accounts, name string) error {

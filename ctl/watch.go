@@ -38,7 +38,8 @@ func watch(f *flags) action {
 			if r.Node.Dir && (s.etcdctl || !keyspace.IsRemoval(r)) {
 				return nil
 			}
-			if w.recursive || r.Node.Dir && s.output == "simple" {
+			onlyJSON := s.json() && !s.etcdctl
+			if w.recursive && !onlyJSON || r.Node.Dir && s.output == "simple" {
 				fmt.Fprintf(s.out, "[%s] %s\n", r.Action, s.shown(r.Node.Key))
 			}
 			if err := s.print(r); err != nil {
@@ -66,7 +67,7 @@ func (s *session) follow(ctx context.Context, space keyspace.Space, key string, 
 	o := client.FollowOptions{
 		Recursive: w.recursive, After: w.after,
 		Trouble: func(err error) {
-			if text := detail(err); text != last {
+			if text := s.describe(err); text != last {
 				fmt.Fprintln(s.err, "trying again:", text)
 				last = text
 			}

@@ -22,9 +22,10 @@ var mayImport = map[string][]string{
 	},
 	"bench": {"config", "internal/host/duration", "internal/host/wait"},
 	"client": {
-		"internal/endpoint", "internal/endpoint/identity", "internal/host/decoding", "internal/host/wait", "urls",
+		"internal/endpoint/doubt", "internal/endpoint", "internal/endpoint/identity", "internal/host/decoding", "internal/host/wait", "urls",
 	},
 	"command": {
+		"internal/cli/output", "internal/cli/tasks", "internal/endpoint/doubt",
 		"auth", "bench", "config", "ctl", "etcdversion", "fsys", "internal/cli/etcdctl3",
 		"internal/cli/localmember", "internal/cluster/start/ca", "internal/cluster/start/enroll",
 		"internal/endpoint", "internal/host", "internal/host/wait", "process", "raft", "server",
@@ -34,6 +35,7 @@ var mayImport = map[string][]string{
 		"urls",
 	},
 	"ctl": {
+		"internal/cli/output", "internal/cli/tasks", "internal/endpoint", "internal/endpoint/doubt",
 		"backup", "client", "config", "internal/cli/keyfile", "internal/cli/keyspace",
 		"internal/cli/localmember", "internal/cli/migrate", "internal/cli/spill", "internal/cli/undo",
 		"internal/cli/v3conn", "internal/cli/v3file", "internal/cluster/start/enroll",
@@ -73,11 +75,13 @@ var mayImport = map[string][]string{
 		"client", "config", "internal/cli/v3conn", "internal/cluster/compat/etcd3",
 		"internal/endpoint", "internal/endpoint/identity",
 	},
-	"internal/cli/spill": {"client"},
+	"internal/cli/output": {"internal/history/audit"},
+	"internal/cli/spill":  {"client"},
+	"internal/cli/tasks":  {},
 	"internal/cli/undo": {
 		"client", "internal/cli/keyspace", "internal/host/duration", "internal/host/wait",
 	},
-	"internal/cli/v3conn":        {"internal/endpoint", "client", "internal/endpoint/identity", "internal/host/wait", "urls"},
+	"internal/cli/v3conn":        {"internal/endpoint", "client", "internal/endpoint/doubt", "internal/endpoint/identity", "internal/host/wait", "urls"},
 	"internal/cli/v3file":        {"client", "internal/cli/keyfile", "internal/cli/keyspace"},
 	"internal/cluster/admission": {},
 	"internal/cluster/compat":    {"store"},
@@ -149,6 +153,7 @@ var mayImport = map[string][]string{
 	},
 	"internal/cluster/voters":    {},
 	"internal/endpoint":          {"urls"},
+	"internal/endpoint/doubt":    {},
 	"internal/endpoint/identity": {"internal/endpoint"},
 	"internal/guard/access":      {"auth", "internal/cluster/compat", "internal/guard/turns", "store"},
 	"internal/guard/budget":      {"internal/host/wait"},

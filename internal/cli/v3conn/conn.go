@@ -9,6 +9,7 @@
 package v3conn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"pando/client"
+	"pando/internal/endpoint/doubt"
 	"pando/internal/endpoint/identity"
 	"pando/internal/host/wait"
 )
@@ -188,18 +190,20 @@ func (c *Conn) each(ctx context.Context, try func(*link) error) error {
 			continue
 		}
 		err := try(e)
+		failed, ok := errors.AsType[*failure](err)
+		if ok && failed.final {
+			e.spare.Failed()
+			err = fmt.Errorf("%w: %w", client.ErrUnknownOutcome, err)
+			return doubt.Mark(ctx, cmp.Or(context.Cause(ctx), err))
+		}
 		if err != nil && ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		failed, ok := errors.AsType[*failure](err)
 		if !ok {
 			c.prefer(e)
 			return err
 		}
 		e.spare.Failed()
-		if failed.final {
-			return fmt.Errorf("%w: %w", client.ErrUnknownOutcome, err)
-		}
 		failures = append(failures, err)
 	}
 	return &client.UnavailableError{Failures: failures}

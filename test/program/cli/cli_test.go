@@ -7,4 +7,4 @@ import (
 	"pando/test/harness/shell"
 )
 
-func TestSessions(t *testing.T) { shell.Run(t, []string{"pando"}, nil) }
+func TestSessions(t *testing.T) { shell.Run(t, []string{"pando", "etcd"}, nil) }

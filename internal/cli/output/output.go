@@ -1,0 +1,111 @@
+// Package output is the flag --output of all commands. A command passes each result to Format.Print,
+// both as a value and as text. In JSON a result is one line on standard output, and a Failure is the
+// last line on standard error.
+package output
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"pando/internal/history/audit"
+)
+
+// Format is the value of --output.
+type Format string
+
+// The formats. Extended differs from Simple only for keys.
+const (
+	Simple   Format = "simple"
+	Extended Format = "extended"
+	JSON     Format = "json"
+)
+
+// Check refuses an unknown format.
+func (f Format) Check() error {
+	if f != Simple && f != Extended && f != JSON {
+		return fmt.Errorf("--output is simple, extended or json, not %q", string(f))
+	}
+	return nil
+}
+
+// Print writes value as a line of JSON if that is the format, and otherwise calls text.
+func (f Format) Print(to io.Writer, value any, text func() error) error {
+	if f != JSON {
+		return text()
+	}
+	return WriteJSON(to, value)
+}
+
+// Println is Print for a text that is known already.
+func (f Format) Println(to io.Writer, value any, text string) error {
+	return f.Print(to, value, func() error {
+		_, err := fmt.Fprintln(to, text)
+		return err
+	})
+}
+
+// WriteJSON writes one line, which has no character that a terminal obeys.
+func WriteJSON(to io.Writer, value any) error {
+	_, err := to.Write(append(audit.AppendJSON(nil, value), '\n'))
+	return err
+}
+
+// Cut takes the flag out of the arguments of a command that reads its other flags itself.
+func Cut(args []string) (f Format, rest []string) {
+	f = Simple
+	for len(args) > 0 && args[0] != "--" {
+		name, value, inline := strings.Cut(args[0], "=")
+		isFlag := slices.Contains([]string{"-o", "--o", "-output", "--output"}, name)
+		switch {
+		case !isFlag:
+			rest = append(rest, args[0])
+		case inline || len(args) == 1:
+			f = Format(value)
+		default:
+			f, args = Format(args[1]), args[1:]
+		}
+		args = args[1:]
+	}
+	return f, append(rest, args...)
+}
+
+// Object is a result that is built in one place and needs no type.
+type Object map[string]any
+
+// List makes an empty slice [] in JSON, because jq cannot iterate over null.
+func List[T any](all []T) []T {
+	if all == nil {
+		return []T{}
+	}
+	return all
+}
+
+// Failure says why a command has failed.
+type Failure struct {
+	Error string `json:"error"`
+	Code  int    `json:"errorCode,omitempty"` // of the v2 API
+	// UnknownOutcome says that a write may have been carried out, or may still be.
+	UnknownOutcome bool     `json:"unknownOutcome"`
+	Advice         []string `json:"advice,omitempty"`
+}
+
+const unknownAdvice = "The outcome is unknown: the change may have been made, or may still be. " +
+	"Check before you repeat it."
+
+// Fail prints a failure. As text, it begins with the prefix.
+func (f Format) Fail(to io.Writer, prefix string, failed Failure) {
+	if failed.UnknownOutcome {
+		failed.Advice = append([]string{unknownAdvice}, failed.Advice...)
+	}
+	lines := append([]string{prefix + failed.Error}, failed.Advice...)
+	_ = f.Println(to, failed, strings.Join(lines, "\n")) // there is no other place to report to
+}
+
+// Health is the result of `pando health`. It has the field of GET /health, and the same as a boolean.
+func Health(problems []string) Object {
+	healthy := len(problems) == 0
+	return Object{"health": strconv.FormatBool(healthy), "healthy": healthy, "problems": List(problems)}
+}
