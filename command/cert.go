@@ -103,8 +103,7 @@ func (r *certRequest) issue(p *program, m *enroll.Local, name string) error {
 		return err
 	}
 	public, err := x509.MarshalPKIXPublicKey(key.Public())
-	private, unwritable := ca.EncodeKey(key)
-	if err := errors.Join(err, unwritable); err != nil {
+	if err != nil {
 		return err
 	}
 	asked := enroll.CertificateRequest{PublicKey: public, Allow: r.allow, TTL: enroll.Seconds(r.ttl.duration())}
@@ -112,7 +111,7 @@ func (r *certRequest) issue(p *program, m *enroll.Local, name string) error {
 	if err != nil {
 		return err
 	}
-	if err := r.deliver(p, c, private); err != nil {
+	if err := r.deliver(p, c, ca.EncodeKey(key)); err != nil {
 		return err
 	}
 	for _, prefix := range r.allow {

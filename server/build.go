@@ -106,7 +106,7 @@ func startMember(begin *bootstrap.Start, o Options) (Process, error) {
 			return p.abort(err)
 		}
 	}
-	o.opening()
+	o.Opening()
 	p.buildGuard()
 	p.buildFeatures()
 	p.serve()
@@ -190,7 +190,7 @@ func (p *parts) openLog() error {
 	}
 	patient := peer.Client{HTTP: p.ports.PeerClient(joinTimeout), Election: p.cfg.Election}
 	others := bootstrap.Network{Peers: patient, Etcd3: p.etcds}
-	engine := p.begin.Hooks(p.life, others, p.member.Store)
+	engine := p.begin.Hooks(others, p.member.Store)
 	engine.Transport, engine.Snapshots, engine.Retire = p.links, p.links, p.past.Retire
 	engine.Barred = func(id uint64) bool { return p.links.Defers(id) || p.checker.Quarantined(id) }
 	engine.Replacing = func(applied, term uint64) { p.forks.SetAside(applied, term) }
@@ -205,7 +205,7 @@ func (p *parts) openLog() error {
 		p.check(p.member.Close())
 	})
 	p.begin.LastEntry = p.member.Machine.LastAtStart()
-	return p.begin.Begun(p.member.Node, p.ports)
+	return p.begin.LogOpened(p.member.Node, p.ports)
 }
 
 // connect starts the transport. It is the last step that can fail.

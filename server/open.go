@@ -48,7 +48,7 @@ func (p *parts) open(ctx context.Context) error {
 
 	record.Publish(ctx)
 	loop := housekeeping.Loop{Member: m, Clock: p.clock, Record: record, Versions: p.gate, Duties: duties}
-	loop.Run(ctx, func() { p.options.settled(p.ports.ClientURLs(), fresh && !repaired) })
+	loop.Run(ctx, func() { p.options.Settled(p.ports.ClientURLs(), fresh && !repaired) })
 	return nil
 }
 

@@ -45,7 +45,7 @@ type process struct {
 	closers []func() // in the order of building
 }
 
-// newProcess binds the ports, before anything in the data directory is touched.
+// newProcess binds the ports, before the log is opened.
 func newProcess(cfg *config.Config, kind ports.Kind, o Options) (p *process, err error) {
 	p = &process{options: o, log: o.Logger.Named(logServer)}
 	p.life, p.endLife = context.WithCancel(context.Background())

@@ -57,7 +57,7 @@ func startProxy(cfg *config.Config, o Options) (Process, error) {
 		return s.abort(fsys.Advise(host.FS(), err, cfg.DataDir))
 	}
 	s.onClose(forwarder.Close)
-	o.opening()
+	o.Opening()
 	s.ports.Enforce(nil, nil)
 	if cfg.ClientTLS.CAAlone() {
 		takeover.ReportCAAlone(log, "", false)
@@ -65,7 +65,7 @@ func startProxy(cfg *config.Config, o Options) (Process, error) {
 	s.ports.ServeProxy(forwarder, streams)
 	s.onClose(func() { s.ports.ShutdownClients(s.drain) })
 	s.onClose(forwarder.StopWatches) // nothing else would end them
-	o.settled(s.ports.ClientURLs(), first)
+	o.Settled(s.ports.ClientURLs(), first)
 	return s, nil
 }
 

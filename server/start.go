@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"sync"
 
 	"go.uber.org/zap"
 
@@ -22,7 +23,7 @@ type Options struct {
 	Logger *zap.Logger
 	// SetLogLevel is httpapi's.
 	SetLogLevel func(name string) bool
-	// Opening is called when a start can no longer fail, before the first client is answered. Until then the process may end at
+	// Opening is called once, before the first client is answered. Until then the process may end at
 	// any moment. nil: nobody wants to know.
 	Opening func()
 	// Settled is called once, when the server answers for its cluster and has nothing more to write by itself. It gets the URLs
@@ -30,18 +31,6 @@ type Options struct {
 	Settled func(clientURLs []string, first bool)
 	// Network is for Pando's own tests. nil: the machine's.
 	Network host.Network
-}
-
-func (o Options) opening() {
-	if o.Opening != nil {
-		o.Opening()
-	}
-}
-
-func (o Options) settled(clientURLs []string, first bool) {
-	if o.Settled != nil {
-		o.Settled(clientURLs, first)
-	}
 }
 
 // Process is what runs until it is told to stop: a member or a proxy.
@@ -56,17 +45,28 @@ type Process interface {
 // What could not be started has let go of everything.
 func Start(cfg *config.Config, o Options) (Process, error) {
 	o.Logger = cmp.Or(o.Logger, zap.NewNop())
-	return supervise(cfg, o)
-}
-
-// prepare decides how to start on this machine. For noRepair, see bootstrap.Machine.
-func prepare(ctx context.Context, cfg *config.Config, noRepair string, log *zap.Logger) (*bootstrap.Start, error) {
-	return bootstrap.Prepare(ctx, cfg, bootstrap.Machine{
-		Disk:     host.FS(),
-		Hosts:    func() []string { return ports.Hosts(cfg) },
-		CanServe: func() error { return ports.Check(cfg) },
-		NoRepair: noRepair,
-	}, log)
+	if o.Opening == nil {
+		o.Opening = func() {}
+	}
+	if o.Settled == nil {
+		o.Settled = func([]string, bool) {}
+	}
+	s := &supervisor{cfg: cfg, options: o, log: o.Logger.Named(logServer), done: make(chan struct{})}
+	s.life, s.end = context.WithCancel(context.Background())
+	var settled sync.Once
+	s.options.Opening = sync.OnceFunc(o.Opening)
+	s.options.Settled = func(urls []string, first bool) { settled.Do(func() { o.Settled(urls, first) }) }
+	outcome := make(chan error, 2) // nil when a member or a wait has begun; then what run returns
+	s.started = sync.OnceFunc(func() { outcome <- nil })
+	go func() {
+		defer close(s.done)
+		s.err = s.run()
+		outcome <- s.err
+	}()
+	if <-outcome != nil {
+		return nil, s.Close()
+	}
+	return s, nil
 }
 
 // startPrepared starts a member or a proxy.

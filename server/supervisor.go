@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 
 	"go.uber.org/zap"
 
@@ -13,105 +12,91 @@ import (
 	"pando/internal/cluster/integrity/repair"
 	"pando/internal/cluster/integrity/repair/rules"
 	"pando/internal/cluster/start/bootstrap"
+	"pando/internal/cluster/start/enroll"
+	"pando/internal/host"
 	"pando/internal/host/datadir"
 	"pando/internal/host/wait"
 	"pando/internal/ports"
 )
 
 // supervisor is the Process that Start returns. It runs one stage at a time: a proxy, a member, or the
-// wait for a repair or a disk. After a wait, or when a disk returns, the member starts from the beginning.
+// wait for a repair or a disk.
 type supervisor struct {
 	cfg     *config.Config
 	options Options
 	log     *zap.Logger
 
-	life   context.Context // ends at Close
-	end    context.CancelFunc
-	failed chan struct{}
-	wg     sync.WaitGroup
+	life    context.Context // ends at Close
+	end     context.CancelFunc
+	started func()        // lets Start return
+	done    chan struct{} // closed when run has returned err
+	err     error
 
-	// Start owns the rest, then watch, then Close.
-	begin *bootstrap.Start // of the last member
-	waits bool             // the stage is a wait
-	err   error
+	// run owns the rest.
+	begin    *bootstrap.Start // the current attempt
+	noRepair string           // see bootstrap.Prepare; it counts for the next attempt only
 }
 
-// startAgain ends a wait after which the member starts again. For noRepair, see bootstrap.Machine.
-type startAgain struct{ noRepair string }
+// errStartAgain ends a wait that has made the directory ready for the next attempt.
+var errStartAgain = errors.New("the member starts again")
 
-func (startAgain) Error() string { return "the member starts again" }
-
-func supervise(cfg *config.Config, o Options) (Process, error) {
-	s := &supervisor{cfg: cfg, options: o, log: o.Logger.Named(logServer), failed: make(chan struct{})}
-	s.life, s.end = context.WithCancel(context.Background())
-	var settled sync.Once
-	s.options.Opening = sync.OnceFunc(o.opening)
-	s.options.Settled = func(urls []string, first bool) { settled.Do(func() { o.settled(urls, first) }) }
-	stage, err := s.start("")
-	if err != nil {
-		s.end()
-		return nil, err
+// run starts the member from the beginning, until it is stopped or has an error that no wait fixes.
+func (s *supervisor) run() error {
+	for s.life.Err() == nil {
+		err := s.runMember()
+		if s.life.Err() == nil && !errors.Is(err, bootstrap.ErrDisksChanged) {
+			err = s.awaitFix(err)
+		}
+		if errors.Is(err, bootstrap.ErrDisksChanged) { // from the member, or from its wait
+			s.log.Warn("starting again: " + err.Error())
+			err = cmp.Or(s.begin.AwaitCalm(s.life), errStartAgain)
+		}
+		interrupted := s.life.Err() != nil && errors.Is(err, context.Canceled)
+		if err != errStartAgain && !interrupted {
+			return err
+		}
 	}
-	s.wg.Go(func() { s.watch(stage) })
-	return s, nil
+	return nil
 }
 
-// start starts what the directory has, or the wait for its repair.
-func (s *supervisor) start(noRepair string) (stage Process, err error) {
-	s.waits = false
-	s.begin, err = prepare(s.life, s.cfg, noRepair, s.log)
+// runMember starts the member or the proxy, and returns why it has ended.
+func (s *supervisor) runMember() (err error) {
+	s.begin, err = bootstrap.Prepare(s.life, s.noRepair, enroll.Setup{
+		Config: s.cfg, Disk: host.FS(), Logger: s.log,
+		Hosts:    func() []string { return ports.Hosts(s.cfg) },
+		CanServe: func() error { return ports.Check(s.cfg) },
+	})
+	s.noRepair = ""
+	var stage Process
 	if err == nil {
 		stage, err = startPrepared(s.begin, s.options)
 	}
 	if err != nil {
-		return s.after(cmp.Or(s.begin.CheckMounts(), err))
+		return cmp.Or(s.begin.CheckMounts(), err)
 	}
-	return stage, nil
+	return s.runStage(stage)
 }
 
-func (s *supervisor) watch(stage Process) {
-	for wait.For(s.life, stage.Failed()) {
-		if stage, s.err = s.after(stage.Close()); s.err != nil {
-			close(s.failed)
-			return
-		}
-	}
-	s.err = stage.Close()
+func (s *supervisor) runStage(stage Process) error {
+	s.started()
+	wait.For(s.life, stage.Failed())
+	return stage.Close()
 }
 
-// after returns the stage that follows one which has ended, or why there is none.
-func (s *supervisor) after(ended error) (Process, error) {
-	switch next, again := ended.(startAgain); {
-	case again:
-		return s.start(next.noRepair)
-	case errors.Is(ended, bootstrap.ErrDisksChanged):
-		s.log.Warn("starting again: " + ended.Error())
-		if err := s.begin.AwaitCalm(s.life); err != nil {
-			return nil, err
-		}
-		return s.start("")
-	case s.waits:
-		return nil, ended
-	case errors.Is(ended, datadir.ErrNotMounted) && s.cfg.Repair:
-		s.log.Warn("this member serves no keys, and waits for its disk", zap.Error(ended))
-		return s.await(nil, ended)
-	}
+// awaitFix answers on the ports of a member that has ended, while it waits for its disk or asks for a
+// repair. If neither would help, it returns the member's error.
+func (s *supervisor) awaitFix(ended error) error {
 	applicant, err := s.begin.Applicant(ended)
-	if err != nil {
-		return nil, err
+	if errors.Is(err, datadir.ErrNotMounted) && s.cfg.Repair {
+		s.log.Warn("this member serves no keys, and waits for its disk", zap.Error(err))
+	} else if err != nil {
+		return err
 	}
-	return s.await(applicant, ended)
-}
-
-// await starts the stage in which a member has no open log. It watches its disks, and asks for a
-// repair unless the applicant is nil.
-func (s *supervisor) await(applicant *repair.Applicant, ended error) (Process, error) {
 	p, err := newProcess(s.cfg, ports.Waiting, s.options)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	s.waits = true
-	s.options.opening()
+	s.options.Opening()
 	p.onClose(func() {
 		p.ports.ShutdownClients(p.drain)
 		p.ports.ShutdownPeers(p.drain)
@@ -120,14 +105,14 @@ func (s *supervisor) await(applicant *repair.Applicant, ended error) (Process, e
 	p.ports.ServeWaiting()
 	p.ports.ServePeers(applicant)
 	work := func(ctx context.Context) error {
-		if applicant == nil {
+		if applicant == nil { // it waits for its disk
 			<-ctx.Done()
 			return ctx.Err()
 		}
 		return s.ask(ctx, p, applicant, ended)
 	}
 	p.run(func(ctx context.Context) { p.fail(s.begin.WhileUnchanged(ctx, work)) })
-	return p, nil
+	return s.runStage(p)
 }
 
 // ask asks for a repair, and returns what ends the wait.
@@ -140,26 +125,22 @@ func (s *supervisor) ask(ctx context.Context, p *process, a *repair.Applicant, e
 	case err != nil:
 		return err
 	case r.Action == rules.Replace:
-		return startAgain{}
-	case r.Action == rules.Found, r.Action == rules.Legacy && a.Empty:
+		return errStartAgain
+	case r.Action == rules.Found, r.Action == rules.WithoutRepair && a.Empty:
 		s.log.Info("this member begins as without --repair: " + r.Reason)
-		return startAgain{r.Reason}
+		s.noRepair = r.Reason
+		return errStartAgain
 	default:
 		return fmt.Errorf("%w. --repair does not apply: %s", ended, r.Reason)
 	}
 }
 
 // Failed implements Process.
-func (s *supervisor) Failed() <-chan struct{} { return s.failed }
+func (s *supervisor) Failed() <-chan struct{} { return s.done }
 
 // Close implements Process.
 func (s *supervisor) Close() error {
-	failed := wait.Closed(s.failed)
 	s.end()
-	s.wg.Wait()
-	_, again := s.err.(startAgain)
-	if !failed && (again || errors.Is(s.err, bootstrap.ErrDisksChanged) || errors.Is(s.err, context.Canceled)) {
-		return nil // the next start goes on
-	}
+	<-s.done
 	return s.err
 }

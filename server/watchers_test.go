@@ -17,6 +17,9 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
+	"pando/internal/cluster/start/bootstrap"
+	"pando/internal/cluster/start/enroll"
+	"pando/internal/host"
 )
 
 // patience is how long a test waits for what must happen.
@@ -33,11 +36,12 @@ func startHere(t testing.TB, args ...string) (s *parts, addr string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	begin, err := prepare(t.Context(), cfg, "", zap.NewNop())
+	begin, err := bootstrap.Prepare(t.Context(), "", enroll.Setup{Config: cfg, Disk: host.FS(), Logger: zap.NewNop()})
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := startPrepared(begin, Options{Logger: zap.NewNop()})
+	o := Options{Logger: zap.NewNop(), Opening: func() {}, Settled: func([]string, bool) {}}
+	p, err := startPrepared(begin, o)
 	if err != nil {
 		t.Fatal(err)
 	}

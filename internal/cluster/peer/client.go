@@ -49,14 +49,8 @@ func (c Client) Members(ctx context.Context, url string) (Reply, error) {
 
 // Greet sends a greeting. If the port answers something else, it falls back on Members.
 func (c Client) Greet(ctx context.Context, url string, g Greeting) (r Reply, err error) {
-	body, _ := json.Marshal(g) // numbers and strings
-	header := http.Header{"Content-Type": {"application/json"}}
-	resp, err := c.Send(ctx, Request{Method: http.MethodPost, Path: GreetingPath, Header: header, Body: body}, url)
-	if err != nil {
-		return r, err
-	}
-	if resp.StatusCode == http.StatusOK {
-		err = resp.Decode(&r)
+	resp, err := c.Post(ctx, GreetingPath, g, &r, url)
+	if resp == nil || resp.StatusCode == http.StatusOK {
 		r.At = url
 		return r, err
 	}
@@ -128,6 +122,17 @@ func (c Client) send(ctx context.Context, r Request, url string) (*Response, err
 // Get decodes the JSON at a path.
 func (c Client) Get(ctx context.Context, path string, into any, urls ...string) (*Response, error) {
 	resp, err := c.Send(ctx, Request{Method: http.MethodGet, Path: path}, urls...)
+	if err != nil {
+		return nil, err
+	}
+	return resp, resp.Decode(into)
+}
+
+// Post is Get with a question, which holds only numbers and strings.
+func (c Client) Post(ctx context.Context, path string, question, into any, url string) (*Response, error) {
+	body, _ := json.Marshal(question)
+	header := http.Header{"Content-Type": {"application/json"}}
+	resp, err := c.Send(ctx, Request{Method: http.MethodPost, Path: path, Header: header, Body: body}, url)
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,8 @@ import (
 	"encoding"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"io"
 	"net/http"
 	"time"
 )
@@ -74,6 +76,25 @@ func StatusOf(err error) int {
 		return r.Status
 	}
 	return 0
+}
+
+// ReadRequest decodes the JSON body of a request that is no Route. Its error is a *Refusal.
+func ReadRequest(r *http.Request, into any) error {
+	const limit = 64 << 10
+	text, err := io.ReadAll(io.LimitReader(r.Body, limit))
+	if err := cmp.Or(err, json.Unmarshal(text, into)); err != nil {
+		return &Refusal{http.StatusBadRequest, fmt.Sprintf("the body has to be a JSON object of at most %d bytes: %v", limit, err)}
+	}
+	return nil
+}
+
+// Respond answers such a request in JSON, with the status 200 unless the body is a *Refusal.
+func Respond(w http.ResponseWriter, body any) {
+	w.Header().Set("Content-Type", "application/json")
+	if refusal, ok := body.(*Refusal); ok {
+		w.WriteHeader(refusal.Status)
+	}
+	_ = json.NewEncoder(w).Encode(body) // the asker may have left, and asks again then
 }
 
 // Call asks a member. After an error that is no *Refusal, the member may have got the question or not.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"net/http"
 	"slices"
 	"strings"
@@ -91,26 +90,16 @@ func (a *Applicant) AllowFounding() error {
 func (a *Applicant) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Connection", "close")
 	if a != nil && r.URL.Path == Path && r.Method == http.MethodGet {
-		reply(w, rules.Status{Asks: a.Digest(), Blank: a.Blank})
+		peer.Respond(w, rules.Status{Asks: a.Digest(), Blank: a.Blank})
 		return
 	}
 	w.Header().Set("X-Server-Version", transport.ServerVersion)
 	http.Error(w, "starting", http.StatusServiceUnavailable)
 }
 
-func reply(w http.ResponseWriter, body any) {
-	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(body) // the asker may have left, and asks again then
-}
-
 // Run asks until there is nothing more to wait for. After rules.Replace and rules.Found the directory
 // is ready for the next start.
 func (a *Applicant) Run(ctx context.Context, client peer.Client) (rules.Ruling, error) {
-	if a.Cause == Rollback { // the next leader would not know, and the member would vote again
-		if err := a.journal.RecordCause(Rollback); err != nil {
-			return rules.Ruling{}, err
-		}
-	}
 	for pause := firstPause; ; pause = min(2*pause, lastPause) {
 		switch got, others := a.attempt(ctx, client); {
 		case got.Action == rules.Replace && got.Place != nil:
@@ -120,8 +109,8 @@ func (a *Applicant) Run(ctx context.Context, client peer.Client) (rules.Ruling, 
 		case got.Action == rules.Found:
 			return got.Ruling, a.journal.update(func(n *Notes) { n.FoundedOn = blanksOf(others) })
 		case a.HasToken && (got.Action == rules.Refuse || got.Action == rules.Unreached):
-			return rules.Legacy.Because("%s", got.Reason), nil
-		case got.Action == rules.Refuse, got.Action == rules.Legacy:
+			return rules.WithoutRepair.Because("%s", got.Reason), nil
+		case got.Action == rules.Refuse, got.Action == rules.WithoutRepair:
 			return got.Ruling, a.journal.RecordCause("")
 		case wait.Sleep(ctx, pause):
 			a.report("this member serves no keys, and waits: " + got.Reason)
@@ -158,12 +147,7 @@ func (a *Applicant) attempt(ctx context.Context, client peer.Client) (got answer
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	body, _ := json.Marshal(a.Request) // numbers and strings
-	resp, err := client.Send(ctx, peer.Request{Method: http.MethodPost, Path: Path, Body: body}, next.Leader)
-	if err == nil {
-		err = resp.Decode(&got)
-	}
-	if err != nil {
+	if _, err := client.Post(ctx, Path, a.Request, &got, next.Leader); err != nil {
 		got = answer{Ruling: rules.Wait.Because("the leader at %s does not answer: %v", next.Leader, err)}
 	}
 	return got, others

@@ -91,8 +91,8 @@ func (f Files) hasOld() bool {
 	return len(entries) > 0 || f.largest(f.walDir, ".wal") > 0
 }
 
-// makeRoom gives what earlier repairs have set aside another name, until dropEarlier.
-func (f Files) makeRoom(successor uint64) error {
+// renameEarlier gives what earlier repairs have set aside another name, until dropEarlier.
+func (f Files) renameEarlier(successor uint64) error {
 	for _, dir := range f.asides() {
 		err := durable.Rename(f.disk, dir, dir+earlierSuffix+raft.FormatID(successor))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {

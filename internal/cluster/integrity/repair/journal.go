@@ -100,7 +100,7 @@ func (j *Journal) update(change func(*Notes)) error {
 func (j *Journal) Accept(place *peer.Place, cause Cause) error {
 	moving := cause != Empty || j.hasOld()
 	if moving {
-		if err := j.makeRoom(place.New); err != nil {
+		if err := j.renameEarlier(place.New); err != nil {
 			return err
 		}
 	}

@@ -100,37 +100,28 @@ func (s SelfRepair) ReportStalemate(ctx context.Context, interval time.Duration)
 // AwaitQuarantine asks for a repair while the member is quarantined, which goes on voting meanwhile.
 // It returns raft.ErrRemoved when the leader has agreed, and nil when ctx ends. apply is
 // bootstrap.Start.Applicant.
-func (s SelfRepair) AwaitQuarantine(ctx context.Context, apply func(error) (*Applicant, error)) error {
+func (s SelfRepair) AwaitQuarantine(ctx context.Context, apply func(error) (*Applicant, error)) (err error) {
+	var a *Applicant // nil unless the member asks
 	seldom := rate.Sometimes{Interval: time.Minute}
 	for range wait.Ticks(ctx, lastPause) {
-		if s.Checker.Refusal() == nil {
-			continue
-		}
-		a, err := apply(ErrQuarantined)
-		if err == nil {
-			err = s.Journal.RecordCause(Quarantine) // or a start after the removal would end for good
-		}
-		if err != nil {
-			seldom.Do(func() { s.Log.Warn(err.Error()) })
-		} else if s.askWhileQuarantined(ctx, a) {
-			return raft.ErrRemoved
+		switch quarantined := s.Checker.Refusal() != nil; {
+		case quarantined && a == nil:
+			if a, err = apply(ErrQuarantined); err != nil {
+				seldom.Do(func() { s.Log.Warn(err.Error()) })
+			}
+		case quarantined:
+			a.Voting = true
+			s.asks.Store(a.Digest())
+			got, _ := a.attempt(ctx, s.Client)
+			if got.Action == rules.Replace {
+				return raft.ErrRemoved
+			}
+			a.report("this member is quarantined, and cannot be repaired yet: " + got.Reason)
+		case a != nil:
+			a = nil
+			s.asks.Store("")
+			_ = s.Journal.RecordCause("") // if it stays, the leader refuses the repair
 		}
 	}
 	return nil
-}
-
-func (s SelfRepair) askWhileQuarantined(ctx context.Context, a *Applicant) (removed bool) {
-	a.Voting = true
-	s.asks.Store(a.Digest())
-	defer s.asks.Store("")
-	for s.Checker.Refusal() != nil && ctx.Err() == nil {
-		got, _ := a.attempt(ctx, s.Client)
-		if got.Action == rules.Replace {
-			return true
-		}
-		if wait.Sleep(ctx, lastPause) {
-			a.report("this member is quarantined, and cannot be repaired yet: " + got.Reason)
-		}
-	}
-	return false
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"slices"
@@ -76,7 +75,6 @@ const (
 	vacancies = "/0/vacancies"
 	// successors has the new ID under each one whose repair has ended. It grows as the removed IDs do.
 	successors = "/0/successors"
-	maxRequest = 16 << 10 // bytes
 )
 
 func vacancyOf(old uint64) string { return vacancies + "/" + raft.FormatID(old) }
@@ -92,12 +90,12 @@ func NoteVacancy(v rules.Vacancy) store.Command {
 func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(statusTimeout))
 	if r.Method == http.MethodGet {
-		reply(w, s.status(s.Member.View()))
+		peer.Respond(w, s.status(s.Member.View()))
 		return
 	}
 	var asks rules.Request
-	text, err := io.ReadAll(io.LimitReader(r.Body, maxRequest))
-	if err != nil || r.Method != http.MethodPost || json.Unmarshal(text, &asks) != nil || asks.New == 0 {
+	err := peer.ReadRequest(r, &asks)
+	if err != nil || r.Method != http.MethodPost || asks.New == 0 {
 		http.Error(w, "this is no request for a repair", http.StatusBadRequest)
 		return
 	}
@@ -110,7 +108,7 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		got = answer{Ruling: rules.Wait.Because("the leader cannot replace this member now: %v", err)}
 	}
-	reply(w, got)
+	peer.Respond(w, got)
 }
 
 func (s *Service) status(v *store.View) rules.Status {
@@ -186,7 +184,8 @@ func (s *Service) answer(ctx context.Context, r rules.Request, from string) (got
 	if err != nil {
 		return got, err
 	}
-	if got.Ruling = rules.Judge(c, r); got.Action == rules.Unreached {
+	got.Ruling = rules.Judge(c, r)
+	if got.Action == rules.Unreached {
 		got.Reason += advice
 	}
 	if got.Action != rules.Replace {
@@ -204,7 +203,7 @@ func (s *Service) answer(ctx context.Context, r rules.Request, from string) (got
 	}
 	if !r.Voting {
 		err = s.Member.Replace(ctx, change)
-	} else if got.Remove != 0 {
+	} else if got.Remove != 0 { // a quarantined member is only removed: it stops, and asks again
 		err = s.Member.RemoveMember(ctx, got.Remove)
 	}
 	others := slices.DeleteFunc(c.Members, func(m peer.Member) bool { return m.ID == got.Remove || m.ID == r.New })

@@ -25,7 +25,7 @@ const (
 
 // enroll gives a self-managed member its CA, its place and its certificates.
 func (s *Start) enroll(ctx context.Context, o enroll.Setup) (err error) {
-	o.CheckMounts = s.CheckMounts
+	o.Config, o.Disk, o.CheckMounts = s.Config, s.disk, s.CheckMounts
 	if s.Identity, err = enroll.Open(o); err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func (d directory) enrollment() (enrollment, error) {
 		return resume, d.checkCA()
 	case d.hasBackup:
 		return found, cmp.Or(d.Damaged, checkBackup(d.cfg))
-	case errors.Is(empty, repair.ErrEmpty), d.successor && empty == nil: // First continues with these
+	case errors.Is(empty, repair.ErrEmpty), d.successor && empty == nil: // the certificates serve for a repair
 		return resume, nil
 	case flags.Join != "", d.Admitted && !d.Begun && !flags.Init:
 		return join, cmp.Or(d.Damaged, empty)

@@ -28,7 +28,7 @@ func (s *Start) First(ctx context.Context, n Network) (boot raft.Bootstrap, err 
 	} else {
 		boot, err = s.byEtcdFlags(ctx, n)
 	}
-	if err := cmp.Or(s.CheckMounts(), err); err != nil {
+	if err := cmp.Or(ctx.Err(), s.CheckMounts(), err); err != nil {
 		return raft.Bootstrap{}, err
 	}
 	s.founds = len(boot.Members) > 0
@@ -40,7 +40,7 @@ func (s *Start) First(ctx context.Context, n Network) (boot raft.Bootstrap, err 
 	return boot, s.Mark.Drop()
 }
 
-// byPlace takes the IDs from a repair or a join. Without either, --init makes new ones.
+// byPlace takes the IDs from a repair or a join. Without either, --init makes random ones.
 func (s *Start) byPlace(d directory) (raft.Bootstrap, error) {
 	if err := cmp.Or(d.checkEmpty(), d.checkLostLog()); err != nil {
 		return raft.Bootstrap{}, err
@@ -48,7 +48,7 @@ func (s *Start) byPlace(d directory) (raft.Bootstrap, error) {
 	if place := s.place(); d.successor || d.Admitted {
 		return raft.Bootstrap{MemberID: place.New, ClusterID: place.Cluster}, nil
 	}
-	return newCluster(s.Config, clusterToken(s.Config)), nil
+	return newCluster(s.Config, rand.Text()), nil
 }
 
 // checkLostLog refuses a self-managed member that has lost a log, and so may have promised what it
@@ -56,7 +56,8 @@ func (s *Start) byPlace(d directory) (raft.Bootstrap, error) {
 func (d directory) checkLostLog() error {
 	// A joiner may have parts of its first snapshot. Any other member with such files has had entries.
 	cutShort := d.logFiles && (d.Admitted || !d.snapFiles)
-	if lost := d.Begun && !cutShort || d.cfg.Enrollment.Join != "" && !d.Admitted; lost && !d.successor {
+	hasNoPlace := d.cfg.Enrollment.Join != "" && !d.Admitted
+	if (d.Begun && !cutShort || hasNoPlace) && !d.successor {
 		return fmt.Errorf("this member's log is missing from %s. If it is lost and the cluster still "+
 			"runs, move %s aside and start with --join TOKEN", d.cfg.WALDir, d.cfg.DataDir)
 	}
@@ -70,9 +71,8 @@ func (s *Start) byEtcdFlags(ctx context.Context, n Network) (boot raft.Bootstrap
 	if err != nil {
 		return boot, err
 	}
-	var others []string
 	if cfg.Discovery.URL == "" { // that service lets no member register twice
-		s.initial, others = cfg.InitialCluster, othersURLs(cfg)
+		s.initial = othersURLs(cfg)
 	}
 	if err := s.look().checkEmpty(); err != nil {
 		return boot, err
@@ -81,7 +81,7 @@ func (s *Start) byEtcdFlags(ctx context.Context, n Network) (boot raft.Bootstrap
 		return s.joinExisting(ctx, n, cfg)
 	}
 	boot = newCluster(cfg, cfg.Token)
-	replies := slices.Collect(peer.All(ctx, probeTimeout, others, n.Peers.Members))
+	replies := slices.Collect(peer.All(ctx, n.Peers.Limit(probeTimeout), slices.Concat(s.initial...), n.Peers.Members))
 	switch ran, addedAgain := earlierLife(boot, cfg.AdvertisePeer, replies); {
 	case addedAgain: // first, because a member that lags may still list the old ID
 		s.log.Info("this member was removed and added again: joining as with --initial-cluster-state existing")
@@ -89,7 +89,7 @@ func (s *Start) byEtcdFlags(ctx context.Context, n Network) (boot raft.Bootstrap
 	case ran != 0:
 		return boot, fmt.Errorf("member %x has already been bootstrapped: its data directory is gone, "+
 			"but the others know it. Remove it from the cluster, add it again, and start it with "+
-			"--initial-cluster-state existing. %s", ran, s.noRepair.or("--repair does all that"))
+			"--initial-cluster-state existing. %s", ran, repairAdvice(s.noRepair, "--repair does all that"))
 	}
 	return boot, nil
 }
@@ -131,15 +131,6 @@ func (s *Start) initialCluster(ctx context.Context) (*config.Config, error) {
 		return nil, err
 	}
 	return cfg.Discovered(members)
-}
-
-// clusterToken makes the IDs of a self-managed cluster differ from those of every other, also of one
-// that was at the same address. It is "" for other clusters, whose members have to agree on it.
-func clusterToken(cfg *config.Config) string {
-	if !cfg.SelfManaged() {
-		return ""
-	}
-	return rand.Text()
 }
 
 // newCluster makes the IDs and the initial members out of the flags.

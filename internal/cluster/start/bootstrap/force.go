@@ -72,7 +72,7 @@ func (s *Start) checkForce(ctx context.Context, client peer.Client, c recovery.A
 		}
 	}
 	if len(answering) == 0 || votes <= len(c.Voters)/2 {
-		return nil
+		return ctx.Err() // after a stop, silence shows nothing
 	}
 	slices.Sort(answering)
 	return fmt.Errorf("--force-new-cluster is refused: the cluster has a quorum, and these members answer: %v. "+

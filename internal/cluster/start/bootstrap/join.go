@@ -21,15 +21,13 @@ const (
 	joinTimeout  = 10 * time.Second // for each of the others, before a member joins
 )
 
-// othersURLs are the peer URLs of all other initial members, sorted.
-func othersURLs(cfg *config.Config) []string {
-	var urls []string
+// othersURLs returns the peer URLs of each other initial member.
+func othersURLs(cfg *config.Config) (urls [][]string) {
 	for _, m := range cfg.InitialCluster {
 		if m.Name != cfg.Name {
-			urls = append(urls, m.PeerURLs...)
+			urls = append(urls, m.PeerURLs)
 		}
 	}
-	slices.Sort(urls)
 	return urls
 }
 
@@ -56,7 +54,7 @@ type listing struct {
 }
 
 // check refuses in etcd's words, which scripts look for.
-func (l listing) check(why noRepair) error {
+func (l listing) check(noRepair string) error {
 	switch {
 	case l.differs != nil && l.self.ID == 0:
 		return fmt.Errorf("error validating peerURLs: %v. Add this member first, with the peer URLs "+
@@ -64,7 +62,7 @@ func (l listing) check(why noRepair) error {
 	case l.differs != nil && l.self.Started():
 		return fmt.Errorf("error validating peerURLs: %v. Member %x has run at these peer URLs before: "+
 			"remove it from the cluster and add it again. %s",
-			l.differs, l.self.ID, why.or("--repair does all that"))
+			l.differs, l.self.ID, repairAdvice(noRepair, "--repair does all that"))
 	}
 	return nil
 }
@@ -74,7 +72,7 @@ func (l listing) check(why noRepair) error {
 // until one expects this member: it has been added, and has never started. If none does, the first
 // answer counts.
 func findCluster(ctx context.Context, client peer.Client, cfg *config.Config) (l listing, failures error) {
-	for _, url := range othersURLs(cfg) {
+	for _, url := range sorted(slices.Concat(othersURLs(cfg)...)) {
 		limited, cancel := context.WithTimeout(ctx, joinTimeout)
 		answer, err := client.Members(limited, url)
 		cancel()

@@ -36,7 +36,8 @@ func owner(dir string, log *zap.Logger) (datadir.Kind, error) {
 		log.Warn("ignoring what does not belong in the data directory",
 			zap.String("data-dir", dir), zap.Int("number", n), zap.Strings("names", names[datadir.Foreign][:min(n, 10)]))
 	}
-	switch member, proxy := names[datadir.MemberData] != nil, names[datadir.ProxyData] != nil; {
+	member, proxy := names[datadir.MemberData] != nil, names[datadir.ProxyData] != nil
+	switch {
 	case member && proxy:
 		return 0, fmt.Errorf("%w: invalid datadir. Both member and proxy directories exist in %s: "+
 			"move away the one that is not to be started", raft.ErrDataDir, dir)
@@ -58,7 +59,7 @@ type directory struct {
 	setAside            bool // a repair has left old files in it
 	successor           bool // a repair has given the member an ID that has had no other log
 	repairable          bool // if it is empty, the member asks for a repair
-	noRepair            noRepair
+	noRepair            string
 }
 
 // look changes nothing.
@@ -71,8 +72,7 @@ func (s *Start) look() directory {
 	d.repairable = cfg.Repair && s.noRepair == "" && !cfg.ForceNewCluster && hasPeers
 	if s.Identity != nil {
 		d.Traces = s.Identity.Traces()
-		_, foreign := s.Identity.TokenURLs()
-		d.repairable = d.repairable && !foreign && d.HasCA && (d.Begun || notes.Member != 0)
+		d.repairable = d.repairable && !d.ForeignToken && d.HasCA && (d.Begun || notes.Member != 0)
 	}
 	// A crash of a self-managed member's first start may leave directories without files.
 	owned := s.owner == datadir.ProxyData || s.owner == datadir.MemberData && !d.HasCA
@@ -96,12 +96,12 @@ func (d directory) checkEmpty() error {
 			"run `pando restore` again", d.cfg.DataDir)
 	case d.successor:
 		return nil
-	case d.repairable && !(d.Admitted && d.logFiles):
+	case d.repairable && !(d.Admitted && d.logFiles): // a joiner keeps the log that a crash cut short
 		return repair.ErrEmpty
 	case d.setAside && !joins && !d.Admitted:
 		return fmt.Errorf("%s has no member, but the files of an earlier one in %s. "+
 			"Move them away to begin a new cluster. %s", d.cfg.DataDir, datadir.SetAside,
-			d.noRepair.or("Start with --repair to come back into the old one"))
+			repairAdvice(d.noRepair, "Start with --repair to come back into the old one"))
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package bootstrap
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -118,7 +119,7 @@ func TestOnlyCopyIsNotRepaired(t *testing.T) {
 	cfg.WALDir = datadir.InMember(cfg.DataDir, datadir.WAL)
 	cfg.InitialCluster = []config.Member{{Name: "other", PeerURLs: []string{"url"}}}
 	expect(t, "mkdir", os.MkdirAll(cfg.WALDir, 0o700), "")
-	s, err := Prepare(t.Context(), cfg, Machine{Disk: fsys.OS}, zap.NewNop())
+	s, err := Prepare(t.Context(), "", enroll.Setup{Config: cfg, Disk: fsys.OS, Logger: zap.NewNop()})
 	expect(t, "Prepare", err, "")
 	for kind, says := range map[verdict.Kind]string{verdict.Outvoted: "", verdict.Keeper: "only copy"} {
 		v := verdict.Verdict{Member: 1, Findings: map[uint64]verdict.Finding{1: {Kind: kind}}}
@@ -131,7 +132,7 @@ func TestOnlyCopyIsNotRepaired(t *testing.T) {
 func TestStateFilesStayOffALaterDisk(t *testing.T) {
 	cfg := &config.Config{DataDir: t.TempDir()}
 	expect(t, "mkdir", os.Mkdir(datadir.InMember(cfg.DataDir), 0o700), "")
-	s, err := Prepare(t.Context(), cfg, Machine{Disk: fsys.OS}, zap.NewNop())
+	s, err := Prepare(t.Context(), "", enroll.Setup{Config: cfg, Disk: fsys.OS, Logger: zap.NewNop()})
 	expect(t, "Prepare", err, "")
 	file := s.Journal.StateFile(datadir.Founding)
 	expect(t, "before", file.Write("real"), "")
@@ -142,4 +143,34 @@ func TestStateFilesStayOffALaterDisk(t *testing.T) {
 	if got := file.Text(); got != "real" {
 		t.Errorf("the file has %q", got)
 	}
+}
+
+func TestRefusedRepairKeepsWhatWasFound(t *testing.T) {
+	cfg := &config.Config{DataDir: t.TempDir(), Repair: true}
+	expect(t, "mkdir", os.Mkdir(datadir.InMember(cfg.DataDir), 0o700), "")
+	setup := enroll.Setup{Config: cfg, Disk: fsys.OS, Logger: zap.NewNop()}
+	s, err := Prepare(t.Context(), "", setup)
+	expect(t, "Prepare", err, "")
+
+	expect(t, "RecordCause", s.Journal.RecordCause(repair.Quarantine), "")
+	_, err = s.Applicant(raft.ErrRemoved)
+	if !errors.Is(err, repair.ErrQuarantined) || errors.Is(err, raft.ErrRemoved) {
+		t.Errorf("a removal for a repair passes for a final one: %v", err)
+	}
+
+	_, err = s.Applicant(raft.ErrLogTooShort)
+	expect(t, "a rollback", err, "no other member")
+	_, err = Prepare(t.Context(), "", setup)
+	expect(t, "the next start", err, raft.ErrLogTooShort.Error())
+}
+
+func TestStopIsNoConsentToANewCluster(t *testing.T) {
+	cfg, err := config.Parse([]string{"--data-dir", t.TempDir()})
+	expect(t, "Parse", err, "")
+	ctx, stop := context.WithCancel(t.Context())
+	s, err := Prepare(ctx, "", enroll.Setup{Config: cfg, Disk: fsys.OS, Logger: zap.NewNop()})
+	expect(t, "Prepare", err, "")
+	stop()
+	_, err = s.Hooks(Network{}, nil).Bootstrap()
+	expect(t, "Bootstrap", err, context.Canceled.Error())
 }

@@ -19,18 +19,8 @@ import (
 	"pando/store"
 )
 
-// Machine is what a start needs of the machine that it runs on.
-type Machine struct {
-	Disk fsys.FS
-	// Hosts and CanServe are those of enroll.Setup.
-	Hosts    func() []string
-	CanServe func() error
-	// NoRepair is why the peers have just let an empty member begin as without --repair, or "".
-	NoRepair string
-}
-
 // Start is a member or a proxy that is starting. The goroutine that starts it owns the Start, which
-// is read only after Begun.
+// does not change after LogOpened.
 type Start struct {
 	// Config lacks --force-new-cluster if that has acted before.
 	Config   *config.Config
@@ -44,22 +34,25 @@ type Start struct {
 	// Joined are the other members, as a member that has not caught up was told.
 	Joined []store.Member
 
+	life      context.Context // ends when the process is told to stop
 	disk      fsys.FS
 	log       *zap.Logger
 	mounts    [2]string // of the log and the snapshots, before anything was read
 	forceFlag bool      // the settings have --force-new-cluster
-	noRepair  noRepair
-	owner     datadir.Kind    // Foreign if the directory has neither a member nor a proxy
-	founds    bool            // it makes the log of a new cluster
-	initial   []config.Member // by the settings, or by DNS
+	noRepair  string
+	owner     datadir.Kind // Foreign if the directory has neither a member nor a proxy
+	founds    bool         // it makes the log of a new cluster
+	initial   [][]string   // the peer URLs of the other members, by the settings, or by DNS
 }
 
 // Prepare does what has to come before ports are bound and the log is opened. It may wait minutes
-// for the cluster of a token. After an error, it returns the Start all the same.
-func Prepare(ctx context.Context, cfg *config.Config, m Machine, log *zap.Logger) (s *Start, err error) {
+// for the cluster of a token. After an error, it returns the Start all the same. noRepair is why the
+// peers have just let an empty member begin as without --repair, or "".
+func Prepare(ctx context.Context, noRepair string, m enroll.Setup) (s *Start, err error) {
+	cfg, log := m.Config, m.Logger
 	s = &Start{
-		Config: cfg, log: log, mounts: mountsOf(cfg), initial: cfg.InitialCluster,
-		forceFlag: cfg.ForceNewCluster, noRepair: noRepair(m.NoRepair),
+		Config: cfg, life: ctx, log: log, mounts: mountsOf(cfg), initial: othersURLs(cfg),
+		forceFlag: cfg.ForceNewCluster, noRepair: noRepair,
 	}
 	s.disk = sameDisks{m.Disk, s}
 	s.Journal = repair.OpenJournal(s.disk, cfg)
@@ -76,8 +69,7 @@ func Prepare(ctx context.Context, cfg *config.Config, m Machine, log *zap.Logger
 		return s, err
 	}
 	if cfg.SelfManaged() {
-		err = s.enroll(ctx, enroll.Setup{Config: s.Config, Hosts: m.Hosts, CanServe: m.CanServe, Logger: log})
-		err = fsys.Advise(m.Disk, err, cfg.DataDir)
+		err = fsys.Advise(m.Disk, s.enroll(ctx, m), cfg.DataDir)
 	}
 	if err == nil {
 		err = s.becomeRestored(ctx)
@@ -85,16 +77,16 @@ func Prepare(ctx context.Context, cfg *config.Config, m Machine, log *zap.Logger
 	if err == nil && !s.IsProxy() {
 		err = refuseV2InV3(cfg)
 	}
-	if d := cfg.Discovery; err == nil && s.owner == datadir.ProxyData {
+	if err != nil {
+		return s, err
+	}
+	if d := cfg.Discovery; s.owner == datadir.ProxyData {
 		s.logResume("proxy")
 		if d.URL+d.SRV != "" {
 			log.Warn("discovery ignored since the proxy has already been initialized", zap.String("token", config.Redacted(d.URL)), zap.String("domain", d.SRV))
 		}
 	}
-	if err == nil {
-		err = s.recordedDamage()
-	}
-	return s, err
+	return s, s.recordedDamage()
 }
 
 // IsProxy reports whether the directory belongs to a proxy or, if it is empty, the flags ask for one.
@@ -108,14 +100,14 @@ func (s *Start) logResume(who string) {
 }
 
 // Hooks returns the engine's hooks for opening the log. tree is the state that it restores.
-func (s *Start) Hooks(ctx context.Context, n Network, tree *store.Store) raft.Config {
+func (s *Start) Hooks(n Network, tree *store.Store) raft.Config {
 	hooks := raft.Config{
-		Bootstrap:      func() (raft.Bootstrap, error) { return s.First(ctx, n) },
+		Bootstrap:      func() (raft.Bootstrap, error) { return s.First(s.life, n) },
 		Hidden:         s.DiskReturned,
-		BeforeTakeOver: func(database string) error { return s.beforeTakeOver(ctx, n, database) },
+		BeforeTakeOver: func(database string) error { return s.beforeTakeOver(s.life, n, database) },
 		BeforeForce: func(c recovery.Abandoned) error {
 			_, restored := tree.Members()
-			return s.checkForce(ctx, n.Peers, c, restored())
+			return s.checkForce(s.life, n.Peers, c, restored())
 		},
 	}
 	if s.Config.ForceNewCluster {
@@ -132,9 +124,9 @@ func (s *Start) Isolated() bool {
 	return s.Config.ForceNewCluster || s.Config.SelfManaged() && !s.Empty
 }
 
-// Begun records that the member has an open log. It comes before the member talks to others. A
+// LogOpened records that the member has an open log. It comes before the member talks to others. A
 // joiner listens to the members that it was told of, at each start until it has caught up.
-func (s *Start) Begun(node *raft.Node, ports enroll.Ports) error {
+func (s *Start) LogOpened(node *raft.Node, ports enroll.Ports) error {
 	if s.founds && s.Journal.Notes().Blank != "" {
 		select { // a crash before the first entries are durable must leave the directory blank
 		case <-node.Replayed():

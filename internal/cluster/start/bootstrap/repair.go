@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -15,7 +16,7 @@ import (
 
 // Applicant returns who asks for the repair of a member that has ended with an error. If there is to
 // be none, it returns that error, with the reason.
-func (s *Start) Applicant(ended error) (*repair.Applicant, error) {
+func (s *Start) Applicant(ended error) (a *repair.Applicant, err error) {
 	cause := repair.CauseOf(ended)
 	if errors.Is(ended, raft.ErrRemoved) && s.Journal.RecordedCause() == repair.Quarantine {
 		cause = repair.Quarantine // the leader knows whether the removal was for that
@@ -27,7 +28,7 @@ func (s *Start) Applicant(ended error) (*repair.Applicant, error) {
 	if cause == repair.Empty && (d.snapFiles || d.logFiles && s.Journal.Notes().Member != 0) {
 		cause = repair.Log // which has lost all its entries
 	}
-	a := s.applicant(cause)
+	a = s.applicant(cause)
 	if cause == repair.Empty {
 		a.HasToken = cfg.Enrollment.Join != ""
 		if cfg.SelfManaged() || cfg.JoinExisting || d.setAside {
@@ -38,8 +39,13 @@ func (s *Start) Applicant(ended error) (*repair.Applicant, error) {
 	if !cfg.Repair {
 		return nil, fmt.Errorf("%w. With --repair, a member of a healthy cluster replaces itself", ended)
 	}
-	if err := s.checkRepair(a, ended); err != nil {
-		return nil, fmt.Errorf("%w. --repair does not apply: %v", ended, err)
+	err = s.checkRepair(a, ended)
+	// A later start would vote on a rolled-back log, or take the removal for a quarantine as final.
+	if cause == repair.Rollback || cause == repair.Quarantine && err == nil {
+		err = cmp.Or(err, s.Journal.RecordCause(cause))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w. --repair does not apply: %v", cause.Finding(ended), err)
 	}
 	if s.Identity != nil {
 		a.Destination, a.Secret = s.Identity.Destination()
@@ -64,15 +70,9 @@ func (s *Start) checkRepair(a *repair.Applicant, ended error) error {
 }
 
 func (s *Start) applicant(cause repair.Cause) *repair.Applicant {
-	var listed [][]string
-	for _, m := range s.initial {
-		if m.Name != s.Config.Name {
-			listed = append(listed, m.PeerURLs)
-		}
-	}
+	listed := s.initial
 	if s.Identity != nil {
-		urls, _ := s.Identity.TokenURLs()
-		listed = slices.Collect(slices.Chunk(urls, 1))
+		listed = slices.Collect(slices.Chunk(s.Identity.TokenURLs(), 1))
 	}
 	return repair.NewApplicant(s.Config, s.Journal, cause, s.Mark.String(), listed, s.log)
 }
@@ -88,13 +88,10 @@ func (s *Start) recordedDamage() error {
 	return nil
 }
 
-// noRepair is why --repair does not apply, or "".
-type noRepair string
-
-// or returns that reason, or else the advice.
-func (why noRepair) or(advice string) string {
-	if why != "" {
-		return "--repair does not apply: " + string(why)
+// repairAdvice returns the advice to use --repair, unless that was tried and does not apply.
+func repairAdvice(noRepair, advice string) string {
+	if noRepair != "" {
+		return "--repair does not apply: " + noRepair
 	}
 	return advice
 }

@@ -2,6 +2,7 @@ package bootstrap
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -30,7 +31,10 @@ func (s *Start) becomeRestored(ctx context.Context) error {
 		if err := cfg.CheckBootstrap(ctx); err != nil {
 			return err
 		}
-		r := backup.Restore{File: file, DataDir: cfg.DataDir, WALDir: cfg.WALDir, Name: cfg.Name, Members: cfg.InitialCluster, Token: clusterToken(cfg)}
+		r := backup.Restore{File: file, DataDir: cfg.DataDir, WALDir: cfg.WALDir, Name: cfg.Name, Members: cfg.InitialCluster}
+		if cfg.SelfManaged() { // the members of other clusters have to agree on the IDs
+			r.Token = rand.Text()
+		}
 		if err := r.Run(); err != nil {
 			return errors.Join(raft.ErrDataDir, err)
 		}

@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -32,7 +33,7 @@ func (s *Start) beforeTakeOver(ctx context.Context, n Network, database string) 
 		start.NeedsRights = auth && members[self].Role != store.RoleStandby
 		start.Others = slices.Delete(members, self, self+1)
 	}
-	return n.Etcd3.Survey(ctx, start)
+	return cmp.Or(n.Etcd3.Survey(ctx, start), ctx.Err())
 }
 
 // refuseV2InV3 refuses to take over a directory in which etcd has kept its v2 keys as v3 keys:

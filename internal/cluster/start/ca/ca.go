@@ -62,6 +62,7 @@ var (
 // Authority is a CA with its key. Any goroutine may call its methods.
 type Authority struct {
 	Certificate *x509.Certificate
+	KeyPEM      []byte
 	key         crypto.Signer
 }
 
@@ -78,7 +79,7 @@ func New() (*Authority, error) {
 		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
 	cert, err := create(template, template, key.Public(), key)
-	return &Authority{cert, key}, err
+	return &Authority{cert, EncodeKey(key), key}, err
 }
 
 // Parse reads a CA's certificate and key in PEM.
@@ -91,13 +92,7 @@ func Parse(certificate, key []byte) (*Authority, error) {
 	if !signs || !pair.Leaf.IsCA {
 		return nil, errors.New("the certificate is not that of a CA")
 	}
-	return &Authority{pair.Leaf, signer}, nil
-}
-
-// Encode is the inverse of Parse.
-func (a *Authority) Encode() (certificate, key []byte, err error) {
-	key, err = EncodeKey(a.key)
-	return Encode(a.Certificate), key, err
+	return &Authority{pair.Leaf, key, signer}, nil
 }
 
 // Request says what a certificate is to state.
@@ -159,11 +154,11 @@ func Encode(c *x509.Certificate) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})
 }
 
-// EncodeKey writes a private key in PEM. An RSA key gets the older form, PKCS #1, for old clients.
-func EncodeKey(key crypto.Signer) ([]byte, error) {
+// EncodeKey writes a key of NewKey or NewRSAKey in PEM. RSA gets the older form, PKCS #1, for old clients.
+func EncodeKey(key crypto.Signer) []byte {
 	if key, ok := key.(*rsa.PrivateKey); ok {
-		return pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)}), nil
+		return pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})
 	}
-	der, err := x509.MarshalPKCS8PrivateKey(key)
-	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), err
+	der, _ := x509.MarshalPKCS8PrivateKey(key) // it knows P-256
+	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
 }

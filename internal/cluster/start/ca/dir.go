@@ -1,7 +1,6 @@
 package ca
 
 import (
-	"crypto"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -39,39 +38,19 @@ func (d Dir) KeyFile(p Pair) string { return filepath.Join(string(d), string(p)+
 
 // Certificate reads a pair's certificate.
 func (d Dir) Certificate(p Pair) (*x509.Certificate, error) {
-	der, err := readPEM(d.CertFile(p))
-	if err != nil {
-		return nil, err
-	}
-	c, err := x509.ParseCertificate(der)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", d.CertFile(p), err)
-	}
-	return c, nil
-}
-
-func (d Dir) key(p Pair) (crypto.Signer, error) {
-	der, err := readPEM(d.KeyFile(p))
-	if err != nil {
-		return nil, err
-	}
-	key, err := x509.ParsePKCS8PrivateKey(der)
-	if signer, ok := key.(crypto.Signer); ok {
-		return signer, nil
-	}
-	return nil, errors.Join(fmt.Errorf("%s has no key that can sign", d.KeyFile(p)), err)
-}
-
-func readPEM(file string) ([]byte, error) {
-	text, err := os.ReadFile(file)
+	text, err := os.ReadFile(d.CertFile(p))
 	if err != nil {
 		return nil, err
 	}
 	block, _ := pem.Decode(text)
 	if block == nil {
-		return nil, fmt.Errorf("%s is not in PEM form", file)
+		return nil, fmt.Errorf("%s is not in PEM form", d.CertFile(p))
 	}
-	return block.Bytes, nil
+	c, err := x509.ParseCertificate(block.Bytes)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", d.CertFile(p), err)
+	}
+	return c, nil
 }
 
 // Authority reads the CA.
@@ -113,15 +92,12 @@ func signsItself(c *x509.Certificate) bool { return c.CheckSignatureFrom(c) == n
 // Create replaces the directory by one with a CA and the further files, which are given by name.
 // It is durable when Create returns. A crash leaves the old directory, the new one, or none.
 func (d Dir) Create(a *Authority, further map[string][]byte) error {
-	certificate, key, err := a.Encode()
-	if err != nil {
-		return err
-	}
 	staging, parent := d+datadir.StagingSuffix, filepath.Dir(string(d))
 	if err := errors.Join(os.RemoveAll(string(staging)), os.MkdirAll(string(staging), 0o700)); err != nil {
 		return err
 	}
-	err = errors.Join(WriteFile(staging.CertFile(CAPair), certificate, 0o644), WriteFile(staging.KeyFile(CAPair), key, 0o600))
+	err := errors.Join(WriteFile(staging.CertFile(CAPair), Encode(a.Certificate), 0o644),
+		WriteFile(staging.KeyFile(CAPair), a.KeyPEM, 0o600))
 	for name, text := range further {
 		err = errors.Join(err, WriteFile(filepath.Join(string(staging), name), text, 0o600))
 	}

@@ -99,13 +99,11 @@ func (d Dir) sign(p Pair, r Request, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	key, err := d.key(p)
+	key, err := d.publicKey(p)
 	if err != nil {
-		if key, err = d.newKey(p); err != nil {
-			return err
-		}
+		return err
 	}
-	c, err := a.Sign(r, key.Public(), now)
+	c, err := a.Sign(r, key, now)
 	if err != nil {
 		return err
 	}
@@ -116,16 +114,16 @@ func (d Dir) sign(p Pair, r Request, now time.Time) error {
 	return WriteFile(d.CertFile(p), text, 0o644)
 }
 
-func (d Dir) newKey(p Pair) (crypto.Signer, error) {
+// publicKey returns the key of a pair. A pair whose files do not match gets a new one.
+func (d Dir) publicKey(p Pair) (crypto.PublicKey, error) {
+	if pair, err := tls.LoadX509KeyPair(d.CertFile(p), d.KeyFile(p)); err == nil {
+		return pair.Leaf.PublicKey, nil
+	}
 	key, err := NewKey()
 	if err != nil {
 		return nil, err
 	}
-	text, err := EncodeKey(key)
-	if err != nil {
-		return nil, err
-	}
-	return key, WriteFile(d.KeyFile(p), text, 0o600)
+	return key.Public(), WriteFile(d.KeyFile(p), EncodeKey(key), 0o600)
 }
 
 func hostsOf(c *x509.Certificate) []string {

@@ -93,8 +93,7 @@ func (s *Service) addMember(ctx context.Context, a application, from string) (*w
 				return err
 			}
 		}
-		_, index := read[claim](v, claimTable, a.key())
-		return s.write(ctx, claimTable, a.key(), claim{id, a.PeerURLs, time.Now().UTC()}, index)
+		return s.write(ctx, v, claimTable, a.key(), claim{id, a.PeerURLs, time.Now().UTC()})
 	}}
 	var where []string
 	for _, m := range replaced {

@@ -21,8 +21,7 @@
 //	routes.go   the requests of `pando token` and `pando cert`
 //	renewal.go  keeps the member's own certificates valid
 //	location.go keeps them and the state in step with the machine's addresses
-//	move.go     a token lets a damaged member be repaired at a new address
-//	othercluster.go asks whether the token of a member with data is another cluster's
+//	rejoin.go   what --join means for a member with data: a new address, or a mistake
 //
 // On a member's machine:
 //

@@ -133,7 +133,7 @@ func (s *Service) issue(ctx context.Context, by caller, name string, r Certifica
 	}
 	h.Expires, h.Issuer = c.NotAfter, issuerID(a.Certificate)
 	// The record comes first: it says whose the user is, whatever fails afterwards.
-	if err := cmp.Or(s.write(ctx, holderTable, name, h, index), s.checkCaller(by)); err != nil {
+	if err := cmp.Or(s.write(ctx, v, holderTable, name, h), s.checkCaller(by)); err != nil {
 		return nil, err
 	}
 	if name != auth.RootName {

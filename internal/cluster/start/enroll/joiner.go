@@ -142,11 +142,11 @@ func (j *joiner) askEach(ctx context.Context, cfg *config.Config) (w *welcome, f
 	answered := false
 	for _, url := range others {
 		w, err := j.ask(ctx, url, application{j.token.Secret[:], cfg.Name, own})
-		refusal, isAnswer := errors.AsType[*peer.Refusal](err)
-		if err == nil || isAnswer && isFinal(refusal) {
+		status := peer.StatusOf(err)
+		if err == nil || status/100 == 4 && status != http.StatusTooManyRequests {
 			return w, true, err
 		}
-		answered = answered || isAnswer
+		answered = answered || status != 0
 		failures = errors.Join(failures, fmt.Errorf("%s: %w", url, err))
 	}
 	return nil, !answered && errors.Is(failures, errOtherCA), failures
@@ -162,10 +162,7 @@ func (j *joiner) ask(ctx context.Context, url string, asks application) (*welcom
 }
 
 // refusesToken reports whether an error of join says that the token is wrong, expired or revoked.
-func refusesToken(err error) bool {
-	refusal, ok := errors.AsType[*peer.Refusal](err)
-	return ok && refusal.Status == http.StatusForbidden
-}
+func refusesToken(err error) bool { return peer.StatusOf(err) == http.StatusForbidden }
 
 // call sends a request in JSON and reads the answer. One that is not 200 is a *peer.Refusal.
 func call(ctx context.Context, client *http.Client, method, url string, request, answer any) error {

@@ -29,7 +29,7 @@ func (id *Identity) Locate(listed address.URLs, others []string) Location {
 	cfg := id.start.Config
 	if machine, err := netaddr.Read(); err == nil && !slices.Equal(machine, id.machine) {
 		id.machine = machine
-		if err := id.renewPorts(); err != nil {
+		if err := id.renew(); err != nil {
 			id.warnOfRenewal(err)
 		}
 	}

@@ -2,9 +2,7 @@ package enroll
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"io"
 	"net"
 	"net/http"
 	"time"
@@ -19,7 +17,6 @@ import (
 )
 
 const (
-	maxRequest  = 64 << 10
 	bodyTimeout = 10 * time.Second
 	// admitTimeout bounds the admission of one member. It is below the joiner's answerTimeout.
 	admitTimeout = 30 * time.Second
@@ -37,32 +34,24 @@ func (s *Service) GuardPeerPort(members http.Handler) http.Handler {
 		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyTimeout))
 		w.Header().Set("Connection", "close") // the port has few connections, which members need
 		if need != access.TokenHolder || r.Method != http.MethodPost {
-			answer(w, nil, refuse(http.StatusUnauthorized, "this needs a member's certificate"))
+			peer.Respond(w, refuse(http.StatusUnauthorized, "this needs a member's certificate"))
 			return
 		}
 		welcome, err := s.receive(w, r)
-		answer(w, welcome, err)
-	})
-}
-
-// answer lets a joiner ask again after every error that is no Refusal.
-func answer(w http.ResponseWriter, body any, err error) {
-	w.Header().Set("Content-Type", "application/json")
-	if err != nil {
-		refusal, ok := errors.AsType[*peer.Refusal](err)
-		if !ok {
-			refusal = refuse(http.StatusServiceUnavailable, "the cluster cannot admit a member now: %v", err)
+		if refusal, ok := errors.AsType[*peer.Refusal](err); ok {
+			peer.Respond(w, refusal)
+		} else if err != nil { // the joiner asks again
+			peer.Respond(w, refuse(http.StatusServiceUnavailable, "the cluster cannot admit a member now: %v", err))
+		} else {
+			peer.Respond(w, welcome)
 		}
-		w.WriteHeader(refusal.Status)
-		body = refusal
-	}
-	_ = json.NewEncoder(w).Encode(body) // the joiner may have left, and asks again then
+	})
 }
 
 // receive checks an application, and admits its sender.
 func (s *Service) receive(w http.ResponseWriter, r *http.Request) (*welcome, error) {
 	var asks application
-	if err := decodeRequest(r, &asks); err != nil {
+	if err := peer.ReadRequest(r, &asks); err != nil {
 		return nil, err
 	}
 	_ = http.NewResponseController(w).SetReadDeadline(time.Time{})
@@ -72,11 +61,10 @@ func (s *Service) receive(w http.ResponseWriter, r *http.Request) (*welcome, err
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), admitTimeout)
 	defer cancel()
-	token := &Token{CA: ca.FingerprintOf(a.Certificate)}
-	copy(token.Secret[:], asks.Secret)
+	token := s.tokenWith(asks.Secret)
 	from, _, _ := net.SplitHostPort(r.RemoteAddr)
 	joiner := &traffic.Client{Identity: traffic.Identity{API: traffic.V2, Address: from}}
-	err = s.o.Guard.AllowJoiner(ctx, from, func() error { return checkToken(s.o.Member.View(), token) })
+	err = s.o.Guard.AllowJoiner(ctx, from, func() error { return s.checkToken(token) })
 	if refusesToken(err) || errors.Is(err, access.ErrTooManyGuesses) {
 		s.o.Audit.Refused(audit.Record{Action: "join", Key: token.ID(), Detail: err.Error()}, joiner)
 	}
@@ -96,22 +84,10 @@ func (s *Service) receive(w http.ResponseWriter, r *http.Request) (*welcome, err
 	if err != nil {
 		return nil, err
 	}
-	if err := checkToken(s.o.Member.View(), token); err != nil { // it may have been revoked meanwhile
+	if err := s.checkToken(token); err != nil { // it may have been revoked meanwhile
 		return nil, errors.Join(err, s.o.Member.RemoveIfSilent(r.Context(), place.MemberID))
 	}
 	s.log.Info("admitted a member", zap.String("name", asks.Name), zap.Strings("peer urls", asks.PeerURLs),
 		zap.String("from", from), zap.String("token-id", token.ID()))
-	certificate, key, err := a.Encode()
-	return &welcome{wirePlace: *place, Certificate: certificate, Key: key}, err
-}
-
-func decodeRequest(r *http.Request, into any) error {
-	text, err := io.ReadAll(io.LimitReader(r.Body, maxRequest))
-	if err == nil {
-		err = json.Unmarshal(text, into)
-	}
-	if err != nil {
-		return refuse(http.StatusBadRequest, "the body has to be a JSON object of at most %d bytes: %v", maxRequest, err)
-	}
-	return nil
+	return &welcome{wirePlace: *place, Certificate: ca.Encode(a.Certificate), Key: a.KeyPEM}, nil
 }

@@ -3,6 +3,7 @@ package enroll
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -20,9 +21,10 @@ import (
 	"pando/internal/host/netaddr"
 )
 
-// Setup describes a self-managed member that is about to start.
+// Setup describes a member that is about to start.
 type Setup struct {
 	Config *config.Config
+	Disk   fsys.FS
 	// Hosts returns the names and addresses under which the member may be reached now.
 	Hosts func() []string
 	// CanServe says what would keep the member from serving. It is asked before the cluster is.
@@ -37,7 +39,10 @@ type Setup struct {
 type Identity struct {
 	Dir     ca.Dir
 	start   Setup
-	damaged error // why the state could not be read
+	damaged error             // why the state could not be read
+	issuer  *x509.Certificate // the CA's; nil until the member has a readable one
+	token   *Token            // of --join; nil if there is none, for the reason noToken
+	noToken error
 	ports   Ports
 	newCA   bool // this start has made the CA
 
@@ -48,10 +53,12 @@ type Identity struct {
 }
 
 // Open reads what earlier starts have left, and changes nothing.
-func Open(s Setup) (*Identity, error) {
-	id := &Identity{Dir: DirOf(s.Config.DataDir), start: s}
+func Open(s Setup) (id *Identity, err error) {
+	id = &Identity{Dir: DirOf(s.Config.DataDir), start: s}
 	id.state, id.damaged = readState(id.Dir)
-	if _, err := id.Dir.Certificate(ca.CAPair); errors.Is(err, fs.ErrPermission) {
+	id.token, id.noToken = ReadToken(s.Config.Enrollment.Join)
+	id.issuer, err = id.Dir.Certificate(ca.CAPair)
+	if errors.Is(err, fs.ErrPermission) {
 		return nil, err
 	}
 	return id, nil
@@ -59,57 +66,42 @@ func Open(s Setup) (*Identity, error) {
 
 // Traces are what earlier starts have left beside the log.
 type Traces struct {
-	HasCA    bool
-	Restored bool  // the log was made from a backup, so the member may make a new CA
-	Begun    bool  // the member has had a log
-	Admitted bool  // a cluster has given it a place, and it has not caught up
-	Damaged  error // Begun and Admitted are not known
+	HasCA        bool
+	Restored     bool  // the log was made from a backup, so the member may make a new CA
+	Begun        bool  // the member has had a log
+	Admitted     bool  // a cluster has given it a place, and it has not caught up
+	ForeignToken bool  // the token of --join is not for its CA
+	Damaged      error // Begun and Admitted are not known
 }
 
 // Traces returns them as they are now.
 func (id *Identity) Traces() Traces {
 	id.mu.Lock()
 	defer id.mu.Unlock()
+	_, noCA := os.Stat(id.Dir.CertFile(ca.CAPair))
+	_, notRestored := os.Stat(id.restoredMark())
 	return Traces{
-		HasCA: exists(id.Dir.CertFile(ca.CAPair)), Restored: exists(id.restoredMark()),
+		HasCA: noCA == nil, Restored: notRestored == nil, ForeignToken: id.hasForeignToken(),
 		Begun: id.state.Begun, Admitted: id.state.Place != nil, Damaged: id.damaged,
 	}
 }
 
-func exists(file string) bool {
-	_, err := os.Stat(file)
-	return err == nil
-}
-
 // Resume prepares a member that has data. One that was restored without a CA gets a new one.
-func (id *Identity) Resume() error {
+func (id *Identity) Resume() (err error) {
 	if id.Dir.MendCA() {
 		id.start.Logger.Warn("ca.crt was damaged, and is restored from the copy in member.crt", zap.String("dir", string(id.Dir)))
 	}
-	issuer, err := id.Dir.Certificate(ca.CAPair)
+	id.issuer, err = id.Dir.Certificate(ca.CAPair)
 	if errors.Is(err, fs.ErrNotExist) {
 		return id.makeCA()
 	}
 	if err != nil {
 		return fmt.Errorf("%w. Every member has the same ca.crt: copy it from another one", err)
 	}
-	if t, err := parseToken(id.start.Config.Enrollment.Join); err == nil && t.CA != ca.FingerprintOf(issuer) {
+	if id.hasForeignToken() {
 		id.start.Logger.Warn("the token of --join is for another cluster than this member's data, and is ignored unless that cluster accepts it")
 	}
 	return nil
-}
-
-// TokenURLs returns the members that the token of --join names. foreign says that it is for another
-// cluster than the member's certificates.
-func (id *Identity) TokenURLs() (urls []string, foreign bool) {
-	t, err := ReadToken(id.start.Config.Enrollment.Join)
-	if err != nil {
-		return nil, false
-	}
-	if issuer, err := id.Dir.Certificate(ca.CAPair); err != nil || t.CA != ca.FingerprintOf(issuer) {
-		return nil, true
-	}
-	return t.urls(), false
 }
 
 // Found prepares the first member of a cluster. A CA that is there already is kept.
@@ -147,7 +139,7 @@ func (id *Identity) Join(ctx context.Context) error {
 	if err := errors.Join(id.start.CanServe(), canCreate(cfg.DataDir)); err != nil {
 		return err
 	}
-	token, err := ReadToken(cfg.Enrollment.Join)
+	token, err := id.token, id.noToken
 	var w *welcome
 	if err == nil {
 		w, err = newJoiner(token, cfg.Election, id.start.Logger).join(ctx, cfg)
@@ -181,7 +173,10 @@ func canCreate(dir string) error {
 }
 
 // Certify sees to it that the member has valid certificates.
-func (id *Identity) Certify() error {
+func (id *Identity) Certify() (err error) {
+	if id.issuer, err = id.Dir.Certificate(ca.CAPair); err != nil {
+		return err
+	}
 	if err := id.renewAtStart(); err != nil {
 		return err
 	}
@@ -229,17 +224,12 @@ func (id *Identity) Begin(ports Ports) error {
 		id.remember(next)
 		return nil
 	}
-	id.state = next
-	return next.write(id.Dir)
+	return id.save(next)
 }
 
 // remember replaces the state. It is durable unless the log has a warning.
 func (id *Identity) remember(next state) {
-	if next == id.state {
-		return
-	}
-	id.state = next
-	if err := next.write(id.Dir); err != nil {
+	if err := id.save(next); err != nil {
 		id.start.Logger.Warn("cannot record the member's place and address, by which `pando env` goes", zap.Error(err))
 	}
 }

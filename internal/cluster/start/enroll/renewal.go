@@ -13,17 +13,13 @@ import (
 	"pando/internal/host/wait"
 )
 
-func (id *Identity) renew() ([]ca.Pair, error) {
+// renew signs the certificates that are due. Once the member serves, it needs the lock.
+func (id *Identity) renew() error {
 	cfg := id.start.Config
-	return id.Dir.Renew(ca.Own{
+	pairs, err := id.Dir.Renew(ca.Own{
 		Name: cfg.Name, Hosts: id.start.Hosts(), ClientHosts: cfg.CertHosts(), Lifetime: cfg.Enrollment.CertLifetime,
 	}, host.Now())
-}
-
-// renewPorts is renew for a member that serves. It needs the lock.
-func (id *Identity) renewPorts() error {
-	pairs, err := id.renew()
-	if len(pairs) > 0 {
+	if len(pairs) > 0 && id.ports != nil {
 		id.ports.ReloadCertificates()
 	}
 	return err
@@ -31,22 +27,17 @@ func (id *Identity) renewPorts() error {
 
 // renewAtStart fails only if the member has no valid certificates to start with.
 func (id *Identity) renewAtStart() error {
-	before, expired := id.Ends()[ca.MemberPair]
-	expired = expired && host.Now().After(before)
-	_, err := id.renew()
+	before, had := id.Ends()[ca.MemberPair]
+	err := id.renew()
 	if err == nil {
-		if expired {
+		if had && host.Now().After(before) {
 			id.start.Logger.Warn("this member's certificate expired while it was off. It has renewed it, and comes back by itself",
 				zap.Time("expired", before))
 		}
 		return nil
 	}
-	issuer, unreadable := id.Dir.Certificate(ca.CAPair)
-	if unreadable != nil {
-		return unreadable
-	}
 	for _, p := range []ca.Pair{ca.MemberPair, ca.ServerPair} {
-		if c := id.Dir.Usable(p, issuer); c == nil || host.Now().After(c.NotAfter) {
+		if c := id.Dir.Usable(p, id.issuer); c == nil || host.Now().After(c.NotAfter) {
 			return fmt.Errorf("%s is missing or has expired, and cannot be renewed: %w. If the clock is wrong, set it. "+
 				"Otherwise copy ca.key from another member into %s, or move the data directory aside "+
 				"and start with the same --name and --join TOKEN", id.Dir.CertFile(p), err, id.Dir)
@@ -76,7 +67,7 @@ func (id *Identity) KeepRenewing(ctx context.Context) {
 		}
 		checked = now
 		id.mu.Lock()
-		err := id.renewPorts()
+		err := id.renew()
 		id.mu.Unlock()
 		if err != nil {
 			seldom.Do(func() { id.warnOfRenewal(err) })

@@ -107,8 +107,7 @@ func (s *Service) revokeHolder(ctx context.Context, name string) (*Revocation, e
 func (s *Service) endCertificates(ctx context.Context, h Holder) error {
 	h.Generation, h.Ended = rand.Text(), true
 	for {
-		_, index := read[Holder](s.o.Member.View(), holderTable, h.Name)
-		err := s.write(ctx, holderTable, h.Name, h, index)
+		err := s.write(ctx, s.o.Member.View(), holderTable, h.Name, h)
 		if err == nil {
 			s.log.Info("revoked the certificates of a user", zap.String("user", h.Name))
 		}
@@ -132,7 +131,8 @@ func (s *Service) endDependents(ctx context.Context, name string) ([]string, err
 			if err := s.endCertificates(ctx, h); err != nil {
 				return nil, err
 			}
-			if again = true; !isEnded(h.Name) {
+			again = true
+			if !isEnded(h.Name) {
 				ended = append(ended, h.Name)
 			}
 		}

@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"strings"
 
+	"pando/internal/cluster/peer"
+
 	"google.golang.org/grpc/status"
 )
 
@@ -51,13 +53,13 @@ func (s *Service) route(r *http.Request) (any, error) {
 		return holderList{s.Holders(v)}, err
 	case r.Method == http.MethodPost && name == "" && isTokens:
 		var asked TokenRequest
-		if err := decodeRequest(r, &asked); err != nil {
+		if err := peer.ReadRequest(r, &asked); err != nil {
 			return nil, err
 		}
 		return s.newToken(ctx, callerOf(r), asked)
 	case r.Method == http.MethodPut && name != "" && !isTokens:
 		var asked CertificateRequest
-		if err := decodeRequest(r, &asked); err != nil {
+		if err := peer.ReadRequest(r, &asked); err != nil {
 			return nil, err
 		}
 		return s.issue(ctx, callerOf(r), name, asked)

@@ -7,7 +7,6 @@ import (
 	"go.uber.org/zap"
 
 	"pando/auth"
-	"pando/internal/cluster/start/ca"
 	"pando/store"
 )
 
@@ -62,8 +61,7 @@ func (s *Service) Secure(ctx context.Context) error {
 	if err := s.secureV2(ctx); err != nil {
 		return fmt.Errorf("v2: %w", err)
 	}
-	_, index := read[uint64](v, clusterTable, securedKey)
-	if err := s.write(ctx, clusterTable, securedKey, s.o.Member.ClusterID(), index); err != nil {
+	if err := s.write(ctx, v, clusterTable, securedKey, s.o.Member.ClusterID()); err != nil {
 		return err
 	}
 	s.log.Info("authentication is on in both APIs: clients need a certificate of the cluster's CA")
@@ -73,17 +71,12 @@ func (s *Service) Secure(ctx context.Context) error {
 // markOldCertificates marks the holders of a restored backup whose certificates another CA has signed.
 // The records of 1.1.0 name no CA: theirs was another one if this start has made the present one.
 func (s *Service) markOldCertificates(ctx context.Context, v *store.View) error {
-	issuer, err := s.o.Identity.Dir.Certificate(ca.CAPair)
-	if err != nil {
-		return err
-	}
 	for name, h := range each[Holder](v, holderTable) {
-		if h.Ended || h.Issuer == issuerID(issuer) || h.Issuer == "" && !s.o.Identity.newCA {
+		if h.Ended || h.Issuer == issuerID(s.o.Identity.issuer) || h.Issuer == "" && !s.o.Identity.newCA {
 			continue
 		}
-		_, index := read[Holder](v, holderTable, name)
 		h.Ended = true
-		if err := s.write(ctx, holderTable, name, h, index); err != nil {
+		if err := s.write(ctx, v, holderTable, name, h); err != nil {
 			return err
 		}
 	}

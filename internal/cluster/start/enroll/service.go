@@ -69,11 +69,6 @@ func NewService(o Options) *Service {
 	return &Service{o: o, log: o.Logger, wrongTokens: rate.Sometimes{First: 3, Interval: 10 * time.Second}}
 }
 
-// isFinal reports whether asking again would get the same answer.
-func isFinal(r *peer.Refusal) bool {
-	return r.Status/100 == 4 && r.Status != http.StatusTooManyRequests
-}
-
 func refuse(status int, format string, args ...any) *peer.Refusal {
 	return &peer.Refusal{Status: status, Message: fmt.Sprintf(format, args...)}
 }
@@ -117,6 +112,12 @@ func read[R any](v *store.View, t table, key string) (record R, index uint64) {
 	return record, 0
 }
 
+// index is the index of read.
+func (t table) index(v *store.View, key string) uint64 {
+	_, index := read[struct{}](v, t, key)
+	return index
+}
+
 // each yields the keys and records of a table, in the order of the keys.
 func each[R any](v *store.View, t table) iter.Seq2[string, R] {
 	return func(yield func(string, R) bool) {
@@ -134,12 +135,13 @@ func each[R any](v *store.View, t table) iter.Seq2[string, R] {
 
 var errRaced = refuse(http.StatusServiceUnavailable, "another request changed the same record at the same time: try again")
 
-// write replaces the record that an index wrote, or makes a new one if the index is 0.
-func (s *Service) write(ctx context.Context, t table, key string, record any, index uint64) error {
+// write sets a record. It returns errRaced if the record has changed since the view.
+func (s *Service) write(ctx context.Context, v *store.View, t table, key string, record any) error {
 	text, err := json.Marshal(record)
 	if err != nil {
 		return err
 	}
+	index := t.index(v, key)
 	result, err := s.o.Member.Do(ctx, store.Command{
 		Method: store.MethodPut, Path: t.path() + "/" + key, Val: string(text), PrevExist: new(index != 0), PrevIndex: index,
 	})

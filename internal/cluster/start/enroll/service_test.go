@@ -17,9 +17,10 @@ import (
 // founder returns the Service of a new cluster, and a token of it.
 func founder(t *testing.T) (*inprocess.Member, *Service, *Token) {
 	m := inprocess.Serving(t, "--init", "--election-timeout", "50")
-	identity, err := Open(Setup{Config: m.Config, Logger: m.Log})
+	identity, err := Open(Setup{Config: m.Config, Hosts: func() []string { return nil }, Logger: m.Log})
 	inprocess.Must(t, err)
 	inprocess.Must(t, identity.Found())
+	inprocess.Must(t, identity.Certify())
 	core := struct {
 		*member.Member
 		*changes.Changes

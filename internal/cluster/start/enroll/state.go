@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"pando/config"
+	"pando/fsys"
 	"pando/internal/cluster/start/ca"
 	"pando/internal/host"
 	"pando/internal/host/durable"
@@ -44,18 +45,19 @@ type wireMember struct {
 // DirOf is where the member with that data directory has its certificates.
 func DirOf(dataDir string) ca.Dir { return ca.Dir(filepath.Join(dataDir, config.CertificateDir)) }
 
-func stateFile(dir ca.Dir) durable.StateFile {
-	return durable.StateFile{Disk: host.FS(), Path: filepath.Join(string(dir), stateName)}
+func stateFile(disk fsys.FS, dir ca.Dir) durable.StateFile {
+	return durable.StateFile{Disk: disk, Path: filepath.Join(string(dir), stateName)}
 }
 
 // readState returns the zero state if there is none.
 func readState(dir ca.Dir) (s state, err error) {
-	text, err := stateFile(dir).Read()
+	file := stateFile(host.FS(), dir)
+	text, err := file.Read()
 	if text == nil || err != nil {
 		return s, err
 	}
 	if err := json.Unmarshal(text, &s); err != nil {
-		return state{}, fmt.Errorf("%s is damaged: %w", stateFile(dir).Path, err)
+		return state{}, fmt.Errorf("%s is damaged: %w", file.Path, err)
 	}
 	return s, nil
 }
@@ -65,5 +67,11 @@ func (s state) encode() []byte {
 	return append(text, '\n')
 }
 
-// write is durable when it returns.
-func (s state) write(dir ca.Dir) error { return stateFile(dir).Write(string(s.encode())) }
+// save replaces the state, which is durable when save returns nil.
+func (id *Identity) save(next state) error {
+	if next == id.state {
+		return nil
+	}
+	id.state = next
+	return stateFile(id.start.Disk, id.Dir).Write(string(next.encode()))
+}

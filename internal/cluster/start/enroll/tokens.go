@@ -50,10 +50,6 @@ func (s *Service) newToken(ctx context.Context, by caller, r TokenRequest) (*New
 	if err := checkTTL(r.TTL); err != nil {
 		return nil, err
 	}
-	issuer, err := s.o.Identity.Dir.Certificate(ca.CAPair)
-	if err != nil {
-		return nil, err
-	}
 	v, err := s.current(ctx)
 	if err = cmp.Or(err, s.checkCaller(by)); err != nil {
 		return nil, err
@@ -61,12 +57,12 @@ func (s *Service) newToken(ctx context.Context, by caller, r TokenRequest) (*New
 	if err := s.makeRoomForToken(ctx, v); err != nil {
 		return nil, err
 	}
-	t := Token{CA: ca.FingerprintOf(issuer), Addresses: addressesOf(v.Members(), s.o.Member.MemberID())}
+	t := Token{CA: ca.FingerprintOf(s.o.Identity.issuer), Addresses: addressesOf(v.Members(), s.o.Member.MemberID())}
 	_, _ = rand.Read(t.Secret[:]) // never fails: it ends the process instead
 	now := time.Now().UTC()
 	record := TokenRecord{ID: t.ID(), Hash: t.hash(), Created: now, Expires: now.Add(time.Duration(r.TTL) * time.Second)}
 	record.By = by.recorded()
-	if err := cmp.Or(s.write(ctx, tokenTable, record.ID, record, 0), s.checkCaller(by)); err != nil {
+	if err := cmp.Or(s.write(ctx, v, tokenTable, record.ID, record), s.checkCaller(by)); err != nil {
 		return nil, err
 	}
 	s.log.Info("made a token for joining", zap.String("token-id", record.ID), zap.Time("expires", record.Expires))
@@ -134,7 +130,7 @@ func (s *Service) revokeToken(ctx context.Context, id string) (*TokenRecord, err
 		return nil, refuse(http.StatusNotFound, "the cluster knows no such token; `pando token list` shows the IDs")
 	}
 	r.Revoked = true
-	if err := s.write(ctx, tokenTable, id, r, index); err != nil {
+	if err := s.write(ctx, v, tokenTable, id, r); err != nil {
 		return nil, err
 	}
 	s.log.Info("revoked a token for joining", zap.String("token-id", id))
@@ -142,10 +138,17 @@ func (s *Service) revokeToken(ctx context.Context, id string) (*TokenRecord, err
 	return &r, nil
 }
 
+// tokenWith returns this cluster's token with a secret.
+func (s *Service) tokenWith(secret []byte) *Token {
+	t := &Token{CA: ca.FingerprintOf(s.o.Identity.issuer)}
+	copy(t.Secret[:], secret)
+	return t
+}
+
 // checkToken says why a token does not count.
-func checkToken(v *store.View, t *Token) error {
+func (s *Service) checkToken(t *Token) error {
 	const advice = ". Get a new one with `pando token` on a member"
-	switch r, _ := read[TokenRecord](v, tokenTable, t.ID()); {
+	switch r, _ := read[TokenRecord](s.o.Member.View(), tokenTable, t.ID()); {
 	case subtle.ConstantTimeCompare([]byte(r.Hash), []byte(t.hash())) == 0:
 		return refuse(http.StatusForbidden, "the token is wrong: it is unknown to the cluster"+advice)
 	case r.Revoked:

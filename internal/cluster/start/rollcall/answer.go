@@ -2,8 +2,6 @@ package rollcall
 
 import (
 	"context"
-	"encoding/json"
-	"io"
 	"net/http"
 	"slices"
 	"time"
@@ -12,10 +10,7 @@ import (
 	"pando/internal/cluster/start/address"
 )
 
-const (
-	maxGreeting = 16 << 10 // bytes
-	maxOwnURLs  = 16       // in a greeting
-)
+const maxOwnURLs = 16 // in a greeting
 
 // ServeHTTP answers a greeting. It takes nothing in it for true: a member ends or is dialled
 // elsewhere only for what has answered at a URL. URLs from a greeting are tried only in a
@@ -23,7 +18,7 @@ const (
 func (m *Monitor) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var g peer.Greeting
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(2 * greetTimeout))
-	if json.NewDecoder(io.LimitReader(r.Body, maxGreeting)).Decode(&g) != nil {
+	if err := peer.ReadRequest(r, &g); err != nil {
 		http.Error(w, "the body is no greeting", http.StatusBadRequest)
 		return
 	}
@@ -50,8 +45,7 @@ func (m *Monitor) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		reply.Members = append(reply.Members, peer.Member{ID: listed.ID, Name: listed.Name, ClientURLs: listed.ClientURLs, PeerURLs: listed.PeerURLs})
 	}
-	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(reply) // the asker may have left
+	peer.Respond(w, reply)
 }
 
 // callBack looks for the sender's ID on its route and where it says that it is. There is one call

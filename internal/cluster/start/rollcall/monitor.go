@@ -102,7 +102,8 @@ func New(start *bootstrap.Start, member Member, links Links, client peer.Client,
 	}
 	return &Monitor{
 		start: start, cfg: start.Config, member: member, links: links, client: client, log: log,
-		checked: make(chan struct{}), tips: make(chan []string, 1), report: report{member: member, log: log},
+		checked: make(chan struct{}), tips: make(chan []string, 1),
+		report:       report{member: member, log: log, said: map[string]time.Time{}},
 		greetBack:    rate.Sometimes{Interval: time.Second},
 		tokenSettled: start.Config.Enrollment.Join == "" || start.Empty,
 	}

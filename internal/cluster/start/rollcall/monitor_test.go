@@ -7,6 +7,7 @@ import (
 	"pando/fsys"
 	"pando/internal/cluster/peer"
 	"pando/internal/cluster/start/bootstrap"
+	"pando/internal/cluster/start/enroll"
 	"pando/internal/host/wait"
 	"pando/internal/member"
 	"pando/internal/member/changes"
@@ -16,7 +17,7 @@ import (
 
 // monitorOf returns a Monitor for a member that has restarted, and has it answer at its peer URL.
 func monitorOf(t *testing.T, m *inprocess.Member, hosts inprocess.Hosts) *Monitor {
-	start, err := bootstrap.Prepare(t.Context(), m.Config, bootstrap.Machine{Disk: fsys.OS}, m.Log)
+	start, err := bootstrap.Prepare(t.Context(), "", enroll.Setup{Config: m.Config, Disk: fsys.OS, Logger: m.Log})
 	inprocess.Must(t, err)
 	core := struct {
 		*member.Member

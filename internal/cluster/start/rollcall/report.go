@@ -37,9 +37,6 @@ func (r *report) warn(text string, fields ...zap.Field) bool {
 	if _, said := r.said[text]; said {
 		return false
 	}
-	if r.said == nil {
-		r.said = map[string]time.Time{}
-	}
 	r.said[text] = time.Now()
 	r.log.Warn(text, fields...)
 	return true

@@ -19,11 +19,6 @@ import (
 // unknownPause is the time between two rounds of greetings. A refused sender calls far more often.
 const unknownPause = 250 * time.Millisecond
 
-var (
-	errNoReply   = errors.New("no member of this cluster answers at its peer URLs")
-	errOtherList = errors.New("its list of members does not follow from this member's")
-)
-
 // greetUnknown admits the members that have joined while this one was away, until ctx ends. It runs
 // beside the roll calls, because those wait for the members that are gone.
 func (m *Monitor) greetUnknown(ctx context.Context) {
@@ -62,7 +57,7 @@ func (m *Monitor) admit(ctx context.Context, sender peer.Member) error {
 	if !running || m.links.Routes()[sender.ID] != nil {
 		return nil
 	}
-	err := errNoReply
+	err := errors.New("no member of this cluster answers at its peer URLs")
 	for _, r := range m.client.GreetAll(ctx, greetTimeout, sender.PeerURLs, peer.Greeting{}) {
 		if !self.SameCluster(r.Identity) {
 			continue
@@ -75,7 +70,7 @@ func (m *Monitor) admit(ctx context.Context, sender peer.Member) error {
 			m.links.Introduce(sender.ID, r.Members[slices.Index(ids, sender.ID)].PeerURLs)
 			return nil
 		}
-		err = errOtherList
+		err = errors.New("its list of members does not follow from this member's")
 	}
 	return err
 }

@@ -34,23 +34,11 @@ const startTime = 5 * time.Second
 // Digest identifies a request without giving it away. Members of different releases compare it, so
 // the hashed text never changes, whatever becomes of the type.
 func (r Request) Digest() string {
+	secret := strings.Replace(fmt.Sprintf("%#v", r.Secret), "byte", "uint8", 1)
 	text := fmt.Appendf(nil, "rules.Request{Cluster:%#x, Mark:%q, Old:%#x, New:%#x, Name:%q, "+
-		"PeerURLs:%s, Empty:%t, Voting:%t, Destination:%s, Secret:%s}",
-		r.Cluster, r.Mark, r.Old, r.New, r.Name, literal("[]string", "%q", r.PeerURLs), r.Empty, r.Voting,
-		literal("[]string", "%q", r.Destination), literal("[]uint8", "%#x", r.Secret))
+		"PeerURLs:%#v, Empty:%t, Voting:%t, Destination:%#v, Secret:%s}",
+		r.Cluster, r.Mark, r.Old, r.New, r.Name, r.PeerURLs, r.Empty, r.Voting, r.Destination, secret)
 	return fmt.Sprintf("%x", sha256.Sum256(text))
-}
-
-// literal writes a list as Go source does.
-func literal[T any](typeName, verb string, list []T) string {
-	if list == nil {
-		return typeName + "(nil)"
-	}
-	var items []string
-	for _, item := range list {
-		items = append(items, fmt.Sprintf(verb, item))
-	}
-	return typeName + "{" + strings.Join(items, ", ") + "}"
 }
 
 // Judge says whether the leader replaces a member. It believes a request only if the process at that
@@ -103,7 +91,7 @@ func (c Cluster) objection(r Request, listed uint64, old peer.Member) Ruling {
 		switch was := slices.Contains(c.Older, m.ID); {
 		case m.ID == listed:
 		case slices.ContainsFunc(c.Answers, older), was && !back:
-			return Legacy.Because("%s runs etcd or an earlier release, which cannot repair a member", m)
+			return WithoutRepair.Because("%s runs etcd or an earlier release, which cannot repair a member", m)
 		case was:
 			return Wait.Because("%s ran etcd or an earlier release, and has not published its new version yet", m)
 		}

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -30,7 +31,7 @@ func Next(a Applicant, answers []Status) Ruling {
 			}
 			continue
 		case s.Older:
-			return Legacy.Because("%s runs etcd or an earlier release, which cannot repair a member", s.At)
+			return WithoutRepair.Because("%s runs etcd or an earlier release, which cannot repair a member", s.At)
 		case s.Leads && !s.belongsTo(leader.Cluster, leader.Mark):
 			return Wait.Because("%s and %s lead different clusters: stop the wrong one", leader.At, s.At)
 		case s.Leads:
@@ -52,7 +53,8 @@ func Next(a Applicant, answers []Status) Ruling {
 	case a.lostQuorum(answers):
 		return Wait.Because("too few members have data to elect a leader: %s. That data may be the only copy, so keep it. "+
 			"Mount the disks that are missing. If they are lost, "+
-			"start the member that has the newest data with --force-new-cluster, and add the others again", strings.Join(missing, "; "))
+			"start the member that has the newest data with --force-new-cluster, and add the others again",
+			cmp.Or(strings.Join(missing, "; "), "this member has none"))
 	case a.Blank != "" && !slices.ContainsFunc(answers, func(s Status) bool { return s.Blank == "" }):
 		return Wait.Because("no member leads, and a new cluster needs an answer from every member: %s", strings.Join(missing, "; "))
 	default:

@@ -83,13 +83,13 @@ type Action string
 
 // The actions.
 const (
-	Wait      Action = "wait"
-	Unreached Action = "unreached" // Wait, because the member's peer URLs do not lead to it
-	Refuse    Action = "refuse"    // asking again would not help
-	Legacy    Action = "legacy"    // start as without --repair
-	Found     Action = "found"     // of Next: a new cluster
-	Ask       Action = "ask"       // of Next: the leader
-	Replace   Action = "replace"   // of Judge
+	Wait          Action = "wait"
+	Unreached     Action = "unreached" // Wait, because the member's peer URLs do not lead to it
+	Refuse        Action = "refuse"    // asking again would not help
+	WithoutRepair Action = "legacy"    // start as without --repair
+	Found         Action = "found"     // of Next: a new cluster
+	Ask           Action = "ask"       // of Next: the leader
+	Replace       Action = "replace"   // of Judge
 )
 
 // Ruling is an action and its reason.

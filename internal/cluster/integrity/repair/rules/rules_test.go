@@ -53,8 +53,8 @@ func TestJudge(t *testing.T) {
 		"a voter just died":  {func(c *Cluster, _ *Request) { c.Answers = nil }, Wait, 0},
 		"one of two":         {func(c *Cluster, _ *Request) { c.Members[1].Votes = false }, Wait, 0},
 		"a dispute":          {func(c *Cluster, _ *Request) { c.Disputed = true }, Wait, 0},
-		"an earlier release": {func(c *Cluster, _ *Request) { c.Answers[0] = Status{At: "u2", Older: true, Cluster: 9} }, Legacy, 0},
-		"one that is away":   {func(c *Cluster, _ *Request) { c.Older, c.Answers, c.Answering = []uint64{2}, nil, nil }, Legacy, 0},
+		"an earlier release": {func(c *Cluster, _ *Request) { c.Answers[0] = Status{At: "u2", Older: true, Cluster: 9} }, WithoutRepair, 0},
+		"one that is away":   {func(c *Cluster, _ *Request) { c.Older, c.Answers, c.Answering = []uint64{2}, nil, nil }, WithoutRepair, 0},
 		"just upgraded":      {func(c *Cluster, _ *Request) { c.Older = []uint64{2} }, Wait, 0},
 		"two repairs ago":    {func(c *Cluster, _ *Request) { succeeded(c, map[uint64]uint64{3: 5, 5: 6}) }, Replace, 6},
 		"replaced by hand":   {func(c *Cluster, _ *Request) { succeeded(c, map[uint64]uint64{3: 5}) }, Refuse, 0},
@@ -112,7 +112,7 @@ func TestFounding(t *testing.T) {
 		"with --force-new":   {[]Status{blank, running(2)}, Wait},
 		"no member leads: u": {[]Status{running(2)}, Wait},
 		"different clusters": {[]Status{leader, other}, Wait},
-		"earlier release":    {[]Status{{At: "u1", Older: true}}, Legacy},
+		"earlier release":    {[]Status{{At: "u1", Older: true}}, WithoutRepair},
 		"":                   {[]Status{leader}, Ask},
 	} {
 		a := Applicant{Request: Request{Name: "m3", PeerURLs: []string{"u3"}}, Others: [][]string{{"u1"}, {"u2"}}, Blank: "three"}
