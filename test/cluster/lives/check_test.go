@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -56,7 +57,7 @@ func (l *life) readable() []*member {
 // checkAlive fails the test if a process has ended by itself or a writer has found a fault.
 func (l *life) checkAlive() {
 	for _, m := range l.members {
-		if m.mayExit {
+		if !m.mayExitAt.IsZero() && time.Now().After(m.mayExitAt) {
 			l.restartIfExited(m)
 		} else if m.up && !m.Running() {
 			log := m.Log()

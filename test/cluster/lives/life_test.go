@@ -63,10 +63,11 @@ type member struct {
 	launched   time.Time
 
 	// Only harmless lives use the rest.
-	disks   []*hosts.Volume
-	walDir  string // --wal-dir, or ""
-	id      uint64 // that it has to keep; 0 if it may get a new one
-	mayExit bool   // its service manager then starts it again
+	disks  []*hosts.Volume
+	walDir string // --wal-dir, or ""
+	id     uint64 // that it has to keep; 0 if it may get a new one
+	// From mayExitAt on, if it is set, the service manager starts the member again after an exit.
+	mayExitAt time.Time
 }
 
 // live runs a plan.

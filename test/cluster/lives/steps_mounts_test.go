@@ -26,6 +26,9 @@ const (
 // tightRoom is what v3 puts need, and little more than three log files.
 const tightRoom = room.LeftByPuts + 28<<20
 
+// mountPatience is that of package rollcall. The disks take longer only on a very busy machine.
+const mountPatience = 12 * time.Second
+
 // installDisks gives a new member a disk for its data and, if the life has them, one for its log.
 func (l *life) installDisks(m *member) {
 	dir := filepath.Base(m.Dir)
@@ -87,14 +90,14 @@ func (l *life) mountLate(late []*member, disks []int) {
 			m.disks[i].Unmount()
 			missing = append(missing, m.disks[i])
 		}
-		m.mayExit = true
+		m.mayExitAt = time.Now()
 		if withoutData {
 			m.id = 0 // nothing tells it from a member that has lost its disk
 		}
 	}
 	if withoutData && l.mayFoundAgain(late) {
 		for _, m := range l.members {
-			m.mayExit = true
+			m.mayExitAt = cmp.Or(m.mayExitAt, time.Now().Add(mountPatience))
 		}
 	}
 	l.launch(booting...)
@@ -108,12 +111,12 @@ func (l *life) mountLate(late []*member, disks []int) {
 		l.await(m.Name+" to serve from its disks", m.servesFromItsDisks)
 	}
 	for _, m := range l.members {
-		m.mayExit = false
+		m.mayExitAt = time.Time{}
 	}
 }
 
 // mayFoundAgain reports whether members without their data disks can be a second cluster with the
-// old IDs. The others then exit to protect their data, as in foundAgain, until the disks are back.
+// old IDs. If that lasts for mountPatience, the others exit as in foundAgain.
 // --repair prevents that, unless such a cluster already lies beneath the mount points.
 func (l *life) mayFoundAgain(late []*member) bool {
 	isBlank := func(m *member) bool {

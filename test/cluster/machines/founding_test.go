@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"pando/internal/host/datadir"
 	"pando/test/harness/keys"
@@ -49,8 +50,12 @@ func outlive(a, b, c *machine, key string) {
 	startPlain(a, b)
 	a.write("/new")
 	for range 2 { // the service starts it again
+		began := time.Now()
 		restart(c)
 		c.refuses("only copy", "--force-new-cluster")
+		if time.Since(began) < time.Minute/5 {
+			t.Error("the member exits so soon that docs/pando.service would give up")
+		}
 	}
 	c.start(append(c.args, "--force-new-cluster")...)
 	c.holds(key)

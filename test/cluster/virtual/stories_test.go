@@ -98,6 +98,33 @@ func TestMemberOfAnotherFoundingStaysOut(t *testing.T) {
 	})
 }
 
+// Two members bootstrap an empty cluster beneath their mount points, before the third has booted.
+func TestSurvivorOutlastsLateDisks(t *testing.T) {
+	run(t, usual(3), func(c *cluster) {
+		survivor, late := c.members[0], c.members[1:]
+		c.pass(5) // all have the founding's mark
+		survivor.kill()
+		for _, m := range late {
+			m.kill()
+			inprocess.Must(c.t, os.Rename(m.dir, m.dir+"-disk"))
+		}
+		c.heal(late...)
+		c.pass(10)
+		c.heal(c.members...)
+		c.pass(10)
+		if c.logged("another founding") == 0 {
+			c.t.Fatal("the survivor has not met the empty cluster")
+		}
+		for _, m := range late {
+			m.kill()
+			inprocess.Must(c.t, os.RemoveAll(m.dir))
+			inprocess.Must(c.t, os.Rename(m.dir+"-disk", m.dir))
+		}
+		c.recover(c.members...)
+		c.compare()
+	})
+}
+
 func TestSnapshotNeedsNoRoomForACopy(t *testing.T) {
 	need.Test(t, need.Root())
 	run(t, options{size: 3, election: time.Second, tight: true}, func(c *cluster) {

@@ -20,6 +20,9 @@ const (
 	// call of a process waits twice as long for a peer that is busy.
 	greetTimeout    = 2 * time.Second
 	callBackTimeout = 1500 * time.Millisecond
+	// mountPatience also keeps a member that exits for another mark below its unit's limit on
+	// restarts. So it returns without a command, however late the others' disks are mounted.
+	mountPatience = 12 * time.Second
 	// minWitnesses is how many members are asked to call back, if there are fewer other voters.
 	minWitnesses = 3
 )
@@ -104,6 +107,12 @@ func (m *Monitor) call(ctx context.Context, c *call) (a answers) {
 	inquiry.Wait()
 	a.Voters, a.Blank = m.member.Voters(), founding.Blank(m.member.View())
 	a.Self, _ = m.identity()
+	if len(a.refounded()) <= len(a.Voters)/2 {
+		m.outnumbered = time.Time{}
+	} else if m.outnumbered.IsZero() {
+		m.outnumbered = time.Now()
+	}
+	a.MayBeUnmounted = time.Since(m.outnumbered) < mountPatience
 	return a
 }
 

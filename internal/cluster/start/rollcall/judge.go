@@ -19,6 +19,8 @@ type answers struct {
 	Blank bool
 	// Unreplicated is nil unless the only voter has yet to reach a replica.
 	Unreplicated *bootstrap.Position
+	// MayBeUnmounted says that most voters have not had another mark for as long as mountPatience.
+	MayBeUnmounted bool
 	// TokenAcceptedAt is the address of another cluster that accepts the token of --join.
 	TokenAcceptedAt string
 }
@@ -28,7 +30,7 @@ type answers struct {
 func (a answers) refusal(dir string) error {
 	twins, refounded := a.twins(), a.refounded()
 	switch stronger := slices.IndexFunc(twins, a.yieldsTo); {
-	case len(refounded) > len(a.Voters)/2:
+	case len(refounded) > len(a.Voters)/2 && !a.MayBeUnmounted:
 		return fmt.Errorf("most members have founded this cluster again, on empty disks or from a "+
 			"backup: %s. %s may have the only copy of the earlier keys, and is kept as it is. If their "+
 			"disks are only not mounted, mount them. Otherwise, to bring the keys back, stop those members, "+

@@ -84,6 +84,7 @@ type Monitor struct {
 	// Run owns the rest.
 	location     enroll.Location
 	spotChecked  time.Time
+	outnumbered  time.Time // since when most voters have had another mark
 	tokenSettled bool
 	connected    bool                // the member takes part in raft
 	unreplicated *bootstrap.Position // see answers
