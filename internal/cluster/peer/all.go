@@ -45,7 +45,8 @@ func Each[M, A any](members []M, ask func(M) A) []A {
 	answers := make([]A, len(members))
 	var asking sync.WaitGroup
 	for i, m := range members {
-		if asking.Go(func() { answers[i] = ask(m) }); (i+1)%maxTargets == 0 {
+		asking.Go(func() { answers[i] = ask(m) })
+		if (i+1)%maxTargets == 0 {
 			asking.Wait()
 		}
 	}

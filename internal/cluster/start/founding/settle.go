@@ -77,7 +77,8 @@ func (m *Mark) ask(ctx context.Context, client peer.Client, st raft.Status, memb
 	var urls []string
 	silent := map[uint64]bool{}
 	for _, other := range members {
-		if silent[other.ID] = true; compat.Reports(other) { // no other answers a greeting
+		silent[other.ID] = true
+		if compat.Reports(other) { // no other answers a greeting
 			urls = append(urls, other.PeerURLs...)
 		}
 	}
