@@ -346,6 +346,7 @@ func (p *parts) serve() {
 
 	p.run(func(ctx context.Context) { p.check(p.rollCall.Run(ctx)) })
 	p.run(p.rollCall.SettleMark)
+	p.run(p.rollCall.GreetUnknown)
 	p.run(p.watchEngine)
 	p.run(p.watchDisks)
 	p.run(func(ctx context.Context) { p.check(p.open(ctx)) })

@@ -153,7 +153,7 @@ func (s *Service) forgetClaims(ctx context.Context) {
 	v := s.o.Member.View()
 	for key, c := range each[claim](v, claimTable) {
 		if _, isMember := v.Member(c.ID); !isMember && time.Since(c.At) > claimTime {
-			_, index := read[claim](v, claimTable, key)
+			index := claimTable.index(v, key)
 			_, _ = s.o.Member.Do(ctx, store.Command{Method: store.MethodDelete, Path: claimTable.path() + "/" + key, PrevIndex: index})
 		}
 	}

@@ -55,7 +55,10 @@ func (s *Service) Secure(ctx context.Context) error {
 	if err := s.markOldCertificates(ctx, v); err != nil {
 		return err
 	}
-	if err := s.secureV3(ctx); err != nil {
+	if err := s.o.V3.GrantRole(ctx, auth.RootName, auth.RootName); err != nil {
+		return fmt.Errorf("v3: %w", err)
+	}
+	if err := s.o.V3.Enable(ctx); err != nil {
 		return fmt.Errorf("v3: %w", err)
 	}
 	if err := s.secureV2(ctx); err != nil {
@@ -81,13 +84,6 @@ func (s *Service) markOldCertificates(ctx context.Context, v *store.View) error 
 		}
 	}
 	return nil
-}
-
-func (s *Service) secureV3(ctx context.Context) error {
-	if err := s.o.V3.GrantRole(ctx, auth.RootName, auth.RootName); err != nil {
-		return err
-	}
-	return s.o.V3.Enable(ctx)
 }
 
 func (s *Service) secureV2(ctx context.Context) error {

@@ -127,12 +127,6 @@ func (m *Monitor) Run(ctx context.Context) error {
 		return nil
 	}
 	defer m.process.Store(nil)
-	ctx, cancel := context.WithCancel(ctx)
-	var greeter sync.WaitGroup
-	defer greeter.Wait()
-	defer cancel()
-	greeter.Go(func() { m.greetUnknown(ctx) })
-
 	patience := leaderPatience * m.cfg.Election
 	if m.cfg.SelfManaged() && m.votesAlone() && len(m.links.Routes()) > 0 {
 		m.unreplicated = m.start.Unreplicated(m.member.View().Index, m.member.Status().Term)

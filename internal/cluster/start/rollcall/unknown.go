@@ -19,9 +19,9 @@ import (
 // unknownPause is the time between two rounds of greetings. A refused sender calls far more often.
 const unknownPause = 250 * time.Millisecond
 
-// greetUnknown admits the members that have joined while this one was away, until ctx ends. It runs
+// GreetUnknown admits the members that have joined while this one was away, until ctx ends. It runs
 // beside the roll calls, because those wait for the members that are gone.
-func (m *Monitor) greetUnknown(ctx context.Context) {
+func (m *Monitor) GreetUnknown(ctx context.Context) {
 	calls, seldom := m.links.Unknown(), rate.Sometimes{Interval: repeatAfter}
 	for wait.Sleep(ctx, unknownPause) {
 		senders := sendersOf(ctx, calls)
