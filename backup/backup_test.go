@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"pando/client"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -103,6 +104,7 @@ func consistent(t *testing.T, all map[string]string) {
 
 // TestRestoreCluster: a backup of a server that is written to becomes a cluster of three, each member from the same file.
 func TestRestoreCluster(t *testing.T) {
+	need.Long(t)
 	s := server.Start(t, server.Options{})
 	c := connect(t, s)
 	write(t, c)
@@ -214,6 +216,7 @@ func TestDamagedBackup(t *testing.T) {
 
 // TestOldBackup: what scripts for etcd's client do, while the server is written to.
 func TestOldBackup(t *testing.T) {
+	need.Long(t)
 	s := server.Start(t, server.Options{Args: []string{"--snapshot-count", "50"}})
 	c := connect(t, s)
 	write(t, c)

@@ -99,6 +99,7 @@ func (want both) inspectedIn(t *testing.T, name string) {
 
 // TestBothAPIsOffline: the tools read both APIs in what this version, the last release and etcd wrote.
 func TestBothAPIsOffline(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	for _, name := range []string{"pando", "release", "etcd"} {
 		t.Run(name, func(t *testing.T) {
@@ -159,6 +160,7 @@ func TestBothAPIsOffline(t *testing.T) {
 // TestCopyUnderV3Writes: a copy of a server that takes shared writes has all that were acknowledged
 // before, in both APIs.
 func TestCopyUnderV3Writes(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	s := server.Start(t, server.Options{Args: []string{"--snapshot-count", "500"}})
 	must(t, connect(t, s).Share(t.Context(), "/s", ""))
@@ -211,6 +213,7 @@ func TestCopyOfRemovedMember(t *testing.T) {
 
 // TestCopyByEtcdctl: its copy with --with-v3 is served, and takes new writes.
 func TestCopyByEtcdctl(t *testing.T) {
+	need.Long(t)
 	need.Test(t, need.Program("etcd", "etcdctl"))
 	t.Parallel()
 	copyOf := func(s *server.Server) string {
@@ -257,6 +260,7 @@ func TestCopyByEtcdctl(t *testing.T) {
 // It is served only on request, because v3's passwords are gone. A write that the dropped entries have
 // spoiled is named.
 func TestSharesInACopyByEtcdctl(t *testing.T) {
+	need.Long(t)
 	need.Test(t, need.Program("etcd", "etcdctl"))
 	t.Parallel()
 	s := server.Start(t, server.Options{})
@@ -339,6 +343,7 @@ func TestEtcdSnapshot(t *testing.T) {
 
 // TestBumpedRevision: v3's revision jumps with the index, once, and earlier ones count as compacted.
 func TestBumpedRevision(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	s := server.Start(t, server.Options{})
 	before, file, ctx := fillBoth(t, s).v3, newPath(t), t.Context()

@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/backup"
+	"pando/test/harness/need"
 	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
@@ -30,6 +31,7 @@ func saved(t *testing.T, s *server.Server) string {
 
 // TestClusterOfEtcdSnapshot: members that are restored from one file, each by itself, are equal.
 func TestClusterOfEtcdSnapshot(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	s := server.Start(t, server.Options{})
 	before, file, ctx := fillBoth(t, s).v3, saved(t, s), t.Context()
@@ -101,6 +103,7 @@ func TestSnapshotInPlaceOfDatabase(t *testing.T) {
 // TestDamagedEtcdSnapshot: no cut and no changed byte gets past the hash, and none causes a panic where
 // there is no hash.
 func TestDamagedEtcdSnapshot(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	s := server.Start(t, server.Options{})
 	fillBoth(t, s)

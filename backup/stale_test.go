@@ -8,12 +8,14 @@ import (
 	"testing"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
 // TestBackupWithoutQuorum: a member that may have missed writes gives a backup, with a warning, and
 // that backup replaces no other.
 func TestBackupWithoutQuorum(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Size: 2})
 	c.Members()[1].Kill()

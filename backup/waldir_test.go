@@ -8,12 +8,14 @@ import (
 	"strings"
 	"testing"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
 // TestRestoreWALDir: the log of a restored member is where the server looks for it, whoever makes the member. What a crash
 // has left is written again, and a log that has been used is not touched.
 func TestRestoreWALDir(t *testing.T) {
+	need.Long(t)
 	s := server.Start(t, server.Options{})
 	write(t, connect(t, s))
 	want := everything(t, connect(t, s))

@@ -16,6 +16,7 @@ import (
 
 	"pando/bench"
 	"pando/test/harness/certs"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -211,6 +212,7 @@ func checkResult(t *testing.T, r *bench.Result, requests int64) {
 
 // TestKeysExpire: what ttl writes is gone after the 5 s that a key can have.
 func TestKeysExpire(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	s := server.Start(t, server.Options{})
 	pandoBench(t, "ttl", "--endpoints", s.Endpoint, "--clients", "8", "--keys", "30", "--count", "30")
@@ -347,6 +349,7 @@ func TestInterrupt(t *testing.T) {
 
 // TestServerDies: requests fail, are counted with an example, and what was measured before is told.
 func TestServerDies(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	s := server.Start(t, server.Options{Client: server.FreeAddr(t)}) // nobody else gets its port
 	_, before := look(t, s.Endpoint, "/")

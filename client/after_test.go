@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"pando/client"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
 // TestFollowAfterForgottenIndex: who copies a tree for long and then follows it from the index of the copy is told what has
 // changed meanwhile, though the history has moved on, and nothing else.
 func TestFollowAfterForgottenIndex(t *testing.T) {
+	need.Long(t)
 	s := server.Start(t, server.Options{})
 	c, err := client.New(client.Config{Endpoints: []string{s.Endpoint}, Timeout: server.Patience})
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"pando/client"
+	"pando/test/harness/need"
 	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 )
@@ -69,6 +70,7 @@ func awaitFollower(t *testing.T, s *server.Server) {
 // TestFollowLosesNothing: random writes, restarts, and pauses in which the history moves on. In the end the
 // copy is the same as the original.
 func TestFollowLosesNothing(t *testing.T) {
+	need.Long(t)
 	seed := seeds.Of(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	addr := server.FreeAddr(t)

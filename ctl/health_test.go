@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
@@ -41,6 +42,7 @@ func TestHealthNamesAlarm(t *testing.T) {
 }
 
 func TestListWithoutQuorum(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Size: 2})
 	left := c.AwaitLeader()

@@ -13,6 +13,7 @@ import (
 	"pando/internal/cli/keyspace"
 	"pando/internal/endpoint/identity"
 	"pando/test/harness/cluster"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -43,6 +44,7 @@ func startProxy(t *testing.T, peer string) *server.Server {
 }
 
 func TestTheNamedServerIsUsed(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	local, remote, peer := twins(t)
 	for _, api := range []string{"", "--v3 "} {
@@ -98,6 +100,7 @@ func TestMirrorThroughReverseProxies(t *testing.T) {
 }
 
 func TestAnotherClusterAtAMembersAddress(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Size: 3})
 	named := c.AwaitLeader()
@@ -138,6 +141,7 @@ func TestAnotherClusterAtAMembersAddress(t *testing.T) {
 }
 
 func TestAnotherMemberAtAMembersAddress(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Size: 3})
 	leader := c.AwaitLeader()

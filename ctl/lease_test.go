@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"pando/client"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/timing"
 )
@@ -55,6 +56,7 @@ type leaseLoss struct {
 
 // TestLostLease: whoever loses a lock or the leadership does not go on, and it is no success.
 func TestLostLease(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	const unlock, usurp = `$PANDO rm -r /_locks/a && echo TAKEN; `, `$PANDO set /leader usurper && echo TAKEN; `
 	for name, c := range map[string]leaseLoss{
@@ -138,6 +140,7 @@ type interruption struct {
 
 // A signal between a write and its answer leaves no key that others would have to wait for.
 func TestSignalBeforeTheAnswer(t *testing.T) {
+	need.Long(t)
 	const lingers = 2 * time.Second // how long a command waits for that answer
 	for name, c := range map[string]interruption{
 		"lock":    {"lock a", "/_locks/a", 1},

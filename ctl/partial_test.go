@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -21,6 +22,7 @@ func saved(t *testing.T, text string) string {
 }
 
 func TestAPartialAnswerRemovesNothing(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	s := server.Start(t, server.Options{})
 	keys := saved(t, `{"app":{"a":1,"b":2,"sub":{"c":3}}}`)

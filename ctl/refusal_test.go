@@ -5,11 +5,13 @@ import (
 	"strings"
 	"testing"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
 // TestARefusedWriteCostsNoKey: above the quota keys can be removed, and none can be created.
 func TestARefusedWriteCostsNoKey(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	for _, api := range []string{"", "--v3 "} {
 		s := server.Start(t, server.Options{Args: []string{"--quota-v2-bytes", "2M"}})

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"testing"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -103,6 +104,7 @@ func compactAll(t *testing.T, s *server.Server) {
 
 // TestV3AfterAGap: a watch and a mirror go on after a restart, and catch up after a compaction.
 func TestV3AfterAGap(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	s, again := restartable(t)
 	to := server.Start(t, server.Options{})

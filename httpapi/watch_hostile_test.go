@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"pando/test/harness/need"
 )
 
 // A watch may last for ever, so it has to be noticed that its client has gone, whatever the client sent along.
@@ -55,6 +57,7 @@ func TestALongBodyOfAWatchIsRefused(t *testing.T) {
 
 // Long events are not encoded once for all: six bytes for each one of a value would stay as long as the history.
 func TestLongEventsAreKeptAsTheyAre(t *testing.T) {
+	need.Long(t)
 	const events, size = 30, 200_000
 	g := newRig(t, Options{})
 	c := dial(t, g.listen(t))

@@ -12,6 +12,7 @@ import (
 
 	"pando/eventhistory"
 	"pando/store"
+	"pando/test/harness/need"
 )
 
 // line reads one event of a watch.
@@ -152,6 +153,7 @@ func TestHTTP10StreamHasNoFraming(t *testing.T) {
 
 // A client that does not read holds up nobody. It is told everything that is still in the history, and then that it is over.
 func TestASlowReaderOfAStreamLosesNothingUntilTheWindowPasses(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	const kept, size = 50, 1_000_000 // 50 MB: more than sockets hold
 	s := newLone(t, store.Options{Now: fixedTime, HistorySize: kept})

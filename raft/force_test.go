@@ -16,6 +16,7 @@ import (
 	"pando/fsys/fsystest"
 	"pando/raft/wal"
 	"pando/snapshot"
+	"pando/test/harness/need"
 	"pando/test/harness/nosync"
 	"pando/test/harness/seeds"
 )
@@ -151,6 +152,7 @@ func TestForceNewCluster(t *testing.T) {
 
 // Killed or cut off at any moment, it can be done again.
 func TestForceNewClusterThatIsCutOff(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	seed := seeds.Of(t)
 	rng := rand.New(rand.NewPCG(seed, 0))

@@ -27,6 +27,7 @@ func fixed(c fsystest.Call) error {
 // A directory of etcd 3 that cannot be renamed is taken over where it is. Killed at any moment, the next start has
 // everything, wherever that is.
 func TestTakeoverInPlaceThatIsCutOff(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	seed := seeds.Of(t)
 	rng := rand.New(rand.NewPCG(seed, 0))

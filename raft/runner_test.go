@@ -19,6 +19,7 @@ import (
 
 	"pando/fsys"
 	"pando/fsys/fsystest"
+	"pando/test/harness/need"
 	"pando/test/harness/nosync"
 	"pando/test/harness/seeds"
 )
@@ -68,6 +69,7 @@ func TestNobodyIsForgottenOnALoneNode(t *testing.T) {
 }
 
 func TestNobodyIsForgottenInACluster(t *testing.T) {
+	need.Long(t)
 	seed := seeds.Of(t)
 	c := &cluster{t: t, net: newNetwork(t), dirs: map[uint64]string{}, rigs: map[uint64]*rig{}}
 	c.tune = func(_ uint64, cfg *Config) {

@@ -12,6 +12,8 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
+
+	"pando/test/harness/need"
 )
 
 // SendSnapshot implements SnapshotSender: the stream breaks when either end is cut off.
@@ -104,6 +106,7 @@ func (r *rig) keepWriting(name string) (stop func()) {
 // A follower that fell far behind comes back while writes go on, and what it got as
 // a snapshot it has after a restart.
 func TestFollowerComesBackBySnapshot(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	for _, mode := range []string{"streamed", "within a message"} {
 		t.Run(mode, func(t *testing.T) {

@@ -155,6 +155,7 @@ func (s *simulation) expectVoters(want ...uint64) {
 // Six members grow to five voters in four steps, and replace a dead one in two more. One member is
 // lost at one moment of that, and stays lost: the others have to go on writing.
 func TestSelectionKeepsTheQuorumAtEveryStep(t *testing.T) {
+	need.Long(t)
 	need.NoRaceDetector(t)
 	for moment := range 12 {
 		for _, fault := range []string{"kill leader", "kill subject", "cut off leader", "cut off subject"} {

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
+
+	"pando/test/harness/need"
 )
 
 // Fixed stories: each is a fault that has forked a log or stopped a healthy majority, or the ordinary
@@ -141,6 +143,7 @@ func TestDeafLeaderIsReplacedWithoutPreVote(t *testing.T) {
 }
 
 func TestLeaderStaysIfNoDiskIsBetter(t *testing.T) {
+	need.Long(t)
 	for name, c := range map[string]struct {
 		members int
 		spoil   func(*simMember)
@@ -443,6 +446,7 @@ func TestImpatientClientIsNoStall(t *testing.T) {
 }
 
 func TestFailedSnapshotsBackOff(t *testing.T) {
+	need.Long(t)
 	for name, c := range map[string]struct {
 		then func(m []*simMember)
 		soon time.Duration

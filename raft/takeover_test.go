@@ -21,6 +21,7 @@ import (
 	"pando/fsys/fsystest"
 	"pando/raft/wal"
 	"pando/snapshot"
+	"pando/test/harness/need"
 	"pando/test/harness/nosync"
 	"pando/test/harness/seeds"
 )
@@ -246,6 +247,7 @@ func TestTakeoverReachesBackToTheSecondSnapshot(t *testing.T) {
 // Killed at any moment, whatever the disk kept, the next start has everything,
 // and the original is there as it was.
 func TestTakeoverThatIsCutOff(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	seed := seeds.Of(t)
 	rng := rand.New(rand.NewPCG(seed, 0))

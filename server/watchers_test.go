@@ -20,6 +20,7 @@ import (
 	"pando/internal/cluster/start/bootstrap"
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/host"
+	"pando/test/harness/need"
 )
 
 // patience is how long a test waits for what must happen.
@@ -126,6 +127,7 @@ func readUntil(c net.Conn, want string) error {
 // measured, and as many goroutines at once as connections can need: the runtime
 // keeps the descriptors of those that have ended, some 400 bytes each, for the next ones.
 func TestTenThousandWatchers(t *testing.T) {
+	need.Long(t)
 	s, addr := startHere(t)
 	put(t, addr, "/v2/keys/crowd", "value=before")
 	empty := measure()

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"pando/eventhistory"
+	"pando/test/harness/need"
 )
 
 const testHistoryBytes = 2 << 20
@@ -107,6 +108,7 @@ func (p *heapProbe) Read([]byte) (int, error) {
 
 // A store with a full history reads a much larger one, and holds no more than one meanwhile.
 func TestRestoreStaysWithinHistoryBytes(t *testing.T) {
+	need.Long(t)
 	for _, fill := range []string{"x", "\x01", "\xff"} {
 		unbounded, want, s := imageStore(0), boundedStore(), boundedStore()
 		for i := range 60 {

@@ -182,6 +182,7 @@ func TestRestoreRefusesWhatIsCut(t *testing.T) {
 
 // Wherever the buffer ends, what lies before is read in the plain way or is not, and what comes out is the same.
 func TestRestoreAcrossTheBuffer(t *testing.T) {
+	need.Long(t)
 	need.NoRaceDetector(t)
 	s, want := imageStore(3), imageStore(3)
 	applyAll(s, randomCommands(rand.New(rand.NewPCG(1, 2)), 40, append(brokenNames, imageNames...))...)

@@ -12,6 +12,7 @@ import (
 	"testing/iotest"
 
 	"pando/store"
+	"pando/test/harness/need"
 	"pando/test/harness/seeds"
 )
 
@@ -90,6 +91,7 @@ type moment struct {
 // TestWideDirectories applies and replays random commands in batches. Each has to leave what the model says, and earlier Views as they
 // were, while others read them; now and then the store is exchanged for one that its image was read into.
 func TestWideDirectories(t *testing.T) {
+	need.Long(t)
 	seed := seeds.Of(t)
 	w := &wide{Rand: rand.New(rand.NewPCG(seed, 0)), m: newModel()}
 	options := store.Options{HistorySize: 50}

@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"pando/test/harness/certs"
+	"pando/test/harness/need"
 )
 
 const (
@@ -109,6 +110,7 @@ func hints(logs *observer.ObservedLogs) string {
 
 // TestWhyRefused: for each certificate that is refused, the log of the port that it is shown to says why, and what to do.
 func TestWhyRefused(t *testing.T) {
+	need.Long(t)
 	rows := refused(t)
 	t.Run("by a member that connects", func(t *testing.T) { whyDialledRefused(t, rows) })
 	ours := certs.NewAuthority(t, "ours").Sign(t, certs.Leaf{})

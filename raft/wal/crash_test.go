@@ -13,6 +13,7 @@ import (
 
 	"pando/fsys"
 	"pando/fsys/fsystest"
+	"pando/test/harness/need"
 	"pando/test/harness/nosync"
 	"pando/test/harness/seeds"
 )
@@ -111,6 +112,7 @@ func TestPowerCut(t *testing.T) {
 
 // The same, with a disk that is full before the power goes, anywhere within a write or a sync.
 func TestPowerCutOnAFullDisk(t *testing.T) {
+	need.Long(t)
 	seed := seeds.Of(t)
 	for run := range uint64(50) {
 		s := &script{rnd: rand.New(rand.NewPCG(seed, run))}
@@ -174,6 +176,7 @@ func needsRoom(c fsystest.Call) bool {
 
 // A call finds the disk full, whichever it is: the same batch is taken later, and all are there.
 func TestEveryCallFindsTheDiskFull(t *testing.T) {
+	need.Long(t)
 	seed := seeds.Of(t)
 	for _, fault := range []fsystest.Fault{{Err: syscall.ENOSPC}, {Err: syscall.EDQUOT, Short: 600}, {Err: syscall.EFBIG, Short: 3000}} {
 		for at, hit := 1, true; hit; at++ {

@@ -8,6 +8,7 @@ import (
 
 	"pando/test/conformance"
 	"pando/test/harness/fixtures"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -19,6 +20,7 @@ func TestConformance(t *testing.T) {
 
 // A case that Pando is meant to fail, but passes, must go from the list.
 func TestDeviationsAreReal(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	cases, err := conformance.Load()
 	if err != nil {
@@ -56,6 +58,7 @@ func TestCORS(t *testing.T) {
 
 // The directory of a member of three, whose peers are away.
 func TestNoQuorum(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	s := server.Launch(t, server.Options{
 		Dir: filepath.Join(fixtures.Unpack(t, fixtures.Etcd238), "cluster-a"), Name: "a", Client: server.FreeAddr(t),

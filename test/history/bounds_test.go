@@ -9,10 +9,12 @@ import (
 	"syscall"
 	"testing"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
 func TestTheFilesKeepToAuditSize(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	const size, writes = 128 << 10, 150 // whose records are five times as large
 	s, u := start(t, "", fmt.Sprint("--audit-size=", size))

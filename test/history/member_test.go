@@ -14,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/client"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -63,6 +64,7 @@ func TestWhatHappenedToAKey(t *testing.T) {
 
 // TestConcurrentWriters takes the path on which responses are held without a goroutine.
 func TestConcurrentWriters(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	s, u := start(t, "")
 	const writers, each = 16, 20

@@ -5,6 +5,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/metadata"
+
+	"pando/test/harness/need"
 )
 
 // wantRefusals checks all refusals so far. A member records one before it answers.
@@ -25,6 +27,7 @@ func (u user) wantRefusals(want string) {
 // The v3 login of v2's root answers a wrong password as if v3 had no passwords. The mark of the
 // client's own probes hides nothing.
 func TestAGuessThroughTheOtherAPIIsRecorded(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	_, u := start(t, "")
 	c := u.v3()

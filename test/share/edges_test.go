@@ -15,6 +15,7 @@ import (
 
 	"pando/client"
 	"pando/test/harness/keys"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
@@ -119,6 +120,7 @@ func TestKeep(t *testing.T) {
 
 // TestNothingStays: what the database keeps to replay the log is gone some snapshots later, also when nothing is shared any more.
 func TestNothingStays(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	s := server.Start(t, server.Options{Args: []string{"--snapshot-count", "20"}})
 	c := content.Connect(t, s.Endpoint)
@@ -172,6 +174,7 @@ func TestClientLibrary(t *testing.T) {
 // TestNeverSeenThenMissed: a reader that alternates between the APIs never goes back in time, even
 // with reads that wait for no quorum.
 func TestNeverSeenThenMissed(t *testing.T) {
+	need.Long(t)
 	b, s := startShared(t, server.Options{})
 	server.Put(t, s.Endpoint, "/s/k", "1000")
 	var writer sync.WaitGroup

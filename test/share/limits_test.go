@@ -12,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/keys"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -136,6 +137,7 @@ func TestQuotaHoldsForV2(t *testing.T) {
 
 // TestRoomComesBack: deleted values leave the database of an idle server, which still restarts whole.
 func TestRoomComesBack(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	b, s := startShared(t, smallQuota)
 	ctx := t.Context()

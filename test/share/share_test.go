@@ -15,6 +15,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
+	"pando/test/harness/need"
 	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
@@ -229,6 +230,7 @@ func TestBothSidesAreEqual(t *testing.T) {
 
 // TestMembersAgree: the same in a cluster, whose leader is killed each time, and one of whose members needs a snapshot.
 func TestMembersAgree(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	b := newBoth(t)
 	c := cluster.Start(t, cluster.Options{Size: 3, Binary: cluster.Chosen(t), Args: []string{"--snapshot-count", "40"}})

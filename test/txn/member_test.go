@@ -13,6 +13,7 @@ import (
 
 	"pando/client"
 	"pando/test/harness/must"
+	"pando/test/harness/need"
 	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
@@ -67,6 +68,7 @@ func TestShareGetsTheNetEffect(t *testing.T) {
 }
 
 func TestRoomIsReservedForAll(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	_, c := start(t, "--quota-v2-bytes=4000000", "--quota-backend-bytes=2000000", "--max-body-bytes=6000000")
 	large := strings.Repeat("x", 1_500_000)

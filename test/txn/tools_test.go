@@ -8,6 +8,7 @@ import (
 
 	"pando/client"
 	"pando/test/harness/must"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
@@ -32,6 +33,7 @@ func inBothAPIs(t *testing.T, binary string, test func(c caller, pando func(inpu
 const nine = `{"1":"","2":"","3":"","4":"","5":"","6":"","7":"","8":"","9":""}`
 
 func TestAtomicTools(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	inBothAPIs(t, "", func(c caller, pando func(input, pattern, command string)) {
 		v3, revision := content.Connect(c.t, c.Endpoints()[0]), int64(1)
@@ -65,6 +67,7 @@ func TestAtomicTools(t *testing.T) {
 }
 
 func TestRefusedSwapKeepsTheOldKeys(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	inBothAPIs(t, "", swapKeysAndDirectories)
 }

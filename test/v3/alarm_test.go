@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
@@ -24,6 +25,7 @@ func raise(t *testing.T, c *clientv3.Client, alarm pb.AlarmType) (*pb.AlarmRespo
 // TestRaisedAlarms: an alarm that a client raises holds on every member, across a restart, until it
 // is disarmed.
 func TestRaisedAlarms(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c, ctx := three(t), server.Context(t)
 	followers := c.Without(c.AwaitLeader())

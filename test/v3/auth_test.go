@@ -98,6 +98,7 @@ func TestUsers(t *testing.T) {
 
 // TestLeasesOfUsers: leases end by themselves while authentication is on, and only users that may write their keys may renew them.
 func TestLeasesOfUsers(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	s := start(t, "", cheap)
 	protect(t, connect(t, s))
@@ -270,6 +271,7 @@ func TestSignedTokens(t *testing.T) {
 // TestWrongPasswordsAreBounded: of a flood of wrong passwords a part is checked, and the rest is refused before long. Clients
 // that are logged in do not notice.
 func TestWrongPasswordsAreBounded(t *testing.T) {
+	need.Long(t)
 	const flood = 60
 	t.Setenv("GOMAXPROCS", "2") // a server with more processors would check all of them in time
 	s := start(t, "")
@@ -297,6 +299,7 @@ func TestWrongPasswordsAreBounded(t *testing.T) {
 
 // TestUsersByEtcdctl is the session of docs/security.md. An etcd that goes on from the directory knows the same users.
 func TestUsersByEtcdctl(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	need.Test(t, need.Program("etcd", "etcdctl"))
 	s := start(t, "")

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
@@ -17,6 +18,7 @@ import (
 // TestTokensInCluster: a token is good at every member as soon as one has given it out. Leases are renewed through any member, and
 // end by themselves.
 func TestTokensInCluster(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := three(t, cheap)
 	members := c.Members()
@@ -45,6 +47,7 @@ func TestTokensInCluster(t *testing.T) {
 
 // TestNewMemberKnowsUsers: a member that is added protects the keys from the moment at which it has them.
 func TestNewMemberKnowsUsers(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := three(t, cheap)
 	leader := c.AwaitLeader()

@@ -15,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/need"
 	"pando/test/harness/server/content"
 	"pando/test/harness/timing"
 )
@@ -106,6 +107,7 @@ func writeMany(t *testing.T, client *clientv3.Client, writes int) {
 // TestLaggingMemberGetsDatabase: a member that needs a snapshot gets the database with it. That holds if it had one before, if it
 // had none, and for a new member. Its watches go on.
 func TestLaggingMemberGetsDatabase(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := three(t, "--snapshot-count", "100")
 	leader := c.AwaitLeader()
@@ -128,6 +130,7 @@ func TestLaggingMemberGetsDatabase(t *testing.T) {
 
 // TestWatchOverSnapshot: a watch on a member that is cut off, and then gets a snapshot, misses nothing.
 func TestWatchOverSnapshot(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := three(t, "--snapshot-count", "100")
 	leader := c.AwaitLeader()
@@ -167,6 +170,7 @@ func TestWatchOverSnapshot(t *testing.T) {
 // TestSessionsOutliveLeaders: a lease that is renewed through a follower lives on when the leader
 // goes, and ends with its keys when the renewals do.
 func TestSessionsOutliveLeaders(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := three(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 4*patience)
@@ -206,6 +210,7 @@ func TestSessionsOutliveLeaders(t *testing.T) {
 // TestLeasesOutliveTwoLeaders: a lease that is due when a leader is cut off, and is renewed at the
 // next one, does not end when the first leads again.
 func TestLeasesOutliveTwoLeaders(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := three(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 4*patience)

@@ -183,6 +183,7 @@ func failed(answer string) bool { return strings.Contains(answer, ": ") }
 
 // TestAnswersAreEtcds: random requests get the answers of etcd 3.4, to the byte, errors and revisions included.
 func TestAnswersAreEtcds(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	need.Test(t, need.Program("etcd"))
 	seed := seeds.Of(t)
@@ -219,6 +220,7 @@ func TestAnswersAreEtcds(t *testing.T) {
 
 // TestNoRequestEndsTheServer: whatever is in a request, the server answers it, and starts again on what it has written.
 func TestNoRequestEndsTheServer(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	seed := seeds.Of(t)
 	r := &requests{Rand: rand.New(rand.NewPCG(seed, 0)), bold: true}

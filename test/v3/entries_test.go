@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
@@ -48,6 +49,7 @@ func compactAndRead(t *testing.T, revision int64, endpoints ...string) {
 
 // TestRecreatedKeyOutlivesCompaction, whether the last release wrote it or this version.
 func TestRecreatedKeyOutlivesCompaction(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	old := server.Start(t, server.Options{Binary: server.Release(t)})
 	revision := recreate(t, connect(t, old))
@@ -59,6 +61,7 @@ func TestRecreatedKeyOutlivesCompaction(t *testing.T) {
 
 // TestCompactionSparesTheRelease: no compaction is proposed that would end a member of 1.0.0.
 func TestCompactionSparesTheRelease(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	members := besideRelease(t, cluster.Options{}).Members()
 	old := content.Connect(t, members[0].Endpoint)
@@ -71,6 +74,7 @@ func TestCompactionSparesTheRelease(t *testing.T) {
 
 // TestCompactionByTheRelease: a leader of this version keeps it out of the log.
 func TestCompactionByTheRelease(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := besideRelease(t, cluster.Options{Steady: true}) // only this leader may drop the compaction
 	old, leader := content.Connect(t, c.Members()[0].Endpoint), c.Members()[1]
@@ -108,6 +112,7 @@ func nestEmpty(t *testing.T, s *server.Server) error {
 
 // TestDeepTransactions: an entry that 1.0.0 cannot read is not proposed, but one in its log is read.
 func TestDeepTransactions(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	// The release has no --request-timeout. It gives a request two election timeouts and 5 s.
 	args := []string{"--max-txn-ops", "10000", "--election-timeout", "30000"}

@@ -16,6 +16,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"pando/test/harness/need"
 	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 )
@@ -153,6 +154,7 @@ func read(t *testing.T, c *clientv3.Client, v2 string) state {
 // carried out once. Of the write that was under way it has all or nothing. Snapshots are frequent, so that the log is often
 // replayed from one that is newer than what the database had committed by itself.
 func TestKill(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	seed := seeds.Of(t)
 	r := rand.New(rand.NewPCG(seed, 0))

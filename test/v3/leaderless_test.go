@@ -11,6 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/need"
 	"pando/test/harness/server/content"
 	"pando/test/harness/timing"
 )
@@ -18,6 +19,7 @@ import (
 // TestRequireLeader: a client that requires a leader, as Kubernetes does, does not wait for news at a member that is cut off. Others
 // do, and miss nothing.
 func TestRequireLeader(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := three(t)
 	leader := c.AwaitLeader()
@@ -60,6 +62,7 @@ func TestRequireLeader(t *testing.T) {
 
 // TestSessionsLeaveACutMember: sessions of 10 s go from a member that is cut off to another one in time.
 func TestSessionsLeaveACutMember(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := three(t)
 	timing.Outrun(t, 10*time.Second, func(timer *timing.Timer) error {

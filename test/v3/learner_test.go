@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
@@ -102,6 +103,7 @@ func idOf(t *testing.T, m *cluster.Member) uint64 {
 // TestStandby: a learner that was asked for stays one, across new peer URLs and a restart, until it
 // is promoted.
 func TestStandby(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Size: 1, Binary: cluster.At(t, "")})
 	first, ctx := c.Members()[0], server.Context(t)

@@ -37,6 +37,7 @@ func readWith(t *testing.T, m *cluster.Member, token string) string {
 // TestTokensAfterBackup: each member's tokens are good at all others, although a backup has moved the
 // index in one database. That holds beside the last release, and after its upgrade.
 func TestTokensAfterBackup(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := cluster.New(t, cluster.Options{Size: 3, Args: []string{cheap}})
 	old := c.Members()[0]
@@ -72,6 +73,7 @@ func TestTokensAfterBackup(t *testing.T) {
 
 // TestNewPasswordInSnapshot: a token ends at a member that never sees the entry with the new password.
 func TestNewPasswordInSnapshot(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := three(t, cheap, "--snapshot-count", "100")
 	leader := c.AwaitLeader()
@@ -127,6 +129,7 @@ func logsIn(t *testing.T, s *server.Server, name, password string) bool {
 
 // TestNoEmptyPasswordByReplay: no program reads a new password, or the change to none, as the empty one.
 func TestNoEmptyPasswordByReplay(t *testing.T) {
+	need.Long(t)
 	need.Test(t, need.Program("etcd"))
 	t.Parallel()
 	for _, c := range []struct{ writer, reader string }{{"", "etcd"}, {"", server.Release(t)}, {server.Release(t), ""}} {
@@ -152,6 +155,7 @@ func TestNoEmptyPasswordByReplay(t *testing.T) {
 // TestOddUsersOfEtcd: the names and passwords that etcd 3.4 takes work after a takeover, from its log
 // and then from the database.
 func TestOddUsersOfEtcd(t *testing.T) {
+	need.Long(t)
 	need.Test(t, need.Program("etcd", "etcdctl"))
 	t.Parallel()
 	const name, password, role = "j\xf6rg", "gr\xfc\xdf", "b\xfcro"

@@ -10,11 +10,13 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server/content"
 )
 
 // TestMembersByV3: members are added, promoted, moved and removed by the v3 API as by /v2/members, and the leadership is moved.
 func TestMembersByV3(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := steadyThree(t)
 	leader := c.AwaitLeader()
@@ -96,6 +98,7 @@ func TestLastMember(t *testing.T) {
 
 // TestLeaderWithoutV3: while a member leads that serves no v3 API, nobody is told that his lease has ended.
 func TestLeaderWithoutV3(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := steadyThree(t)
 	closed := c.AwaitLeader()

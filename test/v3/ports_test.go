@@ -8,12 +8,14 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
 
 // TestPortForGRPC: with --listen-client-http-urls the other client URLs speak gRPC and nothing else, as with etcd 3.5.
 func TestPortForGRPC(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	for _, scheme := range []string{"http", "https"} {
 		t.Run(scheme, func(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pando/test/harness/must"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
@@ -47,6 +48,7 @@ func streamed(ctx context.Context, kv pb.KVClient, r *pb.RangeRequest, afterFirs
 }
 
 func TestRangeStream(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	s := start(t, "")
 	c, kv, ctx, ok := connect(t, s), slowReader(t, s), t.Context(), must.Return(t)
@@ -158,6 +160,7 @@ func TestWatchBeforeTheFirstWrite(t *testing.T) {
 
 // TestListsBesideCompactions: a list of the latest revision is whole, whatever overtakes it.
 func TestListsBesideCompactions(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	s := start(t, "")
 	c, ok := connect(t, s), must.Return(t)

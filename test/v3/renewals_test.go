@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
@@ -41,6 +42,7 @@ func besideRelease(t *testing.T, o cluster.Options) *cluster.Cluster {
 
 // TestRenewalsInABurst: each member answers a burst whole and in order, whichever version leads.
 func TestRenewalsInABurst(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := besideRelease(t, cluster.Options{})
 	client := content.Connect(t, c.Members()[1].Endpoint)
@@ -76,6 +78,7 @@ func renewInABurst(t *testing.T, c *clientv3.Client, leases []*clientv3.LeaseGra
 
 // TestCutOffLeaderRenewsNothing: the others may elect a leader at which the lease runs out.
 func TestCutOffLeaderRenewsNothing(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := three(t)
 	leader := c.AwaitLeader()

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -22,6 +23,7 @@ func backupsNow(t *testing.T, s *server.Server, dir string) []string {
 // TestScheduledBackups: each kind of change leads to a backup, nothing else does, and the last one
 // makes a server.
 func TestScheduledBackups(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	dir, ctx := t.TempDir(), t.Context()
 	args := []string{"--backup-dir", dir, "--backup-every=10ms", "--backup-keep=2", "--bcrypt-cost=4"}

@@ -13,6 +13,7 @@ import (
 
 // TestSnapshotIsEtcds: what `etcdctl snapshot save` gets, etcd restores and starts on.
 func TestSnapshotIsEtcds(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	need.Test(t, need.Program("etcd", "etcdctl"))
 	s := start(t, "")

@@ -90,6 +90,7 @@ var number = regexp.MustCompile(`memberID:\d+`)
 
 // TestAlarmsAreEtcds: etcdctl shows the same about a full Pando as about a full etcd.
 func TestAlarmsAreEtcds(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	need.Test(t, need.Program("etcd", "etcdctl"))
 	said := map[string]string{}
@@ -154,6 +155,7 @@ func awaitCompacted(ctx context.Context, t *testing.T, c *clientv3.Client, revis
 
 // TestRequestLimits: how large a request and a transaction may be is a setting, for JSON, too.
 func TestRequestLimits(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	const limit = 10 << 20 // there is always one
 	ctx, cancel := context.WithTimeout(t.Context(), patience)

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -147,6 +148,7 @@ func TestTraces(t *testing.T) {
 
 // TestCollectorThatHangs: requests go on after the queue of spans is full, and the server stops.
 func TestCollectorThatHangs(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	r := startReceiver(t, true)
 	s := start(t, "", "--enable-distributed-tracing", "--distributed-tracing-address", r.address,

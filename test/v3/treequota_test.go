@@ -13,6 +13,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -62,6 +63,7 @@ func TestV2Quota(t *testing.T) {
 
 // TestV2QuotaAfterADeletionElsewhere: a member that lags does not refuse for keys that are gone.
 func TestV2QuotaAfterADeletionElsewhere(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Size: 3, Steady: true, Args: []string{"--quota-v2-bytes", "2M"}})
 	leader, value := c.AwaitLeader(), strings.Repeat(quarterMiB, 5)

@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/must"
+	"pando/test/harness/need"
 )
 
 // seen collects what a watch tells until it has n events, each as text.
@@ -146,6 +147,7 @@ func TestProgressAfterCompaction(t *testing.T) {
 
 // TestManyStreams: clients in some languages open a stream for each watch, all of them on one connection, and never another one.
 func TestManyStreams(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	watchAndPut(t, connect(t, start(t, "", unhurried)))
 }

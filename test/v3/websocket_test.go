@@ -11,6 +11,7 @@ import (
 	"github.com/coder/websocket"
 
 	"pando/test/harness/certs"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -171,6 +172,7 @@ func TestWebSocketRefusals(t *testing.T) {
 
 // TestWebSocketAtAStop: over TLS, one client is told, and one that does not read holds nothing up.
 func TestWebSocketAtAStop(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	ca := certs.NewAuthority(t, "ca")
 	pair, trust := ca.Sign(t, certs.Leaf{Name: "server", Hosts: []string{"127.0.0.1"}}), &tls.Config{RootCAs: ca.Pool()}

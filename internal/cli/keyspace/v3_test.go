@@ -17,6 +17,7 @@ import (
 	"pando/client"
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/v3file"
+	"pando/test/harness/need"
 	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 )
@@ -135,6 +136,7 @@ func throughFile(l *keyspace.Listing, write format) (file *v3file.File, written,
 
 // TestFilesKeepEveryByte: whatever the keys, each format brings them back.
 func TestFilesKeepEveryByte(t *testing.T) {
+	need.Long(t)
 	c := start(t)
 	c.put(awkwardKeys(t))
 	for _, dir := range []string{"/", "a", "a/", "a//", "/a", "//", "\xff", "\xff\xff"} {
@@ -154,6 +156,7 @@ func TestFilesKeepEveryByte(t *testing.T) {
 // TestPages: a listing stays at its revision, skips subtrees when it is of one level, and fails
 // when its revision is compacted. A large directory is removed in steps.
 func TestPages(t *testing.T) {
+	need.Long(t)
 	c := start(t)
 	c.put(numbered("/big/%d/%05d", 20_000))
 	c.put(map[string]string{"/big/z": "", "/big0": "", "zz": ""})

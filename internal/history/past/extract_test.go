@@ -15,6 +15,7 @@ import (
 	"pando/internal/guard/budget"
 	"pando/internal/v3db"
 	"pando/raft/wal"
+	"pando/test/harness/need"
 )
 
 // mixedLog writes stretches of v2 and of v3, and entries that the next leader replaces. It returns
@@ -55,6 +56,7 @@ func (g *rig) mixedLog(random *rand.Rand) (values []string) {
 }
 
 func TestExtractsKeepEveryState(t *testing.T) {
+	need.Long(t)
 	for seed := range uint64(2) {
 		g := newRig(t)
 		values := g.mixedLog(rand.New(rand.NewPCG(seed, 0)))

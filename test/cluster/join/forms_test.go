@@ -9,9 +9,11 @@ import (
 	"testing"
 
 	"pando/test/harness/managed"
+	"pando/test/harness/need"
 )
 
 func TestPrintedCertificateWithRSA(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	m := managed.Start(t, 1)[0]
 	fails(t, m, "ecdsa or rsa", "cert", "app", "--out", "-", "--key-type", "dsa")
@@ -30,6 +32,7 @@ func TestPrintedCertificateWithRSA(t *testing.T) {
 }
 
 func TestCertHostsFollowTheFlag(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	m := managed.Start(t, 1, "--cert-hosts", "old.example")[0]
 	reach := func(status int, hosts ...string) {

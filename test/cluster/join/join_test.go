@@ -14,6 +14,7 @@ import (
 	"pando/internal/cluster/start/ca"
 	"pando/internal/cluster/start/enroll"
 	"pando/test/harness/managed"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -63,6 +64,7 @@ func TestThreeMachines(t *testing.T) {
 }
 
 func TestRefusedTokensChangeNothing(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	a, other := managed.Start(t, 1)[0], managed.Start(t, 1)[0]
 	expired, revoked, good := a.Token(t, "--ttl", "1"), a.Token(t), a.Token(t)
@@ -177,6 +179,7 @@ func TestWhoGetsIn(t *testing.T) {
 }
 
 func TestRevokedCertificatesStayRevoked(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	a := managed.Start(t, 1)[0]
 	first, second := certify(t, a, "app", "--allow", "/a/"), certify(t, a, "app")
@@ -210,6 +213,7 @@ func TestRevokedCertificatesStayRevoked(t *testing.T) {
 
 // TestHistoryHasJoins: it names the token and the address, whatever the log's level, and never the secret.
 func TestHistoryHasJoins(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	members := managed.Start(t, 2)
 	a, token := members[0], members[1].Options.Bootstrap[1]

@@ -16,6 +16,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
+	"pando/test/harness/need"
 	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 	"pando/test/harness/timing"
@@ -23,6 +24,7 @@ import (
 
 // A watch's headers come before any event, and each event of a stream by itself, through the proxy as without it.
 func TestWatches(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Size: 1})
 	p, client := start(t, "", initial(c.Members()...))
@@ -71,6 +73,7 @@ func TestWatches(t *testing.T) {
 // Every member is replaced while the proxy is in use, until it knows nobody of those that it began with. It goes on from its
 // file then, whatever its flags say.
 func TestMembersReplaced(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Size: 3})
 	first := c.Members()
@@ -111,6 +114,7 @@ func TestMembersReplaced(t *testing.T) {
 // Members die in the middle of writes that append to a queue. What was answered is in it once; what was not is in it at
 // most once.
 func TestWritesAreNeverDoubled(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	seed := seeds.Of(t)
 	rnd := rand.New(rand.NewPCG(seed, 0))

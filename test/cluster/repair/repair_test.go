@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/need"
 )
 
 func TestDamagedLog(t *testing.T) {
@@ -48,6 +49,7 @@ func TestDamagedLog(t *testing.T) {
 }
 
 func TestFoundingNeedsEveryMember(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := cluster.New(t, cluster.Options{Size: 3, Args: []string{"--repair"}})
 	all := c.Members()
@@ -76,6 +78,7 @@ func TestFoundingNeedsEveryMember(t *testing.T) {
 
 // The manual of the Helm chart relies on this.
 func TestStateExistingFoundsNoCluster(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c, all := start(t, 3)
 	lose := func(members ...*cluster.Member) {

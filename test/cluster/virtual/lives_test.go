@@ -16,6 +16,7 @@ var lives = flag.Uint64("lives", 3, "how many seeds each random test runs")
 func TestLives(t *testing.T) { runLives(t, false) }
 
 func TestLivesOnTightDisks(t *testing.T) {
+	need.Long(t)
 	need.Test(t, need.Root())
 	runLives(t, true)
 }

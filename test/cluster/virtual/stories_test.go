@@ -28,6 +28,7 @@ func TestUnknownCandidateIsElected(t *testing.T) {
 }
 
 func TestUnknownLeaderSendsASnapshot(t *testing.T) {
+	need.Long(t)
 	run(t, usual(3), func(c *cluster) {
 		away := c.members[0]
 		away.kill() // while it runs, it may have applied more than its log files show as committed
@@ -44,6 +45,7 @@ func TestUnknownLeaderSendsASnapshot(t *testing.T) {
 
 // A member was forced to go on alone. A later member of its former cluster still calls it.
 func TestForcedMemberAdmitsNobodyOfItsFormerCluster(t *testing.T) {
+	need.Long(t)
 	run(t, usual(3), func(c *cluster) {
 		forced := c.members[0]
 		forced.kill()
@@ -80,6 +82,7 @@ func TestLearnerFollowsAnUnknownLeader(t *testing.T) {
 
 // All members but one have lost their disks, founded the cluster again, and added a member.
 func TestMemberOfAnotherFoundingStaysOut(t *testing.T) {
+	need.Long(t)
 	run(t, usual(5), func(c *cluster) {
 		survivor, emptied := c.members[0], c.members[1:]
 		c.pass(5) // all have the founding's mark
@@ -160,6 +163,7 @@ func TestEmptiedMemberElectsNobody(t *testing.T) {
 }
 
 func TestQuarantinedMemberHandsOnItsEntries(t *testing.T) {
+	need.Long(t)
 	run(t, usual(3), func(c *cluster) {
 		behind, damaged, lost := c.members[0], c.members[1], c.members[2]
 		c.quarantine(damaged)
@@ -188,6 +192,7 @@ func TestResetsCauseNoElection(t *testing.T) {
 
 // Votes may be split now and then, so the median counts.
 func TestKilledLeaderIsReplacedAtOnce(t *testing.T) {
+	need.Long(t)
 	run(t, usual(3), func(c *cluster) {
 		var gaps []time.Duration
 		for range 11 {
@@ -213,6 +218,7 @@ func TestKilledLeaderIsReplacedAtOnce(t *testing.T) {
 
 // A round trip takes more than a second.
 func TestDistantMembersConnect(t *testing.T) {
+	need.Long(t)
 	run(t, options{size: 3, election: 5 * time.Second}, func(c *cluster) {
 		c.network.Delay(520 * time.Millisecond)
 		a, away, old := c.members[0], c.members[1], c.members[2]

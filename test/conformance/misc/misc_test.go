@@ -4,12 +4,14 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 
 	"pando/test/conformance"
 	"pando/test/conformance/misc"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -22,14 +24,29 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// TestMisc runs the cases on Pando, with Pando itself as the client.
 func TestMisc(t *testing.T) {
+	runOnPando(t, func(c *misc.Case) bool { return !hashesPasswords(c) })
+}
+
+func TestMiscWithPasswords(t *testing.T) {
+	need.Long(t)
+	runOnPando(t, hashesPasswords)
+}
+
+// hashesPasswords picks the cases that spend their time in bcrypt, whose cost is fixed in v2.
+func hashesPasswords(c *misc.Case) bool {
+	return slices.Contains([]string{"auth-enable.json", "auth-keys.json", "auth-users.json"}, c.File) ||
+		slices.Contains([]string{"cli-auth", "cli-user"}, c.Name)
+}
+
+// runOnPando runs cases on Pando, with Pando itself as the client.
+func runOnPando(t *testing.T, wanted func(*misc.Case) bool) {
 	binary := server.Build(t)
 	own := filepath.Join(t.TempDir(), "etcdctl") // the name makes it etcd's
 	if err := os.Symlink(binary, own); err != nil {
 		t.Fatal(err)
 	}
-	runCases(t, binary, own, func(*misc.Case) bool { return true })
+	runCases(t, binary, own, wanted)
 }
 
 // runCases runs the wanted cases. Those that deviations.txt names are answered otherwise on purpose: they must fail.

@@ -7,6 +7,7 @@ import (
 
 	"pando/test/harness/fixtures"
 	"pando/test/harness/keys"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -19,6 +20,7 @@ func as(s *server.Server, user string) *server.Server {
 
 // Users, roles and passwords go on as the etcd knew them: guests read everything, alice writes below /dir, root everything.
 func TestAuthGoesOn(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	auth := func(name string) bool { return strings.HasPrefix(name, "auth") }
 	each(t, auth, func(t *testing.T, v fixtures.Variant, _ string) {

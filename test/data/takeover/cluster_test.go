@@ -11,6 +11,7 @@ import (
 
 	"pando/test/harness/fixtures"
 	"pando/test/harness/keys"
+	"pando/test/harness/need"
 	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
@@ -112,6 +113,7 @@ func TestClusterOf238(t *testing.T) {
 // Whichever members are killed in the middle of their start, and however often, nothing that was recorded is lost and
 // no member finds its log too short.
 func TestClusterOf238IsKilledWhileItStarts(t *testing.T) {
+	need.Long(t)
 	seed := seeds.Of(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	members := cluster(t)

@@ -10,6 +10,7 @@ import (
 
 	"pando/test/harness/fixtures"
 	"pando/test/harness/keys"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
@@ -35,6 +36,7 @@ func TestWithoutDatabase(t *testing.T) {
 // TestTakenOverByAnEarlierVersion: versions that knew no v3 API left the database in the directory that is kept. Its keys may be
 // in use elsewhere, so nothing is served beside them before somebody has moved them away.
 func TestTakenOverByAnEarlierVersion(t *testing.T) {
+	need.Long(t)
 	eachBoth(t, func(t *testing.T, b *both) {
 		member := filepath.Join(b.dir, "data", "member")
 		database, kept := filepath.Join(b.dir, "db"), member+".before-pando/snap/db"

@@ -10,6 +10,7 @@ import (
 
 	"pando/test/harness/fixtures"
 	"pando/test/harness/keys"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/timing"
 )
@@ -21,6 +22,7 @@ const (
 
 // A member whose peers are away shows what it has and promises nothing.
 func TestMembersWithoutQuorum(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	member := func(name string) bool { return strings.HasPrefix(name, "cluster-") }
 	server.Build(t) // it is not to count as time of a start

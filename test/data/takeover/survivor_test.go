@@ -8,12 +8,14 @@ import (
 
 	"pando/test/harness/fixtures"
 	"pando/test/harness/keys"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
 // One survivor of a cluster whose other members are lost goes on alone: all that was recorded is there, it takes
 // writes, and so it is after a restart without the flag.
 func TestSurvivors(t *testing.T) {
+	need.Long(t)
 	member := func(name string) bool { return strings.HasPrefix(name, "cluster-") }
 	each(t, member, func(t *testing.T, v fixtures.Variant, _ string) {
 		name := strings.TrimPrefix(v.Name, "cluster-")

@@ -11,6 +11,7 @@ import (
 
 	"pando/test/harness/fixtures"
 	"pando/test/harness/keys"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -39,6 +40,7 @@ func start(t *testing.T, v fixtures.Variant) *server.Server {
 
 // Everything that the etcd answered is answered again, a new write comes behind it, and so it is after a restart too.
 func TestLoneMembers(t *testing.T) {
+	need.Long(t)
 	lone := func(name string) bool { return name == "nosnap" || name == "snap" || name == "torn" }
 	each(t, lone, func(t *testing.T, v fixtures.Variant, _ string) {
 		index := v.Index(t).Etcd + 1

@@ -9,6 +9,7 @@ import (
 
 	"pando/test/harness/fixtures"
 	"pando/test/harness/keys"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
@@ -16,6 +17,7 @@ import (
 // TestEveryEtcd3: a directory of each minor version is served as its etcd served it. New writes of both
 // APIs follow the old ones, and survive a kill and a stop.
 func TestEveryEtcd3(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	for _, archive := range fixtures.EveryEtcd3 {
 		t.Run(archive, func(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"pando/test/harness/managed"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -56,6 +57,7 @@ func members(t *testing.T, s *server.Server) (ids []string, clientURLs map[strin
 
 // TestAddressesAsWritten: each of these is a server that serves, hands out an address that works, and is found by `pando health`.
 func TestAddressesAsWritten(t *testing.T) {
+	need.Long(t)
 	for _, c := range []struct {
 		name      string
 		args, env []string
@@ -177,6 +179,7 @@ func TestUnixSocket(t *testing.T) {
 
 // TestCommandsThroughASecureSocket: what `pando env` prints works with every way to a member.
 func TestCommandsThroughASecureSocket(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	socket := "unixs://" + filepath.Join(t.TempDir(), "s")
 	m := managed.Start(t, 1, "--listen-client-urls", socket)[0]

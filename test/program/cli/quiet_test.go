@@ -5,11 +5,13 @@ import (
 	"regexp"
 	"testing"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
 // TestQuietLog: at the level panic a server says nothing, except why it cannot start.
 func TestQuietLog(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	s := server.Start(t, server.Options{Client: server.FreeAddr(t), Args: []string{"--log-level=panic"}})
 	server.Launch(t, server.Options{Dir: s.Dir, Args: []string{"--log-level=panic"}}).Exits(t, 1, "fatal:", s.Dir)

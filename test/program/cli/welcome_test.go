@@ -13,6 +13,7 @@ import (
 
 // A first start ends with a command that works as it is typed, whatever the configuration; a second start does not repeat it.
 func TestWelcome(t *testing.T) {
+	need.Long(t)
 	need.Test(t, need.Program("curl"))
 	ca := certs.NewAuthority(t, "it's the ca")
 	both := []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}

@@ -232,6 +232,7 @@ var prompt = regexp.MustCompile(`(?m)^(node\d)\$ `)
 // TestClustering follows docs/static-cluster.md from the beginning to the end. That cluster then
 // gets the upgrade of docs/install.md, and loses most members as in docs/clustering.md.
 func TestClustering(t *testing.T) {
+	need.Long(t)
 	need.Test(t, need.Program("curl"))
 	page := readPage(t, "docs/static-cluster.md") + readPage(t, "docs/install.md") + readPage(t, "docs/clustering.md")
 	network(t)

@@ -159,9 +159,15 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-func TestReadme(t *testing.T) { readSlowly(t, "README.md", 5) }
+func TestReadme(t *testing.T) {
+	need.Long(t)
+	readSlowly(t, "README.md", 5)
+}
 
-func TestTour(t *testing.T) { readSlowly(t, "docs/api.md", 28) }
+func TestTour(t *testing.T) {
+	need.Long(t)
+	readSlowly(t, "docs/api.md", 28)
+}
 
 // readSlowly runs the commands of a page as a slow reader does, a minute apart by the server's clock. No key
 // may expire meanwhile: that would take an index, and all that follow would be others than the page shows.

@@ -18,6 +18,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -135,6 +136,7 @@ func read(t *testing.T, name string) string {
 
 // TestProcfile runs the lines of the Procfile as foreman does, where the file says: with bin/pando below.
 func TestProcfile(t *testing.T) {
+	need.Long(t)
 	var all []process
 	for _, line := range strings.Split(strings.TrimSpace(read(t, "Procfile")), "\n") {
 		if strings.HasPrefix(line, "#") {
@@ -202,6 +204,7 @@ func compose(t *testing.T, dir string, profiles ...string) (all []process, addre
 }
 
 func TestCompose(t *testing.T) {
+	need.Long(t)
 	dir := t.TempDir()
 	all, clients := compose(t, dir)
 	for i := range clients {

@@ -9,15 +9,20 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
 // Writers keep going while guest loses its rights. No write of a stranger has a later index than
 // that change, and each write of a user is carried out once.
 func TestWritesBesideAChangeOfTheRules(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	g := start(t, server.Options{})
 	g.protect("v2")
+	// On a busy machine, a first login would time out in the queue for bcrypt.
+	g.want(200, ann2, "GET /v2/keys/")
+	g.want(200, root2, "GET /v2/keys/")
 	const users, writes = 4, 30
 	var begun, all sync.WaitGroup
 	for range 12 {

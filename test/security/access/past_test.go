@@ -4,10 +4,12 @@ import (
 	"strings"
 	"testing"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
 func TestThePastIsGuardedByTodaysRights(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	g := start(t, server.Options{})
 	for _, key := range []string{"app/a", "app/_hidden", "secret"} { // indexes 4 to 6, while all is open

@@ -9,6 +9,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -41,6 +42,7 @@ func (g *rig) closedInV2() {
 }
 
 func TestShareThatV3Protects(t *testing.T) {
+	need.Long(t)
 	for passwords, reader := range map[string]string{"v3": root3, "both": ann2} {
 		t.Run(passwords, func(t *testing.T) {
 			t.Parallel()
@@ -102,6 +104,7 @@ func TestShareThatV2Protects(t *testing.T) {
 }
 
 func TestOpenV3WatchOfAStrangerEnds(t *testing.T) {
+	need.Long(t)
 	for _, passwords := range []string{"v2", "both"} {
 		t.Run(passwords, func(t *testing.T) {
 			t.Parallel()
@@ -119,6 +122,7 @@ func TestOpenV3WatchOfAStrangerEnds(t *testing.T) {
 }
 
 func TestShareAfterPasswordsAreSwitchedOff(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	g := shared(t, "")
 	g.protect("both")
@@ -131,6 +135,7 @@ func TestShareAfterPasswordsAreSwitchedOff(t *testing.T) {
 
 // A share does not end in a way that opens a copy of its keys.
 func TestEndOfAProtectedShare(t *testing.T) {
+	need.Long(t)
 	for passwords, c := range map[string]struct{ root, keep, open string }{
 		"v2": {root2, "v2", "v3"}, "v3": {root3, "v3", "v2"}, "both": {root3, "v3", "v2"},
 	} {
@@ -184,6 +189,7 @@ func (g *rig) closedHistory(api string) {
 }
 
 func TestEndOfAShareThatBothProtect(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	g := shared(t, "")
 	g.protect("both")

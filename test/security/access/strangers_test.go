@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"pando/internal/history/audit"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/shell"
 )
@@ -31,6 +32,7 @@ func (g *rig) onTerminal(args ...string) string {
 
 // TestUsersTextStaysText: a writer of keys can neither steer root's terminal nor forge a line of a listing.
 func TestUsersTextStaysText(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	const evil = "evil\x1b]0;title\a\x1b[2K\r\u009b\u202e\nforged"
 	g := start(t, server.Options{})
@@ -57,6 +59,7 @@ func TestUsersTextStaysText(t *testing.T) {
 
 // TestGuessesOutlastAFlood: repeated refusals are counted, and what gives way all the same is reported.
 func TestGuessesOutlastAFlood(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	g := start(t, server.Options{}, "--audit-size", "16M")
 	g.protect("v2")

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/protobuf/types/known/emptypb"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -120,6 +121,7 @@ func (g *rig) pando(args ...string) (string, error) {
 }
 
 func TestRootOfV3ManagesTheServer(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	g := start(t, server.Options{})
 	g.protect("v3")
@@ -178,6 +180,7 @@ func TestRefusedWritesAreNotProposed(t *testing.T) {
 }
 
 func TestTokenOfV2Root(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	g := start(t, server.Options{}, "--enable-v3")
 	g.protect("v2")

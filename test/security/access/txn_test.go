@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -18,6 +19,7 @@ func txn(ops ...string) string {
 }
 
 func TestRightsOfATransaction(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	g := start(t, server.Options{}, "--cors=http://friend.example")
 	g.want(403, stranger, txn("PUT /a"), "Origin", "http://other.example")

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"pando/test/harness/need"
 )
 
 // varies is what differs from one answer to the next.
@@ -49,6 +51,7 @@ func gzipped(text string) string {
 // TestBothWaysAnswerTheSame: a request gets the same answer, field for field, whether it is served without net/http or by it. A
 // first line that ends with LF alone is what makes the difference.
 func TestBothWaysAnswerTheSame(t *testing.T) {
+	need.Long(t)
 	g := newRig(t, "--cors", "http://a.example")
 	writer := g.dial()
 	for i := range 200 {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -49,6 +50,7 @@ var breakOffs = map[string]func(c half) error{
 
 // TestABodyThatBreaksOffWritesNothing: whatever its type, whatever closes, and whichever way it is served.
 func TestABodyThatBreaksOffWritesNothing(t *testing.T) {
+	need.Long(t)
 	g := &rig{server.Start(t, server.Options{Client: server.FreeAddr(t)}), t} // a proxy needs an address that is advertised
 	secure, trust := secured(t)
 	proxy := &rig{server.Start(t, server.Options{

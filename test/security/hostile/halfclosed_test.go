@@ -7,10 +7,13 @@ import (
 	"net"
 	"strings"
 	"testing"
+
+	"pando/test/harness/need"
 )
 
 // Who closes its side behind a request may still listen: it is carried out and answered, whichever way it is served.
 func TestWhoHasClosedItsSideIsAnswered(t *testing.T) {
+	need.Long(t)
 	g := newRig(t)
 	secure, trust := secured(t)
 	length := func(body string) string { return fmt.Sprintf("Content-Length: %d\r\n\r\n%s", len(body), body) }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -45,6 +46,7 @@ func (g *rig) watch(n int, parameters string) []*client {
 // Watches cost little while they wait. When half of the clients go away, in every way there is, their watches end, and the others are told.
 // All their connections are good for the next request.
 func TestHalfOfTheWatchersGoAway(t *testing.T) {
+	need.Long(t)
 	const n = 2000
 	g := newRig(t)
 	for _, c := range g.watch(100, "") { // what is allocated once, is
@@ -120,6 +122,7 @@ func TestHalfOfTheWatchersGoAway(t *testing.T) {
 
 // Streams whose clients do not read hold up neither writers, nor those who read, nor the end of the server.
 func TestStreamsThatNobodyReads(t *testing.T) {
+	need.Long(t)
 	g := newRig(t)
 	deaf, waiting := g.watch(100, "&stream=true"), g.watch(100, "&waitIndex=1000000")
 	reads := g.watch(1, "&stream=true")[0]

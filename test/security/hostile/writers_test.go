@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -40,6 +41,7 @@ func (c *client) hears(want string) {
 // TestPasswordsAmongManyWriters: where many write at a time, each write is carried out once and
 // answered in order, and a password that was replaced is refused at once.
 func TestPasswordsAmongManyWriters(t *testing.T) {
+	need.Long(t)
 	g := newRig(t)
 	admin := func(target, body string) {
 		t.Helper()

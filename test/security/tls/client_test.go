@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"pando/test/harness/certs"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -112,6 +113,7 @@ func TestVersions(t *testing.T) {
 
 // TestStartErrors: every file that cannot be used ends the start with a sentence and code 1.
 func TestStartErrors(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	a := newAuthorities(t)
 	dir := t.TempDir()

@@ -22,6 +22,7 @@ func blind() *tls.Config { return &tls.Config{InsecureSkipVerify: true} }
 // TestMadeUp: --auto-tls keeps its certificate below the data directory, where etcd 3 has it too, replaces one that has expired or
 // does not fit, and says what it is worth.
 func TestMadeUp(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	need.Test(t, need.Program("curl"))
 	a := newAuthorities(t)
@@ -77,6 +78,7 @@ func TestMadeUp(t *testing.T) {
 
 // TestMadeUpByEtcd: the certificates that etcd 3.4 has made up stay.
 func TestMadeUpByEtcd(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	need.Test(t, need.Program("etcd"))
 	dir, client, peer := t.TempDir()+"/data", server.FreeAddr(t), server.FreeAddr(t)
@@ -106,6 +108,7 @@ func insecure() *http.Client { return client(blind()) }
 
 // TestMembersMakeUp: members with --peer-auto-tls find each other.
 func TestMembersMakeUp(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := newCluster(t, func(int) []string { return []string{"--peer-auto-tls", "--self-signed-cert-validity", "3"} })
 	c.ready(0, 1, 2)

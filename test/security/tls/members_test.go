@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"pando/test/harness/certs"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -84,6 +85,7 @@ func peerFlags(p certs.Pair, more ...string) []string {
 // TestPeerPort is the table of the peer port: docs/dev/spec/server.md, section 7. Where a member is shut out, its
 // log and those of the others say why.
 func TestPeerPort(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	a := newAuthorities(t)
 	nobody, stranger := trusting(a.ca), trusting(a.ca, a.stranger)
@@ -138,6 +140,7 @@ func TestPeerPort(t *testing.T) {
 
 // TestPeerCertificates: the rows of the table whose certificates are wrong.
 func TestPeerCertificates(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	a := newAuthorities(t)
 	mutual := func(p certs.Pair) []string {
@@ -202,6 +205,7 @@ func TestPeerCertificates(t *testing.T) {
 
 // TestJoin: a member that joins asks with its certificate, and gets a snapshot over TLS.
 func TestJoin(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	a := newAuthorities(t)
 	flags := peerFlags(a.server, "--peer-trusted-ca-file", a.ca.File, "--peer-client-cert-auth")

@@ -7,11 +7,13 @@ import (
 	"strings"
 	"testing"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
 // TestMove takes a cluster from http to https between its members, one after the other, as docs/security.md says.
 func TestMove(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	a := newAuthorities(t)
 	c := newClusterOf(t, false, func(int) []string { return nil })

@@ -9,12 +9,14 @@ import (
 
 	"pando/test/harness/certs"
 	"pando/test/harness/must"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
 // TestNarrowed: of those whom the authority has signed for, only some are let in: who was not revoked, who has the name, who is for
 // the host.
 func TestNarrowed(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	a := newAuthorities(t)
 	one, two := a.ca.Sign(t, certs.Leaf{Name: "one", Hosts: []string{"one.example"}}), a.ca.Sign(t, certs.Leaf{Name: "two", Hosts: []string{"two.example", "10.0.0.2"}})
@@ -71,6 +73,7 @@ func TestNarrowed(t *testing.T) {
 // TestRevokedMember: a running member whose certificate is revoked is out, in both directions, as soon as the others have the
 // list; and back when it has another certificate.
 func TestRevokedMember(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	a := newAuthorities(t)
 	pairs, lists := make([]certs.Pair, 3), make([]string, 3)

@@ -40,6 +40,7 @@ var old = []struct {
 
 // TestOldClients: who may not speak HTTP/2 gets HTTP/1.1, and --tls-min-version 1.0 lets in whoever has nothing newer.
 func TestOldClients(t *testing.T) {
+	need.Long(t)
 	need.Test(t, need.Program("curl", "openssl"))
 	t.Parallel()
 	root := certs.Make(t, certs.Odd{Name: "root", Bits: 2048, Extensions: "basicConstraints=critical,CA:TRUE"})

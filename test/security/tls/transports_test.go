@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"pando/test/harness/certs"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
@@ -109,6 +110,7 @@ func TestOneConnectionMixesBothAPIs(t *testing.T) {
 
 // TestRevocationEndsWatchesOnEachTransport also sees that the server forgets them.
 func TestRevocationEndsWatchesOnEachTransport(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	m := startMutual(t)
 	ctx, cancel := context.WithTimeout(t.Context(), server.Patience)
