@@ -21,8 +21,8 @@ import (
 
 const forwardedFor = "x-forwarded-for"
 
-// count finds the client of a call, and has the call and its bytes counted for it.
-func (c *callers) count(ctx context.Context) *traffic.Client {
+// count finds the client of a call, and has the call and its bytes counted for it unless it is a probe.
+func (c *callers) count(ctx context.Context, probe bool) *traffic.Client {
 	call := rpcmeter.CallOf(ctx)
 	if call == nil || c.options.Clients == nil {
 		return nil
@@ -38,8 +38,10 @@ func (c *callers) count(ctx context.Context) *traffic.Client {
 		id.Address, id.ForwardedFor = hostOf(remote), traffic.LastForwarded(forwarded)
 	}
 	client := c.options.Clients.Client(id)
-	client.Requested()
-	call.CountFor(client)
+	if !probe {
+		client.Requested()
+		call.CountFor(client)
+	}
 	return client
 }
 

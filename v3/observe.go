@@ -118,10 +118,11 @@ func (o *observer) observeUnary(ctx context.Context, request any, info *grpc.Una
 	m, began := o.methods[info.FullMethod], time.Now()
 	m.began()
 	o.details.Called(false, clientVersion(ctx))
-	if key := keyOf(request); key != nil && !isProbe(ctx, request) {
+	probe := isProbe(ctx, request)
+	if key := keyOf(request); key != nil && !probe {
 		o.options.Observer.KeyV3(string(key))
 	}
-	timed := &timedContext{Context: ctx, client: o.callers.count(ctx)}
+	timed := &timedContext{Context: ctx, client: o.callers.count(ctx, probe)}
 	answer, err := next(timed, request)
 	took := time.Since(began)
 	m.ended(status.Code(err), took)
@@ -140,7 +141,7 @@ func (o *observer) observeStream(server any, stream grpc.ServerStream, info *grp
 	m, began := o.methods[info.FullMethod], time.Now()
 	m.began()
 	o.details.Called(true, clientVersion(stream.Context()))
-	client := o.callers.count(stream.Context())
+	client := o.callers.count(stream.Context(), false)
 	err := next(server, countedStream{streamWith{stream, traffic.WithClient(stream.Context(), client)}, m, client})
 	o.callers.recordRefusal(client, info.FullMethod, nil, err)
 	m.ended(status.Code(err), time.Since(began))
@@ -201,10 +202,10 @@ func keyOf(request any) []byte {
 }
 
 // isProbe reports whether Pando's client only looks for v3 keys where its user has asked for v2's.
-// Counting that would show a v3 program in `pando share` where there is none.
+// Counting that would show a v3 program in `pando share` and `pando top` where there is none.
 func isProbe(ctx context.Context, request any) bool {
 	r, ok := request.(*pb.RangeRequest)
-	return ok && r.KeysOnly && metadata.ValueFromIncomingContext(ctx, "pando-probe") != nil
+	return ok && r.KeysOnly && r.Limit == 1 && metadata.ValueFromIncomingContext(ctx, "pando-probe") != nil
 }
 
 // slowCall says where the time of a call went.
