@@ -55,6 +55,9 @@ func (w *Watcher) Next(ctx context.Context) (*Response, error) {
 		if lacksLeader(err) {
 			r, err = w.poll(ctx, false)
 		}
+		if errors.Is(err, errHung) {
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -97,10 +100,13 @@ func (w *Watcher) poll(ctx context.Context, needsLeader bool) (*Response, error)
 		ctx, cancel = context.WithTimeoutCause(ctx, bookmarkEvery+w.client.cfg.Timeout, errSilent)
 		defer cancel()
 	}
+	ctx, prober := w.client.startProber(ctx)
+	defer prober.stop()
 	resp, err := w.client.do(ctx, request{method: http.MethodGet, path: w.path, query: query, watch: true})
 	if err != nil {
 		return nil, err
 	}
+	prober.endpoint.Store(&resp.endpoint)
 	r, err := w.read(resp)
 	switch {
 	case err != nil && ctx.Err() != nil:
