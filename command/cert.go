@@ -107,7 +107,7 @@ func (r *certRequest) issue(p *program, m *enroll.Local, name string) error {
 		return err
 	}
 	asked := enroll.CertificateRequest{PublicKey: public, Allow: r.allow, TTL: enroll.Seconds(r.ttl.duration())}
-	c, err := m.Issue(context.Background(), name, asked)
+	c, err := change(func(ctx context.Context) (enroll.Certificate, error) { return m.Issue(ctx, name, asked) })
 	if err != nil {
 		return err
 	}
@@ -202,7 +202,7 @@ func revokeHolder(p *program, m *enroll.Local, name string) error {
 	if err := enroll.CheckName(name); err != nil {
 		return err
 	}
-	h, err := m.RevokeHolder(context.Background(), name)
+	h, err := change(func(ctx context.Context) (enroll.Revocation, error) { return m.RevokeHolder(ctx, name) })
 	if err != nil {
 		return err
 	}

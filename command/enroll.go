@@ -1,21 +1,27 @@
 package command
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
+	"net/http"
+	"net/http/httptrace"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"pando/config"
 	"pando/internal/cli/localmember"
 	"pando/internal/cli/output"
+	"pando/internal/cluster/peer"
 	"pando/internal/cluster/start/ca"
 	"pando/internal/cluster/start/enroll"
+	"pando/internal/endpoint/doubt"
 )
 
 // onMember is what env, token and cert have in common: flags, and the member that they name.
@@ -78,6 +84,21 @@ func (c *onMember) withMember(do func(*enroll.Local) error) error {
 		return err
 	}
 	return do(m)
+}
+
+// change sends one request that writes, and marks its error if it may have been carried out. These
+// routes answer 503 in that case too.
+func change[T any](send func(context.Context) (T, error)) (T, error) {
+	var sent atomic.Bool
+	ctx := httptrace.WithClientTrace(context.Background(), &httptrace.ClientTrace{
+		WroteHeaders: func() { sent.Store(true) },
+	})
+	answer, err := send(ctx)
+	refusal, answered := errors.AsType[*peer.Refusal](err)
+	if err != nil && sent.Load() && (!answered || refusal.Status >= http.StatusInternalServerError) {
+		err = doubt.Mark(ctx, err)
+	}
+	return answer, err
 }
 
 // commandFirst turns `--data-dir DIR token` into `token --data-dir DIR`, and likewise for env, cert

@@ -45,7 +45,7 @@ func runToken(p *program, args []string) int {
 }
 
 func printToken(p *program, m *enroll.Local, ttl time.Duration) error {
-	t, err := m.NewToken(context.Background(), ttl)
+	t, err := change(func(ctx context.Context) (enroll.NewToken, error) { return m.NewToken(ctx, ttl) })
 	if err == nil {
 		err = p.format.Println(p.out, t, t.Token)
 	}
@@ -76,7 +76,8 @@ func revokeToken(p *program, m *enroll.Local, which string) error {
 		}
 		id = t.ID()
 	}
-	if err := m.RevokeToken(context.Background(), id); err != nil {
+	_, err := change(func(ctx context.Context) (any, error) { return nil, m.RevokeToken(ctx, id) })
+	if err != nil {
 		return err
 	}
 	return p.format.Println(p.out, output.Object{"id": id}, "revoked token "+id+"; members that joined with it stay")

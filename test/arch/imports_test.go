@@ -25,7 +25,7 @@ var mayImport = map[string][]string{
 		"internal/endpoint/doubt", "internal/endpoint", "internal/endpoint/identity", "internal/host/decoding", "internal/host/wait", "urls",
 	},
 	"command": {
-		"internal/cli/output", "internal/cli/tasks", "internal/endpoint/doubt",
+		"internal/cli/output", "internal/cli/tasks", "internal/cluster/peer", "internal/endpoint/doubt",
 		"auth", "bench", "config", "ctl", "etcdversion", "fsys", "internal/cli/etcdctl3",
 		"internal/cli/localmember", "internal/cluster/start/ca", "internal/cluster/start/enroll",
 		"internal/endpoint", "internal/host", "internal/host/wait", "process", "raft", "server",

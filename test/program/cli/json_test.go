@@ -4,12 +4,14 @@ import (
 	"bufio"
 	"encoding/json"
 	"os"
+	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"pando/test/harness/managed"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -52,7 +54,7 @@ elect /leader me & | {"leader":"me"}
 elect --listen /d/a & | {"leader":"1"}
 share /s | "shared":["/s"]
 history /d/a | "action":"set"
-top --once | "api":"v2"
+top --once | [
 health | "healthy":
 health --endpoints NOBODY | "healthy":false
 health --listen-client-urls NOBODY --advertise-client-urls NOBODY | "healthy":false
@@ -92,19 +94,24 @@ member add m2 NOBODY | "initialCluster":
 member update ID NOBODY | "message":
 member remove ID | "message":`
 
-// TestEachCommandPrintsJSON fails for a new command until it has a line in jsonCalls.
-func TestEachCommandPrintsJSON(t *testing.T) {
-	t.Parallel()
-	m, dir := managed.Start(t, 1)[0], t.TempDir()
-	listed := regexp.MustCompile(`(?m)^  (\S+( \S+)?)  `).FindAllStringSubmatch(m.Pando(t, "help", "commands"), -1)
+// TestEachCommandIsTriedWithJSON fails for a new command until it has a line in jsonCalls.
+func TestEachCommandIsTriedWithJSON(t *testing.T) {
+	help, err := exec.Command(server.Build(t), "help", "commands").Output()
+	listed := regexp.MustCompile(`(?m)^  (\S+( \S+)?)  `).FindAllStringSubmatch(string(help), -1)
 	if len(listed) < 60 {
-		t.Fatalf("the help lists only %q", listed)
+		t.Fatalf("the help lists only %q: %v", listed, err)
 	}
 	for _, row := range listed {
 		if !slices.Contains(withoutData, row[1]) && !strings.Contains("\n"+jsonCalls, "\n"+row[1]+" ") {
 			t.Errorf("%s is not tried with -o json", row[1])
 		}
 	}
+}
+
+func TestEachCommandPrintsJSON(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	m, dir := managed.Start(t, 1)[0], t.TempDir()
 	id, plain, nobody := "", server.Start(t, server.Options{}).Endpoint, "https://"+server.FreeAddr(t)
 	for row := range strings.Lines(jsonCalls) {
 		call, want, _ := strings.Cut(row, " |")

@@ -128,3 +128,12 @@ func await(t *testing.T, url, want string) {
 		return err
 	})
 }
+
+func TestAnotherServerDoesNotAnswerForTheCluster(t *testing.T) {
+	other := server.Start(t, server.Options{})
+	out, err := exec.Command(server.Build(t), "local", "--dir", t.TempDir(),
+		"--clients", other.Endpoint, "--peers", server.FreeAddr(t)).CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "give other --clients") || strings.Contains(string(out), "ready:") {
+		t.Errorf("%v: %s", err, out)
+	}
+}
