@@ -90,7 +90,7 @@ func (s *session) explainFailure(ctx context.Context, cmd *command, f *failure) 
 		failed.Code = refused.Code
 	}
 	advice := []string{s.hintAtTLS(ctx, err)}
-	if mayLackQuorum(err) {
+	if mayLackQuorum(err) || failed.UnknownOutcome {
 		advice = append(advice, s.explainQuorum(ctx))
 	}
 	if strings.Join(advice, "") == "" {
@@ -151,6 +151,8 @@ func (s *session) advise(cmd *command, err error) string {
 		return "Check --endpoints, and the members' logs. A slow member needs a longer --timeout."
 	case errors.Is(err, errDirectory):
 		return "Add -r for the values in it, or use `pando ls`."
+	case errors.Is(err, errTotalTimeout):
+		return "Check `pando cluster-health`, or allow more time."
 	case !answered:
 		return ""
 	case refused.Status == http.StatusUnauthorized, errors.Is(err, rpctypes.ErrPermissionDenied):

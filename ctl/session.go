@@ -273,12 +273,14 @@ func (s *session) tls() (*tls.Config, error) {
 	return cfg, nil
 }
 
+var errTotalTimeout = errors.New("the command took longer than --total-timeout")
+
 // limited bounds a command by --total-timeout. With --v3 any command may read many pages.
 func (s *session) limited(ctx context.Context) (context.Context, context.CancelFunc) {
 	if s.totalTimeout <= 0 || (s.long || s.v3 || s.given["at"]) && !s.given["total-timeout"] {
 		return context.WithCancel(ctx)
 	}
-	return context.WithTimeoutCause(ctx, s.totalTimeout, fmt.Errorf("the command took longer than --total-timeout (%s)", s.totalTimeout))
+	return context.WithTimeoutCause(ctx, s.totalTimeout, fmt.Errorf("%w (%s)", errTotalTimeout, s.totalTimeout))
 }
 
 // flush writes what has been printed so far. A pipe that nobody reads ends the command.
