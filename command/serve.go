@@ -34,6 +34,7 @@ func serve(p *program, args []string) int {
 	host.RelaxTimers()
 	log, setLevel := process.NewLogger(cfg)
 	defer func() { _ = log.Sync() }()
+	log.Info("starting Pando "+config.Version, zap.String("name", cfg.Name))
 	for _, n := range cfg.Notes {
 		log.Log(n.Level, n.Text)
 	}

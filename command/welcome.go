@@ -27,13 +27,13 @@ func welcome(cfg *config.Config, urls []string) (line, try string) {
 		return "ready", ""
 	case cfg.SelfManaged():
 		dir := " --data-dir " + quote(cfg.DataDir)
-		return "ready: clients connect to " + strings.Join(cfg.AdvertiseClient, ","), `eval "$(pando env` + dir +
+		return readyLine(cfg, cfg.AdvertiseClient...), `eval "$(pando env` + dir +
 			`)"; pando set /greeting hello; pando token` + dir
 	case at.Scheme == "unix" && !cfg.APIs.V2Off:
-		return "ready: clients connect to " + at.String(), "curl --unix-socket " + quote(at.Host+at.Path) +
+		return readyLine(cfg, at.String()), "curl --unix-socket " + quote(at.Host+at.Path) +
 			" http://localhost/v2/keys/greeting -XPUT -d value=hello"
 	case at.Scheme == "unixs", cfg.APIs.V2Off:
-		return "ready: clients connect to " + at.String(), ""
+		return readyLine(cfg, at.String()), ""
 	}
 	if ip := net.ParseIP(at.Hostname()); ip.IsUnspecified() {
 		at.Host = net.JoinHostPort("127.0.0.1", at.Port())
@@ -46,7 +46,16 @@ func welcome(cfg *config.Config, urls []string) (line, try string) {
 	for i, w := range words {
 		words[i] = quote(w)
 	}
-	return "ready: clients connect to " + at.String(), strings.Join(words, " ")
+	return readyLine(cfg, at.String()), strings.Join(words, " ")
+}
+
+// readyLine says where clients connect, and where the web page is. Scripts wait for its beginning.
+func readyLine(cfg *config.Config, urls ...string) string {
+	line := "ready: clients connect to " + strings.Join(urls, ",")
+	if cfg.UI != "off" && !cfg.ProxyMode && len(urls) > 0 && strings.HasPrefix(urls[0], "http") {
+		line += "; the web page is at " + urls[0] + "/ui/"
+	}
+	return line
 }
 
 // curlTLS returns the flags by which curl trusts the server's certificate and shows one itself, if it has to. It changes the

@@ -11,7 +11,7 @@ func (f *flags) directories(c *Config) {
 	c.DataDir = f.dataDir
 	if c.DataDir == "" {
 		c.DataDir, c.defaultDataDir = f.defaultDataDir(), true
-		f.warn("no data-dir provided, using default data-dir ./%s", c.DataDir)
+		f.info("no data-dir provided, using default data-dir ./%s", c.DataDir)
 	}
 	c.DataDir = fullPath(c.DataDir)
 	c.SnapDir = datadir.InMember(c.DataDir, datadir.Snap)

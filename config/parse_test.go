@@ -83,8 +83,8 @@ func TestDefaults(t *testing.T) {
 	if !slices.Equal(c.ListenPeer, wantPeer) {
 		t.Errorf("peer addresses: %+v", c.ListenPeer)
 	}
-	if got, want := warnings(c), "no data-dir provided, using default data-dir ./default.etcd"; got != want {
-		t.Errorf("warnings %q, want %q", got, want)
+	if got := warnings(c); got != "" {
+		t.Errorf("warnings %q", got)
 	}
 	if err := c.CheckBootstrap(t.Context()); err != nil {
 		t.Errorf("the defaults do not bootstrap: %v", err)

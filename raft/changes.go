@@ -363,7 +363,7 @@ func (m *membership) takeStep(step voters.Step) {
 		return
 	}
 	m.fired("voter selection")
-	m.log.Info(text, zap.String("member", FormatID(step.Member)), zap.String("reason", step.Reason))
+	m.log.Info(text, zap.String("member", m.cfg.name(step.Member)), zap.String("reason", step.Reason))
 	if step.Action == voters.Promote && m.selection.wasLone {
 		m.selection.countEarly(step.Member)
 	}

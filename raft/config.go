@@ -84,6 +84,8 @@ type Config struct {
 	Voting func() voters.Policy
 
 	Logger *zap.Logger
+	// Name is optional, and returns what the log calls another member. It is called as Barred is.
+	Name func(member uint64) string
 
 	Observer Observer // optional
 
@@ -98,6 +100,13 @@ type Config struct {
 
 // memory is what the process's memory limit allows the log, in bytes. It lowers the bounds below.
 func (c *Config) memory() int { return cmp.Or(c.logMemory, memory.OfProcess().Log()) }
+
+func (c *Config) name(member uint64) string {
+	if c.Name == nil {
+		return FormatID(member)
+	}
+	return c.Name(member)
+}
 
 func (c *Config) fired(rule string) {
 	if c.tally != nil {

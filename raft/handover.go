@@ -26,7 +26,7 @@ type handicap string
 
 const (
 	inQuarantine handicap = "quarantine"
-	diskIsFull   handicap = "full disk"
+	diskIsFull   handicap = "full disk" // or Node.Suspend was called
 	diskHangs    handicap = "hung disk"
 )
 
@@ -151,6 +151,14 @@ func (h *handover) handicap() handicap {
 	return ""
 }
 
+// explain tells a full disk from the other reasons for which the log takes no entries.
+func (h *handover) explain(why handicap) string {
+	if why == diskIsFull {
+		return h.toDisk.noSpace.Error()
+	}
+	return string(why)
+}
+
 // stepAside gives the lead away while this leader has a handicap. Each tick calls it.
 func (h *handover) stepAside() {
 	if !h.leading || !h.toDisk.busy || len(h.votersAhead()) == 0 {
@@ -164,7 +172,7 @@ func (h *handover) stepAside() {
 	if why != h.reported {
 		h.reported, h.offers = why, 0
 		h.fired(string(why))
-		h.log.Warn("handing the leadership over to another member", zap.String("reason", string(why)))
+		h.log.Warn("handing the leadership over to another member", zap.String("reason", h.explain(why)))
 	}
 	voters := h.answeringVoters()
 	if why == diskHangs {

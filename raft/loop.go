@@ -185,7 +185,7 @@ func (l *loop) publishStatus() {
 // leaderChanged resets what depends on who leads.
 func (l *loop) leaderChanged(s *etcdraft.SoftState) {
 	if s.Lead != l.leader {
-		l.log.Info("leader changed", zap.String("leader", FormatID(s.Lead)), zap.Uint64("term", l.term))
+		l.log.Info(l.describeLeader(s.Lead), zap.Uint64("term", l.term))
 		l.cfg.Observer.LeaderChanged(s.Lead)
 	}
 	if s.RaftState == etcdraft.StateLeader && !l.leading {
@@ -203,4 +203,14 @@ func (l *loop) leaderChanged(s *etcdraft.SoftState) {
 		l.selection.reset()
 	}
 	l.publishStatus()
+}
+
+func (l *loop) describeLeader(id uint64) string {
+	switch id {
+	case 0:
+		return "waiting for a new leader"
+	case l.self:
+		return "this member is the leader"
+	}
+	return l.cfg.name(id) + " is the leader"
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"runtime/debug"
 	"sync"
@@ -196,7 +197,7 @@ func (p *parts) openLog() error {
 	engine.Replacing = func(applied, term uint64) { p.forks.SetAside(applied, term) }
 	engine.Quarantined = func() bool { return p.checker.Refusal() != nil && !p.links.Defers(p.member.MemberID()) }
 	engine.Cautious = p.cfg.Repair
-	engine.Logger = p.options.Logger.Named(logEngine)
+	engine.Logger, engine.Name = p.options.Logger.Named(logEngine), p.links.Name
 	if err := p.member.Start(state, engine); err != nil {
 		return err
 	}
@@ -204,6 +205,7 @@ func (p *parts) openLog() error {
 		p.checker.Close() // it may hold a view of the database
 		p.check(p.member.Close())
 	})
+	p.log.Info(fmt.Sprintf("this is member %s (%x) of cluster %x", p.cfg.Name, p.member.MemberID(), p.member.ClusterID()))
 	p.begin.LastEntry = p.member.Machine.LastAtStart()
 	return p.begin.LogOpened(p.member.Node, p.ports)
 }
@@ -347,6 +349,7 @@ func (p *parts) serve() {
 	p.run(func(ctx context.Context) { p.check(p.rollCall.Run(ctx)) })
 	p.run(p.rollCall.SettleMark)
 	p.run(p.rollCall.GreetUnknown)
+	p.run(p.links.ReportAbsences)
 	p.run(p.watchEngine)
 	p.run(p.watchDisks)
 	p.run(func(ctx context.Context) { p.check(p.open(ctx)) })
@@ -361,7 +364,7 @@ func (p *parts) stopServing() {
 	p.member.Database().Stop()                      // or a full disk would hold up the steps below
 	p.checker.Close()                               // the end of a quarantine would let watches begin again
 	if err := p.member.Resign(p.drain); err != nil && !errors.Is(err, outcome.ErrStopped) {
-		p.log.Warn("the leadership was not handed over", zap.Error(err))
+		p.log.Info("no member has taken the leadership over: the others will elect a leader", zap.Error(err))
 	}
 	p.member.Store.StopWatches()
 	if p.v3 != nil {

@@ -231,6 +231,7 @@ const retryPause = 100 * time.Millisecond
 // member stops, the store refuses the command, or the disk is full.
 func (m *Member) Insist(c store.Command) bool {
 	for {
+		before := m.Status()
 		r, err := m.Do(m.life, c)
 		switch {
 		case err == nil && r.Err != nil:
@@ -241,11 +242,20 @@ func (m *Member) Insist(c store.Command) bool {
 		case m.life.Err() != nil || wait.Closed(m.Done()) || m.Status().DiskFull:
 			return false
 		}
-		m.Log.Warn("retrying the server's own write", zap.String("path", c.Path), zap.Error(err))
+		if m.KeptLeader(before) {
+			m.Log.Warn("retrying the server's own write", zap.String("path", c.Path), zap.Error(err))
+		}
 		if !wait.Sleep(m.life, retryPause) {
 			return false
 		}
 	}
+}
+
+// KeptLeader reports whether one leader has led since an earlier status. Otherwise a failed write
+// needs no warning: the log has the election, or the missing quorum.
+func (m *Member) KeptLeader(before raft.Status) bool {
+	now := m.Status()
+	return now.Leader != 0 && now.Leader == before.Leader && now.Term == before.Term
 }
 
 const (
@@ -262,7 +272,7 @@ func fromEngine(err error) error {
 		return outcome.New(outcome.Busy, tooMany)
 	case errors.Is(err, raft.ErrTooLarge):
 		return outcome.New(outcome.TooLarge, "etcdserver: request is too large")
-	case errors.Is(err, datadir.ErrNotInPlace):
+	case errors.Is(err, datadir.ErrNotInPlace), errors.Is(err, datadir.ErrDisplaced):
 		return &outcome.Error{Kind: outcome.DiskFull, Message: datadir.ErrNotInPlace.Error() + ": see its log", Cause: err}
 	case errors.Is(err, raft.ErrDiskFull):
 		const message = "etcdserver: no space left on the disk of the log: writes are refused, reads go on"

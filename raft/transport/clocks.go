@@ -103,7 +103,7 @@ func (t *Transport) compareClock(id uint64, urls []string) time.Duration {
 			by = "behind by"
 		}
 		if ahead.Abs() > maxClockDifference {
-			t.log.Warn("the clock of a peer differs from this member's", zap.String("peer", hex(id)), zap.Duration(by, ahead.Abs()))
+			t.log.Warn("the clock of a peer differs from this member's", zap.String("peer", t.cfg.Name(id)), zap.Duration(by, ahead.Abs()))
 		}
 		return ahead
 	}

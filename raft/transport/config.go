@@ -30,7 +30,7 @@ type Handler interface {
 	Member(id uint64) bool
 }
 
-// Config is what New needs. All functions but RoundTrip are required.
+// Config is what New needs. Functions are required unless they say otherwise.
 type Config struct {
 	MemberID  uint64
 	ClusterID uint64
@@ -63,6 +63,11 @@ type Config struct {
 	// Broken says that the process of a peer that is Pando seems to have ended: its connection broke, and a new
 	// one was refused. It must not block.
 	Broken func(id uint64)
+	// Left says that a peer has said goodbye, or has ended without the goodbye that it had promised.
+	// It may be nil, and must not block.
+	Left func(id uint64, crashed bool)
+	// Name returns what the log calls a peer. It may be nil, and must not block.
+	Name func(id uint64) string
 	// Connected says that a peer has opened its stream of messages. It may be nil, and must not block.
 	Connected func(id uint64)
 	// Expelled says that a peer told us that this member was removed from the cluster. It comes once at most.
@@ -82,6 +87,12 @@ func (c *Config) check() error {
 	}
 	if c.Connected == nil {
 		c.Connected = func(uint64) {}
+	}
+	if c.Left == nil {
+		c.Left = func(uint64, bool) {}
+	}
+	if c.Name == nil {
+		c.Name = hex
 	}
 	c.Logger = cmp.Or(c.Logger, zap.NewNop())
 	c.DialTimeout = cmp.Or(c.DialTimeout, time.Second)

@@ -54,6 +54,7 @@
 //	decode.go        decodes a message; check.go refuses those that would harm raft
 //	etcd3.go         peers that run etcd 3
 //	version.go       which versions may talk to each other
+//	goodbye.go       tells a stop from a crash
 //	quiet.go         keeps rafthttp from flooding the log
 //	admit.go         applies the rule of package admission to a request
 //	meter.go         counts bytes, and times round trips

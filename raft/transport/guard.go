@@ -98,16 +98,31 @@ func (t *Transport) membersOnly(sender func(*http.Request) (uint64, *refusal), r
 			r.Header.Del(urlsHeader) // rafthttp would believe it unchecked
 			refused = next(w, r, from)
 		}
-		if refused != nil && refused != errNotYet {
-			t.refusals.Do(func() {
-				t.log.Warn("refused a request of a peer", zap.String("path", r.URL.Path), zap.String("remote", r.RemoteAddr),
-					zap.String("from", r.Header.Get("X-Server-From")), zap.Int("status", refused.status), zap.Error(refused))
-			})
-		}
 		if refused != nil {
+			t.logRefusal(r, refused)
 			refused.writeTo(w)
 		}
 	})
+}
+
+// logRefusal warns, unless a change of the members explains the refusal: they learn of it one by one.
+func (t *Transport) logRefusal(r *http.Request, refused *refusal) {
+	from := r.Header.Get("X-Server-From")
+	switch refused {
+	case errNotYet, errProcessing:
+	case errGone, errRemoved:
+		t.nonMembers.Do(func() { t.log.Info("told a member that it was removed", zap.String("id", from)) })
+	case errUnknown:
+		t.nonMembers.Do(func() {
+			t.log.Info("refused a peer that this member does not know yet", zap.String("id", from),
+				zap.String("remote", r.RemoteAddr))
+		})
+	default:
+		t.refusals.Do(func() {
+			t.log.Warn("refused a request of a peer", zap.String("path", r.URL.Path), zap.String("remote", r.RemoteAddr),
+				zap.String("from", from), zap.Int("status", refused.status), zap.Error(refused))
+		})
+	}
 }
 
 func (t *Transport) checkSender(r *http.Request, sender func(*http.Request) (uint64, *refusal), removed *refusal) (uint64, *refusal) {

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
-	"go.uber.org/zap"
 )
 
 // listenBuffer is the memory of a presence connection, in bytes. Larger messages get theirs.
@@ -31,7 +30,7 @@ func (t *Transport) listenTo(ctx context.Context, from uint64, body io.Reader) e
 			return errNotAMember
 		}
 		if err := t.take(ctx, m, from); err != nil {
-			t.log.Warn("cannot process a raft message", zap.String("from", hex(from)), zap.Error(err))
+			t.logUnprocessed(from, err)
 		}
 	}
 }
@@ -43,6 +42,9 @@ func readNext(in *bufio.Reader) (*raftpb.Message, error) {
 		return nil, err
 	}
 	size := int(binary.LittleEndian.Uint32(head))
+	if size == goodbye {
+		return nil, errGoodbye
+	}
 	if size > maxMessage {
 		return nil, fmt.Errorf("a message of %d bytes", size)
 	}

@@ -26,15 +26,16 @@ const (
 
 // peer is a member that this one dials.
 type peer struct {
-	urls     []string
-	kind     Kind
-	proven   bool               // it has answered as only Pando does
-	stranger bool               // it has answered as Pando does not
-	cancel   context.CancelFunc // ends the presence connection; nil if there is none
-	heard    atomic.Int64       // when its last message came, in nanoseconds since epoch
-	meter    meter
-	batches  batches
-	knock    chan struct{} // capacity 1: it is there, and worth another try
+	urls        []string
+	kind        Kind
+	proven      bool               // it has answered as only Pando does
+	stranger    bool               // it has answered as Pando does not
+	cancel      context.CancelFunc // ends the presence connection; nil if there is none
+	heard       atomic.Int64       // when its last message came, in nanoseconds since epoch
+	owesGoodbye atomic.Bool        // see Transport.OwesGoodbye
+	meter       meter
+	batches     batches
+	knock       chan struct{} // capacity 1: it is there, and worth another try
 }
 
 // mayGet reports whether entries and snapshots may be sent to the peer.

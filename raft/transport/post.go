@@ -7,7 +7,6 @@ import (
 	"net/http"
 
 	"go.etcd.io/raft/v3/raftpb"
-	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 )
 
@@ -40,7 +39,7 @@ func (t *Transport) post(w http.ResponseWriter, r *http.Request, from uint64) *r
 		return refused
 	}
 	if err := t.take(in.ctx, &m, from); err != nil {
-		t.log.Warn("cannot process a raft message", zap.String("from", hex(from)), zap.Error(err))
+		t.logUnprocessed(from, err)
 		return errProcessing
 	}
 	w.WriteHeader(http.StatusNoContent)

@@ -94,8 +94,9 @@ func (t *Transport) holdPresence(w http.ResponseWriter, r *http.Request, from ui
 	if r.Header.Get("X-Raft-To") != hex(t.cfg.MemberID) {
 		return errReceiver
 	}
-	ctx, cancel := t.whileRunning(r.Context())
+	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
+	w.Header().Set(goodbyeHeader, "yes")
 	c, head, err := hijack(w)
 	if err != nil {
 		return badRequest("a presence needs a connection of its own: %v", err)
@@ -105,6 +106,7 @@ func (t *Transport) holdPresence(w http.ResponseWriter, r *http.Request, from ui
 	if t.cfg.Handler.Removed(from) {
 		cancel() // meanwhile: cut may have come too early
 	}
+	defer context.AfterFunc(t.ctx, mine.stream.sayGoodbye)()
 	mine.stream.serve(ctx)
 	t.held.forget(from, mine)
 	(&receiver{t}).ReportUnreachable(from) // what was on the way may be lost
@@ -117,6 +119,7 @@ func (t *Transport) attend(id uint64, p *peer) {
 	if p.cancel != nil {
 		p.cancel()
 		p.cancel = nil
+		p.owesGoodbye.Store(false)
 	}
 	if p.kind == Etcd {
 		return
@@ -157,7 +160,7 @@ func (t *Transport) watch(ctx context.Context, id uint64, urls []string, knock <
 func (t *Transport) redial(ctx context.Context, id uint64, url string, err error) {
 	pace := rate.NewLimiter(rate.Every(firstPresenceRetry), maxRedials)
 	for held := true; held && ctx.Err() == nil; {
-		t.log.Info("the connection to a peer broke", zap.String("peer", hex(id)), zap.Error(err))
+		t.log.Debug("the connection to a peer broke", zap.String("peer", hex(id)), zap.Error(err))
 		t.lostSight(id)
 		if pace.Wait(ctx) != nil {
 			return
@@ -170,6 +173,7 @@ func (t *Transport) redial(ctx context.Context, id uint64, url string, err error
 		}
 	}
 	if ctx.Err() == nil && !unanswered(err) {
+		t.noteCrash(id, err)
 		t.cfg.Broken(id)
 	}
 }
@@ -205,7 +209,13 @@ func (t *Transport) present(ctx context.Context, id uint64, base string) (held b
 		return false, fmt.Errorf("no answer: %w", cmp.Or(ctx.Err(), err))
 	}
 	defer answer.Body.Close()
-	t.answeredAs(id, answer.Header.Get("X-Server-Version") != "", base) // that header is not on a page that etcd does not have
+	pando := answer.Header.Get("X-Server-Version") != "" // that header is not on a page that etcd does not have
+	if answer.StatusCode != errStopping.status {
+		t.answeredAs(id, pando, base)
+	}
+	if pando && answer.StatusCode != http.StatusOK {
+		return false, fmt.Errorf("%w: status %d", errTurnedAway, answer.StatusCode)
+	}
 	if answer.StatusCode != http.StatusOK {
 		return false, fmt.Errorf("status %d", answer.StatusCode)
 	}
@@ -213,5 +223,11 @@ func (t *Transport) present(ctx context.Context, id uint64, base string) (held b
 		return false, fmt.Errorf("an answer of cluster %q", of)
 	}
 	t.log.Debug("connected to a peer", zap.String("peer", hex(id)))
-	return true, t.listenTo(ctx, id, answer.Body)
+	t.expectGoodbye(id, answer.Header.Get(goodbyeHeader) != "")
+	err = t.listenTo(ctx, id, answer.Body)
+	if errors.Is(err, errGoodbye) {
+		t.expectGoodbye(id, false)
+		t.cfg.Left(id, false)
+	}
+	return true, err
 }

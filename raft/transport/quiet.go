@@ -1,8 +1,9 @@
 package transport
 
 import (
+	"context"
+	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -11,17 +12,38 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// notKnownYet is in rafthttp's error for a stream that the peer has refused with errNotYet.
-const notKnownYet = "failed to find local node"
+// routineWarnings are those of rafthttp that every stop of a member causes, several times each.
+var routineWarnings = []string{
+	"closed TCP streaming connection with remote peer",
+	"lost TCP streaming connection with remote peer",
+	"peer became inactive (message send to peer failed)",
+	"failed to close connection with remote peer",
+	"failed to close remote peer connection",
+	"rejected stream from remote peer because it was removed",
+}
 
-// quiet returns the logger for rafthttp. A member that joins takes messages at once, and
-// streams only when it has caught up. rafthttp would warn many times a second until then. It also
-// warns of each message that it drops for a peer that is away.
+// isRoutine reports whether a field shows that a line is only about a peer that is away, a stop or
+// a change of the members.
+func isRoutine(f zapcore.Field) bool {
+	err, _ := f.Interface.(error)
+	return f.Key == "remote-peer-active" && f.Integer == 0 || errors.Is(err, context.Canceled) ||
+		errors.Is(err, errStopped) || errors.Is(err, errNotAMember)
+}
+
+// logUnprocessed warns of a message that the Handler has refused.
+func (t *Transport) logUnprocessed(from uint64, err error) {
+	if !isRoutine(zap.Error(err)) {
+		t.log.Warn("cannot process a raft message", zap.String("from", t.cfg.Name(from)), zap.Error(err))
+	}
+}
+
+// quiet returns the logger for rafthttp, which reports on each stream and each dropped message.
+// The caller of the transport says which members come and go.
 func quiet(log *zap.Logger) *zap.Logger {
 	return log.WithOptions(zap.WrapCore(func(c zapcore.Core) zapcore.Core { return quietCore{c, new(sync.Map)} }))
 }
 
-// quietCore drops the lines whose error has notKnownYet, and most repeats of a warning.
+// quietCore lowers routine lines to the level debug, and drops most repeats of a warning.
 type quietCore struct {
 	zapcore.Core
 	repeats *sync.Map // a *rate.Sometimes for each of rafthttp's fixed messages
@@ -42,18 +64,17 @@ func (c quietCore) Check(e zapcore.Entry, checked *zapcore.CheckedEntry) *zapcor
 
 // Write leaves the rest to the wrapped core, which may have conditions of its own.
 func (c quietCore) Write(e zapcore.Entry, fields []zapcore.Field) error {
-	expected := slices.ContainsFunc(fields, func(f zapcore.Field) bool {
-		err, ok := f.Interface.(error)
-		return ok && strings.Contains(err.Error(), notKnownYet)
-	})
-	write := func() { c.Core.Check(e, nil).Write(fields...) }
-	switch {
-	case expected:
-	case e.Level == zapcore.WarnLevel || e.Level == zapcore.ErrorLevel:
-		seldom, _ := c.repeats.LoadOrStore(e.Message, &rate.Sometimes{First: 5, Interval: 10 * time.Second})
-		seldom.(*rate.Sometimes).Do(write)
-	default:
-		write()
+	warns := e.Level == zapcore.WarnLevel || e.Level == zapcore.ErrorLevel
+	routine := slices.Contains(routineWarnings, e.Message) || slices.ContainsFunc(fields, isRoutine)
+	if e.Level == zapcore.InfoLevel || warns && routine {
+		e.Level = zapcore.DebugLevel
 	}
+	write := func() { c.Core.Check(e, nil).Write(fields...) }
+	if !warns {
+		write()
+		return nil
+	}
+	seldom, _ := c.repeats.LoadOrStore(e.Level.String()+e.Message, &rate.Sometimes{First: 5, Interval: 10 * time.Second})
+	seldom.(*rate.Sometimes).Do(write)
 	return nil
 }

@@ -1,22 +1,17 @@
 package transport
 
 import (
-	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 
 	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v2stats"
 	"go.uber.org/zap"
-	"go.uber.org/zap/zaptest/observer"
 )
 
-// TestWhatRafthttpSays: it announces our version, and logs a refused stream in the words that quiet
-// looks for.
+// TestWhatRafthttpSays: it announces our version.
 func TestWhatRafthttpSays(t *testing.T) {
 	var announced atomic.Value
 	peer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -27,8 +22,7 @@ func TestWhatRafthttpSays(t *testing.T) {
 		w.WriteHeader(http.StatusNotFound)
 	}))
 	defer peer.Close()
-	core, logged := observer.New(zap.DebugLevel)
-	r := &rafthttp.Transport{Logger: zap.New(core), ID: 1, LeaderStats: v2stats.NewLeaderStats(nil, "1")}
+	r := &rafthttp.Transport{Logger: zap.NewNop(), ID: 1, LeaderStats: v2stats.NewLeaderStats(nil, "1")}
 	if err := r.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -38,9 +32,4 @@ func TestWhatRafthttpSays(t *testing.T) {
 	if got := announced.Load(); got != ServerVersion+" "+MinClusterVersion {
 		t.Errorf("it announces %s", got)
 	}
-	await(t, "the refusal in the log", func() bool {
-		return slices.ContainsFunc(logged.All(), func(e observer.LoggedEntry) bool {
-			return strings.Contains(fmt.Sprint(e.ContextMap()["error"]), notKnownYet)
-		})
-	})
 }

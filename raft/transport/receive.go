@@ -45,7 +45,7 @@ func (t *Transport) receiveSnapshot(w http.ResponseWriter, r *http.Request, from
 		return badRequest("not a snapshot message without data")
 	}
 	if err := t.cfg.ReceiveSnapshot(body.ctx, m, in); err != nil {
-		t.log.Warn("cannot take the snapshot of a peer", zap.String("from", hex(from)), zap.Error(err))
+		t.log.Warn("cannot take the snapshot of a peer", zap.String("from", t.cfg.Name(from)), zap.Error(err))
 		return &refusal{status: http.StatusInternalServerError, body: "cannot take the snapshot: " + err.Error()}
 	}
 	w.WriteHeader(http.StatusNoContent)

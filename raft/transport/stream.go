@@ -52,6 +52,7 @@ type stream struct {
 	writing int   // bytes that were pending and are being written
 	taken   int64 // bytes of all messages so far
 	closed  bool
+	leaving bool          // a goodbye is the last thing to write
 	wake    chan struct{} // capacity 1: there is something pending
 }
 
@@ -187,6 +188,9 @@ func (s *stream) take() []byte {
 	defer s.mu.Unlock()
 	b := s.pending
 	s.pending, s.writing = nil, len(b)
+	if s.leaving && len(b) == 0 {
+		s.close()
+	}
 	return b
 }
 
@@ -231,7 +235,7 @@ func hijack(w http.ResponseWriter) (c net.Conn, head []byte, err error) {
 		return nil, nil, err
 	}
 	head = []byte("HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Type: application/octet-stream\r\n")
-	for _, name := range []string{"X-Server-Version", "X-Etcd-Cluster-Id"} {
+	for _, name := range []string{"X-Server-Version", "X-Etcd-Cluster-Id", goodbyeHeader} {
 		head = fmt.Appendf(head, "%s: %s\r\n", name, w.Header().Get(name))
 	}
 	_ = c.SetDeadline(time.Time{}) // that of the request; if the connection has ended, who uses it finds out

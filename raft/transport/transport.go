@@ -42,9 +42,10 @@ type Transport struct {
 	messages slots // bodies of POST /raft that are read at a time
 	snapshot snapshotSlot
 
-	held     presences
-	streams  streams
-	refusals rate.Sometimes // which of them are logged: anybody can cause them
+	held       presences
+	streams    streams
+	refusals   rate.Sometimes // which of them are logged: anybody can cause them
+	nonMembers rate.Sometimes // the same for senders that are not members
 
 	clocks clocks
 
@@ -65,12 +66,13 @@ func New(cfg Config) (*Transport, error) {
 	}
 	t := &Transport{
 		cfg: cfg, log: cfg.Logger,
-		client:   newClient(cfg),
-		kept:     newKeepingClient(cfg),
-		messages: make(slots, maxMessages),
-		peers:    map[uint64]*peer{},
-		remotes:  map[uint64][]string{},
-		refusals: rate.Sometimes{First: 10, Interval: time.Second},
+		client:     newClient(cfg),
+		kept:       newKeepingClient(cfg),
+		messages:   make(slots, maxMessages),
+		peers:      map[uint64]*peer{},
+		remotes:    map[uint64][]string{},
+		refusals:   rate.Sometimes{First: 10, Interval: time.Second},
+		nonMembers: rate.Sometimes{Interval: time.Minute},
 	}
 	t.gatekeeper, _ = cfg.Handler.(Gatekeeper)
 	t.Announce(cfg.PeerURLs)

@@ -151,9 +151,8 @@ func TestTransactionDoesNotStallADowngrade(t *testing.T) {
 	leader.MustPut("/a", "1")
 	members.SameTree()
 	for _, m := range others {
-		id := m.ID(leader)
 		m.Stop()
-		leader.AwaitLog(`peer became inactive (message send to peer failed) {"peer-id": "` + id)
+		leader.AwaitLog(m.Name + " has stopped")
 	}
 	connect(t, leader.Endpoint).refuses("", put("/a", "2"), put("/b", "2"))
 	for _, m := range []*cluster.Member{others[0], leader} {

@@ -102,7 +102,7 @@ func differences(f Facts) []string {
 		return all
 	}
 	for _, note := range f.Config.Notes {
-		if note.Level >= zapcore.WarnLevel && !strings.HasPrefix(note.Text, "no data-dir") {
+		if note.Level >= zapcore.WarnLevel {
 			all = append(all, note.Text)
 		}
 	}

@@ -1,10 +1,12 @@
 package changes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
 	"slices"
+	"strings"
 
 	"go.uber.org/zap"
 
@@ -15,13 +17,28 @@ import (
 	"pando/store"
 )
 
+// describe says what a change has done to a member.
+func (c change) describe(name string) string {
+	urls := strings.Join(c.PeerURLs, ",")
+	switch c.Method {
+	case http.MethodPost:
+		return "added a member at " + urls
+	case http.MethodPut:
+		return "changed the peer URLs of " + name + " to " + urls
+	case http.MethodDelete:
+		return "removed " + name + " from the cluster"
+	}
+	return "promoted " + name + " to voter"
+}
+
 // changeHere carries out a change if this member leads.
 func (cs *Changes) changeHere(ctx context.Context, c change) error {
+	known, _ := cs.m.View().Member(c.ID) // a removal takes the name away
 	err := cs.propose(ctx, c)
 	var unsafe *raft.UnsafeError
 	switch {
 	case err == nil:
-		cs.m.Log.Info("membership changed", zap.String("method", c.Method), zap.String("id", raft.FormatID(c.ID)), zap.Strings("peer urls", c.PeerURLs))
+		cs.m.Log.Info(c.describe(cmp.Or(known.Name, "a member")), zap.String("id", raft.FormatID(c.ID)))
 		return nil
 	case errors.Is(err, raft.ErrChangeInvalid):
 		return cs.whyInvalid(c)

@@ -8,10 +8,12 @@ package housekeeping
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
 
+	"pando/internal/cluster/compat"
 	"pando/internal/host/wait"
 	"pando/internal/member"
 	"pando/internal/member/clock"
@@ -130,7 +132,7 @@ func (l *Loop) expire(ctx context.Context, now time.Time) (more bool) {
 	}
 	l.synced = now
 	_, err := m.Do(ctx, c)
-	if err != nil && ctx.Err() == nil {
+	if err != nil && ctx.Err() == nil && m.KeptLeader(st) {
 		m.Log.Warn("cannot expire keys, will retry", zap.Error(err))
 	}
 	return more && err == nil
@@ -138,8 +140,9 @@ func (l *Loop) expire(ctx context.Context, now time.Time) (more bool) {
 
 // reportMixed says which members keep the cluster to the rules of etcd 2.3, once each time.
 func (l *Loop) reportMixed(now time.Time) {
+	runsEtcd := func(m store.Member) bool { return m.Started() && !compat.IsPando(m) }
 	switch m := l.Member; {
-	case !m.EtcdRules():
+	case !m.EtcdRules(), !slices.ContainsFunc(m.View().Members(), runsEtcd):
 		l.mixedSince, l.mixedSaid = time.Time{}, false
 	case l.mixedSince.IsZero():
 		l.mixedSince = now

@@ -3,6 +3,7 @@
 // Messages that come before are lost, as on a network.
 //
 //	links.go     who is connected
+//	absences.go  what the log says of members that leave and return
 //	routes.go    where each member is dialled
 //	unknown.go   members that joined while this one was away
 //	messages.go  raft's messages and snapshots
@@ -86,6 +87,8 @@ type Links struct {
 	joining sync.Once
 	unknown chan peer.Member // see Unknown; never closed
 
+	absences absences
+
 	mu      sync.Mutex
 	known   map[uint64][]string // peer URLs of the members connected to
 	given   map[uint64][]string // members that this one listens to before its log names them
@@ -104,15 +107,17 @@ func New(m *member.Member, mark *founding.Mark) *Links {
 // Start starts the transport of a member that has started.
 func (l *Links) Start(o Options) error {
 	l.o = o
+	l.absences = absences{log: l.m.Log, name: l.Name, of: map[uint64]absence{}}
 	t, err := transport.New(transport.Config{
 		MemberID: l.m.MemberID(), ClusterID: l.m.ClusterID(), PeerURLs: l.m.Config.AdvertisePeer,
-		Handler: l, TLS: o.TLS, Etcd3: o.Etcd3, Logger: o.Log.WithOptions(zap.IncreaseLevel(zap.WarnLevel)),
+		Handler: l, TLS: o.TLS, Etcd3: o.Etcd3, Logger: o.Log, Name: l.Name, Left: l.absences.left,
 		DialTimeout: peer.DialTimeout(l.m.Config.Election), Election: l.m.Config.Election, Network: o.Network,
 		Silence: l.m.Config.Election / 2, AwaitMembers: l.awaitMembers(),
 		ReceiveSnapshot: l.receiveSnapshot, RoundTrip: l.m.Metrics.RoundTrip, Broken: l.m.ConnectionLost,
 		Expelled: func(error) { l.m.Expelled() },
 		Connected: func(id uint64) { // in etcd's words, for which Bitnami's scripts wait
-			o.Log.Info("established TCP streaming connection with remote peer", zap.String("remote-peer-id", raft.FormatID(id)))
+			o.Log.Info("established TCP streaming connection with remote peer",
+				zap.String("name", l.Name(id)), zap.String("remote-peer-id", raft.FormatID(id)))
 		},
 	})
 	if err != nil {

@@ -77,7 +77,11 @@ func (l *Links) Process(ctx context.Context, m *raftpb.Message) error {
 	if m.GetType() == raftpb.MsgProp && compat.Published(l.m.View()).AtFirstRelease() {
 		m.Entries = slices.DeleteFunc(m.Entries, l.endsFirstRelease)
 	}
-	return l.m.Process(ctx, m)
+	err := l.m.Process(ctx, m)
+	if errors.Is(err, raft.ErrStopped) {
+		return nil // the message is lost, as it would be a moment later
+	}
+	return err
 }
 
 // endsFirstRelease reports whether a forwarded proposal has to be dropped. Its client times out.

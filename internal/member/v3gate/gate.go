@@ -82,7 +82,7 @@ func (g *Gate) OpenV3(ctx context.Context) error {
 		return err
 	case result.Err == nil && g.m.Config.SelfManaged(): // those programs have never run such a cluster
 	case result.Err == nil:
-		g.m.Log.Warn("this directory now holds keys of the v3 API: etcd 2.3 and earlier versions of pando do not start on it any more",
+		g.m.Log.Info("this directory now holds keys of the v3 API: etcd 2.3 and earlier versions of pando do not start on it any more",
 			zap.String("database", filepath.Join(g.m.Config.SnapDir, datadir.Database)))
 	case !g.openEverywhere(): // else another member was faster
 		return outcome.New(outcome.NotCapable, result.Err.Cause)

@@ -44,7 +44,9 @@ func (g *Gate) SettleVersion() {
 	if why, _ := g.whyClosed(); opens && why != "" {
 		return
 	}
-	if version := dueVersion(g.m.View()); g.m.Insist(setVersion(version, opens)) {
-		g.m.Log.Info("set the cluster version to " + version)
+	version := dueVersion(g.m.View())
+	written := g.m.Insist(setVersion(version, opens))
+	if written && version != etcdversion.Cluster { // which every cluster begins with
+		g.m.Log.Info("set the cluster version to " + version + " in the stored data, for etcd")
 	}
 }

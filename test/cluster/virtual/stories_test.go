@@ -179,12 +179,13 @@ func TestQuarantinedMemberHandsOnItsEntries(t *testing.T) {
 func TestResetsCauseNoElection(t *testing.T) {
 	run(t, usual(3), func(c *cluster) {
 		c.pass(2)
-		before := c.logged("leader changed")
+		changes := func() int { return c.logged("a new leader") + c.logged("is the leader") }
+		before := changes()
 		for i := range 12 {
 			c.members[i%3].host.Reset()
 			c.pass(1)
 		}
-		if c.logged("leader changed") > before {
+		if changes() > before {
 			c.t.Error("a member has given up a living leader")
 		}
 	})

@@ -12,7 +12,7 @@ import (
 
 // Packages are logged as --log-package-levels says, under etcd's names, until somebody sets one level for all.
 func TestLogPackageLevels(t *testing.T) {
-	const ofServer, ofEngine, last = "published {Name:", "leader changed", "everything that was acknowledged is on disk"
+	const ofServer, ofEngine, last = "published {Name:", "is the leader", "everything that was acknowledged is on disk"
 	for _, c := range []struct {
 		levels       string
 		said, unsaid []string

@@ -127,6 +127,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 		return nil
 	}
 	defer m.process.Store(nil)
+	m.report.calmUntil = time.Now().Add(startPatience)
 	patience := leaderPatience * m.cfg.Election
 	if m.cfg.SelfManaged() && m.votesAlone() && len(m.links.Routes()) > 0 {
 		m.unreplicated = m.start.Unreplicated(m.member.View().Index, m.member.Status().Term)
@@ -153,7 +154,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 		}
 		if leader != 0 {
 			led = time.Now()
-			m.report.setNoQuorum("")
+			m.report.sawLeader()
 		}
 	}
 	return nil

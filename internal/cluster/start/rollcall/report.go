@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
 
 	"pando/internal/cluster/peer"
 	"pando/raft"
@@ -20,6 +21,8 @@ const (
 	repeatAfter = time.Minute
 	// unreachableAfter is how long calls back have to fail before the log says so.
 	unreachableAfter = 4 * time.Second
+	// startPatience is how long a member that has just started waits for the others without a warning.
+	startPatience = time.Minute
 )
 
 // report writes the findings of roll calls into the log. Monitor.Run owns it.
@@ -28,6 +31,7 @@ type report struct {
 	said        map[string]time.Time // the warnings of the last repeatAfter
 	unreachable time.Time            // since when; zero if the last call back has succeeded
 	noQuorum    string
+	calmUntil   time.Time // the end of startPatience; zero once there has been a leader
 	member      Member
 }
 
@@ -85,9 +89,10 @@ func (r *report) quorum(view *store.View, routes map[uint64][]string, a answers,
 	}
 	there, needed := len(a.Voters)-len(missing), len(a.Voters)/2+1
 	if len(missing) == 0 || there >= needed || behind {
-		r.setNoQuorum("")
+		r.setNoQuorum("", zap.InfoLevel)
 		return
 	}
+	level := zap.WarnLevel
 	advice := "Start them; if they are lost for good, start one survivor with --force-new-cluster"
 	if listed, _ := view.Member(a.Self.Member); !a.Self.Listed {
 		advice = fmt.Sprintf("Start them. This member has moved from %s to %s; if they have moved too, give one member its "+
@@ -96,11 +101,13 @@ func (r *report) quorum(view *store.View, routes map[uint64][]string, a answers,
 		advice = "This machine waits for its address " + missingAddress
 	} else if hasUnlisted(view, routes) {
 		advice = "Others have joined since, and have newer data than this member: start those"
+	} else if time.Now().Before(r.calmUntil) {
+		level, advice = zap.InfoLevel, "Waiting for them to start"
 	}
 	slices.Sort(missing)
 	text := fmt.Sprintf("only %d of %d voting members can be reached, and the cluster needs %d. Missing: %s. %s (docs/clustering.md)",
 		there, len(a.Voters), needed, strings.Join(missing, ", "), advice)
-	r.setNoQuorum(text)
+	r.setNoQuorum(text, level)
 }
 
 // hasUnlisted reports whether the member has heard of one that its log does not name.
@@ -113,10 +120,15 @@ func hasUnlisted(view *store.View, routes map[uint64][]string) bool {
 	return false
 }
 
-func (r *report) setNoQuorum(text string) {
+func (r *report) sawLeader() {
+	r.calmUntil = time.Time{}
+	r.setNoQuorum("", zap.InfoLevel)
+}
+
+func (r *report) setNoQuorum(text string, level zapcore.Level) {
 	r.member.SetNoQuorum(text)
 	if text != "" && text != r.noQuorum {
-		r.log.Warn("no quorum: " + text)
+		r.log.Log(level, "no quorum: "+text)
 	}
 	r.noQuorum = text
 }

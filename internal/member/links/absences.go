@@ -1,0 +1,126 @@
+package links
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"pando/internal/host/wait"
+	"pando/raft"
+	"pando/store"
+)
+
+const (
+	// lookEvery is the time between two looks at the connections.
+	lookEvery = time.Second
+	// lostAfter outlasts a connection that is only reset.
+	lostAfter = 3 * time.Second
+	// overdueAfter outlasts an upgrade or a reboot. That warning is repeated every hour.
+	overdueAfter = 5 * time.Minute
+)
+
+// Name is what the log calls a member: its name if that is known, or else its URLs or its ID.
+// It takes no lock, and may be called before Start.
+func (l *Links) Name(id uint64) string {
+	m, listed := l.m.View().Member(id)
+	if m.Name == "" && l.transport.Load() != nil {
+		i := slices.IndexFunc(l.o.Joined, func(m store.Member) bool { return m.ID == id })
+		if i >= 0 {
+			m, listed = l.o.Joined[i], true
+		}
+	}
+	switch {
+	case !listed:
+		return "member " + raft.FormatID(id)
+	case m.Name != "":
+		return m.Name
+	}
+	for _, first := range l.m.Config.InitialCluster {
+		if slices.Equal(first.PeerURLs, m.PeerURLs) {
+			return first.Name
+		}
+	}
+	return strings.Join(m.PeerURLs, ",")
+}
+
+// ReportAbsences logs which members are lost, stay away and return, until ctx ends. It comes after Start.
+func (l *Links) ReportAbsences(ctx context.Context) {
+	t := l.transport.Load()
+	for wait.Beat(ctx, lookEvery) {
+		view := l.m.View()
+		l.absences.forget(view.Removed)
+		for _, m := range view.Members() {
+			if m.ID != l.m.MemberID() {
+				l.absences.look(m.ID, t.ActiveSince(m.ID), t.OwesGoodbye(m.ID))
+			}
+		}
+	}
+}
+
+// absences logs one line when a member leaves, and one when it is back.
+type absences struct {
+	log  *zap.Logger
+	name func(id uint64) string
+
+	mu sync.Mutex
+	of map[uint64]absence
+}
+
+type absence struct {
+	met      bool          // the member has been connected to this process
+	lasted   time.Duration // counted in looks, so that a pause of this process adds nothing
+	reported time.Time     // when the log said that the member is away; zero once it is back
+}
+
+// left implements transport.Config.Left.
+func (as *absences) left(id uint64, crashed bool) {
+	as.mu.Lock()
+	defer as.mu.Unlock()
+	as.of[id] = absence{met: true, reported: time.Now()}
+	if crashed {
+		as.log.Warn(as.name(id) + " is gone without a clean stop, and may have crashed: look at its log")
+	} else {
+		as.log.Info(as.name(id) + " has stopped")
+	}
+}
+
+// look notes since when a member has been connected, which is zero if it is not.
+func (as *absences) look(id uint64, since time.Time, owesGoodbye bool) {
+	as.mu.Lock()
+	defer as.mu.Unlock()
+	a := as.of[id]
+	if since.IsZero() {
+		a.lasted += lookEvery
+	} else {
+		a.met, a.lasted = true, 0
+	}
+	switch {
+	case !a.reported.IsZero() && since.After(a.reported):
+		a.reported = time.Time{}
+		as.log.Info(as.name(id) + " is back")
+	case a.lasted == lostAfter && a.met && a.reported.IsZero():
+		a.reported = time.Now()
+		if owesGoodbye {
+			as.log.Warn(as.name(id) + " does not answer: check its machine and the network")
+		} else { // a stop of etcd or of an older Pando looks the same
+			as.log.Info(as.name(id) + " has disconnected")
+		}
+	case a.lasted%time.Hour == overdueAfter:
+		a.reported = time.Now()
+		as.log.Warn(fmt.Sprintf("%s has been away for %.0f minutes: start it, check the network, or "+
+			"replace it (docs/clustering.md)", as.name(id), a.lasted.Minutes()), zap.String("id", raft.FormatID(id)))
+	}
+	as.of[id] = a
+}
+
+func (as *absences) forget(removed func(id uint64) bool) {
+	as.mu.Lock()
+	defer as.mu.Unlock()
+	maps.DeleteFunc(as.of, func(id uint64, _ absence) bool { return removed(id) })
+}
