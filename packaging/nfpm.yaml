@@ -25,4 +25,10 @@ contents:
   - {src: pando.service, dst: /usr/lib/systemd/system/pando.service, file_info: {mode: 0644}}
   - {src: default, dst: /usr/share/pando/default, file_info: {mode: 0644}}
   - {src: copyright, dst: /usr/share/doc/pando/copyright, file_info: {mode: 0644}}
-  - {src: CHANGELOG.md, dst: /usr/share/doc/pando/CHANGELOG.md, file_info: {mode: 0644}}
+  - {src: "*.md", dst: /usr/share/doc/pando/, file_info: {mode: 0644}}
+  - {src: docs, dst: /usr/share/doc/pando/docs, type: tree}
+  - {src: pando.1.gz, dst: /usr/share/man/man1/pando.1.gz}
+  - {src: completions/pando.bash, dst: /usr/share/bash-completion/completions/pando}
+  - {src: completions/pando.fish, dst: /usr/share/fish/vendor_completions.d/pando.fish}
+  - {src: completions/pando.zsh, dst: /usr/share/zsh/vendor-completions/_pando, packager: deb}
+  - {src: completions/pando.zsh, dst: /usr/share/zsh/site-functions/_pando, packager: rpm}

@@ -21,20 +21,32 @@ trap 'rm -rf "$work"' EXIT
 nfpm=$work/nfpm
 GOBIN=$work go install github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 
+# What all architectures share. The man page and the completions come from a binary for this machine.
+common=$work/common
+mkdir -p "$common/completions"
+make --no-print-directory build OUT="$work/pando" COMMIT="$commit"
+go run ./packaging/manpage "$work/pando" "$version" "$(date --utc --date "@$SOURCE_DATE_EPOCH" +%F)" >"$common/pando.1"
+for shell in bash zsh fish; do
+	env -i "$work/pando" completion $shell >"$common/completions/pando.$shell"
+done
+cp -r --no-preserve=mode README.md CHANGELOG.md SECURITY.md docs docs/pando.service packaging/default "$common"
+rm "$common"/docs/*.go
+
 rm -f "$out"/pando[_-]* "$out/SHA256SUMS"
 for ARCH in "$@"; do
 	export ARCH
 	name=pando_${version}_linux_$ARCH
 	files=$work/$name
-	mkdir "$files"
+	cp -r "$common" "$files"
 	GOARCH=$ARCH make --no-print-directory build OUT="$files/pando" COMMIT="$commit"
 	go run ./packaging/inventory "$files/pando" "$version" "$out/$name.cdx.json" "$files/copyright"
-	cp README.md CHANGELOG.md docs/pando.service packaging/default "$files"
 	tar --create --format=gnu --sort=name --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX --mtime="@$SOURCE_DATE_EPOCH" \
 		--directory "$work" "$name" | gzip --no-name --best >"$out/$name.tar.gz"
 
 	# A service that was installed by hand has its program in /usr/local; a package's is elsewhere.
 	sed -i 's|/usr/local/bin/pando|/usr/bin/pando|' "$files/pando.service"
+	gzip --no-name --best "$files/pando.1"
+	find "$files" -exec touch --date "@$SOURCE_DATE_EPOCH" {} +
 	cp -r packaging "$files"
 	(cd "$files" && for format in deb rpm; do "$nfpm" package --config packaging/nfpm.yaml --packager $format --target "$out"; done)
 	rm -rf "$files"

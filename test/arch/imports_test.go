@@ -253,6 +253,7 @@ var mayImport = map[string][]string{
 	"jsonstring":             {},
 	"metrics":                {"internal/guard/budget", "peerstats", "store"},
 	"packaging/inventory":    {},
+	"packaging/manpage":      {},
 	"peerstats":              {},
 	"process":                {"config"},
 	"protofields":            {},

@@ -90,8 +90,17 @@ func checkDebian(t *testing.T, deb string) {
 		"/DEBIAN/control", "/DEBIAN/md5sums", "/DEBIAN/postinst", "/DEBIAN/postrm", "/DEBIAN/prerm",
 		"/usr/bin/pando", "/usr/lib/systemd/system/pando.service",
 		"/usr/share/doc/pando/CHANGELOG.md", "/usr/share/doc/pando/copyright", "/usr/share/pando/default",
+		"/usr/share/doc/pando/README.md", "/usr/share/doc/pando/SECURITY.md", "/usr/share/man/man1/pando.1.gz",
+		"/usr/share/bash-completion/completions/pando", "/usr/share/fish/vendor_completions.d/pando.fish",
+		"/usr/share/zsh/vendor-completions/_pando",
 	}
-	if got := files(t, dir); !slices.Equal(got, want) {
+	for _, page := range files(t, root+"/docs") {
+		if filepath.Ext(page) != ".go" {
+			want = append(want, "/usr/share/doc/pando/docs"+page)
+		}
+	}
+	slices.Sort(want)
+	if got := slices.Sorted(slices.Values(files(t, dir))); !slices.Equal(got, want) {
 		t.Errorf("files %q, want %q", got, want)
 	}
 	if got := run(t, "dpkg-deb", "--field", deb, "Version"); strings.TrimSpace(got) != config.Version {
@@ -113,6 +122,9 @@ func checkDebian(t *testing.T, deb string) {
 func checkArchive(t *testing.T, archive, list string) {
 	dir := t.TempDir()
 	run(t, "tar", "--extract", "--file", archive, "--directory", dir)
+	one(t, dir, "*/docs/clustering.md")
+	run(t, "bash", "-c", `. "$0" && complete -p pando`, one(t, dir, "*/completions/pando.bash"))
+	checkManPage(t, run(t, "cat", one(t, dir, "*/pando.1")))
 	program, err := os.ReadFile(one(t, dir, "*/pando"))
 	if err != nil {
 		t.Fatal(err)
@@ -139,6 +151,16 @@ func checkArchive(t *testing.T, archive, list string) {
 	}
 	if len(bill.Components) < 20 {
 		t.Errorf("only %d modules are listed", len(bill.Components))
+	}
+}
+
+// checkManPage: each part of the help has become entries.
+func checkManPage(t *testing.T, page string) {
+	page = strings.NewReplacer(`\&`, "", `\-`, "-").Replace(page)
+	for _, entry := range []string{"get\n", "member remove\n", "token\n", "--endpoints <", "--data-dir <", "--init\n"} {
+		if !strings.Contains(page, "\n.B "+entry) {
+			t.Errorf("the man page has no entry %q", entry)
+		}
 	}
 }
 
