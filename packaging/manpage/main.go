@@ -47,7 +47,8 @@ and on each server's web page at /ui/.
 var (
 	heading = regexp.MustCompile(`^\S.*:$`)
 	command = regexp.MustCompile(`^  (\S.*?)  +(\S.*)$`)
-	escapes = strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\(ga`, `"`, `\(dq`)
+	escapes = strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\(ga`, `"`, `\(dq`,
+		",", `,\:`) // a long list may break after a comma
 )
 
 func main() {
