@@ -245,7 +245,7 @@ func (c *Client) do(ctx context.Context, r request) (*reply, error) {
 		if sent && !r.safe() {
 			c.failed(endpoint.url)
 			err = fmt.Errorf("%w: %w", ErrUnknownOutcome, err) // which names the endpoint
-			return nil, doubt.Mark(ctx, cmp.Or(context.Cause(ctx), err))
+			return nil, doubt.MarkIfTracked(ctx, cmp.Or(context.Cause(ctx), err))
 		}
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)

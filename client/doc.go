@@ -18,7 +18,6 @@
 //
 // What the server refuses is an *Error with its code, such as 100 for a key that does not exist;
 // IsCode asks for one. Errors about members, users and roles have no code, only a status.
-// An *Error may also match ErrUnknownOutcome, so use errors.As and errors.Is.
 //
 // # Transactions
 //

@@ -5,13 +5,16 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"pando/client"
+	"pando/internal/endpoint/doubt"
 )
 
 func TestUnknownOutcomes(t *testing.T) {
+	ctx := doubt.Track(t.Context(), new(atomic.Bool))
 	for name, row := range map[string]struct {
 		answer  behaviour
 		unknown bool
@@ -25,22 +28,22 @@ func TestUnknownOutcomes(t *testing.T) {
 	} {
 		url, _ := endpoint(t, row.answer)
 		c, _ := client.New(client.Config{Endpoints: []string{url}, Timeout: time.Minute})
-		_, set := c.Set(t.Context(), "/k", "v", client.SetOptions{})
-		_, txn := c.Txn(t.Context(), client.Op{Method: "PUT", Key: "/k"})
-		_, member := c.AddMember(t.Context(), nil)
+		_, set := c.Set(ctx, "/k", "v", client.SetOptions{})
+		_, txn := c.Txn(ctx, client.Op{Method: "PUT", Key: "/k"})
+		_, member := c.AddMember(ctx, nil)
 		for i, err := range []error{set, txn, member} {
 			if errors.Is(err, client.ErrUnknownOutcome) != row.unknown {
 				t.Errorf("%s, write %d: %v", name, i, err)
 			}
 		}
-		if _, err := c.Get(t.Context(), "/k", client.GetOptions{}); errors.Is(err, client.ErrUnknownOutcome) {
+		if _, err := c.Get(ctx, "/k", client.GetOptions{}); errors.Is(err, client.ErrUnknownOutcome) {
 			t.Errorf("%s: a read has an unknown outcome", name)
 		}
 	}
 }
 
 func TestACanceledWriteHasAnUnknownOutcome(t *testing.T) {
-	ctx, cancel := context.WithCancel(t.Context())
+	ctx, cancel := context.WithCancel(doubt.Track(t.Context(), new(atomic.Bool)))
 	defer cancel()
 	url, _ := endpoint(t, func(http.ResponseWriter) {
 		cancel()
@@ -50,5 +53,14 @@ func TestACanceledWriteHasAnUnknownOutcome(t *testing.T) {
 	err := c.RemoveUser(ctx, "u")
 	if !errors.Is(err, client.ErrUnknownOutcome) || !errors.Is(err, context.Canceled) {
 		t.Error(err)
+	}
+}
+
+func TestOtherProgramsGetTheServersErrorUnwrapped(t *testing.T) {
+	url, _ := endpoint(t, status(500))
+	c, _ := client.New(client.Config{Endpoints: []string{url}, Timeout: time.Minute})
+	_, err := c.Set(t.Context(), "/k", "v", client.SetOptions{})
+	if _, plain := err.(*client.Error); !plain {
+		t.Errorf("the error is a %T", err)
 	}
 }

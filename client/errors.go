@@ -23,8 +23,9 @@ const (
 	CodeCleared      = 401 // the history does not reach back to the index that a watch asked for
 )
 
-// ErrUnknownOutcome matches the error of a write that may have been carried out, or may still be: it was
-// sent and not answered, its context has ended, or the server or a proxy has given up waiting.
+// ErrUnknownOutcome is part of the error of a write that was sent and not answered: it may have been
+// carried out, or may still be. The outcome is also unknown after an error of the write's context, and
+// after an *Error with a status of 500 or more, except 503.
 var ErrUnknownOutcome = doubt.Err
 
 // Error is an answer of the server that refuses a request.
@@ -80,7 +81,7 @@ func (r *reply) inDoubt(err error) error {
 	if err == nil || !r.wrote {
 		return err
 	}
-	return doubt.Mark(r.Request.Context(), err)
+	return doubt.MarkIfTracked(r.Request.Context(), err)
 }
 
 func readRefusal(r *reply) error {

@@ -25,6 +25,15 @@ func Mark(ctx context.Context, err error) error {
 	return marked{err}
 }
 
+// MarkIfTracked is for package client. Other Go programs compare its errors with ==, and assert
+// their types, so only Pando's own commands get marked errors.
+func MarkIfTracked(ctx context.Context, err error) error {
+	if ctx.Value(trackKey{}) == nil {
+		return err
+	}
+	return Mark(ctx, err)
+}
+
 // Track returns a context that sets seen when one of its writes is marked. A command that retries,
 // or writes concurrently, may fail with another error than the marked one.
 func Track(ctx context.Context, seen *atomic.Bool) context.Context {
