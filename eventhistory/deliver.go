@@ -121,10 +121,12 @@ func (h *Hub) search(w *Watcher) (e *Event, more bool, err error) {
 			h.park(w)
 			return nil, false, nil
 		}
-		if f, built := h.window.filterAt(w.from); built {
+		skipped, added := h.window.skippable(w)
+		if added {
 			break // that was the work of one search
-		} else if f != nil && !f.mayMatch(w) {
-			w.from += h.window.block
+		}
+		if skipped > 0 {
+			w.from += skipped
 			continue
 		}
 		s := h.kept(w.from)

@@ -1,65 +1,83 @@
 package eventhistory
 
-import "hash/maphash"
+import (
+	"hash/maphash"
+	"math/bits"
+)
 
 const (
 	// eventsPerBlock is the usual window.block.
-	eventsPerBlock = 1024
-	// filterBits gives one false hit in a hundred if each event of a block has three new paths.
-	filterBits = 32 * eventsPerBlock
+	eventsPerBlock = 256
+	// blocksPerFilter is the number of bits in a blockSet.
+	blocksPerFilter = 64
+	// filterBits gives one false hit in a thousand if each event of a block has three new paths.
+	filterBits = 64 * eventsPerBlock
 	// maxHashed bounds the work for one path. Paths that differ only later look the same.
 	maxHashed = 512
 )
 
-// filter is a Bloom filter of the paths in a block of events. The first search of the block builds
-// it, so writes pay nothing.
+// blockSet has a bit for each block of a filter.
+type blockSet = uint64
+
+// filter holds the Bloom filters of the paths in consecutive blocks of events. They are interleaved,
+// so that one lookup answers for all blocks. The first search of a block adds it: writes pay nothing.
 type filter struct {
-	bits     [filterBits / 64]uint64
+	bits     [filterBits]blockSet
+	added    blockSet
 	removals bool // there is a path asRemoved
 }
 
 // A path is hashed with the seed of its role in an event.
 var asKey, asAncestor, asRemoved = maphash.MakeSeed(), maphash.MakeSeed(), maphash.MakeSeed()
 
-// filterAt returns the filter of the whole block that begins at an index, or nil if none does.
-// built says that it had to be built.
-func (w *window) filterAt(index uint64) (f *filter, built bool) {
+// skippable returns how many of a watcher's next events are in whole blocks that have nothing for
+// it. added says that it had to add the first block to its filter instead.
+func (w *window) skippable(by *Watcher) (events uint64, added bool) {
+	index := by.from
 	if !w.beginsBlock(index) || index < w.oldest || w.last-index < w.block-1 {
-		return nil, false
+		return 0, false
 	}
-	if f = w.filters[index]; f != nil {
-		return f, false
+	start := w.filterStart(index)
+	if w.filters[start] == nil {
+		w.filters[start] = new(filter)
 	}
-	f = new(filter)
-	for i := range w.block {
-		f.addEvent(w.at(index + i))
+	f, place := w.filters[start], (index-start)/w.block
+	if block := blockSet(1) << place; f.added&block == 0 {
+		for i := range w.block {
+			f.addEvent(block, w.at(index+i))
+		}
+		f.added |= block
+		return 0, true
 	}
-	w.filters[index] = f
-	return f, true
+	without := (f.added &^ f.mayMatch(by)) >> place
+	return uint64(bits.TrailingZeros64(^without)) * w.block, false
 }
 
-func (f *filter) addEvent(s *slot) {
+func (f *filter) addEvent(block blockSet, s *slot) {
 	if s.event.Refresh {
 		return
 	}
 	key := s.event.Node.Key
-	f.add(asKey, key)
-	eachAncestor(key, func(dir string) { f.add(asAncestor, dir) })
+	f.add(block, asKey, key)
+	eachAncestor(key, func(dir string) { f.add(block, asAncestor, dir) })
 	if s.event.removesDirectory() || len(s.removed) > 0 {
 		f.removals = true
-		f.add(asRemoved, key)
+		f.add(block, asRemoved, key)
 	}
 }
 
-// mayMatch is false only if slot.matches is false for the whole block.
-func (f *filter) mayMatch(w *Watcher) (may bool) {
+// mayMatch leaves out an added block only if slot.matches is false for all of its events.
+func (f *filter) mayMatch(w *Watcher) (blocks blockSet) {
 	w.each(func(p *place) {
-		may = may || f.has(asKey, p.path) || p.recursive && f.has(asAncestor, p.path)
+		blocks |= f.having(asKey, p.path)
+		if p.recursive {
+			blocks |= f.having(asAncestor, p.path)
+		}
 		if f.removals {
-			eachAncestor(p.path, func(dir string) { may = may || f.has(asRemoved, dir) })
+			eachAncestor(p.path, func(dir string) { blocks |= f.having(asRemoved, dir) })
 		}
 	})
-	return may
+	return blocks
 }
 
 // eachAncestor visits the directories above a path. One visit stands for all beyond maxHashed.
@@ -76,17 +94,16 @@ func bitsOf(role maphash.Seed, path string) [4]uint64 {
 	return [...]uint64{h % filterBits, h >> 16 % filterBits, h >> 32 % filterBits, h >> 48 % filterBits}
 }
 
-func (f *filter) add(role maphash.Seed, path string) {
+func (f *filter) add(block blockSet, role maphash.Seed, path string) {
 	for _, bit := range bitsOf(role, path) {
-		f.bits[bit/64] |= 1 << (bit % 64)
+		f.bits[bit] |= block
 	}
 }
 
-func (f *filter) has(role maphash.Seed, path string) bool {
+func (f *filter) having(role maphash.Seed, path string) blockSet {
+	blocks := f.added
 	for _, bit := range bitsOf(role, path) {
-		if f.bits[bit/64]&(1<<(bit%64)) == 0 {
-			return false
-		}
+		blocks &= f.bits[bit]
 	}
-	return true
+	return blocks
 }

@@ -150,7 +150,7 @@ func (m *model) checkBytes() {
 			}
 		}
 	}
-	if w := &m.hub.window; len(w.filters)*int(w.block) > w.len() {
+	if w := &m.hub.window; len(w.filters) > 1 && w.filterStart(w.oldest) == w.filterStart(w.last) {
 		m.t.Errorf("%d filters for %d events", len(w.filters), w.len())
 	}
 	if events > 1 && bytes > m.hub.maxBytes {

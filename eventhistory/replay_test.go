@@ -163,6 +163,23 @@ func TestOthersGetTheirTurn(t *testing.T) {
 	checkEmpty(t, b.hub)
 }
 
+// TestLongHistoryTakesFewSteps: after the first search, one step skips all blocks of a filter.
+func TestLongHistoryTakesFewSteps(t *testing.T) {
+	const filters, events = 3, 3 * blocksPerFilter * eventsPerBlock
+	b := newBench(t, events)
+	for range events - 1 {
+		b.set("/other")
+	}
+	b.set("/quiet")
+	b.wants(b.watch("/quiet", false, false, 1), events)
+	b.hub.searchLimit = filters + 1
+	w := &Watcher{hub: b.hub, place: place{path: "/quiet"}, from: eventsPerBlock}
+	if more, err := b.hub.accept(w); err != nil || more {
+		t.Fatalf("the search has stopped at %d: %v", w.from, err)
+	}
+	b.wants(w, events)
+}
+
 // TestClearedInBetween: who is passed by the window while it looks through it is refused as if it had come later.
 func TestClearedInBetween(t *testing.T) {
 	b := newBench(t, 4)

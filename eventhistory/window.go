@@ -8,7 +8,7 @@ type window struct {
 	bytes        int64 // of all slots
 	// block is a power of two. A block of so many events begins at each multiple of it.
 	block uint64
-	// filters are those of whole blocks that were searched, by their first index.
+	// filters have the whole blocks that were searched. Their keys come from filterStart.
 	filters map[uint64]*filter
 }
 
@@ -40,6 +40,9 @@ func (w *window) len() int { return int(w.last + 1 - w.oldest) }
 
 func (w *window) beginsBlock(index uint64) bool { return index&(w.block-1) == 0 }
 
+// filterStart returns the first index of the blocks that share a filter with an index.
+func (w *window) filterStart(index uint64) uint64 { return index &^ (blocksPerFilter*w.block - 1) }
+
 // push adds the next event to a window that is not full.
 func (w *window) push(s slot) {
 	w.last++
@@ -51,8 +54,8 @@ func (w *window) push(s slot) {
 func (w *window) pop() (s slot) {
 	oldest := w.at(w.oldest)
 	s, *oldest = *oldest, slot{}
-	if w.beginsBlock(w.oldest) {
-		delete(w.filters, w.oldest)
+	if start := w.filterStart(w.oldest); start != w.filterStart(w.oldest+1) {
+		delete(w.filters, start)
 	}
 	w.oldest++
 	w.bytes -= s.bytes
@@ -64,6 +67,7 @@ func (w *window) restart(index uint64) {
 	for w.len() > 0 {
 		w.pop()
 	}
+	clear(w.filters)
 	w.oldest, w.last = index, index-1
 }
 
