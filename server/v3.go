@@ -65,7 +65,7 @@ func (p *parts) buildV3() {
 		KeepTime: c.KeepTime, KeepRevisions: c.KeepRevisions, KeepByDefault: c.KeepByDefault,
 		ProgressInterval: c.ProgressInterval, MinPing: c.MinPing, PingInterval: c.PingInterval, PingTimeout: c.PingTimeout,
 		ConfirmLeader: m.ConfirmLeader, Unapplied: m.Unapplied, Learners: named, Comparison: p.checker.V3(), Etcd3: p.etcds,
-		Guard: p.guard, Budget: p.budget, Clients: p.clients, Audit: m.Audit, AwaitOpen: m.AwaitOpen,
+		Guard: p.guard, Budget: p.budget, Clients: p.clients, Audit: m.Audit, AwaitOpen: m.AwaitOpen, Alone: m.Current,
 		Observer: m.Metrics, Slow: cfg.SlowRequest, Tracer: p.tracer, Logger: p.options.Logger.Named(logV3),
 		Verify: func(ctx context.Context, user, address string, check func() bool) error {
 			return p.auth.Verify(ctx, auth.Credentials{User: user, From: address}, check)

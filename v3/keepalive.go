@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"io"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -14,21 +16,32 @@ import (
 // readAhead bounds the requests of one stream that have been read and not answered.
 const readAhead = 512
 
+// renewalStream is shared by the goroutine that reads a stream and the handler that answers on it.
+type renewalStream struct {
+	pb.Lease_LeaseKeepAliveServer
+	begun      chan *renewal // the reader closes it
+	unanswered atomic.Int32  // renewals in begun or with the handler
+	// direct is held while the reader sends an answer itself. The handler takes it for good when it
+	// returns, because nothing may be sent after that.
+	direct sync.Mutex
+}
+
 // LeaseKeepAlive renews leases for as long as the client asks. A TTL of 0 says that there is no such
 // lease. A client renews all its leases on one stream, so requests do not wait for the answers
 // before them. The answers keep their order.
-func (l *leaseServer) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
+func (l *leaseServer) LeaseKeepAlive(from pb.Lease_LeaseKeepAliveServer) error {
+	stream := &renewalStream{Lease_LeaseKeepAliveServer: from, begun: make(chan *renewal, readAhead)}
+	defer stream.direct.Lock()
 	ctx := stream.Context()
-	begun := make(chan *renewal, readAhead) // the reader closes it, after it has set ended
-	var ended error
+	var ended error  // set before begun is closed
 	l.wg.Go(func() { // the stream ends when this method returns
-		defer close(begun)
-		ended = l.readRenewals(stream, begun)
+		defer close(stream.begun)
+		ended = l.readRenewals(stream)
 	})
 	for {
 		var r *renewal
 		select {
-		case r = <-begun:
+		case r = <-stream.begun:
 		case <-ctx.Done():
 			return asStatus(ctx.Err())
 		}
@@ -43,15 +56,19 @@ func (l *leaseServer) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error
 		if r.err != nil {
 			return asStatus(r.err)
 		}
-		answer := &pb.LeaseKeepAliveResponse{Header: l.header(r.revision), ID: r.id, TTL: r.ttl}
-		if err := stream.Send(answer); err != nil {
+		if err := l.answerRenewal(stream, r); err != nil {
 			return err
 		}
+		stream.unanswered.Add(-1)
 	}
 }
 
+func (l *leaseServer) answerRenewal(stream *renewalStream, r *renewal) error {
+	return stream.Send(&pb.LeaseKeepAliveResponse{Header: l.header(r.revision), ID: r.id, TTL: r.ttl})
+}
+
 // readRenewals begins a renewal for each request, until the stream ends or a request is refused.
-func (l *leaseServer) readRenewals(stream pb.Lease_LeaseKeepAliveServer, begun chan<- *renewal) error {
+func (l *leaseServer) readRenewals(stream *renewalStream) error {
 	ctx := stream.Context()
 	var rights renewalRights
 	for {
@@ -63,24 +80,39 @@ func (l *leaseServer) readRenewals(stream pb.Lease_LeaseKeepAliveServer, begun c
 			return err
 		}
 		err = l.mayRenew(ctx, &rights, request.ID)
-		r := &renewal{
-			id: request.ID, revision: l.db.Revision(),
-			deadline: time.Now().Add(l.renewer.leaderPatience()), done: make(chan struct{}),
-		}
+		r := &renewal{id: request.ID, revision: l.db.Revision()}
 		switch {
 		case err == nil:
-			err = r.enter(ctx, l.renewer.renewals)
+			err = l.renew(ctx, stream, r)
 		case errors.Is(err, lease.ErrLeaseNotFound):
+			err = stream.expect(ctx, r)
 			close(r.done)
-			err = nil
-		}
-		if err == nil {
-			err = r.enter(ctx, begun)
 		}
 		if err != nil {
 			return err
 		}
 	}
+}
+
+// renew passes a renewal to the renewer. A cluster's only member has no quorum to wait for, so it
+// answers right away, unless earlier answers are due.
+func (l *leaseServer) renew(ctx context.Context, stream *renewalStream, r *renewal) error {
+	if stream.unanswered.Load() == 0 && l.renewer.primary.renewAlone(r) && stream.direct.TryLock() {
+		defer stream.direct.Unlock()
+		return l.answerRenewal(stream, r)
+	}
+	if err := stream.expect(ctx, r); err != nil {
+		return err
+	}
+	r.deadline = time.Now().Add(l.renewer.leaderPatience())
+	return r.enter(ctx, l.renewer.renewals)
+}
+
+// expect has the handler answer a renewal when it is done.
+func (s *renewalStream) expect(ctx context.Context, r *renewal) error {
+	r.done = make(chan struct{})
+	s.unanswered.Add(1)
+	return r.enter(ctx, s.begun)
 }
 
 func (r *renewal) enter(ctx context.Context, queue chan<- *renewal) error {

@@ -41,6 +41,8 @@ type Options struct {
 	AwaitOpen func(context.Context) error
 	// ConfirmLeader is Member.BarrierV3 without the wait for entries to be applied. nil: that is used.
 	ConfirmLeader func(context.Context) error
+	// Alone reports whether this is the only member, and Member.BarrierV3 would not wait. It may be nil.
+	Alone func() bool
 	// Unapplied lists the entries of the log that wait to be applied. It comes with ConfirmLeader.
 	Unapplied func() []*raftpb.Entry
 

@@ -181,6 +181,17 @@ func (p *primary) renewHere(ctx context.Context, ids []int64) (renewed, error) {
 	return renewed{ttls}, nil
 }
 
+// renewAlone is renewHere for a live lease at a cluster's only member. It reports whether it has
+// set the renewal's TTL.
+func (p *primary) renewAlone(r *renewal) bool {
+	term := p.term.Load()
+	if term == 0 || p.options.Alone == nil || !p.options.Alone() {
+		return false
+	}
+	r.ttl = p.extend(r.id)
+	return r.ttl != leaseUndecided && p.options.Alone() && p.member.StatusV3().Term == term
+}
+
 // extend gives a lease its full time again. It leaves out one that is due, because the lessor would
 // wait for its end and hold up the batch.
 func (p *primary) extend(id int64) (ttl int64) {

@@ -73,6 +73,38 @@ func TestRenewalsDuringASlowEntry(t *testing.T) {
 	}
 }
 
+// TestRenewalAlone: the renewer decides, unless a live lease is renewed at the only member.
+func TestRenewalAlone(t *testing.T) {
+	d := opened(t, filepath.Join(t.TempDir(), "db"), 4)
+	d.Lessor().Promote(0)
+	if _, err := d.Lessor().Grant(1, 600); err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		id    int64
+		term  uint64
+		alone int // for so many looks
+		want  bool
+	}{
+		"alone":            {1, 7, 2, true},
+		"unknown lease":    {2, 7, 2, false},
+		"in a cluster":     {1, 7, 0, false},
+		"joined meanwhile": {1, 7, 1, false},
+		"elected again":    {1, 9, 2, false},
+	} {
+		p := &primary{core: &core{member: &stalled{status: Status{Term: c.term}}, db: d}}
+		p.term.Store(7)
+		p.options.Alone = func() bool {
+			c.alone--
+			return c.alone >= 0
+		}
+		r := &renewal{id: c.id}
+		if got := p.renewAlone(r); got != c.want || got && r.ttl != 600 {
+			t.Errorf("%s: %t, TTL %d", name, got, r.ttl)
+		}
+	}
+}
+
 // TestRenewalBehindARevocation: a follower has acknowledged the end of a lease, which the leader
 // has not applied yet.
 func TestRenewalBehindARevocation(t *testing.T) {
