@@ -149,6 +149,7 @@ func (d *Database) Reclaim() (waiting int64) {
 		if d.records.excess() > 0 {
 			d.records.forget()
 			d.unsaved.save(b)
+			d.unsaved.settle(b, func() bool { return false }) // an idle server commits nothing more
 			waiting = d.records.excess()
 		}
 	})
