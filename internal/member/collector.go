@@ -30,7 +30,7 @@ func (p *collectorPause) end() {
 	}
 }
 
-// openDatabase is raft.Config.Restored. mvcc decodes every value of the v3 database and keeps none,
+// openDatabase is raft.Config.Restored. mvcc decodes every record of the v3 database and keeps none,
 // so the collector has to run by then.
 func (m *Member) openDatabase(snapshot, last uint64) error {
 	if m.Database().Exists() {

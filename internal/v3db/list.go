@@ -67,7 +67,9 @@ type listing struct {
 	latest   int64 // the store's revision at the first page
 	revision int64 // that is read; 0 before the first page, if it is the latest
 
-	head [11]byte // for addRecord: a tag and a length
+	// These save addRecord its allocations.
+	head   [11]byte // a tag and a length
+	fields [3][]byte
 }
 
 func (l *listing) run(ctx context.Context) error {
@@ -159,7 +161,8 @@ func (l *listing) addRecord(record []byte) error {
 		record, _, rest = cutField(record, valueField)
 	}
 	head := protowire.AppendTag(l.head[:0], kvsField, protowire.BytesType)
-	return l.kv.call.Append(protowire.AppendVarint(head, uint64(len(record)+len(rest))), record, rest)
+	l.fields = [...][]byte{protowire.AppendVarint(head, uint64(len(record)+len(rest))), record, rest}
+	return l.kv.call.Append(l.fields[:]...)
 }
 
 // cutField splits an encoded message around a field, whose content it returns without tag and

@@ -2,6 +2,7 @@ package v3db
 
 import (
 	"path/filepath"
+	"runtime"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -48,6 +49,29 @@ func TestCompactionKeepsRecreatedKeys(t *testing.T) {
 		same("after a restart")
 		compact(revision + 1)
 		same("after the next compaction")
+	}
+}
+
+// TestIndexIsBuiltWithoutValues: a start copies no value, and still finds the lease behind it.
+func TestIndexIsBuiltWithoutValues(t *testing.T) {
+	const size = 16 << 20
+	path := filepath.Join(t.TempDir(), "db")
+	d := opened(t, path, 9)
+	if _, err := d.lessor.Grant(1, 600); err != nil {
+		t.Fatal(err)
+	}
+	d.kv.Put([]byte("leased"), make([]byte, size), 1)
+	want := everyKey(t, d)
+	closed(t, d)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	d = opened(t, path, 9)
+	runtime.ReadMemStats(&after)
+	if allocated := after.TotalAlloc - before.TotalAlloc; allocated >= size {
+		t.Errorf("the start has allocated %d bytes", allocated)
+	}
+	if !proto.Equal(everyKey(t, d), want) || len(d.lessor.Keys(1)) != 1 {
+		t.Error("the key or its lease has changed")
 	}
 }
 

@@ -2,6 +2,8 @@ package v3db
 
 import (
 	"fmt"
+	"math"
+	"slices"
 
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/schema"
@@ -21,7 +23,7 @@ func (d *Database) checkRevisions(bucket backend.Bucket, keys [][]byte) {
 	}
 }
 
-// scanTx is the read transaction in which mvcc lets watchers catch up.
+// scanTx is the read transaction in which mvcc builds its index, and lets watchers catch up.
 type scanTx struct {
 	backend.ReadTx
 	d *Database
@@ -31,5 +33,16 @@ type scanTx struct {
 func (t *scanTx) UnsafeRange(bucket backend.Bucket, key, end []byte, limit int64) (keys, values [][]byte) {
 	keys, values = t.ReadTx.UnsafeRange(bucket, key, end, limit)
 	t.d.checkRevisions(bucket, keys)
+	if limit > 0 && revisionOf(end) == math.MaxInt64 && bucket.ID() == schema.Key.ID() {
+		dropValues(values) // only the index is read in parts up to the last possible revision
+	}
 	return keys, values
+}
+
+// dropValues spares mvcc a copy of each value, which its index does not need.
+func dropValues(records [][]byte) {
+	for i, record := range records {
+		before, _, after := cutField(record, valueField)
+		records[i] = append(slices.Clip(before), after...)
+	}
 }
