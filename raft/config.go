@@ -154,6 +154,8 @@ const (
 	// followers (a count), keepBytes their size.
 	keepEntries = 5000
 	keepBytes   = 64 << 20
+	// keepAlone is their size in a cluster of one member.
+	keepAlone = 256 << 10
 	// maxPinned bounds the log that is kept for a member until it has its snapshot
 	// and replicates; entryCost is what an entry takes besides its data.
 	maxPinned = 256 << 20

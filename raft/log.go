@@ -138,7 +138,7 @@ func (s *logStorage) compact(applied uint64) (lost bool, err error) {
 		to = applied - s.keepEntries
 	}
 	if s.bytes >= 2*s.keepBytes {
-		to = max(to, s.boundBySize(applied))
+		to = max(to, s.boundBySize(applied, s.keepBytes))
 	}
 	if s.pinned > 0 {
 		to = min(to, s.pinned)
@@ -150,8 +150,23 @@ func (s *logStorage) compact(applied uint64) (lost bool, err error) {
 	return lost, s.Compact(to)
 }
 
-// boundBySize is the largest index from which on the applied entries exceed keepBytes.
-func (s *logStorage) boundBySize(applied uint64) uint64 {
+// compactAlone is the tighter bound of a cluster's only member. It applies once the first entry is
+// gone, because a new member needs a snapshot then anyway.
+func (s *logStorage) compactAlone(applied uint64) error {
+	first, err := s.FirstIndex()
+	if err != nil || first == 1 || applied < first || s.bytes < 2*keepAlone {
+		return err
+	}
+	to := s.boundBySize(applied, keepAlone)
+	if to < first {
+		return nil
+	}
+	s.bytes -= s.size(first, to+1)
+	return s.Compact(to)
+}
+
+// boundBySize is the largest index from which on the applied entries exceed so many bytes.
+func (s *logStorage) boundBySize(applied uint64, bytes int) uint64 {
 	first, _ := s.FirstIndex()
 	ents, err := s.Entries(first, applied+1, ^uint64(0))
 	if err != nil {
@@ -159,7 +174,7 @@ func (s *logStorage) boundBySize(applied uint64) uint64 {
 	}
 	size := 0
 	for i := len(ents) - 1; i >= 0; i-- {
-		if size += len(ents[i].GetData()); size > s.keepBytes {
+		if size += len(ents[i].GetData()); size > bytes {
 			return ents[i].GetIndex()
 		}
 	}

@@ -52,6 +52,22 @@ func TestLogInMemoryIsBoundedByBytes(t *testing.T) {
 	}
 }
 
+func TestOnlyMemberKeepsLittleOnceJoinersNeedASnapshot(t *testing.T) {
+	const size, applied, unapplied = 1 << 10, 1000, 600
+	s := newLogStorage(Config{})
+	if err := s.append(entries(1, applied+unapplied, size)); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []int{(applied + unapplied) * size, keepAlone + unapplied*size} {
+		if err := s.compactAlone(applied); err != nil || s.bytes != want {
+			t.Fatalf("%d bytes are held, want %d: %v", s.bytes, want, err)
+		}
+		if err := s.dropFirstEntry(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 func TestLogInMemoryCountsWhatIsOverwritten(t *testing.T) {
 	s := newLogStorage(Config{})
 	for _, es := range [][]*raftpb.Entry{entries(1, 10, 100), entries(6, 2, 1)} {

@@ -164,7 +164,7 @@ func (rs *reads) askAgain() { rs.asked = false }
 // when a write can be read here: a linearizable read needs no question. Each round calls it before its messages leave, with
 // which it might give up the lead.
 func (rs *reads) noteSole() {
-	rs.queue.sole.Store(rs.leadership.ownTerm && rs.lone() && len(rs.conf.GetLearners()) == 0)
+	rs.queue.sole.Store(rs.sole())
 }
 
 // answerable reports whether a question can be answered now. A leader must have applied an entry

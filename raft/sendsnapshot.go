@@ -195,6 +195,9 @@ func (s *snapshots) pin() {
 // another snapshot.
 func (s *snapshots) compact(applied uint64) {
 	lost, err := s.storage.compact(applied)
+	if err == nil && s.sole() {
+		err = s.storage.compactAlone(applied)
+	}
 	if err == nil && applied > 0 && s.hooks.JoinBySnapshot() {
 		err = s.storage.dropFirstEntry()
 	}

@@ -73,6 +73,11 @@ func (v *view) lone() bool {
 	return len(voters) == 1 && voters[0] == v.self
 }
 
+// sole reports whether this member leads a cluster that has no other.
+func (v *view) sole() bool {
+	return v.leadership.ownTerm && v.lone() && len(v.conf.GetLearners()) == 0
+}
+
 // replaying reports whether entries are still being applied that were committed when this member
 // was started. Until then it votes and follows, but does not campaign.
 func (v *view) replaying() bool { return v.applied < v.replayTo }
