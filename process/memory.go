@@ -32,6 +32,8 @@ const (
 	minHeap = 4 << 20
 	// mostGarbage is how much garbage gathers at most under a heavy load, if there is less in use and memory for it.
 	mostGarbage = 44 << 20
+	// mostGrowth is how much more garbage a collection waits for than the last one did.
+	mostGrowth = 6 << 20
 	// often is how often a small heap is collected under a load.
 	often = time.Second
 )
@@ -94,17 +96,18 @@ func readHeap() heap {
 func (c *collector) adapt(h heap, now time.Time) {
 	want := c.percentFor(h, now.Sub(c.at))
 	c.at, c.total = now, h.total
-	if 4*want < 3*c.percent || 3*want > 4*c.percent || want == 100 && c.percent != want {
+	if 4*want < 3*c.percent || 9*want > 10*c.percent || want == 100 && c.percent != want {
 		debug.SetGCPercent(want)
 		c.percent = want
 	}
 }
 
 // percentFor returns the percentage with which the next collection comes in `often`, if the load stays the same; 100 at least.
-// From one collection to the next the heap grows to twice its garbage at most: a short burst is no load.
+// From one collection to the next the garbage doubles at most, within mostGrowth: a short burst is no load.
 func (c *collector) percentFor(h heap, since time.Duration) int {
 	longer := min(2, often.Seconds()/max(since, time.Millisecond).Seconds())
-	garbage := min(float64(h.total-c.total)*longer, float64(c.most))
+	last := float64(h.total - c.total)
+	garbage := min(last*longer, last+mostGrowth, float64(c.most))
 	// Go multiplies with it both what it has found in use and minHeap, and takes the larger result.
 	inUse := 100 * garbage / float64(h.live+h.roots+1)
 	least := 100 * (garbage + float64(h.live)) / minHeap

@@ -35,3 +35,11 @@ func TestPercentFollowsTheLoad(t *testing.T) {
 		}
 	}
 }
+
+func TestBurstAddsLittleGarbage(t *testing.T) {
+	const live = 20 << 20
+	c := &collector{most: mostGarbage, percent: 100}
+	if got := c.percentFor(heap{live: live, total: live}, time.Millisecond); got <= 100 || got > 130 {
+		t.Errorf("%d %% after one early collection", got)
+	}
+}
