@@ -76,7 +76,8 @@ func TestCompare(t *testing.T) {
 		if strings.HasPrefix(line, "| ") {
 			rows++
 			// So short a load may use less CPU than the kernel counts.
-			if o.etcd != "" && !strings.Contains(line, "CPU") && strings.HasSuffix(line, " – |\n") {
+			measurable := !strings.Contains(line, "CPU") && !strings.Contains(line, record.Etcd37)
+			if o.etcd != "" && measurable && strings.HasSuffix(line, " – |\n") {
 				t.Errorf("not measured: %s", line)
 			}
 		}

@@ -47,6 +47,7 @@ var (
 	}
 	txnLoads     = []namedLoad{{"cas", busy, nil}, {"txn", busy, nil}}
 	mixedLoads   = []namedLoad{{"mixed", busy, nil}}
+	compactions  = []namedLoad{{workload: compaction}}
 	putLoads     = []namedLoad{{"put", busy, nil}}
 	clusterLoads = []namedLoad{{"put", busy, nil}, {"renew", busy, nil}}
 	largeLoads   = []namedLoad{{"page", 1, []string{"--prepared"}}, {"count", 1, []string{"--prepared"}}}
@@ -81,7 +82,7 @@ func (s setup) take(b *Bench, ctx context.Context, name string) {
 			if round >= b.Form.Rounds && l.workload != s.repeat {
 				continue
 			}
-			able := up.without(func(subject Subject) bool {
+			able := up.inRound(round).without(func(subject Subject) bool {
 				return !s.v3 && l.workload == "txn" && !hasV2Txn(targets[subject.Name].first)
 			})
 			able.round(ctx, name, 0, round, func(t *turn) figures {
@@ -111,12 +112,14 @@ func hasV2Txn(s *server.Server) bool {
 	return resp.StatusCode != http.StatusNotFound
 }
 
-// run lasts two thirds of what the form says, because there are many loads. A paced one needs all of
-// the time for its p99, and more clients for the requests that pile up.
+// run is one turn of a load. A paced one needs more clients, for the requests that pile up.
 func (s setup) run(t *turn, l namedLoad, at target) figures {
-	d, clients, rate := t.bench.Form.Duration*2/3, l.clients, 0
+	if l.workload == compaction {
+		return t.besideCompaction(at)
+	}
+	d, clients, rate := t.bench.Form.Duration, l.clients, 0
 	if s.paced {
-		d, clients, rate = t.bench.Form.Duration, 4*clients, record.FixedRate
+		clients, rate = 4*clients, record.FixedRate
 	}
 	flags := slices.Concat(at.flags, l.flags,
 		[]string{"--duration", d.String(), "--clients", fmt.Sprint(clients), "--rate", fmt.Sprint(rate)})

@@ -35,7 +35,7 @@ type Form struct {
 // Full is what the page is made of, Quick is to try whether everything works.
 var (
 	Full = Form{
-		Rounds: 6, Duration: 1500 * time.Millisecond, Turns: 3, Quiet: 500 * time.Millisecond, Idle: 10 * time.Second,
+		Rounds: 6, Duration: time.Second, Turns: 2, Quiet: 500 * time.Millisecond, Idle: 5 * time.Second,
 		Clients: []int{1, 4, 16, 64, 256, 1024}, Keys: []int{1_000, 10_000, 100_000, 1_000_000},
 		Fills: 1, Watchers: 10_000, FanOut: 8_000,
 	}
@@ -49,7 +49,7 @@ var (
 func (f Form) fewRounds() int { return (f.Rounds + 1) / 2 }
 
 // manyRounds are those of the loads whose floors are closer than the noise of a few rounds.
-func (f Form) manyRounds() int { return 3 * f.Rounds }
+func (f Form) manyRounds() int { return 2 * f.Rounds }
 
 // Bench takes measures. One goroutine uses it.
 type Bench struct {
@@ -64,6 +64,11 @@ type Bench struct {
 func (b Bench) without(leave func(Subject) bool) *Bench {
 	b.Subjects = slices.DeleteFunc(slices.Clone(b.Subjects), leave)
 	return &b
+}
+
+// inRound leaves the last release out of the additional rounds, which are for the floors beside etcd.
+func (b Bench) inRound(round int) *Bench {
+	return b.without(func(s Subject) bool { return round >= b.Form.Rounds && s.isRelease() })
 }
 
 // pandoAlone has only the first subject.
@@ -104,6 +109,7 @@ var measures = append([]measure{
 	{"v3-tls", setup{v3: true, tls: true, loads: v3Loads}.take},
 	{"v3-ports", setup{v3: true, tls: true, ports: true, loads: putLoads}.take},
 	{"v3-three", setup{v3: true, tls: true, members: 3, loads: clusterLoads}.take},
+	{"v3-compaction", setup{v3: true, loads: compactions}.take},
 	{"v3-large", setup{v3: true, tls: true, large: true, loads: largeLoads}.take},
 }, features()...)
 

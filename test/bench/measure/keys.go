@@ -74,7 +74,7 @@ func (t *turn) besideReader(s *server.Server) figures {
 	alone := t.during(d, []*server.Server{s}, "put", 1, "--prefix", "/beside")
 	stop := t.reading(s)
 	// Long enough for the slowest to send a million keys once.
-	beside := t.during(5*d, []*server.Server{s}, "put", 1, "--prefix", "/beside")
+	beside := t.during(7*d, []*server.Server{s}, "put", 1, "--prefix", "/beside")
 	reads, err := stop()
 	if err != nil {
 		t.Fatal(err)

@@ -18,7 +18,7 @@ func requests(workload string, size, clients int) func(*Bench, context.Context, 
 			rounds = b.Form.manyRounds()
 		}
 		for round := range rounds {
-			up.round(ctx, name, 0, round, func(t *turn) figures {
+			up.inRound(round).round(ctx, name, 0, round, func(t *turn) figures {
 				l := t.during(b.Form.Duration, up.of(t), workload, clients)
 				return l.figures().with(l.percentiles())
 			})

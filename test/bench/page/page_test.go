@@ -44,10 +44,10 @@ func TestTableLeavesOutWhatIsEmpty(t *testing.T) {
 }
 
 // of makes a record with one figure in two rounds.
-func of(measure, value string, at int, pando, etcd, disk [2]float64) *record.Record {
+func of(measure, value string, at int, pando, etcd [2]float64) *record.Record {
 	r := &record.Record{}
 	for round := range 2 {
-		for subject, v := range map[string]float64{record.Pando: pando[round], record.Etcd34: etcd[round], record.Disk: disk[round]} {
+		for subject, v := range map[string]float64{record.Pando: pando[round], record.Etcd34: etcd[round]} {
 			if v > 0 {
 				r.Samples = append(r.Samples, record.Sample{
 					Measure: measure, Subject: subject, Round: round, At: at, Values: map[string]float64{value: v},
@@ -62,25 +62,24 @@ func TestReached(t *testing.T) {
 	none := [2]float64{}
 	for _, c := range []struct {
 		name, measure, value string
-		pando, etcd, disk    [2]float64
+		pando, etcd          [2]float64
 		want                 string
 	}{
-		{"a sixth", "get", "cpu-us", [2]float64{10, 8}, [2]float64{60, 48}, none, "goal"},
-		{"a quarter", "get", "cpu-us", [2]float64{10, 8}, [2]float64{40, 32}, none, "floor"},
-		{"hardly less", "get", "cpu-us", [2]float64{10, 8}, [2]float64{11, 9}, none, "**no**"},
-		{"nobody beside", "get", "cpu-us", [2]float64{10, 8}, none, none, "–"},
-		{"near the disk", "put-one", "p50-us", [2]float64{150, 250}, [2]float64{400, 400}, [2]float64{100, 150}, "goal"},
-		{"far from the disk", "put-one", "p50-us", [2]float64{300, 300}, [2]float64{400, 400}, [2]float64{100, 150}, "floor"},
-		{"small", "keys", "key-bytes", [2]float64{300, 390}, none, none, "goal"},
-		{"large", "keys", "key-bytes", [2]float64{1000, 1000}, none, none, "**no**"},
-		{"no growth", "crowd", "crowd-put-ratio", [2]float64{1.1, 1.2}, none, none, "yes"},
-		{"growth", "crowd", "crowd-put-ratio", [2]float64{1.5, 1.2}, none, none, "**no**"},
+		{"a sixth", "get", "cpu-us", [2]float64{10, 8}, [2]float64{60, 48}, "goal"},
+		{"a quarter", "get", "cpu-us", [2]float64{10, 8}, [2]float64{40, 32}, "floor"},
+		{"hardly less", "get", "cpu-us", [2]float64{10, 8}, [2]float64{11, 9}, "**no**"},
+		{"nobody beside", "get", "cpu-us", [2]float64{10, 8}, none, "–"},
+		{"between floor and goal", "put-one", "p50-us", [2]float64{300, 300}, [2]float64{400, 400}, "floor"},
+		{"small", "keys", "key-bytes", [2]float64{300, 390}, none, "goal"},
+		{"large", "keys", "key-bytes", [2]float64{1000, 1000}, none, "**no**"},
+		{"no growth", "crowd", "crowd-put-ratio", [2]float64{1.1, 1.2}, none, "yes"},
+		{"growth", "crowd", "crowd-put-ratio", [2]float64{1.5, 1.2}, none, "**no**"},
 	} {
 		at := 0
 		if c.measure == "keys" {
 			at = 1000
 		}
-		v := &view{Record: of(c.measure, c.value, at, c.pando, c.etcd, c.disk), subjects: []string{record.Pando, record.Etcd34}}
+		v := &view{Record: of(c.measure, c.value, at, c.pando, c.etcd), subjects: []string{record.Pando, record.Etcd34}}
 		for _, q := range requirements {
 			if q.measure == c.measure && q.value == c.value {
 				if got := v.reached(q, v.figure(q.measure, q.value)); got != c.want {

@@ -2,8 +2,6 @@ package page
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"pando/test/bench/record"
@@ -11,9 +9,8 @@ import (
 
 // bound is what a figure is held to; one of its fields is set, or none: then it is not.
 type bound struct {
-	share     float64 // of etcd's figure, in the same round
-	most      float64
-	aboveDisk float64 // so much more than a bare fdatasync, in the same round
+	share float64 // of etcd's figure, in the same round
+	most  float64
 }
 
 // requirement is a row with its bounds.
@@ -41,6 +38,9 @@ var requirements = []requirement{
 	shareOf(record.Etcd37, "v3", "put-cpu-us", 0.70, 0.50),
 	shareOf(record.Etcd37, "v3-ports", "put-cpu-us", 0.80, 0.50),
 	shareOf(record.Etcd34, "v3", "put-cpu-us", 0.85, 0.50),
+	shareOf(record.Etcd37, "v3", "renew-cpu-us", 0.90, 0.50),
+	shareOf(record.Etcd34, "v3-large", "restarted-bytes", 1, 0.70),
+	shareOf(record.Etcd37, "v3-compaction", "max-us", 1, 0.50),
 	shareOf(record.Etcd37, "v3-tls", "put-cpu-us", 0.42, 0.25),
 	shareOf(record.Etcd37, "v3-tls", "watch-one-cpu-us", 0.50, 0.33),
 	shareOf(record.Etcd37, "v3-large", "restarted-page-cpu-us", 0.25, 0.15),
@@ -55,9 +55,9 @@ var requirements = []requirement{
 	shareOf(record.Etcd34, "qget", "cpu-us", 1/3.8, 0.20),
 	shareOf(record.Etcd34, "tls", "get-cpu-us", 0.52, 0.35),
 	shareOf(record.Etcd34, "tls", "put-cpu-us", 0.55, 0.35),
-	shareOf(record.Etcd34, "watch-write", "last-us", 1/1.5, 1/3.0),
+	shareOf(record.Etcd34, "watch-write", "last-us", 0.55, 0.33),
 	shareOf(record.Etcd34, "three-put-one", "p50-us", 1/1.2, 0.50),
-	{rowOf("put-one", "p50-us"), record.Etcd34, bound{share: 1 / 1.2}, bound{aboveDisk: 80}},
+	shareOf(record.Etcd34, "put-one", "p50-us", 0.83, 0.60),
 	atMost(rowOf("keys", "key-bytes"), 900, 400),
 	atMost(rowOf("keys", "p99-us"), 60_000, 15_000),
 	atMost(rowOf("keys", "beside-reader-max-us"), 100_000, 10_000),
@@ -106,8 +106,6 @@ func (q requirement) text(b bound) string {
 		return fmt.Sprintf("%.2f", b.share)
 	case b.most > 0:
 		return q.unit().short(b.most)
-	case b.aboveDisk > 0:
-		return "fdatasync + " + q.unit().short(b.aboveDisk)
 	}
 	return ""
 }
@@ -138,26 +136,8 @@ func (v *view) within(b bound, etcd string, f record.Figure) (is, known bool) {
 	case b.most > 0:
 		s := v.Spread(record.Pando, f)
 		return s.Median <= b.most, s.Rounds > 0
-	case b.aboveDisk > 0:
-		above := v.aboveDisk(f)
-		return above.Median <= b.aboveDisk, above.Rounds > 0
 	}
 	return false, false
-}
-
-// aboveDisk is how much more than a bare fdatasync Pando takes, round by round.
-func (v *view) aboveDisk(f record.Figure) record.Spread {
-	disk := v.Rounds(record.Disk, f)
-	above := v.Rounds(record.Pando, f)
-	for round := range maps.Clone(above) {
-		bare, ok := disk[round]
-		if !ok {
-			delete(above, round)
-			continue
-		}
-		above[round] -= bare
-	}
-	return record.SpreadOf(slices.Collect(maps.Values(above)))
 }
 
 // figure is at the largest number that a measure went through.

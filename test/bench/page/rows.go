@@ -61,6 +61,7 @@ var sections = map[string][]row{
 		{"restart with {n} v2 keys, killed as the fill ends", "keys", "crash-us"},
 		{"memory after a restart with {n} v2 keys", "keys", "restarted-bytes"},
 		{"memory with the v3 keys of 2 KB, after a restart and the pages", "v3-large", "restarted-bytes"},
+		{"longest v3 put during a compaction", "v3-compaction", "max-us"},
 	},
 	"waiting": {
 		{"memory per watcher, with {n} on one key", "watch-memory", "watcher-bytes"},

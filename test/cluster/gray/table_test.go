@@ -77,7 +77,7 @@ func (s *samples) cell(fault, goal string, program cluster.Kind) string {
 	if least == most {
 		return median
 	}
-	return fmt.Sprintf("%s (%s to %s)", median, least, most)
+	return fmt.Sprintf("%s (%s–%s)", median, least, most)
 }
 
 func seconds(d time.Duration) string {
