@@ -92,6 +92,7 @@ func BenchmarkOldWaitIndex(b *testing.B) {
 			for i := range events {
 				bench.set(fmt.Sprintf("/1/svc/%d/config", i%5000))
 			}
+			bench.watch("/1/first", true, false, 1).Close() // it builds the filters
 			for i := 0; b.Loop(); i++ {
 				bench.watch(fmt.Sprint("/1/svc/quiet", i), true, false, 1).Close()
 			}

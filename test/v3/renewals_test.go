@@ -55,6 +55,15 @@ func TestRenewalsInABurst(t *testing.T) {
 	}
 }
 
+// TestRenewalsInABurstAlone: direct answers do not overtake those about a missing lease.
+func TestRenewalsInABurstAlone(t *testing.T) {
+	t.Parallel()
+	client := content.Connect(t, server.Start(t, server.Options{}).Endpoint)
+	live := grantFor(t, client, 600)
+	renewInABurst(t, client, []*clientv3.LeaseGrantResponse{live}, 600)
+	renewInABurst(t, client, []*clientv3.LeaseGrantResponse{live, {ID: 1}, live}, 600)
+}
+
 func renewInABurst(t *testing.T, c *clientv3.Client, leases []*clientv3.LeaseGrantResponse, count int) {
 	t.Helper()
 	stream, err := pb.NewLeaseClient(c.ActiveConnection()).LeaseKeepAlive(t.Context())
