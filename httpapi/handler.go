@@ -150,7 +150,7 @@ func (h *handler) routes() http.Handler {
 	h.selfRoutes(handle)
 	if h.Page != nil {
 		handle("/ui/*", "ui", allow(h.Page.ServeHTTP, http.MethodGet, http.MethodHead))
-		unobserved("/ui", http.RedirectHandler("/ui/", http.StatusMovedPermanently).ServeHTTP)
+		unobserved("/ui", redirectToPage(http.StatusMovedPermanently))
 	}
 	if h.Metrics != nil {
 		handle("/metrics", "metrics", h.Metrics.ServeHTTP)
@@ -163,7 +163,7 @@ func (h *handler) routes() http.Handler {
 		unobserved(pprofPath, serveProfile)
 		unobserved(pprofPath+"/*", serveProfile)
 	}
-	mux.NotFound(http.NotFound)
+	mux.NotFound(h.notFound)
 	return mux
 }
 
