@@ -35,9 +35,18 @@ var manualTemplate = template.Must(template.New("").Parse(`<!doctype html>
 <link rel="icon" href="{{.Root}}icon.svg">
 <link rel="stylesheet" href="{{.Root}}style.css">
 </head>
-<body class="manual">
-<p><a href="{{.Root}}">Keys</a> · <a href="{{.Root}}#cluster">Cluster</a> · <a href="{{.Root}}manual/">Manual</a></p>
+<body class="document">
+<header>
+<a class="name" href="{{.Root}}"><img src="{{.Root}}icon.svg" alt="" width="24" height="24"> Pando</a>
+<nav aria-label="Views">
+<a href="{{.Root}}">Keys</a>
+<a href="{{.Root}}#cluster">Cluster</a>
+<a href="{{.Root}}manual/" aria-current="true">Manual</a>
+</nav>
+</header>
+<article class="manual">
 {{.Body}}
+</article>
 </body>
 </html>
 `))

@@ -65,8 +65,8 @@ type Rename = (name: string) => string;
 /** What an address shows. */
 interface Place { key?: string; search?: string; values?: boolean; cluster?: boolean }
 
-/** An error, with the fields of an ApiError if the server has refused. */
-type Failure = Error & { status?: number; code?: number; denied?: boolean; stranger?: boolean };
+/** An error, with the fields of an ApiError if the server has refused. unknown: see written in api.js. */
+type Failure = Error & { status?: number; code?: number; denied?: boolean; stranger?: boolean; unknown?: boolean };
 
 type Conditions = { prevIndex?: number; prevExist?: boolean };
 type Query = Record<string, string | number | boolean | undefined>;
@@ -91,6 +91,8 @@ interface Api {
   watch(options: { tree: Tree; signal: AbortSignal; begun(): void }): AsyncGenerator<Told>;
   mayWrite(key: string): Promise<boolean>;
   write(key: string, value: string | Uint8Array, conditions: Conditions, ttl?: number | string): Promise<KeyNode>;
+  setTTL(node: Decoded, ttl: string): Promise<KeyNode>;
+  rename(node: Decoded, to: string): Promise<void>;
   remove(node: Entry): Promise<number>;
   removeAll(dir: string, counted: Counted): Promise<{ keys: number; index: number } | null>;
   shares(): Promise<string[]>;
@@ -98,7 +100,7 @@ interface Api {
   loadBulk(): Promise<Bulk>;
   loadUndo(): Promise<Undo>;
   makeDir?(key: string, ttl?: number | string): Promise<KeyNode>; // v2 only
-  remembered?(key: string, dir: boolean, signal: AbortSignal): Promise<Change[]>; // v2 only
+  remembered?(key: string, dir: boolean, signal: AbortSignal, reach?: number): Promise<Change[]>; // v2 only
   Lease?: Function; // v3 only
 }
 
@@ -136,7 +138,7 @@ interface Step { key: string; then?: KeyNode; now?: KeyNode }
 interface Undo {
   read(scope: Scope, index: number, signal: AbortSignal): Promise<{ then: Snapshot; now: Snapshot }>;
   keyAt(key: string, index: number, signal: AbortSignal): Promise<KeyNode | null>;
-  apply(steps: Step[]): AsyncGenerator<{ step: Step; done: boolean }[]>;
+  apply(steps: Step[], stopped: () => boolean): AsyncGenerator<{ step: Step; done: boolean }[]>;
 }
 
 /** A line of the history; internal/history/audit/line.go has its fields. */
@@ -196,7 +198,10 @@ interface Overview {
   v3: boolean;
   shares: number;
   raised?: string[];
+  passwords?: boolean;
 }
+
+interface Backup { everySeconds: number; ageSeconds: number | null; failing: boolean }
 
 interface Member {
   id: string;
@@ -219,7 +224,8 @@ interface Member {
     v2Bytes: number;
     v2Quota: number;
     quarantined: boolean;
-    backup?: { everySeconds: number; ageSeconds: number | null; failing: boolean };
+    backup?: Backup;
+    offsite?: Backup;
     clockAheadSeconds?: number;
     certificate?: { leftSeconds: number; lifeSeconds: number };
     appends?: Record<string, number>;

@@ -29,6 +29,27 @@ export class ApiError extends Error {
   get denied() {
     return this.status === 401;
   }
+
+  // certain: nothing was written. A 503 without a code may be from a proxy that gave up waiting,
+  // and 408 and 499 are requests that were cancelled on their way.
+  get certain() {
+    if (this.status < 500) return ![408, 499].includes(this.status);
+    return this.status === 501 || this.status === 503 && this.code > 0;
+  }
+}
+
+// written returns the JSON that answers a write. Every write of a key passes here. Unless the server
+// has refused it, a write that fails may still be carried out: its error is marked as unknown.
+/** @param {Promise<Response>} answer */
+export async function written(answer) {
+  try {
+    return await (await answer).json();
+  } catch (error) {
+    if (error.certain) throw error;
+    document.dispatchEvent(new Event('unanswered')); // cluster.js looks for the reason
+    const why = error instanceof ApiError ? error.message : 'no answer';
+    throw Object.assign(new Error(`the outcome is unknown (${why})`), { unknown: true });
+  }
 }
 
 // The name and the password stay in this page's memory: other pages cannot use them, and closing
@@ -38,9 +59,21 @@ let authorization = '';
 // signIn returns a function that goes back to the previous user.
 /** @type {Api['signIn']} */
 export async function signIn(name, password) {
+  if (name && !await hasPasswords()) await checkRootOfV3(basic(name, password));
   const previous = authorization;
   authorization = basic(name, password);
   return () => { authorization = previous; };
+}
+
+const hasPasswords = async () => (await (await request('/v2/auth/enable', {}, '')).json()).enabled;
+
+// Without passwords v2 takes any name. Only v3's root gains by signing in: history and shares.
+/** @param {string} login */
+async function checkRootOfV3(login) {
+  /** @param {string} as */
+  const isAdmitted = (as) => request('/v2/shares', {}, as).then(() => true, () => false);
+  if (!await isAdmitted('') && await isAdmitted(login)) return;
+  throw new Error("Authentication is off for v2 keys. Only the v3 API's root can sign in here.");
 }
 
 /** @type {(name: string, password: string) => string} */
@@ -69,15 +102,18 @@ function setClock(date) {
 // now is the time by the server's clock, which keys expire by.
 export const now = () => Date.now() + ahead;
 
-/** @param {string} url @param {RequestInit} options */
-export async function request(url, options = {}, login = authorization) {
+// request takes a path of the server. It is sent relative to the page, which a reverse proxy may
+// serve below a prefix.
+/** @param {string} path @param {RequestInit} options */
+export async function request(path, options = {}, login = authorization) {
   const headers = new Headers(options.headers);
+  headers.set('X-Pando-Site', location.host); // a proxy may replace Host; no other site can send this
   if (login) headers.set('Authorization', login);
-  const response = await fetch(url, { ...options, headers, cache: 'no-store' });
+  const response = await fetch('..' + path, { ...options, headers, cache: 'no-store' });
   setClock(response.headers.get('Date'));
   if (response.ok) return response;
-  const text = await response.text();
-  let body = { message: text.trim().slice(0, 500) };
+  const text = (await response.text()).trim();
+  let body = { message: text.startsWith('<') ? '' : text.slice(0, 500) }; // proxies answer in HTML
   try {
     body = JSON.parse(text);
   } catch { /* not every refusal is JSON */ }
@@ -201,14 +237,31 @@ async function put(key, conditions, fields) {
     : encodeURIComponent(v));
   const body = Object.entries(fields).map(([name, v]) => name + '=' + encode(v)).join('&');
   const headers = { 'Content-Type': 'application/x-www-form-urlencoded' };
-  const response = await request(keyURL(key, conditions), { method: 'PUT', body, headers });
-  return (await response.json()).node;
+  return (await written(request(keyURL(key, conditions), { method: 'PUT', body, headers }))).node;
 }
 
 // write stores a value, text or bytes. Without a ttl (in seconds) the key is permanent.
 /** @type {Api['write']} */
 export function write(key, value, conditions, ttl) {
   return put(key, conditions, ttl ? { value, ttl } : { value });
+}
+
+// setTTL writes the value again, because a refresh would tell no watcher.
+/** @type {Api['setTTL']} */
+export const setTTL = (node, ttl) => write(node.key, node.bytes, { prevIndex: node.modifiedIndex }, ttl);
+
+// rename moves a value and its TTL in one transaction, if the key is unchanged and the name is free.
+/** @type {Api['rename']} */
+export async function rename({ key, value, value64, ttl = 0, expiration, modifiedIndex }, to) {
+  const ops = [
+    { method: 'DELETE', key, prevIndex: modifiedIndex },
+    {
+      method: 'PUT', key: to, prevExist: false,
+      ...(value64 === undefined ? { value } : { value64 }),
+      ttl: expiration && Math.max(1, ttl),
+    },
+  ];
+  await written(request('/v2/txn', { method: 'POST', body: JSON.stringify({ ops }) }));
 }
 
 /** @type {Required<Api>['makeDir']} */
@@ -220,8 +273,7 @@ export function makeDir(key, ttl) {
 // it asks for one that cannot be: no key has that index.
 /** @type {Api['mayWrite']} */
 export async function mayWrite(key) {
-  const { enabled } = await (await request('/v2/auth/enable')).json();
-  if (!enabled) return true;
+  if (!await hasPasswords()) return true;
   try {
     await put(key, { prevExist: true, prevIndex: '18446744073709551615' }, { value: '' });
   } catch (error) {
@@ -234,7 +286,7 @@ export async function mayWrite(key) {
 /** @type {Api['remove']} */
 export async function remove(node) {
   const query = node.dir ? { recursive: true } : { prevIndex: node.modifiedIndex };
-  return (await (await request(keyURL(node.key, query), { method: 'DELETE' })).json()).node.modifiedIndex;
+  return (await written(request(keyURL(node.key, query), { method: 'DELETE' }))).node.modifiedIndex;
 }
 
 // removeAll removes a directory, or returns null if it has grown since it was counted. v2 has no
@@ -281,17 +333,18 @@ export async function* lines(response) {
 const maxRemembered = 4 << 20; // characters of values
 
 // remembered returns the events at and below a key that the server still knows, oldest first. It
-// returns none if their values are too long.
+// returns none if their values are too long. reach limits it to the server's last so many changes.
 /** @type {Required<Api>['remembered']} */
-export async function remembered(key, dir, signal) {
+export async function remembered(key, dir, signal, reach) {
   const query = { wait: true, stream: true, waitTimeout: 0, encoding: 'base64', recursive: dir };
   /** @param {number | string} waitIndex */
   const ask = (waitIndex) => request(keyURL(dir ? inside(key) : key, { ...query, waitIndex }), { signal });
+  const first = reach ? Math.max(1, (await list(key, { limit: 1 })).index - reach) : 1;
   let response;
   try {
-    response = await ask(1);
+    response = await ask(first);
   } catch (error) {
-    const oldest = /\[(\d+)\/1\]/.exec(error.cause);
+    const oldest = /\[(\d+)\/\d+\]/.exec(error.cause);
     if (error.code !== codes.historyCleared || !oldest) throw error;
     response = await ask(oldest[1]);
   }

@@ -1,7 +1,7 @@
 // The overview: whether the cluster is well, which member is slow, and what this one does.
 import { html } from 'preact';
 import { Folded, Later } from './later.js';
-import { appendTime, backupIsLate, behind, isSlow, problems, slow } from './problems.js';
+import { appendTime, backupIsLate, behind, labelsOf, offsite, problems, running, slow } from './problems.js';
 import { brief, duration, size } from './text.js';
 
 const loadUsage = async () => (await import('./usage.js')).Usage;
@@ -9,16 +9,16 @@ const loadClients = async () => (await import('./audit/clients.js')).Clients;
 
 /** @param {{cluster: Cluster, api: Api, shares: string[]}} props */
 export function ClusterView({ cluster, api, shares }) {
-  const { now, looks } = cluster;
+  const { now, looks, lost } = cluster;
   return html`
     <section class="cluster" aria-label="Cluster">
       <${Problems} all=${problems(cluster)} />
-      <h2>Members</h2>
-      ${now ? html`<${Members} now=${now} />` : html`<p>Asking the members…</p>`}
+      <div class="title"><h2>Members</h2>
+        <p class="dim">${now && (lost ? 'As they were last seen.' : now.members.length > 1 && running(now))}</p></div>
+      ${now ? html`<${Members} now=${now} lost=${lost} />` : html`<p>Asking the members…</p>`}
       <${Folded} summary="Busiest clients" load=${loadClients} api=${api} user=${api.session.user} />
       ${now && looks.length > 0 && html`
         <${Later} load=${loadUsage} now=${now} looks=${looks} names=${api.names} shares=${shares} />`}
-      <p><a href="manual/">Manual</a></p>
     </section>`;
 }
 
@@ -27,22 +27,33 @@ const Problems = ({ all }) => html`
   <ul class="problems" role="alert" hidden=${!all.length}>${all.map(({ text, help, page, from = '' }) => html`
     <li key=${text}><strong>${text}.</strong> ${help} <a href=${`${from}manual/${page}`}>What to do</a></li>`)}</ul>`;
 
-/** @param {{now: Overview}} props */
-function Members({ now }) {
+/** @param {{now: Overview, lost: boolean}} props */
+function Members({ now, lost }) {
   const alarms = now.members.flatMap((m) => (
     [m.status?.v3Full && 'NOSPACE', m.differs && 'CORRUPT'].filter(Boolean).map((a) => `${a} on ${m.name}`)));
   alarms.push(...now.raised ?? []);
   return html`
-    <table class="members stacks">
-      <thead><tr><th>member</th><th>state</th>
+    <table class="members">
+      <thead><tr><th>member</th><th>role</th><th>health</th>
         <th title="How long a sync of its log takes: mean of the last few">disk</th>
         <th title="How long it takes to acknowledge what the leader sends: mean of the last few writes">replication</th>
         <th title="The last entry of the log that it has applied">index</th>
         <th>version</th><th>address for clients</th></tr></thead>
-      <tbody>${now.members.map((m) => html`<${Member} key=${m.id} now=${now} m=${m} />`)}</tbody>
+      <tbody>${now.members.map((m) => html`<${Member} key=${m.id} now=${now} m=${m} lost=${lost} />`)}</tbody>
     </table>
-    <p>Alarms: <span class=${alarms.length ? 'bad' : ''}>${alarms.join(', ') || 'none'}</span></p>
-    <${Backups} now=${now} />`;
+    <div class="facts">
+      <p>Alarms: <span class=${alarms.length ? 'bad' : ''}>${alarms.join(', ') || 'none'}</span></p>
+      <${Backups} now=${now} />
+      <${Offsite} now=${now} />
+    </div>`;
+}
+
+/** @param {{now: Overview}} props */
+function Offsite({ now }) {
+  const found = offsite(now);
+  if (!found) return null;
+  const text = found.age === null ? 'none yet' : `up to date ${duration(found.age)} ago`;
+  return html`<p>Offsite backups: <span class=${found.wrong ? 'bad' : ''}>${text}</span></p>`;
 }
 
 /** @param {{now: Overview}} props */
@@ -57,18 +68,22 @@ function Backups({ now }) {
   return html`<p>Backups: ${each.length ? each.flatMap((one, i) => (i ? [', ', one] : [one])) : none}</p>`;
 }
 
-// A narrow screen stacks the cells, and puts data-label before each.
-/** @param {{now: Overview, m: Member}} props */
-function Member({ now, m }) {
+const idle = 'idle'; // no write was timed within the last minute
+
+// A narrow screen shows a card for each member, and puts data-label before each figure.
+/** @param {{now: Overview, m: Member, lost: boolean}} props */
+function Member({ now, m, lost }) {
   const { status } = m;
   /** @param {number} seconds */
-  const time = (seconds) => (seconds ? html`<span class=${seconds > slow ? 'bad' : ''}>${brief(seconds)}</span>` : '–');
+  const time = (seconds) => (seconds ? html`<span class=${seconds > slow ? 'bad' : ''}>${brief(seconds)}</span>` : idle);
   const late = behind(now, m);
-  return html`<tr>
+  const { tone, text } = healthOf(now, m, lost);
+  return html`<tr class=${tone === 'bad' ? 'unwell' : ''}>
     <td><strong>${m.name || 'new'}</strong> <small>${m.id}</small></td>
-    <td data-label="state">${state(now, m)}</td>
+    <td>${roleOf(now, m)}</td>
+    <td><span class="state ${tone}">${text}</span></td>
     <td data-label="disk">${status && html`${time(status.syncSeconds)} <small>${status.diskFree >= 2 ** 60 ? 'no limit' : `${size(status.diskFree)} free`}</small>`}</td>
-    <td data-label="replication">${status && m.id !== now.leader && time(appendTime(now, m))}</td>
+    <td data-label="replication">${status && !!now.leader && m.id !== now.leader && time(appendTime(now, m))}</td>
     <td data-label="index">${status && html`${status.applied} ${late > 0 && html`<small>${late} behind</small>`}`}</td>
     <td data-label="version">${status?.version}</td>
     <td data-label="address">${m.clientURLs?.map((url) => html`
@@ -76,13 +91,17 @@ function Member({ now, m }) {
 }
 
 /** @param {Overview} now @param {Member} m */
-function state(now, m) {
-  if (!m.name) return m.connected ? 'starts' : html`<span class="bad">not started</span>`;
-  if (!m.connected) return html`<span class="bad">cannot be reached</span>`;
-  if (m.status?.quarantined) return html`<span class="bad">quarantined</span>`;
-  if (m.status?.diskFull) return html`<span class="bad">disk full</span>`;
-  const role = m.replica ? 'read replica' : m.learner ? 'learner, without a vote' : 'follows';
-  const part = m.id === now.leader ? 'leads' : role;
-  const flaw = m.differs ? 'differs' : isSlow(now, m) && 'slow';
-  return flaw ? html`${part}, <strong class="bad">${flaw}</strong>` : part;
+function roleOf(now, m) {
+  if (m.id === now.leader) return html`<strong class="leader">leader</strong>`;
+  if (m.learner) return m.replica ? 'read replica' : 'learner';
+  return now.leader && m.connected ? 'follower' : 'voter';
+}
+
+/** @param {Overview} now @param {Member} m @param {boolean} lost */
+function healthOf(now, m, lost) {
+  if (lost) return m.id === now.self ? { tone: 'bad', text: 'no answer' } : { tone: 'dim', text: 'unknown' };
+  const labels = labelsOf(now, m);
+  if (labels.length) return { tone: 'bad', text: labels.join(', ') };
+  if (!m.status) return { tone: 'dim', text: m.name ? 'no report' : 'starting' }; // etcd sends none
+  return now.leader ? { tone: 'good', text: 'healthy' } : { tone: 'dim', text: 'no leader' };
 }

@@ -58,7 +58,7 @@ export function Detail({ name, known, shares, ...rest }) {
   const now = found?.name === name ? found : {};
   return html`
     <section class="detail" aria-label="Key">
-      <h2><${Crumbs} names=${api.names} name=${name} /></h2>
+      <h2>${name === api.names.top ? 'All keys' : html`<${Crumbs} names=${api.names} name=${name} />`}</h2>
       <${Shared} api=${api} name=${name} shares=${shares} />
       ${now.dir && html`<${DirView} key=${name} name=${name} ...${rest} />`}
       ${now.dir && html`<${Listing} key=${'in ' + name} api=${api} name=${name} hidden=${hidden} />`}

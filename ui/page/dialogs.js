@@ -1,5 +1,5 @@
 import { html, useEffect, useRef, useState } from 'preact';
-import { codes } from './api.js';
+import { explained } from './outcome.js';
 
 // Dialog asks for something. submit gets the form's fields by name; what it throws is shown.
 // action and cancel are the names of its buttons. Without an action it can only be closed.
@@ -45,8 +45,18 @@ export function Dialog({ title, close, submit, action, cancel = 'Cancel', childr
     </dialog>`;
 }
 
-/** @param {{api: Api, why: string, close(): void, done(user: string, password: string, roots: string[]): unknown}} props */
-export function SignIn({ api, why, done, close }) {
+/**
+ * @param {{api: Api, why: string, now: Overview | null, close(): void,
+ *   done(user: string, password: string, roots: string[]): unknown}} props
+ */
+export function SignIn({ api, why, now, done, close }) {
+  if (!why && now?.passwords === false) {
+    return html`
+      <${Dialog} key="off" title="Authentication is off" cancel="Close" close=${close}>
+        <p>Every client that can connect may read and change all keys, so there is no need to sign in.</p>
+        <p><a href="manual/security.md">How to turn it on</a></p>
+      <//>`;
+  }
   /** @param {Fields} fields */
   const submit = ({ user, password, paths }) => done(user, password, api.names.directories(paths));
   return html`
@@ -69,11 +79,8 @@ export function NewKey({ api, dir, within, missing, close, done }) {
   async function make({ name, value, ttl }) {
     const key = name === proposed ? missing : api.names.fromText(name);
     if (key === api.names.top || !key || name === start && !missing) throw new Error('Give it a name.');
-    try {
-      await (dir ? api.makeDir?.(key, ttl) : api.write(key, value.replace(/\r\n/g, '\n'), { prevExist: false }, ttl));
-    } catch (error) {
-      throw error.code === codes.exists ? new Error(`${name} exists already.`) : error;
-    }
+    await explained('created', dir && api.makeDir ? api.makeDir(key, ttl)
+      : api.write(key, value.replace(/\r\n/g, '\n'), { prevExist: false }, ttl));
     done(key);
   }
   return html`

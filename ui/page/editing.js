@@ -1,5 +1,6 @@
 // The state of a key that is shown, and perhaps edited, apart from how it looks.
 import { codes, removed } from './api.js';
+import { outcomeText } from './outcome.js';
 import { left, pretty } from './text.js';
 
 // An editor in a browser ends its lines with \n. toEditor says whether a value can come back as it was.
@@ -19,6 +20,8 @@ class Editing {
   /** @type {(() => void) | null} */ render = null;
   /** @type {(error: Failure) => void} */ denied = () => {};
   /** @type {(dirty: boolean) => void} */ mark = () => {};
+  // doubts are the values of saves whose outcome is unknown, each with the text in the editor.
+  /** @type {Map<string | null, string>} */ doubts = new Map();
   text = toEditor('');
   draft = '';
   note = '';
@@ -40,7 +43,8 @@ class Editing {
   /** @param {() => void} render @param {Editing['denied']} denied @param {Editing['mark']} mark */
   enter(render, denied, mark) {
     all.set(idOf(this), this);
-    this.set({ render, denied, mark, user: this.api.session.user, allowed: true, note: this.dirty ? 'This text is not saved yet.' : '' });
+    const unsaved = this.doubts.size ? 'Perhaps saved: the outcome is unknown.' : 'This text is not saved yet.';
+    this.set({ render, denied, mark, user: this.api.session.user, allowed: true, note: this.dirty ? unsaved : '' });
   }
 
   leave() {
@@ -92,15 +96,20 @@ class Editing {
     }
     if (event.node.modifiedIndex <= this.node.modifiedIndex) return;
     if (removed(event)) {
+      if (this.gone) return;
       const how = event.action === 'expire' ? 'has expired' : 'was removed';
       this.set({ gone: true, theirs: null, note: `This key ${how}. ${this.dirty ? 'Saving makes it anew.' : ''}` });
     } else if (event.node.key === this.name) this.changed(this.api.decode(event.node));
   }
 
-  // changed takes what somebody else has written. Services write the same again to stay registered.
+  // changed takes what was written meanwhile, perhaps by a save that got no answer. Services write the
+  // same again to stay registered.
   /** @param {Decoded} node */
   changed(node) {
-    if (node.text !== null && node.text === this.node?.text) {
+    const sent = this.doubts.get(node.text);
+    this.doubts.clear(); // their conditions no longer hold
+    if (sent !== undefined) this.saved(node, sent);
+    else if (node.text !== null && node.text === this.node?.text) {
       this.set({ node, theirs: null, gone: false, note: this.gone ? '' : this.note });
     } else if (this.dirty) this.set({ theirs: node, gone: false, note: '' });
     else this.show(node, 'It has just been changed.');
@@ -124,23 +133,33 @@ class Editing {
     try {
       const ttl = this.gone ? 0 : left(over);
       const node = await this.api.write(this.name, value, conditions, ttl);
-      const { draft } = this;
-      this.indented = false;
-      this.saves++;
-      this.show({ ...node, text: value, bytes: new TextEncoder().encode(value) }, 'Saved.');
-      if (draft !== sent) this.set({ draft, note: 'Saved, except what you have typed since.' });
+      this.saved({ ...node, text: value, bytes: new TextEncoder().encode(value) }, sent);
     } catch (error) {
-      await this.refused(error);
+      if (error.unknown) this.doubts.set(value, sent);
+      await this.failed(error, value, sent);
     }
     this.set({ saving: false });
     if (this.later) this.told(this.later);
     this.later = null;
   }
 
-  /** @param {Failure} error */
-  async refused(error) {
-    if (error.code === codes.compareFailed || error.code === codes.exists) {
-      const node = await this.api.read(this.name);
+  /** @param {Decoded} node @param {string} sent */
+  saved(node, sent) {
+    const { draft } = this;
+    this.doubts.clear();
+    this.indented = false;
+    this.saves++;
+    this.show(node, 'Saved.');
+    if (draft !== sent) this.set({ draft, note: 'Saved, except what you have typed since.' });
+  }
+
+  /** @param {Failure} error @param {string} value @param {string} sent */
+  async failed(error, value, sent) {
+    const overtaken = error.code === codes.compareFailed || error.code === codes.exists;
+    const node = overtaken && await this.api.read(this.name).catch(() => null);
+    if (node && node.text === value) this.saved(node, sent); // by an earlier attempt
+    else if (node && this.doubts.has(node.text)) this.changed(node);
+    else if (node) {
       const same = node.text !== null && node.text === this.node?.text;
       this.set(same ? { node, theirs: null, gone: false, note: 'Not saved: try again.' }
         : { theirs: node, gone: false });
@@ -150,7 +169,8 @@ class Editing {
       this.set({ note: 'Not saved: sign in, and save again.' });
       this.denied(error);
     } else if (error.denied) this.set({ allowed: false, note: 'Not saved: you may read this key, but not change it.' });
-    else this.set({ note: 'Not saved: ' + error.message });
+    else if (error.unknown || !this.doubts.has(value)) this.set({ note: outcomeText('saved', error) });
+    else this.set({ note: `Perhaps saved by the earlier attempt. This one failed: ${error.message}` });
   }
 }
 

@@ -34,7 +34,8 @@ export function Events({ api, name }) {
       if (!waiting.length) setTimeout(() => add(waiting.splice(0), new Date()), drawDelay);
       waiting.push(event);
     });
-    api.remembered?.(name, true, abort.signal).then(add, () => {}); // the listing says what is wrong
+    const reach = name === api.names.top ? maxEvents : undefined; // each change is below the top
+    api.remembered?.(name, true, abort.signal, reach).then(add, () => {}); // the listing says what is wrong
     return () => {
       abort.abort();
       stop();

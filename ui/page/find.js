@@ -1,4 +1,4 @@
-import { html, useRef, useState } from 'preact';
+import { html, useLayoutEffect, useRef, useState } from 'preact';
 import { codes } from './api.js';
 
 // addressOf returns the address of the key that a text names, or else that of a search. A missing key
@@ -11,10 +11,13 @@ async function addressOf({ names, look }, text) {
 }
 
 // Find goes to a key whose path is entered, with suggestions from the server, or searches for the text.
-/** @param {{api: Api}} props */
-export function Find({ api }) {
+/** @param {{api: Api, search?: string}} props */
+export function Find({ api, search }) {
   const [found, setFound] = useState(/** @type {string[]} */ ([]));
   const latest = useRef('');
+  /** @type {Ref<HTMLInputElement>} */
+  const field = useRef();
+  useLayoutEffect(() => { if (search) field.current.value = search; }, [search]);
   /** @param {Targeted<HTMLInputElement>} event */
   async function suggest(event) {
     const text = latest.current = event.target.value;
@@ -28,7 +31,6 @@ export function Find({ api }) {
   async function submit(event) {
     event.preventDefault();
     const text = event.target.find.value.trim();
-    event.target.reset();
     const from = location.hash;
     const to = text && await addressOf(api, text);
     if (to && location.hash === from) location.hash = to;
@@ -36,7 +38,7 @@ export function Find({ api }) {
   return html`
     <form class="find" role="search" onSubmit=${submit}>
       <input name="find" type="search" list="found" placeholder="Find a path, name or value" aria-label="Find a key"
-        autocomplete="off" spellcheck="false" onInput=${suggest} />
+        autocomplete="off" spellcheck="false" ref=${field} onInput=${suggest} />
       <datalist id="found">${found.map((title) => html`<option value=${title} />`)}</datalist>
     </form>`;
 }

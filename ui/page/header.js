@@ -6,14 +6,19 @@ import { problems } from './problems.js';
 const states = { live: 'live', lost: 'not live, trying again' };
 
 // Header is the line above everything.
-/** @param {{api: Api, cluster: Cluster, live: string, canWrite: boolean, signIn(): void}} props */
-export function Header({ api, cluster, live, canWrite, signIn }) {
+/** @param {{api: Api, at: Place, cluster: Cluster, live: string, canWrite: boolean, signIn(): void}} props */
+export function Header({ api, at, cluster, live, canWrite, signIn }) {
   const { user } = api.session;
   return html`
     <header>
       <a class="name" href=${api.names.home}><img src="icon.svg" alt="" width="24" height="24" /> Pando</a>
+      <nav aria-label="Views">
+        <a href=${api.names.home} aria-current=${!at.cluster}>Keys</a>
+        <a href="#cluster" aria-current=${!!at.cluster}>Cluster</a>
+        <a href="manual/">Manual</a>
+      </nav>
+      <${Find} api=${api} search=${at.search} />
       <${Health} cluster=${cluster} />
-      <${Find} api=${api} />
       <span class="dim" role="status">${states[live]}</span>
       ${!canWrite && html`<span class="dim">read-only</span>`}
       <button onClick=${signIn} title=${user && 'Sign in as somebody else. Reloading the page signs out.'}>${user || 'Sign in'}</button>
@@ -25,8 +30,9 @@ export function Header({ api, cluster, live, canWrite, signIn }) {
 function Health({ cluster }) {
   const [worst, ...others] = problems(cluster);
   const count = cluster.now?.members.length;
-  const well = count ? `${count === 1 ? 'One member' : `${count} members`}, all is well` : 'Cluster';
+  const well = count ? `${count === 1 ? 'One member' : `${count} members`}, all is well` : '';
   const more = others.length > 0 && ` (and ${others.length} more)`;
   return html`
-    <span class="health ${worst ? 'bad' : 'good'}" role="status"><a href="#cluster">${worst ? worst.text : well}${more}</a></span>`;
+    <span class="health ${worst ? 'bad' : 'good'}" role="status">
+      ${(worst || well) && html`<a href="#cluster">${worst ? worst.text : well}${more}</a>`}</span>`;
 }

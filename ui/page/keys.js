@@ -49,7 +49,8 @@ export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun }) {
   useEffect(() => {
     if (tree.begun) reveal();
   }, [tree, tree.begun, at.key]);
-  const chosen = at.cluster || at.search || at.key;
+  const atStart = !at.cluster && !at.search && !at.key;
+  const shown = atStart && tree.begun ? names.top : at.key;
   const title = at.cluster ? 'Cluster' : at.search || at.key && names.title(at.key);
   useEffect(() => { document.title = title ? `${title} – Pando` : 'Pando'; }, [title]);
 
@@ -85,30 +86,31 @@ export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun }) {
   };
   /** @param {string} key */
   const open = (key, more = false) => (more ? tree.load(key, true) : tree.toggle(key)).catch(failed);
-  const isDir = at.key && (tree.dirs.has(at.key) || tree.find(at.key)?.dir);
+  const isDir = shown && (tree.dirs.has(shown) || tree.find(shown)?.dir);
   return html`
     ${tree.begun && html`
       <${View} of="Follow" api=${api} tree=${tree} state=${setLive} denied=${failed} />`}
-    <${View} of="Look" closely=${!!at.cluster} cluster=${cluster} looked=${looked} />
+    <${View} of="Look" closely=${!!at.cluster || asking?.sign === ''} cluster=${cluster} looked=${looked} />
     <${View} of="ListShares" key=${'shares of ' + user} api=${api} now=${cluster.now} found=${setShares} />
     <${View} of="Header" instead=${html`<header />`} api=${api} cluster=${cluster} live=${live} canWrite=${canWrite}
-      signIn=${() => setAsking({ sign: '' })} />
+      at=${at} signIn=${() => setAsking({ sign: '' })} />
     ${note && (tree.begun || !at.cluster) && html`<p class="note" role="alert">${note} <button onClick=${() => setNote('')}>Close</button></p>`}
     ${removal && html`<${View} of="Removed" key=${removal.index} api=${api} ...${removal} close=${() => setRemoval(null)} />`}
-    ${asking?.sign !== undefined && html`<${View} of="SignIn" api=${api} why=${asking.sign} close=${close} done=${enter} />`}
+    ${asking?.sign !== undefined && html`
+      <${View} of="SignIn" api=${api} now=${cluster.now} why=${asking.sign} close=${close} done=${enter} />`}
     ${asking?.within !== undefined && html`<${View} of="NewKey" api=${api} ...${asking} close=${close} done=${created} />`}
-    <main class=${isDir ? 'dir' : chosen ? 'chosen' : ''}>
+    <main class=${at.cluster ? 'alone' : isDir ? 'dir' : atStart ? '' : 'chosen'}>
       <nav aria-label="Tree">
         ${v3 === 'used' && html`<${Choice} home=${names.home} />`}
         <${Tools} api=${api} tree=${tree} at=${at} canWrite=${canWrite} make=${make} failed=${failed} />
         <${TreeView} tree=${tree} shares=${shares} selected=${at.key} select=${go} open=${open} />
+        ${v3 === 'unused' && html`<a class="foot" href="#v3">Keys of the v3 API</a>`}
       </nav>
       ${at.cluster && html`<${View} of="ClusterView" cluster=${cluster} api=${api} shares=${shares} />`}
       ${at.search && html`<${View} of="Search" api=${api} other=${other} text=${at.search} values=${at.values} hidden=${tree.hidden} />`}
-      ${at.key && html`<${View} of="Detail" key=${user} api=${api} name=${at.key} shares=${shares}
-        known=${at.key === names.top ? { dir: true } : tree.find(at.key)} canWrite=${canWrite} denied=${failed} make=${make}
+      ${shown && html`<${View} of="Detail" key=${user} api=${api} name=${shown} shares=${shares}
+        known=${shown === names.top ? { dir: true } : tree.find(shown)} canWrite=${canWrite} denied=${failed} make=${make}
         mark=${tree.mark.bind(tree)} gone=${gone} other=${other} hidden=${tree.hidden} />`}
-      ${!chosen && html`<${Start} names=${names} v3=${v3} />`}
     </main>`;
 }
 
@@ -144,12 +146,3 @@ function nearest(tree, key) {
   if (!key) return tree.roots[0] || tree.names.top;
   return tree.find(key)?.dir ? key : tree.names.parent(key);
 }
-
-// Start is what there is to do before a key is chosen.
-/** @param {{names: Names, v3: string}} props */
-const Start = ({ names, v3 }) => html`
-  <section class="dim">
-    <p>Choose a key in the tree, or enter its path above.</p>
-    <p><a href=${names.link(names.top)}>All keys and changes</a> · <a href="#cluster">The cluster</a> ·${' '}
-      ${v3 === 'unused' && html`<a href="#v3">Keys of the v3 API</a> · `}<a href="manual/">Manual</a></p>
-  </section>`;

@@ -3,9 +3,12 @@ import { now } from './api.js';
 import { download } from './download.js';
 import { editingOf } from './editing.js';
 import { Conflict, Editor, Format } from './editor.js';
+import { Later } from './later.js';
 import { listen } from './live.js';
 import { RemoveKey } from './remove.js';
 import { duration, hex, left, maxShown, size as sizeOf } from './text.js';
+
+const doubtPause = 2000; // ms between two reads while the outcome of a save is unknown
 
 // KeyView shows a key, and changes it if the page and the user may.
 /** @param {DetailProps & {size: number, saved(): void}} props */
@@ -13,6 +16,7 @@ export function KeyView({ api, name, size, canWrite, denied, gone, mark, saved }
   const [, render] = useState(0);
   const [e] = useState(() => editingOf(api, name));
   const [removing, setRemoving] = useState(false);
+  const [asking, setAsking] = useState(/** @type {'Rename' | 'ChangeTTL' | null} */ (null));
   const large = size > maxShown * 1.4; // base64 takes a third more
   /** @param {Failure} error */
   const failed = (error) => (error.denied ? denied(error) : e.set({ note: error.message }));
@@ -28,6 +32,11 @@ export function KeyView({ api, name, size, canWrite, denied, gone, mark, saved }
     };
   }, []);
   useEffect(() => { if (e.saves) saved(); }, [e.saves]);
+  useEffect(() => { // the watch does not tell of hidden keys
+    if (!e.doubts.size || !name.includes('/_')) return undefined;
+    const timer = setInterval(() => document.hidden || e.again(), doubtPause);
+    return () => clearInterval(timer);
+  }, [e.doubts.size]);
 
   async function save() {
     const { bytes } = await api.read(name);
@@ -51,7 +60,7 @@ export function KeyView({ api, name, size, canWrite, denied, gone, mark, saved }
       ? html`<p>This value is not text, so it cannot be edited here.</p><pre class="hex" tabindex="0">${hex(e.node.bytes)}</pre>`
       : html`<${Editor} edit=${e} writable=${writable} />`}
     ${e.theirs && html`<${Conflict} edit=${e} />`}
-    <p role="status">${e.note}</p>
+    <p role="status" class=${e.note && e.doubts.size ? 'note' : ''}>${e.note}</p>
     <div class="buttons">
       ${writable && e.node.text !== null && !e.theirs && html`
         <button class=${e.dirty || e.gone ? 'primary' : ''} disabled=${!e.dirty && !e.gone && !e.indented || e.saving}
@@ -59,8 +68,13 @@ export function KeyView({ api, name, size, canWrite, denied, gone, mark, saved }
       ${e.dirty && html`<button onClick=${() => e.set({ draft: e.text.shown })}>Discard</button>`}
       <${Format} edit=${e} />
       <button onClick=${() => save().catch(failed)}>Download</button>
-      ${writable && !e.gone && html`<button class="danger" onClick=${() => setRemoving(true)}>Remove</button>`}
+      ${writable && !e.gone && html`
+        <button disabled=${e.dirty} onClick=${() => setAsking('Rename')}>Rename</button>
+        <button onClick=${() => setAsking('ChangeTTL')}>Set TTL</button>
+        <button class="danger" onClick=${() => setRemoving(true)}>Remove</button>`}
     </div>
+    ${asking && html`<${Later} key=${asking} load=${async () => (await import('./keydialogs.js'))[asking]}
+      api=${api} edit=${e} close=${() => setAsking(null)} />`}
     ${removing && html`<${RemoveKey} api=${api} name=${name} node=${e.node} close=${() => setRemoving(false)} done=${removed} />`}`;
 }
 

@@ -92,7 +92,7 @@ export function Listing({ api, name, hidden }) {
         <span class="dim" role="status">Page ${starts.length}</span>
         <button aria-disabled=${!next} onClick=${() => next && page.from === from && setStarts([...starts, next])}>Next</button>
       </div>`}
-      ${!error && !nodes.length && html`<p class="dim">${from ? 'No more keys.' : 'This directory is empty.'}</p>`}
+      ${!error && !nodes.length && html`<p class="dim">${from ? 'No more keys.' : emptyText(api, name)}</p>`}
       ${nodes.length > 0 && html`<table class="keys" aria-label="Contents">
         <thead><tr><th class="key">name</th><th>value</th>${timed && html`<th class="time">TTL left</th>`}</tr></thead>
         <tbody>${nodes.map((node) => html`<tr key=${node.key}>
@@ -102,6 +102,13 @@ export function Listing({ api, name, hidden }) {
         </tr>`)}</tbody>
       </table>`}
     </div>`;
+}
+
+/** @param {Api} api @param {string} dir */
+function emptyText({ names, version }, dir) {
+  if (dir !== names.top) return 'This directory is empty.';
+  if (version === 'v3') return 'Nothing is stored in v3. Its first key closes the way back to etcd 2.3.';
+  return html`Nothing is stored yet. Try <code>pando set /greeting hello</code>, and the key appears here.`;
 }
 
 // KeyLink names a key or directory below dir.

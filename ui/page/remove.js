@@ -1,26 +1,19 @@
 // The questions before a removal, and the line after it.
 import { html, useEffect, useState } from 'preact';
-import { codes } from './api.js';
 import { Dialog } from './dialogs.js';
 import { visible } from './escapes.js';
 import { Later } from './later.js';
+import { explained } from './outcome.js';
 import { keyCount } from './text.js';
 
 /** @typedef {{api: Api, name: string, close(): void, done(removal: Removal): void}} Props */
-
-/** @param {Failure} error @returns {never} */
-function refuse(error) {
-  if (error.stranger) throw new Error('Not removed: sign in again.');
-  if (error.denied) throw new Error('Not removed: you may not change it.');
-  throw error.code === codes.compareFailed ? new Error('Not removed: somebody has changed it meanwhile.') : error;
-}
 
 // RemoveKey removes a key if it has the value that it had when the question was asked.
 /** @param {Props & {node: Decoded}} props */
 export function RemoveKey({ api, name, node, close, done }) {
   const [seen] = useState(node);
   const current = node.text !== null && node.text === seen.text ? node : seen;
-  const remove = async () => done({ name, index: await api.remove(current).catch(refuse) });
+  const remove = async () => done({ name, index: await explained('removed', api.remove(current)) });
   return html`
     <${Dialog} title=${`Remove ${visible(api.names.title(name))}?`} action="Remove" close=${close} submit=${remove}>
       ${(node.expiration || node.lease) && html`<p>This key expires, so an undo does not bring it back.</p>`}
@@ -38,7 +31,7 @@ export function RemoveAll({ api, name, close, done }) {
   async function remove({ typed }) {
     if (!found) throw new Error('The keys are not counted yet.');
     if (typed.replace(/[ ,.]/g, '') !== String(found.keys)) throw new Error(`Enter ${found.keys} to remove them.`);
-    const result = await api.removeAll(name, found).catch(refuse);
+    const result = await explained('removed', api.removeAll(name, found));
     if (result) return done({ name, ...result });
     await count();
     throw new Error('Nothing was removed: there are new keys. Look at the number again.');

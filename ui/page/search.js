@@ -10,25 +10,28 @@ const maxHits = 500;
 const maxElsewhere = 10; // hits of the other API
 
 /**
- * @typedef {{hits: Brief[], done?: boolean, more?: boolean, error?: Failure}} Result
+ * @typedef {{hits: Brief[], values?: boolean, done?: boolean, more?: boolean, error?: Failure}} Result
  * @typedef {Pick<DetailProps, 'api' | 'other' | 'hidden'> & {text: string, values?: boolean}} Asked
  */
 
-// useHits returns the hits in the user's directories as they are found.
+// useHits returns the hits in the user's directories as they are found. If no name has the text, it
+// searches the values.
 /** @param {Asked} asked @param {number} most */
 function useHits({ api, text, values, hidden }, most) {
   const [result, setResult] = useState(/** @type {Result} */ ({ hits: [] }));
   const { roots } = api.session;
   useEffect(() => {
     let ended = false;
+    let inValues = values;
     /** @type {Brief[]} */
     const found = [];
     /** @param {boolean} done @param {Failure} [error] */
-    const show = (done, error) => ended || setResult({ hits: found.slice(0, most), more: found.length > most, done, error });
-    async function run() {
+    const show = (done, error) => ended || setResult(
+      { hits: found.slice(0, most), values: inValues, more: found.length > most, done, error });
+    async function scan() {
       for (const root of roots.length ? roots : [api.names.top]) {
         try {
-          for await (const nodes of api.find(root, text, { most: most + 1, values, hidden })) {
+          for await (const nodes of api.find(root, text, { most: most + 1, values: inValues, hidden })) {
             found.push(...nodes);
             if (ended || found.length > most) return;
             show(false);
@@ -37,6 +40,12 @@ function useHits({ api, text, values, hidden }, most) {
           if (error.code !== codes.notFound) throw error;
         }
       }
+    }
+    async function run() {
+      await scan();
+      if (ended || found.length || inValues) return;
+      inValues = true;
+      await scan();
     }
     show(false);
     run().then(() => show(true), (error) => show(true, error));
@@ -51,7 +60,7 @@ export function Search(asked) {
   const key = names.fromText(text);
   return html`
     <section aria-label="Found">
-      <h2>${values ? 'Values' : text.includes('/') ? 'Paths' : 'Names'} with “${text}”</h2>
+      <h2>${values ? 'Values' : 'Keys'} with “${text}”</h2>
       <${Matches} key=${names.searchLink(text, values)} ...${asked} counted />
       ${!values && names.isPath(text) && html`
         <p class="dim">To create this key or see its history, <a href=${names.link(key)}>open it</a>.</p>`}
@@ -61,34 +70,37 @@ export function Search(asked) {
 // Matches lists the hits, and where else to look. Unless counted is set, it says nothing of having none.
 /** @param {Asked & {counted?: boolean}} asked */
 export function Matches(asked) {
-  const { api, other, text, values, counted } = asked;
-  const { hits, done, more, error } = useHits(asked, maxHits);
+  const { api, other, text, counted } = asked;
+  const { hits, values, done, more, error } = useHits(asked, maxHits);
+  const noName = values && !asked.values;
   const count = more ? `The first ${maxHits} are here.` : `${hits.length} found${other ? ` in ${api.version}` : ''}`;
   /** @param {Api} second */
-  const viewOf = (second) => () => html`<${Elsewhere} api=${second} text=${text} values=${values} />`;
+  const viewOf = (second) => () => html`<${Elsewhere} api=${second} text=${text} values=${asked.values} />`;
   return html`
     ${counted && !error && html`<p class="dim" role="status">${done ? count : 'Searching…'}</p>`}
-    ${!counted && hits.length > 0 && html`<p role="status">It is a part of these paths:</p>`}
+    ${noName && hits.length > 0 && html`<p role="status">No name has that text, but these values do:</p>`}
+    ${!counted && !noName && hits.length > 0 && html`<p role="status">It is a part of these paths:</p>`}
     ${error && html`<p class="bad" role="alert">The search failed: ${error.message}</p>`}
-    <${Hits} ...${asked} hits=${hits} />
-    ${done && !hits.length && other && html`<${Later} load=${() => other().then(viewOf)} />`}
-    <p><a href=${api.names.searchLink(text, !values)}>Search ${values ? 'names' : 'values'} instead</a></p>`;
+    <${Hits} ...${asked} hits=${hits} values=${values} />
+    ${done && (noName || !hits.length) && other && html`<${Later} load=${() => other().then(viewOf)} />`}
+    ${!noName && html`
+      <p><a href=${api.names.searchLink(text, !values)}>Search ${values ? 'names' : 'values'} instead</a></p>`}`;
 }
 
 // Elsewhere names the first hits of the API that is not shown.
 /** @param {Asked} asked */
 function Elsewhere(asked) {
-  const { api: { names, version }, text, values } = asked;
-  const { hits, done, more, error } = useHits(asked, maxElsewhere);
+  const { api: { names, version }, text } = asked;
+  const { hits, values, done, more, error } = useHits(asked, maxElsewhere);
   const link = names.searchLink(text, values);
   if (error) {
     return html`<p class="dim"><a href=${link}>The ${version} keys</a> were not searched:${' '}
       ${error.denied ? 'they have a sign-in of their own' : error.message}.</p>`;
   }
-  if (!hits.length) return html`<p class="dim">${done ? `Nothing in ${version} either.` : `Searching ${version}…`}</p>`;
+  if (!hits.length) return html`<p class="dim">${done ? `Nothing in ${version}.` : `Searching ${version}…`}</p>`;
   return html`
     <p role="status">The ${version} API has <a href=${link}>${more && 'more than '}${keyCount(hits.length)}</a> with that text:</p>
-    <${Hits} ...${asked} hits=${hits} />`;
+    <${Hits} ...${asked} hits=${hits} values=${values} />`;
 }
 
 /** @param {Asked & {hits: Brief[]}} props */

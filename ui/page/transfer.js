@@ -47,7 +47,8 @@ async function planOf({ names, loadBulk }, dir, fields) {
 }
 
 /** @param {number} count */
-const wereWritten = (count) => `${keyCount(count)} ${count === 1 ? 'was' : 'were'} written.`;
+const wereWritten = (count, unknown = false) => (
+  `${keyCount(count)} ${count === 1 ? 'was' : 'were'} written${unknown ? ', and perhaps more' : ''}.`);
 
 // Transfer first shows what would change, and then writes it. Closing the dialog stops the writes.
 // report gets a sentence about what was written.
@@ -71,7 +72,9 @@ export function Transfer({ api, kind, name, close, report }) {
     } catch (error) {
       setPlan(null); // another attempt needs another preview
       setProgress(0);
-      throw new Error(`Stopped: ${error.message}. ${wereWritten(count)}`);
+      const outcome = `Stopped: ${error.message}. ${wereWritten(count, error.unknown)}`;
+      if (closed.current) return report(outcome);
+      throw new Error(outcome);
     }
     report(wereWritten(count));
     close();

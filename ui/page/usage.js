@@ -1,7 +1,8 @@
 // What this member's APIs hold and are asked, from its metrics.
 import { html } from 'preact';
+import { Plot, scales } from './plot.js';
 import { nearlyFull } from './problems.js';
-import { brief, duration, size } from './text.js';
+import { duration, size } from './text.js';
 
 // The histograms of the APIs' requests. Watches and locks are left out, because they wait for
 // others. So are probes and the page's own requests.
@@ -25,7 +26,7 @@ export function Usage({ now, looks, names, shares }) {
       ${now.v3 && html`<${Group} name="v3 API">
         <${Requests} looks=${looks} histogram=${v3Requests} /><${V3} metric=${metric} /><//>`}
       <${Group} name="Server">
-        <${Plot} name="Memory" values=${memory} text=${size} />
+        <${Plot} name="Memory" values=${memory} looks=${looks} scale=${scales.bytes} />
         <dl>
           <dt>Last snapshot</dt><dd>${snapshot ? size(snapshot) : 'none since the start'}</dd>
           <dt>Shared directories</dt><dd><${Shares} count=${now.shares} names=${names} shares=${shares} /></dd>
@@ -54,30 +55,11 @@ function Requests({ looks, histogram }) {
   const [ms, counts, seconds] = ['at', 'count', 'sum'].map(growth);
   return html`
     <div class="plots">
-      <${Plot} name="Requests a second" values=${counts.map((n, i) => (1000 * n) / (ms[i] || 1))} text=${rate} />
-      <${Plot} name="Time of a request" values=${counts.map((n, i) => n && seconds[i] / n)} text=${time} />
+      <${Plot} name="Requests a second" values=${counts.map((n, i) => (1000 * n) / (ms[i] || 1))}
+        looks=${looks} scale=${scales.rate} />
+      <${Plot} name="Time of a request" values=${counts.map((n, i) => n && seconds[i] / n)}
+        looks=${looks} scale=${scales.time} />
     </div>`;
-}
-
-/** @param {number} n */
-const rate = (n) => n.toFixed(n < 10 ? 1 : 0);
-/** @param {number} seconds */
-const time = (seconds) => (seconds ? brief(seconds) : '–');
-
-/** @param {{name: string, values: number[], text: (value: number) => string}} props */
-function Plot({ name, values, text }) {
-  const top = Math.max(...values, 1e-9);
-  const drawn = values.length === 1 ? [values[0], values[0]] : values; // one point makes no line
-  const step = 200 / (drawn.length - 1);
-  const points = drawn.map((v, i) => `${i * step},${40 - (v / top) * 36}`).join(' ');
-  const last = values.length ? text(values[values.length - 1]) : '…';
-  return html`
-    <figure>
-      <figcaption>${name} <strong>${last}</strong></figcaption>
-      <svg viewBox="0 0 200 42" preserveAspectRatio="none" role="img" aria-label=${`${name}: now ${last}, highest ${text(top)}`}>
-        <polyline points=${points} />
-      </svg>
-    </figure>`;
 }
 
 /** @param {{api: string, used: number, quota: number}} props */

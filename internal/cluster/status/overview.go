@@ -28,6 +28,8 @@ type clusterOverview struct {
 	V3      bool             `json:"v3"`
 	Shares  int              `json:"shares"`
 	Raised  []string         `json:"raised,omitempty"` // alarms that hold until they are disarmed
+	// Passwords: at least one API has authentication on.
+	Passwords bool `json:"passwords"`
 }
 
 // memberOverview is a member as another one sees it.
@@ -63,7 +65,7 @@ func (r *Reporter) look() clusterOverview {
 	all := clusterOverview{
 		Self: raft.FormatID(st.MemberID), V2: r.Guard.Serves(v, access.WithV2), V3: r.Gate.Serves(),
 		Shares: len(v.CompleteShares()), Raised: r.Member.Database().Usage().Alarms,
-		Members: peer.Each(v.Members(), r.lookAt),
+		Members: peer.Each(v.Members(), r.lookAt), Passwords: r.Guard.HasPasswords(),
 	}
 	if st.Leader != 0 {
 		all.Leader = raft.FormatID(st.Leader)

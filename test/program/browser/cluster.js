@@ -1,30 +1,44 @@
 // The page of a follower tells which of the others is slow, and what to do.
 const assert = require('node:assert/strict');
-const { ask3, get, journey, picture, pictures } = require('./page.js');
+const { ask3, get, journey, pictures, put, scene } = require('./page.js');
 const { plant } = require('./sample.js');
 
-journey({ colorScheme: 'dark', viewport: { width: 1100, height: 790 } }, async (page, url, slow) => {
+journey({ colorScheme: 'dark', viewport: { width: 1100, height: 900 } }, async (page, url, slow) => {
   if (pictures) {
     await plant(url, 5000);
     await page.reload();
   }
+  const write = () => put(url, '/myapp/log_level', { value: 'info' }); // a time counts for a minute
+  await write();
   await page.getByRole('link', { name: /members|is slow/ }).first().click();
   await page.getByRole('row', { name: new RegExp(`^${slow} .* slow`) }).waitFor();
   await page.getByRole('alert').getByText(`${slow} is slow.`).waitFor();
   await page.getByText(/Requests a second [\d.]+/).first().waitFor();
-  for (const end = Date.now() + 20000; pictures && Date.now() < end;) { // so that there is something to plot
+  for (const end = Date.now() + 50000; pictures && Date.now() < end;) { // so that there is something to plot
     await Promise.all([get(url, '/myapp/log_level'), ask3(url, 'kv/range', { key: 'YQ==', serializable: true })]);
   }
-  await picture(page, 'ui-cluster');
+  await write();
+  await page.locator('.unwell', { hasText: slow }).waitFor();
+  await scene(page, 'ui-cluster');
+  assert.deepEqual(await page.locator('.members td:first-child strong').allTextContents(), ['m0', 'm1', 'm2']);
+  await page.locator('.members .leader').waitFor();
 
-  // Nobody fills a disk for this: the answer says that one is.
+  // Nobody fills a disk or a bucket for this: the answer says so.
+  let ages = [9000, 7, null];
   await page.route('**/cluster.json', async (route) => {
     const response = await route.fetch();
     const json = await response.json();
-    json.members[0].status.diskFree = 100 << 20;
+    for (const [i, { status }] of json.members.entries()) {
+      if (status) status.offsite = { everySeconds: 10, ageSeconds: ages[i], failing: false };
+      if (status && i === 0) status.diskFree = 100 << 20;
+    }
     await route.fulfill({ response, json });
   });
   await page.getByRole('alert').getByText(/The disk of m\d is nearly full/).waitFor();
+  await page.locator('p:not(:has(.bad))', { hasText: 'Offsite backups: up to date 7 s ago' }).waitFor();
+  ages = [9000, 3600, null];
+  await page.getByRole('alert').getByText('The offsite backups are behind').waitFor();
+  await scene(page, 'troubles');
 
   // This member is away: the page sends people to the manual of another one.
   await page.unroute('**/cluster.json');
@@ -32,10 +46,13 @@ journey({ colorScheme: 'dark', viewport: { width: 1100, height: 790 } }, async (
   const away = page.getByRole('alert').getByRole('listitem').filter({ hasText: 'This member does not answer.' });
   const link = await away.getByRole('link', { name: 'What to do' }).getAttribute('href') ?? '';
   assert.match(link, /^http:.*\/ui\/manual\/troubleshooting.md$/);
+  assert.equal(await page.getByText('healthy').count(), 0);
   assert.ok(!link.startsWith(url));
   await page.unroute('**/cluster.json');
 
+  await write();
   // On a busy machine others may be slow as well.
   await page.getByRole('listitem').filter({ hasText: `${slow} is slow.` }).getByRole('link', { name: 'What to do' }).click();
   await page.getByRole('heading', { name: 'The disk is slow' }).waitFor();
+  await scene(page, 'manual');
 });

@@ -104,8 +104,17 @@ async function burstIsDrawnTogether(page, url) {
 async function phoneReachesImport(page, url) {
   await page.setViewportSize({ width: 375, height: 667 });
   await page.goto(`${url}/ui/`);
-  await page.getByRole('link', { name: /^All / }).click();
   await button(page, 'Import').waitFor();
+}
+
+async function authenticationIsOff(page, url) {
+  for (const home of ['#', '#v3']) {
+    await leave(page, url);
+    await page.goto(`${url}/ui/${home}`);
+    await button(page, 'Sign in').click();
+    await page.getByRole('heading', { name: 'Authentication is off' }).waitFor();
+    assert.equal(await page.getByLabel('Password').count(), 0);
+  }
 }
 
 async function overviewAtFirstLook(page, url) {
@@ -121,7 +130,7 @@ journey({}, async (page, url) => {
   for (const corner of [
     createMissingKey, typeDuringSave, conflictIsTakenBack, serviceRegistersAgain, letterWrapsAround,
     loadingIsNotEmpty, unknownCountStaysBlank, burstIsDrawnTogether, phoneReachesImport,
-    overviewAtFirstLook, addressChangesAtOnce,
+    authenticationIsOff, overviewAtFirstLook, addressChangesAtOnce,
   ]) {
     await leave(page, url);
     await corner(page, url).catch((error) => failures.push(`${corner.name}: ${error.message}`));

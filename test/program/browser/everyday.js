@@ -71,8 +71,8 @@ async function pages({ click, go, listed }) {
 async function finding({ page, sees, go, find }) {
   /** @param {string[]} wanted */
   async function hits(...wanted) {
-    await page.getByRole('listitem').getByRole('link', { name: wanted.at(-1), exact: true }).waitFor();
-    assert.deepEqual(await page.getByRole('listitem').getByRole('link').allTextContents(), wanted);
+    await page.getByRole('listitem').getByRole('link', { name: wanted.at(-1), exact: true }).first().waitFor();
+    assert.deepEqual(await page.getByRole('list').first().getByRole('link').allTextContents(), wanted);
   }
   await write('/only/over/there', 'far away', !v3);
   await write('/deep', `${'x'.repeat(5000)} Needle ${'y'.repeat(5000)}`);
@@ -85,14 +85,14 @@ async function finding({ page, sees, go, find }) {
   await hits('/myapp/database/pool');
   for (const [text, name] of [['10.0.1.10', '/myapp/upstream/app1'], ['needle', '/deep']]) {
     await find(text);
-    await sees(/Nothing in v\d either/);
-    await page.getByRole('link', { name: 'Search values instead' }).click();
     await hits(name);
-    await page.locator('mark', { hasText: text }).waitFor();
+    await sees('No name has that text');
+    assert.equal(await page.getByLabel('Find a key').inputValue(), text);
+    await page.locator('mark', { hasText: text }).first().waitFor();
   }
   for (const text of ['there', '/only/over/there']) {
     await find(text);
-    await page.getByRole('heading', { name: text === 'there' ? 'Names with' : 'over' }).waitFor();
+    await page.getByRole('heading', { name: text === 'there' ? 'Keys with “there' : 'over' }).waitFor();
     await sees(`The ${v3 ? 'v2' : 'v3'} API has 1 key`);
     await hits('/only/over/there');
   }

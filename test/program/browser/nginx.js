@@ -1,11 +1,20 @@
-// The page is live and writes in both APIs behind a proxy that replaces Host and buffers answers.
-// The argument is the server itself.
+// The page is live and writes in both APIs behind a proxy that adds a prefix, replaces Host and
+// buffers answers. The argument is the server itself.
 const assert = require('node:assert/strict');
 const { get, get3, journey, put, put3 } = require('./page.js');
 const { userOf } = require('./past.js');
 
 journey({}, async (page, url, server) => {
   const { rows, value, click, sees, go, listed, unfold, undo, confirm } = userOf(page, url);
+  assert.equal((await fetch(server)).status, 404);
+  for (const path of ['/', '/ui']) {
+    await page.goto(url + path);
+    await listed('app/a old').waitFor();
+  }
+  for (const [name, text] of [['Manual', 'the web page'], ['Cluster', 'Requests a second'], ['Keys', 'All keys']]) {
+    await page.getByRole('navigation', { name: 'Views' }).getByRole('link', { name }).click();
+    await sees(text);
+  }
   for (const v3 of [false, true]) {
     const read = async () => (v3 ? (await get3(server, '/app/a')).text : (await get(server, '/app/a')).value);
     await go(v3 ? 'v3=/app/*' : '/app');
@@ -22,5 +31,9 @@ journey({}, async (page, url, server) => {
     await undo('mine');
     await confirm('1 change was made.');
     assert.equal(await read(), 'new');
+    await click('Rename');
+    await page.getByLabel('New name').fill('/app/b');
+    await page.keyboard.press('Enter');
+    await page.waitForURL(/app\/b$/);
   }
 });

@@ -14,12 +14,12 @@ import (
 	"pando/test/harness/server"
 )
 
-// bareNginx has nothing but proxy_pass, and keeps its files in its own directory.
+// bareNginx has nothing but proxy_pass below a prefix, and keeps its files in its own directory.
 const bareNginx = `daemon off; master_process off; pid pid; events {}
 http {
 	access_log off;
 	client_body_temp_path a; proxy_temp_path b; fastcgi_temp_path c; uwsgi_temp_path d; scgi_temp_path e;
-	server { listen %s; location / { proxy_pass %s; } }
+	server { listen %s; location /store/ { proxy_pass %s/; } }
 }`
 
 // TestBehindNginx opens the page by a name, to which a browser sends no Sec-Fetch-Site.
@@ -41,5 +41,5 @@ func TestBehindNginx(t *testing.T) {
 		return err == nil && conn.Close() == nil
 	})
 	_, port, _ := net.SplitHostPort(address)
-	walk(t, "nginx.js", "http://pando.test:"+port, s.Endpoint)
+	walk(t, "nginx.js", "http://pando.test:"+port+"/store", s.Endpoint)
 }

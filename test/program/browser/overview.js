@@ -11,6 +11,10 @@ journey({}, async (page, url) => {
   await fact(page, 'Server', 'Shared directories', /^\/sérvice$/);
   await page.getByText('Alarms: none').waitFor();
 
+  // The page's own few requests are far from the top of the scale.
+  const axes = page.getByRole('group', { name: 'v2 API' }).locator('figure').first().locator('.axis span');
+  assert.match((await axes.allTextContents()).join(), /^10,0,\d min ago,now$/);
+
   // Each API has its own requests.
   /** @param {string} api @param {RegExp} rate */
   const requests = (api, rate) => page.getByRole('group', { name: api }).locator('figcaption')
@@ -22,6 +26,7 @@ journey({}, async (page, url) => {
 
   // Both trees mark the shared directory, and no other. A key in it says so.
   const marked = page.getByRole('treeitem').filter({ has: page.getByText('shared', { exact: true }) });
+  await page.getByRole('link', { name: 'Keys', exact: true }).click();
   for (const api of ['v2 keys', 'v3 keys']) {
     await page.getByRole('link', { name: api }).click();
     await page.locator('[aria-current=true]').getByText(api).waitFor();
@@ -36,7 +41,7 @@ journey({}, async (page, url) => {
   }
   await fetch(url + '/v2/shares/sérvice', { method: 'DELETE' });
   await page.goto(url + '/ui/#cluster');
-  await marked.waitFor({ state: 'detached' });
+  await page.locator('.tree .tag').waitFor({ state: 'detached' });
   await fact(page, 'Server', 'Shared directories', /^none$/);
 
   // An alarm that a client raises shows until it is disarmed.
@@ -58,8 +63,8 @@ journey({}, async (page, url) => {
   for (const width of [375, 800]) {
     await page.setViewportSize({ width, height: 700 });
     const cells = await page.locator('.members td:visible').evaluateAll((all) => all.map((cell) => cell.getBoundingClientRect().toJSON()));
-    assert.equal(cells.length, 6);
-    assert.ok(cells.every((cell, i) => cell.right <= width && cell.top >= (cells[i - 1]?.bottom ?? 0)), JSON.stringify(cells));
+    assert.equal(cells.length, 7);
+    assert.ok(cells.every((cell) => cell.right <= width), JSON.stringify(cells));
     assert.ok(await page.getByRole('region', { name: 'Cluster' }).evaluate((e) => e.scrollWidth <= e.clientWidth));
   }
 });

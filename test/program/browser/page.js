@@ -64,6 +64,27 @@ async function picture(page, name) {
   if (pictures) await page.screenshot({ path: path.join(pictures, name + '.png'), animations: 'disabled', caret: 'initial' });
 }
 
+// scene keeps a picture if the manual has it: its name then begins with "ui". Each has to fit on a phone.
+// With PANDO_TEST_ALL_PICTURES, each is kept wide and narrow, light and dark.
+/** @param {Page} page @param {string} name */
+async function scene(page, name) {
+  const all = !!process.env.PANDO_TEST_ALL_PICTURES;
+  const phone = { width: 375, height: 700 };
+  await page.locator('.find :focus, summary:focus').evaluateAll((focused) => focused.forEach((e) => e.blur()));
+  await page.mouse.move(0, 0);
+  if (name.startsWith('ui')) await picture(page, name);
+  for (const size of [phone, page.viewportSize() ?? phone]) {
+    await page.setViewportSize(size);
+    const tooWide = await page.locator('html, section, dialog').evaluateAll(
+      (parts) => parts.some((e) => e.scrollWidth > e.clientWidth));
+    assert.ok(!tooWide, `${name} does not fit into ${size.width} px`);
+    for (const colorScheme of all ? /** @type {const} */ (['dark', 'light']) : []) {
+      await page.emulateMedia({ colorScheme });
+      await picture(page, `${name}-${size.width}-${colorScheme}`);
+    }
+  }
+}
+
 // downloaded clicks a button, and returns the bytes of the file that the page hands over.
 /** @param {Page} page @param {string} button */
 async function downloaded(page, button) {
@@ -154,6 +175,6 @@ async function until(element, action) {
 }
 
 module.exports = {
-  launch, journey, leave, picture, pictures, downloaded, hold, mistype, fact, until,
+  launch, journey, leave, scene, pictures, downloaded, hold, mistype, fact, until,
   put, get, ask3, put3, get3, watchers,
 };

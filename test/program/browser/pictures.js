@@ -1,27 +1,8 @@
-// The pictures of the manual and the README. With PANDO_TEST_ALL_PICTURES, each scene is also kept in
-// the dark and on a phone, for whoever changes the style.
+// The pictures of the manual and the README.
 const assert = require('node:assert/strict');
-const { journey, picture, put, put3 } = require('./page.js');
-const { fits, userOf } = require('./past.js');
+const { journey, put, put3, scene } = require('./page.js');
+const { userOf } = require('./past.js');
 const { patroni, plant } = require('./sample.js');
-
-const desktop = { width: 1100, height: 700 };
-const all = !!process.env.PANDO_TEST_ALL_PICTURES;
-
-// scene keeps a picture if the manual has it: its name then begins with "ui". Each has to fit on a phone.
-/** @param {import('playwright-core').Page} page @param {string} name */
-async function scene(page, name) {
-  await page.locator('.find :focus, summary:focus').evaluateAll((focused) => focused.forEach((e) => e.blur()));
-  if (all || name.startsWith('ui')) await picture(page, name);
-  for (const size of [{ width: 375, height: 700 }, desktop]) {
-    await page.setViewportSize(size);
-    for (const part of await page.locator('html, section, dialog').all()) await fits(part);
-    for (const colorScheme of all ? /** @type {const} */ (['dark', 'light']) : []) {
-      await page.emulateMedia({ colorScheme });
-      await picture(page, `${name}-${size.width}-${colorScheme}`);
-    }
-  }
-}
 
 /** @param {string} url */
 async function addUsers(url) {
@@ -32,10 +13,14 @@ async function addUsers(url) {
   assert.ok((await fetch(url + '/v2/auth/enable', { method: 'PUT' })).ok);
 }
 
-journey({ viewport: desktop, locale: 'en-GB' }, async (page, url, sessions) => {
+journey({ locale: 'en-GB' }, async (page, url, sessions) => {
   const { dialog, rows, value, click, sees, go, find, signIn, unfold, undo } = userOf(page, url);
+  await sees('Nothing is stored yet');
+  await scene(page, 'empty');
   await plant(url, Number(sessions));
   await page.reload();
+  await sees('5 entries');
+  await scene(page, 'start');
   await go('v3=/traefik/http/*');
   await sees('websecure');
   await put3(url, '/traefik/http/routers/web/tls', 'true');
@@ -47,15 +32,22 @@ journey({ viewport: desktop, locale: 'en-GB' }, async (page, url, sessions) => {
   await find('/traefik/http/routers/web');
   await sees('The v3 API has');
   await scene(page, 'elsewhere');
-  await go('values=10.0.');
+  await find('10.0.');
   await sees('5 found');
   await scene(page, 'values');
+  await page.getByLabel('Find a key').clear();
   await go('/service/shop');
   await sees('members/pg3');
   await put(url, '/service/shop/status', { value: '{"optime":83891200}' });
   await put(url, '/service/shop/leader', { value: 'pg1', ttl: '30' });
   await page.getByRole('row', { name: /^leader pg1 \d+ s/ }).waitFor();
   await scene(page, 'ui');
+
+  await go('/service/shop/members/pg1');
+  await click('Rename');
+  await sees('New name');
+  await scene(page, 'rename');
+  await click('Cancel');
 
   await go('/myapp/limits');
   await value.fill('requests = 100\nclients = 50');

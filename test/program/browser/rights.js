@@ -18,7 +18,9 @@ journey({ viewport: { width: 375, height: 667 }, isMobile: true, hasTouch: true 
   await page.getByText('live', { exact: true }).waitFor();
   await mistype(page); // which leaves him signed in
 
-  await page.getByRole('treeitem', { name: 'x', exact: true }).tap();
+  for (const name of ['app/', 'x']) {
+    await page.getByRole('table', { name: 'Contents' }).getByRole('link', { name, exact: true }).tap();
+  }
   const value = page.getByLabel('Value', { exact: true });
   await value.tap();
   await page.getByText('You may read this key, but not change it.').waitFor();

@@ -2,6 +2,7 @@
 // which. The argument is the address of the API that has the passwords.
 const assert = require('node:assert/strict');
 const { fact, journey, leave } = require('./page.js');
+const { userOf } = require('./past.js');
 
 journey({}, async (page, url, home) => {
   await leave(page, url);
@@ -27,5 +28,15 @@ journey({}, async (page, url, home) => {
   await page.getByLabel('Password').fill('r');
   await page.keyboard.press('Enter');
   await fact(page, 'Server', 'Shared directories', /^\/payroll\/?$/);
+  await page.getByRole('link', { name: 'Keys', exact: true }).click();
   await page.getByRole('treeitem', { name: /^payroll.* shared$/ }).waitFor();
+
+  // The other API has no passwords, and does not pretend to know a name.
+  const other = home === '#' ? 'v3' : 'v2';
+  await page.getByRole('link', { name: `${other} keys` }).click();
+  await page.locator('header').getByText('Sign in').dispatchEvent('click'); // the share may have asked already
+  await page.getByLabel('Name', { exact: true }).fill('anybody');
+  await page.keyboard.press('Enter');
+  await page.getByText(`Authentication is off for ${other} keys`).waitFor();
+  if (other === 'v2') await userOf(page, url).signIn('root', 'r');
 });

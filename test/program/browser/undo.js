@@ -137,7 +137,7 @@ async function stops({ page, url, dialog, rows, click, sees, open, undo, confirm
   assert.equal((await get(url, '/many')).nodes.length, 44);
 
   // A failure stops it too, and another undo does the rest.
-  await page.route('**/many/150?*', (route) => route.fulfill({ status: 503, json: { message: 'no leader' } }), { times: 1 });
+  await page.route('**/many/150?*', (route) => route.fulfill({ status: 503, json: { errorCode: 300, cause: 'no leader' } }), { times: 1 });
   await undo('directory removed');
   await confirm('Stopped: no leader. 7 of 76 changes were made.');
   await undo('directory removed');

@@ -100,7 +100,7 @@ journey({}, async (page, url) => {
   await dialog.getByLabel('Name').fill('/config/new');
   await dialog.getByLabel('Expires after').fill('900');
   await dialog.getByRole('button', { name: 'Create' }).click();
-  await dialog.getByText('/config/new exists already.').waitFor();
+  await dialog.getByText('Not created: that name exists already.').waitFor();
   assert.equal((await ask3(url, 'lease/leases', {})).leases.length, 1); // that of web1
   await dialog.getByLabel('Name').fill('/config/newer');
   await dialog.getByLabel('Value').fill('fresh');
@@ -139,6 +139,7 @@ journey({}, async (page, url) => {
   assert.match(await problem.getByRole('link', { name: 'What to do' }).getAttribute('href'), /v3\.md#space/);
 
   // And back.
+  await page.getByRole('link', { name: 'Keys', exact: true }).click();
   await page.getByRole('link', { name: 'v2 keys' }).click();
   await row('v2').waitFor();
 });

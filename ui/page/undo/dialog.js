@@ -49,22 +49,23 @@ export function Undo({ api, scopes, before, when, close, report }) {
     if (!plan || !count) return;
     let made = 0;
     let stopped = '';
+    let unknown = false;
     /** @type {string[]} */
     const stale = [];
     setProgress(0);
     try {
-      for await (const results of (await api.loadUndo()).apply(plan.steps)) {
+      for await (const results of (await api.loadUndo()).apply(plan.steps, () => closed.current)) {
         made += results.filter(({ done }) => done).length;
         stale.push(...results.filter(({ done }) => !done).map(({ step }) => step.key));
-        if (closed.current) break;
         setProgress(made + stale.length);
       }
       if (made + stale.length < count) stopped = 'Stopped. ';
     } catch (failure) {
       stopped = `Stopped: ${visible(failure.message)}. `;
+      unknown = !!failure.unknown;
     }
-    const back = made ? { scopes: [scope], before: plan.index + 1, when: 'before the undo' } : null;
-    report({ text: stopped + outcomeOf(made, count, stale), complete: made === count, back });
+    const back = made || unknown ? { scopes: [scope], before: plan.index + 1, when: 'before the undo' } : null;
+    report({ text: stopped + outcomeOf(made, count, stale, unknown), complete: made === count, back });
     if (!closed.current) close();
   }
 

@@ -50,12 +50,21 @@ function boundedJSON(response) {
 /** @param {string} key */
 export const above = (key) => [...key.matchAll(/(?!^)\//g)].map((slash) => key.slice(0, slash.index));
 
+// pathInV2 returns the path in v2 that covers a scope, if there is one.
+/** @param {Scope} scope */
+export function pathInV2({ key, prefix }) {
+  const path = prefix ? key.replace(/\/[^/]*$/, '') || '/' : key;
+  // What is no clean path cannot be shared.
+  if (!path.startsWith('/') || /\/\.\.?(\/|$)|\/\/|.\/$/s.test(path)) return '';
+  return path;
+}
+
 // shares says whether a key belongs to both APIs.
 /** @type {(state: Snapshot, key: string) => boolean} */
 export const shares = (state, key) => state.shares.some((dir) => key.startsWith(dir + '/'));
 
 // nodeAt reads a key of the v2 API in the past. The answer has no node if the key was missing.
-/** @type {(request: Api['request'], key: string, query: string, signal: AbortSignal) => Promise<{node?: KeyNode, past: Facts}>} */
+/** @type {(request: Api['request'], key: string, query: string, signal?: AbortSignal) => Promise<{node?: KeyNode, past: Facts}>} */
 export function nodeAt(request, key, query, signal) {
   return request(`/v2/past/keys${forURL(key)}?encoding=base64&${query}`, { signal }).then(boundedJSON, (error) => {
     if ([codes.notFound, notADirectory].includes(error.code)) return error.body;

@@ -61,10 +61,10 @@ export function Preview({ api, steps, kept, sharedSince, lacksHidden }) {
 }
 
 // outcomeOf says how far an undo has come. stale are the keys that had changed since its preview.
-/** @param {number} made @param {number} planned @param {string[]} stale */
-export function outcomeOf(made, planned, stale) {
+/** @param {number} made @param {number} planned @param {string[]} stale @param {boolean} unknown */
+export function outcomeOf(made, planned, stale, unknown) {
   const count = made === planned ? changeCount(made) : `${made} of ${changeCount(planned)}`;
-  const sentence = `${count} ${planned === 1 ? 'was' : 'were'} made.`;
+  const sentence = `${count} ${planned === 1 ? 'was' : 'were'} made${unknown ? ', and perhaps more' : ''}.`;
   if (!stale.length) return sentence;
   const named = stale.slice(0, maxNamed).map((key) => isolated(readable(key))).join(', ');
   const more = stale.length > maxNamed ? ` and ${stale.length - maxNamed} more` : '';

@@ -52,7 +52,8 @@ export function commandFor(api, { key, prefix }, before) {
   const v3 = api.version === 'v3';
   const cut = prefix || key.includes('\0');
   const dir = (cut ? key.split('\0')[0].replace(/[^/]*$/, '') : key) || '/';
-  const words = ['pando', 'undo', '--endpoints', toBytes(location.origin), '--before', String(before)];
+  const endpoint = new URL('..', location.href).href.slice(0, -1);
+  const words = ['pando', 'undo', '--endpoints', toBytes(endpoint), '--before', String(before)];
   if (v3) words.push('--v3');
   if (dir.startsWith('-')) words.push('--');
   const covered = v3 && dir === '/' ? '' : dir;

@@ -1,5 +1,5 @@
 // Undo for the v2 API. v3.js has functions of the same names.
-import { codes, request } from '../api.js';
+import { codes, request, written } from '../api.js';
 import { forURL, toBytes } from '../escapes.js';
 import { checkSize } from './limits.js';
 import { nodeAt, treeAt } from './past.js';
@@ -34,7 +34,8 @@ function formOf(node) {
 
 /** @param {string} url @param {string} body */
 function put(url, body) {
-  return request(url, { method: 'PUT', body, headers: { 'Content-Type': 'application/x-www-form-urlencoded' } });
+  const headers = { 'Content-Type': 'application/x-www-form-urlencoded' };
+  return written(request(url, { method: 'PUT', body, headers }));
 }
 
 // removeDirectory removes an empty directory. The API has no condition for that and would take a
@@ -43,7 +44,7 @@ function put(url, body) {
 async function removeDirectory(url, seen) {
   const { node } = await (await request(`${url}?quorum=true&values=false&limit=1`)).json();
   if (!node.dir || node.modifiedIndex !== seen.modifiedIndex) return false;
-  const { prevNode } = await (await request(`${url}?dir=true`, { method: 'DELETE' })).json();
+  const { prevNode } = await written(request(`${url}?dir=true`, { method: 'DELETE' }));
   if (prevNode.dir) return true;
   await put(`${url}?prevExist=false`, formOf(prevNode) + (prevNode.ttl ? `&ttl=${prevNode.ttl}` : ''));
   return false;
@@ -56,7 +57,7 @@ async function take({ key, then, now }) {
   const conditional = url + (now ? `?prevIndex=${now.modifiedIndex}` : '?prevExist=false');
   try {
     if (now?.dir) return await removeDirectory(url, now);
-    if (!then) await request(conditional, { method: 'DELETE' });
+    if (!then) await written(request(conditional, { method: 'DELETE' }));
     else await put(conditional, formOf(then));
     return true;
   } catch (error) {
@@ -73,14 +74,15 @@ function independent(steps) {
 }
 
 // apply makes steps in their order, and yields a few at a time. done is false for a step whose key
-// has changed since the preview. No request is under way while it yields.
+// has changed since the preview. Once stopped() is true, it sends no more requests.
 /** @type {Undo['apply']} */
-export async function* apply(steps) {
-  for (let at = 0; at < steps.length;) {
+export async function* apply(steps, stopped) {
+  for (let at = 0; at < steps.length && !stopped();) {
     const batch = independent(steps.slice(at, at + atOnce));
     const results = await Promise.allSettled(batch.map(take));
+    const errors = results.flatMap((r) => (r.status === 'rejected' ? [r.reason] : []));
     yield results.flatMap((r, i) => (r.status === 'fulfilled' ? [{ step: batch[i], done: r.value }] : []));
-    for (const result of results) if (result.status === 'rejected') throw result.reason;
+    if (errors.length) throw errors.find((error) => error.unknown) ?? errors[0];
     at += batch.length;
   }
 }

@@ -1,9 +1,9 @@
 // Undo for the v3 API. v2.js describes the exported functions.
 import { forURL } from '../escapes.js';
-import { ask, decode, nodeOf, request } from '../v3/api.js';
+import { ask, decode, nodeOf, request, transact } from '../v3/api.js';
 import { inBatches, readAll } from '../v3/bulk.js';
 import { checkSize } from './limits.js';
-import { moment, shares, tooLongAgo, treeAt } from './past.js';
+import { moment, pathInV2, shares, tooLongAgo, treeAt } from './past.js';
 
 // keysAt reads a scope at a revision, or now.
 /** @type {(scope: Scope, revision: number | undefined, signal: AbortSignal) => Promise<Snapshot>} */
@@ -26,15 +26,6 @@ async function keysAt({ key, prefix }, revision, signal) {
 /** @type {Undo['keyAt']} */
 export async function keyAt(key, revision, signal) {
   return (await keysAt({ key }, revision < Infinity ? revision : undefined, signal)).nodes[0] ?? null;
-}
-
-// pathInV2 returns the path in v2 that covers a scope, if there is one.
-/** @param {Scope} scope */
-function pathInV2({ key, prefix }) {
-  const path = prefix ? key.replace(/\/[^/]*$/, '') || '/' : key;
-  // What is no clean path cannot be shared.
-  if (!path.startsWith('/') || /\/\.\.?(\/|$)|\/\/|.\/$/s.test(path)) return '';
-  return path;
 }
 
 // withTTLs adds the TTLs that shared keys have in v2, which v3 does not show. A hidden key counts as
@@ -73,16 +64,19 @@ async function commit(steps) {
     const write = then ? { request_put: { key, value: then.value64 } } : { request_delete_range: { key } };
     return { request_txn: { compare, success: [write] } };
   });
-  const { responses } = await ask('kv/txn', { success });
+  const { responses } = await transact({ success });
   return steps.map((step, i) => ({ step, done: !!responses[i].response_txn.succeeded }));
 }
 
 /** @type {Undo['apply']} */
-export async function* apply(steps) {
+export async function* apply(steps, stopped) {
   // In a shared directory, a key that is to go may be in the way of one that is to come.
   const removals = steps.filter((step) => !step.then);
   const writes = steps.flatMap((step) => (step.then ? [{ ...step, bytes: decode(step.then).bytes }] : []));
   for (const part of [removals, writes]) {
-    for await (const { result } of inBatches(part, commit)) yield result;
+    for await (const { result } of inBatches(part, commit)) {
+      yield result;
+      if (stopped()) return;
+    }
   }
 }

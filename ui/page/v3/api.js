@@ -1,5 +1,5 @@
 // What the page asks of the v3 API, in JSON. It has the functions of ../api.js, so that the same views show both.
-import { ApiError, basic, codes, lines, request as requestAs, shares as sharesFor } from '../api.js';
+import { ApiError, basic, codes, lines, request as requestAs, shares as sharesFor, written } from '../api.js';
 import { dirOf, end, fromText, isDir, prefixOf, textOf, title } from './names.js';
 
 export { codes };
@@ -37,24 +37,20 @@ const refusal = (status, { message = '', error = message }, code = 0) => (
 
 /** @param {string} path @param {string} body @param {AbortSignal} [signal] */
 async function post(path, body, signal) {
-  /** @type {Record<string, string>} */
-  const headers = { 'Content-Type': 'application/json' };
-  headers['X-Pando-Site'] = location.host; // a proxy may replace Host; no other site can send this
-  if (token && path !== 'auth/authenticate') headers.Authorization = token;
-  /** @type {RequestInit} */
-  const options = { method: 'POST', headers, body, signal, cache: 'no-store' };
-  const response = await fetch('/v3/' + path, options);
-  if (response.ok) return response;
-  const text = await response.text();
-  let answer = { message: text.trim().slice(0, 500) };
+  const options = { method: 'POST', headers: { 'Content-Type': 'application/json' }, body, signal };
   try {
-    answer = JSON.parse(text);
-  } catch { /* not every refusal is JSON */ }
-  throw refusal(response.status, answer);
+    return await requestAs('/v3/' + path, options, path === 'auth/authenticate' ? '' : token);
+  } catch (error) {
+    throw error instanceof ApiError ? refusal(error.status, error.body) : error;
+  }
 }
 
 /** @param {string} path @param {object} body */
 export const ask = async (path, body) => (await post(path, JSON.stringify(body))).json();
+
+// transact sends a transaction that writes.
+/** @param {object} txn */
+export const transact = (txn) => written(post('kv/txn', JSON.stringify(txn)));
 
 const tokenUse = 2 * 60 * 1000; // ms; the server forgets a token that nobody uses for five minutes
 
@@ -66,9 +62,14 @@ setInterval(() => {
 /** @type {Api['signIn']} */
 export async function signIn(name, password) {
   const previous = [token, login];
-  token = name ? (await ask('auth/authenticate', { name, password })).token : '';
+  token = name ? (await ask('auth/authenticate', { name, password }).catch(explainOff)).token : '';
   login = basic(name, password);
   return () => { [token, login] = previous; };
+}
+
+/** @param {Failure} error */
+function explainOff(error) {
+  throw /not enabled/.test(error.message) ? new Error('Authentication is off for v3 keys.') : error;
 }
 
 // range reads keys from one on, up to the end of a prefix. Its answer says how many there are, whatever limit is.
@@ -132,7 +133,7 @@ async function change(key, index, operation) {
   const k = btoa(key);
   const condition = index ? { target: 'MOD', mod_revision: index } : { target: 'CREATE', create_revision: 0 };
   const look = { request_range: { key: k, keys_only: true } };
-  const { header, succeeded, responses } = await ask('kv/txn', {
+  const { header, succeeded, responses } = await transact({
     compare: [{ key: k, result: 'EQUAL', ...condition }], success: [operation, look], failure: [look],
   });
   const now = responses.at(-1).response_range.kvs?.[0];
@@ -146,13 +147,48 @@ async function change(key, index, operation) {
 export async function write(key, value, { prevIndex = 0 }, ttl) {
   const put = { key: btoa(key), value: base64(value) };
   if (prevIndex) return change(key, prevIndex, { request_put: { ...put, ignore_lease: true } });
+  return putWithLease(key, 0, put, ttl);
+}
+
+// putWithLease gives a key a lease of its own, or none without a ttl.
+/** @param {string} key @param {number} index @param {object} put @param {number | string} [ttl] */
+async function putWithLease(key, index, put, ttl) {
   const lease = ttl ? (await ask('lease/grant', { TTL: ttl })).ID : undefined;
   try {
-    return await change(key, 0, { request_put: { ...put, lease } });
+    return await change(key, index, { request_put: { ...put, lease } });
   } catch (error) {
-    if (lease) await ask('lease/revoke', { ID: lease }).catch(() => {}); // it ends by itself, too
+    if (lease && error.certain) await revokeUnused(lease).catch(() => {}); // it ends by itself, too
     throw error;
   }
+}
+
+// A browser or a proxy may have sent the put twice. Then the key has the lease despite the refusal,
+// and would go with it.
+/** @param {string} ID */
+async function revokeUnused(ID) {
+  const { keys } = await ask('lease/timetolive', { ID, keys: true });
+  if (!keys) await ask('lease/revoke', { ID });
+}
+
+// setTTL leaves the old lease alone, because other keys may have it too.
+/** @type {Api['setTTL']} */
+export const setTTL = ({ key, value64, modifiedIndex }, ttl) => (
+  putWithLease(key, modifiedIndex, { key: btoa(key), value: value64 }, ttl));
+
+/** @type {Api['rename']} */
+export async function rename({ key, value64: value, lease, modifiedIndex }, to) {
+  const [source, target] = [{ key: btoa(key) }, { key: btoa(to) }];
+  const { succeeded, responses } = await transact({
+    compare: [
+      { ...source, target: 'MOD', result: 'EQUAL', mod_revision: modifiedIndex },
+      { ...target, target: 'CREATE', result: 'EQUAL', create_revision: 0 },
+    ],
+    success: [{ request_delete_range: source }, { request_put: { ...target, value, lease } }],
+    failure: [{ request_range: { ...target, count_only: true } }],
+  });
+  if (succeeded) return;
+  const taken = responses[0].response_range.count;
+  throw refusal(409, { message: 'somebody has changed it' }, taken ? codes.exists : codes.compareFailed);
 }
 
 /** @type {Api['remove']} */
@@ -169,7 +205,7 @@ export async function count(dir) {
 /** @type {Api['removeAll']} */
 export async function removeAll(dir, { revision = 0 }) {
   const keys = { key: btoa(prefixOf(dir)), range_end: btoa(end(prefixOf(dir))) };
-  const { header, succeeded, responses } = await ask('kv/txn', {
+  const { header, succeeded, responses } = await transact({
     compare: [{ ...keys, target: 'CREATE', result: 'LESS', create_revision: revision + 1 }],
     success: [{ request_delete_range: keys }],
   });

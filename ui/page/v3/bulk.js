@@ -2,7 +2,7 @@
 import { isV3Export } from '../answers.js';
 import { itemsIn } from '../items.js';
 import { keyCount } from '../text.js';
-import { ask, base64, nodeOf, range } from './api.js';
+import { base64, nodeOf, range, transact } from './api.js';
 import { bytesOf, dirOf, fromText, prefixOf } from './names.js';
 
 const pageSize = 250; // keys in one answer: with values of 1.5 MiB it still fits in a string
@@ -147,7 +147,7 @@ function fitting(changes) {
 // commit writes all changes, or writes none and returns a key that is not at its prevIndex.
 /** @param {Write[]} changes */
 async function commit(changes) {
-  const { succeeded, responses } = await ask('kv/txn', {
+  const { succeeded, responses } = await transact({
     compare: changes.map(({ key, prevIndex }) => (
       { key: btoa(key), target: 'MOD', result: 'EQUAL', mod_revision: prevIndex })),
     success: changes.map(({ key, bytes = '', prevIndex }) => (

@@ -1,0 +1,42 @@
+//go:build long
+
+package browser
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"pando/test/harness/cluster"
+)
+
+func TestWrites(t *testing.T) {
+	t.Parallel()
+	for _, api := range []string{"v2", "v3"} {
+		t.Run(api, func(t *testing.T) {
+			t.Parallel()
+			s, _ := start(t)
+			share(t, s, "/both")
+			walk(t, "writes.js", s.Endpoint, api)
+		})
+	}
+}
+
+func TestSaveWithoutQuorum(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Size: 3})
+	leader := c.AwaitLeader()
+	leader.MustPut("/a", "old")
+	put3(t, leader.Endpoint, 0, "/a", "old")
+	others := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		for _, m := range c.Without(leader) {
+			if r.URL.Path == "/pause" {
+				m.Pause()
+			} else {
+				m.Resume()
+			}
+		}
+	}))
+	defer others.Close()
+	walk(t, "noquorum.js", leader.Endpoint, others.URL)
+}

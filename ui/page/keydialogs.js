@@ -1,0 +1,73 @@
+// The dialogs that rename a key and change its TTL. They are loaded on first use.
+import { html, useState } from 'preact';
+import { Dialog } from './dialogs.js';
+import { forURL, visible } from './escapes.js';
+import { explained } from './outcome.js';
+import { left } from './text.js';
+import { moment, nodeAt, pathInV2 } from './undo/past.js';
+import { scopeOf } from './undo/scopes.js';
+
+/** @typedef {{api: Api, edit: Editing & {node: Decoded}, close(): void}} Props */
+
+// expiresElsewhere reports whether a shared key has a TTL or a lease that only the other API sees.
+/** @param {Api} api @param {Decoded} node */
+async function expiresElsewhere(api, node) {
+  const path = pathInV2(scopeOf(api, node.key));
+  if (!path || node.expiration || node.lease) return false;
+  const { shared } = await moment(api.request, 'dir=' + forURL(path));
+  if (!shared) return false;
+  const inV2 = await nodeAt(api.request, path, 'quorum=true&values=false&recursive=true'); // for timed
+  return !!inV2.node?.expiration || !!inV2.past.timed?.length;
+}
+
+// move reads the key again, because its TTL may have been renewed without an event.
+/** @param {Api} api @param {string} from @param {string} to */
+async function move(api, from, to) {
+  if (!to || to === from || to === api.names.top) throw new Error('give it a new name');
+  if (api.version === 'v2' && /\/\.\.?(\/|$)/.test(to)) throw new Error('a name cannot be . or ..');
+  const node = await api.read(from);
+  if (await expiresElsewhere(api, node)) {
+    throw new Error('this shared key expires through the other API. Rename it there');
+  }
+  await api.rename(node, to);
+}
+
+/** @param {Props} props */
+export function Rename({ api, edit, close }) {
+  const title = api.names.title(edit.name);
+  /** @param {Fields} fields */
+  async function rename({ name }) {
+    const to = name === title ? edit.name : api.names.fromText(name);
+    await explained('renamed', move(api, edit.name, to));
+    location.replace(api.names.link(to));
+  }
+  return html`
+    <${Dialog} title=${`Rename ${visible(title)}`} action="Rename" close=${close} submit=${rename}>
+      <label>New name <input name="name" defaultValue=${title} spellcheck="false" autocomplete="off"
+        required autofocus /></label>
+      <p class="dim">The key keeps its value and its ${api.version === 'v2' ? 'TTL' : 'lease'}.${' '}
+        Its history stays under the old name.</p>
+    <//>`;
+}
+
+// ChangeTTL changes a key only if it has the text that it had when the dialog was opened.
+/** @param {Props} props */
+export function ChangeTTL({ api, edit, close }) {
+  const [seen] = useState(edit.node);
+  const [seconds] = useState(left(seen) || '');
+  /** @param {Fields} fields */
+  async function change({ ttl }) {
+    const node = await api.read(edit.name);
+    await explained('changed', api.setTTL(node.text === seen.text ? node : seen, ttl));
+    await edit.again();
+    edit.set({ note: ttl ? 'The TTL was changed.' : 'The key has no TTL now.' });
+    close();
+  }
+  return html`
+    <${Dialog} title=${`TTL of ${visible(api.names.title(edit.name))}`} action="Set" close=${close} submit=${change}>
+      <label>Expires after <input name="ttl" type="number" min="1" placeholder="never"
+        defaultValue=${seconds} autofocus /></label>
+      <p class="dim">In seconds from now. Leave it empty to make the key permanent.</p>
+      ${seen.lease && html`<p>The key leaves its lease, so renewals of that lease no longer keep it alive.</p>`}
+    <//>`;
+}
