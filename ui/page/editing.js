@@ -94,7 +94,7 @@ class Editing {
       this.later = event;
       return;
     }
-    if (event.node.modifiedIndex <= this.node.modifiedIndex) return;
+    if (event.node.modifiedIndex <= (this.theirs ?? this.node).modifiedIndex) return;
     if (removed(event)) {
       if (this.gone) return;
       const how = event.action === 'expire' ? 'has expired' : 'was removed';
