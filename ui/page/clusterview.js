@@ -64,6 +64,7 @@ function Backups({ now }) {
     const text = age === null ? `none yet on ${m.name}` : `up to date ${duration(age)} ago on ${m.name}`;
     return [html`<span class=${backupIsLate(m) ? 'bad' : ''}>${text}</span>`];
   });
+  if (!each.length && offsite(now)) return null;
   const none = html`<a href="manual/backup.md#scheduled-backups">none are scheduled</a>`;
   return html`<p>Backups: ${each.length ? each.flatMap((one, i) => (i ? [', ', one] : [one])) : none}</p>`;
 }

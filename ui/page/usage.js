@@ -78,10 +78,11 @@ function V2({ metric }) {
       <dt>Keys and directories</dt><dd>${metric('pando_tree_keys')} (${size(metric('pando_tree_bytes'))})</dd>
       <${Size} api="v2" used=${metric('pando_v2_bytes')} quota=${metric('pando_v2_quota_bytes')} />
       <dt>Watches</dt><dd>${metric('pando_watchers')}</dd>
-      <dt>History</dt><dd>${events} events, from the last ${duration(reach)}
-        ${events > 900 && reach < shortHistory && html`<br />A watcher that is away for longer has to read everything again.${' '}
-          <a href="manual/limits.md">--event-history</a> keeps more.`}</dd>
-    </dl>`;
+      <dt>History</dt><dd>${events} events, from the last ${duration(reach)}</dd>
+    </dl>
+    ${events > 900 && reach < shortHistory && html`
+      <p>A watcher that is away for longer has to read everything again.<br />
+        <a href="manual/limits.md">--event-history</a> keeps more.</p>`}`;
 }
 
 /** @param {{metric: Metric}} props */

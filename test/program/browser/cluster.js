@@ -3,9 +3,9 @@ const assert = require('node:assert/strict');
 const { ask3, get, journey, pictures, put, scene } = require('./page.js');
 const { plant } = require('./sample.js');
 
-journey({ colorScheme: 'dark', viewport: { width: 1100, height: 900 } }, async (page, url, slow) => {
+journey({ colorScheme: 'dark', viewport: { width: 1100, height: 880 } }, async (page, url, slow) => {
   if (pictures) {
-    await plant(url, 5000);
+    await plant(url, 500);
     await page.reload();
   }
   const write = () => put(url, '/myapp/log_level', { value: 'info' }); // a time counts for a minute
