@@ -49,7 +49,7 @@ func (d Directory) refuseQuarantined() error {
 
 // Load returns the v2 half of the state that the member has on disk, and the log index of it.
 func (d Directory) Load() (st *store.Store, at wal.Position, err error) {
-	err = withScratch(d.DataDir, func(dir string) error {
+	err = WithScratch(d.DataDir, func(dir string) error {
 		r := replay{from: d, scratch: dir}
 		if at, err = r.load(); err == nil {
 			st = r.store
@@ -59,9 +59,9 @@ func (d Directory) Load() (st *store.Store, at wal.Position, err error) {
 	return st, at, err
 }
 
-// withScratch gives use a private temporary directory, which it may remove and make again.
+// WithScratch gives use a private temporary directory, which it may remove and make again.
 // Where the system has no place for one, as in the container image, it is made in fallback or in memory.
-func withScratch(fallback string, use func(dir string) error) (err error) {
+func WithScratch(fallback string, use func(dir string) error) (err error) {
 	var private string
 	for _, place := range []string{os.TempDir(), fallback, "/dev/shm"} {
 		if private, err = os.MkdirTemp(place, ".pando-"); err == nil {

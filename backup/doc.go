@@ -11,11 +11,13 @@
 //	stopped.go       the directory of a stopped member becomes a backup
 //	unpack.go        backups that are packed, or come through a pipe
 //	selfmanaged.go   what follows if it is of a cluster made with --init
+//	access.go        the warning that old passwords and certificates count again
 //	etcdsnapshot.go  files of `etcdctl snapshot save`
 //	inspect.go       what a backup or a directory holds
 //	keys.go          the keys of a backup, for an undo
 //	directory.go     copying and loading a data directory
 //	replay.go        applying its log with the server's state machine
+//	forward.go       applying later entries to a backup
 //	log.go           the log as text; logv3.go has the v3 requests, logfilter.go finds a key's writes
 //	durably.go       files that are whole or absent
 package backup

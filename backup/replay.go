@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 
 	"go.uber.org/zap"
@@ -17,6 +18,7 @@ import (
 	"pando/raft"
 	"pando/raft/recovery"
 	"pando/raft/wal"
+	"pando/snapshot"
 	"pando/store"
 )
 
@@ -66,11 +68,17 @@ func (r *replay) restored(snapshot, last uint64) (err error) {
 	return r.machine.Restored(snapshot, last)
 }
 
-// end closes the copy of the database, and returns err in a user's words.
-func (r *replay) end(err error) error {
+// explain returns an error of the machine in a user's words.
+func (r *replay) explain(err error) error {
 	if errors.Is(err, raft.ErrStopped) {
-		err = fmt.Errorf("%s has no room for a working copy of the v3 database", r.scratch)
+		return fmt.Errorf("%s has no room for a working copy of the v3 database", r.scratch)
 	}
+	return err
+}
+
+// end closes the copy of the database, and explains err.
+func (r *replay) end(err error) error {
+	err = r.explain(err)
 	if r.machine == nil {
 		return err
 	}
@@ -90,4 +98,18 @@ func (r *replay) load() (wal.Position, error) {
 	r.logEnd = r.from.endOf(log)
 	v := r.store.View()
 	return wal.Position{Index: max(v.RaftIndex, log.State.Commit), Term: cmp.Or(v.RaftTerm, log.State.Term)}, nil
+}
+
+// save writes the state as a backup.
+func (r *replay) save(to io.Writer, meta snapshot.Meta) (err error) {
+	r.machine.Publish(meta.Index, meta.Term)
+	var whole snapshot.Whole
+	if r.store.View().V3 {
+		_, whole.Database = r.machine.Both()
+		defer whole.Database.Close()
+	}
+	if whole.Stream, err = snapshot.NewStream(meta, r.store.Image()); err == nil {
+		_, err = whole.WriteTo(to)
+	}
+	return err
 }

@@ -11,6 +11,7 @@ import (
 	"pando/config"
 	"pando/fsys"
 	"pando/internal/host/datadir"
+	"pando/internal/host/durable"
 	"pando/internal/host/memory"
 	"pando/internal/v3db"
 	"pando/raft/recovery"
@@ -133,7 +134,8 @@ func (r *Restore) restore(file string) error {
 	if err != nil {
 		return r.about(err)
 	}
-	found.database = r.bumped(s, found)
+	var v3Users bool
+	found.database = noteUsers(r.bumped(s, found), &v3Users)
 	if len(r.Members) == 0 {
 		err = r.wait(s, found)
 	} else {
@@ -142,6 +144,7 @@ func (r *Restore) restore(file string) error {
 	if err != nil {
 		return err
 	}
+	r.warnOfAccess(s.View(), v3Users)
 	return r.markSelfManaged(s.View())
 }
 
@@ -218,7 +221,8 @@ func (r *Restore) wait(s *store.Store, found source) error {
 		return err
 	}
 	write := func(database snapshot.Database) error {
-		return WriteDurably(filepath.Join(r.DataDir, datadir.PendingBackup), func(w io.Writer) error {
+		name := filepath.Join(r.DataDir, datadir.PendingBackup)
+		return durable.Replace(fsys.OS, name, name+datadir.StagingSuffix, 0o600, func(w fsys.File) error {
 			_, err := (&snapshot.Whole{Stream: stream, Database: database}).WriteTo(w)
 			return err
 		})

@@ -20,16 +20,25 @@ func (r *Restore) markSelfManaged(v *store.View) error {
 	if _, missing := v.Lookup(store.EnrollmentPath); missing != nil {
 		return nil
 	}
-	plain := func(url string) bool { return !strings.HasPrefix(url, "https:") }
 	dir, warnings := filepath.Join(r.DataDir, datadir.PKI), cmp.Or(r.Warnings, io.Discard)
-	if len(r.Members) > 1 || len(r.Members) == 1 && slices.ContainsFunc(r.Members[0].PeerURLs, plain) {
+	if !r.FitsInit() {
 		fmt.Fprintln(warnings, "warning: this backup is of a cluster made with --init, whose users log in with certificates. "+
 			"To go on that way, restore it with --data-dir alone on one machine, and start that with --init")
 		return nil
 	}
-	fmt.Fprintf(warnings, "note: start this member with --init. It makes a new CA, unless the old ca.crt and ca.key are in %s\n", dir)
+	if datadir.IsSelfManaged(r.DataDir) {
+		fmt.Fprintf(warnings, "note: start this member with --init. It keeps the CA in %s\n", dir)
+	} else {
+		fmt.Fprintf(warnings, "note: start this member with --init. It makes a new CA, unless the old ca.crt and ca.key are in %s\n", dir)
+	}
 	if err := MakeDirDurably(dir); err != nil || len(r.Members) == 0 {
 		return err
 	}
 	return WriteDurably(filepath.Join(dir, config.RestoredMark), func(io.Writer) error { return nil })
+}
+
+// FitsInit reports whether the restored member can be started with --init.
+func (r *Restore) FitsInit() bool {
+	plain := func(url string) bool { return !strings.HasPrefix(url, "https:") }
+	return len(r.Members) == 0 || len(r.Members) == 1 && !slices.ContainsFunc(r.Members[0].PeerURLs, plain)
 }

@@ -46,17 +46,7 @@ func (d Directory) writeBackup(to io.Writer, scratch string) (err error) {
 	for _, restriction := range r.inherited() {
 		r.store.Apply(end.Index, end.Term, restriction.Command())
 	}
-	r.machine.Publish(end.Index, end.Term)
-	var whole snapshot.Whole
-	if r.store.View().V3 {
-		_, whole.Database = r.machine.Both()
-		defer whole.Database.Close()
-	}
-	meta := snapshot.Meta{Index: end.Index, Term: end.Term, Voters: []uint64{log.Metadata.NodeID}}
-	if whole.Stream, err = snapshot.NewStream(meta, r.store.Image()); err == nil {
-		_, err = whole.WriteTo(to)
-	}
-	return err
+	return r.save(to, snapshot.Meta{Index: end.Index, Term: end.Term, Voters: []uint64{log.Metadata.NodeID}})
 }
 
 // endOf is the position of the last entry, or of the snapshot if no entry follows that.

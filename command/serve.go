@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
+	"pando/internal/history/offsite"
 	"pando/internal/host"
 	"pando/process"
 	"pando/raft"
@@ -22,6 +23,9 @@ import (
 func serve(p *program, args []string) int {
 	process.IgnoreSignals()
 	cfg, err := config.Parse(args)
+	if err == nil {
+		_, err = offsite.OfMember(cfg) // before the log repeats the settings
+	}
 	if err != nil {
 		return p.refuse(err)
 	}

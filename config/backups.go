@@ -3,9 +3,11 @@ package config
 import (
 	"flag"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"pando/internal/host/datadir"
+	"pando/internal/host/duration"
 )
 
 // DefaultBackupDir is where a self-managed member keeps its backups, below the data directory.
@@ -18,24 +20,43 @@ type Backups struct {
 	Keep  int           // files; 0: all
 }
 
+// Offsite says where the cluster's continuous backups go. It is zero without --backup-url.
+type Offsite struct {
+	URL, KeyFile string        // as given: the server checks them
+	Every        time.Duration // between two chains
+	Keep         int           // chains; 0: all
+	// Restore is the value of --restore: "", "latest", or At in RFC 3339.
+	Restore string
+	At      time.Time
+}
+
 // backupFlags are the flags for Backups, as given.
 type backupFlags struct {
 	dir   string
 	every goTime
 	keep  uint
+
+	url, key, restore string
 }
 
 func (f *flags) backupFlags(s *flag.FlagSet) {
 	b := &f.backups
 	b.every = goTime(time.Hour.Milliseconds())
 	s.StringVar(&b.dir, "backup-dir", "", "`Directory` that this member writes backups to, best on another disk. Default: none; with --init and --join, backups in the data directory.")
-	s.Var(&b.every, "backup-every", "`Time` between two backups. None is written while nothing changes. 0: no backups.")
-	s.UintVar(&b.keep, "backup-keep", 24, "Backup `files` of this member that are kept. 0: all.")
+	s.Var(&b.every, "backup-every", "`Time` between two backups. No file is written while nothing changes. 0: no backups.")
+	s.UintVar(&b.keep, "backup-keep", 24, "Backup `files` of this member, and chains in the bucket, that are kept. 0: all.")
+	s.StringVar(&b.url, "backup-url", "", "`URL` for continuous, encrypted backups: s3://BUCKET/PREFIX or file:///DIR. The same on all members.")
+	s.StringVar(&b.key, "backup-key", "", "`File` with keys from age-keygen, for --backup-url. The first encrypts, and all decrypt.")
+	s.StringVar(&b.restore, "restore", "", "On an empty directory, restore the cluster from --backup-url: latest, or a `time` with a date.")
+}
+
+func (b backupFlags) schedule() Backups {
+	return Backups{Every: b.every.duration(), Keep: int(min(b.keep, noLimit))}
 }
 
 // scheduleBackups comes after directories.
 func (f *flags) scheduleBackups(c *Config) error {
-	b := Backups{Every: f.backups.every.duration(), Keep: int(min(f.backups.keep, noLimit))}
+	b := f.backups.schedule()
 	switch {
 	case b.Every == 0:
 		return nil
@@ -45,7 +66,7 @@ func (f *flags) scheduleBackups(c *Config) error {
 		b.Dir = filepath.Join(c.DataDir, DefaultBackupDir)
 	default:
 		for _, name := range []string{"backup-every", "backup-keep"} {
-			if f.given(name) {
+			if f.given(name) && c.Offsite.URL == "" {
 				f.warn("no backups are written: %s needs --backup-dir", f.from[name])
 			}
 		}
@@ -58,10 +79,37 @@ func (f *flags) scheduleBackups(c *Config) error {
 		f.warn("a proxy has no data, and writes no backups")
 	}
 	f.info("backups go to %s, every %s while the data changes", b.Dir, b.Every)
-	if within(c.DataDir, b.Dir) {
+	if within(c.DataDir, b.Dir) && c.Offsite.URL == "" {
 		f.warn("backups in the data directory are lost with its disk: name another one with --backup-dir")
 	}
 	c.Backups = b
+	return nil
+}
+
+func (f *flags) offsiteBackups() error {
+	given, schedule := f.backups, f.backups.schedule()
+	switch {
+	case strings.Contains(given.dir, "://"), strings.HasPrefix(given.dir, "s3:"):
+		return contradiction("%s takes a directory: give a URL to --backup-url", f.from["backup-dir"])
+	case given.url == "" && given.restore != "":
+		return contradiction("%s needs --backup-url. For a file, use `pando restore FILE`", f.from["restore"])
+	case given.url == "" && given.key != "":
+		f.warn("nothing is encrypted: %s needs --backup-url", f.from["backup-key"])
+		return nil
+	case given.url == "":
+		return nil
+	case schedule.Every == 0:
+		return contradiction("%s cannot be used with --backup-every 0, which turns backups off", f.from["backup-url"])
+	}
+	o := Offsite{URL: given.url, KeyFile: given.key, Every: schedule.Every, Keep: schedule.Keep, Restore: given.restore}
+	if o.Restore != "" && o.Restore != "latest" {
+		at, ok := duration.ParseDate(o.Restore, time.Local)
+		if !ok || at.IsZero() {
+			return contradiction(`%s must be latest, or a time with a date, such as "2026-12-25 21:30"`, f.from["restore"])
+		}
+		o.At, o.Restore = at, at.UTC().Format(time.RFC3339Nano)
+	}
+	f.cfg.Offsite = o
 	return nil
 }
 

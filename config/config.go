@@ -56,6 +56,7 @@ type Config struct {
 	Compare Compare
 	Audit   Audit
 	Backups Backups
+	Offsite Offsite
 	Tracing Tracing
 
 	Enrollment Enrollment
@@ -183,6 +184,9 @@ func parse(args, environ []string) (*Config, error) {
 // config checks the values of the flags against each other, in etcd's order, and builds the Config from them.
 func (f *flags) config() (*Config, error) {
 	if err := f.checkBootstrapMethod(); err != nil {
+		return nil, err
+	}
+	if err := f.offsiteBackups(); err != nil {
 		return nil, err
 	}
 	if err := f.chooseDefaults(); err != nil {

@@ -83,7 +83,7 @@ func (f *flags) setFromVariable(fl *flag.Flag, name, value string) error {
 		return refuse("invalid value for %s: %s", name, withoutValue(err, value))
 	}
 	shown := Redacted(bare)
-	if fl.Name == "auth-token" || fl.Name == "join" { // the first one's name makes people put secrets there
+	if slices.Contains([]string{"join", "auth-token", "backup-key", "backup-url"}, fl.Name) { // people put secrets there
 		shown = hidden
 	}
 	if own, isEtcd := strings.CutPrefix(name, etcdPrefix); isEtcd {

@@ -204,6 +204,8 @@ func (o *oldBackup) run(s *session) error {
 
 func restore(f *flags) action {
 	var r backups.Restore
+	var source bucketFlags
+	source.define(f)
 	f.StringVar(&r.DataDir, "data-dir", "", "`Directory` that the member is made in. It has to be missing or empty.")
 	f.StringVar(&r.WALDir, "wal-dir", "", "`Directory` of the log, if the server will have --wal-dir.")
 	f.StringVar(&r.FromWALDir, "from-wal-dir", "", "`Directory` of the stopped member's log, if it was moved or etcd had --wal-dir.")
@@ -227,6 +229,13 @@ func restore(f *flags) action {
 		if len(r.Members) == 0 && (s.given["name"] || r.Token+r.WALDir != "") {
 			return usage("Error:  --initial-cluster is required with --name, --wal-dir and --initial-cluster-token; without all of them, the first start decides. " +
 				"The log of a stopped member is named with --from-wal-dir")
+		}
+		bucket, at, err := source.open(words[0])
+		if err != nil {
+			return err
+		}
+		if bucket != nil {
+			return s.restoreBucket(ctx, bucket, at, r)
 		}
 		if err := r.Run(); err != nil {
 			return &failure{status: statusUsage, text: errorText(err)}

@@ -78,11 +78,11 @@ func treeCommands() []*command {
 			example: "pando undo /config --before 4711     # an index that pando history prints\npando undo /config --to 10m --dry-run\npando undo /config --from pando.snap"},
 		{name: "backup", words: "FILE|DIR|-", about: "save everything that a running cluster has, verified", define: backup, long: true,
 			example: "pando backup /var/backups/pando/ --keep 7\npando backup - | ssh backup@host 'cat > pando.snap'"},
-		{name: "restore", words: "FILE|DIR", about: "make a member of a new cluster from a backup or a stopped member", define: restore, long: true,
+		{name: "restore", words: "FILE|DIR|URL", about: "make a member of a new cluster from a backup or a stopped member", define: restore, long: true,
 			example: "pando restore pando.snap --data-dir /var/lib/pando\n" +
 				"pando restore /var/lib/pando.old --data-dir /var/lib/pando\n" +
 				"pando restore pando.snap --data-dir /var/lib/pando --name n1 --initial-cluster n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380"},
-		{name: "inspect", words: "FILE|DIR", about: "say what a backup or a data directory holds", define: inspect, long: true},
+		{name: "inspect", words: "FILE|DIR|URL", about: "say what a backup or a data directory holds", define: inspect, long: true},
 		{name: "dump-log", words: "--data-dir DIR", about: "print the log of a member, entry by entry", define: dumpLog, long: true},
 		{name: "diff", words: "DIR FILE|URL", about: "compare a directory with a file or another cluster, or with its past", define: withAt(noFlags(diff)), v3: true, long: true,
 			example: "pando diff /config config.json\npando diff /config http://10.0.0.2:2379/config\npando diff /config --at 10m          # what has changed since"},

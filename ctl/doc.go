@@ -34,6 +34,7 @@
 //	mirror.go     mirror; sides.go has its two ends, and tells whether they are one cluster
 //	backup.go     backup, restore, dump-log; retention.go says which backups stay
 //	inspect.go    inspect
+//	bucket.go     a backup URL in place of a file, for restore, inspect and undo
 //	completion.go completion for shells
 //	help.go       what --help says, and what was probably meant
 //

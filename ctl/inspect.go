@@ -17,29 +17,45 @@ import (
 func inspect(f *flags) action {
 	depth := f.Int("depth", 1, "Add up by this many `levels` of directories.")
 	dir := directoryFlags(f)
+	var source bucketFlags
+	source.define(f)
 	return func(ctx context.Context, s *session, words []string) error {
 		if len(words) != 1 || *depth < 0 {
 			return usage("Error:  a file of `pando backup` or `etcdctl snapshot save`, or a data directory, is required, and a --depth of at least 0")
 		}
-		dir.DataDir, dir.Warnings = words[0], s.err
-		v2, v3, v3Keys := sizesByPrefix{}, sizesByPrefix{}, 0
-		found, err := s.look(dir, backups.Visitor{
-			V2: func(key string, size int) { v2.add(prefixOf(key, *depth), len(path.Base(key))+size) },
-			V3: func(key string, size int) {
-				v3Keys++
-				v3.add(prefixOf(key, *depth), len(key)+size)
-			},
-		})
+		bucket, at, err := source.open(words[0])
 		if err != nil {
-			return &failure{status: statusUsage, text: errorText(fmt.Errorf("%s: %w", words[0], err))}
+			return err
 		}
-		if found.NoHash {
-			fmt.Fprintf(s.err, "warning: %s has no hash at its end: it is a server's database, or a snapshot "+
-				"that was cut off. Restoring it takes --skip-hash-check\n", words[0])
+		if bucket != nil {
+			return s.inspectBucket(ctx, bucket, at, *depth)
 		}
-		i := inspection{found, v2.sorted(), v3.sorted(), v3Keys}
+		dir.DataDir, dir.Warnings = words[0], s.err
+		i, err := s.inspectLocal(dir, *depth)
+		if err != nil {
+			return err
+		}
 		return s.show(i.report(), func() { s.printInspection(i) })
 	}
+}
+
+func (s *session) inspectLocal(dir *backups.Directory, depth int) (inspection, error) {
+	v2, v3, v3Keys := sizesByPrefix{}, sizesByPrefix{}, 0
+	found, err := s.look(dir, backups.Visitor{
+		V2: func(key string, size int) { v2.add(prefixOf(key, depth), len(path.Base(key))+size) },
+		V3: func(key string, size int) {
+			v3Keys++
+			v3.add(prefixOf(key, depth), len(key)+size)
+		},
+	})
+	if err != nil {
+		return inspection{}, &failure{status: statusUsage, text: errorText(fmt.Errorf("%s: %w", dir.DataDir, err))}
+	}
+	if found.NoHash {
+		fmt.Fprintf(s.err, "warning: %s has no hash at its end: it is a server's database, or a snapshot "+
+			"that was cut off. Restoring it takes --skip-hash-check\n", dir.DataDir)
+	}
+	return inspection{found, v2.sorted(), v3.sorted(), v3Keys}, nil
 }
 
 // inspection is the result of `inspect`.

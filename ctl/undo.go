@@ -14,6 +14,7 @@ import (
 	"pando/client"
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/undo"
+	"pando/internal/history/offsite"
 )
 
 // undoing is one call of `undo`.
@@ -21,9 +22,11 @@ type undoing struct {
 	*session
 	before, to          *undo.Moment
 	from                string
+	source              bucketFlags
 	yes, dryRun, atomic bool
 
 	dir       string
+	goal      string // the state in a bucket, or ""
 	now, then *undo.Side
 	result    undoReport
 }
@@ -33,7 +36,8 @@ func undoTree(f *flags) action {
 	f.moment(&u.before, "before",
 		"Go back to just before the change with this `index` (with --v3: revision), which history prints.")
 	f.moment(&u.to, "to", "Go back to a `time` such as 21:30, or by a while, such as 10m.")
-	f.StringVar(&u.from, "from", "", "Go back to what a backup `file` has.")
+	f.StringVar(&u.from, "from", "", "Go back to what a backup `file` has, or a backup URL: its latest state, or that of --to.")
+	u.source.defineKey(f)
 	f.BoolVar(&u.yes, "yes", false, "Do not ask.")
 	f.alias("yes", "y")
 	f.BoolVar(&u.atomic, "atomic", false, atomicHelp)
@@ -58,7 +62,7 @@ func (u *undoing) check(words []string) error {
 	switch {
 	case len(words) != 1 || words[0] == "":
 		return usage("Error:  one directory is required; / stands for all keys")
-	case !exactlyOne(u.before != nil, u.to != nil, u.from != ""):
+	case !exactlyOne(u.before != nil, u.to != nil && !offsite.IsURL(u.from), u.from != ""):
 		return usage("Error:  say how far to go back, with one of --before INDEX, --to TIME and --from BACKUP")
 	case u.to != nil && u.to.Index != nil:
 		return usage(fmt.Sprintf("Error:  --to takes a time, a while such as 10m, or a Unix time such as @%d. "+
@@ -74,7 +78,7 @@ func (u *undoing) check(words []string) error {
 
 func (u *undoing) run(ctx context.Context, r undo.Reader) (err error) {
 	if u.from != "" {
-		u.then, err = u.readBackup()
+		u.then, err = u.readBackup(ctx)
 	} else {
 		u.then, err = r.Read(ctx, cmp.Or(u.before, u.to))
 	}
@@ -104,7 +108,7 @@ func (u *undoing) run(ctx context.Context, r undo.Reader) (err error) {
 
 // warnOfUnknownTTLs names the shared keys that a file without the v2 API would write for good.
 func (u *undoing) warnOfUnknownTTLs(plan *undo.Plan) {
-	if u.from == "" || !u.v3 || len(u.then.Shares) > 0 {
+	if u.from == "" || u.goal != "" || !u.v3 || len(u.then.Shares) > 0 {
 		return
 	}
 	var keys []string
@@ -157,8 +161,25 @@ func (u *undoing) carryOut(ctx context.Context, plan *undo.Plan, space keyspace.
 	return u.apply(ctx, plan, space, steps)
 }
 
-func (u *undoing) readBackup() (*undo.Side, error) {
-	keys, shares, err := backups.ReadKeys(u.from, u.v3, func(key string) bool { return keyspace.Within(key, u.dir) })
+func (u *undoing) readBackup(ctx context.Context) (side *undo.Side, err error) {
+	u.source.at = u.to
+	bucket, at, err := u.source.open(u.from)
+	if err != nil {
+		return nil, err
+	}
+	if bucket == nil {
+		return u.readFile(u.from)
+	}
+	err = u.withState(ctx, bucket, at, func(state *offsite.State) error {
+		u.goal = state.String()
+		side, err = u.readFile(state.File)
+		return err
+	})
+	return side, err
+}
+
+func (u *undoing) readFile(name string) (*undo.Side, error) {
+	keys, shares, err := backups.ReadKeys(name, u.v3, func(key string) bool { return keyspace.Within(key, u.dir) })
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", u.from, err)
 	}
@@ -200,7 +221,7 @@ func (u *undoing) preview(plan *undo.Plan) (steps int) {
 	}
 	goal := fmt.Sprintf("%s %d", u.unit(), u.then.Index)
 	if u.from != "" {
-		goal = keyspace.Printable(u.from)
+		goal = cmp.Or(u.goal, keyspace.Printable(u.from))
 	} else if !u.then.Time.IsZero() {
 		goal += " of " + u.then.Time.UTC().Format(time.RFC3339)
 	}
@@ -277,6 +298,8 @@ func (u *undoing) apply(ctx context.Context, plan *undo.Plan, space keyspace.Spa
 		fmt.Fprintln(u.out, "To take this back:", u.result.TakeBack)
 	}
 	switch {
+	case err != nil && u.goal != "": // the bucket's latest state has half of the undo by then
+		fmt.Fprintln(u.out, "The undo is not complete. To continue, run it again with --to and the time above.")
 	case err != nil && u.from != "":
 		fmt.Fprintln(u.out, "The undo is not complete. Run it again to go on.")
 	case err != nil: // a while ago would be another moment by then

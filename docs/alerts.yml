@@ -52,6 +52,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has no recent backup. Its log says why: look for 'scheduled backup'."
+      # Only the leader uploads, so the newest time among all members counts.
+      - alert: PandoOffsiteOld
+        expr: time() - max by (job) (pando_offsite_last_success_timestamp_seconds{job="pando"}) > 2 * max by (job) (pando_offsite_interval_seconds{job="pando"} > 0) + 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The bucket lacks recent writes. Check that the leader has --backup-url, and look for 'offsite backup' in its log."
       # The second half is for a member that comes back as a new instance, as a pod does.
       - alert: PandoMemberRepaired
         expr: increase(pando_repairs_total{job="pando"}[1h]) > 0 or (pando_repairs_total{job="pando"} > 0 unless pando_repairs_total{job="pando"} offset 1h)

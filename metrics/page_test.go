@@ -92,6 +92,7 @@ func useEverything() *Metrics {
 		}
 	})
 	m.ShowAudit(func() (uint64, uint64) { return 0, 0 })
+	m.ShowOffsite(func() OffsiteState { return OffsiteState{Failures: map[string]uint64{"log": 0}} })
 	m.ShowBackups(func() BackupState { return BackupState{} })
 	m.ShowBudget(budget.New(budget.Options{}))
 	m.ShowCertificates(func() []Certificate { return []Certificate{{}} })

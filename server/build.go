@@ -31,6 +31,7 @@ import (
 	"pando/internal/guard/quota"
 	"pando/internal/history/audit"
 	"pando/internal/history/autobackup"
+	"pando/internal/history/offsite"
 	"pando/internal/history/past"
 	"pando/internal/history/tracing"
 	"pando/internal/history/traffic"
@@ -65,6 +66,7 @@ type parts struct {
 	peers   *links.Port
 	etcds   *etcd3.Etcd3
 	past    *past.Past
+	offsite *offsite.Writer // nil without --backup-url
 
 	// Set by connect.
 	core     core
@@ -157,7 +159,22 @@ func (p *parts) prepare() error {
 		FS: host.FS(), SnapDir: cfg.SnapDir, WALDir: cfg.WALDir, Keep: cfg.Undo.Time, Bytes: cfg.Undo.Bytes,
 		Now: host.Now, Peers: p.peers, Election: cfg.Election, Logger: p.log,
 	})
+	p.prepareOffsite()
 	return nil
+}
+
+func (p *parts) prepareOffsite() {
+	if p.begin.Bucket == nil {
+		return
+	}
+	o := offsite.Options{
+		Offsite: p.cfg.Offsite, Bucket: p.begin.Bucket, Member: p.member, Checker: p.checker,
+		Mark: p.begin.Mark.String, ReadLog: p.past.ReadLog, Scratch: datadir.InMember(p.cfg.DataDir), Logger: p.log,
+	}
+	if p.begin.Identity != nil {
+		o.CA = p.begin.Identity.Dir
+	}
+	p.offsite = offsite.NewWriter(o)
 }
 
 // startTracing starts traces if they are asked for. A member serves without them rather than not at all.
@@ -187,6 +204,9 @@ func (p *parts) openLog() error {
 		Published: func() {
 			p.links.Update()
 			p.past.Published()
+			if p.offsite != nil {
+				p.offsite.Published()
+			}
 		},
 	}
 	patient := peer.Client{HTTP: p.ports.PeerClient(joinTimeout), Election: p.cfg.Election}
@@ -309,10 +329,15 @@ func (p *parts) buildFeatures() {
 		}, m, p.checker)
 		p.run(backups.Run)
 	}
+	if p.offsite != nil { // it outlasts the last request, so that a stop uploads every write
+		serving, stop := context.WithCancel(context.Background())
+		p.run(func(context.Context) { p.offsite.Run(serving) })
+		p.onClose(stop)
+	}
 
 	p.status = status.New(status.Sources{
 		Member: m, Links: p.links, Peers: p.peers, Gate: p.gate, Guard: p.guard, Checker: p.checker,
-		Backups: backups, Identity: identity, V3: p.v3, Clock: p.clock,
+		Backups: backups, Offsite: p.offsite, Identity: identity, V3: p.v3, Clock: p.clock,
 	})
 }
 

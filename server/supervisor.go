@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 
 	"go.uber.org/zap"
 
@@ -63,8 +64,9 @@ func (s *supervisor) run() error {
 func (s *supervisor) runMember() (err error) {
 	s.begin, err = bootstrap.Prepare(s.life, s.noRepair, enroll.Setup{
 		Config: s.cfg, Disk: host.FS(), Logger: s.log,
-		Hosts:    func() []string { return ports.Hosts(s.cfg) },
-		CanServe: func() error { return ports.Check(s.cfg) },
+		Hosts:      func() []string { return ports.Hosts(s.cfg) },
+		PeerClient: func() (*http.Client, error) { return ports.EarlyPeerClient(s.cfg, joinTimeout) },
+		CanServe:   func() error { return ports.Check(s.cfg) },
 	})
 	s.noRepair = ""
 	var stage Process

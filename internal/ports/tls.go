@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"go.uber.org/zap"
+
 	"pando/config"
 	"pando/fsys"
 	"pando/internal/cluster/start/ca"
@@ -122,6 +124,15 @@ func (p *Ports) PeerClient(dialTimeout time.Duration) *http.Client {
 	transport := p.peers.certs.Transport(host.Dialer(p.network, dialer))
 	transport.DisableKeepAlives = true
 	return &http.Client{Transport: transport}
+}
+
+// EarlyPeerClient is PeerClient before the ports are bound, for a member that is not self-managed.
+func EarlyPeerClient(cfg *config.Config, dialTimeout time.Duration) (*http.Client, error) {
+	p := &Ports{cfg: cfg, log: zap.NewNop()}
+	if err := p.loadCertificates(Waiting); err != nil {
+		return nil, err
+	}
+	return p.PeerClient(dialTimeout), nil
 }
 
 // OwnClient makes an HTTP client that trusts whoever answers at one of the addresses of cfg.

@@ -52,6 +52,15 @@ func Survey(file string, visit func(key string, size int)) (s Summary, err error
 	return s, cmp.Or(err, damage)
 }
 
+// HasUsers reports whether a database that nobody has open has any user.
+func HasUsers(file string) (has bool, err error) {
+	err = transactFile(file, false, func(tx *bolt.Tx) error {
+		has = storedCount(tx, schema.AuthUsers) > 0
+		return nil
+	})
+	return has, err
+}
+
 func (s *Summary) hashRecords(tx *bolt.Tx) error {
 	castagnoli := crc32.MakeTable(crc32.Castagnoli)
 	add := func(data []byte) { s.Hash = crc32.Update(s.Hash, castagnoli, data) }

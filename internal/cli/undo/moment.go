@@ -36,25 +36,16 @@ func ParseMoment(text string, now time.Time) (Moment, error) {
 	if number, ok := strings.CutPrefix(text, "index:"); ok {
 		return Moment{}, fmt.Errorf("that is of the v2 API: write %s, without --v3", number)
 	}
-	if seconds, ok := strings.CutPrefix(text, "@"); ok { // as date and journalctl take a Unix time
-		if since, err := time.ParseDuration(seconds + "s"); err == nil && unixTime.MatchString(seconds) {
-			return Moment{Time: time.Unix(0, 0).Add(since)}, nil
-		}
-	}
 	if ago, ok := parseAgo(strings.ToLower(text)); ok {
 		return Moment{Ago: ago}, nil
 	}
-	if t, ok := parseTime(strings.ToUpper(text), now); ok && !t.IsZero() {
+	if t, ok := parseTime(strings.ToUpper(text), now); ok && text != "" && !t.IsZero() {
 		return Moment{Time: t}, nil
 	}
 	return Moment{}, errMoment
 }
 
-var (
-	unixTime = regexp.MustCompile(`^\d+(\.\d+)?$`)
-	article  = regexp.MustCompile(`^an? `)
-	weekday  = regexp.MustCompile(`^(MON|TUE|WED|THU|FRI|SAT|SUN),? `)
-)
+var article = regexp.MustCompile(`^an? `)
 
 const longestAgo = 100 * 365 * 24 * time.Hour
 
@@ -75,44 +66,14 @@ func parseTime(text string, now time.Time) (time.Time, bool) {
 	today := now.In(in)
 	yesterday := today.AddDate(0, 0, -1).Format(time.DateOnly)
 	text = strings.NewReplacer("TODAY", today.Format(time.DateOnly), "YESTERDAY", yesterday).Replace(text)
-	if t, ok := parseDated(weekday.ReplaceAllString(text, ""), in); ok {
+	if t, ok := duration.ParseDate(text, in); ok {
 		return t, true
 	}
-	t, ok := parseDated(today.Format(time.DateOnly)+" "+text, in)
+	t, ok := duration.ParseDate(today.Format(time.DateOnly)+" "+text, in)
 	if ok && t.After(now) {
-		return parseDated(yesterday+" "+text, in)
+		return duration.ParseDate(yesterday+" "+text, in)
 	}
 	return t, ok
-}
-
-// layouts are the spellings of a time with a date: those of ISO 8601, and what date, mail and logs
-// print. None has the day and the month as two numbers before the year, which nations read differently.
-func layouts() []string {
-	all := []string{time.DateOnly, "2006/01/02", "20060102T150405Z0700"}
-	clocks := []string{"15:04:05", "15:04", "3:04:05PM", "3:04:05 PM", "3:04PM", "3:04 PM", "3PM", "3 PM"}
-	for _, clock := range clocks { // seconds may have a fraction
-		for _, zone := range []string{"", "Z07:00", " Z07:00", "Z0700", " Z0700", "Z07", " Z07", " -0700 MST", " MST"} {
-			for _, date := range []string{"2006-01-02T", "2006-01-02 ", "2006/01/02 ", "2 Jan 2006 "} {
-				all = append(all, date+clock+zone)
-			}
-			all = append(all, "Jan 2 "+clock+zone+" 2006")
-		}
-	}
-	return all
-}
-
-func parseDated(text string, in *time.Location) (time.Time, bool) {
-	for _, layout := range layouts() {
-		t, err := time.ParseInLocation(layout, text, in)
-		if err != nil {
-			continue
-		}
-		// Package time takes the name of a zone that it does not know for UTC.
-		onlyName := strings.Contains(layout, "MST") && !strings.Contains(layout, "-0700")
-		name, _ := t.Zone()
-		return t, !onlyName || t.Location() == in || name == "UTC" || name == "GMT"
-	}
-	return time.Time{}, false
 }
 
 func (m Moment) at() client.At {

@@ -7,6 +7,7 @@ import (
 
 	"pando/etcdversion"
 	"pando/internal/guard/quota"
+	"pando/internal/history/offsite"
 	"pando/metrics"
 	"pando/peerstats"
 	"pando/store"
@@ -51,6 +52,14 @@ func (r *Reporter) v3State() metrics.V3State {
 		Leases: usage.Leases, Alarms: len(usage.Alarms), Shares: len(r.Member.View().CompleteShares()),
 		NoSpace: r.V3 != nil && r.V3.RefusesWrites(),
 	}
+}
+
+func (r *Reporter) offsiteMetrics() metrics.OffsiteState {
+	if r.Offsite == nil {
+		return metrics.OffsiteState{Failures: offsite.NoFailures()}
+	}
+	now := r.Offsite.Status()
+	return metrics.OffsiteState{Every: now.Every, Success: now.Success, Failures: now.Failures}
 }
 
 func (r *Reporter) backupMetrics() metrics.BackupState {

@@ -20,6 +20,7 @@ import (
 	"pando/internal/guard/access"
 	"pando/internal/guard/quota"
 	"pando/internal/history/autobackup"
+	"pando/internal/history/offsite"
 	"pando/internal/host/room"
 	"pando/internal/host/wait"
 	"pando/internal/member"
@@ -39,6 +40,7 @@ type Sources struct {
 	Guard    *access.Guard
 	Checker  *consistency.Checker
 	Backups  *autobackup.Schedule // nil without scheduled backups
+	Offsite  *offsite.Writer      // nil without --backup-url
 	Identity *enroll.Identity     // nil unless the member is self-managed
 	V3       V3                   // nil without the v3 API
 }
@@ -70,6 +72,7 @@ func New(s Sources) *Reporter {
 	m.Metrics.CountShares(func() []string { return m.View().Shares })
 	m.Metrics.ShowAudit(m.Audit.Dropped)
 	m.Metrics.ShowBackups(r.backupMetrics)
+	m.Metrics.ShowOffsite(r.offsiteMetrics)
 	m.Metrics.ShowV3(r.v3State)
 	return r
 }
@@ -105,6 +108,8 @@ type memberStatus struct {
 	ClockAhead float64 `json:"clockAheadSeconds"`
 	// Backup is left out if it has no scheduled backups.
 	Backup *backupStatus `json:"backup,omitempty"`
+	// Offsite is left out if it has no --backup-url. The newest success among all members counts.
+	Offsite *backupStatus `json:"offsite,omitempty"`
 	// Certificate is left out unless it is self-managed.
 	Certificate *certificateStatus `json:"certificate,omitempty"`
 	// Appends are, on the leader, the seconds that each follower took to acknowledge the last few appends, by ID. Those that got
@@ -120,6 +125,10 @@ func (r *Reporter) status() memberStatus {
 		DiskFree: room.Free(r.Member.Config.DataDir, r.Member.Config.WALDir), DiskFull: st.DiskFull, Backup: r.backupStatus(),
 	}
 	now.ID, now.Certificate = raft.FormatID(st.MemberID), r.certificateStatus()
+	if r.Offsite != nil {
+		o := r.Offsite.Status()
+		now.Offsite = newBackupStatus(o.Every, o.Success, o.Failing)
+	}
 	if mean, at := r.Member.SyncTime(); time.Since(at) < timingAge {
 		now.Sync = mean.Seconds()
 	}
@@ -154,9 +163,13 @@ func (r *Reporter) backupStatus() *backupStatus {
 		return nil
 	}
 	now := r.Backups.Status()
-	status := &backupStatus{Every: r.Member.Config.Backups.Every.Seconds(), Failing: now.Failing}
-	if !now.Success.IsZero() {
-		status.Age = new(time.Since(now.Success).Seconds())
+	return newBackupStatus(r.Member.Config.Backups.Every, now.Success, now.Failing)
+}
+
+func newBackupStatus(every time.Duration, success time.Time, failing bool) *backupStatus {
+	status := &backupStatus{Every: every.Seconds(), Failing: failing}
+	if !success.IsZero() {
+		status.Age = new(time.Since(success).Seconds())
 	}
 	return status
 }

@@ -126,7 +126,7 @@ func TestAnImageThatIsNotReadIsGivenUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &watched{fakeMember: newMember()}
 		s := New(options(t), m, m)
-		image, _, err := s.openImage(t.Context())
+		image, _, err := s.OpenImage(t.Context())
 		must(t, err)
 		defer image.Close()
 		m.outgrown.Store(true)

@@ -45,22 +45,16 @@ func (s *Schedule) round(ctx context.Context) error {
 
 // inspect returns the fingerprint of the cluster's data, and whether this member's is known to differ.
 func (s *Schedule) inspect(ctx context.Context) (data uint64, differs bool, err error) {
-	if err := s.holdMember(ctx); err != nil {
+	if differs, err = s.Confirm(ctx); err != nil {
 		return 0, false, err
 	}
-	defer s.using.Unlock()
-	own := s.checker.Verdict().Own()
-	if own.Quarantined() {
-		err = errors.New("it " + own.Advice())
-	} else {
-		err = s.member.ReadBarrier(ctx)
+	if err := s.hold(ctx); err != nil {
+		return 0, false, err
 	}
-	if err != nil {
-		return 0, false, fmt.Errorf("this member cannot confirm that it has the cluster's data: %w", err)
-	}
+	defer s.using.RUnlock()
 	// The image is taken later. A write in between costs one backup too many, never one too few.
 	data, err = fingerprint(ctx, s.member)
-	return data, own != "", err
+	return data, differs, err
 }
 
 // isSaved reports whether the newest file of a series has data with that fingerprint, and is whole.
@@ -115,7 +109,7 @@ func (s *Schedule) save(ctx context.Context, in series, data uint64) error {
 
 // write gives the file its name only after it has been read back.
 func (s *Schedule) write(ctx context.Context, in series, path string) (found *backup.Contents, err error) {
-	image, size, err := s.openImage(ctx)
+	image, size, err := s.OpenImage(ctx)
 	if err != nil {
 		return nil, err
 	}

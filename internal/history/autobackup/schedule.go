@@ -2,14 +2,12 @@ package autobackup
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"go.uber.org/zap"
 
 	"pando/fsys"
 	"pando/internal/cluster/integrity/consistency/verdict"
-	"pando/internal/host/wait"
 	"pando/internal/member"
 	"pando/internal/v3db"
 	"pando/store"
@@ -43,74 +41,34 @@ type Options struct {
 	Logger          *zap.Logger
 }
 
-// Status is how the backups are going.
-type Status struct {
-	// Success is when a verified backup was last known to hold the current data; zero if never.
-	Success  time.Time
-	Failures uint64 // rounds that have failed since the start
-	Failing  bool   // the last round has
-}
-
 // Schedule makes the backups of one member.
 type Schedule struct {
-	options Options
-	member  Member
-	checker Checker
-	log     *zap.Logger
-	freeIn  func(dir string) (int64, error) // fsys.Free
-
-	using sync.Mutex // see holdMember
+	*Source
+	options  Options
+	outcomes *Outcomes
+	log      *zap.Logger
+	freeIn   func(dir string) (int64, error) // fsys.Free
 
 	// Owned by rounds.
 	record  record
-	size    int64     // of the last image, or of the newest file
-	damaged string    // the file that last failed a check
-	told    time.Time // when a failure was last logged
-
-	mu     sync.Mutex
-	status Status
+	size    int64  // of the last image, or of the newest file
+	damaged string // the file that last failed a check
 }
 
 // New returns a Schedule that touches no file before Run.
 func New(o Options, m Member, c Checker) *Schedule {
-	return &Schedule{options: o, member: m, checker: c, log: o.Logger, freeIn: fsys.Free}
+	outcomes := NewOutcomes("scheduled backup", o.Logger.With(zap.String("backup-dir", o.Dir)))
+	return &Schedule{Source: NewSource(m, c), options: o, outcomes: outcomes, log: o.Logger, freeIn: fsys.Free}
 }
 
 // Status may be called by any goroutine. It never waits for a disk.
-func (s *Schedule) Status() Status {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.status
-}
+func (s *Schedule) Status() Status { return s.outcomes.Status() }
 
-const (
-	// firstRetry is the pause after a failure. It doubles with each further one, up to Options.Every.
-	firstRetry = time.Second
-	// tellEvery is the shortest time between two lines about failures.
-	tellEvery = time.Minute
-	// stopPatience is how long a stop waits for the backups' disk.
-	stopPatience = 2 * time.Second
-)
-
-// Run makes backups until ctx ends. It waits until the member serves keys. Nothing can
-// interrupt a call to a disk that hangs, so Run may leave a goroutine behind. That holds no image,
-// and takes no other.
+// Run makes backups until ctx ends. See Source.Run.
 func (s *Schedule) Run(ctx context.Context) {
-	if !wait.For(ctx, s.member.Opened()) {
-		return
-	}
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		s.rounds(ctx)
-	}()
-	<-ctx.Done()
-	select {
-	case <-ended:
-	case <-time.After(stopPatience):
+	if !s.Source.Run(ctx, s.rounds) {
 		s.log.Warn("the backups' disk does not answer, stopping without it", zap.String("backup-dir", s.options.Dir))
 	}
-	_ = s.holdMember(ctx) // it waits for whoever holds the member, and fails
 }
 
 // rounds returns when ctx ends, unless a disk holds it up.
@@ -119,7 +77,6 @@ func (s *Schedule) rounds(ctx context.Context) {
 	defer next.Stop()
 	look := time.NewTicker(lookEvery)
 	defer look.Stop()
-	retry := firstRetry
 	for {
 		select {
 		case <-next.C:
@@ -128,16 +85,13 @@ func (s *Schedule) rounds(ctx context.Context) {
 			if ctx.Err() != nil {
 				return
 			}
-			s.report(began, err)
+			s.outcomes.Report(began, err)
 			// Backups that take longer than the interval still leave the disk alone half of the time.
 			took := time.Since(began)
 			if err == nil {
-				retry = firstRetry
 				next.Reset(max(s.options.Every-took, took))
 			} else {
-				retry = min(retry, s.options.Every)
-				next.Reset(max(retry, took))
-				retry *= 2
+				next.Reset(max(s.outcomes.Pause(s.options.Every), took))
 			}
 		case <-look.C:
 			s.giveWay(0)
@@ -161,28 +115,6 @@ func (s *Schedule) resume() time.Duration {
 	if age < 0 { // the clock was set back
 		return 0
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.status.Success = newest.written
+	s.outcomes.Report(newest.written, nil)
 	return max(s.options.Every-age, 0)
-}
-
-// report publishes the outcome of a round.
-func (s *Schedule) report(began time.Time, err error) {
-	s.mu.Lock()
-	failed := s.status.Failing
-	if s.status.Failing = err != nil; err == nil {
-		s.status.Success = began
-	} else {
-		s.status.Failures++
-	}
-	s.mu.Unlock()
-	switch {
-	case err != nil && (!failed || time.Since(s.told) >= tellEvery):
-		s.told = time.Now()
-		s.log.Error("the scheduled backup failed, will retry",
-			zap.String("backup-dir", s.options.Dir), zap.Error(err))
-	case err == nil && failed:
-		s.log.Info("scheduled backups work again")
-	}
 }

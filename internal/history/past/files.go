@@ -199,3 +199,18 @@ func (p *Past) openSegment(f file) (fsys.File, error) {
 	}
 	return nil, fs.ErrNotExist
 }
+
+// ReadLog visits all entries after one committed position, up to another. It returns wal.ErrGap if
+// some are gone, or are left only in an extract.
+func (p *Past) ReadLog(from, to wal.Position, visit func(wal.Entry) error) error {
+	all := p.stock().segments
+	first := lastUpTo(all, from.Index+1)
+	if first < 0 {
+		return wal.ErrGap
+	}
+	err := p.readSegments(all[first:], from, to, visit)
+	if errors.Is(err, fs.ErrNotExist) {
+		return wal.ErrGap
+	}
+	return err
+}

@@ -119,7 +119,8 @@ func KindOf(name string) Kind {
 		return ProxyData
 	case WAL, Snap:
 		return MemberData
-	case PendingBackup, Restoring, PKI, PKI + StagingSuffix, SelfSigned, Backups, Journal, Journal + StagingSuffix:
+	case PendingBackup, PendingBackup + StagingSuffix, Restoring, PKI, PKI + StagingSuffix,
+		SelfSigned, Backups, Journal, Journal + StagingSuffix:
 		return Accessory
 	case "lost+found", ".snapshot", ".zfs", ".keep", ".gitkeep": // they come with a volume
 		return Accessory

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Installs what the tests need and is not there yet: a C compiler for the race detector, etcd 3.4 to compare with,
 # etcd-discovery, jq, openssl, systemd (to read unit files), file systems to fill up, a browser with the library that steers it,
-# tools that drop and delay packets, promtool, reverse proxies, etcd3gw, the checks of JavaScript, Kubernetes,
+# tools that drop and delay packets, promtool, reverse proxies, etcd3gw, the checks of JavaScript, Kubernetes, rclone,
 # and what test/clients/install.sh brings.
 # Idempotent, and quick when nothing is missing.
 #
@@ -38,3 +38,4 @@ for dir in "$here/../../program/browser" "$here/../jslint"; do
 done
 # The suites that need it say what they lack.
 "$here/kubernetes.sh" || echo "Kubernetes was not installed" >&2
+"$here/rclone.sh" || echo "rclone was not installed" >&2

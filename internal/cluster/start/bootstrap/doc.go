@@ -12,6 +12,7 @@
 //	look.go          what the directory holds
 //	prepare.go       moment 1; enroll.go for --init and --join, restored.go for a backup
 //	first.go         moment 2; join.go for an existing cluster, discovery.go for --discovery
+//	bucket.go        --restore at moment 1, and no empty cluster where a bucket has backups
 //	unreplicated.go  how an only voter knows at moment 3 that it is an old copy
 //	repair.go        moment 4
 //	disks.go         looking at the disks again

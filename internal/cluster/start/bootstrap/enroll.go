@@ -29,7 +29,17 @@ func (s *Start) enroll(ctx context.Context, o enroll.Setup) (err error) {
 	if s.Identity, err = enroll.Open(o); err != nil {
 		return err
 	}
-	how, err := s.look().enrollment()
+	switch joined, err := s.restoreFromBucket(ctx, o); {
+	case err != nil:
+		return err
+	case joined:
+		return s.Identity.Certify()
+	}
+	d := s.look()
+	how, err := d.enrollment()
+	if how == found && !d.hasBackup {
+		err = cmp.Or(s.checkBucket(ctx, func(context.Context) bool { return false }), err)
+	}
 	if err := cmp.Or(s.CheckMounts(), err); err != nil {
 		return err
 	}
@@ -104,12 +114,16 @@ func (d directory) checkInit() error {
 	return nil
 }
 
-// joinByToken continues as a repair if the member replaces one that has lost its disk.
 func (s *Start) joinByToken(ctx context.Context) error {
 	if err := s.WhileUnchanged(ctx, s.Identity.Join); err != nil {
 		return err
 	}
-	s.noRepair, s.Journal = "the member has joined with its token", repair.OpenJournal(s.disk, s.Config)
+	return s.admitted()
+}
+
+// admitted continues as a repair if the member replaces one that has lost its disk.
+func (s *Start) admitted() error {
+	s.noRepair, s.Journal = "the member has just joined", repair.OpenJournal(s.disk, s.Config)
 	if place := s.Identity.Place(); place.Old != 0 {
 		return s.Journal.Accept(place, repair.Empty)
 	}

@@ -91,7 +91,7 @@ func (s *Start) byEtcdFlags(ctx context.Context, n Network) (boot raft.Bootstrap
 			"but the others know it. Remove it from the cluster, add it again, and start it with "+
 			"--initial-cluster-state existing. %s", ran, repairAdvice(s.noRepair, "--repair does all that"))
 	}
-	return boot, nil
+	return s.unlessBackedUp(ctx, n, cfg, boot)
 }
 
 // earlierLife looks in the peers' lists for a member that is about to bootstrap a cluster. ran is the

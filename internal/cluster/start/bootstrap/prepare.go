@@ -13,6 +13,7 @@ import (
 	"pando/internal/cluster/peer"
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/cluster/start/founding"
+	"pando/internal/history/offsite"
 	"pando/internal/host/datadir"
 	"pando/raft"
 	"pando/raft/recovery"
@@ -27,6 +28,7 @@ type Start struct {
 	Identity *enroll.Identity // nil unless the member is self-managed
 	Mark     *founding.Mark
 	Journal  *repair.Journal
+	Bucket   *offsite.Bucket // nil without --backup-url
 	// Empty says that the log had no entry.
 	Empty bool
 	// LastEntry is the index at which the log ended when it was opened.
@@ -58,6 +60,9 @@ func Prepare(ctx context.Context, noRepair string, m enroll.Setup) (s *Start, er
 	s.Journal = repair.OpenJournal(s.disk, cfg)
 	s.forceOnce()
 	dirs := recovery.Config{FS: m.Disk, DataDir: cfg.DataDir, WALDir: cfg.WALDir, Logger: zap.NewNop()}
+	if s.Bucket, err = offsite.OfMember(cfg); err != nil {
+		return s, err
+	}
 	if err = recovery.CheckMount(dirs); err != nil {
 		return s, err
 	}
@@ -70,6 +75,8 @@ func Prepare(ctx context.Context, noRepair string, m enroll.Setup) (s *Start, er
 	}
 	if cfg.SelfManaged() {
 		err = fsys.Advise(m.Disk, s.enroll(ctx, m), cfg.DataDir)
+	} else {
+		_, err = s.restoreFromBucket(ctx, m)
 	}
 	if err == nil {
 		err = s.becomeRestored(ctx)

@@ -6,6 +6,7 @@
 //	state.go    what it remembers of that
 //	token.go    the word that --join takes
 //	joiner.go   asks a member for admission
+//	certified.go  a restore joins with a certificate of the CA, in place of a token
 //
 // While it runs:
 //

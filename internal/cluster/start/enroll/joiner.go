@@ -61,13 +61,14 @@ var errOtherCA = errors.New("the token is wrong for this cluster: the fingerprin
 // joiner asks the members that a token names.
 type joiner struct {
 	token  *Token
+	secret []byte // nil if the client shows a member's certificate
 	client *http.Client
 	log    *zap.Logger
 }
 
 func newJoiner(t *Token, election time.Duration, log *zap.Logger) *joiner {
 	limit := wait.Stretch(connectTimeout, election)
-	j := &joiner{token: t, log: log}
+	j := &joiner{token: t, secret: t.Secret[:], log: log}
 	j.client = &http.Client{
 		Timeout:       answerTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -141,7 +142,7 @@ func (j *joiner) askEach(ctx context.Context, cfg *config.Config) (w *welcome, f
 	}
 	answered := false
 	for _, url := range others {
-		w, err := j.ask(ctx, url, application{j.token.Secret[:], cfg.Name, own})
+		w, err := j.ask(ctx, url, application{j.secret, cfg.Name, own})
 		status := peer.StatusOf(err)
 		if err == nil || status/100 == 4 && status != http.StatusTooManyRequests {
 			return w, true, err

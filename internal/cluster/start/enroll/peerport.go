@@ -37,7 +37,7 @@ func (s *Service) GuardPeerPort(members http.Handler) http.Handler {
 			peer.Respond(w, refuse(http.StatusUnauthorized, "this needs a member's certificate"))
 			return
 		}
-		welcome, err := s.receive(w, r)
+		welcome, err := s.receive(w, r, certified)
 		if refusal, ok := errors.AsType[*peer.Refusal](err); ok {
 			peer.Respond(w, refusal)
 		} else if err != nil { // the joiner asks again
@@ -49,7 +49,7 @@ func (s *Service) GuardPeerPort(members http.Handler) http.Handler {
 }
 
 // receive checks an application, and admits its sender.
-func (s *Service) receive(w http.ResponseWriter, r *http.Request) (*welcome, error) {
+func (s *Service) receive(w http.ResponseWriter, r *http.Request, certified bool) (*welcome, error) {
 	var asks application
 	if err := peer.ReadRequest(r, &asks); err != nil {
 		return nil, err
@@ -64,6 +64,9 @@ func (s *Service) receive(w http.ResponseWriter, r *http.Request) (*welcome, err
 	token := s.tokenWith(asks.Secret)
 	from, _, _ := net.SplitHostPort(r.RemoteAddr)
 	joiner := &traffic.Client{Identity: traffic.Identity{API: traffic.V2, Address: from}}
+	if certified && asks.Secret == nil {
+		return s.admitCertified(ctx, asks, joiner)
+	}
 	err = s.o.Guard.AllowJoiner(ctx, from, func() error { return s.checkToken(token) })
 	if refusesToken(err) || errors.Is(err, access.ErrTooManyGuesses) {
 		s.o.Audit.Refused(audit.Record{Action: "join", Key: token.ID(), Detail: err.Error()}, joiner)

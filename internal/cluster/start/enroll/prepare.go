@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/http"
 	"os"
 	"path/filepath"
 	"sync"
@@ -29,6 +30,8 @@ type Setup struct {
 	Hosts func() []string
 	// CanServe says what would keep the member from serving. It is asked before the cluster is.
 	CanServe func() error
+	// PeerClient has the peer certificates that the flags name, if the member is not self-managed.
+	PeerClient func() (*http.Client, error)
 	// CheckMounts is asked before a join replaces the certificates.
 	CheckMounts func() error
 	Logger      *zap.Logger
@@ -155,6 +158,11 @@ func (id *Identity) Join(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("cannot join: the CA that the cluster sent: %w", err)
 	}
+	return id.settle(a, w)
+}
+
+// settle durably stores the CA, and the place that the member was given.
+func (id *Identity) settle(a *ca.Authority, w *welcome) error {
 	if err := id.start.CheckMounts(); err != nil {
 		return err
 	}

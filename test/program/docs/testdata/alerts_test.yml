@@ -109,6 +109,20 @@ tests:
           - {labels: '{alertname="PandoBackupOld",instance="stopped"}', value: 1}
           - {labels: '{alertname="PandoBackupOld",instance="never"}', value: 1}
 
+  - name: uploads that pass to another leader, and then to one without the flag
+    interval: 1m
+    input_series:
+      - {series: 'pando_offsite_last_success_timestamp_seconds{job="pando",instance="first"}', values: 1x60}
+      - {series: 'pando_offsite_last_success_timestamp_seconds{job="pando",instance="second"}', values: 0+60x30 1800x30}
+      - {series: 'pando_offsite_interval_seconds{job="pando",instance="second"}', values: 10x60}
+      - {series: 'pando_offsite_interval_seconds{job="pando",instance="third"}', values: 0x60}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 30m, exp_samples: []}
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="PandoOffsiteOld"}', value: 1}
+
   - name: a recent repair, one long ago, and none
     interval: 1m
     input_series:

@@ -1,0 +1,202 @@
+package offsite
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"go.uber.org/zap"
+
+	"pando/config"
+	"pando/internal/cluster/peer"
+	"pando/internal/cluster/start/ca"
+	"pando/test/harness/bucket"
+	"pando/test/harness/must"
+)
+
+// The log continues during a slow base, and a base whose request has failed may still arrive.
+func TestLateBaseHasAllOfItsPredecessor(t *testing.T) {
+	r := newRig(t)
+	must.Succeed(t, r.begin())
+	var arrive func() error
+	r.aroundPut = func(name string, put func() error) error {
+		if name == aboutName {
+			r.upload()
+		}
+		if name != baseName {
+			return put()
+		}
+		r.upload()
+		r.expectAll()
+		arrive = put
+		return errors.New("timeout")
+	}
+	var d draft
+	defer d.discard()
+	_, err := r.leader.begin(t.Context(), &d)
+	expectError(t, err, "timeout")
+	r.upload()
+	must.Succeed(t, arrive())
+	r.expectAll()
+	must.Return(t)(r.leader.begin(t.Context(), &d))
+	must.Succeed(t, os.RemoveAll(r.files("*")[0]))
+	r.upload()
+	r.expectAll()
+}
+
+func TestNoChainOnDoubt(t *testing.T) {
+	for message, doubt := range map[string]func(*rig){
+		"differs":       func(r *rig) { r.differs = true },
+		"damaged":       func(r *rig) { r.damaged = true },
+		"founding mark": func(r *rig) { r.mark = "" },
+		"no quorum": func(r *rig) { // its successor may not have seen the chain, and take the same number
+			r.aroundPut = func(_ string, put func() error) error {
+				r.deposed = true
+				return put()
+			}
+		},
+	} {
+		r := newRig(t)
+		doubt(r)
+		expectError(t, r.begin(), message)
+		if bases := r.files("*/" + baseName); bases != nil {
+			t.Errorf("%s: there is %v", message, bases)
+		}
+	}
+}
+
+func TestNeverSilentlyOlder(t *testing.T) {
+	r := newRig(t)
+	for range 2 {
+		must.Succeed(t, r.begin())
+		r.upload()
+		r.upload()
+	}
+	older, newer := r.files("000001-*/*"), r.files("000002-*/*")
+	keysBefore := []int64{3, 3, 3, 4} // about, base and two logs
+	for i, file := range newer {
+		whole := must.Read(t, file)
+		for message, content := range map[string][]byte{
+			"missing": nil, "damaged": whole[:len(whole)-1], "misplaced": must.Read(t, older[i]),
+		} {
+			must.Succeed(t, os.WriteFile(file, content, 0o600))
+			if content == nil {
+				must.Succeed(t, os.Remove(file))
+			}
+			var at time.Time
+			if content == nil && i == len(newer)-1 { // only a time shows that the last object is gone
+				at, message = r.leader.current.last.Time.time(), "no chain covers"
+			}
+			_, err := r.keysAt(at)
+			expectError(t, err, message)
+			_, named, _ := strings.Cut(err.Error(), "time that works is ")
+			at, err = time.Parse(time.RFC3339, named)
+			must.Succeed(t, err)
+			if got, err := r.keysAt(at); got != keysBefore[i] {
+				t.Errorf("%s is %s: the nearest time has %d keys: %v", file, message, got, err)
+			}
+		}
+		must.Succeed(t, os.WriteFile(file, whole, 0o600))
+	}
+	for _, file := range older {
+		must.Succeed(t, os.Remove(file))
+		r.expectAll()
+	}
+}
+
+func TestReplayIsChecked(t *testing.T) {
+	r := newRig(t)
+	must.Succeed(t, r.begin())
+	r.write()
+	all := r.leader.points.all
+	all[len(all)-1].Revision++
+	must.Return(t)(r.leader.round(t.Context()))
+	_, err := r.keysAt(time.Time{})
+	expectError(t, err, "but the leader had")
+}
+
+func TestLaterFormat(t *testing.T) {
+	r := newRig(t)
+	must.Succeed(t, r.begin())
+	name := r.leader.current.name + "/" + aboutName
+	must.Succeed(t, writeFile(r.path(name), func(file io.Writer) error {
+		return r.bucket.encode(file, name, func(w io.Writer) error {
+			_, err := io.WriteString(w, `{"members":"of another type","format":2}`)
+			return err
+		})
+	}))
+	_, err := r.keysAt(time.Time{})
+	expectError(t, err, "later format")
+}
+
+func TestNewKeyBeginsAChain(t *testing.T) {
+	r := newRig(t)
+	must.Succeed(t, r.begin())
+	file, fresh := r.bucket.keyFile, must.Read(t, bucket.NewKey(t))
+	must.Succeed(t, os.WriteFile(file, slices.Concat(fresh, must.Read(t, file)), 0o600))
+	r.upload()
+	r.expectAll()
+	if len(r.leader.chainDue) == 0 {
+		t.Fatal("no chain is due")
+	}
+	must.Succeed(t, r.begin(), os.WriteFile(file, fresh, 0o600))
+	r.upload()
+	r.expectAll()
+}
+
+func TestWhichChainsAreRemoved(t *testing.T) {
+	r := newRig(t)
+	old, young := time.Now().Add(-3*time.Hour), time.Now().Add(-time.Hour)
+	var want []string
+	for i, c := range []struct {
+		begun      time.Time
+		mark, with string
+		stays      bool
+	}{
+		{old, "OTHER", baseName, true}, {old, r.mark, baseName, false}, {young, r.mark, baseName, true},
+		{old, r.mark, baseName, true}, {old, r.mark, logName(1), true}, {old, "OTHER", baseName, true},
+		{old, r.mark, baseName, true},
+	} {
+		dir := r.path(chainName(uint64(i), c.begun, c.mark))
+		must.Succeed(t, os.Mkdir(dir, 0o700), os.WriteFile(dir+"/"+aboutName, nil, 0o600), os.WriteFile(dir+"/"+c.with, nil, 0o600))
+		if c.stays {
+			want = append(want, dir)
+		}
+	}
+	for _, r.differs = range []bool{true, false} {
+		must.Succeed(t, r.leader.removeOld(t.Context()))
+		if got := r.files("*"); slices.Equal(got, want) == r.differs {
+			t.Errorf("the data differs: %t. Left are %v", r.differs, got)
+		}
+	}
+}
+
+// unreachable is a cluster behind a firewall.
+type unreachable struct{ Cluster }
+
+func (unreachable) Ask(context.Context, *ca.Authority, []string) ([]peer.Reply, error) {
+	return nil, nil
+}
+
+func TestRestoreAwaitsAQuietChain(t *testing.T) {
+	r := newRig(t)
+	r.bucket.every = time.Hour
+	must.Succeed(t, r.begin())
+	s := Start{Bucket: r.bucket, Config: &config.Config{Offsite: config.Offsite{Restore: "latest"}}, Log: zap.NewNop()}
+	after := func(d time.Duration) error {
+		s.quietSince = s.quietSince.Add(-d)
+		_, err := s.decide(t.Context(), unreachable{}, nil)
+		return err
+	}
+	must.Succeed(t, os.Chtimes(r.files("*/" + aboutName)[0], time.Time{}, time.Unix(1, 0))) // one wrong clock
+	expectError(t, after(0), "quiet")
+	r.upload()
+	expectError(t, after(4*time.Hour), "quiet")
+	expectError(t, after(2*time.Hour), "quiet")
+	must.Succeed(t, after(time.Hour))
+}

@@ -1,0 +1,260 @@
+package offsite
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"pando/backup"
+	"pando/internal/host"
+)
+
+// latest stands for the end of a chain.
+const latest micros = math.MaxInt64
+
+// State is a state of the cluster, as a file of `pando backup`.
+type State struct {
+	File  string
+	Chain string
+	Time  time.Time // the cluster had this state then
+	// Warning says that a later chain was begun and has no base, or is "".
+	Warning string
+
+	about *about
+	last  point
+	hasV3 bool
+	all   []*chain // of the bucket
+}
+
+// String names the time and the chain.
+func (s *State) String() string {
+	return fmt.Sprintf("the state of %s, from the chain %s", s.Time.Format(time.RFC3339Nano), s.Chain)
+}
+
+// Fetch replays the state at a time, or the latest state for the zero time. It searches all
+// timelines. The caller removes the directory scratch, which has the file.
+func (b *Bucket) Fetch(ctx context.Context, at time.Time, scratch string) (*State, error) {
+	if at.After(host.Now()) {
+		return nil, fmt.Errorf("%s is in the future", at.Format(time.RFC3339))
+	}
+	all, err := b.chains(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s := search{b, all, b.named(all), scratch}
+	if at.IsZero() {
+		err = b.checkOneWriter(ctx, s.among)
+	} else {
+		err = s.checkOneTimeline(ctx, micros(at.UnixMicro()))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.fetch(ctx, at)
+}
+
+// search looks for a state among some chains.
+type search struct {
+	*Bucket
+	all, among []*chain
+	scratch    string
+}
+
+func (c *chain) beginsBy(at micros) bool { return c.about != nil && c.about.Last.Time <= at }
+
+// checkOneTimeline fails if two clusters have a state for a time.
+func (s search) checkOneTimeline(ctx context.Context, at micros) error {
+	covers := func(c *chain) bool { return c.hasBase && c.beginsBy(at) && at <= c.end.Until }
+	one, err := s.find(ctx, s.among, covers)
+	if one == nil || err != nil {
+		return err
+	}
+	others := slices.DeleteFunc(slices.Clone(s.among), func(c *chain) bool { return c.mark == one.mark })
+	other, err := s.find(ctx, others, covers)
+	if other == nil || err != nil {
+		return err
+	}
+	return fmt.Errorf("two timelines cover %s: add /%s or /%s to the URL's path", at, one.name, other.name)
+}
+
+func (s search) fetch(ctx context.Context, when time.Time) (*State, error) {
+	newest, err := s.newest(ctx, s.among)
+	if err != nil {
+		return nil, err
+	}
+	if when.IsZero() {
+		return s.fetchLatest(ctx, newest)
+	}
+	at := micros(when.UnixMicro())
+	var failure, unreadable error
+	for _, c := range s.among {
+		if err := s.load(ctx, c); err != nil {
+			return nil, err
+		}
+		if c.counts && c.about == nil {
+			unreadable = cmp.Or(unreadable, c.flaw)
+		}
+		if !c.counts || !c.beginsBy(at) || c.flaw == nil && c.end.Until < at {
+			continue
+		}
+		state, _, err := s.replay(ctx, c, at)
+		if err == nil || isStoreError(err) {
+			return state, err
+		}
+		failure = cmp.Or(failure, err)
+	}
+	if failure == nil && unreadable != nil {
+		failure = fmt.Errorf("no readable chain covers %s: %w", at, unreadable)
+	}
+	return nil, s.withNearest(ctx, at, cmp.Or(failure, fmt.Errorf("no chain covers %s", at)))
+}
+
+func (s search) fetchLatest(ctx context.Context, newest *chain) (*State, error) {
+	state, _, err := s.replay(ctx, newest, latest)
+	if isStoreError(err) {
+		return nil, err
+	}
+	if err != nil {
+		return nil, s.withNearest(ctx, latest, err)
+	}
+	if later := s.all[0]; later.end.Until > newest.end.Until && s.chain == "" {
+		state.Warning = fmt.Sprintf("the later chain %s has no base, so it does not count: "+
+			"any writes from %s to %s are not in the bucket", later.name, newest.end.Until, later.end.Until)
+	}
+	return state, nil
+}
+
+// withNearest adds to a refusal the nearest earlier and later time for which a replay succeeds.
+func (s search) withNearest(ctx context.Context, at micros, refusal error) error {
+	var before, after micros
+	var failure error
+	reaches := func(c *chain, goal micros) micros {
+		_, reached, err := s.replay(ctx, c, goal)
+		if isStoreError(err) {
+			failure = err
+		}
+		return reached
+	}
+	_, err := s.find(ctx, s.among, func(c *chain) bool {
+		if c.hasBase && c.beginsBy(at) {
+			before = reaches(c, at)
+		}
+		return before != 0 || failure != nil
+	})
+	for _, c := range slices.Backward(s.among) {
+		if after == 0 && failure == nil && c.hasBase && c.about != nil && !c.beginsBy(at) {
+			after = reaches(c, c.about.Last.Time)
+		}
+	}
+	switch failure = cmp.Or(err, failure); {
+	case failure != nil:
+		return fmt.Errorf("%w. The search for a time that works has failed: %w", refusal, failure)
+	case before != 0 && after != 0:
+		return fmt.Errorf("%w. The nearest times that work are %s and %s", refusal, before, after)
+	case before != 0 || after != 0:
+		return fmt.Errorf("%w. The nearest time that works is %s", refusal, cmp.Or(before, after))
+	}
+	return fmt.Errorf("%w. No other time works either", refusal)
+}
+
+// replay takes a chain to a time. After an error, reached is the last time that works, or 0.
+func (s search) replay(ctx context.Context, c *chain, at micros) (_ *State, reached micros, err error) {
+	if c.about == nil {
+		return nil, 0, c.flaw
+	}
+	dir := filepath.Join(s.scratch, "replay")
+	defer os.RemoveAll(dir)
+	file := filepath.Join(s.scratch, "state.snap")
+	r, err := s.openBase(ctx, c, file, dir)
+	if err != nil {
+		return nil, 0, err
+	}
+	defer r.Close()
+	reached = c.about.Until
+	for _, name := range c.logs {
+		if reached >= at {
+			break
+		}
+		next := logName(r.Position().Index + 1)
+		if name < next {
+			return nil, reached, fmt.Errorf("%s/%s: the object is misplaced", c.name, name)
+		}
+		var head logHead
+		apply := func(in *bufio.Reader) error { return applyLog(r, in, &head, at) }
+		if _, err := s.read(ctx, c.name+"/"+next, apply); err != nil {
+			return nil, reached, err
+		}
+		reached = head.Until
+	}
+	if reached < at && at != latest {
+		return nil, reached, fmt.Errorf("no chain covers %s", at)
+	}
+	reached = min(reached, at)
+	state := &State{File: file, Chain: c.name, Time: reached.time(), about: c.about, all: s.all}
+	state.last.Index, state.last.Revision = r.Reached()
+	state.last.Entry, state.hasV3 = r.Position().Index, r.HasV3()
+	if state.last.Entry != c.about.Last.Entry {
+		err = writeFile(file, r.Save)
+	}
+	if err != nil {
+		return nil, 0, err
+	}
+	return state, reached, nil
+}
+
+// openBase downloads the base of a chain to a file, and loads it.
+func (s search) openBase(ctx context.Context, c *chain, file, dir string) (*backup.Replay, error) {
+	name := c.name + "/" + baseName
+	_, err := s.read(ctx, name, func(in *bufio.Reader) error {
+		return writeFile(file, func(w io.Writer) error {
+			_, err := in.WriteTo(w)
+			return err
+		})
+	})
+	if err != nil {
+		return nil, err
+	}
+	r, err := backup.OpenReplay(file, dir)
+	if err == nil && r.Position() != c.about.Last.position() {
+		err = errors.Join(errors.New("it is not the backup that "+aboutName+" describes"), r.Close())
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return r, nil
+}
+
+// applyLog applies a log object up to a time, and checks each point. It skips the entries that an
+// earlier attempt has applied.
+func applyLog(r *backup.Replay, in *bufio.Reader, head *logHead, at micros) error {
+	if err := readHead(in, head); err != nil {
+		return err
+	}
+	for _, p := range head.Points {
+		if p.Time > at || p.Entry < r.Position().Index {
+			continue
+		}
+		for r.Position().Index < p.Entry {
+			e, err := readEntry(in)
+			if err == nil && e.Index > r.Position().Index {
+				err = r.Apply(e)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		if index, revision := r.Reached(); index != p.Index || revision != p.Revision {
+			return fmt.Errorf("the replay reaches index %d and revision %d, but the leader had %d and %d",
+				index, revision, p.Index, p.Revision)
+		}
+	}
+	return nil
+}

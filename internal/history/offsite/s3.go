@@ -1,0 +1,162 @@
+package offsite
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+)
+
+const (
+	// partSize is the least that S3 allows. An upload has one part in memory.
+	partSize = 5 << 20
+	maxParts = 10000
+)
+
+// s3 is the store of an s3: URL.
+type s3 struct {
+	client *minio.Client
+	bucket string
+	prefix string // empty, or it ends with a slash
+}
+
+// newS3 sends no request.
+func newS3(l location) (*s3, error) {
+	if err := s3utils.CheckValidBucketName(l.bucket); err != nil {
+		return nil, fmt.Errorf("%w: %w", errURL, err)
+	}
+	endpoint, err := parseEndpoint(cmp.Or(
+		l.endpoint, os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), "s3.amazonaws.com"))
+	if err != nil {
+		return nil, err
+	}
+	who := credentials.New(staticCredentials{})
+	if l.role {
+		who = credentials.NewIAM(os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT"))
+	}
+	client, err := minio.New(endpoint.Host, &minio.Options{
+		Creds: who, Secure: endpoint.Scheme == "https",
+		Region:     cmp.Or(l.region, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
+		Transport:  newTransport(min(10*l.every, 30*time.Second)),
+		MaxRetries: 1, // the callers retry
+	})
+	return &s3{client, l.bucket, strings.TrimLeft(l.prefix+"/", "/")}, err
+}
+
+func parseEndpoint(text string) (*url.URL, error) {
+	if strings.Contains(text, "@") {
+		return nil, errCredentialsInURL
+	}
+	if !IsURL(text) {
+		text = "https://" + text
+	}
+	u, err := url.Parse(text)
+	if err != nil || u.Host == "" || u.RequestURI() != "/" || u.Scheme != "https" && u.Scheme != "http" {
+		return nil, errors.New("the endpoint of the backup URL must be https://HOST[:PORT] or http://HOST[:PORT]")
+	}
+	return u, nil
+}
+
+// newTransport limits how long no byte may move. A limit on whole requests would fail a large
+// object on a slow link.
+func newTransport(patience time.Duration) *http.Transport {
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := (&net.Dialer{Timeout: patience}).DialContext(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return watchedConn{conn, patience}, nil
+	}
+	return &http.Transport{
+		Proxy: http.ProxyFromEnvironment, DialContext: dial,
+		IdleConnTimeout: patience / 2, DisableCompression: true,
+	}
+}
+
+type watchedConn struct {
+	net.Conn
+	patience time.Duration
+}
+
+func (c watchedConn) Read(b []byte) (int, error) {
+	_ = c.SetDeadline(time.Now().Add(c.patience)) // if it fails, so does Read
+	return c.Conn.Read(b)
+}
+
+func (c watchedConn) Write(b []byte) (int, error) {
+	_ = c.SetDeadline(time.Now().Add(c.patience))
+	return c.Conn.Write(b)
+}
+
+// explain leaves out the text of an answer, in which a store may repeat the request's credentials.
+func (s *s3) explain(err error) error {
+	answer := minio.ToErrorResponse(err)
+	switch code := answer.Code; {
+	case err == nil:
+		return nil
+	case errors.Is(err, errNoCredentials):
+		return &storeError{err, true}
+	case code == "":
+		return &storeError{fmt.Errorf("the store does not answer: %w", err), false}
+	case code == "NoSuchKey":
+		return errMissing
+	case code == "NoSuchBucket":
+		return &storeError{fmt.Errorf("the bucket %s does not exist: create it, or fix the URL", s.bucket), true}
+	case code == "RequestTimeTooSkewed":
+		return &storeError{errors.New("this machine's clock differs too much from the store's"), false}
+	case code == "AuthorizationHeaderMalformed", code == "PermanentRedirect":
+		return &storeError{fmt.Errorf("the store answers %s: check the region in the URL", code), false}
+	case code == "AccessDenied":
+		return &storeError{errors.New("access denied: check the credentials and their permissions"), true}
+	case answer.StatusCode == http.StatusForbidden, answer.StatusCode == http.StatusUnauthorized:
+		return &storeError{fmt.Errorf("the store refuses the credentials (%s)", code), true}
+	}
+	return &storeError{fmt.Errorf("the store answers with status %d (%s)", answer.StatusCode, answer.Code), false}
+}
+
+func (s *s3) list(ctx context.Context, folder string) (names []string, err error) {
+	prefix := s.prefix
+	if folder != "" {
+		prefix += folder + "/"
+	}
+	for object := range s.client.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: prefix}) {
+		if object.Err != nil {
+			return nil, s.explain(object.Err)
+		}
+		names = append(names, strings.TrimPrefix(object.Key, prefix))
+	}
+	return names, s.explain(ctx.Err()) // the loop ends early without saying so
+}
+
+func (s *s3) get(ctx context.Context, name string) (_ io.ReadCloser, age time.Duration, err error) {
+	core := minio.Core{Client: s.client}
+	body, info, header, err := core.GetObject(ctx, s.bucket, s.prefix+name, minio.GetObjectOptions{})
+	if now, err := http.ParseTime(header.Get("Date")); err == nil {
+		age = now.Sub(info.LastModified) - time.Second // both are whole seconds
+	}
+	return body, age, s.explain(err)
+}
+
+// put sends plain bodies: some stores keep chunk signatures and trailing checksums as data.
+func (s *s3) put(ctx context.Context, name string, content *io.SectionReader) error {
+	_, err := s.client.PutObject(ctx, s.bucket, s.prefix+name, content, content.Size(), minio.PutObjectOptions{
+		SendContentMd5: true, DisableContentSha256: true,
+		PartSize: uint64(max(partSize, content.Size()/maxParts+1)),
+	})
+	return s.explain(err)
+}
+
+func (s *s3) remove(ctx context.Context, name string) error {
+	return s.explain(s.client.RemoveObject(ctx, s.bucket, s.prefix+name, minio.RemoveObjectOptions{}))
+}

@@ -1,0 +1,112 @@
+package offsite
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"path"
+	"regexp"
+	"strings"
+	"time"
+
+	"pando/internal/host/duration"
+)
+
+const defaultEvery = 10 * time.Second
+
+// location is a parsed URL.
+type location struct {
+	bucket   string // "" for a directory
+	prefix   string // a clean path that begins with a slash
+	chain    string // set if the URL names one chain below the prefix
+	endpoint string
+	region   string
+	role     bool
+	every    time.Duration
+}
+
+// IsURL reports whether a command's argument names a bucket rather than a file.
+func IsURL(text string) bool {
+	scheme, _, found := strings.Cut(text, "://")
+	return found && !strings.Contains(scheme, "/")
+}
+
+var (
+	errURL = errors.New("the backup URL must be s3://BUCKET/PREFIX or file:///DIR")
+
+	errCredentialsInURL = errors.New("the backup URL must not contain credentials: " +
+		"set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_SHARED_CREDENTIALS_FILE")
+)
+
+// parseURL quotes no value in its errors, because a wrong URL may contain a secret anywhere.
+func parseURL(text string) (location, error) {
+	l := location{every: defaultEvery}
+	if regexp.MustCompile(`://([^/]*|[^/]*:.*)@`).MatchString(text) { // a secret may have slashes
+		return l, errCredentialsInURL
+	}
+	u, err := url.Parse(text)
+	switch {
+	case err != nil || u.Fragment != "" || u.Opaque != "" || u.Scheme == "":
+		return l, errURL
+	case u.Scheme != "s3" && u.Scheme != "file":
+		return l, fmt.Errorf("unknown scheme %q: %w", u.Scheme, errURL)
+	case u.Scheme == "s3" && u.Host == "", u.Scheme == "file" && (u.Host != "" || u.Path == ""):
+		return l, errURL
+	case u.Port() != "":
+		return l, fmt.Errorf("%w. Name the server with ?endpoint=https://HOST:PORT", errURL)
+	}
+	l.bucket, l.prefix = u.Host, path.Clean("/"+u.Path)
+	if last := path.Base(l.prefix); parseChain(last) != nil {
+		l.prefix, l.chain = path.Dir(l.prefix), last
+	}
+	parameters, err := url.ParseQuery(u.RawQuery)
+	if err != nil {
+		return l, errors.New("the parameters of the backup URL must look like ?region=NAME&every=10s")
+	}
+	for name, values := range parameters {
+		if err := l.set(name, values[0]); err != nil {
+			return l, err
+		}
+		if len(values) > 1 || values[0] == "" {
+			return l, fmt.Errorf("the parameter %s of the backup URL needs exactly one value", name)
+		}
+	}
+	if l.bucket == "" && (l.role || l.endpoint+l.region != "") {
+		return l, errors.New("a backup URL with file: takes no parameter except every")
+	}
+	return l, nil
+}
+
+func (l *location) set(name, value string) (err error) {
+	switch name {
+	case "endpoint":
+		l.endpoint = value
+	case "region":
+		l.region = value
+	case "auth":
+		l.role = value == "role"
+		if !l.role {
+			return errors.New("the parameter auth of the backup URL must be role, or be omitted")
+		}
+	case "every":
+		l.every, err = duration.Parse(value, duration.NoUnit)
+		if err != nil || l.every < time.Second {
+			return errors.New("the parameter every of the backup URL must be a time of at least 1s")
+		}
+	default:
+		if regexp.MustCompile(`(?i)key|secret|token|passw|credential`).MatchString(name) {
+			return errCredentialsInURL
+		}
+		return fmt.Errorf("the backup URL has the unknown parameter %.19q: "+
+			"it takes endpoint, region, every and auth", name)
+	}
+	return nil
+}
+
+// String is the URL of the prefix, without parameters.
+func (l location) String() string {
+	if l.bucket == "" {
+		return "file://" + l.prefix
+	}
+	return "s3://" + path.Join(l.bucket, l.prefix)
+}
