@@ -37,7 +37,12 @@ type database struct {
 // newDatabase prepares members that do not run yet.
 func newDatabase(t *testing.T, pandos *cluster.Cluster, a api, size int) *database {
 	t.Helper()
-	d := &database{t: t, pandos: pandos, api: a}
+	hosts := strings.ReplaceAll(strings.Join(cluster.Endpoints(pandos.Members()), ","), "http://", "")
+	return &database{t: t, pandos: pandos, api: a, members: newMembers(t, a.name(), hosts, size)}
+}
+
+func newMembers(t *testing.T, api, hosts string, size int) (members []*member) {
+	t.Helper()
 	// Not the test's own directory, which is closed to others: PostgreSQL refuses to be root.
 	dir, err := os.MkdirTemp("", "pando-patroni-")
 	if err != nil {
@@ -48,9 +53,8 @@ func newDatabase(t *testing.T, pandos *cluster.Cluster, a api, size int) *databa
 		t.Fatal(err)
 	}
 	uid, gid := postgres(t)
-	hosts := strings.ReplaceAll(strings.Join(cluster.Endpoints(pandos.Members()), ","), "http://", "")
 	for i := range size {
-		m := &member{t: t, name: fmt.Sprintf("db%d", i), REST: server.FreeAddr(t), Postgres: server.FreeAddr(t), API: a.name(), Hosts: hosts}
+		m := &member{t: t, name: fmt.Sprintf("db%d", i), REST: server.FreeAddr(t), Postgres: server.FreeAddr(t), API: api, Hosts: hosts}
 		m.Dir = dir + "/" + m.name
 		if err := os.Mkdir(m.Dir, 0o700); err != nil {
 			t.Fatal(err)
@@ -59,9 +63,9 @@ func newDatabase(t *testing.T, pandos *cluster.Cluster, a api, size int) *databa
 		if err := os.Chown(m.Dir, uid, gid); err != nil {
 			t.Fatal(err)
 		}
-		d.members = append(d.members, m)
+		members = append(members, m)
 	}
-	return d
+	return members
 }
 
 // postgres is the user that Debian's package has made.

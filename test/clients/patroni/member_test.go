@@ -31,6 +31,8 @@ type member struct {
 	API      string // Patroni's name for the one it uses
 	Hosts    string // all Pandos
 	Dir      string
+	// Certified says that it logs in with the files of `pando cert` in Dir.
+	Certified bool
 
 	t       *testing.T
 	name    string

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"pando/config"
+	"pando/test/harness/bucket"
 	"pando/test/harness/cluster"
 	"pando/test/harness/hosts"
 	"pando/test/harness/need"
@@ -34,6 +35,8 @@ type life struct {
 	model  model
 	stage  stage // as of the end of the current step
 	backup *backup
+
+	bucketFlags []string // nil unless the stage has a bucket
 
 	cluster *cluster.Cluster
 	network *hosts.Network // nil unless the members have hosts
@@ -81,6 +84,11 @@ func live(t *testing.T, p plan) {
 		l.writers = append(l.writers, &writer{life: l, path: directories[i], apis: through, random: random})
 	}
 	t.Log(p)
+	if p.begin.bucket { // with long chains, so that a restore replays whole steps
+		l.bucketFlags = []string{
+			"--backup-url=file://" + t.TempDir() + "?every=1s", "--backup-key=" + bucket.NewKey(t), "--backup-every=1h",
+		}
+	}
 	l.newCluster()
 	if p.begin.program == beside {
 		l.company = l.newCompany()
@@ -203,7 +211,7 @@ func (l *life) launch(members ...*member) {
 		m.Become(l.binary(m.program))
 		m.runsEtcd.Store(m.program == etcd)
 		m.token.Store(nil)
-		m.Launch(args...)
+		m.Launch(append(args, l.bucketFlags...)...)
 		m.up, m.launched = true, time.Now()
 	}
 }

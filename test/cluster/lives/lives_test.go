@@ -36,9 +36,9 @@ var harmlessSeeds = []uint64{
 // time is up or one fails: the seeds from PANDO_LIVES_SEED on, or else random ones of each kind in turn.
 func TestLives(t *testing.T) {
 	seeds := slices.Concat(ciSeeds, mixedSeeds, []uint64{managedSeed, firstRepairSeed + 1},
-		machineSeeds, harmlessSeeds)
+		machineSeeds, []uint64{firstBucketSeed, firstBucketSeed + 1}, harmlessSeeds)
 	kinds := []uint64{
-		firstHarmlessSeed, firstRepairSeed, firstMachineSeed, firstManagedSeed, firstMixedSeed, 0,
+		firstBucketSeed, firstHarmlessSeed, firstRepairSeed, firstMachineSeed, firstManagedSeed, firstMixedSeed, 0,
 	}
 	next := func(i int) uint64 { return kinds[i%len(kinds)] + uint64(rand.Uint32()) }
 	if text := os.Getenv("PANDO_LIVES_SEED"); text != "" {

@@ -33,6 +33,7 @@ type stage struct {
 	repairs   bool // the members have --repair
 	forced    bool // a survivor has gone on alone, so the founders are gone
 	harmless  bool // see firstHarmlessSeed
+	bucket    bool // the members have --backup-url
 	logDisks  bool // each member has a disk for --wal-dir
 }
 
@@ -114,6 +115,9 @@ type plan struct {
 }
 
 func planOf(seed uint64) plan {
+	if seed >= firstBucketSeed {
+		return bucketPlanOf(seed)
+	}
 	if seed >= firstHarmlessSeed {
 		return harmlessPlanOf(seed)
 	}

@@ -1,0 +1,103 @@
+//go:build long
+
+package offsite
+
+import (
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/procfs"
+
+	"pando/test/harness/bucket"
+	"pando/test/harness/must"
+	"pando/test/harness/server"
+	"pando/test/harness/timing"
+)
+
+func cpuSeconds(b *testing.B, s *server.Server) float64 {
+	process, err := procfs.NewProc(s.PID())
+	must.Succeed(b, err)
+	stat, err := process.Stat()
+	must.Succeed(b, err)
+	return stat.CPUTime()
+}
+
+// BenchmarkPut compares the processor time of a PUT with and without uploads. Both servers get
+// their load at the same time, so that a busy machine slows both.
+func BenchmarkPut(b *testing.B) {
+	for clients, count := range map[int]int{1: 30_000, 64: 500_000} {
+		b.Run(fmt.Sprint("clients=", clients), func(b *testing.B) {
+			store := bucket.Start(b)
+			store.URL = strings.Replace(store.URL, "every=1s", "every=10s", 1)
+			plain, uploading := server.Start(b, server.Options{}), server.Start(b, server.Options{Args: store.Flags()})
+			uploading.AwaitLog(b, "began a chain")
+			without, with := -cpuSeconds(b, plain), -cpuSeconds(b, uploading)
+			load := func(s *server.Server) *exec.Cmd {
+				return exec.Command(server.Build(b), "bench", "put", "--endpoints", s.Endpoint,
+					fmt.Sprint("--clients=", clients), fmt.Sprint("--count=", count))
+			}
+			for b.Loop() {
+				other := load(plain)
+				must.Succeed(b, errors.Join(other.Start(), load(uploading).Run(), other.Wait()))
+			}
+			timing.Hold(11 * time.Second) // for the last upload: asking would cost processor time
+			without, with = without+cpuSeconds(b, plain), with+cpuSeconds(b, uploading)
+			b.ReportMetric(without*1e6/float64(b.N*count), "µs/PUT")
+			b.ReportMetric(100*(with/without-1), "%more")
+		})
+	}
+}
+
+// BenchmarkUpload measures how much a member's memory grows while it uploads a base of 200 MiB.
+func BenchmarkUpload(b *testing.B) {
+	store, s := bucket.Start(b), server.Start(b, server.Options{})
+	value := make([]byte, 256<<10)
+	for n := range 400 {
+		rand.Read(value)
+		server.Put(b, s.Endpoint, fmt.Sprint("/", n), hex.EncodeToString(value))
+	}
+	var most int64
+	for b.Loop() {
+		_ = s.Stop() // it ends by the signal
+		store.Fail(down)
+		s = server.Start(b, server.Options{Dir: s.Dir, Args: store.Flags()})
+		server.Until(b, "an idle member", func() bool { return failures(b, s) > 2 })
+		before := s.Memory("RssAnon")
+		store.Fail(nil)
+		server.Await(b, "the base", 10*time.Minute, func() error {
+			most = max(most, s.Memory("RssAnon")-before)
+			if !strings.Contains(s.Log(), "began a chain") {
+				return errors.New("not yet")
+			}
+			return nil
+		})
+	}
+	b.ReportMetric(float64(most)/(1<<20), "MiB")
+}
+
+// BenchmarkRestore times a start with --restore, for a million keys that are all in the chain's log.
+func BenchmarkRestore(b *testing.B) {
+	for _, api := range []string{"v2", "v3"} {
+		b.Run(api, func(b *testing.B) {
+			store := bucket.Start(b)
+			s := single(b, store)
+			must.Succeed(b, exec.Command(server.Build(b), "bench", "fill", "--endpoints", s.Endpoint,
+				"--keys=1000000", "--clients=256", fmt.Sprint("--v3=", api == "v3")).Run())
+			awaitUpload(b, s)
+			s.Kill()
+			store.Fail(only("PUT", down)) // so that each round restores the same chain
+			for b.Loop() {
+				s = server.Launch(b, server.Options{Args: store.Flags("--restore=latest")})
+				must.Succeed(b, s.Ready(10*time.Minute))
+				b.ReportMetric(cpuSeconds(b, s), "CPU-s")
+				s.Kill()
+			}
+		})
+	}
+}

@@ -1,0 +1,3 @@
+// Package offsite tests --backup-url and --restore against a real S3 server, in a network that has
+// only loopback. Its benchmarks measure what uploads cost and how long a restore takes.
+package offsite
