@@ -148,9 +148,11 @@ PODMAN = podman netavark aardvark-dns iptables iproute2 curl $(if $(shell comman
 test-image: ## the Dockerfile and docker-compose.yml, with podman; needs root, and is not part of test-all
 	-@test/harness/install/packages.sh $(PODMAN) $(if $(shell command -v docker-compose),,docker-compose)
 	@$(LONG) ./test/program/image
+test-chart: TIMEOUT = 60m
 test-chart: ## the Helm chart on a Kubernetes of one node; needs root, and is not part of test-all
-	-@test/harness/install/packages.sh $(PODMAN) containernetworking-plugins catatonit openssl \
+	-@test/harness/install/packages.sh $(PODMAN) containernetworking-plugins catatonit openssl age \
 		$(if $(shell command -v containerd),,containerd) && test/harness/install/kubernetes.sh
+	-@test/harness/install/rclone.sh
 	@$(LONG) ./test/program/helm ./test/program/chart
 
 .PHONY: conformance conformance-etcd34
