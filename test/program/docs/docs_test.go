@@ -177,7 +177,10 @@ func readSlowly(t *testing.T, page string, atLeast int) {
 		t.Errorf("only %d commands were found", len(all))
 	}
 	socket, late := server.NewFaultSocket(), time.Duration(0)
-	s := server.Start(t, server.Options{Binary: server.BuildFaults(t), Env: []string{socket.Env(server.Faults{})}})
+	s := server.Start(t, server.Options{
+		Binary: server.BuildFaults(t), Env: []string{socket.Env(server.Faults{})},
+		Args: []string{"--bcrypt-cost=4"}, // etcdctl put gives a login five seconds
+	})
 	for _, e := range all {
 		e.run(t, s, dir)
 		late += time.Minute
