@@ -72,10 +72,10 @@ tested-binary:
 endif
 
 # A test that lacks a program is skipped here even if CI is set, because this target installs nothing.
-# The longest suite is named so that it starts first.
+# The longest packages are named so that they start first.
 .PHONY: test
 test: tested-binary ## units, conformance, simulation, and the binary on both APIs, alone and as a cluster; needs only Go
-	@CI= $(TEST) -p $(JOBS) -parallel $(JOBS) ./test/v3/... ./...
+	@CI= $(TEST) -p $(JOBS) -parallel $(JOBS) ./raft ./test/conformance ./...
 
 # What cannot be installed is skipped, and listed at the end. The first words are for make -n, which runs each line that has
 # $(MAKE) in it.

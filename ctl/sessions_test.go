@@ -3,14 +3,12 @@ package ctl_test
 import (
 	"testing"
 
-	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/shell"
 )
 
 // TestSessions runs what people type, against a server of its own for each session.
 func TestSessions(t *testing.T) {
-	need.Long(t)
 	shell.Run(t, []string{"pando", "etcdctl"}, func(set func(name, value string)) {
 		s := server.Start(t, server.Options{Client: server.FreeAddr(t)})
 		set("PANDO_ENDPOINTS", s.Endpoint)
