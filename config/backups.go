@@ -80,7 +80,7 @@ func (f *flags) scheduleBackups(c *Config) error {
 	}
 	f.info("backups go to %s, every %s while the data changes", b.Dir, b.Every)
 	if within(c.DataDir, b.Dir) && c.Offsite.URL == "" {
-		f.warn("backups in the data directory are lost with its disk: name another one with --backup-dir")
+		f.info("backups in the data directory are lost with its disk: name another one with --backup-dir")
 	}
 	c.Backups = b
 	return nil

@@ -129,6 +129,8 @@ func slowRequest(r *http.Request, p *progress, took time.Duration) []zap.Field {
 	}
 	if p.timing != (Timing{}) {
 		fields = append(fields, zap.Duration("queue", p.timing.Queue), zap.Duration("fsync", p.timing.Commit), zap.Duration("apply", p.timing.Apply))
+	} else if p.status >= http.StatusInternalServerError {
+		fields = append(fields, slowlog.Unanswered())
 	}
 	if p.executed > 0 {
 		fields = append(fields, zap.Duration("log", p.executed-p.read-p.password))

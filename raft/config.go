@@ -224,9 +224,18 @@ func newRaftLogger(l *zap.Logger) raftLogger {
 	return raftLogger{l.Named("raft").WithOptions(zap.AddCallerSkip(1)).Sugar()}
 }
 
-// Warning and Warningf exist because the library's interface names them so.
-func (l raftLogger) Warning(v ...any)                 { l.Warn(v...) }
-func (l raftLogger) Warningf(format string, v ...any) { l.Warnf(format, v...) }
+// Warning exists because the library's interface names it so.
+func (l raftLogger) Warning(v ...any) { l.Warn(v...) }
+
+// Warningf replaces the member's own ID in the line that every lost quorum causes.
+func (l raftLogger) Warningf(format string, v ...any) {
+	const steppedDown = " stepped down to follower since quorum is not active"
+	if format == "%x"+steppedDown {
+		l.Warn("this member" + steppedDown)
+		return
+	}
+	l.Warnf(format, v...)
+}
 
 // Info and Infof of the library tell of every vote and term: debug for us.
 func (l raftLogger) Info(v ...any)                 { l.Debug(v...) }

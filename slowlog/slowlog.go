@@ -45,3 +45,8 @@ func (l *Log) Write(fields func() []zap.Field) {
 	}
 	l.log.Warn("slow request", line...)
 }
+
+// Unanswered is the field of a request that gave up waiting, and so has no times of the disk.
+func Unanswered() zap.Field {
+	return zap.String("hint", "it failed while waiting, perhaps for a quorum: see pando cluster-health")
+}

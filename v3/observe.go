@@ -223,6 +223,8 @@ func slowCall(ctx *timedContext, method string, request, answer any, err error, 
 	}
 	if t := ctx.timing; t != (Timing{}) {
 		fields = append(fields, zap.Duration("queue", t.Queue), zap.Duration("fsync", t.Commit), zap.Duration("apply", t.Apply))
+	} else if code := status.Code(err); code == codes.Unavailable || code == codes.DeadlineExceeded {
+		fields = append(fields, slowlog.Unanswered())
 	}
 	if m, ok := answer.(proto.Message); ok && err == nil {
 		fields = append(fields, zap.Int("bytes", proto.Size(m)+rpcmeter.CallOf(ctx).Appended()))

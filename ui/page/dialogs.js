@@ -3,11 +3,12 @@ import { explained } from './outcome.js';
 
 // Dialog asks for something. submit gets the form's fields by name; what it throws is shown.
 // action and cancel are the names of its buttons. Without an action it can only be closed.
+// With writes, a failure is also shown if the dialog has been closed meanwhile.
 /**
  * @param {{title: string, action: string, cancel?: string, children: unknown, close(): void,
- *   submit(fields: object): unknown}} props
+ *   writes?: boolean, submit(fields: object): unknown}} props
  */
-export function Dialog({ title, close, submit, action, cancel = 'Cancel', children }) {
+export function Dialog({ title, close, submit, action, cancel = 'Cancel', writes, children }) {
   /** @type {Ref<HTMLDialogElement>} */
   const box = useRef();
   const [wrong, setWrong] = useState('');
@@ -28,6 +29,7 @@ export function Dialog({ title, close, submit, action, cancel = 'Cancel', childr
       await submit(Object.fromEntries(new FormData(event.target)));
     } catch (error) {
       setWrong(error.message);
+      if (writes && !box.current?.open) window.alert(`${title}\n${error.message}`);
     }
     setBusy(false);
   }
@@ -84,7 +86,8 @@ export function NewKey({ api, dir, within, missing, close, done }) {
     done(key);
   }
   return html`
-    <${Dialog} title=${dir ? 'New directory' : 'New key'} action="Create" close=${close} submit=${make}>
+    <${Dialog} title=${dir ? 'New directory' : 'New key'} action="Create" writes
+      close=${close} submit=${make}>
       <label>Name <input name="name" defaultValue=${proposed ?? start} spellcheck="false"
         autocomplete="off" autofocus /></label>
       ${!dir && html`<label>Value <textarea name="value" spellcheck="false"></textarea></label>`}

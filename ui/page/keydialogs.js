@@ -42,7 +42,8 @@ export function Rename({ api, edit, close }) {
     location.replace(api.names.link(to));
   }
   return html`
-    <${Dialog} title=${`Rename ${visible(title)}`} action="Rename" close=${close} submit=${rename}>
+    <${Dialog} title=${`Rename ${visible(title)}`} action="Rename" writes
+      close=${close} submit=${rename}>
       <label>New name <input name="name" defaultValue=${title} spellcheck="false" autocomplete="off"
         required autofocus /></label>
       <p class="dim">The key keeps its value and its ${api.version === 'v2' ? 'TTL' : 'lease'}.${' '}
@@ -64,7 +65,8 @@ export function ChangeTTL({ api, edit, close }) {
     close();
   }
   return html`
-    <${Dialog} title=${`TTL of ${visible(api.names.title(edit.name))}`} action="Set" close=${close} submit=${change}>
+    <${Dialog} title=${`TTL of ${visible(api.names.title(edit.name))}`} action="Set" writes
+      close=${close} submit=${change}>
       <label>Expires after <input name="ttl" type="number" min="1" placeholder="never"
         defaultValue=${seconds} autofocus /></label>
       <p class="dim">In seconds from now. Leave it empty to make the key permanent.</p>

@@ -15,7 +15,8 @@ export function RemoveKey({ api, name, node, close, done }) {
   const current = node.text !== null && node.text === seen.text ? node : seen;
   const remove = async () => done({ name, index: await explained('removed', api.remove(current)) });
   return html`
-    <${Dialog} title=${`Remove ${visible(api.names.title(name))}?`} action="Remove" close=${close} submit=${remove}>
+    <${Dialog} title=${`Remove ${visible(api.names.title(name))}?`} action="Remove" writes
+      close=${close} submit=${remove}>
       ${(node.expiration || node.lease) && html`<p>This key expires, so an undo does not bring it back.</p>`}
     <//>`;
 }
@@ -37,7 +38,8 @@ export function RemoveAll({ api, name, close, done }) {
     throw new Error('Nothing was removed: there are new keys. Look at the number again.');
   }
   return html`
-    <${Dialog} title=${`Remove ${visible(api.names.title(name))}?`} action="Remove" close=${close} submit=${remove}>
+    <${Dialog} title=${`Remove ${visible(api.names.title(name))}?`} action="Remove" writes
+      close=${close} submit=${remove}>
       <p role="status" class=${wrong && 'bad'}>
         ${found ? html`This removes <strong>${keyCount(found.keys)}</strong>.` : wrong || 'Counting…'}
         ${found?.lacksHidden && ' It also removes any names that begin with _, which only root can count or bring back.'}</p>

@@ -26,4 +26,13 @@ journey({}, async (page, url, others) => {
     await until(page.getByText(/^Saved\.$/), () => value.press('Control+s'));
     assert.equal(await page.getByText('Somebody else').count(), 0);
   }
+  await go('/a');
+  await click(/^Remove/);
+  const dialog = page.getByRole('dialog');
+  await fetch(others + '/pause');
+  const failure = page.waitForEvent('dialog').then((box) => box.accept().then(() => box.message()));
+  await dialog.getByRole('button', { name: 'Remove' }).press('Enter');
+  await dialog.getByRole('button', { name: 'Cancel' }).press('Enter');
+  assert.match(await failure, /(Perhaps|Not) removed: /);
+  await fetch(others + '/resume');
 });

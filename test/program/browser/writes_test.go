@@ -39,4 +39,5 @@ func TestSaveWithoutQuorum(t *testing.T) {
 	}))
 	defer others.Close()
 	walk(t, "noquorum.js", leader.Endpoint, others.URL)
+	leader.AwaitLog("perhaps for a quorum")
 }
