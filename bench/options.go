@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"pando/config"
+	"pando/internal/cli/output"
 	"pando/internal/host/duration"
 )
 
@@ -87,8 +88,7 @@ func Parse(args []string, out io.Writer) (*Options, error) {
 	err := f.Parse(args)
 	if help || errors.Is(err, flag.ErrHelp) {
 		fmt.Fprintf(out, usage, aboutWorkloads(workloads), aboutWorkloads(workloadsV3))
-		f.SetOutput(out)
-		f.PrintDefaults()
+		output.Flags(out, f)
 		return nil, flag.ErrHelp
 	}
 	if err != nil {

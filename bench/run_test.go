@@ -240,7 +240,7 @@ func TestHelp(t *testing.T) {
 	if _, err := bench.Parse([]string{"--help"}, &out); !errors.Is(err, flag.ErrHelp) {
 		t.Error(err)
 	}
-	for _, want := range []string{"get", "qget", "watch-each", "-endpoints", "-rate", "-prepared"} {
+	for _, want := range []string{"get", "qget", "watch-each", "--endpoints", "--rate", "--prepared"} {
 		if !slices.Contains(strings.Fields(out.String()), want) {
 			t.Errorf("the help does not know %s", want)
 		}

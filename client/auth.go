@@ -178,3 +178,10 @@ func (c *Client) EnableAuth(ctx context.Context) error {
 func (c *Client) DisableAuth(ctx context.Context) error {
 	return c.document(ctx, http.MethodDelete, enablePath, nil, nil)
 }
+
+// AuthEnabled reports whether authentication is on. It needs no password.
+func (c *Client) AuthEnabled(ctx context.Context) (bool, error) {
+	var status struct{ Enabled bool }
+	err := c.document(ctx, http.MethodGet, enablePath, nil, &status)
+	return status.Enabled, err
+}

@@ -84,6 +84,10 @@ func Main(argv []string) int {
 		return etcdctl(p, args)
 	}
 	if ctl.Wants(args) {
+		p.format, _ = output.Cut(args)
+		if p.format == output.JSON && ctl.AsksVersion(args) {
+			return runVersion(p, nil)
+		}
 		return ctl.Main(p.name, args)
 	}
 	if len(args) == 0 {

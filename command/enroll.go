@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -54,8 +55,7 @@ func (c *onMember) run(args []string, do func(words []string) error) int {
 	code := badFlag
 	if errors.Is(err, flag.ErrHelp) {
 		fmt.Fprint(c.out, c.help)
-		c.SetOutput(c.out)
-		c.PrintDefaults()
+		output.Flags(c.out, c.FlagSet)
 		return 0
 	}
 	if err == nil {
@@ -69,13 +69,28 @@ func (c *onMember) run(args []string, do func(words []string) error) int {
 	return c.fail(c.Name(), code, err)
 }
 
-// member finds the member by the settings that the server would go by.
+// member finds the member by the settings that the server would go by, or else by `pando env`.
 func (c *onMember) member() (*enroll.Local, error) {
-	dirs, _, err := localmember.Dirs(c.dataDir, c.name, c.configFile)
+	dirs, named, err := localmember.Dirs(c.dataDir, c.name, c.configFile)
 	if err != nil {
 		return nil, err
 	}
-	return enroll.FindLocal(dirs)
+	if named || c.name != "" {
+		return enroll.FindLocal(dirs)
+	}
+	chosen := dirOfRootEnv()
+	if chosen != "" {
+		dirs = append(dirs, chosen)
+	}
+	m, err := enroll.FindLocal(dirs)
+	if here := localmember.InWorkingDir(); err != nil && len(here) > 1 {
+		return nil, fmt.Errorf("%w. Several members are here: %s", err, strings.Join(here, ", "))
+	}
+	if err == nil && chosen != "" && m.Dir != enroll.DirOf(chosen) {
+		fmt.Fprintf(c.errOut, "note: this command uses the member at %s. "+
+			"For the one in the environment, add --data-dir %s\n", m.Endpoint, quote(chosen))
+	}
+	return m, err
 }
 
 func (c *onMember) withMember(do func(*enroll.Local) error) error {
@@ -152,9 +167,13 @@ func runEnv(p *program, args []string) int {
 	})
 }
 
-// hasRootEnv reports whether the environment has what `pando env` prints.
-func hasRootEnv() bool {
-	return strings.HasSuffix(os.Getenv("ETCDCTL_CERT_FILE"), enroll.DirOf("/").CertFile(ca.RootPair))
+// dirOfRootEnv returns the data directory that `pando env` has set the environment for, or "".
+func dirOfRootEnv() string {
+	dir, found := strings.CutSuffix(os.Getenv("ETCDCTL_CERT_FILE"), enroll.DirOf("/").CertFile(ca.RootPair))
+	if !found {
+		return ""
+	}
+	return cmp.Or(dir, "/")
 }
 
 // ttl is the flag.Value of --ttl. A plain number is seconds, as for the client's --ttl.

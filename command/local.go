@@ -24,6 +24,7 @@ import (
 	"time"
 
 	"pando/config"
+	"pando/internal/cli/output"
 	"pando/internal/endpoint"
 	"pando/internal/host/wait"
 )
@@ -57,8 +58,7 @@ func runLocal(p *program, args []string) int {
 	switch err := f.Parse(args); {
 	case errors.Is(err, flag.ErrHelp):
 		fmt.Fprint(p.out, localUsage)
-		f.SetOutput(p.out)
-		f.PrintDefaults()
+		output.Flags(p.out, f)
 		return 0
 	case err != nil: // package flag has said it
 		fmt.Fprintln(p.errOut, "See 'pando local --help'.")

@@ -133,6 +133,7 @@ func adminCommands() []*command {
 		{name: "role revoke", words: "NAME", about: "take rights from a role", define: roleRevoke, v3: true, plain: true},
 		{name: "auth enable", about: "turn authentication on", define: noFlags(authEnable), v3: true, plain: true},
 		{name: "auth disable", about: "turn authentication off", define: noFlags(authDisable), v3: true, plain: true},
+		{name: "auth status", about: "show whether authentication is on", define: noFlags(authStatus), v3: true, plain: true},
 	}
 }
 

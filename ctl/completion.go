@@ -130,7 +130,7 @@ func (s *session) commandWords(before []string) []string {
 		switch {
 		case len(before) == 0:
 			words = append(words, first)
-		case len(before) == 1 && before[0] == first && second != "":
+		case len(before) == 1 && before[0] == first && second != "" && !s.lacks(name):
 			words = append(words, second)
 		}
 	}

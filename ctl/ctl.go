@@ -106,6 +106,12 @@ func NamesEndpoints(args []string) bool {
 	return f.Parse(args) == nil && g.namesEndpoints()
 }
 
+// AsksVersion reports whether this is the command version, after any flags of the client.
+func AsksVersion(args []string) bool {
+	_, f := newGlobals()
+	return f.Parse(args) == nil && f.Arg(0) == "version"
+}
+
 // Main runs the client and returns its exit status. A signal that ends a command ends the process, too.
 func Main(program string, args []string) int {
 	out, errOut := guarded(os.Stdout), guarded(os.Stderr)
@@ -154,7 +160,7 @@ func (s *session) run(ctx context.Context, args []string) int {
 	if len(words) > 0 && words[0] == healthCommand.name && !s.etcdctl {
 		cmd = healthCommand
 	}
-	if cmd == nil {
+	if cmd == nil || s.lacks(cmd.name) {
 		return s.withoutCommand(words)
 	}
 	f := newFlags(cmd.name)
@@ -178,6 +184,7 @@ func (s *session) run(ctx context.Context, args []string) int {
 	for _, set := range []*flags{global, f} {
 		set.Visit(func(fl *flag.Flag) { s.given[fl.Name] = true })
 	}
+	s.warnOfExtraWords(cmd, words)
 	limited, cancel := s.limited(doubt.Track(ctx, &s.doubted))
 	defer cancel()
 	err = do(limited, s, words)
@@ -186,6 +193,19 @@ func (s *session) run(ctx context.Context, args []string) int {
 	}
 	return s.report(ctx, cmd, err)
 }
+
+// warnOfExtraWords only warns, because scripts may pass such words. It does not repeat them, because
+// they may be a part of a secret. Plain commands check their words themselves.
+func (s *session) warnOfExtraWords(cmd *command, words []string) {
+	unlimited := strings.Contains(cmd.words, "...") || cmd.about == ""
+	if s.etcdctl || cmd.plain || unlimited || len(words) <= len(strings.Fields(cmd.words)) {
+		return
+	}
+	s.warn("extra arguments are not used; quote one that has spaces. Usage: " + s.synopsis(cmd))
+}
+
+// lacks reports whether a command is unknown under the program's name. To etcdctl, this one is v3's.
+func (s *session) lacks(command string) bool { return s.etcdctl && command == "auth status" }
 
 // wrongUsage says what is wrong with the flags. etcd's client writes that to standard output.
 func (s *session) wrongUsage(cmd *command, err error) int {

@@ -67,7 +67,7 @@ func explainFlag(to *strings.Builder, fl *flag.Flag, short string) {
 func (s *session) overview(to io.Writer, list []*command) {
 	fmt.Fprintf(to, "usage: %s [flags] COMMAND [flags] ...\n\n", s.name())
 	for _, c := range list {
-		if c.about != "" {
+		if c.about != "" && !s.lacks(c.name) {
 			fmt.Fprintf(to, "  %-16s %s\n", c.name, c.about)
 		}
 	}
@@ -106,7 +106,10 @@ func (s *session) withoutCommand(words []string) int {
 		}
 	default:
 		advice := ""
-		if near := nearest(words[0]); near != nil && !slices.Contains(onlyInV3, words[0]) {
+		near := slices.DeleteFunc(nearest(words[0]), func(quoted string) bool {
+			return s.lacks(strings.Trim(quoted, `"`))
+		})
+		if len(near) > 0 && !slices.Contains(onlyInV3, words[0]) {
 			advice = ", did you mean " + strings.Join(near, " or ") + "?"
 		}
 		fmt.Fprintf(s.err, "%s: unknown command %q%s\n", s.name(), words[0], advice)

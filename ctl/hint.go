@@ -47,8 +47,15 @@ func (s *session) hint(ctx context.Context, c *client.Client, at target) (finish
 	}
 	return func(err *error) {
 		needsLogin := errors.Is(wait(), rpctypes.ErrUserEmpty) && first.Username != cfg.Username
-		if needsLogin && client.IsCode(*err, client.CodeKeyNotFound) {
+		if !client.IsCode(*err, client.CodeKeyNotFound) {
+			return
+		}
+		if needsLogin {
+			first = cfg
 			_ = s.startHintAtV3(ctx, cfg, cfg, at.key)()
+		}
+		if at.typed != "" && at.typed[0] != '/' {
+			_ = s.startHintAtV3(ctx, first, cfg, at.typed)()
 		}
 	}
 }
@@ -110,6 +117,30 @@ func (s *session) hintAtV2(ctx context.Context, cfg client.Config, key string) {
 	if err == nil && (!r.Node.Dir || len(r.Node.Nodes) > 0) {
 		fmt.Fprintf(s.err, "note: the v2 API has keys at %s; this command works on them without --v3\n",
 			s.shown(slashed(key)))
+	}
+}
+
+// hintAtOpenAPI says after a success if the other API is served without authentication.
+func (s *session) hintAtOpenAPI(ctx context.Context, cfg client.Config, failed *error) {
+	cfg.Username, cfg.Password, cfg.Trace = "", "", nil
+	c, err := client.New(cfg)
+	if *failed != nil || err != nil {
+		return
+	}
+	other, name, flag := s.v2Space(c), "v2", ""
+	if !s.v3 {
+		space, err := keyspace.NewV3(cfg, func(string) {})
+		if err != nil {
+			return
+		}
+		defer space.Close()
+		other, name, flag = space, "v3", " --v3"
+	}
+	ctx, cancel := context.WithTimeout(ctx, defaultTimeout)
+	defer cancel()
+	if enabled, err := other.Accounts().AuthEnabled(ctx); err == nil && !enabled {
+		fmt.Fprintf(s.err, "note: authentication is off in the %s API, which has its own keys and users. "+
+			"See `pando auth enable%s` and docs/security.md\n", name, flag)
 	}
 }
 

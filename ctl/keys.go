@@ -19,7 +19,8 @@ func onKey(recursive *bool, do func(ctx context.Context, s *session, space keysp
 		if err != nil {
 			return err
 		}
-		return s.on(ctx, target{key: key, whole: recursive != nil && *recursive}, func(space keyspace.Space) error {
+		at := target{key: key, typed: words[0], whole: recursive != nil && *recursive}
+		return s.on(ctx, at, func(space keyspace.Space) error {
 			return do(ctx, s, space, key)
 		})
 	}

@@ -9,6 +9,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
+	"pando/internal/cli/output"
 )
 
 func copyTree(f *flags) action { return transfer(f, false) }
@@ -28,7 +29,7 @@ func transfer(f *flags, remove bool) action {
 		if to == from || keyspace.Within(to, from) && (*recursive || !s.v3) {
 			return usage(fmt.Sprintf("Error:  %s is %s or is inside it", s.shown(to), s.shown(from)))
 		}
-		return s.on(ctx, target{key: from, whole: *recursive}, func(space keyspace.Space) error {
+		err := s.on(ctx, target{key: from, whole: *recursive}, func(space keyspace.Space) error {
 			all, err := s.transferred(ctx, space, from, to, *recursive)
 			if err != nil {
 				return err
@@ -41,6 +42,10 @@ func transfer(f *flags, remove bool) action {
 			}
 			return s.removeCopied(ctx, space, all)
 		})
+		if err != nil {
+			return err
+		}
+		return s.show(withKey(to, output.Object{"action": f.Name()}), func() {})
 	}
 }
 

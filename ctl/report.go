@@ -147,6 +147,10 @@ func (s *session) advise(cmd *command, err error) string {
 	}
 	refused, answered := errors.AsType[*client.Error](err)
 	switch {
+	case strings.Contains(err.Error(), "404 page not found"):
+		return "Check that --endpoints names a client port (usually 2379), not a peer port (2380)."
+	case errors.Is(err, errNoMoment):
+		return "`pando history -r DIR` lists the changes, with their indexes and times."
 	case v3conn.Unavailable(err):
 		return "Check --endpoints, and the members' logs. A slow member needs a longer --timeout."
 	case errors.Is(err, errDirectory):

@@ -238,6 +238,9 @@ func (s *session) ask(prompt string) (string, error) {
 	if err == io.EOF && line != "" {
 		err = nil
 	}
+	if err == io.EOF && !s.etcdctl {
+		err = errors.New("no password on standard input: pass it there, or run this in a terminal")
+	}
 	return strings.TrimRight(line, "\r\n"), err
 }
 

@@ -37,6 +37,11 @@ func shareDir(f *flags) action {
 		if err != nil {
 			return err
 		}
+		if len(words) == 1 && !*end && !s.etcdctl && !strings.Contains(words[0], "/") { // as in `share list`
+			dir := commandLine([]string{"/" + words[0]})
+			fmt.Fprintf(s.err, "note: the directory %s is now shared. To end that: pando share --end %[1]s\n"+
+				"To list shares, run `pando share` alone.\n", dir)
+		}
 		return s.listShares(ctx, c)
 	}
 }

@@ -22,8 +22,10 @@ type target struct {
 	whole bool   // the command takes everything below the key
 	// first makes the hint come before the command, which will take over the terminal.
 	first bool
-	past  bool // the command reads the past, even without --at
-	both  bool // the command uses both APIs, so a hint would be about its own writes
+	past  bool   // the command reads the past, even without --at
+	both  bool   // the command uses both APIs, so a hint would be about its own writes
+	auth  bool   // the user should learn if the other API has no authentication
+	typed string // the key as it was typed, which is its name in v3
 }
 
 // on calls do with the keys of the cluster, in the API that --v3 chooses.
@@ -38,6 +40,9 @@ func (s *session) on(ctx context.Context, at target, do func(keyspace.Space) err
 // through is on for any cluster. With sync it asks for the members, unless --no-sync was given.
 func (s *session) through(ctx context.Context, c *client.Client, sync bool, at target,
 	do func(keyspace.Space) error) (err error) {
+	if at.auth && !s.etcdctl {
+		defer s.hintAtOpenAPI(ctx, c.Config(), &err)
+	}
 	defer s.hint(ctx, c, at)(&err)
 	if !s.v3 {
 		if sync {

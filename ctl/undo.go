@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -58,12 +59,14 @@ func undoTree(f *flags) action {
 	}
 }
 
+var errNoMoment = errors.New("say how far to go back, with one of --before INDEX, --to TIME and --from BACKUP")
+
 func (u *undoing) check(words []string) error {
 	switch {
 	case len(words) != 1 || words[0] == "":
 		return usage("Error:  one directory is required; / stands for all keys")
 	case !exactlyOne(u.before != nil, u.to != nil && !offsite.IsURL(u.from), u.from != ""):
-		return usage("Error:  say how far to go back, with one of --before INDEX, --to TIME and --from BACKUP")
+		return failWith(statusUsage, errNoMoment)
 	case u.to != nil && u.to.Index != nil:
 		return usage(fmt.Sprintf("Error:  --to takes a time, a while such as 10m, or a Unix time such as @%d. "+
 			"For an index, use --before", time.Now().Unix()))

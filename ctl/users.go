@@ -200,7 +200,7 @@ func canonical(key string) string {
 }
 
 func authEnable(ctx context.Context, s *session, words []string) error {
-	return s.switchAuth(ctx, words, s.enableAuth, "Authentication Enabled")
+	return s.switchAuth(ctx, words, target{key: keyspace.Root, auth: true}, s.enableAuth, "Authentication Enabled")
 }
 
 // enableAuth switches v2's passwords on, and says what clients without one may still do. The role
@@ -222,15 +222,33 @@ func (s *session) enableAuth(c keyspace.Accounts, ctx context.Context) error {
 }
 
 func authDisable(ctx context.Context, s *session, words []string) error {
-	return s.switchAuth(ctx, words, keyspace.Accounts.DisableAuth, "Authentication Disabled")
+	return s.switchAuth(ctx, words, target{key: keyspace.Root}, keyspace.Accounts.DisableAuth,
+		"Authentication Disabled")
 }
 
-func (s *session) switchAuth(ctx context.Context, words []string,
+func (s *session) switchAuth(ctx context.Context, words []string, at target,
 	change func(keyspace.Accounts, context.Context) error, done string) error {
 	if err := noWords(words); err != nil {
 		return err
 	}
-	return s.on(ctx, target{key: keyspace.Root}, func(space keyspace.Space) error {
+	return s.on(ctx, at, func(space keyspace.Space) error {
 		return s.acknowledge(change(space.Accounts(), ctx), done)
+	})
+}
+
+func authStatus(ctx context.Context, s *session, words []string) error {
+	if err := noWords(words); err != nil {
+		return err
+	}
+	return s.on(ctx, target{auth: true}, func(space keyspace.Space) error {
+		enabled, err := space.Accounts().AuthEnabled(ctx)
+		if err != nil {
+			return err
+		}
+		line := "Authentication Disabled"
+		if enabled {
+			line = "Authentication Enabled"
+		}
+		return s.showLine(output.Object{"enabled": enabled}, line)
 	})
 }

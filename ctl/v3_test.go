@@ -174,6 +174,8 @@ func TestHints(t *testing.T) {
 	silent("ls /ne")
 	hints("get --v3 /old/a", "without --v3")
 
+	run(t, s, "set --v3 bare 1")
+	hints("get bare", "only with --v3")
 	run(t, s, "user add --v3 root:secret", "auth enable --v3")
 	silent("ls /new")
 	silent("-u root:wrong ls /new")

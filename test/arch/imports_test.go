@@ -20,7 +20,7 @@ var mayImport = map[string][]string{
 		"internal/member/machine", "internal/member/txn", "internal/v3db", "raft", "raft/recovery",
 		"raft/wal", "snapshot", "store",
 	},
-	"bench": {"config", "internal/host/duration", "internal/host/wait"},
+	"bench": {"config", "internal/cli/output", "internal/host/duration", "internal/host/wait"},
 	"client": {
 		"internal/endpoint/doubt", "internal/endpoint", "internal/endpoint/identity", "internal/host/decoding", "internal/host/wait", "urls",
 	},

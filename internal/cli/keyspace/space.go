@@ -168,6 +168,7 @@ type Accounts interface {
 	RevokeRole(ctx context.Context, name string, less client.Grants) error
 	RemoveRole(ctx context.Context, name string) error
 
+	AuthEnabled(ctx context.Context) (bool, error)
 	EnableAuth(ctx context.Context) error
 	DisableAuth(ctx context.Context) error
 }

@@ -231,3 +231,8 @@ func (a v3Accounts) DisableAuth(ctx context.Context) error {
 	_, err := a.auth.AuthDisable(ctx, &pb.AuthDisableRequest{})
 	return err
 }
+
+func (a v3Accounts) AuthEnabled(ctx context.Context) (bool, error) {
+	r, err := a.auth.AuthStatus(ctx, &pb.AuthStatusRequest{})
+	return r.GetEnabled(), err
+}

@@ -53,11 +53,20 @@ func Dirs(dataDir, name, configFile string) (dirs []string, named bool, err erro
 	}
 	dirs = []string{cmp.Or(name, config.HostName()) + ".etcd", PackageDataDir}
 	// A member with --name has another default directory. If it is the only one here, it is meant.
-	here, _ := filepath.Glob(string(enroll.DirOf("*.etcd"))) // the pattern is valid
-	if name == "" && len(here) == 1 && filepath.Dir(here[0]) != dirs[0] {
-		dirs = append(dirs, filepath.Dir(here[0]))
+	here := InWorkingDir()
+	if name == "" && len(here) == 1 && here[0] != dirs[0] {
+		dirs = append(dirs, here[0])
 	}
 	return dirs, false, nil
+}
+
+// InWorkingDir returns the directories NAME.etcd of self-managed members.
+func InWorkingDir() []string {
+	dirs, _ := filepath.Glob(string(enroll.DirOf("*.etcd"))) // the pattern is valid
+	for i := range dirs {
+		dirs[i] = filepath.Dir(dirs[i])
+	}
+	return dirs
 }
 
 // Find returns the member that a client uses as root, or nil. given reports whether the client has a

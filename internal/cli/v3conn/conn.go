@@ -131,6 +131,7 @@ func (c *call) repeatable() bool {
 		return !slices.ContainsFunc(r.Success, writes) && !slices.ContainsFunc(r.Failure, writes)
 	case *pb.RangeRequest, *pb.MemberListRequest, *pb.LeaseTimeToLiveRequest, *pb.AuthenticateRequest,
 		*pb.LeaseGrantRequest, // a spare lease expires
+		*pb.AuthStatusRequest,
 		*pb.AuthUserGetRequest, *pb.AuthUserListRequest, *pb.AuthRoleGetRequest, *pb.AuthRoleListRequest:
 		return true
 	}

@@ -26,8 +26,8 @@ update /d/b 3 | "action":"update"
 set --v3 v/k 1 | "key":"v/k"
 get /d/a | "value":"1"
 ls /d | "nodes":[
-cp /d/a /d/c |
-mv /d/c /d/e |
+cp /d/a /d/c | {"action":"cp","key":"/d/c"}
+mv /d/c /d/e | {"action":"mv","key":"/d/e"}
 watch -r --after-index 1 /d | "key":"/d/
 mkdir /d/f | "dir":true
 updatedir --ttl 1d /d/f | "dir":true
@@ -88,6 +88,8 @@ version | "version":
 bench get --count 1 --keys 1 --endpoints PLAIN | "requests":
 user add root:secret --endpoints PLAIN | "message":
 auth enable --endpoints PLAIN | "message":
+auth status --endpoints PLAIN | {"enabled":true}
+auth status --v3 | {"enabled":true}
 auth disable -u root:secret --endpoints PLAIN | "message":
 member list | "isLeader":true
 member add m2 NOBODY | "initialCluster":
