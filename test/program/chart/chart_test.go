@@ -5,7 +5,6 @@ package chart
 import (
 	"fmt"
 	"net/http"
-	"strings"
 	"testing"
 
 	sh "pando/test/harness/containers"
@@ -73,15 +72,7 @@ func TestReplicasChangeByThePrintedCommands(t *testing.T) {
 	sh.Fails(t, "helm template"+chart+"| kubectl apply --dry-run=server -f -", "are forbidden")
 	sh.Fails(t, "helm template --dry-run=server"+chart, "member add pando-2")
 	for _, replicas := range []int{3, 5, 3, 1} {
-		change := fmt.Sprint(upgrade, "--set replicas=", replicas)
-		for line := range strings.Lines(sh.Fails(t, change, "do this in order")) {
-			switch {
-			case strings.HasPrefix(line, "  kubectl"):
-				sh.Await(t, line)
-			case strings.Contains(line, "repeat this upgrade"):
-				sh.Must(t, change)
-			}
-		}
+		followAdvice(t, fmt.Sprint(upgrade, "--set replicas=", replicas))
 		r.awaitWhole(replicas)
 	}
 	sh.Fails(t, "helm rollback pando", "are forbidden")

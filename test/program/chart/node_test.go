@@ -16,6 +16,7 @@ import (
 
 func TestMain(m *testing.M) {
 	os.Exit(sh.Run(m, need.Program("containerd", "ctr", "catatonit", "/usr/lib/cni/bridge", "openssl"),
+		need.Program("age-keygen"), need.Rclone(),
 		need.Kubernetes("helm", "kubectl", "coredns", "kubelet", "kube-apiserver", "kube-scheduler", "kube-controller-manager")))
 }
 

@@ -42,6 +42,11 @@ type release struct {
 func install(t *testing.T, replicas int, secure bool) *release {
 	t.Helper()
 	useNode(t)
+	return installChart(t, chart, replicas, secure)
+}
+
+func installChart(t *testing.T, chart string, replicas int, secure bool) *release {
+	t.Helper()
 	r, values := &release{t: t, scheme: "http"}, fmt.Sprint("--set replicas=", replicas)
 	var certificates *tls.Config
 	if secure {

@@ -11,7 +11,9 @@ pando/data-dir: {{ .Values.dataDir }}
 {{/* Says what to do about such a change, where Helm can see the running StatefulSet. */}}
 {{- define "pando.refuseChanges" -}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "pando.name" .) }}
-  {{- $old := (first .spec.volumeClaimTemplates).metadata.annotations | default dict }}
+  {{- $claim := first .spec.volumeClaimTemplates }}
+  {{- $volumes := include "pando.changeVolumes" (list $ $claim.spec) }}
+  {{- $old := $claim.metadata.annotations | default dict }}
   {{- $new := include "pando.fixed" $ | fromYaml }}
   {{- $url := get $old "pando/first-peer-url" }}
   {{- $dir := get $old "pando/data-dir" }}
@@ -20,8 +22,23 @@ pando/data-dir: {{ .Values.dataDir }}
     {{- fail (printf "the members know each other by URLs such as %s, so TLS and clusterDomain have to stay as they are. To change them, install another release and restore a backup there (docs/helm.md)" $url) }}
   {{- else if ne $dir $.Values.dataDir }}
     {{- fail (printf "the data is in %s, so dataDir has to stay that. Only a restore changes it (docs/helm.md)" $dir) }}
+  {{- else if and $volumes (ne $replicas (int $.Values.replicas)) }}
+    {{- fail "both replicas and persistence differ from the running cluster's: change one at a time" }}
+  {{- else if $volumes }}
+    {{- fail $volumes }}
   {{- else if ne $replicas (int $.Values.replicas) }}
     {{- fail (include "pando.resize" (list $ $replicas)) }}
+  {{- end }}
+{{- else }}
+  {{- if .Release.IsUpgrade }}{{ include "pando.refuseRename" . }}{{ end }}
+{{- end }}
+{{- end }}
+
+{{- define "pando.refuseRename" -}}
+{{- $selector := include "pando.selector" . | fromYaml }}
+{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+  {{- if deepEqual .spec.selector.matchLabels $selector }}
+    {{- fail (printf "under another name the cluster would start empty, on new volumes: set fullnameOverride=%s" .metadata.name) }}
   {{- end }}
 {{- end }}
 {{- end }}
@@ -35,7 +52,7 @@ pando/data-dir: {{ .Values.dataDir }}
 {{- $kubectl := print "kubectl -n " $top.Release.Namespace }}
 {{- $member := printf "%s exec %s-0 -- etcdctl member" $kubectl $name -}}
 the cluster has {{ $from }} replicas, and an upgrade alone cannot make them {{ $to }}. With all pods ready, do this in order.
-If a command fails, repeat it before you go on.
+If a command fails, repeat it before you continue.
 {{- range untilStep $to $from 1 }}
   {{ $member }} remove $({{ $member }} list | grep '//{{ $name }}-{{ . }}\.' | cut -d, -f1)
 {{- end }}

@@ -43,34 +43,72 @@ ETCDCTL_KEY: /tls/tls.key
 {{- else if .Values.tls.clientCertAuth }}
 {{- fail "tls.clientCertAuth needs tls.secretName" }}
 {{- end }}
+{{- $backup := .Values.backup | default dict }}
+{{- if $backup.url }}
+{{- $_ := required "backup.url needs backup.secretName: a Secret with the key that encrypts the backups" $backup.secretName }}
+{{- if regexMatch "^s3://[^?]*:[^?]*@" $backup.url }}
+{{- fail "backup.url has credentials: put them into the Secret of backup.secretName" }}
+{{- else if not (regexMatch "^(s3://[^/]|file:///)" $backup.url) }}
+{{- fail "backup.url has to be s3://BUCKET/PREFIX or file:///DIR" }}
+{{- end }}
+PANDO_BACKUP_URL: {{ quote $backup.url }}
+# These are files, so that a changed Secret needs no restart.
+PANDO_BACKUP_KEY: /backup-secret/key
+AWS_SHARED_CREDENTIALS_FILE: /backup-secret/credentials
+{{- with $backup.restore }}
+PANDO_RESTORE: {{ quote . }}
+{{- end }}
+{{- else if $backup.restore }}
+{{- fail "backup.restore needs backup.url" }}
+{{- end }}
 {{- end }}
 
-{{/* The container's variables: those above, and the user's settings. */}}
+{{/* The variable for the setting .key of the value .from, unless .env has it or pods must not. */}}
+{{- define "pando.variable" -}}
+{{- $flag := .key | trimAll "-" | upper | replace "-" "_" | trimPrefix "PANDO_" | trimPrefix "ETCD_" }}
+{{- $variable := print "PANDO_" $flag }}
+{{- if not (regexMatch "^(-*[a-z0-9_-]+|[A-Z0-9_]+)$" .key) }}
+  {{- fail (printf "%s: %q is not written like a flag, such as quota-backend-bytes" .from .key) }}
+{{- else if or (hasKey .env $variable) (eq $flag "NAME") }}
+  {{- fail (printf "%s.%s is set already, by the chart or in another spelling: omit it" .from .key) }}
+{{- else if has $flag (list "INIT" "JOIN" "FORCE_NEW_CLUSTER" "DISCOVERY" "DISCOVERY_SRV" "PROXY") }}
+  {{- fail (printf "%s.%s would reach all pods, which would then not be one cluster: omit it" .from .key) }}
+{{- else if and (not .env.PANDO_CERT_FILE) (regexMatch "(CERT_FILE|CERT_AUTH|AUTO_TLS)$" $flag) }}
+  {{- fail (printf "%s.%s would leave the ports without TLS: use tls.secretName" .from .key) }}
+{{- end }}
+{{- $variable }}
+{{- end }}
+
+{{/* The container's variables: the chart's own, the user's settings, and extraEnv. */}}
 {{- define "pando.env" -}}
 {{- $env := include "pando.ownEnv" . | fromYaml }}
 {{- range $key, $value := .Values.settings }}
-  {{- $flag := $key | trimAll "-" | upper | replace "-" "_" | trimPrefix "PANDO_" | trimPrefix "ETCD_" }}
-  {{- $variable := print "PANDO_" $flag }}
-  {{- if not (regexMatch "^(-*[a-z0-9_-]+|[A-Z0-9_]+)$" $key) }}
-    {{- fail (printf "settings: %q is not written like a flag, such as quota-backend-bytes" $key) }}
-  {{- else if or (hasKey $env $variable) (eq $flag "NAME") }}
-    {{- fail (printf "settings.%s is set already, by the chart or in another spelling: omit it" $key) }}
-  {{- else if has $flag (list "INIT" "JOIN" "FORCE_NEW_CLUSTER" "DISCOVERY" "DISCOVERY_SRV" "PROXY") }}
-    {{- fail (printf "settings.%s would reach all pods, which would then not be one cluster: omit it" $key) }}
-  {{- else if and (not $.Values.tls.secretName) (regexMatch "(CERT_FILE|CERT_AUTH|AUTO_TLS)$" $flag) }}
-    {{- fail (printf "settings.%s would leave the ports without TLS: use tls.secretName" $key) }}
-  {{- else if kindIs "string" $value }}
+  {{- $variable := include "pando.variable" (dict "from" "settings" "key" $key "env" $env) }}
+  {{- if kindIs "string" $value }}
     {{- $_ := set $env $variable $value }}
   {{- else if kindIs "slice" $value }}
     {{- $_ := set $env $variable (join "," $value) }}
   {{- else if not (kindIs "invalid" $value) }}
     {{- $_ := set $env $variable (toJson $value) }}{{/* a large number keeps its digits */}}
   {{- end }}
+{{- end }}
+{{- if $env.PANDO_RESTORE }}
+  {{- /* "existing" would forbid the restore, which never bootstraps an empty cluster either. */}}
+  {{- $env = omit $env "PANDO_INITIAL_CLUSTER_STATE" }}
+{{- end }}
+{{- range .Values.extraEnv }}
+  {{- if regexMatch "^(PANDO|ETCD)_" .name }}
+    {{- $_ := include "pando.variable" (dict "from" "extraEnv" "key" .name "env" $env) }}
+  {{- end }}
+  {{- $env = omit $env .name }}
 {{- end -}}
 - name: PANDO_NAME
   valueFrom: {fieldRef: {fieldPath: metadata.name}}
 {{- range $name, $value := $env }}
 - name: {{ $name }}
   value: {{ $value | quote }}
+{{- end }}
+{{- range .Values.extraEnv }}
+- {{ toJson . }}
 {{- end }}
 {{- end }}

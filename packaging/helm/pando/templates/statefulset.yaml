@@ -1,4 +1,13 @@
-{{- include "pando.refuseChanges" . -}}
+{{- $pod := include "pando.pod" . | fromYaml }}
+{{- with $pod.Error }}{{ fail . }}{{ end }}
+{{- /* A later upgrade sees by this annotation which pods it would restart. */}}
+{{- $revision := toJson $pod | sha256sum | trunc 10 | print "pods-" }}
+{{- $_ := set $pod.metadata.annotations "pando/revision" $revision }}
+{{- $onDelete := eq ((.Values.updateStrategy).type | toString) "OnDelete" }}
+{{- include "pando.refuseChanges" . }}
+{{- if not $onDelete }}
+{{- include "pando.refuseQuorumLoss" (list . $revision) }}
+{{- end -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -9,87 +18,16 @@ spec:
   serviceName: {{ include "pando.name" . }}-peers
   # No member becomes ready without the others.
   podManagementPolicy: Parallel
+  {{- if $onDelete }}
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
+  {{- else }}
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0}}
+  {{- end }}
   selector:
     matchLabels:
       {{- include "pando.selector" . | nindent 6 }}
   template:
-    metadata:
-      labels:
-        {{- merge (include "pando.selector" . | fromYaml) (.Values.podLabels | default dict) | toYaml | nindent 8 }}
-      {{- with .Values.podAnnotations }}
-      annotations: {{ toJson . }}
-      {{- end }}
-    spec:
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      securityContext: {{ toJson .Values.podSecurityContext }}
-      {{- range $field := list "imagePullSecrets" "nodeSelector" "tolerations" "topologySpreadConstraints" "priorityClassName" }}
-      {{- with get $.Values $field }}
-      {{ $field }}: {{ toJson . }}
-      {{- end }}
-      {{- end }}
-      {{- $members := dict "matchLabels" (include "pando.selector" . | fromYaml) }}
-      {{- $apart := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $members }}
-      affinity:
-        podAntiAffinity:
-          {{- if eq .Values.antiAffinity "required" }}
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - {{ toJson $apart }}
-          {{- else }}
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm: {{ toJson $apart }}
-          {{- end }}
-      containers:
-        - name: pando
-          image: {{ include "pando.image" . | quote }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
-          env:
-            {{- include "pando.env" . | nindent 12 }}
-          ports:
-            - {name: client, containerPort: 2379}
-            - {name: peer, containerPort: 2380}
-            - {name: metrics, containerPort: 2381}
-          # /livez needs no quorum: a restart would not help a member that waits for the others.
-          startupProbe:
-            httpGet: {path: /livez, port: metrics}
-            periodSeconds: 2
-            timeoutSeconds: 5
-            failureThreshold: 900
-          livenessProbe:
-            httpGet: {path: /livez, port: metrics}
-            timeoutSeconds: 10
-            failureThreshold: 6
-          readinessProbe:
-            httpGet: {path: /readyz, port: metrics}
-            periodSeconds: 3
-            timeoutSeconds: 5
-          resources: {{ toJson .Values.resources }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
-          terminationMessagePolicy: FallbackToLogsOnError
-          volumeMounts:
-            - {name: data, mountPath: /data}
-            - {name: tmp, mountPath: /tmp}
-            {{- if .Values.tls.secretName }}
-            - {name: tls, mountPath: /tls, readOnly: true}
-            {{- end }}
-            {{- range .Values.extraVolumeMounts }}
-            - {{ toJson . }}
-            {{- end }}
-      volumes:
-        - {name: tmp, emptyDir: {}}
-        {{- with .Values.tls.secretName }}
-        - name: tls
-          secret:
-            secretName: {{ quote . }}
-            defaultMode: 288 # 0440
-        {{- end }}
-        {{- range .Values.extraVolumes }}
-        - {{ toJson . }}
-        {{- end }}
+    {{- toYaml $pod | nindent 4 }}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

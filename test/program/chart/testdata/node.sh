@@ -90,8 +90,16 @@ END
 start coredns
 echo nameserver $address >/etc/resolv.conf
 
+# Kubernetes lets the claims of this class grow, although no driver expands their volumes.
+kubectl create --validate=false --filename - <<END
+apiVersion: storage.k8s.io/v1
+kind: StorageClass
+metadata: {name: local, annotations: {storageclass.kubernetes.io/is-default-class: "true"}}
+provisioner: kubernetes.io/no-provisioner
+allowVolumeExpansion: true
+END
 # A volume serves one claim, so each deleted claim uses one up.
-for i in {1..40}; do
+for i in {1..60}; do
 	mkdir -p "volumes/$i/lost+found"
 	cat <<END
 ---
@@ -100,6 +108,7 @@ kind: PersistentVolume
 metadata: {name: volume-$i}
 spec:
   capacity: {storage: 8Gi}
+  storageClassName: local
   accessModes: [ReadWriteOnce]
   local: {path: $dir/volumes/$i}
   nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: Exists}]}]}}
