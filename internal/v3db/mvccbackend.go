@@ -20,7 +20,8 @@ import (
 
 // openKeys has mvcc read the keys of a file. If it had another file before, its watches go on.
 func (d *Database) openKeys(b backend.Backend) error {
-	file := mvccBackend{b, &mvccTx{BatchTx: b.BatchTx(), latest: &d.revision, counts: d.counts, check: d.checkRevisions}, &scanTx{b.ReadTx(), d}}
+	tx := &mvccTx{BatchTx: b.BatchTx(), file: b, latest: &d.revision, counts: d.counts, check: d.checkRevisions}
+	file := mvccBackend{b, tx, &scanTx{b.ReadTx(), d}}
 	d.counts.Suspend()
 	if d.kv == nil {
 		d.kv = mvcc.New(d.log.WithOptions(zap.Hooks(d.explainDamage)), file, d.lessor, mvcc.StoreConfig{})
@@ -65,6 +66,7 @@ func (f mvccBackend) BatchTx() backend.BatchTx { return f.tx }
 // mvccTx is the write transaction of a mvccBackend. The transaction's lock guards its fields.
 type mvccTx struct {
 	backend.BatchTx
+	file       backend.Backend
 	latest     *atomic.Int64
 	counts     *keycount.Index
 	check      func(backend.Bucket, [][]byte)
@@ -99,6 +101,7 @@ func (t *mvccTx) Unlock() {
 // the one after its own. The file cannot tell which compaction runs: a later one may be scheduled.
 func (t *mvccTx) UnsafeRange(bucket backend.Bucket, key, end []byte, limit int64) (keys, values [][]byte) {
 	if len(end) == 8 && bucket.ID() == schema.Key.ID() {
+		t.preload(key, end, limit)
 		if revision := int64(binary.BigEndian.Uint64(end)) - 1; revision != t.compacting {
 			t.compacting, t.spared = revision, nil
 		}
@@ -106,6 +109,16 @@ func (t *mvccTx) UnsafeRange(bucket backend.Bucket, key, end []byte, limit int64
 	keys, values = t.BatchTx.UnsafeRange(bucket, key, end, limit)
 	t.check(bucket, keys)
 	return keys, values
+}
+
+// preload reads the records of a compaction's next step without the lock, so that no write waits
+// while old pages come from the disk. The step has done nothing since it took the lock.
+func (t *mvccTx) preload(key, end []byte, limit int64) {
+	t.Unlock()
+	defer t.LockOutsideApply()
+	tx := t.file.ConcurrentReadTx()
+	defer tx.RUnlock()
+	tx.UnsafeRange(schema.Key, key, end, limit) // package dbfile touches each page of the result
 }
 
 // UnsafeDelete implements backend.BatchTx.
