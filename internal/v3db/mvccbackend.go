@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"sync/atomic"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/server/v3/storage/backend"
@@ -18,13 +19,20 @@ import (
 	"pando/internal/v3db/keycount"
 )
 
+// compactionPace halves both etcd's steps and its pauses, because a write may wait for a whole step.
+// Each step is a commit, so smaller ones would cost a slow disk too many syncs.
+var compactionPace = mvcc.StoreConfig{
+	CompactionBatchLimit:    500,
+	CompactionSleepInterval: 5 * time.Millisecond,
+}
+
 // openKeys has mvcc read the keys of a file. If it had another file before, its watches go on.
 func (d *Database) openKeys(b backend.Backend) error {
 	tx := &mvccTx{BatchTx: b.BatchTx(), file: b, latest: &d.revision, counts: d.counts, check: d.checkRevisions}
 	file := mvccBackend{b, tx, &scanTx{b.ReadTx(), d}}
 	d.counts.Suspend()
 	if d.kv == nil {
-		d.kv = mvcc.New(d.log.WithOptions(zap.Hooks(d.explainDamage)), file, d.lessor, mvcc.StoreConfig{})
+		d.kv = mvcc.New(d.log.WithOptions(zap.Hooks(d.explainDamage)), file, d.lessor, compactionPace)
 	} else if err := d.kv.Restore(file); err != nil {
 		return err
 	}
