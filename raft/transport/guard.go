@@ -68,7 +68,8 @@ func (t *Transport) newRoutes() http.Handler {
 			if !t.await(r, func() bool { return t.isProven(from) }) {
 				return errNotYet
 			}
-			if path.Dir(r.URL.Path) == rafthttp.RaftStreamPrefix+"/message" {
+			forThisMember := r.Header.Get("X-Raft-To") == hex(t.cfg.MemberID)
+			if forThisMember && path.Dir(r.URL.Path) == rafthttp.RaftStreamPrefix+"/message" {
 				t.cfg.Connected(from)
 			}
 			defer t.streams.open(from, http.NewResponseController(w))()

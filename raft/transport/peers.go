@@ -176,8 +176,8 @@ func (t *Transport) lostSight(id uint64) {
 	}
 }
 
-// isProven reports whether a member may open streams. One that cannot yet is asked who it is. A member
-// that joins has no peers before its log names them, and rafthttp would warn of each attempt.
+// isProven reports whether a member may open streams. One that cannot yet is asked who it is. rafthttp
+// would warn of each attempt of a member that is no peer.
 func (t *Transport) isProven(id uint64) bool {
 	t.mu.RLock()
 	defer t.mu.RUnlock()

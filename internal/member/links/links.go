@@ -127,9 +127,7 @@ func (l *Links) Start(o Options) error {
 	l.mu.Lock()
 	for _, m := range o.Joined {
 		l.given[m.ID] = m.PeerURLs
-		if err := t.AddRemote(m.ID, m.PeerURLs); err != nil {
-			l.m.Log.Warn("a member of the cluster cannot be answered yet", zap.String("id", raft.FormatID(m.ID)), zap.Error(err))
-		}
+		_ = t.AddRemote(m.ID, m.PeerURLs) // Update reports wrong URLs
 	}
 	l.mu.Unlock()
 	l.transport.Store(t)
@@ -176,6 +174,13 @@ func (l *Links) Update() {
 		listed[m.ID] = true
 		l.connect(t, m)
 		t.SetKind(m.ID, l.kind(m))
+	}
+	// Without streams, a joiner would get the log in single requests, which overtake each other.
+	for _, m := range l.o.Joined {
+		if !listed[m.ID] && !l.Removed(m.ID) {
+			listed[m.ID] = true
+			l.connect(t, m)
+		}
 	}
 	for id := range l.known {
 		if !listed[id] {

@@ -1,6 +1,10 @@
 package links
 
 import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
 	"testing"
 
 	"pando/fsys"
@@ -32,4 +36,22 @@ func TestUnknownSendersAreBounded(t *testing.T) {
 	if !l.Member(tooMany) {
 		t.Error("a member that the log has named still takes a place")
 	}
+}
+
+func TestJoinerOpensStreamsBeforeItsLogNamesTheOthers(t *testing.T) {
+	m := inprocess.Serving(t)
+	l := New(m.Member, founding.Load(fsys.OS, m.Config.DataDir, m.Log))
+	var streams atomic.Bool
+	leader := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/raft/stream/") {
+			streams.Store(true)
+		}
+		http.NotFound(w, r)
+	}))
+	defer leader.Close()
+	l.Connect()
+	joined := []store.Member{{ID: 10, PeerURLs: []string{leader.URL}}}
+	inprocess.Must(t, l.Start(Options{Joined: joined, Log: m.Log}))
+	defer l.Stop()
+	m.Await("a stream", streams.Load)
 }
