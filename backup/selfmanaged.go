@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -26,11 +27,11 @@ func (r *Restore) markSelfManaged(v *store.View) error {
 			"To go on that way, restore it with --data-dir alone on one machine, and start that with --init")
 		return nil
 	}
-	if datadir.IsSelfManaged(r.DataDir) {
-		fmt.Fprintf(warnings, "note: start this member with --init. It keeps the CA in %s\n", dir)
-	} else {
-		fmt.Fprintf(warnings, "note: start this member with --init. It makes a new CA, unless the old ca.crt and ca.key are in %s\n", dir)
+	which := "makes a new CA, unless the old ca.crt and ca.key are"
+	if _, err := os.Stat(filepath.Join(dir, "ca.key")); err == nil {
+		which = "keeps the CA"
 	}
+	fmt.Fprintf(warnings, "note: start this member with --init. It %s in %s\n", which, dir)
 	if err := MakeDirDurably(dir); err != nil || len(r.Members) == 0 {
 		return err
 	}

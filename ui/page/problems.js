@@ -192,7 +192,7 @@ export function problems({ now, lost }) {
     found.unshift({ text: `The alarm ${alarm} is raised`, help, page: 'v3.md#alarms' });
   }
   const help = offsite(now)?.wrong;
-  if (help) found.push({ text: 'The offsite backups are behind', help, page: 'backup.md' });
+  if (help) found.push({ text: 'The offsite backups are behind', help, page: 'backup.md#back-up-to-a-bucket' });
   if (now.leader) return found;
   return [{ text: 'No member leads, so writes wait', help: running(now), page: 'clustering.md#when-most-members-are-lost' }, ...found];
 }

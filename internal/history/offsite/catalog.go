@@ -143,7 +143,7 @@ func (b *Bucket) checkOneWriter(ctx context.Context, chains []*chain) error {
 		return err
 	}
 	return fmt.Errorf("the chains alternate between timelines, so several clusters have written here: %s. "+
-		"Choose one with `pando restore %s/CHAIN`", strings.Join(names, ", "), b)
+		"Add one of them to the path of the URL, and give that to `pando restore`", strings.Join(names, ", "))
 }
 
 func alternate(chains []*chain) bool {

@@ -25,7 +25,7 @@ type State struct {
 	File  string
 	Chain string
 	Time  time.Time // the cluster had this state then
-	// Warning says that a later chain was begun and has no base, or is "".
+	// Warning says which other chain may have later writes, or is "".
 	Warning string
 
 	about *about
@@ -129,7 +129,11 @@ func (s search) fetchLatest(ctx context.Context, newest *chain) (*State, error) 
 		state.Warning = fmt.Sprintf("the later chain %s has no base, so it does not count: "+
 			"any writes from %s to %s are not in the bucket", later.name, newest.end.Until, later.end.Until)
 	}
-	return state, nil
+	other, err := s.find(ctx, s.all, func(c *chain) bool { return c.counts && c != newest })
+	if other != nil && other.mark != newest.mark && other.end.Until > newest.about.Until && s.chain == "" {
+		state.Warning = "two clusters have written at the same time: this state lacks the writes in " + other.name
+	}
+	return state, err
 }
 
 // withNearest adds to a refusal the nearest earlier and later time for which a replay succeeds.

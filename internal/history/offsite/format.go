@@ -134,10 +134,14 @@ func readEntry(r io.Reader) (wal.Entry, error) {
 	if _, err := io.ReadFull(r, head[:]); err != nil {
 		return wal.Entry{}, errDamaged
 	}
-	e := wal.Entry{
-		Index: binary.LittleEndian.Uint64(head[:]), Term: binary.LittleEndian.Uint64(head[8:]),
-		Type: head[16], Data: make([]byte, binary.LittleEndian.Uint32(head[17:])),
+	e := wal.Entry{Index: binary.LittleEndian.Uint64(head[:]), Term: binary.LittleEndian.Uint64(head[8:]), Type: head[16]}
+	// Memory grows with the data that arrives, whatever the length claims.
+	for size := int(binary.LittleEndian.Uint32(head[17:])); len(e.Data) < size; {
+		have := len(e.Data)
+		e.Data = append(e.Data, make([]byte, min(size-have, 1<<20))...)
+		if _, err := io.ReadFull(r, e.Data[have:]); err != nil {
+			return e, errDamaged
+		}
 	}
-	_, err := io.ReadFull(r, e.Data)
-	return e, err
+	return e, nil
 }

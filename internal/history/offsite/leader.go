@@ -194,7 +194,8 @@ func (l *leader) listChains(ctx context.Context) ([]*chain, error) {
 		ours := c.mark == l.o.Mark() && (c.number <= l.first || c.name == l.begun)
 		if l.known != nil && !l.known[c.name] && !ours {
 			l.countFailure(stepConflict)
-			l.o.Logger.Error("another cluster writes its backups to this URL: give each cluster a prefix of its own",
+			l.o.Logger.Error("another cluster writes its backups to this URL: stop the one that should "+
+				"not exist, such as a second restore, or give each a prefix of its own",
 				zap.String("chain", c.name))
 		}
 	}

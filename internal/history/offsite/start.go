@@ -66,6 +66,7 @@ type Start struct {
 
 	seen       string // the bucket's newest objects
 	quietSince time.Time
+	answered   time.Time // when a member with data last did; it may only be restarting
 }
 
 // await repeats an attempt while there is something to wait for, and logs what that is.
@@ -126,7 +127,11 @@ func (s *Start) Restore(ctx context.Context, cluster Cluster, listed []string) e
 		seen := s.seen
 		state, err := s.Bucket.restore(ctx, backup.Restore{DataDir: s.Config.DataDir}, func(scratch string) (*State, error) {
 			found.scratch = scratch
+			s.Log.Info("downloading and replaying the backups", zap.Stringer("backup-url", s.Bucket))
 			state, err := found.fetch(ctx, s.Config.Offsite.At)
+			if err != nil && len(found.among) < len(found.all) {
+				return nil, fmt.Errorf("%w (in the newest timeline: `pando restore URL --at TIME` reaches the older ones)", err)
+			}
 			if err != nil {
 				return nil, err
 			}
@@ -162,7 +167,7 @@ func (s *Start) logRestored(state *State) {
 // decide returns where to search if the member may restore now. Without that and without an error,
 // it has joined.
 func (s *Start) decide(ctx context.Context, cluster Cluster, listed []string) (*search, error) {
-	if found, err := joinAny(ctx, cluster, nil, listed); found || err != nil { // that needs no bucket
+	if found, err := s.joinAny(ctx, cluster, nil, listed); found || err != nil { // that needs no bucket
 		return nil, err
 	}
 	v, err := s.survey(ctx)
@@ -178,7 +183,7 @@ func (s *Start) decide(ctx context.Context, cluster Cluster, listed []string) (*
 			"restore it with --init on one machine, and --join on the others")
 	}
 	quiet := s.quietFor(v)
-	if found, err := joinAny(ctx, cluster, authority, v.peerURLs()); found || err != nil {
+	if found, err := s.joinAny(ctx, cluster, authority, v.peerURLs()); found || err != nil {
 		return nil, err
 	}
 	switch flag, enough := s.Config.Offsite.Restore, 3*v.about.Every; {
@@ -198,11 +203,12 @@ func (s *Start) decide(ctx context.Context, cluster Cluster, listed []string) (*
 }
 
 // joinAny reports whether a member at one of the URLs has data, and tries to join it.
-func joinAny(ctx context.Context, cluster Cluster, a *ca.Authority, urls []string) (bool, error) {
+func (s *Start) joinAny(ctx context.Context, cluster Cluster, a *ca.Authority, urls []string) (bool, error) {
 	running, err := cluster.Ask(ctx, a, urls)
 	if len(running) == 0 {
 		return false, cmp.Or(err, ctx.Err())
 	}
+	s.answered = time.Now()
 	return true, cluster.Join(ctx, a, running)
 }
 
@@ -244,8 +250,8 @@ func (v survey) peerURLs() (urls []string) {
 	return slices.Compact(urls)
 }
 
-// quietFor returns how long no object has arrived. For the time before its first look, it believes
-// only what both the store's clock and this machine's say.
+// quietFor returns how long no object has arrived and no member has answered. For the time before
+// its first look, it believes only what both the store's clock and this machine's say.
 func (s *Start) quietFor(v survey) time.Duration {
 	seen, age := "", time.Duration(math.MaxInt64)
 	for _, c := range v.recent {
@@ -258,5 +264,5 @@ func (s *Start) quietFor(v survey) time.Duration {
 	if seen != s.seen {
 		s.seen, s.quietSince = seen, time.Now().Add(-age)
 	}
-	return time.Since(s.quietSince)
+	return min(time.Since(s.quietSince), time.Since(s.answered))
 }

@@ -200,7 +200,7 @@ func TestSelfManagedKeepsItsCA(t *testing.T) {
 
 	dir := filepath.Join(t.TempDir(), "data")
 	out, _ := server.TryPando(t, "restore", b.URL, "--backup-key", b.Key, "--data-dir", dir)
-	if !strings.Contains(out, "revoked") {
+	if !strings.Contains(out, "revoked") || !strings.Contains(out, "keeps the CA") {
 		t.Errorf("no warning: %s", out)
 	}
 	serves(managed.Launch(t, server.Options{Name: "d", Dir: dir, Bootstrap: []string{"--init"}}))
@@ -257,7 +257,7 @@ func TestForgottenFlagAndSecondRestore(t *testing.T) {
 	awaitUpload(t, waiting)
 	waiting.Kill()
 
-	server.Launch(t, server.Options{Args: b.Flags("--restore", firstTimeline)}).Exits(t, 1, "no chain covers", "nearest")
+	server.Launch(t, server.Options{Args: b.Flags("--restore", firstTimeline)}).Exits(t, 1, "no chain covers", "nearest", "--at")
 	waiting = server.Launch(t, o)
 	waiting.AwaitLog(t, "may have been forgotten")
 	waiting.Kill()

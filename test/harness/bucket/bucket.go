@@ -100,7 +100,8 @@ func command(t testing.TB, address string) *exec.Cmd {
 		return port
 	}
 	cmd := exec.Command(weed, "server", "-ip=127.0.0.1", "-dir="+t.TempDir(), "-master.volumeSizeLimitMB=64",
-		"-volume.max=100", "-s3", "-s3.port="+port(address), "-s3.port.grpc="+port(server.FreeAddr(t)))
+		"-volume.max=100", "-s3", "-s3.port.iceberg=0",
+		"-s3.port="+port(address), "-s3.port.grpc="+port(server.FreeAddr(t)))
 	for _, part := range []string{"-master", "-volume", "-filer"} {
 		cmd.Args = append(cmd.Args, part+".port="+port(server.FreeAddr(t)), part+".port.grpc="+port(server.FreeAddr(t)))
 	}

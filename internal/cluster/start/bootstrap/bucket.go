@@ -64,6 +64,10 @@ func (s *Start) restoreFromBucket(ctx context.Context, m enroll.Setup) (joined b
 	switch d := s.look(); {
 	case d.hasBackup, d.successor, cfg.JoinExisting && !cfg.SelfManaged():
 		return false, nil
+	case d.logFiles && s.owner != datadir.MemberData:
+		s.log.Warn("--restore is ignored, because " + cfg.WALDir + " has a log: mount the disk of " +
+			cfg.DataDir + ", or, if that is lost, move the log aside and start again")
+		return false, nil
 	case d.hasData || d.setAside:
 		s.log.Warn("--restore is ignored, because " + cfg.DataDir + " has data: drop the flag")
 		return false, nil
@@ -172,8 +176,9 @@ func (s *Start) takeSeat(ctx context.Context, running []peer.Reply) error {
 		s.Config = new(*s.Config)
 		s.Config.JoinExisting, s.noRepair = true, "the cluster expects this member"
 	case !slices.ContainsFunc(running, func(r peer.Reply) bool { return r.Leader != 0 }):
-		return errors.New("it has no leader. Mount the missing disks, or continue from a survivor " +
-			"with --force-new-cluster: it may have later writes than the bucket")
+		return errors.New("it has no leader, but may have later writes than the bucket. Mount the " +
+			"missing disks. To continue from a survivor instead, first stop every member that has " +
+			"--restore: those restore once the survivors are silent")
 	case !s.look().repairable:
 		return errors.New("this member has had data: mount its disk, or remove the member and add it again, " +
 			"as --repair does")
