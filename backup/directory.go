@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"pando/internal/cluster/integrity/consistency/verdict"
+	"pando/internal/host/scratch"
 	"pando/raft/recovery"
 	"pando/raft/wal"
 	"pando/store"
@@ -49,7 +50,7 @@ func (d Directory) refuseQuarantined() error {
 
 // Load returns the v2 half of the state that the member has on disk, and the log index of it.
 func (d Directory) Load() (st *store.Store, at wal.Position, err error) {
-	err = WithScratch(d.DataDir, func(dir string) error {
+	err = scratch.With(d.DataDir, func(dir string) error {
 		r := replay{from: d, scratch: dir}
 		if at, err = r.load(); err == nil {
 			st = r.store
@@ -57,24 +58,4 @@ func (d Directory) Load() (st *store.Store, at wal.Position, err error) {
 		return err
 	})
 	return st, at, err
-}
-
-// WithScratch gives use a private temporary directory, which it may remove and make again.
-// Where the system has no place for one, as in the container image, it is made in fallback or in memory.
-func WithScratch(fallback string, use func(dir string) error) (err error) {
-	var private string
-	for _, place := range []string{os.TempDir(), fallback, "/dev/shm"} {
-		if private, err = os.MkdirTemp(place, ".pando-"); err == nil {
-			break
-		}
-	}
-	if err != nil {
-		return fmt.Errorf("no place for a working copy (set TMPDIR): %w", err)
-	}
-	defer os.RemoveAll(private)
-	dir := filepath.Join(private, "copy")
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		return err
-	}
-	return use(dir)
 }

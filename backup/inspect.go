@@ -9,6 +9,7 @@ import (
 
 	"pando/fsys"
 	"pando/internal/host/datadir"
+	"pando/internal/host/scratch"
 	"pando/internal/v3db"
 	"pando/raft/wal"
 	"pando/snapshot"
@@ -77,7 +78,7 @@ func InspectFile(name string, r io.Reader, size int64, v Visitor) (*Contents, er
 	if err != nil || c.V3Bytes == 0 {
 		return c, err
 	}
-	return c, WithScratch(filepath.Dir(name), func(dir string) error {
+	return c, scratch.With(filepath.Dir(name), func(dir string) error {
 		database := filepath.Join(dir, datadir.Database)
 		if err := snapshot.ExtractDatabase(fsys.OS, name, database); err != nil {
 			return err
@@ -100,7 +101,7 @@ func InspectNamed(name string, v Visitor) (c *Contents, err error) {
 
 // Inspect describes the state that the member has on disk.
 func (d Directory) Inspect(v Visitor) (c *Contents, err error) {
-	err = WithScratch(d.DataDir, func(dir string) error {
+	err = scratch.With(d.DataDir, func(dir string) error {
 		r := replay{from: d, scratch: dir}
 		at, err := r.load()
 		if err != nil {

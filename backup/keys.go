@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"pando/internal/host/datadir"
+	"pando/internal/host/scratch"
 	"pando/internal/v3db"
 	"pando/store"
 )
@@ -72,7 +73,7 @@ func readKeys(file string, ofV3 bool, wanted func(key string) bool) (keys []Key,
 }
 
 func visitDatabase(file string, found source, visit func(key, value string, leased bool)) error {
-	return WithScratch(filepath.Dir(file), func(dir string) error {
+	return scratch.With(filepath.Dir(file), func(dir string) error {
 		database := filepath.Join(dir, datadir.Database)
 		if err := found.database(database); err != nil {
 			return err

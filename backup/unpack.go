@@ -11,6 +11,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"pando/internal/host/scratch"
 )
 
 // standardInput is the name that stands for it.
@@ -112,7 +114,7 @@ func withPlainFile(name string, use func(file string) error) error {
 	if !isStream(name) {
 		return use(name)
 	}
-	return WithScratch(filepath.Dir(name), func(dir string) error {
+	return scratch.With(filepath.Dir(name), func(dir string) error {
 		return withCopy(dir, func(to io.Writer) error { return unpack(to, name) }, use)
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"pando/internal/cli/output"
 	"pando/internal/cli/undo"
 	"pando/internal/history/offsite"
+	"pando/internal/host/scratch"
 )
 
 // bucketFlags are the flags of a command that takes a backup URL in place of a file.
@@ -53,7 +54,7 @@ func bucketFailure(bucket *offsite.Bucket, err error) error {
 
 // withState replays a bucket's state in a temporary directory, which lasts until use returns.
 func (s *session) withState(ctx context.Context, bucket *offsite.Bucket, at time.Time, use func(*offsite.State) error) error {
-	return backups.WithScratch(".", func(dir string) error {
+	return scratch.With(".", func(dir string) error {
 		state, err := bucket.Fetch(ctx, at, dir)
 		if err != nil {
 			return bucketFailure(bucket, err)

@@ -16,7 +16,7 @@ var mayImport = map[string][]string{
 	"auth": {"store"},
 	"backup": {
 		"config", "fsys", "internal/cluster/integrity/consistency/verdict", "internal/guard/access",
-		"internal/host/datadir", "internal/host/durable", "internal/host/memory",
+		"internal/host/datadir", "internal/host/durable", "internal/host/memory", "internal/host/scratch",
 		"internal/member/machine", "internal/member/txn", "internal/v3db", "raft", "raft/recovery",
 		"raft/wal", "snapshot", "store",
 	},
@@ -41,7 +41,7 @@ var mayImport = map[string][]string{
 		"internal/cli/tasks", "internal/cli/undo", "internal/cli/v3conn", "internal/cli/v3file",
 		"internal/cluster/start/enroll", "internal/endpoint", "internal/endpoint/doubt",
 		"internal/endpoint/identity", "internal/history/audit", "internal/history/offsite",
-		"internal/host/datadir", "internal/host/duration", "internal/host/wait",
+		"internal/host/datadir", "internal/host/duration", "internal/host/scratch", "internal/host/wait",
 	},
 	"discovery":    {"client", "config", "internal/host/wait", "urls"},
 	"docs":         {},
@@ -194,6 +194,7 @@ var mayImport = map[string][]string{
 	"internal/host/memory":     {},
 	"internal/host/netaddr":    {},
 	"internal/host/room":       {"fsys"},
+	"internal/host/scratch":    {},
 	"internal/host/wait":       {},
 	"internal/member": {
 		"config", "eventhistory", "internal/cluster/compat", "internal/cluster/voters",

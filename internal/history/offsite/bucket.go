@@ -118,18 +118,6 @@ func (b *Bucket) download(ctx context.Context, name string, use func(io.Reader) 
 	return age, err
 }
 
-// read is download for an object's content. If the download breaks off, it calls use again.
-func (b *Bucket) read(ctx context.Context, name string, use func(*bufio.Reader) error) (age time.Duration, err error) {
-	err = retry(ctx, isTemporary, func() error {
-		age, err = b.download(ctx, name, func(r io.Reader) error { return b.decode(r, name, use) })
-		return err
-	})
-	if err != nil {
-		return 0, fmt.Errorf("%s: %w", name, err)
-	}
-	return age, nil
-}
-
 func (b *Bucket) list(ctx context.Context, folder string) (names []string, err error) {
 	err = retry(ctx, isTemporary, func() error {
 		names, err = b.store.list(ctx, folder)

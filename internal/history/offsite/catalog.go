@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -71,19 +72,48 @@ func (b *Bucket) objectsOf(ctx context.Context, chain string) (objects, error) {
 	return o, err
 }
 
-// load reads what a chain says about itself, once. Damage is no error, but the chain's flaw.
-func (b *Bucket) load(ctx context.Context, c *chain) (err error) {
-	if c.loaded {
-		return nil
+// catalog is one look at a bucket, by one goroutine. It loads chains as they are needed.
+type catalog struct {
+	*Bucket
+	all []*chain // newest first
+	// failure is the first error of the store. It ends all reading, and voids every result:
+	// whoever acts on one checks failure first.
+	failure error
+}
+
+func (b *Bucket) look(ctx context.Context) *catalog {
+	all, err := b.chains(ctx)
+	return &catalog{b, all, err}
+}
+
+// read passes an object's content to use, again if the download breaks off. It returns the object's age.
+func (cat *catalog) read(ctx context.Context, name string, use func(*bufio.Reader) error) (age time.Duration, err error) {
+	if cat.failure != nil {
+		return 0, cat.failure
 	}
-	if c.objects, err = b.objectsOf(ctx, c.name); err != nil {
+	err = retry(ctx, isTemporary, func() error {
+		age, err = cat.download(ctx, name, func(r io.Reader) error { return cat.decode(r, name, use) })
 		return err
+	})
+	if err == nil {
+		return age, nil
 	}
+	err = fmt.Errorf("%s: %w", name, err)
+	if isStoreError(err) {
+		cat.failure = err
+	}
+	return 0, err
+}
+
+// load reads what a chain says about itself, once. Damage is the chain's flaw.
+func (cat *catalog) load(ctx context.Context, c *chain) {
+	if c.loaded || cat.failure != nil {
+		return
+	}
+	c.loaded = true
+	c.objects, cat.failure = cat.objectsOf(ctx, c.name)
 	var a about
-	c.age, c.flaw = b.read(ctx, c.name+"/"+aboutName, a.read)
-	if isStoreError(c.flaw) {
-		return c.flaw
-	}
+	c.age, c.flaw = cat.read(ctx, c.name+"/"+aboutName, a.read)
 	if c.flaw == nil {
 		c.about, c.end = &a, a.reach
 	}
@@ -91,56 +121,48 @@ func (b *Bucket) load(ctx context.Context, c *chain) (err error) {
 	if len(c.logs) > 0 {
 		var head logHead
 		last := c.name + "/" + c.logs[len(c.logs)-1]
-		c.age, err = b.read(ctx, last, func(r *bufio.Reader) error { return readHead(r, &head) })
-		if isStoreError(err) {
-			return err
-		}
+		age, err := cat.read(ctx, last, func(r *bufio.Reader) error { return readHead(r, &head) })
 		if err == nil {
 			c.end = head.reach
 		}
-		c.counts, c.flaw = c.counts || head.AfterBase || err != nil, cmp.Or(c.flaw, err)
+		c.age, c.flaw = age, cmp.Or(c.flaw, err)
+		c.counts = c.counts || head.AfterBase || err != nil
 	}
-	c.loaded = true
-	return nil
 }
 
 // find loads chains until one is wanted. It returns nil if none is.
-func (b *Bucket) find(ctx context.Context, chains []*chain, wanted func(*chain) bool) (*chain, error) {
+func (cat *catalog) find(ctx context.Context, chains []*chain, wanted func(*chain) bool) *chain {
 	for _, c := range chains {
-		if err := b.load(ctx, c); err != nil || wanted(c) {
-			return c, err
+		cat.load(ctx, c)
+		if wanted(c) {
+			return c
 		}
 	}
-	return nil, nil
+	return nil
 }
 
-// newest returns the first chain that counts.
-func (b *Bucket) newest(ctx context.Context, chains []*chain) (*chain, error) {
-	c, err := b.find(ctx, chains, func(c *chain) bool { return c.counts })
-	if c == nil {
-		return nil, errors.New("there is no backup to restore: the URL has no chain with a " + baseName)
-	}
-	return c, err
-}
+func counts(c *chain) bool { return c.counts }
+
+var errNoBackup = errors.New("there is no backup to restore: the URL has no chain with a " + baseName)
 
 // recentChains is how many chains are searched for signs of a second cluster.
 const recentChains = 24
 
 // checkOneWriter fails if a timeline continues after another has begun.
-func (b *Bucket) checkOneWriter(ctx context.Context, chains []*chain) error {
+func (cat *catalog) checkOneWriter(ctx context.Context, chains []*chain) error {
 	if !alternate(chains) {
 		return nil
 	}
 	var recent []*chain
 	var names []string
-	_, err := b.find(ctx, chains, func(c *chain) bool {
+	cat.find(ctx, chains, func(c *chain) bool {
 		if c.counts {
 			recent, names = append(recent, c), append(names, c.name)
 		}
 		return len(recent) == recentChains
 	})
-	if err != nil || !alternate(recent) {
-		return err
+	if !alternate(recent) {
+		return nil
 	}
 	return fmt.Errorf("the chains alternate between timelines, so several clusters have written here: %s. "+
 		"Add one of them to the path of the URL, and give that to `pando restore`", strings.Join(names, ", "))
@@ -158,19 +180,17 @@ func alternate(chains []*chain) bool {
 }
 
 // highest returns the highest index and revision that any timeline has reached.
-func (b *Bucket) highest(ctx context.Context, chains []*chain) (index, revision uint64, err error) {
+func (cat *catalog) highest(ctx context.Context) (index, revision uint64, err error) {
 	done := map[string]bool{}
-	for i, c := range chains {
+	for i, c := range cat.all {
 		if done[c.mark] && i >= recentChains { // --force-new-cluster can take a timeline back
 			continue
 		}
-		if err := b.load(ctx, c); err != nil {
-			return 0, 0, err
-		}
+		cat.load(ctx, c)
 		index, revision = max(index, c.end.Last.Index), max(revision, c.end.Last.Revision)
 		done[c.mark] = done[c.mark] || c.counts && c.flaw == nil
 	}
-	return index, revision, nil
+	return index, revision, cat.failure
 }
 
 // Timeline is the chains of one founding of a cluster, oldest first.
@@ -189,11 +209,9 @@ type Span struct {
 
 // Timelines lists what the URL names, oldest first.
 func (b *Bucket) Timelines(ctx context.Context) (all []Timeline, err error) {
-	chains, err := b.chains(ctx)
-	for _, c := range slices.Backward(b.named(chains)) {
-		if err := b.load(ctx, c); err != nil {
-			return nil, err
-		}
+	cat := b.look(ctx)
+	for _, c := range slices.Backward(b.named(cat.all)) {
+		cat.load(ctx, c)
 		span := Span{Chain: c.name}
 		switch {
 		case c.empty():
@@ -211,7 +229,7 @@ func (b *Bucket) Timelines(ctx context.Context) (all []Timeline, err error) {
 		}
 		all[i].Chains = append(all[i].Chains, span)
 	}
-	return all, err
+	return all, cat.failure
 }
 
 // named returns the one chain that the URL names, or else all.

@@ -12,6 +12,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/backup"
 	"pando/config"
 	"pando/internal/cluster/peer"
 	"pando/internal/cluster/start/ca"
@@ -106,6 +107,55 @@ func TestNeverSilentlyOlder(t *testing.T) {
 	for _, file := range older {
 		must.Succeed(t, os.Remove(file))
 		r.expectAll()
+	}
+}
+
+// failingOnce is a store that refuses one request, after it has served some.
+type failingOnce struct {
+	directory
+	left int
+}
+
+func (f *failingOnce) count() error {
+	f.left--
+	if f.left == -1 {
+		return &storeError{errors.New("refused once"), true}
+	}
+	return nil
+}
+
+func (f *failingOnce) list(ctx context.Context, folder string) ([]string, error) {
+	if err := f.count(); err != nil {
+		return nil, err
+	}
+	return f.directory.list(ctx, folder)
+}
+
+func (f *failingOnce) get(ctx context.Context, name string) (io.ReadCloser, time.Duration, error) {
+	if err := f.count(); err != nil {
+		return nil, 0, err
+	}
+	return f.directory.get(ctx, name)
+}
+
+// A failed request is not taken for a chain that is absent or damaged.
+func TestEachFailedRequestEndsTheRestore(t *testing.T) {
+	r := newRig(t)
+	for range 3 {
+		must.Succeed(t, r.begin())
+		r.upload()
+	}
+	for _, at := range []time.Time{{}, r.leader.current.last.Time.time()} {
+		for served := 0; ; served++ {
+			store := &failingOnce{r.directory, served}
+			r.bucket.store = store
+			_, err := r.bucket.Restore(t.Context(), at, backup.Restore{DataDir: t.TempDir()})
+			if store.left >= 0 {
+				must.Succeed(t, err)
+				break
+			}
+			expectError(t, err, "refused once")
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"encoding/gob"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,7 @@ import (
 
 	"pando/backup"
 	"pando/internal/host"
+	"pando/raft/wal"
 )
 
 // latest stands for the end of a chain.
@@ -28,10 +30,10 @@ type State struct {
 	// Warning says which other chain may have later writes, or is "".
 	Warning string
 
-	about *about
-	last  point
-	hasV3 bool
-	all   []*chain // of the bucket
+	about   *about
+	last    point
+	hasV3   bool
+	catalog *catalog
 }
 
 // String names the time and the chain.
@@ -45,27 +47,28 @@ func (b *Bucket) Fetch(ctx context.Context, at time.Time, scratch string) (*Stat
 	if at.After(host.Now()) {
 		return nil, fmt.Errorf("%s is in the future", at.Format(time.RFC3339))
 	}
-	all, err := b.chains(ctx)
-	if err != nil {
-		return nil, err
-	}
-	s := search{b, all, b.named(all), scratch}
-	if at.IsZero() {
-		err = b.checkOneWriter(ctx, s.among)
-	} else {
-		err = s.checkOneTimeline(ctx, micros(at.UnixMicro()))
-	}
-	if err != nil {
-		return nil, err
-	}
-	return s.fetch(ctx, at)
+	cat := b.look(ctx)
+	return search{cat, b.named(cat.all), scratch}.fetch(ctx, at)
 }
 
 // search looks for a state among some chains.
 type search struct {
-	*Bucket
-	all, among []*chain
-	scratch    string
+	*catalog
+	among   []*chain
+	scratch string
+}
+
+func (s search) fetch(ctx context.Context, at time.Time) (state *State, err error) {
+	newest := s.find(ctx, s.among, counts)
+	switch {
+	case newest == nil:
+		err = errNoBackup
+	case at.IsZero():
+		state, err = s.fetchLatest(ctx, newest)
+	default:
+		state, err = s.fetchAt(ctx, micros(at.UnixMicro()))
+	}
+	return state, cmp.Or(s.failure, err)
 }
 
 func (c *chain) beginsBy(at micros) bool { return c.about != nil && c.about.Last.Time <= at }
@@ -73,55 +76,45 @@ func (c *chain) beginsBy(at micros) bool { return c.about != nil && c.about.Last
 // checkOneTimeline fails if two clusters have a state for a time.
 func (s search) checkOneTimeline(ctx context.Context, at micros) error {
 	covers := func(c *chain) bool { return c.hasBase && c.beginsBy(at) && at <= c.end.Until }
-	one, err := s.find(ctx, s.among, covers)
-	if one == nil || err != nil {
-		return err
+	one := s.find(ctx, s.among, covers)
+	if one == nil {
+		return nil
 	}
 	others := slices.DeleteFunc(slices.Clone(s.among), func(c *chain) bool { return c.mark == one.mark })
-	other, err := s.find(ctx, others, covers)
-	if other == nil || err != nil {
-		return err
+	other := s.find(ctx, others, covers)
+	if other == nil {
+		return nil
 	}
 	return fmt.Errorf("two timelines cover %s: add /%s or /%s to the URL's path", at, one.name, other.name)
 }
 
-func (s search) fetch(ctx context.Context, when time.Time) (*State, error) {
-	newest, err := s.newest(ctx, s.among)
-	if err != nil {
+func (s search) fetchAt(ctx context.Context, at micros) (*State, error) {
+	if err := s.checkOneTimeline(ctx, at); err != nil {
 		return nil, err
 	}
-	if when.IsZero() {
-		return s.fetchLatest(ctx, newest)
-	}
-	at := micros(when.UnixMicro())
-	var failure, unreadable error
+	var broken, unreadable error
 	for _, c := range s.among {
-		if err := s.load(ctx, c); err != nil {
-			return nil, err
-		}
+		s.load(ctx, c)
 		if c.counts && c.about == nil {
-			unreadable = cmp.Or(unreadable, c.flaw)
+			unreadable = cmp.Or(unreadable, fmt.Errorf("no readable chain covers %s: %w", at, c.flaw))
 		}
 		if !c.counts || !c.beginsBy(at) || c.flaw == nil && c.end.Until < at {
 			continue
 		}
 		state, _, err := s.replay(ctx, c, at)
-		if err == nil || isStoreError(err) {
-			return state, err
+		if err == nil {
+			return state, nil
 		}
-		failure = cmp.Or(failure, err)
+		broken = cmp.Or(broken, err)
 	}
-	if failure == nil && unreadable != nil {
-		failure = fmt.Errorf("no readable chain covers %s: %w", at, unreadable)
-	}
-	return nil, s.withNearest(ctx, at, cmp.Or(failure, fmt.Errorf("no chain covers %s", at)))
+	return nil, s.withNearest(ctx, at, cmp.Or(broken, unreadable, fmt.Errorf("no chain covers %s", at)))
 }
 
 func (s search) fetchLatest(ctx context.Context, newest *chain) (*State, error) {
-	state, _, err := s.replay(ctx, newest, latest)
-	if isStoreError(err) {
+	if err := s.checkOneWriter(ctx, s.among); err != nil {
 		return nil, err
 	}
+	state, _, err := s.replay(ctx, newest, latest)
 	if err != nil {
 		return nil, s.withNearest(ctx, latest, err)
 	}
@@ -129,38 +122,28 @@ func (s search) fetchLatest(ctx context.Context, newest *chain) (*State, error) 
 		state.Warning = fmt.Sprintf("the later chain %s has no base, so it does not count: "+
 			"any writes from %s to %s are not in the bucket", later.name, newest.end.Until, later.end.Until)
 	}
-	other, err := s.find(ctx, s.all, func(c *chain) bool { return c.counts && c != newest })
+	other := s.find(ctx, s.all, func(c *chain) bool { return c.counts && c != newest })
 	if other != nil && other.mark != newest.mark && other.end.Until > newest.about.Until && s.chain == "" {
 		state.Warning = "two clusters have written at the same time: this state lacks the writes in " + other.name
 	}
-	return state, err
+	return state, nil
 }
 
 // withNearest adds to a refusal the nearest earlier and later time for which a replay succeeds.
 func (s search) withNearest(ctx context.Context, at micros, refusal error) error {
 	var before, after micros
-	var failure error
-	reaches := func(c *chain, goal micros) micros {
-		_, reached, err := s.replay(ctx, c, goal)
-		if isStoreError(err) {
-			failure = err
-		}
-		return reached
-	}
-	_, err := s.find(ctx, s.among, func(c *chain) bool {
+	s.find(ctx, s.among, func(c *chain) bool {
 		if c.hasBase && c.beginsBy(at) {
-			before = reaches(c, at)
+			_, before, _ = s.replay(ctx, c, at)
 		}
-		return before != 0 || failure != nil
+		return before != 0
 	})
 	for _, c := range slices.Backward(s.among) {
-		if after == 0 && failure == nil && c.hasBase && c.about != nil && !c.beginsBy(at) {
-			after = reaches(c, c.about.Last.Time)
+		if after == 0 && c.hasBase && c.about != nil && !c.beginsBy(at) {
+			_, after, _ = s.replay(ctx, c, c.about.Last.Time)
 		}
 	}
-	switch failure = cmp.Or(err, failure); {
-	case failure != nil:
-		return fmt.Errorf("%w. The search for a time that works has failed: %w", refusal, failure)
+	switch {
 	case before != 0 && after != 0:
 		return fmt.Errorf("%w. The nearest times that work are %s and %s", refusal, before, after)
 	case before != 0 || after != 0:
@@ -202,7 +185,7 @@ func (s search) replay(ctx context.Context, c *chain, at micros) (_ *State, reac
 		return nil, reached, fmt.Errorf("no chain covers %s", at)
 	}
 	reached = min(reached, at)
-	state := &State{File: file, Chain: c.name, Time: reached.time(), about: c.about, all: s.all}
+	state := &State{File: file, Chain: c.name, Time: reached.time(), about: c.about, catalog: s.catalog}
 	state.last.Index, state.last.Revision = r.Reached()
 	state.last.Entry, state.hasV3 = r.Position().Index, r.HasV3()
 	if state.last.Entry != c.about.Last.Entry {
@@ -242,12 +225,14 @@ func applyLog(r *backup.Replay, in *bufio.Reader, head *logHead, at micros) erro
 	if err := readHead(in, head); err != nil {
 		return err
 	}
+	entries := gob.NewDecoder(in)
 	for _, p := range head.Points {
 		if p.Time > at || p.Entry < r.Position().Index {
 			continue
 		}
 		for r.Position().Index < p.Entry {
-			e, err := readEntry(in)
+			var e wal.Entry
+			err := entries.Decode(&e)
 			if err == nil && e.Index > r.Position().Index {
 				err = r.Apply(e)
 			}

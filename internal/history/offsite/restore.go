@@ -46,7 +46,7 @@ func (b *Bucket) restore(ctx context.Context, r backup.Restore, fetch func(scrat
 	if err != nil {
 		return nil, err
 	}
-	if err := b.addJump(ctx, state, &r); err != nil {
+	if err := state.addJump(ctx, &r); err != nil {
 		return nil, err
 	}
 	if err := recovery.CheckAbsent(fsys.OS, r.DataDir); err != nil { // a disk may have been mounted
@@ -63,8 +63,8 @@ func (b *Bucket) restore(ctx context.Context, r backup.Restore, fetch func(scrat
 	return state, r.Run()
 }
 
-func (b *Bucket) addJump(ctx context.Context, s *State, r *backup.Restore) error {
-	index, revision, err := b.highest(ctx, s.all)
+func (s *State) addJump(ctx context.Context, r *backup.Restore) error {
+	index, revision, err := s.catalog.highest(ctx)
 	if s.hasV3 || revision > v3db.FirstRevision { // otherwise the v3 API stays unopened
 		r.BumpRevision = cmp.Or(r.BumpRevision, r.Bump) + max(revision, s.last.Revision) - s.last.Revision + revisionJump
 	}

@@ -101,13 +101,10 @@ func (s *Start) MayBootstrap(ctx context.Context, late func(context.Context) boo
 		if late(ctx) {
 			return nil
 		}
-		chains, err := s.Bucket.chains(ctx)
-		if err != nil {
-			return err
-		}
-		c, err := s.Bucket.find(ctx, chains, func(c *chain) bool { return !c.empty() })
-		if c == nil || err != nil || late(ctx) { // the others may have begun that chain just now
-			return err
+		cat := s.Bucket.look(ctx)
+		c := cat.find(ctx, cat.all, func(c *chain) bool { return !c.empty() })
+		if c == nil || cat.failure != nil || late(ctx) { // the others may have begun that chain just now
+			return cat.failure
 		}
 		return fmt.Errorf("a new, empty cluster would begin in %s, but the bucket has the backups of an "+
 			"earlier one (%s). If its disk is not mounted, mount it. If it still runs, join it. To bring it "+
@@ -170,8 +167,10 @@ func (s *Start) decide(ctx context.Context, cluster Cluster, listed []string) (*
 	if found, err := s.joinAny(ctx, cluster, nil, listed); found || err != nil { // that needs no bucket
 		return nil, err
 	}
-	v, err := s.survey(ctx)
-	if err != nil {
+	_ = s.Bucket.loadKeys() // the keys that were read before may still do
+	cat := s.Bucket.look(ctx)
+	v, err := cat.survey(ctx)
+	if err := cmp.Or(cat.failure, err); err != nil {
 		return nil, err
 	}
 	authority, err := v.about.authority()
@@ -199,7 +198,7 @@ func (s *Start) decide(ctx context.Context, cluster Cluster, listed []string) (*
 		return nil, Waiting(fmt.Sprintf("waiting until the chain %s has been quiet for %s: its cluster may "+
 			"still run at %s", v.newest.name, enough, strings.Join(v.peerURLs(), ", ")))
 	}
-	return &search{Bucket: s.Bucket, all: v.all, among: timeline(v.all, v.newest.mark)}, nil
+	return &search{catalog: cat, among: timeline(cat.all, v.newest.mark)}, nil
 }
 
 // joinAny reports whether a member at one of the URLs has data, and tries to join it.
@@ -214,30 +213,24 @@ func (s *Start) joinAny(ctx context.Context, cluster Cluster, a *ca.Authority, u
 
 // survey is the newest part of a bucket.
 type survey struct {
-	all    []*chain
 	newest *chain   // among those that count
 	about  *about   // the newest one of that timeline that can be read
-	recent []*chain // from the first of all to the chain of that about
+	recent []*chain // from the highest chain to the chain of that about
 }
 
-func (s *Start) survey(ctx context.Context) (v survey, err error) {
-	b := s.Bucket
-	_ = b.loadKeys() // the keys that were read before may still do
-	if v.all, err = b.chains(ctx); err != nil {
-		return v, err
+func (cat *catalog) survey(ctx context.Context) (survey, error) {
+	newest := cat.find(ctx, cat.all, counts)
+	if newest == nil {
+		return survey{}, errNoBackup
 	}
-	if v.newest, err = b.newest(ctx, v.all); err != nil {
-		return v, err
+	if err := cat.checkOneWriter(ctx, cat.all); err != nil {
+		return survey{}, err
 	}
-	if err := b.checkOneWriter(ctx, v.all); err != nil {
-		return v, err
+	readable := cat.find(ctx, timeline(cat.all, newest.mark), func(c *chain) bool { return c.counts && c.about != nil })
+	if readable == nil || errors.Is(newest.flaw, errLaterFormat) {
+		return survey{}, newest.flaw
 	}
-	readable, err := b.find(ctx, timeline(v.all, v.newest.mark), func(c *chain) bool { return c.counts && c.about != nil })
-	if readable == nil || err != nil || errors.Is(v.newest.flaw, errLaterFormat) {
-		return v, cmp.Or(err, v.newest.flaw)
-	}
-	v.about, v.recent = readable.about, v.all[:slices.Index(v.all, readable)+1]
-	return v, nil
+	return survey{newest, readable.about, cat.all[:slices.Index(cat.all, readable)+1]}, nil
 }
 
 func (v survey) peerURLs() (urls []string) {

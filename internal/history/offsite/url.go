@@ -1,28 +1,31 @@
 package offsite
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
 	"pando/internal/host/duration"
 )
 
-const defaultEvery = 10 * time.Second
+const defaultEvery = "10s"
+
+// parametersOf has the parameters that each scheme takes.
+var parametersOf = map[string][]string{"s3": {"endpoint", "region", "every", "auth"}, "file": {"every"}}
 
 // location is a parsed URL.
 type location struct {
-	bucket   string // "" for a directory
-	prefix   string // a clean path that begins with a slash
-	chain    string // set if the URL names one chain below the prefix
-	endpoint string
-	region   string
-	role     bool
-	every    time.Duration
+	bucket     string // "" for a directory
+	prefix     string // a clean path that begins with a slash
+	chain      string // set if the URL names one chain below the prefix
+	parameters url.Values
+	every      time.Duration
 }
 
 // IsURL reports whether a command's argument names a bucket rather than a file.
@@ -39,8 +42,7 @@ var (
 )
 
 // parseURL quotes no value in its errors, because a wrong URL may contain a secret anywhere.
-func parseURL(text string) (location, error) {
-	l := location{every: defaultEvery}
+func parseURL(text string) (l location, err error) {
 	if regexp.MustCompile(`://([^/]*|[^/]*:.*)@`).MatchString(text) { // a secret may have slashes
 		return l, errCredentialsInURL
 	}
@@ -48,7 +50,7 @@ func parseURL(text string) (location, error) {
 	switch {
 	case err != nil || u.Fragment != "" || u.Opaque != "" || u.Scheme == "":
 		return l, errURL
-	case u.Scheme != "s3" && u.Scheme != "file":
+	case parametersOf[u.Scheme] == nil:
 		return l, fmt.Errorf("unknown scheme %q: %w", u.Scheme, errURL)
 	case u.Scheme == "s3" && u.Host == "", u.Scheme == "file" && (u.Host != "" || u.Path == ""):
 		return l, errURL
@@ -59,46 +61,30 @@ func parseURL(text string) (location, error) {
 	if last := path.Base(l.prefix); parseChain(last) != nil {
 		l.prefix, l.chain = path.Dir(l.prefix), last
 	}
-	parameters, err := url.ParseQuery(u.RawQuery)
+	l.parameters, err = url.ParseQuery(u.RawQuery)
 	if err != nil {
 		return l, errors.New("the parameters of the backup URL must look like ?region=NAME&every=10s")
 	}
-	for name, values := range parameters {
-		if err := l.set(name, values[0]); err != nil {
-			return l, err
-		}
-		if len(values) > 1 || values[0] == "" {
-			return l, fmt.Errorf("the parameter %s of the backup URL needs exactly one value", name)
-		}
+	l.every, err = duration.Parse(cmp.Or(l.parameters.Get("every"), defaultEvery), duration.NoUnit)
+	if err != nil || l.every < time.Second {
+		return l, errors.New("the parameter every of the backup URL must be a time of at least 1s")
 	}
-	if l.bucket == "" && (l.role || l.endpoint+l.region != "") {
-		return l, errors.New("a backup URL with file: takes no parameter except every")
-	}
-	return l, nil
+	return l, checkParameters(l.parameters, parametersOf[u.Scheme])
 }
 
-func (l *location) set(name, value string) (err error) {
-	switch name {
-	case "endpoint":
-		l.endpoint = value
-	case "region":
-		l.region = value
-	case "auth":
-		l.role = value == "role"
-		if !l.role {
+func checkParameters(given url.Values, known []string) error {
+	for name, values := range given {
+		switch {
+		case regexp.MustCompile(`(?i)key|secret|token|passw|credential`).MatchString(name):
+			return errCredentialsInURL
+		case !slices.Contains(known, name):
+			return fmt.Errorf("the backup URL has the unknown parameter %.19q: it takes %s",
+				name, strings.Join(known, ", "))
+		case len(values) > 1 || values[0] == "":
+			return fmt.Errorf("the parameter %s of the backup URL needs exactly one value", name)
+		case name == "auth" && values[0] != "role":
 			return errors.New("the parameter auth of the backup URL must be role, or be omitted")
 		}
-	case "every":
-		l.every, err = duration.Parse(value, duration.NoUnit)
-		if err != nil || l.every < time.Second {
-			return errors.New("the parameter every of the backup URL must be a time of at least 1s")
-		}
-	default:
-		if regexp.MustCompile(`(?i)key|secret|token|passw|credential`).MatchString(name) {
-			return errCredentialsInURL
-		}
-		return fmt.Errorf("the backup URL has the unknown parameter %.19q: "+
-			"it takes endpoint, region, every and auth", name)
 	}
 	return nil
 }

@@ -1,0 +1,28 @@
+// Package scratch finds a place for the working copies of commands.
+package scratch
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+)
+
+// With gives use a private temporary directory, which it may remove and make again.
+// Where the system has no place for one, as in the container image, it is made in fallback or in memory.
+func With(fallback string, use func(dir string) error) (err error) {
+	var private string
+	for _, place := range []string{os.TempDir(), fallback, "/dev/shm"} {
+		if private, err = os.MkdirTemp(place, ".pando-"); err == nil {
+			break
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("no place for a working copy (set TMPDIR): %w", err)
+	}
+	defer os.RemoveAll(private)
+	dir := filepath.Join(private, "copy")
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return err
+	}
+	return use(dir)
+}
