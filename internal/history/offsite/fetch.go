@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"encoding/gob"
 	"errors"
 	"fmt"
 	"io"
@@ -16,7 +15,6 @@ import (
 
 	"pando/backup"
 	"pando/internal/host"
-	"pando/raft/wal"
 )
 
 // latest stands for the end of a chain.
@@ -225,14 +223,12 @@ func applyLog(r *backup.Replay, in *bufio.Reader, head *logHead, at micros) erro
 	if err := readHead(in, head); err != nil {
 		return err
 	}
-	entries := gob.NewDecoder(in)
 	for _, p := range head.Points {
 		if p.Time > at || p.Entry < r.Position().Index {
 			continue
 		}
 		for r.Position().Index < p.Entry {
-			var e wal.Entry
-			err := entries.Decode(&e)
+			e, err := readEntry(in)
 			if err == nil && e.Index > r.Position().Index {
 				err = r.Apply(e)
 			}

@@ -3,6 +3,7 @@ package offsite
 import (
 	"bufio"
 	"crypto/rand"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -100,7 +101,9 @@ func (a *about) read(r *bufio.Reader) error {
 	return err
 }
 
-// logHead is the first line of a log object, in JSON. A gob stream of wal.Entry follows.
+// logHead is the first line of a log object, in JSON. The entries follow, little-endian:
+//
+//	8 bytes index | 8 bytes term | 1 byte type | 4 bytes length | data
 type logHead struct {
 	reach
 	// AfterBase says that the chain had its base. It tells a lost base from an unfinished upload.
@@ -114,4 +117,31 @@ func readHead(r *bufio.Reader, into any) error {
 		return err
 	}
 	return json.Unmarshal(line, into)
+}
+
+const entryHead = 21
+
+func writeEntry(w *bufio.Writer, e wal.Entry) error {
+	head := binary.LittleEndian.AppendUint64(w.AvailableBuffer(), e.Index)
+	head = append(binary.LittleEndian.AppendUint64(head, e.Term), e.Type)
+	_, _ = w.Write(binary.LittleEndian.AppendUint32(head, uint32(len(e.Data)))) // an error repeats
+	_, err := w.Write(e.Data)
+	return err
+}
+
+func readEntry(r io.Reader) (wal.Entry, error) {
+	var head [entryHead]byte
+	if _, err := io.ReadFull(r, head[:]); err != nil {
+		return wal.Entry{}, errDamaged
+	}
+	e := wal.Entry{Index: binary.LittleEndian.Uint64(head[:]), Term: binary.LittleEndian.Uint64(head[8:]), Type: head[16]}
+	// Memory grows with the data that arrives, whatever the length claims.
+	for size := int(binary.LittleEndian.Uint32(head[17:])); len(e.Data) < size; {
+		have := len(e.Data)
+		e.Data = append(e.Data, make([]byte, min(size-have, 1<<20))...)
+		if _, err := io.ReadFull(r, e.Data[have:]); err != nil {
+			return e, errDamaged
+		}
+	}
+	return e, nil
 }

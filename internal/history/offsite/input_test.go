@@ -1,8 +1,8 @@
 package offsite
 
 import (
+	"maps"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -37,10 +37,11 @@ func TestKeyFiles(t *testing.T) {
 	words := strings.Fields(string(must.Read(t, file)))
 	public, secret := words[3], words[4]
 	for text, message := range map[string]string{
-		secret + "\r\n":                        "",
-		"# " + public:                          "no secret key",
-		public:                                 "public key",
-		secret + "\n" + secret[:len(secret)-1]: "a line that is none",
+		"\ufeff " + secret + " \r\n":                                 "",
+		"\xff\xfe" + strings.Join(strings.Split(secret, ""), "\x00"): "",
+		"# " + public:          "no secret key",
+		public:                 "public key",
+		secret[:len(secret)-1]: "line 1",
 	} {
 		must.Succeed(t, os.WriteFile(file, []byte(text), 0o600))
 		_, err := readKeys(file)
@@ -58,21 +59,8 @@ func TestKeyFiles(t *testing.T) {
 }
 
 func TestProfiles(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "credentials")
-	t.Setenv("AWS_ACCESS_KEY_ID", "")
-	t.Setenv("AWS_ACCESS_KEY", "")
-	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", file)
-	t.Setenv("AWS_PROFILE", "two")
-	text := "[two]\nAWS_ACCESS_KEY_ID = 2\naws_secret_access_key=x/y#z= ; note\n[default]\naws_access_key_id=1\n"
-	must.Succeed(t, os.WriteFile(file, []byte(text), 0o600))
-	got, err := staticCredentials{}.Retrieve()
-	if got.AccessKeyID != "2" || got.SecretAccessKey != "x/y#z=" {
-		t.Error(got, err)
-	}
-	must.Succeed(t, os.WriteFile(file, []byte(text+"hush\n"), 0o600))
-	_, err = staticCredentials{}.Retrieve()
-	expectError(t, err, "format")
-	if strings.Contains(err.Error(), "hush") {
-		t.Errorf("a line is quoted: %v", err)
+	lines := []string{"[default]", "a = 1", "[profile two] # note", `A="x/y+z=" ; note`, "[three]", "a=3"}
+	if got := section(lines, "two"); !maps.Equal(got, map[string]string{"a": "x/y+z="}) {
+		t.Error(got)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"encoding/gob"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -281,8 +280,7 @@ func (l *leader) prepareLog(c *openChain, upTo uint64, at micros) (err error) {
 	c.unsentLast = last
 	c.unsent, err = l.o.Bucket.prepare(l.o.Scratch, c.name+"/"+logName(c.last.Entry+1), func(to io.Writer) error {
 		w := bufio.NewWriter(to)
-		entries := gob.NewEncoder(w)
-		write := func(e wal.Entry) error { return entries.Encode(e) }
+		write := func(e wal.Entry) error { return writeEntry(w, e) }
 		return cmp.Or(json.NewEncoder(w).Encode(head), l.o.ReadLog(c.last.position(), last.position(), write), w.Flush())
 	})
 	return err

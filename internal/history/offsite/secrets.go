@@ -1,7 +1,6 @@
 package offsite
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -9,20 +8,27 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 
 	"filippo.io/age"
 	"github.com/minio/minio-go/v7/pkg/credentials"
-	"gopkg.in/ini.v1"
 )
 
-// readSmall reads the first MiB of a file.
-func readSmall(name string) ([]byte, error) {
+// readLines returns the trimmed lines of a small file, whichever editor has saved it.
+func readLines(name string) ([]string, error) {
 	file, err := os.Open(name)
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
-	return io.ReadAll(io.LimitReader(file, 1<<20))
+	text, err := io.ReadAll(io.LimitReader(file, 1<<20))
+	plain := strings.NewReplacer("\r\n", "\n", "\r", "\n", "\ufeff", "", "\xff\xfe", "", "\xfe\xff", "")
+	ascii := strings.ReplaceAll(string(text), "\x00", "") // UTF-16 has zeros between the letters
+	lines := strings.Split(plain.Replace(ascii), "\n")
+	for i, line := range lines {
+		lines[i] = strings.TrimSpace(line)
+	}
+	return lines, err
 }
 
 // keyring is the content of --backup-key. No part of it may be printed: whoever knows the public
@@ -40,20 +46,32 @@ func readKeys(name string) (*keyring, error) {
 	if regexp.MustCompile(`AGE-SECRET-KEY-|age1\w{50}`).MatchString(name) {
 		return nil, errors.New("--backup-key takes the name of a file, not the key itself")
 	}
-	text, err := readSmall(name)
+	lines, err := readLines(name)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read --backup-key: %w", err)
 	}
 	var k keyring
-	k.all, _ = age.ParseIdentities(bytes.NewReader(text)) // its error may quote a key
+	for i, line := range lines {
+		if line == "" || line[0] == '#' || strings.HasPrefix(line, "Public key:") && len(lines) > 2 {
+			continue
+		}
+		keys, err := age.ParseIdentities(strings.NewReader(strings.Fields(line)[0]))
+		if err != nil && strings.Contains(line, "age1") {
+			return nil, fmt.Errorf("--backup-key %s: line %d is a public key: "+
+				"give the file that age-keygen wrote, which has the secret key", name, i+1)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("--backup-key %s: line %d is not a secret key from age-keygen", name, i+1)
+		}
+		k.all = append(k.all, keys...)
+	}
 	switch first := cmp.Or(k.all...).(type) {
 	case *age.X25519Identity:
 		k.first, k.firstID = first.Recipient(), first.String()
 	case *age.HybridIdentity:
 		k.first, k.firstID = first.Recipient(), first.String()
 	default:
-		return nil, fmt.Errorf("--backup-key %s has no secret key, or a line that is none, "+
-			"such as a public key: give the file that `age-keygen -o FILE` writes", name)
+		return nil, fmt.Errorf("--backup-key %s has no secret key: `age-keygen -o FILE` makes one", name)
 	}
 	return &k, nil
 }
@@ -78,16 +96,12 @@ func (staticCredentials) RetrieveWithCredContext(*credentials.CredContext) (cred
 	}
 	usual := filepath.Join(cmp.Or(os.Getenv("HOME"), "/"), ".aws", "credentials")
 	name := cmp.Or(os.Getenv("AWS_SHARED_CREDENTIALS_FILE"), usual)
-	text, err := readSmall(name)
+	lines, err := readLines(name)
 	if err != nil {
 		return v, fmt.Errorf("%w (%v)", errNoCredentials, err)
 	}
 	profile := cmp.Or(os.Getenv("AWS_PROFILE"), "default")
-	file, err := ini.LoadSources(ini.LoadOptions{InsensitiveKeys: true, SpaceBeforeInlineComment: true}, text)
-	if err != nil { // it may quote a secret
-		return v, fmt.Errorf("%w (%s is not in the format of AWS)", errNoCredentials, name)
-	}
-	values := file.Section(profile).KeysHash()
+	values := section(lines, profile)
 	v = credentials.Value{
 		AccessKeyID: values["aws_access_key_id"], SecretAccessKey: values["aws_secret_access_key"],
 		SessionToken: values["aws_session_token"], SignerType: credentials.SignatureV4,
@@ -97,4 +111,21 @@ func (staticCredentials) RetrieveWithCredContext(*credentials.CredContext) (cred
 			errNoCredentials, name, profile)
 	}
 	return v, nil
+}
+
+// section returns the values of one profile in a credentials file.
+func section(lines []string, profile string) map[string]string {
+	values, inside := map[string]string{}, false
+	for _, line := range lines {
+		if strings.HasPrefix(line, "[") {
+			title, _, _ := strings.Cut(line[1:], "]")
+			inside = strings.TrimPrefix(strings.TrimSpace(title), "profile ") == profile
+		}
+		name, value, _ := strings.Cut(line, "=")
+		words := strings.Fields(value) // a comment may follow
+		if inside && len(words) > 0 {
+			values[strings.ToLower(strings.TrimSpace(name))] = strings.Trim(words[0], `"'`)
+		}
+	}
+	return values
 }
