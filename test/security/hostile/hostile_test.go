@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"pando/test/harness/server"
 )
@@ -93,6 +94,7 @@ func TestARemovalOfDeepWatchedDirectories(t *testing.T) {
 		watches = append(watches, c)
 	}
 	for _, c := range watches {
+		c.SetDeadline(time.Now().Add(server.Patience)) // the writes may have used up the first one
 		if status := c.status(); status != 200 {
 			t.Fatal(status)
 		}
