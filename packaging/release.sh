@@ -21,16 +21,9 @@ trap 'rm -rf "$work"' EXIT
 nfpm=$work/nfpm
 GOBIN=$work go install github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 
-# What all architectures share. The man page and the completions come from a binary for this machine.
 common=$work/common
-mkdir -p "$common/completions"
 make --no-print-directory build OUT="$work/pando" COMMIT="$commit"
-go run ./packaging/manpage "$work/pando" "$version" "$(date --utc --date "@$SOURCE_DATE_EPOCH" +%F)" >"$common/pando.1"
-for shell in bash zsh fish; do
-	env -i "$work/pando" completion $shell >"$common/completions/pando.$shell"
-done
-cp -r --no-preserve=mode README.md CHANGELOG.md SECURITY.md docs docs/pando.service packaging/default "$common"
-rm "$common"/docs/*.go
+packaging/common.sh "$common" "$work/pando" "$version"
 
 rm -f "$out"/pando[_-]* "$out/SHA256SUMS"
 for ARCH in "$@"; do

@@ -20,7 +20,8 @@ import (
 // pack is the last step of release.sh for the binary under test: it saves compiling everything again.
 const pack = `files=$(mktemp -d) && trap 'rm -r "$files"' EXIT
 nfpm=$(grep -o 'github.com/goreleaser/nfpm[^ ]*' packaging/release.sh)
-cp -r packaging packaging/default CHANGELOG.md "$files" && cp LICENSE "$files/copyright" && cp "$1" "$files/pando"
+packaging/common.sh "$files" "$1" "$4" && gzip "$files/pando.1"
+cp -r packaging "$files" && cp LICENSE "$files/copyright" && cp "$1" "$files/pando"
 sed 's|/usr/local/bin/pando|/usr/bin/pando|' docs/pando.service >"$files/pando.service"
 cd "$files" && ARCH=$3 VERSION=$4 go run "$nfpm" package --config packaging/nfpm.yaml --packager deb --target "$2"`
 
