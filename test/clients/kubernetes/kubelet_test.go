@@ -86,11 +86,15 @@ func (n *node) startEtcd() {
 	})
 }
 
+// metricsURL is where the pod "etcd" serves its probes and metrics.
+func (n *node) metricsURL() string {
+	return fmt.Sprintf("http://%s:%d", n.loopback, n.etcdContainer().Ports[0].Number)
+}
+
 // probeEtcd returns nil if a probe of the pod "etcd" is answered with a status.
 func (n *node) probeEtcd(p probe, status int) error {
-	port := n.etcdContainer().Ports[0].Number
 	client := http.Client{Timeout: server.Patience}
-	answer, err := client.Get(fmt.Sprintf("http://%s:%d%s", n.loopback, port, p.Get.Path))
+	answer, err := client.Get(n.metricsURL() + p.Get.Path)
 	if err != nil {
 		return err
 	}

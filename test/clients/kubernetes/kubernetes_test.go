@@ -20,6 +20,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/must"
+	"pando/test/harness/server"
 	"pando/test/harness/timing"
 )
 
@@ -124,6 +125,9 @@ func (c *controlPlane) join() {
 		return nil
 	})
 	must.Succeed(t, kubeadm.cmd.Process.Signal(syscall.SIGSTOP))
+	for _, member := range c.nodes {
+		member.awaitNoPromotion()
+	}
 	n.startEtcd()
 	c.nodes = append(c.nodes, n)
 	c.hasObjects(n)
@@ -138,6 +142,22 @@ func (c *controlPlane) join() {
 	}
 	n.awaitEtcd()
 	n.register(c.api)
+}
+
+// awaitNoPromotion waits until the node's member has answered all requests to promote a learner.
+// Such a request waits a moment for the learner, and kubeadm may have sent one before it was held.
+func (n *node) awaitNoPromotion() {
+	const labels = `{grpc_method="MemberPromote",grpc_service="etcdserverpb.Cluster",grpc_type="unary"}`
+	await(n.t, "no promotion is under way", func() error {
+		page := server.Get(n.t, n.metricsURL()+"/metrics")
+		started, err := server.ParseMetric(page, "grpc_server_started_total"+labels)
+		must.Succeed(n.t, err)
+		ended, _ := server.ParseMetric(page, "grpc_server_handling_seconds_count"+labels) // missing if 0
+		if started > ended {
+			return fmt.Errorf("%v of %v requests have ended", ended, started)
+		}
+		return nil
+	})
 }
 
 // member returns a node's entry in the list of members, or nil.
