@@ -60,7 +60,6 @@ func TestSnapshotIsStreamed(t *testing.T) {
 
 // TestSnapshotFails: whatever goes wrong is the error of SendSnapshot, and reported, unless nothing could be sent.
 func TestSnapshotFails(t *testing.T) {
-	a, b := pandoPair(t)
 	ten := func() (io.ReadCloser, int64, error) { return io.NopCloser(strings.NewReader("0123456789")), 10, nil }
 	swallow := func(_ context.Context, _ *raftpb.Message, r io.Reader) error {
 		_, err := io.Copy(io.Discard, r)
@@ -84,7 +83,7 @@ func TestSnapshotFails(t *testing.T) {
 		"no snapshot":     {2, vote, ten, swallow, "not a snapshot message"},
 		"with data":       {2, full, ten, swallow, "not a snapshot message"},
 	} {
-		awaitSlot(t, b)
+		a, b := pandoPair(t) // a request that has failed at its sender may still take the slot
 		b.takeSnapshots(c.receive)
 		err := a.SendSnapshot(context.Background(), c.to, c.m, c.open)
 		if err == nil || !strings.Contains(err.Error(), c.want) {
@@ -94,6 +93,7 @@ func TestSnapshotFails(t *testing.T) {
 			t.Errorf("%s: reported as sent", name)
 		}
 	}
+	a, b := pandoPair(t)
 	if err := a.SendSnapshot(context.Background(), 3, snapshotMessage(1, 3), ten); !errors.Is(err, ErrNotPando) || len(a.h.snapshots) > 0 {
 		t.Errorf("unknown peer: error %v, %d reports", err, len(a.h.snapshots))
 	}
