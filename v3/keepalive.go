@@ -130,10 +130,12 @@ func (l *leaseServer) mayRenew(ctx context.Context, rights *renewalRights, id in
 	if err := l.member.AwaitV3(ctx); err != nil {
 		return err
 	}
+	if l.db.IsOpen() && !l.db.Auth().IsAuthEnabled() {
+		return nil
+	}
 	found := l.db.Lessor().Find(id)
 	may := func(users auth.AuthStore, who *auth.AuthInfo) error { return rights.check(users, who, found) }
-	unguarded := l.db.IsOpen() && !l.db.Auth().IsAuthEnabled()
-	if (found != nil || unguarded) && l.authorizer.permitted(ctx, may, nothing) == nil {
+	if found != nil && l.authorizer.permitted(ctx, may, nothing) == nil {
 		return nil
 	}
 	if err := l.open(ctx); err != nil {
