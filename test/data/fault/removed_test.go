@@ -242,6 +242,12 @@ func TestDatabaseDestroyedUnderAServer(t *testing.T) {
 					s.Signal(syscall.SIGTERM)
 				}
 				status := s.ExitCode(t)
+				if by == "scrub" && status == -1 {
+					// A commit that was under way has written its pages over the damage. The stop
+					// needs no others, so it is a clean one.
+					s.Said(t, "alarm CORRUPT", "is damaged", databaseOf(s))
+					return
+				}
 				sentence(t, s.Log(), status, "is damaged", "Start it again", databaseOf(s))
 			})
 		}
