@@ -2,6 +2,7 @@ package takeover
 
 import (
 	"bytes"
+	"context"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -128,7 +129,9 @@ func (b *both) checkPast(t *testing.T) {
 		t.Errorf("revision %d was compacted, and is %v", past.Compacted-1, got)
 	}
 	seen := 0
-	for w := range content.Connect(t, b.Endpoint).Watch(t.Context(), "", clientv3.WithPrefix(), clientv3.WithRev(past.Middle)) {
+	ctx, cancel := context.WithTimeout(t.Context(), server.Patience)
+	defer cancel() // the client would otherwise try to resume the watch while it is being closed
+	for w := range content.Connect(t, b.Endpoint).Watch(ctx, "", clientv3.WithPrefix(), clientv3.WithRev(past.Middle)) {
 		if w.Err() != nil {
 			t.Fatal(w.Err())
 		}
@@ -144,6 +147,7 @@ func (b *both) checkPast(t *testing.T) {
 			return
 		}
 	}
+	t.Fatalf("the watch has ended after %d of %d events", seen, len(past.Events))
 }
 
 // checkV2 compares the tree, and the index with that of the recorded etcd and what was written since.
