@@ -31,6 +31,13 @@ func mountsOf(cfg *config.Config) [2]string {
 	return [2]string{datadir.MountOf(cfg.WALDir), datadir.MountOf(cfg.SnapDir)}
 }
 
+// directoriesOf identifies the directories of the log and the snapshots. A missing one is nil.
+func directoriesOf(cfg *config.Config) []os.FileInfo {
+	log, _ := os.Stat(cfg.WALDir)
+	snapshots, _ := os.Stat(cfg.SnapDir)
+	return []os.FileInfo{log, snapshots}
+}
+
 // CheckMounts returns ErrDisksChanged if a disk has come or gone during the start. What was decided
 // for one disk must not be written to another.
 func (s *Start) CheckMounts() error {
@@ -107,6 +114,9 @@ func (s *Start) WhileUnchanged(ctx context.Context, await func(context.Context) 
 // DiskReturned reports whether a disk with other data was mounted over the files of the running
 // member. An empty disk or a copy of those files does not count: a start on it would lose writes.
 func (s *Start) DiskReturned(member uint64) bool {
+	if slices.EqualFunc(directoriesOf(s.Config), s.opened, os.SameFile) {
+		return false // this spares an idle member the search for its mount points
+	}
 	cfg, now := s.Config, mountsOf(s.Config)
 	if len(now[0]) <= len(s.mounts[0]) && len(now[1]) <= len(s.mounts[1]) {
 		return false

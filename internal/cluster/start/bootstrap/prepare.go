@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"os"
 
 	"go.uber.org/zap"
 
@@ -39,8 +40,9 @@ type Start struct {
 	life      context.Context // ends when the process is told to stop
 	disk      fsys.FS
 	log       *zap.Logger
-	mounts    [2]string // of the log and the snapshots, before anything was read
-	forceFlag bool      // the settings have --force-new-cluster
+	mounts    [2]string     // of the log and the snapshots, before anything was read
+	forceFlag bool          // the settings have --force-new-cluster
+	opened    []os.FileInfo // the directories in which the log was opened
 	noRepair  string
 	owner     datadir.Kind // Foreign if the directory has neither a member nor a proxy
 	founds    bool         // it makes the log of a new cluster
@@ -141,6 +143,7 @@ func (s *Start) LogOpened(node *raft.Node, ports enroll.Ports) error {
 			return node.Err()
 		}
 	}
+	s.opened = directoriesOf(s.Config)
 	if err := s.CheckMounts(); err != nil {
 		return err
 	}
