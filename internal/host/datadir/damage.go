@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"path/filepath"
 	"syscall"
 )
 
@@ -61,11 +60,14 @@ func Taken(name string) error {
 		"if there is one, and move its files away"), ErrDisplaced)
 }
 
-// Moved is ErrDisplaced for a directory that is elsewhere now, or beneath a mount point.
+// Hidden is ErrDisplaced for a directory that is beneath a mount point now.
+func Hidden(dir string) error {
+	return classify(errors.New(dir+" is hidden by a disk that was mounted over it, and that disk "+
+		"may lack the latest writes: unmount it (docs/reference/repair.md)"), ErrDisplaced)
+}
+
+// Moved is ErrDisplaced for a directory that is elsewhere now.
 func Moved(dir, to string) error {
-	if absolute, _ := filepath.Abs(dir); absolute == to {
-		return classify(errors.New(dir+" is hidden by a disk that was mounted over it"), ErrDisplaced)
-	}
 	return classify(errors.New(dir+" was moved to "+to+": move it back, or restart this member on the new place"), ErrDisplaced)
 }
 

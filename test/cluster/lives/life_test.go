@@ -66,9 +66,10 @@ type member struct {
 	launched   time.Time
 
 	// Only harmless lives use the rest.
-	disks  []*hosts.Volume
-	walDir string // --wal-dir, or ""
-	id     uint64 // that it has to keep; 0 if it may get a new one
+	disks   []*hosts.Volume
+	walDir  string // --wal-dir, or ""
+	id      uint64 // that it has to keep; 0 if it may get a new one
+	repairs bool   // it starts with --repair, whatever the stage says
 	// From mayExitAt on, if it is set, the service manager starts the member again after an exit.
 	mayExitAt time.Time
 }
@@ -203,7 +204,7 @@ func (l *life) launch(members ...*member) {
 			args = append(args, "--repair", "--scrub-every=2s")
 		}
 		if l.stage.harmless {
-			args = append(append(args, m.diskFlags()...), fmt.Sprint("--repair=", l.stage.repairs))
+			args = append(append(args, m.diskFlags()...), fmt.Sprint("--repair=", l.stage.repairs || m.repairs))
 		}
 		if m.forced {
 			args = append(args, "--force-new-cluster")

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"time"
 
@@ -107,11 +108,34 @@ func (l *life) mountLate(late []*member, disks []int) {
 		l.note("mount %v", missing[i])
 		missing[i].Mount()
 	}
-	for _, m := range l.members {
-		l.await(m.Name+" to serve from its disks", m.servesFromItsDisks)
+	var mayCatchUp []*member
+	if withoutData && !l.stage.repairs && !l.stage.managed && len(late) < len(l.members) {
+		mayCatchUp = late
 	}
 	for _, m := range l.members {
-		m.mayExitAt = time.Time{}
+		l.await(m.Name+" to serve from its disks", func() error {
+			l.repairOutdated(mayCatchUp)
+			return m.servesFromItsDisks()
+		})
+	}
+	for _, m := range l.members {
+		m.mayExitAt, m.repairs = time.Time{}, false
+	}
+}
+
+// outdatedDisk matches the log of a member that has acknowledged entries beneath its mount point.
+var outdatedDisk = regexp.MustCompile(`hidden by a disk|log is shorter`)
+
+// repairOutdated follows the manual for members that have started before their peers, and have
+// caught up under their old IDs. To continue on their disks would lose what they have acknowledged.
+func (l *life) repairOutdated(members []*member) {
+	for _, m := range members {
+		if !m.repairs && outdatedDisk.MatchString(m.Log()) {
+			l.note("restart %s with --repair", m.Name)
+			m.repairs = true
+			l.kill(m)
+			l.launch(m)
+		}
 	}
 }
 

@@ -125,6 +125,39 @@ func TestDiskReturnsAfterARepair(t *testing.T) {
 	}
 }
 
+// Without --repair, an empty member takes the silence of its peers for a new cluster. It then
+// acknowledges writes under its old ID, so it must not return to its disk by itself.
+func TestMemberCatchesUpBeneathItsMountPoint(t *testing.T) {
+	t.Parallel()
+	c, all := start(t, 3)
+	m := all[0]
+	hasMark := func() bool {
+		_, err := os.Stat(m.Dir + "/member/founding")
+		return err == nil
+	}
+	server.Until(t, "the mark on the disk", hasMark)
+	for _, each := range all {
+		each.Kill()
+	}
+	d := moveToDisk(t, m.Dir)
+	m.Launch("--repair=false")
+	m.AwaitLog("serving peer requests")
+	all[1].Launch()
+	all[2].Launch()
+	whole(t, c)
+	server.Until(t, "the mark beneath the mount point", hasMark)
+	m.MustPut("/beneath", value)
+
+	d.mount()
+	m.AwaitLog("hidden by a disk")
+	all[1].MustPut("/meanwhile", value)
+	m.Kill()
+	m.Launch()
+	whole(t, c)
+	says(t, m, "/v2/keys/beneath", "", 200, value)
+	says(t, m, "/v2/keys/meanwhile", "", 200, value)
+}
+
 // The empty server beneath the mount points has the same IDs as the real one, and a longer log.
 func TestOneOfTwoDisksReturns(t *testing.T) {
 	t.Parallel()
@@ -207,7 +240,7 @@ func TestMemberDoesNotMoveToAnEmptyDiskOrAnOldCopy(t *testing.T) {
 			m.MustPut("/later", value)
 			d.mount()
 			defer d.unmount()
-			m.AwaitLog("writes are refused")
+			m.AwaitLog("hidden by a disk")
 			timing.Hold(3 * time.Second)
 			says(t, m, "/v2/keys/later", "", 200, value)
 		})

@@ -41,6 +41,9 @@ func (d *directory) check() error {
 			return nil
 		}
 		now, _ := os.Readlink(fmt.Sprint("/proc/self/fd/", d.held.Fd()))
+		if absolute, _ := filepath.Abs(d.path); absolute == now {
+			return datadir.Hidden(d.path)
+		}
 		if d.written && held.Sys().(*syscall.Stat_t).Nlink > 0 && !strings.HasSuffix(now, " (deleted)") {
 			return datadir.Moved(d.path, cmp.Or(now, "another place"))
 		}
