@@ -202,7 +202,7 @@ bench-gray: ## bad disks and networks beside etcd 3.4: rewrites their table in d
 	go test -tags long -count 3 -parallel 4 -timeout 60m ./test/cluster/gray -table $(CURDIR)/test/bench/page/gray.md.tmpl
 	$(MAKE) bench-page
 bench-timing: ## the bounds on time that tests state, one test at a time; needs a quiet machine
-	PANDO_TEST_TIMING=1 $(LONG) -p 1 -parallel 1 \
+	PANDO_TEST_TIMING=1 test/harness/install/with.sh "the bounds on time" $(LONG) -p 1 -parallel 1 \
 		$(call folders,$(shell grep -l -E 'timing\.(AtMost|Limit)' $(GO_FILES)))
 
 .PHONY: docs
