@@ -164,7 +164,10 @@ func TestRenewalsFollowRights(t *testing.T) {
 		}
 	}
 	login := func(name string) *clientv3.Client {
-		return content.ConnectWith(t, clientv3.Config{Endpoints: []string{s.Endpoint}, Username: name, Password: "secret"})
+		user, err := clientv3.New(clientv3.Config{Endpoints: []string{s.Endpoint}, Username: name, Password: "secret"})
+		done(user, err)
+		t.Cleanup(func() { user.Close() })
+		return user
 	}
 	for _, name := range []string{"root", "ann"} {
 		done(c.UserAdd(ctx, name, "secret"))

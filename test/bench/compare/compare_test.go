@@ -16,7 +16,6 @@ import (
 
 	"pando/test/bench/measure"
 	"pando/test/bench/record"
-	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -202,5 +201,9 @@ func TestRefused(t *testing.T) {
 
 func read(t *testing.T, file string) string {
 	t.Helper()
-	return string(must.Read(t, file))
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
 }

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"pando/test/harness/managed"
-	"pando/test/harness/must"
 	"pando/test/harness/need"
 )
 
@@ -20,7 +19,7 @@ func TestPrintedCertificateWithRSA(t *testing.T) {
 	fails(t, m, "ecdsa or rsa", "cert", "app", "--out", "-", "--key-type", "dsa")
 	pem := []byte(m.Pando(t, "cert", "app", "--out", "-", "--key-type", "RSA", "--allow", "/app/"))
 	pair, err := tls.X509KeyPair(pem, pem)
-	must.Succeed(t, err)
+	check(t, err)
 	if _, ok := pair.PrivateKey.(*rsa.PrivateKey); !ok || !strings.HasSuffix(string(pem), "RSA PRIVATE KEY-----\n") {
 		t.Errorf("the key is a %T in\n%s", pair.PrivateKey, pem)
 	}
@@ -50,7 +49,7 @@ func TestCertHostsFollowTheFlag(t *testing.T) {
 		}
 	}
 	reach(http.StatusOK, "old.example")
-	must.Succeed(t, m.Stop())
+	check(t, m.Stop())
 	m.Options.Args = []string{"--cert-hosts", "LB.example.,10.0.0.100,*.pods.example"}
 	m.Restart(t)
 	m.Await(t)

@@ -3,6 +3,8 @@
 package scenario
 
 import (
+	"errors"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -87,7 +89,10 @@ func TestUpgradeToV3(t *testing.T) {
 // refused waits for the end of a process that does not start, and shows what its operator sees.
 func refused(t *testing.T, m *cluster.Member) {
 	t.Helper()
-	m.Exits(1)
+	var exit *exec.ExitError
+	if err := m.Wait(cluster.Patience); !errors.As(err, &exit) || exit.ExitCode() != 1 {
+		t.Errorf("it ended with %v, not with status 1:\n%s", err, m.Log())
+	}
 	lines := strings.Split(strings.TrimSpace(m.Log()), "\n")
 	t.Log(strings.Join(lines[max(0, len(lines)-8):], "\n"))
 }

@@ -15,13 +15,13 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
 	"golang.org/x/sys/unix"
 
 	"pando/test/harness/keys"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
-	clients "pando/test/harness/server/content"
 )
 
 // v3Client is a client whose calls have to succeed.
@@ -33,15 +33,20 @@ type v3Client struct {
 
 func connect(t *testing.T, s *server.Server) v3Client {
 	t.Helper()
-	c := clients.ConnectWith(t, clientv3.Config{Endpoints: []string{s.Endpoint}, MaxUnaryRetries: 1})
+	c, err := clientv3.New(clientv3.Config{Endpoints: []string{s.Endpoint}, Logger: zap.NewNop(), MaxUnaryRetries: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), 3*server.Patience)
-	t.Cleanup(cancel)
+	t.Cleanup(func() { cancel(); c.Close() })
 	return v3Client{c, t, ctx}
 }
 
 func (c v3Client) must(_ any, err error) {
 	c.t.Helper()
-	must.Succeed(c.t, err)
+	if err != nil {
+		c.t.Fatal(err)
+	}
 }
 
 // load puts hundreds of keys below a/, and as many below b/. They alternate in the file.
@@ -76,6 +81,13 @@ func (c v3Client) putUntil(want error) {
 	})
 }
 
+func awaitStatus(t *testing.T, s *server.Server, path string, status int) {
+	t.Helper()
+	server.Until(t, fmt.Sprint(path, " gives ", status), func() bool {
+		return server.Do(t, s.Endpoint, http.MethodGet, path).Status == status
+	})
+}
+
 // servesV3 puts keys, defragments them, and finds them after a restart.
 func servesV3(t *testing.T, o server.Options) {
 	s := server.Start(t, o)
@@ -85,7 +97,7 @@ func servesV3(t *testing.T, o server.Options) {
 	s.Kill()
 	s = server.Start(t, o)
 	connect(t, s).has("a/", 100)
-	server.AwaitAnswer(t, s.Endpoint+"/health", http.StatusOK, "")
+	awaitStatus(t, s, "/health", http.StatusOK)
 }
 
 // A file system that reports no size is not full.
@@ -163,10 +175,10 @@ func TestDatabaseOnAFullDisk(t *testing.T) {
 func checkPaused(t *testing.T, s *server.Server, c v3Client) {
 	t.Helper()
 	s.AwaitLog(t, "paused until there is room")
-	server.AwaitAnswer(t, s.Endpoint+"/health?exclude=NOSPACE", http.StatusServiceUnavailable, "")
-	server.AwaitAnswer(t, s.Endpoint+"/readyz", http.StatusServiceUnavailable, "")
+	awaitStatus(t, s, "/health?exclude=NOSPACE", http.StatusServiceUnavailable)
+	awaitStatus(t, s, "/readyz", http.StatusServiceUnavailable)
 	for _, path := range []string{"/livez", "/metrics", keys.Path("/")} {
-		server.AwaitAnswer(t, s.Endpoint+path, http.StatusOK, "")
+		awaitStatus(t, s, path, http.StatusOK)
 	}
 	c.putUntil(rpctypes.ErrNoSpace)
 	server.Until(t, "a read is refused", func() bool {
@@ -194,7 +206,7 @@ func TestCompactionOutgrowsTheReserve(t *testing.T) {
 	checkPaused(t, s, c)
 	makeRoom()
 	c.putUntil(nil)
-	server.AwaitAnswer(t, s.Endpoint+"/health", http.StatusOK, "")
+	awaitStatus(t, s, "/health", http.StatusOK)
 	c.has("large/", 400)
 }
 

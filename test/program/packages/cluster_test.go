@@ -13,7 +13,6 @@ import (
 
 	"pando/config"
 	"pando/test/harness/hosts"
-	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -33,7 +32,7 @@ func sharedWithPackage(t *testing.T) string {
 	if err := os.Chmod(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	must.Run(t, "sh", "-ec", "cd "+root+"\n"+pack, "sh", server.Build(t), dir, runtime.GOARCH, config.Version)
+	run(t, "sh", "-ec", "cd "+root+"\n"+pack, "sh", server.Build(t), dir, runtime.GOARCH, config.Version)
 	return dir
 }
 

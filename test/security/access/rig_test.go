@@ -12,7 +12,6 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"pando/test/harness/must"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
@@ -75,7 +74,9 @@ func (g *rig) want(status int, login, request string, headers ...string) string 
 
 func (g *rig) ok(_ any, err error) {
 	g.t.Helper()
-	must.Succeed(g.t, err)
+	if err != nil {
+		g.t.Fatal(err)
+	}
 }
 
 func (g *rig) denied(answer any, err error) {

@@ -43,7 +43,7 @@ func TestTwoOfFiveElectNobody(t *testing.T) {
 		m.Launch()
 	}
 	for _, m := range c.Without(damaged) {
-		server.AwaitAnswer(t, m.Endpoint+"/v2/keys/missed?quorum=true", 200, "acknowledged")
+		answers(t, m, "/v2/keys/missed?quorum=true", 200, "acknowledged")
 	}
 }
 
