@@ -149,6 +149,7 @@ func TestMemberCatchesUpBeneathItsMountPoint(t *testing.T) {
 	m.MustPut("/beneath", value)
 
 	d.mount()
+	m.AwaitLog("writes are refused")
 	m.AwaitLog("hidden by a disk")
 	all[1].MustPut("/meanwhile", value)
 	m.Kill()
@@ -240,6 +241,7 @@ func TestMemberDoesNotMoveToAnEmptyDiskOrAnOldCopy(t *testing.T) {
 			m.MustPut("/later", value)
 			d.mount()
 			defer d.unmount()
+			m.AwaitLog("writes are refused")
 			m.AwaitLog("hidden by a disk")
 			timing.Hold(3 * time.Second)
 			says(t, m, "/v2/keys/later", "", 200, value)
