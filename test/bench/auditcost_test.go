@@ -6,10 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
-
+	"pando/test/harness/must"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 // BenchmarkAuditCost measures the server's processor time for a request with --audit-size 0 and with
@@ -49,10 +48,10 @@ func loadOfV2(b *testing.B, s *server.Server, puts bool) (request func(writer in
 	clients, keys := make([]*client, writers), make([]string, writers)
 	for w := range clients {
 		c, err := dial(strings.TrimPrefix(s.Endpoint, "http://"))
-		must(b, err)
+		must.Succeed(b, err)
 		b.Cleanup(c.close)
 		clients[w], keys[w] = c, fmt.Sprint("/load/", w)
-		must(b, c.put(keys[w], form))
+		must.Succeed(b, c.put(keys[w], form))
 	}
 	if puts {
 		return func(w int) error { return clients[w].put(keys[w], form) }
@@ -62,13 +61,11 @@ func loadOfV2(b *testing.B, s *server.Server, puts bool) (request func(writer in
 
 func loadOfV3(b *testing.B, s *server.Server, puts bool) (request func(writer int) error) {
 	ctx, value := b.Context(), strings.Repeat("v", valueSize)
-	c, err := clientv3.New(clientv3.Config{Endpoints: []string{s.Endpoint}, Logger: zap.NewNop()})
-	must(b, err)
-	b.Cleanup(func() { c.Close() })
+	c := content.Connect(b, s.Endpoint)
 	keys := make([]string, writers)
 	for w := range keys {
 		keys[w] = fmt.Sprint("/load/", w)
-		must(b, errorOf(c.Put(ctx, keys[w], value)))
+		must.Succeed(b, errorOf(c.Put(ctx, keys[w], value)))
 	}
 	if puts {
 		return func(w int) error { return errorOf(c.Put(ctx, keys[w], value)) }

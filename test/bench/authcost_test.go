@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,10 +9,11 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 	"golang.org/x/sys/unix"
 
+	"pando/test/harness/must"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 // BenchmarkAuthCost measures the server's processor time for a request, with and without passwords.
@@ -71,15 +71,8 @@ func costOf(b *testing.B, s *server.Server, request func(writer int) error) floa
 // processorTime reads the clock of clock_getcpuclockid(3), which is far finer than /proc.
 func processorTime(b *testing.B, s *server.Server) time.Duration {
 	var t unix.Timespec
-	must(b, unix.ClockGettime(int32(^s.PID()<<3|2), &t))
+	must.Succeed(b, unix.ClockGettime(int32(^s.PID()<<3|2), &t))
 	return time.Duration(t.Nano())
-}
-
-func must(b *testing.B, errs ...error) {
-	b.Helper()
-	if err := errors.Join(errs...); err != nil {
-		b.Fatal(err)
-	}
 }
 
 func errorOf(_ any, err error) error { return err }
@@ -90,10 +83,10 @@ func usersOfV2(b *testing.B, s *server.Server, puts bool) switcher {
 	clients, keys := make([]*client, writers), make([]string, writers)
 	for w := range clients {
 		c, err := dial(addr)
-		must(b, err)
+		must.Succeed(b, err)
 		b.Cleanup(c.close)
 		clients[w], keys[w] = c, fmt.Sprint("/load/", w)
-		must(b, c.put(keys[w], form))
+		must.Succeed(b, c.put(keys[w], form))
 	}
 	admin(b, addr, "PUT", "/v2/auth/enable", "")
 	return func(passwords bool) func(int) error {
@@ -112,17 +105,14 @@ func usersOfV3(b *testing.B, s *server.Server, puts bool) switcher {
 	const connections = 8
 	ctx, value := b.Context(), strings.Repeat("v", valueSize)
 	connect := func(user string) *clientv3.Client {
-		c, err := clientv3.New(clientv3.Config{Endpoints: []string{s.Endpoint}, Username: user, Password: user, Logger: zap.NewNop()})
-		must(b, err)
-		b.Cleanup(func() { c.Close() })
-		return c
+		return content.ConnectWith(b, clientv3.Config{Endpoints: []string{s.Endpoint}, Username: user, Password: user})
 	}
 	open, keys := connect(""), make([]string, writers)
 	for w := range keys {
 		keys[w] = fmt.Sprint("/load/", w)
-		must(b, errorOf(open.Put(ctx, keys[w], value)))
+		must.Succeed(b, errorOf(open.Put(ctx, keys[w], value)))
 	}
-	must(b, errorOf(open.RoleAdd(ctx, "app")), errorOf(open.UserAdd(ctx, "app", "app")), errorOf(open.UserAdd(ctx, "root", "root")),
+	must.Succeed(b, errorOf(open.RoleAdd(ctx, "app")), errorOf(open.UserAdd(ctx, "app", "app")), errorOf(open.UserAdd(ctx, "root", "root")),
 		errorOf(open.RoleGrantPermission(ctx, "app", "/load/", "/load0", clientv3.PermissionType(clientv3.PermReadWrite))),
 		errorOf(open.UserGrantRole(ctx, "app", "app")), errorOf(open.UserGrantRole(ctx, "root", "root")), errorOf(open.AuthEnable(ctx)))
 	root, clients := connect("root"), map[bool][]*clientv3.Client{}
@@ -131,12 +121,12 @@ func usersOfV3(b *testing.B, s *server.Server, puts bool) switcher {
 	}
 	return func(passwords bool) func(int) error {
 		if passwords {
-			must(b, errorOf(open.AuthEnable(ctx)))
+			must.Succeed(b, errorOf(open.AuthEnable(ctx)))
 			for _, c := range clients[true] { // it logs in again
-				must(b, errorOf(c.Get(ctx, keys[0])))
+				must.Succeed(b, errorOf(c.Get(ctx, keys[0])))
 			}
 		} else {
-			must(b, errorOf(root.AuthDisable(ctx)))
+			must.Succeed(b, errorOf(root.AuthDisable(ctx)))
 		}
 		if puts {
 			return func(w int) error { return errorOf(clients[passwords][w%connections].Put(ctx, keys[w], value)) }

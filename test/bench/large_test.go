@@ -10,6 +10,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 	"pando/test/harness/timing"
@@ -45,7 +46,7 @@ func BenchmarkLargeValues(b *testing.B) {
 				readers.Wait()
 			})
 			b.ReportMetric(megabytes(most-before), "MB-for-8-ranges")
-			longest := longestPut(b, c, func() { must(b, errorOf(c.Defragment(b.Context(), s.Endpoint))) })
+			longest := longestPut(b, c, func() { must.Succeed(b, errorOf(c.Defragment(b.Context(), s.Endpoint))) })
 			b.ReportMetric(longest.Seconds()*1000, "ms-put-beside-defrag")
 			restart(b, s, o)
 		}
@@ -79,10 +80,10 @@ func restart(b *testing.B, s *server.Server, o server.Options) {
 	o.Dir = s.Dir
 	s = server.Start(b, o)
 	c := content.Connect(b, s.Endpoint)
-	must(b, errorOf(c.Get(b.Context(), "/beside")))
+	must.Succeed(b, errorOf(c.Get(b.Context(), "/beside")))
 	timing.Hold(time.Second)
 	b.ReportMetric(megabytes(s.Memory("RssAnon")), "MB-restarted")
-	must(b, errorOf(c.Get(b.Context(), "\x00", clientv3.WithFromKey(), clientv3.WithCountOnly())))
+	must.Succeed(b, errorOf(c.Get(b.Context(), "\x00", clientv3.WithFromKey(), clientv3.WithCountOnly())))
 	b.ReportMetric(megabytes(s.Memory("RssAnon")), "MB-counted")
 }
 

@@ -11,7 +11,6 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 
 	"pando/client"
 	"pando/test/harness/keys"
@@ -66,11 +65,7 @@ func TestRights(t *testing.T) {
 	if a := share(t, s.Endpoint, "/other"); a.Status != http.StatusUnauthorized {
 		t.Errorf("without a password, which only v3 asks for, sharing is answered with %v", a)
 	}
-	other, err := clientv3.New(clientv3.Config{Endpoints: []string{s.Endpoint}, Username: "other", Password: "x", Logger: zap.NewNop()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer other.Close()
+	other := content.ConnectWith(t, clientv3.Config{Endpoints: []string{s.Endpoint}, Username: "other", Password: "x"})
 	if _, err := other.Put(ctx, "/s/dir", "1"); !errors.Is(err, rpctypes.ErrPermissionDenied) {
 		t.Errorf("without rights: %v", err)
 	}

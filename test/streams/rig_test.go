@@ -3,7 +3,6 @@ package streams
 import (
 	"bufio"
 	"crypto/tls"
-	"encoding/json"
 	"fmt"
 	"net"
 	"net/http"
@@ -77,12 +76,5 @@ func command(t *testing.T, endpoints string, args ...string) *server.Server {
 // awaitWatchers waits until a member has so many watches of v2.
 func awaitWatchers(t *testing.T, endpoint string, n int) {
 	t.Helper()
-	server.Until(t, fmt.Sprint(n, " watchers"), func() bool {
-		resp, err := http.Get(endpoint + "/v2/stats/store")
-		must.Succeed(t, err)
-		defer resp.Body.Close()
-		var stats struct{ Watchers int }
-		must.Succeed(t, json.NewDecoder(resp.Body).Decode(&stats))
-		return stats.Watchers == n
-	})
+	server.Until(t, fmt.Sprint(n, " watchers"), func() bool { return server.Watchers(t, endpoint) == n })
 }

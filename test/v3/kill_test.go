@@ -2,7 +2,6 @@ package v3
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
@@ -133,17 +132,10 @@ func read(t *testing.T, c *clientv3.Client, v2 string) state {
 	for _, kv := range all.Kvs {
 		s.v3[string(kv.Key)] = value{string(kv.Value), kv.CreateRevision, kv.ModRevision, kv.Version, clientv3.LeaseID(kv.Lease)}
 	}
-	answer, err := http.Get(v2 + "?quorum=true")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer answer.Body.Close()
 	var dir struct {
 		Node struct{ Nodes []struct{ Key, Value string } }
 	}
-	if err := json.NewDecoder(answer.Body).Decode(&dir); err != nil {
-		t.Fatal(err)
-	}
+	server.GetJSON(t, v2+"?quorum=true", &dir)
 	for _, n := range dir.Node.Nodes {
 		s.v2[n.Key[1:]] = n.Value
 	}

@@ -164,10 +164,7 @@ func TestRenewalsFollowRights(t *testing.T) {
 		}
 	}
 	login := func(name string) *clientv3.Client {
-		user, err := clientv3.New(clientv3.Config{Endpoints: []string{s.Endpoint}, Username: name, Password: "secret"})
-		done(user, err)
-		t.Cleanup(func() { user.Close() })
-		return user
+		return content.ConnectWith(t, clientv3.Config{Endpoints: []string{s.Endpoint}, Username: name, Password: "secret"})
 	}
 	for _, name := range []string{"root", "ann"} {
 		done(c.UserAdd(ctx, name, "secret"))

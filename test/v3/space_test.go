@@ -13,10 +13,10 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 
 	"pando/test/harness/need"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 	"pando/test/harness/timing"
 )
 
@@ -168,11 +168,7 @@ func TestRequestLimits(t *testing.T) {
 		{[]string{"--max-request-bytes=33554432", "--max-txn-ops=500"}, limit, 500},
 	} {
 		s := start(t, "", c.args...)
-		client, err := clientv3.New(clientv3.Config{Endpoints: []string{s.Endpoint}, MaxCallSendMsgSize: 2 * limit, Logger: zap.NewNop()})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer client.Close()
+		client := content.ConnectWith(t, clientv3.Config{Endpoints: []string{s.Endpoint}, MaxCallSendMsgSize: 2 * limit})
 		value := strings.Repeat("x", c.bytes-100)
 		if _, err := client.Put(ctx, "k", value); err != nil {
 			t.Errorf("%q: %v", c.args, err)

@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -82,18 +81,7 @@ func (r *receiver) tree(trace int, parent string) string {
 // sendTraced sends a request that has to succeed.
 func sendTraced(t *testing.T, parent, method, url, body string) {
 	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.Header.Set("Traceparent", parent)
-	answer, err := http.DefaultClient.Do(r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if answer.Body.Close(); answer.StatusCode >= 300 {
-		t.Fatalf("%s %s: %s", method, url, answer.Status)
-	}
+	server.Send(t, method, url, body, "Traceparent", parent)
 }
 
 // TestTraces: each way in continues its caller's trace, and nothing else is traced.

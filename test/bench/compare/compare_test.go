@@ -16,6 +16,7 @@ import (
 
 	"pando/test/bench/measure"
 	"pando/test/bench/record"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -201,9 +202,5 @@ func TestRefused(t *testing.T) {
 
 func read(t *testing.T, file string) string {
 	t.Helper()
-	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
+	return string(must.Read(t, file))
 }

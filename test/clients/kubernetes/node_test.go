@@ -16,10 +16,10 @@ import (
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 
 	"pando/test/harness/must"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 // node is a machine of the control plane.
@@ -58,9 +58,7 @@ func (n *node) path(name string) string { return filepath.Join(n.root, name) }
 
 func (n *node) read(name string) []byte {
 	n.t.Helper()
-	data, err := os.ReadFile(n.path(name))
-	must.Succeed(n.t, err)
-	return data
+	return must.Read(n.t, n.path(name))
 }
 
 func (n *node) write(name string, data []byte) {
@@ -76,14 +74,11 @@ func (n *node) peerURL() string   { return "https://" + n.address + ":2380" }
 func (n *node) client() *clientv3.Client {
 	n.t.Helper()
 	const pki = "/etc/kubernetes/pki/etcd/"
-	c, err := clientv3.New(clientv3.Config{
-		Endpoints: []string{n.clientURL()}, Logger: zap.NewNop(),
+	return content.ConnectWith(n.t, clientv3.Config{
+		Endpoints: []string{n.clientURL()},
 		TLS: tlsConfig(n.t, n.read(pki+"ca.crt"),
 			n.read(pki+"healthcheck-client.crt"), n.read(pki+"healthcheck-client.key")),
 	})
-	must.Succeed(n.t, err)
-	n.t.Cleanup(func() { c.Close() })
-	return c
 }
 
 func tlsConfig(t *testing.T, ca, cert, key []byte) *tls.Config {

@@ -12,12 +12,12 @@ import (
 
 	"github.com/coder/websocket"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 
 	"pando/test/harness/managed"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 func TestBalancers(t *testing.T) {
@@ -59,8 +59,7 @@ func (s site) duplex(rpc string) {
 	t, key := s.t, "/app/k"
 	ctx, cancel := context.WithTimeout(t.Context(), server.Patience)
 	defer cancel()
-	c, err := clientv3.New(clientv3.Config{Endpoints: []string{rpc}, TLS: s.tls, Logger: zap.NewNop()})
-	must.Succeed(t, err)
+	c := content.ConnectWith(t, clientv3.Config{Endpoints: []string{rpc}, TLS: s.tls})
 	defer c.Close()
 	watch := c.Watch(ctx, key, clientv3.WithCreatedNotify())
 	<-watch

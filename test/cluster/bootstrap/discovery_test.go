@@ -130,7 +130,7 @@ func TestBadRegistrations(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			key := strings.ReplaceAll(name, " ", "")
 			token := s.token(t, key, "2")
-			s.do(t, "PUT", keys.Path(registry+key+"/1234"), "value", c.value)
+			server.Do(t, s.Endpoint, "PUT", keys.Path(registry+key+"/1234"), "value", c.value)
 			node(t, "n1", token).Exits(t, 1, c.says...)
 			if got := s.registered(t, key); len(got) != 2 {
 				t.Errorf("the registration does not stay: %v", got)
@@ -231,7 +231,7 @@ func TestRequests(t *testing.T) {
 	path := "/v2/keys" + registry + "seen"
 	n := node(t, "n1", front.URL+path)
 	n.AwaitLog(t, "waiting for 1 more")
-	state := s.do(t, "GET", keys.Path(registry+"seen"))
+	state := server.Do(t, s.Endpoint, "GET", keys.Path(registry+"seen"))
 	id := fmt.Sprintf("%x", config.MemberID([]string{n.Peer}, front.URL+path))
 	want := requests(n, path, id, state)
 	server.Eventually(t, "the last request", func() error {

@@ -18,35 +18,17 @@ const (
 )
 
 // service is a Pando that serves as a discovery service.
-type service struct {
-	*server.Server
-	keys *keys.Client
-}
+type service struct{ *server.Server }
 
 func startService(t *testing.T) *service {
 	t.Helper()
-	s := server.Start(t, server.Options{})
-	c := keys.New(s.Endpoint, 4)
-	t.Cleanup(c.Close)
-	return &service{s, c}
-}
-
-// do sends a request of the keys API, which has to be answered.
-func (s *service) do(t *testing.T, method, target string, form ...string) *keys.Answer {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), server.Patience)
-	defer cancel()
-	a, err := s.keys.Do(ctx, method, target, keys.Form(form...))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return a
+	return &service{server.Start(t, server.Options{})}
 }
 
 // token makes a token for so many members and returns its URL.
 func (s *service) token(t *testing.T, name, size string) string {
 	t.Helper()
-	if a := s.do(t, "PUT", keys.Path(registry+name+"/_config/size"), "value", size); !a.OK() {
+	if a := server.Do(t, s.Endpoint, "PUT", keys.Path(registry+name+"/_config/size"), "value", size); !a.OK() {
 		t.Fatal(a)
 	}
 	return s.Endpoint + "/v2/keys" + registry + name
@@ -56,7 +38,7 @@ func (s *service) token(t *testing.T, name, size string) string {
 func (s *service) registered(t *testing.T, name string) map[string]string {
 	t.Helper()
 	all := map[string]string{}
-	for _, n := range s.do(t, "GET", keys.Path(registry+name)).Node.Nodes {
+	for _, n := range server.Do(t, s.Endpoint, "GET", keys.Path(registry+name)).Node.Nodes {
 		all[n.Key[strings.LastIndexByte(n.Key, '/')+1:]] = n.Value
 	}
 	return all
@@ -73,17 +55,11 @@ func node(t *testing.T, name, token string, args ...string) *server.Server {
 // oneCluster writes through the first and reads everywhere.
 func oneCluster(t *testing.T, nodes ...*server.Server) {
 	t.Helper()
-	for i, n := range nodes {
-		c := keys.New(n.Endpoint, 1)
-		defer c.Close()
-		if i == 0 {
-			if a, err := c.Do(t.Context(), "PUT", keys.Path("/who"), keys.Form("value", "all")); err != nil || !a.OK() {
-				t.Fatal(a, err)
-			}
-		}
-		a, err := c.Do(t.Context(), "GET", keys.Path("/who", "quorum", "true"), nil)
-		if err != nil || a.Node == nil || a.Node.Value != "all" {
-			t.Fatalf("%s: %v, %v", n.Endpoint, a, err)
+	server.Put(t, nodes[0].Endpoint, "/who", "all")
+	for _, n := range nodes {
+		a := server.Do(t, n.Endpoint, "GET", keys.Path("/who", "quorum", "true"))
+		if a.Node == nil || a.Node.Value != "all" {
+			t.Fatalf("%s: %v", n.Endpoint, a)
 		}
 	}
 }

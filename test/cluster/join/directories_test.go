@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"pando/test/harness/managed"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -23,7 +24,7 @@ func TestACopyOfASingleServerWarnsOfItsOriginal(t *testing.T) {
 	a := managed.Start(t, 1)[0]
 	a.Kill()
 	clone := server.Options{Name: a.Name, Dir: filepath.Join(t.TempDir(), "data"), Bootstrap: []string{"--init"}}
-	check(t, os.CopyFS(clone.Dir, os.DirFS(a.Dir)))
+	must.Succeed(t, os.CopyFS(clone.Dir, os.DirFS(a.Dir)))
 	a.Restart(t)
 	a.Await(t)
 	second := managed.Launch(t, clone)
@@ -36,9 +37,9 @@ func TestACrashBeforeTheFirstEntry(t *testing.T) {
 	t.Parallel()
 	a := managed.Start(t, 1)[0]
 	token := filepath.Join(t.TempDir(), "token")
-	check(t, os.WriteFile(token, []byte(a.Token(t)), 0o600))
+	must.Succeed(t, os.WriteFile(token, []byte(a.Token(t)), 0o600))
 	b := halfJoin(t, "b", "@"+token)
-	check(t, os.Remove(token)) // so that b goes on with its admission, and makes a log that nobody fills
+	must.Succeed(t, os.Remove(token)) // so that b goes on with its admission, and makes a log that nobody fills
 	a.Kill()
 	b.Restart(t)
 	b.AwaitLog(t, "serving peer requests")
@@ -58,7 +59,7 @@ func TestADamagedCAIsReportedAtTheStart(t *testing.T) {
 		{"ca.crt", "copy it from another one"},
 	} {
 		a.Kill()
-		check(t, os.Truncate(filepath.Join(a.CertificateDir(), damaged.file), 0))
+		must.Succeed(t, os.Truncate(filepath.Join(a.CertificateDir(), damaged.file), 0))
 		a.Restart(t)
 		a.AwaitLog(t, damaged.advice)
 	}
@@ -70,12 +71,12 @@ func TestADamagedCACertificateIsRestored(t *testing.T) {
 	a := managed.Start(t, 1)[0]
 	file := filepath.Join(a.CertificateDir(), "ca.crt")
 	whole, err := os.ReadFile(file)
-	check(t, err)
+	must.Succeed(t, err)
 	flipped, _ := pem.Decode(whole)
 	flipped.Bytes[len(flipped.Bytes)-1] ^= 1
 	for _, damaged := range [][]byte{nil, pem.EncodeToMemory(flipped)} {
 		a.Kill()
-		check(t, os.WriteFile(file, damaged, 0o644))
+		must.Succeed(t, os.WriteFile(file, damaged, 0o644))
 		a.Restart(t)
 		a.AwaitLog(t, "ca.crt was damaged")
 		a.Await(t)
@@ -116,7 +117,7 @@ func TestConnectionsEndWithTheirCertificate(t *testing.T) {
 		if err != nil && ttl < 60 {
 			continue
 		}
-		check(t, err)
+		must.Succeed(t, err)
 		defer watch.Body.Close()
 		if _, err := io.ReadAll(watch.Body); err == nil || os.IsTimeout(err) {
 			t.Errorf("the connection was not closed: %v", err)

@@ -18,6 +18,7 @@ import (
 
 	"pando/internal/cluster/start/ca"
 	"pando/test/harness/managed"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 	"pando/test/harness/timing"
 )
@@ -58,8 +59,8 @@ func TestTheFirstMemberLosesItsDisk(t *testing.T) {
 
 	a.Kill()
 	lost := filepath.Join(t.TempDir(), "lost")
-	check(t, os.CopyFS(lost, os.DirFS(a.Dir)))
-	check(t, os.RemoveAll(filepath.Join(a.Dir, "member")))
+	must.Succeed(t, os.CopyFS(lost, os.DirFS(a.Dir)))
+	must.Succeed(t, os.RemoveAll(filepath.Join(a.Dir, "member")))
 	a.Options.Bootstrap = []string{"--init", "--repair=false"}
 	a.Restart(t)
 	a.Exits(t, 1, "its data is gone", "--join TOKEN")
@@ -104,7 +105,7 @@ func TestManyJoinAtOnce(t *testing.T) {
 	t.Parallel()
 	a := managed.Start(t, 1, slowElections...)[0]
 	file := filepath.Join(t.TempDir(), "token")
-	check(t, os.WriteFile(file, []byte(a.Token(t)+"\r\n"), 0o600))
+	must.Succeed(t, os.WriteFile(file, []byte(a.Token(t)+"\r\n"), 0o600))
 	var joiners []*managed.Member
 	for _, name := range []string{"b", "c", "d", "e", "twin", "twin"} {
 		joiners = append(joiners, managed.Join(t, name, "@"+file, slowElections...))
@@ -156,10 +157,10 @@ func TestCrashesWhileStarting(t *testing.T) {
 func halfJoin(t *testing.T, name, token string) *managed.Member {
 	t.Helper()
 	obstacle := filepath.Join(t.TempDir(), "wal")
-	check(t, os.WriteFile(obstacle, nil, 0o600))
+	must.Succeed(t, os.WriteFile(obstacle, nil, 0o600))
 	m := managed.Join(t, name, token, "--wal-dir", obstacle)
 	m.Exits(t, 1, "admitted to the cluster")
-	check(t, os.Remove(obstacle))
+	must.Succeed(t, os.Remove(obstacle))
 	return m
 }
 
@@ -171,7 +172,7 @@ func TestHalfAddedMembersBlockNothing(t *testing.T) {
 	b, c := managed.Join(t, "b", token), managed.Join(t, "c", token)
 	awaitVoters(t, a, 3, 5)
 
-	check(t, os.RemoveAll(wiped.Dir))
+	must.Succeed(t, os.RemoveAll(wiped.Dir))
 	wiped.Restart(t)
 	wiped.Await(t)
 
@@ -180,7 +181,7 @@ func TestHalfAddedMembersBlockNothing(t *testing.T) {
 	c.Await(t)
 	a.Pando(t, "token", "revoke", token)
 	id, err := strconv.ParseUint(idOf(t, a, "b"), 10, 64)
-	check(t, err)
+	must.Succeed(t, err)
 	server.Eventually(t, "b leads", func() error {
 		body := fmt.Sprintf(`{"targetID":"%d"}`, id)
 		send(managed.HTTP(t, a.Root(t)), http.MethodPost, a.Endpoint+"/v3/maintenance/transfer-leadership", body)
@@ -201,7 +202,7 @@ func TestRevocationClosesConnections(t *testing.T) {
 	me := clientOf(t, certify(t, a, "root"), "root")
 	me.Timeout = 0
 	watch, err := me.Get(b.Endpoint + "/v2/keys/x?wait=true")
-	check(t, err)
+	must.Succeed(t, err)
 	defer watch.Body.Close()
 	a.Pando(t, "cert", "revoke", "root")
 	if _, err := io.ReadAll(watch.Body); err == nil {
@@ -219,7 +220,7 @@ func endOf(t *testing.T, m *managed.Member, root *tls.Config) time.Time {
 		t.Fatal("no metric says when the certificate expires")
 	}
 	seconds, err := strconv.ParseFloat(found[1], 64)
-	check(t, err)
+	must.Succeed(t, err)
 	return time.Unix(int64(seconds), 0)
 }
 
@@ -239,7 +240,7 @@ func writeAcrossRenewals(t *testing.T, m *managed.Member, root *tls.Config, mome
 	server.Until(t, "the first certificates have expired and are replaced", func() bool {
 		timing.Hold(20 * time.Millisecond)
 		file, err := ca.Dir(m.CertificateDir()).Certificate(ca.ServerPair)
-		check(t, err)
+		must.Succeed(t, err)
 		if file.NotAfter.After(newest) {
 			previous, newest = newest, file.NotAfter
 		}
@@ -263,17 +264,17 @@ func TestRenewal(t *testing.T) {
 	a, b, c := members[0], members[1], members[2]
 	b.Kill()
 	c.Kill()
-	check(t, os.Remove(filepath.Join(c.CertificateDir(), "ca.key")))
+	must.Succeed(t, os.Remove(filepath.Join(c.CertificateDir(), "ca.key")))
 	root := a.Root(t)
 	root.Time = func() time.Time { return began } // a member that stalls renews late
 	last := endOf(t, a, root)
 	for _, m := range members[1:] {
 		old, err := ca.Dir(m.CertificateDir()).Certificate(ca.MemberPair)
-		check(t, err)
+		must.Succeed(t, err)
 		last = slices.MaxFunc([]time.Time{last, old.NotAfter}, time.Time.Compare)
 	}
 	watch, err := managed.HTTP(t, root).Get(a.Endpoint + "/v2/keys/done?wait=true")
-	check(t, err)
+	must.Succeed(t, err)
 	defer watch.Body.Close()
 
 	writeAcrossRenewals(t, a, root, last)

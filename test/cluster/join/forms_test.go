@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"pando/test/harness/managed"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 )
 
@@ -19,7 +20,7 @@ func TestPrintedCertificateWithRSA(t *testing.T) {
 	fails(t, m, "ecdsa or rsa", "cert", "app", "--out", "-", "--key-type", "dsa")
 	pem := []byte(m.Pando(t, "cert", "app", "--out", "-", "--key-type", "RSA", "--allow", "/app/"))
 	pair, err := tls.X509KeyPair(pem, pem)
-	check(t, err)
+	must.Succeed(t, err)
 	if _, ok := pair.PrivateKey.(*rsa.PrivateKey); !ok || !strings.HasSuffix(string(pem), "RSA PRIVATE KEY-----\n") {
 		t.Errorf("the key is a %T in\n%s", pair.PrivateKey, pem)
 	}
@@ -49,7 +50,7 @@ func TestCertHostsFollowTheFlag(t *testing.T) {
 		}
 	}
 	reach(http.StatusOK, "old.example")
-	check(t, m.Stop())
+	must.Succeed(t, m.Stop())
 	m.Options.Args = []string{"--cert-hosts", "LB.example.,10.0.0.100,*.pods.example"}
 	m.Restart(t)
 	m.Await(t)

@@ -19,24 +19,12 @@ import (
 
 // send returns the status and the body of the answer. The status is 0 if there is none.
 func send(c *http.Client, method, url, body string, header ...string) (int, string) {
-	r, err := http.NewRequest(method, url, strings.NewReader(body))
+	header = append([]string{"Content-Type", server.FormType}, header...)
+	status, text, err := server.Fetch(c, method, url, body, header...)
 	if err != nil {
 		return 0, err.Error()
 	}
-	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	for pair := range slices.Chunk(header, 2) {
-		r.Header.Set(pair[0], pair[1])
-	}
-	resp, err := c.Do(r)
-	if err != nil {
-		return 0, err.Error()
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	if err != nil {
-		return 0, err.Error()
-	}
-	return resp.StatusCode, string(text)
+	return status, text
 }
 
 // expect sends a request whose answer has to have a status; 0 stands for a refused connection.
@@ -126,11 +114,4 @@ func filesWith(t *testing.T, dir, text string) (found []string) {
 		t.Fatal(err)
 	}
 	return found
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -14,6 +14,7 @@ import (
 	"pando/internal/cluster/start/ca"
 	"pando/internal/cluster/start/enroll"
 	"pando/test/harness/managed"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -32,7 +33,7 @@ func TestThreeMachines(t *testing.T) {
 	c.Pando(t, "health")
 
 	commandLine, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", b.PID()))
-	check(t, err)
+	must.Succeed(t, err)
 	shown := string(commandLine) + a.Log() + b.Log() + a.Pando(t, "token", "list")
 	for _, path := range []string{"/debug/vars", "/debug/pprof/cmdline", "/metrics", "/v2/tokens"} {
 		shown += expect(t, http.StatusOK, managed.HTTP(t, b.Root(t)), http.MethodGet, b.Endpoint+path, "")
@@ -41,7 +42,7 @@ func TestThreeMachines(t *testing.T) {
 		t.Errorf("the token can be read:\n%s", shown)
 	}
 
-	check(t, b.Stop())
+	must.Succeed(t, b.Stop())
 	if files := filesWith(t, b.Dir, token); files != nil {
 		t.Errorf("%s have the token", files)
 	}
@@ -70,7 +71,7 @@ func TestRefusedTokensChangeNothing(t *testing.T) {
 	expired, revoked, good := a.Token(t, "--ttl", "1"), a.Token(t), a.Token(t)
 	edit := func(text string, change func(*enroll.Token)) string {
 		token, err := enroll.ReadToken(text)
-		check(t, err)
+		must.Succeed(t, err)
 		change(token)
 		return token.Text()
 	}
@@ -104,7 +105,7 @@ func TestOtherDirectoriesAreRefused(t *testing.T) {
 	t.Parallel()
 	plain := server.Start(t, server.Options{})
 	server.Put(t, plain.Endpoint, "/a", "1")
-	check(t, plain.Stop())
+	must.Succeed(t, plain.Stop())
 	for _, flags := range [][]string{{"--init"}, {"--join", "hello"}} {
 		managed.Launch(t, server.Options{Dir: plain.Dir, Bootstrap: flags}).Exits(t, 1, "not made with --init or --join")
 	}
@@ -118,11 +119,11 @@ func TestNobodyComesBeforeAuthentication(t *testing.T) {
 	t.Parallel()
 	dataDir := t.TempDir()
 	authority, err := ca.New()
-	check(t, err)
+	must.Succeed(t, err)
 	dir := enroll.DirOf(dataDir)
-	check(t, dir.Create(authority, nil))
+	must.Succeed(t, dir.Create(authority, nil))
 	_, err = dir.Renew(ca.Own{Name: "a", Lifetime: time.Hour}, time.Now())
-	check(t, err)
+	must.Succeed(t, err)
 	root := clientOf(t, string(dir), "root")
 	a := managed.Launch(t, server.Options{Name: "a", Dir: dataDir, Bootstrap: []string{"--init"}})
 	server.Until(t, "root is let in", func() bool {

@@ -5,22 +5,22 @@ package join
 import (
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"pando/test/harness/managed"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
 func copyCA(t *testing.T, from *managed.Member, dataDir string) {
 	t.Helper()
-	check(t, os.MkdirAll(filepath.Join(dataDir, "pki"), 0o700))
+	must.Succeed(t, os.MkdirAll(filepath.Join(dataDir, "pki"), 0o700))
 	for _, name := range []string{"ca.crt", "ca.key"} {
 		text, err := os.ReadFile(filepath.Join(from.CertificateDir(), name))
-		check(t, err)
-		check(t, os.WriteFile(filepath.Join(dataDir, "pki", name), text, 0o644))
+		must.Succeed(t, err)
+		must.Succeed(t, os.WriteFile(filepath.Join(dataDir, "pki", name), text, 0o644))
 	}
 }
 
@@ -76,8 +76,8 @@ func TestRestoreOfAnOpenCluster(t *testing.T) {
 	server.Put(t, plain.Endpoint, "/x", "1")
 	expect(t, http.StatusCreated, http.DefaultClient, http.MethodPut, plain.Endpoint+"/v2/auth/users/root", `{"user":"root","password":"p"}`)
 	expect(t, http.StatusOK, http.DefaultClient, http.MethodPut, plain.Endpoint+"/v2/auth/enable", "")
-	run(t, "--no-sync", "--endpoints", plain.Endpoint, "-u", "root:p", "backup", file)
-	run(t, "restore", file, "--data-dir", dir)
+	server.Pando(t, "--no-sync", "--endpoints", plain.Endpoint, "-u", "root:p", "backup", file)
+	server.Pando(t, "restore", file, "--data-dir", dir)
 	managed.Launch(t, server.Options{Dir: dir, Bootstrap: []string{"--join", "hello"}}).Exits(t, 1, "start this member with --init")
 	m := managed.Launch(t, server.Options{Dir: dir, Bootstrap: []string{"--init"}})
 	m.Await(t)
@@ -85,14 +85,4 @@ func TestRestoreOfAnOpenCluster(t *testing.T) {
 	expect(t, http.StatusOK, managed.HTTP(t, m.Root(t)), http.MethodGet, m.Endpoint+"/v2/keys/x", "")
 	expect(t, http.StatusUnauthorized, nobody, http.MethodGet, m.Endpoint+"/v2/keys/x", "")
 	expect(t, http.StatusForbidden, nobody, http.MethodPost, m.Endpoint+"/v3/kv/put", putV3("x"))
-}
-
-// run runs pando without the variables of a member.
-func run(t *testing.T, args ...string) {
-	t.Helper()
-	cmd := exec.CommandContext(t.Context(), server.Build(t), args...)
-	cmd.Env = server.PatientClient
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("pando %s: %v\n%s", strings.Join(args, " "), err, out)
-	}
 }

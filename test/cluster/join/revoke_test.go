@@ -12,13 +12,14 @@ import (
 
 	"pando/internal/cluster/start/enroll"
 	"pando/test/harness/managed"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
 // tokenBy and certificateBy ask a member's routes, as a program on another machine does.
 func tokenBy(t *testing.T, c *http.Client, m *managed.Member) (made enroll.NewToken) {
 	t.Helper()
-	check(t, json.Unmarshal([]byte(expect(t, http.StatusOK, c, http.MethodPost, m.Endpoint+"/v2/tokens", `{"ttl":315360000}`)), &made))
+	must.Succeed(t, json.Unmarshal([]byte(expect(t, http.StatusOK, c, http.MethodPost, m.Endpoint+"/v2/tokens", `{"ttl":315360000}`)), &made))
 	return made
 }
 
@@ -27,11 +28,11 @@ func certificateBy(t *testing.T, c *http.Client, m *managed.Member, name string)
 	config := m.Root(t) // any key will do
 	pair := &config.Certificates[0]
 	public, err := x509.MarshalPKIXPublicKey(pair.Leaf.PublicKey)
-	check(t, err)
+	must.Succeed(t, err)
 	body, err := json.Marshal(enroll.CertificateRequest{PublicKey: public, TTL: 86400})
-	check(t, err)
+	must.Succeed(t, err)
 	var made enroll.Certificate
-	check(t, json.Unmarshal([]byte(expect(t, http.StatusOK, c, http.MethodPut, m.Endpoint+"/v2/certificates/"+name, string(body))), &made))
+	must.Succeed(t, json.Unmarshal([]byte(expect(t, http.StatusOK, c, http.MethodPut, m.Endpoint+"/v2/certificates/"+name, string(body))), &made))
 	block, _ := pem.Decode([]byte(made.Certificate))
 	if block == nil {
 		t.FailNow()

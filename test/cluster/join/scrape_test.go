@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"pando/test/harness/managed"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -21,10 +22,10 @@ func TestPrometheusScrapesAsTheManualSays(t *testing.T) {
 	m := managed.Start(t, 1)[0]
 	dir, address := certify(t, m, "prometheus"), server.FreeAddr(t)
 	page, err := os.ReadFile("../../../docs/monitoring.md")
-	check(t, err)
+	must.Succeed(t, err)
 	job := regexp.MustCompile("scrape_configs:[^`]*scheme: https[^`]*targets: ").Find(page)
 	text := strings.ReplaceAll(string(job), "/etc/prometheus/pando", dir) + "['" + m.Options.Client + "']\nglobal: {scrape_interval: 2s}"
-	check(t, os.WriteFile(dir+"/prometheus.yml", []byte(text), 0o600))
+	must.Succeed(t, os.WriteFile(dir+"/prometheus.yml", []byte(text), 0o600))
 	cmd := exec.Command("prometheus", "--config.file", dir+"/prometheus.yml", "--storage.tsdb.path", dir+"/data", "--web.listen-address", address)
 	server.LaunchCommand(t, "Prometheus", cmd)
 	server.Until(t, "a scrape", func() bool {

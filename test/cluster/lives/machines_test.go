@@ -3,15 +3,12 @@
 package lives
 
 import (
-	"errors"
 	"math/rand/v2"
 	"net/http"
-	"os/exec"
 	"slices"
 	"strings"
 	"time"
 
-	"pando/test/harness/server"
 	"pando/test/harness/timing"
 )
 
@@ -66,10 +63,7 @@ func (l *life) launchDoubtful(members ...*member) {
 // expectRefusal waits for a process to end with status 1 and a complaint that has all the texts.
 func (l *life) expectRefusal(m *member, texts ...string) {
 	l.t.Helper()
-	err := m.Wait(server.Patience)
-	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 1 {
-		l.t.Fatalf("%s has to end with status 1 and name %q: %v", m.Name, texts, err)
-	}
+	m.Exits(1)
 	l.checkLog(m)
 	for line := range strings.Lines(m.Log()) {
 		missing := func(text string) bool { return !strings.Contains(line, text) }

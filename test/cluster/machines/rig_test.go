@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"os"
@@ -103,20 +102,12 @@ func (m *machine) request(method, target string, answer any) error {
 		transport.TLSClientConfig = &tls.Config{Certificates: []tls.Certificate{pair}, InsecureSkipVerify: true}
 		scheme = "https"
 	}
-	request, err := http.NewRequest(method, scheme+"://127.0.0.1:2379"+target, nil)
+	hasty := &http.Client{Transport: transport, Timeout: 3 * time.Second}
+	body, err := server.FetchOK(hasty, method, scheme+"://127.0.0.1:2379"+target, "")
 	if err != nil {
 		return err
 	}
-	r, err := (&http.Client{Transport: transport, Timeout: 3 * time.Second}).Do(request)
-	if err != nil {
-		return err
-	}
-	defer r.Body.Close()
-	body, err := io.ReadAll(r.Body)
-	if err != nil || r.StatusCode >= http.StatusMultipleChoices {
-		return fmt.Errorf("%s: %s %s, %v", target, r.Status, body, err)
-	}
-	return json.Unmarshal(body, answer)
+	return json.Unmarshal([]byte(body), answer)
 }
 
 // await repeats try until it succeeds. The member must not end meanwhile.

@@ -19,6 +19,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/managed"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 	"pando/test/harness/timing"
 )
@@ -34,7 +35,7 @@ func TestEachCause(t *testing.T) {
 		{"log", func(m *cluster.Member) { remove(t, m.Dir+"/member/wal") }},
 		{"database", func(m *cluster.Member) { remove(t, m.Dir+"/member/snap/db") }},
 		{"log", func(m *cluster.Member) { server.Flip(t, m.Dir+"/member/snap/*.snap", value) }},
-		{"database", func(m *cluster.Member) { must(t, os.Truncate(m.Dir+"/member/snap/db", 9000)) }},
+		{"database", func(m *cluster.Member) { must.Succeed(t, os.Truncate(m.Dir+"/member/snap/db", 9000)) }},
 		{"quarantine", func(m *cluster.Member) { server.Flip(t, m.Dir+"/member/snap/db", value) }},
 		{"rollback", func(m *cluster.Member) { rollBack(t, c, m) }},
 	} {
@@ -48,7 +49,7 @@ func TestEachCause(t *testing.T) {
 			other.Start()
 		}
 		m.Stop()
-		must(t, os.RemoveAll(m.Dir+"/member.damaged"))
+		must.Succeed(t, os.RemoveAll(m.Dir+"/member.damaged"))
 		row.spoil(m)
 		m.Launch()
 		says(t, m, "/metrics", "", 200, `pando_repairs_total\{cause="`+row.cause+`"\} [1-9]`)
@@ -61,12 +62,12 @@ func TestEachCause(t *testing.T) {
 // rollBack lets a stopped member acknowledge a write, and forget it.
 func rollBack(t *testing.T, c *cluster.Cluster, m *cluster.Member) {
 	earlier := t.TempDir() + "/copy"
-	must(t, os.CopyFS(earlier, os.DirFS(m.Dir)))
+	must.Succeed(t, os.CopyFS(earlier, os.DirFS(m.Dir)))
 	c.AwaitLeader(c.Without(m)...)
 	m.Start()
 	m.MustPut("/later", value)
 	m.Stop()
-	must(t, errors.Join(os.RemoveAll(m.Dir), os.Rename(earlier, m.Dir)))
+	must.Succeed(t, errors.Join(os.RemoveAll(m.Dir), os.Rename(earlier, m.Dir)))
 }
 
 // Two members have a write, and one of them forgets it while all are down. The other two would be a quorum.
@@ -75,13 +76,13 @@ func TestRollbackWhileAllAreDown(t *testing.T) {
 	c, all := start(t, 3)
 	all[1].Stop()
 	earlier := t.TempDir() + "/copy"
-	must(t, os.CopyFS(earlier, os.DirFS(all[1].Dir)))
+	must.Succeed(t, os.CopyFS(earlier, os.DirFS(all[1].Dir)))
 	all[2].Stop()
 	all[1].Start()
 	all[1].MustPut("/later", value)
 	all[0].Kill()
 	all[1].Kill()
-	must(t, errors.Join(os.RemoveAll(all[1].Dir), os.Rename(earlier, all[1].Dir)))
+	must.Succeed(t, errors.Join(os.RemoveAll(all[1].Dir), os.Rename(earlier, all[1].Dir)))
 	all[0].Launch("--election-timeout=2500") // it campaigns last
 	says(t, all[0], "/livez", "", 200, "ok")
 	all[1].Launch()
@@ -97,10 +98,10 @@ func TestNothingChangesWithoutAQuorum(t *testing.T) {
 	m.Stop()
 	all[1].Stop()
 	flipLog(t, m.Dir)
-	before := filesIn(t, m.Dir)
+	before := server.Checksums(t, m.Dir)
 	m.Launch()
 	waits(t, m, all[1].PeerURL+" does not answer")
-	if after := filesIn(t, m.Dir); !maps.Equal(before, after) {
+	if after := server.Checksums(t, m.Dir); !maps.Equal(before, after) {
 		t.Errorf("%v became %v", before, after)
 	}
 	all[1].Launch("--repair=false")
@@ -193,8 +194,8 @@ func TestRollbackToBeforeARepair(t *testing.T) {
 	c, all := start(t, 3)
 	m, earlier := all[0], t.TempDir()+"/copy"
 	m.Stop()
-	must(t, os.CopyFS(earlier, os.DirFS(m.Dir)))
-	goBack := func() { must(t, errors.Join(os.RemoveAll(m.Dir), os.CopyFS(m.Dir, os.DirFS(earlier)))) }
+	must.Succeed(t, os.CopyFS(earlier, os.DirFS(m.Dir)))
+	goBack := func() { must.Succeed(t, errors.Join(os.RemoveAll(m.Dir), os.CopyFS(m.Dir, os.DirFS(earlier)))) }
 	for i, spoil := range []func(){m.Wipe, goBack, goBack} {
 		spoil()
 		m.Launch()
@@ -206,7 +207,7 @@ func TestRollbackToBeforeARepair(t *testing.T) {
 	says(t, all[1], "/v3/cluster/member/add", `{"peerURLs":["`+m.PeerURL+`"]}`, 200, "")
 	goBack()
 	m.Launch()
-	must(t, m.Wait(cluster.Patience))
+	must.Succeed(t, m.Wait(cluster.Patience))
 	m.AwaitLog("permanently removed")
 }
 
@@ -217,9 +218,9 @@ func TestDamagedMemberMoves(t *testing.T) {
 	m, clone := all[1], all[1].Options
 	allVote := func() bool { return strings.Count(m.Etcdctl(t, "member", "list"), "false") == len(all) }
 	server.Until(t, "all vote", allVote)
-	must(t, m.Stop())
+	must.Succeed(t, m.Stop())
 	clone.Dir, clone.Client = t.TempDir()+"/copy", server.FreeAddr(t)
-	must(t, os.CopyFS(clone.Dir, os.DirFS(m.Dir)))
+	must.Succeed(t, os.CopyFS(clone.Dir, os.DirFS(m.Dir)))
 	remove(t, m.Dir+"/member/wal")
 	m.Options.Peer = server.FreeAddr(t)
 	expired := all[0].Token(t, "--ttl", "1s")
@@ -228,7 +229,7 @@ func TestDamagedMemberMoves(t *testing.T) {
 		m.Options.Bootstrap = flags
 		m.Restart(t)
 		m.AwaitLog(t, text)
-		must(t, m.Stop())
+		must.Succeed(t, m.Stop())
 	}
 	m.Options.Bootstrap = []string{"--join", all[0].Token(t)}
 	m.Restart(t)
@@ -321,7 +322,7 @@ func TestOnlyTheMemberItselfCanAsk(t *testing.T) {
 		leader := c.AwaitLeader(slices.DeleteFunc(c.Members(), func(m *cluster.Member) bool { return !m.Running() })...)
 		body := fmt.Sprintf(`{"new":7,"name":%q,"peerURLs":[%q],"voting":true}`, m.Name, m.PeerURL)
 		resp, err := http.Post("http://"+leader.PeerAddress()+"/pando/repair", "application/json", strings.NewReader(body))
-		must(t, err)
+		must.Succeed(t, err)
 		answer, _ := io.ReadAll(resp.Body)
 		if resp.Body.Close(); !strings.Contains(string(answer), "does not reach") {
 			t.Errorf("a stranger is told %s", answer)
@@ -346,7 +347,7 @@ func TestSelfManagedNeedsNoToken(t *testing.T) {
 	} {
 		m := all[i%len(all)]
 		server.Until(t, "all vote", func() bool { return strings.Count(m.Etcdctl(t, "member", "list"), "false") == len(all) })
-		must(t, m.Stop())
+		must.Succeed(t, m.Stop())
 		spoil(m)
 		m.Restart(t)
 		m.AwaitLog(t, repaired)

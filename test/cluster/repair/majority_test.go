@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -61,7 +62,7 @@ func forkedLogStopsItsMember(t *testing.T, by string) {
 			says(t, m, "/v2/keys/queue", "value=1", 201, "create")
 		}
 	}
-	restart(others, func(m *cluster.Member) { must(t, os.CopyFS(m.Dir+".old", os.DirFS(m.Dir))) })
+	restart(others, func(m *cluster.Member) { must.Succeed(t, os.CopyFS(m.Dir+".old", os.DirFS(m.Dir))) })
 	for i := range 6 { // more terms than a restart takes
 		c.MoveLeader(others[i%2])
 	}
@@ -75,7 +76,9 @@ func forkedLogStopsItsMember(t *testing.T, by string) {
 		term++
 	}
 	survivor.Kill()
-	restart(others, func(m *cluster.Member) { must(t, errors.Join(os.RemoveAll(m.Dir), os.Rename(m.Dir+".old", m.Dir))) })
+	restart(others, func(m *cluster.Member) {
+		must.Succeed(t, errors.Join(os.RemoveAll(m.Dir), os.Rename(m.Dir+".old", m.Dir)))
+	})
 	c.Removed(survivor) // MoveLeader does not wait for it
 	for i := 0; termOf(t, others[0]) < term; i++ {
 		c.MoveLeader(others[i%2])
@@ -107,8 +110,8 @@ func forkedLogStopsItsMember(t *testing.T, by string) {
 
 func termOf(t *testing.T, m *cluster.Member) int {
 	r, err := m.Request(cluster.Request, http.MethodGet, "/v2/keys/k", "")
-	must(t, err)
+	must.Succeed(t, err)
 	term, err := strconv.Atoi(r.Header.Get("X-Raft-Term"))
-	must(t, err)
+	must.Succeed(t, err)
 	return term
 }

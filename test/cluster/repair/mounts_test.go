@@ -11,6 +11,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/managed"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 	"pando/test/harness/timing"
 )
@@ -24,19 +25,19 @@ type disk struct {
 // moveToDisk moves the files of a directory to a disk, which is not mounted there yet.
 func moveToDisk(t *testing.T, dir string) disk {
 	d := disk{t, server.SmallDisk(t, "300m"), dir}
-	must(t, os.CopyFS(d.files, os.DirFS(dir)))
+	must.Succeed(t, os.CopyFS(d.files, os.DirFS(dir)))
 	remove(t, dir+"/*")
 	t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) }) // if it is mounted
 	return d
 }
 
-func (d disk) mount()   { must(d.t, syscall.Mount(d.files, d.at, "", syscall.MS_BIND, "")) }
-func (d disk) unmount() { must(d.t, syscall.Unmount(d.at, syscall.MNT_DETACH)) }
+func (d disk) mount()   { must.Succeed(d.t, syscall.Mount(d.files, d.at, "", syscall.MS_BIND, "")) }
+func (d disk) unmount() { must.Succeed(d.t, syscall.Unmount(d.at, syscall.MNT_DETACH)) }
 
 // moveLog gives a stopped member a directory for --wal-dir.
 func moveLog(t *testing.T, m *cluster.Member) string {
 	dir := t.TempDir() + "/logs"
-	must(t, os.Rename(m.Dir+"/member/wal", dir))
+	must.Succeed(t, os.Rename(m.Dir+"/member/wal", dir))
 	return dir
 }
 
@@ -235,7 +236,7 @@ func TestMemberDoesNotMoveToAnEmptyDiskOrAnOldCopy(t *testing.T) {
 			d := disk{t, server.SmallDisk(t, "300m"), m.Dir}
 			if content == "a copy" {
 				m.Stop()
-				must(t, os.CopyFS(d.files, os.DirFS(m.Dir)))
+				must.Succeed(t, os.CopyFS(d.files, os.DirFS(m.Dir)))
 				m.Start()
 			}
 			m.MustPut("/later", value)

@@ -8,7 +8,9 @@ import (
 	"testing"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
+	"pando/test/harness/server"
 )
 
 func TestDamagedLog(t *testing.T) {
@@ -17,7 +19,7 @@ func TestDamagedLog(t *testing.T) {
 	m, old := all[0], all[0].ID(all[1])
 	m.Stop()
 	flipLog(t, m.Dir)
-	before := filesIn(t, m.Dir+"/member")
+	before := server.Checksums(t, m.Dir+"/member")
 	refused(t, m, "With --repair", "--repair=false")
 
 	m.Launch()
@@ -29,7 +31,7 @@ func TestDamagedLog(t *testing.T) {
 	}
 	says(t, m, "/metrics", "", 200, `pando_repairs_total\{cause="log"\} 1`)
 	says(t, all[1], "/v2/history", "", 200, "member-repair.*"+old)
-	if kept := filesIn(t, m.Dir+"/member.damaged"); !maps.Equal(before, kept) {
+	if kept := server.Checksums(t, m.Dir+"/member.damaged"); !maps.Equal(before, kept) {
 		t.Errorf("of %v, these were kept: %v", before, kept)
 	}
 
@@ -38,7 +40,7 @@ func TestDamagedLog(t *testing.T) {
 	flipLog(t, m.Dir)
 	refused(t, m, "replace the disk")
 	remove(t, m.Dir+"/member/wal")
-	must(t, os.Remove(m.Dir+"/member/snap/db"))
+	must.Succeed(t, os.Remove(m.Dir+"/member/snap/db"))
 	if refused(t, m, "holds no log"); strings.Contains(m.Log(), "Rename") {
 		t.Error("the member advises going back to its damaged files")
 	}

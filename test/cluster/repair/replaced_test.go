@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -71,7 +72,7 @@ func hiddenFork(t *testing.T, end func(*cluster.Member)) (*cluster.Cluster, *clu
 	survivor, others := all[0], all[1:]
 	for _, m := range others {
 		m.Kill()
-		must(t, os.CopyFS(m.Dir+".old", os.DirFS(m.Dir)))
+		must.Succeed(t, os.CopyFS(m.Dir+".old", os.DirFS(m.Dir)))
 	}
 	launch(t, others)
 	survivor.MustPut("/lost", value)
@@ -81,7 +82,7 @@ func hiddenFork(t *testing.T, end func(*cluster.Member)) (*cluster.Cluster, *clu
 	term := termOf(t, others[0])
 	for _, m := range others {
 		m.Kill()
-		must(t, errors.Join(os.RemoveAll(m.Dir), os.Rename(m.Dir+".old", m.Dir)))
+		must.Succeed(t, errors.Join(os.RemoveAll(m.Dir), os.Rename(m.Dir+".old", m.Dir)))
 	}
 	launch(t, others)
 	for termOf(t, others[0]) < term { // a snapshot of an earlier term would show the fork
@@ -130,16 +131,16 @@ func replacedDataCanBeRestored(t *testing.T, end func(*cluster.Member)) {
 // onSmallDisk moves a member that does not run to a disk of 200 MiB.
 func onSmallDisk(t *testing.T, m *cluster.Member) {
 	disk := server.SmallDisk(t, "200m")
-	must(t, os.CopyFS(disk, os.DirFS(m.Dir)))
+	must.Succeed(t, os.CopyFS(disk, os.DirFS(m.Dir)))
 	m.Dir = disk
 }
 
 // leaveFree shrinks a small disk.
 func leaveFree(t *testing.T, disk string, bytes int64) {
 	var now syscall.Statfs_t
-	must(t, syscall.Statfs(disk, &now))
+	must.Succeed(t, syscall.Statfs(disk, &now))
 	size := int64(now.Blocks-now.Bfree)*int64(now.Bsize) + bytes
-	must(t, syscall.Mount("tmpfs", disk, "tmpfs", syscall.MS_REMOUNT, fmt.Sprint("size=", size)))
+	must.Succeed(t, syscall.Mount("tmpfs", disk, "tmpfs", syscall.MS_REMOUNT, fmt.Sprint("size=", size)))
 }
 
 func TestSnapshotDoesNotWaitForRoomForACopy(t *testing.T) {
@@ -149,7 +150,7 @@ func TestSnapshotDoesNotWaitForRoomForACopy(t *testing.T) {
 	other := c.Without(survivor)[0]
 	snapshots, _ := filepath.Glob(other.Dir + "/member/snap/*.snap")
 	newest, err := os.Stat(snapshots[len(snapshots)-1])
-	must(t, err)
+	must.Succeed(t, err)
 	leaveFree(t, survivor.Dir, newest.Size()+15<<20) // a running log takes 9 MiB more, and its copy 8
 	if copies := catchUp(t, c, survivor); len(copies) > 0 {
 		t.Errorf("got %v", copies)

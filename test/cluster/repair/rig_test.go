@@ -2,19 +2,16 @@ package repair
 
 import (
 	"encoding/base64"
-	"errors"
 	"fmt"
-	"hash/crc32"
-	"io/fs"
 	"maps"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"testing"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -22,13 +19,6 @@ const (
 	value    = "a value that has to survive"
 	repaired = "repaired this member"
 )
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // start returns a cluster with --repair, in which each member has a key of each API.
 func start(t testing.TB, size int, args ...string) (*cluster.Cluster, []*cluster.Member) {
@@ -79,34 +69,18 @@ func remove(t testing.TB, pattern string) {
 		t.Fatalf("there is no %s", pattern)
 	}
 	for _, name := range files {
-		must(t, os.RemoveAll(name))
+		must.Succeed(t, os.RemoveAll(name))
 	}
-}
-
-// filesIn returns the checksum of each file below a directory.
-func filesIn(t testing.TB, dir string) map[string]uint32 {
-	sums := map[string]uint32{}
-	must(t, fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
-		if err != nil || e.IsDir() {
-			return err
-		}
-		content, err := os.ReadFile(filepath.Join(dir, name))
-		sums[name] = crc32.ChecksumIEEE(content)
-		return err
-	}))
-	return sums
 }
 
 // refused starts a member, which has to end with status 1 and leave its files alone.
 func refused(t *testing.T, m *cluster.Member, text string, args ...string) {
 	t.Helper()
-	before := filesIn(t, m.Dir)
+	before := server.Checksums(t, m.Dir)
 	m.Launch(args...)
-	if exit, _ := errors.AsType[*exec.ExitError](m.Wait(cluster.Patience)); exit == nil || exit.ExitCode() != 1 {
-		t.Fatalf("%v has not ended with status 1: %v", m, exit)
-	}
+	m.Exits(1)
 	m.AwaitLog(text)
-	after := filesIn(t, m.Dir)
+	after := server.Checksums(t, m.Dir)
 	if maps.DeleteFunc(before, func(name string, sum uint32) bool { return after[name] == sum }); len(before) > 0 {
 		t.Errorf("these files have changed: %v", before)
 	}

@@ -14,12 +14,12 @@ import (
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 
 	"pando/client"
 	"pando/test/harness/managed"
 	"pando/test/harness/must"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 func TestTwelveJoinAtOnce(t *testing.T) {
@@ -84,9 +84,9 @@ func TestReplicaServesBothAPIs(t *testing.T) {
 		ctx, root := patiently(t), v3(t, replica)
 		valueOf(root.UserAdd(ctx, "ann", "secret"))(t)
 		valueOf(root.UserGrantRole(ctx, "ann", "root"))(t)
-		ann := valueOf(clientv3.New(clientv3.Config{
-			Endpoints: []string{replica.Endpoint}, TLS: replica.Root(t), Username: "ann", Password: "secret", Logger: zap.NewNop(),
-		}))(t)
+		ann := content.ConnectWith(t, clientv3.Config{
+			Endpoints: []string{replica.Endpoint}, TLS: replica.Root(t), Username: "ann", Password: "secret",
+		})
 		defer ann.Close()
 		valueOf(ann.Put(ctx, "ann", "1"))(t)
 		must.Succeed(t, ann.Sync(ctx)) // etcd's client leaves learners out

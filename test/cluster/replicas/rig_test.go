@@ -10,12 +10,12 @@ import (
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 
 	"pando/client"
 	"pando/test/harness/managed"
 	"pando/test/harness/must"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 // valueOf returns a value that has come without an error.
@@ -41,9 +41,7 @@ func v2(t testing.TB, m *managed.Member) *client.Client {
 
 func v3(t testing.TB, m *managed.Member) *clientv3.Client {
 	t.Helper()
-	c := valueOf(clientv3.New(clientv3.Config{Endpoints: []string{m.Endpoint}, TLS: m.Root(t), Logger: zap.NewNop()}))(t)
-	t.Cleanup(func() { c.Close() })
-	return c
+	return content.ConnectWith(t, clientv3.Config{Endpoints: []string{m.Endpoint}, TLS: m.Root(t)})
 }
 
 // roles are the members as one of them lists them.

@@ -3,9 +3,7 @@
 package scenario
 
 import (
-	"errors"
 	"math/rand/v2"
-	"os/exec"
 	"time"
 
 	"pando/test/harness/cluster"
@@ -91,7 +89,7 @@ var sufferings = []struct {
 	}},
 	{"failed fsync", 1, func(v victim) {
 		v.Suffer(server.Faults{FailSync: true})
-		v.endsWith1()
+		v.Exits(1)
 		v.Suffer(server.Faults{})
 		v.Start()
 	}},
@@ -158,14 +156,6 @@ func (v victim) suffer(f server.Faults) {
 	v.Suffer(f)
 	timing.Hold(v.away)
 	v.Suffer(server.Faults{})
-}
-
-// endsWith1 waits for the process to end by itself as a server does that cannot go on.
-func (v victim) endsWith1() {
-	var exit *exec.ExitError
-	if err := v.Wait(cluster.Patience); !errors.As(err, &exit) || exit.ExitCode() != 1 {
-		v.c.Fatalf("%v ended with %v, not with status 1", v.Member, err)
-	}
 }
 
 func (v victim) endsWith0() {

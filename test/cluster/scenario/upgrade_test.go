@@ -3,8 +3,6 @@
 package scenario
 
 import (
-	"errors"
-	"os/exec"
 	"strings"
 	"testing"
 
@@ -89,10 +87,7 @@ func TestUpgradeToV3(t *testing.T) {
 // refused waits for the end of a process that does not start, and shows what its operator sees.
 func refused(t *testing.T, m *cluster.Member) {
 	t.Helper()
-	var exit *exec.ExitError
-	if err := m.Wait(cluster.Patience); !errors.As(err, &exit) || exit.ExitCode() != 1 {
-		t.Errorf("it ended with %v, not with status 1:\n%s", err, m.Log())
-	}
+	m.Exits(1)
 	lines := strings.Split(strings.TrimSpace(m.Log()), "\n")
 	t.Log(strings.Join(lines[max(0, len(lines)-8):], "\n"))
 }

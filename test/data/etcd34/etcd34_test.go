@@ -5,7 +5,6 @@ package etcd34
 import (
 	"cmp"
 	"encoding/binary"
-	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -183,15 +182,8 @@ func answered(t *testing.T, req *http.Request, status int) {
 // memberIDs are the ids of the members as one of them lists them, sorted.
 func memberIDs(t *testing.T, endpoint string) (ids []string) {
 	t.Helper()
-	resp, err := http.Get(endpoint + "/v2/members")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
 	var list struct{ Members []struct{ ID string } }
-	if err := json.NewDecoder(resp.Body).Decode(&list); err != nil {
-		t.Fatal(err)
-	}
+	server.GetJSON(t, endpoint+"/v2/members", &list)
 	for _, m := range list.Members {
 		ids = append(ids, m.ID)
 	}

@@ -15,13 +15,13 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 	"golang.org/x/sys/unix"
 
 	"pando/test/harness/keys"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
+	clients "pando/test/harness/server/content"
 )
 
 // v3Client is a client whose calls have to succeed.
@@ -33,20 +33,15 @@ type v3Client struct {
 
 func connect(t *testing.T, s *server.Server) v3Client {
 	t.Helper()
-	c, err := clientv3.New(clientv3.Config{Endpoints: []string{s.Endpoint}, Logger: zap.NewNop(), MaxUnaryRetries: 1})
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := clients.ConnectWith(t, clientv3.Config{Endpoints: []string{s.Endpoint}, MaxUnaryRetries: 1})
 	ctx, cancel := context.WithTimeout(t.Context(), 3*server.Patience)
-	t.Cleanup(func() { cancel(); c.Close() })
+	t.Cleanup(cancel)
 	return v3Client{c, t, ctx}
 }
 
 func (c v3Client) must(_ any, err error) {
 	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	must.Succeed(c.t, err)
 }
 
 // load puts hundreds of keys below a/, and as many below b/. They alternate in the file.
@@ -81,13 +76,6 @@ func (c v3Client) putUntil(want error) {
 	})
 }
 
-func awaitStatus(t *testing.T, s *server.Server, path string, status int) {
-	t.Helper()
-	server.Until(t, fmt.Sprint(path, " gives ", status), func() bool {
-		return server.Do(t, s.Endpoint, http.MethodGet, path).Status == status
-	})
-}
-
 // servesV3 puts keys, defragments them, and finds them after a restart.
 func servesV3(t *testing.T, o server.Options) {
 	s := server.Start(t, o)
@@ -97,7 +85,7 @@ func servesV3(t *testing.T, o server.Options) {
 	s.Kill()
 	s = server.Start(t, o)
 	connect(t, s).has("a/", 100)
-	awaitStatus(t, s, "/health", http.StatusOK)
+	server.AwaitAnswer(t, s.Endpoint+"/health", http.StatusOK, "")
 }
 
 // A file system that reports no size is not full.
@@ -175,10 +163,10 @@ func TestDatabaseOnAFullDisk(t *testing.T) {
 func checkPaused(t *testing.T, s *server.Server, c v3Client) {
 	t.Helper()
 	s.AwaitLog(t, "paused until there is room")
-	awaitStatus(t, s, "/health?exclude=NOSPACE", http.StatusServiceUnavailable)
-	awaitStatus(t, s, "/readyz", http.StatusServiceUnavailable)
+	server.AwaitAnswer(t, s.Endpoint+"/health?exclude=NOSPACE", http.StatusServiceUnavailable, "")
+	server.AwaitAnswer(t, s.Endpoint+"/readyz", http.StatusServiceUnavailable, "")
 	for _, path := range []string{"/livez", "/metrics", keys.Path("/")} {
-		awaitStatus(t, s, path, http.StatusOK)
+		server.AwaitAnswer(t, s.Endpoint+path, http.StatusOK, "")
 	}
 	c.putUntil(rpctypes.ErrNoSpace)
 	server.Until(t, "a read is refused", func() bool {
@@ -206,7 +194,7 @@ func TestCompactionOutgrowsTheReserve(t *testing.T) {
 	checkPaused(t, s, c)
 	makeRoom()
 	c.putUntil(nil)
-	awaitStatus(t, s, "/health", http.StatusOK)
+	server.AwaitAnswer(t, s.Endpoint+"/health", http.StatusOK, "")
 	c.has("large/", 400)
 }
 

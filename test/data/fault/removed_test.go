@@ -41,7 +41,7 @@ func frozen(s *server.Server, change func()) {
 func awaitHealed(t *testing.T, s *server.Server) {
 	t.Helper()
 	s.AwaitLog(t, "healed the damage")
-	awaitStatus(t, s, "/health", http.StatusOK)
+	server.AwaitAnswer(t, s.Endpoint+"/health", http.StatusOK, "")
 }
 
 func hasAll(t *testing.T, s *server.Server, c content) {
@@ -134,8 +134,8 @@ func TestRemovedDirectoryComesBackWithoutQuorum(t *testing.T) {
 func refusesWrites(t *testing.T, s *server.Server, why string) {
 	t.Helper()
 	s.AwaitLog(t, "writes are refused", why)
-	awaitStatus(t, s, "/health", http.StatusServiceUnavailable)
-	awaitStatus(t, s, "/readyz", http.StatusServiceUnavailable)
+	server.AwaitAnswer(t, s.Endpoint+"/health", http.StatusServiceUnavailable, "")
+	server.AwaitAnswer(t, s.Endpoint+"/readyz", http.StatusServiceUnavailable, "")
 	a := server.Do(t, s.Endpoint, http.MethodPut, keys.Path("/refused"), "value", "1")
 	said(t, a.String(), "not in its data directory")
 	command(t, "", "--endpoints", s.Endpoint, "backup", filepath.Join(t.TempDir(), "backup"))

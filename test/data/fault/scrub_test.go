@@ -174,8 +174,8 @@ func servesOnlyV2(t *testing.T, s *server.Server, v2 content) {
 		t.Errorf("the alarms are %v, %v, or the metric is wrong", r, err)
 	}
 	v2.served(t, s, v2.fill(t, s, 3))
-	awaitStatus(t, s, "/health", http.StatusServiceUnavailable)
-	awaitStatus(t, s, "/health?exclude=CORRUPT", http.StatusOK)
+	server.AwaitAnswer(t, s.Endpoint+"/health", http.StatusServiceUnavailable, "")
+	server.AwaitAnswer(t, s.Endpoint+"/health?exclude=CORRUPT", http.StatusOK, "")
 	command(t, "is damaged", "--endpoints", s.Endpoint, "backup", filepath.Join(t.TempDir(), "file"))
 	command(t, "is damaged", "--endpoints", s.Endpoint, "share", "/d")
 	command(t, "is damaged", "backup", "--data-dir", s.Dir, "--backup-dir", filepath.Join(t.TempDir(), "copy"))

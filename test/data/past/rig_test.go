@@ -12,10 +12,11 @@ import (
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 
 	"pando/client"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 // user has both APIs and the command-line client of some members.
@@ -33,17 +34,13 @@ func connect(t *testing.T, endpoints ...string) *user {
 	var err error
 	u.v2, err = client.New(client.Config{Endpoints: endpoints, Timeout: server.Patience})
 	u.ok(nil, err)
-	u.v3, err = clientv3.New(clientv3.Config{Endpoints: endpoints, Logger: zap.NewNop()})
-	u.ok(nil, err)
-	t.Cleanup(func() { u.v3.Close() })
+	u.v3 = content.Connect(t, endpoints...)
 	return u
 }
 
 func (u *user) ok(_ any, err error) {
 	u.t.Helper()
-	if err != nil {
-		u.t.Fatal(err)
-	}
+	must.Succeed(u.t, err)
 }
 
 func (u *user) command(args ...any) *exec.Cmd {

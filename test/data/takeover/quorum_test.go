@@ -1,7 +1,6 @@
 package takeover
 
 import (
-	"context"
 	"encoding/json"
 	"net/http"
 	"strings"
@@ -32,7 +31,7 @@ func TestMembersWithoutQuorum(t *testing.T) {
 			Dir: v.Dir, Name: strings.TrimPrefix(v.Name, "cluster-"), Client: server.FreeAddr(t),
 			Args: []string{"--heartbeat-interval", "100", "--election-timeout", "500"},
 		})
-		awaitAnswer(t, s)
+		server.AwaitAnswer(t, s.Endpoint+"/version", http.StatusOK, "")
 		tree := server.Do(t, s.Endpoint, http.MethodGet, keys.Path("/", "recursive", "true", "sorted", "true"))
 		timing.AtMost(t, "the first read", time.Since(began), 2*time.Second+3*election)
 		checkStored(t, tree, v)
@@ -56,28 +55,6 @@ func TestMembersWithoutQuorum(t *testing.T) {
 			t.Error(err)
 		}
 	})
-}
-
-// awaitAnswer waits until the client port is open.
-func awaitAnswer(t *testing.T, s *server.Server) {
-	t.Helper()
-	again := time.NewTicker(10 * time.Millisecond)
-	defer again.Stop()
-	c := keys.New(s.Endpoint, 1)
-	defer c.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), server.Patience)
-	defer cancel()
-	for {
-		_, err := c.Do(ctx, http.MethodGet, "/version", nil)
-		if err == nil {
-			return
-		}
-		select {
-		case <-again.C:
-		case <-ctx.Done():
-			t.Fatalf("no answer: %v", err)
-		}
-	}
 }
 
 // checkStored compares what a member shows without its peers: the recorded tree at its index. Entries that change no

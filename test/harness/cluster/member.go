@@ -138,6 +138,14 @@ func (m *Member) Wait(timeout time.Duration) error { return m.process.Wait(timeo
 // Log is what the latest process has written.
 func (m *Member) Log() string { return m.process.Log() }
 
+// Exits waits until the member exits by itself. Any other status ends the test.
+func (m *Member) Exits(status int) {
+	m.cluster.t.Helper()
+	if got := m.process.ExitCode(m.cluster.t); got != status {
+		m.cluster.t.Fatalf("%v has exited with status %d, not %d", m, got, status)
+	}
+}
+
 // AwaitLog waits until the member has written the text. A line may follow what it tells of.
 func (m *Member) AwaitLog(text string) {
 	m.cluster.t.Helper()

@@ -1,8 +1,10 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -28,6 +30,7 @@ func Fetch(c *http.Client, method, url, body string, header ...string) (int, str
 			r.Header.Set(pair[0], pair[1])
 		}
 	}
+	r.Host = cmp.Or(r.Header.Get("Host"), r.Host)
 	answer, err := c.Do(r)
 	if err != nil {
 		return 0, "", err
@@ -35,6 +38,49 @@ func Fetch(c *http.Client, method, url, body string, header ...string) (int, str
 	defer answer.Body.Close()
 	text, err := io.ReadAll(answer.Body)
 	return answer.StatusCode, string(text), err
+}
+
+// FetchOK is Fetch for a request that has to succeed: a status from 300 on is an error.
+func FetchOK(c *http.Client, method, url, body string, header ...string) (string, error) {
+	status, text, err := Fetch(c, method, url, body, header...)
+	if err == nil && status >= http.StatusMultipleChoices {
+		err = fmt.Errorf("%s %s: %d %s: %s", method, url, status, http.StatusText(status), text)
+	}
+	return text, err
+}
+
+// Send is FetchOK with the default client. An error ends the test.
+func Send(t testing.TB, method, url, body string, header ...string) string {
+	t.Helper()
+	text, err := FetchOK(http.DefaultClient, method, url, body, header...)
+	must.Succeed(t, err)
+	return text
+}
+
+// GetJSON decodes the answer to a GET, which has to succeed.
+func GetJSON(t testing.TB, url string, into any) {
+	t.Helper()
+	must.Succeed(t, json.Unmarshal([]byte(Send(t, http.MethodGet, url, "")), into))
+}
+
+// Watchers returns the number of v2 watches at a server.
+func Watchers(t testing.TB, endpoint string) int {
+	t.Helper()
+	var stats struct{ Watchers int }
+	GetJSON(t, endpoint+"/v2/stats/store", &stats)
+	return stats.Watchers
+}
+
+// AwaitAnswer repeats a GET until its answer has a status and contains a text.
+func AwaitAnswer(t testing.TB, url string, status int, text string) {
+	t.Helper()
+	Eventually(t, "GET "+url, func() error {
+		got, body, err := Fetch(http.DefaultClient, http.MethodGet, url, "")
+		if err == nil && (got != status || !strings.Contains(body, text)) {
+			err = fmt.Errorf("got %d %.300q, want %d with %q", got, body, status, text)
+		}
+		return err
+	})
 }
 
 // FormType is the Content-Type of a write to the keys API.

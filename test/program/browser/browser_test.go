@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -107,20 +106,8 @@ func putMany(t testing.TB, c *keys.Client, n int) {
 // askAuth sends a request about the users of the v2 API, as root with the password "r".
 func askAuth(t *testing.T, endpoint, method, path, body string) {
 	t.Helper()
-	q, err := http.NewRequestWithContext(t.Context(), method, endpoint+"/v2/auth"+path, strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	q.Header.Set("Content-Type", "application/json")
-	q.SetBasicAuth("root", "r")
-	a, err := http.DefaultClient.Do(q)
-	if err != nil {
-		t.Fatal(err)
-	}
-	a.Body.Close()
-	if a.StatusCode >= 300 {
-		t.Fatalf("%s %s: %s", method, path, a.Status)
-	}
+	server.Send(t, method, endpoint+"/v2/auth"+path, body,
+		"Content-Type", "application/json", "Authorization", server.BasicAuth("root:r"))
 }
 
 func TestRights(t *testing.T) {

@@ -26,18 +26,10 @@ func TestUndoV3(t *testing.T) {
 // askAs sends a request of the v2 API with a name and a password, and checks its status.
 func askAs(t *testing.T, user, password, method, url string, status int) {
 	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), method, url, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.SetBasicAuth(user, password)
-	a, err := http.DefaultClient.Do(r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	a.Body.Close()
-	if a.StatusCode != status {
-		t.Fatalf("%s %s as %q: %s", method, url, user, a.Status)
+	login := server.BasicAuth(user + ":" + password)
+	got, _, err := server.Fetch(http.DefaultClient, method, url, "", "Authorization", login)
+	if err != nil || got != status {
+		t.Fatalf("%s %s as %q: %d, %v", method, url, user, got, err)
 	}
 }
 

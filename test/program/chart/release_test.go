@@ -8,7 +8,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -73,20 +72,7 @@ func (r *release) url(pod, port int) string {
 }
 
 func (r *release) send(pod int, method, path, body string) (string, error) {
-	request, err := http.NewRequest(method, r.url(pod, 2379)+path, strings.NewReader(body))
-	if err != nil {
-		return "", err
-	}
-	answer, err := r.client.Do(request)
-	if err != nil {
-		return "", err
-	}
-	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
-	if answer.StatusCode >= http.StatusMultipleChoices {
-		err = fmt.Errorf("%s: %s", answer.Status, text)
-	}
-	return string(text), err
+	return server.FetchOK(r.client, method, r.url(pod, 2379)+path, body)
 }
 
 // keepWriting also asks a pod that is not ready: it must not acknowledge what the cluster will lack.

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"errors"
-	"io"
 	"net"
 	"net/http"
 	"strings"
@@ -12,27 +11,16 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
 // get returns status and body of a request that names a host, or that of the URL.
 func get(t *testing.T, method, url, host string) (status int, body string) {
 	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), method, url, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.Host = host
-	resp, err := http.DefaultClient.Do(r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return resp.StatusCode, string(text)
+	status, body, err := server.Fetch(http.DefaultClient, method, url, "", "Host", host)
+	must.Succeed(t, err)
+	return status, body
 }
 
 // TestHostWhitelist: a request for another host gets 421, whatever it is for.

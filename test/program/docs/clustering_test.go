@@ -1,7 +1,6 @@
 package docs
 
 import (
-	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
@@ -112,18 +111,7 @@ func (h *host) ended(how error, orSo string) {
 func (h *host) serves() {
 	h.t.Helper()
 	url := "http://10.0.0." + strings.TrimPrefix(h.name, "node") + ":2379/v2/keys/?quorum=true"
-	server.Eventually(h.t, h.name+" serves", func() error {
-		resp, err := http.Get(url)
-		if err != nil {
-			return err
-		}
-		resp.Body.Close()
-		if resp.StatusCode != http.StatusOK {
-			return fmt.Errorf("%s: %s", url, resp.Status)
-		}
-		return nil
-	})
-
+	server.AwaitAnswer(h.t, url, http.StatusOK, "")
 }
 
 var (

@@ -2,9 +2,7 @@
 package docs
 
 import (
-	"encoding/json"
 	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -201,15 +199,8 @@ func due(t *testing.T, s *server.Server, moment time.Time) []string {
 		Expiration *time.Time
 		Nodes      []node
 	}
-	answer, err := http.Get(s.Endpoint + "/v2/keys/?recursive=true")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer answer.Body.Close()
 	var tree struct{ Node node }
-	if err := json.NewDecoder(answer.Body).Decode(&tree); err != nil {
-		t.Fatal(err)
-	}
+	server.GetJSON(t, s.Endpoint+"/v2/keys/?recursive=true", &tree)
 	var keys []string
 	for rest := []node{tree.Node}; len(rest) > 0; rest = rest[1:] {
 		if rest[0].Expiration != nil && rest[0].Expiration.Before(moment) {

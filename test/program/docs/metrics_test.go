@@ -7,7 +7,6 @@ import (
 	"io"
 	"maps"
 	"net/http"
-	"net/url"
 	"os"
 	"regexp"
 	"slices"
@@ -48,26 +47,14 @@ func (f families) name(sample string) (string, bool) {
 // scrape uses a server in every way that makes families show, and reads what it serves.
 func scrape(t *testing.T) families {
 	s := server.Start(t, server.Options{Args: []string{"--snapshot-count", "5"}})
-	request := func(method, path, body, contentType string) {
-		r, err := http.NewRequest(method, s.Endpoint+path, strings.NewReader(body))
-		if err != nil {
-			t.Fatal(err)
-		}
-		r.Header.Set("Content-Type", contentType)
-		answer, err := http.DefaultClient.Do(r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		answer.Body.Close()
-	}
 	for i := range 10 {
-		request("PUT", "/v2/keys/a", url.Values{"value": {fmt.Sprint(i)}}.Encode(), "application/x-www-form-urlencoded")
+		server.Put(t, s.Endpoint, "/a", fmt.Sprint(i))
 	}
-	request("GET", "/v2/keys/a", "", "")
-	request("GET", "/v2/keys/none", "", "")
-	request("POST", "/v3/kv/put", `{"key":"YQ==","value":"YQ=="}`, "application/json")
+	server.Get(t, s.Endpoint+"/v2/keys/a")
+	server.Get(t, s.Endpoint+"/v2/keys/none")
+	server.Post(t, s.Endpoint+"/v3/kv/put", `{"key":"YQ==","value":"YQ=="}`)
 	// A member that never starts is a peer as well.
-	request("POST", "/v2/members", `{"peerURLs":["http://127.0.0.1:1"]}`, "application/json")
+	server.Post(t, s.Endpoint+"/v2/members", `{"peerURLs":["http://127.0.0.1:1"]}`)
 	for deadline := time.Now().Add(time.Minute); ; {
 		f := read(t, http.DefaultClient, s.Endpoint)
 		if f["pando_peer_active"] != nil || time.Now().After(deadline) {

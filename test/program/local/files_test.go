@@ -3,10 +3,8 @@ package local
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 	"maps"
 	"net"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +16,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -109,29 +108,14 @@ func linkProgram(t *testing.T, dir string) {
 
 func countMembers(t *testing.T, client string) int {
 	t.Helper()
-	resp, err := http.Get(client + "/v2/members")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
 	var list struct{ Members []any }
-	if err := json.Unmarshal(body, &list); err != nil {
-		t.Fatalf("%v: %s", err, body)
-	}
+	server.GetJSON(t, client+"/v2/members", &list)
 	return len(list.Members)
 }
 
 func read(t *testing.T, name string) string {
 	t.Helper()
-	text, err := os.ReadFile("../../../" + name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
+	return string(must.Read(t, "../../../"+name))
 }
 
 // TestProcfile runs the lines of the Procfile as foreman does, where the file says: with bin/pando below.

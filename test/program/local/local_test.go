@@ -4,7 +4,6 @@ package local
 import (
 	"bytes"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -116,13 +115,8 @@ func TestLocalAddresses(t *testing.T) {
 func await(t *testing.T, url, want string) {
 	t.Helper()
 	server.Eventually(t, "GET "+url, func() error {
-		resp, err := http.Get(url)
-		if err != nil {
-			return err
-		}
-		defer resp.Body.Close()
-		body, err := io.ReadAll(resp.Body)
-		if err == nil && !strings.Contains(string(body), want) {
+		_, body, err := server.Fetch(http.DefaultClient, http.MethodGet, url, "")
+		if err == nil && !strings.Contains(body, want) {
 			err = fmt.Errorf("%q, want %s", body, want)
 		}
 		return err

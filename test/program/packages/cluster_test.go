@@ -13,6 +13,7 @@ import (
 
 	"pando/config"
 	"pando/test/harness/hosts"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -32,7 +33,7 @@ func sharedWithPackage(t *testing.T) string {
 	if err := os.Chmod(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	run(t, "sh", "-ec", "cd "+root+"\n"+pack, "sh", server.Build(t), dir, runtime.GOARCH, config.Version)
+	must.Run(t, "sh", "-ec", "cd "+root+"\n"+pack, "sh", server.Build(t), dir, runtime.GOARCH, config.Version)
 	return dir
 }
 

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"runtime"
@@ -18,26 +17,17 @@ import (
 	"testing"
 
 	"pando/config"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 )
 
 const root = "../../.."
 
-// run runs a command and returns what it writes.
-func run(t *testing.T, name string, args ...string) string {
-	t.Helper()
-	out, err := exec.Command(name, args...).CombinedOutput()
-	if err != nil {
-		t.Fatalf("%s %s: %v\n%s", name, strings.Join(args, " "), err, out)
-	}
-	return string(out)
-}
-
 // release runs `make release` for this machine into a new folder.
 func release(t *testing.T, umask string) string {
 	t.Helper()
 	dir := t.TempDir()
-	run(t, "sh", "-c", "umask "+umask+` && exec make -C "$1" release ARCHS="$2" DIST="$3" ALLOW_OLD_GO=yes`,
+	must.Run(t, "sh", "-c", "umask "+umask+` && exec make -C "$1" release ARCHS="$2" DIST="$3" ALLOW_OLD_GO=yes`,
 		"sh", root, runtime.GOARCH, dir)
 	return dir
 }
@@ -77,7 +67,7 @@ func TestRelease(t *testing.T) {
 			t.Errorf("%s: two runs differ: %d and %d bytes, %v, %v", kind, len(a), len(b), errA, errB)
 		}
 	}
-	run(t, "sh", "-c", `cd "$1" && sha256sum --check --strict SHA256SUMS`, "sh", first)
+	must.Run(t, "sh", "-c", `cd "$1" && sha256sum --check --strict SHA256SUMS`, "sh", first)
 	t.Run("deb", func(t *testing.T) { checkDebian(t, one(t, first, "*.deb")) })
 	t.Run("archive", func(t *testing.T) { checkArchive(t, one(t, first, "*.tar.gz"), one(t, first, "*.cdx.json")) })
 }
@@ -85,7 +75,7 @@ func TestRelease(t *testing.T) {
 // checkDebian: the package has what it says, and its unit starts the program that it brings.
 func checkDebian(t *testing.T, deb string) {
 	dir := t.TempDir()
-	run(t, "dpkg-deb", "--raw-extract", deb, dir)
+	must.Run(t, "dpkg-deb", "--raw-extract", deb, dir)
 	want := []string{
 		"/DEBIAN/control", "/DEBIAN/md5sums", "/DEBIAN/postinst", "/DEBIAN/postrm", "/DEBIAN/prerm",
 		"/usr/bin/pando", "/usr/lib/systemd/system/pando.service",
@@ -103,13 +93,13 @@ func checkDebian(t *testing.T, deb string) {
 	if got := slices.Sorted(slices.Values(files(t, dir))); !slices.Equal(got, want) {
 		t.Errorf("files %q, want %q", got, want)
 	}
-	if got := run(t, "dpkg-deb", "--field", deb, "Version"); strings.TrimSpace(got) != config.Version {
+	if got := must.Run(t, "dpkg-deb", "--field", deb, "Version"); strings.TrimSpace(got) != config.Version {
 		t.Errorf("version %s", got)
 	}
 	for _, script := range []string{"postinst", "postrm", "prerm"} {
-		run(t, "sh", "-n", filepath.Join(dir, "DEBIAN", script))
+		must.Run(t, "sh", "-n", filepath.Join(dir, "DEBIAN", script))
 	}
-	if got := run(t, filepath.Join(dir, "usr/bin/pando"), "version"); !regexp.MustCompile(`\APando ` + config.Version + `\ncommit  ([0-9a-f]{40}|not known)`).MatchString(got) {
+	if got := must.Run(t, filepath.Join(dir, "usr/bin/pando"), "version"); !regexp.MustCompile(`\APando ` + config.Version + `\ncommit  ([0-9a-f]{40}|not known)`).MatchString(got) {
 		t.Errorf("pando version: %s", got)
 	}
 	unit, err := os.ReadFile(filepath.Join(dir, "usr/lib/systemd/system/pando.service"))
@@ -121,10 +111,10 @@ func checkDebian(t *testing.T, deb string) {
 // checkArchive: the program in the archive is the one that the list of modules is about.
 func checkArchive(t *testing.T, archive, list string) {
 	dir := t.TempDir()
-	run(t, "tar", "--extract", "--file", archive, "--directory", dir)
+	must.Run(t, "tar", "--extract", "--file", archive, "--directory", dir)
 	one(t, dir, "*/docs/clustering.md")
-	run(t, "bash", "-c", `. "$0" && complete -p pando`, one(t, dir, "*/completions/pando.bash"))
-	checkManPage(t, run(t, "cat", one(t, dir, "*/pando.1")))
+	must.Run(t, "bash", "-c", `. "$0" && complete -p pando`, one(t, dir, "*/completions/pando.bash"))
+	checkManPage(t, must.Run(t, "cat", one(t, dir, "*/pando.1")))
 	program, err := os.ReadFile(one(t, dir, "*/pando"))
 	if err != nil {
 		t.Fatal(err)

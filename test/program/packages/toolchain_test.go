@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"pando/test/harness/must"
 )
 
 // withGo runs a command line in the checkout, with a go that only prints a version.
@@ -47,7 +49,7 @@ func TestVulnerableGoIsRefused(t *testing.T) {
 // Most of Pando's packages compile only on Linux.
 func TestOtherSystemsCompileOnlyTheAdvice(t *testing.T) {
 	for _, system := range []string{"darwin", "windows"} {
-		got := run(t, "env", "GOOS="+system, "go", "list", "-f", "{{.Imports}}", root)
+		got := must.Run(t, "env", "GOOS="+system, "go", "list", "-f", "{{.Imports}}", root)
 		if got != "[fmt os]\n" {
 			t.Errorf("on %s, the program imports %s", system, got)
 		}

@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
@@ -74,9 +75,7 @@ func (g *rig) want(status int, login, request string, headers ...string) string 
 
 func (g *rig) ok(_ any, err error) {
 	g.t.Helper()
-	if err != nil {
-		g.t.Fatal(err)
-	}
+	must.Succeed(g.t, err)
 }
 
 func (g *rig) denied(answer any, err error) {

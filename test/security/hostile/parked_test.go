@@ -1,31 +1,14 @@
 package hostile
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
 	"strings"
 	"testing"
 
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
-
-// watchers is how many watches the server knows of.
-func (g *rig) watchers() int {
-	g.t.Helper()
-	resp, err := http.Get(g.Endpoint + "/v2/stats/store")
-	if err != nil {
-		g.t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	var stats struct{ Watchers int }
-	if err := json.NewDecoder(resp.Body).Decode(&stats); err != nil {
-		g.t.Fatal(err)
-	}
-	return stats.Watchers
-}
 
 // watch begins n watches of the crowd's key, each on a connection of its own.
 func (g *rig) watch(n int, parameters string) []*client {
@@ -52,7 +35,7 @@ func TestHalfOfTheWatchersGoAway(t *testing.T) {
 	for _, c := range g.watch(100, "") { // what is allocated once, is
 		c.Close()
 	}
-	server.Until(t, "the first have left", func() bool { return g.watchers() == 0 })
+	server.Until(t, "the first have left", func() bool { return server.Watchers(g.t, g.Endpoint) == 0 })
 	memory, sockets := g.rss(), g.sockets()
 	clients := g.watch(n, "")
 	grown := g.rss() - memory
@@ -82,7 +65,7 @@ func TestHalfOfTheWatchersGoAway(t *testing.T) {
 			stay = append(stay, c)
 		}
 	}
-	server.Until(t, "half of them have left", func() bool { return g.watchers() == len(stay) })
+	server.Until(t, "half of them have left", func() bool { return server.Watchers(g.t, g.Endpoint) == len(stay) })
 	if status := g.ask("PUT /v2/keys/crowd" + host + form + "Content-Length: 7\r\n\r\nvalue=x"); status != 201 {
 		t.Fatal(status)
 	}
@@ -111,7 +94,7 @@ func TestHalfOfTheWatchersGoAway(t *testing.T) {
 			t.Fatal(status)
 		}
 	}
-	if n := g.watchers(); n != 0 {
+	if n := server.Watchers(g.t, g.Endpoint); n != 0 {
 		t.Errorf("%d watches are left", n)
 	}
 	for _, c := range clients {
@@ -150,7 +133,7 @@ func TestStreamsThatNobodyReads(t *testing.T) {
 	for _, c := range deaf[:50] {
 		c.Close()
 	}
-	server.Until(t, "who left has left", func() bool { return g.watchers() <= 50+len(waiting)+1 })
+	server.Until(t, "who left has left", func() bool { return server.Watchers(g.t, g.Endpoint) <= 50+len(waiting)+1 })
 	if err := g.Stop(); err != nil {
 		t.Error(err)
 	}

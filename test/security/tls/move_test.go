@@ -58,18 +58,10 @@ func TestMove(t *testing.T) {
 
 func (c *cluster) setPeerURL(id, url string) (status int) {
 	c.t.Helper()
-	server.Eventually(c.t, "a new peer URL", func() error {
-		r, err := http.NewRequest(http.MethodPut, c.members[0].Endpoint+"/v2/members/"+id, strings.NewReader(`{"peerURLs":["`+url+`"]}`))
-		if err != nil {
-			return err
-		}
-		r.Header.Set("Content-Type", "application/json")
-		resp, err := client(nil).Do(r)
-		if err != nil {
-			return err
-		}
-		status = resp.StatusCode
-		return resp.Body.Close()
+	server.Eventually(c.t, "a new peer URL", func() (err error) {
+		status, _, err = server.Fetch(client(nil), http.MethodPut, c.members[0].Endpoint+"/v2/members/"+id,
+			`{"peerURLs":["`+url+`"]}`, "Content-Type", "application/json")
+		return err
 	})
 	return status
 }

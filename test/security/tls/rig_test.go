@@ -84,11 +84,8 @@ func newAuthorities(t *testing.T) *authorities {
 
 // put writes a key through a client.
 func put(c *http.Client, endpoint, key, value string) error {
-	status, body, err := server.Fetch(c, http.MethodPut, endpoint+"/v2/keys/"+key, "value="+value,
+	_, err := server.FetchOK(c, http.MethodPut, endpoint+"/v2/keys/"+key, "value="+value,
 		"Content-Type", server.FormType)
-	if status >= 300 {
-		return fmt.Errorf("PUT %s: %d %s", key, status, body)
-	}
 	return err
 }
 

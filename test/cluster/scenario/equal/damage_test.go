@@ -34,15 +34,15 @@ func TestDamagedMemberNeverServes(t *testing.T) {
 	m.Launch()
 	neverServes(t, m)
 	m.AwaitLog("Remove it from the cluster")
-	answers(t, m, "/v2/keys/k", 503, "differs from the majority")
-	answers(t, m, "/v2/snapshot", 503, "differs from the majority")
-	answers(t, m, "/health?serializable=true", 503, "ALARM CORRUPT")
-	answers(t, m, "/readyz", 503, "[-]data_corruption")
-	answers(t, m, "/livez", 200, "ok")
-	answers(t, m, "/metrics", 200, "\npando_quarantined 1")
-	answers(t, all[0], "/metrics", 200, "\npando_members_differing 1")
-	answers(t, all[0], "/health", 200, `{"health": "true"}`)
-	answers(t, all[0], "/ui/cluster.json", 200, `"differs":"differs from the majority`)
+	server.AwaitAnswer(t, m.Endpoint+"/v2/keys/k", 503, "differs from the majority")
+	server.AwaitAnswer(t, m.Endpoint+"/v2/snapshot", 503, "differs from the majority")
+	server.AwaitAnswer(t, m.Endpoint+"/health?serializable=true", 503, "ALARM CORRUPT")
+	server.AwaitAnswer(t, m.Endpoint+"/readyz", 503, "[-]data_corruption")
+	server.AwaitAnswer(t, m.Endpoint+"/livez", 200, "ok")
+	server.AwaitAnswer(t, m.Endpoint+"/metrics", 200, "\npando_quarantined 1")
+	server.AwaitAnswer(t, all[0].Endpoint+"/metrics", 200, "\npando_members_differing 1")
+	server.AwaitAnswer(t, all[0].Endpoint+"/health", 200, `{"health": "true"}`)
+	server.AwaitAnswer(t, all[0].Endpoint+"/ui/cluster.json", 200, `"differs":"differs from the majority`)
 	must.Return(t)(client(t, m).AlarmDisarm(server.Context(t), &clientv3.AlarmMember{}))
 	alarms(t, m, 1)
 	alarms(t, all[0], 1)
@@ -121,7 +121,7 @@ func TestLeaderIsDamagedWhileItRuns(t *testing.T) {
 	other.MustPut("/later", "written meanwhile")
 
 	alter(t, m, bad, good)
-	answers(t, m, "/v2/keys/later?wait=true&waitIndex=1", 200, "written meanwhile")
+	server.AwaitAnswer(t, m.Endpoint+"/v2/keys/later?wait=true&waitIndex=1", 200, "written meanwhile")
 	hasKey(t, m)
 	alarms(t, other, 0)
 }
@@ -134,20 +134,20 @@ func TestNoMajorityStopsNobody(t *testing.T) {
 	alter(t, m, good, bad)
 	for _, m := range all[:2] {
 		alarms(t, m, 2)
-		answers(t, m, "/v2/keys/k", 200, good)
-		answers(t, m, "/readyz", 200, "ok")
+		server.AwaitAnswer(t, m.Endpoint+"/v2/keys/k", 200, good)
+		server.AwaitAnswer(t, m.Endpoint+"/readyz", 200, "ok")
 	}
 	all[2].Start()
-	answers(t, m, "/health", 503, "CORRUPT")
+	server.AwaitAnswer(t, m.Endpoint+"/health", 503, "CORRUPT")
 	alarms(t, all[0], 1)
 
 	// The operator can overrule the verdict in two ways.
 	m.Stop()
 	m.Start(unchecked, never)
-	answers(t, m, "/v2/keys/k", 200, good)
+	server.AwaitAnswer(t, m.Endpoint+"/v2/keys/k", 200, good)
 	m.Stop()
 	m.Start("--force-new-cluster")
-	answers(t, m, "/v2/keys/k", 200, good)
+	server.AwaitAnswer(t, m.Endpoint+"/v2/keys/k", 200, good)
 }
 
 // TestCopyDecidesNoTie: a member that is added during a tie copies the leader, here the wrong side.
@@ -196,10 +196,10 @@ func TestQuarantinedMemberHandsItsLogOver(t *testing.T) {
 	damaged.Kill()
 	damaged.Launch()
 	behind.Start()
-	answers(t, behind, "/v2/keys/missed?quorum=true", 200, "acknowledged")
+	server.AwaitAnswer(t, behind.Endpoint+"/v2/keys/missed?quorum=true", 200, "acknowledged")
 	behind.MustPut("/later", "")
 	hasKey(t, behind)
-	answers(t, behind, "/v2/stats/self", 200, "StateLeader")
+	server.AwaitAnswer(t, behind.Endpoint+"/v2/stats/self", 200, "StateLeader")
 	neverServes(t, damaged)
 }
 
@@ -211,10 +211,10 @@ func TestHealthDuringNoSpace(t *testing.T) {
 		_, err := kv.Put(server.Context(t), "large", strings.Repeat("x", 100_000))
 		return err != nil
 	})
-	answers(t, m, "/health", 503, "ALARM NOSPACE")
-	answers(t, m, "/health?exclude=NOSPACE", 200, `{"health": "true"}`)
+	server.AwaitAnswer(t, m.Endpoint+"/health", 503, "ALARM NOSPACE")
+	server.AwaitAnswer(t, m.Endpoint+"/health?exclude=NOSPACE", 200, `{"health": "true"}`)
 	deleted, err := kv.Delete(server.Context(t), "large")
 	must.Return(t)(deleted, err)
 	must.Return(t)(kv.Compact(server.Context(t), deleted.Header.Revision))
-	answers(t, m, "/health", 200, `{"health": "true"}`)
+	server.AwaitAnswer(t, m.Endpoint+"/health", 200, `{"health": "true"}`)
 }

@@ -136,5 +136,5 @@ func TestHealthNeedsReads(t *testing.T) {
 		t.Errorf("%v, %v", r, err)
 	}
 	c.Heal()
-	answers(t, m, "/health", 200, "true")
+	server.AwaitAnswer(t, m.Endpoint+"/health", 200, "true")
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/server"
 )
 
 // TestIdleDatabaseIsNotReadAgain: a member that does read agrees, and damage is found all the same.
@@ -19,6 +20,6 @@ func TestIdleDatabaseIsNotReadAgain(t *testing.T) {
 	members[0].Start()
 	agree(t, members...)
 	alter(t, members[1], good, bad)
-	answers(t, members[1], "/v2/keys/k", 503, "corrupt cluster")
+	server.AwaitAnswer(t, members[1].Endpoint+"/v2/keys/k", 503, "corrupt cluster")
 	alarms(t, members[2], 1)
 }

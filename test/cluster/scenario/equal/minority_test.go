@@ -43,7 +43,7 @@ func TestTwoOfFiveElectNobody(t *testing.T) {
 		m.Launch()
 	}
 	for _, m := range c.Without(damaged) {
-		answers(t, m, "/v2/keys/missed?quorum=true", 200, "acknowledged")
+		server.AwaitAnswer(t, m.Endpoint+"/v2/keys/missed?quorum=true", 200, "acknowledged")
 	}
 }
 

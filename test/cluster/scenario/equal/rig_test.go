@@ -13,11 +13,11 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/must"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 const (
@@ -34,10 +34,7 @@ const (
 var padding = strings.Repeat(".", 2000)
 
 func client(t *testing.T, members ...*cluster.Member) *clientv3.Client {
-	c, err := clientv3.New(clientv3.Config{Endpoints: cluster.Endpoints(members), Logger: zap.NewNop()})
-	must.Return(t)(c, err)
-	t.Cleanup(func() { c.Close() })
-	return c
+	return content.Connect(t, cluster.Endpoints(members)...)
 }
 
 // withKeys starts a cluster that has the key k in both APIs.
@@ -72,18 +69,6 @@ func alter(t *testing.T, m *cluster.Member, from, to string) {
 	for _, at := range regexp.MustCompile(from).FindAllIndex(data, -1) {
 		must.Return(t)(file.WriteAt([]byte(to), int64(at[0])))
 	}
-}
-
-// answers waits until a GET is answered with a status and a text.
-func answers(t *testing.T, m *cluster.Member, target string, status int, text string) {
-	t.Helper()
-	server.Eventually(t, fmt.Sprint(m, " answers ", target, " with ", text), func() error {
-		r, err := m.Request(cluster.Patience, "GET", target, "")
-		if err == nil && (r.Status != status || !bytes.Contains(r.Body, []byte(text))) {
-			err = fmt.Errorf("%d %.300s", r.Status, r.Body)
-		}
-		return err
-	})
 }
 
 // neverServes reads from a starting member until it says that it is quarantined.

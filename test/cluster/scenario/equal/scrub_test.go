@@ -10,6 +10,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/must"
+	"pando/test/harness/server"
 )
 
 const scrubOften = "--scrub-every=50ms"
@@ -20,7 +21,7 @@ func TestScrubQuarantines(t *testing.T) {
 	c, all := withKeys(t, cluster.Options{Size: 3, Args: []string{scrubOften, never}, Insist: true})
 	m := c.AwaitLeader()
 	alter(t, m, good, flipped)
-	answers(t, m, "/v2/keys/k", 503, "has a damaged v3 database")
+	server.AwaitAnswer(t, m.Endpoint+"/v2/keys/k", 503, "has a damaged v3 database")
 	other := c.AwaitLeader(c.Without(m)...)
 	alarms(t, other, 1)
 	m.Kill()

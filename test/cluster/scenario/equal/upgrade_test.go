@@ -61,7 +61,7 @@ func TestMajorityWithoutDatabase(t *testing.T) {
 	c, keeper, joined := leftWithoutKeys(t)
 	upgrade(joined[0], joined[1], keeper)
 	for _, m := range joined {
-		answers(t, m, "/v2/keys/k", 503, "lacks the v3 keys")
+		server.AwaitAnswer(t, m.Endpoint+"/v2/keys/k", 503, "lacks the v3 keys")
 	}
 	alarms(t, keeper, 2)
 	c.AwaitLeader(keeper)
@@ -87,7 +87,7 @@ func TestMajorityWithLaterDatabase(t *testing.T) {
 	keeper.AwaitLog("this member may have the only copy")
 	for _, m := range c.Members() {
 		alarms(t, m, 3)
-		answers(t, m, "/v2/keys/k", 200, good)
+		server.AwaitAnswer(t, m.Endpoint+"/v2/keys/k", 200, good)
 	}
 	hasKey(t, keeper)
 }
@@ -164,6 +164,6 @@ func TestDatabaseMovedAway(t *testing.T) {
 		all[1].Launch(unchecked, never)
 		reads(want)
 		c.AwaitLeader()
-		answers(t, all[0], "/v2/keys/k", 200, good)
+		server.AwaitAnswer(t, all[0].Endpoint+"/v2/keys/k", 200, good)
 	}
 }

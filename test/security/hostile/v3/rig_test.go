@@ -16,11 +16,11 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 
 	"pando/test/harness/certs"
 	"pando/test/harness/must"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 // way is how a client reaches the v3 API.
@@ -85,10 +85,7 @@ func newRig(t *testing.T, w way, flags ...string) *rig {
 }
 
 func connect(t *testing.T, endpoint string, trust *tls.Config) *clientv3.Client {
-	c, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, TLS: trust, Logger: zap.NewNop()})
-	must.Succeed(t, err)
-	t.Cleanup(func() { c.Close() })
-	return c
+	return content.ConnectWith(t, clientv3.Config{Endpoints: []string{endpoint}, TLS: trust})
 }
 
 // fill puts n values of a mebibyte below big/.
