@@ -9,6 +9,7 @@ import (
 
 	"pando/internal/cluster/peer"
 	"pando/internal/cluster/start/bootstrap"
+	"pando/internal/cluster/start/founding"
 	"pando/internal/host/datadir"
 	"pando/internal/host/wait"
 	"pando/internal/member/housekeeping"
@@ -99,11 +100,20 @@ func (p *parts) watchEngine(ctx context.Context) {
 // watchDisks ends a member that began on an empty mount point, once its real disk is there.
 func (p *parts) watchDisks(ctx context.Context) {
 	for wait.Beat(ctx, time.Second) {
-		if p.begin.DiskReturned(p.member.MemberID()) {
+		disk := p.begin.ReturnedDisk(p.member.MemberID())
+		if disk != nil && (disk.OtherMember || !p.mayHaveFollowed(disk.Mark)) {
 			p.member.Suspend(datadir.ErrDisplaced) // the stop must write nothing to that disk
 			p.member.Database().SetDisplaced(true)
 			p.fail(fmt.Errorf("%w. What it has written stays beneath the mount point", bootstrap.ErrDisksChanged))
 			return
 		}
 	}
+}
+
+// mayHaveFollowed reports whether the cluster with the given founding mark may count on entries that
+// this member has acknowledged. A start on an older log would take those back.
+func (p *parts) mayHaveFollowed(mark string) bool {
+	m := p.member
+	hadLeader := !founding.Blank(m.View()) || !m.Status().LeaderSince.IsZero()
+	return hadLeader && !m.Alone() && p.links.MayBelongTo(mark)
 }

@@ -126,38 +126,81 @@ func TestDiskReturnsAfterARepair(t *testing.T) {
 	}
 }
 
-// Without --repair, an empty member takes the silence of its peers for a new cluster. It then
-// acknowledges writes under its old ID, so it must not return to its disk by itself.
+// catchUpBeneath restarts a cluster, the late members first and without their disks. Without
+// --repair, they take the silence of their peers for a new cluster, and begin under their old IDs.
+func catchUpBeneath(t *testing.T, c *cluster.Cluster, late int) (disks []disk) {
+	all := c.Members()
+	for _, m := range all {
+		server.Eventually(t, "the mark on the disk", func() error {
+			_, err := os.Stat(m.Dir + "/member/founding")
+			return err
+		})
+	}
+	for _, m := range all {
+		m.Kill()
+	}
+	for _, m := range all[:late] {
+		disks = append(disks, moveToDisk(t, m.Dir))
+		m.Launch("--repair=false")
+		m.AwaitLog("serving peer requests")
+	}
+	for _, m := range all[late:] {
+		m.Launch()
+	}
+	whole(t, c)
+	all[0].MustPut("/beneath", value)
+	return disks
+}
+
+// The member has acknowledged writes, so it must not return to its disk by itself.
 func TestMemberCatchesUpBeneathItsMountPoint(t *testing.T) {
 	t.Parallel()
-	c, all := start(t, 3)
-	m := all[0]
-	hasMark := func() bool {
-		_, err := os.Stat(m.Dir + "/member/founding")
-		return err == nil
+	for _, content := range []string{"a mark", "no mark"} {
+		t.Run(content, func(t *testing.T) {
+			c, all := start(t, 3)
+			m, d := all[0], catchUpBeneath(t, c, 1)[0]
+			if content == "no mark" { // as etcd leaves it
+				remove(t, d.files+"/member/founding")
+			}
+			d.mount()
+			m.AwaitLog("writes are refused")
+			m.AwaitLog("hidden by a disk")
+			all[1].MustPut("/meanwhile", value)
+			timing.Hold(2 * time.Second)
+			if strings.Contains(m.Log(), "starting again") {
+				t.Fatal("the member has returned to its outdated disk")
+			}
+			m.Kill()
+			m.Launch()
+			whole(t, c)
+			says(t, m, "/v2/keys/beneath", "", 200, value)
+			says(t, m, "/v2/keys/meanwhile", "", 200, value)
+		})
 	}
-	server.Until(t, "the mark on the disk", hasMark)
-	for _, each := range all {
-		each.Kill()
-	}
-	d := moveToDisk(t, m.Dir)
-	m.Launch("--repair=false")
-	m.AwaitLog("serving peer requests")
-	all[1].Launch()
-	all[2].Launch()
-	whole(t, c)
-	server.Until(t, "the mark beneath the mount point", hasMark)
-	m.MustPut("/beneath", value)
+}
 
-	d.mount()
-	m.AwaitLog("writes are refused")
-	m.AwaitLog("hidden by a disk")
-	all[1].MustPut("/meanwhile", value)
-	m.Kill()
-	m.Launch()
-	whole(t, c)
-	says(t, m, "/v2/keys/beneath", "", 200, value)
-	says(t, m, "/v2/keys/meanwhile", "", 200, value)
+// These are the steps of docs/reference/repair.md.
+func TestHiddenMembersAreRepairedOneAtATime(t *testing.T) {
+	t.Parallel()
+	c, all := start(t, 5)
+	disks := catchUpBeneath(t, c, 2)
+	for i, d := range disks {
+		d.mount()
+		all[i].AwaitLog("hidden by a disk")
+	}
+	for i, d := range disks {
+		d.unmount()
+		says(t, all[i], "/v2/keys/queue", "value=1", 201, "create")
+		all[i].MustPut("/unmounted", value)
+	}
+	for i, d := range disks {
+		all[i].Stop()
+		d.mount()
+		all[i].Launch()
+		whole(t, c)
+		says(t, all[i], "/v2/keys/beneath", "", 200, value)
+		says(t, all[i], "/v2/keys/unmounted", "", 200, value)
+	}
 }
 
 // The empty server beneath the mount points has the same IDs as the real one, and a longer log.

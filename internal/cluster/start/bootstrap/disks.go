@@ -111,23 +111,36 @@ func (s *Start) WhileUnchanged(ctx context.Context, await func(context.Context) 
 	return err
 }
 
-// DiskReturned reports whether a disk with other data was mounted over the files of the running
-// member. An empty disk or a copy of those files does not count: a start on it would lose writes.
-func (s *Start) DiskReturned(member uint64) bool {
+// Disk is a disk that was mounted over the files of the running member.
+type Disk struct {
+	OtherMember bool   // its data has another member ID, so the running member is a replacement
+	Mark        string // the founding mark on it, or ""
+}
+
+// ReturnedDisk returns a disk with other data that hides the files of the running member, or nil.
+// An empty disk or a copy of those files does not count: a start on it would lose writes.
+func (s *Start) ReturnedDisk(member uint64) *Disk {
 	if slices.EqualFunc(directoriesOf(s.Config), s.opened, os.SameFile) {
-		return false // this spares an idle member the search for its mount points
+		return nil // this spares an idle member the search for its mount points
 	}
 	cfg, now := s.Config, mountsOf(s.Config)
 	if len(now[0]) <= len(s.mounts[0]) && len(now[1]) <= len(s.mounts[1]) {
-		return false
+		return nil
 	}
 	owner, _, err := wal.Owner(s.disk, cfg.WALDir)
-	if _, missing := s.disk.Stat(cfg.SnapDir); err != nil || missing != nil {
-		return false
+	_, missing := s.disk.Stat(cfg.SnapDir)
+	if err != nil || missing != nil {
+		return nil
 	}
-	return owner.NodeID != member ||
-		repair.OpenJournal(s.disk, cfg).Notes().Member != s.Journal.Notes().Member ||
-		founding.Load(s.disk, cfg.DataDir, s.log).String() != s.Mark.String()
+	noted := repair.OpenJournal(s.disk, cfg).Notes().Member
+	disk := &Disk{
+		OtherMember: owner.NodeID != member || noted != 0 && noted != member,
+		Mark:        founding.Load(s.disk, cfg.DataDir, s.log).String(),
+	}
+	if owner.NodeID == member && noted == s.Journal.Notes().Member && disk.Mark == s.Mark.String() {
+		return nil
+	}
+	return disk
 }
 
 // AwaitCalm follows ErrDisksChanged: somebody may still be copying files. It returns nil when this

@@ -112,7 +112,7 @@ func (s *Start) logResume(who string) {
 func (s *Start) Hooks(n Network, tree *store.Store) raft.Config {
 	hooks := raft.Config{
 		Bootstrap:      func() (raft.Bootstrap, error) { return s.First(s.life, n) },
-		Hidden:         s.DiskReturned,
+		Hidden:         func(member uint64) bool { return s.ReturnedDisk(member) != nil },
 		BeforeTakeOver: func(database string) error { return s.beforeTakeOver(s.life, n, database) },
 		BeforeForce: func(c recovery.Abandoned) error {
 			_, restored := tree.Members()

@@ -38,6 +38,14 @@ func (a *Abstention) FoundedPeer() uint64 {
 	return a.markedPeer.Load()
 }
 
+// MayBelongTo reports whether this member's cluster can be the one that a disk with the given mark
+// is from. A disk without a mark can be from any cluster.
+func (a *Abstention) MayBelongTo(mark string) bool {
+	own := a.Mark.String()
+	awaitsMark := own == "" && a.markedPeer.Load() != 0
+	return mark == "" || mark == own || awaitsMark
+}
+
 // AllowVotes says whether a roll call has shown that this member's vote can lose no write.
 func (a *Abstention) AllowVotes(allowed bool) { a.votesAllowed.Store(allowed) }
 

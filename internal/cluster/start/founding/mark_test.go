@@ -49,6 +49,28 @@ func TestADamagedMarkIsNone(t *testing.T) {
 	}
 }
 
+func TestAMissingMarkProvesNoOtherCluster(t *testing.T) {
+	for name, c := range map[string]struct {
+		own, onDisk string
+		markedPeer  uint64
+		want        bool
+	}{
+		"the same mark":                  {"A", "A", 0, true},
+		"a disk from etcd":               {"A", "", 0, true},
+		"about to get the leader's mark": {"", "A", 2, true},
+		"another mark":                   {"B", "A", 2, false},
+		"a new cluster":                  {"", "A", 0, false},
+	} {
+		var a Abstention
+		a.Mark, _ = newMark(t)
+		a.MetMarked(c.markedPeer)
+		a.Mark.take(c.own)
+		if got := a.MayBelongTo(c.onDisk); got != c.want {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
+
 func TestOnlyTheMemberItselfAnswers(t *testing.T) {
 	for name, c := range map[string]struct {
 		who      peer.Identity
