@@ -3,6 +3,7 @@
 package kubernetes
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -114,20 +115,23 @@ func (c *controlPlane) pages() {
 func (c *controlPlane) join() {
 	t, first, n := c.t, c.nodes[0], newNode(c.t, len(c.nodes)+1)
 	n.prepareJoin(first)
+	before, _ := c.promotions()
 	kubeadm := n.kubeadm("join phase etcd-join --config " + configFile)
-	await(t, "kubeadm writes the pod", func() error {
+	// kubeadm repeats a request that has timed out, but it gives up if it is held while it connects.
+	await(t, "kubeadm asks for the promotion", func() error {
 		if !kubeadm.running() {
 			t.Fatalf("kubeadm has ended early: %s", &kubeadm.output)
 		}
-		if text, _ := os.ReadFile(n.path(manifests + "etcd.yaml")); !strings.Contains(string(text), "\nstatus:") {
-			return os.ErrNotExist
+		if started, _ := c.promotions(); started == before {
+			return errors.New("no request has come")
 		}
 		return nil
 	})
 	must.Succeed(t, kubeadm.cmd.Process.Signal(syscall.SIGSTOP))
-	for _, member := range c.nodes {
-		member.awaitNoPromotion()
-	}
+	server.Until(t, "the answer, which waits a moment for the learner", func() bool {
+		started, ended := c.promotions()
+		return started == ended
+	})
 	n.startEtcd()
 	c.nodes = append(c.nodes, n)
 	c.hasObjects(n)
@@ -144,20 +148,18 @@ func (c *controlPlane) join() {
 	n.register(c.api)
 }
 
-// awaitNoPromotion waits until the node's member has answered all requests to promote a learner.
-// Such a request waits a moment for the learner, and kubeadm may have sent one before it was held.
-func (n *node) awaitNoPromotion() {
+// promotions counts the requests to promote a learner, at all members.
+func (c *controlPlane) promotions() (started, ended float64) {
 	const labels = `{grpc_method="MemberPromote",grpc_service="etcdserverpb.Cluster",grpc_type="unary"}`
-	await(n.t, "no promotion is under way", func() error {
-		page := server.Get(n.t, n.metricsURL()+"/metrics")
-		started, err := server.ParseMetric(page, "grpc_server_started_total"+labels)
-		must.Succeed(n.t, err)
-		ended, _ := server.ParseMetric(page, "grpc_server_handling_seconds_count"+labels) // missing if 0
-		if started > ended {
-			return fmt.Errorf("%v of %v requests have ended", ended, started)
-		}
-		return nil
-	})
+	for _, n := range c.nodes {
+		page := server.Get(c.t, n.metricsURL()+"/metrics")
+		asked, err := server.ParseMetric(page, "grpc_server_started_total"+labels)
+		must.Succeed(c.t, err)
+		answered, _ := server.ParseMetric(page, "grpc_server_handling_seconds_count"+labels) // missing if 0
+		started += asked
+		ended += answered
+	}
+	return started, ended
 }
 
 // member returns a node's entry in the list of members, or nil.
