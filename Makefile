@@ -72,10 +72,11 @@ tested-binary:
 endif
 
 # A test that lacks a program is skipped here even if CI is set, because this target installs nothing.
-# The longest packages are named so that they start first.
+# The longest packages are named so that they start first. What only long tests need is not even compiled.
+WITH_TESTS = $(or $(shell go list -e -find -buildvcs=false -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...),./...)
 .PHONY: test
 test: tested-binary ## units, conformance, simulation, and the binary on both APIs, alone and as a cluster; needs only Go
-	@CI= $(TEST) -p $(JOBS) -parallel $(JOBS) ./raft ./test/conformance ./...
+	@CI= $(TEST) -p $(JOBS) -parallel $(JOBS) ./raft ./test/conformance $(WITH_TESTS)
 
 # What cannot be installed is skipped, and listed at the end. The first words are for make -n, which runs each line that has
 # $(MAKE) in it.
