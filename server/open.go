@@ -9,7 +9,6 @@ import (
 
 	"pando/internal/cluster/peer"
 	"pando/internal/cluster/start/bootstrap"
-	"pando/internal/cluster/start/founding"
 	"pando/internal/host/datadir"
 	"pando/internal/host/wait"
 	"pando/internal/member/housekeeping"
@@ -101,19 +100,11 @@ func (p *parts) watchEngine(ctx context.Context) {
 func (p *parts) watchDisks(ctx context.Context) {
 	for wait.Beat(ctx, time.Second) {
 		disk := p.begin.ReturnedDisk(p.member.MemberID())
-		if disk != nil && (disk.OtherMember || !p.mayHaveFollowed(disk.Mark)) {
+		if disk != nil && (disk.OtherMember || !p.links.MayHaveFollowed(disk.Mark)) {
 			p.member.Suspend(datadir.ErrDisplaced) // the stop must write nothing to that disk
 			p.member.Database().SetDisplaced(true)
 			p.fail(fmt.Errorf("%w. What it has written stays beneath the mount point", bootstrap.ErrDisksChanged))
 			return
 		}
 	}
-}
-
-// mayHaveFollowed reports whether the cluster with the given founding mark may count on entries that
-// this member has acknowledged. A start on an older log would take those back.
-func (p *parts) mayHaveFollowed(mark string) bool {
-	m := p.member
-	hadLeader := !founding.Blank(m.View()) || !m.Status().LeaderSince.IsZero()
-	return hadLeader && !m.Alone() && p.links.MayBelongTo(mark)
 }

@@ -238,3 +238,10 @@ func (l *Links) Defers(id uint64) bool {
 	senior := l.FoundedPeer()
 	return senior != 0 && l.Active(senior) && id == l.m.MemberID()
 }
+
+// MayHaveFollowed reports whether the cluster with the given founding mark may count on entries that
+// this member has acknowledged. A start on an older log would take those back.
+func (l *Links) MayHaveFollowed(mark string) bool {
+	hadLeader := !founding.Blank(l.m.View()) || !l.m.Status().LeaderSince.IsZero()
+	return hadLeader && !l.m.Alone() && l.MayBelongTo(mark)
+}
