@@ -4,18 +4,30 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net"
+	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"pando/test/harness/server"
 )
 
 // admin sends a request as root, which must succeed.
 func admin(b *testing.B, addr, method, path, body string) {
 	b.Helper()
-	server.Send(b, method, "http://"+addr+path, body, "Authorization", server.BasicAuth("root:secret"))
+	req, err := http.NewRequest(method, "http://"+addr+path, strings.NewReader(body))
+	if err != nil {
+		b.Fatal(err)
+	}
+	req.SetBasicAuth("root", "secret")
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		b.Fatal(err)
+	}
+	resp.Body.Close()
+	if resp.StatusCode > 201 {
+		b.Fatalf("%s %s: %s", method, path, resp.Status)
+	}
 }
 
 // basic is the line of a head with credentials.

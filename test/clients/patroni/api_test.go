@@ -65,10 +65,18 @@ func (a v2) leader() (name string, ends time.Time, err error) {
 
 // ask reads the leader's key from one Pando.
 func (a v2) ask(p *cluster.Member) (name string, ends time.Time, err error) {
-	text, err := server.FetchOK(client, http.MethodGet, p.Endpoint+"/v2/keys"+leaderKey, "",
-		"Authorization", server.BasicAuth("patroni:secret"))
+	req, err := http.NewRequest(http.MethodGet, p.Endpoint+"/v2/keys"+leaderKey, nil)
 	if err != nil {
 		return "", ends, err
+	}
+	req.SetBasicAuth("patroni", "secret")
+	resp, err := client.Do(req)
+	if err != nil {
+		return "", ends, err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return "", ends, errors.New(resp.Status)
 	}
 	var answer struct {
 		Node struct {
@@ -76,7 +84,7 @@ func (a v2) ask(p *cluster.Member) (name string, ends time.Time, err error) {
 			Expiration time.Time
 		}
 	}
-	err = json.Unmarshal([]byte(text), &answer)
+	err = json.NewDecoder(resp.Body).Decode(&answer)
 	return answer.Node.Value, answer.Node.Expiration, err
 }
 

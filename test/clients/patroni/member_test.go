@@ -5,17 +5,18 @@ package patroni
 import (
 	_ "embed"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
+	"strings"
 	"syscall"
 	"testing"
 	"text/template"
 	"time"
 
 	"pando/test/harness/must"
-	"pando/test/harness/server"
 )
 
 //go:embed patroni.yml.tmpl
@@ -129,9 +130,20 @@ var client = &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{D
 
 // setTTL changes the TTL in the configuration that all members share.
 func (m *member) setTTL(ttl time.Duration) error {
-	change := fmt.Sprintf(`{"ttl":%v}`, ttl.Seconds())
-	_, err := server.FetchOK(client, http.MethodPatch, "http://"+m.REST+"/config", change)
-	return err
+	change := strings.NewReader(fmt.Sprintf(`{"ttl":%v}`, ttl.Seconds()))
+	req, err := http.NewRequest(http.MethodPatch, "http://"+m.REST+"/config", change)
+	if err != nil {
+		return err
+	}
+	resp, err := client.Do(req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return errors.New(resp.Status)
+	}
+	return nil
 }
 
 // status asks the member's Patroni.

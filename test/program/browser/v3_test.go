@@ -3,13 +3,14 @@
 package browser
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"testing"
 
-	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -28,8 +29,17 @@ func put3(t *testing.T, endpoint string, lease int, pairs ...string) {
 func ask3(t *testing.T, endpoint, path string, request any) {
 	t.Helper()
 	body, err := json.Marshal(request)
-	must.Succeed(t, err)
-	server.Send(t, http.MethodPost, endpoint+"/v3/"+path, string(body), "Content-Type", "application/json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	a, err := http.Post(endpoint+"/v3/"+path, "application/json", bytes.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer a.Body.Close()
+	if text, _ := io.ReadAll(a.Body); a.StatusCode != http.StatusOK {
+		t.Fatalf("%s: %s %s", path, a.Status, text)
+	}
 }
 
 // enablePasswords3 gives the v3 API a user root with the password "r".
