@@ -96,7 +96,8 @@ func (p *parts) watchEngine(ctx context.Context) {
 	p.fail(cmp.Or(err, errors.New("the replication engine stopped")))
 }
 
-// watchDisks ends a member that began on an empty mount point, once its real disk is there.
+// watchDisks ends a member that began on an empty mount point, once its real disk is there. If that
+// disk may lack entries that the member has acknowledged, the member stays, and the scrub refuses its writes.
 func (p *parts) watchDisks(ctx context.Context) {
 	for wait.Beat(ctx, time.Second) {
 		disk := p.begin.ReturnedDisk(p.member.MemberID())

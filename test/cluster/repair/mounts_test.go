@@ -94,6 +94,37 @@ func TestLateDataDisksAfterAPowerCut(t *testing.T) {
 	}
 }
 
+// Disks without a founding mark, as etcd leaves them, need the restart of docs/reference/repair.md.
+func TestAllDisksAreLateAndHaveNoMark(t *testing.T) {
+	t.Parallel()
+	c, all := start(t, 3)
+	var disks []disk
+	for _, m := range all {
+		m.Kill()
+		must.Succeed(t, os.RemoveAll(m.Dir+"/member/founding"))
+		disks = append(disks, moveToDisk(t, m.Dir))
+	}
+	for _, m := range all {
+		m.Launch()
+	}
+	for _, m := range all {
+		m.AwaitLog("ready to serve")
+	}
+	for i, d := range disks {
+		d.mount()
+		all[i].AwaitLog("hidden by a disk")
+	}
+	for _, m := range all {
+		m.Terminate()
+		m.Exits(1) // its files are not in its data directory
+	}
+	for _, m := range all {
+		m.Launch()
+	}
+	whole(t, c)
+	all[0].MustPut("/after", value)
+}
+
 // Nothing tells these members that a disk is missing, so they are repaired beneath the mount point.
 func TestDiskReturnsAfterARepair(t *testing.T) {
 	t.Parallel()
