@@ -37,6 +37,10 @@ type Config struct {
 	// DatabaseReaches, if it is not nil, is called after Restored. It returns the last entry that the
 	// other half of the state has applied, which was committed even if the log does not say so yet.
 	DatabaseReaches func() uint64
+	// CaughtUpBefore is optional, and is called when the log has been replayed. It reports whether the
+	// state shows that this member has caught up in an earlier run: see Node.Ready. Without it, any
+	// entry of a leader counts as proof. It must not wait.
+	CaughtUpBefore func(member uint64) bool
 
 	Heartbeat time.Duration // between a leader's heartbeats; one tick
 	Election  time.Duration // a follower's patience; at least five heartbeats

@@ -126,6 +126,6 @@
 //     its question comes with the commit index.
 //   - An idle member wakes for heartbeats and little else: see the type clock.
 //   - A lone node campaigns at once. A member of a cluster waits until the leader says what is
-//     committed, because its own stored commit index may lag behind what it has shown before. Without
-//     a leader it shows its own state after three election timeouts.
+//     committed, because its own stored commit index may lag behind what it has shown before. After
+//     three election timeouts without a leader it shows its own state, unless it has never caught up.
 package raft

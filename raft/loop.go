@@ -42,10 +42,6 @@ type loop struct {
 }
 
 func newLoop(n *Node, rn *etcdraft.RawNode, st *opened) *loop {
-	first := make(chan error, 1)
-	if err := n.reads.put(first); err != nil {
-		n.fail(err) // nobody else can have filled the queue
-	}
 	n.fence.Store(st.Snapshot.Meta.Index)
 	rules, levels := ruleSet(n.Level()), n.sm.Levels()
 	l := &loop{n: n, rn: rn}
@@ -58,7 +54,8 @@ func newLoop(n *Node, rn *etcdraft.RawNode, st *opened) *loop {
 		compat:   compat{levels: levels, etcd3: levels.besideEtcd3(), agreed: rules, inForce: rules, built: rules},
 		toDisk:   toDisk{ballot: ballot{st.State.Term, st.State.Vote}},
 	}
-	l.startup = startup{campaign: true, deadline: n.cfg.env.now().Add(leaderPatience * n.cfg.Election), firstRead: first}
+	l.startup.campaign = true
+	l.beginFirstRead()
 	l.buildParts()
 	return l
 }

@@ -211,10 +211,10 @@ func (n *Node) healthy() bool {
 	return err == nil || errors.Is(err, ErrRemoved)
 }
 
-// Ready is closed once the log has been replayed. On a lone member that is when an entry of its own
-// term has been applied. In a cluster it is when everything has been applied that the leader has
-// committed. If there is no leader for three election timeouts, or if a lone member has no room to
-// write, the stored commit index counts.
+// Ready is closed once the state may be shown to clients. On a lone member that is when an entry of
+// its own term has been applied. In a cluster it is when the member has applied everything that was
+// committed at its start. A member that had caught up in an earlier run is also ready after three
+// election timeouts without a leader, or without room on its disk.
 func (n *Node) Ready() <-chan struct{} { return n.ready }
 
 // Replayed is closed once the member has applied all that it can without the others. For a lone

@@ -1,18 +1,28 @@
 package raft
 
-import (
-	"time"
+import "go.uber.org/zap"
 
-	"go.uber.org/zap"
-)
+// leaderPatience is how many election timeouts a restarted member waits for a leader before it shows
+// its own state. That state may be older than what the member showed before it stopped, because its
+// stored commit index may lag behind. An election by etcd 2.3's rules takes one or two timeouts.
+const leaderPatience = 3
 
 // startup is what the loop knows from its start until Ready.
 type startup struct {
 	campaign  bool       // a lone member has yet to campaign at once
-	deadline  time.Time  // when it is no longer waited for a leader
 	firstRead chan error // answered when what a leader has committed was applied here
+	lastHope  uint64     // the last tick at which the member was on its way to catching up
 	replayed  bool
+	ownState  bool // the member had caught up before this start; set when the log is replayed
 	ready     bool
+}
+
+// beginFirstRead asks what the cluster has committed. The member has caught up when that is applied.
+func (l *loop) beginFirstRead() {
+	l.startup.firstRead = make(chan error, 1)
+	if err := l.n.reads.put(l.startup.firstRead); err != nil {
+		l.startup.firstRead <- err
+	}
 }
 
 // campaignIfLone makes a lone member leader at once instead of after an election timeout. It waits
@@ -32,36 +42,67 @@ func (l *loop) campaignIfLone() {
 
 // checkReady closes Node.Replayed and Node.Ready when their time has come.
 func (l *loop) checkReady() {
-	if l.startup.ready || l.replaying() {
+	s := &l.startup
+	if s.ready {
 		return
 	}
-	if l.leadership.ownTerm || !l.lone() && l.caughtUp() || (!l.lone() || l.toDisk.noSpace != nil) && l.patienceEnds() {
-		l.startup.ready = true
+	if l.replaying() || l.catchingUp() {
+		s.lastHope = l.liveness.ticks
+	}
+	if l.replaying() {
+		return
+	}
+	if !s.replayed {
+		s.ownState = l.replayTo > 0 && l.caughtUpBefore()
+	}
+	if l.caughtUp() || l.showsOwnState() {
+		s.ready = true
 		close(l.n.ready)
 	}
-	if !l.startup.replayed && (l.startup.ready || !l.lone()) {
-		l.startup.replayed = true
+	if !s.replayed && (s.ready || !l.lone()) {
+		s.replayed = true
 		close(l.n.replayed)
 		l.failIfUnfit()
 	}
 }
 
-// leaderPatience is how many election timeouts a member waits for a leader before it shows its own
-// state. That may be older than what it has shown before it was stopped: its stored commit index
-// may lag behind. An election by etcd 2.3's rules takes one or two timeouts. A lone member waits
-// only if its disk is too full to store its own vote.
-const leaderPatience = 3
-
-// patienceEnds reports whether that time is over. A member that joins has no state to show.
-func (l *loop) patienceEnds() bool {
-	return l.applied > 0 && l.cfg.env.now().After(l.startup.deadline)
+// catchingUp reports whether this member can expect to catch up: there is a leader, and the disk has
+// room for its entries.
+func (l *loop) catchingUp() bool {
+	return l.leader != 0 && !l.leadership.outOfTouch && l.toDisk.noSpace == nil
 }
 
-// caughtUp reports whether this member has applied everything that the leader had committed when it
-// was first asked.
+// caughtUpBefore reports whether the replayed state is one that this member could show to clients.
+func (l *loop) caughtUpBefore() bool {
+	if l.cfg.CaughtUpBefore != nil {
+		return l.cfg.CaughtUpBefore(l.self)
+	}
+	return l.appliedTerm > 1 // the first members are added in term 1, without a leader
+}
+
+// showsOwnState reports whether the member gives up waiting, and shows the state that it has. A
+// member that has never caught up has nothing to show. The only voter needs no leader, so it gives
+// up only if its disk is too full to store its own vote.
+func (l *loop) showsOwnState() bool {
+	if l.liveness.timeoutsSince(l.startup.lastHope) < leaderPatience {
+		return false
+	}
+	if l.lone() {
+		return l.toDisk.noSpace != nil
+	}
+	return l.startup.ownState
+}
+
+// caughtUp reports whether this member has applied everything that was committed when it started.
 func (l *loop) caughtUp() bool {
+	if l.leadership.ownTerm || l.lone() {
+		return l.leadership.ownTerm
+	}
 	select {
 	case err := <-l.startup.firstRead:
+		if err != nil { // beside etcd 2.3 a read is an entry, which can be refused
+			l.beginFirstRead()
+		}
 		return err == nil
 	default:
 		return false

@@ -15,11 +15,11 @@ import (
 	"pando/raft"
 )
 
-// open completes a start. It waits for the replayed log, checks it, lets requests for keys
-// through, and then keeps house until ctx ends. An error ends the member.
+// open completes a start. It waits until the member has caught up, lets requests for keys through,
+// and then keeps house until ctx ends. An error ends the member.
 func (p *parts) open(ctx context.Context) error {
 	m, fresh := p.member, p.begin.Empty
-	if !wait.For(ctx, m.Ready()) || p.cfg.SelfManaged() && !wait.For(ctx, p.rollCall.Checked()) {
+	if !p.awaitCatchUp(ctx) || (p.cfg.SelfManaged() && !wait.For(ctx, p.rollCall.Checked())) {
 		return nil
 	}
 	repaired := p.begin.Journal.Notes().Place != nil
@@ -32,8 +32,8 @@ func (p *parts) open(ctx context.Context) error {
 		record.Moving, duties = p.begin.Identity, append(duties, p.enrollment)
 	}
 
-	if err := record.Check(fresh); err != nil {
-		return err
+	if m.View().Removed(m.MemberID()) {
+		return raft.ErrRemoved
 	}
 	if !fresh {
 		p.migration.Resumed()
@@ -50,6 +50,40 @@ func (p *parts) open(ctx context.Context) error {
 	loop := housekeeping.Loop{Member: m, Clock: p.clock, Record: record, Versions: p.gate, Duties: duties}
 	loop.Run(ctx, func() { p.options.Settled(p.ports.ClientURLs(), fresh && !repaired) })
 	return nil
+}
+
+// awaitCatchUp waits until the member is ready, or turns out to have been removed. If that takes
+// long, the log says why. It returns false if ctx ends first.
+func (p *parts) awaitCatchUp(ctx context.Context) bool {
+	m := p.member
+	wait.For(ctx, m.Replayed())
+	for pause := (leaderPatience + 1) * p.cfg.Election; ; pause = time.Minute {
+		select {
+		case <-m.Ready():
+			return true
+		case <-ctx.Done():
+			return false
+		case <-time.After(pause):
+		}
+		if m.View().Removed(m.MemberID()) {
+			return true
+		}
+		p.log.Info("this member does not serve keys yet: " + p.whyNotReady())
+	}
+}
+
+// whyNotReady says what a member that has replayed its log is waiting for.
+func (p *parts) whyNotReady() string {
+	status := p.member.Status()
+	switch {
+	case status.Leader != 0:
+		return fmt.Sprintf("it is catching up with the leader, and has applied entry %d", status.Applied)
+	case !p.begin.Empty && p.member.Record().ID == 0:
+		return "it is not among the members of its own data directory. If it is joining a cluster, it " +
+			"needs a leader to catch up with. If the directory was made by etcdctl backup, start it once " +
+			"with --force-new-cluster"
+	}
+	return "it needs a leader to catch up with. Start the other members, or check the network between them"
 }
 
 // beforeKeys does what has to come before the first request for a key.

@@ -6,8 +6,8 @@
 //
 //  1. New touches no file. A feature may keep the Member, and use its Store.
 //  2. Start opens the data directory. From now on every method may be called, by any goroutine.
-//  3. Ready is closed when the log has been replayed.
-//  4. MarkGuarded says that the guard's rules are in force for the replayed state.
+//  3. Ready is closed when the member has caught up, or may show its own state without a leader.
+//  4. MarkGuarded says that the guard's rules are in force for that state.
 //  5. Open lets requests for keys through.
 //  6. The context of New ends. Resign, WriteLastSnapshot and Close follow.
 //

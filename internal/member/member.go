@@ -88,7 +88,7 @@ func (m *Member) Start(state machine.Options, engine raft.Config) (err error) {
 	engine.SnapshotCount, engine.MaxSnapshots, engine.MaxWALs = cfg.SnapshotCount, cfg.MaxSnapshots, cfg.MaxWALs
 	engine.TakeOver, engine.IsFence, engine.Barrier = machine.NewChecker, machine.ChangesRules, barrier
 	engine.Restored, engine.DatabaseIndex, engine.DatabaseReaches = m.openDatabase, v3db.UncheckedIndexOf, m.Database().Applied
-	engine.RequestTimeout = m.RequestTimeout()
+	engine.RequestTimeout, engine.CaughtUpBefore = m.RequestTimeout(), m.hasPublished
 	if cfg.SelfManaged() {
 		engine.Voting = m.votingPolicy
 	}
@@ -106,10 +106,18 @@ func (m *Member) Start(state machine.Options, engine raft.Config) (err error) {
 	return nil
 }
 
+// hasPublished reports whether the state has a record that a member has written itself. A member
+// applies that entry after all earlier ones, so it had caught up by then. The name is no proof,
+// because --initial-cluster and a restore set it too.
+func (m *Member) hasPublished(id uint64) bool {
+	record, _ := m.Store.View().Member(id)
+	return len(record.ClientURLs) > 0 || compat.IsPando(record)
+}
+
 // MarkGuarded closes Guarded.
 func (m *Member) MarkGuarded() { close(m.guarded) }
 
-// Guarded is closed when the log has been replayed, and the guard's rules are in force for that state.
+// Guarded is closed after Ready, when the guard's rules are in force.
 func (m *Member) Guarded() <-chan struct{} { return m.guarded }
 
 // Open closes Opened.

@@ -33,19 +33,6 @@ type Record struct {
 	published bool
 }
 
-// Check returns raft.ErrRemoved if the replayed log has removed the member. fresh says that the data
-// directory was empty: such a member may not have reached the entry that adds it.
-func (r *Record) Check(fresh bool) error {
-	switch m := r.Member; {
-	case m.View().Removed(m.MemberID()):
-		return raft.ErrRemoved
-	case !fresh && m.Record().ID == 0:
-		m.Log.Error("this member is not among the members of its own data directory, so it can never write: " +
-			"it was made by etcdctl backup, and has to be started once with --force-new-cluster")
-	}
-	return nil
-}
-
 // Publish writes the record if that is due, and reports whether this process has done so. It repeats
 // what fails. On a full disk it gives up, and the Loop tries again when there is room.
 func (r *Record) Publish(ctx context.Context) bool {

@@ -39,7 +39,7 @@ type Restrictions struct {
 	pending bool // some may not be in the log yet
 }
 
-// Inherit puts the restrictions into force. It is called when the log has been replayed, before keys
+// Inherit puts the restrictions into force. It is called when the member is ready, before keys
 // are served. fresh says that the data directory was empty.
 func (t *Restrictions) Inherit(fresh bool) {
 	// What etcd enforces shows once a new member has caught up.

@@ -49,7 +49,7 @@ func (g *Generations) Vouches(v *store.View, name, generation string) bool {
 func (s *Service) AcceptClient(c *x509.Certificate) error {
 	switch v, name := s.o.Member.View(), c.Subject.CommonName; {
 	case !wait.Closed(s.o.Member.Guarded()):
-		return errors.New("this member is still reading its log")
+		return errors.New("this member is still starting, or catching up with the leader")
 	case !ca.Client.Marks(c):
 		return errors.New("its certificate is not a client's: `pando cert` makes one")
 	case time.Now().After(c.NotAfter): // the connection is older than that
