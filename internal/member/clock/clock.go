@@ -91,10 +91,7 @@ func (c *Clock) Await(ctx context.Context) (time.Time, error) {
 	defer context.AfterFunc(c.life, cancel)()
 	for {
 		var changed <-chan struct{}
-		c.update(func(s *state) {
-			changed = c.changed
-			s.reply(question{Stamping: true}, m.LeadsIn()) // a leader gives itself the permit
-		})
+		c.update(func(*state) { changed = c.changed })
 		if now, ok := c.At(host.Now()); ok {
 			return now, nil
 		}

@@ -8,9 +8,9 @@
 //     suspension, which stops the monotonic clock, looks the same.
 //  2. A new leader asks the voters, and continues their time. If none has one, it begins with the
 //     clocks of the majority.
-//  3. The leader steers towards those clocks, so slowly that no stored TTL notices. It steps only
-//     while no key has a TTL and no permit is out. A step begins an epoch, and the new time is used
-//     once a quorum has dropped the old one.
+//  3. The leader follows the drift of those clocks. If a quorum of them agrees on another time, it
+//     steps there, and the running TTLs change by as much. A step begins an epoch, and the new time
+//     is used once a quorum has dropped the old one.
 //
 // A leader goes by its wall clock while it is the only voter, or another runs etcd or a release
 // before 1.3, which stamp by their own clocks. If one of those leads, every member does.

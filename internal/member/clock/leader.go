@@ -14,8 +14,7 @@ type survey struct {
 	older   bool     // a voter knows no agreed time
 	urgent  bool     // a guess is better than another round
 
-	first, last time.Duration // of the stored expirations; 0 if there is none
-	inFlight    time.Duration // how long a stamped write may take to be stored
+	first time.Duration // the earliest stored expiration; 0 if there is none
 }
 
 // ownAnswer begins a survey.
@@ -103,8 +102,7 @@ func (s *state) lead(v survey) bool {
 	default:
 		s.takeOver(v)
 	}
-	s.backed = v.backs(s.base)
-	if s.leads == v.term && s.backed {
+	if s.leads == v.term {
 		s.grant()
 	}
 	return s.leads == v.term
@@ -113,15 +111,10 @@ func (s *state) lead(v survey) bool {
 // takeOver continues the voters' time, or begins one.
 func (s *state) takeOver(v survey) {
 	best, clocks := v.best(), v.towardsClocks(s.now.base())
-	remembering := v.count(func(a answer) bool { return a.Epoch == best.Epoch && a.Trust != unknown })
 	switch {
-	case best.Trust == sure || remembering >= v.quorum || remembering > 0 && !v.backs(clocks):
-		if best.Term != v.term || s.byWall { // permits of an earlier leader may be out
-			s.granted = s.now.mono + permitTime
-		}
+	case best.Trust == sure || (best.Trust == doubted && !v.backs(clocks)):
 		s.adopt(best)
 		s.Term, s.Trust, s.byWall = v.term, sure, false
-		s.nextNudge = max(v.last, s.time()) + permitTime
 		if v.count(func(a answer) bool { return a.Epoch == s.Epoch }) >= v.quorum {
 			s.leads = v.term
 		}
@@ -132,29 +125,22 @@ func (s *state) takeOver(v survey) {
 	}
 }
 
-// steer moves the time towards the clocks of the majority.
+// steer keeps the time with the clocks of a quorum. It follows their drift, and steps if they agree
+// on another time. A time that stayed wrong would change all TTLs at the next restart of the cluster.
 func (s *state) steer(v survey) {
-	off := v.towardsClocks(s.base) - s.base
-	unused := v.last == 0 && (s.granted == 0 || s.now.mono > s.granted+v.inFlight)
-	// The keys from before a start go by the clocks, not by a time that began wrong. If it stayed
-	// behind, they might never end.
-	beganWrong := s.time() < s.Inherited && off.Abs() > tolerance
-	s.nextNudge = min(s.nextNudge, max(v.last, s.time())+permitTime)
+	clocks := v.towardsClocks(s.base)
 	switch {
-	case off.Abs() <= nudge:
-		s.base += off
-	case unused || beganWrong:
-		s.step(v, s.base+off)
-	case s.time() >= s.nextNudge:
-		s.base += min(max(off, -nudge), nudge)
-		s.nextNudge = max(v.last, s.time()) + permitTime
+	case (clocks - s.base).Abs() <= nudge:
+		s.base = clocks
+	case v.backs(clocks):
+		s.step(v, clocks)
 	}
 }
 
 // step begins an epoch. The next survey tells the voters, and settles it.
 func (s *state) step(v survey, base time.Duration) {
 	next := version{v.term, max(s.Epoch+1, v.term<<20)} // no other leader has used it
-	*s = state{knowledge: knowledge{next, sure, v.last}, now: s.now, base: base}
+	*s = state{knowledge: knowledge{next, sure}, now: s.now, base: base}
 }
 
 // insist goes on with the time that the member has. It is for a member whose calls fail although

@@ -163,10 +163,7 @@ func (c *Clock) follow(ctx context.Context, leader uint64, stamping bool) (settl
 func (c *Clock) lead(ctx context.Context, term uint64, urgent bool) (settled, answered bool) {
 	m, before := c.o.Member, c.update(func(*state) {})
 	voters, routine := m.Voters(), before.leads == term
-	v := survey{
-		term: term, quorum: len(voters)/2 + 1, answers: []answer{before.ownAnswer()},
-		urgent: urgent, inFlight: m.RequestTimeout(),
-	}
+	v := survey{term: term, quorum: len(voters)/2 + 1, answers: []answer{before.ownAnswer()}, urgent: urgent}
 	others := slices.DeleteFunc(slices.Clone(voters), func(id uint64) bool {
 		return id == m.Status().MemberID || routine && !c.o.Connected(id)
 	})
@@ -183,12 +180,17 @@ func (c *Clock) lead(ctx context.Context, term uint64, urgent bool) (settled, an
 			break
 		}
 	}
-	first, last := c.o.Store.Expirations()
-	v.first, v.last = time.Duration(first), time.Duration(last)
-	c.update(func(s *state) {
+	first, _ := c.o.Store.Expirations()
+	v.first = time.Duration(first)
+	after := c.update(func(s *state) {
 		if ctx.Err() == nil && !s.now.jumpedSince(before.now) {
 			settled = s.lead(v)
 		}
 	})
+	by := after.base - before.base
+	if before.Trust != unknown && after.Epoch != before.Epoch && by.Abs() > tolerance {
+		c.o.Log.Warn("the cluster's time has stepped to the clocks of a quorum: running TTLs change by as much",
+			zap.Duration("step", by.Round(time.Millisecond)))
+	}
 	return settled, len(v.answers) >= v.quorum
 }

@@ -102,7 +102,7 @@ func (w *world) round(m *machine, wanted bool) bool {
 		a := w.call(m, w.leader, question{Stamping: wanted})
 		return w.look(m).follow(a)
 	}
-	v := survey{term: w.term, quorum: w.voters/2 + 1, urgent: wanted, inFlight: 7 * time.Second}
+	v := survey{term: w.term, quorum: w.voters/2 + 1, urgent: wanted}
 	v.answers = []answer{w.look(m).ownAnswer()}
 	for _, i := range w.random.Perm(w.voters) {
 		if other := w.machines[i]; other != m && other.runs() && (m.leads == w.term || !v.suffices()) {
@@ -113,7 +113,6 @@ func (w *world) round(m *machine, wanted bool) bool {
 		if v.first == 0 || k.expiration < v.first {
 			v.first = k.expiration
 		}
-		v.last = max(v.last, k.expiration)
 	}
 	return w.look(m).lead(v)
 }
@@ -127,11 +126,7 @@ func (w *world) put(m *machine, ttl time.Duration) {
 		if w.look(w.leader).leads != w.term {
 			w.round(w.leader, true)
 		}
-		if m == w.leader {
-			m.reply(question{Stamping: true}, w.term)
-		} else {
-			w.round(m, true)
-		}
+		w.round(m, true)
 	}
 	w.Fatalf("a member of a quorum cannot stamp a TTL: %+v", *m)
 }
@@ -158,6 +153,12 @@ func (w *world) expires(k key) bool {
 		w.ended++
 	}
 	return due
+}
+
+// settle lets the time step. The TTLs that are running change with it, so they are not checked.
+func (w *world) settle() {
+	w.keys = nil
+	w.run(3 * interval)
 }
 
 // work writes keys through all members for a while.
@@ -218,6 +219,7 @@ func TestTTLsLastUnderRandomFaults(t *testing.T) {
 			w.voters = 1
 			w.work(time.Second)
 			w.voters = len(w.machines)
+			w.settle()
 		}
 		w.work(2 * interval)
 		for range 40 {
@@ -255,30 +257,63 @@ func TestFirstLeaderTakesTheMajoritysClock(t *testing.T) {
 	}
 }
 
-func TestWrongTimeIsSteppedOnceUnused(t *testing.T) {
+// The first leader of two has to guess. The third clock decides.
+func TestTimeStepsOnceAQuorumAgrees(t *testing.T) {
 	for _, by := range errorsOfClocks {
 		w := fixedWorld(t, by, 0, 0)
 		w.machines[2].up = false
-		w.work(interval)
-		w.machines[2].restart()
 		w.work(2 * interval)
-		w.wantOff(by)
-		w.run(time.Minute)
+		w.machines[2].restart()
+		w.settle()
 		w.wantOff(0)
 	}
 }
 
-func TestTimeInUseCreepsToTheClocks(t *testing.T) {
-	for _, by := range []time.Duration{10 * time.Second, -10 * time.Second} {
+// NTP corrects clocks that began wrong, while a key has a TTL. A later restart of all members then
+// changes no TTL.
+func TestCorrectedClocksLeaveNoErrorBehind(t *testing.T) {
+	for _, by := range errorsOfClocks {
 		w := fixedWorld(t, by, by, by)
-		w.work(interval)
-		w.put(w.leader, 10*time.Minute)
+		w.run(interval)
+		w.keys = []key{{w.now + 100*year, w.now + 100*year}}
 		for _, m := range w.machines {
 			m.wrong = 0
+			w.run(interval)
 		}
-		w.work(40 * time.Minute)
+		w.run(2 * interval)
 		w.wantOff(0)
+
+		w.put(w.leader, time.Minute)
+		for _, m := range w.machines {
+			m.restart()
+		}
+		w.elect(w.leader)
+		w.run(2 * time.Minute)
+		if w.ended != 1 {
+			t.Errorf("after clocks that were %v ahead, %d keys have ended", by, w.ended)
+		}
 	}
+}
+
+// Most clocks are wrong, each in its own way. None of them is better than the agreed time.
+func TestClocksThatDisagreeChangeNothing(t *testing.T) {
+	w := fixedWorld(t, 0, 0, 0)
+	w.work(interval)
+	for i, by := range []time.Duration{time.Minute, day} {
+		w.machines[i].wrong = by
+		w.work(2 * interval)
+	}
+	w.work(time.Minute)
+	w.wantOff(0)
+}
+
+func TestTimeFollowsTheClocksAfterAllWereSuspended(t *testing.T) {
+	w := fixedWorld(t, 0, 0, 0)
+	w.work(interval)
+	w.now += day
+	w.settle()
+	w.wantOff(0)
+	w.work(time.Minute)
 }
 
 // After a power cut all machines boot with clocks that are behind, and NTP sets them later.

@@ -5,7 +5,7 @@ import "time"
 const (
 	// tolerance is how far apart two clocks may be that count as agreeing.
 	tolerance = time.Second
-	// nudge is the largest correction that a stored TTL has to bear at once.
+	// nudge is the largest correction that counts as drift, and needs no step.
 	nudge = tolerance / 4
 	// permitTime is how long a member may stamp TTLs without asking again.
 	permitTime = 8 * time.Second
@@ -43,8 +43,6 @@ func (v version) after(other version) bool {
 type knowledge struct {
 	version
 	Trust trust `json:"trust"`
-	// Inherited is the last expiration that was stored when all members had lost the time.
-	Inherited time.Duration `json:"inherited"`
 }
 
 // question asks for a reading. The leader sends its version, and a follower the rest.
@@ -58,8 +56,8 @@ type reading struct {
 	knowledge
 	Wall   time.Duration `json:"wall"`
 	Time   time.Duration `json:"time"`
-	Leads  bool          `json:"leads"` // this is the time to follow
-	Permit bool          `json:"permit"`
+	Leads  bool          `json:"leads"`  // this is the time to follow
+	Permit bool          `json:"permit"` // a leader of 1.3.0 may withhold it
 }
 
 // answer is a reading that was taken between two times of the asker's monotonic clock.
@@ -80,12 +78,7 @@ type state struct {
 	base   time.Duration // the agreed time less the monotonic clock
 	byWall bool          // the agreed time is the wall clock, even if that jumps
 	permit time.Duration // when it ends, by the monotonic clock
-
-	// Only a leader uses the rest.
-	leads     uint64        // the term for which it has settled the time, or 0
-	backed    bool          // the clocks of a quorum agree with the time
-	granted   time.Duration // when the last permit of any member ends; 0 if there was none
-	nextNudge time.Duration // by then the keys that have borne the last nudge have ended
+	leads  uint64        // the term for which this leader has settled the time, or 0
 }
 
 // at returns the agreed time, as far as it is known, and whether a TTL may be stamped with it.
@@ -120,18 +113,12 @@ func (s *state) reply(q question, term uint64) reading {
 	}
 	r := s.read()
 	r.Leads = term != 0 && s.leads == term
-	r.Permit = r.Leads && (s.backed || q.Stamping) // needless permits would hold up a step
-	if r.Permit {
-		s.grant()
-	}
+	r.Permit = r.Leads
 	return r
 }
 
-// grant notes a permit, which holds for this member too.
-func (s *state) grant() {
-	s.permit = s.now.mono + permitTime
-	s.granted = s.permit
-}
+// grant gives this member a permit.
+func (s *state) grant() { s.permit = s.now.mono + permitTime }
 
 // follow takes over the leader's time, and reports whether the answer had it.
 func (s *state) follow(a answer) bool {
@@ -157,5 +144,5 @@ func (s *state) adopt(a answer) {
 
 // useWall goes by the member's own clock. If it is sure of that, others follow it.
 func (s *state) useWall(t trust) {
-	s.byWall, s.base, s.Trust, s.Inherited = true, s.now.base(), t, 0
+	s.byWall, s.base, s.Trust = true, s.now.base(), t
 }

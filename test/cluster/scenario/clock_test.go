@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -147,24 +148,67 @@ func TestEveryKindOfWriteUsesTheAgreedTime(t *testing.T) {
 	}
 }
 
-// A founder whose clock was never set is alone at first, so the cluster begins with its time.
+// A founder whose clock was never set is alone at first, so the cluster begins with its time. Two
+// right clocks then outvote it, although a key has a TTL all along.
 func TestFounderWithAWrongClock(t *testing.T) {
 	t.Parallel()
 	c := startFaulty(t, 1)
 	founder, l := c.AwaitLeader(), lock{t: t, c: c, key: "/lock"}
 	jumpTo(founder, -50*year)
-	_, began := brief(t, c, founder, "/long", 3000)
+	brief(t, c, founder, "/long", 3000)
 	for range 2 {
 		c.Add(founder).Start()
 	}
+	awaitSeconds(c, founder, "pando_clock_difference_seconds", -50*year)
+	awaitRightTime(c, c.Without(founder))
 	for _, m := range c.Members() {
 		l.take(m)
-		shows(c, m, "/long", 3000, began)
 	}
-	founder.MustPut("/long", "without a TTL")
-	awaitSeconds(c, founder, "pando_clock_difference_seconds", -50*year)
-	l.take(founder)
-	l.take(c.Without(founder)[0])
+}
+
+// All machines boot with clocks that are ahead, and NTP sets them while a key has a TTL. A lock from
+// after that keeps its length over a restart of all members.
+func TestCorrectedClocksAndALaterRestart(t *testing.T) {
+	t.Parallel()
+	c := startFaulty(t, 3)
+	all := c.Members()
+	restartWith := func(ahead time.Duration) {
+		for _, m := range all {
+			m.Kill()
+			jumpTo(m, ahead)
+		}
+		for _, m := range all {
+			m.Launch()
+		}
+		c.AwaitReady(all...)
+	}
+	restartWith(2 * time.Hour)
+	brief(t, c, c.AwaitLeader(), "/lease", 86400)
+	for _, m := range all {
+		jumpTo(m, 0)
+	}
+	awaitRightTime(c, all)
+	c.Await("the warning", cluster.Patience, func() error {
+		for _, m := range all {
+			if strings.Contains(m.Log(), "the cluster's time has stepped") {
+				return nil
+			}
+		}
+		return errors.New("no member has logged the step")
+	})
+
+	_, began := brief(t, c, c.AwaitLeader(), "/lock", 600)
+	restartWith(0)
+	for _, m := range all {
+		shows(c, m, "/lock", 600, began)
+	}
+}
+
+// awaitRightTime waits until the cluster's time is that of some members' clocks.
+func awaitRightTime(c *cluster.Cluster, members []*cluster.Member) {
+	for _, m := range members {
+		awaitSeconds(c, m, "pando_clock_difference_seconds", 0)
+	}
 }
 
 // Two clocks that agree are enough after all members have restarted.
