@@ -2,6 +2,7 @@ package backup
 
 import (
 	"cmp"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -31,8 +32,8 @@ type Restore struct {
 	// Name is this member's among Members, which are those of the new cluster.
 	Name    string
 	Members []config.Member
-	// Token makes the IDs of the new cluster differ from those of others. "": one made of the backup, the same
-	// for all members, so that the cluster that the backup is of keeps its own.
+	// Token goes into the IDs of the new cluster, and has to be the same for all members. The IDs
+	// differ from those of the backup's cluster with any token.
 	Token string
 	// Bump is how far all indexes jump ahead. The history is empty then: a client that waits for an index
 	// which the restored cluster has yet to reach is told to read again.
@@ -151,10 +152,12 @@ func (r *Restore) restore(file string) error {
 // create writes the member.
 func (r *Restore) create(s *store.Store, found source) error {
 	m := found.meta
-	token := r.Token
-	// Members that were restored from directories in different states must not form one cluster.
-	if _, isDir := r.directory(); token == "" || isDir {
-		token += fmt.Sprintf("restored-%d-%d", m.Term, m.Index)
+	// The term and the index go back, so clients must see another cluster ID. Members that were restored
+	// from different states must not form one cluster. A single member has nobody to agree with, and
+	// gets new IDs each time.
+	token := r.Token + fmt.Sprintf("restored-%d-%d", m.Term, m.Index)
+	if len(r.Members) == 1 {
+		token += rand.Text()
 	}
 	m.Voters, m.Learners = nil, nil
 	md := wal.Metadata{}

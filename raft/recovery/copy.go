@@ -136,7 +136,7 @@ func Create(cfg Config, md wal.Metadata, m snapshot.Meta, payload snapshot.Paylo
 	building := layoutIn(l.member + newSuffix)
 	if l.wal != l.usual {
 		building.wal = l.wal
-		if err := removeAttempt(f, l.wal, md); err != nil {
+		if err := removeAttempt(f, l.wal, md, m); err != nil {
 			return err
 		}
 	}
@@ -165,14 +165,18 @@ func Create(cfg Config, md wal.Metadata, m snapshot.Meta, payload snapshot.Paylo
 	return durable.Rename(f, building.member, l.member)
 }
 
-// removeAttempt removes a log that Create has left without a member: it is of the same member, and has no entry.
-// Any other one stays, and wal.Create refuses to write there.
-func removeAttempt(f fsys.FS, dir string, md wal.Metadata) error {
+// removeAttempt removes a log that Create has left without a member. Such a log has no entry, and is
+// of the same member. A single member gets new IDs at each attempt, so its log is known by its state.
+// Any other log stays, and wal.Create refuses to write there.
+func removeAttempt(f fsys.FS, dir string, md wal.Metadata, m snapshot.Meta) error {
 	log, err := wal.Look(f, dir, wal.Position{}, wal.Options{})
 	if err != nil {
 		return nil // there is none, or one that cannot be read
 	}
-	left := log.Replay.Metadata == md && len(log.Replay.Entries) == 0
+	state := log.Replay.State
+	unused := state == wal.HardState{} || state == wal.HardState{Term: m.Term, Commit: m.Index}
+	sameMember := log.Replay.Metadata == md || (len(m.Voters) == 1 && unused)
+	left := sameMember && len(log.Replay.Entries) == 0
 	if err := log.Close(); err != nil || !left {
 		return err
 	}

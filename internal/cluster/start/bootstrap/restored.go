@@ -2,7 +2,6 @@ package bootstrap
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -32,9 +31,6 @@ func (s *Start) becomeRestored(ctx context.Context) error {
 			return err
 		}
 		r := backup.Restore{File: file, DataDir: cfg.DataDir, WALDir: cfg.WALDir, Name: cfg.Name, Members: cfg.InitialCluster}
-		if cfg.SelfManaged() { // the members of other clusters have to agree on the IDs
-			r.Token = s.restoreToken(file)
-		}
 		if err := r.Run(); err != nil {
 			return errors.Join(raft.ErrDataDir, err)
 		}
@@ -43,16 +39,6 @@ func (s *Start) becomeRestored(ctx context.Context) error {
 	}
 	_ = os.RemoveAll(filepath.Join(cfg.DataDir, datadir.Restoring)) // a crash may have left it
 	return os.Remove(file)
-}
-
-// restoreToken makes the IDs unique. It stays the same after a crash, so that the next
-// attempt recognizes the log that this one leaves in --wal-dir.
-func (s *Start) restoreToken(file string) string {
-	info, err := os.Stat(file)
-	if err != nil {
-		return rand.Text()
-	}
-	return fmt.Sprint(s.Identity.PeerKey(), info.ModTime().UnixNano())
 }
 
 // checkBackup refuses the flags with which a restored backup would not become a new cluster.
