@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 	"testing"
 	"time"
 
@@ -53,6 +54,8 @@ func TestFollowAfterForgottenIndex(t *testing.T) {
 		if o.Known != nil {
 			want["delete /a/gone"] = ""
 		}
+		var skipped []string
+		o.Skipped = func(why string) { skipped = append(skipped, why) }
 		told, enough := map[string]string{}, errors.New("enough")
 		err = c.Follow(ctx, "/a", o, func(r *client.Response) error {
 			told[r.Action+" "+r.Node.Key] = r.Node.Value
@@ -63,6 +66,9 @@ func TestFollowAfterForgottenIndex(t *testing.T) {
 		})
 		if err != enough || !maps.Equal(told, want) {
 			t.Errorf("told %q, %v, want %q", told, err, want)
+		}
+		if len(skipped) != 1 || !strings.Contains(skipped[0], fmt.Sprint("after index ", copied)) {
+			t.Errorf("Follow has skipped the events after index %d, and says %q", copied, skipped)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"hash/maphash"
 	"maps"
 	"math/rand/v2"
@@ -25,6 +26,9 @@ type FollowOptions struct {
 	GiveUp time.Duration
 	// Trouble, if any, is told of each failure after which Follow tries again.
 	Trouble func(error)
+	// Skipped, if any, is told the reason whenever Follow cannot get the next events, and compares the
+	// keys instead. Values that a key had in between are not told then.
+	Skipped func(why string)
 }
 
 const (
@@ -142,7 +146,7 @@ func (f *follower) next(ctx context.Context) error {
 	}
 	event, err := f.watcher.Next(ctx)
 	if IsCode(err, CodeCleared) {
-		return f.catchUp(ctx)
+		return f.catchUp(ctx, "the watch has fallen behind the server's history, whose size --event-history sets")
 	}
 	if err != nil {
 		return err
@@ -173,7 +177,7 @@ func (f *follower) checkIndex(ctx context.Context) error {
 		return err
 	}
 	if index+1 < f.watcher.next {
-		return f.catchUp(ctx)
+		return f.catchUp(ctx, "the cluster was restored or replaced")
 	}
 	return nil
 }
@@ -217,10 +221,13 @@ func (f *follower) listed(root *Node) (found listing) {
 }
 
 // catchUp tells the difference between what is remembered and what is there, and goes on from there.
-func (f *follower) catchUp(ctx context.Context) error {
+func (f *follower) catchUp(ctx context.Context, why string) error {
 	found, index, err := f.read(ctx)
 	if err != nil {
 		return err
+	}
+	if f.o.Skipped != nil {
+		f.o.Skipped(fmt.Sprintf("events after index %d were skipped: %s", f.watcher.next-1, why))
 	}
 	now := found.states(f.seed)
 	var gone []string

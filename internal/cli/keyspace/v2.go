@@ -19,7 +19,7 @@ import (
 // V2 is the keys of the v2 API.
 type V2 struct {
 	*client.Client
-	Warn func(text string) // is told what a read leaves out
+	Warn func(text string) // is told what a read or a watch leaves out
 	At   client.At         // the moment that is read
 }
 
@@ -171,6 +171,7 @@ func wasCut(err error) bool {
 // Follow implements Space. With Strict it ends when no server answers, as etcd's client does.
 func (v *V2) Follow(ctx context.Context, key string, o FollowOptions, tell func(*client.Response) error) error {
 	if !o.Strict {
+		o.Skipped = func(why string) { v.Warn(why + "; reading the keys again") }
 		return v.Client.Follow(ctx, key, o.FollowOptions, tell)
 	}
 	watcher := v.Watch(key, client.WatchOptions{Recursive: o.Recursive, After: o.After})
