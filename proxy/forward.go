@@ -89,6 +89,9 @@ func (p *Proxy) RoundTrip(r *http.Request) (*http.Response, error) {
 				continue
 			}
 		}
+		if err == nil && resp.StatusCode == http.StatusInternalServerError { // it may not have caught up
+			p.endpoints.putLast(e)
+		}
 		if err == nil {
 			p.metrics.answered(r, resp, began)
 			return resp, nil

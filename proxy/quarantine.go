@@ -17,6 +17,10 @@ const (
 	quarantineWithin = 128
 )
 
+// timedOutText begins the error of a member that has not caught up, or that reaches no quorum. The
+// request has used up its time, so only later requests go to another member.
+const timedOutText = "etcdserver: request timed out"
+
 func saysElsewhere(text string) bool {
 	return strings.Contains(text, quarantineText) || strings.Contains(text, leaderlessText)
 }

@@ -70,7 +70,8 @@ func (p *Proxy) forwardRPC(w http.ResponseWriter, r *http.Request) {
 			w.Header()[http.TrailerPrefix+name] = values
 		}
 	}
-	if saysElsewhere(outcome.Get("Grpc-Message")) {
+	message := outcome.Get("Grpc-Message")
+	if saysElsewhere(message) || strings.HasPrefix(message, timedOutText) {
 		p.rpcEndpoints.putLast(e)
 	}
 }
