@@ -138,6 +138,10 @@ test-simulation: ## 1,000 seeds of raft's simulation, from PANDO_SIMULATION_SEED
 	@PANDO_SIMULATION_SEEDS=$${PANDO_SIMULATION_SEEDS:-$(SIMULATION)} go test -count=1 -vet=off -timeout 0 -v -run 'TestSimulation$$' ./raft | \
 		grep -v -e '=== RUN' -e '--- PASS'; exit $${PIPESTATUS[0]}
 
+.PHONY: test-mutants
+test-mutants: ## plants the bugs of test/mutants (or those that match MUTANTS) one at a time, and fails if a suite misses one
+	@go run ./test/mutants '$(MUTANTS)'
+
 .PHONY: test-clients
 test-clients: tested-binary ## programs with real client libraries
 	@test/harness/install/with.sh "tests with real clients" $(LONG) ./test/clients/...
