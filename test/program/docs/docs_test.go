@@ -139,7 +139,7 @@ func shell(t *testing.T, s *server.Server, dir, command string) string {
 // TestExamples runs the commands of each page in order, against a fresh server for each page.
 func TestExamples(t *testing.T) {
 	for page, atLeast := range map[string]int{
-		"client.md": 13, "monitoring.md": 4, "security.md": 18, "sharing.md": 4, "undo.md": 17, "v3.md": 3,
+		"client.md": 13, "guarantees.md": 5, "monitoring.md": 4, "security.md": 18, "sharing.md": 4, "undo.md": 17, "v3.md": 3,
 		"reference/additions.md": 13, "reference/api.md": 12, "reference/client.md": 2, "reference/history.md": 2,
 	} {
 		t.Run(page, func(t *testing.T) {

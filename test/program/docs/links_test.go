@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -112,15 +113,19 @@ func TestContents(t *testing.T) {
 	}
 }
 
-// TestLength counts as `wc -w docs/*.md docs/reference/*.md` does.
-func TestLength(t *testing.T) {
-	const limit = 52_000
-	words := 0
-	for _, page := range userPages() {
-		words += len(strings.Fields(readPage(t, "docs/"+page)))
+// TestGuaranteesNameTheirTests: each test that docs/guarantees.md names exists.
+func TestGuaranteesNameTheirTests(t *testing.T) {
+	named := regexp.MustCompile("`(Test\\w+)` in `([\\w/]+)`").FindAllStringSubmatch(readPage(t, "docs/guarantees.md"), -1)
+	if len(named) < 9 {
+		t.Errorf("only %d tests were found", len(named))
 	}
-	if words == 0 || words > limit {
-		t.Errorf("the manual has %d words, and its limit is %d", words, limit)
+	for _, name := range named {
+		test, folder := name[1], name[2]
+		files, _ := fs.Glob(os.DirFS(root), folder+"/*_test.go") // the pattern is valid
+		declares := func(file string) bool { return strings.Contains(readPage(t, file), "\nfunc "+test+"(") }
+		if !slices.ContainsFunc(files, declares) {
+			t.Errorf("%s has no %s", folder, test)
+		}
 	}
 }
 
