@@ -149,8 +149,10 @@ func (f *forwarding) resend() {
 		f.waited, f.pause = 0, 1
 		return
 	}
-	if f.leaderStays() && !f.compat.stampedProposals(f.leader) { // it has taken none of them, and never will
-		f.requeueForwarded()
+	if !f.compat.stampedProposals(f.leader) {
+		// The leader may have taken them while it was known as a Pando, so they are not sent anew
+		// without a stamp either.
+		f.batches = nil
 		return
 	}
 	if oldest := f.batches[0].number; oldest != f.oldest {
@@ -218,20 +220,6 @@ func (f *forwarding) forwardToEtcd() {
 		}
 		f.outbox.sendStock(asEntries(ps))
 	}
-}
-
-// requeueForwarded queues batches again that were forwarded to a leader which turned out to be an
-// etcd.
-func (f *forwarding) requeueForwarded() {
-	var ps []*proposal
-	for _, b := range f.batches {
-		ps = append(ps, b.proposals...)
-	}
-	f.batches = nil
-	for _, p := range ps {
-		p.stamp = 0
-	}
-	f.queue.putBack(ps)
 }
 
 // receiveFromEtcd queues the proposals of an etcd. If this member does not lead, it passes them on

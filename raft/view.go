@@ -93,13 +93,11 @@ func (v *view) canTakeOver(id uint64) bool {
 
 // knowsLeader reports whether another member leads and this one knows whether that is a Pando. It
 // is certain only once an entry of the leader's term has been applied: an etcd may have taken the
-// place of a Pando, or the other way round. A Pando that is taken for an etcd would get batches
-// twice.
-func (v *view) knowsLeader() bool { return v.leader != 0 && v.appliedTerm >= v.term && v.leaderStays() }
-
-// leaderStays reports whether the leader is still a voter, as far as is known here. A leader that
-// was removed leads for another moment, and gets no proposals any more.
-func (v *view) leaderStays() bool { return slices.Contains(v.conf.GetVoters(), v.leader) }
+// place of a Pando, or the other way round. A leader that was removed leads for another moment, and
+// gets no proposals any more.
+func (v *view) knowsLeader() bool {
+	return v.appliedTerm >= v.term && slices.Contains(v.conf.GetVoters(), v.leader)
+}
 
 // heardEverybody reports whether this member has led for long enough to know who is silent.
 func (v *view) heardEverybody() bool { return v.liveness.ticks-v.leadership.since > v.liveness.timeout }

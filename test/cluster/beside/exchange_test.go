@@ -8,12 +8,15 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/keys"
 )
 
 // TestLearner: a Pando joins from etcd's first entry, agrees, is promoted, leads, and promotes an etcd.
@@ -192,5 +195,73 @@ func TestRefusedRequests(t *testing.T) {
 		if _, err := g.at(m).Authenticate(g.ctx, "root", "secret"); err != nil {
 			t.Errorf("the password at %v: %v", m, err)
 		}
+	}
+}
+
+// TestEtcdReturnsAmidWrites: the cluster sets the migration flag when an etcd comes back to two
+// Pandos. The writes that a follower has forwarded by then are carried out once.
+func TestEtcdReturnsAmidWrites(t *testing.T) {
+	t.Parallel()
+	g := startEtcds(t, 3)
+	pandos, etcd := g.Members()[:2], g.Members()[2]
+	for _, m := range g.Members() {
+		m.Stop()
+	}
+	for _, m := range pandos {
+		m.Become(g.pando)
+		m.Launch()
+	}
+	g.AwaitReady(pandos...)
+	leader, follower := pandos[0], pandos[1]
+	if g.AwaitLeader(pandos...) != leader {
+		leader, follower = follower, leader
+	}
+	g.Delay(leader, follower, 300*time.Millisecond) // so that writes are always under way
+
+	stop := postSteadily(follower, "/queue")
+	defer stop()
+	etcd.Start()
+	g.eventually("the flag", func(context.Context) error {
+		status, err := g.migration(follower, http.MethodGet)
+		if err == nil && !status.BesideEtcd {
+			return errors.New("it is not set")
+		}
+		return err
+	})
+	g.put(follower, "after", "the flag")
+	stop()
+
+	g.Heal()
+	g.agree()
+	queue, err := follower.Get("/queue")
+	if err != nil {
+		t.Fatal(err)
+	}
+	seen := map[string]bool{}
+	queue.Node.Leaves(func(n *keys.Node) {
+		if seen[n.Value] {
+			t.Errorf("request %s has made a second key, %s", n.Value, n.Key)
+		}
+		seen[n.Value] = true
+	})
+}
+
+// postSteadily appends a new number to a directory every 20 ms, without waiting for the answers.
+func postSteadily(m *cluster.Member, dir string) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var writers sync.WaitGroup
+	writers.Go(func() {
+		pace := time.NewTicker(20 * time.Millisecond)
+		defer pace.Stop()
+		for n := 0; ctx.Err() == nil; n++ {
+			form := keys.Form("value", fmt.Sprint(n))
+			// A request may fail. It still must not be carried out twice.
+			writers.Go(func() { _, _ = m.Do(cluster.Request, http.MethodPost, keys.Path(dir), form) })
+			<-pace.C
+		}
+	})
+	return func() {
+		cancel()
+		writers.Wait()
 	}
 }
