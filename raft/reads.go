@@ -160,11 +160,16 @@ func (rs *reads) ask() {
 // askAgain has the last question repeated, because the library may have dropped it.
 func (rs *reads) askAgain() { rs.asked = false }
 
-// noteSole tells the readers whether this leader is the only member. Then nobody else answers clients, and it does so only
-// when a write can be read here: a linearizable read needs no question. Each round calls it before its messages leave, with
-// which it might give up the lead.
+// noteSole tells the readers whether they need no question. The only member of a cluster answers a
+// write after it has applied it, so its state is always current. But it first has to apply all that
+// is committed: a member that was just removed may have answered those writes. Each round calls
+// noteSole before its messages leave, with which this member might give up the lead.
 func (rs *reads) noteSole() {
-	rs.queue.sole.Store(rs.sole())
+	sole := rs.sole()
+	if sole && !rs.queue.sole.Load() {
+		sole = rs.applied >= rs.lib.BasicStatus().GetCommit()
+	}
+	rs.queue.sole.Store(sole)
 }
 
 // answerable reports whether a question can be answered now. A leader must have applied an entry
