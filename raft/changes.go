@@ -364,9 +364,6 @@ func (m *membership) takeStep(step voters.Step) {
 	}
 	m.fired("voter selection")
 	m.log.Info(text, zap.String("member", m.cfg.name(step.Member)), zap.String("reason", step.Reason))
-	if step.Action == voters.Promote && m.selection.wasLone {
-		m.selection.countEarly(step.Member)
-	}
 }
 
 // promoteHeir promotes a replica so that the only voter can be removed. It reports whether there is one.
@@ -406,7 +403,6 @@ func (m *membership) removesLast(cc *raftpb.ConfChange) bool {
 // changeApplied notes the outcome of a membership change.
 func (m *membership) changeApplied(q confRequest) {
 	m.changed = q.index
-	m.selection.confirmEarly()
 	if m.replaying() {
 		m.durable = q.index
 	}

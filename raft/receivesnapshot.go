@@ -221,7 +221,6 @@ func (l *loop) stepSnapshot() {
 		return
 	}
 	if l.admits(in.message) {
-		l.selection.undoEarly()
 		if err := l.rn.Step(in.message); err != nil {
 			l.log.Debug("snapshot not taken", zap.Error(err))
 		}

@@ -31,8 +31,6 @@ type selection struct {
 	due     bool             // a tick has passed, or a change has ended
 	changed uint64           // the tick at which the voters last changed
 	voters  int              // their number since then
-	wasLone bool             // before that, this leader was the only voter
-	early   uint64           // the learner that the RawNode counts as a voter already: see countEarly
 	paces   map[uint64]*pace // of the learners
 }
 
@@ -51,7 +49,6 @@ func (s *selection) reconsider() { s.due = s.leading && s.enabled() }
 
 // reset is called when this member does not lead.
 func (s *selection) reset() {
-	s.undoEarly()
 	*s = selection{view: s.view, handover: s.handover, hooks: s.hooks}
 }
 
@@ -99,7 +96,7 @@ func (s *selection) nextStep() voters.Step {
 	}
 	s.due = false
 	if n := len(s.conf.GetVoters()); n != s.voters {
-		s.voters, s.changed, s.wasLone = n, s.liveness.ticks, s.voters == 1
+		s.voters, s.changed = n, s.liveness.ticks
 	}
 	if !slices.Contains(s.conf.GetVoters(), s.self) {
 		s.handover.offer() // it was elected while its own demotion was in the log
@@ -134,31 +131,6 @@ func (s *selection) seenCluster() voters.Cluster {
 		}
 	}
 	return c
-}
-
-// countEarly lets the third voter count from the moment its promotion is proposed. The way from one
-// voter to three leads through two, and otherwise the death of the second would end it there,
-// without a quorum.
-//
-// Two of the three overlap with both of the two, so nothing is committed that a leader of either
-// membership could lack. That would not do for other promotions: a member may still believe in the
-// membership before the last. Here that had this leader as its only voter, and elects nobody else.
-func (s *selection) countEarly(id uint64) {
-	s.fired("early third voter")
-	s.early = id
-	s.lib.ApplyConfChange(confChange(AddVoter, id, nil))
-}
-
-// confirmEarly is called when the promotion has been applied.
-func (s *selection) confirmEarly() { s.early = 0 }
-
-// undoEarly takes countEarly back, because another leader may drop the promotion from the log. It comes
-// before the RawNode campaigns or takes a snapshot.
-func (s *selection) undoEarly() {
-	if id := s.early; id != 0 {
-		s.early = 0
-		s.lib.ApplyConfChange(confChange(AddLearner, id, nil))
-	}
 }
 
 // promoteLag is how many entries a learner may be behind to be taken for caught up.

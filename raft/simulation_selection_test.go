@@ -153,7 +153,7 @@ func (s *simulation) expectVoters(want ...uint64) {
 }
 
 // Six members grow to five voters in four steps, and replace a dead one in two more. One member is
-// lost at one moment of that, and stays lost: the others have to go on writing.
+// lost at one moment of that, and stays lost: from three voters on, the others have to go on writing.
 func TestSelectionKeepsTheQuorumAtEveryStep(t *testing.T) {
 	need.Long(t)
 	need.NoRaceDetector(t)
@@ -189,8 +189,8 @@ func (s *simulation) loseOneAt(moment int, fault string) {
 		s.check.fail("only %d moments were reached", reached)
 		return
 	}
-	// The first member is needed until the others know that there are three voters.
-	if moment >= 4 || lost.id != 1 {
+	// The way from one voter to three leads through two, and two voters need each other.
+	if moment >= 4 || (moment >= 2 && lost.id > 2) {
 		for _, m := range s.members {
 			if m != lost && m.node != nil {
 				s.writeThrough(m)
@@ -202,22 +202,6 @@ func (s *simulation) loseOneAt(moment int, fault string) {
 	s.comeToRest("after the fault")
 	s.writeThrough(lost)
 	s.check.end()
-}
-
-// The leader counts the third voter early, and loses its office before anybody has heard of that.
-func TestSelectionForgetsAPromotionThatWasNotCommitted(t *testing.T) {
-	s := keptCluster(t, 3, 2)
-	first := s.member(1)
-	s.guarded(t, func() {
-		s.until(10*time.Second, func() bool { return first.node.loop.selection.early != 0 })
-		s.isolate([]uint64{1})
-		s.pass(5 * time.Second)
-		if counted := first.node.loop.rn.Status().Config.Voters.IDs(); len(counted) != 2 {
-			s.check.fail("the former leader counts the votes of %v", counted)
-		}
-		s.heal()
-		s.comeToRest("after the cut")
-	})
 }
 
 func TestSelectionReplacesASilentVoterOnlyWithAQuorum(t *testing.T) {
