@@ -84,3 +84,54 @@ func TestHolderOfALostWrite(t *testing.T) {
 		})
 	}
 }
+
+// A limit that docs/dev/raft.md states. A leader is rolled back while the only other holder of its
+// write is away, and its term is used again. The returning holder takes its entry for the new one,
+// because the leader's probe compares only index and term.
+func TestTermThatIsUsedTwiceCanForkUnnoticed(t *testing.T) {
+	s, holder, lost := calmCluster(t, func(p *simPlan) { p.cautious = true })
+	third := s.members[lost.id%3]
+	handOver := func(from, to *simMember) {
+		from.ask(func() { from.node.loop.handover.transferTo(to.id) })
+		s.within(time.Second, "a handover", to.leads)
+		s.pass(time.Second)
+	}
+	third.crash(false)
+	image := copyOf(lost.disk)
+	handOver(holder, lost)
+	lost.writesWithin(time.Second)
+	holder.crash(true)
+	lost.crash(true)
+	(&repairs{s: s}).install(lost, image)
+	s.check = s.check.withoutLastCommand()
+
+	lost.start()
+	third.start()
+	s.within(20*time.Second, "an election", func() bool { return s.leader() != nil })
+	first, second := lost, third
+	if third.leads() {
+		first, second = third, lost
+	}
+	first.writesWithin(time.Second)
+	first.writesWithin(time.Second)
+	handOver(first, second)
+	if s.check.violation != "" {
+		t.Fatal(s.check.violation)
+	}
+	holder.start()
+	s.pass(3 * time.Second)
+	if !strings.Contains(s.check.violation, fmt.Sprintf("member %d applies at index", holder.id)) {
+		t.Errorf("no fork was applied, so docs/dev/raft.md is out of date: %q", s.check.violation)
+	}
+}
+
+// withoutLastCommand returns a checker that has forgotten the last command, and who led which term.
+func (c *checker) withoutLastCommand() checker {
+	earlier := newChecker()
+	earlier.lastConf, earlier.lastIndex = c.lastConf, c.lastIndex
+	earlier.order = c.order[:len(c.order)-1]
+	for _, index := range earlier.order {
+		earlier.chain[index] = c.chain[index]
+	}
+	return earlier
+}

@@ -152,6 +152,17 @@ func (m *simMember) publish() {
 	})
 }
 
+// setMoving proposes to set or clear the flag of a live move from etcd 3.
+func (m *simMember) setMoving(moving bool) {
+	flag := byte(0)
+	if moving {
+		flag = 1
+	}
+	m.s.lastID++
+	data := append(simCommand(m.s.lastID, 0), flagCommand, flag)
+	m.s.propose(m, m.s.lastID, data, 5*time.Second, func(bool) {})
+}
+
 // read asks for a linearizable read: it must show everything that somebody was told before.
 func (s *simulation) read(m *simMember, then func()) {
 	c, floor := make(chan error, 1), s.check.visible

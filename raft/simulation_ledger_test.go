@@ -33,7 +33,7 @@ type restrictingLedger struct{ *ledger }
 func (restrictingLedger) Restricted(data []byte) bool { return kindOf(data) == transaction }
 
 // The byte after a command's ID says its kind. An ordinary write has 0 there.
-const levelCommand, fenceCommand, transaction = 'L', 'F', 'T'
+const levelCommand, flagCommand, fenceCommand, transaction = 'L', 'M', 'F', 'T'
 
 func kindOf(data []byte) byte {
 	if len(data) <= 8 {
@@ -53,6 +53,7 @@ type ledgerState struct {
 	Members []uint64
 	Removed []uint64
 	Levels  Levels
+	Moving  bool `json:",omitempty"` // the flag of a live move from etcd 3
 }
 
 // simCommand is eight bytes of ID and padding.
@@ -83,6 +84,8 @@ func (g *ledger) Apply(index, term uint64, data []byte) (uint64, any, error) {
 		g.lastTransaction = index
 	case levelCommand:
 		g.setLevel(uint64(data[9]), int(data[10]))
+	case flagCommand:
+		g.state.Moving = data[9] == 1
 	}
 	id := binary.BigEndian.Uint64(data)
 	g.m.s.check.applied(g.m, index, term, id, kindOf(data), g.state)
@@ -116,9 +119,19 @@ func (g *ledger) setLevel(id uint64, level int) {
 	g.state.Levels = levels
 }
 
-func (g *ledger) Light([]byte) bool { return true }
+func (g *ledger) Light([]byte) bool { return g.m.slowApply == 0 }
 
-func (g *ledger) Levels() Levels { return g.state.Levels }
+// Levels is as in the real one: during a move, every member may be an etcd 3.
+func (g *ledger) Levels() Levels {
+	if !g.state.Moving {
+		return g.state.Levels
+	}
+	levels := Levels{}
+	for _, id := range g.state.Members {
+		levels[id] = MaybeEtcd3
+	}
+	return levels
+}
 
 // ApplyConfChange has the rules of the real one: ids are not used twice.
 func (g *ledger) ApplyConfChange(cc *raftpb.ConfChange) bool {

@@ -104,7 +104,7 @@ func (s *simulation) healMajority() (changed bool) {
 
 // heal mends a member's disk, its process, and its links to the other healed members.
 func (m *simMember) heal() {
-	m.healed, m.slow = true, 1
+	m.healed, m.slow, m.slowApply = true, 1, 0
 	m.setFull(false)
 	m.releaseDisk()
 	if m.node != nil && m.writing != nil {

@@ -23,6 +23,7 @@ type simMember struct {
 
 	program      program
 	exchanged    time.Duration // when it can first connect; 0 if the machine has never had another
+	slowApply    time.Duration // what its state machine needs for a batch
 	hung         bool          // its disk does not answer
 	full         bool          // its disk has no room for another file
 	onDisk       []func()      // what happens when it does
@@ -303,7 +304,7 @@ func (m *simMember) settle() {
 	}
 	select {
 	case w := <-n.apply.work:
-		m.after(m.s.plan.cpu(), func() { m.apply(w) })
+		m.after(m.s.plan.cpu()+m.slowApply, func() { m.apply(w) })
 	default:
 	}
 	m.settleSnapshots()

@@ -211,6 +211,11 @@ func (s *simulation) unrest() string {
 			return fmt.Sprintf("member %d is not ready", m.id)
 		case m.node.loop.leader == 0:
 			return fmt.Sprintf("member %d knows no leader", m.id)
+		case m.sm.published.Moving:
+			if len(m.ops) == 0 {
+				m.setMoving(false)
+			}
+			return fmt.Sprintf("member %d still expects etcd 3", m.id)
 		case m.node.loop.applied != all[0].node.loop.applied:
 			return fmt.Sprintf("member %d has applied %d, member %d %d", m.id, m.node.loop.applied, all[0].id, all[0].node.loop.applied)
 		case m.node.loop.stall.waited > 0:

@@ -491,3 +491,68 @@ func TestLastVoterIsRemovedAfterTheNextIsAdded(t *testing.T) {
 		s.expectVoters(2)
 	})
 }
+
+// The flag of a move gives every member the level MaybeEtcd3, also a Pando that leads. That leader
+// has taken the batches which are under way, so a follower must not send their writes anew.
+func TestFlagOfAMoveRepeatsNoWrite(t *testing.T) {
+	play(t, 3, func(s *simulation, m []*simMember) {
+		s.plan.diskTime = 60 * time.Millisecond
+		written := 0
+		for i := range 50 {
+			s.after(time.Duration(i)*20*time.Millisecond, func() {
+				s.write(m[1], 7*time.Second, func(ok bool) {
+					if ok {
+						written++
+					}
+				})
+			})
+		}
+		s.pass(500 * time.Millisecond)
+		m[0].setMoving(true)
+		s.within(5*time.Second, "all writes succeed", func() bool { return written == 50 })
+	})
+}
+
+// The leader becomes the only member before it has applied a write that the removed replica has
+// acknowledged to its client.
+func TestReadAfterTheLastRemoval(t *testing.T) {
+	s := keptCluster(t, 3, 1)
+	s.guarded(t, func() {
+		s.pass(4 * time.Second)
+		leader, replica := s.member(1), s.member(2)
+		leader.slowApply = 300 * time.Millisecond
+		s.change(leader, RemoveMember, replica.id, func(error) {})
+		s.pass(20 * time.Millisecond)
+		s.within(time.Second, "a write at the replica", replica.tryWrite(0, time.Second))
+		for range 100 {
+			s.read(leader, func() {})
+			s.pass(10 * time.Millisecond)
+		}
+		s.within(time.Second, "reads without a question", leader.node.Current)
+	})
+}
+
+// A follower has lost entries that it has acknowledged, and rejects every probe. The library would
+// answer each rejection with the same probe, until a heartbeat stops that follower.
+func TestRolledBackFollowerCausesNoStorm(t *testing.T) {
+	play(t, 3, func(s *simulation, m []*simMember) {
+		image := copyOf(m[1].disk)
+		m[1].writesWithin(time.Second)
+		m[1].crash(false)
+		sound := m[1].disk
+		(&repairs{s: s}).install(m[1], image)
+		rejections := 0
+		s.net.drops = func(msg *raftpb.Message) bool {
+			if msg.GetType() == raftpb.MsgAppResp && msg.GetReject() {
+				rejections++
+			}
+			return msg.GetType() == raftpb.MsgHeartbeat && msg.GetTo() == m[1].id
+		}
+		m[1].start()
+		m[0].node.ReportUnreachable(m[1].id)
+		m[0].writesWithin(time.Second)
+		s.never(500*time.Millisecond, "the probe is repeated at once", func() bool { return rejections > 5 })
+		m[1].crash(false)
+		m[1].disk = sound
+	})
+}
