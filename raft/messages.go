@@ -89,8 +89,6 @@ func (l *loop) admits(m *raftpb.Message) bool {
 		l.outbox.add(&raftpb.Message{Type: raftpb.MsgAppResp.Enum(), From: &l.self, To: m.From, Term: new(l.term)})
 	case kind == raftpb.MsgApp && len(m.GetEntries()) > 0 && l.congested():
 		l.fired("dropped append")
-	case l.logChecks.rejectsAcknowledged(m):
-		l.fired("dropped rejection")
 	case kind == raftpb.MsgSnap && !l.snapshots.hasFileOf(m) && !l.answersOnly(m):
 	case kind == raftpb.MsgReadIndex && !l.reads.answerable():
 		l.fired("dropped read")

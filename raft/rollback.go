@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	etcdraft "go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
-	"go.etcd.io/raft/v3/tracker"
 
 	"pando/internal/host/datadir"
 )
@@ -72,22 +70,6 @@ func (g *logChecks) checkHeartbeat(m *raftpb.Message) bool {
 		g.rollbackCheck = nil
 	}
 	return true
-}
-
-// rejectsAcknowledged reports whether m rejects an entry that its sender has acknowledged to this
-// leader. Such a message is either late, or comes from a log that was rolled back. The library would
-// repeat the same append at once, and the two members would do nothing else until a heartbeat stops
-// the follower.
-func (g *logChecks) rejectsAcknowledged(m *raftpb.Message) (acknowledged bool) {
-	if !g.leading || m.GetType() != raftpb.MsgAppResp || !m.GetReject() || m.GetTerm() != g.term {
-		return false
-	}
-	g.lib.WithProgress(func(id uint64, _ etcdraft.ProgressType, pr tracker.Progress) {
-		if id == m.GetFrom() {
-			acknowledged = m.GetIndex() <= pr.Match
-		}
-	})
-	return acknowledged
 }
 
 // checkAppend reports whether a leader's entries agree with those that are committed here. They always

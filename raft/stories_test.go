@@ -531,28 +531,3 @@ func TestReadAfterTheLastRemoval(t *testing.T) {
 		s.within(time.Second, "reads without a question", leader.node.Current)
 	})
 }
-
-// A follower has lost entries that it has acknowledged, and rejects every probe. The library would
-// answer each rejection with the same probe, until a heartbeat stops that follower.
-func TestRolledBackFollowerCausesNoStorm(t *testing.T) {
-	play(t, 3, func(s *simulation, m []*simMember) {
-		image := copyOf(m[1].disk)
-		m[1].writesWithin(time.Second)
-		m[1].crash(false)
-		sound := m[1].disk
-		(&repairs{s: s}).install(m[1], image)
-		rejections := 0
-		s.net.drops = func(msg *raftpb.Message) bool {
-			if msg.GetType() == raftpb.MsgAppResp && msg.GetReject() {
-				rejections++
-			}
-			return msg.GetType() == raftpb.MsgHeartbeat && msg.GetTo() == m[1].id
-		}
-		m[1].start()
-		m[0].node.ReportUnreachable(m[1].id)
-		m[0].writesWithin(time.Second)
-		s.never(500*time.Millisecond, "the probe is repeated at once", func() bool { return rejections > 5 })
-		m[1].crash(false)
-		m[1].disk = sound
-	})
-}
