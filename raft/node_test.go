@@ -265,17 +265,14 @@ func TestCloseAnswersEverybody(t *testing.T) {
 	wg.Wait()
 }
 
-// The member of a larger cluster that is alone serves what it has after one
-// election timeout, and nobody leads.
+// The member of a larger cluster that is alone has no leader, and takes neither a write nor a
+// linearizable read.
 func TestMemberWithoutQuorum(t *testing.T) {
 	cfg := testConfig(t, fsys.OS, t.TempDir())
 	cfg.Bootstrap = func() (Bootstrap, error) {
 		return Bootstrap{MemberID: 1, ClusterID: 2, Members: []Member{{ID: 1}, {ID: 2}, {ID: 3}}}, nil
 	}
-	r := launch(t, cfg).ready()
-	if s := r.node.Status(); s.Leader != 0 {
-		t.Errorf("somebody leads: %+v", s)
-	}
+	r := launch(t, cfg)
 	ctx, cancel := context.WithTimeout(context.Background(), 5*cfg.Election)
 	defer cancel()
 	if _, err := r.node.Propose(ctx, 1, command(1, "x")); !errors.Is(err, context.DeadlineExceeded) {
@@ -283,5 +280,8 @@ func TestMemberWithoutQuorum(t *testing.T) {
 	}
 	if err := r.node.ReadIndex(ctx); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("a linearizable read ended with %v", err)
+	}
+	if s := r.node.Status(); s.Leader != 0 {
+		t.Errorf("somebody leads: %+v", s)
 	}
 }

@@ -166,6 +166,7 @@ func content(t *testing.T, dir string) map[string]string {
 // is kept.
 func taken(t *testing.T, cfg Config, texts []string, original map[string]string) {
 	t.Helper()
+	cfg.CaughtUpBefore = func(uint64) bool { return true } // as an etcd that has published its record
 	r := launch(t, cfg).ready()
 	if got := r.sm.texts(); !slices.Equal(got, texts) {
 		t.Errorf("it has %q, want %q", got, texts)
