@@ -121,6 +121,26 @@ func TestInstalledSnapshotIsDurable(t *testing.T) {
 	again.has("4000", "d", "e")
 }
 
+// etcd 2.3 may send a new member a snapshot that is older than the entry which adds that member.
+func TestSnapshotFromBeforeTheAddition(t *testing.T) {
+	cfg := followerConfig(t, fsys.OS, t.TempDir())
+	cfg.Bootstrap = func() (Bootstrap, error) { return Bootstrap{MemberID: 2, ClusterID: 9}, nil }
+	r := launch(t, cfg)
+	m, file := encoded(t, snapshot.Meta{Index: 1000, Term: 5, Voters: []uint64{1, 3}}, image{"a"})
+	must(t, r.node.ReceiveSnapshot(t.Context(), m, bytes.NewReader(file)))
+	must(t, r.node.Process(t.Context(), appends(5, 1000, "b")))
+	r.has("a", "b")
+	if voters := r.node.Voters(); !slices.Equal(voters, []uint64{1, 3}) {
+		t.Errorf("the voters are %v", voters)
+	}
+	r.close()
+	again := launch(t, cfg)
+	again.has("a", "b")
+	if learners := again.node.Learners(); len(learners) > 0 {
+		t.Errorf("the learners %v were stored", learners)
+	}
+}
+
 func entriesOf(t *testing.T, dir string) (names []string) {
 	t.Helper()
 	list, err := os.ReadDir(dir)
