@@ -85,6 +85,31 @@ func TestHolderOfALostWrite(t *testing.T) {
 	}
 }
 
+// A rolled-back follower rejects every probe, and the library repeats the probe at once. The next
+// heartbeat ends that storm. Without heartbeats it goes on, and the simulation has to notice.
+func TestHeartbeatEndsAStormOfProbes(t *testing.T) {
+	for _, heartbeats := range []bool{true, false} {
+		s, lead, follower := calmCluster(t, func(p *simPlan) { p.latency = 10 * time.Microsecond })
+		image := copyOf(follower.disk)
+		follower.writesWithin(time.Second)
+		follower.crash(false)
+		(&repairs{s: s}).install(follower, image)
+		s.net.drops = func(m *raftpb.Message) bool {
+			return !heartbeats && m.GetType() == raftpb.MsgHeartbeat && m.GetTo() == follower.id
+		}
+		follower.start()
+		lead.node.ReportUnreachable(follower.id)
+		lead.writesWithin(time.Second)
+		lead.writesWithin(time.Second)
+		s.pass(2 * maxStormSeconds * time.Second)
+		ended := follower.node == nil && s.check.violation == ""
+		noticed := strings.Contains(s.check.violation, "storm")
+		if ended != heartbeats || noticed == heartbeats {
+			t.Errorf("with heartbeats %t, the storm has ended: %t. %s", heartbeats, ended, s.check.violation)
+		}
+	}
+}
+
 // A limit that docs/dev/raft.md states. A leader is rolled back while the only other holder of its
 // write is away, and its term is used again. The returning holder takes its entry for the new one,
 // because the leader's probe compares only index and term.

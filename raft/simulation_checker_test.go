@@ -18,13 +18,16 @@ type checker struct {
 	order    []uint64                  // their indexes
 	commands map[uint64]uint64         // the index of each, by ID
 
+	offered   map[offer]uint64 // the term of each entry that has ended an append
+	committed uint64           // the highest commit index of any member
+
 	commitments []commitment         // of the commands, in their order
 	conditional map[uint64]*proposal // by ID
 	fence       uint64               // the index of the last one
 
 	acked   map[uint64]uint64 // commands that were answered with success, and their index
 	never   map[uint64]string // commands that must not be carried out, and why
-	visible uint64            // index of the last command that somebody was told of
+	visible uint64            // index of the last command that any member has shown
 
 	confs     map[uint64]string // the membership behind each change
 	lastConf  *raftpb.ConfState
@@ -43,8 +46,8 @@ type chained struct{ term, id, sum uint64 }
 
 func newChecker() checker {
 	return checker{
-		conditional: map[uint64]*proposal{},
-		leader:      map[uint64]process{}, logs: map[[2]uint64]loggedEntry{}, chain: map[uint64]chained{}, commands: map[uint64]uint64{},
+		conditional: map[uint64]*proposal{}, offered: map[offer]uint64{},
+		leader: map[uint64]process{}, logs: map[[2]uint64]loggedEntry{}, chain: map[uint64]chained{}, commands: map[uint64]uint64{},
 		acked: map[uint64]uint64{}, never: map[uint64]string{},
 		confs: map[uint64]string{}, changed: map[uint64]uint64{}, attempts: map[*change][]uint64{}, refused: map[*change]error{},
 		lastConf: &raftpb.ConfState{},
@@ -64,6 +67,8 @@ func (c *checker) member(m *simMember) {
 		c.leads(m)
 		c.appends(m)
 	}
+	c.commits(m)
+	c.becomesReady(m)
 	m.appended = l.appended
 	for id, shown := range l.restrictions.adverts {
 		if !shown.takes && m.s.member(id).exchanged == 0 {
@@ -175,6 +180,7 @@ func (c *checker) published(m *simMember, index uint64, s ledgerState) {
 		c.fail("member %d shows at index %d %d commands up to %d (sum %x); there are %d up to %d (sum %x)",
 			m.id, index, s.Count, s.Index, s.Sum, n, want, c.chain[want].sum)
 	}
+	c.visible = max(c.visible, s.Index)
 }
 
 // answered: a command was answered with success.
@@ -183,7 +189,6 @@ func (c *checker) answered(m *simMember, id, index uint64) {
 		c.fail("member %d answers command %d with index %d; it is applied at %d", m.id, id, index, at)
 	}
 	c.acked[id] = index
-	c.visible = max(c.visible, index)
 }
 
 // forbid: a command must not be carried out any more.

@@ -42,6 +42,20 @@ func (s *simulation) client() {
 	})
 }
 
+// askAfterChange has a reader and a writer come right after a membership change, when the members
+// disagree about who votes. The regular clients often wait for a member that has left by then.
+func (m *simMember) askAfterChange() {
+	if m.s.plan.clients == 0 || m.node.loop.replaying() {
+		return
+	}
+	m.after(m.s.plan.about(2*time.Millisecond), func() {
+		if !m.s.closing {
+			m.s.read(m, func() {})
+			m.s.write(m, time.Second, func(bool) {})
+		}
+	})
+}
+
 // anyProposal draws a write of the kinds that the plan has.
 func (s *simulation) anyProposal(m *simMember) *proposal {
 	s.lastID++
@@ -131,7 +145,7 @@ func (s *simulation) submit(m *simMember, p *proposal, patience time.Duration, t
 // what an earlier life has published may come true later.
 func (m *simMember) publish() {
 	level := levelChecked
-	if m.program == etcd23 {
+	if m.program.isEtcd() {
 		level = 0
 	}
 	m.after(m.s.plan.about(50*time.Millisecond), func() {
@@ -139,6 +153,9 @@ func (m *simMember) publish() {
 		case m.told && (level == 0 || g.Levels[m.id] == level):
 		case !slices.Contains(g.Members, m.id) || !isClosed(m.node.Ready()):
 			m.publish()
+		case m.program == etcd34 && !g.Moving:
+			m.setMoving(true)
+			m.after(time.Second, m.publish)
 		default:
 			m.s.lastID++
 			life := m.life
@@ -163,9 +180,10 @@ func (m *simMember) setMoving(moving bool) {
 	m.s.propose(m, m.s.lastID, data, 5*time.Second, func(bool) {})
 }
 
-// read asks for a linearizable read: it must show everything that somebody was told before.
+// read asks for a linearizable read: it must show everything that any member has shown before.
 func (s *simulation) read(m *simMember, then func()) {
-	c, floor := make(chan error, 1), s.check.visible
+	c, floor, began := make(chan error, 1), s.check.visible, s.now
+	m.lastQuorum() // the only voter is one by itself
 	if err := m.node.reads.put(c); err != nil {
 		then()
 		return
@@ -194,7 +212,7 @@ func (s *simulation) read(m *simMember, then func()) {
 					if got < floor {
 						s.check.fail("a read at member %d shows command %d, and %d was known before it began", m.id, got, floor)
 					}
-					s.check.visible = max(s.check.visible, got)
+					s.check.readAnswered(m, began)
 				}
 				end()
 				return true

@@ -29,7 +29,7 @@ func (c *checker) leads(m *simMember) {
 		return
 	}
 	c.leader[l.term] = self
-	if stored := m.node.disk.state.Term; stored < l.term {
+	if stored := m.syncedBallot().term; stored < l.term {
 		c.fail("member %d leads in term %d, and its disk has term %d", m.id, l.term, stored)
 	}
 	for _, e := range slices.Backward(c.commitments) {
@@ -63,8 +63,11 @@ func (c *checker) campaigns(m *simMember) {
 	}
 }
 
-// elected lets a fault that waits for a new leader happen.
+// elected lets the faults happen that wait for a new leader.
 func (s *simulation) elected(m *simMember) {
+	if s.plan.echoes {
+		s.echo(m)
+	}
 	if strike := s.onElection; strike != nil {
 		s.onElection = nil
 		s.nextStep(s.plan.delay(), func() { strike(m) })

@@ -13,6 +13,7 @@ var allFaults = []fault{
 	crashOne, crashOne, crashAll, pauseOne, cutOneWay, partition, slowDisk, fullDisk, falseAlarm,
 	handOver, restartCleanly, awaitInstall, addMember, addMember, removeMember, removeMember, updateMember,
 	becomeEtcd, downgrade, quarantine, absence, hangDisk, longCut, changeWhileAway, swapRunning, isolateNewLeader,
+	slowStateMachine, becomeEtcd3, flagMove,
 }
 
 // disturb lets one fault after the other happen.

@@ -27,6 +27,53 @@ func absence(s *simulation) {
 
 func longCut(s *simulation) { s.cutFor(s.long()) }
 
+// slowStateMachine lets a member apply much later than it commits.
+func slowStateMachine(s *simulation) {
+	if m := s.victim(); m != nil {
+		s.trace.add(m, "applies slowly")
+		m.slowApply = time.Millisecond << s.rng.IntN(10)
+		s.undo(s.long(), func() { m.slowApply = 0 })
+	}
+}
+
+// resize makes two members of one, or one of two, once the last change is complete. The leader
+// often applies the change late.
+func resize(s *simulation) {
+	leader, all := s.leader(), s.current()
+	joins := func(m *simMember) bool { return m.node == nil || !m.told }
+	if leader == nil || len(all) == 0 || leader.node.loop.membership.current != nil || slices.ContainsFunc(all, joins) {
+		return
+	}
+	i := s.rng.IntN(len(all))
+	leaving, heir := all[i], all[(i+1)%len(all)]
+	if leaving == leader && heir != leader && s.rng.IntN(4) > 0 {
+		heir.quarantined, heir.shunned = true, true // so the leader still leads after its removal
+		s.after(time.Second, func() { heir.quarantined = false })
+		leader.slowApply = 0
+	} else if s.rng.IntN(4) > 0 {
+		leader.slowApply = 16 * time.Millisecond << s.rng.IntN(4)
+		s.undo(s.while()/2, func() { leader.slowApply = 0 })
+	}
+	if len(all) == 1 {
+		addMember(s)
+	} else {
+		s.change(leader, RemoveMember, leaving.id, func(error) {})
+	}
+}
+
+// deafFollower still forwards its writes, but learns only later what became of them, perhaps
+// from a snapshot and another leader.
+func deafFollower(s *simulation) {
+	leader, deaf := s.leader(), s.anyFollower()
+	if leader == nil || deaf == nil {
+		return
+	}
+	s.trace.add(nil, "%d does not reach %d", leader.id, deaf.id)
+	link := [2]uint64{leader.id, deaf.id}
+	s.net.cut[link] = true
+	s.undo(s.while(), func() { delete(s.net.cut, link) })
+}
+
 func hangDisk(s *simulation) {
 	if m := s.victim(); m != nil {
 		m.hang()
@@ -145,7 +192,20 @@ const (
 	thisRelease  program = "this release"
 	olderRelease program = "an older release" // takes no transactions
 	etcd23       program = "etcd 2.3"         // takes no stamped proposals either, and has level 0
+	etcd34       program = "etcd 3.4"         // takes none either, and its presence sets the flag of a move
 )
+
+func (p program) isEtcd() bool { return p == etcd23 || p == etcd34 }
+
+func becomeEtcd3(s *simulation) { s.toggle(s.victim(), etcd34) }
+
+// flagMove sets the flag of a move beside whichever programs run, and clears it once they are all Pando.
+func flagMove(s *simulation) {
+	if m := s.anyRunning(); m != nil {
+		hasEtcd := slices.ContainsFunc(s.current(), func(m *simMember) bool { return m.program == etcd34 })
+		m.setMoving(hasEtcd || !m.sm.published.Moving)
+	}
+}
 
 func downgrade(s *simulation)  { s.toggle(s.victim(), olderRelease) }
 func becomeEtcd(s *simulation) { s.toggle(s.victim(), etcd23) }

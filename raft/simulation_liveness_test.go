@@ -48,7 +48,7 @@ func (s *simulation) demandProgress() {
 		}
 	}
 	s.trace.add(nil, "a stall is excused: %s\n%s", excuse, s.describeMembers())
-	s.tally["excused: "+excuse]++
+	s.tally[excused+excuse]++
 }
 
 // hadFitLeader reports whether a sound leader with a working disk has appended a command.
@@ -162,8 +162,12 @@ func (s *simulation) needsQuarantinedSnapshot() bool {
 			}
 			log, committed := q.node.loop.storage, m.node.loop.applied
 			first, _ := log.FirstIndex()
-			recallable := !q.node.loop.recall.done && q.node.loop.compat.isPando(m.id) && committed+log.keepEntries > q.node.loop.applied
-			return committed+1 < first && (!recallable || committed == 0)
+			if committed+1 >= first {
+				return false
+			}
+			recalls := q.program == thisRelease && q.node.loop.compat.isPando(m.id)
+			near := committed > 0 && committed+log.keepEntries > q.node.loop.applied
+			return !recalls || !near || !q.filesHold(committed, first-1)
 		}
 		if !m.quarantined && slices.Contains(s.voters(), m.id) && !slices.ContainsFunc(s.members, outOfReach) {
 			return false

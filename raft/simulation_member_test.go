@@ -33,6 +33,10 @@ type simMember struct {
 	introduced   []uint64        // the members that this process knows besides those in its log
 	disconnected map[uint64]bool // those whose end it was told of
 	appended     uint64          // the last entry that the checker has seen it append
+	acknowledged offer           // the last one that the checker has seen this process acknowledge
+	contact      contact
+	readiness    readiness
+	echoes       map[raftpb.MessageType]packet // see echo
 
 	node   *Node // nil while the process does not run
 	sm     *ledger
@@ -80,8 +84,9 @@ func (m *simMember) simConfig() Config {
 			}
 			return b, nil
 		},
-		Barrier: func(id uint64) []byte { return simCommand(id, 0) },
-		env:     m,
+		Barrier:        func(id uint64) []byte { return simCommand(id, 0) },
+		CaughtUpBefore: func(id uint64) bool { return m.sm.published.Levels[id] > 0 },
+		env:            m,
 	}
 	if m.sm.half != nil {
 		cfg.Restored = func(index, last uint64) error { return m.sm.half.open(m, index, last) }
@@ -164,7 +169,8 @@ func (m *simMember) start() {
 	n.loop.groupCommit.saturated = func(now time.Time) bool { return !m.s.plan.calm && now.Unix()%2 == 0 }
 	m.clock = newClock(n.cfg.Heartbeat, n.cfg.Election, m, timerFunc(m.resetTimer))
 	m.resetTimer(n.cfg.Heartbeat)
-	m.told = false
+	m.told, m.acknowledged = false, offer{}
+	m.s.check.starts(m)
 	m.publish()
 	n.loop.clock, n.loop.runner.shared = m.clock, m.s.plan.callers
 	m.tell(func() {})
@@ -389,6 +395,7 @@ func (m *simMember) askLoop(l *loop, q confRequest) error {
 	if m.stopping() {
 		return ErrStopped
 	}
+	m.s.check.member(m) // what it has done with the old voters
 	m.tell(func() {
 		l.applyConf(q)
 		m.s.check.confApplied(m, q, l.conf)
@@ -396,6 +403,7 @@ func (m *simMember) askLoop(l *loop, q confRequest) error {
 	})
 	m.settle()
 	m.meanwhile()
+	m.askAfterChange()
 	return nil
 }
 
@@ -409,9 +417,8 @@ func (m *simMember) meanwhile() {
 // Send implements Transport.
 func (m *simMember) Send(ms []*raftpb.Message) {
 	for _, msg := range ms {
-		if msg.GetType() == raftpb.MsgVote {
-			m.s.check.campaigns(m)
-		}
+		m.s.check.sends(m, msg)
+		m.s.repairs.notePromises(m, msg)
 		m.s.send(m, msg)
 	}
 }

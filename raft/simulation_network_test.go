@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -16,10 +17,11 @@ type simNetwork struct {
 	latest map[[2]uint64]time.Duration // when the last message of a link arrives
 	lossy  bool
 	drops  func(*raftpb.Message) bool // optional: chooses messages that are lost
+	loads  map[[2]uint64]linkLoad
 }
 
 func newSimNetwork() simNetwork {
-	return simNetwork{cut: map[[2]uint64]bool{}, latest: map[[2]uint64]time.Duration{}}
+	return simNetwork{cut: map[[2]uint64]bool{}, latest: map[[2]uint64]time.Duration{}, loads: map[[2]uint64]linkLoad{}}
 }
 
 // lost reports whether something between two members is lost now.
@@ -39,13 +41,18 @@ func (s *simulation) send(m *simMember, msg *raftpb.Message) {
 		return
 	}
 	link := [2]uint64{m.id, msg.GetTo()}
-	copies := 1
+	congested := s.countMessage(link)
+	p, copies := packet{link, data, s.now, m.lastQuorum()}, 1
+	// A stock proposal that came twice would be carried out twice: there TCP has to do.
+	repeatable := msg.GetType() != raftpb.MsgProp || msg.GetTerm() > 0
+	if to := s.member(link[1]); repeatable && to != nil {
+		to.echoes[msg.GetType()] = p
+	}
 	if s.net.lossy && !(m.healed && s.member(link[1]).healed) {
 		switch x := s.rng.Float64(); {
 		case x < s.plan.loss:
 			copies = 0
-		case x < s.plan.loss+s.plan.duplication && (msg.GetType() != raftpb.MsgProp || msg.GetTerm() > 0):
-			// A stock proposal that came twice would be carried out twice: there TCP has to do.
+		case x < s.plan.loss+s.plan.duplication && repeatable && !congested:
 			copies = 2
 		}
 	}
@@ -56,31 +63,84 @@ func (s *simulation) send(m *simMember, msg *raftpb.Message) {
 	}
 	for range copies {
 		at := s.now + s.plan.delay()
+		if congested {
+			at += congestionDelay
+		}
 		if !s.plan.reorder {
 			at = max(at, s.net.latest[link])
 			s.net.latest[link] = at
 		}
-		sent := s.now
-		s.after(at-s.now, func() { s.arrive(link, sent, data) })
+		s.after(at-s.now, func() { s.arrive(p) })
+	}
+}
+
+// In a storm, messages cause each other without getting anywhere. A congested link is slow and
+// duplicates nothing, so a short storm costs the simulation little. One that goes on is a fault.
+const (
+	congestedAbove  = 1000 // messages in a second; the busiest clients cause about 600
+	congestionDelay = 20 * time.Millisecond
+	maxStormSeconds = 5
+)
+
+// linkLoad counts the messages on a link.
+type linkLoad struct {
+	second   time.Duration // that of the last message
+	messages int           // in that second
+	storm    int           // for how many seconds before it the link was congested
+}
+
+// countMessage reports whether a link is congested for the rest of this second.
+func (s *simulation) countMessage(link [2]uint64) (congested bool) {
+	load, second := s.net.loads[link], s.now.Truncate(time.Second)
+	switch {
+	case second == load.second:
+	case second == load.second+time.Second && load.messages > congestedAbove:
+		load = linkLoad{second: second, storm: load.storm + 1}
+	default:
+		load = linkLoad{second: second}
+	}
+	load.messages++
+	s.net.loads[link] = load
+	if load.storm == maxStormSeconds {
+		s.check.fail("a storm of messages from member %d to member %d does not end", link[0], link[1])
+	}
+	return load.messages > congestedAbove
+}
+
+// packet is a message on its way.
+type packet struct {
+	link      [2]uint64
+	data      []byte
+	sent      time.Duration
+	confirmed time.Duration // see contact
+}
+
+// echo delivers once more the last message of each type that was sent to a member, however old.
+func (s *simulation) echo(to *simMember) {
+	for _, kind := range slices.Sorted(maps.Keys(to.echoes)) {
+		p := to.echoes[kind]
+		s.nextStep(s.plan.delay(), func() { s.arrive(p) })
 	}
 }
 
 // arrive is the peer port of the receiver.
-func (s *simulation) arrive(link [2]uint64, sent time.Duration, data []byte) {
+func (s *simulation) arrive(p packet) {
+	link := p.link
 	if s.lost(link[0], link[1]) {
 		return
 	}
 	to := s.member(link[1])
 	to.after(0, func() {
 		from := s.member(link[0])
-		if sent <= max(from.exchanged, to.exchanged) || !to.admits(from) { // a connection ends with its program
+		if p.sent <= max(from.exchanged, to.exchanged) || !to.admits(from) { // a connection ends with its program
 			return
 		}
 		msg := &raftpb.Message{}
-		if err := proto.Unmarshal(data, msg); err != nil {
+		if err := proto.Unmarshal(p.data, msg); err != nil {
 			s.check.fail("a message cannot be decoded: %v", err)
 			return
 		}
+		to.hear(msg, p.sent, p.confirmed)
 		to.deliver(msg)
 	})
 }
@@ -106,7 +166,7 @@ func (m *simMember) admits(from *simMember) bool {
 
 // deliver is Node.Process, where the sender does not wait for room.
 func (m *simMember) deliver(msg *raftpb.Message) {
-	if m.program == etcd23 && msg.GetType() == raftpb.MsgProp && msg.GetTerm() > 0 {
+	if m.program.isEtcd() && msg.GetType() == raftpb.MsgProp && msg.GetTerm() > 0 {
 		return
 	}
 	if m.program != thisRelease && msg.GetType() == raftpb.MsgHeartbeatResp {

@@ -35,6 +35,7 @@ type simPlan struct {
 	diskTime          time.Duration // of a write
 	loss, duplication float64       // of messages
 	reorder           bool
+	echoes            bool // a new leader gets old messages again
 	stalls            bool // of disks and processes
 	pace              time.Duration
 	large             int // padding of a command, at most, in bytes
@@ -66,7 +67,7 @@ func newPlan(rng *rand.Rand) simPlan {
 			p.faults = append(p.faults, f)
 		}
 	}
-	p.halves = rng.IntN(2) == 0
+	p.halves, p.echoes = rng.IntN(2) == 0, rng.IntN(2) == 0
 	p.cautious, p.fences, p.transactions = rng.IntN(2) == 0, rng.IntN(2) == 0, rng.IntN(3) > 0
 	if p.keepEntries%4 == 0 { // a small container
 		p.logMemory = 8 * p.large

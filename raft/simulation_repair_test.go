@@ -13,6 +13,8 @@ import (
 	"slices"
 	"time"
 
+	"go.etcd.io/raft/v3/raftpb"
+
 	"pando/fsys"
 	"pando/fsys/fsystest"
 	"pando/internal/cluster/integrity/repair/rules"
@@ -30,6 +32,9 @@ type repairs struct {
 	vacancies map[uint64]rules.Vacancy
 	copies    map[uint64]diskCopy // from earlier in each member's life
 	quiet     time.Duration       // until then nothing else goes wrong
+
+	forgotten map[uint64]promises // by the members that run on a rolled-back disk amid other faults
+	forfeited bool                // one of them has gone back on its promises
 }
 
 // diskCopy is files by their names.
@@ -65,13 +70,15 @@ func (r *repairs) install(m *simMember, files diskCopy) {
 // damage spoils the files of a member, if a majority stays whole.
 func (r *repairs) damage(s *simulation) {
 	m, voters := s.victim(), s.check.lastConf.GetVoters()
-	if m == nil || m.node.Level() == 0 || len(r.waiting)+len(r.vacancies) >= (len(voters)-1)/2 || len(s.members) > 200 {
+	if m == nil || m.node.Level() == 0 || r.damaged() >= (len(voters)-1)/2 || len(s.members) > 200 {
 		return
 	}
 	earlier := r.copies[m.id]
-	if r.copies[m.id] = copyOf(m.disk); earlier == nil {
+	r.copies[m.id] = copyOf(m.disk)
+	if earlier == nil {
 		return
 	}
+	promised := r.promisesOf(m)
 	if s.rng.IntN(2) == 0 {
 		crashAll(s)
 	} else {
@@ -97,12 +104,69 @@ func (r *repairs) damage(s *simulation) {
 	}
 	s.trace.add(m, "is %s: %s at %d", kind, name, at)
 	r.install(m, files)
-	if m.start(); m.node != nil { // only the others can tell what it has lost, so they have to be there
+	if leader := s.leader(); leader != nil { // its connection broke, so it probes the member
+		leader.node.ReportUnreachable(m.id)
+	}
+	m.start()
+	switch {
+	case m.node == nil:
+	case s.rng.IntN(2) == 0:
+		r.forgotten[m.id] = promised
+	default: // the others can tell what it has lost, so nothing may be lost
 		r.quiet = s.now + 10*time.Second
 		clear(s.net.cut)
 		for _, other := range s.current() {
 			other.startAgain()
 		}
+	}
+}
+
+// damaged counts the members that wait for a repair, or lack entries that they once had.
+func (r *repairs) damaged() int {
+	n := len(r.waiting) + len(r.vacancies)
+	for id, promised := range r.forgotten {
+		m := r.s.member(id)
+		if !m.left && (m.node == nil || m.node.loop.storage.end().compare(promised.end) < 0) {
+			n++
+		}
+	}
+	return n
+}
+
+// promises are what the others may expect of a member: it helps no earlier term, and elects no
+// shorter log. A rolled-back member can keep them only if it hears the others in time.
+type promises struct {
+	term uint64
+	end  logEnd
+}
+
+func (r *repairs) promisesOf(m *simMember) promises {
+	p, earlier := promises{m.node.loop.term, m.node.loop.storage.end()}, r.forgotten[m.id]
+	if p.end.compare(earlier.end) < 0 {
+		p.end = earlier.end
+	}
+	p.term = max(p.term, earlier.term)
+	return p
+}
+
+// notePromises notes whether a message goes back on what its sender has forgotten. From then on,
+// the run may end in the loss that docs/dev/raft.md admits.
+func (r *repairs) notePromises(m *simMember, msg *raftpb.Message) {
+	if r == nil || r.forfeited || msg.GetReject() || tellsLogEnd(msg) {
+		return
+	}
+	promised := r.forgotten[m.id]
+	elects := func(candidate *simMember) {
+		shorter := candidate.node != nil && candidate.node.loop.storage.end().compare(promised.end) < 0
+		r.forfeited = shorter || msg.GetTerm() <= promised.term
+	}
+	switch msg.GetType() {
+	case raftpb.MsgVote:
+		elects(m)
+	case raftpb.MsgVoteResp:
+		elects(r.s.member(msg.GetTo()))
+	case raftpb.MsgAppResp, raftpb.MsgHeartbeatResp:
+		r.forfeited = msg.GetTerm() < promised.term
 	}
 }
 
@@ -224,14 +288,14 @@ func (r *repairs) replace(leader, m *simMember, ruling rules.Ruling) {
 }
 
 // newRepairSimulation flips, truncates, deletes and rolls back files among the other faults. Nothing
-// acknowledged may be lost, and every machine has to end as a voter.
+// acknowledged may be lost unless repairs.forfeited is set, and every machine has to end as a voter.
 func newRepairSimulation(rng *rand.Rand, plan simPlan) *simulation {
 	plan.members, plan.clients, plan.cautious = 3+2*rng.IntN(2), 1+rng.IntN(3), true
 	plan.faults, plan.halves, plan.stalls, plan.duration, plan.loss = nil, false, false, 30*time.Second, plan.loss/8
 	s := newSimulation(rng, plan)
 	r := &repairs{
 		s: s, urls: map[uint64]string{}, waiting: map[uint64]rules.Request{},
-		vacancies: map[uint64]rules.Vacancy{}, copies: map[uint64]diskCopy{},
+		vacancies: map[uint64]rules.Vacancy{}, copies: map[uint64]diskCopy{}, forgotten: map[uint64]promises{},
 	}
 	for _, f := range []fault{r.damage, r.damage, r.damage, r.damage, crashOne, partition, cutOneWay, handOver} {
 		s.plan.faults = append(s.plan.faults, func(s *simulation) {

@@ -28,6 +28,11 @@ func simulate(t *testing.T, seed uint64, traced bool) (s *simulation) {
 		}
 	}()
 	s.run()
+	if s.check.violation != "" && s.repairs != nil && s.repairs.forfeited {
+		s.trace.add(nil, "a loss is excused: %s", s.check.violation)
+		s.check.violation = ""
+		s.tally[excused+"a rolled-back member did not hear the others in time"]++
+	}
 	return s
 }
 
@@ -36,12 +41,16 @@ func mixOf(seed uint64) mix { return mixes[seed%uint64(len(mixes))] }
 func TestSimulation(t *testing.T) {
 	first, seeds := fromEnvironment(t, "PANDO_SIMULATION_SEED", 1), fromEnvironment(t, "PANDO_SIMULATION_SEEDS", 66)
 	t.Logf("%d seeds from %d on", seeds, first)
-	times, inSeeds := map[string]int{}, map[string]int{}
+	defer debug.SetGCPercent(debug.SetGCPercent(800)) // the heap is small, and collecting it often costs a fifth
+	times, inSeeds, excuses := map[string]int{}, map[string]int{}, uint64(0)
 	for seed := first; seed < first+seeds; seed++ {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			for rule, n := range checkSeed(t, seed) {
 				times[rule] += n
 				inSeeds[rule]++
+				if strings.HasPrefix(rule, excused) {
+					excuses++
+				}
 			}
 		})
 	}
@@ -51,10 +60,13 @@ func TestSimulation(t *testing.T) {
 	if t.Failed() {
 		return
 	}
+	if 100*excuses > maxExcusedPercent*max(seeds, seedsForEveryRule) {
+		t.Errorf("%d of %d seeds end with an excuse, which is more than %d %%", excuses, seeds, maxExcusedPercent)
+	}
 	documented := documentedRules(t)
 	for rule := range times {
-		if !strings.HasPrefix(rule, "excused: ") && !slices.Contains(documented, rule) {
-			t.Errorf("docs/dev/raft.md has no row for the rule %q", rule)
+		if !strings.HasPrefix(rule, excused) && !slices.Contains(documented, rule) {
+			t.Errorf("docs/dev/raft.md has no entry for the rule %q", rule)
 		}
 	}
 	for _, rule := range documented {
@@ -67,14 +79,19 @@ func TestSimulation(t *testing.T) {
 // seedsForEveryRule is the size of CI's run.
 const seedsForEveryRule = 1000
 
-// documentedRules returns the bold names in the tables of docs/dev/raft.md.
+// excused begins the name of an accepted bad end in the tally. A seed has one at most.
+const excused = "excused: "
+
+// maxExcusedPercent bounds those seeds. A run that is shorter than CI's may have as many as that one,
+// because its share is a matter of chance.
+const maxExcusedPercent = 3
+
+// documentedRules returns the bold names of the rules in docs/dev/raft.md.
 func documentedRules(t *testing.T) (rules []string) {
 	page, err := os.ReadFile("../docs/dev/raft.md")
 	must(t, err)
-	for _, row := range regexp.MustCompile(`(?m)^\| [^|]*`).FindAllString(string(page), -1) {
-		for _, name := range regexp.MustCompile(`\*\*(.+?)\*\*`).FindAllStringSubmatch(row, -1) {
-			rules = append(rules, name[1])
-		}
+	for _, name := range regexp.MustCompile(`(?m)(?:^[-|] |, )\*\*(.+?)\*\*`).FindAllStringSubmatch(string(page), -1) {
+		rules = append(rules, name[1])
 	}
 	return rules
 }

@@ -19,6 +19,7 @@ import (
 var selectionFaults = []fault{
 	crashOne, crashAll, pauseOne, cutOneWay, partition, slowDisk, fullDisk, falseAlarm, handOver, restartCleanly,
 	awaitInstall, join, join, removeMember, longOutage, longOutage, replaceIfSilent, quarantine, hangDisk, swapRunning,
+	slowStateMachine,
 }
 
 // maxKeptMembers bounds the members that such a simulation ever has.

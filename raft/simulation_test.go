@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"go.etcd.io/raft/v3/raftpb"
+
 	"pando/fsys/fsystest"
 )
 
@@ -52,6 +54,7 @@ func (s *simulation) newMember(boot []uint64) *simMember {
 	m := &simMember{
 		s: s, id: uint64(len(s.members)) + 1, disk: fsystest.NewMemory(), boot: boot,
 		rate: 1 + (s.rng.Float64()-0.5)*0.4, slow: 1, program: thisRelease,
+		contact: contact{answered: map[uint64]time.Duration{}}, echoes: map[raftpb.MessageType]packet{},
 	}
 	s.members = append(s.members, m)
 	return m
@@ -112,7 +115,7 @@ func (s *simulation) run() {
 	}
 	s.heal()
 	if s.lacksDamagedVoter() {
-		s.tally["excused: "+noKnownMajority]++
+		s.tally[excused+noKnownMajority]++
 		return
 	}
 	s.comeToRest("after the faults")
@@ -174,7 +177,7 @@ func (s *simulation) comeToRest(when string) {
 		return why == ""
 	})
 	if !rest {
-		s.check.fail("no rest %s: %s", when, why)
+		s.check.fail("no rest %s: %s\n%s", when, why, s.describeMembers())
 	}
 }
 
@@ -202,6 +205,14 @@ func (s *simulation) unrest() string {
 			m.startAgain()
 		}
 	}
+	for _, m := range all {
+		if m.node != nil && m.sm.published.Moving {
+			if len(m.ops) == 0 {
+				m.setMoving(false)
+			}
+			return fmt.Sprintf("member %d has the flag of a move", m.id)
+		}
+	}
 	if n := len(s.check.lastConf.GetLearners()); len(all) == 0 || len(all)-n != s.plan.wantedVoters(len(all)) {
 		return fmt.Sprintf("%d members, of which %d do not vote", len(all), n)
 	}
@@ -211,11 +222,6 @@ func (s *simulation) unrest() string {
 			return fmt.Sprintf("member %d is not ready", m.id)
 		case m.node.loop.leader == 0:
 			return fmt.Sprintf("member %d knows no leader", m.id)
-		case m.sm.published.Moving:
-			if len(m.ops) == 0 {
-				m.setMoving(false)
-			}
-			return fmt.Sprintf("member %d still expects etcd 3", m.id)
 		case m.node.loop.applied != all[0].node.loop.applied:
 			return fmt.Sprintf("member %d has applied %d, member %d %d", m.id, m.node.loop.applied, all[0].id, all[0].node.loop.applied)
 		case m.node.loop.stall.waited > 0:

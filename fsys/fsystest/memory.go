@@ -72,6 +72,19 @@ func (m *Memory) Kill() {
 	clear(m.locked)
 }
 
+// Synced returns the files with a suffix as a power cut leaves them at least, in the order of their
+// names. The bytes are valid until the next call that changes a file.
+func (m *Memory) Synced(suffix string) (files [][]byte) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, name := range sortedNames(m.disk.durable) {
+		if strings.HasSuffix(name, suffix) {
+			files = append(files, m.disk.durable[name].durable)
+		}
+	}
+	return files
+}
+
 func sortedNames(names map[string]*content) []string {
 	all := make([]string, 0, len(names))
 	for name := range names {
