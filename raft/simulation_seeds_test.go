@@ -42,9 +42,11 @@ func TestSimulation(t *testing.T) {
 	first, seeds := fromEnvironment(t, "PANDO_SIMULATION_SEED", 1), fromEnvironment(t, "PANDO_SIMULATION_SEEDS", 66)
 	t.Logf("%d seeds from %d on", seeds, first)
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // the heap is small, and collecting it often costs a fifth
-	times, inSeeds, excuses := map[string]int{}, map[string]int{}, uint64(0)
+	times, inSeeds := map[string]int{}, map[string]int{}
+	ran, excuses := 0, 0 // -run may choose some of the seeds
 	for seed := first; seed < first+seeds; seed++ {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
+			ran++
 			for rule, n := range checkSeed(t, seed) {
 				times[rule] += n
 				inSeeds[rule]++
@@ -60,8 +62,8 @@ func TestSimulation(t *testing.T) {
 	if t.Failed() {
 		return
 	}
-	if 100*excuses > maxExcusedPercent*max(seeds, seedsForEveryRule) {
-		t.Errorf("%d of %d seeds end with an excuse, which is more than %d %%", excuses, seeds, maxExcusedPercent)
+	if 100*excuses > maxExcusedPercent*max(ran, seedsForEveryRule) {
+		t.Errorf("%d of %d seeds end with an excuse, which is more than %d %%", excuses, ran, maxExcusedPercent)
 	}
 	documented := documentedRules(t)
 	for rule := range times {
@@ -70,7 +72,7 @@ func TestSimulation(t *testing.T) {
 		}
 	}
 	for _, rule := range documented {
-		if times[rule] == 0 && seeds >= seedsForEveryRule {
+		if times[rule] == 0 && ran >= seedsForEveryRule {
 			t.Errorf("the rule %q has never fired", rule)
 		}
 	}
