@@ -27,11 +27,11 @@ func TestReadsDoNotJoinTheOtherLevelsQuestion(t *testing.T) {
 		l.reads.ask()
 	}
 	ask(0)
-	if l.reads.barrier.p == nil {
+	if len(l.reads.barriers) == 0 {
 		t.Fatal("no barrier")
 	}
 	ask(1)
-	if l.reads.barrier.p != nil {
+	if len(l.reads.barriers) > 0 {
 		t.Error("the barrier of the first read would answer the second")
 	}
 	if !l.reads.asked {

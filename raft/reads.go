@@ -3,6 +3,7 @@ package raft
 import (
 	"context"
 	"encoding/binary"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -130,7 +131,7 @@ type reads struct {
 	question uint64         // the number of the last question
 	asked    bool           // it may still be answered
 	answered []answeredRead // whose index is not applied yet
-	barrier  barrier        // the question where etcd members are
+	barriers []barrier      // the questions where etcd members are, oldest first
 }
 
 type answeredRead struct {
@@ -148,7 +149,7 @@ func (rs *reads) ask() {
 		rs.askByBarrier()
 		return
 	}
-	rs.forgetBarrier()
+	rs.forgetBarriers(len(rs.barriers))
 	if rs.asked || !rs.answerable() || !rs.queue.ask(rs.question+1) {
 		return
 	}
@@ -237,17 +238,34 @@ func (rs *reads) fail() {
 type barrier struct {
 	p        *proposal
 	question uint64 // the reads that it answers are those of this one and before
-	since    uint64 // the tick of its proposal
+	since    uint64 // the last tick at which it was still queued
 }
 
-// askByBarrier proposes a barrier for the reads that wait, unless one is under way.
+// maxBarriers bounds the barriers that are waited for (a count). The oldest is eight election timeouts old.
+const maxBarriers = 16
+
+// askByBarrier proposes a barrier for the reads that wait, unless one is under way. A barrier may be
+// lost, so another follows after half an election timeout. The earlier ones still count: in a slow
+// cluster every barrier takes longer than that.
 func (rs *reads) askByBarrier() {
-	if rs.barrier.p != nil || !rs.queue.ask(rs.question+1) {
+	if n := len(rs.barriers); n > 0 {
+		last := &rs.barriers[n-1]
+		if last.p.stamp == 0 {
+			last.since = rs.liveness.ticks
+		}
+		if rs.liveness.ticks-last.since < rs.liveness.timeout/2 {
+			return
+		}
+	}
+	if !rs.queue.ask(rs.question + 1) {
 		return
 	}
 	rs.question++
-	rs.barrier = barrier{p: rs.node.proposeBarrier(), question: rs.question, since: rs.liveness.ticks}
 	rs.fired("read barrier")
+	if p := rs.node.proposeBarrier(); p != nil {
+		rs.barriers = append(rs.barriers, barrier{p: p, question: rs.question, since: rs.liveness.ticks})
+	}
+	rs.forgetBarriers(max(0, len(rs.barriers)-maxBarriers))
 }
 
 // proposeBarrier queues a command that changes nothing. It returns nil if the queue refuses it.
@@ -261,36 +279,26 @@ func (n *Node) proposeBarrier() *proposal {
 	return p
 }
 
-// passBarrier answers the reads of a barrier that has been applied here.
+// passBarrier answers the reads of the last barrier that has been applied here.
 func (rs *reads) passBarrier() {
-	if rs.barrier.p == nil {
-		return
-	}
-	select {
-	case o := <-rs.barrier.p.done:
-		rs.barrier.p = nil
-		for _, r := range rs.queue.answered(rs.barrier.question) {
-			r.done <- o.err
+	for _, b := range slices.Backward(rs.barriers) {
+		select {
+		case o := <-b.p.done:
+			for _, r := range rs.queue.answered(b.question) {
+				r.done <- o.err
+			}
+			rs.forgetBarriers(len(rs.barriers))
+			rs.ask()
+			return
+		default:
 		}
-		rs.ask()
-	default:
 	}
 }
 
-// forgetBarrier leaves the reads of a barrier to the next question.
-func (rs *reads) forgetBarrier() {
-	if rs.barrier.p != nil {
-		rs.node.abandon(rs.barrier.p)
-		rs.barrier.p = nil
+// forgetBarriers leaves the reads of the n oldest barriers to a later question.
+func (rs *reads) forgetBarriers(n int) {
+	for _, b := range rs.barriers[:n] {
+		rs.node.abandon(b.p)
 	}
-}
-
-// checkBarrier gives up a barrier that was lost in an election, so that another one is proposed.
-// Each tick calls it.
-func (rs *reads) checkBarrier() {
-	b := &rs.barrier
-	if b.p == nil || b.p.stamp == 0 || rs.liveness.ticks-b.since < rs.liveness.timeout/2 {
-		return
-	}
-	rs.forgetBarrier()
+	rs.barriers = slices.Delete(rs.barriers, 0, n)
 }

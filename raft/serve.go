@@ -100,7 +100,6 @@ func (l *loop) tick() {
 	l.leaveIfRemoved()
 	l.snapshots.checkTransfers(l.stall.waited > l.liveness.timeout)
 	l.reads.askAgain()
-	l.reads.checkBarrier()
 	l.checkReady()
 	l.noteSpace()
 	l.warnIfStuck()

@@ -492,6 +492,13 @@ func TestLastVoterIsRemovedAfterTheNextIsAdded(t *testing.T) {
 	})
 }
 
+// A new cluster reads through the log until its members have published their levels, and they
+// publish only after their first read. Here every commit takes longer than a barrier is waited for.
+func TestSlowNewClusterBecomesReady(t *testing.T) {
+	s, _, _ := calmCluster(t, func(p *simPlan) { p.diskTime = 600 * time.Millisecond })
+	s.guarded(t, func() { s.comeToRest("with slow disks") })
+}
+
 // The flag of a move gives every member the level MaybeEtcd3, also a Pando that leads. That leader
 // has taken the batches which are under way, so a follower must not send their writes anew.
 func TestFlagOfAMoveRepeatsNoWrite(t *testing.T) {
