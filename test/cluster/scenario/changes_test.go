@@ -14,14 +14,14 @@ import (
 // beginning is left, and then back again, while clients compare-and-swap, write, read, delete and post, keys expire, and watchers
 // follow. It is judged as TestKillPauseRestart is.
 func TestMembershipChangesUnderLoad(t *testing.T) {
-	c := startFaulty(t, 3, longHistory...)
+	c := startFaulty(t, 3, rigFlags...)
 	first := c.Members()
 	spares := []*cluster.Member{c.Spare(), c.Spare()}
 	r := newRig(t, c, 0, append(c.Members(), spares...))
 	defer r.end()
 	work := func() {
 		t.Helper()
-		acknowledge(c, r.history, 20)
+		r.acknowledge(20)
 	}
 	add := func(m *cluster.Member) {
 		t.Helper()
@@ -69,7 +69,6 @@ func TestMembershipChangesUnderLoad(t *testing.T) {
 	c.Remove(dead, c.AwaitLeader(c.Without(dead)...))
 	dead.Wipe()
 	add(dead)
-	r.stop()
-	r.judge(t)
+	r.judge()
 	c.SameTree()
 }

@@ -4,7 +4,6 @@ package scenario
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -16,47 +15,24 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/cluster/history"
+	"pando/test/harness/cluster/history/clients"
 	"pando/test/harness/keys"
 	"pando/test/harness/timing"
 )
 
 func TestScenario12KillTheLeaderUnderWriters(t *testing.T) {
 	c := start(t, 3)
-	h := history.New()
-	names := []string{"/w/a", "/w/b", "/w/c", "/w/d"}
-	ctx, stop := context.WithCancel(context.Background())
-	var all sync.WaitGroup
-	var wrong error
-	all.Go(func() {
-		wrong = h.Run(ctx, history.Load{Endpoints: cluster.Endpoints(c.Members()), Clients: 9, Keys: names,
-			Mix: history.Mix{Put: 1}, Timeout: 2 * time.Second, Seed: 12})
-	})
-	acknowledge(c, h, 500)
+	r := observe(t, c, 0)
+	defer r.end()
+	r.Work(clients.Load{Clients: 9, Mix: clients.Mix{Put: 1}, Timeout: 2 * time.Second})
+	r.acknowledge(500)
 	leader := c.AwaitLeader()
 	leader.Kill()
-	acknowledge(c, h, 500)
+	r.acknowledge(500)
 	leader.Start()
-	stop()
-	all.Wait()
-	for _, name := range names {
-		wrong = errors.Join(wrong, history.Do(keys.New(leader.Endpoint, 1), rt, h, &history.Op{Client: 9, Kind: history.Get, Key: name}))
-	}
-	t.Log(h)
-	if err := errors.Join(wrong, history.CheckLinear(h.Ops(), cluster.Patience), history.CheckOrder(h.Ops())); err != nil {
-		t.Error(err)
-	}
+	r.conclude(history.V2)
+	r.judge()
 	c.SameTree()
-}
-
-// acknowledge waits for so many more writes.
-func acknowledge(c *cluster.Cluster, h *history.History, more int) {
-	target := h.Acknowledged() + more
-	c.Await("acknowledged writes", cluster.Patience, func() error {
-		if n := h.Acknowledged(); n < target {
-			return fmt.Errorf("%d of %d", n, target)
-		}
-		return nil
-	})
 }
 
 // patient is a client that sends one write after another, each to one endpoint after another until one carries it out.

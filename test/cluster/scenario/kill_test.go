@@ -31,7 +31,6 @@ func envDuration(name string) time.Duration {
 func faultsFor(own time.Duration) time.Duration { return cmp.Or(*faultTime, own) }
 
 const (
-	clients = 12
 	// round is how long one history becomes before it is judged.
 	round = time.Minute
 	// calm is the longest time between two faults.
@@ -41,48 +40,50 @@ const (
 )
 
 // TestKillPauseRestart: one member after another suffers as chance will have it (see sufferings) while clients
-// compare-and-swap, write, read, delete and post, keys expire, and watchers follow. No write that was acknowledged is lost, each key's
-// history is linear, watchers were told everything once and in order, and all members have the same tree. That is judged
-// round by round, each in a directory of its own, so that a run can go on for hours.
+// compare-and-swap, write, read, delete and post, keys expire, watchers follow, and readers ask every member and a proxy.
+// The history has to keep all guarantees, and all members have the same tree. That is judged round by round, each in a
+// directory of its own, so that a run can go on for hours.
 func TestKillPauseRestart(t *testing.T) {
 	faults := faultsFor(40 * time.Second)
 	t.Logf("faults: %v", faults)
 	random := seeds.Rand(t)
-	c := startFaulty(t, 3, longHistory...)
+	c := startFaulty(t, 3, rigFlags...)
 	end := time.Now().Add(faults)
 	for n := 0; time.Now().Before(end) && !t.Failed(); n++ {
-		playRound(t, c, n, min(round, time.Until(end)), random)
+		observe(t, c, n).playRound(min(round, time.Until(end)), random)
 	}
 }
 
 // playRound lets members suffer for a time and judges the history. Nothing of it stays in memory.
-func playRound(t *testing.T, c *cluster.Cluster, n int, d time.Duration, random *rand.Rand) {
-	r := newRig(t, c, n, c.Members())
+func (r *rig) playRound(d time.Duration, random *rand.Rand) {
+	t, c := r.t, r.c
 	defer r.end()
-	acknowledge(c, r.history, 50)
-	counts := map[string]int{}
+	defer r.addProxy()()
+	r.workV2(c.Members())
+	r.acknowledge(50)
 	var order []string
 	for until := time.Now().Add(d); time.Now().Before(until); {
 		timing.Hold(time.Duration(random.Int64N(int64(calm))))
-		began := r.history.Now()
-		name := suffer(c, random)
-		counts[name]++
-		order = append(order, fmt.Sprintf("%s [%.1f, %.1f]", name, began.Seconds(), r.history.Now().Seconds()))
-		if lull := r.history.Lull(); lull > odd {
-			t.Logf("%v without a write up to %.1f: %s", lull, r.history.Now().Seconds(), strings.Join(order[max(0, len(order)-4):], ", "))
+		began := r.Now()
+		name := r.suffer(random)
+		order = append(order, fmt.Sprintf("%s [%.1f, %.1f]", name, began.Seconds(), r.Now().Seconds()))
+		if lull := r.Lull(); lull > odd {
+			t.Logf("%v without a write up to %.1f: %s", lull, r.Now().Seconds(), strings.Join(order[max(0, len(order)-4):], ", "))
 		}
 	}
-	acknowledge(c, r.history, 50)
-	r.stop()
-	t.Log(counts)
-	r.judge(t)
+	r.acknowledge(50)
+	t.Log(strings.Join(order, ", "))
+	r.judge()
 	c.SameTree()
-	r.clear(t)
+	r.remove(r.dir)
 }
 
 // longHistory has members keep more events than watchers can miss while their member is away, and one that was replaced
 // than were told in a round.
 var longHistory = []string{"--event-history", "20000"}
+
+// rigFlags add a route for the rig's readers, and make passwords cheap.
+var rigFlags = append([]string{"--self", "--bcrypt-cost", "4"}, longHistory...)
 
 // startFaulty starts Pandos whose disks and clocks can be given faults.
 func startFaulty(t *testing.T, size int, args ...string) *cluster.Cluster {

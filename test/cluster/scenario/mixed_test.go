@@ -111,7 +111,7 @@ func TestExchange(t *testing.T) {
 	swap := func(to cluster.Binary) {
 		for _, n := range random.Perm(3) {
 			m := c.Members()[n]
-			acknowledge(c, r.history, 30)
+			r.acknowledge(30)
 			if random.IntN(2) == 0 {
 				m.Kill()
 			} else {
@@ -121,13 +121,13 @@ func TestExchange(t *testing.T) {
 			m.Start()
 			c.AwaitLeader()
 		}
-		acknowledge(c, r.history, 50)
+		r.acknowledge(50)
 	}
 	swap(pando)
 	level(c, false, c.Members()...)
 	swap(etcd)
 	for _, m := range c.Members() {
-		acknowledge(c, r.history, 30)
+		r.acknowledge(30)
 		c.Remove(m, c.Without(m)[0])
 		if err := m.Wait(cluster.Patience); err != nil {
 			t.Errorf("%v was removed and ended with %v", m, err)
@@ -139,9 +139,8 @@ func TestExchange(t *testing.T) {
 		c.AwaitLeader()
 	}
 	level(c, false, c.Members()...)
-	acknowledge(c, r.history, 50)
-	r.stop()
-	r.judge(t)
+	r.acknowledge(50)
+	r.judge()
 	x.judge(t)
 	c.SameTree()
 }
@@ -349,11 +348,10 @@ func TestRandomExchange(t *testing.T) {
 		x.become(m, b)
 		m.Start()
 		c.AwaitLeader()
-		acknowledge(c, r.history, 10)
+		r.acknowledge(10)
 	}
-	r.stop()
 	t.Log(counts)
-	r.judge(t)
+	r.judge()
 	x.judge(t)
 	c.SameTree()
 }

@@ -4,8 +4,8 @@ package scenario
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -15,182 +15,188 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/cluster/history"
+	"pando/test/harness/cluster/history/clients"
 	"pando/test/harness/keys"
 	"pando/test/harness/seeds"
+	"pando/test/harness/server"
 	"pando/test/harness/timing"
 )
 
 const (
+	// writers is how many clients the load of each API has.
+	writers = 12
 	// silence is how long a watcher that looks for a better member stays with one that tells nothing.
 	silence = 700 * time.Millisecond
 	// faithful is how long one stays that wants to hear it from its member: longer than any of them is away.
 	faithful = time.Minute
+	// ballastDir has keys that fill the log, and are not in the history.
+	ballastDir = "/ballast"
 )
 
-// rig is a load below a directory and some watchers of it; where no etcd is among the members also keys that expire there, and
-// watchers that stay with one member, for which etcd's history is too short.
+// rig is the clients of one history, in a directory of their own. Its readers ask all members from
+// the beginning; a test adds loads and watchers.
 type rig struct {
+	*clients.Clients
+	t        *testing.T
 	c        *cluster.Cluster
-	number   int
 	dir      string
-	members  []*cluster.Member // that clients know, running or not
-	pando    bool              // none of them was etcd in the beginning
-	history  *history.History
-	watchers []*history.Watcher
-	names    []string
+	watchers map[history.API][]*clients.Watcher
 
-	quit    context.CancelFunc // ends the load
-	working sync.WaitGroup
-	wrong   error // what the load met; valid when it has ended
-
-	unwatch  context.CancelFunc // ends the watchers
-	watching sync.WaitGroup
+	ctx     context.Context // of the goroutines beside the clients
+	quit    context.CancelFunc
+	running sync.WaitGroup
 }
 
-// newRig begins to work in a directory of its own.
-func newRig(t *testing.T, c *cluster.Cluster, number int, members []*cluster.Member) *rig {
-	r := &rig{c: c, number: number, dir: fmt.Sprintf("/k%d", number), members: members, history: history.New()}
-	r.pando = !slices.ContainsFunc(members, func(m *cluster.Member) bool { return m.Kind() != cluster.Pando })
-	for n := range clients / 2 {
-		r.names = append(r.names, fmt.Sprintf("%s/%d", r.dir, n))
-	}
-	from := c.AwaitLeader().MustPut(r.dir+"/begin", "begin").Node.ModifiedIndex
-	work, quit := context.WithCancel(context.Background())
-	r.quit = quit
-	r.watch(from)
-	r.working.Go(func() {
-		r.wrong = r.history.Run(work, history.Load{Endpoints: cluster.Endpoints(members), Clients: clients, Keys: r.names, Queue: r.queue(),
-			Mix: history.Mix{Get: 2, Put: 1, CAS: 8, Delete: 1, Post: 1}, Timeout: 2 * et, Pause: 20 * time.Millisecond, Seed: seeds.Of(t) + uint64(number)})
+// observe returns a rig that only reads. The caller has to end it.
+func observe(t *testing.T, c *cluster.Cluster, number int) *rig {
+	r := &rig{t: t, c: c, dir: fmt.Sprintf("/k%d", number), watchers: map[history.API][]*clients.Watcher{}}
+	r.ctx, r.quit = context.WithCancel(context.Background())
+	r.Clients = clients.New(history.New(et), clients.Options{
+		Dir: r.dir, Keys: writers / 2, Pace: 500 * time.Millisecond, Seed: seeds.Of(t) + uint64(number),
 	})
-	if r.pando {
-		r.working.Go(func() { r.expiring(work) })
-	}
+	c.Observe(r.Clients)
 	return r
 }
 
-func (r *rig) queue() string { return r.dir + "/queue" }
-
-// watch begins with two watchers for each member: one that goes on with another when it falls silent, and one that stays.
-func (r *rig) watch(from uint64) {
-	ctx, unwatch := context.WithCancel(context.Background())
-	r.unwatch = unwatch
-	endpoints := cluster.Endpoints(r.members)
-	for n, e := range endpoints {
-		first := append(append([]string(nil), endpoints[n:]...), endpoints[:n]...)
-		r.watchers = append(r.watchers, history.Watch(first, r.dir, from, n > 0, silence))
-		if r.pando {
-			r.watchers = append(r.watchers, history.Watch([]string{e}, r.dir, from, n > 0, faithful))
-		}
-	}
-	for _, w := range r.watchers {
-		r.watching.Go(func() { w.Follow(ctx) })
-	}
+// newRig is observe with the load of the v2 API. Its watchers know the members, running or not.
+func newRig(t *testing.T, c *cluster.Cluster, number int, members []*cluster.Member) *rig {
+	r := observe(t, c, number)
+	r.workV2(members)
+	return r
 }
 
-// expiring writes keys that expire soon, with values that fill log files. What is answered does not matter.
-func (r *rig) expiring(ctx context.Context) {
-	value := strings.Repeat("x", 16<<10)
-	for n := 0; ; n++ {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(30 * time.Millisecond):
-		}
-		m := r.members[n%len(r.members)]
-		r.working.Go(func() {
-			_, _ = m.Do(2*et, http.MethodPut, keys.Path(fmt.Sprintf("%s/%d", r.ttls(), n%20)), keys.Form("value", value, "ttl", "1"))
-		})
-	}
-}
-
-// ttls is the directory of the keys that expire.
-func (r *rig) ttls() string { return r.dir + "/ttl" }
-
-// awaitWatchers waits until each watcher has reached an index or failed. One that asks event by event
-// may be far behind on a busy machine, so the patience is for each step.
-func (r *rig) awaitWatchers(index uint64) {
-	for n, w := range r.watchers {
-		done := func() bool {
-			_, err := w.Events()
-			return err != nil || w.Last() >= index
-		}
-		for at := w.Last(); !done(); at = w.Last() {
-			r.c.Await("the watchers", cluster.Patience, func() error {
-				if w.Last() == at && !done() {
-					return fmt.Errorf("watcher %d is at %d of %d", n, at, index)
-				}
-				return nil
-			})
+// workV2 starts the load, and a watcher for each member that continues at another when it falls
+// silent. Where no etcd is among the members it adds TTLs, ballast, and watchers that stay with one
+// member, for which etcd's history is too short.
+func (r *rig) workV2(members []*cluster.Member) {
+	pando := !slices.ContainsFunc(members, func(m *cluster.Member) bool { return m.Kind() != cluster.Pando })
+	r.conclude(history.V2)
+	all := observed(members)
+	for n := range all {
+		r.watch(clients.Watch{Members: slices.Concat(all[n:], all[:n]), Stream: n > 0, Silence: silence})
+		if pando {
+			r.watch(clients.Watch{Members: all[n : n+1], Stream: n > 0, Silence: faithful})
+			r.running.Go(func() { r.addBallast(members[n]) })
 		}
 	}
+	r.Work(clients.Load{
+		Clients: writers, Mix: clients.Mix{Get: 2, Put: 1, CAS: 8, Delete: 1, Post: 1},
+		TTLs: pando, Timeout: 2 * et, Pause: 20 * time.Millisecond,
+	})
 }
 
-// stop ends the load, reads every key once more and waits until the watchers have been told everything.
-func (r *rig) stop() {
-	r.quit()
-	r.working.Wait()
-	reader := keys.New(r.c.AwaitLeader().Endpoint, 1)
-	defer reader.Close()
-	for _, name := range r.names {
-		r.wrong = errors.Join(r.wrong, history.Do(reader, rt, r.history, &history.Op{Client: clients, Kind: history.Get, Key: name}))
-	}
-	last := &history.Op{Client: clients, Kind: history.Put, Key: r.dir + "/end", Value: "end"}
-	r.wrong = errors.Join(r.wrong, history.Do(reader, rt, r.history, last))
-	r.awaitWatchers(last.Index)
-	r.end()
-	if !r.pando {
-		return
-	}
-	// What is left of the keys that expire would show each member's own idea of the time.
-	if a, err := reader.Do(context.Background(), http.MethodDelete, keys.Path(r.ttls(), "recursive", "true"), nil); err != nil || !a.OK() {
-		r.wrong = errors.Join(r.wrong, fmt.Errorf("%v, %w", a, err))
-	}
-}
-
-// end ends whatever still runs.
-func (r *rig) end() {
-	r.quit()
-	r.working.Wait()
-	r.unwatch()
-	r.watching.Wait()
-}
-
-// judge holds the history and the watchers to what they promise.
-func (r *rig) judge(t *testing.T) {
-	t.Helper()
-	t.Logf("round %d: %v", r.number, r.history)
-	ops := r.history.Ops()
-	began := time.Now()
-	jobs, err := history.Jobs(keys.New(r.c.Members()[0].Endpoint, 1), rt, r.queue())
-	if err = errors.Join(r.wrong, err, history.CheckLinear(ops, cluster.Patience), history.CheckOrder(ops), history.CheckJobs(ops, jobs)); err != nil {
-		t.Error(err)
-	}
-	first, _ := r.watchers[0].Events()
-	for n, w := range r.watchers {
-		events, err := w.Events()
-		if err = errors.Join(err, history.CheckEvents(events), history.CheckTold(ops, r.told(events)), history.CheckSame(first, events)); err != nil {
-			t.Errorf("watcher %d: %v", n, err)
-		}
-	}
-	t.Logf("round %d: %d watchers were told %d events; judged in %v", r.number, len(r.watchers), len(first), time.Since(began).Round(time.Millisecond))
-}
-
-// told are the events of what the history knows.
-func (r *rig) told(events []history.Event) []history.Event {
-	var all []history.Event
-	for _, e := range events {
-		if e.Key != r.ttls() && !strings.HasPrefix(e.Key, r.ttls()+"/") {
-			all = append(all, e)
-		}
+func observed(members []*cluster.Member) (all []*clients.Member) {
+	for _, m := range members {
+		all = append(all, m.Observed())
 	}
 	return all
 }
 
-// clear removes what the round has written.
-func (r *rig) clear(t *testing.T) {
-	t.Helper()
-	a, err := r.c.AwaitLeader().Do(timing.Limit(rt), http.MethodDelete, keys.Path(r.dir, "recursive", "true"), nil)
-	if err != nil || !a.OK() {
-		t.Errorf("%v, %v", a, err)
+func (r *rig) watch(w clients.Watch) { r.watchers[w.API] = append(r.watchers[w.API], r.Watch(w)) }
+
+// addBallast writes keys that expire soon, with values that fill log files. What is answered does not
+// matter. It waits for each answer, so that a member on a busy machine can still catch up.
+func (r *rig) addBallast(m *cluster.Member) {
+	form := keys.Form("value", strings.Repeat("x", 16<<10), "ttl", "1")
+	for n := 0; ; n++ {
+		select {
+		case <-r.ctx.Done():
+			return
+		case <-time.After(80 * time.Millisecond):
+		}
+		_, _ = m.Do(2*et, http.MethodPut, keys.Path(fmt.Sprint(ballastDir, "/", n%20)), form)
+	}
+}
+
+// addProxy starts a proxy for the readers. It returns what ends the proxy.
+func (r *rig) addProxy() (end func()) {
+	address := server.FreeAddr(r.t)
+	dial := func(ctx context.Context) (net.Conn, error) { return new(net.Dialer).DialContext(ctx, "tcp", address) }
+	r.Add("the proxy", clients.Address{URL: "http://" + address, Dial: dial}).Start(history.Process{Proxy: true})
+	return server.Launch(r.t, server.Options{
+		Name: "proxy", Client: address, Bootstrap: []string{"--initial-cluster", r.c.InitialCluster()},
+		Args: []string{"--proxy", "on", "--proxy-refresh-interval", "1000"},
+	}).Kill
+}
+
+// acknowledge waits for so many more writes.
+func (r *rig) acknowledge(more int) {
+	target := r.Acknowledged() + more
+	r.c.Await("acknowledged writes", cluster.Patience, func() error {
+		if n := r.Acknowledged(); n < target {
+			return fmt.Errorf("%d of %d", n, target)
+		}
+		return nil
+	})
+}
+
+// conclude reads all keys of an API, and returns the index of one more write.
+func (r *rig) conclude(a history.API) (index uint64) {
+	r.c.Await("the keys of "+a.String(), cluster.Patience, func() (err error) {
+		index, err = r.Conclude(r.c.AwaitLeader().Observed(), a)
+		return err
+	})
+	return index
+}
+
+// awaitWatcher waits until a watcher has reached an index. One that asks event by event may be far
+// behind on a busy machine, so the patience is for each step.
+func (r *rig) awaitWatcher(w *clients.Watcher, index uint64) {
+	for at := w.Last(); at < index && w.Err() == nil; at = w.Last() {
+		r.c.Await("a watcher", cluster.Patience, func() error {
+			if w.Last() == at && w.Err() == nil {
+				return fmt.Errorf("%+v is at %d of %d", w.Watch, at, index)
+			}
+			return nil
+		})
+	}
+	if err := w.Err(); err != nil {
+		r.t.Errorf("%+v: %v", w.Watch, err)
+	}
+}
+
+// judge ends the loads, reads every key once more, waits until the watchers have been told everything,
+// and checks the history.
+func (r *rig) judge() {
+	r.t.Helper()
+	if err := r.Rest(); err != nil {
+		r.t.Error(err)
+	}
+	for a, watchers := range r.watchers {
+		last := r.conclude(a)
+		for _, w := range watchers {
+			r.awaitWatcher(w, last)
+		}
+	}
+	r.end()
+	r.remove(ballastDir, r.dir+"/ttl") // these keys would show each member's own idea of the time
+}
+
+// end ends whatever still runs, and checks the history. So a test that has failed for another reason
+// also says which guarantees were broken until then.
+func (r *rig) end() {
+	r.t.Helper()
+	if r.ctx.Err() != nil {
+		return
+	}
+	r.quit()
+	r.c.Observe(nil)
+	r.Close()
+	r.running.Wait()
+	began := time.Now()
+	if err := r.Check(); err != nil {
+		r.t.Error(err)
+	}
+	r.t.Logf("%s: %v; judged in %v", r.dir, r.History, time.Since(began).Round(time.Millisecond))
+}
+
+// remove deletes directories, if they exist.
+func (r *rig) remove(dirs ...string) {
+	r.t.Helper()
+	for _, dir := range dirs {
+		a, err := r.c.AwaitLeader().Do(timing.Limit(rt), http.MethodDelete, keys.Path(dir, "recursive", "true"), nil)
+		if err != nil || (!a.OK() && a.Status != http.StatusNotFound) {
+			r.t.Errorf("%s: %v, %v", dir, a, err)
+		}
 	}
 }

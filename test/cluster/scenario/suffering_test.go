@@ -20,30 +20,35 @@ const longRun = 5 * time.Minute
 // victim is a member that is to suffer for a while.
 type victim struct {
 	*cluster.Member
+	r      *rig
 	c      *cluster.Cluster
 	other  *cluster.Member
 	random *rand.Rand
 	away   time.Duration
 }
 
-// sufferings are what can happen to a member, in proportion to their weights. Afterwards everybody is well again.
-var sufferings = []struct {
+// suffering is what can happen to a member. Afterwards everybody is well again.
+type suffering struct {
 	name   string
-	weight int
+	weight int // how often it is chosen, relative to the others
 	do     func(victim)
-}{
+}
+
+var sufferings = append([]suffering{
 	{"killed", 4, func(v victim) {
 		v.Kill()
 		timing.Hold(v.away)
 		v.Start()
 	}},
 	{"killed with another", 1, func(v victim) {
-		v.Kill()
-		v.other.Kill()
+		both := []*cluster.Member{v.Member, v.other}
+		killAll(both)
 		timing.Hold(v.away / 2)
-		v.Launch()
-		v.other.Launch()
-		v.c.AwaitReady(v.Member, v.other)
+		startAll(v.c, both)
+	}},
+	{"killed with all", 1, func(v victim) {
+		killAll(v.c.Members())
+		startAll(v.c, v.c.Members())
 	}},
 	{"paused", 3, func(v victim) {
 		v.Pause()
@@ -103,18 +108,32 @@ var sufferings = []struct {
 		v.suffer(server.Faults{})
 	}},
 	{"replaced", 1, victim.replace},
+}, slowStarts...)
+
+func killAll(members []*cluster.Member) {
+	for _, m := range members {
+		m.Kill()
+	}
+}
+
+func startAll(c *cluster.Cluster, members []*cluster.Member) {
+	for _, m := range members {
+		m.Launch()
+	}
+	c.AwaitReady(members...)
 }
 
 // anyVictim chooses a member at random.
-func anyVictim(c *cluster.Cluster, random *rand.Rand) victim {
+func (r *rig) anyVictim(random *rand.Rand) victim {
+	c := r.c
 	m := c.Members()[random.IntN(len(c.Members()))]
-	return victim{Member: m, c: c, other: c.Without(m)[random.IntN(len(c.Members())-1)], random: random,
+	return victim{Member: m, r: r, c: c, other: c.Without(m)[random.IntN(len(c.Members())-1)], random: random,
 		away: time.Duration(random.Int64N(int64(worst)))}
 }
 
 // suffer lets a random member suffer, and says how.
-func suffer(c *cluster.Cluster, random *rand.Rand) string {
-	v := anyVictim(c, random)
+func (r *rig) suffer(random *rand.Rand) string {
+	v := r.anyVictim(random)
 	if *faultTime >= longRun && random.IntN(20) == 0 {
 		v.away *= 10
 	}
@@ -139,11 +158,18 @@ func jump(random *rand.Rand) time.Duration {
 
 // replace removes the member and adds it again on an empty directory.
 func (v victim) replace() {
-	v.c.Remove(v.Member, v.other)
-	v.endsWith0()
-	v.Wipe()
+	v.leave()
 	v.c.AddAgain(v.Member, v.other)
 	v.Start()
+}
+
+// leave removes the member, which then has to exit with status 0, and empties its directory.
+func (v victim) leave() {
+	v.c.Remove(v.Member, v.other)
+	if err := v.Wait(cluster.Patience); err != nil {
+		v.c.Fatalf("removed, %v ended with %v", v.Member, err)
+	}
+	v.Wipe()
 }
 
 func (v victim) heal() {
@@ -156,10 +182,4 @@ func (v victim) suffer(f server.Faults) {
 	v.Suffer(f)
 	timing.Hold(v.away)
 	v.Suffer(server.Faults{})
-}
-
-func (v victim) endsWith0() {
-	if err := v.Wait(cluster.Patience); err != nil {
-		v.c.Fatalf("removed, %v ended with %v", v.Member, err)
-	}
 }

@@ -20,7 +20,7 @@ func TestUpgradeToV3(t *testing.T) {
 	r := newRig(t, c, 0, c.Members())
 	defer r.end()
 	for n, m := range c.Members() {
-		acknowledge(c, r.history, 30)
+		r.acknowledge(30)
 		m.Stop()
 		m.Become(fresh)
 		m.Start()
@@ -33,7 +33,7 @@ func TestUpgradeToV3(t *testing.T) {
 			t.Errorf("%d members are upgraded, and a v3 write gets %v", n+1, err)
 		}
 	}
-	acknowledge(c, r.history, 30)
+	r.acknowledge(30)
 	m, others := c.Members()[0], c.Members()[1:]
 	client := content.Connect(t, cluster.Endpoints(others)...)
 	put := func(value string) {
@@ -72,9 +72,8 @@ func TestUpgradeToV3(t *testing.T) {
 		put("3")
 		c.Remove(joining, others[0])
 	})
-	acknowledge(c, r.history, 30)
-	r.stop()
-	r.judge(t)
+	r.acknowledge(30)
+	r.judge()
 	c.SameTree()
 	want := content.ReadV3(t, m.Endpoint, 2)
 	for _, o := range others {

@@ -21,6 +21,7 @@ import (
 	"testing"
 	"time"
 
+	"pando/test/harness/cluster/history/clients"
 	"pando/test/harness/hosts"
 	"pando/test/harness/server"
 )
@@ -32,6 +33,8 @@ const (
 	Request = 5*time.Second + 2*Election
 	// Patience bounds every wait for something that should come soon.
 	Patience = 30 * time.Second
+	// Token is the members' --initial-cluster-token.
+	Token = "pando-test"
 
 	// steadyElection is an election timeout that outlasts the pauses of a busy machine.
 	steadyElection = Patience
@@ -62,6 +65,9 @@ type Cluster struct {
 	options Options
 	network *network
 	all     []*Member // every one there ever was; the index is its number
+
+	clients  *clients.Clients // of Observe, or nil
+	observed map[*Member]*clients.Member
 
 	mu   sync.Mutex // held while a process is started, so that its connections are not taken for somebody else's
 	pids []int      // by number; 0 if it does not run

@@ -3,16 +3,13 @@
 package cluster
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"net/http"
-	"sync"
 	"testing"
 	"time"
 
 	"pando/test/harness/cluster/history"
-	"pando/test/harness/keys"
+	"pando/test/harness/cluster/history/clients"
 	"pando/test/harness/need"
 	"pando/test/harness/timing"
 )
@@ -108,109 +105,61 @@ func TestProcesses(t *testing.T) {
 	}
 }
 
-// TestHistory: a load with a leader that is killed, judged.
-func TestHistory(t *testing.T) {
-	c := startEtcd(t)
-	h, ctx := history.New(), context.Background()
-	w := history.Watch(Endpoints(c.Members()), "/h", 0, true, time.Second)
-	watching, stopWatching := context.WithCancel(ctx)
-	watched := make(chan struct{})
-	go func() {
-		defer close(watched)
-		w.Follow(watching)
-	}()
-	working, stop := context.WithCancel(ctx)
-	var loadErr error
-	worked := make(chan struct{})
-	go func() {
-		defer close(worked)
-		loadErr = h.Run(working, history.Load{Endpoints: Endpoints(c.Members()), Clients: 6, Keys: []string{"/h/a", "/h/b"}, Queue: "/h/q",
-			Mix: history.Mix{Get: 3, Put: 2, CAS: 4, Delete: 1, Post: 1}, Timeout: time.Second, Pause: 10 * time.Millisecond, Seed: 1})
-	}()
-	c.progress(h, 100)
-	leader := c.AwaitLeader()
-	leader.Kill()
-	c.progress(h, 100)
-	leader.Start()
-	c.progress(h, 100)
-	stop()
-	<-worked
-	end := c.Members()[0].MustPut("/h/end", "end")
-	c.Await("the watcher", Patience, func() error {
-		if w.Last() < end.Node.ModifiedIndex {
-			return errors.New("behind")
-		}
-		return nil
-	})
-	stopWatching()
-	<-watched
-	events, err := w.Events()
-	if err = errors.Join(err, loadErr, history.CheckLinear(h.Ops(), Patience), history.CheckOrder(h.Ops()), history.CheckEvents(events),
-		history.CheckTold(h.Ops(), events[:len(events)-1])); err != nil {
-		t.Error(err)
-	}
-	jobs, err := history.Jobs(keys.New(c.Members()[1].Endpoint, 1), Patience, "/h/q")
-	if err = errors.Join(err, history.CheckJobs(h.Ops(), jobs)); err != nil {
-		t.Error(err)
-	}
-	c.SameTree()
-	t.Log(h)
-	if r, err := c.Members()[0].Request(Patience, http.MethodGet, "/v2/stats/self", ""); err != nil || r.Status != http.StatusOK {
-		t.Error(r, err)
-	}
+func observe(t *testing.T, c *Cluster) *clients.Clients {
+	all := clients.New(history.New(Election), clients.Options{Dir: "/h", Keys: 2, Pace: 200 * time.Millisecond, Seed: 1})
+	t.Cleanup(all.Close)
+	c.Observe(all)
+	return all
 }
 
-// TestHistoryV3: the same by the v3 API.
-func TestHistoryV3(t *testing.T) {
-	c := startEtcd(t)
-	all, err := history.ConnectV3(Endpoints(c.Members())...)
-	if err != nil {
-		t.Fatal(err)
+// TestHistory: etcd keeps the guarantees under a load whose leader is killed, in either API.
+func TestHistory(t *testing.T) {
+	for _, load := range []clients.Load{
+		{API: history.V2, Mix: clients.Mix{Get: 3, Put: 2, CAS: 4, Delete: 1, Post: 1}},
+		{API: history.V3, Mix: clients.Mix{Get: 3, Put: 2, CAS: 4, Delete: 1}},
+	} {
+		t.Run(load.API.String(), func(t *testing.T) {
+			c := startEtcd(t)
+			all := observe(t, c)
+			watch := clients.Watch{API: load.API, Stream: true, Silence: time.Second}
+			for _, m := range c.Members() {
+				watch.Members = append(watch.Members, m.Observed())
+			}
+			w := all.Watch(watch)
+			load.Clients, load.TTLs, load.Timeout, load.Pause = 6, true, time.Second, 10*time.Millisecond
+			all.Work(load)
+			c.progress(all, 100)
+			leader := c.AwaitLeader()
+			leader.Kill()
+			c.progress(all, 100)
+			leader.Start()
+			c.progress(all, 100)
+			odd := all.Rest()
+			var end uint64
+			c.Await("the last write", Patience, func() (err error) {
+				end, err = all.Conclude(leader.Observed(), load.API)
+				return err
+			})
+			c.Await("the watcher", Patience, func() error {
+				if w.Last() < end {
+					return fmt.Errorf("it is at %d of %d: %v", w.Last(), end, w.Err())
+				}
+				return nil
+			})
+			all.Close()
+			if err := errors.Join(odd, all.Check()); err != nil {
+				t.Error(err)
+			}
+			t.Log(all.History)
+		})
 	}
-	defer all.Close()
-	h, w := history.New(), history.WatchV3(all, "h/", 0)
-	watching, stopWatching := context.WithCancel(t.Context())
-	working, stop := context.WithCancel(t.Context())
-	var watcher, load sync.WaitGroup
-	watcher.Go(func() { w.Follow(watching) })
-	var loadErr error
-	load.Go(func() {
-		loadErr = h.Run(working, history.Load{Endpoints: Endpoints(c.Members()), V3: true, Clients: 6, Keys: []string{"h/a", "h/b"},
-			Mix: history.Mix{Get: 3, Put: 2, CAS: 4, Delete: 1}, Timeout: time.Second, Pause: 10 * time.Millisecond, Seed: 1})
-	})
-	c.progress(h, 100)
-	leader := c.AwaitLeader()
-	leader.Kill()
-	c.progress(h, 100)
-	leader.Start()
-	c.progress(h, 100)
-	stop()
-	load.Wait()
-	end := &history.Op{Kind: history.Put, Key: "h/end", Value: "end"}
-	if err := history.DoV3(all, Patience, h, end); err != nil {
-		t.Fatal(err)
-	}
-	c.Await("the watcher", Patience, func() error {
-		if w.Last() < end.Index {
-			return errors.New("behind")
-		}
-		return nil
-	})
-	stopWatching()
-	watcher.Wait()
-	events, err := w.Events()
-	if err = errors.Join(err, loadErr, history.CheckLinear(h.Ops(), Patience), history.CheckOrder(h.Ops()), history.CheckEvents(events),
-		history.CheckTold(h.Ops(), events)); err != nil {
-		t.Error(err)
-	}
-	t.Log(h)
 }
 
 // progress waits for n more writes.
-func (c *Cluster) progress(h *history.History, n int) {
-	target := h.Acknowledged() + n
+func (c *Cluster) progress(all *clients.Clients, n int) {
+	target := all.Acknowledged() + n
 	c.Await("writes", Patience, func() error {
-		if h.Acknowledged() < target {
+		if all.Acknowledged() < target {
 			return errors.New("too few")
 		}
 		return nil
@@ -225,31 +174,27 @@ func TestStaleReadsAreSeen(t *testing.T) {
 	late := c.Without(leader)[0]
 	leader.MustPut("/a", "before")
 	c.SameTree()
-	writer, reader := keys.New(leader.Endpoint, 1), keys.New(late.Endpoint, 1)
-	var h *history.History
+	all := observe(t, c)
 	var stale *history.Op
 	timing.Outrun(t, 200*time.Millisecond, func(delay *timing.Timer) error {
 		c.Delay(leader, late, delay.Length)
-		h = history.New()
-		put := &history.Op{Kind: history.Put, Key: "/b" + delay.Length.String(), Value: "1"}
-		if err := history.Do(writer, Patience, h, put); err != nil {
-			return err
+		name := delay.Length.String()
+		put := &history.Op{Kind: history.Put, Key: "/b" + name, Value: name}
+		all.Do(t.Context(), leader.Observed(), Patience, put)
+		stale = &history.Op{Kind: history.Get, Key: put.Key, Outcome: history.Refused, Index: put.Index, Call: all.Now()}
+		if v := late.Value(put.Key); v != "" || put.Outcome != history.Done {
+			return fmt.Errorf("it holds %q after %v", v, put)
 		}
-		stale = &history.Op{Client: 2, Kind: history.Get, Key: put.Key, Outcome: history.Refused, Call: h.Now()}
-		if v := late.Value(put.Key); v != "" {
-			return fmt.Errorf("it heard at once: %q", v)
-		}
-		stale.Return = h.Now()
+		stale.Return = all.Now()
 		return nil
 	})
-	get := &history.Op{Client: 1, Kind: history.Get, Key: stale.Key}
-	if err := history.Do(reader, Patience, h, get); err != nil {
-		t.Fatal(err)
-	}
-	if err := history.CheckLinear(h.Ops(), Patience); err != nil {
+	all.Do(t.Context(), late.Observed(), Patience, &history.Op{Kind: history.Get, Key: stale.Key})
+	all.Close()
+	if err := all.Check(); err != nil {
 		t.Error(err)
 	}
-	if history.CheckLinear(append(h.Ops(), stale), Patience) == nil {
+	all.History.Add(stale)
+	if all.Check() == nil {
 		t.Error("a stale read was not seen")
 	}
 }

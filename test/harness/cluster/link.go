@@ -12,6 +12,7 @@ type link struct {
 	held    bool          // bytes wait
 	refused bool          // there are no connections
 	delay   time.Duration // that bytes take
+	rate    int           // bytes a second on each connection; 0 is no limit
 	changed chan struct{} // closed and replaced at each change
 }
 
@@ -46,6 +47,18 @@ func (l *link) pass(sent time.Time, done <-chan struct{}) bool {
 		}
 	}
 }
+
+// sending is how long it takes to put some bytes on the link.
+func (l *link) sending(bytes int) time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.rate == 0 {
+		return 0
+	}
+	return time.Duration(bytes) * time.Second / time.Duration(l.rate)
+}
+
+func (l *link) heal() { l.held, l.refused, l.delay, l.rate = false, false, 0, 0 }
 
 func (l *link) refuses() bool {
 	l.mu.Lock()
@@ -122,6 +135,9 @@ func (c *conn) carry(to, from *net.TCPConn, over *link) {
 		}
 	})
 	for k := range chunks {
+		if d := over.sending(len(k.data)); d > 0 {
+			k.sent = time.Now().Add(d)
+		}
 		if !over.pass(k.sent, c.done) || len(k.data) == 0 {
 			c.close()
 			return

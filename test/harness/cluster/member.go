@@ -56,6 +56,7 @@ func (m *Member) Launch(args ...string) {
 	c := m.cluster
 	c.t.Helper()
 	m.paused.Store(false)
+	m.announce(m.NextProcess())
 	if m.Host != nil && c.options.SelfManaged {
 		m.process = m.Host.Launch(cmp.Or(m.binary.Path, "pando"), args...)
 		return
@@ -64,7 +65,7 @@ func (m *Member) Launch(args ...string) {
 	defer c.mu.Unlock()
 	all := []string{"--initial-advertise-peer-urls", m.PeerURL}
 	if !c.options.SelfManaged {
-		all = append(all, "--initial-cluster", m.initial, "--initial-cluster-state", m.state, "--initial-cluster-token", "pando-test")
+		all = append(all, "--initial-cluster", m.initial, "--initial-cluster-state", m.state, "--initial-cluster-token", Token)
 	}
 	if c.options.Steady && m.Kind() == Pando && m.number > 0 {
 		all = append(all, "--election-timeout", fmt.Sprint(steadyElection.Milliseconds()))
@@ -127,6 +128,7 @@ func (m *Member) Resume() {
 func (m *Member) Suffer(f server.Faults) {
 	m.cluster.t.Helper()
 	m.faults = f
+	m.announceFaults()
 	if err := m.socket.Set(f); err != nil && m.process.Running() {
 		m.cluster.t.Fatalf("%v cannot be given %+v: %v", m, f, err)
 	}

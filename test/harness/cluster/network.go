@@ -200,15 +200,20 @@ func (c *Cluster) Delay(from, to *Member, by time.Duration) {
 	c.network.link(from.number, to.number).change(func(l *link) { l.delay = by })
 }
 
-// Heal ends every Cut, Isolate, Partition, Drop and Delay.
-func (c *Cluster) Heal() {
-	c.network.all(func(l *link) { l.held, l.refused, l.delay = false, false, 0 })
+// Narrow lets each connection bring a member only so many bytes a second.
+func (c *Cluster) Narrow(to *Member, rate int) {
+	for _, from := range c.all {
+		c.network.link(from.number, to.number).change(func(l *link) { l.rate = rate })
+	}
 }
+
+// Heal ends every Cut, Isolate, Partition, Drop, Delay and Narrow.
+func (c *Cluster) Heal() { c.network.all((*link).heal) }
 
 // HealBetween ends what was done to the ways between two members.
 func (c *Cluster) HealBetween(a, b *Member) {
 	for _, way := range [][2]int{{a.number, b.number}, {b.number, a.number}} {
-		c.network.link(way[0], way[1]).change(func(l *link) { l.held, l.refused, l.delay = false, false, 0 })
+		c.network.link(way[0], way[1]).change((*link).heal)
 	}
 }
 

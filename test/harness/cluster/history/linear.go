@@ -2,7 +2,6 @@ package history
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -43,26 +42,36 @@ var model = porcupine.Model{
 	},
 }
 
-// CheckLinear reports every key whose operations cannot be put in one order that explains all answers and in which an
-// operation that was answered comes before those sent later. Jobs are left out, see CheckJobs. Each key has to be decided
-// within limit. All keys have to be absent when the history begins.
-func CheckLinear(ops []*Op, limit time.Duration) error {
+// answersAreFresh finds an answer from a state that was already outdated when its request was sent.
+func answersAreFresh(e *evidence, report reporter) {
+	for _, o := range e.ordered {
+		known := e.indexes.before(o.Call)
+		if !o.acknowledged() && o.Index < known.Index {
+			report("%v came after %v", o, known)
+		}
+	}
+}
+
+// searchLimit ends the search for one key's order. A legal history takes milliseconds.
+const searchLimit = 3 * time.Minute
+
+// keysAreRegisters looks for one order of each key's operations that explains all answers, and in which
+// an operation that was answered comes before those sent later. It leaves out jobs and keys with a TTL.
+func keysAreRegisters(e *evidence, report reporter) {
 	byKey := map[string][]*Op{}
-	for _, o := range ops {
-		if o.Kind != Post {
+	for _, o := range e.ops {
+		if o.Kind == Get || (o.Writes() && o.Kind != Post && o.TTL == 0) {
 			byKey[o.Key] = append(byKey[o.Key], o)
 		}
 	}
-	var all []error
 	for key, ops := range byKey {
-		switch porcupine.CheckOperationsTimeout(model, operations(ops), limit) {
+		switch porcupine.CheckOperationsTimeout(model, operations(ops), searchLimit) {
 		case porcupine.Illegal:
-			all = append(all, fmt.Errorf("%s is not linearizable:\n%s", key, transcript(ops)))
+			report("no order explains the operations on %s:\n%s", key, transcript(ops))
 		case porcupine.Unknown:
-			all = append(all, fmt.Errorf("%s: not decided within %v (%d operations)", key, limit, len(ops)))
+			report("no order of the %d operations on %s was found within %v", len(ops), key, searchLimit)
 		}
 	}
-	return errors.Join(all...)
 }
 
 // operations leaves out what cannot tell anything: reads without an answer, operations that never happened, and writes of
@@ -91,7 +100,7 @@ func operations(ops []*Op) []porcupine.Operation {
 		}
 		if o.Outcome == Unknown {
 			at, ok := seen[o.Value]
-			if o.Kind == Get || o.Kind != Delete && !ok {
+			if o.Kind == Get || (o.Kind != Delete && !ok) {
 				continue
 			}
 			end = math.MaxInt64
@@ -99,7 +108,7 @@ func operations(ops []*Op) []porcupine.Operation {
 				end = max(at, o.Call)
 			}
 		}
-		history = append(history, porcupine.Operation{ClientId: o.Client, Input: o, Call: int64(o.Call), Return: int64(end)})
+		history = append(history, porcupine.Operation{Input: o, Call: int64(o.Call), Return: int64(end)})
 	}
 	return history
 }
@@ -113,60 +122,4 @@ func transcript(ops []*Op) string {
 		fmt.Fprintln(&b, o)
 	}
 	return b.String()
-}
-
-// CheckOrder reports writes that were given a lower index than one that had been acknowledged before they were sent.
-func CheckOrder(ops []*Op) error {
-	var done []*Op
-	for _, o := range ops {
-		if o.Writes() && o.Outcome == Done {
-			done = append(done, o)
-		}
-	}
-	slices.SortFunc(done, func(a, b *Op) int { return cmp.Compare(a.Index, b.Index) })
-	var latest *Op // of those with lower indexes the one that was sent last
-	for i, o := range done {
-		if i > 0 && o.Index == done[i-1].Index {
-			return fmt.Errorf("one index for two writes:\n%v\n%v", done[i-1], o)
-		}
-		if latest != nil && o.Return < latest.Call {
-			return fmt.Errorf("the later write has the lower index:\n%v\n%v", o, latest)
-		}
-		if latest == nil || o.Call > latest.Call {
-			latest = o
-		}
-	}
-	return nil
-}
-
-// CheckJobs compares the queue as it was read in the end, from key to value, with what was posted to it: each job that was
-// acknowledged is there under the key that its answer told, and nothing is there that was not posted or is there twice. Nobody may
-// have taken jobs out.
-func CheckJobs(ops []*Op, queue map[string]string) error {
-	posted := map[string]*Op{} // by value
-	for _, o := range ops {
-		if o.Kind == Post {
-			posted[o.Value] = o
-		}
-	}
-	var all []error
-	found := map[string]string{}
-	for job, value := range queue {
-		o := posted[value]
-		switch {
-		case o == nil || o.Outcome == Never:
-			all = append(all, fmt.Errorf("%s holds %q, which was never posted", job, value))
-		case found[value] != "":
-			all = append(all, fmt.Errorf("posted once, there twice, also as %s: %v", job, o))
-		case o.Outcome == Done && o.Job != job:
-			all = append(all, fmt.Errorf("there as %s: %v", job, o))
-		}
-		found[value] = job
-	}
-	for value, o := range posted {
-		if o.Outcome == Done && found[value] == "" {
-			all = append(all, fmt.Errorf("acknowledged and lost: %v", o))
-		}
-	}
-	return errors.Join(all...)
 }

@@ -32,7 +32,13 @@ func lost(call int, o Op) *Op {
 	return at(call, call+1, o)
 }
 
-func TestCheckLinear(t *testing.T) {
+// registers applies keysAreRegisters alone, so the operations need no indexes.
+func registers(ops []*Op) (err error) {
+	keysAreRegisters(&evidence{ops: ops}, func(format string, args ...any) { err = fmt.Errorf(format, args...) })
+	return err
+}
+
+func TestRegisters(t *testing.T) {
 	for name, c := range map[string]struct {
 		ops  []*Op
 		want bool
@@ -61,14 +67,14 @@ func TestCheckLinear(t *testing.T) {
 		"delete": {[]*Op{put(1, 2, "a", ""), at(3, 4, Op{Kind: Delete, Had: true, Found: "a"}), at(5, 6, Op{Kind: Delete, Outcome: Refused}),
 			put(7, 8, "b", "")}, true},
 	} {
-		if err := CheckLinear(c.ops, time.Minute); (err == nil) != c.want {
+		if err := registers(c.ops); (err == nil) != c.want {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 }
 
-// TestCheckLinearEnds: many clients that do not know what became of their writes do not make the question undecidable.
-func TestCheckLinearEnds(t *testing.T) {
+// TestSearchEnds: many clients that do not know what became of their writes do not make the question undecidable.
+func TestSearchEnds(t *testing.T) {
 	var ops []*Op
 	before := ""
 	for n := range 3000 {
@@ -80,92 +86,7 @@ func TestCheckLinearEnds(t *testing.T) {
 			before = "u" + value
 		}
 	}
-	if err := CheckLinear(ops, time.Minute); err != nil {
+	if err := registers(ops); err != nil {
 		t.Error(strings.SplitN(err.Error(), "\n", 2)[0])
-	}
-}
-
-func TestCheckOrder(t *testing.T) {
-	indexed := func(call, ret int, index uint64) *Op { return at(call, ret, Op{Kind: Put, Index: index}) }
-	for name, c := range map[string]struct {
-		ops  []*Op
-		want bool
-	}{
-		"in order":       {[]*Op{indexed(1, 2, 5), indexed(3, 4, 6)}, true},
-		"at once":        {[]*Op{indexed(1, 5, 6), indexed(2, 4, 5)}, true},
-		"against it":     {[]*Op{indexed(1, 2, 6), indexed(3, 4, 5)}, false},
-		"far against it": {[]*Op{indexed(1, 2, 6), indexed(0, 9, 4), indexed(3, 4, 5)}, false},
-		"twice":          {[]*Op{indexed(1, 5, 6), indexed(1, 5, 6)}, false},
-	} {
-		if err := CheckOrder(c.ops); (err == nil) != c.want {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-}
-
-func TestCheckJobs(t *testing.T) {
-	done := at(1, 2, Op{Kind: Post, Value: "a", Job: "/q/7"})
-	unknown := lost(1, Op{Kind: Post, Value: "b"})
-	for name, c := range map[string]struct {
-		queue map[string]string
-		want  bool
-	}{
-		"both":     {map[string]string{"/q/7": "a", "/q/9": "b"}, true},
-		"the one":  {map[string]string{"/q/7": "a"}, true},
-		"lost":     {map[string]string{"/q/9": "b"}, false},
-		"moved":    {map[string]string{"/q/8": "a"}, false},
-		"twice":    {map[string]string{"/q/7": "a", "/q/8": "b", "/q/9": "b"}, false},
-		"invented": {map[string]string{"/q/7": "a", "/q/8": "c"}, false},
-	} {
-		if err := CheckJobs([]*Op{done, unknown}, c.queue); (err == nil) != c.want {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-}
-
-func TestCheckEvents(t *testing.T) {
-	a, b := Event{Index: 3, Key: "/a", Value: "x"}, Event{Index: 5, Key: "/a", Value: "y", Prev: 3}
-	gone, again := Event{Index: 6, Key: "/a", Prev: 5, Ended: true}, Event{Index: 8, Key: "/a", Value: "z"}
-	for name, c := range map[string]struct {
-		events []Event
-		want   bool
-	}{
-		"all":            {[]Event{a, b, gone, again}, true},
-		"one left out":   {[]Event{a, gone}, false},
-		"first left out": {[]Event{b}, false},
-		"twice":          {[]Event{a, a}, false},
-		"end left out":   {[]Event{a, b, again}, false},
-		"out of order":   {[]Event{b, a}, false},
-	} {
-		if err := CheckEvents(c.events); (err == nil) != c.want {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-	if CheckSame([]Event{a, b}, []Event{a}) != nil || CheckSame([]Event{a, b}, []Event{a, gone}) == nil {
-		t.Error("CheckSame")
-	}
-}
-
-func TestCheckTold(t *testing.T) {
-	done := at(1, 2, Op{Kind: Put, Value: "x", Index: 3})
-	unknown := lost(3, Op{Kind: Put, Value: "y"})
-	deleted := lost(4, Op{Kind: Delete})
-	never := at(1, 2, Op{Kind: Put, Value: "n", Outcome: Never})
-	x, y := Event{Index: 3, Key: "/k", Value: "x"}, Event{Index: 4, Key: "/k", Value: "y"}
-	gone := Event{Index: 5, Key: "/k", Ended: true}
-	for name, c := range map[string]struct {
-		events []Event
-		want   bool
-	}{
-		"what was acknowledged": {[]Event{x}, true},
-		"and the unknown":       {[]Event{x, y, gone}, true},
-		"lost":                  {[]Event{y}, false},
-		"another index":         {[]Event{{Index: 4, Key: "/k", Value: "x"}}, false},
-		"never sent":            {[]Event{x, {Index: 4, Key: "/k", Value: "n"}}, false},
-		"deleted twice":         {[]Event{x, gone, {Index: 6, Key: "/k", Ended: true}}, false},
-	} {
-		if err := CheckTold([]*Op{done, unknown, deleted, never}, c.events); (err == nil) != c.want {
-			t.Errorf("%s: %v", name, err)
-		}
 	}
 }

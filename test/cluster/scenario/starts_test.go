@@ -1,0 +1,112 @@
+//go:build long
+
+package scenario
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"pando/test/harness/cluster"
+	"pando/test/harness/cluster/history"
+	"pando/test/harness/seeds"
+	"pando/test/harness/server"
+	"pando/test/harness/timing"
+)
+
+// slowStart outlasts the time for which a restarted member waits for a leader.
+const slowStart = 9 * et / 2
+
+// slowStarts are the sufferings in which a member runs for long before it has caught up.
+var slowStarts = []suffering{
+	{"returns over a narrow link", 1, victim.returnSlowly},
+	{"joins over a narrow link", 1, victim.joinSlowly},
+	{"starts first on an emptied disk", 1, victim.startEmptyAndAlone},
+}
+
+// TestSlowStarts plays each of the slow starts once, which a short run of random faults may not.
+func TestSlowStarts(t *testing.T) {
+	t.Parallel()
+	random := seeds.Rand(t)
+	c := startFaulty(t, 3, rigFlags...)
+	for n, i := range random.Perm(len(slowStarts)) {
+		t.Log(slowStarts[i].name)
+		r := newRig(t, c, n, c.Members())
+		defer r.end()
+		defer r.addProxy()()
+		slowStarts[i].do(r.anyVictim(random))
+		r.acknowledge(20)
+		r.judge()
+	}
+	c.SameTree()
+}
+
+func (v victim) returnSlowly() {
+	v.Kill()
+	v.startOverNarrowLink()
+}
+
+func (v victim) joinSlowly() {
+	v.leave()
+	v.c.AddAgain(v.Member, v.other)
+	v.startOverNarrowLink()
+}
+
+// startOverNarrowLink starts a member that has to fetch megabytes before it learns that v2's passwords
+// were turned on.
+func (v victim) startOverNarrowLink() {
+	const rate, piece = 512 << 10, 256 << 10
+	backlog := "value=" + strings.Repeat("x", piece)
+	for range 2 * int(slowStart.Seconds()) * rate / piece {
+		v.insist(http.MethodPut, "/v2/keys/backlog", backlog)
+	}
+	v.insist(http.MethodPut, "/v2/auth/roles/guest", `{"role":"guest"}`, http.StatusConflict)
+	v.insist(http.MethodPut, "/v2/auth/users/root", `{"user":"root","password":"`+rootPassword+`"}`)
+	v.insist(http.MethodPut, "/v2/auth/enable", "", http.StatusConflict)
+	v.r.Protect(history.V2, rootPassword)
+	v.c.Narrow(v.Member, rate)
+	v.Launch()
+	timing.Hold(slowStart + v.away/2)
+	v.c.Heal()
+	v.c.AwaitReady(v.Member)
+	v.r.Unprotect(history.V2)
+	v.insist(http.MethodDelete, "/v2/auth/enable", "", http.StatusConflict)
+	awaitStatus(v.r.t, v.c, "", http.MethodGet, "/v2/keys/backlog", http.StatusOK)
+}
+
+const rootPassword = "secret"
+
+// insist repeats a request as root at the other member. A status in done says that an earlier attempt
+// has done the work.
+func (v victim) insist(method, target, body string, done ...int) {
+	contentType := "application/json"
+	if strings.HasPrefix(target, "/v2/keys") {
+		contentType = "application/x-www-form-urlencoded"
+	}
+	v.c.Await(method+" "+target, cluster.Patience, func() error {
+		status, text, err := server.Fetch(http.DefaultClient, method, v.other.Endpoint+target, body,
+			"Authorization", server.BasicAuth("root:"+rootPassword), "Content-Type", contentType)
+		if err == nil && status > http.StatusCreated && !slices.Contains(done, status) {
+			return fmt.Errorf("%d %.200s", status, text)
+		}
+		return err
+	})
+}
+
+// startEmptyAndAlone follows a power cut of all members, after which one has lost its disk and is the
+// first to start. It is replaced when the others are back.
+func (v victim) startEmptyAndAlone() {
+	others := v.c.Without(v.Member)
+	killAll(v.c.Members())
+	v.Wipe()
+	v.Launch("--initial-cluster-state", "new")
+	timing.Hold(slowStart + v.away/2)
+	v.Kill()
+	startAll(v.c, others)
+	v.c.Remove(v.Member, v.other)
+	v.Wipe()
+	v.c.AddAgain(v.Member, v.other)
+	v.Start()
+}
