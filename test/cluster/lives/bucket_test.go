@@ -64,6 +64,7 @@ func (l *life) restoreFromBucket() {
 	}
 	pick(l.random, l.members).enrollment = "--init"
 	l.avoid(nil)
+	l.beginRestored(false)
 	l.launch(l.members...)
 	for _, m := range l.members {
 		l.await(m.Name+" to find the old member", func() error {

@@ -232,7 +232,7 @@ func (l *life) compareCompaction(m *member) error {
 func (l *life) compareAccess(m *member) error {
 	for _, a := range apis {
 		// 1.0.0 lets strangers into a share through the API without passwords.
-		byOther := m.program == current && l.model.dirs[dirBoth].shared && l.model.protected[a.other()]
+		byOther := m.program == current && l.model.dirs[dirBoth].shared && l.model.protected[otherAPI(a)]
 		if !l.model.protected[a] && !byOther {
 			continue
 		}

@@ -3,7 +3,8 @@
 // A seed decides how a cluster begins (empty, with --init, as a real etcd 3, or as 1.0.0)
 // and which steps it then takes. Clients write through both APIs during the steps. After each step every
 // member is read by itself, and compared with the model and with the other members. A lost write,
-// a difference, an alarm or an exit that no step asked for fails the test.
+// a difference, an alarm or an exit that no step asked for fails the test. Other clients ask every
+// member all the time, also during the steps, and their history has to keep all guarantees.
 //
 // A seed repeats the steps, but not their timing. test/README.md lists the variables.
 //
@@ -14,6 +15,7 @@
 //	writer_test.go   the clients that write during the steps
 //	txn_test.go      their transactions
 //	check_test.go    the checks after each step
+//	history_test.go  the clients that feed the checker of the guarantees
 //	client_test.go   single requests to one member
 //	mixed_test.go    lives in which etcd and Pando run together, and their steps
 //	company_test.go  the watches and the short lease of those lives

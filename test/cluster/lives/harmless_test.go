@@ -178,7 +178,7 @@ func (l *life) copyForStaging() {
 	l.shutDown(original)
 	staging := l.newMember(original.Clone())
 	staging.enrollment, staging.walDir = "--init", original.walDir
-	staging.forced = len(l.members) > 1
+	staging.forced, staging.outsider = len(l.members) > 1, true
 	l.note("of %s, at %s", original.Name, staging.Host.Address)
 	if staging.forced { // the flag is refused while the copy could be the member itself
 		l.start(original)

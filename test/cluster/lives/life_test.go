@@ -31,6 +31,7 @@ const snapshotCount = 20
 // life is a cluster with its clients and its model. The test's goroutine calls its methods.
 type life struct {
 	t      *testing.T
+	seed   uint64
 	random *rand.Rand
 	model  model
 	stage  stage // as of the end of the current step
@@ -46,6 +47,7 @@ type life struct {
 	targets atomic.Pointer[[]*member] // where the writers send their requests
 
 	writers    []*writer
+	observers  *observers
 	transacts  bool     // see allowTransactions
 	company    *company // nil unless the life is mixed
 	goroutines sync.WaitGroup
@@ -63,6 +65,7 @@ type member struct {
 	enrollment string            // --init or --join=TOKEN, in a self-managed cluster
 	backups    string            // the directory of its scheduled backups, likewise
 	forced     bool              // it starts with --force-new-cluster
+	outsider   bool              // it may belong to another cluster, so it is not in the history
 	launched   time.Time
 
 	// Only harmless lives use the rest.
@@ -76,7 +79,7 @@ type member struct {
 
 // live runs a plan.
 func live(t *testing.T, p plan) {
-	l := &life{t: t, model: newModel(), stage: p.begin}
+	l := &life{t: t, seed: p.seed, model: newModel(), stage: p.begin}
 	l.ctx, l.abort = context.WithCancelCause(t.Context())
 	t.Cleanup(l.goroutines.Wait)
 	l.random = rand.New(rand.NewPCG(p.seed, 1))
@@ -91,6 +94,8 @@ func live(t *testing.T, p plan) {
 		}
 	}
 	l.newCluster()
+	l.beginHistory("", l.model)
+	defer l.endHistory() // before the hosts go
 	if p.begin.program == beside {
 		l.company = l.newCompany()
 	}
@@ -194,6 +199,9 @@ func (l *life) launch(members ...*member) {
 		case current, release11, release12:
 			args = append(args, "--corrupt-check-time=500ms")
 		}
+		if m.program == current {
+			args = append(args, "--self")
+		}
 		if l.stage.managed {
 			args = append(append(args, managedFlags...), m.enrollment)
 		}
@@ -212,6 +220,7 @@ func (l *life) launch(members ...*member) {
 		m.Become(l.binary(m.program))
 		m.runsEtcd.Store(m.program == etcd)
 		m.token.Store(nil)
+		l.observe(m)
 		m.Launch(append(args, l.bucketFlags...)...)
 		m.up, m.launched = true, time.Now()
 	}

@@ -282,6 +282,7 @@ func (l *life) foundRestored(old *member, trusted *x509.CertPool, oldCA bool) {
 		l.t.Fatal(err)
 	}
 	l.model = l.backup.model
+	l.beginRestored(false)
 	l.found()
 	if l.ca.Equal(trusted) != oldCA {
 		l.t.Fatalf("the restored cluster has the old CA: %t", !oldCA)

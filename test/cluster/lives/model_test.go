@@ -6,19 +6,17 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"pando/test/harness/cluster/history"
 )
 
-type api int
+type api = history.API
 
-const (
-	v2 api = iota
-	v3
-)
+const v2, v3 = history.V2, history.V3
 
 var apis = []api{v2, v3}
 
-func (a api) String() string { return [...]string{"v2", "v3"}[a] }
-func (a api) other() api     { return 1 - a }
+func otherAPI(a api) api { return 1 - a }
 
 // The directories, each with one writer. Both APIs write to the last one, which steps may share.
 const dirV2, dirV3, dirBoth = "/two", "/three", "/both"
@@ -63,7 +61,7 @@ func newModel() model {
 
 // rootPassword is the password that opens everything through an API; "" if none is needed.
 func (m *model) rootPassword(through api) string {
-	for _, a := range []api{through, through.other()} {
+	for _, a := range []api{through, otherAPI(through)} {
 		if m.protected[a] {
 			return m.password[a]
 		}
@@ -86,7 +84,7 @@ func (m *model) revokeLease() {
 func (d *directory) write(a api, key string, e entry) {
 	d.set(a, key, e)
 	if d.shared {
-		d.set(a.other(), key, entry{value: e.value})
+		d.set(otherAPI(a), key, entry{value: e.value})
 	}
 }
 
@@ -102,8 +100,8 @@ func (d *directory) set(a api, key string, e entry) {
 func (d *directory) share(keep api) {
 	d.shared = true
 	for _, key := range names(d.keys[v2], d.keys[v3]) {
-		if value := d.keys[keep][key].value; value != d.keys[keep.other()][key].value {
-			d.set(keep.other(), key, entry{value: value})
+		if value := d.keys[keep][key].value; value != d.keys[otherAPI(keep)][key].value {
+			d.set(otherAPI(keep), key, entry{value: value})
 		}
 	}
 }

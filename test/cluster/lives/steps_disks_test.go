@@ -48,6 +48,7 @@ func (l *life) cloneDisk() {
 		first, second = second, first
 	}
 	l.expectRefusal(second, first.Host.Address)
+	l.overlook(second)
 	l.members[i], first.up = first, true
 	l.avoid(nil)
 	l.awaitAddresses()
@@ -67,8 +68,10 @@ func (l *life) loseAllButOne() (survivor *member, emptied []*member) {
 	return survivor, emptied
 }
 
-// goOnAlone starts a survivor once with --force-new-cluster, and then without.
+// goOnAlone starts a survivor once with --force-new-cluster, and then without. The cluster keeps its
+// ID, but loses what the survivor has missed, so a new history begins.
 func (l *life) goOnAlone(m *member) {
+	l.beginHistory(l.observers.origin, l.model)
 	l.members = []*member{m}
 	l.avoid(nil)
 	m.forced = true
@@ -112,6 +115,7 @@ func (l *life) emptyDisks() {
 func (l *life) foundAgain() {
 	l.awaitMarks(l.members)
 	survivor, emptied := l.loseAllButOne()
+	l.makeOutsiders(emptied)
 	l.start(emptied...)
 	l.awaitMarks(emptied)
 	l.launchDoubtful(survivor)
@@ -151,6 +155,7 @@ func (l *life) restoreAndForget() {
 		l.kill(forgotten)
 	}
 	trusted := l.ca
+	forgotten.outsider = true
 	l.ca, l.members = x509.NewCertPool(), nil
 	renewed := func(old *member) *member {
 		m := l.newMember(old.Member)

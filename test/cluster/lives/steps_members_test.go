@@ -84,6 +84,7 @@ func (l *life) removeMember() {
 	})
 	l.cluster.Removed(gone.Member)
 	l.kill(gone)
+	l.overlook(gone)
 }
 
 func (l *life) id(of *member) (id uint64) {

@@ -15,6 +15,7 @@ import (
 	"pando/config"
 	"pando/internal/host/datadir"
 	"pando/internal/host/room"
+	"pando/test/harness/cluster/history"
 	"pando/test/harness/hosts"
 )
 
@@ -101,8 +102,14 @@ func (l *life) mountLate(late []*member, disks []int) {
 			m.mayExitAt = cmp.Or(m.mayExitAt, time.Now().Add(mountPatience))
 		}
 	}
+	if withoutData {
+		l.overlookOtherClusters(late)
+	}
 	l.launch(booting...)
 	l.pass(time.Second, 4*time.Second)
+	if withoutData {
+		l.makeOutsiders(late) // their processes change to other data
+	}
 	for _, i := range l.random.Perm(len(missing)) {
 		l.pass(0, time.Second/2)
 		l.note("mount %v", missing[i])
@@ -120,6 +127,21 @@ func (l *life) mountLate(late []*member, disks []int) {
 	}
 	for _, m := range l.members {
 		m.mayExitAt, m.repairs = time.Time{}, false
+		if m.outsider {
+			m.outsider = false
+			l.observeAs(m, history.Process{Running: true})
+		}
+	}
+}
+
+// overlookOtherClusters makes outsiders of the members that may serve a second cluster while data disks
+// are missing. A minority that starts empty stays in the history.
+func (l *life) overlookOtherClusters(late []*member) {
+	switch {
+	case l.mayFoundAgain(late):
+		l.makeOutsiders(l.members)
+	case l.stage.managed || slices.ContainsFunc(late, func(m *member) bool { return !m.NextProcess().Blank }):
+		l.makeOutsiders(late)
 	}
 }
 

@@ -22,6 +22,8 @@ func (l *life) switchPasswords(a api) {
 		password := fmt.Sprintf("%v-secret-%d", a, l.random.Uint32())
 		l.ask("to set root's password", func(m *member) error { return m.setRoot(a, password) })
 		l.model.password[a] = password
+	} else {
+		l.observers.Unprotect(a)
 	}
 	l.ask("to switch passwords", func(m *member) error {
 		// The login that a repeated request needs depends on the fate of the one before.
@@ -32,6 +34,9 @@ func (l *life) switchPasswords(a api) {
 		return m.setProtected(a, on)
 	})
 	l.model.protected[a] = on
+	if on {
+		l.observers.Protect(a, l.model.password[a])
+	}
 	for _, m := range l.members {
 		m.token.Store(nil)
 	}

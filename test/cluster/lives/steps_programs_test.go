@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"pando/test/harness/cluster"
 	"pando/test/harness/server"
 )
 
@@ -154,14 +155,24 @@ func (l *life) backUpBy(save func(to string)) {
 	l.backup = b
 }
 
-// restore loses all members, and makes a new cluster of this version from the latest backup.
+// restore loses all members, and makes a new cluster of this version from the latest backup. It may
+// keep the addresses and the token, from which the old cluster's ID was derived.
 func (l *life) restore() {
 	l.stopWriters()
 	l.kill(l.members...)
-	l.newCluster()
+	if l.learner == nil && l.coin() {
+		l.note("on the same machines")
+		for _, m := range l.members {
+			m.Wipe()
+			m.program = current
+		}
+	} else {
+		l.newCluster()
+	}
+	l.beginRestored(len(l.members) > 1)
 	for _, m := range l.members {
 		err := l.command(current, "restore", l.backup.file, "--data-dir", m.Dir, "--name", m.Name,
-			"--initial-cluster", l.cluster.InitialCluster())
+			"--initial-cluster", l.cluster.InitialCluster(), "--initial-cluster-token", cluster.Token)
 		if err != nil {
 			l.t.Fatal(err)
 		}

@@ -48,10 +48,12 @@ func (l *life) startWriters(paths ...string) {
 		}
 	}
 	l.startCompany()
+	l.observers.work()
 }
 
 // stopWriters returns when every writer has settled its last write, which takes a quorum.
 func (l *life) stopWriters() {
+	l.observers.rest()
 	for _, w := range l.writers {
 		w.wanted.Store(false)
 	}
