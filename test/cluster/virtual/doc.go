@@ -1,6 +1,7 @@
 // Package virtual runs whole members in one process, on the clock of testing/synctest and a network in
 // memory. It covers what the simulation in package raft cannot see: the transport and its admission of
-// peers, the roll call, the fork and founding guards, quarantine, and the leader's duties.
+// peers, the roll call, the fork and founding guards, quarantine, and the leader's duties. The random lives
+// also feed the checker of the guarantees, package history.
 //
 // A seed repeats the faults, but not the scheduling. PANDO_TEST_SEED is the first seed, and -lives says
 // how many follow:

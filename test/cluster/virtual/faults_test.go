@@ -63,7 +63,7 @@ func (c *cluster) replace(old, away *member) *member {
 	c.note("replace", old, "without", away)
 	added := c.add(away)
 	c.members = c.without(old)
-	defer old.kill()
+	defer old.retire()
 	c.await("the removal of "+old.name, func() error {
 		id := added.idOf(old)
 		if id == "" {
@@ -74,6 +74,14 @@ func (c *cluster) replace(old, away *member) *member {
 	})
 	c.recover(c.without(away)...)
 	return added
+}
+
+// retire ends a member that was removed.
+func (m *member) retire() {
+	_ = m.kill() // it may have ended by itself
+	if m.observed != nil {
+		m.observed.Leave()
+	}
 }
 
 // outrun makes a member need a snapshot. After a start the others have only the entries since theirs.

@@ -38,6 +38,7 @@ func runLives(t *testing.T, tight bool) {
 				if tight || r.IntN(2) == 0 {
 					c.hideLogs()
 				}
+				defer c.observe(seed)()
 				for range 3 {
 					life{c, r}.round()
 				}

@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -22,6 +23,7 @@ import (
 	"pando/internal/host"
 	"pando/internal/host/wait"
 	"pando/server"
+	"pando/test/harness/cluster/history/clients"
 	"pando/test/harness/inprocess"
 	"pando/test/harness/inprocess/memnet"
 	harness "pando/test/harness/server"
@@ -50,6 +52,9 @@ type cluster struct {
 	members []*member // that were not removed
 	made    int       // members so far
 	written []string  // the keys whose writes were acknowledged
+
+	dial      func(ctx context.Context, network, address string) (net.Conn, error) // as a client
+	observers *clients.Clients                                                     // nil before observe
 }
 
 type member struct {
@@ -60,6 +65,9 @@ type member struct {
 	quarantined   bool
 	host          *memnet.Host
 	process       server.Process // nil while it does not run
+
+	observed *clients.Member
+	address  atomic.Pointer[string] // of its client port, for the observers
 }
 
 // run plays a story on a cluster that has started.
@@ -70,8 +78,8 @@ func run(t *testing.T, o options, story func(*cluster)) {
 	synctest.Test(t, func(t *testing.T) {
 		core, logs := observer.New(zap.InfoLevel)
 		c := &cluster{options: o, t: t, network: memnet.New(), log: zap.New(core), logs: logs}
-		dial := host.Dialer(c.network.Host("127.0.0.1"), &net.Dialer{Timeout: time.Minute})
-		c.client = &http.Client{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}
+		c.dial = host.Dialer(c.network.Host("127.0.0.1"), &net.Dialer{Timeout: time.Minute})
+		c.client = &http.Client{Transport: &http.Transport{DialContext: c.dial, DisableKeepAlives: true}}
 		c.network.Delay(time.Millisecond)
 		defer c.close()
 		for range o.size {
@@ -165,13 +173,14 @@ func (m *member) start(flags ...string) {
 	c := m.c
 	c.note("start", m)
 	m.starts++
+	m.announceStart()
 	cfg, err := config.Parse(slices.Concat(m.bootstrap, flags, []string{
 		"--name", m.name, "--data-dir", m.dir, "--snapshot-count", "10", "--corrupt-check-time", "10s",
 		"--listen-peer-urls", m.peerURL(), "--initial-advertise-peer-urls", m.peerURL(),
 		"--listen-client-urls", m.clientURL(), "--advertise-client-urls", m.clientURL(),
 		"--election-timeout", fmt.Sprint(c.election.Milliseconds()),
 		"--heartbeat-interval", fmt.Sprint(c.election.Milliseconds() / 10),
-		"--scrub-every", "0", // waiting for inotify would stop the clock
+		"--self", "--scrub-every", "0", // waiting for inotify would stop the clock
 	}))
 	inprocess.Must(c.t, err)
 	m.host = c.network.Host(m.ip)
