@@ -167,7 +167,8 @@ func (s *simulation) needsQuarantinedSnapshot() bool {
 			}
 			recalls := q.program == thisRelease && q.node.loop.compat.isPando(m.id)
 			near := committed > 0 && committed+log.keepEntries > q.node.loop.applied
-			return !recalls || !near || !q.filesHold(committed, first-1)
+			fits := s.plan.logMemory == 0 // a small container drops the recalled entries again
+			return !recalls || !near || !fits || !q.filesHold(committed, first-1)
 		}
 		if !m.quarantined && slices.Contains(s.voters(), m.id) && !slices.ContainsFunc(s.members, outOfReach) {
 			return false

@@ -31,9 +31,11 @@ func (c *checker) becomesReady(m *simMember) {
 	switch shown := l.applied; {
 	case shown >= r.committed:
 	case !r.ever:
-		c.fail("member %d is ready for the first time at index %d, and %d was committed at its start", m.id, shown, r.committed)
+		c.fail("member %d is ready for the first time at index %d, and %d was committed at its start",
+			m.id, shown, r.committed)
 	case l.liveness.ticks > r.hopeless+1:
-		c.fail("member %d follows a leader and is ready at index %d, and %d was committed at its start", m.id, shown, r.committed)
+		c.fail("member %d follows a leader and is ready at index %d, and %d was committed at its start",
+			m.id, shown, r.committed)
 	}
 	r.ever, r.now = true, true
 }
