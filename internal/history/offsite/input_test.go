@@ -59,8 +59,23 @@ func TestKeyFiles(t *testing.T) {
 }
 
 func TestProfiles(t *testing.T) {
-	lines := []string{"[default]", "a = 1", "[profile two] # note", `A="x/y+z=" ; note`, "[three]", "a=3"}
-	if got := section(lines, "two"); !maps.Equal(got, map[string]string{"a": "x/y+z="}) {
+	lines := []string{
+		"[default]", "a = 1", "[profile two] # note", `A="x/y+z=" ; note`, "b = correct horse#1 # note",
+		"c = 'a #b'", "[three]", "a=3",
+	}
+	want := map[string]string{"a": "x/y+z=", "b": "correct horse#1", "c": "a #b"}
+	if got := section(lines, "two"); !maps.Equal(got, want) {
 		t.Error(got)
+	}
+}
+
+func TestCredentialsInVariables(t *testing.T) {
+	t.Setenv("AWS_ACCESS_KEY_ID", "id\n")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", `"correct horse" `)
+	t.Setenv("AWS_SESSION_TOKEN", "token\r\n")
+	got, err := staticCredentials{}.Retrieve()
+	must.Succeed(t, err)
+	if got.AccessKeyID != "id" || got.SecretAccessKey != "correct horse" || got.SessionToken != "token" {
+		t.Errorf("%+v", got)
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 
@@ -37,17 +36,17 @@ func newS3(l location) (*s3, error) {
 		return nil, fmt.Errorf("%w: %w", errURL, err)
 	}
 	endpoint, err := parseEndpoint(cmp.Or(l.parameters.Get("endpoint"),
-		os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), "s3.amazonaws.com"))
+		variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"), "s3.amazonaws.com"))
 	if err != nil {
 		return nil, err
 	}
 	who := credentials.New(staticCredentials{})
 	if l.parameters.Get("auth") == "role" {
-		who = credentials.NewIAM(os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT"))
+		who = credentials.NewIAM(variable("AWS_EC2_METADATA_SERVICE_ENDPOINT"))
 	}
 	client, err := minio.New(endpoint.Host, &minio.Options{
 		Creds: who, Secure: endpoint.Scheme == "https",
-		Region:     cmp.Or(l.parameters.Get("region"), os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
+		Region:     cmp.Or(l.parameters.Get("region"), variable("AWS_REGION", "AWS_DEFAULT_REGION")),
 		Transport:  newTransport(min(10*l.every, 30*time.Second)),
 		MaxRetries: 1, // the callers retry
 	})

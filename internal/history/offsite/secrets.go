@@ -90,17 +90,22 @@ func (s staticCredentials) Retrieve() (credentials.Value, error) {
 }
 
 func (staticCredentials) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
-	v, err := new(credentials.EnvAWS).RetrieveWithCredContext(nil)
-	if err != nil || !v.SignerType.IsAnonymous() {
-		return v, err
+	v := credentials.Value{
+		AccessKeyID:     variable("AWS_ACCESS_KEY_ID", "AWS_ACCESS_KEY"),
+		SecretAccessKey: variable("AWS_SECRET_ACCESS_KEY", "AWS_SECRET_KEY"),
+		SessionToken:    variable("AWS_SESSION_TOKEN"),
+		SignerType:      credentials.SignatureV4,
+	}
+	if v.AccessKeyID != "" && v.SecretAccessKey != "" {
+		return v, nil
 	}
 	usual := filepath.Join(cmp.Or(os.Getenv("HOME"), "/"), ".aws", "credentials")
-	name := cmp.Or(os.Getenv("AWS_SHARED_CREDENTIALS_FILE"), usual)
+	name := cmp.Or(variable("AWS_SHARED_CREDENTIALS_FILE"), usual)
 	lines, err := readLines(name)
 	if err != nil {
 		return v, fmt.Errorf("%w (%v)", errNoCredentials, err)
 	}
-	profile := cmp.Or(os.Getenv("AWS_PROFILE"), "default")
+	profile := cmp.Or(variable("AWS_PROFILE"), "default")
 	values := section(lines, profile)
 	v = credentials.Value{
 		AccessKeyID: values["aws_access_key_id"], SecretAccessKey: values["aws_secret_access_key"],
@@ -122,10 +127,36 @@ func section(lines []string, profile string) map[string]string {
 			inside = strings.TrimPrefix(strings.TrimSpace(title), "profile ") == profile
 		}
 		name, value, _ := strings.Cut(line, "=")
-		words := strings.Fields(value) // a comment may follow
-		if inside && len(words) > 0 {
-			values[strings.ToLower(strings.TrimSpace(name))] = strings.Trim(words[0], `"'`)
+		value = bareValue(value)
+		if inside && value != "" {
+			values[strings.ToLower(strings.TrimSpace(name))] = value
 		}
 	}
 	return values
 }
+
+// variable returns the first value that one of the environment variables has.
+func variable(names ...string) string {
+	for _, name := range names {
+		if value := bareValue(os.Getenv(name)); value != "" {
+			return value
+		}
+	}
+	return ""
+}
+
+// bareValue removes the blanks and quotes around a value, and a comment after it. A comment begins
+// with a blank and # or ; outside the quotes.
+func bareValue(text string) string {
+	text = strings.TrimSpace(text)
+	for _, quote := range []string{`"`, "'"} {
+		rest, opens := strings.CutPrefix(text, quote)
+		inner, _, closes := strings.Cut(rest, quote)
+		if opens && closes {
+			return strings.TrimSpace(inner)
+		}
+	}
+	return comment.ReplaceAllString(text, "")
+}
+
+var comment = regexp.MustCompile(`(?s)\s+[#;].*`)
