@@ -126,6 +126,16 @@ func (b *Bucket) list(ctx context.Context, folder string) (names []string, err e
 	return names, err
 }
 
+func (b *Bucket) put(ctx context.Context, name string, content io.ReaderAt, size int64) error {
+	err := retry(ctx, isTemporary, func() error {
+		return b.store.put(ctx, name, io.NewSectionReader(content, 0, size))
+	})
+	if err != nil {
+		return fmt.Errorf("cannot upload %s: %w", name, err)
+	}
+	return nil
+}
+
 // retry repeats a step a few times while it fails quickly, with an error that may pass.
 func retry(ctx context.Context, mayPass func(error) bool, step func() error) error {
 	for pause := 50 * time.Millisecond; ; pause *= 2 {

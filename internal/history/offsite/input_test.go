@@ -20,6 +20,7 @@ func TestBadURLs(t *testing.T) {
 		"s3://bucket?endpoint=id:hush%40host": "credentials",
 		"s3://bucket?endpoint=host/hush":      "endpoint",
 		"s3://bucket?auth=hush":               "must be role",
+		"s3://bucket?addressing=hush":         "virtual or path",
 		"s3://bucket?every=999ms":             "at least 1s",
 		"s3://bucket?every=1s&every=2s":       "one value",
 		"file:///dir?region=hush":             "it takes every",

@@ -3,6 +3,7 @@ package offsite
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -21,13 +22,17 @@ const (
 	// partSize is the least that S3 allows. An upload has one part in memory.
 	partSize = 5 << 20
 	maxParts = 10000
+	// partAttempts is how often each request of an upload in parts is tried.
+	partAttempts = 5
 )
 
 // s3 is the store of an s3: URL.
 type s3 struct {
-	client *minio.Client
-	bucket string
-	prefix string // empty, or it ends with a slash
+	client *minio.Client // its callers retry
+	// multipart retries by itself, because a caller could only begin again with the first part.
+	multipart *minio.Client
+	bucket    string
+	prefix    string // empty, or it ends with a slash
 }
 
 // newS3 sends no request.
@@ -44,13 +49,25 @@ func newS3(l location) (*s3, error) {
 	if l.parameters.Get("auth") == "role" {
 		who = credentials.NewIAM(variable("AWS_EC2_METADATA_SERVICE_ENDPOINT"))
 	}
-	client, err := minio.New(endpoint.Host, &minio.Options{
+	options := minio.Options{
 		Creds: who, Secure: endpoint.Scheme == "https",
-		Region:     cmp.Or(l.parameters.Get("region"), variable("AWS_REGION", "AWS_DEFAULT_REGION")),
-		Transport:  newTransport(min(10*l.every, 30*time.Second)),
-		MaxRetries: 1, // the callers retry
-	})
-	return &s3{client, l.bucket, strings.TrimLeft(l.prefix+"/", "/")}, err
+		Region:       cmp.Or(l.parameters.Get("region"), variable("AWS_REGION", "AWS_DEFAULT_REGION")),
+		BucketLookup: addressings[l.parameters.Get("addressing")],
+		Transport:    newTransport(min(10*l.every, 30*time.Second)),
+		MaxRetries:   1,
+	}
+	s := &s3{bucket: l.bucket, prefix: strings.TrimLeft(l.prefix+"/", "/")}
+	if s.client, err = minio.New(endpoint.Host, &options); err != nil {
+		return nil, err
+	}
+	options.MaxRetries = partAttempts
+	s.multipart, err = minio.New(endpoint.Host, &options)
+	return s, err
+}
+
+// addressings are the values of that parameter. Without it, the library chooses by the endpoint.
+var addressings = map[string]minio.BucketLookupType{
+	"virtual": minio.BucketLookupDNS, "path": minio.BucketLookupPath,
 }
 
 func parseEndpoint(text string) (*url.URL, error) {
@@ -98,6 +115,9 @@ func (c watchedConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
+var errUnknownCA = errors.New("the store's certificate is from a CA that this machine does not " +
+	"trust: set SSL_CERT_FILE to a file with that CA's certificate")
+
 // explain leaves out the text of an answer, in which a store may repeat the request's credentials.
 func (s *s3) explain(err error) error {
 	answer := minio.ToErrorResponse(err)
@@ -106,6 +126,8 @@ func (s *s3) explain(err error) error {
 		return nil
 	case errors.Is(err, errNoCredentials):
 		return &storeError{err, true}
+	case errors.As(err, new(x509.UnknownAuthorityError)):
+		return &storeError{errUnknownCA, false}
 	case code == "":
 		return &storeError{fmt.Errorf("the store does not answer: %w", err), false}
 	case code == "NoSuchKey":
@@ -144,12 +166,21 @@ func (s *s3) get(ctx context.Context, name string) (_ io.ReadCloser, age time.Du
 	if now, err := http.ParseTime(header.Get("Date")); err == nil {
 		age = now.Sub(info.LastModified) - time.Second // both are whole seconds
 	}
+	code := minio.ToErrorResponse(err).Code
+	if code == "InvalidObjectState" || code == "AccessDenied" || strings.HasPrefix(code, "KMS.") {
+		return nil, 0, fmt.Errorf("%w (%s): it may be archived, or the credentials may not read it",
+			errRefused, code)
+	}
 	return body, age, s.explain(err)
 }
 
 // put sends plain bodies: some stores keep chunk signatures and trailing checksums as data.
 func (s *s3) put(ctx context.Context, name string, content *io.SectionReader) error {
-	_, err := s.client.PutObject(ctx, s.bucket, s.prefix+name, content, content.Size(), minio.PutObjectOptions{
+	client := s.client
+	if content.Size() > partSize {
+		client = s.multipart
+	}
+	_, err := client.PutObject(ctx, s.bucket, s.prefix+name, content, content.Size(), minio.PutObjectOptions{
 		SendContentMd5: true, DisableContentSha256: true,
 		PartSize: uint64(max(partSize, content.Size()/maxParts+1)),
 	})

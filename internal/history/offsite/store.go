@@ -13,8 +13,8 @@ import (
 	"pando/backup"
 )
 
-// objectStore keeps objects under names such as CHAIN/base.age. An error is errMissing or a
-// *storeError. Any goroutine may call its methods.
+// objectStore keeps objects under names such as CHAIN/base.age. An error is errMissing,
+// errRefused or a *storeError. Any goroutine may call its methods.
 type objectStore interface {
 	// list returns the names directly below a folder, or below the prefix for "". The name of a
 	// folder ends with a slash.
@@ -25,7 +25,11 @@ type objectStore interface {
 	remove(ctx context.Context, name string) error
 }
 
-var errMissing = errors.New("the object is missing")
+// These errors concern one object. Other chains may still be read.
+var (
+	errMissing = errors.New("the object is missing")
+	errRefused = errors.New("the store refuses to return the object")
+)
 
 // storeError is a failure of the store, which says nothing about the backups in it.
 type storeError struct {

@@ -71,21 +71,27 @@ func (u *upload) send(ctx context.Context) error {
 		return fmt.Errorf("%w; %w", err, errBroken)
 	}
 	if u.sent {
-		if err := u.verify(ctx); !errors.Is(err, errMissing) {
+		// Under some policies, S3 does not reveal that an object is missing, and refuses it instead.
+		if err := u.verify(ctx); !errors.Is(err, errMissing) && !errors.Is(err, errRefused) {
 			return err
 		}
 	}
 	u.sent = true
-	if err := u.bucket.store.put(ctx, u.name, io.NewSectionReader(u.file, 0, u.size)); err != nil {
-		return fmt.Errorf("cannot upload %s: %w", u.name, err)
+	if err := u.bucket.put(ctx, u.name, u.file, u.size); err != nil {
+		return err
 	}
 	return u.verify(ctx)
 }
 
 func (u *upload) verify(ctx context.Context) error {
 	hash := sha256.New()
-	_, err := u.bucket.download(ctx, u.name, func(r io.Reader) error {
+	digest := func(r io.Reader) error {
+		hash.Reset()
 		_, err := io.Copy(hash, io.LimitReader(r, u.size+1))
+		return err
+	}
+	err := retry(ctx, isTemporary, func() error {
+		_, err := u.bucket.download(ctx, u.name, digest)
 		return err
 	})
 	if err != nil {

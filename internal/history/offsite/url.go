@@ -17,7 +17,10 @@ import (
 const defaultEvery = "10s"
 
 // parametersOf has the parameters that each scheme takes.
-var parametersOf = map[string][]string{"s3": {"endpoint", "region", "every", "auth"}, "file": {"every"}}
+var parametersOf = map[string][]string{
+	"s3":   {"endpoint", "region", "addressing", "auth", "every"},
+	"file": {"every"},
+}
 
 // location is a parsed URL.
 type location struct {
@@ -84,6 +87,8 @@ func checkParameters(given url.Values, known []string) error {
 			return fmt.Errorf("the parameter %s of the backup URL needs exactly one value", name)
 		case name == "auth" && values[0] != "role":
 			return errors.New("the parameter auth of the backup URL must be role, or be omitted")
+		case name == "addressing" && addressings[values[0]] == 0:
+			return errors.New("the parameter addressing of the backup URL must be virtual or path")
 		}
 	}
 	return nil

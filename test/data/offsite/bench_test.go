@@ -3,8 +3,6 @@
 package offsite
 
 import (
-	"crypto/rand"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"os/exec"
@@ -57,11 +55,7 @@ func BenchmarkPut(b *testing.B) {
 // BenchmarkUpload measures how much a member's memory grows while it uploads a base of 200 MiB.
 func BenchmarkUpload(b *testing.B) {
 	store, s := bucket.Start(b), server.Start(b, server.Options{})
-	value := make([]byte, 256<<10)
-	for n := range 400 {
-		rand.Read(value)
-		server.Put(b, s.Endpoint, fmt.Sprint("/", n), hex.EncodeToString(value))
-	}
+	fill(b, s, 100)
 	var most int64
 	for b.Loop() {
 		_ = s.Stop() // it ends by the signal

@@ -1,5 +1,5 @@
 // Package bucket runs a real S3 server on loopback, behind a proxy that a test can make fail. The
-// server is rclone, or the SeaweedFS whose binary PANDO_TEST_SEAWEEDFS names.
+// server is rclone, unless PANDO_TEST_MINIO or PANDO_TEST_SEAWEEDFS names the binary of another one.
 package bucket
 
 import (
@@ -90,6 +90,14 @@ func Start(t testing.TB) *Bucket {
 }
 
 func command(t testing.TB, address string) *exec.Cmd {
+	if binary := os.Getenv("PANDO_TEST_MINIO"); binary != "" {
+		cmd := exec.Command(binary, "server", "--quiet", "--address="+address, t.TempDir())
+		cmd.Env = []string{
+			"MINIO_ROOT_USER=" + ID, "MINIO_ROOT_PASSWORD=" + Secret, "MINIO_BROWSER=off", "MINIO_UPDATE=off",
+			"HOME=" + t.TempDir(),
+		}
+		return cmd
+	}
 	weed := os.Getenv("PANDO_TEST_SEAWEEDFS")
 	if weed == "" {
 		need.Test(t, need.Rclone())
