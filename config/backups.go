@@ -24,7 +24,7 @@ type Backups struct {
 type Offsite struct {
 	URL, KeyFile string        // as given: the server checks them
 	Every        time.Duration // between two chains
-	Keep         int           // chains; 0: all
+	Keep         int           // chains, unless the URL has keep=; 0: all
 	// Restore is the value of --restore: "", "latest", or At in RFC 3339.
 	Restore string
 	At      time.Time
@@ -44,7 +44,7 @@ func (f *flags) backupFlags(s *flag.FlagSet) {
 	b.every = goTime(time.Hour.Milliseconds())
 	s.StringVar(&b.dir, "backup-dir", "", "`Directory` that this member writes backups to, best on another disk. Default: none; with --init and --join, backups in the data directory.")
 	s.Var(&b.every, "backup-every", "`Time` between two backups. No file is written while nothing changes. 0: no backups.")
-	s.UintVar(&b.keep, "backup-keep", 24, "Backup `files` of this member, and chains in the bucket, that are kept. 0: all.")
+	s.UintVar(&b.keep, "backup-keep", 24, "Backup `files` of this member that are kept, and chains in a bucket whose URL lacks keep=. 0: all.")
 	s.StringVar(&b.url, "backup-url", "", "`URL` for continuous, encrypted backups: s3://BUCKET/PREFIX or file:///DIR. The same on all members.")
 	s.StringVar(&b.key, "backup-key", "", "`File` with keys from age-keygen, for --backup-url. The first encrypts, and all decrypt.")
 	s.StringVar(&b.restore, "restore", "", "On an empty directory, restore the cluster from --backup-url: latest, or a `time` with a date.")

@@ -47,6 +47,9 @@ func (s *setting) set(text string) error {
 	if err != nil {
 		return err
 	}
+	if s.name == "backup-every" && isWholeNumber(text) && text != "0" {
+		s.flags.remark(s.name, "a number without a unit counts as milliseconds: write a time such as 60m")
+	}
 	if c, ok := s.Value.(*choice); ok {
 		text = choiceText(text, c.of)
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -55,7 +54,7 @@ func (l *leader) beginChains(ctx context.Context) {
 		}
 		if err := l.removeOld(ctx); err != nil && ctx.Err() == nil {
 			l.o.Logger.Warn("cannot remove old offsite backups; new ones succeed. "+
-				"Allow deleting in the bucket, or set --backup-keep 0", zap.Error(err))
+				"Allow deleting in the bucket, or add keep=0 to the URL", zap.Error(err))
 		}
 		wait.Sleep(ctx, rest) // bases leave the disk alone at least half of the time
 		sleep(ctx, time.Until(due), l.chainDue)
@@ -197,51 +196,4 @@ func (l *leader) writeBase(ctx context.Context, to io.Writer) (point, error) {
 	}
 	p.Entry, p.Term, p.Index = found.Meta.Index, found.Meta.Term, found.Index
 	return p, nil
-}
-
-// removeOld removes the chains of this timeline that are both surplus and old. So neither many
-// elections nor a wrong clock can take the earlier backups away.
-func (l *leader) removeOld(ctx context.Context) error {
-	if l.o.Keep == 0 {
-		return nil
-	}
-	b := l.o.Bucket
-	chains, err := b.chains(ctx)
-	if err != nil {
-		return err
-	}
-	chains = timeline(chains, l.o.Mark())
-	for kept := 0; kept < l.o.Keep && len(chains) > 0; chains = chains[1:] {
-		stored, err := b.objectsOf(ctx, chains[0].name)
-		if err != nil {
-			return err
-		}
-		if stored.hasBase && stored.hasAbout {
-			kept++
-		}
-	}
-	for _, c := range slices.Backward(chains) {
-		age := host.Now().Sub(c.begun) - time.Second // the name has whole seconds
-		if int(age/l.o.Every) < l.o.Keep || c.name == l.begun || l.check(ctx) != nil {
-			continue
-		}
-		if err := b.removeChain(ctx, c.name); err != nil {
-			return fmt.Errorf("%s: %w", c.name, err)
-		}
-	}
-	return nil
-}
-
-// removeChain removes the base first, so that the rest no longer counts. Foreign objects stay.
-func (b *Bucket) removeChain(ctx context.Context, name string) error {
-	stored, err := b.objectsOf(ctx, name)
-	if err != nil || stored.empty() {
-		return err
-	}
-	for _, object := range slices.Concat([]string{baseName}, stored.logs, []string{aboutName}) {
-		if err := b.store.remove(ctx, name+"/"+object); isStoreError(err) {
-			return err
-		}
-	}
-	return nil
 }

@@ -199,33 +199,6 @@ func TestNewKeyBeginsAChain(t *testing.T) {
 	r.expectAll()
 }
 
-func TestWhichChainsAreRemoved(t *testing.T) {
-	r := newRig(t)
-	old, young := time.Now().Add(-3*time.Hour), time.Now().Add(-time.Hour)
-	var want []string
-	for i, c := range []struct {
-		begun      time.Time
-		mark, with string
-		stays      bool
-	}{
-		{old, "OTHER", baseName, true}, {old, r.mark, baseName, false}, {young, r.mark, baseName, true},
-		{old, r.mark, baseName, true}, {old, r.mark, logName(1), true}, {old, "OTHER", baseName, true},
-		{old, r.mark, baseName, true},
-	} {
-		dir := r.path(chainName(uint64(i), c.begun, c.mark))
-		must.Succeed(t, os.Mkdir(dir, 0o700), os.WriteFile(dir+"/"+aboutName, nil, 0o600), os.WriteFile(dir+"/"+c.with, nil, 0o600))
-		if c.stays {
-			want = append(want, dir)
-		}
-	}
-	for _, r.differs = range []bool{true, false} {
-		must.Succeed(t, r.leader.removeOld(t.Context()))
-		if got := r.files("*"); slices.Equal(got, want) == r.differs {
-			t.Errorf("the data differs: %t. Left are %v", r.differs, got)
-		}
-	}
-}
-
 // unreachable is a cluster behind a firewall.
 type unreachable struct{ Cluster }
 

@@ -26,7 +26,8 @@
 //	writer.go       the Writer: who writes, and how that is going
 //	points.go       when the member reached which state
 //	leader.go       one term of a leader, and the upload of its log
-//	begin.go        beginning a chain, and removing old ones
+//	begin.go        beginning a chain
+//	retention.go    which chains stay, and removing the others
 //	catalog.go      which chains a bucket has
 //	fetch.go        from a time to a backup file
 //	restore.go      from that file to a data directory

@@ -18,8 +18,8 @@ const defaultEvery = "10s"
 
 // parametersOf has the parameters that each scheme takes.
 var parametersOf = map[string][]string{
-	"s3":   {"endpoint", "region", "addressing", "auth", "every"},
-	"file": {"every"},
+	"s3":   {"endpoint", "region", "addressing", "auth", "every", "keep"},
+	"file": {"every", "keep"},
 }
 
 // location is a parsed URL.
@@ -29,6 +29,7 @@ type location struct {
 	chain      string // set if the URL names one chain below the prefix
 	parameters url.Values
 	every      time.Duration
+	keep       time.Duration // counts only if parameters has it
 }
 
 // IsURL reports whether a command's argument names a bucket rather than a file.
@@ -72,7 +73,24 @@ func parseURL(text string) (l location, err error) {
 	if err != nil || l.every < time.Second {
 		return l, errors.New("the parameter every of the backup URL must be a time of at least 1s")
 	}
-	return l, checkParameters(l.parameters, parametersOf[u.Scheme])
+	if err := checkParameters(l.parameters, parametersOf[u.Scheme]); err != nil {
+		return l, err
+	}
+	l.keep, err = parseKeep(cmp.Or(l.parameters.Get("keep"), "0"))
+	return l, err
+}
+
+// parseKeep refuses 6m: whoever means months would lose all older backups at once.
+func parseKeep(text string) (time.Duration, error) {
+	if regexp.MustCompile(`(?i)^[\d. ]+m *$`).MatchString(text) {
+		return 0, errors.New("in the parameter keep of the backup URL, m could mean months or minutes: " +
+			"write days, as in 90d, or min")
+	}
+	keep, err := duration.Parse(text, duration.NoUnit)
+	if err != nil || keep < 0 {
+		return 0, errors.New("the parameter keep of the backup URL must be a time such as 30d, or 0 for ever")
+	}
+	return keep, nil
 }
 
 func checkParameters(given url.Values, known []string) error {

@@ -74,6 +74,7 @@ type Writer struct {
 	o           Options
 	source      *autobackup.Source
 	points      points
+	retention   retention
 	bases, logs *autobackup.Outcomes
 
 	mu       sync.Mutex
@@ -83,11 +84,13 @@ type Writer struct {
 // NewWriter comes before the log is opened. It touches neither the disk nor the store.
 func NewWriter(o Options) *Writer {
 	o.Logger = o.Logger.With(zap.Stringer("backup-url", o.Bucket))
+	keep := retentionOf(o.Bucket.location, o.Offsite)
+	o.Logger.Info("the bucket keeps backups " + keep.String() + "; keep= in the URL changes that")
 	return &Writer{
 		o: o, source: autobackup.NewSource(o.Member, o.Checker), points: points{origin: time.Now()},
 		bases:    autobackup.NewOutcomes("full offsite backup", o.Logger),
 		logs:     autobackup.NewOutcomes("offsite backup", o.Logger),
-		failures: NoFailures(),
+		failures: NoFailures(), retention: keep,
 	}
 }
 

@@ -202,3 +202,23 @@ func TestFiftyElections(t *testing.T) {
 		}
 	}
 }
+
+func TestKeepGovernsOnlyTheBucket(t *testing.T) {
+	t.Parallel()
+	b := bucket.Start(t)
+	s := single(t, b, "--backup-every=60", "--backup-keep=2")
+	s.Said(t, "counts as milliseconds", "keeps backups for 1d")
+	first := b.Objects("base")[0]
+	began := time.Now()
+	server.Until(t, "many chains", func() bool {
+		return time.Since(began) > 2*time.Second && strings.Count(s.Log(), "began a chain") > 5
+	})
+	s.Kill()
+	if b.Objects("base")[0] != first {
+		t.Fatal("a chain of today was removed")
+	}
+	b.URL += "&keep=2s"
+	s = server.Start(t, server.Options{Dir: s.Dir, Args: b.Flags("--backup-every=1s", "--backup-keep=0")})
+	s.Said(t, "keeps backups for 2s")
+	server.Until(t, "the removal", func() bool { return b.Objects(path.Dir(first)) == nil })
+}
