@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
@@ -38,6 +39,7 @@ func (l *leader) beginChains(ctx context.Context) {
 	}
 	var d draft
 	defer d.discard()
+	var first sync.Once
 	for ctx.Err() == nil {
 		step, err := l.begin(ctx, &d)
 		l.report(ctx, l.bases, d.taken, step, err)
@@ -52,12 +54,26 @@ func (l *leader) beginChains(ctx context.Context) {
 			wait.Sleep(ctx, max(l.bases.Pause(l.o.Bucket.every), rest))
 			continue
 		}
+		first.Do(func() { l.checkPredecessor(ctx) })
 		if err := l.removeOld(ctx); err != nil && ctx.Err() == nil {
 			l.o.Logger.Warn("cannot remove old offsite backups; new ones succeed. "+
 				"Allow deleting in the bucket, or add keep=0 to the URL", zap.Error(err))
 		}
 		wait.Sleep(ctx, rest) // bases leave the disk alone at least half of the time
 		sleep(ctx, time.Until(due), l.chainDue)
+	}
+}
+
+// checkPredecessor warns if this member cannot read the last chain before its term.
+func (l *leader) checkPredecessor(ctx context.Context) {
+	cat := l.o.Bucket.look(ctx)
+	c := cat.find(ctx, timeline(cat.all, l.o.Mark()), func(c *chain) bool {
+		return c.number < l.first && c.hasAbout
+	})
+	if c != nil && c.about == nil && cat.failure == nil {
+		l.o.Logger.Warn("cannot read the previous leader's backups. If the members have different "+
+			"keys, a restore needs all of them: put them into one file for --backup-key, and give "+
+			"that to every member", zap.Error(c.flaw))
 	}
 }
 
@@ -121,7 +137,7 @@ func (l *leader) afterBase(d *draft, failure error) error {
 func (l *leader) nameChain(ctx context.Context) (string, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	chains, err := l.listChains(ctx)
+	chains, err := l.listChains(ctx, "")
 	if err != nil {
 		return "", err
 	}
@@ -157,7 +173,8 @@ func (l *leader) writeDraft(ctx context.Context, d *draft) (step string, err err
 		return stepBase, err
 	}
 	c.last.Time += c.offset
-	a.reach = reach{c.last, max(c.last.Time, now+c.offset), l.members()}
+	c.until = max(c.last.Time, now+c.offset)
+	a.reach = reach{c.last, c.until, l.members()}
 	d.about, err = b.prepare(l.o.Scratch, name+"/"+aboutName, func(w io.Writer) error {
 		return json.NewEncoder(w).Encode(a)
 	})

@@ -118,9 +118,9 @@ func (b *Bucket) download(ctx context.Context, name string, use func(io.Reader) 
 	return age, err
 }
 
-func (b *Bucket) list(ctx context.Context, folder string) (names []string, err error) {
+func (b *Bucket) list(ctx context.Context, folder, after string) (names []string, err error) {
 	err = retry(ctx, isTemporary, func() error {
-		names, err = b.store.list(ctx, folder)
+		names, err = b.store.list(ctx, folder, after)
 		return err
 	})
 	return names, err

@@ -32,14 +32,19 @@ type chain struct {
 // objects is the content of a chain's folder, without foreign objects.
 type objects struct {
 	hasAbout, hasBase bool
-	logs              []string // oldest first
+	logs, signs       []string // oldest first
 }
 
+// empty reports whether the folder has no part of a backup. It may have signs of life, which 1.3.0
+// leaves behind when it removes a chain.
 func (o objects) empty() bool { return !o.hasAbout && !o.hasBase && len(o.logs) == 0 }
 
-// chains lists the chains, newest first, and loads none.
-func (b *Bucket) chains(ctx context.Context) (all []*chain, err error) {
-	names, err := b.list(ctx, "")
+func (o objects) removed() bool { return o.empty() && len(o.signs) == 0 }
+
+// chains lists the chains, newest first, and loads none. Unless from is "", it may leave out those
+// that are older than the chain with that name.
+func (b *Bucket) chains(ctx context.Context, from string) (all []*chain, err error) {
+	names, err := b.list(ctx, "", from)
 	for _, name := range names {
 		folder, isFolder := strings.CutSuffix(name, "/")
 		if c := parseChain(folder); c != nil && isFolder {
@@ -65,11 +70,11 @@ func timeline(chains []*chain, mark string) []*chain {
 }
 
 func (b *Bucket) objectsOf(ctx context.Context, chain string) (objects, error) {
-	names, err := b.list(ctx, chain)
-	o := objects{hasAbout: slices.Contains(names, aboutName), hasBase: slices.Contains(names, baseName)}
-	o.logs = slices.DeleteFunc(names, func(name string) bool { return !isLogName(name) })
-	slices.Sort(o.logs)
-	return o, err
+	names, err := b.list(ctx, chain, "")
+	return objects{
+		hasAbout: slices.Contains(names, aboutName), hasBase: slices.Contains(names, baseName),
+		logs: numbered(names, logPattern), signs: numbered(names, signPattern),
+	}, err
 }
 
 // catalog is one look at a bucket, by one goroutine. It loads chains as they are needed.
@@ -82,7 +87,7 @@ type catalog struct {
 }
 
 func (b *Bucket) look(ctx context.Context) *catalog {
-	all, err := b.chains(ctx)
+	all, err := b.chains(ctx, "")
 	return &catalog{b, all, err}
 }
 
@@ -127,6 +132,14 @@ func (cat *catalog) load(ctx context.Context, c *chain) {
 		}
 		c.age, c.flaw = age, cmp.Or(c.flaw, err)
 		c.counts = c.counts || head.AfterBase || err != nil
+	}
+	if len(c.signs) > 0 && c.flaw == nil {
+		var sign reach
+		last := c.name + "/" + c.signs[len(c.signs)-1]
+		_, err := cat.read(ctx, last, func(r *bufio.Reader) error { return readHead(r, &sign) })
+		if err == nil && sign.Until > c.end.Until { // a damaged sign costs no data, so it is no flaw
+			c.end = sign
+		}
 	}
 }
 

@@ -110,6 +110,64 @@ func TestNeverSilentlyOlder(t *testing.T) {
 	}
 }
 
+func TestSignsOfLife(t *testing.T) {
+	r := newRig(t)
+	must.Succeed(t, r.begin())
+	afterBase := r.idle()
+	r.upload()
+	afterLog := r.idle()
+	for at, want := range map[time.Time]int64{afterBase: 1, afterLog: 2} {
+		if got, err := r.keysAt(at); got != want {
+			t.Errorf("%d keys instead of %d: %v", got, want, err)
+		}
+	}
+	_, err := r.keysAt(time.Now())
+	expectError(t, err, "no chain covers")
+
+	log, signs := r.files("*/log-*")[0], r.files("*/alive-*")
+	must.Succeed(t, os.Rename(log, log+".away"))
+	for _, at := range []time.Time{{}, afterLog} {
+		_, err = r.keysAt(at)
+		expectError(t, err, "missing")
+	}
+	must.Succeed(t, os.Rename(log+".away", log), os.Truncate(signs[len(signs)-1], 10))
+	r.expectAll()
+	_, err = r.keysAt(afterLog)
+	expectError(t, err, "no chain covers")
+}
+
+func TestSignsOfLifeDuringTheFirstBase(t *testing.T) {
+	r := newRig(t)
+	r.aroundPut = func(name string, put func() error) error {
+		if name == baseName {
+			_, err := r.leader.round(t.Context())
+			expectError(t, err, "no chain has its base")
+		}
+		return put()
+	}
+	must.Succeed(t, r.begin())
+	if signs := r.files("*/alive-*"); len(signs) != 1 {
+		t.Errorf("the signs of life are %v", signs)
+	}
+	r.expectAll()
+}
+
+func TestAnotherClusterIsOutrankedOnce(t *testing.T) {
+	r := newRig(t)
+	must.Succeed(t, r.begin())
+	for i, due := range []int{1, 0} {
+		must.Succeed(t, os.Mkdir(r.path(chainName(uint64(10*i+10), time.Now(), "OTHER")), 0o700))
+		r.idle()
+		if len(r.leader.chainDue) != due {
+			t.Fatalf("after the other's chain %d, %d chains are due", i+1, len(r.leader.chainDue))
+		}
+		must.Succeed(t, r.begin())
+	}
+	if got := r.leader.Status().Failures[stepConflict]; got != 2 {
+		t.Errorf("%d conflicts", got)
+	}
+}
+
 // failingOnce is a store that refuses one request, after it has served some.
 type failingOnce struct {
 	directory
@@ -124,11 +182,11 @@ func (f *failingOnce) count() error {
 	return nil
 }
 
-func (f *failingOnce) list(ctx context.Context, folder string) ([]string, error) {
+func (f *failingOnce) list(ctx context.Context, folder, after string) ([]string, error) {
 	if err := f.count(); err != nil {
 		return nil, err
 	}
-	return f.directory.list(ctx, folder)
+	return f.directory.list(ctx, folder, after)
 }
 
 func (f *failingOnce) get(ctx context.Context, name string) (io.ReadCloser, time.Duration, error) {
@@ -144,6 +202,7 @@ func TestEachFailedRequestEndsTheRestore(t *testing.T) {
 	for range 3 {
 		must.Succeed(t, r.begin())
 		r.upload()
+		r.idle()
 	}
 	for _, at := range []time.Time{{}, r.leader.current.last.Time.time()} {
 		for served := 0; ; served++ {

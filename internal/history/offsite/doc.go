@@ -4,6 +4,7 @@
 //	  about.age                      the format, the members, the CA and the writer's --restore
 //	  base.age                       a file of `pando backup`
 //	  log-0000000000004711.age       committed entries from that index on
+//	  alive-0000000042.age           a sign of life: nothing was committed up to its time
 //
 // A chain is a full backup and the log after it, and needs no other chain. The numbers give the
 // order. The chains with one founding mark are a timeline. A leader writes only chains that it has

@@ -83,7 +83,8 @@ func (s search) checkOneTimeline(ctx context.Context, at micros) error {
 	if other == nil {
 		return nil
 	}
-	return fmt.Errorf("two timelines cover %s: add /%s or /%s to the URL's path", at, one.name, other.name)
+	return fmt.Errorf("two timelines cover %s: add /%s or /%s to the path of the URL, and give that "+
+		"to `pando restore`", at, one.name, other.name)
 }
 
 func (s search) fetchAt(ctx context.Context, at micros) (*State, error) {
@@ -178,6 +179,12 @@ func (s search) replay(ctx context.Context, c *chain, at micros) (_ *State, reac
 			return nil, reached, err
 		}
 		reached = head.Until
+	}
+	if reached < at { // a sign of life may follow the log, and reveals the loss of its last objects
+		if c.end.Last.Entry > r.Position().Index {
+			return nil, reached, fmt.Errorf("%s/%s: %w", c.name, logName(r.Position().Index+1), errMissing)
+		}
+		reached = max(reached, c.end.Until)
 	}
 	if reached < at && at != latest {
 		return nil, reached, fmt.Errorf("no chain covers %s", at)

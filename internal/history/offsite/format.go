@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -18,19 +19,27 @@ import (
 )
 
 const (
-	format     = 1
-	aboutName  = "about.age"
-	baseName   = "base.age"
-	logPattern = "log-%016d.age"
-	nameTime   = "20060102T150405Z"
+	format      = 1
+	aboutName   = "about.age"
+	baseName    = "base.age"
+	logPattern  = "log-%016d.age"
+	signPattern = "alive-%010d.age" // a sign of life: one line of JSON with a reach
+	nameTime    = "20060102T150405Z"
 )
 
 func logName(first uint64) string { return fmt.Sprintf(logPattern, first) }
 
-func isLogName(name string) bool {
-	var first uint64
-	_, err := fmt.Sscanf(name, logPattern, &first)
-	return err == nil && name == logName(first)
+// numbered returns the names that follow a pattern with one number, in the order of that number.
+func numbered(names []string, pattern string) (found []string) {
+	for _, name := range names {
+		var number uint64
+		_, err := fmt.Sscanf(name, pattern, &number)
+		if err == nil && name == fmt.Sprintf(pattern, number) {
+			found = append(found, name)
+		}
+	}
+	slices.Sort(found)
+	return found
 }
 
 func chainName(number uint64, now time.Time, mark string) string {

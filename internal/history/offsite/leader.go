@@ -2,6 +2,7 @@ package offsite
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -39,6 +40,7 @@ type leader struct {
 	first     uint64          // the number of this term's first chain
 	begun     string          // the name of its last chain
 	rounds    int
+	outranked map[string]bool // the marks of the other clusters whose chains it has outranked
 }
 
 // openChain is a chain that this leader has begun.
@@ -47,11 +49,13 @@ type openChain struct {
 	keyID  string
 	offset micros // of the wall clock when it began: within a chain, times never jump
 	last   point  // the store has the entries up to here
+	until  micros // the store knows that last was the state until then
 	logs   int
+	signs  int // that were attempted, so that no name is used twice
 	closed bool
 
-	unsent     *upload // the next log object, or nil
-	unsentLast point
+	unsent      *upload // the next log object, or nil
+	unsentReach reach
 }
 
 func (c *openChain) close() {
@@ -61,9 +65,16 @@ func (c *openChain) close() {
 	}
 }
 
+func (w *Writer) newLeader(term uint64) *leader {
+	return &leader{
+		Writer: w, term: term, chainDue: make(chan struct{}, 1), confirmed: w.points.now(),
+		outranked: map[string]bool{},
+	}
+}
+
 // lead returns when the term or ctx has ended.
 func (w *Writer) lead(ctx context.Context, term uint64) {
-	l := &leader{Writer: w, term: term, chainDue: make(chan struct{}, 1), confirmed: w.points.now()}
+	l := w.newLeader(term)
 	inTerm, end := context.WithCancel(ctx)
 	var loops sync.WaitGroup
 	loops.Go(func() { l.beginChains(inTerm) })
@@ -135,12 +146,16 @@ func (l *leader) uploadLogs(ctx context.Context) {
 	}
 }
 
-// round returns nil if the bucket has all that was committed when it was called.
+// round returns nil if the bucket has all that was committed when it was called. If no log
+// object shows readers that time, a sign of life does.
 func (l *leader) round(ctx context.Context) (step string, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c, now := l.current, l.points.now()
 	if c == nil {
+		if l.next != nil { // a cluster must not seem lost while its first base is on its way
+			_ = l.leaveSign(ctx, l.next, l.next.until) // beginChains reports a failing store
+		}
 		return "", errNoChain
 	}
 	if err := l.check(ctx); err != nil {
@@ -157,18 +172,41 @@ func (l *leader) round(ctx context.Context) (step string, err error) {
 			l.askForChain()
 		}
 	}
-	return stepList, l.abandonIfBroken(l.checkStored(ctx, c))
+	// This comes first, because a sign of life would bring back a folder that the store has lost.
+	if err := l.checkStored(ctx, c); err != nil {
+		return stepList, l.abandonIfBroken(err)
+	}
+	if c.until < now+c.offset {
+		return stepLog, l.leaveSign(ctx, c, now+c.offset)
+	}
+	return "", nil
 }
 
-// checkStored notices a store that is down while nothing is written, or that has lost objects.
-func (l *leader) checkStored(ctx context.Context, c *openChain) error {
-	chains, err := l.listChains(ctx)
+// leaveSign tells readers that the cluster runs, and that the chain's last entry was still the last
+// one at a time. A sign of life holds no data, so it is not read back.
+func (l *leader) leaveSign(ctx context.Context, c *openChain, until micros) error {
+	c.signs++
+	name := c.name + "/" + fmt.Sprintf(signPattern, c.signs)
+	var sign bytes.Buffer
+	err := l.o.Bucket.encode(&sign, name, func(w io.Writer) error {
+		return json.NewEncoder(w).Encode(reach{c.last, until, l.members()})
+	})
 	if err != nil {
 		return err
 	}
+	return l.o.Bucket.put(ctx, name, bytes.NewReader(sign.Bytes()), int64(sign.Len()))
+}
+
+// checkStored notices a store that has lost objects, and another cluster's chains.
+func (l *leader) checkStored(ctx context.Context, c *openChain) error {
+	chains, err := l.listChains(ctx, c.name)
+	if err != nil {
+		return err
+	}
+	l.outrank(chains)
 	l.rounds++
 	listed := slices.ContainsFunc(chains, func(other *chain) bool { return other.name == c.name })
-	if listed && l.rounds%(1+c.logs/20) != 0 { // a long list is read less often
+	if listed && l.rounds%(1+(c.logs+c.signs)/20) != 0 { // a long list is read less often
 		return nil
 	}
 	stored, err := l.o.Bucket.objectsOf(ctx, c.name)
@@ -178,19 +216,30 @@ func (l *leader) checkStored(ctx context.Context, c *openChain) error {
 	return err
 }
 
+// outrank asks for a chain if the newest one is another cluster's. The timelines then alternate, so
+// a restore of the latest state is refused, and does not give the other's data. It does so once for
+// each cluster, or two would take turns for ever.
+func (l *leader) outrank(chains []*chain) {
+	if len(chains) == 0 || l.drafting { // the draft may have a lower number
+		return
+	}
+	if mark := chains[0].mark; mark != l.o.Mark() && !l.outranked[mark] {
+		l.outranked[mark] = true
+		l.askForChain()
+	}
+}
+
 // listChains reports the chains that have appeared since this leader first looked. A deposed
 // leader's request may arrive late, but its chain has no higher number. The caller holds l.mu.
-func (l *leader) listChains(ctx context.Context) ([]*chain, error) {
-	chains, err := l.o.Bucket.chains(ctx)
+func (l *leader) listChains(ctx context.Context, from string) ([]*chain, error) {
+	chains, err := l.o.Bucket.chains(ctx, from)
 	if err != nil {
 		return nil, err
 	}
 	if l.known == nil {
 		l.first = nextNumber(chains)
 	}
-	listed := map[string]bool{}
 	for _, c := range chains {
-		listed[c.name] = true
 		ours := c.mark == l.o.Mark() && (c.number <= l.first || c.name == l.begun)
 		if l.known != nil && !l.known[c.name] && !ours {
 			l.countFailure(stepConflict)
@@ -199,7 +248,12 @@ func (l *leader) listChains(ctx context.Context) ([]*chain, error) {
 				zap.String("chain", c.name))
 		}
 	}
-	l.known = listed
+	if from == "" { // the list is whole, so removed chains can be forgotten
+		l.known = map[string]bool{}
+	}
+	for _, c := range chains {
+		l.known[c.name] = true
+	}
 	return chains, nil
 }
 
@@ -259,7 +313,7 @@ func (l *leader) extend(ctx context.Context, c *openChain, upTo uint64, at micro
 		return err
 	}
 	c.unsent.close()
-	c.last, c.unsent = c.unsentLast, nil
+	c.last, c.until, c.unsent = c.unsentReach.Last, c.unsentReach.Until, nil
 	c.logs++
 	return nil
 }
@@ -277,7 +331,7 @@ func (l *leader) prepareLog(c *openChain, upTo uint64, at micros) (err error) {
 	if last.Entry == upTo {
 		head.Until = max(last.Time, at+c.offset)
 	}
-	c.unsentLast = last
+	c.unsentReach = head.reach
 	c.unsent, err = l.o.Bucket.prepare(l.o.Scratch, c.name+"/"+logName(c.last.Entry+1), func(to io.Writer) error {
 		w := bufio.NewWriter(to)
 		write := func(e wal.Entry) error { return writeEntry(w, e) }

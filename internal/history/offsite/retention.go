@@ -80,7 +80,7 @@ func (l *leader) removeOld(ctx context.Context) error {
 		return nil
 	}
 	b := l.o.Bucket
-	chains, err := b.chains(ctx)
+	chains, err := b.chains(ctx, "")
 	if err != nil {
 		return err
 	}
@@ -91,7 +91,7 @@ func (l *leader) removeOld(ctx context.Context) error {
 	// A store with versions goes on listing the folders of removed chains. Those are the oldest.
 	present := sort.Search(len(chains), func(i int) bool {
 		stored, err := b.objectsOf(ctx, chains[i].name)
-		return err == nil && stored.empty()
+		return err == nil && stored.removed()
 	})
 	for _, c := range slices.Backward(chains[:present]) {
 		if !l.retention.isOld(c) || c.name == l.begun || l.check(ctx) != nil {
@@ -107,10 +107,11 @@ func (l *leader) removeOld(ctx context.Context) error {
 // removeChain removes the base first, so that the rest no longer counts. Foreign objects stay.
 func (b *Bucket) removeChain(ctx context.Context, name string) error {
 	stored, err := b.objectsOf(ctx, name)
-	if err != nil || stored.empty() {
+	if err != nil || stored.removed() {
 		return err
 	}
-	for _, object := range slices.Concat([]string{baseName}, stored.logs, []string{aboutName}) {
+	all := slices.Concat([]string{baseName}, stored.logs, stored.signs, []string{aboutName})
+	for _, object := range all {
 		if err := b.store.remove(ctx, name+"/"+object); isStoreError(err) {
 			return err
 		}

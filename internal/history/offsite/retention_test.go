@@ -98,9 +98,9 @@ type countingLists struct {
 	lists int
 }
 
-func (c *countingLists) list(ctx context.Context, folder string) ([]string, error) {
+func (c *countingLists) list(ctx context.Context, folder, after string) ([]string, error) {
 	c.lists++
-	return c.directory.list(ctx, folder)
+	return c.directory.list(ctx, folder, after)
 }
 
 // A store with versions keeps the folders of removed chains.

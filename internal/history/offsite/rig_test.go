@@ -51,7 +51,7 @@ func newRig(t *testing.T) *rig {
 		Offsite: config.Offsite{Every: time.Hour, Keep: 2}, Bucket: r.bucket, Member: r, Checker: r,
 		Mark: func() string { return r.mark }, ReadLog: r.readLog, Scratch: t.TempDir(), Logger: zap.NewNop(),
 	})
-	r.leader = &leader{Writer: w, term: r.LeadsIn(), chainDue: make(chan struct{}, 1)}
+	r.leader = w.newLeader(r.LeadsIn())
 	t.Cleanup(r.leader.abandon)
 	r.write()
 	return r
@@ -107,6 +107,14 @@ func (r *rig) upload() {
 	r.t.Helper()
 	r.write()
 	must.Return(r.t)(r.leader.round(r.t.Context()))
+}
+
+// idle runs a round without a write, and returns a time that its sign of life covers.
+func (r *rig) idle() time.Time {
+	r.t.Helper()
+	covered := (r.leader.points.now() + r.leader.current.offset).time()
+	must.Return(r.t)(r.leader.round(r.t.Context()))
+	return covered
 }
 
 func (r *rig) begin() error {

@@ -146,12 +146,16 @@ func (s *s3) explain(err error) error {
 	return &storeError{fmt.Errorf("the store answers with status %d (%s)", answer.StatusCode, answer.Code), false}
 }
 
-func (s *s3) list(ctx context.Context, folder string) (names []string, err error) {
+func (s *s3) list(ctx context.Context, folder, after string) (names []string, err error) {
 	prefix := s.prefix
 	if folder != "" {
 		prefix += folder + "/"
 	}
-	for object := range s.client.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: prefix}) {
+	options := minio.ListObjectsOptions{Prefix: prefix}
+	if after != "" {
+		options.StartAfter = prefix + after
+	}
+	for object := range s.client.ListObjectsIter(ctx, s.bucket, options) {
 		if object.Err != nil {
 			return nil, s.explain(object.Err)
 		}

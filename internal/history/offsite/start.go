@@ -248,7 +248,7 @@ func (v survey) peerURLs() (urls []string) {
 func (s *Start) quietFor(v survey) time.Duration {
 	seen, age := "", time.Duration(math.MaxInt64)
 	for _, c := range v.recent {
-		seen += fmt.Sprintln(c.name, c.hasBase, len(c.logs))
+		seen += fmt.Sprintln(c.name, c.hasBase, len(c.logs), len(c.signs))
 		age = min(age, c.age, host.Now().Sub(c.end.Until.time()))
 	}
 	if s.seen != "" || age < 0 {

@@ -17,8 +17,8 @@ import (
 // errRefused or a *storeError. Any goroutine may call its methods.
 type objectStore interface {
 	// list returns the names directly below a folder, or below the prefix for "". The name of a
-	// folder ends with a slash.
-	list(ctx context.Context, folder string) ([]string, error)
+	// folder ends with a slash. It may leave out the names that do not sort after after.
+	list(ctx context.Context, folder, after string) ([]string, error)
 	// get also returns the object's age by the store's own clock, or 0 if that is unknown.
 	get(ctx context.Context, name string) (io.ReadCloser, time.Duration, error)
 	put(ctx context.Context, name string, content *io.SectionReader) error
@@ -63,7 +63,7 @@ func (d directory) explain(err error) error {
 	return &storeError{err, errors.Is(err, fs.ErrPermission)}
 }
 
-func (d directory) list(_ context.Context, folder string) (names []string, err error) {
+func (d directory) list(_ context.Context, folder, _ string) (names []string, err error) {
 	entries, err := os.ReadDir(d.path(folder))
 	err = d.explain(err)
 	if errors.Is(err, errMissing) {

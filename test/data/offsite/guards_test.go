@@ -132,3 +132,20 @@ func TestCredentials(t *testing.T) {
 	o.Args = b.Flags("--backup-url=" + b.URL + "&auth=role")
 	awaitUpload(t, server.Start(t, o))
 }
+
+func TestLeaderNoticesAnotherKey(t *testing.T) {
+	t.Parallel()
+	const warning = "cannot read the previous leader's backups"
+	b := bucket.Start(t)
+	s := single(t, b)
+	s.Kill()
+	rotated := bucket.NewKey(t)
+	must.Succeed(t, os.WriteFile(rotated, append(must.Read(t, rotated), must.Read(t, b.Key)...), 0o600))
+	s = server.Start(t, server.Options{Dir: s.Dir, Args: b.Flags("--backup-key", rotated, "--backup-every=1s")})
+	server.Until(t, "a second chain", func() bool { return strings.Count(s.Log(), "began a chain") > 1 })
+	s.Kill()
+	if strings.Contains(s.Log(), warning) {
+		t.Error("a rotation causes the warning")
+	}
+	server.Start(t, server.Options{Dir: s.Dir, Args: b.Flags()}).AwaitLog(t, warning, "wrong key")
+}

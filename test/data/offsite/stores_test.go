@@ -125,3 +125,29 @@ func TestBucketInTheHostName(t *testing.T) {
 	o := server.Options{Args: b.Flags(), Env: []string{"HTTP_PROXY=" + proxy, "NO_PROXY=", "no_proxy="}}
 	server.Launch(t, o).Exits(t, 1, "does not exist")
 }
+
+func TestRequestsOfAnIdleRound(t *testing.T) {
+	t.Parallel()
+	b := bucket.Start(t)
+	single(t, b)
+	var mu sync.Mutex
+	var requests []string
+	b.Fail(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+		mu.Lock()
+		requests = append(requests, r.Method)
+		mu.Unlock()
+		store.ServeHTTP(w, r)
+	})
+	var rounds []string // each ends with its sign of life
+	server.Until(t, "idle rounds", func() bool {
+		mu.Lock()
+		defer mu.Unlock()
+		rounds = strings.SplitAfter(strings.Join(requests, " "), http.MethodPut)
+		return len(rounds) > 4
+	})
+	for _, round := range rounds[2:4] { // the first ones may overlap with the work after the base
+		if len(strings.Fields(round)) > 3 {
+			t.Errorf("a round has the requests %s", round)
+		}
+	}
+}

@@ -32,6 +32,12 @@ func Release12(t testing.TB) string {
 	return released(t, "413639de671d9595d49d3b0948ccb6db4248ff31", "PANDO_TEST_RELEASE_1_2")
 }
 
+// Release13 is Release for Pando 1.3.0, which PANDO_TEST_RELEASE_1_3 names.
+func Release13(t testing.TB) string {
+	t.Helper()
+	return released(t, "c3f6ee4b5a21fd801a34c1ff3b88f8b1381db62d", "PANDO_TEST_RELEASE_1_3")
+}
+
 // ReleaseBeforeV3 is Release for the Pando without the v3 API, which PANDO_TEST_BEFORE_V3 names.
 func ReleaseBeforeV3(t testing.TB) string {
 	t.Helper()
