@@ -103,19 +103,21 @@ func (r *trackedReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// download passes the stored bytes of an object to use, and returns the object's age.
-func (b *Bucket) download(ctx context.Context, name string, use func(io.Reader) error) (time.Duration, error) {
-	body, age, err := b.store.get(ctx, name)
-	if err != nil {
-		return 0, err
-	}
-	defer body.Close()
-	stored := &trackedReader{Reader: body}
-	err = use(stored)
-	if failure := cmp.Or(ctx.Err(), stored.failure); failure != nil {
-		return 0, &storeError{fmt.Errorf("the download broke off: %w", failure), false}
-	}
-	return age, err
+// download passes the stored bytes of an object to use, again if the download breaks off.
+func (b *Bucket) download(ctx context.Context, name string, use func(io.Reader) error) error {
+	return retry(ctx, isTemporary, func() error {
+		body, err := b.store.get(ctx, name)
+		if err != nil {
+			return err
+		}
+		defer body.Close()
+		stored := &trackedReader{Reader: body}
+		err = use(stored)
+		if failure := cmp.Or(ctx.Err(), stored.failure); failure != nil {
+			return &storeError{fmt.Errorf("the download broke off: %w", failure), false}
+		}
+		return err
+	})
 }
 
 func (b *Bucket) list(ctx context.Context, folder, after string) (names []string, err error) {

@@ -22,11 +22,10 @@ type chain struct {
 	// Set by load.
 	loaded bool
 	objects
-	counts bool          // it has its base, or has had it
-	about  *about        // nil if it cannot be read
-	end    reach         // by its last object, or else by about
-	age    time.Duration // of its last object, by the store's clock; 0 if that is unknown
-	flaw   error         // why about or the last object cannot be read
+	counts bool   // it has its base, or has had it
+	about  *about // nil if it cannot be read
+	end    reach  // by its last object, or else by about
+	flaw   error  // why about or the last object cannot be read
 }
 
 // objects is the content of a chain's folder, without foreign objects.
@@ -91,23 +90,20 @@ func (b *Bucket) look(ctx context.Context) *catalog {
 	return &catalog{b, all, err}
 }
 
-// read passes an object's content to use, again if the download breaks off. It returns the object's age.
-func (cat *catalog) read(ctx context.Context, name string, use func(*bufio.Reader) error) (age time.Duration, err error) {
+// read passes an object's content to use, again if the download breaks off.
+func (cat *catalog) read(ctx context.Context, name string, use func(*bufio.Reader) error) error {
 	if cat.failure != nil {
-		return 0, cat.failure
+		return cat.failure
 	}
-	err = retry(ctx, isTemporary, func() error {
-		age, err = cat.download(ctx, name, func(r io.Reader) error { return cat.decode(r, name, use) })
-		return err
-	})
+	err := cat.download(ctx, name, func(r io.Reader) error { return cat.decode(r, name, use) })
 	if err == nil {
-		return age, nil
+		return nil
 	}
 	err = fmt.Errorf("%s: %w", name, err)
 	if isStoreError(err) {
 		cat.failure = err
 	}
-	return 0, err
+	return err
 }
 
 // load reads what a chain says about itself, once. Damage is the chain's flaw.
@@ -118,7 +114,7 @@ func (cat *catalog) load(ctx context.Context, c *chain) {
 	c.loaded = true
 	c.objects, cat.failure = cat.objectsOf(ctx, c.name)
 	var a about
-	c.age, c.flaw = cat.read(ctx, c.name+"/"+aboutName, a.read)
+	c.flaw = cat.read(ctx, c.name+"/"+aboutName, a.read)
 	if c.flaw == nil {
 		c.about, c.end = &a, a.reach
 	}
@@ -126,17 +122,17 @@ func (cat *catalog) load(ctx context.Context, c *chain) {
 	if len(c.logs) > 0 {
 		var head logHead
 		last := c.name + "/" + c.logs[len(c.logs)-1]
-		age, err := cat.read(ctx, last, func(r *bufio.Reader) error { return readHead(r, &head) })
+		err := cat.read(ctx, last, func(r *bufio.Reader) error { return readHead(r, &head) })
 		if err == nil {
 			c.end = head.reach
 		}
-		c.age, c.flaw = age, cmp.Or(c.flaw, err)
+		c.flaw = cmp.Or(c.flaw, err)
 		c.counts = c.counts || head.AfterBase || err != nil
 	}
 	if len(c.signs) > 0 && c.flaw == nil {
 		var sign reach
 		last := c.name + "/" + c.signs[len(c.signs)-1]
-		_, err := cat.read(ctx, last, func(r *bufio.Reader) error { return readHead(r, &sign) })
+		err := cat.read(ctx, last, func(r *bufio.Reader) error { return readHead(r, &sign) })
 		if err == nil && sign.Until > c.end.Until { // a damaged sign costs no data, so it is no flaw
 			c.end = sign
 		}

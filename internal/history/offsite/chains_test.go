@@ -10,12 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/zap"
-
 	"pando/backup"
-	"pando/config"
-	"pando/internal/cluster/peer"
-	"pando/internal/cluster/start/ca"
 	"pando/test/harness/bucket"
 	"pando/test/harness/must"
 )
@@ -189,9 +184,9 @@ func (f *failingOnce) list(ctx context.Context, folder, after string) ([]string,
 	return f.directory.list(ctx, folder, after)
 }
 
-func (f *failingOnce) get(ctx context.Context, name string) (io.ReadCloser, time.Duration, error) {
+func (f *failingOnce) get(ctx context.Context, name string) (io.ReadCloser, error) {
 	if err := f.count(); err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	return f.directory.get(ctx, name)
 }
@@ -256,29 +251,4 @@ func TestNewKeyBeginsAChain(t *testing.T) {
 	must.Succeed(t, r.begin(), os.WriteFile(file, fresh, 0o600))
 	r.upload()
 	r.expectAll()
-}
-
-// unreachable is a cluster behind a firewall.
-type unreachable struct{ Cluster }
-
-func (unreachable) Ask(context.Context, *ca.Authority, []string) ([]peer.Reply, error) {
-	return nil, nil
-}
-
-func TestRestoreAwaitsAQuietChain(t *testing.T) {
-	r := newRig(t)
-	r.bucket.every = time.Hour
-	must.Succeed(t, r.begin())
-	s := Start{Bucket: r.bucket, Config: &config.Config{Offsite: config.Offsite{Restore: "latest"}}, Log: zap.NewNop()}
-	after := func(d time.Duration) error {
-		s.quietSince = s.quietSince.Add(-d)
-		_, err := s.decide(t.Context(), unreachable{}, nil)
-		return err
-	}
-	must.Succeed(t, os.Chtimes(r.files("*/" + aboutName)[0], time.Time{}, time.Unix(1, 0))) // one wrong clock
-	expectError(t, after(0), "quiet")
-	r.upload()
-	expectError(t, after(4*time.Hour), "quiet")
-	expectError(t, after(2*time.Hour), "quiet")
-	must.Succeed(t, after(time.Hour))
 }

@@ -32,5 +32,6 @@
 //	catalog.go      which chains a bucket has
 //	fetch.go        from a time to a backup file
 //	restore.go      from that file to a data directory
+//	survey.go       what the newest chains say about their cluster
 //	start.go        whether a start on an empty directory restores, joins, waits or refuses
 package offsite

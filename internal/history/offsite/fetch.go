@@ -175,7 +175,7 @@ func (s search) replay(ctx context.Context, c *chain, at micros) (_ *State, reac
 		}
 		var head logHead
 		apply := func(in *bufio.Reader) error { return applyLog(r, in, &head, at) }
-		if _, err := s.read(ctx, c.name+"/"+next, apply); err != nil {
+		if err := s.read(ctx, c.name+"/"+next, apply); err != nil {
 			return nil, reached, err
 		}
 		reached = head.Until
@@ -205,7 +205,7 @@ func (s search) replay(ctx context.Context, c *chain, at micros) (_ *State, reac
 // openBase downloads the base of a chain to a file, and loads it.
 func (s search) openBase(ctx context.Context, c *chain, file, dir string) (*backup.Replay, error) {
 	name := c.name + "/" + baseName
-	_, err := s.read(ctx, name, func(in *bufio.Reader) error {
+	err := s.read(ctx, name, func(in *bufio.Reader) error {
 		return writeFile(file, func(w io.Writer) error {
 			_, err := in.WriteTo(w)
 			return err

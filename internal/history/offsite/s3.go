@@ -164,18 +164,15 @@ func (s *s3) list(ctx context.Context, folder, after string) (names []string, er
 	return names, s.explain(ctx.Err()) // the loop ends early without saying so
 }
 
-func (s *s3) get(ctx context.Context, name string) (_ io.ReadCloser, age time.Duration, err error) {
+func (s *s3) get(ctx context.Context, name string) (io.ReadCloser, error) {
 	core := minio.Core{Client: s.client}
-	body, info, header, err := core.GetObject(ctx, s.bucket, s.prefix+name, minio.GetObjectOptions{})
-	if now, err := http.ParseTime(header.Get("Date")); err == nil {
-		age = now.Sub(info.LastModified) - time.Second // both are whole seconds
-	}
+	body, _, _, err := core.GetObject(ctx, s.bucket, s.prefix+name, minio.GetObjectOptions{})
 	code := minio.ToErrorResponse(err).Code
 	if code == "InvalidObjectState" || code == "AccessDenied" || strings.HasPrefix(code, "KMS.") {
-		return nil, 0, fmt.Errorf("%w (%s): it may be archived, or the credentials may not read it",
+		return nil, fmt.Errorf("%w (%s): it may be archived, or the credentials may not read it",
 			errRefused, code)
 	}
-	return body, age, s.explain(err)
+	return body, s.explain(err)
 }
 
 // put sends plain bodies: some stores keep chunk signatures and trailing checksums as data.

@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -48,8 +46,20 @@ type Cluster interface {
 	// Ask returns the replies of the members at the URLs that have data.
 	Ask(ctx context.Context, a *ca.Authority, urls []string) ([]peer.Reply, error)
 	// Join makes one attempt to join those members. If the error is a Waiting, another follows.
-	Join(ctx context.Context, a *ca.Authority, running []peer.Reply) error
+	Join(ctx context.Context, running *Running) error
 }
+
+// Running is a cluster that answers with data.
+type Running struct {
+	Replies   []peer.Reply
+	Authority *ca.Authority
+	// JustRestored says that the cluster takes new machines on a certificate of the bucket's CA.
+	JustRestored bool
+}
+
+// DrillAdvice is for a start with --restore that finds its cluster alive.
+const DrillAdvice = "For a drill, run `pando restore URL --backup-key FILE --data-dir DIR`, and start " +
+	"that directory without --backup-url and --restore: see docs/backup.md"
 
 // Waiting is why a start looks again.
 type Waiting string
@@ -64,9 +74,8 @@ type Start struct {
 	Config *config.Config
 	Log    *zap.Logger
 
-	seen       string // the bucket's newest objects
+	seen       string // the bucket's newest objects; "" makes the watch begin again
 	quietSince time.Time
-	answered   time.Time // when a member with data last did; it may only be restarting
 }
 
 // await repeats an attempt while there is something to wait for, and logs what that is.
@@ -117,26 +126,24 @@ func (s *Start) MayBootstrap(ctx context.Context, late func(context.Context) boo
 // backup as after `pando restore`. listed are the peer URLs of the others in --initial-cluster.
 func (s *Start) Restore(ctx context.Context, cluster Cluster, listed []string) error {
 	return s.await(ctx, func() error {
-		found, err := s.decide(ctx, cluster, listed)
-		if found == nil {
+		v, running, err := s.decide(ctx, cluster, listed)
+		switch {
+		case err != nil:
 			return err
+		case running != nil:
+			return cluster.Join(ctx, running)
 		}
-		seen := s.seen
-		state, err := s.Bucket.restore(ctx, backup.Restore{DataDir: s.Config.DataDir}, func(scratch string) (*State, error) {
-			found.scratch = scratch
-			s.Log.Info("downloading and replaying the backups", zap.Stringer("backup-url", s.Bucket))
-			state, err := found.fetch(ctx, s.Config.Offsite.At)
-			if err != nil && len(found.among) < len(found.all) {
-				return nil, fmt.Errorf("%w (in the newest timeline: `pando restore URL --at TIME` reaches the older ones)", err)
-			}
+		r := backup.Restore{DataDir: s.Config.DataDir}
+		state, err := s.Bucket.restore(ctx, r, func(scratch string) (*State, error) {
+			state, err := s.fetch(ctx, v, scratch)
 			if err != nil {
 				return nil, err
 			}
-			// The replay may have taken minutes.
-			if _, err := s.decide(ctx, onlyAsking{cluster}, listed); err != nil || s.seen != seen {
-				return nil, cmp.Or[error](err, Waiting("the bucket has changed during the restore, starting over"))
+			_, running, err := s.decide(ctx, cluster, listed) // the replay may have taken minutes
+			if running != nil {
+				err = Waiting("the member at " + running.Replies[0].At + " has come up with data meanwhile")
 			}
-			return state, nil
+			return state, err
 		})
 		if err == nil {
 			s.logRestored(state)
@@ -145,11 +152,23 @@ func (s *Start) Restore(ctx context.Context, cluster Cluster, listed []string) e
 	})
 }
 
-// onlyAsking leaves a join to the next attempt.
-type onlyAsking struct{ Cluster }
-
-func (onlyAsking) Join(_ context.Context, _ *ca.Authority, running []peer.Reply) error {
-	return Waiting("the member at " + running[0].At + " has come up with data meanwhile, so this one joins it")
+// fetch finds a time in an older timeline only at a second attempt, that is, if the newest timeline
+// began with another value of --restore. Otherwise that time may be a forgotten flag.
+func (s *Start) fetch(ctx context.Context, v *survey, scratch string) (*State, error) {
+	s.Log.Info("downloading and replaying the backups", zap.Stringer("backup-url", s.Bucket))
+	flag := s.Config.Offsite
+	among := timeline(v.all, v.newest.mark)
+	if !flag.At.IsZero() && len(among) < len(v.all) {
+		earlier := cmp.Or(v.about.Restore, v.first(ctx).about.Restore)
+		if earlier != "" && earlier != flag.Restore {
+			among = v.all
+		}
+	}
+	state, err := search{v.catalog, among, scratch}.fetch(ctx, flag.At)
+	if err != nil && len(among) < len(v.all) {
+		err = fmt.Errorf("%w (in the newest timeline: `pando restore URL --at TIME` reaches the older ones)", err)
+	}
+	return state, err
 }
 
 func (s *Start) logRestored(state *State) {
@@ -161,101 +180,76 @@ func (s *Start) logRestored(state *State) {
 	}
 }
 
-// decide returns where to search if the member may restore now. Without that and without an error,
-// it has joined.
-func (s *Start) decide(ctx context.Context, cluster Cluster, listed []string) (*search, error) {
-	if found, err := s.joinAny(ctx, cluster, nil, listed); found || err != nil { // that needs no bucket
-		return nil, err
+// decide returns a survey if the member may restore now, or the cluster that runs, or an error.
+func (s *Start) decide(ctx context.Context, cluster Cluster, listed []string) (*survey, *Running, error) {
+	if running, err := s.ask(ctx, cluster, nil, listed); running != nil || err != nil {
+		return nil, running, err // that needs no bucket
 	}
 	_ = s.Bucket.loadKeys() // the keys that were read before may still do
-	cat := s.Bucket.look(ctx)
-	v, err := cat.survey(ctx)
-	if err := cmp.Or(cat.failure, err); err != nil {
-		return nil, err
+	v, err := s.Bucket.survey(ctx)
+	if err != nil {
+		s.seen = "" // a store that fails takes no signs of life either
+		return nil, nil, err
 	}
 	authority, err := v.about.authority()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if authority != nil && !s.Config.SelfManaged() {
-		return nil, errors.New("the backups are of a cluster that was made with --init: " +
+		return nil, nil, errors.New("the backups are of a cluster that was made with --init: " +
 			"restore it with --init on one machine, and --join on the others")
 	}
 	quiet := s.quietFor(v)
-	if found, err := s.joinAny(ctx, cluster, authority, v.peerURLs()); found || err != nil {
-		return nil, err
+	running, err := s.ask(ctx, cluster, authority, v.peerURLs())
+	if running != nil {
+		running.JustRestored = v.justRestored(running.Replies)
 	}
-	switch flag, enough := s.Config.Offsite.Restore, 3*v.about.Every; {
+	if running != nil || err != nil {
+		return nil, running, err
+	}
+	if err := s.checkLost(v, quiet); err != nil {
+		return nil, nil, err
+	}
+	return v, nil, nil
+}
+
+// checkLost returns a Waiting unless this member may take a cluster that does not answer for lost.
+func (s *Start) checkLost(v *survey, quiet time.Duration) error {
+	urls := strings.Join(v.peerURLs(), ", ")
+	switch {
 	case s.Config.SelfManaged() && !s.Config.Enrollment.Init:
-		return nil, Waiting(fmt.Sprintf("waiting for the cluster to answer at %s, or for the member "+
-			"with --init to restore it", strings.Join(v.peerURLs(), ", ")))
-	case flag == v.about.Restore:
-		return nil, Waiting(fmt.Sprintf("waiting for the data in %s, or for the other members: the cluster "+
+		return Waiting(fmt.Sprintf("waiting for the cluster to answer at %s, or for the member "+
+			"with --init to restore it. %s", urls, DrillAdvice))
+	case quiet < v.watchTime():
+		return Waiting(fmt.Sprintf("waiting until the chain %s has been quiet for %s: its cluster may "+
+			"still run at %s. %s", v.newest.name, v.watchTime(), urls, DrillAdvice))
+	case s.Config.Offsite.Restore == v.about.Restore:
+		return Waiting(fmt.Sprintf("waiting for the data in %s, or for the other members: the cluster "+
 			"was already running with this value of --restore, so the flag may have been forgotten. If a disk is "+
 			"not mounted, mount it. If all data is lost, start with --restore %s",
 			s.Config.DataDir, max(v.newest.end.Until, v.about.Until)))
-	case quiet < enough:
-		return nil, Waiting(fmt.Sprintf("waiting until the chain %s has been quiet for %s: its cluster may "+
-			"still run at %s", v.newest.name, enough, strings.Join(v.peerURLs(), ", ")))
 	}
-	return &search{catalog: cat, among: timeline(cat.all, v.newest.mark)}, nil
+	return nil
 }
 
-// joinAny reports whether a member at one of the URLs has data, and tries to join it.
-func (s *Start) joinAny(ctx context.Context, cluster Cluster, a *ca.Authority, urls []string) (bool, error) {
-	running, err := cluster.Ask(ctx, a, urls)
-	if len(running) == 0 {
-		return false, cmp.Or(err, ctx.Err())
+// ask returns nil if no member at the URLs has data.
+func (s *Start) ask(ctx context.Context, cluster Cluster, a *ca.Authority, urls []string) (*Running, error) {
+	replies, err := cluster.Ask(ctx, a, urls)
+	if len(replies) == 0 {
+		return nil, cmp.Or(err, ctx.Err())
 	}
-	s.answered = time.Now()
-	return true, cluster.Join(ctx, a, running)
+	s.seen = "" // if the member falls silent, it may only be restarting
+	return &Running{Replies: replies, Authority: a}, nil
 }
 
-// survey is the newest part of a bucket.
-type survey struct {
-	newest *chain   // among those that count
-	about  *about   // the newest one of that timeline that can be read
-	recent []*chain // from the highest chain to the chain of that about
-}
-
-func (cat *catalog) survey(ctx context.Context) (survey, error) {
-	newest := cat.find(ctx, cat.all, counts)
-	if newest == nil {
-		return survey{}, errNoBackup
-	}
-	if err := cat.checkOneWriter(ctx, cat.all); err != nil {
-		return survey{}, err
-	}
-	readable := cat.find(ctx, timeline(cat.all, newest.mark), func(c *chain) bool { return c.counts && c.about != nil })
-	if readable == nil || errors.Is(newest.flaw, errLaterFormat) {
-		return survey{}, newest.flaw
-	}
-	return survey{newest, readable.about, cat.all[:slices.Index(cat.all, readable)+1]}, nil
-}
-
-func (v survey) peerURLs() (urls []string) {
-	for _, c := range v.recent {
-		for _, m := range c.end.Members {
-			urls = append(urls, m.PeerURLs...)
-		}
-	}
-	slices.Sort(urls)
-	return slices.Compact(urls)
-}
-
-// quietFor returns how long no object has arrived and no member has answered. For the time before
-// its first look, it believes only what both the store's clock and this machine's say.
-func (s *Start) quietFor(v survey) time.Duration {
-	seen, age := "", time.Duration(math.MaxInt64)
+// quietFor returns how long this start has seen no new object, no member and no failure of the store.
+func (s *Start) quietFor(v *survey) time.Duration {
+	seen := ""
 	for _, c := range v.recent {
 		seen += fmt.Sprintln(c.name, c.hasBase, len(c.logs), len(c.signs))
-		age = min(age, c.age, host.Now().Sub(c.end.Until.time()))
-	}
-	if s.seen != "" || age < 0 {
-		age = 0
 	}
 	if seen != s.seen {
-		s.seen, s.quietSince = seen, time.Now().Add(-age)
+		s.seen, s.quietSince = seen, time.Now()
 	}
-	return min(time.Since(s.quietSince), time.Since(s.answered))
+	return time.Since(s.quietSince)
 }

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"time"
 
 	"pando/backup"
 )
@@ -19,8 +18,7 @@ type objectStore interface {
 	// list returns the names directly below a folder, or below the prefix for "". The name of a
 	// folder ends with a slash. It may leave out the names that do not sort after after.
 	list(ctx context.Context, folder, after string) ([]string, error)
-	// get also returns the object's age by the store's own clock, or 0 if that is unknown.
-	get(ctx context.Context, name string) (io.ReadCloser, time.Duration, error)
+	get(ctx context.Context, name string) (io.ReadCloser, error)
 	put(ctx context.Context, name string, content *io.SectionReader) error
 	remove(ctx context.Context, name string) error
 }
@@ -79,13 +77,9 @@ func (d directory) list(_ context.Context, folder, _ string) (names []string, er
 	return names, err
 }
 
-func (d directory) get(_ context.Context, name string) (io.ReadCloser, time.Duration, error) {
-	info, err := os.Stat(d.path(name))
-	if err != nil {
-		return nil, 0, d.explain(err)
-	}
+func (d directory) get(_ context.Context, name string) (io.ReadCloser, error) {
 	file, err := os.Open(d.path(name))
-	return file, time.Since(info.ModTime()), d.explain(err)
+	return file, d.explain(err)
 }
 
 // put is durable when it returns.

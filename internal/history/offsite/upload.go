@@ -85,13 +85,9 @@ func (u *upload) send(ctx context.Context) error {
 
 func (u *upload) verify(ctx context.Context) error {
 	hash := sha256.New()
-	digest := func(r io.Reader) error {
+	err := u.bucket.download(ctx, u.name, func(r io.Reader) error {
 		hash.Reset()
 		_, err := io.Copy(hash, io.LimitReader(r, u.size+1))
-		return err
-	}
-	err := retry(ctx, isTemporary, func() error {
-		_, err := u.bucket.download(ctx, u.name, digest)
 		return err
 	})
 	if err != nil {

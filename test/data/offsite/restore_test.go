@@ -90,7 +90,7 @@ func TestEveryDiskIsLost(t *testing.T) {
 	stop()
 
 	highest := inspect(t, b)
-	all = launch(t, b.Flags("--restore=latest"), members...)
+	all = launch(t, b.Flags("--restore=latest", "--initial-cluster-state=existing"), members...)
 	server.AwaitReady(t, all...)
 	for _, s := range all {
 		got, err := content.Connect(t, s.Endpoint).Get(server.Context(t), "/shared/", clientv3.WithPrefix())
@@ -257,7 +257,6 @@ func TestForgottenFlagAndSecondRestore(t *testing.T) {
 	awaitUpload(t, waiting)
 	waiting.Kill()
 
-	server.Launch(t, server.Options{Args: b.Flags("--restore", firstTimeline)}).Exits(t, 1, "no chain covers", "nearest", "--at")
 	waiting = server.Launch(t, o)
 	waiting.AwaitLog(t, "may have been forgotten")
 	waiting.Kill()
@@ -271,6 +270,32 @@ func TestForgottenFlagAndSecondRestore(t *testing.T) {
 	if got := server.Put(t, s.Endpoint, "/k", "").Index; got < index+1e7 {
 		t.Errorf("index %d follows %d", got, index)
 	}
+}
+
+// Both times lie after the last write of an idle cluster.
+func TestSecondAttemptAtAnEarlierTime(t *testing.T) {
+	t.Parallel()
+	b := bucket.Start(t)
+	s := single(t, b)
+	early := now()
+	awaitUpload(t, s)
+	server.Put(t, s.Endpoint, "/k", "too late")
+	awaitUpload(t, s)
+	late := now()
+	awaitUpload(t, s)
+	s.Kill()
+
+	s = server.Start(t, server.Options{Args: b.Flags("--restore", late)})
+	expectValue(t, s, "too late")
+	awaitUpload(t, s)
+	s.Kill()
+	s = server.Start(t, server.Options{Dir: s.Dir, Args: b.Flags()}) // which drops the flag
+	awaitUpload(t, s)
+	s.Kill()
+
+	// Another machine may still have the first attempt's flag when its disk is late.
+	server.Launch(t, server.Options{Args: b.Flags("--restore", late)}).Exits(t, 1, "no chain covers", "nearest", "--at")
+	expectValue(t, server.Start(t, server.Options{Args: b.Flags("--restore", early)}), "first")
 }
 
 func TestKillsDuringARestore(t *testing.T) {

@@ -62,7 +62,7 @@ func (s *Start) restoreFromBucket(ctx context.Context, m enroll.Setup) (joined b
 		return false, err
 	}
 	switch d := s.look(); {
-	case d.hasBackup, d.successor, cfg.JoinExisting && !cfg.SelfManaged():
+	case d.hasBackup, d.successor:
 		return false, nil
 	case d.logFiles && s.owner != datadir.MemberData:
 		s.log.Warn("--restore is ignored, because " + cfg.WALDir + " has a log: mount the disk of " +
@@ -74,7 +74,7 @@ func (s *Start) restoreFromBucket(ctx context.Context, m enroll.Setup) (joined b
 	case cfg.Discovery.URL+cfg.Discovery.SRV != "":
 		return false, errors.New("--restore needs --initial-cluster in place of discovery")
 	}
-	if err := cmp.Or(m.CanServe(), cfg.CheckBootstrap(ctx)); err != nil {
+	if err := cmp.Or(m.CanServe(), forRestore(cfg).CheckBootstrap(ctx)); err != nil {
 		return false, err
 	}
 	others := &survivors{start: s, machine: m}
@@ -86,6 +86,14 @@ func (s *Start) restoreFromBucket(ctx context.Context, m enroll.Setup) (joined b
 	}
 	s.Journal = repair.OpenJournal(s.disk, cfg)
 	return others.joined, os.RemoveAll(filepath.Join(cfg.DataDir, datadir.Restoring)) // a crash may have left it
+}
+
+// forRestore returns the settings by which a backup becomes a new cluster. --restore outranks
+// --initial-cluster-state existing, which every member has that was added later.
+func forRestore(cfg *config.Config) *config.Config {
+	restoring := *cfg
+	restoring.JoinExisting = cfg.JoinExisting && cfg.Offsite.Restore == ""
+	return &restoring
 }
 
 // removeEmptyMember removes the empty directories of a start that was refused, and the working copy
@@ -132,19 +140,24 @@ func (o *survivors) Ask(ctx context.Context, a *ca.Authority, urls []string) (_ 
 	return withData(ctx, client, urls), nil
 }
 
-func (o *survivors) Join(ctx context.Context, a *ca.Authority, running []peer.Reply) error {
+var errStranger = errors.New("this machine is none of its members")
+
+func (o *survivors) Join(ctx context.Context, running *offsite.Running) error {
 	var urls []string
-	for _, r := range running {
+	for _, r := range running.Replies {
 		urls = append(urls, r.At)
 	}
 	slices.Sort(urls)
 	var final bool
 	var why error
-	if a == nil {
-		why = o.start.takeSeat(ctx, running)
-	} else {
-		final, why = o.start.Identity.JoinWithCA(ctx, a, urls)
+	switch {
+	case running.Authority == nil:
+		why = o.start.takeSeat(ctx, running.Replies)
+	case running.JustRestored || enroll.IsListed(o.start.Config, running.Replies):
+		final, why = o.start.Identity.JoinWithCA(ctx, running.Authority, urls)
 		o.joined = why == nil
+	default:
+		why = errStranger
 	}
 	switch {
 	case o.joined:
@@ -153,6 +166,10 @@ func (o *survivors) Join(ctx context.Context, a *ca.Authority, running []peer.Re
 		return nil
 	case final:
 		return fmt.Errorf("nothing is restored, because the cluster runs. Cannot join it: %w", why)
+	case errors.Is(why, errStranger):
+		return offsite.Waiting(fmt.Sprintf("nothing is restored, because a cluster answers with data at %s, "+
+			"and %v. To add it to that cluster, start it as a new member, without --restore. %s",
+			strings.Join(urls, ", "), why, offsite.DrillAdvice))
 	}
 	return offsite.Waiting(fmt.Sprintf("nothing is restored, because a cluster answers with data at %s. "+
 		"Waiting to join it: %v", strings.Join(urls, ", "), why))
@@ -171,7 +188,7 @@ func seatIn(ctx context.Context, running []peer.Reply, cfg *config.Config) (list
 func (s *Start) takeSeat(ctx context.Context, running []peer.Reply) error {
 	switch listed, ran := seatIn(ctx, running, s.Config); {
 	case !listed || s.Config.SelfManaged():
-		return errors.New("this is none of its members: stop that cluster, or add this member to it")
+		return errStranger
 	case !ran:
 		s.Config = new(*s.Config)
 		s.Config.JoinExisting, s.noRepair = true, "the cluster expects this member"

@@ -18,7 +18,7 @@ import (
 // becomeRestored makes a member of a backup that `pando restore` has left in the data directory, with the members that the
 // flags name. A crash on the way leaves the backup, or the member and the backup.
 func (s *Start) becomeRestored(ctx context.Context) error {
-	cfg := s.Config
+	cfg := forRestore(s.Config)
 	file, there := backup.Pending(cfg.DataDir)
 	if !there {
 		return nil

@@ -5,14 +5,18 @@ import (
 	"crypto/tls"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
 	"go.uber.org/zap"
 
 	"pando/config"
+	"pando/internal/cluster/peer"
+	"pando/internal/cluster/start/address"
 	"pando/internal/cluster/start/ca"
 	"pando/internal/history/traffic"
+	"pando/internal/host/netaddr"
 )
 
 // certifiedJoiner shows a member's certificate that exists only in memory.
@@ -40,6 +44,16 @@ func MemberClient(a *ca.Authority, cfg *config.Config) (*http.Client, error) {
 		return nil, err
 	}
 	return j.client, nil
+}
+
+// IsListed reports whether a cluster has a member at the peer URLs of this machine. A name would not
+// do: machines for a drill may have the names of the real ones.
+func IsListed(cfg *config.Config, replies []peer.Reply) bool {
+	machine, _ := netaddr.Read() // without addresses, the machine is not listed
+	return slices.ContainsFunc(replies, func(r peer.Reply) bool {
+		own := address.Choose(cfg, machine, address.URLs{}, []string{r.At}).Peer
+		return slices.ContainsFunc(r.Members, func(m peer.Member) bool { return m.IsAt(own) })
+	})
 }
 
 // JoinWithCA is Join for a machine that has the CA from a backup. It asks each peer URL once. final
