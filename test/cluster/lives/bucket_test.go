@@ -3,24 +3,32 @@
 package lives
 
 import (
+	"encoding/json"
 	"errors"
 	"math/rand/v2"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"pando/test/harness/managed"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
 // firstBucketSeed is the first seed whose cluster has --backup-url. Even seeds are self-managed.
 const firstBucketSeed = 60_000_000_000
 
-var restoreStep = step{"restore from the bucket", 3, (*life).restoreFromBucket, nil, nil}
+var (
+	restoreStep = step{"restore from the bucket", 3, (*life).restoreFromBucket, nil, nil}
+	drillStep   = step{"drill", 3, (*life).drill, nil, nil}
+)
 
-// bucketPlanOf returns a short life that ends with a restore.
+// bucketPlanOf returns a short life that ends with a drill and a restore.
 func bucketPlanOf(seed uint64) plan {
 	r := rand.New(rand.NewPCG(seed, 0))
 	now := stage{program: current, bucket: true, managed: seed%2 == 0, voters: 3, snapshots: r.IntN(2) == 0}
@@ -29,8 +37,8 @@ func bucketPlanOf(seed uint64) plan {
 		own = namedIn(managedSteps, "join", "lose a disk", "replace a dead voter")
 	}
 	common := named("replace the lease", "expire", "compact", "switch the share", "kill one", "lag")
-	p := randomPlan(seed, r, slices.Concat(own, common, []step{restoreStep}), now)
-	p.steps = append(p.steps[:stepsPerLife/2], restoreStep)
+	p := randomPlan(seed, r, slices.Concat(own, common, []step{restoreStep, drillStep}), now)
+	p.steps = append(p.steps[:stepsPerLife/2], drillStep, restoreStep)
 	return p
 }
 
@@ -48,6 +56,51 @@ func (l *life) awaitUpload() {
 		}
 		return err
 	})
+}
+
+// drill restores a copy as the manual says. Meanwhile another staging machine makes the likely
+// mistake, and follows the recipe for a real restore. The check after the step shows that the
+// cluster's data and members are untouched.
+func (l *life) drill() {
+	l.awaitUpload()
+	url, key := strings.TrimPrefix(l.bucketFlags[0], "--backup-url="), l.bucketFlags[1]
+	before := l.timelines(url, key)
+	staging := func(o server.Options) *server.Server {
+		o.Name = pick(l.random, l.members).Name
+		if !l.stage.managed {
+			return server.Launch(l.t, o)
+		}
+		o.Bootstrap = []string{"--init"}
+		return managed.Launch(l.t, o).Server
+	}
+	mistaken := staging(server.Options{Args: append(slices.Clone(l.bucketFlags), "--restore=latest")})
+	defer mistaken.Kill()
+
+	dir := filepath.Join(l.t.TempDir(), "data")
+	must.Succeed(l.t, l.command(current, "restore", url, key, "--data-dir", dir))
+	copied := staging(server.Options{Dir: dir})
+	defer copied.Kill()
+	copied.AwaitLog(l.t, "ready to serve client requests")
+
+	mistaken.AwaitLog(l.t, "nothing is restored", "For a drill")
+	l.stopWriters()
+	for range 4 { // an idle cluster, for longer than a restore watches it
+		l.awaitUpload()
+	}
+	if files, _ := os.ReadDir(mistaken.Dir); len(files) > 0 || !mistaken.Running() {
+		l.t.Fatalf("the staging machine has ended, or has %v", files)
+	}
+	if after := l.timelines(url, key); after != before {
+		l.t.Fatalf("the bucket has %d timelines instead of %d", after, before)
+	}
+}
+
+// timelines counts the clusters that have written to the bucket. It fails if two have taken turns.
+func (l *life) timelines(url, key string) int {
+	out, err := l.output(current, "inspect", url, key, "-o", "json")
+	var found struct{ Timelines []any }
+	must.Succeed(l.t, err, json.Unmarshal([]byte(out), &found))
+	return len(found.Timelines)
 }
 
 // restoreFromBucket loses all machines, and starts new ones with --restore. They must not become a
