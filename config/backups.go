@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"flag"
 	"path/filepath"
 	"strings"
@@ -101,10 +102,17 @@ func (f *flags) offsiteBackups() error {
 	case schedule.Every == 0:
 		return contradiction("%s cannot be used with --backup-every 0, which turns backups off", f.from["backup-url"])
 	}
-	o := Offsite{URL: given.url, KeyFile: given.key, Every: schedule.Every, Keep: schedule.Keep, Restore: given.restore}
+	if path, _, _ := strings.Cut(given.url, "?"); strings.Contains(path, "&") {
+		f.warn("%s: the & and all after it count as part of the prefix. Parameters begin with ?", f.from["backup-url"])
+	}
+	o := Offsite{URL: given.url, KeyFile: given.key, Every: schedule.Every, Keep: schedule.Keep}
+	o.Restore = strings.ToLower(given.restore)
 	if o.Restore != "" && o.Restore != "latest" {
-		at, ok := duration.ParseDate(o.Restore, time.Local)
-		if !ok || at.IsZero() {
+		at, err := duration.ParseDate(o.Restore, time.Local)
+		switch {
+		case errors.Is(err, duration.ErrZone):
+			return contradiction("%s %v", f.from["restore"], err)
+		case err != nil || at.IsZero():
 			return contradiction(`%s must be latest, or a time with a date, such as "2026-12-25 21:30"`, f.from["restore"])
 		}
 		o.At, o.Restore = at, at.UTC().Format(time.RFC3339Nano)

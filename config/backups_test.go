@@ -1,6 +1,8 @@
 package config
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 )
@@ -25,5 +27,25 @@ func TestBackups(t *testing.T) {
 		if _, err := parse([]string{"--data-dir=/d", "--wal-dir=/w", "--backup-dir=" + dir}, nil); err == nil {
 			t.Errorf("backups may go to %s", dir)
 		}
+	}
+}
+
+func TestSlipsInOffsiteSettings(t *testing.T) {
+	cfg := must(t, nil, "--backup-url=s3://b/p&every=2s", "--backup-every=60", "--restore=Latest")
+	if cfg.Offsite.Restore != "latest" {
+		t.Errorf("--restore is %q", cfg.Offsite.Restore)
+	}
+	for _, warning := range []string{"Parameters begin with ?", "counts as milliseconds"} {
+		if !strings.Contains(fmt.Sprint(cfg.Notes), warning) {
+			t.Errorf("%q is not among %v", warning, cfg.Notes)
+		}
+	}
+	cfg = must(t, nil, "--backup-url=s3://b/p?every=2s&keep=7d", "--backup-every=60m")
+	if notes := fmt.Sprint(cfg.Notes); strings.Contains(notes, "--backup") {
+		t.Errorf("correct settings cause %s", notes)
+	}
+	_, err := parse([]string{"--backup-url=s3://b/p", "--restore=2026-12-25 21:30 XYZ"}, nil)
+	if err == nil || !strings.Contains(err.Error(), "time zone") {
+		t.Errorf("an unknown zone: %v", err)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	backups "pando/backup"
@@ -26,7 +27,15 @@ func (b *bucketFlags) defineKey(f *flags) {
 
 func (b *bucketFlags) define(f *flags) {
 	b.defineKey(f)
-	f.moment(&b.at, "at", "With a backup URL: the state at this `time`. Default: the latest.")
+	f.Func("at", "With a backup URL: the state at this `time`. Default: the latest.", func(text string) error {
+		if strings.EqualFold(text, "latest") {
+			b.at = nil
+			return nil
+		}
+		at, err := undo.ParseMoment(text, time.Now())
+		b.at = &at
+		return err
+	})
 }
 
 // open returns nil if the source is no URL. The time is zero for the latest state.
@@ -76,6 +85,7 @@ func (s *session) restoreBucket(ctx context.Context, bucket *offsite.Bucket, at 
 		return bucketFailure(bucket, err)
 	}
 	s.warnOfState(state)
+	s.warn("if the cluster still runs, as in a drill, start this copy without --backup-url")
 	report := output.Object{"dataDir": r.DataDir, "chain": state.Chain, "time": state.Time}
 	return s.showLine(report, fmt.Sprintf("restored to %s: %s", r.DataDir, state))
 }

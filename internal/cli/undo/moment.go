@@ -39,10 +39,14 @@ func ParseMoment(text string, now time.Time) (Moment, error) {
 	if ago, ok := parseAgo(strings.ToLower(text)); ok {
 		return Moment{Ago: ago}, nil
 	}
-	if t, ok := parseTime(strings.ToUpper(text), now); ok && text != "" && !t.IsZero() {
-		return Moment{Time: t}, nil
+	t, err := parseTime(strings.ToUpper(text), now)
+	switch {
+	case errors.Is(err, duration.ErrZone):
+		return Moment{}, err
+	case err != nil || text == "" || t.IsZero():
+		return Moment{}, errMoment
 	}
-	return Moment{}, errMoment
+	return Moment{Time: t}, nil
 }
 
 var article = regexp.MustCompile(`^an? `)
@@ -58,7 +62,7 @@ func parseAgo(text string) (ago time.Duration, ok bool) {
 	return ago, err == nil && ago <= longestAgo && !strings.ContainsAny(text, "+-")
 }
 
-func parseTime(text string, now time.Time) (time.Time, bool) {
+func parseTime(text string, now time.Time) (time.Time, error) {
 	in := now.Location()
 	if local, ok := strings.CutSuffix(text, " UTC"); ok {
 		text, in = local, time.UTC
@@ -66,14 +70,14 @@ func parseTime(text string, now time.Time) (time.Time, bool) {
 	today := now.In(in)
 	yesterday := today.AddDate(0, 0, -1).Format(time.DateOnly)
 	text = strings.NewReplacer("TODAY", today.Format(time.DateOnly), "YESTERDAY", yesterday).Replace(text)
-	if t, ok := duration.ParseDate(text, in); ok {
-		return t, true
+	if t, err := duration.ParseDate(text, in); err == nil || errors.Is(err, duration.ErrZone) {
+		return t, err
 	}
-	t, ok := duration.ParseDate(today.Format(time.DateOnly)+" "+text, in)
-	if ok && t.After(now) {
+	t, err := duration.ParseDate(today.Format(time.DateOnly)+" "+text, in)
+	if err == nil && t.After(now) {
 		return duration.ParseDate(yesterday+" "+text, in)
 	}
-	return t, ok
+	return t, err
 }
 
 func (m Moment) at() client.At {

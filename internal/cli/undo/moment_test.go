@@ -1,8 +1,11 @@
 package undo
 
 import (
+	"errors"
 	"testing"
 	"time"
+
+	"pando/internal/host/duration"
 )
 
 func TestParseMoment(t *testing.T) {
@@ -18,6 +21,7 @@ func TestParseMoment(t *testing.T) {
 		"now": 0, "an hour ago": time.Hour, "1w": 168 * time.Hour, "9pm": time.Hour, "9:00:00 AM": 13 * time.Hour,
 		"@1798228800": time.Hour, "@1798232399.5": 500 * time.Millisecond, "20261225T200000Z": time.Hour,
 		"Fri Dec 25 21:00:00 CET 2026": time.Hour, "Fri Dec 25 08:00:00 PM UTC 2026": time.Hour,
+		"Fri 25 Dec 20:00:00 GMT 2026": time.Hour, "Fri 25 Dec 21:00:00 CET 2026": time.Hour,
 		"Fri, 25 Dec 2026 20:00:00 GMT": time.Hour, "Fri 2026-12-25 21:00:00 CET": time.Hour, "21:00 cet": time.Hour,
 		"2026-12-25 15:00:00.0 -0500 EST": time.Hour, "2026/12/25 21:00:00": time.Hour, "20:00 GMT": time.Hour,
 	} {
@@ -38,6 +42,14 @@ func TestParseMoment(t *testing.T) {
 	} {
 		if m, err := ParseMoment(text, now); err == nil {
 			t.Errorf("%q is taken for %+v", text, m)
+		}
+	}
+}
+
+func TestForeignZoneIsNamed(t *testing.T) {
+	for _, text := range []string{"2026-12-30 03:54:50 CET", "03:54 CET"} {
+		if _, err := ParseMoment(text, time.Now().UTC()); !errors.Is(err, duration.ErrZone) {
+			t.Errorf("%s: %v", text, err)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package duration
 
 import (
+	"errors"
 	"regexp"
 	"strings"
 	"time"
@@ -11,13 +12,18 @@ var (
 	weekday  = regexp.MustCompile(`^(MON|TUE|WED|THU|FRI|SAT|SUN),? `)
 )
 
+// ErrZone is the error of ParseDate for an abbreviation such as CET, which several zones may have.
+var ErrZone = errors.New("names a time zone that is not this machine's: write an offset such as +01:00, or UTC")
+
+var errDate = errors.New("must be a time with a date")
+
 // ParseDate reads a time that has a date, or a Unix time after an @. in is the zone of a time that
 // names none.
-func ParseDate(text string, in *time.Location) (time.Time, bool) {
+func ParseDate(text string, in *time.Location) (time.Time, error) {
 	text = strings.ToUpper(strings.Join(strings.Fields(text), " "))
 	if unixTime.MatchString(text) {
 		since, err := time.ParseDuration(text[1:] + "s")
-		return time.Unix(0, 0).Add(since), err == nil
+		return time.Unix(0, 0).Add(since), err
 	}
 	if local, ok := strings.CutSuffix(text, " UTC"); ok {
 		text, in = local, time.UTC
@@ -35,13 +41,13 @@ func layouts() []string {
 			for _, date := range []string{"2006-01-02T", "2006-01-02 ", "2006/01/02 ", "2 Jan 2006 "} {
 				all = append(all, date+clock+zone)
 			}
-			all = append(all, "Jan 2 "+clock+zone+" 2006")
+			all = append(all, "Jan 2 "+clock+zone+" 2006", "2 Jan "+clock+zone+" 2006")
 		}
 	}
 	return all
 }
 
-func parseDated(text string, in *time.Location) (time.Time, bool) {
+func parseDated(text string, in *time.Location) (time.Time, error) {
 	for _, layout := range layouts() {
 		t, err := time.ParseInLocation(layout, text, in)
 		if err != nil {
@@ -50,7 +56,10 @@ func parseDated(text string, in *time.Location) (time.Time, bool) {
 		// Package time takes the name of a zone that it does not know for UTC.
 		onlyName := strings.Contains(layout, "MST") && !strings.Contains(layout, "-0700")
 		name, _ := t.Zone()
-		return t, !onlyName || t.Location() == in || name == "UTC" || name == "GMT"
+		if onlyName && t.Location() != in && name != "UTC" && name != "GMT" {
+			return time.Time{}, ErrZone
+		}
+		return t, nil
 	}
-	return time.Time{}, false
+	return time.Time{}, errDate
 }
