@@ -3,10 +3,14 @@
 package offsite
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
+	"net/http"
 	"os/exec"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,7 +18,9 @@ import (
 
 	"pando/test/harness/bucket"
 	"pando/test/harness/must"
+	"pando/test/harness/seeds"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 	"pando/test/harness/timing"
 )
 
@@ -64,13 +70,7 @@ func BenchmarkUpload(b *testing.B) {
 		server.Until(b, "an idle member", func() bool { return failures(b, s) > 2 })
 		before := s.Memory("RssAnon")
 		store.Fail(nil)
-		server.Await(b, "the base", 10*time.Minute, func() error {
-			most = max(most, s.Memory("RssAnon")-before)
-			if !strings.Contains(s.Log(), "began a chain") {
-				return errors.New("not yet")
-			}
-			return nil
-		})
+		awaitBase(b, s, func() { most = max(most, s.Memory("RssAnon")-before) })
 	}
 	b.ReportMetric(float64(most)/(1<<20), "MiB")
 }
@@ -94,4 +94,51 @@ func BenchmarkRestore(b *testing.B) {
 			}
 		})
 	}
+}
+
+// BenchmarkFailingRequests uploads a base of 1 GiB, while each request fails with a chance of 1 %.
+// The base has to arrive at the first attempt.
+func BenchmarkFailingRequests(b *testing.B) {
+	store, random := bucket.Start(b), seeds.Rand(b)
+	o := server.Options{Dir: b.TempDir()}
+	s := server.Start(b, o)
+	v3, value := content.Connect(b, s.Endpoint), make([]byte, 1<<20)
+	for n := range 1024 {
+		rand.Read(value)
+		must.Return(b)(v3.Put(server.Context(b), fmt.Sprint(n), string(value)))
+	}
+	var mu sync.Mutex
+	var failed atomic.Int64
+	store.Fail(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+		mu.Lock()
+		fails := random.IntN(100) == 0
+		mu.Unlock()
+		if fails {
+			failed.Add(1)
+			refuses(http.StatusServiceUnavailable, "SlowDown")(w, r, store)
+		} else {
+			store.ServeHTTP(w, r)
+		}
+	})
+	o.Args = store.Flags()
+	for b.Loop() {
+		s.Kill()
+		s = server.Launch(b, o)
+		awaitBase(b, s, func() {})
+		if strings.Contains(s.Log(), "full offsite backup failed") {
+			b.Fatal("the base has needed a second attempt")
+		}
+	}
+	b.ReportMetric(float64(failed.Load()), "failed-requests")
+}
+
+// awaitBase waits for a large base, and calls meanwhile again and again.
+func awaitBase(b *testing.B, s *server.Server, meanwhile func()) {
+	server.Await(b, "the base", 10*time.Minute, func() error {
+		meanwhile()
+		if !strings.Contains(s.Log(), "began a chain") {
+			return errors.New("not yet")
+		}
+		return nil
+	})
 }

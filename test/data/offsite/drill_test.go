@@ -3,8 +3,11 @@
 package offsite
 
 import (
+	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -36,8 +39,12 @@ func TestStagingDoesNotJoinProduction(t *testing.T) {
 	b := bucket.Start(t)
 	production := managed.Start(t, 3, b.Flags()...)
 	token := production[0].Token(t)
-	members := func() string { return production[0].Pando(t, "member", "list") }
-	server.Until(t, "three voters", func() bool { return !strings.Contains(members(), "learner") })
+	members := func() []string { // their IDs
+		return regexp.MustCompile(`(?m)^[0-9a-f]{8,16}\b`).FindAllString(production[0].Pando(t, "member", "list"), -1)
+	}
+	server.Until(t, "three voters", func() bool {
+		return !strings.Contains(production[0].Pando(t, "member", "list"), "role=")
+	})
 	lost := production[2]
 	lost.Kill()
 	before := members()
@@ -55,8 +62,8 @@ func TestStagingDoesNotJoinProduction(t *testing.T) {
 	for _, m := range staging {
 		expectWaiting(t, m.Server)
 	}
-	if after := members(); after != before {
-		t.Fatalf("the members have changed from\n%sto\n%s", before, after)
+	if after := members(); len(before) != 3 || !slices.Equal(after, before) {
+		t.Fatalf("the members have changed from %v to %v", before, after)
 	}
 
 	// The member itself returns with the same flag, after it has lost its disk.
@@ -66,16 +73,40 @@ func TestStagingDoesNotJoinProduction(t *testing.T) {
 	lost.Await(t)
 }
 
+// listsAwaitAnUpload delays each list of all chains until the next upload, so that a busy machine
+// cannot make a leader seem silent.
+func listsAwaitAnUpload() bucket.Fault {
+	uploaded := make(chan struct{})
+	return func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+		if query := r.URL.Query(); query.Get("prefix") == "pando/" && !query.Has("start-after") {
+			select {
+			case <-uploaded:
+			case <-r.Context().Done():
+			}
+		}
+		store.ServeHTTP(w, r)
+		for waiting := r.Method == http.MethodPut; waiting; {
+			select {
+			case uploaded <- struct{}{}:
+			default:
+				waiting = false
+			}
+		}
+	}
+}
+
 // Production is idle, and staging cannot reach the address that it advertises.
 func TestStagingInAnotherNetwork(t *testing.T) {
 	t.Parallel()
 	b, elsewhere := bucket.Start(t), "http://"+server.FreeAddr(t)
 	production := single(t, b, "--initial-advertise-peer-urls", elsewhere, "--initial-cluster", "default="+elsewhere)
+	b.Fail(listsAwaitAnUpload())
 	staging := server.Launch(t, server.Options{Args: b.Flags("--restore=latest")})
 	staging.AwaitLog(t, "has been quiet", drillRecipe)
 	awaitSigns(t, b)
 	expectWaiting(t, staging)
 	staging.Kill()
+	b.Fail(nil)
 
 	dir := filepath.Join(t.TempDir(), "data")
 	out, _ := server.TryPando(t, "restore", b.URL, "--backup-key", b.Key, "--data-dir", dir, "--at", "latest")

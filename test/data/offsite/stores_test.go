@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -14,6 +15,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -138,16 +140,14 @@ func TestRequestsOfAnIdleRound(t *testing.T) {
 		mu.Unlock()
 		store.ServeHTTP(w, r)
 	})
-	var rounds []string // each ends with its sign of life
-	server.Until(t, "idle rounds", func() bool {
+	// The first rounds may overlap with the work that follows the base.
+	server.Eventually(t, "two idle rounds of at most three requests", func() error {
 		mu.Lock()
 		defer mu.Unlock()
-		rounds = strings.SplitAfter(strings.Join(requests, " "), http.MethodPut)
-		return len(rounds) > 4
-	})
-	for _, round := range rounds[2:4] { // the first ones may overlap with the work after the base
-		if len(strings.Fields(round)) > 3 {
-			t.Errorf("a round has the requests %s", round)
+		all := strings.Join(requests, " ")
+		if !regexp.MustCompile(`PUT( GET){0,2} PUT( GET){0,2} PUT`).MatchString(all) {
+			return errors.New("the requests are " + all)
 		}
-	}
+		return nil
+	})
 }
