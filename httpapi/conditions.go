@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"net/http"
-	"strconv"
 	"strings"
 
 	"pando/store"
@@ -10,24 +9,44 @@ import (
 
 const causePrevTag = `"prevTag" is compared only in a transaction: send the operation to ` + txnRoute
 
-// conditionHeaders make a write conditional (RFC 9110, section 13.1).
-var conditionHeaders = [...]string{"If-Match", "If-None-Match", "If-Unmodified-Since"}
+// conditionHeaders make a write conditional (RFC 9110, section 13.1). If-Unmodified-Since does not,
+// because nothing here has a modification date.
+var conditionHeaders = [...]string{"If-Match", "If-None-Match"}
+
+// conditionOf returns the value of a condition header. An empty header is the same as none.
+func conditionOf(r *http.Request, name string) string {
+	return strings.Trim(strings.Join(r.Header[name], ","), ", ")
+}
 
 // addConditions turns the conditions in the headers of a write into those of its command, and
 // reports whether there are any. It refuses what a command cannot express.
-func addConditions(r *http.Request, c *store.Command) (added bool, _ *store.Error) {
+func addConditions(r *http.Request, c *store.Command, v *store.View) (added bool, _ *store.Error) {
 	for _, name := range conditionHeaders {
-		values := r.Header[name]
-		if values == nil {
+		value := conditionOf(r, name)
+		if value == "" || (name == "If-None-Match" && matchesNoMore(r, c, v)) {
 			continue
 		}
-		if !addCondition(c, name, strings.Join(values, ",")) {
+		if !addCondition(c, name, value) {
 			return false, store.NewError(store.CodeCompareFailed, "this "+name+" cannot be compared: "+
 				"use prevIndex or prevExist for a key, and prevTag in "+txnRoute+" for a directory", 0)
 		}
 		added = true
 	}
 	return added, nil
+}
+
+// matchesNoMore reports whether a key has none of the tags in If-None-Match, and can never get one.
+// A key only ever gets indexes above that of v, so the command needs no condition then.
+func matchesNoMore(r *http.Request, c *store.Command, v *store.View) bool {
+	known := knownTags(r.Header["If-None-Match"])
+	n, _ := v.Lookup(c.Path)
+	switch {
+	case known.isEmpty():
+		return true
+	case known.hasStar() || known.newest() > v.Index:
+		return false
+	}
+	return n == nil || (!n.Dir() && !known.has(n.Modified()))
 }
 
 // addCondition reports whether the store will compare the condition, beside those that c has.
@@ -44,9 +63,8 @@ func addCondition(c *store.Command, name, value string) bool {
 		c.PrevExist = new(true)
 		return true
 	}
-	tag := strings.Trim(value, `"`) // a shell drops the quotes
-	index, _ := strconv.ParseUint(tag, 10, 64)
-	if index == 0 || decimal(index) != tag || c.PrevIndex != 0 && c.PrevIndex != index {
+	index := indexIn(value)
+	if index == 0 || (c.PrevIndex != 0 && c.PrevIndex != index) {
 		return false
 	}
 	c.PrevIndex = index
@@ -65,7 +83,7 @@ func asFailedCondition(e *store.Error) *store.Error {
 // unconditional is the precheck of all routes but the keys: nothing that they change has an ETag.
 func unconditional(w http.ResponseWriter, r *http.Request) bool {
 	for _, name := range conditionHeaders {
-		if r.Header[name] != nil && !isRead(r) {
+		if conditionOf(r, name) != "" && !isRead(r) {
 			writeMessage(w, http.StatusPreconditionFailed, name+" cannot be compared on this route")
 			return false
 		}

@@ -99,7 +99,7 @@ func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Comma
 		return err
 	}
 	var refused *store.Error
-	if p.conditional, refused = addConditions(r, c); refused != nil {
+	if p.conditional, refused = addConditions(r, c, v); refused != nil {
 		return refused
 	}
 	if p.ttl.outdates(c) {

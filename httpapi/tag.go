@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"net/http"
+	"strconv"
 	"strings"
 
 	"pando/auth"
@@ -30,7 +31,7 @@ func (h *handler) tagOf(r *http.Request, c *store.Command, a *additions, v *stor
 // unchanged sets the ETag of an answer, and reports whether the client has named it. That of a key
 // is its modified index. A directory has one only if its tag was asked for.
 func unchanged(w http.ResponseWriter, r *http.Request, n *store.Node, tag string) bool {
-	known := r.Header["If-None-Match"]
+	known := knownTags(r.Header["If-None-Match"])
 	if known != nil && !n.Dir() {
 		tag = decimal(n.Modified())
 	}
@@ -39,15 +40,60 @@ func unchanged(w http.ResponseWriter, r *http.Request, n *store.Node, tag string
 	}
 	quoted := `"` + tag + `"`
 	w.Header()["Etag"] = []string{quoted}
-	for _, list := range known {
+	return known.contains(func(one string) bool {
+		return one == quoted || one == "*" || (one == tag && n.Dir()) // a shell drops the quotes
+	})
+}
+
+// knownTags are the values of If-None-Match.
+type knownTags []string
+
+// all yields each tag with its quotes. It leaves out empty tags: curl sends "" when it has none.
+func (k knownTags) all(yield func(string) bool) {
+	for _, list := range k {
 		for one := range strings.SplitSeq(list, ",") {
 			one = strings.TrimPrefix(strings.TrimSpace(one), "W/")
-			if one == quoted || one == "*" || one == tag && n.Dir() { // a shell drops the quotes
-				return true
+			if one != "" && one != `""` && !yield(one) {
+				return
 			}
 		}
 	}
+}
+
+func (k knownTags) contains(matches func(tag string) bool) bool {
+	for one := range k.all {
+		if matches(one) {
+			return true
+		}
+	}
 	return false
+}
+
+func (k knownTags) isEmpty() bool { return !k.contains(func(string) bool { return true }) }
+
+func (k knownTags) hasStar() bool { return k.contains(func(tag string) bool { return tag == "*" }) }
+
+// has reports whether a key with this modified index matches.
+func (k knownTags) has(index uint64) bool {
+	return k.contains(func(tag string) bool { return tag == "*" || indexIn(tag) == index })
+}
+
+// newest returns the highest index among the tags, or 0.
+func (k knownTags) newest() (index uint64) {
+	for one := range k.all {
+		index = max(index, indexIn(one))
+	}
+	return index
+}
+
+// indexIn returns the modified index that a key's tag stands for, and 0 for any other text.
+func indexIn(tag string) uint64 {
+	tag = strings.Trim(tag, `"`) // a shell drops the quotes
+	index, err := strconv.ParseUint(tag, 10, 64)
+	if err != nil || tag[0] == '0' {
+		return 0
+	}
+	return index
 }
 
 // dir appends what makes a node a directory.
