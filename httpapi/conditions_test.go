@@ -77,3 +77,40 @@ func TestNoConditionIsIgnored(t *testing.T) {
 		}
 	}
 }
+
+func TestConditionsInTheBodyOfADelete(t *testing.T) {
+	const multipart = "--b\r\nContent-Disposition: form-data; name=\"prevIndex\"\r\n\r\n3\r\n--b--\r\n"
+	for _, c := range []struct {
+		target, body string
+		status       int
+		text         string
+	}{
+		{"/d/k", "prevIndex=4", 200, `"compareAndDelete"`},
+		{"/d/k", "prevValue=prevIndex+holder", 200, `"compareAndDelete"`},
+		{"/d/k", "prevIndex=3", 412, "[3 != 4]"},
+		{"/d/k", "other=1&prevValue=other", 412, "[other != prevIndex holder]"},
+		{"/d/k", "other=" + strings.Repeat("x", 2*chunkSize) + "&prevIndex=3", 412, "[3 != 4]"},
+		{"/d/k", multipart, 412, "[3 != 4]"},
+		{"/d/k?prevIndex=3", "prevIndex=4", 412, "[3 != 4]"},
+		{"/d/k?prevIndex=4", "prevValue=other", 412, "[other != "},
+		{"/d/k", "prevIndex=x", 400, `"errorCode":203`},
+		{"/d/k", "prevValue=", 400, `"errorCode":201`},
+		{"/d/k", `{"prevIndex":3}`, 400, "is not a form"},
+		{"/d/k", "prevValue=a;b", 400, "is not a form"},
+		{"/d/k?prevIndex=4", `{"prevIndex":4}`, 200, `"compareAndDelete"`},
+
+		// Nothing else counts.
+		{"/d", "recursive=true&dir=true", 403, `"errorCode":102`},
+		{"/d/k", "ttl=x&wait=true&prevExist=false", 200, `"delete"`},
+		{"/d/k", "%zz;", 200, `"delete"`},
+		{"/d/k", "{}", 200, `"delete"`},
+	} {
+		g := newRig(t, Options{})
+		g.do("PUT", "/v2/keys/d/k", "value=prevIndex+holder")
+		w := g.do("DELETE", keysRoute+c.target, c.body)
+		deleted := g.do("GET", "/v2/keys/d/k", "").Code == 404
+		if w.Code != c.status || !strings.Contains(w.Body.String(), c.text) || deleted != (c.status == 200) {
+			t.Errorf("%s with %.50q: %d %s, deleted: %v", c.target, c.body, w.Code, w.Body, deleted)
+		}
+	}
+}

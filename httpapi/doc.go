@@ -9,6 +9,7 @@
 //	keys.go      serveKey calls the steps below: parse, authorize, execute
 //	body.go      reads the body in bounded memory
 //	form.go      finds the parameters in it, in whatever form a client sends them
+//	deletebody.go  finds the conditions in the body of a DELETE
 //	request.go   makes a store.Command of method, key, query and form (params.go), or an error
 //	auth.go      asks package access whether the client may do that, on all routes
 //	costs.go     waits for a place, if the cost of the route needs one
@@ -25,7 +26,6 @@
 //	past.go      a read of an earlier state
 //	watch.go     a watch: waits for events, without a goroutine if package front serves the request
 //	stream.go    makes one chunk of each event; leaderless.go ends watches on a member that is cut off
-//	ignored.go   warns of conditions in the body of a DELETE
 //	headers.go   the X-Etcd and X-Raft headers of an answer
 //	errors.go    makes an answer of an error; nothing else does
 //	audit.go     whose request it is, and whether it was refused; /v2/history and /v2/top

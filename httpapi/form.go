@@ -22,7 +22,7 @@ const (
 	maxBoundary = 70
 )
 
-// form is the body of a PUT or POST as parameters. The zero form is that of no body.
+// form is the body of a write as parameters. The zero form is that of no body.
 //
 // etcd reads a body only if its content type is that of an urlencoded form. Pando reads others too,
 // but gives the query precedence over them, so that each request that etcd understands means the
@@ -30,18 +30,21 @@ const (
 type form struct {
 	body
 	pairs      string  // the urlencoded form
-	fields     *params // the fields of a multipart form; nil if it is none
+	fields     *params // of a multipart form, or the conditions of a DELETE; otherwise nil
 	afterQuery bool    // the query has precedence over pairs
 	// notAForm is set if the body holds no parameter. The request is refused if it would write a
 	// value that it does not give.
 	notAForm bool
 }
 
-// readForm reads the whole body of a PUT or POST, whatever its type: a request that breaks off must
-// not write anything.
+// readForm reads the whole body of a write, whatever its type: a request that breaks off must not
+// write anything.
 func (h *handler) readForm(w http.ResponseWriter, r *http.Request, f *form) error {
-	if r.Method != http.MethodPut && r.Method != http.MethodPost {
+	if isRead(r) {
 		return nil
+	}
+	if r.Method == http.MethodDelete {
+		return f.readConditions(w, r, h.Limits.BodyBytes)
 	}
 	declared, err := declaresForm(r.Header["Content-Type"])
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/go-chi/chi/v5"
 	"go.uber.org/zap"
-	"golang.org/x/time/rate"
 
 	"pando/internal/guard/access"
 	"pando/internal/guard/budget"
@@ -25,7 +24,6 @@ type handler struct {
 	clusterID    []string // the header's value
 	bodies       allowance
 	slow         *slowlog.Log
-	ignored      rate.Sometimes // see checkBodyOfDelete
 	keysAnswered func(method string, status int, took time.Duration)
 }
 

@@ -95,9 +95,6 @@ func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Comma
 	case c.Method == http.MethodGet, c.Method == http.MethodHead:
 		return h.read(w, r, c, a, v, p)
 	}
-	if err := h.checkBodyOfDelete(r, c); err != nil {
-		return err
-	}
 	var refused *store.Error
 	if p.conditional, refused = addConditions(r, c, v); refused != nil {
 		return refused

@@ -88,13 +88,10 @@ func TestHeadTellsTheLengthOfGet(t *testing.T) {
 	}
 }
 
-func TestBodiesOfOtherMethodsAreNotLookedAt(t *testing.T) {
+func TestTheBodyOfAGetIsNotLookedAt(t *testing.T) {
 	g := newRig(t, Options{})
 	g.do("PUT", "/v2/keys/k", "value=a")
 	if w := g.do("GET", "/v2/keys/k", "recursive=maybe"); w.Code != 200 {
-		t.Error(w.Body)
-	}
-	if w := g.do("DELETE", "/v2/keys/k", "prevValue=b"); w.Code != 200 {
 		t.Error(w.Body)
 	}
 }

@@ -32,7 +32,7 @@ type Limits struct {
 	HeaderTimeout time.Duration
 	// IdleTimeout is how long a connection may wait for its next request.
 	IdleTimeout time.Duration
-	// BodyBytes is how long the body of a PUT or POST may be. Beyond that the answer is 400, error
+	// BodyBytes is how long the body of a write may be. Beyond that the answer is 400, error
 	// 210.
 	BodyBytes int64
 	// Streams is how many requests an HTTP/2 connection may have at a time; a watch is one. Further

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"go.uber.org/zap"
-	"golang.org/x/time/rate"
 
 	"pando/auth"
 	"pando/eventhistory"
@@ -171,7 +170,6 @@ func New(s Server, o Options) http.Handler {
 		Options:      o,
 		server:       s,
 		slow:         slowlog.New(o.Slow, o.Logger),
-		ignored:      rate.Sometimes{First: 10, Interval: 10 * time.Second},
 		cors:         newCORS(o.CORS),
 		clusterID:    []string{hexID(s.ClusterID())},
 		bodies:       allowance{limit: min(bodyBudget, memory.OfProcess().Bodies())},
