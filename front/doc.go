@@ -20,7 +20,7 @@
 // # The way of a watch
 //
 // The handler calls Park instead of writing the whole response. Then the connection is parked: it
-// has no goroutine and no buffer until something happens to it.
+// has no goroutine and no buffer until something happens to it. With ParkUnanswered the head waits too.
 //
 //	parked.go     the response: what it writes, and when
 //	parking.go    parks a connection, and goes on with it when it is woken or its client does something

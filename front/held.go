@@ -26,9 +26,13 @@ func (w *response) Hold(write func(http.ResponseWriter) (done bool)) {
 	w.parked = &parkedResponse{write: write, end: func() {}, held: w.exchange}
 }
 
-// WillWait is called by the write function of a held response before it does something that may
-// take long. Other responses do not wait for this one then.
-func (w *response) WillWait() { w.worker.leavePool() }
+// WillWait is called by the write function of a held or parked response before it does something
+// that may take long. Other responses do not wait for this one then.
+func (w *response) WillWait() {
+	if w.worker != nil {
+		w.worker.leavePool()
+	}
+}
 
 // isHeld reports whether the connection's response is held. The owner calls it.
 func (c *conn) isHeld() bool { return c.pending != nil && c.pending.held != nil }

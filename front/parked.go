@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// parkedResponse is a response that waits for something to happen. Its head has been sent, unless it is held.
+// parkedResponse is a response that waits for something to happen. Its head has been sent, unless
+// it is held or unanswered.
 type parkedResponse struct {
 	held  *exchange // of which nothing has been answered; nil if the head has been sent
 	write func(http.ResponseWriter) (done bool)
@@ -13,6 +14,7 @@ type parkedResponse struct {
 	// What the head says about the rest: the connection closes after the response, the body comes
 	// in chunks, there is none because the request was a HEAD, the status.
 	closeAfter, chunked, isHead bool
+	unanswered                  bool // set by ParkUnanswered
 	status                      int
 }
 
@@ -36,11 +38,20 @@ func (w *response) Park(write func(http.ResponseWriter) (done bool), end func())
 	w.parked = &parkedResponse{write: write, end: end}
 }
 
+// ParkUnanswered is Park for a response whose status is not known yet. Nothing is sent until one
+// call of write sets the header and writes the whole response. Unlike Hold, it keeps nothing of the
+// request or the header, and notices a client that goes away.
+func (w *response) ParkUnanswered(write func(http.ResponseWriter) (done bool), end func()) {
+	w.parked = &parkedResponse{write: write, end: end, unanswered: true}
+}
+
 // startParked sends the head of a parked response, and what there is to write already.
 func (w *response) startParked() nextStep {
 	c := w.conn
 	c.pending, w.parked = w.parked, nil
-	w.commitHead()
+	if !c.pending.unanswered {
+		w.commitHead()
+	}
 	c.pending.closeAfter, c.pending.chunked = w.closeAfter, w.chunked
 	c.pending.isHead, c.pending.status = w.isHead, w.status
 	return w.writeParked()
@@ -72,7 +83,7 @@ func (c *conn) writePending(by *worker) (next nextStep) {
 	if x == nil {
 		x = exchangePool.Get().(*exchange)
 		w := &x.response
-		w.conn, w.headWritten = c, true
+		w.conn, w.headWritten, w.closeAfter = c, !c.pending.unanswered, c.pending.closeAfter
 		w.status, w.chunked, w.isHead = c.pending.status, c.pending.chunked, c.pending.isHead
 	}
 	x.response.worker, x.response.inPoller = by, false

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -389,4 +390,55 @@ func TestWhatIsHeardIsRead(t *testing.T) {
 	}
 	c.Close()
 	g.eventually("it has left", func() bool { return g.open.Load() == 0 })
+}
+
+// An unanswered response sends nothing until it is complete, and then chooses its status.
+func TestUnansweredResponses(t *testing.T) {
+	var ready atomic.Bool
+	var ended atomic.Int32
+	wakes := make(chan func(), 1)
+	g := newRig(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		p := w.(*response)
+		p.ParkUnanswered(func(w http.ResponseWriter) bool {
+			if !ready.Load() {
+				return false
+			}
+			w.(*response).WillWait()
+			http.Error(w, "late", http.StatusTeapot)
+			return true
+		}, func() { ended.Add(1) })
+		wakes <- p.Waker()
+	}), Options{})
+	begin := func(fields string) (*client, func()) {
+		ready.Store(false)
+		c := g.dial()
+		c.send("GET / HTTP/1.1\r\nHost: h\r\n" + fields + "\r\n")
+		wake := <-wakes
+		wake() // too early
+		g.eventually("it is parked", func() bool { return g.parked() == 1 })
+		return c, wake
+	}
+
+	left, _ := begin("")
+	_ = left.CloseWrite()
+	left.ends()
+	for _, fields := range []string{"Connection: close\r\n", ""} {
+		c, wake := begin(fields)
+		ready.Store(true)
+		wake()
+		resp := c.head()
+		body, err := io.ReadAll(resp.Body)
+		if resp.StatusCode != http.StatusTeapot || string(body) != "late\n" || resp.Close != (fields != "") {
+			t.Errorf("%q: %s %q, %v, closes: %v", fields, resp.Status, body, err, resp.Close)
+		}
+		if resp.Close {
+			c.ends()
+		} else {
+			c.send(get("/")) // which is answered by the first call of write
+			c.hears("late\n")
+		}
+	}
+	if n := ended.Load(); n != 4 {
+		t.Errorf("%d of 4 responses have ended", n)
+	}
 }

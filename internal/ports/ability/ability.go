@@ -65,6 +65,9 @@ type ParkingWriter interface {
 	// once and after each wake, until it returns true: then the response is complete. end is called
 	// once, when the response is complete or the client has gone.
 	Park(write func(http.ResponseWriter) (done bool), end func())
+	// ParkUnanswered is Park for a response whose head has to wait too. The call of write that
+	// returns true sets the whole header, and writes the response. Earlier calls write nothing.
+	ParkUnanswered(write func(http.ResponseWriter) (done bool), end func())
 }
 
 // ChunkingWriter is an http.ResponseWriter that can make one chunk of several writes, as those of
