@@ -232,6 +232,14 @@ func (h *Hub) Events() []*Event {
 	return events
 }
 
+// WakeAll wakes every watcher that waits, without an event, so that its owner can check for other
+// reasons to end.
+func (h *Hub) WakeAll() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.eachParked((*Watcher).signal)
+}
+
 // Stop ends all watches with ErrStopped, now and later. An event that was handed over before still comes first.
 func (h *Hub) Stop() {
 	h.mu.Lock()

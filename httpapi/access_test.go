@@ -39,7 +39,7 @@ func mayRequest(p access.Passwords, login, request string) bool {
 	switch {
 	case !p.Any(), is(`GET /v2/(members|auth/enable)`):
 		return true
-	case is(`/v2/keys`):
+	case is(`/v2/(keys|raw)`):
 		return !p.V2 || root2
 	case is(`/v2/auth`):
 		return root2 || root3 && !p.V2

@@ -205,9 +205,10 @@ type claim struct {
 }
 
 func claimOf(who auth.Credentials, r *http.Request, c *store.Command, a *additions) claim {
+	key, _ := keyAsSent(r.URL.Path)
 	return claim{
 		who:  who,
-		want: auth.Want{Key: strings.TrimPrefix(r.URL.Path, keysRoute), Write: !isRead(r), Recursive: c.Recursive},
+		want: auth.Want{Key: key, Write: !isRead(r), Recursive: c.Recursive},
 		path: c.Path, targets: a.targets(),
 		// A PUT can give a directory a TTL, which removes all that is below it.
 		subtree: c.Recursive || r.Method == http.MethodPut || r.Method == http.MethodDelete,
@@ -257,10 +258,10 @@ func (p *permit) memory() int {
 	return len(p.want.Key) + len(p.who.User) + len(p.who.Password)
 }
 
-// holds reports whether the watch may show what has been published so far. It never waits.
-func (p *permit) holds(h *handler) bool {
+// renew returns nil if the watch may show what has been published so far. With who.NoWait it never waits.
+func (p *permit) renew(h *handler) error {
 	if !h.Guard.Outdated(p.at) {
-		return true
+		return nil
 	}
 	v, err := h.authorize(access.WithV2, func(v *store.View, now access.State) error {
 		return p.check(context.Background(), h.Guard, v, now)
@@ -268,7 +269,7 @@ func (p *permit) holds(h *handler) bool {
 	if err == nil {
 		p.at = v.RaftIndex
 	}
-	return err == nil
+	return err
 }
 
 // authorize returns the View by which allow has accepted a request. If users or roles change while

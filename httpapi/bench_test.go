@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -63,6 +64,29 @@ func BenchmarkGet(b *testing.B) {
 		g := newRig(b, Options{})
 		g.fill(keys)
 		b.Run(fmt.Sprintf("keys=%d", keys), func(b *testing.B) { benchmark(b, g, "GET", "/v2/keys/d0/500", "") })
+	}
+}
+
+// lean is silent, and takes header fields as package front does.
+type lean struct {
+	silent
+	fields []byte
+}
+
+func (l *lean) FieldBuffer() []byte    { return l.fields[:0] }
+func (l *lean) SetFields(lines []byte) { l.fields = lines }
+
+func BenchmarkGetOnEachRoute(b *testing.B) {
+	g := newRig(b, Options{})
+	g.fill(sizes[0])
+	for _, route := range []string{"keys", "raw"} {
+		b.Run(route, func(b *testing.B) {
+			r, w := httptest.NewRequest("GET", "/v2/"+route+"/d0/500", nil), &lean{}
+			b.ReportAllocs()
+			for b.Loop() {
+				g.handler.ServeHTTP(w, r)
+			}
+		})
 	}
 }
 

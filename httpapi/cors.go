@@ -9,42 +9,51 @@ import (
 var (
 	corsMethods = []string{"POST, GET, OPTIONS, PUT, DELETE"}
 	corsHeaders = []string{"accept, content-type, authorization"}
-	corsAny     = []string{"*"}
+
+	// A page needs the tags of rawRoute.
+	corsRawHeaders = []string{corsHeaders[0] + ", if-match, if-none-match"}
+	corsRawExposed = []string{"ETag"}
 )
 
-// cors says which origins get the CORS headers (docs/dev/spec/keys.md, section 17). The zero value gives them to
-// nobody.
-type cors struct {
-	any     bool
-	origins []string
-}
+// cors lists the origins that get the CORS headers (docs/dev/spec/keys.md, section 17). If all do, it
+// is "*" alone. The zero value gives them to nobody.
+type cors []string
 
-func newCORS(list []string) cors {
-	var c cors
+func newCORS(list []string) (c cors) {
 	for _, o := range list {
-		if o = strings.TrimSpace(o); o != "" {
-			c.any = c.any || o == "*"
-			c.origins = append(c.origins, o)
+		o = strings.TrimSpace(o)
+		if o == "*" {
+			return cors{o}
+		}
+		if o != "" {
+			c = append(c, o)
 		}
 	}
 	return c
 }
 
-func (c *cors) set(h http.Header, r *http.Request) {
-	switch {
-	case len(c.origins) == 0:
-		return
-	case c.any:
-		h["Access-Control-Allow-Origin"] = corsAny
-	default:
-		origin := r.Header["Origin"]
-		if len(origin) == 0 || !slices.Contains(c.origins, origin[0]) {
-			return
-		}
-		h["Access-Control-Allow-Origin"] = []string{origin[0]}
+func (c cors) set(h http.Header, r *http.Request) {
+	if len(c) > 0 {
+		c.allow(h, c.find(r), isRaw(r.URL.Path))
 	}
+}
+
+// find returns the position of the entry that admits the origin of a request, or -1.
+func (c cors) find(r *http.Request) int {
+	return slices.IndexFunc(c, func(o string) bool { return o == "*" || o == r.Header.Get("Origin") })
+}
+
+// allow sets the CORS headers for a result of find.
+func (c cors) allow(h http.Header, origin int, raw bool) {
+	if origin < 0 {
+		return
+	}
+	h["Access-Control-Allow-Origin"] = c[origin : origin+1 : origin+1]
 	h["Access-Control-Allow-Methods"] = corsMethods
 	h["Access-Control-Allow-Headers"] = corsHeaders
+	if raw {
+		h["Access-Control-Allow-Headers"], h["Access-Control-Expose-Headers"] = corsRawHeaders, corsRawExposed
+	}
 }
 
 // WithCORS adds the CORS headers of a client port to what h answers, and answers OPTIONS itself, as the client port does. For

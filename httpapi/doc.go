@@ -25,6 +25,7 @@
 //	find.go      searches by name, path and value, counts, and excerpts of values
 //	past.go      a read of an earlier state
 //	watch.go     a watch: waits for events, without a goroutine if package front serves the request
+//	raw.go       /v2/raw: the same steps for a value without JSON; rawwait.go waits for a key
 //	stream.go    makes one chunk of each event; leaderless.go ends watches on a member that is cut off
 //	headers.go   the X-Etcd and X-Raft headers of an answer
 //	errors.go    makes an answer of an error; nothing else does

@@ -23,6 +23,9 @@ func (h *handler) fail(w http.ResponseWriter, r *http.Request, err error) int {
 	failure := failureOf(err)
 	var cleared *eventhistory.ClearedError
 	status := http.StatusInternalServerError
+	if isRaw(r.URL.Path) {
+		w.Header()["Cache-Control"] = noStore
+	}
 	switch {
 	case errors.Is(err, errNotServed):
 		http.Error(w, err.Error(), http.StatusNotFound)

@@ -18,6 +18,7 @@ func heads(f *testing.F) {
 		"/v2/keys/k?recursive=true&quorum=true", "/v2/keys/k?wait=true&waitIndex=2", "/v2/members", "/v2/members/c1", "/v2/members/leader",
 		"/v2/machines", "/v2/auth/enable", "/v2/stats/self", "/health", "/version", "/members", "/raft/probing", "//a/../b", "*",
 		"http://h/v2/keys?sorted=true", "/v2/keys/%ff%00?prevValue=%zz;",
+		"/v2/raw/k?ttl=5", "/v2/raw/k?quorum=true", "/v2/raw/none?wait=true",
 	} {
 		for _, rest := range []string{
 			"Host: h\r\nContent-Length: 0\r\n\r\n",

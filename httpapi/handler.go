@@ -49,7 +49,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return // 200 without a body, for any path
 	}
 	if isUnclean(r.URL.Path) && r.Method != http.MethodConnect { // which need not have a path
-		redirectToClean(w, r)
+		h.answerUnclean(w, r)
 		return
 	}
 	switch r.Method {
@@ -118,8 +118,10 @@ func (h *handler) routes() http.Handler {
 			h.serveKey(w, r, key)
 		}
 	}
-	unobserved("/v2/keys", keys)
-	unobserved("/v2/keys/*", keys)
+	for _, route := range []string{keysRoute, rawRoute} {
+		unobserved(route, keys)
+		unobserved(route+"/*", keys)
+	}
 	if _, ok := h.server.(txn.Transactor); ok {
 		handle(txnRoute, "txn", h.serveTxn, only(http.MethodPost))
 	}

@@ -18,13 +18,17 @@ var keysMethods = []string{"HEAD,GET,PUT,POST,DELETE"}
 
 // serveKey answers a request for a key, "" for the root: docs/dev/spec/keys.md, section 5.
 func (h *handler) serveKey(w http.ResponseWriter, r *http.Request, key string) {
-	switch r.Method {
-	case http.MethodHead, http.MethodGet, http.MethodPut, http.MethodPost, http.MethodDelete:
-	default:
+	raw := isRaw(r.URL.Path)
+	switch {
+	case r.Method == http.MethodGet, r.Method == http.MethodPut, r.Method == http.MethodHead:
+	case raw:
+		notAllowed(w, rawMethods)
+		return
+	case r.Method != http.MethodPost && r.Method != http.MethodDelete:
 		notAllowed(w, keysMethods)
 		return
 	}
-	p := progress{started: h.Now()}
+	p := progress{started: h.Now(), raw: raw}
 	f := form{body: body{budget: &h.bodies, shared: h.Budget}}
 	defer f.release()
 	c, err := h.parseRequest(w, r, key, &f, &p)
@@ -55,7 +59,14 @@ func (h *handler) serveKey(w http.ResponseWriter, r *http.Request, key string) {
 // parseRequest reads the body of a request, and makes a command of the request.
 func (h *handler) parseRequest(w http.ResponseWriter, r *http.Request, key string, f *form, p *progress) (store.Command, error) {
 	now := p.started
-	if err := h.readForm(w, r, f); err != nil {
+	var value string
+	var err error
+	if p.raw {
+		value, err = h.readRawRequest(w, r, f)
+	} else {
+		err = h.readForm(w, r, f)
+	}
+	if err != nil {
 		return store.Command{}, err
 	}
 	if awaitsBody(r) {
@@ -66,6 +77,9 @@ func (h *handler) parseRequest(w http.ResponseWriter, r *http.Request, key strin
 	c, refused := parse(r.Method, key, r.URL.RawQuery, f, p.ttl.at)
 	if refused != nil {
 		return c, refused
+	}
+	if p.raw {
+		c.Val = value
 	}
 	return c, nil
 }
@@ -81,14 +95,13 @@ func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Comma
 		return err
 	}
 	switch {
+	case p.raw && isRead(r):
+		return h.readRaw(w, r, c, a, v, p)
 	case c.Method == http.MethodGet && c.Quorum:
-		if err := h.server.ReadBarrier(detachedContext(r)); err != nil {
+		v, err = h.quorumView(w, r, c, a, p)
+		if err != nil {
 			return err
 		}
-		if v, _, err = h.authorizeKey(w, r, c, a, true); err != nil { // by what is known now
-			return err
-		}
-		p.executed = h.Now().Sub(p.started)
 		return h.read(w, r, c, a, v, p)
 	case c.Wait:
 		return h.watch(w, r, c, a, permitFor(r, c, a, v), p.client)
@@ -99,6 +112,9 @@ func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Comma
 	if p.conditional, refused = addConditions(r, c, v); refused != nil {
 		return refused
 	}
+	if p.raw && updatesDirectory(c, v) {
+		return store.NewError(store.CodeNotFile, c.Path, v.Index)
+	}
 	if p.ttl.outdates(c) {
 		if err := h.restamp(r, p.ttl, c); err != nil {
 			return err
@@ -106,6 +122,17 @@ func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Comma
 	}
 	c.AsOf, c.Caller = v.RaftIndex, p.client
 	return h.write(w, r, c, p)
+}
+
+// quorumView returns a View that has every write which was acknowledged before the call, if the
+// client may still read by that View.
+func (h *handler) quorumView(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, p *progress) (*store.View, error) {
+	if err := h.server.ReadBarrier(detachedContext(r)); err != nil {
+		return nil, err
+	}
+	v, _, err := h.authorizeKey(w, r, c, a, true)
+	p.executed = h.Now().Sub(p.started)
+	return v, err
 }
 
 // authorizeAndCount first waits until keys are served. After errMustWait nothing has been
@@ -125,7 +152,7 @@ func (h *handler) authorizeAndCount(w http.ResponseWriter, r *http.Request, c *s
 	}
 	if err == nil && r.Method == http.MethodGet && !mayWait(w) {
 		p.found, _ = v.Lookup(c.Path)
-		if c.Quorum || c.Wait || a != nil || p.found != nil && isLong(p.found) {
+		if c.Quorum || c.Wait || a != nil || (p.found != nil && isLong(p.found)) || (p.raw && isBehind(v, r)) {
 			return nil, errMustWait
 		}
 	}

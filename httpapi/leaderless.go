@@ -7,11 +7,22 @@ import (
 	"pando/internal/ports/ability"
 )
 
+// errNoLeader refuses what only a member with a leader can answer. Proxies and clients know the text.
+var errNoLeader = &Failure{Status: http.StatusServiceUnavailable, Cause: "etcdserver: no leader"}
+
+// led returns a context that ends when the member has long had no leader.
+func (h *handler) led() context.Context {
+	if s, ok := h.server.(ability.LedServer); ok {
+		return s.Led()
+	}
+	return context.Background()
+}
+
 // ledFor returns the context with which a watch ends. Heartbeats tell a client that its watch is
 // current, and a member without a leader cannot know that. Other watches wait there, as in etcd.
 func (h *handler) ledFor(a *additions) context.Context {
-	if s, ok := h.server.(ability.LedServer); ok && a != nil && a.heartbeat > 0 {
-		return s.Led()
+	if a != nil && a.heartbeat > 0 {
+		return h.led()
 	}
 	return context.Background()
 }
@@ -20,7 +31,7 @@ func (h *handler) ledFor(a *additions) context.Context {
 // status but 200, so one that comes back gets an empty stream, and tries again.
 func refuseWithoutLeader(w http.ResponseWriter, r *http.Request, a *additions) error {
 	if !a.events || r.Header.Get("Last-Event-ID") == "" {
-		return &Failure{Status: http.StatusServiceUnavailable, Cause: "etcdserver: no leader"}
+		return errNoLeader
 	}
 	w.Header()["Content-Type"], w.Header()["Cache-Control"] = typeEvents, noCache
 	return nil

@@ -68,6 +68,7 @@ func TimingOf(ctx context.Context) *Timing {
 // progress is when a request on the keys API reached which step, for metrics and the log of slow
 // requests.
 type progress struct {
+	raw         bool // the request is for rawRoute
 	conditional bool // by a header
 	ttl         ttlStart
 	found       *store.Node // what a GET asks for, if that has been looked up
@@ -102,7 +103,11 @@ func (h *handler) observe(r *http.Request, p *progress, quorum bool) {
 	took := h.Now().Sub(p.started)
 	h.keysAnswered(method, p.status, took)
 	if h.Tracer != nil {
-		h.trace(r, keysRoute, p, took)
+		route := keysRoute
+		if p.raw {
+			route = rawRoute
+		}
+		h.trace(r, route, p, took)
 	}
 	h.logIfSlow(r, p, took)
 }

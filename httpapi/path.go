@@ -38,6 +38,16 @@ func isUnclean(p string) bool {
 	}
 }
 
+// answerUnclean does not redirect on rawRoute. Without -L, curl -f would take the redirection for
+// the value, or for a successful write.
+func (h *handler) answerUnclean(w http.ResponseWriter, r *http.Request) {
+	if isRaw(r.URL.Path) {
+		h.fail(w, r, invalidField(`the path has an empty, "." or ".." element`))
+		return
+	}
+	redirectToClean(w, r)
+}
+
 // redirectToClean answers a request with an unclean path; nothing is executed. Decoding came first,
 // so an encoded ".." is resolved here as well and can never climb out of the key space inside the
 // store.
@@ -51,13 +61,22 @@ func redirectToClean(w http.ResponseWriter, r *http.Request) {
 }
 
 // keyFromPath returns the key in a clean path, "" for the root. The key begins with a slash and
-// does not end with one. ok is false if the path is not below /v2/keys.
+// does not end with one. ok is false if the path is below neither /v2/keys nor /v2/raw.
 func keyFromPath(p string) (key string, ok bool) {
-	key, ok = strings.CutPrefix(p, keysRoute)
+	key, ok = keyAsSent(p)
 	if !ok || key != "" && key[0] != '/' {
 		return "", false
 	}
 	return strings.TrimSuffix(key, "/"), true
+}
+
+// keyAsSent returns what follows the route in a path, which is what roles match.
+func keyAsSent(p string) (key string, ok bool) {
+	key, ok = strings.CutPrefix(p, keysRoute)
+	if !ok {
+		return strings.CutPrefix(p, rawRoute)
+	}
+	return key, true
 }
 
 // tooDeep says whether a key has more elements than may be stored.

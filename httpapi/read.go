@@ -10,11 +10,7 @@ import (
 // read answers a GET or HEAD from a View: docs/dev/spec/keys.md, section 6. Headers and body come from the
 // same View, so a watch from X-Etcd-Index+1 on misses nothing.
 func (h *handler) read(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, v *store.View, p *progress) error {
-	var refused *store.Error
-	n := p.found
-	if n == nil {
-		n, refused = v.Lookup(c.Path)
-	}
+	n, refused := p.lookup(v, c.Path)
 	v.CountGet(c.Recursive, refused == nil)
 	if refused != nil {
 		return refused
@@ -57,6 +53,14 @@ func (h *handler) read(w http.ResponseWriter, r *http.Request, c *store.Command,
 	enc.end()
 	p.status, p.sent = enc.status, enc.sent
 	return nil
+}
+
+// lookup is v.Lookup, unless an earlier step has found the node.
+func (p *progress) lookup(v *store.View, path string) (*store.Node, *store.Error) {
+	if p.found != nil {
+		return p.found, nil
+	}
+	return v.Lookup(path)
 }
 
 // isLong reports whether the answer with a node has to be charged to the budget.

@@ -21,7 +21,7 @@ func (h *handler) trace(r *http.Request, route string, p *progress, took time.Du
 	if span == nil {
 		return
 	}
-	if route == keysRoute {
+	if route == keysRoute || route == rawRoute {
 		span.Stage("request", 0, p.read)
 		admitted := p.read + p.password
 		if p.password > 0 {

@@ -117,7 +117,7 @@ func (wr *watchResponse) withholds(e *eventhistory.Event) bool {
 	case wr.permit == nil:
 		return wr.Guard.Now().HidesFromV2(clientKey(e.Node.Key), false)
 	}
-	return !wr.permit.holds(wr.handler)
+	return wr.permit.renew(wr.handler) != nil
 }
 
 func (wr *watchResponse) close() {

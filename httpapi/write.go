@@ -52,6 +52,9 @@ func (h *handler) answerWrite(w http.ResponseWriter, result *store.Result, p *pr
 	if result.Err != nil {
 		return result.Err
 	}
+	if p.raw {
+		setTag(w.Header(), result.Event.Index())
+	}
 	h.setHeaders(w, result.Event.Index(), h.server.View())
 	w, release := h.pinValues(w, result.Event.Size())
 	defer release()

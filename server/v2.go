@@ -39,6 +39,7 @@ func (p *parts) v2API() http.Handler {
 		o.Page = ui.Handler(ui.Options{ReadOnly: cfg.UI == "readonly", V3: p.v3Keys}, p.status)
 	}
 	leaders := leaderless.New(m.WatchLeader, leaderPatience*cfg.Election)
+	leaders.OnLoss = m.Store.Hub().WakeAll
 	p.run(leaders.Run)
 	return httpapi.New(v2Member{p.core, member.NewTransactions(m), leaders}, o)
 }

@@ -16,6 +16,7 @@ type instantReads struct {
 // Instant only glances at the query. The handler declines a watch or a quorum read in another spelling.
 func (h instantReads) Instant(r *http.Request) bool {
 	query := r.URL.RawQuery
-	return r.ContentLength == 0 && strings.HasPrefix(r.URL.Path, "/v2/keys/") && wait.Closed(h.opened) &&
+	forKey := strings.HasPrefix(r.URL.Path, "/v2/keys/") || strings.HasPrefix(r.URL.Path, "/v2/raw/")
+	return r.ContentLength == 0 && forKey && wait.Closed(h.opened) &&
 		!strings.Contains(query, "wait") && !strings.Contains(query, "quorum=true")
 }

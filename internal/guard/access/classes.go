@@ -41,6 +41,7 @@ func Patterns() []string { return slices.Sorted(maps.Keys(routes)) }
 
 var routes = map[string]Route{
 	"/v2/keys":         {Rule{Keys, Search}, Rule{Keys, Logged}, WithV2},
+	"/v2/raw":          {Rule{Keys, Cheap}, Rule{Keys, Logged}, WithV2},
 	"/v2/txn":          {Rule{Keys, Cheap}, Rule{Keys, Logged}, WithV2},
 	"/v2/self":         {Rule{Keys, Search}, Rule{Keys, Cheap}, WithV2},
 	"/v2/past/keys":    {Rule{Keys, Replay}, Rule{Keys, Cheap}, WithV2},

@@ -12,6 +12,9 @@ import (
 
 // Watch follows the leaders of a member.
 type Watch struct {
+	// OnLoss, if not nil, is called each time that the context of Led has ended. It is set before Run.
+	OnLoss func()
+
 	leader   func() (id uint64, changed <-chan struct{})
 	patience time.Duration
 	led      atomic.Pointer[context.Context]
@@ -48,6 +51,9 @@ func (w *Watch) Run(ctx context.Context) {
 		select {
 		case <-late:
 			w.end()
+			if w.OnLoss != nil {
+				w.OnLoss()
+			}
 			wait.For(ctx, changed)
 		case <-changed:
 		case <-ctx.Done():

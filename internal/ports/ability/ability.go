@@ -12,6 +12,7 @@ import (
 // LedServer is an httpapi.Server that knows when it is cut off from the cluster.
 type LedServer interface {
 	// Led returns a context that ends when there has been no leader for longer than an election.
+	// The server then wakes all v2 watchers, so that a waiting request need not listen to the context.
 	Led() context.Context
 }
 

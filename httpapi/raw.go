@@ -1,0 +1,136 @@
+package httpapi
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"pando/store"
+)
+
+// rawRoute serves values without JSON. Its requests take the steps of serveKey, like those of keysRoute.
+const rawRoute = "/v2/raw"
+
+var (
+	rawMethods = []string{"HEAD,GET,PUT"}
+
+	rawReadParameters  = []string{"quorum", "wait", "waitTimeout"}
+	rawWriteParameters = []string{"ttl", "prevValue", "prevIndex", "prevExist"}
+)
+
+func isRaw(path string) bool { return path == rawRoute || strings.HasPrefix(path, rawRoute+"/") }
+
+// readRawRequest returns the value that a PUT sends. It refuses whatever the route would otherwise
+// ignore, so that a misspelt condition writes nothing.
+func (h *handler) readRawRequest(w http.ResponseWriter, r *http.Request, f *form) (value string, err error) {
+	allowed := rawReadParameters
+	if r.Method == http.MethodPut {
+		allowed = rawWriteParameters
+		value, err = f.readDecoded(w, r, h.Limits.BodyBytes)
+		if err != nil {
+			return "", err
+		}
+		if r.Header["Content-Range"] != nil {
+			return "", invalidField("a value cannot be written in parts: omit Content-Range")
+		}
+	}
+	for pair := range strings.SplitSeq(r.URL.RawQuery, "&") {
+		name, _, _ := strings.Cut(pair, "=")
+		if pair != "" && !slices.Contains(allowed, name) {
+			return "", invalidField("unknown parameter %.100q: a %s of %s takes %s",
+				name, r.Method, rawRoute, strings.Join(allowed, ", "))
+		}
+	}
+	return value, nil
+}
+
+// updatesDirectory reports whether the store would take a PUT of an empty value for a change of a
+// directory's TTL. The store itself refuses all other writes of a value to a directory.
+func updatesDirectory(c *store.Command, v *store.View) bool {
+	if c.Val != "" || c.PrevExist == nil || !*c.PrevExist {
+		return false
+	}
+	n, _ := v.Lookup(c.Path)
+	return n != nil && n.Dir()
+}
+
+// isBehind reports whether the client has seen a later state than v, by its tag.
+func isBehind(v *store.View, r *http.Request) bool {
+	return knownTags(r.Header["If-None-Match"]).newest() > v.Index
+}
+
+// readRaw answers a GET or HEAD, or begins its wait. If the member is still behind the client's tag
+// after a quorum read, the cluster has been restored, and the current value is the answer.
+func (h *handler) readRaw(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, v *store.View, p *progress) (err error) {
+	if c.Quorum || isBehind(v, r) {
+		if c.Wait && h.led().Err() != nil {
+			return errNoLeader
+		}
+		v, err = h.quorumView(w, r, c, a, p)
+		if err != nil {
+			return err
+		}
+	}
+	n, refused := p.lookup(v, c.Path)
+	v.CountGet(false, refused == nil)
+	known := knownTags(r.Header["If-None-Match"])
+	switch {
+	case n == nil && !c.Wait:
+		return refused
+	case n == nil && known.isEmpty():
+		return h.waitForKey(w, r, c, a, v, 0, p.client)
+	case n == nil:
+		return asNotFound(refused, c.Path)
+	case n.Dir():
+		return store.NewError(store.CodeNotFile, c.Path, v.Index)
+	case !known.has(n.Modified()):
+		p.status, p.sent = http.StatusOK, h.sendValue(w, r, v, c.Path, n)
+	case c.Wait:
+		return h.waitForKey(w, r, c, a, v, n.Modified(), p.client)
+	default:
+		p.status = http.StatusNotModified
+		h.sendNotModified(w, v, n.Modified())
+	}
+	return nil
+}
+
+// asNotFound is the error of a wait for a key that is missing, also if a file has taken the place of
+// one of its directories.
+func asNotFound(missing *store.Error, path string) *store.Error {
+	if missing.Code == store.CodeKeyNotFound {
+		return missing
+	}
+	return store.NewError(store.CodeKeyNotFound, path, missing.Index)
+}
+
+// sendValue answers with the value of the file n, which v has at a path. It returns the bytes sent.
+func (h *handler) sendValue(w http.ResponseWriter, r *http.Request, v *store.View, path string, n *store.Node) int64 {
+	h.setValueHeaders(w, v, n)
+	if r.Method == http.MethodHead {
+		w.Header()["Content-Length"] = []string{decimal(uint64(len(n.Value())))}
+		w.WriteHeader(http.StatusOK)
+		return 0
+	}
+	if isLong(n) {
+		pinned, release := h.pin(w, r, v, path, memoryOf(n))
+		defer release()
+		w = pinned
+	}
+	enc := newEncoder(w)
+	defer enc.free()
+	for rest := n.Value(); rest != "" && enc.err == nil; {
+		piece := min(len(rest), chunkSize)
+		enc.raw(rest[:piece])
+		enc.spill()
+		rest = rest[piece:]
+	}
+	enc.end()
+	return enc.sent
+}
+
+// sendNotModified repeats the client's tag, because curl saves the tag of every response.
+func (h *handler) sendNotModified(w http.ResponseWriter, v *store.View, tag uint64) {
+	setTag(w.Header(), tag)
+	h.setHeaders(w, v.Index, v)
+	w.WriteHeader(http.StatusNotModified)
+}
