@@ -22,6 +22,9 @@ var errNoEndpoint = errors.New("proxy: zero endpoints currently available")
 // errNoAnswer says that members were tried in vain. What a client sends again then may have been carried out.
 var errNoAnswer = errors.New("proxy: unable to get response")
 
+// errQuietKey ends a wait for a value.
+var errQuietKey = errors.New("proxy: the key has not changed within --proxy-read-timeout")
+
 // forwarder returns the handler that passes requests on. httputil takes the headers away that belong to one connection,
 // passes bytes on as they come, and cuts the client's connection when a member's breaks.
 func (p *Proxy) forwarder() http.Handler {
@@ -45,6 +48,7 @@ func (p *Proxy) forwarder() http.Handler {
 			for _, name := range []string{"Origin", "Methods", "Headers"} {
 				r.Header.Del("Access-Control-Allow-" + name)
 			}
+			r.Header.Del("Access-Control-Expose-Headers")
 			return nil
 		}
 	}
@@ -101,6 +105,9 @@ func (p *Proxy) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 		if broken := new(bodyError); errors.As(err, &broken) {
 			return nil, broken
+		}
+		if sent && waitsForValue(r) && errors.Is(err, os.ErrDeadlineExceeded) {
+			return nil, errQuietKey // the member is not to blame
 		}
 		p.metrics.drop(r, sendingFailed)
 		p.failed(e, err)
@@ -182,6 +189,10 @@ func (p *Proxy) refuse(w http.ResponseWriter, r *http.Request, err error) {
 		writeMessage(w, http.StatusServiceUnavailable, err)
 	case errors.Is(err, errNoAnswer):
 		writeMessage(w, http.StatusBadGateway, err)
+	case errors.Is(err, errQuietKey):
+		writeMessage(w, http.StatusGatewayTimeout, err)
+	case p.watches.Err() != nil && waitsForValue(r):
+		writeMessage(w, http.StatusServiceUnavailable, errStopping)
 	case errors.As(err, &body) && !errors.Is(body.error, os.ErrDeadlineExceeded):
 		writeMessage(w, http.StatusBadRequest, fmt.Errorf("proxy: failed to read request body: %w", body.error))
 	default: // the client has gone or is too slow, or its watch was stopped

@@ -430,3 +430,16 @@ func TestWriteIsSentOnceOverTLS(t *testing.T) {
 		t.Errorf("%d %s", status, text)
 	}
 }
+
+// A wait for a value has no header until it ends, so its silence says nothing about the member.
+func TestAQuietWaitIsNoFailureOfTheMember(t *testing.T) {
+	b := newBackend(t, func(c net.Conn, _ *http.Request) bool {
+		_, _ = io.Copy(io.Discard, c) // says nothing
+		return false
+	})
+	p, port := start(t, func(c *Config) { c.ReadTimeout = 50 * time.Millisecond }, b.url)
+	status, text := send(t, "GET", port+"/v2/raw/a?wait=true", "")
+	if left := len(p.endpoints.available()); status != 504 || left != 1 {
+		t.Errorf("%d %s, and %d members are left", status, text, left)
+	}
+}

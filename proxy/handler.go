@@ -79,6 +79,11 @@ func isWatch(r *http.Request) bool {
 		isWebSocket(r) || watchesInJSON(r) || methods[r.URL.Path].waits
 }
 
+// waitsForValue reports whether a request is a watch that gets no header until it ends.
+func waitsForValue(r *http.Request) bool {
+	return strings.HasPrefix(r.URL.Path, "/v2/raw/") && isWatch(r)
+}
+
 // isStream reports whether the answer may be a series of messages in JSON.
 func isStream(r *http.Request) bool {
 	if r.Method == http.MethodGet {

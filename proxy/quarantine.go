@@ -10,10 +10,11 @@ import (
 
 // quarantineText stands within the first quarantineWithin bytes of what a member answers, in both
 // APIs, when it serves no keys because its data differs from the others'. So does leaderlessText, when
-// it is cut off and the request needs a leader.
+// it is cut off and the request needs a leader, and stoppingText, when it ends a wait for a value.
 const (
 	quarantineText   = "etcdserver: corrupt cluster"
 	leaderlessText   = "etcdserver: no leader"
+	stoppingText     = "etcdserver: this member is stopping"
 	quarantineWithin = 128
 )
 
@@ -22,7 +23,8 @@ const (
 const timedOutText = "etcdserver: request timed out"
 
 func saysElsewhere(text string) bool {
-	return strings.Contains(text, quarantineText) || strings.Contains(text, leaderlessText)
+	return strings.Contains(text, quarantineText) || strings.Contains(text, leaderlessText) ||
+		strings.Contains(text, stoppingText)
 }
 
 // sendsElsewhere reports whether an answer is such a refusal. Its body can still be read whole.
