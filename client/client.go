@@ -190,6 +190,7 @@ type request struct {
 	query        url.Values
 	body         string
 	contentType  string
+	knownTag     string        // for If-None-Match
 	watch        bool          // the answer may take for ever
 	patience     time.Duration // for the answer, if that is longer than Config.Timeout
 	final        bool          // whatever the first one says that answers counts
@@ -258,7 +259,8 @@ func (c *Client) do(ctx context.Context, r request) (*reply, error) {
 // elsewhere reports whether another endpoint should be asked: 503 means that nothing has happened, and a
 // read can be repeated after any failure of the server.
 func (c *Client) elsewhere(r request, resp *reply) bool {
-	if r.path == txnPath && resp.Header.Get("X-Etcd-Index") != "" {
+	ofKeys := r.path == txnPath || strings.HasPrefix(r.path, rawPath)
+	if ofKeys && resp.Header.Get("X-Etcd-Index") != "" {
 		r.recent = false // the route is there, and a key is not
 	}
 	return !r.final && (resp.StatusCode == http.StatusServiceUnavailable ||
@@ -290,6 +292,9 @@ func (c *Client) try(ctx context.Context, to target, r request) (_ *reply, sent 
 	}
 	if r.contentType != "" {
 		req.Header.Set("Content-Type", r.contentType)
+	}
+	if r.knownTag != "" {
+		req.Header.Set("If-None-Match", r.knownTag)
 	}
 	if password, _ := to.login.Password(); to.login.Username() != "" {
 		req.SetBasicAuth(to.login.Username(), password)

@@ -28,4 +28,6 @@
 // Watch returns single events as the server sends them, and fails with code 401 when the history does not
 // reach back far enough any more. Follow does not fail: it reads the keys again, tells what has changed
 // meanwhile, and goes on.
+//
+// Wait returns the value of one key as soon as it exists, or has changed. Only Pando has it.
 package client

@@ -38,7 +38,7 @@ func commands() []*command {
 func keyCommands() []*command {
 	return []*command{
 		{name: "get", words: "KEY", about: "print a value", define: withAt(get), v3: true,
-			example: "pando get /config/name\npando get -r /config          # KEY<TAB>VALUE of everything below\npando get --v3 greeting"},
+			example: "pando get /config/name\npando get -r /config          # KEY<TAB>VALUE of everything below\npando get --wait /db/host      # as soon as the key exists\npando get --v3 greeting"},
 		{name: "set", words: "KEY [VALUE]", about: "write a value; without one, what is on standard input", define: set, v3: true,
 			example: "pando set /config/name web\npando set /config/file < app.conf\npando set --swap-with-value web /config/name db"},
 		{name: "mk", words: "KEY [VALUE]", about: "write a value if there is none", define: mk, v3: true,

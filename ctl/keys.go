@@ -10,6 +10,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
+	"pando/internal/host/wait"
 )
 
 // onKey is an action about one key or, if recursive is set by then, about everything below it.
@@ -51,11 +52,16 @@ func get(f *flags) action {
 	f.alias("quorum", "q")
 	f.BoolVar(&o.Recursive, "recursive", false, "Print KEY<TAB>VALUE of everything in a directory.")
 	f.alias("recursive", "r")
-	return onKey(&o.Recursive, func(ctx context.Context, s *session, space keyspace.Space, key string) error {
+	waits := f.Bool("wait", false, "If the key does not exist, wait until it does.")
+	read := onKey(&o.Recursive, func(ctx context.Context, s *session, space keyspace.Space, key string) error {
 		if o.Recursive {
 			return s.getBelow(ctx, space, key, o)
 		}
-		r, err := space.Get(ctx, key, o)
+		fetch := space.Get
+		if *waits {
+			fetch = s.waitingGet(space.(*keyspace.V2))
+		}
+		r, err := fetch(ctx, key, o)
 		switch {
 		case err != nil:
 			return err
@@ -67,6 +73,39 @@ func get(f *flags) action {
 		}
 		return &failure{status: statusUsage, text: s.shown(r.Node.Key) + ": is a directory", cause: errDirectory}
 	})
+	return func(ctx context.Context, s *session, words []string) error {
+		switch {
+		case *waits && s.v3:
+			return notWithV3("--wait", "use `pando watch --v3`")
+		case *waits && (o.Recursive || s.at != nil):
+			return usage("Error:  --wait is for the present value of one key, not for -r or --at")
+		}
+		return read(ctx, s, words)
+	}
+}
+
+// waitingGet returns a Get that waits until the key exists. It outlasts restarts and elections.
+func (s *session) waitingGet(space *keyspace.V2) func(context.Context, string, client.GetOptions) (*client.Response, error) {
+	return func(ctx context.Context, key string, o client.GetOptions) (*client.Response, error) {
+		for told := ""; ; {
+			r, err := space.Wait(ctx, key, client.WaitOptions{Quorum: o.Quorum})
+			if client.IsCode(err, client.CodeNotFile) || (err == nil && s.output != "simple") {
+				r, err = space.Get(ctx, key, o) // for the whole node
+			}
+			_, unavailable := errors.AsType[*client.UnavailableError](err)
+			switch {
+			case client.IsCode(err, client.CodeKeyNotFound): // it is gone again
+			case !unavailable:
+				return r, err
+			case s.describe(err) != told:
+				told = s.describe(err)
+				fmt.Fprintln(s.err, "trying again:", told)
+			}
+			if !wait.Sleep(ctx, time.Second) {
+				return nil, context.Cause(ctx)
+			}
+		}
+	}
 }
 
 func (s *session) getBelow(ctx context.Context, space keyspace.Space, dir string, o client.GetOptions) error {

@@ -280,7 +280,8 @@ var errTotalTimeout = errors.New("the command took longer than --total-timeout")
 
 // limited bounds a command by --total-timeout. With --v3 any command may read many pages.
 func (s *session) limited(ctx context.Context) (context.Context, context.CancelFunc) {
-	if s.totalTimeout <= 0 || (s.long || s.v3 || s.given["at"]) && !s.given["total-timeout"] {
+	long := s.long || s.v3 || s.given["at"] || s.given["wait"]
+	if s.totalTimeout <= 0 || (long && !s.given["total-timeout"]) {
 		return context.WithCancel(ctx)
 	}
 	return context.WithTimeoutCause(ctx, s.totalTimeout, fmt.Errorf("%w (%s)", errTotalTimeout, s.totalTimeout))
