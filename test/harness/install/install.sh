@@ -1,6 +1,6 @@
 #!/bin/bash
 # Installs what the tests need and is not there yet: a C compiler for the race detector, etcd 3.4 to compare with,
-# etcd-discovery, jq, openssl, systemd (to read unit files), file systems to fill up, a browser with the library that steers it,
+# etcd-discovery, BusyBox, jq, openssl, systemd (to read unit files), file systems to fill up, a browser with the library that steers it,
 # tools that drop and delay packets, promtool, reverse proxies, etcd3gw, the checks of JavaScript, Kubernetes, rclone,
 # and what test/clients/install.sh brings.
 # Idempotent, and quick when nothing is missing.
@@ -15,6 +15,7 @@ packages=()
 has gcc || packages+=(gcc libc6-dev)
 has etcd || packages+=(etcd-server)
 has discovery.etcd.io || packages+=(etcd-discovery)
+has busybox || packages+=(busybox)
 has jq || packages+=(jq)
 has openssl || packages+=(openssl)
 has systemd-analyze || packages+=(systemd)

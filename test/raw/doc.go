@@ -1,0 +1,3 @@
+// Package raw has no code of its own. Its tests run /v2/raw on real servers: under the same guards
+// as /v2/keys, on every kind of connection, with curl, BusyBox and Pando's client, and under faults.
+package raw
