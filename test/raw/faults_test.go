@@ -177,6 +177,7 @@ func TestWaitsLeaveAMemberThatIsCutOffOrStops(t *testing.T) {
 	}
 	cut := preferred()
 	w, other := direct(t, cut.Endpoint), c.Without(cut)[0]
+	c.MoveLeader(other) // or an election might take so long that all members refuse
 	old := put(t, cut, "/k", "old")
 	ending := []func(int) answer{w.knowing(old).wait("/k"), w.with("Upgrade: nothing").wait("/new")}
 	proxied := direct(t, proxy.Endpoint).wait("/new")
@@ -230,5 +231,22 @@ func TestOlderServersLackTheRoute(t *testing.T) {
 			newer.want(201, "PUT /v2/raw/k there")
 			getWait(t, older.Endpoint+","+newer.endpoint, "/k").Exits(t, 0, "there")
 		})
+	}
+}
+
+// The route adds nothing to the log, so it works while the other members run an earlier release.
+func TestBesideOlderMembers(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Size: 3, Binary: cluster.At(t, server.Release12(t))})
+	upgraded := c.Without(c.AwaitLeader())[0]
+	upgraded.Stop()
+	upgraded.Become(cluster.At(t, ""))
+	upgraded.Start()
+	w, older := direct(t, upgraded.Endpoint), c.Without(upgraded)[0]
+	wait := w.knowing(put(t, upgraded, "/k", "\xff")).wait("/k")
+	server.AwaitAnswer(t, older.Endpoint+"/v2/keys/k?encoding=base64", 200, `"value64":"/w=="`)
+	older.MustPut("/k", "from the older one")
+	if a := wait(200); a.body != "from the older one" {
+		t.Error(a)
 	}
 }
