@@ -109,7 +109,11 @@ func (h *handler) failMessage(w http.ResponseWriter, r *http.Request, err error)
 	case mustCutConnection(err):
 		panic(http.ErrAbortHandler)
 	default:
-		h.Logger.Error("request failed: the change was not made, or its outcome is unknown", zap.String("method", r.Method), zap.String("path", r.URL.Path), zap.Error(err))
+		text := "request failed"
+		if !isRead(r) {
+			text += ": the change was not made, or its outcome is unknown"
+		}
+		h.Logger.Error(text, zap.String("method", r.Method), zap.String("path", r.URL.Path), zap.Error(err))
 		writeMessage(w, http.StatusInternalServerError, "Internal Server Error")
 	}
 }
