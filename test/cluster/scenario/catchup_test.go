@@ -19,6 +19,8 @@ var reads = map[string]string{
 	"/v2/keys/k":               "",
 	"/v2/keys/?recursive=true": "",
 	"/v2/keys/k?wait=true":     "",
+	"/v2/raw/k":                "",
+	"/v2/raw/k?wait=true":      "",
 	"/v2/past/keys/k?index=1":  "",
 	"/v2/snapshot":             "",
 	"/v2/shares":               "",

@@ -17,6 +17,7 @@
 //	readers.go  the plain reads, and the table of their routes
 //	load.go     the clients that write, and read linearizably
 //	v2.go       their requests in the v2 API
+//	raw.go      their requests and reads by /v2/raw
 //	v3.go       their requests in the v3 API
 //	watch.go    the watchers
 package clients

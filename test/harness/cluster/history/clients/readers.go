@@ -27,6 +27,8 @@ type route struct {
 var routes = []route{
 	{name: "a key", common: true, oneKey: true, read: nodesAt("/v2/keys")},
 	{name: "a listing", common: true, read: nodesAt("/v2/keys")},
+	{name: "a bare value", oneKey: true, read: bareValue("")},
+	{name: "a wait for a value", oneKey: true, read: bareValue("wait=true&waitTimeout=1")},
 	{name: "the past", read: nodesAt("/v2/past/keys")},
 	{name: "a watch", read: headersOf(http.MethodGet, "/v2/keys/unwritten?wait=true", "")},
 	{name: "a transaction", read: headersOf(http.MethodPost, "/v2/txn", `{"ops":[{"method":"GET","key":"/unwritten"}]}`)},

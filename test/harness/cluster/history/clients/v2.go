@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net/http"
 	"strconv"
 	"strings"
@@ -85,8 +86,13 @@ func headersOf(method, target, body string) func(*session, context.Context, *his
 	}
 }
 
-// doV2 asks for an operation of a load, and fills in what came of it.
-func (s *session) doV2(ctx context.Context, o *history.Op) error {
+// askV2 sends an operation of a load. One in four goes to /v2/raw, where that is possible.
+func (s *session) askV2(ctx context.Context, o *history.Op) (*keys.Answer, error) {
+	if rand.N(4) == 0 {
+		if a, err := s.tryRaw(ctx, o); err != errNoRaw {
+			return a, err
+		}
+	}
 	method, target, form := http.MethodPut, keys.Path(o.Key), keys.Form("value", o.Value)
 	switch o.Kind {
 	case history.Get, history.List:
@@ -101,7 +107,12 @@ func (s *session) doV2(ctx context.Context, o *history.Op) error {
 	if o.TTL > 0 {
 		form.Set("ttl", fmt.Sprint(o.TTL.Seconds()))
 	}
-	a, err := s.ask(ctx, method, target, form.Encode())
+	return s.ask(ctx, method, target, form.Encode())
+}
+
+// doV2 asks for an operation of a load, and fills in what came of it.
+func (s *session) doV2(ctx context.Context, o *history.Op) error {
+	a, err := s.askV2(ctx, o)
 	if err != nil {
 		failed(o, err)
 		return nil
