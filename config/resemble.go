@@ -57,3 +57,13 @@ func Distance(a, b string) int {
 
 // IsFlag reports whether the server takes a flag of this name, which has no dashes before it.
 func IsFlag(name string) bool { return newFlags().all.Lookup(name) != nil || isForeign(name) }
+
+// FlagNames returns the flags that the server's help explains, each with two dashes before it.
+func FlagNames() (names []string) {
+	for _, g := range newFlags().groups {
+		if !g.terse {
+			g.set.VisitAll(func(fl *flag.Flag) { names = append(names, "--"+fl.Name) })
+		}
+	}
+	return names
+}

@@ -96,7 +96,7 @@ func treeCommands() []*command {
 			example: "pando share /service\npando share --end /service"},
 		{name: "completion", words: "bash|zsh|fish", about: "print what a shell needs to complete commands and keys", define: noFlags(completion),
 			example: "source <(pando completion bash)"},
-		{name: "complete", define: noFlags(complete), v3: true},
+		{name: "complete", define: complete, v3: true},
 	}
 }
 

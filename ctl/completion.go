@@ -9,8 +9,11 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"pando/client"
+	"pando/config"
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/tasks"
 )
@@ -18,8 +21,7 @@ import (
 // completions are what shells load. Each asks the program itself for the words that may come next.
 var completions = map[string]string{
 	"bash": `_NAME() {
-	local IFS=$'\n'
-	COMPREPLY=($(NAME complete -- "${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null))
+	mapfile -t COMPREPLY < <(NAME complete --bash -- "${COMP_LINE:0:COMP_POINT}" "$2" 2>/dev/null)
 	[[ ${COMPREPLY[0]} == */ ]] && compopt -o nospace
 }
 complete -o default -F _NAME NAME
@@ -59,7 +61,40 @@ func completion(_ context.Context, s *session, words []string) error {
 const completePatience = time.Second
 
 // complete prints what the last word may become, a line each.
-func complete(ctx context.Context, s *session, words []string) error {
+func complete(f *flags) action {
+	bash := f.Bool("bash", false, "the words are a command line, and the end of it that bash replaces")
+	return func(ctx context.Context, s *session, words []string) error {
+		var found []string
+		switch {
+		case !*bash:
+			found = s.candidates(ctx, words)
+		case len(words) == 2:
+			found = s.bashCandidates(ctx, words[0], words[1])
+		}
+		for _, word := range found {
+			fmt.Fprintln(s.out, word)
+		}
+		return nil
+	}
+}
+
+// bashCandidates returns the quoted texts that may replace the end of a command line.
+func (s *session) bashCandidates(ctx context.Context, line, end string) (texts []string) {
+	kept, ok := strings.CutSuffix(line, end)
+	if !ok {
+		return nil
+	}
+	beginning := splitBash(kept)
+	for _, word := range s.candidates(ctx, splitBash(line).words[1:]) {
+		if text, ok := beginning.ending(word); ok {
+			texts = append(texts, text)
+		}
+	}
+	return texts
+}
+
+// candidates returns what the last word may become.
+func (s *session) candidates(ctx context.Context, words []string) (found []string) {
 	if len(words) == 0 {
 		return nil
 	}
@@ -76,24 +111,41 @@ func complete(ctx context.Context, s *session, words []string) error {
 		}
 	}
 	s.v3 = s.v3 || slices.Contains(before, "--v3")
-	var found []string
-	switch {
+	switch isFlag := strings.HasPrefix(last, "-"); {
+	case isFlag && !s.etcdctl && mayStartServer(before):
+		found = config.FlagNames()
+		if global.NArg() == 0 { // a command of the client may still follow
+			found = slices.Compact(slices.Sorted(slices.Values(append(found, s.flagNames(nil)...))))
+		}
 	case global.NArg() > 0 && !isCommand(global.Args()) && !s.etcdctl: // it has other flags than the client
-	case strings.HasPrefix(last, "-"):
+	case isFlag:
 		found = s.flagNames(cmd)
 	case cmd == nil:
 		found = s.commandWords(global.Args())
 	case cmd.takesKey():
+		f := newFlags("")
+		cmd.define(f)
+		f.inherit(global)
+		_, _ = f.parse(global.Args(), 0) // --endpoints may follow the command
 		ctx, cancel := context.WithTimeout(ctx, completePatience)
 		defer cancel()
-		found = s.keysBelow(ctx, last)
+		found = slices.DeleteFunc(s.keysBelow(ctx, last), misleads)
 	}
-	for _, word := range found {
-		if strings.HasPrefix(word, last) {
-			fmt.Fprintln(s.out, word)
-		}
+	return slices.DeleteFunc(found, func(word string) bool { return !strings.HasPrefix(word, last) })
+}
+
+// mayStartServer reports whether a command line that begins with these words can be the server's.
+func mayStartServer(words []string) bool {
+	if len(words) == 0 || words[0] == "serve" {
+		return true
 	}
-	return nil
+	return strings.HasPrefix(words[0], "-") && config.IsFlag(flagName(words[0])) && !Wants(words)
+}
+
+// misleads reports whether a key would be read as a flag or as several keys, or would control the
+// terminal. Any client may have chosen its name.
+func misleads(key string) bool {
+	return strings.HasPrefix(key, "-") || !utf8.ValidString(key) || strings.ContainsFunc(key, unicode.IsControl)
 }
 
 // takesKey reports whether the first word behind the command is a key.

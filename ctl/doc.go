@@ -36,6 +36,7 @@
 //	inspect.go    inspect
 //	bucket.go     a backup URL in place of a file, for restore, inspect and undo
 //	completion.go completion for shells
+//	bashline.go   how bash splits and quotes the words to complete
 //	help.go       what --help says, and what was probably meant
 //
 // A command is a function that declares its flags and returns what is to be done. It writes to the session,

@@ -141,7 +141,7 @@ func commandsAndFlags(t *testing.T) (lines []string) {
 	for _, command := range []string{"serve", "token", "env", "cert", "local", "bench"} {
 		add(command, strings.Join(flagInHelp.FindAllString(run(command+" --help"), -1), " "))
 	}
-	common := strings.Fields(run("complete -- --"))
+	common := strings.Fields(run("complete -- --no-sync --")) // only the client has that flag
 	add("client", strings.Join(common, " "))
 	words := strings.Fields(run("complete -- ")) // a group's name stands once for each of its commands
 	for _, word := range slices.Compact(slices.Clone(words)) {
