@@ -101,6 +101,22 @@ func TestOldCopyOfTheLog(t *testing.T) {
 	adds(t, cfg, "d", "a", "b", "c")
 }
 
+// A copy of both directories names the original's log, until its note is removed.
+func TestCopyOfDataAndLog(t *testing.T) {
+	original := at(testConfig(t, fsys.OS, t.TempDir()), filepath.Join(t.TempDir(), "wal"))
+	trial := at(testConfig(t, fsys.OS, filepath.Join(t.TempDir(), "data")), filepath.Join(t.TempDir(), "wal"))
+	adds(t, original, "a")
+	copyDir(t, original.DataDir, trial.DataDir)
+	copyDir(t, original.WALDir, trial.WALDir)
+	adds(t, original, "b", "a")
+	note := filepath.Join(trial.DataDir, "member", "wal-dir")
+	refused(t, trial, "remove "+note)
+	if err := os.Remove(note); err != nil {
+		t.Fatal(err)
+	}
+	adds(t, trial, "c", "a")
+}
+
 // The logs of two members are not exchanged, nor served beside the other's snapshots.
 func TestLogOfAnotherMember(t *testing.T) {
 	one, two := testConfig(t, fsys.OS, t.TempDir()), testConfig(t, fsys.OS, t.TempDir())

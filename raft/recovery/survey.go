@@ -81,7 +81,11 @@ func checkLog(cfg Config, l layout, s *survey) error {
 		return fmt.Errorf("%w: the log in %s is an old copy: since %s this member has had it in %s. %s",
 			ErrDataDir, l.wal, n.Since.Format(time.RFC3339), n.WALDir, setWALDir(l, n.WALDir))
 	}
-	return checkOther(cfg, l, owner, written, n.WALDir)
+	if err := checkOther(cfg, l, owner, written, n.WALDir); err != nil {
+		return fmt.Errorf("%w. If %s and %s are copies for a separate server, remove %s instead",
+			err, cfg.DataDir, l.wal, noteFile(l))
+	}
+	return nil
 }
 
 // repairedHere reports whether the log is in its noted place, and a repair has left files on either disk.
