@@ -306,7 +306,7 @@ func (p *parts) buildFeatures() {
 	p.run(func(ctx context.Context) { housekeeping.TendShares(ctx, m) })
 	p.run(func(ctx context.Context) { housekeeping.DateLogins(ctx, m) })
 
-	scrubber := scrub.New(m, p.checker.DamageChanged)
+	scrubber := scrub.New(m, p.checker.DamageChanged, p.diskHasReturned)
 	p.run(func(ctx context.Context) { p.check(scrubber.Run(ctx)) })
 
 	p.run(func(ctx context.Context) { p.check(p.etcds.AwaitFirstLeader(ctx)) })

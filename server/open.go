@@ -130,12 +130,18 @@ func (p *parts) watchEngine(ctx context.Context) {
 	p.fail(cmp.Or(err, errors.New("the replication engine stopped")))
 }
 
-// watchDisks ends a member that began on an empty mount point, once its real disk is there. If that
-// disk may lack entries that the member has acknowledged, the member stays, and the scrub refuses its writes.
+// diskHasReturned reports whether the member began on an empty mount point, and can start again on
+// its real disk. If that disk may lack entries that the member has acknowledged, the member stays,
+// and the scrub refuses its writes.
+func (p *parts) diskHasReturned() bool {
+	disk := p.begin.ReturnedDisk(p.member.MemberID())
+	return disk != nil && (disk.OtherMember || !p.links.MayHaveFollowed(disk.Mark))
+}
+
+// watchDisks ends the member once its disk has returned.
 func (p *parts) watchDisks(ctx context.Context) {
 	for wait.Beat(ctx, time.Second) {
-		disk := p.begin.ReturnedDisk(p.member.MemberID())
-		if disk != nil && (disk.OtherMember || !p.links.MayHaveFollowed(disk.Mark)) {
+		if p.diskHasReturned() {
 			p.member.Suspend(datadir.ErrDisplaced) // the stop must write nothing to that disk
 			p.member.Database().SetDisplaced(true)
 			p.fail(fmt.Errorf("%w. What it has written stays beneath the mount point", bootstrap.ErrDisksChanged))

@@ -52,6 +52,7 @@ func (s *supervisor) run() error {
 			s.log.Warn("starting again: " + err.Error())
 			err = cmp.Or(s.begin.AwaitCalm(s.life), errStartAgain)
 		}
+		s.begin.Close()
 		interrupted := s.life.Err() != nil && errors.Is(err, context.Canceled)
 		if err != errStartAgain && !interrupted {
 			return err

@@ -60,7 +60,7 @@ func updateNote(cfg Config, l layout, md wal.Metadata, newPair string) error {
 	if err != nil {
 		return err
 	}
-	if !apart(cfg.FS, l) {
+	if !apart(l) {
 		if old == nil {
 			return nil
 		}
@@ -118,14 +118,6 @@ func (n *note) write(file fsys.File) error {
 
 // apart reports whether the log is not in member/wal, or on another file system there, which may
 // not be mounted the next time.
-func apart(f fsys.FS, l layout) bool {
-	if l.wal != l.usual {
-		return true
-	}
-	log, err := f.Stat(l.wal)
-	if err != nil {
-		return false
-	}
-	member, err := f.Stat(l.member)
-	return err == nil && device(log) != device(member)
+func apart(l layout) bool {
+	return l.wal != l.usual || datadir.MountOf(l.wal) != datadir.MountOf(l.member)
 }

@@ -60,14 +60,14 @@ func Taken(name string) error {
 		"if there is one, and move its files away"), ErrDisplaced)
 }
 
-// Hidden is ErrDisplaced for a directory that is beneath a mount point now.
-func Hidden(dir string) error {
-	return classify(errors.New(dir+" is hidden by a disk that was mounted over it, and that disk "+
-		"may lack the latest writes: unmount it (docs/reference/repair.md)"), ErrDisplaced)
-}
+// ErrHidden is ErrDisplaced for a directory that is beneath a mount point now. Either side may have
+// the only copy of some writes, so the message does not say which one to give up.
+var ErrHidden = classify(errors.New("hidden by a disk that was mounted over it. If that is this "+
+	"member's own disk, restart the member as docs/reference/repair.md describes for a late disk. "+
+	"Keep the hidden files, which may have the latest writes"), ErrDisplaced)
 
-// Moved is ErrDisplaced for a directory that is elsewhere now.
-func Moved(dir, to string) error {
+// moved is ErrDisplaced for a directory that is elsewhere now.
+func moved(dir, to string) error {
 	return classify(errors.New(dir+" was moved to "+to+": move it back, or restart this member on the new place"), ErrDisplaced)
 }
 

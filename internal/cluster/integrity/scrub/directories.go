@@ -1,13 +1,10 @@
 package scrub
 
 import (
-	"cmp"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
 
 	"pando/internal/host"
@@ -22,31 +19,18 @@ type directory struct {
 	// written is set if the member writes to open files in it. Those follow a move, so a new directory
 	// would make the moved one an old copy, on which somebody is about to start the member.
 	written bool
-	held    *os.File // nil if it cannot be opened
-}
-
-func (d *directory) hold() {
-	d.held.Close()
-	d.held, _ = os.Open(d.path)
+	held    *datadir.Held
 }
 
 // check returns fs.ErrNotExist if putBack is due, and datadir.ErrDisplaced if it must not be called.
 func (d *directory) check() error {
-	named, err := os.Stat(d.path)
-	if d.held == nil || err != nil && !errors.Is(err, fs.ErrNotExist) {
+	_, err := os.Stat(d.path)
+	lost := d.held.Check()
+	if lost == nil || (err != nil && !errors.Is(err, fs.ErrNotExist)) {
 		return err
 	}
-	if held, err := d.held.Stat(); err == nil {
-		if os.SameFile(named, held) {
-			return nil
-		}
-		now, _ := os.Readlink(fmt.Sprint("/proc/self/fd/", d.held.Fd()))
-		if absolute, _ := filepath.Abs(d.path); absolute == now {
-			return datadir.Hidden(d.path)
-		}
-		if d.written && held.Sys().(*syscall.Stat_t).Nlink > 0 && !strings.HasSuffix(now, " (deleted)") {
-			return datadir.Moved(d.path, cmp.Or(now, "another place"))
-		}
+	if errors.Is(lost, datadir.ErrHidden) || (d.written && errors.Is(lost, datadir.ErrDisplaced)) {
+		return lost
 	}
 	entries, _ := os.ReadDir(d.path) // the history, or a person, may have made it again
 	for _, e := range entries {
@@ -71,7 +55,8 @@ func showsAnOwner(name string) bool {
 func (d *directory) putBack() error {
 	err := durable.MakeDir(host.FS(), d.path)
 	if err == nil {
-		d.hold()
+		d.held.Close()
+		d.held = datadir.Hold(d.path)
 	}
 	return err
 }

@@ -37,6 +37,7 @@ type keeper struct {
 	log, database *part
 	pki           string
 	removals      removals
+	leaving       func() bool // see New
 
 	mu      sync.Mutex    // held in keep
 	dirs    [4]*directory // parents first
@@ -44,10 +45,10 @@ type keeper struct {
 	failure error // of the last keep
 }
 
-func newKeeper(m *member.Member, log, database *part) *keeper {
+func newKeeper(m *member.Member, log, database *part, leaving func() bool) *keeper {
 	cfg := m.Config
 	k := &keeper{
-		member: m, log: log, database: database, removals: newRemovals(),
+		member: m, log: log, database: database, removals: newRemovals(), leaving: leaving,
 		pki: filepath.Join(cfg.DataDir, datadir.PKI), small: smallFiles{dataDir: cfg.DataDir},
 		dirs: [...]*directory{
 			{path: cfg.DataDir}, {path: datadir.InMember(cfg.DataDir)},
@@ -55,7 +56,7 @@ func newKeeper(m *member.Member, log, database *part) *keeper {
 		},
 	}
 	for _, d := range k.dirs {
-		d.hold()
+		d.held = datadir.Hold(d.path)
 	}
 	k.small.remember()
 	return k
@@ -123,7 +124,8 @@ func (k *keeper) keep() error {
 	}
 	if err != nil {
 		err = fmt.Errorf("%w: %w", datadir.ErrNotInPlace, err)
-		if k.failure == nil || errors.Is(err, datadir.ErrDisplaced) && err.Error() != k.failure.Error() {
+		isNews := k.failure == nil || (errors.Is(err, datadir.ErrDisplaced) && err.Error() != k.failure.Error())
+		if isNews && !k.leaving() {
 			k.member.Log.Error("writes are refused, will retry: back this member up before you stop it", zap.Error(err))
 		}
 	}

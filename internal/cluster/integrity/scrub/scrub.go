@@ -66,8 +66,9 @@ func (p *part) noteHealed(state *atomic.Bool) {
 }
 
 // New adds the metrics. Run has to follow. It calls damageChanged after the v3 database's
-// Damage has changed.
-func New(m *member.Member, damageChanged func()) *Scrubber {
+// Damage has changed. leaving reports whether the member is about to start again on a late disk:
+// then it is no error that its files are hidden.
+func New(m *member.Member, damageChanged func(), leaving func() bool) *Scrubber {
 	advance := func(ctx context.Context) error {
 		_, err := m.Do(ctx, store.Command{Method: store.MethodSync}) // at a time before every expiration
 		return err
@@ -81,7 +82,7 @@ func New(m *member.Member, damageChanged func()) *Scrubber {
 		},
 		database: part{name: "database", logger: m.Log, read: db.Scrub, rewrite: db.Rewrite, lost: db.Damage},
 	}
-	s.keeper = newKeeper(m, &s.log, &s.database)
+	s.keeper = newKeeper(m, &s.log, &s.database, leaving)
 	m.Metrics.ShowScrubs(func(show func(part string, damaged bool, healed uint64)) time.Time {
 		for _, p := range []*part{&s.log, &s.database} {
 			show(p.name, p.damaged.Load() || p.missing.Load() || p.lost() != nil, p.healed.Load())

@@ -27,21 +27,23 @@ const (
 	calmTime  = time.Second            // without a change, before it starts again
 )
 
-func mountsOf(cfg *config.Config) [2]string {
-	return [2]string{datadir.MountOf(cfg.WALDir), datadir.MountOf(cfg.SnapDir)}
+// holdDirectories comes before anything is read. A repair or a takeover moves the directories of the
+// log and the snapshots, but never the data directory.
+func holdDirectories(cfg *config.Config) []*datadir.Held {
+	return []*datadir.Held{datadir.Hold(cfg.DataDir), datadir.Hold(cfg.WALDir), datadir.Hold(cfg.SnapDir)}
 }
 
-// directoriesOf identifies the directories of the log and the snapshots. A missing one is nil.
-func directoriesOf(cfg *config.Config) []os.FileInfo {
-	log, _ := os.Stat(cfg.WALDir)
-	snapshots, _ := os.Stat(cfg.SnapDir)
-	return []os.FileInfo{log, snapshots}
+// Close lets go of the directories, after the member or its wait has ended.
+func (s *Start) Close() {
+	for _, dir := range s.dirs {
+		dir.Close()
+	}
 }
 
 // CheckMounts returns ErrDisksChanged if a disk has come or gone during the start. What was decided
 // for one disk must not be written to another.
 func (s *Start) CheckMounts() error {
-	if mountsOf(s.Config) != s.mounts {
+	if slices.ContainsFunc(s.dirs, (*datadir.Held).Remounted) {
 		return ErrDisksChanged
 	}
 	return nil
@@ -120,13 +122,11 @@ type Disk struct {
 // ReturnedDisk returns a disk with other data that hides the files of the running member, or nil.
 // An empty disk or a copy of those files does not count: a start on it would lose writes.
 func (s *Start) ReturnedDisk(member uint64) *Disk {
-	if slices.EqualFunc(directoriesOf(s.Config), s.opened, os.SameFile) {
-		return nil // this spares an idle member the search for its mount points
-	}
-	cfg, now := s.Config, mountsOf(s.Config)
-	if len(now[0]) <= len(s.mounts[0]) && len(now[1]) <= len(s.mounts[1]) {
+	isHidden := func(dir *datadir.Held) bool { return errors.Is(dir.Check(), datadir.ErrHidden) }
+	if !slices.ContainsFunc(s.dirs, isHidden) {
 		return nil
 	}
+	cfg := s.Config
 	owner, _, err := wal.Owner(s.disk, cfg.WALDir)
 	_, missing := s.disk.Stat(cfg.SnapDir)
 	if err != nil || missing != nil {
@@ -134,7 +134,7 @@ func (s *Start) ReturnedDisk(member uint64) *Disk {
 	}
 	noted := repair.OpenJournal(s.disk, cfg).Notes().Member
 	disk := &Disk{
-		OtherMember: owner.NodeID != member || noted != 0 && noted != member,
+		OtherMember: owner.NodeID != member || (noted != 0 && noted != member),
 		Mark:        founding.Load(s.disk, cfg.DataDir, s.log).String(),
 	}
 	if owner.NodeID == member && noted == s.Journal.Notes().Member && disk.Mark == s.Mark.String() {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 
 	"go.uber.org/zap"
 
@@ -40,9 +39,8 @@ type Start struct {
 	life      context.Context // ends when the process is told to stop
 	disk      fsys.FS
 	log       *zap.Logger
-	mounts    [2]string     // of the log and the snapshots, before anything was read
-	forceFlag bool          // the settings have --force-new-cluster
-	opened    []os.FileInfo // the directories in which the log was opened
+	dirs      []*datadir.Held
+	forceFlag bool // the settings have --force-new-cluster
 	noRepair  string
 	owner     datadir.Kind // Foreign if the directory has neither a member nor a proxy
 	founds    bool         // it makes the log of a new cluster
@@ -50,12 +48,12 @@ type Start struct {
 }
 
 // Prepare does what has to come before ports are bound and the log is opened. It may wait minutes
-// for the cluster of a token. After an error, it returns the Start all the same. noRepair is why the
-// peers have just let an empty member begin as without --repair, or "".
+// for the cluster of a token. After an error, it returns the Start all the same; Close has to
+// follow. noRepair is why the peers have just let an empty member begin as without --repair, or "".
 func Prepare(ctx context.Context, noRepair string, m enroll.Setup) (s *Start, err error) {
 	cfg, log := m.Config, m.Logger
 	s = &Start{
-		Config: cfg, life: ctx, log: log, mounts: mountsOf(cfg), initial: othersURLs(cfg),
+		Config: cfg, life: ctx, log: log, dirs: holdDirectories(cfg), initial: othersURLs(cfg),
 		forceFlag: cfg.ForceNewCluster, noRepair: noRepair,
 	}
 	s.disk = sameDisks{m.Disk, s}
@@ -143,7 +141,6 @@ func (s *Start) LogOpened(node *raft.Node, ports enroll.Ports) error {
 			return node.Err()
 		}
 	}
-	s.opened = directoriesOf(s.Config)
 	if err := s.CheckMounts(); err != nil {
 		return err
 	}
