@@ -13,9 +13,9 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 ARG ALLOW_OLD_GO
-RUN packaging/check-go.sh
 ARG COMMIT
-RUN make build OUT=/out/pando COMMIT="${COMMIT}" && mkdir /out/data && chown 65532:65532 /out/data && chmod 700 /out/data
+RUN packaging/with-safe-go.sh make build OUT=/out/pando COMMIT="${COMMIT}"
+RUN mkdir /out/data && chown 65532:65532 /out/data && chmod 700 /out/data
 RUN mkdir /out/bin && ln -s /pando /out/bin/pando && ln -s /pando /out/bin/etcdctl
 
 FROM scratch

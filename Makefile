@@ -60,7 +60,7 @@ build: ## bin/pando, a static binary
 # The same commit and the same Go give the same bytes, wherever this runs.
 .PHONY: release
 release: ## archives, .deb, .rpm, lists of contents and checksums, in dist/
-	@packaging/release.sh '$(DIST)' '$(VERSION)' '$(COMMIT)' '$(DATE)' $(ARCHS)
+	@packaging/with-safe-go.sh packaging/release.sh '$(DIST)' '$(VERSION)' '$(COMMIT)' '$(DATE)' $(ARCHS)
 
 # Targets that run many suites build the server once for all of them, unless PANDO_TEST_BINARY names one.
 .PHONY: tested-binary

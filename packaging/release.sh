@@ -4,7 +4,6 @@
 # that the same commit gives the same bytes.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
-packaging/check-go.sh
 mkdir -p "$1"
 out=$(cd "$1" && pwd) version=$2 commit=$3
 export SOURCE_DATE_EPOCH=$4 VERSION=$version

@@ -10,16 +10,17 @@ import (
 	"testing"
 
 	"pando/test/harness/must"
+	"pando/test/harness/server"
 )
 
-// withGo runs a command line in the checkout, with a go that only prints a version.
+// withGo runs a command line in the checkout. Its go has a version, and takes that of GOTOOLCHAIN
+// unless OFFLINE is set.
 func withGo(t *testing.T, version, line string) (string, error) {
 	t.Helper()
 	dir := t.TempDir()
-	script := []byte("#!/bin/sh\necho " + version + "\n")
-	if err := os.WriteFile(filepath.Join(dir, "go"), script, 0o755); err != nil {
-		t.Fatal(err)
-	}
+	server.WriteProgram(t, filepath.Join(dir, "go"), `#!/bin/sh
+[ -z "$GOTOOLCHAIN" ] || [ -z "$OFFLINE" ] || exit 1
+echo "${GOTOOLCHAIN:-`+version+`}"`)
 	cmd := exec.Command("sh", "-c", line)
 	cmd.Dir = root
 	cmd.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "DIST=" + dir}
@@ -27,20 +28,25 @@ func withGo(t *testing.T, version, line string) (string, error) {
 	return string(out), err
 }
 
-func TestVulnerableGoIsRefused(t *testing.T) {
-	for _, version := range []string{"go1.26.0", "go1.26.9", "go1.26.8-X:jsonv2", "go1.27rc1", "go1.27.2"} {
-		out, err := withGo(t, version, "make release")
-		if err == nil || !strings.Contains(out, "Use at least Go") {
+func TestReleaseGetsASafeGo(t *testing.T) {
+	const which, safe = "packaging/with-safe-go.sh go env GOVERSION", "go1.26.12"
+	for _, version := range []string{"go1.26.0", "go1.26.11", "go1.26.8-X:jsonv2", "go1.27rc1", "go1.27.4"} {
+		out, err := withGo(t, version, which)
+		if err != nil || !strings.Contains(out, "through the Go proxy") || !strings.HasSuffix(out, "\n"+safe+"\n") {
 			t.Errorf("%s: %v, %s", version, err, out)
 		}
-		out, err = withGo(t, version, "ALLOW_OLD_GO=yes packaging/check-go.sh")
-		if err != nil || !strings.Contains(out, "do not publish") {
+		out, err = withGo(t, version, "OFFLINE=yes make release")
+		if err == nil || !strings.Contains(out, "cannot be fetched") {
+			t.Errorf("%s, offline: %v, %s", version, err, out)
+		}
+		out, err = withGo(t, version, "ALLOW_OLD_GO=yes "+which)
+		if err != nil || !strings.HasSuffix(out, "do not publish this build\n"+version+"\n") {
 			t.Errorf("%s, overruled: %v, %s", version, err, out)
 		}
 	}
-	for _, version := range []string{"go1.26.10", "go1.26.11 X:jsonv2", "go1.27.3", "go1.27.10", "go1.28.0"} {
-		out, err := withGo(t, version, "packaging/check-go.sh")
-		if err != nil || out != "" {
+	for _, version := range []string{safe, "go1.26.13 X:jsonv2", "go1.27.5", "go1.27.10", "go1.28.0"} {
+		out, err := withGo(t, version, which)
+		if err != nil || out != version+"\n" {
 			t.Errorf("%s: %v, %s", version, err, out)
 		}
 	}
