@@ -103,7 +103,7 @@ func checkDebian(t *testing.T, deb string) {
 		t.Errorf("pando version: %s", got)
 	}
 	unit, err := os.ReadFile(filepath.Join(dir, "usr/lib/systemd/system/pando.service"))
-	if err != nil || !strings.Contains(string(unit), "\nExecStart=/usr/bin/pando\n") {
+	if err != nil || !strings.Contains(string(unit), "\nExecStart=/usr/bin/pando ") {
 		t.Errorf("%v, %s", err, unit)
 	}
 }

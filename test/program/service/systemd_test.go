@@ -93,11 +93,11 @@ func TestUnit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const program = "ExecStart=/usr/local/bin/pando\n"
+	const program = "ExecStart=/usr/local/bin/pando "
 	if !strings.Contains(string(text), program) {
 		t.Fatal("the unit does not start what this test knows")
 	}
-	here := strings.Replace(string(text), program, "ExecStart="+server.Build(t)+"\n", 1)
+	here := strings.Replace(string(text), program, "ExecStart="+server.Build(t)+" ", 1)
 	file := filepath.Join(t.TempDir(), "pando.service")
 	if err := os.WriteFile(file, []byte(here), 0o600); err != nil {
 		t.Fatal(err)
