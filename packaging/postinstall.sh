@@ -24,27 +24,82 @@ fi
 
 [ -d /run/systemd/system ] || exit 0
 systemctl daemon-reload
-if ! systemctl --quiet is-active pando; then
-	systemctl --quiet is-enabled pando 2>/dev/null || echo "pando: look at /etc/default/pando, then: systemctl enable --now pando"
-	exit 0
-fi
 
-# The check needs the settings of the service. They may hold a token, and every user can read a command line, so they go
-# through a pipe, quoted for the shell.
+process_of() { systemctl show --property MainPID --value "$1"; }
+
+# quoted prints the lines of a file in /proc that match a pattern, as words for the shell.
+quoted() { LC_ALL=C sed -znE "/$2/ { s/'/'\\\\''/g; s/.*/'&' /p }" "$1" | tr -d '\0'; }
+
+# The check needs the settings of the service. Variables may hold a token, and every user can read a
+# command line, so they go through a pipe.
 healthy() {
-	process=$(systemctl show --property MainPID --value pando)
-	settings=$(LC_ALL=C sed -znE "/^(PANDO|ETCD)_\w+=/ { s/'/'\\\\''/g; s/.*/export '&';/p }" "/proc/$process/environ" | tr -d '\0')
-	[ "$process" != 0 ] && printf '%s exec /usr/bin/pando health' "$settings" | env -i sh
+	process=$(process_of "$1")
+	[ "$process" != 0 ] || return 1
+	variables=$(quoted "/proc/$process/environ" '^(PANDO|ETCD)_\w+=')
+	command=$(quoted "/proc/$process/cmdline" '^')
+	printf 'export PATH %s; set -- %s; shift; exec /usr/bin/pando health "$@"' "$variables" "$command" | env -i sh
 } >/dev/null 2>&1
 
-# The member hands over its leadership and stops in good order. It is waited for, so that machines that are upgraded one after
-# the other never lack two members.
-systemctl restart pando || true
-for _ in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23 24 25 26 27 28 29 30; do
-	if healthy; then
-		echo "pando: restarted, and healthy"
-		exit 0
+# The member hands over its leadership and stops in good order. It is waited for, so that machines
+# that are upgraded one after the other never lack two members.
+restart() {
+	systemctl restart "$1" || true
+	for _ in $(seq 30); do
+		if healthy "$1"; then
+			echo "pando: $1.service restarted, and healthy"
+			return
+		fi
+		sleep 1
+	done
+	echo "pando: not healthy 30 s after its restart. Before you upgrade another member: journalctl --unit $1" >&2
+}
+
+guide=/usr/share/doc/pando/docs/migration.md
+
+# The commands are those of the guide. They cannot know a data directory that a flag names.
+warn_of_purge() {
+	echo "pando: WARNING: etcd.service starts Pando. If etcd's package is purged, Debian stops that"
+	echo "service and DELETES /var/lib/etcd with all data in it."
+	words=$(tr -cd '\0' 2>/dev/null <"/proc/$(process_of etcd)/cmdline" | wc -c)
+	if [ "$words" != 1 ]; then
+		echo "Move to Pando's own service, as \"Replace a single server\" in $guide shows."
+		return
 	fi
-	sleep 1
-done
-echo "pando: not healthy 30 s after its restart. Before you upgrade another member: journalctl --unit pando" >&2
+	cat <<'END'
+Let the user pando read any certificates. Then run this as root, on one member at a time, to move
+the settings and the data to Pando's own service:
+
+    tr '\0' '\n' <"/proc/$(systemctl show -p MainPID --value etcd)/environ" |
+      grep -E '^(ETCD_|PANDO_|AWS_)' >>/etc/default/pando &&
+    data=$(sed -n 's/^ETCD_DATA_DIR=//p' /etc/default/pando | tail -1) && ls -d "$data/member" &&
+    systemctl disable --now etcd &&
+    mv -T "$data" /var/lib/pando && chown -R pando: /var/lib/pando &&
+    sed -i '/^ETCD_DATA_DIR=/d' /etc/default/pando &&
+    systemctl enable --now pando &&
+    rm -f /etc/systemd/system/etcd.service.d/pando.conf && systemctl mask etcd
+
+END
+	echo "If the data or the log has a disk of its own, first read $guide."
+}
+
+if systemctl --quiet is-active pando; then
+	restart pando
+	exit 0
+fi
+# The guide of earlier releases had etcd's unit run Pando. The running program decides about the
+# restart: while etcd still runs there, a restart would move its data to Pando.
+case $(readlink "/proc/$(process_of etcd)/exe") in
+/usr/bin/pando*)
+	restart etcd
+	warn_of_purge >&2
+	;;
+*)
+	if systemctl show --property ExecStart etcd | grep -q 'path=[^ ]*pando '; then
+		warn_of_purge >&2
+	elif systemctl --quiet is-active etcd || systemctl --quiet is-enabled etcd 2>/dev/null; then
+		echo "pando: this machine runs etcd. To put Pando in its place, follow $guide"
+	elif ! systemctl --quiet is-enabled pando 2>/dev/null; then
+		echo "pando: look at /etc/default/pando, then: systemctl enable --now pando"
+	fi
+	;;
+esac
