@@ -42,7 +42,7 @@ folders  = $(sort $(dir $1))
 
 # No list names the suites: test-long runs the tests that have the build tag long or call need.Long, and `make test` the others.
 # Some long suites have targets of their own: they only compile, cannot skip by themselves, or run containers for minutes.
-APART      = ./test/program/packages/% ./test/clients/% ./test/program/image/% ./test/program/chart/%
+APART      = ./test/program/packages/% ./test/clients/% ./test/program/image/% ./test/program/chart/% ./test/program/deployed/%
 LONG_FILES = $(filter-out $(APART),$(shell grep -l '^//go:build long' $(GO_FILES)))
 SOME_LONG  = $(shell grep -l -E '^\sneed\.Long\b' $(GO_FILES))
 LONG_TESTS = $(shell { cat $(LONG_FILES); grep -h -B1 -E '^\sneed\.Long\b' $(SOME_LONG); } | \
@@ -90,10 +90,10 @@ test-all: ## test and test-rest; says what it installs before it does (INSTALL=n
 # Work that only computes runs at the lowest priority beside the suites that mostly wait. The first 66 seeds of the
 # simulation are part of `make test`.
 .PHONY: test-rest
-test-rest: ## lint, the race detector, the long suites, real clients, packages and more seeds
+test-rest: ## lint, the race detector, the long suites, real clients, packages on real machines, and more seeds
 	@(trap - INT; PANDO_SIMULATION_SEED=67 nice -n 19 \
 		$(MAKE) --keep-going compile-race lint test-simulation) & \
-	status=0; $(MAKE) --keep-going test-long test-clients test-packages || status=1; \
+	status=0; $(MAKE) --keep-going test-long test-clients test-packages test-deployed || status=1; \
 	wait $$! || status=1; \
 	$(MAKE) test-race && exit $$status
 
@@ -141,6 +141,10 @@ test-simulation: ## 1,000 seeds of raft's simulation, from PANDO_SIMULATION_SEED
 .PHONY: test-mutants
 test-mutants: ## plants the bugs of test/mutants (or those that match MUTANTS) one at a time, and fails if a suite misses one
 	@go run ./test/mutants '$(MUTANTS)'
+
+.PHONY: test-deployed
+test-deployed: ## the manual on three containers with systemd, Debian's etcd and the .deb; needs root
+	@test/harness/install/with.sh "the manual on real machines" $(LONG) -parallel 3 ./test/program/deployed
 
 .PHONY: test-clients
 test-clients: tested-binary ## programs with real client libraries

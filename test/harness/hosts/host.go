@@ -39,28 +39,29 @@ type Host struct {
 	first        *server.Server // keeps the namespaces alive
 	ownProcesses bool           // it has a PID namespace
 	port         string         // the router's end of eth0
+	within       []string       // the command that leads on into a Machine's container
 }
 
 // Add starts a host at a new address. Its PATH has the binary under test as pando and etcdctl.
 func (n *Network) Add(name string) *Host {
 	n.t.Helper()
 	h, system := &Host{Name: name, Disk: n.t.TempDir()}, n.t.TempDir()
-	n.start(h, system, bare, system, h.Disk, n.home, server.Build(n.t))
+	n.start(h, system+":"+systemPath, bare, system, h.Disk, n.home, server.Build(n.t))
 	return h
 }
 
-// Boot starts a host whose process 1 is a script, and whose PATH begins with bin. The script mounts
-// its own files, changes to the working directory, prints "ready" and goes on running.
-func (n *Network) Boot(name, bin, script string, args ...string) *Host {
+// Boot starts a host whose process 1 is a script, so all its processes end with the test. The script
+// mounts its own files, changes to the working directory, prints "ready" and goes on running.
+func (n *Network) Boot(name, script string, args ...string) *Host {
 	n.t.Helper()
 	h := &Host{Name: name, ownProcesses: true}
-	n.start(h, bin, "mount -t proc proc /proc\n"+script, args...)
+	n.start(h, systemPath, "mount -t proc proc /proc\n"+script, args...)
 	return h
 }
 
-func (n *Network) start(h *Host, bin, script string, args ...string) {
+func (n *Network) start(h *Host, path, script string, args ...string) {
 	n.t.Helper()
-	h.network, h.Env = n, []string{"PATH=" + bin + ":" + systemPath, "LC_ALL=C.UTF-8"}
+	h.network, h.Env = n, []string{"PATH=" + path, "LC_ALL=C.UTF-8"}
 	h.boot(script, args...)
 	h.port = h.plug("eth0")
 	h.SetAddress(n.NewAddress())
@@ -87,9 +88,6 @@ func (h *Host) boot(script string, args ...string) {
 	}
 }
 
-// PowerOff kills all processes of a host that was started by Boot.
-func (h *Host) PowerOff() { h.first.Kill() }
-
 // Rename changes the host name.
 func (h *Host) Rename(name string) {
 	h.Run("hostname " + name)
@@ -111,12 +109,13 @@ func (h *Host) command(ctx context.Context, args ...string) *exec.Cmd {
 	if h.ownProcesses {
 		enter = append(enter, "--pid")
 	}
-	cmd := exec.CommandContext(ctx, "nsenter", slices.Concat(enter, args)...)
+	cmd := exec.CommandContext(ctx, "nsenter", slices.Concat(enter, h.within, args)...)
 	cmd.Env = h.Env
 	return cmd
 }
 
-// Launch starts a server on a host that was started by Add, and waits for nothing.
+// Launch starts a server and waits for nothing. On a host that was started by Boot it gets no
+// signal, not even at the end of the test, unless it is set to die with its parent.
 func (h *Host) Launch(program string, args ...string) *server.Server {
 	h.network.t.Helper()
 	title := fmt.Sprintf("%s at %s, with %.30q,", h.Name, h.Address, args)

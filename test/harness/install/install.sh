@@ -2,7 +2,7 @@
 # Installs what the tests need and is not there yet: a C compiler for the race detector, etcd 3.4 to compare with,
 # etcd-discovery, BusyBox, jq, openssl, systemd (to read unit files), file systems to fill up, a browser with the library that steers it,
 # tools that drop and delay packets, promtool, reverse proxies, etcd3gw, the checks of JavaScript, Kubernetes, rclone,
-# and what test/clients/install.sh brings.
+# systemd-nspawn with a Debian to run, and what test/clients/install.sh brings.
 # Idempotent, and quick when nothing is missing.
 #
 # Exit codes: 0 all is there; 2 something is missing and was not installed (see packages.sh); else it failed.
@@ -19,6 +19,9 @@ has busybox || packages+=(busybox)
 has jq || packages+=(jq)
 has openssl || packages+=(openssl)
 has systemd-analyze || packages+=(systemd)
+has systemd-nspawn || packages+=(systemd-container)
+has mmdebstrap || packages+=(mmdebstrap)
+has pgrep || packages+=(procps)
 has mkfs.ext4 || packages+=(e2fsprogs)
 has mkfs.xfs || packages+=(xfsprogs)
 has strace || packages+=(strace)
@@ -40,3 +43,4 @@ done
 # The suites that need it say what they lack.
 "$here/kubernetes.sh" || echo "Kubernetes was not installed" >&2
 "$here/rclone.sh" || echo "rclone was not installed" >&2
+"$here/debian.sh" || echo "the Debian for containers was not installed" >&2

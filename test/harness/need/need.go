@@ -8,9 +8,7 @@
 package need
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"strings"
@@ -38,7 +36,8 @@ var packages = map[string]string{
 	"etcd": "etcd-server", "etcdctl": "etcd-client", "discovery.etcd.io": "etcd-discovery", "systemd-analyze": "systemd",
 	"ctr": "containerd", "bridge": "containernetworking-plugins", "promtool": "prometheus",
 	"ip": "iproute2", "node": "nodejs", "mkfs.ext4": "e2fsprogs", "mkfs.xfs": "xfsprogs", "mkfs.btrfs": "btrfs-progs",
-	"nft": "nftables", "vde_switch": "vde-switch", "wirefilter": "vde-wirefilter",
+	"nft": "nftables", "systemd-nspawn": "systemd-container", "pgrep": "procps",
+	"vde_switch": "vde-switch", "wirefilter": "vde-wirefilter",
 }
 
 // Program is what the machine lacks if one of the programs is not in PATH, or at the path that is given.
@@ -142,8 +141,8 @@ func ControlGroup(t testing.TB) (dirs []string) {
 		if _, err := os.Stat(top + "/cgroup.procs"); err != nil {
 			continue
 		}
-		dir := fmt.Sprintf("%s/pando-test-%d", top, os.Getpid())
-		if err := os.Mkdir(dir, 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
+		dir, err := os.MkdirTemp(top, "pando-test-")
+		if err != nil {
 			t.Skip(Mark + "needs control groups that can be written")
 		}
 		t.Cleanup(func() { removeGroup(dir) })

@@ -1,6 +1,6 @@
 //go:build long
 
-package packages
+package deployed
 
 import (
 	"strings"
@@ -9,8 +9,10 @@ import (
 
 // TestRemoval purges the package three times: unused, with data, and after the data has been deleted.
 func TestRemoval(t *testing.T) {
-	a := startMachines(t, sharedWithPackage(t), "a")["a"]
+	_, machines := startMachines(t, 1)
+	a := machines[0]
 	const (
+		install     = "dpkg --install pando_*.deb"
 		purge       = "dpkg --purge pando"
 		nothingLeft = "! getent passwd pando && ! test -e /etc/default/pando -o -e /var/lib/pando -o -e /var/backups/pando"
 	)

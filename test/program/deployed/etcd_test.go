@@ -1,0 +1,128 @@
+//go:build long
+
+package deployed
+
+import (
+	"strings"
+	"testing"
+
+	"pando/test/harness/hosts"
+)
+
+const replacing = "Replace a single server"
+
+// installEtcd leaves Debian's etcd running with its defaults, as its package does.
+func installEtcd(m *hosts.Machine) { m.Run("apt install /srv/packages/*.deb") }
+
+// startEtcds returns a cluster of three, and a client that writes to it.
+func startEtcds(t *testing.T) (*hosts.Network, []*hosts.Machine, *client) {
+	network, machines := startMachines(t, 3)
+	for _, m := range machines {
+		appendTo(m, "/etc/default/etcd",
+			"ETCD_ENABLE_V2=true",
+			`ETCD_LISTEN_CLIENT_URLS="http://0.0.0.0:2379"`,
+			"ETCD_ADVERTISE_CLIENT_URLS=http://"+m.Address+":2379",
+			"ETCD_LISTEN_PEER_URLS=http://0.0.0.0:2380",
+			"ETCD_INITIAL_ADVERTISE_PEER_URLS=http://"+m.Address+":2380",
+			"ETCD_INITIAL_CLUSTER=a=http://10.0.0.1:2380,b=http://10.0.0.2:2380,c=http://10.0.0.3:2380")
+		// The settings stay, and the start does not wait for a quorum.
+		appendTo(m, "/etc/apt/apt.conf", `DPkg::Options { "--force-confold"; };`)
+		appendTo(m, "/run/systemd/system/etcd.service.d/first.conf", "[Service]", "Type=simple")
+		installEtcd(m)
+		m.Run("rm -r /run/systemd/system/etcd.service.d; systemctl daemon-reload")
+	}
+	c := startClient(t, network, machines)
+	c.check("the start of etcd")
+	return network, machines, c
+}
+
+// replaceEtcd follows the guide of the installed package, but does not remove etcd yet.
+func replaceEtcd(t *testing.T, m *hosts.Machine) {
+	for _, block := range installedManual(t, m, "migration.md").blocks(replacing) {
+		if !strings.Contains(block, "apt purge") {
+			m.Run(block)
+		}
+	}
+	m.Await(health, "true")
+}
+
+func finishMove(t *testing.T, m *hosts.Machine) {
+	m.Await(manual(t, "migration.md").block("Exchange the members", "finish"), "")
+}
+
+func purgeEtcd(t *testing.T, machines ...*hosts.Machine) {
+	t.Helper()
+	for _, m := range machines {
+		m.Run(manual(t, "migration.md").block(replacing, "apt purge") + "! test -e /var/lib/etcd")
+		if _, err := m.Try("test -d /var/lib/pando/member"); err != nil {
+			t.Fatalf("the purge of etcd has left %s without data", m.Name)
+		}
+	}
+}
+
+func TestClusterMovesFromEtcd(t *testing.T) {
+	_, machines, c := startEtcds(t)
+	guide := manual(t, "migration.md")
+	for _, m := range machines {
+		install(t, m)
+	}
+	check, _, _ := strings.Cut(strings.TrimPrefix(guide.block("Check", "migrate check"), "$ "), "\n")
+	says(t, machines[0].Run(check), "This cluster can move live")
+	for _, m := range machines {
+		replaceEtcd(t, m)
+		c.check("the move of " + m.Name)
+	}
+	finishMove(t, machines[0])
+	purgeEtcd(t, machines...)
+	c.check("the purge")
+	reboot(machines...)
+	c.check("a reboot")
+}
+
+func TestMemberGoesBackToEtcd(t *testing.T) {
+	_, machines, c := startEtcds(t)
+	m := machines[0]
+	install(t, m)
+	replaceEtcd(t, m)
+	c.check("the move")
+	m.Run(manual(t, "migration.md").block("Go back during a live move", "etcd"))
+	c.check("the way back")
+	reboot(m)
+	c.check("a reboot")
+	says(t, m.Run("ps -e -o comm"), "etcd")
+	replaceEtcd(t, m)
+	c.check("the second move")
+}
+
+// Debian has started etcd once in its default directory, which must not be taken for the data.
+func TestServerWithItsOwnSettingsMoves(t *testing.T) {
+	_, machines := startMachines(t, 1)
+	m := machines[0]
+	installEtcd(m)
+	appendTo(m, "/etc/default/etcd", `ETCD_DATA_DIR="/var/lib/etcd/other"`,
+		`DAEMON_ARGS="--enable-v2 --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://10.0.0.1:2379"`)
+	m.Run("systemctl restart etcd; curl --fail http://127.0.0.1:2379/v2/keys/k -XPUT -d value=kept")
+
+	out := install(t, m)
+	says(t, out, "migration.md")
+	if strings.Contains(out, "enable --now pando") {
+		t.Errorf("the package advises a second server:\n%s", out)
+	}
+	replaceEtcd(t, m)
+	purgeEtcd(t, m)
+	says(t, m.Run("pando get /k; pando member list"), "kept", "name=a ", "clientURLs=http://10.0.0.1:2379")
+}
+
+// A stopped move of 1.3.0 wrote the drop-in while etcd still ran. The package must not complete it.
+func TestPackageDoesNotRestartEtcd(t *testing.T) {
+	_, machines := startMachines(t, 1)
+	m := machines[0]
+	installEtcd(m)
+	const etcd = "pgrep --exact etcd"
+	before := m.Run(etcd)
+	appendTo(m, "/etc/systemd/system/etcd.service.d/pando.conf", "[Service]", "ExecStart=", "ExecStart=/usr/bin/pando")
+	says(t, install(t, m), "DELETES /var/lib/etcd")
+	if after := m.Run(etcd); after != before {
+		t.Errorf("etcd was process %s, and is %s", before, after)
+	}
+}

@@ -1,0 +1,40 @@
+//go:build long
+
+package deployed
+
+import (
+	"testing"
+
+	"pando/test/harness/hosts"
+)
+
+func startsAgainAfter(m *hosts.Machine, signal string) {
+	old := m.Run("echo " + process)
+	m.Run("kill -" + signal + " " + old)
+	m.Await("systemctl is-active pando; test "+process+" != "+old+"; pando get /k", "kept")
+}
+
+// systemd takes these signals for an ordinary end.
+func TestServiceStartsAgain(t *testing.T) {
+	m := startServer(t)
+	for _, signal := range []string{"HUP", "TERM", "INT"} {
+		startsAgainAfter(m, signal)
+	}
+	says(t, m.Run("systemctl stop pando; systemctl show --property ActiveState pando"), "=inactive")
+
+	// Other units often restart only what has failed.
+	appendTo(m, "/etc/systemd/system/pando.service.d/override.conf", "[Service]", "Restart=on-failure")
+	m.Run("systemctl daemon-reload; systemctl start pando")
+	startsAgainAfter(m, "HUP")
+}
+
+func TestRemovedMemberStaysDown(t *testing.T) {
+	_, machines := startMachines(t, 2)
+	a, b := machines[0], machines[1]
+	startPair(t, a, b)
+	a.Run("pando member remove $(pando member list | grep 'name=b ' | cut -d: -f1)")
+	b.Await("systemctl show --property ActiveState pando", "=inactive")
+	if got := b.Run(restarts); got != "0" {
+		t.Errorf("%s restarts", got)
+	}
+}
