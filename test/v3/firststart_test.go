@@ -19,7 +19,7 @@ func twoOfThree(t *testing.T) (c *cluster.Cluster, third *cluster.Member) {
 		m.Launch()
 	}
 	c.AwaitReady(two...)
-	expectPage(t, two[0], "/version", http.StatusOK, `{"etcdserver":"3.5.13","etcdcluster":"3.5.0"}`)
+	expectPage(t, two[0], "/version", http.StatusOK, `{"etcdserver":"3.5.33","etcdcluster":"3.5.0"}`)
 	client := content.Connect(t, two[0].Endpoint)
 	if r, err := client.Status(server.Context(t), two[0].Endpoint); err != nil || r.DbSize == 0 {
 		t.Errorf("the status before the first write: %v, %v", r, err)

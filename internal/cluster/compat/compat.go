@@ -29,8 +29,9 @@ const Own = levelTxn
 // IsEarlier reports whether etcd or an earlier release has written a member's record.
 func IsEarlier(m store.Member) bool { return m.Pando < Own }
 
-// V3Version is the version of etcd whose v3 API this release serves.
-const V3Version = "3.5.13"
+// V3Version is the version of etcd whose v3 API this release serves. kubeadm refuses an
+// external cluster below 3.5.24.
+const V3Version = "3.5.33"
 
 // IsPando reports whether Pando has written a member's record.
 func IsPando(m store.Member) bool { return m.Pando > store.LevelEtcd }
