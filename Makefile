@@ -215,7 +215,8 @@ bench-timing: ## the bounds on time that tests state, one test at a time; needs 
 		$(call folders,$(shell grep -l -E 'timing\.(AtMost|Limit)' $(GO_FILES)))
 
 .PHONY: docs
-docs: ## the tables of docs/settings.md and docs/metrics.md, from the code
+docs: ## the tables of docs/settings.md and docs/metrics.md, from the code; the chart's copy of the alerts
+	cp docs/alerts.yml packaging/helm/pando/
 	go test -count=1 -vet=off -p 1 -run TestReferencePage ./config ./metrics ./proxy -rewrite
 
 .PHONY: pictures

@@ -8,6 +8,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} does not answer scrapes."
+      # The other alerts need a living member, or at least its target.
+      - alert: PandoClusterDown
+        expr: absent(up{job="pando"} == 1)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No member answers scrapes, or Prometheus finds none: the whole cluster may be down."
       - alert: PandoNoLeader
         expr: etcd_server_has_leader{job="pando"} == 0
         for: 30s
@@ -59,6 +66,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The bucket lacks recent writes. Check that the leader has --backup-url, and look for 'offsite backup' in its log."
+      - alert: PandoOffsiteConflict
+        expr: increase(pando_offsite_failures_total{job="pando",step="conflict"}[2h]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Another cluster writes its backups to this cluster's URL. Stop it, and see docs/reference/offsite.md."
       # The second half is for a member that comes back as a new instance, as a pod does.
       - alert: PandoMemberRepaired
         expr: increase(pando_repairs_total{job="pando"}[1h]) > 0 or (pando_repairs_total{job="pando"} > 0 unless pando_repairs_total{job="pando"} offset 1h)

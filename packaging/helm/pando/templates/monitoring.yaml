@@ -38,7 +38,7 @@ metadata:
   labels: {{ merge dict ($alerts.labels | default dict) $labels | toJson }}
 spec:
   groups:
-    {{- range required "the chart's alerts.yml has no rules: replace it with docs/alerts.yml" $file.groups }}
+    {{- range $file.groups }}
     - name: {{ .name }}
       rules:
         {{- range .rules }}

@@ -12,7 +12,8 @@ tests:
       - {series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="pando",instance="no quota"}', values: 0+4x250}
       - {series: 'etcd_server_quota_backend_bytes{job="pando",instance="no quota"}', values: 0x250}
     promql_expr_test:
-      - expr: &firing sum by (alertname, instance) (ALERTS{alertstate="firing"})
+      # Most tests have no series `up`, which looks like a cluster that is gone.
+      - expr: &firing sum by (alertname, instance) (ALERTS{alertstate="firing",alertname!="PandoClusterDown"})
         eval_time: 60m
         exp_samples:
           - {labels: '{alertname="PandoV3QuotaFillsUp",instance="grows"}', value: 1}
@@ -179,3 +180,32 @@ tests:
         eval_time: 15m
         exp_samples:
           - {labels: '{alertname="PandoSnapshotsFail",instance="always"}', value: 1}
+
+  - name: one member is down, then both, and then their targets vanish
+    interval: 1m
+    input_series:
+      - {series: 'up{job="pando",instance="a"}', values: 0x20 stale}
+      - {series: 'up{job="pando",instance="b"}', values: 1x10 0x9 stale}
+      - {series: 'up{job="other",instance="c"}', values: 1x30}
+    promql_expr_test:
+      - expr: &critical sum by (alertname) (ALERTS{alertstate="firing",severity="critical"})
+        eval_time: 10m
+        exp_samples: []
+      - expr: *critical
+        eval_time: 13m
+        exp_samples: &gone
+          - {labels: '{alertname="PandoClusterDown"}', value: 1}
+      - expr: *critical
+        eval_time: 30m
+        exp_samples: *gone
+
+  - name: another cluster writes to the bucket
+    interval: 1m
+    input_series:
+      - {series: 'pando_offsite_failures_total{job="pando",instance="shared",step="conflict"}', values: 0x5 1x5}
+      - {series: 'pando_offsite_failures_total{job="pando",instance="slow",step="log"}', values: 0x5 1x5}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="PandoOffsiteConflict",instance="shared"}', value: 1}
