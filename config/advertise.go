@@ -16,8 +16,11 @@ func (f *flags) advertiseClients(c *Config, listen, advertise urlSet) error {
 		return nil
 	}
 	urls := advertised(listen, advertise)
+	if urls == nil && f.cfg.SelfManaged() {
+		return contradiction("with --init or --join, --advertise-client-urls is required when --listen-client-urls has port 0")
+	}
 	if urls == nil {
-		return contradiction("--advertise-client-urls is required when --listen-client-urls leaves the choice of the port to the system")
+		urls = listen.urls // the ports are filled in when they are bound
 	}
 	c.clientPatterns, c.AdvertiseClient = urls, f.reachable(urls, "clients", "--advertise-client-urls")
 	return nil

@@ -44,7 +44,7 @@ type Config struct {
 	ListenPeer      []Listen
 	ListenClient    []Listen
 	ListenMetrics   []Listen // for /metrics and /health alone; may be empty
-	AdvertiseClient []string // published at every start
+	AdvertiseClient []string // published at every start, with the bound port in place of 0
 	AdvertisePeer   []string // --initial-advertise-peer-urls
 
 	ClientTLS TLS // zero if no client URL is https

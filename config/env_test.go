@@ -59,7 +59,7 @@ func TestEnvironmentRefused(t *testing.T) {
 		{"ETCD_HEARTBEAT_INTERVAL=abc", "invalid value for ETCD_HEARTBEAT_INTERVAL: must be a time such as 250ms"},
 		{"PANDO_STRICT_RECONFIG_CHECK=maybe", "invalid value for PANDO_STRICT_RECONFIG_CHECK: must be true or false"},
 		{"ETCD_PEERS=x", "ETCD_PEERS"},
-		{"ETCD_LISTEN_CLIENT_URLS=http://a:0", "recognized and used environment variable ETCD_LISTEN_CLIENT_URLS=http://a:0"},
+		{"ETCD_LISTEN_CLIENT_URLS=http://localhost:2380", "recognized and used environment variable ETCD_LISTEN_CLIENT_URLS=http://localhost:2380"},
 	} {
 		t.Run(c.environ, func(t *testing.T) {
 			_, err := parse(nil, []string{c.environ})

@@ -148,7 +148,7 @@ func TestExit(t *testing.T) {
 		{[]string{"-peers", "x"}, 2, []string{`flag "-peers" is no longer supported.`}},
 		{[]string{"-peers-file", "x"}, 2, []string{`flag "-peers-file" is no longer supported.`}},
 
-		{[]string{"--listen-client-urls", "http://127.0.0.1:0"}, 1, []string{"advertise-client-urls"}},
+		{[]string{"--init", "--listen-client-urls", "https://127.0.0.1:0"}, 1, []string{"advertise-client-urls"}},
 		{[]string{"--listen-client-urls", "http://0.0.0.0:1", "--listen-peer-urls", "127.0.0.1:1"}, 1, []string{"clients and members need a port each"}},
 		{[]string{"--heartbeat-interval", "0"}, 1, []string{"heartbeat-interval"}},
 		{[]string{"--heartbeat-interval", "300"}, 1, []string{"-election-timeout[1000ms] should be at least as 5 times as -heartbeat-interval[300ms]"}},

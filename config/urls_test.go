@@ -85,6 +85,7 @@ func TestAdvertised(t *testing.T) {
 	for _, c := range []struct{ listen, advertise, want, warning string }{
 		{"http://10.0.0.5:2379", "", "http://10.0.0.5:2379", ""},
 		{"http://127.0.0.1:2379", "", "http://127.0.0.1:2379", ""},
+		{"http://127.0.0.1:0", "", "http://127.0.0.1:0", ""},
 		{"http://127.0.0.1:2379,http://10.0.0.5:2379/,", "", "http://10.0.0.5:2379", ""},
 		{"http://localhost:2379,http://[::1]:2379", "", "http://[::1]:2379,http://localhost:2379", ""},
 		{"http://127.0.0.1:2379,unix:///run/pando.sock", "", "http://127.0.0.1:2379", ""},

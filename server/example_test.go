@@ -3,8 +3,6 @@ package server_test
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"os"
 	"time"
 
@@ -17,24 +15,16 @@ import (
 func ExampleStart() {
 	dir := must(os.MkdirTemp("", "pando"))
 	defer os.RemoveAll(dir)
-	endpoint := freeURL()
-	cfg := must(config.Parse([]string{"--data-dir", dir, "--listen-client-urls", endpoint, "--listen-peer-urls", freeURL()}))
-	running := must(server.Start(cfg, server.Options{}))
+	const anyPort = "http://127.0.0.1:0"
+	cfg := must(config.Parse([]string{"--data-dir", dir, "--listen-client-urls", anyPort, "--listen-peer-urls", anyPort}))
+	ready := make(chan []string, 1)
+	running := must(server.Start(cfg, server.Options{Settled: func(urls []string, _ bool) { ready <- urls }}))
 	defer running.Close()
+	c := must(client.New(client.Config{Endpoints: <-ready, Timeout: time.Minute}))
 
-	// Requests wait until the server is ready.
-	c := must(client.New(client.Config{Endpoints: []string{endpoint}, Timeout: time.Minute}))
 	answer := must(c.Set(context.Background(), "/hello", "world", client.SetOptions{}))
 	fmt.Println(answer.Action, answer.Node.Key, answer.Node.Value)
 	// Output: set /hello world
-}
-
-// freeURL finds a port. The server cannot take port 0, because it tells clients its URLs. The address
-// is one from which no outgoing connection takes the port meanwhile.
-func freeURL() string {
-	l := must(net.Listen("tcp", fmt.Sprintf("127.77.%d.%d:0", rand.N(256), 1+rand.N(254))))
-	defer l.Close()
-	return "http://" + l.Addr().String()
 }
 
 func must[T any](v T, err error) T {

@@ -26,7 +26,7 @@ func (p *parts) open(ctx context.Context) error {
 	if err := p.repairs.Finish(ctx); err != nil || ctx.Err() != nil {
 		return err
 	}
-	record := &housekeeping.Record{Member: m, Guard: p.restrictions}
+	record := &housekeeping.Record{Member: m, Guard: p.restrictions, ClientURLs: p.ports.Advertised()}
 	duties := []housekeeping.Duty{p.migration, p.rollCall}
 	if p.enrollment != nil {
 		record.Moving, duties = p.begin.Identity, append(duties, p.enrollment)

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"pando/config"
 	"pando/internal/host/netaddr"
@@ -57,6 +58,30 @@ func (p *Ports) ClientURLs() (urls []string) {
 		}
 	}
 	return urls
+}
+
+// Advertised returns the advertised client URLs, with the port that the system has chosen in place
+// of port 0. A URL takes that of a listener with its scheme, if possible at its own address.
+func (p *Ports) Advertised() []string {
+	all := slices.Clone(p.cfg.AdvertiseClient)
+	for i, text := range all {
+		open, ok := strings.CutSuffix(text, ":0")
+		if !ok {
+			continue
+		}
+		scheme, _, _ := strings.Cut(text, "//")
+		for _, bound := range slices.Backward(p.ClientURLs()) {
+			port := bound[strings.LastIndexByte(bound, ':'):]
+			if bound == open+port {
+				all[i] = bound
+				break
+			}
+			if strings.HasPrefix(bound, scheme) {
+				all[i] = open + port
+			}
+		}
+	}
+	return all
 }
 
 // LocalEndpoint is the client URL for programs on this machine. It is the advertised one where that

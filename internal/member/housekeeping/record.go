@@ -27,6 +27,8 @@ type Guard interface {
 type Record struct {
 	Member *member.Member
 	Guard  Guard
+	// ClientURLs are published unless there is Moving.
+	ClientURLs []string
 	// Moving is nil unless the client URLs follow the machine's address.
 	Moving interface{ ClientURLs() []string }
 
@@ -68,7 +70,7 @@ func (r *Record) clientURLs() []string {
 	if r.Moving != nil {
 		return r.Moving.ClientURLs()
 	}
-	return r.Member.Config.AdvertiseClient
+	return r.ClientURLs
 }
 
 // role is what the member says about its promotion.
