@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"unicode"
 	"unicode/utf8"
 )
 
@@ -49,7 +50,10 @@ func (d *directories) of(key string) *use {
 	if u := known[key]; u != nil {
 		return u
 	}
-	if !d.hasRoom(len(known), key) {
+	if key == "\x00" { // v3's name for the first key of all
+		return d.of("/")
+	}
+	if strings.ContainsFunc(key, unicode.IsControl) || !d.hasRoom(len(known), key) {
 		return known[otherDirectory]
 	}
 	return d.add(strings.Clone(key))
