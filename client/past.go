@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -99,7 +101,7 @@ func (c *Client) askPast(ctx context.Context, path string, at At, query url.Valu
 	}
 	r := request{method: http.MethodGet, path: path, query: query, patience: replayTime}
 	var furthest *Error
-	var unable error
+	var unable, absent error
 	var failures []error
 	for _, endpoint := range c.targets() {
 		resp, _, err := c.try(ctx, endpoint, r)
@@ -116,20 +118,30 @@ func (c *Client) askPast(ctx context.Context, path string, at At, query url.Valu
 			return err
 		case refused == nil || refused.Code != CodeCleared:
 			failures = append(failures, err)
+			if !c.isDefault(endpoint) {
+				absent = cmp.Or(absent, err)
+			}
 		case furthest == nil || refused.Index < furthest.Index:
 			furthest = refused
 			furthest.Message = "No state that old is kept" // the message of this code is about watches
 		}
 	}
 	switch {
-	case furthest != nil && failures != nil:
-		return fmt.Errorf("%w; a member that has not answered may reach further: %v", furthest, failures[0])
+	case furthest != nil && absent != nil:
+		return fmt.Errorf("%w; a member that has not answered may reach further: %v", furthest, absent)
 	case furthest != nil:
 		return furthest
 	case failures != nil:
 		return &UnavailableError{Failures: failures}
 	}
 	return unable
+}
+
+// isDefault reports whether an endpoint is only a guess at a port of the local server. If nothing
+// answers there, no member is missing.
+func (c *Client) isDefault(endpoint target) bool {
+	return endpoint.spare == nil && slices.Equal(c.cfg.Endpoints, DefaultEndpoints) &&
+		slices.Contains(DefaultEndpoints, endpoint.url)
 }
 
 func decodePast(resp *reply, answer any) error {

@@ -90,6 +90,10 @@ func (s *session) checkHealth(ctx context.Context) error {
 
 // memberHealth asks a member, and adds the lines about it to text.
 func (s *session) memberHealth(ctx context.Context, r roster, m client.Member, text io.Writer) client.Health {
+	name := ""
+	if !s.etcdctl { // scripts for etcd's client know the lines without it
+		name = " name=" + m.Name
+	}
 	if len(m.ClientURLs) == 0 {
 		fmt.Fprintf(text, "member %s is unreachable: no available published client urls\n", m.ID)
 		return client.Health{Reason: "not started"}
@@ -103,13 +107,13 @@ func (s *session) memberHealth(ctx context.Context, r roster, m client.Member, t
 			continue
 		}
 		if h.Healthy {
-			fmt.Fprintf(text, "member %s is healthy: got healthy result from %s\n", m.ID, withoutPasswords(url))
+			fmt.Fprintf(text, "member %s is healthy: got healthy result from %s%s\n", m.ID, withoutPasswords(url), name)
 		} else {
-			fmt.Fprintf(text, "member %s is unhealthy: got unhealthy result from %s%s\n", m.ID, withoutPasswords(url), s.explainHealth(h))
+			fmt.Fprintf(text, "member %s is unhealthy: got unhealthy result from %s%s%s\n", m.ID, withoutPasswords(url), s.explainHealth(h), name)
 		}
 		return h
 	}
-	fmt.Fprintf(text, "member %s is unreachable: %v are all unreachable\n", m.ID, m.ClientURLs)
+	fmt.Fprintf(text, "member %s is unreachable: %v are all unreachable%s\n", m.ID, m.ClientURLs, name)
 	return client.Health{Reason: why}
 }
 

@@ -38,7 +38,7 @@ func TestHealthNamesAlarm(t *testing.T) {
 	})
 	says(t, 1, []string{"health", "--listen-client-urls", s.Endpoint, "--advertise-client-urls", s.Endpoint}, "ALARM NOSPACE")
 	says(t, 1, []string{"health", "--timeout=1m", "--endpoints", s.Endpoint}, "ALARM NOSPACE")
-	says(t, 5, []string{"cluster-health", "--timeout=1m", "--endpoints", s.Endpoint}, "(ALARM NOSPACE)", "cluster is unhealthy")
+	says(t, 5, []string{"cluster-health", "--timeout=1m", "--endpoints", s.Endpoint}, "(ALARM NOSPACE) name=default", "cluster is unhealthy")
 }
 
 func TestListWithoutQuorum(t *testing.T) {

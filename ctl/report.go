@@ -149,6 +149,8 @@ func (s *session) advise(cmd *command, err error) string {
 	switch {
 	case strings.Contains(err.Error(), "404 page not found"):
 		return "Check that --endpoints names a client port (usually 2379), not a peer port (2380)."
+	case strings.Contains(err.Error(), "certificate required"):
+		return "The server wants a client certificate: give --cert-file and --key-file."
 	case errors.Is(err, errNoMoment):
 		return "`pando history -r DIR` lists the changes, with their indexes and times."
 	case v3conn.Unavailable(err):

@@ -38,6 +38,7 @@ func TestTools(t *testing.T) {
 		{identified, "cluster-health", false, "cluster is healthy"},
 		{identified, "member list", false, "isLeader=true"},
 		{etcdctl, "get b", true, "certificate required"},
+		{[]string{server.Build(t), "--endpoints", s.Endpoint, "--ca-file", a.ca.File}, "get b", true, "give --cert-file"},
 	} {
 		args := append(c.command[1:len(c.command):len(c.command)], strings.Fields(c.more)...)
 		cmd := exec.Command(c.command[0], args...)
