@@ -23,6 +23,10 @@ type manualPage struct {
 	Title string
 	Root  string // the way to the page's own files
 	Body  template.HTML
+
+	Contents []section
+	Query    string
+	Found    []section
 }
 
 var manualTemplate = template.Must(template.New("").Parse(`<!doctype html>
@@ -43,17 +47,31 @@ var manualTemplate = template.Must(template.New("").Parse(`<!doctype html>
 <a href="{{.Root}}#cluster">Cluster</a>
 <a href="{{.Root}}manual/" aria-current="true">Manual</a>
 </nav>
+<form class="find" role="search" action="{{.Root}}manual/">
+<input type="search" name="q" value="{{.Query}}" placeholder="Search the manual" aria-label="Search the manual">
+</form>
 </header>
 <article class="manual">
+{{- if .Query}}
+<h1>Sections with “{{.Query}}”</h1>
+<ul>{{range .Found}}
+<li><a href="{{$.Root}}manual/{{.File}}#{{.ID}}">{{.Heading}}</a> <span class="dim">{{.Page}}</span></li>
+{{- else}}<li>There are none.</li>{{end}}
+</ul>
+{{- else}}
+{{- with .Contents}}
+<nav class="contents" aria-label="On this page">{{range .}}<a href="#{{.ID}}">{{.Heading}}</a> {{end}}</nav>
+{{- end}}
 {{.Body}}
+{{- end}}
 </article>
 </body>
 </html>
 `))
 
 // manual answers for a file of the manual by its path; "" is the table of contents. Links between the files, and to headings, work as in
-// the repository.
-func manual(w http.ResponseWriter, name string) {
+// the repository. With a query, the page lists the sections that match it instead.
+func manual(w http.ResponseWriter, name, query string) {
 	name = cmp.Or(name, "README.md")
 	text, err := docs.Files.ReadFile(name)
 	if err != nil {
@@ -74,6 +92,11 @@ func manual(w http.ResponseWriter, name string) {
 		Title: titleOf(text),
 		Root:  strings.Repeat("../", strings.Count(name, "/")+1),
 		Body:  template.HTML(body.String()), // HTML in the text was left out
+
+		Contents: contentsOf(name, text),
+	}
+	if query != "" {
+		page.Title, page.Query, page.Found = "Search", query, search(query)
 	}
 	w.Header()["Content-Type"] = []string{typeOf(".html")}
 	_ = manualTemplate.Execute(w, page) // the client may have left

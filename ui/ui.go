@@ -16,6 +16,7 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"fmt"
+	"io"
 	"io/fs"
 	"net/http"
 	"path"
@@ -33,6 +34,9 @@ const Route = "/ui/"
 
 // clusterFile is where the page asks how the members are.
 const clusterFile = "cluster.json"
+
+// holderFile has the name in the client's certificate.
+const holderFile = "holder.txt"
 
 // file is a part of the page, ready to be sent.
 type file struct {
@@ -149,7 +153,17 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	header["Cache-Control"] = []string{"no-cache"} // the browser asks again each time, and mostly gets 304
 	name := strings.TrimPrefix(r.URL.Path, Route)
 	if page, found := strings.CutPrefix(name, "manual/"); found {
-		manual(w, page)
+		// The manual has no script, so its search is a form.
+		header["Content-Security-Policy"] = []string{strings.Replace(h.policy[0], "form-action 'none'", "form-action 'self'", 1)}
+		manual(w, page, strings.TrimSpace(r.URL.Query().Get("q")))
+		return
+	}
+	if name == holderFile {
+		header["Content-Type"] = []string{"text/plain; charset=utf-8"}
+		fromProxy := r.Header["X-Forwarded-For"] != nil || r.Header["Forwarded"] != nil
+		if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 && !fromProxy {
+			_, _ = io.WriteString(w, r.TLS.VerifiedChains[0][0].Subject.CommonName) // the client may have left
+		}
 		return
 	}
 	if name == clusterFile {

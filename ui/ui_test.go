@@ -161,3 +161,17 @@ func TestManual(t *testing.T) {
 		t.Errorf("a page that is not there: %s", resp.Status)
 	}
 }
+
+func TestManualHasContentsAndSearch(t *testing.T) {
+	h := page(false)
+	for path, want := range map[string]string{
+		"/ui/manual/install.md":            `<a href="#as-a-service-of-systemd">As a service of systemd</a>`,
+		"/ui/manual/?q=LATE+disk":          `manual/reference/repair.md#a-disk-that-is-mounted-late"`,
+		"/ui/manual/?q=RequiresMountsFor":  `manual/reference/process.md#the-unit"`,
+		"/ui/manual/?q=%3Cscript%3E+xyzzy": "&lt;script&gt; xyzzy”</h1>\n<ul><li>There are none.",
+	} {
+		if _, text := get(t, h, path); !strings.Contains(text, want) {
+			t.Errorf("%s lacks %s", path, want)
+		}
+	}
+}

@@ -52,8 +52,8 @@ function Members({ now, lost }) {
 function Offsite({ now }) {
   const found = offsite(now);
   if (!found) return null;
-  const text = found.age === null ? 'none yet' : `up to date ${duration(found.age)} ago`;
-  return html`<p>Offsite backups: <span class=${found.wrong ? 'bad' : ''}>${text}</span></p>`;
+  const text = found.age === null ? 'none yet' : `${duration(found.age)} ago`;
+  return html`<p>Last offsite backup: <span class=${found.wrong ? 'bad' : ''}>${text}</span></p>`;
 }
 
 /** @param {{now: Overview}} props */
@@ -61,12 +61,12 @@ function Backups({ now }) {
   const each = now.members.flatMap((m) => {
     if (!m.status?.backup) return [];
     const age = m.status.backup.ageSeconds;
-    const text = age === null ? `none yet on ${m.name}` : `up to date ${duration(age)} ago on ${m.name}`;
+    const text = age === null ? `none yet on ${m.name}` : `${duration(age)} ago on ${m.name}`;
     return [html`<span class=${backupIsLate(m) ? 'bad' : ''}>${text}</span>`];
   });
   if (!each.length && offsite(now)) return null;
-  const none = html`<a href="manual/backup.md#scheduled-backups">none are scheduled</a>`;
-  return html`<p>Backups: ${each.length ? each.flatMap((one, i) => (i ? [', ', one] : [one])) : none}</p>`;
+  if (!each.length) return html`<p>Backups: <a href="manual/backup.md#scheduled-backups">none are scheduled</a></p>`;
+  return html`<p>Last backup: ${each.flatMap((one, i) => (i ? [', ', one] : [one]))}</p>`;
 }
 
 const idle = 'idle'; // no write was timed within the last minute

@@ -1,14 +1,24 @@
-import { html } from 'preact';
+import { html, useEffect, useState } from 'preact';
 import { Find } from './find.js';
 import { problems } from './problems.js';
 
 /** @type {Record<string, string>} */
 const states = { live: 'live', lost: 'not live, trying again' };
 
+// useHolder returns the name in the browser's certificate, or ''.
+function useHolder() {
+  const [name, setName] = useState('');
+  useEffect(() => {
+    if (location.protocol === 'https:') fetch('holder.txt').then((r) => (r.ok ? r.text() : '')).then(setName, () => {});
+  }, []);
+  return name;
+}
+
 // Header is the line above everything.
 /** @param {{api: Api, at: Place, cluster: Cluster, live: string, canWrite: boolean, signIn(): void}} props */
 export function Header({ api, at, cluster, live, canWrite, signIn }) {
-  const { user } = api.session;
+  const holder = useHolder();
+  const user = api.session.user || holder;
   return html`
     <header>
       <a class="name" href=${api.names.home}><img src="icon.svg" alt="" width="24" height="24" /> Pando</a>

@@ -76,6 +76,7 @@ function explain(error) {
 export function Listing({ api, name, hidden }) {
   const [starts, setStarts] = useState(['']); // of the pages up to the wanted one
   const [page, setPage] = useState(/** @type {Page | null} */ (null));
+  const [shown, setShown] = useState(name !== api.names.top); // others may be watching when the page opens
   const from = starts[starts.length - 1];
   useEffect(() => followPage(api, name, { from, hidden }, setPage), [from, hidden]);
   const box = useRef(/** @type {HTMLElement | null} */ (null));
@@ -94,10 +95,12 @@ export function Listing({ api, name, hidden }) {
       </div>`}
       ${!error && !nodes.length && html`<p class="dim">${from ? 'No more keys.' : emptyText(api, name)}</p>`}
       ${nodes.length > 0 && html`<table class="keys" aria-label="Contents">
-        <thead><tr><th class="key">name</th><th>value</th>${timed && html`<th class="time">TTL left</th>`}</tr></thead>
+        <thead><tr><th class="key">name</th><th>
+          ${shown ? 'value' : html`<button onClick=${() => setShown(true)}>Show values</button>`}
+        </th>${timed && html`<th class="time">TTL left</th>`}</tr></thead>
         <tbody>${nodes.map((node) => html`<tr key=${node.key}>
           <td class="key"><${KeyLink} api=${api} node=${node} dir=${name} /></td>
-          <td class="wide">${node.dir ? html`<span class="dim">${countOf(api, node)}</span>` : html`<${Excerpt} node=${node} />`}</td>
+          <td class="wide">${node.dir ? html`<span class="dim">${countOf(api, node)}</span>` : shown && html`<${Excerpt} node=${node} />`}</td>
           ${timed && html`<td class="time">${node.expiration ? html`<${Countdown} node=${node} />` : node.lease && 'has a lease'}</td>`}
         </tr>`)}</tbody>
       </table>`}

@@ -35,7 +35,7 @@ journey({ colorScheme: 'dark', viewport: { width: 1100, height: 880 } }, async (
     await route.fulfill({ response, json });
   });
   await page.getByRole('alert').getByText(/The disk of m\d is nearly full/).waitFor();
-  await page.locator('p:not(:has(.bad))', { hasText: 'Offsite backups: up to date 7 s ago' }).waitFor();
+  await page.locator('p:not(:has(.bad))', { hasText: 'Last offsite backup: 7 s ago' }).waitFor();
   ages = [9000, 3600, null];
   await page.getByRole('alert').getByText('The offsite backups are behind').waitFor();
   await scene(page, 'troubles');

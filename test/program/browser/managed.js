@@ -11,6 +11,7 @@ const clientCertificates = [{ origin, certPath: path.join(dir, 'root.crt'), keyP
 journey({ clientCertificates, ignoreHTTPSErrors: true }, async (page, url, _, replica) => {
   const { rows, click, open, undo, confirm } = userOf(page, url);
   await page.goto(url + '/ui/#cluster');
+  await page.locator('header').getByRole('button', { name: 'root' }).waitFor();
   await page.getByRole('row', { name: replica }).getByText('read replica').waitFor();
   await page.getByRole('alert').getByText(`The certificate of ${replica} expires in 19 d`).waitFor();
   await page.getByText('Busiest clients', { exact: true }).click();

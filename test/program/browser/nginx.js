@@ -9,6 +9,8 @@ journey({}, async (page, url, server) => {
   assert.equal((await fetch(server)).status, 404);
   for (const path of ['/', '/ui']) {
     await page.goto(url + path);
+    await listed('app/a').waitFor();
+    await page.getByRole('button', { name: 'Show values' }).click();
     await listed('app/a old').waitFor();
   }
   for (const [name, text] of [['Manual', 'the web page'], ['Cluster', 'Requests a second'], ['Keys', 'All keys']]) {
