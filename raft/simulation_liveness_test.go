@@ -136,6 +136,8 @@ func (s *simulation) excuse(elections uint64) string {
 		return "split votes without pre-vote"
 	case slices.ContainsFunc(s.members, (*simMember).isProppedUp):
 		return "a hung follower props up the leader"
+	case slices.ContainsFunc(s.members, (*simMember).livesOnPreVotes):
+		return "pre-votes prop up a leader beside etcd 2.3"
 	}
 	return ""
 }
@@ -199,6 +201,22 @@ func (m *simMember) isProppedUp() bool {
 	working := slices.DeleteFunc(slices.Clone(answering), func(id uint64) bool { return m.s.member(id).hung })
 	half := len(l.conf.GetVoters()) / 2
 	return len(answering) > half && len(working) <= half
+}
+
+// livesOnPreVotes reports whether m leads without CheckQuorum and has a quorum in one direction only,
+// but hears a voter that it cannot reach. That voter has yet to learn that pre-vote is off.
+func (m *simMember) livesOnPreVotes() bool {
+	if !m.leads() || !m.lacksPreVote() || m.healed {
+		return false
+	}
+	s, voters := m.s, m.node.loop.conf.GetVoters()
+	cutOff := func(id uint64) bool { return s.lost(m.id, id) || s.lost(id, m.id) }
+	sendsPreVotes := func(id uint64) bool {
+		voter := s.member(id)
+		return voter.node != nil && !voter.lacksPreVote() && s.lost(m.id, id) && !s.lost(id, m.id)
+	}
+	connected := slices.DeleteFunc(slices.Clone(voters), cutOff)
+	return len(connected) <= len(voters)/2 && slices.ContainsFunc(voters, sendsPreVotes)
 }
 
 func (s *simulation) describeMembers() string {
