@@ -39,10 +39,10 @@ const (
 	odd = 3 * et
 )
 
-// TestKillPauseRestart: one member after another suffers as chance will have it (see sufferings) while clients
-// compare-and-swap, write, read, delete and post, keys expire, watchers follow, and readers ask every member and a proxy.
-// The history has to keep all guarantees, and all members have the same tree. That is judged round by round, each in a
-// directory of its own, so that a run can go on for hours.
+// TestKillPauseRestart gives random members random faults (see sufferings). Meanwhile clients write and
+// read, keys expire, watchers follow, and readers ask every member and a proxy. The history has to keep
+// all guarantees, and all members must have the same tree. Each round has a directory of its own and is
+// judged by itself, so that a run can go on for hours.
 func TestKillPauseRestart(t *testing.T) {
 	faults := faultsFor(40 * time.Second)
 	t.Logf("faults: %v", faults)

@@ -4,6 +4,7 @@ package scenario
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"testing"
@@ -65,15 +66,21 @@ func playClocks(r *rig, random *rand.Rand) {
 	r.remove(r.dir)
 }
 
+// note logs a step with the history's time.
+func (r *rig) note(format string, args ...any) {
+	r.t.Helper()
+	r.t.Logf("%4.1fs: %s", r.Now().Seconds(), fmt.Sprintf(format, args...))
+}
+
 func (r *rig) setClocks(members []*cluster.Member, ahead time.Duration) {
-	r.t.Logf("%4.1fs: the clocks of %v are %v ahead", r.Now().Seconds(), members, ahead.Round(time.Second))
+	r.note("the clocks of %v are %v ahead", members, ahead.Round(time.Second))
 	for _, m := range members {
 		m.Suffer(server.Faults{Clock: ahead})
 	}
 }
 
 func (r *rig) restartAll() {
-	r.t.Logf("%4.1fs: all members restart", r.Now().Seconds())
+	r.note("all members restart")
 	killAll(r.c.Members())
 	startAll(r.c, r.c.Members())
 }
@@ -85,7 +92,7 @@ func (r *rig) awaitWork(d time.Duration) {
 	for r.Worked() < goal && r.Now() < giveUp {
 		timing.Hold(et / 4)
 	}
-	r.t.Logf("%4.1fs: the cluster has worked for %v of %v", r.Now().Seconds(), r.Worked().Round(et), goal.Round(et))
+	r.note("the cluster has worked for %v of %v", r.Worked().Round(et), goal.Round(et))
 	r.c.Await("a write with a TTL", cluster.Patience, func() error {
 		a, err := r.c.AwaitLeader().Do(rt, http.MethodPut, keys.Path(ballastDir+"/0"), keys.Form("ttl", "1"))
 		if err == nil && !a.OK() {

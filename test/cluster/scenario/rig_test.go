@@ -111,8 +111,11 @@ func (r *rig) addBallast(m *cluster.Member) {
 // addProxy starts a proxy for the readers. It returns what ends the proxy.
 func (r *rig) addProxy() (end func()) {
 	address := server.FreeAddr(r.t)
-	dial := func(ctx context.Context) (net.Conn, error) { return new(net.Dialer).DialContext(ctx, "tcp", address) }
-	r.Add("the proxy", clients.Address{URL: "http://" + address, Dial: dial}).Start(history.Process{Proxy: true})
+	dial := func(ctx context.Context) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "tcp", address)
+	}
+	proxy := r.Add("the proxy", clients.Address{URL: "http://" + address, Dial: dial})
+	proxy.Start(history.Process{Proxy: true})
 	return server.Launch(r.t, server.Options{
 		Name: "proxy", Client: address, Bootstrap: []string{"--initial-cluster", r.c.InitialCluster()},
 		Args: []string{"--proxy", "on", "--proxy-refresh-interval", "1000"},
@@ -194,7 +197,8 @@ func (r *rig) end() {
 func (r *rig) remove(dirs ...string) {
 	r.t.Helper()
 	for _, dir := range dirs {
-		a, err := r.c.AwaitLeader().Do(timing.Limit(rt), http.MethodDelete, keys.Path(dir, "recursive", "true"), nil)
+		target := keys.Path(dir, "recursive", "true")
+		a, err := r.c.AwaitLeader().Do(timing.Limit(rt), http.MethodDelete, target, nil)
 		if err != nil || (!a.OK() && a.Status != http.StatusNotFound) {
 			r.t.Errorf("%s: %v, %v", dir, a, err)
 		}

@@ -4,6 +4,7 @@ package scenario
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strings"
@@ -33,14 +34,17 @@ func TestSlowStarts(t *testing.T) {
 	c := startFaulty(t, 3, rigFlags...)
 	for n, i := range random.Perm(len(slowStarts)) {
 		t.Log(slowStarts[i].name)
-		r := newRig(t, c, n, c.Members())
-		defer r.end()
-		defer r.addProxy()()
-		slowStarts[i].do(r.anyVictim(random))
-		r.acknowledge(20)
-		r.judge()
+		newRig(t, c, n, c.Members()).playOne(slowStarts[i], random)
 	}
 	c.SameTree()
+}
+
+func (r *rig) playOne(s suffering, random *rand.Rand) {
+	defer r.end()
+	defer r.addProxy()()
+	s.do(r.anyVictim(random))
+	r.acknowledge(20)
+	r.judge()
 }
 
 func (v victim) returnSlowly() {

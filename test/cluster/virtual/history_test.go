@@ -52,8 +52,10 @@ func (m *member) announceStart() {
 func (m *member) announce(p history.Process) {
 	if m.observed == nil {
 		m.observed = m.c.observers.Add(m.name, clients.Address{
-			URL:  "http://" + m.ip,
-			Dial: func(ctx context.Context) (net.Conn, error) { return m.c.dial(ctx, "tcp", *m.address.Load()) },
+			URL: "http://" + m.ip,
+			Dial: func(ctx context.Context) (net.Conn, error) {
+				return m.c.dial(ctx, "tcp", *m.address.Load())
+			},
 		})
 	}
 	m.address.Store(new(strings.TrimPrefix(m.clientURL(), "http://")))

@@ -47,7 +47,9 @@ func (c change) String() string {
 
 func (h *History) evidence(a API) *evidence {
 	e := &evidence{h: h, api: a, writers: map[string]*Op{}, byKey: map[string][]change{}}
-	all := slices.SortedStableFunc(slices.Values(h.ops), func(a, b *Op) int { return cmp.Compare(a.Return, b.Return) })
+	all := slices.SortedStableFunc(slices.Values(h.ops), func(a, b *Op) int {
+		return cmp.Compare(a.Return, b.Return)
+	})
 	e.ops = filter(all, func(o *Op) bool { return o.API == a })
 	e.answers = filter(e.ops, (*Op).answered)
 	e.peeks = filter(e.answers, func(o *Op) bool { return o.Kind == Peek })

@@ -133,7 +133,8 @@ func strangersAreRefused(e *evidence, report reporter) {
 			return o.Anonymous && knows && o.Return < protected.to
 		}
 		for o := range e.wrongPeeks(leaks) {
-			report("%v answered an anonymous %v, but passwords were on since %v", o.Process, o, short(protected.from))
+			report("%v answered an anonymous %v, but passwords were on since %v",
+				o.Process, o, short(protected.from))
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -34,7 +35,7 @@ func (all stories) check(t *testing.T, g Guarantee) {
 				s := &story{History: New(time.Second), cluster: 0xc1, term: 2, index: 10}
 				tell(s)
 				want := []Guarantee{g}
-				if name[:4] == "fine" {
+				if strings.HasPrefix(name, "fine") {
 					want = nil
 				}
 				if err := s.Check(); !slices.Equal(broken(err), want) {

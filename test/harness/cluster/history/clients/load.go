@@ -14,7 +14,10 @@ import (
 type Mix struct{ Get, Put, CAS, Delete, Post int }
 
 func (m Mix) pick(r *rand.Rand) history.Kind {
-	weights := [...]int{history.Get: m.Get, history.Put: m.Put, history.CAS: m.CAS, history.Delete: m.Delete, history.Post: m.Post}
+	weights := [...]int{
+		history.Get: m.Get, history.Put: m.Put, history.CAS: m.CAS,
+		history.Delete: m.Delete, history.Post: m.Post,
+	}
 	n := r.IntN(m.Get + m.Put + m.CAS + m.Delete + m.Post)
 	for kind, weight := range weights {
 		if n -= weight; n < 0 {
@@ -134,7 +137,8 @@ func (c *client) run(ctx context.Context) {
 	}
 }
 
-// next makes up an operation. A CAS expects what the client saw last; a client that has seen nothing looks first.
+// next makes up an operation. A CAS expects what the client saw last; a client that has seen
+// nothing looks first.
 func (c *client) next() *history.Op {
 	o := &history.Op{Kind: c.load.Mix.pick(c.random), Key: c.key(c.random.IntN(c.options.Keys))}
 	prev, known := c.held[o.Key]

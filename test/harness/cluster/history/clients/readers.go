@@ -31,7 +31,7 @@ var routes = []route{
 	{name: "a wait for a value", oneKey: true, read: bareValue("wait=true&waitTimeout=1")},
 	{name: "the past", read: nodesAt("/v2/past/keys")},
 	{name: "a watch", read: headersOf(http.MethodGet, "/v2/keys/unwritten?wait=true", "")},
-	{name: "a transaction", read: headersOf(http.MethodPost, "/v2/txn", `{"ops":[{"method":"GET","key":"/unwritten"}]}`)},
+	{name: "a transaction", read: headersOf(http.MethodPost, "/v2/txn", readOnlyTxn)},
 	{name: "a backup", read: headersOf(http.MethodHead, "/v2/snapshot", "")},
 	{name: "the sizes of directories", read: headersOf(http.MethodGet, "/v2/stats/directories", "")},
 	{name: "the shares", read: headersOf(http.MethodGet, "/v2/shares", "")},
@@ -40,6 +40,8 @@ var routes = []route{
 	{name: "the gateway", api: history.V3, read: (*session).rangeInJSON},
 	{name: "a watch", api: history.V3, read: (*session).beginWatchV3},
 }
+
+const readOnlyTxn = `{"ops":[{"method":"GET","key":"/unwritten"}]}`
 
 const (
 	// readTimeout outlasts the time for which a starting member holds a request.

@@ -54,7 +54,9 @@ func newSession(a Address, password func(...history.API) string) *session {
 		return conn, nil
 	}
 	s := &session{url: a.URL, password: password, http: &http.Client{Transport: &http.Transport{
-		DialContext:         func(ctx context.Context, _, address string) (net.Conn, error) { return dial(ctx, address) },
+		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
+			return dial(ctx, address)
+		},
 		TLSClientConfig:     a.TLS,
 		MaxIdleConnsPerHost: 16,
 	}}}
@@ -135,6 +137,8 @@ func (s *session) Invoke(ctx context.Context, method string, request, reply any,
 }
 
 // NewStream implements grpc.ClientConnInterface. Its caller logs in, by withToken.
-func (s *session) NewStream(ctx context.Context, d *grpc.StreamDesc, method string, o ...grpc.CallOption) (grpc.ClientStream, error) {
+func (s *session) NewStream(ctx context.Context, d *grpc.StreamDesc, method string,
+	o ...grpc.CallOption,
+) (grpc.ClientStream, error) {
 	return s.grpc.NewStream(ctx, d, method, o...)
 }

@@ -50,7 +50,9 @@ func place(o *history.Op, h http.Header) {
 func show(o *history.Op, n *keys.Node) {
 	o.Shown = map[string]history.Version{}
 	if n != nil {
-		n.Leaves(func(n *keys.Node) { o.Shown[n.Key] = history.Version{Value: n.Value, Index: n.ModifiedIndex} })
+		n.Leaves(func(n *keys.Node) {
+			o.Shown[n.Key] = history.Version{Value: n.Value, Index: n.ModifiedIndex}
+		})
 	}
 }
 

@@ -22,7 +22,9 @@ func rangeOf(o *history.Op) *pb.RangeRequest {
 	if o.Kind == history.Get {
 		return &pb.RangeRequest{Key: []byte(o.Key)}
 	}
-	return &pb.RangeRequest{Key: []byte(o.Key + "/"), RangeEnd: []byte(o.Key + "0"), Serializable: o.Kind == history.Peek}
+	return &pb.RangeRequest{
+		Key: []byte(o.Key + "/"), RangeEnd: []byte(o.Key + "0"), Serializable: o.Kind == history.Peek,
+	}
 }
 
 // placeV3 leaves the term out: a header has the member's own term, which may never lead.
@@ -72,7 +74,9 @@ func (s *session) rangeInJSON(ctx context.Context, o *history.Op) error {
 }
 
 // openWatchV3 returns a stream with one watch, and the header of its confirmation.
-func (s *session) openWatchV3(ctx context.Context, create *pb.WatchCreateRequest) (pb.Watch_WatchClient, *pb.ResponseHeader, error) {
+func (s *session) openWatchV3(ctx context.Context, create *pb.WatchCreateRequest) (
+	pb.Watch_WatchClient, *pb.ResponseHeader, error,
+) {
 	stream, err := pb.NewWatchClient(s).Watch(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -149,14 +153,16 @@ func (s *session) putV3(ctx context.Context, o *history.Op) error {
 }
 
 func (s *session) swapV3(ctx context.Context, o *history.Op) error {
-	holds := &pb.Compare{Key: []byte(o.Key), Target: pb.Compare_VALUE, TargetUnion: &pb.Compare_Value{Value: []byte(o.Prev)}}
+	key, prev := []byte(o.Key), &pb.Compare_Value{Value: []byte(o.Prev)}
+	read := &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: key}}
 	r, err := pb.NewKVClient(s).Txn(ctx, &pb.TxnRequest{
-		Compare: []*pb.Compare{holds},
+		Compare: []*pb.Compare{{Key: key, Target: pb.Compare_VALUE, TargetUnion: prev}},
 		Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{RequestPut: putOf(o)}}},
-		Failure: []*pb.RequestOp{{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: []byte(o.Key)}}}},
+		Failure: []*pb.RequestOp{{Request: read}},
 	})
 	for _, branch := range r.GetResponses() {
-		decided(o, r.Header, r.Succeeded, append(branch.GetResponseRange().GetKvs(), branch.GetResponsePut().GetPrevKv())...)
+		before := append(branch.GetResponseRange().GetKvs(), branch.GetResponsePut().GetPrevKv())
+		decided(o, r.Header, r.Succeeded, before...)
 	}
 	return err
 }

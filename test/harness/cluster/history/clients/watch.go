@@ -133,8 +133,8 @@ func (w *Watcher) followV3(ctx context.Context, s *session, take func(history.Ev
 }
 
 func (w *Watcher) followClient(ctx context.Context, take func(history.Event)) {
-	from := clientv3.WithRev(int64(w.Last()) + 1)
-	for r := range w.Client.Watch(ctx, w.c.options.Dir+"/", clientv3.WithPrefix(), clientv3.WithPrevKV(), from) {
+	prefix, from := w.c.options.Dir+"/", clientv3.WithRev(int64(w.Last())+1)
+	for r := range w.Client.Watch(ctx, prefix, clientv3.WithPrefix(), clientv3.WithPrevKV(), from) {
 		for _, e := range r.Events {
 			take(w.eventOfV3(e))
 		}
@@ -151,8 +151,9 @@ func (w *Watcher) eventOfV3(e *mvccpb.Event) history.Event {
 	}
 }
 
-// followStream opens a stream, then polls for what lies between the last event and the index at which the stream began,
-// and then reads the stream. (etcd's answer to stream=true with an old waitIndex leaves events out.)
+// followStream opens a stream, then polls for what lies between the last event and the index at which
+// the stream began, and then reads the stream. etcd's answer to stream=true with an old waitIndex
+// leaves events out.
 func (w *Watcher) followStream(ctx context.Context, s *session, take func(history.Event)) {
 	r, err := s.send(ctx, http.MethodGet, w.target("stream", "true"), "")
 	if err != nil {
