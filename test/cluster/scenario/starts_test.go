@@ -42,7 +42,14 @@ func TestSlowStarts(t *testing.T) {
 func (r *rig) playOne(s suffering, random *rand.Rand) {
 	defer r.end()
 	defer r.addProxy()()
-	s.do(r.anyVictim(random))
+	v := r.anyVictim(random)
+	s.do(v)
+	r.c.Await("an answer by every route", cluster.Patience, func() error {
+		if silent := v.Observed().Silent(); silent != nil {
+			return fmt.Errorf("%v has given none by %q", v.Member, silent)
+		}
+		return nil
+	})
 	r.acknowledge(20)
 	r.judge()
 }

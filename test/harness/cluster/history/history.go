@@ -179,6 +179,19 @@ func (h *History) Tell(w *Watch, e Event) {
 	w.events = append(w.events, e)
 }
 
+// Routes are the ways of reading by which a process has answered so far.
+func (h *History) Routes(p *Process) map[string]bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	routes := map[string]bool{}
+	for _, o := range h.ops {
+		if o.Process == p {
+			routes[o.Route] = true
+		}
+	}
+	return routes
+}
+
 // Acknowledged is how many writes have been carried out so far.
 func (h *History) Acknowledged() int {
 	h.mu.Lock()

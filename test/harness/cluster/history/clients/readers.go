@@ -38,7 +38,7 @@ var routes = []route{
 	{name: "/v2/self", public: true, read: headersOf(http.MethodGet, "/v2/self", "")},
 	{name: "a range", common: true, api: history.V3, read: (*session).rangeV3},
 	{name: "the gateway", api: history.V3, read: (*session).rangeInJSON},
-	{name: "a watch", api: history.V3, read: (*session).beginWatchV3},
+	{name: "a stream of watches", api: history.V3, read: (*session).beginWatchV3},
 }
 
 const readOnlyTxn = `{"ops":[{"method":"GET","key":"/unwritten"}]}`
@@ -72,6 +72,18 @@ func (m *Member) read() {
 			m.askForLeader(ctx, p)
 		}
 	})
+}
+
+// Silent lists the routes by which the member's process has not answered yet. A route that never
+// answers is not tested.
+func (m *Member) Silent() (names []string) {
+	answered := m.c.Routes(m.process.Load())
+	for _, r := range routes {
+		if !answered[r.name] {
+			names = append(names, r.name)
+		}
+	}
+	return names
 }
 
 // repeat starts a reader. On a busy machine it pauses longer, to leave the processors to the servers.
