@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -136,7 +137,10 @@ func TestStateFilesStayOffALaterDisk(t *testing.T) {
 	expect(t, "Prepare", err, "")
 	file := s.Journal.StateFile(datadir.Founding)
 	expect(t, "before", file.Write("real"), "")
-	s.mounts[0] = "/another"
+	late := filepath.Join(t.TempDir(), "late")
+	s.dirs = append(s.dirs, datadir.Hold(late))
+	defer s.Close()
+	expect(t, "another file system", os.Symlink("/proc", late), "")
 	s.Mark.Applied(2, "/0/founding/2", "EMPTY")
 	expect(t, "Drop", s.Mark.Drop(), "mounted")
 	expect(t, "Write", file.Write("other"), "mounted")
