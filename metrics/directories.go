@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"unicode"
 	"unicode/utf8"
 )
 
@@ -53,7 +52,8 @@ func (d *directories) of(key string) *use {
 	if key == "\x00" { // v3's name for the first key of all
 		return d.of("/")
 	}
-	if strings.ContainsFunc(key, unicode.IsControl) || !d.hasRoom(len(known), key) {
+	// With a NUL byte in a label, grep would take /metrics for a binary file.
+	if strings.ContainsRune(key, 0) || !d.hasRoom(len(known), key) {
 		return known[otherDirectory]
 	}
 	return d.add(strings.Clone(key))

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestDirectoriesHaveNoControlCharacters(t *testing.T) {
+func TestDirectoriesHaveNoNULByte(t *testing.T) {
 	var d directories
 	d.known.Store(&map[string]*use{otherDirectory: {}})
 	for _, key := range []string{"\x00", "/", "/a\x00", "/a/\x00"} {
