@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"math/rand/v2"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -55,14 +56,18 @@ const (
 func (m *Member) read() {
 	p := m.process.Load()
 	var served atomic.Bool
-	for _, r := range routes {
+	for n, r := range routes {
 		m.repeat(r, func(ctx context.Context) {
 			if m.peek(ctx, p, r, m.root) {
 				served.Store(true)
 			}
 		})
+		// Without a certificate every route fails in the handshake, which is expensive. So one is enough.
+		if r.public || (n > 0 && strings.HasPrefix(m.stranger.url, "https:")) {
+			continue
+		}
 		m.repeat(r, func(ctx context.Context) {
-			if !r.public && m.c.passwords[r.api].Load() != nil { // until then, root's reader is anonymous
+			if m.c.passwords[r.api].Load() != nil { // until then, root's reader is anonymous
 				m.peek(ctx, p, r, m.stranger)
 			}
 		})
