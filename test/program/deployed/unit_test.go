@@ -28,6 +28,14 @@ func TestServiceStartsAgain(t *testing.T) {
 	startsAgainAfter(m, "HUP")
 }
 
+// The unit retries without end, but the operator's command must still fail.
+func TestRefusedStartIsReported(t *testing.T) {
+	m := startServer(t)
+	configure(m, "PANDO_HEARTBEAT_INTERVAL=abc")
+	says(t, m.Run("! systemctl restart pando 2>&1"), "failed")
+	m.AwaitJournal("pando", "PANDO_HEARTBEAT_INTERVAL")
+}
+
 func TestRemovedMemberStaysDown(t *testing.T) {
 	_, machines := startMachines(t, 2)
 	a, b := machines[0], machines[1]
