@@ -8,6 +8,7 @@
 package need
 
 import (
+	"crypto/rand"
 	"fmt"
 	"os"
 	"os/exec"
@@ -137,12 +138,13 @@ func first(lacks []Lack) Lack {
 // test, also on CI, in a container that may not have any.
 func ControlGroup(t testing.TB) (dirs []string) {
 	t.Helper()
+	name := "pando-test-" + rand.Text() // systemd expects one name in all hierarchies
 	for _, top := range []string{"/sys/fs/cgroup", "/sys/fs/cgroup/systemd", "/sys/fs/cgroup/unified"} {
 		if _, err := os.Stat(top + "/cgroup.procs"); err != nil {
 			continue
 		}
-		dir, err := os.MkdirTemp(top, "pando-test-")
-		if err != nil {
+		dir := top + "/" + name
+		if err := os.Mkdir(dir, 0o755); err != nil {
 			t.Skip(Mark + "needs control groups that can be written")
 		}
 		t.Cleanup(func() { removeGroup(dir) })
