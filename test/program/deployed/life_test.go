@@ -84,14 +84,15 @@ func configureBucket(t *testing.T, network *hosts.Network, machines []*hosts.Mac
 		exec "$1" serve s3 --quiet --config= --addr=:9000 --auth-key="$3" "$2"`,
 		rclone, t.TempDir(), bucket.ID+","+bucket.Secret)
 	url := "s3://backups/pando?every=1s&endpoint=http://" + store.Address + ":9000"
-	settings := manual(t, "backup.md").block("Back up to a bucket", "PANDO_BACKUP_URL=")
+	guide := manual(t, "backup.md")
+	settings := guide.block("The members", "PANDO_BACKUP_URL=")
 	settings = regexp.MustCompile(`s3://\S+`).ReplaceAllLiteralString(settings, url)
 	key := machines[0].Run("age-keygen")
 	for _, m := range machines {
 		configure(m, settings)
-		appendTo(m, "/etc/pando/backup.key", key)
-		appendTo(m, "/etc/pando/credentials", "[default]", "aws_access_key_id="+bucket.ID, "aws_secret_access_key="+bucket.Secret)
-		m.Run("chown -R pando: /etc/pando; chmod 600 /etc/pando/*")
+		appendTo(m, "backup.key", key)
+		appendTo(m, "credentials", "[default]", "aws_access_key_id="+bucket.ID, "aws_secret_access_key="+bucket.Secret)
+		m.Run(guide.block("The members", "install"))
 	}
 }
 
