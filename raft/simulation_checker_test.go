@@ -42,7 +42,10 @@ type loggedEntry struct {
 	prevTerm uint64 // of the entry in front of it
 }
 
-type chained struct{ term, id, sum uint64 }
+type chained struct {
+	term, id, sum uint64
+	kind          byte
+}
 
 func newChecker() checker {
 	return checker{
@@ -135,7 +138,7 @@ func (c *checker) applied(m *simMember, index, term, id uint64, kind byte, s led
 	if kind == transaction && m.program != thisRelease {
 		c.fail("member %d runs %s, and applies the transaction at index %d", m.id, m.program, index)
 	}
-	now := chained{term: term, id: id, sum: s.Sum}
+	now := chained{term: term, id: id, sum: s.Sum, kind: kind}
 	if other, known := c.chain[index]; known {
 		if other != now {
 			c.fail("member %d applies at index %d command %d of term %d (sum %x), another member command %d of term %d (sum %x)",

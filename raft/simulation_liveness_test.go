@@ -155,7 +155,7 @@ func (s *simulation) canElect() bool {
 }
 
 // needsQuarantinedSnapshot reports whether every sound voter is further behind a quarantined member
-// than the entries reach that this one keeps or recalls.
+// than the entries reach that this one keeps, recalls or may send.
 func (s *simulation) needsQuarantinedSnapshot() bool {
 	for _, m := range s.healed() {
 		outOfReach := func(q *simMember) bool {
@@ -164,6 +164,9 @@ func (s *simulation) needsQuarantinedSnapshot() bool {
 			}
 			log, committed := q.node.loop.storage, m.node.loop.applied
 			first, _ := log.FirstIndex()
+			if m.program != thisRelease && s.check.hasTransactionAfter(committed) {
+				return true // only a snapshot takes an older program past it
+			}
 			if committed+1 >= first {
 				return false
 			}
@@ -177,6 +180,11 @@ func (s *simulation) needsQuarantinedSnapshot() bool {
 		}
 	}
 	return true
+}
+
+// hasTransactionAfter reports whether a transaction was applied at a later index.
+func (c *checker) hasTransactionAfter(index uint64) bool {
+	return slices.ContainsFunc(c.order, func(at uint64) bool { return at > index && c.chain[at].kind == transaction })
 }
 
 // transactionNeedsOlderVoter reports whether a transaction is stuck, and the older programs are too
