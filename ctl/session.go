@@ -80,7 +80,8 @@ func (s *session) connect(ctx context.Context) (*client.Client, error) {
 func (s *session) sync(ctx context.Context, c *client.Client) error {
 	if !s.noSync {
 		s.debugf("start to sync cluster using endpoints(%s)\n", strings.Join(c.Endpoints(), ","))
-		if _, err := c.Sync(ctx); err != nil {
+		_, err := c.Sync(ctx)
+		if err != nil && !s.given["wait"] { // get --wait also waits for the server to start
 			return noContact(err)
 		}
 		s.debugf("got endpoints(%s) after sync\n", strings.Join(c.Endpoints(), ","))

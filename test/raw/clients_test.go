@@ -68,9 +68,12 @@ func TestGetWait(t *testing.T) {
 	w.awaitWatchers(2)
 	must.Succeed(t, w.member.Stop())
 	plain.AwaitLog(t, "trying again")
+	early := getWait(t, w.endpoint, "--no-sync=false", "/d/k") // it cannot ask for the members
+	early.AwaitLog(t, "trying again")
 	server.Start(t, server.Options{Dir: w.member.Dir, Client: strings.TrimPrefix(w.endpoint, "http://")})
 	w.want(201, "PUT /v2/raw/d/k?ttl=3600 there")
 	plain.Exits(t, 0, "there\n")
+	early.Exits(t, 0, "there\n")
 	inJSON.Exits(t, 0, `"value":"there"`, `"expiration"`)
 
 	getWait(t, w.endpoint, "--total-timeout", "100ms", "/none").Exits(t, 4, "--total-timeout")
