@@ -258,8 +258,9 @@ func (m *Monitor) conclude(ctx context.Context, c *call, a answers) error {
 	}
 	if c.leaderless && lostData {
 		m.report.warn("this member has run before, and its data is gone: it does not vote, because " +
-			"that could lose acknowledged writes. Start the other members. If too few have data, " +
-			"start the newest with --force-new-cluster")
+			"that could lose acknowledged writes. If its disk is not mounted, mount it. Otherwise start " +
+			"the other members, then move this member's directory aside and start it with --repair. Only " +
+			"if too few members have data, start the newest with --force-new-cluster")
 	}
 	answeredAt, unreachable := reach(a)
 	if unreachable || len(answeredAt) > 0 {
