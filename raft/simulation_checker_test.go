@@ -71,6 +71,9 @@ func (c *checker) member(m *simMember) {
 		c.appends(m)
 	}
 	c.commits(m)
+	if m.node.loop.lone() { // the only voter is a quorum without any message
+		m.lastQuorum()
+	}
 	c.becomesReady(m)
 	m.appended = l.appended
 	for id, shown := range l.restrictions.adverts {
