@@ -163,10 +163,14 @@ func TestScenario11OneOfThreeEverStarted(t *testing.T) {
 			}
 			return err
 		})
-		c.Await("plain reads", timing.Limit(elected), func() error {
-			_, err := first.Get("/")
-			return err
-		})
+		if c.Kind() == cluster.Pando {
+			send(first, "GET", keys.Path("/")).fails(t, c) // it has never caught up
+		} else {
+			c.Await("plain reads", timing.Limit(elected), func() error {
+				_, err := first.Get("/")
+				return err
+			})
+		}
 		if n := len(first.List()); n != 3 || first.Leader() != "" || first.Healthy() {
 			t.Errorf("%d members, leader %q, healthy %v", n, first.Leader(), first.Healthy())
 		}
