@@ -24,9 +24,10 @@ type Options struct {
 	Client  peer.Client     // it should keep its connections
 	// Joining is true with --initial-cluster-state existing, and LeaseCheckpoints with those flags.
 	Joining, LeaseCheckpoints bool
-	// Replayed is closed when the member has applied its own log. Until then it logs no refusal.
-	Replayed <-chan struct{}
-	Logger   *zap.Logger
+	// Ready is closed when the member's state is good enough to serve. A refusal before that may come
+	// from an outdated state, and is not logged.
+	Ready  <-chan struct{}
+	Logger *zap.Logger
 }
 
 // Etcd3 is one member's knowledge of the etcds beside it. It implements transport.Etcd3. Any
@@ -51,6 +52,11 @@ func New(o Options) *Etcd3 {
 
 // Version implements v3.Etcd3.
 func (e *Etcd3) Version() string { return e.o.Cluster.Etcd3() }
+
+// bootstrapping reports whether this member is part of a new cluster that has had no leader yet.
+func (e *Etcd3) bootstrapping() bool {
+	return !e.o.Joining && e.o.Cluster.Store.View().RaftTerm == 1
+}
 
 // possible reports whether a peer may be an etcd 3. A member that joins cannot tell before it has
 // applied the cluster's version.
@@ -167,7 +173,7 @@ func (e *Etcd3) approve(m store.Member, p Program) error {
 	switch {
 	case err == nil:
 		delete(e.refused, m.ID)
-	case e.refused[m.ID] != err.Error() && wait.Closed(e.o.Replayed):
+	case e.refused[m.ID] != err.Error() && (wait.Closed(e.o.Ready) || e.bootstrapping()):
 		e.refused[m.ID] = err.Error()
 		e.o.Logger.Error("a member runs etcd "+p.Server+" and is kept out: "+err.Error(), zap.String("member", describe(m)))
 	}

@@ -92,7 +92,7 @@ func (e *Etcd3) Routes(m Member, promoter Promoter, api Leases, next http.Handle
 		switch {
 		case pattern != "" && e.Version() != "":
 			mux.ServeHTTP(w, r)
-		case pattern != "" && !wait.Closed(e.o.Replayed) && r.URL.Path != "/version":
+		case pattern != "" && !wait.Closed(e.o.Ready) && r.URL.Path != "/version":
 			http.Error(w, "starting", http.StatusServiceUnavailable) // 404 would say that a lease is gone
 		case r.Method == http.MethodGet && r.URL.Path == "/version" && m.View().V3:
 			// Versions of Pando without the v3 API take this for etcd 3, do not join, and log it.
