@@ -30,7 +30,8 @@ func TestRestoreMakesANewClusterID(t *testing.T) {
 		}
 		return clusterID(t, r.DataDir)
 	}
-	if restored("a", one, token) == restored("a", one, token) {
+	first, second := restored("a", one, token), restored("a", one, token)
+	if first == second {
 		t.Error("a single member has got the ID of its earlier restore")
 	}
 	id := restored("a", two, token)
