@@ -107,8 +107,7 @@ func (m *Member) Start(state machine.Options, engine raft.Config) (err error) {
 }
 
 // hasPublished reports whether the state has a record that a member has written itself. A member
-// applies that entry after all earlier ones, so it had caught up by then. The name is no proof,
-// because --initial-cluster and a restore set it too.
+// applies that entry after all earlier ones, so it had caught up by then.
 func (m *Member) hasPublished(id uint64) bool {
 	record, _ := m.Store.View().Member(id)
 	return len(record.ClientURLs) > 0 || compat.IsPando(record)
