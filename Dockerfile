@@ -14,8 +14,8 @@ RUN go mod download
 COPY . .
 ARG ALLOW_OLD_GO
 ARG COMMIT
-RUN packaging/with-safe-go.sh make build OUT=/out/pando COMMIT="${COMMIT}"
-RUN mkdir /out/data && chown 65532:65532 /out/data && chmod 700 /out/data
+RUN packaging/with-safe-go.sh make build OUT=/out/pando COMMIT="${COMMIT}" && \
+    mkdir /out/data && chown 65532:65532 /out/data && chmod 700 /out/data
 RUN mkdir /out/bin && ln -s /pando /out/bin/pando && ln -s /pando /out/bin/etcdctl
 
 FROM scratch

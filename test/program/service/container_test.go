@@ -50,7 +50,7 @@ func buildImage(t *testing.T) image {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.RemoveAll(root) })
-	build := exec.Command("sh", "-c", strings.ReplaceAll(find(`RUN (make build .*)`), "/out", root))
+	build := exec.Command("sh", "-c", strings.ReplaceAll(find(`RUN packaging/with-safe-go.sh (make build .*)`), "/out", root))
 	build.Dir = "../../.."
 	build.Env = append(os.Environ(), "COMMIT=tried")
 	must.Output(t, build)
