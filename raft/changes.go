@@ -276,7 +276,7 @@ func (m *membership) promoteLearner() {
 	if len(m.conf.GetLearners()) == 0 || m.current != nil || len(m.waiting) > 0 {
 		return
 	}
-	if ready := slices.DeleteFunc(m.selection.readyLearners(), m.selection.hooks.Standby); len(ready) > 0 {
+	if ready := slices.DeleteFunc(m.selection.readyLearners(), m.cfg.Roster.Standby); len(ready) > 0 {
 		m.queueChange(newChange(confChange(AddVoter, slices.Max(ready), nil), nil))
 	}
 }
@@ -363,7 +363,7 @@ func (m *membership) takeStep(step voters.Step) {
 		return
 	}
 	m.fired("voter selection")
-	m.log.Info(text, zap.String("member", m.cfg.name(step.Member)), zap.String("reason", step.Reason))
+	m.log.Info(text, zap.String("member", m.cfg.Roster.Name(step.Member)), zap.String("reason", step.Reason))
 }
 
 // promoteHeir promotes a replica so that the only voter can be removed. It reports whether there is one.

@@ -73,12 +73,13 @@ type Config struct {
 	// Node.AsOf. It depends on nothing but data, and is called for every entry.
 	IsFence func(data []byte) bool
 
-	// Barred is optional, and reports whether a member must not lead (see election.go). Any goroutine
-	// may call it, and it must not wait.
-	Barred func(member uint64) bool
-	// Quarantined is optional, and reports whether this member is barred only because its state is not
-	// to be trusted. It then leads if nobody else can, and hands over. It is called as Barred is.
+	// Roster is optional, and answers the node's questions about members.
+	Roster Roster
+	// Barred, Quarantined and Name are optional. Without a Roster, they and Hooks.Standby take the
+	// place of its methods.
+	Barred      func(member uint64) bool
 	Quarantined func() bool
+	Name        func(member uint64) string
 
 	// Cautious has a member doubt its own log after a start (see rollback.go).
 	Cautious bool
@@ -88,8 +89,6 @@ type Config struct {
 	Voting func() voters.Policy
 
 	Logger *zap.Logger
-	// Name is optional, and returns what the log calls another member. It is called as Barred is.
-	Name func(member uint64) string
 
 	Observer Observer // optional
 
@@ -104,13 +103,6 @@ type Config struct {
 
 // memory is what the process's memory limit allows the log, in bytes. It lowers the bounds below.
 func (c *Config) memory() int { return cmp.Or(c.logMemory, memory.OfProcess().Log()) }
-
-func (c *Config) name(member uint64) string {
-	if c.Name == nil {
-		return FormatID(member)
-	}
-	return c.Name(member)
-}
 
 func (c *Config) fired(rule string) {
 	if c.tally != nil {

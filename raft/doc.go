@@ -44,6 +44,7 @@
 //
 //	node.go             Node: starting, stopping, status
 //	config.go           Config, what a node needs from outside, bounds, errors
+//	roster.go           what a node asks about members
 //	environment.go      the clock and the waits that the simulation replaces
 //	open.go             from a data directory (package raft/recovery) to a node
 //	loop.go             the loop: its parts, and what it does in a round

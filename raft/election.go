@@ -38,7 +38,7 @@ func (e *election) hear(m *raftpb.Message) {
 func (e *election) leaderChanged() { clear(e.vainRequests) }
 
 // barred reports whether this member should not lead. A lone voter has nobody to mislead.
-func (e *election) barred() bool { return e.cfg.Barred(e.self) && !e.lone() }
+func (e *election) barred() bool { return e.cfg.Roster.Barred(e.self) && !e.lone() }
 
 // holdsBack reports whether this member starts no election, whatever its state is worth. It has just
 // left the lead to the others, or its disk has yet to store the last term. etcd's election timer
@@ -52,7 +52,7 @@ func (e *election) abstains() bool { return e.barred() || e.holdsBack() }
 
 // isLastResort reports whether this member is quarantined, and the others have had their time.
 func (e *election) isLastResort() bool {
-	return e.liveness.timeoutsSince(e.leaderSeen) >= lastResortTimeouts && e.cfg.Quarantined()
+	return e.liveness.timeoutsSince(e.leaderSeen) >= lastResortTimeouts && e.cfg.Roster.Quarantined()
 }
 
 // campaign begins an election, unless this member abstains.

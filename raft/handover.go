@@ -143,7 +143,7 @@ func (h *handover) handicap() handicap {
 		return ""
 	case h.toDisk.stuck(&h.liveness) && h.liveness.timeoutsSince(h.keptUp) >= stuckTimeouts-1:
 		return diskHangs
-	case h.cfg.Quarantined():
+	case h.cfg.Roster.Quarantined():
 		return inQuarantine
 	case h.toDisk.noSpace != nil:
 		return diskIsFull

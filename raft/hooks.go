@@ -13,8 +13,7 @@ type Hooks interface {
 	// MembersAre says who votes as of an entry: at the start, after a snapshot was installed, and
 	// after each membership change.
 	MembersAre(index, term uint64, conf *raftpb.ConfState)
-	// Standby reports whether a learner waits for Conditional.Promote, as of what was published. Any
-	// goroutine may call it.
+	// Standby takes the place of Roster.Standby if the Config has no Roster.
 	Standby(learner uint64) bool
 	// WillLog is called before an entry is written to the log, by whoever writes it.
 	WillLog(e *raftpb.Entry)

@@ -77,7 +77,7 @@ func (l *loop) buildParts() {
 		view: v, outbox: &l.outbox, restrictions: &l.restrictions, fences: &l.fences,
 		queue: &n.queue, waiters: n.waiters, process: process,
 	}
-	l.selection = selection{view: v, handover: &l.handover, hooks: n.hooks}
+	l.selection = selection{view: v, handover: &l.handover}
 	l.membership = membership{
 		view: v, outbox: &l.outbox, handover: &l.handover, fences: &l.fences, selection: &l.selection,
 		logged: v.storage.end().index,
@@ -209,5 +209,5 @@ func (l *loop) describeLeader(id uint64) string {
 	case l.self:
 		return "this member is the leader"
 	}
-	return l.cfg.name(id) + " is the leader"
+	return l.cfg.Roster.Name(id) + " is the leader"
 }

@@ -45,7 +45,7 @@ func (n *Node) ChangeMembership(ctx context.Context, kind raftpb.ConfChangeType,
 }
 
 // AddStandby is ChangeMembership with AddLearner for a member that must not vote: with etcd members
-// it returns ErrNoLearners. The member stays a learner for as long as Hooks.Standby says so.
+// it returns ErrNoLearners. The member stays a learner for as long as Roster.Standby says so.
 func (c Conditional) AddStandby(ctx context.Context, id uint64, member []byte) error {
 	asked := newChange(confChange(AddLearner, id, member), ctx.Done())
 	asked.asOf, asked.standby = c.asOf, true

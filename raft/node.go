@@ -93,12 +93,7 @@ func Start(cfg Config, sm StateMachine) (*Node, error) {
 func newNode(cfg Config, sm StateMachine) (*Node, error) {
 	cfg.env = cmp.Or[environment](cfg.env, realEnvironment{})
 	cfg.Observer = cmp.Or[Observer](cfg.Observer, noObserver{})
-	if cfg.Barred == nil {
-		cfg.Barred = func(uint64) bool { return false }
-	}
-	if cfg.Quarantined == nil {
-		cfg.Quarantined = func() bool { return false }
-	}
+	cfg.Roster = cmp.Or[Roster](cfg.Roster, &fieldRoster{cfg, hooksOf(sm)})
 	st, err := open(cfg, sm)
 	if err != nil {
 		return nil, err

@@ -120,7 +120,7 @@ func (n *Node) receiveSnapshot(ctx context.Context, m *raftpb.Message, get func(
 		return err
 	}
 	at := m.GetSnapshot().GetMetadata()
-	n.log.Info("receiving a snapshot", zap.String("from", n.cfg.name(m.GetFrom())), zap.Uint64("index", at.GetIndex()))
+	n.log.Info("receiving a snapshot", zap.String("from", n.cfg.Roster.Name(m.GetFrom())), zap.Uint64("index", at.GetIndex()))
 	file, err := get()
 	if err != nil {
 		return fmt.Errorf("receiving a snapshot: %w", err)
@@ -298,7 +298,7 @@ func (l *loop) installed(p published) {
 	l.appliedTerm = max(l.appliedTerm, p.term)
 	l.respond(done)
 	l.n.snaps.adopt(in.file.File())
-	l.log.Info("installed a snapshot", zap.String("from", l.cfg.name(in.message.GetFrom())),
+	l.log.Info("installed a snapshot", zap.String("from", l.cfg.Roster.Name(in.message.GetFrom())),
 		zap.Uint64("index", p.index), zap.Uint64("term", p.term), zap.Int64("bytes", in.file.Size))
 	l.publishStatus() // whoever is answered sees it there
 	in.answer <- nil

@@ -26,7 +26,6 @@ const (
 type selection struct {
 	*view
 	handover *handover
-	hooks    Hooks
 
 	due     bool             // a tick has passed, or a change has ended
 	changed uint64           // the tick at which the voters last changed
@@ -49,7 +48,7 @@ func (s *selection) reconsider() { s.due = s.leading && s.enabled() }
 
 // reset is called when this member does not lead.
 func (s *selection) reset() {
-	*s = selection{view: s.view, handover: s.handover, hooks: s.hooks}
+	*s = selection{view: s.view, handover: s.handover}
 }
 
 // measurePaces notes which learners keep up. Each tick calls it.
@@ -85,7 +84,7 @@ func (s *selection) readyReplicas() []uint64 {
 	return slices.DeleteFunc(s.readyLearners(), func(id uint64) bool {
 		p := s.paces[id]
 		steady := p != nil && now-p.missed >= s.liveness.timeout && now-s.liveness.heard[id] <= freshTicks
-		return !steady || s.cfg.Barred(id) || s.hooks.Standby(id)
+		return !steady || s.cfg.Roster.Barred(id) || s.cfg.Roster.Standby(id)
 	})
 }
 
@@ -126,7 +125,7 @@ func (s *selection) seenCluster() voters.Cluster {
 	}
 	ready := s.readyReplicas()
 	for _, id := range s.conf.GetLearners() {
-		if !s.hooks.Standby(id) {
+		if !s.cfg.Roster.Standby(id) {
 			add(id, false, slices.Contains(ready, id))
 		}
 	}

@@ -115,15 +115,15 @@ func (s *snapshots) transferEnded(t *transfer) {
 	case t.over:
 		delete(s.transfers, t.to)
 	case t.err == nil:
-		s.log.Info("a member has received its snapshot", zap.String("member", s.cfg.name(t.to)))
+		s.log.Info("a member has received its snapshot", zap.String("member", s.cfg.Roster.Name(t.to)))
 		s.lib.ReportSnapshot(t.to, etcdraft.SnapshotFinish)
 	default:
 		t.index = 0
 		s.failures[t.to]++
 		s.fired("snapshot pause")
 		s.log.Warn("a snapshot did not reach its member; it is sent again if it is needed",
-			zap.String("member", s.cfg.name(t.to)), zap.Duration("pause", s.pause(t.to, false)), zap.Error(t.err))
-		if errors.Is(t.err, errNoSnapshot) || s.cfg.Barred(s.self) {
+			zap.String("member", s.cfg.Roster.Name(t.to)), zap.Duration("pause", s.pause(t.to, false)), zap.Error(t.err))
+		if errors.Is(t.err, errNoSnapshot) || s.cfg.Roster.Barred(s.self) {
 			s.recall.begin(t.to)
 		}
 	}
@@ -211,7 +211,7 @@ func (s *snapshots) compact(applied uint64) {
 		if t.index > 0 && !t.over {
 			t.index, t.outgrown = 0, true
 			s.log.Warn("more was written than is kept for a member that takes a snapshot: it will need another one",
-				zap.String("member", s.cfg.name(id)), zap.Int("limit", s.storage.keepPinned))
+				zap.String("member", s.cfg.Roster.Name(id)), zap.Int("limit", s.storage.keepPinned))
 		}
 	}
 }
@@ -280,7 +280,7 @@ func (s *sender) send(ctx context.Context) error {
 	}
 	defer s.n.snaps.release(f)
 	m := snapshotMessage(s.message, f.Meta)
-	s.n.log.Info("sending a snapshot", zap.String("to", s.n.cfg.name(s.transfer.to)), zap.Uint64("index", f.Meta.Index), zap.Int64("bytes", f.Size))
+	s.n.log.Info("sending a snapshot", zap.String("to", s.n.cfg.Roster.Name(s.transfer.to)), zap.Uint64("index", f.Meta.Index), zap.Int64("bytes", f.Size))
 	if s.n.cfg.Snapshots == nil {
 		return s.sendWhole(ctx, m, f)
 	}

@@ -118,10 +118,16 @@ func (m *simMember) quarantine() {
 	m.quarantined, m.shunned = true, m.s.plan.choose(3) < 2
 }
 
-// barred is Config.Barred.
-func (m *simMember) barred(id uint64) bool {
-	other := m.s.member(id)
-	return other.quarantined && (other == m || other.shunned)
+// simRoster is what a member knows about the others.
+type simRoster struct{ m *simMember }
+
+func (simRoster) Name(id uint64) string { return FormatID(id) }
+func (simRoster) Standby(uint64) bool   { return false }
+func (r simRoster) Quarantined() bool   { return r.m.quarantined }
+
+func (r simRoster) Barred(id uint64) bool {
+	other := r.m.s.member(id)
+	return other.quarantined && (other == r.m || other.shunned)
 }
 
 // quarantineAhead leaves the last entries with a quarantined member, whose restart may put them

@@ -268,10 +268,15 @@ func TestQuarantinedMemberLeavesAnOrdinaryElectionToTheOthers(t *testing.T) {
 	})
 }
 
+// otherwiseBarred is the roster of a member that is barred for another reason than a quarantine.
+type otherwiseBarred struct{ simRoster }
+
+func (otherwiseBarred) Quarantined() bool { return false }
+
 func TestBarredMemberNeverCampaigns(t *testing.T) {
 	play(t, 3, func(s *simulation, m []*simMember) {
 		m[1].quarantine()
-		m[1].node.cfg.Quarantined = func() bool { return false } // it is barred for another reason
+		m[1].node.cfg.Roster = otherwiseBarred{simRoster{m[1]}}
 		m[2].stop()
 		m[0].writesWithin(time.Second)
 		m[0].crash(false)

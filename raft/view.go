@@ -88,7 +88,7 @@ func (v *view) answering() []uint64 {
 
 // canTakeOver reports whether another member answers and can be handed the leadership.
 func (v *view) canTakeOver(id uint64) bool {
-	return id != v.self && v.compat.takesOver(id) && !v.liveness.silent(id) && !v.cfg.Barred(id)
+	return id != v.self && v.compat.takesOver(id) && !v.liveness.silent(id) && !v.cfg.Roster.Barred(id)
 }
 
 // knowsLeader reports whether another member leads and this one knows whether that is a Pando. It

@@ -213,11 +213,9 @@ func (p *parts) openLog() error {
 	others := bootstrap.Network{Peers: patient, Etcd3: p.etcds}
 	engine := p.begin.Hooks(others, p.member.Store)
 	engine.Transport, engine.Snapshots, engine.Retire = p.links, p.links, p.past.Retire
-	engine.Barred = func(id uint64) bool { return p.links.Defers(id) || p.checker.Quarantined(id) }
 	engine.Replacing = func(applied, term uint64) { p.forks.SetAside(applied, term) }
-	engine.Quarantined = func() bool { return p.checker.Refusal() != nil && !p.links.Defers(p.member.MemberID()) }
 	engine.Cautious = p.cfg.Repair
-	engine.Logger, engine.Name = p.options.Logger.Named(logEngine), p.links.Name
+	engine.Logger, engine.Roster = p.options.Logger.Named(logEngine), roster{p}
 	if err := p.member.Start(state, engine); err != nil {
 		return err
 	}

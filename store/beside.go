@@ -53,7 +53,7 @@ func (c *Command) SurvivesJSON() bool {
 // PUT it keeps only the fields that it knows, so its snapshots would lack the level. The command
 // fails if anybody has published other attributes since this View.
 func (v *View) KeepAttributes(member uint64) (c Command, ok bool) {
-	path := membersPath + "/" + formatID(member) + "/" + attributes
+	path := MemberPath(member) + "/" + attributes
 	n, missing := v.Lookup(path)
 	if m, _ := v.Member(member); missing != nil || m.Pando == LevelEtcd {
 		return Command{}, false

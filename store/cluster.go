@@ -58,14 +58,6 @@ type memberRaftAttributes struct {
 	IsLearner bool     `json:"isLearner,omitempty"` // etcd 3's mark, and that of a standby
 }
 
-// memberAttributes is the value of a member's attributes; etcd passes over what it does not know.
-type memberAttributes struct {
-	Name       string   `json:"name,omitempty"`
-	ClientURLs []string `json:"clientURLs,omitempty"`
-	Pando      int      `json:"pando,omitempty"`
-	Role       Role     `json:"role,omitempty"` // Pando 1.0 keeps this, whereas it makes no mark
-}
-
 // cluster is what the records below /0 say.
 type cluster struct {
 	// records is the directory that was read.
@@ -135,8 +127,8 @@ func readMember(n *tree.Node) (m Member, isLearner, ok bool) {
 		return Member{}, false, false
 	}
 	m = Member{ID: id, PeerURLs: ra.PeerURLs}
-	var a memberAttributes
-	if own := n.Child(attributes); own != nil && json.Unmarshal([]byte(own.Value()), &a) == nil {
+	if own := n.Child(attributes); own != nil {
+		a, _ := parseAttributes(own.Value())
 		m.Name, m.ClientURLs, m.Pando, m.Role = a.Name, a.ClientURLs, a.Pando, a.Role
 	}
 	if ra.IsLearner {

@@ -27,7 +27,8 @@
 //	replaced.go  how much memory an old View may keep
 //
 // members.go applies membership changes, which it writes into the tree as etcd does, and cluster.go reads
-// them back. level.go says by which rules the members apply entries, and etcd3.go where etcd 3 differs.
+// them back. attributes.go has what a member publishes about itself.
+// level.go says by which rules the members apply entries, and etcd3.go where etcd 3 differs.
 // beside.go has the mark of a cluster in which etcd 3 may be a member, voting.go the settings of a self-managed one.
 // errors.go has the v2 error codes, stats.go the counters.
 // share.go has what package share needs, and pendingshare.go the progress of a share that is being copied.

@@ -85,7 +85,7 @@ func (s *Store) MarkVoters(voters []uint64) {
 
 // markLearner rewrites a member's raftAttributes in place.
 func (s *Store) markLearner(id uint64, isLearner bool) {
-	path := membersPath + "/" + formatID(id) + "/" + raftAttribute
+	path := MemberPath(id) + "/" + raftAttribute
 	n, missing := s.find(path)
 	var a memberRaftAttributes
 	if missing != nil || json.Unmarshal([]byte(n.Value()), &a) != nil {
@@ -125,8 +125,7 @@ func WithoutV2(version string) bool {
 // counted differently. Nothing happens once there are v2 keys, or while a member runs a release that
 // would not do the same. Only the apply goroutine calls it.
 func (s *Store) AlignIndex(raftIndex uint64, c *Command) (done bool) {
-	var asked struct{ AlignIndex bool }
-	_ = json.Unmarshal([]byte(c.Val), &asked) // other text asks for nothing
+	asked, _ := parseAttributes(c.Val) // other text asks for nothing
 	keys, _ := s.tree.Lookup(keysPrefix)
 	earlier := func(m Member) bool { return m.Pando > LevelEtcd && m.Pando < LevelChecked }
 	// An entry of etcd takes two indexes at most. The margin covers the records of a new tree.
@@ -148,7 +147,6 @@ func PublishedLevel(c *Command) (level int, ok bool) {
 	if c.PrevExist != nil || !strings.HasPrefix(c.Path, membersPath) || !strings.HasSuffix(c.Path, "/"+attributes) {
 		return 0, false
 	}
-	var a memberAttributes
-	err := json.Unmarshal([]byte(c.Val), &a)
-	return a.Pando, err == nil
+	a, ok := parseAttributes(c.Val)
+	return a.Pando, ok
 }

@@ -113,13 +113,13 @@ func (s *Store) setPeerURLs(id uint64, urls []string, exists bool) bool {
 	if err != nil {
 		return false
 	}
-	path := membersPath + "/" + formatID(id) + "/" + raftAttribute
+	path := MemberPath(id) + "/" + raftAttribute
 	return s.Apply(0, 0, Command{Method: MethodPut, Path: path, Val: string(value), PrevExist: boolean(exists)}).Err == nil
 }
 
 // removeMember deletes the member's records and remembers its ID: two indexes.
 func (s *Store) removeMember(id uint64) bool {
-	gone := Command{Method: MethodDelete, Path: membersPath + "/" + formatID(id), Dir: true, Recursive: true}
+	gone := Command{Method: MethodDelete, Path: MemberPath(id), Dir: true, Recursive: true}
 	tomb := Command{Method: MethodPut, Path: removedPath + "/" + formatID(id), PrevExist: boolean(false)}
 	return s.Apply(0, 0, gone).Err == nil && s.Apply(0, 0, tomb).Err == nil
 }
@@ -140,8 +140,8 @@ func (s *Store) ignoresAttributes(c *Command) bool {
 	if !ok || strings.Contains(id, "/") {
 		return false
 	}
-	var a memberAttributes
-	return json.Unmarshal([]byte(c.Val), &a) != nil || !s.knows(id)
+	_, understood := parseAttributes(c.Val)
+	return !understood || !s.knows(id)
 }
 
 // knows says whether there is a member whose ID is written like this.

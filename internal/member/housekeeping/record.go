@@ -2,7 +2,6 @@ package housekeeping
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -10,7 +9,6 @@ import (
 
 	"pando/internal/cluster/compat"
 	"pando/internal/member"
-	"pando/raft"
 	"pando/store"
 )
 
@@ -42,15 +40,11 @@ func (r *Record) Publish(ctx context.Context) bool {
 		return r.published
 	}
 	m, urls := r.Member, r.clientURLs()
-	attributes, _ := json.Marshal(struct { // nothing in it can fail
-		Name       string     `json:"name,omitempty"`
-		ClientURLs []string   `json:"clientURLs,omitempty"`
-		Pando      int        `json:"pando"`                // the level
-		AlignIndex bool       `json:"alignIndex,omitempty"` // see store.Store.AlignIndex
-		Role       store.Role `json:"role,omitempty"`
-	}{m.Config.Name, urls, compat.Own, store.WithoutV2(m.Database().EtcdVersion()), r.role()})
-	path := "/0/members/" + raft.FormatID(m.MemberID()) + "/attributes"
-	if m.Insist(store.Command{Method: store.MethodPut, Path: path, Val: string(attributes)}) {
+	own := store.Attributes{
+		Name: m.Config.Name, ClientURLs: urls, Pando: compat.Own, Role: r.role(),
+		AlignIndex: store.WithoutV2(m.Database().EtcdVersion()),
+	}
+	if m.Insist(own.Publish(m.MemberID())) {
 		m.Log.Info(fmt.Sprintf("published {Name:%s ClientURLs:%v} to cluster %x", m.Config.Name, urls, m.ClusterID()))
 		r.Guard.SetCaughtUp()
 		r.published = true

@@ -2,14 +2,11 @@ package machine
 
 import (
 	"bytes"
-	"encoding/json"
 
-	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 	"go.etcd.io/raft/v3/raftpb"
 
 	"pando/internal/cluster/compat"
 	"pando/internal/v3db"
-	"pando/raft"
 	"pando/store"
 )
 
@@ -55,8 +52,7 @@ func (m *Machine) applyClusterRequest(index, term uint64, data []byte) error {
 	c := store.Command{Method: store.MethodPut, Path: "/0/version", Val: r.GetClusterVersionSet().GetVer()}
 	if member := r.GetClusterMemberAttrSet(); member != nil {
 		said := member.GetMemberAttributes()
-		value, _ := json.Marshal(membership.Attributes{Name: said.GetName(), ClientURLs: said.GetClientUrls()}) // strings
-		c.Path, c.Val = memberRecords+raft.FormatID(member.GetMember_ID())+"/attributes", string(value)
+		c = store.Attributes{Name: said.GetName(), ClientURLs: said.GetClientUrls()}.Publish(member.GetMember_ID())
 	}
 	m.store.Apply(index, term, c)
 	return nil

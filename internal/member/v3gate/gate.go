@@ -11,7 +11,6 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
-	"strconv"
 	"sync"
 	"time"
 
@@ -183,15 +182,13 @@ func (g *Gate) reserveAbsent(ctx context.Context) {
 		if m.Started() || compat.IsPando(m) || m.ID == g.m.MemberID() || g.links.Active(m.ID) {
 			continue
 		}
-		dir := "/0/members/" + raft.FormatID(m.ID)
-		result, err := g.m.Do(ctx, store.Command{
-			Method: store.MethodPut, Path: dir + "/attributes", PrevExist: new(false),
-			Val: `{"pando":` + strconv.Itoa(level) + `}`,
-		})
+		placeholder := store.Attributes{Pando: level}.Publish(m.ID)
+		placeholder.PrevExist = new(false)
+		result, err := g.m.Do(ctx, placeholder)
 		switch {
 		case err != nil || result.Err != nil:
 		case g.m.View().Removed(m.ID): // meanwhile, and etcd does not start on half a record
-			g.m.Insist(store.Command{Method: store.MethodDelete, Path: dir, Dir: true, Recursive: true})
+			g.m.Insist(store.Command{Method: store.MethodDelete, Path: store.MemberPath(m.ID), Dir: true, Recursive: true})
 		default:
 			g.m.Log.Info("the v3 API opens without a member that has never been started: "+
 				"only pando 1.0 or later can start as that member",

@@ -1,0 +1,35 @@
+package raft
+
+// Roster answers a node's questions about the members of its cluster. Any goroutine may call its
+// methods, and they must not wait.
+type Roster interface {
+	// Name returns what the log calls a member.
+	Name(member uint64) string
+	// Barred reports whether a member must not lead (see election.go).
+	Barred(member uint64) bool
+	// Quarantined reports whether this member is barred only because its state is not trusted. The
+	// member then leads if no other member can, and hands over.
+	Quarantined() bool
+	// Standby reports whether a learner waits for Conditional.Promote, as of what was published.
+	Standby(learner uint64) bool
+}
+
+// fieldRoster is the Roster of a Config that has none. It asks the Config's optional functions, and
+// the state machine's hooks.
+type fieldRoster struct {
+	cfg   Config
+	hooks Hooks
+}
+
+func (r *fieldRoster) Name(member uint64) string {
+	if r.cfg.Name == nil {
+		return FormatID(member)
+	}
+	return r.cfg.Name(member)
+}
+
+func (r *fieldRoster) Barred(member uint64) bool { return r.cfg.Barred != nil && r.cfg.Barred(member) }
+
+func (r *fieldRoster) Quarantined() bool { return r.cfg.Quarantined != nil && r.cfg.Quarantined() }
+
+func (r *fieldRoster) Standby(learner uint64) bool { return r.hooks.Standby(learner) }
