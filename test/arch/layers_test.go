@@ -12,6 +12,7 @@ import (
 var quoted = regexp.MustCompile("`([^`]+)`")
 
 // TestNoImportRunsUp holds the import graph to the table of layers in docs/dev/architecture.md.
+// The packages of the tests are in no layer, so the product cannot import them either.
 func TestNoImportRunsUp(t *testing.T) {
 	page, _ := readPage("", "dev/architecture.md")
 	_, table, _ := strings.Cut(page, "| layer | packages |")
@@ -31,12 +32,9 @@ func TestNoImportRunsUp(t *testing.T) {
 		t.Fatalf("%s is in no layer", pkg)
 		return 0
 	}
-	for pkg, imports := range mayImport {
-		own := layerOf(pkg)
-		for _, imported := range imports {
-			if layerOf(imported) < own {
-				t.Errorf("%s imports %s, which is in a higher layer", pkg, imported)
-			}
+	for s, imported := range productImports(t) {
+		if layerOf(imported) < layerOf(s.dir) {
+			t.Errorf("%s imports %s, which is in a higher layer", s.name, imported)
 		}
 	}
 }
