@@ -3,6 +3,7 @@ package rpcmeter
 import (
 	"context"
 	"net"
+	"runtime"
 	"sync"
 
 	"golang.org/x/net/http2"
@@ -19,6 +20,10 @@ const (
 	// headerOverhead more than its text, as in HTTP/2.
 	freeMetadata   = 8 << 10
 	headerOverhead = 32
+	// yieldAfter is the size of a write after which gRPC's writer lets other goroutines run. They
+	// queue more watch events, which then share one system call. gRPC does that by itself only
+	// before smaller writes.
+	yieldAfter = 1000
 )
 
 type listener struct {
@@ -111,7 +116,11 @@ func (c *conn) Write(p []byte) (int, error) {
 	c.mu.Lock()
 	c.out.scan(p)
 	c.mu.Unlock()
-	return c.Conn.Write(p)
+	n, err := c.Conn.Write(p)
+	if n >= yieldAfter {
+		runtime.Gosched()
+	}
+	return n, err
 }
 
 // Close implements net.Conn.
