@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"syscall"
 
@@ -68,10 +67,7 @@ func adoptOldLayout(cfg Config, l layout) (layout, error) {
 // name that holds none is somebody else's, and one that --wal-dir names is in its place.
 func isOldLog(cfg Config, l layout, dir string) (bool, error) {
 	info, err := cfg.FS.Stat(dir)
-	if err != nil || !info.IsDir() {
-		return false, nil
-	}
-	if used, err := cfg.FS.Stat(l.wal); err == nil && os.SameFile(info, used) {
+	if err != nil || !info.IsDir() || samePlace(cfg.FS, dir, l.wal) {
 		return false, nil
 	}
 	return wal.Exists(cfg.FS, dir)
