@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"strings"
 
 	"pando/test/bench/record"
 )
@@ -20,10 +21,46 @@ func WriteHeadlines(r *record.Record, readme string) error {
 	if !headlineTable.Match(text) {
 		return fmt.Errorf("%s has no table that begins with \"| on N cores\"", readme)
 	}
-	head := fmt.Sprintf("on %d cores, with 64 clients; CPU is per request", r.Latest().Machine.Cores)
-	table := newView(r).figures(head, headlines, unit.median)
+	table := newView(r).headlines()
 	if table == "" {
 		return nil
 	}
 	return os.WriteFile(readme, headlineTable.ReplaceAllLiteral(text, []byte(table)), 0o644)
+}
+
+// headlines is the README's table. Each row has the etcd with the best figure.
+func (v *view) headlines() string {
+	head := fmt.Sprintf("on %d cores, with 64 clients and no TLS", v.Latest().Machine.Cores)
+	t := newTable(head, "Pando", "etcd", "etcd's version", "which is better")
+	for _, r := range headlines {
+		own, etcd := v.of(record.Pando, r), v.bestEtcd(r)
+		if own.Rounds == 0 {
+			continue
+		}
+		show := r.unit().median
+		if r.isRate() {
+			show = number.median
+		}
+		t.add(v.title(r), show(own), show(v.of(etcd, r)), strings.TrimPrefix(etcd, "etcd "), v.winner(r, etcd))
+	}
+	return t.String()
+}
+
+// winner names the program that is better by more than a tenth, and in nearly every round.
+func (v *view) winner(r row, etcd string) string {
+	f := v.figure(r.measure, r.value)
+	ofPando, ofEtcd := v.Ratio(etcd, record.Pando, f), v.Ratio(record.Pando, etcd, f)
+	if r.isRate() {
+		ofPando, ofEtcd = ofEtcd, ofPando
+	}
+	wins := func(lead record.Spread) bool { return lead.Low > 1 && lead.Median > 1.1 }
+	switch {
+	case ofPando.Rounds == 0:
+		return "–"
+	case wins(ofPando):
+		return fmt.Sprintf("Pando, %.1f times", ofPando.Median)
+	case wins(ofEtcd):
+		return fmt.Sprintf("etcd, %.1f times", ofEtcd.Median)
+	}
+	return "a tie"
 }

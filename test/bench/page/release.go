@@ -2,6 +2,7 @@ package page
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"pando/test/bench/record"
@@ -25,13 +26,15 @@ func verdict(share record.Spread) string {
 	return ""
 }
 
+// releases are the other Pandos that were measured, the last release first.
+func (v *view) releases() []string {
+	return slices.DeleteFunc(slices.Clone(v.subjects), func(s string) bool { return !strings.HasPrefix(s, record.Pando+" ") })
+}
+
 // Regressions names the rows that are worse than in the other Pandos that were measured.
 func (v *view) Regressions() string {
 	var parts []string
-	for _, release := range v.subjects {
-		if !strings.HasPrefix(release, record.Pando+" ") {
-			continue
-		}
+	for _, release := range v.releases() {
 		t, compared := newTable("row", "measure", "share", "verdict"), 0
 		for _, r := range allRows() {
 			share := v.Ratio(record.Pando, release, v.figure(r.measure, r.value))

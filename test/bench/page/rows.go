@@ -7,8 +7,8 @@ import (
 	"pando/test/bench/record"
 )
 
-// row is a figure that is compared with etcd and with the last release. Less is better. Where a
-// measure goes through numbers of keys or watchers, the largest counts.
+// row is a figure that is compared with etcd and with the last release. Less is better, except for a
+// rate. Where a measure goes through numbers of keys or watchers, the largest counts.
 type row struct{ name, measure, value string }
 
 // unit is told by the end of the value's name.
@@ -16,6 +16,8 @@ func (r row) unit() unit {
 	units := map[string]unit{"us": microseconds, "bytes": byteSize, "percent": percent, "ratio": times}
 	return units[r.value[strings.LastIndexByte(r.value, '-')+1:]]
 }
+
+func (r row) isRate() bool { return strings.HasSuffix(r.value, "rate") }
 
 // with is the row of another figure of the same load, such as its rate.
 func (r row) with(value string) row {
@@ -60,7 +62,7 @@ var sections = map[string][]row{
 		{"restart with {n} v2 keys", "keys", "restart-us"},
 		{"restart with {n} v2 keys, killed as the fill ends", "keys", "crash-us"},
 		{"memory after a restart with {n} v2 keys", "keys", "restarted-bytes"},
-		{"memory with the v3 keys of 2 KB, after a restart and the pages", "v3-large", "restarted-bytes"},
+		{"memory with 100,000 v3 keys of 2 KB, after a restart and 200 paged reads", "v3-large", "restarted-bytes"},
 		{"longest v3 put during a compaction", "v3-compaction", "max-us"},
 	},
 	"waiting": {
@@ -94,7 +96,9 @@ func rowOf(measure, value string) row {
 
 // headlines are the rows of the README.
 var headlines = []row{
-	rowOf("get", "cpu-us"), rowOf("three-put", "cpu-us"), rowOf("keys", "key-bytes"), rowOf("v3", "put-cpu-us"),
+	rowOf("get", "cpu-us").with("rate"), rowOf("put", "cpu-us").with("rate"),
+	rowOf("three-put", "cpu-us").with("rate"), rowOf("v3", "put-cpu-us").with("rate"),
+	rowOf("keys", "key-bytes"),
 }
 
 // title names a row in a table whose heading does not say what the figure is.
@@ -105,6 +109,8 @@ func (v *view) title(r row) string {
 		return name + ": CPU"
 	case strings.HasSuffix(r.value, "p50-us"):
 		return name + ": p50"
+	case r.isRate():
+		return name + ": requests a second"
 	}
 	return name
 }
@@ -113,11 +119,16 @@ func (v *view) of(subject string, r row) record.Spread {
 	return v.Spread(subject, v.figure(r.measure, r.value))
 }
 
-// bestEtcd is the etcd with the lowest median in a row; "" if none was measured.
+// bestEtcd is the etcd with the best median in a row; "" if none was measured.
 func (v *view) bestEtcd(r row) (best string) {
+	cost := func(subject string) float64 {
+		if r.isRate() {
+			return -v.of(subject, r).Median
+		}
+		return v.of(subject, r).Median
+	}
 	for _, s := range v.subjects {
-		found := v.of(s, r)
-		if strings.HasPrefix(s, "etcd ") && found.Rounds > 0 && (best == "" || found.Median < v.of(best, r).Median) {
+		if strings.HasPrefix(s, "etcd ") && v.of(s, r).Rounds > 0 && (best == "" || cost(s) < cost(best)) {
 			best = s
 		}
 	}

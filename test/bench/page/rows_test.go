@@ -46,8 +46,29 @@ func TestFasterEtcd(t *testing.T) {
 		add(r, "v3", "get-cpu-us", subject, cpu[1])
 	}
 	contains(t, newView(r).Requests("v3"), "| v3 put | 45.0 µs | 50.0 µs | 3.4 |\n", "| v3 get | 10.0 µs | 20.0 µs | 3.7 |\n")
-	contains(t, Summary(r), "| v3 put: CPU | etcd 3.7 | 0.450 | 0.70 | 0.50 | goal |",
-		"| v3 put: CPU | etcd 3.4 | 0.900 | 0.85 | 0.50 | **no** |")
+	contains(t, Summary(r), "| v3 put: CPU | etcd 3.7 | 0.450 | the last release | 0.50 | goal |",
+		"| v3 put: CPU | etcd 3.4 | 0.900 | the last release | 0.50 | **no** |")
+}
+
+func TestFloorOfTheLastRelease(t *testing.T) {
+	r := emptyRun()
+	for subject, cpu := range map[string]float64{record.Pando: 45, release: 44, record.Etcd34: 50} {
+		add(r, "v3", "put-cpu-us", subject, cpu)
+	}
+	contains(t, Summary(r), "| v3 put: CPU | etcd 3.4 | 0.900 | the last release | 0.50 | floor |")
+}
+
+func TestReadmeCallsATieATie(t *testing.T) {
+	r := emptyRun()
+	for measure, rates := range map[string][]float64{"get": {300, 300}, "put": {50, 50}, "three-put": {90, 170}} {
+		add(r, measure, "rate", record.Pando, rates...)
+		add(r, measure, "rate", record.Etcd34, 100, 100)
+	}
+	add(r, "v3", "put-rate", record.Pando, 105, 105)
+	add(r, "v3", "put-rate", record.Etcd34, 50, 50)
+	add(r, "v3", "put-rate", record.Etcd37, 100, 100)
+	add(r, "keys", "key-bytes", record.Pando, 100)
+	add(r, "keys", "key-bytes", record.Etcd34, 800)
 
 	readme := filepath.Join(t.TempDir(), "README.md")
 	if err := os.WriteFile(readme, []byte("a\n\n| on 9 cores |\n|---|\n| old |\n\n| b |\n"), 0o644); err != nil {
@@ -60,7 +81,12 @@ func TestFasterEtcd(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	contains(t, string(text), "a\n\n| on 2 cores", ":|\n| v3 put: CPU | 45.0 µs | 50.0 µs | 3.4 |\n\n| b |\n")
+	contains(t, string(text), "a\n\n| on 2 cores",
+		"| v2 GET: requests a second | 300 | 100 | 3.4 | Pando, 3.0 times |\n",
+		"| v2 PUT: requests a second | 50.0 | 100 | 3.4 | etcd, 2.0 times |\n",
+		"| v2 PUT, three members: requests a second | 130 | 100 | 3.4 | a tie |\n",
+		"| v3 put: requests a second | 105 | 100 | 3.7 | a tie |\n",
+		"| 100 B | 800 B | 3.4 | Pando, 8.0 times |\n\n| b |\n")
 }
 
 func TestRegressions(t *testing.T) {

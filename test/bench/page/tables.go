@@ -56,12 +56,8 @@ func (v *view) latencies(subject string, r row) (p50, p99 string) {
 
 // Figures is the table of a section whose rows have one figure each.
 func (v *view) Figures(section string) string {
-	return v.figures("figure", sections[section], unit.spread)
-}
-
-func (v *view) figures(head string, rows []row, show func(unit, record.Spread) string) string {
-	return v.beside(rows, []string{head, "Pando", "etcd"}, func(r row, etcd string) []string {
-		return []string{v.title(r), show(r.unit(), v.of(record.Pando, r)), show(r.unit(), v.of(etcd, r))}
+	return v.beside(sections[section], []string{"figure", "Pando", "etcd"}, func(r row, etcd string) []string {
+		return []string{v.title(r), r.unit().spread(v.of(record.Pando, r)), r.unit().spread(v.of(etcd, r))}
 	})
 }
 
