@@ -23,6 +23,8 @@ type Member struct {
 	ClientURLs []string `json:"clientURLs"`
 	// Role is "replica" or "standby" for a member that does not vote, and otherwise "".
 	Role string `json:"role,omitempty"`
+	// Site is the member's --site, or "".
+	Site string `json:"site,omitempty"`
 }
 
 // Members lists the cluster, by ID.

@@ -63,6 +63,9 @@ type Config struct {
 	Voting     Voting
 	Repair     bool // a damaged or emptied member replaces itself
 
+	Site            string // "" without --site
+	AvoidLeadership bool
+
 	InitialCluster  []Member // by name; no name twice. For an empty data directory only, see CheckBootstrap
 	JoinExisting    bool     // --initial-cluster-state existing
 	Token           string   // goes into member and cluster ids

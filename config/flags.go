@@ -85,6 +85,7 @@ func newFlags() *flags {
 	f.all.Usage = func() {}
 	f.group("A secure cluster with one flag for each machine", f.enrollmentFlags)
 	f.group("Voters and read replicas, with --init and --join", f.votingFlags)
+	f.group("Sites", f.siteFlags)
 	f.group("Member", f.memberFlags)
 	f.group("Cluster", f.clusterFlags)
 	f.group("Discovery", f.discoveryFlags)

@@ -57,16 +57,19 @@ type listedMember struct {
 
 func (s *session) printMembers(members []listedMember) {
 	for _, m := range members {
-		role := ""
-		if m.Role == "replica" || m.Role != "" && !s.etcdctl { // scripts for etcd's client know a standby without it
-			role = " role=" + m.Role
+		more := ""                                               // fields that etcd's client does not print
+		if m.Role == "replica" || (m.Role != "" && !s.etcdctl) { // scripts for etcd's client know a standby without it
+			more = " role=" + m.Role
+		}
+		if m.Site != "" {
+			more += " site=" + s.inLine(m.Site)
 		}
 		if m.Name == "" {
-			fmt.Fprintf(s.out, "%s[unstarted]: peerURLs=%s%s\n", m.ID, strings.Join(m.PeerURLs, ","), role)
+			fmt.Fprintf(s.out, "%s[unstarted]: peerURLs=%s%s\n", m.ID, strings.Join(m.PeerURLs, ","), more)
 			continue
 		}
 		fmt.Fprintf(s.out, "%s: name=%s peerURLs=%s clientURLs=%s isLeader=%t%s\n", m.ID, s.inLine(m.Name),
-			strings.Join(m.PeerURLs, ","), strings.Join(m.ClientURLs, ","), m.IsLeader, role)
+			strings.Join(m.PeerURLs, ","), strings.Join(m.ClientURLs, ","), m.IsLeader, more)
 	}
 }
 

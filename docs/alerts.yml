@@ -1,4 +1,5 @@
 # Alert rules for Prometheus. They expect the members of one cluster to be scraped under job "pando".
+# troubleshooting.md has a section for each alert.
 groups:
   - name: pando
     rules:
@@ -26,6 +27,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has seen {{ $value }} elections in 15 minutes: look at the network, the disks and the load."
+      - alert: PandoQuorumDependsOnSite
+        expr: max by (job) (pando_quorum_depends_on_site{job="pando"}) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The loss of one site would cost the quorum. The leader's log names the site, and says what helps."
       - alert: PandoDiskFull
         expr: pando_disk_full{job="pando"} == 1
         labels: {severity: critical}

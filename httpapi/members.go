@@ -22,6 +22,7 @@ type clientMember struct {
 	PeerURLs   []string `json:"peerURLs"`
 	ClientURLs []string `json:"clientURLs"`
 	Role       string   `json:"role,omitempty"` // in the list: see Roles
+	Site       string   `json:"site,omitempty"`
 }
 
 // Roles is implemented by a Server that can have members without a vote.
@@ -32,7 +33,9 @@ type Roles interface {
 }
 
 func newClientMember(m store.Member) clientMember {
-	return clientMember{ID: hexID(m.ID), Name: m.Name, PeerURLs: listed(m.PeerURLs), ClientURLs: listed(m.ClientURLs)}
+	return clientMember{
+		ID: hexID(m.ID), Name: m.Name, PeerURLs: listed(m.PeerURLs), ClientURLs: listed(m.ClientURLs), Site: m.Site,
+	}
 }
 
 // listed makes no URLs an empty list instead of null.

@@ -35,6 +35,8 @@ type State struct {
 
 	Version, ClusterVersion string // as /version says; the second is empty until it is decided
 
+	DependsOnOneSite bool // there are several sites, and the loss of one would cost the quorum
+
 	Quarantined bool      // this member serves no keys, because its data differs
 	Differing   int       // members with the alarm CORRUPT
 	Agreed      time.Time // when this member last found its data equal to a majority's
@@ -74,6 +76,7 @@ var (
 	quarantined   = describe("pando_quarantined", "1 while this member serves no keys because its data differs from the others', else 0.")
 	differing     = describe("pando_members_differing", "Members for which this one has raised the alarm CORRUPT.")
 	agreed        = describe("pando_members_agreed_timestamp_seconds", "When this member last found its data equal to a majority's; 0 if not since its start.")
+	oneSite       = describe("pando_quorum_depends_on_site", "1 if the cluster has several sites and the loss of one would cost the quorum, else 0.")
 	historyEvents = describe("pando_history_events", "Events in the window that is kept for watchers.")
 	historyWindow = describe("pando_history_window_seconds", "How far back the events that are kept for watchers reach at least; events from before the start do not count.")
 	treeKeys      = describe("pando_tree_keys", "Files and directories in the key space, hidden ones too.")
@@ -102,6 +105,7 @@ func (m *Metrics) collectState(to samples, now State, version string) {
 	to.gauge(quarantined, number(now.Quarantined))
 	to.gauge(differing, float64(now.Differing))
 	to.gauge(agreed, float64(max(now.Agreed.UnixMilli(), 0))/1000)
+	to.gauge(oneSite, number(now.DependsOnOneSite))
 	to.gauge(historyEvents, float64(now.HistoryEvents))
 	to.gauge(historyWindow, m.history.window(time.Now()).Seconds())
 	to.gauge(treeKeys, float64(now.KeyNodes))

@@ -169,7 +169,10 @@ func (l *loop) publishStatus() {
 		MemberID: old.MemberID, ClusterID: old.ClusterID,
 		Leader: l.leader, Term: l.term, Applied: l.applied,
 		LeaderSince: old.LeaderSince, DiskFull: l.toDisk.noSpace != nil, OutOfTouch: l.leadership.outOfTouch, Rules: int(l.compat.inForce),
-		Stalled: l.stall.lasts(),
+		Stalled: l.stall.lasts(), DiskHung: old.DiskHung,
+	}
+	if l.handover.reported == diskHangs {
+		s.DiskHung = l.cfg.env.now()
 	}
 	if s.Leader != old.Leader {
 		s.LeaderSince = l.cfg.env.now()

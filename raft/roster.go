@@ -12,6 +12,8 @@ type Roster interface {
 	Quarantined() bool
 	// Standby reports whether a learner waits for Conditional.Promote, as of what was published.
 	Standby(learner uint64) bool
+	// Site returns the site that a member has published, or "". Only the choice of voters uses it.
+	Site(member uint64) string
 }
 
 // fieldRoster is the Roster of a Config that has none. It asks the Config's optional functions, and
@@ -33,3 +35,5 @@ func (r *fieldRoster) Barred(member uint64) bool { return r.cfg.Barred != nil &&
 func (r *fieldRoster) Quarantined() bool { return r.cfg.Quarantined != nil && r.cfg.Quarantined() }
 
 func (r *fieldRoster) Standby(learner uint64) bool { return r.hooks.Standby(learner) }
+
+func (*fieldRoster) Site(uint64) string { return "" }

@@ -114,7 +114,7 @@ func (s *selection) seenCluster() voters.Cluster {
 	}
 	c := voters.Cluster{Leader: s.self, Unchanged: since(s.changed), Grace: graceTimeouts * s.cfg.Election}
 	add := func(id uint64, votes, ready bool) {
-		m := voters.Member{ID: id, Votes: votes, Ready: ready}
+		m := voters.Member{ID: id, Votes: votes, Site: s.cfg.Roster.Site(id), Ready: ready}
 		if s.liveness.silent(id) {
 			m.Silence = since(s.liveness.heard[id])
 		}

@@ -125,6 +125,8 @@ func (simRoster) Name(id uint64) string { return FormatID(id) }
 func (simRoster) Standby(uint64) bool   { return false }
 func (r simRoster) Quarantined() bool   { return r.m.quarantined }
 
+func (r simRoster) Site(id uint64) string { return r.m.s.plan.siteOf(id) }
+
 func (r simRoster) Barred(id uint64) bool {
 	other := r.m.s.member(id)
 	return other.quarantined && (other == r.m || other.shunned)

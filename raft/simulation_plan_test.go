@@ -19,6 +19,7 @@ type simPlan struct {
 	transactions bool // some writes are restricted entries
 
 	voting *voters.Policy // nil unless the cluster is self-managed
+	sites  []string       // of its members, in turn; nil if they have none
 
 	members  int
 	clients  int

@@ -19,7 +19,7 @@ import (
 var selectionFaults = []fault{
 	crashOne, crashAll, pauseOne, cutOneWay, partition, slowDisk, fullDisk, falseAlarm, handOver, restartCleanly,
 	awaitInstall, join, join, removeMember, longOutage, longOutage, replaceIfSilent, quarantine, hangDisk, swapRunning,
-	slowStateMachine,
+	slowStateMachine, loseSite,
 }
 
 // maxKeptMembers bounds the members that such a simulation ever has.
@@ -65,6 +65,43 @@ func (p *simPlan) wantedVoters(members int) int {
 	return min(p.voting.Voters, members-(members+1)%2)
 }
 
+func (p *simPlan) siteOf(member uint64) string {
+	if len(p.sites) == 0 {
+		return ""
+	}
+	return p.sites[(member-1)%uint64(len(p.sites))]
+}
+
+// unevenVotes names a site that has two voters more than the site of a replica, if there is one.
+func (s *simulation) unevenVotes() string {
+	votes := map[string]int{}
+	for _, id := range s.voters() {
+		votes[s.plan.siteOf(id)]++
+	}
+	for _, id := range s.check.lastConf.GetLearners() {
+		for _, site := range s.plan.sites {
+			if votes[site] >= votes[s.plan.siteOf(id)]+2 {
+				return fmt.Sprintf("site %q has %d voters, although member %d could vote", site, votes[site], id)
+			}
+		}
+	}
+	return ""
+}
+
+// loseSite cuts all members of a site off, sometimes for long enough to be replaced.
+func loseSite(s *simulation) {
+	site := s.plan.siteOf(s.members[s.rng.IntN(len(s.members))].id)
+	var lost []uint64
+	for _, m := range s.members {
+		if s.plan.siteOf(m.id) == site {
+			lost = append(lost, m.id)
+		}
+	}
+	s.trace.add(nil, "site %q is cut off", site)
+	s.isolate(lost)
+	s.undo(time.Duration(s.rng.IntN(2))*s.plan.voting.ReplaceAfter+s.while(), func() { clear(s.net.cut) })
+}
+
 // stepWatch reports each step of the voter selection twice: when it is proposed, and when the leader has applied it.
 type stepWatch struct {
 	seen map[*change]uint64 // its index when it was last reported
@@ -104,6 +141,10 @@ func newSelectionSimulation(rng *rand.Rand, plan simPlan) *simulation {
 	plan.members, plan.clients = 1, 1+rng.IntN(2)
 	plan.faults, plan.duration, plan.pace = selectionFaults, 2*plan.duration, 2*plan.pace
 	plan.loss /= 4 // or no replica ever keeps up
+	sites := []string{"", "a", "b", "c"}[:1+rng.IntN(4)]
+	for range maxKeptMembers {
+		plan.sites = append(plan.sites, sites[rng.IntN(len(sites))])
+	}
 	s := newSimulation(rng, plan)
 	s.atEachStep(func(leader, subject *simMember) { s.strike([]*simMember{leader, subject}[rng.IntN(2)]) })
 	for range 2 + rng.IntN(5) {
@@ -226,6 +267,22 @@ func TestSelectionReplacesASilentVoterOnlyWithAQuorum(t *testing.T) {
 		s.comeToRest("with the old voter back")
 		s.expectVoters(1, 3, 4)
 		s.writeThrough(s.member(2))
+	})
+}
+
+func TestSelectionSpreadsTheVotesOverSites(t *testing.T) {
+	s := keptCluster(t, 5, 4)
+	s.plan.sites = []string{"a", "a", "a", "b", "b", "c", "c"}
+	s.guarded(t, func() {
+		s.pass(5 * time.Second)
+		s.expectVoters(1, 2, 3, 4, 5)
+		join(s)
+		join(s)
+		s.pass(5 * time.Second)
+		s.expectVoters(1, 2, 4, 5, 6)
+
+		s.isolate([]uint64{1, 2, 3})
+		s.writeThrough(s.member(4))
 	})
 }
 

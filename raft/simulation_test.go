@@ -216,6 +216,9 @@ func (s *simulation) unrest() string {
 	if n := len(s.check.lastConf.GetLearners()); len(all) == 0 || len(all)-n != s.plan.wantedVoters(len(all)) {
 		return fmt.Sprintf("%d members, of which %d do not vote", len(all), n)
 	}
+	if uneven := s.unevenVotes(); uneven != "" {
+		return uneven
+	}
 	for _, m := range all {
 		switch {
 		case m.node == nil || !isClosed(m.node.Ready()):

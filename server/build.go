@@ -22,6 +22,7 @@ import (
 	"pando/internal/cluster/integrity/repair"
 	"pando/internal/cluster/integrity/scrub"
 	"pando/internal/cluster/peer"
+	"pando/internal/cluster/sites"
 	"pando/internal/cluster/start/bootstrap"
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/cluster/start/rollcall"
@@ -337,6 +338,9 @@ func (p *parts) buildFeatures() {
 		Member: m, Links: p.links, Peers: p.peers, Gate: p.gate, Guard: p.guard, Checker: p.checker,
 		Backups: backups, Offsite: p.offsite, Identity: identity, V3: p.v3, Clock: p.clock,
 	})
+	if cfg.AvoidLeadership {
+		p.run(sites.NewAvoider(m, p.status).Run)
+	}
 }
 
 // buildRepairs lets other members be repaired and, with --repair, this one.

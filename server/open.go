@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pando/internal/cluster/peer"
+	"pando/internal/cluster/sites"
 	"pando/internal/cluster/start/bootstrap"
 	"pando/internal/host/datadir"
 	"pando/internal/host/wait"
@@ -27,7 +28,7 @@ func (p *parts) open(ctx context.Context) error {
 		return err
 	}
 	record := &housekeeping.Record{Member: m, Guard: p.restrictions, ClientURLs: p.ports.Advertised()}
-	duties := []housekeeping.Duty{p.migration, p.rollCall}
+	duties := []housekeeping.Duty{p.migration, p.rollCall, &sites.Warning{Member: m}}
 	if p.enrollment != nil {
 		record.Moving, duties = p.begin.Identity, append(duties, p.enrollment)
 	}

@@ -12,3 +12,8 @@ func (r roster) Quarantined() bool {
 }
 
 func (r roster) Standby(id uint64) bool { return r.member.Machine.Standby(id) }
+
+func (r roster) Site(id uint64) string {
+	record, _ := r.member.View().Member(id)
+	return record.Site
+}

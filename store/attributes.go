@@ -10,6 +10,9 @@ type Attributes struct {
 	Pando      int      `json:"pando,omitempty"`      // the level
 	AlignIndex bool     `json:"alignIndex,omitempty"` // see Store.AlignIndex
 	Role       Role     `json:"role,omitempty"`       // Pando 1.0 keeps the role, but not a learner's mark
+
+	Site             string `json:"site,omitempty"`
+	AvoidsLeadership bool   `json:"avoidsLeadership,omitempty"`
 }
 
 // Publish returns the command that makes a the attributes of a member.

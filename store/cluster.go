@@ -37,6 +37,9 @@ type Member struct {
 	Pando int
 	// Role is how it came into the cluster. It does not say whether it is a learner now: raft does.
 	Role Role
+	// Site and AvoidsLeadership are what the member published of its --site and --avoid-leadership.
+	Site             string
+	AvoidsLeadership bool
 }
 
 // Started reports whether the member has ever published its own record.
@@ -130,6 +133,7 @@ func readMember(n *tree.Node) (m Member, isLearner, ok bool) {
 	if own := n.Child(attributes); own != nil {
 		a, _ := parseAttributes(own.Value())
 		m.Name, m.ClientURLs, m.Pando, m.Role = a.Name, a.ClientURLs, a.Pando, a.Role
+		m.Site, m.AvoidsLeadership = a.Site, a.AvoidsLeadership
 	}
 	if ra.IsLearner {
 		m.Role = RoleStandby

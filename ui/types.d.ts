@@ -199,6 +199,7 @@ interface Overview {
   shares: number;
   raised?: string[];
   passwords?: boolean;
+  siteDanger?: string;
 }
 
 interface Backup { everySeconds: number; ageSeconds: number | null; failing: boolean }
@@ -212,6 +213,8 @@ interface Member {
   learner: boolean;
   replica?: boolean;
   differs?: string;
+  site?: string;
+  avoidsLeadership?: boolean;
   status: {
     version: string;
     applied: number;

@@ -27,6 +27,9 @@ const Problems = ({ all }) => html`
   <ul class="problems" role="alert" hidden=${!all.length}>${all.map(({ text, help, page, from = '' }) => html`
     <li key=${text}><strong>${text}.</strong> ${help} <a href=${`${from}manual/${page}`}>What to do</a></li>`)}</ul>`;
 
+/** @param {Overview} now */
+const hasSites = (now) => now.members.some((m) => m.site);
+
 /** @param {{now: Overview, lost: boolean}} props */
 function Members({ now, lost }) {
   const alarms = now.members.flatMap((m) => (
@@ -34,7 +37,7 @@ function Members({ now, lost }) {
   alarms.push(...now.raised ?? []);
   return html`
     <table class="members">
-      <thead><tr><th>member</th><th>role</th><th>health</th>
+      <thead><tr><th>member</th>${hasSites(now) && html`<th>site</th>`}<th>role</th><th>health</th>
         <th title="How long a sync of its log takes: mean of the last few">disk</th>
         <th title="How long it takes to acknowledge what the leader sends: mean of the last few writes">replication</th>
         <th title="The last entry of the log that it has applied">index</th>
@@ -81,7 +84,8 @@ function Member({ now, m, lost }) {
   const { tone, text } = healthOf(now, m, lost);
   return html`<tr class=${tone === 'bad' ? 'unwell' : ''}>
     <td><strong>${m.name || 'new'}</strong> <small>${m.id}</small></td>
-    <td>${roleOf(now, m)}</td>
+    ${hasSites(now) && html`<td data-label="site">${m.site}</td>`}
+    <td>${roleOf(now, m)}${m.avoidsLeadership && html` <small>avoids leading</small>`}</td>
     <td><span class="state ${tone}">${text}</span></td>
     <td data-label="disk">${status && html`${time(status.syncSeconds)} <small>${status.diskFree >= 2 ** 60 ? 'no limit' : `${size(status.diskFree)} free`}</small>`}</td>
     <td data-label="replication">${status && !!now.leader && m.id !== now.leader && time(appendTime(now, m))}</td>

@@ -193,6 +193,10 @@ export function problems({ now, lost }) {
   }
   const help = offsite(now)?.wrong;
   if (help) found.push({ text: 'The offsite backups are behind', help, page: 'backup.md#back-up-to-a-bucket' });
+  if (now.siteDanger) {
+    const help = `${now.siteDanger[0].toUpperCase()}${now.siteDanger.slice(1)}.`;
+    found.push({ text: 'The cluster depends on one site', help, page: 'clustering.md#sites' });
+  }
   if (now.leader) return found;
   return [{ text: 'No member leads, so writes wait', help: running(now), page: 'clustering.md#when-most-members-are-lost' }, ...found];
 }

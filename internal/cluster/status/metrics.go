@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"pando/etcdversion"
+	"pando/internal/cluster/sites"
 	"pando/internal/guard/quota"
 	"pando/internal/history/offsite"
 	"pando/metrics"
@@ -24,6 +25,7 @@ func (r *Reporter) State() metrics.State {
 		Watches:    hub.Asked(), Watchers: hub.Watchers(), HistoryEvents: hub.Len(),
 		KeyNodes: size.Nodes, KeyData: size.Bytes, V2Bytes: quota.Used(v), ClockAhead: r.Clock.Ahead(),
 		Quarantined: r.Checker.Refusal() != nil, Differing: len(r.Checker.Differing()), Agreed: r.Checker.Agreed(),
+		DependsOnOneSite: sites.Danger(r.Member) != "",
 	}
 	now.V2Quota, now.QuotaRefused = r.Member.Quota.Usage()
 	now.Committed, now.Version, now.ClusterVersion = r.Member.Committed(), etcdversion.Server, v.ClusterVersion()

@@ -7,16 +7,14 @@ import (
 	"time"
 
 	"pando/internal/cluster/peer"
+	"pando/internal/cluster/sites"
 	"pando/internal/guard/access"
-	"pando/internal/host/wait"
 	"pando/raft"
 	"pando/store"
 )
 
-const (
-	askTimeout  = time.Second // for one member's answer
-	overviewAge = time.Second // how long an overview is used again, however many pages ask
-)
+// overviewAge is how long an overview is used again, however many pages ask.
+const overviewAge = time.Second
 
 // clusterOverview is the document that the page gets. Anybody may read it, so it names no key and
 // no directory.
@@ -30,6 +28,8 @@ type clusterOverview struct {
 	Raised  []string         `json:"raised,omitempty"` // alarms that hold until they are disarmed
 	// Passwords: at least one API has authentication on.
 	Passwords bool `json:"passwords"`
+	// SiteDanger says which site the quorum depends on, and what helps.
+	SiteDanger string `json:"siteDanger,omitempty"`
 }
 
 // memberOverview is a member as another one sees it.
@@ -44,6 +44,9 @@ type memberOverview struct {
 	Status     *memberStatus `json:"status"`  // null: it did not answer, or is an etcd
 	// Differs says how its data differs from the others', and what to do.
 	Differs string `json:"differs,omitempty"`
+
+	Site             string `json:"site,omitempty"`
+	AvoidsLeadership bool   `json:"avoidsLeadership,omitempty"`
 }
 
 // ServeHTTP answers with an overview that is a second old at most.
@@ -66,6 +69,7 @@ func (r *Reporter) look() clusterOverview {
 		Self: raft.FormatID(st.MemberID), V2: r.Guard.Serves(v, access.WithV2), V3: r.Gate.Serves(),
 		Shares: len(v.CompleteShares()), Raised: r.Member.Database().Usage().Alarms,
 		Members: peer.Each(v.Members(), r.lookAt), Passwords: r.Guard.HasPasswords(),
+		SiteDanger: sites.Danger(r.Member),
 	}
 	if st.Leader != 0 {
 		all.Leader = raft.FormatID(st.Leader)
@@ -77,6 +81,7 @@ func (r *Reporter) lookAt(m store.Member) memberOverview {
 	seen := memberOverview{
 		ID: raft.FormatID(m.ID), Name: m.Name, ClientURLs: m.ClientURLs, PeerURLs: m.PeerURLs,
 		Connected: r.Links.Active(m.ID), Learner: r.Member.IsLearner(m.ID), Replica: r.Member.IsReplica(m.ID),
+		Site: m.Site, AvoidsLeadership: m.AvoidsLeadership,
 	}
 	if found, ok := r.Checker.Verdict().Findings[m.ID]; ok {
 		seen.Differs = found.Kind.Advice()
@@ -85,12 +90,7 @@ func (r *Reporter) lookAt(m store.Member) memberOverview {
 	case m.ID == r.Member.MemberID():
 		seen.Connected, seen.Status = true, new(r.status())
 	case m.Name != "":
-		limit := wait.Stretch(askTimeout, r.Member.Config.Election)
-		now, err := route.Call(context.Background(), r.Peers, m.ID, limit, peer.None{})
-		// Another member may have its address by now. Streams are connected only with the right one.
-		if err == nil && (now.ID == seen.ID || now.ID == "" && seen.Connected) {
-			seen.Status = &now
-		}
+		seen.Status = r.ask(context.Background(), m.ID)
 	}
 	return seen
 }

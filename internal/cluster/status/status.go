@@ -3,6 +3,7 @@
 //
 //	status.go    what a member says about itself to the others
 //	overview.go  all members, for the page
+//	fitness.go   whether a member can be handed the leadership
 //	metrics.go   what /metrics, /v2/stats and /debug/vars read
 package status
 
@@ -77,6 +78,19 @@ func New(s Sources) *Reporter {
 	return r
 }
 
+// askTimeout bounds the wait for one member's status.
+const askTimeout = time.Second
+
+// ask returns the status of another member, or nil if that member does not answer.
+func (r *Reporter) ask(ctx context.Context, id uint64) *memberStatus {
+	answer, err := route.Call(ctx, r.Peers, id, wait.Stretch(askTimeout, r.Member.Config.Election), peer.None{})
+	// Another member may have its address by now. Streams are connected only with the right one.
+	if err == nil && (answer.ID == raft.FormatID(id) || (answer.ID == "" && r.Links.Active(id))) {
+		return &answer
+	}
+	return nil
+}
+
 // V3Version is the version of etcd whose v3 API is served, "" while none is.
 func (r *Reporter) V3Version() string {
 	if r.Gate.Serves() {
@@ -104,6 +118,8 @@ type memberStatus struct {
 	// Quarantined: it serves no keys, because its data differs.
 	Quarantined bool `json:"quarantined"`
 	HasV3       bool `json:"hasV3"` // it has a database for v3 keys
+	// UnfitToLead: it reaches no majority of the voters, or its disk hung when it last led.
+	UnfitToLead bool `json:"unfitToLead,omitempty"`
 	// ClockAhead is how far its clock is ahead of the agreed time.
 	ClockAhead float64 `json:"clockAheadSeconds"`
 	// Backup is left out if it has no scheduled backups.
@@ -133,6 +149,7 @@ func (r *Reporter) status() memberStatus {
 		now.Sync = mean.Seconds()
 	}
 	now.ClockAhead = r.Clock.Ahead().Round(time.Millisecond).Seconds()
+	now.UnfitToLead = r.unfitToLead()
 	now.V2Bytes = quota.Used(r.Member.View())
 	now.V2Quota, _ = r.Member.Quota.Usage()
 	now.HasV3 = r.Member.Database().IsOpen()

@@ -12,10 +12,14 @@
 //   - A dead voter is demoted before its successor is promoted. In the other order the quorum would
 //     depend on the successor for a moment.
 //   - Nothing changes without a quorum, and the voters that answer are a quorum after each step.
+//
+// The steps also spread the votes as evenly over the sites as the ready replicas allow. To move a vote,
+// Next promotes first, and only while all voters answer. The demotion follows from the rules above.
 package voters
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 )
@@ -33,6 +37,7 @@ type Policy struct {
 type Member struct {
 	ID    uint64
 	Votes bool
+	Site  string // the members without one form a site together
 	// Silence is how long the member has not answered this leader; 0 if it answers.
 	Silence time.Duration
 	// Ready: a replica that keeps up with the log, or a voter that could lead.
@@ -79,7 +84,7 @@ func Next(p Policy, c Cluster) Step {
 	case t.voters > max(p.Voters, 1):
 		return Step{Demote, t.weakest.ID, "there are more voters than asked for"}
 	case even && len(t.ready) > 0: // the quorum stays the same
-		return Step{Promote, t.ready[0], "the number of voters becomes odd"}
+		return Step{Promote, t.ready[0].ID, "the number of voters becomes odd"}
 	case even && c.Unchanged >= c.Grace && (!t.catchingUp || c.Unchanged >= p.ReplaceAfter):
 		return Step{Demote, t.weakest.ID, "the number of voters is even, and no replica is ready"}
 	case even:
@@ -87,48 +92,72 @@ func Next(p Policy, c Cluster) Step {
 	case t.weakest.Silence > 0 && t.weakest.Silence >= p.ReplaceAfter && len(t.ready) > 0:
 		return Step{Demote, t.weakest.ID, "it is silent, and a replica can take its place"}
 	case t.voters+2 <= p.Voters && len(t.ready) >= 2 && t.mayGrow():
-		return Step{Promote, t.ready[0], "two replicas are ready to vote"}
+		return Step{Promote, t.ready[0].ID, "two replicas are ready to vote"}
+	case t.answering == t.voters && t.uneven():
+		return Step{Promote, t.ready[0].ID, "its site has too few votes"}
 	}
 	return Step{}
 }
 
 // tally sums up the members.
 type tally struct {
-	voters     int
-	answering  int      // of the voters
-	weakest    Member   // the voter that would be missed least; never the leader
-	ready      []uint64 // replicas, in ascending order
-	catchingUp bool     // a replica answers and is not ready
+	voters      int
+	answering   int            // of the voters
+	votersAt    map[string]int // by site
+	answeringAt map[string]int // likewise
+	weakest     Member         // the voter that would be missed least; never the leader
+	ready       []Member       // replicas, in the order in which they would be promoted
+	catchingUp  bool           // a replica answers and is not ready
 }
 
-func count(c Cluster) (t tally) {
+func count(c Cluster) tally {
+	t := tally{votersAt: map[string]int{}, answeringAt: map[string]int{}}
 	for _, m := range c.Members {
 		switch {
 		case m.Votes:
 			t.voters++
+			t.votersAt[m.site()]++
 			if m.Silence == 0 {
 				t.answering++
-			}
-			if m.ID != c.Leader && (t.weakest.ID == 0 || weaker(m, t.weakest)) {
-				t.weakest = m
+				t.answeringAt[m.site()]++
 			}
 		case m.Silence > 0:
 		case m.Ready:
-			t.ready = append(t.ready, m.ID)
+			t.ready = append(t.ready, m)
 		default:
 			t.catchingUp = true
 		}
 	}
-	slices.Sort(t.ready)
+	for _, m := range c.Members {
+		if m.Votes && m.ID != c.Leader && (t.weakest.ID == 0 || t.weaker(m, t.weakest)) {
+			t.weakest = m
+		}
+	}
+	slices.SortFunc(t.ready, func(a, b Member) int {
+		return cmp.Or(cmp.Compare(t.answeringAt[a.site()], t.answeringAt[b.site()]), cmp.Compare(a.ID, b.ID))
+	})
 	return t
 }
 
 // weaker reports whether a should lose its vote before b.
-func weaker(a, b Member) bool {
-	if a.Silence == b.Silence && a.Ready != b.Ready {
+func (t tally) weaker(a, b Member) bool {
+	switch {
+	case a.Silence != b.Silence:
+		return a.Silence > b.Silence
+	case a.Ready != b.Ready:
 		return b.Ready
+	case t.votersAt[a.site()] != t.votersAt[b.site()]:
+		return t.votersAt[a.site()] > t.votersAt[b.site()]
 	}
-	return cmp.Or(cmp.Compare(a.Silence, b.Silence), cmp.Compare(a.ID, b.ID)) > 0
+	return a.ID > b.ID
+}
+
+// uneven reports whether a site has two voters more than the site of the first ready replica.
+func (t tally) uneven() bool {
+	if len(t.ready) == 0 {
+		return false
+	}
+	return slices.Max(slices.Collect(maps.Values(t.votersAt))) >= t.votersAt[t.ready[0].site()]+2
 }
 
 // mayGrow reports whether the quorum may rise by one: the present voters must reach it without the

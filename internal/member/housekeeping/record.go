@@ -20,8 +20,7 @@ type Guard interface {
 	SetCaughtUp()
 }
 
-// Record publishes a member's name, client URLs and level, as every start does. One goroutine at a
-// time uses it.
+// Record publishes a member's store.Attributes, as every start does. One goroutine at a time uses it.
 type Record struct {
 	Member *member.Member
 	Guard  Guard
@@ -42,6 +41,7 @@ func (r *Record) Publish(ctx context.Context) bool {
 	m, urls := r.Member, r.clientURLs()
 	own := store.Attributes{
 		Name: m.Config.Name, ClientURLs: urls, Pando: compat.Own, Role: r.role(),
+		Site: m.Config.Site, AvoidsLeadership: m.Config.AvoidLeadership,
 		AlignIndex: store.WithoutV2(m.Database().EtcdVersion()),
 	}
 	if m.Insist(own.Publish(m.MemberID())) {

@@ -70,3 +70,14 @@ func TestQuarantinedMember(t *testing.T) {
 	walk(t, "quarantine.js", damaged.Endpoint, damaged.Name, "own")
 	walk(t, "quarantine.js", healthy.Endpoint, damaged.Name, "other")
 }
+
+func TestSites(t *testing.T) {
+	t.Parallel()
+	c := cluster.New(t, cluster.Options{Size: 3})
+	all := c.Members()
+	all[0].Launch("--site", "fra")
+	all[1].Launch("--site", "fra")
+	all[2].Launch("--site", "oslo", "--avoid-leadership")
+	c.AwaitReady(all...)
+	walk(t, "sites.js", all[0].Endpoint, all[2].Name)
+}

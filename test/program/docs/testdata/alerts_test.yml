@@ -209,3 +209,17 @@ tests:
         eval_time: 10m
         exp_samples:
           - {labels: '{alertname="PandoOffsiteConflict",instance="shared"}', value: 1}
+
+  - name: the quorum depends on one site, first only while members join
+    interval: 1m
+    input_series:
+      - {series: 'pando_quorum_depends_on_site{job="pando",instance="a"}', values: 1x10 0x10 1x20}
+      - {series: 'pando_quorum_depends_on_site{job="pando",instance="b"}', values: 1x10 0x10 1x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 40m
+        exp_samples:
+          - {labels: '{alertname="PandoQuorumDependsOnSite"}', value: 1}
