@@ -221,7 +221,7 @@ func TestHeadlineFigures(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	figures := regexp.MustCompile(`\| ([\d.,]+ (?:µs|ms|K?B))\b`).FindAllStringSubmatch(string(readme), -1)
+	figures := regexp.MustCompile(`\| (\d+,\d{3}|[\d.]+ K?B) `).FindAllStringSubmatch(string(readme), -1)
 	if len(figures) < 8 {
 		t.Errorf("only %d figures were found", len(figures))
 	}
