@@ -53,14 +53,16 @@ func (v *view) winner(r row, etcd string) string {
 	if r.isRate() {
 		ofPando, ofEtcd = ofEtcd, ofPando
 	}
+	own, other := v.of(record.Pando, r).Median, v.of(etcd, r).Median
+	factor := max(own/other, other/own) // of the figures that the row shows
 	wins := func(lead record.Spread) bool { return lead.Low > 1 && lead.Median > 1.1 }
 	switch {
 	case ofPando.Rounds == 0:
 		return "–"
 	case wins(ofPando):
-		return fmt.Sprintf("Pando, %.1f times", ofPando.Median)
+		return fmt.Sprintf("Pando, %.1f times", factor)
 	case wins(ofEtcd):
-		return fmt.Sprintf("etcd, %.1f times", ofEtcd.Median)
+		return fmt.Sprintf("etcd, %.1f times", factor)
 	}
 	return "a tie"
 }
