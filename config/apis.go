@@ -25,10 +25,17 @@ func (l *looseSwitch) Set(text string) error { *l = looseSwitch(text); return ni
 func (l *looseSwitch) IsBoolFlag() bool { return true }
 
 func apiFlags(s *flag.FlagSet) {
-	s.Var(new(looseSwitch), "enable-v2", "Serve the v2 API. Default: true, but false after a takeover from etcd 3.4 or later with v3 passwords and no v2 keys.")
-	s.Var(new(looseSwitch("true")), "enable-grpc-gateway", "Serve the v3 API in JSON, below /v3/.")
-	s.String("v2-deprecation", "not-yet", "`Stage`: write-only and later ones mean --enable-v2=false. No data is dropped.")
-	s.String("experimental-enable-v2v3", "", "`Prefix` below which etcd has kept v2 keys as v3 keys. A directory that has any is refused.")
+	s.Var(new(looseSwitch), "enable-v2",
+		"Serve the v2 API. It is off by default if the data was migrated from etcd 3.4 or later, and that "+
+			"etcd had v3 authentication on and no v2 keys. Default: true.")
+	s.Var(new(looseSwitch("true")), "enable-grpc-gateway", "Serve the JSON gateway of the v3 API at /v3/.")
+	s.String("v2-deprecation", "not-yet",
+		"etcd's deprecation `stage` for the v2 API. not-yet has no effect. The stages write-only, "+
+			"write-only-drop-data and gone all act like --enable-v2=false. No stage deletes data.")
+	s.String("experimental-enable-v2v3", "",
+		"`Prefix` under which etcd stored its v2 keys as v3 keys. Pando does not support this feature, and "+
+			"refuses to start on an etcd data directory that has such keys. The error message explains how to "+
+			"migrate them.")
 }
 
 func (f *flags) apis() (a APIs) {

@@ -15,9 +15,11 @@ const (
 
 func (f *flags) auditFlags(s *flag.FlagSet) {
 	sizeVar(s, &f.cfg.Audit.Size, "audit-size", defaultAuditSize, inBytes,
-		"`Bytes` on disk for the records that the command history shows; the oldest go first. 0: keep none.")
+		"`Bytes` of disk space for audit records, which the command 'pando history' shows. The oldest records "+
+			"are deleted first. 0: keep no records.")
 	s.StringVar(&f.cfg.Audit.Log, "audit-log", "",
-		"Also append each change and refused request to this `file` as a line of JSON; or stdout, or stderr.")
+		"Append a line of JSON to this `file` for each change and each refused request. The value may also be "+
+			"stdout or stderr.")
 }
 
 // auditConfig reads the flags. The files are always bounded, so a negative size cannot mean no limit.

@@ -43,12 +43,22 @@ type backupFlags struct {
 func (f *flags) backupFlags(s *flag.FlagSet) {
 	b := &f.backups
 	b.every = goTime(time.Hour.Milliseconds())
-	s.StringVar(&b.dir, "backup-dir", "", "`Directory` that this member writes backups to, best on another disk. Default: none; with --init and --join, backups in the data directory.")
-	s.Var(&b.every, "backup-every", "`Time` between two backups. No file is written while nothing changes. 0: no backups.")
-	s.UintVar(&b.keep, "backup-keep", 24, "Backup `files` of this member that are kept, and chains in a bucket whose URL lacks keep=. 0: all.")
-	s.StringVar(&b.url, "backup-url", "", "`URL` for continuous, encrypted backups: s3://BUCKET/PREFIX or file:///DIR. The same on all members.")
-	s.StringVar(&b.key, "backup-key", "", "`File` with keys from age-keygen, for --backup-url. The first encrypts, and all decrypt.")
-	s.StringVar(&b.restore, "restore", "", "On an empty directory, restore the cluster from --backup-url: latest, or a `time` with a date.")
+	s.StringVar(&b.dir, "backup-dir", "",
+		"`Directory` that this member writes backup files to, preferably on another disk. Default: none, but "+
+			"DATA-DIR/backups with --init or --join.")
+	s.Var(&b.every, "backup-every",
+		"`Time` between two backups. No file is written if the data has not changed. 0: no backups.")
+	s.UintVar(&b.keep, "backup-keep", 24,
+		"Number of backup `files` that this member keeps. It is also the minimum number of full backups kept "+
+			"at --backup-url, unless that URL has a keep=TIME parameter. 0: keep all.")
+	s.StringVar(&b.url, "backup-url", "",
+		"`URL` for continuous, encrypted backups: s3://BUCKET/PREFIX or file:///DIR. Give all members the same URL.")
+	s.StringVar(&b.key, "backup-key", "",
+		"`File` with the encryption keys for --backup-url, as created by age-keygen. New backups are "+
+			"encrypted with the first key. All keys are tried for decryption.")
+	s.StringVar(&b.restore, "restore", "",
+		"If the data directory is empty, restore the cluster from --backup-url. The value is 'latest', or a "+
+			"date and `time` such as '2026-12-25 21:30'.")
 }
 
 func (b backupFlags) schedule() Backups {

@@ -27,15 +27,27 @@ func (f *flags) compareFlags(s *flag.FlagSet) {
 	c := &f.compare
 	c.set = s
 	c.every, c.oldEvery, c.compactEvery, c.oldCompactEvery = 300_000, 300_000, 60_000, 60_000
-	s.BoolVar(&c.initial, "experimental-initial-corrupt-check", true, "Compare this member's data with the others' before it serves keys.")
-	s.Var(&c.every, "corrupt-check-time", "`Time` between two comparisons of the members' data. 0: none.")
+	s.BoolVar(&c.initial, "experimental-initial-corrupt-check", true,
+		"At startup, compare this member's data with the other members' data before serving keys.")
+	s.Var(&c.every, "corrupt-check-time",
+		"`Time` between two comparisons of the members' data. 0: no periodic comparison, unless "+
+			"--experimental-compact-hash-check-enabled is set.")
 	s.Var(&c.oldEvery, "experimental-corrupt-check-time", "The old name of --corrupt-check-time.")
-	s.BoolVar(&c.compact, "experimental-compact-hash-check-enabled", false, "Compare at least as often as --compact-hash-check-time says.")
-	s.Var(&c.compactEvery, "compact-hash-check-time", "`Time` between two comparisons, with --experimental-compact-hash-check-enabled.")
+	s.BoolVar(&c.compact, "experimental-compact-hash-check-enabled", false,
+		"Compare the members' data at the interval of --compact-hash-check-time, if --corrupt-check-time is "+
+			"longer or 0. Pando has only one kind of comparison, which both intervals control.")
+	s.Var(&c.compactEvery, "compact-hash-check-time",
+		"`Time` between two comparisons of the members' data. It applies only with "+
+			"--experimental-compact-hash-check-enabled.")
 	s.Var(&c.oldCompactEvery, "experimental-compact-hash-check-time", "The old name of --compact-hash-check-time.")
-	s.BoolVar(&c.checkpoints, "experimental-enable-lease-checkpoint", false, "Let leases keep the time that they have left across restarts and elections.")
-	s.BoolVar(&c.persist, "experimental-enable-lease-checkpoint-persist", false, "The same as --experimental-enable-lease-checkpoint: checkpoints are always stored.")
-	s.StringVar(&c.gates, "feature-gates", "", "`Switches` as etcd 3.6 names them: InitialCorruptCheck=false,CompactHashCheck=true,LeaseCheckpoint=true. Others are ignored.")
+	s.BoolVar(&c.checkpoints, "experimental-enable-lease-checkpoint", false,
+		"Preserve the remaining TTL of each lease across restarts and leader elections.")
+	s.BoolVar(&c.persist, "experimental-enable-lease-checkpoint-persist", false,
+		"Has the same effect as --experimental-enable-lease-checkpoint, because Pando always persists "+
+			"checkpoints.")
+	s.StringVar(&c.gates, "feature-gates", "",
+		"A list of etcd 3.6's feature `switches`, such as InitialCorruptCheck=false,CompactHashCheck=true. "+
+			"Pando supports these two, LeaseCheckpoint and LeaseCheckpointPersist. It ignores all others.")
 }
 
 // compareConfig reads the flags. The newer spelling of a setting wins.
@@ -76,7 +88,9 @@ func (f *flags) tolerated(name string) bool {
 
 func (f *flags) scrubFlags(s *flag.FlagSet) {
 	f.cfg.scrubEvery = goTime((24 * time.Hour).Milliseconds())
-	s.Var(&f.cfg.scrubEvery, "scrub-every", "`Time` between two checks of the files that the next start needs. Damaged ones are written anew. 0: none.")
+	s.Var(&f.cfg.scrubEvery, "scrub-every",
+		"`Time` between two scrubs. A scrub checks the snapshot, the write-ahead log and the v3 database on "+
+			"disk, and rewrites damaged files from memory. 0: no scrubs.")
 }
 
 // ScrubEvery is the time between two scrubs of the data directory, 0 if there are none.

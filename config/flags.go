@@ -107,7 +107,8 @@ func newFlags() *flags {
 	f.group("Of etcd 0.4", f.addressFlags)
 	f.group("General", func(s *flag.FlagSet) {
 		s.BoolVar(&f.version, "version", false, "Print the version and exit.")
-		s.String("config-file", "", "Read what neither flags nor the environment say from this YAML `file`, with etcd's key names.")
+		s.String("config-file", "",
+			"YAML `file` with further settings, under etcd's key names. Flags and environment variables override it.")
 	})
 	f.ignoredGroup("Flags of etcd 0.4, accepted and ignored", goneFlags, nil)
 	f.ignoredGroup("Flags of etcd 3.x, accepted and ignored", foreignSwitches, foreignFlags)
@@ -125,44 +126,66 @@ func (f *flags) group(title string, define func(*flag.FlagSet)) {
 }
 
 func (f *flags) memberFlags(s *flag.FlagSet) {
-	s.StringVar(&f.name, "name", defaultName, "This member's `name`: its key in --initial-cluster.")
+	s.StringVar(&f.name, "name", defaultName, "This member's `name`, as it appears in --initial-cluster.")
 	s.StringVar(&f.dataDir, "data-dir", "", "Data `directory`, created if missing. Default: NAME.etcd in the working directory.")
-	s.StringVar(&f.walDir, "wal-dir", "", "`Directory` for the write-ahead log alone. Default: member/wal in the data directory.")
-	s.Uint64Var(&f.cfg.SnapshotCount, "snapshot-count", 0, "Applied `entries` between snapshots. 0: decide by the size of the log.")
-	s.UintVar(&f.maxSnapshots, "max-snapshots", keptFiles, "Snapshot `files` kept. 0: all.")
-	s.UintVar(&f.maxWALs, "max-wals", keptFiles, "Write-ahead log `files` kept. 0: all.")
-	s.IntVar(&f.cfg.EventHistory, "event-history", MinEventHistory, "`Events` that are kept for watchers; at least 1000.")
-	s.Var(&f.ttlGrace, "ttl-grace", "`Milliseconds` after an election or a start in which no key expires. Default: the election timeout.")
+	s.StringVar(&f.walDir, "wal-dir", "",
+		"Separate `directory` for the write-ahead log. Default: member/wal in the data directory.")
+	s.Uint64Var(&f.cfg.SnapshotCount, "snapshot-count", 0,
+		"Number of applied log `entries` between two snapshots. 0: the size of the log decides when a "+
+			"snapshot is taken.")
+	s.UintVar(&f.maxSnapshots, "max-snapshots", keptFiles, "Number of snapshot `files` to keep. 0: keep all.")
+	s.UintVar(&f.maxWALs, "max-wals", keptFiles, "Number of write-ahead log `files` to keep. 0: keep all.")
+	s.IntVar(&f.cfg.EventHistory, "event-history", MinEventHistory,
+		"Number of past `events` to keep for v2 watches. The lowest value allowed is 1000. Fewer events are "+
+			"kept if they exceed --event-history-bytes.")
+	s.Var(&f.ttlGrace, "ttl-grace",
+		"`Milliseconds` after an election or a restart during which no key expires, so that clients can "+
+			"refresh their TTLs. Default: the election timeout.")
 	f.heartbeat, f.election = 100, 1000
 	s.Var(&f.heartbeat, "heartbeat-interval", "`Milliseconds` between two heartbeats of the leader.")
-	s.Var(&f.election, "election-timeout", "`Milliseconds` without a heartbeat until an election; at least 5 heartbeats.")
+	s.Var(&f.election, "election-timeout",
+		"`Milliseconds` without a heartbeat before a member starts an election. Must be at least 5 times "+
+			"--heartbeat-interval.")
 	f.listenPeer = mustURLs(defaultPeerURLs)
 	s.Var(&f.listenPeer, "listen-peer-urls", "`URLs` to listen on for other members.")
 	f.listenClient = mustURLs(defaultClientURLs)
 	f.listenClient.files = true
-	s.Var(&f.listenClient, "listen-client-urls", "`URLs` to listen on for clients. unix://FILE is a unix socket, and unixs://FILE one with TLS; "+
-		"only the server's user can connect to it until you chmod it.")
+	s.Var(&f.listenClient, "listen-client-urls",
+		"`URLs` to listen on for clients. unix://FILE is a unix socket, and unixs://FILE is a unix socket "+
+			"with TLS. Only the user who runs the server can connect to a socket, unless you chmod it.")
 	f.listenFlags(s)
 }
 
 func (f *flags) clusterFlags(s *flag.FlagSet) {
-	s.BoolVar(&f.cfg.Repair, "repair", false, "Replace this member's data with the cluster's if it is damaged or lost. On with --init and --join.")
+	s.BoolVar(&f.cfg.Repair, "repair", false,
+		"If this member's data is damaged or lost, replace it with a copy from the cluster. Default: false, "+
+			"but true with --init or --join.")
 	f.advertiseClient = mustURLs(defaultClientURLs)
 	f.advertiseClient.files = true
-	s.Var(&f.advertiseClient, "advertise-client-urls", "`URLs` under which clients reach this member. Default: those of --listen-client-urls.")
+	s.Var(&f.advertiseClient, "advertise-client-urls",
+		"`URLs` at which clients reach this member. Default: the URLs of --listen-client-urls.")
 	f.advertisePeer = mustURLs(defaultPeerURLs)
-	s.Var(&f.advertisePeer, "initial-advertise-peer-urls", "`URLs` under which other members reach this one. Default: those of --listen-peer-urls.")
-	s.StringVar(&f.initialCluster, "initial-cluster", defaultCluster(defaultName), "The first `members` as name=URL,name=URL. Ignored once data exists. Default: this one alone.")
+	s.Var(&f.advertisePeer, "initial-advertise-peer-urls",
+		"`URLs` at which other members reach this member. Default: the URLs of --listen-peer-urls.")
+	s.StringVar(&f.initialCluster, "initial-cluster", defaultCluster(defaultName),
+		"The initial `members` of the cluster, as name=URL,name=URL. Ignored once the member has data. "+
+			"Default: only this member.")
 	f.clusterState = choice{value: "new", of: []string{"new", "existing"}}
-	s.Var(&f.clusterState, "initial-cluster-state", "`State`: new to start a cluster, existing to join one. Ignored once data exists.")
-	s.StringVar(&f.cfg.Token, "initial-cluster-token", "etcd-cluster", "`Text` that makes the ids of this cluster differ from those of others.")
-	s.BoolVar(&f.cfg.StrictReconfig, "strict-reconfig-check", false, "Refuse membership changes that would cost the quorum.")
+	s.Var(&f.clusterState, "initial-cluster-state",
+		"Initial `state` of the cluster: new bootstraps a cluster, and existing joins a running cluster. "+
+			"Ignored once the member has data.")
+	s.StringVar(&f.cfg.Token, "initial-cluster-token", "etcd-cluster",
+		"`Text` from which the cluster ID and the member IDs are derived. Give each cluster a different text.")
+	s.BoolVar(&f.cfg.StrictReconfig, "strict-reconfig-check", false,
+		"Refuse to add or remove a member unless a majority of the resulting members has been started before. "+
+			"Even without this flag, Pando refuses a removal that would leave too few reachable voters for a quorum.")
 }
 
 func (f *flags) discoveryFlags(s *flag.FlagSet) {
-	s.StringVar(&f.cfg.Discovery.URL, "discovery", "", "`URL` of a token at a discovery service.")
+	s.StringVar(&f.cfg.Discovery.URL, "discovery", "", "Discovery `URL` of the cluster, including its token.")
 	f.discoveryFallback = choice{value: "proxy", of: []string{"exit", "proxy"}}
-	s.Var(&f.discoveryFallback, "discovery-fallback", "`What` to become if the token is full: proxy or exit.")
+	s.Var(&f.discoveryFallback, "discovery-fallback",
+		"`What` to do if discovery finds that the cluster already has all its members: proxy (run as a proxy) or exit.")
 	s.StringVar(&f.cfg.Discovery.Proxy, "discovery-proxy", "", "HTTP proxy `URL` for requests to the discovery service.")
 	s.StringVar(&f.cfg.Discovery.SRV, "discovery-srv", "", "DNS `domain` whose SRV records name the members.")
 	s.StringVar(&f.cfg.Discovery.SRVName, "discovery-srv-name", "", "`Suffix` of the service name in --discovery-srv queries.")
@@ -172,29 +195,40 @@ func (f *flags) logFlags(s *flag.FlagSet) {
 	s.BoolVar(&f.debug, "debug", false, "Log at level debug.")
 	s.Var((*level)(&f.cfg.LogLevel), "log-level", "Lowest `level` logged: debug, info, warn, error, panic or fatal.")
 	f.logFormat = choice{value: "console", of: []string{"console", "json"}}
-	s.Var(&f.logFormat, "log-format", "`Format`: console (lines for people) or json.")
+	s.Var(&f.logFormat, "log-format", "Log `format`: console (plain text) or json.")
 	f.outputFlags(s)
-	s.String("log-package-levels", "", "Other levels for single packages as `package=LEVEL,...`, under etcd's names: etcdserver, etcdhttp, raft, rafthttp.")
+	s.String("log-package-levels", "",
+		"Log levels for individual packages, as a list of `package=LEVEL,...` pairs. The packages have etcd's "+
+			"names: etcdserver, etcdhttp, raft and rafthttp.")
 	f.slowRequest = 1000
-	s.Var(&f.slowRequest, "slow-request", "`Milliseconds` that a request may take before the log says where they went; watches excepted. 0: never.")
-	s.BoolVar(&f.cfg.EnablePprof, "enable-pprof", false, "Serve profiles below /debug/pprof on the client port.")
+	s.Var(&f.slowRequest, "slow-request",
+		"Log each request that takes longer than this many `milliseconds`, with a breakdown of its time. "+
+			"Watches are not logged. 0: log no slow requests.")
+	s.BoolVar(&f.cfg.EnablePprof, "enable-pprof", false, "Serve Go profiles at /debug/pprof on the client port.")
 }
 
 func (f *flags) webFlags(s *flag.FlagSet) {
-	s.Var((*origins)(&f.cfg.CORS), "cors", "`Origins` that browsers may send requests from, or *.")
-	s.Var((*hosts)(&f.cfg.Hosts), "host-whitelist", "`Hosts` that requests over plain HTTP may be for, against DNS rebinding; others are answered with 421, "+
-		"health checks too. Default: any, but on the default addresses a browser has to use a name of this machine.")
-	s.BoolVar(&f.cfg.RemoteBackups, "remote-backups", false, "Send /v2/snapshot, which has everything, to any machine while authentication is off.")
+	s.Var((*origins)(&f.cfg.CORS), "cors", "`Origins` that browsers may send requests from. * allows all origins.")
+	s.Var((*hosts)(&f.cfg.Hosts), "host-whitelist",
+		"Extra `hosts` by which a browser may address this server over plain HTTP. This protects against DNS "+
+			"rebinding: a browser that uses an unknown host name gets status 421. IP addresses and the server's "+
+			"own names are always allowed. Default: no check if you set the listen URLs, otherwise no extra hosts.")
+	s.BoolVar(&f.cfg.RemoteBackups, "remote-backups", false,
+		"While authentication is off, let other machines download /v2/snapshot, a backup of all data. Without "+
+			"this flag, only the server's own machine may download it.")
 	f.selfFlags(s)
 	f.ui = choice{value: "on", of: []string{"off", "readonly", "on"}}
-	s.Var(&f.ui, "ui", "`What` people see below /ui/ in a browser: on, readonly (the page offers no changes) or off.")
+	s.Var(&f.ui, "ui",
+		"`What` the web page at /ui/ allows: on (view and edit), readonly (view only) or off (no page).")
 }
 
 func (f *flags) addressFlags(s *flag.FlagSet) {
-	s.Var(&f.addr, "addr", "`IP:port`; deprecated: use --advertise-client-urls.")
-	s.Var(&f.bindAddr, "bind-addr", "`IP:port`; deprecated: use --listen-client-urls.")
-	s.Var(&f.peerAddr, "peer-addr", "`IP:port`; deprecated: use --initial-advertise-peer-urls.")
-	s.Var(&f.peerBindAddr, "peer-bind-addr", "`IP:port`; deprecated: use --listen-peer-urls.")
+	s.Var(&f.addr, "addr", "`IP:port` to advertise to clients. Deprecated: use --advertise-client-urls.")
+	s.Var(&f.bindAddr, "bind-addr", "`IP:port` to listen on for clients. Deprecated: use --listen-client-urls.")
+	s.Var(&f.peerAddr, "peer-addr",
+		"`IP:port` to advertise to other members. Deprecated: use --initial-advertise-peer-urls.")
+	s.Var(&f.peerBindAddr, "peer-bind-addr",
+		"`IP:port` to listen on for other members. Deprecated: use --listen-peer-urls.")
 	for _, name := range []string{"peers", "peers-file"} {
 		s.Func(name, "No longer supported: use --initial-cluster.", func(string) error {
 			//lint:ignore ST1005 etcd's own text

@@ -36,20 +36,41 @@ type limitFlags struct {
 
 func (f *flags) limitFlags(s *flag.FlagSet) {
 	l := &f.limits
-	s.UintVar(&l.connections, "max-connections", 0, "`Connections` to the client port; more are answered with 503. 0: as many as the limit of open files allows.")
-	s.UintVar(&l.watchers, "max-watchers", 100_000, "`Watches` of all clients of both APIs together; more are refused.")
-	s.UintVar(&l.allStreams, "max-streams", 0, "`Requests` of gRPC, the JSON gateway and HTTP/2 under way on all connections; more are refused. 0: eight for each MiB of the process's memory.")
-	sizeVar(s, &l.clientMemory, "max-client-memory", 0, inMiB, "`MiB` that large requests and unread answers of all clients may take; more are refused. 0: 256, or four times the v3 database, within a quarter of the process's memory.")
-	s.UintVar(&l.streams, "max-concurrent-streams", 100, "`Requests`, watches among them, under way on one connection of HTTP/2 or gRPC; more wait. Where gRPC is served the default is 10000.")
-	sizeVar(s, &l.headerBytes, "max-header-bytes", 1<<20, inBytes, "`Bytes` of a request line and its headers; more are answered with 431.")
-	sizeVar(s, &l.bodyBytes, "max-body-bytes", 10<<20, inBytes, "`Bytes` of a form; more are answered with 400, error 210.")
+	s.UintVar(&l.connections, "max-connections", 0,
+		"Maximum number of `connections` to the client port. Further connections get status 503. 0: as many "+
+			"as the open-file limit allows.")
+	s.UintVar(&l.watchers, "max-watchers", 100_000,
+		"Maximum number of `watches`, counted over all clients and both APIs. Further watches are refused.")
+	s.UintVar(&l.allStreams, "max-streams", 0,
+		"Maximum number of open gRPC, JSON gateway and HTTP/2 `requests`, counted over all connections. "+
+			"Further requests are refused. 0: eight for each MiB of the memory limit.")
+	sizeVar(s, &l.clientMemory, "max-client-memory", 0, inMiB,
+		"`MiB` of memory for the large requests and unread responses of all clients together. Requests that "+
+			"need more are refused. 0: the larger of 256 MiB and four times the size of the v3 database, capped "+
+			"at a quarter of the memory limit.")
+	s.UintVar(&l.streams, "max-concurrent-streams", 100,
+		"Maximum number of open `requests` on one HTTP/2 or gRPC connection, including watches. Further "+
+			"requests wait. Default: 10000, or 100 if the v3 API is off.")
+	sizeVar(s, &l.headerBytes, "max-header-bytes", 1<<20, inBytes,
+		"Maximum size of a request line and its headers, in `bytes`. A larger request gets status 431.")
+	sizeVar(s, &l.bodyBytes, "max-body-bytes", 10<<20, inBytes,
+		"Maximum size of the body of a v2 write, in `bytes`. A larger request gets status 400 with "+
+			"errorCode 210.")
 	l.headerTimeout, l.idleTimeout = 30_000, 3_600_000
-	s.Var(&l.headerTimeout, "header-timeout", "`Milliseconds` that a request line and its headers may take.")
-	s.Var(&l.idleTimeout, "idle-timeout", "`Milliseconds` that a connection may wait for its next request.")
-	s.Var(&l.requestTimeout, "request-timeout", "`Milliseconds` that a write or quorum read may take. 0: 5000 and two election timeouts.")
-	sizeVar(s, &l.quotaV2, "quota-v2-bytes", 0, inBytes, "`Bytes` of memory that the v2 keys may take; writes that add more get 403, error 111. 0: three eighths of the process's memory. Negative: no quota.")
-	sizeVar(s, &l.eventBytes, "event-history-bytes", 0, inBytes, "`Bytes` of the events that are kept for watchers; the oldest go first. 0: an eighth of the process's memory, and at least 16 MiB. Negative: no bound.")
-	sizeVar(s, &l.memory, "memory-limit", 0, inMiB, "`MiB` of memory near which the garbage collector does all it can to stay below. 0: GOMEMLIMIT, or else most of the machine's or container's memory.")
+	s.Var(&l.headerTimeout, "header-timeout",
+		"`Milliseconds` that a client may take to send the request line and headers.")
+	s.Var(&l.idleTimeout, "idle-timeout", "`Milliseconds` after which an idle connection is closed.")
+	s.Var(&l.requestTimeout, "request-timeout",
+		"`Milliseconds` that a write or a quorum read may take. 0: 5000 plus twice the election timeout.")
+	sizeVar(s, &l.quotaV2, "quota-v2-bytes", 0, inBytes,
+		"`Bytes` of memory that the v2 keys may use. A write that would exceed this quota gets status 403 "+
+			"with errorCode 111. 0: three eighths of the memory limit. Negative: no quota.")
+	sizeVar(s, &l.eventBytes, "event-history-bytes", 0, inBytes,
+		"Maximum total size of the past events kept for v2 watches, in `bytes`. The oldest events are dropped "+
+			"first. 0: an eighth of the memory limit, but at least 16 MiB. Negative: no limit.")
+	sizeVar(s, &l.memory, "memory-limit", 0, inMiB,
+		"Soft memory limit of the process, in `MiB`. The garbage collector works harder as the process nears "+
+			"this limit. 0: use GOMEMLIMIT if it is set, and otherwise most of the machine's or container's memory.")
 }
 
 // rpcStreams is how many requests an unattended server lets one connection of gRPC have under way. Some clients open a stream

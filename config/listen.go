@@ -9,15 +9,20 @@ import (
 func (f *flags) listenFlags(s *flag.FlagSet) {
 	f.listenHTTP, f.listenMetrics = urlList{port: "2379"}, urlList{port: "2381"}
 	s.Var(&f.listenHTTP, "listen-client-http-urls",
-		"`URLs` to listen on for clients instead of --listen-client-urls, which are left to gRPC then.")
+		"Separate `URLs` to listen on for HTTP clients. If you set this flag, the URLs of "+
+			"--listen-client-urls serve only gRPC.")
 	s.Var(&f.listenMetrics, "listen-metrics-urls",
-		"`URLs` that answer only /metrics, /health, /livez and /readyz, on 20 connections at most. The client port does that too.")
+		"Extra `URLs` that serve only /metrics, /health, /livez and /readyz. They accept at most 20 "+
+			"connections. The client port still serves these paths too.")
 	f.metrics = choice{value: "basic", of: []string{"basic", "extensive"}}
-	s.Var(&f.metrics, "metrics", "`Detail` of /metrics. All metrics are always served.")
+	s.Var(&f.metrics, "metrics",
+		"Level of `detail` of the metrics in etcd: basic or extensive. The flag has no effect, because Pando "+
+			"always serves all metrics.")
 	s.BoolVar(&f.reusePort, "socket-reuse-port", false,
 		"Let other processes listen on the same ports (SO_REUSEPORT).")
 	s.Bool("socket-reuse-address", true,
-		"Listen on ports that have closed connections in TIME_WAIT (SO_REUSEADDR). This is always on.")
+		"Allow listening on a port that still has connections in TIME_WAIT (SO_REUSEADDR). This option is "+
+			"always on, even if you set it to false.")
 }
 
 // httpURLs has --listen-client-http-urls take HTTP from --listen-client-urls, if they are given. It returns the latter, where only

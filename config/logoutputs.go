@@ -70,14 +70,17 @@ func (o *outputs) Set(text string) error {
 
 func (f *flags) outputFlags(s *flag.FlagSet) {
 	f.logOutputs = outputs{Stderr}
-	s.Var(&f.logOutputs, "log-outputs", "`Where` the log goes: stderr, stdout, files, or a list of them. "+
-		"A file that cannot be written causes a warning.")
-	s.Var(&f.logOutput, "log-output", "`Where` the log goes; older name of --log-outputs.")
+	s.Var(&f.logOutputs, "log-outputs",
+		"`Where` the log goes: stderr, stdout, a file, or a list of these. If a file cannot be written, Pando "+
+			"logs a warning.")
+	s.Var(&f.logOutput, "log-output", "`Where` the log goes. This is an older name of --log-outputs.")
 	s.BoolVar(&f.rotateLogs, "enable-log-rotation", false,
-		"Begin a new log file when one is full, see --log-rotation-config-json.")
+		"Rotate log files as --log-rotation-config-json specifies.")
 	f.logRotation = rotation{LogRotation{MaxSize: 100}}
 	s.Var(&f.logRotation, "log-rotation-config-json",
-		"`JSON` that says when a log file is full, in MB, and how many days and old files are kept; 0: all.")
+		"Log rotation settings, as `JSON`. maxsize is the size in MB at which a file is rotated. maxage is "+
+			"the number of days to keep old files, and maxbackups is the number of old files to keep. For these "+
+			"two, 0 means no limit.")
 }
 
 // logOutputsTo fills in where the log goes.

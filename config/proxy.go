@@ -21,13 +21,19 @@ type proxyTimes struct{ failure, refresh, dial, write, read milliseconds }
 
 func (f *flags) proxyFlags(s *flag.FlagSet) {
 	f.proxy = choice{value: "off", of: []string{"off", "readonly", "on"}}
-	s.Var(&f.proxy, "proxy", "`Mode`: off, readonly or on.")
+	s.Var(&f.proxy, "proxy",
+		"Proxy `mode`: off (run as a member), on (forward requests to the cluster) or readonly (forward only reads).")
 	f.proxyTimes = proxyTimes{failure: 5000, refresh: 30_000, dial: 1000, write: 5000}
-	s.Var(&f.proxyTimes.failure, "proxy-failure-wait", "`Milliseconds` for which a failed member is skipped.")
+	s.Var(&f.proxyTimes.failure, "proxy-failure-wait",
+		"`Milliseconds` for which the proxy avoids a member after a request to that member has failed.")
 	s.Var(&f.proxyTimes.refresh, "proxy-refresh-interval", "`Milliseconds` between refreshes of the member list.")
-	s.Var(&f.proxyTimes.dial, "proxy-dial-timeout", "`Milliseconds` for connecting. 0: no limit.")
-	s.Var(&f.proxyTimes.write, "proxy-write-timeout", "`Milliseconds` for sending. 0: no limit.")
-	s.Var(&f.proxyTimes.read, "proxy-read-timeout", "`Milliseconds` for receiving. 0: no limit; anything else breaks watches.")
+	s.Var(&f.proxyTimes.dial, "proxy-dial-timeout",
+		"Timeout for connecting to a member, in `milliseconds`. 0: no timeout.")
+	s.Var(&f.proxyTimes.write, "proxy-write-timeout",
+		"Timeout for each write to a member, in `milliseconds`. 0: no timeout.")
+	s.Var(&f.proxyTimes.read, "proxy-read-timeout",
+		"Timeout for each read from a member, in `milliseconds`. 0: no timeout. Any other value breaks "+
+			"watches that are idle for that long.")
 }
 
 func (t proxyTimes) check() error {

@@ -14,8 +14,12 @@ type Self struct {
 }
 
 func (f *flags) selfFlags(s *flag.FlagSet) {
-	s.BoolVar(&f.cfg.Self.On, "self", false, "Serve /v2/self: each machine reads what is mapped to its address, without a password.")
-	s.Var((*networks)(&f.cfg.Self.TrustedProxies), "trusted-proxies", "`Addresses` and networks that may say in X-Forwarded-For whom they speak for.")
+	s.BoolVar(&f.cfg.Self.On, "self", false,
+		"Serve /v2/self, where a client can read its own configuration without a password. You assign keys to "+
+			"a client's IP address by writing a mapping below /_self.")
+	s.Var((*networks)(&f.cfg.Self.TrustedProxies), "trusted-proxies",
+		"`Addresses` and networks of reverse proxies whose X-Forwarded-For header is trusted. Only --self "+
+			"uses this list.")
 }
 
 // networks is a flag.Value: addresses and networks, separated by commas.

@@ -44,11 +44,18 @@ func (c *Config) SelfManaged() bool { return c.Enrollment.selfManaged }
 
 func (f *flags) enrollmentFlags(s *flag.FlagSet) {
 	e := &f.cfg.Enrollment
-	s.BoolVar(&e.Init, "init", false, "Begin a cluster with its own CA, TLS and authentication. Keep the flag at later starts.")
-	s.StringVar(&e.Join, "join", "", "Join such a cluster with a `token` from pando token, or with the one in @FILE. Keep the flag at later starts.")
+	s.BoolVar(&e.Init, "init", false,
+		"Bootstrap a cluster with its own CA, TLS and authentication. Once other members have joined, replace "+
+			"this flag with --join, because --init on an empty data directory bootstraps a new cluster.")
+	s.StringVar(&e.Join, "join", "",
+		"Join a cluster that was created with --init. Give the `token` that the command 'pando token' prints, "+
+			"or @FILE to read the token from a file. Keep the flag when you restart the member.")
 	e.CertLifetime = defaultCertLifetime
-	s.Var((*Lifetime)(&e.CertLifetime), "cert-lifetime", "`Time` for which members' certificates are valid. They are renewed after a third of it.")
-	s.Var(&f.cfg.certHosts, "cert-hosts", "Further `names` and addresses for the client port's certificate, such as a load balancer's.")
+	s.Var((*Lifetime)(&e.CertLifetime), "cert-lifetime",
+		"`Time` for which a member's certificates are valid. They are renewed after a third of this time.")
+	s.Var(&f.cfg.certHosts, "cert-hosts",
+		"Extra host `names` and IP addresses to put into the client port's certificate, such as the name of a "+
+			"load balancer.")
 }
 
 // Lifetime is the flag.Value of a long time: milliseconds, or a number with a unit up to years.

@@ -8,10 +8,12 @@ import (
 )
 
 func (f *flags) siteFlags(s *flag.FlagSet) {
-	s.Var((*siteName)(&f.cfg.Site), "site", "`Name` of the data centre or availability zone of this member. "+
-		"With --init and --join, the leader spreads the votes over the sites.")
+	s.Var((*siteName)(&f.cfg.Site), "site",
+		"`Name` of this member's data centre or availability zone. In a cluster that uses --init and --join, "+
+			"the leader chooses the voters so that they are spread over the sites.")
 	s.BoolVar(&f.cfg.AvoidLeadership, "avoid-leadership", false,
-		"Hand the leadership to another voter whenever this member is elected. Use it at a distant site.")
+		"Transfer leadership to another voter whenever this member is elected. Use it for a member that is "+
+			"far from the others.")
 }
 
 // siteName is the value of --site.

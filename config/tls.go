@@ -37,25 +37,36 @@ const maxValidity = 100
 // tlsFlags defines the certificate flags of both ports. Their values are read by name, through given and value.
 func (f *flags) tlsFlags(s *flag.FlagSet) {
 	for _, side := range []struct{ prefix, long, who string }{{"", "client-", "clients"}, {"peer-", "peer-", "members"}} {
-		s.String(side.prefix+"cert-file", "", "PEM `file`: the certificate shown to "+side.who+".")
-		s.String(side.prefix+"key-file", "", "PEM `file`: the key of --"+side.prefix+"cert-file.")
-		s.String(side.prefix+"trusted-ca-file", "", "PEM `file`: the CAs that "+side.who+" are checked against.")
+		s.String(side.prefix+"cert-file", "", "PEM `file` with the certificate that this server presents to "+side.who+".")
+		s.String(side.prefix+"key-file", "", "PEM `file` with the private key for --"+side.prefix+"cert-file.")
+		s.String(side.prefix+"trusted-ca-file", "", "PEM `file` with the CAs that verify the certificates of "+side.who+".")
 		s.Bool(side.prefix+"client-cert-auth", false, "Require a certificate from "+side.who+".")
-		s.String(side.prefix+"ca-file", "", "PEM `file`; deprecated: "+side.prefix+"trusted-ca-file and "+side.prefix+"client-cert-auth in one.")
-		s.Bool(side.prefix+"auto-tls", false, "Generate a self-signed certificate: the traffic is encrypted, but not authenticated.")
-		s.String(side.long+"crl-file", "", "PEM or DER `file`: certificates of "+side.who+" that were revoked.")
-		s.Var(new(list), side.long+"cert-allowed-cn", "Common `names`, one of which certificates of "+side.who+" must have.")
-		s.Var(new(list), side.long+"cert-allowed-hostname", "`Hosts`, for one of which certificates of "+side.who+" must be.")
+		s.String(side.prefix+"ca-file", "",
+			"PEM `file` with CAs. Deprecated: use --"+side.prefix+"trusted-ca-file together with --"+side.prefix+"client-cert-auth.")
+		s.Bool(side.prefix+"auto-tls", false,
+			"Generate a self-signed certificate for connections from "+side.who+". The traffic is encrypted, but not authenticated.")
+		s.String(side.long+"crl-file", "", "PEM or DER `file` that lists the revoked certificates of "+side.who+".")
+		s.Var(new(list), side.long+"cert-allowed-cn",
+			"Accept only "+side.who+" whose certificate has one of these common `names`.")
+		s.Var(new(list), side.long+"cert-allowed-hostname",
+			"Accept only "+side.who+" whose certificate is valid for one of these `hosts`.")
 	}
-	s.String("peer-client-cert-file", "", "PEM `file`: the certificate for connections to other members. Default: peer-cert-file.")
-	s.String("peer-client-key-file", "", "PEM `file`: the key of --peer-client-cert-file.")
+	s.String("peer-client-cert-file", "",
+		"PEM `file` with the client certificate that this member presents when it connects to other members. "+
+			"Default: --peer-cert-file.")
+	s.String("peer-client-key-file", "", "PEM `file` with the private key for --peer-client-cert-file.")
 	s.UintVar(&f.validity, "self-signed-cert-validity", 1, "`Years` for which self-signed certificates are valid.")
-	s.Var(new(looseSwitch), skipAddresses, "After a takeover from etcd 3, do not compare a member's certificate with the address that it connects from.")
+	s.Var(new(looseSwitch), skipAddresses,
+		"Do not check that a peer connects from an address that its certificate lists. Pando makes this check "+
+			"only in a cluster that was migrated from etcd 3.")
 	s.Var(new(looseSwitch), "experimental-"+skipAddresses, "The old name of --"+skipAddresses+".")
 	f.tlsMinVersion = tls.VersionTLS12
-	s.Var(&f.tlsMinVersion, "tls-min-version", "Lowest `version` of TLS on both ports: 1.0, 1.1, 1.2 or 1.3.")
-	s.Var(&f.tlsMaxVersion, "tls-max-version", "Highest `version` of TLS on both ports. Default: the newest.")
-	s.Var(&f.cipherSuites, "cipher-suites", "`Names` of the cipher suites of TLS 1.2 and below. Default: those that Go finds secure.")
+	s.Var(&f.tlsMinVersion, "tls-min-version",
+		"Lowest TLS `version` on the client and peer ports: 1.0, 1.1, 1.2 or 1.3.")
+	s.Var(&f.tlsMaxVersion, "tls-max-version",
+		"Highest TLS `version` on the client and peer ports. Default: the newest.")
+	s.Var(&f.cipherSuites, "cipher-suites",
+		"`Names` of the cipher suites to allow for TLS 1.2 and below. Default: the suites that Go considers secure.")
 }
 
 // tls fills in the certificate flags of both ports. It finds what etcd would find wrong with them; with http listeners the

@@ -38,13 +38,17 @@ func (f *flags) tracingFlags(s *flag.FlagSet) {
 		}
 		name, text := usage("enable-distributed-tracing", "Send OpenTelemetry spans for the requests of both APIs.")
 		s.BoolVar(&t.On, name, false, text)
-		name, text = usage("distributed-tracing-address", "`Host:port` of a collector that takes OTLP over gRPC; https://HOST:PORT for TLS with the machine's CAs.")
+		name, text = usage("distributed-tracing-address",
+			"`Host:port` of a collector that accepts OTLP over gRPC. For TLS, write https://HOST:PORT. The "+
+				"collector's certificate is then verified against the system's CAs.")
 		s.StringVar(&t.Address, name, "localhost:"+tracingPort, text)
-		name, text = usage("distributed-tracing-service-name", "`Name` of the service in spans (service.name), the same for all members.")
+		name, text = usage("distributed-tracing-service-name",
+			"`Name` of the service in spans (service.name). Give all members the same name.")
 		s.StringVar(&t.Service, name, "etcd", text)
 		name, text = usage("distributed-tracing-instance-id", "`Name` of this member in spans (service.instance.id). Default: --name.")
 		s.StringVar(&t.Instance, name, "", text)
-		name, text = usage("distributed-tracing-sampling-rate", "`Requests` in a million that are traced although their caller sends no traceparent.")
+		name, text = usage("distributed-tracing-sampling-rate",
+			"Number of `requests` per million to trace, among those that arrive without a traceparent header.")
 		s.IntVar(&t.PerMillion, name, 0, text)
 	}
 }

@@ -25,10 +25,12 @@ const keptFiles = 5
 
 func (f *flags) undoFlags(s *flag.FlagSet) {
 	duration.Var(s, &f.undo.time, "undo-time", time.Hour,
-		"`Time`, with a unit, for which old snapshots and log files are kept for 'pando undo' and --at.")
+		"`Time` for which old snapshots and write-ahead log files are kept. The command 'pando undo' and the "+
+			"client's --at flag read past values from these files. The value needs a unit, as in 2h.")
 	sizeVar(s, &f.undo.size, "undo-size", 1024, inMiB,
-		"`MiB` that old snapshots and log files may take; less if the disk fills up. 0: none, "+
-			"which is the default where --max-snapshots or --max-wals is below 5.")
+		"`MiB` of disk space for the old files that --undo-time keeps. Pando uses less if the disk is nearly "+
+			"full. 0: keep no old files. If --max-snapshots or --max-wals is between 1 and 4, no old files are "+
+			"kept unless you set this flag or --undo-time.")
 }
 
 // undoConfig takes fewer files than usual for a sign that the disk is small.

@@ -68,29 +68,44 @@ const (
 
 func (f *flags) v3Flags(s *flag.FlagSet) {
 	v := &f.v3
-	s.BoolVar(&v.enable, "enable-v3", true, "Serve etcd's v3 API, too. Its first write closes the way back to etcd 2.3.")
+	s.BoolVar(&v.enable, "enable-v3", true,
+		"Serve etcd's v3 API. After the first v3 write, you can no longer go back to etcd 2.3.")
 	apiFlags(s)
-	sizeVar(s, &v.requestBytes, "max-request-bytes", defaultRequest, inBytes, "`Bytes` of one request; more are refused. At most 10 MiB.")
-	s.UintVar(&v.txnOps, "max-txn-ops", defaultTxnOps, "`Operations` of one transaction, in the v2 API too; more are refused.")
-	sizeVar(s, &v.quota, "quota-backend-bytes", 0, inBytes, "`Bytes` of the database that may be in use; beyond that nothing can be put. 0: 2 GiB; negative: no limit.")
+	sizeVar(s, &v.requestBytes, "max-request-bytes", defaultRequest, inBytes,
+		"Maximum size of one v3 request, in `bytes`. Larger requests are refused. You can raise this limit to 10 MiB.")
+	s.UintVar(&v.txnOps, "max-txn-ops", defaultTxnOps,
+		"Maximum number of `operations` in one transaction. This limit also applies to the transactions that "+
+			"Pando adds to the v2 API.")
+	sizeVar(s, &v.quota, "quota-backend-bytes", 0, inBytes,
+		"Quota of the v3 database, in `bytes`. Only space in use counts, not the size of the file. Above the "+
+			"quota, puts are refused. 0: 2 GiB. Negative: no quota.")
 	v.compaction = choice{value: "periodic", of: []string{"periodic", "revision"}}
-	s.Var(&v.compaction, "auto-compaction-mode", "`What` --auto-compaction-retention is: periodic (a time) or revision (a number of revisions).")
+	s.Var(&v.compaction, "auto-compaction-mode",
+		"`What` the value of --auto-compaction-retention means: periodic (a time) or revision (a number of revisions).")
 	v.retention, v.oldRetention = "1h", "1h"
-	s.Var(&v.retention, "auto-compaction-retention", "`History` that is kept: 1 or 1h for an hour, 30m, or 1000 revisions. "+
-		"0: all of it until a client compacts, which is etcd's default.")
+	s.Var(&v.retention, "auto-compaction-retention",
+		"How much v3 `history` to keep, such as 30m or 1h. A bare number means hours in periodic mode, and "+
+			"revisions in revision mode. 0: no automatic compaction, which is etcd's default.")
 	s.Var(&v.oldRetention, "experimental-auto-compaction-retention", "The old name of --auto-compaction-retention.")
 	v.progress, v.oldProgress = 600_000, 600_000
-	s.Var(&v.progress, "watch-progress-notify-interval", "`Time` after which a quiet watch that asked for it gets a progress notification.")
+	s.Var(&v.progress, "watch-progress-notify-interval",
+		"`Time` between progress notifications on an idle watch, if the watch has requested them.")
 	s.Var(&v.oldProgress, "experimental-watch-progress-notify-interval", "The old name of --watch-progress-notify-interval.")
 	v.minPing, v.pingInterval, v.pingTimeout = 5_000, 7_200_000, 20_000
-	s.Var(&v.minPing, "grpc-keepalive-min-time", "`Time` that a client has to leave between two pings, or it is disconnected. "+
-		"On a TLS port that also serves HTTP it holds only if it is given.")
-	s.Var(&v.pingInterval, "grpc-keepalive-interval", "`Time` after which a quiet client is sent a ping. 0: never.")
-	s.Var(&v.pingTimeout, "grpc-keepalive-timeout", "`Time` to answer a ping, before the connection is closed. 0: no pings.")
-	s.StringVar(&v.token, "auth-token", "simple", "`Kind` of the tokens that users get: simple, or jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=10m.")
+	s.Var(&v.minPing, "grpc-keepalive-min-time",
+		"Minimum `time` between two pings from a client. A client that pings more often is disconnected. On a "+
+			"TLS port that serves both gRPC and HTTP, this minimum is enforced only if you set the flag explicitly.")
+	s.Var(&v.pingInterval, "grpc-keepalive-interval",
+		"`Time` after which the server pings an idle client. 0: send no pings.")
+	s.Var(&v.pingTimeout, "grpc-keepalive-timeout",
+		"`Time` that the server waits for the response to a ping before it closes the connection. 0: send no pings.")
+	s.StringVar(&v.token, "auth-token", "simple",
+		"`Kind` of authentication token that users get: simple, or jwt with its options, as in "+
+			"jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=10m.")
 	v.tokenTTL = 300
 	s.Var((*seconds)(&v.tokenTTL), "auth-token-ttl", "`Seconds` for which an unused simple token stays valid.")
-	s.UintVar(&v.bcrypt, "bcrypt-cost", defaultBcrypt, "`Cost` of a password's hash, from 4 to 31; each step doubles the time.")
+	s.UintVar(&v.bcrypt, "bcrypt-cost", defaultBcrypt,
+		"The bcrypt `cost` of password hashes, from 4 to 31. Adding 1 doubles the time that hashing takes.")
 }
 
 // v3Config checks the settings against each other. Without --enable-v3 they do nothing, so nothing is said about them.

@@ -20,9 +20,13 @@ type Voting struct {
 
 func (f *flags) votingFlags(s *flag.FlagSet) {
 	v := &f.cfg.Voting
-	s.IntVar(&v.Voters, "voters", DefaultVoters, "Most members that vote, an odd `number`; the others are read replicas. The cluster stores it.")
+	s.IntVar(&v.Voters, "voters", DefaultVoters,
+		"Maximum `number` of voting members, which must be odd. Any further members are read replicas, which "+
+			"do not vote. The value applies to the whole cluster: the last member to start with this flag sets it.")
 	v.ReplaceAfter = DefaultReplaceAfter
-	s.Var((*Lifetime)(&v.ReplaceAfter), "replace-after", "`Time` after which a read replica takes the place of a silent voter. The cluster stores it.")
+	s.Var((*Lifetime)(&v.ReplaceAfter), "replace-after",
+		"`Time` that a voter may be unreachable before a read replica takes over its vote. The value applies "+
+			"to the whole cluster: the last member to start with this flag sets it.")
 }
 
 // checkVoting leaves in f.cfg.Voting only what was given. It follows enroll.

@@ -40,13 +40,17 @@ func (m *Metrics) ShowOffsite(read func() OffsiteState) {
 
 var (
 	offsiteSuccess = describe("pando_offsite_last_success_timestamp_seconds",
-		"When this member, as leader, last knew that the bucket held all committed writes; 0 if never.")
-	offsiteInterval = describe("pando_offsite_interval_seconds", "Time between uploads; 0 without --backup-url.")
+		"Time when the backup at --backup-url was last confirmed to contain all committed writes. Only the "+
+			"leader updates this value. It is 0 if this member has never done so.")
+	offsiteInterval = describe("pando_offsite_interval_seconds",
+		"Time between two uploads to --backup-url, or 0 if that flag is not set.")
 	offsiteFailures = describe("pando_offsite_failures_total",
-		"Failures of offsite backups: check, list, base, log, or conflict with another cluster.", "step")
+		"Failures of the continuous backup to --backup-url, by the step that failed.", "step")
 
 	backupSuccess = describe("pando_backup_last_success_timestamp_seconds",
-		"When a verified scheduled backup was last known to hold the current data; 0 if never.")
-	backupInterval = describe("pando_backup_interval_seconds", "Time between scheduled backups; 0 if there are none.")
+		"Time of the last scheduled backup that succeeded, or 0 if none has. If the data is unchanged, "+
+			"verifying the previous backup file counts as a success.")
+	backupInterval = describe("pando_backup_interval_seconds",
+		"Time between scheduled backups, or 0 if they are turned off.")
 	backupFailures = describe("pando_backup_failures_total", "Scheduled backups that failed.")
 )

@@ -22,11 +22,12 @@ func (m *Metrics) ShowBudget(b *budget.Budget) {
 
 var (
 	budgetUsed = describe("pando_budget_used",
-		"What all clients hold: bytes of memory, streams or watchers.", "resource")
+		"Memory (in bytes), streams or watchers that all clients together are using.", "resource")
 	budgetLimit = describe("pando_budget_limit",
-		"What all clients may hold: bytes of memory, streams or watchers.", "resource")
+		"Limit on the memory (in bytes), streams or watchers that all clients together may use.", "resource")
 	budgetRefused = describe("pando_budget_refused_total",
-		"Requests that were refused for lack of memory, streams or watchers.")
+		"Requests that were refused because clients had reached the limit on memory, streams or watchers.")
 	budgetCut = describe("pando_budget_disconnected_total",
-		"Clients that were disconnected because they held others up.")
+		"Clients that were disconnected for being too slow: they stalled while holding memory that others "+
+			"needed, read a backup or snapshot too slowly, or delayed a shutdown.")
 )

@@ -19,4 +19,5 @@ func (m *Metrics) ShowCertificates(list func() []Certificate) {
 }
 
 var certificateEnds = describe("pando_certificate_expiration_timestamp_seconds",
-	"When a certificate expires: the CA's, this member's, and the newest of each user.", "certificate", "user")
+	"Expiry time of the CA certificate, of this member's certificates, and of each user's newest "+
+		"certificate.", "certificate", "user")

@@ -113,7 +113,8 @@ func (d *directories) list() []Directory {
 	return list
 }
 
-var directoryRequests = describe("pando_directory_requests_total", "Requests about the keys of a directory at the top.", "api", "directory")
+var directoryRequests = describe("pando_directory_requests_total",
+	"Requests for keys, counted by the top-level directory of the key.", "api", "directory")
 
 func (d *directories) collect(to samples) {
 	list := d.list()

@@ -9,4 +9,6 @@ func (m *Metrics) ShowRepairs(read func() map[string]uint64) {
 	})
 }
 
-var repairs = describe("pando_repairs_total", "Times that this member has replaced itself, over all its starts.", "cause")
+var repairs = describe("pando_repairs_total",
+	"Times that this member has replaced its damaged or lost data with a copy from the cluster (see "+
+		"--repair). The count survives restarts.", "cause")

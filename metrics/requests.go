@@ -111,7 +111,8 @@ var (
 	received = describe("etcd_http_received_total", "Requests on the keys API that were answered, watches excepted.", "method")
 	refused  = describe("etcd_http_failed_total", "Requests on the keys API that were answered with an error.", "method", "code")
 	handled  = describe("etcd_http_successful_duration_second", "Time of requests on the keys API that succeeded, watches excepted.", "method")
-	answered = describe("pando_http_request_duration_seconds", "Time to answer a request, watches excepted.", "route", "method", "result")
+	answered = describe("pando_http_request_duration_seconds",
+		"Time to respond to an HTTP request. Watches are not counted.", "route", "method", "result")
 )
 
 // collect shows a method once it was used.

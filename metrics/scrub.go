@@ -15,7 +15,10 @@ func (m *Metrics) ShowScrubs(read func(show func(part string, damaged bool, heal
 }
 
 var (
-	damagedParts = describe("pando_damaged", "1 while the log with its snapshot, or the v3 database, is known to be damaged, else 0.", "part")
-	healedParts  = describe("pando_scrub_healed_total", "Times that a scrub has replaced damaged files.", "part")
-	scrubbed     = describe("pando_scrub_completed_timestamp_seconds", "When this process last completed a scrub; 0 if never.")
+	damagedParts = describe("pando_damaged",
+		"1 while a part of this member's data on disk is known to be damaged, else 0.", "part")
+	healedParts = describe("pando_scrub_healed_total", "Times that a scrub has replaced damaged files.", "part")
+	scrubbed    = describe("pando_scrub_completed_timestamp_seconds",
+		"Time when this process last completed a scrub, or 0 if it has not. A scrub is a periodic check of "+
+			"the member's files for damage.")
 )

@@ -67,29 +67,44 @@ var (
 	writesFailed  = describe("etcd_store_writes_failed_total", "Writes that were applied here and failed.", "action")
 	expires       = describe("etcd_store_expires_total", "Keys that expired.")
 	watchRequests = describe("etcd_store_watch_requests_total", "Watches that were asked for.")
-	etcdWatchers  = describe("etcd_store_watchers", "Watchers that wait.")
+	etcdWatchers  = describe("etcd_store_watchers", "Number of v2 watches that are waiting for events.")
 
-	watchers      = describe("pando_watchers", "Watchers that wait.")
-	term          = describe("pando_raft_term", "Term of the log.")
-	applied       = describe("pando_raft_applied_index", "Index of the last log entry that was applied.")
-	diskFull      = describe("pando_disk_full", "1 while writes are refused because the log cannot grow, else 0.")
-	quarantined   = describe("pando_quarantined", "1 while this member serves no keys because its data differs from the others', else 0.")
-	differing     = describe("pando_members_differing", "Members for which this one has raised the alarm CORRUPT.")
-	agreed        = describe("pando_members_agreed_timestamp_seconds", "When this member last found its data equal to a majority's; 0 if not since its start.")
-	oneSite       = describe("pando_quorum_depends_on_site", "1 if the cluster has several sites and the loss of one would cost the quorum, else 0.")
-	historyEvents = describe("pando_history_events", "Events in the window that is kept for watchers.")
-	historyWindow = describe("pando_history_window_seconds", "How far back the events that are kept for watchers reach at least; events from before the start do not count.")
-	treeKeys      = describe("pando_tree_keys", "Files and directories in the key space, hidden ones too.")
-	treeBytes     = describe("pando_tree_bytes", "Bytes of the names and values of the v2 keys, without what it takes to hold them in memory.")
-	v2Bytes       = describe("pando_v2_bytes", "Bytes that the v2 keys count against their quota.")
-	v2Quota       = describe("pando_v2_quota_bytes", "The quota of the v2 keys; 0 if there is none.")
-	quotaRefused  = describe("pando_quota_refused_total", "Requests that the quota of the v2 keys has refused.")
-	ownClock      = describe("pando_clock_difference_seconds", "How far this member's clock is ahead of the cluster's time, by which TTLs are counted.")
-	peerClock     = describe("pando_peer_clock_difference_seconds", "How far a peer's clock is ahead of this member's; 0 if that is not known.", "peer")
-	peerActive    = describe("pando_peer_active", "1 if the streams with this member are up, else 0.", "peer")
-	peerLatency   = describe("pando_peer_append_seconds", "Time until this follower acknowledged the last append that was timed; 0 before the first.", "peer")
-	peerAppends   = describe("pando_peer_appends_total", "Appends that this follower acknowledged, or that were lost on the way to it.", "peer", "result")
-	build         = describe("pando_build_info", "Always 1.", "version", "go")
+	watchers = describe("pando_watchers", "Number of v2 watches that are waiting for events.")
+	term     = describe("pando_raft_term", "Current Raft term.")
+	applied  = describe("pando_raft_applied_index", "Index of the last log entry that was applied.")
+	diskFull = describe("pando_disk_full",
+		"1 while writes are refused because the disk has no room for the write-ahead log, else 0.")
+	quarantined = describe("pando_quarantined",
+		"1 while this member serves no keys because its data differs from the other members' data, else 0.")
+	differing = describe("pando_members_differing",
+		"Number of members whose data this member has found to differ. It reports a CORRUPT alarm for each.")
+	agreed = describe("pando_members_agreed_timestamp_seconds",
+		"Time when this member last confirmed that its data matches a majority of the members, or 0 if it has "+
+			"not done so since it started.")
+	oneSite = describe("pando_quorum_depends_on_site",
+		"1 if the members are in several sites (see --site) and losing a single site could cost the quorum, else 0.")
+	historyEvents = describe("pando_history_events", "Number of past events that are kept for v2 watches.")
+	historyWindow = describe("pando_history_window_seconds",
+		"Time span that the event history for v2 watches covers. Events from before this process started do not count.")
+	treeKeys  = describe("pando_tree_keys", "Number of v2 keys and directories, including hidden ones.")
+	treeBytes = describe("pando_tree_bytes",
+		"Total size of the names and values of the v2 keys, not counting overhead in memory.")
+	v2Bytes = describe("pando_v2_bytes",
+		"Size of the v2 keys as counted against their quota, including overhead.")
+	v2Quota      = describe("pando_v2_quota_bytes", "The quota of the v2 keys, or 0 if there is no quota.")
+	quotaRefused = describe("pando_quota_refused_total",
+		"Requests that were refused because they would exceed the quota of the v2 keys (--quota-v2-bytes).")
+	ownClock = describe("pando_clock_difference_seconds",
+		"How far this member's clock is ahead of the cluster's time. The members agree on that time, and use "+
+			"it to expire keys.")
+	peerClock = describe("pando_peer_clock_difference_seconds",
+		"How far the peer's clock is ahead of this member's clock, or 0 if that is not known.", "peer")
+	peerActive  = describe("pando_peer_active", "1 if the Raft streams to the peer are connected, else 0.", "peer")
+	peerLatency = describe("pando_peer_append_seconds",
+		"Time from sending log entries to the peer until the peer acknowledged them, in the latest sample. It "+
+			"is 0 before the first sample.", "peer")
+	peerAppends = describe("pando_peer_appends_total", "Raft append messages sent to the peer, by result.", "peer", "result")
+	build       = describe("pando_build_info", "Always 1. The labels give the versions of Pando and Go.", "version", "go")
 )
 
 func (m *Metrics) collectState(to samples, now State, version string) {

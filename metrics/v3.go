@@ -20,8 +20,12 @@ func (m *Metrics) ShowV3(read func() V3State) {
 }
 
 var (
-	v3Leases  = describe("pando_v3_leases", "Leases of the v3 API.")
-	v3NoSpace = describe("pando_v3_no_space", "1 while v3 writes are refused for the quota or the disk, else 0.")
-	v3Alarms  = describe("pando_v3_raised_alarms", "Kinds of alarms that a client or an etcd has raised, and nobody has disarmed.")
-	shares    = describe("pando_shares", "Directories that belong to both APIs.")
+	v3Leases  = describe("pando_v3_leases", "Number of v3 leases.")
+	v3NoSpace = describe("pando_v3_no_space",
+		"1 while v3 writes are refused because the database has reached its quota or the disk is nearly full, else 0.")
+	v3Alarms = describe("pando_v3_raised_alarms",
+		"Number of alarm types (NOSPACE, CORRUPT) that a client has raised, or that etcd raised before or "+
+			"during a migration to Pando. Alarms that Pando raises itself do not count.")
+	shares = describe("pando_shares",
+		"Number of v2 directories that are shared with the v3 API, so that both APIs see the same keys.")
 )

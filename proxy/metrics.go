@@ -33,10 +33,12 @@ func newMetrics() *metrics {
 	}
 	m := &metrics{
 		requests: counter("requests_total", "Requests received, by method.", "method"),
-		handled:  counter("handled_total", "Requests that a member answered, by method and status.", "method", "code"),
-		dropped:  counter("dropped_total", "Requests that a member did not answer, by method and reason.", "method", "proxying_error"),
+		handled: counter("handled_total",
+			"Requests that the proxy forwarded and got a response to, by method and status.", "method", "code"),
+		dropped: counter("dropped_total",
+			"Requests for which the proxy got no response from any member, by method and reason.", "method", "proxying_error"),
 		duration: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "etcd_proxy_handling_duration_seconds", Help: "Time until a member's answer began, by method.",
+			Name: "etcd_proxy_handling_duration_seconds", Help: "Time until a member's response started to arrive, by method.",
 			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 13),
 		}, []string{"method"}),
 	}
