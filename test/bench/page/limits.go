@@ -35,27 +35,27 @@ func (v *view) limits() []limit {
 	disk := spreadOf(record.Disk, record.Figure{Measure: "put-one", Value: "p50-us"})
 	keys, restart := v.figure("keys", "key-bytes"), v.figure("keys", "restart-key-us")
 	return []limit{
-		{"GET, 64 connections: CPU per request", bareGet, spreadOf(bare.Sockets, bareGet), "a read and a write of a socket, and nothing else", microseconds},
+		{"GET, 64 connections: CPU per request", bareGet, spreadOf(bare.Sockets, bareGet), "one socket read and one socket write", microseconds},
 		{"", bareGet, spreadOf(bare.NetHTTP, bareGet), "`net/http` with a handler of six lines", microseconds},
-		{"quorum GET, 64 connections: CPU per request", record.Figure{Measure: "qget", Value: "cpu-us"}, spreadOf(bare.Sockets, bareGet), "the same read and write", microseconds},
-		{"PUT, 64 connections: CPU per request", record.Figure{Measure: "put", Value: "cpu-us"}, spreadOf(bare.Sockets, bareGet), "the same read and write; the fdatasync is shared", microseconds},
-		{"three nodes, PUT, 64 connections: CPU of all members", record.Figure{Measure: "three-put", Value: "cpu-us"}, spreadOf(bare.Sockets, bareGet), "the same read and write; messages and syncs are shared", microseconds},
+		{"quorum GET, 64 connections: CPU per request", record.Figure{Measure: "qget", Value: "cpu-us"}, spreadOf(bare.Sockets, bareGet), "one socket read and one socket write", microseconds},
+		{"PUT, 64 connections: CPU per request", record.Figure{Measure: "put", Value: "cpu-us"}, spreadOf(bare.Sockets, bareGet), "one socket read and one socket write (no fdatasync, because many PUTs share it)", microseconds},
+		{"three nodes, PUT, 64 connections: CPU of all members", record.Figure{Measure: "three-put", Value: "cpu-us"}, spreadOf(bare.Sockets, bareGet), "one socket read and one socket write (no messages or syncs, because many PUTs share them)", microseconds},
 		{"PUT, one client: p50", record.Figure{Measure: "put-one", Value: "p50-us"}, disk, "one write and fdatasync", microseconds},
-		{"three nodes, PUT, one client: p50", record.Figure{Measure: "three-put-one", Value: "p50-us"}, disk, "one write and fdatasync: two members sync at the same time", microseconds},
-		{"PUT while filling: p99", v.figure("keys", "p99-us"), spreadOf(record.Disk, record.Figure{Measure: "put-one", Value: "p99-us"}), "the p99 of one write and fdatasync, with nobody else at the disk", microseconds},
-		{"longest write while the whole tree is read", v.figure("keys", "beside-reader-max-us"), spreadOf(record.Pando, v.figure("keys", "alone-max-us")), "the longest while nobody reads", microseconds},
-		{"memory per key under load", keys, known(keyBytes), "the bytes of a name and a value", byteSize},
+		{"three nodes, PUT, one client: p50", record.Figure{Measure: "three-put-one", Value: "p50-us"}, disk, "one write and fdatasync (only one, because the members sync in parallel)", microseconds},
+		{"PUT while a server is filled with keys: p99", v.figure("keys", "p99-us"), spreadOf(record.Disk, record.Figure{Measure: "put-one", Value: "p99-us"}), "the p99 of one write and fdatasync on an otherwise idle disk", microseconds},
+		{"longest PUT while a client lists all keys", v.figure("keys", "beside-reader-max-us"), spreadOf(record.Pando, v.figure("keys", "alone-max-us")), "Pando's longest PUT while no client reads", microseconds},
+		{"memory per key under load", keys, known(keyBytes), "the size of a key's name and value", byteSize},
 		{"memory per waiting watcher", v.figure("watch-memory", "watcher-bytes"), spreadOf(bare.Sockets, record.Figure{Measure: "limits", Value: "watcher-bytes"}),
-			"a goroutine that waits at a socket, with a buffer of 1 KB", byteSize},
-		{"one write to many watchers: last one answered", v.figure("watch-write", "last-us"), spreadOf(bare.Sockets, record.Figure{Measure: "limits", Value: "last-us"}),
-			"one write to each socket, one after the other", microseconds},
-		{"restart per key", restart, spreadOf(record.Pando, v.figure("keys", "read-key-us")), "reading the files into memory and their CRC", microseconds},
+			"a goroutine that waits on a socket, with a buffer of 1 KB", byteSize},
+		{"time until a write reaches the last of many watchers", v.figure("watch-write", "last-us"), spreadOf(bare.Sockets, record.Figure{Measure: "limits", Value: "last-us"}),
+			"writing to each watcher's socket in turn", microseconds},
+		{"restart time per key", restart, spreadOf(record.Pando, v.figure("keys", "read-key-us")), "reading the snapshot and the log, and computing their CRC", microseconds},
 	}
 }
 
 // Limits is the table of how near Pando comes to what cannot be gone below on the machine.
 func (v *view) Limits() string {
-	t := newTable("figure", "Pando takes", "limit", "that is")
+	t := newTable("figure", "Pando divided by baseline", "baseline", "what the baseline measures")
 	for _, l := range v.limits() {
 		row := []string{l.what, "–", "–", l.name}
 		if bound, ok := l.bound(v); ok {

@@ -128,7 +128,7 @@ func (v *view) Machine() string {
 
 // RunTable is the table of runs that the page is put together from.
 func (v *view) RunTable() string {
-	t := newTable("date (UTC)", "took", "load before it", "steal time", "measures", "programs")
+	t := newTable("date (UTC)", "took", "load average", "steal time", "measures", "programs")
 	for _, r := range v.Runs {
 		var programs []string
 		for _, s := range r.Subjects {

@@ -35,7 +35,7 @@ func (v *view) releases() []string {
 func (v *view) Regressions() string {
 	var parts []string
 	for _, release := range v.releases() {
-		t, compared := newTable("row", "measure", "share", "verdict"), 0
+		t, compared := newTable("row", "measure", "ratio", "verdict"), 0
 		for _, r := range allRows() {
 			share := v.Ratio(record.Pando, release, v.figure(r.measure, r.value))
 			compared += min(share.Rounds, 1)

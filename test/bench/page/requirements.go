@@ -71,19 +71,19 @@ var requirements = []requirement{
 	atMost(row{"restart with {n} v2 keys, per key", "keys", "restart-key-us"}, 3, 1),
 	atMost(rowOf("watch-memory", "watcher-bytes"), 14_000, 5_000),
 	atMost(rowOf("idle", "cpu-percent"), 0.5, 0.2),
-	atMost(row{"GET of one key among {n}: CPU against one among {few}", "keys", "one-key-get-ratio"}, 1.3, 0),
-	atMost(row{"PUT of one key among {n}: CPU against one among {few}", "keys", "one-key-put-ratio"}, 1.3, 0),
-	atMost(row{"GETs spread over {n} keys: CPU against GETs spread over {few}", "keys", "all-keys-get-ratio"}, 1.3, 0),
-	atMost(row{"PUTs spread over {n} keys: CPU against PUTs spread over {few}", "keys", "all-keys-put-ratio"}, 1.3, 0),
-	atMost(row{"GET with {n} watchers on other keys: CPU against none", "crowd", "crowd-get-ratio"}, 1.3, 0),
-	atMost(row{"PUT with {n} watchers on other keys: CPU against none", "crowd", "crowd-put-ratio"}, 1.3, 0),
+	atMost(row{"CPU of repeated GETs of one key: {n} keys stored versus {few}", "keys", "one-key-get-ratio"}, 1.3, 0),
+	atMost(row{"CPU of repeated PUTs of one key: {n} keys stored versus {few}", "keys", "one-key-put-ratio"}, 1.3, 0),
+	atMost(row{"CPU of GETs of random keys: {n} keys stored versus {few}", "keys", "all-keys-get-ratio"}, 1.3, 0),
+	atMost(row{"CPU of PUTs of random keys: {n} keys stored versus {few}", "keys", "all-keys-put-ratio"}, 1.3, 0),
+	atMost(row{"CPU of a GET: {n} watchers on other keys versus no watchers", "crowd", "crowd-get-ratio"}, 1.3, 0),
+	atMost(row{"CPU of a PUT: {n} watchers on other keys versus no watchers", "crowd", "crowd-put-ratio"}, 1.3, 0),
 }
 
 // Requirements is the table of what has to hold. It has the ratios; performance.md has the figures.
 func (v *view) Requirements() string { return v.targets(requirements) }
 
 func (v *view) targets(rows []requirement) string {
-	t := newTable("figure", "beside", "share", "floor", "goal", "reached")
+	t := newTable("figure", "compared with", "ratio", "floor", "goal", "reached")
 	for _, q := range rows {
 		f, share := v.figure(q.measure, q.value), ""
 		if q.etcd != "" {

@@ -57,18 +57,18 @@ var sections = map[string][]row{
 	},
 	"keys": {
 		{"memory per v2 key, with {n} keys", "keys", "key-bytes"},
-		{"p99 of the PUTs that write {n} keys", "keys", "p99-us"},
+		{"p99 latency of PUTs while filling a server with {n} keys", "keys", "p99-us"},
 		{"longest PUT while a client lists {n} keys", "keys", "beside-reader-max-us"},
 		{"restart with {n} v2 keys", "keys", "restart-us"},
-		{"restart with {n} v2 keys, killed as the fill ends", "keys", "crash-us"},
+		{"restart with {n} v2 keys, when killed right after the last write", "keys", "crash-us"},
 		{"memory after a restart with {n} v2 keys", "keys", "restarted-bytes"},
 		{"memory with 100,000 v3 keys of 2 KB, after a restart and 200 paged reads", "v3-large", "restarted-bytes"},
 		{"longest v3 put during a compaction", "v3-compaction", "max-us"},
 	},
 	"waiting": {
-		{"memory per watcher, with {n} on one key", "watch-memory", "watcher-bytes"},
-		{"one write reaches the first of {n} watchers", "watch-write", "first-us"},
-		{"one write reaches the last of {n} watchers", "watch-write", "last-us"},
+		{"memory per watcher, with {n} watchers on one key", "watch-memory", "watcher-bytes"},
+		{"time until a write reaches the first of {n} watchers", "watch-write", "first-us"},
+		{"time until a write reaches the last of {n} watchers", "watch-write", "last-us"},
 		{"CPU of each of three idle members", "idle", "cpu-percent"},
 	},
 }

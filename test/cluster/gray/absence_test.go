@@ -11,10 +11,10 @@ import (
 )
 
 var absenceScenarios = []scenario{
-	{"broken-snapshot", "The leader vanishes while it sends a snapshot", brokenSnapshot},
-	{"large-snapshot", "A snapshot does not fit on a member's disk for 20 s", largeSnapshot},
-	{"one-replaced", "A member returns when one other was replaced and the third is dead", oneReplaced},
-	{"all-replaced", "A member returns when both others were replaced", allReplaced},
+	{"broken-snapshot", "The leader is cut off from the other members while it sends a snapshot", brokenSnapshot},
+	{"large-snapshot", "For 20 s, a follower's disk has no room for the snapshot that the follower needs", largeSnapshot},
+	{"one-replaced", "A member restarts. While it was down, the second member was replaced and the third was killed", oneReplaced},
+	{"all-replaced", "A member restarts. While it was down, both other members were replaced", allReplaced},
 }
 
 // leaveBehind starts three members, and returns one that does not run and needs a snapshot of so
@@ -47,7 +47,7 @@ func brokenSnapshot(r *rig) {
 	leader := r.AwaitLeader(r.Without(late)...)
 	leader.Host.Isolate()
 	heal()
-	r.reach("a write", put(r.Without(late, leader)[0], 1))
+	r.reach("a write succeeds", put(r.Without(late, leader)[0], 1))
 	if refusals := strings.Count(late.Log(), "another snapshot is being received"); refusals > 1 {
 		r.t.Errorf("the broken snapshot has kept out %d others", refusals)
 	}
@@ -71,7 +71,7 @@ func largeSnapshot(r *rig) {
 		r.t.Errorf("the leader has made %d snapshots", attempts)
 	}
 	makeRoom(late)
-	r.reach("the member writes after the fault", put(late, 1))
+	r.reach("a write succeeds at the affected member, counted from the end of the fault", put(late, 1))
 }
 
 // unchecked lets a test change the members while one is away.
@@ -95,7 +95,7 @@ func oneReplaced(r *rig) {
 	stranger := r.replace(followers[1])
 	leader.Kill()
 	away.Launch()
-	r.reach("a write", put(stranger, 1))
+	r.reach("a write succeeds", put(stranger, 1))
 }
 
 func allReplaced(r *rig) {
@@ -105,5 +105,5 @@ func allReplaced(r *rig) {
 	r.replace(followers[1])
 	r.replace(leader)
 	away.Launch()
-	r.reach("the member writes", put(away, 1))
+	r.reach("a write succeeds at the restarted member", put(away, 1))
 }

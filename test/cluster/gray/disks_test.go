@@ -19,23 +19,23 @@ const (
 
 var diskScenarios = []scenario{
 	{"hung-leader-writes", "The leader's disk hangs", hungLeaderWrites},
-	{"hung-leader-ttl", "The same, before a PUT with a TTL of 5 s", hungLeaderTTL},
-	{"hung-leader-lease", "The same, before a lease is granted", hungLeaderLease},
+	{"hung-leader-ttl", "The leader's disk hangs, and then a client sets a key with a TTL of 5 s", hungLeaderTTL},
+	{"hung-leader-lease", "The leader's disk hangs, and then a client requests a lease", hungLeaderLease},
 	{"hung-follower", "A follower's disk hangs", hungFollower},
-	{"hung-candidate", "The same among five, and the leader freezes", hungCandidate},
+	{"hung-candidate", "In a cluster of five members, a follower's disk hangs, and then the leader's process freezes", hungCandidate},
 	{"hung-all", "All disks hang for 10 s", hungAll},
-	{"slow-leader", "The leader's syncs take 0.5 s", slowDisks(0)},
-	{"slow-follower", "A follower's syncs take 0.5 s", slowDisks(1)},
-	{"slow-all", "All syncs take 0.5 s", slowDisks(0, 1, 2)},
-	{"full-followers", "The leader's writes have timed out, because both other disks are full", fullFollowers},
+	{"slow-leader", "Each disk sync of the leader takes 0.5 s", slowDisks(0)},
+	{"slow-follower", "Each disk sync of one follower takes 0.5 s", slowDisks(1)},
+	{"slow-all", "Each disk sync of every member takes 0.5 s", slowDisks(0, 1, 2)},
+	{"full-followers", "The leader cannot commit, because both followers' disks are full. The clock starts once writes have timed out", fullFollowers},
 }
 
 // hang hangs a member's disk. The others have to take more writes than its memory would hold back.
 func (r *rig) hang(m, other *cluster.Member) {
 	heal := m.DelaySyncs(hung)
-	r.inRow("120 writes of 100 KB in a row at another member", 120, put(other, 100_000))
+	r.inRow("120 sequential writes of 100 KB succeed at another member", 120, put(other, 100_000))
 	heal()
-	r.reach("the member writes after the fault", put(m, 1))
+	r.reach("a write succeeds at the affected member, counted from the end of the fault", put(m, 1))
 }
 
 func hungLeaderWrites(r *rig) {
@@ -59,7 +59,7 @@ func hungLeaderLease(r *rig) {
 	leader, followers := r.start(3)
 	leader.DelaySyncs(hung)
 	renew := request(followers[0], http.MethodPost, "/v3/lease/keepalive", "{"+theLease+"}", `"TTL":"600"`)
-	r.reach("the lease is renewed", grant(followers[0], 600), renew)
+	r.reach("the lease has been granted and renewed", grant(followers[0], 600), renew)
 }
 
 // hungCandidate has several elections, because chance decides who campaigns first.
@@ -70,7 +70,7 @@ func hungCandidate(r *rig) {
 	for range 10 {
 		leader := r.AwaitLeader(r.Without(stuck)...)
 		leader.Pause()
-		r.reach("a write", put(r.Without(stuck, leader)[0], 1))
+		r.reach("a write succeeds", put(r.Without(stuck, leader)[0], 1))
 		leader.Resume()
 	}
 }
@@ -86,7 +86,7 @@ func hungAll(r *rig) {
 	for _, heal := range heals {
 		heal()
 	}
-	r.reach("a write after the fault", put(followers[0], 1))
+	r.reach("a write succeeds, counted from the end of the fault", put(followers[0], 1))
 }
 
 // slowDisks slows some of three members down. The leader is number 0, and number 2 takes the writes.
@@ -97,7 +97,7 @@ func slowDisks(numbers ...int) func(*rig) {
 		for _, i := range numbers {
 			all[i].DelaySyncs(slow)
 		}
-		r.inRow("10 writes in a row", 10, put(all[2], 1))
+		r.inRow("10 sequential writes succeed", 10, put(all[2], 1))
 	}
 }
 

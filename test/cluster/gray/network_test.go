@@ -14,15 +14,15 @@ import (
 const toPeerPort = "tcp dport 2380"
 
 var networkScenarios = []scenario{
-	{"leader-not-dialled", "Nobody can connect to the leader", oneWay(true, toPeerPort, "")},
-	{"leader-cannot-dial", "The leader can connect to nobody", oneWay(true, "", toPeerPort)},
-	{"follower-not-dialled", "Nobody can connect to a follower", oneWay(false, toPeerPort, "")},
-	{"follower-cannot-dial", "A follower can connect to nobody", oneWay(false, "", toPeerPort)},
+	{"leader-not-dialled", "The leader receives no incoming peer connections, but can open its own", oneWay(true, toPeerPort, "")},
+	{"leader-cannot-dial", "The leader cannot open peer connections, but receives incoming ones", oneWay(true, "", toPeerPort)},
+	{"follower-not-dialled", "A follower receives no incoming peer connections, but can open its own", oneWay(false, toPeerPort, "")},
+	{"follower-cannot-dial", "A follower cannot open peer connections, but receives incoming ones", oneWay(false, "", toPeerPort)},
 	{"deaf-leader", "The leader sends packets, but receives none", deafLeader},
-	{"resets", "Each second, one member's connections are reset", resets},
-	{"narrow", "A follower with 4 Mbit/s gets a PUT of 900 KB", narrowLink},
-	{"distant", "Packets take 520 ms, with an election timeout of 5 s; all connections are reset", distantMembers},
-	{"black-hole", "A follower loses packets above 1,300 bytes", blackHole},
+	{"resets", "Every second, a different member has its peer connections reset", resets},
+	{"narrow", "A follower's link is limited to 4 Mbit/s, and a client sends that follower a PUT of 900 KB", narrowLink},
+	{"distant", "All peer connections are reset, in a cluster with a network delay of 520 ms and an election timeout of 5 s", distantMembers},
+	{"black-hole", "A follower loses all packets that are larger than 1,300 bytes", blackHole},
 }
 
 // oneWay drops the connections that go to a member, or those that come from it.
@@ -34,17 +34,17 @@ func oneWay(ofLeader bool, incoming, outgoing string) func(*rig) {
 		}
 		m.Host.Drop(incoming, outgoing)
 		// A connection that loses only its acknowledgements still delivers the first bytes.
-		r.inRow("20 writes of 20 KB in a row at another member", 20, put(followers[1], 20_000))
-		r.inRow("then as many at the member itself", 20, put(m, 20_000))
+		r.inRow("20 sequential writes of 20 KB succeed at another member", 20, put(followers[1], 20_000))
+		r.inRow("20 more writes succeed at the affected member, counted from the end of the first 20", 20, put(m, 20_000))
 	}
 }
 
 func deafLeader(r *rig) {
 	leader, followers := r.start(3)
 	heal := leader.Host.Drop("ip protocol tcp", "")
-	r.reach("another member writes", put(followers[0], 1))
+	r.reach("a write succeeds at another member", put(followers[0], 1))
 	heal()
-	r.reach("the member writes after the fault", put(leader, 1))
+	r.reach("a write succeeds at the affected member, counted from the end of the fault", put(leader, 1))
 }
 
 // resets must cause no election, because each one starts all leases anew.
@@ -64,7 +64,7 @@ func resets(r *rig) {
 				return fmt.Errorf("the term has changed from %s to %s", before, now)
 			}
 			if lacks(leader, "/v3/lease/leases", theLease)() == nil {
-				r.record("a lease of 8 s has ended", began)
+				r.record("a lease with a TTL of 8 s has expired", began)
 				return nil
 			}
 			wait.Sleep(r.t.Context(), pace)
@@ -87,7 +87,7 @@ func narrowLink(r *rig) {
 			_ = once() // it may time out
 			return nil
 		}
-		r.reach("it has answered that, and taken a small write", answered, put(m, 1))
+		r.reach("the follower has responded to the large PUT, and then completed a small PUT", answered, put(m, 1))
 		if sent := m.Host.Sent() - before; sent > 3*large {
 			return fmt.Errorf("%s has sent %d bytes", m.Name, sent)
 		}
@@ -103,7 +103,7 @@ func distantMembers(r *rig) {
 	for _, m := range r.Members() {
 		m.Host.ResetConnections(peerPort)
 	}
-	r.reach("a write", put(followers[0], 1))
+	r.reach("a write succeeds", put(followers[0], 1))
 }
 
 func blackHole(r *rig) {

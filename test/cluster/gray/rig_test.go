@@ -118,7 +118,7 @@ func (r *rig) succeed(try attempt, late <-chan time.Time) error {
 // sickens waits until /health fails. Pando's two probes then have to go on failing.
 func (r *rig) sickens(m *cluster.Member) {
 	r.t.Helper()
-	r.reach("its `/health` fails", get(m, "/health", 503))
+	r.reach("`/health` fails at the affected member", get(m, "/health", 503))
 	if r.Kind() != cluster.Pando {
 		return
 	}
@@ -136,7 +136,7 @@ func (r *rig) sickens(m *cluster.Member) {
 // recovers waits until the probes pass. No client writes meanwhile.
 func (r *rig) recovers(m *cluster.Member) {
 	r.t.Helper()
-	r.reach("`/health` passes after the fault", get(m, "/health", 200))
+	r.reach("`/health` passes again, counted from the end of the fault", get(m, "/health", 200))
 	if r.Kind() == cluster.Pando {
 		r.must(get(m, "/readyz", 200))
 	}

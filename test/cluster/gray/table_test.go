@@ -48,7 +48,7 @@ func (s *samples) table() string {
 	}
 	var machine syscall.Sysinfo_t
 	_ = syscall.Sysinfo(&machine) // it fails only for a bad address
-	return text + fmt.Sprintf("\nThese were measured on %s, on %d cores with a load average of %.0f.\n",
+	return text + fmt.Sprintf("\nThese times were measured on %s, on %d cores with a load average of %.0f.\n",
 		time.Now().Format(time.DateOnly), runtime.NumCPU(), float64(machine.Loads[2])/(1<<16))
 }
 
