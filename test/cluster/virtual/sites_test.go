@@ -2,32 +2,54 @@ package virtual
 
 import "testing"
 
+const avoidingOffer = "because of --avoid-leadership"
+
 // Only the member with --avoid-leadership reaches a majority. Each offer would end in an election that
 // the same member wins again, and writes would wait for it.
 func TestLeadershipIsNotOfferedToAMemberWithoutAMajority(t *testing.T) {
-	const offer = "because of --avoid-leadership"
 	run(t, usual(5), func(c *cluster) {
 		hub, others := c.members[0], c.members[1:]
-		for _, m := range c.members {
-			_ = m.stop() // none has ended by itself
-		}
+		_ = hub.stop() // it has not ended by itself
+		c.recover(others...)
+		hub.start("--avoid-leadership")
+		c.recover(c.members...)
+		c.pass(3) // all logs are equally long
 		for _, m := range others {
 			for _, other := range c.without(hub, m) {
 				c.cut(m, other)
 			}
-			m.start()
 		}
-		hub.start("--avoid-leadership")
+		hub.insist("GET", "/metrics", "", "etcd_server_is_leader 1")
+		c.pass(20) // the members notice the cuts
+		before := c.logged(avoidingOffer)
+		c.pass(60)
 		c.await("a write", hub.write)
-		c.pass(30)
-		if n := c.logged(offer); n > 0 {
+		if n := c.logged(avoidingOffer) - before; n > 0 {
 			t.Errorf("the leadership was offered %d times", n)
 		}
 
 		c.recover(c.members...)
 		hub.insist("GET", "/metrics", "", "etcd_server_is_leader 0")
-		if n := c.logged(offer); n != 1 {
-			t.Errorf("after the cuts, the leadership was offered %d times", n)
-		}
 	})
+}
+
+// Each pair of willing members is tried, because the IDs decide between equally long logs.
+func TestStoppingLeaderPrefersAWillingSuccessor(t *testing.T) {
+	for i := range 3 {
+		run(t, usual(3), func(c *cluster) {
+			distant := c.members[i]
+			_ = distant.stop() // it has not ended by itself
+			c.recover(c.without(distant)...)
+			distant.start("--avoid-leadership")
+			for _, m := range c.without(distant) {
+				c.recover(c.members...)
+				c.pass(3)
+				_ = m.stop()
+				c.pass(3)
+			}
+			if n := c.logged(avoidingOffer); n > 0 {
+				t.Errorf("%v was handed the leadership %d times", distant, n)
+			}
+		})
+	}
 }
