@@ -52,7 +52,8 @@ func (f *flags) backupFlags(s *flag.FlagSet) {
 		"Number of backup `files` that this member keeps. It is also the minimum number of full backups kept "+
 			"at --backup-url, unless that URL has a keep=TIME parameter. 0: keep all.")
 	s.StringVar(&b.url, "backup-url", "",
-		"`URL` for continuous, encrypted backups: s3://BUCKET/PREFIX or file:///DIR. Give all members the same URL.")
+		"`URL` for continuous, encrypted backups: s3://BUCKET/PREFIX or file:///DIR. Give all members the same "+
+			"URL. This flag needs --backup-key.")
 	s.StringVar(&b.key, "backup-key", "",
 		"`File` with the encryption keys for --backup-url, as created by age-keygen. New backups are "+
 			"encrypted with the first key. All keys are tried for decryption.")

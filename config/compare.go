@@ -34,8 +34,8 @@ func (f *flags) compareFlags(s *flag.FlagSet) {
 			"--experimental-compact-hash-check-enabled is set.")
 	s.Var(&c.oldEvery, "experimental-corrupt-check-time", "The old name of --corrupt-check-time.")
 	s.BoolVar(&c.compact, "experimental-compact-hash-check-enabled", false,
-		"Compare the members' data at the interval of --compact-hash-check-time, if --corrupt-check-time is "+
-			"longer or 0. Pando has only one kind of comparison, which both intervals control.")
+		"Turn on --compact-hash-check-time. Pando has only one kind of comparison, so it then uses the shorter "+
+			"of two intervals: --compact-hash-check-time and --corrupt-check-time. An interval of 0 is ignored.")
 	s.Var(&c.compactEvery, "compact-hash-check-time",
 		"`Time` between two comparisons of the members' data. It applies only with "+
 			"--experimental-compact-hash-check-enabled.")
@@ -47,7 +47,8 @@ func (f *flags) compareFlags(s *flag.FlagSet) {
 			"checkpoints.")
 	s.StringVar(&c.gates, "feature-gates", "",
 		"A list of etcd 3.6's feature `switches`, such as InitialCorruptCheck=false,CompactHashCheck=true. "+
-			"Pando supports these two, LeaseCheckpoint and LeaseCheckpointPersist. It ignores all others.")
+			"Pando supports four switches: InitialCorruptCheck, CompactHashCheck, LeaseCheckpoint and "+
+			"LeaseCheckpointPersist. It ignores all others.")
 }
 
 // compareConfig reads the flags. The newer spelling of a setting wins.

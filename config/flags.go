@@ -177,8 +177,9 @@ func (f *flags) clusterFlags(s *flag.FlagSet) {
 	s.StringVar(&f.cfg.Token, "initial-cluster-token", "etcd-cluster",
 		"`Text` from which the cluster ID and the member IDs are derived. Give each cluster a different text.")
 	s.BoolVar(&f.cfg.StrictReconfig, "strict-reconfig-check", false,
-		"Refuse to add or remove a member unless a majority of the resulting members has been started before. "+
-			"Even without this flag, Pando refuses a removal that would leave too few reachable voters for a quorum.")
+		"Refuse to add or remove a member if the members that have run at least once would not be a majority "+
+			"after the change. Even without this flag, Pando refuses a removal that would leave too few reachable "+
+			"voters for a quorum.")
 }
 
 func (f *flags) discoveryFlags(s *flag.FlagSet) {
@@ -210,9 +211,10 @@ func (f *flags) logFlags(s *flag.FlagSet) {
 func (f *flags) webFlags(s *flag.FlagSet) {
 	s.Var((*origins)(&f.cfg.CORS), "cors", "`Origins` that browsers may send requests from. * allows all origins.")
 	s.Var((*hosts)(&f.cfg.Hosts), "host-whitelist",
-		"Extra `hosts` by which a browser may address this server over plain HTTP. This protects against DNS "+
-			"rebinding: a browser that uses an unknown host name gets status 421. IP addresses and the server's "+
-			"own names are always allowed. Default: no check if you set the listen URLs, otherwise no extra hosts.")
+		"The `hosts` by which clients may address this server over plain HTTP, as a protection against DNS "+
+			"rebinding. On the client port, a request for any other name or IP address gets status 421. * allows "+
+			"all hosts. Without this flag, Pando checks only requests from browsers, and only on a port that has "+
+			"its default listen URLs. Browsers may then use IP addresses and the server's own names.")
 	s.BoolVar(&f.cfg.RemoteBackups, "remote-backups", false,
 		"While authentication is off, let other machines download /v2/snapshot, a backup of all data. Without "+
 			"this flag, only the server's own machine may download it.")

@@ -29,8 +29,8 @@ func (f *flags) undoFlags(s *flag.FlagSet) {
 			"client's --at flag read past values from these files. The value needs a unit, as in 2h.")
 	sizeVar(s, &f.undo.size, "undo-size", 1024, inMiB,
 		"`MiB` of disk space for the old files that --undo-time keeps. Pando uses less if the disk is nearly "+
-			"full. 0: keep no old files. If --max-snapshots or --max-wals is between 1 and 4, no old files are "+
-			"kept unless you set this flag or --undo-time.")
+			"full. 0: turn undo off. Setting --max-snapshots or --max-wals to a value from 1 to 4 also turns undo "+
+			"off. To keep undo on in that case, set --undo-size or --undo-time explicitly.")
 }
 
 // undoConfig takes fewer files than usual for a sign that the disk is small.

@@ -77,7 +77,8 @@ var (
 	quarantined = describe("pando_quarantined",
 		"1 while this member serves no keys because its data differs from the other members' data, else 0.")
 	differing = describe("pando_members_differing",
-		"Number of members whose data this member has found to differ. It reports a CORRUPT alarm for each.")
+		"Number of members, possibly including this member, whose data was found to differ from the others' "+
+			"data. This member reports a CORRUPT alarm for each.")
 	agreed = describe("pando_members_agreed_timestamp_seconds",
 		"Time when this member last confirmed that its data matches a majority of the members, or 0 if it has "+
 			"not done so since it started.")
@@ -95,8 +96,8 @@ var (
 	quotaRefused = describe("pando_quota_refused_total",
 		"Requests that were refused because they would exceed the quota of the v2 keys (--quota-v2-bytes).")
 	ownClock = describe("pando_clock_difference_seconds",
-		"How far this member's clock is ahead of the cluster's time. The members agree on that time, and use "+
-			"it to expire keys.")
+		"How far this member's clock is ahead of the cluster's time, negative if it is behind. The members "+
+			"agree on the cluster's time, and use it to expire keys.")
 	peerClock = describe("pando_peer_clock_difference_seconds",
 		"How far the peer's clock is ahead of this member's clock, or 0 if that is not known.", "peer")
 	peerActive  = describe("pando_peer_active", "1 if the Raft streams to the peer are connected, else 0.", "peer")

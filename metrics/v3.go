@@ -24,8 +24,8 @@ var (
 	v3NoSpace = describe("pando_v3_no_space",
 		"1 while v3 writes are refused because the database has reached its quota or the disk is nearly full, else 0.")
 	v3Alarms = describe("pando_v3_raised_alarms",
-		"Number of alarm types (NOSPACE, CORRUPT) that a client has raised, or that etcd raised before or "+
-			"during a migration to Pando. Alarms that Pando raises itself do not count.")
+		"Number of active alarms that Pando did not raise itself. They were raised by a client, or by etcd "+
+			"before or during a migration to Pando. NOSPACE and CORRUPT each count at most once.")
 	shares = describe("pando_shares",
 		"Number of v2 directories that are shared with the v3 API, so that both APIs see the same keys.")
 )

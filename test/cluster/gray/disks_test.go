@@ -27,7 +27,7 @@ var diskScenarios = []scenario{
 	{"slow-leader", "Each disk sync of the leader takes 0.5 s", slowDisks(0)},
 	{"slow-follower", "Each disk sync of one follower takes 0.5 s", slowDisks(1)},
 	{"slow-all", "Each disk sync of every member takes 0.5 s", slowDisks(0, 1, 2)},
-	{"full-followers", "The leader cannot commit, because both followers' disks are full. The clock starts once writes have timed out", fullFollowers},
+	{"full-followers", "The leader (the affected member) cannot commit, because both followers' disks are full. The clock starts once writes have timed out", fullFollowers},
 }
 
 // hang hangs a member's disk. The others have to take more writes than its memory would hold back.

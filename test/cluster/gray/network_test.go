@@ -64,7 +64,7 @@ func resets(r *rig) {
 				return fmt.Errorf("the term has changed from %s to %s", before, now)
 			}
 			if lacks(leader, "/v3/lease/leases", theLease)() == nil {
-				r.record("a lease with a TTL of 8 s has expired", began)
+				r.record("a lease of 8 s, granted just before the first reset, has expired", began)
 				return nil
 			}
 			wait.Sleep(r.t.Context(), pace)
