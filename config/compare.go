@@ -91,7 +91,7 @@ func (f *flags) scrubFlags(s *flag.FlagSet) {
 	f.cfg.scrubEvery = goTime((24 * time.Hour).Milliseconds())
 	s.Var(&f.cfg.scrubEvery, "scrub-every",
 		"`Time` between two scrubs. A scrub checks the snapshot, the write-ahead log and the v3 database on "+
-			"disk, and rewrites damaged files from memory. 0: no scrubs.")
+			"disk. It rewrites a damaged file if the data in memory is still intact. 0: no scrubs.")
 }
 
 // ScrubEvery is the time between two scrubs of the data directory, 0 if there are none.

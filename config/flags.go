@@ -178,8 +178,9 @@ func (f *flags) clusterFlags(s *flag.FlagSet) {
 		"`Text` from which the cluster ID and the member IDs are derived. Give each cluster a different text.")
 	s.BoolVar(&f.cfg.StrictReconfig, "strict-reconfig-check", false,
 		"Refuse to add or remove a member if the members that have run at least once would not be a majority "+
-			"after the change. Even without this flag, Pando refuses a removal that would leave too few reachable "+
-			"voters for a quorum.")
+			"after the change. Growing from one member to two is allowed. The flag has no effect with --init or "+
+			"--join. Even without this flag, Pando refuses a removal that would leave too few reachable voters "+
+			"for a quorum.")
 }
 
 func (f *flags) discoveryFlags(s *flag.FlagSet) {
@@ -212,9 +213,10 @@ func (f *flags) webFlags(s *flag.FlagSet) {
 	s.Var((*origins)(&f.cfg.CORS), "cors", "`Origins` that browsers may send requests from. * allows all origins.")
 	s.Var((*hosts)(&f.cfg.Hosts), "host-whitelist",
 		"The `hosts` by which clients may address this server over plain HTTP, as a protection against DNS "+
-			"rebinding. On the client port, a request for any other name or IP address gets status 421. * allows "+
-			"all hosts. Without this flag, Pando checks only requests from browsers, and only on a port that has "+
-			"its default listen URLs. Browsers may then use IP addresses and the server's own names.")
+			"rebinding. On the client port, a request for any other name or IP address gets status 421, even a "+
+			"health check. * allows all hosts. Without this flag, Pando checks only requests from browsers, and "+
+			"only on a port that has its default listen URLs. Browsers may then use IP addresses and the server's "+
+			"own names.")
 	s.BoolVar(&f.cfg.RemoteBackups, "remote-backups", false,
 		"While authentication is off, let other machines download /v2/snapshot, a backup of all data. Without "+
 			"this flag, only the server's own machine may download it.")

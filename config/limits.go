@@ -64,7 +64,8 @@ func (f *flags) limitFlags(s *flag.FlagSet) {
 		"`Milliseconds` that a write or a quorum read may take. 0: 5000 plus twice the election timeout.")
 	sizeVar(s, &l.quotaV2, "quota-v2-bytes", 0, inBytes,
 		"`Bytes` of memory that the v2 keys may use. A write that would exceed this quota gets status 403 "+
-			"with errorCode 111. 0: three eighths of the memory limit. Negative: no quota.")
+			"with errorCode 111. 0: three eighths of the memory limit, or up to half of a very small limit. "+
+			"Negative: no quota.")
 	sizeVar(s, &l.eventBytes, "event-history-bytes", 0, inBytes,
 		"Maximum total size of the past events kept for v2 watches, in `bytes`. The oldest events are dropped "+
 			"first. 0: an eighth of the memory limit, but at least 16 MiB. Negative: no limit.")

@@ -24,8 +24,8 @@ var (
 	v3NoSpace = describe("pando_v3_no_space",
 		"1 while v3 writes are refused because the database has reached its quota or the disk is nearly full, else 0.")
 	v3Alarms = describe("pando_v3_raised_alarms",
-		"Number of active alarms that Pando did not raise itself. They were raised by a client, or by etcd "+
-			"before or during a migration to Pando. NOSPACE and CORRUPT each count at most once.")
+		"Number of alarm types (NOSPACE and CORRUPT) that are active, from 0 to 2. Only alarms that a client "+
+			"or etcd has raised are counted, not those that Pando raises itself.")
 	shares = describe("pando_shares",
 		"Number of v2 directories that are shared with the v3 API, so that both APIs see the same keys.")
 )

@@ -39,7 +39,7 @@ func (v *view) limits() []limit {
 		{"", bareGet, spreadOf(bare.NetHTTP, bareGet), "`net/http` with a handler of six lines", microseconds},
 		{"quorum GET, 64 connections: CPU per request", record.Figure{Measure: "qget", Value: "cpu-us"}, spreadOf(bare.Sockets, bareGet), "one socket read and one socket write", microseconds},
 		{"PUT, 64 connections: CPU per request", record.Figure{Measure: "put", Value: "cpu-us"}, spreadOf(bare.Sockets, bareGet), "one socket read and one socket write (no fdatasync, because many PUTs share it)", microseconds},
-		{"three nodes, PUT, 64 connections: CPU of all members", record.Figure{Measure: "three-put", Value: "cpu-us"}, spreadOf(bare.Sockets, bareGet), "one socket read and one socket write (no messages or syncs, because many PUTs share them)", microseconds},
+		{"three nodes, PUT, 64 connections: CPU of all members", record.Figure{Measure: "three-put", Value: "cpu-us"}, spreadOf(bare.Sockets, bareGet), "one socket read and one socket write (no fdatasync and no Raft messages, because many PUTs share them)", microseconds},
 		{"PUT, one client: p50", record.Figure{Measure: "put-one", Value: "p50-us"}, disk, "one write and fdatasync", microseconds},
 		{"three nodes, PUT, one client: p50", record.Figure{Measure: "three-put-one", Value: "p50-us"}, disk, "one write and fdatasync (only one, because the members sync in parallel)", microseconds},
 		{"PUT while a server is filled with keys: p99", v.figure("keys", "p99-us"), spreadOf(record.Disk, record.Figure{Measure: "put-one", Value: "p99-us"}), "the p99 of one write and fdatasync on an otherwise idle disk", microseconds},
