@@ -62,7 +62,7 @@ func TestTheHelpNamesTheUnitOfEachSize(t *testing.T) {
 		if s, ok := fl.Value.(*setting); ok {
 			declared, _ = s.Value.(sized)
 		}
-		if said := map[string]unit{"Bytes": 1, "MiB": 1 << 20}[word]; said != declared.unit {
+		if said := map[string]unit{"Bytes": 1, "bytes": 1, "MiB": 1 << 20}[word]; said != declared.unit {
 			t.Errorf("--%s counts %v bytes, and its help says %q", fl.Name, declared.unit, word)
 		}
 	})
