@@ -76,7 +76,7 @@ endif
 WITH_TESTS = $(or $(shell go list -e -find -buildvcs=false -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...),./...)
 .PHONY: test
 test: tested-binary ## units, conformance, simulation, and the binary on both APIs, alone and as a cluster; needs only Go
-	@CI= $(TEST) -p $(JOBS) -parallel $(JOBS) ./raft ./test/conformance $(WITH_TESTS)
+	@CI= $(TEST) -p $(JOBS) -parallel $(JOBS) ./raft ./test/cluster/virtual ./test/conformance $(WITH_TESTS)
 
 # What cannot be installed is skipped, and listed at the end. The first words are for make -n, which runs each line that has
 # $(MAKE) in it.

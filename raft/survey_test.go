@@ -6,6 +6,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"pando/fsys"
 	"pando/fsys/fsystest"
@@ -23,10 +24,21 @@ func move(t *testing.T, from, to string) {
 	}
 }
 
+// copyDir returns when later writes get a later time than the copy. The times of files advance only
+// every few milliseconds.
 func copyDir(t *testing.T, from, to string) {
 	t.Helper()
 	if err := os.CopyFS(to, os.DirFS(from)); err != nil {
 		t.Fatal(err)
+	}
+	fileTime := func() time.Time {
+		info, err := os.Stat(t.TempDir())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return info.ModTime()
+	}
+	for copied := fileTime(); !fileTime().After(copied); {
 	}
 }
 
