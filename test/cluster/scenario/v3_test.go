@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/cluster"
@@ -91,6 +90,7 @@ type heldLeases struct {
 
 // heldLease is a lease with a key.
 type heldLease struct {
+	id      clientv3.LeaseID
 	key     string
 	ttl     time.Duration
 	renew   bool
@@ -127,6 +127,7 @@ func holdLeases(r *rig, client *clientv3.Client) *heldLeases {
 			}
 			return err
 		})
+		l.id = granted.ID
 		if !l.renew {
 			continue
 		}
@@ -150,13 +151,30 @@ func (h *heldLeases) await(c *cluster.Cluster) {
 			return err
 		})
 	}
-	c.Await("the end of the history's leases", cluster.Patience, func() error {
-		got, err := h.client.Get(h.client.Ctx(), "/", clientv3.WithPrefix())
-		if err == nil && slices.ContainsFunc(got.Kvs, func(kv *mvccpb.KeyValue) bool { return kv.Lease != 0 }) {
-			err = errStill
-		}
+	c.Await("the end of the history's leases", cluster.Patience, h.onlyLastingAreLeft)
+}
+
+// onlyLastingAreLeft returns nil once no lease can end while the members are compared. A lease whose
+// key was overwritten counts too.
+func (h *heldLeases) onlyLastingAreLeft() error {
+	listed, err := h.client.Leases(h.client.Ctx())
+	if err != nil {
 		return err
-	})
+	}
+	for _, lease := range listed.Leases {
+		isRenewed := func(l *heldLease) bool { return l.id == lease.ID && l.renew && !l.unheard.Load() }
+		if slices.ContainsFunc(h.all, isRenewed) {
+			continue
+		}
+		got, err := h.client.TimeToLive(h.client.Ctx(), lease.ID)
+		if err != nil {
+			return err
+		}
+		if got.GrantedTTL < int64(time.Hour.Seconds()) {
+			return errStill
+		}
+	}
+	return nil
 }
 
 func (h *heldLeases) release() {
