@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"time"
 
+	"go.uber.org/zap"
+
 	"pando/internal/cluster/peer"
 	"pando/internal/cluster/sites"
 	"pando/internal/cluster/start/bootstrap"
@@ -139,14 +141,21 @@ func (p *parts) diskHasReturned() bool {
 	return disk != nil && (disk.OtherMember || !p.links.MayHaveFollowed(disk.Mark))
 }
 
-// watchDisks ends the member once its disk has returned.
+// watchDisks ends the member once its disk has returned. If the member has to stay beneath that disk,
+// the scrub tells the operator. The scrub begins only after the member has caught up, and a hidden
+// member that needs a snapshot never does, so watchDisks reports that case.
 func (p *parts) watchDisks(ctx context.Context) {
-	for wait.Beat(ctx, time.Second) {
+	for reported := false; wait.Beat(ctx, time.Second); {
+		stuck := !wait.Closed(p.member.Ready()) && p.begin.ReturnedDisk(p.member.MemberID()) != nil
 		if p.diskHasReturned() {
 			p.member.Suspend(datadir.ErrDisplaced) // the stop must write nothing to that disk
 			p.member.Database().SetDisplaced(true)
 			p.fail(fmt.Errorf("%w. What it has written stays beneath the mount point", bootstrap.ErrDisksChanged))
 			return
 		}
+		if stuck && !reported {
+			p.log.Error("this member cannot catch up", zap.Error(fmt.Errorf("its data is %w", datadir.ErrHidden)))
+		}
+		reported = stuck
 	}
 }

@@ -3,6 +3,7 @@
 package repair
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"syscall"
@@ -157,9 +158,17 @@ func TestDiskReturnsAfterARepair(t *testing.T) {
 	}
 }
 
-// catchUpBeneath restarts a cluster, the late members first and without their disks. Without
+// catchUpBeneath is startBeneath, followed by a write that the late members acknowledge.
+func catchUpBeneath(t *testing.T, c *cluster.Cluster, late int) []disk {
+	disks := startBeneath(t, c, late)
+	whole(t, c)
+	c.Members()[0].MustPut("/beneath", value)
+	return disks
+}
+
+// startBeneath restarts a cluster, the late members first and without their disks. Without
 // --repair, they take the silence of their peers for a new cluster, and begin under their old IDs.
-func catchUpBeneath(t *testing.T, c *cluster.Cluster, late int) (disks []disk) {
+func startBeneath(t *testing.T, c *cluster.Cluster, late int) (disks []disk) {
 	all := c.Members()
 	for _, m := range all {
 		server.Eventually(t, "the mark on the disk", func() error {
@@ -178,9 +187,30 @@ func catchUpBeneath(t *testing.T, c *cluster.Cluster, late int) (disks []disk) {
 	for _, m := range all[late:] {
 		m.Launch()
 	}
-	whole(t, c)
-	all[0].MustPut("/beneath", value)
 	return disks
+}
+
+// The disk arrives after the leader's first message, and before its snapshot.
+func TestHiddenMemberThatNeedsASnapshotSaysSo(t *testing.T) {
+	t.Parallel()
+	c, all := start(t, 3, "--snapshot-count", "10")
+	m := all[0]
+	for i := range 30 {
+		all[1].MustPut(fmt.Sprint("/large/", i), strings.Repeat("v", 100_000))
+	}
+	all[1].AwaitLog("snapshot written")
+	all[2].AwaitLog("snapshot written")
+	c.Narrow(m, 10_000)
+	d := startBeneath(t, c, 1)[0]
+	m.AwaitLog("is the leader")
+	d.mount()
+	m.AwaitLog("this member cannot catch up")
+	m.AwaitLog("hidden by a disk")
+	c.Heal()
+	m.Kill()
+	m.Launch()
+	whole(t, c)
+	says(t, m, "/v2/keys/k", "", 200, value)
 }
 
 // The member has acknowledged writes, so it must not return to its disk by itself.
