@@ -16,7 +16,11 @@ import (
 )
 
 // markdown understands what the manual is written in. It is safe for concurrent use.
-var markdown = goldmark.New(goldmark.WithExtensions(extension.Table), goldmark.WithParserOptions(parser.WithAutoHeadingID()))
+var markdown = goldmark.New(
+	// The content security policy forbids inline styles, with which tables are aligned by default.
+	goldmark.WithExtensions(extension.NewTable(extension.WithTableCellAlignMethod(extension.TableCellAlignAttribute))),
+	goldmark.WithParserOptions(parser.WithAutoHeadingID()),
+)
 
 // manualPage is a page of the manual.
 type manualPage struct {
