@@ -42,6 +42,7 @@ func (m *Member) ProposeAsLeader(ctx context.Context, term, id uint64, data []by
 }
 
 // Resign gives the leadership away if this member has it, so that the others need no election.
+// It prefers a voter without --avoid-leadership.
 func (m *Member) Resign(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, m.Config.Election)
 	defer cancel()
@@ -72,7 +73,7 @@ func (m *Member) willingSuccessor(ctx context.Context) (id uint64) {
 	return id
 }
 
-// MoveLeader is Resign in favour of one member.
+// MoveLeader hands the leadership to one member.
 func (m *Member) MoveLeader(ctx context.Context, to uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, m.RequestTimeout())
 	defer cancel()

@@ -118,7 +118,8 @@ type memberStatus struct {
 	// Quarantined: it serves no keys, because its data differs.
 	Quarantined bool `json:"quarantined"`
 	HasV3       bool `json:"hasV3"` // it has a database for v3 keys
-	// UnfitToLead: it reaches no majority of the voters, or its disk hung when it last led.
+	// UnfitToLead: the member reaches no majority of the voters, or has recently given the
+	// leadership away because its disk hung.
 	UnfitToLead bool `json:"unfitToLead,omitempty"`
 	// ClockAhead is how far its clock is ahead of the agreed time.
 	ClockAhead float64 `json:"clockAheadSeconds"`
