@@ -390,7 +390,8 @@ func (p *parts) stopServing() {
 	context.AfterFunc(p.drain, p.budget.CutStreams) // closing TLS would wait for each client
 	p.member.Database().Stop()                      // or a full disk would hold up the steps below
 	p.checker.Close()                               // the end of a quarantine would let watches begin again
-	if err := p.member.Resign(p.drain); err != nil && !errors.Is(err, outcome.ErrStopped) {
+	successor := sites.Successor(p.drain, p.member, p.status)
+	if err := p.member.Resign(p.drain, successor); err != nil && !errors.Is(err, outcome.ErrStopped) {
 		p.log.Info("no member has taken the leadership over: the others will elect a leader", zap.Error(err))
 	}
 	p.member.Store.StopWatches()

@@ -3,14 +3,10 @@ package member
 import (
 	"cmp"
 	"context"
-	"slices"
-
-	"go.etcd.io/raft/v3/tracker"
 
 	"pando/config"
 	"pando/internal/cluster/voters"
 	"pando/internal/member/outcome"
-	"pando/store"
 )
 
 // ClusterID is the cluster's ID.
@@ -42,35 +38,14 @@ func (m *Member) ProposeAsLeader(ctx context.Context, term, id uint64, data []by
 }
 
 // Resign gives the leadership away if this member has it, so that the others need no election.
-// It prefers a voter without --avoid-leadership.
-func (m *Member) Resign(ctx context.Context) error {
+// It prefers the successor that it is given. Without one, which is 0, any voter will do.
+func (m *Member) Resign(ctx context.Context, successor uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, m.Config.Election)
 	defer cancel()
-	if id := m.willingSuccessor(ctx); id != 0 {
-		if err := m.HandOverTo(ctx, id); err != nil {
-			return fromEngine(err)
-		}
+	if err := m.HandOverTo(ctx, successor); err != nil || successor == 0 {
+		return fromEngine(err)
 	}
 	return fromEngine(m.HandOver(ctx)) // to any voter, if this member still leads
-}
-
-// willingSuccessor returns the voter with the longest log among those without --avoid-leadership. It
-// returns 0 if there is none, or if no member has that flag.
-func (m *Member) willingSuccessor(ctx context.Context) (id uint64) {
-	members := m.View().Members()
-	if !slices.ContainsFunc(members, func(r store.Member) bool { return r.AvoidsLeadership }) {
-		return 0
-	}
-	engine, _ := m.Engine(ctx) // after an error it lists no member
-	var longest uint64
-	for _, r := range members {
-		p := engine.Progress[r.ID]
-		willing := r.ID != engine.ID && !r.AvoidsLeadership && !p.IsLearner
-		if willing && p.State == tracker.StateReplicate && p.Match > longest {
-			id, longest = r.ID, p.Match
-		}
-	}
-	return id
 }
 
 // MoveLeader hands the leadership to one member.

@@ -5,10 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"go.etcd.io/raft/v3/tracker"
 	"go.uber.org/zap"
 
-	"pando/internal/cluster/peer"
 	"pando/internal/host/wait"
 	"pando/internal/member"
 	"pando/store"
@@ -23,12 +21,6 @@ const (
 	firstPause   = 10 * time.Second
 	longestPause = 5 * time.Minute
 )
-
-// Health asks other members how they are.
-type Health interface {
-	// FitToLead reports whether a member has applied an entry, and knows no reason not to lead.
-	FitToLead(ctx context.Context, m store.Member, applied uint64) bool
-}
 
 // Avoider hands the leadership to another voter whenever this member has it.
 type Avoider struct {
@@ -66,7 +58,7 @@ func (a *Avoider) Run(ctx context.Context) {
 // handOver looks for a successor until this member's leadership has ended, or ctx ends.
 func (a *Avoider) handOver(ctx context.Context, ended <-chan struct{}) {
 	m := a.member
-	_, goal := a.followers(ctx, 0)
+	_, goal := followers(ctx, m)
 	explained := false
 	for pause := lookEvery; ; {
 		select {
@@ -76,13 +68,15 @@ func (a *Avoider) handOver(ctx context.Context, ended <-chan struct{}) {
 		case <-ctx.Done():
 			return
 		}
-		var candidates []store.Member
-		reached := goal
-		candidates, goal = a.followers(ctx, reached)
-		fit := peer.Each(candidates, func(c store.Member) bool { return a.health.FitToLead(ctx, c, reached) })
-		pause = lookEvery
-		if i := slices.Index(fit, true); i >= 0 {
-			a.offer(ctx, candidates[i])
+		candidates, commit := followers(ctx, m)
+		candidates = slices.DeleteFunc(candidates, func(f follower) bool {
+			last := a.offers[f.ID]
+			return f.AvoidsLeadership || f.stored < goal || time.Since(last.at) < last.pause
+		})
+		successor, found := firstFit(ctx, a.health, candidates, goal)
+		goal, pause = max(goal, commit), lookEvery
+		if found {
+			a.offer(ctx, successor)
 			pause += m.Config.Election // raft gives the offer up by then, and writes continue
 		} else if !explained && len(m.Voters()) > 1 {
 			explained = true
@@ -90,24 +84,6 @@ func (a *Avoider) handOver(ctx context.Context, ended <-chan struct{}) {
 				"is healthy and has caught up")
 		}
 	}
-}
-
-// followers returns the voters that may be offered the leadership now and have stored the entry at
-// goal. It also returns the commit index, which is the goal of the next look.
-func (a *Avoider) followers(ctx context.Context, goal uint64) (found []store.Member, commit uint64) {
-	engine, err := a.member.Engine(ctx)
-	if err != nil { // the member is stopping
-		return nil, goal
-	}
-	for _, record := range a.member.View().Members() {
-		progress, last := engine.Progress[record.ID], a.offers[record.ID]
-		willing := record.ID != engine.ID && !record.AvoidsLeadership && time.Since(last.at) >= last.pause
-		follows := progress.State == tracker.StateReplicate && progress.Match >= goal
-		if willing && follows && !progress.IsLearner {
-			found = append(found, record)
-		}
-	}
-	return found, engine.GetCommit()
 }
 
 // offer begins a handover, as move-leader does. Run sees whether the voter takes over.

@@ -1,8 +1,9 @@
 // Package sites has the duties of a leader whose cluster spans several sites. Neither duty is a rule
 // of an election. Package voters spreads the votes over the sites.
 //
-//	warning.go  a warning while the loss of one site would cost the quorum
-//	avoid.go    a member with --avoid-leadership hands the leadership on
+//	warning.go    a warning while the loss of one site would cost the quorum
+//	avoid.go      a member with --avoid-leadership hands the leadership on
+//	successor.go  which voter gets the leadership, also when the leader stops
 package sites
 
 import (

@@ -2,7 +2,10 @@ package virtual
 
 import "testing"
 
-const avoidingOffer = "because of --avoid-leadership"
+const (
+	avoidingOffer = "because of --avoid-leadership"
+	noSuccessor   = "no member has taken the leadership over"
+)
 
 // Only the member with --avoid-leadership reaches a majority. Each offer would end in an election that
 // the same member wins again, and writes would wait for it.
@@ -49,6 +52,33 @@ func TestStoppingLeaderPrefersAWillingSuccessor(t *testing.T) {
 			}
 			if n := c.logged(avoidingOffer); n > 0 {
 				t.Errorf("%v was handed the leadership %d times", distant, n)
+			}
+		})
+	}
+}
+
+// The only other member without --avoid-leadership reaches just the leader, so it could not win an
+// election. Each member plays that part once, because the IDs decide between equally long logs.
+func TestStoppingLeaderSkipsAnUnfitSuccessor(t *testing.T) {
+	for i := range 4 {
+		run(t, usual(5), func(c *cluster) {
+			leader, unfit := c.members[4], c.members[i]
+			distant := c.without(leader, unfit)
+			for _, m := range distant {
+				_ = m.stop() // it has not ended by itself
+				m.start("--avoid-leadership")
+				c.recover(c.members...)
+			}
+			for _, m := range distant {
+				c.cut(unfit, m)
+				c.cut(m, unfit)
+			}
+			leader.insist("GET", "/metrics", "", "etcd_server_is_leader 1")
+			c.pass(20) // the members notice the cuts
+			before := c.logged(noSuccessor)
+			_ = leader.stop()
+			if c.logged(noSuccessor) > before {
+				t.Errorf("with %v cut off, the leader stopped without a successor", unfit)
 			}
 		})
 	}
