@@ -279,14 +279,21 @@ func (p *parts) buildGuard() {
 	p.restrictions = &takeover.Restrictions{
 		Guard: p.guard, Member: m, Cluster: m.Compat, Config: cfg, TakenOver: bootstrap.WasTakenOver(cfg), Log: p.log,
 	}
-	p.budget = budget.New(budget.Options{
-		Process: debug.SetMemoryLimit(-1), // only reads it
-		Memory:  cfg.Limits.ClientMemory, Streams: cfg.Limits.AllStreams, Watchers: cfg.Limits.Watchers,
-		Data: m.Database().Size, Heap: budget.LiveHeap, Logger: p.log,
-	})
+	limits := budgetOptions(cfg, p.log)
+	limits.Data, limits.Heap = m.Database().Size, budget.LiveHeap
+	p.budget = budget.New(limits)
 	m.Metrics.ShowBudget(p.budget)
 	p.clients = traffic.NewTable()
 	p.run(p.clients.Run)
+}
+
+// budgetOptions returns the limits for the clients of a member or a proxy.
+func budgetOptions(cfg *config.Config, log *zap.Logger) budget.Options {
+	return budget.Options{
+		Process: debug.SetMemoryLimit(-1), // only reads it
+		Memory:  cfg.Limits.ClientMemory, Streams: cfg.Limits.AllStreams, Watchers: cfg.Limits.Watchers,
+		Logger: log,
+	}
 }
 
 // buildFeatures builds and runs the features. Each adds its own routes to p.peers.

@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"net/http"
-	"runtime/debug"
 	"slices"
 
 	"go.uber.org/zap"
@@ -33,7 +32,7 @@ func startProxy(cfg *config.Config, o Options) (Process, error) {
 	if cfg.Audit.Log != "" {
 		log.Warn("a proxy writes no audit log: give --audit-log to the members, which record the requests that it passes on")
 	}
-	streams := budget.New(budget.Options{Process: debug.SetMemoryLimit(-1), Streams: cfg.Limits.AllStreams, Logger: log})
+	streams := budget.New(budgetOptions(cfg, log))
 	asking, first := s.ports.PeerClient(joinTimeout), false
 	forwarder, err := proxy.New(context.Background(), proxy.Config{
 		FS: host.FS(), DataDir: cfg.DataDir, CheckCluster: true,
