@@ -10,6 +10,7 @@
 //	listen.go      counts connections, and the bytes of their requests' heads
 //	limits.go      how many connections each port takes
 //	tls.go         the certificates of both ports
+//	ownclient.go   the client with which `pando health` asks the server on its machine
 //	hosts.go       the names and addresses under which the ports are reached
 //	clients.go     the client port: which handler gets a request
 //	instant.go     which GETs package front tries to answer at once

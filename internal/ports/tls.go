@@ -19,7 +19,6 @@ import (
 	"pando/internal/host"
 	"pando/internal/host/datadir"
 	"pando/tlsconfig"
-	"pando/urls"
 )
 
 // Restrictions know which rules for certificates a member has inherited from etcd 3.
@@ -133,45 +132,6 @@ func EarlyPeerClient(cfg *config.Config, dialTimeout time.Duration) (*http.Clien
 		return nil, err
 	}
 	return p.PeerClient(dialTimeout), nil
-}
-
-// OwnClient makes an HTTP client that trusts whoever answers at one of the addresses of cfg.
-func OwnClient(cfg *config.Config, at config.Listen) (*http.Client, error) {
-	t := cfg.ClientTLS
-	if t.MadeUp > 0 {
-		dir := selfSignedDir(cfg, "client")
-		t.CertFile, t.KeyFile = filepath.Join(dir, datadir.SelfSignedCert), filepath.Join(dir, datadir.SelfSignedKey)
-	}
-	if dir := enroll.DirOf(cfg.DataDir); cfg.SelfManaged() { // whose server certificate is no client's
-		t.CertFile, t.KeyFile = dir.CertFile(ca.RootPair), dir.KeyFile(ca.RootPair)
-	}
-	certs, err := tlsconfig.Load(tlsconfig.Options{
-		Port: "client", CertFile: t.CertFile, KeyFile: t.KeyFile, MinVersion: t.MinVersion, MaxVersion: t.MaxVersion, CipherSuites: t.CipherSuites,
-	})
-	if err != nil {
-		return nil, err
-	}
-	c := certs.Client()
-	c.InsecureSkipVerify = true
-	dial := dialOwn
-	if at.File != "" {
-		dial = dialFile(at.File)
-	}
-	return &http.Client{Transport: &http.Transport{TLSClientConfig: c, DisableKeepAlives: true, DialContext: dial}}, nil
-}
-
-// dialOwn connects to where the server listens for the address: see resolve.
-func dialOwn(ctx context.Context, network, address string) (net.Conn, error) {
-	host, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return nil, err
-	}
-	ips, err := urls.Resolve(ctx, host)
-	if err != nil {
-		return nil, err
-	}
-	var d net.Dialer
-	return d.DialContext(ctx, network, net.JoinHostPort(ips[0], port))
 }
 
 func selfSignedDir(cfg *config.Config, port string) string {

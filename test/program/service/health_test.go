@@ -5,6 +5,7 @@ package service
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"net/http"
 	"strings"
 	"testing"
@@ -46,6 +47,21 @@ func TestHealth(t *testing.T) {
 	}
 	if _, status := health(t, "--no-such-flag"); status != 2 {
 		t.Errorf("with a wrong flag: %d", status)
+	}
+}
+
+// The whitelist need not name the listen address, which in the image is 0.0.0.0.
+func TestHealthWithAHostWhitelist(t *testing.T) {
+	for _, hosts := range []string{"pando.example,localhost", "::1", "*"} {
+		addr := server.FreeAddr(t)
+		flags := at("http://"+addr, "--host-whitelist", hosts)
+		server.Launch(t, server.Options{Client: addr, Args: flags})
+		server.Eventually(t, "the health check with "+hosts, func() error {
+			if out, status := health(t, flags...); status != 0 {
+				return errors.New(out)
+			}
+			return nil
+		})
 	}
 }
 
