@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 
+	"pando/internal/cluster/integrity/consistency/verdict"
 	"pando/internal/host/datadir"
 	"pando/test/harness/inprocess"
 )
@@ -107,6 +108,9 @@ func (c *cluster) hideLogs() { c.network.Refuse("POST /pando/fork ") }
 func (c *cluster) quarantine(m *member) {
 	c.note("quarantine", m)
 	c.recover(c.members...)
+	for _, witness := range c.without(m) {
+		c.await("a comparison at "+witness.name, witness.isWitness)
+	}
 	value := fmt.Sprint("precious", len(c.written))
 	padded := base64.StdEncoding.EncodeToString([]byte(value + strings.Repeat(".", 5000)))
 	m.insist("POST", "/v3/kv/put", fmt.Sprintf(`{"key":"aw==","value":%q}`, padded), "revision")
@@ -116,6 +120,16 @@ func (c *cluster) quarantine(m *member) {
 	c.without(m)[0].insist("POST", "/v3/kv/put", `{"key":"bA=="}`, "revision") // an idle one is not read
 	m.insist("POST", "/v3/kv/range", `{"key":"aw==","serializable":true}`, "corrupt cluster")
 	m.quarantined = true
+}
+
+// isWitness returns an error if the member has received a snapshot and has not been compared since.
+// Its data is then only a copy, and does not count towards a majority.
+func (m *member) isWitness() error {
+	v, err := verdict.Load(m.dir)
+	if err == nil && v.CopiedAt > 0 {
+		return fmt.Errorf("its data is a copy from index %d", v.CopiedAt)
+	}
+	return err
 }
 
 // spoil changes a text wherever a file has it, in place.

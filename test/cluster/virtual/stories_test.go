@@ -176,6 +176,20 @@ func TestQuarantinedMemberHandsOnItsEntries(t *testing.T) {
 	})
 }
 
+// A member that caught up by a snapshot is a witness again after the next comparison.
+func TestCopyHelpsToQuarantineAfterAComparison(t *testing.T) {
+	need.Long(t)
+	run(t, usual(3), func(c *cluster) {
+		copied, damaged := c.members[0], c.members[1]
+		c.outrun(copied)
+		c.pass(2)
+		for range 25 { // so that the snapshot covers the last comparison
+			c.await("a write", damaged.write)
+		}
+		c.quarantine(damaged)
+	})
+}
+
 func TestResetsCauseNoElection(t *testing.T) {
 	run(t, usual(3), func(c *cluster) {
 		c.pass(2)
