@@ -37,12 +37,12 @@ groups:
         expr: pando_disk_full{job="pando"} == 1
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} refuses writes because its log cannot grow. Make room; it goes on by itself."
+          summary: "{{ $labels.instance }} refuses writes because its disk is full or its data directory was moved. Writes resume when you have fixed that."
       - alert: PandoQuarantined
         expr: pando_quarantined{job="pando"} == 1
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} serves no keys because its data differs from the others'. Replace the member."
+          summary: "{{ $labels.instance }} serves no keys because its data differs or is damaged. Its log says what to do: look for CORRUPT."
       - alert: PandoDamaged
         expr: pando_damaged{job="pando"} == 1
         for: 1m
