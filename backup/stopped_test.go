@@ -104,6 +104,32 @@ func TestRestoreFindsTheLog(t *testing.T) {
 	want.servedBy(t, server.Options{Dir: restoreDir(t, s.Dir, "--from-wal-dir", moved)})
 }
 
+func TestReadersFindTheLog(t *testing.T) {
+	t.Parallel()
+	log, moved, copied := newPath(t), newPath(t), newPath(t)
+	s := server.Start(t, server.Options{Args: []string{"--wal-dir", log}})
+	want := fillBoth(t, s)
+	pando(t, "backup", "--data-dir", s.Dir, "--backup-dir", copied)
+	want.servedBy(t, server.Options{Dir: copied, Args: force})
+	must(t, s.Stop())
+	readers := []string{"inspect", "dump-log"}
+	for _, reader := range readers {
+		if got, want := pando(t, reader, s.Dir), pando(t, reader, s.Dir, "--wal-dir", log); got != want {
+			t.Errorf("%s prints\n%s\nand with --wal-dir\n%s", reader, got, want)
+		}
+	}
+
+	must(t, os.Rename(log, moved))
+	for _, reader := range readers {
+		refused(t, log+" holds no log", reader, s.Dir)
+		pando(t, reader, s.Dir, "--wal-dir", moved)
+	}
+	server.Start(t, server.Options{Name: "other", Args: []string{"--wal-dir", log, "--initial-cluster-token", "other"}})
+	for _, reader := range readers {
+		refused(t, log, reader, s.Dir)
+	}
+}
+
 // TestRestoreEtcdsDirectories: a restore serves the keys that a takeover does.
 func TestRestoreEtcdsDirectories(t *testing.T) {
 	t.Parallel()

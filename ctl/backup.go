@@ -171,7 +171,7 @@ func (s *session) watchBytes(what string, r io.Reader, size int64) io.Reader {
 // directoryFlags are those of commands that read a data directory.
 func directoryFlags(f *flags) *backups.Directory {
 	d := &backups.Directory{}
-	f.StringVar(&d.WALDir, "wal-dir", "", "`Directory` of the log, if the server has --wal-dir.")
+	f.StringVar(&d.WALDir, "wal-dir", "", "`Directory` of the log, if it was moved or etcd had --wal-dir.")
 	return d
 }
 

@@ -25,11 +25,15 @@ func Copy(cfg Config, to string, md wal.Metadata) error {
 	if err := CheckAbsent(cfg.FS, to); err != nil {
 		return err
 	}
+	cfg, err := followNote(cfg)
+	if err != nil {
+		return err
+	}
 	defer cfg.FS.RemoveAll(Staging(to))
 	building := layoutIn(filepath.Join(Staging(to), datadir.Member))
 	lockedOut := etcdLockedOut(cfg.FS, layoutOf(cfg).snap) // a server may stop during the copy
 	etcd2LockedOut := etcdLockedOut(cfg.FS, layoutOf(cfg).member)
-	err := readBeside(cfg, func(src *etcd3) error {
+	err = readBeside(cfg, func(src *etcd3) error {
 		src.replay.Metadata = md
 		if err := src.build(cfg, layoutOf(cfg), building); err != nil {
 			return err
@@ -51,6 +55,9 @@ func Copy(cfg Config, to string, md wal.Metadata) error {
 // Read brings the state machine that cfg.TakeOver returns to the state that a member has on disk, and changes
 // nothing there. A server may be running.
 func Read(cfg Config) (replay *wal.Replay, err error) {
+	if cfg, err = followNote(cfg); err != nil {
+		return nil, err
+	}
 	err = readBeside(cfg, func(src *etcd3) error {
 		err := src.try(cfg)
 		if err == nil {
@@ -109,6 +116,10 @@ func (unchanged) SyncDir(string) error { return nil }
 
 // ReadLog returns all entries that a member still has, and changes nothing. A server may be running.
 func ReadLog(cfg Config) (*wal.Replay, error) {
+	cfg, err := followNote(cfg)
+	if err != nil {
+		return nil, err
+	}
 	l := layoutOf(cfg)
 	known, err := wal.Positions(cfg.FS, l.wal)
 	if err != nil {

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -8,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+
+	"go.uber.org/zap"
 
 	"pando/raft/wal"
 )
@@ -55,6 +58,18 @@ func findLog(cfg Config) (string, error) {
 	default:
 		return "", fmt.Errorf("%w: there is no log in %s: name a member's data directory, or the file of a backup", ErrDataDir, l.wal)
 	}
+}
+
+// followNote is findLog for readers that take any log they are given. It sets cfg.WALDir only if that is
+// empty, the usual place has no log, and the member has noted another place.
+func followNote(cfg Config) (Config, error) {
+	cfg.Logger = cmp.Or(cfg.Logger, zap.NewNop())
+	s, err := look(cfg, layoutOf(cfg))
+	if err != nil || s.log || s.note == nil || cfg.WALDir != "" {
+		return cfg, nil // reading the log reports what is wrong
+	}
+	cfg.WALDir, err = findLog(cfg)
+	return cfg, err
 }
 
 // checkStopped looks for both kinds of lock on the log files. Unlike wal.CheckUnlocked it needs no
