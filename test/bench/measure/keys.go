@@ -22,7 +22,7 @@ import (
 func keys(b *Bench, ctx context.Context, name string) {
 	for _, n := range b.Form.Keys {
 		full := n == b.Form.Keys[len(b.Form.Keys)-1]
-		b.inTurns(ctx, name, n, b.Form.Fills, func(t *turn) figures {
+		take := func(t *turn) figures {
 			s, found := t.filled(n)
 			t.kept = found
 			if full {
@@ -38,7 +38,12 @@ func keys(b *Bench, ctx context.Context, name string) {
 				return t.kept.with(t.bySize(s, n))
 			}
 			return t.kept
-		})
+		}
+		b.inTurns(ctx, name, n, b.Form.Fills, take)
+		// One round cannot tell whether Pando has become slower. etcd takes too long for more rounds.
+		for round := b.Form.Fills; full && round < b.Form.fewRounds(); round++ {
+			b.without(Subject.isEtcd).round(ctx, name, n, round, take)
+		}
 	}
 }
 
