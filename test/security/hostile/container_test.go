@@ -22,10 +22,13 @@ import (
 	"pando/test/harness/server"
 )
 
-// contained returns a program that runs Pando with so many MiB of memory.
+// contained returns a program that runs Pando with so many MiB of memory. With little memory, writes
+// wait for snapshots. On a busy machine, that can take longer than the usual request timeout.
 func contained(t *testing.T, mib int) string {
+	const script = "#!/bin/sh\necho $$ >%s && exec %s --request-timeout %d \"$@\"\n"
 	program := filepath.Join(t.TempDir(), "pando")
-	server.WriteProgram(t, program, fmt.Sprintf("#!/bin/sh\necho $$ >%s && exec %s \"$@\"\n", need.MemoryGroup(t, mib<<20), server.Build(t)))
+	group, timeout := need.MemoryGroup(t, mib<<20), server.Patience.Milliseconds()
+	server.WriteProgram(t, program, fmt.Sprintf(script, group, server.Build(t), timeout))
 	return program
 }
 
