@@ -37,15 +37,26 @@ const journeyTime = 5 * time.Minute
 // walk goes through the page of a server with one of the scripts, and returns what that has written.
 func walk(t testing.TB, script, url string, more ...string) []byte {
 	t.Helper()
+	out, err := runScript(t, script, append([]string{url}, more...)...)
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	return out
+}
+
+// runScript returns what a script has written. An error repeats the last line of that, which is the
+// reason of a journey: the summary of a test run shows only the first line of each message.
+func runScript(t testing.TB, script string, args ...string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(t.Context(), journeyTime)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "node", append([]string{script, url}, more...)...)
+	cmd := exec.CommandContext(ctx, "node", append([]string{script}, args...)...)
 	cmd.WaitDelay = time.Second
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		t.Fatalf("%s: %v\n%s", script, err, out)
+		text := bytes.TrimSpace(out)
+		return out, fmt.Errorf("%s: %w: %s", script, err, text[bytes.LastIndexByte(text, '\n')+1:])
 	}
-	return out
+	return out, nil
 }
 
 func start(t testing.TB, args ...string) (*server.Server, *keys.Client) {

@@ -2,6 +2,7 @@
 const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const path = require('node:path');
+const { stripVTControlCharacters } = require('node:util');
 const { chromium } = require('playwright-core');
 
 /** @typedef {import('playwright-core').Page} Page */
@@ -22,8 +23,22 @@ function launch() {
   return chromium.launch({ executablePath: browser(), args: process.getuid?.() === 0 ? ['--no-sandbox', ...flags] : flags });
 }
 
+// keepClicks sends the release of the mouse button to the element on which it was pressed. Without
+// that, a click is lost if something that loads above the element moves it in between.
+/** @param {Page} page */
+const keepClicks = (page) => page.addInitScript(() => globalThis.addEventListener(
+  'pointerdown', (event) => /** @type {Element} */ (event.target).setPointerCapture(event.pointerId), true));
+
+// inOneLine says what has failed, and at which lines of the journey.
+/** @param {Error} error */
+function inOneLine({ message, stack = '' }) {
+  const places = stack.split(__dirname + path.sep).slice(1).flatMap((rest) => /^\w+\.js:\d+/.exec(rest) ?? []);
+  return `at ${places.join(', ')}: ${stripVTControlCharacters(message).replace(/\s+/g, ' ').slice(0, 600)}`;
+}
+
 // journey opens the page at the URL that the test has given, goes through it, and then looks at what the page has done on the
 // way: no mistake in the console, nothing that the policy forbids, no request to another host.
+// If it fails, it ends its output with the reason.
 /**
  * @param {import('playwright-core').BrowserContextOptions} options
  * @param {(page: Page, url: string, ...more: string[]) => Promise<void>} walk
@@ -40,12 +55,15 @@ async function journey(options, walk) {
   page.on('pageerror', (e) => wrong.push(e.stack));
   page.on('request', (r) => /^(blob:|data:)/.test(r.url()) || r.url().startsWith(url + '/') || wrong.push('asked ' + r.url()));
   try {
+    await keepClicks(page);
     await page.goto(url + '/ui/');
     await walk(page, url, ...more);
     assert.deepEqual(wrong, []);
   } catch (error) {
     console.log(await page.locator('body').ariaSnapshot().catch(() => 'no page'));
-    throw error;
+    console.log(error);
+    console.log(inOneLine(error));
+    process.exitCode = 1;
   } finally {
     await chrome.close();
   }
