@@ -47,11 +47,16 @@ func (l *life) backToEtcd() {
 		l.kill(l.members...)
 	}
 	l.stop(l.members...)
-	if slices.ContainsFunc(l.members, l.etcdRefuses) {
+	// Members stop one after another, so the last ones can be left with an uncommitted entry that
+	// locks etcd out again. Without writers, only the expiry of their last keys can add one.
+	for restarts := 0; slices.ContainsFunc(l.members, l.etcdRefuses); restarts++ {
+		if restarts == 3 {
+			l.t.Fatal("etcd is still locked out after three restarts without writers")
+		}
 		l.start(l.members...)
 		l.stopWriters()
 		l.check()
-		l.startWriters(dirV2, dirV3)
+		l.stop(l.members...)
 	}
 	if d.shared {
 		d.shared = false // no writer reads it now
