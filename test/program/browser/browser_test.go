@@ -44,8 +44,8 @@ func walk(t testing.TB, script, url string, more ...string) []byte {
 	return out
 }
 
-// runScript returns what a script has written. An error repeats the last line of that, which is the
-// reason of a journey: the summary of a test run shows only the first line of each message.
+// runScript returns what a script has written. Its error repeats the last line, in which a journey
+// says why it failed, because the summary of a test run shows only the first line of each message.
 func runScript(t testing.TB, script string, args ...string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(t.Context(), journeyTime)
 	defer cancel()

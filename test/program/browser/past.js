@@ -7,7 +7,7 @@ const { leave } = require('./page.js');
 function userOf(page, url) {
   const dialog = page.getByRole('dialog');
   const rows = page.getByRole('table', { name: 'History' }).locator('tbody tr');
-  // Buttons are pressed by keyboard: a click is lost if something that loads above moves its button.
+  // click presses a button by keyboard.
   /** @param {string | RegExp} name */
   const click = (name) => page.getByRole('button', { name }).first().press('Enter');
   /** @param {string | RegExp} text */
