@@ -38,6 +38,12 @@ func Release13(t testing.TB) string {
 	return released(t, "c3f6ee4b5a21fd801a34c1ff3b88f8b1381db62d", "PANDO_TEST_RELEASE_1_3")
 }
 
+// Release14 is Release for Pando 1.4.0, which PANDO_TEST_RELEASE_1_4 names.
+func Release14(t testing.TB) string {
+	t.Helper()
+	return released(t, "bac0344bdb225ca9526785338cf6aa5d02e499da", "PANDO_TEST_RELEASE_1_4")
+}
+
 // ReleaseBeforeV3 is Release for the Pando without the v3 API, which PANDO_TEST_BEFORE_V3 names.
 func ReleaseBeforeV3(t testing.TB) string {
 	t.Helper()
