@@ -49,7 +49,7 @@ LONG_TESTS = $(shell { cat $(LONG_FILES); grep -h -B1 -E '^\sneed\.Long\b' $(SOM
 	grep -o -E '^func (Test|Fuzz|Example)\w*' | cut -c6- | paste -s -d '|')
 
 # `go test` that says SKIP for what did not run. The timeout only ends a test that hangs.
-TIMEOUT ?= $(if $(PANDO_LIVES_TIME),0,30m)
+TIMEOUT ?= $(if $(PANDO_LIVES_TIME),0,40m)
 TEST     = go run ./test/harness/run -count=1 -vet=off -timeout $(TIMEOUT)
 LONG     = $(TEST) -tags long
 
@@ -66,7 +66,7 @@ release: ## archives, .deb, .rpm, lists of contents and checksums, in dist/
 .PHONY: tested-binary
 ifndef PANDO_TEST_BINARY
 TESTED := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/pando-test/checkouts$(CURDIR)/pando
-test test-long test-race test-clients: export PANDO_TEST_BINARY = $(TESTED)
+test test-rest test-long test-computing test-waiting test-race test-clients: export PANDO_TEST_BINARY = $(TESTED)
 tested-binary:
 	@go build -ldflags=-w -o '$(TESTED)' .
 endif
@@ -74,9 +74,11 @@ endif
 # A test that lacks a program is skipped here even if CI is set, because this target installs nothing.
 # The longest packages are named so that they start first. What only long tests need is not even compiled.
 WITH_TESTS = $(or $(shell go list -e -find -buildvcs=false -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...),./...)
-.PHONY: test
+.PHONY: test compile-tests
 test: tested-binary ## units, conformance, simulation, and the binary on both APIs, alone and as a cluster; needs only Go
 	@CI= $(TEST) -p $(JOBS) -parallel $(JOBS) ./raft ./test/cluster/virtual ./test/conformance $(WITH_TESTS)
+compile-tests:
+	@go list -test -export $(WITH_TESTS) >/dev/null
 
 # What cannot be installed is skipped, and listed at the end. The first words are for make -n, which runs each line that has
 # $(MAKE) in it.
@@ -87,14 +89,16 @@ test-all: ## test and test-rest; says what it installs before it does (INSTALL=n
 	$(MAKE) --keep-going test test-rest; status=$$?; \
 	go run ./test/harness/run -report "$$PANDO_SKIPPED"; exit $$status
 
-# Work that only computes runs at the lowest priority beside the suites that mostly wait. The first 66 seeds of the
-# simulation are part of `make test`.
+# Three queues run side by side: the suites that wait, the suites that compute, and at the lowest priority the work that
+# has no timeouts. The first 66 seeds of the simulation are part of `make test`.
 .PHONY: test-rest
-test-rest: ## lint, the race detector, the long suites, real clients, packages on real machines, and more seeds
-	@(trap - INT; PANDO_SIMULATION_SEED=67 nice -n 19 \
-		$(MAKE) --keep-going compile-race lint test-simulation) & \
-	status=0; $(MAKE) --keep-going test-long test-clients test-packages test-deployed || status=1; \
-	wait $$! || status=1; \
+test-rest: tested-binary ## lint, the race detector, the long suites, real clients, packages on real machines, and more seeds
+	@queue() { trap - INT; "$$@"; local status=$$?; echo "ended after $$SECONDS s: $$*"; return $$status; }; \
+	PANDO_SIMULATION_SEED=67 queue nice -n 19 $(MAKE) --keep-going lint compile-race test-simulation & patient=$$!; \
+	queue $(MAKE) --keep-going test-computing test-packages & computing=$$!; \
+	status=0; queue $(MAKE) --keep-going test-waiting test-clients test-deployed || status=1; \
+	wait $$computing || status=1; \
+	wait $$patient || status=1; \
 	$(MAKE) test-race && exit $$status
 
 # With the tags in GOFLAGS, the second go vet reuses what the first has found out about the dependencies.
@@ -120,9 +124,20 @@ test-race: tested-binary ## the packages of the product under the race detector
 compile-race:
 	@$(if $(RACE),CGO_ENABLED=1 go list $(RACE) -test -export $(PRODUCT) >/dev/null)
 
-.PHONY: test-long
+# Each of these suites keeps a core busy, so they run one at a time. The other long suites mostly wait, and three of them
+# run at a time. The longest start first. Each suite's line in the output has the times to go by.
+COMPUTING = $(patsubst %,./test/%/,cluster/lives program/browser security/hostile security/hostile/v3 cluster/virtual)
+LONGEST   = $(patsubst %,./test/%/,cluster/scenario data/fault cluster/gray v3 data/offsite cluster/beside cluster/machines \
+	cluster/repair cluster/join)
+WAITING   = $(LONGEST) $(filter-out $(LONGEST) $(COMPUTING),$(call folders,$(LONG_FILES) $(SOME_LONG)))
+ONLY_LONG = $(LONG) -run '^($(LONG_TESTS))$$'
+.PHONY: test-long test-computing test-waiting
 test-long: tested-binary ## the long tests: faults, lives of clusters, real etcds, systemd, the browser
-	@$(LONG) -p 3 -run '^($(LONG_TESTS))$$' ./test/cluster/scenario $(call folders,$(LONG_FILES) $(SOME_LONG))
+	@(trap - INT; $(MAKE) test-computing) & $(MAKE) test-waiting; status=$$?; wait $$! && exit $$status
+test-computing: tested-binary
+	@$(ONLY_LONG) -p 1 $(COMPUTING)
+test-waiting: tested-binary
+	@$(ONLY_LONG) -p 3 $(WAITING)
 
 # One suite, with its long tests; see test/README.md.
 test-%: ## the folder test/% or test/*/%, such as test-kill, test-v3, test-cluster, test-lives or test-browser

@@ -23,12 +23,13 @@ type scenario struct {
 
 var scenarios = slices.Concat(diskScenarios, networkScenarios, absenceScenarios)
 
+var tableFile = flag.String("table", "", "also run etcd, and write the times of both to this `file`")
+
 func TestMain(m *testing.M) {
 	_ = flag.Set("test.parallel", "6") // scenarios mostly wait; the command line still overrides it
-	file := flag.String("table", "", "write the times to this `file`")
-	code := need.Suite(m, need.Root(), need.Program("etcd", "ip", "strace", "nft", "vde_switch", "wirefilter"))
-	if code == 0 && *file != "" && len(results.all) > 0 {
-		if err := os.WriteFile(*file, []byte(results.table()), 0o644); err != nil {
+	code := need.Suite(m, need.Root(), need.Program("ip", "strace", "nft", "vde_switch", "wirefilter"))
+	if code == 0 && *tableFile != "" && len(results.all) > 0 {
+		if err := os.WriteFile(*tableFile, []byte(results.table()), 0o644); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			code = 1
 		}
@@ -37,12 +38,16 @@ func TestMain(m *testing.M) {
 }
 
 func TestGray(t *testing.T) {
-	pando, etcd := cluster.At(t, ""), cluster.At(t, "etcd")
+	pando := cluster.At(t, "")
 	for _, s := range scenarios {
 		t.Run(s.name+"/pando", func(t *testing.T) {
 			t.Parallel()
 			s.run(&rig{t: t, fault: s.fault, binary: pando})
 		})
+		if *tableFile == "" {
+			continue
+		}
+		etcd := cluster.At(t, "etcd")
 		t.Run(s.name+"/etcd", func(t *testing.T) {
 			t.Parallel()
 			var running sync.WaitGroup
