@@ -15,6 +15,7 @@ import (
 	"pando/client"
 	"pando/internal/cli/keyfile"
 	"pando/internal/cli/keyspace"
+	"pando/test/harness/seeds/property"
 )
 
 // awkward draws text from pieces that mean something in one of the formats.
@@ -59,7 +60,7 @@ func essential(items []item, withTTL bool) []item {
 // TestExportComesBack: in every format, import reads the same directory, names and values. A failure
 // prints its seed.
 func TestExportComesBack(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		top := ""
 		for _, name := range rapid.SliceOfN(awkwardName, 0, 2).Draw(t, "top") {
 			top += "/" + name

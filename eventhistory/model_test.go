@@ -6,7 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
+
+	"pando/test/harness/seeds"
 )
 
 // model is what the keys API promises, in the plainest words: a list of all changes, and for each watcher the list of
@@ -42,7 +43,7 @@ var modelPaths = []string{"/", "/a", "/a/b", "/a/b/c", "/a/_h", "/a/_h/x", "/ab"
 var longPath = "/e/" + strings.Repeat("l", maxHashed)
 
 func TestModel(t *testing.T) {
-	base := uint64(time.Now().UnixNano())
+	base := seeds.Of(t)
 	for seed := base; seed < base+400; seed++ {
 		if !t.Run("", func(t *testing.T) { runModel(t, seed) }) {
 			t.Fatalf("seed %d", seed)

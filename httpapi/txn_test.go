@@ -19,6 +19,7 @@ import (
 
 	"pando/internal/member/txn"
 	"pando/store"
+	"pando/test/harness/seeds/property"
 )
 
 // transacting is a lone member with transactions, which pass through their encoding.
@@ -85,7 +86,7 @@ func (g *rig) alone(op testOp) *recorder {
 // TestTxnIsItsRequests compares each transaction with its operations, sent one by one to a twin. A
 // twin on which one has failed is replaced by one that never saw them.
 func TestTxnIsItsRequests(outer *testing.T) {
-	rapid.Check(outer, func(t *rapid.T) {
+	property.Check(outer, func(t *rapid.T) {
 		g, twin := newTxnRig(outer), newTxnRig(outer)
 		var kept []testOp
 		for _, ops := range rapid.SliceOfN(rapid.SliceOfN(genOp, 1, 5), 4, 12).Draw(t, "transactions") {
@@ -237,7 +238,7 @@ func FuzzTxn(f *testing.F) {
 // TestTagsTellStatesApart also checks that a snapshot keeps them.
 func TestTagsTellStatesApart(outer *testing.T) {
 	ttlOfDirectory := regexp.MustCompile(`"dir":true,"expiration":"[^"]*","ttl":\d+`)
-	rapid.Check(outer, func(t *rapid.T) {
+	property.Check(outer, func(t *rapid.T) {
 		g, states, tags := newTxnRig(outer), map[string]string{}, map[string]string{}
 		for _, op := range rapid.SliceOfN(genOp, 20, 60).Draw(t, "ops") {
 			g.alone(op)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"pando/fsys"
+	"pando/test/harness/seeds"
 )
 
 // random is a payload of so many bytes.
@@ -28,6 +29,7 @@ func (r random) WriteTo(w io.Writer) (int64, error) {
 
 // TestStream: what is sent is a whole snapshot of the announced length, and any other byte in it is noticed.
 func TestStream(t *testing.T) {
+	rng := seeds.Rand(t)
 	m := Meta{Index: 300, Term: 7, Voters: []uint64{1, 1 << 60}}
 	for _, size := range []int{0, 1, 4096, 64 << 10, 64<<10 + 1, 300_000} {
 		p := random{uint64(size), size}
@@ -48,7 +50,7 @@ func TestStream(t *testing.T) {
 			t.Errorf("%d bytes: %v, %+v, payload equal: %t", size, err, found, bytes.Equal(got.Bytes(), want.Bytes()))
 		}
 		spoilt := sent.Bytes()
-		spoilt[rand.IntN(len(spoilt))] ^= 1 << rand.IntN(8)
+		spoilt[rng.IntN(len(spoilt))] ^= 1 << rng.IntN(8)
 		if found, err := Verify(bytes.NewReader(spoilt), s.Size(), nil); err == nil {
 			t.Errorf("%d bytes: a turned bit was not noticed: %+v", size, found)
 		}

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"pando/store"
+	"pando/test/harness/seeds/property"
 )
 
 // TestMarshalAsEtcd holds the bytes to what etcd 2.3.8 writes for the same Requests.
@@ -34,7 +35,7 @@ func TestMarshalAsEtcd(t *testing.T) {
 }
 
 func TestMarshalRoundTrip(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		c := genCommand(t, 1000)
 		c.ID, c.Since, c.Wait = rapid.Uint64().Draw(t, "id"), rapid.Uint64().Draw(t, "since"), rapid.Bool().Draw(t, "wait")
 		c.Expiration, c.Val = rapid.Int64().Draw(t, "expiration"), string(rapid.SliceOf(rapid.Byte()).Draw(t, "bytes"))

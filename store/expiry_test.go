@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"pando/test/harness/seeds"
 )
 
 // expireInSteps does what a leader does, and returns the number of steps.
@@ -28,7 +30,7 @@ func fillExpiring(s *Store, dir string, keys int, value string) {
 
 // A store with stale entries and tiny steps has the events of one that removes everything at once.
 func TestStepsAndStaleEntriesChangeNoEvent(t *testing.T) {
-	base := uint64(time.Now().UnixNano())
+	base := seeds.Of(t)
 	for seed := base; seed < base+40; seed++ {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		atOnce, stepwise := imageStore(5000), imageStore(5000)

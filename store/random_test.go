@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"pando/store"
+	"pando/test/harness/seeds/property"
 )
 
 // genPath draws from few names, so that files, directories and missing nodes meet.
@@ -45,7 +46,7 @@ func genCommand(t *rapid.T, index uint64) store.Command {
 // TestModel applies random commands to the store and to the naive model. After every batch the published state, the first
 // expiration and the index have to be the model's, and earlier Views what they were.
 func TestModel(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		s, m := store.New(store.Options{}), newModel()
 		old, oldNodes := s.View(), dump(s.View())
 		t.Repeat(map[string]func(*rapid.T){

@@ -3,15 +3,15 @@ package store
 import (
 	"math/rand/v2"
 	"testing"
-	"time"
 
 	"pando/eventhistory"
+	"pando/test/harness/seeds"
 )
 
 // A log that is replayed leaves what it left when it was applied: tree, counters, what is due, and the events that the history
 // has room for, wherever batches end. What was published before does not change.
 func TestReplayLeavesWhatApplyDoes(t *testing.T) {
-	base := uint64(time.Now().UnixNano())
+	base := seeds.Of(t)
 	for seed := base; seed < base+60; seed++ {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		history := 1 + rng.IntN(12)

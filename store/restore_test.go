@@ -13,11 +13,12 @@ import (
 	"time"
 
 	"pando/test/harness/need"
+	"pando/test/harness/seeds"
 )
 
 // Whatever a store holds comes back: tree, history, counters, what is due; and the two go on alike.
 func TestRestoreBringsEverythingBack(t *testing.T) {
-	base := uint64(time.Now().UnixNano())
+	base := seeds.Of(t)
 	for seed := base; seed < base+60; seed++ {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		names := imageNames

@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"pando/test/harness/seeds/property"
 	"pando/tree"
 )
 
@@ -105,7 +106,7 @@ var paths = rapid.Custom(func(t *rapid.T) string {
 
 // TestModel runs random changes against the naive tree, and keeps every published root to see that it stays as it was.
 func TestModel(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		tr, m := tree.New(), model{}
 		published := map[*tree.Node]string{}
 		index := uint64(0)

@@ -61,7 +61,7 @@ func TestRootIsRefused(t *testing.T) {
 func TestChildrenInByteOrder(t *testing.T) {
 	want := []string{"10", "9", "A", "B", "_x", "a", "a-b", "a.b", "a0", "ab", "~", "é"}
 	tr := tree.New()
-	for _, i := range rand.Perm(len(want)) {
+	for _, i := range seeds.Rand(t).Perm(len(want)) {
 		tr.PutFile("/d/"+want[i], "", tree.Attr{})
 	}
 	var got []string

@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"pando/test/harness/seeds/property"
 	"pando/ttl"
 )
 
@@ -27,7 +28,7 @@ func due(m map[string]int64) []string {
 
 // TestModel runs random calls against a map, and at the end takes everything out in order.
 func TestModel(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		x, m := ttl.New(), map[string]int64{}
 		t.Repeat(map[string]func(*rapid.T){
 			"set": func(t *rapid.T) {

@@ -19,6 +19,7 @@ import (
 
 	"pando/share"
 	"pando/store"
+	"pando/test/harness/seeds/property"
 )
 
 // rangeRig has a member that is read, and a leader that may be ahead of it.
@@ -132,7 +133,7 @@ func (g *rangeRig) stored(t *rapid.T, kv chargedKV, r *pb.RangeRequest) (*pb.Ran
 // past revisions, during compactions and after installed snapshots. -rapid.seed repeats a run.
 func TestRangesAgreeWithMVCC(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		g := &rangeRig{dir: t.TempDir()}
 		for i, d := range []**Database{&g.member, &g.leader} {
 			*d = New(filepath.Join(g.dir, fmt.Sprint(i)), share.New(store.New(store.Options{})), Options{Logger: zap.NewNop()})

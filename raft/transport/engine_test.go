@@ -9,11 +9,13 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
+
+	"pando/test/harness/seeds/property"
 )
 
 // TestEngineSurvivesWhatPasses: the engine never panics on messages that pass check, as a follower and as a leader, however little
 // they have to do with each other. Heartbeats that commit entries behind the log's end are for its owner to find.
-func TestEngineSurvivesWhatPasses(t *testing.T) { rapid.Check(t, engineSurvives) }
+func TestEngineSurvivesWhatPasses(t *testing.T) { property.Check(t, engineSurvives) }
 
 func engineSurvives(t *rapid.T) {
 	e := newEngine(t, rapid.Bool().Draw(t, "leads"))

@@ -140,6 +140,17 @@ func TestLongComesFirst(t *testing.T) {
 	}
 }
 
+// ownSeed matches the usual ways to get a seed that PANDO_TEST_SEED does not set.
+var ownSeed = regexp.MustCompile(`rapid\.(Make)?Check\(|(NewPCG\(|(seed|base) :?= )(uint64\(time\.Now|rand\.Uint)`)
+
+func TestOneSeedReplaysRandomTests(t *testing.T) {
+	for _, s := range sources(t) {
+		if s.test && ownSeed.Match(must.Read(t, filepath.Join(root, s.name))) {
+			t.Errorf("%s picks its own seed: use test/harness/seeds or seeds/property", s.name)
+		}
+	}
+}
+
 // TestTestsDoNotSkip: only the harness skips a test, and says what is lacking.
 func TestTestsDoNotSkip(t *testing.T) {
 	for _, s := range sources(t) {

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"pando/test/harness/environ"
 	"pando/test/harness/timing"
 )
 
@@ -86,7 +87,7 @@ func outrun(t *testing.T, ttl time.Duration, command ...string) {
 func goTool(dir string, args ...string) (string, error) {
 	cmd := exec.Command("go", args...)
 	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "GOWORK=off")
+	cmd.Env = append(environ.ForDownloads(), "GOWORK=off")
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()

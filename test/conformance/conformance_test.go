@@ -9,6 +9,7 @@ import (
 	"pando/test/conformance"
 	"pando/test/harness/fixtures"
 	"pando/test/harness/need"
+	"pando/test/harness/netns"
 	"pando/test/harness/server"
 )
 
@@ -59,6 +60,7 @@ func TestCORS(t *testing.T) {
 // The directory of a member of three, whose peers are away.
 func TestNoQuorum(t *testing.T) {
 	need.Long(t)
+	need.Test(t, netns.Own())
 	t.Parallel()
 	s := server.Launch(t, server.Options{
 		Dir: filepath.Join(fixtures.Unpack(t, fixtures.Etcd238), "cluster-a"), Name: "a", Client: server.FreeAddr(t),

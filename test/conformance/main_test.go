@@ -8,4 +8,4 @@ import (
 )
 
 // The member without a quorum dials the recorded ports of its peers, and nobody may answer there.
-func TestMain(m *testing.M) { os.Exit(netns.Run(m)) }
+func TestMain(m *testing.M) { os.Exit(netns.RunIfAllowed(m)) }

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"pando/test/harness/seeds/property"
 )
 
 var exports = []string{
@@ -54,7 +56,7 @@ func TestLargeAgreesWithParse(t *testing.T) {
 		}
 	}
 	pieces := append(strings.Split("ab/ \t\n\r:,-#?|\"'[]{}\xff\x00", ""), "", "", "  ", "\n---\n", "*x", `\ud800`, `"nodes":[],`)
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		text := rapid.SampledFrom(exports).Draw(t, "file")
 		for range rapid.IntRange(1, 3).Draw(t, "changes") {
 			at := rapid.IntRange(0, 1<<20).Draw(t, "at") % (len(text) + 1)

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"pando/store"
+	"pando/test/harness/seeds/property"
 )
 
 func put(key string, size int) store.Command {
@@ -35,7 +36,7 @@ func counted(dir string, n *store.Node) (sum int64) {
 // TestPlanForeseesTheWeight: no command adds more than its plan says, a plain write adds exactly that,
 // and a member that restores a snapshot counts the same.
 func TestPlanForeseesTheWeight(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		s := store.New(store.Options{})
 		q := New(s, 0, 1<<30, zap.NewNop())
 		for range 60 {

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"pando/test/harness/seeds/property"
 )
 
 // version is the sorted keys of one revision. It counts how many of them are visited, and calls
@@ -47,7 +49,7 @@ func name(i int) []byte { return fmt.Appendf(nil, "%07d", i) }
 // TestAgainstEveryVersion uses spans and a log so short that they change all the time. Writes and
 // other counts come between the steps of a count.
 func TestAgainstEveryVersion(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		x := New()
 		x.spanKeys, x.logBytes = 8, rapid.IntRange(0, 300).Draw(t, "log")*changeBytes
 		x.Resume(0)

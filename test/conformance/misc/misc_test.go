@@ -2,11 +2,9 @@ package misc_test
 
 import (
 	"os"
-	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
 	"pando/test/conformance"
@@ -14,15 +12,6 @@ import (
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
-
-// TestMain keeps servers from inheriting ignored signals, as they would below nohup. A signal that
-// is handled here has its default action in a child.
-func TestMain(m *testing.M) {
-	if signal.Ignored(syscall.SIGHUP) {
-		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
-	}
-	os.Exit(m.Run())
-}
 
 func TestMisc(t *testing.T) {
 	runOnPando(t, func(c *misc.Case) bool { return !hashesPasswords(c) })

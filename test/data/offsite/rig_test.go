@@ -20,11 +20,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	for _, variable := range os.Environ() {
-		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "AWS_") {
-			os.Unsetenv(name)
-		}
-	}
 	os.Setenv("AWS_ACCESS_KEY_ID", bucket.ID)
 	os.Setenv("AWS_SECRET_ACCESS_KEY", bucket.Secret)
 	os.Exit(netns.Run(m))

@@ -29,9 +29,28 @@ const forbidden = "needs a network of its own, which takes root here (sudo make 
 // Run runs the tests in a process of their own in a new network, and returns the exit code of both. Where the kernel
 // allows no network without root, the tests are left out, see package need.
 func Run(m *testing.M) int {
+	return run(m, func() int { return need.LeaveOut(forbidden) })
+}
+
+// RunIfAllowed is Run for a package whose tests can also run in the machine's network. Each test that
+// cannot has to check Own.
+func RunIfAllowed(m *testing.M) int { return run(m, m.Run) }
+
+// Own is what a test lacks if it runs in the machine's network.
+func Own() need.Lack {
+	if os.Getenv(inside) == "" {
+		return forbidden
+	}
+	return ""
+}
+
+// statusForbidden is the exit code of a process that got a namespace, but no rights in it.
+const statusForbidden = 77
+
+func run(m *testing.M, ifForbidden func() int) int {
 	if os.Getenv(inside) != "" {
-		if err := loopbackUp(); errors.Is(err, os.ErrPermission) { // a namespace without rights
-			return need.LeaveOut(forbidden)
+		if err := loopbackUp(); errors.Is(err, os.ErrPermission) {
+			return statusForbidden
 		} else if err != nil {
 			fmt.Fprintln(os.Stderr, "the loopback interface of a new network:", err)
 			return 1
@@ -50,17 +69,21 @@ func Run(m *testing.M) int {
 		cmd.SysProcAttr.GidMappings = []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Getegid(), Size: 1}}
 	}
 	if err := cmd.Start(); err != nil {
-		if errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.ENOSPC) {
-			return need.LeaveOut(forbidden)
+		if errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EINVAL) {
+			return ifForbidden()
 		}
 		fmt.Fprintln(os.Stderr, "a network of the tests' own:", err)
 		return 1
 	}
 	_ = cmd.Wait() // the exit code tells
-	if code := cmd.ProcessState.ExitCode(); code >= 0 {
+	switch code := cmd.ProcessState.ExitCode(); code {
+	case statusForbidden:
+		return ifForbidden()
+	case -1: // a signal
+		return 1
+	default:
 		return code
 	}
-	return 1
 }
 
 func loopbackUp() error {

@@ -1,5 +1,5 @@
 // Run is `go test` for the make targets: a package of which nothing ran says SKIP instead of ok, and what was skipped is listed
-// at the end with the reasons.
+// at the end with the reasons. Each package is reported as soon as it ends, with its elapsed time and its CPU time.
 //
 //	go run ./test/harness/run -count=1 ./test/data/fault/...
 //	go run ./test/harness/run -report FILE
@@ -27,6 +27,9 @@ import (
 const skippedEnv = "PANDO_SKIPPED"
 
 func main() {
+	if len(os.Args) > 2 && os.Args[1] == timedFlag {
+		os.Exit(timed(os.Args[2:]))
+	}
 	if len(os.Args) == 3 && os.Args[1] == "-report" {
 		text, err := os.ReadFile(os.Args[2])
 		if err != nil {
@@ -89,7 +92,12 @@ type event struct {
 
 // test runs `go test` and returns its exit code and the reasons for what was skipped, one for each test or package.
 func test(args []string, to io.Writer) (code int, skipped []string, err error) {
-	cmd := exec.Command("go", append([]string{"test", "-json"}, args...)...)
+	self, err := os.Executable()
+	if err != nil {
+		return 1, nil, err
+	}
+	wrapper := `"` + self + `" ` + timedFlag
+	cmd := exec.Command("go", append([]string{"test", "-json", "-exec", wrapper}, args...)...)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()
 	if err != nil {
@@ -124,6 +132,7 @@ type summary struct {
 type pkg struct {
 	ran, skipped int // tests, without those inside of others
 	reasons      []string
+	cpu          string
 	output       []event // of what has not passed
 }
 
@@ -146,6 +155,9 @@ func (s *summary) take(line []byte) {
 	case "output":
 		if !strings.HasPrefix(e.Output, "=== ") { // what `go test` leaves out, too
 			p.output = append(p.output, e)
+		}
+		if _, cpu, found := strings.Cut(e.Output, cpuMark); found {
+			p.cpu = strings.TrimSpace(cpu)
 		}
 		if _, reason, found := strings.Cut(e.Output, need.Mark); found {
 			p.reasons = append(p.reasons, strings.TrimSpace(reason))
@@ -175,7 +187,7 @@ func (s *summary) end(e event, p *pkg) {
 	case e.Action == "fail":
 		printFailures(s.to, p.output)
 	case p.ran > p.skipped:
-		fmt.Fprintf(s.to, "ok    %s  %.1fs, passed: %d", e.Package, e.Elapsed, p.ran-p.skipped)
+		fmt.Fprintf(s.to, "ok    %s  %.1fs, CPU %s, passed: %d", e.Package, e.Elapsed, p.cpu, p.ran-p.skipped)
 		if p.skipped > 0 {
 			fmt.Fprintf(s.to, ", skipped: %d", p.skipped)
 		}

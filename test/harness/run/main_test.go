@@ -19,6 +19,7 @@ func TestSummary(t *testing.T) {
 {"Action":"pass","Package":"p/ok","Test":"TestC/inside"}
 {"Action":"pass","Package":"p/ok","Test":"TestC"}
 {"Action":"skip","Package":"p/ok","Test":"TestD"}
+{"Action":"output","Package":"p/ok","Output":"CPU time with servers: 0.4s\n"}
 {"Action":"pass","Package":"p/ok","Elapsed":2.5}
 {"Action":"output","Package":"p/bad","Test":"TestE","Output":"=== RUN   TestE\n"}
 {"Action":"output","Package":"p/bad","Test":"TestE","Output":"    e_test.go:1: wrong\n"}
@@ -32,7 +33,7 @@ func TestSummary(t *testing.T) {
 	}
 	if want := `SKIP  p/skipped  needs root (sudo make test-all)
 SKIP  p/whole  needs etcd
-ok    p/ok  2.5s, passed: 2, skipped: 1
+ok    p/ok  2.5s, CPU 0.4s, passed: 2, skipped: 1
     e_test.go:1: wrong
 FAIL	p/bad
 `; out.String() != want {

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"pando/test/harness/environ"
 )
 
 // binaryEnv names a Pando that is to be tested instead of one that is built from the source.
@@ -81,7 +83,7 @@ func compile(name string, flags ...string) (string, error) {
 	_ = os.Link(path, fresh)
 	defer os.Remove(fresh)
 	cmd := exec.Command("go", append(append([]string{"build", "-ldflags=-w"}, flags...), "-o", fresh, ".")...)
-	cmd.Dir = root
+	cmd.Dir, cmd.Env = root, environ.ForDownloads()
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build: %w\n%s", err, out)
 	}

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"pando/test/harness/environ"
 	"pando/test/harness/need"
 )
 
@@ -67,6 +68,7 @@ func makePackage(name, script string, args ...string) (string, error) {
 		return "", err
 	}
 	cmd := exec.Command("sh", append([]string{"-ec", packagePrelude + script, "sh"}, args...)...)
+	cmd.Env = environ.ForDownloads()
 	cmd.Dir = filepath.Join(cache, "pando-test", name)
 	if err := os.MkdirAll(cmd.Dir, 0o700); err != nil {
 		return "", err

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"pando/test/harness/environ"
 	"pando/test/harness/need"
 )
 
@@ -112,11 +113,11 @@ func compileCommit(commit, path string) error {
 	for _, args := range [][]string{
 		{"git", repository, "archive", "--output=source.tar", commit},
 		{"tar", "-xf", "source.tar"},
-		{"go", "build", "-buildvcs=false", "-o", "pando", "."},
+		{"go", "build", "-buildvcs=false", "-ldflags=-w", "-o", "pando", "."},
 		{"sync", "pando"},
 	} {
 		cmd := exec.Command(args[0], args[1:]...)
-		cmd.Dir = source
+		cmd.Dir, cmd.Env = source, environ.ForDownloads()
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("building commit %.7s: %s: %w\n%s", commit, cmd, err, out)
 		}

@@ -18,7 +18,15 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"pando/test/harness/environ"
 )
+
+func init() {
+	if testing.Testing() {
+		environ.Clean()
+	}
+}
 
 // patience is how long a server may take to start, and to stop when it is told to.
 const patience = 30 * time.Second

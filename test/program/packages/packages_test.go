@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"runtime"
@@ -17,6 +18,7 @@ import (
 	"testing"
 
 	"pando/config"
+	"pando/test/harness/environ"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 )
@@ -27,8 +29,10 @@ const root = "../../.."
 func release(t *testing.T, umask string) string {
 	t.Helper()
 	dir := t.TempDir()
-	must.Run(t, "sh", "-c", "umask "+umask+` && exec make -C "$1" release ARCHS="$2" DIST="$3" ALLOW_OLD_GO=yes`,
+	cmd := exec.Command("sh", "-c", "umask "+umask+` && exec make -C "$1" release ARCHS="$2" DIST="$3" ALLOW_OLD_GO=yes`,
 		"sh", root, runtime.GOARCH, dir)
+	cmd.Env = environ.ForDownloads()
+	must.Output(t, cmd)
 	return dir
 }
 
