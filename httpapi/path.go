@@ -57,7 +57,11 @@ func redirectToClean(w http.ResponseWriter, r *http.Request) {
 		clean += "/"
 	}
 	target := url.URL{Path: clean, RawQuery: r.URL.RawQuery}
-	http.Redirect(w, r, target.String(), http.StatusMovedPermanently)
+	status := http.StatusMovedPermanently
+	if r.ContentLength != 0 { // after a 301, clients drop the body, and so write an empty value
+		status = http.StatusTemporaryRedirect
+	}
+	http.Redirect(w, r, target.String(), status)
 }
 
 // keyFromPath returns the key in a clean path, "" for the root. The key begins with a slash and

@@ -25,16 +25,16 @@ func TestUncleanPathsAreSentElsewhere(t *testing.T) {
 		{"http://h", "/"},
 	} {
 		for _, method := range []string{"GET", "HEAD", "PUT", "POST", "DELETE", "PATCH"} {
-			form := ""
+			form, status := "", 301
 			if method == "PUT" {
-				form = "value=x"
+				form, status = "value=x", 307
 			}
 			target := c.target
 			if strings.HasPrefix(target, "//") {
 				target = "http://h" + target
 			}
 			w := g.do(method, target, form)
-			if w.Code != 301 || w.Header().Get("Location") != c.location || w.Header().Get("X-Etcd-Index") != "" {
+			if w.Code != status || w.Header().Get("Location") != c.location || w.Header().Get("X-Etcd-Index") != "" {
 				t.Errorf("%s %s: %d, Location %q", method, c.target, w.Code, w.Header().Get("Location"))
 			}
 			wantBody, wantType := "", ""

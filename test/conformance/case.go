@@ -70,6 +70,7 @@ type Step struct {
 	Expect       ordered.Object `json:"expect"`
 	ExpectAlt    ordered.Object `json:"expect_alt"`
 	ExpectAlt2   ordered.Object `json:"expect_alt2"`
+	ExpectPando  ordered.Object `json:"expect_pando"`
 }
 
 // compared says whether the answer to a step has a golden.

@@ -19,5 +19,5 @@
 // order unless the request was sorted.
 //
 // A case passes if all its steps match one flavour: 2.3.8, or (not when strict) 3.4 or 3.5, both of which fall back on
-// what the flavour before them says where they say nothing.
+// what the flavour before them says where they say nothing. A step with expect_pando adds the flavour Pando.
 package conformance

@@ -17,17 +17,22 @@ const (
 	Etcd23 Flavour = iota
 	Etcd34
 	Etcd35
+	// Pando is not recorded. It is Etcd23, but for single steps that differ on purpose.
+	Pando
 	flavours
 )
 
-func (f Flavour) String() string { return [...]string{"2.3.8", "3.4", "3.5"}[f] }
+func (f Flavour) String() string { return [...]string{"2.3.8", "3.4", "3.5", "Pando"}[f] }
 
 // own is the golden that a step has for just this flavour, nil if it has none.
 func (st *Step) own(f Flavour) ordered.Object {
-	return [...]ordered.Object{st.Expect, st.ExpectAlt, st.ExpectAlt2}[f]
+	return [...]ordered.Object{st.Expect, st.ExpectAlt, st.ExpectAlt2, st.ExpectPando}[f]
 }
 
 func (st *Step) golden(f Flavour) ordered.Object {
+	if f == Pando && st.ExpectPando == nil {
+		return st.Expect
+	}
 	for ; f > Etcd23; f-- {
 		if g := st.own(f); g != nil {
 			return g
