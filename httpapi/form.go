@@ -17,7 +17,7 @@ const formType = "application/x-www-form-urlencoded"
 
 const (
 	causeNoForm = "the body gives no parameter: send the value as a form, " +
-		"with curl's -d value=... or --data-urlencode value@file"
+		"with curl's -d value=... or --data-urlencode value@file, or send the bare value to " + rawRoute
 	// maxBoundary is how long the boundary of a multipart form may be (RFC 2046, section 5.1.1).
 	maxBoundary = 70
 )

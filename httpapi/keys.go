@@ -20,11 +20,11 @@ var keysMethods = []string{"HEAD,GET,PUT,POST,DELETE"}
 func (h *handler) serveKey(w http.ResponseWriter, r *http.Request, key string) {
 	raw := isRaw(r.URL.Path)
 	switch {
-	case r.Method == http.MethodGet, r.Method == http.MethodPut, r.Method == http.MethodHead:
+	case r.Method == http.MethodGet, r.Method == http.MethodPut, r.Method == http.MethodHead, r.Method == http.MethodDelete:
 	case raw:
 		notAllowed(w, rawMethods)
 		return
-	case r.Method != http.MethodPost && r.Method != http.MethodDelete:
+	case r.Method != http.MethodPost:
 		notAllowed(w, keysMethods)
 		return
 	}
@@ -62,7 +62,7 @@ func (h *handler) parseRequest(w http.ResponseWriter, r *http.Request, key strin
 	var value string
 	var err error
 	if p.raw {
-		value, err = h.readRawRequest(w, r, f)
+		value, err = h.readRawRequest(w, r, f, p)
 	} else {
 		err = h.readForm(w, r, f)
 	}

@@ -69,6 +69,7 @@ func TimingOf(ctx context.Context) *Timing {
 // requests.
 type progress struct {
 	raw         bool // the request is for rawRoute
+	omitValues  bool // from the response to a write
 	conditional bool // by a header
 	ttl         ttlStart
 	found       *store.Node // what a GET asks for, if that has been looked up

@@ -123,5 +123,5 @@ func paramOf(name string) (i param, known bool) {
 // later versions of etcd, and changes nothing here.
 func isParameter(name string) bool {
 	_, known := paramOf(name)
-	return known || name == "noValueOnSuccess"
+	return known || name == omitValuesParameter
 }

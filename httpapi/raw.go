@@ -2,46 +2,96 @@ package httpapi
 
 import (
 	"net/http"
+	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
+	"pando/eventhistory"
 	"pando/store"
 )
 
 // rawRoute serves values without JSON. Its requests take the steps of serveKey, like those of keysRoute.
 const rawRoute = "/v2/raw"
 
-var (
-	rawMethods = []string{"HEAD,GET,PUT"}
+// omitValuesParameter has the name that etcd 3 uses on keysRoute.
+const omitValuesParameter = "noValueOnSuccess"
 
-	rawReadParameters  = []string{"quorum", "wait", "waitTimeout"}
-	rawWriteParameters = []string{"ttl", "prevValue", "prevIndex", "prevExist"}
+var (
+	rawMethods = []string{"HEAD,GET,PUT,DELETE"}
+
+	rawReadParameters   = []string{"quorum", "wait", "waitTimeout"}
+	rawWriteParameters  = []string{"ttl", "prevValue", "prevIndex", "prevExist", omitValuesParameter}
+	rawDeleteParameters = []string{"prevValue", "prevIndex", "prevExist", omitValuesParameter}
 )
 
 func isRaw(path string) bool { return path == rawRoute || strings.HasPrefix(path, rawRoute+"/") }
 
 // readRawRequest returns the value that a PUT sends. It refuses whatever the route would otherwise
 // ignore, so that a misspelt condition writes nothing.
-func (h *handler) readRawRequest(w http.ResponseWriter, r *http.Request, f *form) (value string, err error) {
-	allowed := rawReadParameters
-	if r.Method == http.MethodPut {
-		allowed = rawWriteParameters
-		value, err = f.readDecoded(w, r, h.Limits.BodyBytes)
-		if err != nil {
-			return "", err
-		}
-		if r.Header["Content-Range"] != nil {
-			return "", invalidField("a value cannot be written in parts: omit Content-Range")
-		}
+func (h *handler) readRawRequest(w http.ResponseWriter, r *http.Request, f *form, p *progress) (value string, err error) {
+	if isRead(r) {
+		return "", checkRawNames(r, rawReadParameters)
 	}
+	value, err = f.readDecoded(w, r, h.Limits.BodyBytes)
+	if err != nil {
+		return "", err
+	}
+	if r.Header["Content-Range"] != nil {
+		return "", invalidField("a value cannot be written in parts: omit Content-Range")
+	}
+	query := r.URL.Query() // parse reports a malformed query
+	if query.Has(omitValuesParameter) && !parseFlag(query.Get(omitValuesParameter), &p.omitValues) {
+		return "", invalidField("invalid value for %q", omitValuesParameter)
+	}
+	if r.Method == http.MethodDelete {
+		return "", checkRawDelete(r, query, value)
+	}
+	return value, checkRawNames(r, rawWriteParameters)
+}
+
+func checkRawNames(r *http.Request, allowed []string) error {
 	for pair := range strings.SplitSeq(r.URL.RawQuery, "&") {
 		name, _, _ := strings.Cut(pair, "=")
 		if pair != "" && !slices.Contains(allowed, name) {
-			return "", invalidField("unknown parameter %.100q: a %s of %s takes %s",
+			return invalidField("unknown parameter %.100q: a %s of %s takes %s",
 				name, r.Method, rawRoute, strings.Join(allowed, ", "))
 		}
 	}
-	return value, nil
+	return nil
+}
+
+// checkRawDelete also refuses the conditions that the store would ignore in a deletion.
+func checkRawDelete(r *http.Request, query url.Values, body string) error {
+	if body != "" {
+		return invalidField("a DELETE of %s has no body: send conditions in the URL", rawRoute)
+	}
+	if exists, err := strconv.ParseBool(query.Get("prevExist")); err == nil && !exists {
+		return invalidField("a DELETE cannot have prevExist=false")
+	}
+	if index, err := strconv.ParseUint(query.Get("prevIndex"), 10, 64); err == nil && index == 0 {
+		return invalidField("prevIndex cannot be 0, because no key has that index")
+	}
+	return checkRawNames(r, rawDeleteParameters)
+}
+
+// rawResult sets the headers of a successful write, and returns the event to send. Watchers share
+// e, so values are omitted from a copy.
+func rawResult(header http.Header, e *eventhistory.Event, p *progress) *eventhistory.Event {
+	header["Cache-Control"] = noStore
+	if e.Node.Value != nil { // a deleted key has no tag
+		setTag(header, e.Index())
+	}
+	if !p.omitValues {
+		return e
+	}
+	short := &eventhistory.Event{Action: e.Action, Node: e.Node}
+	short.Node.Value = nil
+	if e.PrevNode != nil {
+		short.PrevNode = new(*e.PrevNode)
+		short.PrevNode.Value = nil
+	}
+	return short
 }
 
 // updatesDirectory reports whether the store would take a PUT of an empty value for a change of a
@@ -56,7 +106,8 @@ func updatesDirectory(c *store.Command, v *store.View) bool {
 
 // isBehind reports whether the client has seen a later state than v, by its tag.
 func isBehind(v *store.View, r *http.Request) bool {
-	return knownTags(r.Header["If-None-Match"]).newest() > v.Index
+	return knownTags(r.Header["If-None-Match"]).newest() > v.Index ||
+		knownTags(r.Header["If-Match"]).newest() > v.Index
 }
 
 // readRaw answers a GET or HEAD, or begins its wait. If the member is still behind the client's tag
@@ -74,15 +125,18 @@ func (h *handler) readRaw(w http.ResponseWriter, r *http.Request, c *store.Comma
 	n, refused := p.lookup(v, c.Path)
 	v.CountGet(false, refused == nil)
 	known := knownTags(r.Header["If-None-Match"])
+	required := knownTags(r.Header["If-Match"])
 	switch {
 	case n == nil && !c.Wait:
 		return refused
-	case n == nil && known.isEmpty():
+	case n == nil && known.isEmpty() && required.isEmpty():
 		return h.waitForKey(w, r, c, a, v, 0, p.client)
 	case n == nil:
 		return asNotFound(refused, c.Path)
 	case n.Dir():
 		return store.NewError(store.CodeNotFile, c.Path, v.Index)
+	case !required.isEmpty() && !required.has(n.Modified()):
+		return store.NewError(store.CodeCompareFailed, "[If-Match != "+decimal(n.Modified())+"]", v.Index)
 	case !known.has(n.Modified()):
 		p.status, p.sent = http.StatusOK, h.sendValue(w, r, v, c.Path, n)
 	case c.Wait:

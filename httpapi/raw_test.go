@@ -58,6 +58,11 @@ func TestRawRequests(t *testing.T) {
 		{"GET /d/k?wait=true&waitIndex=1", "", 400, "", `parameter \"waitIndex\"`},
 		{"GET /d/k?wait=true&waitTimeout=soon", "", 400, "", "waitTimeout"},
 		{"HEAD /d/k?wait=true", "", 400, "", ""},
+		{"GET /d/k", `If-Match: "3", "4"`, 200, `"4"`, "old"},
+		{"GET /d/k", `If-Match: *`, 200, `"4"`, "old"},
+		{"GET /d/k", `If-Match: "3"`, 412, "", `"errorCode":101`},
+		{"HEAD /d/k", `If-Match: "3"`, 412, "", ""},
+		{"GET /d/none?wait=true", `If-Match: "3"`, 404, "", `"errorCode":100`},
 		{"GET //d/k", "", 400, "", `"errorCode":209`},
 
 		{"PUT /d/k value=a&dir=true", "Content-Type: " + formType, 200, `"5"`, `"value":"value=a\u0026dir=true"`},
@@ -79,23 +84,55 @@ func TestRawRequests(t *testing.T) {
 		{"PUT /d new", "", 403, "", `"errorCode":102`},
 		{"PUT /d?prevExist=true&ttl=1", "", 403, "", `"errorCode":102`},
 		{"PUT / new", "", 400, "", `"errorCode":107`},
+		{"PUT /d/k?noValueOnSuccess=true new", "", 200, `"5"`,
+			`{"key":"/d/k","modifiedIndex":5,"createdIndex":5},"prevNode":{"key":"/d/k","modifiedIndex":4,`},
+		{"PUT /d/new?noValueOnSuccess=true new", "", 201, `"5"`, `{"key":"/d/new","modifiedIndex":5,`},
+		{"PUT /d/k?noValueOnSuccess=false new", "", 200, `"5"`, `"value":"new"`},
+		{"PUT /d/k?noValueOnSuccess=maybe new", "", 400, "", "noValueOnSuccess"},
+
+		{"DELETE /d/k", "", 200, "", `"value":"old"`},
+		{"DELETE /d/k?noValueOnSuccess=true", "", 200, "", `"prevNode":{"key":"/d/k","modifiedIndex":4,`},
+		{"DELETE /d/k?prevValue=old&prevIndex=4&prevExist=true", "", 200, "", `"compareAndDelete"`},
+		{"DELETE /d/k", `If-Match: "4"`, 200, "", `"compareAndDelete"`},
+		{"DELETE /d/k", `If-Match: "3"`, 412, "", `"errorCode":101`},
+		{"DELETE /d/k", `If-None-Match: "4"`, 412, "", `"errorCode":101`},
+		{"DELETE /d/k", `If-None-Match: *`, 412, "", `"errorCode":101`},
+		{"DELETE /d/k?prevValue=other", "", 412, "", `"errorCode":101`},
+		{"DELETE /d/k?prevIndex=0", "", 400, "", "prevIndex"},
+		{"DELETE /d/k?prevExist=false", "", 400, "", "prevExist"},
+		{"DELETE /d/k prevValue=other", "", 400, "", "no body"},
+		{"DELETE /d/none", "", 404, "", `"errorCode":100`},
+		{"DELETE /d", "", 403, "", `"errorCode":102`},
+		{"DELETE /d?recursive=true", "", 400, "", `parameter \"recursive\"`},
+		{"DELETE ", "", 400, "", `"errorCode":107`},
 	} {
 		g := newRig(t, Options{})
 		g.raw("PUT /d/k old")
 		w := g.raw(c.request, c.header)
 		h, written := w.Header(), g.View().Index > 4
+		writes := c.status < 300 && !isRead(rawRequest(c.request))
 		if w.Code != c.status || h.Get("ETag") != c.tag || !strings.Contains(w.Body.String(), c.text) ||
-			written != (c.tag == `"5"`) || h.Get("Cache-Control") != "no-store" || h.Get("X-Etcd-Index") == "" {
+			written != writes || h.Get("Cache-Control") != "no-store" || h.Get("X-Etcd-Index") == "" {
 			t.Errorf("%s, %s: %d %v %s, written: %v", c.request, c.header, w.Code, h, w.Body, written)
 		}
+	}
+}
+
+func TestWatchersGetAValueThatTheWriterOmits(t *testing.T) {
+	g := newRig(t, Options{})
+	g.raw("PUT /k old")
+	g.raw("PUT /k?noValueOnSuccess=true new")
+	event := g.do("GET", "/v2/keys/k?wait=true&waitIndex=5", "").Body.String()
+	if !strings.Contains(event, `"new"`) || !strings.Contains(event, `"old"`) {
+		t.Error(event)
 	}
 }
 
 func TestOtherMethodsOfRaw(t *testing.T) {
 	g := newRig(t, Options{})
 	g.raw("PUT /k 1")
-	for _, request := range []string{"POST /k 2", "DELETE /k", "PATCH /k 2", "DELETE "} {
-		if w := g.raw(request); w.Code != 405 || w.Header().Get("Allow") != "HEAD,GET,PUT" {
+	for _, request := range []string{"POST /k 2", "PATCH /k 2"} {
+		if w := g.raw(request); w.Code != 405 || w.Header().Get("Allow") != "HEAD,GET,PUT,DELETE" {
 			t.Errorf("%s: %d %v", request, w.Code, w.Header())
 		}
 	}
@@ -121,6 +158,10 @@ func TestRawBehindTheClientsTag(t *testing.T) {
 	}
 	if w := g.raw("GET /k?wait=true", `If-None-Match: "99"`); w.Body.String() != "newer" {
 		t.Errorf("after a restore: %d %s", w.Code, w.Body)
+	}
+	g.barrier = func() { g.raw("PUT /k latest") }
+	if w := g.raw("GET /k", `If-Match: "7"`); w.Body.String() != "latest" {
+		t.Errorf("If-Match on a lagging member: %d %s", w.Code, w.Body)
 	}
 	g.fail = &Failure{Status: http.StatusServiceUnavailable}
 	for _, w := range []*recorder{g.raw("GET /k", `If-None-Match: "99"`), g.raw("HEAD /k?quorum=true")} {

@@ -45,7 +45,7 @@ func unchanged(w http.ResponseWriter, r *http.Request, n *store.Node, tag string
 	})
 }
 
-// knownTags are the values of If-None-Match.
+// knownTags are the values of If-None-Match or If-Match.
 type knownTags []string
 
 // all yields each tag with its quotes. It leaves out empty tags: curl sends "" when it has none.

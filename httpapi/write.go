@@ -53,7 +53,7 @@ func (h *handler) answerWrite(w http.ResponseWriter, result *store.Result, p *pr
 		return result.Err
 	}
 	if p.raw {
-		setTag(w.Header(), result.Event.Index())
+		result.Event = rawResult(w.Header(), result.Event, p)
 	}
 	h.setHeaders(w, result.Event.Index(), h.server.View())
 	w, release := h.pinValues(w, result.Event.Size())

@@ -62,6 +62,10 @@ func TestBothRoutesHaveTheSameGuards(t *testing.T) {
 				{ann, "", "PUT /exact 1", 201, ""},
 				{ann, "", "GET /exact/", 401, ""},
 				{ann, "", "GET /closed", 401, ""},
+				{ann, `If-Match: "1"`, "GET /closed", 401, ""},
+				{ann, "", "DELETE /closed", 401, ""},
+				{"", "", "DELETE /open", 401, ""},
+				{ann, "", "DELETE /exact", 200, ""},
 				{ann, "", "PUT /closed?prevValue=guess 1", 401, ""},
 				{ann, "", "PUT /_self/10.0.0.1/m /closed", 401, ""},
 				{root, "", "PUT /_self/10.0.0.1/m /closed", 201, ""},
@@ -97,6 +101,8 @@ func TestBothRoutesHaveTheSameGuards(t *testing.T) {
 			cases: []guardCase{
 				{"", "", "PUT /s/k?prevValue=secret new\xff", 200, ""},
 				{"", "", "PUT /s/k?prevValue=secret other", 412, ""},
+				{"", "", "PUT /s/gone 1", 201, ""},
+				{"", "", "DELETE /s/gone", 200, ""},
 			},
 			then: func(w way) {
 				got, err := content.Connect(w.t, w.endpoint).Get(w.t.Context(), "/s/", clientv3.WithPrefix())
@@ -111,6 +117,7 @@ func TestBothRoutesHaveTheSameGuards(t *testing.T) {
 				{"", "", "GET /s/k", 401, ""},
 				{"", "", "GET /s/none?wait=true", 401, ""},
 				{"", "", "PUT /s/k 1", 401, ""},
+				{"", "", "DELETE /s/k", 401, ""},
 				{"", "", "PUT /side 1", 201, ""},
 				{root, "", "GET /s/k", 200, "secret"},
 			},
