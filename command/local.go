@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -118,6 +119,7 @@ func (c *localCluster) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	ended := make([]error, len(c.clients))
+	var split error
 	out := log.New(c.out, "", 0) // keeps the members' lines apart
 	var members sync.WaitGroup
 	for i := range c.clients {
@@ -128,9 +130,14 @@ func (c *localCluster) run(ctx context.Context) error {
 			}
 		})
 	}
-	members.Go(func() { c.announce(ctx, out) })
+	members.Go(func() {
+		split = c.announce(ctx, out)
+		if split != nil {
+			cancel()
+		}
+	})
 	members.Wait()
-	return errors.Join(ended...)
+	return errors.Join(append(ended, split)...)
 }
 
 // checkPorts refuses addresses that are taken. Another cluster there would answer for this one, and
@@ -150,22 +157,38 @@ func (c *localCluster) checkPorts() error {
 }
 
 // announce waits until all members serve, and says where to connect and what to try.
-func (c *localCluster) announce(ctx context.Context, out *log.Logger) {
-	for _, client := range c.clients {
-		for !isHealthy(ctx, "http://"+client) {
+func (c *localCluster) announce(ctx context.Context, out *log.Logger) error {
+	for i, client := range c.clients {
+		for fetch(ctx, "http://"+client+"/health").Code != http.StatusOK {
 			if !wait.Sleep(ctx, 50*time.Millisecond) {
-				return
+				return nil
 			}
+		}
+		if err := c.checkSize(ctx, i); err != nil {
+			return err
 		}
 	}
 	out.Printf("the data is in %s; Ctrl-C stops the members\nready: clients connect to http://%s; try: curl http://%s/v2/keys/greeting -XPUT -d value=hello",
 		c.dir, strings.Join(c.clients, ", http://"), c.clients[0])
+	return nil
 }
 
-// isHealthy reports whether a member has a leader.
-func isHealthy(ctx context.Context, url string) bool {
-	got, _ := endpoint.Call(ctx, endpoint.NewClient(endpoint.Options{}), http.MethodGet, url+"/health", nil)
-	return got.Code == http.StatusOK
+// checkSize fails if a member's data belongs to a smaller cluster. The additional members would
+// form a cluster of their own.
+func (c *localCluster) checkSize(ctx context.Context, i int) error {
+	var members []struct{}
+	err := json.Unmarshal(fetch(ctx, "http://"+c.peers[i]+"/members").Body, &members)
+	if err != nil || len(members) >= len(c.peers) {
+		return nil // run reports a member that has stopped responding
+	}
+	return fmt.Errorf("%s holds a cluster of %d, not of %d: give the earlier --clients and --peers, or another --dir",
+		c.dir, len(members), len(c.peers))
+}
+
+// fetch returns a member's response, which is empty after a failure.
+func fetch(ctx context.Context, url string) endpoint.Answer {
+	got, _ := endpoint.Call(ctx, endpoint.NewClient(endpoint.Options{}), http.MethodGet, url, nil)
+	return got
 }
 
 // member runs one member to its end. It is asked to stop when ctx ends.

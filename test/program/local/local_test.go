@@ -131,3 +131,19 @@ func TestAnotherServerDoesNotAnswerForTheCluster(t *testing.T) {
 		t.Errorf("%v: %s", err, out)
 	}
 }
+
+func TestMoreMembersThanTheDataHas(t *testing.T) {
+	dir := t.TempDir()
+	local := func(clients, peers string) *server.Server {
+		cmd := exec.Command(server.Build(t), "local", "--dir", dir, "--clients", clients, "--peers", peers)
+		return server.LaunchCommand(t, "pando local", cmd)
+	}
+	andTwoMore := func(first string) string { return first + "," + server.FreeAddr(t) + "," + server.FreeAddr(t) }
+	client, peer := server.FreeAddr(t), server.FreeAddr(t)
+	single := local(client, peer)
+	single.AwaitLog(t, "ready:")
+	if err := single.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	local(andTwoMore(client), andTwoMore(peer)).Exits(t, 1, "a cluster of 1, not of 3")
+}
