@@ -74,8 +74,12 @@ func (f *flags) reachable(urls []string, who, flagName string) []string {
 	}
 	host, device := ownAddress()
 	if !f.cfg.SelfManaged() {
+		shown := netaddr.Fill(replaced, host)
+		for i, text := range shown {
+			shown[i] = strings.TrimSuffix(text, ":0") // the system has yet to choose that port
+		}
 		f.warn("%s are told to connect to %s, the address of %s, because the URL names every interface; %s sets another",
-			who, strings.Join(netaddr.Fill(replaced, host), ","), device, flagName)
+			who, strings.Join(shown, ","), device, flagName)
 	}
 	return netaddr.Fill(urls, host)
 }

@@ -206,12 +206,30 @@ func (f *configFile) setFlag(key, value *yaml.Node, name string) error {
 		return nil
 	}
 	f.set[name] = given{text, key.Line}
-	if by := f.from[name]; by != "" {
-		f.info("%s:%d: %s is not used: shadowed by %s", f.name, key.Line, key.Value, by)
+	if f.given(name) {
+		f.noteShadowed(fl, key, text)
 		return nil
 	}
 	f.from[name] = source
 	return f.setText(fl, key, text)
+}
+
+// noteShadowed warns if a value of the file loses to a different value. etcd would use the file's.
+func (f *configFile) noteShadowed(winner *flag.Flag, key *yaml.Node, text string) {
+	alone := configFile{flags: newFlags()} // reads the text, so that 1s equals 1000
+	loser := alone.all.Lookup(winner.Name)
+	if loser != nil && alone.setText(loser, key, text) == nil {
+		text = loser.Value.String()
+	}
+	const shadowed = "%s:%d: %s is not used: shadowed by %s"
+	if text == winner.Value.String() {
+		f.info(shadowed, f.name, key.Line, key.Value, f.from[winner.Name])
+		return
+	}
+	f.warn(shadowed+", which has another value. etcd would use the file's value", f.name, key.Line, key.Value, f.from[winner.Name])
+	if winner.Name == "data-dir" {
+		f.shadowedDataDir = text
+	}
 }
 
 func (f *configFile) setText(fl *flag.Flag, key *yaml.Node, text string) error {

@@ -35,6 +35,8 @@ type flags struct {
 	empty   []string // variables
 
 	packaged map[string]string // flag → the default that the image or the unit brings
+	// shadowedDataDir is the data-dir of the configuration file, if a flag or a variable overrides it.
+	shadowedDataDir string
 
 	cfg Config // has the values that need no conversion
 
@@ -267,7 +269,7 @@ func (f *flags) parse(args, environ []string) error {
 	if err := f.parseFile(); err != nil {
 		return err
 	}
-	return f.packagedDataDir()
+	return f.chooseDataDir()
 }
 
 // oneWord joins a flag and its value by = where they came as one word with a blank in it, as in the list of arguments of a

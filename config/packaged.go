@@ -2,12 +2,8 @@ package config
 
 import (
 	"net/url"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
-
-	"pando/internal/host/datadir"
 )
 
 // packagedPrefix begins the variables in which the container image and the systemd unit bring their
@@ -39,46 +35,6 @@ func (f *flags) usePackaged(name string) (bool, error) {
 		return false, refuse("invalid value for %s: %v", f.from[name], err)
 	}
 	return true, nil
-}
-
-// packagedDataDir applies the default of --data-dir. It never leaves behind a member that an earlier
-// release has put there in spite of the user's setting.
-func (f *flags) packagedDataDir() error {
-	packaged := f.packaged["data-dir"]
-	switch {
-	case !f.newlyOutranks("data-dir"):
-		_, err := f.usePackaged("data-dir")
-		return err
-	case !holdsData(packaged) || sameFile(packaged, f.dataDir):
-		return nil
-	case holdsData(f.dataDir) && !exists(datadir.InMember(packaged)+datadir.KeptSuffix): // else etcd's data was copied over
-		return refuse("two directories hold data: %[1]s, which %[2]s names, and %[3]s, which Pando up to 1.1.0 used "+
-			"in spite of that setting. `pando inspect DIR` shows what each has. "+
-			"Choose one with PANDO_DATA_DIR=%[1]s or PANDO_DATA_DIR=%[3]s", f.dataDir, f.from["data-dir"], packaged)
-	}
-	f.warn("%[2]s is not used: this member's data is in %[3]s, which Pando up to 1.1.0 used "+
-		"in spite of that setting. Set PANDO_DATA_DIR=%[3]s, or stop the member and move everything from there to an empty %[1]s",
-		f.dataDir, f.from["data-dir"], packaged)
-	f.dataDir = packaged
-	return nil
-}
-
-// holdsData reports whether a server would go on with something in the directory. A volume may have
-// the user's certificates in pki, or --wal-dir in wal, so those names alone do not count.
-func holdsData(dir string) bool {
-	return slices.ContainsFunc([]string{
-		datadir.InMember(dir, datadir.WAL), datadir.InMember(dir, datadir.Snap), datadir.InMember(dir) + datadir.KeptSuffix,
-		filepath.Join(dir, datadir.Snap), filepath.Join(dir, datadir.Proxy, datadir.ProxyMembers), filepath.Join(dir, datadir.PendingBackup),
-	}, exists)
-}
-
-func sameFile(a, b string) bool {
-	first, err := os.Stat(a)
-	if err != nil {
-		return false
-	}
-	second, err := os.Stat(b)
-	return err == nil && os.SameFile(first, second)
 }
 
 // dropPlainURLs lets a self-managed member start with http URLs that the image used to outrank. It

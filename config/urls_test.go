@@ -147,3 +147,10 @@ func TestMembersOnOneMachine(t *testing.T) {
 		t.Errorf("warnings %q", warnings(c))
 	}
 }
+
+func TestNoWarningNamesPortZero(t *testing.T) {
+	got := warnings(must(t, nil, "--listen-client-urls=http://0.0.0.0:0"))
+	if !strings.Contains(got, "told to connect") || strings.Contains(got, ":0,") {
+		t.Error(got)
+	}
+}

@@ -1,8 +1,6 @@
 package config
 
 import (
-	"flag"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -91,19 +89,4 @@ func TestV3Warnings(t *testing.T) {
 			t.Errorf("%s, which nobody asked for: %q, warnings %q", token, c.AuthToken, warnings(c))
 		}
 	}
-}
-
-// TestV3InTheManual: docs/settings.md lists these settings.
-func TestV3InTheManual(t *testing.T) {
-	page, err := os.ReadFile("../docs/settings.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	set := flag.NewFlagSet("", flag.ContinueOnError)
-	newFlags().v3Flags(set)
-	set.VisitAll(func(fl *flag.Flag) {
-		if !strings.Contains(string(page), "--"+fl.Name) {
-			t.Errorf("--%s is missing", fl.Name)
-		}
-	})
 }

@@ -1,0 +1,91 @@
+package config
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"pando/internal/host/datadir"
+)
+
+// chooseDataDir decides between the data directories that different sources name.
+func (f *flags) chooseDataDir() error {
+	if err := f.packagedDataDir(); err != nil {
+		return err
+	}
+	// etcd ignores flags and variables if it has a configuration file, so its data is in the file's directory.
+	if f.shadowedDataDir != "" && abandons(f.shadowedDataDir, f.dataDir) {
+		return refuse("%[1]s names the data directory %[2]s, which holds data or cannot be read, but %[3]s overrides "+
+			"it with %[4]s. etcd would use %[2]s. `pando inspect DIR` shows what each has. "+
+			"Remove either %[3]s or the file's data-dir", f.value("config-file"), f.shadowedDataDir, f.from["data-dir"], f.dataDir)
+	}
+	return nil
+}
+
+// packagedDataDir applies the default of --data-dir. It never leaves behind a member that an earlier
+// release has put there in spite of the user's setting.
+func (f *flags) packagedDataDir() error {
+	packaged := f.packaged["data-dir"]
+	switch {
+	case !f.newlyOutranks("data-dir"):
+		_, err := f.usePackaged("data-dir")
+		return err
+	case !holdsData(packaged) || sameFile(packaged, f.dataDir):
+		return nil
+	case abandons(f.dataDir, packaged),
+		holdsData(f.dataDir) && !exists(datadir.InMember(packaged)+datadir.KeptSuffix): // else etcd's data was copied over
+		return refuse("two directories hold data, or cannot be read: %[1]s, which %[2]s names, and %[3]s, which is the "+
+			"default here. `pando inspect DIR` shows what each has. "+
+			"Choose one with PANDO_DATA_DIR=%[1]s or PANDO_DATA_DIR=%[3]s", f.dataDir, f.from["data-dir"], packaged)
+	}
+	f.warn("%[2]s is not used: this member's data is in %[3]s, which Pando up to 1.1.0 used "+
+		"in spite of that setting. Set PANDO_DATA_DIR=%[3]s, or stop the member and move everything from there to an empty %[1]s",
+		f.dataDir, f.from["data-dir"], packaged)
+	f.dataDir = packaged
+	return nil
+}
+
+// abandons reports whether a start in the directory chosen may leave the real data behind in other.
+// A member that Pando already runs in chosen continues.
+func abandons(other, chosen string) bool {
+	if fullPath(other) == fullPath(chosen) || sameFile(other, chosen) {
+		return false
+	}
+	// No server can start in an unreadable directory, but any user may run `pando health`.
+	return (holdsData(other) || isUnreadable(other)) && !usedByPando(chosen) && !isUnreadable(chosen)
+}
+
+func isUnreadable(dir string) bool {
+	_, err := os.Lstat(datadir.InMember(dir, datadir.Snap))
+	return errors.Is(err, fs.ErrPermission)
+}
+
+// usedByPando reports whether a data directory has a file that no member of etcd writes.
+func usedByPando(dir string) bool {
+	return datadir.IsSelfManaged(dir) || slices.ContainsFunc([]string{
+		datadir.InMember(dir, datadir.Founding), datadir.InMember(dir, datadir.Past), datadir.InMember(dir, datadir.Audit),
+		datadir.InMember(dir, datadir.WALNote), datadir.InMember(dir) + datadir.KeptSuffix,
+		filepath.Join(dir, datadir.PendingBackup), filepath.Join(dir, datadir.SetAside),
+		filepath.Join(dir, datadir.Proxy, datadir.ProxyMembers),
+	}, exists)
+}
+
+// holdsData reports whether a server would go on with something in the directory. A volume may have
+// the user's certificates in pki, or --wal-dir in wal, so those names alone do not count.
+func holdsData(dir string) bool {
+	return slices.ContainsFunc([]string{
+		datadir.InMember(dir, datadir.WAL), datadir.InMember(dir, datadir.Snap), datadir.InMember(dir) + datadir.KeptSuffix,
+		filepath.Join(dir, datadir.Snap), filepath.Join(dir, datadir.Proxy, datadir.ProxyMembers), filepath.Join(dir, datadir.PendingBackup),
+	}, exists)
+}
+
+func sameFile(a, b string) bool {
+	first, err := os.Stat(a)
+	if err != nil {
+		return false
+	}
+	second, err := os.Stat(b)
+	return err == nil && os.SameFile(first, second)
+}
