@@ -40,8 +40,8 @@ func newS3(l location) (*s3, error) {
 	if err := s3utils.CheckValidBucketName(l.bucket); err != nil {
 		return nil, fmt.Errorf("%w: %w", errURL, err)
 	}
-	endpoint, err := parseEndpoint(cmp.Or(l.parameters.Get("endpoint"),
-		variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"), "s3.amazonaws.com"))
+	given := cmp.Or(l.parameters.Get("endpoint"), variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"))
+	endpoint, err := parseEndpoint(cmp.Or(given, "s3.amazonaws.com"))
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +62,14 @@ func newS3(l location) (*s3, error) {
 	}
 	options.MaxRetries = partAttempts
 	s.multipart, err = minio.New(endpoint.Host, &options)
-	return s, err
+	if err != nil {
+		return nil, err
+	}
+	// By default the library turns each name of AWS into a dual-stack name, which bypasses private endpoints.
+	dualStack := given == "" || strings.Contains(endpoint.Host, "dualstack")
+	s.client.SetS3EnableDualstack(dualStack)
+	s.multipart.SetS3EnableDualstack(dualStack)
+	return s, nil
 }
 
 // addressings are the values of that parameter. Without it, the library chooses by the endpoint.
