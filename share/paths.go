@@ -95,7 +95,7 @@ func invalidInV2(key, value string) string {
 	case strings.Count(key, "/") > store.MaxElements:
 		return fmt.Sprintf("%.100s... has more than %d elements, which v2 programs cannot name", key, store.MaxElements)
 	case !utf8.ValidString(value):
-		return fmt.Sprintf("the value of %.100s is not UTF-8, and v2 programs could not read it", key)
+		return fmt.Sprintf("the value of %.100s is not UTF-8, which the JSON of /v2/keys cannot show", key)
 	}
 	return ""
 }
