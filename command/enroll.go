@@ -134,9 +134,12 @@ const envHelp = `Usage: eval "$(pando env [flags])"
 
 Prints the variables with which pando and etcdctl talk to the member on this machine as root.
 The member has to be one that was started with --init or --join. Pando's own clients usually
-find it without them.
+find it without them. Variables that would select another cluster are emptied.
 
 `
+
+// overridingVariables would send a client to another cluster in spite of ETCDCTL_ENDPOINTS.
+var overridingVariables = []string{"PANDO_ENDPOINTS", "PANDO_ENDPOINT", "ETCDCTL_DISCOVERY_SRV"}
 
 // runEnv is `pando env`.
 func runEnv(p *program, args []string) int {
@@ -162,6 +165,12 @@ func runEnv(p *program, args []string) int {
 		} {
 			variables["ETCDCTL_"+v[0]] = v[1]
 			lines = append(lines, "export ETCDCTL_"+v[0]+"="+quote(v[1]))
+		}
+		for _, name := range overridingVariables {
+			if os.Getenv(name) != "" {
+				variables[name] = "" // clients ignore an empty variable
+				lines = append(lines, "export "+name+"=")
+			}
 		}
 		return p.format.Println(p.out, variables, strings.Join(lines, "\n"))
 	})
