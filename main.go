@@ -1,4 +1,4 @@
-//go:build linux
+//go:build linux || darwin || freebsd
 
 // Pando serves etcd's v2 HTTP/JSON API: one tree, many trunks.
 package main

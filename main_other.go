@@ -1,4 +1,4 @@
-//go:build !linux
+//go:build !linux && !darwin && !freebsd
 
 package main
 
@@ -9,7 +9,7 @@ import (
 
 // main imports nothing of Pando, so that other systems get advice instead of compiler errors.
 func main() {
-	fmt.Fprintln(os.Stderr, "Pando runs only on Linux. Use the container: "+
+	fmt.Fprintln(os.Stderr, "Pando needs Linux, macOS or FreeBSD. On Windows, use WSL. Or use the container: "+
 		"docker build -t pando . && docker run -p 127.0.0.1:2379:2379 pando")
 	os.Exit(1)
 }

@@ -27,6 +27,7 @@ import (
 	"pando/config"
 	"pando/internal/cli/output"
 	"pando/internal/endpoint"
+	"pando/internal/host/system"
 	"pando/internal/host/wait"
 )
 
@@ -206,8 +207,9 @@ func (c *localCluster) member(ctx context.Context, self string, i int, out *log.
 	}, c.extra...)...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	// Ctrl-C reaches the whole group of a terminal; the members are told by us, once,
-	// or by the system when we are killed. That watches the thread that starts them.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
+	// or by Linux when we are killed. That watches the thread that starts them.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	system.SignalOrphan(cmd, syscall.SIGTERM)
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	output, err := cmd.StdoutPipe()

@@ -167,7 +167,7 @@ func CheckFDLimit(asked int) (connections int, err error) {
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
 		return 0, refuse("cannot read the file descriptor limit: %v", err)
 	}
-	connections, err = connectionsWithin(limit.Cur)
+	connections, err = connectionsWithin(uint64(limit.Cur)) // signed on FreeBSD
 	if asked > 0 {
 		connections = min(connections, asked)
 	}

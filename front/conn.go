@@ -111,7 +111,9 @@ func (c *conn) serve() {
 		c.limitIdle()
 	}
 	next := nextRequest
-	if c.slot != (slot{}) && c.filled == 0 {
+	if c.server.poller == nil {
+		next = c.readProtocol()
+	} else if c.slot != (slot{}) && c.filled == 0 {
 		next = c.readReady()
 	}
 	c.goOn(next)

@@ -25,7 +25,9 @@
 //	parked.go     the response: what it writes, and when
 //	parking.go    parks a connection, and goes on with it when it is woken or its client does something
 //	workers.go    a few goroutines that write to parked connections that were woken
-//	poller.go     epoll: reports when the client of a parked connection sends something, or goes away
+//	poller.go     reports when the client of a parked connection sends something, or goes away
+//	epoll.go      the poller's system calls
+//	portable.go   other systems have no poller, so net/http serves all their connections
 //
 // A connection without a request for some seconds is parked as well, without a response.
 //

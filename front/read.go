@@ -59,6 +59,17 @@ func (c *conn) readReady() nextStep {
 	return closeConn
 }
 
+// readProtocol is all that a server without a poller reads. The receiver of the connection needs
+// these bytes to tell HTTP/2, which begins with PRI, from HTTP/1.
+func (c *conn) readProtocol() nextStep {
+	for c.filled < len("PRI") {
+		if err := c.readMoreHead(); err != nil {
+			return c.afterReadError(err)
+		}
+	}
+	return toNetHTTP
+}
+
 // readRequest reads one plain request. used is its length in the buffer.
 func (c *conn) readRequest(x *exchange) (next nextStep, used int) {
 	head := -1

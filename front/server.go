@@ -108,11 +108,12 @@ func New(h http.Handler, o Options) *Server {
 	s.parkedWorkers = workers{server: s}
 	s.heldWorkers = workers{server: s, backlog: heldPerWorker}
 	var err error
-	if s.poller, err = newPoller(); err != nil {
-		o.Logger.Warn("epoll unavailable: net/http serves all requests, which takes more memory and time", zap.Error(err))
-	} else {
+	s.poller, err = newPoller()
+	if err == nil {
 		s.wg.Go(func() { s.poller.run(s.options.Held) })
 		s.wg.Go(s.closeIdleConns)
+	} else if !errors.Is(err, errors.ErrUnsupported) {
+		o.Logger.Warn("epoll unavailable: net/http serves all requests, which takes more memory and time", zap.Error(err))
 	}
 	return s
 }
@@ -160,7 +161,7 @@ func (s *Server) addListener(l net.Listener) bool {
 // accept serves a connection, or hands it over to net/http at once.
 func (s *Server) accept(c net.Conn) {
 	ours, ok := c.(Conn)
-	if !ok || s.poller == nil || ours.Refused() {
+	if !ok || ours.Refused() {
 		s.netHTTP.HandOver(c)
 		return
 	}

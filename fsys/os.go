@@ -2,7 +2,6 @@ package fsys
 
 import (
 	"errors"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -40,21 +39,12 @@ func (osFS) SyncDir(dir string) error {
 
 type osFile struct{ *os.File }
 
-func (f osFile) Datasync() error {
-	return f.control("fdatasync", func(fd int) error { return unix.Fdatasync(fd) })
-}
-
-func (f osFile) Forget() error {
-	return f.control("fadvise", func(fd int) error { return unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED) })
-}
-
 // Lock takes a flock, as etcd 2.3 does, and an open-file-description lock, as etcd 3.x does. The kernel keeps the two
 // kinds apart, so each keeps out a server that knows only the other. The second needs a file that is open for writing.
 func (f osFile) Lock() error {
 	err := f.control("flock", func(fd int) error { return unix.Flock(fd, unix.LOCK_EX|unix.LOCK_NB) })
 	if err == nil {
-		whole := unix.Flock_t{Type: unix.F_WRLCK, Whence: io.SeekStart}
-		err = f.control("lock", func(fd int) error { return unix.FcntlFlock(uintptr(fd), unix.F_OFD_SETLK, &whole) })
+		err = f.lockDescription()
 	}
 	if errors.Is(err, unix.EWOULDBLOCK) || errors.Is(err, unix.EACCES) {
 		return &fs.PathError{Op: "lock", Path: f.Name(), Err: ErrLocked}

@@ -1,7 +1,6 @@
 package fsys
 
 import (
-	"cmp"
 	"errors"
 	"syscall"
 
@@ -22,11 +21,12 @@ func Free(dir string) (int64, error) {
 }
 
 func freeOf(fs *unix.Statfs_t) int64 {
-	unit := uint64(cmp.Or(fs.Frsize, fs.Bsize)) // Bsize is the best size of a write, and may be larger
-	if fs.Blocks == 0 && fs.Bavail == 0 || unit == 0 || fs.Bavail > unlimited/unit {
+	unit := blockSize(fs)
+	available := uint64(max(fs.Bavail, 0)) // negative on FreeBSD if root has used its reserve
+	if (fs.Blocks == 0 && available == 0) || unit == 0 || available > unlimited/unit {
 		return unlimited
 	}
-	return int64(fs.Bavail * unit)
+	return int64(available * unit)
 }
 
 // NoRoom reports whether a call failed for want of room and nothing else: the disk is full, a quota is used up, or files

@@ -1,6 +1,7 @@
 package process
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"os"
@@ -8,11 +9,14 @@ import (
 	"runtime"
 	"runtime/debug"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 
 	"github.com/prometheus/procfs"
 	"go.uber.org/zap"
+
+	"pando/internal/host/system"
 )
 
 // Limits are what this process may use of the machine.
@@ -26,6 +30,7 @@ type Limits struct {
 // ReadLimits reads the limits of this process. What cannot be read limits nothing.
 func ReadLimits() Limits {
 	l := readLimits("/", runtime.NumCPU())
+	l.Memory = cmp.Or(l.Memory, memoryBySysctl())
 	// ulimit -d also counts what is mapped and not in use: the runtime's tables, and holes in the heap.
 	var data syscall.Rlimit
 	err := syscall.Getrlimit(syscall.RLIMIT_DATA, &data)
@@ -144,8 +149,15 @@ func number(dir, file string) (int64, bool) {
 	return n, err == nil
 }
 
-// Report says so in the log if this process may use less than the machine has.
+// Report says so in the log if this process may use less than the machine has, or if this build
+// is not meant for production.
 func (l Limits) Report(log *zap.Logger) {
+	if system.Portable {
+		log.Info("this portable build is meant for development; use the Linux build in production")
+	}
+	if strconv.IntSize < 64 {
+		log.Warn("Pando is not tested on 32-bit systems, and may run out of address space; use a 64-bit system")
+	}
 	if l.processorsLimited() {
 		log.Info(fmt.Sprintf("this process may use %.3g of %d processors", l.Processors, l.Machine), zap.Int("GOMAXPROCS", runtime.GOMAXPROCS(0)))
 	}

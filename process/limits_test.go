@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// system is a machine as /proc and /sys show it to a process: files by name, below a folder of the test's.
-type system map[string]string
+// machineFiles is a machine as /proc and /sys show it to a process: files by name, below a folder of the test's.
+type machineFiles map[string]string
 
 const (
 	twoProcessors = "cpu  1 1 1 1 1 1 1 1 1 1\ncpu0 1 1 1 1 1 1 1 1 1 1\ncpu1 1 1 1 1 1 1 1 1 1 1\nbtime 1\n"
@@ -19,10 +19,10 @@ const (
 		"32 30 0:28 / /sys/fs/cgroup/memory rw - cgroup cgroup rw,memory\n"
 )
 
-func (s system) write(t *testing.T) string {
+func (s machineFiles) write(t *testing.T) string {
 	t.Helper()
 	root := t.TempDir()
-	all := system{"proc/stat": twoProcessors, "proc/meminfo": oneGiB, "proc/7/stat": ""}
+	all := machineFiles{"proc/stat": twoProcessors, "proc/meminfo": oneGiB, "proc/7/stat": ""}
 	for name, text := range s {
 		all[name] = text
 	}
@@ -44,41 +44,41 @@ func (s system) write(t *testing.T) string {
 func TestReadLimits(t *testing.T) {
 	const mib = 1 << 20
 	for name, c := range map[string]struct {
-		files      system
+		files      machineFiles
 		allowed    int
 		processors float64
 		memory     int64 // MiB
 		limited    bool  // in memory
 	}{
 		"no control groups": {nil, 2, 2, 1024, false},
-		"docker, version 2": {system{
+		"docker, version 2": {machineFiles{
 			"proc/7/cgroup": "0::/\n", "proc/7/mountinfo": cgroup2Mount,
 			"sys/fs/cgroup/cpu.max": "100000 100000\n", "sys/fs/cgroup/memory.max": "67108864\n",
 		}, 2, 1, 64, true},
-		"version 2 without limits": {system{
+		"version 2 without limits": {machineFiles{
 			"proc/7/cgroup": "0::/user.slice\n", "proc/7/mountinfo": cgroup2Mount,
 			"sys/fs/cgroup/user.slice/cpu.max": "max 100000\n", "sys/fs/cgroup/user.slice/memory.max": "max\n",
 		}, 2, 2, 1024, false},
-		"systemd: CPUQuota= of the slice, MemoryHigh= of the service": {system{
+		"systemd: CPUQuota= of the slice, MemoryHigh= of the service": {machineFiles{
 			"proc/7/cgroup": "0::/system.slice/pando.service\n", "proc/7/mountinfo": cgroup2Mount,
 			"sys/fs/cgroup/system.slice/cpu.max":                   "150000 100000\n",
 			"sys/fs/cgroup/system.slice/pando.service/cpu.max":     "max 100000\n",
 			"sys/fs/cgroup/system.slice/pando.service/memory.max":  "max\n",
 			"sys/fs/cgroup/system.slice/pando.service/memory.high": "268435456\n",
 		}, 2, 1.5, 256, true},
-		"docker, version 1, in its own namespace": {system{
+		"docker, version 1, in its own namespace": {machineFiles{
 			"proc/7/cgroup": "4:memory:/\n2:cpu,cpuacct:/\n", "proc/7/mountinfo": cgroup1Mounts,
 			"sys/fs/cgroup/cpu,cpuacct/cpu.cfs_quota_us": "50000\n", "sys/fs/cgroup/cpu,cpuacct/cpu.cfs_period_us": "100000\n",
 			"sys/fs/cgroup/memory/memory.limit_in_bytes": "134217728\n",
 		}, 2, 0.5, 128, true},
-		"docker, version 1, which sees the host's path": {system{
+		"docker, version 1, which sees the host's path": {machineFiles{
 			"proc/7/cgroup": "4:memory:/docker/abc\n2:cpu,cpuacct:/docker/abc\n0::/\n",
 			"proc/7/mountinfo": strings.ReplaceAll(cgroup1Mounts, " / /sys", " /docker/abc /sys") +
 				strings.ReplaceAll(cgroup2Mount, "/sys/fs/cgroup", "/sys/fs/cgroup/unified"),
 			"sys/fs/cgroup/cpu,cpuacct/cpu.cfs_quota_us": "100000\n", "sys/fs/cgroup/cpu,cpuacct/cpu.cfs_period_us": "100000\n",
 			"sys/fs/cgroup/memory/memory.limit_in_bytes": "100000000\n",
 		}, 2, 1, 95, true},
-		"version 1 without limits": {system{
+		"version 1 without limits": {machineFiles{
 			"proc/7/cgroup": "4:memory:/\n2:cpu,cpuacct:/\n", "proc/7/mountinfo": cgroup1Mounts,
 			"sys/fs/cgroup/cpu,cpuacct/cpu.cfs_quota_us": "-1\n", "sys/fs/cgroup/cpu,cpuacct/cpu.cfs_period_us": "100000\n",
 			"sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712\n",

@@ -8,9 +8,6 @@ import (
 	"os"
 	"sync"
 	"syscall"
-	"unsafe"
-
-	"golang.org/x/sys/unix"
 )
 
 // maxDirect bounds what is written directly, in bytes: copying it takes microseconds.
@@ -118,27 +115,6 @@ func (c *Conn) Write(p []byte) (int, error) {
 		return n, c.failure("write", err, failed)
 	}
 	return n, nil
-}
-
-// receive and send are read and write for sockets, which take a little less: the system need not find out what the file is.
-func receive(fd uintptr, p []byte) (int, syscall.Errno) { return call(unix.SYS_RECVFROM, fd, p, 0) }
-
-func send(fd uintptr, p []byte) (int, syscall.Errno) {
-	return call(unix.SYS_SENDTO, fd, p, unix.MSG_NOSIGNAL)
-}
-
-// call reads into p or writes from it, which is not empty.
-func call(number, fd uintptr, p []byte, flags uintptr) (int, syscall.Errno) {
-	for {
-		n, _, failed := syscall.RawSyscall6(number, fd, uintptr(unsafe.Pointer(&p[0])), uintptr(len(p)), flags, 0, 0)
-		switch failed {
-		case 0:
-			return int(n), 0
-		case syscall.EINTR:
-		default:
-			return 0, failed
-		}
-	}
 }
 
 // failure is the error that net.TCPConn would have returned.

@@ -1,11 +1,6 @@
 package socket
 
-import (
-	"syscall"
-	"time"
-
-	"golang.org/x/sys/unix"
-)
+import "syscall"
 
 // ReadNow reads what has come on a socket that does not block, and waits for nothing: the error is EAGAIN then. 0 bytes without
 // an error are the end.
@@ -51,25 +46,4 @@ func (c *Conn) WriteNow(p []byte) (int, error) {
 		return n, c.failure("write", err, failed)
 	}
 	return n, nil
-}
-
-// LimitUnsent has the system take no more than n bytes beyond what is on the way to the other end, so that what waits does so
-// here, where it can be seen. A system that does not know how takes what it takes.
-func (c *Conn) LimitUnsent(n int) {
-	_ = c.raw.Control(func(fd uintptr) { _ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, n) })
-}
-
-// LimitUnanswered ends the connection when the system at its other end has left something unanswered for so long, or has had no
-// room for more: it fails then with ETIMEDOUT, after a quarter of an hour otherwise. The limit counts in milliseconds.
-func (c *Conn) LimitUnanswered(d time.Duration) {
-	_ = c.raw.Control(func(fd uintptr) {
-		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(d.Milliseconds()))
-	})
-}
-
-// Unacknowledged returns how many written bytes the other end has not acknowledged yet, or 0 if the
-// system does not say.
-func (c *Conn) Unacknowledged() (n int) {
-	_ = c.raw.Control(func(fd uintptr) { n, _ = unix.IoctlGetInt(int(fd), unix.SIOCOUTQ) })
-	return n
 }

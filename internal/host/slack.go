@@ -1,10 +1,9 @@
 package host
 
 import (
-	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"pando/internal/host/system"
 )
 
 // timerSlack is how late the kernel may wake a thread that sleeps. Its default is 50 µs.
@@ -14,6 +13,4 @@ const timerSlack = time.Millisecond
 // call is under way, and so wakes up many times during each sync of the log.
 //
 // In a build with cgo it does nothing, which costs only CPU time.
-func RelaxTimers() {
-	_, _, _ = syscall.AllThreadsSyscall(syscall.SYS_PRCTL, unix.PR_SET_TIMERSLACK, uintptr(timerSlack), 0)
-}
+func RelaxTimers() { system.SetTimerSlack(timerSlack) }

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"golang.org/x/sys/unix"
+	"pando/internal/host/system"
 )
 
 // Held is a directory that is held open, which shows whether its path still leads to it. A list of
@@ -25,8 +25,8 @@ type Held struct {
 // Hold opens a directory or, if that is missing, its nearest parent. Close has to follow.
 func Hold(path string) *Held {
 	existing, device := nearest(path)
-	file, _ := os.OpenFile(existing, unix.O_PATH, 0) // this needs no right to the directory itself
-	return &Held{file, path, placeOf(file), device}
+	file, _ := os.OpenFile(existing, system.OpenPath, 0)
+	return &Held{file, path, system.PathOf(file), device}
 }
 
 // Check returns nil while the directory is in its place. Otherwise the error is ErrHidden, another
@@ -41,7 +41,7 @@ func (h *Held) Check() error {
 	if err == nil && device == h.device && isAt(h.Name()) {
 		return nil
 	}
-	switch now := placeOf(h.File); {
+	switch now := system.PathOf(h.File); {
 	case err != nil || held.Sys().(*syscall.Stat_t).Nlink == 0 || strings.HasSuffix(now, " (deleted)"):
 		return fs.ErrNotExist
 	case now != "" && now == h.place && (device != h.device || !isAt(now)):
@@ -57,15 +57,10 @@ func (h *Held) Remounted() bool {
 	return device != h.device || errors.Is(h.Check(), ErrHidden)
 }
 
-func placeOf(file *os.File) string {
-	place, _ := os.Readlink(fmt.Sprint("/proc/self/fd/", file.Fd()))
-	return place
-}
-
 // nearest returns the longest part of a path that exists, and its device.
 func nearest(path string) (existing string, device uint64) {
 	if info, err := os.Stat(path); err == nil {
-		return path, info.Sys().(*syscall.Stat_t).Dev
+		return path, uint64(info.Sys().(*syscall.Stat_t).Dev)
 	}
 	if parent := filepath.Dir(path); parent != path {
 		return nearest(parent)

@@ -6,9 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"pando/fsys"
+	"pando/internal/host/system"
 )
 
 const (
@@ -106,17 +105,12 @@ func (m *Margin) extend(size, want int64) tail {
 		return tail{}
 	}
 	size = min(size, info.Size()) // the caller may have measured the file that this one replaces
-	end := tail{inPlace: true, private: neverShares(m.path)}
+	end := tail{inPlace: true, private: system.NeverSharesBlocks(m.path)}
 	if occupied(f) < size+want {
 		end.refused = fsys.NoRoom(allocate(f, size, want+spareStep))
 	}
 	end.bytes = max(0, occupied(f)-size)
 	return end
-}
-
-func neverShares(path string) bool {
-	var fs unix.Statfs_t
-	return unix.Statfs(path, &fs) == nil && (fs.Type == unix.EXT4_SUPER_MAGIC || fs.Type == unix.TMPFS_MAGIC)
 }
 
 // Spend frees the reserve for a write that has found no room. It is not taken again before write

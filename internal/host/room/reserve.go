@@ -6,9 +6,8 @@ import (
 	"os"
 	"syscall"
 
-	"golang.org/x/sys/unix"
-
 	"pando/fsys"
+	"pando/internal/host/system"
 )
 
 // Reserve is room that its owner frees when a write finds the disk full. It is a file without a
@@ -74,13 +73,9 @@ type descriptor interface{ Fd() uintptr }
 func allocate(f fsys.File, offset, length int64) error {
 	d, ok := f.(descriptor)
 	if !ok {
-		return unix.EOPNOTSUPP
+		return syscall.EOPNOTSUPP
 	}
-	for {
-		if err := unix.Fallocate(int(d.Fd()), 0, offset, length); err != unix.EINTR {
-			return os.NewSyscallError("fallocate", err)
-		}
-	}
+	return system.Allocate(d.Fd(), offset, length)
 }
 
 // occupied is how many bytes of the disk a file has, or 0 if that is unknown.
