@@ -20,7 +20,7 @@ import (
 // for a watch as etcd has them.
 type bookmarks struct {
 	*additions
-	// timer wakes an answer that is parked; nil where a goroutine waits.
+	// timer wakes the response when a bookmark is due. It is nil if the watch has no bookmarks.
 	timer   *time.Timer
 	end     time.Time    // when the answer ends; zero: never
 	beat    time.Time    // when it has been silent for too long; zero: never
@@ -37,7 +37,7 @@ func newBookmarks(led context.Context, a *additions, wake func()) *bookmarks {
 		m.end = now.Add(a.timeout)
 	}
 	m.delayHeartbeat(now)
-	if at := m.due(); wake != nil && !at.IsZero() {
+	if at := m.due(); !at.IsZero() {
 		m.timer = time.AfterFunc(time.Until(at), wake)
 		m.forget = context.AfterFunc(led, wake)
 	}
@@ -66,24 +66,6 @@ func (m *bookmarks) due() time.Time {
 	return m.end
 }
 
-// waitContext returns a context that ends with ctx, or when the next bookmark is due.
-func (m *bookmarks) waitContext(ctx context.Context) (context.Context, context.CancelFunc) {
-	switch {
-	case m == nil:
-		return ctx, func() {}
-	case m.cleared != nil:
-		return context.WithDeadline(ctx, time.Now())
-	case m.due().IsZero():
-		return ctx, func() {}
-	}
-	ctx, cancel := context.WithDeadline(ctx, m.due())
-	forget := context.AfterFunc(m.led, cancel)
-	return ctx, func() {
-		forget()
-		cancel()
-	}
-}
-
 // sendIfDue is called when there is no event up to an index. It sends a bookmark if it is time for one, and reports whether the
 // answer is complete with that.
 func (m *bookmarks) sendIfDue(w http.ResponseWriter, reached uint64) (done bool) {
@@ -108,7 +90,7 @@ func (m *bookmarks) sendIfDue(w http.ResponseWriter, reached uint64) (done bool)
 		}
 		m.delayHeartbeat(now)
 	}
-	if !done && m.timer != nil {
+	if !done {
 		m.timer.Reset(time.Until(m.due()))
 	}
 	return done

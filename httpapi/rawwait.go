@@ -68,13 +68,7 @@ func (k *keyWait) answerParked(w http.ResponseWriter) (done bool) {
 // waitAndAnswer waits in the request's goroutine, for a response that cannot be parked.
 func (k *keyWait) waitAndAnswer(w http.ResponseWriter, r *http.Request, a *additions) {
 	clear(r.Header) // with HTTP/2 it can take much more memory than the client has sent
-	woken := make(chan struct{}, 1)
-	wake := func() {
-		select {
-		case woken <- struct{}{}:
-		default:
-		}
-	}
+	wake, woken := newWaker()
 	k.startTimer(a, wake)
 	for !k.answerIfDue(w, wake) {
 		select {

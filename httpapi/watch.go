@@ -1,8 +1,6 @@
 package httpapi
 
 import (
-	"context"
-	"errors"
 	"net/http"
 	"strings"
 
@@ -10,6 +8,7 @@ import (
 	"pando/eventhistory"
 	"pando/internal/guard/budget"
 	"pando/internal/history/traffic"
+	"pando/internal/host/wait"
 	"pando/internal/ports/ability"
 	"pando/internal/ports/framing"
 	"pando/store"
@@ -23,6 +22,18 @@ func parkerOf(w http.ResponseWriter) ability.ParkingWriter {
 	}
 	parking, _ := w.(ability.ParkingWriter)
 	return parking
+}
+
+// newWaker returns the wake function of a response that cannot be parked. wake never blocks, and
+// woken is never closed.
+func newWaker() (wake func(), woken <-chan struct{}) {
+	pending := make(chan struct{}, 1)
+	return func() {
+		select {
+		case pending <- struct{}{}:
+		default:
+		}
+	}, pending
 }
 
 // watch answers with the next event, or with one after the other: docs/dev/spec/keys.md, section 15. The
@@ -47,8 +58,11 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 	response := &watchResponse{handler: h, cost: cost, path: c.Path, stream: c.Stream, permit: allowed, client: client}
 	parking := parkerOf(w)
 	var wake func()
+	var woken <-chan struct{}
 	if parking != nil {
 		wake = parking.Waker()
+	} else {
+		wake, woken = newWaker()
 	}
 	if a != nil {
 		response.marks = newBookmarks(led, a, wake)
@@ -77,7 +91,7 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 		return nil
 	}
 	defer response.close()
-	response.waitAndWrite(w, r)
+	response.waitAndWrite(w, r, woken)
 	return nil
 }
 
@@ -149,9 +163,9 @@ func (wr *watchResponse) writeEvents(w http.ResponseWriter) (done bool) {
 		}
 		switch {
 		case err != nil && wr.stream:
-			return true
+			return true // the stream ends after a complete line, and the client asks again
 		case err != nil:
-			panic(http.ErrAbortHandler) // as in endWatch
+			panic(http.ErrAbortHandler) // the response must not look complete without its event
 		case e == nil:
 			return wr.marks.sendIfDue(w, reached)
 		}
@@ -174,9 +188,9 @@ func (wr *watchResponse) poll() (e *eventhistory.Event, reached uint64, err erro
 	return wr.watcher.Reached()
 }
 
-// waitAndWrite takes the place of writeEvents for a response that cannot be parked: it waits for the
-// events, in the request's goroutine, until the last one or until the client has gone.
-func (wr *watchResponse) waitAndWrite(w http.ResponseWriter, r *http.Request) {
+// waitAndWrite calls writeEvents in the request's goroutine, for a response that cannot be parked.
+// It returns after the last event, or when the client has gone.
+func (wr *watchResponse) waitAndWrite(w http.ResponseWriter, r *http.Request, woken <-chan struct{}) {
 	flush := http.NewResponseController(w).Flush
 	clear(r.Header)
 	if wr.stream && framing.Chunked(r) {
@@ -184,30 +198,14 @@ func (wr *watchResponse) waitAndWrite(w http.ResponseWriter, r *http.Request) {
 		defer whole.Close()
 		w = whole
 	}
-	for flush() == nil {
-		e, reached, err := wr.next(r.Context())
-		if err != nil || wr.withholds(e) {
-			endWatch(r, wr.stream)
-			return
-		}
-		if e == nil && wr.marks.sendIfDue(w, reached) {
-			return
-		}
-		if e != nil && !wr.marks.skips(e) && (wr.send(w, e) != nil || !wr.stream) {
+	if flush() != nil {
+		return
+	}
+	for !wr.writeEvents(w) {
+		if flush() != nil || !wait.For(r.Context(), woken) {
 			return
 		}
 	}
-}
-
-// next waits for the next event. If it returns none, a bookmark is due.
-func (wr *watchResponse) next(ctx context.Context) (e *eventhistory.Event, reached uint64, err error) {
-	waiting, cancel := wr.marks.waitContext(ctx)
-	defer cancel()
-	e, err = wr.watcher.Next(waiting)
-	if err != nil && errors.Is(err, waiting.Err()) && ctx.Err() == nil {
-		return wr.watcher.Reached()
-	}
-	return e, 0, err
 }
 
 // send writes an event. Some streams get some events twice, as from etcd.
@@ -239,14 +237,4 @@ func sentTwice(e *eventhistory.Event, path string, accepted uint64) bool {
 		return e.Node.Key == path && e.Index() > accepted
 	}
 	return false
-}
-
-// endWatch ends a response that gets no further event. A stream ends after a complete line, and its
-// client asks again. A response for a single event must not look complete without it: the
-// connection is cut, as by a server that stops. A client that has closed its side and still reads
-// gets the end, as from etcd.
-func endWatch(r *http.Request, stream bool) {
-	if !stream && r.Context().Err() == nil {
-		panic(http.ErrAbortHandler)
-	}
 }
