@@ -15,6 +15,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"pando/test/harness/need"
 )
 
 // patience bounds every wait for what should come soon.
@@ -43,6 +45,7 @@ func newRig(t testing.TB, h http.Handler, o Options) *rig {
 // newRigParkingAfter is newRig with another parkAfter.
 func newRigParkingAfter(t testing.TB, h http.Handler, o Options, after time.Duration) *rig {
 	t.Helper()
+	need.Test(t, need.Linux())
 	for _, d := range []*time.Duration{&o.HeaderTimeout, &o.IdleTimeout, &o.BodyTimeout} {
 		if *d == 0 {
 			*d = patience

@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
+	"pando/test/harness/need"
 	testserver "pando/test/harness/server"
 )
 
@@ -23,6 +24,7 @@ func freePort(t *testing.T) string {
 
 // TestSameAddressTwice: URLs that are one address are served together, whatever their order.
 func TestSameAddressTwice(t *testing.T) {
+	need.Test(t, need.Linux())
 	for hosts, want := range map[string]int{
 		"localhost 127.0.0.1": 1, "127.0.0.1 localhost": 1, "127.0.0.1 LOCALHOST 127.0.0.1": 1,
 		"127.0.0.1 0.0.0.0": 1, "0.0.0.0 [::]": 1, "127.0.0.1 [::] localhost": 1, "127.0.0.1 127.0.0.2": 2,

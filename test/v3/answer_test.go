@@ -8,10 +8,13 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"pando/test/harness/need"
 )
 
 // TestAnswerIsBounded: a transaction cannot multiply a value in its answer. It writes all the same.
 func TestAnswerIsBounded(t *testing.T) {
+	need.Test(t, need.Linux())
 	t.Parallel()
 	s := start(t, "")
 	c, ctx := connect(t, s), t.Context()

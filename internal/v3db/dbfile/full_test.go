@@ -12,11 +12,13 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/schema"
 
 	"pando/fsys"
+	"pando/test/harness/need"
 )
 
 // ranApart runs a test in a process of its own, because limitFiles would hit the files of go test.
 // In that process it returns false.
 func ranApart(t *testing.T) bool {
+	need.Test(t, need.Linux())
 	const apart = "PANDO_TEST_APART"
 	if os.Getenv(apart) != "" {
 		return false

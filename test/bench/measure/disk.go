@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"pando/fsys"
 )
 
 // bareSync is what a write has to wait for at least: pwrite of a small record into a file of 8 MiB that is filled with zeros
@@ -14,12 +14,12 @@ import (
 // microseconds.
 func bareSync(dir string, during time.Duration) (p50, p99 float64, err error) {
 	const fileSize, recordSize = 8 << 20, 256
-	f, err := os.Create(filepath.Join(dir, "bare"))
+	f, err := fsys.OS.OpenFile(filepath.Join(dir, "bare"), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return 0, 0, err
 	}
 	defer f.Close()
-	if _, err := f.Write(make([]byte, fileSize)); err != nil {
+	if _, err := f.WriteAt(make([]byte, fileSize), 0); err != nil {
 		return 0, 0, err
 	}
 	if err := f.Sync(); err != nil {
@@ -35,7 +35,7 @@ func bareSync(dir string, during time.Duration) (p50, p99 float64, err error) {
 		if _, err := f.WriteAt(record, int64(len(all)*recordSize%fileSize)); err != nil {
 			return 0, 0, err
 		}
-		if err := unix.Fdatasync(int(f.Fd())); err != nil {
+		if err := f.Datasync(); err != nil {
 			return 0, 0, err
 		}
 		all = append(all, time.Since(began))

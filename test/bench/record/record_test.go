@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"pando/test/harness/need"
 )
 
 func sample(measure, subject string, round int, value float64) Sample {
@@ -95,6 +97,7 @@ func TestAdd(t *testing.T) {
 }
 
 func TestMachine(t *testing.T) {
+	need.Test(t, need.Linux())
 	m, err := ThisMachine("/")
 	if err != nil || m.CPU == "" || m.Cores == 0 || m.Memory < 1<<20 || m.Kernel == "" || m.FileSystem == "" {
 		t.Errorf("%+v, %v", m, err)

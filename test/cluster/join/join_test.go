@@ -20,6 +20,7 @@ import (
 )
 
 func TestThreeMachines(t *testing.T) {
+	need.Test(t, need.Linux())
 	t.Parallel()
 	members := managed.Start(t, 3, "--enable-pprof")
 	a, b, c := members[0], members[1], members[2]

@@ -23,6 +23,7 @@ import (
 
 	"pando/test/harness/cluster/history/clients"
 	"pando/test/harness/hosts"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -76,6 +77,7 @@ type Cluster struct {
 // New prepares a cluster whose members do not run yet.
 func New(t testing.TB, o Options) *Cluster {
 	t.Helper()
+	need.Test(t, need.Linux())
 	c := &Cluster{t: t, options: o}
 	c.network = newNetwork(t, c.owner)
 	for range o.Size {

@@ -7,8 +7,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // network is the peers' network. Every member is known to the others by the address of a listener of ours, which passes
@@ -82,22 +80,6 @@ func (n *network) serve(dialler *net.TCPConn, to int, target string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.conns, c)
-}
-
-// givenUp reports whether the member that opened a connection has closed it already. The kernel accepted it while the way was
-// cut; on a real network the other member would never hear of it.
-func givenUp(c *net.TCPConn) bool {
-	raw, err := c.SyscallConn()
-	if err != nil {
-		return true
-	}
-	closed := true
-	err = raw.Control(func(fd uintptr) {
-		const established = 1 // TCP_ESTABLISHED
-		info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
-		closed = err != nil || info.State != established
-	})
-	return closed || err != nil
 }
 
 func (n *network) add(c *conn, from, to int) bool {

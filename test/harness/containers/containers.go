@@ -20,6 +20,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"pando/internal/host/system"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/timing"
@@ -64,7 +65,8 @@ func rights() need.Lack {
 	if unix.Access("/sys/fs/cgroup/cgroup.procs", unix.W_OK) != nil && unix.Access("/sys/fs/cgroup/memory", unix.W_OK) != nil {
 		return "needs control groups that can be written"
 	}
-	if tmp := new(unix.Statfs_t); unix.Statfs("/tmp", tmp) != nil || tmp.Type == unix.OVERLAYFS_SUPER_MAGIC {
+	const overlay = 0x794c7630 // OVERLAYFS_SUPER_MAGIC, which package unix has only on Linux
+	if tmp := new(unix.Statfs_t); unix.Statfs("/tmp", tmp) != nil || tmp.Type == overlay {
 		return "needs a /tmp that is not on an overlay file system"
 	}
 	return ""
@@ -79,7 +81,7 @@ func enterSandbox() error {
 	runtime.LockOSThread() // Pdeathsig goes by the thread
 	cmd := exec.Command(scripts+"sandbox.sh", append([]string{self}, os.Args[1:]...)...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = filepath.Dir(module), os.Stdout, os.Stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
+	system.SignalOrphan(cmd, syscall.SIGTERM)
 	return cmd.Run()
 }
 

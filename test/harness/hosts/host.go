@@ -6,7 +6,6 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"pando/test/harness/server"
@@ -75,12 +74,7 @@ func (h *Host) boot(script string, args ...string) {
 	script = "mount --make-rprivate /; ip link set lo up; hostname " + h.Name + "\n" + script
 	cmd := exec.Command("sh", append([]string{"-ec", script, "sh"}, args...)...)
 	cmd.Env, cmd.Dir = h.Env, "/"
-	cmd.SysProcAttr = &syscall.SysProcAttr{
-		Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS | syscall.CLONE_NEWUTS | syscall.CLONE_NEWIPC,
-	}
-	if h.ownProcesses {
-		cmd.SysProcAttr.Cloneflags |= syscall.CLONE_NEWPID
-	}
+	cmd.SysProcAttr = newNamespaces(h.ownProcesses)
 	h.first = server.LaunchCommand(t, "the first process of "+h.Name, cmd)
 	server.Until(t, h.Name+" to boot", func() bool { return strings.Contains(h.first.Log(), "\n") })
 	if said := h.first.Log(); said != "ready\n" {

@@ -20,8 +20,6 @@ import (
 	"strings"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
 	"pando/test/harness/need"
 )
 
@@ -143,12 +141,12 @@ func (h *Host) Dial(ctx context.Context, network, address string) (net.Conn, err
 		return nil, err
 	}
 	defer here.Close()
-	if err := unix.Setns(int(there.Fd()), unix.CLONE_NEWNET); err != nil {
+	if err := enterNetwork(there); err != nil {
 		return nil, err
 	}
 	// The thread has to return. If it ended instead, every server that it has started would be killed.
 	defer func() {
-		if err := unix.Setns(int(here.Fd()), unix.CLONE_NEWNET); err != nil {
+		if err := enterNetwork(here); err != nil {
 			panic(err)
 		}
 	}()

@@ -14,6 +14,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"pando/internal/host/system"
 )
 
 // Mark stands before each reason in the output of a test.
@@ -22,8 +24,19 @@ const Mark = "left out: "
 // Lack is why a test cannot run here, and what to do about it; "" is nothing.
 type Lack string
 
+// Linux is lacking on other systems, and with the build tag portable.
+func Linux() Lack {
+	if system.Portable {
+		return "needs Linux"
+	}
+	return ""
+}
+
 // Root is what an ordinary user lacks, also where he is root in a namespace that knows nobody else.
 func Root() Lack {
+	if lack := Linux(); lack != "" {
+		return lack
+	}
 	text, err := os.ReadFile("/proc/self/uid_map")
 	var inside, outside, users uint64
 	if _, scanned := fmt.Sscan(string(text), &inside, &outside, &users); os.Geteuid() == 0 && (err != nil || scanned != nil || users > 1) {

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"pando/test/harness/environ"
+	"pando/test/harness/need"
 )
 
 // binaryEnv names a Pando that is to be tested instead of one that is built from the source.
@@ -28,6 +29,7 @@ func Build(t testing.TB) string {
 // from the source.
 func BuildFaults(t testing.TB) string {
 	t.Helper()
+	need.Test(t, need.Linux())
 	return built(t, buildFaults)
 }
 

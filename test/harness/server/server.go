@@ -9,7 +9,6 @@
 package server
 
 import (
-	"cmp"
 	"crypto/tls"
 	"fmt"
 	"os"
@@ -19,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"pando/internal/host/system"
 	"pando/test/harness/environ"
 )
 
@@ -167,8 +167,7 @@ func (s *Server) launch() error {
 	}
 	s.cmd.Stdout, s.cmd.Stderr = s.pipe.in, s.pipe.in
 	// A test process that is killed takes its servers with it.
-	s.cmd.SysProcAttr = cmp.Or(s.cmd.SysProcAttr, new(syscall.SysProcAttr))
-	s.cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
+	system.SignalOrphan(s.cmd, syscall.SIGKILL)
 	if err := s.cmd.Start(); err != nil {
 		s.pipe.follow()
 		return err

@@ -10,9 +10,9 @@ import (
 	"syscall"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
+	"pando/internal/host/system"
 	"pando/test/harness/need"
+	"pando/test/harness/netns"
 	"pando/test/harness/server"
 )
 
@@ -29,21 +29,7 @@ type host struct {
 // network gives the loopback interface all the addresses that begin with 10, so that each host has its own.
 func network(t *testing.T) {
 	t.Helper()
-	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer unix.Close(fd)
-	alias, err := unix.NewIfreq("lo:10")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := alias.SetInet4Addr([]byte{10, 0, 0, 1}); err != nil {
-		t.Fatal(err)
-	}
-	if err := unix.IoctlIfreq(fd, unix.SIOCSIFADDR, alias); err != nil {
-		t.Fatal(err)
-	}
+	netns.AddAddress(t, [4]byte{10, 0, 0, 1})
 }
 
 // here turns a command of a host into one of this machine.
@@ -75,7 +61,7 @@ func (h *host) start() {
 	if variables, err := os.ReadFile(h.settings()); err == nil {
 		cmd.Env = append(cmd.Env, strings.Fields(string(variables))...)
 	}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	system.SignalOrphan(cmd, syscall.SIGKILL)
 	if err := cmd.Start(); err != nil {
 		h.t.Fatal(err)
 	}

@@ -52,9 +52,9 @@ func TestReleaseGetsASafeGo(t *testing.T) {
 	}
 }
 
-// Most of Pando's packages compile only on Linux.
+// Most of Pando's packages compile only on Linux, macOS and FreeBSD.
 func TestOtherSystemsCompileOnlyTheAdvice(t *testing.T) {
-	for _, system := range []string{"darwin", "windows"} {
+	for _, system := range []string{"openbsd", "windows"} {
 		got := must.Run(t, "env", "GOOS="+system, "go", "list", "-f", "{{.Imports}}", root)
 		if got != "[fmt os]\n" {
 			t.Errorf("on %s, the program imports %s", system, got)

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -27,6 +28,7 @@ type rig struct {
 }
 
 func newRig(t *testing.T, flags ...string) *rig {
+	need.Test(t, need.Linux())
 	return &rig{server.Start(t, server.Options{Args: flags}), t}
 }
 

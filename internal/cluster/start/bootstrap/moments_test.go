@@ -20,6 +20,7 @@ import (
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/host/datadir"
 	"pando/raft"
+	"pando/test/harness/need"
 )
 
 var (
@@ -131,6 +132,7 @@ func TestOnlyCopyIsNotRepaired(t *testing.T) {
 }
 
 func TestStateFilesStayOffALaterDisk(t *testing.T) {
+	need.Test(t, need.Linux())
 	cfg := &config.Config{DataDir: t.TempDir()}
 	expect(t, "mkdir", os.Mkdir(datadir.InMember(cfg.DataDir), 0o700), "")
 	s, err := Prepare(t.Context(), "", enroll.Setup{Config: cfg, Disk: fsys.OS, Logger: zap.NewNop()})

@@ -5,9 +5,12 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"pando/test/harness/need"
 )
 
 func TestFreeOf(t *testing.T) {
+	need.Test(t, need.Linux())
 	for name, c := range map[string]struct {
 		fs   unix.Statfs_t
 		want int64

@@ -1,10 +1,3 @@
-// Package netns gives the tests of a package a network of their own, in which every port is free: for those that need
-// ports that are fixed, because a recorded data directory or a file that users get names them. Nothing from outside can
-// be reached there, and nobody outside can be.
-//
-//	func TestMain(m *testing.M) { os.Exit(netns.Run(m)) }
-//
-// All processes that the tests start are in there as well.
 package netns
 
 import (
@@ -18,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 )
 
@@ -98,4 +92,16 @@ func loopbackUp() error {
 	}
 	loopback.SetUint16(unix.IFF_UP)
 	return unix.IoctlIfreq(fd, unix.SIOCSIFFLAGS, loopback)
+}
+
+// AddAddress gives the loopback interface an address, with the whole network of the address's class.
+func AddAddress(t *testing.T, address [4]byte) {
+	t.Helper()
+	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM, 0)
+	must.Succeed(t, err)
+	defer unix.Close(fd)
+	alias, err := unix.NewIfreq(fmt.Sprint("lo:", address[0]))
+	must.Succeed(t, err)
+	must.Succeed(t, alias.SetInet4Addr(address[:]))
+	must.Succeed(t, unix.IoctlIfreq(fd, unix.SIOCSIFADDR, alias))
 }

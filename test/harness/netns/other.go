@@ -1,0 +1,15 @@
+//go:build !linux
+
+package netns
+
+import (
+	"testing"
+
+	"pando/test/harness/need"
+)
+
+// Run leaves the tests out, because only Linux has network namespaces.
+func Run(*testing.M) int { return need.LeaveOut(need.Linux()) }
+
+// AddAddress skips the test.
+func AddAddress(t *testing.T, address [4]byte) { need.Test(t, need.Linux()) }
