@@ -5,5 +5,5 @@ import "embed"
 
 // Files are the pages of the manual in Markdown, and what they show and link to, by their paths below docs.
 //
-//go:embed *.md *.yml *.json *.service benchmarks dev images reference
+//go:embed *.md *.yml *.yaml *.json *.service benchmarks dev images reference
 var Files embed.FS

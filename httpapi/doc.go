@@ -35,7 +35,7 @@
 //
 // server.go says what this package needs of a member, and what can be configured; limits.go has the bounds.
 // additions.go, shape.go and bookmark.go are parameters that etcd does not have. members.go, authapi.go, enrollment.go,
-// stats.go, status.go, probes.go, shares.go, migration.go, backup.go, self.go, page.go and debug.go serve the other
+// stats.go, status.go, probes.go, shares.go, migration.go, backup.go, self.go, page.go, openapi.go and debug.go serve the other
 // routes, json.go reads and writes their documents, and peer.go serves the peer port.
 //
 // Keys have the prefix /1 inside the store. parse adds it, and the encoder removes it.

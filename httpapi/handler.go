@@ -158,6 +158,7 @@ func (h *handler) routes() http.Handler {
 	if h.SetLogLevel != nil {
 		handle("/config/local/log", "log", allow(h.serveLogLevel, http.MethodPut))
 	}
+	unobserved("/openapi.yaml", allow(serveOpenAPI, http.MethodGet, http.MethodHead))
 	unobserved("/debug/vars", allow(h.serveVars, http.MethodGet))
 	if h.Pprof {
 		unobserved(pprofPath, serveProfile)

@@ -70,6 +70,7 @@ var routes = map[string]Route{
 	"/livez":            {Rule{Public, Cheap}, Rule{Public, Cheap}, Always},
 	"/readyz":           {Rule{Public, Logged}, Rule{Public, Cheap}, Always},
 	"/version":          {Rule{Public, Cheap}, Rule{Public, Cheap}, Always},
+	"/openapi.yaml":     {Rule{Public, Cheap}, Rule{Public, Cheap}, Always},
 	"/metrics":          {Rule{Public, Report}, Rule{Public, Report}, Always},
 	"/ui":               {Rule{Public, Cheap}, Rule{Public, Cheap}, Always},
 	"/config/local/log": {Rule{Public, Cheap}, Rule{Public, Cheap}, Always},
