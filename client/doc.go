@@ -23,6 +23,11 @@
 //
 // Txn changes several keys at once, and reads the tag of a directory. Only Pando has it.
 //
+// # Locks
+//
+// Lock waits for a lock, and Elect for a leadership. Both give a fencing token, and a context that
+// ends before the key can expire.
+//
 // # Watching
 //
 // Watch returns single events as the server sends them, and fails with code 401 when the history does not
