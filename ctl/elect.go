@@ -27,97 +27,17 @@ func elect(f *flags) action {
 		if *listen {
 			return s.listen(ctx, c, slashed(words[0]))
 		}
-		o := office{client: c, key: slashed(words[0]), value: words[1], ttl: time.Duration(ttl)}
-		l, err := o.campaign(ctx)
+		s.warnOfMissingWord(f, words, "KEY", "VALUE")
+		l, err := c.Elect(ctx, slashed(words[0]), words[1], time.Duration(ttl))
 		if err != nil {
 			return unreachable(err)
 		}
+		defer s.unlock(l)
 		if len(words) == 2 {
-			err := s.showLine(output.Object{"leader": o.value}, o.value)
-			if err := cmp.Or(err, s.flush()); err != nil {
-				return err
-			}
+			return s.hold(ctx, l, output.Object{"leader": words[1]}, words[1])
 		}
-		return exitOf(l.hold(ctx, words[2:], nil))
+		return s.runHolding(ctx, l, time.Duration(ttl), words[2:], nil)
 	}
-}
-
-// office is a key whose value names the leader.
-type office struct {
-	client     *client.Client
-	key, value string
-	ttl        time.Duration
-	created    uint64 // which stays while the key is refreshed
-	index      uint64 // of the last write: whoever changes the key takes the leadership away
-}
-
-// campaign makes the key as soon as nobody has it.
-func (o *office) campaign(ctx context.Context) (*lease, error) {
-	writing, cancel := lingering(ctx)
-	defer cancel()
-	for {
-		began := time.Now()
-		r, err := o.client.Set(writing, o.key, o.value, client.SetOptions{TTL: o.ttl, Exist: client.Absent})
-		if err == nil {
-			o.created, o.index = r.Node.CreatedIndex, r.Node.ModifiedIndex
-			l := &lease{ttl: o.ttl, leasedKey: o}
-			if ctx.Err() != nil {
-				_ = l.end()
-				return nil, context.Cause(ctx)
-			}
-			l.refreshed(began)
-			return l, nil
-		}
-		if !client.IsCode(err, client.CodeNodeExists) {
-			err = pauseAfter(ctx, err)
-		} else {
-			err = o.vacancy(ctx)
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-}
-
-// vacancy waits until the key is gone. It may return early.
-func (o *office) vacancy(ctx context.Context) error {
-	r, err := o.client.Get(ctx, o.key, client.GetOptions{Quorum: true})
-	if client.IsCode(err, client.CodeKeyNotFound) {
-		return nil
-	}
-	if err != nil {
-		return pauseAfter(ctx, err)
-	}
-	return awaitRemoval(ctx, o.client, o.key, false, r.Index)
-}
-
-func (o *office) refresh(ctx context.Context) error {
-	return o.ifOurs(ctx, func(index uint64) (*client.Response, error) {
-		return o.client.Set(ctx, o.key, o.value, client.SetOptions{TTL: o.ttl, PrevIndex: index})
-	})
-}
-
-func (o *office) release(ctx context.Context) error {
-	return o.ifOurs(ctx, func(index uint64) (*client.Response, error) {
-		return o.client.Delete(ctx, o.key, client.DeleteOptions{PrevIndex: index})
-	})
-}
-
-// ifOurs calls write with the index of this process's last write, which the key must still have.
-func (o *office) ifOurs(ctx context.Context, write func(index uint64) (*client.Response, error)) error {
-	r, err := write(o.index)
-	if client.IsCode(err, client.CodeTestFailed) {
-		// The answer to an earlier refresh may have been lost: then the key is still ours.
-		now, readErr := o.client.Get(ctx, o.key, client.GetOptions{Quorum: true})
-		if readErr != nil || now.Node.CreatedIndex != o.created || now.Node.Value != o.value {
-			return err
-		}
-		r, err = write(now.Node.ModifiedIndex)
-	}
-	if err == nil {
-		o.index = r.Node.ModifiedIndex
-	}
-	return err
 }
 
 // listen prints the value of the key whenever it is another one, and an empty line when nobody leads.

@@ -17,6 +17,8 @@ import (
 type flags struct {
 	*flag.FlagSet
 	short map[string]string // flag → the letter that stands for it too
+
+	wordsAfterDashes int // how many words parse has found after "--"
 }
 
 func newFlags(name string) *flags {
@@ -74,6 +76,7 @@ func (f *flags) parse(args []string, rest int) (words []string, err error) {
 		word := args[0]
 		switch {
 		case word == "--":
+			f.wordsAfterDashes = len(args) - 1
 			return append(words, args[1:]...), nil
 		case strings.HasPrefix(word, "-") && word != "-" && !negative.MatchString(word):
 			n := flagLength(f.FlagSet, args)

@@ -10,6 +10,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
+	"pando/internal/host/wait"
 )
 
 const (
@@ -232,4 +233,13 @@ func (m *mirroring) tell() {
 	}
 	m.told = time.Now()
 	fmt.Fprintf(m.s.err, "%d changes repeated, at index %d of the source\n", m.changes, m.index)
+}
+
+// pauseAfter waits a moment after a failure that may pass. An error means that trying again is of no use.
+func pauseAfter(ctx context.Context, err error) error {
+	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Status < 500 && refused.Code != client.CodeCleared {
+		return err
+	}
+	wait.Sleep(ctx, 200*time.Millisecond)
+	return context.Cause(ctx)
 }

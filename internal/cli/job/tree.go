@@ -1,0 +1,77 @@
+package job
+
+import (
+	"errors"
+	"os"
+	"syscall"
+)
+
+// identity tells a process from a later process with the same ID.
+type identity struct {
+	pid     int
+	started string
+}
+
+// process is a row of the system's process table.
+type process struct {
+	identity
+	parent, group int
+}
+
+// tree finds the processes of a job.
+type tree struct {
+	command int // the command's ID, until the command has been waited for
+	// older processes ran before the job. After an exec, some of them may be the caller's children.
+	older map[identity]bool
+	// known processes were found by the last scan, and stay in the job if they lose their parent.
+	known map[identity]bool
+}
+
+// newTree is called before the job starts. After an error, the tree may miss processes.
+func newTree() (*tree, error) {
+	all, err := listProcesses()
+	return &tree{older: identities(all)}, errors.Join(err, adoptOrphans())
+}
+
+// scan returns the job's processes, and reaps the adopted processes that have ended. Parents come
+// first, so that a script is signaled before it can continue with its next line.
+func (t *tree) scan(witness int) []process {
+	all, err := listProcesses()
+	if err != nil {
+		return nil
+	}
+	byID, children := map[int]process{}, map[int][]process{}
+	for _, p := range all {
+		byID[p.pid] = p
+	}
+	var found []process
+	self := os.Getpid()
+	for _, p := range all {
+		switch {
+		case t.older[p.identity], p.pid == witness:
+		case p.pid == t.command:
+			found = append(found, p)
+		case p.parent == self:
+			// A reaped process counts once more, because the list may lack its last child.
+			_, _ = syscall.Wait4(p.pid, nil, syscall.WNOHANG, nil)
+			found = append(found, p)
+		case t.known[p.identity] && !t.known[byID[p.parent].identity]:
+			found = append(found, p)
+		default:
+			children[p.parent] = append(children[p.parent], p)
+		}
+	}
+	for i := 0; i < len(found); i++ {
+		found = append(found, children[found[i].pid]...)
+	}
+	t.known = identities(found)
+	return found
+}
+
+func identities(all []process) map[identity]bool {
+	set := map[identity]bool{}
+	for _, p := range all {
+		set[p.identity] = true
+	}
+	return set
+}
