@@ -11,7 +11,7 @@ const maxEvents = 100;
 /** @typedef {{id: string, index: number, action: string, node: Brief, seen?: Date}} Seen */
 
 // Events lists the changes below a directory, the last one first: those that the server remembers, and
-// then each as it happens.
+// then each as it happens. The start page omits the values, because others may be watching.
 /** @param {{api: Api, name: string}} props */
 export function Events({ api, name }) {
   const [events, setEvents] = useState(/** @type {Seen[]} */ ([]));
@@ -45,7 +45,7 @@ export function Events({ api, name }) {
     <h3>What happens here</h3>
     ${!events.length && html`<p class="dim">New changes show here at once. Earlier ones are in the history.</p>`}
     ${events.length > 0 && html`<table class="keys" aria-label="What happens here" aria-live="polite">
-      <thead><tr><th class="key">key</th><th>change</th><th>new value</th><th class="time">seen</th></tr></thead>
+      <thead><tr><th class="key">key</th><th>change</th>${name !== api.names.top && html`<th>new value</th>`}<th class="time">seen</th></tr></thead>
       <tbody>${events.map((event) => html`<${Event} key=${event.id} api=${api} dir=${name} event=${event} />`)}</tbody>
     </table>`}`;
 }
@@ -58,6 +58,6 @@ function Event({ api, dir, event }) {
   return html`<tr class=${seen ? 'new' : ''}>
     <td class="key">${api.names.isBelow(node.key, dir) ? html`<${KeyLink} api=${api} node=${node} dir=${dir} />` : 'this directory'}</td>
     <td class="action ${gone ? 'bad' : ''}">${actions[action]}${!gone && life}</td>
-    <td class="wide">${!gone && !node.dir && html`<${Excerpt} node=${node} />`}</td>
+    ${dir !== api.names.top && html`<td class="wide">${!gone && !node.dir && html`<${Excerpt} node=${node} />`}</td>`}
     <td class="time">${seen ? seen.toLocaleTimeString() : 'earlier'}</td></tr>`;
 }

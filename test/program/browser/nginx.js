@@ -10,6 +10,8 @@ journey({}, async (page, url, server) => {
   for (const path of ['/', '/ui']) {
     await page.goto(url + path);
     await listed('app/a').waitFor();
+    await page.getByRole('table', { name: 'What happens here' }).getByText('app/a').first().waitFor();
+    assert.equal(await page.getByRole('cell', { name: 'old', exact: true }).count(), 0);
     await page.getByRole('button', { name: 'Show values' }).click();
     await listed('app/a old').waitFor();
   }
