@@ -87,7 +87,8 @@ func treeCommands() []*command {
 		{name: "diff", words: "DIR FILE|URL", about: "compare a directory with a file or another cluster, or with its past", define: withAt(noFlags(diff)), v3: true, long: true,
 			example: "pando diff /config config.json\npando diff /config http://10.0.0.2:2379/config\npando diff /config --at 10m          # what has changed since"},
 		{name: "lock", words: "NAME [-- COMMAND ...]", about: "hold a lock while a command runs, or until Ctrl-C", define: lock, rest: 1, long: true,
-			example: "pando lock backup -- ./backup.sh\npando lock --timeout 5 backup -- ./backup.sh    # exit 124: somebody else has it"},
+			example: "pando lock backup -- ./backup.sh\npando lock --timeout 5 backup -- ./backup.sh    # exit 124: somebody else has it\n" +
+				"pando ls /_locks/backup                         # the holder, and those who wait"},
 		{name: "elect", words: "KEY VALUE [-- COMMAND ...]", about: "lead while a command runs, or until Ctrl-C", define: elect, rest: 2, long: true,
 			example: "pando elect /service/leader \"$HOSTNAME\" -- ./serve\npando elect --listen /service/leader"},
 		{name: "mirror", words: "SOURCE DESTINATION", about: "keep a directory of another cluster the same", define: mirror, v3: true, long: true, endless: true,
@@ -103,6 +104,8 @@ func treeCommands() []*command {
 // adminCommands are about members, users and roles.
 func adminCommands() []*command {
 	return []*command{
+		{name: "status", about: "show the members, and each problem with its fix", define: noFlags(clusterStatus), long: true,
+			example: "pando status                  # exit 1: there is a problem\npando status -o json | jq -r '.problems[].text'"},
 		{name: "cluster-health", about: "ask each member whether it is healthy", define: clusterHealth, long: true, endless: true},
 		{name: "history", words: "[KEY]", about: "show who changed a key; without one, all changes and refusals", define: history, v3: true, long: true,
 			example: "pando history /config/name\npando history -r --since 1h /config\npando history --v3 -o json greeting"},
@@ -141,7 +144,7 @@ func adminCommands() []*command {
 // ignore it there, as in etcd's client, and scripts read their text.
 func (c *command) hasFormatsInEtcdctl() bool {
 	first, _, _ := strings.Cut(c.name, " ")
-	return slices.Contains([]string{"undo", "dump-log", "history", "top", "migrate"}, first) ||
+	return slices.Contains([]string{"undo", "dump-log", "history", "top", "migrate", "status"}, first) ||
 		slices.ContainsFunc(keyCommands(), func(k *command) bool { return k.name == c.name })
 }
 

@@ -14,6 +14,7 @@
 //	keys.go       set, get, rm, ls and their kin; print.go has the output formats
 //	watch.go      watch and exec-watch
 //	members.go    members; health.go asks them how they are, quorum.go how many are left
+//	status.go     the cluster and its problems on one screen
 //	roster.go     the way to each member, for commands that ask them all
 //	users.go      users, roles, authentication
 //	share.go      directories that both APIs have
@@ -22,7 +23,7 @@
 //	browse.go     tree, du, diff
 //	rename.go     cp, mv, prune
 //	edit.go       a value in an editor
-//	lock.go       lock; elect.go has elect, lease.go the key that both hold
+//	lock.go       lock; elect.go has elect, lease.go what both do while they hold the key
 //	atomic.go     --atomic of import, cp and mv
 //	changes.go    finds and writes the differences of two trees
 //	files.go      the files that import and diff take

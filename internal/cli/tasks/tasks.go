@@ -12,7 +12,7 @@ import (
 var all = []struct{ heading, words string }{
 	{"Read and write keys", "get set ls rm watch edit cp mv mk update"},
 	{"Work on directories", "tree du mkdir rmdir setdir updatedir prune"},
-	{"Check a cluster", "cluster-health health top history bench"},
+	{"Check a cluster", "status cluster-health health top history bench"},
 	{"Back up and recover", "backup restore undo inspect dump-log"},
 	{"Copy and compare", "export import diff mirror"},
 	{"Coordinate programs", "lock elect exec-watch"},

@@ -83,18 +83,19 @@ const ClusterHeader = "X-Etcd-Cluster-Id"
 // login gets no other.
 func OverHTTP(c *http.Client, login *url.Userinfo) Ask {
 	return func(ctx context.Context, endpoint string) (Server, error) {
-		members, err := get(ctx, c, endpoint+"/v2/members", login)
+		members, err := Get(ctx, c, endpoint+"/v2/members", login)
 		if err != nil {
 			return Server{}, err
 		}
-		stats, err := get(ctx, c, endpoint+"/v2/stats/self", login)
+		stats, err := Get(ctx, c, endpoint+"/v2/stats/self", login)
 		var self struct{ ID, StartTime string }
 		_ = json.Unmarshal(stats.Body, &self) // any other answer leaves both unknown
 		return Server{members.Header.Get(ClusterHeader), self.ID, self.StartTime}, err
 	}
 }
 
-func get(ctx context.Context, c *http.Client, target string, login *url.Userinfo) (endpoint.Answer, error) {
+// Get reads a public route, and sends the login only after a 401.
+func Get(ctx context.Context, c *http.Client, target string, login *url.Userinfo) (endpoint.Answer, error) {
 	u, err := url.Parse(target)
 	if err != nil {
 		return endpoint.Answer{}, err

@@ -60,6 +60,8 @@ health --endpoints NOBODY | "healthy":false
 health --listen-client-urls NOBODY --advertise-client-urls NOBODY | "healthy":false
 cluster-health --forever & | "name":"m1"
 cluster-health --endpoints NOBODY | {"healthy":false,"status":"unknown","members":[]}
+status | "role":"leader"
+status --endpoints NOBODY | "healthy":false
 migrate check | "move":"begun"
 migrate status | "besideEtcd":false
 migrate finish | "besideEtcd":false

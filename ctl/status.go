@@ -1,0 +1,107 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/dustin/go-humanize"
+
+	"pando/internal/cli/survey"
+	"pando/internal/cluster/status/overview"
+)
+
+// clusterStatus is `pando status`. Like cluster-health, it prints a JSON result after any failure.
+func clusterStatus(ctx context.Context, s *session, _ []string) error {
+	cluster, err := s.takeSurvey(ctx)
+	if err != nil {
+		unknown := overview.Cluster{Members: []overview.Member{}}
+		unknown.Problems = []overview.Problem{{
+			Text: "The cluster cannot be asked", Help: withoutPasswords(s.describe(err)), Page: "troubleshooting.md",
+		}}
+		return cmp.Or(err, s.show(unknown, func() {}))
+	}
+	if cluster.Self == "" {
+		s.warn("the server is etcd or has --ui off, so disks, backups, clocks and sites are not checked")
+	}
+	slices.SortFunc(cluster.Members, func(a, b overview.Member) int { return cmp.Compare(a.Name, b.Name) })
+	cluster.Judge()
+	err = s.show(cluster, func() {
+		s.printStatusTable(cluster)
+		s.printVerdict(cluster)
+	})
+	if err == nil && !cluster.Healthy {
+		return &failure{status: statusUsage}
+	}
+	return err
+}
+
+func (s *session) takeSurvey(ctx context.Context) (*overview.Cluster, error) {
+	c, err := s.newClient()
+	if err != nil {
+		return nil, err
+	}
+	return survey.Take(ctx, c.Config())
+}
+
+func (s *session) printStatusTable(c *overview.Cluster) {
+	table := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "MEMBER\tSITE\tROLE\tVERSION\tLAG\tDISK FREE\tV2 QUOTA\tV3 QUOTA\tHEALTH")
+	for _, m := range c.Members {
+		own := cmp.Or(m.Status, &overview.Status{})
+		role, lag, free := m.Role, "-", "-"
+		if m.AvoidsLeadership {
+			role += " (avoids leading)"
+		}
+		if own.Applied > 0 && c.Member(c.Leader).Status != nil {
+			lag = fmt.Sprint(m.Behind)
+		}
+		if own.DiskFree != nil && *own.DiskFree < humanize.EiByte { // more stands for no limit
+			free = humanize.IBytes(uint64(*own.DiskFree))
+		}
+		fmt.Fprintln(table, strings.Join([]string{
+			cell(m.Name, m.ID), cell(m.Site, "-"), role, cell(own.Version, "-"), lag, free,
+			quotaUse(own.V2Bytes, own.V2Quota), quotaUse(own.V3Bytes, own.V3Quota), m.Health,
+		}, "\t"))
+	}
+	_ = table.Flush() // an error shows when the session's output is flushed
+}
+
+func quotaUse(used, quota int64) string {
+	if quota <= 0 {
+		return "-"
+	}
+	return fmt.Sprintf("%d%% used", 100*used/quota)
+}
+
+func (s *session) printVerdict(c *overview.Cluster) {
+	var backups []string
+	for _, m := range c.Members {
+		if m.Status != nil && m.Status.Backup != nil {
+			backups = append(backups, backupAge(m.Status.Backup.Age)+" on "+m.Name)
+		}
+	}
+	if c.Uploads != nil {
+		backups = append(backups, backupAge(c.Uploads.Age)+" in the bucket")
+	}
+	fmt.Fprintf(s.out, "\nAs seen by %s, %s\n", cell(c.Member(c.Self).Name, "this client"), c.Quorum)
+	if c.Self != "" {
+		fmt.Fprintf(s.out, "Last backup: %s.\n", cell(strings.Join(backups, ", "), "no member reports a schedule"))
+	}
+	if c.Healthy {
+		fmt.Fprintln(s.out, "No problems.")
+	}
+	for _, p := range c.Problems {
+		fmt.Fprintf(s.out, "\n%s.\n  %s\n  See docs/%s\n", cell(p.Text, ""), cell(p.Help, ""), p.Page)
+	}
+}
+
+func backupAge(seconds *float64) string {
+	if seconds == nil {
+		return "none yet"
+	}
+	return overview.Span(*seconds) + " ago"
+}

@@ -1,0 +1,79 @@
+package ctl_test
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+
+	"pando/test/harness/cluster"
+	"pando/test/harness/need"
+	"pando/test/harness/server"
+)
+
+// awaitStatus waits until `pando status` prints all the patterns. A busy machine may add problems,
+// so the exit status is checked against the output.
+func awaitStatus(t *testing.T, endpoints string, patterns ...string) {
+	t.Helper()
+	server.Eventually(t, "the status is as expected", func() error {
+		out, status := server.TryPando(t, "status", "--endpoints", endpoints)
+		for _, pattern := range patterns {
+			if !regexp.MustCompile(pattern).MatchString(out) {
+				return fmt.Errorf("%q is missing:\n%s", pattern, out)
+			}
+		}
+		if status > 1 || (status == 0) != strings.Contains(out, "No problems.") {
+			t.Fatalf("exit status %d:\n%s", status, out)
+		}
+		t.Log(out)
+		return nil
+	})
+}
+
+func TestStatusNeedsNoLogin(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{Args: []string{"--backup-dir", t.TempDir()}})
+	server.Pando(t, "--endpoints", s.Endpoint, "user", "add", "root:secret")
+	server.Pando(t, "--endpoints", s.Endpoint, "auth", "enable")
+	awaitStatus(t, server.FreeAddr(t)+","+s.Endpoint, `default +- +leader +1\.\S+ +0 .* 0% used`, `Last backup: .* on default`)
+}
+
+func TestStatusWithoutThePage(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{Client: server.FreeAddr(t), Args: []string{"--ui", "off"}})
+	awaitStatus(t, s.Endpoint, `leader +1\.`, "are not checked", "No problems")
+}
+
+// The first member runs a release that sends no verdict.
+func TestStatusOfSitesAndALostQuorum(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	c := cluster.New(t, cluster.Options{Size: 3})
+	all := c.Members()
+	all[0].Become(cluster.At(t, server.Release14(t)))
+	all[0].Launch("--site", "fra")
+	all[1].Launch("--site", "fra")
+	all[2].Launch("--site", "oslo", "--avoid-leadership")
+	c.AwaitReady(all...)
+	for _, m := range all[:2] {
+		awaitStatus(t, m.Endpoint, `m0 +fra +\w+ +1\.4\.0`, `oslo +follower \(avoids leading\)`, "depends on one site")
+	}
+	all[0].Kill()
+	all[1].Kill()
+	awaitStatus(t, all[2].Endpoint, "No member leads", "1 of 3 members", "m0 cannot be reached")
+}
+
+func TestStatusOfEtcd(t *testing.T) {
+	need.Long(t)
+	need.Test(t, need.Program("etcd"))
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Size: 2, Binary: cluster.At(t, "etcd")})
+	all := c.Members()
+	all[1].Stop()
+	all[1].Launch("--enable-v2=false")
+	for _, m := range all {
+		awaitStatus(t, m.Endpoint, `leader +etcd 3\.`, `follower +etcd 3\.\S+ +0 `, "No problems")
+	}
+	all[0].Kill()
+	awaitStatus(t, all[1].Endpoint, "No member leads", "m0 cannot be reached")
+}

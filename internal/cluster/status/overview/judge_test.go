@@ -1,0 +1,62 @@
+package overview
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"pando/test/harness/must"
+)
+
+// Each case changes a healthy cluster, in which a leads and b follows.
+func TestJudge(t *testing.T) {
+	const bucket = `"status":{"offsite":{"everySeconds":10,"ageSeconds":`
+	for _, c := range []struct{ cluster, a, b, want string }{
+		{},
+		{b: `"status":null`},
+		{b: `"connected":false,"status":null`, want: "b cannot be reached"},
+		{b: `"name":"","connected":false`, want: "A new member has not started"},
+		{b: `"name":"","connected":false,"replica":true`, want: "A new member has not finished joining"},
+		{b: `"differs":"differs"`, want: "The data of b differs"},
+		{b: `"unhealthy":"ALARM NOSPACE"`, want: "b is unhealthy (ALARM NOSPACE)"},
+		{b: `"status":{"diskFree":0,"diskFull":true}`, want: "The disk of b is full"},
+		{b: `"status":{"diskFree":536870911}`, want: "The disk of b is nearly full"},
+		{b: `"status":{"diskFree":536870912,"v2Bytes":80,"v2Quota":100,"v3Bytes":9}`},
+		{b: `"status":{"v2Bytes":81,"v2Quota":100}`, want: "b uses 81 % of the v2 quota"},
+		{b: `"status":{"v3Bytes":81,"v3Quota":100}`, want: "b uses 81 % of the v3 quota"},
+		{b: `"status":{"v3Bytes":100,"v3Quota":100,"v3Full":true}`, want: "b has no room for v3 keys"},
+		{b: `"status":{"clockAheadSeconds":-61}`, want: "The clock of b is 1m1s behind"},
+		{b: `"status":{"certificate":{"leftSeconds":4e5,"lifeSeconds":1e6}}`},
+		{b: `"status":{"certificate":{"leftSeconds":3e5,"lifeSeconds":1e6}}`, want: "The certificate of b expires in 3 days"},
+		{a: `"status":{"appends":{"2":0.2}}`, want: "b is slow"},
+		{a: `"status":{"applied":5001}`, want: "b is 5001 entries behind"},
+		{b: `"status":{"applied":1}`},
+		{b: `"status":{"backup":{"everySeconds":60,"ageSeconds":420}}`},
+		{b: `"status":{"backup":{"everySeconds":60,"ageSeconds":421}}`, want: "The backups of b fail"},
+		{cluster: `"leader":""`, b: `"status":{"backup":{"failing":true}}`, want: "No member leads, so writes wait"},
+		{a: bucket + `9000}}`, b: bucket + `7,"failing":true}}`},
+		{a: bucket + `null}}`, b: bucket + `91}}`, want: "The offsite backups are behind"},
+		{b: bucket + `7}}`, want: "The offsite backups are behind"},
+		{
+			`"raised":["CORRUPT"],"siteDanger":"x"`, `"status":{"syncSeconds":1}`, `"differs":"x","status":{"quarantined":true}`,
+			"The alarm CORRUPT is raised; b is quarantined; a is slow; The cluster depends on one site",
+		},
+	} {
+		cluster := Cluster{Self: "1", Leader: "1", Members: []Member{
+			{ID: "1", Name: "a", Connected: true, Status: &Status{}},
+			{ID: "2", Name: "b", Connected: true, Status: &Status{}},
+		}}
+		for into, fields := range map[any]string{&cluster: c.cluster, &cluster.Members[0]: c.a, &cluster.Members[1]: c.b} {
+			must.Succeed(t, json.Unmarshal([]byte("{"+fields+"}"), into))
+		}
+		cluster.Judge()
+		cluster.Judge() // as the command does after the server
+		var texts []string
+		for _, p := range cluster.Problems {
+			texts = append(texts, p.Text)
+		}
+		if got := strings.Join(texts, "; "); got != c.want || cluster.Healthy != (c.want == "") {
+			t.Errorf("%+v: got %q, healthy: %t", c, got, cluster.Healthy)
+		}
+	}
+}

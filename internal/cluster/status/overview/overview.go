@@ -1,0 +1,88 @@
+// Package overview describes how a cluster is, and judges what is wrong with it. The web page and
+// `pando status` share its rules. Members and clients of different releases exchange these types as
+// JSON, so a field keeps its name, and a missing field must not look like a problem.
+package overview
+
+// Cluster is the document that the page gets. Anybody may read it, so it names no key and
+// no directory.
+type Cluster struct {
+	Verdict
+	Self    string   `json:"self"`   // "" if a client has asked each member
+	Leader  string   `json:"leader"` // "" if none is known
+	Members []Member `json:"members"`
+	V2      bool     `json:"v2"` // this member serves the API
+	V3      bool     `json:"v3"`
+	Shares  int      `json:"shares"`
+	Raised  []string `json:"raised,omitempty"` // alarms that hold until they are disarmed
+	// Passwords: at least one API has authentication on.
+	Passwords bool `json:"passwords"`
+	// SiteDanger says which site the quorum depends on, and what helps.
+	SiteDanger string `json:"siteDanger,omitempty"`
+}
+
+// Member is a member as another one sees it.
+type Member struct {
+	ID         string   `json:"id"`
+	Name       string   `json:"name"` // "" before it has ever started
+	ClientURLs []string `json:"clientURLs"`
+	PeerURLs   []string `json:"peerURLs"`
+	Connected  bool     `json:"connected"`
+	Learner    bool     `json:"learner"` // has no vote
+	Replica    bool     `json:"replica"` // a learner that serves clients and waits for no promotion
+	Status     *Status  `json:"status"`  // null: it did not answer, or is an etcd
+	// Differs says how its data differs from the others', and what to do.
+	Differs string `json:"differs,omitempty"`
+	// Unhealthy is why its /health fails. Only a client sets this field.
+	Unhealthy string `json:"unhealthy,omitempty"`
+
+	Site             string `json:"site,omitempty"`
+	AvoidsLeadership bool   `json:"avoidsLeadership,omitempty"`
+
+	MemberVerdict
+}
+
+// Status is how a member is, in its own words.
+type Status struct {
+	ID       string  `json:"id,omitempty"` // 1.1.0 does not send it
+	Version  string  `json:"version"`
+	Applied  uint64  `json:"applied"`     // index of the last applied entry
+	Sync     float64 `json:"syncSeconds"` // a sync of its log, mean of the last few; 0 if none was lately
+	DiskFree *int64  `json:"diskFree"`    // bytes, on the fuller disk if the log has its own; null for etcd
+	DiskFull bool    `json:"diskFull"`
+	V3Full   bool    `json:"v3Full"`  // no room for v3 keys, on the disk or within the quota
+	V3Bytes  int64   `json:"v3Bytes"` // in use in its v3 database
+	V3Quota  int64   `json:"v3Quota"` // 0: there is none
+	V2Bytes  int64   `json:"v2Bytes"`
+	V2Quota  int64   `json:"v2Quota"` // likewise
+	// Quarantined: it serves no keys, because its data differs.
+	Quarantined bool `json:"quarantined"`
+	HasV3       bool `json:"hasV3"` // it has a database for v3 keys
+	// UnfitToLead: the member reaches no majority of the voters, or has recently given the
+	// leadership away because its disk hung.
+	UnfitToLead bool `json:"unfitToLead,omitempty"`
+	// ClockAhead is how far its clock is ahead of the agreed time.
+	ClockAhead float64 `json:"clockAheadSeconds"`
+	// Backup is left out if it has no scheduled backups.
+	Backup *Backup `json:"backup,omitempty"`
+	// Offsite is left out if it has no --backup-url. The newest success among all members counts.
+	Offsite *Backup `json:"offsite,omitempty"`
+	// Certificate is left out unless it is self-managed.
+	Certificate *Certificate `json:"certificate,omitempty"`
+	// Appends are, on the leader, the seconds that each follower took to acknowledge the last few appends, by ID. Those that got
+	// none lately are left out.
+	Appends map[string]float64 `json:"appends,omitempty"`
+}
+
+// Backup is what the page shows of a member's backups. It names no directory.
+type Backup struct {
+	Every   float64  `json:"everySeconds"`
+	Age     *float64 `json:"ageSeconds"` // since the last success; null before the first
+	Failing bool     `json:"failing"`
+}
+
+// Certificate is about the first to end of the certificates that a member shows to peers and
+// to clients.
+type Certificate struct {
+	Left float64 `json:"leftSeconds"` // negative once it has expired
+	Life float64 `json:"lifeSeconds"` // of a new one
+}
