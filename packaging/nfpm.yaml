@@ -27,6 +27,8 @@ contents:
   - {src: copyright, dst: /usr/share/doc/pando/copyright, file_info: {mode: 0644}}
   - {src: "*.md", dst: /usr/share/doc/pando/, file_info: {mode: 0644}}
   - {src: docs, dst: /usr/share/doc/pando/docs, type: tree}
+  - {src: client, dst: /usr/share/doc/pando/client, type: tree}
+  - {src: server, dst: /usr/share/doc/pando/server, type: tree}
   - {src: pando.1.gz, dst: /usr/share/man/man1/pando.1.gz}
   - {src: completions/pando.bash, dst: /usr/share/bash-completion/completions/pando}
   - {src: completions/pando.fish, dst: /usr/share/fish/vendor_completions.d/pando.fish}

@@ -40,9 +40,20 @@ healthy() {
 	printf 'export PATH %s; set -- %s; shift; exec /usr/bin/pando health "$@"' "$variables" "$command" | env -i sh
 } >/dev/null 2>&1
 
+# Debian's policy forbids an action with status 101. Other statuses do not stop deb-systemd-invoke either.
+restart_is_forbidden() {
+	[ -x /usr/sbin/policy-rc.d ] || return 1
+	/usr/sbin/policy-rc.d "$1.service" restart
+	[ $? = 101 ]
+}
+
 # The member hands over its leadership and stops in good order. It is waited for, so that machines
 # that are upgraded one after the other never lack two members.
 restart() {
+	if restart_is_forbidden "$1"; then
+		echo "pando: policy-rc.d forbids a restart, so the old program still runs. Later, run: systemctl restart $1"
+		return
+	fi
 	systemctl restart "$1" || true
 	for _ in $(seq 30); do
 		if healthy "$1"; then
@@ -71,7 +82,7 @@ the settings and the data to Pando's own service:
 
     tr '\0' '\n' <"/proc/$(systemctl show -p MainPID --value etcd)/environ" |
       grep -E '^(ETCD_|PANDO_|AWS_)' >>/etc/default/pando &&
-    data=$(sed -n 's/^ETCD_DATA_DIR=//p' /etc/default/pando | tail -1) && ls -d "$data/member" &&
+    data=$(sed -n 's/^ETCD_DATA_DIR=//p' /etc/default/pando | tail -1) && ls -d "${data:?}/member" &&
     systemctl disable --now etcd &&
     mv -T "$data" /var/lib/pando && chown -R pando: /var/lib/pando &&
     sed -i '/^ETCD_DATA_DIR=/d' /etc/default/pando &&

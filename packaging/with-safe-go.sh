@@ -21,8 +21,8 @@ fi
 echo "$problem. Building with $safe instead, which is fetched once through the Go proxy." >&2
 export GOTOOLCHAIN=$safe
 if ! go env GOVERSION >/dev/null; then
-	echo "$safe cannot be fetched: install it, or check GOPROXY. For a build that is only tested, set" >&2
-	echo "ALLOW_OLD_GO=yes (docker build: --build-arg ALLOW_OLD_GO=yes)." >&2
+	echo "$safe cannot be fetched: install it, or check GOPROXY and that GOSUMDB is not off." >&2
+	echo "For a build that is only tested, set ALLOW_OLD_GO=yes (docker build: --build-arg ALLOW_OLD_GO=yes)." >&2
 	exit 1
 fi
 exec "$@"
