@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 	"testing"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/manual"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
@@ -33,6 +33,7 @@ members=("$@")
 next() { RAW=${members[turn++ % ${#members[@]}]}/v2/raw; }
 sleep() { command sleep 0.1; next; }
 reload() {
+	{ cat app.conf; echo; } >>reloads
 	cp app.conf loaded
 	while cmp -s app.conf hold; do command sleep 0.05; done
 	next
@@ -41,12 +42,9 @@ next
 `
 
 func follow(t *testing.T, endpoints []string) follower {
-	loop := regexp.MustCompile(`(?m)^while .*--etag-compare.*$`).Find(must.Read(t, "../../docs/api.md"))
-	if loop == nil {
-		t.Fatal("docs/api.md has no such loop")
-	}
+	loop := strings.Replace(manual.Block(t, "follow-raw"), "waitTimeout=30", "waitTimeout=1", 1)
 	f := follower{t, t.TempDir()}
-	cmd := exec.Command("bash", append([]string{"-c", aroundTheLoop + string(loop), "follower"}, endpoints...)...)
+	cmd := exec.Command("bash", append([]string{"-c", aroundTheLoop + loop, "follower"}, endpoints...)...)
 	cmd.Dir, cmd.SysProcAttr = f.dir, &syscall.SysProcAttr{Setpgid: true}
 	must.Succeed(t, cmd.Start())
 	t.Cleanup(func() {

@@ -14,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/managed"
+	"pando/test/harness/manual"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
@@ -21,9 +22,8 @@ import (
 )
 
 func TestBalancers(t *testing.T) {
-	for heading, rpc := range map[string]string{"HAProxy": balancer, "nginx": "10.0.0.100:2378", "Caddy": balancer} {
-		t.Run(heading, func(t *testing.T) {
-			program := strings.ToLower(heading)
+	for program, rpc := range map[string]string{"haproxy": balancer, "nginx": "10.0.0.100:2378", "caddy": balancer} {
+		t.Run(program, func(t *testing.T) {
 			network(t, program)
 			var members []*server.Server
 			for n := 1; n <= 3; n++ {
@@ -31,7 +31,7 @@ func TestBalancers(t *testing.T) {
 					"--initial-cluster", "m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.0.3:2380")))
 			}
 			server.AwaitReady(t, members...)
-			run(t, program, fromPage(t, heading), balancer)
+			run(t, program, manual.Block(t, "balancer-"+program), balancer)
 			s := site{t: t, url: "http://" + balancer}
 			s.streams()
 			s.page()
@@ -51,6 +51,29 @@ func TestBalancers(t *testing.T) {
 			s.streams()
 			s.duplex(rpc)
 		})
+	}
+}
+
+// A wait that times out must not mark members as dead, and a 503 leads to the next member.
+func TestNginxKeepsItsMembers(t *testing.T) {
+	network(t, "nginx")
+	var members []site
+	for n := 1; n <= 3; n++ {
+		o := member(n)
+		o.Args = append(o.Args, "--max-watchers=1")
+		members = append(members, site{t: t, url: server.Start(t, o).Endpoint})
+	}
+	hasty := "location /v2/raw/missing { proxy_pass http://pando; proxy_read_timeout 50ms; }\nlocation / {"
+	run(t, "nginx", strings.Replace(manual.Block(t, "balancer-nginx"), "location / {", hasty, 1), balancer)
+	s := site{t: t, url: "http://" + balancer}
+	s.want(504, "GET /v2/raw/missing?wait=true")
+	s.want(201, "PUT /v2/raw/k 1")
+
+	for _, m := range members {
+		server.AwaitAnswer(t, m.url+"/v2/stats/store", 200, `"watchers":0`)
+	}
+	for range 2 { // the client's own member refuses the second watch
+		s.want(200, "GET /v2/keys/k?wait=true")
 	}
 }
 
@@ -103,7 +126,7 @@ func TestCertificates(t *testing.T) {
 	m.Await(t)
 	m.Pando(t, "cert", "app", "--out", dir, "--allow", "/app/")
 
-	run(t, "nginx", strings.ReplaceAll(fromPage(t, "A program that cannot show a certificate"), "/etc/pando/app", dir), "127.0.0.1:2379")
+	run(t, "nginx", strings.ReplaceAll(manual.Block(t, "certificate-proxy"), "/etc/pando/app", dir), "127.0.0.1:2379")
 	s := site{t: t, url: "http://127.0.0.1:2379"}
 	s.streams()
 	s.want(401, "PUT /v2/keys/other value=1")
@@ -114,7 +137,7 @@ func TestCertificates(t *testing.T) {
 	s.want(400, putV3, "Forwarded", "for=10.0.0.3")
 	m.AwaitLog(t, "has the header Forwarded")
 
-	run(t, "haproxy", fromPage(t, "HAProxy"), balancer)
+	run(t, "haproxy", manual.Block(t, "balancer-haproxy"), balancer)
 	s = site{t, "https://" + balancer, managed.TLS(t, dir, "app")}
 	s.streams()
 	s.duplex(balancer)

@@ -12,7 +12,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -41,17 +40,6 @@ func member(n int, bootstrap ...string) server.Options {
 	host := fmt.Sprint("10.0.0.", n)
 	return server.Options{Name: fmt.Sprint("m", n), Client: host + ":2379", Peer: host + ":2380", Bootstrap: bootstrap,
 		Args: []string{"--listen-metrics-urls", "http://" + host + ":2381"}}
-}
-
-// fromPage returns the first block of code below a heading.
-func fromPage(t *testing.T, heading string) string {
-	page, err := os.ReadFile("../../../docs/proxy.md")
-	must.Succeed(t, err)
-	block := regexp.MustCompile("(?s)\n### " + heading + "\n.*?```\\w+\n(.*?)```").FindSubmatch(page)
-	if block == nil {
-		t.Fatalf("the page has no configuration below %q", heading)
-	}
-	return string(block[1])
 }
 
 // run starts a proxy, and waits until it listens at an address.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	sh "pando/test/harness/containers"
+	"pando/test/harness/manual"
 	"pando/test/harness/server"
 )
 
@@ -37,17 +38,17 @@ func (r *release) awaitUpload() {
 func TestRestoreFromABucketAfterAllVolumesAreLost(t *testing.T) {
 	r := install(t, 3, false)
 	bucket := strings.NewReplacer("s3://BUCKET/PREFIX", serveBucket(t))
-	sh.Must(t, bucket.Replace(manual(t, "helm.md", "age-keygen")))
+	sh.Must(t, bucket.Replace(manual.Block(t, "helm-bucket")))
 	r.awaitWhole(3)
 	r.stopWriting()
 	r.awaitUpload()
-	sh.Must(t, bucket.Replace(manual(t, "helm.md", "pando inspect")))
+	sh.Must(t, bucket.Replace(manual.Block(t, "helm-inspect")))
 
 	sh.Must(t, "kubectl delete pvc/data-pando-{0..2} pod/pando-{0..2}")
 	sh.Await(t, "kubectl logs -l app.kubernetes.io/name=pando", "--restore") // no empty cluster starts
 	// The manual recommends this setting, which must not prevent the restore.
 	sh.Must(t, upgrade+"--set settings.initial-cluster-state=existing")
-	sh.Must(t, manual(t, "helm.md", "backup.restore=latest"))
+	sh.Must(t, manual.Block(t, "helm-restore-bucket"))
 	for pod := range 3 {
 		r.holdsAll(pod)
 	}

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	sh "pando/test/harness/containers"
+
+	"pando/test/harness/manual"
 )
 
 func TestPlainClusterHeals(t *testing.T) {
@@ -30,7 +32,7 @@ func TestSecureClusterHeals(t *testing.T) {
 	sh.Fails(t, curl+r.url(0, 2380)+"/version --cert app.crt --key app.key")
 	sh.Must(t, curl+r.url(0, 2380)+"/version --cert pando.pem --key pando-key.pem")
 	sh.Await(t, "kubectl exec pando-1 -- pando set /greeting hello; kubectl exec pando-1 -- pando health")
-	sh.Await(t, manual(t, "helm.md", "pando backup"))
+	sh.Await(t, manual.Block(t, "helm-backup"))
 
 	sh.Must(t, `openssl x509 -in pando.pem -key pando-key.pem -x509toreq -copy_extensions copy |
 			openssl x509 -req -copy_extensions copy -subj /CN=renewed -CA ca.pem -CAkey ca-key.pem -out renewed.pem
@@ -100,8 +102,8 @@ func TestRestoreAfterMostVolumesAreLost(t *testing.T) {
 		}
 		sh.Fails(t, "curl -fsS "+r.url(pod, 2381)+"/readyz", "503")
 	}
-	sh.Await(t, manual(t, "helm.md", "pando backup"))
-	sh.Must(t, manual(t, "helm.md", "pando restore"))
+	sh.Await(t, manual.Block(t, "helm-backup"))
+	sh.Must(t, manual.Block(t, "helm-restore-file"))
 	for pod := range 3 {
 		r.holdsAll(pod)
 	}

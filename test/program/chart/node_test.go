@@ -4,7 +4,6 @@ package chart
 
 import (
 	"os"
-	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -48,14 +47,4 @@ func useNode(t *testing.T) {
 		}
 		sh.Must(t, "helm uninstall pando --ignore-not-found; kubectl delete --all statefulsets,pods,pvc,secrets")
 	})
-}
-
-// manual returns the script of a page that contains a text.
-func manual(t *testing.T, page, text string) string {
-	t.Helper()
-	block := regexp.MustCompile("```bash\n([^`]*" + regexp.QuoteMeta(text) + "[^`]*)```").FindStringSubmatch(sh.Must(t, "cat docs/"+page))
-	if block == nil {
-		t.Fatalf("%s has no script with %q", page, text)
-	}
-	return block[1]
 }

@@ -18,6 +18,7 @@ import (
 	"pando/internal/host/wait"
 	sh "pando/test/harness/containers"
 	"pando/test/harness/managed"
+	"pando/test/harness/manual"
 	"pando/test/harness/server"
 )
 
@@ -49,7 +50,7 @@ func installChart(t *testing.T, chart string, replicas int, secure bool) *releas
 	r, values := &release{t: t, scheme: "http"}, fmt.Sprint("--set replicas=", replicas)
 	var certificates *tls.Config
 	if secure {
-		sh.Must(t, manual(t, "security.md", "member()")+manual(t, "helm.md", "create secret")+
+		sh.Must(t, manual.Block(t, "make-certificates")+manual.Block(t, "helm-tls")+
 			"cp ca.pem ca.crt; cp node1.pem app.crt; cp node1-key.pem app.key")
 		r.scheme, certificates, values = "https", managed.TLS(t, ".", "app"), values+",tls.secretName=pando-tls"
 	}

@@ -9,6 +9,7 @@ import (
 
 	"pando/config"
 	sh "pando/test/harness/containers"
+	"pando/test/harness/manual"
 	"pando/test/harness/server"
 )
 
@@ -121,7 +122,7 @@ func TestVolumesGrowByThePrintedCommands(t *testing.T) {
 
 	sh.Must(t, "kubectl delete statefulset pando --cascade=orphan")
 	sh.Must(t, upgrade+"--set persistence.size=6Gi")
-	sh.Must(t, manual(t, "helm.md", "delete pvc"))
+	sh.Must(t, manual.Block(t, "helm-replace"))
 	r.awaitWhole(3)
 	sh.Must(t, sizes, "4Gi 6Gi 4Gi")
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"pando/test/harness/hosts"
+	"pando/test/harness/manual"
 )
 
 const restarts = "systemctl show --property NRestarts --value pando"
@@ -17,7 +18,7 @@ func startServer(t *testing.T, settings ...string) *hosts.Machine {
 	m := machines[0]
 	says(t, install(t, m), "systemctl enable --now pando")
 	configure(m, settings...)
-	m.Run(manual(t, "install.md").block("As a service of systemd", "enable --now"))
+	m.Run(manual.Block(t, "enable-service"))
 	m.Await("pando set /k kept", "kept")
 	return m
 }
@@ -39,8 +40,7 @@ func TestLateDataDisk(t *testing.T) {
 func TestLateLogDisk(t *testing.T) {
 	const mountLog = "mount --bind " + hosts.Disks + "/log /srv/log"
 	m := startServer(t, "PANDO_REPAIR=true")
-	appendTo(m, "/etc/systemd/system/pando.service.d/override.conf",
-		manual(t, "reference/process.md").block("The unit", "ReadWritePaths"))
+	appendTo(m, "/etc/systemd/system/pando.service.d/override.conf", manual.Block(t, "log-disk"))
 	m.Run(`systemctl stop pando; systemctl daemon-reload; install -d -o pando /srv/log; ` + mountLog + `
 		chown pando: /srv/log; mv /var/lib/pando/member/wal/* /srv/log; systemctl start pando`)
 	m.Await("pando get /k", "kept")
@@ -64,4 +64,17 @@ func TestJoinerOutlastsItsLateDisk(t *testing.T) {
 	}
 	b.Run(mountData)
 	b.Await("pando get --quorum /x", "kept")
+}
+
+// Only root can read a backup that root has taken.
+func TestRestoreFromAFile(t *testing.T) {
+	m := startServer(t)
+	recipe := "set +e; export PANDO_ENDPOINTS=http://127.0.0.1:1; " + manual.Block(t, "restore-file")
+	m.Run("pando backup whole; systemctl stop pando; mv /var/lib/pando /var/lib/pando.old; head -c 200 whole >FILE")
+	if _, err := m.Try(recipe); err == nil {
+		t.Fatal("the recipe succeeds with half a backup")
+	}
+	m.Run("! systemctl is-active pando")
+	m.Run("mv whole FILE; " + recipe)
+	m.Await("pando get /k", "kept")
 }

@@ -7,9 +7,8 @@ import (
 	"testing"
 
 	"pando/test/harness/hosts"
+	"pando/test/harness/manual"
 )
-
-const replacing = "Replace a single server"
 
 // installEtcd leaves Debian's etcd running with its defaults, as its package does.
 func installEtcd(m *hosts.Machine) { m.Run("apt install /srv/packages/*.deb") }
@@ -36,24 +35,21 @@ func startEtcds(t *testing.T) (*hosts.Network, []*hosts.Machine, *client) {
 	return network, machines, c
 }
 
-// replaceEtcd follows the guide of the installed package, but does not remove etcd yet.
+// replaceEtcd follows the guide, but does not remove etcd yet.
 func replaceEtcd(t *testing.T, m *hosts.Machine) {
-	for _, block := range installedManual(t, m, "migration.md").blocks(replacing) {
-		if !strings.Contains(block, "apt purge") {
-			m.Run(block)
-		}
-	}
+	m.Run(manual.Block(t, "copy-etcd-settings"))
+	m.Run(manual.Block(t, "move-etcd-data"))
 	m.Await(health, "true")
 }
 
 func finishMove(t *testing.T, m *hosts.Machine) {
-	m.Await(manual(t, "migration.md").block("Exchange the members", "finish"), "")
+	m.Await(manual.Block(t, "migrate-finish"), "")
 }
 
 func purgeEtcd(t *testing.T, machines ...*hosts.Machine) {
 	t.Helper()
 	for _, m := range machines {
-		m.Run(manual(t, "migration.md").block(replacing, "apt purge") + "! test -e /var/lib/etcd")
+		m.Run(manual.Block(t, "purge-etcd") + "! test -e /var/lib/etcd")
 		if _, err := m.Try("test -d /var/lib/pando/member"); err != nil {
 			t.Fatalf("the purge of etcd has left %s without data", m.Name)
 		}
@@ -62,11 +58,10 @@ func purgeEtcd(t *testing.T, machines ...*hosts.Machine) {
 
 func TestClusterMovesFromEtcd(t *testing.T) {
 	_, machines, c := startEtcds(t)
-	guide := manual(t, "migration.md")
 	for _, m := range machines {
 		install(t, m)
 	}
-	check, _, _ := strings.Cut(strings.TrimPrefix(guide.block("Check", "migrate check"), "$ "), "\n")
+	check := manual.Session(t, "migrate-check")[0].Command
 	says(t, machines[0].Run(check), "This cluster can move live")
 	for _, m := range machines {
 		replaceEtcd(t, m)
@@ -85,7 +80,7 @@ func TestMemberGoesBackToEtcd(t *testing.T) {
 	install(t, m)
 	replaceEtcd(t, m)
 	c.check("the move")
-	m.Run(manual(t, "migration.md").block("Go back during a live move", "etcd"))
+	m.Run(manual.Block(t, "back-to-etcd"))
 	c.check("the way back")
 	reboot(m)
 	c.check("a reboot")
@@ -111,6 +106,32 @@ func TestServerWithItsOwnSettingsMoves(t *testing.T) {
 	replaceEtcd(t, m)
 	purgeEtcd(t, m)
 	says(t, m.Run("pando get /k; pando member list"), "kept", "name=a ", "clientURLs=http://10.0.0.1:2379")
+}
+
+// etcd ignores the ETCD_DATA_DIR of Debian's unit, where its first start has left a stale member.
+func TestServerWithAConfigurationFileMoves(t *testing.T) {
+	_, machines := startMachines(t, 1)
+	m := machines[0]
+	installEtcd(m)
+	appendTo(m, "/etc/etcd.yml", "name: node1", "data-dir: /var/lib/etcd/pg", "enable-v2: true")
+	appendTo(m, "/etc/default/etcd", "ETCD_CONFIG_FILE=/etc/etcd.yml")
+	m.Run("systemctl restart etcd; curl --fail http://127.0.0.1:2379/v2/keys/k -XPUT -d value=kept")
+	install(t, m)
+	for _, name := range []string{"copy-etcd-settings", "move-etcd-data"} {
+		if _, err := m.Try("set +e; " + manual.Block(t, name)); err == nil {
+			t.Fatalf("%s has not stopped", name)
+		}
+	}
+	m.Run("systemctl is-active etcd; cp -r /var/lib/etcd/default /srv/stale; chown -R pando /srv/stale")
+	for _, variable := range []string{"ETCD_DATA_DIR", "PANDO_DEFAULT_DATA_DIR"} { // this user cannot read etcd's data
+		refusal := m.Run("! " + variable + "=/srv/stale runuser -u pando -- pando --config-file /etc/etcd.yml 2>&1")
+		says(t, refusal, "cannot be read", "/var/lib/etcd/pg")
+	}
+
+	m.Run("grep -v data-dir /etc/etcd.yml >/etc/pando.yml")
+	configure(m, "ETCD_CONFIG_FILE=/etc/pando.yml", "ETCD_DATA_DIR=/var/lib/etcd/pg")
+	m.Run(manual.Block(t, "move-etcd-data"))
+	m.Await("pando get /k", "kept")
 }
 
 // A stopped move of 1.3.0 wrote the drop-in while etcd still ran. The package must not complete it.

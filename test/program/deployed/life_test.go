@@ -13,6 +13,7 @@ import (
 
 	"pando/test/harness/bucket"
 	"pando/test/harness/hosts"
+	"pando/test/harness/manual"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
@@ -24,7 +25,7 @@ func TestLifeOfACluster(t *testing.T) {
 	network, machines, c := startEtcds(t)
 	for _, m := range machines {
 		install13(t, m)
-		replaceEtcd(t, m)
+		replaceEtcdBy13(t, m)
 	}
 	finishMove(t, machines[0])
 	c.check("the move to 1.3.0")
@@ -65,6 +66,17 @@ func TestLifeOfACluster(t *testing.T) {
 	c.check("a removal and a new installation")
 }
 
+// replaceEtcdBy13 follows the guide that 1.3.0 has installed. That text has no names, but never changes.
+func replaceEtcdBy13(t *testing.T, m *hosts.Machine) {
+	const page = "/usr/share/doc/pando/docs/migration.md"
+	_, section, _ := strings.Cut(string(must.Read(t, m.Path(page))), "# Replace a single server\n")
+	section, _, _ = strings.Cut(section, "\n##")
+	for _, block := range manual.Parse(page, section) {
+		m.Run(block.Text)
+	}
+	m.Await(health, "true")
+}
+
 var indented = regexp.MustCompile(`(?m)(^    \S.*\n( {4,}.*\n)*)`)
 
 // leaveEtcdsService runs the commands that the upgrade has printed.
@@ -84,15 +96,14 @@ func configureBucket(t *testing.T, network *hosts.Network, machines []*hosts.Mac
 		exec "$1" serve s3 --quiet --config= --addr=:9000 --auth-key="$3" "$2"`,
 		rclone, t.TempDir(), bucket.ID+","+bucket.Secret)
 	url := "s3://backups/pando?every=1s&endpoint=http://" + store.Address + ":9000"
-	guide := manual(t, "backup.md")
-	settings := guide.block("The members", "PANDO_BACKUP_URL=")
+	settings := manual.Block(t, "bucket-settings")
 	settings = regexp.MustCompile(`s3://\S+`).ReplaceAllLiteralString(settings, url)
 	key := machines[0].Run("age-keygen")
 	for _, m := range machines {
 		configure(m, settings)
 		appendTo(m, "backup.key", key)
 		appendTo(m, "credentials", "[default]", "aws_access_key_id="+bucket.ID, "aws_secret_access_key="+bucket.Secret)
-		m.Run(guide.block("The members", "install"))
+		m.Run(manual.Block(t, "install-bucket-secrets"))
 	}
 }
 

@@ -44,7 +44,7 @@ func upload(t *testing.T, m *hosts.Machine, file, name string) {
 
 // install returns all that apt and the package print.
 func install(t *testing.T, m *hosts.Machine) string {
-	line, _, _ := strings.Cut(manual(t, "install.md").block("Install", "apt install"), "\n")
+	line, _, _ := strings.Cut(forThisMachine(t, "install"), "\n")
 	return m.Run("exec 2>&1; " + line)
 }
 
@@ -56,7 +56,7 @@ func install13(t *testing.T, m *hosts.Machine) {
 // upgrade returns all that is printed. Afterwards the unit has to run the installed program.
 func upgrade(t *testing.T, m *hosts.Machine, unit string) string {
 	t.Helper()
-	out := m.Run("exec 2>&1; " + manual(t, "install.md").block("Upgrade", "apt install"))
+	out := m.Run("exec 2>&1; " + forThisMachine(t, "upgrade-package"))
 	if _, err := m.Try("test /usr/bin/pando -ef /proc/$(systemctl show --property MainPID --value " + unit + ")/exe"); err != nil {
 		t.Fatalf("the old program still runs after the upgrade: %v", err)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"pando/config"
 	"pando/test/harness/hosts"
+	"pando/test/harness/manual"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 )
@@ -42,11 +43,10 @@ func TestSecureCluster(t *testing.T) {
 	for _, m := range machines {
 		install13(t, m)
 	}
-	guide := manual(t, "clustering.md")
-	follow(t, machines, guide.blocks("With the package")...)
+	follow(t, machines, "secure-packages")
 	b.Await(voters, "3")
-	follow(t, machines, guide.block("Certificates for programs", "pando cert"))
-	section := guide.block("Certificates for programs", "etcd:")
+	follow(t, machines, "program-certificate")
+	section := manual.Block(t, "patroni-certificate")
 	databases := []*hosts.Host{
 		startPatroni(t, network, a, "two", section),
 		startPatroni(t, network, a, "three", strings.Replace(section, "etcd:", "etcd3:", 1)),
@@ -77,14 +77,13 @@ func TestLostDisk(t *testing.T) {
 	for _, m := range machines {
 		install(t, m)
 	}
-	guide := manual(t, "clustering.md")
-	follow(t, machines, guide.blocks("With the package")...)
+	follow(t, machines, "secure-packages")
 	b.Run("! runuser -u nobody -- cat /etc/default/pando")
 	b.Await("ls /var/lib/pando/backups", ".snap")
 	b.Await(voters, "3")
 
 	a.Run("systemctl stop pando && rm -r /var/lib/pando")
-	follow(t, machines, guide.blocks("A lost disk")...)
+	follow(t, machines, "lost-disk")
 	a.Await(voters, "3")
 }
 
@@ -132,6 +131,6 @@ func TestRestoreFromADirectory(t *testing.T) {
 	startPair(t, a, b)
 	a.Await("ls /var/lib/pando/backups", ".snap")
 	b.Run("pando set /x later && pando cert app --out app --allow /")
-	follow(t, machines, manual(t, "backup.md").blocks("Restore, or a new CA")...)
+	follow(t, machines, "restore-secure")
 	b.Await("pando --endpoints https://10.0.0.2:2379 --cacert app/ca.crt --cert app/app.crt --key app/app.key get /x", "later")
 }

@@ -46,3 +46,13 @@ func TestRemovedMemberStaysDown(t *testing.T) {
 		t.Errorf("%s restarts", got)
 	}
 }
+
+func TestUpgradeObeysThePolicy(t *testing.T) {
+	m := startServer(t)
+	const configureAgain = "chmod +x /usr/sbin/policy-rc.d; /var/lib/dpkg/info/pando.postinst configure"
+	appendTo(m, "/usr/sbin/policy-rc.d", "#!/bin/sh", "exit 101")
+	before := m.Run("echo " + process)
+	says(t, m.Run(configureAgain), "the old program still runs")
+	m.Run("test " + process + " = " + before)
+	says(t, m.Run("sed -i s/101/0/ /usr/sbin/policy-rc.d; "+configureAgain), "restarted, and healthy")
+}

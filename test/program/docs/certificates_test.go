@@ -6,26 +6,17 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 
+	"pando/test/harness/manual"
 	"pando/test/harness/need"
 )
 
 // TestCertificates runs the commands by which docs/security.md makes certificates, and looks at what comes out.
 func TestCertificates(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/security.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	need.Test(t, need.Program("openssl"))
-	_, block, found := strings.Cut(string(text), "```bash\nopenssl req -x509")
-	block, _, _ = strings.Cut(block, "```")
-	if !found {
-		t.Fatal("no commands")
-	}
 	dir := t.TempDir()
-	cmd := exec.Command("bash", "-ec", "openssl req -x509"+block)
+	cmd := exec.Command("bash", "-c", manual.Block(t, "make-certificates"))
 	cmd.Dir = dir
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"pando/internal/host/system"
+	"pando/test/harness/manual"
 	"pando/test/harness/need"
 	"pando/test/harness/netns"
 	"pando/test/harness/server"
@@ -39,6 +40,7 @@ func (h *host) here(command string) string {
 		"/var/lib/pando", filepath.Join(h.dir, "lib"),
 		"/etc/default/pando", h.settings(),
 		"/usr/local/bin/pando", filepath.Join(h.dir, "pando"),
+		"pando health", server.Build(h.t)+" health --listen-client-urls http://127.0.0."+number+":2379",
 		"new/pando", server.Build(h.t),
 		"http://127.0.0.1:", "http://127.0.0."+number+":",
 	).Replace(command)
@@ -201,22 +203,14 @@ func (s *session) compare(name, command, got, want string) {
 	}
 }
 
-var prompt = regexp.MustCompile(`(?m)^(node\d)\$ `)
-
 // TestClustering follows docs/static-cluster.md from the beginning to the end. That cluster then
 // gets the upgrade of docs/install.md, and loses most members as in docs/clustering.md.
 func TestClustering(t *testing.T) {
 	need.Long(t)
 	need.Test(t, need.Program("curl"))
-	page := readPage(t, "docs/static-cluster.md") + readPage(t, "docs/install.md") + readPage(t, "docs/clustering.md")
 	network(t)
 	s := &session{t: t, hosts: map[string]*host{}, ids: map[string]string{}}
-	_, rest, _ := strings.Cut(page, "each finds itself in it by `--name`:\n\n```\n")
-	first, rest, found := strings.Cut(rest, "```")
-	if !found || !strings.HasPrefix(first, "pando --name node1 ") {
-		t.Fatal("the command for a new cluster is not where it was")
-	}
-	own, initial, _ := strings.Cut(first, "--initial-cluster ")
+	own, initial, _ := strings.Cut(manual.Block(t, "static-cluster"), "--initial-cluster ")
 	for _, n := range []string{"1", "2", "3"} {
 		h := &host{t: t, name: "node" + n, dir: t.TempDir()}
 		h.unit = strings.NewReplacer("node1", h.name, "10.0.0.1", "10.0.0."+n).Replace(own) + "--initial-cluster " + initial
@@ -226,22 +220,11 @@ func TestClustering(t *testing.T) {
 	for _, h := range s.hosts {
 		h.serves()
 	}
-	commands := 0
-	for _, block := range strings.Split(rest, "```console\n")[1:] {
-		block, _, _ := strings.Cut(block, "```")
-		at := prompt.FindAllStringSubmatchIndex(block, -1)
-		for i, m := range at {
-			end := len(block)
-			if i+1 < len(at) {
-				end = at[i+1][0]
-			}
-			text := strings.ReplaceAll(block[m[1]:end], "\\\n", "")
-			command, want, _ := strings.Cut(text, "\n")
-			s.do(block[m[2]:m[3]], command, want)
-			commands++
+	for _, step := range manual.Session(t, "change-members", "upgrade-binary", "lone-survivor") {
+		chain := strings.Split(step.Command, " && ")
+		for _, command := range chain[:len(chain)-1] {
+			s.do(step.Machine, command, "")
 		}
-	}
-	if commands < 15 {
-		t.Errorf("only %d commands were found", commands)
+		s.do(step.Machine, chain[len(chain)-1], step.Output)
 	}
 }

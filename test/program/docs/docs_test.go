@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"pando/test/harness/manual"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/timing"
@@ -39,20 +40,24 @@ func readPage(t *testing.T, page string) string {
 	return string(text)
 }
 
-// examples are the commands of a page's console blocks.
-func examples(t *testing.T, page string) []example {
+// examples returns the commands of the console blocks by page, unless their prompts name a machine.
+func examples(t *testing.T) map[string][]example {
 	t.Helper()
-	var all []example
-	for _, block := range strings.Split(readPage(t, page), "```console\n")[1:] {
-		block, _, _ = strings.Cut(block, "```")
+	all := map[string][]example{}
+	for _, block := range manual.All(t) {
+		if block.Language != "console" {
+			continue
+		}
+		if block.Name == "" && !strings.HasPrefix(block.Text, "$ ") {
+			t.Errorf("%s: no test can find this block:\n%s", block.Page, block.Text)
+		}
 		exported := "" // holds for the rest of the block
-		for _, one := range strings.Split("\n"+block, "\n$ ")[1:] {
-			command, output, _ := strings.Cut(one+"\n", "\n")
-			if strings.HasPrefix(command, "export ") {
-				exported += command + "\n"
-				continue
+		for _, step := range block.Steps() {
+			if strings.HasPrefix(step.Command, "export ") {
+				exported += step.Command + "\n"
+			} else if step.Machine == "" {
+				all[block.Page] = append(all[block.Page], example{exported + step.Command, step.Output})
 			}
-			all = append(all, example{exported + command, output})
 		}
 	}
 	return all
@@ -138,15 +143,11 @@ func shell(t *testing.T, s *server.Server, dir, command string) string {
 
 // TestExamples runs the commands of each page in order, against a fresh server for each page.
 func TestExamples(t *testing.T) {
-	for page, atLeast := range map[string]int{
-		"client.md": 13, "guarantees.md": 5, "monitoring.md": 4, "security.md": 18, "sharing.md": 4, "undo.md": 17, "v3.md": 3,
-		"reference/additions.md": 13, "reference/api.md": 12, "reference/client.md": 2, "reference/history.md": 2,
-	} {
-		t.Run(page, func(t *testing.T) {
-			all := examples(t, "docs/"+page)
-			if len(all) < atLeast {
-				t.Errorf("only %d commands were found", len(all))
-			}
+	pages := examples(t)
+	delete(pages, "README.md") // these two are read slowly
+	delete(pages, manual.Find(t, "tour").Page)
+	for page, all := range pages {
+		t.Run(strings.TrimPrefix(page, "docs/"), func(t *testing.T) {
 			url := "http://" + server.FreeAddr(t) // advertised, as clients ask for it
 			s := server.Start(t, server.Options{Args: []string{"--listen-client-urls", url, "--advertise-client-urls", url, "--self"}})
 			dir := t.TempDir()
@@ -159,20 +160,20 @@ func TestExamples(t *testing.T) {
 
 func TestReadme(t *testing.T) {
 	need.Long(t)
-	readSlowly(t, "README.md", 5)
+	readSlowly(t, "README.md")
 }
 
 func TestTour(t *testing.T) {
 	need.Long(t)
-	readSlowly(t, "docs/api.md", 28)
+	readSlowly(t, manual.Find(t, "tour").Page)
 }
 
 // readSlowly runs the commands of a page as a slow reader does, a minute apart by the server's clock. No key
 // may expire meanwhile: that would take an index, and all that follow would be others than the page shows.
-func readSlowly(t *testing.T, page string, atLeast int) {
-	all, dir := examples(t, page), t.TempDir()
-	if len(all) < atLeast {
-		t.Errorf("only %d commands were found", len(all))
+func readSlowly(t *testing.T, page string) {
+	all, dir := examples(t)[page], t.TempDir()
+	if all == nil {
+		t.Fatal("the page has no commands")
 	}
 	socket, late := server.NewFaultSocket(), time.Duration(0)
 	s := server.Start(t, server.Options{

@@ -7,21 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	"pando/test/harness/manual"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
-
-// throwAway returns the code in one language that clients.md has for a server in tests.
-func throwAway(t *testing.T, language string) string {
-	_, section, _ := strings.Cut(readPage(t, "docs/clients.md"), "## A server for tests\n")
-	_, code, found := strings.Cut(section, "```"+language+"\n")
-	if !found {
-		t.Fatalf("the page has no example in %s", language)
-	}
-	code, _, _ = strings.Cut(code, "```")
-	return code
-}
 
 func TestThrowAwayServers(t *testing.T) {
 	for language, program := range map[string]string{"bash": "bash", "python": "python3"} {
@@ -29,7 +19,7 @@ func TestThrowAwayServers(t *testing.T) {
 			need.Test(t, need.Program(program))
 			bin, scratch := t.TempDir(), t.TempDir()
 			must.Succeed(t, os.Symlink(server.Build(t), filepath.Join(bin, "pando")))
-			cmd := exec.CommandContext(server.Context(t), program, "-c", throwAway(t, language))
+			cmd := exec.CommandContext(server.Context(t), program, "-c", manual.Block(t, "test-server-"+language))
 			cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "TMPDIR="+scratch)
 			if out := must.Output(t, cmd); !strings.Contains(out, "world") {
 				t.Errorf("it prints %q", out)
@@ -44,7 +34,7 @@ func TestThrowAwayServers(t *testing.T) {
 // The tests of package server run that example.
 func TestThrowAwayServerInGo(t *testing.T) {
 	example := strings.ReplaceAll(readPage(t, "server/example_test.go"), "\n\t", "\n")
-	if !strings.Contains(example, throwAway(t, "go")) {
+	if !strings.Contains(example, manual.Block(t, "test-server-go")) {
 		t.Error("the page differs from server/example_test.go")
 	}
 }
