@@ -20,26 +20,29 @@ import (
 	"pando/internal/cluster/start/enroll"
 )
 
-const certHelp = `Usage: pando cert NAME --out DIR [--allow PREFIX]...
+const certHelp = `Usage: pando cert NAME --out DIR [--allow PREFIX]... [--allow-read PREFIX]...
        pando cert list
        pando cert revoke NAME
 
-Writes ca.crt, NAME.crt and NAME.key for a program, and makes NAME a user of both APIs who reads and
-writes the keys with those prefixes. Run it on any member of a cluster that began with --init.
+Writes ca.crt, NAME.crt and NAME.key for a program, and makes NAME a user of both APIs who may use
+the keys with those prefixes. Run it on any member of a cluster that began with --init.
 With --out - it prints the three instead, and that one PEM file can stand for each of them.
 
-Run it again for a new certificate: earlier ones stay valid, and --allow replaces the prefixes for
-all of them. revoke ends all certificates of the name, and the tokens and certificates that were made
-with them, and removes the user. The name root gives a certificate that may do everything.
+Run it again for a new certificate. Earlier certificates stay valid, and the rights stay as they are.
+With --allow or --allow-read, the given prefixes replace all rights of the role cert-NAME.
+
+revoke ends all certificates of the name, and the tokens and certificates that were made with them,
+and removes the user. The name root gives a certificate that may do everything.
 
 `
 
 // certRequest is `pando cert NAME`.
 type certRequest struct {
-	out    string
-	allow  []string
-	ttl    ttl
-	newKey func() (crypto.Signer, error)
+	out       string
+	allow     prefixes
+	allowRead prefixes
+	ttl       ttl
+	newKey    func() (crypto.Signer, error)
 }
 
 // runCert is `pando cert`.
@@ -48,10 +51,11 @@ func runCert(p *program, args []string) int {
 	r := certRequest{ttl: ttlOf(5 * 365 * 24 * time.Hour), newKey: ca.NewKey}
 	c.StringVar(&r.out, "out", "", "`directory` for the files, created if missing; - prints them")
 	c.Func("key-type", "`type` of the key: ecdsa (the default), or rsa for old clients", r.setKeyType)
-	c.Func("allow", "`prefix` of the keys that it may read and write, such as /service/; may be repeated", r.addPrefix)
+	c.Func("allow", "`prefix` of the keys that it may read and write, such as /service/; may be repeated", r.allow.add)
+	c.Func("allow-read", "`prefix` of the keys that it may only read; may be repeated", r.allowRead.add)
 	c.Var(&r.ttl, "ttl", "`time` after which the certificate expires")
 	return c.run(args, func(words []string) error {
-		switch issues := r.out != "" || len(r.allow) > 0; {
+		switch issues := r.out != "" || len(r.allow)+len(r.allowRead) > 0; {
 		case len(words) == 1 && r.out != "":
 			return c.withMember(func(m *enroll.Local) error { return r.issue(p, m, words[0]) })
 		case len(words) == 1 && !issues && slices.Contains(listWords, words[0]):
@@ -75,17 +79,20 @@ func (r *certRequest) setKeyType(text string) error {
 	return nil
 }
 
-// addPrefix takes a star at the end for what v2's patterns mean by it.
-func (r *certRequest) addPrefix(text string) error {
+// prefixes are the values of a repeated flag.
+type prefixes []string
+
+// add takes a star at the end for what v2's patterns mean by it.
+func (p *prefixes) add(text string) error {
 	switch {
 	case text == "": // as from an unset shell variable
 		return errors.New("it is empty; write '*' for all keys")
 	case !utf8.ValidString(text):
 		return errors.New("it has to be UTF-8")
 	case strings.Contains(text, ",/"):
-		return errors.New("give --allow once for each prefix")
+		return errors.New("give the flag once for each prefix")
 	}
-	r.allow = append(r.allow, strings.TrimSuffix(text, "*"))
+	*p = append(*p, strings.TrimSuffix(text, "*"))
 	return nil
 }
 
@@ -106,15 +113,21 @@ func (r *certRequest) issue(p *program, m *enroll.Local, name string) error {
 	if err != nil {
 		return err
 	}
-	asked := enroll.CertificateRequest{PublicKey: public, Allow: r.allow, TTL: enroll.Seconds(r.ttl.duration())}
+	asked := enroll.CertificateRequest{PublicKey: public, Allow: r.allow, AllowRead: r.allowRead, TTL: enroll.Seconds(r.ttl.duration())}
 	c, err := change(func(ctx context.Context) (enroll.Certificate, error) { return m.Issue(ctx, name, asked) })
 	if err != nil {
 		return err
 	}
+	for _, prefix := range r.allowRead {
+		if !slices.Contains(c.AllowRead, prefix) && !slices.Contains(r.allow, prefix) {
+			return fmt.Errorf("the member runs a release before 1.5.0, and has ignored --allow-read: %s %s. "+
+				"Upgrade the member, and repeat the command", name, abilities(c.Holder))
+		}
+	}
 	if err := r.deliver(p, c, ca.EncodeKey(key)); err != nil {
 		return err
 	}
-	for _, prefix := range r.allow {
+	for _, prefix := range slices.Concat(r.allow, r.allowRead) {
 		if strings.HasPrefix(prefix, "/") && !strings.HasSuffix(prefix, "/") {
 			fmt.Fprintf(p.errOut, "note: the prefix %[1]s also covers %[1]s2; %[1]s/ would be the directory alone\n", prefix)
 		}
@@ -125,8 +138,13 @@ func (r *certRequest) issue(p *program, m *enroll.Local, name string) error {
 // deliver prints the files, or writes them durably.
 func (r *certRequest) deliver(p *program, c enroll.Certificate, key []byte) error {
 	report := output.Object{"name": c.Name, "allow": output.List(c.Allow), "expires": c.Expires}
-	about := fmt.Sprintf("%s reads and writes %s; the certificate expires %s",
-		c.Name, rights(c.Holder), c.Expires.Format(time.RFC3339))
+	if c.AllowRead != nil {
+		report["allowRead"] = c.AllowRead
+	}
+	if c.Edited != nil {
+		report["edited"] = c.Edited
+	}
+	about := fmt.Sprintf("%s %s; the certificate expires %s", c.Name, abilities(c.Holder), c.Expires.Format(time.RFC3339))
 	if r.out == "-" {
 		report["ca"], report["cert"], report["key"] = c.CA, c.Certificate, string(key)
 		return p.format.Print(p.out, report, func() error { // the holder's certificate has to be the first
@@ -162,11 +180,34 @@ func (r *certRequest) prepareDir() error {
 	return fsys.Writable(r.out)
 }
 
+// abilities is rights with a verb.
+func abilities(h enroll.Holder) string {
+	if h.AllowRead != nil || h.Edited != nil {
+		return "may use " + rights(h)
+	}
+	return "reads and writes " + rights(h)
+}
+
+// describe lists patterns, and marks those that allow only reading or only writing.
+func describe(p auth.Patterns, before string) (all []string) {
+	for _, pattern := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(p.Read, p.Write)))) {
+		switch {
+		case !slices.Contains(p.Write, pattern):
+			pattern += " (read-only)"
+		case !slices.Contains(p.Read, pattern):
+			pattern += " (write-only)"
+		}
+		all = append(all, before+pattern)
+	}
+	return all
+}
+
 // rights says which keys a holder reaches.
 func rights(h enroll.Holder) string {
-	var all []string
-	for _, prefix := range h.Allow {
-		all = append(all, prefix+"*")
+	readable := slices.Concat(h.Allow, h.AllowRead)
+	all := describe(auth.Patterns{Read: enroll.Starred(readable), Write: enroll.Starred(h.Allow)}, "")
+	if h.Edited != nil {
+		all = append(describe(h.Edited.V2, "v2 "), describe(h.Edited.V3, "v3 ")...)
 	}
 	if h.Adopted {
 		all = append(all, "what its other roles allow")

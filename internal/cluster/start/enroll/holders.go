@@ -37,14 +37,20 @@ type Holder struct {
 	Issuer string   `json:"issuer,omitempty"` // the fingerprint of the CA that signed the newest
 	// Ended says that the user needs a new certificate: the CA is new, or a caller's were revoked.
 	Ended bool `json:"ended,omitempty"`
+	// AllowRead are prefixes of keys that it may only read. Releases before 1.5.0 drop them.
+	AllowRead []string `json:"allowRead,omitempty"`
+
+	// Edited has the rights of the holder's role, if they differ from the prefixes. It is never stored.
+	Edited *Rights `json:"edited,omitempty"`
 }
 
 // CertificateRequest asks for a certificate.
 type CertificateRequest struct {
 	PublicKey []byte `json:"publicKey"` // PKIX, in DER
-	// Allow replaces the holder's prefixes, unless it is empty.
-	Allow []string `json:"allow,omitempty"`
-	TTL   int64    `json:"ttl"` // seconds
+	// Allow and AllowRead together replace the rights of the holder's role, unless both are empty.
+	Allow     []string `json:"allow,omitempty"`
+	AllowRead []string `json:"allowRead,omitempty"`
+	TTL       int64    `json:"ttl"` // seconds
 }
 
 // Certificate is the answer to a CertificateRequest.
@@ -82,11 +88,13 @@ func checkTTL(seconds int64) error {
 	return nil
 }
 
+func (r *CertificateRequest) prefixes() int { return len(r.Allow) + len(r.AllowRead) }
+
 func (r *CertificateRequest) check(name string) error {
 	switch {
-	case name == auth.RootName && len(r.Allow) > 0:
-		return refuse(http.StatusBadRequest, "root may do everything: omit --allow, or choose another name")
-	case len(r.Allow) > maxPrefixes:
+	case name == auth.RootName && r.prefixes() > 0:
+		return refuse(http.StatusBadRequest, "root may do everything: omit --allow and --allow-read, or choose another name")
+	case r.prefixes() > maxPrefixes:
 		return refuse(http.StatusBadRequest, "a certificate can have up to %d prefixes", maxPrefixes)
 	}
 	return errors.Join(CheckName(name), checkTTL(r.TTL))
@@ -123,8 +131,9 @@ func (s *Service) issue(ctx context.Context, by caller, name string, r Certifica
 		h.Generation, h.By, h.Ended = rand.Text(), []string{}, false
 	}
 	h.By = slices.Compact(slices.Sorted(slices.Values(append(h.callers(), by.recorded()))))
-	if len(r.Allow) > 0 {
-		h.Allow = slices.Compact(slices.Sorted(slices.Values(r.Allow)))
+	renewal := r.prefixes() == 0 && !h.Expires.IsZero()
+	if r.prefixes() > 0 {
+		h.Allow, h.AllowRead = without(r.Allow, nil), without(r.AllowRead, r.Allow)
 	}
 	lifetime := time.Duration(r.TTL) * time.Second
 	c, err := a.Sign(ca.Request{Kind: ca.Client, Name: name, Generation: h.Generation, Lifetime: lifetime}, key, time.Now())
@@ -137,11 +146,13 @@ func (s *Service) issue(ctx context.Context, by caller, name string, r Certifica
 		return nil, err
 	}
 	if name != auth.RootName {
-		if err := s.grant(ctx, name, h.Allow); err != nil {
+		if err := s.grant(ctx, h, renewal); err != nil {
 			return nil, err
 		}
 	}
-	s.log.Info("issued a certificate", zap.String("user", name), zap.Strings("allow", h.Allow), zap.Time("expires", h.Expires))
+	s.log.Info("issued a certificate", zap.String("user", name), zap.Strings("allow", h.Allow),
+		zap.Strings("allow-read", h.AllowRead), zap.Time("expires", h.Expires))
+	h.Edited = s.editedRights(s.o.Member.View(), h)
 	return &Certificate{h, string(ca.Encode(c)), string(ca.Encode(a.Certificate))}, nil
 }
 

@@ -50,7 +50,11 @@ func (s *Service) route(r *http.Request) (any, error) {
 		if isTokens {
 			return tokenList{validTokens(v)}, err
 		}
-		return holderList{s.Holders(v)}, err
+		all := s.Holders(v)
+		for i, h := range all {
+			all[i].Edited = s.editedRights(v, h)
+		}
+		return holderList{all}, err
 	case r.Method == http.MethodPost && name == "" && isTokens:
 		var asked TokenRequest
 		if err := peer.ReadRequest(r, &asked); err != nil {

@@ -93,7 +93,7 @@ func (s *Service) secureV2(ctx context.Context) error {
 		}
 	}
 	// Without a role guest, switching authentication on makes one that may do everything.
-	if err := s.setRoleV2(ctx, auth.GuestName, nil); err != nil || s.o.Member.View().AuthEnabled() {
+	if err := s.setRoleV2(ctx, auth.GuestName, auth.Patterns{Read: []string{}, Write: []string{}}); err != nil || s.o.Member.View().AuthEnabled() {
 		return err
 	}
 	return s.o.V2.Enable(ctx, itself)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"pando/auth"
+	"pando/store"
 )
 
 // UsersV3 changes the users and roles of the v3 API in the member's own name. A change that has
@@ -14,8 +15,10 @@ type UsersV3 interface {
 	HasUser(name string) bool
 	// GrantRole makes the user and the role where they are missing. Nobody knows a new user's password.
 	GrantRole(ctx context.Context, user, role string) error
-	// SetPrefixes lets a role read and write the keys with these prefixes, and no others.
-	SetPrefixes(ctx context.Context, role string, prefixes []string) error
+	// SetRights gives a role the keys with these prefixes, and no others.
+	SetRights(ctx context.Context, role string, writable, readOnly []string) error
+	// Rights returns the keys that a role may read and write. A prefix ends with a star.
+	Rights(role string) (read, write []string)
 	RemoveRole(ctx context.Context, name string) error
 	RemoveUser(ctx context.Context, name string) error
 	// Enable switches authentication on.
@@ -33,17 +36,24 @@ func (s *Service) hasUser(name string) bool {
 	return missing == nil || s.o.V3.HasUser(name)
 }
 
-// grant gives a holder a user and a role in both APIs.
-func (s *Service) grant(ctx context.Context, name string, prefixes []string) error {
-	role := roleOf(name)
+// grant gives a holder a user and a role in both APIs. A renewal keeps the operator's changes to
+// them, and only creates a missing user again.
+func (s *Service) grant(ctx context.Context, h Holder, renewal bool) error {
+	name, role := h.Name, roleOf(h.Name)
+	if renewal && s.hasUser(name) {
+		return nil
+	}
 	if err := s.o.V3.GrantRole(ctx, name, role); err != nil {
 		return err
 	}
-	if err := s.o.V3.SetPrefixes(ctx, role, prefixes); err != nil {
-		return err
-	}
-	if err := s.setRoleV2(ctx, role, patternsOf(prefixes)); err != nil {
-		return err
+	_, noRole := s.o.V2.Role(s.o.Member.View(), role)
+	if !renewal || noRole != nil {
+		if err := s.o.V3.SetRights(ctx, role, h.Allow, h.AllowRead); err != nil {
+			return err
+		}
+		if err := s.setRoleV2(ctx, role, h.rights().V2); err != nil {
+			return err
+		}
 	}
 	switch user, missing := s.o.V2.User(s.o.Member.View(), name); {
 	case missing != nil:
@@ -55,10 +65,54 @@ func (s *Service) grant(ctx context.Context, name string, prefixes []string) err
 	return err
 }
 
+// Rights are the keys that a role reaches in each API.
+type Rights struct {
+	V2 auth.Patterns `json:"v2"`
+	V3 auth.Patterns `json:"v3"`
+}
+
+// rights returns the rights that the holder's prefixes stand for.
+func (h Holder) rights() Rights {
+	readable := slices.Concat(h.Allow, h.AllowRead)
+	return Rights{
+		V2: auth.Patterns{Read: patternsOf(readable), Write: patternsOf(h.Allow)},
+		V3: auth.Patterns{Read: Starred(readable), Write: Starred(h.Allow)},
+	}
+}
+
+// editedRights returns the rights of a holder's role, or nil if they match the holder's prefixes.
+func (s *Service) editedRights(v *store.View, h Holder) *Rights {
+	var has Rights
+	if role, missing := s.o.V2.Role(v, roleOf(h.Name)); missing == nil {
+		has.V2 = role.Permissions.KV
+	}
+	has.V3.Read, has.V3.Write = s.o.V3.Rights(roleOf(h.Name))
+	issued := h.rights()
+	if samePatterns(has.V2, issued.V2) && samePatterns(has.V3, issued.V3) {
+		return nil
+	}
+	return &has
+}
+
+func samePatterns(a, b auth.Patterns) bool { return beyond(a, b).Empty() && beyond(b, a).Empty() }
+
+// beyond returns the patterns of a that b lacks.
+func beyond(a, b auth.Patterns) *auth.Permissions {
+	return &auth.Permissions{KV: auth.Patterns{Read: without(a.Read, b.Read), Write: without(a.Write, b.Write)}}
+}
+
+// Starred appends a star to each prefix.
+func Starred(prefixes []string) (patterns []string) {
+	for _, prefix := range prefixes {
+		patterns = append(patterns, prefix+"*")
+	}
+	return patterns
+}
+
 // patternsOf says in v2's terms what prefixes allow. All keys of v2 begin with a slash, and the name
 // of a directory does not end with one.
 func patternsOf(prefixes []string) []string {
-	var patterns []string
+	patterns := []string{} // clients expect a list, not null
 	for _, p := range prefixes {
 		p = "/" + strings.TrimPrefix(p, "/")
 		patterns = append(patterns, p+"*")
@@ -71,15 +125,13 @@ func patternsOf(prefixes []string) []string {
 }
 
 // setRoleV2 lets a role read and write what the patterns match, and nothing else.
-func (s *Service) setRoleV2(ctx context.Context, name string, patterns []string) error {
+func (s *Service) setRoleV2(ctx context.Context, name string, patterns auth.Patterns) error {
 	change := auth.Role{Role: name}
 	if old, missing := s.o.V2.Role(s.o.Member.View(), name); missing != nil {
-		all := append([]string{}, patterns...) // clients expect a list, not null
-		change.Permissions.KV = auth.Patterns{Read: all, Write: all}
+		change.Permissions.KV = patterns
 	} else {
 		has := old.Permissions.KV
-		change.Grant = &auth.Permissions{KV: auth.Patterns{Read: without(patterns, has.Read), Write: without(patterns, has.Write)}}
-		change.Revoke = &auth.Permissions{KV: auth.Patterns{Read: without(has.Read, patterns), Write: without(has.Write, patterns)}}
+		change.Grant, change.Revoke = beyond(patterns, has), beyond(has, patterns)
 		if change.Grant.Empty() && change.Revoke.Empty() {
 			return nil
 		}

@@ -1,0 +1,46 @@
+package join
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"pando/test/harness/managed"
+	"pando/test/harness/need"
+)
+
+func TestOnlyPrefixesChangeTheRightsOfACertificate(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	m := managed.Start(t, 1)[0]
+	app := clientOf(t, certify(t, m, "app", "--allow", "/app/", "--allow-read", "/conf/"), "app")
+	keys, put := m.Endpoint+"/v2/keys", m.Endpoint+"/v3/kv/put"
+	renews := func(want string) {
+		t.Helper()
+		certify(t, m, "app")
+		if got := m.Pando(t, "cert", "list"); !strings.HasSuffix(got, "  "+want+"\n") {
+			t.Errorf("the list has %q, want %q", got, want)
+		}
+	}
+	renews("/app/*, /conf/* (read-only)")
+	expect(t, http.StatusNotFound, app, http.MethodGet, keys+"/conf/k", "")
+	expect(t, http.StatusOK, app, http.MethodPost, m.Endpoint+"/v3/kv/range", `{"key":"L2NvbmYvaw=="}`)
+	expect(t, http.StatusUnauthorized, app, http.MethodPut, keys+"/conf/k", "value=1")
+	expect(t, http.StatusForbidden, app, http.MethodPost, put, putV3("/conf/k"))
+
+	certify(t, m, "app", "--allow", "/app/")
+	m.Pando(t, "role", "revoke", "cert-app", "--path", "/app/*", "--write")
+	m.Etcdctl(t, "role", "grant-permission", "cert-app", "write", "extra")
+	renews("v2 /app, v2 /app/* (read-only), v3 /app/*, v3 extra (write-only)")
+	expect(t, http.StatusUnauthorized, app, http.MethodPut, keys+"/app/k", "value=1")
+	expect(t, http.StatusOK, app, http.MethodPost, put, putV3("extra"))
+
+	certify(t, m, "app", "--allow-read", "*")
+	renews("* (read-only)")
+	expect(t, http.StatusForbidden, app, http.MethodPost, put, putV3("/app/k"))
+
+	m.Pando(t, "user", "revoke", "app", "--roles", "cert-app")
+	certify(t, m, "app")
+	expect(t, http.StatusUnauthorized, app, http.MethodGet, keys+"/app/k", "")
+	fails(t, m, "root may do everything", "cert", "root", "--out", "-", "--allow-read", "/")
+}
