@@ -78,6 +78,9 @@ func (m *bookmarks) sendIfDue(w http.ResponseWriter, reached uint64) (done bool)
 	if m.led.Err() != nil {
 		m.end = time.Now()
 	}
+	if m.filters() {
+		reached = max(reached, m.self.from-1)
+	}
 	now, due := time.Now(), m.due()
 	if due.IsZero() {
 		return false

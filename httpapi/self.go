@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/http"
@@ -32,6 +33,7 @@ type Self struct {
 type self struct {
 	ip    netip.Addr
 	names map[string]string // NAME → its key, clean
+	from  uint64            // the index from which a watch shows events of those keys
 }
 
 // serveSelf answers as the keys API does for the keys that are mapped to the client's address. Keys begin with the NAME there.
@@ -87,6 +89,9 @@ func (h *handler) answerSelf(w http.ResponseWriter, r *http.Request, p *progress
 	switch {
 	case c.Wait:
 		a.only = who.targets(name, below, c.Recursive)
+		// The watcher must see each change of the mapping after v, whatever index the client asks for.
+		who.from = cmp.Or(c.Since, v.Index+1)
+		c.Since = min(who.from, v.Index+1)
 		return h.watch(w, r, &c, a, nil, p.client)
 	case asText:
 		return h.tellSelf(w, v, who, name, below)
@@ -165,7 +170,7 @@ func (s *self) targets(name, below string, recursive bool) []eventhistory.Target
 func (s *self) concerns(e *eventhistory.Event) (concerned, changed bool) {
 	rest, mapping := strings.CutPrefix(e.Node.Key, selfPrefix)
 	if !mapping || rest != "" && rest[0] != '/' {
-		return true, false
+		return e.Index() >= s.from, false
 	}
 	parts := strings.Split(strings.TrimPrefix(rest, "/"), "/")
 	ip, err := netip.ParseAddr(parts[0])

@@ -103,6 +103,22 @@ func TestSelfWakesForItsOwn(t *testing.T) {
 	}
 }
 
+// A member that lags takes no client back before its waitIndex.
+func TestSelfWaitsForALaterIndex(t *testing.T) {
+	g := mapped(t)
+	next := g.View().Index + 1
+	target := fmt.Sprint("/v2/self/host/port?wait=true&waitIndex=", next+1)
+	if got := ask(g, "127.0.0.1", target+"&waitTimeout=0").Body.String(); !strings.Contains(got, fmt.Sprintf(`"index":%d}`, next)) {
+		t.Errorf("got %s", got)
+	}
+	r := bufio.NewReader(dial(t, g.listen(t)).get(target).Body)
+	g.do("PUT", "/v2/keys/web/1/port", "value=early")
+	g.do("PUT", "/v2/keys/web/1/port", "value=awaited")
+	if got := line(t, r); !strings.Contains(got, "awaited") {
+		t.Errorf("got %s", got)
+	}
+}
+
 // TestMappingIsForRoot: whoever could write there could have any key read.
 func TestMappingIsForRoot(t *testing.T) {
 	g := mapped(t)
