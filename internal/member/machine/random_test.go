@@ -20,7 +20,9 @@ import (
 // entry by entry. The other takes batches, writes and receives snapshots, and crashes. They end up
 // equal, and so do the two sides of each share. The name of a subtest is its seed.
 func TestReplicasAgree(t *testing.T) {
-	for seed := range uint64(10) {
+	const logs = 10
+	whilePending, completed := map[string]int{}, 0
+	for seed := range uint64(logs) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			log := newLog(store.LevelChecked, "3.4.0")
@@ -31,29 +33,41 @@ func TestReplicasAgree(t *testing.T) {
 					log.random(random)
 					steady.mustCatchUp()
 				}
-				troubled = troubled.suffer(random, steady)
+				trouble := troubles[random.IntN(len(troubles))]
+				if steady.store.Pending() != nil && troubled.store.Pending() != nil {
+					whilePending[trouble]++
+				}
+				troubled = troubled.suffer(trouble, random.IntN(2) == 0, steady)
 				if round%10 == 0 {
 					compare(t, steady, troubled)
 				}
 			}
+			completed++
 		})
+	}
+	for _, trouble := range troubles {
+		if completed == logs && whilePending[trouble] < 3 {
+			t.Errorf("%q has seldom met an unfinished share: %v", trouble, whilePending)
+		}
 	}
 }
 
+var troubles = []string{"snapshot", "commit", "commit", "install", "crash", "crash", "none", "none"}
+
 // suffer brings a replica to the end of the log by one of the ways that there are.
-func (r *replica) suffer(random *rand.Rand, leader *replica) *replica {
-	switch random.IntN(8) {
-	case 0:
+func (r *replica) suffer(trouble string, replay bool, leader *replica) *replica {
+	switch trouble {
+	case "snapshot":
 		r.takeSnapshot()
-	case 1, 2:
+	case "commit":
 		r.commit()
-	case 3:
+	case "install":
 		r.installFrom(leader)
-	case 4, 5:
+	case "crash":
 		must(r.t, r.Database().Close())
 		r = boot(r.t, r.log, r.disk)
 	}
-	_, err := r.catchUp(random.IntN(2) == 0)
+	_, err := r.catchUp(replay)
 	must(r.t, err)
 	return r
 }
@@ -94,11 +108,11 @@ func (l *testLog) random(random *rand.Rand) {
 	case 12:
 		l.v2(share.Begins(pick("/s", "/t"), pick("", share.KeepV2, share.KeepV3)))
 	case 13:
-		l.v2(share.Ends("/t"))
+		l.v2(share.Ends(pick("/s", "/t", "/t")))
 	case 14, 15:
-		l.v2(share.BeginsInSteps("/t", pick("", share.KeepV2, share.KeepV3)))
+		l.v2(share.BeginsInSteps(pick("/s", "/t", "/t"), pick("", share.KeepV2, share.KeepV3)))
 	default:
-		step := share.Steps("/t")
+		step := share.Steps(pick("/s", "/t", "/t"))
 		step.PrevIndex = 1 // keys
 		l.v2(step)
 	}
