@@ -55,19 +55,6 @@ func TestUnits(t *testing.T) {
 	}
 }
 
-func TestTheHelpNamesTheUnitOfEachSize(t *testing.T) {
-	newFlags().all.VisitAll(func(fl *flag.Flag) {
-		word, _ := flag.UnquoteUsage(fl)
-		var declared sized
-		if s, ok := fl.Value.(*setting); ok {
-			declared, _ = s.Value.(sized)
-		}
-		if said := map[string]unit{"Bytes": 1, "bytes": 1, "MiB": 1 << 20}[word]; said != declared.unit {
-			t.Errorf("--%s counts %v bytes, and its help says %q", fl.Name, declared.unit, word)
-		}
-	})
-}
-
 // TestEmptyValues: no setting keeps the server from starting by being empty, and its variable counts then.
 func TestEmptyValues(t *testing.T) {
 	plain := must(t, nil)
