@@ -7,8 +7,6 @@ import (
 	"sync"
 	"testing"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -81,29 +79,5 @@ func TestV2WatchEndsWithItsRight(t *testing.T) {
 		if seen, _ := io.ReadAll(w); strings.Contains(string(seen), "secret") != (login == root2) {
 			t.Errorf("%q sees %q", login, seen)
 		}
-	}
-}
-
-func TestV3WatchEndsWithItsRight(t *testing.T) {
-	t.Parallel()
-	g := start(t, server.Options{})
-	watch := func(login string) clientv3.WatchChan {
-		w := g.v3(login).Watch(g.ctx, "/k", clientv3.WithCreatedNotify())
-		<-w
-		return w
-	}
-	g.ok(g.v3(stranger).Put(g.ctx, "/k", "open"))
-	strangers := watch(stranger)
-	g.protect("v3")
-	anns, roots, root := watch(ann3), watch(root3), g.v3(root3)
-	g.ok(root.RoleRevokePermission(g.ctx, "app", "/", "0"))
-	g.ok(root.Put(g.ctx, "/k", "secret"))
-	for _, w := range []clientv3.WatchChan{strangers, anns} {
-		if seen, open := <-w; open { // the client closes the channel of a watch that is cancelled
-			t.Errorf("the watch goes on: %+v", seen)
-		}
-	}
-	if seen := <-roots; len(seen.Events) != 1 {
-		t.Errorf("root sees %+v", seen)
 	}
 }

@@ -1,117 +1,104 @@
-//go:build long
-
 package access
 
 import (
-	"fmt"
-	"io"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
-// Requests for /s/k in JSON.
-const (
-	putV3   = `POST /v3/kv/put {"key":"L3Mvaw==","value":"bGF0ZQ=="}`
-	rangeV3 = `POST /v3/kv/range {"key":"L3Mvaw=="}`
-)
+// forRoot are requests that a stranger may make only while there are no passwords.
+var forRoot = []string{
+	`PUT /v2/auth/roles/late {"role":"late"}`, `POST /v3/auth/role/add {"name":"late"}`,
+	"PUT /v2/shares/late", "DELETE /v2/shares/shut/s", "POST /v3/auth/role/list {}",
+	`POST /v2/members {"peerURLs":["http://127.0.0.1:1"]}`,
+	`POST /v3/cluster/member/add {"peerURLs":["http://127.0.0.1:2"]}`,
+}
+
+// oneForEachAPI are the restrictions that `make test` imposes on a cluster.
+var oneForEachAPI = []string{"v3 protects a share", "v2 protects a share"}
 
 // A member that is cut off admits requests by rules that have changed since. None gets through.
 func TestRequestsThatALaggingMemberAdmitted(t *testing.T) {
-	everything := []string{
-		"PUT /v2/keys/s/k value=late", putV3, "GET /v2/keys/s/k?quorum=true", rangeV3,
-		`PUT /v2/auth/roles/late {"role":"late"}`, `POST /v3/auth/role/add {"name":"late"}`,
-		"PUT /v2/shares/late", "DELETE /v2/shares/s", "POST /v3/auth/role/list {}",
-		`POST /v2/members {"peerURLs":["http://127.0.0.1:1"]}`,
-		`POST /v3/cluster/member/add {"peerURLs":["http://127.0.0.1:2"]}`,
-	}
-	share := func(g *rig) { g.want(200, root2, "PUT /v2/shares/s") }
-	for name, c := range map[string]struct {
-		before, change func(*rig)
-		requests       []string
-		root           string
-	}{
-		"passwords in v2": {share, func(g *rig) {
-			g.protect("v2")
-			g.want(200, root2, "DELETE /v2/auth/roles/guest")
-		}, everything, root2},
-		"passwords in v3": {share, func(g *rig) { g.protect("v3") }, everything, root3},
-		"a share":         {func(g *rig) { g.protect("both") }, share, []string{everything[0], everything[2]}, root2},
-	} {
-		t.Run(name, func(t *testing.T) {
-			members := cluster.Start(t, cluster.Options{
-				Size: 3, Binary: cluster.Chosen(t), Args: []string{"--bcrypt-cost=4", "--enable-v3", "--request-timeout=2m"},
-			})
-			at := func(m *cluster.Member) *rig { return &rig{&server.Server{Endpoint: m.Endpoint}, t, t.Context(), nil} }
-			lead := members.AwaitLeader()
-			out := members.Without(lead)[0]
-			g, lagging := at(lead), at(out)
-			c.before(g)
-			lagging.want(201, stranger, "PUT /v2/keys/s/k value=early")
-			watch, err := lagging.open(stranger, "GET /v2/keys/s/k?wait=true")
-			g.ok(nil, err)
-			defer watch.Body.Close()
-
-			members.Isolate(out)
-			c.change(g)
-			var wg sync.WaitGroup
-			for _, request := range c.requests {
-				wg.Go(func() { lagging.refuses(request) })
-			}
-			wg.Go(func() { lagging.want(201, c.root, "POST /v2/keys/s value=once") })
-			lagging.awaitProposals(min(len(c.requests), 4))
-			members.Heal()
-			wg.Wait()
-
-			state := g.want(200, c.root, "GET /v2/keys/s?quorum=true") + g.want(200, c.root, "GET /v2/shares") +
-				g.want(200, c.root, "GET /v2/auth/roles")
-			if strings.Contains(state, "late") || strings.Count(state, "once") != 1 || len(lead.List()) != 3 {
-				t.Errorf("%s\n%v", state, lead.List())
-			}
-			g.want(200, c.root, "PUT /v2/keys/s/k value=secret")
-			if seen, _ := io.ReadAll(watch.Body); len(seen) > 0 {
-				t.Errorf("the stranger's watch shows %s", seen)
-			}
-		})
+	for _, name := range oneForEachAPI {
+		t.Run(name, restrictions[name].imposeBehindAMember)
 	}
 }
 
-// refuses checks that a stranger's request is denied, in the way of either API.
-func (g *rig) refuses(request string) {
-	answer, err := g.open(stranger, request)
-	if err != nil {
-		g.t.Errorf("%s: %v", request, err)
-		return
+func TestOtherRestrictionsAtALaggingMember(t *testing.T) {
+	need.Long(t)
+	for name, r := range restrictions {
+		if !slices.Contains(oneForEachAPI, name) {
+			t.Run(name, r.imposeBehindAMember)
+		}
 	}
-	defer answer.Body.Close()
-	body, _ := io.ReadAll(answer.Body)
-	if answer.StatusCode != 401 && !isDenial(fmt.Errorf("%s", body)) {
-		g.t.Errorf("%s: %d %s", request, answer.StatusCode, body)
+}
+
+func (r restriction) imposeBehindAMember(t *testing.T) {
+	t.Parallel()
+	members := cluster.Start(t, cluster.Options{
+		Size: 3, Args: []string{"--bcrypt-cost=4", "--self", "--request-timeout=2m"},
+	})
+	lead := members.AwaitLeader()
+	out := members.Without(lead)[0]
+	g, lagging := at(t, lead), at(t, out)
+	g.fill()
+	r.before(g)
+	const forbiddenKeys = "GET /v2/keys/shut?recursive=true&quorum=true"
+	before := lagging.want(200, r.root, forbiddenKeys)
+	client := lagging.as(r.login)
+	// A wait that keeps its right may still end at a member that is cut off.
+	r.requests = slices.DeleteFunc(slices.Clone(r.requests), func(k keyRequest) bool { return !r.refuses(k) })
+	checkWaits := r.beginWaits(client)
+
+	members.Isolate(out)
+	r.impose(g)
+	var wg sync.WaitGroup
+	t.Cleanup(wg.Wait)
+	proposals := r.refused(writes, local)
+	for _, request := range slices.Concat(forRoot, r.refused(current, 0), proposals) {
+		wg.Go(func() { client.isRefused(request) })
 	}
+	wg.Go(func() { lagging.want(201, r.root, "POST /v2/keys/open value=once") })
+	lagging.awaitProposals(len(proposals) * 3 / 4) // a few wait for the leader before they propose
+	members.Heal()
+	wg.Wait()
+
+	if after := g.want(200, r.root, forbiddenKeys); after != before {
+		t.Errorf("refused requests have changed\n%sto\n%s", before, after)
+	}
+	state := g.want(200, r.root, "GET /v2/keys/open") + g.want(200, r.root, "GET /v2/shares") +
+		g.want(200, r.root, "GET /v2/auth/roles")
+	if strings.Contains(state, "late") || strings.Count(state, "once") != 1 || len(lead.List()) != 3 {
+		t.Errorf("%s\n%v", state, lead.List())
+	}
+	checkWaits()
+}
+
+func at(t *testing.T, m *cluster.Member) *rig {
+	return &rig{&server.Server{Endpoint: m.Endpoint}, t, t.Context(), nil}
 }
 
 // awaitProposals returns when at least n proposals wait at a member.
 func (g *rig) awaitProposals(n int) {
 	server.Until(g.t, "the requests are admitted", func() bool {
-		_, rest, _ := strings.Cut(g.want(200, stranger, "GET /metrics"), "\netcd_server_proposals_pending ")
-		var pending int
-		_, err := fmt.Sscan(rest, &pending)
-		return err == nil && pending >= n
+		return int(server.Metric(g.t, g.Endpoint, "etcd_server_proposals_pending")) >= n
 	})
 }
 
 // A member that still knows a deleted root does not switch passwords on: they would lock everybody out.
 func TestPasswordsThroughALaggingMember(t *testing.T) {
+	need.Long(t)
 	members := cluster.Start(t, cluster.Options{
 		Size: 3, Binary: cluster.Chosen(t), Args: []string{"--bcrypt-cost=4", "--request-timeout=2m"},
 	})
-	at := func(m *cluster.Member) *rig { return &rig{&server.Server{Endpoint: m.Endpoint}, t, t.Context(), nil} }
 	lead := members.AwaitLeader()
 	out := members.Without(lead)[0]
-	g, lagging := at(lead), at(out)
+	g, lagging := at(t, lead), at(t, out)
 	g.want(201, stranger, `PUT /v2/auth/roles/guest {"role":"guest"}`)
 	lagging.want(201, stranger, `PUT /v2/auth/users/root {"user":"root","password":"r2"}`)
 	members.Isolate(out)

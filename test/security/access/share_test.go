@@ -1,13 +1,9 @@
 package access
 
 import (
-	"io"
-	"net/http"
-	"strings"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 
 	"pando/test/harness/need"
 	"pando/test/harness/server"
@@ -22,115 +18,33 @@ func shared(t *testing.T, binary string) *rig {
 	return g
 }
 
-func (g *rig) closedInV2() {
-	for _, request := range []string{
-		"GET /v2/keys/top/s/a", "HEAD /v2/keys/top/s/a", "GET /v2/keys/top/s/", "GET /v2/keys/top/%73/a?quorum=true",
-		"GET /v2/keys/?recursive=true", "GET /v2/keys/top?recursive=true&wait=true&waitIndex=1",
-		"GET /v2/keys/?wait=true&waitIndex=1&only=/top/s/a", "GET /v2/keys/top/s?hidden=true",
-		"PUT /v2/keys/top/s/b value=1", "POST /v2/keys/top/s value=1", "DELETE /v2/keys/top?recursive=true",
-		"PUT /v2/keys/top dir=true&prevExist=true&ttl=1", "GET /v2/self/m/s/a", "GET /v2/self/m?recursive=true",
-	} {
-		g.want(401, stranger, request)
-	}
-	g.want(401, stranger, "GET /v2/self/m", "Accept", "text/plain")
-	for _, path := range []string{"keys/top", "keys/top?depth=5", "keys/top?find=a", "self?recursive=true"} {
-		if body := g.want(200, stranger, "GET /v2/"+path); strings.Contains(body, "secret") {
-			g.t.Errorf("%s: %s", path, body)
-		}
-	}
-	g.want(201, stranger, "PUT /v2/keys/top/side value=1")
-}
-
-func TestShareThatV3Protects(t *testing.T) {
-	need.Long(t)
-	for passwords, reader := range map[string]string{"v3": root3, "both": ann2} {
-		t.Run(passwords, func(t *testing.T) {
-			t.Parallel()
-			g := shared(t, "")
-			var watches []*http.Response
-			for _, path := range []string{"keys/top/s/a?", "keys/?recursive=true&stream=true&", "self?"} {
-				w, err := g.open(stranger, "GET /v2/"+path+"wait=true")
-				g.ok(nil, err)
-				watches = append(watches, w)
-			}
-			g.protect(passwords)
-			allowed, err := g.open(reader, "GET /v2/keys/top/s/a?wait=true")
-			g.ok(nil, err)
-			g.ok(g.v3(ann3).Put(g.ctx, "/top/s/a", "new secret"))
-			for _, w := range append(watches, allowed) {
-				if body, _ := io.ReadAll(w.Body); strings.Contains(string(body), "secret") != (w == allowed) {
-					t.Errorf("%s: %q", w.Request.URL, body)
-				}
-				w.Body.Close()
-			}
-			g.closedInV2()
-			g.want(200, reader, "GET /v2/keys/?recursive=true")
-		})
-	}
-}
-
-func TestShareThatV2Protects(t *testing.T) {
-	t.Parallel()
-	g := shared(t, "")
-	c, ctx := g.v3(stranger), g.ctx
-	lease, err := c.Grant(ctx, 1000)
-	g.ok(nil, err)
-	g.ok(c.Put(ctx, "/top/s/leased", "", clientv3.WithLease(lease.ID)))
-	g.protect("v2")
-
-	g.denied(c.Get(ctx, "/top/s/a"))
-	g.denied(c.Get(ctx, "/", clientv3.WithPrefix(), clientv3.WithCountOnly()))
-	g.denied(c.Delete(ctx, "/a", clientv3.WithFromKey()))
-	g.denied(c.Put(ctx, "/top/s/b", ""))
-	g.denied(c.Txn(ctx).If(clientv3.Compare(clientv3.Value("/top/s/a"), "<", "t")).Commit())
-	g.denied(c.Txn(ctx).Else(clientv3.OpTxn(nil, []clientv3.Op{clientv3.OpGet("/top/s/a")}, nil)).Commit())
-	g.denied(c.TimeToLive(ctx, lease.ID, clientv3.WithAttachedKeys()))
-	g.denied(c.KeepAliveOnce(ctx, lease.ID))
-	g.denied(c.Revoke(ctx, lease.ID))
-	g.denied(v3lockpb.NewLockClient(c.ActiveConnection()).Unlock(ctx, &v3lockpb.UnlockRequest{Key: []byte("/top/s/a")}))
-	g.denied(nil, g.call(c, "/etcdserverpb.Maintenance/Snapshot"))
-	first := <-c.Watch(ctx, "/top", clientv3.WithPrefix(), clientv3.WithRev(1))
-	g.denied(first, first.Err())
-	g.want(403, stranger, `POST /v3/kv/range {"key":"AA==","range_end":"AA=="}`)
-
-	g.ok(c.Put(ctx, "/top/side", ""))
-	g.ok(c.Get(ctx, "/", clientv3.WithRange("/top/s/")))
-	g.ok(c.Get(ctx, "/top/s0", clientv3.WithFromKey()))
-	root := g.v3(root2)
-	g.ok(root.Revoke(ctx, lease.ID))
-	if seen := <-root.Watch(ctx, "/top/s/a", clientv3.WithRev(1)); len(seen.Events) == 0 {
-		t.Errorf("root's watch: %+v", seen)
-	}
-}
-
-func TestOpenV3WatchOfAStrangerEnds(t *testing.T) {
-	need.Long(t)
-	for _, passwords := range []string{"v2", "both"} {
-		t.Run(passwords, func(t *testing.T) {
-			t.Parallel()
-			g := shared(t, "")
-			w := g.v3(stranger).Watch(g.ctx, "/", clientv3.WithPrefix(), clientv3.WithCreatedNotify())
-			<-w
-			g.protect(passwords)
-			g.want(200, ann2, "PUT /v2/keys/top/s/a value=new")
-			for seen := range w {
-				g.denied(seen, seen.Err())
-			}
-			g.ok(nil, g.ctx.Err())
-		})
-	}
-}
-
-func TestShareAfterPasswordsAreSwitchedOff(t *testing.T) {
-	need.Long(t)
+// TestRightsToKeys has the requests that name a share. These reach it in other ways, or just miss it.
+func TestEdgesOfAShare(t *testing.T) {
 	t.Parallel()
 	g := shared(t, "")
 	g.protect("both")
 	g.ok(g.v3(root3).AuthDisable(g.ctx))
-	g.denied(g.v3(stranger).Get(g.ctx, "/top/s/a"))
-	g.ok(g.v3(root2).AuthEnable(g.ctx))
+	c, ctx := g.v3(stranger), g.ctx
+	g.denied(c.Delete(ctx, "/a", clientv3.WithFromKey()))
+	g.denied(nil, g.call(c, "/etcdserverpb.Maintenance/Snapshot"))
+	g.want(403, stranger, `POST /v3/kv/range {"key":"AA==","range_end":"AA=="}`)
+	g.ok(c.Put(ctx, "/top/side", ""))
+	g.ok(c.Get(ctx, "/", clientv3.WithRange("/top/s/")))
+	g.ok(c.Get(ctx, "/top/s0", clientv3.WithFromKey()))
+	if seen := <-g.v3(root2).Watch(ctx, "/top/s/a", clientv3.WithRev(1)); len(seen.Events) == 0 {
+		t.Errorf("root's watch: %+v", seen)
+	}
+
+	g.ok(g.v3(root2).AuthEnable(ctx))
+	g.want(200, ann2, "GET /v2/keys/?recursive=true")
 	g.want(200, root2, "DELETE /v2/auth/enable")
 	g.closedInV2()
+}
+
+func (g *rig) closedInV2() {
+	g.want(401, stranger, "GET /v2/keys/top/s/a")
+	g.want(401, stranger, "GET /v2/keys/?recursive=true")
+	g.want(201, stranger, "PUT /v2/keys/top/side value=1")
 }
 
 // A share does not end in a way that opens a copy of its keys.

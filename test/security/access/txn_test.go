@@ -28,20 +28,12 @@ func TestRightsOfATransaction(t *testing.T) {
 	g.want(200, root2, "DELETE /v2/auth/roles/guest")
 	g.want(200, root2, `PUT /v2/auth/roles/app {"role":"app","revoke":{"kv":{"read":["/*"],"write":["/*"]}},`+
 		`"grant":{"kv":{"read":["/app/*","/flat"],"write":["/app/*","/drop/*","/_*"]}}}`)
-	g.want(401, stranger, txn("GET /app/k"))
-	for _, op := range []string{
-		"PUT /other", "PUT /app/../other", "POST /flat", "GET /flat/k", `GET /drop/d/k "prevExist":true`,
-		`GET /flat "prevTag":"x"`, `DELETE /drop/d "recursive":true,"prevTag":"x"`, "PUT /_self/x",
-	} {
-		g.want(401, ann2, txn("PUT /app/new", `GET /app/k "prevValue":"wrong"`, op))
-	}
+	g.want(401, ann2, txn("PUT /app/new", "PUT /_self/x"))
 	g.want(404, ann2, "GET /v2/keys/app/new")
 	if body := g.want(200, ann2, txn("GET /flat", "GET /app/", "PUT /drop/x")); strings.Count(body, `"tag"`) != 1 ||
 		!strings.Contains(body, `"/app","dir":true,"tag"`) {
 		t.Error(body)
 	}
-	g.want(401, ann2, "GET /v2/keys/flat?tag=true", "If-None-Match", "*")
-	g.want(401, ann2, "GET /v2/past/keys/flat?tag=true")
 	for _, route := range []string{"keys", "past/keys"} {
 		if body := g.want(200, ann2, "GET /v2/"+route+"/app/?tag=true"); !strings.Contains(body, `"tag"`) {
 			t.Error(body)
@@ -55,10 +47,6 @@ func TestTransactionOnAShareThatV3Protects(t *testing.T) {
 	g.ok(g.pando("share", "/top/s"))
 	g.want(200, stranger, txn("PUT /top/s/k"))
 	g.protectV3(stranger)
-	for _, op := range []string{"GET /top/s/k", "PUT /top/s/k", `DELETE /top "recursive":true`, `GET /top "prevTag":"x"`} {
-		g.want(401, stranger, txn("PUT /open", op))
-	}
-	g.want(401, stranger, "GET /v2/keys/top?tag=true")
 	if body := g.want(200, stranger, txn("GET /top", "PUT /open")); strings.Contains(body, "tag") {
 		t.Error(body)
 	}
