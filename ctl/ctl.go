@@ -180,7 +180,7 @@ func (s *session) run(ctx context.Context, args []string) int {
 	case s.etcdctl && !cmd.hasFormatsInEtcdctl():
 		s.output = output.Simple
 	}
-	s.given, s.long = map[string]bool{}, cmd.long
+	s.given, s.command, s.endless = map[string]bool{}, cmd, s.isEndless(cmd, f)
 	for _, set := range []*flags{global, f} {
 		set.Visit(func(fl *flag.Flag) { s.given[fl.Name] = true })
 	}
@@ -237,13 +237,25 @@ func (s *session) name() string {
 	return "pando"
 }
 
-// interrupted is the exit status after a signal. Ctrl-C is how a watch is meant to end.
-func (c *command) interrupted(cause error) int {
+// isEndless reports whether Ctrl-C is the normal end of a command with these flags. etcd's client
+// takes it for success even without --forever.
+func (s *session) isEndless(cmd *command, f *flags) bool {
+	if once := f.Lookup("once"); once != nil {
+		return cmd.endless && once.Value.String() == "false"
+	}
+	if forever := f.Lookup("forever"); forever != nil && !s.etcdctl {
+		return cmd.endless && forever.Value.String() == "true"
+	}
+	return cmd.endless
+}
+
+// interrupted is the exit status after a signal.
+func (s *session) interrupted(cause error) int {
 	var by *interrupt
 	if !errors.As(cause, &by) {
 		return statusRefused
 	}
-	if c.endless && by.signal == syscall.SIGINT {
+	if s.endless && by.signal == syscall.SIGINT {
 		return statusOK
 	}
 	return statusSignal + int(by.signal)

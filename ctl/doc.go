@@ -8,6 +8,7 @@
 //	report.go     errors as texts, advice and exit statuses
 //	flags.go      flags anywhere on the line, and those that every command has
 //	session.go    the connection to the cluster, made when a command asks for it
+//	input.go      passwords and other input, and --total-timeout, which pauses for them
 //	local.go      the member on this machine, for a command that names no server
 //	space.go      the keys of the API that --v3 chooses; hint.go names the other API
 //	commands.go   the table of commands

@@ -162,6 +162,9 @@ func (s *session) openFile(name string) (content *io.SectionReader, release func
 		in = file
 	}
 	var piped spill.Buffer
-	_, err = io.Copy(&piped, in)
-	return piped.From(0), func() {}, err
+	_, err = awaitInput(&s.limit, func() (int64, error) { return io.Copy(&piped, in) })
+	if err != nil {
+		return nil, nil, err
+	}
+	return piped.From(0), func() {}, nil
 }

@@ -70,6 +70,9 @@ func importTree(f *flags) action {
 // checkLegacy answers what scripts for etcd 2.3 ask for: the contents of an etcd 0.4.
 func (i *importFlags) checkLegacy(s *session, words []string) error {
 	say := func(text string) error {
+		if !s.etcdctl {
+			return usage(text)
+		}
 		fmt.Fprintln(s.out, text)
 		return &failure{status: statusUsage}
 	}

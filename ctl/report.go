@@ -29,10 +29,10 @@ func (s *session) report(ctx context.Context, cmd *command, err error) int {
 		refused.Cause = strings.ReplaceAll(refused.Cause, "\n", `\n`)
 	}
 	if ctx.Err() != nil {
-		if s.doubted.Load() && !s.etcdctl && !cmd.endless {
+		if s.doubted.Load() && !s.etcdctl && !s.endless {
 			s.output.Fail(s.err, errorPrefix, output.Failure{Error: "interrupted", UnknownOutcome: true})
 		}
-		return cmd.interrupted(context.Cause(ctx))
+		return s.interrupted(context.Cause(ctx))
 	}
 	f := s.failureOf(cmd, err)
 	switch {

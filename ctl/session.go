@@ -19,7 +19,6 @@ import (
 	"time"
 
 	"github.com/schollz/progressbar/v3"
-	"golang.org/x/term"
 
 	"pando/client"
 	"pando/config"
@@ -32,7 +31,9 @@ import (
 type session struct {
 	*globals
 	etcdctl bool // called by that name: as etcd's client, where the two differ
-	long    bool // the command may last: --total-timeout holds only if it was given
+	command *command
+	endless bool // with its flags, the command runs until Ctrl-C, which is success
+	limit   timeLimit
 	given   map[string]bool
 	local   localSearch
 	doubted atomic.Bool // the outcome of one of the command's writes is unknown
@@ -217,34 +218,6 @@ func (s *session) credentials() (name, password string, err error) {
 	return name, password, err
 }
 
-// ask reads a password: from the terminal without showing it, or a line of standard input.
-func (s *session) ask(prompt string) (string, error) {
-	var to io.Writer = s.out // as in etcd's client
-	if s.json() && !s.etcdctl {
-		to = s.err
-	}
-	fmt.Fprint(to, prompt)
-	defer func() {
-		fmt.Fprintln(to)
-		_ = s.out.Flush() // an error shows with the next write
-	}()
-	if err := s.out.Flush(); err != nil {
-		return "", err
-	}
-	if f, ok := s.in.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
-		password, err := term.ReadPassword(int(f.Fd()))
-		return string(password), err
-	}
-	line, err := bufio.NewReader(s.in).ReadString('\n')
-	if err == io.EOF && line != "" {
-		err = nil
-	}
-	if err == io.EOF && !s.etcdctl {
-		err = errors.New("no password on standard input: pass it there, or run this in a terminal")
-	}
-	return strings.TrimRight(line, "\r\n"), err
-}
-
 // tls reads the certificate files. nil: none was named.
 func (s *session) tls() (*tls.Config, error) {
 	certFile := cmp.Or(s.certFile, s.variable("CERT_FILE"))
@@ -275,17 +248,6 @@ func (s *session) tls() (*tls.Config, error) {
 		}
 	}
 	return cfg, nil
-}
-
-var errTotalTimeout = errors.New("the command took longer than --total-timeout")
-
-// limited bounds a command by --total-timeout. With --v3 any command may read many pages.
-func (s *session) limited(ctx context.Context) (context.Context, context.CancelFunc) {
-	long := s.long || s.v3 || s.given["at"] || s.given["wait"]
-	if s.totalTimeout <= 0 || (long && !s.given["total-timeout"]) {
-		return context.WithCancel(ctx)
-	}
-	return context.WithTimeoutCause(ctx, s.totalTimeout, fmt.Errorf("%w (%s)", errTotalTimeout, s.totalTimeout))
 }
 
 // flush writes what has been printed so far. A pipe that nobody reads ends the command.

@@ -1,7 +1,7 @@
 package ctl
 
 import (
-	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -250,23 +250,17 @@ func (u *undoing) confirm(ctx context.Context) error {
 		return err
 	}
 	fmt.Fprint(u.err, "Go ahead? [y/N] ")
-	answer := make(chan string, 1)
-	go func() { // a read cannot be interrupted: after a signal it ends with the process
-		line, _ := bufio.NewReader(u.in).ReadString('\n')
-		answer <- line
-	}()
-	select {
-	case line := <-answer:
-		if !strings.HasSuffix(line, "\n") {
-			fmt.Fprintln(u.err)
-		}
-		if word := strings.ToLower(strings.TrimSpace(line)); word == "y" || word == "yes" {
-			return nil
-		}
-		return usage("Nothing was changed. With --yes there is no question.")
-	case <-ctx.Done():
+	line, _ := awaitInput(&u.limit, u.readLine) // no answer means no
+	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	if !bytes.HasSuffix(line, []byte("\n")) {
+		fmt.Fprintln(u.err)
+	}
+	if word := strings.ToLower(strings.TrimSpace(string(line))); word == "y" || word == "yes" {
+		return nil
+	}
+	return usage("Nothing was changed. With --yes there is no question.")
 }
 
 func (u *undoing) apply(ctx context.Context, plan *undo.Plan, space keyspace.Space, steps int) error {

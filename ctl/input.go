@@ -1,0 +1,112 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"golang.org/x/term"
+)
+
+var errTotalTimeout = errors.New("the command took longer than --total-timeout")
+
+// timeLimit is --total-timeout. Its clock stops while the command waits for input.
+type timeLimit struct {
+	ctx   context.Context // the command's context, which a signal ends too
+	timer *time.Timer     // nil if there is no limit
+	end   time.Time
+}
+
+// limited bounds a command by --total-timeout. With --v3 any command may read many pages.
+func (s *session) limited(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	s.limit = timeLimit{ctx: ctx, end: time.Now().Add(s.totalTimeout)}
+	long := s.command.long || s.v3 || s.given["at"] || s.given["wait"]
+	if s.totalTimeout > 0 && (!long || s.given["total-timeout"]) {
+		late := fmt.Errorf("%w (%s)", errTotalTimeout, s.totalTimeout)
+		s.limit.timer = time.AfterFunc(s.totalTimeout, func() { cancel(late) })
+	}
+	return ctx, func() { cancel(nil) }
+}
+
+// awaitInput returns the result of read, unless a signal comes first. A read cannot be interrupted,
+// so after a signal its goroutine ends with the process.
+func awaitInput[T any](limit *timeLimit, read func() (T, error)) (T, error) {
+	if limit.timer != nil {
+		limit.timer.Stop()
+		left := time.Until(limit.end)
+		defer func() {
+			limit.end = time.Now().Add(left)
+			limit.timer.Reset(left)
+		}()
+	}
+	var input, none T
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		input, err = read()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return input, err
+	case <-limit.ctx.Done():
+		return none, context.Cause(limit.ctx)
+	}
+}
+
+// maxLine limits a password, and the answer to a question.
+const maxLine = 1 << 20
+
+// readLine returns a line of standard input with its line break. It reads no further, because the
+// rest may be for the next prompt, or for a program that the command runs.
+func (s *session) readLine() (line []byte, err error) {
+	var next [1]byte
+	for next[0] != '\n' {
+		if len(line) == maxLine {
+			return nil, errors.New("the line on standard input is too long")
+		}
+		if _, err := io.ReadFull(s.in, next[:]); err != nil {
+			return line, err
+		}
+		line = append(line, next[0])
+	}
+	return line, nil
+}
+
+// ask reads a password: from the terminal without showing it, or a line of standard input.
+func (s *session) ask(prompt string) (string, error) {
+	to := s.err
+	// etcd's client prompts on standard output, but none of its commands writes a file there.
+	if s.etcdctl && s.command.name != "backup" && s.command.name != "export" {
+		to = s.out
+	}
+	fmt.Fprint(to, prompt)
+	defer func() {
+		fmt.Fprintln(to)
+		_ = s.out.Flush() // an error shows with the next write
+	}()
+	if err := s.out.Flush(); err != nil {
+		return "", err
+	}
+	read := s.readLine
+	if f, ok := s.in.(*os.File); ok {
+		fd := int(f.Fd())
+		if state, err := term.GetState(fd); err == nil {
+			defer term.Restore(fd, state) // or Ctrl-C would leave the echo off
+			read = func() ([]byte, error) { return term.ReadPassword(fd) }
+		}
+	}
+	line, err := awaitInput(&s.limit, read)
+	if err == io.EOF && len(line) > 0 {
+		err = nil
+	}
+	if err == io.EOF && !s.etcdctl {
+		err = errors.New("no password on standard input: pass it there, or run this in a terminal")
+	}
+	return strings.TrimRight(string(line), "\r\n"), err
+}
