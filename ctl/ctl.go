@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"pando/client"
 	"pando/config"
 	"pando/internal/cli/output"
 	"pando/internal/endpoint/doubt"
@@ -184,6 +185,8 @@ func (s *session) run(ctx context.Context, args []string) int {
 	for _, set := range []*flags{global, f} {
 		set.Visit(func(fl *flag.Flag) { s.given[fl.Name] = true })
 	}
+	global.Visit(s.warnIfEmpty)
+	f.Visit(s.warnIfEmpty)
 	s.warnOfExtraWords(cmd, words)
 	limited, cancel := s.limited(doubt.Track(ctx, &s.doubted))
 	defer cancel()
@@ -192,6 +195,26 @@ func (s *session) run(ctx context.Context, args []string) int {
 		err = flushed
 	}
 	return s.report(ctx, cmd, err)
+}
+
+// warnIfEmpty says what replaces an empty flag, which often comes from an unset shell variable.
+// Scripts may rely on such a flag, so it is not refused.
+func (s *session) warnIfEmpty(fl *flag.Flag) {
+	value, ok := fl.Value.(flag.Getter)
+	if s.etcdctl || !ok || value.Get() != "" || fl.DefValue != "" {
+		return
+	}
+	instead := "it is ignored"
+	switch fl.Name {
+	case "endpoints", "endpoint", "peers", "C", "discovery-srv", "D":
+		cluster := cmp.Or(s.chooseCluster().value, strings.Join(client.DefaultEndpoints, ","))
+		instead = "the command goes to " + withoutPasswords(cluster)
+	case "swap-with-value", "with-value":
+		instead = "the key's value is not compared"
+	case "to":
+		instead = "the keys go to the directory that the file names"
+	}
+	s.warn(fmt.Sprintf("--%s is empty, so %s", fl.Name, instead))
 }
 
 // warnOfExtraWords only warns, because scripts may pass such words. It does not repeat them, because
@@ -218,6 +241,9 @@ func (s *session) wrongUsage(cmd *command, err error) int {
 		to = s.out
 	}
 	fmt.Fprintf(to, "Incorrect Usage: %v\n", err)
+	if cmd != nil && !s.etcdctl && strings.Contains(cmd.words, "VALUE") {
+		fmt.Fprintln(to, "If a value begins with a dash, put -- before it.")
+	}
 	if cmd != nil {
 		fmt.Fprintf(to, "\nusage: %s\nMore: %s %s --help\n", s.synopsis(cmd), s.name(), cmd.name)
 	} else {

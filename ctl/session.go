@@ -154,14 +154,42 @@ func (s *session) curlTarget(endpoints []string, address string) string {
 	return commandLine([]string{address})
 }
 
-// findEndpoints goes by the order of etcd's client: the newest spelling first, whether flag or variable.
-func (s *session) findEndpoints() ([]string, error) {
-	if domain := cmp.Or(s.discoverySRV, s.variable("DISCOVERY_SRV")); domain != "" {
-		return lookUp(domain, s.insecureDiscovery || s.etcdctl)
+// clusterSetting is a flag or a variable that names the cluster.
+type clusterSetting struct {
+	value    string
+	isDomain bool // the value is a domain with SRV records, not a list of URLs
+	isFlag   bool
+}
+
+// chooseCluster returns the setting that counts, or the zero value. Flags outrank variables, and
+// then the newest spelling wins. etcd's client goes by the spelling first.
+func (s *session) chooseCluster() (chosen clusterSetting) {
+	for _, spelling := range []struct{ flag, variable string }{
+		{s.discoverySRV, "DISCOVERY_SRV"}, {s.endpoints, "ENDPOINTS"}, {s.endpoint, "ENDPOINT"}, {s.peers, "PEERS"},
+	} {
+		setting := clusterSetting{
+			value:    cmp.Or(spelling.flag, s.variable(spelling.variable)),
+			isDomain: spelling.variable == "DISCOVERY_SRV",
+			isFlag:   spelling.flag != "",
+		}
+		switch {
+		case setting.value == "":
+		case setting.isFlag || s.etcdctl:
+			return setting
+		case chosen.value == "":
+			chosen = setting
+		}
 	}
-	list := cmp.Or(s.endpoints, s.variable("ENDPOINTS"), s.endpoint, s.variable("ENDPOINT"), s.peers, s.variable("PEERS"))
-	if list != "" {
-		return splitURLs(list), nil
+	return chosen
+}
+
+// findEndpoints returns the URLs of the cluster that the command works on.
+func (s *session) findEndpoints() ([]string, error) {
+	switch chosen := s.chooseCluster(); {
+	case chosen.isDomain:
+		return lookUp(chosen.value, s.insecureDiscovery || s.etcdctl)
+	case chosen.value != "":
+		return splitURLs(chosen.value), nil
 	}
 	if m := s.localMember(); m != nil {
 		return []string{m.Endpoint}, nil
@@ -208,7 +236,12 @@ func (s *session) credentials() (name, password string, err error) {
 		return "", "", nil
 	}
 	name, password, complete := strings.Cut(given, ":")
-	if file := cmp.Or(s.passwordFile, s.variable("PASSWORD_FILE")); file != "" {
+	file := s.passwordFile
+	passwordInFlag := s.username != "" && password != ""
+	if file == "" && (!passwordInFlag || s.etcdctl) {
+		file = s.variable("PASSWORD_FILE")
+	}
+	if file != "" {
 		text, err := os.ReadFile(file)
 		return name, strings.TrimRight(string(text), "\r\n"), err
 	}

@@ -10,15 +10,10 @@ import (
 // user. Without them it would go to this machine. They have no password: that is asked for again.
 func (s *session) connectionFlags() (words []string) {
 	user, _, _ := strings.Cut(s.username, ":")
-	endpoints := ""
-	switch { // as findEndpoints, where a variable may come before an older flag
-	case s.endpoints != "":
-		endpoints = s.endpoints
-	case s.variable("ENDPOINTS") != "":
-	case s.endpoint != "" || s.variable("ENDPOINT") == "":
-		endpoints = cmp.Or(s.endpoint, s.peers)
+	var urls []string
+	if chosen := s.chooseCluster(); chosen.isFlag && !chosen.isDomain {
+		urls = splitURLs(chosen.value)
 	}
-	urls := splitURLs(endpoints)
 	for i, text := range urls {
 		var name string
 		urls[i], name = cutLogin(text)

@@ -9,7 +9,7 @@ func TestConnectionFlags(t *testing.T) {
 		want      string
 	}{
 		{globals{}, map[string]string{"ETCDCTL_ENDPOINTS": "a:1", "ETCDCTL_USERNAME": "ann:secret"}, ""},
-		{globals{peers: "b:1"}, map[string]string{"ETCDCTL_ENDPOINT": "a:1"}, ""},
+		{globals{peers: "b:1"}, map[string]string{"ETCDCTL_ENDPOINT": "a:1"}, "--endpoints b:1"},
 		{globals{endpoints: "https://ann:se@cret@a:1, ann:secret@b:1"}, nil, "--endpoints https://a:1,b:1 --username ann"},
 		{globals{endpoint: "[::1]:1", caFile: "my ca", certFile: "c", keyFile: "k"}, nil,
 			"--endpoints '[::1]:1' --ca-file 'my ca' --cert-file c --key-file k"},
