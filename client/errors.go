@@ -35,6 +35,8 @@ type Error struct {
 	Cause   string `json:"cause"`
 	Index   uint64 `json:"index"`
 	Status  int    `json:"-"` // of HTTP
+	// Key is the key that a request lacked the permission for, if that is known.
+	Key string `json:"-"`
 }
 
 // Error has the form that etcd's own client gives it.
@@ -98,6 +100,9 @@ func readRefusal(r *reply) error {
 		e.Message = fmt.Sprintf("unexpected status code %d", r.StatusCode)
 	}
 	e.Status = r.StatusCode
+	if e.Code == CodeUnauthorized {
+		e.Key = keyInPath(r.Request.URL.Path)
+	}
 	var failed struct{ Op *int }
 	if json.Unmarshal(body, &failed) == nil && failed.Op != nil {
 		return &OpError{*failed.Op, e}

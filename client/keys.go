@@ -216,6 +216,16 @@ func readResponse(resp *reply) (*Response, error) {
 // keyPath is the path of a key.
 func keyPath(key string) string { return pathBelow(keysPath, key) }
 
+// keyInPath returns the key that the decoded path of a request names, or "".
+func keyInPath(path string) string {
+	for _, route := range []string{keysPath, rawPath} {
+		if _, key, found := strings.Cut(path, route); found {
+			return key
+		}
+	}
+	return ""
+}
+
 // pathBelow is the path of a key below a route: every element escaped, with a slash in front, whether the key has one.
 func pathBelow(route, key string) string {
 	key = strings.Trim(key, "/")

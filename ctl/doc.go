@@ -13,6 +13,7 @@
 //	space.go      the keys of the API that --v3 chooses; hint.go names the other API
 //	commands.go   the table of commands
 //	keys.go       set, get, rm, ls and their kin; print.go has the output formats
+//	getwait.go    get --wait
 //	watch.go      watch and exec-watch
 //	members.go    members; health.go asks them how they are, quorum.go how many are left
 //	status.go     the cluster and its problems on one screen

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"path"
 	"strings"
 	"time"
@@ -162,6 +163,21 @@ func (s *session) hintAtTLS(ctx context.Context, failed error) string {
 		return `note: the server speaks TLS. On a member that was started with --init or --join, ` +
 			`run this as its user or as root, after eval "$(pando env --data-dir DIR)". ` +
 			`Elsewhere give --endpoints https://HOST:PORT and --ca-file`
+	}
+	return ""
+}
+
+// hintAtServerVariable names a variable that the user may have meant for the client. The client
+// must not read it: on a member's machine it would log in with the server's certificate.
+func (s *session) hintAtServerVariable(failed error) string {
+	if !strings.Contains(failed.Error(), "certificate") {
+		return ""
+	}
+	for _, setting := range []struct{ flag, variable string }{{s.caFile, "CA_FILE"}, {s.certFile, "CERT_FILE"}} {
+		if os.Getenv("PANDO_"+setting.variable) != "" && setting.flag == "" && s.variable(setting.variable) == "" {
+			return "note: PANDO_" + setting.variable + " is a setting of the server. " +
+				"The client reads ETCDCTL_CA_FILE, ETCDCTL_CERT_FILE and ETCDCTL_KEY_FILE"
+		}
 	}
 	return ""
 }

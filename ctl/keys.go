@@ -10,7 +10,6 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
-	"pando/internal/host/wait"
 )
 
 // onKey is an action about one key or, if recursive is set by then, about everything below it.
@@ -57,21 +56,11 @@ func get(f *flags) action {
 		if o.Recursive {
 			return s.getBelow(ctx, space, key, o)
 		}
-		fetch := space.Get
-		if *waits {
-			fetch = s.waitingGet(space.(*keyspace.V2))
-		}
-		r, err := fetch(ctx, key, o)
-		switch {
-		case err != nil:
+		r, err := space.Get(ctx, key, o)
+		if err != nil {
 			return err
-		case !r.Node.Dir:
-			s.verbatim(func() { err = s.print(r) })
-			return err
-		case r.Node.Key == "" && !s.etcdctl: // the root has no name in etcd's answers
-			r.Node.Key = "/"
 		}
-		return &failure{status: statusUsage, text: s.shown(r.Node.Key) + ": is a directory", cause: errDirectory}
+		return s.printValue(r)
 	})
 	return func(ctx context.Context, s *session, words []string) error {
 		switch {
@@ -79,33 +68,23 @@ func get(f *flags) action {
 			return notWithV3("--wait", "use `pando watch --v3`")
 		case *waits && (o.Recursive || s.at != nil):
 			return usage("Error:  --wait is for the present value of one key, not for -r or --at")
+		case *waits:
+			return s.getWaiting(ctx, words, o)
 		}
 		return read(ctx, s, words)
 	}
 }
 
-// waitingGet returns a Get that waits until the key exists. It outlasts restarts and elections.
-func (s *session) waitingGet(space *keyspace.V2) func(context.Context, string, client.GetOptions) (*client.Response, error) {
-	return func(ctx context.Context, key string, o client.GetOptions) (*client.Response, error) {
-		for told := ""; ; {
-			r, err := space.Wait(ctx, key, client.WaitOptions{Quorum: o.Quorum})
-			if client.IsCode(err, client.CodeNotFile) || (err == nil && s.output != "simple") {
-				r, err = space.Get(ctx, key, o) // for the whole node
-			}
-			_, unavailable := errors.AsType[*client.UnavailableError](err)
-			switch {
-			case client.IsCode(err, client.CodeKeyNotFound): // it is gone again
-			case !unavailable:
-				return r, err
-			case s.describe(err) != told:
-				told = s.describe(err)
-				fmt.Fprintln(s.err, "trying again:", told)
-			}
-			if !wait.Sleep(ctx, time.Second) {
-				return nil, context.Cause(ctx)
-			}
-		}
+// printValue prints the result of `get`, and refuses a directory.
+func (s *session) printValue(r *client.Response) (err error) {
+	switch {
+	case !r.Node.Dir:
+		s.verbatim(func() { err = s.print(r) })
+		return err
+	case r.Node.Key == "" && !s.etcdctl: // the root has no name in etcd's answers
+		r.Node.Key = "/"
 	}
+	return &failure{status: statusUsage, text: s.shown(r.Node.Key) + ": is a directory", cause: errDirectory}
 }
 
 func (s *session) getBelow(ctx context.Context, space keyspace.Space, dir string, o client.GetOptions) error {

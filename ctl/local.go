@@ -19,17 +19,29 @@ type localSearch struct {
 // localMember returns the member on this machine that the command uses as root, or nil.
 func (s *session) localMember() *enroll.Local {
 	s.local.once.Do(func() {
-		_, global := newGlobals() // `history --user` names nobody to log in as
 		var passedOver string
-		s.local.member, passedOver = localmember.Find(func(flag string) bool {
-			return global.Lookup(flag) != nil && (s.given[flag] || s.given[global.short[flag]])
-		})
+		s.local.member, passedOver = localmember.Find(s.hasGlobalFlag)
 		if passedOver != "" && !s.etcdctl {
 			fmt.Fprintf(s.err, "note: this command goes to the default address. "+
 				"For the member at %s, run eval \"$(pando env)\" first\n", passedOver)
 		}
 	})
 	return s.local.member
+}
+
+// localMemberHasStarted repeats a search that found no member, for a command that waits for its server.
+func (s *session) localMemberHasStarted() bool {
+	if s.local.member != nil {
+		return false
+	}
+	s.local.member, _ = localmember.Find(s.hasGlobalFlag)
+	return s.local.member != nil
+}
+
+// hasGlobalFlag ignores a command's own flags: `history --user` names nobody to log in as.
+func (s *session) hasGlobalFlag(flag string) bool {
+	_, global := newGlobals()
+	return global.Lookup(flag) != nil && (s.given[flag] || s.given[global.short[flag]])
 }
 
 // tlsFor keeps the local member's certificates from other endpoints, such as the other side of a diff.

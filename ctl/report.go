@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"pando/client"
+	"pando/internal/cli/keyspace"
 	"pando/internal/cli/output"
 	"pando/internal/cli/v3conn"
 )
@@ -96,6 +97,7 @@ func (s *session) explainFailure(ctx context.Context, cmd *command, f *failure) 
 	if strings.Join(advice, "") == "" {
 		advice = append(advice, s.advise(cmd, err))
 	}
+	advice = append(advice, s.hintAtServerVariable(err))
 	failed.Advice = slices.DeleteFunc(advice, func(line string) bool { return line == "" })
 	s.output.Fail(s.err, prefix, failed)
 }
@@ -149,7 +151,7 @@ func (s *session) advise(cmd *command, err error) string {
 	switch {
 	case strings.Contains(err.Error(), "404 page not found"):
 		return "Check that --endpoints names a client port (usually 2379), not a peer port (2380)."
-	case strings.Contains(err.Error(), "certificate required"):
+	case wantsCertificate(err):
 		return "The server wants a client certificate: give --cert-file and --key-file."
 	case errors.Is(err, errNoMoment):
 		return "`pando history -r DIR` lists the changes, with their indexes and times."
@@ -157,10 +159,13 @@ func (s *session) advise(cmd *command, err error) string {
 		return "Check --endpoints, and the members' logs. A slow member needs a longer --timeout."
 	case errors.Is(err, errDirectory):
 		return "Add -r for the values in it, or use `pando ls`."
-	case errors.Is(err, errTotalTimeout):
+	case errors.Is(err, errTotalTimeout) && !errors.Is(err, errStillMissing):
 		return "Check `pando cluster-health`, or allow more time."
 	case !answered:
 		return ""
+	case refused.Key != "":
+		return "Access to " + keyspace.Printable(refused.Key) + " was refused. " +
+			"Give --username with the right password, or a certificate, for a user whose roles allow this."
 	case refused.Status == http.StatusUnauthorized, errors.Is(err, rpctypes.ErrPermissionDenied):
 		return "Give --username with the right password, for a user whose roles allow this."
 	case refused.Code == client.CodeNotFile && cmd.name == "rm":
@@ -172,6 +177,8 @@ func (s *session) advise(cmd *command, err error) string {
 	}
 	return adviceByCode[refused.Code]
 }
+
+func wantsCertificate(err error) bool { return strings.Contains(err.Error(), "certificate required") }
 
 var adviceByCode = map[int]string{
 	client.CodeTestFailed: "The key is not as expected: `pando get -o extended KEY` shows its value and index.",

@@ -81,8 +81,7 @@ func (s *session) connect(ctx context.Context) (*client.Client, error) {
 func (s *session) sync(ctx context.Context, c *client.Client) error {
 	if !s.noSync {
 		s.debugf("start to sync cluster using endpoints(%s)\n", strings.Join(c.Endpoints(), ","))
-		_, err := c.Sync(ctx)
-		if err != nil && !s.given["wait"] { // get --wait also waits for the server to start
+		if _, err := c.Sync(ctx); err != nil {
 			return noContact(err)
 		}
 		s.debugf("got endpoints(%s) after sync\n", strings.Join(c.Endpoints(), ","))

@@ -138,6 +138,24 @@ func (c *call) repeatable() bool {
 	return false
 }
 
+// key returns the key or directory that the request is about, or "" if there are several.
+func (c *call) key() (key string) {
+	switch r := c.request.(type) {
+	case interface{ GetKey() []byte }:
+		return string(r.GetKey())
+	case *pb.TxnRequest:
+		for _, op := range slices.Backward(r.Success) {
+			next := cmp.Or(string(op.GetRequestPut().GetKey()), string(op.GetRequestDeleteRange().GetKey()),
+				string(op.GetRequestRange().GetKey()))
+			key = cmp.Or(key, next)
+			if next != key && next != key+"/" {
+				return ""
+			}
+		}
+	}
+	return key
+}
+
 // needsLeader is false for what a member answers from its own state.
 func (c *call) needsLeader() bool {
 	switch r := c.request.(type) {
@@ -160,6 +178,9 @@ func (c *Conn) Invoke(ctx context.Context, method string, request, reply any, o 
 	one := &call{method, request, reply, o}
 	for end := time.Now().Add(c.cfg.Timeout); ; {
 		err := c.each(ctx, func(e *link) error { return e.invoke(ctx, one) })
+		if refused, ok := errors.AsType[*refusal](err); ok && refused.Is(rpctypes.ErrPermissionDenied) {
+			refused.key = one.key()
+		}
 		if !Unavailable(err) || !errors.Is(err, rpctypes.ErrNoLeader) || time.Now().After(end) {
 			return err
 		}

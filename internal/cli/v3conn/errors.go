@@ -33,11 +33,12 @@ func noAnswer(timeout time.Duration) error { return fmt.Errorf("%w (%s)", errNoA
 type refusal struct {
 	code    codes.Code
 	message string
+	key     string // as in client.Error
 }
 
 func fromStatus(err error) error {
 	s := status.Convert(err)
-	return &refusal{s.Code(), s.Message()}
+	return &refusal{code: s.Code(), message: s.Message()}
 }
 
 func (r *refusal) Error() string {
@@ -59,7 +60,7 @@ func (r *refusal) Is(target error) bool {
 
 // Unwrap gives the refusal the form of package client, where a status from 500 on may pass.
 func (r *refusal) Unwrap() error {
-	e := &client.Error{Message: r.message, Status: http.StatusBadRequest}
+	e := &client.Error{Message: r.message, Status: http.StatusBadRequest, Key: r.key}
 	if !isAnswer(r) || r.Is(rpctypes.ErrTooManyRequests) {
 		e.Status = http.StatusServiceUnavailable
 	}
