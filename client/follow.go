@@ -45,7 +45,6 @@ const (
 func (c *Client) Follow(ctx context.Context, key string, o FollowOptions, tell func(*Response) error) error {
 	f := follower{client: c, key: key, o: o, tell: tell, known: map[string]state{}, seed: maphash.MakeSeed()}
 	f.watcher = c.Watch(key, WatchOptions{Recursive: o.Recursive, After: o.After})
-	f.reached = time.Now()
 	if err := f.retry(ctx, f.begin); err != nil {
 		return err
 	}
@@ -70,8 +69,9 @@ type follower struct {
 	watcher *Watcher
 	known   map[string]state
 	seed    maphash.Seed
-	reached time.Time // when the cluster last answered
-	failed  bool      // the last attempt was in vain: the cluster may be another one
+	// lost is the time of the first failure since the cluster last answered, or zero. After a
+	// failure, a different cluster may answer.
+	lost time.Time
 }
 
 // toldError is an error of the caller's own: nothing is tried again after it.
@@ -82,7 +82,7 @@ func (f *follower) retry(ctx context.Context, step func(context.Context) error) 
 	for pause := firstPause; ; pause = min(2*pause, maxPause) {
 		err := step(ctx)
 		if err == nil {
-			f.reached, f.failed = time.Now(), false
+			f.lost = time.Time{}
 			return nil
 		}
 		if told, ok := errors.AsType[toldError](err); ok {
@@ -91,10 +91,12 @@ func (f *follower) retry(ctx context.Context, step func(context.Context) error) 
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if permanent(err) || f.o.GiveUp > 0 && time.Since(f.reached) > f.o.GiveUp {
+		if f.lost.IsZero() {
+			f.lost = time.Now()
+		}
+		if permanent(err) || (f.o.GiveUp > 0 && time.Since(f.lost) > f.o.GiveUp) {
 			return err
 		}
-		f.failed = true
 		if f.o.Trouble != nil {
 			f.o.Trouble(err)
 		}
@@ -139,10 +141,11 @@ func (f *follower) begin(ctx context.Context) error {
 
 // next tells one event, or what was missed.
 func (f *follower) next(ctx context.Context) error {
-	if f.failed {
+	if !f.lost.IsZero() {
 		if err := f.checkIndex(ctx); err != nil {
 			return err
 		}
+		f.lost = time.Time{}
 	}
 	event, err := f.watcher.Next(ctx)
 	if IsCode(err, CodeCleared) {

@@ -239,7 +239,8 @@ func diff(ctx context.Context, s *session, words []string) error {
 			return err
 		}
 		return s.withOther(ctx, words[1], dir, func(other keyspace.Nodes) (err error) {
-			different, err = s.printChanges(comparison{space: space, have: l.Sorted, want: other}.changes())
+			c := comparison{space: space, have: l.Sorted, want: other, otherExpiry: s.expiryWarning()}
+			different, err = s.printChanges(c.changes())
 			return err
 		})
 	})

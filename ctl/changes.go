@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"strings"
+	"sync"
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
@@ -23,13 +24,16 @@ type change struct {
 	implied bool
 }
 
-// comparison finds what makes one sorted stream of nodes into another. TTLs make no difference.
+// comparison finds what makes one sorted stream of nodes into another.
 type comparison struct {
-	space       keyspace.Space
-	have, want  keyspace.Nodes
-	count       int               // of the nodes in want
-	leasesCount bool              // another lease is a difference
-	allowed     func(change) bool // nil: all changes are wanted
+	space      keyspace.Space
+	have, want keyspace.Nodes
+	count      int               // of the nodes in want
+	allowed    func(change) bool // nil: all changes are wanted
+	// expiryCounts makes a difference of another lease, and of a TTL that only have has.
+	expiryCounts bool
+	// otherExpiry, if any, gets the keys that count as equal although only one side expires.
+	otherExpiry func(key string)
 }
 
 // changes come in the order of the keys. Where there are directories, removals come first, from the
@@ -50,8 +54,36 @@ func (c comparison) changeOf(p keyspace.Pair) (ch change, differs bool) {
 	case p.B == nil:
 		return change{sign: '-', Node: p.A}, true
 	}
-	differs = p.A.Dir != p.B.Dir || p.A.Value != p.B.Value || c.leasesCount && p.A.Lease != p.B.Lease
+	differs = p.A.Dir != p.B.Dir || p.A.Value != p.B.Value
+	switch {
+	case differs:
+	case c.expiryCounts:
+		differs = p.A.Lease != p.B.Lease || (expires(p.A) && !expires(p.B))
+	case c.otherExpiry != nil && expires(p.A) != expires(p.B):
+		c.otherExpiry(p.A.Key)
+	}
 	return change{sign: '~', Node: p.B, was: p.A}, differs
+}
+
+func expires(n *client.Node) bool { return keyspace.TTLOfCopy(n) > 0 || n.Lease != 0 }
+
+// expiryWarning returns a comparison's otherExpiry, which warns of the first key. Writing such a key
+// could make a lock permanent.
+func (s *session) expiryWarning() func(key string) {
+	var first sync.Once
+	return func(key string) {
+		first.Do(func() {
+			s.warn(s.shown(key) + " expires on only one side. Keys with equal values count as unchanged, whatever their TTLs")
+		})
+	}
+}
+
+// warnOfEmptySource is for a source without keys, which may be meant, or may be an accident.
+func (s *session) warnOfEmptySource(source, dir string, removed int) {
+	if removed > 0 {
+		s.warn(fmt.Sprintf("%s has no keys, so %s was emptied: %d removed. If that was a mistake, see `pando undo --help`",
+			source, s.shown(dir), removed))
+	}
 }
 
 // openChange is a change of a node that may yet turn out to have others below it, in either tree.
@@ -203,7 +235,7 @@ func (s *session) apply(ctx context.Context, verb string, c comparison, write wr
 }
 
 // replace is apply with the removals last, so that a refused write leaves the old keys in place.
-func (s *session) replace(ctx context.Context, c comparison, exist client.Exist) (tally, error) {
+func (s *session) replace(ctx context.Context, writing string, c comparison, exist client.Exist) (tally, error) {
 	removes := false
 	inKeyOrder := keyspace.Map(keyspace.Merge(c.have, c.want), func(p keyspace.Pair) (change, bool) {
 		ch, differs := c.changeOf(p)
@@ -219,7 +251,7 @@ func (s *session) replace(ctx context.Context, c comparison, exist client.Exist)
 	if err != nil {
 		return nil, err
 	}
-	for _, verb := range []string{"importing", "pruning"} {
+	for _, verb := range []string{writing, "pruning"} {
 		part, pruning := c, verb == "pruning"
 		if pruning && !removes {
 			break

@@ -35,6 +35,7 @@
 //	terminal.go   keeps users' text from steering a terminal, and passwords out of messages
 //	suggest.go    command lines that are printed for people to paste
 //	mirror.go     mirror; sides.go has its two ends, and tells whether they are one cluster
+//	mirrorcopy.go the full copy with which a mirror begins, and its guards against a lost source
 //	backup.go     backup, restore, dump-log; retention.go says which backups stay
 //	inspect.go    inspect
 //	bucket.go     a backup URL in place of a file, for restore, inspect and undo

@@ -104,6 +104,9 @@ func (i *importFlags) write(ctx context.Context, s *session, space keyspace.Spac
 		return ch.sign == '+' || ch.sign == '~' && !i.ifAbsent ||
 			ch.sign == '-' && i.prune && named.cover(space, file, ch.Key)
 	}}
+	if !i.ifAbsent {
+		c.otherExpiry = s.expiryWarning()
+	}
 	if i.prune && len(file.Unopened) > 0 {
 		if err := s.checkUnopened(c, file.Unopened); err != nil {
 			return err
@@ -127,14 +130,17 @@ func (i *importFlags) write(ctx context.Context, s *session, space keyspace.Spac
 	case i.atomic:
 		summary, err = s.importAtomically(ctx, c, i.prune)
 	case i.prune:
-		summary, err = s.replace(ctx, c, exist)
+		summary, err = s.replace(ctx, "importing", c, exist)
 	default:
 		summary, err = s.apply(ctx, "importing", c, space.Write, exist)
 	}
-	if err == nil {
-		err = s.showLine(summary.report(file.Dir), fmt.Sprintf("%s: %s", s.shown(file.Dir), summary))
+	if err != nil {
+		return err
 	}
-	return err
+	if !named.hasKeys {
+		s.warnOfEmptySource("the file", file.Dir, summary['-'])
+	}
+	return s.showLine(summary.report(file.Dir), fmt.Sprintf("%s: %s", s.shown(file.Dir), summary))
 }
 
 // checkUnopened refuses to remove keys from directories that a listing may not have looked into.
@@ -182,6 +188,7 @@ type names struct {
 	first, last string
 	top         map[string]bool // the names at the top; nil if the file is of a whole directory
 	hidden      bool
+	hasKeys     bool // the file has more than directories
 }
 
 func namesIn(file *v3file.File, prune bool) (names, error) {
@@ -194,6 +201,7 @@ func namesIn(file *v3file.File, prune bool) (names, error) {
 			return all, err
 		}
 		all.first, all.last = cmp.Or(all.first, n.Key), n.Key
+		all.hasKeys = all.hasKeys || !n.Dir
 		all.hidden = all.hidden || strings.Contains(n.Key, "/_")
 		if all.top != nil {
 			all.top[keyspace.Top(n.Key)] = true

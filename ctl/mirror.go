@@ -20,6 +20,8 @@ const (
 	reportEvery = 10 * time.Second
 	// lookEvery leaves time to refresh the copy of a key with the shortest TTL, one second.
 	lookEvery = 250 * time.Millisecond
+	// checkEvery is how often an idle mirror checks that neither cluster has lost its data.
+	checkEvery = 2 * time.Second
 	// waitingEvents is how many events wait while others are written. They are then written together.
 	waitingEvents = 64
 )
@@ -31,7 +33,7 @@ func mirror(f *flags) action {
 		if len(words) != 2 {
 			return usage("Error:  a source and a destination are required, such as http://A:2379,http://B:2379/config http://C:2379/config")
 		}
-		m := mirroring{s: s, once: *once, prune: *prune}
+		m := mirroring{s: s, once: *once, prune: *prune, from: side{name: "source"}, to: side{name: "destination"}}
 		return s.withSide(ctx, words[0], true, &m.from, func() error {
 			return s.withSide(ctx, words[1], false, &m.to, func() error { return m.run(ctx) })
 		})
@@ -45,7 +47,6 @@ type mirroring struct {
 	once     bool
 	prune    bool
 	replica  keyspace.Replica
-	index    uint64 // of the last copy or event; 0 before the first
 	changes  int
 	told     time.Time
 }
@@ -55,6 +56,10 @@ func (m *mirroring) run(ctx context.Context) error {
 	nested := keyspace.Within(m.from.dir, m.to.dir) || keyspace.Within(m.to.dir, m.from.dir)
 	if nested && !apart(ctx, m.from, m.to) {
 		return usage("Error:  the source and the destination are the same cluster, and one directory contains the other: that would never end")
+	}
+	if m.prune && m.to.dir == keyspace.Root && m.from.dir != keyspace.Root {
+		m.s.warn("the destination names no directory, so the contents of " + m.s.shown(m.from.dir) +
+			" are copied to /, and --prune removes all other keys of that cluster")
 	}
 	m.replica = m.to.Replica(keyspace.Mirror{
 		Source: m.from.Space, From: m.from.dir, To: m.to.dir, Once: m.once,
@@ -70,66 +75,6 @@ func (m *mirroring) run(ctx context.Context) error {
 		}
 		fmt.Fprintf(m.s.err, "warning: %v; comparing both sides again\n", err)
 	}
-}
-
-// readSource lists the source. One that is missing is empty, unless that could be a mistake: a
-// mistyped name, or a cluster that has lost its data.
-func (m *mirroring) readSource(ctx context.Context, o keyspace.ReadOptions) (*keyspace.Listing, error) {
-	emptied := func(index uint64) bool { return m.index > 0 && index >= m.index }
-	l, err := m.s.read(ctx, m.from, m.from.dir, o)
-	missing, ok := errors.AsType[*client.Error](err)
-	switch {
-	case err == nil && l.Count == 0 && m.prune && !emptied(l.Index): // v3's root is never missing
-		return nil, &failure{status: statusRefused, text: "Error:  the source has no keys, so --prune would remove all"}
-	case !ok || missing.Code != client.CodeKeyNotFound:
-		return l, err
-	case emptied(missing.Index):
-	case m.once || m.prune:
-		return nil, fmt.Errorf("the source is missing: %w", err)
-	default:
-		fmt.Fprintf(m.s.err, "warning: the source %s is missing; waiting for it\n", m.s.shown(m.from.dir))
-	}
-	empty := &client.Response{Node: &client.Node{Key: m.from.dir, Dir: true}, Index: missing.Index}
-	return &keyspace.Listing{Response: empty, Sorted: keyspace.Each[*client.Node](nil)}, nil
-}
-
-// copy makes the destination what the source is, and returns what the source had.
-func (m *mirroring) copy(ctx context.Context) (*client.Response, error) {
-	o := everything()
-	o.Hidden, o.TTLs = false, m.once
-	l, err := m.readSource(ctx, o)
-	if err != nil {
-		return nil, err
-	}
-	o.TTLs, o.Live = false, true
-	there, err := readOrNothing(ctx, m.to, m.to.dir, o)
-	if err != nil {
-		return nil, err
-	}
-	tracked := func(yield func(*client.Node, error) bool) {
-		for n, err := range m.s.moved(l.Sorted, m.from.dir, m.to.dir) {
-			if err == nil {
-				err = m.replica.Track(ctx, n)
-			}
-			if !yield(n, err) || err != nil {
-				return
-			}
-		}
-	}
-	c := comparison{space: m.to, have: there, want: tracked, count: l.Count, leasesCount: true,
-		allowed: func(ch change) bool { return ch.sign != '-' || m.mayRemove(ch.Key) }}
-	summary, err := m.s.apply(ctx, "copying", c, m.replica.Write, client.Whatever)
-	if err == nil {
-		err = m.replica.Refresh(ctx)
-	}
-	if err != nil {
-		return nil, err
-	}
-	m.index = l.Index
-	report := summary.report(m.from.dir)
-	report["index"] = l.Index
-	err = m.s.showLine(report, fmt.Sprintf("%s at index %d: %s", m.s.shown(m.from.dir), l.Index, summary))
-	return l.Response, cmp.Or(err, m.s.flush())
 }
 
 // mayRemove reports whether a node at the destination goes when the source lacks it.
@@ -165,6 +110,8 @@ func (m *mirroring) follow(ctx context.Context, copied *client.Response) error {
 func (m *mirroring) repeat(ctx context.Context, events <-chan *client.Response) error {
 	look := time.NewTicker(lookEvery)
 	defer look.Stop()
+	check := time.NewTicker(checkEvery)
+	defer check.Stop()
 	for {
 		var err error
 		select {
@@ -177,6 +124,8 @@ func (m *mirroring) repeat(ctx context.Context, events <-chan *client.Response) 
 				batch = append(batch, <-events)
 			}
 			err = m.write(ctx, batch)
+		case <-check.C:
+			err = findGap(ctx, &m.from, &m.to)
 		case <-look.C:
 			err = m.insist(ctx, func() error { return m.replica.Refresh(ctx) })
 		}
@@ -195,13 +144,20 @@ func (m *mirroring) write(ctx context.Context, events []*client.Response) error 
 		}
 	}
 	err := m.insist(ctx, func() error {
+		if err := m.to.checkIndex(ctx); err != nil { // the writes would raise the index again
+			return err
+		}
 		written, err := m.replica.Repeat(ctx, writes)
 		writes = writes[written:]
 		return err
 	})
-	m.changes, m.index = m.changes+len(events), events[len(events)-1].Node.ModifiedIndex
-	m.tell()
-	return err
+	if err != nil {
+		return err
+	}
+	index := events[len(events)-1].Node.ModifiedIndex
+	m.changes, m.from.index = m.changes+len(events), max(m.from.index, index)
+	m.tell(index)
+	return findGap(ctx, &m.to)
 }
 
 // insist tries again while the destination, or the source, cannot be reached.
@@ -227,12 +183,12 @@ func (m *mirroring) insist(ctx context.Context, do func() error) error {
 }
 
 // tell says now and then how far the mirror is.
-func (m *mirroring) tell() {
+func (m *mirroring) tell(index uint64) {
 	if time.Since(m.told) < reportEvery {
 		return
 	}
 	m.told = time.Now()
-	fmt.Fprintf(m.s.err, "%d changes repeated, at index %d of the source\n", m.changes, m.index)
+	fmt.Fprintf(m.s.err, "%d changes repeated, at index %d of the source\n", m.changes, index)
 }
 
 // pauseAfter waits a moment after a failure that may pass. An error means that trying again is of no use.

@@ -31,8 +31,10 @@ func shareDir(f *flags) action {
 			err = c.EndShareKeeping(ctx, path.Clean("/"+words[0]), *keep)
 		case *end:
 			err = c.EndShare(ctx, path.Clean("/"+words[0]))
+		case *keep != "":
+			err = s.shareKeeping(ctx, c, path.Clean("/"+words[0]), *keep)
 		default:
-			err = c.Share(ctx, path.Clean("/"+words[0]), *keep)
+			err = c.Share(ctx, path.Clean("/"+words[0]), "")
 		}
 		if err != nil {
 			return err
@@ -44,6 +46,43 @@ func shareDir(f *flags) action {
 		}
 		return s.listShares(ctx, c)
 	}
+}
+
+// shareKeeping shares a directory, and warns if the API whose keys win had none.
+func (s *session) shareKeeping(ctx context.Context, c *client.Client, dir, keep string) error {
+	v3, err := s.v3Space(c)
+	if err != nil {
+		return err
+	}
+	defer v3.Close()
+	loser := s.v2Space(c)
+	if keep == "v2" {
+		loser = v3
+	}
+	before, _ := countKeys(ctx, loser, dir) // the share does not depend on the warning
+	if err := c.Share(ctx, dir, keep); err != nil || before == 0 {
+		return err
+	}
+	if after, err := countKeys(ctx, loser, dir); err == nil && after == 0 {
+		s.warnOfEmptySource("the "+keep+" side", dir, before)
+	}
+	return nil
+}
+
+// countKeys counts the keys below a directory.
+func countKeys(ctx context.Context, space keyspace.Space, dir string) (int, error) {
+	o := everythingSpilled()
+	o.NamesOnly = true
+	l, err := space.Read(ctx, dir+"/", o)
+	switch {
+	case client.IsCode(err, client.CodeKeyNotFound):
+		return 0, nil
+	case err != nil:
+		return 0, err
+	case space.Flat():
+		return l.Count, nil
+	}
+	return keyspace.Count(keyspace.Map(l.Below, func(e keyspace.Entry) (any, bool) { return nil, !e.Dir }))
 }
 
 // listShares prints how often each directory was asked for by each API, and which are shared. Every member has counted for itself.

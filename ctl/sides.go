@@ -3,6 +3,7 @@ package ctl
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"pando/client"
@@ -16,6 +17,49 @@ type side struct {
 	keyspace.Space
 	cfg          client.Config
 	cluster, dir string
+	name         string // for messages
+	isKey        bool   // dir is a single key
+	index        uint64 // the highest index that the cluster has shown; 0 before the first copy
+}
+
+// wasReplaced reports whether the side, which now has this ID and index, has lost its earlier state.
+func (s *side) wasReplaced(cluster string, index uint64) bool {
+	return cluster != s.cluster || index < s.index
+}
+
+// checkIndex notes the cluster's index. It returns keyspace.ErrGap if the index has gone back.
+func (s *side) checkIndex(ctx context.Context) error {
+	key := s.dir
+	if !s.isKey { // a missing key is cheaper to read than the directory, and needs no other rights
+		key = keyspace.Move("/_pando-mirror", keyspace.Root, s.dir)
+	}
+	var index uint64
+	r, err := s.Get(ctx, key, client.GetOptions{Quorum: true, NamesOnly: true})
+	switch refused, _ := errors.AsType[*client.Error](err); {
+	case err == nil:
+		index = r.Index
+	case !v3conn.Refused(err):
+		return err
+	case refused.Code == client.CodeKeyNotFound:
+		index = refused.Index
+	default: // a refusal that matters also stops the watch or the next write
+		return nil
+	}
+	if index < s.index {
+		return fmt.Errorf("%w: the %s was restored or replaced", keyspace.ErrGap, s.name)
+	}
+	s.index = index
+	return nil
+}
+
+// findGap is checkIndex for a mirror that has nothing to write, and so can ignore an outage.
+func findGap(ctx context.Context, sides ...*side) error {
+	for _, s := range sides {
+		if err := s.checkIndex(ctx); errors.Is(err, keyspace.ErrGap) {
+			return err
+		}
+	}
+	return nil
 }
 
 // withSide fills in a side from http://A:2379,http://B:2379/DIR, and calls do while it is connected.
@@ -57,7 +101,7 @@ func memberRunsTwice(ctx context.Context, from, to side) bool {
 }
 
 // servers returns who answers at the endpoints, by member ID.
-func (s side) servers(ctx context.Context) map[string]identity.Server {
+func (s *side) servers(ctx context.Context) map[string]identity.Server {
 	all, ask := map[string]identity.Server{}, v3conn.Identify(s.cfg)
 	for _, endpoint := range s.cfg.Endpoints {
 		if server, err := ask(ctx, endpoint); err == nil && server.Member != "" {

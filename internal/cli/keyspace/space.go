@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"slices"
 
 	"pando/client"
 )
@@ -64,6 +65,15 @@ type Listing struct {
 	Below iter.Seq2[Entry, error]
 	// Sorted has everything that is stored at and below the name, in the byte order of the keys.
 	Sorted Nodes
+
+	denied []span // the v3 keys that are left out, because the user may not read them
+}
+
+// Denied reports whether a v3 key may exist although the listing lacks it.
+func (l *Listing) Denied(key string) bool {
+	return slices.ContainsFunc(l.denied, func(s span) bool {
+		return key == s.from || (key > s.from && before(key, s.end))
+	})
 }
 
 // Entry is a node with its place in a listing.
@@ -119,7 +129,7 @@ func (o WriteOptions) finish(w Write, err error) error {
 	return err
 }
 
-// FollowOptions say what is followed. With Known, a v3 space does not catch up after a gap in the
+// FollowOptions say what is followed. With Known, a space does not catch up after a gap in the
 // history: it returns ErrGap, and the caller reads again.
 type FollowOptions struct {
 	client.FollowOptions

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"iter"
 	"net"
@@ -152,7 +153,13 @@ func (v *V2) write(ctx context.Context, w Write) error {
 	if w.Exist != client.Whatever || !client.IsCode(err, client.CodeNodeExists) {
 		return err
 	}
-	if w.TTL == 0 {
+	there, err := v.Get(ctx, w.Key, client.GetOptions{Quorum: true, NamesOnly: true})
+	switch {
+	case err != nil:
+		return err
+	case !there.Node.Dir:
+		return keyError(client.CodeNotDir, w.Key, int64(there.Index))
+	case w.TTL == 0 && TTLOfCopy(there.Node) == 0:
 		return nil
 	}
 	o.Exist = client.Present
@@ -170,6 +177,9 @@ func wasCut(err error) bool {
 
 // Follow implements Space. With Strict it ends when no server answers, as etcd's client does.
 func (v *V2) Follow(ctx context.Context, key string, o FollowOptions, tell func(*client.Response) error) error {
+	if o.Known != nil {
+		return v.followUntilGap(ctx, key, o.FollowOptions, tell)
+	}
 	if !o.Strict {
 		o.Skipped = func(why string) { v.Warn(why + "; reading the keys again") }
 		return v.Client.Follow(ctx, key, o.FollowOptions, tell)
@@ -187,4 +197,18 @@ func (v *V2) Follow(ctx context.Context, key string, o FollowOptions, tell func(
 			return err
 		}
 	}
+}
+
+// followUntilGap returns ErrGap where package client would make up the missed events.
+func (v *V2) followUntilGap(ctx context.Context, key string, o client.FollowOptions,
+	tell func(*client.Response) error) error {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	o.Skipped = func(why string) { stop(fmt.Errorf("%w: %s", ErrGap, why)) }
+	return v.Client.Follow(ctx, key, o, func(event *client.Response) error {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		return tell(event)
+	})
 }

@@ -55,7 +55,11 @@ func (r *v2Replica) repeat(ctx context.Context, w Write) error {
 	if w.TTL > 0 {
 		r.ttls[w.Key] = expiryOf(w.TTL)
 	}
-	there, err := r.Get(ctx, w.Key, client.GetOptions{})
+	there, err := r.Get(ctx, w.Key, client.GetOptions{Quorum: true})
+	if err == nil && w.Dir && !there.Node.Dir { // setdir has overwritten the key
+		_, err := r.Set(ctx, w.Key, "", client.SetOptions{Dir: true, TTL: time.Duration(w.TTL) * time.Second})
+		return err
+	}
 	if err == nil && there.Node.Dir == w.Dir && there.Node.Value == w.Value && (TTLOfCopy(there.Node) > 0) == (w.TTL > 0) {
 		return r.prolong(ctx, w.Node)
 	}

@@ -19,7 +19,7 @@ func (v *V3) Read(ctx context.Context, dir string, o ReadOptions) (*Listing, err
 	}
 	l := &Listing{
 		Response: &client.Response{Action: "get", Node: d.self, Index: uint64(d.revision)},
-		Self:     d.self, Count: d.keys,
+		Self:     d.self, Count: d.keys, denied: d.denied,
 	}
 	if d.keys > 0 || dir == Root {
 		l.Node = &client.Node{Key: dir, Dir: true}
@@ -48,6 +48,7 @@ type directory struct {
 	self   *client.Node
 	below  span
 	keys   int // below
+	denied []span
 }
 
 // open reads the key with the directory's name, and counts those below. It gets by with the right
@@ -58,6 +59,9 @@ func (d *directory) open(ctx context.Context, dir string) error {
 		if d.self, selfErr = d.key(ctx, dir); selfErr != nil && !denied(selfErr) {
 			return selfErr
 		}
+	}
+	if selfErr != nil {
+		d.denied = []span{{from: dir}}
 	}
 	d.below = prefixSpan(d.prefix)
 	if d.o.Last != "" {
@@ -74,10 +78,12 @@ func (d *directory) open(ctx context.Context, dir string) error {
 	case !denied(err), d.o.Last != "":
 	case dir == Root:
 		d.below = prefixSpan(Root)
+		d.denied = []span{{noEnd, d.below.from}, {d.below.end, noEnd}}
 		if d.keys, err = d.count(ctx, d.below); err == nil {
 			d.v.warn("without keys that do not begin with /, which this user may not read")
 		}
 	case d.self != nil:
+		d.denied = []span{d.below}
 		d.v.warn("without the keys below " + Printable(dir) + ", which this user may not read")
 		return nil
 	}
