@@ -40,7 +40,7 @@ func transfer(f *flags, remove bool) action {
 			if err := s.writeCopies(ctx, space, all, from, to); err != nil || !remove {
 				return err
 			}
-			return s.removeCopied(ctx, space, all)
+			return s.removeCopied(ctx, space, all, from, to)
 		})
 		if err != nil {
 			return err
@@ -97,13 +97,14 @@ func (s *session) writeCopies(ctx context.Context, space keyspace.Space, all key
 
 // removeCopied removes what was copied. A key that was written meanwhile stays, and so do the
 // directories above it.
-func (s *session) removeCopied(ctx context.Context, space keyspace.Space, all keyspace.Nodes) error {
+func (s *session) removeCopied(ctx context.Context, space keyspace.Space, all keyspace.Nodes, from, to string) error {
 	all, err := leavesFirst(space, all)
 	if err != nil {
 		return err
 	}
 	removals := keyspace.Map(all, func(n *client.Node) (keyspace.Write, bool) {
-		w := keyspace.Write{Node: n, Remove: true}
+		// A key may expire while its directory is moved. Its copy then expires too.
+		w := keyspace.Write{Node: n, Remove: true, Claim: n.Key == from || !expires(n)}
 		if !n.Dir {
 			w.PrevIndex = n.ModifiedIndex
 		}
@@ -115,7 +116,11 @@ func (s *session) removeCopied(ctx context.Context, space keyspace.Space, all ke
 			return nil
 		case errors.Is(err, client.ErrUnknownOutcome) && !s.etcdctl:
 			return fmt.Errorf("%s was copied, and may have been removed: %w", s.shown(w.Key), err)
-		case s.v3 && !client.IsCode(err, client.CodeTestFailed):
+		case client.IsCode(err, client.CodeKeyNotFound):
+			return fmt.Errorf("%s was moved or removed meanwhile, and the copy at %s stays: %w", s.shown(w.Key), s.shown(to), err)
+		case client.IsCode(err, client.CodeNotEmpty):
+			return fmt.Errorf("%s stays, because it has hidden or new keys that were not copied: %w", s.shown(w.Key), err)
+		case !client.IsCode(err, client.CodeTestFailed):
 			return fmt.Errorf("%s was copied and stays: %w", s.shown(w.Key), err)
 		}
 		return fmt.Errorf("%s was copied and stays, because it has changed meanwhile: %w", s.shown(w.Key), err)

@@ -170,6 +170,8 @@ func (s *session) advise(cmd *command, err error) string {
 		return "Give --username with the right password, for a user whose roles allow this."
 	case refused.Code == client.CodeNotFile && cmd.name == "rm":
 		return "It is a directory: add -r to remove it with everything in it."
+	case refused.Code == client.CodeNotEmpty && (cmd.name == "rm" || cmd.name == "rmdir"):
+		return "To remove it with everything in it, use `pando rm -r`."
 	case refused.Code == client.CodeNodeExists && cmd.name == "mk":
 		return "To overwrite a value, use `pando set`."
 	case refused.Code == client.CodeKeyNotFound && cmd.name == "update":
@@ -184,7 +186,6 @@ var adviceByCode = map[int]string{
 	client.CodeTestFailed: "The key is not as expected: `pando get -o extended KEY` shows its value and index.",
 	client.CodeNotFile:    "It is a directory: name a key inside it.",
 	client.CodeNotDir:     "It is a key, so nothing can be below it: choose another name.",
-	client.CodeNotEmpty:   "To remove it with everything in it, use `pando rm -r`.",
 }
 
 // adviseOnFile names the setting that a file comes from. It may be a forgotten variable.

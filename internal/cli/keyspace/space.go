@@ -88,7 +88,8 @@ type Entry struct {
 // Write sets or removes one node, if its conditions hold.
 type Write struct {
 	*client.Node
-	Remove    bool         // a key that is gone already is no failure
+	Remove    bool         // a key that is gone already is no failure, except with Claim
+	Claim     bool         // only one of several clients may succeed in removing the key
 	Exist     client.Exist // Whatever or Absent
 	PrevIndex uint64       // 0: any
 	Check     bool         // only for Atomically: the conditions have to hold, and nothing is written
@@ -120,7 +121,7 @@ type WriteOptions struct {
 
 // finish reports the outcome of one write.
 func (o WriteOptions) finish(w Write, err error) error {
-	if w.Remove && client.IsCode(err, client.CodeKeyNotFound) {
+	if w.Remove && !w.Claim && client.IsCode(err, client.CodeKeyNotFound) {
 		err = nil
 	}
 	if o.Done != nil {
