@@ -2,8 +2,10 @@ package client
 
 import (
 	"context"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -146,7 +148,7 @@ func (c *Client) Set(ctx context.Context, key, value string, o SetOptions) (*Res
 		query.Set("dir", "true")
 	}
 	return c.key(ctx, request{
-		method: http.MethodPut, path: keyPath(key), query: query, body: form.Encode(), contentType: formType,
+		method: http.MethodPut, path: keyPath(key), query: query, body: encodeForm(form), contentType: formType,
 	})
 }
 
@@ -157,8 +159,26 @@ func (c *Client) CreateInOrder(ctx context.Context, dir, value string, ttl time.
 		form.Set("ttl", strconv.FormatInt(seconds(ttl), 10))
 	}
 	return c.key(ctx, request{
-		method: http.MethodPost, path: keyPath(dir), body: form.Encode(), contentType: formType,
+		method: http.MethodPost, path: keyPath(dir), body: encodeForm(form), contentType: formType,
 	})
+}
+
+// largeValue is the size from which the usual escapes, which triple most bytes, could take a
+// request beyond the server's limit.
+const largeValue = 256 << 10
+
+// encodeForm escapes only the bytes of a large value that have a meaning in a form. Other values
+// keep the usual escapes, so that a traced request can be pasted into a shell.
+func encodeForm(form url.Values) string {
+	if len(form.Get("value")) < largeValue {
+		return form.Encode()
+	}
+	escape := strings.NewReplacer("%", "%25", "&", "%26", "+", "%2B", ";", "%3B")
+	var pairs []string
+	for _, name := range slices.Sorted(maps.Keys(form)) {
+		pairs = append(pairs, name+"="+escape.Replace(form.Get(name)))
+	}
+	return strings.Join(pairs, "&")
 }
 
 // DeleteOptions are the conditions of a removal. The zero value removes a key, and no directory.

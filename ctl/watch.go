@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 
 	"pando/client"
@@ -122,6 +124,9 @@ func execWatch(f *flags) action {
 	}
 }
 
+// maxVariable is Linux's limit for an entry of the environment.
+const maxVariable = 128 << 10
+
 // execute runs a command that finds the change in its environment.
 func (s *session) execute(words []string, r *client.Response) {
 	cmd := exec.Command(words[0], words[1:]...)
@@ -129,9 +134,17 @@ func (s *session) execute(words []string, r *client.Response) {
 	cmd.Env = append(os.Environ(),
 		"ETCD_WATCH_ACTION="+r.Action,
 		"ETCD_WATCH_MODIFIED_INDEX="+strconv.FormatUint(r.Node.ModifiedIndex, 10),
-		"ETCD_WATCH_KEY="+r.Node.Key,
-		"ETCD_WATCH_VALUE="+r.Node.Value,
 	)
+	for _, v := range []struct{ name, value string }{{"ETCD_WATCH_KEY", r.Node.Key}, {"ETCD_WATCH_VALUE", r.Node.Value}} {
+		entry := v.name + "=" + v.value
+		if s.etcdctl || (len(entry) < maxVariable && !strings.Contains(entry, "\x00")) {
+			cmd.Env = append(cmd.Env, entry)
+			continue
+		}
+		cmd.Env = slices.DeleteFunc(cmd.Env, func(inherited string) bool { return strings.HasPrefix(inherited, v.name+"=") })
+		s.warn(fmt.Sprintf("%s: the command runs without %s, which cannot hold 128 KiB or a NUL byte",
+			keyspace.Printable(r.Node.Key), v.name))
+	}
 	var ended *exec.ExitError
 	if err := cmd.Run(); err != nil && !errors.As(err, &ended) {
 		fmt.Fprintln(s.err, err)
