@@ -58,14 +58,12 @@ func (c comparison) changeOf(p keyspace.Pair) (ch change, differs bool) {
 	switch {
 	case differs:
 	case c.expiryCounts:
-		differs = p.A.Lease != p.B.Lease || (expires(p.A) && !expires(p.B))
-	case c.otherExpiry != nil && expires(p.A) != expires(p.B):
+		differs = p.A.Lease != p.B.Lease || (keyspace.Expires(p.A) && !keyspace.Expires(p.B))
+	case c.otherExpiry != nil && keyspace.Expires(p.A) != keyspace.Expires(p.B):
 		c.otherExpiry(p.A.Key)
 	}
 	return change{sign: '~', Node: p.B, was: p.A}, differs
 }
-
-func expires(n *client.Node) bool { return keyspace.TTLOfCopy(n) > 0 || n.Lease != 0 }
 
 // expiryWarning returns a comparison's otherExpiry, which warns of the first key. Writing such a key
 // could make a lock permanent.

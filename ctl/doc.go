@@ -29,7 +29,7 @@
 //	atomic.go     --atomic of import, cp and mv
 //	changes.go    finds and writes the differences of two trees
 //	files.go      the files that import and diff take
-//	export.go     export; exportv3.go has its ways from and to the v3 API
+//	export.go     export; exportv3.go has --to-etcd3
 //	import.go     import
 //	undo.go       undo; undoreport.go has its JSON, at.go has --at
 //	terminal.go   keeps users' text from steering a terminal, and passwords out of messages

@@ -7,16 +7,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"iter"
 	"path"
 	"slices"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
-
-	"go.yaml.in/yaml/v3"
 
 	"pando/client"
 	"pando/internal/cli/keyfile"
@@ -53,14 +48,16 @@ func export(f *flags) action {
 				return err
 			case s.given["to-etcd3"]:
 				return s.exportToV3(ctx, l, *toV3)
-			case s.v3:
-				return s.exportV3(l, *format)
-			case *format == "json":
-				return s.exportJSON(l)
+			case *format == "yaml":
+				return s.exportYAML(l)
+			case *format == "flat" && s.v3:
+				return v3file.WriteFlat(s.out, l)
 			case *format == "flat":
 				return s.exportFlat(l)
+			case s.v3:
+				return v3file.WriteJSON(s.out, l, l.Sorted)
 			}
-			return s.exportYAML(l, yamlPiece)
+			return s.exportJSON(l)
 		})
 	}
 }
@@ -176,7 +173,7 @@ func (s *session) exportFlat(l *keyspace.Listing) error {
 		if err != nil {
 			return err
 		}
-		if separator == "[" && l.Node.Dir && common != top {
+		if separator == "[" && common != top {
 			entry.Level = new(strings.Count(strings.TrimPrefix(entry.Key, strings.TrimSuffix(top, "/")), "/"))
 		}
 		fmt.Fprint(s.out, separator)
@@ -189,84 +186,17 @@ func (s *session) exportFlat(l *keyspace.Listing) error {
 	return nil
 }
 
-// yamlPiece is about how many bytes of keys and values the YAML library gets at a time.
-const yamlPiece = 32 << 10
-
-func (s *session) exportYAML(l *keyspace.Listing, piece int) error {
-	if !l.Node.Dir {
+func (s *session) exportYAML(l *keyspace.Listing) error {
+	lost := "TTLs"
+	if s.v3 {
+		lost = "leases"
+	} else if !l.Node.Dir {
 		return errors.New("yaml is for directories: " + l.Node.Key + " is a key")
 	}
-	lost, err := keyspace.Count(keyspace.Map(entriesOf(l), func(e keyspace.Entry) (any, bool) {
-		return nil, keyspace.TTLOfCopy(e.Node) > 0
-	}))
-	if err != nil {
-		return err
+	expiring, err := v3file.WriteYAML(s.out, l, s.v3)
+	if expiring > 0 {
+		s.warn(fmt.Sprintf("yaml has no place for %s: %d keys would be permanent after an import. "+
+			"--format flat keeps them.", lost, expiring))
 	}
-	if lost > 0 {
-		fmt.Fprintf(s.err, "warning: yaml has no place for TTLs: %d keys would be permanent after an import. --format flat keeps them.\n", lost)
-	}
-	fmt.Fprint(s.out, keyfile.Origin(cmp.Or(l.Node.Key, "/"))) // the root has no name in an answer
-	w, held := yamlWriter{out: s.out, open: []*yaml.Node{yamlOf(l.Node)}}, 0
-	for e, err := range l.Below {
-		if err != nil {
-			return err
-		}
-		w.open = w.open[:e.Depth]
-		dir, n := w.open[e.Depth-1], yamlOf(e.Node)
-		if held >= piece && len(dir.Content) > 0 {
-			if err := w.flush(); err != nil {
-				return err
-			}
-			held = 0
-		}
-		dir.Content, w.open = append(dir.Content, yamlString(e.Name), n), append(w.open, n)
-		held += len(e.Key) + len(e.Value)
-	}
-	return w.flush()
-}
-
-// yamlWriter prints one document in pieces. The library writes only whole ones.
-type yamlWriter struct {
-	out     io.Writer
-	open    []*yaml.Node // from the top down to the directory that is being filled
-	printed int          // bytes at the beginning of the document that stand for earlier pieces
-}
-
-// flush prints what is new. It keeps the way to the open directory, and one name in that.
-func (w *yamlWriter) flush() error {
-	text, err := yaml.Marshal(w.open[0])
-	if err == nil {
-		_, err = w.out.Write(text[w.printed:])
-	}
-	if err != nil {
-		return err
-	}
-	w.open[len(w.open)-1].Content = []*yaml.Node{yamlString("earlier"), yamlString("")}
-	for _, dir := range w.open {
-		dir.Content = slices.Clone(dir.Content[len(dir.Content)-2:])
-	}
-	text, err = yaml.Marshal(w.open[0])
-	w.printed = len(text)
 	return err
-}
-
-// yamlOf is a value, which is a string whatever it looks like, or an empty directory.
-func yamlOf(n *client.Node) *yaml.Node {
-	if n.Dir {
-		return &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map"}
-	}
-	return yamlString(n.Value)
-}
-
-// yamlString is text in a form that is read back as it is: !!binary if it is not UTF-8. The library
-// quotes what would be taken for a number, but writes some blanks and line breaks so that they change.
-func yamlString(text string) *yaml.Node {
-	n := &yaml.Node{}
-	n.SetString(text)
-	fragile := text == "<<" || text != strings.TrimLeft(text, " \t\n") ||
-		strings.ContainsFunc(text, func(r rune) bool { return r != '\n' && !unicode.IsPrint(r) })
-	if fragile && utf8.ValidString(text) {
-		n.Style = yaml.DoubleQuotedStyle
-	}
-	return n
 }

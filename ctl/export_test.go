@@ -23,7 +23,7 @@ var awkward = rapid.Map(rapid.SliceOfN(rapid.OneOf(rapid.String(), rapid.Sampled
 	" ", "  ", "\t", "\n", "\n\n", "\r", "\r\n", "\x00", "\x1b", "\xff", "\xc3", "\u0085", "\u00a0", "\u2028", "\ufeff", "\ufffd",
 	"a", "a", "é", "😀", "#", " #", ":", ": ", "=", "-", "- ", "? ", "---", "...", "|", ">", "&", "*", "!", "%", "~", "<<", "```",
 	"'", `"`, `\`, `\ud800`, "[", "]", "{", "}", ",", "//", "/*", "null", "yes", "true", "1.10", "010", "2026-03-04",
-	"action", "get", "node", "key", "value", "dir", "nodes", "header", strings.Repeat("long words ", 20),
+	"a\nb", "a\n\n  b: c\n", "action", "get", "node", "key", "value", "dir", "nodes", "header", strings.Repeat("long words ", 20),
 })), 0, 4), func(pieces []string) string { return strings.Join(pieces, "") })
 
 var awkwardName = rapid.Map(awkward, func(text string) string { return strings.ReplaceAll(text, "/", "") }).
@@ -70,10 +70,10 @@ func TestExportComesBack(t *testing.T) {
 		for format, write := range map[string]func(*session) error{
 			"json": func(s *session) error { return s.exportJSON(l) },
 			"flat": func(s *session) error { return s.exportFlat(l) },
-			"yaml": func(s *session) error { return s.exportYAML(l, 1) },
+			"yaml": func(s *session) error { return s.exportYAML(l) },
 		} {
 			var file bytes.Buffer
-			s := &session{out: bufio.NewWriter(&file), err: io.Discard}
+			s := &session{globals: &globals{}, out: bufio.NewWriter(&file), err: io.Discard}
 			if err := write(s); err != nil || s.flush() != nil {
 				t.Fatalf("%s: %v", format, err)
 			}
@@ -84,11 +84,6 @@ func TestExportComesBack(t *testing.T) {
 			if large := keyfile.ParseLarge(bytes.NewReader(file.Bytes())); len(root.Nodes) > 0 &&
 				(large == nil || large.Dir != read.Dir || large.Count != len(read.Keys)) {
 				t.Fatalf("%s\nis read in bounded memory as %v", &file, large)
-			}
-			if inPieces := file.String(); format == "yaml" {
-				if file.Reset(); s.exportYAML(l, 1<<30) != nil || s.flush() != nil || file.String() != inPieces {
-					t.Fatalf("in pieces:\n%s\nat once:\n%s", inPieces, &file)
-				}
 			}
 			var items []item
 			for _, k := range read.Keys {

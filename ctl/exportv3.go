@@ -8,24 +8,7 @@ import (
 	"pando/client"
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/output"
-	"pando/internal/cli/v3file"
 )
-
-// exportV3 prints v3 keys as they arrive.
-func (s *session) exportV3(l *keyspace.Listing, format string) error {
-	switch format {
-	case "json":
-		return v3file.WriteJSON(s.out, l, l.Sorted)
-	case "flat":
-		return v3file.WriteFlat(s.out, l)
-	}
-	lost, err := v3file.WriteYAML(s.out, l)
-	if lost > 0 {
-		s.warn(fmt.Sprintf("yaml has no place for leases: %d keys would be permanent after an import. "+
-			"--format flat keeps them.", lost))
-	}
-	return err
-}
 
 // exportToV3 writes v2 keys to the v3 API at http://HOST:PORT/DIR. Without a DIR they keep their names.
 func (s *session) exportToV3(ctx context.Context, l *keyspace.Listing, address string) error {

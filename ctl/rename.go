@@ -104,7 +104,7 @@ func (s *session) removeCopied(ctx context.Context, space keyspace.Space, all ke
 	}
 	removals := keyspace.Map(all, func(n *client.Node) (keyspace.Write, bool) {
 		// A key may expire while its directory is moved. Its copy then expires too.
-		w := keyspace.Write{Node: n, Remove: true, Claim: n.Key == from || !expires(n)}
+		w := keyspace.Write{Node: n, Remove: true, Claim: n.Key == from || !keyspace.Expires(n)}
 		if !n.Dir {
 			w.PrevIndex = n.ModifiedIndex
 		}

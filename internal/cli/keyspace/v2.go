@@ -75,6 +75,9 @@ func TTLOfCopy(n *client.Node) int64 {
 	return n.TTL
 }
 
+// Expires reports whether a node has a TTL or a lease.
+func Expires(n *client.Node) bool { return TTLOfCopy(n) > 0 || n.Lease != 0 }
+
 // ListingOf is the listing of an answer of the v2 API.
 func ListingOf(r *client.Response) *Listing {
 	var all []*client.Node

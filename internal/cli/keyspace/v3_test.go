@@ -122,7 +122,7 @@ type format func(*bufio.Writer, *keyspace.Listing) error
 var formats = map[string]format{
 	"json": func(w *bufio.Writer, l *keyspace.Listing) error { return v3file.WriteJSON(w, l, l.Sorted) },
 	"flat": v3file.WriteFlat,
-	"yaml": func(w *bufio.Writer, l *keyspace.Listing) error { _, err := v3file.WriteYAML(w, l); return err },
+	"yaml": func(w *bufio.Writer, l *keyspace.Listing) error { _, err := v3file.WriteYAML(w, l, true); return err },
 }
 
 // throughFile reads what was written of a listing, even if the writing failed.

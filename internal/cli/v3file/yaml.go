@@ -2,6 +2,7 @@ package v3file
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
@@ -23,56 +25,97 @@ const (
 	yamlHead = "# pando export --v3 of "
 	// yamlSelf is the name of the key that has the name of the exported directory.
 	yamlSelf = "/"
+	// yamlIndent is added at each level.
+	yamlIndent = "    "
 	// maxYAMLDepth is how far names are nested. Deeper ones keep their slashes.
 	maxYAMLDepth = 50
 	// maxSimpleKey is below the 1,024 characters from which YAML wants "? " in front of a name.
 	maxSimpleKey = 1000
 )
 
-// WriteYAML writes a recursive listing as nested mappings, and returns how many keys lose their
-// lease. The name of a directory ends with a slash where it is also the name of a key.
-func WriteYAML(w *bufio.Writer, l *keyspace.Listing) (leased int, err error) {
-	fmt.Fprintf(w, "%s%q\n", yamlHead, l.Node.Key)
-	if l.Count == 0 {
-		fmt.Fprintln(w, "{}")
+// WriteYAML writes a recursive listing of either API as nested mappings, and returns how many nodes
+// lose their TTL or lease. The name of a directory ends with a slash where it is also the name of a key.
+func WriteYAML(w *bufio.Writer, l *keyspace.Listing, v3 bool) (expiring int, err error) {
+	if v3 {
+		fmt.Fprintf(w, "%s%q\n", yamlHead, l.Node.Key)
+	} else {
+		fmt.Fprint(w, keyfile.Origin(cmp.Or(l.Node.Key, keyspace.Root))) // the root has no name in an answer
 	}
-	write := func(depth int, name string, n *client.Node) error {
-		if n.Lease != 0 {
-			leased++
-		}
-		indent, text := strings.Repeat("    ", depth-1), yamlScalar(name)
-		if len(text) > maxSimpleKey {
-			text = "? " + text + "\n" + indent
-		}
-		if n.Dir {
-			_, err := fmt.Fprintf(w, "%s%s:\n", indent, text)
-			return err
-		}
-		_, err := fmt.Fprintf(w, "%s%s: %s\n", indent, text, yamlScalar(n.Value))
-		return err
+	if keyspace.Expires(cmp.Or(l.Self, l.Node)) {
+		expiring++
 	}
 	if l.Self != nil {
-		err = write(1, yamlSelf, l.Self)
+		err = writeYAMLEntry(w, keyspace.Entry{Node: l.Self, Name: yamlSelf, Depth: 1})
+	} else if l.Count == 0 || (!v3 && l.Count == 1) { // v2 counts the directory
+		fmt.Fprintln(w, "{}")
 	}
 	deepest := 0 // the length of the prefix of the deepest mapping
 	for e, failed := range l.Below {
-		switch {
-		case failed != nil:
+		if failed != nil {
 			fmt.Fprintln(w, "] the export has failed here") // is no YAML, so nobody imports the part
-			return leased, failed
-		case e.Depth >= maxYAMLDepth && !e.Dir:
-			err = write(maxYAMLDepth, e.Key[deepest:], e.Node)
-		case e.Depth < maxYAMLDepth:
-			if e.Dir && (e.Twin || e.Name == "/") {
-				e.Name += "/"
-			}
-			err, deepest = write(e.Depth, e.Name, e.Node), len(e.Key)+1
+			return expiring, failed
 		}
-		if err != nil {
-			break
+		if keyspace.Expires(e.Node) {
+			expiring++
+		}
+		e.Full = e.Full || (v3 && e.Dir)
+		switch {
+		case e.Depth < maxYAMLDepth:
+			deepest = len(e.Key) + 1
+		case e.Full:
+			continue
+		default:
+			e.Name, e.Depth = e.Key[deepest:], maxYAMLDepth
+		}
+		if err := writeYAMLEntry(w, e); err != nil {
+			return expiring, err
 		}
 	}
-	return leased, err
+	return expiring, err
+}
+
+func writeYAMLEntry(w io.Writer, e keyspace.Entry) error {
+	if e.Dir && (e.Twin || e.Name == "/") {
+		e.Name += "/"
+	}
+	indent, name, value := strings.Repeat(yamlIndent, e.Depth-1), yamlScalar(e.Name), ""
+	if len(name) > maxSimpleKey {
+		name = "? " + name + "\n" + indent
+	}
+	switch {
+	case e.Full:
+	case e.Dir:
+		value = " {}"
+	case fitsBlock(e.Value):
+		value = " " + yamlBlock(e.Value, indent+yamlIndent)
+	default:
+		value = " " + yamlScalar(e.Value)
+	}
+	_, err := fmt.Fprintf(w, "%s%s:%s\n", indent, name, value)
+	return err
+}
+
+// fitsBlock reports whether text has several lines that a block keeps exactly, even in an editor
+// that trims the ends of lines and files.
+func fitsBlock(text string) bool {
+	body := strings.TrimSuffix(text, "\n")
+	unprintable := func(r rune) bool { return r != '\n' && r != '\t' && !unicode.IsPrint(r) }
+	return strings.Contains(body, "\n") && body == strings.TrimSpace(body) &&
+		!strings.Contains(body, " \n") && !strings.Contains(body, "\t\n") &&
+		utf8.ValidString(body) && !strings.ContainsFunc(body, unprintable)
+}
+
+// yamlBlock writes each line of text on a line of its own.
+func yamlBlock(text, indent string) string {
+	body, endsLine := strings.CutSuffix(text, "\n")
+	lines := []string{"|-"}
+	if endsLine {
+		lines[0] = "|"
+	}
+	for line := range strings.SplitSeq(body, "\n") {
+		lines = append(lines, strings.TrimRight(indent+line, " "))
+	}
+	return strings.Join(lines, "\n")
 }
 
 // yamlScalar writes any bytes on one line, and as a string for every version of YAML.
