@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path"
+	"regexp"
 	"unicode/utf8"
 
 	"pando/client"
@@ -24,6 +25,9 @@ func (s *session) withKeyFile(name string, do func(*v3file.File) error) error {
 		return err
 	}
 	defer release()
+	if err := s.checkExport(name, content); err != nil {
+		return err
+	}
 	file, err := s.readKeys(name, content)
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
@@ -32,6 +36,22 @@ func (s *session) withKeyFile(name string, do func(*v3file.File) error) error {
 		file.Nodes = keyspace.Flatten(file.Nodes)
 	}
 	return do(file)
+}
+
+// checkExport looks for damage that leaves an export valid YAML. Up to 1.4.0, the password prompt
+// went to standard output, where it hid the line that names the exported directory.
+func (s *session) checkExport(name string, content *io.SectionReader) error {
+	var head [64]byte
+	var last [1]byte
+	_, _ = content.ReadAt(head[:], 0) // the reader of the keys reports a failure
+	_, _ = content.ReadAt(last[:], content.Size()-1)
+	if regexp.MustCompile(`^Password: \r?\n(# pando export |\{|\[)`).Match(head[:]) {
+		return fmt.Errorf("%s: line 1 is a password prompt, and no part of the export; remove that line", name)
+	}
+	if bytes.HasPrefix(head[:], []byte("# pando export ")) && last[0] != '\n' && last[0] != '\r' {
+		s.warn(name + " ends in the middle of a line, so it may have been cut short")
+	}
+	return nil
 }
 
 func (s *session) warnOfMissingKeys(name string, file *v3file.File) {
@@ -109,6 +129,9 @@ func (s *session) parseFile(text []byte) (*v3file.File, error) {
 	read, err := parse(text)
 	if err != nil {
 		return nil, err
+	}
+	if read.Consul {
+		fmt.Fprintln(s.err, "note: the file comes from Consul, so its values are decoded from base64")
 	}
 	for _, name := range read.Ignored {
 		s.warn(fmt.Sprintf("the field %q is ignored", name))

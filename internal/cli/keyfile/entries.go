@@ -70,8 +70,11 @@ func (f *File) addTree(node *value) error {
 }
 
 func fromEntries(entries []*value) (*File, error) {
-	f := &File{}
+	f := &File{Consul: isConsulList(entries)}
 	for _, entry := range entries {
+		if f.Consul {
+			convertConsulEntry(entry)
+		}
 		if err := f.addListed(entry); err != nil {
 			return nil, err
 		}

@@ -13,6 +13,7 @@
 //	yaml.go     YAML
 //	toml.go     TOML
 //	entries.go  keys from answers of the API and from lists
+//	consul.go   lists that Consul has written
 //	answers.go  answers that are errors, or lack keys or values
 //	nested.go   keys from names within names
 //	large.go    exports of any size; largeyaml.go has those in YAML
@@ -36,6 +37,8 @@ type File struct {
 	Keys []Key  // sorted, so a directory comes before what is in it
 	// Ignored names the first few fields of entries that mean nothing here. The user has to be told.
 	Ignored []string
+	// Consul says that the file is Consul's, and that its values were decoded. The user has to be told.
+	Consul bool
 	// Partial says which keys the server has left out, as the end of a sentence about the file; or "".
 	Partial string
 	// Unopened are the directories of a listing that may not be recursive. They look like empty ones.
