@@ -6,7 +6,7 @@
 //	yaml  names within names, after the line: # pando export --v3 of "/app"
 //
 // Nodes have whole keys and no nodes of their own. What is not UTF-8 stands in key64 or value64.
-// The package also reads what `etcdctl get -w json` prints.
+// The package also reads what `etcdctl get -w json` prints. Its YAML writer serves the v2 API too.
 //
 // All formats are written as a stream. JSON with sorted keys is read as one, too.
 package v3file
