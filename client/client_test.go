@@ -12,6 +12,9 @@ import (
 	"time"
 
 	"pando/client"
+	"pando/test/harness/must"
+	"pando/test/harness/need"
+	"pando/test/harness/server"
 	"pando/test/harness/timing"
 )
 
@@ -191,5 +194,24 @@ func TestNextWriteAvoidsAnEndpointThatLeftOneInDoubt(t *testing.T) {
 		if first == nil || second != nil {
 			t.Errorf("the writes end with %v and %v", first, second)
 		}
+	}
+}
+
+// TestSetOfALargeFile: with the usual escapes, the request would exceed the server's limit.
+func TestSetOfALargeFile(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	c, err := client.New(client.Config{Endpoints: []string{s.Endpoint}, Timeout: server.Patience})
+	must.Succeed(t, err)
+	var everyByte []byte
+	for b := range 256 {
+		everyByte = append(everyByte, byte(b))
+	}
+	file := strings.Repeat(string(everyByte), 20_000) + "\r\n"
+	must.Return(t)(c.Set(t.Context(), "/file", file, client.SetOptions{TTL: time.Hour}))
+	r, err := c.Get(t.Context(), "/file", client.GetOptions{})
+	if err != nil || r.Node.Value != file || r.Node.TTL == 0 {
+		t.Errorf("the file did not come back: %v", err)
 	}
 }

@@ -12,9 +12,11 @@ import (
 	"time"
 
 	"pando/client"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/seeds"
 	"pando/test/harness/server"
+	"pando/test/harness/timing"
 )
 
 // replica is a copy of /a that is made of nothing but what Follow tells.
@@ -191,5 +193,24 @@ func TestFollowRepeatsNothing(t *testing.T) {
 	want := []string{"delete /a/gone ", "set /a/changed 2", "set /a/new 1", "set /a/zz 1"}
 	if fmt.Sprint(told) != fmt.Sprint(want) {
 		t.Errorf("told %q, want %q", told, want)
+	}
+}
+
+// TestGiveUpCountsFromTheFailure: the time without events before an outage does not count.
+func TestGiveUpCountsFromTheFailure(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	c, err := client.New(client.Config{Endpoints: []string{s.Endpoint}, Timeout: server.Patience})
+	must.Succeed(t, err)
+	o := client.FollowOptions{GiveUp: 200 * time.Millisecond}
+	ended := make(chan error, 1)
+	go func() { ended <- c.Follow(t.Context(), "/a", o, nil) }()
+	awaitFollower(t, s)
+	timing.Hold(o.GiveUp)
+	killed := time.Now()
+	s.Kill()
+	err = <-ended
+	if time.Since(killed) < o.GiveUp {
+		t.Errorf("Follow gave up at once: %v", err)
 	}
 }

@@ -79,7 +79,7 @@ func (s *session) expiryWarning() func(key string) {
 // warnOfEmptySource is for a source without keys, which may be meant, or may be an accident.
 func (s *session) warnOfEmptySource(source, dir string, removed int) {
 	if removed > 0 {
-		s.warn(fmt.Sprintf("%s has no keys, so %s was emptied: %d removed. If that was a mistake, see `pando undo --help`",
+		s.warn(fmt.Sprintf("%s has no keys, so keys in %s were deleted (%d). If that was a mistake, see `pando undo --help`",
 			source, s.shown(dir), removed))
 	}
 }

@@ -1,0 +1,101 @@
+package ctl_test
+
+import (
+	"strings"
+	"testing"
+
+	"pando/test/harness/need"
+	"pando/test/harness/server"
+)
+
+// disposable is a server that can come back at its address with another data directory.
+type disposable struct {
+	*server.Server
+	options server.Options
+}
+
+func startDisposable(t *testing.T) *disposable {
+	o := server.Options{Client: server.FreeAddr(t), Peer: server.FreeAddr(t)}
+	return &disposable{server.Start(t, o), o}
+}
+
+// replace starts the server on a blank disk, and runs the lines before the mirror sees it.
+func (d *disposable) replace(t *testing.T, mirror *lasting, lines ...string) {
+	mirror.miss(func() {
+		d.Kill()
+		d.Server = server.Start(t, d.options)
+		run(t, d.Server, lines...)
+	})
+}
+
+func TestMirrorWhenASideLosesItsData(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	for _, api := range []string{"--v3=false", "--v3"} {
+		t.Run(api, func(t *testing.T) {
+			t.Parallel()
+			from, to := startDisposable(t), startDisposable(t)
+			var sets []string
+			for _, name := range strings.Fields("a b c d") {
+				sets = append(sets, api+" set /c/"+name+" 1")
+			}
+			start := func() *lasting {
+				run(t, from.Server, sets...)
+				mirror := launch(t, "mirror", api, "--prune", from.Endpoint+"/c", to.Endpoint+"/c")
+				mirror.await(" created")
+				return mirror
+			}
+			holds := func(keys int) bool {
+				list, _, _ := try(t, to.Endpoint, api+" ls /c")
+				return strings.Count(list, "\n") == keys
+			}
+
+			mirror := start()
+			to.replace(t, mirror)
+			mirror.await("the destination was restored or replaced")
+			server.Until(t, "a new copy", func() bool { return holds(4) })
+
+			from.replace(t, mirror, sets[:3]...) // as after a restore
+			mirror.await("1 removed")
+			from.replace(t, mirror, sets[0]) // a client has begun to fill the blank server
+			mirror.await("has only 1 of 3 keys")
+
+			mirror = start()
+			mirror.await("1 created")
+			from.replace(t, mirror)
+			mirror.await("the source is missing")
+			says(t, 4, []string{"mirror", api, "--once", "--prune", from.Endpoint, to.Endpoint}, "the source has no keys")
+			if !holds(4) {
+				t.Error("the copy was pruned")
+			}
+			says(t, 0, []string{"mirror", api, "--once", "--prune", to.Endpoint + "/c", from.Endpoint}, "names no directory")
+		})
+	}
+}
+
+func TestMirrorOfTTLsAndDirectories(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	run(t, s, "mkdir --ttl 1h /a/dir", "set /a/key 1", "set --ttl 1h /b/key 1", "set /a/swap 1", "set /b/swap/x 1")
+	mirror := launch(t, "mirror", "--prune", s.Endpoint+"/a", s.Endpoint+"/b")
+	mirror.await("1 created, 2 changed, 1 removed")
+	run(t, s, "updatedir --ttl 0 /a/dir", "setdir /a/swap")
+	server.Until(t, "both sides are the same", func() bool {
+		_, said, err := try(t, s.Endpoint, "diff /a "+s.Endpoint+"/b")
+		return err == nil && said == ""
+	})
+}
+
+func TestMirrorKeepsWhatItMayNotRead(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	s := server.Start(t, server.Options{Args: []string{"--bcrypt-cost=4"}})
+	for _, line := range []string{
+		"set /a 1", "set /a/x 1", "set /b/x 1", "user add root:pw", "user add dev:pw", "role add dev",
+		"role grant dev --path /a --read", "role grant dev --path /b* --rw", "user grant dev --roles dev", "auth enable",
+	} {
+		run(t, s, "--v3 "+line)
+	}
+	says(t, 0, at(s.Endpoint, "--v3 -u dev:pw mirror --once --prune "+s.Endpoint+"/a "+s.Endpoint+"/b"), "0 removed")
+}
