@@ -27,7 +27,7 @@ func isConsulList(entries []*value) bool {
 		}
 		v := entry.field("value")
 		_, err := decode64(v.text)
-		if err != nil || (v.kind != quoted && v.kind != null) || entry.field("flags").kind != literal {
+		if err != nil || (v.kind != quoted && v.kind != null) {
 			return false
 		}
 	}
