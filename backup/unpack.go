@@ -36,6 +36,8 @@ var packings = []packing{
 	{name: "lz4", magic: "\x04\x22\x4d\x18", command: "unlz4 FILE"},
 	{name: "zip", magic: "PK\x03\x04", command: "unzip FILE"},
 	{name: "tar", offset: 257, magic: "ustar", command: "tar xf FILE"},
+	// Up to 1.4.0, `pando backup -` wrote its prompt to standard output.
+	{name: "a password prompt in front", magic: "Password: \n", command: "tail -c +12 FILE >NEW"},
 }
 
 // snapshotTag is the first byte of a file of `pando backup`: the protobuf tag of its checksum.
