@@ -189,7 +189,7 @@ interface KeyValue {
 
 interface RangeAnswer { header: { revision: string }; kvs?: KeyValue[]; count?: string; more?: boolean }
 
-/** /ui/cluster.json; internal/cluster/status describes the fields. */
+/** /ui/cluster.json; internal/cluster/status/overview describes the fields. */
 interface Overview {
   self: string;
   leader: string;
@@ -199,7 +199,9 @@ interface Overview {
   shares: number;
   raised?: string[];
   passwords?: boolean;
-  siteDanger?: string;
+  problems?: Problem[];
+  quorum: string;
+  offsite?: { ageSeconds: number | null; late: boolean };
 }
 
 interface Backup { everySeconds: number; ageSeconds: number | null; failing: boolean }
@@ -215,6 +217,12 @@ interface Member {
   differs?: string;
   site?: string;
   avoidsLeadership?: boolean;
+  role: string;
+  health: string;
+  troubled: boolean;
+  behind: number;
+  replicationSeconds: number;
+  backupLate: boolean;
   status: {
     version: string;
     applied: number;
@@ -228,10 +236,6 @@ interface Member {
     v2Quota: number;
     quarantined: boolean;
     backup?: Backup;
-    offsite?: Backup;
-    clockAheadSeconds?: number;
-    certificate?: { leftSeconds: number; lifeSeconds: number };
-    appends?: Record<string, number>;
   } | null;
 }
 

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"pando/test/harness/must"
 )
 
 func get(t *testing.T, h http.Handler, path string, headers ...string) (*http.Response, string) {
@@ -131,9 +133,12 @@ func TestHeaders(t *testing.T) {
 func TestManual(t *testing.T) {
 	h := page(false)
 	_, text := get(t, h, "/ui/problems.js")
-	links := regexp.MustCompile(`'([a-z0-9-]+\.md)(?:#([a-z0-9-]+))?'`).FindAllStringSubmatch(text, -1)
-	if len(links) < 5 {
-		t.Fatalf("problems.js has only %d links to the manual", len(links))
+	for _, rules := range []string{"judge.go", "troubles.go"} {
+		text += string(must.Read(t, "../internal/cluster/status/overview/"+rules))
+	}
+	links := regexp.MustCompile(`['"]([a-z0-9/-]+\.md)(?:#([a-z0-9-]+))?['"]`).FindAllStringSubmatch(text, -1)
+	if len(links) < 20 {
+		t.Fatalf("the problems have only %d links to the manual", len(links))
 	}
 	for _, link := range links {
 		resp, text := get(t, h, "/ui/manual/"+link[1])

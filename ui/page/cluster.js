@@ -1,4 +1,4 @@
-// What the page asks to know how the cluster is. problems.js judges the answers.
+// What the page asks to know how the cluster is.
 import { useEffect } from 'preact';
 import { request } from './api.js';
 import { problems } from './problems.js';

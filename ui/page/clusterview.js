@@ -1,7 +1,7 @@
 // The overview: whether the cluster is well, which member is slow, and what this one does.
 import { html } from 'preact';
 import { Folded, Later } from './later.js';
-import { appendTime, backupIsLate, behind, labelsOf, offsite, problems, running, slow } from './problems.js';
+import { problems } from './problems.js';
 import { brief, duration, size } from './text.js';
 
 const loadUsage = async () => (await import('./usage.js')).Usage;
@@ -14,7 +14,7 @@ export function ClusterView({ cluster, api, shares }) {
     <section class="cluster" aria-label="Cluster">
       <${Problems} all=${problems(cluster)} />
       <div class="title"><h2>Members</h2>
-        <p class="dim">${now && (lost ? 'As they were last seen.' : now.members.length > 1 && running(now))}</p></div>
+        <p class="dim">${now && (lost ? 'As they were last seen.' : now.members.length > 1 && now.quorum)}</p></div>
       ${now ? html`<${Members} now=${now} lost=${lost} />` : html`<p>Asking the members…</p>`}
       <${Folded} summary="Busiest clients" load=${loadClients} api=${api} user=${api.session.user} />
       ${now && looks.length > 0 && html`
@@ -53,10 +53,10 @@ function Members({ now, lost }) {
 
 /** @param {{now: Overview}} props */
 function Offsite({ now }) {
-  const found = offsite(now);
+  const found = now.offsite;
   if (!found) return null;
-  const text = found.age === null ? 'none yet' : `${duration(found.age)} ago`;
-  return html`<p>Last offsite backup: <span class=${found.wrong ? 'bad' : ''}>${text}</span></p>`;
+  const text = found.ageSeconds === null ? 'none yet' : `${duration(found.ageSeconds)} ago`;
+  return html`<p>Last offsite backup: <span class=${found.late ? 'bad' : ''}>${text}</span></p>`;
 }
 
 /** @param {{now: Overview}} props */
@@ -65,13 +65,14 @@ function Backups({ now }) {
     if (!m.status?.backup) return [];
     const age = m.status.backup.ageSeconds;
     const text = age === null ? `none yet on ${m.name}` : `${duration(age)} ago on ${m.name}`;
-    return [html`<span class=${backupIsLate(m) ? 'bad' : ''}>${text}</span>`];
+    return [html`<span class=${m.backupLate ? 'bad' : ''}>${text}</span>`];
   });
-  if (!each.length && offsite(now)) return null;
+  if (!each.length && now.offsite) return null;
   if (!each.length) return html`<p>Backups: <a href="manual/backup.md#scheduled-backups">none are scheduled</a></p>`;
   return html`<p>Last backup: ${each.flatMap((one, i) => (i ? [', ', one] : [one]))}</p>`;
 }
 
+const slow = 0.1; // seconds from which a time is marked
 const idle = 'idle'; // no write was timed within the last minute
 
 // A narrow screen shows a card for each member, and puts data-label before each figure.
@@ -80,33 +81,23 @@ function Member({ now, m, lost }) {
   const { status } = m;
   /** @param {number} seconds */
   const time = (seconds) => (seconds ? html`<span class=${seconds > slow ? 'bad' : ''}>${brief(seconds)}</span>` : idle);
-  const late = behind(now, m);
   const { tone, text } = healthOf(now, m, lost);
   return html`<tr class=${tone === 'bad' ? 'unwell' : ''}>
     <td><strong>${m.name || 'new'}</strong> <small>${m.id}</small></td>
     ${hasSites(now) && html`<td data-label="site">${m.site}</td>`}
-    <td>${roleOf(now, m)}${m.avoidsLeadership && html` <small>avoids leading</small>`}</td>
+    <td>${m.id === now.leader ? html`<strong class="leader">leader</strong>` : m.role}${m.avoidsLeadership && html` <small>avoids leading</small>`}</td>
     <td><span class="state ${tone}">${text}</span></td>
     <td data-label="disk">${status && html`${time(status.syncSeconds)} <small>${status.diskFree >= 2 ** 60 ? 'no limit' : `${size(status.diskFree)} free`}</small>`}</td>
-    <td data-label="replication">${status && !!now.leader && m.id !== now.leader && time(appendTime(now, m))}</td>
-    <td data-label="index">${status && html`${status.applied} ${late > 0 && html`<small>${late} behind</small>`}`}</td>
+    <td data-label="replication">${status && !!now.leader && m.id !== now.leader && time(m.replicationSeconds)}</td>
+    <td data-label="index">${status && html`${status.applied} ${m.behind > 0 && html`<small>${m.behind} behind</small>`}`}</td>
     <td data-label="version">${status?.version}</td>
     <td data-label="address">${m.clientURLs?.map((url) => html`
       <a href=${url + '/ui/#cluster'}>${url.replace(/^.*:\/\//, '')}</a>${' '}`)}</td></tr>`;
 }
 
-/** @param {Overview} now @param {Member} m */
-function roleOf(now, m) {
-  if (m.id === now.leader) return html`<strong class="leader">leader</strong>`;
-  if (m.learner) return m.replica ? 'read replica' : 'learner';
-  return now.leader && m.connected ? 'follower' : 'voter';
-}
-
 /** @param {Overview} now @param {Member} m @param {boolean} lost */
 function healthOf(now, m, lost) {
   if (lost) return m.id === now.self ? { tone: 'bad', text: 'no answer' } : { tone: 'dim', text: 'unknown' };
-  const labels = labelsOf(now, m);
-  if (labels.length) return { tone: 'bad', text: labels.join(', ') };
-  if (!m.status) return { tone: 'dim', text: m.name ? 'no report' : 'starting' }; // etcd sends none
-  return now.leader ? { tone: 'good', text: 'healthy' } : { tone: 'dim', text: 'no leader' };
+  if (m.troubled) return { tone: 'bad', text: m.health };
+  return { tone: m.health === 'healthy' ? 'good' : 'dim', text: m.health };
 }

@@ -1,7 +1,6 @@
 // What this member's APIs hold and are asked, from its metrics.
 import { html } from 'preact';
 import { Plot, scales } from './plot.js';
-import { nearlyFull } from './problems.js';
 import { duration, size } from './text.js';
 
 // The histograms of the APIs' requests. Watches and locks are left out, because they wait for
@@ -65,7 +64,7 @@ function Requests({ looks, histogram }) {
 /** @param {{api: string, used: number, quota: number}} props */
 const Size = ({ api, used, quota }) => html`
   <dt>Size</dt><dd>${size(used)}${quota ? html` of ${size(quota)}${' '}
-    <meter aria-label=${`Quota of ${api} in use`} value=${used / quota} high=${nearlyFull} optimum="0" />` : ', no quota'}</dd>`;
+    <meter aria-label=${`Quota of ${api} in use`} value=${used / quota} high="0.8" optimum="0" />` : ', no quota'}</dd>`;
 
 const shortHistory = 60; // seconds
 

@@ -8,6 +8,7 @@ import (
 
 	"pando/internal/cluster/peer"
 	"pando/internal/cluster/sites"
+	"pando/internal/cluster/status/overview"
 	"pando/internal/guard/access"
 	"pando/raft"
 	"pando/store"
@@ -15,39 +16,6 @@ import (
 
 // overviewAge is how long an overview is used again, however many pages ask.
 const overviewAge = time.Second
-
-// clusterOverview is the document that the page gets. Anybody may read it, so it names no key and
-// no directory.
-type clusterOverview struct {
-	Self    string           `json:"self"`
-	Leader  string           `json:"leader"` // "" if none is known
-	Members []memberOverview `json:"members"`
-	V2      bool             `json:"v2"` // this member serves the API
-	V3      bool             `json:"v3"`
-	Shares  int              `json:"shares"`
-	Raised  []string         `json:"raised,omitempty"` // alarms that hold until they are disarmed
-	// Passwords: at least one API has authentication on.
-	Passwords bool `json:"passwords"`
-	// SiteDanger says which site the quorum depends on, and what helps.
-	SiteDanger string `json:"siteDanger,omitempty"`
-}
-
-// memberOverview is a member as another one sees it.
-type memberOverview struct {
-	ID         string        `json:"id"`
-	Name       string        `json:"name"` // "" before it has ever started
-	ClientURLs []string      `json:"clientURLs"`
-	PeerURLs   []string      `json:"peerURLs"`
-	Connected  bool          `json:"connected"`
-	Learner    bool          `json:"learner"` // has no vote
-	Replica    bool          `json:"replica"` // a learner that serves clients and waits for no promotion
-	Status     *memberStatus `json:"status"`  // null: it did not answer, or is an etcd
-	// Differs says how its data differs from the others', and what to do.
-	Differs string `json:"differs,omitempty"`
-
-	Site             string `json:"site,omitempty"`
-	AvoidsLeadership bool   `json:"avoidsLeadership,omitempty"`
-}
 
 // ServeHTTP answers with an overview that is a second old at most.
 func (r *Reporter) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
@@ -63,9 +31,9 @@ func (r *Reporter) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 }
 
 // look asks all members at the same time.
-func (r *Reporter) look() clusterOverview {
+func (r *Reporter) look() overview.Cluster {
 	st, v := r.Member.Status(), r.Member.View()
-	all := clusterOverview{
+	all := overview.Cluster{
 		Self: raft.FormatID(st.MemberID), V2: r.Guard.Serves(v, access.WithV2), V3: r.Gate.Serves(),
 		Shares: len(v.CompleteShares()), Raised: r.Member.Database().Usage().Alarms,
 		Members: peer.Each(v.Members(), r.lookAt), Passwords: r.Guard.HasPasswords(),
@@ -74,11 +42,12 @@ func (r *Reporter) look() clusterOverview {
 	if st.Leader != 0 {
 		all.Leader = raft.FormatID(st.Leader)
 	}
+	all.Judge()
 	return all
 }
 
-func (r *Reporter) lookAt(m store.Member) memberOverview {
-	seen := memberOverview{
+func (r *Reporter) lookAt(m store.Member) overview.Member {
+	seen := overview.Member{
 		ID: raft.FormatID(m.ID), Name: m.Name, ClientURLs: m.ClientURLs, PeerURLs: m.PeerURLs,
 		Connected: r.Links.Active(m.ID), Learner: r.Member.IsLearner(m.ID), Replica: r.Member.IsReplica(m.ID),
 		Site: m.Site, AvoidsLeadership: m.AvoidsLeadership,

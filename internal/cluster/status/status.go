@@ -2,7 +2,7 @@
 // nothing.
 //
 //	status.go    what a member says about itself to the others
-//	overview.go  all members, for the page
+//	overview.go  all members, for the page and `pando status`
 //	fitness.go   whether a member can be handed the leadership
 //	metrics.go   what /metrics, /v2/stats and /debug/vars read
 package status
@@ -18,6 +18,7 @@ import (
 	"pando/internal/cluster/peer"
 	"pando/internal/cluster/start/ca"
 	"pando/internal/cluster/start/enroll"
+	"pando/internal/cluster/status/overview"
 	"pando/internal/guard/access"
 	"pando/internal/guard/quota"
 	"pando/internal/history/autobackup"
@@ -62,12 +63,12 @@ type Reporter struct {
 	overview []byte
 }
 
-var route = peer.Route[peer.None, memberStatus]{Path: peer.StatusPath}
+var route = peer.Route[peer.None, overview.Status]{Path: peer.StatusPath}
 
 // New begins to answer the other members, and adds to the member's metrics.
 func New(s Sources) *Reporter {
 	r := &Reporter{Sources: s, started: time.Now()}
-	route.Handle(s.Peers, func(context.Context, peer.None) (memberStatus, error) { return r.status(), nil })
+	route.Handle(s.Peers, func(context.Context, peer.None) (overview.Status, error) { return r.status(), nil })
 	m := s.Member
 	m.Metrics.HideDirectories(func() bool { return !wait.Closed(m.Guarded()) || s.Guard.HasPasswords() })
 	m.Metrics.CountShares(func() []string { return m.View().Shares })
@@ -82,7 +83,7 @@ func New(s Sources) *Reporter {
 const askTimeout = time.Second
 
 // ask returns the status of another member, or nil if that member does not answer.
-func (r *Reporter) ask(ctx context.Context, id uint64) *memberStatus {
+func (r *Reporter) ask(ctx context.Context, id uint64) *overview.Status {
 	answer, err := route.Call(ctx, r.Peers, id, wait.Stretch(askTimeout, r.Member.Config.Election), peer.None{})
 	// Another member may have its address by now. Streams are connected only with the right one.
 	if err == nil && (answer.ID == raft.FormatID(id) || (answer.ID == "" && r.Links.Active(id))) {
@@ -102,44 +103,12 @@ func (r *Reporter) V3Version() string {
 // timingAge is how long a time that was measured says how a disk or a member is.
 const timingAge = time.Minute
 
-// memberStatus is how a member is, in its own words.
-type memberStatus struct {
-	ID       string  `json:"id,omitempty"` // 1.1.0 does not send it
-	Version  string  `json:"version"`
-	Applied  uint64  `json:"applied"`     // index of the last applied entry
-	Sync     float64 `json:"syncSeconds"` // a sync of its log, mean of the last few; 0 if none was lately
-	DiskFree int64   `json:"diskFree"`    // bytes, on the fuller disk if the log has its own
-	DiskFull bool    `json:"diskFull"`
-	V3Full   bool    `json:"v3Full"`  // no room for v3 keys, on the disk or within the quota
-	V3Bytes  int64   `json:"v3Bytes"` // in use in its v3 database
-	V3Quota  int64   `json:"v3Quota"` // 0: there is none
-	V2Bytes  int64   `json:"v2Bytes"`
-	V2Quota  int64   `json:"v2Quota"` // likewise
-	// Quarantined: it serves no keys, because its data differs.
-	Quarantined bool `json:"quarantined"`
-	HasV3       bool `json:"hasV3"` // it has a database for v3 keys
-	// UnfitToLead: the member reaches no majority of the voters, or has recently given the
-	// leadership away because its disk hung.
-	UnfitToLead bool `json:"unfitToLead,omitempty"`
-	// ClockAhead is how far its clock is ahead of the agreed time.
-	ClockAhead float64 `json:"clockAheadSeconds"`
-	// Backup is left out if it has no scheduled backups.
-	Backup *backupStatus `json:"backup,omitempty"`
-	// Offsite is left out if it has no --backup-url. The newest success among all members counts.
-	Offsite *backupStatus `json:"offsite,omitempty"`
-	// Certificate is left out unless it is self-managed.
-	Certificate *certificateStatus `json:"certificate,omitempty"`
-	// Appends are, on the leader, the seconds that each follower took to acknowledge the last few appends, by ID. Those that got
-	// none lately are left out.
-	Appends map[string]float64 `json:"appends,omitempty"`
-}
-
 // status is how this member is.
-func (r *Reporter) status() memberStatus {
+func (r *Reporter) status() overview.Status {
 	st := r.Member.Status()
-	now := memberStatus{
+	now := overview.Status{
 		Version: config.Version, Applied: st.Applied,
-		DiskFree: room.Free(r.Member.Config.DataDir, r.Member.Config.WALDir), DiskFull: st.DiskFull, Backup: r.backupStatus(),
+		DiskFree: new(room.Free(r.Member.Config.DataDir, r.Member.Config.WALDir)), DiskFull: st.DiskFull, Backup: r.backupStatus(),
 	}
 	now.ID, now.Certificate = raft.FormatID(st.MemberID), r.certificateStatus()
 	if r.Offsite != nil {
@@ -168,15 +137,8 @@ func (r *Reporter) status() memberStatus {
 	return now
 }
 
-// backupStatus is what the page shows of a member's backups. It names no directory.
-type backupStatus struct {
-	Every   float64  `json:"everySeconds"`
-	Age     *float64 `json:"ageSeconds"` // since the last success; null before the first
-	Failing bool     `json:"failing"`
-}
-
 // backupStatus is nil if this member has no scheduled backups.
-func (r *Reporter) backupStatus() *backupStatus {
+func (r *Reporter) backupStatus() *overview.Backup {
 	if r.Backups == nil {
 		return nil
 	}
@@ -184,30 +146,23 @@ func (r *Reporter) backupStatus() *backupStatus {
 	return newBackupStatus(r.Member.Config.Backups.Every, now.Success, now.Failing)
 }
 
-func newBackupStatus(every time.Duration, success time.Time, failing bool) *backupStatus {
-	status := &backupStatus{Every: every.Seconds(), Failing: failing}
+func newBackupStatus(every time.Duration, success time.Time, failing bool) *overview.Backup {
+	status := &overview.Backup{Every: every.Seconds(), Failing: failing}
 	if !success.IsZero() {
 		status.Age = new(time.Since(success).Seconds())
 	}
 	return status
 }
 
-// certificateStatus is about the first to end of the certificates that a member shows to peers and
-// to clients.
-type certificateStatus struct {
-	Left float64 `json:"leftSeconds"` // negative once it has expired
-	Life float64 `json:"lifeSeconds"` // of a new one
-}
-
 // certificateStatus leaves out a file that cannot be read: the member serves with what it has loaded.
-func (r *Reporter) certificateStatus() (first *certificateStatus) {
+func (r *Reporter) certificateStatus() (first *overview.Certificate) {
 	if r.Identity == nil {
 		return nil
 	}
 	for pair, end := range r.Identity.Ends() {
 		left := time.Until(end).Seconds()
 		if (pair == ca.MemberPair || pair == ca.ServerPair) && (first == nil || left < first.Left) {
-			first = &certificateStatus{Left: left, Life: r.Member.Config.Enrollment.CertLifetime.Seconds()}
+			first = &overview.Certificate{Left: left, Life: r.Member.Config.Enrollment.CertLifetime.Seconds()}
 		}
 	}
 	return first

@@ -23,21 +23,17 @@ journey({ colorScheme: 'dark', viewport: { width: 1100, height: 880 } }, async (
   assert.deepEqual(await page.locator('.members td:first-child strong').allTextContents(), ['m0', 'm1', 'm2']);
   await page.locator('.members .leader').waitFor();
 
-  // Nobody fills a disk or a bucket for this: the answer says so.
-  let ages = [9000, 7, null];
+  // Nobody fills a bucket for this: the answer says so.
+  let offsite = { ageSeconds: 7, late: false };
   await page.route('**/cluster.json', async (route) => {
     const response = await route.fetch();
     const json = await response.json();
-    for (const [i, { status }] of json.members.entries()) {
-      if (status) status.offsite = { everySeconds: 10, ageSeconds: ages[i], failing: false };
-      if (status && i === 0) status.diskFree = 100 << 20;
-    }
-    await route.fulfill({ response, json });
+    await route.fulfill({ response, json: { ...json, offsite, problems: undefined } }); // 1.4 lists no problems
   });
-  await page.getByRole('alert').getByText(/The disk of m\d is nearly full/).waitFor();
+  await page.getByRole('alert').getByText('This member is older than the page').waitFor();
   await page.locator('p:not(:has(.bad))', { hasText: 'Last offsite backup: 7 s ago' }).waitFor();
-  ages = [9000, 3600, null];
-  await page.getByRole('alert').getByText('The offsite backups are behind').waitFor();
+  offsite = { ageSeconds: 3600, late: true };
+  await page.locator('p:has(.bad)', { hasText: 'Last offsite backup: 1 h ago' }).waitFor();
   await scene(page, 'troubles');
 
   // This member is away: the page sends people to the manual of another one.
