@@ -46,6 +46,28 @@ func TestRestoreMakesANewClusterID(t *testing.T) {
 	}
 }
 
+// Without --initial-cluster, a restore leaves the IDs to the server's first start.
+func TestRepeatedRestoreGetsANewIDFromTheTokenOrTheIndex(t *testing.T) {
+	s := server.Start(t, server.Options{})
+	file := filepath.Join(t.TempDir(), "all.snap")
+	pando(t, "--endpoints", s.Endpoint, "backup", file)
+	peer, other := server.FreeAddr(t), server.FreeAddr(t)
+	restored := func(token, bump string) uint64 {
+		dir := filepath.Join(t.TempDir(), "data")
+		pando(t, "restore", file, "--data-dir", dir, "--bump-index", bump)
+		m := server.Launch(t, server.Options{Dir: dir, Name: "a", Peer: peer, Args: []string{
+			"--initial-cluster", "a=http://" + peer + ",b=http://" + other, "--initial-cluster-token", token,
+		}})
+		m.AwaitLog(t, "restored from a backup")
+		m.Kill()
+		return clusterID(t, dir)
+	}
+	first := restored("one", "1")
+	if first != restored("one", "1") || first == restored("two", "1") || first == restored("one", "2") {
+		t.Error("the cluster ID does not follow from the token and the raised index")
+	}
+}
+
 func bootstrappedID(t *testing.T, cluster, token string) uint64 {
 	members, err := config.ParseCluster(cluster)
 	if err != nil {

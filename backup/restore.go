@@ -56,6 +56,9 @@ type source struct {
 	database func(file string) error
 }
 
+// defaultToken is the default of the server's --initial-cluster-token.
+const defaultToken = "etcd-cluster"
+
 // historySize is that of the image; the server makes it what its flags say.
 const historySize = config.MinEventHistory
 
@@ -155,7 +158,8 @@ func (r *Restore) create(s *store.Store, found source) error {
 	// The term and the index go back, so clients must see another cluster ID. Members that were restored
 	// from different states must not form one cluster. A single member has nobody to agree with, and
 	// gets new IDs each time.
-	token := r.Token + fmt.Sprintf("restored-%d-%d", m.Term, m.Index)
+	s.Publish(m.Index, m.Term)
+	token := cmp.Or(r.Token, defaultToken) + fmt.Sprintf("restored-%d-%d-%d", m.Term, m.Index, s.View().Index+r.Bump)
 	if len(r.Members) == 1 {
 		token += rand.Text()
 	}

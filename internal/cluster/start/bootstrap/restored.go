@@ -30,7 +30,9 @@ func (s *Start) becomeRestored(ctx context.Context) error {
 		if err := cfg.CheckBootstrap(ctx); err != nil {
 			return err
 		}
-		r := backup.Restore{File: file, DataDir: cfg.DataDir, WALDir: cfg.WALDir, Name: cfg.Name, Members: cfg.InitialCluster}
+		r := backup.Restore{
+			File: file, DataDir: cfg.DataDir, WALDir: cfg.WALDir, Name: cfg.Name, Members: cfg.InitialCluster, Token: cfg.Token,
+		}
 		if err := r.Run(); err != nil {
 			return errors.Join(raft.ErrDataDir, err)
 		}
