@@ -97,6 +97,7 @@ func TestRestoreFindsTheLog(t *testing.T) {
 	must(t, os.Rename(log, moved))
 	refused(t, "--from-wal-dir", "restore", s.Dir, "--data-dir", newPath(t))
 	refused(t, "belongs to member", "restore", s.Dir, "--data-dir", newPath(t), "--from-wal-dir", other.Dir+"/member/wal")
+	refused(t, "belongs to member", "backup", "--data-dir", s.Dir, "--backup-dir", newPath(t), "--wal-dir", other.Dir+"/member/wal")
 	refused(t, "is not empty", "restore", other.Dir, "--data-dir", other.Dir)
 	refused(t, "or the file of a backup", "restore", t.TempDir(), "--data-dir", newPath(t))
 	snapshots, err := filepath.Glob(s.Dir + "/member/snap/*.snap")

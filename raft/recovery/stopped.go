@@ -60,12 +60,12 @@ func findLog(cfg Config) (string, error) {
 	}
 }
 
-// followNote is findLog for readers that take any log they are given. It sets cfg.WALDir only if that is
-// empty, the usual place has no log, and the member has noted another place.
+// followNote is findLog if the member has noted where its log is. Without a note, as in a directory of
+// etcd, nothing shows whose log it is.
 func followNote(cfg Config) (Config, error) {
 	cfg.Logger = cmp.Or(cfg.Logger, zap.NewNop())
 	s, err := look(cfg, layoutOf(cfg))
-	if err != nil || s.log || s.note == nil || cfg.WALDir != "" {
+	if err != nil || s.note == nil {
 		return cfg, nil // reading the log reports what is wrong
 	}
 	cfg.WALDir, err = findLog(cfg)
