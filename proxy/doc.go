@@ -5,8 +5,8 @@
 //
 //   - Bytes go through as they come, in both directions: a watch's headers at once, an event when it happens. Of a request or
 //     an answer no more than a buffer is in memory.
-//   - A write is sent once. Another member is tried only where nothing could be sent to the first, as when it cannot be
-//     connected to; if the answer is lost, the client is told. Reads are tried everywhere.
+//   - A write is applied at most once. Another member is tried only if nothing could be sent to the first, or if that
+//     member has refused a small v2 write with 503. If the answer is lost, the client is told. Reads are tried everywhere.
 //   - Members are asked for the member list all at once, at intervals and when one of them has failed. Most votes win, and a
 //     list is never exchanged for none: what was known last is what is tried.
 //   - gRPC calls and WebSockets go through, too. The proxy's certificate never names the user of a client's request.

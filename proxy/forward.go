@@ -77,31 +77,45 @@ type buffers struct{}
 func (buffers) Get() []byte  { return bufferPool.Get().(*[bufferSize]byte)[:] }
 func (buffers) Put(b []byte) { bufferPool.Put((*[bufferSize]byte)(b)) }
 
-// RoundTrip implements http.RoundTripper: it sends a request to the first member that can be reached. Only what cannot have
-// been received is sent again, unless it changes nothing.
+// RoundTrip implements http.RoundTripper: it sends a request to the first member that serves it. A write is sent again only
+// if the last member cannot have received it, or has refused it.
 func (p *Proxy) RoundTrip(r *http.Request) (*http.Response, error) {
 	began := time.Now()
-	tried := 0
+	r, err := keepBody(r)
+	if err != nil {
+		return nil, err
+	}
+	resp, err := p.tryInTurn(r)
+	if err == nil {
+		p.metrics.answered(r, resp, began)
+	}
+	return resp, err
+}
+
+// tryInTurn returns the first response that is no refusal, or else the last refusal.
+func (p *Proxy) tryInTurn(r *http.Request) (*http.Response, error) {
+	var refusal *http.Response
 	available := p.endpoints.available()
-	for _, e := range available {
-		tried++
+	for i, e := range available {
+		began := time.Now()
 		resp, sent, err := p.try(r, e)
-		if err == nil && sendsElsewhere(resp) {
+		if err == nil && isRefusal(r, resp) {
 			p.endpoints.putLast(e)
-			if repeatable(r) && tried < len(available) {
-				resp.Body.Close()
-				continue
+			refusal = inMemory(resp)
+			if r.Body != nil && r.GetBody == nil {
+				break
 			}
-		}
-		if err == nil && resp.StatusCode == http.StatusInternalServerError { // it may not have caught up
-			p.endpoints.putLast(e)
+			continue
 		}
 		if err == nil {
-			p.metrics.answered(r, resp, began)
+			if showsAilment(resp) {
+				p.endpoints.putLast(e)
+			}
 			return resp, nil
 		}
 		if r.Context().Err() != nil {
-			return nil, err // the client's doing
+			p.endpoints.noteAbandoned(e, r, began)
+			return nil, err
 		}
 		if broken := new(bodyError); errors.As(err, &broken) {
 			return nil, broken
@@ -112,10 +126,13 @@ func (p *Proxy) RoundTrip(r *http.Request) (*http.Response, error) {
 		p.metrics.drop(r, sendingFailed)
 		p.failed(e, err)
 		if sent && !repeatable(r) {
-			break
+			return nil, p.giveUp(r, i+1)
 		}
 	}
-	return nil, p.giveUp(r, tried)
+	if refusal != nil {
+		return refusal, nil
+	}
+	return nil, p.giveUp(r, len(available))
 }
 
 // giveUp counts a request that no member has answered, and says why.
@@ -144,6 +161,10 @@ func (p *Proxy) try(r *http.Request, e *endpoint) (resp *http.Response, sent boo
 	target.Scheme, target.Host = e.url.Scheme, e.url.Host
 	out.URL = &target
 	body := &passedBody{Reader: r.Body}
+	if r.GetBody != nil {
+		body.Reader, _ = r.GetBody() // see keepBody
+		out.GetBody = nil            // or net/http could repeat the write
+	}
 	if r.Body != nil {
 		out.Body = body
 	}

@@ -70,8 +70,7 @@ func (p *Proxy) forwardRPC(w http.ResponseWriter, r *http.Request) {
 			w.Header()[http.TrailerPrefix+name] = values
 		}
 	}
-	message := outcome.Get("Grpc-Message")
-	if saysElsewhere(message) || strings.HasPrefix(message, timedOutText) {
+	if namesAilment(outcome.Get("Grpc-Message")) {
 		p.rpcEndpoints.putLast(e)
 	}
 }
@@ -121,7 +120,8 @@ func (p *Proxy) sendRPC(r *http.Request) (*http.Response, *endpoint, error) {
 			return resp, e, nil
 		}
 		if r.Context().Err() != nil {
-			return nil, nil, err // the client's doing
+			p.rpcEndpoints.noteAbandoned(e, r, began)
+			return nil, nil, err
 		}
 		p.metrics.drop(r, sendingFailed)
 		p.failedRPC(e, err)

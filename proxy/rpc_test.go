@@ -68,7 +68,7 @@ func TestRPCIsSentOnce(t *testing.T) {
 		}, " 14"},
 		"quarantined": {func(w http.ResponseWriter, _ []byte) {
 			w.Header().Set("Grpc-Status", "15")
-			w.Header().Set("Grpc-Message", quarantineText)
+			w.Header().Set("Grpc-Message", "etcdserver: corrupt cluster")
 		}, " 15"},
 	} {
 		t.Run(name, func(t *testing.T) {

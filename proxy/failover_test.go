@@ -1,0 +1,74 @@
+package proxy
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"pando/test/harness/server"
+)
+
+const refusal = `{"errorCode":300,"message":"Raft Internal Error","cause":"etcdserver: corrupt cluster: this"}`
+
+func refuses(c net.Conn, _ *http.Request) bool {
+	_, err := fmt.Fprintf(c, "HTTP/1.1 503 Unavailable\r\nContent-Length: %d\r\n\r\n%s", len(refusal), refusal)
+	return err == nil
+}
+
+func TestRefusingMemberIsAvoided(t *testing.T) {
+	for name, c := range map[string]struct{ method, path, body, want string }{
+		"a read":                           {"GET", "/v2/keys/a", "", "ok"},
+		"a write":                          {"POST", "/v2/keys/a", "value=1", "ok"},
+		"a write that is too long to keep": {"PUT", "/v2/keys/a", strings.Repeat("v", bufferSize+1), refusal},
+		"a v3 write, which is in doubt":    {"POST", "/v3/kv/put", "{}", refusal},
+	} {
+		first, second := newBackend(t, refuses), newBackend(t, ok)
+		_, port := start(t, nil, first.url, second.url)
+		if _, text := send(t, c.method, port+c.path, c.body); text != c.want {
+			t.Errorf("%s: the first response is %s", name, text)
+		}
+		if _, text := send(t, c.method, port+c.path, c.body); text != "ok" || len(first.seen()) != 1 {
+			t.Errorf("%s: the second response is %s, after %v", name, text, first.seen())
+		}
+		if first.seen()[0] != second.seen()[0] {
+			t.Errorf("%s: the members have got %v and %v", name, first.seen(), second.seen())
+		}
+	}
+}
+
+// A 502 would leave the client in doubt about a write that no member has applied.
+func TestRefusalOutranksAnUnreachableMember(t *testing.T) {
+	_, port := start(t, nil, newBackend(t, refuses).url, "http://"+server.FreeAddr(t))
+	if status, text := send(t, "PUT", port+"/v2/keys/a", "value=1"); status != 503 || text != refusal {
+		t.Errorf("the response is %d %s", status, text)
+	}
+}
+
+func TestMemberThatOutlastsItsClientIsAvoided(t *testing.T) {
+	for target, want := range map[string]string{"/v2/keys/a": "http://b", "/v2/raw/a?wait=true": "http://a"} {
+		e := endpoints{all: []*endpoint{{text: "http://a"}, {text: "http://b"}}}
+		e.noteAbandoned(e.all[0], httptest.NewRequest("GET", target, nil), time.Now().Add(-time.Second))
+		if got := e.available()[0].text; got != want {
+			t.Errorf("after %s the first member is %s", target, got)
+		}
+	}
+}
+
+// A member that has not caught up lets each request time out. The proxy must not keep preferring it.
+func TestMemberThatTimesOutIsAvoided(t *testing.T) {
+	const timeout = `{"errorCode":300,"message":"Raft Internal Error","cause":"etcdserver: request timed out"}`
+	first := newBackend(t, func(c net.Conn, _ *http.Request) bool {
+		_, err := fmt.Fprintf(c, "HTTP/1.1 500 Error\r\nContent-Length: %d\r\n\r\n%s", len(timeout), timeout)
+		return err == nil
+	})
+	_, port := start(t, nil, first.url, newBackend(t, ok).url)
+	for _, want := range []string{timeout, "ok"} {
+		if _, text := send(t, "GET", port+"/v2/keys/a", ""); text != want {
+			t.Errorf("the response is %s, not %s", text, want)
+		}
+	}
+}
