@@ -75,3 +75,6 @@ func (m *Member) votingPolicy() voters.Policy {
 		ReplaceAfter: cmp.Or(stored.ReplaceAfter, given.ReplaceAfter, config.DefaultReplaceAfter),
 	}
 }
+
+// Stopping reports whether the member has begun to stop.
+func (m *Member) Stopping() bool { return m.life.Err() != nil }

@@ -21,7 +21,7 @@ func (r *Reporter) unfitToLead() bool {
 			reached++
 		}
 	}
-	return reached <= len(voters)/2 || time.Since(st.DiskHung) < hungDiskMemory
+	return reached <= len(voters)/2 || time.Since(st.DiskHung) < hungDiskMemory || r.Member.Stopping()
 }
 
 // FitToLead implements sites.Health. An etcd cannot be asked, and counts as fit while it is connected.

@@ -58,3 +58,15 @@ func TestStatusHasTheFieldsOfRelease11(t *testing.T) {
 		}
 	}
 }
+
+func TestStoppingMemberIsUnfitToLead(t *testing.T) {
+	m := inprocess.Serving(t)
+	r := reporterOf(t, m)
+	if r.unfitToLead() {
+		t.Error("a running member is unfit")
+	}
+	m.Stop()
+	if !r.unfitToLead() {
+		t.Error("a stopping member is fit")
+	}
+}
