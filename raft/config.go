@@ -41,6 +41,9 @@ type Config struct {
 	// state shows that this member has caught up in an earlier run: see Node.Ready. Without it, any
 	// entry of a leader counts as proof. It must not wait.
 	CaughtUpBefore func(member uint64) bool
+	// Connecting is optional, and reports whether the member has not had the time to hear a leader yet.
+	// The member does not show its own state meanwhile. Connecting must not wait.
+	Connecting func() bool
 
 	Heartbeat time.Duration // between a leader's heartbeats; one tick
 	Election  time.Duration // a follower's patience; at least five heartbeats

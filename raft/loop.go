@@ -192,6 +192,7 @@ func (l *loop) leaderChanged(s *etcdraft.SoftState) {
 		l.leadership.since = l.liveness.ticks
 	}
 	l.leader, l.leading = s.Lead, s.RaftState == etcdraft.StateLeader
+	l.startup.sawLeader = l.startup.sawLeader || l.leader != 0
 	l.leadership.ownTerm = l.leadership.ownTerm && l.leading
 	l.leadership.outOfTouch = l.leadership.outOfTouch && l.leading
 	l.forwarding.leaderChanged()

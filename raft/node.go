@@ -210,7 +210,7 @@ func (n *Node) healthy() bool {
 // Ready is closed once the state may be shown to clients. On a lone member that is when an entry of
 // its own term has been applied. In a cluster it is when the member has applied everything that was
 // committed at its start. A member that had caught up in an earlier run is also ready after three
-// election timeouts without a leader, or without room on its disk.
+// election timeouts without room on its disk, or if it sees no leader in its first three timeouts.
 func (n *Node) Ready() <-chan struct{} { return n.ready }
 
 // Replayed is closed once the member has applied all that it can without the others. For a lone

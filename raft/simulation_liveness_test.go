@@ -72,7 +72,7 @@ func (s *simulation) healed() []*simMember {
 
 // healedQuorum reports whether the healed members are a majority of some voters.
 func (s *simulation) healedQuorum(voters []uint64) bool {
-	among := slices.DeleteFunc(s.healed(), func(m *simMember) bool { return !slices.Contains(voters, m.id) })
+	among := slices.DeleteFunc(s.healed(), func(m *simMember) bool { return !slices.Contains(voters, m.id) || m.lostItsDisk() })
 	return len(among) > len(voters)/2
 }
 
@@ -104,7 +104,7 @@ func (s *simulation) healMajority() (changed bool) {
 
 // heal mends a member's disk, its process, and its links to the other healed members.
 func (m *simMember) heal() {
-	m.healed, m.slow, m.slowApply = true, 1, 0
+	m.healed, m.slow, m.slowApply, m.linkDelay = true, 1, 0, 0
 	m.setFull(false)
 	m.releaseDisk()
 	if m.node != nil && m.writing != nil {

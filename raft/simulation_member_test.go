@@ -24,6 +24,7 @@ type simMember struct {
 	program      program
 	exchanged    time.Duration // when it can first connect; 0 if the machine has never had another
 	slowApply    time.Duration // what its state machine needs for a batch
+	linkDelay    time.Duration // what each message to it takes in addition
 	hung         bool          // its disk does not answer
 	full         bool          // its disk has no room for another file
 	onDisk       []func()      // what happens when it does
@@ -35,6 +36,8 @@ type simMember struct {
 	appended     uint64          // the last entry that the checker has seen it append
 	acknowledged offer           // the last one that the checker has seen this process acknowledge
 	contact      contact
+	marked       bool // its disk has the mark of the founding
+	founding     *founding
 	readiness    readiness
 	echoes       map[raftpb.MessageType]packet // see echo
 
@@ -84,7 +87,8 @@ func (m *simMember) simConfig() Config {
 			return b, nil
 		},
 		Barrier:        func(id uint64) []byte { return simCommand(id, 0) },
-		CaughtUpBefore: func(id uint64) bool { return m.sm.published.Levels[id] > 0 },
+		CaughtUpBefore: func(id uint64) bool { return m.readiness.ever && m.sm.published.Levels[id] > 0 },
+		Connecting:     func() bool { return m.s.plan.voting != nil && m.node.loop.liveness.timeoutsSince(0) < 2*leaderPatience },
 		env:            m,
 	}
 	if m.sm.half != nil {
@@ -142,6 +146,12 @@ func (m *simMember) start() {
 	m.sm = &ledger{m: m, state: ledgerState{}}
 	if m.s.plan.halves {
 		m.sm.half = &ledgerHalf{}
+	}
+	m.founding = &founding{}
+	if m.program != thisRelease || m.force || m.s.plan.voting != nil {
+		m.founding.Waive()
+	} else {
+		m.callTheRoll()
 	}
 	m.s.trace.add(m, "starts")
 	var sm StateMachine = m.sm

@@ -30,6 +30,8 @@ var mixes = []mix{
 	{"moves", narrow(flagMove, flagMove, flagMove, becomeEtcd3, slowDisk, slowStateMachine, handOver, updateMember)},
 	{"forwarding", newForwardingSimulation},
 	{"broad", newSimulation},
+	{"slow returns", narrow(slowReturn, slowReturn, slowReturn, addMember, fullDisk, handOver)},
+	{"emptied disks", narrow(emptyDisk)},
 }
 
 func narrow(faults ...fault) func(*rand.Rand, simPlan) *simulation {

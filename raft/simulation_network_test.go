@@ -63,6 +63,9 @@ func (s *simulation) send(m *simMember, msg *raftpb.Message) {
 	}
 	for range copies {
 		at := s.now + s.plan.delay()
+		if to := s.member(link[1]); to != nil {
+			at += to.linkDelay
+		}
 		if congested {
 			at += congestionDelay
 		}
@@ -145,12 +148,15 @@ func (s *simulation) arrive(p packet) {
 	})
 }
 
+func (m *simMember) knows(id uint64) bool {
+	return slices.Contains(m.sm.published.Members, id) || slices.Contains(m.introduced, id)
+}
+
 // admits is the transport's check of a sender.
 func (m *simMember) admits(from *simMember) bool {
-	known := slices.Contains(m.sm.published.Members, from.id) || slices.Contains(m.introduced, from.id)
 	verdict := admission.Judge(
 		admission.Receiver{ID: m.id, Leaderless: m.node.loop.leader == 0},
-		admission.Sender{ID: from.id, Known: known, Removed: m.sm.removed(from.id)},
+		admission.Sender{ID: from.id, Known: m.knows(from.id), Removed: m.sm.removed(from.id)},
 	)
 	listed := from.sm.published.Members
 	switch {
@@ -171,6 +177,10 @@ func (m *simMember) deliver(msg *raftpb.Message) {
 	}
 	if m.program != thisRelease && msg.GetType() == raftpb.MsgHeartbeatResp {
 		msg.LogTerm = nil // it knows no question for the end of its log
+	}
+	if m.withholdsVote(msg) {
+		m.s.tally["abstention"]++
+		return
 	}
 	select {
 	case m.node.inbox <- msg:

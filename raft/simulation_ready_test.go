@@ -7,7 +7,8 @@ type readiness struct {
 	ever      bool   // a process has been ready on this disk
 	now       bool   // this process is
 	committed uint64 // the highest commit index of any member at its start
-	hopeless  uint64 // the last tick at which it had no leader, or no room on its disk
+	led       bool   // this process has seen a leader
+	hopeless  uint64 // the last tick at which it had seen no leader yet, or had no room on its disk
 }
 
 func (c *checker) starts(m *simMember) {
@@ -16,13 +17,14 @@ func (c *checker) starts(m *simMember) {
 }
 
 // becomesReady checks that a member shows nothing older than what was committed at its start. Only
-// one that has been ready before may do so, and only without a leader or with a full disk.
+// one that has been ready before may do so, and only if it has seen no leader or has a full disk.
 func (c *checker) becomesReady(m *simMember) {
 	r, l := &m.readiness, m.node.loop
 	if r.now {
 		return
 	}
-	if l.leader == 0 || l.leadership.outOfTouch || l.toDisk.noSpace != nil {
+	r.led = r.led || l.leader != 0
+	if !r.led || l.toDisk.noSpace != nil {
 		r.hopeless = l.liveness.ticks
 	}
 	if !isClosed(m.node.Ready()) {
@@ -34,7 +36,7 @@ func (c *checker) becomesReady(m *simMember) {
 		c.fail("member %d is ready for the first time at index %d, and %d was committed at its start",
 			m.id, shown, r.committed)
 	case l.liveness.ticks > r.hopeless+1:
-		c.fail("member %d follows a leader and is ready at index %d, and %d was committed at its start",
+		c.fail("member %d has seen a leader and is ready at index %d, and %d was committed at its start",
 			m.id, shown, r.committed)
 	}
 	r.ever, r.now = true, true

@@ -12,6 +12,7 @@ type startup struct {
 	campaign  bool       // a lone member has yet to campaign at once
 	firstRead chan error // answered when what a leader has committed was applied here
 	lastHope  uint64     // the last tick at which the member was on its way to catching up
+	sawLeader bool       // in this run, so the cluster may be ahead of this member
 	replayed  bool
 	ownState  bool // the member had caught up before this start; set when the log is replayed
 	ready     bool
@@ -66,11 +67,9 @@ func (l *loop) checkReady() {
 	}
 }
 
-// catchingUp reports whether this member can expect to catch up: there is a leader, and the disk has
-// room for its entries.
-func (l *loop) catchingUp() bool {
-	return l.leader != 0 && !l.leadership.outOfTouch && l.toDisk.noSpace == nil
-}
+// catchingUp reports whether this member can expect to catch up: it has seen a leader, and its disk
+// has room for entries. If that leader falls silent, the cause may be only this member's link.
+func (l *loop) catchingUp() bool { return l.startup.sawLeader && l.toDisk.noSpace == nil }
 
 // caughtUpBefore reports whether the replayed state is one that this member could show to clients.
 func (l *loop) caughtUpBefore() bool {
@@ -90,7 +89,8 @@ func (l *loop) showsOwnState() bool {
 	if l.lone() {
 		return l.toDisk.noSpace != nil
 	}
-	return l.startup.ownState
+	connecting := l.cfg.Connecting != nil && l.cfg.Connecting()
+	return l.startup.ownState && !connecting
 }
 
 // caughtUp reports whether this member has applied everything that was committed when it started.

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -47,7 +48,7 @@ func TestRestartedMemberWaitsWhileItFollowsALeader(t *testing.T) {
 	})
 }
 
-func TestRestartedMemberShowsItsStateOnceTheLeaderIsGone(t *testing.T) {
+func TestRestartedMemberKeepsWaitingOnceItHasSeenALeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startCluster(t)
 		leader, late := c.rigs[c.leader()], c.aFollower()
@@ -58,9 +59,26 @@ func TestRestartedMemberShowsItsStateOnceTheLeaderIsGone(t *testing.T) {
 		c.start(late)
 		c.rigs[late].staysUnready("it follows a leader")
 		c.cutOff(late)
+		c.rigs[late].staysUnready("only its link may have failed")
+		c.closeAll()
+		c.start(late)
 		if got := c.rigs[late].ready().sm.texts(); len(got) != 1 {
 			t.Errorf("the member is ready with %q", got)
 		}
+	})
+}
+
+func TestRestartedMemberWaitsUntilItIsConnected(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var connecting atomic.Bool
+		connecting.Store(true)
+		c := startTuned(t, func(_ uint64, cfg *Config) { cfg.Connecting = connecting.Load })
+		c.rigs[1].mustPropose("old")
+		c.closeAll()
+		c.start(1)
+		c.rigs[1].staysUnready("it could not have heard a leader")
+		connecting.Store(false)
+		c.rigs[1].ready()
 	})
 }
 

@@ -1,4 +1,4 @@
-// Package admission decides whose raft messages a member takes. Its functions are pure, so the
+// Package admission decides whose raft messages a member takes. It does no I/O, so the
 // transport and the simulated networks of the tests apply the same rule.
 //
 // A member takes the messages of the members that it knows. That is not enough for one that was
