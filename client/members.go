@@ -97,6 +97,9 @@ func (c *Client) Sync(ctx context.Context) (advertised []string, err error) {
 	ask := identity.OverHTTP(&http.Client{CheckRedirect: endpoint.KeepLogin, Transport: c.http.Transport, Timeout: c.cfg.Timeout}, resp.login)
 	c.setSpares(list.Spares(ctx, c.Config().Endpoints, ask), resp.login)
 	c.answered(resp.endpoint)
+	if resp.Header.Get("X-Pando-Catching-Up") != "" { // a write would wait there, and end in doubt
+		c.failed(resp.endpoint)
+	}
 	if len(identity.Usable(list.From, list.URLs)) == 0 {
 		return list.URLs, nil
 	}

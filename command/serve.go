@@ -7,6 +7,7 @@ import (
 	"os/signal"
 	"runtime"
 	"strings"
+	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
 	"go.uber.org/zap"
@@ -60,14 +61,18 @@ func serve(p *program, args []string) int {
 	return process.EndBy(sig)
 }
 
+// extendStartTimeout asks systemd for 30 more seconds, so that a long catch-up does not fail the unit.
+const extendStartTimeout = "EXTEND_TIMEOUT_USEC=30000000"
+
 // runServer starts a member or a proxy and closes it again when a signal comes or it fails. It returns the signal that ended
 // it, or why it could not go on. A second signal ends the process at once.
 func runServer(cfg *config.Config, log *zap.Logger, setLevel func(name string) bool) (os.Signal, error) {
 	var signals <-chan os.Signal
-	settled := make(chan struct{}, 1)
+	started, settled := make(chan struct{}, 1), make(chan struct{}, 1)
 	p, err := server.Start(cfg, server.Options{
 		Logger: log, SetLogLevel: setLevel,
 		Opening: func() { signals = process.WatchSignals() },
+		Started: func() { started <- struct{}{} },
 		Settled: func(urls []string, first bool) {
 			log.Info("ready to serve client requests") // etcd's words, which scripts wait for
 			line, try := welcome(cfg, urls)
@@ -82,9 +87,15 @@ func runServer(cfg *config.Config, log *zap.Logger, setLevel func(name string) b
 		return nil, err
 	}
 	process.AdaptCollector()
-	process.Notify(daemon.SdNotifyReady, log)
+	starting := time.NewTicker(time.Second)
+	defer starting.Stop()
 	for {
 		select {
+		case <-starting.C:
+			process.Notify(extendStartTimeout, log)
+		case <-started:
+			starting.Stop()
+			process.Notify(daemon.SdNotifyReady, log)
 		case <-settled:
 			runtime.GC() // What was read from the disk is garbage now, as much as there is in use, and would stay for minutes.
 			process.ReleaseProgram()

@@ -13,6 +13,7 @@
 //	read.go       readRequest reads the bytes of one request
 //	request.go    parse makes an *http.Request of its head, or finds that it is not plain
 //	response.go   the http.ResponseWriter that the handler writes to
+//	gone.go       tells a handler that has waited whether its client is still there
 //	header.go     the lines of a response's head
 //	instant.go    GETs that follow each other take two system calls, not three
 //	unread.go     a read that tells whether the socket is empty

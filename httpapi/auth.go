@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"pando/auth"
 	"pando/eventhistory"
@@ -165,13 +166,21 @@ func (h *handler) authorizeRoute(w http.ResponseWriter, r *http.Request, route a
 
 // awaitState waits until the member knows whether there are passwords.
 func (h *handler) awaitState(w http.ResponseWriter, r *http.Request) error {
-	if err := h.server.WaitReady(detachedContext(r)); err != nil || h.Guard.CaughtUp() || isRead(r) {
-		return err
+	ctx := detachedContext(r)
+	if isRead(r) || h.Guard.CaughtUp() {
+		return h.server.WaitReady(ctx)
 	}
 	if !mayWait(w) {
 		return errMustWait
 	}
-	return h.Guard.CatchUp(detachedContext(r))
+	began := time.Now()
+	if err := h.server.WaitReady(ctx); err != nil {
+		return err
+	}
+	if err := h.Guard.CatchUp(ctx); err != nil {
+		return err
+	}
+	return dropIfAbandoned(w, r, began)
 }
 
 // authorizeKey checks that a client may do what it asks for on the keys API. It returns the View by

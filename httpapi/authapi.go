@@ -27,7 +27,13 @@ var (
 )
 
 // capable is the first precheck below /v2/auth: docs/dev/spec/cluster.md, section 9.1.
-func (h *handler) capable(w http.ResponseWriter, _ *http.Request) bool {
+func (h *handler) capable(w http.ResponseWriter, r *http.Request) bool {
+	if h.sendsElsewhere() { // a member that has not caught up may only lack the version
+		if err := h.awaitState(w, r); err != nil {
+			h.failMessage(w, r, err)
+			return false
+		}
+	}
 	ok := h.server.View().ClusterVersion() != ""
 	if !ok {
 		writeMessage(w, http.StatusInternalServerError, notCapable)

@@ -29,6 +29,7 @@
 //	stream.go    makes one chunk of each event; leaderless.go ends watches on a member that is cut off
 //	headers.go   the X-Etcd and X-Raft headers of an answer
 //	errors.go    makes an answer of an error; nothing else does
+//	failover.go  sends clients away from a member that cannot serve, and drops the writes that they abandon
 //	audit.go     whose request it is, and whether it was refused; /v2/history and /v2/top
 //	observe.go   metrics, and the log of slow requests
 //	trace.go     spans of requests

@@ -40,6 +40,7 @@ func (h *handler) fail(w http.ResponseWriter, r *http.Request, err error) int {
 		v2 = store.NewError(store.CodeIndexCleared, cleared.Error(), cleared.Index)
 		status = v2.Status()
 	case failure != nil:
+		h.failOver(w, r, failure)
 		v2, status = store.NewError(store.CodeRaftInternal, failure.Cause, 0), failure.Status
 	case mustCutConnection(err):
 		panic(http.ErrAbortHandler)
@@ -103,6 +104,7 @@ func (h *handler) failMessage(w http.ResponseWriter, r *http.Request, err error)
 	case errors.Is(err, auth.ErrBusy):
 		writeMessage(w, http.StatusServiceUnavailable, causeTooMany)
 	case failure != nil && failure.Status != http.StatusInternalServerError:
+		h.failOver(w, r, failure)
 		writeMessage(w, failure.Status, failure.Cause)
 	case failure != nil && isEnrollment(r): // etcd has no such routes, and their requests can be repeated
 		writeMessage(w, http.StatusServiceUnavailable, failure.Cause)

@@ -97,7 +97,7 @@ func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Comma
 	switch {
 	case p.raw && isRead(r):
 		return h.readRaw(w, r, c, a, v, p)
-	case c.Method == http.MethodGet && c.Quorum:
+	case isRead(r) && c.Quorum:
 		v, err = h.quorumView(w, r, c, a, p)
 		if err != nil {
 			return err
@@ -116,7 +116,7 @@ func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Comma
 		return store.NewError(store.CodeNotFile, c.Path, v.Index)
 	}
 	if p.ttl.outdates(c) {
-		if err := h.restamp(r, p.ttl, c); err != nil {
+		if err := h.restamp(w, r, p.ttl, c); err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"io"
 	"net/http"
 	"slices"
 	"strconv"
@@ -68,12 +69,15 @@ func (h *handler) countChange(_ http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-// serveMembers tells who the members are, at any time and anybody, and changes them.
+// serveMembers tells anybody who the members are, and changes them.
 func (h *handler) serveMembers(w http.ResponseWriter, r *http.Request) error {
 	rest := strings.TrimPrefix(strings.TrimPrefix(r.URL.Path, membersRoute), "/")
 	w.Header()["X-Etcd-Cluster-Id"] = h.clusterID
 	switch {
 	case r.Method == http.MethodGet:
+		if err := h.awaitMemberList(w, r); err != nil {
+			return err
+		}
 		h.getMembers(w, rest)
 	case r.Method == http.MethodPost:
 		return h.addMember(w, r)
@@ -111,6 +115,27 @@ func (h *handler) getMembers(w http.ResponseWriter, rest string) {
 	default:
 		writeMessage(w, http.StatusNotFound, "Not found")
 	}
+}
+
+// serveMachines lists the client URLs of all members: docs/dev/spec/cluster.md, section 3. A member that
+// cannot serve puts the leader last, because python-etcd fails over to the last URL. Otherwise that client
+// could alternate between two such members for ever.
+func (h *handler) serveMachines(w http.ResponseWriter, r *http.Request) {
+	if err := h.awaitMemberList(w, r); err != nil {
+		h.failMessage(w, r, err)
+		return
+	}
+	var urls, last []string
+	for _, m := range h.server.View().Members() {
+		if h.recommends(m.ID) {
+			last = append(last, m.ClientURLs...)
+		} else {
+			urls = append(urls, m.ClientURLs...)
+		}
+	}
+	slices.Sort(urls)
+	w.Header()["Content-Type"] = typeText
+	_, _ = io.WriteString(w, strings.Join(append(urls, last...), ", "))
 }
 
 // addMember answers a POST, on whatever path below the collection.

@@ -113,17 +113,6 @@ func (a Alarms) worst(excluded []string) string {
 	return ""
 }
 
-// serveMachines lists the client URLs of all members: docs/dev/spec/cluster.md, section 3.
-func (h *handler) serveMachines(w http.ResponseWriter, r *http.Request) {
-	var urls []string
-	for _, m := range h.server.View().Members() {
-		urls = append(urls, m.ClientURLs...)
-	}
-	slices.Sort(urls)
-	w.Header()["Content-Type"] = typeText
-	_, _ = io.WriteString(w, strings.Join(urls, ", "))
-}
-
 // allow refuses other methods than those given.
 func allow(f http.HandlerFunc, methods ...string) http.HandlerFunc {
 	allowed := only(methods...)

@@ -33,7 +33,8 @@ func (s ttlStart) outdates(c *store.Command) bool {
 }
 
 // restamp waits for the agreed time, and lets the TTLs of outdated commands begin at it.
-func (h *handler) restamp(r *http.Request, s ttlStart, commands ...*store.Command) error {
+func (h *handler) restamp(w http.ResponseWriter, r *http.Request, s ttlStart, commands ...*store.Command) error {
+	began := time.Now()
 	now, err := h.Clock.Await(detachedContext(r))
 	if err != nil {
 		return err
@@ -42,5 +43,5 @@ func (h *handler) restamp(r *http.Request, s ttlStart, commands ...*store.Comman
 		ttl := c.Expiration - s.at.UnixNano()
 		c.Expiration = now.UnixNano() + min(ttl, math.MaxInt64-now.UnixNano())
 	}
-	return nil
+	return dropIfAbandoned(w, r, began)
 }

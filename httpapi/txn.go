@@ -97,7 +97,7 @@ func (t *transaction) execute() error {
 		}
 	}
 	if outdated != nil {
-		if err := h.restamp(t.r, t.ttl, outdated...); err != nil {
+		if err := h.restamp(t.w, t.r, t.ttl, outdated...); err != nil {
 			return err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -68,6 +69,8 @@ type parts struct {
 	etcds   *etcd3.Etcd3
 	past    *past.Past
 	offsite *offsite.Writer // nil without --backup-url
+
+	connecting atomic.Bool // see awaitConnection
 
 	// Set by connect.
 	core     core
@@ -215,7 +218,8 @@ func (p *parts) openLog() error {
 	engine := p.begin.Hooks(others, p.member.Store)
 	engine.Transport, engine.Snapshots, engine.Retire = p.links, p.links, p.past.Retire
 	engine.Replacing = func(applied, term uint64) { p.forks.SetAside(applied, term) }
-	engine.Cautious = p.cfg.Repair
+	engine.Cautious, engine.CaughtUpBefore, engine.Connecting = p.cfg.Repair, p.caughtUpBefore, p.connecting.Load
+	p.connecting.Store(p.cfg.SelfManaged())
 	engine.Logger, engine.Roster = p.options.Logger.Named(logEngine), roster{p}
 	if err := p.member.Start(state, engine); err != nil {
 		return err
@@ -384,6 +388,8 @@ func (p *parts) serve() {
 	p.run(p.rollCall.SettleMark)
 	p.run(p.rollCall.GreetUnknown)
 	p.run(p.links.ReportAbsences)
+	p.run(p.awaitConnection)
+	p.run(p.announceStart)
 	p.run(p.watchEngine)
 	p.run(p.watchDisks)
 	p.run(func(ctx context.Context) { p.check(p.open(ctx)) })

@@ -12,6 +12,7 @@ import (
 	"pando/internal/cluster/peer"
 	"pando/internal/cluster/sites"
 	"pando/internal/cluster/start/bootstrap"
+	"pando/internal/cluster/start/founding"
 	"pando/internal/host/datadir"
 	"pando/internal/host/wait"
 	"pando/internal/member/housekeeping"
@@ -30,7 +31,7 @@ func (p *parts) open(ctx context.Context) error {
 		return err
 	}
 	record := &housekeeping.Record{Member: m, Guard: p.restrictions, ClientURLs: p.ports.Advertised()}
-	duties := []housekeeping.Duty{p.migration, p.rollCall, &sites.Warning{Member: m}}
+	duties := []housekeeping.Duty{p.migration, p.rollCall, p.begin.Mark, &sites.Warning{Member: m}}
 	if p.enrollment != nil {
 		record.Moving, duties = p.begin.Identity, append(duties, p.enrollment)
 	}
@@ -59,10 +60,16 @@ func (p *parts) open(ctx context.Context) error {
 // long, the log says why. It returns false if ctx ends first.
 func (p *parts) awaitCatchUp(ctx context.Context) bool {
 	m := p.member
-	wait.For(ctx, m.Replayed())
+	if !wait.For(ctx, m.Replayed()) {
+		return false
+	}
+	if !founding.HadLeader(m.View()) && !m.Record().Started() { // an earlier release has begun the directory
+		p.begin.Mark.SetBlank(true)
+	}
 	for pause := (leaderPatience + 1) * p.cfg.Election; ; pause = time.Minute {
 		select {
 		case <-m.Ready():
+			p.begin.Mark.SetBlank(false)
 			return true
 		case <-ctx.Done():
 			return false
@@ -73,6 +80,42 @@ func (p *parts) awaitCatchUp(ctx context.Context) bool {
 		}
 		p.log.Info("this member does not serve keys yet: " + p.whyNotReady())
 	}
+}
+
+// caughtUpBefore reports whether the replayed state may be shown without a leader. etcd and earlier
+// releases do not note that a directory is blank, but their members publish their names only after a catch-up.
+func (p *parts) caughtUpBefore(id uint64) bool {
+	record, _ := p.member.View().Member(id)
+	return !p.begin.Mark.Blank() && record.Started()
+}
+
+// awaitConnection clears p.connecting when the member has had the time to hear a leader. A self-managed
+// member connects only after its first roll call, which a hung peer can make long.
+func (p *parts) awaitConnection(ctx context.Context) {
+	if wait.For(ctx, p.rollCall.Checked()) && wait.Closed(p.links.Joined()) {
+		wait.Sleep(ctx, leaderPatience*p.cfg.Election)
+	}
+	p.connecting.Store(false)
+}
+
+// announceStart calls Options.Started when the member serves keys, or cannot expect to catch up.
+func (p *parts) announceStart(ctx context.Context) {
+	m := p.member
+	wait.For(ctx, m.Replayed())
+	giveUp := time.Now().Add(leaderPatience * p.cfg.Election)
+	hopeful := func() bool {
+		led := m.CatchingUp() || m.LeadsIn() != 0
+		return time.Now().Before(giveUp) || p.connecting.Load() || (led && !m.Status().DiskFull)
+	}
+	for !wait.Closed(m.Opened()) && hopeful() {
+		select {
+		case <-m.Opened():
+		case <-time.After(p.cfg.Heartbeat):
+		case <-ctx.Done():
+			return
+		}
+	}
+	p.options.Started()
 }
 
 // whyNotReady says what a member that has replayed its log is waiting for.

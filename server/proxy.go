@@ -57,6 +57,7 @@ func startProxy(cfg *config.Config, o Options) (Process, error) {
 	}
 	s.onClose(forwarder.Close)
 	o.Opening()
+	defer o.Started()
 	s.ports.Enforce(nil, nil)
 	if cfg.ClientTLS.CAAlone() {
 		takeover.ReportCAAlone(log, "", false)

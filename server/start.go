@@ -26,6 +26,9 @@ type Options struct {
 	// Opening is called once, before the first client is answered. Until then the process may end at
 	// any moment. nil: nobody wants to know.
 	Opening func()
+	// Started is called once, when the server serves keys, so that the next member may be restarted. It is also called
+	// if the server finds no leader to catch up with. nil: nobody wants to know.
+	Started func()
 	// Settled is called once, when the server answers for its cluster and has nothing more to write by itself. It gets the URLs
 	// of the client port, as they are bound, and whether the data directory was empty. nil: nobody wants to know.
 	Settled func(clientURLs []string, first bool)
@@ -48,13 +51,16 @@ func Start(cfg *config.Config, o Options) (Process, error) {
 	if o.Opening == nil {
 		o.Opening = func() {}
 	}
+	if o.Started == nil {
+		o.Started = func() {}
+	}
 	if o.Settled == nil {
 		o.Settled = func([]string, bool) {}
 	}
 	s := &supervisor{cfg: cfg, options: o, log: o.Logger.Named(logServer), done: make(chan struct{})}
 	s.life, s.end = context.WithCancel(context.Background())
 	var settled sync.Once
-	s.options.Opening = sync.OnceFunc(o.Opening)
+	s.options.Opening, s.options.Started = sync.OnceFunc(o.Opening), sync.OnceFunc(o.Started)
 	s.options.Settled = func(urls []string, first bool) { settled.Do(func() { o.Settled(urls, first) }) }
 	outcome := make(chan error, 2) // nil when a member or a wait has begun; then what run returns
 	s.started = sync.OnceFunc(func() { outcome <- nil })

@@ -107,6 +107,11 @@ func (s *supervisor) awaitFix(ended error) error {
 	})
 	p.ports.ServeWaiting()
 	p.ports.ServePeers(applicant)
+	p.run(func(ctx context.Context) { // a repair that begins soon counts as part of the start
+		if wait.Sleep(ctx, leaderPatience*s.cfg.Election) {
+			s.options.Started()
+		}
+	})
 	work := func(ctx context.Context) error {
 		if applicant == nil { // it waits for its disk
 			<-ctx.Done()

@@ -55,6 +55,7 @@ type v2Member struct {
 var (
 	_ txn.Transactor         = v2Member{}
 	_ ability.LedServer      = v2Member{}
+	_ ability.FailoverServer = v2Member{}
 	_ httpapi.Roles          = v2Member{}
 	_ ability.GrowingBackup  = member.Image(nil)
 	_ httpapi.HealthObserver = (*metrics.Metrics)(nil)

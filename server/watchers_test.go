@@ -41,7 +41,7 @@ func startHere(t testing.TB, args ...string) (s *parts, addr string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := Options{Logger: zap.NewNop(), Opening: func() {}, Settled: func([]string, bool) {}}
+	o := Options{Logger: zap.NewNop(), Opening: func() {}, Started: func() {}, Settled: func([]string, bool) {}}
 	p, err := startPrepared(begin, o)
 	if err != nil {
 		t.Fatal(err)

@@ -14,6 +14,7 @@
 // # Files
 //
 //	member.go     the Member and its stages
+//	serving.go    whether the member can serve, and what becomes of a request if it cannot
 //	write.go      proposing an entry, and waiting for its result
 //	transactions.go  the same for several v2 writes in one entry
 //	read.go       reading the state, or an image of it

@@ -20,7 +20,6 @@ import (
 	"pando/internal/host/room"
 	"pando/internal/host/wait"
 	"pando/internal/member/machine"
-	"pando/internal/member/outcome"
 	"pando/internal/v3db"
 	"pando/metrics"
 	"pando/raft"
@@ -88,7 +87,7 @@ func (m *Member) Start(state machine.Options, engine raft.Config) (err error) {
 	engine.SnapshotCount, engine.MaxSnapshots, engine.MaxWALs = cfg.SnapshotCount, cfg.MaxSnapshots, cfg.MaxWALs
 	engine.TakeOver, engine.IsFence, engine.Barrier = machine.NewChecker, machine.ChangesRules, barrier
 	engine.Restored, engine.DatabaseIndex, engine.DatabaseReaches = m.openDatabase, v3db.UncheckedIndexOf, m.Database().Applied
-	engine.RequestTimeout, engine.CaughtUpBefore = m.RequestTimeout(), m.hasPublished
+	engine.RequestTimeout = m.RequestTimeout()
 	if cfg.SelfManaged() {
 		engine.Voting = m.votingPolicy
 	}
@@ -106,13 +105,6 @@ func (m *Member) Start(state machine.Options, engine raft.Config) (err error) {
 	return nil
 }
 
-// hasPublished reports whether the state has a record that a member has written itself. A member
-// applies that entry after all earlier ones, so it had caught up by then.
-func (m *Member) hasPublished(id uint64) bool {
-	record, _ := m.Store.View().Member(id)
-	return len(record.ClientURLs) > 0 || compat.IsPando(record)
-}
-
 // MarkGuarded closes Guarded.
 func (m *Member) MarkGuarded() { close(m.guarded) }
 
@@ -127,43 +119,6 @@ func (m *Member) Open() {
 
 // Opened is closed when keys may be served.
 func (m *Member) Opened() <-chan struct{} { return m.open }
-
-// AwaitOpen waits for Opened, but no longer than a request may take.
-func (m *Member) AwaitOpen(ctx context.Context) error {
-	if wait.Closed(m.open) {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, m.RequestTimeout())
-	defer cancel()
-	began := time.Now()
-	select {
-	case <-m.open:
-		return nil
-	case <-m.life.Done():
-		return outcome.ErrStopped
-	case <-ctx.Done():
-		return m.explain(ctx.Err(), began)
-	}
-}
-
-// WaitReady is AwaitOpen, but a quarantined member refuses.
-func (m *Member) WaitReady(ctx context.Context) error {
-	if err := m.AwaitOpen(ctx); err != nil {
-		return err
-	}
-	if err := m.Verdict.Refusal(); err != nil {
-		return outcome.New(outcome.Unavailable, err.Error())
-	}
-	return nil
-}
-
-// Healthy reports whether writes can be expected to succeed now: somebody leads, the log can grow,
-// earlier writes are not stuck, and this member serves keys.
-func (m *Member) Healthy() bool {
-	st := m.Status()
-	writes := st.Leader != 0 && !st.DiskFull && !st.OutOfTouch && !st.Stalled
-	return wait.Closed(m.open) && writes && m.Verdict.Refusal() == nil
-}
 
 // RequestTimeout bounds a write or a quorum read: 5 s and two election timeouts, as in etcd
 // (docs/dev/spec/cluster.md), unless --request-timeout says otherwise.

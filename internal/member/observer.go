@@ -12,11 +12,14 @@ import (
 type observer struct {
 	*metrics.Metrics
 
-	mu       sync.Mutex
-	leader   uint64        // 0 if there is none
-	changed  chan struct{} // nil until somebody wants to know
-	syncTime time.Duration // each sync weighs an eighth less than the next
-	syncedAt time.Time
+	mu          sync.Mutex
+	leader      uint64        // 0 if there is none
+	former      uint64        // the leader before that
+	changed     chan struct{} // nil until somebody wants to know
+	firstLeader time.Time     // when this process first knew a leader; zero until then
+	lastLeader  time.Time     // when it last lost a leader
+	syncTime    time.Duration // each sync weighs an eighth less than the next
+	syncedAt    time.Time
 }
 
 // LeaderChanged wakes those who watch.
@@ -24,10 +27,34 @@ func (o *observer) LeaderChanged(leader uint64) {
 	o.Metrics.LeaderChanged(leader)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.leader = leader; o.changed != nil {
+	if leader != 0 && o.firstLeader.IsZero() {
+		o.firstLeader = time.Now()
+	}
+	if o.leader != 0 {
+		o.former, o.lastLeader = o.leader, time.Now()
+	}
+	o.leader = leader
+	if o.changed != nil {
 		close(o.changed)
 		o.changed = nil
 	}
+}
+
+// LastLeader returns the leader or, if there is none, the last leader that this process has known.
+func (m *Member) LastLeader() uint64 {
+	m.observer.mu.Lock()
+	defer m.observer.mu.Unlock()
+	return cmp.Or(m.observer.leader, m.observer.former)
+}
+
+// leaderTimes returns when this process first and last knew a leader. Both are zero if it never has.
+func (o *observer) leaderTimes() (first, last time.Time) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.leader != 0 {
+		return o.firstLeader, time.Now()
+	}
+	return o.firstLeader, o.lastLeader
 }
 
 func (o *observer) watch() (leader uint64, changed <-chan struct{}) {

@@ -9,6 +9,7 @@ import (
 	"pando/eventhistory"
 	"pando/internal/member/outcome"
 	"pando/internal/v3db"
+	"pando/raft"
 	"pando/snapshot"
 	"pando/store"
 )
@@ -24,11 +25,19 @@ func (m *Member) ReadBarrier(ctx context.Context) error {
 	if m.Current() {
 		return nil // and no time limit is made
 	}
-	ctx, cancel := context.WithTimeout(ctx, m.RequestTimeout())
+	patience := m.RequestTimeout()
+	full := m.Status().DiskFull && m.follows()
+	if full { // the member may be unable to store the entries that the read waits for
+		patience = m.Config.Election
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	began := time.Now()
 	err := m.ReadIndex(ctx)
 	m.Metrics.ReadWaited(time.Since(began), err != nil && !errors.Is(err, context.Canceled))
+	if full && errors.Is(err, context.DeadlineExceeded) {
+		err = raft.ErrDiskFull
+	}
 	err = m.explain(err, began)
 	if kind := outcome.KindOf(err); kind == outcome.Busy || kind == outcome.DiskFull {
 		return outcome.New(outcome.Unavailable, err.Error()) // so that a client reads from another member

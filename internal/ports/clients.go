@@ -15,6 +15,7 @@ import (
 	"pando/internal/guard/rpcmeter"
 	"pando/internal/host/wait"
 	"pando/internal/ports/ability"
+	"pando/internal/ports/failover"
 	"pando/internal/ports/inbox"
 	"pando/proxy"
 	v3 "pando/v3"
@@ -38,6 +39,15 @@ type Batcher interface {
 	Drive()
 }
 
+// Served is the member whose clients a port serves.
+type Served interface {
+	Batcher
+	// AwaitOpen waits for Opened as long as a request would.
+	AwaitOpen(ctx context.Context) error
+	// SendsElsewhere reports whether a client that this member refuses should try another member.
+	SendsElsewhere() bool
+}
+
 // The servers of a port find these by type assertion.
 var (
 	_ ability.InstantHandler = instantReads{}
@@ -56,6 +66,7 @@ const bodyTimeout = 30 * time.Second
 // clientPort spreads the connections of a member's clients over package front, gRPC and net/http.
 type clientPort struct {
 	*Ports
+	member Served
 	limits httpapi.Limits
 	budget *budget.Budget
 	// All are nil without the v3 API. sniffed gets HTTP/2 over TLS that turned out not to be gRPC.
@@ -65,27 +76,27 @@ type clientPort struct {
 
 // ServeClients begins to answer a member's clients, and its monitoring. rpc is nil without the v3
 // API. Each connection gets an account in b. apiLog gets the panics of handlers.
-func (p *Ports) ServeClients(api http.Handler, rpc RPC, writes Batcher, b *budget.Budget, apiLog *zap.Logger) {
-	c := &clientPort{Ports: p, limits: ClientLimits(p.cfg), budget: b}
-	h := httpapi.WithHosts(p.cfg.Hosts, p.refuseOtherNames(p.cfg.ListenClient, refuseOtherSites(p.cfg.CORS, p.withV3(api, rpc))))
+func (p *Ports) ServeClients(api http.Handler, rpc RPC, member Served, b *budget.Budget, apiLog *zap.Logger) {
+	c := &clientPort{Ports: p, member: member, limits: ClientLimits(p.cfg), budget: b}
+	h := httpapi.WithHosts(p.cfg.Hosts, p.refuseOtherNames(p.cfg.ListenClient, refuseOtherSites(p.cfg.CORS, c.withV3(api, rpc))))
 	if p.network != nil { // package front needs real sockets
 		p.accept(c.newServer(h).Serve, p.clients.listeners[0].Listener)
 		return
 	}
-	p.front = front.New(instantReads{h, writes.Opened()}, front.Options{
+	p.front = front.New(instantReads{h, member.Opened()}, front.Options{
 		HeaderTimeout: c.limits.HeaderTimeout, IdleTimeout: c.limits.IdleTimeout, BodyTimeout: bodyTimeout,
 		HeaderBytes: c.limits.HeaderBytes, Logger: apiLog,
-		Held: writes.Drive, Elsewhere: lastsLong,
+		Held: member.Drive, Elsewhere: lastsLong,
 		Brief: func(r *http.Request) bool {
-			return wait.Closed(writes.Opened()) && writes.Crowded() && httpapi.IsWrite(r) &&
-				!writes.MayWait(strings.TrimPrefix(r.URL.Path, "/v2/keys"), r.Method == http.MethodDelete)
+			return wait.Closed(member.Opened()) && member.Crowded() && httpapi.IsWrite(r) &&
+				!member.MayWait(strings.TrimPrefix(r.URL.Path, "/v2/keys"), r.Method == http.MethodDelete)
 		},
 	})
 	others := p.front.Others()
 	if rpc != nil {
 		c.limits.Streams = p.cfg.Limits.RPCStreams // a connection learns its limit before it shows whether it speaks gRPC
 		c.toRPC, c.anyPings, c.sniffed = inbox.New(), inbox.New(), inbox.New()
-		others = sorter{others, c.toRPC, false}
+		others = sorter{others, c.handOverRPC, false}
 	}
 	forHTTP, forRPC := c.newServer(h), c.newServer(onlyRPC(rpc))
 	p.accept(forHTTP.Serve, others)
@@ -104,12 +115,33 @@ func (p *Ports) ServeClients(api http.Handler, rpc RPC, writes Batcher, b *budge
 		case l.secure:
 			c.serveSecure(l, server)
 		case l.onlyRPC:
-			p.accept(server.Serve, sorter{l.Listener, c.toRPC, true})
+			p.accept(server.Serve, sorter{l.Listener, c.handOverRPC, true})
 		default:
 			p.accept(p.front.Serve, l.Listener)
 		}
 	}
 	p.serveMetrics(api)
+}
+
+// admitRPC holds a gRPC connection until the member serves keys, and closes the connection if the member
+// is far behind. A gRPC client sends calls to every member that completes the handshake, whatever that
+// member responds. Without a leader the connection is admitted in the end, so that its calls get errors.
+func (p *clientPort) admitRPC(c net.Conn) bool {
+	refused := p.member.AwaitOpen(p.life) != nil && p.member.SendsElsewhere()
+	if refused {
+		c.Close()
+	}
+	return !refused
+}
+
+// handOverRPC passes a connection without TLS to the gRPC server, and does not wait. The limit on
+// connections bounds the goroutines.
+func (p *clientPort) handOverRPC(c net.Conn) {
+	p.wg.Go(func() {
+		if p.admitRPC(c) {
+			p.toRPC.HandOver(c)
+		}
+	})
 }
 
 // lastsLong recognizes what lasts as long as asked for: profiles, backups, and watches of the v3 API.
@@ -120,11 +152,11 @@ func lastsLong(path string) bool {
 }
 
 // withV3 adds to api what HTTP clients have of the v3 API: JSON, and gRPC over TLS.
-func (p *Ports) withV3(api http.Handler, rpc RPC) http.Handler {
+func (p *clientPort) withV3(api http.Handler, rpc RPC) http.Handler {
 	if rpc == nil {
 		return api
 	}
-	gateway := httpapi.WithCORS(p.cfg.CORS, rpc.Gateway())
+	gateway := httpapi.WithCORS(p.cfg.CORS, failover.Gateway(rpc.Gateway(), p.member.SendsElsewhere))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case isRPC(r):

@@ -2,8 +2,6 @@ package ports
 
 import (
 	"net"
-
-	"pando/internal/ports/inbox"
 )
 
 // http2Preface is how a connection begins on which HTTP/2 is spoken without TLS.
@@ -12,8 +10,8 @@ const http2Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 // sorter hands connections on that begin with HTTP/2 to the gRPC server, or all of them, and returns the others.
 type sorter struct {
 	net.Listener
-	rpc *inbox.Listener
-	all bool
+	toRPC func(net.Conn)
+	all   bool
 }
 
 // Accept implements net.Listener.
@@ -28,7 +26,7 @@ func (s sorter) Accept() (net.Conn, error) {
 			return c, nil
 		}
 		ours.preface = len(http2Preface) // it has no heads of HTTP/1 to count
-		s.rpc.HandOver(ours)
+		s.toRPC(ours)
 	}
 }
 

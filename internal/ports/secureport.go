@@ -84,6 +84,9 @@ func (p *securePort) route(conn *tls.Conn, below *limitedConn) {
 }
 
 func (p *securePort) routeHTTP2(c *secureConn) {
+	if !p.port.admitRPC(c) { // the sniffing below would complete the handshake
+		return
+	}
 	isRPC := p.onlyRPC
 	if !isRPC {
 		_ = c.SetDeadline(time.Now().Add(p.port.limits.HeaderTimeout))

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"pando/httpapi"
+	"pando/internal/ports/failover"
 	v3 "pando/v3"
 )
 
@@ -36,6 +37,9 @@ func answerWaiting(w http.ResponseWriter, r *http.Request) {
 	case root != "v2":
 		http.Error(w, waitingCause, http.StatusServiceUnavailable)
 		return
+	}
+	if r.URL.Path != "/health" {
+		failover.Force(w.Header(), r)
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(http.StatusServiceUnavailable)

@@ -15,6 +15,8 @@ type Identity struct {
 	Member  uint64 `json:"member"`
 	// Mark is that of the cluster's founding, or "".
 	Mark string `json:"mark,omitempty"`
+	// Blank says that the data directory has never caught up. Releases before 1.5.0 do not report it.
+	Blank bool `json:"blank,omitempty"`
 	// Process is random. It tells two processes with one member ID apart.
 	Process string `json:"process"`
 	// URLs are where the peer port is now, and Listed says that the member list has them.

@@ -6,7 +6,7 @@
 //	    snap/                snapshots, and the v3 database db
 //	    past/, audit/        what undo and history read
 //	    wal-dir              where the log is, if it is elsewhere
-//	    founding             the mark of the cluster's founding
+//	    founding             the mark of the cluster's founding, and whether the directory is blank
 //	    unreplicated         since when the only voter has not reached a replica
 //	    forced               the last start had --force-new-cluster
 //	    comparison.json      how the members differ

@@ -98,7 +98,7 @@ type Links struct {
 // New returns Links without connections. The member need not have started.
 func New(m *member.Member, mark *founding.Mark) *Links {
 	return &Links{
-		m: m, Abstention: founding.Abstention{Mark: mark, Store: m.Store}, Stats: peerstats.New(nil), joined: make(chan struct{}),
+		m: m, Abstention: founding.Abstention{Mark: mark}, Stats: peerstats.New(nil), joined: make(chan struct{}),
 		known: map[uint64][]string{}, given: map[uint64][]string{}, detours: map[uint64]detour{},
 		unknown: make(chan peer.Member, maxUnknown),
 	}
@@ -233,15 +233,19 @@ func (l *Links) ClockAhead(id uint64) time.Duration { return l.transport.Load().
 // Bytes counts what was exchanged with a member.
 func (l *Links) Bytes(id uint64) (sent, received uint64) { return l.transport.Load().Bytes(id) }
 
-// Defers reports whether id is this member, and must not lead because its senior is connected.
+// Defers reports whether id is this member, and must not lead because it may lack acknowledged writes.
+// A member without entries also defers while a peer with a mark is connected. A quorum has stored the
+// mark, so only members that have lost their disks could elect this member.
 func (l *Links) Defers(id uint64) bool {
-	senior := l.FoundedPeer()
-	return senior != 0 && l.Active(senior) && id == l.m.MemberID()
+	if l.transport.Load() == nil || id != l.m.MemberID() {
+		return false
+	}
+	return l.Opposes(id) || (!founding.HadLeader(l.m.View()) && l.Active(l.MarkedPeer()))
 }
 
 // MayHaveFollowed reports whether the cluster with the given founding mark may count on entries that
 // this member has acknowledged. A start on an older log would take those back.
 func (l *Links) MayHaveFollowed(mark string) bool {
-	hadLeader := !founding.Blank(l.m.View()) || !l.m.Status().LeaderSince.IsZero()
+	hadLeader := founding.HadLeader(l.m.View()) || !l.m.Status().LeaderSince.IsZero()
 	return hadLeader && !l.m.Alone() && l.MayBelongTo(mark)
 }

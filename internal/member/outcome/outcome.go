@@ -59,6 +59,9 @@ func KindOf(err error) Kind {
 // ErrStopped says that the member is going down. The request may have been carried out.
 var ErrStopped = errors.New("the server is stopping")
 
+// ErrCatchingUp says that a starting member has refused a request, and has proposed nothing.
+var ErrCatchingUp = New(Unavailable, "etcdserver: this member is catching up with the cluster: try another member")
+
 // Timing tells where the time of a write went.
 type Timing struct {
 	Queue  time.Duration // until it was in the leader's log, or on the way there

@@ -16,6 +16,24 @@ type LedServer interface {
 	Led() context.Context
 }
 
+// FailoverServer is an httpapi.Server that knows when another member would serve its clients better.
+type FailoverServer interface {
+	// SendsElsewhere reports whether a client that this member refuses should try another member.
+	SendsElsewhere() bool
+	// CatchingUp reports whether the member follows a leader, but does not serve keys yet.
+	CatchingUp() bool
+	// LastLeader returns the leader or, if there is none, the last leader that this process has known.
+	LastLeader() uint64
+	// AwaitMemberList waits until the member list can lead clients to the cluster.
+	AwaitMemberList(ctx context.Context) error
+}
+
+// DepartureTeller is a response of package front, whose requests have a context that never ends.
+type DepartureTeller interface {
+	// ClientLeft reports whether the client has closed its side of the connection.
+	ClientLeft() bool
+}
+
 // WholeBody is a body that had been read before the handler was called, as by package front.
 type WholeBody interface{ Whole() string }
 

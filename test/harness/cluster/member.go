@@ -23,6 +23,7 @@ type Member struct {
 	PeerURL  string // that the others know, with our proxy behind it
 	Dir      string // data directory
 
+	Env  []string    // further variables of its processes, unless it has a Host
 	Host *hosts.Host // nil without Options.Hosts
 
 	cluster        *Cluster
@@ -71,12 +72,12 @@ func (m *Member) Launch(args ...string) {
 		all = append(all, "--election-timeout", fmt.Sprint(steadyElection.Milliseconds()))
 	}
 	all = append(append(append(all, m.binary.args()...), c.options.Args...), args...)
-	o := server.Options{Binary: m.binary.Path, Dir: m.Dir, Name: m.Name, Client: m.client, Peer: m.peer, Args: all}
+	o := server.Options{Binary: m.binary.Path, Dir: m.Dir, Name: m.Name, Client: m.client, Peer: m.peer, Args: all, Env: m.Env}
 	if c.options.SelfManaged {
 		o.Bootstrap, o.TLS, o.PeerTLS = []string{}, &tls.Config{}, true
 	}
 	if c.options.Faults {
-		o.Binary, o.Env = server.BuildFaults(c.t), []string{m.socket.Env(m.faults)}
+		o.Binary, o.Env = server.BuildFaults(c.t), append([]string{m.socket.Env(m.faults)}, m.Env...)
 	}
 	if m.Host != nil {
 		m.process = m.Host.Launch(cmp.Or(o.Binary, "pando"), o.Flags()...)

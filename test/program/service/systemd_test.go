@@ -14,6 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"pando/test/harness/cluster"
+	"pando/test/harness/cluster/sick"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -59,6 +62,31 @@ func TestNotReady(t *testing.T) {
 	manager.hears(t, "STOPPING=1")
 }
 
+// A rolling restart must not continue while a member is behind. A new cluster's first member must not block it.
+func TestReadinessOfAMemberThatIsBehind(t *testing.T) {
+	need.Long(t)
+	at := filepath.Join(t.TempDir(), "notify")
+	manager := listenForNotes(t, at)
+	c := cluster.New(t, cluster.Options{Size: 3})
+	m := c.Members()[0]
+	m.Env = []string{"NOTIFY_SOCKET=" + at}
+	m.Launch()
+	manager.hears(t, "READY=1")
+	for _, other := range c.Without(m) {
+		other.Start()
+	}
+	c.AwaitReady(m)
+	sick.Patient{Member: m, T: t, Cluster: c}.FallBehind()
+	manager.hears(t, "STOPPING=1")
+	for range 6 { // seconds, which is longer than a member waits without a leader
+		manager.hears(t, moreTime)
+	}
+	c.Heal()
+	manager.hears(t, "READY=1")
+	c.Members()[1].Stop()
+	c.Members()[2].MustPut("/after", "1")
+}
+
 type notes struct{ *net.UnixConn }
 
 func listenForNotes(t *testing.T, at string) notes {
@@ -71,16 +99,22 @@ func listenForNotes(t *testing.T, at string) notes {
 	return notes{c}
 }
 
-// hears fails the test unless the next note is the one that is wanted.
+const moreTime = "EXTEND_TIMEOUT_USEC=30000000"
+
+// hears fails the test unless the next note is the one that is wanted. Any start may ask for more time.
 func (n notes) hears(t *testing.T, want string) {
 	t.Helper()
-	if err := n.SetReadDeadline(time.Now().Add(server.Patience)); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, n.SetReadDeadline(time.Now().Add(server.Patience)))
 	b := make([]byte, 1<<10)
-	size, err := n.Read(b)
-	if got := string(b[:size]); err != nil || got != want {
-		t.Fatalf("%q, %v; want %q", got, err, want)
+	for {
+		size, err := n.Read(b)
+		got := string(b[:size])
+		if got == want {
+			return
+		}
+		if got != moreTime {
+			t.Fatalf("%q, %v; want %q", got, err, want)
+		}
 	}
 }
 

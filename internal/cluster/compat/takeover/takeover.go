@@ -24,6 +24,8 @@ type Member interface {
 	// MarkGuarded closes Guarded.
 	MarkGuarded()
 	Guarded() <-chan struct{}
+	// FarBehind reports whether clients should no longer wait for Guarded.
+	FarBehind() bool
 }
 
 // Restrictions are those of one member. Any goroutine may call Restricts; one calls Inherit and then
@@ -108,8 +110,8 @@ func (t *Restrictions) Persist(ctx context.Context) bool {
 // wherever etcd 3 has left a trace.
 func (t *Restrictions) Restricts(ctx context.Context, r access.Restriction) bool {
 	ofClients := r == access.ClientCertificates
-	if ofClients {
-		wait.For(ctx, t.Member.Guarded())
+	for ofClients && ctx.Err() == nil && !wait.Closed(t.Member.Guarded()) && !t.Member.FarBehind() {
+		wait.Sleep(ctx, t.Config.Heartbeat)
 	}
 	known, v := wait.Closed(t.Member.Guarded()), t.Member.View()
 	if holds := t.Guard.Restricts(v, r); holds || known {

@@ -73,7 +73,7 @@ func (s *Service) AwaitClient(ctx context.Context, c *x509.Certificate) {
 	ctx, cancel := context.WithTimeout(ctx, m.RequestTimeout())
 	defer cancel()
 	for !wait.Closed(m.Guarded()) || !s.Secured(m.View()) {
-		if !wait.Sleep(ctx, pause) {
+		if m.FarBehind() || !wait.Sleep(ctx, pause) {
 			return
 		}
 	}

@@ -35,6 +35,8 @@ type Member interface {
 	RequestTimeout() time.Duration
 	// Guarded is closed when the log has been replayed.
 	Guarded() <-chan struct{}
+	// FarBehind reports whether clients should no longer wait for Guarded.
+	FarBehind() bool
 	// Replace and RemoveIfSilent are those of package changes.
 	Replace(ctx context.Context, r changes.Replacement) error
 	RemoveIfSilent(ctx context.Context, id uint64) error

@@ -5,11 +5,15 @@
 // The mark travels in a SYNC, which takes no v2 index and which etcd and earlier releases ignore.
 // A member that has missed that entry takes its leader's mark. Each member keeps the mark in a file
 // that no snapshot or backup contains, so a restore drops it and --force-new-cluster keeps it.
+//
+// The same file says whether the data directory is blank: it began empty, and has never caught up.
 package founding
 
 import (
+	"context"
 	"fmt"
 	"hash/crc32"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -25,10 +29,12 @@ import (
 // Mark is a member's copy of the mark. It never changes once it is set. Any goroutine may call its
 // methods.
 type Mark struct {
-	file  durable.StateFile
-	log   *zap.Logger
-	value atomic.Value // a string
-	mu    sync.Mutex   // held while the file is written
+	file    durable.StateFile
+	log     *zap.Logger
+	value   atomic.Value // a string
+	blank   atomic.Bool
+	unsaved atomic.Bool // the last write of the file has failed
+	mu      sync.Mutex  // held while the file is written
 }
 
 // Load reads the mark of a data directory. A damaged file counts as none: a wrong mark would shut
@@ -36,17 +42,25 @@ type Mark struct {
 func Load(disk fsys.FS, dataDir string, log *zap.Logger) *Mark {
 	file := durable.StateFile{Disk: disk, Path: datadir.InMember(dataDir, datadir.Founding)}
 	m := &Mark{file: file, log: log}
-	m.value.Store(m.stored())
+	text, blank := strings.CutSuffix(file.Text(), blankLine)
+	m.value.Store(decode(text))
+	m.blank.Store(blank)
 	return m
 }
 
-// encode returns the content of the file: the mark and its checksum.
+// blankLine ends the file while the directory is blank. Releases before 1.5.0 take such a file for
+// damaged and replace it, so the line cannot outlast a catch-up under those releases.
+const blankLine = "never caught up\n"
+
+// encode returns the mark's line in the file: the mark and its checksum. Without a mark there is no line.
 func encode(mark string) string {
+	if mark == "" {
+		return ""
+	}
 	return fmt.Sprintf("%s %08x\n", mark, crc32.ChecksumIEEE([]byte(mark)))
 }
 
-func (m *Mark) stored() string {
-	text := m.file.Text()
+func decode(text string) string {
 	if mark, _, _ := strings.Cut(text, " "); text == encode(mark) {
 		return mark
 	}
@@ -56,10 +70,33 @@ func (m *Mark) stored() string {
 // String returns the mark, or "" if the member has none yet.
 func (m *Mark) String() string { return m.value.Load().(string) }
 
-// Drop durably forgets the mark. It comes before a new log is made.
-func (m *Mark) Drop() error {
+// Blank reports whether the data directory began empty, and has never caught up with its cluster.
+func (m *Mark) Blank() bool { return m.blank.Load() }
+
+// Reset durably forgets the mark, and makes the directory blank. It comes before a new log is made.
+func (m *Mark) Reset() error {
 	m.value.Store("")
-	return m.file.Remove()
+	m.blank.Store(true)
+	if err := durable.MakeDir(m.file.Disk, filepath.Dir(m.file.Path)); err != nil {
+		return err
+	}
+	return m.save()
+}
+
+// SetBlank changes whether the directory is blank. The change is durable when SetBlank returns,
+// unless the disk fails. Tend then retries.
+func (m *Mark) SetBlank(blank bool) {
+	if m.blank.Swap(blank) != blank {
+		m.saveOrWarn()
+	}
+}
+
+// Tend is a duty of housekeeping: it retries a failed write of the file. The start does not wait for that.
+func (m *Mark) Tend(context.Context) (done bool) {
+	if m.unsaved.Load() {
+		_ = m.save() // the first failure is in the log
+	}
+	return true
 }
 
 // take sets the mark unless there is one.
@@ -68,19 +105,31 @@ func (m *Mark) take(mark string) {
 	if mark == "" || len(mark) > maxLength || strings.Trim(mark, alphabet) != "" || !m.value.CompareAndSwap("", mark) {
 		return
 	}
+	m.saveOrWarn()
+}
+
+func (m *Mark) saveOrWarn() {
 	if err := m.save(); err != nil {
 		m.log.Warn("cannot store the mark of the cluster's founding, will retry", zap.Error(err))
 	}
 }
 
-// save makes the mark durable, unless it is already.
-func (m *Mark) save() error {
+// save brings the file up to date, durably.
+func (m *Mark) save() (err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.stored() == m.String() {
-		return nil
+	text := encode(m.String())
+	if m.Blank() {
+		text += blankLine
 	}
-	return m.file.Write(encode(m.String()))
+	switch {
+	case text == "":
+		err = m.file.Remove()
+	case text != m.file.Text():
+		err = m.file.Write(text)
+	}
+	m.unsaved.Store(err != nil)
+	return err
 }
 
 // entryPath names the term in which the leader has asked the members. The entry counts only if it

@@ -33,8 +33,27 @@ func TestTheFirstMarkOfItsOwnTermStays(t *testing.T) {
 	if got := reload(); got != "FIRST" {
 		t.Errorf("the mark is %q", got)
 	}
-	if err := m.Drop(); err != nil || reload() != "" {
-		t.Errorf("after Drop the mark is %q: %v", reload(), err)
+	if err := m.Reset(); err != nil || reload() != "" {
+		t.Errorf("after Reset the mark is %q: %v", reload(), err)
+	}
+}
+
+func TestADirectoryIsBlankUntilItHasCaughtUp(t *testing.T) {
+	dir := t.TempDir()
+	reload := func() *Mark { return Load(fsys.OS, dir, zap.NewNop()) }
+	if reload().Blank() {
+		t.Error("a directory without the file, as etcd leaves it, is blank")
+	}
+	if err := reload().Reset(); err != nil {
+		t.Fatal(err)
+	}
+	reload().take("MARK")
+	if m := reload(); !m.Blank() || m.String() != "MARK" {
+		t.Errorf("halfway, the file has %q", m.file.Text())
+	}
+	reload().SetBlank(false)
+	if text := reload().file.Text(); text != encode("MARK") {
+		t.Errorf("after the catch-up the file has %q, which earlier releases do not read", text)
 	}
 }
 

@@ -38,14 +38,20 @@ func (m *Monitor) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case g.CallBack && self.SameCluster(g.Identity) && m.links.Routes()[g.Member] != nil:
 		reply.Found, reply.CalledBack = m.callBack(r.Context(), g)
 	}
+	reply.Members = m.members()
+	peer.Respond(w, reply)
+}
+
+// members returns the member list, with the URLs at which each member is dialled.
+func (m *Monitor) members() (all []peer.Member) {
 	routes := m.links.Routes()
 	for _, listed := range m.member.View().Members() {
 		if route := routes[listed.ID]; route != nil {
 			listed.PeerURLs = route
 		}
-		reply.Members = append(reply.Members, peer.Member{ID: listed.ID, Name: listed.Name, ClientURLs: listed.ClientURLs, PeerURLs: listed.PeerURLs})
+		all = append(all, peer.Member{ID: listed.ID, Name: listed.Name, ClientURLs: listed.ClientURLs, PeerURLs: listed.PeerURLs})
 	}
-	peer.Respond(w, reply)
+	return all
 }
 
 // callBack looks for the sender's ID on its route and where it says that it is. There is one call

@@ -12,7 +12,6 @@ import (
 
 	"pando/internal/cluster/peer"
 	"pando/internal/cluster/start/address"
-	"pando/internal/cluster/start/founding"
 )
 
 const (
@@ -105,7 +104,7 @@ func (m *Monitor) call(ctx context.Context, c *call) (a answers) {
 		a.Replies = append(a.Replies, m.greet(ctx, c, c.leads(a.Replies))...)
 	}
 	inquiry.Wait()
-	a.Voters, a.Blank = m.member.Voters(), founding.Blank(m.member.View())
+	a.Voters = m.member.Voters()
 	a.Self, _ = m.identity()
 	if len(a.refounded()) <= len(a.Voters)/2 {
 		m.outnumbered = time.Time{}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"pando/internal/cluster/admission"
 	"pando/internal/cluster/peer"
 	"pando/internal/cluster/start/bootstrap"
 )
@@ -15,8 +16,6 @@ type answers struct {
 	Voters  []uint64
 	Others  int // the number of the other members
 	Replies []peer.Reply
-	// Blank says that the member has applied no entry of any leader.
-	Blank bool
 	// Unreplicated is nil unless the only voter has yet to reach a replica.
 	Unreplicated *bootstrap.Position
 	// MayBeUnmounted says that most voters have not had another mark for as long as mountPatience.
@@ -111,21 +110,25 @@ func (a answers) ahead() string {
 	return ""
 }
 
-// lostItsData reports whether this member is blank although its cluster has seen it run. It may have
-// acknowledged writes that only one other member has, so its vote could elect a member without them.
-// That does not matter if all others answer, and only one of them has data.
-func (a answers) lostItsData() bool {
-	ran, answered, withData := false, map[uint64]bool{}, map[uint64]bool{}
-	started := func(m peer.Member) bool { return m.ID == a.Self.Member && m.Started() }
+// witnesses returns what the answers, and this member's own list, say about lost disks.
+func (a answers) witnesses(own []peer.Member) admission.RollCall {
+	c := admission.RollCall{Self: witness(a.Self, own), Others: a.Others, Voters: len(a.Voters)}
+	counted := map[uint64]bool{}
 	for _, r := range a.Replies {
-		if r.Member == 0 || !a.fromPeer(r) {
-			continue
-		}
-		answered[r.Member] = true
-		if r.Mark != "" {
-			withData[r.Member] = true
-			ran = ran || slices.ContainsFunc(r.Members, started)
+		if r.Member != 0 && a.fromPeer(r) && !counted[r.Member] {
+			counted[r.Member] = true
+			c.Peers = append(c.Peers, witness(r.Identity, r.Members))
 		}
 	}
-	return a.Blank && ran && (len(answered) < a.Others || len(withData) > 1)
+	return c
+}
+
+func witness(who peer.Identity, members []peer.Member) admission.Witness {
+	w := admission.Witness{ID: who.Member, Marked: who.Mark != "", Blank: who.Blank}
+	for _, m := range members {
+		if m.Started() {
+			w.Started = append(w.Started, m.ID)
+		}
+	}
+	return w
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"pando/internal/cluster/admission"
 	"pando/internal/cluster/peer"
 	"pando/internal/cluster/start/bootstrap"
 )
@@ -68,9 +69,10 @@ func TestWhatABlankMemberWaitsFor(t *testing.T) {
 		"emptied beside two survivors": {amongThree(knows, from(3, "A")), true, true},
 		"emptied beside one survivor":  {amongThree(knows, from(3, "")), true, false},
 	} {
-		c.Blank = true
-		if c.heard() != c.isHeard || c.lostItsData() != c.lost {
-			t.Errorf("%s: heard is %t, lostItsData is %t", name, c.heard(), c.lostItsData())
+		c.Self.Blank = true
+		lost := new(admission.Abstention).Hear(c.witnesses(nil))
+		if c.heard() != c.isHeard || lost != c.lost {
+			t.Errorf("%s: heard is %t, staying out is %t", name, c.heard(), lost)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"pando/config"
+	"pando/internal/cluster/admission"
 	"pando/internal/cluster/peer"
 	"pando/internal/cluster/start/address"
 	"pando/internal/cluster/start/bootstrap"
@@ -39,8 +40,9 @@ type Links interface {
 	Connect()
 	// Joined is closed by that.
 	Joined() <-chan struct{}
-	// AllowVotes says whether a blank member may vote in a cluster that has a mark.
-	AllowVotes(allowed bool)
+	// Hear and Waive decide for whom a blank member votes: see admission.Abstention.
+	Hear(admission.RollCall) (staysOut bool)
+	Waive()
 	// Routes returns the URLs at which each other member is dialled.
 	Routes() map[uint64][]string
 	// Reroute has a member dialled elsewhere, until its URLs in the member list change.
@@ -101,6 +103,9 @@ func New(start *bootstrap.Start, member Member, links Links, client peer.Client,
 	if start.Identity != nil {
 		client.OwnKey = start.Identity.PeerKey()
 	}
+	if !mayHaveLostData(start.Config) {
+		links.Waive()
+	}
 	return &Monitor{
 		start: start, cfg: start.Config, member: member, links: links, client: client, log: log,
 		checked: make(chan struct{}), tips: make(chan []string, 1),
@@ -109,6 +114,10 @@ func New(start *bootstrap.Start, member Member, links Links, client peer.Client,
 		tokenSettled: start.Config.Enrollment.Join == "" || start.Empty,
 	}
 }
+
+// mayHaveLostData reports whether a blank member has to ask its peers before it votes. A self-managed
+// member gets a new ID with each empty directory, and --force-new-cluster overrules the peers.
+func mayHaveLostData(cfg *config.Config) bool { return !cfg.SelfManaged() && !cfg.ForceNewCluster }
 
 // Checked is closed when a roll call has found nothing against this process. It may serve clients
 // then, although it takes no part in raft until another member has answered.
@@ -216,6 +225,7 @@ func (m *Monitor) identity() (self peer.Identity, ok bool) {
 	return peer.Identity{
 		Cluster: st.ClusterID, Member: st.MemberID, Mark: m.start.Mark.String(), Process: p.id, Index: view.Index,
 		URLs: p.urls, Listed: !known || slices.Equal(listed.PeerURLs, p.urls), Active: m.active.Load(), Applied: view.RaftIndex,
+		Blank: m.start.Mark.Blank(),
 	}, true
 }
 
@@ -249,17 +259,13 @@ func (m *Monitor) conclude(ctx context.Context, c *call, a answers) error {
 		return nil
 	}
 	behind := m.follow(c, a)
-	lostData := !forced && !m.cfg.SelfManaged() && a.lostItsData()
+	lostData := mayHaveLostData(m.cfg) && m.links.Hear(a.witnesses(m.members()))
 	unheard := !forced && m.cfg.SelfManaged() && !m.connected && !c.dialled && !a.heard()
-	takesPart := !lostData && !unheard
-	m.pass(takesPart)
-	if slices.ContainsFunc(a.Replies, func(r peer.Reply) bool { return r.Mark != "" }) {
-		m.links.AllowVotes(takesPart)
-	}
+	m.pass(!lostData && !unheard)
 	if c.leaderless && lostData {
 		m.report.warn("this member has run before, and its data is gone: it does not vote, because " +
 			"that could lose acknowledged writes. If its disk is not mounted, mount it. Otherwise start " +
-			"the other members, then move this member's directory aside and start it with --repair. Only " +
+			"the other members: this member votes again when it has caught up with their leader. Only " +
 			"if too few members have data, start the newest with --force-new-cluster")
 	}
 	answeredAt, unreachable := reach(a)

@@ -1,0 +1,65 @@
+package httpapi
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"pando/internal/ports/ability"
+	"pando/internal/ports/failover"
+)
+
+// sendsElsewhere reports whether a client that this member refuses should try another member.
+func (h *handler) sendsElsewhere() bool {
+	server, ok := h.server.(ability.FailoverServer)
+	return ok && server.SendsElsewhere()
+}
+
+// recommends reports whether this member cannot serve, and another member is the best choice for its clients.
+func (h *handler) recommends(id uint64) bool {
+	server, ok := h.server.(ability.FailoverServer)
+	return ok && server.SendsElsewhere() && server.LastLeader() == id
+}
+
+// failOver is called before a failure is written. It makes the client leave a member that cannot serve.
+func (h *handler) failOver(w http.ResponseWriter, r *http.Request, failure *Failure) {
+	if failure.Status == http.StatusServiceUnavailable && h.sendsElsewhere() {
+		failover.Force(w.Header(), r)
+	}
+}
+
+// awaitMemberList waits until the member list can lead clients to the cluster. A client that asks
+// for the list before its first request learns from a header that it should use another member.
+func (h *handler) awaitMemberList(w http.ResponseWriter, r *http.Request) error {
+	server, ok := h.server.(ability.FailoverServer)
+	if !ok {
+		return nil
+	}
+	err := server.AwaitMemberList(detachedContext(r))
+	if err != nil {
+		failover.Force(w.Header(), r) // even without a leader, any other member has a better list
+	}
+	if server.CatchingUp() {
+		w.Header().Set("X-Pando-Catching-Up", "true")
+	}
+	return err
+}
+
+// leastClientTimeout is the shortest wait after which a closed connection counts as a client that has
+// given up. Some clients close their side right after the request, and still read the response.
+const leastClientTimeout = 200 * time.Millisecond
+
+// dropIfAbandoned returns an error if a write has waited since began, and its client has left. The client
+// may have retried at another member and continued, so the write would undo later writes.
+func dropIfAbandoned(w http.ResponseWriter, r *http.Request, began time.Time) error {
+	if time.Since(began) < leastClientTimeout {
+		return nil
+	}
+	if observed, ok := w.(*statusWriter); ok {
+		w = observed.Unwrap()
+	}
+	if conn, ok := w.(ability.DepartureTeller); ok && conn.ClientLeft() {
+		return context.Canceled
+	}
+	return r.Context().Err()
+}

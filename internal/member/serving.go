@@ -1,0 +1,108 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"pando/internal/host/wait"
+	"pando/internal/member/outcome"
+)
+
+// A member that cannot serve a request, and knows that another member leads, refuses at once and
+// proposes nothing. The client can then retry anywhere. Without a leader no other member may be better,
+// so the request waits.
+
+// follows reports whether another member leads.
+func (m *Member) follows() bool {
+	st := m.Status()
+	return st.Leader != 0 && st.Leader != st.MemberID
+}
+
+// sick reports whether the member refuses some or all requests, for a reason of its own.
+func (m *Member) sick() bool {
+	return !wait.Closed(m.open) || m.Status().DiskFull || m.Verdict.Refusal() != nil
+}
+
+// Healthy reports whether writes can be expected to succeed now: somebody leads, the log can grow,
+// earlier writes are not stuck, and this member serves keys.
+func (m *Member) Healthy() bool {
+	st := m.Status()
+	return st.Leader != 0 && !st.OutOfTouch && !st.Stalled && !m.sick()
+}
+
+// silentLeaderTimeouts is for how many election timeouts a starting member still counts on a leader that
+// has fallen silent. On a slow link, the heartbeats wait behind the entries.
+const silentLeaderTimeouts = 30
+
+// CatchingUp reports whether the member follows a leader, but does not serve keys yet.
+func (m *Member) CatchingUp() bool {
+	if wait.Closed(m.open) || m.Leader() == m.MemberID() {
+		return false
+	}
+	_, last := m.observer.leaderTimes()
+	return time.Since(last) < silentLeaderTimeouts*m.Config.Election
+}
+
+// SendsElsewhere reports whether a client that this member refuses should try another member.
+func (m *Member) SendsElsewhere() bool {
+	return m.CatchingUp() || (m.follows() && (m.sick() || m.Database().Paused() != nil))
+}
+
+// FarBehind reports whether the member has been catching up for so long that requests no longer wait.
+// The time counts from the first leader, so neither a short restart nor a late election fails a request.
+func (m *Member) FarBehind() bool {
+	if !m.CatchingUp() {
+		return false
+	}
+	first, _ := m.observer.leaderTimes()
+	return time.Since(first) >= m.RequestTimeout()
+}
+
+// AwaitOpen waits for Opened, but no longer than a request may take, and not while the member is FarBehind.
+func (m *Member) AwaitOpen(ctx context.Context) error {
+	if wait.Closed(m.open) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, m.RequestTimeout())
+	defer cancel()
+	began := time.Now()
+	for !m.FarBehind() {
+		select {
+		case <-m.open:
+			return nil
+		case <-m.life.Done():
+			return outcome.ErrStopped
+		case <-time.After(m.Config.Heartbeat):
+		case <-ctx.Done():
+			if m.CatchingUp() && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+				return outcome.ErrCatchingUp
+			}
+			return m.explain(ctx.Err(), began)
+		}
+	}
+	return outcome.ErrCatchingUp
+}
+
+// WaitReady is AwaitOpen, but a quarantined member refuses.
+func (m *Member) WaitReady(ctx context.Context) error {
+	if err := m.AwaitOpen(ctx); err != nil {
+		return err
+	}
+	if err := m.Verdict.Refusal(); err != nil {
+		return outcome.New(outcome.Unavailable, err.Error())
+	}
+	return nil
+}
+
+// AwaitMemberList waits until the member list can lead clients to the cluster. The list of a member
+// that has not caught up may be empty, or lack client URLs. A new cluster without a leader has no
+// better list.
+func (m *Member) AwaitMemberList(ctx context.Context) error {
+	unpublished := len(m.Record().ClientURLs) == 0
+	incomplete := len(m.View().Members()) == 0 || (unpublished && m.CatchingUp())
+	if incomplete && m.AwaitOpen(ctx) != nil {
+		return outcome.ErrCatchingUp
+	}
+	return nil
+}
