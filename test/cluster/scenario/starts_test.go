@@ -79,7 +79,9 @@ func (v victim) startOverNarrowLink() {
 	v.r.Protect(history.V2, rootPassword)
 	v.c.Narrow(v.Member, rate)
 	v.Launch()
-	timing.Hold(slowStart + v.away/2)
+	timing.Hold(et + v.away/2)
+	v.c.Isolate(v.Member) // the link fails during the catch-up
+	timing.Hold(slowStart + et)
 	v.c.Heal()
 	v.c.AwaitReady(v.Member)
 	v.r.Unprotect(history.V2)

@@ -39,6 +39,7 @@ func runLives(t *testing.T, tight bool) {
 					c.hideLogs()
 				}
 				defer c.observe(seed)()
+				life{c, r}.disturbRecovery()
 				for range 3 {
 					life{c, r}.round()
 				}

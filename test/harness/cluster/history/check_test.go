@@ -164,7 +164,7 @@ func starts(miss func(*story) (answer func(*Process))) stories {
 			time.Sleep(3 * time.Second)
 			answer(p)
 		},
-		"fine: a restarted member has lost its leader again": func(s *story) {
+		"a restarted member has lost its leader again": func(s *story) {
 			answer := miss(s)
 			p := s.restart()
 			s.follow(p, 5*time.Second)

@@ -79,7 +79,7 @@ type Process struct {
 
 	started  time.Duration
 	fullDisk bool
-	led      []span // of the requests to which it answered that it follows a leader
+	led      []time.Duration // when it said that it follows a leader
 }
 
 func (p *Process) String() string {
@@ -108,11 +108,11 @@ func (h *History) FillDisk(p *Process) {
 	p.fullDisk = true
 }
 
-// SawLeader records that a process has just said that it follows a leader, to a request that was sent at call.
-func (h *History) SawLeader(p *Process, call time.Duration) {
+// SawLeader records that a process has just said that it follows a leader.
+func (h *History) SawLeader(p *Process) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	p.led = append(p.led, span{call, h.Now()})
+	p.led = append(p.led, h.Now())
 }
 
 // Protect records that an API gives anonymous clients nothing. Call it after the cluster has

@@ -50,23 +50,19 @@ func (h *History) runs(peeks []*Op) (all []*run) {
 	return all
 }
 
-// mayHaveLackedLeader reports whether a process can have been without a leader for long before its first
-// answer. Only its own word counts as proof of a leader, so a busy machine can only add excuses.
+// mayHaveLackedLeader reports whether a process can have run for long before it saw its first leader or
+// gave its first answer. Only its own word counts as proof of a leader, so a busy machine can only add excuses.
 func (h *History) mayHaveLackedLeader(p *Process) bool {
-	served := forever
+	until := forever
 	for _, o := range h.ops {
 		if o.Process == p {
-			served = min(served, o.Return)
+			until = min(until, o.Return)
 		}
 	}
-	since, patience := p.started, leaderless*h.election
 	for _, led := range p.led {
-		if min(led.to, served)-since >= patience {
-			return true
-		}
-		since = led.from
+		until = min(until, led)
 	}
-	return served-since >= patience
+	return until-p.started >= leaderless*h.election
 }
 
 // sources are the processes that can have answered a plain read. Behind a proxy that is any member.

@@ -104,7 +104,7 @@ func (s *story) peek(p *Process, v Version) *Op {
 // follow lets time pass in which a process names a leader.
 func (s *story) follow(p *Process, d time.Duration) {
 	for end := s.Now() + d; s.Now() < end; time.Sleep(d / 20) {
-		s.SawLeader(p, s.Now())
+		s.SawLeader(p)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -19,6 +20,8 @@ type conn struct {
 	deadline time.Time // of reads
 	closed   bool
 }
+
+const maxSegment = 8 << 10 // bytes
 
 type segment struct {
 	data    []byte
@@ -91,9 +94,23 @@ func (c *conn) Write(p []byte) (int, error) {
 	if c.closed || c.other.closed && c.hears() || n.refused != "" && bytes.HasPrefix(p, []byte(n.refused)) {
 		return 0, syscall.EPIPE
 	}
-	c.other.incoming = append(c.other.incoming, segment{bytes.Clone(p), time.Now().Add(n.delay)})
+	for data := range slices.Chunk(bytes.Clone(p), maxSegment) {
+		c.other.incoming = append(c.other.incoming, segment{data, c.other.arrivalOf(data)})
+	}
 	c.other.changed.Broadcast()
 	return len(p), nil
+}
+
+// arrivalOf returns when a segment that is sent now reaches this end. It needs the lock.
+func (c *conn) arrivalOf(data []byte) time.Time {
+	at, rate := time.Now().Add(c.host.n.delay), c.host.n.rates[c.host.name]
+	if rate == 0 {
+		return at
+	}
+	if last := len(c.incoming) - 1; last >= 0 && c.incoming[last].arrival.After(at) {
+		at = c.incoming[last].arrival
+	}
+	return at.Add(time.Duration(len(data)) * time.Second / time.Duration(rate))
 }
 
 // Close implements net.Conn.

@@ -19,6 +19,7 @@ type Network struct {
 	hosts   map[string]*Host
 	cut     map[way]bool
 	delay   time.Duration
+	rates   map[string]int // see Narrow
 	refused string
 	open    map[*conn]bool
 }
@@ -28,7 +29,7 @@ type way struct{ from, to string }
 
 // New returns a network without hosts.
 func New() *Network {
-	return &Network{hosts: map[string]*Host{}, cut: map[way]bool{}, open: map[*conn]bool{}}
+	return &Network{hosts: map[string]*Host{}, cut: map[way]bool{}, rates: map[string]int{}, open: map[*conn]bool{}}
 }
 
 // change calls do under the lock, and then has every reader look again.
@@ -49,6 +50,9 @@ func (n *Network) Heal(from, to string) { n.change(func() { delete(n.cut, way{fr
 
 // Delay sets how long bytes travel.
 func (n *Network) Delay(d time.Duration) { n.change(func() { n.delay = d }) }
+
+// Narrow limits the bytes per second that each connection carries to a host. A rate of 0 is no limit.
+func (n *Network) Narrow(to string, rate int) { n.change(func() { n.rates[to] = rate }) }
 
 // Refuse fails each write that begins with a text, such as the first line of a request.
 func (n *Network) Refuse(prefix string) { n.change(func() { n.refused = prefix }) }

@@ -134,7 +134,6 @@ func (m *Member) peek(ctx context.Context, p *history.Process, r route, s *sessi
 func (m *Member) askForLeader(ctx context.Context, p *history.Process) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	call := m.c.Now()
 	a, err := m.root.ask(ctx, http.MethodGet, "/v2/stats/self", "")
 	var self struct {
 		State      string
@@ -144,6 +143,6 @@ func (m *Member) askForLeader(ctx context.Context, p *history.Process) {
 		return
 	}
 	if self.State == "StateFollower" && self.LeaderInfo.Leader != "" {
-		m.c.SawLeader(p, call)
+		m.c.SawLeader(p)
 	}
 }

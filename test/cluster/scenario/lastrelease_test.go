@@ -1,0 +1,42 @@
+//go:build long
+
+package scenario
+
+import (
+	"strings"
+	"testing"
+
+	"pando/test/harness/cluster"
+	"pando/test/harness/cluster/sick"
+	"pando/test/harness/must"
+	"pando/test/harness/server"
+)
+
+// A directory that is blank under this release catches up under 1.4.0, which does not know that fact.
+// Afterwards the member must serve without a quorum, and vote, as any member does.
+func TestBlankDirectoryCatchesUpUnderRelease14(t *testing.T) {
+	t.Parallel()
+	old := cluster.At(t, server.Release14(t))
+	c := cluster.Start(t, cluster.Options{Size: 3, Binary: old, Insist: true})
+	m, other := c.Members()[0], c.Members()[1]
+	other.MustPut("/k", "kept")
+	m.Become(cluster.At(t, ""))
+	sick.Patient{Member: m, T: t, Cluster: c}.Rejoin()
+	m.Kill()
+	c.Heal()
+	m.Become(old)
+	m.Start()
+	m.AwaitLog("ready to serve")
+	server.Until(t, "its promotion", func() bool { return server.Metric(t, m.Endpoint, "etcd_server_is_learner") == 0 })
+	server.Until(t, "the mark", func() bool {
+		return !strings.Contains(string(must.Read(t, m.Dir+"/member/founding")), "never")
+	})
+	c.SameTree()
+	killAll(c.Members())
+
+	m.Become(cluster.At(t, ""))
+	m.Launch()
+	server.Until(t, "a plain read", func() bool { return m.Value("/k") == "kept" })
+	other.Start()
+	m.MustPut("/k", "written")
+}
