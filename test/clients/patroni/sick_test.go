@@ -1,0 +1,79 @@
+//go:build long
+
+package patroni
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"pando/test/harness/cluster"
+	"pando/test/harness/cluster/sick"
+	"pando/test/harness/must"
+)
+
+// TestPatroniKeepsItsPrimaryBesideASickMember lets the Pando that Patroni uses fall sick in each way.
+func TestPatroniKeepsItsPrimaryBesideASickMember(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []string{"etcd", "etcd3"} {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+			pandos := cluster.Start(t, cluster.Options{Size: 3, Faults: true, Insist: true})
+			d := newDatabase(t, pandos, v2{t, pandos}, 1)
+			d.members[0].API = mode
+			d.members[0].configure()
+			d.step("bootstrap", d.bootstrap)
+			d.await("a TTL that outlasts each freeze", func() error { return d.leader.setTTL(10 * time.Minute) })
+			d.awaitCycles(2)
+			for i, ailment := range sick.Ailments {
+				patient := sick.Patient{Member: d.pandoInUse(), T: t, Cluster: pandos}
+				d.leader.whileFrozen(func() { ailment.Begin(patient) }) // or Patroni leaves during the restart
+				d.step(ailment.Name, func() { d.awaitCycles(3) })
+				d.record(ailment.Name)
+				if i < len(sick.Ailments)-1 {
+					patient.Recover()
+				}
+			}
+		})
+	}
+}
+
+func (m *member) log() string {
+	text, err := os.ReadFile(m.Dir + ".log")
+	must.Succeed(m.t, err)
+	return string(text)
+}
+
+// whileFrozen stops Patroni for the time of a call. PostgreSQL continues.
+func (m *member) whileFrozen(do func()) {
+	must.Succeed(m.t, m.process.Process.Signal(syscall.SIGSTOP))
+	do()
+	must.Succeed(m.t, m.process.Process.Signal(syscall.SIGCONT))
+}
+
+// pandoInUse returns the member that the primary's Patroni has selected last.
+func (d *database) pandoInUse() *cluster.Member {
+	log := d.leader.log()
+	selectedAt := func(p *cluster.Member) int { return strings.LastIndex(log, "Selected new etcd server "+p.Endpoint) }
+	return slices.MaxFunc(d.pandos.Members(), func(a, b *cluster.Member) int { return selectedAt(a) - selectedAt(b) })
+}
+
+// awaitCycles waits until the primary has renewed its lock so many times. It must never have been demoted.
+func (d *database) awaitCycles(n int) {
+	const renewed = "the leader with the lock"
+	want := strings.Count(d.leader.log(), renewed) + n
+	d.await("the renewals of the lock", func() error {
+		log := d.leader.log()
+		if strings.Contains(strings.ToLower(log), "demot") {
+			d.t.Fatal("Patroni has demoted the primary")
+		}
+		if missing := want - strings.Count(log, renewed); missing > 0 {
+			return fmt.Errorf("%d are missing", missing)
+		}
+		return nil
+	})
+}
