@@ -27,6 +27,7 @@ if ! [ node/node_modules/.package-lock.json -nt node/package-lock.json ]; then
     (cd node && npm ci --no-audit --no-fund)
 fi
 (cd golang && GOWORK=off go mod download)
+(cd openapi && GOWORK=off go mod download)
 
 # A package that is there and does not work is found here, not in a test.
 ETCDCTL_API=2 etcdctl --version >/dev/null

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"pando/test/conformance"
+	"pando/test/conformance/openapi"
+	"pando/test/conformance/rawhttp"
 	"pando/test/harness/fixtures"
 	"pando/test/harness/need"
 	"pando/test/harness/netns"
@@ -83,6 +85,11 @@ func conform(t *testing.T, s *server.Server, with ...string) {
 			if !r.Passed() {
 				t.Errorf("%v", r)
 			}
+			r.EachReply(func(method, path string, reply rawhttp.Reply) {
+				if err := openapi.Check(method, path, reply); err != nil {
+					t.Errorf("%s: %v", r.Case.Name, err)
+				}
+			})
 		},
 	})
 	if err != nil {

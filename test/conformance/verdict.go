@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"pando/test/conformance/ordered"
+	"pando/test/conformance/rawhttp"
 )
 
 // Flavour is an etcd whose behaviour a case was recorded from.
@@ -57,6 +58,18 @@ type Result struct {
 	Flavour  Flavour // the one it matches, or comes nearest to
 	Problems []Problem
 	Err      error // why it could not be played to its end
+
+	answers []*answer
+}
+
+// EachReply calls visit with the response to each step that has a method and a path. The path's
+// placeholders are not filled in.
+func (r Result) EachReply(visit func(method, path string, reply rawhttp.Reply)) {
+	for _, a := range r.answers {
+		if a.req.Raw == nil && len(a.replies) > 0 {
+			visit(a.req.Method, a.req.Path, a.replies[0].Reply)
+		}
+	}
 }
 
 // Problem is a step whose answer was not the golden's.
@@ -134,7 +147,7 @@ func (rec *recording) bestVerdict(strict bool) Result {
 // verdict compares all answers of a run with the goldens of one flavour.
 func (rec *recording) verdict(f Flavour) Result {
 	m := newMeaning(rec)
-	result := Result{Case: rec.c, Flavour: f}
+	result := Result{Case: rec.c, Flavour: f, answers: rec.answers}
 	for _, a := range rec.answers {
 		if d := m.check(rec.c, a, a.st.golden(f)); len(d) > 0 {
 			result.Problems = append(result.Problems, Problem{a.n, a.req.describe(), d})

@@ -9,6 +9,8 @@ import (
 
 	"pando/test/conformance"
 	"pando/test/conformance/misc"
+	"pando/test/conformance/openapi"
+	"pando/test/conformance/rawhttp"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -41,6 +43,11 @@ func runOnPando(t *testing.T, wanted func(*misc.Case) bool) {
 // runCases runs the wanted cases. Those that deviations.txt names are answered otherwise on purpose: they must fail.
 func runCases(t *testing.T, binary, client string, wanted func(*misc.Case) bool) {
 	suite := misc.New(binary, client, t.TempDir(), func() string { return server.FreeAddr(t) })
+	suite.Inspect = func(method, path string, reply rawhttp.Reply) {
+		if err := openapi.Check(method, path, reply); err != nil {
+			t.Error(err)
+		}
+	}
 	cases, err := misc.Load(conformance.Misc())
 	if err != nil {
 		t.Fatal(err)

@@ -47,6 +47,9 @@ func (r *run) request(st *Step) (outcome, error) {
 	defer x.Close()
 	x.WaitDone(ms(st.TimeoutMS, answerTime))
 	reply := x.Reply()
+	if r.suite.Inspect != nil && st.Target != "peer" {
+		r.suite.Inspect(st.Method, r.expand(st.Path), reply)
+	}
 	var o outcome
 	switch {
 	case reply.Status == 0 && reply.Err != nil:

@@ -9,10 +9,14 @@ import (
 	"strings"
 
 	"pando/test/conformance/ordered"
+	"pando/test/conformance/rawhttp"
 )
 
 // Suite runs cases against servers that it starts from one binary. Its methods may be called from any goroutine.
 type Suite struct {
+	// Inspect, unless nil, is called with each response of the client port.
+	Inspect func(method, path string, reply rawhttp.Reply)
+
 	binary, ctl, dir string
 	freeAddr         func() string
 }
@@ -20,7 +24,7 @@ type Suite struct {
 // New returns a suite for the server in binary and the etcdctl in ctl. It works in dir; freeAddr gives it host:ports of
 // the loopback interface to serve on, each only once.
 func New(binary, ctl, dir string, freeAddr func() string) *Suite {
-	return &Suite{binary, ctl, dir, freeAddr}
+	return &Suite{binary: binary, ctl: ctl, dir: dir, freeAddr: freeAddr}
 }
 
 // Run runs cases that share a server: a single one, or several that are Shared and have the same Args. It tells of each
