@@ -99,6 +99,7 @@ func decode(t *testing.T, out []byte) *bench.Result {
 
 // TestWorkloads runs each against a real server and counts in its tree what was done.
 func TestWorkloads(t *testing.T) {
+	need.Test(t, need.Linux())
 	t.Parallel()
 	const keys, count, watchers, size = 50, 200, 7, 33
 	s := server.Start(t, server.Options{})
@@ -266,6 +267,7 @@ func TestSwapsOfLongValues(t *testing.T) {
 
 // TestTwoEndpoints: the clients are spread over the endpoints, and each server is measured.
 func TestTwoEndpoints(t *testing.T) {
+	need.Test(t, need.Linux())
 	t.Parallel()
 	a, b := server.Start(t, server.Options{}), server.Start(t, server.Options{})
 	r := pandoBench(t, "post", "--endpoints", a.Endpoint+","+b.Endpoint, "--count", "100", "--clients", "4")

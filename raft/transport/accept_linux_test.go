@@ -6,10 +6,13 @@ import (
 
 	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
 	"golang.org/x/sys/unix"
+
+	"pando/test/harness/need"
 )
 
 // Loopback loses no acknowledgement, so test/cluster/gray shows the effect.
 func TestAcceptedConnectionEndsWithoutAcknowledgements(t *testing.T) {
+	need.Test(t, need.Linux())
 	check := func(err error) {
 		t.Helper()
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"pando/socket"
+	"pando/test/harness/need"
 )
 
 func batchOf(number uint64, size int) *raftpb.Message {
@@ -74,6 +75,7 @@ func TestBatchIsRepeatedAfterItHasLeft(t *testing.T) {
 }
 
 func TestBatchInTheKernelIsUnderWay(t *testing.T) {
+	need.Test(t, need.Linux())
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
