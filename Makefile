@@ -21,6 +21,7 @@ export GOFLAGS := $(strip $(BUILD_FLAGS) $(subst $(BUILD_FLAGS),,$(GOFLAGS)))
 OUT   ?= bin/pando
 DIST  ?= dist
 ARCHS ?= amd64 arm64
+MAC_ARCHS ?= amd64 arm64
 
 # How long each fuzz target and each benchmark runs.
 FUZZTIME  ?= 20s
@@ -42,7 +43,8 @@ folders  = $(sort $(dir $1))
 
 # No list names the suites: test-long runs the tests that have the build tag long or call need.Long, and `make test` the others.
 # Some long suites have targets of their own: they only compile, cannot skip by themselves, or run containers for minutes.
-APART      = ./test/program/packages/% ./test/clients/% ./test/program/image/% ./test/program/chart/% ./test/program/deployed/%
+APART      = ./test/program/packages/% ./test/clients/% ./test/program/image/% ./test/program/chart/% ./test/program/deployed/% \
+	./test/program/ports/%
 LONG_FILES = $(filter-out $(APART),$(shell grep -l '^//go:build long' $(GO_FILES)))
 SOME_LONG  = $(shell grep -l -E '^\sneed\.Long\b' $(GO_FILES))
 LONG_TESTS = $(shell { cat $(LONG_FILES); grep -h -B1 -E '^\sneed\.Long\b' $(SOME_LONG); } | \
@@ -60,13 +62,13 @@ build: ## bin/pando, a static binary
 # The same commit and the same Go give the same bytes, wherever this runs.
 .PHONY: release
 release: ## archives, .deb, .rpm, lists of contents and checksums, in dist/
-	@packaging/with-safe-go.sh packaging/release.sh '$(DIST)' '$(VERSION)' '$(COMMIT)' '$(DATE)' $(ARCHS)
+	@packaging/with-safe-go.sh packaging/release.sh '$(DIST)' '$(VERSION)' '$(COMMIT)' '$(DATE)' $(ARCHS:%=linux/%) $(MAC_ARCHS:%=darwin/%)
 
 # Targets that run many suites build the server once for all of them, unless PANDO_TEST_BINARY names one.
 .PHONY: tested-binary
 ifndef PANDO_TEST_BINARY
 TESTED := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/pando-test/checkouts$(CURDIR)/pando
-test test-rest test-long test-computing test-waiting test-race test-clients: export PANDO_TEST_BINARY = $(TESTED)
+test test-rest test-long test-computing test-waiting test-race test-clients test-ports: export PANDO_TEST_BINARY = $(TESTED)
 tested-binary:
 	@go build -ldflags=-w -o '$(TESTED)' .
 endif
@@ -94,12 +96,12 @@ test-all: ## test and test-rest; says what it installs before it does (INSTALL=n
 .PHONY: test-rest
 test-rest: tested-binary ## lint, the race detector, the long suites, real clients, packages on real machines, and more seeds
 	@queue() { trap - INT; "$$@"; local status=$$?; echo "ended after $$SECONDS s: $$*"; return $$status; }; \
-	PANDO_SIMULATION_SEED=67 queue nice -n 19 $(MAKE) --keep-going lint compile-race test-simulation & patient=$$!; \
+	PANDO_SIMULATION_SEED=67 queue nice -n 19 $(MAKE) --keep-going lint compile-race compile-ports test-simulation & patient=$$!; \
 	queue $(MAKE) --keep-going test-computing test-packages & computing=$$!; \
 	status=0; queue $(MAKE) --keep-going test-waiting test-clients test-deployed || status=1; \
 	wait $$computing || status=1; \
 	wait $$patient || status=1; \
-	$(MAKE) test-race && exit $$status
+	$(MAKE) --keep-going test-race test-ports && exit $$status
 
 # With the tags in GOFLAGS, the second go vet reuses what the first has found out about the dependencies.
 .PHONY: lint
@@ -142,6 +144,21 @@ test-waiting: tested-binary
 # One suite, with its long tests; see test/README.md.
 test-%: ## the folder test/% or test/*/%, such as test-kill, test-v3, test-cluster, test-lives or test-browser
 	@$(LONG) $(patsubst %,./%/...,$(or $(wildcard test/$* test/*/$*),$(error there is no suite $*)))
+
+# The build for FreeBSD is never run, so it is not optimized. The build for macOS shares its cache with test-packages.
+PORTS = $(CURDIR)/bin/ports
+.PHONY: compile-ports test-ports
+compile-ports:
+	go build -ldflags=-w -tags portable -o '$(PORTS)/portable' .
+	GOARCH=arm64 go build -ldflags=-w -o '$(PORTS)/linux-arm64' .
+	GOOS=freebsd GOARCH=amd64 go build -gcflags='all=-N -l -dwarf=false' -ldflags=-w -o '$(PORTS)/freebsd-amd64' .
+	GOOS=darwin GOARCH=arm64 go build -ldflags=-w -o '$(PORTS)/darwin-arm64' .
+	GOOS=darwin GOARCH=arm64 go list -test -export ./... >/dev/null
+test-ports: tested-binary compile-ports ## links for macOS and FreeBSD, runs their code on Linux, and runs arm64 under QEMU
+	@PANDO_TEST_PORTS='$(PORTS)' $(LONG) ./test/program/ports
+	@PANDO_TEST_BINARY='$(PORTS)/portable' $(LONG) -p $(JOBS) -run '^Test(Conformance|CORS|Misc|Kill)$$|Lock' \
+		./test/conformance ./test/conformance/misc ./test/data/kill ./ctl
+	@$(TEST) -tags portable ./internal/host/netaddr
 
 .PHONY: test-faults
 test-faults: ## ten minutes (PANDO_TEST_CLUSTER_TIME) of kills, pauses, partitions, bad disks and wrong clocks under clients of v2, and ten under those of both APIs

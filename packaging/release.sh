@@ -1,5 +1,5 @@
 #!/bin/bash
-# usage: release.sh DIRECTORY VERSION COMMIT DATE ARCHITECTURE ...
+# usage: release.sh DIRECTORY VERSION COMMIT DATE SYSTEM/ARCHITECTURE ...
 # Makes all files of a release, for `make release`. DATE is the commit's, in seconds: it is in the packages instead of today's, so
 # that the same commit gives the same bytes.
 set -euo pipefail
@@ -25,15 +25,18 @@ make --no-print-directory build OUT="$work/pando" COMMIT="$commit"
 packaging/common.sh "$common" "$work/pando" "$version"
 
 rm -f "$out"/pando[_-]* "$out/SHA256SUMS"
-for ARCH in "$@"; do
-	export ARCH
-	name=pando_${version}_linux_$ARCH
+for target in "$@"; do
+	system=${target%/*}
+	export ARCH=${target#*/}
+	name=pando_${version}_${system}_$ARCH
 	files=$work/$name
 	cp -r "$common" "$files"
-	GOARCH=$ARCH make --no-print-directory build OUT="$files/pando" COMMIT="$commit"
+	[ "$system" = linux ] || rm "$files/pando.service" "$files/default"
+	GOOS=$system GOARCH=$ARCH make --no-print-directory build OUT="$files/pando" COMMIT="$commit"
 	go run ./packaging/inventory "$files/pando" "$version" "$out/$name.cdx.json" "$files/copyright"
 	tar --create --format=gnu --sort=name --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX --mtime="@$SOURCE_DATE_EPOCH" \
 		--directory "$work" "$name" | gzip --no-name --best >"$out/$name.tar.gz"
+	[ "$system" = linux ] || continue
 
 	# A service that was installed by hand has its program in /usr/local; a package's is elsewhere.
 	sed -i 's|/usr/local/bin/pando|/usr/bin/pando|' "$files/pando.service"

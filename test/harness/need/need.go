@@ -51,7 +51,7 @@ var packages = map[string]string{
 	"ctr": "containerd", "bridge": "containernetworking-plugins", "promtool": "prometheus",
 	"ip": "iproute2", "node": "nodejs", "mkfs.ext4": "e2fsprogs", "mkfs.xfs": "xfsprogs", "mkfs.btrfs": "btrfs-progs",
 	"nft": "nftables", "systemd-nspawn": "systemd-container", "pgrep": "procps",
-	"vde_switch": "vde-switch", "wirefilter": "vde-wirefilter",
+	"vde_switch": "vde-switch", "wirefilter": "vde-wirefilter", "qemu-aarch64": "qemu-user",
 }
 
 // Program is what the machine lacks if one of the programs is not in PATH, or at the path that is given.

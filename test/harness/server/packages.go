@@ -56,7 +56,7 @@ var ownPackage = sync.OnceValues(func() (string, error) {
 // there. The file is synced before it gets that name.
 const packagePrelude = `exec 9>package.lock; flock 9
 release() {
-	make -C "$1" release ARCHS=` + runtime.GOARCH + ` DIST="$PWD/dist" ALLOW_OLD_GO=yes
+	make -C "$1" release ARCHS=` + runtime.GOARCH + ` MAC_ARCHS= DIST="$PWD/dist" ALLOW_OLD_GO=yes
 	sync dist/*.deb; mv dist/*.deb pando.deb; rm -r dist
 }
 `

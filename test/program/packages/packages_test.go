@@ -5,6 +5,7 @@ package packages
 import (
 	"bytes"
 	"crypto/sha256"
+	"debug/macho"
 	"encoding/json"
 	"fmt"
 	"io/fs"
@@ -25,11 +26,11 @@ import (
 
 const root = "../../.."
 
-// release runs `make release` for this machine into a new folder.
+// release runs `make release` for this machine and for a Mac, into a new folder.
 func release(t *testing.T, umask string) string {
 	t.Helper()
 	dir := t.TempDir()
-	cmd := exec.Command("sh", "-c", "umask "+umask+` && exec make -C "$1" release ARCHS="$2" DIST="$3" ALLOW_OLD_GO=yes`,
+	cmd := exec.Command("sh", "-c", "umask "+umask+` && exec make -C "$1" release ARCHS="$2" MAC_ARCHS=arm64 DIST="$3" ALLOW_OLD_GO=yes`,
 		"sh", root, runtime.GOARCH, dir)
 	cmd.Env = environ.ForDownloads()
 	must.Output(t, cmd)
@@ -64,7 +65,7 @@ func files(t *testing.T, dir string) (all []string) {
 func TestRelease(t *testing.T) {
 	need.Test(t, need.Program("dpkg-deb"))
 	first, second := release(t, "022"), release(t, "077")
-	for _, kind := range []string{"*.tar.gz", "*.deb", "*.rpm", "*.cdx.json", "SHA256SUMS"} {
+	for _, kind := range []string{"*linux*.tar.gz", "*.deb", "*.rpm", "*linux*.cdx.json", "SHA256SUMS"} {
 		a, errA := os.ReadFile(one(t, first, kind))
 		b, errB := os.ReadFile(one(t, second, kind))
 		if errA != nil || errB != nil || !bytes.Equal(a, b) {
@@ -73,7 +74,16 @@ func TestRelease(t *testing.T) {
 	}
 	must.Run(t, "sh", "-c", `cd "$1" && sha256sum --check --strict SHA256SUMS`, "sh", first)
 	t.Run("deb", func(t *testing.T) { checkDebian(t, one(t, first, "*.deb")) })
-	t.Run("archive", func(t *testing.T) { checkArchive(t, one(t, first, "*.tar.gz"), one(t, first, "*.cdx.json")) })
+	t.Run("archive", func(t *testing.T) {
+		checkArchive(t, one(t, first, "*linux*.tar.gz"), one(t, first, "*linux*.cdx.json"))
+	})
+	t.Run("macOS", func(t *testing.T) {
+		program := checkArchive(t, one(t, first, "*darwin_arm64.tar.gz"), one(t, first, "*darwin_arm64.cdx.json"))
+		file, err := macho.NewFile(bytes.NewReader(program))
+		if err != nil || file.Cpu != macho.CpuArm64 {
+			t.Errorf("the program is not for Apple's processors: %v", err)
+		}
+	})
 }
 
 // checkDebian: the package has what it says, and its unit starts the program that it brings.
@@ -113,8 +123,8 @@ func checkDebian(t *testing.T, deb string) {
 	}
 }
 
-// checkArchive: the program in the archive is the one that the list of modules is about.
-func checkArchive(t *testing.T, archive, list string) {
+// checkArchive: the program in the archive is the one that the list of modules is about. It returns the program.
+func checkArchive(t *testing.T, archive, list string) []byte {
 	dir := t.TempDir()
 	must.Run(t, "tar", "--extract", "--file", archive, "--directory", dir)
 	one(t, dir, "*/docs/clustering.md")
@@ -147,6 +157,7 @@ func checkArchive(t *testing.T, archive, list string) {
 	if len(bill.Components) < 20 {
 		t.Errorf("only %d modules are listed", len(bill.Components))
 	}
+	return program
 }
 
 // checkManPage: each part of the help has become entries.
