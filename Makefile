@@ -239,7 +239,7 @@ bench-server: ## the binary over sockets: passwords, crowds, expiry
 	go test -run '^$$' -bench . -benchtime 1x -timeout 60m ./test/bench
 bench-cluster: ## leaders killed, restarts and returns: what clients notice, 20 times each
 	go test -tags long -run '^$$' -bench . -benchtime 20x -timeout 60m ./test/cluster/scenario ./test/cluster/repair
-bench-gray: ## bad disks and networks beside etcd 3.4: rewrites their table in docs/performance.md; needs root
+bench-gray: ## bad disks and networks beside etcd 3.4: rewrites their table in docs/reference/performance.md; needs root
 	go test -tags long -count 3 -parallel 4 -timeout 60m ./test/cluster/gray -table $(CURDIR)/test/bench/page/gray.md.tmpl
 	$(MAKE) bench-page
 bench-timing: ## the bounds on time that tests state, one test at a time; needs a quiet machine
@@ -247,7 +247,7 @@ bench-timing: ## the bounds on time that tests state, one test at a time; needs 
 		$(call folders,$(shell grep -l -E 'timing\.(AtMost|Limit)' $(GO_FILES)))
 
 .PHONY: docs
-docs: ## the tables of docs/settings.md and docs/metrics.md, from the code; the chart's copy of the alerts
+docs: ## the tables of docs/reference/settings.md and docs/reference/metrics.md, from the code; the chart's copy of the alerts
 	cp docs/alerts.yml packaging/helm/pando/
 	go test -count=1 -vet=off -p 1 -run TestReferencePage ./config ./metrics ./proxy -rewrite
 

@@ -9,7 +9,7 @@ import (
 	"pando/test/harness/generated"
 )
 
-// TestReferencePage: docs/settings.md says what --help says.
+// TestReferencePage: docs/reference/settings.md says what --help says.
 func TestReferencePage(t *testing.T) {
 	var page strings.Builder
 	oldNames := flag.NewFlagSet("", flag.ContinueOnError)
@@ -37,7 +37,7 @@ func TestReferencePage(t *testing.T) {
 	}
 	page.WriteString("\n### Old names of the same flags without `experimental-`\n\n")
 	page.WriteString("```\n" + namesOnly(oldNames) + "```\n")
-	generated.Section(t, "../docs/settings.md", "All flags", page.String())
+	generated.Section(t, "../docs/reference/settings.md", "All flags", page.String())
 }
 
 // codeWord is a flag, a path, a URL, an assignment or a star.

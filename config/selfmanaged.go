@@ -197,7 +197,7 @@ func (f *flags) enrolledTLS(c *Config) error {
 	for _, name := range []string{"client-cert-auth", "peer-client-cert-auth"} {
 		if f.given(name) && f.value(name) == "false" {
 			f.warn("%s=false has no effect: with --init and --join everybody has to show a certificate. "+
-				"docs/proxy.md has a way for programs that cannot", f.from[name])
+				"docs/reference/proxy.md has a way for programs that cannot", f.from[name])
 		}
 	}
 	t := TLS{

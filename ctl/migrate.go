@@ -124,7 +124,7 @@ func (s *session) printReport(r migrate.Report) {
 		fmt.Fprintln(s.out, "  -", reason)
 	}
 	if len(r.Differences) > 0 {
-		fmt.Fprintln(s.out, "What would behave differently (compatibility.md has the rest):\n  -", strings.Join(r.Differences, "\n  - "))
+		fmt.Fprintln(s.out, "What would behave differently (reference/compatibility.md has the rest):\n  -", strings.Join(r.Differences, "\n  - "))
 	}
 	fmt.Fprintln(s.out, "Next:", r.Next)
 }

@@ -20,7 +20,7 @@ func clusterStatus(ctx context.Context, s *session, _ []string) error {
 	if err != nil {
 		unknown := overview.Cluster{Members: []overview.Member{}}
 		unknown.Problems = []overview.Problem{{
-			Text: "The cluster cannot be asked", Help: withoutPasswords(s.describe(err)), Page: "troubleshooting.md",
+			Text: "The cluster cannot be asked", Help: withoutPasswords(s.describe(err)), Page: "reference/troubleshooting.md",
 		}}
 		return cmp.Or(err, s.show(unknown, func() {}))
 	}

@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. They expect the members of one cluster to be scraped under job "pando".
-# troubleshooting.md has a section for each alert.
+# reference/troubleshooting.md has a section for each alert.
 groups:
   - name: pando
     rules:

@@ -4,8 +4,8 @@ info:
   version: "2"
   description: |
     Keys, raw values, transactions, members and health in Pando's v2 API. Every member serves this
-    file at `/openapi.yaml`. The pages reference/api.md and reference/additions.md of the manual
-    have the details.
+    file at `/openapi.yaml`. The page reference/api.md of the manual
+    has the details.
 
     Give a key without its leading slash, as in `app/db/host`. A client may send the other slashes
     as `%2F`. Later releases may add fields to a response.

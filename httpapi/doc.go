@@ -43,7 +43,7 @@
 //
 // # Promises
 //
-//   - The answers are those of etcd 2.3.8 to the byte. docs/compatibility.md lists the exceptions with
+//   - The answers are those of etcd 2.3.8 to the byte. docs/reference/compatibility.md lists the exceptions with
 //     their reasons.
 //   - A connection takes bounded memory, whatever its client sends or does not read: a short head and a few
 //     chunks. Long heads and long bodies share headBudget and bodyBudget.

@@ -82,7 +82,7 @@ func (v *validator) command(method string, now time.Time) store.Command {
 }
 
 // expiration is when the ttl has passed, in nanoseconds since 1970. A ttl that leads beyond what an int64 holds, the year
-// 2262, is refused; the reference wraps around (docs/compatibility.md).
+// 2262, is refused; the reference wraps around (docs/reference/compatibility.md).
 func (v *validator) expiration(now time.Time) (unixNano int64, given bool) {
 	s, _ := v.params.get(paramTTL)
 	if s == "" {

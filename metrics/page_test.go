@@ -21,7 +21,7 @@ import (
 	"pando/test/harness/generated"
 )
 
-// TestReferencePage: docs/metrics.md has each family that a member can serve.
+// TestReferencePage: docs/reference/metrics.md has each family that a member can serve.
 func TestReferencePage(t *testing.T) {
 	families := everyFamily(t)
 	explain(t, families)
@@ -35,8 +35,8 @@ func TestReferencePage(t *testing.T) {
 			etcd = append(etcd, f)
 		}
 	}
-	generated.Section(t, "../docs/metrics.md", "Pando's own metrics", generated.Metrics(own))
-	generated.Section(t, "../docs/metrics.md", "Metrics with etcd's names", generated.MetricList(etcd))
+	generated.Section(t, "../docs/reference/metrics.md", "Pando's own metrics", generated.Metrics(own))
+	generated.Section(t, "../docs/reference/metrics.md", "Metrics with etcd's names", generated.MetricList(etcd))
 }
 
 // everyFamily is a scrape in which every family has a sample.

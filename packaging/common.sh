@@ -14,5 +14,5 @@ done
 cp -r --no-preserve=mode README.md CHANGELOG.md SECURITY.md docs docs/pando.service packaging/default "$out"
 rm "$out"/docs/*.go
 # The manual links to the Go examples. Links to the pages for contributors become plain text.
-cp --parents --no-preserve=mode client/example_test.go server/example_test.go "$out"
+cp --parents --no-preserve=mode client/example*_test.go server/example_test.go "$out"
 find "$out" -name '*.md' -exec sed -i -E 's#\[([^][]*)\]\((\.\./)*(test/|CONTRIBUTING)[^)]*\)#\1#g' {} +

@@ -13,7 +13,7 @@ import (
 	"pando/test/harness/generated"
 )
 
-// TestReferencePage: docs/metrics.md has what a proxy serves.
+// TestReferencePage: docs/reference/metrics.md has what a proxy serves.
 func TestReferencePage(t *testing.T) {
 	m, r := newMetrics(), httptest.NewRequest(http.MethodGet, "/", nil)
 	m.come(r)
@@ -26,5 +26,5 @@ func TestReferencePage(t *testing.T) {
 	all = slices.DeleteFunc(all, func(f *dto.MetricFamily) bool {
 		return strings.HasPrefix(f.GetName(), "go_") || strings.HasPrefix(f.GetName(), "process_")
 	})
-	generated.Section(t, "../docs/metrics.md", "A proxy's metrics", generated.Metrics(all))
+	generated.Section(t, "../docs/reference/metrics.md", "A proxy's metrics", generated.Metrics(all))
 }

@@ -1,6 +1,6 @@
 package raft
 
-// The invariant of guarantees 5 and 6 in docs/guarantees.md: a member catches up before it is ready.
+// The invariant of guarantees 5 and 6 in docs/reference/guarantees.md: a member catches up before it is ready.
 
 // readiness is what the checker knows about the start of a member.
 type readiness struct {

@@ -49,7 +49,7 @@
 // Members of different versions apply the same log, so the same commands have to give the same indexes,
 // events and failures in every version. Apply therefore does what etcd 2.3.8 does, accidents included.
 // Where Pando differs on purpose, it differs in package httpapi or in how watches are delivered, and
-// docs/compatibility.md says so.
+// docs/reference/compatibility.md says so.
 package store
 
 // The parts of the tree.

@@ -77,6 +77,12 @@ var manualTemplate = template.Must(template.New("").Parse(`<!doctype html>
 // the repository. With a query, the page lists the sections that match it instead.
 func manual(w http.ResponseWriter, name, query string) {
 	name = cmp.Or(name, "README.md")
+	if place, moved := movedPages[name]; moved {
+		// The address is relative, because a reverse proxy may serve the manual below a prefix.
+		w.Header().Set("Location", strings.Repeat("../", strings.Count(name, "/"))+place)
+		w.WriteHeader(http.StatusFound)
+		return
+	}
 	text, err := docs.Files.ReadFile(name)
 	if err != nil {
 		http.Error(w, "The manual in this server has no "+name+".", http.StatusNotFound)

@@ -32,7 +32,7 @@ const markHeader, urlsHeader = "X-Pando-Founding", "X-PeerURLs"
 var errFounding = &refusal{
 	status: http.StatusPreconditionFailed,
 	body: "this cluster was founded twice: the two members have the same cluster ID but different data, and ignore each other. " +
-		"Members that lost their disks have begun anew, and the earlier keys are on those that did not (docs/troubleshooting.md)",
+		"Members that lost their disks have begun anew, and the earlier keys are on those that did not (docs/reference/troubleshooting.md)",
 }
 
 // Announce replaces Config.PeerURLs in later requests.

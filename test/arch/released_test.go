@@ -184,5 +184,5 @@ func routes(t *testing.T) (lines []string) {
 
 // metricNames lists each metric with its type and labels. Another test keeps the page equal to the code.
 func metricNames(t *testing.T) []string {
-	return generated.MetricsOf(contentOf(t, "../../docs/metrics.md"))
+	return generated.MetricsOf(contentOf(t, "../../docs/reference/metrics.md"))
 }

@@ -32,7 +32,7 @@ type ward struct {
 	writes  int
 }
 
-// client is a row of the table in docs/clients.md.
+// client is a row of the table in docs/reference/clients.md.
 type client struct {
 	name  string
 	tries int  // more than one if it chooses a member by chance

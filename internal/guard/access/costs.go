@@ -48,7 +48,7 @@ const (
 	Rewrite
 )
 
-// limits are those of one member. docs/limits.md shows them.
+// limits are those of one member. docs/reference/limits.md shows them.
 var limits = [...]turns.Limit{
 	Search:   {Places: 2, Waiting: 64},
 	Report:   {Places: 2, Waiting: 256},

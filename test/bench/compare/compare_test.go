@@ -68,7 +68,7 @@ func TestCompare(t *testing.T) {
 			}
 		}
 	}
-	page := read(t, filepath.Join(o.out, "performance.md"))
+	page := read(t, filepath.Join(o.out, "reference", "performance.md"))
 	dev := read(t, filepath.Join(o.out, "dev", "benchmarks.md"))
 	_, table, _ := strings.Cut(dev, "## Targets")
 	table, _, _ = strings.Cut(table, "## Beside the machine")
@@ -93,7 +93,7 @@ func TestCompare(t *testing.T) {
 // checkPlots: what the page shows is there, and is XML.
 func checkPlots(t *testing.T, out, page string) {
 	t.Helper()
-	links := strings.Split(page, "](benchmarks/")[1:]
+	links := strings.Split(page, "](../benchmarks/")[1:]
 	if len(links) < 12 {
 		t.Errorf("%d links", len(links))
 	}
@@ -122,7 +122,7 @@ func checkPortions(t *testing.T, o options, page string) {
 	if err := run(t.Context(), again); err != nil {
 		t.Fatal(err)
 	}
-	if got := read(t, filepath.Join(o.out, "performance.md")); got != page {
+	if got := read(t, filepath.Join(o.out, "reference", "performance.md")); got != page {
 		t.Errorf("written again it is\n%s\nand was\n%s", got, page)
 	}
 	again.render, again.only, again.form.Rounds = false, "get", 2
@@ -138,7 +138,7 @@ func checkPortions(t *testing.T, o options, page string) {
 	}
 }
 
-// TestPage: docs/performance.md and its plots are what the command makes of docs/benchmarks/results.json.
+// TestPage: docs/reference/performance.md and its plots are what the command makes of docs/benchmarks/results.json.
 func TestPage(t *testing.T) {
 	const docs = "../../../docs"
 	o := options{out: t.TempDir(), render: true}
@@ -169,7 +169,7 @@ func TestPage(t *testing.T) {
 	if err != nil || len(there) != len(made) {
 		t.Errorf("%d files instead of %d: %v", len(there), len(made), err)
 	}
-	for _, file := range append(made, filepath.Join(o.out, "performance.md"), filepath.Join(o.out, "dev", "benchmarks.md")) {
+	for _, file := range append(made, filepath.Join(o.out, "reference", "performance.md"), filepath.Join(o.out, "dev", "benchmarks.md")) {
 		name, err := filepath.Rel(o.out, file)
 		if err != nil {
 			t.Fatal(err)
@@ -195,7 +195,7 @@ func TestRefused(t *testing.T) {
 			t.Errorf("%s: no error", name)
 		}
 	}
-	if _, err := os.Stat(filepath.Join(good.out, "performance.md")); err == nil {
+	if _, err := os.Stat(filepath.Join(good.out, "reference", "performance.md")); err == nil {
 		t.Error("there is a page")
 	}
 }

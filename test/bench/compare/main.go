@@ -1,5 +1,5 @@
 // Command compare measures Pando beside etcd 3.4, the last release and further binaries. It writes
-// docs/performance.md, the table in the README, and docs/dev/benchmarks.md, which says how
+// docs/reference/performance.md, the table in the README, and docs/dev/benchmarks.md, which says how
 // `make bench` runs it.
 package main
 
@@ -47,7 +47,7 @@ func main() {
 	flag.StringVar(&o.etcd, "etcd", "etcd", "the etcd to compare with; empty for none")
 	flag.StringVar(&o.release, "release", fromHistory, "the `binary` of the last release; empty for none")
 	flag.StringVar(&o.readme, "readme", "", "the `file` whose table of figures is rewritten, too")
-	flag.StringVar(&o.out, "out", "docs", "the `directory` of performance.md, whose plots and figures are in benchmarks/ below it")
+	flag.StringVar(&o.out, "out", "docs", "the `directory` of reference/performance.md, whose plots and figures are in benchmarks/ below it")
 	flag.StringVar(&o.dir, "dir", os.TempDir(), "the `directory` for the servers' data; not in memory")
 	flag.StringVar(&o.only, "only", "", "the `measures` to take, separated by commas: "+strings.Join(measure.Names(), ", "))
 	flag.BoolVar(&o.quick, "quick", false, "little of everything")

@@ -1,4 +1,4 @@
-// Package measure takes the figures of docs/performance.md: it starts servers as processes, with their defaults and their data
+// Package measure takes the figures of docs/reference/performance.md: it starts servers as processes, with their defaults and their data
 // on a disk, lets `pando bench` load them, and reads what that and /proc say. The subjects of a measure have their turns
 // alternately, in as many rounds as the form says, so that what else the machine does falls on all of them.
 //

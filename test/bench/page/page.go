@@ -1,4 +1,4 @@
-// Package page writes docs/performance.md, docs/dev/benchmarks.md and their plots from a record and
+// Package page writes docs/reference/performance.md, docs/dev/benchmarks.md and their plots from a record and
 // nothing else: the same record makes the same pages.
 package page
 
@@ -50,10 +50,7 @@ func Write(r *record.Record, dir string, measures []string) error {
 	}
 	v := newView(r)
 	v.Measures = strings.Join(measures, ", ")
-	err := os.MkdirAll(filepath.Join(dir, "dev"), 0o755)
-	if err != nil {
-		return err
-	}
+	var err error
 	if v.drawn, err = v.plots(filepath.Join(dir, "benchmarks")); err != nil {
 		return err
 	}
@@ -61,9 +58,12 @@ func Write(r *record.Record, dir string, measures []string) error {
 	if err != nil {
 		return err
 	}
-	for _, name := range []string{"performance.md", "dev/benchmarks.md"} {
+	for _, name := range []string{"reference/performance.md", "dev/benchmarks.md"} {
 		var b bytes.Buffer
 		if err := pages.ExecuteTemplate(&b, filepath.Base(name)+".tmpl", v); err != nil {
+			return err
+		}
+		if err := os.MkdirAll(filepath.Join(dir, filepath.Dir(name)), 0o755); err != nil {
 			return err
 		}
 		if err := os.WriteFile(filepath.Join(dir, name), b.Bytes(), 0o644); err != nil {
@@ -107,7 +107,7 @@ func (v *view) Plot(name, alternative string) string {
 	if !v.drawn[name] {
 		return ""
 	}
-	return fmt.Sprintf("![%s](benchmarks/%s.svg)\n", alternative, name)
+	return fmt.Sprintf("![%s](../benchmarks/%s.svg)\n", alternative, name)
 }
 
 // Latencies are the plots of latency, for the page in dev/.
@@ -117,7 +117,7 @@ func (v *view) Latencies() string {
 		b.WriteString(v.Plot("latency-"+l.measure, "Latency percentiles: "+l.name))
 	}
 	b.WriteString(v.Plot("fill", "Latency of PUT over time while a server is filled"))
-	return strings.ReplaceAll(b.String(), "](", "](../")
+	return b.String()
 }
 
 // Machine is what the figures were taken on, in one line.

@@ -103,7 +103,7 @@ func TestQuick(t *testing.T) {
 		if err := Write(r, dir, nil); err != nil {
 			t.Fatal(err)
 		}
-		text, err := os.ReadFile(filepath.Join(dir, "performance.md"))
+		text, err := os.ReadFile(filepath.Join(dir, "reference", "performance.md"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -130,7 +130,7 @@ func TestFailures(t *testing.T) {
 	if err := Write(r, dir, nil); err != nil {
 		t.Fatal(err)
 	}
-	text, err := os.ReadFile(filepath.Join(dir, "performance.md"))
+	text, err := os.ReadFile(filepath.Join(dir, "reference", "performance.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -79,7 +79,7 @@ var requirements = []requirement{
 	atMost(row{"CPU of a PUT: {n} watchers on other keys versus no watchers", "crowd", "crowd-put-ratio"}, 1.3, 0),
 }
 
-// Requirements is the table of what has to hold. It has the ratios; performance.md has the figures.
+// Requirements is the table of what has to hold. It has the ratios; reference/performance.md has the figures.
 func (v *view) Requirements() string { return v.targets(requirements) }
 
 func (v *view) targets(rows []requirement) string {

@@ -1,5 +1,5 @@
 // Package kubernetes runs a real control plane on Pando. kubeadm writes the certificates and the
-// static pods, with the patch of docs/kubernetes.md, and adds and removes members. The test takes
+// static pods, with the patch of docs/reference/kubernetes.md, and adds and removes members. The test takes
 // the kubelet's part: it starts what the pods say and asks their probes.
 //
 // The nodes are directories that kubeadm takes as its root, and addresses on the loopback interface

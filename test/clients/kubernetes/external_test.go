@@ -15,10 +15,10 @@ import (
 // TestExternalCluster gives kubeadm a cluster of --init and --join, as the manual says.
 func TestExternalCluster(t *testing.T) {
 	members, n := managed.Start(t, 3), newNode(t, 1)
-	_, section, _ := strings.Cut(string(must.Read(t, "../../../docs/kubernetes.md")), "## An external cluster\n")
+	_, section, _ := strings.Cut(string(must.Read(t, "../../../docs/reference/kubernetes.md")), "## An external cluster\n")
 	found := regexp.MustCompile("(?s)\npando (cert .*?) --out (\\S+).*?```yaml\n(.*?)```").FindStringSubmatch(section)
 	if found == nil {
-		t.Fatal("docs/kubernetes.md has no external cluster")
+		t.Fatal("docs/reference/kubernetes.md has no external cluster")
 	}
 	members[0].Pando(t, append(strings.Fields(found[1]), "--out", n.path(found[2]))...)
 	external := found[3]

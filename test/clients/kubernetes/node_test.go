@@ -44,11 +44,11 @@ func newNode(t *testing.T, i int) *node {
 	must.Succeed(t, os.MkdirAll(n.path("/usr/bin"), 0o755))
 	must.Succeed(t, os.Symlink(server.Build(t), n.path("/usr/bin/pando")))
 
-	manual, err := os.ReadFile("../../../docs/kubernetes.md")
+	manual, err := os.ReadFile("../../../docs/reference/kubernetes.md")
 	must.Succeed(t, err)
 	patch := regexp.MustCompile("(?s)```yaml\n# (/etc/kubernetes/patches/\\S+)\n(.*?)```").FindSubmatch(manual)
 	if patch == nil {
-		t.Fatal("docs/kubernetes.md has no patch")
+		t.Fatal("docs/reference/kubernetes.md has no patch")
 	}
 	n.write(string(patch[1]), patch[2])
 	return n

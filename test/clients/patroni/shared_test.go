@@ -11,7 +11,7 @@ import (
 	"pando/test/harness/server"
 )
 
-// TestPatroniShared moves a database from etcd: to etcd3: while it runs, a member at a time, by the steps of docs/sharing.md. In between,
+// TestPatroniShared moves a database from etcd: to etcd3: while it runs, a member at a time, by the steps of docs/reference/sharing.md. In between,
 // its members use different APIs, and take the leader's key from each other.
 func TestPatroniShared(t *testing.T) {
 	t.Parallel()

@@ -1,3 +1,3 @@
-// Package proxies has no code of its own. Its tests run the configurations of docs/proxy.md with
+// Package proxies has no code of its own. Its tests run the configurations of docs/reference/proxy.md with
 // nginx, HAProxy and Caddy, in a network of their own that has the addresses of that page.
 package proxies

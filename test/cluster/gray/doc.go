@@ -2,6 +2,6 @@
 // work nor fail outright. Each member has a host of its own, and clients always reach it.
 //
 // Pando has to get through every scenario. etcd runs only in `make bench-gray`, which puts the times
-// of both into docs/performance.md. Neither those times nor etcd's failures are part of a verdict.
+// of both into docs/reference/performance.md. Neither those times nor etcd's failures are part of a verdict.
 // The tests have the build tag long.
 package gray

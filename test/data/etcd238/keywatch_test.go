@@ -101,7 +101,7 @@ func (w *twoWatches) same(t *testing.T, ended bool) {
 
 var removal = regexp.MustCompile(`\{"action":"(?:delete|expire)","node":\{"key":"([^"]*)"`)
 
-// documented says whether docs/compatibility.md has what the two differ in: recursive replays find events of the node itself, and
+// documented says whether docs/reference/compatibility.md has what the two differ in: recursive replays find events of the node itself, and
 // replays do not find the removal of a directory whose name merely begins the same.
 func (w *twoWatches) documented(pando, etcd string) bool {
 	if !w.past {

@@ -8,7 +8,7 @@
 //   - a refused start changes nothing on disk;
 //   - a running server says what is wrong and goes on when it no longer is.
 //
-// docs/troubleshooting.md tells operators what they see in each case. Some tests need root (a file system of their own,
+// docs/reference/troubleshooting.md tells operators what they see in each case. Some tests need root (a file system of their own,
 // another user); without it they are skipped, except on CI, see package need.
 package fault
 

@@ -16,7 +16,7 @@ const BinaryEnv = "PANDO_TEST_CLUSTER_BINARY"
 type Kind int
 
 const (
-	Pando Kind = iota // with the rules of docs/compatibility.md
+	Pando Kind = iota // with the rules of docs/reference/compatibility.md
 	Etcd2             // etcd 2.3
 	Etcd3             // etcd 3.x with --enable-v2
 )

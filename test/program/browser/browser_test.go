@@ -171,7 +171,7 @@ func TestModes(t *testing.T) {
 	}
 }
 
-// BenchmarkFirstView is the figure in docs/performance.md. Where others use the machine, the fastest says most.
+// BenchmarkFirstView is the figure in docs/reference/performance.md. Where others use the machine, the fastest says most.
 func BenchmarkFirstView(b *testing.B) {
 	for _, view := range []struct {
 		keys   int

@@ -41,7 +41,7 @@ journey({ colorScheme: 'dark', viewport: { width: 1100, height: 880 } }, async (
   await page.route('**/cluster.json', (route) => route.abort());
   const away = page.getByRole('alert').getByRole('listitem').filter({ hasText: 'This member does not answer.' });
   const link = await away.getByRole('link', { name: 'What to do' }).getAttribute('href') ?? '';
-  assert.match(link, /^http:.*\/ui\/manual\/troubleshooting.md$/);
+  assert.match(link, /^http:.*\/ui\/manual\/reference\/troubleshooting.md$/);
   assert.equal(await page.getByText('healthy').count(), 0);
   assert.ok(!link.startsWith(url));
   await page.unroute('**/cluster.json');

@@ -14,7 +14,7 @@ func TestEachAlertHasASection(t *testing.T) {
 		return found
 	}
 	alerts := names("docs/alerts.yml", `- alert: (\w+)`)
-	sections := names("docs/troubleshooting.md", `(?m)^### (Pando\w+)$`)
+	sections := names("docs/reference/troubleshooting.md", `(?m)^### (Pando\w+)$`)
 	if len(alerts) == 0 || !slices.Equal(alerts, sections) {
 		t.Errorf("the alerts are\n%v\nbut troubleshooting.md explains\n%v", alerts, sections)
 	}

@@ -12,7 +12,7 @@ import (
 	"pando/test/harness/need"
 )
 
-// TestCertificates runs the commands by which docs/security.md makes certificates, and looks at what comes out.
+// TestCertificates runs the commands by which docs/reference/tls.md makes certificates, and looks at what comes out.
 func TestCertificates(t *testing.T) {
 	need.Test(t, need.Program("openssl"))
 	dir := t.TempDir()

@@ -17,7 +17,7 @@ import (
 	"pando/test/harness/server"
 )
 
-// host is one of the machines of docs/static-cluster.md, with its service pando, its /var/lib and its /etc/default.
+// host is one of the machines of docs/reference/static-cluster.md, with its service pando, its /var/lib and its /etc/default.
 type host struct {
 	t    *testing.T
 	name string
@@ -203,7 +203,7 @@ func (s *session) compare(name, command, got, want string) {
 	}
 }
 
-// TestClustering follows docs/static-cluster.md from the beginning to the end. That cluster then
+// TestClustering follows docs/reference/static-cluster.md from the beginning to the end. That cluster then
 // gets the upgrade of docs/install.md, and loses most members as in docs/clustering.md.
 func TestClustering(t *testing.T) {
 	need.Long(t)

@@ -212,13 +212,13 @@ func due(t *testing.T, s *server.Server, moment time.Time) []string {
 	return keys
 }
 
-// TestHeadlineFigures: the README's figures are those of docs/performance.md, which `make bench` writes.
+// TestHeadlineFigures: the README's figures are those of docs/reference/performance.md, which `make bench` writes.
 func TestHeadlineFigures(t *testing.T) {
 	readme, err := os.ReadFile(filepath.Join(root, "README.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	measured, err := os.ReadFile(filepath.Join(root, "docs", "performance.md"))
+	measured, err := os.ReadFile(filepath.Join(root, "docs", "reference", "performance.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -228,7 +228,7 @@ func TestHeadlineFigures(t *testing.T) {
 	}
 	for _, f := range figures {
 		if !strings.Contains(string(measured), "| "+f[1]) {
-			t.Errorf("README.md says %s, which docs/performance.md does not", f[1])
+			t.Errorf("README.md says %s, which docs/reference/performance.md does not", f[1])
 		}
 	}
 }

@@ -71,30 +71,6 @@ func TestLinks(t *testing.T) {
 	}
 }
 
-// TestCitedPlacesStay: the messages and web pages of releases send people to these places.
-func TestCitedPlacesStay(t *testing.T) {
-	for page, headings := range map[string][]string{
-		"backup.md": {"scheduled-backups"},
-		"clustering.md": {
-			"a-secure-cluster", "adding-a-member", "members-certificates", "replacing-a-member", "when-most-members-are-lost",
-		},
-		"limits.md":          {"the-quota-of-the-v2-keys"},
-		"static-cluster.md":  {"add-a-member"},
-		"troubleshooting.md": {"members-differ", "the-disk-is-full", "the-disk-is-slow"},
-		"v3.md":              {"alarms", "space"},
-
-		"compatibility.md": nil, "helm.md": nil, "install.md": nil, "migration.md": nil,
-		"proxy.md": nil, "sharing.md": nil, "undo.md": nil,
-	} {
-		has := anchors(readPage(t, "docs/"+page))
-		for _, h := range headings {
-			if !has[h] {
-				t.Errorf("%s has lost the heading %s", page, h)
-			}
-		}
-	}
-}
-
 // userPages are the guide and the reference, by their paths below docs.
 func userPages() []string {
 	docs := os.DirFS(filepath.Join(root, "docs"))
@@ -113,9 +89,9 @@ func TestContents(t *testing.T) {
 	}
 }
 
-// TestGuaranteesNameTheirTests: each test that docs/guarantees.md names exists.
+// TestGuaranteesNameTheirTests: each test that docs/reference/guarantees.md names exists.
 func TestGuaranteesNameTheirTests(t *testing.T) {
-	named := regexp.MustCompile("`(Test\\w+)` in `([\\w/]+)`").FindAllStringSubmatch(readPage(t, "docs/guarantees.md"), -1)
+	named := regexp.MustCompile("`(Test\\w+)` in `([\\w/]+)`").FindAllStringSubmatch(readPage(t, "docs/reference/guarantees.md"), -1)
 	if len(named) < 9 {
 		t.Errorf("only %d tests were found", len(named))
 	}

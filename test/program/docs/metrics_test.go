@@ -174,9 +174,9 @@ func TestDashboardAndAlerts(t *testing.T) {
 var afterFirstUse = regexp.MustCompile(`^etcd_(network_(active_|disconnected_|snapshot_|peer_\w+_(failures|bytes)_)|` +
 	`server_(healthcheck|learner_promote_failures))`)
 
-// checkTable: the tables in docs/metrics.md have what is served, and nothing else.
+// checkTable: the tables in docs/reference/metrics.md have what is served, and nothing else.
 func checkTable(t *testing.T, served families) {
-	section, _, _ := strings.Cut(readPage(t, "docs/metrics.md"), "\n## A proxy's metrics\n")
+	section, _, _ := strings.Cut(readPage(t, "docs/reference/metrics.md"), "\n## A proxy's metrics\n")
 	documented := map[string]bool{}
 	for _, line := range generated.MetricsOf(section) {
 		documented[strings.Fields(line)[0]] = true

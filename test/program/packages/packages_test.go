@@ -127,7 +127,7 @@ func checkDebian(t *testing.T, deb string) {
 func checkArchive(t *testing.T, archive, list string) []byte {
 	dir := t.TempDir()
 	must.Run(t, "tar", "--extract", "--file", archive, "--directory", dir)
-	one(t, dir, "*/docs/clustering.md")
+	checkLinks(t, filepath.Dir(one(t, dir, "*/docs")))
 	must.Run(t, "bash", "-c", `. "$0" && complete -p pando`, one(t, dir, "*/completions/pando.bash"))
 	checkManPage(t, must.Run(t, "cat", one(t, dir, "*/pando.1")))
 	program, err := os.ReadFile(one(t, dir, "*/pando"))
@@ -158,6 +158,19 @@ func checkArchive(t *testing.T, archive, list string) []byte {
 		t.Errorf("only %d modules are listed", len(bill.Components))
 	}
 	return program
+}
+
+// checkLinks: the packaged manual links only to files that are packaged too.
+func checkLinks(t *testing.T, dir string) {
+	one(t, dir, "docs/clustering.md")
+	link := regexp.MustCompile(`\]\(([\w./-]+)[#)]`)
+	for page := range strings.FieldsSeq(must.Run(t, "find", dir, "-name", "*.md")) {
+		for _, found := range link.FindAllSubmatch(must.Read(t, page), -1) {
+			if _, err := os.Stat(filepath.Join(filepath.Dir(page), string(found[1]))); err != nil {
+				t.Errorf("%s has a dead link: %v", page, err)
+			}
+		}
+	}
 }
 
 // checkManPage: each part of the help has become entries.

@@ -11,7 +11,7 @@ import (
 	"pando/test/harness/server"
 )
 
-// TestMove takes a cluster from http to https between its members, one after the other, as docs/security.md says.
+// TestMove takes a cluster from http to https between its members, one after the other, as docs/reference/tls.md says.
 func TestMove(t *testing.T) {
 	need.Long(t)
 	t.Parallel()

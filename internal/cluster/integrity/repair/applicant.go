@@ -131,7 +131,7 @@ func blanksOf(answers []rules.Status) (blanks []string) {
 func (a *Applicant) report(text string) {
 	if since := time.Since(a.saidAt); since >= time.Minute || text != a.said && since >= time.Second {
 		a.said, a.saidAt = text, time.Now()
-		a.log.Warn(text+" (docs/troubleshooting.md)", zap.String("cause", string(a.Cause)))
+		a.log.Warn(text+" (docs/reference/troubleshooting.md)", zap.String("cause", string(a.Cause)))
 	}
 }
 

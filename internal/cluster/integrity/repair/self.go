@@ -91,7 +91,7 @@ func (s SelfRepair) ReportStalemate(ctx context.Context, interval time.Duration)
 			found = rules.Stalemate(own, survey(ctx, s.Client, urlsOf(own.Members)))
 		}
 		if found != "" && found == last {
-			seldom.Do(func() { s.Log.Error(found + " (docs/troubleshooting.md)") })
+			seldom.Do(func() { s.Log.Error(found + " (docs/reference/troubleshooting.md)") })
 		}
 		last = found
 	}

@@ -33,7 +33,7 @@ func (a answers) refusal(dir string) error {
 		return fmt.Errorf("most members have founded this cluster again, on empty disks or from a "+
 			"backup: %s. %s may have the only copy of the earlier keys, and is kept as it is. If their "+
 			"disks are only not mounted, mount them. Otherwise, to bring the keys back, stop those members, "+
-			"start this one with --force-new-cluster, and add them again (docs/troubleshooting.md)",
+			"start this one with --force-new-cluster, and add them again (docs/reference/troubleshooting.md)",
 			strings.Join(refounded, ", "), dir)
 	case stronger >= 0:
 		return fmt.Errorf("%s has the data of a member that is running at %s: one of the two is a copy, "+

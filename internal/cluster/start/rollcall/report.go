@@ -73,7 +73,7 @@ func (r *report) otherCluster(other peer.Reply, self peer.Identity, dataDir stri
 	if other.Cluster == self.Cluster {
 		what = "another founding of this cluster, with another mark"
 	}
-	return r.warn(fmt.Sprintf("%s answers as a member of %s, and is ignored: its data is not that in %s (docs/troubleshooting.md)",
+	return r.warn(fmt.Sprintf("%s answers as a member of %s, and is ignored: its data is not that in %s (docs/reference/troubleshooting.md)",
 		other.At, what, dataDir))
 }
 

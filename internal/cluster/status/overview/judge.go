@@ -48,7 +48,7 @@ func (c *Cluster) Judge() {
 	}
 	for _, alarm := range c.Raised {
 		c.report("The alarm "+alarm+" is raised",
-			"The v3 API takes no keys until somebody runs etcdctl alarm disarm.", "v3.md#alarms")
+			"The v3 API takes no keys until somebody runs etcdctl alarm disarm.", "reference/v3.md#alarms")
 	}
 	var all []trouble
 	for i := range c.Members {

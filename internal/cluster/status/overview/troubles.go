@@ -38,12 +38,12 @@ func (c *Cluster) outages(m *Member, s Status) []trouble {
 		label: "quarantined", applies: s.Quarantined,
 		text: m.Name + " is quarantined",
 		help: "It " + cmp.Or(m.Differs, "serves no keys, because its data differs") + ".",
-		page: "troubleshooting.md#members-differ",
+		page: "reference/troubleshooting.md#members-differ",
 	}, {
 		label: "data differs", applies: m.Differs != "" && !s.Quarantined,
 		text: "The data of " + m.Name + " differs",
 		help: "It " + m.Differs + ".",
-		page: "troubleshooting.md#members-differ",
+		page: "reference/troubleshooting.md#members-differ",
 	}, {
 		label: "unreachable", applies: m.Name != "" && !m.Connected,
 		text: m.Name + " cannot be reached",
@@ -63,27 +63,27 @@ func shortages(m *Member, s Status) []trouble {
 		label: "disk full", applies: s.DiskFull,
 		text: "The disk of " + m.Name + " is full",
 		help: "This member takes no writes. Free some space, and it continues by itself.",
-		page: "troubleshooting.md#the-disk-is-full",
+		page: "reference/troubleshooting.md#the-disk-is-full",
 	}, {
 		label: "near the v2 quota", applies: v2 > nearlyFull,
 		text: fmt.Sprintf("%s uses %.0f %% of the v2 quota", m.Name, v2),
 		help: "From 87 % on only small directories can grow. Delete keys, or give it more memory.",
-		page: "limits.md#the-quota-of-the-v2-keys",
+		page: "reference/limits.md#the-quota-of-the-v2-keys",
 	}, {
 		label: "no room for v3", applies: s.V3Full,
 		text: m.Name + " has no room for v3 keys",
 		help: "Its disk or the quota of the v3 API is full.",
-		page: "v3.md#space",
+		page: "reference/v3.md#space",
 	}, {
 		label: "near the v3 quota", applies: v3 > nearlyFull && !s.V3Full,
 		text: fmt.Sprintf("%s uses %.0f %% of the v3 quota", m.Name, v3),
 		help: "At 100 % it refuses puts. Delete keys and compact, or raise the quota.",
-		page: "v3.md#space",
+		page: "reference/v3.md#space",
 	}, {
 		label: "disk nearly full", applies: s.DiskFree != nil && *s.DiskFree < littleRoom && !s.DiskFull,
 		text: "The disk of " + m.Name + " is nearly full",
 		help: humanize.IBytes(uint64(orZero(s.DiskFree))) + " are free. Without any, this member takes no writes.",
-		page: "troubleshooting.md#the-disk-is-full",
+		page: "reference/troubleshooting.md#the-disk-is-full",
 	}}
 }
 
@@ -103,7 +103,7 @@ func (c *Cluster) warnings(m *Member, s Status) []trouble {
 		label: "wrong clock", applies: math.Abs(s.ClockAhead) > 1,
 		text: fmt.Sprintf("The clock of %s is %s %s", m.Name, Span(math.Abs(s.ClockAhead)), direction),
 		help: "TTLs go by the cluster's time, which needs most clocks to be right. Run NTP on all members.",
-		page: "reference/messages.md#a-clock-is-wrong",
+		page: "reference/troubleshooting.md#a-clock-is-wrong",
 	}, {
 		label: "old certificate", applies: certificate.Left < certificate.Life/3,
 		text: "The certificate of " + m.Name + " " + end,
@@ -113,12 +113,12 @@ func (c *Cluster) warnings(m *Member, s Status) []trouble {
 		label: "slow", applies: delay > slowWrite,
 		text: m.Name + " is slow",
 		help: fmt.Sprintf("It takes %.0f ms to store a write. Look at its disk, and at the network.", 1000*delay),
-		page: "troubleshooting.md#the-disk-is-slow",
+		page: "reference/troubleshooting.md#the-disk-is-slow",
 	}, {
 		label: "behind", applies: m.Behind > manyEntries,
 		text: fmt.Sprintf("%s is %d entries behind", m.Name, m.Behind),
 		help: "It catches up by itself if its disk and the network let it.",
-		page: "troubleshooting.md#the-disk-is-slow",
+		page: "reference/troubleshooting.md#the-disk-is-slow",
 	}, {
 		label: "backups fail", applies: m.BackupLate && c.Leader != "",
 		text: "The backups of " + m.Name + " fail",
@@ -133,7 +133,7 @@ func (c *Cluster) warnings(m *Member, s Status) []trouble {
 		label: "not started", applies: absent && !m.Replica,
 		text: "A new member has not started",
 		help: "It was added for " + address + ". Start it with --initial-cluster-state existing, or remove it.",
-		page: "static-cluster.md#add-a-member",
+		page: "reference/static-cluster.md#add-a-member",
 	}}
 }
 

@@ -19,9 +19,9 @@ pando/data-dir: {{ .Values.dataDir }}
   {{- $dir := get $old "pando/data-dir" }}
   {{- $replicas := get $old "pando/replicas" | int }}
   {{- if ne $url (get $new "pando/first-peer-url") }}
-    {{- fail (printf "the members know each other by URLs such as %s, so TLS and clusterDomain have to stay as they are. To change them, install another release and restore a backup there (docs/helm.md)" $url) }}
+    {{- fail (printf "the members know each other by URLs such as %s, so TLS and clusterDomain have to stay as they are. To change them, install another release and restore a backup there (docs/reference/helm.md)" $url) }}
   {{- else if ne $dir $.Values.dataDir }}
-    {{- fail (printf "the data is in %s, so dataDir has to stay that. Only a restore changes it (docs/helm.md)" $dir) }}
+    {{- fail (printf "the data is in %s, so dataDir has to stay that. Only a restore changes it (docs/reference/helm.md)" $dir) }}
   {{- else if and $volumes (ne $replicas (int $.Values.replicas)) }}
     {{- fail "both replicas and persistence differ from the running cluster's: change one at a time" }}
   {{- else if $volumes }}

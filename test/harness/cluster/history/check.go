@@ -9,7 +9,7 @@ import (
 // Guarantee is the number of a guarantee.
 type Guarantee int
 
-// The guarantees have the numbers of docs/guarantees.md.
+// The guarantees have the numbers of docs/reference/guarantees.md.
 const (
 	Durable Guarantee = iota + 1
 	AtMostOnce
