@@ -7,8 +7,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-
-	"pando/internal/host/datadir"
 )
 
 // cloneDisk runs a member and its clone until one of them ends. The writers use both, so the model
@@ -133,8 +131,8 @@ func (l *life) awaitMarks(members []*member) {
 	marks := map[string]string{}
 	for _, m := range members {
 		l.await("the mark of "+m.Name, func() error {
-			mark, err := os.ReadFile(datadir.InMember(m.Dir, datadir.Founding))
-			marks[m.Name] = string(mark)
+			mark, err := m.StoredMark()
+			marks[m.Name] = mark
 			return err
 		})
 		if marks[m.Name] != marks[members[0].Name] {

@@ -31,7 +31,7 @@ func startPlain(all ...*machine) {
 // mark waits until the member has stored the mark of its cluster's founding.
 func (m *machine) mark() string {
 	m.t.Helper()
-	return m.Await("cat "+datadir.InMember(m.dir, datadir.Founding), "")
+	return m.Await("grep -v never "+datadir.InMember(m.dir, datadir.Founding), "")
 }
 
 // foundPlain is found with etcd's flags.

@@ -172,7 +172,7 @@ func startBeneath(t *testing.T, c *cluster.Cluster, late int) (disks []disk) {
 	all := c.Members()
 	for _, m := range all {
 		server.Eventually(t, "the mark on the disk", func() error {
-			_, err := os.Stat(m.Dir + "/member/founding")
+			_, err := m.StoredMark()
 			return err
 		})
 	}

@@ -3,12 +3,10 @@
 package scenario
 
 import (
-	"strings"
 	"testing"
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/cluster/sick"
-	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -28,8 +26,9 @@ func TestBlankDirectoryCatchesUpUnderRelease14(t *testing.T) {
 	m.Start()
 	m.AwaitLog("ready to serve")
 	server.Until(t, "its promotion", func() bool { return server.Metric(t, m.Endpoint, "etcd_server_is_learner") == 0 })
-	server.Until(t, "the mark", func() bool {
-		return !strings.Contains(string(must.Read(t, m.Dir+"/member/founding")), "never")
+	server.Eventually(t, "the mark", func() error {
+		_, err := m.StoredMark()
+		return err
 	})
 	c.SameTree()
 	killAll(c.Members())

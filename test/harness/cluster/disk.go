@@ -6,8 +6,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
+	"pando/internal/host/datadir"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -32,4 +34,14 @@ func (m *Member) HasOpen(name string) bool {
 		open, _ := os.Stat(descriptor)
 		return os.SameFile(file, open)
 	})
+}
+
+// StoredMark returns the mark of the cluster's founding from the member's directory. It fails while
+// the member has no mark, or has never caught up.
+func (m *Member) StoredMark() (string, error) {
+	text, err := os.ReadFile(datadir.InMember(m.Dir, datadir.Founding))
+	if strings.Contains(string(text), "never caught up") {
+		return "", fmt.Errorf("%v is blank", m)
+	}
+	return string(text), err
 }
