@@ -3,6 +3,7 @@
 package jsonstring
 
 import (
+	"encoding/binary"
 	"math/bits"
 	"unicode/utf8"
 )
@@ -14,7 +15,8 @@ const hexDigits = "0123456789abcdef"
 
 // Append appends s as it stands between the quotes of a JSON string. The result is that of
 // encoding/json: control characters, the characters that are special in HTML and the line separators
-// U+2028 and U+2029 are escaped, and bytes that are not UTF-8 become \ufffd.
+// U+2028 and U+2029 are escaped, and bytes that are not UTF-8 become \ufffd. Append may overwrite
+// spare capacity of dst beyond the result.
 func Append(dst []byte, s string) []byte { return appendString(dst, s, &escapes) }
 
 // AppendLong is Append with \u0008 and \u000c in place of \b and \f, as in the snapshots of etcd 2.3.
@@ -28,12 +30,12 @@ func appendString(dst []byte, s string, escapes *[utf8.RuneSelf]string) []byte {
 		}
 		if c := s[i]; c < utf8.RuneSelf {
 			dst = append(dst, s[done:i]...)
+			i++
 			if c == '"' || c == '\\' { // the ones that are frequent
-				dst = append(dst, '\\', c)
+				dst, i = appendQuoted(append(dst, '\\', c), s, i)
 			} else {
 				dst = append(dst, escapes[c]...)
 			}
-			i++
 			done = i
 			continue
 		}
@@ -49,6 +51,32 @@ func appendString(dst []byte, s string, escapes *[utf8.RuneSelf]string) []byte {
 		}
 		i += size
 	}
+}
+
+// appendQuoted is for text with many quotes, such as JSON. It appends s from an offset on, eight bytes
+// at a time, as long as only quotes and backslashes need an escape. It returns the offset of the rest.
+func appendQuoted(dst []byte, s string, from int) (_ []byte, rest int) {
+	const room = 24 // the last of eight escaped bytes is stored together with seven others
+	for ; len(s)-from >= 8 && cap(dst)-len(dst) >= room; from += 8 {
+		x := word(s[from : from+8])
+		angle, ampersand := (x|ones*2)^ones*'>', x^ones*'&'
+		if (x|(x-ones*' ')|(angle-ones)|(ampersand-ones))&tops != 0 {
+			break
+		}
+		out, added := (*[room]byte)(dst[len(dst):len(dst)+room]), 0
+		binary.LittleEndian.PutUint64(out[:], x)
+		// All bytes are ASCII, so these differences have a top bit for exactly the bytes that match.
+		quotes := ((tops - (x ^ ones*'"')) | (tops - (x ^ ones*'\\'))) & tops
+		for ; quotes != 0; quotes &= quotes - 1 {
+			at := bits.TrailingZeros64(quotes) / 8
+			to := (at + added) & 15 // the mask only saves bounds checks
+			out[to] = '\\'
+			binary.LittleEndian.PutUint64(out[to+1:], x>>(8*at))
+			added++
+		}
+		dst = dst[:len(dst)+8+added]
+	}
+	return dst, from
 }
 
 // escapes has the escape of each ASCII character that needs one.
@@ -82,14 +110,20 @@ func Cut(s string, n int) int {
 	return n // these bytes are not UTF-8
 }
 
+// ones and tops have the lowest and the highest bit of each byte of a word.
+const ones, tops = 0x0101010101010101, 0x8080808080808080
+
+// word returns eight bytes as one number, whose lowest byte is the first.
+func word(p string) uint64 {
+	return uint64(p[0]) | uint64(p[1])<<8 | uint64(p[2])<<16 | uint64(p[3])<<24 |
+		uint64(p[4])<<32 | uint64(p[5])<<40 | uint64(p[6])<<48 | uint64(p[7])<<56
+}
+
 // plainPrefix returns how many bytes at the beginning of s are ASCII and need no escape. It looks at
 // eight at a time.
 func plainPrefix(s string) (n int) {
-	const ones, tops = 0x0101010101010101, 0x8080808080808080
 	for ; len(s)-n >= 8; n += 8 {
-		p := s[n : n+8]
-		x := uint64(p[0]) | uint64(p[1])<<8 | uint64(p[2])<<16 | uint64(p[3])<<24 |
-			uint64(p[4])<<32 | uint64(p[5])<<40 | uint64(p[6])<<48 | uint64(p[7])<<56
+		x := word(s[n : n+8])
 		// < and > differ in one bit, and so do " and &.
 		angle, quote, backslash := (x|ones*2)^ones*'>', (x|ones*4)^ones*'&', x^ones*'\\'
 		// The lowest top bit that is set belongs to the first byte that is 0 in one of these, less

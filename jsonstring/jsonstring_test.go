@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"pando/test/harness/seeds"
@@ -19,9 +20,25 @@ func likeEncodingJSON(t *testing.T, s string) []byte {
 	return b[1 : len(b)-1]
 }
 
+const record = `{"api_url":"http://10.0.0.11:8008/patroni","state":"running","role":"replica","timeline":3}`
+
+func BenchmarkAppend(b *testing.B) {
+	for name, piece := range map[string]string{"plain": "plain text ", "json": record, "accents": `"é":"世界",`} {
+		b.Run(name, func(b *testing.B) {
+			s := strings.Repeat(piece, 4096/len(piece))
+			b.SetBytes(int64(len(s)))
+			var escaped []byte
+			for b.Loop() {
+				escaped = Append(escaped[:0], s)
+			}
+		})
+	}
+}
+
 var oddStrings = []string{
 	"", "plain", "\"\\/", "\x00\x01\b\f\n\r\t\x1f\x7f", "<a href='x'>&", "\u2028 \u2029 \u2027", "é 世 😀", "\xff\xfe",
 	"\xc3", "\xe4\xb8", "\xf0\x9f\x98", "a\xc3(", "\xed\xa0\x80", "\xef\xbf\xbd", "\xc0\x80", "\u2028\xe2\x80", "\x80\x80\x80\x80\x80",
+	strings.Repeat(`"`, 254), `"` + strings.Repeat("plain", 80) + "\"\b\"\f\"é\"<", strings.Repeat(record+"\n", 9),
 }
 
 func TestAppend(t *testing.T) {
@@ -36,13 +53,26 @@ func TestAppend(t *testing.T) {
 	}
 }
 
+// TestBytesAfterAQuote puts every pair of bytes into a word of appendQuoted, because a subtraction
+// could carry from a byte into its neighbor.
+func TestBytesAfterAQuote(t *testing.T) {
+	room := make([]byte, 0, 100)
+	for pair := range 1 << 16 {
+		s := `"abcdefgh`[:1+pair%9] + string([]byte{byte(pair >> 8), byte(pair)}) + `x"\xxxxx`
+		if got, want := Append(room, s), likeEncodingJSON(t, s); !bytes.Equal(got, want) {
+			t.Fatalf("%q: %s, want %s", s, got, want)
+		}
+	}
+}
+
 func FuzzString(f *testing.F) {
 	for _, s := range oddStrings {
 		f.Add(s, uint8(3))
+		f.Add(s, uint8(255))
 	}
 	f.Fuzz(func(t *testing.T, s string, n uint8) {
 		want := likeEncodingJSON(t, s)
-		if got := Append(nil, s); !bytes.Equal(got, want) {
+		if got := Append(make([]byte, 0, n), s); !bytes.Equal(got, want) {
 			t.Fatalf("%q: %s, want %s", s, got, want)
 		}
 		at := Cut(s, int(n)+4)
