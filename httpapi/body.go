@@ -25,6 +25,9 @@ const (
 // chunkSize is how much of a body or an answer is in memory for its own sake.
 const chunkSize = 32 << 10
 
+// shortBody is the longest body that gets all its memory when its first chunk has arrived.
+const shortBody = 4 * chunkSize
+
 var chunks = sync.Pool{New: func() any { return new([chunkSize]byte) }}
 
 // body accounts for the memory that the body of a request takes. It has to be released when the
@@ -73,8 +76,8 @@ func awaitsBody(r *http.Request) bool {
 }
 
 // read returns the whole body of a request. It takes memory for what has arrived, not for what was
-// announced. A body that breaks off is an error. A client that is too slow loses its connection:
-// read panics.
+// announced beyond shortBody. A body that breaks off is an error. A client that is too slow loses
+// its connection: read panics.
 func (b *body) read(w http.ResponseWriter, r *http.Request, max int64) (string, error) {
 	b.w, b.r = w, r
 	if r.ContentLength == 0 {
@@ -130,6 +133,9 @@ func (b *body) collect(next func() ([]byte, error), max int64) (string, error) {
 		}
 		if text.Len()+len(chunk) > text.Cap() {
 			room := min(int64(2*text.Cap()+len(chunk)), max)
+			if max <= shortBody {
+				room = max
+			}
 			if err := b.take(room - int64(text.Cap())); err != nil {
 				return "", err
 			}

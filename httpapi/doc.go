@@ -10,7 +10,7 @@
 //	body.go      reads the body in bounded memory
 //	form.go      finds the parameters in it, in whatever form a client sends them
 //	deletebody.go  finds the conditions in the body of a DELETE
-//	request.go   makes a store.Command of method, key, query and form (params.go), or an error
+//	request.go   makes a store.Command of method, key, query and form (params.go, unescape.go), or an error
 //	auth.go      asks package access whether the client may do that, on all routes
 //	costs.go     waits for a place, if the cost of the route needs one
 //	lastlogin.go remembers the login that a connection repeats

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"errors"
-	"net/url"
 	"strings"
 )
 
@@ -93,14 +92,6 @@ func (p *params) add(pairs string) error {
 		}
 	}
 	return nil
-}
-
-// unescape is url.QueryUnescape, but faster for text without escapes.
-func unescape(s string) (string, error) {
-	if strings.IndexByte(s, '%') < 0 && strings.IndexByte(s, '+') < 0 {
-		return s, nil
-	}
-	return url.QueryUnescape(s)
 }
 
 func (p *params) set(i param, value string) {
