@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -22,6 +23,8 @@ const (
 	// deadlineRenewal is how old the deadline for that gets before it is set again: a system call
 	// less for most requests.
 	deadlineRenewal = time.Second
+	// handlerStack is about how many bytes of stack the handler of a key needs.
+	handlerStack = 5 << 10
 )
 
 var exchangePool = sync.Pool{New: func() any {
@@ -102,6 +105,9 @@ const (
 
 // serve reads and answers one request after the other. Its goroutine owns the connection.
 func (c *conn) serve() {
+	if c.filled > 0 { // a connection that sends nothing keeps its small stack
+		growStack(false)
+	}
 	if c.pooled == nil {
 		c.takeBuffer()
 	}
@@ -142,6 +148,7 @@ func (c *conn) serveRequest() nextStep {
 	x := exchangePool.Get().(*exchange)
 	next, used := c.readRequest(x)
 	if next == nextRequest {
+		growStack(false)
 		next = c.callHandler(x)
 		c.dropUsed(x, used)
 		c.limitIdle()
@@ -155,6 +162,18 @@ func (c *conn) serveRequest() nextStep {
 		c.server.options.Held()
 	}
 	return next
+}
+
+// growStack makes room for a handler in one step, while the stack has few frames to move. A new
+// goroutine would otherwise double its stack several times, deep in the handler. The argument is
+// always false, and only keeps the compiler from dropping the frame.
+//
+//go:noinline
+func growStack(use bool) {
+	if use {
+		var frame [handlerStack]byte
+		runtime.KeepAlive(&frame)
+	}
 }
 
 // leave parks the connection if its response is pending, and gives back the exchange unless that is held.
