@@ -38,8 +38,7 @@ func listen(addrs []config.Listen, log *zap.Logger) (ls listeners, err error) {
 		ls = append(ls, listener{l, a.Secure(), a.OnlyRPC})
 	}
 	for _, s := range sockets {
-		lc := net.ListenConfig{KeepAlive: keepAlive, Control: options(s.ReusePort)}
-		l, err := lc.Listen(context.Background(), "tcp", s.address())
+		l, err := s.listen()
 		switch {
 		case err == nil:
 			ls = append(ls, listener{l, s.Secure(), s.OnlyRPC})
@@ -153,15 +152,27 @@ func bindAdvice(err error, s socketAddr) string {
 	return ""
 }
 
-// options sets the options of a socket before it is bound. SO_REUSEADDR is package net's.
-func options(reusePort bool) func(network, address string, c syscall.RawConn) error {
-	if !reusePort {
-		return nil
+// listen binds the address. Package net sets SO_REUSEADDR.
+func (s socketAddr) listen() (net.Listener, error) {
+	lc := net.ListenConfig{KeepAlive: keepAlive}
+	lc.SetMultipathTCP(false) // it makes each accept dearer, also for clients that do not use it
+	options := inheritedKeepAlive()
+	if options != nil {
+		lc.KeepAlive = -1 // package net would make four system calls for each connection
 	}
-	return func(_, _ string, c syscall.RawConn) (err error) {
+	if s.ReusePort {
+		options = append(options, socketOption{unix.SOL_SOCKET, unix.SO_REUSEPORT, 1})
+	}
+	lc.Control = func(_, _ string, c syscall.RawConn) (err error) {
 		refused := c.Control(func(fd uintptr) {
-			err = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEPORT, 1)
+			for _, o := range options {
+				err = errors.Join(err, unix.SetsockoptInt(int(fd), o.level, o.name, o.value))
+			}
 		})
 		return errors.Join(refused, err)
 	}
+	return lc.Listen(context.Background(), "tcp", s.address())
 }
+
+// socketOption is the arguments of setsockopt(2).
+type socketOption struct{ level, name, value int }
