@@ -21,6 +21,9 @@ const (
 	defaultRetry = time.Second
 	// reserveSize is how much room is kept for a batch that finds the disk full, in bytes.
 	reserveSize = 1 << 20
+	// zeroPiece is how many zeros are written at a time. Linux caches the file in pieces of that size,
+	// and counts a whole piece as written whenever a record changes it.
+	zeroPiece = 8 << 10
 )
 
 // preparer has the next segment ready: a file of zeros, durable but for its name, and locked. Besides it keeps a reserve.
@@ -182,7 +185,7 @@ func fillZeros(f fsys.File, from, to int64, quit <-chan struct{}) error {
 			return errQuit
 		default:
 		}
-		n, err := f.WriteAt(zeros[:min(int64(len(zeros)), to-from)], from)
+		n, err := f.WriteAt(zeros[:min(zeroPiece, to-from)], from)
 		if err == nil && n == 0 {
 			err = io.ErrShortWrite
 		}
