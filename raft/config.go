@@ -166,11 +166,20 @@ const minSnapshotBytes = 32 << 20
 
 // logPerSnapshot is how many bytes of log earn the next snapshot, given the size of the last one. So
 // the cost per write stays the same as the tree grows. It is a third, because a start takes much
-// longer to replay a byte of the log than to read a byte of a snapshot.
+// longer to replay a byte of small entries than to read a byte of a snapshot.
 func logPerSnapshot(size int64) int64 { return max(minSnapshotBytes, size/3) }
 
 // logPerIdleSnapshot is logPerSnapshot while writes pause. It still bounds the wear of the disk.
 func logPerIdleSnapshot(size int64) int64 { return max(minSnapshotBytes, size/8) }
+
+// replayCost is the size of a snapshot that takes about as long to load as a log takes to replay.
+// Large entries are cheap for their size, but make large snapshots, whose event history has each value
+// twice. So no snapshot is worth writing while the log costs less than the last snapshot.
+func replayCost(entries uint64, bytes int64) int64 { return int64(entries)*(4<<10) + bytes*3/5 }
+
+// roomForLongLog is how many bytes have to be free for such a log, given the size of the last
+// snapshot. Five snapshots are kept, and they may still be growing.
+func roomForLongLog(size int64) int64 { return 1<<30 + 10*size }
 
 // ErrDataDir is the class of errors before the start that name what is wrong with a data directory
 // and what the operator can do. Nothing in it was changed.

@@ -23,7 +23,8 @@ func (l *loop) snapshotIfIdle() {
 	s, cfg := l.n.snaps, l.cfg
 	last := s.newest.Load()
 	if last == nil || last.Meta.Index >= l.applied || cfg.SnapshotCount > 0 ||
-		s.busy.Load() || s.logged() < logPerIdleSnapshot(last.Size) {
+		s.busy.Load() || s.logged() < logPerIdleSnapshot(last.Size) ||
+		replayCost(l.applied-last.Meta.Index, s.logged()) < last.Size {
 		return
 	}
 	if l.idleness.lasted(cfg.env.now(), l.applied, l.toDisk.busy || l.toApplier.busy) >= cfg.Heartbeat {

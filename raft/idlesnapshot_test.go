@@ -13,10 +13,8 @@ func TestIdleMemberTakesItsSnapshotEarly(t *testing.T) {
 	if err := r.node.AwaitSnapshot(t.Context(), 1); err != nil {
 		t.Fatal(err)
 	}
-	// As if it had been so large that a third is far more than what is written here.
-	last := *r.node.snaps.newest.Load()
-	last.Size = 8 * minSnapshotBytes
-	r.node.snaps.adopt(last)
+	// The rule for a busy member asks for far more log than is written here.
+	r.node.snaps.size.Store(8 * minSnapshotBytes)
 	written := r.node.snaps.next()
 
 	const writes = 32

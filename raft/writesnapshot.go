@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
+	"pando/internal/host/room"
 	"pando/internal/host/wait"
 	"pando/raft/wal"
 	"pando/snapshot"
@@ -25,7 +26,7 @@ type snapshotter struct {
 	awaited atomic.Bool   // the loop takes no entries until it has ended
 	asked   atomic.Bool   // somebody wants one now
 	begun   atomic.Uint64 // the index of the last one that was begun
-	want    atomic.Int64  // log bytes that earn the next one
+	size    atomic.Int64  // bytes of the last one
 	lastLog atomic.Int64  // log bytes when the last one was begun
 	memory  int64         // see Config.memory
 	newest  atomic.Pointer[snapshot.File]
@@ -89,7 +90,7 @@ func newSnapshotter(n *Node, st *opened) *snapshotter {
 		tidyNow: make(chan struct{}, 1),
 		changed: make(chan struct{}), databases: map[uint64]int{},
 	}
-	s.want.Store(logPerSnapshot(st.Snapshot.Size))
+	s.size.Store(st.Snapshot.Size)
 	if at := st.Snapshot.Meta.Index; at > 0 {
 		s.keep = []uint64{at}
 		newest := st.Snapshot
@@ -113,7 +114,14 @@ func (s *snapshotter) due(entries uint64) bool {
 	if n := s.n.cfg.SnapshotCount; n > 0 {
 		return entries >= n
 	}
-	return s.logged() >= s.want.Load()
+	return s.logged() >= logPerSnapshot(s.size.Load()) && !s.mayWait(entries)
+}
+
+// mayWait reports whether a log that is long enough for a snapshot may grow further. Its replay has
+// to be cheap, and the disks need ample room.
+func (s *snapshotter) mayWait(entries uint64) bool {
+	size := s.size.Load()
+	return replayCost(entries, s.logged()) < size && room.Free(s.dir, s.n.cfg.WALDir) >= roomForLongLog(size)
 }
 
 // logged is how many bytes of log were written since the last snapshot was begun.
@@ -191,7 +199,7 @@ func (s *snapshotter) take(j snapshotJob) error {
 		}
 		return err
 	}
-	s.want.Store(logPerSnapshot(f.Size))
+	s.size.Store(f.Size)
 	took := s.n.cfg.env.now().Sub(begin)
 	s.n.log.Info("snapshot written", zap.Uint64("index", j.meta.Index), zap.Int64("bytes", f.Size), zap.Duration("took", took))
 	s.n.cfg.Observer.SnapshotWritten(f.Size, took)
@@ -323,7 +331,7 @@ func (s *snapshotter) keepAlso(f snapshot.File) {
 
 // adopt takes over a snapshot that came from the leader. Only the loop calls it.
 func (s *snapshotter) adopt(f snapshot.File) {
-	s.want.Store(logPerSnapshot(f.Size))
+	s.size.Store(f.Size)
 	s.keepAlso(f)
 	s.tidySoon()
 }
