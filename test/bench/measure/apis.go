@@ -45,12 +45,10 @@ var (
 		{"watch-one", 1, []string{"--watchers", "500", "--connections", "8", "--value-size", largeValue}},
 		{"renew", busy, nil}, {"lease", busy, nil},
 	}
-	txnLoads     = []namedLoad{{"cas", busy, nil}, {"txn", busy, nil}}
-	mixedLoads   = []namedLoad{{"mixed", busy, nil}}
-	compactions  = []namedLoad{{workload: compaction}}
-	putLoads     = []namedLoad{{"put", busy, nil}}
-	clusterLoads = []namedLoad{{"put", busy, nil}, {"renew", busy, nil}}
-	largeLoads   = []namedLoad{{"page", 1, []string{"--prepared"}}, {"count", 1, []string{"--prepared"}}}
+	txnLoads    = []namedLoad{{"cas", busy, nil}, {"txn", busy, nil}}
+	compactions = []namedLoad{{workload: compaction}}
+	putLoads    = []namedLoad{{"put", busy, nil}}
+	largeLoads  = []namedLoad{{"page", 1, []string{"--prepared"}}, {"count", 1, []string{"--prepared"}}}
 )
 
 // target is the servers of one subject, and the generator's flags for them.
@@ -61,10 +59,9 @@ type target struct {
 	options         server.Options // that it was started with
 }
 
-// take is the measure of a setup. All members get their share of the connections.
-func (s setup) take(b *Bench, ctx context.Context, name string) {
-	up, owner, targets := *b, &owner{dir: b.Dir}, map[string]target{}
-	defer owner.close()
+// startAll starts the servers of each subject. It returns a Bench without the subjects that failed.
+func (s setup) startAll(b *Bench, ctx context.Context, name string, owner *owner) (*Bench, map[string]target) {
+	up, targets := *b, map[string]target{}
 	up.Subjects = nil
 	for _, subject := range b.Subjects {
 		if s.ports && !subject.hasFlag(httpPortFlag) {
@@ -77,6 +74,14 @@ func (s setup) take(b *Bench, ctx context.Context, name string) {
 			b.fail(record.Sample{Measure: name, Subject: subject.Name, Failed: failed})
 		}
 	}
+	return &up, targets
+}
+
+// take is the measure of a setup. All members get their share of the connections.
+func (s setup) take(b *Bench, ctx context.Context, name string) {
+	owner := &owner{dir: b.Dir}
+	defer owner.close()
+	up, targets := s.startAll(b, ctx, name, owner)
 	for round := range b.Form.manyRounds() {
 		for _, l := range s.loads {
 			if round >= b.Form.Rounds && l.workload != s.repeat {
@@ -123,13 +128,13 @@ func (s setup) run(t *turn, l namedLoad, at target) figures {
 	}
 	flags := slices.Concat(at.flags, l.flags,
 		[]string{"--duration", d.String(), "--clients", fmt.Sprint(clients), "--rate", fmt.Sprint(rate)})
-	return t.loadAt(d+patience, at.endpoints, at.pids, l.workload, flags...).named(l.workload)
+	return t.loadAt(d+patience, at.endpoints, at.pids, l.workload, flags...).figures().named(l.workload)
 }
 
 // named are the figures of a load that shares its measure with others.
-func (l load) named(prefix string) figures {
+func (f figures) named(prefix string) figures {
 	named := figures{values: map[string]float64{}}
-	for name, v := range l.figures().values {
+	for name, v := range f.values {
 		named.values[prefix+"-"+name] = v
 	}
 	return named
@@ -145,7 +150,7 @@ func (t *turn) restartedPages(at target) figures {
 	s := t.startMembers(at.options, 1)[0]
 	pages := fmt.Sprint(t.bench.Form.largeKeys() / pageKeys)
 	flags := slices.Concat(at.flags, []string{"--prepared", "--count", pages})
-	found := t.load(patience, []*server.Server{s}, "page", flags...).named("restarted-page")
+	found := t.load(patience, []*server.Server{s}, "page", flags...).figures().named("restarted-page")
 	found.values["restarted-bytes"] = float64(s.Memory("RssAnon"))
 	t.stop(s)
 	return found
@@ -186,9 +191,6 @@ func (s setup) start(t *turn) (at target) {
 const httpPortFlag = "--listen-client-http-urls"
 
 func (s setup) launch(t *turn, o server.Options) []*server.Server {
-	if !s.v3 && s.members == 3 {
-		return t.startThree()
-	}
 	if !s.ports {
 		return t.startMembers(o, cmp.Or(s.members, 1))
 	}

@@ -38,18 +38,44 @@ var sections = map[string][]row{
 		{"v2 GET, TLS", "tls", "get-cpu-us"},
 		{"v2 PUT, TLS", "tls", "put-cpu-us"},
 	},
-	"v3": slices.Concat(v3Rows("v3", ""), v3Rows("v3-tls", ", TLS"), []row{
+	"v3": {
+		{"v3 get", "v3", "get-cpu-us"},
+		{"v3 put", "v3", "put-cpu-us"},
+		{"v3 transaction", "v3", "txn-cpu-us"},
+		{"v3 watch event", "v3", "watch-one-cpu-us"},
+		{"v3 lease renewal", "v3", "renew-cpu-us"},
+		{"v3 grant, put and revoke", "v3", "lease-cpu-us"},
+		{"v3 get, TLS", "v3-tls", "get-cpu-us"},
+		{"v3 put, TLS", "v3-tls", "put-cpu-us"},
 		{"v3 put, TLS, `--listen-client-http-urls`", "v3-ports", "put-cpu-us"},
 		{"v3 put, TLS, three members", "v3-three", "put-cpu-us"},
-		{"v3 lease renewal, TLS, three members", "v3-three", "renew-cpu-us"},
 		{"v3 count, TLS", "v3-large", "count-cpu-us"},
 		{"v3 page of 500, TLS", "v3-large", "page-cpu-us"},
 		{"v3 page of 500, TLS, after a restart", "v3-large", "restarted-page-cpu-us"},
-	}),
+	},
+	"everyday": {
+		{"v2 GET on a new connection, as from curl", "everyday", "curl-get-cpu-us"},
+		{"v2 PUT on a new connection", "everyday", "curl-put-cpu-us"},
+		{"v2 GET on a new connection, mutual TLS", "everyday", "curl-tls-cpu-us"},
+		{"v2 listing of 10 keys with TTLs", "everyday", "ttl-get-cpu-us"},
+		{"v2 PUT with a TTL", "everyday", "ttl-put-cpu-us"},
+		{"v2 sorted quorum listing of 1,000 keys", "everyday", "list-cpu-us"},
+		{"v2 long poll, 200 loops", "everyday", "poll-cpu-us"},
+		{"v2 long poll on a new connection, 100 loops", "everyday", "curl-poll-cpu-us"},
+		{"v2 GET of 64 KiB", "everyday", "large-get-cpu-us"},
+		{"v2 PUT of 64 KiB", "everyday", "large-put-cpu-us"},
+	},
+	"wear": {
+		{"written to the device per PUT of 200 B", "wear", "small-device-bytes"},
+		{"the same, as iotop counts it", "wear", "small-process-bytes"},
+		{"written to the device per PUT of 64 KiB", "wear", "large-device-bytes"},
+		{"written to the device per PUT of 1 MB", "wear", "huge-device-bytes"},
+		{"peak memory with PUTs of 64 KiB", "wear", "large-resident-bytes"},
+		{"restart when killed after the PUTs of 64 KiB", "wear", "large-crash-us"},
+	},
 	"latency": {
 		{"v2 GET at 10,000/s", "rate", "get-p50-us"},
 		{"v2 PUT at 10,000/s", "rate", "put-p50-us"},
-		{"v2, nine GETs to one PUT at 10,000/s, three members", "three-rate", "mixed-p50-us"},
 		{"v3 get at 10,000/s", "v3-rate", "get-p50-us"},
 		{"v3 put at 10,000/s", "v3-rate", "put-p50-us"},
 		{"v2 PUT, one client", "put-one", "p50-us"},
@@ -73,19 +99,9 @@ var sections = map[string][]row{
 	},
 }
 
-func v3Rows(measure, suffix string) []row {
-	return []row{
-		{"v3 get" + suffix, measure, "get-cpu-us"},
-		{"v3 put" + suffix, measure, "put-cpu-us"},
-		{"v3 transaction" + suffix, measure, "txn-cpu-us"},
-		{"v3 watch event" + suffix, measure, "watch-one-cpu-us"},
-		{"v3 lease renewal" + suffix, measure, "renew-cpu-us"},
-		{"v3 grant, put and revoke" + suffix, measure, "lease-cpu-us"},
-	}
-}
-
 func allRows() []row {
-	return slices.Concat(sections["v2"], sections["v3"], sections["latency"], sections["keys"], sections["waiting"])
+	return slices.Concat(sections["v2"], sections["everyday"], sections["wear"], sections["v3"],
+		sections["latency"], sections["keys"], sections["waiting"])
 }
 
 // rowOf returns the row of a figure. It has to exist.
@@ -98,7 +114,9 @@ func rowOf(measure, value string) row {
 var headlines = []row{
 	rowOf("get", "cpu-us").with("rate"), rowOf("put", "cpu-us").with("rate"),
 	rowOf("three-put", "cpu-us").with("rate"), rowOf("v3", "put-cpu-us").with("rate"),
-	rowOf("keys", "key-bytes"),
+	rowOf("everyday", "curl-get-cpu-us"), rowOf("everyday", "curl-put-cpu-us"),
+	rowOf("everyday", "poll-cpu-us"), rowOf("everyday", "list-cpu-us"),
+	rowOf("wear", "large-device-bytes"), rowOf("keys", "key-bytes"),
 }
 
 // title names a row in a table whose heading does not say what the figure is.
@@ -110,7 +128,7 @@ func (v *view) title(r row) string {
 	case strings.HasSuffix(r.value, "p50-us"):
 		return name + ": p50"
 	case r.isRate():
-		return name + ": requests a second"
+		return name + ", 64 clients: requests a second"
 	}
 	return name
 }

@@ -82,10 +82,10 @@ func TestReadmeCallsATieATie(t *testing.T) {
 		t.Fatal(err)
 	}
 	contains(t, string(text), "a\n\n| on 2 cores",
-		"| v2 GET: requests a second | 300 | 100 | 3.4 | Pando, 3.0 times |\n",
-		"| v2 PUT: requests a second | 50.0 | 100 | 3.4 | etcd, 2.0 times |\n",
-		"| v2 PUT, three members: requests a second | 130 | 100 | 3.4 | a tie |\n",
-		"| v3 put: requests a second | 105 | 100 | 3.7 | a tie |\n",
+		"| v2 GET, 64 clients: requests a second | 300 | 100 | 3.4 | Pando, 3.0 times |\n",
+		"| v2 PUT, 64 clients: requests a second | 50.0 | 100 | 3.4 | etcd, 2.0 times |\n",
+		"| v2 PUT, three members, 64 clients: requests a second | 130 | 100 | 3.4 | a tie |\n",
+		"| v3 put, 64 clients: requests a second | 105 | 100 | 3.7 | a tie |\n",
 		"| 100 B | 800 B | 3.4 | Pando, 8.0 times |\n\n| b |\n")
 }
 
