@@ -6,7 +6,8 @@
 // this order. Close alone is enough while nothing is served.
 //
 //	ports.go       Open, the peer and metrics ports, and the shutdown
-//	bind.go        binds addresses, with the options of keepalive.go; unixsocket.go binds files
+//	bind.go        binds addresses; unixsocket.go binds files
+//	keepalive.go   keep-alive for all connections of a listener; keepalive_portable.go for other systems
 //	listen.go      counts connections, and the bytes of their requests' heads
 //	limits.go      how many connections each port takes
 //	tls.go         the certificates of both ports
