@@ -32,8 +32,8 @@ type ward struct {
 	writes  int
 }
 
-// client is a row of the table in docs/reference/clients.md.
-type client struct {
+// caller is a row of the table in docs/reference/clients.md.
+type caller struct {
 	name  string
 	tries int  // more than one if it chooses a member by chance
 	v3    bool // it is not asked to watch
@@ -87,14 +87,14 @@ func newWard(t *testing.T, scheme string) *ward {
 	return w
 }
 
-func (w *ward) clients() []client {
+func (w *ward) clients() []caller {
 	program := func(words ...string) func(string, string) []string {
 		return func(operation, key string) []string {
 			return slices.Concat(words, []string{operation, key, fmt.Sprint(w.index), w.ca}, w.urls)
 		}
 	}
 	const python, script = "/usr/bin/python3", "python/failover.py"
-	return []client{
+	return []caller{
 		{name: "pando", tries: 1, command: w.ctl(server.Build(w.T))},
 		{name: "Patroni, etcd", tries: 1, command: program(python, script, "patroni-etcd")},
 		{name: "Patroni, etcd3", tries: 1, v3: true, command: program(python, script, "patroni-etcd3")},
@@ -108,7 +108,7 @@ func (w *ward) clients() []client {
 	}
 }
 
-func (w *ward) tryAll(ailment string, c client) {
+func (w *ward) tryAll(ailment string, c caller) {
 	for range c.tries {
 		if !slices.Contains(c.failsWrites, ailment) {
 			w.try(ailment, c, "write")
@@ -121,7 +121,7 @@ func (w *ward) tryAll(ailment string, c client) {
 }
 
 // try makes one request. A write must be applied exactly once, and the other requests must see /known.
-func (w *ward) try(ailment string, c client, operation string) {
+func (w *ward) try(ailment string, c caller, operation string) {
 	key, want := "/known", "known"
 	if operation == "write" {
 		w.writes++
