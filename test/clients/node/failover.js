@@ -4,6 +4,7 @@
 'use strict';
 
 const fs = require('fs');
+// @ts-expect-error node-etcd has no type declarations
 const Etcd = require('node-etcd');
 
 const [operation, key, index, caFile, ...urls] = process.argv.slice(2);
