@@ -86,7 +86,7 @@ func TestCompare(t *testing.T) {
 	if rows < 15 {
 		t.Errorf("%d rows in\n%s", rows, table)
 	}
-	checkPlots(t, o.out, page+strings.ReplaceAll(dev, "](../", "]("))
+	checkPlots(t, o.out, page+dev)
 	checkPortions(t, o, page)
 }
 
