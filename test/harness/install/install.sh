@@ -45,3 +45,4 @@ done
 "$here/kubernetes.sh" || echo "Kubernetes was not installed" >&2
 "$here/rclone.sh" || echo "rclone was not installed" >&2
 "$here/debian.sh" || echo "the Debian for containers was not installed" >&2
+"$here/releases.sh" || echo "the modules of earlier releases were not downloaded" >&2
