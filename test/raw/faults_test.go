@@ -222,12 +222,13 @@ func TestOlderServersLackTheRoute(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			older, newer := server.Start(t, options(t)), start(t)
+			older := server.Start(t, options(t))
 			server.Put(t, older.Endpoint, "/k", "kept")
 			direct(t, older.Endpoint).want(404, "PUT /v2/raw/k lost")
-			getWait(t, older.Endpoint, "/k").Exits(t, 4, "needs pando 1.4", "/v2/raw")
-			newer.want(201, "PUT /v2/raw/k there")
-			getWait(t, older.Endpoint+","+newer.endpoint, "/k").Exits(t, 0, "there")
+			getWait(t, older.Endpoint, "/k").Exits(t, 0, "kept")
+			waiting := getWait(t, older.Endpoint, "/late")
+			server.Put(t, older.Endpoint, "/late", "there")
+			waiting.Exits(t, 0, "there")
 		})
 	}
 }
