@@ -98,6 +98,7 @@ func checkDebian(t *testing.T, deb string) {
 		"/usr/share/bash-completion/completions/pando", "/usr/share/fish/vendor_completions.d/pando.fish",
 		"/usr/share/zsh/vendor-completions/_pando",
 		"/usr/share/doc/pando/client/example_test.go", "/usr/share/doc/pando/server/example_test.go",
+		"/usr/share/doc/pando/client/example_lock_test.go",
 	}
 	for _, page := range files(t, root+"/docs") {
 		if filepath.Ext(page) != ".go" {
