@@ -144,8 +144,11 @@ func (e *election) noteCandidate(m *raftpb.Message) {
 }
 
 // aheadOfLeader reports whether the leader has to be told of a higher term, so that there is an election. A
-// member that joins may have voted in that term before it got the log. It ignores the leader then, and cannot
-// campaign. With pre-vote the library tells the leader itself.
+// blank member may have voted or campaigned in that term before it met the leader. It ignores the leader then,
+// and cannot campaign. With pre-vote the library tells the leader itself.
 func (e *election) aheadOfLeader(m *raftpb.Message) bool {
-	return !e.compat.preVote() && showsLeader(m) && m.GetTerm() < e.term && len(e.conf.GetVoters()) == 0
+	if e.compat.preVote() || !showsLeader(m) || m.GetTerm() >= e.term {
+		return false
+	}
+	return len(e.conf.GetVoters()) == 0 || (e.barred() && !e.cfg.Roster.Quarantined())
 }

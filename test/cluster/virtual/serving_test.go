@@ -86,6 +86,20 @@ func TestLateElectionFailsNoRequest(t *testing.T) {
 	})
 }
 
+// The first founder has raised its term in vain campaigns, and the others have begun without it.
+func TestEarlyFounderJoinsALeaderOfALowerTerm(t *testing.T) {
+	run(t, usual(3), func(c *cluster) {
+		first := c.members[0]
+		c.isolate(first)
+		c.emptyDisks(c.members...)
+		c.written = nil
+		c.recover(c.without(first)...)
+		c.pass(20)
+		inprocess.Must(c.t, first.kill()) // or its last request for a vote would still arrive
+		c.compare()
+	})
+}
+
 func TestOnlyPlainReadsWorkWithoutAQuorum(t *testing.T) {
 	run(t, usual(3), func(c *cluster) {
 		for _, m := range c.members {
@@ -118,7 +132,11 @@ func TestLateFounderVotesBeforeItHasCaughtUp(t *testing.T) {
 		}
 		c.narrow(0, late)
 		late.start()
-		late.responds("curl", "GET", "/v2/keys/large/24", response{status: 500, waited: true})
+		c.pass(5)
+		// The first entries may have been all that the member lacked. It then has the key.
+		if text, _ := late.ask("GET", "/v2/keys/large/24", "", ""); strings.Contains(string(text), "Key not found") {
+			c.t.Errorf("the member has never caught up, and says %s", text)
+		}
 		c.recover(c.without(lost)...)
 		c.compare()
 	})
