@@ -96,7 +96,8 @@ type founding struct {
 
 func (m *simMember) witness() admission.Witness {
 	started := slices.Sorted(maps.Keys(m.sm.published.Levels))
-	return admission.Witness{ID: m.id, Marked: m.marked, Blank: !m.readiness.ever, Started: started}
+	followed := m.node.loop.appliedTerm > 1
+	return admission.Witness{ID: m.id, Marked: m.marked, Blank: !m.readiness.ever, Started: started, Followed: followed}
 }
 
 // opposes reports whether a blank member must not vote for a candidate.

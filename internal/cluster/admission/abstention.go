@@ -7,10 +7,11 @@ import (
 
 // Witness is what one member says in a roll call.
 type Witness struct {
-	ID      uint64
-	Marked  bool     // it has the mark of the cluster's founding, so the cluster is not new
-	Blank   bool     // its data directory has never caught up
-	Started []uint64 // the members that have run, as far as it knows
+	ID       uint64
+	Marked   bool     // it has the mark of the cluster's founding, so the cluster is not new
+	Blank    bool     // its data directory has never caught up
+	Started  []uint64 // the members that have run, as far as it knows
+	Followed bool     // it has applied an entry of some leader
 }
 
 // RollCall is what a blank member has heard from the other members.
@@ -26,11 +27,16 @@ func (c RollCall) lostData(w Witness) bool {
 	return w.Blank && (knows(c.Self) || slices.ContainsFunc(c.Peers, knows))
 }
 
-// conclusive reports whether enough members have responded to take an unknown ID for a new ID.
+// conclusive reports whether enough members have responded to take an unknown ID for a new ID. A new
+// cluster may lose its leader before the others have applied the mark. Their quorum is then enough.
 func (c RollCall) conclusive() bool {
-	marked := func(w Witness) bool { return w.Marked }
-	quorum := 1+len(c.Peers) > c.Voters/2
-	return slices.ContainsFunc(c.Peers, marked) || (c.Self.Marked && quorum)
+	if slices.ContainsFunc(c.Peers, func(w Witness) bool { return w.Marked }) {
+		return true
+	}
+	all := append([]Witness{c.Self}, c.Peers...)
+	followed := slices.ContainsFunc(all, func(w Witness) bool { return w.Marked || w.Followed })
+	known := slices.ContainsFunc(all, func(w Witness) bool { return slices.Contains(w.Started, c.Self.ID) })
+	return len(all) > c.Voters/2 && followed && !known
 }
 
 // onlySurvivor returns the member that alone has kept its data, or 0. A silent member may have data too.

@@ -8,14 +8,17 @@ import (
 func TestWhomABlankMemberSupports(t *testing.T) {
 	all := []uint64{1, 2, 3}
 	empty := func(id uint64) Witness { return Witness{ID: id, Blank: true} }
-	halfway := func(id uint64, started ...uint64) Witness { return Witness{id, true, true, started} }
-	whole := func(id uint64, started ...uint64) Witness { return Witness{id, true, false, started} }
+	halfway := func(id uint64, started ...uint64) Witness { return Witness{id, true, true, started, true} }
+	whole := func(id uint64, started ...uint64) Witness { return Witness{id, true, false, started, true} }
 	for name, c := range map[string]struct {
 		self  Witness
 		calls [][]Witness
 		want  []uint64
 	}{
 		"silent peers":                  {halfway(1), [][]Witness{nil}, nil},
+		"nobody has applied the mark":   {empty(1), [][]Witness{{{ID: 2, Followed: true}}}, all},
+		"known to an unmarked peer":     {empty(1), [][]Witness{{{ID: 2, Followed: true, Started: all}}}, nil},
+		"a quorum of empty disks":       {empty(1), [][]Witness{{empty(2)}}, nil},
 		"a late founder":                {empty(1), [][]Witness{{whole(2, 2, 3)}}, all},
 		"the first leader died early":   {halfway(1), [][]Witness{{empty(2)}}, all},
 		"emptied, and one is silent":    {empty(1), [][]Witness{{whole(2, all...)}}, nil},

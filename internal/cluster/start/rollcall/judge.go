@@ -125,6 +125,7 @@ func (a answers) witnesses(own []peer.Member) admission.RollCall {
 
 func witness(who peer.Identity, members []peer.Member) admission.Witness {
 	w := admission.Witness{ID: who.Member, Marked: who.Mark != "", Blank: who.Blank}
+	w.Followed = who.Applied > uint64(len(members)) // a bootstrap writes one entry for each member
 	for _, m := range members {
 		if m.Started() {
 			w.Started = append(w.Started, m.ID)
