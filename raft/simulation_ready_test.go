@@ -23,10 +23,10 @@ func (c *checker) becomesReady(m *simMember) {
 	if r.now {
 		return
 	}
-	r.led = r.led || l.leader != 0
 	if !r.led || l.toDisk.noSpace != nil {
 		r.hopeless = l.liveness.ticks
 	}
+	r.led = r.led || l.leader != 0 // afterwards, because the ticks of an event come before its message
 	if !isClosed(m.node.Ready()) {
 		return
 	}
