@@ -227,7 +227,7 @@ func (r *repairs) ask(m *simMember) {
 		return
 	}
 	leader := r.s.member(answers[slices.IndexFunc(answers, func(s rules.Status) bool { return s.At == next.Leader })].Member)
-	if leader.node.loop.applied < r.s.check.lastIndex { // a linearizable read would wait or fail
+	if l := leader.node.loop; !l.leadership.ownTerm || l.applied < r.s.check.lastIndex { // a linearizable read would wait or fail
 		r.later(m)
 		return
 	}

@@ -238,12 +238,12 @@ func (s *simulation) unrest() string {
 	return ""
 }
 
-// rescue forces a cluster of the only member that is left, if that does not know that it is:
+// rescue forces a cluster of the only voter that is left, if that does not know that it is:
 // the one that was removed has given it an election timeout to learn of it, and it was down
 // for longer.
 func (s *simulation) rescue() {
 	c := s.check.lastConf
-	if len(c.GetVoters()) != 1 || len(c.GetLearners()) > 0 {
+	if len(c.GetVoters()) != 1 {
 		return
 	}
 	m := s.member(c.GetVoters()[0])
