@@ -3,7 +3,7 @@
 //
 //	ca := certs.NewAuthority(t, "ca")
 //	pair := ca.Sign(t, certs.Leaf{Name: "node1"})
-//	server.Start(t, server.Options{Args: []string{"--cert-file", pair.Cert, "--key-file", pair.Key}})
+//	server.Start(t, server.Options{TLS: ca.Client(), Args: pair.Flags()})
 package certs
 
 import (
@@ -19,6 +19,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 )
@@ -72,6 +73,32 @@ func (a *Authority) Pool() *x509.CertPool {
 	pool := x509.NewCertPool()
 	pool.AddCert(a.cert)
 	return pool
+}
+
+// Client is the configuration of a client that trusts the authority, and has these certificates.
+func (a *Authority) Client(pairs ...Pair) *tls.Config {
+	config := &tls.Config{RootCAs: a.Pool()}
+	for _, p := range pairs {
+		config.Certificates = append(config.Certificates, p.TLS)
+	}
+	return config
+}
+
+// Flags make a server show the certificate on its client port. More flags follow them.
+func (p Pair) Flags(more ...string) []string {
+	return append([]string{"--cert-file", p.Cert, "--key-file", p.Key}, more...)
+}
+
+// PeerFlags is Flags for the peer port.
+func (p Pair) PeerFlags(more ...string) []string {
+	return append([]string{"--peer-cert-file", p.Cert, "--peer-key-file", p.Key}, more...)
+}
+
+// MutualFlags make a server show a certificate on both ports, and demand one that the authority signed.
+func (a *Authority) MutualFlags(p Pair) []string {
+	return slices.Concat(
+		p.Flags("--trusted-ca-file", a.File, "--client-cert-auth"),
+		p.PeerFlags("--peer-trusted-ca-file", a.File, "--peer-client-cert-auth"))
 }
 
 // Sign makes a certificate with a key of its own, in a directory of its own.

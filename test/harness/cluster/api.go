@@ -12,14 +12,12 @@ import (
 	"time"
 
 	"pando/test/harness/keys"
+	"pando/test/harness/server"
 	"pando/test/harness/timing"
 )
 
 // short bounds questions that a member answers by itself.
 const short = 2 * time.Second
-
-// client keeps connections for reads, which it repeats when a kept one turns out to be dead.
-var client = &http.Client{Transport: &http.Transport{}}
 
 // Reply is a whole answer.
 type Reply struct {
@@ -44,7 +42,7 @@ func (m *Member) Request(timeout time.Duration, method, target, body string) (*R
 	if body != "" {
 		req.Header.Set("Content-Type", "application/json")
 	}
-	resp, err := client.Do(req)
+	resp, err := m.cluster.http.Do(req)
 	if err != nil {
 		return nil, err
 	}
@@ -58,7 +56,7 @@ func (m *Member) Request(timeout time.Duration, method, target, body string) (*R
 func (m *Member) Do(timeout time.Duration, method, target string, form url.Values) (*keys.Answer, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	c := keys.New(m.Endpoint, 1)
+	c := keys.Through(server.HTTPClient(m.cluster.options.TLS), m.Endpoint)
 	defer c.Close()
 	return c.Do(ctx, method, target, form)
 }

@@ -56,11 +56,3 @@ func At(t testing.TB, path string) Binary {
 	}
 	return b
 }
-
-// args are the flags that the binary needs to serve the v2 API.
-func (b Binary) args() []string {
-	if b.Kind == Etcd3 {
-		return []string{"--enable-v2"}
-	}
-	return nil
-}

@@ -13,8 +13,10 @@
 package cluster
 
 import (
+	"crypto/tls"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -23,6 +25,7 @@ import (
 
 	"pando/test/harness/cluster/history/clients"
 	"pando/test/harness/hosts"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -48,6 +51,15 @@ type Options struct {
 	Args   []string
 	Faults bool // the members are Pandos whose disk and clock Member.Suffer can change
 	Insist bool // a membership change that is refused is asked for again, as by an operator, also of Pando
+	// TLS, unless nil, makes the client ports https, and is how the test connects to them. PeerTLS
+	// makes the peer ports https. The certificates, or --auto-tls and --peer-auto-tls, are among Args.
+	TLS     *tls.Config
+	PeerTLS bool
+	// NoV2 starts an etcd 3 without --enable-v2. Most methods that ask a member need that API, but
+	// Settle and AwaitReady do not.
+	NoV2 bool
+	// Direct members reach each other without the test's network, so they cannot be cut off.
+	Direct bool
 	// SelfManaged members have https URLs, and get --init or --join from whoever launches them. The methods
 	// that ask a member have no certificate for them.
 	SelfManaged bool
@@ -64,8 +76,10 @@ type Options struct {
 type Cluster struct {
 	t       testing.TB
 	options Options
-	network *network
-	all     []*Member // every one there ever was; the index is its number
+	network *network     // nil with Options.Direct
+	http    *http.Client // keeps connections for reads, which it repeats if a kept one is dead
+	writers []func()     // each stops a writer of KeepWriting
+	all     []*Member    // every one there ever was; the index is its number
 
 	clients  *clients.Clients // of Observe, or nil
 	observed map[*Member]*clients.Member
@@ -77,9 +91,15 @@ type Cluster struct {
 // New prepares a cluster whose members do not run yet.
 func New(t testing.TB, o Options) *Cluster {
 	t.Helper()
-	need.Test(t, need.Linux())
-	c := &Cluster{t: t, options: o}
-	c.network = newNetwork(t, c.owner)
+	if o.SelfManaged {
+		o.TLS, o.PeerTLS = &tls.Config{}, true
+	}
+	c := &Cluster{t: t, options: o, http: server.HTTPClient(o.TLS)}
+	t.Cleanup(c.http.CloseIdleConnections)
+	if !o.Direct {
+		need.Test(t, need.Linux())
+		c.network = newNetwork(t, c.owner)
+	}
 	for range o.Size {
 		c.member()
 	}
@@ -94,15 +114,46 @@ func New(t testing.TB, o Options) *Cluster {
 func Start(t testing.TB, o Options) *Cluster {
 	t.Helper()
 	c := New(t, o)
-	for _, m := range c.all {
-		m.Launch()
-	}
-	c.AwaitReady(c.all...)
+	c.StartAll()
 	c.awaitOwnRules()
 	if o.Steady && c.Kind() == Pando {
 		c.MoveLeader(c.all[1])
 	}
 	return c
+}
+
+// LaunchAll launches every member, and waits for nothing.
+func (c *Cluster) LaunchAll(args ...string) {
+	c.t.Helper()
+	for _, m := range c.Members() {
+		m.Launch(args...)
+	}
+}
+
+// StartAll launches every member, and waits until all serve.
+func (c *Cluster) StartAll(args ...string) {
+	c.t.Helper()
+	c.LaunchAll(args...)
+	c.AwaitReady(c.Members()...)
+}
+
+// KillAll kills every member that runs.
+func (c *Cluster) KillAll() {
+	for _, m := range c.running() {
+		m.Kill()
+	}
+}
+
+// Restore kills the members, replaces their data by pando restore with these arguments, and starts them.
+func (c *Cluster) Restore(args ...string) {
+	c.t.Helper()
+	c.KillAll()
+	for _, m := range c.Members() {
+		m.Wipe()
+		own := []string{"--data-dir", m.Dir, "--name", m.Name, "--initial-cluster", c.InitialCluster()}
+		server.Pando(c.t, slices.Concat([]string{"restore"}, args, own)...)
+	}
+	c.StartAll()
 }
 
 // MoveLeader asks the leader to hand over to a member, until all members name that one.
@@ -149,16 +200,13 @@ func (c *Cluster) member() *Member {
 	}
 	m.client, m.peer = server.FreeAddr(c.t), server.FreeAddr(c.t)
 	m.socket = server.NewFaultSocket()
-	scheme := "http://"
-	if c.options.SelfManaged {
-		scheme = "https://"
+	m.Endpoint, m.Dir = server.Scheme(c.options.TLS != nil)+m.client, c.t.TempDir()+"/data"
+	advertised := m.peer
+	if !c.options.Direct {
+		advertised = server.FreeAddr(c.t)
+		must.Succeed(c.t, c.network.listen(m.number, advertised, m.peer))
 	}
-	m.Endpoint, m.Dir = scheme+m.client, c.t.TempDir()+"/data"
-	proxied := server.FreeAddr(c.t)
-	m.PeerURL = scheme + proxied
-	if err := c.network.listen(m.number, proxied, m.peer); err != nil {
-		c.t.Fatal(err)
-	}
+	m.PeerURL = server.Scheme(c.options.PeerTLS) + advertised
 	return c.register(m)
 }
 
@@ -197,6 +245,10 @@ next:
 		}
 	}
 	return in
+}
+
+func (c *Cluster) running() []*Member {
+	return slices.DeleteFunc(c.Members(), func(m *Member) bool { return !m.Running() })
 }
 
 // Endpoints are the client URLs of members.

@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"pando/test/harness/cluster/history"
 	"pando/test/harness/cluster/history/clients"
 	"pando/test/harness/need"
+	"pando/test/harness/server"
 	"pando/test/harness/timing"
 )
 
@@ -72,6 +74,28 @@ func TestNetwork(t *testing.T) {
 	}
 	c.Heal()
 	c.SameTree()
+}
+
+// TestSettle: a member behind a link of one byte a second has the last write once it is healed and settled.
+func TestSettle(t *testing.T) {
+	need.Test(t, need.Program(etcd))
+	for _, path := range []string{"", etcd} {
+		c := Start(t, Options{
+			Size: 3, Binary: At(t, path), Args: []string{"--auto-tls", "--peer-auto-tls"},
+			TLS: &tls.Config{InsecureSkipVerify: true}, PeerTLS: true,
+		})
+		leader := c.Settle()
+		late := c.Without(leader)[0]
+		c.Narrow(late, 1)
+		c.KeepWriting(time.Millisecond, func(n int) { _, _ = leader.Put("/a", fmt.Sprint(n)) })
+		server.Until(t, "ten writes", func() bool { return len(leader.Value("/a")) > 1 })
+		c.Heal()
+		c.Delay(leader, late, Election/5)
+		c.Settle()
+		if got, want := late.Value("/a"), leader.Value("/a"); got != want {
+			t.Errorf("%v: the follower has %q, and the leader %q", c.Kind(), got, want)
+		}
+	}
 }
 
 // TestProcesses: a member is paused, stopped, killed, wiped, removed, added, and the rest goes on.

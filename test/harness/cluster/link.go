@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"net"
 	"sync"
 	"time"
@@ -26,10 +27,15 @@ func (l *link) change(f func(*link)) {
 	l.changed = make(chan struct{})
 }
 
-// pass waits until bytes that were sent at the time sent have made their way. It reports false if done came first.
-func (l *link) pass(sent time.Time, done <-chan struct{}) bool {
+// pass waits until a chunk has made its way. It reports false if done came first.
+func (l *link) pass(k chunk, done <-chan struct{}) bool {
+	began := time.Now()
 	for {
 		l.mu.Lock()
+		sent := k.sent
+		if l.rate > 0 && len(k.data) > 0 {
+			sent = began.Add(time.Duration(len(k.data)) * time.Second / time.Duration(l.rate))
+		}
 		held, changed, left := l.held, l.changed, l.delay-time.Since(sent)
 		l.mu.Unlock()
 		if !held && left <= 0 {
@@ -46,16 +52,6 @@ func (l *link) pass(sent time.Time, done <-chan struct{}) bool {
 			return false
 		}
 	}
-}
-
-// sending is how long it takes to put some bytes on the link.
-func (l *link) sending(bytes int) time.Duration {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.rate == 0 {
-		return 0
-	}
-	return time.Duration(bytes) * time.Second / time.Duration(l.rate)
 }
 
 func (l *link) heal() { l.held, l.refused, l.delay, l.rate = false, false, 0, 0 }
@@ -118,14 +114,14 @@ func (c *conn) carry(to, from *net.TCPConn, over *link) {
 	defer reader.Wait()
 	reader.Go(func() {
 		defer close(chunks)
+		data := make([]byte, chunkSize)
 		for {
-			data := make([]byte, chunkSize)
 			n, err := from.Read(data)
 			if err != nil {
 				n = 0
 			}
 			select {
-			case chunks <- chunk{data: data[:n], sent: time.Now()}:
+			case chunks <- chunk{data: bytes.Clone(data[:n]), sent: time.Now()}:
 			case <-c.done:
 				return
 			}
@@ -135,10 +131,7 @@ func (c *conn) carry(to, from *net.TCPConn, over *link) {
 		}
 	})
 	for k := range chunks {
-		if d := over.sending(len(k.data)); d > 0 {
-			k.sent = time.Now().Add(d)
-		}
-		if !over.pass(k.sent, c.done) || len(k.data) == 0 {
+		if !over.pass(k, c.done) || len(k.data) == 0 {
 			c.close()
 			return
 		}

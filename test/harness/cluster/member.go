@@ -2,11 +2,11 @@ package cluster
 
 import (
 	"cmp"
-	"crypto/tls"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -19,10 +19,11 @@ import (
 // Member is one member of a cluster, with ports and a data directory that stay its own over restarts.
 type Member struct {
 	Name     string
-	Endpoint string // http://host:port for clients, which reach it whatever the network is told
+	Endpoint string // URL for clients, which reach it whatever the network is told
 	PeerURL  string // that the others know, with our proxy behind it
-	Dir      string // data directory
+	Dir      string // data directory; a test may replace it before a launch
 
+	Args []string    // further flags of its processes, after those of the cluster
 	Env  []string    // further variables of its processes, unless it has a Host
 	Host *hosts.Host // nil without Options.Hosts
 
@@ -71,10 +72,16 @@ func (m *Member) Launch(args ...string) {
 	if c.options.Steady && m.Kind() == Pando && m.number > 0 {
 		all = append(all, "--election-timeout", fmt.Sprint(steadyElection.Milliseconds()))
 	}
-	all = append(append(append(all, m.binary.args()...), c.options.Args...), args...)
-	o := server.Options{Binary: m.binary.Path, Dir: m.Dir, Name: m.Name, Client: m.client, Peer: m.peer, Args: all, Env: m.Env}
+	if m.Kind() == Etcd3 && !c.options.NoV2 {
+		all = append(all, "--enable-v2")
+	}
+	o := server.Options{
+		Binary: m.binary.Path, Dir: m.Dir, Name: m.Name, Client: m.client, Peer: m.peer,
+		TLS: c.options.TLS.Clone(), PeerTLS: c.options.PeerTLS,
+		Args: slices.Concat(all, c.options.Args, m.Args, args), Env: m.Env,
+	}
 	if c.options.SelfManaged {
-		o.Bootstrap, o.TLS, o.PeerTLS = []string{}, &tls.Config{}, true
+		o.Bootstrap = []string{}
 	}
 	if c.options.Faults {
 		o.Binary, o.Env = server.BuildFaults(c.t), append([]string{m.socket.Env(m.faults)}, m.Env...)
@@ -94,6 +101,9 @@ func (m *Member) Start(args ...string) {
 	m.Launch(args...)
 	m.cluster.AwaitReady(m)
 }
+
+// Process is the member's latest process.
+func (m *Member) Process() *server.Server { return m.process }
 
 // Running reports whether the member has a process that has not ended.
 func (m *Member) Running() bool { return m.process != nil && m.process.Running() }

@@ -60,14 +60,14 @@ func (n *network) listen(member int, addr, target string) error {
 func (n *network) serve(dialler *net.TCPConn, to int, target string) {
 	from := n.owner(dialler)
 	there, back := n.link(from, to), n.link(to, from)
-	if there.refuses() || back.refuses() || !there.pass(time.Now(), n.done) || givenUp(dialler) {
+	if there.refuses() || back.refuses() || !there.pass(chunk{sent: time.Now()}, n.done) || givenUp(dialler) {
 		_ = dialler.SetLinger(0)
 		dialler.Close()
 		return
 	}
 	listener, err := net.Dial("tcp", target)
 	if err != nil {
-		back.pass(time.Now(), n.done)
+		back.pass(chunk{sent: time.Now()}, n.done)
 		_ = dialler.SetLinger(0)
 		dialler.Close()
 		return

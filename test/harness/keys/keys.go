@@ -76,6 +76,9 @@ func New(endpoint string, conns int) *Client {
 	return &Client{Endpoint: endpoint, http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: conns}}}
 }
 
+// Through makes a client that uses the connections of an HTTP client.
+func Through(c *http.Client, endpoint string) *Client { return &Client{Endpoint: endpoint, http: c} }
+
 // Close gives up the connections that are idle.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 

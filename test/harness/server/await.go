@@ -1,6 +1,8 @@
 package server
 
 import (
+	"context"
+	"sync"
 	"testing"
 	"time"
 )
@@ -27,4 +29,26 @@ func Await(t testing.TB, what string, patience time.Duration, try func() error) 
 		<-next.C
 		next.Reset(min(minInterval+time.Since(began)/20, maxInterval))
 	}
+}
+
+// Repeat calls f with 0, 1, 2 and so on in a goroutine, and pauses after each call. That ends with
+// the test, or with stop, which waits for the call under way.
+func Repeat(t testing.TB, pause time.Duration, f func(n int)) (stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() {
+		for n := 0; ctx.Err() == nil; n++ {
+			f(n)
+			select {
+			case <-time.After(pause):
+			case <-ctx.Done():
+			}
+		}
+	})
+	stop = func() {
+		cancel()
+		running.Wait()
+	}
+	t.Cleanup(stop)
+	return stop
 }

@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -15,6 +16,11 @@ import (
 
 	"pando/test/harness/must"
 )
+
+// HTTPClient returns a client of HTTP/1.1 with connections of its own. The configuration may be nil.
+func HTTPClient(config *tls.Config) *http.Client {
+	return &http.Client{Transport: &http.Transport{TLSClientConfig: config.Clone()}}
+}
 
 // Fetch sends a request and reads the whole answer, within Patience. The header is names and
 // values in turn; an empty value is not sent. Any goroutine may call it.

@@ -57,6 +57,11 @@ type Options struct {
 	Env       []string // further variables, NAME=value; of the test's own environment, ETCD_* and PANDO_* are left out
 }
 
+// Proxy returns the options of a proxy for the members in a value of --initial-cluster.
+func Proxy(members string, args ...string) Options {
+	return Options{Name: "proxy", Bootstrap: []string{"--proxy", "on", "--initial-cluster", members}, Args: args}
+}
+
 // Server is a process that was started. Its methods are called by the test's goroutine.
 type Server struct {
 	Endpoint string // URL for clients; known once the server is ready
@@ -103,10 +108,10 @@ func Launch(t testing.TB, o Options) *Server {
 		if o.Client == "" {
 			o.Client = FreeAddr(t)
 		}
-		endpoint = scheme(o.TLS != nil) + o.Client
+		endpoint = Scheme(o.TLS != nil) + o.Client
 	}
 	s := LaunchCommand(t, o.Binary+" on "+o.Dir, o.command())
-	s.Endpoint, s.Peer, s.Dir, s.tls = endpoint, scheme(o.PeerTLS)+o.Peer, o.Dir, o.TLS
+	s.Endpoint, s.Peer, s.Dir, s.tls = endpoint, Scheme(o.PeerTLS)+o.Peer, o.Dir, o.TLS
 	return s
 }
 
@@ -127,7 +132,8 @@ func LaunchCommand(t testing.TB, title string, cmd *exec.Cmd) *Server {
 	return s
 }
 
-func scheme(secure bool) string {
+// Scheme is the beginning of a URL.
+func Scheme(secure bool) string {
 	if secure {
 		return "https://"
 	}
@@ -136,7 +142,7 @@ func scheme(secure bool) string {
 
 // Flags are the arguments of a server whose Dir, Client and Peer are set.
 func (o Options) Flags() []string {
-	client, peer := scheme(o.TLS != nil)+o.Client, scheme(o.PeerTLS)+o.Peer
+	client, peer := Scheme(o.TLS != nil)+o.Client, Scheme(o.PeerTLS)+o.Peer
 	if o.Name == "" {
 		o.Name = "default"
 	}
