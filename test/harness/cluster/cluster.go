@@ -144,6 +144,14 @@ func (c *Cluster) KillAll() {
 	}
 }
 
+// StopAll stops every member that runs, one after the other.
+func (c *Cluster) StopAll() {
+	c.t.Helper()
+	for _, m := range c.running() {
+		m.Stop()
+	}
+}
+
 // Restore kills the members, replaces their data by pando restore with these arguments, and starts them.
 func (c *Cluster) Restore(args ...string) {
 	c.t.Helper()
