@@ -41,6 +41,8 @@ func (w *WAL) Append(b Batch) error {
 		return w.die(fmt.Errorf("a batch of %d bytes is too large", w.enc.length()))
 	}
 	if w.off+w.enc.length()+maxFiller > w.current().size {
+		entries := int64(w.lastIndex + 1 - w.current().index) // below 1 if earlier entries were replaced
+		w.prep.large.Store(entries > 0 && w.off/entries >= largeEntry)
 		if err := w.cut(w.enc.length()); err != nil {
 			return err
 		}

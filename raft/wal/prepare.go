@@ -24,6 +24,9 @@ const (
 	// zeroPiece is how many zeros are written at a time. Linux caches the file in pieces of that size,
 	// and counts a whole piece as written whenever a record changes it.
 	zeroPiece = 8 << 10
+	// largeEntry is the average size of an entry, in bytes, from which segments are only preallocated.
+	// Written zeros spare each sync an update of the file system's journal, but double the log's bytes.
+	largeEntry = 32 << 10
 )
 
 // preparer has the next segment ready: a file of zeros, durable but for its name, and locked. Besides it keeps a reserve.
@@ -40,6 +43,7 @@ type preparer struct {
 	failed  chan struct{}  // capacity 1: err was set
 	need    chan chan bool // the room is wanted; answered with whether there was any
 	err     atomic.Pointer[error]
+	large   atomic.Bool // the last full segment had large entries
 	inline  bool
 	next    fsys.File // inline: the one that is ready
 	made    int       // inline: how many there were
@@ -166,14 +170,27 @@ func (p *preparer) make(name string) (fsys.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.InPlace()
-	if err = f.Lock(); err == nil {
-		if err = fillZeros(f, 0, p.size, p.quit); err == nil {
-			return f, nil
-		}
+	if err := p.fill(f); err != nil {
+		discard(p.fs, f)
+		return nil, err
 	}
-	discard(p.fs, f)
-	return nil, err
+	return f, nil
+}
+
+// fill locks an empty file, and durably gives it the room of a segment.
+func (p *preparer) fill(f fsys.File) error {
+	inPlace := f.InPlace()
+	if err := f.Lock(); err != nil {
+		return err
+	}
+	allocated := false
+	if inPlace && p.large.Load() {
+		allocated = room.Preallocate(f, p.size)
+	}
+	if allocated {
+		return f.Sync()
+	}
+	return fillZeros(f, 0, p.size, p.quit)
 }
 
 // fillZeros writes zeros from one offset to another and makes them durable, so that a later write there needs no new

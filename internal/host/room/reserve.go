@@ -66,6 +66,12 @@ func occupy(f fsys.File, size int64) error {
 	return f.Sync()
 }
 
+// Preallocate lengthens an empty file to size bytes of zeros without writing them, and reports whether
+// the file got its blocks. The file is durable only after a sync.
+func Preallocate(f fsys.File, size int64) bool {
+	return allocate(f, 0, size) == nil && occupied(f) >= size
+}
+
 // descriptor is a file of the real file system.
 type descriptor interface{ Fd() uintptr }
 
