@@ -50,6 +50,8 @@ var everydayLoads = []everydayLoad{
 	{name: "curl-poll", reconnect: true, run: polling(100)},
 	{name: "large-get", keys: 1, form: largeForm, run: repeated("GET", "/dir/0", "")},
 	{name: "large-put", snapshots: true, run: repeated("PUT", "/key", largeForm)},
+	{name: "queue", run: looping((*caller).enqueueAndDelete)},
+	{name: "paced-put", run: paced},
 }
 
 // everyday measures loads whose clients use net/http. Each load has new servers.
@@ -114,19 +116,33 @@ func together(clients int, run func(client int) error) error {
 // fewClients is how many clients repeat a request.
 const fewClients = 8
 
-// repeated has each client send one request again and again, at least once.
+// repeated has each client send one request again and again.
 func repeated(method, path, form string) func(*caller, time.Duration) error {
+	return looping(func(c *caller) error {
+		_, err := c.call(method, path, form)
+		return err
+	})
+}
+
+// looping has each client take a step again and again, at least once.
+func looping(step func(*caller) error) func(*caller, time.Duration) error {
 	return func(c *caller, d time.Duration) error {
 		end := time.Now().Add(d)
 		return together(fewClients, func(int) error {
 			for {
-				_, err := c.call(method, path, form)
+				err := step(c)
 				if err != nil || time.Now().After(end) {
 					return err
 				}
 			}
 		})
 	}
+}
+
+// paced has one client write about 100 times a second.
+func paced(c *caller, d time.Duration) error {
+	const interval = 10 * time.Millisecond
+	return c.overwrite(smallForm, int(d/interval), interval)
 }
 
 // polling has watchers follow a key with waitIndex, while it is written 20 times a second. The load is
@@ -215,6 +231,16 @@ func (c *caller) overwrite(form string, writes int, interval time.Duration) erro
 		}
 	}
 	return nil
+}
+
+// enqueueAndDelete appends a key to a queue, and deletes that key. The key's name is its index.
+func (c *caller) enqueueAndDelete() error {
+	header, err := c.call("POST", "/queue", smallForm)
+	if err != nil {
+		return err
+	}
+	_, err = c.call("DELETE", fmt.Sprintf("/queue/%020s", header.Get("X-Etcd-Index")), "")
+	return err
 }
 
 // follow polls for so many events of /key, which has to be the only key that changes.

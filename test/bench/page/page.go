@@ -121,19 +121,8 @@ func (v *view) Latencies() string {
 }
 
 // Machine is what the figures were taken on, in one line.
-func (v *view) Machine() string { return describe(v.Runs[0].Machine) }
-
-// OtherMachine is a sentence about the machine of a measure, if that is not the page's Machine.
-func (v *view) OtherMachine(measure string) string {
-	for _, r := range v.Runs {
-		if slices.Contains(r.Measures, measure) && !r.Machine.Same(v.Runs[0].Machine) {
-			return "\nThese rows were measured on " + describe(r.Machine) + "."
-		}
-	}
-	return ""
-}
-
-func describe(m record.Machine) string {
+func (v *view) Machine() string {
+	m := v.Runs[0].Machine
 	return fmt.Sprintf("%d cores of %s, %s of memory, %s, and the data on %s", m.Cores, m.CPU, byteSize.text(float64(m.Memory)), m.Kernel, m.FileSystem)
 }
 

@@ -64,6 +64,8 @@ var sections = map[string][]row{
 		{"v2 long poll on a new connection, 100 loops", "everyday", "curl-poll-cpu-us"},
 		{"v2 GET of 64 KiB", "everyday", "large-get-cpu-us"},
 		{"v2 PUT of 64 KiB", "everyday", "large-put-cpu-us"},
+		{"v2 queue: POST, then DELETE", "everyday", "queue-cpu-us"},
+		{"v2 PUT, one client, 100 a second", "everyday", "paced-put-cpu-us"},
 	},
 	"wear": {
 		{"written to the device per PUT of 200 B", "wear", "small-device-bytes"},

@@ -127,20 +127,11 @@ func lines[T any](b *bytes.Buffer, all []T) error {
 	return nil
 }
 
-// standalone measures have tables of their own, which can name another machine with as many cores.
-var standalone = []string{"everyday", "wear"}
-
 // Add adds the samples of a run's latest measure. Earlier samples of that measure are forgotten, and so are runs that nothing is
 // left of, and everything that cannot stand beside the run: what was taken on another machine, or quick beside full.
 func (r *Record) Add(run Run, samples []Sample) {
 	measure := run.Measures[len(run.Measures)-1]
-	conflicts := func(o Run) bool {
-		if slices.Contains(standalone, measure) {
-			return o.Quick != run.Quick || o.Machine.Cores != run.Machine.Cores
-		}
-		return o.Quick != run.Quick || !o.Machine.Same(run.Machine)
-	}
-	if slices.ContainsFunc(r.Runs, conflicts) {
+	if slices.ContainsFunc(r.Runs, func(o Run) bool { return o.Quick != run.Quick || !o.Machine.Same(run.Machine) }) {
 		*r = Record{}
 	}
 	r.Runs = slices.DeleteFunc(r.Runs, func(o Run) bool { return o.Date.Equal(run.Date) })

@@ -90,11 +90,6 @@ func TestAdd(t *testing.T) {
 	if err != nil || !reflect.DeepEqual(*back, r) {
 		t.Errorf("%+v, %v\nwas %+v", back, err, r)
 	}
-	other := Run{Date: day.Add(2 * time.Hour), Measures: []string{"wear"}, Machine: Machine{CPU: "other", Cores: 2}}
-	r.Add(other, []Sample{sample("wear", Pando, 0, 4)})
-	if len(r.Samples) != 3 {
-		t.Errorf("beside a standalone measure: %+v", r)
-	}
 	r.Add(Run{Date: day, Measures: []string{"idle"}, Machine: Machine{Cores: 64}}, []Sample{sample("idle", Pando, 0, 4)})
 	if len(r.Runs) != 1 || len(r.Samples) != 1 || r.Samples[0].Measure != "idle" {
 		t.Errorf("beside another machine's: %+v", r)
