@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 )
@@ -71,71 +70,47 @@ func runSeed(t *testing.T, seed uint64) {
 	})
 }
 
-// TestSeedsCover fails when a change of the table of steps calls for other seeds in CI.
+// TestSeedsCover fails when a change of the tables of steps calls for other seeds in CI.
 func TestSeedsCover(t *testing.T) {
-	var stories string
-	for _, seed := range ciSeeds {
-		stories += planOf(seed).String() + "\n"
-	}
-	for _, pattern := range situations() {
-		if !regexp.MustCompile("(?m)" + pattern).MatchString(stories) {
-			t.Errorf("no life of CI matches %q:\n%s", pattern, stories)
+	for _, kind := range []struct {
+		seeds    []uint64
+		steps    []string
+		patterns []string // for plan.String
+	}{
+		{ciSeeds, namesOf(steps), situations()},
+		{mixedSeeds, mixedEssentials, nil},
+		{[]uint64{managedSeed}, managedEssentials, nil},
+		{machineSeeds, namesOf(hostSteps, founderSteps), nil},
+		{harmlessSeeds, namesOf(harmlessSteps), []string{
+			"size 1", "size 2", "size 3", "hosts, repair true", "hosts, repair false",
+			"self-managed, repair true", "self-managed, repair false",
+		}},
+	} {
+		var stories string
+		for _, seed := range kind.seeds {
+			stories += planOf(seed).String() + "\n"
+		}
+		for _, name := range kind.steps {
+			kind.patterns = append(kind.patterns, " "+regexp.QuoteMeta(name)+";")
+		}
+		for _, pattern := range kind.patterns {
+			if !regexp.MustCompile("(?m)" + pattern).MatchString(stories) {
+				t.Errorf("no life of the seeds %v matches %q:\n%s", kind.seeds, pattern, stories)
+			}
 		}
 	}
 }
 
-// TestMixedSeedsCover is the same for the mixed lives.
-func TestMixedSeedsCover(t *testing.T) {
-	stories := fmt.Sprint(planOf(mixedSeeds[0]), planOf(mixedSeeds[1]))
-	for _, name := range mixedEssentials {
-		if !strings.Contains(stories, " "+name+";") {
-			t.Errorf("no mixed life of CI has the step %q: %s", name, stories)
-		}
+func namesOf(tables ...[]step) (all []string) {
+	for _, s := range slices.Concat(tables...) {
+		all = append(all, s.name)
 	}
+	return all
 }
 
-// TestManagedSeedCovers is the same for the self-managed life.
-func TestManagedSeedCovers(t *testing.T) {
-	if story := planOf(managedSeed).String(); !coversManaged(story) {
-		t.Errorf("the self-managed life of CI lacks a step: %s", story)
-	}
-}
-
-// TestMachineSeedsCover is the same for the lives whose machines change.
-func TestMachineSeedsCover(t *testing.T) {
-	stories := fmt.Sprint(planOf(machineSeeds[0]), planOf(machineSeeds[1]))
-	for _, s := range slices.Concat(hostSteps, founderSteps) {
-		if !strings.Contains(stories, " "+s.name+";") {
-			t.Errorf("no life of CI has the step %q: %s", s.name, stories)
-		}
-	}
-}
-
-// TestHarmlessSeedsCover is the same for the harmless events, and for the kinds of clusters.
-func TestHarmlessSeedsCover(t *testing.T) {
-	var stories string
-	for _, seed := range harmlessSeeds {
-		stories += planOf(seed).String() + "\n"
-	}
-	wanted := []string{
-		"size 1", "size 2", "size 3", "hosts, repair true", "hosts, repair false",
-		"self-managed, repair true", "self-managed, repair false",
-	}
-	for _, s := range harmlessSteps {
-		wanted = append(wanted, " "+s.name+";")
-	}
-	for _, text := range wanted {
-		if !strings.Contains(stories, text) {
-			t.Errorf("no harmless life of CI has %q:\n%s", text, stories)
-		}
-	}
-}
-
-func coversManaged(story string) bool {
-	return !slices.ContainsFunc([]string{
-		"join", "lose a disk", "replace a dead voter", "renew certificates", "switch the share", "kill all",
-		"restore with a new CA", "restore with the old CA",
-	}, func(name string) bool { return !strings.Contains(story, " "+name+";") })
+var managedEssentials = []string{
+	"join", "lose a disk", "replace a dead voter", "renew certificates", "switch the share", "kill all",
+	"restore with a new CA", "restore with the old CA",
 }
 
 var mixedEssentials = []string{
@@ -143,11 +118,10 @@ var mixedEssentials = []string{
 	"catch up from the other program", "all there and back", "finish",
 }
 
-// situations are patterns for plan.String: every beginning, every step, and the sequences in
-// which data has been lost.
+// situations are every beginning of a life, and the sequences in which data has been lost.
 func situations() []string {
 	const harmless = `((write|compact|expire|replace the lease|lag|add a learner|promote); )*`
-	all := []string{
+	return []string{
 		`^1\.0\.0`, `^this version`,
 		// The new member gets the log from its first entry on.
 		`^etcd, size \d, snapshots false: ` + harmless + `take over; add a`,
@@ -159,8 +133,4 @@ func situations() []string {
 		// etcd cannot replay the writes to a share.
 		`^this version[^:]*: ` + harmless + `switch the share; go back to etcd; .*take over`,
 	}
-	for _, s := range steps {
-		all = append(all, s.name+";")
-	}
-	return all
 }
