@@ -169,9 +169,6 @@ const minSnapshotBytes = 32 << 20
 // longer to replay a byte of small entries than to read a byte of a snapshot.
 func logPerSnapshot(size int64) int64 { return max(minSnapshotBytes, size/3) }
 
-// logPerIdleSnapshot is logPerSnapshot while writes pause. It still bounds the wear of the disk.
-func logPerIdleSnapshot(size int64) int64 { return max(minSnapshotBytes, size/8) }
-
 // replayCost is the size of a snapshot that takes about as long to load as a log takes to replay.
 // Large entries are cheap for their size, but make large snapshots, whose event history has each value
 // twice. So no snapshot is worth writing while the log costs less than the last snapshot.

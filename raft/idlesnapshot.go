@@ -17,14 +17,19 @@ func (i *idleness) lasted(now time.Time, applied uint64, working bool) time.Dura
 	return now.Sub(i.since)
 }
 
+// earnsIdleSnapshot reports whether a log is long enough for a snapshot while writes pause, given the
+// size of the last snapshot. The threshold is lower than logPerSnapshot, but still bounds the disk's wear.
+func earnsIdleSnapshot(entries uint64, bytes, size int64) bool {
+	return bytes >= max(minSnapshotBytes, size/8) && replayCost(entries, bytes) >= size
+}
+
 // snapshotIfIdle is called by each tick. A member with time to spare takes its snapshot early, so
 // that its next start has less to replay.
 func (l *loop) snapshotIfIdle() {
 	s, cfg := l.n.snaps, l.cfg
 	last := s.newest.Load()
 	if last == nil || last.Meta.Index >= l.applied || cfg.SnapshotCount > 0 ||
-		s.busy.Load() || s.logged() < logPerIdleSnapshot(last.Size) ||
-		replayCost(l.applied-last.Meta.Index, s.logged()) < last.Size {
+		s.busy.Load() || !earnsIdleSnapshot(l.applied-last.Meta.Index, s.logged(), last.Size) {
 		return
 	}
 	if l.idleness.lasted(cfg.env.now(), l.applied, l.toDisk.busy || l.toApplier.busy) >= cfg.Heartbeat {
