@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"testing"
+	"testing/synctest"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/pkg/v3/traceutil"
@@ -50,6 +51,36 @@ func TestCompactionKeepsRecreatedKeys(t *testing.T) {
 		compact(revision + 1)
 		same("after the next compaction")
 	}
+}
+
+// TestCompactionsPileUp: the protection holds while later compactions are scheduled. The virtual clock
+// holds the first compaction in the pause after its first step.
+func TestCompactionsPileUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "db")
+		d := opened(t, path, 9)
+		for range compactionPace.CompactionBatchLimit {
+			d.kv.Put([]byte("earlier"), nil, 0)
+		}
+		writeInAllOrders(d)
+		var compactions [3]<-chan struct{}
+		for i := range compactions {
+			compactions[i], _ = d.kv.Compact(traceutil.TODO(), d.kv.Rev())
+			d.kv.Put([]byte("later"), nil, 0)
+		}
+		want := everyKey(t, d)
+		synctest.Wait()
+		select {
+		case <-compactions[0]:
+			t.Fatal("the first compaction has ended, so nothing piles up")
+		default:
+		}
+		<-compactions[2]
+		closed(t, d)
+		if got := everyKey(t, opened(t, path, 9)); !proto.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	})
 }
 
 // TestIndexIsBuiltWithoutValues: a start copies no value, and still finds the lease behind it.
