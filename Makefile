@@ -68,17 +68,22 @@ release: ## archives, .deb, .rpm, lists of contents and checksums, in dist/
 .PHONY: tested-binary
 ifndef PANDO_TEST_BINARY
 TESTED := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/pando-test/checkouts$(CURDIR)/pando
-test test-rest test-long test-computing test-waiting test-race test-clients test-ports: export PANDO_TEST_BINARY = $(TESTED)
+test test-rest test-long test-computing test-waiting test-race test-clients test-ports test-tools: export PANDO_TEST_BINARY = $(TESTED)
 tested-binary:
 	@go build -ldflags=-w -o '$(TESTED)' .
 endif
 
 # A test that lacks a program is skipped here even if CI is set, because this target installs nothing.
 # The longest packages are named so that they start first. What only long tests need is not even compiled.
+# The tests of the harness and of the benchmarks belong to test-rest.
 WITH_TESTS = $(or $(shell go list -e -find -buildvcs=false -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...),./...)
-.PHONY: test compile-tests
+TOOLS      = pando/test/bench% pando/test/harness/%
+FIRST      = ./raft $(addprefix ./test/,cluster/virtual conformance conformance/misc security/access v3 program/docs program/cli)
+.PHONY: test test-tools compile-tests
 test: tested-binary ## units, conformance, simulation, and the binary on both APIs, alone and as a cluster; needs only Go
-	@CI= $(TEST) -p $(JOBS) -parallel $(JOBS) ./raft ./test/cluster/virtual ./test/conformance $(WITH_TESTS)
+	@CI= $(TEST) -p $(JOBS) -parallel $(JOBS) $(FIRST) $(filter-out $(TOOLS),$(WITH_TESTS))
+test-tools: tested-binary
+	@$(TEST) $(filter $(TOOLS),$(WITH_TESTS))
 compile-tests:
 	@go list -test -export $(WITH_TESTS) >/dev/null
 
@@ -97,7 +102,7 @@ test-all: ## test and test-rest; says what it installs before it does (INSTALL=n
 test-rest: tested-binary ## lint, the race detector, the long suites, real clients, packages on real machines, and more seeds
 	@queue() { trap - INT; "$$@"; local status=$$?; echo "ended after $$SECONDS s: $$*"; return $$status; }; \
 	PANDO_SIMULATION_SEED=67 queue nice -n 19 $(MAKE) --keep-going lint compile-race compile-ports test-simulation & patient=$$!; \
-	queue $(MAKE) --keep-going test-computing test-packages & computing=$$!; \
+	queue $(MAKE) --keep-going test-computing test-packages test-tools & computing=$$!; \
 	status=0; queue $(MAKE) --keep-going test-waiting test-clients test-deployed || status=1; \
 	wait $$computing || status=1; \
 	wait $$patient || status=1; \
@@ -117,11 +122,12 @@ lint-js: ## ESLint and TypeScript's check of the JSDoc comments; installs both w
 	@test/harness/jslint/lint.sh
 
 # The suites below test/ are left out: the detector sees nothing of the processes that they start. The simulation has one
-# goroutine, so two seeds do. Without inlining the build takes a quarter less time. The longest package starts first.
+# goroutine, so two seeds do. Without inlining the build takes a quarter less time. The longest packages start first.
+# By default, each process would sleep for a second before it exits.
 RACE = $(if $(shell command -v $${CC:-gcc}),-race -gcflags='all=-l -dwarf=false')
 .PHONY: test-race compile-race
 test-race: tested-binary ## the packages of the product under the race detector
-	@$(if $(RACE),CGO_ENABLED=1 PANDO_SIMULATION_SEEDS=2 $(TEST) -p 3 $(RACE) ./raft $(PRODUCT), \
+	@$(if $(RACE),CGO_ENABLED=1 PANDO_SIMULATION_SEEDS=2 GORACE=atexit_sleep_ms=0 $(TEST) -p 3 $(RACE) ./raft ./ctl ./store $(PRODUCT), \
 		echo "the race detector: needs a C compiler (apt-get install gcc libc6-dev)" | tee -a "$${PANDO_SKIPPED:-/dev/null}")
 compile-race:
 	@$(if $(RACE),CGO_ENABLED=1 go list $(RACE) -test -export $(PRODUCT) >/dev/null)
