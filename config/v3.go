@@ -105,7 +105,7 @@ func (f *flags) v3Flags(s *flag.FlagSet) {
 	v.tokenTTL = 300
 	s.Var((*seconds)(&v.tokenTTL), "auth-token-ttl", "`Seconds` for which an unused simple token stays valid.")
 	s.UintVar(&v.bcrypt, "bcrypt-cost", defaultBcrypt,
-		"The bcrypt `cost` of password hashes, from 4 to 31. Adding 1 doubles the time that hashing takes.")
+		"The bcrypt `cost` of v3 password hashes, from 4 to 31. Adding 1 doubles the time that hashing takes.")
 }
 
 // v3Config checks the settings against each other. Without --enable-v3 they do nothing, so nothing is said about them.
