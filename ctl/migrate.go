@@ -197,7 +197,7 @@ func (s *session) printMigration(m client.Migration) error {
 	}
 	switch {
 	case !m.BesideEtcd:
-		fmt.Fprintln(s.out, "No live move from etcd 3 is under way.")
+		fmt.Fprintln(s.out, "No live move from etcd 3 is under way. Any earlier move is finished.")
 	case allPando:
 		fmt.Fprintln(s.out, "All members run Pando, and each can still go back to etcd. `pando migrate finish` ends that.")
 	default:

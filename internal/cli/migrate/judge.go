@@ -15,7 +15,7 @@ const (
 	nextFix      = "remove the obstacles above, and run `pando migrate check` again"
 	nextStatus   = "pando migrate status"
 	nextAsk      = "pando migrate check --endpoints URL    # while etcd runs, to learn the patch levels"
-	nextLearner  = "ETCDCTL_API=3 etcdctl member add pando1 --learner --peer-urls=PEER-URL    # then start pando with the variables that it prints"
+	nextLearner  = "ETCDCTL_API=3 etcdctl member add pando1 --learner --peer-urls=PEER-URL    # an optional trial; then start pando with the variables that it prints"
 	nextExchange = "systemctl stop etcd    # on one member; start pando with the same flags, wait for /health, and go on to the next"
 	nextStop     = "systemctl stop etcd    # on all members; copy their data directories, then start pando on each with the same flags"
 	nextRestart  = "systemctl stop etcd    # a single server moves in one restart: copy its data directory, then start pando with the same flags"
