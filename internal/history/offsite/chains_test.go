@@ -1,6 +1,7 @@
 package offsite
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -189,6 +190,21 @@ func (f *failingOnce) get(ctx context.Context, name string) (io.ReadCloser, erro
 		return nil, err
 	}
 	return f.directory.get(ctx, name)
+}
+
+func TestTheOperatorsBumpAddsToTheJump(t *testing.T) {
+	r := newRig(t)
+	must.Succeed(t, r.begin())
+	state, err := r.bucket.Fetch(t.Context(), time.Time{}, t.TempDir())
+	must.Succeed(t, err)
+	state.hasV3 = true
+	for _, asked := range []backup.Restore{{}, {Bump: 5}, {BumpRevision: 7}, {Bump: 5, BumpRevision: 7}} {
+		got := asked
+		must.Succeed(t, state.addJump(t.Context(), &got))
+		if got.Bump != indexJump+asked.Bump || got.BumpRevision != revisionJump+cmp.Or(asked.BumpRevision, asked.Bump) {
+			t.Errorf("%+v becomes %+v", asked, got)
+		}
+	}
 }
 
 // A failed request is not taken for a chain that is absent or damaged.
