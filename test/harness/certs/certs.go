@@ -86,12 +86,12 @@ func (a *Authority) Client(pairs ...Pair) *tls.Config {
 
 // Flags make a server show the certificate on its client port. More flags follow them.
 func (p Pair) Flags(more ...string) []string {
-	return append([]string{"--cert-file", p.Cert, "--key-file", p.Key}, more...)
+	return slices.Clip(append([]string{"--cert-file", p.Cert, "--key-file", p.Key}, more...))
 }
 
 // PeerFlags is Flags for the peer port.
 func (p Pair) PeerFlags(more ...string) []string {
-	return append([]string{"--peer-cert-file", p.Cert, "--peer-key-file", p.Key}, more...)
+	return slices.Clip(append([]string{"--peer-cert-file", p.Cert, "--peer-key-file", p.Key}, more...))
 }
 
 // MutualFlags make a server show a certificate on both ports, and demand one that the authority signed.

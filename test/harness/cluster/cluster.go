@@ -144,10 +144,10 @@ func (c *Cluster) KillAll() {
 	}
 }
 
-// StopAll stops every member that runs, one after the other.
+// StopAll stops every member, one after the other. A member that has crashed fails the test.
 func (c *Cluster) StopAll() {
 	c.t.Helper()
-	for _, m := range c.running() {
+	for _, m := range c.Members() {
 		m.Stop()
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -159,15 +158,10 @@ func (m *Member) Exits(status int) {
 	}
 }
 
-// AwaitLog waits until the member has written the text. A line may follow what it tells of.
-func (m *Member) AwaitLog(text string) {
+// AwaitLog waits until the member has written all of the texts. A line may follow what it tells of.
+func (m *Member) AwaitLog(texts ...string) {
 	m.cluster.t.Helper()
-	m.cluster.Await("the log of "+m.Name, Patience, func() error {
-		if !strings.Contains(m.Log(), text) {
-			return fmt.Errorf("%q is not in it", text)
-		}
-		return nil
-	})
+	m.process.AwaitLog(m.cluster.t, texts...)
 }
 
 // Wipe loses the disk of a member that does not run. On a host, Dir then follows the host name.

@@ -78,6 +78,19 @@ func (m *Member) Await(t testing.TB) {
 	m.AwaitLog(t, "ready to serve client requests")
 }
 
+// AwaitVoters waits until the member knows of so many members, and so many of them vote.
+func (m *Member) AwaitVoters(t testing.TB, voters, all int) {
+	t.Helper()
+	root := HTTP(t, m.Root(t))
+	server.Eventually(t, fmt.Sprintf("%d of %d members vote", voters, all), func() error {
+		list, err := server.FetchOK(root, http.MethodPost, m.Endpoint+"/v3/cluster/member/list", "{}")
+		if strings.Count(list, `"ID"`) != all || strings.Count(list, `"isLearner":true`) != all-voters {
+			return fmt.Errorf("the members are %s (%v)", list, err)
+		}
+		return nil
+	})
+}
+
 // Restart starts a member that has ended again, and waits for nothing.
 func (m *Member) Restart(t testing.TB) {
 	t.Helper()

@@ -33,6 +33,14 @@ func BuildFaults(t testing.TB) string {
 	return built(t, buildFaults)
 }
 
+// WithDescriptors returns a program that runs Pando with a limit on its open files.
+func WithDescriptors(t testing.TB, limit int) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "pando")
+	WriteProgram(t, path, fmt.Sprintf("#!/bin/sh\nulimit -n %d && exec %s \"$@\"\n", limit, Build(t)))
+	return path
+}
+
 // WriteProgram writes a file that anybody may run, such as a script around the binary. No process
 // starts meanwhile: its copy of the descriptor would make the file busy.
 func WriteProgram(t testing.TB, name, content string) {

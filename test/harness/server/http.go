@@ -8,11 +8,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"pando/test/harness/must"
 )
@@ -20,6 +22,35 @@ import (
 // HTTPClient returns a client of HTTP/1.1 with connections of its own. The configuration may be nil.
 func HTTPClient(config *tls.Config) *http.Client {
 	return &http.Client{Transport: &http.Transport{TLSClientConfig: config.Clone()}}
+}
+
+// HTTP2Client is HTTPClient for HTTP/2 over TLS.
+func HTTP2Client(config *tls.Config) *http.Client {
+	transport := &http.Transport{TLSClientConfig: config.Clone(), Protocols: new(http.Protocols)}
+	transport.Protocols.SetHTTP2(true)
+	return &http.Client{Transport: transport}
+}
+
+// Dial connects to the port of a URL, without TLS. The connection lasts for Patience at most.
+func Dial(t testing.TB, url string) *net.TCPConn {
+	t.Helper()
+	_, address, _ := strings.Cut(url, "://")
+	c, err := net.Dial("tcp", address)
+	must.Succeed(t, err)
+	t.Cleanup(func() { c.Close() })
+	must.Succeed(t, c.SetDeadline(time.Now().Add(Patience)))
+	return c.(*net.TCPConn)
+}
+
+// Open sends a GET, and returns when the headers have come. The body can be read for Patience.
+func Open(t testing.TB, c *http.Client, url string) *http.Response {
+	t.Helper()
+	r, err := http.NewRequestWithContext(Context(t), http.MethodGet, url, nil)
+	must.Succeed(t, err)
+	answer, err := c.Do(r)
+	must.Succeed(t, err)
+	t.Cleanup(func() { answer.Body.Close() })
+	return answer
 }
 
 // Fetch sends a request and reads the whole answer, within Patience. The header is names and
@@ -75,6 +106,12 @@ func Watchers(t testing.TB, endpoint string) int {
 	var stats struct{ Watchers int }
 	GetJSON(t, endpoint+"/v2/stats/store", &stats)
 	return stats.Watchers
+}
+
+// AwaitWatchers waits until a server has so many v2 watches.
+func AwaitWatchers(t testing.TB, endpoint string, n int) {
+	t.Helper()
+	Until(t, fmt.Sprint(n, " watchers"), func() bool { return Watchers(t, endpoint) == n })
 }
 
 // AwaitAnswer repeats a GET until its answer has a status and contains a text.

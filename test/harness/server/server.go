@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"pando/internal/host/system"
+	"pando/test/harness/certs"
 	"pando/test/harness/environ"
 )
 
@@ -55,6 +56,12 @@ type Options struct {
 	Bootstrap []string
 	Args      []string // further flags; they come last and so win
 	Env       []string // further variables, NAME=value; of the test's own environment, ETCD_* and PANDO_* are left out
+}
+
+// Secure returns the options of a server whose client port has a certificate of a new CA.
+func Secure(t testing.TB, args ...string) Options {
+	ca := certs.NewAuthority(t, "ca")
+	return Options{TLS: ca.Client(), Client: FreeAddr(t), Args: ca.Sign(t, certs.Leaf{Name: "server"}).Flags(args...)}
 }
 
 // Proxy returns the options of a proxy for the members in a value of --initial-cluster.

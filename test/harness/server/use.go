@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"pando/test/harness/keys"
+	"pando/test/harness/must"
 )
 
 // Patience bounds every wait for something that should come soon: a busy machine takes its time.
@@ -133,6 +134,14 @@ func (s *Server) ExitCode(t testing.TB) int {
 		t.Fatal(err)
 	}
 	return s.cmd.ProcessState.ExitCode()
+}
+
+// Descriptors returns how many files and sockets the process has open.
+func (s *Server) Descriptors(t testing.TB) int {
+	t.Helper()
+	open, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", s.PID()))
+	must.Succeed(t, err)
+	return len(open)
 }
 
 // Memory is that of the process in bytes, as it is now (VmRSS of proc(5)) or at its most (VmHWM); 0 if it has ended.
