@@ -15,7 +15,7 @@ import (
 func TestClientPort(t *testing.T) {
 	t.Parallel()
 	a := newAuthorities(t)
-	pair := []string{"--cert-file", a.server.Cert, "--key-file", a.server.Key}
+	pair := a.server.Flags()
 	for _, row := range []struct {
 		name  string
 		flags []string
@@ -124,7 +124,7 @@ func TestStartErrors(t *testing.T) {
 	garbage, empty := write("garbage", "no certificate"), write("empty", "\n")
 	bad := write("bad", "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n")
 	locked := write("locked", "-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----\n")
-	pair := []string{"--cert-file", a.server.Cert, "--key-file", a.server.Key}
+	pair := a.server.Flags()
 	for _, c := range []struct {
 		flags []string
 		says  string
@@ -150,8 +150,6 @@ func TestStartErrors(t *testing.T) {
 		{append(slices.Clone(pair), "--peer-trusted-ca-file", empty), "--peer-trusted-ca-file " + empty + ": is empty"},
 	} {
 		s := server.Launch(t, server.Options{Client: server.FreeAddr(t), TLS: &tls.Config{}, Args: c.flags})
-		if code := s.ExitCode(t); code != 1 || !strings.Contains(s.Log(), c.says) {
-			t.Errorf("%v: code %d, want %q in\n%s", c.flags, code, c.says, s.Log())
-		}
+		s.Exits(t, 1, c.says)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 	"pando/test/harness/timing"
 )
@@ -21,7 +22,7 @@ func TestHTTP2(t *testing.T) {
 	t.Parallel()
 	a := newAuthorities(t)
 	config := trusting(a.ca)
-	s := server.Start(t, server.Options{Client: server.FreeAddr(t), TLS: config, PeerTLS: true, Args: append(peerFlags(a.server),
+	s := server.Start(t, server.Options{Client: server.FreeAddr(t), TLS: config, PeerTLS: true, Args: append(a.server.PeerFlags(),
 		"--cert-file", a.server.Cert, "--key-file", a.server.Key, "--max-concurrent-streams", "100")})
 	var dialled atomic.Int32
 	c := &http.Client{Timeout: server.Patience, Transport: &http.Transport{
@@ -32,10 +33,7 @@ func TestHTTP2(t *testing.T) {
 		},
 	}}
 	get := func(path string) *http.Response {
-		resp, err := c.Get(s.Endpoint + path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		resp := server.Open(t, c, s.Endpoint+path)
 		if resp.ProtoMajor != 2 {
 			t.Errorf("%s: %s", path, resp.Proto)
 		}
@@ -48,10 +46,7 @@ func TestHTTP2(t *testing.T) {
 		waiting = append(waiting, get("/v2/keys/a?wait=true"))
 	}
 	stream := get("/v2/keys/?recursive=true&wait=true&stream=true")
-	defer stream.Body.Close()
-	if err := put(c, s.Endpoint, "a", "1"); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, put(c, s.Endpoint, "a", "1"))
 	for _, poll := range waiting {
 		body, err := io.ReadAll(poll.Body)
 		if err != nil || !strings.Contains(string(body), `"value":"1"`) {
@@ -73,11 +68,8 @@ func TestHTTP2(t *testing.T) {
 
 	// A server that stops ends a stream after a whole event, and cuts a poll.
 	poll := get("/v2/keys/b?wait=true")
-	defer poll.Body.Close()
 	began := time.Now()
-	if err := s.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, s.Stop())
 	timing.AtMost(t, "the stop", time.Since(began), 3*time.Second)
 	if events.Scan() || events.Err() != nil {
 		t.Errorf("the stream went on with %q, %v", events.Text(), events.Err())

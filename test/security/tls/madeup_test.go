@@ -3,14 +3,13 @@ package tls
 import (
 	"bytes"
 	"crypto/tls"
-	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"strings"
 	"testing"
 
 	"pando/test/harness/certs"
+	"pando/test/harness/cluster"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
@@ -65,14 +64,9 @@ func TestMadeUp(t *testing.T) {
 		if strings.Contains(s.Log(), "does not belong") {
 			t.Errorf("%s: its own directory is taken for somebody else's:\n%s", c.name, s.Log())
 		}
-		health := exec.Command(server.Build(t), "health", "--auto-tls", "--data-dir", o.Dir,
+		server.Pando(t, "health", "--auto-tls", "--data-dir", o.Dir,
 			"--listen-client-urls", s.Endpoint, "--advertise-client-urls", s.Endpoint)
-		if out, err := health.CombinedOutput(); err != nil {
-			t.Errorf("%s: pando health: %v %s", c.name, err, out)
-		}
-		if err := s.Stop(); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, s.Stop())
 	}
 }
 
@@ -81,42 +75,28 @@ func TestMadeUpByEtcd(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
 	need.Test(t, need.Program("etcd"))
-	dir, client, peer := t.TempDir()+"/data", server.FreeAddr(t), server.FreeAddr(t)
-	etcd := exec.Command("etcd", "--data-dir", dir, "--enable-v2", "--auto-tls", "--peer-auto-tls",
-		"--listen-client-urls", "https://"+client, "--advertise-client-urls", "https://"+client,
-		"--listen-peer-urls", "https://"+peer, "--initial-advertise-peer-urls", "https://"+peer, "--initial-cluster", "default=https://"+peer)
-	if err := etcd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	server.Eventually(t, "a write to etcd", func() error { return put(insecure(), "https://"+client, "k", "v") })
-	if err := etcd.Process.Signal(os.Interrupt); err != nil {
-		t.Fatal(err)
-	}
-	_ = etcd.Wait()
-	before := must.Read(t, dir+"/fixtures/client/cert.pem")
-	s := server.Start(t, server.Options{Dir: dir, Client: client, Peer: peer, PeerTLS: true, TLS: blind(), Args: []string{"--auto-tls", "--peer-auto-tls"}})
-	if !bytes.Equal(before, must.Read(t, dir+"/fixtures/client/cert.pem")) {
+	m := cluster.Start(t, cluster.Options{
+		Size: 1, Binary: cluster.At(t, "etcd"), TLS: blind(), PeerTLS: true, Args: []string{"--auto-tls", "--peer-auto-tls"},
+	}).Members()[0]
+	m.MustPut("/k", "v")
+	m.Stop()
+	before := must.Read(t, m.Dir+"/fixtures/client/cert.pem")
+	m.Become(cluster.Binary{})
+	m.Start()
+	if !bytes.Equal(before, must.Read(t, m.Dir+"/fixtures/client/cert.pem")) {
 		t.Error("the certificate is another one")
 	}
-	resp, err := insecure().Get(s.Endpoint + "/v2/keys/k")
-	if err != nil || resp.StatusCode != http.StatusOK {
-		t.Errorf("%v %v", resp, err)
-	}
+	must.Return(t)(m.Get("/k"))
 }
-
-func insecure() *http.Client { return client(blind()) }
 
 // TestMembersMakeUp: members with --peer-auto-tls find each other.
 func TestMembersMakeUp(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
-	c := newCluster(t, func(int) []string { return []string{"--peer-auto-tls", "--self-signed-cert-validity", "3"} })
-	c.ready(0, 1, 2)
-	for i := range 3 {
-		if err := put(client(nil), c.members[i].Endpoint, "k", fmt.Sprint(i)); err != nil {
-			t.Errorf("m%d: %v", i, err)
-		}
+	_, all := start(t, func(int) []string { return []string{"--peer-auto-tls", "--self-signed-cert-validity", "3"} })
+	for _, m := range all {
+		m.MustPut("/k", m.Name)
 	}
-	c.restart(1)
-	c.ready(1)
+	all[1].Stop()
+	all[1].Start()
 }

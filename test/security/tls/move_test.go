@@ -1,12 +1,10 @@
 package tls
 
 import (
-	"encoding/json"
-	"fmt"
 	"net/http"
-	"strings"
 	"testing"
 
+	"pando/test/harness/cluster"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -16,52 +14,29 @@ func TestMove(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
 	a := newAuthorities(t)
-	c := newClusterOf(t, false, func(int) []string { return nil })
-	c.ready(0, 1, 2)
-	var list struct {
-		Members []struct{ Name, ID string }
+	c := cluster.Start(t, cluster.Options{Size: 3, Direct: true})
+	all := c.Members()
+	restartWith := func(m *cluster.Member, flags ...string) {
+		m.Args = append(m.Args, flags...)
+		m.Stop()
+		m.Start()
+		m.MustPut("/k", m.Name)
 	}
-	if err := json.Unmarshal([]byte(strings.TrimPrefix(c.answer(0, "/v2/members"), "200 ")), &list); err != nil {
-		t.Fatal(err)
+	for _, m := range all {
+		restartWith(m, a.server.PeerFlags("--peer-trusted-ca-file", a.ca.File, "--peer-client-cert-auth")...)
 	}
-	ids := map[string]string{}
-	for _, m := range list.Members {
-		ids[m.Name] = m.ID
+	for _, m := range all {
+		id := m.ID(m)
+		m.PeerURL = "https://" + m.PeerAddress()
+		r, err := all[0].Request(server.Patience, http.MethodPut, "/v2/members/"+id, `{"peerURLs":["`+m.PeerURL+`"]}`)
+		if err != nil || r.Status != http.StatusNoContent {
+			t.Fatalf("%v: PUT: %v, %v", m, r, err)
+		}
+		restartWith(m, "--listen-peer-urls", m.PeerURL)
 	}
-	write := func(i int) {
-		t.Helper()
-		if err := put(client(nil), c.members[i].Endpoint, "k", fmt.Sprint(i)); err != nil {
-			t.Fatal(err)
+	for _, m := range all {
+		if got := outcome(t, m.PeerURL+"/members", trusting(a.ca)); got != "alert" {
+			t.Errorf("%v: /members without a certificate: %s", m, got)
 		}
 	}
-	for i := range 3 {
-		c.options[i].Args = append(c.options[i].Args, peerFlags(a.server, "--peer-trusted-ca-file", a.ca.File, "--peer-client-cert-auth")...)
-		c.restart(i)
-		c.ready(i)
-		write(i)
-	}
-	for i := range 3 {
-		if status := c.setPeerURL(ids[fmt.Sprintf("m%d", i)], "https://"+c.options[i].Peer); status != http.StatusNoContent {
-			t.Fatalf("m%d: PUT: %d", i, status)
-		}
-		c.options[i].PeerTLS = true
-		c.restart(i)
-		c.ready(i)
-		write(i)
-	}
-	for i, m := range c.members {
-		if got := outcome(t, m.Peer+"/members", trusting(a.ca)); got != "alert" {
-			t.Errorf("m%d: /members without a certificate: %s", i, got)
-		}
-	}
-}
-
-func (c *cluster) setPeerURL(id, url string) (status int) {
-	c.t.Helper()
-	server.Eventually(c.t, "a new peer URL", func() (err error) {
-		status, _, err = server.Fetch(client(nil), http.MethodPut, c.members[0].Endpoint+"/v2/members/"+id,
-			`{"peerURLs":["`+url+`"]}`, "Content-Type", "application/json")
-		return err
-	})
-	return status
 }

@@ -45,10 +45,10 @@ func TestNarrowed(t *testing.T) {
 					flags = append(flags, "--"+port+"-"+c.flags[i], c.flags[i+1])
 				}
 				o := server.Options{Client: server.FreeAddr(t), Peer: server.FreeAddr(t)}
-				pair := []string{"--cert-file", a.server.Cert, "--key-file", a.server.Key, "--trusted-ca-file", a.ca.File, "--client-cert-auth"}
+				pair := a.server.Flags("--trusted-ca-file", a.ca.File, "--client-cert-auth")
 				if port == "peer" {
 					o.PeerTLS = true
-					pair = peerFlags(a.server, "--peer-trusted-ca-file", a.ca.File, "--peer-client-cert-auth")
+					pair = a.server.PeerFlags("--peer-trusted-ca-file", a.ca.File, "--peer-client-cert-auth")
 				} else {
 					o.TLS = trusting(a.ca, a.server)
 				}
@@ -78,27 +78,26 @@ func TestRevokedMember(t *testing.T) {
 	a := newAuthorities(t)
 	pairs, lists := make([]certs.Pair, 3), make([]string, 3)
 	empty := a.ca.Revoke(t)
-	c := newCluster(t, func(i int) []string {
+	c, all := start(t, func(i int) []string {
 		pairs[i] = a.ca.Sign(t, certs.Leaf{Name: fmt.Sprintf("m%d", i)})
 		lists[i] = t.TempDir() + "/crl.pem"
 		certs.Copy(t, lists[i], empty)
-		return peerFlags(pairs[i], "--peer-trusted-ca-file", a.ca.File, "--peer-client-cert-auth", "--peer-crl-file", lists[i])
+		return pairs[i].PeerFlags("--peer-trusted-ca-file", a.ca.File, "--peer-client-cert-auth", "--peer-crl-file", lists[i])
 	})
-	c.ready(0, 1, 2)
 	full := a.ca.Revoke(t, pairs[0])
 	for i := 1; i < 3; i++ {
 		certs.Copy(t, lists[i], full)
-		c.handshakes(i, "a new revocation list of the peer port is in use from now on", trusting(a.ca, pairs[i]))
+		handshakes(t, all[i].Process(), all[i].PeerAddress(), "a new revocation list of the peer port is in use from now on", trusting(a.ca, pairs[i]))
 	}
-	c.members[1].AwaitLog(t, "a connection of the peer port was closed")
-	c.members[1].AwaitLog(t, "a connection to the peer port was refused", `the certificate \"CN=m0\" was revoked: it is in --peer-crl-file`)
-	c.members[1].AwaitLog(t, "cannot connect to a member: the TLS handshake failed")
-	c.ready(1, 2)
-	server.Until(t, "the revoked member is unhealthy", func() bool { return strings.HasPrefix(c.answer(0, "/health"), "503") })
+	all[1].AwaitLog("a connection of the peer port was closed")
+	all[1].AwaitLog("a connection to the peer port was refused", `the certificate \"CN=m0\" was revoked: it is in --peer-crl-file`)
+	all[1].AwaitLog("cannot connect to a member: the TLS handshake failed")
+	c.AwaitReady(all[1:]...)
+	server.AwaitAnswer(t, all[0].Endpoint+"/health", 503, "")
 	fresh := a.ca.Sign(t, certs.Leaf{Name: "fresh"})
 	certs.Copy(t, pairs[0].Cert, fresh.Cert)
 	certs.Copy(t, pairs[0].Key, fresh.Key)
-	c.ready(0)
+	c.AwaitReady(all[0])
 }
 
 // TestNarrowingErrors: lists that cannot be used end the start.
@@ -112,10 +111,8 @@ func TestNarrowingErrors(t *testing.T) {
 		{dir + "/garbage", "holds neither PEM nor DER"},
 		{a.ca.File, "holds no PEM block of a revocation list"},
 	} {
-		s := server.Launch(t, server.Options{Client: server.FreeAddr(t), TLS: &tls.Config{}, Args: []string{
-			"--cert-file", a.server.Cert, "--key-file", a.server.Key, "--trusted-ca-file", a.ca.File, "--client-cert-auth", "--client-crl-file", c.file}})
-		if code, says := s.ExitCode(t), "--client-crl-file "+c.file+": "+c.says; code != 1 || !strings.Contains(s.Log(), says) {
-			t.Errorf("code %d, want %q in\n%s", code, says, s.Log())
-		}
+		s := server.Launch(t, server.Options{Client: server.FreeAddr(t), TLS: &tls.Config{},
+			Args: a.server.Flags("--trusted-ca-file", a.ca.File, "--client-cert-auth", "--client-crl-file", c.file)})
+		s.Exits(t, 1, "--client-crl-file "+c.file+": "+c.says)
 	}
 }

@@ -104,8 +104,8 @@ func TestSuitesWithoutHTTP2(t *testing.T) {
 	const suite = tls.TLS_ECDHE_ECDSA_WITH_AES_256_CBC_SHA
 	config := trusting(a.ca)
 	config.MaxVersion = tls.VersionTLS12
-	s := server.Start(t, server.Options{TLS: config, Client: server.FreeAddr(t), Args: []string{
-		"--cert-file", a.server.Cert, "--key-file", a.server.Key, "--cipher-suites", tls.CipherSuiteName(suite)}})
+	s := server.Start(t, server.Options{TLS: config, Client: server.FreeAddr(t),
+		Args: a.server.Flags("--cipher-suites", tls.CipherSuiteName(suite))})
 	for version, want := range map[uint16]string{tls.VersionTLS12: "HTTP/1.1", tls.VersionTLS13: "HTTP/2.0"} {
 		config := config.Clone()
 		config.MaxVersion = version
@@ -120,8 +120,8 @@ func TestSuitesWithoutHTTP2(t *testing.T) {
 func TestRefusedClients(t *testing.T) {
 	t.Parallel()
 	a := newAuthorities(t)
-	s := server.Start(t, server.Options{Client: server.FreeAddr(t), TLS: trusting(a.ca, a.good), Args: []string{
-		"--cert-file", a.server.Cert, "--key-file", a.server.Key, "--trusted-ca-file", a.ca.File, "--client-cert-auth"}})
+	s := server.Start(t, server.Options{Client: server.FreeAddr(t), TLS: trusting(a.ca, a.good),
+		Args: a.server.Flags("--trusted-ca-file", a.ca.File, "--client-cert-auth")})
 	mistrustful := trusting(a.other, a.good)
 	old := trusting(a.ca, a.good)
 	old.MinVersion, old.MaxVersion = tls.VersionTLS10, tls.VersionTLS11

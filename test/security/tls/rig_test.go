@@ -5,13 +5,13 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"syscall"
 	"testing"
 
 	"pando/test/harness/certs"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -36,21 +36,16 @@ func client(config *tls.Config) *http.Client {
 func outcome(t *testing.T, url string, config *tls.Config) (said string) {
 	t.Helper()
 	server.Eventually(t, "an answer of "+url, func() error {
-		resp, err := client(config).Get(url)
+		status, body, err := server.Fetch(client(config), http.MethodGet, url, "")
 		if errors.Is(err, syscall.ECONNREFUSED) {
 			return err
 		}
-		if err == nil {
-			defer resp.Body.Close()
-			body, err := io.ReadAll(resp.Body)
-			if err != nil {
-				return err
-			}
-			said = fmt.Sprint(resp.StatusCode)
-			if strings.Contains(string(body), "HTTPS server") {
+		if status != 0 {
+			said = fmt.Sprint(status)
+			if strings.Contains(body, "HTTPS server") {
 				said = "https only"
 			}
-			return nil
+			return err
 		}
 		switch text := err.Error(); {
 		case strings.Contains(text, "certificate required"), strings.Contains(text, "bad certificate"),
@@ -89,19 +84,13 @@ func put(c *http.Client, endpoint, key, value string) error {
 	return err
 }
 
-// handshakes makes connections to a member's peer port until it has logged a text. None of them may fail.
-func (c *cluster) handshakes(i int, text string, config *tls.Config) {
-	c.t.Helper()
-	server.Eventually(c.t, text, func() error {
-		if _, err := shows(c.options[i].Peer, config); err != nil {
-			c.t.Fatalf("a handshake with m%d failed: %v", i, err)
-		}
-		if !strings.Contains(c.members[i].Log(), text) {
-			return fmt.Errorf("not logged by m%d", i)
-		}
-		return nil
+// handshakes makes connections to a port of a server until it has logged a text. None of them may fail.
+func handshakes(t *testing.T, s *server.Server, address, text string, config *tls.Config) {
+	t.Helper()
+	server.Until(t, text, func() bool {
+		must.Return(t)(shows(address, config))
+		return strings.Contains(s.Log(), text)
 	})
-
 }
 
 // shows returns the serial number of the certificate that a new connection is shown.

@@ -4,13 +4,12 @@ package tls
 
 import (
 	"bufio"
-	"crypto/tls"
 	"fmt"
 	"net/http"
 	"os"
 	"strings"
-	"sync"
 	"testing"
+	"time"
 
 	"pando/test/harness/certs"
 	"pando/test/harness/must"
@@ -26,8 +25,8 @@ func TestExchange(t *testing.T) {
 	bundle := t.TempDir() + "/bundle.pem"
 	certs.Copy(t, bundle, a.ca.File)
 	config := trusting(a.ca, a.good)
-	s := server.Start(t, server.Options{Client: server.FreeAddr(t), TLS: config, Args: []string{
-		"--cert-file", pair.Cert, "--key-file", pair.Key, "--trusted-ca-file", bundle, "--client-cert-auth"}})
+	s := server.Start(t, server.Options{Client: server.FreeAddr(t), TLS: config,
+		Args: pair.Flags("--trusted-ca-file", bundle, "--client-cert-auth")})
 	address := strings.TrimPrefix(s.Endpoint, "https://")
 	serial := func() string {
 		t.Helper()
@@ -38,26 +37,17 @@ func TestExchange(t *testing.T) {
 		return got
 	}
 	// until has new connections made until the server has logged a text.
-	until := func(text string) {
-		t.Helper()
-		server.Eventually(t, text, func() error {
-			serial()
-			if !strings.Contains(s.Log(), text) {
-				return fmt.Errorf("not logged")
-			}
-			return nil
-		})
-	}
+	until := func(text string) { handshakes(t, s, address, text, config) }
 	first := serial()
 
-	watch, err := client(config).Get(s.Endpoint + "/v2/keys/w?wait=true&stream=true")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer watch.Body.Close()
+	watch := server.Open(t, client(config), s.Endpoint+"/v2/keys/w?wait=true&stream=true")
 	lines := bufio.NewScanner(watch.Body)
 
-	quiet := hammer(t, address, config)
+	quiet := server.Repeat(t, 5*time.Millisecond, func(n int) {
+		if _, err := shows(address, config); err != nil {
+			t.Errorf("connection %d: %v", n, err)
+		}
+	})
 	second := a.ca.Sign(t, certs.Leaf{Name: "second"})
 	certs.Copy(t, pair.Key, second.Key) // the moment between
 	until("--key-file " + pair.Key + ": is not the key of the certificate in --cert-file")
@@ -72,9 +62,7 @@ func TestExchange(t *testing.T) {
 
 	certs.Write(t, pair.Cert, []byte("half a certif"))
 	until("holds neither PEM nor DER")
-	if err := os.Remove(pair.Key); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, os.Remove(pair.Key))
 	until("no such file or directory")
 	if got := serial(); got != second.TLS.Leaf.SerialNumber.String() {
 		t.Errorf("serial %s after broken files, want the second pair's", got)
@@ -94,45 +82,17 @@ func TestExchange(t *testing.T) {
 	certs.Write(t, bundle, nil)
 	until("the new CAs of the client port cannot be used, the old ones stay")
 	certs.Copy(t, bundle, a.other.File)
-	server.Eventually(t, "the new CAs", func() error {
-		if got := outcome(t, s.Endpoint+"/version", trusting(a.ca, a.stranger)); got != "200" {
-			return fmt.Errorf("%s", got)
-		}
-		return nil
+	server.Until(t, "the new CAs", func() bool {
+		return outcome(t, s.Endpoint+"/version", trusting(a.ca, a.stranger)) == "200"
 	})
 	if got := outcome(t, s.Endpoint+"/version", config); got != "alert" {
 		t.Errorf("a client of the authority that is not trusted any more: %s", got)
 	}
 
-	if err := put(client(trusting(a.ca, a.stranger)), s.Endpoint, "w", "still"); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, put(client(trusting(a.ca, a.stranger)), s.Endpoint, "w", "still"))
 	if !lines.Scan() || !strings.Contains(lines.Text(), `"value":"still"`) {
 		t.Errorf("the watch got %q, %v", lines.Text(), lines.Err())
 	}
-}
-
-// hammer makes connections, one after the other, none of which may fail, until the function that it returns is called.
-func hammer(t *testing.T, address string, config *tls.Config) (stop func()) {
-	done := make(chan struct{})
-	var running sync.WaitGroup
-	running.Go(func() {
-		for made := 0; ; made++ {
-			select {
-			case <-done:
-				t.Logf("%d connections were made meanwhile", made)
-				return
-			default:
-			}
-			if _, err := shows(address, config); err != nil {
-				t.Errorf("connection %d: %v", made, err)
-				return
-			}
-		}
-	})
-	stop = sync.OnceFunc(func() { close(done); running.Wait() })
-	t.Cleanup(stop)
-	return stop
 }
 
 // TestExchangeInCluster moves three members, one file after the other, from one authority to another, while clients write and
@@ -141,24 +101,19 @@ func TestExchangeInCluster(t *testing.T) {
 	t.Parallel()
 	a := newAuthorities(t)
 	pairs, bundles := make([]certs.Pair, 3), make([]string, 3)
-	c := newCluster(t, func(i int) []string {
+	_, all := start(t, func(i int) []string {
 		pairs[i] = a.ca.Sign(t, certs.Leaf{Name: fmt.Sprintf("old%d", i)})
 		bundles[i] = fmt.Sprintf("%s/ca.pem", t.TempDir())
 		certs.Copy(t, bundles[i], a.ca.File)
-		return peerFlags(pairs[i], "--peer-trusted-ca-file", bundles[i], "--peer-client-cert-auth")
+		return pairs[i].PeerFlags("--peer-trusted-ca-file", bundles[i], "--peer-client-cert-auth")
 	})
-	c.ready(0, 1, 2)
 
-	watch, err := http.Get(c.members[1].Endpoint + "/v2/keys/w?wait=true")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer watch.Body.Close()
+	watch := server.Open(t, http.DefaultClient, all[1].Endpoint+"/v2/keys/w?wait=true")
 
 	both := append(must.Read(t, a.ca.File), must.Read(t, a.other.File)...)
 	for i := range 3 {
 		certs.Write(t, bundles[i], both)
-		c.handshakes(i, "new CAs of the peer port are trusted from now on", trusting(a.ca, pairs[i]))
+		handshakes(t, all[i].Process(), all[i].PeerAddress(), "new CAs of the peer port are trusted from now on", trusting(a.ca, pairs[i]))
 	}
 	for i := range 3 {
 		fresh := a.other.Sign(t, certs.Leaf{Name: fmt.Sprintf("new%d", i)})
@@ -166,27 +121,23 @@ func TestExchangeInCluster(t *testing.T) {
 		certs.Copy(t, pairs[i].Key, fresh.Key)
 		config := trusting(a.ca, pairs[i])
 		config.RootCAs.AppendCertsFromPEM(must.Read(t, a.other.File))
-		c.handshakes(i, fmt.Sprintf(`"subject": "CN=new%d"`, i), config)
+		handshakes(t, all[i].Process(), all[i].PeerAddress(), fmt.Sprintf(`"subject": "CN=new%d"`, i), config)
 		pairs[i].TLS = fresh.TLS
 	}
 	for i := range 3 {
 		certs.Copy(t, bundles[i], a.other.File)
 	}
-	if err := put(client(nil), c.members[0].Endpoint, "w", "1"); err != nil {
-		t.Fatal(err)
-	}
+	all[0].MustPut("/w", "1")
 	if line := bufio.NewScanner(watch.Body); !line.Scan() || !strings.Contains(line.Text(), `"value":"1"`) {
 		t.Errorf("the watch got %q", line.Text())
 	}
-	for i := range 3 {
-		c.restart(i)
-		c.ready(i)
+	for _, m := range all {
+		m.Stop()
+		m.Start()
 	}
 	for i := range 3 {
-		if err := put(client(nil), c.members[i].Endpoint, "k", fmt.Sprint(i)); err != nil {
-			t.Errorf("m%d: %v", i, err)
-		}
-		if got := outcome(t, c.members[i].Peer+"/members", trusting(a.other, a.good)); got != "alert" {
+		all[i].MustPut("/k", fmt.Sprint(i))
+		if got := outcome(t, all[i].PeerURL+"/members", trusting(a.other, a.good)); got != "alert" {
 			t.Errorf("m%d: a client of the old authority: %s", i, got)
 		}
 	}

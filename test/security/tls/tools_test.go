@@ -16,8 +16,8 @@ func TestTools(t *testing.T) {
 	t.Parallel()
 	need.Test(t, need.Program("curl", "etcdctl"))
 	a := newAuthorities(t)
-	s := server.Start(t, server.Options{Client: server.FreeAddr(t), TLS: trusting(a.ca, a.good), Args: []string{
-		"--cert-file", a.server.Cert, "--key-file", a.server.Key, "--trusted-ca-file", a.ca.File, "--client-cert-auth"}})
+	s := server.Start(t, server.Options{Client: server.FreeAddr(t), TLS: trusting(a.ca, a.good),
+		Args: a.server.Flags("--trusted-ca-file", a.ca.File, "--client-cert-auth")})
 	curl := []string{"curl", "-sS", "--cacert", a.ca.File}
 	shown := append(curl[:4:4], "--cert", a.good.Cert, "--key", a.good.Key)
 	etcdctl := append([]string{"etcdctl", "--endpoints", s.Endpoint, "--ca-file", a.ca.File}, server.PatientFlags...)

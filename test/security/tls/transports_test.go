@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"pando/test/harness/certs"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
@@ -58,9 +59,7 @@ func TestCertificateNamesTheUserOnEachTransport(t *testing.T) {
 	_, added := auth.UserAdd(ctx, &pb.AuthUserAddRequest{Name: "root", Password: "secret"})
 	_, granted := auth.UserGrantRole(ctx, &pb.AuthUserGrantRoleRequest{User: "root", Role: "root"})
 	_, enabled := auth.AuthEnable(ctx, &pb.AuthEnableRequest{})
-	if err := errors.Join(added, granted, enabled); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, added, granted, enabled)
 	for _, byProxy := range []bool{false, true} {
 		if byProxy {
 			ctx = proxied(ctx)
@@ -98,9 +97,7 @@ func TestOneConnectionMixesBothAPIs(t *testing.T) {
 		r, _ := http.NewRequest("POST", m.Endpoint+pb.Maintenance_Status_FullMethodName, strings.NewReader("\x00\x00\x00\x00\x00"))
 		r.Header = http.Header{"Content-Type": {"application/grpc"}, "User-Agent": {"grpc-go/1.83.2"}, "Te": {"trailers"}}
 		resp, err := c.Do(r)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		_, err = io.ReadAll(resp.Body)
 		if err = errors.Join(err, put(c, m.Endpoint, "k", "v")); err != nil || resp.Trailer.Get("Grpc-Status") != "0" {
 			t.Fatalf("%v, %v", resp.Trailer, err)
@@ -113,14 +110,11 @@ func TestRevocationEndsWatchesOnEachTransport(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
 	m := startMutual(t)
-	ctx, cancel := context.WithTimeout(t.Context(), server.Patience)
-	defer cancel()
+	ctx := server.Context(t)
 	var waits []func() bool
 	for _, ctx := range []context.Context{ctx, proxied(ctx)} {
 		w, err := pb.NewWatchClient(m.rpc(t, m.good)).Watch(ctx)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		sent := w.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{ProgressRequest: &pb.WatchProgressRequest{}}})
 		if _, err := w.Recv(); err != nil || sent != nil {
 			t.Fatal(err, sent)
@@ -131,9 +125,7 @@ func TestRevocationEndsWatchesOnEachTransport(t *testing.T) {
 	for _, c := range []*http.Client{client(trusting(m.ca, m.good)), onlyHTTP2(trusting(m.ca, m.good)), both} {
 		r, _ := http.NewRequestWithContext(ctx, "GET", m.Endpoint+"/v2/keys/k?wait=true", nil)
 		resp, err := c.Do(r)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		waits = append(waits, func() bool { _, err := io.ReadAll(resp.Body); return err != nil && ctx.Err() == nil })
 	}
 	certs.Copy(t, m.list, m.ca.Revoke(t, m.good))
@@ -143,12 +135,7 @@ func TestRevocationEndsWatchesOnEachTransport(t *testing.T) {
 		}
 	}
 	server.Until(t, "no watcher is left", func() bool {
-		resp, err := client(trusting(m.ca, m.root)).Get(m.Endpoint + "/v2/stats/store")
-		if err != nil {
-			return false
-		}
-		defer resp.Body.Close()
-		stats, _ := io.ReadAll(resp.Body)
-		return strings.Contains(string(stats), `"watchers":0`)
+		stats, err := server.FetchOK(client(trusting(m.ca, m.root)), "GET", m.Endpoint+"/v2/stats/store", "")
+		return err == nil && strings.Contains(stats, `"watchers":0`)
 	})
 }
