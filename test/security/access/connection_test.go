@@ -22,8 +22,8 @@ func TestLoginsOnOneConnection(t *testing.T) {
 		major int // of HTTP
 	}{
 		"plain":  {nil, nil, 1},
-		"TLS":    {showing(ca), portFlags(t, ca, ""), 1},
-		"HTTP-2": {showing(ca), portFlags(t, ca, ""), 2},
+		"TLS":    {ca.Client(), portFlags(t, ca, ""), 1},
+		"HTTP-2": {ca.Client(), portFlags(t, ca, ""), 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

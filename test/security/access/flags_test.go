@@ -41,20 +41,12 @@ func portFlags(t *testing.T, ca *certs.Authority, prefix string) []string {
 	return []string{flag + "cert-file", own.Cert, flag + "key-file", own.Key, flag + "trusted-ca-file", ca.File}
 }
 
-func showing(ca *certs.Authority, pairs ...certs.Pair) *tls.Config {
-	c := &tls.Config{RootCAs: ca.Pool()}
-	for _, p := range pairs {
-		c.Certificates = append(c.Certificates, p.TLS)
-	}
-	return c
-}
-
 func (g *rig) with(c *tls.Config) *rig { return &rig{g.Server, g.t, g.ctx, c} }
 
 func TestCAAloneOnANewDirectory(t *testing.T) {
 	t.Parallel()
 	ca := certs.NewAuthority(t, "ca")
-	g := start(t, server.Options{TLS: showing(ca)}, portFlags(t, ca, "")...)
+	g := start(t, server.Options{TLS: ca.Client()}, portFlags(t, ca, "")...)
 	g.want(201, stranger, "PUT /v2/keys/a value=1")
 	g.AwaitLog(t, "add --client-cert-auth")
 }
@@ -64,9 +56,9 @@ func TestCertificatesAsLogins(t *testing.T) {
 	ca := certs.NewAuthority(t, "ca")
 	hers, list := ca.Sign(t, certs.Leaf{Name: "ann"}), t.TempDir()+"/crl"
 	certs.Copy(t, list, ca.Revoke(t))
-	root := start(t, server.Options{TLS: showing(ca, ca.Sign(t, certs.Leaf{Name: "root"}))},
+	root := start(t, server.Options{TLS: ca.Client(ca.Sign(t, certs.Leaf{Name: "root"}))},
 		append(portFlags(t, ca, ""), "--client-cert-auth", "--client-crl-file", list)...)
-	ann := root.with(showing(ca, hers))
+	ann := root.with(ca.Client(hers))
 	root.protectV3(stranger)
 	ann.want(401, stranger, "GET /v2/snapshot")
 	root.protectV2(stranger) // as v3's root

@@ -8,18 +8,16 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/internal/guard/access"
+	"pando/test/harness/cluster"
 	"pando/test/harness/server"
 )
 
@@ -33,29 +31,19 @@ const (
 // scarceCluster returns the leader and a follower of three members with few descriptors and with
 // passwords. The third is frozen.
 func scarceCluster(t *testing.T) (leader, follower *rig) {
-	binary := filepath.Join(t.TempDir(), "pando")
-	server.WriteProgram(t, binary, fmt.Sprintf("#!/bin/sh\nulimit -n %d && exec %s \"$@\"\n", descriptors, server.Build(t)))
-	peers := []any{server.FreeAddr(t), server.FreeAddr(t), server.FreeAddr(t)}
-	var all []*rig
-	for i, peer := range peers {
-		all = append(all, &rig{t: t, ctx: t.Context(), Server: server.Launch(t, server.Options{
-			Binary: binary, Name: fmt.Sprint("m", i), Client: server.FreeAddr(t), Peer: peer.(string),
-			Args: []string{
-				fmt.Sprintf("--initial-cluster=m0=http://%s,m1=http://%s,m2=http://%s", peers...), "--bcrypt-cost=4",
-				"--election-timeout=5000", "--snapshot-count=100", "--enable-pprof", "--enable-v3", "--self",
-			},
-		})})
-	}
-	server.AwaitReady(t, all[0].Server, all[1].Server, all[2].Server)
-	all[0].protect("both")
-	i := slices.IndexFunc(all, func(g *rig) bool {
-		g.want(200, root2, "GET /v2/keys?quorum=true")
-		return strings.Contains(g.want(200, stranger, "GET /v2/stats/self"), "StateLeader")
+	c := cluster.Start(t, cluster.Options{
+		Size: 3, Direct: true, Binary: cluster.Binary{Path: server.WithDescriptors(t, descriptors)},
+		Args: []string{"--bcrypt-cost=4", "--election-timeout=5000", "--snapshot-count=100", "--enable-pprof", "--enable-v3", "--self"},
 	})
-	frozen := all[(i+2)%3]
-	frozen.Signal(syscall.SIGSTOP)
-	t.Cleanup(frozen.Kill)
-	return all[i], all[(i+1)%3]
+	at(t, c.Members()[0]).protect("both")
+	lead := c.Settle()
+	others := c.Without(lead)
+	others[1].Pause()
+	leader, follower = at(t, lead), at(t, others[0])
+	// In a crowd, a first login would time out in the queue for bcrypt.
+	leader.want(200, root2, "GET /v2/keys")
+	follower.want(200, root2, "GET /v2/keys")
+	return leader, follower
 }
 
 // flood has a crowd repeat a request while root writes a key, deletes it and undoes that.
@@ -82,9 +70,9 @@ func (g *rig) flood(name string, request func(ctx context.Context, i int)) {
 	g.ok(nil, json.Unmarshal([]byte(g.want(200, root2, "PUT /v2/keys/app/k value="+name)), &written))
 	g.want(200, root2, "DELETE /v2/keys/app/k")
 	g.ok(g.pando("--username", root2, "undo", "/app", "--before", fmt.Sprint(written.Node.ModifiedIndex+1), "--yes"))
-	open, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", g.PID()))
-	if err != nil || len(open) > crowd+ownDescriptors || strings.Contains(g.Log(), "too many open files") {
-		g.t.Fatalf("%s: %d descriptors are open (%v), or there were too few", name, len(open), err)
+	open := g.Descriptors(g.t)
+	if open > crowd+ownDescriptors || strings.Contains(g.Log(), "too many open files") {
+		g.t.Fatalf("%s: %d descriptors are open, or there were too few", name, open)
 	}
 }
 
@@ -103,8 +91,7 @@ func (g *rig) floodRoute(login, method, target string) {
 	})
 	server.Until(g.t, "the work for "+target+" ends", func() bool {
 		connections.CloseIdleConnections()
-		open, _ := os.ReadDir(fmt.Sprintf("/proc/%d/fd", g.PID()))
-		return len(open) < ownDescriptors/2
+		return g.Descriptors(g.t) < ownDescriptors/2
 	})
 }
 

@@ -80,7 +80,7 @@ func (r restriction) imposeBehindAMember(t *testing.T) {
 }
 
 func at(t *testing.T, m *cluster.Member) *rig {
-	return &rig{&server.Server{Endpoint: m.Endpoint}, t, t.Context(), nil}
+	return &rig{m.Process(), t, t.Context(), nil}
 }
 
 // awaitProposals returns when at least n proposals wait at a member.

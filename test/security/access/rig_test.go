@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -16,8 +15,6 @@ import (
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
-
-const patience = time.Minute
 
 // The logins. The users of the two APIs have the same names and different passwords.
 const (
@@ -38,7 +35,7 @@ func start(t *testing.T, o server.Options, args ...string) *rig {
 	t.Helper()
 	o.Args = append(args, "--bcrypt-cost=4")
 	s := server.Start(t, o)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*server.Patience)
 	t.Cleanup(cancel)
 	return &rig{s, t, ctx, o.TLS}
 }

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"pando/test/harness/certs"
-	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -39,7 +38,7 @@ func TestTakeoverKeepsV2Off(t *testing.T) {
 
 	file, restored := t.TempDir()+"/backup", t.TempDir()+"/data"
 	g.ok(g.pando("--username", root3, "backup", file))
-	g.ok(exec.Command(server.Build(t), "restore", file, "--data-dir", restored).Output())
+	server.Pando(t, "restore", file, "--data-dir", restored)
 	start(t, server.Options{Dir: restored}).want(404, stranger, "GET /v2/keys/")
 
 	peer := server.FreeAddr(t)
@@ -87,7 +86,7 @@ func TestTakeoverKeepsDemandingCertificates(t *testing.T) {
 	ca := certs.NewAuthority(t, "ca")
 	root := ca.Sign(t, certs.Leaf{Name: "root"})
 	flags := append(portFlags(t, ca, ""), portFlags(t, ca, "peer-")...)
-	o := server.Options{TLS: showing(ca, root), PeerTLS: true, Peer: server.FreeAddr(t)}
+	o := server.Options{TLS: ca.Client(root), PeerTLS: true, Peer: server.FreeAddr(t)}
 	g := etcd(t, o, flags...)
 	g.protect("v3")
 	o.Dir = g.Dir
@@ -97,7 +96,7 @@ func TestTakeoverKeepsDemandingCertificates(t *testing.T) {
 		for _, port := range []string{g.Endpoint, g.Peer} {
 			at := &rig{&server.Server{Endpoint: port}, t, g.ctx, g.tls}
 			at.want(200, stranger, "GET /version")
-			if _, err := at.with(showing(ca)).open(stranger, "GET /version"); err == nil {
+			if _, err := at.with(ca.Client()).open(stranger, "GET /version"); err == nil {
 				t.Errorf("%s answers without a certificate", port)
 			}
 		}
@@ -136,17 +135,16 @@ func TestRestoreKeepsRestrictions(t *testing.T) {
 	g, dir := etcd(t, server.Options{}), t.TempDir()
 	g.protect("v3")
 	g.etcdctl(root3, "snapshot", "save", dir+"/db")
-	restore := exec.CommandContext(g.ctx, server.Build(t), "restore", dir+"/db", "--data-dir", dir+"/data")
-	must.Output(t, restore)
+	server.Pando(t, "restore", dir+"/db", "--data-dir", dir+"/data")
 	g = start(t, server.Options{Dir: dir + "/data"})
 	g.want(404, stranger, "GET /v2/keys/")
 	_ = g.Stop()
 
 	ca := certs.NewAuthority(t, "ca")
-	o := server.Options{Dir: g.Dir, TLS: showing(ca, ca.Sign(t, certs.Leaf{Name: "ann"}))}
+	o := server.Options{Dir: g.Dir, TLS: ca.Client(ca.Sign(t, certs.Leaf{Name: "ann"}))}
 	g = start(t, o, append(portFlags(t, ca, ""), "--enable-v2")...)
 	g.want(200, stranger, "GET /v2/keys/")
-	if _, err := g.with(showing(ca)).open(stranger, "GET /version"); err == nil {
+	if _, err := g.with(ca.Client()).open(stranger, "GET /version"); err == nil {
 		t.Error("the server answers without a certificate")
 	}
 }
@@ -167,7 +165,7 @@ func TestShareThatEtcdHasEnded(t *testing.T) {
 
 			file, restored := t.TempDir()+"/backup", t.TempDir()+"/data"
 			g.ok(g.pando("--username", root3, "backup", file))
-			g.ok(exec.Command(server.Build(t), "restore", file, "--data-dir", restored).Output())
+			server.Pando(t, "restore", file, "--data-dir", restored)
 			g = start(t, server.Options{Dir: restored})
 			g.want(401, stranger, "GET /v2/keys/top/s/a")
 			g.want(401, root3, "DELETE /v2/shares/top/s")
@@ -182,7 +180,7 @@ func TestTakeoverKeepsComparingAddresses(t *testing.T) {
 	flags := append(portFlags(t, ca, "peer-"), "--peer-client-cert-auth")
 	admits := func(g *rig, hosts ...string) bool {
 		pair := ca.Sign(g.t, certs.Leaf{Name: "peer", Hosts: hosts, NoHosts: hosts == nil})
-		answer, err := (&rig{&server.Server{Endpoint: g.Peer}, g.t, g.ctx, showing(ca, pair)}).open(stranger, "GET /version")
+		answer, err := (&rig{&server.Server{Endpoint: g.Peer}, g.t, g.ctx, ca.Client(pair)}).open(stranger, "GET /version")
 		return err == nil && answer.Body.Close() == nil
 	}
 	const elsewhere = "127.0.0.2"
