@@ -4,7 +4,6 @@ package sites
 
 import (
 	"fmt"
-	"os/exec"
 	"strconv"
 	"strings"
 	"testing"
@@ -21,7 +20,7 @@ const handsOver = "handing the leadership over, because of --avoid-leadership"
 // avoiding gives the member at site c the flag, and returns that member.
 func (r *rig) avoiding() *cluster.Member {
 	distant := r.at("c")[0]
-	r.flags[distant] = append(r.flags[distant], "--avoid-leadership")
+	distant.Args = append(distant.Args, "--avoid-leadership")
 	return distant
 }
 
@@ -45,8 +44,7 @@ func TestDistantMemberHandsOverAfterEachElection(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, "aabbc", cluster.Options{})
 	distant := r.avoiding()
-	r.launch(r.Members()...)
-	r.AwaitReady(r.Members()...)
+	r.StartAll()
 	for range 3 {
 		r.awaitLeaderAt("ab")
 		r.elect(distant)
@@ -102,10 +100,9 @@ func TestLeadershipDoesNotReturnToADiskThatHung(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, "abc", cluster.Options{Faults: true})
 	sick, other := r.Members()[0], r.Members()[1]
-	r.flags[other] = append(r.flags[other], "--avoid-leadership")
+	other.Args = append(other.Args, "--avoid-leadership")
 	r.avoiding()
-	r.launch(r.Members()...)
-	r.AwaitReady(r.Members()...)
+	r.StartAll()
 	r.awaitLeaderAt("a")
 
 	sick.Suffer(server.Faults{Slow: 6 * cluster.Election})
@@ -134,7 +131,7 @@ func TestLeadershipDoesNotReturnToADiskThatHung(t *testing.T) {
 
 	// A restart may follow a repair of the disk.
 	sick.Stop()
-	r.launch(sick)
+	sick.Launch()
 	r.awaitLeaderAt("a")
 }
 
@@ -142,10 +139,9 @@ func TestLeadershipWaitsForRoomOnTheOtherDisk(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, "abc", cluster.Options{Faults: true})
 	full, other := r.Members()[0], r.Members()[1]
-	r.flags[other] = append(r.flags[other], "--avoid-leadership")
+	other.Args = append(other.Args, "--avoid-leadership")
 	distant := r.avoiding()
-	r.launch(r.Members()...)
-	r.AwaitReady(r.Members()...)
+	r.StartAll()
 	r.awaitLeaderAt("a")
 	offers := func() int { return strings.Count(other.Log()+distant.Log(), handsOver) }
 
@@ -176,8 +172,7 @@ func TestOtherProgramsAreHandedTheLeadership(t *testing.T) {
 	t.Run("etcd", func(t *testing.T) {
 		t.Parallel()
 		need.Test(t, need.Program("etcd"))
-		path, _ := exec.LookPath("etcd") // it is there
-		handsOverTo(t, cluster.At(t, path))
+		handsOverTo(t, cluster.At(t, "etcd"))
 	})
 }
 
@@ -186,14 +181,14 @@ func handsOverTo(t *testing.T, program cluster.Binary) {
 	r := newRig(t, "abc", cluster.Options{Binary: program, Args: []string{"--enable-v2"}})
 	all := r.Members()
 	for _, m := range all {
-		m.Launch()
+		m.Args = nil // the other program does not know --site
 	}
-	r.AwaitReady(all...)
+	r.StartAll()
 	all[0].MustPut("/before", "1")
 	distant := r.avoiding()
 	distant.Stop()
 	distant.Become(cluster.At(t, ""))
-	distant.Start(r.flags[distant]...)
+	distant.Start("--site", "c")
 	r.awaitLeaderAt("ab")
 	r.elect(distant)
 	distant.AwaitLog(handsOver)

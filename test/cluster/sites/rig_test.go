@@ -30,7 +30,6 @@ type rig struct {
 	*cluster.Cluster
 	t       *testing.T
 	site    map[*cluster.Member]string
-	flags   map[*cluster.Member][]string
 	clients map[*cluster.Member]*client.Client
 }
 
@@ -39,11 +38,11 @@ func newRig(t *testing.T, sites string, o cluster.Options) *rig {
 	o.Size = len(sites)
 	r := &rig{
 		Cluster: cluster.New(t, o), t: t, site: map[*cluster.Member]string{},
-		flags: map[*cluster.Member][]string{}, clients: map[*cluster.Member]*client.Client{},
+		clients: map[*cluster.Member]*client.Client{},
 	}
 	for i, m := range r.Members() {
 		r.site[m] = sites[i : i+1]
-		r.flags[m] = []string{"--site", r.site[m]}
+		m.Args = []string{"--site", r.site[m]}
 	}
 	r.reconnect()
 	return r
@@ -72,7 +71,7 @@ func (r *rig) at(sites string) []*cluster.Member {
 
 func (r *rig) launch(members ...*cluster.Member) {
 	for _, m := range members {
-		m.Launch(r.flags[m]...)
+		m.Launch()
 	}
 }
 
@@ -82,8 +81,8 @@ func (r *rig) enroll(m *cluster.Member) {
 	if m != first {
 		flag = "--join=" + strings.TrimSpace(server.Pando(r.t, "token", "--data-dir", first.Dir))
 	}
-	r.flags[m] = append(r.flags[m], flag)
-	r.launch(m)
+	m.Args = append(m.Args, flag)
+	m.Launch()
 	m.AwaitLog("published")
 	root := managed.TLS(r.t, filepath.Join(m.Dir, config.CertificateDir), "root")
 	c, err := client.New(client.Config{Endpoints: []string{m.Endpoint}, TLS: root, Timeout: cluster.Request})

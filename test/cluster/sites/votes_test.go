@@ -62,8 +62,7 @@ func TestTwoSitesAreReportedUntilThereIsAThird(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, "aab", cluster.Options{})
 	all := r.Members()
-	r.launch(all...)
-	r.AwaitReady(all...)
+	r.StartAll()
 	const warning = `the loss of site "a" would cost the quorum, because 2 of the 3 voters are there. With two sites`
 	r.Undisturbed(func(leader *cluster.Member) error {
 		leader.AwaitLog(warning)
@@ -87,22 +86,19 @@ func TestTwoSitesAreReportedUntilThereIsAThird(t *testing.T) {
 // Members without --site are one site, and one site is no reason for a warning.
 func TestLastReleaseCountsAsOneSite(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, "abc", cluster.Options{Binary: cluster.At(t, server.Release13(t))})
-	all := r.Members()
+	c := cluster.New(t, cluster.Options{Size: 3, Binary: cluster.At(t, server.Release13(t))})
+	all := c.Members()
 	all[0].Become(cluster.At(t, ""))
-	for _, m := range all {
-		m.Launch()
-	}
-	r.AwaitReady(all...)
+	c.StartAll()
 	if got := server.Metric(t, all[0].Endpoint, dependsOnSite); got != 0 {
 		t.Errorf("without --site the metric is %v", got)
 	}
 	all[0].Stop()
-	all[0].Start(r.flags[all[0]]...)
-	r.MoveLeader(all[0])
+	all[0].Start("--site", "a")
+	c.MoveLeader(all[0])
 	all[0].AwaitLog("the loss of the members without --site would cost the quorum")
 	all[1].MustPut("/k", "1")
-	r.SameTree()
+	c.SameTree()
 }
 
 func (r *rig) awaitMetric(want float64) {
