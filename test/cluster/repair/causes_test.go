@@ -6,18 +6,16 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
-	"net/http"
 	"os"
 	"reflect"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/keys"
 	"pando/test/harness/managed"
 	"pando/test/harness/must"
 	"pando/test/harness/server"
@@ -135,8 +133,13 @@ func damageMajority(t *testing.T, all []*cluster.Member, missed int) {
 	var writers sync.WaitGroup
 	for range 50 {
 		writers.Go(func() {
+			kept := keys.New(all[1].Endpoint, 1)
+			defer kept.Close()
 			for range missed / 50 {
-				all[1].MustPut("/filler", "")
+				if a, err := kept.Do(t.Context(), "PUT", keys.Path("/filler"), keys.Form("value", "")); err != nil || !a.OK() {
+					t.Errorf("%v, %v", a, err)
+					return
+				}
 			}
 		})
 	}
@@ -171,20 +174,16 @@ func TestSoundMemberIsBehind(t *testing.T) {
 
 func TestSoundMemberIsTooFarBehind(t *testing.T) {
 	t.Parallel()
-	_, all := start(t, 3)
+	c, all := start(t, 3)
 	damageMajority(t, all, 5100)
-	for _, m := range all {
-		m.Launch()
-	}
+	c.LaunchAll()
 	for _, m := range all {
 		m.AwaitLog("start " + all[0].Name + " with --force-new-cluster")
 		if n := strings.Count(m.Log(), "snapshot not written"); n > 10 {
 			t.Errorf("%v has tried %d snapshots", m, n)
 		}
 	}
-	for _, m := range all {
-		m.Stop()
-	}
+	c.StopAll()
 	all[0].Launch("--force-new-cluster")
 	says(t, all[0], "/v3/kv/range", `{"key":"aw=="}`, 200, inBase64)
 }
@@ -216,8 +215,7 @@ func TestDamagedMemberMoves(t *testing.T) {
 	all := managed.Start(t, 3)
 	all[0].Pando(t, "set", "/k", value)
 	m, clone := all[1], all[1].Options
-	allVote := func() bool { return strings.Count(m.Etcdctl(t, "member", "list"), "false") == len(all) }
-	server.Until(t, "all vote", allVote)
+	m.AwaitVoters(t, 3, 3)
 	must.Succeed(t, m.Stop())
 	clone.Dir, clone.Client = t.TempDir()+"/copy", server.FreeAddr(t)
 	must.Succeed(t, os.CopyFS(clone.Dir, os.DirFS(m.Dir)))
@@ -235,7 +233,7 @@ func TestDamagedMemberMoves(t *testing.T) {
 	m.Restart(t)
 	m.AwaitLog(t, repaired)
 	m.Await(t)
-	server.Until(t, "all vote again", allVote)
+	m.AwaitVoters(t, 3, 3)
 
 	managed.Launch(t, clone).AwaitLog(t, "the data-dir used by this member must be removed")
 	if got := m.Pando(t, "get", "/k"); got != value+"\n" {
@@ -319,12 +317,10 @@ func TestOnlyTheMemberItselfCanAsk(t *testing.T) {
 	m, before := all[0], all[1].List()
 	for _, step := range []func(){func() {}, m.Stop} {
 		step()
-		leader := c.AwaitLeader(slices.DeleteFunc(c.Members(), func(m *cluster.Member) bool { return !m.Running() })...)
+		leader := c.Settle()
 		body := fmt.Sprintf(`{"new":7,"name":%q,"peerURLs":[%q],"voting":true}`, m.Name, m.PeerURL)
-		resp, err := http.Post("http://"+leader.PeerAddress()+"/pando/repair", "application/json", strings.NewReader(body))
-		must.Succeed(t, err)
-		answer, _ := io.ReadAll(resp.Body)
-		if resp.Body.Close(); !strings.Contains(string(answer), "does not reach") {
+		_, answer := server.Post(t, "http://"+leader.PeerAddress()+"/pando/repair", body)
+		if !strings.Contains(answer, "does not reach") {
 			t.Errorf("a stranger is told %s", answer)
 		}
 	}
@@ -346,7 +342,7 @@ func TestSelfManagedNeedsNoToken(t *testing.T) {
 		func(m *managed.Member) { remove(t, m.Dir+"/member") },
 	} {
 		m := all[i%len(all)]
-		server.Until(t, "all vote", func() bool { return strings.Count(m.Etcdctl(t, "member", "list"), "false") == len(all) })
+		m.AwaitVoters(t, 3, 3)
 		must.Succeed(t, m.Stop())
 		spoil(m)
 		m.Restart(t)

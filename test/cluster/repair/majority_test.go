@@ -4,10 +4,7 @@ package repair
 
 import (
 	"errors"
-	"net/http"
 	"os"
-	"os/exec"
-	"strconv"
 	"testing"
 
 	"pando/test/harness/cluster"
@@ -21,9 +18,7 @@ func TestLostSnapshotsBesideAShare(t *testing.T) {
 	t.Parallel()
 	c, all := start(t, 3)
 	m := all[0]
-	if out, err := exec.Command(server.Build(t), "share", "--endpoints", m.Endpoint, "/s").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	server.Pando(t, "share", "--endpoints", m.Endpoint, "/s")
 	says(t, m, "/v3/kv/put", `{"key":"L3Mvaw==","value":"bmV3"}`, 200, "revision") // /s/k is new
 	for range 4 {                                                                  // each stop writes a snapshot
 		m.Stop()
@@ -108,10 +103,8 @@ func forkedLogStopsItsMember(t *testing.T, by string) {
 	says(t, survivor, "/v2/keys/lost", "", 200, value)
 }
 
-func termOf(t *testing.T, m *cluster.Member) int {
-	r, err := m.Request(cluster.Request, http.MethodGet, "/v2/keys/k", "")
+func termOf(t *testing.T, m *cluster.Member) uint64 {
+	a, err := m.Get("/k")
 	must.Succeed(t, err)
-	term, err := strconv.Atoi(r.Header.Get("X-Raft-Term"))
-	must.Succeed(t, err)
-	return term
+	return a.Term
 }

@@ -105,9 +105,7 @@ func TestAllDisksAreLateAndHaveNoMark(t *testing.T) {
 		must.Succeed(t, os.RemoveAll(m.Dir+"/member/founding"))
 		disks = append(disks, moveToDisk(t, m.Dir))
 	}
-	for _, m := range all {
-		m.Launch()
-	}
+	c.LaunchAll()
 	for _, m := range all {
 		m.AwaitLog("ready to serve")
 	}
@@ -119,9 +117,7 @@ func TestAllDisksAreLateAndHaveNoMark(t *testing.T) {
 		m.Terminate()
 		m.Exits(1) // its files are not in its data directory
 	}
-	for _, m := range all {
-		m.Launch()
-	}
+	c.LaunchAll()
 	whole(t, c)
 	all[0].MustPut("/after", value)
 }
@@ -176,9 +172,7 @@ func startBeneath(t *testing.T, c *cluster.Cluster, late int) (disks []disk) {
 			return err
 		})
 	}
-	for _, m := range all {
-		m.Kill()
-	}
+	c.KillAll()
 	for _, m := range all[:late] {
 		disks = append(disks, moveToDisk(t, m.Dir))
 		m.Launch("--repair=false")

@@ -64,9 +64,7 @@ func TestFoundingNeedsEveryMember(t *testing.T) {
 	c.AwaitReady(all...)
 	all[2].MustPut("/k", value)
 
-	for _, m := range all {
-		m.Stop()
-	}
+	c.StopAll()
 	for _, m := range all[:2] {
 		m.Wipe()
 		m.Launch()

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -106,9 +105,7 @@ func rescue(t *testing.T, survivor *cluster.Member, copies []string) {
 		t.Fatalf("the copies are %v", copies)
 	}
 	rescued := cluster.New(t, cluster.Options{Size: 1}).Members()[0]
-	if out, err := exec.Command(server.Build(t), "restore", copies[0], "--data-dir", rescued.Dir).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	server.Pando(t, "restore", copies[0], "--data-dir", rescued.Dir)
 	rescued.Launch()
 	says(t, rescued, "/v2/keys/lost", "", 200, value)
 	says(t, rescued, "/v3/kv/range", `{"key":"bG9zdA=="}`, 200, inBase64)

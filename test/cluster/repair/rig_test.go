@@ -40,9 +40,10 @@ func says(t testing.TB, m *cluster.Member, target, body string, status int, text
 	if body != "" {
 		method = http.MethodPost
 	}
+	pattern := regexp.MustCompile(text)
 	server.Eventually(t, m.Name+target, func() error {
 		r, err := m.Request(cluster.Request, method, target, body)
-		if err == nil && (r.Status != status || !regexp.MustCompile(text).Match(r.Body)) {
+		if err == nil && (r.Status != status || !pattern.Match(r.Body)) {
 			err = fmt.Errorf("got %v, want %d with %q", r, status, text)
 		}
 		return err
