@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pando/test/harness/managed"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -28,9 +29,7 @@ func TestFoundedWithAWrongClock(t *testing.T) {
 			if by > 0 && err != nil || by < 0 && !bytes.Contains(out, []byte("Check the clocks")) {
 				t.Errorf("with the wrong clock: %v\n%s", err, out)
 			}
-			if err := clock.Set(server.Faults{}); err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, clock.Set(server.Faults{}))
 			server.Until(t, "the founder serves", func() bool { return m.Command(t, "ls").Run() == nil })
 			other := managed.Join(t, "m2", m.Token(t))
 			other.Await(t)

@@ -48,7 +48,7 @@ func TestACrashBeforeTheFirstEntry(t *testing.T) {
 	a.Restart(t)
 	b.Restart(t)
 	b.Await(t)
-	awaitVoters(t, b, 1, 2)
+	b.AwaitVoters(t, 1, 2)
 }
 
 func TestADamagedCAIsReportedAtTheStart(t *testing.T) {

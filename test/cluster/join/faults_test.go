@@ -52,7 +52,7 @@ func TestTheFirstMemberLosesItsDisk(t *testing.T) {
 	t.Parallel()
 	members := managed.Start(t, 3, slowElections...)
 	a, b, c := members[0], members[1], members[2]
-	awaitVoters(t, b, 3, 3)
+	b.AwaitVoters(t, 3, 3)
 	write(t, a, "/before")
 	token, old := c.Token(t), idOf(t, b, a.Name)
 	managed.Join(t, b.Name, token).Exits(t, 1, "is running and answers")
@@ -71,7 +71,7 @@ func TestTheFirstMemberLosesItsDisk(t *testing.T) {
 	managed.Launch(t, other).Exits(t, 1, "start with --name "+a.Name)
 	a.Restart(t)
 	a.Await(t)
-	awaitVoters(t, b, 3, 3)
+	b.AwaitVoters(t, 3, 3)
 	if id := idOf(t, a, a.Name); id == old {
 		t.Errorf("the ID is still %s", id)
 	}
@@ -120,7 +120,7 @@ func TestManyJoinAtOnce(t *testing.T) {
 		m.Await(t)
 		expect(t, http.StatusOK, clientOf(t, app, "app"), http.MethodPost, m.Endpoint+"/v3/kv/put", putV3(m.Name))
 	}
-	awaitVoters(t, a, 5, 6)
+	a.AwaitVoters(t, 5, 6)
 }
 
 // crashAt kills a member as soon as a file exists.
@@ -149,7 +149,7 @@ func TestCrashesWhileStarting(t *testing.T) {
 		b.Restart(t)
 	}
 	b.Await(t)
-	awaitVoters(t, b, 1, 2)
+	b.AwaitVoters(t, 1, 2)
 	expect(t, http.StatusUnauthorized, clientOf(t, certify(t, b, "x"), "x"), http.MethodGet, b.Endpoint+"/v2/keys/", "")
 }
 
@@ -170,7 +170,7 @@ func TestHalfAddedMembersBlockNothing(t *testing.T) {
 	token := a.Token(t)
 	kept, wiped := halfJoin(t, "kept", token), halfJoin(t, "wiped", token)
 	b, c := managed.Join(t, "b", token), managed.Join(t, "c", token)
-	awaitVoters(t, a, 3, 5)
+	a.AwaitVoters(t, 3, 5)
 
 	must.Succeed(t, os.RemoveAll(wiped.Dir))
 	wiped.Restart(t)
@@ -192,7 +192,7 @@ func TestHalfAddedMembersBlockNothing(t *testing.T) {
 	})
 	kept.Restart(t)
 	kept.Await(t)
-	awaitVoters(t, kept, 5, 5)
+	kept.AwaitVoters(t, 5, 5)
 }
 
 func TestRevocationClosesConnections(t *testing.T) {

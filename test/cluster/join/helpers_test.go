@@ -9,11 +9,11 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
 	"pando/test/harness/managed"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -64,8 +64,7 @@ func fails(t *testing.T, m *managed.Member, text string, args ...string) {
 }
 
 type listed struct {
-	ID, Name  string
-	IsLearner bool
+	ID, Name string
 }
 
 // list returns the members as one of them sees them.
@@ -73,23 +72,8 @@ func list(t *testing.T, m *managed.Member) []listed {
 	t.Helper()
 	var answer struct{ Members []listed }
 	text := expect(t, http.StatusOK, managed.HTTP(t, m.Root(t)), http.MethodPost, m.Endpoint+"/v3/cluster/member/list", "{}")
-	if err := json.Unmarshal([]byte(text), &answer); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, json.Unmarshal([]byte(text), &answer))
 	return answer.Members
-}
-
-// awaitVoters waits until a member knows of so many members, and so many of them vote.
-func awaitVoters(t *testing.T, m *managed.Member, voters, all int) {
-	t.Helper()
-	server.Eventually(t, fmt.Sprintf("%d of %d members vote", voters, all), func() error {
-		members := list(t, m)
-		voting := slices.DeleteFunc(slices.Clone(members), func(l listed) bool { return l.IsLearner })
-		if len(members) != all || len(voting) != voters {
-			return fmt.Errorf("the members are %+v", members)
-		}
-		return nil
-	})
 }
 
 // filesWith returns the files below a directory that contain a text.
@@ -110,8 +94,6 @@ func filesWith(t *testing.T, dir, text string) (found []string) {
 		}
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	return found
 }

@@ -30,7 +30,7 @@ func TestThreeMachines(t *testing.T) {
 	if got := c.Pando(t, "get", "--quorum", "/x") + c.Etcdctl(t, "get", "x"); got != "1\nx\n2\n" {
 		t.Errorf("read %q", got)
 	}
-	awaitVoters(t, a, 3, 3)
+	a.AwaitVoters(t, 3, 3)
 	c.Pando(t, "health")
 
 	commandLine, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", b.PID()))

@@ -78,7 +78,7 @@ func TestRevocationEndsWhatWasMadeWithTheCertificate(t *testing.T) {
 func TestTokenWithoutAQuorumNamesTheMissing(t *testing.T) {
 	t.Parallel()
 	all := managed.Start(t, 3)
-	awaitVoters(t, all[0], 3, 3)
+	all[0].AwaitVoters(t, 3, 3)
 	all[0].Pando(t, "set", "/x", "1")
 	for _, m := range all {
 		m.Kill()
