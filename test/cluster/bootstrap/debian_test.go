@@ -3,20 +3,14 @@
 package bootstrap
 
 import (
-	"fmt"
-	"io"
-	"net"
 	"net/http"
 	"os/exec"
 	"strings"
-	"syscall"
 	"testing"
 
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
-
-func listenOn(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
 
 // Debian's etcd-discovery, the program behind discovery.etcd.io, keeps its tokens in a Pando.
 func TestEtcdDiscovery(t *testing.T) {
@@ -25,32 +19,11 @@ func TestEtcdDiscovery(t *testing.T) {
 	s := startService(t)
 	addr := server.FreeAddr(t)
 	cmd := exec.Command("/usr/bin/discovery.etcd.io", "--addr", addr, "--etcd", s.Endpoint, "--host", "http://"+addr)
-	var out strings.Builder
-	cmd.Stdout, cmd.Stderr = &out, &out
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-		if t.Failed() {
-			t.Log(out.String())
-		}
-	})
+	server.LaunchCommand(t, "etcd-discovery", cmd)
 
 	var token string
-	server.Eventually(t, "etcd-discovery", func() error {
-		resp, err := http.Get("http://" + addr + "/new?size=3")
-		if err != nil {
-			return err
-		}
-		defer resp.Body.Close()
-		text, err := io.ReadAll(resp.Body)
-		if err == nil && resp.StatusCode != http.StatusOK {
-			err = fmt.Errorf("%s: %s", resp.Status, text)
-		}
-		token = string(text)
+	server.Eventually(t, "etcd-discovery", func() (err error) {
+		token, err = server.FetchOK(http.DefaultClient, http.MethodGet, "http://"+addr+"/new?size=3", "")
 		return err
 	})
 	a, b, c := node(t, "n1", token), node(t, "n2", token), node(t, "n3", token)

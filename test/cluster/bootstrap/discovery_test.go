@@ -5,6 +5,7 @@ package bootstrap
 import (
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -19,6 +20,7 @@ import (
 
 	"pando/config"
 	"pando/test/harness/keys"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -43,9 +45,7 @@ func TestPandoAsService(t *testing.T) {
 	}
 
 	s.Kill()
-	if err := b.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, b.Stop())
 	b = server.Start(t, server.Options{Name: "n2", Dir: b.Dir, Client: strings.TrimPrefix(b.Endpoint, "http://"), Bootstrap: []string{"--discovery", token},
 		Peer: strings.TrimPrefix(b.Peer, "http://")})
 	b.Said(t, "discovery token ignored since a cluster has already been initialized. Valid log found at")
@@ -72,9 +72,7 @@ func TestFull(t *testing.T) {
 
 	// It is a proxy from now on, whatever the flags say, and needs no service.
 	s.Kill()
-	if err := p.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, p.Stop())
 	again := server.Start(t, server.Options{Name: "n3", Dir: p.Dir, Client: server.FreeAddr(t)})
 	oneCluster(t, again, a, b)
 	again.Said(t, "initialized as proxy before")
@@ -163,9 +161,7 @@ func TestUnreachable(t *testing.T) {
 	n.AwaitLog(t, "retrying in 2s")
 
 	target, err := url.Parse(s.Endpoint)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	pass := httputil.NewSingleHostReverseProxy(target)
 	var mu sync.Mutex
 	bad := 2
@@ -185,7 +181,7 @@ func TestUnreachable(t *testing.T) {
 		}
 	}))
 	front.Listener.Close()
-	if front.Listener, err = listenOn(addr); err != nil {
+	if front.Listener, err = net.Listen("tcp", addr); err != nil {
 		t.Fatal(err)
 	}
 	front.Start()
@@ -193,9 +189,7 @@ func TestUnreachable(t *testing.T) {
 	if err := n.Ready(2 * server.Patience); err != nil {
 		t.Fatal(err, n.Log())
 	}
-	for _, text := range []string{"retrying in 4s", "502 Bad Gateway", "retrying in 8s"} {
-		n.Said(t, text)
-	}
+	n.Said(t, "retrying in 4s", "502 Bad Gateway", "retrying in 8s")
 }
 
 // Every request of a member, in order and in form (docs/dev/spec/server.md, section 5).
@@ -204,9 +198,7 @@ func TestRequests(t *testing.T) {
 	s := startService(t)
 	s.token(t, "seen", "2")
 	target, err := url.Parse(s.Endpoint)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	pass := httputil.NewSingleHostReverseProxy(target)
 	var mu sync.Mutex
 	var seen []string

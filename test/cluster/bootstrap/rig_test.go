@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"pando/test/harness/keys"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -28,9 +29,7 @@ func startService(t *testing.T) *service {
 // token makes a token for so many members and returns its URL.
 func (s *service) token(t *testing.T, name, size string) string {
 	t.Helper()
-	if a := server.Do(t, s.Endpoint, "PUT", keys.Path(registry+name+"/_config/size"), "value", size); !a.OK() {
-		t.Fatal(a)
-	}
+	server.Put(t, s.Endpoint, registry+name+"/_config/size", size)
 	return s.Endpoint + "/v2/keys" + registry + name
 }
 
@@ -70,9 +69,7 @@ func silent(t *testing.T, endpoint string) {
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, endpoint+"/version", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	resp, err := http.DefaultClient.Do(req)
 	if err == nil {
 		resp.Body.Close()

@@ -3,10 +3,9 @@
 package dns
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -71,31 +70,13 @@ func (z *zone) ServeDNS(w dns.ResponseWriter, q *dns.Msg) {
 func (z *zone) wasAsked(question string) bool {
 	z.mu.Lock()
 	defer z.mu.Unlock()
-	for _, q := range z.asked {
-		if q == question {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(z.asked, question)
 }
 
 func (z *zone) add(question, text string) {
 	z.mu.Lock()
 	defer z.mu.Unlock()
 	z.records[question] = append(z.records[question], text)
-}
-
-// post sends JSON, which has to be answered with 201.
-func post(url, body string) error {
-	resp, err := http.Post(url, "application/json", strings.NewReader(body))
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusCreated {
-		return errors.New(resp.Status)
-	}
-	return nil
 }
 
 func port(addr string) string { return addr[strings.LastIndexByte(addr, ':')+1:] }
@@ -112,18 +93,7 @@ func member(t *testing.T, name, host, peer string, args ...string) *server.Serve
 	})
 }
 
-func members(t *testing.T, n *server.Server) string {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), server.Patience)
-	defer cancel()
-	c := keys.New(n.Endpoint, 1)
-	defer c.Close()
-	a, err := c.Do(ctx, "GET", "/v2/members", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(a.Body)
-}
+func members(t *testing.T, n *server.Server) string { return server.Get(t, n.Endpoint+"/v2/members") }
 
 // Three members and a proxy find each other by SRV records; names keep no dot at their end.
 func TestCluster(t *testing.T) {
@@ -141,31 +111,25 @@ func TestCluster(t *testing.T) {
 		all = append(all, member(t, strconv.Itoa(i), fmt.Sprintf("node%d.pando.test", i+1), p))
 	}
 	all = append(all, member(t, "proxy", "node9.pando.test", server.FreeAddr(t), "--proxy", "on"))
-	for _, n := range all {
-		server.AwaitReady(t, n)
-	}
+	server.AwaitReady(t, all...)
 	if !z.wasAsked("SRV _etcd-server-ssl._tcp.example.test.") {
 		t.Error("the records of the other kind were not asked for")
 	}
-	c := keys.New(all[0].Endpoint, 1)
-	defer c.Close()
-	if a, err := c.Do(t.Context(), "PUT", keys.Path("/a"), keys.Form("value", "1")); err != nil || !a.OK() {
-		t.Fatal(a, err)
-	}
+	server.Put(t, all[0].Endpoint, "/a", "1")
 	fourth := server.FreeAddr(t)
 	peers = append(peers, fourth)
 	z.add("SRV _etcd-server._tcp.example.test.", srv("node4.pando.test.", fourth))
 	z.add("A node4.pando.test.", "127.0.0.1")
 	server.Eventually(t, "a member more", func() error {
-		return post(all[0].Endpoint+"/v2/members", fmt.Sprintf(`{"peerURLs":["http://node4.pando.test:%s"]}`, port(fourth)))
+		body := fmt.Sprintf(`{"peerURLs":["http://node4.pando.test:%s"]}`, port(fourth))
+		_, err := server.FetchOK(http.DefaultClient, "POST", all[0].Endpoint+"/v2/members", body, "Content-Type", "application/json")
+		return err
 	})
 	all = append(all, member(t, "new", "node4.pando.test", fourth, "--initial-cluster-state", "existing"))
 	server.AwaitReady(t, all[4])
 	for _, n := range all {
-		c := keys.New(n.Endpoint, 1)
-		defer c.Close()
-		if a, err := c.Do(t.Context(), "GET", keys.Path("/a", "quorum", "true"), nil); err != nil || a.Node.Value != "1" {
-			t.Error(a, err)
+		if a := server.Do(t, n.Endpoint, "GET", keys.Path("/a", "quorum", "true")); !a.OK() || a.Node.Value != "1" {
+			t.Error(a)
 		}
 		for i, p := range peers {
 			if url := fmt.Sprintf(`"http://node%d.pando.test:%s"`, i+1, port(p)); !strings.Contains(members(t, n), url) {
@@ -216,15 +180,11 @@ func TestSuffixAndDeadTarget(t *testing.T) {
 		"A node1.pando.test.":                      {"127.0.0.1"},
 	})
 	n := member(t, "n", "127.0.0.1", peer, "--discovery-srv-name", "blue")
-	if err := n.Ready(server.Patience); err != nil {
-		t.Fatal(err, n.Log())
-	}
+	server.AwaitReady(t, n)
 	if url := `"http://node1.pando.test:` + port(peer) + `"`; !strings.Contains(members(t, n), url) {
 		t.Errorf("%s is not among %s", url, members(t, n))
 	}
-	if !strings.Contains(n.Log(), "couldn't resolve host nowhere.example.test:"+port(peer)) {
-		t.Errorf("nothing is said of the target without an address:\n%s", n.Log())
-	}
+	n.Said(t, "couldn't resolve host nowhere.example.test:"+port(peer))
 }
 
 // What stops a member (docs/dev/spec/server.md, section 4).
