@@ -34,7 +34,7 @@ func TestEachMessageIsOneChunk(t *testing.T) {
 	s := server.Start(t, server.Options{Client: server.FreeAddr(t)})
 	const v2 = "GET /v2/keys/k?wait=true&stream=true"
 	streams := map[string]*bufio.Reader{}
-	for way, endpoint := range map[string]string{"member": s.Endpoint, "proxy": startProxy(t, "default="+s.Peer).Endpoint} {
+	for way, endpoint := range map[string]string{"member": s.Endpoint, "proxy": server.Start(t, server.Proxy("default="+s.Peer)).Endpoint} {
 		for name, r := range map[string][3]string{
 			"v2": {v2}, "v2 in net/http": {v2, unusual}, "base64": {v2 + "&encoding=base64"},
 			"events": {v2, events}, "events in net/http": {v2, events + unusual}, "v3": {"POST /v3/watch", "", watchK},
@@ -64,6 +64,22 @@ func TestEachMessageIsOneChunk(t *testing.T) {
 				t.Errorf("%s: a chunk of %d bytes is not one message: %.60q", name, len(chunk), chunk)
 				break
 			}
+		}
+	}
+}
+
+// A proxy collects each event of a JSON watch into one HTTP chunk, but only if it has the memory.
+func TestClientMemoryBoundsCollectedEvents(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{Client: server.FreeAddr(t)})
+	value := strings.Repeat("dnZ2", 300_000)
+	for flag, whole := range map[string]bool{"--max-client-memory=64": true, "--max-client-memory=1": false} {
+		p := server.Start(t, server.Proxy("default="+s.Peer, flag))
+		_, raw := ask(t, p.Endpoint, "POST /v3/watch", "", watchK)
+		nextChunk(t, raw) // the watch exists
+		server.Post(t, p.Endpoint+"/v3/kv/put", fmt.Sprintf(`{"key":"aw==","value":%q}`, value))
+		if size := len(nextChunk(t, raw)); (size > len(value)) != whole {
+			t.Errorf("with %s, an event of over %d bytes begins with a chunk of %d", flag, len(value), size)
 		}
 	}
 }

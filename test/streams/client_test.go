@@ -18,7 +18,7 @@ func TestTheClientNamesARemovedDirectory(t *testing.T) {
 	s := server.Start(t, server.Options{})
 	server.Put(t, s.Endpoint, "/w/x/y", "1")
 	key, dir := command(t, s.Endpoint, "watch", "/w/x/y"), command(t, s.Endpoint, "watch", "/w")
-	awaitWatchers(t, s.Endpoint, 2)
+	server.AwaitWatchers(t, s.Endpoint, 2)
 	server.Do(t, s.Endpoint, "DELETE", "/v2/keys/w?recursive=true")
 	key.Exits(t, 0, "[delete] /w\n")
 	dir.Exits(t, 0, "[delete] /w\n")

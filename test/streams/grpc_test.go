@@ -24,7 +24,7 @@ import (
 
 func TestGzip(t *testing.T) {
 	t.Parallel()
-	o := secure(t)
+	o := server.Secure(t)
 	s, ctx, packed := server.Start(t, o), server.Context(t), grpc.UseCompressor(gzip.Name)
 	for _, conn := range []*grpc.ClientConn{dialRPC(t, s.Endpoint, o.TLS), dialRPC(t, s.Endpoint, o.TLS, "http/1.1")} {
 		watch, err := pb.NewWatchClient(conn).Watch(ctx, packed)
@@ -81,7 +81,7 @@ func idleRPC(t *testing.T, endpoint string, c *tls.Config) *http2.Framer {
 func TestPings(t *testing.T) {
 	t.Parallel()
 	for flag, want := range map[string]string{"--enable-v3": "", "--grpc-keepalive-min-time=1m": "too_many_pings"} {
-		o := secure(t, flag)
+		o := server.Secure(t, flag)
 		f, got := idleRPC(t, server.Start(t, o).Endpoint, o.TLS), ""
 		for i := 0; i < 20 && got == ""; i++ {
 			_ = f.WritePing(false, [8]byte{}) // the read tells why it has failed

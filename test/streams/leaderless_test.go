@@ -17,7 +17,7 @@ import (
 func TestWatchesLeaveAMemberThatIsCutOff(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Size: 3})
-	proxy := startProxy(t, c.InitialCluster())
+	proxy := server.Start(t, server.Proxy(c.InitialCluster()))
 	var known struct{ Endpoints []string }
 	server.Until(t, "the proxy knows all members", func() bool {
 		resp, _ := ask(t, proxy.Endpoint, "GET /v2/config/local/proxy", "", "")
@@ -38,7 +38,7 @@ func TestWatchesLeaveAMemberThatIsCutOff(t *testing.T) {
 		command(t, both, "watch", "/w"), command(t, both, "watch", "--forever", "/w"), command(t, proxy.Endpoint, "watch", "/w"),
 	}
 	staying := command(t, cut.Endpoint, "watch", "/w")
-	awaitWatchers(t, cut.Endpoint, len(ending)+len(leaving)+2)
+	server.AwaitWatchers(t, cut.Endpoint, len(ending)+len(leaving)+2)
 
 	c.Isolate(cut)
 	c.AwaitLeader(c.Without(cut)...).MustPut("/w", "news")

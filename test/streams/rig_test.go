@@ -4,30 +4,19 @@ import (
 	"bufio"
 	"crypto/tls"
 	"fmt"
-	"net"
 	"net/http"
 	"os/exec"
 	"strings"
 	"testing"
-	"time"
 
 	"google.golang.org/grpc"
 
-	"pando/test/harness/certs"
 	"pando/test/harness/must"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
 
 func address(endpoint string) string { return endpoint[strings.LastIndex(endpoint, "/")+1:] }
-
-// secure returns the options of a server with TLS.
-func secure(t *testing.T, args ...string) server.Options {
-	ca := certs.NewAuthority(t, "ca")
-	pair := ca.Sign(t, certs.Leaf{Name: "node"})
-	return server.Options{TLS: &tls.Config{RootCAs: ca.Pool()}, Client: server.FreeAddr(t),
-		Args: append(args, "--cert-file", pair.Cert, "--key-file", pair.Key)}
-}
 
 // dialRPC connects with TLS if there is a configuration. A client that also offers http/1.1 is
 // served through net/http.
@@ -38,21 +27,14 @@ func dialRPC(t *testing.T, endpoint string, c *tls.Config, protocols ...string) 
 	return content.Dial(t, endpoint, c)
 }
 
-func startProxy(t *testing.T, initialCluster string) *server.Server {
-	return server.Start(t, server.Options{Bootstrap: []string{"--initial-cluster", initialCluster}, Args: []string{"--proxy", "on"}})
-}
-
 // ask sends a request, and returns the head of its answer and the bytes that follow.
 func ask(t *testing.T, endpoint, request, headers, body string) (*http.Response, *bufio.Reader) {
 	t.Helper()
-	c, err := net.Dial("tcp", address(endpoint))
-	must.Succeed(t, err)
-	t.Cleanup(func() { c.Close() })
-	must.Succeed(t, c.SetDeadline(time.Now().Add(server.Patience)))
+	c := server.Dial(t, endpoint)
 	if body != "" {
 		headers += fmt.Sprintf("Content-Length: %d\r\n", len(body))
 	}
-	_, err = fmt.Fprintf(c, "%s HTTP/1.1\r\nHost: localhost\r\n%s\r\n%s", request, headers, body)
+	_, err := fmt.Fprintf(c, "%s HTTP/1.1\r\nHost: localhost\r\n%s\r\n%s", request, headers, body)
 	must.Succeed(t, err)
 	raw := bufio.NewReader(c)
 	resp, err := http.ReadResponse(raw, nil)
@@ -71,10 +53,4 @@ func command(t *testing.T, endpoints string, args ...string) *server.Server {
 	cmd := exec.Command(server.Build(t), append([]string{"--no-sync", "--endpoints", endpoints}, args...)...)
 	cmd.Env = server.PatientClient
 	return server.LaunchCommand(t, "the client", cmd)
-}
-
-// awaitWatchers waits until a member has so many watches of v2.
-func awaitWatchers(t *testing.T, endpoint string, n int) {
-	t.Helper()
-	server.Until(t, fmt.Sprint(n, " watchers"), func() bool { return server.Watchers(t, endpoint) == n })
 }

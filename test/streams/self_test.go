@@ -21,5 +21,5 @@ func TestAWatchOfSelfEndsWithItsClient(t *testing.T) {
 		t.Errorf("%q, %v", line, err)
 	}
 	resp.Body.Close()
-	awaitWatchers(t, s.Endpoint, 0)
+	server.AwaitWatchers(t, s.Endpoint, 0)
 }

@@ -7,10 +7,8 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"regexp"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -33,11 +31,9 @@ func awaitStarted(t *testing.T, web *http.Client, endpoint, method string, n int
 	t.Helper()
 	line := regexp.MustCompile(fmt.Sprintf(`grpc_server_started_total\{grpc_method="%s".* %d\n`, method, n))
 	server.Until(t, line.String(), func() bool {
-		resp, err := web.Get(endpoint + "/metrics")
+		text, err := server.FetchOK(web, "GET", endpoint+"/metrics", "")
 		must.Succeed(t, err)
-		defer resp.Body.Close()
-		text, _ := io.ReadAll(resp.Body)
-		return line.Match(text)
+		return line.MatchString(text)
 	})
 }
 
@@ -62,12 +58,8 @@ func putsEveryWay(t *testing.T, endpoint string, c *tls.Config) map[string]func(
 	return map[string]func() error{
 		"gRPC": rpc(dialRPC(t, endpoint, c)), "gRPC beside HTTP": rpc(dialRPC(t, endpoint, c, "http/1.1")),
 		"JSON": func() error {
-			resp, err := web.Post(endpoint+"/v3/kv/put", "", strings.NewReader(request))
-			if err != nil {
-				return err
-			}
-			defer resp.Body.Close()
-			return answered(io.ReadAll(resp.Body))
+			text, err := server.FetchOK(web, "POST", endpoint+"/v3/kv/put", request)
+			return answered([]byte(text), err)
 		},
 		"WebSocket": func() error {
 			defer socket.CloseNow()
@@ -80,7 +72,7 @@ func putsEveryWay(t *testing.T, endpoint string, c *tls.Config) map[string]func(
 
 // TestAStopAnswersCalls: writes get their answers. Watches, locks and idle clients do not hold it up.
 func TestAStopAnswersCalls(t *testing.T) {
-	for name, o := range map[string]server.Options{"plain": {}, "TLS": secure(t)} {
+	for name, o := range map[string]server.Options{"plain": {}, "TLS": server.Secure(t)} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			faults := server.NewFaultSocket()

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"strings"
 	"sync"
 	"syscall"
@@ -16,6 +15,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/seeds"
 	"pando/test/harness/server"
@@ -26,20 +26,9 @@ import (
 func TestWatches(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Size: 1})
-	p, client := start(t, "", initial(c.Members()...))
-	ctx, cancel := context.WithTimeout(t.Context(), server.Patience)
-	defer cancel()
-	open := func(query string) *http.Response { // returns when the headers have come
-		req, err := http.NewRequestWithContext(ctx, "GET", p.Endpoint+"/v2/keys/w?wait=true&recursive=true"+query, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		resp, err := http.DefaultClient.Do(req)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { resp.Body.Close() })
+	_, p := start(t, 1)
+	open := func(query string) *http.Response {
+		resp := server.Open(t, http.DefaultClient, p.Endpoint+"/v2/keys/w?wait=true&recursive=true"+query)
 		if resp.StatusCode != 200 || resp.Header.Get("X-Etcd-Index") == "" {
 			t.Errorf("%v", resp)
 		}
@@ -48,7 +37,7 @@ func TestWatches(t *testing.T) {
 	poll, stream := open(""), open("&stream=true")
 	events := bufio.NewReader(stream.Body)
 	for i := range 5 {
-		put(t, client, fmt.Sprintf("/w/%d", i), "x")
+		server.Put(t, p.Endpoint, fmt.Sprintf("/w/%d", i), "x")
 		line, err := events.ReadString('\n') // the next is written when this one has come
 		if err != nil || !strings.Contains(line, fmt.Sprintf(`"key":"/w/%d"`, i)) {
 			t.Fatalf("%q, %v", line, err)
@@ -77,37 +66,26 @@ func TestMembersReplaced(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Size: 3})
 	first := c.Members()
-	p, client := start(t, "", initial(first[0])) // one is enough to find all
+	p := server.Start(t, options(first[0].Name+"="+first[0].PeerURL)) // one is enough to find all
 	knows(t, p, first...)
 	for i, old := range first {
 		others := c.Without(old)
 		c.Remove(old, others[0])
-		if err := old.Wait(server.Patience); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, old.Wait(server.Patience))
 		old.Wipe()
 		m := c.Add(others[0])
 		m.Start()
 		knows(t, p, c.Members()...)
-		put(t, client, "/k", fmt.Sprint(i))
+		server.Put(t, p.Endpoint, "/k", fmt.Sprint(i))
 	}
-	if err := p.Stop(); err != nil {
-		t.Fatal(err)
-	}
-	p, client = start(t, p.Dir, "gone=http://127.0.0.1:1", "--proxy", "off")
-	put(t, client, "/k", "again")
-	if text := p.Log(); !strings.Contains(text, "initialized as proxy before") {
-		t.Error("it does not say why it is a proxy")
-	}
+	must.Succeed(t, p.Stop())
+	o := options("gone=http://"+server.FreeAddr(t), "--proxy", "off")
+	o.Dir = p.Dir
+	p = server.Start(t, o)
+	server.Put(t, p.Endpoint, "/k", "again")
+	p.Said(t, "initialized as proxy before")
 	for _, m := range c.Members() {
-		if got := m.Value("/k"); got != "again" {
-			server.Eventually(t, "the write everywhere", func() error {
-				if v := m.Value("/k"); v != "again" {
-					return fmt.Errorf("%v has %q", m, v)
-				}
-				return nil
-			})
-		}
+		server.AwaitAnswer(t, m.Endpoint+"/v2/keys/k", 200, `"value":"again"`)
 	}
 }
 
@@ -118,32 +96,22 @@ func TestWritesAreNeverDoubled(t *testing.T) {
 	t.Parallel()
 	seed := seeds.Of(t)
 	rnd := rand.New(rand.NewPCG(seed, 0))
-	c := cluster.Start(t, cluster.Options{Size: 3})
-	_, client := start(t, "", initial(c.Members()...), "--proxy-failure-wait", "300")
+	c, p := start(t, 3, "--proxy-failure-wait", "300")
 
 	const writers = 8
-	var all sync.WaitGroup
+	client := keys.New(p.Endpoint, writers)
+	defer client.Close()
 	var mu sync.Mutex
 	answered := map[string]bool{}
-	stop := make(chan struct{})
-	sent := make([]int, writers)
 	for w := range writers {
-		all.Go(func() {
-			for {
-				select {
-				case <-stop:
-					return
-				default:
-				}
-				value := fmt.Sprintf("%d-%d", w, sent[w])
-				sent[w]++
-				ctx, cancel := context.WithTimeout(context.Background(), 2*cluster.Request)
-				a, err := client.Do(ctx, "POST", keys.Path("/queue"), keys.Form("value", value))
-				cancel()
-				mu.Lock()
-				answered[value] = err == nil && a.OK()
-				mu.Unlock()
-			}
+		c.KeepWriting(time.Millisecond, func(n int) {
+			value := fmt.Sprintf("%d-%d", w, n)
+			ctx, cancel := context.WithTimeout(t.Context(), 2*cluster.Request)
+			defer cancel()
+			a, err := client.Do(ctx, "POST", keys.Path("/queue"), keys.Form("value", value))
+			mu.Lock()
+			defer mu.Unlock()
+			answered[value] = err == nil && a.OK()
 		})
 	}
 	for range 4 {
@@ -164,8 +132,7 @@ func TestWritesAreNeverDoubled(t *testing.T) {
 		defer mu.Unlock()
 		return len(answered) >= 100
 	})
-	close(stop)
-	all.Wait()
+	c.Settle()
 
 	a, err := client.Do(t.Context(), "GET", keys.Path("/queue", "quorum", "true"), nil)
 	if err != nil || a.Node == nil {
@@ -196,43 +163,28 @@ func TestWritesAreNeverDoubled(t *testing.T) {
 func TestMembersComeLate(t *testing.T) {
 	t.Parallel()
 	c := cluster.New(t, cluster.Options{Size: 1})
-	m := c.Members()[0]
-	p := launch(t, "", initial(m), "--proxy-refresh-interval", "3600000")
-	if err := p.Ready(10 * time.Millisecond); err == nil { // it also finds the endpoint
-		t.Fatal("nobody is there, and it is ready")
-	}
-	server.Eventually(t, "the proxy", func() error {
-		if p.Endpoint != "" {
-			return nil
-		}
-		return p.Ready(10 * time.Millisecond)
-	})
+	o := server.Proxy(c.InitialCluster(), "--proxy-refresh-interval", "3600000")
+	o.Client = server.FreeAddr(t)
+	p := server.Launch(t, o)
+	server.AwaitAnswer(t, p.Endpoint+"/metrics", 200, "")
 	if got := status(t, "GET", p.Endpoint+"/v2/keys/"); got != 503 {
 		t.Errorf("status %d", got)
 	}
-	if got := status(t, "GET", p.Endpoint+"/metrics"); got != 200 {
-		t.Errorf("metrics: status %d", got)
-	}
-	m.Start()
-	if err := p.Ready(server.Patience); err != nil { // long before the next refresh
-		t.Error(err)
-	}
+	c.StartAll()
+	server.AwaitReady(t, p) // long before the next refresh
 }
 
 func TestReadOnly(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Size: 1})
-	m := c.Members()[0]
-	m.MustPut("/a", "1")
-	p, client := start(t, "", initial(m), "--proxy", "readonly")
+	c, p := start(t, 1, "--proxy", "readonly")
+	c.Members()[0].MustPut("/a", "1")
 	for _, method := range []string{"HEAD", "OPTIONS", "PUT", "POST", "DELETE"} {
 		if got := status(t, method, p.Endpoint+"/v2/keys/a"); got != 501 {
 			t.Errorf("%s: status %d", method, got)
 		}
 	}
-	a, err := client.Do(t.Context(), "GET", keys.Path("/a"), nil)
-	if err != nil || a.Node.Value != "1" {
-		t.Error(a, err)
+	if a := server.Do(t, p.Endpoint, "GET", keys.Path("/a")); !a.OK() || a.Node.Value != "1" {
+		t.Error(a)
 	}
 }
 
@@ -240,9 +192,7 @@ func TestReadOnly(t *testing.T) {
 func TestMemberStaysOne(t *testing.T) {
 	t.Parallel()
 	member := server.Start(t, server.Options{})
-	if err := member.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, member.Stop())
 	again := server.Start(t, server.Options{Dir: member.Dir, Args: []string{"--proxy", "on"}})
 	if !strings.Contains(again.Log(), "initialized as member before") || strings.Contains(again.Log(), "proxy: ") {
 		t.Errorf("not started as a member:\n%s", again.Log())
@@ -252,41 +202,27 @@ func TestMemberStaysOne(t *testing.T) {
 // A client that has gone leaves no connection to a member behind.
 func TestClientsGo(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Size: 1})
-	p, _ := start(t, "", initial(c.Members()...))
-	before := descriptors(t, p)
+	_, p := start(t, 1)
+	before := p.Descriptors(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	own := &http.Client{Transport: &http.Transport{}}
 	for range 50 {
 		req, err := http.NewRequestWithContext(ctx, "GET", p.Endpoint+"/v2/keys/none?wait=true", nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		resp, err := own.Do(req)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		defer resp.Body.Close()
 	}
-	if n := descriptors(t, p); n < before+90 {
+	if n := p.Descriptors(t); n < before+90 {
 		t.Errorf("%d descriptors with 50 watches, %d before", n, before)
 	}
 	cancel()
 	server.Eventually(t, "their connections to be closed", func() error {
-		if n := descriptors(t, p); n > before+10 {
+		if n := p.Descriptors(t); n > before+10 {
 			return fmt.Errorf("%d descriptors, %d before", n, before)
 		}
 		return nil
 	})
 	p.Signal(syscall.SIGTERM)
-}
-
-func descriptors(t *testing.T, p *server.Server) int {
-	t.Helper()
-	entries, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", p.PID()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return len(entries)
 }

@@ -9,47 +9,20 @@ import (
 	"testing"
 
 	"pando/test/harness/cluster"
-	"pando/test/harness/keys"
 	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
-// initial is the --initial-cluster of members.
-func initial(members ...*cluster.Member) string {
-	var all []string
-	for _, m := range members {
-		all = append(all, m.Name+"="+m.PeerURL)
-	}
-	return strings.Join(all, ",")
+// options are those of a proxy that notices changes of the members soon.
+func options(members string, args ...string) server.Options {
+	return server.Proxy(members, append([]string{"--proxy-refresh-interval", "300"}, args...)...)
 }
 
-// launch starts a proxy in front of the members and waits for nothing.
-func launch(t *testing.T, dir, initialCluster string, args ...string) *server.Server {
+// start starts a cluster, and a proxy in front of it.
+func start(t *testing.T, size int, args ...string) (*cluster.Cluster, *server.Server) {
 	t.Helper()
-	return server.Launch(t, server.Options{
-		Name: "proxy", Dir: dir, Bootstrap: []string{"--initial-cluster", initialCluster},
-		Args: append([]string{"--proxy", "on", "--proxy-refresh-interval", "300"}, args...),
-	})
-}
-
-// start waits until it passes requests on.
-func start(t *testing.T, dir, initialCluster string, args ...string) (*server.Server, *keys.Client) {
-	t.Helper()
-	p := launch(t, dir, initialCluster, args...)
-	if err := p.Ready(server.Patience); err != nil {
-		t.Fatalf("%v\n%s", err, p.Log())
-	}
-	c := keys.New(p.Endpoint, 16)
-	t.Cleanup(c.Close)
-	return p, c
-}
-
-func put(t *testing.T, c *keys.Client, key, value string) {
-	t.Helper()
-	a, err := c.Do(t.Context(), "PUT", keys.Path(key), keys.Form("value", value))
-	if err != nil || !a.OK() {
-		t.Fatalf("PUT %s: %v, %v", key, a, err)
-	}
+	c := cluster.Start(t, cluster.Options{Size: size})
+	return c, server.Start(t, options(c.InitialCluster(), args...))
 }
 
 // knows waits until the proxy's file names exactly these members.
@@ -71,7 +44,6 @@ func knows(t *testing.T, p *server.Server, members ...*cluster.Member) {
 		}
 		return nil
 	})
-
 }
 
 // status sends a request and returns the answer's status.

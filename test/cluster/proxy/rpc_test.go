@@ -17,7 +17,6 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"pando/test/harness/certs"
-	"pando/test/harness/cluster"
 	"pando/test/harness/must"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
@@ -35,9 +34,7 @@ func connect(t *testing.T, c clientv3.Config, endpoint string) (*clientv3.Client
 func watchInSocket(ctx context.Context, t *testing.T, endpoint string, o *websocket.DialOptions) *websocket.Conn {
 	t.Helper()
 	c, _, err := websocket.Dial(ctx, endpoint+"/v3/watch", o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = c.CloseNow() })
 	must.Succeed(t, c.Write(ctx, websocket.MessageText, []byte(`{"create_request":{"key":"YQ=="}}`)))
 	if _, text, err := c.Read(ctx); err != nil || !strings.HasSuffix(string(text), `"created":true}}`) {
@@ -49,8 +46,7 @@ func watchInSocket(ctx context.Context, t *testing.T, endpoint string, o *websoc
 // TestRPC: calls, streams, errors and WebSockets go through, and none of them holds up a stop.
 func TestRPC(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Size: 1})
-	p, _ := start(t, "", initial(c.Members()...))
+	_, p := start(t, 1)
 	client, ctx := connect(t, clientv3.Config{}, p.Endpoint)
 	socket := watchInSocket(ctx, t, p.Endpoint, nil)
 	var last pb.Watch_WatchClient
@@ -93,8 +89,7 @@ func TestRPC(t *testing.T) {
 // TestRPCFailover: a client that knows only the proxy goes on when its member dies, and misses no event.
 func TestRPCFailover(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Size: 3})
-	p, _ := start(t, "", initial(c.Members()...))
+	c, p := start(t, 3)
 	client, ctx := connect(t, clientv3.Config{}, p.Endpoint)
 	events := client.Watch(ctx, "a", clientv3.WithCreatedNotify())
 	used := (<-events).Header.MemberId
@@ -115,8 +110,7 @@ func TestRPCFailover(t *testing.T) {
 // TestRPCReadOnly: no way of the v3 API writes through a read-only proxy.
 func TestRPCReadOnly(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Size: 1})
-	p, _ := start(t, "", initial(c.Members()...), "--proxy", "readonly")
+	_, p := start(t, 1, "--proxy", "readonly")
 	client, ctx := connect(t, clientv3.Config{}, p.Endpoint)
 	_, put := client.Put(ctx, "a", "1")
 	_, txn := client.Txn(ctx).Then(clientv3.OpPut("a", "1")).Commit()
@@ -139,11 +133,9 @@ func TestRPCAddsNoRight(t *testing.T) {
 	t.Parallel()
 	ca := certs.NewAuthority(t, "ca")
 	pair := ca.Sign(t, certs.Leaf{Name: "root"})
-	own := []string{"--cert-file", pair.Cert, "--key-file", pair.Key}
-	peer := []string{"--peer-cert-file", pair.Cert, "--peer-key-file", pair.Key, "--peer-trusted-ca-file", ca.File}
-	asRoot, stranger := &tls.Config{RootCAs: ca.Pool(), Certificates: []tls.Certificate{pair.TLS}}, &tls.Config{RootCAs: ca.Pool()}
+	asRoot, stranger := ca.Client(pair), ca.Client()
 	m := server.Start(t, server.Options{
-		TLS: asRoot, Client: server.FreeAddr(t), Args: append(own, "--trusted-ca-file", ca.File, "--client-cert-auth", "--bcrypt-cost=4"),
+		TLS: asRoot, Client: server.FreeAddr(t), Args: pair.Flags("--trusted-ca-file", ca.File, "--client-cert-auth", "--bcrypt-cost=4"),
 	})
 	root, ctx := connect(t, clientv3.Config{TLS: asRoot.Clone()}, m.Endpoint)
 	must.Return(t)(root.UserAdd(ctx, "root", "pw"))
@@ -151,14 +143,11 @@ func TestRPCAddsNoRight(t *testing.T) {
 	must.Return(t)(root.AuthEnable(ctx))
 	must.Return(t)(root.Put(ctx, "a", "1")) // by the certificate alone
 	for _, secure := range []*tls.Config{nil, stranger} {
-		args := append([]string{"--proxy", "on"}, peer...)
+		o := server.Proxy("default="+m.Peer, pair.PeerFlags("--peer-trusted-ca-file", ca.File)...)
 		if secure != nil {
-			args = append(args, own...)
+			o.TLS, o.Args = secure.Clone(), pair.Flags(o.Args...)
 		}
-		p := server.Launch(t, server.Options{
-			TLS: secure.Clone(), Client: server.FreeAddr(t), Bootstrap: []string{"--initial-cluster", "default=" + m.Peer}, Args: args,
-		})
-		server.AwaitReady(t, p)
+		p := server.Start(t, o)
 		anybody, _ := connect(t, clientv3.Config{TLS: secure.Clone()}, p.Endpoint)
 		_, get := anybody.Get(ctx, "a")
 		_, users := anybody.UserList(ctx)
@@ -172,7 +161,7 @@ func TestRPCAddsNoRight(t *testing.T) {
 		login, err := user.Authenticate(ctx, "root", "pw")
 		must.Succeed(t, err)
 		watchInSocket(ctx, t, p.Endpoint, &websocket.DialOptions{
-			HTTPClient: &http.Client{Transport: &http.Transport{TLSClientConfig: secure.Clone()}},
+			HTTPClient: server.HTTPClient(secure),
 			HTTPHeader: http.Header{"Cookie": {"token=" + login.Token}},
 		})
 	}
@@ -181,8 +170,7 @@ func TestRPCAddsNoRight(t *testing.T) {
 // TestRPCStreamsAreBounded: one client cannot take all streams of a proxy.
 func TestRPCStreamsAreBounded(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Size: 1})
-	p, _ := start(t, "", initial(c.Members()...), "--max-streams=8")
+	_, p := start(t, 1, "--max-streams=8")
 	greedy, ctx := connect(t, clientv3.Config{}, p.Endpoint)
 	var err error
 	for i := 0; err == nil && i < 9; i++ {
