@@ -11,17 +11,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
-
-func dial(b *testing.B, s *server.Server) net.Conn {
-	c, err := net.Dial("tcp", strings.TrimPrefix(s.Endpoint, "http://"))
-	must.Succeed(b, err)
-	b.Cleanup(func() { c.Close() })
-	return c
-}
 
 // cpuOf returns the nanoseconds for which the threads of a server have run.
 func cpuOf(b *testing.B, s *server.Server) (sum float64) {
@@ -43,7 +37,8 @@ func BenchmarkGet(b *testing.B) {
 	for _, size := range []int{100, 4000, 100_000} {
 		b.Run(fmt.Sprintf("bytes=%d", size), func(b *testing.B) {
 			server.Put(b, s.Endpoint, "/k", strings.Repeat("v", size))
-			c, took := dial(b, s), map[string]float64{"keys": 0, "raw": 0}
+			c, took := server.Dial(b, s.Endpoint), map[string]float64{"keys": 0, "raw": 0}
+			must.Succeed(b, c.SetDeadline(time.Time{}))
 			in := bufio.NewReader(c)
 			for b.Loop() {
 				for route := range took {
@@ -89,7 +84,7 @@ func BenchmarkWaiting(b *testing.B) {
 					before := heapOf(b, s)
 					var all []net.Conn
 					for i := range count {
-						all = append(all, dial(b, s))
+						all = append(all, server.Dial(b, s.Endpoint))
 						must.Return(b)(fmt.Fprintf(all[i], "GET /v2/%s/hosts/%d?%s HTTP/1.1\r\nHost: localhost\r\n\r\n", route, i, query))
 						if len(all)%100 == 0 { // or the server keeps the goroutines of a burst
 							server.Until(b, "all wait", func() bool { return server.Watchers(b, s.Endpoint) == len(all) })

@@ -124,7 +124,7 @@ func TestAFollowerEndsOnTheLastValue(t *testing.T) {
 	f.loads("behind the history")
 
 	release = f.holdAt(leader, key, "lost by the restore")
-	restore(t, c, backup)
+	c.Restore(backup)
 	release()
 	f.loads("backed up")
 	put(t, c.AwaitLeader(), key, "last")
@@ -149,22 +149,10 @@ func writeOthers(t *testing.T, m *cluster.Member, n int64) {
 	must.Succeed(t, ctx.Err())
 }
 
-func restore(t *testing.T, c *cluster.Cluster, backup string) {
-	for _, m := range c.Members() {
-		m.Kill()
-		m.Wipe()
-		server.Pando(t, "restore", backup, "--data-dir", m.Dir, "--name", m.Name, "--initial-cluster", c.InitialCluster())
-	}
-	for _, m := range c.Members() {
-		m.Launch()
-	}
-	c.AwaitReady(c.Members()...)
-}
-
 func TestWaitsLeaveAMemberThatIsCutOffOrStops(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Size: 3})
-	proxy := startProxy(t, c.InitialCluster())
+	proxy := server.Start(t, server.Proxy(c.InitialCluster()))
 	preferred := func() *cluster.Member {
 		var known struct{ Endpoints []string }
 		server.Until(t, "the proxy knows all members", func() bool {

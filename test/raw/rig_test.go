@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"pando/test/harness/certs"
 	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
@@ -37,35 +36,23 @@ func start(t *testing.T, args ...string) way {
 	return w
 }
 
-func startSecure(t *testing.T, http2 bool, args ...string) way {
-	ca := certs.NewAuthority(t, "ca")
-	pair, trust := ca.Sign(t, certs.Leaf{Name: "node"}), &tls.Config{RootCAs: ca.Pool()}
-	args = append(args, "--bcrypt-cost=4", "--cert-file", pair.Cert, "--key-file", pair.Key)
-	s := server.Start(t, server.Options{TLS: trust, Client: server.FreeAddr(t), Args: args})
-	transport := &http.Transport{TLSClientConfig: trust.Clone(), Protocols: new(http.Protocols)}
-	transport.Protocols.SetHTTP1(!http2)
-	transport.Protocols.SetHTTP2(http2)
-	t.Cleanup(transport.CloseIdleConnections)
-	return way{t: t, endpoint: s.Endpoint, client: &http.Client{Transport: transport}, member: s}
-}
-
-func startProxy(t *testing.T, initialCluster string, args ...string) *server.Server {
-	return server.Start(t, server.Options{
-		Bootstrap: []string{"--initial-cluster", initialCluster}, Args: append(args, "--proxy", "on"),
-	})
+func startSecure(t *testing.T, client func(*tls.Config) *http.Client, args ...string) way {
+	o := server.Secure(t, args...)
+	s := server.Start(t, o)
+	return way{t: t, endpoint: s.Endpoint, client: client(o.TLS), member: s}
 }
 
 // everyWay runs a test for each kind of connection, on a server of its own.
 func everyWay(t *testing.T, test func(way), args ...string) {
 	for name, begin := range map[string]func(*testing.T) way{
 		"plain":  func(t *testing.T) way { return start(t, args...) },
-		"TLS":    func(t *testing.T) way { return startSecure(t, false, args...) },
-		"HTTP/2": func(t *testing.T) way { return startSecure(t, true, args...) },
+		"TLS":    func(t *testing.T) way { return startSecure(t, server.HTTPClient, args...) },
+		"HTTP/2": func(t *testing.T) way { return startSecure(t, server.HTTP2Client, args...) },
 		// Package front leaves a request with this header to net/http.
 		"net/http": func(t *testing.T) way { return start(t, args...).with("Upgrade: nothing") },
 		"proxy": func(t *testing.T) way {
 			w := start(t, args...)
-			w.proxy = startProxy(t, "default="+w.member.Peer, args...)
+			w.proxy = server.Start(t, server.Proxy("default="+w.member.Peer, args...))
 			w.endpoint = w.proxy.Endpoint
 			return w
 		},
