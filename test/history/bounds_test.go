@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -21,18 +22,18 @@ func TestTheFilesKeepToAuditSize(t *testing.T) {
 	c, long := u.v3(), strings.Repeat("k", 2000)
 	for i := range writes {
 		u.do(2, fmt.Sprint("PUT /v2/keys/", i, long))
-		u.must(c.Put(t.Context(), fmt.Sprint(i, long), ""))
+		must.Return(t)(c.Put(t.Context(), fmt.Sprint(i, long), ""))
 	}
 	records, gaps := u.history("")
 	if n := len(records); n == 0 || records[n-1].Key != fmt.Sprint(writes-1, long) {
 		t.Errorf("the newest of %d records is missing; gaps %q", n, gaps)
 	}
-	u.must(s.Stop())
+	must.Succeed(t, s.Stop())
 	names, _ := filepath.Glob(filepath.Join(s.Dir, "member", "audit", "*"))
 	var bytes int64
 	for _, name := range names {
 		info, err := os.Stat(name)
-		u.must(err)
+		must.Succeed(t, err)
 		bytes += info.Size()
 	}
 	if bytes == 0 || bytes > size {
@@ -44,14 +45,12 @@ func TestTheFilesKeepToAuditSize(t *testing.T) {
 func TestDroppedLinesAreCounted(t *testing.T) {
 	t.Parallel()
 	pipe := filepath.Join(t.TempDir(), "pipe")
-	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, syscall.Mkfifo(pipe, 0o600))
 	s, u := start(t, "", "--audit-log", pipe)
 	ctx, c := t.Context(), u.v3()
-	u.must(c.UserAdd(ctx, "root", "r"))
-	u.must(c.UserGrantRole(ctx, "root", "root"))
-	u.must(c.AuthEnable(ctx))
+	must.Return(t)(c.UserAdd(ctx, "root", "r"))
+	must.Return(t)(c.UserGrantRole(ctx, "root", "root"))
+	must.Return(t)(c.AuthEnable(ctx))
 	for range 300 { // twice what may wait
 		if _, err := c.Delete(ctx, strings.Repeat("k", 2000)); err == nil {
 			t.Fatal("a deletion without a login was not refused")

@@ -18,6 +18,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -30,18 +31,13 @@ func TestAnyMemberAnswersForAll(t *testing.T) {
 	root := func(i int) user { return at(t, m[i]).as("root:r") }
 	v3 := at(t, m[2]).v3()
 	lease, err := v3.Grant(t.Context(), 500)
-	root(0).must(err)
-	root(0).must(v3.Put(t.Context(), "leased", "", clientv3.WithLease(lease.ID)))
-	root(0).must(v3.Revoke(t.Context(), lease.ID))
+	must.Succeed(t, err)
+	must.Return(t)(v3.Put(t.Context(), "leased", "", clientv3.WithLease(lease.ID)))
+	must.Return(t)(v3.Revoke(t.Context(), lease.ID))
 	root(0).do(2, `PUT /v2/auth/users/root {"user":"root","password":"r"}`, "PUT /v2/auth/enable", "PUT /v2/keys/d/a value=1")
 	root(1).do(2, "DELETE /v2/keys/d?recursive=true")
-	for _, each := range m {
-		each.Stop()
-	}
-	for _, each := range m {
-		each.Launch()
-	}
-	c.AwaitReady(m...)
+	c.StopAll()
+	c.StartAll()
 	root(2).want("/d/a", "v2 set /d/a root; v2 delete /d root")
 	root(0).want("--v3 leased", "v3 put leased; v3 revoke leased")
 
@@ -50,13 +46,13 @@ func TestAnyMemberAnswersForAll(t *testing.T) {
 	body := fmt.Sprintf(`{"from":%d,"ticket":"made up","filter":{},"upTo":{"e":999}}`, id)
 	question, _ := http.NewRequest("POST", "http://"+m[1].PeerAddress()+"/pando/audit/1", strings.NewReader(body))
 	list, err := m[0].Request(cluster.Patience, "GET", "/v2/members", "")
-	root(0).must(err)
+	must.Succeed(t, err)
 	question.Header = http.Header{
 		"X-Etcd-Cluster-Id": list.Header["X-Etcd-Cluster-Id"], "X-Server-From": {m[0].ID(m[0])},
 		"X-Server-Version": {"2.3.8"}, "X-Min-Cluster-Version": {"2.2.0"},
 	}
 	answer, err := http.DefaultClient.Do(question)
-	root(0).must(err)
+	must.Succeed(t, err)
 	defer answer.Body.Close()
 	if text, _ := io.ReadAll(answer.Body); answer.StatusCode != http.StatusForbidden || len(text) > 0 {
 		t.Errorf("the peer port answers %d %q", answer.StatusCode, text)
@@ -102,9 +98,7 @@ func TestBesideTheLastRelease(t *testing.T) {
 	ours, old := c.Members()[0], c.Members()[1]
 	release := cluster.Binary{Path: server.Release(t)}
 	old.Become(release)
-	old.Launch()
-	ours.Start()
-	c.AwaitReady(old)
+	c.StartAll()
 	ours.MustPut("/a", "1")
 	old.MustPut("/a", "2")
 	at(t, ours).wantGap("/a", "v2 set /a; v2 set /a (nobody)", "member m1 keeps no records")
@@ -134,11 +128,11 @@ func TestACrashAndALease(t *testing.T) {
 	s, u := start(t, "")
 	c := u.v3()
 	lease, err := c.Grant(t.Context(), 500)
-	u.must(err)
-	u.must(c.Put(t.Context(), "k", "", clientv3.WithLease(lease.ID)))
+	must.Succeed(t, err)
+	must.Return(t)(c.Put(t.Context(), "k", "", clientv3.WithLease(lease.ID)))
 	server.Until(t, "a key that gets a short lease in time", func() bool {
 		lease, err = c.Grant(t.Context(), 1)
-		u.must(err)
+		must.Succeed(t, err)
 		_, err = c.Put(t.Context(), "k", "", clientv3.WithLease(lease.ID))
 		return err == nil
 	})
@@ -148,7 +142,7 @@ func TestACrashAndALease(t *testing.T) {
 	})
 	u.do(2, "PUT /v2/keys/a")
 	s.Kill()
-	u.must(os.RemoveAll(filepath.Join(s.Dir, "member", "audit"))) // as if none of it had been written
+	must.Succeed(t, os.RemoveAll(filepath.Join(s.Dir, "member", "audit"))) // as if none of it had been written
 	_, u = start(t, s.Dir)
 	u.do(2, "DELETE /v2/keys/a")
 	if out, warnings := u.pando("history", "/a"); strings.Count(out, "/a") != 1 || !strings.Contains(warnings, "warning: the history has a gap") {

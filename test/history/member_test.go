@@ -14,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/client"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -32,18 +33,18 @@ func TestWhatHappenedToAKey(t *testing.T) {
 	u.do(2, slices.Repeat([]string{"PUT /v2/keys/ttl refresh=true&ttl=500", "PUT /v2/keys/ttl value=1&ttl=500"}, 3)...)
 	u.do(2, "PUT /v2/keys/ttl refresh=true&ttl=0", "DELETE /v2/keys/d?recursive=true")
 
-	u.must(c.Txn(ctx).If(clientv3.Compare(clientv3.Version("k/a"), ">", 0)).Then(clientv3.OpPut("k/then", "")).
+	must.Return(t)(c.Txn(ctx).If(clientv3.Compare(clientv3.Version("k/a"), ">", 0)).Then(clientv3.OpPut("k/then", "")).
 		Else(clientv3.OpTxn(nil, []clientv3.Op{clientv3.OpPut("k/a", ""), clientv3.OpDelete("k/missing")}, nil)).Commit())
 	deleted, err := c.Delete(ctx, "k", clientv3.WithFromKey())
-	u.must(err)
+	must.Succeed(t, err)
 	u.do(2, `POST /v3/kv/put {"key":"ay9h"}`, "PUT /v2/shares/s", "PUT /v2/keys/s/a value=1")
 	lease, err := c.Grant(ctx, 500)
-	u.must(err)
-	u.must(c.Put(ctx, "/s/a", "2", clientv3.WithLease(lease.ID)))
-	u.must(c.Revoke(ctx, lease.ID))
+	must.Succeed(t, err)
+	must.Return(t)(c.Put(ctx, "/s/a", "2", clientv3.WithLease(lease.ID)))
+	must.Return(t)(c.Revoke(ctx, lease.ID))
 	server.Until(t, "the expiry", func() bool { return !server.Do(t, s.Endpoint, "GET", "/v2/keys/ttl").OK() })
 
-	u.must(s.Stop())
+	must.Succeed(t, s.Stop())
 	_, u = start(t, s.Dir)
 	u.want("/d/a", "v2 set /d/a; v2 compareAndSwap /d/a; v2 delete /d")
 	u.want("/ttl", "v2 set /ttl; v2 refresh /ttl; v2 refresh /ttl; v2 expire /ttl (nobody)")
@@ -94,14 +95,14 @@ func TestUsersAndSecrets(t *testing.T) {
 	const odd = "\x1b[2J\n<b>\xff\u202e"
 	ctx, c := t.Context(), u.v3()
 	root, ann := u.as("root:secret-r"), u.as("ann:secret-a")
-	u.must(c.UserAdd(ctx, "root", "secret-r"))
-	u.must(c.UserGrantRole(ctx, "root", "root"))
-	u.must(c.UserAdd(ctx, "ann", "secret-a"))
-	u.must(c.AuthEnable(ctx))
+	must.Return(t)(c.UserAdd(ctx, "root", "secret-r"))
+	must.Return(t)(c.UserGrantRole(ctx, "root", "root"))
+	must.Return(t)(c.UserAdd(ctx, "ann", "secret-a"))
+	must.Return(t)(c.AuthEnable(ctx))
 	for _, refused := range []user{u, ann} {
 		refused.do(4, "GET /v2/history?key=/a", "GET /v2/top")
 	}
-	u.must(root.v3().Put(ctx, odd, "secret-value"))
+	must.Return(t)(root.v3().Put(ctx, odd, "secret-value"))
 	if _, err := ann.v3().Delete(ctx, odd); err == nil {
 		t.Error("ann may delete")
 	}
@@ -118,7 +119,7 @@ func TestUsersAndSecrets(t *testing.T) {
 	if strings.Count(table, "\n") != 3 || strings.Count(table, `\x1b[2J\n<b>\xff\u202e`) != 2 {
 		t.Errorf("the table is %q", table)
 	}
-	u.must(s.Stop())
+	must.Succeed(t, s.Stop())
 	lines, _ := os.ReadFile(log)
 	if got := summary(decodeLines(t, string(lines))); got != everything || strings.ContainsAny(string(lines), "\x1b<") {
 		t.Errorf("the audit log is %s", lines)
@@ -146,7 +147,7 @@ func TestTop(t *testing.T) {
 	s, u := start(t, "", "--audit-size=0")
 	ctx, c := t.Context(), u.v3()
 	watch, err := http.Get(s.Endpoint + "/v2/keys/w?wait=true")
-	u.must(err)
+	must.Succeed(t, err)
 	defer watch.Body.Close()
 	for _, key := range []string{"a", "b"} {
 		<-c.Watch(ctx, key, clientv3.WithCreatedNotify())
@@ -154,7 +155,7 @@ func TestTop(t *testing.T) {
 	top := func() map[string]client.Load {
 		var loads []client.Load
 		out, _ := u.pando("top", "--once", "-o", "json")
-		u.must(json.Unmarshal([]byte(out), &loads))
+		must.Succeed(t, json.Unmarshal([]byte(out), &loads))
 		byAPI := map[string]client.Load{}
 		for _, l := range loads {
 			byAPI[l.Address+" "+l.API] = l
@@ -163,8 +164,8 @@ func TestTop(t *testing.T) {
 	}
 	server.Eventually(t, "the load, before it ages", func() error {
 		u.do(2, "PUT /v2/keys/a value="+strings.Repeat("x", 5000), "GET /v2/keys/a")
-		u.must(c.Put(ctx, "c", strings.Repeat("x", 5000)))
-		u.must(c.Get(ctx, "c"))
+		must.Return(t)(c.Put(ctx, "c", strings.Repeat("x", 5000)))
+		must.Return(t)(c.Get(ctx, "c"))
 		loads := top()
 		for api, watches := range map[string]int64{"v2": 1, "v3": 2} {
 			if l := loads["127.0.0.1 "+api]; l.Watches != watches || l.Requests < 2 || l.Bytes < 10_000 {

@@ -12,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/client"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
@@ -23,14 +24,6 @@ type user struct {
 }
 
 func (u user) as(login string) user { return user{u.t, u.endpoint, login} }
-
-// must fails the test if the last result of a call is an error.
-func (u user) must(results ...any) {
-	u.t.Helper()
-	if err, failed := results[len(results)-1].(error); failed {
-		u.t.Fatal(err)
-	}
-}
 
 // send sends a request such as "PUT /v2/keys/a value=1", and returns the status.
 func (u user) send(request string) (int, error) {
@@ -81,12 +74,12 @@ func (u user) history(words string) (records []client.Record, gaps string) {
 	config := client.Config{Endpoints: []string{u.endpoint}}
 	config.Username, config.Password, _ = strings.Cut(u.login, ":")
 	c, err := client.New(config)
-	u.must(err)
+	must.Succeed(u.t, err)
 	all, err := c.History(u.t.Context(), o, func(r client.Record) error {
 		records = append(records, r)
 		return nil
 	})
-	u.must(err)
+	must.Succeed(u.t, err)
 	for _, gap := range all {
 		gaps += gap.Message + "\n"
 	}
