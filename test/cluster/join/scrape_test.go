@@ -6,11 +6,11 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"regexp"
 	"strings"
 	"testing"
 
 	"pando/test/harness/managed"
+	"pando/test/harness/manual"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
@@ -21,10 +21,8 @@ func TestPrometheusScrapesAsTheManualSays(t *testing.T) {
 	t.Parallel()
 	m := managed.Start(t, 1)[0]
 	dir, address := certify(t, m, "prometheus"), server.FreeAddr(t)
-	page, err := os.ReadFile("../../../docs/monitoring.md")
-	must.Succeed(t, err)
-	job := regexp.MustCompile("scrape_configs:[^`]*scheme: https[^`]*targets: ").Find(page)
-	text := strings.ReplaceAll(string(job), "/etc/prometheus/pando", dir) + "['" + m.Options.Client + "']\nglobal: {scrape_interval: 2s}"
+	job, _, _ := strings.Cut(manual.Block(t, "scrape-tls"), "targets: ")
+	text := strings.ReplaceAll(job, "/etc/prometheus/pando", dir) + "targets: ['" + m.Options.Client + "']\nglobal: {scrape_interval: 2s}"
 	must.Succeed(t, os.WriteFile(dir+"/prometheus.yml", []byte(text), 0o600))
 	cmd := exec.Command("prometheus", "--config.file", dir+"/prometheus.yml", "--storage.tsdb.path", dir+"/data", "--web.listen-address", address)
 	server.LaunchCommand(t, "Prometheus", cmd)
