@@ -53,7 +53,7 @@ func TestNestedPutWithoutSpace(t *testing.T) {
 	etcd, pando := g.Members()[0], g.Members()[1]
 	g.exchange(pando, g.pando)
 	g.agree()
-	alarm := &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, MemberID: g.id(etcd), Alarm: pb.AlarmType_NOSPACE}
+	alarm := &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, MemberID: g.ids[etcd], Alarm: pb.AlarmType_NOSPACE}
 	if _, err := pb.NewMaintenanceClient(g.at(etcd).ActiveConnection()).Alarm(g.ctx, alarm); err != nil {
 		t.Fatal(err)
 	}
@@ -77,8 +77,8 @@ func TestShortestLease(t *testing.T) {
 	etcd, pando := g.Members()[0], g.Members()[1]
 	g.exchange(pando, g.pando)
 	g.lead(pando)
-	g.eventually("a lease that is renewed in time", func(ctx context.Context) error {
-		granted, err := g.at(etcd).Grant(ctx, 1)
+	g.ask(etcd, "a lease that is renewed in time", func(ctx context.Context, c *clientv3.Client) error {
+		granted, err := c.Grant(ctx, 1)
 		if err != nil {
 			return err
 		}
@@ -122,9 +122,8 @@ func TestRevokeUnderAlarm(t *testing.T) {
 	must.Succeed(t, err)
 	g.put(etcd, "leased", "1", clientv3.WithLease(lease.ID))
 	must.Return(t)(client.UserAdd(g.ctx, "ann", "secret"))
-	must.Return(t)(client.UserAdd(g.ctx, "root", "secret"))
-	must.Return(t)(client.UserGrantRole(g.ctx, "root", "root"))
-	must.Return(t)(client.AuthEnable(g.ctx))
+	g.addRoot(etcd)
+	g.enableAuth(etcd)
 	root := as(etcd, "root")
 	alarm := &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, MemberID: 1, Alarm: pb.AlarmType_NOSPACE}
 	must.Return(t)(pb.NewMaintenanceClient(client.ActiveConnection()).Alarm(root, alarm))

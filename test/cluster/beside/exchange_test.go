@@ -3,7 +3,6 @@
 package etcd3
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -17,6 +16,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
+	"pando/test/harness/server"
 )
 
 // TestLearner: a Pando joins from etcd's first entry, agrees, is promoted, leads, and promotes an etcd.
@@ -47,7 +47,7 @@ func TestLearner(t *testing.T) {
 	if _, err := g.at(pando).MemberAddAsLearner(g.ctx, []string{"http://127.0.0.1:1"}); !errors.Is(err, rpctypes.ErrTooManyLearners) {
 		t.Errorf("a second learner: %v", err)
 	}
-	if _, err := g.at(pando).MemberUpdate(g.ctx, g.id(etcd), []string{"http://127.0.0.1:1"}); err == nil {
+	if _, err := g.at(pando).MemberUpdate(g.ctx, g.ids[etcd], []string{"http://127.0.0.1:1"}); err == nil {
 		t.Error("a learner got other URLs")
 	}
 	g.promote(etcd, first) // which asks the leader
@@ -103,8 +103,7 @@ func TestThereAndBack(t *testing.T) {
 			g.exchange(leader, g.pando)
 			g.lead(leader)
 		}
-		m.Become(program)
-		m.Start()
+		start(m, program)
 		m.AwaitLog(says)
 		g.agree()
 	}
@@ -117,8 +116,7 @@ func TestThereAndBack(t *testing.T) {
 		t.Error("the etcd got no snapshot from Pando")
 	}
 	c.Kill()
-	c.Become(g.etcd)
-	c.Start()
+	start(c, g.etcd)
 	g.exchange(b, g.etcd)
 	g.agree()
 }
@@ -144,7 +142,7 @@ func TestFinish(t *testing.T) {
 	if status := share(); status != http.StatusServiceUnavailable {
 		t.Errorf("a share under the mark: %d", status)
 	}
-	g.eventually("the end of the move", func(context.Context) error {
+	server.Eventually(t, "the end of the move", func() error {
 		status, err := g.migration(a, http.MethodDelete)
 		if err == nil && status.BesideEtcd {
 			t.Errorf("%+v", status)
@@ -156,8 +154,7 @@ func TestFinish(t *testing.T) {
 	}
 	g.agree()
 	last.Stop()
-	last.Become(g.etcd)
-	last.Launch()
+	launch(last, g.etcd)
 	a.AwaitLog("is kept out: this cluster admits only Pando")
 	g.put(a, "after", "1")
 }
@@ -182,15 +179,8 @@ func TestRefusedRequests(t *testing.T) {
 	if got, err := g.at(etcd).Get(g.ctx, "k"); err != nil || string(got.Kvs[0].Value) != "1" {
 		t.Errorf("etcd has %v, %v", got, err)
 	}
-	if _, err := client.UserAdd(g.ctx, "root", "secret"); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := client.UserGrantRole(g.ctx, "root", "root"); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := g.at(etcd).AuthEnable(g.ctx); err != nil {
-		t.Fatal(err)
-	}
+	g.addRoot(pando)
+	g.enableAuth(etcd)
 	for _, m := range g.Members() {
 		if _, err := g.at(m).Authenticate(g.ctx, "root", "secret"); err != nil {
 			t.Errorf("the password at %v: %v", m, err)
@@ -202,14 +192,11 @@ func TestRefusedRequests(t *testing.T) {
 // Pandos. The writes that a follower has forwarded by then are carried out once.
 func TestEtcdReturnsAmidWrites(t *testing.T) {
 	t.Parallel()
-	g := startEtcds(t, 3)
+	g := startRig(t, cluster.Options{Size: 3})
 	pandos, etcd := g.Members()[:2], g.Members()[2]
-	for _, m := range g.Members() {
-		m.Stop()
-	}
+	g.StopAll()
 	for _, m := range pandos {
-		m.Become(g.pando)
-		m.Launch()
+		launch(m, g.pando)
 	}
 	g.AwaitReady(pandos...)
 	leader, follower := pandos[0], pandos[1]
@@ -218,10 +205,15 @@ func TestEtcdReturnsAmidWrites(t *testing.T) {
 	}
 	g.Delay(leader, follower, 300*time.Millisecond) // so that writes are always under way
 
-	stop := postSteadily(follower, "/queue")
-	defer stop()
+	var posts sync.WaitGroup
+	t.Cleanup(posts.Wait)
+	stop := server.Repeat(t, 20*time.Millisecond, func(n int) {
+		form := keys.Form("value", fmt.Sprint(n))
+		// A request may fail. It still must not be carried out twice.
+		posts.Go(func() { _, _ = follower.Do(cluster.Request, http.MethodPost, keys.Path("/queue"), form) })
+	})
 	etcd.Start()
-	g.eventually("the flag", func(context.Context) error {
+	server.Eventually(t, "the flag", func() error {
 		status, err := g.migration(follower, http.MethodGet)
 		if err == nil && !status.BesideEtcd {
 			return errors.New("it is not set")
@@ -230,6 +222,7 @@ func TestEtcdReturnsAmidWrites(t *testing.T) {
 	})
 	g.put(follower, "after", "the flag")
 	stop()
+	posts.Wait()
 
 	g.Heal()
 	g.agree()
@@ -244,24 +237,4 @@ func TestEtcdReturnsAmidWrites(t *testing.T) {
 		}
 		seen[n.Value] = true
 	})
-}
-
-// postSteadily appends a new number to a directory every 20 ms, without waiting for the answers.
-func postSteadily(m *cluster.Member, dir string) (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	var writers sync.WaitGroup
-	writers.Go(func() {
-		pace := time.NewTicker(20 * time.Millisecond)
-		defer pace.Stop()
-		for n := 0; ctx.Err() == nil; n++ {
-			form := keys.Form("value", fmt.Sprint(n))
-			// A request may fail. It still must not be carried out twice.
-			writers.Go(func() { _, _ = m.Do(cluster.Request, http.MethodPost, keys.Path(dir), form) })
-			<-pace.C
-		}
-	})
-	return func() {
-		cancel()
-		writers.Wait()
-	}
 }

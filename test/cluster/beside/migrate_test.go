@@ -44,8 +44,7 @@ func TestCommands(t *testing.T) {
 		t.Error("the check has changed the directory")
 	}
 	run(t, 1, "migrate check -o json --data-dir "+a.Dir+"/member", `"members":[]`, "no folder member")
-	a.Become(g.pando)
-	a.Start()
+	start(a, g.pando)
 	run(t, 0, "migrate check"+all, "member "+a.Name+": Pando", "runs Pando already")
 	run(t, 0, "migrate status"+all, "pando 1.", "etcd 3.", "last agreed")
 	run(t, 4, "migrate finish"+all, "runs etcd 3.")

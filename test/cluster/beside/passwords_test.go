@@ -19,47 +19,48 @@ import (
 
 	"pando/internal/cluster/compat/etcd3"
 	"pando/test/harness/certs"
+	"pando/test/harness/cluster"
 )
 
 // addRoot makes the user without whom authentication cannot be turned on.
-func (s *site) addRoot(through *node) {
-	s.t.Helper()
-	c := s.stranger(through)
-	if _, err := c.UserAdd(s.ctx, "root", "secret"); err != nil {
-		s.t.Fatal(err)
+func (g *rig) addRoot(through *cluster.Member) {
+	g.t.Helper()
+	c := g.at(through)
+	if _, err := c.UserAdd(g.ctx, "root", "secret"); err != nil {
+		g.t.Fatal(err)
 	}
-	if _, err := c.UserGrantRole(s.ctx, "root", "root"); err != nil {
-		s.t.Fatal(err)
+	if _, err := c.UserGrantRole(g.ctx, "root", "root"); err != nil {
+		g.t.Fatal(err)
 	}
 }
 
-func (s *site) enableAuth(through *node) {
-	s.t.Helper()
-	if _, err := s.stranger(through).AuthEnable(s.ctx); err != nil {
-		s.t.Fatal(err)
+func (g *rig) enableAuth(through *cluster.Member) {
+	g.t.Helper()
+	if _, err := g.at(through).AuthEnable(g.ctx); err != nil {
+		g.t.Fatal(err)
 	}
-	s.root = "secret"
+	g.root = "secret"
 }
 
-// keepsStrangersOut requires that a node serves no key without a password, in either API.
-func (s *site) keepsStrangersOut(n *node) {
-	s.t.Helper()
-	if got, err := s.stranger(n).Get(s.ctx, "k", clientv3.WithSerializable()); !errors.Is(err, rpctypes.ErrUserEmpty) {
-		s.t.Errorf("a stranger at %s: %v, %v", n.options.Name, got, err)
+// keepsStrangersOut requires that a member serves no key without a password, in either API.
+func (g *rig) keepsStrangersOut(m *cluster.Member) {
+	g.t.Helper()
+	if got, err := g.at(m).Get(g.ctx, "k", clientv3.WithSerializable()); !errors.Is(err, rpctypes.ErrUserEmpty) {
+		g.t.Errorf("a stranger at %s: %v, %v", m.Name, got, err)
 	}
-	s.awaitPage(n, "/v2/keys/", http.StatusNotFound, "")
+	g.awaitPage(m.Endpoint+"/v2/keys/", http.StatusNotFound, "")
 }
 
-// honoursTokens requires that a token of one node is good at another.
-func (s *site) honoursTokens(from, at *node) {
-	s.t.Helper()
-	login, err := s.stranger(from).Authenticate(s.ctx, "root", s.root)
+// honoursTokens requires that a token of one member is good at another.
+func (g *rig) honoursTokens(from, at *cluster.Member) {
+	g.t.Helper()
+	login, err := g.at(from).Authenticate(g.ctx, "root", g.root)
 	if err != nil {
-		s.t.Fatal(err)
+		g.t.Fatal(err)
 	}
-	ctx := metadata.AppendToOutgoingContext(s.ctx, rpctypes.TokenFieldNameGRPC, login.Token)
-	if _, err := s.stranger(at).Get(ctx, "k", clientv3.WithSerializable()); err != nil {
-		s.t.Errorf("a token of %s at %s: %v", from.options.Name, at.options.Name, err)
+	ctx := metadata.AppendToOutgoingContext(g.ctx, rpctypes.TokenFieldNameGRPC, login.Token)
+	if _, err := g.at(at).Get(ctx, "k", clientv3.WithSerializable()); err != nil {
+		g.t.Errorf("a token of %s at %s: %v", from.Name, at.Name, err)
 	}
 }
 
@@ -88,97 +89,95 @@ func TestPasswords(t *testing.T) {
 	for name, tokens := range map[string]string{"simple": "simple", "signed": signedTokens(t)} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := newSite(t, "--auth-token", tokens, "--bcrypt-cost", "4")
-			etcds := s.begin(2)
-			a, b := etcds[0], etcds[1]
-			strict := etcd3.ChecksRights(s.status(a).Version)
-			s.put(a, "k", "1")
-			s.addRoot(a)
-			s.enableAuth(a)
-			learner := s.add(a, true)
-			s.start(learner, runsPando)
-			s.keepsStrangersOut(learner)
-			s.honoursTokens(a, learner)
+			g := startWithoutV2(t, 2, "--auth-token", tokens, "--bcrypt-cost", "4")
+			a, b := g.Members()[0], g.Members()[1]
+			strict := etcd3.ChecksRights(g.status(a).Version)
+			g.put(a, "k", "1")
+			g.addRoot(a)
+			g.enableAuth(a)
+			learner := g.add(a, true)
+			start(learner, g.pando)
+			g.keepsStrangersOut(learner)
+			g.honoursTokens(a, learner)
 			all := " --endpoints " + a.Endpoint + "," + learner.Endpoint
-			run(t, 0, "migrate check -u root:secret"+all, learner.options.Name+": Pando")
+			run(t, 0, "migrate check -u root:secret"+all, learner.Name+": Pando")
 			run(t, 0, "migrate status -u root:secret"+all, "learner", "last agreed")
 			run(t, 4, "migrate status"+all, "credentials")
 			if strict {
-				s.votesWithPasswords(a, b, learner)
+				g.votesWithPasswords(a, b, learner)
 			} else if name == "simple" {
-				s.refusesVoters(a, b, learner)
+				g.refusesVoters(a, b, learner)
 			}
 		})
 	}
 }
 
 // votesWithPasswords promotes through a follower of either kind, and exchanges a member.
-func (s *site) votesWithPasswords(a, b, learner *node) {
-	s.t.Helper()
-	s.lead(a)
-	s.promote(learner, b)
-	s.honoursTokens(learner, a)
-	s.stop(b)
-	s.start(b, runsPando)
-	s.keepsStrangersOut(b)
-	for _, pair := range [][2]*node{{a, b}, {b, a}} {
+func (g *rig) votesWithPasswords(a, b, learner *cluster.Member) {
+	g.t.Helper()
+	g.lead(a)
+	g.promote(learner, b)
+	g.honoursTokens(learner, a)
+	b.Stop()
+	start(b, g.pando)
+	g.keepsStrangersOut(b)
+	for _, pair := range [][2]*cluster.Member{{a, b}, {b, a}} {
 		leader, follower := pair[0], pair[1]
-		s.lead(leader)
-		n := s.add(follower, true)
-		s.start(n, s.etcd)
-		if _, err := s.stranger(follower).MemberPromote(s.ctx, n.id); !errors.Is(err, rpctypes.ErrUserEmpty) {
-			s.t.Errorf("a stranger's promotion at %s: %v", follower.options.Name, err)
+		g.lead(leader)
+		m := g.add(follower, true)
+		start(m, g.etcd)
+		if _, err := g.at(follower).MemberPromote(g.ctx, g.ids[m]); !errors.Is(err, rpctypes.ErrUserEmpty) {
+			g.t.Errorf("a stranger's promotion at %s: %v", follower.Name, err)
 		}
-		s.promote(n, follower)
-		s.honoursTokens(b, n)
-		s.agree()
-		s.remove(n, leader)
+		g.promote(m, follower)
+		g.honoursTokens(b, m)
+		g.agree()
+		g.remove(m, leader)
 	}
-	s.ask(b, "a new password", func(ctx context.Context, c *clientv3.Client) error {
+	g.ask(b, "a new password", func(ctx context.Context, c *clientv3.Client) error {
 		_, err := c.UserChangePassword(ctx, "root", "other")
 		return err
 	})
-	s.root = "other"
-	s.exchange(b, s.etcd)
-	s.agree()
+	g.root = "other"
+	g.exchange(b, g.etcd)
+	g.agree()
 }
 
 // refusesVoters: neither a takeover nor a join makes a voter, also not at the second attempt.
-func (s *site) refusesVoters(a, b, learner *node) {
-	s.t.Helper()
+func (g *rig) refusesVoters(a, b, learner *cluster.Member) {
+	g.t.Helper()
 	const reason = "carries out requests that Pando refuses"
-	learner.AwaitLog(s.t, "the members may come to differ", reason)
-	s.remove(learner, a)
-	s.stop(b)
-	s.refusedStart(b, reason)
-	s.start(b, s.etcd)
-	voter := s.add(a, false)
+	learner.Process().AwaitLog(g.t, "the members may come to differ", reason)
+	g.remove(learner, a)
+	b.Stop()
+	g.refusedStart(b, reason)
+	start(b, g.etcd)
+	voter := g.add(a, false)
 	for range 2 {
-		s.launch(voter, runsPando)
-		voter.Exits(s.t, 1, reason, "Remove this member")
+		launch(voter, g.pando)
+		voter.Process().Exits(g.t, 1, reason, "Remove this member")
 	}
-	s.put(a, "k", "2")
+	g.put(a, "k", "2")
 }
 
 // TestEnablingPasswords: Pando turns them on only if every etcd checks rights as it does.
 func TestEnablingPasswords(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, "--bcrypt-cost", "4")
-	etcds := s.begin(2)
-	a, b := etcds[0], etcds[1]
-	strict := etcd3.ChecksRights(s.status(a).Version)
-	s.exchange(b, runsPando)
-	s.addRoot(b)
+	g := startWithoutV2(t, 2, "--bcrypt-cost", "4")
+	a, b := g.Members()[0], g.Members()[1]
+	strict := etcd3.ChecksRights(g.status(a).Version)
+	g.exchange(b, g.pando)
+	g.addRoot(b)
 	if strict {
-		s.enableAuth(b)
+		g.enableAuth(b)
 	} else {
-		if _, err := s.stranger(b).AuthEnable(s.ctx); err == nil || !strings.Contains(err.Error(), "upgrade etcd") {
+		if _, err := g.at(b).AuthEnable(g.ctx); err == nil || !strings.Contains(err.Error(), "upgrade etcd") {
 			t.Errorf("auth enable: %v", err)
 		}
-		s.enableAuth(a)
-		b.AwaitLog(t, "the members may come to differ")
+		g.enableAuth(a)
+		b.AwaitLog("the members may come to differ")
 	}
-	s.agree()
-	s.keepsStrangersOut(b)
-	s.honoursTokens(b, a)
+	g.agree()
+	g.keepsStrangersOut(b)
+	g.honoursTokens(b, a)
 }

@@ -43,14 +43,13 @@ func (g *rig) pretend(m *cluster.Member, versions *atomic.Pointer[[2]string]) (r
 	return raftRequests, func() { s.Close(); <-served }
 }
 
-// refusedStart starts a member that has to end with a reason, and leave its directory as it is.
+// refusedStart starts a Pando that has to end with a reason, and leave its directory as it is.
 func (g *rig) refusedStart(m *cluster.Member, reason string, args ...string) {
 	g.t.Helper()
 	before := server.Checksums(g.t, m.Dir)
+	m.Become(g.pando)
 	m.Launch(args...)
-	if err := m.Wait(server.Patience); err == nil || !strings.Contains(m.Log(), reason) {
-		g.t.Errorf("it ended with %v, and not for %q:\n%s", err, reason, m.Log())
-	}
+	m.Process().Exits(g.t, 1, reason)
 	if !maps.Equal(server.Checksums(g.t, m.Dir), before) {
 		g.t.Errorf("%s: the directory has changed", reason)
 	}
@@ -63,7 +62,6 @@ func TestRefusedVersions(t *testing.T) {
 	g := startEtcds(t, 2)
 	pando, other := g.Members()[0], g.Members()[1]
 	pando.Stop()
-	pando.Become(g.pando)
 	g.refusedStart(pando, "lease checkpoints", "--experimental-enable-lease-checkpoint")
 	other.Stop()
 	// One listener serves all versions: a child that another test forks keeps a closed one open
@@ -101,7 +99,7 @@ func TestRefusedVersions(t *testing.T) {
 // not stop a majority of Pandos.
 func TestNewClusterWithEtcd(t *testing.T) {
 	t.Parallel()
-	etcd := startEtcds(t, 1).etcd
+	etcd := findEtcd(t)
 	launch := func(etcds int) *cluster.Member {
 		all := cluster.New(t, cluster.Options{Size: 3, Insist: true, Args: []string{"--enable-v2"}}).Members()
 		for i, m := range all {

@@ -5,153 +5,240 @@ package etcd3
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
 
 	"pando/internal/cluster/compat/etcd3"
 	"pando/test/harness/cluster"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
-	"pando/test/harness/server/content"
 )
 
-// rig is a cluster that began as etcd.
+// rig is a cluster that began as etcd. The test manages its members through the v3 API.
 type rig struct {
 	*cluster.Cluster
 	t           *testing.T
 	ctx         context.Context
+	options     cluster.Options
 	etcd, pando cluster.Binary
-	clients     map[*cluster.Member]*clientv3.Client
+	root        string // the password, once authentication is on
+	ids         map[*cluster.Member]uint64
+	clients     map[caller]*clientv3.Client
 }
 
-func startEtcds(t *testing.T, size int, args ...string) *rig {
+// caller names a client of a member: root with a password, or a stranger without.
+type caller struct {
+	member   *cluster.Member
+	password string
+}
+
+func findEtcd(t *testing.T) cluster.Binary {
 	t.Helper()
 	name := cmp.Or(os.Getenv("PANDO_LIVES_ETCD"), "etcd")
 	need.Test(t, need.Program(name))
-	path, _ := exec.LookPath(name) // it is there
+	return cluster.At(t, name)
+}
+
+// startEtcds starts members that serve both APIs.
+func startEtcds(t *testing.T, size int, args ...string) *rig {
+	t.Helper()
+	return startRig(t, cluster.Options{Size: size, Direct: true, Args: args})
+}
+
+// startWithoutV2 starts members as most operators of etcd 3 do.
+func startWithoutV2(t *testing.T, size int, args ...string) *rig {
+	t.Helper()
+	return startRig(t, cluster.Options{Size: size, Direct: true, NoV2: true, Args: args})
+}
+
+func startRig(t *testing.T, o cluster.Options) *rig {
+	t.Helper()
+	o.Binary = findEtcd(t)
+	if !o.NoV2 {
+		o.Args = append(o.Args, "--enable-v2") // Pando needs the flag too, on a directory of etcd
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*server.Patience)
 	t.Cleanup(cancel)
-	g := &rig{t: t, ctx: ctx, etcd: cluster.At(t, path), pando: cluster.At(t, ""), clients: map[*cluster.Member]*clientv3.Client{}}
-	g.Cluster = cluster.Start(t, cluster.Options{Size: size, Binary: g.etcd, Insist: true, Args: append(args, "--enable-v2")})
+	g := &rig{
+		t: t, ctx: ctx, options: o, etcd: o.Binary, pando: cluster.At(t, ""),
+		ids: map[*cluster.Member]uint64{}, clients: map[caller]*clientv3.Client{},
+	}
+	g.Cluster = cluster.Start(t, o)
+	for _, m := range g.Members() {
+		g.ids[m] = g.status(m).Header.MemberId
+	}
 	return g
 }
 
-// at is a v3 client of one member.
-func (g *rig) at(m *cluster.Member) *clientv3.Client {
-	if g.clients[m] == nil {
-		g.clients[m] = content.Connect(g.t, m.Endpoint)
+func (g *rig) connect(as caller) (*clientv3.Client, error) {
+	if c := g.clients[as]; c != nil {
+		return c, nil
 	}
-	return g.clients[m]
+	config := clientv3.Config{
+		Endpoints: []string{as.member.Endpoint}, TLS: g.options.TLS,
+		DialTimeout: cluster.Request, Context: g.ctx, Logger: zap.NewNop(),
+	}
+	if as.password != "" {
+		config.Username, config.Password = "root", as.password
+	}
+	c, err := clientv3.New(config)
+	if err == nil {
+		g.clients[as] = c
+		g.t.Cleanup(func() { c.Close() })
+	}
+	return c, err
 }
 
-// eventually repeats a request until it succeeds.
-func (g *rig) eventually(what string, request func(context.Context) error) {
+// at is a v3 client of one member. The client has not logged in.
+func (g *rig) at(m *cluster.Member) (c *clientv3.Client) {
 	g.t.Helper()
-	g.Await(what, server.Patience, func() error {
-		ctx, cancel := context.WithTimeout(g.ctx, cluster.Request)
-		defer cancel()
-		return request(ctx)
-	})
-}
-
-func (g *rig) put(m *cluster.Member, key, value string, o ...clientv3.OpOption) {
-	g.t.Helper()
-	g.eventually("a put at "+m.Name, func(ctx context.Context) error {
-		_, err := g.at(m).Put(ctx, key, value, o...)
+	server.Eventually(g.t, "a connection to "+m.Name, func() (err error) {
+		c, err = g.connect(caller{member: m})
 		return err
 	})
+	return c
+}
+
+// try sends root's request to a member once.
+func (g *rig) try(m *cluster.Member, request func(context.Context, *clientv3.Client) error) error {
+	c, err := g.connect(caller{m, g.root})
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(g.ctx, cluster.Request)
+	defer cancel()
+	return request(ctx, c)
+}
+
+// ask repeats root's request at a member until it succeeds.
+func (g *rig) ask(m *cluster.Member, what string, request func(context.Context, *clientv3.Client) error) {
+	g.t.Helper()
+	server.Eventually(g.t, what+" at "+m.Name, func() error { return g.try(m, request) })
+}
+
+func (g *rig) put(m *cluster.Member, key, value string, o ...clientv3.OpOption) (revision int64) {
+	g.t.Helper()
+	g.ask(m, "a put", func(ctx context.Context, c *clientv3.Client) error {
+		done, err := c.Put(ctx, key, value, o...)
+		if err == nil {
+			revision = done.Header.Revision
+		}
+		return err
+	})
+	return revision
+}
+
+func (g *rig) status(m *cluster.Member) (status *clientv3.StatusResponse) {
+	g.t.Helper()
+	g.ask(m, "the status", func(ctx context.Context, c *clientv3.Client) (err error) {
+		status, err = c.Status(ctx, m.Endpoint)
+		return err
+	})
+	return status
+}
+
+// launch starts a program as a member, and waits for nothing.
+func launch(m *cluster.Member, program cluster.Binary) {
+	m.Become(program)
+	m.Launch()
+}
+
+// start is launch, and waits until the member serves.
+func start(m *cluster.Member, program cluster.Binary, args ...string) {
+	m.Become(program)
+	m.Start(args...)
 }
 
 // exchange stops a member and starts another program on its directory.
-func (g *rig) exchange(m *cluster.Member, program cluster.Binary) {
+func (g *rig) exchange(m *cluster.Member, program cluster.Binary, args ...string) {
 	g.t.Helper()
 	m.Stop()
-	m.Become(program)
-	m.Start()
+	start(m, program, args...)
 }
 
-func (g *rig) id(m *cluster.Member) uint64 {
-	g.t.Helper()
-	id, err := strconv.ParseUint(m.ID(g.voters()[0]), 16, 64)
-	if err != nil {
-		g.t.Fatal(err)
-	}
-	return id
-}
-
+// lead is MoveLeader for a cluster that may have passwords, or no v2 API.
 func (g *rig) lead(m *cluster.Member) {
 	g.t.Helper()
-	g.eventually(m.Name+" to lead", func(ctx context.Context) error {
-		if leader := g.AwaitLeader(g.voters()...); leader != m {
-			_, err := g.at(leader).MoveLeader(ctx, g.id(m))
-			return cmp.Or(err, fmt.Errorf("%v led", leader))
+	server.Eventually(g.t, m.Name+" to lead", func() error {
+		leader := g.Settle()
+		if leader == m {
+			return nil
 		}
-		return nil
+		return g.try(leader, func(ctx context.Context, c *clientv3.Client) error {
+			_, err := c.MoveLeader(ctx, g.ids[m])
+			return cmp.Or(err, fmt.Errorf("%v led", leader))
+		})
 	})
 }
 
-// voters are the running members that vote.
-func (g *rig) voters() (all []*cluster.Member) {
-	for _, m := range g.Members() {
-		if !m.Running() {
-			continue
-		}
-		if s, err := g.at(m).Status(g.ctx, m.Endpoint); err == nil && !s.IsLearner {
-			all = append(all, m)
-		}
-	}
-	return all
-}
-
-// addLearner asks a member to add one, and starts it as that program.
-func (g *rig) addLearner(through *cluster.Member, program cluster.Binary) *cluster.Member {
+// add adds a member, which does not run yet.
+func (g *rig) add(through *cluster.Member, learner bool) *cluster.Member {
 	g.t.Helper()
 	m := g.Spare()
-	g.eventually("a learner to be added", func(ctx context.Context) error {
-		_, err := g.at(through).MemberAddAsLearner(ctx, []string{m.PeerURL})
+	g.ask(through, "a new member", func(ctx context.Context, c *clientv3.Client) error {
+		add := c.MemberAdd
+		if learner {
+			add = c.MemberAddAsLearner
+		}
+		added, err := add(ctx, []string{m.PeerURL})
+		if err == nil {
+			g.ids[m] = added.Member.ID
+		}
 		return err
 	})
+	// A member that joins asks any of the others, and exits if that member does not know it yet.
 	for _, other := range g.Members() {
 		if other.Running() {
-			awaitListed(g.t, nil, other.PeerURL, m.PeerURL)
+			g.awaitPage(other.PeerURL+"/members", http.StatusOK, m.PeerURL)
 		}
 	}
 	g.Added(m)
-	m.Become(program)
-	m.Launch()
 	return m
 }
 
-func (g *rig) promote(m, through *cluster.Member) {
+// addLearner adds a learner, and launches it as that program.
+func (g *rig) addLearner(through *cluster.Member, program cluster.Binary) *cluster.Member {
 	g.t.Helper()
-	promote := promotion(g.id(m)) // id waits for the member's start, which is no part of a request's time
-	g.eventually("the promotion", func(ctx context.Context) error { return promote(ctx, g.at(through)) })
+	m := g.add(through, true)
+	launch(m, program)
+	return m
 }
 
-// promotion returns a request that can be repeated. An attempt that has timed out may have been
-// carried out, and only then is it a success that the member is no learner.
-func promotion(learner uint64) func(context.Context, *clientv3.Client) error {
+// promote repeats its request. An attempt that has timed out may have been carried out, and only
+// then is it a success that the member is no learner.
+func (g *rig) promote(m, through *cluster.Member) {
+	g.t.Helper()
 	timedOut := false
-	return func(ctx context.Context, c *clientv3.Client) error {
-		_, err := c.MemberPromote(ctx, learner)
+	g.ask(through, "the promotion", func(ctx context.Context, c *clientv3.Client) error {
+		_, err := c.MemberPromote(ctx, g.ids[m])
 		if timedOut && errors.Is(err, rpctypes.ErrMemberNotLearner) {
 			return nil
 		}
 		text := fmt.Sprint(err) // of the client, of gRPC or of the member
 		timedOut = timedOut || strings.Contains(text, "deadline exceeded") || strings.Contains(text, "timed out")
 		return err
-	}
+	})
+}
+
+func (g *rig) remove(m, through *cluster.Member) {
+	g.t.Helper()
+	g.ask(through, "the removal", func(ctx context.Context, c *clientv3.Client) error {
+		_, err := c.MemberRemove(ctx, g.ids[m])
+		return err
+	})
+	m.Kill()
+	g.Removed(m)
 }
 
 // outrunLog writes more entries than etcd or Pando keep in memory for a member that is behind.
@@ -170,30 +257,54 @@ func outrunLog(ctx context.Context, client *clientv3.Client) {
 	writers.Wait()
 }
 
-// agree writes through both APIs at each member, and waits until all have the same keys.
+// agree writes through each API at each member, and requires that all then have the same keys. All
+// members have to vote.
 func (g *rig) agree() {
 	g.t.Helper()
-	for _, m := range g.voters() {
-		g.put(m, "last", m.Name)
-		g.eventually("a v2 write at "+m.Name, func(context.Context) error {
+	var revision int64
+	for _, m := range g.Members() {
+		revision = g.put(m, "last", m.Name)
+	}
+	hashes := map[string]string{}
+	for _, m := range g.Members() {
+		g.ask(m, "the hash", func(ctx context.Context, c *clientv3.Client) error {
+			h, err := c.HashKV(ctx, m.Endpoint, revision)
+			if err == nil {
+				hashes[fmt.Sprint(h.CompactRevision, h.Hash)] += m.Name
+			}
+			return err
+		})
+	}
+	if len(hashes) != 1 {
+		g.t.Fatalf("the compactions or the hashes differ: %v", hashes)
+	}
+	if g.options.NoV2 {
+		return
+	}
+	for _, m := range g.Members() {
+		server.Eventually(g.t, "a v2 write at "+m.Name, func() error {
 			_, err := m.Put("/last", m.Name)
 			return err
 		})
 	}
-	g.SameTree(g.voters()...)
-	g.eventually("equal hashes", func(ctx context.Context) error {
-		seen := map[string]bool{}
-		for _, m := range g.voters() {
-			h, err := g.at(m).HashKV(ctx, m.Endpoint, 0)
-			if err != nil {
-				return err
-			}
-			seen[fmt.Sprint(h.Header.Revision, h.CompactRevision, h.Hash)] = true
+	g.SameTree()
+}
+
+// get returns the status and the body of a page, for a client with that configuration of TLS.
+func get(config *tls.Config, url string) (int, string, error) {
+	client := &http.Client{Timeout: cluster.Request, Transport: &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}}
+	return server.Fetch(client, http.MethodGet, url, "")
+}
+
+// awaitPage is server.AwaitAnswer with the cluster's certificates.
+func (g *rig) awaitPage(url string, want int, text string) {
+	g.t.Helper()
+	server.Eventually(g.t, url, func() error {
+		status, body, err := get(g.options.TLS, url)
+		if err == nil && (status != want || !strings.Contains(body, text)) {
+			err = fmt.Errorf("%d %s", status, body)
 		}
-		if len(seen) != 1 {
-			return fmt.Errorf("revisions and hashes: %v", seen)
-		}
-		return nil
+		return err
 	})
 }
 

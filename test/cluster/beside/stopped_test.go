@@ -6,64 +6,62 @@ import (
 	"strings"
 	"testing"
 
+	"pando/test/harness/cluster"
 	"pando/test/harness/server"
 )
 
 // switchAll stops all members, and starts another program on each.
-func (s *site) switchAll(program string) {
-	s.t.Helper()
-	for _, n := range s.nodes {
-		s.stop(n)
+func (g *rig) switchAll(program cluster.Binary) {
+	g.t.Helper()
+	g.StopAll()
+	for _, m := range g.Members() {
+		launch(m, program)
 	}
-	for _, n := range s.nodes {
-		s.launch(n, program)
-	}
-	s.agree()
+	g.agree()
 }
 
 // grow adds a Pando, and waits until it votes.
-func (s *site) grow(through *node) {
-	s.t.Helper()
-	n := s.add(through, false)
-	s.start(n, runsPando)
-	server.Until(s.t, "the promotion", func() bool { return !s.status(n).IsLearner })
-	s.agree()
+func (g *rig) grow(through *cluster.Member) {
+	g.t.Helper()
+	m := g.add(through, false)
+	start(m, g.pando)
+	server.Until(g.t, "the promotion", func() bool { return !g.status(m).IsLearner })
+	g.agree()
 }
 
 // takeOverOne returns a lone Pando on a directory of etcd.
-func takeOverOne(t *testing.T) (*site, *node) {
-	s := newSite(t)
-	a := s.begin(1)[0]
-	s.agree()
-	s.switchAll(runsPando)
-	return s, a
+func takeOverOne(t *testing.T) (*rig, *cluster.Member) {
+	g := startWithoutV2(t, 1)
+	a := g.Members()[0]
+	g.agree()
+	g.switchAll(g.pando)
+	return g, a
 }
 
 // TestPromotionLocksEtcdOut: etcd would panic over that entry. A clean stop lets it in again.
 func TestPromotionLocksEtcdOut(t *testing.T) {
 	t.Parallel()
-	s, a := takeOverOne(t)
-	s.grow(a)
+	g, a := takeOverOne(t)
+	g.grow(a)
 	a.Kill()
-	s.launch(a, s.etcd)
-	a.Exits(t, 1, ".touch: is a directory")
-	s.start(a, runsPando)
-	s.agree()
-	s.switchAll(s.etcd)
+	launch(a, g.etcd)
+	a.Process().Exits(t, 1, ".touch: is a directory")
+	start(a, g.pando)
+	g.agree()
+	g.switchAll(g.etcd)
 }
 
 // TestStopWarnsOfANewMember, unless it was added as a learner: etcd can promote that one.
 func TestStopWarnsOfANewMember(t *testing.T) {
 	t.Parallel()
-	s, a := takeOverOne(t)
+	g, a := takeOverOne(t)
 	for _, learner := range []bool{true, false} {
-		s.add(a, learner)
-		s.stop(a)
+		g.Removed(g.add(a, learner)) // the new member never runs
+		a.Stop()
 		if warns := strings.Contains(a.Log(), "does not vote yet"); warns == learner {
 			t.Errorf("added as a learner: %t; a warning: %t", learner, warns)
 		}
-		s.nodes = s.nodes[:1] // the new one never runs
-		s.start(a, runsPando)
+		start(a, g.pando)
 	}
 }
 
@@ -71,24 +69,23 @@ func TestStopWarnsOfANewMember(t *testing.T) {
 // holds for etcd 3.6 and 3.7 too, which refuse a live move.
 func TestStoppedMove(t *testing.T) {
 	t.Parallel()
-	s := newSite(t)
-	etcds := s.begin(3)
-	a, c := etcds[0], etcds[2]
-	s.agree()
-	if version := s.status(a).Version; !strings.HasPrefix(version, "3.4.") && !strings.HasPrefix(version, "3.5.") {
+	g := startWithoutV2(t, 3)
+	a, c := g.Members()[0], g.Members()[2]
+	g.agree()
+	if version := g.status(a).Version; !strings.HasPrefix(version, "3.4.") && !strings.HasPrefix(version, "3.5.") {
 		run(t, 0, "migrate check --endpoints "+a.Endpoint, "can move stopped")
-		s.stop(c)
+		c.Stop()
 		run(t, 0, "migrate check --data-dir "+c.Dir, "can move stopped")
-		s.refusedStart(c, "all members have to change together")
-		s.start(c, s.etcd)
+		g.refusedStart(c, "all members have to change together")
+		start(c, g.etcd)
 	}
-	s.switchAll(runsPando)
-	s.grow(a)
-	s.remove(c, a)
-	s.agree()
-	s.switchAll(s.etcd)
-	if list, err := s.stranger(a).MemberList(s.ctx); err != nil || len(list.Members) != 3 {
+	g.switchAll(g.pando)
+	g.grow(a)
+	g.remove(c, a)
+	g.agree()
+	g.switchAll(g.etcd)
+	if list, err := g.at(a).MemberList(g.ctx); err != nil || len(list.Members) != 3 {
 		t.Errorf("etcd's members: %v, %v", list, err)
 	}
-	s.switchAll(runsPando)
+	g.switchAll(g.pando)
 }

@@ -6,52 +6,52 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/certs"
-	"pando/test/harness/server"
+	"pando/test/harness/cluster"
 )
 
-// secure gives both ports of a site TLS with one CA. It returns the flags for Pando's client.
-func (s *site) secure() (flags string) {
-	ca := certs.NewAuthority(s.t, "ca")
-	own, peer := ca.Sign(s.t, certs.Leaf{Name: "server"}), ca.Sign(s.t, certs.Leaf{Name: "peer"})
-	user := ca.Sign(s.t, certs.Leaf{Name: "operator", NoHosts: true})
-	s.args = append(s.args, "--cert-file", own.Cert, "--key-file", own.Key, "--trusted-ca-file", ca.File,
-		"--peer-cert-file", peer.Cert, "--peer-key-file", peer.Key, "--peer-trusted-ca-file", ca.File)
-	s.tls = &tls.Config{RootCAs: ca.Pool(), Certificates: []tls.Certificate{user.TLS}}
-	return fmt.Sprintf(" --ca-file %s --cert-file %s --key-file %s", ca.File, user.Cert, user.Key)
+// startSecure starts one etcd whose ports both have TLS with one CA. The flags are for Pando's client.
+func startSecure(t *testing.T, args ...string) (g *rig, flags string) {
+	ca := certs.NewAuthority(t, "ca")
+	own, peer := ca.Sign(t, certs.Leaf{Name: "server"}), ca.Sign(t, certs.Leaf{Name: "peer"})
+	user := ca.Sign(t, certs.Leaf{Name: "operator", NoHosts: true})
+	g = startRig(t, cluster.Options{
+		Size: 1, Direct: true, NoV2: true, TLS: ca.Client(user), PeerTLS: true,
+		Args: slices.Concat(args, own.Flags("--trusted-ca-file", ca.File), peer.PeerFlags("--peer-trusted-ca-file", ca.File)),
+	})
+	return g, fmt.Sprintf(" --ca-file %s --cert-file %s --key-file %s", ca.File, user.Cert, user.Key)
 }
 
-// demandsCertificates requires that both ports of a node admit a client with a certificate, and no
+// demandsCertificates requires that both ports of a member admit a client with a certificate, and no
 // other.
-func (s *site) demandsCertificates(n *node) {
-	s.t.Helper()
-	for _, port := range []string{n.Endpoint, n.Peer} {
-		server.Eventually(s.t, port, func() error {
-			_, _, err := get(s.tls, port+"/version")
-			return err
-		})
-		if status, _, err := get(&tls.Config{RootCAs: s.tls.RootCAs}, port+"/version"); err == nil {
-			s.t.Errorf("%s of %s without a certificate: %d", port, n.options.Name, status)
+func (g *rig) demandsCertificates(m *cluster.Member) {
+	g.t.Helper()
+	for _, port := range []string{m.Endpoint, m.PeerURL} {
+		g.awaitPage(port+"/version", http.StatusOK, "")
+		if status, _, err := get(&tls.Config{RootCAs: g.options.TLS.RootCAs}, port+"/version"); err == nil {
+			g.t.Errorf("%s of %s without a certificate: %d", port, m.Name, status)
 		}
 	}
 }
 
 // keepsLeases renews a lease at a follower.
-func (s *site) keepsLeases(follower *node) {
-	s.t.Helper()
-	s.ask(follower, "a renewal", func(ctx context.Context, c *clientv3.Client) error {
+func (g *rig) keepsLeases(follower *cluster.Member) {
+	g.t.Helper()
+	g.ask(follower, "a renewal", func(ctx context.Context, c *clientv3.Client) error {
 		lease, err := c.Grant(ctx, 600)
 		if err != nil {
 			return err
 		}
 		renewed, err := c.KeepAliveOnce(ctx, lease.ID)
 		if err == nil && renewed.TTL != 600 {
-			s.t.Errorf("renewed for %d s", renewed.TTL)
+			g.t.Errorf("renewed for %d s", renewed.TTL)
 		}
 		return err
 	})
@@ -60,38 +60,36 @@ func (s *site) keepsLeases(follower *node) {
 // TestMutualTLS makes a whole move with the flags that kubeadm gives to etcd.
 func TestMutualTLS(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, "--client-cert-auth", "--peer-client-cert-auth", "--snapshot-count", "1000")
-	flags := s.secure()
-	a := s.begin(1)[0]
+	g, flags := startSecure(t, "--client-cert-auth", "--peer-client-cert-auth", "--snapshot-count", "1000")
+	a := g.Members()[0]
 	run(t, 0, "migrate check --endpoints "+a.Endpoint+flags, "can move live")
-	outrunLog(s.ctx, s.stranger(a))
-	b := s.add(a, true)
-	s.launch(b, runsPando)
-	b.AwaitLog(t, "installed a snapshot", "ready to serve client requests")
-	s.demandsCertificates(b)
-	s.promote(b, a)
-	s.keepsLeases(b)
+	outrunLog(g.ctx, g.at(a))
+	b := g.addLearner(a, g.pando)
+	b.Process().AwaitLog(t, "installed a snapshot", "ready to serve client requests")
+	g.demandsCertificates(b)
+	g.promote(b, a)
+	g.keepsLeases(b)
 	all := " --endpoints " + a.Endpoint + "," + b.Endpoint + flags
 	run(t, 0, "migrate status"+all, "pando 1.", "etcd 3.", "last agreed")
 
-	s.lead(b)
-	s.keepsLeases(a)
-	c := s.add(b, true)
-	s.start(c, s.etcd)
-	b.AwaitLog(t, "sending a snapshot")
+	g.lead(b)
+	g.keepsLeases(a)
+	c := g.add(b, true)
+	start(c, g.etcd)
+	b.AwaitLog("sending a snapshot")
 	if strings.Contains(b.Log(), "may run pando 1.0") {
 		t.Error("Pando has taken etcd for its own earlier release")
 	}
-	s.promote(c, a)
-	s.agree()
+	g.promote(c, a)
+	g.agree()
 
-	s.exchange(b, s.etcd)
-	s.agree()
-	for _, n := range s.nodes {
-		s.exchange(n, runsPando)
-		s.demandsCertificates(n)
+	g.exchange(b, g.etcd)
+	g.agree()
+	for _, m := range g.Members() {
+		g.exchange(m, g.pando)
+		g.demandsCertificates(m)
 	}
-	s.agree()
+	g.agree()
 	run(t, 0, "migrate finish"+all, "No live move")
 }
 
@@ -99,17 +97,15 @@ func TestMutualTLS(t *testing.T) {
 // cluster, however it came there, and after the move.
 func TestCAAlone(t *testing.T) {
 	t.Parallel()
-	s := newSite(t)
-	flags := s.secure()
-	a := s.begin(1)[0]
-	s.demandsCertificates(a)
-	b := s.add(a, true)
-	s.launch(b, runsPando)
-	s.demandsCertificates(b)
-	s.promote(b, a)
-	s.exchange(a, runsPando)
-	s.demandsCertificates(a)
+	g, flags := startSecure(t)
+	a := g.Members()[0]
+	g.demandsCertificates(a)
+	b := g.addLearner(a, g.pando)
+	g.demandsCertificates(b)
+	g.promote(b, a)
+	g.exchange(a, g.pando)
+	g.demandsCertificates(a)
 	run(t, 0, "migrate finish --endpoints "+a.Endpoint+flags, "No live move")
-	s.exchange(b, runsPando)
-	s.demandsCertificates(b)
+	g.exchange(b, g.pando)
+	g.demandsCertificates(b)
 }
