@@ -9,15 +9,13 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"slices"
 	"testing"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
 
-	"pando/test/harness/must"
+	"pando/test/harness/keys"
 	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
@@ -145,50 +143,20 @@ func TestBackup(t *testing.T) {
 func TestBackupOfTheLogAlone(t *testing.T) {
 	pando := server.Start(t, server.Options{})
 	for i := range 5 {
-		req, err := http.NewRequest(http.MethodPut, fmt.Sprintf("%s/v2/keys/k%d?value=v", pando.Endpoint, i), nil)
-		if err != nil {
-			t.Fatal(err)
+		if a := server.Put(t, pando.Endpoint, fmt.Sprint("/k", i), "v"); a.Status != http.StatusCreated {
+			t.Errorf("a new key: %v", a)
 		}
-		answered(t, req, http.StatusCreated)
 	}
 	stop(t, pando)
 	o := server.Options{Args: []string{"--force-new-cluster"}, Dir: backup(t, pando.Dir)}
 	for range 2 {
 		s := server.Start(t, o)
 		for i := range 5 {
-			req, err := http.NewRequest(http.MethodGet, fmt.Sprintf("%s/v2/keys/k%d?quorum=true", s.Endpoint, i), nil)
-			if err != nil {
-				t.Fatal(err)
-			}
-			answered(t, req, http.StatusOK)
+			do(t, s.Endpoint, http.MethodGet, keys.Path(fmt.Sprint("/k", i), "quorum", "true"))
 		}
 		stop(t, s)
 		o.Args = nil
 	}
-}
-
-func answered(t *testing.T, req *http.Request, status int) {
-	t.Helper()
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	resp.Body.Close()
-	if resp.StatusCode != status {
-		t.Errorf("%s %s: %s", req.Method, req.URL, resp.Status)
-	}
-}
-
-// memberIDs are the ids of the members as one of them lists them, sorted.
-func memberIDs(t *testing.T, endpoint string) (ids []string) {
-	t.Helper()
-	var list struct{ Members []struct{ ID string } }
-	server.GetJSON(t, endpoint+"/v2/members", &list)
-	for _, m := range list.Members {
-		ids = append(ids, m.ID)
-	}
-	slices.Sort(ids)
-	return ids
 }
 
 // copied copies a data directory. It begins again if a running server renames a file meanwhile.
@@ -204,9 +172,7 @@ func copied(t *testing.T, dir string) (to string) {
 func backup(t *testing.T, dir string) (to string) {
 	t.Helper()
 	to = filepath.Join(t.TempDir(), "backup")
-	cmd := exec.Command(etcdctl, "backup", "--data-dir", dir, "--backup-dir", to)
-	cmd.Env = append(os.Environ(), "ETCDCTL_API=2")
-	must.Output(t, cmd)
+	server.RealEtcdctl(t, "2", "backup", "--data-dir", dir, "--backup-dir", to)
 	return to
 }
 

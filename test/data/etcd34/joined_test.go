@@ -18,7 +18,7 @@ import (
 // etcdCluster starts a cluster of etcds. Members that are added later are Pandos.
 func etcdCluster(t *testing.T, size int, args ...string) *cluster.Cluster {
 	t.Helper()
-	c := cluster.New(t, cluster.Options{Size: size, Binary: cluster.At(t, ""), Args: args, Insist: true})
+	c := cluster.New(t, cluster.Options{Size: size, Binary: cluster.At(t, ""), Args: args, Insist: true, Direct: true})
 	launchAs(t, c, etcd)
 	return c
 }
@@ -28,17 +28,14 @@ func launchAs(t *testing.T, c *cluster.Cluster, binary string) {
 	t.Helper()
 	for _, m := range c.Members() {
 		m.Become(cluster.At(t, binary))
-		m.Launch()
 	}
-	c.AwaitReady(c.Members()...)
+	c.StartAll()
 }
 
-// exchange stops all members and starts them from another binary.
+// exchange kills all members and starts them from another binary.
 func exchange(t *testing.T, c *cluster.Cluster, binary string) {
 	t.Helper()
-	for _, m := range c.Members() {
-		m.Kill()
-	}
+	c.KillAll()
 	launchAs(t, c, binary)
 }
 

@@ -15,50 +15,29 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
 
-// withLearner starts a member and its learner from a binary, "" for Pando. It returns how to start
-// them again.
-func withLearner(t *testing.T, binary string) (members []*server.Server, options []server.Options, learner uint64) {
+// withLearner starts a member and its learner from a binary, "" for Pando.
+func withLearner(t *testing.T, binary string) (c *cluster.Cluster, learner uint64) {
 	t.Helper()
-	initial, state := "", "new"
-	for _, name := range []string{"a", "b"} {
-		o := server.Options{Binary: binary, Name: name, Dir: t.TempDir() + "/data", Client: server.FreeAddr(t), Peer: server.FreeAddr(t)}
-		if len(members) > 0 {
-			added, err := content.Connect(t, members[0].Endpoint).MemberAddAsLearner(t.Context(), []string{"http://" + o.Peer})
-			if err != nil {
-				t.Fatal(err)
-			}
-			learner, initial, state = added.Member.ID, initial+",", "existing"
-		}
-		initial += name + "=http://" + o.Peer
-		o.Args = []string{"--enable-v2", "--initial-cluster", initial, "--initial-cluster-state", state}
-		members, options = append(members, server.Start(t, o)), append(options, o)
-	}
-	return members, options, learner
-}
-
-// restartAs kills the members and starts them from a binary, "" for Pando.
-func restartAs(t *testing.T, members []*server.Server, options []server.Options, binary string) {
-	t.Helper()
-	for _, m := range members {
-		m.Kill()
-	}
-	for i, o := range options {
-		o.Binary = binary
-		members[i] = server.Launch(t, o)
-	}
-	server.AwaitReady(t, members...)
+	c = cluster.Start(t, cluster.Options{Size: 1, Binary: cluster.At(t, binary), Args: v2, Direct: true})
+	m := c.Spare()
+	added, err := content.Connect(t, c.Members()[0].Endpoint).MemberAddAsLearner(t.Context(), []string{m.PeerURL})
+	must.Succeed(t, err)
+	c.Added(m)
+	m.Start()
+	return c, added.Member.ID
 }
 
 // TestTakeoverAfterPromotion: etcd's promotion of a learner takes a v2 index, on which a later
 // compare-and-swap depends.
 func TestTakeoverAfterPromotion(t *testing.T) {
 	t.Parallel()
-	members, options, learner := withLearner(t, etcd)
-	first := members[0].Endpoint
+	c, learner := withLearner(t, etcd)
+	first := c.Members()[0].Endpoint
 	client := content.Connect(t, first)
 	server.Await(t, "the promotion", cluster.Patience, func() error {
 		_, err := client.MemberPromote(t.Context(), learner)
@@ -66,8 +45,8 @@ func TestTakeoverAfterPromotion(t *testing.T) {
 	})
 	index := strconv.FormatUint(server.Put(t, first, "/k", "old").Node.ModifiedIndex, 10)
 	do(t, first, http.MethodPut, keys.Path("/k", "prevIndex", index), "value", "new")
-	restartAs(t, members, options, "")
-	for _, m := range members {
+	exchange(t, c, "")
+	for _, m := range c.Members() {
 		if a := do(t, m.Endpoint, http.MethodGet, keys.Path("/k", "quorum", "true")); a.Node.Value != "new" {
 			t.Errorf("the acknowledged write is gone: %v", a)
 		}
@@ -77,33 +56,30 @@ func TestTakeoverAfterPromotion(t *testing.T) {
 // TestLearnerGoesOnAlone: --force-new-cluster makes a voter of a learner that is all that is left.
 func TestLearnerGoesOnAlone(t *testing.T) {
 	t.Parallel()
-	members, options, _ := withLearner(t, etcd)
-	members[0].Kill()
-	options[1].Args = append(options[1].Args, "--force-new-cluster")
-	restartAs(t, members[1:], options[1:], "")
-	server.Put(t, members[1].Endpoint, "/k", "v")
+	c, _ := withLearner(t, etcd)
+	learner := c.Members()[1]
+	c.KillAll()
+	learner.Become(cluster.At(t, ""))
+	learner.Start("--force-new-cluster")
+	server.Put(t, learner.Endpoint, "/k", "v")
 }
 
 // TestLearnerStaysAcrossPrograms: a learner of etcd is a standby here, and one of Pando a learner there.
 func TestLearnerStaysAcrossPrograms(t *testing.T) {
 	t.Parallel()
 	for _, programs := range [][]string{{etcd, ""}, {"", etcd}} {
-		members, options, learner := withLearner(t, programs[0])
-		client := content.Connect(t, members[0].Endpoint)
+		c, learner := withLearner(t, programs[0])
+		client := content.Connect(t, c.Members()[0].Endpoint)
 		if _, err := client.Put(t.Context(), "a", "1"); err != nil {
 			t.Fatal(err)
 		}
-		for _, m := range members {
-			if err := m.Stop(); err != nil {
-				t.Fatal(err)
-			}
-		}
-		restartAs(t, members, options, programs[1])
-		_, err := content.Connect(t, members[1].Endpoint).Put(t.Context(), "a", "2")
+		c.StopAll()
+		launchAs(t, c, programs[1])
+		_, err := content.Connect(t, c.Members()[1].Endpoint).Put(t.Context(), "a", "2")
 		if err == nil || !strings.Contains(err.Error(), "not supported for learner") {
 			t.Errorf("%q: a put at the learner: %v", programs, err)
 		}
-		client = content.Connect(t, members[0].Endpoint)
+		client = content.Connect(t, c.Members()[0].Endpoint)
 		server.Await(t, "the promotion", cluster.Patience, func() error {
 			_, err := client.MemberPromote(t.Context(), learner)
 			return err

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"testing"
 
+	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
@@ -32,39 +33,31 @@ func TestCopyRightAfterTheLastAnswer(t *testing.T) {
 // So has the directory of the member that answered, in a cluster, and that of any other that shows the write.
 func TestCopyOfAMemberRightAfterTheLastAnswer(t *testing.T) {
 	t.Parallel()
-	c := newThree(t)
 	const perSnapshot = 60
-	for i := range c.options {
-		c.options[i].Args = append(c.options[i].Args, fmt.Sprint("--snapshot-count=", perSnapshot))
-	}
-	c.start(t, "")
+	c := cluster.Start(t, cluster.Options{Size: 3, Direct: true, Args: []string{fmt.Sprint("--snapshot-count=", perSnapshot)}})
+	members := c.Members()
 	for i := range perSnapshot {
-		write(t, c.members[i%3].Endpoint, i)
+		write(t, members[i%3].Endpoint, i)
 	}
 	// A log that is busy with a snapshot's record gets the commit index only at the next tick.
-	for _, m := range c.members {
-		m.AwaitLog(t, "snapshot written")
+	for _, m := range members {
+		m.AwaitLog("snapshot written")
 	}
-	last := write(t, c.members[1].Endpoint, perSnapshot)
-	copies := [3]string{1: copied(t, c.options[1].Dir)}
+	last := write(t, members[1].Endpoint, perSnapshot)
+	copies := [3]string{1: copied(t, members[1].Dir)}
 	for _, i := range []int{0, 2} {
-		content.WaitFor(t, c.members[i].Endpoint, last)
-		copies[i] = copied(t, c.options[i].Dir)
+		content.WaitFor(t, members[i].Endpoint, last)
+		copies[i] = copied(t, members[i].Dir)
 	}
 	for i, dir := range copies {
-		t.Run(c.options[i].Name, func(t *testing.T) { newest(t, dir, perSnapshot) })
+		t.Run(members[i].Name, func(t *testing.T) { newest(t, dir, perSnapshot) })
 	}
 }
 
 // do sends one request that must succeed.
 func do(t *testing.T, endpoint, method, target string, form ...string) *keys.Answer {
 	t.Helper()
-	c := keys.New(endpoint, 1)
-	defer c.Close()
-	a, err := c.Do(t.Context(), method, target, keys.Form(form...))
-	if err != nil {
-		t.Fatal(err)
-	}
+	a := server.Do(t, endpoint, method, target, form...)
 	if !a.OK() {
 		t.Fatalf("%s %s: %s", method, target, a)
 	}

@@ -99,16 +99,11 @@ func TestEtcdTriedOnOneMember(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Size: 3})
 	tried := c.Members()[0]
 	tried.MustPut("/k", "v")
-	for _, m := range c.Members() {
-		m.Kill()
-	}
+	c.KillAll()
 	there := server.Launch(t, server.Options{Binary: etcd, Dir: tried.Dir, Args: v2})
 	there.AwaitLog(t, "is starting a new election")
 	there.Kill()
-	for _, m := range c.Members() {
-		m.Launch()
-	}
-	c.AwaitReady(c.Members()...)
+	c.StartAll()
 	if _, err := content.Connect(t, tried.Endpoint).Put(t.Context(), "x", "1"); err != nil {
 		t.Fatal(err)
 	}
@@ -127,10 +122,7 @@ func TestEtcdTriedBesideEtcd2(t *testing.T) {
 	c := cluster.New(t, cluster.Options{Size: 3, Binary: cluster.Chosen(t)})
 	tried, old := c.Members()[0], c.Members()[1]
 	old.Become(cluster.At(t, need.Etcd238(t)))
-	for _, m := range c.Members() {
-		m.Launch()
-	}
-	c.AwaitReady(c.Members()...)
+	c.StartAll()
 	tried.MustPut("/k", "v")
 	tried.Kill()
 	there := server.Launch(t, server.Options{Binary: etcd, Dir: tried.Dir, Args: v2})

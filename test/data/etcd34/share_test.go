@@ -91,9 +91,7 @@ func TestEtcdIsLockedOutOfUnappliedWrites(t *testing.T) {
 	if a := server.Do(t, m.Endpoint, http.MethodPut, "/v2/shares/s"); !a.OK() {
 		t.Fatal(a)
 	}
-	for _, m := range c.Members() {
-		m.Kill()
-	}
+	c.KillAll()
 	appendEntry(t, m.Dir, store.Command{ID: 1, Method: store.MethodPut, Path: "/1/s/a", Val: "1"})
 	m.Launch()
 	server.Until(t, "the member serves its own state", func() bool {

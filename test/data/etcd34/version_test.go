@@ -82,9 +82,7 @@ func killAhead(t *testing.T, c *cluster.Cluster) {
 	for _, m := range all {
 		m.Pause()
 	}
-	for _, m := range all {
-		m.Kill()
-	}
+	c.KillAll()
 	for id := range uint64(10) { // the other may have an entry or two more
 		appendEntry(t, all[0].Dir, store.Command{ID: id + 1, Method: store.MethodPut, Path: "/0/version", Val: "2.3.0"})
 	}
@@ -100,9 +98,7 @@ func TestLateVersionOfTheRelease(t *testing.T) {
 	protectV2(t, old)
 	killAhead(t, c)
 	upgraded.Become(cluster.At(t, ""))
-	old.Launch()
-	upgraded.Launch()
-	c.AwaitReady(old, upgraded)
+	c.StartAll()
 	putV3(t, upgraded, "later", 1)
 	countV3(t, c, 2)
 }
@@ -111,15 +107,13 @@ func TestLateVersionOfTheRelease(t *testing.T) {
 func TestTriedEtcdOpensNothingToStrangers(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Size: 2})
-	tried, other := c.Members()[0], c.Members()[1]
+	tried := c.Members()[0]
 	protectV2(t, tried)
 	killAhead(t, c)
 	there := server.Launch(t, server.Options{Binary: etcd, Dir: tried.Dir, Args: v2})
 	there.AwaitLog(t, "is starting a new election")
 	there.Kill()
-	tried.Launch()
-	other.Launch()
-	c.AwaitReady(tried, other)
+	c.StartAll()
 	// The leader looks at the version before it expires keys.
 	if _, err := tried.Do(cluster.Patience, http.MethodPut, "/v2/keys/brief", url.Values{"ttl": {"1"}}); err != nil {
 		t.Fatal(err)
