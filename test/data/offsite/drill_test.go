@@ -23,7 +23,7 @@ const drillRecipe = "For a drill, run `pando restore"
 func awaitSigns(t testing.TB, b *bucket.Bucket) {
 	t.Helper()
 	before := len(b.Objects("alive"))
-	server.Until(t, "signs of life", func() bool { return len(b.Objects("alive")) > before+4 })
+	poll(t, "signs of life", func() bool { return len(b.Objects("alive")) > before+4 })
 }
 
 func expectWaiting(t testing.TB, s *server.Server) {
@@ -42,7 +42,7 @@ func TestStagingDoesNotJoinProduction(t *testing.T) {
 	members := func() []string { // their IDs
 		return regexp.MustCompile(`(?m)^[0-9a-f]{8,16}\b`).FindAllString(production[0].Pando(t, "member", "list"), -1)
 	}
-	server.Until(t, "three voters", func() bool {
+	poll(t, "three voters", func() bool {
 		return !strings.Contains(production[0].Pando(t, "member", "list"), "role=")
 	})
 	lost := production[2]
@@ -50,7 +50,7 @@ func TestStagingDoesNotJoinProduction(t *testing.T) {
 	before := members()
 
 	flags := b.Flags("--restore=latest")
-	server.Until(t, "a base", func() bool { return b.Objects("base") != nil })
+	poll(t, "a base", func() bool { return b.Objects("base") != nil })
 	staging := []*managed.Member{
 		managed.Launch(t, server.Options{Name: "s1", Bootstrap: []string{"--init"}, Args: flags}),
 		managed.Join(t, lost.Name, token, flags...),

@@ -82,7 +82,7 @@ func TestStoreFails(t *testing.T) {
 		server.Put(t, s.Endpoint, fmt.Sprint("/", want), "v")
 		written := float64(time.Now().UnixMicro()) / 1e6
 		want++
-		server.Until(t, "a failure", func() bool { return failures(t, s) > before })
+		poll(t, "a failure", func() bool { return failures(t, s) > before })
 		if name != "loses answers" && server.Metric(t, s.Endpoint, success) > written {
 			t.Error("it counts as a success")
 		}
@@ -115,7 +115,7 @@ func TestEntriesLeaveTheLog(t *testing.T) {
 	s := single(t, b, "--snapshot-count=5", "--max-wals=1", "--max-snapshots=1")
 	b.Fail(down)
 	server.Put(t, s.Endpoint, "/k", "second")
-	server.Until(t, "a failure", func() bool { return failures(t, s) > 1 })
+	poll(t, "a failure", func() bool { return failures(t, s) > 1 })
 	n, value := 0, make([]byte, 256<<10)
 	server.Until(t, "the end of the first segment", func() bool {
 		rand.Read(value)
@@ -161,7 +161,7 @@ func TestRemovalAndAClockThatJumps(t *testing.T) {
 	awaitUpload(t, s)
 	b.Fail(nil)
 	jump(3)
-	server.Until(t, "the removal", func() bool { return slices.Equal(b.Objects(first), []string{first + "/notes"}) })
+	poll(t, "the removal", func() bool { return slices.Equal(b.Objects(first), []string{first + "/notes"}) })
 	jump(-1)
 	server.Put(t, s.Endpoint, "/k", "last")
 	awaitUpload(t, s)
@@ -172,8 +172,9 @@ func TestRemovalAndAClockThatJumps(t *testing.T) {
 func TestFiftyElections(t *testing.T) {
 	t.Parallel()
 	b := bucket.Start(t)
-	all := launch(t, b.Flags("--backup-keep=2"), three(t)...)
-	server.AwaitReady(t, all...)
+	c := three(t)
+	c.StartAll(b.Flags("--backup-keep=2")...)
+	all := processes(c.Members()...)
 	awaitUpload(t, all...)
 	first := b.Objects("base")[0]
 	clients := []*clientv3.Client{content.Connect(t, all[0].Endpoint), content.Connect(t, all[1].Endpoint), content.Connect(t, all[2].Endpoint)}
@@ -183,8 +184,8 @@ func TestFiftyElections(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			for _, c := range clients {
-				if _, err = c.MoveLeader(server.Context(t), put.Header.MemberId); err == nil {
+			for _, client := range clients {
+				if _, err = client.MoveLeader(server.Context(t), put.Header.MemberId); err == nil {
 					break
 				}
 			}
@@ -220,5 +221,5 @@ func TestKeepGovernsOnlyTheBucket(t *testing.T) {
 	b.URL += "&keep=2s"
 	s = server.Start(t, server.Options{Dir: s.Dir, Args: b.Flags("--backup-every=1s", "--backup-keep=0")})
 	s.Said(t, "keeps backups for 2s")
-	server.Until(t, "the removal", func() bool { return b.Objects(path.Dir(first)) == nil })
+	poll(t, "the removal", func() bool { return b.Objects(path.Dir(first)) == nil })
 }

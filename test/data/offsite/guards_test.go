@@ -20,33 +20,36 @@ import (
 
 func TestNoEmptyCluster(t *testing.T) {
 	t.Parallel()
-	b, members := bucket.Start(t), three(t)
+	b, c := bucket.Start(t), three(t)
+	first, second, late := c.Members()[0], c.Members()[1], c.Members()[2]
 	b.Put("notes/readme", []byte("foreign"))
-	launch(t, b.Flags("--restore=latest"), members[0])[0].Exits(t, 1, "no backup to restore")
+	first.Launch(b.Flags("--restore=latest")...)
+	first.Process().Exits(t, 1, "no backup to restore")
 	b.Fail(down)
-	all := launch(t, b.Flags(), members[:2]...)
-	all[0].AwaitLog(t, "waiting for the bucket")
+	first.Launch(b.Flags()...)
+	second.Launch(b.Flags()...)
+	first.Process().AwaitLog(t, "waiting for the bucket")
 	b.Fail(nil)
-	server.AwaitReady(t, all...)
-	server.Put(t, all[0].Endpoint, "/k", "first")
-	awaitUpload(t, all...)
+	server.AwaitReady(t, processes(first, second)...)
+	first.MustPut("/k", "first")
+	awaitUpload(t, processes(first, second)...)
 
 	b.Fail(down) // a late member needs no bucket
-	late := launch(t, b.Flags(), members[2])[0]
-	server.AwaitReady(t, late)
+	late.Start(b.Flags()...)
 	b.Fail(nil)
-	awaitUpload(t, append(all, late)...)
+	awaitUpload(t, processes(first, second, late)...)
 
-	kill(all[1], late)
-	before := failures(t, all[0])
-	server.Until(t, "a failure without a quorum", func() bool { return failures(t, all[0]) > before })
+	second.Kill()
+	late.Kill()
+	before := failures(t, first.Process())
+	poll(t, "a failure without a quorum", func() bool { return failures(t, first.Process()) > before })
 	refused := server.Launch(t, server.Options{Args: b.Flags()})
 	refused.Exits(t, 1, "--restore latest")
 
 	// No second cluster begins while one member answers.
 	s := server.Launch(t, server.Options{Dir: refused.Dir, Args: b.Flags("--restore=latest")})
-	s.AwaitLog(t, "nothing is restored", all[0].Peer)
-	all[0].Kill()
+	s.AwaitLog(t, "nothing is restored", first.PeerURL)
+	first.Kill()
 	server.AwaitReady(t, s)
 	expectValue(t, s, "first")
 }
@@ -63,7 +66,8 @@ func TestTwoClustersOnOnePrefix(t *testing.T) {
 	two.AwaitLog(t, "another cluster writes")
 	server.Until(t, "several chains", func() bool { return strings.Count(two.Log(), "began a chain") > 5 })
 	awaitUpload(t, one)
-	kill(one, two)
+	one.Kill()
+	two.Kill()
 	server.Launch(t, server.Options{Args: b.Flags("--restore=latest")}).Exits(t, 1, "alternate")
 	b.URL = strings.Replace(b.URL, "?", path.Dir(first)+"?", 1)
 	if got := inspect(t, b); len(got.Timelines) != 1 {

@@ -37,7 +37,7 @@ func TestBucketSharedWith13(t *testing.T) {
 
 	first := path.Dir(b.Objects("base")[0])
 	s := write(old, "second", "--backup-every=1s", "--backup-keep=1")
-	server.Until(t, "the removal by 1.3.0", func() bool { return b.Objects(first+"/about") == nil })
+	poll(t, "the removal by 1.3.0", func() bool { return b.Objects(first+"/about") == nil })
 	s.Kill()
 	if b.Objects(first+"/alive") == nil {
 		t.Fatal("no sign of life is left, so the rest proves nothing")
@@ -46,7 +46,7 @@ func TestBucketSharedWith13(t *testing.T) {
 
 	last := b.Objects("base")
 	s = write("", "third", "--backup-every=1s", "--backup-url="+b.URL+"&keep=1s")
-	server.Until(t, "the removal", func() bool { return b.Objects(first) == nil && b.Objects(last[0]) == nil })
+	poll(t, "the removal", func() bool { return b.Objects(first) == nil && b.Objects(last[0]) == nil })
 	s.Kill()
 	if strings.Contains(s.Log(), "another cluster") || strings.Contains(s.Log(), "cannot read") {
 		t.Error("the chains of 1.3.0 cause a complaint")

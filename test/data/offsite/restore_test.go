@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -52,46 +51,40 @@ func writeNumber(ctx context.Context, v2 *keys.Client, v3 *clientv3.Client, n in
 
 func TestEveryDiskIsLost(t *testing.T) {
 	t.Parallel()
-	b, members := bucket.Start(t), three(t)
-	flags := b.Flags("--backup-every=3s", "--snapshot-count=100")
-	all := launch(t, flags, members...)
-	server.AwaitReady(t, all...)
+	b, c := bucket.Start(t), three(t)
+	all, flags := c.Members(), b.Flags("--backup-every=3s", "--snapshot-count=100")
+	c.StartAll(flags...)
 	server.Pando(t, "--endpoints", all[0].Endpoint, "share", "/shared")
 	v2, v3 := keys.New(all[0].Endpoint, 1), content.Connect(t, all[1].Endpoint)
-	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
 	var written atomic.Int64
-	var writer sync.WaitGroup
-	t.Cleanup(writer.Wait)
-	writer.Go(func() {
-		for ; ctx.Err() == nil; timing.Hold(5 * time.Millisecond) {
-			if writeNumber(ctx, v2, v3, written.Load()) == nil {
-				written.Add(1)
-			}
+	stopWriter := server.Repeat(t, 20*time.Millisecond, func(int) {
+		if writeNumber(ctx, v2, v3, written.Load()) == nil {
+			written.Add(1)
 		}
 	})
 	var safe int64
 	for round := range 4 {
-		for i, s := range all {
-			if round > 0 && server.Metric(t, s.Endpoint, "etcd_server_is_leader") == 1 {
-				s.Kill()
-				again := members[i]
-				again.Dir, again.Args = s.Dir, flags
-				all[i] = server.Start(t, again)
-				break
-			}
+		if round > 0 {
+			leader := c.AwaitLeader()
+			leader.Kill()
+			leader.Start(flags...)
 		}
 		server.Until(t, "writes", func() bool { return written.Load() > safe+30 })
 		safe = written.Load()
-		awaitUpload(t, all...)
+		awaitUpload(t, processes(all...)...)
 	}
 	old := server.Do(t, all[0].Endpoint, "GET", "/v2/keys/")
-	kill(all...)
-	stop()
+	c.KillAll()
+	cancel()
+	stopWriter()
 
 	highest := inspect(t, b)
-	all = launch(t, b.Flags("--restore=latest", "--initial-cluster-state=existing"), members...)
-	server.AwaitReady(t, all...)
+	for _, m := range all {
+		must.Succeed(t, os.RemoveAll(m.Dir))
+	}
+	c.StartAll(b.Flags("--restore=latest", "--initial-cluster-state=existing")...)
 	for _, s := range all {
 		got, err := content.Connect(t, s.Endpoint).Get(server.Context(t), "/shared/", clientv3.WithPrefix())
 		must.Succeed(t, err)
@@ -118,28 +111,29 @@ func TestMembersComeOneByOne(t *testing.T) {
 	for _, repair := range []string{"--repair=false", "--repair=true"} {
 		t.Run(repair, func(t *testing.T) {
 			t.Parallel()
-			b, members := bucket.Start(t), three(t)
+			b, c := bucket.Start(t), three(t)
+			first, second, late := c.Members()[0], c.Members()[1], c.Members()[2]
 			single(t, b).Kill()
 			flags := b.Flags("--restore=latest", repair)
-			all := launch(t, flags, members[0])
-			all[0].AwaitLog(t, restored, "serving peer requests")
-			all = append(all, launch(t, flags, members[1])...)
-			server.AwaitReady(t, all...)
-			expectValue(t, all[1], "first")
-			server.Put(t, all[1].Endpoint, "/k", "second")
-			awaitUpload(t, all...)
-			late := launch(t, b.Flags(repair), members[2])[0] // which needs no flag
-			server.AwaitReady(t, late)
-			expectValue(t, late, "second")
+			first.Launch(flags...)
+			first.Process().AwaitLog(t, restored, "serving peer requests")
+			second.Launch(flags...)
+			server.AwaitReady(t, processes(first, second)...)
+			expectValue(t, second.Process(), "first")
+			second.MustPut("/k", "second")
+			awaitUpload(t, processes(first, second)...)
+			late.Start(b.Flags(repair)...) // which needs no flag
+			expectValue(t, late.Process(), "second")
 
 			late.Kill() // and its disk is lost, while it has the flag
-			late = launch(t, flags, members[2])[0]
+			must.Succeed(t, os.RemoveAll(late.Dir))
+			late.Launch(flags...)
 			if repair == "--repair=false" {
-				late.AwaitLog(t, "nothing is restored", "mount its disk")
+				late.Process().AwaitLog(t, "nothing is restored", "mount its disk")
 				return
 			}
-			server.AwaitReady(t, late)
-			expectValue(t, late, "second")
+			server.AwaitReady(t, late.Process())
+			expectValue(t, late.Process(), "second")
 		})
 	}
 }
@@ -153,7 +147,7 @@ func TestSelfManagedKeepsItsCA(t *testing.T) {
 	old[0].Pando(t, "cert", "app", "--allow", "/app", "--out", certificates)
 	old[0].Pando(t, "set", "/app/k", value)
 	token := old[0].Token(t)
-	server.Until(t, "the key in the bucket", func() bool { return len(b.Objects("base")) > 0 && inspect(t, b).Keys == 1 })
+	poll(t, "the key in the bucket", func() bool { return len(b.Objects("base")) > 0 && inspect(t, b).Keys == 1 })
 	for _, m := range old {
 		m.Kill()
 	}

@@ -4,7 +4,6 @@ package offsite
 
 import (
 	"encoding/json"
-	"fmt"
 	"os"
 	"regexp"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"pando/test/harness/bucket"
+	"pando/test/harness/cluster"
 	"pando/test/harness/must"
 	"pando/test/harness/netns"
 	"pando/test/harness/server"
@@ -30,11 +30,22 @@ const (
 	restored = "restored from the bucket"
 )
 
+// poll is server.Until for a condition that takes a page of metrics or a list of the bucket to check.
+// Both are expensive, and change only once a second.
+func poll(t testing.TB, what string, holds func() bool) {
+	t.Helper()
+	pace := time.Tick(200 * time.Millisecond)
+	server.Until(t, what, func() bool {
+		<-pace
+		return holds()
+	})
+}
+
 // awaitUpload waits until one of the servers says that the bucket has all writes so far.
 func awaitUpload(t testing.TB, servers ...*server.Server) {
 	t.Helper()
 	now := float64(time.Now().UnixMicro()) / 1e6
-	server.Until(t, "an upload", func() bool {
+	poll(t, "an upload", func() bool {
 		return slices.ContainsFunc(servers, func(s *server.Server) bool { return server.Metric(t, s.Endpoint, success) > now })
 	})
 }
@@ -65,33 +76,16 @@ func expectValue(t testing.TB, s *server.Server, want string) {
 	}
 }
 
-// three describes a cluster with etcd's flags.
-func three(t testing.TB) []server.Options {
-	all := make([]server.Options, 3)
-	var list []string
-	for i := range all {
-		all[i] = server.Options{Name: fmt.Sprint("m", i), Peer: server.FreeAddr(t), Client: server.FreeAddr(t)}
-		list = append(list, all[i].Name+"=http://"+all[i].Peer)
-	}
-	for i := range all {
-		all[i].Bootstrap = []string{"--initial-cluster", strings.Join(list, ",")}
-	}
-	return all
+// three prepares a cluster with etcd's flags.
+func three(t testing.TB) *cluster.Cluster {
+	return cluster.New(t, cluster.Options{Size: 3, Direct: true})
 }
 
-// launch starts members, on empty directories unless they name one.
-func launch(t testing.TB, flags []string, members ...server.Options) (all []*server.Server) {
-	for _, o := range members {
-		o.Args = flags
-		all = append(all, server.Launch(t, o))
+func processes(members ...*cluster.Member) (all []*server.Server) {
+	for _, m := range members {
+		all = append(all, m.Process())
 	}
 	return all
-}
-
-func kill(servers ...*server.Server) {
-	for _, s := range servers {
-		s.Kill()
-	}
 }
 
 type inspection struct {
