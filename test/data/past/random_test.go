@@ -3,7 +3,6 @@
 package past
 
 import (
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -143,7 +142,7 @@ func TestThePastOfABusyShare(t *testing.T) {
 	t.Parallel()
 	u := connect(t, server.Start(t, server.Options{}).Endpoint)
 	u.pando(0, "", "share", "/s")
-	var writers, asker sync.WaitGroup
+	var writers sync.WaitGroup
 	for w := range 8 {
 		writers.Go(func() {
 			for i := range 300 {
@@ -153,14 +152,8 @@ func TestThePastOfABusyShare(t *testing.T) {
 			}
 		})
 	}
-	asking, stop := context.WithCancel(u.ctx)
-	asker.Go(func() {
-		for asking.Err() == nil {
-			_, _ = u.v2.Moment(asking, client.At{}, "")
-		}
-	})
+	stop := server.Repeat(t, time.Millisecond, func(int) { _, _ = u.v2.Moment(u.ctx, client.At{}, "") })
 	writers.Wait()
 	stop()
-	asker.Wait()
 	u.pando(0, "2400 to create", "undo", "/s", "--dry-run", "--before", u.removeAll("/s"))
 }

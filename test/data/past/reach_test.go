@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -74,7 +73,7 @@ func TestThePastOutlivesThePurge(t *testing.T) {
 
 func TestAMemberThatWasAway(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Size: 3, Args: []string{"--snapshot-count=100"}})
+	c := cluster.Start(t, cluster.Options{Size: 3, Direct: true, Args: []string{"--snapshot-count=100"}})
 	leader := c.AwaitLeader()
 	away := c.Without(leader)[0]
 	u := connect(t, leader.Endpoint)
@@ -113,38 +112,25 @@ func TestAMemberThatWasAway(t *testing.T) {
 }
 
 func TestUndoOfALargeDirectory(t *testing.T) {
-	const keys = 100_000
-	c := cluster.Start(t, cluster.Options{Size: 3})
+	keys := 20_000
+	if timing.Measuring() {
+		keys = 100_000
+	}
+	c := cluster.Start(t, cluster.Options{Size: 3, Direct: true})
 	u := connect(t, cluster.Endpoints(c.Members())...)
 	u.fill("/big", keys)
 	before, accident := u.content("/big"), u.removeAll("/big")
-	for _, m := range c.Members() {
-		m.Kill()
-	}
-	for _, m := range c.Members() {
-		m.Launch()
-	}
-	c.AwaitReady(c.Members()...)
+	c.KillAll()
+	c.StartAll()
 	other := connect(t, c.AwaitLeader().Endpoint)
 	other.set("/other", "")
 
 	var slowest time.Duration
-	var writer sync.WaitGroup
-	done := make(chan struct{})
-	writer.Go(func() {
-		for tick := time.Tick(10 * time.Millisecond); ; {
-			select {
-			case <-done:
-				return
-			case <-tick:
-				began := time.Now()
-				_, _ = other.v2.Set(u.ctx, "/other", "", client.SetOptions{}) // a failure takes long
-				slowest = max(slowest, time.Since(began))
-			}
-		}
+	stop := server.Repeat(t, 10*time.Millisecond, func(int) {
+		began := time.Now()
+		_, _ = other.v2.Set(u.ctx, "/other", "", client.SetOptions{}) // a failure takes long
+		slowest = max(slowest, time.Since(began))
 	})
-	stop := sync.OnceFunc(func() { close(done); writer.Wait() })
-	defer stop()
 	began := time.Now()
 	out := u.pando(0, fmt.Sprint(keys, " created"), "undo", "/big", "--before", accident, "--yes")
 	timing.AtMost(t, "the undo", time.Since(began), time.Minute)

@@ -51,7 +51,7 @@ func Outrun(t testing.TB, length time.Duration, part func(*Timer) error) {
 			return
 		}
 		elapsed := time.Since(timer.started).Round(time.Millisecond)
-		if elapsed < length || length > patience || measuring() {
+		if elapsed < length || length > patience || Measuring() {
 			t.Fatalf("after %v of a timer of %v: %v", elapsed, length, err)
 			return
 		}

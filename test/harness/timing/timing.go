@@ -15,11 +15,12 @@ import (
 // patience is what a test adds to a limit. It tells late from never.
 const patience = 30 * time.Second
 
-func measuring() bool { return os.Getenv("PANDO_TEST_TIMING") != "" }
+// Measuring reports whether the test runs as that benchmark.
+func Measuring() bool { return os.Getenv("PANDO_TEST_TIMING") != "" }
 
 // Limit returns how long to wait for something that takes at most d on a quiet machine.
 func Limit(d time.Duration) time.Duration {
-	if measuring() {
+	if Measuring() {
 		return d
 	}
 	return d + patience
@@ -29,7 +30,7 @@ func Limit(d time.Duration) time.Duration {
 func AtMost(t testing.TB, what string, took, bound time.Duration) {
 	t.Helper()
 	report := t.Logf
-	if measuring() && took > bound {
+	if Measuring() && took > bound {
 		report = t.Errorf
 	}
 	report("%s took %v; the bound is %v", what, took.Round(time.Millisecond), bound)
