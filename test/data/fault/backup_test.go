@@ -3,13 +3,13 @@
 package fault
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"net/http"
 	"path/filepath"
 	"strconv"
+	"sync/atomic"
 	"testing"
 
 	"pando/fsys"
@@ -24,13 +24,18 @@ func TestCopyOfARunningServer(t *testing.T) {
 	t.Parallel()
 	s, c := server.Start(t, server.Options{Args: []string{"--snapshot-count", "50"}}), content{}
 	index := c.fill(t, s, 100)
-	life, stop := context.WithCancel(t.Context())
-	written := make(chan int)
-	go func() {
-		defer close(written)
-		overwrites(life, s, written)
-	}()
-	first := <-written
+	client := keys.New(s.Endpoint, 1)
+	defer client.Close()
+	var written atomic.Int64
+	stop := server.Repeat(t, 0, func(n int) {
+		a, err := client.Do(t.Context(), http.MethodPut, keys.Path("/during"), keys.Form("value", fmt.Sprint(n)))
+		if err != nil || !a.OK() {
+			t.Errorf("the server has stopped writing: %v, %v", a, err)
+		}
+		written.Store(int64(n))
+	})
+	server.Until(t, "a write", func() bool { return written.Load() > 0 })
+	first := int(written.Load())
 	dir, err := tryCopyTo(t, s.Dir) // in the order of names: snap, then wal
 	for tries := 1; errors.Is(err, fs.ErrNotExist) && tries < 50; tries++ {
 		dir, err = tryCopyTo(t, s.Dir) // a snapshot was purged, or given its name, before it was read
@@ -38,12 +43,8 @@ func TestCopyOfARunningServer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if last := <-written; last < first {
-		t.Error("the server has stopped writing")
-	}
 	stop()
-	for range written { // until the writer has ended
-	}
+	server.Put(t, s.Endpoint, "/after", "the copy")
 	copied := server.Start(t, server.Options{Dir: dir})
 	a := server.Do(t, copied.Endpoint, http.MethodGet, keys.Path("/during"))
 	if !a.OK() {
@@ -54,22 +55,6 @@ func TestCopyOfARunningServer(t *testing.T) {
 	}
 	c["/during"] = a.Node.Value
 	c.served(t, copied, index)
-}
-
-// overwrites writes one key until ctx ends, and tells how often it has whenever somebody listens.
-func overwrites(ctx context.Context, s *server.Server, written chan<- int) {
-	c := keys.New(s.Endpoint, 1)
-	defer c.Close()
-	for n := 1; ; n++ {
-		a, err := c.Do(ctx, http.MethodPut, keys.Path("/during"), keys.Form("value", fmt.Sprint(n)))
-		if err != nil || !a.OK() {
-			return
-		}
-		select {
-		case written <- n:
-		default:
-		}
-	}
 }
 
 // Tools that read the directory of a running server (etcdctl backup) take the commit index in the log at its word. So it

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -233,18 +234,12 @@ func TestGreedyNeighbour(t *testing.T) {
 			c := connect(t, s)
 			c.load(10, 500)
 			var acknowledged int64
-			var writer sync.WaitGroup
-			ctx, cancel := context.WithCancel(c.ctx)
-			defer writer.Wait()
-			defer cancel()
-			writer.Go(func() {
-				for i := 0; ctx.Err() == nil; i++ {
-					if r, err := c.Put(ctx, fmt.Sprint("c/", i%50), strings.Repeat("v", 10<<10)); err == nil {
-						acknowledged = r.Header.Revision
-					}
-					if r, err := c.Delete(ctx, fmt.Sprint("c/", i%37)); err == nil && i%20 == 0 {
-						_, _ = c.Compact(ctx, r.Header.Revision)
-					}
+			stop := server.Repeat(t, 5*time.Millisecond, func(i int) {
+				if r, err := c.Put(c.ctx, fmt.Sprint("c/", i%50), strings.Repeat("v", 10<<10)); err == nil {
+					acknowledged = r.Header.Revision
+				}
+				if r, err := c.Delete(c.ctx, fmt.Sprint("c/", i%37)); err == nil && i%20 == 0 {
+					_, _ = c.Compact(c.ctx, r.Header.Revision)
 				}
 			})
 			for round := range 3 {
@@ -257,8 +252,7 @@ func TestGreedyNeighbour(t *testing.T) {
 				makeRoom()
 				c.putUntil(nil)
 			}
-			cancel()
-			writer.Wait()
+			stop()
 			s.Kill()
 			if revision := connect(t, restart(t, s)).has("b/", 1000); revision < acknowledged {
 				t.Errorf("the revision is %d, and %d was acknowledged", revision, acknowledged)

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"pando/test/harness/keys"
 	"pando/test/harness/server"
@@ -73,20 +72,10 @@ func checkFull(t *testing.T, s *server.Server, c content, index uint64) {
 // awaitWrites waits until a server that was on a full disk takes writes again.
 func awaitWrites(t *testing.T, s *server.Server, c content) {
 	t.Helper()
-	again := time.NewTicker(50 * time.Millisecond)
-	defer again.Stop()
-	for late := time.After(server.Patience); ; {
-		a := server.Do(t, s.Endpoint, http.MethodPut, keys.Path("/after"), "value", "room again")
-		if a.OK() {
-			c["/after"] = "room again"
-			return
-		}
-		select {
-		case <-again.C:
-		case <-late:
-			t.Fatalf("there is room and writes are still refused: %s", a)
-		}
-	}
+	server.Until(t, "a write, now that there is room", func() bool {
+		return server.Do(t, s.Endpoint, http.MethodPut, keys.Path("/after"), "value", "room again").OK()
+	})
+	c["/after"] = "room again"
 }
 
 // A disk fills up under a running server, gets room, fills up again, and the server is killed and started on it.
@@ -114,9 +103,7 @@ func TestFullDisk(t *testing.T) {
 	checkFull(t, s, c, index)
 	s.Kill()
 	again := server.Launch(t, server.Options{Dir: s.Dir, Args: quick})
-	if err := again.Ready(server.Patience); err != nil {
-		t.Fatalf("on the full disk: %v", err)
-	}
+	server.AwaitReady(t, again)
 	c.served(t, again, index)
 	// It takes writes until it finds that there is no room for the file after this one.
 	checkFull(t, again, c, max(index, fillUp(t, again, c)))
@@ -127,7 +114,7 @@ func TestNoSpaceAtFirstStart(t *testing.T) {
 	disk := server.SmallDisk(t, "4m")
 	dir := filepath.Join(disk, "data")
 	s := server.Launch(t, server.Options{Dir: dir})
-	status := exitStatus(s.Wait(server.Patience))
+	status := s.ExitCode(t)
 	sentence(t, s.Log(), status, "ERROR", dir, "no space left on device")
 	remount(t, disk, 0, "size=40m")
 	content{}.fill(t, server.Start(t, server.Options{Dir: dir}), 1)

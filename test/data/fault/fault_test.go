@@ -15,10 +15,11 @@ package fault
 import (
 	"errors"
 	"fmt"
+	"hash/crc32"
+	"io"
 	"io/fs"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -34,10 +35,7 @@ type content map[string]string
 // put writes a key that must be taken, and returns its index.
 func (c content) put(t *testing.T, s *server.Server, key, value string) uint64 {
 	t.Helper()
-	a := server.Do(t, s.Endpoint, http.MethodPut, keys.Path(key), "value", value)
-	if !a.OK() {
-		t.Fatalf("PUT %s: %s", key, a)
-	}
+	a := server.Put(t, s.Endpoint, key, value)
 	c[key] = value
 	return a.Node.ModifiedIndex
 }
@@ -85,8 +83,8 @@ func refused(t *testing.T, dir string, words ...string) string {
 	t.Helper()
 	before := listing(t, dir)
 	s := server.Launch(t, server.Options{Dir: dir})
-	err := s.Wait(server.Patience)
-	sentence(t, s.Log(), exitStatus(err), words...)
+	status := s.ExitCode(t)
+	sentence(t, s.Log(), status, words...)
 	if after := listing(t, dir); after != before {
 		t.Errorf("the refused start changed the directory from\n%s\nto\n%s", before, after)
 	}
@@ -120,19 +118,6 @@ func said(t *testing.T, output string, words ...string) {
 	t.Errorf("no line says %q:\n%s", words, output)
 }
 
-// exitStatus is the status that a process ended with, -1 if it was ended by a signal or never ended.
-func exitStatus(err error) int {
-	var exit *exec.ExitError
-	switch {
-	case err == nil:
-		return 0
-	case errors.As(err, &exit):
-		return exit.ExitCode()
-	default:
-		return -1
-	}
-}
-
 // files lists the files of one kind in a member's folder, by name: files(t, dir, "wal").
 func files(t *testing.T, dir, kind string) []string {
 	t.Helper()
@@ -157,11 +142,16 @@ func listing(t *testing.T, dir string) string {
 		}
 		fmt.Fprintf(&b, "%s %v uid %d", path, info.Mode(), info.Sys().(*syscall.Stat_t).Uid)
 		if info.Mode().IsRegular() {
-			data, err := os.ReadFile(path)
+			f, err := os.Open(path)
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(&b, " %d bytes, sum %08x, changed %v", len(data), sum(data), info.ModTime())
+			defer f.Close()
+			sum := crc32.NewIEEE()
+			if _, err := io.Copy(sum, f); err != nil { // a log file of etcd has 64 MB
+				return err
+			}
+			fmt.Fprintf(&b, " %d bytes, sum %08x, changed %v", info.Size(), sum.Sum32(), info.ModTime())
 		}
 		b.WriteByte('\n')
 		return nil

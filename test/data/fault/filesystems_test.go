@@ -139,9 +139,7 @@ func fullToTheLastBlock(t *testing.T, disk, log string) {
 		checkFull(t, s, c, index)
 		s.Kill()
 		s = server.Launch(t, o)
-		if err := s.Ready(server.Patience); err != nil {
-			t.Fatalf("on the full disk: %v", err)
-		}
+		server.AwaitReady(t, s)
 		c.served(t, s, index)
 		room()
 		awaitWrites(t, s, c)

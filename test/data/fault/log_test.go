@@ -5,16 +5,11 @@ package fault
 import (
 	"bytes"
 	"encoding/binary"
-	"hash/crc32"
 	"os"
 	"testing"
 
 	"pando/test/harness/must"
 )
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-func sum(data []byte) uint32 { return crc32.Checksum(data, castagnoli) }
 
 // frame is a record of a log file: 8 bytes of length, then the record.
 type frame struct {

@@ -145,7 +145,7 @@ func TestProxyDirectoryOfAnotherUser(t *testing.T) {
 func refusedAs(t *testing.T, o server.Options, words string) (command string) {
 	t.Helper()
 	s := server.Launch(t, o)
-	status := exitStatus(s.Wait(server.Patience))
+	status := s.ExitCode(t)
 	_, text, _ := strings.Cut(s.Log(), `fatal {"error": `)
 	text, _, _ = strings.Cut(text, "}\n")
 	var line string

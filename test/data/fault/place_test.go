@@ -31,8 +31,8 @@ func refusedWith(t *testing.T, o server.Options, words ...string) {
 	t.Helper()
 	before := listing(t, o.Dir)
 	s := server.Launch(t, o)
-	err := s.Wait(server.Patience)
-	sentence(t, s.Log(), exitStatus(err), append([]string{"ERROR"}, words...)...)
+	status := s.ExitCode(t)
+	sentence(t, s.Log(), status, append([]string{"ERROR"}, words...)...)
 	if after := listing(t, o.Dir); after != before {
 		t.Errorf("the refused start changed the directory from\n%s\nto\n%s", before, after)
 	}
@@ -117,7 +117,7 @@ func TestDirectoryOfTheSystem(t *testing.T) {
 	must.Run(t, "chown", "65534", home+"/own")
 	for _, args := range append(sharedPlaces, []string{"--data-dir", home + "/srv"}, []string{"--wal-dir", home + "/srv"}) {
 		s := server.Launch(t, server.Options{Binary: pando, Dir: home + "/own/data", Args: args})
-		status := exitStatus(s.Wait(server.Patience))
+		status := s.ExitCode(t)
 		sentence(t, s.Log(), status, "ERROR", "permission denied", "has other uses too", "choose a directory that is pando's own")
 		if strings.Contains(s.Log(), "chown") || strings.Contains(s.Log(), "chmod") {
 			t.Errorf("%q: it advises to take it:\n%s", args, s.Log())

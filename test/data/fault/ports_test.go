@@ -3,15 +3,12 @@
 package fault
 
 import (
-	"bufio"
-	"context"
 	"io"
 	"net"
 	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strings"
-	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -54,33 +51,16 @@ func TestDefaultSecondPortBusy(t *testing.T) {
 		}
 		defer busy.Close()
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), server.Patience)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, binary, "--data-dir", filepath.Join(t.TempDir(), "data"))
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	stderr, err := cmd.StderrPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	var log strings.Builder
-	for lines := bufio.NewScanner(stderr); !strings.Contains(log.String(), "published") && lines.Scan(); {
-		log.WriteString(lines.Text() + "\n")
-	}
-	said(t, log.String(), "WARN", "default second port", "4001", "address already in use")
-	said(t, log.String(), "WARN", "default second port", "7001", "address already in use")
-	said(t, log.String(), "INFO", "published")
+	s := server.LaunchCommand(t, "pando", exec.Command(binary, "--data-dir", filepath.Join(t.TempDir(), "data")))
+	s.AwaitLog(t, "published")
+	said(t, s.Log(), "WARN", "default second port", "4001", "address already in use")
+	said(t, s.Log(), "WARN", "default second port", "7001", "address already in use")
+	said(t, s.Log(), "INFO", "published")
 	if answer := ask(t, "127.0.0.1:2379", "GET /health HTTP/1.0\r\n\r\n"); !strings.Contains(answer, `"true"`) {
 		t.Errorf("/health on the first port: %s", answer)
 	}
-	if err := cmd.Process.Kill(); err != nil {
-		t.Error(err)
-	}
-	if err := cmd.Wait(); exitStatus(err) != -1 {
-		t.Errorf("it ended by itself: %v", err)
-	}
+	s.Kill()
+	s.Exits(t, -1) // and not by itself
 }
 
 // ask sends a request over a connection that this goroutine's thread makes.

@@ -49,8 +49,12 @@ func noAlarm(t *testing.T, s *server.Server) {
 
 // flipIn changes a bit wherever a file has a text.
 func flipIn(t *testing.T, file, text string) {
-	server.Until(t, "the file has "+text, func() bool { return bytes.Contains(must.Read(t, file), []byte(text)) })
-	for _, at := range regexp.MustCompile(text).FindAllIndex(must.Read(t, file), -1) {
+	var found [][]int
+	server.Until(t, "the file has "+text, func() bool {
+		found = regexp.MustCompile(text).FindAllIndex(must.Read(t, file), -1)
+		return found != nil
+	})
+	for _, at := range found {
 		overwrite(t, file, int64(at[0]), []byte{text[0] ^ 1})
 	}
 }

@@ -93,7 +93,7 @@ func TestAllSnapshotsDamagedAndLogPurged(t *testing.T) {
 		truncate(t, file, 100)
 	}
 	again := server.Launch(t, server.Options{Dir: s.Dir})
-	status := exitStatus(again.Wait(server.Patience))
+	status := again.ExitCode(t)
 	sentence(t, again.Log(), status, "ERROR", "fatal")
 }
 

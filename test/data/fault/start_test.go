@@ -22,7 +22,7 @@ func TestSecondProcess(t *testing.T) {
 	s, c := server.Start(t, server.Options{}), content{}
 	index := c.fill(t, s, 5)
 	second := server.Launch(t, server.Options{Dir: s.Dir})
-	status := exitStatus(second.Wait(server.Patience))
+	status := second.ExitCode(t)
 	sentence(t, second.Log(), status, "ERROR", s.Dir, "locked by another process")
 	index = max(index, c.fill(t, s, 5))
 	s.Kill()
@@ -93,7 +93,7 @@ func TestNamedPortBusy(t *testing.T) {
 		t.Run(kind, func(t *testing.T) {
 			o.Dir = filepath.Join(t.TempDir(), "data")
 			s := server.Launch(t, o)
-			status := exitStatus(s.Wait(server.Patience))
+			status := s.ExitCode(t)
 			sentence(t, s.Log(), status, "ERROR", addr, "address already in use")
 			if listing(t, o.Dir) != "" {
 				t.Errorf("it left a directory:\n%s", listing(t, o.Dir))
