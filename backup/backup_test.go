@@ -1,18 +1,17 @@
 package backup_test
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"pando/client"
+	"pando/test/harness/cluster"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -73,20 +72,15 @@ func write(t *testing.T, c *client.Client) {
 
 // underLoad writes pairs of keys while do runs: the second one never before the first.
 func underLoad(t *testing.T, c *client.Client, do func()) {
-	ctx, stop := context.WithCancel(t.Context())
-	var writers sync.WaitGroup
-	writers.Go(func() {
-		for i := 0; ctx.Err() == nil; i++ {
-			for _, key := range []string{"/load/first", "/load/second"} {
-				if _, err := c.Set(t.Context(), key, fmt.Sprint(i), client.SetOptions{}); err != nil {
-					t.Error(err)
-				}
+	stop := server.Repeat(t, time.Millisecond, func(i int) {
+		for _, key := range []string{"/load/first", "/load/second"} {
+			if _, err := c.Set(t.Context(), key, fmt.Sprint(i), client.SetOptions{}); err != nil {
+				t.Error(err)
 			}
 		}
 	})
+	defer stop()
 	do()
-	stop()
-	writers.Wait()
 }
 
 // consistent fails if a state is none that there was.
@@ -114,25 +108,13 @@ func TestRestoreCluster(t *testing.T) {
 	underLoad(t, c, func() { pando(t, "--endpoints", s.Endpoint, "backup", file) })
 	s.Kill()
 
-	peers, names := []string{}, []string{"n1", "n2", "n3"}
-	var list []string
-	for _, name := range names {
-		peers = append(peers, server.FreeAddr(t))
-		list = append(list, name+"=http://"+peers[len(peers)-1])
+	restored := cluster.New(t, cluster.Options{Size: 3, Direct: true})
+	for _, m := range restored.Members() {
+		m.Args = []string{"--initial-cluster", m.Name + "=" + m.PeerURL} // only the directory names the others
 	}
-	var members []*server.Server
-	for i, name := range names {
-		data := filepath.Join(dir, name)
-		pando(t, "restore", file, "--data-dir", data, "--name", name, "--initial-cluster", strings.Join(list, ","), "--bump-index", "1000000")
-		members = append(members, server.Launch(t, server.Options{
-			Name: name, Dir: data, Peer: peers[i], Client: server.FreeAddr(t), Bootstrap: []string{},
-		}))
-	}
-	for _, m := range members {
-		if err := m.Ready(30 * time.Second); err != nil {
-			t.Fatalf("%v\n%s", err, m.Log())
-		}
-		c := connect(t, m)
+	restored.Restore(file, "--bump-index", "1000000")
+	for _, m := range restored.Members() {
+		c := connect(t, m.Process())
 		got := everything(t, c)
 		consistent(t, got)
 		if !maps.Equal(got, want) {
@@ -154,9 +136,7 @@ func TestRestoreCluster(t *testing.T) {
 			t.Errorf("members %v, %v", list, err)
 		}
 	}
-	if _, err := connect(t, members[1]).Set(t.Context(), "/new", "1", client.SetOptions{}); err != nil {
-		t.Error(err)
-	}
+	restored.Members()[1].MustPut("/new", "1")
 }
 
 // TestRestoreLater: without the members, they are those of the first start's flags.
@@ -203,10 +183,7 @@ func TestDamagedBackup(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, command := range [][]string{{"inspect", bad}, {"restore", bad, "--data-dir", filepath.Join(dir, "data")}} {
-			out, err := exec.Command(server.Build(t), command...).CombinedOutput()
-			if err == nil || !strings.Contains(string(out), "not a whole snapshot") {
-				t.Errorf("%s: %v %s", command, err, out)
-			}
+			refused(t, "not a whole snapshot", command...)
 		}
 		if _, err := os.Stat(filepath.Join(dir, "data")); err == nil {
 			t.Fatalf("%s: a data directory was made", name)

@@ -19,19 +19,13 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
 
 var force = []string{"--force-new-cluster"}
-
-func must(t *testing.T, errs ...error) {
-	t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
-}
 
 func errOf[T any](_ T, err error) error { return err }
 
@@ -42,15 +36,6 @@ func refused(t *testing.T, text string, args ...string) {
 	t.Helper()
 	if out, err := exec.Command(server.Build(t), args...).CombinedOutput(); err == nil || !strings.Contains(string(out), text) {
 		t.Errorf("pando %s: %v, %s; want %q", args, err, out, text)
-	}
-}
-
-func etcdctl(t *testing.T, api string, args ...string) {
-	t.Helper()
-	cmd := exec.Command("etcdctl", args...)
-	cmd.Env = append(append(cmd.Environ(), "ETCDCTL_API="+api), server.PatientEtcdctl...)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("etcdctl %s: %v\n%s", args, err, out)
 	}
 }
 
@@ -69,7 +54,7 @@ func fillBoth(t *testing.T, s *server.Server) both {
 	t.Helper()
 	content.FillV3(t, s.Endpoint, rand.New(rand.NewPCG(1, 2)), 30)
 	server.Put(t, s.Endpoint, "/s/two", "2")
-	must(t, errOf(content.Connect(t, s.Endpoint).Put(t.Context(), "/s/three", "3")))
+	must.Succeed(t, errOf(content.Connect(t, s.Endpoint).Put(t.Context(), "/s/three", "3")))
 	return readBoth(t, s)
 }
 
@@ -113,7 +98,7 @@ func TestBothAPIsOffline(t *testing.T) {
 			}
 			s := server.Start(t, o)
 			if name != "etcd" {
-				must(t, connect(t, s).Share(t.Context(), "/s", ""))
+				must.Succeed(t, connect(t, s).Share(t.Context(), "/s", ""))
 			}
 			want := fillBoth(t, s)
 			running, killed := newPath(t), newPath(t)
@@ -129,7 +114,7 @@ func TestBothAPIsOffline(t *testing.T) {
 			s.Kill()
 			database := filepath.Join(s.Dir, "member", "snap", "db")
 			before, err := os.ReadFile(database)
-			must(t, err)
+			must.Succeed(t, err)
 			want.inspectedIn(t, s.Dir)
 			pando(t, "backup", "--with-v3", "--data-dir", s.Dir, "--backup-dir", killed)
 			restored := newPath(t)
@@ -141,14 +126,14 @@ func TestBothAPIsOffline(t *testing.T) {
 			want.servedBy(t, server.Options{Dir: running, Args: force})
 			want.servedBy(t, server.Options{Dir: killed, Binary: o.Binary, Args: append(o.Args, force...)})
 
-			must(t, os.Truncate(database, 3*int64(os.Getpagesize())))
+			must.Succeed(t, os.Truncate(database, 3*int64(os.Getpagesize())))
 			to := newPath(t)
 			refused(t, "damaged: "+database, "backup", "--data-dir", s.Dir, "--backup-dir", to)
 			refused(t, "damaged: "+database, "restore", s.Dir, "--data-dir", to)
 			if left, _ := os.ReadDir(to); len(left) > 0 {
 				t.Errorf("a failed copy has left %v", left)
 			}
-			must(t, os.Remove(database))
+			must.Succeed(t, os.Remove(database))
 			out, _ := exec.Command(server.Build(t), "backup", "--data-dir", s.Dir, "--backup-dir", to).CombinedOutput()
 			if !strings.Contains(string(out), "v3 API") {
 				t.Errorf("without a database it says %q", out)
@@ -163,14 +148,14 @@ func TestCopyUnderV3Writes(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
 	s := server.Start(t, server.Options{Args: []string{"--snapshot-count", "500"}})
-	must(t, connect(t, s).Share(t.Context(), "/s", ""))
+	must.Succeed(t, connect(t, s).Share(t.Context(), "/s", ""))
 	c := content.Connect(t, s.Endpoint)
 	ctx, stop := context.WithCancel(t.Context())
 	var written atomic.Int64
 	var writer sync.WaitGroup
 	// Large values make the file too long to be read between two commits, which each lease forces.
 	for range 4 {
-		must(t, errOf(c.Put(ctx, "/s/0", strings.Repeat("x", 1<<20))))
+		must.Succeed(t, errOf(c.Put(ctx, "/s/0", strings.Repeat("x", 1<<20))))
 	}
 	writer.Go(func() {
 		for errOf(c.Put(ctx, fmt.Sprint("/s/", written.Load()), strings.Repeat("x", 200))) == nil {
@@ -204,7 +189,7 @@ func TestCopyOfRemovedMember(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Size: 2})
 	leader := c.AwaitLeader()
 	gone := c.Without(leader)[0]
-	want := fillBoth(t, &server.Server{Endpoint: gone.Endpoint})
+	want := fillBoth(t, gone.Process())
 	c.Remove(gone, leader)
 	to := newPath(t)
 	pando(t, "backup", "--data-dir", gone.Dir, "--backup-dir", to)
@@ -217,15 +202,15 @@ func TestCopyByEtcdctl(t *testing.T) {
 	need.Test(t, need.Program("etcd", "etcdctl"))
 	t.Parallel()
 	copyOf := func(s *server.Server) string {
-		must(t, s.Stop())
+		must.Succeed(t, s.Stop())
 		to := newPath(t)
-		etcdctl(t, "2", "backup", "--with-v3", "--data-dir", s.Dir, "--backup-dir", to)
+		server.RealEtcdctl(t, "2", "backup", "--with-v3", "--data-dir", s.Dir, "--backup-dir", to)
 		return to
 	}
 	for _, binary := range []string{"etcd", ""} {
 		s := server.Start(t, server.Options{Binary: binary, Args: []string{"--enable-v2"}})
 		want := fillBoth(t, s)
-		must(t, errOf(content.Connect(t, s.Endpoint).Put(t.Context(), "last", "1"))) // the database reaches the log's end
+		must.Succeed(t, errOf(content.Connect(t, s.Endpoint).Put(t.Context(), "last", "1"))) // the database reaches the log's end
 		want.v3 = content.ReadV3(t, s.Endpoint, 1)
 		to := copyOf(s)
 		if binary == "etcd" { // Pando may write further entries, which close the gap
@@ -237,20 +222,20 @@ func TestCopyByEtcdctl(t *testing.T) {
 			unforced.Kill()
 		}
 		s = want.servedBy(t, server.Options{Dir: to, Args: force})
-		must(t, errOf(content.Connect(t, s.Endpoint).Put(t.Context(), "new", "1")))
+		must.Succeed(t, errOf(content.Connect(t, s.Endpoint).Put(t.Context(), "new", "1")))
 		want = readBoth(t, s)
 		s.Kill()
 		want.servedBy(t, server.Options{Dir: to})
 	}
 	s := server.Start(t, server.Options{})
-	must(t, connect(t, s).Share(t.Context(), "/s", ""))
+	must.Succeed(t, connect(t, s).Share(t.Context(), "/s", ""))
 	for _, key := range []string{"/s/a", "/b", "/c", "/d"} { // the log ends after the database
 		server.Put(t, s.Endpoint, key, "1")
 	}
 	want := readBoth(t, s)
 	s.Kill() // a clean stop takes a snapshot, which leaves nothing to replay
 	to := newPath(t)
-	etcdctl(t, "2", "backup", "--with-v3", "--data-dir", s.Dir, "--backup-dir", to)
+	server.RealEtcdctl(t, "2", "backup", "--with-v3", "--data-dir", s.Dir, "--backup-dir", to)
 	server.Launch(t, server.Options{Dir: to, Args: force}).Exits(t, 1, "shared directories cannot be replayed")
 	s = server.Start(t, server.Options{Dir: s.Dir})
 	want.servedBy(t, server.Options{Dir: copyOf(s), Args: force})
@@ -264,11 +249,11 @@ func TestSharesInACopyByEtcdctl(t *testing.T) {
 	need.Test(t, need.Program("etcd", "etcdctl"))
 	t.Parallel()
 	s := server.Start(t, server.Options{})
-	must(t, connect(t, s).Share(t.Context(), "/s", ""))
+	must.Succeed(t, connect(t, s).Share(t.Context(), "/s", ""))
 	server.Put(t, s.Endpoint, "/s/a", "1")
-	must(t, s.Stop()) // which takes a snapshot
+	must.Succeed(t, s.Stop()) // which takes a snapshot
 	s = server.Start(t, server.Options{Dir: s.Dir})
-	must(t, errOf(content.Connect(t, s.Endpoint).Put(t.Context(), "/s/b", "2")))
+	must.Succeed(t, errOf(content.Connect(t, s.Endpoint).Put(t.Context(), "/s/b", "2")))
 	first := server.Put(t, s.Endpoint, "/k", "first").Node.ModifiedIndex
 	for _, key := range []string{"/k", "/stale"} {
 		server.Put(t, s.Endpoint, "/stale", "x")
@@ -277,18 +262,18 @@ func TestSharesInACopyByEtcdctl(t *testing.T) {
 	s.Kill()
 
 	withV3, without, rescued := newPath(t), newPath(t), newPath(t)
-	etcdctl(t, "2", "backup", "--data-dir", s.Dir, "--backup-dir", without)
-	etcdctl(t, "2", "backup", "--with-v3", "--data-dir", s.Dir, "--backup-dir", withV3)
+	server.RealEtcdctl(t, "2", "backup", "--data-dir", s.Dir, "--backup-dir", without)
+	server.RealEtcdctl(t, "2", "backup", "--with-v3", "--data-dir", s.Dir, "--backup-dir", withV3)
 	server.Launch(t, server.Options{Dir: withV3, Args: force}).Exits(t, 1, "shared directories cannot be replayed")
 	refused(t, "shared directories cannot be replayed", "backup", "--data-dir", withV3, "--backup-dir", newPath(t))
-	etcdctl(t, "2", "backup", "--data-dir", withV3, "--backup-dir", rescued)
+	server.RealEtcdctl(t, "2", "backup", "--data-dir", withV3, "--backup-dir", rescued)
 	server.Launch(t, server.Options{Dir: without, Args: []string{"--enable-v2"}}).Exits(t, 1, "start it once with --force-new-cluster")
 	for _, dir := range []string{without, rescued} {
 		server.Launch(t, server.Options{Dir: dir, Args: force}).Exits(t, 1, "may have guarded the shared /s")
 		s := server.Start(t, server.Options{Dir: dir, Args: append([]string{"--enable-v2"}, force...)})
 		s.AwaitLog(t, "its shares cannot go on")
 		s.AwaitLog(t, `"key": "/k"`)
-		must(t, s.Stop())
+		must.Succeed(t, s.Stop())
 		if strings.Contains(s.Log(), "/stale") {
 			t.Errorf("it names a write that the original has refused too:\n%s", s.Log())
 		}
@@ -296,7 +281,7 @@ func TestSharesInACopyByEtcdctl(t *testing.T) {
 		if shares, err := connect(t, s).Shares(t.Context()); err != nil || len(shares) > 0 {
 			t.Errorf("shared: %q, %v", shares, err)
 		}
-		must(t, connect(t, s).Share(t.Context(), "/s", ""))
+		must.Succeed(t, connect(t, s).Share(t.Context(), "/s", ""))
 		if r, err := content.Connect(t, s.Endpoint).Get(t.Context(), "/s/a"); err != nil || len(r.Kvs) != 1 {
 			t.Errorf("shared again, v3 has %v, %v", r, err)
 		}
@@ -310,32 +295,32 @@ func TestEtcdSnapshot(t *testing.T) {
 	for _, binary := range []string{"etcd", ""} {
 		s := server.Start(t, server.Options{Binary: binary, Args: []string{"--enable-v2"}})
 		file, empty, dir := newPath(t), newPath(t), newPath(t)
-		etcdctl(t, "3", "--endpoints", s.Endpoint, "snapshot", "save", file)
+		server.RealEtcdctl(t, "3", "--endpoints", s.Endpoint, "snapshot", "save", file)
 		pando(t, "restore", file, "--data-dir", empty)
 		fillBoth(t, server.Start(t, server.Options{Dir: empty}))
 
 		want := both{v3: fillBoth(t, s).v3}
-		etcdctl(t, "3", "--endpoints", s.Endpoint, "snapshot", "save", file)
+		server.RealEtcdctl(t, "3", "--endpoints", s.Endpoint, "snapshot", "save", file)
 		want.inspectedIn(t, file)
 		pando(t, "restore", file, "--data-dir", dir)
-		must(t, want.servedBy(t, server.Options{Dir: dir}).Stop())
-		must(t, want.servedBy(t, server.Options{Dir: dir, Binary: "etcd", Args: []string{"--enable-v2"}}).Stop())
+		must.Succeed(t, want.servedBy(t, server.Options{Dir: dir}).Stop())
+		must.Succeed(t, want.servedBy(t, server.Options{Dir: dir, Binary: "etcd", Args: []string{"--enable-v2"}}).Stop())
 
 		database := filepath.Join(dir, "member", "snap", "db")
 		bare, err := os.ReadFile(database)
-		must(t, err, os.WriteFile(database, append(bare, 0, 0, 0), 0o600))
+		must.Succeed(t, err, os.WriteFile(database, append(bare, 0, 0, 0), 0o600))
 		want.inspectedIn(t, database)
 		undecodable := strings.ReplaceAll(string(bare), "\x08/s/three", "\x7f/s/three")
-		must(t, os.WriteFile(database, []byte(undecodable), 0o600))
+		must.Succeed(t, os.WriteFile(database, []byte(undecodable), 0o600))
 		refused(t, "damaged", "inspect", dir)
 		refused(t, "damaged", "restore", database, "--data-dir", newPath(t), "--skip-hash-check")
 
 		whole, err := os.ReadFile(file)
-		must(t, err, os.WriteFile(file, whole[:len(whole)-32], 0o600))
+		must.Succeed(t, err, os.WriteFile(file, whole[:len(whole)-32], 0o600))
 		refused(t, "--skip-hash-check", "restore", file, "--data-dir", newPath(t))
 		pando(t, "restore", file, "--data-dir", newPath(t), "--skip-hash-check")
 		whole[len(whole)/2] ^= 1
-		must(t, os.WriteFile(file, whole, 0o600))
+		must.Succeed(t, os.WriteFile(file, whole, 0o600))
 		refused(t, "does not match", "restore", file, "--data-dir", newPath(t))
 		refused(t, "does not match", "inspect", file)
 	}
@@ -363,7 +348,7 @@ func TestBumpedRevision(t *testing.T) {
 			if w := <-c.Watch(ctx, "k", clientv3.WithRev(before.Revision+5)); !errors.Is(w.Err(), rpctypes.ErrCompacted) {
 				t.Errorf("a watch from a lost revision: %v", w.Err())
 			}
-			must(t, errOf(c.Put(ctx, "/s/three", "again")), errOf(c.Compact(ctx, all.Header.Revision+1, clientv3.WithCompactPhysical())))
+			must.Succeed(t, errOf(c.Put(ctx, "/s/three", "again")), errOf(c.Compact(ctx, all.Header.Revision+1, clientv3.WithCompactPhysical())))
 			s.Kill()
 		}
 	}
@@ -375,9 +360,9 @@ func TestDumpOfV3(t *testing.T) {
 	s := server.Start(t, server.Options{Args: []string{"--bcrypt-cost=4"}})
 	c, ctx := content.Connect(t, s.Endpoint), t.Context()
 	lease, err := c.Grant(ctx, 600)
-	must(t, err)
+	must.Succeed(t, err)
 	nested := clientv3.OpTxn(nil, nil, []clientv3.Op{clientv3.OpPut("/a/nested", "2")})
-	must(t, errOf(c.Put(ctx, "/a/b", "1", clientv3.WithLease(lease.ID))), errOf(c.Put(ctx, "/ab", "\x1b")),
+	must.Succeed(t, errOf(c.Put(ctx, "/a/b", "1", clientv3.WithLease(lease.ID))), errOf(c.Put(ctx, "/ab", "\x1b")),
 		errOf(c.Put(ctx, "bare/k", "")), errOf(c.Txn(ctx).Then(nested).Commit()), errOf(c.Revoke(ctx, lease.ID)),
 		errOf(c.Delete(ctx, "/", clientv3.WithPrefix())), errOf(c.Delete(ctx, "/b", clientv3.WithFromKey())),
 		errOf(c.UserAdd(ctx, "root", "secret")), errOf(c.UserGrantRole(ctx, "root", "root")),

@@ -2,7 +2,6 @@ package backup_test
 
 import (
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -13,6 +12,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/backup"
+	"pando/test/harness/cluster"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/seeds"
 	"pando/test/harness/server"
@@ -23,9 +24,7 @@ import (
 func saved(t *testing.T, s *server.Server) string {
 	t.Helper()
 	file := newPath(t)
-	if out, err := server.Etcdctl(t, "--endpoints", s.Endpoint, "snapshot", "save", file).CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	must.Output(t, server.Etcdctl(t, "--endpoints", s.Endpoint, "snapshot", "save", file))
 	return file
 }
 
@@ -36,19 +35,16 @@ func TestClusterOfEtcdSnapshot(t *testing.T) {
 	s := server.Start(t, server.Options{})
 	before, file, ctx := fillBoth(t, s).v3, saved(t, s), t.Context()
 	s.AwaitLog(t, "the keys of the v2 API are not in a snapshot", "pando backup")
-	peers := []string{server.FreeAddr(t), server.FreeAddr(t), server.FreeAddr(t)}
-	cluster := fmt.Sprintf("--initial-cluster=n0=http://%s,n1=http://%s,n2=http://%s", peers[0], peers[1], peers[2])
-	var members []*server.Server
-	for i, peer := range peers {
-		o := server.Options{Name: fmt.Sprint("n", i), Dir: newPath(t), Peer: peer, Bootstrap: []string{cluster}}
-		args := []string{"restore", file, "--data-dir", o.Dir, "--bump-revision", "1000", "--mark-compacted"}
+	restored := cluster.New(t, cluster.Options{Size: 3, Direct: true})
+	members := restored.Members()
+	for i, m := range members {
+		args := []string{"restore", file, "--data-dir", m.Dir, "--bump-revision", "1000", "--mark-compacted"}
 		if i > 0 { // the first one learns its cluster when it starts
-			args = append(args, "--name", o.Name, cluster)
+			args = append(args, "--name", m.Name, "--initial-cluster", restored.InitialCluster(), "--initial-cluster-token", cluster.Token)
 		}
 		pando(t, args...)
-		members = append(members, server.Launch(t, o))
 	}
-	server.AwaitReady(t, members...)
+	restored.StartAll()
 	put, err := content.Connect(t, members[0].Endpoint).Put(ctx, "new", "1")
 	if err != nil || put.Header.Revision != before.Revision+1001 {
 		t.Fatalf("%v, %v; the revision was %d", put, err, before.Revision)
@@ -63,7 +59,7 @@ func TestClusterOfEtcdSnapshot(t *testing.T) {
 			t.Errorf("a watch from before the jump: %v", w.Err())
 		}
 		hash, err := c.HashKV(ctx, m.Endpoint, put.Header.Revision)
-		must(t, err)
+		must.Succeed(t, err)
 		hashes[hash.Hash] = true
 	}
 	if len(hashes) != 1 {
@@ -93,7 +89,7 @@ func TestSnapshotInPlaceOfDatabase(t *testing.T) {
 	t.Parallel()
 	s, dir, restored := server.Start(t, server.Options{}), t.TempDir(), newPath(t)
 	want, database := both{v3: fillBoth(t, s).v3}, filepath.Join(dir, "member", "snap", "db")
-	must(t, os.MkdirAll(filepath.Dir(database), 0o700), os.Rename(saved(t, s), database))
+	must.Succeed(t, os.MkdirAll(filepath.Dir(database), 0o700), os.Rename(saved(t, s), database))
 	advice := []string{"restore", database, "--skip-hash-check", "--data-dir"}
 	server.Launch(t, server.Options{Dir: dir, Args: force}).Exits(t, 1, "pando "+strings.Join(advice, " "), "failed to join")
 	pando(t, append(advice, restored)...)
@@ -104,14 +100,15 @@ func TestSnapshotInPlaceOfDatabase(t *testing.T) {
 // there is no hash.
 func TestDamagedEtcdSnapshot(t *testing.T) {
 	need.Long(t)
+	need.NoRaceDetector(t)
 	t.Parallel()
 	s := server.Start(t, server.Options{})
 	fillBoth(t, s)
 	file := saved(t, s)
 	whole, err := os.ReadFile(file)
-	must(t, err)
+	must.Succeed(t, err)
 	try := func(data []byte) (inspected, restored error) {
-		must(t, os.WriteFile(file, data, 0o600))
+		must.Succeed(t, os.WriteFile(file, data, 0o600))
 		_, inspected = backup.InspectNamed(file, backup.Visitor{})
 		return inspected, (&backup.Restore{File: file, DataDir: newPath(t)}).Run()
 	}

@@ -3,9 +3,7 @@
 package backup_test
 
 import (
-	"crypto/sha256"
 	"fmt"
-	"io/fs"
 	"maps"
 	"net/http"
 	"os"
@@ -18,6 +16,7 @@ import (
 	"pando/raft/wal"
 	"pando/test/harness/cluster"
 	"pando/test/harness/fixtures"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
@@ -26,18 +25,9 @@ import (
 // restoreDir restores a directory, which has to stay as it is, and returns the new one.
 func restoreDir(t *testing.T, dir string, flags ...string) string {
 	t.Helper()
-	files := func() map[string][32]byte {
-		all := map[string][32]byte{}
-		must(t, filepath.WalkDir(dir, func(name string, _ fs.DirEntry, err error) error {
-			text, _ := os.ReadFile(name) // a directory counts by its name
-			all[name] = sha256.Sum256(text)
-			return err
-		}))
-		return all
-	}
-	before, to := files(), newPath(t)
+	before, to := server.Checksums(t, dir), newPath(t)
 	pando(t, append([]string{"restore", dir, "--data-dir", to}, flags...)...)
-	if !maps.Equal(before, files()) {
+	if !maps.Equal(before, server.Checksums(t, dir)) {
 		t.Errorf("%s has changed", dir)
 	}
 	return to
@@ -48,8 +38,8 @@ func TestRestoreFollower(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Size: 2})
 	leader := c.AwaitLeader()
-	follower, s := c.Without(leader)[0], &server.Server{Endpoint: leader.Endpoint}
-	must(t, connect(t, s).Share(t.Context(), "/s", ""))
+	follower, s := c.Without(leader)[0], leader.Process()
+	must.Succeed(t, connect(t, s).Share(t.Context(), "/s", ""))
 	early := newPath(t)
 	content.ReadV3(t, follower.Endpoint, 1)
 	pando(t, "backup", "--data-dir", follower.Dir, "--backup-dir", early)
@@ -60,20 +50,20 @@ func TestRestoreFollower(t *testing.T) {
 
 	// The early copy gets the later entries, and keeps its commit index and its database.
 	whole, err := wal.Look(fsys.OS, filepath.Join(follower.Dir, "member", "wal"), wal.Position{}, wal.Options{})
-	must(t, err)
+	must.Succeed(t, err)
 	part, err := wal.Look(fsys.OS, filepath.Join(early, "member", "wal"), wal.Position{}, wal.Options{})
-	must(t, err)
+	must.Succeed(t, err)
 	later := whole.Replay.Entries[len(part.Replay.Entries):]
 	w, err := part.Open()
-	must(t, err)
-	must(t, w.Append(wal.Batch{Entries: later, Sync: true}), w.Close(), whole.Close())
+	must.Succeed(t, err)
+	must.Succeed(t, w.Append(wal.Batch{Entries: later, Sync: true}), w.Close(), whole.Close())
 	last := later[len(later)-1]
 	if out := pando(t, "inspect", early); !strings.Contains(out, " keys=0 ") ||
 		!strings.Contains(out, fmt.Sprintf("the log ends at term %d, entry %d\n", last.Term, last.Index)) {
 		t.Errorf("inspect says %s", out)
 	}
 	s = want.servedBy(t, server.Options{Dir: restoreDir(t, early)})
-	must(t, errOf(content.Connect(t, s.Endpoint).Put(t.Context(), "/s/new", "1")))
+	must.Succeed(t, errOf(content.Connect(t, s.Endpoint).Put(t.Context(), "/s/new", "1")))
 	if want = readBoth(t, s); len(want.v2) != 3 {
 		t.Errorf("the share has %q", want.v2)
 	}
@@ -88,20 +78,20 @@ func TestRestoreFindsTheLog(t *testing.T) {
 	want := fillBoth(t, s)
 	refused(t, "its member is running", "restore", s.Dir, "--data-dir", newPath(t))
 	s.AwaitLog(t, "snapshot written")
-	must(t, s.Stop())
+	must.Succeed(t, s.Stop())
 	unstarted := restoreDir(t, s.Dir+"/member/", "--initial-advertise-peer-urls", s.Peer) // a snapshot, and no entry
 	want.servedBy(t, server.Options{Dir: restoreDir(t, unstarted)})
 
 	other := server.Start(t, server.Options{})
 	other.Kill()
-	must(t, os.Rename(log, moved))
+	must.Succeed(t, os.Rename(log, moved))
 	refused(t, "--from-wal-dir", "restore", s.Dir, "--data-dir", newPath(t))
 	refused(t, "belongs to member", "restore", s.Dir, "--data-dir", newPath(t), "--from-wal-dir", other.Dir+"/member/wal")
 	refused(t, "belongs to member", "backup", "--data-dir", s.Dir, "--backup-dir", newPath(t), "--wal-dir", other.Dir+"/member/wal")
 	refused(t, "is not empty", "restore", other.Dir, "--data-dir", other.Dir)
 	refused(t, "or the file of a backup", "restore", t.TempDir(), "--data-dir", newPath(t))
 	snapshots, err := filepath.Glob(s.Dir + "/member/snap/*.snap")
-	must(t, err, os.Truncate(snapshots[len(snapshots)-1], 20))
+	must.Succeed(t, err, os.Truncate(snapshots[len(snapshots)-1], 20))
 	want.servedBy(t, server.Options{Dir: restoreDir(t, s.Dir, "--from-wal-dir", moved)})
 }
 
@@ -112,7 +102,7 @@ func TestReadersFindTheLog(t *testing.T) {
 	want := fillBoth(t, s)
 	pando(t, "backup", "--data-dir", s.Dir, "--backup-dir", copied)
 	want.servedBy(t, server.Options{Dir: copied, Args: force})
-	must(t, s.Stop())
+	must.Succeed(t, s.Stop())
 	readers := []string{"inspect", "dump-log"}
 	for _, reader := range readers {
 		if got, want := pando(t, reader, s.Dir), pando(t, reader, s.Dir, "--wal-dir", log); got != want {
@@ -120,7 +110,7 @@ func TestReadersFindTheLog(t *testing.T) {
 		}
 	}
 
-	must(t, os.Rename(log, moved))
+	must.Succeed(t, os.Rename(log, moved))
 	for _, reader := range readers {
 		refused(t, log+" holds no log", reader, s.Dir)
 		pando(t, reader, s.Dir, "--wal-dir", moved)
@@ -151,12 +141,12 @@ func TestRestoreKeepsV2Closed(t *testing.T) {
 	s := server.Start(t, server.Options{Binary: "etcd", Args: []string{"--enable-v2"}})
 	c, ctx := content.Connect(t, s.Endpoint), t.Context()
 	s.AwaitLog(t, "enabled capabilities for version")
-	must(t, errOf(c.UserAdd(ctx, "root", "p")), errOf(c.UserGrantRole(ctx, "root", "root")), errOf(c.AuthEnable(ctx)))
+	must.Succeed(t, errOf(c.UserAdd(ctx, "root", "p")), errOf(c.UserGrantRole(ctx, "root", "root")), errOf(c.AuthEnable(ctx)))
 	s.Kill()
 	s = server.Launch(t, server.Options{Dir: restoreDir(t, s.Dir), Client: server.FreeAddr(t)})
 	s.AwaitLog(t, "ready to serve client requests")
 	resp, err := http.Get(s.Endpoint + "/v2/keys/")
-	must(t, err)
+	must.Succeed(t, err)
 	if resp.Body.Close(); resp.StatusCode != http.StatusNotFound {
 		t.Errorf("v2 answers %s", resp.Status)
 	}
@@ -168,7 +158,7 @@ func TestPackedBackupsAndPipes(t *testing.T) {
 	s, dir := server.Start(t, server.Options{}), t.TempDir()
 	want := fillBoth(t, s)
 	pando(t, "--endpoints", s.Endpoint, "backup", filepath.Join(dir, "b"))
-	must(t, server.Etcdctl(t, "--endpoints", s.Endpoint, "snapshot", "save", filepath.Join(dir, "db")).Run())
+	must.Succeed(t, server.Etcdctl(t, "--endpoints", s.Endpoint, "snapshot", "save", filepath.Join(dir, "db")).Run())
 	for _, c := range []struct{ script, says string }{
 		{`gzip -k b db; $0 restore b.gz --data-dir gz`, "restored to"},
 		{`cat b | $0 restore - --data-dir in && cmp {gz,in}/restore.snap`, "restored to"},

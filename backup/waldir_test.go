@@ -3,9 +3,7 @@ package backup_test
 import (
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"pando/test/harness/need"
@@ -49,8 +47,6 @@ func TestRestoreWALDir(t *testing.T) {
 		if err := os.RemoveAll(data); err != nil {
 			t.Fatal(err)
 		}
-		if out, err := exec.Command(server.Build(t), restore...).CombinedOutput(); err == nil || !strings.Contains(string(out), "holds a log already") {
-			t.Errorf("over the log of a member: %v %s", err, out)
-		}
+		refused(t, "holds a log already", restore...)
 	}
 }
