@@ -57,7 +57,7 @@ func TestGetWaitOnAServerThatCannotWait(t *testing.T) {
 	get := launch(t, at(old, "get --wait /x")...)
 	server.Until(t, "the command tries to wait", asked.Load)
 	run(t, s, "set /x arrived")
-	get.await("arrived")
+	get.AwaitLog(t, "arrived")
 
 	limit := 100 * time.Millisecond
 	server.Until(t, "a timeout names the missing key", func() bool {

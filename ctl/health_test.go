@@ -1,9 +1,7 @@
 package ctl_test
 
 import (
-	"errors"
 	"net/http/httptest"
-	"os/exec"
 	"strings"
 	"testing"
 
@@ -16,14 +14,10 @@ import (
 // says runs the client, which has to end with a status and print all these texts.
 func says(t *testing.T, status int, args []string, texts ...string) {
 	t.Helper()
-	cmd := exec.Command(server.Build(t), args...)
-	out, err := cmd.CombinedOutput()
-	if err != nil && !errors.As(err, new(*exec.ExitError)) {
-		t.Fatal(err)
-	}
+	out, got := server.TryPando(t, args...)
 	for _, text := range texts {
-		if cmd.ProcessState.ExitCode() != status || !strings.Contains(string(out), text) {
-			t.Fatalf("pando %s: %v\n%swant status %d and %q", args, err, out, status, text)
+		if got != status || !strings.Contains(out, text) {
+			t.Fatalf("pando %s: status %d\n%swant status %d and %q", args, got, out, status, text)
 		}
 	}
 }

@@ -34,12 +34,10 @@ func at(endpoint, line string) []string {
 }
 
 func startProxy(t *testing.T, peer string) *server.Server {
-	address := server.FreeAddr(t)
-	p := server.Launch(t, server.Options{Client: address, Own: []string{
-		"--proxy=on", "--listen-client-urls=http://" + address, "--initial-cluster=a=" + peer,
-	}})
+	o := server.Proxy("a=" + peer)
+	o.Client = server.FreeAddr(t)
+	p := server.Launch(t, o)
 	p.AwaitLog(t, "listening for client requests")
-	p.Endpoint = "http://" + address
 	return p
 }
 
@@ -115,7 +113,7 @@ func TestAnotherClusterAtAMembersAddress(t *testing.T) {
 	run(t, stranger, "set /app/k theirs", "--v3 set /app/k theirs")
 	says(t, 5, at(named.Endpoint, "cluster-health"), "it belongs to cluster", "cluster is degraded")
 
-	v2 := &keyspace.V2{Client: clientOf(t, &server.Server{Endpoint: named.Endpoint})}
+	v2 := &keyspace.V2{Client: clientOf(t, named.Process())}
 	v3, err := keyspace.NewV3(v2.Config(), func(string) {})
 	if err != nil {
 		t.Fatal(err)

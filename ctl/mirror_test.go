@@ -1,13 +1,11 @@
 package ctl_test
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -76,18 +74,7 @@ func TestMirror(t *testing.T) {
 	if _, err := source.Set(t.Context(), "/a/lease", "held", client.SetOptions{TTL: time.Hour}); err != nil {
 		t.Fatal(err)
 	}
-	var said bytes.Buffer
-	mirror := exec.Command(server.Build(t), "mirror", "--prune", from.Endpoint+"/a", to.Endpoint+"/b")
-	mirror.Stdout, mirror.Stderr = &said, &said
-	if err := mirror.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		if t.Failed() {
-			_ = mirror.Process.Kill() // or it has ended, and said why
-			t.Logf("%v\n%s", mirror.Wait(), &said)
-		}
-	}()
+	mirror := launch(t, "mirror", "--prune", from.Endpoint+"/a", to.Endpoint+"/b")
 	same := func() error {
 		want, err := below(t, source, "/a")
 		got, gotErr := below(t, destination, "/b")
@@ -112,12 +99,8 @@ func TestMirror(t *testing.T) {
 		t.Errorf("the lease is %q, %v", all["/lease"], err)
 	}
 	timing.Outrun(t, 2*time.Second, func(ttl *timing.Timer) error { return staysRefreshed(t, source, destination, ttl) })
-	if err := mirror.Process.Signal(os.Interrupt); err != nil {
-		t.Fatal(err)
-	}
-	if err := mirror.Wait(); err != nil {
-		t.Errorf("%v\n%s", err, &said)
-	}
+	mirror.Signal(os.Interrupt)
+	mirror.Exits(t, 0)
 }
 
 // staysRefreshed refreshes a key at the source for longer than its TTL. Refreshes are no events, yet

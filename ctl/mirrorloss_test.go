@@ -20,8 +20,8 @@ func startDisposable(t *testing.T) *disposable {
 }
 
 // replace starts the server on a blank disk, and runs the lines before the mirror sees it.
-func (d *disposable) replace(t *testing.T, mirror *lasting, lines ...string) {
-	mirror.miss(func() {
+func (d *disposable) replace(t *testing.T, mirror *server.Server, lines ...string) {
+	miss(mirror, func() {
 		d.Kill()
 		d.Server = server.Start(t, d.options)
 		run(t, d.Server, lines...)
@@ -39,10 +39,10 @@ func TestMirrorWhenASideLosesItsData(t *testing.T) {
 			for _, name := range strings.Fields("a b c d") {
 				sets = append(sets, api+" set /c/"+name+" 1")
 			}
-			start := func() *lasting {
+			start := func() *server.Server {
 				run(t, from.Server, sets...)
 				mirror := launch(t, "mirror", api, "--prune", from.Endpoint+"/c", to.Endpoint+"/c")
-				mirror.await(" created")
+				mirror.AwaitLog(t, " created")
 				return mirror
 			}
 			holds := func(keys int) bool {
@@ -52,18 +52,18 @@ func TestMirrorWhenASideLosesItsData(t *testing.T) {
 
 			mirror := start()
 			to.replace(t, mirror)
-			mirror.await("the destination was restored or replaced")
+			mirror.AwaitLog(t, "the destination was restored or replaced")
 			server.Until(t, "a new copy", func() bool { return holds(4) })
 
 			from.replace(t, mirror, sets[:3]...) // as after a restore
-			mirror.await("1 removed")
+			mirror.AwaitLog(t, "1 removed")
 			from.replace(t, mirror, sets[0]) // a client has begun to fill the blank server
-			mirror.await("has only 1 of 3 keys")
+			mirror.AwaitLog(t, "has only 1 of 3 keys")
 
 			mirror = start()
-			mirror.await("1 created")
+			mirror.AwaitLog(t, "1 created")
 			from.replace(t, mirror)
-			mirror.await("the source is missing")
+			mirror.AwaitLog(t, "the source is missing")
 			says(t, 4, []string{"mirror", api, "--once", "--prune", from.Endpoint, to.Endpoint}, "the source has no keys")
 			if !holds(4) {
 				t.Error("the copy was pruned")
@@ -79,7 +79,7 @@ func TestMirrorOfTTLsAndDirectories(t *testing.T) {
 	s := server.Start(t, server.Options{})
 	run(t, s, "mkdir --ttl 1h /a/dir", "set /a/key 1", "set --ttl 1h /b/key 1", "set /a/swap 1", "set /b/swap/x 1")
 	mirror := launch(t, "mirror", "--prune", s.Endpoint+"/a", s.Endpoint+"/b")
-	mirror.await("1 created, 2 changed, 1 removed")
+	mirror.AwaitLog(t, "1 created, 2 changed, 1 removed")
 	run(t, s, "updatedir --ttl 0 /a/dir", "setdir /a/swap")
 	server.Until(t, "both sides are the same", func() bool {
 		_, said, err := try(t, s.Endpoint, "diff /a "+s.Endpoint+"/b")

@@ -1,3 +1,5 @@
+//go:build long
+
 package ctl_test
 
 import (
@@ -12,7 +14,6 @@ import (
 
 	"pando/ctl"
 	"pando/internal/cli/keyspace"
-	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -117,7 +118,6 @@ func TestEveryCommandHasItsMishaps(t *testing.T) {
 
 // TestMishaps holds every job to the rules in docs/reference/client.md, under every mishap.
 func TestMishaps(t *testing.T) {
-	need.Long(t)
 	t.Parallel()
 	for _, m := range mishaps {
 		t.Run(m.name, func(t *testing.T) {
@@ -148,7 +148,6 @@ func TestMishaps(t *testing.T) {
 
 // TestJobsUseBothAPIs: a row may leave out v3 only if its command line refuses --v3.
 func TestJobsUseBothAPIs(t *testing.T) {
-	need.Long(t)
 	t.Parallel()
 	for _, j := range jobs {
 		if j.v2Only {

@@ -26,7 +26,7 @@ func TestCopiesOfAnOverdueKey(t *testing.T) {
 	}
 	run(t, from, "set --ttl 1 /a/key 1")
 	mirror := launch(t, "mirror", from.Endpoint+"/a", to.Endpoint+"/live")
-	mirror.await("created")
+	mirror.AwaitLog(t, "created")
 	server.Until(t, "the key is overdue", func() bool { return node(from, "/a/key").TTL < 0 })
 	for range 2 { // the first may follow an earlier look at the source
 		last := node(to, "/live/key").ModifiedIndex

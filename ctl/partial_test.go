@@ -1,8 +1,6 @@
 package ctl_test
 
 import (
-	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -29,13 +27,9 @@ func TestAPartialAnswerRemovesNothing(t *testing.T) {
 	run(t, s, "import "+keys, "import --v3 "+keys)
 	state := func() string { return run(t, s, "export /") + run(t, s, "export --v3 /") }
 	before := state()
-	body := func(r *http.Response, err error) string {
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer r.Body.Close()
-		text, _ := io.ReadAll(r.Body) // a part gets another refusal
-		return string(text)
+	ranged := func(request string) string {
+		_, text := server.Post(t, s.Endpoint+"/v3/kv/range", request)
+		return text
 	}
 	refused := func(flags, text, why string) {
 		t.Helper()
@@ -55,7 +49,7 @@ func TestAPartialAnswerRemovesNothing(t *testing.T) {
 		"?recursive=true&find=a":       "a search",
 		"/none":                        "an error of the server",
 	} {
-		text := body(http.Get(s.Endpoint + "/v2/keys/app" + query))
+		text := server.Get(t, s.Endpoint+"/v2/keys/app"+query)
 		refused("", text, why)
 		refused("--v3 ", text, why)
 	}
@@ -63,11 +57,11 @@ func TestAPartialAnswerRemovesNothing(t *testing.T) {
 		`"limit":1`: "only the first keys", `"keys_only":true`: "no key has a value", `"count_only":true`: "only the number",
 		`"revision":99`: "an error of the server",
 	} {
-		request := strings.NewReader(`{"key":"AA==","range_end":"AA==",` + option + "}")
-		refused("--v3 ", body(http.Post(s.Endpoint+"/v3/kv/range", "application/json", request)), why)
+		request := `{"key":"AA==","range_end":"AA==",` + option + "}"
+		refused("--v3 ", ranged(request), why)
 	}
-	justA := strings.NewReader(`{"key":"L2FwcC9h"}`)
-	refused("--v3 ", body(http.Post(s.Endpoint+"/v3/kv/range", "application/json", justA)), "only a part of /app")
+	justA := `{"key":"L2FwcC9h"}`
+	refused("--v3 ", ranged(justA), "only a part of /app")
 	refused("--v3 ", run(t, s, "ls --v3 -o json /app"), "not an export")
 	refused("--v3 ", `{"kvs":[`+v3Key+`],"count":3}`, "only 1 of the 3")
 	for text, why := range map[string]string{

@@ -7,14 +7,13 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"syscall"
 	"testing"
 
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -43,63 +42,24 @@ func run(t *testing.T, s *server.Server, lines ...string) (stdout string) {
 	return stdout
 }
 
-// lasting is a command that runs beside the test.
-type lasting struct {
-	*exec.Cmd
-	t      *testing.T
-	output string // the name of a file
+// launch starts a command that runs beside the test.
+func launch(t *testing.T, args ...string) *server.Server {
+	t.Helper()
+	return server.LaunchCommand(t, fmt.Sprint(args), exec.Command(server.Build(t), args...))
 }
 
-func launch(t *testing.T, args ...string) *lasting {
-	l := &lasting{exec.Command(server.Build(t), args...), t, filepath.Join(t.TempDir(), "output")}
-	file, err := os.Create(l.output)
-	if err == nil {
-		defer file.Close()
-		l.Stdout, l.Stderr = file, file
-		err = l.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = l.Process.Kill() // or it has ended
-		if err := l.Wait(); t.Failed() {
-			t.Logf("%s: %v\n%s", args, err, l.said())
-		}
-	})
-	return l
-}
-
-func (l *lasting) said() string {
-	text, _ := os.ReadFile(l.output) // what is missing is reported
-	return string(text)
-}
-
-func (l *lasting) await(text string) {
-	l.t.Helper()
-	server.Until(l.t, text, func() bool { return strings.Contains(l.said(), text) })
-}
-
-// miss does something while the command cannot follow it.
-func (l *lasting) miss(meanwhile func()) {
-	l.t.Helper()
-	if err := l.Process.Signal(syscall.SIGSTOP); err != nil {
-		l.t.Fatal(err)
-	}
+// miss does something while a command cannot follow it.
+func miss(command *server.Server, meanwhile func()) {
+	command.Signal(syscall.SIGSTOP)
 	meanwhile()
-	if err := l.Process.Signal(syscall.SIGCONT); err != nil {
-		l.t.Fatal(err)
-	}
+	command.Signal(syscall.SIGCONT)
 }
 
 // compactAll forgets the whole history.
 func compactAll(t *testing.T, s *server.Server) {
 	t.Helper()
 	revision := regexp.MustCompile(`\nIndex: (\d+)`).FindStringSubmatch(run(t, s, "set --v3 -o extended other x"))[1]
-	compact := server.Etcdctl(t, "--endpoints", s.Endpoint, "compaction", revision)
-	if said, err := compact.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, said)
-	}
+	must.Output(t, server.Etcdctl(t, "--endpoints", s.Endpoint, "compaction", revision))
 }
 
 // TestV3AfterAGap: a watch and a mirror go on after a restart, and catch up after a compaction.
@@ -112,30 +72,30 @@ func TestV3AfterAGap(t *testing.T) {
 	watch := launch(t, "watch", "--v3", "-r", "-f", "--after-index", "3", "--timeout", "1m", "--endpoints", s.Endpoint, "/a")
 	mirror := launch(t, "mirror", "--v3", "--prune", "--timeout", "1m", s.Endpoint+"/a", to.Endpoint+"/b")
 	same := func() error { _, _, err := try(t, s.Endpoint, "diff --v3 /a "+to.Endpoint+"/b"); return err }
-	watch.await("[set] /a/changed\n0\n")
-	mirror.await("3 created")
+	watch.AwaitLog(t, "[set] /a/changed\n0\n")
+	mirror.AwaitLog(t, "3 created")
 
 	s.Kill()
 	s = again()
 	run(t, s, "set --v3 /a.old 1", "set --v3 /a resumed")
-	watch.await("[set] /a\nresumed\n")
+	watch.AwaitLog(t, "[set] /a\nresumed\n")
 	server.Eventually(t, "the mirror resumes", same)
 
-	watch.miss(func() {
-		mirror.miss(func() {
+	miss(watch, func() {
+		miss(mirror, func() {
 			s.Kill()
 			s = again()
 			run(t, s, "rm --v3 /a/gone", "set --v3 /a/changed 1")
 			compactAll(t, s)
 		})
 	})
-	watch.await("; reading the keys again\n[set] /a/changed\n1\n[delete] /a/gone\n")
-	mirror.await("the history was compacted")
-	mirror.await("0 created, 1 changed, 1 removed")
+	watch.AwaitLog(t, "; reading the keys again\n[set] /a/changed\n1\n[delete] /a/gone\n")
+	mirror.AwaitLog(t, "the history was compacted")
+	mirror.AwaitLog(t, "0 created, 1 changed, 1 removed")
 	run(t, s, "rm --v3 -r /a/")
-	watch.await("[delete] /a/same\nPrevNode.Value: 0\n")
+	watch.AwaitLog(t, "[delete] /a/same\nPrevNode.Value: 0\n")
 	server.Eventually(t, "the mirror goes on", same)
-	if said := watch.said(); strings.Contains(said, "/a.old") || strings.Count(said, "resumed") != 1 {
+	if said := watch.Log(); strings.Contains(said, "/a.old") || strings.Count(said, "resumed") != 1 {
 		t.Error("the watch has told a neighbour, or an event twice")
 	}
 	if _, said, _ := try(t, s.Endpoint, "watch --v3 --after-index 2 /a"); !strings.Contains(said, "401: ") {

@@ -43,10 +43,10 @@ func TestV3MirrorOfALostSource(t *testing.T) {
 	s, to := server.Start(t, o), server.Start(t, server.Options{})
 	run(t, s, "set --v3 /a/key 1")
 	mirror := launch(t, "mirror", "--v3", "--prune", "--timeout", "1m", s.Endpoint+"/a", to.Endpoint+"/a")
-	mirror.await("1 created")
+	mirror.AwaitLog(t, "1 created")
 	s.Kill()
 	server.Start(t, o)
-	mirror.await("the source is missing")
+	mirror.AwaitLog(t, "the source is missing")
 	run(t, to, "get --v3 /a/key")
 }
 
@@ -64,7 +64,7 @@ func TestV3MirrorLeases(t *testing.T) {
 		return regexp.MustCompile(`\b[0-9a-f]{16}\b`).FindString(said)
 	}
 	mirror := launch(t, "mirror", "--v3", "--timeout", "1m", s.Endpoint, to.Endpoint)
-	mirror.await("0 created")
+	mirror.AwaitLog(t, "0 created")
 	lease := ""
 	copied := func() bool { // renews the lease, or makes a new one if a busy machine has let it end
 		if !strings.Contains(etcdctl(s, "lease", "keep-alive", "--once", lease), "keepalived") {

@@ -24,7 +24,7 @@ func TestWatchSaysThatItHasSkippedEvents(t *testing.T) {
 		{"exec-watch", "--after-index", "4", "/a", "--", "true"},
 	} {
 		watch := launch(t, append([]string{"--endpoints", s.Endpoint}, command...)...)
-		watch.await("warning: events after index 4 were skipped")
-		watch.await("--event-history")
+		watch.AwaitLog(t, "warning: events after index 4 were skipped")
+		watch.AwaitLog(t, "--event-history")
 	}
 }

@@ -23,9 +23,14 @@ import (
 // Run runs the sessions, each as a test, where the binary has all these names. Prepare may be nil; it sets variables
 // of each session's own.
 func Run(t *testing.T, names []string, prepare func(set func(name, value string))) {
+	RunIn(t, "testdata", names, prepare)
+}
+
+// RunIn is Run for the sessions of another directory.
+func RunIn(t *testing.T, dir string, names []string, prepare func(set func(name, value string))) {
 	binary := server.Build(t)
 	testscript.Run(t, testscript.Params{
-		Dir: "testdata",
+		Dir: dir,
 		Setup: func(e *testscript.Env) error {
 			for _, variable := range slices.Concat(server.PatientClient, server.PatientEtcdctl) {
 				name, value, _ := strings.Cut(variable, "=")
