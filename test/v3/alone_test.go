@@ -2,7 +2,6 @@ package v3
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"net/http"
 	"os"
@@ -18,8 +17,7 @@ import (
 func TestNotStartedMember(t *testing.T) {
 	t.Parallel()
 	s := start(t, "")
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
+	ctx := server.Context(t)
 	if status, text := server.Post(t, s.Endpoint+"/v2/members", `{"peerURLs":["http://127.0.0.1:1"]}`); status != http.StatusCreated {
 		t.Fatalf("%d %s", status, text)
 	}
@@ -32,18 +30,9 @@ func TestNotStartedMember(t *testing.T) {
 func TestPasswordsOfV2(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{})
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
+	ctx := server.Context(t)
 	for _, path := range []string{"/v2/auth/users/root", "/v2/auth/enable"} {
-		r, err := http.NewRequestWithContext(ctx, http.MethodPut, s.Endpoint+path, strings.NewReader(`{"user":"root","password":"secret"}`))
-		if err != nil {
-			t.Fatal(err)
-		}
-		answer, err := http.DefaultClient.Do(r)
-		if err != nil || answer.StatusCode >= 300 {
-			t.Fatalf("%s: %v, %v", path, answer, err)
-		}
-		answer.Body.Close()
+		server.Send(t, http.MethodPut, s.Endpoint+path, `{"user":"root","password":"secret"}`)
 	}
 	if _, err := connect(t, s).Put(ctx, "a", "1"); err == nil || !strings.Contains(err.Error(), "--enable-v3") {
 		t.Errorf("a put without a password: %v", err)
@@ -57,8 +46,7 @@ func TestPasswordsOfV2(t *testing.T) {
 func TestCompactionBeforeTheFirstKeyIsRemembered(t *testing.T) {
 	t.Parallel()
 	s := start(t, "")
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
+	ctx := server.Context(t)
 	if _, err := connect(t, s).Compact(ctx, 1); err != nil {
 		t.Fatal(err)
 	}
@@ -111,8 +99,7 @@ func TestFirstWritesTogether(t *testing.T) {
 	t.Parallel()
 	s := start(t, "")
 	c := connect(t, s)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
+	ctx := server.Context(t)
 	done := make(chan error)
 	for i := range 40 {
 		go func() {
@@ -142,15 +129,8 @@ func TestVersionForPeers(t *testing.T) {
 	s := start(t, "")
 	version := func() string {
 		t.Helper()
-		r, err := http.Get(s.Peer + "/version")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer r.Body.Close()
 		var v struct{ Etcdserver string }
-		if err := json.NewDecoder(r.Body).Decode(&v); err != nil {
-			t.Fatal(err)
-		}
+		server.GetJSON(t, s.Peer+"/version", &v)
 		return v.Etcdserver
 	}
 	if v := version(); v != "2.3.8" {

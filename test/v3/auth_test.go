@@ -5,9 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +15,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 
 	"pando/test/harness/certs"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
@@ -30,19 +29,14 @@ const cheap = "--bcrypt-cost=4"
 // turns authentication on.
 func protect(t *testing.T, c *clientv3.Client) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	for i, err := range []error{
+	ctx := server.Context(t)
+	must.Succeed(t,
 		second(c.UserAdd(ctx, "root", "rootpw")), second(c.UserGrantRole(ctx, "root", "root")),
 		second(c.RoleAdd(ctx, "app")),
 		second(c.RoleGrantPermission(ctx, "app", "a/", clientv3.GetPrefixRangeEnd("a/"), clientv3.PermissionType(clientv3.PermReadWrite))),
 		second(c.UserAdd(ctx, "ann", "annpw")), second(c.UserGrantRole(ctx, "ann", "app")),
 		second(c.AuthEnable(ctx)),
-	} {
-		if err != nil {
-			t.Fatalf("step %d: %v", i, err)
-		}
-	}
+	)
 }
 
 func second[T any](_ T, err error) error { return err }
@@ -102,8 +96,7 @@ func TestLeasesOfUsers(t *testing.T) {
 	t.Parallel()
 	s := start(t, "", cheap)
 	protect(t, connect(t, s))
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
+	ctx := server.Context(t)
 	ann, root := as(t, s, "ann"), as(t, s, "root")
 	expires(t, ann, "a/short")
 	expires(t, root, "r/short")
@@ -128,8 +121,7 @@ func TestLocksOfUsers(t *testing.T) {
 	t.Parallel()
 	s := start(t, "", cheap)
 	protect(t, connect(t, s))
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
+	ctx := server.Context(t)
 	lock := func(c *clientv3.Client, name string) (*v3lockpb.LockResponse, error) {
 		lease, err := c.Grant(ctx, 600)
 		if err != nil {
@@ -187,19 +179,9 @@ func TestUsersInJSON(t *testing.T) {
 		{"Other", token, "YS8x", http.StatusBadRequest},
 		{"Grpc-Metadata-Pando-Certified-Bin", "cm9vdA==", "YS8x", http.StatusBadRequest},
 	} {
-		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.Endpoint+"/v3/kv/range", strings.NewReader(`{"key":"`+c.key+`"}`))
-		if err != nil {
-			t.Fatal(err)
-		}
-		r.Header.Set(c.header, c.token)
-		answer, err := http.DefaultClient.Do(r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		body, err := io.ReadAll(answer.Body)
-		answer.Body.Close()
-		if err != nil || answer.StatusCode != c.want {
-			t.Errorf("%s %s: %d %s %v, want %d", c.header, c.key, answer.StatusCode, body, err, c.want)
+		status, body, err := server.Fetch(http.DefaultClient, http.MethodPost, s.Endpoint+"/v3/kv/range", `{"key":"`+c.key+`"}`, c.header, c.token)
+		if err != nil || status != c.want {
+			t.Errorf("%s %s: %d %s %v, want %d", c.header, c.key, status, body, err, c.want)
 		}
 	}
 }
@@ -261,11 +243,7 @@ func TestSignedTokens(t *testing.T) {
 	if got := again.take(t, authStep{"ann", "KV/Range", ranged("a/1", ""), ""}); failed(got) {
 		t.Error(got)
 	}
-	text, err := exec.CommandContext(t.Context(), server.Build(t), "--enable-v3", "--data-dir", t.TempDir()+"/d", signed+"none",
-		"--listen-client-urls", "http://127.0.0.1:0", "--advertise-client-urls", "http://127.0.0.1:1", "--listen-peer-urls", "http://127.0.0.1:0").CombinedOutput()
-	if err == nil || !strings.Contains(string(text), "auth-token") || !strings.Contains(string(text), "no such file") {
-		t.Errorf("%v\n%s", err, text)
-	}
+	server.Launch(t, server.Options{Args: []string{"--enable-v3", signed + "none"}}).Exits(t, 1, "auth-token", "no such file")
 }
 
 // TestWrongPasswordsAreBounded: of a flood of wrong passwords a part is checked, and the rest is refused before long. Clients

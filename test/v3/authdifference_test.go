@@ -1,7 +1,6 @@
 package v3
 
 import (
-	"context"
 	"encoding/base64"
 	"fmt"
 	"strings"
@@ -213,8 +212,7 @@ func (a *actors) take(t *testing.T, s authStep) string {
 		t.Fatal(err)
 	}
 	answer := kind.New().Interface()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
+	ctx := server.Context(t)
 	if token := a.tokens[s.who]; token != "" {
 		ctx = metadata.AppendToOutgoingContext(ctx, "token", token)
 	} else if s.who == stranger {

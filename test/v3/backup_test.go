@@ -1,7 +1,6 @@
 package v3
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -11,14 +10,15 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"pando/test/harness/cluster"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
 // everything is everything that a client of the v3 API sees.
 func everything(t *testing.T, c *clientv3.Client) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
+	ctx := server.Context(t)
 	all, err := c.Get(ctx, "", clientv3.WithPrefix())
 	if err != nil {
 		t.Fatal(err)
@@ -36,6 +36,7 @@ func everything(t *testing.T, c *clientv3.Client) string {
 
 // TestBackupHasBothAPIs: one file has the keys of both APIs as of one moment, and makes one server or a cluster.
 func TestBackupHasBothAPIs(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	s := start(t, "")
 	c := connect(t, s)
@@ -74,20 +75,10 @@ func TestBackupHasBothAPIs(t *testing.T) {
 	one.Kill()
 	check(start(t, dir))
 
-	peers, initial := make([]string, 3), make([]string, 3)
-	for i := range peers {
-		peers[i] = server.FreeAddr(t)
-		initial[i] = fmt.Sprintf("m%d=http://%s", i, peers[i])
-	}
-	var members []*server.Server
-	for i, peer := range peers {
-		dir, name := filepath.Join(t.TempDir(), "member"), fmt.Sprint("m", i)
-		server.Pando(t, "restore", file, "--data-dir", dir, "--name", name, "--initial-cluster", strings.Join(initial, ","))
-		members = append(members, server.Launch(t, server.Options{Dir: dir, Peer: peer, Args: []string{"--enable-v3", "--name", name}}))
-	}
-	server.AwaitReady(t, members...)
-	for _, m := range members {
-		check(m)
+	restored := cluster.New(t, cluster.Options{Size: 3, Direct: true, Args: []string{"--enable-v3"}})
+	restored.Restore(file)
+	for _, m := range restored.Members() {
+		check(m.Process())
 	}
 
 	whole, err := os.ReadFile(file)

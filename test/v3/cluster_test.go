@@ -16,6 +16,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/need"
+	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 	"pando/test/harness/timing"
 )
@@ -23,13 +24,25 @@ import (
 // three starts a cluster that serves the v3 API.
 func three(t *testing.T, args ...string) *cluster.Cluster {
 	t.Helper()
-	return cluster.Start(t, cluster.Options{Size: 3, Binary: cluster.Chosen(t), Args: append([]string{"--enable-v3"}, args...)})
+	return startThree(t, cluster.Options{Args: args, Direct: true})
+}
+
+// threeOnNetwork is three for a test that cuts or delays links.
+func threeOnNetwork(t *testing.T, args ...string) *cluster.Cluster {
+	t.Helper()
+	return startThree(t, cluster.Options{Args: args})
 }
 
 // steadyThree is three for a test that needs the leader to stay.
 func steadyThree(t *testing.T) *cluster.Cluster {
 	t.Helper()
-	return cluster.Start(t, cluster.Options{Size: 3, Binary: cluster.Chosen(t), Args: []string{"--enable-v3"}, Steady: true})
+	return startThree(t, cluster.Options{Steady: true, Direct: true})
+}
+
+func startThree(t *testing.T, o cluster.Options) *cluster.Cluster {
+	t.Helper()
+	o.Size, o.Binary, o.Args = 3, cluster.Chosen(t), append([]string{"--enable-v3"}, o.Args...)
+	return cluster.Start(t, o)
 }
 
 // sameKeys waits until all members have the same keys, with the same revisions.
@@ -59,8 +72,7 @@ func sameKeys(t *testing.T, c *cluster.Cluster) {
 func TestClusterTakesWrites(t *testing.T) {
 	t.Parallel()
 	c := three(t)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
+	ctx := server.Context(t)
 	for i, m := range c.Members() {
 		if _, err := content.Connect(t, m.Endpoint).Put(ctx, fmt.Sprint("from", i), m.Name); err != nil {
 			t.Fatal(err)
@@ -132,7 +144,7 @@ func TestLaggingMemberGetsDatabase(t *testing.T) {
 func TestWatchOverSnapshot(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
-	c := three(t, "--snapshot-count", "100")
+	c := threeOnNetwork(t, "--snapshot-count", "100")
 	leader := c.AwaitLeader()
 	cut := c.Without(leader)[0]
 	ctx := t.Context()
@@ -212,7 +224,7 @@ func TestSessionsOutliveLeaders(t *testing.T) {
 func TestLeasesOutliveTwoLeaders(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
-	c := three(t)
+	c := threeOnNetwork(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 4*patience)
 	defer cancel()
 	timing.Outrun(t, 2*time.Second, func(timer *timing.Timer) error {

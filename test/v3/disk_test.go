@@ -63,9 +63,10 @@ func TestFullDisk(t *testing.T) {
 		}
 	}
 	filler := fill(t, dir)
-	for err = nil; err == nil; { // the server looks at the disk now and then
+	server.Until(t, "a put fails", func() bool { // the server looks at the disk now and then
 		_, err = c.Put(ctx, "a", "1")
-	}
+		return err != nil
+	})
 	if !errors.Is(err, rpctypes.ErrNoSpace) {
 		t.Fatal(err)
 	}
@@ -85,9 +86,10 @@ func TestFullDisk(t *testing.T) {
 	if err := os.Remove(filler); err != nil {
 		t.Fatal(err)
 	}
-	for err = rpctypes.ErrNoSpace; errors.Is(err, rpctypes.ErrNoSpace); {
+	server.Until(t, "the server sees the room", func() bool {
 		_, err = c.Put(ctx, "a", "1")
-	}
+		return !errors.Is(err, rpctypes.ErrNoSpace)
+	})
 	if err != nil {
 		t.Error(err)
 	}
@@ -96,14 +98,11 @@ func TestFullDisk(t *testing.T) {
 // TestFullDiskCostsOneMember: a member whose disk is full lives, the others go on, and it has everything when there is room.
 func TestFullDiskCostsOneMember(t *testing.T) {
 	t.Parallel()
-	c := cluster.New(t, cluster.Options{Size: 3, Binary: cluster.Chosen(t), Args: []string{"--enable-v3"}})
+	c := cluster.New(t, cluster.Options{Size: 3, Direct: true, Binary: cluster.Chosen(t), Args: []string{"--enable-v3"}})
 	full, others := c.Members()[0], c.Members()[1:]
 	dir := server.SmallDisk(t, "250m")
 	full.Dir = filepath.Join(dir, "data")
-	for _, m := range c.Members() {
-		m.Launch()
-	}
-	c.AwaitReady(c.Members()...)
+	c.StartAll()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
 	defer cancel()
 	client := content.Connect(t, cluster.Endpoints(others)...)
@@ -179,15 +178,12 @@ func TestSmallRequestsThatWriteMuch(t *testing.T) {
 // and lets another member lead. It stops in order, and catches up after a start on the full disk.
 func TestPausedLeaderHandsOver(t *testing.T) {
 	t.Parallel()
-	c := cluster.New(t, cluster.Options{Size: 3, Binary: cluster.Chosen(t), Args: []string{"--enable-v3"}})
+	c := cluster.New(t, cluster.Options{Size: 3, Direct: true, Binary: cluster.Chosen(t), Args: []string{"--enable-v3"}})
 	full, others := c.Members()[0], c.Members()[1:]
 	dir, log := server.SmallDisk(t, "100m"), "--wal-dir="+filepath.Join(t.TempDir(), "wal")
 	full.Dir = filepath.Join(dir, "data")
-	full.Launch(log)
-	for _, m := range others {
-		m.Launch()
-	}
-	c.AwaitReady(c.Members()...)
+	full.Args = []string{log}
+	c.StartAll()
 	client, own := content.Connect(t, cluster.Endpoints(others)...), content.Connect(t, full.Endpoint)
 	put := func(through *clientv3.Client) {
 		server.Eventually(t, "a put", func() error {
@@ -208,7 +204,7 @@ func TestPausedLeaderHandsOver(t *testing.T) {
 		t.Error(err)
 	}
 	full.Stop()
-	full.Launch(log)
+	full.Launch()
 	full.AwaitLog("paused until there is room")
 	if err := os.Remove(filler); err != nil {
 		t.Fatal(err)

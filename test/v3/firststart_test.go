@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
@@ -13,7 +14,7 @@ import (
 // twoOfThree starts two members of a new cluster and writes a key.
 func twoOfThree(t *testing.T) (c *cluster.Cluster, third *cluster.Member) {
 	t.Helper()
-	c = cluster.New(t, cluster.Options{Size: 3, Binary: cluster.At(t, "")})
+	c = cluster.New(t, cluster.Options{Size: 3, Direct: true, Binary: cluster.At(t, "")})
 	two, third := c.Members()[:2], c.Members()[2]
 	for _, m := range two {
 		m.Launch()
@@ -31,6 +32,7 @@ func twoOfThree(t *testing.T) (c *cluster.Cluster, third *cluster.Member) {
 }
 
 func TestTwoOfThreeWrite(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c, third := twoOfThree(t)
 	third.Start()

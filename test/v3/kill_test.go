@@ -3,12 +3,9 @@ package v3
 import (
 	"context"
 	"fmt"
-	"io"
 	"maps"
 	"math/rand/v2"
 	"net/http"
-	"net/url"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -72,7 +69,10 @@ func (w *writer) next(s state) step {
 	kind := w.IntN(10)
 	if w.v2Only || kind < 3 {
 		after.v2[key] = text
-		return step{after, func(ctx context.Context) error { return putV2(ctx, w.v2+key, text) }}
+		return step{after, func(context.Context) error {
+			_, err := server.FetchOK(http.DefaultClient, http.MethodPut, w.v2+key, "value="+text, "Content-Type", server.FormType)
+			return err
+		}}
 	}
 	after.revision++
 	switch {
@@ -102,28 +102,10 @@ func (w *writer) next(s state) step {
 	}}
 }
 
-func putV2(ctx context.Context, address, text string) error {
-	r, err := http.NewRequestWithContext(ctx, http.MethodPut, address, strings.NewReader(url.Values{"value": {text}}.Encode()))
-	if err != nil {
-		return err
-	}
-	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	answer, err := http.DefaultClient.Do(r)
-	if err != nil {
-		return err
-	}
-	defer answer.Body.Close()
-	if _, err := io.Copy(io.Discard, answer.Body); err != nil || answer.StatusCode > http.StatusCreated {
-		return fmt.Errorf("%s: %v", answer.Status, err)
-	}
-	return nil
-}
-
 // read asks for everything.
 func read(t *testing.T, c *clientv3.Client, v2 string) state {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
+	ctx := server.Context(t)
 	all, err := c.Get(ctx, "", clientv3.WithPrefix())
 	if err != nil {
 		t.Fatal(err)

@@ -8,14 +8,16 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server/content"
 )
 
 // TestLaggingMemberKnowsOfTheFirstWrites: a follower that has no database yet does not refuse what
 // another member has acknowledged.
 func TestLaggingMemberKnowsOfTheFirstWrites(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
-	c, ctx := three(t, "--request-timeout=2m"), t.Context()
+	c, ctx := threeOnNetwork(t, "--request-timeout=2m"), t.Context()
 	leader := c.AwaitLeader()
 	follower := c.Without(leader)[0]
 	ahead, behind := content.Connect(t, leader.Endpoint), content.Connect(t, follower.Endpoint)

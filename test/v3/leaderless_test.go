@@ -21,7 +21,7 @@ import (
 func TestRequireLeader(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
-	c := three(t)
+	c := threeOnNetwork(t)
 	leader := c.AwaitLeader()
 	cut := c.Without(leader)[0]
 	ctx, cancel := context.WithTimeout(t.Context(), 2*cluster.Patience)
@@ -64,7 +64,7 @@ func TestRequireLeader(t *testing.T) {
 func TestSessionsLeaveACutMember(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
-	c := three(t)
+	c := threeOnNetwork(t)
 	timing.Outrun(t, 10*time.Second, func(timer *timing.Timer) error {
 		ctx, cancel := context.WithTimeout(t.Context(), 4*timer.Length)
 		defer cancel()

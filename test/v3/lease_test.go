@@ -12,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 
+	"pando/test/harness/server"
 	"pando/test/harness/timing"
 )
 
@@ -102,8 +103,7 @@ func renew(t *testing.T, c *clientv3.Client, id clientv3.LeaseID) {
 func TestLocks(t *testing.T) {
 	t.Parallel()
 	s := start(t, "")
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
+	ctx := server.Context(t)
 	done := make(chan error)
 	var held atomic.Int32
 	for range 5 {

@@ -39,13 +39,8 @@ func readWith(t *testing.T, m *cluster.Member, token string) string {
 func TestTokensAfterBackup(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
-	c := cluster.New(t, cluster.Options{Size: 3, Args: []string{cheap}})
+	c := besideRelease(t, cluster.Options{Direct: true, Args: []string{cheap}})
 	old := c.Members()[0]
-	old.Become(cluster.Binary{Path: server.Release(t)})
-	for _, m := range c.Members() {
-		m.Launch()
-	}
-	c.AwaitReady(c.Members()...)
 	protect(t, content.Connect(t, old.Endpoint))
 	check := func() {
 		for _, from := range c.Members() {
@@ -75,7 +70,7 @@ func TestTokensAfterBackup(t *testing.T) {
 func TestNewPasswordInSnapshot(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
-	c := three(t, cheap, "--snapshot-count", "100")
+	c := threeOnNetwork(t, cheap, "--snapshot-count", "100")
 	leader := c.AwaitLeader()
 	late := c.Without(leader)[0]
 	protect(t, content.Connect(t, leader.Endpoint))

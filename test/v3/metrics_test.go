@@ -1,12 +1,12 @@
 package v3
 
 import (
-	"encoding/json"
 	"fmt"
 	"strconv"
 	"strings"
 	"testing"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
@@ -34,6 +34,7 @@ func awaitMetrics(t *testing.T, endpoint string, least map[string]float64) {
 
 // TestMetricsOfEtcd3: what etcd's alerts, its dashboard and Zabbix ask for counts what happens.
 func TestMetricsOfEtcd3(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := steadyThree(t)
 	leader := c.AwaitLeader(c.Members()...)
@@ -51,9 +52,7 @@ func TestMetricsOfEtcd3(t *testing.T) {
 	server.Get(t, leader.Endpoint+"/health")
 	server.Get(t, leader.Endpoint+"/livez")
 	var version struct{ EtcdServer string }
-	if err := json.Unmarshal([]byte(server.Get(t, leader.Endpoint+"/version")), &version); err != nil {
-		t.Fatal(err)
-	}
+	server.GetJSON(t, leader.Endpoint+"/version", &version)
 	awaitMetrics(t, leader.Endpoint, map[string]float64{
 		`etcd_server_version{server_version="` + version.EtcdServer + `"}`:                       1,
 		`etcd_cluster_version{cluster_version="3.5"}`:                                            1,
@@ -77,6 +76,7 @@ func TestMetricsOfEtcd3(t *testing.T) {
 
 // TestExpiredLeasesAreCounted: one that runs out counts.
 func TestExpiredLeasesAreCounted(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	s := server.Start(t, server.Options{Args: []string{"--heartbeat-interval=20", "--election-timeout=100"}})
 	grantFor(t, content.Connect(t, s.Endpoint), 1)

@@ -2,8 +2,6 @@ package v3
 
 import (
 	"fmt"
-	"io"
-	"net/http"
 	"strings"
 	"testing"
 
@@ -22,20 +20,12 @@ func TestObserved(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.AwaitLog(t, `"method": "/etcdserverpb.KV/Put", "key": "observed"`, `"fsync": `)
-	answer, err := http.Get(s.Endpoint + "/metrics")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := server.Get(t, s.Endpoint+"/metrics")
 	for _, line := range []string{
 		`grpc_server_handled_total{grpc_code="OK",grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"} 1`,
 		"etcd_mvcc_put_total 1", "etcd_debugging_mvcc_keys_total 1", "etcd_server_quota_backend_bytes 2.147483648e+09",
 	} {
-		if !strings.Contains(string(text), "\n"+line+"\n") {
+		if !strings.Contains(text, "\n"+line+"\n") {
 			t.Errorf("missing: %s", line)
 		}
 	}

@@ -89,20 +89,12 @@ func TestLeaseCheckpoints(t *testing.T) {
 	renew(t, client, id)
 	server.Until(t, "the lease to age", func() bool { return timeLeft(t, leader, id) < ttl-lost })
 	awaitCheckpoint(t, leader)
-	restartAll := func() {
-		for _, m := range c.Members() {
-			m.Kill()
-		}
-		for _, m := range c.Members() {
-			m.Launch()
-		}
-		c.AwaitReady(c.Members()...)
-	}
 	c.MoveLeader(next)
 	if left := timeLeft(t, next, id); left > ttl+grace-lost {
 		t.Errorf("at the next leader it has %d s", left)
 	}
-	restartAll()
+	c.KillAll()
+	c.StartAll()
 	if left := timeLeft(t, next, id); left > ttl+grace-lost {
 		t.Errorf("after a restart it has %d s", left)
 	}

@@ -145,8 +145,7 @@ func TestWatchBeforeTheFirstWrite(t *testing.T) {
 	t.Parallel()
 	s := start(t, "", "--experimental-watch-progress-notify-interval=200ms")
 	c := connect(t, s)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
+	ctx := server.Context(t)
 	w := c.Watch(ctx, "k", clientv3.WithProgressNotify())
 	if r := <-w; !r.IsProgressNotify() || r.Header.Revision != 1 {
 		t.Fatalf("%+v", r)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"sync"
 	"testing"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
@@ -33,10 +33,7 @@ func besideRelease(t *testing.T, o cluster.Options) *cluster.Cluster {
 	o.Size, o.Binary = 3, cluster.Chosen(t)
 	c := cluster.New(t, o)
 	c.Members()[0].Become(cluster.At(t, server.Release(t)))
-	for _, m := range c.Members() {
-		m.Launch()
-	}
-	c.AwaitReady(c.Members()...)
+	c.StartAll()
 	return c
 }
 
@@ -89,7 +86,7 @@ func renewInABurst(t *testing.T, c *clientv3.Client, leases []*clientv3.LeaseGra
 func TestCutOffLeaderRenewsNothing(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
-	c := three(t)
+	c := threeOnNetwork(t)
 	leader := c.AwaitLeader()
 	client := content.Connect(t, leader.Endpoint)
 	id := grantFor(t, client, 600).ID
@@ -124,16 +121,9 @@ func TestLeaseOutlastsAnElection(t *testing.T) {
 func TestRevokeNamesItsRevision(t *testing.T) {
 	t.Parallel()
 	c := connect(t, start(t, ""))
-	ctx, cancel := context.WithCancel(t.Context())
-	var writers sync.WaitGroup
-	defer writers.Wait()
-	defer cancel()
+	ctx := t.Context()
 	for range 8 {
-		writers.Go(func() {
-			for ctx.Err() == nil {
-				_, _ = c.Put(ctx, "other", "")
-			}
-		})
+		server.Repeat(t, 0, func(int) { _, _ = c.Put(ctx, "other", "") })
 	}
 	deletions := c.Watch(ctx, "leased", clientv3.WithFilterPut(), clientCreated)
 	<-deletions
@@ -157,12 +147,7 @@ func TestRenewalsFollowRights(t *testing.T) {
 	t.Parallel()
 	s := start(t, "", "--bcrypt-cost", "4")
 	c, ctx := connect(t, s), t.Context()
-	done := func(_ any, err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
+	done := must.Return(t)
 	login := func(name string) *clientv3.Client {
 		return content.ConnectWith(t, clientv3.Config{Endpoints: []string{s.Endpoint}, Username: name, Password: "secret"})
 	}

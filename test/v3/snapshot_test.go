@@ -7,9 +7,21 @@ import (
 	"strings"
 	"testing"
 
+	"pando/test/harness/cluster"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
+
+// restoreEtcd starts an etcd on what etcdctl restores from a file.
+func restoreEtcd(t *testing.T, file string) *cluster.Member {
+	t.Helper()
+	c := cluster.New(t, cluster.Options{Size: 1, Binary: cluster.At(t, "etcd"), Direct: true})
+	m := c.Members()[0]
+	server.RealEtcdctl(t, "3", "snapshot", "restore", file, "--data-dir", m.Dir, "--name", m.Name,
+		"--initial-cluster", c.InitialCluster(), "--initial-advertise-peer-urls", m.PeerURL)
+	m.Start()
+	return m
+}
 
 // TestSnapshotIsEtcds: what `etcdctl snapshot save` gets, etcd restores and starts on.
 func TestSnapshotIsEtcds(t *testing.T) {
@@ -17,24 +29,21 @@ func TestSnapshotIsEtcds(t *testing.T) {
 	t.Parallel()
 	need.Test(t, need.Program("etcd", "etcdctl"))
 	s := start(t, "")
-	at, file, dir := "--endpoints="+s.Endpoint, filepath.Join(t.TempDir(), "saved"), filepath.Join(t.TempDir(), "restored")
+	at, file := "--endpoints="+s.Endpoint, filepath.Join(t.TempDir(), "saved")
 	c := connect(t, s)
-	for i := range 3000 { // more than one message has room for
-		if _, err := c.Put(t.Context(), fmt.Sprint("k", i%1000), fmt.Sprintf("%0500d", i)); err != nil {
+	for i := range 300 { // more than one message has room for
+		if _, err := c.Put(t.Context(), fmt.Sprint("k", i%100), fmt.Sprintf("%05000d", i)); err != nil {
 			t.Fatal(err)
 		}
 	}
 	before := server.RealEtcdctl(t, "3", at, "get", "--prefix", "k")
 	server.RealEtcdctl(t, "3", at, "snapshot", "save", file)
-	server.RealEtcdctl(t, "3", at, "compaction", "2000", "--physical")
+	server.RealEtcdctl(t, "3", at, "compaction", "200", "--physical")
 	server.RealEtcdctl(t, "3", at, "defrag")
 	if after := server.RealEtcdctl(t, "3", at, "get", "--prefix", "k"); after != before {
 		t.Error("the keys are others after a defragmentation")
 	}
-	peer := "http://" + server.FreeAddr(t)
-	server.RealEtcdctl(t, "3", "snapshot", "restore", file, "--data-dir", dir, "--name", "default",
-		"--initial-cluster", "default="+peer, "--initial-advertise-peer-urls", peer)
-	theirs := server.Start(t, server.Options{Binary: "etcd", Dir: dir, Peer: peer[len("http://"):], Args: []string{"--enable-v2"}})
+	theirs := restoreEtcd(t, file)
 	if got := server.RealEtcdctl(t, "3", "--endpoints="+theirs.Endpoint, "get", "--prefix", "k"); got != before {
 		t.Errorf("etcd has other keys: %d bytes, not %d", len(got), len(before))
 	}
@@ -45,11 +54,9 @@ func TestEmptySnapshotIsEtcds(t *testing.T) {
 	t.Parallel()
 	need.Test(t, need.Program("etcd", "etcdctl"))
 	s := start(t, "")
-	file, dir, peer := filepath.Join(t.TempDir(), "saved"), filepath.Join(t.TempDir(), "restored"), "http://"+server.FreeAddr(t)
+	file := filepath.Join(t.TempDir(), "saved")
 	server.RealEtcdctl(t, "3", "--endpoints="+s.Endpoint, "snapshot", "save", file)
-	server.RealEtcdctl(t, "3", "snapshot", "restore", file, "--data-dir", dir, "--name", "default",
-		"--initial-cluster", "default="+peer, "--initial-advertise-peer-urls", peer)
-	theirs := server.Start(t, server.Options{Binary: "etcd", Dir: dir, Peer: peer[len("http://"):], Args: []string{"--enable-v2"}})
+	theirs := restoreEtcd(t, file)
 	if got := server.RealEtcdctl(t, "3", "--endpoints="+theirs.Endpoint, "get", "--prefix", ""); got != "" {
 		t.Errorf("etcd has keys: %s", got)
 	}

@@ -38,8 +38,7 @@ func TestQuota(t *testing.T) {
 	t.Parallel()
 	s := start(t, "", smallQuota...)
 	c := connect(t, s)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
+	ctx := server.Context(t)
 	if err := fillQuota(ctx, c); !errors.Is(err, rpctypes.ErrNoSpace) {
 		t.Fatal(err)
 	}
@@ -158,8 +157,7 @@ func TestRequestLimits(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
 	const limit = 10 << 20 // there is always one
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
+	ctx := server.Context(t)
 	for _, c := range []struct {
 		args       []string
 		bytes, ops int
@@ -196,8 +194,7 @@ func TestRequestLimits(t *testing.T) {
 func TestProgressInterval(t *testing.T) {
 	t.Parallel()
 	c := connect(t, start(t, "", "--experimental-watch-progress-notify-interval=200ms"))
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
+	ctx := server.Context(t)
 	put, err := c.Put(ctx, "a", "1")
 	if err != nil {
 		t.Fatal(err)

@@ -2,12 +2,10 @@ package v3
 
 import (
 	"bytes"
-	"errors"
 	"io"
 	"net/http"
 	"testing"
 
-	"pando/test/harness/cluster"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
@@ -30,12 +28,7 @@ func TestSurvivor(t *testing.T) {
 	if file, err := io.ReadAll(snapshot.Snapshot); err != nil || !bytes.Contains(file, []byte("the last value")) {
 		t.Errorf("%d bytes without the last write, %v", len(file), err)
 	}
-	c.Await("the loss of the leader", cluster.Patience, func() error {
-		if survivor.Healthy() {
-			return errors.New("it is healthy")
-		}
-		return nil
-	})
+	server.Until(t, "the loss of the leader", func() bool { return !survivor.Healthy() })
 	expectPage(t, survivor, "/health?exclude=NOSPACE&serializable=true", http.StatusOK, `"true"`)
 	expectPage(t, survivor, "/livez", http.StatusOK, "ok")
 	expectPage(t, survivor, "/readyz", http.StatusServiceUnavailable, "[-]linearizable_read")

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 
 	"pando/test/harness/must"
 	"pando/test/harness/need"
+	"pando/test/harness/server"
 )
 
 // seen collects what a watch tells until it has n events, each as text.
@@ -39,8 +39,7 @@ func seen(t *testing.T, w clientv3.WatchChan, n int) (out []string) {
 func TestWatch(t *testing.T) {
 	t.Parallel()
 	c := connect(t, start(t, ""))
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
+	ctx := server.Context(t)
 	early := c.Watch(ctx, "a", clientv3.WithPrefix(), clientv3.WithCreatedNotify())
 	second := c.Watch(ctx, "ab", clientv3.WithCreatedNotify())
 	for _, w := range []clientv3.WatchChan{early, second} {
@@ -84,8 +83,7 @@ func TestWatch(t *testing.T) {
 func TestWatchFragments(t *testing.T) {
 	t.Parallel()
 	c := connect(t, start(t, ""))
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
+	ctx := server.Context(t)
 	for i := range 5 {
 		if _, err := c.Put(ctx, fmt.Sprint("k", i), strings.Repeat("x", 1<<20)); err != nil {
 			t.Fatal(err)
@@ -100,8 +98,7 @@ func TestWatchFragments(t *testing.T) {
 func TestProgress(t *testing.T) {
 	t.Parallel()
 	c := connect(t, start(t, ""))
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
+	ctx := server.Context(t)
 	w := c.Watch(ctx, "a", clientv3.WithCreatedNotify())
 	<-w
 	for revision := int64(1); revision < 4; revision++ {
@@ -122,8 +119,7 @@ func TestProgress(t *testing.T) {
 func TestProgressAfterCompaction(t *testing.T) {
 	t.Parallel()
 	c := connect(t, start(t, ""))
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
+	ctx := server.Context(t)
 	for range 3 {
 		if _, err := c.Put(ctx, "a", ""); err != nil {
 			t.Fatal(err)
@@ -182,8 +178,7 @@ func watchAndPut(t *testing.T, c *clientv3.Client) {
 func TestWatchersOfOneWrite(t *testing.T) {
 	t.Parallel()
 	c := connect(t, start(t, ""))
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
+	ctx := server.Context(t)
 	must.Return(t)(c.Put(ctx, "k", "first"))
 	var watches []clientv3.WatchChan
 	for i := range 4 {
@@ -215,16 +210,10 @@ func TestWatchersOfOneWrite(t *testing.T) {
 func TestWatchBeginsAfterItsHeader(t *testing.T) {
 	t.Parallel()
 	c := connect(t, start(t, ""))
-	var writers sync.WaitGroup
-	defer writers.Wait()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
 	defer cancel()
 	for range 16 {
-		writers.Go(func() {
-			for ctx.Err() == nil {
-				_, _ = c.Put(ctx, "k", "") // without puts, the watches time out
-			}
-		})
+		server.Repeat(t, 0, func(int) { _, _ = c.Put(ctx, "k", "") }) // without puts, the watches time out
 	}
 	// The server takes a while for so many filters, after it has read the header's revision.
 	create := &pb.WatchCreateRequest{Key: []byte("k"),
