@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"pando/test/harness/must"
+	"pando/test/harness/server"
 )
 
 // The API server answers lists and watches of config maps from its cache, which a watch keeps up to
@@ -71,7 +72,7 @@ type api struct {
 	t       *testing.T
 	url     string
 	client  *http.Client
-	process *process
+	process *server.Server
 }
 
 func newAPI(n *node) *api {

@@ -4,24 +4,20 @@ package kubernetes
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 	"testing"
 
 	"pando/test/harness/managed"
+	"pando/test/harness/manual"
 	"pando/test/harness/must"
 )
 
 // TestExternalCluster gives kubeadm a cluster of --init and --join, as the manual says.
 func TestExternalCluster(t *testing.T) {
 	members, n := managed.Start(t, 3), newNode(t, 1)
-	_, section, _ := strings.Cut(string(must.Read(t, "../../../docs/reference/kubernetes.md")), "## An external cluster\n")
-	found := regexp.MustCompile("(?s)\npando (cert .*?) --out (\\S+).*?```yaml\n(.*?)```").FindStringSubmatch(section)
-	if found == nil {
-		t.Fatal("docs/reference/kubernetes.md has no external cluster")
-	}
-	members[0].Pando(t, append(strings.Fields(found[1]), "--out", n.path(found[2]))...)
-	external := found[3]
+	command := strings.Replace(manual.Block(t, "kubeadm-certificate"), " /", " "+n.root+"/", 1)
+	members[0].Pando(t, strings.Fields(command)[1:]...)
+	external := manual.Block(t, "kubeadm-external")
 	for i, m := range members {
 		external = strings.Replace(external, fmt.Sprintf("https://10.0.1.%d:2379", i+1), m.Endpoint, 1)
 	}
@@ -30,8 +26,8 @@ func TestExternalCluster(t *testing.T) {
 
 	// The node has no kubelet, so the other checks fail. Each failure is then a warning with its name.
 	preflight := n.kubeadm("init phase preflight --dry-run --v=1 --ignore-preflight-errors=all --config " + configFile)
-	preflight.succeeds(t)
-	if out := preflight.output.String(); !strings.Contains(out, "validating the external etcd version") || strings.Contains(out, "ExternalEtcd") {
+	must.Succeed(t, preflight.Wait(patience))
+	if out := preflight.Log(); !strings.Contains(out, "validating the external etcd version") || strings.Contains(out, "ExternalEtcd") {
 		t.Fatalf("kubeadm does not accept the cluster:\n%s", out)
 	}
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"pando/test/harness/must"
+	"pando/test/harness/server"
 )
 
 const configFile = "/etc/kubernetes/kubeadm.yaml"
@@ -43,17 +44,17 @@ discovery: {file: {kubeConfigPath: /etc/kubernetes/admin.conf}}
 `
 
 // kubeadm starts a command, such as "init phase certs all", on the node.
-func (n *node) kubeadm(command string) *process {
+func (n *node) kubeadm(command string) *server.Server {
 	n.t.Helper()
 	args := append(strings.Fields(command), "--rootfs", n.root)
-	return start(n.t, exec.Command("kubeadm", args...))
+	return server.LaunchCommand(n.t, "kubeadm "+command, exec.Command("kubeadm", args...))
 }
 
 // phases runs phases of "init" or "join" with the node's configuration.
 func (n *node) phases(command string, phases ...string) {
 	n.t.Helper()
 	for _, phase := range phases {
-		n.kubeadm(command + " phase " + phase + " --config " + configFile).succeeds(n.t)
+		must.Succeed(n.t, n.kubeadm(command+" phase "+phase+" --config "+configFile).Wait(patience))
 	}
 }
 
@@ -75,8 +76,9 @@ func (n *node) prepareJoin(first *node) {
 	n.write(configFile, fmt.Appendf(nil, joinConfig, n.name, n.address))
 	n.phases("join", "control-plane-prepare certs", "control-plane-prepare control-plane")
 	// A kubelet would ask for this file. `kubeadm reset` reads the node's name in it.
-	n.kubeadm(fmt.Sprintf("init phase kubeconfig kubelet --kubernetes-version %s --node-name %s "+
-		"--apiserver-advertise-address %s", version(n.t), n.name, first.address)).succeeds(n.t)
+	kubeadm := n.kubeadm(fmt.Sprintf("init phase kubeconfig kubelet --kubernetes-version %s --node-name %s "+
+		"--apiserver-advertise-address %s", version(n.t), n.name, first.address))
+	must.Succeed(n.t, kubeadm.Wait(patience))
 }
 
 // version is that of kubeadm, which would otherwise ask the internet for the latest.

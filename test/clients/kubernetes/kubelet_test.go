@@ -93,16 +93,11 @@ func (n *node) metricsURL() string {
 
 // probeEtcd returns nil if a probe of the pod "etcd" is answered with a status.
 func (n *node) probeEtcd(p probe, status int) error {
-	client := http.Client{Timeout: server.Patience}
-	answer, err := client.Get(n.metricsURL() + p.Get.Path)
-	if err != nil {
-		return err
+	got, _, err := server.Fetch(http.DefaultClient, http.MethodGet, n.metricsURL()+p.Get.Path, "")
+	if err == nil && got != status {
+		err = fmt.Errorf("%s on %s: status %d", p.Get.Path, n.name, got)
 	}
-	defer answer.Body.Close()
-	if answer.StatusCode != status {
-		return fmt.Errorf("%s on %s: %s", p.Get.Path, n.name, answer.Status)
-	}
-	return nil
+	return err
 }
 
 func (n *node) etcdContainer() container { return n.pod("etcd").Spec.Containers[0] }
@@ -123,8 +118,8 @@ func (n *node) startAPIServer() *api {
 	command := n.command("kube-apiserver")
 	a := newAPI(n)
 	await(n.t, "the API server is ready", func() error {
-		if a.process == nil || !a.process.running() {
-			a.process = start(n.t, exec.Command(command[0], command[1:]...))
+		if a.process == nil || !a.process.Running() {
+			a.process = server.LaunchCommand(n.t, "the API server", exec.Command(command[0], command[1:]...))
 		}
 		return a.ready()
 	})

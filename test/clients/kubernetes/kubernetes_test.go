@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -119,15 +118,15 @@ func (c *controlPlane) join() {
 	kubeadm := n.kubeadm("join phase etcd-join --config " + configFile)
 	// kubeadm repeats a request that has timed out, but it gives up if it is held while it connects.
 	await(t, "kubeadm asks for the promotion", func() error {
-		if !kubeadm.running() {
-			t.Fatalf("kubeadm has ended early: %s", &kubeadm.output)
+		if !kubeadm.Running() {
+			t.Fatalf("kubeadm has ended early: %s", kubeadm.Log())
 		}
 		if started, _ := c.promotions(); started == before {
 			return errors.New("no request has come")
 		}
 		return nil
 	})
-	must.Succeed(t, kubeadm.cmd.Process.Signal(syscall.SIGSTOP))
+	kubeadm.Signal(syscall.SIGSTOP)
 	server.Until(t, "the answer, which waits a moment for the learner", func() bool {
 		started, ended := c.promotions()
 		return started == ended
@@ -139,8 +138,8 @@ func (c *controlPlane) join() {
 	if !c.member(n).IsLearner {
 		t.Fatal("the learner has promoted itself")
 	}
-	must.Succeed(t, kubeadm.cmd.Process.Signal(syscall.SIGCONT))
-	kubeadm.succeeds(t)
+	kubeadm.Signal(syscall.SIGCONT)
+	must.Succeed(t, kubeadm.Wait(patience))
 	if c.member(n).IsLearner {
 		t.Fatal("the learner was not promoted")
 	}
@@ -257,9 +256,9 @@ func restoreAll(file string, nodes []*node) {
 	}
 	for _, n := range nodes {
 		must.Succeed(n.t, os.RemoveAll(n.etcd.Dir))
-		run(n.t, exec.Command(n.path("/usr/bin/pando"), "restore", file, "--data-dir", n.etcd.Dir,
+		must.Run(n.t, n.path("/usr/bin/pando"), "restore", file, "--data-dir", n.etcd.Dir,
 			"--name", n.name, "--initial-cluster", strings.Join(members, ","),
-			"--bump-revision", "1000000000", "--mark-compacted"))
+			"--bump-revision", "1000000000", "--mark-compacted")
 		n.startEtcd()
 	}
 	for _, n := range nodes {
@@ -309,9 +308,9 @@ func (c *controlPlane) cacheHas(want []string) {
 func (c *controlPlane) reset() {
 	n := c.nodes[2]
 	kubeadm := n.kubeadm("reset phase remove-etcd-member")
-	kubeadm.succeeds(c.t)
+	must.Succeed(c.t, kubeadm.Wait(patience))
 	if m := c.member(n); m != nil {
-		c.t.Fatalf("%v is still a member: %s", m, &kubeadm.output)
+		c.t.Fatalf("%v is still a member: %s", m, kubeadm.Log())
 	}
 	n.etcd.Kill()
 	c.nodes = c.nodes[:2]

@@ -3,20 +3,18 @@
 package kubernetes
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
-	"syscall"
+	"strings"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"pando/test/harness/manual"
 	"pando/test/harness/must"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
@@ -38,19 +36,14 @@ func newNode(t *testing.T, i int) *node {
 		t: t, name: fmt.Sprint("cp", i), root: t.TempDir(),
 		address: fmt.Sprint("10.0.0.", i), loopback: fmt.Sprint("127.0.0.", i),
 	}
-	run(t, exec.Command("ip", "address", "replace", n.address+"/32", "dev", "lo"))
+	must.Run(t, "ip", "address", "replace", n.address+"/32", "dev", "lo")
 	// kubeadm insists on a default route, to look for an address on its interface.
 	n.write("/proc/net/route", []byte("Iface\tDestination\tGateway\nlo\t00000000\tFE00000A\n"))
 	must.Succeed(t, os.MkdirAll(n.path("/usr/bin"), 0o755))
 	must.Succeed(t, os.Symlink(server.Build(t), n.path("/usr/bin/pando")))
 
-	manual, err := os.ReadFile("../../../docs/reference/kubernetes.md")
-	must.Succeed(t, err)
-	patch := regexp.MustCompile("(?s)```yaml\n# (/etc/kubernetes/patches/\\S+)\n(.*?)```").FindSubmatch(manual)
-	if patch == nil {
-		t.Fatal("docs/reference/kubernetes.md has no patch")
-	}
-	n.write(string(patch[1]), patch[2])
+	file, patch, _ := strings.Cut(manual.Block(t, "kubeadm-patch"), "\n") // a comment names the file
+	n.write(strings.TrimPrefix(file, "# "), []byte(patch))
 	return n
 }
 
@@ -95,64 +88,4 @@ func patient(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	t.Cleanup(cancel)
 	return ctx
-}
-
-// process is a program in the background. It ends with the test at the latest.
-type process struct {
-	cmd    *exec.Cmd
-	ended  chan struct{} // closed once it is gone
-	output bytes.Buffer  // valid after ended
-	err    error         // valid after ended
-}
-
-func start(t *testing.T, cmd *exec.Cmd) *process {
-	t.Helper()
-	p := &process{cmd: cmd, ended: make(chan struct{})}
-	cmd.Stdout, cmd.Stderr = &p.output, &p.output
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	must.Succeed(t, cmd.Start())
-	go func() {
-		p.err = cmd.Wait()
-		close(p.ended)
-	}()
-	t.Cleanup(func() {
-		p.kill()
-		if t.Failed() && p.err != nil {
-			text := p.output.Bytes()
-			t.Logf("%s ended with:\n%s", cmd.Path, text[max(0, len(text)-4000):])
-		}
-	})
-	return p
-}
-
-func (p *process) kill() {
-	_ = p.cmd.Process.Kill() // it may have ended
-	<-p.ended
-}
-
-func (p *process) running() bool {
-	select {
-	case <-p.ended:
-		return false
-	default:
-		return true
-	}
-}
-
-// succeeds waits for the end of the process.
-func (p *process) succeeds(t *testing.T) {
-	t.Helper()
-	select {
-	case <-p.ended:
-	case <-patient(t).Done():
-		p.kill()
-	}
-	if p.err != nil {
-		t.Fatalf("%v: %v", p.cmd.Args, p.err)
-	}
-}
-
-func run(t *testing.T, cmd *exec.Cmd) {
-	t.Helper()
-	start(t, cmd).succeeds(t)
 }
