@@ -12,14 +12,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"pando/test/harness/managed"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
-
-const patience = 30 * time.Second
 
 // ports puts the ports of addresses into texts, where these have {0}, {1} and so on.
 func ports(t *testing.T, addresses ...string) *strings.Replacer {
@@ -130,11 +127,7 @@ func TestOneClusterOfTwoSpellings(t *testing.T) {
 		fill("ETCD_LISTEN_CLIENT_URLS=http://127.0.0.1:{2}/"), fill("ETCD_LISTEN_PEER_URLS=127.0.0.1:{3},"),
 		fill("ETCD_INITIAL_CLUSTER=\n  b = HTTP://127.0.0.1:{3}/,\n  a=http://127.0.0.1:{1}/,\n"),
 	}})
-	for _, s := range []*server.Server{first, second} {
-		if err := s.Ready(patience); err != nil {
-			t.Fatal(err)
-		}
-	}
+	server.AwaitReady(t, first, second)
 	if status, body := get(t, "PUT", first.Endpoint+"/v2/keys/who?value=all", ""); status != 201 {
 		t.Fatalf("%d %s", status, body)
 	}

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -34,13 +33,8 @@ func TestFirstStart(t *testing.T) {
 func TestJoinUnderAName(t *testing.T) {
 	a := server.Start(t, server.Options{})
 	client, peer := server.FreeAddr(t), server.FreeAddr(t)
-	resp, err := http.Post(a.Endpoint+"/v2/members", "application/json", strings.NewReader(`{"peerURLs":["http://`+peer+`"]}`))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	if body, _ := io.ReadAll(resp.Body); resp.StatusCode != http.StatusCreated {
-		t.Fatalf("%s %s", resp.Status, body)
+	if status, body := server.Post(t, a.Endpoint+"/v2/members", `{"peerURLs":["http://`+peer+`"]}`); status != http.StatusCreated {
+		t.Fatalf("%d %s", status, body)
 	}
 	named := func(address string) string { return strings.Replace(address, "127.0.0.1", "localhost", 1) }
 	b := server.Launch(t, server.Options{Client: client, Peer: peer, Own: []string{
@@ -48,7 +42,5 @@ func TestJoinUnderAName(t *testing.T) {
 		"--initial-advertise-peer-urls", "http://" + named(peer), "--initial-cluster-state", "existing",
 		"--initial-cluster", "a=" + named(a.Peer) + ",b=http://" + named(peer),
 	}})
-	if err := b.Ready(patience); err != nil {
-		t.Fatalf("%v\n%s", err, b.Log())
-	}
+	server.AwaitReady(t, b)
 }

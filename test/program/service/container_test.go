@@ -3,12 +3,9 @@
 package service
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -103,15 +100,8 @@ func TestContainer(t *testing.T) {
 	i := buildImage(t)
 	volume := t.TempDir()
 	// A volume of an etcd container belongs to root.
-	var refused bytes.Buffer
-	cmd := i.command(volume, "/pando")
-	cmd.Stderr = &refused
-	if err := cmd.Run(); err == nil || cmd.ProcessState.ExitCode() != 1 {
-		t.Errorf("on a volume of root's: %v", err)
-	}
-	if want := "hand it over with: chown -R 65532:65532 '/data'"; !strings.Contains(refused.String(), want) {
-		t.Errorf("it does not say %q: %s", want, refused.String())
-	}
+	refused := server.LaunchCommand(t, "the image", i.command(volume, "/pando"))
+	refused.Exits(t, 1, "hand it over with: chown -R 65532:65532 '/data'")
 	if err := os.Chown(volume, 65532, 65532); err != nil {
 		t.Fatal(err)
 	}
@@ -119,32 +109,17 @@ func TestContainer(t *testing.T) {
 		if out, status := i.healthy(t, volume); status != 1 || !strings.Contains(out, "not healthy: ") {
 			t.Errorf("before the start: %d, %s", status, out)
 		}
-		var log bytes.Buffer
-		cmd := i.command(volume, "/pando")
-		cmd.Stderr = &log
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
+		s := server.LaunchCommand(t, "the image", i.command(volume, "/pando"))
 		server.Until(t, "healthy", func() bool {
 			out, status := i.healthy(t, volume)
 			return status == 0 && out == `{"health": "true"}`+"\n"
 		})
 		server.Put(t, "http://localhost:2379", "/"+round, "v")
-		resp, err := http.Get("http://localhost:2379/v2/keys/first")
-		if err != nil {
-			t.Fatal(err)
+		if body := server.Get(t, "http://localhost:2379/v2/keys/first"); !strings.Contains(body, `"value":"v"`) {
+			t.Errorf("the first key: %s", body)
 		}
-		body, err := io.ReadAll(resp.Body)
-		resp.Body.Close()
-		if err != nil || !strings.Contains(string(body), `"value":"v"`) {
-			t.Errorf("%v: %s", err, body)
-		}
-		if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
-			t.Fatal(err)
-		}
-		if err := cmd.Wait(); err != nil || !strings.Contains(log.String(), stopped) {
-			t.Errorf("process 1 ended with %v:\n%s", err, log.String())
-		}
+		s.Signal(syscall.SIGTERM)
+		s.Exits(t, 0, stopped)
 	}
 	if files, err := filepath.Glob(i.root + "/*"); err != nil || len(files) != 3 {
 		t.Errorf("the image has %q, %v", files, err)

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"pando/test/harness/certs"
+	"pando/test/harness/cluster"
 	"pando/test/harness/server"
 )
 
@@ -27,22 +28,14 @@ func at(url string, more ...string) []string {
 
 // The health check finds the server by the server's own flags, and fails when no member leads and when nobody is there.
 func TestHealth(t *testing.T) {
-	addr, peer, absent := server.FreeAddr(t), server.FreeAddr(t), server.FreeAddr(t)
-	s := server.Launch(t, server.Options{Client: addr, Peer: peer, Args: []string{
-		"--initial-cluster", "default=http://" + peer + ",other=http://" + absent,
-	}})
-	server.Until(t, "it answers", func() bool {
-		resp, err := http.Get("http://" + addr + "/health")
-		if err == nil {
-			resp.Body.Close()
-		}
-		return err == nil
-	})
-	if out, status := health(t, at("http://"+addr)...); status != 1 || out != `not healthy: 503 Service Unavailable: {"health": "false"}`+"\n" {
+	m := cluster.New(t, cluster.Options{Size: 2, Direct: true}).Members()[0]
+	m.Launch()
+	server.AwaitAnswer(t, m.Endpoint+"/health", http.StatusServiceUnavailable, "")
+	if out, status := health(t, at(m.Endpoint)...); status != 1 || out != `not healthy: 503 Service Unavailable: {"health": "false"}`+"\n" {
 		t.Errorf("without a leader: %d, %s", status, out)
 	}
-	s.Kill()
-	if out, status := health(t, at("http://"+addr)...); status != 1 || !strings.Contains(out, "connection refused") {
+	m.Kill()
+	if out, status := health(t, at(m.Endpoint)...); status != 1 || !strings.Contains(out, "connection refused") {
 		t.Errorf("without a server: %d, %s", status, out)
 	}
 	if _, status := health(t, "--no-such-flag"); status != 2 {

@@ -6,24 +6,20 @@ import (
 	"bytes"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
-	"syscall"
 	"testing"
 	"time"
 
 	"pando/test/harness/certs"
 	"pando/test/harness/managed"
-	"pando/test/harness/server"
-
+	"pando/test/harness/must"
 	"pando/test/harness/need"
+	"pando/test/harness/server"
 )
 
 // authorities is where the image has them.
@@ -92,15 +88,8 @@ func TestImageInPlaceOfEtcd(t *testing.T) {
 		i.env = append(i.env, "ETCD_"+name+"=/data/"+name)
 	}
 	i.env = append(i.env, "ETCD_DATA_DIR=/data/etcd", "ETCD_CLIENT_CERT_AUTH=true", "ETCD_LISTEN_METRICS_URLS=http://127.0.0.1:2381")
-	cmd := i.command(volume, "/pando")
-	cmd.Stderr = t.Output()
-	if err := errors.Join(exec.Command("chown", "-R", i.user, volume).Run(), cmd.Start()); err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	}()
+	must.Run(t, "chown", "-R", i.user, volume)
+	server.LaunchCommand(t, "the image", i.command(volume, "/pando"))
 	server.Until(t, "healthy", func() bool {
 		_, status := i.healthy(t, volume)
 		return status == 0
@@ -127,35 +116,10 @@ func (i image) discover(t *testing.T, url string, bundle []byte, done func(log s
 	if err := os.Chown(volume, 65532, 65532); err != nil {
 		t.Fatal(err)
 	}
-	log := new(output)
 	cmd := i.command(volume, "/pando", "--discovery", url+"/v2/keys/token")
 	cmd.Env = append(cmd.Env, "TZ=Asia/Tokyo")
-	cmd.Stderr = log
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		_ = cmd.Process.Signal(syscall.SIGKILL)
-		_ = cmd.Wait()
-	}()
-	server.Until(t, "what the image does about "+url, func() bool { return log.String() != "" && done(log.String()) })
-	return log.String()
-}
-
-// output is what a process writes while somebody reads it.
-type output struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (o *output) Write(p []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.Write(p)
-}
-
-func (o *output) String() string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.String()
+	s := server.LaunchCommand(t, "the image", cmd)
+	defer s.Kill()
+	server.Until(t, "what the image does about "+url, func() bool { return s.Log() != "" && done(s.Log()) })
+	return s.Log()
 }

@@ -27,17 +27,9 @@ func TestLogPackageLevels(t *testing.T) {
 		for _, text := range c.said {
 			s.AwaitLog(t, text)
 		}
-		req, err := http.NewRequestWithContext(t.Context(), http.MethodPut, s.Endpoint+"/config/local/log", strings.NewReader(`{"Level":"INFO"}`))
-		if err != nil {
-			t.Fatal(err)
-		}
-		resp, err := http.DefaultClient.Do(req)
-		if err != nil {
-			t.Fatal(err)
-		}
-		resp.Body.Close()
-		if resp.StatusCode != http.StatusNoContent {
-			t.Errorf("%s: the level cannot be set: %s", c.levels, resp.Status)
+		status, _, err := server.Fetch(http.DefaultClient, http.MethodPut, s.Endpoint+"/config/local/log", `{"Level":"INFO"}`)
+		if err != nil || status != http.StatusNoContent {
+			t.Errorf("%s: the level cannot be set: %d, %v", c.levels, status, err)
 		}
 		if err := s.Stop(); err != nil {
 			t.Error(err)

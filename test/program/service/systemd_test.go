@@ -16,6 +16,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/cluster/sick"
+	"pando/test/harness/manual"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
@@ -33,9 +34,7 @@ func TestReadiness(t *testing.T) {
 			o.Env = append(o.Env, "NOTIFY_SOCKET="+at)
 			s := server.Launch(t, o)
 			manager.hears(t, "READY=1")
-			if err := s.Ready(server.Patience); err != nil {
-				t.Fatal(err)
-			}
+			server.AwaitReady(t, s)
 			write := halfRequest(t, s) // which the stop waits for
 			s.Signal(syscall.SIGTERM)
 			manager.hears(t, "STOPPING=1")
@@ -146,19 +145,9 @@ func TestUnit(t *testing.T) {
 // The documents quote how exposed the service is.
 func TestExposure(t *testing.T) {
 	need.Test(t, need.Program("systemd-analyze"))
-	out, err := exec.Command("systemd-analyze", "security", "--offline=yes", "--no-pager", unit).CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	figure := regexp.MustCompile(`exposure level for pando.service: ([0-9.]+)`).FindSubmatch(out)
-	if figure == nil {
-		t.Fatalf("no figure:\n%s", out)
-	}
-	text, err := os.ReadFile("../../../docs/reference/process.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if quote := "exposure level for pando.service: " + string(figure[1]); !strings.Contains(string(text), quote) {
-		t.Errorf("docs/reference/process.md does not say %q", quote)
+	out := must.Run(t, "systemd-analyze", "security", "--offline=yes", "--no-pager", unit)
+	figure := regexp.MustCompile(`exposure level for pando.service: [0-9.]+`).FindString(out)
+	if figure == "" || !strings.Contains(manual.Block(t, "unit-exposure"), figure) {
+		t.Errorf("the manual does not have the figure of:\n%s", out)
 	}
 }
