@@ -45,11 +45,7 @@ func TestBackupDuringSteps(t *testing.T) {
 	must.Succeed(t, os.WriteFile(file, data, 0o600))
 
 	restored := cluster.New(t, cluster.Options{Size: 2, Binary: cluster.Chosen(t)})
-	for _, m := range restored.Members() {
-		server.Pando(t, "restore", file, "--data-dir", m.Dir, "--name", m.Name, "--initial-cluster", restored.InitialCluster())
-		m.Launch()
-	}
-	restored.AwaitReady(restored.Members()...)
+	restored.Restore(file)
 	writeBoth(t, restored.AwaitLeader().Endpoint, "restored")
 	awaitEqual(t, restored, many+4)
 

@@ -124,13 +124,8 @@ func TestStepsSurviveKills(t *testing.T) {
 	revision := keepOnlyV2(t, v2, v3)
 	asking.Go(begin)
 	<-v3.Watch(ctx, "/s/0/0", clientv3.WithRev(revision+1))
-	for _, m := range c.Members() {
-		m.Kill()
-	}
-	for _, m := range c.Members() {
-		m.Launch()
-	}
-	c.AwaitReady(c.Members()...)
+	c.KillAll()
+	c.StartAll()
 	writeBoth(t, c.AwaitLeader().Endpoint, "second")
 	awaitEqual(t, c, many+8)
 }
@@ -140,9 +135,7 @@ func TestWithRelease(t *testing.T) {
 	c := cluster.New(t, cluster.Options{Size: 2, Binary: cluster.Chosen(t)})
 	old, current := c.Members()[0], c.Members()[1]
 	old.Become(cluster.At(t, server.Release(t)))
-	old.Launch()
-	current.Launch()
-	c.AwaitReady(old, current)
+	c.StartAll()
 	v3 := content.Connect(t, current.Endpoint)
 	fill(t, v3, many/2)
 	must.Succeed(t, v2Client(t, current.Endpoint).Share(t.Context(), "/s", ""))
