@@ -34,8 +34,8 @@ var guarantees = [...]struct {
 }{
 	Durable:       {"an acknowledged write survives", []rule{noWriteIsMissing, noIndexIsReused}},
 	AtMostOnce:    {"a request is applied at most once", []rule{valuesAreWrittenOnce, deletionsWereSent}},
-	Linearizable:  {"a linearizable read sees all earlier writes", []rule{answersAreFresh, keysAreRegisters}},
-	RealState:     {"a plain read shows a real state that never goes back", []rule{statesAreReal, statesAdvance}},
+	Linearizable:  {"a linearizable read sees all earlier writes", []rule{answersAreFresh, keysAreRegisters, keysShareAnOrder}},
+	RealState:     {"a plain read shows a real state that never goes back", []rule{statesAreReal, statesAreWhole, statesAdvance}},
 	CaughtUp:      {"a member catches up before it answers", []rule{startsCatchUp}},
 	CurrentRights: {"a starting member applies no weaker rights", []rule{strangersAreRefused}},
 	GaplessWatch:  {"a watch is in order and without gaps", []rule{eventsAreInOrder, noEventIsMissing}},

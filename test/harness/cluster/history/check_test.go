@@ -27,6 +27,14 @@ func TestDurable(t *testing.T) {
 			s.index--
 			s.write(Op{Kind: Put, Key: "/b"}).Call = first.Call
 		},
+		"half of a transaction without an answer is applied": func(s *story) {
+			first, _ := s.transact(Unknown)
+			s.list(showing(key, versionOf(first)))
+		},
+		"fine: all of a transaction without an answer is applied": func(s *story) {
+			first, second := s.transact(Unknown)
+			s.list(map[string]Version{key: versionOf(first), second.Key: versionOf(second)})
+		},
 		"fine: a write without an answer is lost": func(s *story) {
 			s.write(Op{Kind: Put, Key: key, Outcome: Unknown})
 			s.list(showing(key, Version{}))
@@ -52,6 +60,11 @@ func TestAtMostOnce(t *testing.T) {
 		},
 		"a write is applied after a 503": func(s *story) { s.list(showing("/d/11", post(s, Never))) },
 		"nobody wrote a value":           func(s *story) { s.list(showing(key, Version{"x", 5})) },
+		"a refused transaction leaves its first write": func(s *story) {
+			first, second := s.transact(Never)
+			second.Outcome = Refused
+			s.list(showing(key, versionOf(first)))
+		},
 		"nobody deleted a key": func(s *story) {
 			v := s.put()
 			w, _ := s.Watch(V2, "/d")
@@ -78,6 +91,12 @@ func TestLinearizable(t *testing.T) {
 			s.state = old
 			s.put()
 		},
+		"two transactions have another order on each key": func(s *story) {
+			a1, a2 := s.transact(Done)
+			b1, b2 := s.transact(Done)
+			b1.Call, b1.Had, b1.Found = a1.Call, true, a1.Value
+			b2.Call, a2.Had, a2.Found = a2.Call, true, b2.Value
+		},
 		"fine: the listing was sent before the write was acknowledged": func(s *story) {
 			old, sent := s.put(), s.Now()
 			s.put()
@@ -100,6 +119,14 @@ func TestRealState(t *testing.T) {
 			s.peek(running(s, "m"), Version{}).Index = s.index
 		},
 		"a value comes from the future": func(s *story) { s.peek(running(s, "m"), s.put()).Index-- },
+		"a read comes between the writes of a transaction": func(s *story) {
+			first, _ := s.transact(Done)
+			s.peek(running(s, "m"), versionOf(first))
+		},
+		"a backup has half of a transaction": func(s *story) {
+			first, _ := s.transact(Done)
+			s.list(showing(key, Version{Value: first.Value})).Kind = Recall
+		},
 		"a process goes back": func(s *story) {
 			p, old := running(s, "m"), s.put()
 			s.peek(p, s.put())

@@ -19,6 +19,7 @@
 //	writes.go    guarantees 1 and 2: no write is lost or applied twice
 //	linear.go    guarantee 3: linearizable reads
 //	reads.go     guarantees 4 to 6: plain reads, and the rights of starting members
+//	txn.go       guarantee 4 for transactions: no state has only a part of one
 //	events.go    guarantee 7: watches
 //	expiry.go    guarantee 8: TTLs and the cluster's time
 //	identity.go  guarantee 9: the cluster's ID, term and index

@@ -15,13 +15,16 @@ type evidence struct {
 	h       *History
 	api     API
 	ops     []*Op // all, by Return
-	answers []*Op // the operations that were decided, by Return
+	answers []*Op // the operations that were decided, without recalls, by Return
 	peeks   []*Op // the answers to plain reads
 	ordered []*Op // the other answers, which are linearizable
+	recalls []*Op // with the indexes of their values
 	watches []*Watch
 
 	writers map[string]*Op      // by value
-	changes []change            // all that anybody saw, by index
+	written map[string]uint64   // the index of each value that anybody saw
+	txns    [][]change          // the writes of each transaction that has happened
+	changes []change            // all that anybody saw, and the rest of their transactions, by index
 	byKey   map[string][]change // the same
 	keys    []string            // those of byKey, sorted
 
@@ -51,7 +54,7 @@ func (h *History) evidence(a API) *evidence {
 		return cmp.Compare(a.Return, b.Return)
 	})
 	e.ops = filter(all, func(o *Op) bool { return o.API == a })
-	e.answers = filter(e.ops, (*Op).answered)
+	e.answers = filter(e.ops, func(o *Op) bool { return o.answered() && o.Kind != Recall })
 	e.peeks = filter(e.answers, func(o *Op) bool { return o.Kind == Peek })
 	e.ordered = filter(e.answers, func(o *Op) bool { return o.Kind != Peek })
 	e.watches = filter(h.watches, func(w *Watch) bool { return w.api == a })
@@ -60,9 +63,8 @@ func (h *History) evidence(a API) *evidence {
 			e.writers[o.Value] = o
 		}
 	}
-	e.changes = slices.Compact(slices.SortedFunc(e.sightings, func(a, b change) int {
-		return cmp.Or(cmp.Compare(a.index, b.index), cmp.Compare(a.key, b.key), cmp.Compare(a.value, b.value))
-	}))
+	e.collectChanges()
+	e.collectRecalls()
 	for _, c := range e.changes {
 		e.byKey[c.key] = append(e.byKey[c.key], c)
 	}
@@ -72,6 +74,30 @@ func (h *History) evidence(a API) *evidence {
 	e.runs = h.runs(e.peeks)
 	e.work = workOf(e.ops, a)
 	return e
+}
+
+func (e *evidence) collectChanges() {
+	all := slices.Collect(e.sightings)
+	e.written = map[string]uint64{}
+	for _, c := range all {
+		e.written[c.value] = c.index
+	}
+	e.txns = e.transactions()
+	all = append(all, slices.Concat(e.txns...)...)
+	slices.SortFunc(all, func(a, b change) int {
+		return cmp.Or(cmp.Compare(a.index, b.index), cmp.Compare(a.key, b.key), cmp.Compare(a.value, b.value))
+	})
+	e.changes = slices.Compact(all)
+}
+
+// collectRecalls looks up the index of each recalled value. The index is 0 if nobody else saw the value.
+func (e *evidence) collectRecalls() {
+	for _, o := range filter(e.ops, func(o *Op) bool { return o.Kind == Recall }) {
+		for key, v := range o.Shown {
+			o.Shown[key] = Version{v.Value, e.written[v.Value]}
+		}
+		e.recalls = append(e.recalls, o)
+	}
 }
 
 // sightings yields a change each time that an acknowledgement, a read or an event shows it.

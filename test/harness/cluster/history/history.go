@@ -29,6 +29,7 @@ type History struct {
 	clocks    []agreement
 
 	writes    int           // acknowledged
+	txns      int           // acknowledged, and beginning with a write
 	last      time.Duration // when the last write was acknowledged
 	gap, lull time.Duration // the longest time without one: ever, and since Lull was called
 }
@@ -66,6 +67,9 @@ func (h *History) Add(o *Op) {
 		h.gap, h.lull = max(h.gap, now-h.last), max(h.lull, now-h.last)
 		h.last = now
 		h.writes++
+		if o.Txn != nil && o.Txn[0] == o {
+			h.txns++
+		}
 	}
 }
 
@@ -179,7 +183,7 @@ func (h *History) Tell(w *Watch, e Event) {
 	w.events = append(w.events, e)
 }
 
-// Routes are the ways of reading by which a process has answered so far.
+// Routes are the ways of reading by which a process has answered so far. A Recall has no process.
 func (h *History) Routes(p *Process) map[string]bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -197,6 +201,13 @@ func (h *History) Acknowledged() int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.writes
+}
+
+// Transactions is how many transactions that begin with a write have been carried out so far.
+func (h *History) Transactions() int {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.txns
 }
 
 // Lull is the longest time without an acknowledged write since the last call.
@@ -229,8 +240,8 @@ func (h *History) String() string {
 	for _, w := range h.watches {
 		events += len(w.events)
 	}
-	return fmt.Sprintf("%d operations: %d writes acknowledged, %d refused, %d unknown, %d never sent, "+
+	return fmt.Sprintf("%d operations: %d writes and %d transactions acknowledged, %d refused, %d unknown, %d never sent, "+
 		"%d plain reads of %d processes; %d events of %d watchers; longest time without a write %v",
-		len(h.ops), h.writes, outcomes[Refused], outcomes[Unknown], outcomes[Never],
+		len(h.ops), h.writes, h.txns, outcomes[Refused], outcomes[Unknown], outcomes[Never],
 		peeks, len(h.processes), events, len(h.watches), h.gap.Round(time.Millisecond))
 }

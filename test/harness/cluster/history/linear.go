@@ -52,6 +52,17 @@ func answersAreFresh(e *evidence, report reporter) {
 	}
 }
 
+// keysShareAnOrder finds a write that has replaced a later one. So each key's order is that of the
+// indexes, and two transactions have the same order on all their keys.
+func keysShareAnOrder(e *evidence, report reporter) {
+	for _, o := range e.ordered {
+		advances := o.Index > e.indexes.before(o.Call).Index // or it breaks guarantee 9
+		if o.acknowledged() && advances && o.Had && e.written[o.Found] >= o.Index {
+			report("%v has replaced the value from index %d", o, e.written[o.Found])
+		}
+	}
+}
+
 // searchLimit ends the search for one key's order. A legal history takes milliseconds.
 const searchLimit = 3 * time.Minute
 

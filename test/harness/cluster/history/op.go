@@ -24,6 +24,7 @@ const (
 	Get    Kind = iota // reads a key linearizably
 	List               // reads a directory linearizably
 	Peek               // reads what one process has, without a quorum
+	Recall             // reads an earlier state, from the past of a member or from a backup
 	Put                // sets a key, whatever it holds
 	CAS                // sets a key that holds Op.Prev
 	Delete             // deletes a key
@@ -31,7 +32,7 @@ const (
 )
 
 func (k Kind) String() string {
-	return [...]string{"GET", "LIST", "plain read", "PUT", "CAS", "DELETE", "POST"}[k]
+	return [...]string{"GET", "LIST", "plain read", "earlier state", "PUT", "CAS", "DELETE", "POST"}[k]
 }
 
 // Outcome is what the client knows about an operation.
@@ -61,9 +62,14 @@ type Op struct {
 	Prev  string        // what a CAS compares with
 	TTL   time.Duration // of a Put; in the v3 API, that of a new lease
 
+	Route string // the way to ask, if there are several
+
+	// Txn is all operations of the v2 transaction that this one is part of, or nil. Their keys differ,
+	// and none is a Delete. If one is Refused, the outcome of the others is Never.
+	Txn []*Op
+
 	// Only a Peek has these.
 	Process   *Process // that was asked
-	Route     string   // the way to read, for messages
 	Anonymous bool     // it had neither a password nor a certificate
 
 	Call, Return time.Duration // when it was sent and answered
@@ -81,7 +87,8 @@ type Op struct {
 	Job        string    // the key that a Post created
 	Expiration time.Time // in the answer to a v2 Put with a TTL
 
-	// Shown are all keys at and below Key, for a read. It is nil if the route shows no keys.
+	// Shown are all keys at and below Key, for a read. It is nil if the route shows no keys. A Recall
+	// needs only their values.
 	Shown map[string]Version
 }
 
@@ -100,7 +107,7 @@ func within(key, dir string) bool {
 func (o *Op) String() string {
 	when := fmt.Sprintf("[%v, %v]", short(o.Call), short(o.Return))
 	switch o.Kind {
-	case Peek:
+	case Peek, Recall:
 		return fmt.Sprintf("%v (%v, %s) %s at index %d", o.Kind, o.API, o.Route, when, o.Index)
 	case List:
 		return fmt.Sprintf("%v %v %s %s at index %d", o.API, o.Kind, o.Key, when, o.Index)

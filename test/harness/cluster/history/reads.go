@@ -88,11 +88,16 @@ func (e *evidence) wrongPeeks(wrong func(*Op, *run) bool) iter.Seq2[*Op, *run] {
 	}
 }
 
-// statesAreReal compares what plain reads show with the changes up to their indexes.
+// statesAreReal compares what plain reads and recalls show with the changes up to their indexes.
 func statesAreReal(e *evidence, report reporter) {
 	for _, o := range e.peeks {
 		if err := e.compare(o); err != nil {
 			report("%v: %v %v", o.Process, o, err)
+		}
+	}
+	for _, o := range e.recalls {
+		if err := e.compare(o); err != nil {
+			report("%v %v", o, err)
 		}
 	}
 }

@@ -81,6 +81,15 @@ func (s *story) put() Version {
 	return s.state
 }
 
+// transact records a transaction that sets the key and another one.
+func (s *story) transact(outcome Outcome) (first, second *Op) {
+	first = s.write(Op{Kind: Put, Key: key, Outcome: outcome})
+	second = s.write(Op{Kind: Put, Key: "/d/other", Outcome: outcome})
+	first.Txn = []*Op{first, second}
+	second.Txn, second.Call, first.Return = first.Txn, first.Call, second.Return
+	return first, second
+}
+
 func versionOf(o *Op) Version { return Version{o.Value, o.Index} }
 
 // showing is the answer with one key, or with none for the zero version.

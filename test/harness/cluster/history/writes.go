@@ -25,6 +25,7 @@ func (e *evidence) compare(read *Op) error {
 		last := past[len(past)-1]
 		v, shown := read.Shown[key]
 		switch {
+		case shown && v.Index == 0 && read.Kind == Recall: // nobody else saw the value
 		case shown && v.Index != last.index:
 			return fmt.Errorf("shows %v instead of %v", change{v.Index, key, v.Value}, last)
 		case !shown && last.value != "" && !e.mayHaveEnded(last, read):

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"slices"
 	"sync"
@@ -18,7 +19,7 @@ type Options struct {
 	Dir  string        // holds all keys of the clients, in both APIs; it must not exist yet
 	Keys int           // that the loads share
 	Pace time.Duration // between two reads of a key from a process that has run for a while
-	Seed uint64
+	Seed uint64        // of all the clients' choices; see package seeds
 }
 
 // Clients are all clients of one history. The test's goroutine calls their methods.
@@ -26,10 +27,11 @@ type Clients struct {
 	*history.History
 	options Options
 
-	serial    atomic.Uint64             // makes values and names unique
-	passwords [2]atomic.Pointer[string] // of root, by API; nil while the API is open
-	working   *group                    // the loads
-	watching  *group
+	serial     atomic.Uint64             // makes values and names unique
+	generators atomic.Uint64             // made so far
+	passwords  [2]atomic.Pointer[string] // of root, by API; nil while the API is open
+	working    *group                    // the loads
+	watching   *group
 
 	mu      sync.Mutex
 	members []*Member
@@ -39,6 +41,11 @@ type Clients struct {
 // New returns clients who know no member yet.
 func New(h *history.History, o Options) *Clients {
 	return &Clients{History: h, options: o, working: newGroup(), watching: newGroup()}
+}
+
+// newRandom returns the generator of one more goroutine.
+func (c *Clients) newRandom() *rand.Rand {
+	return rand.New(rand.NewPCG(c.options.Seed, c.generators.Add(1)))
 }
 
 // Close ends all clients. The history can then be checked. A second call does nothing.
@@ -171,3 +178,5 @@ func pause(ctx context.Context, d time.Duration) bool {
 	}
 	return ctx.Err() == nil
 }
+
+func upTo(r *rand.Rand, d time.Duration) time.Duration { return time.Duration(r.Int64N(int64(d) + 1)) }

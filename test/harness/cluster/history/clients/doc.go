@@ -18,6 +18,7 @@
 //	load.go     the clients that write, and read linearizably
 //	v2.go       their requests in the v2 API
 //	raw.go      their requests and reads by /v2/raw
+//	txn.go      their v2 transactions
 //	v3.go       their requests in the v3 API
 //	watch.go    the watchers
 package clients

@@ -10,15 +10,19 @@ import (
 	"pando/test/harness/cluster/history"
 )
 
-// Mix says how often each kind of operation is chosen, in relation to the others.
-type Mix struct{ Get, Put, CAS, Delete, Post int }
+// Mix says how often each kind of operation is chosen, in relation to the others. A Txn is a
+// v2 transaction, whose operations are chosen by the other weights.
+type Mix struct{ Get, Put, CAS, Delete, Post, Txn int }
+
+// single is the weight of all that is no transaction.
+func (m Mix) single() int { return m.Get + m.Put + m.CAS + m.Delete + m.Post }
 
 func (m Mix) pick(r *rand.Rand) history.Kind {
 	weights := [...]int{
 		history.Get: m.Get, history.Put: m.Put, history.CAS: m.CAS,
 		history.Delete: m.Delete, history.Post: m.Post,
 	}
-	n := r.IntN(m.Get + m.Put + m.CAS + m.Delete + m.Post)
+	n := r.IntN(m.single())
 	for kind, weight := range weights {
 		if n -= weight; n < 0 {
 			return history.Kind(kind)
@@ -40,8 +44,7 @@ type Load struct {
 // Work starts a load, which runs until Rest or Close.
 func (c *Clients) Work(l Load) {
 	newClient := func() *client {
-		random := rand.New(rand.NewPCG(c.options.Seed, c.serial.Add(1)))
-		return &client{Clients: c, load: l, random: random, held: map[string]string{}}
+		return &client{Clients: c, load: l, random: c.newRandom(), held: map[string]string{}}
 	}
 	for range l.Clients {
 		c.working.start(newClient().run)
@@ -82,19 +85,25 @@ func (c *Clients) newValue() string { return fmt.Sprint("v", c.serial.Add(1)) }
 
 var errAnswer = errors.New("no answer that a server should give")
 
-// Do sends one operation to a member, fills in what came of it, and records it. Any goroutine may
-// call it.
+// Do sends one operation to a member, with the rest of its transaction. It fills in what came of
+// them, and records them. Any goroutine may call it.
 func (c *Clients) Do(ctx context.Context, m *Member, timeout time.Duration, o *history.Op) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	do := m.root.doV2
-	if o.API == history.V3 {
+	do, parts := m.root.doV2, []*history.Op{o}
+	switch {
+	case o.API == history.V3:
 		do = m.root.doV3
+	case o.Txn != nil:
+		do, parts = m.root.doTxn, o.Txn
 	}
-	o.Call = c.Now()
+	sent := c.Now()
 	odd := do(ctx, o)
-	o.Return = c.Now()
-	c.History.Add(o)
+	answered := c.Now()
+	for _, part := range parts {
+		part.Call, part.Return = sent, answered
+		c.History.Add(part)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if odd != nil && c.odd == nil {
@@ -121,6 +130,9 @@ type client struct {
 // ask sends an operation to a random member.
 func (c *client) ask(ctx context.Context, o *history.Op) {
 	o.API = c.load.API
+	if c.random.IntN(4) == 0 {
+		o.Route = rawRoute
+	}
 	members := c.started(func(*history.Process) bool { return true })
 	if len(members) == 0 {
 		o.Outcome = history.Never
@@ -130,10 +142,15 @@ func (c *client) ask(ctx context.Context, o *history.Op) {
 }
 
 func (c *client) run(ctx context.Context) {
-	for pause(ctx, time.Duration(c.random.Int64N(2*int64(c.load.Pause)+1))) {
-		o := c.next()
-		c.ask(ctx, o)
-		c.remember(o)
+	for pause(ctx, upTo(c.random, 2*c.load.Pause)) {
+		ops, mix := []*history.Op{c.next()}, c.load.Mix
+		if c.random.IntN(mix.single()+mix.Txn) < mix.Txn {
+			ops = c.nextTxn()
+		}
+		c.ask(ctx, ops[0])
+		for _, o := range ops {
+			c.remember(o)
+		}
 	}
 }
 

@@ -13,9 +13,11 @@ import (
 	"pando/test/harness/keys"
 )
 
+const rawRoute = "/v2/raw"
+
 // askRaw is ask for the key of an operation at /v2/raw. It puts a bare value into a Node.
 func (s *session) askRaw(ctx context.Context, method string, o *history.Op, query string) (*keys.Answer, error) {
-	a, err := s.ask(ctx, method, "/v2/raw"+o.Key+"?"+query, o.Value)
+	a, err := s.ask(ctx, method, rawRoute+o.Key+"?"+query, o.Value)
 	if err != nil || method != http.MethodGet || a.Status != http.StatusOK {
 		return a, err
 	}

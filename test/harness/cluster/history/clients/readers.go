@@ -3,7 +3,6 @@ package clients
 import (
 	"context"
 	"encoding/json"
-	"math/rand/v2"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -57,8 +56,8 @@ func (m *Member) read() {
 	p := m.process.Load()
 	var served atomic.Bool
 	for n, r := range routes {
-		m.repeat(r, func(ctx context.Context) {
-			if m.peek(ctx, p, r, m.root) {
+		m.repeat(r, func(ctx context.Context, key string) {
+			if m.peek(ctx, p, r, m.root, key) {
 				served.Store(true)
 			}
 		})
@@ -66,9 +65,9 @@ func (m *Member) read() {
 		if r.public || (n > 0 && strings.HasPrefix(m.stranger.url, "https:")) {
 			continue
 		}
-		m.repeat(r, func(ctx context.Context) {
+		m.repeat(r, func(ctx context.Context, key string) {
 			if m.c.passwords[r.api].Load() != nil { // until then, root's reader is anonymous
-				m.peek(ctx, p, r, m.stranger)
+				m.peek(ctx, p, r, m.stranger, key)
 			}
 		})
 	}
@@ -92,16 +91,20 @@ func (m *Member) Silent() (names []string) {
 }
 
 // repeat starts a reader. On a busy machine it pauses longer, to leave the processors to the servers.
-func (m *Member) repeat(r route, read func(context.Context)) {
-	pace := m.c.options.Pace
+func (m *Member) repeat(r route, read func(ctx context.Context, key string)) {
+	pace, random := m.c.options.Pace, m.c.newRandom()
 	if !r.common {
 		pace *= 4
 	}
 	m.readers.start(func(ctx context.Context) {
 		var took time.Duration
-		for d := firstPause; pause(ctx, d/2+rand.N(d)+min(20*took, pace)); d = min(d*3/2, pace) {
+		for d := firstPause; pause(ctx, d/2+upTo(random, d)+min(20*took, pace)); d = min(d*3/2, pace) {
+			key := m.c.keysDir()
+			if r.oneKey {
+				key = m.c.key(random.IntN(m.c.options.Keys))
+			}
 			began := time.Now()
-			read(ctx)
+			read(ctx, key)
 			took = time.Since(began)
 			if took > readTimeout/2 { // the member has held the request, and may answer the next
 				took = 0
@@ -111,13 +114,10 @@ func (m *Member) repeat(r route, read func(context.Context)) {
 }
 
 // peek makes one plain read. It records the answer and reports true, if there is one.
-func (m *Member) peek(ctx context.Context, p *history.Process, r route, s *session) bool {
+func (m *Member) peek(ctx context.Context, p *history.Process, r route, s *session, key string) bool {
 	o := &history.Op{
-		API: r.api, Kind: history.Peek, Key: m.c.keysDir(),
+		API: r.api, Kind: history.Peek, Key: key,
 		Process: p, Route: r.name, Anonymous: s == m.stranger,
-	}
-	if r.oneKey {
-		o.Key = m.c.key(rand.N(m.c.options.Keys))
 	}
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net/http"
 	"strconv"
 	"strings"
@@ -88,9 +87,9 @@ func headersOf(method, target, body string) func(*session, context.Context, *his
 	}
 }
 
-// askV2 sends an operation of a load. One in four goes to /v2/raw, where that is possible.
+// askV2 sends an operation of a load. It goes to /v2/keys, unless rawRoute is wanted and possible.
 func (s *session) askV2(ctx context.Context, o *history.Op) (*keys.Answer, error) {
-	if rand.N(4) == 0 {
+	if o.Route == rawRoute {
 		if a, err := s.tryRaw(ctx, o); err != errNoRaw {
 			return a, err
 		}
